@@ -13,30 +13,34 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// confirmLimit bounds one attempt to confirm. It outlasts an election of the controller.
+// confirmTimeout limits one attempt to confirm the settings with the controller. It is longer than a controller
+// election takes.
 const confirmLimit = 10 * time.Second
 
-// Confirmer says when retention, compaction and the expiry of offsets may act. Each of them reads Now, then calls
-// Confirm with that time, and only then looks at the settings that it deletes by. It is safe for concurrent use.
+// Confirmer decides when retention, compaction and offset expiry may delete data. Each of these tasks first reads
+// Now, then calls Confirm with that time, and only then reads the settings that determine what to delete. A
+// Confirmer is safe for concurrent use.
 type Confirmer struct{ b *Broker }
 
-// Confirmer is the one of this broker.
+// Confirmer returns the Confirmer of this broker.
 func (b *Broker) Confirmer() Confirmer { return Confirmer{b} }
 
-// Now is the time that age is measured by. With an error nothing may be deleted by it.
+// Now returns the time against which the age of records and offsets is measured. If Now returns an error, the
+// caller must not delete anything by age.
 func (c Confirmer) Now() (kafka.Timestamp, error) { return c.b.o.Time.Now() }
 
-// Stamp is the time that is stored with what is written now, and that its age will count from.
+// Stamp returns the timestamp to store with data that is written now. The age of that data counts from this
+// timestamp.
 func (c Confirmer) Stamp() kafka.Timestamp { return c.b.o.Time.Stamp(c.b.o.Env.Clock.Now()) }
 
-// Confirm asks the controller for its newest change of settings, and waits until that is in effect here. Its errors
-// wrap permit.ErrUnconfirmed.
+// Confirm requests the offset of the newest settings change from the controller, and waits until this broker has
+// applied that change. Errors wrap permit.ErrUnconfirmed.
 func (c Confirmer) Confirm(ctx context.Context, at kafka.Timestamp) (permit.Confirmed, error) {
 	confirmed, _, err := c.confirm(ctx, at)
 	return confirmed, err
 }
 
-// confirm also returns how far the metadata was committed.
+// confirm is like Confirm, and also returns the committed offset of the metadata log.
 func (c Confirmer) confirm(ctx context.Context, at kafka.Timestamp) (permit.Confirmed, kafka.Offset, error) {
 	word, err := c.await(ctx, c.neededToDelete)
 	if err != nil {
@@ -46,19 +50,22 @@ func (c Confirmer) confirm(ctx context.Context, at kafka.Timestamp) (permit.Conf
 	return confirmed, word.Committed, err
 }
 
-// AwaitSettings is Confirm for a deletion that goes by no time.
+// AwaitSettings waits like Confirm until this broker has applied the newest settings. It is for deletions that do
+// not depend on the time.
 func (c Confirmer) AwaitSettings(ctx context.Context) error {
 	_, err := c.await(ctx, c.neededToDelete)
 	return err
 }
 
-// AwaitCommitted waits until all metadata that was committed before the call is in effect here. With a full disk that may never be.
+// AwaitCommitted waits until this broker has applied all metadata that was committed before the call. A broker with
+// a full disk may never get that far.
 func (c Confirmer) AwaitCommitted(ctx context.Context) error {
 	_, err := c.await(ctx, func(word controller.Confirmation) kafka.Offset { return word.Committed })
 	return err
 }
 
-// await asks the controller what is committed, and waits until the part of it that is needed is in effect here.
+// await requests the committed metadata offsets from the controller. It then waits until this broker has applied
+// the newest settings and the offset that the function `needed` selects.
 func (c Confirmer) await(ctx context.Context, needed func(controller.Confirmation) kafka.Offset) (controller.Confirmation, error) {
 	if c.b.o.Controller == nil {
 		return controller.Confirmation{}, errors.New("there is no controller")
@@ -78,8 +85,11 @@ func (c Confirmer) await(ctx context.Context, needed func(controller.Confirmatio
 	return word, nil
 }
 
-// neededToDelete includes every deletion of a topic that is committed: it pauses retention, though it changes no setting. A
-// broker with a full disk needs only the settings. It may store no more entries, and deleted topics give way to it anyway.
+// neededToDelete returns the metadata offset that this broker must have applied before it deletes data. That is
+// usually the committed offset, because deleting a topic pauses its retention without changing a setting.
+//
+// The offset of the newest settings change is enough below meta.LevelUndelete, and when the disk is full. A full
+// disk may be unable to store more metadata, and deleted topics are not protected on a full disk anyway.
 func (c Confirmer) neededToDelete(word controller.Confirmation) kafka.Offset {
 	c.b.mu.Lock()
 	image := c.b.mu.last

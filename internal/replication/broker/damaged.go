@@ -15,29 +15,35 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// Damages are the replicas of a broker that have lost records, or whose logs do not open. They
-// decide what the controller is told and which log is made anew, and do neither. They have no lock.
+// DamagedReplicas tracks the replicas on this broker that have lost records or whose logs fail to open. Its methods
+// decide what to report to the controller and which logs to rebuild from the leader, but perform no I/O. The caller
+// provides the locking.
 //
-// The controller is told first: a replica that is marked counts as an empty one until it is in
-// the ISR again, and is neither elected nor believed.
+// Damage is always reported before a log is rebuilt. The controller then marks the replica as lost. Until a marked
+// replica rejoins the ISR, it counts as empty and cannot be elected.
 type Damages map[kafka.TopicIDPartition]*damage
 
-// damage is what is wrong with one replica.
+// damage describes what is wrong with one replica, and whether the controller has been informed.
 type damage struct {
-	err    error
-	closed bool // the log does not open: make it anew from the leader's copy, once it is marked
-	// tell: the controller is to know. Of a log that does not open it is not as long as
-	// nobody could lead in its place.
+	err error
+	// closed is true if the log fails to open. The log is rebuilt from the leader once the controller has marked
+	// the replica as lost.
+	closed bool
+	// mustReport is true if the damage has to be reported to the controller. For a log that fails to open, it stays
+	// false while no other replica could become leader.
 	tell bool
-	told bool // of a loss: the controller has it
-	// toldAt: the controller has decided on the damage with the metadata up to here. Later
-	// metadata may let it decide otherwise.
+	// reported is true if the controller has accepted the report of lost records. It stays false for a log that
+	// fails to open.
+	told bool
+	// reportedAt is the metadata offset at which the controller decided on the report. With later metadata, the
+	// controller may decide differently.
 	toldAt kafka.Offset
-	// epoch is the last one in which the replica may have told its leader how far it is.
+	// epoch is the last leader epoch in which this replica may have reported its log end offset to the leader.
 	epoch kafka.LeaderEpoch
-	// served is the last epoch in which the leader was seen to have its log.
+	// leaderReadyEpoch is the last leader epoch in which the leader was confirmed to have its own log open.
 	served kafka.LeaderEpoch
-	// short is set for the only replica of a partition: it is not marked, and goes on.
+	// short describes the loss if this is the partition's only replica. Such a replica is not marked as lost, and
+	// continues without the records.
 	short *controller.ShortCopy
 }
 
@@ -45,18 +51,20 @@ func (d *damage) replica(id kafka.TopicIDPartition) controller.DamagedReplica {
 	return controller.DamagedReplica{ID: id, Followed: d.epoch}
 }
 
-// isKnownTo reports whether the metadata has what the controller made of a loss.
+// isReflectedIn reports whether the metadata image includes the controller's decision on the reported loss.
 func (d *damage) isKnownTo(image *meta.Image) bool { return d.told && image.Offset() >= d.toldAt }
 
-// LostError says that a log was found to end below what was known to be committed.
+// LostError reports that a replica's log lacks, or may lack, committed records.
 type LostError struct {
-	HighWatermark kafka.Offset // NoOffset: how much is missing is not known, and perhaps nothing is
+	// HighWatermark is the high watermark that the replica had stored. It is NoOffset if it is unknown how many
+	// records are missing, if any.
+	HighWatermark kafka.Offset
 	End           kafka.Offset
-	// Reaped is set where the leader has removed tombstones up to this offset, which is above End.
+	// Reaped, if not 0, is the offset up to which the leader has removed tombstones. It is above End.
 	Reaped kafka.Offset
 }
 
-// Error says how much is missing.
+// Error describes which records are missing.
 func (e *LostError) Error() string {
 	if e.Reaped > 0 {
 		return fmt.Sprintf("the log ends at %d, and its leader has removed tombstones up to %d: "+
@@ -74,12 +82,16 @@ func compareIDs(x, y kafka.TopicIDPartition) int {
 	return cmp.Or(bytes.Compare(x.TopicID[:], y.TopicID[:]), cmp.Compare(x.Partition, y.Partition))
 }
 
-// Lacks returns what a replica that was opened has lost, nil for nothing. mayLack says that it may
-// have lost its tail, and counts as long as the metadata has not marked it. A replica without
-// others is not marked, because nobody could take its place: see shortCopy.
+// DetectLoss returns the loss of a replica whose log was just opened, or nil if nothing is missing. The flag
+// `mayLack` means that the end of the log may have been lost with the page cache. The flag is ignored if the
+// metadata already marks the replica as lost.
+//
+// DetectLoss returns nil for a partition's only replica, because no other replica could take over. See shortCopy
+// for that case.
 func Lacks(self kafka.BrokerID, p *partition.Partition, state meta.Partition, mayLack bool) *LostError {
 	high, lost := p.Lost()
-	if !lost && !slices.Contains(state.Lost, self) { // else the controller knows
+	// A replica that is already marked as lost need not be reported for a possible loss.
+	if !lost && !slices.Contains(state.Lost, self) {
 		high, lost = kafka.NoOffset, mayLack
 	}
 	if !lost || len(state.Replicas) < 2 {
@@ -88,9 +100,10 @@ func Lacks(self kafka.BrokerID, p *partition.Partition, state meta.Partition, ma
 	return &LostError{HighWatermark: high, End: p.Log().End()}
 }
 
-// Opened notes a replica whose log is open, and what it lacks: nil for nothing.
+// NoteOpened records that a replica's log is open. The argument `lacks` describes the missing records, and is nil
+// if there are none.
 func (s Damages) Opened(id kafka.TopicIDPartition, state meta.Partition, lacks *LostError) {
-	if s.IsClosed(id) { // it opens after all
+	if s.IsClosed(id) { // The log has opened after an earlier failure, so forget that failure.
 		delete(s, id)
 	}
 	if lacks != nil && s[id] == nil {
@@ -98,8 +111,9 @@ func (s Damages) Opened(id kafka.TopicIDPartition, state meta.Partition, lacks *
 	}
 }
 
-// Missed notes that a follower has learned from its leader that it lacks committed records below an offset. It
-// returns the loss if that is news, and if elections count on the replica.
+// NoteMissed records that a follower has learned from its leader that it lacks committed records below the offset
+// `below`. NoteMissed returns the loss, or nil if the replica is already known to be damaged or is in neither the
+// ISR nor the ELR.
 func (s Damages) Missed(self kafka.BrokerID, p *partition.Partition, state meta.Partition, below kafka.Offset) *LostError {
 	if s[p.ID()] != nil || !isElectable(state, self) {
 		return nil
@@ -109,8 +123,8 @@ func (s Damages) Missed(self kafka.BrokerID, p *partition.Partition, state meta.
 	return lacks
 }
 
-// Closed notes a log that does not open. It reports whether the log is damaged and can be made
-// anew from another replica's copy; any other reason may go away by itself.
+// NoteOpenFailed handles a log that failed to open with `err`. It records the failure and returns true if the log
+// is corrupt and can be rebuilt from another replica. Other failures may be temporary and are not recorded.
 func (s Damages) Closed(self kafka.BrokerID, id kafka.TopicIDPartition, state meta.Partition, image *meta.Image, err error) bool {
 	if _, rot := errors.AsType[*log.CorruptionError](err); !rot && !vfs.BadSector(err) || len(state.Replicas) < 2 {
 		return false
@@ -123,29 +137,33 @@ func (s Damages) Closed(self kafka.BrokerID, id kafka.TopicIDPartition, state me
 	return true
 }
 
-// IsClosed reports whether a log did not open and is damaged.
+// IsClosed reports whether the replica's log failed to open because it is corrupt.
 func (s Damages) IsClosed(id kafka.TopicIDPartition) bool {
 	d := s[id]
 	return d != nil && d.closed
 }
 
-// StayClosed reports whether a log did not open and is to be made anew. Until that is decided
-// it is tried again with every look at its topic: somebody may have mended it.
+// StayClosed reports whether a corrupt log is going to be rebuilt, so that opening it is pointless. Until the
+// replica is marked as lost, each reconciliation of the topic tries to open the log again, in case an operator has
+// repaired it.
 func (s Damages) StayClosed(self kafka.BrokerID, id kafka.TopicIDPartition, state meta.Partition) bool {
 	return s.IsClosed(id) && slices.Contains(state.Lost, self)
 }
 
-// MayNotLead reports whether a partition must not be led here: it has lost records, and the
-// controller may not have known when it chose.
+// MayNotLead reports whether this broker must refuse to lead the partition. That is so if the replica has lost
+// records and the controller may have chosen the leader without knowing of the loss.
 func (s Damages) MayNotLead(id kafka.TopicIDPartition, state meta.Partition, image *meta.Image) bool {
 	d := s[id]
 	return d != nil && !d.closed && (state.LeaderEpoch <= d.epoch || !d.isKnownTo(image))
 }
 
-// Report is what the controller does not know of, or can do something about with this metadata.
-// The caller says who reports.
+// Report builds the command that reports damaged replicas to the controller. It includes unreported losses, and
+// unopenable logs on which the controller can act with the current metadata. The caller fills in the broker id and
+// epoch.
 func (s Damages) Report(image *meta.Image) (report controller.ReportLost) {
-	known := image != nil && image.FeatureLevel() >= meta.LevelRoles // else the controller may be an older one
+	// Below this feature level, the controller may run a version that does not understand reports of unopenable
+	// logs.
+	known := image != nil && image.FeatureLevel() >= meta.LevelRoles
 	for id, d := range s {
 		switch {
 		case !d.tell, d.told, d.closed && !known:
@@ -163,8 +181,8 @@ func (s Damages) Report(image *meta.Image) (report controller.ReportLost) {
 	return report
 }
 
-// Told notes that the controller has decided on a report, with the metadata up to an offset. It
-// returns the replicas to look at once more: that metadata may have come before the answer.
+// NoteReported records that the controller has decided on the report at the metadata offset `at`. It returns the
+// replicas to reconcile again, because that metadata may have arrived before the controller's reply.
 func (s Damages) Told(report controller.ReportLost, at kafka.Offset) []kafka.TopicIDPartition {
 	list := slices.Clone(report.Replicas)
 	for _, c := range report.Short {
@@ -175,7 +193,7 @@ func (s Damages) Told(report controller.ReportLost, at kafka.Offset) []kafka.Top
 		list = append(list, r.ID)
 	}
 	for i, id := range list {
-		// A log may have opened, or been set aside, while the report was under way.
+		// Skip a replica whose log was opened or set aside while the report was in flight.
 		if d := s[id]; d != nil && d.closed == (i >= open) {
 			d.tell, d.told, d.toldAt = !d.closed, !d.closed, at
 		}
@@ -183,9 +201,12 @@ func (s Damages) Told(report controller.ReportLost, at kafka.Offset) []kafka.Top
 	return list
 }
 
-// Look compares the damage with the metadata. Replicas that are in sync again are well. ready
-// lists the logs to set aside, so that empty ones are opened in their place: they are marked, and
-// their leaders have their logs. news: there may be something to report.
+// Reconcile compares the damaged replicas with the metadata, and forgets replicas that are back in the ISR or were
+// removed from this broker.
+//
+// The result `ready` lists the corrupt logs to set aside and replace with empty logs: each is marked as lost, and
+// its leader is confirmed to have a log. The result `news` is true if there may be something to report to the
+// controller.
 func (s Damages) Look(self kafka.BrokerID, image *meta.Image) (ready []kafka.TopicIDPartition, news bool) {
 	for id, d := range s {
 		state, ok := image.Partition(id)
@@ -196,7 +217,7 @@ func (s Damages) Look(self kafka.BrokerID, image *meta.Image) (ready []kafka.Top
 		case !d.replica(id).CanBeMadeAnew(self, state):
 			d.tell = image.Offset() > d.toldAt && d.replica(id).IsNews(self, image)
 			news = news || d.tell
-		case d.served == state.LeaderEpoch: // else see Unserved
+		case d.served == state.LeaderEpoch: // Until the leader is confirmed to have its log, AwaitingLeader lists the replica.
 			ready = append(ready, id)
 		}
 	}
@@ -204,8 +225,8 @@ func (s Damages) Look(self kafka.BrokerID, image *meta.Image) (ready []kafka.Top
 	return ready, news
 }
 
-// Unserved lists the replicas that can be made anew as soon as their leaders are seen to have
-// their logs: one that does not open either may be all that is left.
+// AwaitingLeader returns the replicas that can be rebuilt as soon as their leader is confirmed to have its log
+// open. If the leader's log fails to open too, the corrupt local log may be all that is left.
 func (s Damages) Unserved(self kafka.BrokerID, image *meta.Image) (ids []kafka.TopicIDPartition) {
 	for id, d := range s {
 		if state, ok := image.Partition(id); ok && d.closed && d.served != state.LeaderEpoch && d.replica(id).CanBeMadeAnew(self, state) {
@@ -216,20 +237,21 @@ func (s Damages) Unserved(self kafka.BrokerID, image *meta.Image) (ids []kafka.T
 	return ids
 }
 
-// Served notes that the leader of an epoch has its log.
+// NoteLeaderReady records that the leader of the given epoch has its log open.
 func (s Damages) Served(id kafka.TopicIDPartition, epoch kafka.LeaderEpoch) {
 	if d := s[id]; d != nil {
 		d.served = epoch
 	}
 }
 
-// isReady reports whether a log was, or is, to be set aside.
+// isReady reports whether a corrupt log has been cleared to be set aside, because a leader was confirmed to have
+// its own log.
 func (s Damages) isReady(id kafka.TopicIDPartition) bool {
 	return s.IsClosed(id) && s[id].served != kafka.NoLeaderEpoch
 }
 
-// Emptied notes that a log was set aside. The replica is empty, and marked as such: it is well
-// when it is in sync again.
+// NoteEmptied records that a corrupt log was set aside. The replica is then empty and marked as lost, and counts as
+// damaged until it rejoins the ISR.
 func (s Damages) Emptied(id kafka.TopicIDPartition) {
 	d := s[id]
 	s[id] = &damage{err: d.err, tell: true, told: true, epoch: d.epoch}

@@ -7,15 +7,17 @@ import (
 	"holdfast/internal/replication/isr"
 )
 
-// demotion is what the leader of a partition has to know of a demoted replica; nil: it has none. A move keeps that replica
-// in the ISR, because it ends only when its target is in sync.
+// demotion returns what a partition's leader needs to know about a replica on a demoted (slow or unreachable)
+// broker, or nil if there is no such replica. During a reassignment the replica is kept in the ISR, because the
+// reassignment completes only when all target replicas are in sync.
 func demotion(image *meta.Image, state meta.Partition) *isr.Demotion {
 	d := image.Demoted()
 	if d != nil && state.HasReplica(d.Broker) {
 		return &isr.Demotion{Broker: d.Broker, Going: d.Going, Kept: state.IsReassigning() || isSecondRack(image, state, d)}
 	}
 	for _, id := range state.Replicas {
-		// It may be as slow as it was, and would never be near enough to join as others do.
+		// A broker whose demotion an operator has ended may still be slow, and might never catch up closely enough
+		// to join the ISR by the usual rule.
 		if image.DemotionOf(id).Rank == meta.PromotedByHand && !state.InSync(id) {
 			return &isr.Demotion{Broker: id, Kept: true}
 		}
@@ -23,8 +25,8 @@ func demotion(image *meta.Image, state meta.Partition) *isr.Demotion {
 	return nil
 }
 
-// isSecondRack reports whether the rest of the ISR is in one rack, and the demoted broker in another. The only copy at a
-// distant site is slow for being distant.
+// isSecondRack reports whether the rest of the ISR is in one rack and the demoted broker is in another. The only
+// replica at a remote site is expected to be slow because of the distance.
 func isSecondRack(image *meta.Image, state meta.Partition, d *meta.Demotion) bool {
 	var racks []string
 	for _, id := range state.ISR {

@@ -9,13 +9,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Doubted keeps what is wrong with the settings of topics, so that a health check need not resolve them all.
+// InvalidSettings caches the topic settings that cannot be applied as written, so that a health check need not
+// resolve the settings of every topic.
 type Doubted struct {
 	mu sync.Mutex
 	of map[kafka.TopicID][]config.Doubt
 }
 
-// note replaces the doubts of a topic, and reports whether it has some that it had not.
+// note replaces the list of a topic's invalid settings. It reports whether the new list is non-empty and differs
+// from the previous list.
 func (d *Doubted) note(id kafka.TopicID, doubts []config.Doubt) (news bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -31,7 +33,7 @@ func (d *Doubted) note(id kafka.TopicID, doubts []config.Doubt) (news bool) {
 	return news
 }
 
-// All returns the doubts by topic.
+// All returns the invalid settings by topic.
 func (d *Doubted) All() map[kafka.TopicID][]config.Doubt {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -14,37 +14,43 @@ import (
 	"holdfast/internal/replication/repair"
 )
 
-// The replicas that a move replaces are deleted when the new ones are in sync, because those have read every record. One that
-// begins with files from before has not: a spare that returns, or a copy that a restart has interrupted. It fetches nothing, and
-// so stays out of the ISR, until it has read its own records and repaired them. The others can repair theirs from it meanwhile.
+// A reassignment deletes the old replicas once the new replicas are in sync. That is safe because a new replica has
+// fetched, and so validated, every record. A replica that starts with existing files has not: for example, a
+// retained replica that is assigned here again, or a copy that a restart interrupted.
+//
+// Such a replica does not fetch, and so stays out of the ISR, until it has verified and repaired its own records.
+// The other replicas can repair their logs from it in the meantime.
 
-// joiningRetry is the pause of a replica that cannot read or repair a record.
+// joiningRetry is the delay before verification is retried after a record could not be read or repaired.
 const joiningRetry = 2 * time.Second
 
-// Joining is a replica that a move adds here, and that reads its files from before.
+// JoiningReplica describes a replica that a reassignment adds to this broker and that is still verifying its
+// existing files.
 type Joining struct {
 	ID    kafka.TopicIDPartition
 	Since time.Time
-	// [Next, End) are the records that are not known to be sound.
+	// [Next, End) is the range of offsets that has not been verified yet.
 	Next, End kafka.Offset
-	Err       error // why the last attempt has failed
+	Err       error // error of the last attempt, or nil
 }
 
 func (j *Joining) isRead() bool { return j.Next >= j.End }
 
-// joining is changed only by runJoining, under Broker.mu.
+// joinState is the verification state of a replica that a reassignment adds. Only runJoining modifies it, while
+// holding Broker.mu.
 type joining struct {
 	Joining
 	p   *partition.Partition
 	due time.Time
 }
 
-// notFetching has a partition follow without asking its leader for anything.
+// pausedFetch is a FetchControl that lets a partition become a follower without fetching from its leader.
 type notFetching struct{ Fetching }
 
 func (f notFetching) Follow(p *partition.Partition, _ kafka.BrokerID) { f.Forget(p) }
 
-// mustReadFirst takes a partition's new state, and reports whether it may not fetch yet.
+// mustVerifyFirst reports whether a replica that a reassignment adds must verify its existing records before it may
+// fetch. It starts or drops that verification according to the partition's new metadata.
 func (b *Broker) mustReadFirst(p *partition.Partition, state meta.Partition) bool {
 	start, end := p.Log().Start(), p.Log().End()
 	b.mu.Lock()
@@ -53,7 +59,7 @@ func (b *Broker) mustReadFirst(p *partition.Partition, state meta.Partition) boo
 		delete(b.mu.joining, p.ID())
 		return false
 	}
-	if state.InSync(b.o.Self) { // it need not read again if it falls behind
+	if state.InSync(b.o.Self) { // A replica that has reached the ISR need not verify its log again if it falls behind later.
 		b.mu.joining[p.ID()] = &joining{p: p}
 	}
 	j := b.mu.joining[p.ID()]
@@ -65,7 +71,7 @@ func (b *Broker) mustReadFirst(p *partition.Partition, state meta.Partition) boo
 	return !j.isRead()
 }
 
-// Joining lists those that still read, in order.
+// JoiningReplicas returns the added replicas that are still verifying their existing files, sorted by partition id.
 func (b *Broker) Joining() (list []Joining) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -78,7 +84,8 @@ func (b *Broker) Joining() (list []Joining) {
 	return list
 }
 
-// runJoining is the goroutine that reads for them, a little for each in turn.
+// runJoining verifies the existing files of replicas that a reassignment adds, one step for each replica in turn,
+// until ctx ends.
 func (b *Broker) runJoining(ctx context.Context) {
 	b.workThrough(ctx, b.joiningKick, func() (worked, waiting bool) {
 		due, waiting := b.dueJoining()
@@ -113,7 +120,7 @@ func (b *Broker) advanceJoining(ctx context.Context, j *joining) {
 		next, err = l.Verify(next, repair.ScrubStep)
 	}
 	if err != nil {
-		b.repairer.NoteUnreadable(j.p, err) // the scrub repairs rot
+		b.repairer.NoteUnreadable(j.p, err) // The scrub goroutine repairs the corruption.
 		if needed := b.firstNeeded(ctx, j.p, next); needed > next {
 			next, err = needed, nil
 		}
@@ -130,8 +137,8 @@ func (b *Broker) advanceJoining(ctx context.Context, j *joining) {
 	}
 }
 
-// firstNeeded is the first offset, from one on, whose record here may be the partition's. The first fetches remove what the
-// leader has deleted, and what it never had.
+// firstNeeded returns the first offset at or after `from` whose local record may still belong to the partition.
+// Other records need no repair, because the first fetches remove records that the leader has deleted or never had.
 func (b *Broker) firstNeeded(ctx context.Context, p *partition.Partition, from kafka.Offset) kafka.Offset {
 	_, state, exists := b.stateOf(p.ID())
 	if !exists || state.Leader == kafka.NoBroker {
@@ -140,7 +147,8 @@ func (b *Broker) firstNeeded(ctx context.Context, p *partition.Partition, from k
 	if f := state.Forced; f != nil && p.Log().LastEpoch() < f.LeaderEpoch && from >= f.Cut {
 		return p.Log().End()
 	}
-	// A broker that has stopped leading does not say this of what lies behind its end.
+	// Skip records only after OFFSET_OUT_OF_RANGE. A former leader does not return that error for offsets after its
+	// log end.
 	if _, _, err := b.o.Followers.Copy(ctx, state.Leader, p.ID(), from, 1); !errors.Is(err, kafka.ErrOffsetOutOfRange) {
 		return from
 	}

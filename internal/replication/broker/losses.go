@@ -10,29 +10,33 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// A leader goes on without acknowledged records only after the loss ledger has them. The other way
-// round, it could die in between, and nobody would know why records are missing.
+// A leader continues without acknowledged records only after the loss is in the loss ledger, the list of losses in
+// the cluster metadata. In the opposite order, a crash between the two steps would leave missing records
+// unexplained.
 
-// shortCopy returns what the only replica of a partition has lost, nil for nothing, and where there
-// is no ledger yet. cached says that it may have lost its tail with the page cache.
+// shortCopy returns the loss of a partition's only replica. It returns nil if nothing is missing, if there are
+// other replicas, or if the feature level has no loss ledger. The flag `cached` means that the end of the log may
+// have been lost with the page cache.
 func shortCopy(p *partition.Partition, state meta.Partition, image *meta.Image, cached bool) *controller.ShortCopy {
 	high, lost := p.Lost()
 	if len(state.Replicas) > 1 || image.FeatureLevel() < meta.LevelDeletion || !lost && !cached {
 		return nil
 	}
-	// The high watermark that was noted is of durable records: a log that ends below it has lost
-	// more than the page cache held.
+	// The stored high watermark covers only fsynced records, so a log that ends below it has lost more than the
+	// page cache held.
 	return &controller.ShortCopy{ID: p.ID(), Missing: controller.Span{From: p.Log().End(), To: high}, Cached: !lost}
 }
 
-// OpenedShort notes the only replica of a partition, which is not led until the ledger has its loss.
+// NoteOpenedShort records that a partition's only replica has lost records. The replica does not lead until the
+// loss is in the loss ledger.
 func (s Damages) OpenedShort(c *controller.ShortCopy) {
 	err := fmt.Errorf("the only copy ends at offset %d, and later records may have been acknowledged: "+
 		"it continues when the loss ledger says so", c.Missing.From)
 	s[c.ID] = &damage{err: err, tell: true, epoch: kafka.NoLeaderEpoch, short: c}
 }
 
-// noteShort looks whether a log that was opened is the only copy, and has lost records.
+// noteShort checks whether a newly opened log is the partition's only replica and has lost records. If so,
+// noteShort logs the loss and schedules a report to the controller.
 func (b *Broker) noteShort(p *partition.Partition, state meta.Partition, image *meta.Image) {
 	c := shortCopy(p, state, image, b.o.Dir.MayLack(p.ID()))
 	if c == nil || b.o.Controller == nil {
@@ -51,8 +55,9 @@ func (b *Broker) noteShort(p *partition.Partition, state meta.Partition, image *
 	b.proposals.poke()
 }
 
-// closeLosses takes back the high watermarks of copies whose losses the ledger has. Otherwise each
-// start would find the loss again, until the log has grown beyond it.
+// lowerHighWatermarks lowers the stored high watermark to the log end offset for replicas whose losses are in the
+// loss ledger. Otherwise every restart would detect the same loss again, until the log has grown past the old high
+// watermark.
 func (b *Broker) closeLosses(copies []controller.ShortCopy) error {
 	var logs []*log.Log
 	for _, c := range copies {

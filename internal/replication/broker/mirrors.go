@@ -9,15 +9,16 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// MirrorTrim is where the source of a mirror starts.
+// MirrorTrim requests that a mirror partition delete its records below Before, the log start offset of its source.
 type MirrorTrim struct {
 	Partition *partition.Partition
 	Epoch     kafka.LeaderEpoch
 	Before    kafka.Offset
 }
 
-// TrimMirrors lets mirrors follow the starts of their sources, through the same gate as retention: not while deletion is paused
-// or a topic is held, and not past named groups. choose runs once the metadata here is current.
+// TrimMirrors advances the log start offsets of mirror partitions to those of their sources. The safeguards of
+// retention apply: nothing is deleted while deletion is paused for the broker or topic, or before the groups in
+// retention.groups have committed it. The callback `choose` runs once the local metadata is current.
 func (b *Broker) TrimMirrors(ctx context.Context, choose func() []MirrorTrim) error {
 	now, err := b.Confirmer().Now()
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// noteChangedLocked notes what an entry of the metadata log has changed. Where that is only some
-// partitions of a topic, the others are not looked at: a topic may have thousands.
+// noteChangedLocked records which topics and partitions a metadata delta has changed. If only some partitions of a
+// topic have changed, only those are reconciled, because a topic may have thousands.
 func (b *Broker) noteChangedLocked(delta meta.Delta, image *meta.Image) {
 	for _, id := range delta.TopicIDs() {
 		was, is := delta.From().TopicByID(id), image.TopicByID(id)
@@ -24,9 +24,9 @@ func (b *Broker) noteChangedLocked(delta meta.Delta, image *meta.Image) {
 	}
 }
 
-// assumeMoved gives partitions that have changed their roles. Where more than a role is to be
-// done, it adds the topic to those that are looked at as a whole: a replica comes or goes, or a
-// log of the topic did not open, and is tried again.
+// applyChangedRoles applies the leader or follower role to each partition in `moved`. If a partition needs more
+// than a role change, its topic is added to `changed` and is reconciled as a whole. That happens when a replica is
+// added or removed, or when opening a log of the topic must be retried.
 func (b *Broker) assumeMoved(image *meta.Image, moved map[kafka.TopicIDPartition]struct{}, changed map[kafka.TopicID]struct{}) {
 	topics, lacking := b.table.Load(), map[kafka.TopicID]bool{}
 	if len(moved) > 0 {

@@ -17,17 +17,21 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// A replica that is made anew sets its old copy aside. Like a spare, that may have the only good copy of a record. It goes when
-// this broker has read every record from the others: by being in sync again, or else as it does for a spare.
+// A replica that is rebuilt from its leader first sets its old log directory aside. This "old copy" may hold the
+// only intact copy of a record. It is deleted only after this broker has read every record from the other replicas,
+// either by rejoining the ISR or by a read check, which fetches and validates the records without storing them.
 
-// dropAside deletes the old copies that may go. Without a replica here, or on a full disk, there is no new copy to wait for.
+// dropOldCopies deletes the set-aside log directories that are not needed any more. An old copy is normally deleted
+// when its replica has rejoined the ISR. If the replica was removed or the disk is full, the old copy is deleted
+// once every record has been read from the other replicas.
 func (b *Broker) dropAside() {
 	full := b.o.Dir.Full()
 	b.dropDamaged(func(id kafka.TopicIDPartition, renewed kafka.LeaderEpoch) bool {
 		mayGo := func() bool { return !b.isKeptForGood(id, renewed) }
 		_, state, _ := b.stateOf(id)
 		isInTheWay := !state.HasReplica(b.o.Self) || full && len(state.ISR) > 1
-		// The reading may have ended just now, with gaps that the first look did not know of.
+		// Call mayGo a second time, because the read check may have just finished and read past a loss that the
+		// first call did not know of.
 		return mayGo() && (state.InSync(b.o.Self) || isInTheWay && b.haveOthersAll(id) && mayGo())
 	})
 }
@@ -38,8 +42,8 @@ func (b *Broker) dropDamaged(done func(kafka.TopicIDPartition, kafka.LeaderEpoch
 	}
 }
 
-// isKeptForGood reports whether an old copy may hold what the partition has given up. Where nobody knows its topic, the metadata
-// may be older than the data.
+// isKeptPermanently reports whether a set-aside log must stay because it may hold records that the partition has
+// lost. The log of an unknown partition also stays, because the metadata may be older than the data.
 func (b *Broker) isKeptForGood(id kafka.TopicIDPartition, renewed kafka.LeaderEpoch) bool {
 	image, state, exists := b.stateOf(id)
 	return !exists || state.Forced != nil && state.Forced.LeaderEpoch > renewed || hasGivenUp(image, id)
@@ -49,16 +53,18 @@ func hasGivenUp(image *meta.Image, id kafka.TopicIDPartition) bool {
 	return hasLoss(image, id, func(x *meta.Incident) bool { return x.Cause == meta.RecordsGivenUp })
 }
 
-// isStray reports whether no new copy here will make an old one needless.
+// isStray reports whether a set-aside log counts as a stray directory. That is so if the partition has no replica
+// on this broker, or if the log is kept permanently.
 func (b *Broker) isStray(c datadir.OldCopy) bool {
 	_, state, _ := b.stateOf(c.ID)
 	return !state.HasReplica(b.o.Self) || b.isKeptForGood(c.ID, c.Renewed)
 }
 
-// OldCopies are those of the last look.
+// OldCopies returns the set-aside log directories that the last scan of the data directory found.
 func (b *Broker) OldCopies() []datadir.OldCopy { return b.strays.Load().oldCopies }
 
-// renewing is the storage of partitions. It lets a log that there is no room to set aside go only as an old copy would.
+// renewStorage is the partition.Storage of this broker. If the disk has no room to set a log aside for a rebuild,
+// renewStorage discards the log only after every record has been read from the other replicas.
 type renewing struct {
 	*datadir.Dir
 	b *Broker
@@ -67,7 +73,8 @@ type renewing struct {
 // Renew implements partition.Storage.
 func (r renewing) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func() error, err error) {
 	defer r.b.setAsideSince.Store(true)
-	cut, err = r.Dir.Renew(l, epoch, min(inSync, 1)) // beside one replica it keeps the old copy, or fails
+	// With at most one other in-sync replica, Renew keeps the old log or fails.
+	cut, err = r.Dir.Renew(l, epoch, min(inSync, 1))
 	if inSync <= 1 || !errors.Is(err, vfs.ErrNoSpace) {
 		return cut, err
 	}
@@ -78,7 +85,8 @@ func (r renewing) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut fu
 	return r.Dir.Renew(l, epoch, inSync)
 }
 
-// readings are those of other replicas, for old copies.
+// readChecks holds the running read checks. A read check verifies that every record of a partition can be read from
+// other replicas, before a local old copy is deleted.
 type readings struct {
 	kick chan struct{}
 	mu   sync.Mutex
@@ -86,14 +94,15 @@ type readings struct {
 }
 
 type reading struct {
-	progress Spare     // of runReadings
-	due      time.Time // likewise
+	progress Spare     // used only by runReadChecks
+	due      time.Time // due is the time of the next attempt. Only runReadChecks uses it.
 	asked    time.Time
 	isDone   bool
-	last     Spare // progress, for health
+	last     Spare // last is a copy of progress for health checks.
 }
 
-// haveOthersAll has a partition read from the other replicas, and is true once when that has ended. It never waits.
+// pollReadCheck reports whether every record of the partition has been read from the other replicas, and starts
+// that check if none is running. A finished check returns true only once. pollReadCheck never blocks.
 func (b *Broker) haveOthersAll(id kafka.TopicIDPartition) bool {
 	all := &b.readings
 	all.mu.Lock()
@@ -111,7 +120,8 @@ func (b *Broker) haveOthersAll(id kafka.TopicIDPartition) bool {
 	return r.isDone
 }
 
-// runReadings is the goroutine that reads, a little for each in turn.
+// runReadChecks reads partitions from other replicas so that old copies can be deleted, one step for each partition
+// in turn, until ctx ends.
 func (b *Broker) runReadings(ctx context.Context) {
 	b.workThrough(ctx, b.readings.kick, func() (worked, waiting bool) {
 		due, waiting := b.dueReadings()
@@ -122,7 +132,8 @@ func (b *Broker) runReadings(ctx context.Context) {
 	})
 }
 
-// dueReadings forgets those that the upkeep has stopped asking for.
+// dueReadChecks returns the read checks that can take a step now, and whether other checks are waiting. It drops
+// checks whose result has not been polled for a long time.
 func (b *Broker) dueReadings() (due []*reading, waiting bool) {
 	all, now := &b.readings, b.o.Env.Clock.Now()
 	all.mu.Lock()
@@ -141,7 +152,9 @@ func (b *Broker) dueReadings() (due []*reading, waiting bool) {
 func (b *Broker) advanceReading(ctx context.Context, r *reading) {
 	p := &r.progress
 	b.paceSpares(ctx, b.readForSpare(ctx, p))
-	if p.isRead() { // what was read may stand in the place of records that were given up a moment ago
+	// Wait for current metadata, because the batches just read may be gaps that replace records declared lost a
+	// moment ago.
+	if p.isRead() {
 		p.Err = b.Confirmer().AwaitCommitted(ctx)
 	}
 	b.readings.mu.Lock()
@@ -153,7 +166,8 @@ func (b *Broker) advanceReading(ctx context.Context, r *reading) {
 	r.last = *p
 }
 
-// FailedReadings are those whose last attempt has failed. Their old copies stay meanwhile.
+// FailedReadChecks returns the partitions whose last read from the other replicas failed. Their set-aside logs are
+// kept until the read succeeds.
 func (b *Broker) FailedReadings() (list []Spare) {
 	all := &b.readings
 	all.mu.Lock()
@@ -166,7 +180,7 @@ func (b *Broker) FailedReadings() (list []Spare) {
 	return list
 }
 
-// KeptForGood are the directories of the old copies that only an operator removes.
+// PermanentOldCopies returns the directories of the set-aside logs that only an operator may remove.
 func (b *Broker) KeptForGood() (dirs []string) {
 	for _, c := range b.OldCopies() {
 		if b.isKeptForGood(c.ID, c.Renewed) {

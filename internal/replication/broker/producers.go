@@ -8,41 +8,46 @@ import (
 )
 
 const (
-	// ProducersKeptFor is how long a silent producer is remembered, however short memory is: its retry would be stored twice.
-	// Clients give a batch up after two to five minutes by default.
+	// ProducersKeptFor is the minimum time for which an idle producer's state is kept, even under memory pressure.
+	// Without the state, a retry would be stored twice. By default, clients stop retrying a batch after two to five
+	// minutes.
 	ProducersKeptFor = 15 * time.Minute
-	// shedFirst is the silence of the producers that go first. Each further round takes half of it.
+	// shedFirstIdle is the idle time after which producers are evicted in the first round. Each further round
+	// halves that time.
 	shedFirst = 64 * ProducersKeptFor
 	shedEvery = 5 * time.Second
 )
 
-// ProducerMemory is what the partitions of a broker remember of producers, in bytes.
+// ProducerMemory describes the memory, in bytes, that producer state uses in all partitions of a broker.
 type ProducerMemory struct {
 	Bytes, Max int64
-	// Forgotten counts, since the start, each producer that a partition has forgotten to make room.
+	// Forgotten counts the producer states that were evicted to free memory since the broker started. A producer
+	// counts once per partition.
 	Forgotten int64
 }
 
-// IsHigh reports whether an operator should know.
+// IsHigh reports whether producer state uses more than half of its limit, which warrants a warning to the operator.
 func (m ProducerMemory) IsHigh() bool { return m.Bytes > m.Max/2 }
 
-// isShort reports whether silent producers are forgotten. That begins below the bound, so that no new producer waits while there are any.
+// shouldShed reports whether idle producers should be evicted. Eviction starts at three quarters of the limit, so
+// that new producers need not wait while idle producers remain.
 func (m ProducerMemory) isShort() bool { return m.Bytes > m.Max/4*3 }
 
-// IsFull reports whether new producers have to wait.
+// IsFull reports whether producer state exceeds its limit, so that new producers have to wait.
 func (m ProducerMemory) IsFull() bool { return m.Bytes > m.Max }
 
-// ProducerMemory is that of the moment.
+// ProducerMemory returns the current memory use of producer state.
 func (b *Broker) ProducerMemory() ProducerMemory {
 	return ProducerMemory{Bytes: b.o.Dir.Stats().ProducerBytes.Load(), Max: b.Settings().ProducerBytesMax, Forgotten: b.shed.Load()}
 }
 
-// shedProducers forgets producers while memory is short, those that have been silent for longest first.
+// shedProducers evicts the state of idle producers until enough memory is free, starting with the producers that
+// have been idle longest.
 func (b *Broker) shedProducers(ctx context.Context) {
 	for silence := shedFirst; silence >= ProducersKeptFor && b.ProducerMemory().isShort(); silence /= 2 {
 		now, err := b.Confirmer().Now()
 		if err != nil {
-			return // nobody knows who is silent; health says why
+			return // Idle times are unknown without a trusted clock. The health check reports the cause.
 		}
 		for p := range b.slowly(ctx) {
 			b.shed.Add(int64(p.ShedProducers(now - kafka.Timestamp(silence.Milliseconds()))))

@@ -11,39 +11,42 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// Proposals are the changes of ISRs that partitions led here want and the metadata does not show
-// yet. They decide what the controller is asked, and ask nobody. They have no lock.
+// Proposals holds the ISR shrinks and expansions that leaders on this broker have requested and that the metadata
+// does not show yet. Its methods decide what to send to the controller, but perform no I/O. The caller provides the
+// locking.
 type Proposals map[kafka.TopicIDPartition]*Proposal
 
-// Proposal is one change. It stays until the metadata has moved on, or it was refused for certain.
-// Of one that was sent and not answered nobody knows what became of it: it is sent again, and a
-// refusal proves nothing then.
+// Proposal is one requested ISR change. It stays pending until the partition's metadata advances or the controller
+// definitely rejects it. If a request gets no reply, the proposal is sent again. A later rejection then proves
+// nothing, because the first request may have been applied.
 type Proposal struct {
 	Of     *partition.Partition
 	Change isr.Proposal
 	epoch  kafka.LeaderEpoch
-	doubt  bool // an attempt may have been carried out, or may yet be
-	done   bool // answered: the metadata will show it
+	doubt  bool // maybeApplied is true if an unanswered request may have been applied, or may still be.
+	done   bool // done is true if the controller has replied and the metadata will show the outcome.
 }
 
-// Add takes a change that a partition wants, which leads in an epoch, instead of an earlier one.
+// Add records an ISR change that a partition requests as the leader in the given epoch. The change replaces the
+// partition's pending proposal, unless that proposal has a newer partition epoch.
 func (s Proposals) Add(p *partition.Partition, epoch kafka.LeaderEpoch, change isr.Proposal) {
 	if old := s[p.ID()]; old == nil || old.Change.PartitionEpoch <= change.PartitionEpoch {
 		s[p.ID()] = &Proposal{Of: p, Change: change, epoch: epoch}
 	}
 }
 
-// Settle drops a change that the metadata has overtaken. What it says is the outcome.
+// Settle drops a partition's proposal once the metadata has a newer partition epoch or leader epoch. The ISR in
+// that metadata is the outcome.
 func (s Proposals) Settle(id kafka.TopicIDPartition, state meta.Partition) {
 	if x := s[id]; x != nil && (x.Change.PartitionEpoch < state.PartitionEpoch || x.epoch < state.LeaderEpoch) {
 		delete(s, id)
 	}
 }
 
-// proposalsAtOnce is how many changes one command has.
+// maxProposalsPerCommand is the maximum number of ISR changes in one AlterISR command.
 const proposalsAtOnce = 1000
 
-// Next lists what the controller is to be asked now, in the order of ids.
+// Next returns the proposals to send to the controller in the next command, sorted by partition id.
 func (s Proposals) Next() (list []*Proposal) {
 	for _, x := range s {
 		if !x.done {
@@ -54,7 +57,7 @@ func (s Proposals) Next() (list []*Proposal) {
 	return list[:min(len(list), proposalsAtOnce)]
 }
 
-// Command asks for the changes of a list.
+// AlterISRCommand builds the controller command that requests the listed ISR changes.
 func Command(self kafka.BrokerID, epoch kafka.BrokerEpoch, list []*Proposal) controller.AlterISR {
 	c := controller.AlterISR{Broker: self, Epoch: epoch}
 	for _, x := range list {
@@ -69,8 +72,8 @@ func Command(self kafka.BrokerID, epoch kafka.BrokerEpoch, list []*Proposal) con
 	return c
 }
 
-// Failed notes that nobody knows what became of the list, unless the command was refused as a
-// whole.
+// NoteFailed records that the command with the listed proposals failed. Their outcome is then unknown, unless the
+// controller rejected the command as a whole.
 func (s Proposals) Failed(list []*Proposal, err error) {
 	var refusal *controller.Error
 	if errors.As(err, &refusal) {
@@ -81,9 +84,9 @@ func (s Proposals) Failed(list []*Proposal, err error) {
 	}
 }
 
-// Answered takes the answer to one change. What was done counts when the metadata that the
-// answer names is applied here, never before. refused: the partition is to be told, by
-// Proposal.Refuse. again: the change is to be sent again.
+// HandleResult processes the controller's result for one proposal. An accepted change takes effect only when this
+// broker applies the metadata that contains it. If `refused` is true, the caller must notify the partition with
+// Proposal.Refuse. If `again` is true, the proposal must be sent again.
 func (s Proposals) Answered(x *Proposal, r controller.ISRResult) (refused, again bool) {
 	current := s[x.Of.ID()] == x
 	refused = r.Refused() && !x.doubt
@@ -91,14 +94,14 @@ func (s Proposals) Answered(x *Proposal, r controller.ISRResult) (refused, again
 	case refused && current:
 		delete(s, x.Of.ID())
 	case r.Code == kafka.ErrInvalidRequest, r.Code == kafka.ErrNotController:
-		again = current // the controller is behind, or an earlier attempt may be on its way
-	default: // the partition epoch has moved on, or does now
+		again = current // Retry, because the controller is behind or an earlier request may still be in flight.
+	default: // The partition epoch has already advanced, or advances with this change.
 		x.done = true
 	}
 	return refused, again
 }
 
-// Refuse tells the partition that it does not get what it wants.
+// Refuse notifies the partition that the controller has rejected its ISR change.
 func (x *Proposal) Refuse() {
 	x.Of.ISRAnswered(isr.Answer{LeaderEpoch: x.Change.LeaderEpoch, Number: x.Change.Number, Refused: true})
 }

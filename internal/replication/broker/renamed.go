@@ -7,18 +7,21 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// Deleting a topic renames it, and so does undeleting. Its logs stay open, in directories that keep their names.
+// nameOf returns the name that a topic's partitions carry. Deleting or undeleting a topic renames it, while its
+// logs stay open and their directories keep their names.
 
 func nameOf(t *meta.Topic) partition.Name { return partition.Name{Topic: t.Name, Plain: t.PlainName()} }
 
-// ServedByID is ByID for clients: it does not find a deleted topic.
+// ServedByID is like ByID, but for client requests: it does not find a topic that is deleted and kept for an
+// undelete.
 func (b *Broker) ServedByID(id kafka.TopicID, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
-	ahead := b.renamed.Load() // before the table, which has every rename once this is nil
+	ahead := b.renamed.Load() // Load b.renamed before the table. Once b.renamed is nil, the table contains every rename.
 	return pick(served(b.table.Load().topic(id), ahead), index, kafka.ErrUnknownTopicID)
 }
 
-// served is t, or nil if it is deleted, or has another name in metadata that the table has not caught up with. A name may
-// be given again before the work here is done, and what is acknowledged under it then must not go to the old topic.
+// servedTopic returns t, or nil if t is deleted or has another name in `ahead`, the metadata that the partition
+// table does not reflect yet. A topic name can be reused before this broker has reconciled the change, and records
+// produced under that name must not go to the old topic.
 func served(t *topic, ahead *meta.Image) *topic {
 	if t == nil || t.deleted {
 		return nil
@@ -31,7 +34,7 @@ func served(t *topic, ahead *meta.Image) *topic {
 	return t
 }
 
-// isRenaming reports whether an entry of the metadata log gives a topic another name.
+// isRenaming reports whether a metadata delta renames any topic.
 func isRenaming(delta meta.Delta) bool {
 	for _, id := range delta.TopicIDs() {
 		if was, is := delta.From().TopicByID(id), delta.To().TopicByID(id); was != nil && is != nil && was.Name != is.Name {
@@ -41,7 +44,7 @@ func isRenaming(delta meta.Delta) bool {
 	return false
 }
 
-// rename gives topics the names that the metadata says. The table is not published yet.
+// rename updates the names of the given topics to those in the metadata image. The table must not be published yet.
 func (t *table) rename(image *meta.Image, ids []kafka.TopicID) {
 	for _, id := range ids {
 		old, meant := t.topic(id), image.TopicByID(id)

@@ -17,7 +17,7 @@ import (
 type (
 	// ScrubAge describes how long corruption in a closed segment may have gone undetected.
 	ScrubAge = repair.ScrubAge
-	// Unmended is a range of corrupt records that is not repaired yet.
+	// UnrepairedRange is a range of corrupt records that is not repaired yet.
 	Unmended = repair.Unmended
 	// Decision is an operator's decision to continue a partition without its lost records.
 	Decision = repair.Decision
@@ -36,7 +36,7 @@ func (b *Broker) Corrupt() map[string]error { return b.repairer.Corrupt() }
 // Suspect returns the segments that were corrupt before the last restart and have not been verified again yet.
 func (b *Broker) Suspect() []datadir.ScrubSpot { return b.repairer.Suspect() }
 
-// Unmended returns the corrupt ranges that are not repaired yet, in the order of partition and offset.
+// Unrepaired returns the corrupt ranges that are not repaired yet, in the order of partition and offset.
 func (b *Broker) Unmended() []Unmended { return b.repairer.Unmended() }
 
 // Scrubbed returns the number of bytes that the scrub has verified since the broker started.

@@ -9,24 +9,28 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// Standing is what a broker knows that the metadata does not say.
+// LocalState holds the facts that affect a replica's role and that only this broker knows, because they are not in
+// the metadata.
 type Standing struct {
 	Self kafka.BrokerID
-	// Isolated: nothing was heard of the controller for a session, and others may lead by now.
+	// Isolated is true if this broker has not heard from the controller for a session timeout, so other brokers may
+	// have taken over its leaderships.
 	Isolated bool
-	// Lost: the replica has lost records, and the controller may not have known when it chose.
+	// Lost is true if the replica has lost records and the controller may have chosen the leader without knowing of
+	// the loss.
 	Lost bool
 }
 
-// Fetching is told which partitions follow whom. Neither method waits.
+// FetchControl starts and stops the replica fetching of follower partitions. Neither method blocks.
 type Fetching interface {
-	// Follow begins to fetch, or looks again after the partition was told to follow.
+	// Follow starts fetching the partition from the leader. If the partition is already being fetched, Follow picks
+	// up its new follower state.
 	Follow(p *partition.Partition, leader kafka.BrokerID)
-	// Forget ends it.
+	// Forget stops fetching the partition.
 	Forget(p *partition.Partition)
 }
 
-// Assume gives a partition the role that the metadata says.
+// ApplyRole makes a partition a leader, a follower or neither, according to the metadata.
 func (s Standing) Assume(p *partition.Partition, state meta.Partition, image *meta.Image, fetching Fetching) {
 	if len(state.ISR) == len(state.Replicas) {
 		p.Tail().AllInSync()
@@ -47,12 +51,13 @@ func (s Standing) Assume(p *partition.Partition, state meta.Partition, image *me
 	}
 }
 
-// Leadership is how the metadata has a partition led.
+// Leadership builds the parameters with which a partition becomes leader from the partition's metadata.
 func Leadership(state meta.Partition, image *meta.Image) partition.Leadership {
 	t := partition.Leadership{Epoch: state.LeaderEpoch, PartitionEpoch: state.PartitionEpoch, Replicas: state.Replicas,
 		ISR: state.ISR, ELR: state.ELR, Candidates: candidates(image, state), MinISR: state.MinISR, Demotion: demotion(image, state)}
 	t.Forced = state.Forced.LostAt()
-	if !state.IsReassigning() { // a move ends only when its target is in sync
+	// Ignore broken peer links during a reassignment, which completes only when all target replicas are in sync.
+	if !state.IsReassigning() {
 		t.Unreached = image.BrokenLinks().Unreached(state.Leader, state.Replicas)
 	}
 	if topic := image.TopicByID(state.TopicID); topic != nil {
@@ -65,7 +70,9 @@ func Leadership(state meta.Partition, image *meta.Image) partition.Leadership {
 	return t
 }
 
-// isPaced is false below min ISR: writes wait for this copy.
+// isThrottled reports whether the reassignment throttle applies to this broker's replica, which is being added and
+// is not in sync yet. There is no throttle while the ISR is below min.insync.replicas, because writes then wait for
+// this replica.
 func isPaced(state meta.Partition, self kafka.BrokerID) bool {
 	return state.Move != meta.NoMove && slices.Contains(state.Adding, self) && !state.InSync(self) && len(state.ISR) >= state.MinISR
 }
@@ -74,8 +81,9 @@ func isElectable(state meta.Partition, self kafka.BrokerID) bool {
 	return state.InSync(self) || slices.Contains(state.ELR, self)
 }
 
-// surrender is what the last forced recovery lets a replica cut off. Who is in the ISR or
-// the ELR has matched since, and gives up nothing: a log without a record could not tell.
+// allowedTruncation returns how far the last forced recovery allows this replica to truncate committed records. A
+// replica in the ISR or ELR has matched a leader's log since that recovery and may truncate none. The metadata has
+// to decide this, because an empty log does not show whether it has matched.
 func surrender(state meta.Partition, self kafka.BrokerID) isr.Surrender {
 	if state.Forced == nil || isElectable(state, self) {
 		return isr.Surrender{}
@@ -83,8 +91,9 @@ func surrender(state meta.Partition, self kafka.BrokerID) isr.Surrender {
 	return isr.Surrender{Epoch: state.Forced.LeaderEpoch, Cut: state.Forced.Cut}
 }
 
-// candidates are the replicas that may be in the ISR. A leader that leaves is one as long as
-// it leads: where it alone is in sync, it has to take others in before it can go.
+// candidates returns the replicas that are allowed in the ISR: those on live brokers, and the leader unless it is
+// fenced. A leader in controlled shutdown is included because, as the only in-sync replica, it must expand the ISR
+// before it can hand over.
 func candidates(image *meta.Image, state meta.Partition) []isr.Candidate {
 	list := make([]isr.Candidate, 0, len(state.Replicas))
 	for _, id := range state.Replicas {

@@ -16,64 +16,73 @@ import (
 	"holdfast/internal/replication/repair"
 )
 
-// A replica that is removed without a new copy in its place may be the only good one: nobody knows of rot before it is read. It
-// stays here as a spare until this broker has read every record from the replicas that remain, as a new copy would have. Its
-// directory keeps its place meanwhile, so a spare that is assigned here again repairs the others.
+// A replica that is removed without a replacement may be the only intact one, because corruption is found only when
+// records are read. The broker therefore retains the replica until it has read every record from the remaining
+// replicas, as a new replica would have done. The directory stays in place, so that the replica can repair the
+// others if it is assigned to this broker again.
 
-// spareRetry is the pause of a spare whose reading has failed.
+// retainedRetry is the delay before a failed read from the other replicas is retried.
 const spareRetry = 5 * time.Second
 
 var errNoLeaderTells = errors.New("no leader tells what the partition holds")
 
-// Spare is a removed replica that is kept.
+// RetainedReplica describes a replica that was removed from this broker, and whose files are kept until every
+// record has been read from the remaining replicas.
 type Spare struct {
 	ID    kafka.TopicIDPartition
 	Since time.Time
-	// Next is the first offset that no other replica has sent, and End where the partition ended; NoOffset: not known yet.
+	// Next is the first offset that has not been read from another replica yet, and End is the offset at which
+	// reading stops. Both are NoOffset until the leader has reported its offsets.
 	Next, End kafka.Offset
-	Err       error // why the last attempt has failed
+	Err       error // error of the last attempt, or nil
 }
 
-// IsNeeded reports whether another replica has answered that it cannot read its copy, and none has sent one.
+// IsNeeded reports whether the retained replica may hold the only intact copy of a record: another replica has
+// failed to read the record, and no replica has sent it.
 func (s Spare) IsNeeded() bool { return errors.Is(s.Err, kafka.ErrKafkaStorageError) }
 
 func (s Spare) isRead() bool { return s.End != kafka.NoOffset && s.Next >= s.End }
 
-// fate is what becomes of a spare's directory.
+// disposition says what happens to the directory of a retained replica.
 type fate int
 
 const (
 	stays fate = iota
 	isDeleted
-	isSetAside // the others have gone on without records, so reading them proves nothing
+	// setDirAside keeps the directory under another name. The partition has continued without some records, so
+	// reading the other replicas proves nothing.
+	isSetAside
 )
 
-// spare is changed under Broker.mu; Spare by runSpares alone.
+// retainedState is the broker's state for one retained replica. Broker.mu guards changes, and only runRetained
+// advances the embedded RetainedReplica.
 type spare struct {
 	Spare
 	dir     string
-	removed kafka.Offset // of the metadata that says so
-	// incident and epoch were the newest ones before that.
+	removed kafka.Offset // metadata offset of the removal
+	// incident and epoch are the newest loss ledger entry and the leader epoch before the replica was removed.
 	incident int64
 	epoch    kafka.LeaderEpoch
-	ownEnd   kafka.Offset // of its log, if that is open
+	ownEnd   kafka.Offset // local log end offset, if the log is open
 	due      time.Time
 	fate     fate
-	// isUnreadable: its log did not open, so that it would repair nobody.
+	// isUnreadable is true if the local log failed to open, so it cannot be used to repair other replicas.
 	isUnreadable bool
 }
 
-// isOutlived reports whether the partition may have lost records since the removal.
+// hasLaterLoss reports whether the partition may have lost records since this replica was removed.
 func (s *spare) isOutlived(image *meta.Image, state meta.Partition) bool {
 	isLater := func(x *meta.Incident) bool { return x.Number > s.incident && x.Cause < meta.MirrorSkipped }
 	return state.Forced != nil && state.Forced.LeaderEpoch > s.epoch || hasLoss(image, s.ID, isLater)
 }
 
-// hasLoss reports whether one of some incidents may concern a partition.
+// hasLoss reports whether the loss ledger has an entry that satisfies the predicate `counts` and may concern the
+// partition.
 func hasLoss(image *meta.Image, id kafka.TopicIDPartition, counts func(*meta.Incident) bool) bool {
 	topic := image.TopicByID(id.TopicID)
 	isOurs := func(r meta.Range) bool {
-		other := image.TopicByName(r.Topic) // nil: it was renamed, as this one may have been
+		// The result is nil if the topic in the ledger entry has been renamed, in which case it may be this topic.
+		other := image.TopicByName(r.Topic)
 		return (other == nil || other == topic) && (r.Partition == id.Partition || r.Partition == meta.EveryPartition)
 	}
 	return slices.ContainsFunc(image.Losses(), func(x *meta.Incident) bool {
@@ -82,12 +91,14 @@ func hasLoss(image *meta.Image, id kafka.TopicIDPartition, counts func(*meta.Inc
 	})
 }
 
-// isReplaced reports whether a change has ended a new copy, which has read every record; see joining.go.
+// isReplaced reports whether a metadata change completed a reassignment that added a replica. The added replica has
+// read every record; see joining.go.
 func isReplaced(before, after meta.Partition) bool {
 	return !after.IsReassigning() && slices.ContainsFunc(before.Adding, after.InSync)
 }
 
-// noteRemovedLocked takes a change that has removed the replica here.
+// noteRemovedLocked records that a metadata change has removed this broker's replica of a partition. The replica's
+// files are retained unless a new replica has replaced it.
 func (b *Broker) noteRemovedLocked(id kafka.TopicIDPartition, from, image *meta.Image) {
 	before, _ := from.Partition(id)
 	after, _ := image.Partition(id)
@@ -101,8 +112,12 @@ func (b *Broker) noteRemovedLocked(id kafka.TopicIDPartition, from, image *meta.
 	}
 }
 
-// setAsideIfOutlived is for a stray in place. Nobody knows when its replica was removed, so all records that were ever given up
-// count: assigned here again, it would serve them. After a forced recovery it would cut its tail and keep that, as any replica does.
+// setAsideAfterLoss schedules a stray partition directory to be set aside if records of the partition were ever
+// declared lost. If the replica were assigned here again, it would otherwise serve those records. Every such loss
+// counts, because the time of the replica's removal is unknown.
+//
+// Forced recoveries do not count. After one, the replica would truncate its log and save the truncated records,
+// like any other replica.
 func (b *Broker) setAsideIfOutlived(id kafka.TopicIDPartition, image *meta.Image) {
 	if !hasGivenUp(image, id) {
 		return
@@ -114,17 +129,18 @@ func (b *Broker) setAsideIfOutlived(id kafka.TopicIDPartition, image *meta.Image
 	b.noteSpare(s, s.Spare, isSetAside)
 }
 
-// unpark returns the open log of a spare that is assigned here again; nil: there is none.
+// unpark returns the still open partition of a retained replica that is assigned to this broker again, or nil if
+// there is none.
 func (b *Broker) unpark(id kafka.TopicIDPartition, t *meta.Topic) *partition.Partition {
 	p := b.parked[id]
 	if p != nil {
 		delete(b.parked, id)
-		p.SetName(nameOf(t)) // it may have been undeleted under another one
+		p.SetName(nameOf(t)) // The topic may have been undeleted under another name.
 	}
 	return p
 }
 
-// Spares lists them in order.
+// RetainedReplicas returns the removed replicas whose files this broker still keeps, sorted by partition id.
 func (b *Broker) Spares() (list []Spare) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -135,7 +151,8 @@ func (b *Broker) Spares() (list []Spare) {
 	return list
 }
 
-// Kept lists the partitions without a replica here whose files are in place, and might repair the others.
+// KeptInPlace returns the partitions that have no replica on this broker, but whose files are still in place and
+// could repair the other replicas.
 func (b *Broker) Kept() []kafka.TopicIDPartition {
 	ids := slices.Clone(b.strays.Load().inPlace)
 	b.mu.Lock()
@@ -149,7 +166,8 @@ func (b *Broker) Kept() []kafka.TopicIDPartition {
 	return ids
 }
 
-// runSpares is the goroutine that reads for the spares, a little for each in turn.
+// runRetained reads the partitions of retained replicas from the remaining replicas, one step for each partition in
+// turn, until ctx ends.
 func (b *Broker) runSpares(ctx context.Context) {
 	b.workThrough(ctx, b.spareKick, func() (worked, waiting bool) {
 		due, others := b.dueSpares()
@@ -160,7 +178,8 @@ func (b *Broker) runSpares(ctx context.Context) {
 	})
 }
 
-// dueSpares leaves out those whose removal is not reconciled yet.
+// dueRetained returns the retained replicas that can take a read step now, and the number of the others. A replica
+// is not due until its removal has been reconciled.
 func (b *Broker) dueSpares() (due []*spare, waiting int) {
 	now := b.o.Env.Clock.Now()
 	b.mu.Lock()
@@ -173,7 +192,8 @@ func (b *Broker) dueSpares() (due []*spare, waiting int) {
 	return due, len(b.mu.spares) - len(due)
 }
 
-// paceSpares keeps to the rate of moves, which may be raised meanwhile, unless the disk is full and waits for the space.
+// throttleReads sleeps long enough for `read` bytes to stay within the reassignment rate, which may be raised
+// during the sleep. There is no throttling while the disk is full and the space is needed.
 func (b *Broker) paceSpares(ctx context.Context, read int) {
 	for owed := int64(read); owed > 0 && !b.o.Dir.Full() && ctx.Err() == nil; {
 		rate := b.Settings().Growth.MoveRate
@@ -183,7 +203,8 @@ func (b *Broker) paceSpares(ctx context.Context, read int) {
 	}
 }
 
-// advanceSpare takes one step, and returns how many bytes it has read.
+// advanceRetained reads the next records of a retained replica from the other replicas, and decides whether its
+// directory stays. It returns the number of bytes read.
 func (b *Broker) advanceSpare(ctx context.Context, s *spare) (read int) {
 	progress := s.Spare
 	fate := b.fateOf(s, stays)
@@ -192,12 +213,14 @@ func (b *Broker) advanceSpare(ctx context.Context, s *spare) (read int) {
 		progress.End = min(progress.End, s.ownEnd)
 	}
 	if fate == stays && progress.isRead() {
-		// What was read may stand in the place of records that were given up a moment ago.
+		// Wait for current metadata, because the batches just read may be gaps that replace records declared lost a
+		// moment ago.
 		if progress.Err = b.Confirmer().AwaitCommitted(ctx); progress.Err == nil {
 			fate = b.fateOf(s, isDeleted)
 		}
 	}
-	if fate == isSetAside { // the log may have records that are only in the journal
+	// Checkpoint before the directory is set aside, because some of its records may exist only in the journal.
+	if fate == isSetAside {
 		if progress.Err = b.o.Dir.Checkpoint(ctx); progress.Err != nil {
 			fate = stays
 		}
@@ -206,7 +229,9 @@ func (b *Broker) advanceSpare(ctx context.Context, s *spare) (read int) {
 	return read
 }
 
-// fateOf is what the metadata has decided, if anything. dropAll keeps a replica that is assigned here again.
+// dispositionOf returns the disposition that the metadata dictates for a retained replica, or `otherwise` if the
+// metadata dictates none. A replica that is assigned here again gets deleteDir, which only ends the retention:
+// dropAll keeps its files.
 func (b *Broker) fateOf(s *spare, otherwise fate) fate {
 	switch image, state, exists := b.stateOf(s.ID); {
 	case !exists || state.HasReplica(b.o.Self):
@@ -224,7 +249,8 @@ func (b *Broker) noteSpare(s *spare, progress Spare, fate fate) {
 	if s.Err != nil {
 		s.due = b.o.Env.Clock.Now().Add(spareRetry)
 	}
-	if fate != stays && b.mu.spares[s.ID] == s { // otherwise it was removed once more
+	// A different entry in the map means that the replica has been removed a second time.
+	if fate != stays && b.mu.spares[s.ID] == s {
 		b.mu.dropped[s.ID] = s.dir
 		b.onceMoreLocked()
 		b.poke()
@@ -242,7 +268,8 @@ func (b *Broker) readForSpare(ctx context.Context, s *Spare) (read int) {
 	return read
 }
 
-// askLeaderForSpare finds what is left to read: retention and trims move the start, and the end may have been cut.
+// refreshReadRange updates the range that is left to read from the leader's offsets. Retention and DeleteRecords
+// may have raised the log start offset, and truncation may have lowered the end.
 func (b *Broker) askLeaderForSpare(ctx context.Context, s *Spare, leader kafka.BrokerID) {
 	switch held, isTold := b.logOf(ctx, leader, s.ID); {
 	case !isTold:
@@ -256,7 +283,8 @@ func (b *Broker) askLeaderForSpare(ctx context.Context, s *Spare, leader kafka.B
 	}
 }
 
-// logOf asks what another replica holds.
+// replicaOffsets requests the offset range of another broker's replica. The second result is false if that broker
+// did not reply.
 func (b *Broker) logOf(ctx context.Context, replica kafka.BrokerID, id kafka.TopicIDPartition) (held controller.StartedLog, isTold bool) {
 	if b.o.Logs == nil {
 		return held, false
@@ -269,7 +297,8 @@ func (b *Broker) logOf(ctx context.Context, replica kafka.BrokerID, id kafka.Top
 	return held, false
 }
 
-// readOthers asks one replica after the other for the next records.
+// readOthers requests the records at s.Next from each live replica in turn, until a replica sends valid batches. It
+// advances s.Next and returns the number of bytes read.
 func (b *Broker) readOthers(ctx context.Context, s *Spare) (read int, err error) {
 	var failed []error
 	for _, from := range b.repairer.Donors(s.ID) {

@@ -11,24 +11,25 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// statePause is the time between two attempts to state.
+// defaultsRetry is the delay between two attempts to report this broker's topic defaults to the controller.
 const statePause = 250 * time.Millisecond
 
-// stater tells the controller what this broker's file says of the policy of topics. Until the metadata
-// shows it, the broker deletes nothing.
+// defaultsReporter sends the controller the topic policy defaults, such as retention, from this broker's
+// configuration file. The broker deletes nothing until the metadata shows those defaults.
 type stater struct {
 	o     *Options
-	image atomic.Pointer[meta.Image] // the newest that has changed a setting
+	image atomic.Pointer[meta.Image] // newest image that changed a setting
 	kick  chan struct{}
 }
 
-// look has the stater go by another image. It never waits.
+// setImage passes a new metadata image to the reporter and wakes it. setImage never blocks.
 func (s *stater) look(image *meta.Image) {
 	s.image.Store(image)
 	clock.Signal(s.kick)
 }
 
-// state makes one attempt, if the image asks for one, and reports whether another is needed.
+// report sends the topic defaults to the controller once, if the image shows that a report is due. It returns true
+// if another attempt is needed.
 func (s *stater) state(ctx context.Context, image *meta.Image) (again bool) {
 	if s.o.Controller == nil || !policy.Due(s.o.Config, s.o.Self, image) {
 		return false
@@ -40,13 +41,14 @@ func (s *stater) state(ctx context.Context, image *meta.Image) (again bool) {
 	limited, cancel := clock.Within(ctx, s.o.Env.Clock, proposalTimeout)
 	defer cancel()
 	if _, err := s.o.Controller.Submit(limited, command); err != nil {
-		s.o.Log.Debug("cannot tell the controller the defaults of this broker; trying again", "error", err) // health says so
+		// The debug level is enough, because the health check reports unsent defaults.
+		s.o.Log.Debug("cannot tell the controller the defaults of this broker; trying again", "error", err)
 		return true
 	}
 	return false
 }
 
-// run states whenever it is due, until ctx ends.
+// run reports the topic defaults whenever a report is due, until ctx ends.
 func (s *stater) run(ctx context.Context) {
 	for {
 		select {

@@ -11,28 +11,31 @@ import (
 	"holdfast/internal/storage/datadir"
 )
 
-// Strays are directories of partitions that the metadata does not have here, or that were set aside. Nothing says that they may
-// go, so they stay, and somebody has to look.
+// A stray is a partition directory that the metadata does not assign to this broker, or that was set aside. Nothing
+// proves that a stray is safe to delete, so the broker keeps it for an operator to inspect.
 
-// straysEvery is how often they are counted again while there are some: an operator deletes them, or assigns them here.
+// strayScanInterval is how often the data directory is rescanned while stray directories exist. An operator may
+// delete them or assign their partitions to this broker.
 const straysEvery = 5 * time.Second
 
-// strays is what a look at the directory has found. It is immutable.
+// strayScan is the result of one scan of the data directory for stray partition directories. It is immutable.
 type strays struct {
 	at    time.Time
-	dirs  map[string]bool // all that were logged
+	dirs  map[string]bool // stray directories that were already logged
 	count int
-	// inPlace are those that would be opened if their partitions were assigned here.
+	// inPlace lists the stray directories that would be opened if their partitions were assigned to this broker.
 	inPlace []kafka.TopicIDPartition
-	// oldCopies are not in count: whether one is a stray changes with the metadata.
+	// oldCopies are the logs that were set aside for a rebuild. They are not included in count, because whether an
+	// old copy is a stray changes with the metadata.
 	oldCopies []datadir.OldCopy
-	// err is why the look has failed. The rest is from the one before, and there may be more.
+	// err is set if the scan failed. The other results then come from the previous scan and may be incomplete.
 	err error
 }
 
 var errNotListed = errors.New("the broker is starting, and has not listed its directories yet")
 
-// lookForStrays is of the goroutine that reconciles. It logs the new ones.
+// scanStrays scans the data directory for stray partition directories and logs the new ones. Only the reconciling
+// goroutine may call it.
 func (b *Broker) lookForStrays() {
 	b.mu.Lock()
 	image := b.mu.last
@@ -81,7 +84,8 @@ func (b *Broker) lookForStrays() {
 	b.strays.Store(found)
 }
 
-// lookForStraysAgain costs nothing while there are none.
+// rescanStrays repeats the scan for stray directories if a directory was just set aside. It also rescans
+// periodically while strays exist or the last scan failed, and otherwise does no I/O.
 func (b *Broker) lookForStraysAgain() {
 	last := b.strays.Load()
 	mayHaveSome := last.count+len(last.oldCopies) > 0 || last.err != nil
@@ -92,7 +96,8 @@ func (b *Broker) lookForStraysAgain() {
 
 func isOldMetadata(x datadir.Stray) bool { return x.Aside && x.Name.Topic == kafka.MetadataTopic }
 
-// placeOf finds the partition that has a directory's name, in the topic that has it; t may be nil.
+// partitionOfDir returns the partition of topic t that a directory is named after. The result `exists` is false if
+// the directory was set aside, if t is nil, or if t has no such partition.
 func placeOf(x datadir.Stray, t *meta.Topic) (id kafka.TopicIDPartition, exists bool) {
 	if x.Aside || t == nil || int(x.Name.Partition) >= len(t.Partitions) {
 		return id, false
@@ -123,7 +128,7 @@ func (b *Broker) logStray(x datadir.Stray, isInPlace bool) {
 	}
 }
 
-// Strays is how many there were at the last look.
+// Strays returns the number of stray partition directories at the last scan.
 func (b *Broker) Strays() int {
 	last := b.strays.Load()
 	count := last.count
@@ -135,5 +140,6 @@ func (b *Broker) Strays() int {
 	return count
 }
 
-// StraysErr says why Strays and Kept may be incomplete.
+// StraysErr returns the error of the last scan for stray directories. If it is not nil, Strays and KeptInPlace may
+// be incomplete.
 func (b *Broker) StraysErr() error { return b.strays.Load().err }

@@ -14,7 +14,9 @@ import (
 	"holdfast/internal/storage/datadir"
 )
 
-// BlindAfter is the blind spot that the replicas of a directory begin with.
+// InitialBlindSpot returns the isr.BlindSpot with which replicas start, given how the previous process ended. A
+// blind spot means that a replica cannot rule out having lost acknowledged records. There is none after a clean
+// shutdown with Run.Complete set.
 func BlindAfter(last datadir.Run) isr.BlindSpot {
 	switch {
 	case last.Complete:
@@ -27,10 +29,11 @@ func BlindAfter(last datadir.Run) isr.BlindSpot {
 	return isr.BlindStart(last.Stamp + kafka.Timestamp((walltime.KeepEvery + noteDelay).Milliseconds()))
 }
 
-// noteDelay is how late a slow disk may make the next note of a run.
+// lastRunWriteDelay is how much a slow disk is assumed to delay the periodic write of the last-run file.
 const noteDelay = 15 * time.Second
 
-// TailsReport is the command that puts tails into the loss ledger.
+// TailsReport builds the command that records tails in the loss ledger. A tail is a range of possibly acknowledged
+// records that a follower had and its leader lacks.
 func TailsReport(self kafka.BrokerID, epoch kafka.BrokerEpoch, tails []datadir.Tail) controller.ReportTails {
 	report := controller.ReportTails{Broker: self, Epoch: epoch}
 	for _, t := range tails {
@@ -39,13 +42,15 @@ func TailsReport(self kafka.BrokerID, epoch kafka.BrokerEpoch, tails []datadir.T
 	return report
 }
 
-// What was set aside within tailsEvery makes one entry of the ledger, up to tailsAtOnce partitions.
+// The log tails that followers set aside within one tailReportInterval form one entry of the loss ledger, with at
+// most maxTailsPerReport partitions.
 const (
 	tailsEvery  = time.Second
 	tailsAtOnce = 5000
 )
 
-// keepReportingTails tells the controller of the tails that were set aside here.
+// runTailReports periodically reports to the controller the truncated log tails that this broker has set aside,
+// until ctx ends.
 func (b *Broker) keepReportingTails(ctx context.Context) {
 	for b.pause(ctx, clock.ToNext(b.o.Env.Clock, tailsEvery)) {
 		if err := b.reportTails(ctx); err != nil && ctx.Err() == nil {
@@ -74,7 +79,8 @@ func (b *Broker) reportTails(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Health names them from the directory until the ledger here does.
+	// Wait until the local metadata has the ledger entry. Until then, health checks must still find the tails in
+	// the data directory.
 	for b.Applied() < reply.Offset {
 		if !b.pause(ctx, proposalPause) {
 			return ctx.Err()

@@ -13,39 +13,43 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// Readers asks where groups stand; *readers.Asker is the real one.
+// GroupQuerier fetches the committed offsets of consumer groups from their coordinators. *groupquery.Querier is the
+// implementation.
 type Readers interface {
-	// Positions asks each coordinator once, in the leader epoch that the image gives it. It returns within a bound.
+	// Positions returns the committed offsets for each query. It sends one request to each coordinator, with the
+	// coordinator's leader epoch from the image, and returns within a bounded time.
 	Positions(ctx context.Context, image *meta.Image, questions []unread.Question) [][]unread.Position
 }
 
-// crowdedEvery is how often retention looks while a topic may have to refuse producers.
+// lowDiskInterval is how often retention runs while a disk is so full that topics with retention.groups may have to
+// reject producers.
 const crowdedEvery = 10 * time.Second
 
-// currentLimit bounds the wait for the metadata that names the coordinators.
+// metadataWaitTimeout limits the wait for current metadata, which identifies the group coordinators.
 const currentLimit = 2 * time.Second
 
-// waiting is what retention knows of the topics that name groups.
+// groupRetentionState is the state that retention keeps for topics that set retention.groups.
 type waiting struct {
-	named atomic.Bool // some topic here has named groups since the start
+	named atomic.Bool // hasGroups is true if any topic on this broker has set retention.groups since the broker started.
 	last  atomic.Pointer[waitingPass]
-	trend unread.Trend // of the goroutine of upkeep
+	trend unread.Trend // used only by the upkeep goroutine
 }
 
-// waitingPass is the outcome of one pass.
+// groupRetentionPass is the result of one retention pass over the topics that set retention.groups.
 type waitingPass struct {
 	report unread.Report
-	led    []*partition.Partition // that name groups
+	led    []*partition.Partition // led lists the partitions that this broker leads and whose topics set retention.groups.
 }
 
-// Release is what the groups of one partition have answered.
+// Release says how far the consumer groups in retention.groups allow a partition's records to be deleted.
 type Release struct {
 	Released  permit.Released
 	Least     unread.Position
 	positions []unread.Position
 }
 
-// Releases asks the groups of the partitions that name any. Without an entry, a partition has released nothing.
+// Releases fetches the committed offsets of the groups in each partition's retention.groups, and returns how far
+// each partition may be deleted. For a partition without an entry, the groups have released nothing.
 func (b *Broker) Releases(ctx context.Context, list []*partition.Partition) (map[*partition.Partition]Release, error) {
 	now, err := b.Confirmer().Now()
 	if err != nil {
@@ -58,7 +62,8 @@ func (b *Broker) Releases(ctx context.Context, list []*partition.Partition) (map
 	return b.askReaders(ctx, confirmed, committed, list), nil
 }
 
-// askReaders comes after a confirmation, at which the metadata was committed so far.
+// queryReleases does the work of Releases after the caller has confirmed the settings with the controller. The
+// argument `committed` is the committed metadata offset at that confirmation.
 func (b *Broker) askReaders(ctx context.Context, confirmed permit.Confirmed, committed kafka.Offset,
 	list []*partition.Partition) map[*partition.Partition]Release {
 	var (
@@ -81,7 +86,9 @@ func (b *Broker) askReaders(ctx context.Context, confirmed permit.Confirmed, com
 	return releases
 }
 
-// positions asks nobody by older metadata: a deposed coordinator says 1,000, while its successor has stored a seek to 0.
+// committedOffsets fetches the groups' offsets after the local metadata has reached the offset `committed`, so that
+// a deposed coordinator is never queried. A deposed coordinator could return offset 1,000 after its successor has
+// stored a reset to 0.
 func (b *Broker) positions(ctx context.Context, committed kafka.Offset, questions []unread.Question) [][]unread.Position {
 	bounded, cancel := clock.Within(ctx, b.o.Env.Clock, currentLimit)
 	defer cancel()
@@ -94,7 +101,8 @@ func (b *Broker) positions(ctx context.Context, committed kafka.Offset, question
 	return b.o.Readers.Positions(ctx, image, questions)
 }
 
-// heed ends a pass: it tells each partition what its groups have released, and keeps the sum for health.
+// recordGroupHolds ends a retention pass. It passes each partition the offset that its consumer groups have
+// released, and stores a summary for health checks.
 func (b *Broker) heed(ctx context.Context, at kafka.Timestamp, releases map[*partition.Partition]Release) {
 	var tally unread.Tally
 	pass := &waitingPass{}
@@ -116,7 +124,7 @@ func (b *Broker) heed(ctx context.Context, at kafka.Timestamp, releases map[*par
 	b.waiting.last.Store(pass)
 }
 
-// Unread is what the last pass of retention has found of the topics that name groups.
+// GroupRetentionReport returns the last retention pass's summary of the topics that set retention.groups.
 func (b *Broker) Unread() unread.Report {
 	if pass := b.waiting.last.Load(); pass != nil {
 		return pass.report
@@ -124,7 +132,8 @@ func (b *Broker) Unread() unread.Report {
 	return unread.Report{}
 }
 
-// Refusing counts the partitions that refuse producers now, by their topic and the words for their group.
+// RefusingPartitions counts the partitions that currently reject producers because unread records fill the disk.
+// The counts are keyed by topic and by a description of the lagging group.
 func (b *Broker) Refusing() map[unread.Name]int {
 	pass := b.waiting.last.Load()
 	if pass == nil || b.Fills.AreRoomy() {
@@ -139,7 +148,8 @@ func (b *Broker) Refusing() map[unread.Name]int {
 	return counts
 }
 
-// awaitUpkeep waits for the next pass, which comes early while a disk is crowded. It is false when ctx has ended.
+// awaitUpkeep waits for the next retention pass, and returns false if ctx has ended. The wait ends early if a disk
+// is nearly full and some topic has set retention.groups.
 func (b *Broker) awaitUpkeep(ctx context.Context, wait time.Duration) bool {
 	for ; wait > 0; wait -= crowdedEvery {
 		if !b.pause(ctx, min(wait, crowdedEvery)) {

@@ -8,17 +8,22 @@ import (
 	"holdfast/internal/storage/datadir"
 )
 
-// witnesses decides, while a start catches up with the metadata, which of the replicas that were replaced meanwhile may be deleted.
-// One that is never compared with a leader may be the only one with some record: the others may run on backups. So it goes only if
-// a witness has its records, which is a process that was in the ISR with it and still is.
+// replacedReplicas decides, while a starting broker catches up with the metadata, whether replicas that were
+// reassigned away during its downtime may be deleted. Such a replica is never compared with a leader, and may hold
+// the only copy of some records if the other brokers were restored from backups.
+//
+// After an unclean shutdown, the replica is therefore deleted only if some broker process was in the ISR together
+// with it and still is. Otherwise its directory is set aside.
 type witnesses struct {
 	self kafka.BrokerID
-	// complete: the last process here stopped in order, which is in the metadata of all who went on.
+	// complete is true if this broker's previous process shut down cleanly. Every broker that continued then has
+	// that shutdown in its metadata.
 	complete bool
 	peers    datadir.Peers
-	// late are the replicas that joined an ISR after this broker had left it.
+	// late lists, by partition, the replicas that joined the ISR after this broker had left it.
 	late map[kafka.TopicIDPartition][]kafka.BrokerID
-	// lacking are the replaced replicas without a witness, until their directories are set aside.
+	// unverified holds the replaced replicas whose records are not known to exist on another broker. An entry stays
+	// until the directory is set aside.
 	lacking map[kafka.TopicIDPartition]bool
 }
 
@@ -27,7 +32,7 @@ func newWitnesses(o *Options) witnesses {
 		late: map[kafka.TopicIDPartition][]kafka.BrokerID{}, lacking: map[kafka.TopicIDPartition]bool{}}
 }
 
-// note takes a change of a partition that had a replica here.
+// note processes a metadata change of a partition that had a replica on this broker.
 func (w *witnesses) note(id kafka.TopicIDPartition, before, after meta.Partition, image *meta.Image) {
 	delete(w.lacking, id)
 	switch {
@@ -47,7 +52,8 @@ func (w *witnesses) isVouchedFor(id kafka.TopicIDPartition, before meta.Partitio
 		switch {
 		case now == nil || now.Fenced:
 			return false
-		case peer == w.self: // an ordinary move, which has waited for the new replicas
+		// This broker was still in the ISR, so this was an ordinary reassignment that waited for the new replicas.
+		case peer == w.self:
 			return true
 		}
 		seen, known := w.peers[peer]
@@ -56,7 +62,8 @@ func (w *witnesses) isVouchedFor(id kafka.TopicIDPartition, before meta.Partitio
 	return w.complete || slices.ContainsFunc(before.ISR, isWitness)
 }
 
-// HasUnwitnessed reports whether a directory still has to be set aside. Until then Options.LastPeers must stay as it is stored.
+// HasPendingSetAside reports whether the directory of a replaced replica still has to be set aside. While it
+// returns true, the stored value of Options.LastPeers must not be overwritten.
 func (b *Broker) HasUnwitnessed() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

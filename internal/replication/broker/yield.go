@@ -7,23 +7,26 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Yield agrees to the end of a leadership, unless that would lose records which were acknowledged under acks.policy=allow. From
-// then on none is acknowledged in it before it is committed. It never waits.
+// Yield agrees to the controller's request to give up a leadership, and reports whether it did. Yield declines if
+// the leader holds uncommitted records that were acknowledged under acks.policy=allow, since those could be lost.
+// After agreeing, the leader acknowledges only committed records in that epoch. Yield never blocks.
 func (b *Broker) Yield(l controller.Leadership) (yielded bool) {
 	b.yielding.Lock()
 	defer b.yielding.Unlock()
 	if b.holdsWeakAcks(l) {
 		return false
 	}
-	if b.yields.Add(l.ID, l.Epoch) && b.holdsWeakAcks(l) { // one has come in between
+	// Check again, because a weakly acknowledged write may have arrived since the first check.
+	if b.yields.Add(l.ID, l.Epoch) && b.holdsWeakAcks(l) {
 		b.yields.Withdraw(l.ID, l.Epoch)
 		return false
 	}
 	return true
 }
 
-// EndWeakAcks is for a broker that is about to stop. Wherever it leads beside a broken link, it acknowledges nothing more before
-// it is committed. It lists the partitions in which it has done so before.
+// EndWeakAcks prepares for a shutdown. Each partition that this broker leads and that has an unreachable replica
+// stops acknowledging uncommitted records. EndWeakAcks returns those of the partitions that still hold such
+// acknowledged records.
 func (b *Broker) EndWeakAcks(image *meta.Image, broken reach.Broken) (holding []kafka.TopicPartition) {
 	if len(broken.Of(b.o.Self)) == 0 {
 		return nil

@@ -7,10 +7,11 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// ErrNothingSound means that a replica replied to a request for records without a complete, valid batch.
+// ErrNoValidBatch means that a replica replied to a request for records without a complete, valid batch.
 var ErrNothingSound = errors.New("it has sent no sound batch; the records may not be committed yet")
 
-// SoundEnd is the offset behind the leading batches that are whole and match their checksums; NoOffset: there is none.
+// ValidEnd returns the offset after the leading batches that are complete and match their checksums, or NoOffset if
+// there is no such batch.
 func SoundEnd(batches []byte) kafka.Offset {
 	for end := kafka.NoOffset; ; {
 		h, err := record.ParseHeader(batches)

@@ -1,16 +1,18 @@
-// Package repair finds corrupt records in the logs of a broker and replaces them with intact copies from other replicas.
+// Package repair finds corrupt records in the logs of a broker and replaces them with intact copies from other
+// replicas.
 //
-// Corruption is found in three ways. The scrub, a background task, compares closed segments with their checksums. A read that
-// fails is reported through NoteUnreadable. A periodic check notices segment files that were deleted from outside the broker.
-// During a repair, the replica stays in the ISR and serves every record that is still readable.
+// Corruption is found in three ways. The scrub, a background task, compares closed segments with their checksums. A
+// read that fails is reported through NoteUnreadable. A periodic check notices segment files that were deleted from
+// outside the broker. During a repair, the replica stays in the ISR and serves every record that is still readable.
 //
-// If no replica has an intact copy, an operator can continue the partition without the records. GoOn carries out that decision
-// on the leader. GoOn first commits the loss to the loss ledger in the cluster's metadata, and then writes gaps in the place of
-// the records. A gap is a batch that covers offsets and holds no records.
+// If no replica has an intact copy, an operator can continue the partition without the records. GoOn carries out
+// that decision on the leader. GoOn first commits the loss to the loss ledger in the cluster's metadata, and then
+// writes gaps in the place of the records. A gap is a batch that covers offsets and holds no records.
 //
-// Package broker creates one Repairer and runs RunScrub in a goroutine. The Repairer calls the broker only through Host, and
-// shares the broker's mutex. Package broker itself handles replicas that have lost the end of their log or must be copied again
-// from the start. The reasons for this boundary are in docs/internals/decisions/0064-repair-package.md.
+// Package broker creates one Repairer and runs RunScrub in a goroutine. The Repairer calls the broker only through
+// Host, and shares the broker's mutex. Package broker itself handles replicas that have lost the end of their log
+// or must be copied again from the start. The reasons for this boundary are in
+// docs/internals/decisions/0064-repair-package.md.
 //
 // The tests that need open partitions are in package broker and in tests/brokers.
 //
@@ -28,7 +30,7 @@
 //	batches.go        validation of the batches that another replica has sent
 //	goon.go           the operator's request to continue without lost records
 //	elsewhere.go      the check whether the log of another replica reaches the missing offsets
-//	hopeless.go       the check that no replica can repair a corrupt range
+//	unrepairable.go   the check that no replica can repair a corrupt range
 //	losses.go         the entries in the loss ledger
-//	gapping.go        replacement of unrepairable ranges with gaps
+//	gaps.go           replacement of unrepairable ranges with gaps
 package repair

@@ -14,20 +14,22 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// gapping carries a decision out in an open log.
+// gapWriter carries out an operator's decision to accept a loss in an open log. It replaces unrepairable ranges
+// with gaps, which are batches that cover offsets and hold no records.
 type gapping struct {
 	*givingUp
 	p     *partition.Partition
-	kept  string       // the decision, as the gaps have it
-	asked kafka.Offset // no replica has the wounds below it
+	kept  string       // gapReason is the text of the operator's decision that is stored in each gap.
+	asked kafka.Offset // checkedEnd is the offset below which the corrupt ranges are confirmed to be on no other replica.
 	given []log.Wound
 }
 
-// run returns what was given up. That may be less than was missing: replicas go on repairing each other.
+// run replaces the unrepairable ranges with gaps and returns the offsets that were dropped. These may be fewer than
+// were corrupt at first, because the replicas keep repairing each other.
 func (x *gapping) run(ctx context.Context) (log.Losses, error) {
 	err := x.all(ctx)
 	if err == nil {
-		x.b.mendNow(ctx, x.p) // nothing is wrong any more
+		x.b.mendNow(ctx, x.p) // No corrupt range is left, so this call clears the recorded corruption.
 		err = x.p.ResumeStable()
 	}
 	if err = errors.Join(err, x.p.Log().SealClosed()); len(x.given) == 0 {
@@ -45,7 +47,8 @@ func (x *gapping) run(ctx context.Context) (log.Losses, error) {
 
 func isTooSmallForGap(w log.Wound) bool { return w.Size < record.GapMin }
 
-// all goes in the order of the log: which markers a gap needs depends on the records before it.
+// replaceAll replaces the corrupt ranges with gaps in offset order, because the transaction markers that a gap
+// needs depend on the records before it.
 func (x *gapping) all(ctx context.Context) (err error) {
 	for err == nil && ctx.Err() == nil {
 		switch wounds := x.p.Log().Destroyed(); {
@@ -55,7 +58,7 @@ func (x *gapping) all(ctx context.Context) (err error) {
 			if err = x.fillInPlace(wounds); errors.Is(err, record.ErrGapSize) {
 				err = x.remakeFirst(ctx, wounds)
 			}
-		default: // it may have been found just now
+		default: // This range is not checked or not in the loss ledger yet. It may have been found just now.
 			err = x.prepare(ctx, wounds)
 		}
 		if errors.Is(err, log.ErrMoreWounds) {
@@ -65,7 +68,8 @@ func (x *gapping) all(ctx context.Context) (err error) {
 	return cmp.Or(err, ctx.Err())
 }
 
-// prepare brings into the ledger what can be given up in place. If some gap has no room, it remakes a segment.
+// prepare records in the loss ledger the leading corrupt ranges that no replica can repair. If a gap would not fit
+// into the bytes of its range, prepare rewrites the first corrupt segment instead.
 func (x *gapping) prepare(ctx context.Context, wounds []log.Wound) error {
 	err := x.p.Log().Transactions().CheckWounds(x.Undecided)
 	if errors.Is(err, record.ErrGapSize) || slices.ContainsFunc(wounds, isTooSmallForGap) {
@@ -78,11 +82,12 @@ func (x *gapping) prepare(ctx context.Context, wounds []log.Wound) error {
 	if len(hopeless) == 0 {
 		return err
 	}
-	x.asked = hopeless[len(hopeless)-1].To // what has ended the list is met again
+	x.asked = hopeless[len(hopeless)-1].To // If an error cut the list short, a later iteration runs into that error again.
 	return x.note(ctx, offsetsOf(hopeless))
 }
 
-// checkStill follows a search for markers, which passes by wounds that were found since the list was made.
+// checkUnchanged returns log.ErrMoreCorruption if the log's corrupt ranges differ from the given list. It is called
+// after a search for transaction markers, because that search skips ranges that were found after the list was made.
 func (x *gapping) checkStill(wounds []log.Wound) error {
 	if !slices.Equal(offsetsOf(wounds), offsetsOf(x.p.Log().Destroyed())) {
 		return log.ErrMoreWounds
@@ -90,7 +95,7 @@ func (x *gapping) checkStill(wounds []log.Wound) error {
 	return nil
 }
 
-// fillInPlace gives the first wound up.
+// fillInPlace overwrites the first corrupt range with a gap.
 func (x *gapping) fillInPlace(wounds []log.Wound) error {
 	w := &wounds[0]
 	gap, err := x.p.Log().Gap(w, x.kept, x.Undecided)
@@ -116,10 +121,11 @@ func (x *gapping) countAsReaped(w *log.Wound) error {
 	return x.p.Log().ChangeLedger(func(l compaction.Ledger) compaction.Ledger { return l.GivingUp(committed) })
 }
 
-// remakeFirst writes the segment of the first wound anew, where gaps may be larger than wounds.
+// remakeFirst rewrites the segment that holds the first corrupt range, with gaps in place of the corrupt ranges. In
+// a rewritten segment, a gap may be larger than the bytes that it replaces.
 func (x *gapping) remakeFirst(ctx context.Context, wounds []log.Wound) error {
 	if hopeless, err := x.b.hopeless(ctx, x.p, wounds); len(hopeless) < len(wounds) {
-		return err // without one, a wound was repaired
+		return err // If err is nil, one of the ranges has just been repaired.
 	}
 	l := x.p.Log()
 	gaps, err := l.GapsForRemake(wounds, x.kept, x.Undecided)

@@ -10,13 +10,16 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// hopeless are the first of some wounds that no replica fills: the ledger must name no others. The error says why
-// the next one cannot be given up.
+// unrepairable tries to repair the given corrupt ranges in order, and returns the leading ranges that no replica
+// can repair. Only those may be recorded as lost. The error explains why the next range must not be dropped, and is
+// nil if that range was repaired.
 func (b *Repairer) hopeless(ctx context.Context, p *partition.Partition, wounds []log.Wound) ([]log.Wound, error) {
 	for i := range wounds {
 		w := &wounds[i]
 		err := b.fill(ctx, p, w)
-		if err == nil || ctx.Err() != nil { // no time to ask is no answer
+		// Stop if the range was repaired. Also stop if ctx has ended, because a canceled request does not prove
+		// that the records are gone.
+		if err == nil || ctx.Err() != nil {
 			return wounds[:i], ctx.Err()
 		}
 		if unfit, is := errors.AsType[*unfitError](err); is {
@@ -34,7 +37,8 @@ func heldBy(donor kafka.BrokerID, lost log.Lost, what string) error {
 		"If that fails too, save its records with `holdfast log dump`, stop it, and add --without %[3]d", lost, what, donor)
 }
 
-// checkNobodyHas also asks replicas that do not count as live: they would copy the gap when they return.
+// checkAllLack returns an error unless every other replica confirms that it has none of the lost records. Replicas
+// that are not live must confirm too, because they would copy the gap over their records when they return.
 func (b *Repairer) checkNobodyHas(ctx context.Context, id kafka.TopicIDPartition, lost ...log.Lost) error {
 	_, state, exists := b.stateOf(id)
 	if !exists {
@@ -53,11 +57,14 @@ func (b *Repairer) checkNobodyHas(ctx context.Context, id kafka.TopicIDPartition
 	return nil
 }
 
-// checkLacks makes sure that a replica has no record of some offsets: a gap would take their place there, too.
+// checkLacks returns an error unless the given replica confirms that it has no record in the range `lost`. A gap on
+// the leader would replace such a record on that replica too.
 func (b *Repairer) checkLacks(ctx context.Context, replica kafka.BrokerID, id kafka.TopicIDPartition, lost log.Lost) error {
 	for at := lost.From; at < lost.To; {
 		next, err := b.o.Followers.LacksUpTo(ctx, replica, id, at)
-		if err != nil { // its code is not the answer to the operator's request
+		// The error is not wrapped, so that its Kafka error code does not become the reply to the operator's
+		// request.
+		if err != nil {
 			return fmt.Errorf("offset %d is not given up, since it may exist: broker %d does not say that it lacks it (%s). Try again, "+
 				"and upgrade that broker if it is older. If it never will, save its records with `holdfast log dump`, stop it, "+
 				"and add --without %[2]d", at, replica, err.Error())
@@ -70,7 +77,7 @@ func (b *Repairer) checkLacks(ctx context.Context, replica kafka.BrokerID, id ka
 	return nil
 }
 
-// offsetsOf joins those of wounds that follow each other.
+// offsetsOf returns the offsets of the corrupt ranges, with adjacent ranges merged.
 func offsetsOf(wounds []log.Wound) (lost log.Losses) {
 	for _, w := range wounds {
 		if last := len(lost) - 1; last >= 0 && lost[last].To == w.From {

@@ -12,15 +12,16 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// Decision is an operator's word to go on without records.
+// Decision is an operator's decision to continue a partition without its lost records.
 type Decision struct {
 	By     kafka.Principal
 	Reason string
-	// Undecided is for transactions whose markers may be among the records, where no index knows them.
+	// Undecided is the outcome, commit or abort, for transactions whose markers may be among the lost records and
+	// are not in any index.
 	Undecided log.Outcome
 }
 
-// givingUp is a decision on its way into the ledger.
+// lossRecorder writes the offsets that an operator's decision drops to the loss ledger in the cluster metadata.
 type givingUp struct {
 	b     *Repairer
 	id    kafka.TopicIDPartition
@@ -29,12 +30,14 @@ type givingUp struct {
 	noted log.Losses
 }
 
-// covers reports whether the offsets may be given up now.
+// covers reports whether the offsets may be dropped, which requires that they are in the loss ledger or that the
+// feature level has no ledger.
 func (g *givingUp) covers(x log.Lost) bool {
 	return g.level < meta.LevelDeletion || slices.ContainsFunc(g.noted, func(n log.Lost) bool { return n.From <= x.From && x.To <= n.To })
 }
 
-// note commits the losses that the ledger does not have yet.
+// commit writes to the loss ledger those ranges of `lost` that are not recorded yet, and then notifies the group
+// coordinators.
 func (g *givingUp) note(ctx context.Context, lost log.Losses) error {
 	news := slices.DeleteFunc(slices.Clone(lost), g.covers)
 	if len(news) == 0 {
@@ -52,7 +55,9 @@ func (g *givingUp) note(ctx context.Context, lost log.Losses) error {
 	return nil
 }
 
-// tellGroups comes before a consumer can pass the offsets. A coordinator of an older version would take them for a new log start.
+// notifyGroups reports lost offsets to the group coordinators, and must run before a consumer can read past those
+// offsets. Nothing is sent below meta.LevelReach, because an older coordinator would mistake the report for a new
+// log start offset.
 func (g *givingUp) tellGroups(lost log.Losses) {
 	l := g.b.o.Listener
 	if l == nil || g.level < meta.LevelReach || !l.Listens() {
@@ -63,7 +68,9 @@ func (g *givingUp) tellGroups(lost log.Losses) {
 	}
 }
 
-// tellNewStart follows a salvage. If that has raised the log start, consumers cannot read across the first loss. In doubt it has.
+// notifyNewStart notifies the group coordinators if salvaging a log has raised its start offset past the first lost
+// range. Consumers then cannot read across that range. If the stored log start offset cannot be read, it is assumed
+// to have been raised.
 func (g *givingUp) tellNewStart(dir string, first log.Lost) {
 	if start, err := g.b.o.Dir.StoredStart(dir, g.id.Partition); err != nil || start >= first.To {
 		g.tellGroups(log.Losses{{From: first.To, To: first.To}})

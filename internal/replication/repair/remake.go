@@ -11,15 +11,17 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// remake makes the segment of a wound anew of what another replica has, and others with it where one
-// of the two has removed tombstones. donor is what that replica has told last.
+// remake rewrites the segment that holds the corrupt range w with batches from the replica on broker `from`. If
+// either replica has removed tombstones, further segments are rewritten too. The argument `donor` is the compaction
+// state that the other replica reported last.
 func (b *Repairer) remake(ctx context.Context, p *partition.Partition, w *log.Wound, from kafka.BrokerID, donor compaction.Told) error {
 	r, err := beginRemake(p, w, donor)
 	if err != nil {
 		return err
 	}
 	defer r.Abandon()
-	// What the donor cannot read may come from here, unless one of the two has values whose tombstones the other has removed.
+	// Batches that the other replica cannot read may be taken from the local log. That is unsafe if one replica may
+	// still have values whose tombstones the other has removed.
 	mayMix := max(donor.Reaped, p.Log().Told().Reaped) <= r.Left().From
 	for left := r.Left(); left.From < left.To; {
 		batches, told, err := b.o.Followers.Copy(ctx, from, p.ID(), left.From, MendBytes)
@@ -60,7 +62,8 @@ func beginRemake(p *partition.Partition, w *log.Wound, donor compaction.Told) (*
 	return r, nil
 }
 
-// ownBatches are about maxBytes of them, and one at least.
+// ownBatches reads about maxBytes of verified batches in the given offset range from the local log. A first batch
+// that is larger than maxBytes is returned whole.
 func ownBatches(l *log.Log, of log.Lost, maxBytes int) ([]byte, error) {
 	rng, err := l.ReadVerified(of.From, of.To, maxBytes, true)
 	if err != nil || rng.Source == nil {

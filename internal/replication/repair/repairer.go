@@ -95,21 +95,24 @@ type Repairer struct {
 	host Host
 
 	mu struct {
-		sync.Locker // Options.Mutex
-		// suspect are the segments that were corrupt before the start, and are not read again yet.
+		sync.Locker // the broker's mutex, from Options.Mutex
+		// suspect lists the segments that were corrupt before the last restart and have not been verified again
+		// yet.
 		suspect []datadir.ScrubSpot
-		// corrupt are the segments in which the scrub or a reader has found rot.
+		// corrupt holds the segment blocks in which the scrub or a read has found corruption.
 		corrupt map[corruptBlock]*corruption
-		// unreadable is when a failing read was reported last.
+		// unreadable is the time at which a failed read was last logged.
 		unreadable time.Time
 	}
-	scrubbed atomic.Int64 // bytes
-	// scrubMark is where the run before has left the scrub, and scrubStock what this one has counted last.
+	scrubbed atomic.Int64 // bytes verified since the broker started
+	// savedProgress is the scrub progress that the previous process stored. lastTotals is this process's latest
+	// count of the bytes to scrub.
 	scrubMark  datadir.ScrubMark
 	scrubStock atomic.Pointer[scrubStock]
 
-	missed atomic.Bool                  // a reader did not find a file
-	mend   struct{ kick chan struct{} } // somebody waits for records that are corrupt here
+	missed atomic.Bool // fileMissing is set when a read fails because a segment file does not exist.
+	// repairs.kick wakes RunScrub when a reader is waiting for corrupt records to be repaired.
+	mend struct{ kick chan struct{} }
 }
 
 // New returns a Repairer that continues the scrub where the previous process stopped. New calls no method of host.

@@ -2,7 +2,8 @@ package repair
 
 import "context"
 
-// RunScrub is the goroutine that reads closed segments, a little every second.
+// RunScrub verifies a portion of the closed segments every second and repairs the corruption that is found, until
+// ctx ends.
 func (b *Repairer) RunScrub(ctx context.Context) {
 	s := newScrub(b)
 	t := b.o.Env.Clock.NewTimer(scrubEvery)

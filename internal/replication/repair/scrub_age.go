@@ -9,28 +9,32 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// ScrubAge says for how long rot in a closed segment may have gone unseen.
+// ScrubAge describes how long corruption in a closed segment may have gone undetected.
 type ScrubAge struct {
-	// Age is the longest time for which one may not have been compared with its checksums, or written. AgeMost is what it may be.
+	// Age is the longest time for which any closed segment may have been neither verified nor written. MaxAge is
+	// the highest Age that is expected while the scrub keeps up.
 	Age, AgeMost time.Duration
-	// Stored are the bytes of closed segments, and Left those that the pass under way has before it.
+	// Stored is the total size of the closed segments in bytes. Left is the number of bytes that the current scrub
+	// pass has yet to verify.
 	Stored, Left int64
-	// Mark is how the scrub stands.
+	// Progress is the position and stage of the current scrub pass.
 	Mark datadir.ScrubMark
 	Off  bool
 }
 
-// IsOverdue reports whether the scrub does not keep up.
+// IsOverdue reports whether the scrub has fallen behind its schedule.
 func (a ScrubAge) IsOverdue() bool { return a.Age > a.AgeMost }
 
-// scrubStock is what the logs have for a scrub that has come to a mark.
+// scrubTotals holds the total bytes of closed segments, and the bytes that are left to verify after the scrub
+// position `mark`.
 type scrubStock struct {
 	mark         datadir.ScrubMark
 	stored, left int64
-	oldest       kafka.Timestamp // when the oldest closed segment was last appended to
+	oldest       kafka.Timestamp // last append time of the oldest closed segment
 }
 
-// takeStock looks at every log. It is false while they are not open yet.
+// countTotals sums the sizes of the closed segments of all open logs, in total and after the scrub position `mark`.
+// The second result is false until the broker has opened its logs.
 func (b *Repairer) takeStock(mark datadir.ScrubMark) (scrubStock, bool) {
 	opened := b.host.LastImage() != nil
 	stock := scrubStock{mark: mark, oldest: math.MaxInt64}
@@ -54,8 +58,8 @@ func (b *Repairer) scrubPace(stored int64) scrubPace {
 	return scrubPace{limit: settings.ScrubBytesPerSecond, interval: settings.ScrubInterval, stored: stored}
 }
 
-// ScrubAge is false while the logs are not open, and so nothing is known. It does not wait for the disk, and the age grows while
-// the scrub does.
+// ScrubAge returns the progress of the scrub. The second result is false until the logs are open. ScrubAge does not
+// wait for the disk, so the age keeps growing while the scrub is blocked on I/O.
 func (b *Repairer) ScrubAge() (ScrubAge, bool) {
 	stock := b.scrubStock.Load()
 	if stock == nil {
@@ -73,7 +77,8 @@ func (b *Repairer) ScrubAge() (ScrubAge, bool) {
 	return a, true
 }
 
-// readScrubMark is where the run before has stopped. Times that lie ahead were a wrong clock's, and prove nothing.
+// loadProgress returns the scrub progress that the previous process stored. Progress that is unreadable is
+// discarded. So is progress with a start time in the future, which came from a wrong clock.
 func (b *Repairer) readScrubMark() datadir.ScrubMark {
 	mark, err := b.o.Dir.Runs().Scrub()
 	if err != nil {

@@ -3,31 +3,34 @@ package repair
 import "time"
 
 const (
-	// passMost is the longest that a pass may take to keep to scrub.bytes.per.second.
+	// maxPassTime is the longest that scrub.bytes.per.second may stretch a scrub pass. Beyond that, the scrub
+	// exceeds the configured rate.
 	passMost = 7 * 24 * time.Hour
-	// passPatience is how much later than expected a pass may end.
+	// passGrace is how much later than expected a scrub pass may end before it counts as overdue.
 	passPatience = 10 * time.Minute
-	// leastPart of scrub.bytes.per.second is read in any case: a broker that is never idle, or always slow, must not go without.
+	// minRateDivisor divides scrub.bytes.per.second to give the minimum scrub rate. The minimum ensures that a
+	// broker that is always busy or slow is still scrubbed.
 	leastPart = 16
 )
 
-// scrubPace decides how fast the scrub reads. It is pure.
+// scrubPace computes the rate at which the scrub reads. It performs no I/O.
 type scrubPace struct {
-	limit    int64         // scrub.bytes.per.second; 0: the scrub is off
+	limit    int64         // scrub.bytes.per.second; 0 disables the scrub
 	interval time.Duration // scrub.interval.ms
 	stored   int64         // bytes in sealed segments
 }
 
-// diskLoad is what writers have asked of the disk in a tick.
+// diskLoad classifies the write load on the disk during one tick of the scrub.
 type diskLoad int
 
 const (
 	diskIdle diskLoad = iota
 	diskBusy
-	diskSlow // syncs take longer than they do without the scrub
+	diskSlow // fsyncs take longer than without the scrub
 )
 
-// passTime is how long a pass may take: the interval, or longer where the limit asks for that.
+// passTime returns how long a scrub pass may take. That is scrub.interval.ms, or up to maxPassTime if the rate
+// limit needs more time.
 func (p scrubPace) passTime() time.Duration {
 	if p.limit == 0 {
 		return p.interval
@@ -36,22 +39,24 @@ func (p scrubPace) passTime() time.Duration {
 	return max(p.interval, time.Duration(atLimit*float64(time.Second)))
 }
 
-// ageMost is how old a check may be. Only the beginning of a pass is noted, and it counts until the next pass has ended.
+// maxAge returns how old a segment's last verification may be before the scrub is overdue. It allows for two
+// passes, because only the start time of a pass is recorded, and that time applies until the next pass has ended.
 func (p scrubPace) ageMost() time.Duration {
-	const century = 100 * 365 * 24 * time.Hour // twice as much does not overflow
+	const century = 100 * 365 * 24 * time.Hour // This cap keeps the doubled duration from overflowing.
 	return 2*min(p.passTime(), century) + passPatience
 }
 
-// least is the rate while the scrub stands back.
+// minRate returns the bytes per second that the scrub reads while it backs off.
 func (p scrubPace) least() float64 { return float64(p.limit) / leastPart }
 
-// rate is the bytes per second for a pass that has lasted so long, and has so many bytes left. One that is behind catches up, at
-// the limit, or else at twice the rate of a pass that is on time.
+// rate returns the bytes per second to read in a pass that has run for `lasted` and has `left` bytes to go. A pass
+// that is behind catches up at no more than the configured limit or twice the rate of a punctual pass, whichever is
+// higher.
 func (p scrubPace) rate(left int64, lasted time.Duration, load diskLoad) float64 {
 	if p.limit == 0 || load == diskSlow {
 		return p.least()
 	}
-	const aim = 0.98 // of the pass time, which leaves room for a slow disk at the very end
+	const aim = 0.98 // Aim to finish within this fraction of the pass time, which leaves room for a slow disk at the very end.
 	needed := float64(left) / max(aim*p.passTime().Seconds()-lasted.Seconds(), 1)
 	most := max(float64(p.limit), 2*float64(p.stored)/max(p.interval, passMost).Seconds())
 	if load == diskIdle {
@@ -61,30 +66,33 @@ func (p scrubPace) rate(left int64, lasted time.Duration, load diskLoad) float64
 }
 
 const (
-	// A tick is busy in which more than busyBytes or busyRounds are flushed.
+	// The disk counts as busy if one tick has more than busyBytes flushed bytes or more than busyRounds flush
+	// rounds.
 	busyBytes  = 1 << 20
 	busyRounds = 50
-	// Syncs are slow where they take twice as long as usual, and more than slowLeast. The scrub then stands back for slowTicks.
+	// The disk counts as slow if flush rounds take more than twice the baseline and more than minSlowSync. The
+	// scrub then backs off for slowTicks ticks.
 	slowLeast = 10 * time.Millisecond
 	slowTicks = 5
-	// usualTicks is about how many ticks make a sync time the usual one.
+	// baselineTicks is roughly the number of ticks over which the baseline duration of a flush round is averaged.
 	usualTicks = 32
 )
 
-// flushed is what the flush rounds of one tick have done.
+// flushStats summarizes the flush rounds (group fsyncs) of one tick of the scrub.
 type flushed struct {
 	bytes, rounds int64
 	took          time.Duration
-	underWay      bool // a round is, at its end
+	underWay      bool // underWay is true if a flush round was still running at the end of the tick.
 }
 
-// diskWatch tells the load from the flush rounds. It is pure.
+// loadTracker derives the disk load from the statistics of the flush rounds. It performs no I/O.
 type diskWatch struct {
-	usual time.Duration // of a round, without the scrub; 0: not known yet
-	slow  int           // ticks for which the scrub still stands back
+	usual time.Duration // baseline is the usual duration of a flush round without the scrub, or 0 if that is not known yet.
+	slow  int           // remaining ticks for which the scrub backs off
 }
 
-// judge takes a tick. pressed says that the scrub has read more than its least in it: what it has slowed down is not usual.
+// classify returns the disk load for one tick. The flag `pressed` means that the scrub read more than its minimum
+// rate in that tick. Such a tick does not raise the baseline, because the scrub itself may have slowed the disk.
 func (w *diskWatch) judge(f flushed, pressed bool) diskLoad {
 	w.slow = max(w.slow-1, 0)
 	if f.rounds == 0 && f.underWay {

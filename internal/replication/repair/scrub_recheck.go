@@ -17,19 +17,23 @@ import (
 )
 
 const (
-	// suspectsPerTick is read however slow the scrub is, and while it is off: health reports such a segment until it is read.
+	// suspectsPerTick is the number of bytes read per tick from segments that were corrupt before the restart. It
+	// applies even if the scrub is slow or disabled, because health checks report such a segment until it is
+	// verified.
 	suspectsPerTick = 8 << 20
-	// suspectsRetry is the pause when none of them can be read.
+	// suspectsRetry is the delay before the next attempt when none of the suspect segments can be read.
 	suspectsRetry = 10 * time.Second
 )
 
-// rotSpot has the topic's id in the place of its name, which changes when it is deleted and may then be another topic's.
+// corruptSpot returns the ScrubSpot for a position in a partition's log, with the topic id in place of the topic
+// name. The name changes when the topic is deleted, and another topic may then reuse it.
 func rotSpot(p *partition.Partition, place log.ScrubPlace) datadir.ScrubSpot {
 	id := kafka.TopicPartition{Topic: p.ID().TopicID.String(), Partition: p.ID().Partition}
 	return datadir.ScrubSpot{TopicPartition: id, ScrubPlace: place}
 }
 
-// partitionOf finds that of a rotSpot; nil: it is not open here.
+// partitionOf returns the partition of a spot that corruptSpot made, or nil and an error code if that partition is
+// not open on this broker.
 func (b *Repairer) partitionOf(spot datadir.ScrubSpot) (*partition.Partition, kafka.ErrorCode) {
 	id, err := kafka.ParseUUID(spot.Topic)
 	if err != nil {
@@ -38,14 +42,16 @@ func (b *Repairer) partitionOf(spot datadir.ScrubSpot) (*partition.Partition, ka
 	return b.host.ByID(kafka.TopicID(id), spot.Partition)
 }
 
-// again has the scrub look at a segment once more, from a place on: there may be more that is wrong.
+// scheduleRecheck makes the scrub verify a repaired segment again from the given position, because the segment may
+// have more corruption.
 func (s *scrub) again(p *partition.Partition, place log.ScrubPlace) {
 	if spot := rotSpot(p, place); !slices.Contains(s.rechecks, spot) {
 		s.rechecks = append(s.rechecks, spot)
 	}
 }
 
-// recheck reads a little of the first of the rechecks, and returns how much.
+// recheck verifies about maxBytes of the first segment that is scheduled for a recheck, and returns the number of
+// bytes read.
 func (s *scrub) recheck(maxBytes int64) (read int64) {
 	at := &s.rechecks[0]
 	p, _ := s.b.partitionOf(*at)
@@ -59,21 +65,23 @@ func (s *scrub) recheck(maxBytes int64) (read int64) {
 	return read
 }
 
-// suspects are what the run before knew to be corrupt, and this one has not read again.
+// suspects returns the segments that the previous process knew to be corrupt and that this process has not verified
+// again yet.
 func (b *Repairer) suspects() []datadir.ScrubSpot {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.mu.suspect
 }
 
-// setSuspects takes a list that nobody changes.
+// setSuspects replaces the list of suspect segments. The list must not be modified afterwards.
 func (b *Repairer) setSuspects(list []datadir.ScrubSpot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.mu.suspect = list
 }
 
-// recheckSuspects reads on in them. One that cannot be read stays, behind the others.
+// recheckSuspects continues to verify the segments that were corrupt before the restart. A segment that cannot be
+// read moves to the end of the list.
 func (s *scrub) recheckSuspects(ctx context.Context) {
 	now := s.b.o.Env.Clock.Now()
 	for read := int64(0); read < suspectsPerTick && ctx.Err() == nil && !now.Before(s.suspectsDue); {
@@ -99,7 +107,8 @@ func (s *scrub) recheckSuspects(ctx context.Context) {
 	}
 }
 
-// recheckSuspect reads a step of one. A log that belongs here and is not open has not been read.
+// recheckSuspect verifies the next part of one suspect segment. If the log is assigned to this broker but is not
+// open, the result is readFailed, so the segment stays suspect.
 func (s *scrub) recheckSuspect(at *datadir.ScrubSpot) (read int64, found finding) {
 	switch p, code := s.b.partitionOf(*at); {
 	case p != nil:
@@ -110,7 +119,8 @@ func (s *scrub) recheckSuspect(at *datadir.ScrubSpot) (read int64, found finding
 	return 0, logEnded
 }
 
-// recheckNow reads the suspect segments of a partition for somebody who has to know what that lacks.
+// recheckNow immediately verifies those segments of a partition that were corrupt before the restart. It is for
+// callers that need to know all of the partition's corrupt ranges.
 func (b *Repairer) recheckNow(ctx context.Context, p *partition.Partition) error {
 	for _, spot := range b.suspects() {
 		of, _ := b.partitionOf(spot)
@@ -128,9 +138,12 @@ func (b *Repairer) recheckNow(ctx context.Context, p *partition.Partition) error
 	return nil
 }
 
-// Suspect lists the segments that were corrupt before the start and are not read again yet, except those that Corrupt has.
+// Suspect returns the segments that were corrupt before the last restart and have not been verified again yet. It
+// omits segments that Corrupt returns.
 func (b *Repairer) Suspect() (spots []datadir.ScrubSpot) {
-	former := b.suspects() // first: a recheck notes what it finds before it counts
+	// Read the suspects first. A recheck records corruption before it removes the suspect, so this order misses no
+	// segment.
+	former := b.suspects()
 	if len(former) == 0 {
 		return nil
 	}
@@ -149,7 +162,7 @@ func (b *Repairer) Suspect() (spots []datadir.ScrubSpot) {
 	return spots
 }
 
-// knownRot are the segments in which this run has found rot that is not mended.
+// corruptSegments returns the segments in which this process has found corruption that is not repaired yet.
 func (b *Repairer) knownRot() (spots []datadir.ScrubSpot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -162,7 +175,8 @@ func (b *Repairer) knownRot() (spots []datadir.ScrubSpot) {
 	return spots
 }
 
-// rotSpots are the places of the rot that is known, and of what is still to be looked at again.
+// spotsToStore returns the positions to verify again after a restart: known corruption, suspect segments and
+// scheduled rechecks. The list is sorted and has at most datadir.ScrubSpotsMax entries.
 func (s *scrub) rotSpots() []datadir.ScrubSpot {
 	spots := slices.Concat(s.b.knownRot(), s.b.suspects(), s.rechecks)
 	slices.SortFunc(spots, compareSpots)
@@ -170,7 +184,8 @@ func (s *scrub) rotSpots() []datadir.ScrubSpot {
 	return spots[:min(len(spots), datadir.ScrubSpotsMax)]
 }
 
-// storeChangedRot does not wait for the next stock: a crash would forget new rot, and bring back what has ended.
+// storeIfSpotsChanged stores the scrub progress at once if the set of corrupt or suspect segments has changed. If
+// it waited for the periodic write, a crash could forget new corruption or report repaired corruption again.
 func (s *scrub) storeChangedRot() {
 	isSameSegment := func(a, b datadir.ScrubSpot) bool {
 		return a.TopicPartition == b.TopicPartition && a.Segment == b.Segment

@@ -12,14 +12,16 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// Somebody may have deleted a segment's file: every partition's directory is looked at once in
-// vanishedWithin, a few at a time. Where there are thousands it takes longer.
+// Segment files may be deleted from outside the broker. Each partition's directory is therefore checked once per
+// fileCheckInterval, at fileChecksPerTick partitions per tick. With thousands of partitions, a round takes longer
+// than the interval.
 const (
 	vanishedWithin = time.Minute
 	vanishedAtOnce = 16
 )
 
-// lookForFiles looks at the next partitions, at all of them where a reader has missed a file.
+// checkFiles checks the next few partitions for deleted segment files. It checks all partitions at once if a read
+// has failed on a missing file.
 func (s *scrub) lookForFiles() {
 	n, now := vanishedAtOnce, s.b.o.Env.Clock.Now()
 	if s.b.missed.Swap(false) {
@@ -37,8 +39,8 @@ func (s *scrub) lookForFiles() {
 	}
 }
 
-// putFilesBack makes deleted files anew, from what the system keeps of open ones, and has the
-// others mended as corrupt ones are.
+// restoreFiles recreates a partition's deleted segment files. A file that is still open is restored from its file
+// descriptor. Any other file is recorded as corrupt, so that it is repaired from another replica.
 func (b *Repairer) putFilesBack(p *partition.Partition) {
 	gone, err := p.Log().Vanished()
 	if len(gone) == 0 {
@@ -59,5 +61,5 @@ func (b *Repairer) putFilesBack(p *partition.Partition) {
 	}
 }
 
-// missesFile reports whether a reader did not find a file.
+// isFileMissing reports whether a read failed because the file does not exist.
 func missesFile(err error) bool { return errors.Is(err, fs.ErrNotExist) }
