@@ -46,7 +46,7 @@ func initCommand(a *connect.App) *cobra.Command {
 		Example: "  holdfast archive init\n  holdfast archive init --beside     the store has the archive of another cluster"}
 	cmd.Flags().BoolVar(&beside, "beside", false, "begin a new archive in a store that has others")
 	o.planFlags(cmd)
-	_ = cmd.Flags().MarkHidden("yes") // it destroys nothing, so it does not ask
+	_ = cmd.Flags().MarkHidden("yes") // --yes is hidden because init destroys nothing and so never asks for confirmation.
 	return o.asks(cmd, func(ctx context.Context, c restore.Cluster) error { return o.begin(ctx, c, beside) })
 }
 
@@ -64,7 +64,7 @@ func (r *run) begin(ctx context.Context, c restore.Cluster, beside bool) error {
 		writeChecks(p, a.Checks)
 		writeMended(p, a)
 		switch {
-		case unknown != nil || s.Archive != a.Archive: // the broker that was asked may be behind
+		case unknown != nil || s.Archive != a.Archive: // The broker that reported the status may have stale metadata.
 			p.Line("This cluster has archive %s. `holdfast archive status` shows its restore points.", a.Archive)
 		case s.Ownership != meta.Owner.String():
 			p.Line("This cluster has archive %s, but makes no backups. `holdfast archive status` says why.", a.Archive)
@@ -83,7 +83,7 @@ func writeMended(p *page, a archivecall.Answer) {
 	}
 }
 
-// refused shows what the members have said, before the error.
+// showFailedChecks prints each broker's result of the object store check, if there are any, and then returns err.
 func (r *run) refused(a archivecall.Answer, err error) error {
 	if len(a.Checks) == 0 {
 		return err
@@ -177,7 +177,8 @@ func (r *run) check(ctx context.Context, c restore.Cluster) error {
 	return display.CmpOr(r.Show(a, func(p *page, _ bool) { writeChecks(p, a.Checks) }), err)
 }
 
-// writeChecks has each cure once.
+// writeChecks writes the table of object store checks, followed by one suggested fix for each distinct cause of
+// failure.
 func writeChecks(p *page, checks []archivecall.Checked) {
 	writeCheckTable(p, checks)
 	var causes []objects.Cause

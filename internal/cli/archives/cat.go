@@ -31,7 +31,7 @@ from that file or from the brokers' variables, such as HOLDFAST_ARCHIVE_S3_SECRE
 -o, -f and --decode are those of "consume"; the schemas come from the point.
 A missing or corrupt object ends the command with status 1.`
 
-// cat is one run of archive cat.
+// cat holds the flags and state of one run of `archive cat`.
 type cat struct {
 	reading
 	records.Printing
@@ -60,7 +60,8 @@ func catCommand(a *connect.App) *cobra.Command {
 	return cmd
 }
 
-// cat leaves signals alone: they end the process with a status other than 0.
+// cat prints a topic's records from a restore point. It installs no signal handler, so that a signal ends the
+// process with a non-zero status.
 func (o *cat) cat(cmd *cobra.Command, args []string) error {
 	span, err := position.ParseOffsets(o.offset, o.Streams.Clock.Now())
 	switch err = display.CmpOr(err, position.CheckUnits(o.offset)); {

@@ -23,14 +23,14 @@ import (
 )
 
 const (
-	// latest is what --point takes for the newest.
+	// latest is the value of --point that selects the newest restore point.
 	latest = "latest"
 
 	withoutCluster = `Without a cluster, name the store with --url, or with --config and the file of a broker. Keys come
 from that file or from the brokers' variables, such as HOLDFAST_ARCHIVE_S3_SECRET_ACCESS_KEY.`
 )
 
-// choosing is the flags that say which point is meant.
+// pointSelector holds the flags that select a restore point.
 type choosing struct {
 	choice   archivecall.Choice
 	time, id string
@@ -45,12 +45,12 @@ func (c *choosing) pointFlags(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("point", "time")
 }
 
-// idFlag is for a command that takes one topic.
+// idFlag adds --id, which selects a topic by its id, to a command that takes a single topic.
 func (c *choosing) idFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&c.id, "id", "", "the id of the topic, if its name has meant several")
 }
 
-// parseID takes the form of Kafka's tools, and that of the store.
+// parseID parses a topic id, either in the format of Kafka's tools or in the format used in the object store.
 func parseID(text string) (id catalog.TopicID, _ error) {
 	if uuid, err := kafka.ParseUUID(text); err == nil {
 		id = catalog.TopicID(uuid)
@@ -63,7 +63,8 @@ func parseID(text string) (id catalog.TopicID, _ error) {
 	return id, nil
 }
 
-// matching puts the topics of the chosen point in the place of patterns. Names may still be those of an earlier point.
+// expandPatterns replaces each glob in `names` with the matching topics of the selected restore point. Plain names
+// are not checked, because they may exist only in an earlier point.
 func (c *choosing) matching(ctx context.Context, from restore.Source, names []string) ([]string, error) {
 	if !slices.ContainsFunc(names, command.IsPattern) {
 		return names, nil
@@ -80,7 +81,8 @@ func (c *choosing) matching(ctx context.Context, from restore.Source, names []st
 	return names, err
 }
 
-// choose reads the flags. One that is given and empty, as from a script's unset variable, must not mean the newest point.
+// parseSelection validates the flags that select a restore point and fills in c.choice. An empty value, as from an
+// unset variable in a script, is an error, so that it does not silently select the newest point.
 func (c *choosing) choose(cmd *cobra.Command, s command.Streams) (err error) {
 	for _, name := range []string{"point", "time", "archive", "from", "id"} {
 		if f := cmd.Flag(name); f != nil && f.Changed && f.Value.String() == "" {
@@ -106,11 +108,12 @@ func (c *choosing) choose(cmd *cobra.Command, s command.Streams) (err error) {
 	if err = errors.Join(err, position.CheckUnit(text)); err != nil {
 		return failure.Usagef("--time %s: %v", c.time, err)
 	}
-	c.choice.Time = kafka.Timestamp(max(at.UnixMilli(), 1)) // 0 is the newest
+	// The time is at least 1, because 0 would select the newest restore point.
+	c.choice.Time = kafka.Timestamp(max(at.UnixMilli(), 1))
 	return nil
 }
 
-// reading is one run of a command that only reads a point, and so needs no cluster.
+// readOnlyRun is one run of a command that only reads a restore point, and so can work without a cluster.
 type reading struct {
 	run
 	choosing
@@ -127,7 +130,8 @@ func (r *reading) storeFlags(cmd *cobra.Command) {
 	_ = cmd.MarkFlagFilename("config", "properties")
 }
 
-// reads makes f the work of a command, with the store if the flags name one, and else with the cluster.
+// setSourceHandler adds the object store flags to cmd and makes f its handler. f reads directly from the store if
+// the flags name one, and otherwise through the cluster.
 func (r *reading) reads(cmd *cobra.Command, f func(context.Context, restore.Source) error) *cobra.Command {
 	r.storeFlags(cmd)
 	return r.does(cmd, func(cmd *cobra.Command, _ []string) error {
@@ -177,7 +181,7 @@ func (r *reading) sources() (s config.Sources, err error) {
 	for _, text := range r.set {
 		key, value, isPair := strings.Cut(text, "=")
 		set := config.Setting{Key: key, Value: value, Origin: "--set"}
-		switch c := config.Classify(set); { // the text may be a secret
+		switch c := config.Classify(set); { // The errors below never print the text of --set, because it may contain a secret.
 		case !isPair:
 			return s, failure.Usagef("--set: expected KEY=VALUE, such as archive.s3.region=eu-west-1")
 		case c.Fate == config.Unknown:

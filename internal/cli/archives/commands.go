@@ -21,7 +21,7 @@ import (
 
 const nothingChanged = "nothing was changed"
 
-// Commands are the commands that this package adds to the root command.
+// Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
 	return []*cobra.Command{command.Parent("archive", "Back up to a directory or S3, and restore topics or the whole cluster",
 		[]string{"backup"}, initCommand(with), checkCommand(with), claimCommand(with), pointCommand(with), statusCommand(with),
@@ -30,13 +30,13 @@ func Commands(with *connect.App) []*cobra.Command {
 
 type page = connect.Page
 
-// run is one run of a command, with the flags that several have.
+// run is one run of an archive subcommand. It holds the flags that several subcommands share.
 type run struct {
 	*connect.App
 	yes, dryRun bool
 }
 
-// does makes f the work of a command.
+// setHandler makes f the handler of cmd, and adds the output and client flags.
 func (r *run) does(cmd *cobra.Command, f func(cmd *cobra.Command, args []string) error) *cobra.Command {
 	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) error { return r.Aim(f(cmd, args)) })
 	cmd.ValidArgsFunction = cobra.NoFileCompletions
@@ -45,14 +45,16 @@ func (r *run) does(cmd *cobra.Command, f func(cmd *cobra.Command, args []string)
 	return cmd
 }
 
-// asks is does for a command that has nothing to read before it connects.
+// setClusterHandler makes cmd connect to the cluster and then call f. It suits commands that have no arguments to
+// validate before connecting.
 func (r *run) asks(cmd *cobra.Command, f func(context.Context, restore.Cluster) error) *cobra.Command {
 	return r.does(cmd, func(cmd *cobra.Command, _ []string) error { return r.ask(cmd, f) })
 }
 
 func (r *run) ask(cmd *cobra.Command, f func(context.Context, restore.Cluster) error) error {
 	return r.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
-		r.Silence.Stop() // it is mostly the store that takes its time
+		// Stop the "no answer yet" warning: a delay here is usually caused by the object store, not by the brokers.
+		r.Silence.Stop()
 		return f(ctx, restore.Cluster{Conn: r.Conn, Tell: func(text string) { r.Say("%s", text) }})
 	})
 }
@@ -62,7 +64,8 @@ func (r *run) planFlags(cmd *cobra.Command) {
 	cmd.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask")
 }
 
-// agree shows a plan, and asks. After a dry run it reports false.
+// confirmPlan shows the plan, asks for confirmation and reports whether the command should proceed. In a dry run it
+// shows the plan and returns false.
 func (r *run) agree(plan any, write func(p *page, wide bool), question string) (bool, error) {
 	if r.dryRun {
 		defer r.Talk(nothingChanged)
@@ -79,14 +82,14 @@ func (r *run) ago(at kafka.Timestamp) string {
 	return spanText(r.Streams.Clock.Now().Sub(time.UnixMilli(int64(at))))
 }
 
-// pointText is such as "1-7-0123456789ab of 2026-01-31T12:00:00Z (5m ago)".
+// pointText describes a restore point, for example "1-7-0123456789ab of 2026-01-31T12:00:00Z (5m ago)".
 func (r *run) pointText(h catalog.Head) string {
 	return fmt.Sprintf("%s of %s (%s ago)", h.Point, timeText(h.Began), r.ago(h.Began))
 }
 
 func timeText(at kafka.Timestamp) string { return time.UnixMilli(int64(at)).UTC().Format(time.RFC3339) }
 
-// spanText has the two largest units, such as 3d4h or 15m.
+// durationText formats a duration with at most its two largest units, such as 3d4h or 15m.
 func spanText(d time.Duration) string {
 	const day = 24 * time.Hour
 	d = max(d, 0)
@@ -107,7 +110,7 @@ func spanText(d time.Duration) string {
 	return fmt.Sprintf("%ds", d/time.Second)
 }
 
-// count is "1 topic" or "2 topics".
+// count formats a number with a singular or plural noun, such as "1 topic" or "2 topics".
 func count[N int | int64](n N, noun string) string {
 	if n == 1 {
 		return "1 " + noun
@@ -115,7 +118,8 @@ func count[N int | int64](n N, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// writeNotes has the first few, or all.
+// writeNotes writes one labelled line for each note. Unless `all` is set, it stops after display.SomeShown notes
+// and says how many are left.
 func writeNotes(p *page, label string, notes []archivecall.Note, all bool) {
 	for i, n := range notes {
 		if !all && i == display.SomeShown {
@@ -126,7 +130,8 @@ func writeNotes(p *page, label string, notes []archivecall.Note, all bool) {
 	}
 }
 
-// writeSilent tells of groups that a point could not ask.
+// writeStaleOffsets writes a warning if the restore point could not fetch the committed offsets of some
+// __consumer_offsets partitions.
 func writeSilent(p *page, h catalog.Head) {
 	if h.Silent > 0 {
 		p.Line("incomplete: the groups of %s of __consumer_offsets have the offsets of an earlier point, or none",
@@ -134,7 +139,7 @@ func writeSilent(p *page, h catalog.Head) {
 	}
 }
 
-// writeUnreadable tells of newer points that were passed over.
+// writeUnreadable writes a warning for each newer restore point that was skipped because it cannot be read.
 func writeUnreadable(p *page, points []archivecall.Listed) {
 	for _, x := range points {
 		p.Line("warning: %s", unreadableText(x))

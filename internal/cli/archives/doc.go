@@ -1,8 +1,10 @@
-// Package archives is holdfast archive: flags, plans and tables. Package restore asks the cluster, or the store.
+// Package archives implements the `holdfast archive` commands: their flags, plans and tables. Package cli adds them
+// to the root command. Package restore sends the requests, either to the cluster or directly to the object store.
 //
 // # Invariants
 //
-//  1. A command that changes something shows its plan first. As JSON or YAML it prints one document, the plan or the result.
-//  2. Names and texts from a store are cleaned before they reach a terminal.
-//  3. No command ends with status 0 after less than it was asked for.
+//  1. A command that changes something shows its plan first. With JSON or YAML output it prints one document, the
+//     plan or the result.
+//  2. Names and texts read from an object store are sanitised before they reach a terminal.
+//  3. A command exits with status 0 only if it has done everything that was requested.
 package archives

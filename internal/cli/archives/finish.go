@@ -32,11 +32,11 @@ func finishCommand(a *connect.App) *cobra.Command {
 	})
 }
 
-// finished is what the command prints as data.
+// finishResult is the JSON or YAML output of `archive finish`.
 type finished struct {
 	Number  int64              `json:"number"`
 	Lacking []archivecall.Note `json:"lacking"`
-	// Total also counts the partitions that Lacking has no room for.
+	// Total sums up the missing data of all partitions, including those that do not fit into the list Lacking.
 	Total archivecall.Shortfall `json:"total"`
 }
 

@@ -17,16 +17,18 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// pauseEach keeps the questions a small part of a restore: each has the brokers go over all of its partitions.
+// pollPausePerPartition is the pause between status polls, for each partition being restored. Every poll makes the
+// brokers go over all partitions of the restore, so large restores are polled less often.
 const pauseEach = time.Millisecond
 
-// outcome is what archive restore prints as data.
+// restoreResult is the JSON or YAML output of `archive restore`.
 type outcome struct {
 	restore.Plan
-	Restore *archivecall.Restoration `json:"restore,omitzero"` // nil: it was not waited for
+	// Restore is the last status of the restore, or nil if the command did not wait.
+	Restore *archivecall.Restoration `json:"restore,omitzero"`
 }
 
-// following is the wait for one restore, and what was seen last.
+// restoreWait is the state of a command that waits for a restore to end, including the status from the last poll.
 type following struct {
 	plan    restore.Plan
 	watcher restore.Watcher
@@ -41,7 +43,7 @@ func (o *restoring) follow(ctx context.Context, c restore.Cluster, plan restore.
 	err := connect.Follow(ctx, o.App, connect.Endless, func(ctx context.Context) (connect.Progress, error) { return f.look(ctx, c) })
 	if err != nil {
 		again := "run the command again"
-		if o.time != "" { // which may mean another point by then
+		if o.time != "" { // A relative --time may select a different restore point when the command is run again.
 			again += " with --point " + plan.Point.Point + " in place of --time"
 		}
 		return connect.IfUnfinished(err, fmt.Sprintf("Restore %d goes on in the cluster, and deleting its topics cancels it.\n"+
@@ -68,7 +70,8 @@ func (f *following) look(ctx context.Context, c restore.Cluster) (connect.Progre
 		progress.Figures += ", " + ops.TimeText(left) + " left"
 	}
 	for _, t := range restore.Troubles(f.seen) {
-		if t.Cause != archivecall.Waits || f.seen.Stopped >= ops.Patience { // each new partition waits a moment for its leader
+		// Every new partition waits briefly for a leader, so a short wait is not reported as a problem.
+		if t.Cause != archivecall.Waits || f.seen.Stopped >= ops.Patience {
 			progress.Waits = fmt.Sprintf("%s. %s", t.Text, backups.Cure(t.Cause))
 			break
 		}
@@ -113,7 +116,9 @@ func (f *following) write(p *page, asked restore.Request) {
 	p.Line("or delete.retention.ms if it is compacted.")
 	suggestCheck(p, f.plan)
 	switch {
-	case !asked.Wish.All || f.outline.Ownership == meta.Owner.String() || f.outline.URL == "": // the last is a drill
+	// No advice on backups is needed after a partial restore, on the archive's owner, or in a restore drill (no
+	// archive.url).
+	case !asked.Wish.All || f.outline.Ownership == meta.Owner.String() || f.outline.URL == "":
 	case asked.Choice.Store != "":
 		p.Line("This cluster makes no backups yet. `holdfast archive init` begins them.")
 	default:

@@ -72,7 +72,8 @@ func (r *run) writePoints(p *page, points []archivecall.Listed, withCluster bool
 	}
 	var rows [][]any
 	for _, x := range points {
-		finished := timeText(x.Finished + 999) // rounded up, so that it chooses this point as --time
+		// Round up to a full second, so that the printed time selects this point when passed to --time.
+		finished := timeText(x.Finished + 999)
 		row := []any{x.Point, timeText(x.Began), finished, r.ago(x.Began), fmt.Sprint(x.Topics), display.BytesText(x.Bytes),
 			backups.StateText(x.Head, x.Proof), backups.ReadText(x.Proof, r.ago), x.Cluster}
 		if x.Error != nil {
@@ -148,7 +149,8 @@ func (r *run) writeProof(p *page, proof *archivecall.Proof) {
 	}
 }
 
-// writeTopics has their ids where a name does not tell them apart.
+// writeTopics writes the table of a restore point's topics. It includes topic ids if withIDs is set or if two
+// topics have the same name.
 func writeTopics(p *page, c restore.Contents, withIDs bool) {
 	header, isNamed := []any{"TOPIC", "PARTITIONS", "OFFSETS", "SIZE", "STATE", "ID"}, map[string]bool{}
 	for _, t := range c.Topics {

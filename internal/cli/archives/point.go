@@ -23,15 +23,16 @@ that was committed when the command began, except in partitions that it names as
 
 Exit status: 0 the point is complete, 10 it is not, 1 none was made in time.`
 
-// pointDefault outlasts a point that is being made and the next one, each of which may wait for an interval.
+// defaultPointTimeout is the default of --timeout. It covers a restore point that is already in progress and the
+// next one, each of which may wait for one archive interval.
 const pointDefault = 35 * time.Minute
 
-// point is one run of archive point.
+// pointRun holds the flags and state of one run of `archive point`.
 type point struct {
 	run
 	timeout time.Duration
 
-	after kafka.Timestamp // the cluster's time of the first call
+	after kafka.Timestamp // after is the cluster's time at the first request for a restore point.
 	made  *catalog.Head
 }
 
@@ -87,7 +88,7 @@ func (o *point) look(ctx context.Context, c restore.Cluster) (connect.Progress, 
 	return makingOf(s), err
 }
 
-// makingOf is what the next point waits for.
+// pointProgress describes what the next restore point is waiting for.
 func makingOf(s archivecall.Status) connect.Progress {
 	progress, backlog := connect.Progress{Waits: "the point is being made"}, int64(0)
 	for _, w := range s.Brokers {

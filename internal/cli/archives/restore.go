@@ -42,7 +42,7 @@ const restoreExample = `  holdfast archive restore --topic orders --as orders-be
   holdfast archive restore --all --dry-run
   holdfast archive restore --all --from production --yes`
 
-// restoring is one run of archive restore.
+// restoreRun holds the flags and state of one run of `archive restore`.
 type restoring struct {
 	run
 	choosing
@@ -109,7 +109,8 @@ func (o *restoring) prepare(cmd *cobra.Command) error {
 	return err
 }
 
-// askWhenStarted waits for the brokers of a new cluster, which close each connection until they have found each other.
+// restoreWhenStarted connects and runs the restore. It retries for up to restore.AwayMax, because the brokers of a
+// new cluster close every connection until they have found each other.
 func (o *restoring) askWhenStarted(cmd *cobra.Command) error {
 	now := o.Streams.Clock
 	for began, tries := now.Now(), 0; ; tries++ {
@@ -132,7 +133,9 @@ func (o *restoring) askWhenStarted(cmd *cobra.Command) error {
 	}
 }
 
-// mayBeStarting is false where nothing listens at all: that is rather a wrong address. Of several, the error names only one.
+// mayBeStarting reports whether the connection error may come from a cluster that is still starting. It is false if
+// nothing listens at any bootstrap address, which suggests a wrong address. All addresses are probed, because err
+// names only one.
 func (o *restoring) mayBeStarting(err error) bool {
 	c, unread := o.ClientConfig()
 	return unread == nil && (ops.IsAway(err) || errors.Is(err, connect.ErrRefused)) && slices.ContainsFunc(c.Brokers, ops.Listens)
@@ -151,7 +154,7 @@ func (o *restoring) restore(ctx context.Context, c restore.Cluster) (err error) 
 		o.tellOfEnded(ctx, c, plan)
 		return display.CmpOr(o.Show(plan, write), refusal(plan))
 	}
-	o.yes = o.yes || plan.Resumed // somebody has agreed to it
+	o.yes = o.yes || plan.Resumed // A resumed restore was already confirmed when it began.
 	question := fmt.Sprintf("This restores %s to %s.", count(len(plan.Topics), "topic"), o.Target)
 	if len(plan.Topics) == 0 && plan.Schemas != nil {
 		question = fmt.Sprintf("This restores %s to %s.", count(plan.Schemas.Added, "schema"), o.Target)
@@ -164,8 +167,10 @@ func (o *restoring) restore(ctx context.Context, c restore.Cluster) (err error) 
 
 func (o *restoring) carryOut(ctx context.Context, c restore.Cluster, shown restore.Plan) error {
 	plan, err := c.Begin(ctx, o.request, shown)
-	for _, text := range plan.Warnings { // such as of a user whom the cluster has refused
-		if !slices.Contains(shown.Warnings, text) || o.yes && !o.IsText() { // else the plan has shown it
+	// Starting the restore can add warnings, for example about a user that the cluster refused to create.
+	for _, text := range plan.Warnings {
+		// Print only the warnings that the user has not already seen in the plan.
+		if !slices.Contains(shown.Warnings, text) || o.yes && !o.IsText() {
 			o.Say("warning: %s", text)
 		}
 	}
@@ -197,7 +202,8 @@ func (o *restoring) carryOut(ctx context.Context, c restore.Cluster, shown resto
 	return o.follow(ctx, c, plan)
 }
 
-// suggestCheck: the point lacks a schema that its cluster had lost or erased, or that another registry had.
+// suggestCheck prints a hint to run `schema check`. The restore point may lack a schema that its cluster had lost
+// or erased, or that was in another registry.
 func suggestCheck(p *page, plan restore.Plan) {
 	topic := "TOPIC"
 	if len(plan.Topics) == 1 {
@@ -208,7 +214,8 @@ func suggestCheck(p *page, plan restore.Plan) {
 	}
 }
 
-// tellOfEnded is for whoever runs the command again after its restore has ended by itself, and would be told to delete its topics.
+// noteEndedRestore prints a note if the requested restore seems to have finished already. Without the note, a user
+// who reruns the command would only be told to delete the restored topics.
 func (o *restoring) tellOfEnded(ctx context.Context, c restore.Cluster, plan restore.Plan) {
 	s, err := c.Status(ctx)
 	if err != nil || len(plan.Topics) > 0 || len(s.Restores) == 0 || o.request.Wish.OnlySchemas {

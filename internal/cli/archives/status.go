@@ -120,7 +120,8 @@ func writeReading(p *page, r *archivecall.Reading, wide bool) {
 	if r.Scrubs != "" {
 		p.Line("A scrub runs from the newest point to the oldest, and is at %s.", r.Scrubs)
 	}
-	for i := 0; wide && i < len(r.Damage); i++ { // a warning has the first
+	// Only -O wide lists the damaged objects here. A warning further down names the first one.
+	for i := 0; wide && i < len(r.Damage); i++ {
 		p.Line("damaged: %s", backups.DamageText(r.Damage[i:], 1))
 	}
 }

@@ -29,7 +29,7 @@ func throttleCommand(a *connect.App) *cobra.Command {
 	})
 }
 
-// throttle asks nobody: it is taken back as easily.
+// throttle sets the throttle of a restore. It does not ask for confirmation, because the change is easy to undo.
 func (r *run) throttle(ctx context.Context, c restore.Cluster, to archivecall.Throttling) error {
 	if _, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Throttle, Throttling: to}); err != nil {
 		return err

@@ -27,7 +27,7 @@ or --time, that is the newest point. Partitions that the point lists as incomple
 
 Exit status: 0 all of it can be read, 10 an object is missing or corrupt, 1 the store fails.`
 
-// tellEvery is how often a verification says where it stands.
+// progressInterval is the minimum time between two progress lines of `archive verify`.
 const tellEvery = 5 * time.Second
 
 func verifyCommand(a *connect.App) *cobra.Command {
@@ -47,7 +47,8 @@ func (r *reading) verify(ctx context.Context, from restore.Source, topics []stri
 	if err == nil {
 		v, err = restore.Verify(ctx, from, r.choice, topics, r.progress())
 	}
-	if f, is := errors.AsType[*failure.Failure](err); is && objects.CauseOf(err).IsDamage() { // of the point itself
+	// A damage error here means that the restore point's own object is missing or corrupt.
+	if f, is := errors.AsType[*failure.Failure](err); is && objects.CauseOf(err).IsDamage() {
 		f.Code = command.ExitBad
 	}
 	if err != nil {
@@ -63,7 +64,7 @@ func (r *reading) verify(ctx context.Context, from restore.Source, topics []stri
 	return err
 }
 
-// progress says now and then where a verification stands.
+// progress returns a callback that prints the progress of a verification, at most once per progressInterval.
 func (r *run) progress() func(restore.Verification) {
 	now := r.Streams.Clock
 	began, toldAt := now.Now(), now.Now()

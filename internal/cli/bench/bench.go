@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/trial/load"
 )
 
-// app runs the command, and has its flags.
+// app holds the flags of `holdfast bench` and runs the command.
 type app struct {
 	*connect.App
 	plan          load.Plan
@@ -40,7 +40,7 @@ const example = `  holdfast bench                                     against ho
   holdfast bench --pending 1 --linger 0              each record waits for the one before
   holdfast bench -s flush.messages=1 -O json         Apache Kafka with fsync`
 
-// Commands are the commands that this package adds to the root command.
+// Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
 	a := &app{App: with}
 	cmd := &cobra.Command{Use: "bench", Short: "Measure a cluster's rate and latency", Long: long, Example: example,
@@ -97,7 +97,8 @@ func (a *app) checkTopicFlags(given func(string) bool) error {
 	return nil
 }
 
-// takeProperties fills in what -X, a file or a profile says and no flag does.
+// applyProperties takes linger, compression and acks from the client properties (-X, a file or a profile) unless a
+// flag sets them, and validates the result.
 func (a *app) takeProperties(given func(string) bool) error {
 	c, err := a.ClientConfig()
 	if err != nil {

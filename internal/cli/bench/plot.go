@@ -8,12 +8,13 @@ import (
 	"holdfast/internal/trial/load"
 )
 
-// plotLines is the height of a plot. Each line has eight steps.
+// plotLines is the height of a chart in lines of text. Each line can show eight bar heights.
 const plotLines = 4
 
 var eighths = []rune(" ▁▂▃▄▅▆▇█")
 
-// plot has a bar for each point, on an axis that begins at 0. Only 0 itself has no bar, so that a pause shows as a gap.
+// plot draws a bar chart with one bar for each point, on an axis that starts at 0. Every value above 0 gets a
+// visible bar, so that only a complete pause shows as a gap.
 func plot(title string, points []load.Point, value func(load.Point) float64) string {
 	top := 0.0
 	for _, p := range points {

@@ -10,11 +10,11 @@ import (
 	"holdfast/internal/trial/load"
 )
 
-// result is what -O json prints.
+// result is the benchmark result, as printed by -O json.
 type result struct {
 	Load    description  `json:"load"`
 	Meaning load.Meaning `json:"acknowledgement"`
-	// Interrupted: Ctrl-C has ended the measurement early.
+	// Interrupted is true if Ctrl-C ended the measurement early.
 	Interrupted bool `json:"interrupted"`
 	load.Figures
 }
@@ -41,7 +41,8 @@ func describe(p load.Plan, t *topic) description {
 		Idempotent: p.Idempotent, Compression: p.Compression, WarmUp: p.WarmUp.Seconds()}
 }
 
-// report prints the result and returns its status. Failed writes are never hidden behind an output that was closed.
+// report prints the result and returns the exit status as an error. If writes failed, that status is returned even
+// when printing fails, for example on a closed pipe.
 func (a *app) report(r result) error {
 	err := a.Print(command.Listing{Value: r, Text: func(bool) error {
 		_, err := io.WriteString(a.Streams.Out, r.text())
@@ -87,7 +88,7 @@ func (r result) text() string {
 	return b.String()
 }
 
-// notes say what is wrong with the figures, or easily misread.
+// notes returns remarks on figures that show a failure, are incomplete or are easy to misread.
 func (r result) notes() (notes []string) {
 	note := func(when bool, format string, args ...any) {
 		if when {

@@ -17,13 +17,15 @@ import (
 	"holdfast/internal/trial/load"
 )
 
-// A terminal has one line, which is drawn again and again. A log gets a new one now and then.
+// These are the intervals between progress updates. On a terminal one line is redrawn often; in a log a new line is
+// added less often.
 const (
 	drawEvery = 250 * time.Millisecond
 	logEvery  = 10 * time.Second
 )
 
-// run measures between the topic's creation and its removal. The first Ctrl-C ends the load, the second the wait for answers.
+// run creates the topic, runs the benchmark and deletes the topic again. The first Ctrl-C stops the load, and the
+// second stops waiting for outstanding acknowledgements.
 func (a *app) run(ctx context.Context) (err error) {
 	running, done := a.Interruptible(ctx)
 	defer done()
@@ -63,13 +65,15 @@ func (a *app) run(ctx context.Context) (err error) {
 		return explainRefusal(err)
 	}
 	r := result{Load: describe(a.plan, t), Meaning: meaning, Interrupted: interrupted, Figures: l.Tally.Figures()}
-	if ending.Err() != nil { // these say nothing about the cluster
+	// Writes abandoned by the second Ctrl-C say nothing about the cluster, so they do not count as failed.
+	if ending.Err() != nil {
 		r.Failed, r.Abandoned, r.Unanswered = r.Failed-r.Unanswered, r.Unanswered, 0
 	}
 	return a.report(r)
 }
 
-// first is the error that sets the status. The other one is not kept secret.
+// primaryError returns the error that decides the exit status: err if it is not nil, and otherwise `later`. If both
+// are set, `later` is printed.
 func (a *app) first(err, later error) error {
 	if err != nil && later != nil {
 		command.Report(a.Streams, later)
@@ -86,7 +90,8 @@ func explainRefusal(err error) error {
 		"For a cluster without idempotent producers, add --no-idempotence.")
 }
 
-// watch shows the progress until the time is over, Ctrl-C comes, or the cluster refuses the load.
+// watch shows the progress until the run's duration has passed, the user presses Ctrl-C, or the cluster rejects the
+// load.
 func (a *app) watch(ctx context.Context, t *load.Tally) {
 	show, every := func(text string) { a.Talk("%s", text) }, logEvery
 	if a.Streams.ErrTTY {
@@ -103,7 +108,8 @@ func (a *app) watch(ctx context.Context, t *load.Tally) {
 	}
 }
 
-// draw replaces the last line of the terminal. It switches wrapping off meanwhile: a long text would scroll.
+// draw overwrites the last line of the terminal. It turns line wrapping off while writing, because a long text
+// would otherwise scroll.
 func (a *app) draw(text string) {
 	fmt.Fprintf(command.Verbatim(a.Streams.Err), "\r\x1b[K\x1b[?7l%s\x1b[?7h", text)
 }

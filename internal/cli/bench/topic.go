@@ -21,17 +21,18 @@ import (
 	"holdfast/internal/trial/load"
 )
 
-// topic is what a run writes to.
+// topic is the topic that a benchmark run writes to.
 type topic struct {
 	app      *app
 	adm      *kadm.Client
 	name     string
-	id       kadm.TopicID // of one that was created; zero where the cluster tells none
+	id       kadm.TopicID // id is the id of the topic if this run created it. It is zero if the cluster reports no topic ids.
 	replicas int
-	ends     map[int32]int64 // of each partition, before the run
+	ends     map[int32]int64 // ends holds each partition's end offset before the run.
 }
 
-// create makes the topic. Ctrl-C does not cut the request short: only its answer says whether there is a topic to remove.
+// create creates the topic. Ctrl-C does not cancel the request, because only the response shows whether there is a
+// topic to delete afterwards.
 func (t *topic) create(ctx context.Context) error {
 	a := t.app
 	began := a.Streams.Clock.Now().UTC().Format("20060102-150405")
@@ -61,7 +62,8 @@ func (t *topic) create(ctx context.Context) error {
 	return nil
 }
 
-// topicSettings limit what a long run, or one that is killed, leaves on the disks. How safe a record is, is left to the cluster.
+// topicSettings returns the configs of the new topic. The default retention limits the disk space that a long or
+// killed run leaves in use. Durability settings are left at the cluster's defaults.
 func (a *app) topicSettings() map[string]*string {
 	settings := map[string]*string{"cleanup.policy": new("delete"), "retention.bytes": new("1073741824"), "retention.ms": new("3600000")}
 	for _, setting := range a.topic.Settings {
@@ -71,7 +73,8 @@ func (a *app) topicSettings() map[string]*string {
 	return settings
 }
 
-// await returns when the leader of every partition answers, so that no election is measured.
+// awaitLeaders waits until every partition's leader responds, so that leader elections do not distort the
+// measurement.
 func (t *topic) await(ctx context.Context) error {
 	waiting, cancel := clock.Within(ctx, t.app.Streams.Clock, t.app.plan.Wait)
 	defer cancel()
@@ -113,7 +116,8 @@ func (t *topic) look(ctx context.Context) error {
 	return nil
 }
 
-// settings are those that say what an acknowledgement means; none where the cluster does not tell them.
+// settings fetches the topic configs that decide what an acknowledgement guarantees. The map is empty if the
+// cluster does not report them.
 func (t *topic) settings(ctx context.Context) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, ops.DialMax)
 	defer cancel()
@@ -126,7 +130,7 @@ func (t *topic) settings(ctx context.Context) map[string]string {
 	return values
 }
 
-// leave removes the topic that create has made, unless it is to be kept. Ctrl-C does not end that.
+// cleanUp deletes the topic that this run created, unless --keep was given. Ctrl-C does not cancel the deletion.
 func (t *topic) leave(ctx context.Context) error {
 	if t.app.keep {
 		t.app.Talk("to clean up: %s", t.removal())
@@ -141,7 +145,7 @@ func (t *topic) leave(ctx context.Context) error {
 	return nil
 }
 
-// remove names the topic by its id: by now, somebody may have given its name to another one.
+// remove deletes the topic by its id, if known, because another topic may have taken its name during the run.
 func (t *topic) remove(ctx context.Context) error {
 	request := kmsg.NewPtrDeleteTopicsRequest()
 	request.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: t.id}}
@@ -163,7 +167,8 @@ func (t *topic) remove(ctx context.Context) error {
 	return errors.New(display.Detailed(err, display.Deref(answer.Topics[0].ErrorMessage)))
 }
 
-// removal is the command that deletes the topic. The flags of a login are left out: they may have a password.
+// deleteCommand returns the command line with which the user can delete the topic. Authentication flags are left
+// out, because they may contain a password.
 func (t *topic) removal() fmt.Stringer {
 	line := shell.Program(t.app.Called(), "topic delete", t.name).With("--now")
 	if t.app.Profile != "" {

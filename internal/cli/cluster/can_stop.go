@@ -53,7 +53,8 @@ func canStopCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// membersNamed reads ids that are separated by spaces or commas, and returns each once.
+// parseMemberIDs parses node ids given as separate arguments or separated by commas. It returns them sorted and
+// without duplicates.
 func membersNamed(args []string) (ids []kafka.BrokerID, err error) {
 	for word := range strings.SplitSeq(strings.Join(args, ","), ",") {
 		id, err := strconv.ParseInt(word, 10, 32)
@@ -66,18 +67,19 @@ func membersNamed(args []string) (ids []kafka.BrokerID, err error) {
 	return slices.Compact(ids), nil
 }
 
-// stopQuestion is whether some members can be stopped.
+// stopCheck is one run of `cluster can-stop`, which checks whether the nodes in `ids` can be stopped together.
 type stopQuestion struct {
 	*app
 	ids []kafka.BrokerID
 }
 
-// stopAnswer is the answer of can-stop.
+// stopResult is the output of `cluster can-stop`.
 type stopAnswer struct {
 	Brokers []kafka.BrokerID `json:"brokers"`
 	CanStop bool             `json:"can_stop"`
-	Answer  string           `json:"answer"` // yes, no or unknown
-	// Headroom and Tightest come with a yes.
+	Answer  string           `json:"answer"` // "yes", "no" or "unknown"
+	// Headroom is the number of further nodes that may fail while these are stopped, and Tightest says what would
+	// halt first. Both are set only if the answer is yes.
 	Headroom  *int           `json:"headroom,omitempty"`
 	Tightest  string         `json:"tightest,omitempty"`
 	Obstacles []stopObstacle `json:"obstacles"`
@@ -157,7 +159,8 @@ func (s stopAnswer) text() string {
 	return b.String()
 }
 
-// writeObstacles says an advice once, below the lines that it is for.
+// writeObstacles writes one line for each obstacle. Consecutive obstacles with the same advice share one advice
+// line below them.
 func writeObstacles(b *strings.Builder, mark string, list []stopObstacle) {
 	for i, o := range list {
 		fmt.Fprintf(b, "  %s %s\n", mark, o.What)

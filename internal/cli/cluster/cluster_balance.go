@@ -23,7 +23,7 @@ shows the plan, asks, and then shows the progress. Writes go on meanwhile.
 The cluster does the work: it goes on after Ctrl-C and under another controller, and waits while
 a broker is down. Each broker copies at most move.bytes.per.second, on top of new writes.`
 
-// balance is one run of cluster balance.
+// balance holds the flags of one run of `cluster balance`.
 type balance struct {
 	order
 	expect     int
@@ -60,7 +60,8 @@ func (o *balance) run(ctx context.Context, _ *kadm.Client) error {
 	return o.follow(ctx, o.look)
 }
 
-// begin shows the plan and gives the order. Without an error, begun is false if there is nothing to wait for.
+// begin shows the plan, asks for confirmation and tells the controller to start balancing. If err is nil and
+// `begun` is false, there is nothing to wait for.
 func (o *balance) begin(ctx context.Context) (begun bool, err error) {
 	if err := o.needPlanner(ctx); err != nil {
 		return false, err
@@ -94,7 +95,7 @@ func (o *balance) begin(ctx context.Context) (begun bool, err error) {
 	return true, o.send(ctx, wire.IntentBalance)
 }
 
-// expected counts the brokers that are up.
+// pollLiveBrokers reports progress towards --expect, the number of brokers that must be up before balancing starts.
 func (o *balance) expected(ctx context.Context) (connect.Progress, error) {
 	s, err := ops.Moves(ctx, o.Conn, "")
 	up := 0
@@ -122,7 +123,7 @@ func (o *balance) look(ctx context.Context) (connect.Progress, error) {
 	return connect.Progress{}, nil
 }
 
-// warnOfCrowded names the disks that no move relieves.
+// warnOfFullDisks warns about each broker whose disk is still too full and that no reassignment can relieve.
 func (o *balance) warnOfCrowded(s planner.Status) {
 	for _, b := range s.Brokers {
 		if !b.Crowded {

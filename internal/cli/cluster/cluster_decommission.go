@@ -35,15 +35,16 @@ Without a terminal the command does not ask; without --yes it then waits for at 
 Below feature level 11 the command moves the replicas itself. Stop the brokers soon afterwards,
 since new topics still get replicas on them, and run it again with --unregister.`
 
-// scriptWait is how long scripts have always waited that give neither --yes nor --wait.
+// scriptWait is how long a decommission waits when it runs without a terminal and with neither --yes nor --wait.
+// Existing scripts rely on this limit.
 const scriptWait = 10 * time.Minute
 
-// decommission is one run of cluster decommission.
+// decommission holds the flags and state of one run of `cluster decommission`.
 type decommission struct {
 	order
 	remove, ignoreUnknown bool
 	marks                 marks
-	before                []kafka.BrokerID // removed before this run
+	before                []kafka.BrokerID // alreadyRemoved lists the brokers that had been removed before this run.
 }
 
 func decommissionCommand(a *app) *cobra.Command {
@@ -95,7 +96,8 @@ func (o *decommission) run(ctx context.Context, adm *kadm.Client) error {
 	return o.follow(ctx, func(ctx context.Context) (connect.Progress, error) { return o.look(ctx, adm) })
 }
 
-// keepKnown refuses unknown ids, or drops them: the chart names pods that have never started, too.
+// keepKnown fails if the cluster does not know one of the broker ids. With --ignore-unknown it warns and drops
+// those ids instead, because the Helm chart also names pods that have never started.
 func (o *decommission) keepKnown(isKnown func(int32) bool) error {
 	unknown := slices.DeleteFunc(slices.Clone(o.ids), isKnown)
 	switch {
@@ -109,7 +111,8 @@ func (o *decommission) keepKnown(isKnown func(int32) bool) error {
 	return nil
 }
 
-// begin shows the plan and gives the order. Without an error, begun is false after a dry run.
+// begin shows the plan, asks for confirmation and tells the controller to decommission the brokers. If err is nil,
+// `begun` is false only after a dry run.
 func (o *decommission) begin(ctx context.Context, adm *kadm.Client, now leavers) (begun bool, err error) {
 	if _, err := o.preview(ctx, "?decommission="+topics.IDs(o.ids)); err != nil {
 		return false, err
@@ -148,7 +151,8 @@ func (o *decommission) question() string {
 	return fmt.Sprintf("This retires broker %s of %s.", topics.IDs(o.ids), o.Target)
 }
 
-// survey describes the cluster. Whatever is not known for certain is an error.
+// fetchView fetches the cluster's members, voters and reassignment status. It fails rather than return a partial
+// view.
 func (o *decommission) survey(ctx context.Context, adm *kadm.Client) (l leavers, err error) {
 	if l.members, err = ops.Members(ctx, o.Conn); err != nil {
 		return l, err
@@ -206,7 +210,9 @@ func (o *decommission) runOlder(ctx context.Context, adm *kadm.Client) error {
 	}); err != nil {
 		return err
 	}
-	o.ignoreUnknown = o.ignoreUnknown || o.remove // nothing tells one that an earlier run has removed
+	// A broker that an earlier run unregistered cannot be told from an unknown id, so --unregister tolerates
+	// unknown ids.
+	o.ignoreUnknown = o.ignoreUnknown || o.remove
 	if err := o.keepKnown(d.knows); err != nil || len(o.ids) == 0 {
 		return err
 	}

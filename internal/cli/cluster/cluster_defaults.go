@@ -15,8 +15,9 @@ import (
 	"holdfast/internal/ops/health"
 )
 
-// fileDifferences names the defaults on which brokers differ while each goes by its own. Afterwards the
-// brokers say it themselves.
+// fileDifferences lists the defaults that differ between the brokers' config files. It does so only below feature
+// level meta.LevelDeletion, where each broker uses its own defaults. From that level on, the brokers report
+// differences themselves.
 func (a *app) fileDifferences(ctx context.Context, adm *kadm.Client, l featureLevels) []string {
 	if l.inForce == 0 || l.inForce >= int(meta.LevelDeletion) {
 		return nil
@@ -28,7 +29,8 @@ func (a *app) fileDifferences(ctx context.Context, adm *kadm.Client, l featureLe
 	return seen.Differences()
 }
 
-// firstDefaults says what finalising makes of the brokers' files; empty where it stores no first defaults.
+// firstDefaults describes the cluster-wide defaults that finalising the upgrade derives from the brokers' config
+// files. It returns "" if this upgrade does not reach meta.LevelDeletion, or the cluster is already at that level.
 func (a *app) firstDefaults(ctx context.Context, adm *kadm.Client, l featureLevels) string {
 	if l.inForce >= int(meta.LevelDeletion) || l.newest < int(meta.LevelDeletion) {
 		return ""

@@ -41,7 +41,8 @@ func promoteCommand(a *app) *cobra.Command {
 		"broker %d is promoted: it is in every ISR once it has caught up, and the controller does not demote it for an hour")
 }
 
-// rankCommand completes a command that gives one broker a rank. done is a format for its id.
+// demotionCommand completes cmd as `cluster demote` or `cluster promote`, which send `intent` for one broker.
+// `done` is the success message, a format string that takes the broker id.
 func rankCommand(a *app, cmd *cobra.Command, intent int8, done string) *cobra.Command {
 	o := &order{app: a, name: "cluster " + cmd.Name(), ifRefused: "Nothing has changed."}
 	cmd.Args, cmd.ValidArgsFunction, cmd.Example = command.Words(1, 1), cobra.NoFileCompletions, "  holdfast "+o.name+" 3"
@@ -50,7 +51,9 @@ func rankCommand(a *app, cmd *cobra.Command, intent int8, done string) *cobra.Co
 			return err
 		}
 		return o.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
-			members, _ := ops.Members(ctx, a.Conn) // only for advice: the controller decides
+			// The error is ignored: the member list only improves the messages, and the controller makes the
+			// decision.
+			members, _ := ops.Members(ctx, a.Conn)
 			if at := slices.IndexFunc(members, isBeforeDemotion); at >= 0 {
 				return o.refused(fmt.Sprintf("broker %d runs an older version: upgrade all brokers, then run `holdfast cluster upgrade`",
 					members[at].ID))
@@ -71,5 +74,5 @@ func rankCommand(a *app, cmd *cobra.Command, intent int8, done string) *cobra.Co
 	return cmd
 }
 
-// isBeforeDemotion reports whether a member that runs would not understand the order.
+// lacksDemotion reports whether a member is unfenced and runs a version that does not support demotion.
 func isBeforeDemotion(m admin.Member) bool { return !m.Fenced && m.Level < int(meta.LevelDemotion) }

@@ -26,7 +26,7 @@ lasts through restarts until --cancel; then "cluster balance" fills the brokers 
 
 The cluster does the work: it goes on after Ctrl-C and under another controller.`
 
-// drain is one run of cluster drain.
+// drain holds the flags and state of one run of `cluster drain`.
 type drain struct {
 	order
 	marks marks

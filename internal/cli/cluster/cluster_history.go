@@ -16,11 +16,13 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// allowHistory is allowDefaults for the settings of the archive.
+// allowHistory asks for confirmation if the config changes shorten the archive's history enough to delete restore
+// points. It also warns if the history and the interval do not fit together.
 func (a *app) allowHistory(ctx context.Context, changes []kadm.AlterConfig, brokers []int32, yes bool) error {
 	history, setsHistory := spanAfter(changes, config.ArchiveHistoryKey)
 	interval, setsInterval := spanAfter(changes, config.ArchiveIntervalKey)
-	if setsHistory = setsHistory && len(brokers) == 0; !setsHistory && !setsInterval { // no single broker has a history
+	// The archive history is a cluster-wide setting, so a change for single brokers is ignored.
+	if setsHistory = setsHistory && len(brokers) == 0; !setsHistory && !setsInterval {
 		return nil
 	}
 	s, err := ops.Archive(ctx, a.Conn)
@@ -55,13 +57,14 @@ func (a *app) allowHistory(ctx context.Context, changes []kadm.AlterConfig, brok
 	return a.Allow(yes, fmt.Sprintf("On %s, this permanently deletes %s.", a.Target, loss))
 }
 
-// spanAfter is the value that the changes give a setting. It is not set by a value that the brokers refuse.
+// newDuration returns the duration that the changes give the setting `name`. isSet is false if they do not touch
+// the setting, or if the brokers would reject the value.
 func spanAfter(changes []kadm.AlterConfig, name string) (_ time.Duration, isSet bool) {
 	i := slices.IndexFunc(changes, func(c kadm.AlterConfig) bool { return c.Name == name })
 	if i < 0 {
 		return 0, false
 	}
-	key, _ := config.BrokerKey(name) // it is one of ours
+	key, _ := config.BrokerKey(name) // The lookup cannot fail, because callers pass only Holdfast's own keys.
 	text := key.Default
 	if changes[i].Op != kadm.DeleteConfig {
 		text = display.Deref(changes[i].Value)
@@ -70,7 +73,8 @@ func spanAfter(changes []kadm.AlterConfig, name string) (_ time.Duration, isSet 
 	return time.Duration(value.Int) * time.Millisecond, err == nil
 }
 
-// spanText always has a unit, which shows the slip of who has meant days.
+// durationText formats a duration with its unit, so that a user who meant days and set milliseconds notices the
+// mistake.
 func spanText(d time.Duration) string {
 	const day = 24 * time.Hour
 	if d >= day {
@@ -79,7 +83,8 @@ func spanText(d time.Duration) string {
 	return d.String()
 }
 
-// historyLoss says which points go at once with a history, and is empty if none does.
+// historyLoss describes the restore points that would expire at once with the given history. It returns "" if there
+// are none.
 func (a *app) historyLoss(ctx context.Context, o archivecall.Outline, history time.Duration) string {
 	answer, err := ops.CallArchive(ctx, a.Conn, archivecall.Call{Kind: archivecall.Foresee, Shorter: archivecall.Shorter{History: history}})
 	x := answer.Expiring
@@ -87,7 +92,7 @@ func (a *app) historyLoss(ctx context.Context, o archivecall.Outline, history ti
 	case err == nil && x != nil:
 	case o.OldestAge < history && !o.Adopted:
 		return ""
-	default: // as while the store fails, and at an older broker
+	default: // There is no exact forecast, for example because the object store is failing or the broker is an older version.
 		return fmt.Sprintf("the restore points that are older than about %s, with every topic that only they have", spanText(history))
 	}
 	if x.Points == 0 {

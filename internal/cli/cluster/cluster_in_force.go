@@ -15,22 +15,25 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-// valueInForce is the default that topics without a value of their own go by.
+// effectiveValue is the effective broker default of a setting. It applies to topics that do not override the
+// setting.
 type valueInForce struct {
-	Key    string `json:"key"` // log.retention.ms, also for log.retention.hours
+	Key    string `json:"key"` // Key is the canonical name: log.retention.ms, even if log.retention.hours set the value.
 	Value  string `json:"value"`
-	Source string `json:"source"`           // that of a setting, or sourceAgreed
-	SetAs  string `json:"set_as,omitempty"` // such as log.retention.hours=24, where another name has set it
+	Source string `json:"source"`           // Source is the name of a Kafka config source, or sourceAgreed.
+	SetAs  string `json:"set_as,omitempty"` // SetAs is set if a synonym gave the value, such as "log.retention.hours=24".
 }
 
-// sourceAgreed is the safest of the brokers' values and the stored default, where not every broker says the same.
+// sourceAgreed is the source shown when brokers disagree on a default. The effective value is then the safest of
+// the brokers' values and the default stored in the metadata.
 const sourceAgreed = "agreed"
 
 func sourceName(s kmsg.ConfigSource) string {
 	return strings.ToLower(strings.TrimSuffix(s.String(), "_CONFIG"))
 }
 
-// policyKeyOf is the setting of the policy that a broker setting is a name for, or empty.
+// policyKeyOf returns the canonical name of a policy setting (retention, compaction, durability, min ISR), given
+// any of its synonyms. It returns "" for other settings.
 func policyKeyOf(name string) string {
 	for key := range config.PolicyIn(map[string]string{name: "1"}) {
 		return key
@@ -38,7 +41,8 @@ func policyKeyOf(name string) string {
 	return ""
 }
 
-// inForceOf reads in all the settings of a broker what counts for one of them. It is zero outside the policy.
+// effectiveValueOf finds the effective value of the setting `name` among all configs of a broker. It returns the
+// zero value for settings that are not part of the retention and durability policy.
 func inForceOf(name string, configs []kadm.Config) valueInForce {
 	key := policyKeyOf(name)
 	if key == "" {
@@ -76,12 +80,13 @@ func agreedValue(key string, s kadm.ConfigSynonym) valueInForce {
 	return v
 }
 
-// otherName is the line that gives log.retention.ms its value, if that has another name. No other key of the policy has several.
+// retentionSynonym returns the setting that supplies log.retention.ms under another name, such as
+// "log.retention.hours=24", or "" if there is none. No other policy setting has synonyms.
 func otherName(key string, settings map[string]string) string {
 	if _, set := settings[key]; set {
 		return ""
 	}
-	for _, name := range []string{"log.retention.minutes", "log.retention.hours"} { // the stronger first
+	for _, name := range []string{"log.retention.minutes", "log.retention.hours"} { // Minutes take precedence over hours.
 		if value, set := settings[name]; set {
 			return name + "=" + value
 		}
@@ -89,7 +94,8 @@ func otherName(key string, settings map[string]string) string {
 	return ""
 }
 
-// String is "log.retention.ms=86400000 (the file, as log.retention.hours=24)".
+// String formats the value with its source, for example "log.retention.ms=86400000 (the file, as
+// log.retention.hours=24)".
 func (v valueInForce) String() string {
 	if v.Key == "" {
 		return "-"
@@ -102,7 +108,8 @@ func (v valueInForce) String() string {
 	return fmt.Sprintf("%s=%s (%s)", v.Key, policy.Text(v.Key, v.Value), from)
 }
 
-// noteHolds says when nothing may be deleted, whatever the values are.
+// noteDeletionHolds prints a note if deletion may be suspended regardless of the retention settings, because
+// deletion.paused is set or a registered broker is not running.
 func noteHolds(ctx context.Context, a *app, all kadm.ResourceConfigs, running []int32) {
 	pauses := func(c kadm.Config) bool { return policy.Pauses(map[string]string{c.Key: display.Deref(c.Value)}) }
 	if slices.ContainsFunc(all, func(r kadm.ResourceConfig) bool { return slices.ContainsFunc(r.Configs, pauses) }) {
@@ -116,7 +123,8 @@ func noteHolds(ctx context.Context, a *app, all kadm.ResourceConfigs, running []
 	}
 }
 
-// adviseDynamic adds to the refusal of a change the name under which it works without a restart.
+// adviseDynamic adds a hint to the error of a rejected config change: the equivalent setting that can be changed
+// without a restart, if there is one.
 func adviseDynamic(refusal error, changes []kadm.AlterConfig) error {
 	for _, c := range changes {
 		key := policyKeyOf(c.Name)

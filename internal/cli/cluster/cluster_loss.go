@@ -18,16 +18,19 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Counting takes a few requests for each topic, and a question has to stay readable.
+// These limit how many topics are examined for data loss, because each takes several requests, and how many are
+// named in the confirmation prompt, which must stay readable.
 const (
 	lossTopicsCounted = 200
 	lossTopicsShown   = 10
 )
 
-// allowDefaults is allowLosses for a change of the settings of brokers.
+// allowDefaults asks for confirmation if a change of broker configs would permanently delete records, for example
+// by lowering the default retention.
 func (a *app) allowDefaults(ctx context.Context, adm *kadm.Client, changes []kadm.AlterConfig, brokers []int32, yes bool) error {
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c kadm.AlterConfig) bool {
-		_, valid := config.PolicyValue(c.Name, display.Deref(c.Value)) // otherwise the brokers refuse it
+		// An invalid value deletes nothing, because the brokers reject it.
+		_, valid := config.PolicyValue(c.Name, display.Deref(c.Value))
 		return c.Name != config.DeletionPausedKey && !valid && (c.Op != kadm.DeleteConfig || !config.IsPolicy(c.Name))
 	})
 	if len(changes) == 0 {
@@ -53,7 +56,8 @@ func (a *app) allowDefaults(ctx context.Context, adm *kadm.Client, changes []kad
 	return a.Allow(yes, fmt.Sprintf("This permanently deletes %s on %s.", strings.Join(losses, "; "), a.Target))
 }
 
-// defaultsLosses warns of each default that keeps less, and says for each topic what goes of it now.
+// defaultsLosses warns about each default that the changes lower. It returns, for each affected topic, a
+// description of the records that would be deleted at once.
 func (a *app) defaultsLosses(ctx context.Context, adm *kadm.Client, changes []kadm.AlterConfig, brokers []int32) ([]string, error) {
 	levels, err := a.featureLevels(ctx, adm)
 	if err != nil {

@@ -19,7 +19,7 @@ partitions that should move and cannot, with the reason. -O wide lists up to 100
 The cause of a move is drain (a decommission too), balance, replace (a broker is dead), racks (a
 rack is back), operator ("topic move" or Kafka's tools) or cancel.`
 
-// electionMax is how long cluster moves waits for a controller.
+// electionMax is how long `cluster moves` waits for an active controller.
 const electionMax = 15 * time.Second
 
 func movesCommand(a *app) *cobra.Command {

@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// warnOfIgnored says which of the changes are accepted only because Kafka's tools make them.
+// warnOfIgnored warns about changed settings that have no effect in Holdfast and are accepted only because Kafka's
+// tools set them.
 func warnOfIgnored(a *app, changes []kadm.AlterConfig) {
 	for _, c := range changes {
 		if k, known := config.BrokerKey(c.Name); known && k.Ignored != "" && c.Op != kadm.DeleteConfig {
@@ -23,17 +24,18 @@ func warnOfIgnored(a *app, changes []kadm.AlterConfig) {
 	}
 }
 
-// warnOfOutranked says on which brokers a change for the cluster has no effect, because they have a value of their own.
-// kafka-reassign-partitions.sh --throttle leaves such values.
+// warnOfOutranked warns about brokers on which a cluster-wide config change has no effect, because a per-broker
+// value overrides it. `kafka-reassign-partitions.sh --throttle` leaves such values behind.
 func warnOfOutranked(ctx context.Context, a *app, adm *kadm.Client, changes []kadm.AlterConfig) {
-	ctx, cancel := context.WithTimeout(ctx, 2*ops.DoorAnswerMax) // a frozen broker never answers
+	ctx, cancel := context.WithTimeout(ctx, 2*ops.DoorAnswerMax) // A frozen broker would never respond.
 	defer cancel()
 	brokers, err := ops.ListBrokers(ctx, a.Client)
 	if err != nil {
 		a.Talk("warning: it is not known whether a broker has a value of its own, which would win: %v", err)
 		return
 	}
-	all, _ := adm.DescribeBrokerConfigs(ctx, brokers.NodeIDs()...) // who has not answered is named below
+	// The error is ignored: brokers that did not respond are named in a warning below.
+	all, _ := adm.DescribeBrokerConfigs(ctx, brokers.NodeIDs()...)
 	var silent []int32
 	owners := map[string][]int32{}
 	for _, b := range brokers.NodeIDs() {

@@ -79,7 +79,8 @@ func (a *app) finalizeUpgrade(ctx context.Context, adm *kadm.Client, yes, dryRun
 	return nil
 }
 
-// sayWhoIsSlow names the brokers that would be demoted, such as one at a distant site.
+// reportSlowBrokers names the brokers that would be demoted as slow after the upgrade, such as a broker at a
+// distant site.
 func sayWhoIsSlow(ctx context.Context, a *app, adm *kadm.Client) {
 	s, _, err := a.Survey(ctx, adm)
 	if err != nil {
@@ -95,7 +96,7 @@ func sayWhoIsSlow(ctx context.Context, a *app, adm *kadm.Client) {
 	}
 }
 
-// brings lists what the levels above one bring, up to another.
+// featuresBetween lists the features of the feature levels above `from`, up to and including `to`.
 func brings(from, to int) []string {
 	all := []string{}
 	for level := from + 1; level <= to; level++ {

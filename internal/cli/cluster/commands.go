@@ -10,7 +10,7 @@ import (
 // app runs the commands of this package.
 type app struct{ *topics.App }
 
-// Commands are the commands that this package adds to the root command.
+// Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
 	a := &app{App: &topics.App{App: with}}
 	return []*cobra.Command{a.clusterCommand(), a.upgradeCheckCommand(), consoleCommand(a), a.apiCommand(), a.lossCommand()}

@@ -29,12 +29,12 @@ The link is for the broker that the command connects to, unless --broker names a
 Behind a tunnel, a proxy or a port mapping, --url says where the browser reaches that broker.
 A path in it has to be the one in the broker's setting admin.console.path.`
 
-// linkRequest is the flags of the command console.
+// consoleRun holds the flags of one run of `holdfast console`.
 type linkRequest struct {
 	*app
 	broker int32
-	base   string // --url, and then its origin
-	root   string // its path
+	base   string // base is the value of --url, which splitURL reduces to scheme and host.
+	root   string // root is the path of --url.
 }
 
 func consoleCommand(a *app) *cobra.Command {
@@ -55,7 +55,7 @@ func consoleCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// splitURL parts --url into its origin and its path.
+// splitURL splits --url into its origin (scheme and host) and its path.
 func (q *linkRequest) splitURL() error {
 	if q.base == "" {
 		return nil
@@ -86,7 +86,7 @@ func (q *linkRequest) print(ctx context.Context, adm *kadm.Client) error {
 	return err
 }
 
-// ask takes the first answer at the addresses that the command was given.
+// fetchLink requests a console link through each bootstrap broker in turn, and returns the first that succeeds.
 func (q *linkRequest) ask(ctx context.Context) (link admin.ConsoleLink, err error) {
 	for _, via := range q.Client.SeedBrokers() {
 		doors := []ops.Door{{Broker: q.broker, Via: via}}
@@ -105,7 +105,8 @@ func (q *linkRequest) ask(ctx context.Context) (link admin.ConsoleLink, err erro
 		"With enforced access rules, or on an older broker, no link is needed: open the address in admin.listen.")
 }
 
-// originOf puts the host that clients know in the place of a wildcard.
+// originOf returns the scheme, host and port of the console. If the console listens on a wildcard address, the
+// broker's advertised host is used.
 func originOf(ctx context.Context, adm *kadm.Client, link admin.ConsoleLink) (string, error) {
 	host, port, err := net.SplitHostPort(link.Listen)
 	if err != nil {

@@ -19,17 +19,19 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-// olderStepMax bounds a step, which may wait a minute for new voters.
+// legacyStepTimeout limits one step of a legacy decommission. A step may wait a minute for new voters.
 const olderStepMax = time.Minute + ops.AnswerMax
 
-// olderDecommission is a decommission below the feature level of moves: the command itself moves the replicas and the votes.
+// legacyDecommission decommissions brokers in a cluster below feature level meta.LevelMoves. The controller cannot
+// plan reassignments there, so the command reassigns the replicas and changes the voters itself.
 type olderDecommission struct {
 	*app
 	leaving []int32
 	remove  bool
 }
 
-// plan says what would be done, or why it cannot.
+// plan prints the reassignments and voter changes that are needed, and reports whether there are any. It fails if
+// the decommission is impossible.
 func (o *olderDecommission) plan(d departure) (work bool, err error) {
 	moves, err := d.moves()
 	if err != nil {
@@ -50,7 +52,8 @@ func (o *olderDecommission) plan(d departure) (work bool, err error) {
 	return len(moves)+len(voters) > 0, nil
 }
 
-// advance looks, and takes a step. A step that fails ends the command.
+// advance fetches the cluster's state and takes the next step. A failed fetch is retried by the caller, but a
+// failed step ends the command.
 func (o *olderDecommission) advance(looking, stepping context.Context, adm *kadm.Client) (connect.Progress, error) {
 	d, err := o.look(looking, adm)
 	if err != nil {
@@ -60,7 +63,8 @@ func (o *olderDecommission) advance(looking, stepping context.Context, adm *kadm
 	return connect.Progress{Waits: waits}, final(err)
 }
 
-// step does what can be done now, and says what it waits for; empty: all is done.
+// step performs the next possible action of the decommission and returns what it is waiting for, or "" when
+// everything is done.
 func (o *olderDecommission) step(ctx context.Context, adm *kadm.Client, d departure) (waits string, err error) {
 	moves, err := d.moves()
 	if err != nil {
@@ -104,7 +108,8 @@ func startMoves(ctx context.Context, adm *kadm.Client, moves []placement) error 
 	return nil
 }
 
-// handOver changes the voters. A cluster that chose them itself does so again afterwards, and keeps those that it has.
+// changeVoters makes `voters` the controller quorum. If controller.voters was not set before (`named` is empty), it
+// is cleared again afterwards: the cluster returns to choosing voters automatically, and keeps the new ones.
 func (o *olderDecommission) handOver(ctx context.Context, adm *kadm.Client, voters, named []int32) error {
 	err := o.chooseVoters(ctx, adm, voters, time.Minute)
 	if len(named) > 0 {
@@ -119,7 +124,8 @@ func (o *olderDecommission) handOver(ctx context.Context, adm *kadm.Client, vote
 	return err
 }
 
-// confirmEmpty asks the leaving brokers themselves: the metadata leaves out topics that the user may not describe.
+// confirmEmpty checks with DescribeLogDirs that the leaving brokers hold no replicas, and returns what is left to
+// wait for. Metadata is not enough, because it omits topics that the user may not describe.
 func (o *olderDecommission) confirmEmpty(ctx context.Context, adm *kadm.Client, d departure) (waits string) {
 	for _, b := range d.brokers {
 		if !d.leaves(b.ID) || b.Fenced {
@@ -159,7 +165,8 @@ func (o *olderDecommission) unregisterStopped(ctx context.Context, d departure) 
 	return "", nil
 }
 
-// look describes the cluster. Whatever is not known for certain is an error.
+// fetchState fetches the cluster's brokers, voters and replica assignments. It fails rather than return a partial
+// view.
 func (o *olderDecommission) look(ctx context.Context, adm *kadm.Client) (d departure, err error) {
 	d.leaving = o.leaving
 	for _, b := range o.Registered(ctx) {
@@ -176,8 +183,9 @@ func (o *olderDecommission) look(ctx context.Context, adm *kadm.Client) (d depar
 	return d, err
 }
 
-// placements asks one broker for the moves, and then for the replicas. Otherwise the old and the new replicas of a move
-// that has just ended could be taken for those of a partition at rest.
+// placements returns every partition's replicas and whether it is being reassigned. It asks a single broker, first
+// for the reassignments and then for the metadata. Otherwise the combined old and new replicas of a just-completed
+// reassignment could be mistaken for a stable assignment.
 func placements(ctx context.Context, broker kmsg.Requestor) (list []placement, err error) {
 	moves, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, broker)
 	if err == nil {

@@ -8,26 +8,27 @@ import (
 	"holdfast/internal/cli/topics"
 )
 
-// departure is a cluster from which some brokers are to go. Its methods only decide.
+// removalPlanner is a snapshot of a cluster from which some brokers are to be removed. Its methods compute new
+// replicas and voters, and do no I/O.
 type departure struct {
 	leaving    []int32
-	brokers    []clusterBroker // all that are registered
+	brokers    []clusterBroker // all registered brokers
 	partitions []placement
 	voters     []int32
-	named      []int32 // controller.voters; none: the cluster chooses
+	named      []int32 // named is the value of controller.voters. If it is empty, the cluster chooses its voters.
 }
 
-// placement is where the replicas of a partition are, the preferred leader first.
+// placement is the replica assignment of a partition, with the preferred leader first.
 type placement struct {
 	topic    string
 	index    int32
 	replicas []int32
-	moving   bool // then replicas has the old ones and the new ones
+	moving   bool // moving is true during a reassignment. `replicas` then lists both the old and the new replicas.
 }
 
 func (d departure) leaves(id int32) bool { return slices.Contains(d.leaving, id) }
 
-// knows reports whether a broker or a voter has the id.
+// knows reports whether id belongs to a registered broker or to a voter.
 func (d departure) knows(id int32) bool {
 	return slices.Contains(d.voters, id) || slices.ContainsFunc(d.brokers, func(b clusterBroker) bool { return b.ID == id })
 }
@@ -36,7 +37,7 @@ func (d departure) staying() []clusterBroker {
 	return slices.DeleteFunc(slices.Clone(d.brokers), func(b clusterBroker) bool { return d.leaves(b.ID) })
 }
 
-// away are the brokers that are to stay, and take no part now.
+// fencedStaying returns the brokers that are to stay in the cluster but are currently fenced.
 func (d departure) away() (ids []int32) {
 	for _, b := range d.staying() {
 		if b.Fenced {
@@ -46,7 +47,7 @@ func (d departure) away() (ids []int32) {
 	return ids
 }
 
-// held counts the partitions with a replica on a leaving broker.
+// partitionsLeft counts the partitions that still have a replica on a leaving broker.
 func (d departure) held() (n int) {
 	for _, p := range d.partitions {
 		if slices.ContainsFunc(p.replicas, d.leaves) {
@@ -56,7 +57,8 @@ func (d departure) held() (n int) {
 	return n
 }
 
-// moves puts another broker in the place of each leaving one. No partition loses a copy.
+// moves returns the reassignments that replace each replica on a leaving broker with a replica on a staying broker.
+// It fails if a partition could not keep its replication factor.
 func (d departure) moves() (moves []placement, err error) {
 	staying, load, racks := d.staying(), map[int32]int{}, map[int32]string{}
 	for _, b := range staying {
@@ -93,7 +95,7 @@ func (d departure) moves() (moves []placement, err error) {
 	return moves, nil
 }
 
-// inRack counts those of ids that racks has in a rack.
+// countInRack counts the brokers in `ids` that are in the given rack. `racks` maps broker ids to racks.
 func inRack(rack string, ids []int32, racks map[int32]string) (n int) {
 	for _, id := range ids {
 		if r, known := racks[id]; known && r == rack {
@@ -103,7 +105,8 @@ func inRack(rack string, ids []int32, racks map[int32]string) (n int) {
 	return n
 }
 
-// nextVoters are the voters without the leaving brokers, in the order of ids; none: they can stay as they are.
+// nextVoters returns the new voters, sorted by id, with staying brokers in place of the leaving ones. It returns
+// nil if the voters need not change.
 func (d departure) nextVoters() ([]int32, error) {
 	if !slices.ContainsFunc(d.voters, d.leaves) && !slices.ContainsFunc(d.named, d.leaves) {
 		return nil, nil
@@ -125,7 +128,7 @@ func (d departure) nextVoters() ([]int32, error) {
 		return nil, fmt.Errorf("the voters are %s, and fewer than three would stay, so that one failure would stop all writes: keep three "+
 			"brokers, or choose a single voter yourself with `holdfast cluster controllers --set ID`", topics.IDs(d.voters))
 	}
-	next = next[:len(next)-1+len(next)%2] // four survive no more failures than three
+	next = next[:len(next)-1+len(next)%2] // Keep the number of voters odd: four tolerate no more failures than three.
 	slices.Sort(next)
 	return next, nil
 }

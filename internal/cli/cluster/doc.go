@@ -1,37 +1,38 @@
-// Package cluster has the commands about a cluster as a whole: holdfast cluster, upgrade-check, loss and api.
+// Package cluster implements the commands that concern a cluster as a whole: `holdfast cluster`, `upgrade-check`,
+// `console`, `loss` and `api`. Package cli adds them to the root command.
 //
 // # File map
 //
-//	commands.go             the commands that this package adds
-//	upgrade_shrinks.go      the topics that an upgrade begins to compact
-//	api.go                  api
-//	cluster.go              cluster info
-//	cluster_config.go       cluster config
-//	cluster_outranked.go    cluster config set: changes that have no effect
-//	cluster_in_force.go     which value of a policy setting counts, and where it comes from
-//	cluster_defaults.go     the defaults of all brokers: where they differ, and what an upgrade stores
-//	cluster_loss.go         what a change of a default deletes
-//	cluster_history.go      what a shorter history of the archive deletes
-//	security_mode.go        cluster config set: the question before access is opened
-//	cluster_controllers.go  cluster controllers
-//	cluster_balance.go      cluster balance
-//	cluster_drain.go        cluster drain
-//	cluster_demote.go  cluster demote and promote
-//	cluster_decommission.go cluster decommission
-//	leavers.go              what a decommission still waits for
-//	decommission_older.go   cluster decommission below the feature level of moves
-//	departure.go            where the replicas and votes of leaving brokers go
-//	order.go                what balance, drain and decommission share: flags, the plan, the request
-//	cluster_moves.go        cluster moves
-//	moves_text.go           plans and progress in words
-//	cluster_health.go       cluster health
-//	can_stop.go             cluster can-stop
-//	waiting.go              --wait, also for brokers that are starting
-//	cluster_upgrade.go      cluster upgrade
-//	console_link.go        console
-//	upgrade_check.go        upgrade-check
-//	feature_levels.go       the feature levels that brokers know, and the one in force
-//	cluster_recover.go      cluster recover
-//	recover_transactions.go the transactions in its plan
-//	loss.go                 loss list and loss accept: the loss ledger
+//	commands.go              the commands that this package adds
+//	api.go                   api
+//	cluster.go               cluster info
+//	cluster_config.go        cluster config
+//	config_overridden.go     cluster config set: warnings about changes that have no effect
+//	config_effective.go      the effective value of a policy setting, and its source
+//	cluster_defaults.go      defaults that differ between brokers, and the defaults that an upgrade stores
+//	config_data_loss.go      cluster config set: the records that a changed default deletes
+//	config_history.go        cluster config set: the restore points that a shorter archive history deletes
+//	security_mode.go         cluster config set: confirmation before security.mode is lowered
+//	cluster_controllers.go   cluster controllers
+//	cluster_balance.go       cluster balance
+//	cluster_drain.go         cluster drain
+//	cluster_demote.go        cluster demote and promote
+//	cluster_decommission.go  cluster decommission
+//	decommission_view.go     what a decommission still waits for
+//	decommission_legacy.go   cluster decommission below feature level meta.LevelMoves
+//	decommission_plan.go     which brokers take over the replicas and votes of leaving brokers
+//	operation.go             shared by balance, drain and decommission: flags, the plan, the request
+//	cluster_moves.go         cluster moves
+//	moves_text.go            reassignment plans and progress as text
+//	cluster_health.go        cluster health
+//	can_stop.go              cluster can-stop
+//	waiting.go               --wait, including the wait for brokers that are starting
+//	cluster_upgrade.go       cluster upgrade
+//	upgrade_compaction.go    the topics that an upgrade begins to compact
+//	upgrade_check.go         upgrade-check
+//	feature_levels.go        the feature levels that brokers support, and the finalised level
+//	console_link.go          console
+//	cluster_recover.go       cluster recover
+//	recover_transactions.go  the transactions in the plan of cluster recover
+//	loss.go                  loss list and loss accept: the loss ledger
 package cluster

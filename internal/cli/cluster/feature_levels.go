@@ -14,17 +14,17 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// levelFeature is how the brokers call the level of their metadata among Kafka's features.
+// levelFeature is the name under which brokers report their metadata feature level in Kafka's feature API.
 const levelFeature = "holdfast.version"
 
-// featureLevels are the metadata feature levels of a cluster.
+// featureLevels holds the finalised and the supported metadata feature levels of a cluster.
 type featureLevels struct {
-	inForce int           // 0: the brokers tell none
-	newest  int           // that any broker knows
-	known   map[int32]int // by broker, of those that answer
+	inForce int           // finalized is the level that the cluster uses, or 0 if the brokers report none.
+	newest  int           // the highest level that any broker supports
+	known   map[int32]int // known is the highest supported level of each broker that responded.
 }
 
-// featureLevels asks every live broker what it knows.
+// featureLevels fetches the supported and finalised feature levels from every live broker with ApiVersions.
 func (a *app) featureLevels(ctx context.Context, adm *kadm.Client) (featureLevels, error) {
 	l := featureLevels{known: map[int32]int{}}
 	ctx, cancel := context.WithTimeout(ctx, ops.DoorAnswerMax)
@@ -52,10 +52,11 @@ func (a *app) featureLevels(ctx context.Context, adm *kadm.Client) (featureLevel
 	return l, nil
 }
 
-// waits reports whether some broker knows a level that is not in force.
+// isPending reports whether some broker supports a feature level that has not been finalised yet.
 func (l featureLevels) waits() bool { return l.inForce > 0 && l.newest > l.inForce }
 
-// refusal is why the newest level cannot be finalised; nil: it can.
+// checkFinalize checks whether the newest feature level can be finalised. `refusal` is the reason why not, or nil
+// if it can. err is set if the check itself failed.
 func (a *app) refusal(ctx context.Context, l featureLevels) (refusal, err error) {
 	var older []int32
 	for id, level := range l.known {
@@ -63,7 +64,9 @@ func (a *app) refusal(ctx context.Context, l featureLevels) (refusal, err error)
 			older = append(older, id)
 		}
 	}
-	if len(older) > 0 { // the controller may be one of them, and would say that it does not know the level
+	// Refuse here: the controller may be one of the older brokers, and would only reply that it does not know the
+	// level.
+	if len(older) > 0 {
 		slices.Sort(older)
 		return fmt.Errorf("level %d can be finalised once every broker runs the newer version; %s still on the older one", l.newest,
 			display.AreText(older)), nil
@@ -71,8 +74,8 @@ func (a *app) refusal(ctx context.Context, l featureLevels) (refusal, err error)
 	return a.finalizeLevel(ctx, l.newest, true)
 }
 
-// finalizeLevel brings a level into force; with check it only asks whether that can be done.
-// refusal is why it cannot.
+// finalizeLevel finalises a feature level with UpdateFeatures, or only validates the request if `check` is set.
+// `refusal` is the controller's reason for rejecting the level.
 func (a *app) finalizeLevel(ctx context.Context, level int, check bool) (refusal, err error) {
 	r := kmsg.NewPtrUpdateFeaturesRequest()
 	u := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
@@ -92,8 +95,9 @@ func (a *app) finalizeLevel(ctx context.Context, level int, check bool) (refusal
 	return nil, nil
 }
 
-// levelWarning has the lines of cluster health about an upgrade that is not finalised, and about files
-// that differ until it is; none: there is no such upgrade, or nobody tells.
+// levelWarning returns the warnings of `cluster health` about an upgrade that is not finalised, and about config
+// files that differ until it is. It returns nil if there is no such upgrade or the feature levels cannot be
+// fetched.
 func (a *app) levelWarning(ctx context.Context, adm *kadm.Client) []string {
 	l, err := a.featureLevels(ctx, adm)
 	if err != nil {

@@ -10,12 +10,13 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// leavers is a cluster that decommissions brokers itself, as one look has found it. Its methods only decide.
+// decommissionView is the result of one poll of a cluster whose controller carries out decommissions. Its methods
+// do no I/O.
 type leavers struct {
-	status  planner.Status // by the controller, which leaves out members that hold no partitions
-	members []admin.Member // by any broker, which may lag
+	status  planner.Status // status comes from the controller. It omits members that hold no partitions.
+	members []admin.Member // members comes from any broker, and may be stale.
 	voters  []int32
-	named   []int32 // controller.voters; none: the cluster chooses
+	named   []int32 // named is the value of controller.voters. If it is empty, the cluster chooses its voters.
 }
 
 func (l leavers) member(id int32) *admin.Member {
@@ -29,7 +30,7 @@ func (l leavers) isRemoved(id int32) bool {
 	return isRetired(l.status, id) || l.member(id) == nil && brokerIn(l.status, id) == nil
 }
 
-// isLeaving is also true of one that has left.
+// isLeaving reports whether the member is being decommissioned or has already been removed.
 func (l leavers) isLeaving(id int32) bool {
 	if b := brokerIn(l.status, id); b != nil {
 		return b.Stage == meta.Leaving.String()
@@ -45,7 +46,8 @@ func (l leavers) stays(id int32) bool {
 	return !l.isLeaving(id)
 }
 
-// nextVoters are the voters without these members and those that leave already; none: none of these votes.
+// nextVoters returns the new voters without the members in `ids` and without members that are already leaving. It
+// returns nil if no member in `ids` is a voter or is listed in controller.voters.
 func (l leavers) nextVoters(ids []int32) ([]int32, error) {
 	d := departure{leaving: slices.Clone(ids), voters: l.voters, named: l.named}
 	if !slices.ContainsFunc(l.voters, d.leaves) && !slices.ContainsFunc(l.named, d.leaves) {
@@ -62,7 +64,8 @@ func (l leavers) nextVoters(ids []int32) ([]int32, error) {
 	return d.nextVoters()
 }
 
-// progress says what brokers that are leaving wait for before they may stop; with remove, before they are removed.
+// progress describes what the leaving brokers wait for before they can be stopped. If `remove` is set, it also
+// waits until they are removed from the cluster.
 func (l leavers) progress(ids []int32, remove bool) connect.Progress {
 	if p := emptying(l.status, ids); p.Waits != "" {
 		return p

@@ -77,7 +77,8 @@ func (a *app) lossListCommand() *cobra.Command {
 	return cmd
 }
 
-// warnOfPositions is for the losses and deletions that no command of ours has announced.
+// warnOfStaleOffsets warns about the effect on consumers' offsets if the entries include data loss or a deleted
+// topic. The user may not have seen that warning, if no Holdfast command caused the entry.
 func warnOfPositions(a *app, entries []admin.Incident) {
 	if slices.ContainsFunc(entries, func(x admin.Incident) bool { return x.Loss }) {
 		a.Talk("%s", verdict.PositionsAfterLoss)
@@ -87,7 +88,7 @@ func warnOfPositions(a *app, entries []admin.Incident) {
 	}
 }
 
-// lossAccept is what `loss accept` was asked to do.
+// lossAccept holds the arguments and flags of `loss accept`.
 type lossAccept struct {
 	numbers []int64
 	all     bool
@@ -121,7 +122,8 @@ func (a *app) lossAcceptCommand() *cobra.Command {
 	return cmd
 }
 
-// run accepts by number, also with --all: a loss that happens meanwhile stays open.
+// run accepts the chosen losses. It sends explicit entry numbers even with --all, so that a loss that happens in
+// the meantime stays open.
 func (o lossAccept) run(ctx context.Context, a *app, adm *kadm.Client) error {
 	entries, err := readLossLedger(ctx, a, adm)
 	if err != nil {
@@ -163,12 +165,12 @@ func (o lossAccept) choose(entries []admin.Incident) (chosen []admin.Incident, e
 	return chosen, nil
 }
 
-// acceptedLoss is what became of one entry.
+// acceptedLoss is the result of `loss accept` for one entry of the loss ledger.
 type acceptedLoss struct {
 	Number  int64  `json:"number"`
 	Cause   string `json:"cause"`
 	Where   string `json:"where"`
-	Changed bool   `json:"changed"` // it was open
+	Changed bool   `json:"changed"` // Changed is true if the entry was open before this command.
 	Cluster string `json:"cluster"`
 }
 
@@ -184,7 +186,8 @@ func openLosses(entries []admin.Incident) []admin.Incident {
 	return slices.DeleteFunc(slices.Clone(entries), func(x admin.Incident) bool { return !x.Open })
 }
 
-// readLossLedger asks every broker, and believes the one with the newest metadata.
+// readLossLedger fetches the loss ledger from every broker and returns the copy of the broker with the newest
+// metadata.
 func readLossLedger(ctx context.Context, a *app, adm *kadm.Client) ([]admin.Incident, error) {
 	brokers, err := ops.ListBrokers(ctx, a.Client)
 	if err != nil {
@@ -196,8 +199,8 @@ func readLossLedger(ctx context.Context, a *app, adm *kadm.Client) ([]admin.Inci
 func sendAcceptance(ctx context.Context, to kmsg.Requestor, numbers []int64, reason string) error {
 	q := kmsg.NewPtrElectLeadersRequest()
 	q.ElectionType, q.TimeoutMillis = wire.ElectionAccept, int32(ops.AnswerMax/time.Millisecond)
-	q.Topics = []kmsg.ElectLeadersRequestTopic{} // null would be every partition
-	// Compact arrays and strings begin with their length plus one.
+	q.Topics = []kmsg.ElectLeadersRequestTopic{} // A null topic list would mean all partitions.
+	// In Kafka's compact encoding, arrays and strings begin with their length plus one.
 	list := binary.AppendUvarint(nil, uint64(len(numbers))+1)
 	for _, n := range numbers {
 		list = binary.BigEndian.AppendUint64(list, uint64(n))
@@ -239,7 +242,7 @@ func printIncidents(a *app, entries []admin.Incident) error {
 	}})
 }
 
-// rangesShown is how many ranges a row names without -O wide.
+// rangesShown is the number of offset ranges that a row of `loss list` shows without -O wide.
 const rangesShown = 3
 
 func stateOfIncident(x admin.Incident) string {
@@ -261,7 +264,8 @@ func acceptanceText(s *admin.Statement) string {
 	return strings.TrimSuffix(fmt.Sprintf("%s by %s: %s", s.Time.Format(time.RFC3339), s.Principal, s.Reason), ": ")
 }
 
-// whereOf is "orders-0 offsets 7 to 9, pay-1 from offset 5, ...".
+// rangesText formats up to `most` of an incident's offset ranges, for example "orders-0 offsets 7 to 9, pay-1 from
+// offset 5, ...".
 func whereOf(x admin.Incident, most int) string {
 	var parts []string
 	ranges := slices.SortedStableFunc(slices.Values(x.Ranges), func(p, q admin.IncidentRange) int {
@@ -270,7 +274,8 @@ func whereOf(x admin.Incident, most int) string {
 	for _, r := range ranges[:min(len(x.Ranges), most)] {
 		parts = append(parts, r.Text)
 	}
-	ofTopics := len(x.Ranges) > 0 && x.Ranges[0].Partition < 0 // the reason says how many there were
+	// An incident about whole topics gives their number in its reason, so x.Partitions is not compared for it.
+	ofTopics := len(x.Ranges) > 0 && x.Ranges[0].Partition < 0
 	if len(parts) < len(x.Ranges) || !ofTopics && len(parts) < x.Partitions {
 		parts = append(parts, "...")
 	}

@@ -19,12 +19,12 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// stateUp is the state of a broker that is live.
+// stateUp is the State that the controller reports for a live broker.
 const stateUp = "up"
 
 func isStaying(b planner.BrokerStatus) bool { return b.Stage == meta.Staying.String() }
 
-// printMoves prints what the cluster moves, or the plan of what it would.
+// printMoves prints the cluster's current reassignments or, if isPlan is set, the proposed ones.
 func printMoves(a *app, s planner.Status, isPlan bool) error {
 	return a.Print(command.Listing{Value: s, Text: func(wide bool) error {
 		shown := display.SomeShown
@@ -37,7 +37,8 @@ func printMoves(a *app, s planner.Status, isPlan bool) error {
 	}})
 }
 
-// sharesText is a row for each broker. What the moves change has an arrow.
+// brokerTableText formats a table with each broker's replicas, leaders and bytes. A value that the reassignments
+// change is shown as "now -> after".
 func sharesText(s planner.Status) string {
 	change := func(now, after any) string {
 		if now == after || s.RunningCount+s.PlannedCount == 0 {
@@ -66,7 +67,8 @@ func sharesText(s planner.Status) string {
 	return gridText([]any{"BROKER", "RACK", "STATE", "REPLICAS", "LEADERS", "BYTES", "DISK"}, grid, len(grid))
 }
 
-// movesText lists the largest moves first: empty partitions of internal topics would hide the others.
+// movesText formats the running and planned reassignments, the largest first, so that empty partitions of internal
+// topics do not crowd out the others.
 func movesText(s planner.Status, shown int) string {
 	var grid [][]any
 	add := func(moves []planner.MoveStatus, state string) {
@@ -85,7 +87,8 @@ func movesText(s planner.Status, shown int) string {
 	return gridText([]any{"PARTITION", "FROM", "TO", "CAUSE", "TO COPY", "STATE"}, grid, s.RunningCount+s.PlannedCount)
 }
 
-// copyText is what a move has to copy, or that it keeps its brokers.
+// copyText formats the bytes that a reassignment still has to copy, or "leader only" if it only reorders the
+// replicas.
 func copyText(m planner.MoveStatus) string {
 	if m.Cause != "cancel" && slices.Equal(slices.Sorted(slices.Values(m.From)), slices.Sorted(slices.Values(m.To))) {
 		return "leader only"
@@ -101,7 +104,8 @@ func stuckText(s planner.Status, shown int) string {
 	return gridText([]any{"CANNOT MOVE", "WHY"}, grid, s.StuckCount)
 }
 
-// gridText is a table of some rows out of so many, without a last line break; empty without rows.
+// gridText formats a table without a final line break, and notes how many rows are omitted from the total `of`. It
+// returns "" if there are no rows.
 func gridText(header []any, rows [][]any, of int) string {
 	if len(rows) == 0 {
 		return ""
@@ -145,7 +149,8 @@ func summaryText(s planner.Status, isPlan bool) string {
 	return strings.Join(lines, "\n")
 }
 
-// standingLines say what the cluster does by itself, and whom it refuses.
+// policyLines describes whether the cluster replaces the replicas of dead brokers automatically, and lists the
+// decommissioned brokers.
 func standingLines(s planner.Status) (lines []string) {
 	switch after := time.Duration(s.ReplaceAfterMs) * time.Millisecond; {
 	case !s.Available:
@@ -161,7 +166,8 @@ func standingLines(s planner.Status) (lines []string) {
 	return lines
 }
 
-// progressOf tells work that goes on, and the first thing that holds it up.
+// progressOf summarises the remaining reassignments under the heading `what`, with the first reason why any of them
+// is blocked.
 func progressOf(s planner.Status, what string) connect.Progress {
 	p := connect.Progress{Waits: what, Figures: fmt.Sprintf("%d move(s) and %s left, %s", s.RunningCount+s.PlannedCount,
 		display.BytesText(s.BytesLeft), ops.TimeLeft(s))}
@@ -179,7 +185,8 @@ func progressOf(s planner.Status, what string) connect.Progress {
 	return p
 }
 
-// emptying is the progress of brokers that are to hold nothing. It waits for nothing once they do.
+// drainProgress returns the progress of moving all replicas off the given brokers. It returns the zero Progress
+// once they hold none.
 func emptying(s planner.Status, ids []int32) connect.Progress {
 	holding := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool {
 		b := brokerIn(s, id)

@@ -28,22 +28,25 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// orderAnswerMax is how long a broker may wait for the controller before it answers an order.
+// operationTimeout is how long a broker may wait for the controller before it responds to a balance, drain,
+// decommission or demotion request.
 const orderAnswerMax = 5 * time.Second
 
 const nothingChanged = "nothing was changed"
 
-// order is one run of balance, drain or decommission. The cluster does the work, so the command can end at any time.
+// operation is one run of `cluster balance`, `drain`, `decommission`, `demote` or `promote`. The controller does
+// the work, so the command can exit at any time.
 type order struct {
 	*app
-	name                        string  // of the command, without holdfast
-	ifRefused                   string  // what is said then, for an order that moves nothing anyway
-	ids                         []int32 // sorted
+	name string // name is the command without "holdfast", such as "cluster drain".
+	// ifRefused replaces "Nothing has moved." in the refusal of an operation that never moves replicas.
+	ifRefused                   string
+	ids                         []int32 // broker ids, sorted
 	wait                        time.Duration
 	yes, dryRun, detach, cancel bool
 }
 
-// flags makes the order the work of a command.
+// bind makes `run` the handler of cmd, and adds the flags that balance, drain and decommission share.
 func (o *order) flags(cmd *cobra.Command, run func(context.Context, *kadm.Client) error) {
 	o.name, cmd.ValidArgsFunction = "cluster "+cmd.Name(), cobra.NoFileCompletions
 	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) (err error) {
@@ -67,7 +70,8 @@ func (o *order) flags(cmd *cobra.Command, run func(context.Context, *kadm.Client
 	o.ClientFlags(cmd)
 }
 
-// parseBrokers reads ids that are words of their own, or have commas between them.
+// parseBrokers parses broker ids given as separate arguments or separated by commas. It returns them sorted and
+// without duplicates.
 func parseBrokers(args []string) (ids []int32, err error) {
 	for _, arg := range args {
 		for word := range strings.SplitSeq(arg, ",") {
@@ -82,7 +86,7 @@ func parseBrokers(args []string) (ids []int32, err error) {
 	return slices.Compact(ids), nil
 }
 
-// final makes an error one after which connect.Follow does not look again.
+// nonRetriable wraps err so that connect.Follow returns it instead of polling again.
 func final(err error) error {
 	if _, is := errors.AsType[*failure.Failure](err); is || errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return err
@@ -90,7 +94,8 @@ func final(err error) error {
 	return failure.WithFix(err, "")
 }
 
-// insist asks until there is an answer: the cluster may be electing a controller.
+// retry calls `ask` until it succeeds, fails for good or times out, because the cluster may be electing a
+// controller.
 func (o *order) insist(ctx context.Context, ask func(context.Context) error) error {
 	limit := ops.AnswerMax
 	if o.wait != connect.Endless {
@@ -99,10 +104,12 @@ func (o *order) insist(ctx context.Context, ask func(context.Context) error) err
 	return connect.Insist(ctx, o.App.App, limit, ask)
 }
 
-// isPlanned reports whether the cluster has the feature level at which it plans moves.
+// hasPlanner reports whether the cluster has finalised meta.LevelMoves, the feature level at which the controller
+// plans reassignments.
 func (o *order) isPlanned(ctx context.Context) (is bool, err error) {
 	err = o.insist(ctx, func(ctx context.Context) error {
-		if _, err := ops.ListBrokers(ctx, o.Client); err != nil { // so that the client knows others than those it was given
+		// Fetch metadata first, so that the client knows more brokers than the bootstrap servers.
+		if _, err := ops.ListBrokers(ctx, o.Client); err != nil {
 			return err
 		}
 		answer, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, o.Client)
@@ -117,7 +124,8 @@ func (o *order) isPlanned(ctx context.Context) (is bool, err error) {
 	return is, err
 }
 
-// needPlanner refuses a cluster below that level.
+// requirePlanner returns an error if the cluster is below meta.LevelMoves, the feature level at which the
+// controller plans reassignments.
 func (o *order) needPlanner(ctx context.Context) error {
 	if is, err := o.isPlanned(ctx); is || err != nil {
 		return err
@@ -128,7 +136,8 @@ func (o *order) needPlanner(ctx context.Context) error {
 		"When every broker runs this version, `holdfast cluster upgrade` brings it. Until then, `holdfast topic move` moves replicas.")
 }
 
-// status asks what moves, or with a query what would.
+// status fetches the current reassignments. With a query such as "?drain=4", it fetches the plan for that operation
+// instead.
 func (o *order) status(ctx context.Context, query string) (s planner.Status, err error) {
 	err = o.insist(ctx, func(ctx context.Context) (err error) {
 		s, err = ops.Moves(ctx, o.Conn, query)
@@ -137,7 +146,8 @@ func (o *order) status(ctx context.Context, query string) (s planner.Status, err
 	return s, err
 }
 
-// preview prints the plan, or refuses it.
+// preview fetches and prints the reassignment plan for `query`. It returns an error if the controller would refuse
+// the operation.
 func (o *order) preview(ctx context.Context, query string) (planner.Status, error) {
 	s, err := o.status(ctx, query)
 	if err != nil {
@@ -158,17 +168,18 @@ func (o *order) refused(why string) error {
 	return failure.WithFix(fmt.Errorf("%s is refused: %s", o.typed(), why), "%s", cmp.Or(o.ifRefused, "Nothing has moved."))
 }
 
-// typed is the command without its flags.
+// commandText returns the command and its broker ids without flags, such as "cluster drain 4".
 func (o *order) typed() string {
 	return strings.TrimSpace(o.name + " " + display.Joined(o.ids, " "))
 }
 
-// send gives the cluster the order. To give one twice does no harm.
+// send asks the controller to carry out `intent` for the operation's brokers. The request is idempotent.
 func (o *order) send(ctx context.Context, intent int8) error {
 	return o.sendShownBy(ctx, intent, "cluster moves")
 }
 
-// sendShownBy takes the command that shows whether the order was taken.
+// sendWithHint sends `intent` for the operation's brokers. If the outcome is unknown, the error tells the user to
+// check with the command `shows`.
 func (o *order) sendShownBy(ctx context.Context, intent int8, shows string) error {
 	brokers := kbin.AppendCompactArrayLen(nil, len(o.ids))
 	for _, id := range o.ids {
@@ -189,7 +200,8 @@ func (o *order) sendShownBy(ctx context.Context, intent int8, shows string) erro
 		"The cluster may have taken the order: `"+shell.Holdfast(shows).String()+"` shows it. The command can be run again.")
 }
 
-// judge reads the answer to an order.
+// checkResponse turns the response to an operation's request into an error. A broker that supports the intent
+// echoes it in a tagged field, so a missing echo means an older version.
 func (o *order) judge(answer *kmsg.AlterPartitionAssignmentsResponse, intent int8) error {
 	repeated := false
 	answer.UnknownTags.Each(func(tag uint32, value []byte) {
@@ -209,7 +221,8 @@ func (o *order) judge(answer *kmsg.AlterPartitionAssignmentsResponse, intent int
 	return nil
 }
 
-// follow waits for the end of the work.
+// follow polls with `look` and shows the progress until the operation is complete. With --no-wait it returns at
+// once.
 func (o *order) follow(ctx context.Context, look func(context.Context) (connect.Progress, error)) error {
 	if o.detach {
 		o.Talk("begun on %s; `holdfast cluster moves` shows the progress", o.Target)
@@ -219,7 +232,8 @@ func (o *order) follow(ctx context.Context, look func(context.Context) (connect.
 		fmt.Sprintf("The moves go on. Run the command again to wait for them, or `%s --cancel` to end them.", shell.Holdfast(o.typed())))
 }
 
-// takeBack ends a drain or a decommission. The order names those that stay, too: that may be old news.
+// cancelLeave cancels a drain or a decommission. The request also names brokers for which `stays` is already true,
+// because that information may be stale.
 func (o *order) takeBack(ctx context.Context, stays func(int32) bool) error {
 	if !o.dryRun {
 		if err := o.send(ctx, wire.IntentStay); err != nil {
@@ -239,10 +253,11 @@ func (o *order) takeBack(ctx context.Context, stays func(int32) bool) error {
 	return nil
 }
 
-// marks watches that nobody takes an order back while it is waited for.
+// cancelDetector notices when another client cancels a drain or decommission that this command is waiting for.
 type marks struct{ seen map[int32]bool }
 
-// check says what to wait for if a broker is not marked yet, and fails if it is not marked any more.
+// check takes whether the broker is currently marked as draining or leaving. It returns a reason to wait if the
+// mark has not appeared yet, and an error if the mark has disappeared again.
 func (m *marks) check(id int32, isMarked bool) (waits string, err error) {
 	if m.seen == nil {
 		m.seen = map[int32]bool{}
@@ -257,7 +272,8 @@ func (m *marks) check(id int32, isMarked bool) (waits string, err error) {
 	return fmt.Sprintf("the controller does not show the order for broker %d yet", id), nil
 }
 
-// brokerIn finds a broker that holds partitions; nil: there is none.
+// brokerIn returns the status of broker `id`, or nil if the status does not list it, as for a member that holds no
+// partitions.
 func brokerIn(s planner.Status, id int32) *planner.BrokerStatus {
 	if at := slices.IndexFunc(s.Brokers, func(b planner.BrokerStatus) bool { return int32(b.ID) == id }); at >= 0 {
 		return &s.Brokers[at]

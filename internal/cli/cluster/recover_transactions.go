@@ -15,25 +15,29 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// plannedTransactions is what a recovery means for transactions.
+// plannedTransactions describes the effect of `cluster recover` on transactions.
 type plannedTransactions struct {
 	Unfinished []plannedTransaction `json:"unfinished"`
-	// Doubted are the partitions that may lack records, so that what is open in them is in doubt.
+	// Doubted lists the partitions that may lack records, so that their open transactions are in doubt.
 	Doubted []string `json:"doubted_partitions"`
-	// Unread says which coordinators' transactions are not listed, and why.
+	// Unread lists the __transaction_state partitions that could not be read, each with its error. Their
+	// transactions are missing from Unfinished.
 	Unread []string `json:"unread"`
 
-	believed, coordinatorsCut int // partitions
+	// These count the partitions whose local log is taken as complete, and the __transaction_state partitions that
+	// may lack records.
+	believed, coordinatorsCut int
 }
 
 type plannedTransaction struct {
 	ID         string   `json:"transactional_id"`
 	State      string   `json:"state"`
-	WaitsFor   string   `json:"waits_for"` // operator, producer, nobody
+	WaitsFor   string   `json:"waits_for"` // "operator", "producer" or "nobody"
 	Partitions []string `json:"partitions"`
 }
 
-// planTransactions loads the coordinators as the broker will. It is nil if the cluster has never had a transaction.
+// planTransactions replays the local __transaction_state logs as the recovered broker will, and lists the
+// unfinished transactions. It returns nil if the cluster has never had a transaction.
 func planTransactions(d *rescue.Directory, plan *survivor.Plan) *plannedTransactions {
 	topic := d.Remains().Image.TopicByName(kafka.TransactionsTopic)
 	if topic == nil {

@@ -12,10 +12,11 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// securityModes are in the order from open to closed.
+// securityModes lists the values of security.mode from the least to the most strict.
 var securityModes = []string{config.SecurityOff, config.SecurityObserve, config.SecurityEnforce}
 
-// allowOpening asks before changes lower security.mode; a script is warned.
+// allowWeakerSecurity asks for confirmation if the changes lower security.mode. Without a terminal it only prints a
+// warning.
 func (a *app) allowOpening(ctx context.Context, adm *kadm.Client, changes []kadm.AlterConfig, yes bool) error {
 	for _, c := range changes {
 		if c.Name != config.SecurityModeKey {
@@ -26,7 +27,8 @@ func (a *app) allowOpening(ctx context.Context, adm *kadm.Client, changes []kadm
 			to = strings.TrimSpace(display.Deref(c.Value))
 		}
 		rank := slices.Index(securityModes, to)
-		if rank < 0 || to == config.SecurityEnforce { // the controller refuses what is no mode
+		// The controller rejects an unknown mode, and enforce is never a lowering.
+		if rank < 0 || to == config.SecurityEnforce {
 			continue
 		}
 		if rank < slices.Index(securityModes, modeInForce(ctx, adm)) {
@@ -37,7 +39,8 @@ func (a *app) allowOpening(ctx context.Context, adm *kadm.Client, changes []kadm
 	return nil
 }
 
-// modeInForce is security.mode as a broker tells it. One that does not tell may be enforcing.
+// currentSecurityMode fetches security.mode from a broker. If the request fails it returns "enforce", because the
+// broker may have denied the request for that very reason.
 func modeInForce(ctx context.Context, adm *kadm.Client) string {
 	all, err := adm.DescribeBrokerConfigs(ctx)
 	if err != nil || len(all) == 0 || all[0].Err != nil {

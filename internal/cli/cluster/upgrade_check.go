@@ -50,34 +50,39 @@ func (a *app) upgradeCheckCommand() *cobra.Command {
 	return cmd
 }
 
-// upgradeState is the answer of upgrade-check.
+// upgradeState is the output of `upgrade-check`.
 type upgradeState struct {
-	// Replaceable: any one broker may be replaced now.
+	// Replaceable is true if any single broker can be stopped for an upgrade now.
 	Replaceable bool                `json:"replaceable"`
 	Brokers     []replaceableBroker `json:"brokers"`
-	Level       int                 `json:"feature_level"` // in force; 0: the brokers tell none
-	Newest      int                 `json:"newest_feature_level"`
-	// Finalizable: the newest level can be finalised. Otherwise Waits says why not, where it is
-	// not in force.
+	// Level is the finalised feature level, or 0 if the brokers report none.
+	Level  int `json:"feature_level"`
+	Newest int `json:"newest_feature_level"`
+	// Finalizable is true if a newer feature level is pending and can be finalised. If it is pending and cannot be,
+	// Waits gives the reason.
 	Finalizable bool     `json:"finalizable"`
 	Waits       string   `json:"finalizing_waits_for,omitempty"`
 	Brings      []string `json:"newest_level_brings"`
-	// WayBack: brokers can go back to a version that knows no higher level than the one in force.
+	// CanDowngrade is true while a newer feature level is not finalised, so that brokers can still go back to a
+	// version that supports only the current level.
 	WayBack bool `json:"way_back_open"`
 	shrinks
-	// Differences are defaults on which the brokers' files differ, while each goes by its own.
+	// Differences lists the defaults that differ between the brokers' config files, at feature levels where each
+	// broker uses its own.
 	Differences []string `json:"defaults_that_differ,omitempty"`
 }
 
 type replaceableBroker struct {
-	ID          int32    `json:"id"`
-	Version     string   `json:"version,omitempty"`      // empty: not known
-	Level       int      `json:"newest_feature_level"`   // that it knows; 0: it does not say
-	Away        bool     `json:"away"`                   // it is registered, and takes no part
-	Replaceable bool     `json:"replaceable"`            //
-	Reasons     []string `json:"reasons"`                // why not now
-	Advice      []string `json:"advice,omitempty"`       // what to do about that
-	Pauses      []string `json:"waits_while_it_is_away"` // whenever that is
+	ID      int32  `json:"id"`
+	Version string `json:"version,omitempty"` // empty if unknown
+	// Level is the highest feature level that the broker supports, or 0 if unknown.
+	Level       int      `json:"newest_feature_level"`
+	Away        bool     `json:"away"`             // Away is true if the broker is registered but fenced.
+	Replaceable bool     `json:"replaceable"`      //
+	Reasons     []string `json:"reasons"`          // Reasons says why the broker cannot be stopped now.
+	Advice      []string `json:"advice,omitempty"` // Advice says how to resolve the Reasons.
+	// Pauses lists what halts whenever this broker is down, such as a topic with one replica.
+	Pauses []string `json:"waits_while_it_is_away"`
 }
 
 func (a *app) upgradeCheck(ctx context.Context, adm *kadm.Client, wait time.Duration) error {
@@ -126,7 +131,7 @@ func (a *app) upgradeState(ctx context.Context, adm *kadm.Client) (upgradeState,
 	return s, nil
 }
 
-// levelState fills in what is about feature levels.
+// fillLevels fills in the fields of s that concern feature levels.
 func (a *app) levelState(ctx context.Context, s *upgradeState, l featureLevels) error {
 	s.Level, s.Newest, s.WayBack = l.inForce, l.newest, l.waits()
 	if !l.waits() {
@@ -191,7 +196,8 @@ func (a *app) printUpgradeState(s upgradeState) error {
 	}})
 }
 
-// levelText says what the feature levels mean for an upgrade.
+// levelText explains whether an upgrade is waiting to be finalised, and what it brings. It returns "" if the
+// brokers report no feature level.
 func (s *upgradeState) levelText() string {
 	var b strings.Builder
 	switch {

@@ -15,20 +15,23 @@ import (
 	"holdfast/internal/ops/plan"
 )
 
-// shrinking is a topic that has asked for compaction, and has kept every record so far.
+// topicToCompact is a topic whose cleanup.policy includes compact, but which has kept every record because the
+// current feature level has no compaction.
 type shrinking struct {
 	Topic string `json:"topic"`
-	Bytes int64  `json:"bytes"` // of all replicas; -1: not known
+	Bytes int64  `json:"bytes"` // Bytes is the total size of all replicas, or -1 if unknown.
 }
 
-// shrinks are the topics that lose records when an upgrade is finalised, the largest first.
+// pendingCompaction lists the topics that start to lose records to compaction when an upgrade is finalised, the
+// largest first.
 type shrinks struct {
 	Topics []shrinking `json:"topics_that_will_be_compacted,omitempty"`
-	// Unknown says why the list may be incomplete.
+	// Unknown is the error, if any, because of which Topics may be incomplete.
 	Unknown string `json:"compacted_topics_unknown,omitempty"`
 }
 
-// shrinking finds them. The topics of the brokers themselves lose nothing that anybody reads.
+// findPendingCompaction finds the topics that finalising the newest feature level begins to compact. Internal
+// topics are left out, because compaction removes nothing from them that is still read.
 func (a *app) shrinking(ctx context.Context, adm *kadm.Client, l featureLevels) (s shrinks) {
 	if !verdict.BringsCompaction(l.inForce, l.newest) {
 		return s
@@ -48,7 +51,8 @@ func (a *app) shrinking(ctx context.Context, adm *kadm.Client, l featureLevels) 
 		s.Unknown = err.Error()
 	}
 	if len(list) > 0 {
-		_ = topics.Sizes(ctx, adm, list) // a size that is unknown stays nil
+		// The error is ignored: a size that cannot be fetched stays nil and is shown as unknown.
+		_ = topics.Sizes(ctx, adm, list)
 	}
 	for _, t := range list {
 		s.Topics = append(s.Topics, shrinking{t.Topic, *cmp.Or(t.Bytes, new(int64(-1)))})
@@ -59,7 +63,8 @@ func (a *app) shrinking(ctx context.Context, adm *kadm.Client, l featureLevels) 
 	return s
 }
 
-// text names all of them, or with short the largest; it is empty where there is nothing to say.
+// text returns a warning that names all the topics, or only the largest if `short` is set. It returns "" if there
+// are none.
 func (s shrinks) text(short bool) string {
 	var names []string
 	for _, t := range s.Topics {

@@ -18,8 +18,8 @@ import (
 	"holdfast/internal/platform/vnet"
 )
 
-// askWithin runs a check that asks again by itself for the time that is left. It waits for a cluster that is about to
-// start, too: until then its brokers do not listen, or end connections without an answer.
+// checkWithin connects and calls `check` with the time that remains of `wait`; `check` does its own polling. It
+// reconnects while the cluster is starting, when brokers do not listen yet or close connections without a response.
 func (a *app) askWithin(cmd *cobra.Command, wait time.Duration, check func(context.Context, *kadm.Client, time.Duration) error) error {
 	c, err := a.ClientConfig()
 	if err != nil {
@@ -47,12 +47,13 @@ func (a *app) askWithin(cmd *cobra.Command, wait time.Duration, check func(conte
 	}
 }
 
-// isDenied reports whether only another connection can help: the broker of this machine may have been starting when
-// the login with its secret was tried, while another one let the command in without.
+// isDenied reports whether err is a cluster authorization failure, which only a new connection can fix. The local
+// broker may have been starting when the command tried to authenticate with the broker secret, while another broker
+// accepted it unauthenticated.
 func isDenied(err error) bool { return errors.Is(err, kerr.ClusterAuthorizationFailed) }
 
-// awaitStart waits while all the brokers start, for at most so long. A client that fails to connect tries
-// TLS to find out why, and a broker without TLS would warn of that in its log.
+// awaitStart waits for up to `wait` while every bootstrap broker is still starting. It avoids a failed client
+// connection, whose diagnosis would try TLS and make a plaintext broker log a warning.
 func (a *app) awaitStart(ctx context.Context, c ops.ClientConfig, wait time.Duration) error {
 	ctx, cancel := a.Interruptible(ctx)
 	defer cancel()
@@ -66,7 +67,8 @@ func (a *app) awaitStart(ctx context.Context, c ops.ClientConfig, wait time.Dura
 	return ctx.Err()
 }
 
-// isStarting reports whether nobody listens at an address yet, or a request is answered with a reset.
+// isStarting reports whether the broker at `address` seems to be starting: it refuses the connection, or resets it
+// on an ApiVersions request.
 func isStarting(ctx context.Context, address string) bool {
 	conn, err := (&net.Dialer{Timeout: ops.ProbeMax}).DialContext(ctx, "tcp", address)
 	if err != nil {

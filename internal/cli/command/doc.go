@@ -1,24 +1,25 @@
-// Package command is what every command is made of: the program and its streams, exit statuses,
-// errors with cause and fix, and output as text, JSON or YAML. It knows nothing of a cluster.
+// Package command holds the building blocks of every CLI command: the program and its streams, exit statuses,
+// errors with a cause and a fix, and output as text, JSON or YAML. The other packages below cli build on it. It
+// never talks to a cluster.
 //
 // # File map
 //
-//	program.go     Program, App, and the helpers that make a cobra command
-//	streams.go     terminal, environment, signals
-//	exit.go        exit statuses, errors with cause and fix
-//	usage.go       what a wrong flag or format is answered
-//	spelling.go    second names of flags
-//	elsewhere.go   commands that were looked for in the wrong place
-//	output.go      -O, tables, confirmation
-//	visible.go     names stay text in a terminal
-//	json.go        JSON, an item of a list at a time
-//	yaml.go        the same as YAML
-//	document.go    YAML and JSON files that people write
-//	pattern.go     names with * and ?
-//	rate.go        the throttle of a link or a restore
-//	text_input.go  byte order marks, UTF-16, CR LF
-//	start.go       what a broker is started with
-//	input.go       files and stdin, read with a bound
-//	load_topic.go  the flags by which verify and bench choose their topic
-//	values.go      numbers, lists and bytes as text
+//	program.go          Program, App, and helpers that build cobra commands
+//	streams.go          terminal, environment and signals
+//	exit.go             exit statuses, and errors with a cause and a fix
+//	usage.go            error messages for a wrong flag or format
+//	flag_aliases.go     alternative names of flags
+//	unknown_command.go  suggestions for a command typed under the wrong parent
+//	output.go           -O, tables and confirmation
+//	visible.go          escaping of terminal control characters in output
+//	json.go             JSON output, one list item at a time
+//	yaml.go             YAML output, one list item at a time
+//	document.go         parsing of hand-written YAML and JSON files
+//	pattern.go          glob patterns for topic and group names
+//	rate.go             the throttle of a mirror link or a restore
+//	text_input.go       byte order marks, UTF-16 and CR LF in input
+//	start.go            the parameters with which a broker is started
+//	input.go            reading files and stdin with a size limit
+//	load_topic.go       the flags with which verify and bench choose their topic
+//	values.go           numbers, lists and bytes as text
 package command

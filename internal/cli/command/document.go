@@ -16,37 +16,38 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-// Shape is what kind of value a Node is.
+// Shape is the kind of value that a Node holds: none, a scalar, a list or a map.
 type Shape uint8
 
-// The shapes.
+// These are the possible shapes of a Node. Single is a scalar.
 const (
-	Empty Shape = iota // null, or nothing behind the colon
+	Empty Shape = iota // null, or no value after the colon
 	Single
 	List
 	Map
 )
 
-// Node is a value of a YAML or JSON file, with its place. A single value is the text that was written: 010 and
-// 2024-01-31 are names like any other. Errors about the file's syntax show no value, which may be a password.
+// Node is a value in a YAML or JSON file, with its position. A scalar keeps the text as written, so that 010 and
+// 2024-01-31 can be names. Syntax errors never show a value, because it may be a password.
 type Node struct {
 	File  string
 	Line  int
-	Key   string // under which it stands; that of its list for an item
+	Key   string // Key is the map key of this value. A list item has the key of its list.
 	Shape Shape
 	Text  string
-	Items []*Node // of a list, or the values of a map
-	tag   string  // what YAML takes a single value for
+	Items []*Node // Items holds the items of a list or the values of a map.
+	tag   string  // tag is the type that YAML resolves for the value, such as "!!int".
 }
 
-// Bounds of a file. Aliases let 1 KB stand for a billion values, or for a list that contains itself.
+// These limit the size, the alias expansion and the nesting of a file. With YAML aliases, 1 KB can expand to a
+// billion values, or to a list that contains itself.
 const (
 	documentBytesMax = 64 << 20
 	aliasedMax       = 1 << 20
 	depthMax         = 100
 )
 
-// ReadDocuments reads the documents of a file; - is stdin.
+// ReadDocuments reads and parses the YAML or JSON documents of a file. The name "-" means stdin.
 func (s Streams) ReadDocuments(name string) ([]*Node, error) {
 	data, err := s.ReadText(name, documentBytesMax+1)
 	if err != nil {
@@ -58,7 +59,8 @@ func (s Streams) ReadDocuments(name string) ([]*Node, error) {
 	return ParseDocuments(name, data)
 }
 
-// ParseDocuments leaves out empty documents, and takes apart the lists of resources that kubectl prints.
+// ParseDocuments parses YAML or JSON documents. It skips empty documents, and returns the items of a Kubernetes
+// List, as kubectl prints it, as separate documents.
 func ParseDocuments(file string, data []byte) (all []*Node, err error) {
 	b := nodeBuilder{file: file, left: len(data) + aliasedMax}
 	for dec := yaml.NewDecoder(bytes.NewReader(asYAML(data))); ; {
@@ -80,10 +82,12 @@ func ParseDocuments(file string, data []byte) (all []*Node, err error) {
 	}
 }
 
-// jsonEscapes finds every escape, so that the second backslash of a pair begins none.
+// jsonEscapes matches a surrogate pair or any other JSON escape. Matching every escape ensures that the second
+// backslash of \\ is not taken for the start of one.
 var jsonEscapes = regexp.MustCompile(`\\u[dD][89abAB]..\\u[dD][c-fC-F]..|\\.`)
 
-// asYAML rewrites the escapes of JSON that the parser of YAML lacks: \/, and an emoji in two halves.
+// asYAML rewrites the JSON escapes that the YAML parser does not support: \/ and UTF-16 surrogate pairs. Input that
+// is not valid JSON is returned unchanged.
 func asYAML(data []byte) []byte {
 	if !json.Valid(data) {
 		return data
@@ -100,7 +104,8 @@ func asYAML(data []byte) []byte {
 func syntaxText(err error, data []byte) string {
 	const quote = "a value that begins with * or & needs quotes"
 	switch text := err.Error(); {
-	case strings.Contains(text, "unknown anchor"): // the library shows the value
+	// Replace the library's message, which would show the value, possibly a password.
+	case strings.Contains(text, "unknown anchor"):
 		return "an alias has no anchor; " + quote
 	case bytes.Contains(data, []byte("\u00a0")):
 		return text + "; the file has no-break spaces, as text from a web page does: replace them with plain ones"
@@ -113,10 +118,10 @@ func syntaxText(err error, data []byte) string {
 	}
 }
 
-// nodeBuilder resolves aliases and merges.
+// nodeBuilder converts parsed YAML to Nodes, and resolves aliases and merge keys.
 type nodeBuilder struct {
 	file string
-	left int // values that may still come
+	left int // left is the number of values that may still be built; it limits alias expansion.
 }
 
 var knownTags = []string{"!!null", "!!str", "!!int", "!!float", "!!bool", "!!timestamp", "!!seq", "!!map"}
@@ -150,7 +155,8 @@ func (b *nodeBuilder) build(y *yaml.Node, key string, depth int) (*Node, error) 
 	return n, nil
 }
 
-// fill gives a map its own fields, and then those of << that it lacks.
+// fill adds the key-value pairs to the map n, followed by the fields from the merge key << that n does not define
+// itself.
 func (b *nodeBuilder) fill(n *Node, pairs []*yaml.Node, depth int) error {
 	lines := map[string]int{}
 	var merged []*Node
@@ -188,12 +194,12 @@ func (b *nodeBuilder) fill(n *Node, pairs []*yaml.Node, depth int) error {
 	return nil
 }
 
-// Faultf is an error at the node's place.
+// Errorf returns a usage error that starts with the node's file and line.
 func (n *Node) Faultf(format string, args ...any) error {
 	return failure.Usagef("-f %s: line %d: %s", n.File, n.Line, fmt.Sprintf(format, args...))
 }
 
-// Get follows keys through maps; nil: there is no such field. n may be nil.
+// Get follows a path of keys through nested maps. It returns nil if there is no such field. n may be nil.
 func (n *Node) Get(keys ...string) *Node {
 	for _, key := range keys {
 		if n == nil || n.Shape != Map {
@@ -208,7 +214,7 @@ func (n *Node) Get(keys ...string) *Node {
 	return n
 }
 
-// TextAt is the single value that Get finds, or empty.
+// TextAt returns the text of the scalar at a path of keys, or "" if there is none.
 func (n *Node) TextAt(keys ...string) string {
 	if found := n.Get(keys...); found != nil {
 		return found.Text
@@ -216,7 +222,7 @@ func (n *Node) TextAt(keys ...string) string {
 	return ""
 }
 
-// Each is the items of a list, or a value that stands for a list of one. n may be nil.
+// Each returns the items of a list. Any other non-empty value is treated as a list of one item. n may be nil.
 func (n *Node) Each() []*Node {
 	switch {
 	case n == nil || n.Shape == Empty:
@@ -227,7 +233,7 @@ func (n *Node) Each() []*Node {
 	return []*Node{n}
 }
 
-// Kind is that of a Kubernetes resource; empty: the node is none.
+// Kind returns the `kind` of a Kubernetes resource, or "" if the node is not such a resource.
 func (n *Node) Kind() string {
 	if n.Get("apiVersion") == nil {
 		return ""
@@ -235,7 +241,8 @@ func (n *Node) Kind() string {
 	return n.TextAt("kind")
 }
 
-// Plain is the value as encoding/json takes it. Single values under the keys that are named stay text.
+// Plain converts the node to maps, slices and scalars that encoding/json can marshal. Scalars under the keys in
+// textKeys stay strings, even if they look like numbers or booleans.
 func (n *Node) Plain(textKeys ...string) any {
 	switch n.Shape {
 	case List:
@@ -259,7 +266,8 @@ func (n *Node) Plain(textKeys ...string) any {
 	return nil
 }
 
-// leadingZeros finds what YAML 1.1 reads as octal. People who write 010 mean ten.
+// leadingZeros matches integers with leading zeros. YAML 1.1 reads them as octal, but people who write 010 mean
+// ten.
 var leadingZeros = regexp.MustCompile(`^(?:\+|(-))?0+([0-9]+)$`)
 
 func (n *Node) typed() any {

@@ -2,7 +2,8 @@ package command
 
 import "github.com/spf13/cobra"
 
-// elsewhere are the commands of that name one level up or down: produce for "topic produce", "cluster health" for health.
+// nearbyCommands returns the commands called `name` that are one level above or below cmd. For example, it finds
+// "produce" for "topic produce", and "cluster health" for "health".
 func elsewhere(cmd *cobra.Command, name string) (paths []string) {
 	parents := cmd.Commands()
 	if cmd.HasParent() {
@@ -18,7 +19,8 @@ func elsewhere(cmd *cobra.Command, name string) (paths []string) {
 	return paths
 }
 
-// BlameCommandFirst is for a refused flag. In "topic produce orders -k a" the mistake is the command, and not -k.
+// BlameCommandFirst replaces a flag error with an unknown-command error if the subcommand does not exist. In "topic
+// produce orders -k a" the mistake is the command, not -k.
 func BlameCommandFirst(cmd *cobra.Command, err error) error {
 	if before := cmd.Flags().Args(); cmd.HasSubCommands() && len(before) > 0 && cmd.ValidateArgs(before) != nil {
 		return NoSuchCommand(cmd, before)

@@ -11,21 +11,22 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// The exit statuses of every command.
+// These are the exit statuses that all commands use.
 const (
-	ExitOK      = 0              // done, or the answer is good
-	ExitFailed  = failure.Failed // it could not be done or asked
-	ExitUsage   = failure.Usage  // the command line is wrong
-	ExitBad     = 10             // asked, and the answer is bad: unsafe, corrupt, lost
-	ExitUnknown = 11             // asked, and the answer is unknown or partial
+	ExitOK      = 0              // the command succeeded, or the check passed
+	ExitFailed  = failure.Failed // the command or the check could not be carried out
+	ExitUsage   = failure.Usage  // the command line is invalid
+	ExitBad     = 10             // the check ran and found a problem: unsafe, corrupt or lost
+	ExitUnknown = 11             // the check ran, but its result is unknown or partial
 )
 
-// Exit is an error that only sets the status: the command has said the rest.
+// Exit returns an error that sets the exit status and prints nothing. It is for commands that have already printed
+// the details.
 func Exit(code int) error {
 	return &failure.Failure{Code: code, Err: errors.New("see above"), Silent: true}
 }
 
-// Report prints an error with its cause and fix and returns the exit status.
+// Report prints an error with its suggested fix to stderr, and returns the exit status for it.
 func Report(s Streams, err error) int {
 	if err == nil || QuietEnd(err) {
 		return ExitOK
@@ -48,8 +49,8 @@ func Report(s Streams, err error) int {
 	return f.Code
 }
 
-// QuietEnd reports whether the reader of our output has gone: nothing is wrong
-// with us, and nobody is left to be told.
+// IsBrokenPipe reports whether err means that the reader of the output has closed the pipe. Commands treat that as
+// a normal end and print no error.
 func QuietEnd(err error) bool {
 	return errors.Is(err, syscall.EPIPE) || errors.Is(err, io.ErrClosedPipe)
 }

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/config"
 )
 
-// ReadProperties reads a properties file; origins become "FILE:LINE".
+// ReadProperties reads and parses a broker's properties file. The Origin of each setting is "FILE:LINE".
 func ReadProperties(s Streams, name string) ([]config.Setting, error) {
 	data, err := s.ReadInput(name, config.PropertiesMax+1)
 	if err != nil {
@@ -34,7 +34,7 @@ func ReadProperties(s Streams, name string) ([]config.Setting, error) {
 	return settings, nil
 }
 
-// ReadInput reads at most so many bytes of a file; - is stdin.
+// ReadInput reads at most `most` bytes of a file. The name "-" means stdin.
 func (s Streams) ReadInput(name string, most int64) ([]byte, error) {
 	if name == "-" {
 		return io.ReadAll(io.LimitReader(s.In, most))
@@ -42,7 +42,7 @@ func (s Streams) ReadInput(name string, most int64) ([]byte, error) {
 	return readAtMost(name, most)
 }
 
-// ReadProvided reads a file that a placeholder names.
+// ReadProvided reads a file that a config provider placeholder in a properties file refers to.
 func ReadProvided(name string) ([]byte, error) { return readAtMost(name, config.PropertiesMax+1) }
 
 func readAtMost(name string, most int64) ([]byte, error) {
@@ -54,7 +54,7 @@ func readAtMost(name string, most int64) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, most))
 }
 
-// CsvCommas are what columns are separated by, the commonest first.
+// CsvCommas lists the recognised CSV column separators, the most common first.
 const CsvCommas = ",;\t|"
 
 const ChunkBytes = 256 << 10

@@ -11,8 +11,8 @@ import (
 	"unicode/utf8"
 )
 
-// WriteJSON writes a value with a line break. Beyond what JSON has to escape, it escapes whatever
-// else is not visible.
+// WriteJSON writes a value as JSON, followed by a line break. In addition to the escapes that JSON requires, it
+// escapes every non-printable character.
 func WriteJSON(out io.Writer, value any, indent string) error {
 	to := &pieces{to: out}
 	enc := json.NewEncoder(visibleJSON{to})
@@ -43,7 +43,8 @@ func WriteJSON(out io.Writer, value any, indent string) error {
 	return to.flush()
 }
 
-// listOf reports whether JSON shows a value as a list with items, which can then be encoded one at a time.
+// listOf reports whether the value is encoded as a non-empty JSON array, whose items can then be encoded one at a
+// time.
 func listOf(value any) (reflect.Value, bool) {
 	v := reflect.ValueOf(value)
 	switch value.(type) {
@@ -53,7 +54,8 @@ func listOf(value any) (reflect.Value, bool) {
 	return v, v.Kind() == reflect.Slice && v.Len() > 0 && v.Type().Elem().Kind() != reflect.Uint8
 }
 
-// visibleJSON takes one encoded value in each write, and leaves out the line break behind it.
+// visibleJSON is a writer that escapes non-printable characters in JSON. Each Write must be one whole encoded
+// value, whose trailing line break is dropped.
 type visibleJSON struct{ to *pieces }
 
 func (v visibleJSON) Write(value []byte) (int, error) {
@@ -72,8 +74,8 @@ func (v visibleJSON) Write(value []byte) (int, error) {
 	return len(value), v.to.err
 }
 
-// pieces collects small texts for larger writes. Unlike a bufio.Writer, it never cuts a character in two, which
-// Visibly would escape. After an error it writes no more.
+// textBuffer collects small strings into larger writes. Unlike bufio.Writer it never splits a UTF-8 character,
+// whose halves the Visibly writer would escape. After an error it writes nothing more.
 type pieces struct {
 	to   io.Writer
 	held []byte

@@ -6,14 +6,15 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-// LoadTopic is where a command that loads a cluster writes to: a new topic, or one that exists.
+// LoadTopic holds the flags that choose the topic of a load-generating command (bench or verify): a new topic, or
+// an existing one.
 type LoadTopic struct {
-	New      string   // --topic
-	Existing string   // --existing-topic
-	Settings []string // --set
+	New      string   // the value of --topic
+	Existing string   // the value of --existing-topic
+	Settings []string // the values of --set
 }
 
-// Check refuses flags that contradict each other. creating are those that shape a new topic.
+// Check rejects invalid or contradictory topic flags. `creating` names the flags that apply only to a new topic.
 func (t LoadTopic) Check(given func(flag string) bool, creating ...string) error {
 	for _, name := range creating {
 		if given("existing-topic") && given(name) {

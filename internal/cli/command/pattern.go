@@ -12,13 +12,12 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// IsPattern reports whether a name of a topic is one: no topic has these
-// characters.
+// IsPattern reports whether a name is a glob pattern. Topic names cannot contain the characters *, ? or [.
 func IsPattern(name string) bool { return strings.ContainsAny(name, "*?[") }
 
-// Matching are those of all that names and patterns choose, in the order in which they were
-// named. What is no pattern is chosen whether it is there or not: the broker says what is
-// wrong with it. A group may be called like a pattern. what is "topic" or "group".
+// Matching expands the glob patterns in `names` against `all`, and returns the result in order and without
+// duplicates. A plain name is kept even if it is not in `all`, so that the broker reports the error. A pattern also
+// matches itself, since group ids may contain glob characters. `what` is "topic" or "group".
 func Matching(names, all []string, what string) (chosen []string, err error) {
 	isChosen := map[string]bool{}
 	for _, name := range names {
@@ -37,7 +36,7 @@ func Matching(names, all []string, what string) (chosen []string, err error) {
 	return chosen, nil
 }
 
-// matches are those of all that one pattern chooses, at least one.
+// matches returns the names in `all` that match one glob pattern. It fails if there are none.
 func matches(pattern string, all []string, what string) (found []string, err error) {
 	isName := slices.Contains(all, pattern)
 	for _, x := range all {
@@ -58,8 +57,8 @@ func matches(pattern string, all []string, what string) (found []string, err err
 	return found, nil
 }
 
-// GlobHint is for a pattern that matches none of the names, but would as a regular expression; otherwise it is empty.
-// A pattern is never tried both ways: a command that deletes would choose more than was meant.
+// GlobHint returns a hint if the pattern matches no name as a glob but would match as a regular expression, and ""
+// otherwise. Commands never try both syntaxes, because a delete command could then select more than was meant.
 func GlobHint(pattern string, names []string) string {
 	expression, err := regexp.Compile("^(?:" + pattern + ")$")
 	if err != nil || matchesAsGlob(pattern, names) || !slices.ContainsFunc(names, expression.MatchString) {
@@ -68,7 +67,8 @@ func GlobHint(pattern string, names []string) string {
 	return "This command takes a glob, not a regular expression: use * for any characters, and ? for one."
 }
 
-// RegexHint is for a regular expression that matches none of the names. It is empty unless a glob was meant.
+// RegexHint returns a hint for a regular expression that matched no name but would match as a glob, and ""
+// otherwise.
 func RegexHint(pattern string, names []string) string {
 	if !matchesAsGlob(pattern, names) {
 		return ""

@@ -7,14 +7,15 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Program is what the command line is made of.
+// Program holds what the CLI gets from its caller: the streams, a way to start a broker, and its own version and
+// name.
 type Program struct {
 	Streams Streams
-	// StartBroker starts the broker of server and dev.
+	// StartBroker starts the broker for `holdfast server` and `holdfast dev`.
 	StartBroker StartBroker
-	Version     string // empty: what the build says
-	// Name is how the user called the program, for commands that he may paste;
-	// empty is holdfast.
+	Version     string // If Version is empty, the version from the build information is used.
+	// Name is the name by which the user invoked the program, for use in suggested commands. Empty means
+	// "holdfast".
 	Name string
 }
 
@@ -25,29 +26,30 @@ func (p Program) Called() string {
 	return p.Name
 }
 
-// App carries the program and the flags that every command has.
+// App holds the Program and the flags that every command has.
 type App struct {
 	Program
-	Format string // -O
-	// IsCompleting: a shell asks how the command line may go on.
+	Format string // the output format, from -O
+	// IsCompleting is true if a shell has invoked the program for tab completion.
 	IsCompleting bool
 }
 
-// CompleteFlag says what a shell offers for a flag. Cobra keeps that in a global map, and with it all commands until the process
-// ends, so cobra is told only when a shell asks.
+// CompleteFlag registers shell completion for a flag, but only during tab completion. Cobra keeps the functions in
+// a global map, which would otherwise keep all commands in memory until the process ends.
 func (a *App) CompleteFlag(cmd *cobra.Command, name string, offer cobra.CompletionFunc) {
 	if a.IsCompleting {
-		_ = cmd.RegisterFlagCompletionFunc(name, offer) // it fails only for a flag that is missing, or has one already
+		// Registration fails only if the flag does not exist or already has a completion function.
+		_ = cmd.RegisterFlagCompletionFunc(name, offer)
 	}
 }
 
-// RanError marks an error of a command that has begun, as against one of its
-// command line.
+// RunError wraps an error that occurred while a command was running, as opposed to an error in parsing its command
+// line.
 type RanError struct{ Err error }
 
 func (e *RanError) Error() string { return e.Err.Error() }
 
-// Run makes a function fit for cobra's RunE.
+// Run adapts f for cobra's RunE, wrapping any error that f returns in a RunError.
 func Run(f func(cmd *cobra.Command, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := f(cmd, args); err != nil {
@@ -57,7 +59,7 @@ func Run(f func(cmd *cobra.Command, args []string) error) func(*cobra.Command, [
 	}
 }
 
-// Parent makes a command that only has children.
+// Parent returns a command that only groups subcommands. Run by itself, it prints its help.
 func Parent(use, short string, aliases []string, children ...*cobra.Command) *cobra.Command {
 	c := &cobra.Command{Use: use, Short: short, Aliases: aliases, Args: NoSuchCommand, RunE: ShowHelp}
 	c.AddCommand(children...)
@@ -66,11 +68,11 @@ func Parent(use, short string, aliases []string, children ...*cobra.Command) *co
 
 func ShowHelp(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 
-// NoMost is the most words of a command that takes any number of them.
+// Unlimited is the maximum to pass to ArgRange for a command that takes any number of arguments.
 const NoMost = -1
 
-// Words makes a command take so many arguments, and say how it is called where
-// it gets fewer or more.
+// ArgRange returns a validator that accepts from `least` to `most` positional arguments. Its errors show the
+// command's usage.
 func Words(least, most int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		want := cmd.CommandPath() + strings.TrimPrefix(cmd.Use, cmd.Name())
@@ -84,7 +86,8 @@ func Words(least, most int) cobra.PositionalArgs {
 	}
 }
 
-// NoSuchCommand refuses words that are no command of cmd.
+// NoSuchCommand returns an "unknown command" error for args[0], with suggestions. It returns nil if there are no
+// arguments.
 func NoSuchCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil

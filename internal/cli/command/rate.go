@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-// ParseRate reads the throttle of a link or a restore. That of "none" is 0.
+// ParseRate parses the throttle of a mirror link or a restore, in bytes per second, such as "50MiB". It returns 0
+// for "none".
 func ParseRate(text string) (int64, error) {
 	rate, ok := ParseAmount(strings.TrimSuffix(text, "/s"))
 	if text == "none" {
@@ -20,7 +21,7 @@ func ParseRate(text string) (int64, error) {
 	return int64(rate), nil
 }
 
-// RateText is such a throttle for people.
+// RateText formats a per-broker throttle in bytes per second, or "none" for 0.
 func RateText(rate int64) string {
 	if rate == 0 {
 		return "none"

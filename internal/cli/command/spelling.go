@@ -5,11 +5,12 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// otherSpellings are accepted by every command that has the flag. --execute is not among them: it would tell the user of
-// Kafka's tools that a command only shows a plan without it, and most commands here do more.
+// flagAliases maps flag names to aliases that every command with the flag accepts. --execute is deliberately
+// absent: users of Kafka's tools would assume that a command only shows a plan without it, which is untrue for most
+// commands here.
 var otherSpellings = map[string]string{"replicas": "replication-factor", "no-wait": "detach"}
 
-// AcceptOtherSpellings gives a command, and all below it, the second names of their flags.
+// AddFlagAliases adds the aliases in flagAliases to cmd and all its subcommands.
 func AcceptOtherSpellings(cmd *cobra.Command) {
 	for name, other := range otherSpellings {
 		if cmd.Flags().Lookup(name) != nil {
@@ -21,7 +22,7 @@ func AcceptOtherSpellings(cmd *cobra.Command) {
 	}
 }
 
-// AlsoSpelled gives a flag that cmd has a second name, and says so in its help.
+// AddFlagAlias makes `other` an alias of cmd's existing flag `name`, and mentions the alias in the flag's help.
 func AlsoSpelled(cmd *cobra.Command, name, other string) {
 	cmd.Flags().Lookup(name).Usage += "; also --" + other
 	earlier := cmd.Flags().GetNormalizeFunc()

@@ -9,13 +9,14 @@ import (
 )
 
 type PrintedHeader struct {
-	Key         string  `json:"key"`
-	KeyBase64   string  `json:"key_base64,omitempty"` // too, where the key is no text: JSON would change it
+	Key string `json:"key"`
+	// KeyBase64 is set in addition to Key if the key is not valid UTF-8, which JSON would alter.
+	KeyBase64   string  `json:"key_base64,omitempty"`
 	Value       *string `json:"value"`
 	ValueBase64 string  `json:"value_base64,omitempty"`
 }
 
-// PrintableHeader is a header of a record as JSON can hold it.
+// PrintableHeader converts a record header to a form that JSON can represent without loss.
 func PrintableHeader(key string, value []byte) PrintedHeader {
 	h := PrintedHeader{Key: key}
 	_, h.KeyBase64 = Printable([]byte(key))
@@ -23,7 +24,8 @@ func PrintableHeader(key string, value []byte) PrintedHeader {
 	return h
 }
 
-// Printable is the text of bytes, or nil and their base64 where they are no text.
+// Printable returns the bytes as text if they are valid UTF-8, and otherwise nil and their base64 encoding. For nil
+// bytes it returns nil and "".
 func Printable(b []byte) (text *string, encoded string) {
 	if b == nil {
 		return nil, ""
@@ -42,7 +44,7 @@ func Offset(o int64) string {
 	return fmt.Sprint(o)
 }
 
-// ParseAmount reads a number, which may have a unit.
+// ParseAmount parses a number with an optional unit: KiB, MiB or GiB.
 func ParseAmount(text string) (float64, bool) {
 	unit := 1.0
 	for i, name := range []string{"KiB", "MiB", "GiB"} {

@@ -6,8 +6,8 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// Visibly writes what a terminal would act on as escapes. Commands write through one, so that a
-// name which somebody forgot to clean does no harm. Each write has to have whole characters.
+// Visibly is a writer that escapes terminal control characters. All commands write through it, so that a name which
+// was not sanitised does no harm. Each Write must contain whole UTF-8 characters.
 type Visibly struct{ To io.Writer }
 
 func (v Visibly) Write(p []byte) (int, error) {
@@ -17,7 +17,8 @@ func (v Visibly) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Verbatim is a stream that takes every byte as it is: for records, logs and the cursor.
+// Verbatim returns w without the escaping that Visibly adds. It is for records, logs and cursor movement, which
+// must be written unchanged.
 func Verbatim(w io.Writer) io.Writer {
 	if v, ok := w.(Visibly); ok {
 		return v.To

@@ -13,8 +13,8 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// writeYAML goes through JSON so that both formats have the same names. A parser of YAML must not
-// read that JSON: it refuses some characters, and folds others.
+// writeYAML writes a value as YAML. It marshals to JSON first, so that both formats have the same field names. That
+// JSON is not fed to a YAML parser, which would reject some characters and fold others.
 func writeYAML(out io.Writer, value any) error {
 	w := yamlWriter{to: &pieces{to: out}, spelled: map[yamlWord]string{}}
 	list, isList := listOf(value)
@@ -33,15 +33,15 @@ func writeYAML(out io.Writer, value any) error {
 	return w.to.flush()
 }
 
-// yamlWriter lays out lists and maps as the library does, and leaves it only the quoting of texts. The library
-// keeps a whole document in memory, at about 1 KB for each line.
+// yamlWriter streams YAML in the same layout as the YAML library, and uses the library only to quote strings. The
+// library would keep a whole document in memory, at about 1 KB per line.
 type yamlWriter struct {
 	to      *pieces
 	json    *json.Decoder
 	spelled map[yamlWord]string
 }
 
-// yamlWord is a text and its role.
+// yamlScalar is a string to be written as YAML, either as a map key or as a value.
 type yamlWord struct {
 	text  string
 	isKey bool
@@ -49,7 +49,8 @@ type yamlWord struct {
 
 const (
 	yamlIndent = "  "
-	// spelledMax bounds the texts that are remembered. Keys and most values come again in every item.
+	// quoteCacheMax limits the cache of quoted strings. The cache helps because keys and most values repeat in
+	// every list item.
 	spelledMax = 1024
 )
 
@@ -63,8 +64,9 @@ func (w *yamlWriter) encode(value any, indent string) error {
 	return w.value(indent, "", "")
 }
 
-// value writes the next value of the JSON up to its last line break; the depth is that of our own values. It begins with
-// beforeBlock if it is a list or a map that has entries, and with beforeWord otherwise.
+// value writes the next JSON value as YAML, including its final line break. It first writes beforeBlock for a
+// non-empty list or map, and beforeWord for anything else. The recursion is only as deep as Holdfast's own output
+// types.
 func (w *yamlWriter) value(indent, beforeWord, beforeBlock string) error {
 	token, err := w.json.Token()
 	if err != nil {
@@ -90,7 +92,8 @@ func (w *yamlWriter) value(indent, beforeWord, beforeBlock string) error {
 	return display.CmpOr(err, w.to.err)
 }
 
-// block writes the entries behind an opening bracket. The line of the first one has been begun.
+// block writes the entries of a list or map whose opening bracket has been read. The caller has already begun the
+// first entry's line.
 func (w *yamlWriter) block(bracket json.Delim, indent string) error {
 	entry := w.item
 	if bracket == '{' {
@@ -102,7 +105,7 @@ func (w *yamlWriter) block(bracket json.Delim, indent string) error {
 			return err
 		}
 	}
-	_, err := w.json.Token() // the closing bracket
+	_, err := w.json.Token() // Consume the closing bracket.
 	return err
 }
 
@@ -118,14 +121,14 @@ func (w *yamlWriter) pair(indent string) error {
 		return err
 	}
 	w.to.add(key)
-	if strings.HasPrefix(key, "? ") { // a long key has a line of its own
+	if strings.HasPrefix(key, "? ") { // YAML writes a long key as "? key" on a line of its own.
 		w.to.add("\n", indent)
 		return w.value(indent+yamlIndent, ": ", ": ")
 	}
 	return w.value(indent+yamlIndent, ": ", ":\n"+indent+yamlIndent)
 }
 
-// spell is a text as the library writes it, always on one line.
+// quote returns a string as the YAML library would write it, always on one line.
 func (w *yamlWriter) spell(word yamlWord) (string, error) {
 	if text, ok := w.spelled[word]; ok {
 		return text, nil
@@ -147,13 +150,14 @@ func (w *yamlWriter) spell(word yamlWord) (string, error) {
 	if len(w.spelled) == spelledMax {
 		clear(w.spelled)
 	}
-	// What is left to escape stands in double quotes, where YAML reads Go's \u202e.
+	// Any characters that still need escaping are inside double quotes, where YAML understands Go escapes such as
+	// \u202e.
 	w.spelled[word] = shell.Lines(strings.TrimSuffix(string(data), "\n"))
 	return w.spelled[word], nil
 }
 
-// yamlText is a text that every reader of YAML takes for one. The library knows that a group called
-// no or 1:30 needs quotes for readers of YAML 1.1.
+// yamlText returns a node that every YAML parser reads as a string. The library already quotes strings such as no
+// or 1:30, which YAML 1.1 would read as other types.
 func yamlText(text string) (*yaml.Node, error) {
 	if shell.Visible(text) != text || text == "<<" || text == "=" {
 		return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text, Style: yaml.DoubleQuotedStyle}, nil

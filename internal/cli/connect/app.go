@@ -8,29 +8,30 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// App adds the flags of a client, and the connection that they have led to.
+// App extends command.App with the flags of a Kafka client and the connection made from them.
 type App struct {
 	*command.App
 	*ops.Conn
 	Brokers   []string
-	Profile   string   // --profile
-	options   []string // -X
-	file      string   // --command-config
-	AsWritten bool     // no other broker is asked in place of one that was named
-	Needs     Needs    // of the command that runs
-	// SchemaRegistry is --schema-registry, of the commands that have it.
+	Profile   string   // the value of --profile
+	options   []string // the values of -X
+	file      string   // the value of --command-config
+	AsWritten bool     // NoFallback forbids using another known broker when the given one does not respond.
+	Needs     Needs    // Needs gives the ACL permissions that the running command requires.
+	// SchemaRegistry is the value of --schema-registry, for the commands that have that flag.
 	SchemaRegistry string
-	// notOperator is why the command has not logged in with the broker's secret; nil: it has, or
-	// does not need to.
+	// operatorErr is the reason why authentication with the broker secret failed. It is nil if that succeeded or
+	// was not needed.
 	notOperator error
-	told        atomic.Bool // people know what is wrong with the brokers
-	Silence     clock.Timer // ends in a word about what is waited for; nil before
+	told        atomic.Bool // problemsShown is true once the brokers' health problems have been printed.
+	// NoAnswerTimer prints a "no answer yet" message when it fires. It is nil until the command has connected.
+	Silence clock.Timer
 }
 
-// New is the App of a command that has not read its flags yet.
+// New returns an App whose flags have not been parsed yet.
 func New(p command.Program) *App { return For(&command.App{Program: p}) }
 
-// For is New for commands that share their output flags with others.
+// For returns an App that shares the program and output flags in `shared` with other commands.
 func For(shared *command.App) *App {
 	a := &App{App: shared}
 	a.Conn = &ops.Conn{Clock: shared.Streams.Clock, FindConfig: a.ClientConfig}

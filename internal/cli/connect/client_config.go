@@ -20,7 +20,7 @@ import (
 	"holdfast/internal/security/client"
 )
 
-// clientOption is one key of -X.
+// clientOption is one client property that -X accepts.
 type clientOption struct {
 	name, doc string
 	apply     func(c *ops.ClientConfig, value string) error
@@ -77,7 +77,7 @@ var clientOptions = []clientOption{
 		}},
 }
 
-// isSecond reads one of two words, in any case.
+// parseEither reports whether text equals `second` rather than `first`, ignoring case. Any other text is an error.
 func isSecond(text, first, second string) (bool, error) {
 	if !strings.EqualFold(text, first) && !strings.EqualFold(text, second) {
 		return false, fmt.Errorf("expected %s or %s", first, second)
@@ -93,7 +93,7 @@ func parseMillis(text string) (time.Duration, error) {
 	return time.Duration(n) * time.Millisecond, nil
 }
 
-// clientProperties are all keys of -X with their meaning, by name.
+// clientProperties returns all documented properties that -X accepts, sorted by name.
 func clientProperties() (all []clientOption) {
 	all = slices.Clone(clientOptions)
 	for _, p := range describedProperties() {
@@ -105,7 +105,7 @@ func clientProperties() (all []clientOption) {
 	return all
 }
 
-// completeClientOptions offers KEY= of -X to the shell.
+// completeClientOptions completes the "KEY=" part of -X for the shell.
 func completeClientOptions(_ *cobra.Command, _ []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 	var list []string
 	for _, o := range clientProperties() {
@@ -127,7 +127,7 @@ func (a *App) listClientOptions() error {
 	return nil
 }
 
-// WithOptions applies -X KEY=VALUE.
+// WithOptions returns c with the given KEY=VALUE client properties applied, as from -X.
 func (a *App) WithOptions(c ops.ClientConfig, options []string) (ops.ClientConfig, error) {
 	for _, o := range options {
 		name, value, ok := strings.Cut(o, "=")
@@ -142,13 +142,14 @@ func (a *App) WithOptions(c ops.ClientConfig, options []string) (ops.ClientConfi
 			continue
 		}
 		if isRegistryOption(o) {
-			continue // see registryOptions
+			continue // Schema registry properties are applied by registryOptions.
 		}
 		if name == "transactional.id" {
 			return c, failure.Usagef("-X %s: not a client property here; produce takes --transaction --transactional-id ID", name)
 		}
 		i := sort.Search(len(clientOptions), func(i int) bool { return clientOptions[i].name >= name })
-		if i == len(clientOptions) || clientOptions[i].name != name { // other clients may well know it
+		// The message says "of these commands" because the property may be valid for other Kafka clients.
+		if i == len(clientOptions) || clientOptions[i].name != name {
 			return c, failure.Usagef("-X %s: not a client property of these commands; -X list shows theirs", name)
 		}
 		if err := clientOptions[i].apply(&c, value); err != nil {
@@ -158,13 +159,13 @@ func (a *App) WithOptions(c ops.ClientConfig, options []string) (ops.ClientConfi
 	return c, nil
 }
 
-// isSecurity reports whether a property is about encryption or logins, known or not.
+// isSecurity reports whether a property name, known or not, concerns TLS or SASL.
 func isSecurity(name string) bool {
 	return slices.ContainsFunc([]string{"sasl.", "ssl.", "security."}, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
-// PropertiesIn reads a client.properties as options of -X. It may be written for programs of
-// many kinds: what is nothing to this one is named and left out.
+// PropertiesIn reads a client.properties file and returns its properties as KEY=VALUE options. The file may be
+// shared with other applications, so properties that have no effect here are reported and skipped.
 func (a *App) PropertiesIn(name string) ([]string, error) {
 	const most = 1 << 20
 	data, err := a.Streams.ReadText(name, most)
@@ -204,8 +205,8 @@ func (a *App) PropertiesIn(name string) ([]string, error) {
 	return known, nil
 }
 
-// ClientConfig reads -b, -X, --command-config, --profile, the environment and the profile
-// in use, which outrank each other in that order.
+// ClientConfig builds the client configuration. In order of precedence, its sources are -b, -X, --command-config,
+// --profile, the environment and the current profile.
 func (a *App) ClientConfig() (ops.ClientConfig, error) {
 	if a.Config != nil {
 		return *a.Config, nil
@@ -221,7 +222,8 @@ func (a *App) ClientConfig() (ops.ClientConfig, error) {
 	c, err := l.apply()
 	if err == nil && c.Profile == "" && a.Profile == "" && a.ofOthers(p.Brokers, c.Brokers) &&
 		slices.ContainsFunc(p.Options, isSecurityOption) {
-		// The login of a profile is for its own cluster: another one would learn the password.
+		// Drop the profile's credentials when the brokers belong to another cluster, which would otherwise learn
+		// the password.
 		l.options = slices.DeleteFunc(slices.Clone(p.Options), isSecurityOption)
 		c, err = l.apply()
 		c.Withheld = name
@@ -245,25 +247,28 @@ func (a *App) ClientConfig() (ops.ClientConfig, error) {
 			return c, failure.Usagef("-b %s: %v", b, err)
 		}
 	}
-	if named && !a.AsWritten { // who answers on this machine may be another one next time
+	// Only a config with explicit brokers is cached: a different local broker may be the one that responds next
+	// time.
+	if named && !a.AsWritten {
 		c.Brokers, c.Silent = a.past(c)
 		a.Config = &c
 	}
 	return c, nil
 }
 
-// layers are the places that say how to connect.
+// configLayers holds the sources of client configuration that ClientConfig merges.
 type layers struct {
 	app     *App
-	profile string // its name
+	profile string // the profile's name
 	brokers []string
-	options []string // of the profile
-	env     []string // options in the environment
-	file    []string // options of the properties file
+	options []string // the profile's client properties
+	env     []string // client properties from the environment
+	file    []string // client properties from the properties file
 	fileOf  string
 }
 
-// read reads the environment and the file, once.
+// read loads the client properties from the environment and the properties file. It is separate from apply, which
+// may run twice.
 func (l *layers) read() (err error) {
 	if l.env, err = l.app.propertiesInEnvironment(); err != nil {
 		return err
@@ -277,7 +282,7 @@ func (l *layers) read() (err error) {
 	return err
 }
 
-// apply applies them, the weakest first.
+// apply merges the configuration sources, from the lowest precedence to the highest.
 func (l *layers) apply() (ops.ClientConfig, error) {
 	a, c := l.app, ops.DefaultClient()
 	var err error
@@ -287,7 +292,7 @@ func (l *layers) apply() (ops.ClientConfig, error) {
 		}
 		return nil
 	}
-	if a.Profile != "" { // a flag outranks the environment
+	if a.Profile != "" { // An explicit --profile overrides the environment, so the environment is applied first.
 		if err := inEnvironment(); err != nil {
 			return c, err
 		}
@@ -316,7 +321,8 @@ func (l *layers) apply() (ops.ClientConfig, error) {
 	return c, nil
 }
 
-// ofOthers reports whether some address is not known to be of the cluster that these are of.
+// anyOutside reports whether any of `addresses` is not known to belong to the same cluster as the brokers in
+// `cluster`.
 func (a *App) ofOthers(cluster, addresses []string) bool {
 	cluster = withoutProtocols(cluster)
 	known := slices.Clone(cluster)
@@ -340,7 +346,8 @@ func isSecurityOption(option string) bool {
 	return isSecurity(option) || strings.HasPrefix(option, "https.") || strings.HasPrefix(option, "enable.ssl.")
 }
 
-// withoutValue is an option that was written wrongly, as far as it cannot be a secret.
+// withoutValue cuts a malformed option at the first colon or space, so that an error message does not show a secret
+// value.
 func withoutValue(option string) string {
 	if i := strings.IndexAny(option, ": "); i >= 0 {
 		return option[:i]
@@ -348,7 +355,7 @@ func withoutValue(option string) string {
 	return option
 }
 
-// addressOf is the HOST:PORT of an entry of -b or bootstrap.servers.
+// addressOf returns the validated HOST:PORT of one entry of -b or bootstrap.servers, without its protocol prefix.
 func addressOf(server string, security client.Settings) (string, error) {
 	protocol, address := config.CutProtocol(server)
 	if err := security.CheckProtocol(protocol); err != nil {
@@ -357,8 +364,8 @@ func addressOf(server string, security client.Settings) (string, error) {
 	return address, checkAddress(address)
 }
 
-// checkAddress refuses what people paste for an address of a broker and what
-// would then be looked up as a name.
+// checkAddress rejects a broker address that is a URL or has an invalid port. Such a string would otherwise be
+// looked up as a host name.
 func checkAddress(address string) error {
 	if scheme, rest, ok := strings.Cut(address, "://"); ok {
 		return fmt.Errorf("expected HOST:PORT without %s://, such as %s", scheme, strings.TrimSuffix(rest, "/"))

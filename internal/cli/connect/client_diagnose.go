@@ -27,10 +27,10 @@ import (
 	"holdfast/internal/security/client"
 )
 
-// A connection can fail at the name, the port, TLS, the login or the protocol. The client
-// library reports most of that as a connection that ended. So the steps are tried one by one.
+// A connection can fail in DNS, TCP, TLS, SASL or the Kafka protocol. The client library reports most of these as a
+// closed connection, so this file tries the steps one at a time.
 
-// The checks of a connection, in their order.
+// These name the checks of a connection diagnosis, in the order in which they run.
 const (
 	CheckName       = "name"
 	CheckPort       = "port"
@@ -40,14 +40,14 @@ const (
 	CheckAdvertised = "advertised"
 )
 
-// Whose setting mends a fault.
+// These are the values of Finding.Side, which says where a problem has to be fixed.
 const (
 	sideClient  = "client"
 	SideBroker  = "broker"
 	sideNetwork = "network"
 )
 
-// Finding is what one check has found.
+// Finding is the result of one check of a connection diagnosis.
 type Finding struct {
 	Address string `json:"address"`
 	Check   string `json:"check"`
@@ -57,13 +57,13 @@ type Finding struct {
 	Fix     string `json:"fix,omitempty"`
 }
 
-// diagnosis is the state of checking one address.
+// diagnosis holds the state and the findings of the connection checks for one broker address.
 type diagnosis struct {
 	client   ops.ClientConfig
 	address  string
-	seen     listener // before any login was tried
+	seen     listener // seen is the result of probing the listener, before any authentication.
 	Found    []Finding
-	Metadata *kmsg.MetadataResponse // nil: it did not come to that
+	Metadata *kmsg.MetadataResponse // Metadata is nil if the checks failed before a Metadata response arrived.
 }
 
 func (d *diagnosis) good(check, format string, args ...any) bool {
@@ -76,13 +76,13 @@ func (d *diagnosis) bad(check string, t trouble) bool {
 	return false
 }
 
-// trouble is a fault, and the setting that mends it.
+// problem describes a connection failure, the side that has to fix it, and the fix.
 type trouble struct{ what, side, fix string }
 
-// Diagnose checks an address up to the first fault.
+// Diagnose runs the connection checks against one address, and stops at the first that fails.
 func Diagnose(ctx context.Context, c ops.ClientConfig, address string) *diagnosis {
 	if _, _, err := net.SplitHostPort(address); err != nil {
-		address = net.JoinHostPort(strings.Trim(address, "[]"), "9092") // the client's default
+		address = net.JoinHostPort(strings.Trim(address, "[]"), "9092") // the client's default port
 	}
 	d := &diagnosis{client: c, address: address}
 	_ = d.name(ctx) && d.port(ctx) && d.encryption(ctx) && d.login(ctx) && d.protocol(ctx)
@@ -127,7 +127,7 @@ func isTimeout(err error) bool {
 	return ok && timeout.Timeout()
 }
 
-// lastOf is the innermost cause of an error.
+// rootCause returns the text of the innermost wrapped error.
 func lastOf(err error) string {
 	for errors.Unwrap(err) != nil {
 		err = errors.Unwrap(err)
@@ -167,7 +167,7 @@ func (d *diagnosis) encryption(ctx context.Context) bool {
 	}
 	_ = conn.Close()
 	leaf, chain := seen.state.PeerCertificates[0], seen.state.PeerCertificates
-	// The handshake keeps no verified chain where the name was checked beside it.
+	// Verify the chain again: the handshake keeps no verified chain if the host name was checked separately.
 	trusted := x509.VerifyOptions{Roots: d.client.Secured.TLS.RootCAs, Intermediates: certs.Pool(chain[1:])}
 	if chains, err := leaf.Verify(trusted); err == nil {
 		chain = slices.Concat(chains...)
@@ -190,7 +190,7 @@ func withoutTLS(protocol string) string {
 
 func day(t time.Time) string { return t.UTC().Format(time.DateOnly) }
 
-// namesIn are the names and addresses that a certificate is for.
+// namesIn returns the DNS names and IP addresses that a certificate is valid for, or a description if it has none.
 func namesIn(c *x509.Certificate) []string {
 	names := slices.Clone(c.DNSNames)
 	for _, ip := range c.IPAddresses {
@@ -205,8 +205,8 @@ func namesIn(c *x509.Certificate) []string {
 	return names
 }
 
-// login and protocol are one conversation, because a broker that wants a login answers
-// nothing else.
+// login checks authentication by sending a Metadata request, whose response also serves the protocol check. The two
+// cannot be separated, because a broker that requires SASL answers no such request before authentication.
 func (d *diagnosis) login(ctx context.Context) bool {
 	s := d.client.Security
 	m, err := ops.MetadataOf(ctx, d.client.Secured, d.address, []kmsg.MetadataRequestTopic{})
@@ -227,7 +227,7 @@ func (d *diagnosis) login(ctx context.Context) bool {
 		}
 		return d.good(checkLogin, "logged in %s by %s", who, s.Mechanism())
 	}
-	if t, ok := tlsTrouble(d.address, err); ok { // in TLS 1.3 a refusal comes after the handshake
+	if t, ok := tlsTrouble(d.address, err); ok { // In TLS 1.3 the server rejects a client certificate only after the handshake.
 		return d.bad(checkTLS, t)
 	}
 	if t, ok := loginTrouble(d.client, d.address, d.seen, err); ok {
@@ -246,7 +246,8 @@ func (d *diagnosis) protocol(ctx context.Context) bool {
 		len(d.Metadata.Brokers), display.Deref(d.Metadata.ClusterID))
 }
 
-// loginTrouble says why a login failed, or that one is missing.
+// loginProblem explains why SASL authentication failed, or that it is required but not configured. It returns false
+// if err does not look like an authentication problem.
 func loginTrouble(c ops.ClientConfig, address string, seen listener, err error) (trouble, bool) {
 	s := c.Security
 	var token *client.TokenError
@@ -271,15 +272,19 @@ func loginTrouble(c ops.ClientConfig, address string, seen listener, err error) 
 		return trouble{fmt.Sprintf("%s takes no login, but security.protocol is %s", address, s.Protocol()), sideClient,
 			fmt.Sprintf("Set security.protocol=%s, or use the address of a listener with a login.",
 				strings.TrimPrefix(s.Protocol(), "SASL_"))}, true
-	case len(seen.mechanisms) == 0 && !IsSecurityError(err): // a broker that is starting ends every connection
+	// This is probably not an authentication problem: a broker that is starting closes every connection.
+	case len(seen.mechanisms) == 0 && !IsSecurityError(err):
 		return trouble{}, false
-	case !isSilence(err): // it took the mechanism, and some brokers only close the connection then
+	// The broker accepts the mechanism, so the credentials were rejected. Some brokers just close the connection in
+	// that case.
+	case !isSilence(err):
 		if s.Mechanism() == client.MSKIAM {
 			return trouble{fmt.Sprintf("%s refuses the login by %s: %s", address, s.Mechanism(), reasonOf(err)), sideClient,
 				"Check the keys, the clock of this machine, and that an IAM policy allows kafka-cluster:Connect."}, true
 		}
 		if s.User() == "" {
-			return trouble{fmt.Sprintf("%s refuses the token", address), sideClient, // brokers tell only their logs why
+			// Brokers write the reason for rejecting a token only to their own logs.
+			return trouble{fmt.Sprintf("%s refuses the token", address), sideClient,
 				"It may have expired, or be for others: compare it with the broker's sasl.oauthbearer.expected.audience and .issuer."}, true
 		}
 		return trouble{fmt.Sprintf("%s refuses the login of %s by %s: %s", address, s.User(), s.Mechanism(), reasonOf(err)), sideClient,
@@ -288,7 +293,7 @@ func loginTrouble(c ops.ClientConfig, address string, seen listener, err error) 
 	return trouble{}, false
 }
 
-// reasonOf is what the broker says, without the name of the code.
+// reasonOf returns the broker's message from an authentication error, without the name of the error code.
 func reasonOf(err error) string {
 	if errors.Is(err, io.EOF) || vnet.IsReset(err) {
 		return "it closes the connection"
@@ -300,7 +305,8 @@ func reasonOf(err error) string {
 	return text
 }
 
-// bestOf is the mechanism to suggest.
+// preferredMechanism picks the SASL mechanism to suggest from those that a broker offers. It falls back to
+// SCRAM-SHA-512.
 func bestOf(mechanisms []string) string {
 	for _, m := range kafka.Mechanisms() {
 		if slices.Contains(mechanisms, m) {
@@ -310,7 +316,8 @@ func bestOf(mechanisms []string) string {
 	return kafka.ScramSHA512
 }
 
-// tlsTrouble says what is wrong between two sides that both speak TLS.
+// tlsProblem explains a certificate or handshake error between a client and a broker that both use TLS. It returns
+// false for other errors.
 func tlsTrouble(address string, err error) (trouble, bool) {
 	var (
 		unknown x509.UnknownAuthorityError
@@ -364,17 +371,17 @@ func tlsTrouble(address string, err error) (trouble, bool) {
 	return trouble{}, false
 }
 
-// lookMax is how long a command that could not connect looks for the reason.
+// diagnoseTimeout is how long a command that failed to connect spends on finding the cause.
 const lookMax = 4 * time.Second
 
-// notLetIn is an error about encryption or a login: a broker answers, but not this client.
+// accessError is a TLS or authentication error: the broker is reachable but does not admit this client.
 type notLetIn string
 
 // Error implements error.
 func (e notLetIn) Error() string { return string(e) }
 
-// ExplainSecured finds out whether encryption or a login is why a connection failed; nil:
-// it is something else.
+// ExplainSecured diagnoses a failed connection. It returns an error with a fix if TLS or authentication is the
+// cause, and nil otherwise.
 func ExplainSecured(ctx context.Context, c ops.ClientConfig, err error) error {
 	if _, dns := errors.AsType[*net.DNSError](err); dns || vnet.IsRefused(err) {
 		return nil
@@ -402,7 +409,8 @@ func ExplainSecured(ctx context.Context, c ops.ClientConfig, err error) error {
 	return nil
 }
 
-// explainHeldLogin finds a broker that answers everything but the login. It tries no password: each wrong one makes the next wait longer.
+// explainDelayedLogin returns an error if a broker responds to probes although the client's authentication has
+// timed out. It sends no password, because each wrong one makes the broker delay the next attempt longer.
 func explainHeldLogin(ctx context.Context, c ops.ClientConfig) error {
 	if c.Security.User() == "" {
 		return nil
@@ -417,7 +425,7 @@ func explainHeldLogin(ctx context.Context, c ops.ClientConfig) error {
 		"A broker delays its answer after several wrong passwords. Check sasl.username and sasl.password.")
 }
 
-// IsSecurityError reports whether an error is surely about a certificate or a login.
+// IsSecurityError reports whether err is definitely a TLS or authentication error.
 func IsSecurityError(err error) bool {
 	_, ok := tlsTrouble("", err)
 	_, token := errors.AsType[*client.TokenError](err)
@@ -426,16 +434,16 @@ func IsSecurityError(err error) bool {
 		errors.Is(err, kerr.IllegalSaslState)
 }
 
-// listener is what is known of a port after a few questions.
+// listenerInfo is what unauthenticated probing has found out about a listener.
 type listener struct {
-	speaks     ops.Spoken           // without TLS, or inside it
-	state      *tls.ConnectionState // nil: it does not use TLS
+	speaks     ops.Spoken           // speaks is the application protocol, in plaintext or inside TLS.
+	state      *tls.ConnectionState // state is nil if the listener does not use TLS.
 	versions   *kmsg.ApiVersionsResponse
-	asked      string   // the mechanism that it was asked for
-	mechanisms []string // of a login; none: it takes no login
+	asked      string   // the SASL mechanism requested in the probe
+	mechanisms []string // mechanisms lists the SASL mechanisms offered. It is empty if the listener does not use SASL.
 }
 
-// protocol is the security.protocol that a client of the listener needs.
+// protocol returns the security.protocol that a client of this listener needs.
 func (l listener) protocol() string {
 	switch {
 	case l.state != nil && len(l.mechanisms) > 0:
@@ -448,8 +456,8 @@ func (l listener) protocol() string {
 	return client.Plaintext
 }
 
-// lookAt finds out what an address speaks. It trusts any certificate, and sends nothing but
-// questions that need no login.
+// probeListener finds out which protocol, TLS and SASL mechanisms the listener at `address` uses. It trusts any
+// certificate, and so sends only requests that need no credentials.
 func lookAt(ctx context.Context, c ops.ClientConfig, address string) (l listener) {
 	ctx, cancel := context.WithTimeout(ctx, ops.DialMax)
 	defer cancel()
@@ -459,7 +467,8 @@ func lookAt(ctx context.Context, c ops.ClientConfig, address string) (l listener
 		anybody.GetClientCertificate = c.Secured.TLS.GetClientCertificate
 	}
 	ways := []ops.Secured{{}, {TLS: anybody}}
-	if c.Security.Encrypts() { // the likely one first: brokers log the other
+	// Try the configured kind of connection first, because brokers log a connection of the wrong kind.
+	if c.Security.Encrypts() {
 		slices.Reverse(ways)
 	}
 	for _, way := range ways {
@@ -480,12 +489,12 @@ func lookAt(ctx context.Context, c ops.ClientConfig, address string) (l listener
 	return l
 }
 
-// interview asks for the versions of requests, and for the mechanisms of a login.
+// query sends ApiVersions and SaslHandshake requests, and records the listener's API versions and SASL mechanisms.
 func (l *listener) interview(conn net.Conn) {
 	if conn.SetDeadline(clock.Real{}.Now().Add(2*ops.ProbeMax)) != nil {
 		return
 	}
-	versions := kmsg.NewPtrApiVersionsRequest() // version 0: every broker knows it
+	versions := kmsg.NewPtrApiVersionsRequest() // Version 0 is used, because every broker supports it.
 	answer, http := ops.Converse(conn, versions)
 	if http {
 		l.speaks = ops.SpokenHTTP
@@ -504,7 +513,8 @@ func (l *listener) interview(conn net.Conn) {
 		if h.ErrorCode == 0 || h.ErrorCode == kerr.UnsupportedSaslMechanism.Code {
 			l.mechanisms = h.SupportedMechanisms
 		}
-		if h.ErrorCode == 0 && !slices.Contains(l.mechanisms, l.asked) { // some name only the others
+		// Some brokers accept a mechanism but list only the other ones.
+		if h.ErrorCode == 0 && !slices.Contains(l.mechanisms, l.asked) {
 			l.mechanisms = append(l.mechanisms, l.asked)
 		}
 	}

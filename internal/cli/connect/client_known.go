@@ -14,26 +14,26 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// A command may know one address only, of a broker that is frozen or dead, while the others
-// of its cluster work. Who they are, earlier answers have said, `holdfast dev`, or a profile.
+// A command may be given a single address, of a broker that is frozen or dead while the rest of its cluster works.
+// This file finds the other brokers, from a cache filled by earlier commands and `holdfast dev`, or from a profile.
 
-// knownCluster is what was learnt of a cluster.
+// knownCluster is the cached list of one cluster's broker addresses.
 type knownCluster struct {
-	ID      string   `json:"id"`      // empty: a profile says so, and no id
-	Brokers []string `json:"brokers"` // addresses, those that were asked among them
+	ID      string   `json:"id"`      // ID is the cluster id. It is empty if the addresses come from a profile.
+	Brokers []string `json:"brokers"` // Brokers holds the advertised addresses and the bootstrap addresses that were used.
 }
 
 const (
-	knownMax = 20 // clusters, those heard of last first
-	// knownBrokersMax bounds the addresses of one of them.
+	knownMax = 20 // knownClustersMax limits the cached clusters. The most recently used come first.
+	// knownBrokersMax limits the cached addresses of one cluster.
 	knownBrokersMax = 100
-	// reachMax is how long another broker has to say what cluster it is of.
+	// fallbackTimeout is how long a fallback broker has to report its cluster id.
 	reachMax = 2 * time.Second
-	// learnMax is how long the end of a command waits for who the brokers are.
+	// learnTimeout is how long a command waits, before it exits, for the broker list that it caches.
 	learnMax = 100 * time.Millisecond
 )
 
-// knownFile is where commands keep what they have learnt; empty: there is no place.
+// knownFile returns the path of the cache of broker addresses, or "" if the user has no cache directory.
 func (a *App) knownFile() string {
 	if dir := a.Streams.Getenv("XDG_CACHE_HOME"); filepath.IsAbs(dir) {
 		return filepath.Join(dir, "holdfast", "clusters.json")
@@ -44,7 +44,8 @@ func (a *App) knownFile() string {
 	return ""
 }
 
-// knownClusters reads the file. It only helps: one that is wrong counts as none.
+// knownClusters reads the cache of broker addresses. The cache is optional, so a missing or invalid file counts as
+// empty.
 func (a *App) knownClusters() (list []knownCluster) {
 	const most = 1 << 20
 	name := a.knownFile()
@@ -58,7 +59,8 @@ func (a *App) knownClusters() (list []knownCluster) {
 	return list
 }
 
-// Remember keeps who the brokers of a cluster are, and by which addresses it was reached.
+// Remember caches the advertised addresses of cluster `id`, together with the bootstrap addresses in `asked` by
+// which it was reached.
 func (a *App) Remember(id string, brokers, asked []string) {
 	name, list := a.knownFile(), a.knownClusters()
 	now := knownCluster{ID: id}
@@ -72,7 +74,7 @@ func (a *App) Remember(id string, brokers, asked []string) {
 	add(brokers)
 	add(asked)
 	for _, k := range list {
-		if k.ID == id { // a broker that is down is not named now
+		if k.ID == id { // Keep the addresses cached earlier, because Metadata omits brokers that are down.
 			add(k.Brokers)
 		}
 	}
@@ -80,17 +82,18 @@ func (a *App) Remember(id string, brokers, asked []string) {
 	if name == "" || id == "" || len(list) > 0 && list[0].ID == id && slices.Equal(list[0].Brokers, now.Brokers) {
 		return
 	}
-	list = slices.DeleteFunc(list, func(k knownCluster) bool { // an address is of one cluster
+	// An address belongs to only one cluster, so drop every entry that shares an address with the new one.
+	list = slices.DeleteFunc(list, func(k knownCluster) bool {
 		return k.ID == id || slices.ContainsFunc(k.Brokers, func(b string) bool { return slices.Contains(now.Brokers, b) })
 	})
 	list = slices.Insert(list, 0, now)
 	if data, err := json.Marshal(list[:min(len(list), knownMax)]); err == nil {
-		_ = ReplacePrivate(name, data) // it only helps
+		_ = ReplacePrivate(name, data) // The cache is optional, so a failed write is ignored.
 	}
 }
 
-// learn asks the cluster who its brokers are, and remembers it. It comes after everything
-// else that a command asks: from then on the client prefers the addresses that it was told.
+// learnBrokers fetches the cluster's broker list and caches it. It must be the command's last request, because
+// afterwards the client prefers the advertised addresses to the bootstrap addresses.
 func (a *App) learn(ctx context.Context, asked []string) {
 	ctx, cancel := context.WithTimeout(ctx, learnMax)
 	defer cancel()
@@ -107,7 +110,8 @@ func (a *App) learn(ctx context.Context, asked []string) {
 	a.Remember(*m.ClusterID, brokers, asked)
 }
 
-// othersOf are brokers of the cluster that these are of, as far as anybody has said.
+// otherBrokers returns the other brokers of the cluster that `brokers` belong to, according to the cache or else
+// the profiles.
 func (a *App) othersOf(brokers []string) (others knownCluster) {
 	has := func(list []string) bool {
 		return slices.ContainsFunc(list, func(b string) bool { return slices.Contains(brokers, b) })
@@ -126,15 +130,17 @@ func (a *App) othersOf(brokers []string) (others knownCluster) {
 	return others
 }
 
-// past returns whom to ask: the brokers that were named, or, where that is one and it is
-// silent, another one of the same cluster.
+// chooseBootstrap returns the brokers to connect to, normally the configured ones. If only one is configured and it
+// does not respond, it returns another broker of the same cluster, and the unresponsive one in `silent`.
 func (a *App) past(c ops.ClientConfig) (ask, silent []string) {
 	brokers := c.Brokers
-	if len(brokers) > 1 { // the client finds its way past some of them
+	if len(brokers) > 1 { // With several bootstrap brokers, the client skips unresponsive ones by itself.
 		return brokers, nil
 	}
 	others := a.othersOf(brokers)
-	answers := func(b string) bool { // a refusal is one, too: another listener may ask for less
+	// A rejection also counts as a response, because falling back could reach a listener with weaker
+	// authentication.
+	answers := func(b string) bool {
 		says := ops.Probe(b, c.Secured)
 		return says == ops.SpokenKafka || says == ops.SpokenRefusal
 	}
@@ -147,7 +153,8 @@ func (a *App) past(c ops.ClientConfig) (ask, silent []string) {
 		m, err := ops.MetadataOf(ctx, c.Secured, b, []kmsg.MetadataRequestTopic{})
 		return err == nil && (others.ID == "" || m.ClusterID != nil && *m.ClusterID == others.ID)
 	})
-	// A listener that expects TLS is silent without it, and the reverse. Another one would let the command in as somebody else.
+	// A listener also stays silent if the client's use of TLS does not match its own. Do not fall back in that
+	// case, because another listener could admit the command as a different principal.
 	if found == "" || ops.Probe(brokers[0], c.Secured.Opposite()) != ops.SpokenNothing {
 		return brokers, nil
 	}
@@ -155,7 +162,8 @@ func (a *App) past(c ops.ClientConfig) (ask, silent []string) {
 	return []string{found}, brokers
 }
 
-// firstOf asks all at once and returns the first that is right; empty: none is.
+// firstMatch calls `right` on all items concurrently and returns the first for which it returns true, or "" if
+// there is none.
 func firstOf(list []string, right func(string) bool) string {
 	answers := make(chan string, len(list))
 	for _, b := range list {

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/security/client"
 )
 
-// Secure reads what the properties name.
+// Secure validates the TLS and SASL properties, and loads the certificates and credentials that they refer to.
 func Secure(s client.Settings) (ops.Secured, error) {
 	if err := s.Check(); err != nil {
 		return ops.Secured{}, failure.Usagef("%v", err)
@@ -26,7 +26,8 @@ func Secure(s client.Settings) (ops.Secured, error) {
 	return ops.Secured{TLS: encrypted, Sasl: login}, err
 }
 
-// describedProperties are those of other packages: of the connections to brokers, and of a schema registry.
+// describedProperties returns the client properties that other packages define: those for broker connections and
+// those for a schema registry.
 func describedProperties() []client.Property {
 	return slices.Concat(client.Properties(), registry.Properties())
 }
@@ -38,11 +39,12 @@ func findDescribed(name string) (client.Property, bool) {
 	return registry.Find(name)
 }
 
-// The environment's names of client properties: HOLDFAST_CLIENT_SASL_PASSWORD is
-// sasl.password.
+// clientEnv is the prefix of environment variables that set client properties. For example,
+// HOLDFAST_CLIENT_SASL_PASSWORD sets sasl.password.
 const clientEnv = "HOLDFAST_CLIENT_"
 
-// propertiesInEnvironment returns the client properties of the environment as options of -X.
+// propertiesInEnvironment returns the client properties that are set in environment variables, as KEY=VALUE
+// options.
 func (a *App) propertiesInEnvironment() ([]string, error) {
 	names := map[string]string{}
 	for _, o := range clientOptions {
@@ -62,7 +64,7 @@ func (a *App) propertiesInEnvironment() ([]string, error) {
 		}
 		options = append(options, names[key]+"="+value)
 	}
-	slices.Sort(options) // the same every time, whatever the order of the environment
+	slices.Sort(options) // Sort, so that the result does not depend on the order of the environment.
 	return options, nil
 }
 
@@ -70,7 +72,7 @@ func envName(property string) string {
 	return clientEnv + strings.ToUpper(strings.ReplaceAll(property, ".", "_"))
 }
 
-// WithFullPaths makes the files of options findable from everywhere, as a profile needs it.
+// WithFullPaths makes the file paths in KEY=VALUE options absolute, so that a profile works from any directory.
 func WithFullPaths(options []string) ([]string, error) {
 	all := slices.Clone(options)
 	for i, o := range all {
@@ -88,7 +90,7 @@ func WithFullPaths(options []string) ([]string, error) {
 	return all, nil
 }
 
-// shownOptions are options as they may be printed.
+// redactOptions returns the options with their secret values hidden, for printing.
 func shownOptions(options []string) (shown []string) {
 	for _, o := range options {
 		shown = append(shown, registry.Show(client.Show(o)))

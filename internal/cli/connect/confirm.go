@@ -8,8 +8,8 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-// Confirm asks before something is destroyed. Without a terminal, only --yes
-// will do.
+// Confirm asks the user to confirm a destructive change, unless `yes` is set. Without a terminal it fails and tells
+// the user to pass --yes.
 func (a *App) Confirm(yes bool, question string) error {
 	if yes {
 		return nil
@@ -23,12 +23,14 @@ func (a *App) Confirm(yes bool, question string) error {
 	return fmt.Errorf("not confirmed: nothing was changed")
 }
 
-// answerMax is the longest line of a terminal.
+// promptLineMax is the most bytes read for the answer to a prompt. It is the longest line that a terminal delivers.
 const answerMax = 4096
 
-// Prompt asks the person at the terminal, and returns the answer in lower case. It reads one line, and leaves the next.
+// Prompt prints a question and returns the user's answer in lower case. It reads exactly one line, and leaves
+// further input unread.
 func (a *App) Prompt(question string) string {
-	if a.Silence != nil { // it is a person who is waited for
+	// Suspend the "no answer yet" warning while the command waits for the user rather than for the cluster.
+	if a.Silence != nil {
 		a.Silence.Stop()
 		defer a.Silence.Reset(ops.Patience)
 	}

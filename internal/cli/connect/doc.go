@@ -1,24 +1,24 @@
-// Package connect takes a command to a cluster: from flags, properties and profiles to an ops.Conn. Where that fails it finds out
-// why.
+// Package connect connects a CLI command to a cluster. It builds an ops.Conn from flags, properties files and
+// profiles, and diagnoses the cause when connecting fails. Every command that talks to a cluster uses its App.
 //
 // # File map
 //
-//	app.go               App: the flags of a client, and its connection
-//	client.go            the flags of a client, the admin client, completion of topic names
-//	client_config.go     -b, -X, properties files, environment and profile, put together
-//	client_security.go   the files and variables of TLS and logins
-//	client_diagnose.go   why a connection fails, and which setting mends it
+//	app.go               App: the client flags and the connection
+//	client.go            registering the client flags, the admin client, completion of topic names
+//	client_config.go     merging -b, -X, properties files, the environment and the profile
+//	client_security.go   the files and environment variables for TLS and SASL
+//	client_diagnose.go   why a connection fails, and which setting fixes it
 //	profile.go           profiles: named clusters in one file
-//	schema_registry.go   which schema registry holds, and with which login
-//	client_known.go      other brokers of a cluster, where the named ones are silent
-//	cluster_troubles.go  what health knows, for the other commands
-//	operator.go          a login with the broker's secret, for commands that manage users and rights
-//	other.go             the flags for a second cluster
+//	schema_registry.go   which schema registry is used, and with which credentials
+//	known_brokers.go     falling back to other brokers when the given one does not respond
+//	cluster_troubles.go  health problems that are shown when another command fails
+//	operator.go          authentication with the broker secret, for commands that manage users and ACLs
+//	second_cluster.go    the flags for a second cluster
 //	watch.go             --watch
-//	follow.go            --wait for work that the cluster does, with its progress
-//	hanging.go           brokers that turn clients away because their disks hang
-//	page.go              text for stdout and stderr, whose hints lead to the same cluster
-//	confirm.go           the question before something is destroyed
-//	explain.go           errors of the client, with cause and fix
-//	needs.go             the rights that each command needs, for its refusals
+//	follow.go            --wait: polling work in the cluster and showing its progress
+//	disk_hang.go         brokers that close connections because their disks hang
+//	page.go              text output whose suggested commands address the same cluster
+//	confirm.go           confirmation before destructive changes
+//	explain.go           client errors, with cause and fix
+//	permissions.go       the ACL permissions that each command needs, for authorization errors
 package connect

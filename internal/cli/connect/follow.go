@@ -16,23 +16,24 @@ import (
 )
 
 const (
-	// Endless is the limit of what only Ctrl-C ends.
+	// NoTimeout is a time limit for Follow that never expires, so that only Ctrl-C ends the wait.
 	Endless time.Duration = math.MaxInt64
-	// followPauseMax is the longest pause between two looks. Each may have the controller ask all brokers.
+	// pollPauseMax is the longest default pause between two polls of Follow. The pause grows because each poll may
+	// make the controller query all brokers.
 	followPauseMax = 2 * time.Second
-	// figuresEvery is how often figures are told while nothing else changes.
+	// figuresInterval is the minimum time between progress lines when only Progress.Figures has changed.
 	figuresEvery = 5 * time.Second
 )
 
-// Progress is what one look at work in the cluster has found.
+// Progress is the result of one poll of a long-running operation in the cluster.
 type Progress struct {
-	Waits   string // why it is not done; empty: it is
-	Figures string // what changes all the time, such as the bytes that are left
-	// Pause is the least time until the next look, where one is costly for the cluster.
+	Waits   string // Waits says what the operation is waiting for. It is empty when the operation is done.
+	Figures string // Figures holds details that change constantly, such as the bytes that are left.
+	// Pause is the minimum time until the next poll. It is set when polling is expensive for the cluster.
 	Pause time.Duration
 }
 
-// String is one line.
+// String formats the progress as one line.
 func (p Progress) String() string {
 	if p.Figures == "" {
 		return display.Clean(p.Waits)
@@ -40,7 +41,8 @@ func (p Progress) String() string {
 	return display.Clean(p.Waits + " (" + p.Figures + ")")
 }
 
-// UnfinishedError says that Follow has stopped looking. The cluster may go on.
+// UnfinishedError means that Follow stopped polling because of its time limit or Ctrl-C. The operation may continue
+// in the cluster.
 type UnfinishedError struct {
 	Last        Progress
 	Limit       time.Duration
@@ -55,7 +57,7 @@ func (e *UnfinishedError) Error() string {
 	return fmt.Sprintf("not finished after %s: %s", e.Limit, e.Last)
 }
 
-// IfUnfinished adds what to do to an UnfinishedError, and leaves other errors as they are.
+// IfUnfinished attaches the advice `fix` to an UnfinishedError, and returns other errors unchanged.
 func IfUnfinished(err error, fix string) error {
 	if _, is := errors.AsType[*UnfinishedError](err); is {
 		return failure.WithFix(err, "%s", fix)
@@ -63,10 +65,11 @@ func IfUnfinished(err error, fix string) error {
 	return err
 }
 
-// Follow looks at least once, and until something is done, and tells the progress. A look that fails is repeated, as during
-// an election, unless its error is a command.Failure or the lack of a right.
+// Follow polls with `look`, at least once, until the operation is done or `limit` has passed, and prints the
+// progress. A failed poll is retried, as during an election, unless its error is a failure.Failure or a cluster
+// authorization failure.
 func Follow(ctx context.Context, a *App, limit time.Duration, look func(context.Context) (Progress, error)) error {
-	if a.Silence != nil { // it says itself what is waited for
+	if a.Silence != nil { // Stop the "no answer yet" warning, because Follow prints its own progress.
 		a.Silence.Stop()
 	}
 	now := a.Streams.Clock
@@ -98,7 +101,7 @@ func Follow(ctx context.Context, a *App, limit time.Duration, look func(context.
 	}
 }
 
-// Insist is Follow for a question that needs only an answer.
+// Retry calls `ask` until it succeeds, with the same time limit, messages and non-retriable errors as Follow.
 func Insist(ctx context.Context, a *App, limit time.Duration, ask func(context.Context) error) error {
 	return Follow(ctx, a, limit, func(ctx context.Context) (Progress, error) { return Progress{}, ask(ctx) })
 }

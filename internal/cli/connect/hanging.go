@@ -15,15 +15,16 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// HangingError says that the brokers at the given addresses turn clients away, because their disks hang.
+// HangingError means that the bootstrap brokers close client connections because their disks hang.
 type HangingError struct {
-	Reasons []string // as cluster health has them
+	Reasons []string // the problems, worded as in `cluster health`
 }
 
 // Error implements error.
 func (e *HangingError) Error() string { return strings.Join(e.Reasons, "\n") }
 
-// explainHang asks brokers that have closed a connection how they are, which needs no metadata. Nil: none hangs.
+// explainHang checks whether a hanging disk is why the bootstrap brokers closed the connection. It fetches each
+// broker's own status, which needs no metadata. It returns nil if no disk hangs.
 func explainHang(ctx context.Context, a *App, cl *kgo.Client, closed error) error {
 	if !vnet.IsReset(closed) && !errors.Is(closed, io.EOF) {
 		return nil

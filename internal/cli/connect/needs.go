@@ -16,11 +16,11 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// need is what a command does to one kind of resource.
+// requirement is the set of ACL operations that a command needs on one type of resource.
 type need struct {
-	resource string // as the flag of `acl create`
-	rights   string // as its --allow
-	named    string // the flags, one of which names the resources, or one of the constants below
+	resource string // resource is the resource type, spelled like its flag in `acl create`.
+	rights   string // operations is spelled like the value of --allow in `acl create`.
+	named    string // namedBy lists the flags that may name the resources, or is byArguments or unnamed.
 }
 
 const (
@@ -28,8 +28,8 @@ const (
 	unnamed     = "nothing on the command line"
 )
 
-// needsOf has the rights of the commands that hear only a code: many of Kafka's answers have no room for more, and the
-// client library drops the messages of others.
+// commandRequirements lists the ACL permissions of the commands that receive only an error code when they are
+// denied. Many Kafka responses have no field for a message, and the client library drops the messages of others.
 var needsOf = map[string][]need{
 	"produce":              {{"topic", "write", byArguments}},
 	"consume":              {{"topic", "read", byArguments}, {"group", "read", "group share-group"}},
@@ -60,13 +60,14 @@ var needsOf = map[string][]need{
 var refusalOf = map[string]*kerr.Error{"topic": kerr.TopicAuthorizationFailed, "group": kerr.GroupAuthorizationFailed,
 	"cluster": kerr.ClusterAuthorizationFailed}
 
-// Needs tells which rights the running command needs. The zero value knows of none.
+// Needs explains which ACL permissions the running command requires. The zero value gives no advice.
 type Needs struct {
 	cmd  *cobra.Command
-	user func() string // empty: not known
+	user func() string // user returns the user's name, or "" if it is unknown.
 }
 
-// Advice names the resource and the rights, if the text has a refusal that names neither. Otherwise it is empty.
+// Advice returns the resource and the ACL permissions that the command needs, if `text` contains a bare
+// authorization error. Otherwise it returns "".
 func (n Needs) Advice(text string) string {
 	if n.cmd == nil {
 		return ""
@@ -80,13 +81,15 @@ func (n Needs) Advice(text string) string {
 	return ""
 }
 
-// isRefusedIn also knows the refusal of a producer id, which names the cluster: a user who may write to no topic gets none.
+// isDeniedIn reports whether `text` contains the authorization error for this requirement. For writes, a cluster
+// authorization error also counts: a user who may write to no topic is denied a producer id with that error.
 func (x need) isRefusedIn(text string) bool {
 	return strings.Contains(text, refusalOf[x.resource].Error()) ||
 		x.rights == "write" && strings.Contains(text, kerr.ClusterAuthorizationFailed.Error())
 }
 
-// Explain adds the advice to an error.
+// Explain adds advice on the missing ACL permissions to an authorization error, and leaves other errors as they
+// are.
 func (n Needs) Explain(err error) error {
 	if ran, ok := errors.AsType[*command.RanError](err); ok {
 		return &command.RanError{Err: n.Explain(ran.Err)}
@@ -104,7 +107,7 @@ func (n Needs) Explain(err error) error {
 	return failure.WithFix(err, "%s", advice)
 }
 
-// names are those of the resources; none where the command line has only patterns for them.
+// names returns the names of the resources from the command line, or nil if it names none or uses patterns.
 func (x need) names(cmd *cobra.Command) (list []string) {
 	flags := cmd.Flags()
 	switch x.named {
@@ -117,15 +120,16 @@ func (x need) names(cmd *cobra.Command) (list []string) {
 				return []string{one}
 			}
 		}
-		list, _ = flags.GetStringSlice(x.named) // none, if it was not given
+		list, _ = flags.GetStringSlice(x.named) // The list is empty if the flag was not given.
 	}
-	if regex, _ := flags.GetBool("regex"); regex || slices.ContainsFunc(list, command.IsPattern) { // false without that flag
+	// `regex` is false for commands that have no --regex flag.
+	if regex, _ := flags.GetBool("regex"); regex || slices.ContainsFunc(list, command.IsPattern) {
 		return nil
 	}
 	return list
 }
 
-// namesShown bounds the names in a command to paste.
+// namesShown is the most resource names that a suggested `acl create` command lists.
 const namesShown = 5
 
 func (x need) advice(path, user string, names []string) string {

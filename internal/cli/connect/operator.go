@@ -29,9 +29,9 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-// managesAccess reports whether a command manages users, access rules, quotas, security settings, links or backups.
-// Whoever can read the broker's secret may do that on the broker's machine, also when there is
-// no administrator yet, or nobody can log in any more.
+// managesAccess reports whether a command manages users, ACLs, quotas, security settings, mirror links or backups.
+// Anyone who can read the broker secret may run these on the broker's machine, even if there is no administrator
+// yet or all logins fail.
 func managesAccess(cmd *cobra.Command) bool {
 	path := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ") + " "
 	if strings.HasPrefix(path, "mirror ") || strings.HasPrefix(path, "archive ") {
@@ -44,13 +44,14 @@ func managesAccess(cmd *cobra.Command) bool {
 	return slices.ContainsFunc(append(changed, cmd.Flags().Args()...), func(key string) bool { return strings.HasPrefix(key, "security.") })
 }
 
-// removedLimits are the changes of a command that removes limits on connections and does nothing else. Such a limit
-// can keep every client out, and an operator gets in all the same.
+// removedLimits returns the config changes of a `cluster config set` that only deletes max.connections limits, and
+// nil for any other command. Such a limit can lock out every client, but not one that authenticates with the broker
+// secret.
 func removedLimits(cmd *cobra.Command) (changes []kadm.AlterConfig) {
 	if cmd.CommandPath() != cmd.Root().Name()+" cluster config set" || cmd.Flags().NArg() > 0 {
 		return nil
 	}
-	keys, _ := cmd.Flags().GetStringSlice("delete") // this command has the flag
+	keys, _ := cmd.Flags().GetStringSlice("delete") // The error is ignored, because `cluster config set` always has this flag.
 	for _, key := range keys {
 		if !strings.HasPrefix(key, "max.connections") {
 			return nil
@@ -60,7 +61,8 @@ func removedLimits(cmd *cobra.Command) (changes []kadm.AlterConfig) {
 	return changes
 }
 
-// connectToRemove connects as an operator if that helps: older brokers let none remove a limit. Otherwise it is nil.
+// connectToRemove connects with the broker secret in order to delete connection limits. It returns nil if that
+// fails, or if the broker is an older version that does not let such a connection delete them.
 func (a *App) connectToRemove(ctx context.Context, c ops.ClientConfig, limits []kadm.AlterConfig) *kadm.Client {
 	adm, err := a.ConnectAsOperator(ctx, c)
 	if err != nil {
@@ -74,11 +76,12 @@ func (a *App) connectToRemove(ctx context.Context, c ops.ClientConfig, limits []
 	return adm
 }
 
-// connectFor connects, with the broker's secret where the command may use it and there is no
-// other login.
+// connectFor connects for cmd. It authenticates with the broker secret if the command may use it and no SASL login
+// is configured.
 func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ops.ClientConfig) (*kadm.Client, error) {
-	if _, refused := errors.AsType[*ops.Answered](a.notOperator); !refused { // each try of a wrong secret would count as a failed login
-		a.notOperator = nil // of an earlier try, when the broker may have been starting
+	// If a broker has rejected the secret, keep that error: each further attempt would count as a failed login.
+	if _, refused := errors.AsType[*ops.Answered](a.notOperator); !refused {
+		a.notOperator = nil // Clear the error of an earlier attempt, when the broker may still have been starting.
 	}
 	if limits := removedLimits(cmd); len(limits) > 0 && !c.Security.LogsIn() {
 		if adm := a.connectToRemove(ctx, c, limits); adm != nil {
@@ -115,17 +118,21 @@ func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ops.ClientCo
 	return operator, nil
 }
 
-// showsCluster reports whether a command shows how the cluster is, or accepts the losses that it
-// shows. An operator may do that; where everybody may, no secret is needed.
+// showsCluster reports whether a command shows the cluster's state or accepts the losses shown. These commands
+// first connect without the broker secret, and fall back to it only if access is denied.
 func showsCluster(cmd *cobra.Command) bool {
 	switch strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ") {
 	case "cluster health", "cluster moves", "cluster config get", "upgrade-check", "loss list", "loss accept", "mirror status",
 		"archive status", "producer list", "producer describe", "producer accept":
 		return true
-	case "mirror promote": // by force it asks the source nothing, and reads offsets of groups, which an operator may not
+	// With --force the command does not contact the source, and reads group offsets, which the broker secret does
+	// not permit.
+	case "mirror promote":
 		force, _ := cmd.Flags().GetBool("force")
 		return force
-	case "mirror move-back": // it reads records and groups, which an operator may not
+	// Failback reads records and groups, which the broker secret does not permit, so a normal connection is tried
+	// first.
+	case "mirror move-back":
 		return true
 	case "cluster controllers":
 		return !cmd.Flags().Changed("set")
@@ -133,7 +140,8 @@ func showsCluster(cmd *cobra.Command) bool {
 	return false
 }
 
-// maySeeSettings reports whether the client may. Who does not answer in time refuses nothing.
+// mayDescribeConfigs reports whether the client is authorized to describe broker configs. A timeout counts as
+// authorized.
 func maySeeSettings(ctx context.Context, adm *kadm.Client) bool {
 	ctx, cancel := context.WithTimeout(ctx, ops.ProbeMax)
 	defer cancel()
@@ -144,7 +152,7 @@ func maySeeSettings(ctx context.Context, adm *kadm.Client) bool {
 	return !errors.Is(err, kerr.ClusterAuthorizationFailed)
 }
 
-// explainOperator says why the broker's secret was no help where an administrator is missing.
+// explainOperator adds to a cluster authorization error the reason why the broker secret could not be used instead.
 func (a *App) explainOperator(err error) error {
 	if a.notOperator == nil || !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return err
@@ -161,8 +169,8 @@ func (a *App) withoutSecret(err error) error {
 		"That was no login here: %v.", login, a.notOperator)
 }
 
-// ConnectAsOperator connects to a broker of this machine alone: it passes on to the others what
-// is asked of it.
+// ConnectAsOperator connects with the broker secret, and only to brokers on this machine. The local broker forwards
+// requests to the other brokers.
 func (a *App) ConnectAsOperator(ctx context.Context, c ops.ClientConfig) (*kadm.Client, error) {
 	secrets, err := a.BrokerSecrets(c)
 	if err != nil {
@@ -181,11 +189,11 @@ func (a *App) ConnectAsOperator(ctx context.Context, c ops.ClientConfig) (*kadm.
 	return kadm.NewClient(cl), nil
 }
 
-// serviceSecret is where the packages of Holdfast have the secret of a broker.
+// serviceSecret is the path of the broker secret in Holdfast's operating system packages.
 const serviceSecret = "/etc/holdfast/broker.secret"
 
-// BrokerSecrets reads what may be the secret of this machine's brokers: the file that is named,
-// or else those that this user can read.
+// BrokerSecrets returns the candidates for the secret of this machine's brokers: the explicitly configured secret,
+// or else every default secret file that this user can read.
 func (a *App) BrokerSecrets(c ops.ClientConfig) (list []auth.Secret, err error) {
 	named := c.SecretFile
 	if named == "" {
@@ -231,14 +239,14 @@ func (a *App) readSecret(name string) (auth.Secret, error) {
 	return secret, nil
 }
 
-// localWay leads to brokers of this machine only, and logs in there before anything else is said.
-// So it needs no TLS: not even an expired certificate keeps an operator out.
+// localDialer connects only to brokers on this machine, and authenticates with the broker secret before any other
+// request. It therefore needs no TLS, so that even an expired certificate cannot lock out an operator.
 type localWay struct {
 	secret auth.Secret
-	broker string // who is asked instead of brokers elsewhere
+	broker string // broker is the local broker that is dialled in place of remote ones.
 }
 
-// find looks for a broker of this machine that has one of the secrets.
+// find looks among `brokers` for one on this machine that accepts one of the secrets, and stores both in w.
 func (w *localWay) find(ctx context.Context, brokers []string, secrets []auth.Secret) error {
 	err := errElsewhere
 	for _, broker := range brokers {
@@ -251,7 +259,7 @@ func (w *localWay) find(ctx context.Context, brokers []string, secrets []auth.Se
 			}
 			err = failed
 			if _, answers := errors.AsType[*ops.Answered](failed); !answers {
-				break // it is not the secret
+				break // The broker did not reject the secret, so trying another secret would not help.
 			}
 		}
 	}
@@ -260,7 +268,7 @@ func (w *localWay) find(ctx context.Context, brokers []string, secrets []auth.Se
 
 var errElsewhere = errors.New("the broker does not run on this machine")
 
-// nearMax is how long a connection within one machine may take.
+// localDialTimeout is how long connecting to a broker on the same machine may take.
 const nearMax = 500 * time.Millisecond
 
 func (w *localWay) dial(ctx context.Context, network, address string) (net.Conn, error) {
@@ -286,7 +294,7 @@ func (w *localWay) dial(ctx context.Context, network, address string) (net.Conn,
 	return conn, nil
 }
 
-// login is the client's side of auth.OperatorMechanism.
+// login authenticates conn with the broker secret, as the client side of the SASL mechanism auth.OperatorMechanism.
 func (w *localWay) login(conn net.Conn) error {
 	if err := conn.SetDeadline(clock.Real{}.Now().Add(ops.SilenceMax)); err != nil {
 		return err
@@ -321,7 +329,7 @@ func (w *localWay) login(conn net.Conn) error {
 	return conn.SetDeadline(time.Time{})
 }
 
-// Exchange sends a request and reads its answer, which is small.
+// Exchange sends one Kafka request on conn and reads the response, which must not exceed 4 KiB.
 func Exchange[P kmsg.Response](conn net.Conn, q kmsg.Request) (p P, err error) {
 	const most = 4 << 10
 	if _, err := conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("holdfast")).AppendRequest(nil, q, 0)); err != nil {
@@ -340,12 +348,12 @@ func Exchange[P kmsg.Response](conn net.Conn, q kmsg.Request) (p P, err error) {
 		return p, err
 	}
 	p = q.ResponseKind().(P)
-	return p, p.ReadFrom(b[4:]) // behind the number of the request
+	return p, p.ReadFrom(b[4:]) // Skip the correlation id.
 }
 
-// UserSecret is the file by which this user's brokers on this machine know each
-// other, beside the profiles; empty where the user has no place for either, or only the data
-// directory, as the user of a service has: nothing new may be put into that.
+// UserSecret returns the path of the broker secret that this user's local brokers share, next to the profiles file.
+// It returns "" if there is no such directory, or if the file would have to be created inside dataDir, as for a
+// service account whose home is the data directory.
 func (a *App) UserSecret(dataDir string) string {
 	profiles, err := a.profileFile()
 	if err != nil {
@@ -360,7 +368,8 @@ func (a *App) UserSecret(dataDir string) string {
 	return secret
 }
 
-// isBelow reports whether a file is, or would be, in a directory or below it, by whatever name.
+// isBelow reports whether the path `name`, which need not exist, lies inside `dir`, even if reached through a
+// symbolic link.
 func isBelow(name, dir string) bool {
 	want, err := os.Stat(dir)
 	for at := filepath.Dir(name); ; at = filepath.Dir(at) {

@@ -14,8 +14,8 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-// Other is the flags with which a command reaches a second cluster. The environment and the profile in use are the first one's,
-// and count for nothing: the second would learn their password.
+// SecondCluster holds the flags with which a command reaches a second cluster. The environment and the current
+// profile belong to the first cluster and are ignored, so that the second cluster never learns their password.
 type Other struct {
 	prefix        string
 	brokers       []string
@@ -23,7 +23,7 @@ type Other struct {
 	file, profile string
 }
 
-// Flags gives a command -b, -X, -F and --profile once more, under a prefix.
+// Flags adds the equivalents of -b, -X, -F and --profile to cmd, under names that start with `prefix`.
 func (o *Other) Flags(a *App, cmd *cobra.Command, prefix string) {
 	o.prefix = prefix
 	f := cmd.Flags()
@@ -36,12 +36,13 @@ func (o *Other) Flags(a *App, cmd *cobra.Command, prefix string) {
 	a.CompleteFlag(cmd, prefix+"-profile", a.CompleteProfiles)
 }
 
-// IsGiven reports whether one of the flags is.
+// IsGiven reports whether any flag for the second cluster was set.
 func (o *Other) IsGiven() bool {
 	return len(o.brokers)+len(o.options) > 0 || o.file != "" || o.profile != ""
 }
 
-// Config reads the profile, the file and the options, the weakest first. It has no default for the address.
+// Config builds the second cluster's client configuration from its profile, properties file and options, in rising
+// precedence. There is no default broker address.
 func (o *Other) Config(a *App) (c ops.ClientConfig, err error) {
 	c = ops.DefaultClient()
 	var options []string
@@ -85,7 +86,7 @@ func (o *Other) Config(a *App) (c ops.ClientConfig, err error) {
 	return c, err
 }
 
-// Connect returns a client that the cluster has answered. The caller closes it.
+// Connect returns a client for the second cluster after a successful ping. The caller closes the client.
 func (o *Other) Connect(ctx context.Context, a *App, c ops.ClientConfig) (*kgo.Client, error) {
 	client, _, err := c.NewClient(a.Streams.Clock)
 	if err != nil {
@@ -95,7 +96,8 @@ func (o *Other) Connect(ctx context.Context, a *App, c ops.ClientConfig) (*kgo.C
 	defer cancel()
 	if err := client.Ping(ctx); err != nil {
 		client.Close()
-		// Not wrapped: whoever explains a failed connection would speak of the first cluster.
+		// err is deliberately not wrapped, because the code that explains connection errors would blame the first
+		// cluster.
 		return nil, failure.WithFix(fmt.Errorf("connect to the %s at %s: %s", o.prefix, c.Target(), display.Clean(err.Error())),
 			"Check --%s-brokers, and the TLS and SASL settings in --%[1]s-config. Nothing was changed.", o.prefix)
 	}

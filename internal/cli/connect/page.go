@@ -13,22 +13,24 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// Page is text for stdout.
+// Page collects a command's text output for stdout.
 type Page struct{ strings.Builder }
 
-// Line adds one, whatever strangers have put into it.
+// Line appends one formatted line. The text is sanitised, because names from a cluster may contain control
+// characters.
 func (p *Page) Line(format string, args ...any) {
 	p.WriteString(display.Clean(fmt.Sprintf(format, args...)) + "\n")
 }
 
-// Grid adds a table, unless that has no rows.
+// Grid appends a table, unless it has no rows.
 func (p *Page) Grid(header []any, rows [][]any) {
 	if len(rows) > 0 {
 		p.WriteString(command.GridText(header, rows))
 	}
 }
 
-// aimed leads the commands in a text to the cluster of this one. Two clusters may be at hand, and a hint must not go to the other.
+// addTargetFlags adds this command's --profile and -b flags to the commands suggested in `text`. The user may be
+// working with two clusters, and a suggested command must not reach the wrong one.
 func (a *App) aimed(text string) string {
 	var flags []string
 	if a.Profile != "" {
@@ -40,7 +42,8 @@ func (a *App) aimed(text string) string {
 	return mirrored.Aimed(text, strings.Join(flags, " "))
 }
 
-// Aim leads the commands in the fix of an error to this cluster.
+// RetargetFix adds this command's --profile and -b flags to the commands suggested in an error's fix, so that they
+// address the same cluster.
 func (a *App) Aim(err error) error {
 	if f, is := errors.AsType[*failure.Failure](err); is {
 		f.Fix = a.aimed(f.Fix)
@@ -48,12 +51,13 @@ func (a *App) Aim(err error) error {
 	return err
 }
 
-// Say is one line on stderr, whatever strangers have put into it.
+// Say prints one line to stderr, with control characters escaped and with this command's --profile and -b added to
+// suggested commands.
 func (a *App) Say(format string, args ...any) {
 	a.Talk("%s", a.aimed(display.Clean(fmt.Sprintf(format, args...))))
 }
 
-// Show prints the value, or the page that write fills.
+// Show prints `value` for JSON or YAML output, and otherwise the text page that `write` fills.
 func (a *App) Show(value any, write func(p *Page, wide bool)) error {
 	return a.Print(command.Listing{Value: value, Text: func(wide bool) error {
 		var p Page
@@ -63,10 +67,11 @@ func (a *App) Show(value any, write func(p *Page, wide bool)) error {
 	}})
 }
 
-// IsText reports whether a person reads stdout.
+// IsText reports whether the output format is text for people, rather than JSON or YAML.
 func (a *App) IsText() bool { return a.Format == command.FormatText || a.Format == command.FormatWide }
 
-// Preview shows a plan that is about to be carried out. Where a program reads the result, only a person who is asked sees it.
+// Preview shows a plan that is about to be carried out. With JSON or YAML output the plan goes to stderr, and only
+// if the user will be asked to confirm it.
 func (a *App) Preview(yes bool, write func(p *Page, wide bool)) error {
 	if a.IsText() {
 		return a.Show(nil, write)

@@ -18,29 +18,29 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-// profiles is the configuration file of the client's commands.
+// profiles is the content of the CLI's configuration file: all profiles and the name of the current one.
 type profiles struct {
 	Current  string             `yaml:"current,omitempty"`
 	Profiles map[string]Profile `yaml:"profiles"`
 }
 
-// Profile is what one cluster is reached by.
+// Profile holds the addresses and client properties for connecting to one cluster.
 type Profile struct {
 	Brokers []string `yaml:"brokers,omitempty" json:"brokers"`
 	Admin   string   `yaml:"admin,omitempty" json:"admin,omitempty"`
-	Options []string `yaml:"options,omitempty" json:"options,omitempty"` // -X KEY=VALUE
-	// SchemaRegistry is a URL. Its login and its certificates are among the Options.
+	Options []string `yaml:"options,omitempty" json:"options,omitempty"` // client properties as KEY=VALUE, like -X
+	// SchemaRegistry is the URL of a schema registry. Its credentials and certificates are set in Options.
 	SchemaRegistry string `yaml:"schema_registry,omitempty" json:"schema_registry,omitempty"`
 }
 
-// Shown is the profile as it may be printed.
+// Redacted returns a copy of the profile with its secrets hidden, for printing.
 func (p Profile) Shown() Profile {
 	p.Options = shownOptions(p.Options)
 	p.SchemaRegistry = registry.ShowURL(p.SchemaRegistry)
 	return p
 }
 
-// profileFile is where the profiles are.
+// profileFile returns the path of the file that holds the profiles.
 func (a *App) profileFile() (string, error) {
 	if name := a.Streams.Getenv("HOLDFAST_CONFIG"); name != "" {
 		return name, nil
@@ -50,7 +50,7 @@ func (a *App) profileFile() (string, error) {
 	}
 	home := a.Streams.Getenv("HOME")
 	if home == "" {
-		home = a.Streams.Getenv("USERPROFILE") // Windows
+		home = a.Streams.Getenv("USERPROFILE") // the home directory on Windows
 	}
 	if filepath.IsAbs(home) {
 		return filepath.Join(home, ".config", "holdfast", "config.yaml"), nil
@@ -81,8 +81,7 @@ func (a *App) LoadProfiles() (profiles, error) {
 	return p, nil
 }
 
-// SaveProfiles replaces the file at once, so that a crash leaves the old or the
-// new one.
+// SaveProfiles replaces the profiles file atomically, so that a crash leaves either the old or the new content.
 func (a *App) SaveProfiles(p profiles) error {
 	name, err := a.profileFile()
 	if err != nil {
@@ -98,14 +97,14 @@ func (a *App) SaveProfiles(p profiles) error {
 	return nil
 }
 
-// ReplacePrivate replaces a file that only its owner reads, whole or not at all; another
-// command may do the same.
+// ReplacePrivate atomically replaces a file with one that only its owner can read. Concurrent commands may safely
+// replace the same file.
 func ReplacePrivate(name string, data []byte) error {
 	const privateDir = 0o700
 	if err := os.MkdirAll(filepath.Dir(name), privateDir); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+"-*.new") // with mode 0600
+	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+"-*.new") // CreateTemp uses mode 0600.
 	if err != nil {
 		return err
 	}
@@ -119,8 +118,8 @@ func ReplacePrivate(name string, data []byte) error {
 	return err
 }
 
-// ChosenProfile is the profile that holds for this command; its name is empty
-// where there is none.
+// ChosenProfile returns the profile named by --profile or HOLDFAST_PROFILE, or else the current profile. The name
+// is empty if there is none.
 func (a *App) ChosenProfile() (string, Profile, error) {
 	name := a.Profile
 	if name == "" {
@@ -130,7 +129,8 @@ func (a *App) ChosenProfile() (string, Profile, error) {
 	if name == "" {
 		if err != nil {
 			if _, where := a.profileFile(); where != nil {
-				return "", Profile{}, nil // no home: no profiles, and nobody asked for one
+				// Without a home directory there are no profiles. That is no error, because none was requested.
+				return "", Profile{}, nil
 			}
 			return "", Profile{}, err
 		}
@@ -152,7 +152,7 @@ func UnknownProfile(name string) error {
 	return &failure.Failure{Code: command.ExitUsage, Err: fmt.Errorf("there is no profile %q", name), Fix: "`holdfast profile list` shows what exists; `holdfast profile create NAME -b HOST:PORT` creates one."}
 }
 
-// CompleteProfiles offers the names of profiles to the shell.
+// CompleteProfiles completes profile names for the shell.
 func (a *App) CompleteProfiles(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 	all, err := a.LoadProfiles()
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// RegistryClient returns the client of the schema registry; nil where none is named.
+// RegistryClient returns a client for the configured schema registry, or nil if none is configured.
 func (a *App) RegistryClient() (*registry.Client, error) {
 	c, err := a.ClientConfig()
 	if err != nil {
@@ -23,7 +23,8 @@ func (a *App) RegistryClient() (*registry.Client, error) {
 	return registry.New(s, vfs.OS{})
 }
 
-// RegistryAt returns the login and TLS for a URL, as if --schema-registry had named it.
+// RegistryAt returns the credentials and TLS settings for the schema registry at `url`, as if --schema-registry had
+// named it.
 func (a *App) RegistryAt(url string) (registry.Settings, error) {
 	a.SchemaRegistry = url
 	c, err := a.ClientConfig()
@@ -33,7 +34,7 @@ func (a *App) RegistryAt(url string) (registry.Settings, error) {
 	return registrySettings(c.SchemaRegistry)
 }
 
-// CheckRegistry refuses what a profile says wrongly of its schema registry.
+// CheckRegistry validates the profile's schema registry settings.
 func (p Profile) CheckRegistry() error {
 	_, err := registrySettings(ofRegistry(p.Options, p.SchemaRegistry))
 	return err
@@ -49,7 +50,8 @@ func registrySettings(options []string) (s registry.Settings, err error) {
 	return s, nil
 }
 
-// registryOptions orders what the layers say of a schema registry, as apply orders the rest.
+// registryOptions returns the schema registry options of all configuration sources in rising precedence, the same
+// order that apply uses for other options.
 func (l *layers) registryOptions(p Profile, c ops.ClientConfig) []string {
 	a := l.app
 	profile := ofRegistry(p.Options, p.SchemaRegistry)
@@ -61,9 +63,12 @@ func (l *layers) registryOptions(p Profile, c ops.ClientConfig) []string {
 	stronger := slices.Concat(env, given)
 	fits := false
 	if own, named := lastURL(profile), lastURL(stronger); own != "" && named != "" {
-		fits = own == named // another registry would learn the password
+		// Use the profile's options only for its own registry, because another registry would learn the password.
+		fits = own == named
 	} else if len(profile) > 0 {
-		fits = !a.ofOthers(p.Brokers, c.Brokers) // in another cluster, the same id is another schema
+		// Use the profile's registry only for its own cluster: in another cluster, the same schema id means a
+		// different schema.
+		fits = !a.ofOthers(p.Brokers, c.Brokers)
 	}
 	if !fits {
 		return stronger
@@ -71,7 +76,8 @@ func (l *layers) registryOptions(p Profile, c ops.ClientConfig) []string {
 	return slices.Concat(profile, stronger)
 }
 
-// ofRegistry picks the options of a schema registry, and adds a URL that outranks them.
+// pickRegistryOptions returns the schema registry properties among `options`. A non-empty `url` is appended last,
+// so that it takes precedence.
 func ofRegistry(options []string, url string) []string {
 	picked := slices.DeleteFunc(slices.Clone(options), func(o string) bool { return !isRegistryOption(o) })
 	if url != "" {
