@@ -8,17 +8,19 @@ import (
 	"strings"
 )
 
-// AdminListener is the name of the admin listener in settings of single listeners:
+// AdminListener is the listener name under which the admin HTTP listener appears in per-listener settings, such as
 // listener.name.admin.ssl.keystore.location.
 const AdminListener = "ADMIN"
 
-// adminSections are the first parts of the paths of the admin listener and its console. If admin.console.path began with
-// one, nobody could tell whether a proxy has stripped it.
+// adminSections lists the first path segments that the admin listener and the console serve. admin.console.path
+// must not begin with such a segment, because the broker could then not tell whether a proxy has stripped the
+// prefix.
 var adminSections = []string{"metrics", "livez", "readyz", "healthz", "v1", "debug", "assets", "backups", "brokers", "change", "deleted",
 	"enter", "group", "groups", "ledger", "login", "logout", "mirrors", "moves", "quotas", "rules", "topics", "transaction",
 	"transactions", "users"}
 
-// plainPath needs no escaping in an address, a page or a cookie, and has no part . or .. that a browser would resolve.
+// plainPath matches a path that needs no escaping in a URL, an HTML page or a cookie, and that has no "." or ".."
+// segment for a browser to resolve.
 var plainPath = regexp.MustCompile(`^(/[\w~-][\w.~-]*)*/?$`)
 
 var consolePathRule = Rule{Text: "a path of letters, digits and . _ ~ -", Check: func(v Value) error {
@@ -31,7 +33,7 @@ var consolePathRule = Rule{Text: "a path of letters, digits and . _ ~ -", Check:
 	return nil
 }}
 
-// fillAdmin reads the listeners that speak HTTP, and what the console needs.
+// fillAdmin parses the settings of the two HTTP listeners (admin and schema registry) and of the console into b.
 func (b *Broker) fillAdmin(v map[string]Value) []*ValueError {
 	var refusal *ValueError
 	if b.registryURLs, refusal = parseRegistryURLs(v[registryURLKey].Text); refusal != nil {

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// Of Kafka's settings without effect here, some decide who gets in, or as whom. A broker that
-// ignored one would admit whom the operator meant to keep out. They are accepted only with a value
-// that says what happens here anyway.
+// Some Kafka settings that Holdfast does not implement decide which clients may connect, or under which principal.
+// Ignoring such a setting would admit clients that the operator meant to keep out, so the setting is accepted only
+// with a value that matches what Holdfast does anyway.
 
 const (
 	securityPackage = "org.apache.kafka.common.security."
@@ -19,15 +19,16 @@ const (
 	onlyKafkas      = "Kafka's default does what happens here anyway, and another class is refused"
 )
 
-// isKafkas reports whether a class is unset, or one of these of Kafka's own. A class of the same
-// name in another package may do anything.
+// isBuiltInClass reports whether the Java class name is empty or is one of the Kafka classes in `names`. A class of
+// the same name in a package outside Kafka's security package does not count, because such a class may do anything.
 func isKafkas(class string, names ...string) bool {
 	class = strings.TrimSpace(class)
 	ours := strings.HasPrefix(class, securityPackage) || !strings.Contains(class, ".")
 	return class == "" || ours && slices.Contains(names, className(class))
 }
 
-// checkAdmission refuses what would decide about clients in Kafka, and cannot here.
+// checkAdmission returns an error for each setting that would restrict or rename clients in Kafka but that Holdfast
+// cannot apply.
 func (b *Broker) checkAdmission(origins map[string]string) (refused []*ValueError) {
 	l := b.layers
 	refuse := func(key, cause string) {
@@ -61,11 +62,12 @@ func (b *Broker) checkAdmission(origins map[string]string) (refused []*ValueErro
 	return append(refused, b.misspeltForListeners(origins)...)
 }
 
-// NoShuttingOut is why a value is refused of which ShutsOut is true.
+// ZeroIPLimitReason is the error text for a setting that is rejected because HasZeroIPLimit is true.
 const NoShuttingOut = "limits for single addresses have no effect, so an address with 0 would get in; " +
 	"deny it with an access rule (`holdfast acl create --help`) or a firewall"
 
-// ShutsOut reports whether Kafka would refuse every connection of an address by that value.
+// HasZeroIPLimit reports whether the setting is max.connections.per.ip.overrides with a limit of 0 for some
+// address. Kafka would refuse every connection from that address.
 func ShutsOut(key, value string) bool {
 	return key == overridesKey && slices.ContainsFunc(splitList(value), func(item string) bool {
 		return isZero(item[strings.LastIndexByte(item, ':')+1:])

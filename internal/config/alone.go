@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// suggestingOthers names the settings that are only of use beside other brokers, such as
-// zookeeper.connect. Some of them have no effect here, so that only the sources have them.
+// multiBrokerKeys returns the keys of the configured settings that make sense only in a cluster of several brokers,
+// such as zookeeper.connect. It reads the raw settings, because some of these keys have no effect in Holdfast and
+// appear nowhere else.
 func suggestingOthers(final written) (keys []string) {
 	if final["zookeeper.connect"].Value != "" {
 		keys = append(keys, "zookeeper.connect")
@@ -17,7 +18,8 @@ func suggestingOthers(final written) (keys []string) {
 			keys = append(keys, key)
 		}
 	}
-	// One voter is Kafka's own way to run alone, if that is this broker: 1@localhost:9093.
+	// A single voter that is this broker, such as 1@localhost:9093, is Kafka's normal single-node setup. Only a
+	// voter with another id suggests a second node.
 	voter, _, named := strings.Cut(final["controller.quorum.voters"].Value, "@")
 	if self := final["node.id"].Value; named && self != "" && voter != self {
 		keys = append(keys, "controller.quorum.voters")

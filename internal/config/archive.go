@@ -12,18 +12,19 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// Settings of the archive.
+// These are the keys of the settings for the archive, the cluster's continuous backup.
 const (
 	ArchiveURLKey      = "archive.url"
 	ArchiveIntervalKey = "archive.interval.ms"
 	ArchiveHistoryKey  = "archive.history.ms"
-	ArchiveEnableKey   = "archive.enable" // of a topic
+	ArchiveEnableKey   = "archive.enable" // a topic setting
 
 	ArchiveReadBytesKey    = "archive.read.bytes.per.second"
 	ArchiveReadRequestsKey = "archive.read.requests.per.second"
 	ArchiveScrubKey        = "archive.scrub.interval.ms"
 
-	// StorePrefix begins the settings of further stores, which are only restored from: archive.store.NAME.url, and so on.
+	// StorePrefix is the key prefix of additional backup stores, which are used only for restores:
+	// archive.store.NAME.url, and so on.
 	StorePrefix = "archive.store."
 
 	archivePrefix = "archive."
@@ -31,7 +32,7 @@ const (
 
 var encryptions = []string{"bucket", "AES256", "aws:kms"}
 
-// storeTable says where a store is, and how to log in.
+// storeTable defines the settings that give the location and the credentials of a backup store.
 var storeTable = []Key{
 	{Name: ArchiveURLKey, Type: String, NoDefault: true, Importance: High,
 		Doc: "Where backups go: a directory that every broker and controller has mounted, such as /mnt/backups, or " +
@@ -74,50 +75,56 @@ var archiveTable = []Key{
 		Doc: "How often all objects of the kept restore points are read again. The value on the controller applies."},
 }
 
-// Archive are the settings of backups.
+// Archive holds the backup settings.
 type Archive struct {
 	Interval, History, ScrubInterval time.Duration
-	// The budget of one broker for reading back and scrubbing, in a second.
+	// ReadBytes and ReadRequests limit how many bytes and requests per second one broker may use to verify and
+	// scrub backups.
 	ReadBytes, ReadRequests int64
 
 	stores map[string]Store
 }
 
-// Store returns that of archive.url for the empty name, or a further one.
+// Store returns the backup store with the given name, and whether that store is configured. The empty name selects
+// the store of archive.url.
 func (a Archive) Store(name string) (Store, bool) {
 	s, ok := a.stores[name]
 	return s, ok
 }
 
-// Stores are the names of all, the empty one first.
+// Stores returns the sorted names of all configured backup stores. The store of archive.url has the empty name and
+// comes first.
 func (a Archive) Stores() []string { return slices.Sorted(maps.Keys(a.stores)) }
 
-// Store is where an archive lies: in Directory, or in Bucket.
+// Store describes the location of a backup archive, which is either a directory or an S3 bucket, and how to access
+// it.
 type Store struct {
-	URL       string // as it was given; it has no secret
+	URL       string // URL is the location as configured. The URL contains no secret.
 	Directory string
 
-	Bucket, Prefix   string // the prefix has no slash at either end
+	Bucket, Prefix   string // Prefix has no leading or trailing slash.
 	Endpoint, Region string
 	PathStyle        bool
 	CAFile           string
-	// Encryption is what each put asks the server for, in S3's words; empty: nothing.
+	// Encryption is the S3 server-side encryption that each upload requests (AES256 or aws:kms), or empty to
+	// request none. KMSKey is the optional key id for aws:kms.
 	Encryption, KMSKey string
 
-	// One of the three says where the keys come from.
+	// A bucket has exactly one source of credentials: AccessKey with SecretKey, CredentialsFile, or
+	// FromEnvironment.
 	AccessKey, SecretKey string
 	CredentialsFile      string
 	FromEnvironment      bool
 }
 
-// String leaves the keys out.
+// String returns only the URL, so that printing a Store never reveals credentials.
 func (s Store) String() string { return s.URL }
 
-// GoString is String.
+// GoString returns only the URL, so that %#v does not reveal credentials.
 func (s Store) GoString() string { return s.URL }
 
-// ParseStore reads the store of archive.url from settings with the names of a broker's file, and passes over all others.
-// The error is a *ValueError.
+// ParseStore parses the backup store of archive.url from a map of broker settings, and ignores unrelated settings.
+// A returned error is a *ValueError.
 func ParseStore(settings map[string]string) (Store, error) {
 	s, refusal := parseStore(settings, archivePrefix)
 	if refusal != nil {
@@ -126,7 +133,8 @@ func ParseStore(settings map[string]string) (Store, error) {
 	return s, nil
 }
 
-// parseStore repeats no value in its refusal: a wrong one may hold a secret.
+// parseStore parses the backup store whose settings begin with `prefix`. The returned error never quotes a value,
+// because an invalid value may contain a secret.
 func parseStore(settings map[string]string, prefix string) (Store, *ValueError) {
 	get := func(name string) string { return strings.TrimSpace(settings[prefix+name]) }
 	refuse := func(name, cause string) (Store, *ValueError) {
@@ -173,7 +181,8 @@ func parseStore(settings map[string]string, prefix string) (Store, *ValueError) 
 	return s, nil
 }
 
-// storeRow is the row of archive.store.NAME.PROPERTY.
+// storeRow splits a key of the form archive.store.NAME.PROPERTY, and returns NAME and the storeTable entry of
+// PROPERTY. The result `ok` is false for any other key.
 func storeRow(key string) (name string, _ Key, ok bool) {
 	rest, ok := strings.CutPrefix(key, StorePrefix)
 	name, property, _ := strings.Cut(rest, ".")
@@ -203,14 +212,17 @@ func (b *Broker) fillArchive(v map[string]Value) (refused []*ValueError) {
 			b.Archive.stores[name] = s
 		}
 	}
-	if text := b.layers.static[ArchiveHistoryKey]; text != "" { // else one controller's file could expire every point
+	// Allow only a cluster-wide value. Otherwise the configuration file of one controller could expire every
+	// restore point.
+	if text := b.layers.static[ArchiveHistoryKey]; text != "" {
 		refused = append(refused, &ValueError{Key: ArchiveHistoryKey, Value: clip(text), Cause: "the whole cluster shares it: run " +
 			"`" + shell.Holdfast("cluster config set", ArchiveHistoryKey+"="+clip(text)).String() + "` while the cluster is running"})
 	}
 	return refused
 }
 
-// KeptDefaults are the defaults in force that decide what a topic keeps and takes. A restore keeps them.
+// ArchivedDefaults returns the effective topic defaults that decide which records a topic retains and accepts.
+// Restore points store these defaults so that a restore can preserve them.
 func (b *Broker) KeptDefaults() map[string]string {
 	defaults := map[string]string{}
 	for _, d := range b.DescribeTopic(nil, 1, FollowedKeys(false)...) {

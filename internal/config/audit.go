@@ -1,12 +1,12 @@
 package config
 
-// Audit says where the audit log is.
+// Audit holds the location and the size limit of the audit log.
 type Audit struct {
-	AuditFile  string // empty: audit.log in the data directory
-	AuditBytes int64  // at most, with its older parts; 0: there is none
+	AuditFile  string // AuditFile is the log's path. Empty means audit.log in the data directory.
+	AuditBytes int64  // AuditBytes limits the total size, rotated files included. 0 disables the audit log.
 }
 
-// auditTable has the settings of the audit log.
+// auditTable defines the settings of the audit log.
 var auditTable = []Key{
 	{Name: "audit.log.file", Type: String, Derived: "audit.log in the data directory", Importance: Medium,
 		Doc: "The file of the audit log: a line of JSON for each refused access, failed login and change, unless security.mode is off."},

@@ -2,8 +2,7 @@ package config
 
 import "holdfast/internal/protocol/kafka"
 
-// brokerLoginTable is how clients of listeners with SASL log in. All of it may be said for one
-// listener alone.
+// brokerLoginTable defines the SASL authentication settings. Each setting can be overridden per listener.
 var brokerLoginTable = perListener([]Key{
 	{Name: "sasl.enabled.mechanisms", Type: List, Default: kafka.ScramSHA512 + "," + kafka.ScramSHA256, Importance: High,
 		Doc: "How clients may log in on SASL_PLAINTEXT and SASL_SSL listeners: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN, OAUTHBEARER."},
@@ -45,8 +44,8 @@ var brokerLoginTable = perListener([]Key{
 
 const plainInClear = "sasl.plain.without.encryption"
 
-// The highest values that have an effect: a message in bytes, a delay in milliseconds, the
-// difference of two clocks in seconds.
+// These are the upper limits for the size of a SASL message (bytes), the delay after a failed authentication
+// (milliseconds), and the clock skew for tokens (seconds). A larger configured value is treated as the limit.
 const (
 	loginMessageMax = 512 << 10
 	failureDelayMax = 10_000

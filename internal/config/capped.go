@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// capping says what counts instead of a value above Most. It is empty for any other.
+// capNotice returns a message saying that the value `text` exceeds k.Most and is treated as k.Most. It returns ""
+// if the value is not capped.
 func (k Key) capping(text string) string {
 	if v, err := ParseValue(k.Type, text); k.Most == 0 || err != nil || v.Int <= k.Most {
 		return ""
@@ -13,7 +14,8 @@ func (k Key) capping(text string) string {
 	return fmt.Sprintf("more than %d counts as %d", k.Most, k.Most)
 }
 
-// Capping is the message for a setting of a topic or a broker whose value is above what has an effect, or empty.
+// CapWarning returns a warning if the value of a topic or broker setting exceeds the setting's effective maximum,
+// and "" otherwise.
 func Capping(name, text string) string {
 	k, known := topicIndex.find(name)
 	if !known {
@@ -25,7 +27,8 @@ func Capping(name, text string) string {
 	return ""
 }
 
-// connectionIdle is what connections.max.idle.ms counts as.
+// connectionIdle converts connections.max.idle.ms to the effective idle timeout. The minimum is one second, and a
+// negative value disables the timeout (100 years).
 func connectionIdle(ms int64) time.Duration {
 	if ms < 0 {
 		return 100 * 365 * 24 * time.Hour

@@ -2,11 +2,11 @@ package config
 
 import "time"
 
-// Cleaner are the settings of compaction on a broker. Every number is accepted, and counts as the
-// nearest one that works.
+// Cleaner holds a broker's log compaction settings. A number that is out of range is not rejected, but clamped to
+// the nearest usable value.
 type Cleaner struct {
-	Threads        int   // 0: compaction is paused
-	KeyMemory      int64 // bytes for each thread, with the load factor taken into account
+	Threads        int   // Threads is the number of cleaner threads. 0 pauses compaction.
+	KeyMemory      int64 // KeyMemory is each thread's share of the dedupe buffer in bytes, multiplied by the load factor.
 	ReadBytes      int
 	BytesPerSecond float64
 	Backoff        time.Duration
@@ -27,7 +27,7 @@ func cleanerOf(v map[string]Value) Cleaner {
 	return c
 }
 
-// nearest is the number closest to x in [low, high]; high for what is not a number.
+// clampFloat limits x to the range [low, high]. It returns `high` if x is NaN.
 func nearest(x, low, high float64) float64 {
 	if x <= high {
 		return max(x, low)

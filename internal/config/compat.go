@@ -6,29 +6,34 @@ import (
 	"strings"
 )
 
-// CompatSettings is the configuration file of the compat image, which runs what was written for Kafka's images. A broker
-// that is given exactly these settings follows the rules of the compat files here, besides those of the plain image.
+// CompatSettings is the configuration file of the compat image, the container image that runs setups written for
+// Kafka's images. A broker whose file has exactly these settings applies the rules in compat*.go, in addition to
+// the rules of the plain image.
 const CompatSettings = ImageSettings + "auto.create.topics.enable=true\n"
 
-// CompatUser is the user of the compat image. It is that of apache/kafka and cp-kafka, to whom mounted files often belong.
+// CompatUser is the user id of the compat container image. The images apache/kafka and cp-kafka use the same id, so
+// mounted files often belong to this user.
 const CompatUser = 1000
 
-// The variables that only the compat image reads.
+// These environment variables are read only by the compat container image.
 const (
-	// SecretVariable holds the secret that brokers share.
+	// SecretVariable is the environment variable that holds the secret with which brokers authenticate each other.
 	SecretVariable = "HOLDFAST_BROKER_SECRET"
-	// propertiesVariable names the file that kafka-server-start was called with.
+	// propertiesVariable is the environment variable that holds the path of the properties file passed to
+	// kafka-server-start.
 	propertiesVariable = "HOLDFAST_SERVER_PROPERTIES"
 	topicsVariable     = "KAFKA_CREATE_TOPICS"
 	separatorVariable  = "KAFKA_CREATE_TOPICS_SEPARATOR"
 )
 
-// oldAddressKeys said where a broker is before there were listeners. Files for wurstmeister/kafka still have them.
+// legacyAddressKeys are the settings that gave a broker's address before Kafka had listeners. Setups for
+// wurstmeister/kafka still use these settings.
 var oldAddressKeys = []string{"host.name", "port", "advertised.host.name", "advertised.port"}
 
 func isCompat(file []Setting) bool { return isExactly(file, CompatSettings) }
 
-// settingsEnv is env without the variables that the compat image reads by rules of its own.
+// settingsEnv returns the environment variables to convert into settings. In the compat image, it omits the
+// variables that the image handles with special rules.
 func settingsEnv(s Sources, env []string) []string {
 	if !isCompat(s.File) {
 		return env
@@ -40,7 +45,8 @@ func settingsEnv(s Sources, env []string) []string {
 	})
 }
 
-// written has the last word of file, variables and flags on each key, also on those that have no effect here.
+// rawSettings maps each key to its final value after the file, environment variables and flags are merged. The map
+// includes keys that have no effect in Holdfast.
 type written map[string]Setting
 
 func writtenIn(sources ...[]Setting) written {
@@ -52,7 +58,7 @@ func writtenIn(sources ...[]Setting) written {
 	return all
 }
 
-// first is the first of the keys that has a value.
+// first returns the setting of the first key in `keys` that has a non-empty value.
 func (w written) first(keys ...string) (Setting, bool) {
 	for _, key := range keys {
 		if w[key].Value != "" {
@@ -62,7 +68,8 @@ func (w written) first(keys ...string) (Setting, bool) {
 	return Setting{}, false
 }
 
-// runCompat applies the rules of the compat image. It comes before listeners are derived from what it advertises.
+// runCompat applies the startup rules of the compat image. It must run before deriveListeners, which reads the
+// advertised.listeners that these rules may set.
 func (x *script) runCompat(w written) {
 	x.made.Compat = true
 	x.readTopics()
@@ -72,7 +79,8 @@ func (x *script) runCompat(w written) {
 	x.advertiseLocalhost(w)
 }
 
-// obeyOldAddress reads host and port as Kafka 2 did: each pair counts only where its list of listeners is not set.
+// applyLegacyAddress interprets the old address settings as Kafka 2 did. host.name and port apply only if listeners
+// is not set, and their advertised.* counterparts apply only if advertised.listeners is not set.
 func (x *script) obeyOldAddress(w written) {
 	port := cmp.Or(w["port"].Value, "9092")
 	if set, ok := w.first("port", "host.name"); ok && x.origins["listeners"] == imageOrigin {
@@ -95,8 +103,9 @@ func plaintextAt(host, port string) string {
 	return "PLAINTEXT://" + host + ":" + port
 }
 
-// advertiseLocalhost makes `docker run -p 9092:9092` enough, as it is for apache/kafka. The images for ZooKeeper, and
-// bitnami/kafka, advertise the container's name instead, which other containers can reach.
+// advertiseLocalhost advertises localhost:9092 by default, so that `docker run -p 9092:9092` works as it does with
+// apache/kafka. It leaves setups for ZooKeeper-based images and bitnami/kafka alone, because those images advertise
+// the container's name, which other containers can reach.
 func (x *script) advertiseLocalhost(w written) {
 	_, placed := w.first("advertised.listeners", "zookeeper.connect")
 	bitnami := false

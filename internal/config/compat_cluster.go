@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// findOthers turns Kafka's list of controllers into bootstrap. A broker that may be one of several, and cannot find the
-// others, does not start: each would found a cluster of its own, and clients would write to whichever they meet.
+// deriveBootstrap converts Kafka's list of controllers into the bootstrap setting. A broker that seems to be one of
+// several but cannot find its peers is not allowed to start: each broker would create a separate cluster, and
+// clients would write to whichever cluster they reach.
 func (x *script) findOthers(w written) {
 	x.made.Secret = strings.TrimSpace(x.variables[SecretVariable])
 	_, inFile := w.first("broker.secret.file")
@@ -45,7 +46,7 @@ func addLines(lines ...string) string {
 	return " Add to the environment of every broker and controller:\n\n    " + strings.Join(lines, "\n    ")
 }
 
-// addressesOf is the list 1@a:9093,2@b:9093 without its ids.
+// addressesOf returns the addresses in a voter list such as 1@a:9093,2@b:9093, without the node ids.
 func addressesOf(controllers string) (list []string) {
 	for _, item := range splitList(controllers) {
 		list = append(list, item[strings.IndexByte(item, '@')+1:])
@@ -53,24 +54,26 @@ func addressesOf(controllers string) (list []string) {
 	return list
 }
 
-// namesOthers reports whether a list of controllers has more than this broker in it.
+// listsOtherNodes reports whether the list of controllers implies that the cluster has a node other than this
+// broker.
 func namesOthers(w written, controllers Setting) bool {
 	list := splitList(controllers.Value)
 	if len(list) != 1 {
 		return len(list) > 1
 	}
 	if roles, ok := w.first("process.roles"); ok && len(splitList(roles.Value)) == 1 {
-		return true // a broker needs a controller, and a controller brokers
+		return true // A node with only one role needs another node for the other role.
 	}
 	self, _ := w.first("node.id", "broker.id")
 	if voter, _, hasID := strings.Cut(list[0], "@"); hasID {
 		return self.Value != "" && voter != self.Value
 	}
-	at, _ := ParseEndpoint(list[0]) // one that is wrong is nobody's
+	at, _ := ParseEndpoint(list[0]) // An address that does not parse matches no host.
 	return !at.Loopback() && !slices.Contains(advertisedHosts(w), at.Host) && signOfOthers(w) != ""
 }
 
-// refuseStray judges a broker for which nothing lists the others, as in a file with ZooKeeper.
+// checkStandalone handles a broker whose configuration lists no controllers, as in a ZooKeeper setup. It records an
+// error if the broker nevertheless seems to be one of several, because the broker cannot find its peers.
 func (x *script) refuseStray(w written, hasSecret bool) {
 	zookeeper, shared := w.first("zookeeper.connect")
 	key, sign, lines, alone := zookeeper.Key, "", []string{x.bootstrapLine(w)}, spelledAs(zookeeper.Origin, zookeeper.Key)
@@ -92,10 +95,12 @@ func (x *script) refuseStray(w written, hasSecret bool) {
 		"find the others.%s%s\n\nIf it is the only broker, remove %s instead", sign, addLines(lines...), advice, alone))
 }
 
-// bootstrapLine begins the list with the one address that this broker knows.
+// bootstrapLine returns an example HOLDFAST_BOOTSTRAP line for error messages. The example begins with this
+// broker's advertised address, if the address is known.
 func (x *script) bootstrapLine(w written) string {
 	own := "HOST:PORT"
-	advertised, _ := parseNamedList(splitList(w["advertised.listeners"].Value)) // a wrong list gives no example
+	// If the list is invalid, the example keeps its HOST:PORT placeholder.
+	advertised, _ := parseNamedList(splitList(w["advertised.listeners"].Value))
 	between := strings.ToUpper(w["inter.broker.listener.name"].Value)
 	for _, a := range slices.Backward(advertised) {
 		if !a.at.Wildcard() && !a.at.Loopback() && (between == "" || between == a.name) {
@@ -107,8 +112,8 @@ func (x *script) bootstrapLine(w written) string {
 
 var numberedHost = regexp.MustCompile(`^[^.]*[^.0-9]0*([0-9]{1,2})(\.|$)`)
 
-// signOfOthers says what gives away that a broker is not the only one; empty: nothing does. Of brokers that are numbered
-// from 0 or from 1, by id or by name, at most one shows no sign.
+// multiBrokerHint returns a phrase that says why this broker seems to be one of several, or "" if nothing suggests
+// so. If brokers are numbered from 0 or from 1, by id or by host name, the result is "" for at most one broker.
 func signOfOthers(w written) string {
 	for _, key := range []string{"default.replication.factor", "offsets.topic.replication.factor",
 		"transaction.state.log.replication.factor", "min.insync.replicas"} {
@@ -128,10 +133,11 @@ func signOfOthers(w written) string {
 	return ""
 }
 
-// advertisedHosts are the names that were written down for clients. The name that an engine draws for a container says
-// nothing, and neither does an IP address.
+// advertisedHosts returns the configured advertised host names. It omits IP addresses and host names generated by a
+// container engine, because digits in those say nothing about the number of brokers.
 func advertisedHosts(w written) (hosts []string) {
-	advertised, _ := parseNamedList(splitList(w["advertised.listeners"].Value)) // a wrong list is refused with the other settings
+	// An invalid list is reported later, when all settings are validated.
+	advertised, _ := parseNamedList(splitList(w["advertised.listeners"].Value))
 	hosts = []string{w["advertised.host.name"].Value}
 	for _, a := range advertised {
 		hosts = append(hosts, a.at.Host)
@@ -144,7 +150,8 @@ func advertisedHosts(w written) (hosts []string) {
 
 var drawnHost = regexp.MustCompile(`^[0-9a-f]{12}$`)
 
-// refuseMoreCopies stops a broker that is alone from waiting for the others that a topic asks for.
+// refuseReplicatedTopics records an error if KAFKA_CREATE_TOPICS asks a standalone broker for more than one
+// replica. The broker would otherwise wait for peers that do not exist.
 func (x *script) refuseMoreCopies() {
 	for _, t := range x.made.Topics {
 		if t.Replicas > 1 {
@@ -155,14 +162,15 @@ func (x *script) refuseMoreCopies() {
 	}
 }
 
-// openControllerPort lets other brokers in where Kafka's controller would listen: that is the address in their list.
+// openControllerPort opens Kafka's controller listeners for connections from other brokers only, because the voter
+// list gives the other brokers those addresses.
 func (x *script) openControllerPort() {
 	text := func(key string) []string { return splitList(x.settings.static[key]) }
 	if roles := text("process.roles"); len(roles) > 0 && !roleOf(roles).HoldsPartitions() {
-		return // it opens that listener for everybody
+		return // A controller-only node already opens its controller listener, for all callers.
 	}
 	closed := listenerSettings{controllers: text("controller.listener.names")}
-	listeners, _ := parseNamedList(text("listeners")) // a wrong list is refused with the other settings
+	listeners, _ := parseNamedList(text("listeners")) // An invalid list is reported later, when all settings are validated.
 	for _, l := range listeners {
 		if closed.controller(l.name) {
 			x.made.BrokersOnly = append(x.made.BrokersOnly, Listener{Name: l.name, Bind: l.at})

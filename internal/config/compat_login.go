@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// ClientJAAS is the section KafkaClient of the JAAS file that KAFKA_OPTS names, as a value of sasl.jaas.config; empty: there
-// is none. Of s it uses Env and ReadFile.
+// ClientJAAS returns the KafkaClient section of the JAAS file named in KAFKA_OPTS, formatted as a sasl.jaas.config
+// value. It returns "" if there is no such file or section. Only s.Env and s.ReadFile are used.
 func ClientJAAS(s Sources) (string, error) {
 	file := ""
 	for _, line := range s.Env {

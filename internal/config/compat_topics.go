@@ -8,18 +8,20 @@ import (
 	"strings"
 )
 
-// FirstTopic is a topic that a broker creates at its start, unless it exists. What is zero or empty takes the default.
+// StartupTopic is a topic that a broker creates at startup if the topic does not exist. Fields that are zero or
+// empty take the broker's defaults.
 type FirstTopic struct {
 	Name       string
 	Partitions int
 	Replicas   int
-	Policy     string // cleanup.policy
+	Policy     string // the topic's cleanup.policy
 }
 
-// firstTopicsMax bounds the list, which becomes one command to the controller.
+// startupTopicsMax limits the number of topics in KAFKA_CREATE_TOPICS, because all of the topics are created by a
+// single controller command.
 const firstTopicsMax = 1000
 
-// readTopics reads KAFKA_CREATE_TOPICS.
+// readTopics parses KAFKA_CREATE_TOPICS into the list of topics to create at startup.
 func (x *script) readTopics() {
 	topics, err := parseFirstTopics(x.variables[topicsVariable], cmp.Or(x.variables[separatorVariable], ","))
 	if err != nil {
@@ -28,14 +30,15 @@ func (x *script) readTopics() {
 	x.made.Topics = topics
 }
 
-// parseFirstTopics splits at each of the separators, as a shell does with IFS, and at blanks, which no name has.
+// parseStartupTopics parses a list of NAME:PARTITIONS:REPLICAS[:POLICY] items. Every character in `separators`
+// splits items, as with a shell's IFS. Whitespace also splits items, because no topic name contains whitespace.
 func parseFirstTopics(text, separators string) (topics []FirstTopic, err error) {
 	items := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(separators+" \t\r\n\"", r) })
 	if len(items) > firstTopicsMax {
 		return nil, fmt.Errorf("%d topics, at most %d; create the others with kafka-topics", len(items), firstTopicsMax)
 	}
 	for _, item := range items {
-		// In a:1:1:compact,delete the comma belongs to the policy.
+		// In "a:1:1:compact,delete", the word after the comma continues the cleanup policy and is not a new topic.
 		if last := len(topics) - 1; last >= 0 && isPolicy(item) && isPolicy(topics[last].Policy) {
 			topics[last].Policy += "," + item
 			continue

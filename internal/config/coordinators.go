@@ -11,29 +11,31 @@ import (
 	"time"
 )
 
-// Transactions are the settings of transactions and of their internal topic.
+// Transactions holds the settings of the transaction coordinator and of the __transaction_state topic.
 type Transactions struct {
 	Partitions        int
-	ReplicationFactor int // 0: as the internal topic of groups
-	MinISR            int // counts where it is more than the topic would have
+	ReplicationFactor int // 0 means the same as __consumer_offsets.
+	MinISR            int // MinISR applies only if it exceeds the min.insync.replicas that the topic would otherwise have.
 	SegmentBytes      int64
 	MaxTimeout        time.Duration
 	IDExpiration      time.Duration
 }
 
-// ConsumerGroups are the settings of groups of the consumer protocol (KIP-848).
+// ConsumerGroups holds the broker's settings for groups that use the consumer protocol (KIP-848).
 type ConsumerGroups struct {
 	Session, Heartbeat time.Duration
-	// The bounds of what a single group may be given.
+	// The minimum and maximum values bound the per-group overrides of the session timeout and the heartbeat
+	// interval.
 	MinSession, MaxSession     time.Duration
 	MinHeartbeat, MaxHeartbeat time.Duration
 	MaxSize                    int
-	Assignors                  []string // the first is the default
-	// Upgrade and Downgrade say whether a group with members may change from the classic protocol, and back to it.
+	Assignors                  []string // The first assignor is the default.
+	// Upgrade is true if a non-empty group may migrate from the classic protocol to the consumer protocol.
+	// Downgrade is true if such a group may migrate back.
 	Upgrade, Downgrade bool
 }
 
-// IDExpirationKey says when an idle transactional id is forgotten.
+// IDExpirationKey is the setting for how long the coordinator remembers an idle transactional id.
 const IDExpirationKey = "transactional.id.expiration.ms"
 
 var coordinatorsTable = []Key{
@@ -72,7 +74,8 @@ var coordinatorsTable = []Key{
 		Doc:  "In which directions a group with members may change between the classic protocol and the consumer protocol."},
 }
 
-// transactionsOf takes the nearest value that works: files of older versions, which ignored these settings, have to stay valid.
+// transactionsOf builds the transaction settings. It clamps out-of-range values instead of rejecting them, because
+// older versions ignored these settings and their configuration files must stay valid.
 func transactionsOf(v map[string]Value) Transactions {
 	return Transactions{
 		Partitions:        int(min(max(v["transaction.state.log.num.partitions"].Int, 1), 1000)),
@@ -100,8 +103,8 @@ func consumerGroupsOf(v map[string]Value) ConsumerGroups {
 	}
 }
 
-// assignorsOf are the assignors that exist here, of those that a list names. Kafka's files
-// also name them by their classes, such as org.apache.kafka.coordinator.group.assignor.RangeAssignor.
+// assignorsOf returns the assignors in `list` that Holdfast implements. It also accepts Kafka's class names, such
+// as org.apache.kafka.coordinator.group.assignor.RangeAssignor.
 func assignorsOf(list []string) (known []string) {
 	for _, name := range list {
 		name = strings.TrimPrefix(name, "org.apache.kafka.coordinator.group.assignor.")
@@ -120,8 +123,9 @@ func someAssignor(v Value) error {
 	return nil
 }
 
-// dropUnusable takes out the settings of coordinators whose values cannot be used, with a warning for each.
-// Older versions ignored these settings, whatever they said, and their files have to stay valid.
+// dropUnusable removes the coordinator settings with invalid values from `static`, and returns a warning for each.
+// The values are not rejected, because older versions ignored these settings and their configuration files must
+// stay valid.
 func dropUnusable(static, origins map[string]string) (warnings []Warning) {
 	for _, k := range slices.Concat(coordinatorsTable, shareBrokerTable) {
 		text, set := static[k.Name]
@@ -133,11 +137,13 @@ func dropUnusable(static, origins map[string]string) (warnings []Warning) {
 		}
 		delete(static, k.Name)
 		instead := "the default applies: " + cmp.Or(k.Default, k.Derived)
-		if k.Name == IDExpirationKey { // it deletes, and -1 may have meant never
+		// Expiry deletes transactional ids, and an invalid value such as -1 may have meant "never". Use the maximum
+		// instead of the default.
+		if k.Name == IDExpirationKey {
 			static[k.Name] = strconv.Itoa(math.MaxInt32)
 			instead = "the largest applies: " + static[k.Name]
 		}
-		// The value may have come from a placeholder, so the warning does not repeat it.
+		// The warning does not quote the value, because the value may be a secret from a config provider.
 		warnings = append(warnings, Warning{Key: k.Name, Origin: origins[k.Name],
 			Text: fmt.Sprintf("%sthe value is not valid (%s), so %s", WithoutEffect,
 				strings.TrimSuffix(k.Type.String()+", "+k.Rule.Text, ", "), instead)})
@@ -145,7 +151,7 @@ func dropUnusable(static, origins map[string]string) (warnings []Warning) {
 	return warnings
 }
 
-// migrationPolicy takes the words in any case, as Kafka does.
+// migrationPolicy validates group.consumer.migration.policy. The comparison ignores case, as in Kafka.
 func migrationPolicy(v Value) error {
 	v.Text = strings.ToLower(v.Text)
 	return oneOf("bidirectional", "upgrade", "downgrade", "disabled").check(v)

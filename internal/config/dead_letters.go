@@ -1,16 +1,16 @@
 package config
 
-// DeadLetterFault is a reason for which a topic takes no dead letters.
+// DeadLetterFault is a reason why a topic cannot serve as a dead letter queue.
 type DeadLetterFault struct {
 	Why     string
-	Setting string // KEY=VALUE of the topic, which cures it
+	Setting string // Setting is the topic setting, as KEY=VALUE, that fixes the problem.
 }
 
-// DeadLetterFaultKeys are the settings that DeadLetterFaults goes by.
+// DeadLetterFaultKeys returns the keys of the topic settings that DeadLetterFaults checks.
 func DeadLetterFaultKeys() []string { return []string{DeadLettersKey, "cleanup.policy", "durability"} }
 
-// DeadLetterFaults is empty for a topic whose settings let it take dead letters. A default of the cluster may change that at
-// any time.
+// DeadLetterFaults returns the reasons why the topic cannot serve as a dead letter queue, or nil if the topic can.
+// The result may change at any time, because the settings may come from cluster defaults.
 func (t Topic) DeadLetterFaults() (faults []DeadLetterFault) {
 	if !t.DeadLetters {
 		faults = append(faults, DeadLetterFault{"it does not take them", DeadLettersKey + "=true"})

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// The settings of a single group.
+// These are the keys of the per-group settings for the consumer protocol.
 const (
 	GroupSessionKey   = "consumer.session.timeout.ms"
 	GroupHeartbeatKey = "consumer.heartbeat.interval.ms"
@@ -24,26 +24,27 @@ var groupIndex = newIndex([]Key{
 		Doc:    "How often a member with group.protocol=consumer sends a heartbeat."},
 }, shareGroupTable)
 
-// GroupKeys returns the settings of a group, sorted by name.
+// GroupKeys returns the definitions of all per-group settings, sorted by name.
 func GroupKeys() []Key { return slices.Clone(groupIndex.keys) }
 
-// GroupKey looks a group setting up.
+// GroupKey returns the definition of the per-group setting with the given name, and whether the setting exists.
 func GroupKey(name string) (Key, bool) { return groupIndex.find(name) }
 
-// Group holds the settings of one group of the consumer protocol.
+// Group holds the effective settings of one group that uses the consumer protocol (KIP-848).
 type Group struct {
 	SessionTimeout, HeartbeatInterval time.Duration
 }
 
-// GroupInForce returns the settings of a group with these overrides. Brokers may have other bounds than
-// the controller had when it accepted a value: the nearest bound counts then.
+// GroupInForce returns the effective settings of a group with the given overrides. Each override is clamped to this
+// broker's bounds, which may differ from the bounds that the controller had when it accepted the value.
 func (b *Broker) GroupInForce(overrides map[string]string) Group {
 	session := millis(b.bounded(GroupSessionKey).of(overrides, GroupSessionKey))
 	heartbeat := millis(b.bounded(GroupHeartbeatKey).of(overrides, GroupHeartbeatKey))
 	return Group{SessionTimeout: session, HeartbeatInterval: heartbeatWithin(session, heartbeat)}
 }
 
-// heartbeatWithin shortens an interval with which every member would expire between two heartbeats.
+// heartbeatWithin returns the heartbeat interval to use. An interval that is not shorter than the session timeout
+// would expire every member, so a third of the session timeout is returned instead.
 func heartbeatWithin(session, heartbeat time.Duration) time.Duration {
 	if heartbeat >= session {
 		return max(session/3, time.Millisecond)
@@ -51,7 +52,7 @@ func heartbeatWithin(session, heartbeat time.Duration) time.Duration {
 	return heartbeat
 }
 
-// bounded is what the broker says about a setting of groups that is a number.
+// groupBounds returns the broker's default, minimum and maximum for a numeric per-group setting.
 func (b *Broker) bounded(key string) Bounded {
 	c, s := &b.ConsumerGroups, &b.ShareGroups
 	switch key {
@@ -77,14 +78,16 @@ func (b *Broker) bounded(key string) Bounded {
 	return Bounded{}
 }
 
-// boundKeys names the broker's settings that bound a group's: group.share.min.X and group.share.max.X for share.X.
+// boundKeys returns the keys of the broker settings that bound a per-group setting. For share.X they are
+// group.share.min.X and group.share.max.X.
 func boundKeys(key string) (least, most string) {
 	kind, what, _ := strings.Cut(key, ".")
 	return "group." + kind + ".min." + what, "group." + kind + ".max." + what
 }
 
-// ResolveGroup judges a change of a group's settings, and returns them as they are stored. Only values that
-// change are held against the bounds, so that whatever is stored can be removed. The error is a *ValueError.
+// ResolveGroup validates a change of a group's settings from `before` to `after`, and returns the settings in the
+// form to store. Only changed values are checked against the bounds, so a stored value never prevents the removal
+// of a setting. A returned error is a *ValueError.
 func (b *Broker) ResolveGroup(before, after map[string]string) (map[string]string, error) {
 	stored := maps.Clone(after)
 	var changed []string
@@ -106,7 +109,8 @@ func (b *Broker) ResolveGroup(before, after map[string]string) (map[string]strin
 	return stored, nil
 }
 
-// checkHeartbeat refuses the change of a session timeout or a heartbeat interval after which the two do not fit.
+// checkHeartbeat returns an error if the setting `changed` is a session timeout or a heartbeat interval, and the
+// resulting interval is not shorter than the resulting timeout.
 func (b *Broker) checkHeartbeat(changed string, stored map[string]string) error {
 	asked := func(key string) int64 {
 		if ms, err := strconv.ParseInt(stored[key], 10, 32); err == nil {
@@ -123,7 +127,8 @@ func (b *Broker) checkHeartbeat(changed string, stored map[string]string) error 
 	return nil
 }
 
-// parseOfGroup holds the value of a group's setting against the broker's, and returns it in the one form that is stored.
+// parseGroupSetting validates the value of a per-group setting against the broker's limits, and returns the
+// canonical form to store.
 func (b *Broker) parseOfGroup(name, text string) (string, error) {
 	k, known := groupIndex.find(name)
 	if !known {
@@ -150,7 +155,8 @@ func (b *Broker) parseOfGroup(name, text string) (string, error) {
 	return strconv.FormatInt(v.Int, 10), nil
 }
 
-// unknownOfGroup says why a group has no such setting here, although it may have one in Kafka.
+// unknownGroupKey returns the error for an unknown per-group setting. For settings that exist only in Kafka, the
+// error explains why Holdfast lacks them.
 func unknownOfGroup(name string) *ValueError {
 	switch {
 	case strings.HasPrefix(name, "streams."):
@@ -165,7 +171,7 @@ func unknownOfGroup(name string) *ValueError {
 	return groupIndex.unknown("group", name)
 }
 
-// DescribeGroup describes every setting of a group with these overrides, sorted by name.
+// DescribeGroup returns the DescribeConfigs entries of a group with the given overrides, sorted by name.
 func (b *Broker) DescribeGroup(overrides map[string]string) []Described {
 	g, s := b.GroupInForce(overrides), b.ShareGroupInForce(overrides)
 	numbers := map[string]int64{

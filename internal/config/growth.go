@@ -2,7 +2,7 @@ package config
 
 import "time"
 
-// Settings of the whole cluster that the controller goes by.
+// These are the keys of cluster-wide settings for automatic reassignment, deleted topics and slow brokers.
 const (
 	ReplaceAfterKey   = "broker.replace.after.ms"
 	MoveRateKey       = "move.bytes.per.second"
@@ -12,14 +12,19 @@ const (
 	SlowBrokerKey     = "slow.broker.ms"
 )
 
-// Growth are the settings of moves that the cluster makes by itself, and of deleted topics.
+// Growth holds the settings for automatic partition reassignment, for keeping deleted topics, and for the related
+// disk usage limits.
 type Growth struct {
-	ReplaceAfter   time.Duration // negative: never
-	MoveRate       int64         // bytes a second that each broker copies, beside new writes
-	MoveFill       int           // percent
-	DeletedKeptFor time.Duration // 0: a deletion is final
-	PurgeFill      int           // percent
-	GroupsFill     int           // percent, from which topics that wait for a group refuse producers
+	// ReplaceAfter is how long a broker may be down before its replicas are reassigned. Negative means never.
+	ReplaceAfter time.Duration
+	// MoveRate is the reassignment throttle in bytes per second for each broker, on top of new writes.
+	MoveRate       int64
+	MoveFill       int           // MoveFill is the disk usage, in percent, up to which a drain or rebalance may fill a disk.
+	DeletedKeptFor time.Duration // DeletedKeptFor is how long a deleted topic can be undeleted. 0 makes deletion final.
+	PurgeFill      int           // PurgeFill is the disk usage, in percent, at which deleted topics are purged early.
+	// GroupsFill is the disk usage, in percent, at which partitions that retain records only for a group in
+	// retention.groups reject produce requests.
+	GroupsFill int
 }
 
 var growthTable = []Key{
@@ -51,7 +56,8 @@ func growthOf(v map[string]Value) Growth {
 	return g
 }
 
-// IsInFile reports whether a flag, the environment or the file sets a broker setting.
+// IsInFile reports whether a broker setting is set statically: by a flag, an environment variable or the
+// configuration file.
 func (b *Broker) IsInFile(name string) bool {
 	_, set := b.layers.static[name]
 	return set

@@ -6,15 +6,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// HTTPDoor is a listener that speaks HTTP.
+// HTTPListener holds the settings of an HTTP listener: the admin listener or the schema registry's listener.
 type HTTPDoor struct {
-	Listen string // HOST:PORT; empty: there is none
-	TLS    *TLS   // nil: it does not encrypt
-	// TakesPlain: it takes passwords from other machines without TLS.
+	Listen string // Listen is the HOST:PORT to bind. Empty disables the listener.
+	TLS    *TLS   // TLS is nil if the listener is not encrypted.
+	// AllowsCleartext is true if the listener accepts passwords from other machines without TLS.
 	TakesPlain bool
 }
 
-// httpDoors are their names, and the settings that open them.
+// httpListeners lists the name of each HTTP listener and the setting that enables the listener.
 var httpDoors = [...]struct{ name, key string }{{AdminListener, "admin.listen"}, {SchemasListener, SchemasListenKey}}
 
 func isHTTPDoor(name string) bool {
@@ -30,7 +30,7 @@ func (l layers) httpDoor(name, key, text string) (door HTTPDoor, refusal *ValueE
 	if err != nil {
 		return door, &ValueError{Key: key, Value: clip(text), Cause: err.Error()}
 	}
-	accepted, _ := l.valueFor(name, kafka.Plain, plainInClear) // what is not true allows nothing
+	accepted, _ := l.valueFor(name, kafka.Plain, plainInClear) // A value that does not parse counts as false.
 	door = HTTPDoor{Listen: address, TakesPlain: accepted.Bool}
 	if encrypted {
 		door.TLS, refusal = l.tls(Listener{Name: name, Protocol: "SSL", Bind: at})

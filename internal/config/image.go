@@ -9,41 +9,45 @@ import (
 	"strings"
 )
 
-// ImageSettings is the configuration file of the container image. In a container, 127.0.0.1 would be heard by
-// nobody. A broker that is given exactly these settings knows that nobody chose them, and looks at what is mounted.
+// ImageSettings is the configuration file of the container image. It binds all interfaces, because 127.0.0.1 is
+// unreachable from outside a container. A broker whose file has exactly these settings treats them as defaults that
+// no operator chose, and inspects the mounted files and volumes.
 const ImageSettings = `log.dirs=` + ImageData + `
 listeners=PLAINTEXT://:9092
 admin.listen=:9644
 `
 
-// What the image has.
+// These constants are the user id and the paths that are built into the container image.
 const (
 	ImageUser = 65532
 	ImageData = "/var/lib/holdfast"
-	// ImageSecret is where a broker that is alone draws its secret, so that commands in its container can log in.
+	// ImageSecret is the file in which a standalone broker stores a generated broker secret, so that commands run
+	// in the same container can authenticate.
 	ImageSecret = "/run/holdfast-image/broker.secret"
 )
 
-// KafkaDataDirs are where the images of Kafka, and the examples for them, keep data.
+// KafkaDataDirs returns the data directories that Kafka's container images and their examples use.
 func KafkaDataDirs() []string {
 	return []string{"/var/lib/kafka/data", "/bitnami/kafka/data", "/tmp/kraft-combined-logs", "/tmp/kafka-logs"}
 }
 
 const (
 	imageOrigin = "the image"
-	// mountedSettings is the file that apache/kafka reads below its variables.
+	// mountedSettings is the properties file that the apache/kafka image reads. Environment variables override this
+	// file.
 	mountedSettings = "/mnt/shared/config/server.properties"
 )
 
 func isImage(file []Setting) bool { return isExactly(file, ImageSettings) || isCompat(file) }
 
 func isExactly(file []Setting, settings string) bool {
-	own, _ := ParseProperties([]byte(settings)) // a constant
+	own, _ := ParseProperties([]byte(settings)) // The input is a constant that always parses.
 	return slices.EqualFunc(file, own, func(a, b Setting) bool { return a.Key == b.Key && a.Value == b.Value })
 }
 
-// fileInImage lays a server.properties that is mounted for Kafka's image over the settings of ours. It may ask
-// for TLS or logins, so it is never passed over.
+// fileInImage returns the settings of the configuration file. In the container image, it appends the settings of
+// any server.properties that was mounted for Kafka's image. A mounted file may require TLS or authentication, so a
+// file that cannot be used is an error and is never ignored.
 func fileInImage(s Sources) ([]Setting, *ValueError) {
 	if !isImage(s.File) {
 		return s.File, nil
@@ -92,7 +96,7 @@ func readMounted(s Sources, name string) ([]Setting, *ValueError) {
 	return mounted, nil
 }
 
-// content is what a place for data holds.
+// dirContent says whether a candidate data directory holds no data, Holdfast's data or Kafka's data.
 type content uint8
 
 const (
@@ -101,7 +105,8 @@ const (
 	kafkasData
 )
 
-// contentOf judges by the identity file. One that cannot be read counts as data if it may be on a volume.
+// contentOf classifies a directory by its meta.properties. If that file exists but is unreadable, the directory
+// counts as holding Holdfast's data only if it may be on a mounted volume.
 func (x *script) contentOf(dir string) content {
 	text, err := readText(x.sources, path.Join(dir, "meta.properties"))
 	switch {
@@ -117,8 +122,9 @@ func (x *script) onVolume(dir string) bool {
 	return x.sources.OnVolume != nil && x.sources.OnVolume(dir)
 }
 
-// chooseDirectory lets a broker in the image use the volume that was mounted for Kafka, and keeps it from starting
-// empty beside its data.
+// chooseDirectory selects the data directory of a broker in the container image, so that a volume mounted for Kafka
+// is used. It records an error if the broker would start in an empty directory while its data is in another
+// directory.
 func (x *script) chooseDirectory() {
 	if !isImage(x.sources.File) {
 		return
@@ -129,7 +135,7 @@ func (x *script) chooseDirectory() {
 	}
 	dirs := splitList(x.settings.static[key])
 	if len(dirs) > 1 {
-		return // refused with the other settings
+		return // Multiple directories are rejected later, when all settings are validated.
 	}
 	places := append([]string{ImageData}, KafkaDataDirs()...)
 	holding := func(c content) []string {
@@ -157,7 +163,8 @@ func (x *script) chooseDirectory() {
 const notKafkas = " holds the data of Apache Kafka, which Holdfast cannot open; nothing was changed. Mount a new volume in " +
 	"its place, and copy the topics that you need from a running Kafka with `holdfast mirror create`"
 
-// checkDirectory judges a directory that somebody has named. own are the usual places that hold a broker's data.
+// checkDirectory records an error if the explicitly configured data directory `dir` holds Kafka's data, or is empty
+// while Holdfast's data is elsewhere. `own` lists the standard locations that hold Holdfast's data.
 func (x *script) checkDirectory(key, dir string, own []string) {
 	switch c := x.contentOf(dir); {
 	case c == kafkasData:
@@ -171,8 +178,9 @@ func (x *script) checkDirectory(key, dir string, own []string) {
 	}
 }
 
-// refuseMovedVolume looks for data whose volume was mounted at another depth before. What a broker wrote to a volume at
-// /bitnami is in /bitnami/kafka/kafka/data once that is mounted at /bitnami/kafka.
+// refuseMovedVolume records an error if it finds a broker's data on a volume that was previously mounted at a
+// different depth. For example, data written to a volume at /bitnami appears in /bitnami/kafka/kafka/data once the
+// volume is mounted at /bitnami/kafka.
 func (x *script) refuseMovedVolume(key, dir string) {
 	below := []string{""}
 	for _, place := range append(KafkaDataDirs(), ImageData, dir) {

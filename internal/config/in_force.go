@@ -9,20 +9,22 @@ import (
 	"strconv"
 )
 
-// DeletionPausedKey is the setting of the whole cluster that stops retention, compaction and the expiry of offsets.
+// DeletionPausedKey is the cluster-wide setting that pauses retention, compaction and the expiry of committed
+// offsets.
 const DeletionPausedKey = "deletion.paused"
 
-// Doubt is a stored setting that cannot be obeyed as it is written.
+// InvalidSetting describes a stored dynamic setting that is invalid or contradicts another setting.
 type Doubt struct {
 	Err *ValueError
-	// Resolved: two settings contradict each other, and the one that keeps more is in force. Otherwise
-	// nothing is deleted where the setting applies.
+	// Resolved is true if two settings contradict each other and the value that retains more data is used. If
+	// Resolved is false, deletion is paused wherever the setting applies.
 	Resolved bool
-	// defaultOf is the topic setting that it is the default of. Empty: it may concern every topic.
+	// defaultOf is the topic setting for which the invalid broker setting is the default. If defaultOf is empty,
+	// the invalid setting may affect every topic.
 	defaultOf string
 }
 
-// String says what is wrong, and what happens instead.
+// String describes the problem and what the broker does instead of applying the setting.
 func (d Doubt) String() string {
 	if d.Resolved {
 		return d.Err.Error() + "; the larger one counts for both"
@@ -30,15 +32,16 @@ func (d Doubt) String() string {
 	return d.Err.Error() + "; retention and compaction are stopped where it applies, until it is corrected or removed"
 }
 
-// strictest stand in for values that do not parse. A file or a default might promise less.
+// safestValues replace stored values that do not parse. Falling back to the configuration file or the built-in
+// default could give a weaker guarantee than the operator intended.
 var strictest = map[string]string{
 	"acks.policy": "upgrade", "durability": "fsync", "delete.topic.enable": "false", SecurityModeKey: SecurityEnforce,
 	ReplaceAfterKey: "-1", SlowBrokerKey: "0", IDExpirationKey: "2147483647", ArchiveHistoryKey: "31536000000",
 }
 
-// InForce returns the broker with other dynamic settings: those of every broker and its own. They were stored,
-// perhaps by another version, and cannot be refused any more. One that is invalid takes no other with it:
-// see Doubts.
+// InForce returns a copy of b with the given dynamic settings: `cluster` for all brokers and `own` for this broker.
+// The settings are already stored, perhaps by another version, and cannot be rejected. An invalid setting does not
+// invalidate the other settings, and is reported by InvalidSettings.
 func (b *Broker) InForce(cluster, own map[string]string) *Broker {
 	l := b.layers
 	var ofCluster, ofOwn []Doubt
@@ -50,7 +53,8 @@ func (b *Broker) InForce(cluster, own map[string]string) *Broker {
 		next, doubts = b.WithSecurityMode(l.cluster), append(doubts, Doubt{Err: errs[0]})
 	}
 	next.doubts = doubts
-	if paused, _ := ParseValue(Bool, l.cluster[DeletionPausedKey]); paused.Bool { // usable has checked it; unset is false
+	// The value was validated above, and an unset value parses as false.
+	if paused, _ := ParseValue(Bool, l.cluster[DeletionPausedKey]); paused.Bool {
 		return next.Holding("deletion.paused=true is set; `holdfast cluster config set --delete deletion.paused` ends the pause")
 	}
 	if next.holdsOffsets() {
@@ -59,7 +63,8 @@ func (b *Broker) InForce(cluster, own map[string]string) *Broker {
 	return next
 }
 
-// usable leaves out the dynamic settings of a broker that are invalid.
+// validDynamicSettings splits dynamic broker settings into valid and invalid settings. An invalid setting that is
+// listed in safestValues also appears in `valid`, with that safe value.
 func usable(settings map[string]string) (valid map[string]string, doubts []Doubt) {
 	valid = make(map[string]string, len(settings))
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
@@ -76,7 +81,8 @@ func usable(settings map[string]string) (valid map[string]string, doubts []Doubt
 	return valid, doubts
 }
 
-// topicKeyOf is the topic setting that a broker setting is the default of, or the zero Key.
+// topicKeyOf returns the topic setting whose default is the broker setting `name`, or the zero Key if there is
+// none.
 func topicKeyOf(name string) Key {
 	for _, k := range topicIndex.keys {
 		if slices.ContainsFunc(k.Broker, func(s Synonym) bool { return s.Name == name }) {
@@ -86,7 +92,8 @@ func topicKeyOf(name string) Key {
 	return Key{}
 }
 
-// Holding returns b with retention, compaction and the expiry of offsets stopped. The first reason stays.
+// WithDeletionPaused returns a copy of b in which retention, compaction and the expiry of committed offsets are
+// paused for the reason `why`. If deletion is already paused, it returns b with the original reason.
 func (b *Broker) Holding(why string) *Broker {
 	if b.held != "" {
 		return b
@@ -96,14 +103,15 @@ func (b *Broker) Holding(why string) *Broker {
 	return &next
 }
 
-// Held is the reason that Holding was given, or empty.
+// DeletionPauseReason returns the reason passed to WithDeletionPaused, or "" if there was no such call.
 func (b *Broker) Held() string { return b.held }
 
-// Doubts are the dynamic settings that InForce could not use.
+// InvalidSettings returns the dynamic broker settings that InForce could not apply.
 func (b *Broker) Doubts() []Doubt { return b.doubts }
 
-// TopicInForce is ResolveTopic for settings that cannot be refused any more. It never gives a topic's
-// settings up for the defaults. The doubts are those of the topic; see Doubts for the broker's.
+// TopicInForce is like ResolveTopic, but for stored overrides, which cannot be rejected. An invalid setting pauses
+// deletion for the topic, and never makes the topic fall back to the defaults as a whole. The returned list covers
+// only the topic's own settings; see InvalidSettings for the broker's.
 func (b *Broker) TopicInForce(overrides map[string]string) (Topic, []Doubt) {
 	t, doubts := resolveTopic(b, overrides)
 	applies := func(d Doubt) bool {
@@ -116,13 +124,15 @@ func (b *Broker) TopicInForce(overrides map[string]string) (Topic, []Doubt) {
 	return t, doubts
 }
 
-// hold lifts every limit. cleanup.policy stays, because it also says which records are accepted.
+// pauseDeletion makes every retention limit and compaction lag of the topic unlimited. It leaves cleanup.policy
+// unchanged, because the policy also decides which records the topic accepts.
 func (t *Topic) hold() {
 	t.RetentionMs, t.RetentionBytes, t.GroupsMaxMs = -1, -1, -1
 	t.MinCompactionLagMs, t.MaxCompactionLagMs, t.DeleteRetentionMs = math.MaxInt64, math.MaxInt64, math.MaxInt64
 }
 
-// resolveTopic uses every setting that is valid. The doubts come in a fixed order: values, names, contradictions.
+// resolveTopic builds a Topic from all valid settings. It also returns the problems in a fixed order: invalid
+// values, unknown names, then contradictions.
 func resolveTopic(b *Broker, overrides map[string]string) (t Topic, doubts []Doubt) {
 	values := make(map[string]Value, len(topicIndex.keys))
 	for _, k := range topicIndex.keys {
@@ -143,7 +153,9 @@ func resolveTopic(b *Broker, overrides map[string]string) (t Topic, doubts []Dou
 		doubts = append(doubts, Doubt{Err: unknown})
 	}
 	t = typedTopic(values)
-	t.Groups = ParseGroups(overrides[GroupsKey]) // also where it is in doubt: a trim must not pass these groups
+	// Keep the groups even if the list is invalid, because DeleteRecords must not pass the committed offsets of
+	// these groups.
+	t.Groups = ParseGroups(overrides[GroupsKey])
 	_, own := overrides["min.insync.replicas"]
 	t.MinISRBounded = t.MinISR > 0 && !own
 	if t.MinCompactionLagMs > t.MaxCompactionLagMs {
@@ -155,12 +167,13 @@ func resolveTopic(b *Broker, overrides map[string]string) (t Topic, doubts []Dou
 	return t, doubts
 }
 
-// standIn takes the place of a topic's value that does not parse. The built-in durability and acks.policy are
-// the strictest; the limits do not count, because the topic is held.
+// substituteValue returns the value to use for a topic setting that does not parse: the built-in default, or an
+// empty list. The defaults are safe, because those of durability and acks.policy are the strictest, and retention
+// limits do not apply while deletion is paused.
 func (k Key) standIn() Value {
 	if k.Type == List {
 		return Value{}
 	}
-	v, _ := ParseValue(k.Type, k.Default) // without a default: the zero Value, which means unset
+	v, _ := ParseValue(k.Type, k.Default) // A setting without a default yields the zero Value, which means unset.
 	return v
 }

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 )
 
-// loginModule is a line of Java's login configuration:
+// loginModule is one entry of a JAAS (Java login) configuration:
 //
 //	CLASS required NAME="VALUE" NAME="VALUE";
 type loginModule struct {
@@ -19,13 +19,14 @@ type loginModule struct {
 	options map[string]string
 }
 
-// ParseJAAS returns the class of the login module in a sasl.jaas.config, and its options.
+// ParseJAAS parses a sasl.jaas.config value and returns the class and the options of its login module.
 func ParseJAAS(text string) (class string, options map[string]string, err error) {
 	m, err := parseJAAS(text)
 	return m.class, m.options, err
 }
 
-// parseJAAS reads one line. No error repeats any of it, because it has passwords.
+// parseJAAS parses a sasl.jaas.config value with exactly one login module. Errors never quote the text, because the
+// text contains passwords.
 func parseJAAS(text string) (m loginModule, err error) {
 	p := jaasReader{rest: text, text: text}
 	if m, err = p.module(); err != nil {
@@ -37,7 +38,8 @@ func parseJAAS(text string) (m loginModule, err error) {
 	return m, nil
 }
 
-// parseJAASFile reads the modules of each section: NAME { MODULE... };
+// parseJAASFile parses a JAAS file and returns the login modules by section name. A section has the form `NAME {
+// MODULE... };`.
 func parseJAASFile(text string) (map[string][]loginModule, error) {
 	p := jaasReader{rest: strings.TrimPrefix(text, "\ufeff"), text: text, file: true}
 	sections := map[string][]loginModule{}
@@ -66,7 +68,7 @@ func parseJAASFile(text string) (map[string][]loginModule, error) {
 
 var jaasEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`)
 
-// line is the module as parseJAAS reads it.
+// line formats the module as a sasl.jaas.config value that parseJAAS can read.
 func (m loginModule) line() string {
 	words := []string{m.class, "required"}
 	for _, name := range slices.Sorted(maps.Keys(m.options)) {
@@ -75,7 +77,7 @@ func (m loginModule) line() string {
 	return strings.Join(words, " ") + ";"
 }
 
-// module reads one, up to its semicolon.
+// module parses one login module, including the terminating semicolon.
 func (p *jaasReader) module() (m loginModule, err error) {
 	m.options = map[string]string{}
 	if m.class, err = p.word("the class of a login module"); err != nil {
@@ -107,7 +109,7 @@ func (p *jaasReader) module() (m loginModule, err error) {
 
 type jaasReader struct {
 	rest, text string
-	file       bool // errors name a line
+	file       bool // If file is true, errors give a line number instead of a character position.
 }
 
 func (p *jaasReader) fail(want string) error {
@@ -118,7 +120,8 @@ func (p *jaasReader) fail(want string) error {
 	return fmt.Errorf("expected %s at character %d of the login configuration", want, len(read)+1)
 }
 
-// filler is what may stand between words: a comment, or what is left of a line break that was escaped for a properties file.
+// filler matches text to skip between JAAS tokens: a comment, or the remains of a line break that was escaped for a
+// properties file.
 var filler = regexp.MustCompile(`^(//[^\n]*|(?s:/\*.*?\*/)|\\(\s|[nrt]|$))`)
 
 func (p *jaasReader) space() {
@@ -141,7 +144,7 @@ func (p *jaasReader) take(c byte) bool {
 	return true
 }
 
-// word reads a word, or a text in quotes.
+// word reads the next bare word or quoted string. `want` describes the expected token for the error message.
 func (p *jaasReader) word(want string) (string, error) {
 	p.space()
 	if p.rest != "" && (p.rest[0] == '"' || p.rest[0] == '\'') {
@@ -161,7 +164,7 @@ func (p *jaasReader) word(want string) (string, error) {
 	return word, nil
 }
 
-// quoted reads a text in quotes. A backslash makes the next character one of the text.
+// quoted reads a quoted string and returns its content with backslash escapes resolved.
 func (p *jaasReader) quoted(quote byte) (string, error) {
 	var out strings.Builder
 	for i := 1; i < len(p.rest); i++ {

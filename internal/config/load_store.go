@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// StoreURLKey is the setting with the address of a store: archive.url for the empty name.
+// StoreURLKey returns the key of the setting that holds the URL of the named backup store. For the empty name, the
+// key is archive.url.
 func StoreURLKey(name string) string {
 	if name == "" {
 		return ArchiveURLKey
@@ -13,8 +14,9 @@ func StoreURLKey(name string) string {
 	return StorePrefix + name + ".url"
 }
 
-// LoadStore reads one store from the sources of a broker, for a command that has no cluster. It passes over all other settings:
-// the files that those name may have been lost with the brokers. Not found: no source has its address.
+// LoadStore loads one backup store from a broker's configuration sources, for commands that run without a cluster.
+// It ignores all other settings, because the files that those settings name may have been lost with the brokers.
+// `found` is false if no source sets the store's URL.
 func LoadStore(s Sources, name string) (_ Store, found bool, _ error) {
 	static, _, origins := merge(s)
 	prefix := strings.TrimSuffix(StoreURLKey(name), "url")

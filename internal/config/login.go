@@ -11,17 +11,21 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Login says how the clients of a listener log in.
+// Login holds the SASL authentication settings of one listener.
 type Login struct {
-	Mechanisms   []string                 // as SASL names them
-	Lifetimes    map[string]time.Duration // of logins, by mechanism; 0: as long as the connection
-	Passwords    Passwords                // of PLAIN, beside those of the cluster's users
-	MessageMax   int                      // bytes of a message before the login
+	Mechanisms []string // the names of the enabled SASL mechanisms
+	// Lifetimes holds connections.max.reauth.ms by mechanism. 0 means that a session lasts as long as the
+	// connection.
+	Lifetimes map[string]time.Duration
+	// Passwords holds the PLAIN users from the JAAS configuration, who are accepted in addition to the users stored
+	// in the cluster.
+	Passwords    Passwords
+	MessageMax   int // MessageMax is the maximum size in bytes of a message before authentication.
 	FailureDelay time.Duration
 	Tokens       Tokens
 }
 
-// Tokens says which tokens OAUTHBEARER takes.
+// Tokens holds the settings that decide which OAUTHBEARER tokens are accepted.
 type Tokens struct {
 	Keys      string // URL of a JSON Web Key Set
 	Audiences []string
@@ -29,24 +33,27 @@ type Tokens struct {
 	UserClaim string
 	Skew      time.Duration
 	Refresh   time.Duration
-	// Authorities sign the certificate of the server that has the keys; zero: the system's.
+	// Truststore holds the CAs for verifying the server of the JSON Web Key Set. The zero value selects the
+	// system's CAs.
 	Authorities Truststore
 }
 
-// Passwords are passwords by user. They are never printed.
+// Passwords maps user names to passwords. Formatting the map with fmt does not reveal the passwords.
 type Passwords map[string]string
 
-// String hides them.
+// String returns only the number of users, so that passwords are never printed.
 func (p Passwords) String() string { return fmt.Sprintf("(passwords of %d users)", len(p)) }
 
-// GoString hides them.
+// GoString returns only the number of users, so that %#v does not reveal passwords.
 func (p Passwords) GoString() string { return p.String() }
 
-// handlers are the classes of Kafka that say no more than their mechanism does.
+// handlers maps each SASL mechanism to Kafka's standard callback handler class. These classes are accepted in the
+// configuration because they add nothing to the mechanism.
 var handlers = map[string]string{kafka.Plain: "PlainServerCallbackHandler", kafka.ScramSHA256: "ScramServerCallbackHandler",
 	kafka.ScramSHA512: "ScramServerCallbackHandler", kafka.OAuthBearer: "OAuthBearerValidatorCallbackHandler"}
 
-// cutMechanism takes the name of a mechanism from the end of a name: listener.name.internal.plain.
+// cutMechanism splits a trailing SASL mechanism off a dotted name such as listener.name.internal.plain. If there is
+// none, it returns the whole name and "".
 func cutMechanism(name string) (rest, mechanism string) {
 	if i := strings.LastIndexByte(name, '.'); i >= 0 && isMechanism(name[i+1:]) {
 		return name[:i], name[i+1:]
@@ -54,7 +61,8 @@ func cutMechanism(name string) (rest, mechanism string) {
 	return name, ""
 }
 
-// ofMechanism finds the setting that name sets for one mechanism, on every listener.
+// mechanismKey returns the definition of SETTING for a name of the form MECHANISM.SETTING, which applies to that
+// SASL mechanism on all listeners.
 func ofMechanism(name string) (k Key, ok bool) {
 	mechanism, rest, _ := strings.Cut(name, ".")
 	if !isMechanism(mechanism) {
@@ -64,16 +72,16 @@ func ofMechanism(name string) (k Key, ok bool) {
 	return k, ok && k.PerListener
 }
 
-// isForNobody reports whether a JAAS line names no mechanism. It is for logins of the broker itself
-// then, and there are none.
+// isBrokerClientJAAS reports whether `name` is a sasl.jaas.config key without a mechanism prefix. Such a key
+// configures the broker as a SASL client, which a Holdfast broker never is, so the key has no effect.
 func isForNobody(name string) bool {
 	rest, ok := strings.CutSuffix(name, "sasl.jaas.config")
 	_, mechanism := cutMechanism("." + strings.TrimSuffix(rest, "."))
 	return ok && mechanism == ""
 }
 
-// forMechanism is a setting as it is for a listener and a mechanism, with the name under which it
-// was set. The mechanism is empty where the setting has nothing to do with one.
+// forMechanism returns the key and the value of the most specific variant of a setting for the listener and the
+// SASL mechanism. Pass an empty mechanism for settings that do not depend on the mechanism.
 func (l layers) forMechanism(listener, mechanism, setting string) (name, text string) {
 	if mechanism != "" {
 		of := strings.ToLower(mechanism) + "."
@@ -88,7 +96,7 @@ func (l layers) forMechanism(listener, mechanism, setting string) (name, text st
 	return name, text
 }
 
-// valueFor is such a setting, read as its type.
+// valueFor looks up a setting as forMechanism does, and parses the value according to the setting's type.
 func (l layers) valueFor(listener, mechanism, setting string) (Value, *ValueError) {
 	name, text := l.forMechanism(listener, mechanism, setting)
 	k, _ := brokerIndex.find(setting)
@@ -106,10 +114,10 @@ func isMechanism(word string) bool {
 	return slices.ContainsFunc(append(kafka.Mechanisms(), "GSSAPI"), func(m string) bool { return strings.EqualFold(m, word) })
 }
 
-// Login is how the clients of a listener log in; the zero one if they do not.
+// Login returns the SASL settings of the named listener, or the zero Login if the listener does not use SASL.
 func (b *Broker) Login(listener string) Login { return b.logins[listener] }
 
-// fillLogins reads the settings of every listener whose clients log in.
+// fillLogins parses the SASL settings of every SASL listener into b.
 func (b *Broker) fillLogins() []*ValueError {
 	b.logins = make(map[string]Login)
 	for _, l := range b.Listeners {
@@ -125,7 +133,7 @@ func (b *Broker) fillLogins() []*ValueError {
 	return nil
 }
 
-// login reads the settings of one listener.
+// login parses and validates the SASL settings of the listener `on`.
 func (l layers) login(on Listener) (Login, *ValueError) {
 	var refused *ValueError
 	value := func(mechanism, setting string) Value {
@@ -159,7 +167,8 @@ func (l layers) login(on Listener) (Login, *ValueError) {
 				Skew:    time.Duration(min(max(value(m, "sasl.oauthbearer.clock.skew.seconds").Int, 0), tokenSkewMax)) * time.Second,
 				Refresh: max(millis(value(m, "sasl.oauthbearer.jwks.endpoint.refresh.ms").Int), time.Minute)}
 			login.Tokens.Authorities = l.providerAuthorities(on)
-			if !l.isSetFor(on.Name, "sasl.server.max.receive.size") { // a token may list thousands of groups
+			// Default to the largest message size, because a token may list thousands of groups.
+			if !l.isSetFor(on.Name, "sasl.server.max.receive.size") {
 				login.MessageMax = loginMessageMax
 			}
 			if err := login.Tokens.check(); err != nil {
@@ -174,7 +183,8 @@ func (l layers) login(on Listener) (Login, *ValueError) {
 	return login, refused
 }
 
-// allow refuses mechanisms that do not exist here, or would tell the passwords to strangers.
+// checkMechanism returns an error if the SASL mechanism is unsupported, has a custom callback handler class, or
+// would send passwords unencrypted without the operator's explicit consent.
 func (l layers) allow(on Listener, mechanism string) *ValueError {
 	name, text := l.forMechanism(on.Name, "", "sasl.enabled.mechanisms")
 	refuse := func(cause string) *ValueError { return &ValueError{Key: name, Value: clip(text), Cause: cause} }
@@ -204,12 +214,13 @@ func className(text string) string {
 	return text[strings.LastIndexByte(text, '.')+1:]
 }
 
-// modules are the login modules of Kafka that say no more than the mechanism does.
+// modules maps each SASL mechanism to Kafka's standard login module class. These classes are accepted in the
+// configuration because they add nothing to the mechanism.
 var modules = map[string]string{kafka.Plain: "PlainLoginModule", kafka.ScramSHA256: "ScramLoginModule",
 	kafka.ScramSHA512: "ScramLoginModule", kafka.OAuthBearer: "OAuthBearerLoginModule"}
 
-// passwords reads the JAAS line of a mechanism. Without a mechanism in its name the line is for
-// this broker's own logins, which do not exist.
+// passwords returns the users and passwords in the listener's sasl.jaas.config for the mechanism. A key without a
+// mechanism prefix is ignored, because it configures the broker as a SASL client, which a Holdfast broker never is.
 func (l layers) passwords(on Listener, mechanism string) (Passwords, *ValueError) {
 	name, text := l.forMechanism(on.Name, mechanism, "sasl.jaas.config")
 	if text == "" || !strings.HasSuffix(strings.TrimSuffix(name, ".sasl.jaas.config"), strings.ToLower(mechanism)) {
@@ -238,7 +249,8 @@ func (l layers) passwords(on Listener, mechanism string) (Passwords, *ValueError
 	return passwords, nil
 }
 
-// check refuses tokens that nobody could judge, or that are for somebody else.
+// check returns an error if the OAUTHBEARER settings lack a safe URL for the signing keys, an expected audience or
+// an expected issuer. Without these, tokens could not be verified, or tokens for other services would be accepted.
 func (t Tokens) check() *ValueError {
 	const prefix = "sasl.oauthbearer."
 	switch {

@@ -8,24 +8,27 @@ import (
 	"strings"
 )
 
-// LinkPrefix begins the settings of links: mirror.link.NAME.bootstrap.servers, and a Kafka client's for TLS and SASL.
+// LinkPrefix is the key prefix for links, the connections to the source clusters of mirrors. A link has
+// mirror.link.NAME.bootstrap.servers, and a Kafka client's TLS and SASL properties under the same prefix.
 const LinkPrefix = "mirror.link."
 
-// LinkServers is the property of a link that says where its source is.
+// LinkServers is the link property that holds the addresses of the source cluster.
 const LinkServers = "bootstrap.servers"
 
-// LinkSchemas is the property of a link that says which schemas it has to copy, and these are its values.
+// LinkSchemas is the link property that selects which schemas must be copied from the source cluster. The other
+// constants are its values.
 const (
 	LinkSchemas = "schemas"
 
 	AllSchemas     = "all"
-	VisibleSchemas = "visible" // to the link's user
+	VisibleSchemas = "visible" // only the schemas that the link's user may see
 	NoSchemas      = "none"
 )
 
 var linkName = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]{0,62}$`)
 
-// CheckLinkName refuses what cannot stand in the name of a setting or a variable.
+// CheckLinkName returns an error if the link name cannot be used inside a setting's key or an environment
+// variable's name.
 func CheckLinkName(name string) error {
 	if !linkName.MatchString(name) {
 		return fmt.Errorf("%q is not the name of a link; expected up to 63 lower-case letters, digits, - and _", clip(name))
@@ -38,20 +41,22 @@ var mirrorTable = []Key{
 		Doc: "Health fails while the loss window of a standby is longer than this."},
 }
 
-// Links are the names of the links that this broker has settings for.
+// Links returns the sorted names of the mirror links that are configured on this broker.
 func (b *Broker) Links() []string { return slices.Sorted(maps.Keys(b.links)) }
 
-// Link are the properties of one, without their prefix and with their secrets; none: there is no such link.
+// Link returns the client properties of the named mirror link, including secrets, with the key prefix removed. It
+// returns nil if there is no such link.
 func (b *Broker) Link(name string) []Setting { return b.links[name] }
 
-// LinkSkipsSchemas reports whether a link is set to copy none.
+// LinkSkipsSchemas reports whether the named mirror link is configured with schemas=none.
 func (b *Broker) LinkSkipsSchemas(name string) bool {
 	return slices.ContainsFunc(b.links[name], func(p Setting) bool { return p.Key == LinkSchemas && p.Value == NoSchemas })
 }
 
 var protocolPrefix = regexp.MustCompile(`^(?i)((?:SASL_)?(?:PLAINTEXT|SSL))://(.+)$`)
 
-// CutProtocol splits an entry of bootstrap.servers such as PLAINTEXT://host:9092. Any other entry is all address.
+// CutProtocol splits a bootstrap.servers entry such as PLAINTEXT://host:9092 into protocol and address. An entry
+// without a protocol is returned unchanged as the address.
 func CutProtocol(server string) (protocol, address string) {
 	if parts := protocolPrefix.FindStringSubmatch(server); parts != nil {
 		return strings.ToUpper(parts[1]), parts[2]
@@ -59,7 +64,8 @@ func CutProtocol(server string) (protocol, address string) {
 	return "", server
 }
 
-// fillLinks reads what it takes to find each source. Whoever connects judges the other properties.
+// fillLinks groups the mirror.link.* settings by link, and validates each link's name and bootstrap.servers. The
+// other properties are validated by the code that connects to the source cluster.
 func (b *Broker) fillLinks() (refused []*ValueError) {
 	b.links = map[string][]Setting{}
 	for _, key := range slices.Sorted(maps.Keys(b.layers.static)) {
@@ -76,7 +82,7 @@ func (b *Broker) fillLinks() (refused []*ValueError) {
 	}
 	for _, name := range b.Links() {
 		key := LinkPrefix + name + "." + LinkServers
-		servers, _ := ParseValue(List, b.layers.static[key]) // a list has no wrong value
+		servers, _ := ParseValue(List, b.layers.static[key]) // Parsing a list cannot fail.
 		for i, server := range servers.List {
 			_, servers.List[i] = CutProtocol(server)
 		}
@@ -89,8 +95,9 @@ func (b *Broker) fillLinks() (refused []*ValueError) {
 	return refused
 }
 
-// followed are the settings that a mirror takes from its source. The value is for a source that does not state one, or one
-// that is not valid here: it keeps most. Empty: the cluster's default will do, because nothing is deleted by it.
+// mirroredSettings lists the topic settings that a mirror copies from its source topic. Each value is the fallback
+// if the source reports no valid value, chosen to retain the most data. A nil value means that the cluster's
+// default is used, because the setting deletes nothing.
 var followed = map[string]*string{
 	"cleanup.policy": new(""), "retention.ms": new("-1"), "retention.bytes": new("-1"),
 	"delete.retention.ms": new(maxLong), "min.compaction.lag.ms": new(maxLong), "max.compaction.lag.ms": new(maxLong),
@@ -99,7 +106,8 @@ var followed = map[string]*string{
 	"compression.type": nil, "message.timestamp.type": nil,
 }
 
-// FollowedKeys are the settings of a mirror that only its source decides. A standby takes the source's named groups, too.
+// MirroredKeys returns the keys of the topic settings that a mirror takes only from its source topic. If `standby`
+// is true, the keys include retention.groups and retention.groups.max.ms.
 func FollowedKeys(standby bool) []string {
 	keys := slices.Sorted(maps.Keys(followed))
 	if standby {
@@ -108,7 +116,8 @@ func FollowedKeys(standby bool) []string {
 	return keys
 }
 
-// Followed are the settings of a mirror whose source has these in effect. A key that is missing is not set.
+// MirrorSettings returns the topic overrides for a mirror whose source topic has the effective settings `ofSource`.
+// Keys that are absent from the result must be left unset on the mirror.
 func Followed(ofSource map[string]string, standby bool) map[string]string {
 	settings := map[string]string{}
 	for _, key := range FollowedKeys(standby) {
@@ -120,7 +129,7 @@ func Followed(ofSource map[string]string, standby bool) map[string]string {
 			settings[key] = *followed[key]
 		}
 	}
-	if ValidateTopic(settings) != nil { // only the two lags can contradict each other
+	if ValidateTopic(settings) != nil { // The only possible conflict is between the minimum and the maximum compaction lag.
 		settings["max.compaction.lag.ms"] = maxLong
 	}
 	return settings

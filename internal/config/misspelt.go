@@ -10,24 +10,27 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A setting can be meant for a listener and miss it: listener.name.CLIENT.ssl.client.auth, or sasl.ssl for
-// SASL_SSL from a variable with one underscore. Kafka ignores it, too, and many Compose files have one. So it is
-// refused only where more clients would get in than it says, or as somebody else.
+// A per-listener setting has no effect if the listener name is misspelt: listener.name.CLIENT.ssl.client.auth in
+// upper case, or sasl.ssl for SASL_SSL from an environment variable with a single underscore. Kafka ignores such
+// settings too, and many Compose files contain one. Holdfast therefore rejects the setting only if ignoring it
+// would admit more clients, or admit them under another principal.
 
-// meant is what such a setting was written for.
+// intendedSetting is the listener, SASL mechanism and setting that a misspelt per-listener key was meant to
+// configure.
 type meant struct {
 	on        Listener
-	mechanism string // empty: all of the listener's
+	mechanism string // Empty means all mechanisms of the listener.
 	setting   string
 }
 
-// key is the spelling that has an effect.
+// key returns the correctly spelt key of the setting.
 func (m meant) key() string {
 	words := slices.DeleteFunc([]string{m.on.Name, m.mechanism, m.setting}, func(word string) bool { return word == "" })
 	return listenerPrefix + strings.ToLower(strings.Join(words, "."))
 }
 
-// meantBy prefers a listener whose name differs only in case.
+// intendedBy returns the per-listener setting that `key` was probably meant to be. It first looks for a listener
+// whose name differs only in case, and then also treats "_", "-" and "." as equal.
 func meantBy(key string, listeners []Listener) (meant, bool) {
 	_, k, ok := ofListener(key)
 	if isListenersLimit(key) {
@@ -48,7 +51,8 @@ func meantBy(key string, listeners []Listener) (meant, bool) {
 	return meant{}, false
 }
 
-// misspeltForListeners refuses those that would admit more.
+// misspeltForListeners returns an error for each misspelt per-listener setting that, if ignored, would admit more
+// clients than the operator intended.
 func (b *Broker) misspeltForListeners(origins map[string]string) (refused []*ValueError) {
 	static := b.layers.static
 	for _, key := range slices.Sorted(maps.Keys(static)) {
@@ -64,7 +68,8 @@ func (b *Broker) misspeltForListeners(origins map[string]string) (refused []*Val
 	return refused
 }
 
-// admitsMore reports whether the listener lets in somebody whom the value would keep out, or name otherwise.
+// admitsMore reports whether the listener, as configured, admits a client that the intended `value` would reject or
+// would map to another principal.
 func (m meant) admitsMore(b *Broker, value string) bool {
 	switch {
 	case m.setting == "max.connections":
@@ -84,7 +89,8 @@ func (m meant) admitsMore(b *Broker, value string) bool {
 func tlsAdmitsMore(t *TLS, setting, has, value string) bool {
 	switch setting {
 	case "ssl.client.auth":
-		strictest := []ClientAuth{ClientAuthRequired, ClientAuthRequested, ClientAuthNone} // an unknown value is -1
+		// An unknown value gets index -1, and so counts as the strictest.
+		strictest := []ClientAuth{ClientAuthRequired, ClientAuthRequested, ClientAuthNone}
 		return slices.Index(strictest, ClientAuth(strings.ToLower(value))) < slices.Index(strictest, t.ClientAuth)
 	case "ssl.enabled.protocols", "ssl.cipher.suites":
 		return !isWithin(splitList(strings.ToUpper(has)), splitList(strings.ToUpper(value)))
@@ -98,8 +104,8 @@ func loginAdmitsMore(mechanism, setting, has, value string) bool {
 	switch setting {
 	case "sasl.enabled.mechanisms":
 		return !slices.Contains(splitList(strings.ToUpper(value)), mechanism)
-	case "connections.max.reauth.ms": // 0 is for ever
-		is, _ := strconv.ParseInt(has, 10, 64) // the listener has been built with it
+	case "connections.max.reauth.ms": // 0 means that sessions never expire.
+		is, _ := strconv.ParseInt(has, 10, 64) // The current value was validated when the listener was built.
 		wanted, err := strconv.ParseInt(value, 10, 64)
 		return err != nil || wanted > 0 && (is <= 0 || is > wanted)
 	case "sasl.server.callback.handler.class":
@@ -114,7 +120,8 @@ func loginAdmitsMore(mechanism, setting, has, value string) bool {
 	return false
 }
 
-// isWithin reports whether a list allows nothing that another does not. An empty one allows everything.
+// isWithin reports whether everything that `list` allows is also allowed by `other`. An empty list allows
+// everything.
 func isWithin(list, other []string) bool {
 	return len(other) == 0 || len(list) > 0 && !slices.ContainsFunc(list, func(item string) bool { return !slices.Contains(other, item) })
 }

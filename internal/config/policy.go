@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// The broker settings that make up the policy of a cluster: what is kept, and how safely.
+// These broker settings form the cluster's policy: the defaults for retention, compaction and durability, on which
+// all brokers must agree.
 const (
 	CleanupPolicyKey    = "log.cleanup.policy"
 	DeleteRetentionKey  = "log.cleaner.delete.retention.ms"
@@ -20,7 +21,8 @@ const (
 	RetentionMsKey      = "log.retention.ms"
 )
 
-// PolicyKeys lists them, sorted.
+// PolicyKeys returns the sorted keys of the policy settings, which are the cluster's defaults for retention,
+// compaction and durability.
 func PolicyKeys() []string {
 	return []string{DurabilityKey, DeleteRetentionKey, MaxCompactionLagKey, MinCompactionLagKey, CleanupPolicyKey,
 		RetentionBytesKey, RetentionMsKey, MinISRKey, OffsetsRetentionKey}
@@ -29,7 +31,8 @@ func PolicyKeys() []string {
 // IsPolicy reports whether a broker setting is one of PolicyKeys.
 func IsPolicy(name string) bool { return slices.Contains(PolicyKeys(), name) }
 
-// PolicyValue writes a value of one of PolicyKeys in the one form in which equal values are equal texts.
+// PolicyValue returns the canonical text of a value for one of PolicyKeys, so that equal values compare equal as
+// strings. `valid` is false if the value does not parse or the name is not a policy key.
 func PolicyValue(name, text string) (canonical string, valid bool) {
 	k, known := brokerIndex.find(name)
 	if !known || !IsPolicy(name) {
@@ -47,8 +50,8 @@ func PolicyValue(name, text string) (canonical string, valid bool) {
 	return strconv.FormatInt(v.Int, 10), true
 }
 
-// PolicyIn picks the policy out of a broker's settings. log.retention.hours=1 becomes log.retention.ms=3600000.
-// A value that does not parse stays as it is.
+// PolicyIn extracts the values of PolicyKeys from broker settings, in canonical form. For example,
+// log.retention.hours=1 becomes log.retention.ms=3600000. A value that does not parse is returned unchanged.
 func PolicyIn(settings map[string]string) map[string]string {
 	found := map[string]string{}
 	for _, name := range PolicyKeys() {
@@ -59,7 +62,8 @@ func PolicyIn(settings map[string]string) map[string]string {
 	return found
 }
 
-// policyOf is PolicyIn for one of PolicyKeys.
+// policyOf returns the canonical value of the policy key `name` in `settings`, and whether the key or one of its
+// synonyms is set.
 func policyOf(settings map[string]string, name string) (text string, set bool) {
 	if len(settings) == 0 {
 		return "", false
@@ -68,7 +72,7 @@ func policyOf(settings map[string]string, name string) (text string, set bool) {
 	if len(names) == 0 {
 		names = one(name)
 	}
-	for _, s := range names { // the strongest comes first
+	for _, s := range names { // The synonyms are in order of precedence.
 		written, found := settings[s.Name]
 		if !found {
 			continue
@@ -82,23 +86,27 @@ func policyOf(settings map[string]string, name string) (text string, set bool) {
 	return "", false
 }
 
-// Stated is the policy that flags, environment and file set.
+// StaticPolicy returns the values of PolicyKeys that are set by flags, environment variables or the configuration
+// file.
 func (b *Broker) Stated() map[string]string { return PolicyIn(b.layers.static) }
 
-// BuiltIn is the value of one of PolicyKeys where nobody sets it. It is empty for min ISR, which is then derived.
+// BuiltIn returns the built-in default of one of PolicyKeys. It returns "" for min.insync.replicas, whose default
+// is derived.
 func BuiltIn(name string) string {
 	if k := topicKeyOf(name); k.Name != "" {
 		return k.Default
 	}
-	k, _ := brokerIndex.find(name) // unknown: no default
+	k, _ := brokerIndex.find(name) // An unknown name yields an empty default.
 	return k.Default
 }
 
-// TopicKeyOf is the name of the topic setting that a broker setting is the default of, or empty.
+// TopicKeyOf returns the name of the topic setting whose default is the broker setting `name`, or "" if there is
+// none.
 func TopicKeyOf(name string) string { return topicKeyOf(name).Name }
 
-// WithPolicy returns b with the defaults that the cluster has agreed on, in place of whatever b says of
-// PolicyKeys. Both maps hold what PolicyValue returns, for every key but a derived min ISR.
+// WithPolicy returns a copy of b in which the cluster-wide values `inForce` override b's own values of PolicyKeys.
+// `stored` holds the defaults stored in the metadata, which are only displayed. Both maps hold canonical values
+// (see PolicyValue) for every key except a derived min.insync.replicas.
 func (b *Broker) WithPolicy(inForce, stored map[string]string) *Broker {
 	next := *b
 	next.layers.agreed, next.layers.stored = inForce, stored
@@ -113,22 +121,28 @@ func (b *Broker) holdsOffsets() bool {
 	return b.held != "" || slices.ContainsFunc(b.doubts, func(d Doubt) bool { return d.defaultOf == "" })
 }
 
-// minutesOf is Unbounded beyond 292 years. 2147483647, which people write for "never", would wrap around.
+// minutesOf converts n minutes to a Duration, and returns Unbounded beyond 292 years. Operators write 2147483647
+// for "never", which would otherwise overflow.
 func minutesOf(n int64) time.Duration { return millis(n * 60_000) }
 
-// agrees reports whether the cluster, and not this broker, says what the default of a topic setting is.
+// usesAgreedPolicy reports whether the default of the topic setting k comes from the cluster-wide policy rather
+// than from this broker's own configuration.
 func (l layers) agrees(k Key) bool {
 	return l.agreed != nil && len(k.Broker) > 0 && IsPolicy(k.Broker[0].Name)
 }
 
-// DescribeConfigs lists these among the synonyms of a broker's setting, before its name.
+// DescribeConfigs puts these prefixes before a broker setting's name to list the cluster-wide policy values among
+// the setting's synonyms.
 const (
-	AgreedPrefix = "agreed." // the value in force, where this broker alone would have another
-	StoredPrefix = "stored." // the stored default, where this broker's file gives another
+	// AgreedPrefix marks the effective cluster-wide value, if this broker's own configuration gives a different
+	// value.
+	AgreedPrefix = "agreed."
+	// StoredPrefix marks the default stored in the metadata, if this broker's file gives a different value.
+	StoredPrefix = "stored."
 )
 
-// outranking is the agreed value of a policy setting where this broker alone would have another. derived is
-// the min ISR where none is agreed.
+// agreedOverride returns the cluster-wide value of a policy setting if that value differs from this broker's own
+// configuration. `derived` is the min.insync.replicas to show if the cluster has no explicit value.
 func (b *Broker) outranking(name, derived string) (c Competing, found bool) {
 	if b == nil || b.layers.agreed == nil || !IsPolicy(name) {
 		return c, false
@@ -155,7 +169,8 @@ func (b *Broker) outranking(name, derived string) (c Competing, found bool) {
 	return c, true
 }
 
-// withAgreed adds to the values that compete for a broker's setting what the cluster says of it.
+// withAgreed adds the cluster-wide value and the stored default of a policy setting to the DescribeConfigs synonyms
+// in `competing`, where these differ from this broker's configuration.
 func (b *Broker) withAgreed(name, derived string, competing []Competing) []Competing {
 	if b.layers.agreed == nil || !IsPolicy(name) {
 		return competing

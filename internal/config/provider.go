@@ -11,38 +11,40 @@ import (
 	"unicode"
 )
 
-// providersKey names the providers. The class and the parameters of one are below it:
-// config.providers.NAME.class, config.providers.NAME.param.allowed.paths.
+// providersKey is the setting that lists the config providers (KIP-421). Each provider is configured under this
+// prefix, for example config.providers.NAME.class and config.providers.NAME.param.allowed.paths.
 const providersKey = "config.providers"
 
-// The providers of Apache Kafka.
+// These are the class names of Apache Kafka's config providers.
 const (
 	providerPackage   = "org.apache.kafka.common.config.provider."
-	fileProvider      = providerPackage + "FileConfigProvider"      // ${NAME:PATH:KEY}: a key of a properties file
-	directoryProvider = providerPackage + "DirectoryConfigProvider" // ${NAME:PATH:FILE}: a whole file
-	envProvider       = providerPackage + "EnvVarConfigProvider"    // ${NAME:VARIABLE}
+	fileProvider      = providerPackage + "FileConfigProvider"      // ${NAME:PATH:KEY} reads a key of a properties file.
+	directoryProvider = providerPackage + "DirectoryConfigProvider" // ${NAME:PATH:FILE} reads a whole file.
+	envProvider       = providerPackage + "EnvVarConfigProvider"    // ${NAME:VARIABLE} reads an environment variable.
 )
 
-// placeholder is ${PROVIDER:KEY} or ${PROVIDER:PATH:KEY}.
+// placeholder matches ${PROVIDER:KEY} and ${PROVIDER:PATH:KEY}.
 var placeholder = regexp.MustCompile(`\$\{([^}:]*):(?:([^}:]*):)?([^}]*)\}`)
 
-// providers put what files and the environment hold in the place of placeholders. They see only
-// what the operator wrote: a value that came over the wire could make a broker read any file.
+// providers replaces config provider placeholders with values from files and environment variables. It is applied
+// only to static configuration, because a value received over the network could make the broker read any file.
 type providers struct {
 	settings map[string]string
 	env      []string
 	read     func(path string) ([]byte, error)
 }
 
-// provided is a setting that had placeholders.
+// resolvedSetting records the original text of a setting whose placeholders were replaced, so that errors can hide
+// the substituted values.
 type provided struct {
 	written string
-	parts   []string // what was put in
+	parts   []string // the values that replaced the placeholders
 }
 
 func isOfProvider(key string) bool { return strings.HasPrefix(key, providersKey+".") }
 
-// resolveProviders replaces the placeholders in static, and tells where it did.
+// resolveProviders replaces the placeholders in `static` in place. It returns the affected settings by key, and an
+// error for each setting that cannot be resolved.
 func resolveProviders(static map[string]string, s Sources) (map[string]provided, []*ValueError) {
 	p := providers{settings: static, env: s.Env, read: s.ReadFile}
 	if refused := p.check(); refused != nil {
@@ -65,15 +67,16 @@ func resolveProviders(static map[string]string, s Sources) (map[string]provided,
 	return done, refused
 }
 
-// isNeverRead reports whether a setting is a text without effect. Its placeholders stay, so that
-// no secret is fetched only to be described.
+// isNeverRead reports whether `key` is a password or SASL string setting that has no effect. Placeholders in such a
+// setting are left unresolved, so that no secret is fetched only to appear in DescribeConfigs.
 func isNeverRead(key string) bool {
 	k, _ := rowOf(key)
 	return isForNobody(key) || k.Ignored != "" && (k.Type == Password || k.Type == String && strings.HasPrefix(k.Name, "sasl."))
 }
 
-// ResolveClient replaces the placeholders in those properties of a client that wanted chooses, if
-// the properties name providers. Of s it uses File, Env and ReadFile.
+// ResolveClient returns the client properties in s.File, with placeholders replaced in the keys that `wanted`
+// selects. Nothing is replaced unless the properties set config.providers. Only s.File, s.Env and s.ReadFile are
+// used.
 func ResolveClient(s Sources, wanted func(key string) bool) ([]Setting, error) {
 	p := providers{settings: map[string]string{}, env: s.Env, read: s.ReadFile}
 	for _, set := range s.File {
@@ -105,7 +108,7 @@ func (p providers) setting(name, rest string) (key, text string) {
 var errOtherProvider = fmt.Errorf("classes of Java cannot be loaded; only FileConfigProvider, DirectoryConfigProvider and "+
 	"EnvVarConfigProvider of %s are supported", strings.TrimSuffix(providerPackage, "."))
 
-// check refuses providers that do not exist here.
+// check returns an error for each configured provider whose class Holdfast does not implement.
 func (p providers) check() (refused []*ValueError) {
 	for _, name := range p.names() {
 		key, class := p.setting(name, "class")
@@ -116,7 +119,8 @@ func (p providers) check() (refused []*ValueError) {
 	return refused
 }
 
-// resolve replaces the placeholders of one value. What is put in is not looked at again.
+// resolve replaces the placeholders in one value, and also returns the substituted parts. Substituted text is not
+// scanned for further placeholders.
 func (p providers) resolve(written string) (text string, parts []string, err error) {
 	text = placeholder.ReplaceAllStringFunc(written, func(found string) string {
 		m := placeholder.FindStringSubmatch(found)
@@ -130,8 +134,8 @@ func (p providers) resolve(written string) (text string, parts []string, err err
 	return text, parts, err
 }
 
-// lookup finds the text of one placeholder. Only one of a known provider is repeated in an error:
-// anything else may be a part of a password.
+// lookup returns the value of one placeholder. An error quotes the placeholder only if its provider is known,
+// because other text that looks like a placeholder may be part of a password.
 func (p providers) lookup(name, at, key string) (text string, err error) {
 	_, class := p.setting(name, "class")
 	switch {
@@ -160,7 +164,7 @@ func (p providers) fromProperties(name, file, key string) (string, error) {
 	}
 	list, err := ParseProperties(data)
 	if err != nil {
-		return "", fmt.Errorf("%s is not a properties file", clip(file)) // the reason might repeat a secret
+		return "", fmt.Errorf("%s is not a properties file", clip(file)) // Omit the parse error, which might quote a secret.
 	}
 	for _, s := range slices.Backward(list) {
 		if s.Key == key {
@@ -220,8 +224,8 @@ func (p providers) fromEnvironment(name, at, variable string) (string, error) {
 	return "", errors.New("the variable is not set")
 }
 
-// hideIn takes out of an error what a provider gave: a placeholder in the wrong line puts a
-// password into a setting whose value is shown.
+// redact removes from the error `e` all text that came from a config provider. A placeholder on the wrong line can
+// put a password into a setting whose value errors normally show.
 func (p provided) hideIn(e *ValueError) {
 	if e.Value != "" {
 		e.Value = clip(p.written)

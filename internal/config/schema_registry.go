@@ -11,7 +11,8 @@ const (
 	registryLoginKey = "schema.registry.basic.auth.user.info"
 )
 
-// schemaRegistryTable says through which registry the console decodes records. The names are those of a client's profile.
+// schemaRegistryTable defines the settings of the schema registry that the console uses to decode records. The keys
+// are the same as in a client profile.
 var schemaRegistryTable = []Key{
 	{Name: registryURLKey, Type: String, Importance: Medium,
 		Doc: "The schema registry through which the console decodes Avro and Protobuf, such as http://localhost:8081; " +
@@ -32,7 +33,8 @@ var schemaRegistryTable = []Key{
 		Doc: "The password of the key in that keystore, if it has one of its own."},
 }
 
-// SchemaRegistry are the properties of a client of the registry, secrets included; none: the broker names no registry.
+// SchemaRegistry returns the client properties for the configured schema registry, including secrets. It returns
+// nil if no registry URL is configured.
 func (b *Broker) SchemaRegistry() (properties []Setting) {
 	if len(b.registryURLs) == 0 {
 		return nil
@@ -46,8 +48,9 @@ func (b *Broker) SchemaRegistry() (properties []Setting) {
 	return properties
 }
 
-// whyNoRegistry says why an address of the registry is ignored; empty: it is not. A broker does not stop for that: only
-// its console needs the registry, and files for other programs have this setting in many shapes.
+// whyNoRegistry returns a warning if `s` is an invalid schema.registry.url, and "" otherwise. An invalid URL is
+// ignored and does not stop the broker, because only the console needs the registry, and files written for other
+// programs use many forms of this setting.
 func whyNoRegistry(s Setting) string {
 	if s.Key != registryURLKey {
 		return ""
@@ -58,10 +61,11 @@ func whyNoRegistry(s Setting) string {
 	return ""
 }
 
-// parseRegistryURLs repeats no address in its refusal: a wrong one may hold a password.
+// parseRegistryURLs parses a list of schema registry URLs. The returned error never quotes a URL, because an
+// invalid URL may contain a password.
 func parseRegistryURLs(list string) (urls []string, _ *ValueError) {
 	for text := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }) {
-		if !strings.Contains(text, "://") { // as in Compose files for other images
+		if !strings.Contains(text, "://") { // Compose files for other images often omit the scheme.
 			text = "http://" + text
 		}
 		switch u, err := url.Parse(text); {

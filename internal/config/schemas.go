@@ -1,10 +1,10 @@
 package config
 
-// SchemasListener is the name of the schema registry's listener in settings of single listeners:
-// listener.name.schemas.ssl.keystore.location.
+// SchemasListener is the listener name under which the built-in schema registry appears in per-listener settings,
+// such as listener.name.schemas.ssl.keystore.location.
 const SchemasListener = "SCHEMAS"
 
-// SchemasListenKey opens it.
+// SchemasListenKey is the setting that enables the listener of the built-in schema registry and gives its address.
 const SchemasListenKey = "schema.registry.listen"
 
 var schemasTable = []Key{

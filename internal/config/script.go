@@ -14,44 +14,50 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// The images apache/kafka, confluentinc/cp-kafka and bitnami/kafka begin with a script that makes settings of
-// variables and mounted files. A script here does the same, and only fills gaps: a setting that somebody has
-// written keeps its value.
+// script emulates the startup scripts of the images apache/kafka, confluentinc/cp-kafka and bitnami/kafka, which
+// derive settings from environment variables and mounted files. It only fills in missing settings: an explicitly
+// configured setting keeps its value.
 type script struct {
-	settings  layers // static is changed in place
+	settings  layers // settings.static is modified in place.
 	origins   map[string]string
 	sources   Sources
 	variables map[string]string
-	used      map[string]bool // variables that were asked for
+	used      map[string]bool // the environment variables that have been read
 
 	made     Container
 	warnings []Warning
 	refused  []*ValueError
 }
 
-// Container is what the variables of a container say beyond settings. Only the Broker of Load has it.
+// Container holds configuration from a container's environment variables that no broker setting can express. It is
+// filled only in the Broker that Load returns.
 type Container struct {
-	// ScramUsers can log in with SCRAM although the cluster does not store them, by listener.
+	// ScramUsers holds, by listener name, the users who can authenticate with SCRAM although the cluster metadata
+	// does not store their credentials.
 	ScramUsers map[string]Passwords
-	// SecondAddresses are opened as well, if they are free, by listener.
+	// SecondAddresses holds, by listener name, an additional address that the broker binds if the port is free.
 	SecondAddresses map[string]Endpoint
 
-	// Compat: this is the compat image. Only that has the rest.
+	// Compat is true in the compat image, which runs setups written for Kafka's images. The fields below are set
+	// only in that image.
 	Compat bool
-	// Topics are created at the start, where they are missing.
+	// Topics lists the topics to create at startup if they do not exist.
 	Topics []FirstTopic
-	// Secret is what brokers share, as the text of its file would be; empty: a file has it.
+	// Secret is the shared broker secret, in the format of broker.secret.file. It is empty unless an environment
+	// variable supplies the secret.
 	Secret string
-	// BrokersOnly are the listeners of Kafka's controller. No client gets in there.
+	// BrokersOnly lists the listeners in controller.listener.names, which accept other brokers but no clients.
 	BrokersOnly []Listener
 }
 
-// scriptVariable matches the variables of those scripts that are no settings by their names.
+// scriptVariable matches the environment variables that the startup scripts of Kafka's images interpret, and that
+// do not map to a setting by name.
 var scriptVariable = regexp.MustCompile(`^KAFKA_(SSL_(KEY|TRUST)STORE_FILENAME|SSL_(KEY|KEYSTORE|TRUSTSTORE)_CREDENTIALS|` +
 	`TLS_TYPE|TLS_TRUSTSTORE_FILE|TLS_(.+_)?CLIENT_AUTH|CLIENT_LISTENER_NAME|ENABLE_KRAFT|.+_COMMAND|` +
 	`(CERTIFICATE_PASSWORD|CLIENT_(USERS|PASSWORDS)|(BROKER|INTER_BROKER|CONTROLLER)_(USER|PASSWORD))(_FILE)?)$`)
 
-// runScript completes the merged settings by the variables in env.
+// runScript adds to the merged settings in `l` the settings that the startup scripts of Kafka's images would derive
+// from the environment `env`.
 func runScript(l layers, origins map[string]string, s Sources, env []string, w written) *script {
 	x := &script{settings: l, origins: origins, sources: s, variables: map[string]string{}, used: map[string]bool{},
 		made: Container{ScramUsers: map[string]Passwords{}, SecondAddresses: map[string]Endpoint{}}}
@@ -79,7 +85,8 @@ func runScript(l layers, origins map[string]string, s Sources, env []string, w w
 	return x
 }
 
-// variable is the value of one, or the content of the file that NAME_FILE names.
+// variable returns the value of the environment variable `name`, or the content of the file named by NAME_FILE
+// where that form is supported. It marks both variables as used.
 func (x *script) variable(name string) string {
 	x.used[name], x.used[name+"_FILE"] = true, true
 	file := x.variables[name+"_FILE"]
@@ -93,7 +100,7 @@ func (x *script) variable(name string) string {
 	return text
 }
 
-// readText reads a file as a shell does: without its last line breaks.
+// readText reads a file and strips trailing line breaks, as a shell's command substitution does.
 func readText(s Sources, file string) (string, error) {
 	if s.ReadFile == nil {
 		return "", &fs.PathError{Op: "open", Path: file, Err: fs.ErrNotExist}
@@ -113,7 +120,7 @@ func cannotRead(err error) string {
 	return fmt.Sprintf("%v; mount the file there, or correct its name", err)
 }
 
-// find returns the first of the files that is there, be it readable or not; empty: none.
+// find returns the first of the files that exists, even if that file is unreadable. It returns "" if none exists.
 func (x *script) find(files ...string) string {
 	for _, file := range files {
 		if _, err := readText(x.sources, file); !errors.Is(err, fs.ErrNotExist) {
@@ -127,23 +134,25 @@ func (x *script) set(key, value, origin string) {
 	x.settings.static[key], x.origins[key] = value, origin
 }
 
-// setFor sets something for one listener, so that no other one changes.
+// setFor sets a per-listener override for the listener `on`, so that other listeners are unaffected.
 func (x *script) setFor(on Listener, setting, value, origin string) {
 	x.set(listenerPrefix+strings.ToLower(on.Name)+"."+setting, value, origin)
 }
 
-// has reports whether a setting has a value for the listener.
+// has reports whether a setting has a non-empty value for the listener `on`.
 func (x *script) has(on Listener, setting string) bool {
 	text, _ := x.settings.forListener(on.Name, setting)
 	return text != ""
 }
 
-// outranksFiles reports whether a variable or a flag has set the key.
+// outranksFiles reports whether the key was set by an environment variable or a flag, both of which take precedence
+// over files.
 func (x *script) outranksFiles(key string) bool {
 	return isVariable(x.origins[key]) || strings.HasPrefix(x.origins[key], "--")
 }
 
-// refuse and warn speak once of a key, however many listeners have the same trouble.
+// refuse records an error for the key. Like warn, it keeps only the first message per key, because several
+// listeners may hit the same problem.
 func (x *script) refuse(key, cause string) {
 	if !slices.ContainsFunc(x.refused, func(e *ValueError) bool { return e.Key == key }) {
 		x.refused = append(x.refused, &ValueError{Key: key, Cause: cause})
@@ -156,8 +165,9 @@ func (x *script) warn(key, text string) {
 	}
 }
 
-// nameCluster makes an id of a name such as my-cluster, which Kafka takes as it is. The id is stored in data
-// directories and compared at each start, so the way to it must never change.
+// deriveClusterID hashes a cluster id such as "my-cluster" from an environment variable into a UUID, because Kafka
+// accepts any string there. The id is stored in data directories and compared at every start, so the derivation
+// must never change.
 func (x *script) nameCluster() {
 	const key = "cluster.id"
 	name := strings.TrimSpace(x.settings.static[key])
@@ -172,10 +182,11 @@ func (x *script) nameCluster() {
 	}
 }
 
-// passedOver ends the warning of a variable without effect that deserves a line of its own in the log.
+// ignoredSuffix ends the warning about an ignored variable or setting that is important enough for a separate log
+// line.
 const passedOver = "; ignored"
 
-// sayUnused names the variables of the scripts that nothing has asked for.
+// warnUnused adds a warning for each startup script variable that is set but was never read.
 func (x *script) sayUnused() {
 	for _, name := range slices.Sorted(maps.Keys(x.variables)) {
 		if x.used[name] || x.variables[name] == "" || !scriptVariable.MatchString(name) {
@@ -197,7 +208,8 @@ func (x *script) sayUnused() {
 	}
 }
 
-// sayBackslashes names the variables that Kafka's images read otherwise: there, two backslashes are one.
+// warnBackslashes adds a warning for each variable that contains a double backslash. Kafka's images read a double
+// backslash as a single one, and Holdfast does not.
 func (x *script) sayBackslashes() {
 	for _, key := range slices.Sorted(maps.Keys(x.origins)) {
 		if name := x.origins[key]; strings.HasPrefix(name, "KAFKA_") && strings.Contains(x.variables[name], `\\`) &&
@@ -209,13 +221,15 @@ func (x *script) sayBackslashes() {
 
 var (
 	continuation = regexp.MustCompile(`\\\r?\n[ \t]*`)
-	// YAML folds the line break behind a backslash into a blank.
+	// blankEscape matches an escaped line break. A backslash before a space counts too, because YAML folds line
+	// breaks into spaces.
 	blankEscape = regexp.MustCompile(`\\(\s|[nr]|$)`)
 	pemBreak    = regexp.MustCompile(`\s*(\\(\s|[nr]|$)\s*)+`)
 )
 
-// unescaped is a variable's value as Kafka would read it: its images write the value into a properties file.
-// That is done only where a backslash can mean nothing else, so that a password or a pattern stays as it is.
+// unescaped resolves escaped line breaks in an environment variable's value, as Kafka does after its images write
+// the value into a properties file. Escapes are resolved only where a backslash can have no other meaning, so
+// passwords and patterns stay unchanged.
 func unescaped(key, value string) string {
 	if !strings.Contains(value, `\`) || slices.Contains(pathKeys, key) {
 		return value
@@ -234,12 +248,14 @@ func unescaped(key, value string) string {
 	return continuation.ReplaceAllString(value, "")
 }
 
-// suggested finds NAME= in the text of a refusal.
+// suggested matches the "NAME=" of a setting that an error message suggests.
 var suggested = regexp.MustCompile(`\b([a-z][a-z.]+)=`)
 
-// spellVariables adds how the settings that a refusal suggests are written as variables, if the refused one is one.
+// addVariableHints appends to the error the environment variable names of the settings that the error suggests. It
+// does so only if the rejected setting came from an environment variable.
 func (e *ValueError) spellVariables(origin string) {
-	if !isVariable(origin) || strings.Contains(e.Cause, "`") { // a command takes settings by their names
+	// A backquote marks a suggested command, and commands take setting keys rather than variables.
+	if !isVariable(origin) || strings.Contains(e.Cause, "`") {
 		return
 	}
 	for _, m := range suggested.FindAllStringSubmatch(e.Cause, -1) {

@@ -6,10 +6,11 @@ import (
 	"strings"
 )
 
-// deriveListeners opens what a variable advertises, where no variable or flag says where to listen.
+// deriveListeners derives listeners from advertised.listeners, if an environment variable sets advertised.listeners
+// and no variable or flag sets listeners.
 //
-// It replaces nothing but one PLAINTEXT listener, such as the default or the image's, and keeps its host: a
-// broker that was told to listen on loopback, or with TLS, is opened no wider.
+// It replaces only a single PLAINTEXT listener, such as the default or the image's listener, and keeps that
+// listener's host. A broker that was configured for loopback or for TLS is therefore never exposed more widely.
 func (x *script) deriveListeners() {
 	const key = "advertised.listeners"
 	if !isVariable(x.origins[key]) || x.outranksFiles("listeners") {
@@ -24,9 +25,9 @@ func (x *script) deriveListeners() {
 		return
 	}
 	if x.settings.doors()[0].Protocol != "PLAINTEXT" && !x.outranksFiles("listener.security.protocol.map") {
-		return // a file has secured it under that name
+		return // A configuration file maps the listener name PLAINTEXT to a secure protocol.
 	}
-	advertised, _ := parseNamedList(text(key)) // a wrong list is refused with the other settings
+	advertised, _ := parseNamedList(text(key)) // An invalid list is reported later, when all settings are validated.
 	closed := listenerSettings{controllers: text("controller.listener.names")}
 	advertised = slices.DeleteFunc(advertised, func(a named) bool { return closed.controller(a.name) })
 	switch {
@@ -38,8 +39,9 @@ func (x *script) deriveListeners() {
 	}
 }
 
-// addSecondAddress serves two kinds of files that advertise PLAINTEXT://HOST:29092 and nothing else: those for
-// Kafka's images expect a listener on 29092, and others map that port to the image's 9092.
+// addSecondAddress makes the image's listener also bind the advertised port. Two kinds of setups advertise only
+// PLAINTEXT://HOST:29092: those for Kafka's images expect a listener on 29092, and others map that port to the
+// image's 9092. Binding both ports serves both kinds.
 func (x *script) addSecondAddress(given named, port int) {
 	admin, _ := x.settings.forListener("", "admin.listen")
 	if x.origins["listeners"] == imageOrigin && port != 0 && port != given.at.Port && !strings.HasSuffix(admin, fmt.Sprintf(":%d", port)) {

@@ -5,10 +5,12 @@ import (
 	"strings"
 )
 
-// secretsDir is where apache/kafka and cp-kafka look for the files that *_FILENAME and *_CREDENTIALS name.
+// secretsDir is the directory in which apache/kafka and cp-kafka look for the files named by the *_FILENAME and
+// *_CREDENTIALS variables.
 const secretsDir = "/etc/kafka/secrets"
 
-// bitnamiFiles are the places of a file of bitnami/kafka's configuration, the one that counts first.
+// bitnamiFiles returns the paths at which bitnami/kafka looks for the named configuration file, in order of
+// precedence.
 func bitnamiFiles(name string) []string {
 	return []string{"/bitnami/kafka/config/" + name, "/opt/bitnami/kafka/config/" + name, "/opt/bitnami/kafka/conf/" + name}
 }
@@ -19,7 +21,8 @@ const (
 	clientAuthKey     = "ssl.client.auth"
 )
 
-// encrypt finds the stores of a listener with TLS, and their passwords.
+// configureTLS fills in the missing keystore, truststore, password and ssl.client.auth settings of a TLS listener
+// from environment variables and mounted files.
 func (x *script) encrypt(on Listener) {
 	keyless := !x.has(on, "ssl.keystore.location") && !x.has(on, "ssl.keystore.key")
 	named := keyless && x.nameStore(on, "ssl.keystore.location", "KAFKA_SSL_KEYSTORE_FILENAME")
@@ -40,7 +43,8 @@ func (x *script) encrypt(on Listener) {
 	x.fillPassword(on, "ssl.truststore.password", "KAFKA_SSL_TRUSTSTORE_CREDENTIALS", named)
 }
 
-// nameStore reports whether the variable names a store.
+// setStoreFromVariable points the listener's keystore or truststore setting at the file that the environment
+// variable names. It reports whether the variable is set.
 func (x *script) nameStore(on Listener, setting, variable string) bool {
 	name := x.variable(variable)
 	if name == "" {
@@ -54,8 +58,10 @@ func (x *script) nameStore(on Listener, setting, variable string) bool {
 	return true
 }
 
-// fillPassword reads the file that the variable names. It has to be there only where the store is named in the
-// same way: the scripts look at neither if no listener is called SSL, so files have leftovers.
+// fillPassword sets a missing password setting from the file that the environment variable names, or else from
+// Bitnami's password variable. An unreadable file is an error only if `needed` is true, that is, if a variable
+// named the store too. Otherwise the variable may be a leftover, because Kafka's scripts ignore it unless a
+// listener is called SSL.
 func (x *script) fillPassword(on Listener, setting, variable string, needed bool) {
 	if x.has(on, setting) {
 		return
@@ -74,14 +80,15 @@ func (x *script) fillPassword(on Listener, setting, variable string, needed bool
 	}
 	const ofStore = "ssl.keystore.password"
 	if setting == "ssl.key.password" && x.has(on, ofStore) && x.origins[x.keyOf(on, ofStore)] != bitnamiPassword {
-		return // the key has the store's
+		return // The key then uses the keystore's password.
 	}
 	if password := x.variable(bitnamiPassword); password != "" {
 		x.setFor(on, setting, password, bitnamiPassword)
 	}
 }
 
-// keyOf is the name under which a setting counts for the listener.
+// keyOf returns the key that supplies a setting's value for the listener: the per-listener key if that is set, and
+// otherwise the general key.
 func (x *script) keyOf(on Listener, setting string) string {
 	_, key := x.settings.forListener(on.Name, setting)
 	return key
@@ -89,7 +96,8 @@ func (x *script) keyOf(on Listener, setting string) string {
 
 func (x *script) wantsPEM() bool { return strings.EqualFold(x.variable("KAFKA_TLS_TYPE"), "PEM") }
 
-// findBitnamiKeys reports whether a key is mounted where bitnami/kafka expects it.
+// findBitnamiKeys configures the listener's keystore from the files mounted where bitnami/kafka expects them. It
+// reports whether it found a private key file.
 func (x *script) findBitnamiKeys(on Listener) bool {
 	if !x.wantsPEM() {
 		file := x.find(bitnamiFiles("certs/kafka.keystore.jks")...)
@@ -127,8 +135,8 @@ func (x *script) findBitnamiAuthorities(on Listener) {
 	}
 }
 
-// askForCertificates follows bitnami/kafka, whose SSL listeners require a certificate unless something says otherwise.
-// mounted: the listener's key was found by the rules of that image.
+// configureClientAuth sets ssl.client.auth as bitnami/kafka does, whose SSL listeners require a client certificate
+// unless configured otherwise. `mounted` is true if the listener's private key was found at a Bitnami path.
 func (x *script) askForCertificates(on Listener, mounted bool) {
 	key := x.keyOf(on, clientAuthKey)
 	_, written := x.settings.static[key]

@@ -10,11 +10,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// usersMax bounds the users in variables: each costs some milliseconds at the start.
+// usersMax limits the number of users in environment variables, because each user adds some milliseconds to
+// startup.
 const usersMax = 200
 
-// admitUsers gives a listener with logins the users that variables and a JAAS file name. As in bitnami/kafka,
-// a JAAS line counts first, then that image's own JAAS file, then its variables, then the file in KAFKA_OPTS.
+// configureUsers gives a SASL listener the users from environment variables and JAAS files. The order of precedence
+// is that of bitnami/kafka: sasl.jaas.config, Bitnami's JAAS file, Bitnami's variables, and then the JAAS file
+// named in KAFKA_OPTS.
 func (x *script) admitUsers(on Listener) {
 	if file := x.find(bitnamiFiles("kafka_jaas.conf")...); file != "" {
 		x.readJAASFile(on, file, file)
@@ -30,7 +32,8 @@ func (x *script) admitUsers(on Listener) {
 
 var jaasOption = regexp.MustCompile(`-Djava\.security\.auth\.login\.config==?["']?(?:file:(?://)?)?([^\s"']+)`)
 
-// jaasFileIn is the file that options of a JVM name last; empty: none.
+// jaasFileIn returns the file named by the last -Djava.security.auth.login.config in the JVM options, or "" if
+// there is none.
 func jaasFileIn(options string) (file string) {
 	for _, found := range jaasOption.FindAllStringSubmatch(options, -1) {
 		file = found[1]
@@ -43,7 +46,7 @@ func (x *script) mechanisms(on Listener) []string {
 	return splitList(strings.ToUpper(text))
 }
 
-// lacksJAAS reports whether the listener offers the mechanism, and has no JAAS line for it.
+// lacksJAAS reports whether the listener enables the SASL mechanism but has no sasl.jaas.config for that mechanism.
 func (x *script) lacksJAAS(on Listener, mechanism string) bool {
 	name, text := x.settings.forMechanism(on.Name, mechanism, "sasl.jaas.config")
 	return slices.Contains(x.mechanisms(on), mechanism) && (text == "" || isForNobody(name))
@@ -53,7 +56,7 @@ func (x *script) setJAAS(on Listener, mechanism string, m loginModule, origin st
 	x.setFor(on, strings.ToLower(mechanism)+".sasl.jaas.config", m.line(), origin)
 }
 
-// admitListed admits the users of KAFKA_CLIENT_USERS.
+// addListedUsers lets the users in KAFKA_CLIENT_USERS authenticate on the listener with SCRAM and PLAIN.
 func (x *script) admitListed(on Listener) {
 	if slices.Equal(x.mechanisms(on), []string{kafka.OAuthBearer}) {
 		return
@@ -75,7 +78,8 @@ func (x *script) admitListed(on Listener) {
 	}
 }
 
-// listedUsers pairs names with passwords. Unlike bitnami/kafka it knows no default password.
+// listedUsers pairs the names in KAFKA_CLIENT_USERS with the passwords in KAFKA_CLIENT_PASSWORDS. Unlike
+// bitnami/kafka, Holdfast has no default password.
 func (x *script) listedUsers(on Listener) Passwords {
 	list := func(variable, older string) []string {
 		text := x.variable(variable)
@@ -89,7 +93,7 @@ func (x *script) listedUsers(on Listener) Passwords {
 		names = []string{"user"}
 	}
 	switch {
-	case len(x.refused) > 0: // a file with one of the lists may be missing
+	case len(x.refused) > 0: // An earlier error may mean that the file with the users or the passwords is missing.
 		return nil
 	case len(names) != len(passwords):
 		x.refuse("KAFKA_CLIENT_PASSWORDS", fmt.Sprintf("it has %d passwords for the %d users of KAFKA_CLIENT_USERS; list one for each, "+
@@ -117,27 +121,29 @@ func (x *script) listedUsers(on Listener) Passwords {
 	return users
 }
 
-// offerPlain adds PLAIN to the default mechanisms, as bitnami/kafka does, unless a setting forbids it.
+// offerPlain adds PLAIN to the listener's default SASL mechanisms, as bitnami/kafka does. It does nothing if the
+// mechanisms are configured explicitly, or if the listener has no TLS and a setting forbids PLAIN without TLS.
 func (x *script) offerPlain(on Listener) {
 	const setting = "sasl.enabled.mechanisms"
 	if _, written := x.settings.static[x.keyOf(on, setting)]; written {
 		return
 	}
-	accepted, _ := x.settings.valueFor(on.Name, kafka.Plain, plainInClear) // what is not true allows nothing
+	accepted, _ := x.settings.valueFor(on.Name, kafka.Plain, plainInClear) // A value that does not parse counts as false.
 	if on.Protocol == "SASL_SSL" || accepted.Bool || !x.decidedOnPlain(on) {
 		x.setFor(on, setting, strings.Join(append(x.mechanisms(on), kafka.Plain), ","), "KAFKA_CLIENT_USERS")
 	}
 }
 
-// decidedOnPlain reports whether a setting allows or forbids PLAIN without TLS on the listener.
+// hasPlainSetting reports whether sasl.plain.without.encryption is set explicitly for the listener, to either
+// value.
 func (x *script) decidedOnPlain(on Listener) bool {
 	name, _ := x.settings.forMechanism(on.Name, kafka.Plain, plainInClear)
 	_, written := x.settings.static[name]
 	return written
 }
 
-// acceptPlain lets a listener without TLS offer PLAIN if a variable of Kafka's images asks for that: its clients send their
-// passwords that way already. The admin listener is not affected.
+// acceptPlain allows PLAIN on a listener without TLS, with a warning, if a KAFKA_* variable enables that mechanism.
+// The clients of such a setup already send their passwords unencrypted. The admin listener is not affected.
 func (x *script) acceptPlain(on Listener) {
 	key := x.keyOf(on, "sasl.enabled.mechanisms")
 	origin := x.origins[key]
@@ -150,11 +156,11 @@ func (x *script) acceptPlain(on Listener) {
 		spelledAs(origin, plainInClear)+"=true to end this warning")
 }
 
-// readJAASFile gives each mechanism without a JAAS line the module that the file has for it. A file that is of no use
-// stops the start only where the users of PLAIN would come from it.
+// readJAASFile takes the listener's missing sasl.jaas.config for PLAIN and OAUTHBEARER from a JAAS file. An
+// unusable file is an error if the PLAIN users would come from that file, and otherwise only a warning.
 func (x *script) readJAASFile(on Listener, file, origin string) {
 	if !x.lacksJAAS(on, kafka.Plain) && !x.lacksJAAS(on, kafka.OAuthBearer) {
-		return // a module of SCRAM says nothing about clients
+		return // The file is not needed for SCRAM, whose login module holds no client credentials.
 	}
 	fail := x.warn
 	if x.lacksJAAS(on, kafka.Plain) {
@@ -191,7 +197,8 @@ func (x *script) readJAASFile(on Listener, file, origin string) {
 	}
 }
 
-// moduleFor joins the modules of a section that are Kafka's own for the mechanism. Of two values the first counts.
+// moduleFor merges all of Kafka's standard login modules for the mechanism in a JAAS section. If several modules
+// set an option, the first value wins.
 func moduleFor(section []loginModule, mechanism string) (joined loginModule, found bool) {
 	joined = loginModule{class: modules[mechanism], options: map[string]string{}}
 	for _, m := range slices.Backward(section) {

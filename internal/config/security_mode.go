@@ -7,17 +7,18 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// SecurityModeKey is the setting of the whole cluster that makes access rules count.
+// SecurityModeKey is the cluster-wide setting that decides whether ACLs are ignored, only observed, or enforced.
 const SecurityModeKey = "security.mode"
 
-// The values of SecurityModeKey.
+// These are the values of security.mode.
 const (
 	SecurityOff     = "off"
 	SecurityObserve = "observe"
 	SecurityEnforce = "enforce"
 )
 
-// SecurityMode is the value that the settings of a cluster have.
+// SecurityMode returns the value of security.mode in the cluster-wide settings, or SecurityOff if the setting is
+// absent.
 func SecurityMode(cluster map[string]string) string {
 	if mode, set := cluster[SecurityModeKey]; set {
 		return mode
@@ -25,18 +26,19 @@ func SecurityMode(cluster map[string]string) string {
 	return SecurityOff
 }
 
-// standardAuthorizer is the access control of Apache Kafka. Whoever names it expects that
-// rules count, so security.mode cannot lower what such a broker does.
+// standardAuthorizer is the class name of Apache Kafka's authorizer. An operator who configures this class expects
+// ACLs to be enforced, so such a broker enforces ACLs whatever security.mode says.
 const standardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
-// olderAuthorizers decide in the same way, for a Kafka with ZooKeeper.
+// olderAuthorizers are the authorizer classes of ZooKeeper-based Kafka, which make the same decisions as
+// standardAuthorizer.
 var olderAuthorizers = []string{"kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"}
 
-// Access says whether access rules count, and for whom.
+// Access holds the broker's authorization settings.
 type Access struct {
 	Mode        string // SecurityOff, SecurityObserve or SecurityEnforce
 	SuperUsers  []kafka.Principal
-	OpenUnruled bool // everybody may use what no rule names
+	OpenUnruled bool // AllowIfNoACL allows everyone to use a resource that has no ACL (allow.everyone.if.no.acl.found).
 }
 
 var commaBetweenUsers = regexp.MustCompile(`,\s*User:`)
@@ -51,7 +53,7 @@ func (b *Broker) fillAccess(v map[string]Value) []*ValueError {
 		if user = strings.TrimSpace(user); user == "" {
 			continue
 		}
-		// With a comma, User:a,User:b is one user that nobody is.
+		// Reject commas as separators: "User:a,User:b" would be read as one principal that matches no client.
 		if name, ok := strings.CutPrefix(user, "User:"); !ok || name == "" || commaBetweenUsers.MatchString(name) {
 			return []*ValueError{{Key: "super.users", Value: clip(user), Cause: "expected User:NAME, separated by semicolons"}}
 		}
@@ -60,8 +62,8 @@ func (b *Broker) fillAccess(v map[string]Value) []*ValueError {
 	return nil
 }
 
-// WithSecurityMode returns b with the security mode of the cluster, for when the cluster's other
-// settings are of no use.
+// WithSecurityMode returns a copy of b that takes only security.mode from the cluster-wide settings. It is used
+// when the other cluster-wide settings cannot be applied.
 func (b *Broker) WithSecurityMode(cluster map[string]string) *Broker {
 	next := *b
 	if !b.strict {
@@ -70,5 +72,5 @@ func (b *Broker) WithSecurityMode(cluster map[string]string) *Broker {
 	return &next
 }
 
-// IsSecurity reports whether only administrators may change a setting.
+// IsSecurity reports whether the key is a security setting, which only administrators may change.
 func IsSecurity(key string) bool { return key == SecurityModeKey }

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// The settings of a single share group.
+// These are the keys of the per-group settings of share groups.
 const (
 	ShareSessionKey       = "share.session.timeout.ms"
 	ShareHeartbeatKey     = "share.heartbeat.interval.ms"
@@ -25,19 +25,22 @@ const (
 	DeadLetterCopyKey     = "errors.deadletterqueue.copy.record.enable"
 )
 
-// DeadLettersKey is the setting that lets a topic take dead letters.
+// DeadLettersKey is the topic setting that allows a topic to be used as a dead letter queue.
 const DeadLettersKey = "errors.deadletterqueue.group.enable"
 
-// DeadLetterPrefixKey is the broker's setting for how the names of dead letter topics begin.
+// DeadLetterPrefixKey is the broker setting for the prefix that the names of dead letter topics must have.
 const DeadLetterPrefixKey = "errors.deadletterqueue.topic.name.prefix"
 
-// What holds whatever the brokers' bounds say.
+// These hard limits for share groups apply regardless of the bounds that brokers configure.
 const (
-	deliveryLimitMin = 2      // the last attempt is made alone, so there is one before it
-	inFlightLimitMax = 10_000 // the state of a partition has to fit into one record
+	// deliveryLimitMin is 2 because a record's last delivery is made in isolation, after at least one normal
+	// delivery.
+	deliveryLimitMin = 2
+	inFlightLimitMax = 10_000 // inFlightLimitMax keeps the state of a share-partition small enough to fit into one record.
 )
 
-// The bounds of a pause between two attempts. No broker has a say in them.
+// These are the defaults and bounds of a share group's redelivery backoff, in milliseconds. No broker setting
+// changes them.
 var (
 	shareBackoff    = Bounded{Max: 86_400_000}
 	shareBackoffMax = Bounded{Default: 600_000, Max: shareBackoff.Max}
@@ -114,10 +117,12 @@ var shareGroupTable = []Key{
 		Doc: "Whether a dead letter holds the record's key, value and headers, or only says where the record is."},
 }
 
-// Bounded is a broker's default for a setting of groups, and the bounds of what a single group may be given.
+// Bounded holds the broker's default for a numeric per-group setting, and the bounds for a group's override.
 type Bounded struct{ Default, Min, Max int64 }
 
-// of takes the nearest bound: brokers may have other bounds than the controller had when it accepted a value.
+// effective returns the group's override of `key` clamped to the bounds, or the default if there is no valid
+// override. Clamping is needed because this broker's bounds may differ from the bounds that the controller had when
+// it accepted the value.
 func (b Bounded) of(overrides map[string]string, key string) int64 {
 	n, err := strconv.ParseInt(overrides[key], 10, 32)
 	if err != nil {
@@ -126,7 +131,7 @@ func (b Bounded) of(overrides map[string]string, key string) int64 {
 	return max(b.Min, min(n, b.Max))
 }
 
-// ShareGroups are a broker's settings of share groups (KIP-932).
+// ShareGroups holds a broker's settings for share groups (KIP-932).
 type ShareGroups struct {
 	MaxSize, MaxSessions int
 	DeadLetterPrefix     string
@@ -152,23 +157,26 @@ func shareGroupsOf(v map[string]Value) ShareGroups {
 	}
 }
 
-// ShareGroup holds the settings of one share group.
+// ShareGroup holds the effective settings of one share group.
 type ShareGroup struct {
 	SessionTimeout, HeartbeatInterval, LockDuration time.Duration
 	Backoff, BackoffMax                             time.Duration
 	DeliveryLimit, InFlightLimit                    int
 	ReadCommitted, Renew, CopyRecord                bool
 	Reset                                           ShareReset
-	DeadLetterTopic                                 string // empty: records are given up
+	// If DeadLetterTopic is empty, records that cannot be delivered are dropped.
+	DeadLetterTopic string
 }
 
-// ShareReset is where a share group begins in a topic that is new to it. The zero value is the end.
+// ShareReset is the parsed share.auto.offset.reset: where a share group starts in a topic that the group has not
+// read before. The zero value means latest.
 type ShareReset struct {
 	Earliest bool
-	Back     time.Duration // above 0: at the first record that is no older
+	Back     time.Duration // If Back is positive, the group starts at the first record that is at most Back old (by_duration).
 }
 
-// ShareGroupInForce returns the settings of a share group with these overrides, which ResolveGroup has written.
+// ShareGroupInForce returns the effective settings of a share group. The overrides must be in the canonical form
+// that ResolveGroup returns.
 func (b *Broker) ShareGroupInForce(overrides map[string]string) ShareGroup {
 	s := &b.ShareGroups
 	session := millis(s.SessionMs.of(overrides, ShareSessionKey))
@@ -188,21 +196,24 @@ func (b *Broker) ShareGroupInForce(overrides map[string]string) ShareGroup {
 	if text, set := overrides[ShareResetKey]; set {
 		var err error
 		if g.Reset, err = parseShareReset(text); err != nil {
-			g.Reset = ShareReset{Earliest: true} // another version has written it; this skips no record
+			// Another version stored a value that this version cannot parse. Starting at the earliest offset skips
+			// no records.
+			g.Reset = ShareReset{Earliest: true}
 		}
 	}
 	return g
 }
 
-// IsShareGroupKey reports whether a setting of a group is one that only share groups obey.
+// IsShareGroupKey reports whether a per-group setting applies only to share groups.
 func IsShareGroupKey(name string) bool {
 	return strings.HasPrefix(name, "share.") || strings.HasPrefix(name, "errors.deadletterqueue.")
 }
 
-// IsBackoffKey reports whether a setting of a group is one of its pauses between attempts.
+// IsBackoffKey reports whether a per-group setting configures the redelivery backoff of a share group.
 func IsBackoffKey(name string) bool { return name == ShareBackoffKey || name == ShareBackoffMaxKey }
 
-// isoDuration is what Java's Duration.parse takes, without signs: days, hours, minutes, and seconds with a fraction.
+// isoDuration matches the unsigned ISO 8601 durations that Java's Duration.parse accepts: days, hours, minutes and
+// fractional seconds.
 var isoDuration = regexp.MustCompile(`^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:[.,]\d{0,9})?)S)?)?$`)
 
 func parseShareReset(text string) (ShareReset, error) {
@@ -218,7 +229,7 @@ func parseShareReset(text string) (ShareReset, error) {
 	days, err := time.ParseDuration("0" + parts[1] + "h")
 	rest, restErr := time.ParseDuration(fmt.Sprintf("0%sh0%sm0%ss", parts[2], parts[3], strings.Replace(parts[4], ",", ".", 1)))
 	if err != nil || restErr != nil || days > (Unbounded-rest)/24 {
-		return ShareReset{Back: Unbounded}, nil // the form is right, so it is only longer than a Duration holds
+		return ShareReset{Back: Unbounded}, nil // The syntax is valid, so the duration is merely too long for a time.Duration.
 	}
 	return ShareReset{Back: 24*days + rest}, nil
 }

@@ -2,14 +2,14 @@ package config
 
 import "time"
 
-// Signs says how a broker watches for records that producers drop.
+// DropDetection holds the settings with which a broker collects evidence that producers have dropped records.
 type Signs struct {
 	Telemetry bool
 	Patience  time.Duration
 	Retention time.Duration
 }
 
-// The names of its settings.
+// These are the keys of the settings for detecting records that producers drop.
 const (
 	TelemetryKey      = "client.telemetry.enable"
 	SignsPatienceKey  = "producer.signs.patience.ms"

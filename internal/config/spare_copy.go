@@ -6,10 +6,12 @@ import (
 	"strconv"
 )
 
-// NeedsEveryCopy reports whether a replicated partition stops taking writes when any one of its brokers stops.
+// NeedsAllReplicas reports whether a partition with several replicas and this min ISR stops accepting writes when
+// any one of its brokers stops.
 func NeedsEveryCopy(minISR, factor int) bool { return factor > 1 && minISR >= factor }
 
-// NoSpareCopy warns of that, and names what stops; empty: there is a copy to spare, or only one.
+// MinISRWarning returns a warning if the min ISR requires all replicas to be in sync, and "" otherwise or for a
+// single replica. `what` names the operations that would stop during a broker restart.
 func NoSpareCopy(minISR, factor int, what string) string {
 	if !NeedsEveryCopy(minISR, factor) {
 		return ""
@@ -18,10 +20,12 @@ func NoSpareCopy(minISR, factor int, what string) string {
 		factor, what, minISR+1)
 }
 
-// judgeCopies adds that warning to the finding on an accepted setting. final is as in unsafeCost.
+// warnMinISR adds MinISRWarning to the finding `f` if the finding is about an accepted replication factor or min
+// ISR setting. `final` returns the final value of a setting, as in unsafeCost.
 func judgeCopies(f *Finding, final func(string) string) {
 	number := func(key string) int {
-		n, _ := strconv.Atoi(final(key)) // 0: not set, or refused with a finding of its own
+		// The result is 0 if the setting is unset or invalid. An invalid setting has its own finding.
+		n, _ := strconv.Atoi(final(key))
 		return n
 	}
 	byDefault := Topic{MinISR: number(MinISRKey), MinISRBounded: true}

@@ -11,51 +11,51 @@ import (
 	"holdfast/internal/config/subject"
 )
 
-// TLS is what a listener encrypts with, and which certificates of clients it believes.
+// TLS holds the TLS settings of one listener: the broker's key and certificate, and the client certificates to
+// trust.
 type TLS struct {
 	Keystore               Keystore
 	Truststore             Truststore
 	ClientAuth             ClientAuth
-	Users                  subject.Rules // what clients are called by their certificates
-	MinVersion, MaxVersion uint16        // as in crypto/tls
-	CipherSuites           []uint16      // for TLS 1.2, as in crypto/tls
+	Users                  subject.Rules // Users maps the subjects of client certificates to user names.
+	MinVersion, MaxVersion uint16        // crypto/tls version constants
+	CipherSuites           []uint16      // crypto/tls suite ids, for TLS 1.2 only
 }
 
-// ClientAuth says whether clients show a certificate.
+// ClientAuth is the value of ssl.client.auth, which says whether clients must present a certificate.
 type ClientAuth string
 
-// The values of ssl.client.auth.
+// These are the values of ssl.client.auth.
 const (
 	ClientAuthNone      ClientAuth = "none"
-	ClientAuthRequested ClientAuth = "requested" // if they have one
+	ClientAuthRequested ClientAuth = "requested" // The client certificate is optional.
 	ClientAuthRequired  ClientAuth = "required"
 )
 
-// Keystore says where a private key and its certificates are, in the words of Kafka's
-// settings ssl.keystore.* and ssl.key.password.
+// Keystore locates a private key and its certificate chain. The fields correspond to Kafka's settings
+// ssl.keystore.* and ssl.key.password.
 type Keystore struct {
-	Location    string // a PEM, PKCS12 or JKS file
-	Password    string // of a PKCS12 or JKS file
-	KeyPassword string // of the key; empty: that of the file
-	Key, Chain  string // PEM texts, instead of a file
+	Location    string // the path of a PEM, PKCS12 or JKS file
+	Password    string // the password of a PKCS12 or JKS file
+	KeyPassword string // KeyPassword decrypts the private key. If it is empty, Password is used.
+	Key, Chain  string // Key and Chain are PEM text, used instead of a file.
 }
 
-// Truststore says whose certificates are believed, in the words of Kafka's settings
-// ssl.truststore.*.
+// Truststore locates the trusted CA certificates. The fields correspond to Kafka's settings ssl.truststore.*.
 type Truststore struct {
-	Location     string // a PEM, PKCS12 or JKS file
-	Password     string // of a PKCS12 or JKS file
-	Certificates string // PEM text, instead of a file
+	Location     string // the path of a PEM, PKCS12 or JKS file
+	Password     string // the password of a PKCS12 or JKS file
+	Certificates string // PEM text, used instead of a file
 }
 
-// IsZero reports whether nothing is named.
+// IsZero reports whether the truststore has neither a file nor PEM certificates.
 func (t Truststore) IsZero() bool { return t.Location == "" && t.Certificates == "" }
 
-// listenerPrefix begins the settings of one listener: listener.name.internal.ssl.client.auth.
+// listenerPrefix is the key prefix of per-listener settings, as in listener.name.internal.ssl.client.auth.
 const listenerPrefix = "listener.name."
 
-// ofListener finds the setting that name sets for one listener. Names of listeners may have
-// dots.
+// parseListenerKey splits a key of the form listener.name.LISTENER[.MECHANISM].SETTING into the listener's name and
+// the definition of SETTING. Listener names may contain dots.
 func ofListener(name string) (listener string, k Key, ok bool) {
 	rest, ok := strings.CutPrefix(name, listenerPrefix)
 	for at := 0; ok && at < len(rest); at++ {
@@ -70,8 +70,8 @@ func ofListener(name string) (listener string, k Key, ok bool) {
 	return "", Key{}, false
 }
 
-// readBy reports whether a listener reads the setting: what is about TLS where it encrypts,
-// the rest where clients log in.
+// readBy reports whether the per-listener setting k applies to the listener. The ssl.* settings apply to TLS
+// listeners, and all other settings to SASL listeners.
 func (k Key) readBy(on Listener) bool {
 	if strings.HasPrefix(k.Name, "ssl.") {
 		return on.Protocol == "SSL" || on.Protocol == "SASL_SSL"
@@ -79,8 +79,8 @@ func (k Key) readBy(on Listener) bool {
 	return on.Login()
 }
 
-// doors are the listeners by name and protocol, before anything else of them is judged. One that
-// is not opened has no protocol.
+// declaredListeners returns the Kafka and HTTP listeners with only their names and protocols, without validating
+// them. The protocol is empty for a listener that is not opened, and for an HTTP listener without TLS.
 func (l layers) doors() (doors []Listener) {
 	text := func(name string) string {
 		text, _ := l.forListener("", name)
@@ -109,7 +109,8 @@ func (l layers) doors() (doors []Listener) {
 	return doors
 }
 
-// checkListenerSettings refuses wrong values that a listener reads. Elsewhere they do no harm.
+// checkListenerSettings returns an error for each invalid TLS or SASL value that some listener uses. Invalid values
+// that no listener uses are harmless.
 func (l layers) checkListenerSettings() (refused []*ValueError) {
 	doors := l.doors()
 	for _, k := range brokerIndex.keys {
@@ -125,7 +126,7 @@ func (l layers) checkListenerSettings() (refused []*ValueError) {
 	return refused
 }
 
-// idleListenerSettings warns of settings that no listener reads.
+// unusedListenerSettings returns a warning for each TLS or SASL setting that applies to no listener.
 func (l layers) idleListenerSettings(origins map[string]string) (warnings []Warning) {
 	doors := l.doors()
 	for _, name := range slices.Sorted(maps.Keys(l.static)) {
@@ -147,7 +148,8 @@ func (l layers) idleListenerSettings(origins map[string]string) (warnings []Warn
 		}
 		if k.Name == plainInClear && (listener == "" || isHTTPDoor(listener)) {
 			_, err := k.Parse(l.static[name])
-			read = read || err == nil // the admin listener takes passwords whatever its protocol is
+			// The admin listener accepts passwords whatever its protocol is, so this setting always applies.
+			read = read || err == nil
 		}
 		why := "it only applies to listeners with the protocol SASL_PLAINTEXT or SASL_SSL"
 		if strings.HasPrefix(k.Name, "ssl.") {
@@ -166,7 +168,8 @@ func (l layers) idleListenerSettings(origins map[string]string) (warnings []Warn
 	return warnings
 }
 
-// forListener is a setting as it is for a listener, with the name under which it was set.
+// forListener returns a setting's value for the listener, and the key that supplied the value. The per-listener key
+// takes precedence over the general key, and the default applies if neither is set.
 func (l layers) forListener(listener, name string) (text, set string) {
 	own := listenerPrefix + strings.ToLower(listener) + "." + name
 	if text, ok := l.static[own]; ok {
@@ -179,7 +182,7 @@ func (l layers) forListener(listener, name string) (text, set string) {
 	return k.Default, name
 }
 
-// tls reads what a listener encrypts with.
+// tls parses and validates the TLS settings of a listener.
 func (l layers) tls(listener Listener) (*TLS, *ValueError) {
 	get := func(name string) string {
 		text, _ := l.forListener(listener.Name, name)
@@ -221,16 +224,18 @@ func (l layers) tls(listener Listener) (*TLS, *ValueError) {
 	return t, nil
 }
 
-// clientAuth says whether the clients of a listener with TLS show a certificate.
+// clientAuth returns the effective ssl.client.auth of a TLS listener.
 func (l layers) clientAuth(on Listener) ClientAuth {
 	text, set := l.forListener(on.Name, clientAuthKey)
 	if on.Login() && !strings.HasPrefix(set, listenerPrefix) {
-		return ClientAuthNone // who logs in needs no certificate, unless this listener says so
+		// A SASL listener asks for a client certificate only if ssl.client.auth is set for that specific listener.
+		return ClientAuthNone
 	}
 	return ClientAuth(text)
 }
 
-// versions are the limits of what ssl.enabled.protocols allows, which names one at least.
+// versions returns the lowest and the highest TLS version in ssl.enabled.protocols. The list must contain TLSv1.2
+// or TLSv1.3.
 func versions(names []string) (low, high uint16) {
 	low, high = tls.VersionTLS13, tls.VersionTLS12
 	if slices.Contains(names, "TLSv1.2") {
@@ -249,7 +254,8 @@ func tlsVersions(v Value) error {
 	return nil
 }
 
-// aead are the suites of TLS 1.2 that encrypt and authenticate in one, with forward secrecy.
+// aead returns the TLS 1.2 cipher suites with authenticated encryption and forward secrecy, as a list of ids and by
+// name.
 func aead() (ids []uint16, names map[string]uint16) {
 	names = map[string]uint16{}
 	for _, s := range tls.CipherSuites() {
@@ -262,8 +268,9 @@ func aead() (ids []uint16, names map[string]uint16) {
 	return ids, names
 }
 
-// suites reads ssl.cipher.suites. Those of TLS 1.3 are all good and come together: who names
-// none of them gets TLS 1.2.
+// suites returns the ids of the supported TLS 1.2 suites in ssl.cipher.suites, and narrows t's range of versions to
+// match. The TLS 1.3 suites are all secure and cannot be selected individually, so a list that names none of them
+// disables TLS 1.3.
 func (t *TLS) suites(wanted []string) (ids []uint16, err error) {
 	all, names := aead()
 	if len(wanted) == 0 {

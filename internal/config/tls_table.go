@@ -10,9 +10,8 @@ import (
 
 const javaTLS = "it chooses among implementations for Java"
 
-// tlsTable is how listeners encrypt. Each setting can be given for one listener, as
-// listener.name.NAME.SETTING. Files are named in the configuration only, and looked at while
-// the broker runs.
+// tlsTable defines the TLS settings. Each setting can be overridden per listener as listener.name.NAME.SETTING.
+// File paths can be set only in the static configuration, but the broker reloads the files while it runs.
 var tlsTable = perListener([]Key{
 	{Name: "ssl.keystore.location", Type: String, NoDefault: true, Importance: High,
 		Doc: "A PEM, PKCS12 or JKS file with the private key and the certificate of this broker. It may be replaced while " +

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// unknown is the error for a name that is not in the index. It may be known in another place.
+// unknown returns the error for a setting name that is not in the index. If the name belongs to another kind of
+// resource, or is similar to a known name, the error says so.
 func (x index) unknown(what, name string) *ValueError {
 	var cause string
 	switch what {
@@ -23,7 +24,8 @@ func (x index) unknown(what, name string) *ValueError {
 	return &ValueError{Key: clip(name), Cause: cause}
 }
 
-// suggest returns the name that was perhaps meant, and the end of a sentence about it. Both may be empty.
+// suggest returns the known setting that is most similar to `name`, and a hint to append to an error message. Both
+// are empty if no setting is similar.
 func (x index) suggest(name string) (near, hint string) {
 	near, ok := x.nearest(name)
 	if !ok {
@@ -35,7 +37,8 @@ func (x index) suggest(name string) (near, hint string) {
 	return near, "; did you mean " + near + "?"
 }
 
-// notOfTopics says what a broker's setting is called for a topic. It is empty for other names.
+// brokerKeyHint returns the error text for a broker setting that was given for a topic, with the name of the
+// topic-level equivalent if there is one. It returns "" if `name` is not a broker setting.
 func notOfTopics(name string) string {
 	for _, k := range topicIndex.keys {
 		i := slices.IndexFunc(k.Broker, func(s Synonym) bool { return s.Name == name })
@@ -52,8 +55,8 @@ func notOfTopics(name string) string {
 	return ""
 }
 
-// notOfBrokers says what a topic's setting is called for a broker, and returns that name if there is one. Both are
-// empty for other names.
+// topicKeyHint returns the error text for a topic setting that was given for a broker, and the name of the
+// broker-level equivalent if there is one. Both are empty if `name` is not a topic setting.
 func notOfBrokers(name string) (cause, called string) {
 	k, ok := topicIndex.find(name)
 	switch {
@@ -65,7 +68,8 @@ func notOfBrokers(name string) (cause, called string) {
 	return "a topic setting; the broker's default for it is called " + k.Broker[0].Name, k.Broker[0].Name
 }
 
-// NotOfRunningBrokers says why brokers neither list nor change a setting whose name is known. It is empty for other names.
+// WhyNotDynamic explains why a recognised setting can be neither described nor altered on a running broker. It
+// returns "" for regular broker settings and for unknown names.
 func NotOfRunningBrokers(name string) string {
 	if _, listed := brokerIndex.find(name); listed {
 		return ""

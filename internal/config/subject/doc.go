@@ -1,15 +1,14 @@
-// Package subject turns the name in a client's certificate into the name of a user, exactly
-// as Apache Kafka does, so that access rules written there mean the same people here.
+// Package subject converts the subject of a client certificate into a user name exactly as Apache Kafka does, so
+// that ACLs written for Kafka match the same clients in Holdfast. Package config parses the mapping rules, and TLS
+// listeners apply them.
 //
-// Invariants
+// # Invariants
 //
-//  1. A name is written as Java's X500Principal.getName() writes it: other programs, and Go's
-//     own pkix.Name, order and escape it differently.
-//
-//  2. Two names that differ are never written alike. One that cannot be written is an error.
+//  1. A subject is formatted as Java's X500Principal.getName() formats it. Other programs, and Go's pkix.Name,
+//     order and escape the attributes differently.
+//  2. Two different subjects never produce the same text. A subject that cannot be formatted is an error.
 //
 // Deviations from Apache Kafka:
-//   - Mapping rules are regular expressions without look-around and back-references inside
-//     the pattern. Others are refused at the start.
-//   - A name that is not valid UTF-8 is refused, where Java puts question marks into it.
+//   - The patterns of mapping rules cannot use look-around or back-references. Such rules are rejected at startup.
+//   - A subject that is not valid UTF-8 is rejected, whereas Java substitutes question marks.
 package subject

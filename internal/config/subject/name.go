@@ -8,24 +8,24 @@ import (
 	"unicode/utf8"
 )
 
-// attribute is one part of a name: CN=somebody.
+// attribute is one component of a distinguished name, such as CN=alice.
 type attribute struct {
 	Type  asn1.ObjectIdentifier
 	Value asn1.RawValue
 }
 
-// relative is a level of a name. It has one attribute nearly always. The ending is what
-// encoding/asn1 knows sets by.
+// relativeSET is one level of a distinguished name (an RDN), which almost always has a single attribute. The suffix
+// SET makes encoding/asn1 decode the type as an ASN.1 set.
 type relativeSET []attribute
 
-// keywords are the attributes that have a word, by their numbers.
+// keywords maps the object identifiers of well-known attributes to their RFC 2253 keywords.
 var keywords = map[string]string{
 	"2.5.4.3": "CN", "2.5.4.6": "C", "2.5.4.7": "L", "2.5.4.8": "ST", "2.5.4.9": "STREET", "2.5.4.10": "O", "2.5.4.11": "OU",
 	"0.9.2342.19200300.100.1.25": "DC", "0.9.2342.19200300.100.1.1": "UID",
 }
 
-// Name writes the encoded subject of a certificate (x509.Certificate.RawSubject) as Java
-// does by default: RFC 2253, the last level first.
+// Name formats the encoded subject of a certificate (x509.Certificate.RawSubject) as Java does by default: in RFC
+// 2253 form, with the last RDN first.
 func Name(raw []byte) (string, error) {
 	var levels []relativeSET
 	if rest, err := asn1.Unmarshal(raw, &levels); err != nil || len(rest) > 0 {
@@ -64,7 +64,7 @@ func (a attribute) write(out *strings.Builder) error {
 	return nil
 }
 
-// isText reports whether Java writes a value of that kind as text.
+// isText reports whether Java formats a value with this ASN.1 tag as text rather than as hex.
 func isText(tag int) bool {
 	switch tag {
 	case asn1.TagPrintableString, asn1.TagUTF8String, asn1.TagT61String, asn1.TagIA5String, asn1.TagGeneralString, asn1.TagBMPString:
@@ -73,7 +73,8 @@ func isText(tag int) bool {
 	return false
 }
 
-// escape puts a backslash before what has a meaning in a name, and before blanks at its ends.
+// escape puts a backslash before each character that is special in a distinguished name, and before leading and
+// trailing spaces.
 func escape(text string) string {
 	inner := strings.Trim(text, " \r")
 	lead := len(text) - len(strings.TrimLeft(text, " \r"))

@@ -7,25 +7,28 @@ import (
 	"strings"
 )
 
-// Rules turn names into user names; the first that fits counts. The zero Rules leave every
-// name as it is.
+// Rules holds the parsed ssl.principal.mapping.rules, which map certificate subjects to user names. The first
+// matching rule applies. The zero value leaves every subject unchanged.
 type Rules struct{ list []rule }
 
-// rule is one of them. Without a pattern it fits every name and changes nothing.
+// rule is one principal mapping rule. A rule without a pattern is DEFAULT, which matches every subject and leaves
+// it unchanged.
 type rule struct {
-	whole, inside *regexp.Regexp // the same pattern: for the whole name, and for its parts
+	// Both are the rule's pattern: whole is anchored to test the entire subject, and inside finds the matches to
+	// replace.
+	whole, inside *regexp.Regexp
 	into          []piece
 	fold          func(string) string
 }
 
-// piece is a literal text, or what a group of the pattern has matched.
+// replacementPart is one part of a rule's replacement: literal text, or a reference to a capture group.
 type piece struct {
 	text  string
-	group int // -1: a literal
+	group int // the capture group, or -1 for literal text
 }
 
-// ParseRules reads Kafka's ssl.principal.mapping.rules: RULE:PATTERN/REPLACEMENT/ with an L
-// or U behind it for lower or upper case, or DEFAULT, separated by commas.
+// ParseRules parses Kafka's ssl.principal.mapping.rules, a comma-separated list. Each item is DEFAULT or
+// RULE:PATTERN/REPLACEMENT/, optionally followed by L or U to convert the result to lower or upper case.
 func ParseRules(text string) (Rules, error) {
 	var rules Rules
 	for rest := strings.TrimSpace(text); rest != ""; {
@@ -45,7 +48,7 @@ func ParseRules(text string) (Rules, error) {
 	return rules, nil
 }
 
-// clip bounds what an error repeats.
+// clip truncates text that is quoted in an error message.
 func clip(text string) string {
 	const most = 60
 	if len(text) <= most {
@@ -69,7 +72,7 @@ func parseRule(text string) (r rule, rest string, err error) {
 	}
 	r.whole = regexp.MustCompile(`\A(?:` + pattern + `)\z`)
 	if regexp.MustCompile(`\Ax(?:` + pattern + `)\z`).MatchString("x") {
-		// Java replaces the name, and then the nothing behind it.
+		// Java would replace the subject, and then also the empty match at the end of the subject.
 		return r, "", fmt.Errorf("%q also matches an empty text, and its replacement would appear twice; begin the pattern with ^",
 			clip(pattern))
 	}
@@ -85,7 +88,7 @@ func parseRule(text string) (r rule, rest string, err error) {
 	return r, rest, nil
 }
 
-// cutSlash splits at the first slash that has no backslash before it.
+// cutSlash splits the text at the first slash that is not escaped with a backslash.
 func cutSlash(text string) (before, after string, ok bool) {
 	for i := 0; i < len(text); i++ {
 		switch text[i] {
@@ -98,8 +101,8 @@ func cutSlash(text string) (before, after string, ok bool) {
 	return "", "", false
 }
 
-// parseReplacement reads a replacement of java.util.regex: $N is a group, with as many
-// digits as there are groups for, and a backslash takes the meaning from what follows.
+// parseReplacement parses a java.util.regex replacement string. $N refers to a capture group, and N takes as many
+// digits as still give an existing group. A backslash makes the next character literal.
 func parseReplacement(text string, groups int) (list []piece, err error) {
 	literal := ""
 	for i := 0; i < len(text); i++ {
@@ -132,7 +135,7 @@ func parseReplacement(text string, groups int) (list []piece, err error) {
 	return append(list, piece{text: literal, group: -1}), nil
 }
 
-// User is the user name of a certificate's name; false: no rule fits.
+// User maps a certificate's subject to a user name. It returns false if no rule matches.
 func (r Rules) User(name string) (string, bool) {
 	if len(r.list) == 0 {
 		return name, true
@@ -169,6 +172,6 @@ func (r rule) apply(name string) string {
 
 func upper(name string) string { return strings.ReplaceAll(strings.ToUpper(name), "ß", "SS") }
 
-// lower keeps the dot of the only capital that loses it in Go, and with it its difference
-// from the plain letter.
+// lower converts the name to lower case as Java does. Go alone would turn İ into a plain i, which would make two
+// different names equal.
 func lower(name string) string { return strings.ToLower(strings.ReplaceAll(name, "İ", "i̇")) }

@@ -1,5 +1,6 @@
-// Package caused has the error that tells its cause in one word, for reports and metrics. Each user has its own type of
-// causes, so the cause of a store is never taken for that of a mirror's source. It is pure.
+// Package caused provides an error type that carries a one-word cause for status reports and metrics. Each calling
+// package defines its own cause type, so the cause of a backup store's error cannot be confused with that of a
+// mirror source's error. The package does no I/O.
 package caused
 
 import (
@@ -7,7 +8,7 @@ import (
 	"fmt"
 )
 
-// Error is a failure with its cause. Its text has no secret in it.
+// Error is an error with a machine-readable cause. The text must not contain secrets.
 type Error[C ~string] struct {
 	Cause C      `json:"cause"`
 	Text  string `json:"text"`
@@ -16,12 +17,13 @@ type Error[C ~string] struct {
 // Error implements error.
 func (e *Error[C]) Error() string { return e.Text }
 
-// Errorf makes one.
+// Errorf returns an Error with the given cause and a formatted text.
 func Errorf[C ~string](cause C, format string, args ...any) *Error[C] {
 	return &Error[C]{Cause: cause, Text: fmt.Sprintf(format, args...)}
 }
 
-// Of has the whole text of err, and the cause of the Error that err wraps, or else the other one. It is nil for nil.
+// Of converts err to an Error with the full text of err. The cause is taken from an Error that err wraps, or is
+// `otherwise` if err wraps none. Of returns nil if err is nil.
 func Of[C ~string](err error, otherwise C) *Error[C] {
 	if err == nil {
 		return nil

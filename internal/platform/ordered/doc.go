@@ -1,7 +1,7 @@
-// Package ordered has a sorted map that never changes, so that two states of the
-// metadata can share what is the same in both.
+// Package ordered provides an immutable sorted map. An update returns a new map that shares its unchanged parts
+// with the old map, so two versions of the cluster metadata can share memory.
 //
 // Files:
 //
-//	map.go   the map
+//	map.go  the map
 package ordered

@@ -1,19 +1,21 @@
-// Package plant keeps the branches of planted faults out of the program that is released.
+// Package plant keeps the code of planted faults out of release builds.
 //
-// A planted fault breaks a rule on purpose, to show that a test notices. Its branch asks Plants of a struct that
-// embeds None:
+// A planted fault is a deliberate bug that shows that a test can detect such a bug. The faulty branch is guarded by
+// a call to Plants on a struct that embeds None:
 //
 //	if d.o.Plants(mutantAckFirst) {
 //
-// The answer is a constant no, so the compiler drops the branch. A test file of the package, or a file with the build
-// tag "faults", gives the struct a Plants of its own, which hides that of None. So `go build` needs no tag to be safe,
-// and `go test` needs none to have the faults.
+// None.Plants always returns false, so the compiler removes the branch. A test file of the package, or a file with
+// the build tag "faults", gives the struct its own Plants method, which shadows None.Plants. A plain `go build` is
+// therefore safe, and a plain `go test` includes the faults.
 //
-// Only the faults of `holdfast sim --planted` stay in the program. tools/lint holds every other one to this.
+// Only the faults of `holdfast sim --planted` remain in the released binary. tools/lint checks that every other
+// fault uses this package.
 package plant
 
-// None plants no fault. F is what names one.
+// None is embedded in a struct to disable all planted faults (deliberate bugs for tests). F is the type that
+// identifies a fault.
 type None[F any] struct{}
 
-// Plants reports whether a fault is planted: never.
+// Plants reports whether the given deliberate fault is enabled. This implementation always returns false.
 func (None[F]) Plants(F) bool { return false }

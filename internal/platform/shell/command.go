@@ -14,16 +14,16 @@ type Command struct {
 	flags []string
 }
 
-// Holdfast is a command of this program. The words are the caller's own, such as "topic recover";
-// the names may be anybody's.
+// Holdfast returns a holdfast command line. `words` is the subcommand, such as "topic recover", and must be trusted
+// because it is not quoted. `names` are positional arguments, which are quoted and may be untrusted.
 func Holdfast(words string, names ...string) Command { return Program("holdfast", words, names...) }
 
-// Program is Holdfast for a program that was started under another name.
+// Program is like Holdfast, but begins the command line with the given program name.
 func Program(program, words string, names ...string) Command {
 	return Command{head: strings.TrimSpace(Word(program) + " " + words), names: names}
 }
 
-// With adds flags and their values.
+// With returns a copy of the command with the given flags and flag values appended.
 func (c Command) With(words ...any) Command {
 	c.flags = slices.Clip(c.flags)
 	for _, w := range words {
@@ -32,11 +32,12 @@ func (c Command) With(words ...any) Command {
 	return c
 }
 
-// String is the line.
+// String returns the command line with all arguments quoted for a shell.
 func (c Command) String() string {
 	words := slices.Concat(c.names, c.flags)
 	if slices.ContainsFunc(c.names, func(name string) bool { return strings.HasPrefix(name, "-") }) {
-		words = slices.Concat(c.flags, []string{"--"}, c.names) // a topic may be called --yes
+		// Put the names after "--", because a topic may be called "--yes".
+		words = slices.Concat(c.flags, []string{"--"}, c.names)
 	}
 	var line strings.Builder
 	line.WriteString(c.head)
@@ -46,11 +47,12 @@ func (c Command) String() string {
 	return line.String()
 }
 
-// CanPass reports whether a program can be given the text as an argument. An argument ends at the
-// first NUL, so that "*\x00" would arrive as the wildcard.
+// CanPass reports whether the text can be passed to a program as an argument. An argument ends at the first NUL
+// byte, so "*\x00" would arrive as the wildcard "*".
 func CanPass(text string) bool { return !strings.Contains(text, "\x00") }
 
-// Word is a text as one argument, and NAME for one that cannot be passed.
+// Word quotes the text as a single shell argument. It returns the placeholder NAME if the text contains a NUL byte
+// and cannot be passed.
 func Word(text string) string {
 	switch {
 	case !CanPass(text):
@@ -67,11 +69,12 @@ func isPlain(text string) bool {
 	special := func(r rune) bool {
 		return (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && !strings.ContainsRune("/._-+@%:,=", r)
 	}
-	// To zsh, =ls is the path of ls.
+	// A leading "=" needs quoting, because zsh expands =ls to the path of ls.
 	return text != "" && text[0] != '=' && !strings.ContainsFunc(text, special)
 }
 
-// inQuotes leaves the quotes for a quote, and for a backslash that fish would read as an escape.
+// inQuotes wraps the text in single quotes. A single quote, or a backslash that the fish shell would read as an
+// escape, is written escaped outside the quotes.
 func inQuotes(text string) string {
 	var word strings.Builder
 	word.WriteByte('\'')
@@ -87,8 +90,8 @@ func inQuotes(text string) string {
 	return word.String() + "'"
 }
 
-// withEscapes writes $'...'. Quotes and backslashes become numbers, too: a shell that does not know
-// this form reads another name then, but finds the same end of the word.
+// withEscapes quotes the text in the form $'...'. Quotes and backslashes are also written as octal escapes, so a
+// shell that lacks this form reads a different name but still finds the correct end of the argument.
 func withEscapes(text string) string {
 	var word strings.Builder
 	word.WriteString("$'")

@@ -1,10 +1,10 @@
-// Package shell keeps names as text where a person reads or pastes them. Clients choose the
-// names of groups, users and members, and any byte may be in them.
+// Package shell quotes and escapes names so that a person can safely read them in a terminal or paste them into a
+// shell. Clients choose the names of groups, users and members, and the names may contain any byte.
 //
 // # Invariants
 //
-//  1. A shell reads a Word as one argument with exactly its bytes, and runs nothing of it.
-//  2. A name that no program can be given is in no Command: NAME stands in its place.
-//  3. Nothing that this package returns has a character that a terminal acts on, apart from
-//     the line breaks and tabs that Lines keeps.
+//  1. A shell reads the result of Word as one argument with exactly the original bytes, and executes no part of it.
+//  2. A name that cannot be passed as an argument never appears in a Command. The placeholder NAME appears instead.
+//  3. No returned text contains a character that a terminal would interpret, except the line breaks and tabs that
+//     Lines keeps.
 package shell

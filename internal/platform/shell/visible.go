@@ -6,15 +6,15 @@ import (
 	"unicode/utf8"
 )
 
-// isVisible reports whether a terminal shows the text and does nothing else. Control characters
-// fail, as do bytes that are not UTF-8 (0x9b begins an escape sequence) and marks that turn the
-// direction of writing.
+// isVisible reports whether a terminal would only display the text, without interpreting any of it. The result is
+// false for control characters, invalid UTF-8 (0x9b begins an escape sequence) and marks that change the writing
+// direction.
 func isVisible(text string) bool {
 	return utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsGraphic(r) })
 }
 
-// Visible is a name on one line. One with characters that are not visible is written with Go's
-// escapes.
+// Visible returns the name as a single line that is safe to print. A name with non-printable characters is written
+// with Go's escape sequences.
 func Visible(name string) string {
 	if isVisible(name) {
 		return name
@@ -23,8 +23,8 @@ func Visible(name string) string {
 	return quoted[1 : len(quoted)-1]
 }
 
-// Lines is a message in which names may be: line breaks and tabs stay, and every other character
-// that is not visible is written as its escape.
+// Lines makes a message that may contain untrusted names safe to print. It keeps line breaks and tabs, and escapes
+// every other non-printable character.
 func Lines(text string) string {
 	var out strings.Builder
 	out.Grow(len(text))

@@ -1,5 +1,5 @@
-// Package turn has a lock that may be held while its holder waits for the disk.
+// Package turn provides a lock that may be held during disk I/O.
 //
-// Whoever waits for it waits on a channel, as tests with Go's fake clock need it (testing/synctest).
-// Every partition has two, so the channel is made only when somebody has to wait.
+// Waiters block on a channel, which tests with Go's fake clock (testing/synctest) require. Every partition has two
+// such locks, so the channel is allocated only when the lock is first contended.
 package turn

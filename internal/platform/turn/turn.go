@@ -2,23 +2,23 @@ package turn
 
 import "sync/atomic"
 
-// Turn is held by one caller at a time. The zero value is free.
+// Turn is a mutual exclusion lock that may be held during disk I/O. The zero value is unlocked.
 type Turn struct {
-	callers atomic.Int32 // the holder, and those who wait
+	callers atomic.Int32 // counts the holder and all waiters
 	passed  atomic.Pointer[chan struct{}]
 }
 
-// Take waits until the turn is the caller's.
+// Take acquires the lock, and blocks until the lock is available.
 func (t *Turn) Take() {
 	if t.callers.Add(1) > 1 {
 		<-t.channel()
 	}
 }
 
-// End passes the turn to the caller who has waited longest. It does not wait.
+// End releases the lock and hands it to the caller that has waited longest. End never blocks.
 func (t *Turn) End() {
 	if t.callers.Add(-1) > 0 {
-		t.channel() <- struct{}{} // there is room: the holder has taken the last one out
+		t.channel() <- struct{}{} // The send cannot block, because the holder has received the previous token.
 	}
 }
 

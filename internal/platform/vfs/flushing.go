@@ -1,7 +1,7 @@
 package vfs
 
-// Flushing is the file system of a broker on macOS. There a write with O_SYNC, as the journal
-// makes them, ends in the cache of the drive. Only a sync empties that.
+// Flushing is the FS that a broker uses on macOS. On macOS, an O_SYNC write, such as a journal write, reaches only
+// the drive's cache, so Flushing follows each such write with a full sync.
 type Flushing struct{ OS }
 
 // OpenFile implements FS.
@@ -17,7 +17,7 @@ func openFlushing(fs FS, name string, flag Flag) (File, error) {
 	return flushingFile{file}, nil
 }
 
-// flushingFile syncs after each write.
+// flushingFile is a File that syncs to stable storage after each write.
 type flushingFile struct{ File }
 
 // WriteAt implements File.

@@ -2,10 +2,10 @@ package vfs
 
 import "maps"
 
-// memReadAhead is how much a read that waits for the medium brings in beyond its end.
+// memReadAhead is the number of bytes that the in-memory file system reads ahead after a simulated page cache miss.
 const memReadAhead = 128 << 10
 
-// evictClean takes the pages out of the cache that the medium has.
+// evictClean evicts all pages that are not dirty from the simulated page cache.
 func (c *memContent) evictClean() {
 	c.evicted = map[int64]bool{}
 	for i := int64(0); i*BlockSize < c.size; i++ {
@@ -15,7 +15,7 @@ func (c *memContent) evictClean() {
 	}
 }
 
-// isResident reports whether no page of [off, off+n) is evicted.
+// isResident reports whether all pages of the byte range [off, off+n) are in the simulated page cache.
 func (c *memContent) isResident(off, n int64) bool {
 	for i := off / BlockSize; len(c.evicted) > 0 && i*BlockSize < off+n; i++ {
 		if c.evicted[i] {
@@ -25,7 +25,8 @@ func (c *memContent) isResident(off, n int64) bool {
 	return true
 }
 
-// load brings the pages of [off, off+n) back. If one was missing, so many bytes behind them come, too.
+// load brings the byte range [off, off+n) into the simulated page cache. If any page was missing, the next `ahead`
+// bytes are loaded too.
 func (c *memContent) load(off, n, ahead int64) {
 	if !c.isResident(off, n) {
 		maps.DeleteFunc(c.evicted, func(i int64, _ bool) bool { return i >= off/BlockSize && i*BlockSize < off+n+ahead })

@@ -9,11 +9,13 @@ import (
 	"strings"
 )
 
-// Memory is that of a machine or of a control group. The page cache is not free.
+// Memory holds the free and total bytes of a machine or a cgroup. Memory used by the page cache does not count as
+// free.
 type Memory struct{ Free, Total int64 }
 
-// Memories returns those that the page cache of this process has to fit in: the machine's, and that of each control group around
-// the process that has a limit. It is empty where the system does not tell, as on others than Linux.
+// MemoryLimits returns the limits within which the page cache of this process must fit: the machine's memory, and
+// that of each enclosing cgroup with a limit. It returns nil if the system does not report memory, as on systems
+// other than Linux.
 func Memories(fsys FS) []Memory {
 	info := readPseudo(fsys, "/proc/meminfo")
 	machine := Memory{Free: kibibytesOf(info, "MemFree:"), Total: kibibytesOf(info, "MemTotal:")}
@@ -33,7 +35,7 @@ func Memories(fsys FS) []Memory {
 	return all
 }
 
-// groups is one version of Linux's control groups: where they are mounted, and the names of their files.
+// cgroupLayout holds the mount point and the memory file names of one version of Linux cgroups.
 type groups struct {
 	root, used string
 	limits     []string
@@ -44,8 +46,9 @@ var (
 	groupsV2 = groups{root: "/sys/fs/cgroup", used: "memory.current", limits: []string{"memory.max", "memory.high"}}
 )
 
-// around goes from a group up to the root, and takes the limits that are less than the machine has. A container often knows its
-// group by the host's name, but has it mounted as the root.
+// enclosingLimits walks from the cgroup `group` up to the root, and returns each memory limit that is below the
+// machine's total. The root is included because a container often sees its cgroup under the host's name but has it
+// mounted as the root.
 func (g groups) around(fsys FS, group string, machine int64) (all []Memory) {
 	for group = path.Join("/", group); ; group = path.Dir(group) {
 		for _, name := range g.limits {
@@ -70,7 +73,8 @@ func numberIn(fsys FS, name string) (int64, bool) {
 	return int64(n), err == nil
 }
 
-// kibibytesOf returns the bytes of a line such as "MemFree: 12 kB", or 0.
+// kibibytesOf finds a line such as "MemFree: 12 kB" by its label and returns the value in bytes, or 0 if there is
+// no such line.
 func kibibytesOf(info, label string) int64 {
 	_, rest, _ := strings.Cut(info, label)
 	number, _, _ := strings.Cut(strings.TrimSpace(rest), " ")
@@ -81,7 +85,8 @@ func kibibytesOf(info, label string) int64 {
 	return int64(n) << 10
 }
 
-// readPseudo reads the beginning of a file of the kernel, which has no size. It is empty if that fails.
+// readPseudo returns the first 4 KiB of a kernel pseudo-file, which reports no size. It returns "" if the read
+// fails.
 func readPseudo(fsys FS, name string) string {
 	f, err := fsys.OpenFile(name, 0)
 	if err != nil {

@@ -6,7 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// deviceCounters is the file that has those of the device below dir; empty: there is none.
+// deviceCounters returns the path of the sysfs file with the I/O counters of the block device that holds `dir`, or
+// "" if there is no such device.
 func deviceCounters(dir string) string {
 	var s unix.Stat_t
 	if unix.Stat(dir, &s) != nil || unix.Major(s.Dev) == 0 {

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Space implements FS. Free is what an unprivileged process may use.
+// Space implements FS. The result `free` counts only the bytes that an unprivileged process may use.
 func (OS) Space(name string) (free, total int64, err error) {
 	var s unix.Statfs_t
 	err = retryInterrupted(func() error { return unix.Statfs(name, &s) })
@@ -21,7 +21,8 @@ func (OS) Space(name string) (free, total int64, err error) {
 	return int64(s.Bavail) * blockSize(&s), int64(s.Blocks) * blockSize(&s), nil
 }
 
-// Withheld is for the function of that name.
+// Withheld returns the bytes that the file system reserves for root. The package-level function Withheld calls this
+// method.
 func (OS) Withheld(name string) (int64, error) {
 	var s unix.Statfs_t
 	if err := retryInterrupted(func() error { return unix.Statfs(name, &s) }); err != nil {
@@ -30,7 +31,7 @@ func (OS) Withheld(name string) (int64, error) {
 	return max(0, int64(s.Bfree)-int64(s.Bavail)) * blockSize(&s), nil
 }
 
-// OpenFiles is for the function of that name.
+// OpenFiles returns the process's limit on open files, or 0 if the limit is unknown or there is none.
 func (OS) OpenFiles() int {
 	var l unix.Rlimit
 	if unix.Getrlimit(unix.RLIMIT_NOFILE, &l) != nil || uint64(l.Cur) > math.MaxInt32 {

@@ -6,8 +6,8 @@ import (
 	"os"
 )
 
-// Windows has the client commands, which read and write ordinary files. What only a broker
-// needs is refused: see cli.
+// On Windows, only the client commands are supported, which read and write ordinary files. Operations that only a
+// broker needs are unsupported; see package cli.
 const (
 	flagDirect   = 0
 	flagDataSync = os.O_SYNC
@@ -18,7 +18,7 @@ func (OS) Space(name string) (free, total int64, err error) {
 	return 0, 0, &fs.PathError{Op: "free space", Path: name, Err: errors.ErrUnsupported}
 }
 
-// OpenFiles is for the function of that name.
+// OpenFiles returns 0, which means that the limit on open files is unknown.
 func (OS) OpenFiles() int { return 0 }
 
 func lockFile(int) error { return errors.ErrUnsupported }

@@ -8,7 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// isResident reports whether the page cache has every page of [off, off+n). It starts no read.
+// isResident reports whether all pages of the byte range [off, off+n) are in the page cache. It does not trigger a
+// read.
 func isResident(fd int, off, n int64) bool {
 	page := int64(os.Getpagesize())
 	first, pages := off/page, (off+n-1)/page-off/page+1
@@ -17,17 +18,19 @@ func isResident(fd int, off, n int64) bool {
 	if err == nil && stat.Cache > 0 {
 		return int64(stat.Cache) >= pages
 	}
-	// Linux before 6.5 and some containers lack that call, and on an overlay it counts no page at all.
+	// Fall back to mincore: Linux before 6.5 and some containers lack cachestat, and on overlayfs cachestat counts
+	// no pages.
 	return isResidentByMapping(fd, first*page, pages)
 }
 
-// isResidentByMapping is the slower way that every Linux has. off is where a page begins.
+// isResidentByMapping checks with mmap and mincore whether the pages are in the page cache. This is slower than
+// cachestat but works on every Linux. `off` must be page-aligned.
 func isResidentByMapping(fd int, off, pages int64) bool {
 	mapped, err := unix.Mmap(fd, off, int(pages)*os.Getpagesize(), unix.PROT_NONE, unix.MAP_SHARED)
 	if err != nil {
 		return false
 	}
-	defer func() { _ = unix.Munmap(mapped) }() // it fails only for what is no mapping
+	defer func() { _ = unix.Munmap(mapped) }() // Munmap fails only for an invalid mapping.
 	states := make([]byte, pages)
 	_, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&mapped[0])), uintptr(len(mapped)),
 		uintptr(unsafe.Pointer(&states[0])))

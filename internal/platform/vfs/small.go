@@ -1,13 +1,12 @@
 package vfs
 
-// SmallReader is an FS around another one, to which it passes ReadSmall on.
+// SmallReader is implemented by an FS that wraps another FS, so that ReadSmall can be forwarded to the wrapped FS.
 type SmallReader interface {
 	ReadSmall(name string, maxBytes int64) ([]byte, error)
 }
 
-// ReadSmall is ReadFile for a file that as a rule has a few bytes, and is one of thousands. Where
-// it can, it needs half of the system calls, and leaves the file's time of access alone, which
-// the disk would have to note.
+// ReadSmall is like ReadFile, but is optimised for reading thousands of tiny files. Where possible, it uses half as
+// many system calls and does not update the access time, which would cost a disk write.
 func ReadSmall(fsys FS, name string, maxBytes int64) ([]byte, error) {
 	if wrapper, ok := fsys.(SmallReader); ok {
 		return wrapper.ReadSmall(name, maxBytes)
@@ -17,5 +16,5 @@ func ReadSmall(fsys FS, name string, maxBytes int64) ([]byte, error) {
 			return content, nil
 		}
 	}
-	return ReadFile(fsys, name, maxBytes) // it also says what is wrong
+	return ReadFile(fsys, name, maxBytes) // The slow path also reports the error, if there is one.
 }

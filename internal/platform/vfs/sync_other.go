@@ -4,5 +4,5 @@ package vfs
 
 import "golang.org/x/sys/unix"
 
-// No release is built for these systems.
+// syncData calls fsync on Unix systems other than Linux and macOS. No release is built for these systems.
 func syncData(fd int) error { return unix.Fsync(fd) }

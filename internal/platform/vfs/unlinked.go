@@ -2,7 +2,8 @@ package vfs
 
 import "os"
 
-// IsUnlinked reports whether an open file is known to have no name left, so that it is no part of a backup made of hard links.
+// IsUnlinked reports whether an open file is known to have no hard links left. Such a file cannot be part of a
+// backup that was made with hard links.
 func IsUnlinked(f File) bool {
 	if f.OS() == nil {
 		return false
@@ -11,8 +12,9 @@ func IsUnlinked(f File) bool {
 	return err == nil && hasNoLinks(info)
 }
 
-// CacheUnit is the largest piece that the page cache keeps as one: 2 MiB with pages of 4 KiB. Cutting a file inside of a piece
-// zeroes the rest of it, also where a socket still has to send that. A cut at a multiple changes no byte.
+// CacheUnit returns the size of the largest unit (folio) of the page cache: 2 MiB with 4 KiB pages. Truncating a
+// file inside a unit zeroes the rest of the unit, even if a socket has yet to send those bytes. Truncating at a
+// multiple of CacheUnit changes no bytes.
 func CacheUnit() int64 {
 	page := int64(os.Getpagesize())
 	return page * page / 8

@@ -2,8 +2,8 @@ package vnet
 
 import "net"
 
-// HasEnded reports whether the other side is known to send nothing more, although what it has sent
-// may be unread. It never waits. Of real connections, only Linux tells.
+// HasEnded reports whether the peer is known to have finished sending, even if some received data is still unread.
+// It never blocks. For real TCP connections, only Linux can detect this.
 func HasEnded(nc net.Conn) bool {
 	switch c := nc.(type) {
 	case *memConn:

@@ -4,5 +4,5 @@ package vnet
 
 import "net"
 
-// hasHungUp does not know.
+// hasHungUp always returns false, because detecting a closed peer without reading is implemented only on Linux.
 func hasHungUp(*net.TCPConn) bool { return false }

@@ -2,7 +2,7 @@ package vnet
 
 import "golang.org/x/sys/windows"
 
-// Windows has numbers of its own for what package syscall names as Unix does.
+// Windows sockets have their own error numbers, which differ from the Unix-style constants in package syscall.
 const (
 	systemRefused = windows.WSAECONNREFUSED
 	systemReset   = windows.WSAECONNRESET

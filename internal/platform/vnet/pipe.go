@@ -6,13 +6,15 @@ import (
 	"net"
 )
 
-// Pipe is a connection within this process. It has no buffer: a write waits for the reader.
+// Pipe returns both ends of an in-process connection. The connection is unbuffered, so a write blocks until the
+// other end reads.
 func Pipe() (one, other net.Conn) {
 	one, other = net.Pipe()
 	return pipeEnd{one}, pipeEnd{other}
 }
 
-// pipeEnd fails as a socket does, so that nobody has to know the difference.
+// pipeEnd wraps one end of a net.Pipe and returns the same errors as a socket, so that callers need no special case
+// for pipes.
 type pipeEnd struct{ net.Conn }
 
 // Read implements net.Conn.

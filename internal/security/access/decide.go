@@ -5,29 +5,30 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Question asks whether somebody may do something to a resource.
+// Request is an authorization request: may the principal perform the operation on the named resource?
 type Question struct {
 	Principal kafka.Principal
-	Host      string // the address that the request came from
+	Host      string // the client's IP address
 	Operation Operation
 	Resource  Resource
 	Name      string
-	// Networks: rules for networks count. Brokers of older versions let them match nobody, and all must agree.
+	// Networks is true if ACLs whose host is a CIDR network apply. Brokers of older versions never match such ACLs,
+	// and all brokers must decide alike.
 	Networks bool
 }
 
-// Answer is what the rules say.
+// Decision is the result of evaluating the ACLs for a Request.
 type Answer uint8
 
-// The answers. Unruled: no rule names the resource at all, which is a refusal unless
-// allow.everyone.if.no.acl.found is set.
+// These are the possible decisions. NoACL means that the resource has no ACL for any principal, which denies the
+// request unless allow.everyone.if.no.acl.found is set.
 const (
 	Refused Answer = iota
 	Unruled
 	Allowed
 )
 
-// Decide answers a question.
+// Decide evaluates the ACLs for the authorization request q.
 func (r *Rules) Decide(q Question) Answer {
 	c := r.collector(q)
 	c.add(place{q.Resource, Literal, q.Name})
@@ -36,9 +37,8 @@ func (r *Rules) Decide(q Question) Answer {
 	return c.answer(q.Operation)
 }
 
-// DecideAnywhere answers whether the operation is allowed on any resource of the kind.
-// The question's name counts for nothing. An idempotent producer, for example, has to be
-// able to write somewhere.
+// DecideAnywhere decides whether the operation is allowed on at least one resource of the type, and ignores q.Name.
+// For example, an idempotent producer needs write permission on some topic.
 func (r *Rules) DecideAnywhere(q Question) Answer {
 	q.Name = someName
 	answer := r.Decide(q)
@@ -60,10 +60,11 @@ func (r *Rules) DecideAnywhere(q Question) Answer {
 	return answer
 }
 
-// someName is what Apache Kafka asks about where the name does not matter.
+// placeholderName is the resource name that Apache Kafka uses in authorization checks for which the name does not
+// matter.
 const someName = "hardcode"
 
-// deniesAll reports whether the operation is denied on everything that the place is about.
+// deniesAll reports whether DENY ACLs forbid the request's operation on every resource that the pattern p matches.
 func (r *Rules) deniesAll(q Question, p place) bool {
 	c := r.collector(q)
 	c.add(place{q.Resource, Literal, Wildcard})
@@ -76,23 +77,25 @@ func (r *Rules) deniesAll(q Question, p place) bool {
 	return c.said.denied&(q.Operation.bit()|All.bit()) != 0
 }
 
-// collector adds up what is said to somebody about one resource.
+// collector accumulates the allowed and denied operations from all ACLs that apply to one principal, client address
+// and resource.
 type collector struct {
 	rules *Rules
 	who   [2]kafka.Principal
 	from  origin
 	said  said
-	ruled bool // there is a rule about the resource, for whomever
+	ruled bool // hasACL is true if the resource has an ACL for any principal.
 }
 
 func (r *Rules) collector(q Question) collector {
 	return collector{rules: r, who: [2]kafka.Principal{q.Principal, Everybody}, from: r.originOf(q)}
 }
 
-// few is how many subjects of a place are looked at before they are looked up.
+// linearScanMax is how many entries of a resource pattern are scanned in order before collector.add switches to
+// direct lookups.
 const few = 8
 
-// add counts the rules of a place.
+// add accumulates the ACLs of the resource pattern p that apply to the request's principal and address.
 func (c *collector) add(p place) {
 	at := ordered.Seek(c.rules.byResource, subject{place: p})
 	for range few {
@@ -122,7 +125,8 @@ func (c *collector) add(p place) {
 	}
 }
 
-// addNetworks counts a principal's rules of a place for networks that the question comes from.
+// addNetworks accumulates the principal's ACLs on the resource pattern p whose host is a CIDR network that contains
+// the client's address.
 func (c *collector) addNetworks(p place, principal kafka.Principal) {
 	at := ordered.Seek(c.rules.byResource, subject{place: p, principal: principal})
 	for {
@@ -137,9 +141,9 @@ func (c *collector) addNetworks(p place, principal kafka.Principal) {
 	}
 }
 
-// addPrefixes counts the rules for prefixes of the name, the longest first. Where the
-// next rule in order is for another name, it shares a beginning with ours, and no longer
-// prefix than that has a rule.
+// addPrefixes accumulates the prefixed ACLs that match the name, longest prefix first. If the preceding entry in
+// sort order is not a prefix of the name, the search skips to the prefix that the entry and the name have in
+// common, because no longer prefix can have an ACL.
 func (c *collector) addPrefixes(resource Resource, name string) {
 	for name != "" {
 		found, ok := ordered.Below(c.rules.byResource, subject{place: place{resource, Prefixed, name}, after: true})
@@ -171,8 +175,8 @@ func (c *collector) answer(op Operation) Answer {
 	return Unruled
 }
 
-// implying has the operations that allow another one, too. A rule that denies means
-// nothing but what it says.
+// impliedBy returns the bit set of operations whose ALLOW ACL also allows `op`. For example, Read implies Describe.
+// A DENY ACL implies nothing about other operations.
 func implying(op Operation) uint16 {
 	switch op {
 	case Describe:

@@ -1,29 +1,29 @@
-// Package access decides who may do what: access rules go in, answers come out.
-// It has Apache Kafka's rules and numbers.
+// Package access is the authorizer: it holds a set of ACLs and decides whether a principal may perform an operation
+// on a resource. It uses Apache Kafka's ACL semantics and protocol codes. The cluster metadata holds the set, and
+// request handlers query it. In this package, an ACL is a Rule.
 //
 // # Invariants
 //
-//  1. A rule that denies outranks every rule that allows.
-//  2. Rules never change: With returns others, and both share what is the same.
-//  3. The answer depends on the set of rules and not on the order in which they came.
-//  4. A decision looks up the resource, the wildcard and the prefixes of the name that
-//     have rules. How many other rules there are hardly counts.
-//  5. Text is compared as it is. Only IPv6 addresses have two spellings: Java's, which is
-//     in rules that come from Apache Kafka, and the short one, which people write.
-//     A network is compared by its bits.
+//  1. A DENY ACL takes precedence over every ALLOW ACL.
+//  2. A Rules value is immutable. With returns a new set that shares its unchanged parts with the old set.
+//  3. A decision depends only on the set of ACLs, and not on the order in which they were added.
+//  4. A decision looks up only the resource's name, the wildcard, and the prefixes of the name that have ACLs. The
+//     number of other ACLs has almost no effect on the cost.
+//  5. Strings are compared exactly. Only IPv6 addresses have two accepted forms: Java's long form, which appears in
+//     ACLs from Apache Kafka, and the usual short form. A CIDR network is compared by its bits.
 //
 // Files:
 //
-//	rule.go     what a rule says, with the numbers of the protocol
-//	names.go    the names of kinds, patterns, operations and permissions
-//	rules.go    a set of rules
-//	decide.go   who may do what
-//	host.go     addresses and networks
-//	idle.go     rules that can match nothing
-//	role.go     what producers, consumers, Kafka Streams and administrators need
-//	filter.go   choosing rules by what they have in common
-//	observed.go what rules would have refused while they were only watched: each question once, and bounded
+//	rule.go         one ACL, and the protocol's codes
+//	names.go        the names of resource types, pattern types, operations and permission types
+//	rules.go        an immutable set of ACLs
+//	decide.go       authorization decisions
+//	host.go         matching client addresses and networks
+//	unmatchable.go  ACLs that no request can match
+//	role.go         the ACLs that producers, consumers, Kafka Streams and administrators need
+//	filter.go       ACL filters
+//	observed.go     a bounded, deduplicated log of the requests that ACLs would have denied in observe mode
 //
-// KIPs: 11 (access rules), 290 (prefixes), 679 (who can write anywhere may use idempotence),
-// 1276 (networks).
+// KIPs: 11 (ACLs), 290 (prefixed ACLs), 679 (write permission on any topic allows idempotence), 1276 (CIDR
+// networks).
 package access

@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Filter chooses rules. Nil texts and the values called Any choose every one.
+// Filter selects ACLs, like Kafka's AclBindingFilter. A nil pointer or an Any* constant matches every value of that
+// field.
 type Filter struct {
 	Resource   Resource         `json:"Resource"`
 	Pattern    Pattern          `json:"Pattern"`
@@ -19,24 +20,24 @@ type Filter struct {
 	Permission Permission       `json:"Permission"`
 }
 
-// Everything chooses every rule.
+// Everything returns a filter that matches every ACL.
 func Everything() Filter {
 	return Filter{Resource: AnyResource, Pattern: AnyPattern, Operation: AnyOperation, Permission: AnyPermission}
 }
 
-// Filter chooses the rule and no other.
+// Filter returns a filter that matches exactly this ACL.
 func (r Rule) Filter() Filter {
 	return Filter{Resource: r.Resource, Pattern: r.Pattern, Name: &r.Name, Principal: &r.Principal, Host: &r.Host, Operation: r.Operation,
 		Permission: r.Permission}
 }
 
-// IsValid reports whether every field has a value that a filter can have.
+// IsValid reports whether every enum field has a value that is allowed in a filter.
 func (f Filter) IsValid() bool {
 	return f.Resource >= AnyResource && f.Resource <= User && f.Pattern >= AnyPattern && f.Pattern <= Prefixed &&
 		f.Operation >= AnyOperation && f.Operation <= TwoPhaseCommit && f.Permission >= AnyPermission && f.Permission <= Allow
 }
 
-// Matches reports whether the filter chooses the rule.
+// Matches reports whether the filter selects the ACL r.
 func (f Filter) Matches(r Rule) bool {
 	return (f.Resource == AnyResource || f.Resource == r.Resource) &&
 		f.matchesName(r) &&
@@ -60,7 +61,7 @@ func (f Filter) matchesName(r Rule) bool {
 	return *f.Name == r.Name || r.Name == Wildcard
 }
 
-// Matching goes over the rules that a filter chooses, in their order.
+// Matching iterates in sorted order over the ACLs that the filter selects.
 func (r *Rules) Matching(f Filter) iter.Seq[Rule] {
 	return func(yield func(Rule) bool) {
 		for about, s := range r.candidates(f) {
@@ -71,10 +72,11 @@ func (r *Rules) Matching(f Filter) iter.Seq[Rule] {
 	}
 }
 
-// IsBroad reports whether finding what the filter chooses means looking at every rule.
+// IsBroad reports whether evaluating the filter requires a scan of all ACLs, because neither index can be used.
 func (f Filter) IsBroad() bool { return (f.Name == nil || f.Pattern == Match) && f.Principal == nil }
 
-// candidates are the subjects that a filter could choose, and others.
+// candidates iterates over a superset of the index entries that the filter can match, using an index where
+// possible.
 func (r *Rules) candidates(f Filter) iter.Seq2[subject, said] {
 	switch {
 	case f.IsBroad():
@@ -85,7 +87,8 @@ func (r *Rules) candidates(f Filter) iter.Seq2[subject, said] {
 	return r.named(f)
 }
 
-// named are the subjects with the filter's name, and with its principal if it has one.
+// entriesByName iterates over the index entries with the filter's resource name, and with the filter's principal if
+// the filter has one.
 func (r *Rules) named(f Filter) iter.Seq2[subject, said] {
 	return func(yield func(subject, said) bool) {
 		first := subject{place: place{name: *f.Name}}
@@ -110,7 +113,7 @@ func (r *Rules) named(f Filter) iter.Seq2[subject, said] {
 	}
 }
 
-// ofPrincipal are the subjects of one principal.
+// entriesByPrincipal iterates over the index entries of one principal.
 func (r *Rules) ofPrincipal(name kafka.Principal) iter.Seq2[subject, said] {
 	return func(yield func(subject, said) bool) {
 		for about, s := range ordered.From(r.byPrincipal, subject{principal: name}) {

@@ -7,10 +7,11 @@ import (
 	"strings"
 )
 
-// origin is where a question comes from, in every form in which a rule can name it.
+// origin is a client's address in every form in which the host field of an ACL can match the address.
 type origin struct {
 	spellings spellings
-	address   netip.Addr // zero: rules for networks do not count, or there is none
+	// address is the zero value if CIDR ACLs are disabled, if there are none, or if the client has no IP address.
+	address netip.Addr
 }
 
 func (r *Rules) originOf(q Question) origin {
@@ -24,7 +25,7 @@ func (r *Rules) originOf(q Question) origin {
 	return o
 }
 
-// has reports whether the host of a rule names the origin.
+// has reports whether the host field of an ACL matches the client's address.
 func (o *origin) has(host string) bool { return o.spellings.has(host) || o.isIn(host) }
 
 func (o *origin) isIn(host string) bool {
@@ -37,10 +38,10 @@ func (o *origin) isIn(host string) bool {
 
 func isNetwork(host string) bool { return strings.Contains(host, "/") }
 
-// IsForNetwork reports whether the rule's host is written as a network: 10.0.0.0/8.
+// IsForNetwork reports whether the ACL's host is a CIDR network, such as 10.0.0.0/8.
 func (r Rule) IsForNetwork() bool { return isNetwork(r.Host) }
 
-// whyNoHost says why no client can come from the host of a rule; "" where one can.
+// whyInvalidHost explains why the host field of an ACL can match no client. It returns "" if the host is valid.
 func whyNoHost(host string) string {
 	if host == Wildcard {
 		return ""
@@ -67,14 +68,15 @@ func whyNoHost(host string) string {
 	return ""
 }
 
-// spellings are the ways in which a rule can name an address; "" is none.
+// hostForms holds the strings with which the host field of an ACL can match one address. Unused elements are empty.
 type spellings [3]string
 
 func (s spellings) has(host string) bool {
 	return host != "" && (host == s[0] || host == s[1] || host == s[2])
 }
 
-// hosts are Wildcard, the address, and for IPv6 its other spelling.
+// hosts returns the host strings that match the address: Wildcard, the address itself, and for IPv6 also Java's
+// long form.
 func hosts(address string) spellings {
 	s := spellings{Wildcard, address}
 	if !strings.Contains(address, ":") {
@@ -92,8 +94,8 @@ func hosts(address string) spellings {
 	return s
 }
 
-// javas is an IPv6 address as Java writes it, and so rules that come from Apache Kafka:
-// 0:0:0:0:0:0:0:1.
+// javaIPv6 formats an IPv6 address as Java does, such as 0:0:0:0:0:0:0:1. ACLs that come from Apache Kafka use this
+// form.
 func javas(ip netip.Addr) string {
 	b := ip.As16()
 	var text strings.Builder

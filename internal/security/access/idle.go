@@ -2,11 +2,11 @@ package access
 
 import "strings"
 
-// topicNameMax is the length of the longest name of a topic.
+// topicNameMax is the maximum length of a topic name.
 const topicNameMax = 249
 
-// WhyIdle says why no request can ever match the rule; "" where one can. Such a rule is a mistake,
-// and one that denies leaves open what somebody believes to be closed.
+// WhyUnmatchable explains why no request can ever match the ACL, or returns "" if a request can. Such an ACL is a
+// mistake, and a DENY ACL of this kind leaves open a resource that the operator believes to be protected.
 func (r Rule) WhyIdle() string { return r.subject().whyIdle() }
 
 func (s subject) whyIdle() string {
@@ -24,13 +24,14 @@ func isInNoTopic(r rune) bool {
 	return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '.' && r != '_' && r != '-'
 }
 
-// Idle is the number of rules that no request can match.
+// Unmatchable returns the number of ACLs that no request can match.
 func (r *Rules) Idle() int { return r.idle }
 
-// ForNetworks is the number of the other rules that are for a network.
+// ForNetworks returns the number of ACLs whose host is a CIDR network, excluding ACLs that no request can match.
 func (r *Rules) ForNetworks() int { return r.networks }
 
-// tally counts rules about a subject that came, or went.
+// tally updates the set's counters after `more` ACLs were added under the key `about`. A negative `more` means that
+// ACLs were removed.
 func (r *Rules) tally(about subject, more int) {
 	r.count += more
 	switch {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// The names are those of Apache Kafka's enumerations, as its tools write them.
+// These are the names of Apache Kafka's ACL enum values as Kafka's tools print them, indexed by protocol code.
 var (
 	resourceNames  = []string{1: "ANY", "TOPIC", "GROUP", "CLUSTER", "TRANSACTIONAL_ID", "DELEGATION_TOKEN", "USER"}
 	patternNames   = []string{1: "ANY", "MATCH", "LITERAL", "PREFIXED"}
@@ -26,8 +26,8 @@ func nameOf(names []string, n int) string {
 	return names[n]
 }
 
-// ParseOperation reads the name of an operation, in whatever case and with whatever
-// between its words: DESCRIBE_CONFIGS, DescribeConfigs, describe-configs.
+// ParseOperation parses the name of an ACL operation, ignoring case, dashes and underscores. DESCRIBE_CONFIGS,
+// DescribeConfigs and describe-configs are equivalent.
 func ParseOperation(text string) (o Operation, ok bool) {
 	plain := strings.NewReplacer("-", "", "_", "")
 	for n, name := range operationNames {

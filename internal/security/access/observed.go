@@ -7,29 +7,32 @@ import (
 	"time"
 )
 
-// Asked is a question that the rules answered with no.
+// DeniedRequest is an authorization request that the ACLs denied.
 type Asked struct {
 	Question
-	// Clusterwide: the same operation on the cluster would have been as good.
+	// Clusterwide is true if permission for the same operation on the cluster resource would also have authorized
+	// the request.
 	Clusterwide bool
-	Listener    string // that the client came in through
+	Listener    string // the listener that the client connected to
 }
 
-// Refusal is an Asked with how often and when it came.
+// Refusal is a denied request together with its count and the times of its first and last occurrence.
 type Refusal struct {
 	Asked
 	Count       int64
 	First, Last time.Time
-	Software    string // what the client of the last one said it is
+	Software    string // Software is the client software that the most recent requester reported.
 }
 
-// The bounds: some hundred clients with some hundred topics each.
+// These limits on the entries and bytes of an Observed log are sized for about a hundred clients with about a
+// hundred topics each.
 const (
 	refusalsMax = 10_000
 	bytesMax    = 4 << 20
 )
 
-// Observed keeps refusals. It is not safe for concurrent use.
+// Observed is a bounded log of the requests that ACLs would have denied while security.mode is observe. It is not
+// safe for concurrent use.
 type Observed struct {
 	since time.Time
 	by    map[Asked]*Refusal
@@ -37,16 +40,17 @@ type Observed struct {
 	lost  int64
 }
 
-// NewObserved returns the log of somebody who begins to watch.
+// NewObserved returns an empty log of denied requests whose observation period starts at `since`.
 func NewObserved(since time.Time) *Observed { return &Observed{since: since, by: map[Asked]*Refusal{}} }
 
-// Since is when the watch began.
+// Since returns the start of the observation period.
 func (l *Observed) Since() time.Time { return l.since }
 
-// Lost is how many refusals did not fit.
+// Lost returns the number of denied requests that were not recorded because the log was full.
 func (l *Observed) Lost() int64 { return l.lost }
 
-// Add notes a refusal. Texts that are kept are copied.
+// Add records one occurrence of a denied request. The resource name of a new entry is copied, so that the log does
+// not keep the caller's buffer alive.
 func (l *Observed) Add(a Asked, software string, now time.Time) {
 	r := l.by[a]
 	if r == nil {
@@ -64,7 +68,7 @@ func (l *Observed) Add(a Asked, software string, now time.Time) {
 	r.Last, r.Software = now, software
 }
 
-// Refusals lists what was noted, by who asked and for what.
+// Refusals returns the recorded denials, sorted by principal, host, resource and operation.
 func (l *Observed) Refusals() []Refusal {
 	list := make([]Refusal, 0, len(l.by))
 	for _, r := range l.by {

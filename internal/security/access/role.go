@@ -7,28 +7,28 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Role is a kind of program, and stands for the rules that it needs.
+// Role is a type of client application. It is shorthand for the ACLs that such an application needs.
 type Role string
 
-// The roles.
+// These are the roles for which ACLs can be generated.
 const (
-	Producer Role = "producer" // writes to topics, also in transactions
-	Consumer Role = "consumer" // reads topics as a member of groups
-	Streams  Role = "streams"  // a Kafka Streams application; the group is its application.id
-	Admin    Role = "admin"    // does everything with what is named, or with the whole cluster
+	Producer Role = "producer" // writes to topics, with or without transactions
+	Consumer Role = "consumer" // reads topics as a member of consumer groups
+	Streams  Role = "streams"  // a Kafka Streams application, whose group is its application.id
+	Admin    Role = "admin"    // has all permissions on the named resources, or on everything if none is named
 )
 
-// Roles lists them.
+// Roles lists all values of Role.
 var Roles = []Role{Producer, Consumer, Streams, Admin}
 
-// Name is the name in a rule, with how it is meant.
+// Name is the resource name of an ACL together with its pattern type.
 type Name struct {
 	Pattern Pattern
 	Text    string
 }
 
-// ParseName reads a name as people write it: orders is itself, orders-* is every name that
-// begins so, and * is every name. A name that ends with a star is written with \* there.
+// ParseName parses a resource name as users write it: "orders" is a literal name, "orders-*" is a prefix, and "*"
+// is the wildcard. A literal name that ends with a star is written with the ending \*.
 func ParseName(text string) Name {
 	rest, star := strings.CutSuffix(text, "*")
 	escaped, isName := strings.CutSuffix(rest, `\`)
@@ -41,7 +41,7 @@ func ParseName(text string) Name {
 	return Name{Prefixed, rest}
 }
 
-// String is what ParseName reads.
+// String formats the name in the syntax that ParseName accepts.
 func (n Name) String() string {
 	rest, star := strings.CutSuffix(n.Text, "*")
 	switch {
@@ -53,7 +53,8 @@ func (n Name) String() string {
 	return n.Text
 }
 
-// Rules are what somebody in the role needs for the topics, the groups and the transactional ids.
+// Rules returns the ACLs that the principal `who` needs to act in this role on the given topics, groups and
+// transactional ids.
 func (r Role) Rules(who kafka.Principal, topics, groups []Name, ids ...Name) []Rule {
 	var rules []Rule
 	allow := func(resource Resource, names []Name, operations ...Operation) {
@@ -88,8 +89,8 @@ func (r Role) Rules(who kafka.Principal, topics, groups []Name, ids ...Name) []R
 	return rules
 }
 
-// ofApplications are the names that Kafka Streams gives to the internal topics and the transactional
-// ids of its applications: they begin with the application.id and a dash.
+// streamsPrefixes returns the name patterns of the internal topics and transactional ids of the given Kafka Streams
+// applications. Those names begin with the application.id and a dash.
 func ofApplications(applications []Name) []Name {
 	out := make([]Name, len(applications))
 	for i, n := range applications {

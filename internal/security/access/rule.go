@@ -8,10 +8,10 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Resource is a kind of resource. The numbers are the protocol's, here and below.
+// Resource is an ACL resource type. Like the other enums in this file, it uses the codes of the Kafka protocol.
 type Resource int8
 
-// The kinds of resources. AnyResource is only for filters.
+// These are the ACL resource types. AnyResource is valid only in filters.
 const (
 	AnyResource     Resource = 1
 	Topic           Resource = 2
@@ -22,31 +22,32 @@ const (
 	User            Resource = 7
 )
 
-// ClusterName is the name of the one resource of kind Cluster.
+// ClusterName is the name of the only resource of type Cluster.
 const ClusterName = "kafka-cluster"
 
-// Pattern says how a rule's name is compared with that of a resource.
+// Pattern is an ACL pattern type, which says how the ACL's name is compared with a resource's name.
 type Pattern int8
 
-// The patterns. AnyPattern and Match are only for filters: Match finds every rule that
-// applies to a resource.
+// These are the ACL pattern types. AnyPattern and Match are valid only in filters. Match selects every ACL that
+// applies to the named resource.
 const (
 	AnyPattern Pattern = 1
 	Match      Pattern = 2
-	Literal    Pattern = 3 // the name itself, or Wildcard
-	Prefixed   Pattern = 4 // every name that begins so
+	Literal    Pattern = 3 // matches the exact name, or all names if the name is Wildcard
+	Prefixed   Pattern = 4 // matches every name with this prefix
 )
 
-// Wildcard stands for every name in a literal rule, and for every host.
+// Wildcard matches every resource name in a literal ACL, and every host.
 const Wildcard = "*"
 
-// Everybody is the principal of rules that apply to every user.
+// Everybody is the wildcard principal, whose ACLs apply to every user.
 const Everybody kafka.Principal = "User:*"
 
-// Operation is what somebody wants to do.
+// Operation is the operation that an ACL allows or denies.
 type Operation int8
 
-// The operations. AnyOperation is only for filters, All only for rules.
+// These are the ACL operations. AnyOperation is valid only in filters. All is used in ACLs, and never in
+// authorization requests.
 const (
 	AnyOperation    Operation = 1
 	All             Operation = 2
@@ -65,28 +66,28 @@ const (
 	TwoPhaseCommit  Operation = 15
 )
 
-// Permission says whether a rule allows or denies.
+// Permission is an ACL permission type: allow or deny.
 type Permission int8
 
-// The permissions. AnyPermission is only for filters.
+// These are the ACL permission types. AnyPermission is valid only in filters.
 const (
 	AnyPermission Permission = 1
 	Deny          Permission = 2
 	Allow         Permission = 3
 )
 
-// Rule allows or denies one operation on the resources that it names.
+// Rule is one ACL. It allows or denies a principal one operation on the matching resources.
 type Rule struct {
 	Resource   Resource        `json:"Resource"`
 	Pattern    Pattern         `json:"Pattern"` // Literal or Prefixed
 	Name       string          `json:"Name"`
-	Principal  kafka.Principal `json:"Principal"` // with its type: User:alice
-	Host       string          `json:"Host"`      // an address, a network, or Wildcard
+	Principal  kafka.Principal `json:"Principal"` // includes the principal type, as in User:alice
+	Host       string          `json:"Host"`      // an IP address, a CIDR network, or Wildcard
 	Operation  Operation       `json:"Operation"`
 	Permission Permission      `json:"Permission"`
 }
 
-// String is one line.
+// String describes the ACL in one line.
 func (r Rule) String() string {
 	verb := "allows"
 	if r.Permission == Deny {
@@ -95,7 +96,7 @@ func (r Rule) String() string {
 	return fmt.Sprintf("%s %q from %q %s on %s %q (%s)", verb, string(r.Principal), r.Host, r.Operation, r.Resource, r.Name, r.Pattern)
 }
 
-// Compare orders rules, for lists that are the same wherever they are made.
+// Compare defines a total order on ACLs, so that every broker lists them in the same order.
 func (r Rule) Compare(other Rule) int {
 	return cmp.Or(
 		cmp.Compare(r.Resource, other.Resource),
@@ -108,7 +109,8 @@ func (r Rule) Compare(other Rule) int {
 	)
 }
 
-// IsValid reports whether every field has a value that a rule can have.
+// IsValid reports whether every field has a value that is allowed in an ACL. Empty strings and filter-only values
+// are invalid.
 func (r Rule) IsValid() bool {
 	return r.Resource >= Topic && r.Resource <= User && (r.Pattern == Literal || r.Pattern == Prefixed) && r.Name != "" &&
 		r.Principal != "" && r.Host != "" && r.Operation >= All && r.Operation <= TwoPhaseCommit &&

@@ -10,33 +10,34 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Rules is a set of rules. It is safe for concurrent use.
+// Rules is an immutable set of ACLs. It is safe for concurrent use.
 type Rules struct {
-	// The same facts in two orders: by resource for decisions, and by principal for what
-	// somebody may do anywhere.
+	// byResource and byPrincipal index the same ACLs. Decide uses byResource, and byPrincipal answers queries about
+	// one principal across all resources.
 	byResource     ordered.Map[subject, said]
 	byPrincipal    ordered.Map[subject, said]
 	count          int
-	idle, networks int // of count
+	idle, networks int // These count the ACLs that no request can match, and the other ACLs whose host is a CIDR network.
 }
 
-// subject is what several rules have in common that differ in the operation alone.
+// aclKey is the index key shared by ACLs that differ only in operation and permission type.
 type subject struct {
 	place
-	// after stands behind every subject of its place; no rule has it.
+	// after makes a search key sort after all other keys with the same resource pattern. It is false in stored
+	// keys.
 	after     bool
 	principal kafka.Principal
 	host      string
 }
 
-// place is what a rule applies to.
+// resourcePattern identifies the resources that an ACL applies to, like Kafka's ResourcePattern.
 type place struct {
 	resource Resource
 	pattern  Pattern
 	name     string
 }
 
-// said is what is allowed and denied: a bit for each operation.
+// operationSet holds the allowed and the denied operations as bit masks, with one bit per Operation.
 type said struct{ allowed, denied uint16 }
 
 func compareByResource(a, b subject) int {
@@ -62,15 +63,15 @@ func compareByPrincipal(a, b subject) int {
 	return compareByResource(a, b)
 }
 
-// None returns the empty set.
+// None returns an empty set of ACLs.
 func None() *Rules {
 	return &Rules{byResource: ordered.New[subject, said](compareByResource), byPrincipal: ordered.New[subject, said](compareByPrincipal)}
 }
 
-// Len is the number of rules.
+// Len returns the number of ACLs in the set.
 func (r *Rules) Len() int { return r.count }
 
-// All goes over the rules in their order.
+// All iterates over all ACLs in sorted order.
 func (r *Rules) All() iter.Seq[Rule] {
 	return func(yield func(Rule) bool) {
 		for about, s := range ordered.All(r.byResource) {
@@ -81,30 +82,30 @@ func (r *Rules) All() iter.Seq[Rule] {
 	}
 }
 
-// Has reports whether the rule is in the set.
+// Has reports whether the set contains the ACL.
 func (r *Rules) Has(rule Rule) bool {
 	s, _ := ordered.Get(r.byResource, rule.subject())
 	return s.has(rule)
 }
 
-// With returns the set with one more rule. One that is there stays as it is.
+// With returns a set that also contains the given ACL. If the ACL is already present, With returns r.
 func (r *Rules) With(rule Rule) *Rules {
 	e := r.Edit()
 	e.Add(rule)
 	return e.Rules()
 }
 
-// Edit is a set on its way to the next one. Many changes in one edit cost little more than
-// going over the set once.
+// Edit collects changes to a set of ACLs and applies them together. Many changes in one Edit cost little more than
+// one pass over the set.
 type Edit struct {
 	from    *Rules
 	touched map[subject]said
 }
 
-// Edit begins one.
+// Edit starts a batch of changes to the set. The set r itself is not modified.
 func (r *Rules) Edit() *Edit { return &Edit{from: r, touched: map[subject]said{}} }
 
-// Add adds a rule, and is false when it is there already.
+// Add adds an ACL. It returns false if the ACL is already present.
 func (e *Edit) Add(rule Rule) bool {
 	s := e.said(rule.subject())
 	if s.has(rule) {
@@ -115,7 +116,7 @@ func (e *Edit) Add(rule Rule) bool {
 	return true
 }
 
-// Remove removes a rule, and is false when there is none.
+// Remove removes an ACL. It returns false if the ACL is not present.
 func (e *Edit) Remove(rule Rule) bool {
 	s := e.said(rule.subject())
 	if !s.has(rule) {
@@ -134,7 +135,7 @@ func (e *Edit) said(about subject) said {
 	return s
 }
 
-// Rules is the set after all changes.
+// Rules returns the set of ACLs with all changes applied.
 func (e *Edit) Rules() *Rules {
 	if len(e.touched) == 0 {
 		return e.from
@@ -167,7 +168,8 @@ func (s said) has(r Rule) bool { return *s.list(r.Permission)&r.Operation.bit() 
 
 func (s said) size() int { return bits.OnesCount16(s.allowed) + bits.OnesCount16(s.denied) }
 
-// each goes over the rules about one subject, and is false when yield was.
+// each calls yield for every ACL that s holds under the key `about`. It stops and returns false as soon as yield
+// returns false.
 func (s said) each(about subject, yield func(Rule) bool) bool {
 	for left := s.allowed | s.denied; left != 0; left &= left - 1 {
 		rule := Rule{Resource: about.resource, Pattern: about.pattern, Name: about.name, Principal: about.principal, Host: about.host,

@@ -2,70 +2,70 @@ package audit
 
 import "holdfast/internal/protocol/kafka"
 
-// Log hears of what an auditor asks about. No method waits, and all of them are safe for
-// concurrent use. Texts are copied if they are kept, and may be of any length and content.
+// Log receives the events for the audit log. The methods never block and are safe for concurrent use. Strings may
+// have any length and content, and are copied if the Log keeps them.
 type Log interface {
-	// Refused says that somebody was not allowed to do what they asked for.
+	// Refused records that a request was denied by authorization.
 	Refused(Refusal)
-	// LoginFailed says that somebody could not prove who they are.
+	// LoginFailed records a failed authentication.
 	LoginFailed(FailedLogin)
-	// Changed says that somebody changed, or tried to change, something for everybody.
+	// Changed records an administrative change to the cluster, or a failed attempt at such a change.
 	Changed(Change)
 }
 
-// Caller is who asked, and from where. What is not known is empty.
+// Caller identifies the client that caused an audit event. Unknown fields are empty.
 type Caller struct {
 	Principal kafka.Principal
-	Host      string // the address of the client, with or without its port
-	Listener  string // the name of the listener it came in through
+	Host      string // the client's address, with or without a port
+	Listener  string // the listener that the client connected to
 	ClientID  string
 }
 
-// Refusal is one refused access, in the words of access rules.
+// Refusal describes one denied request in ACL terms.
 type Refusal struct {
 	Caller
-	Operation string // such as Write
-	Resource  string // such as Topic
-	Name      string // of the resource
+	Operation string // the ACL operation, such as Write
+	Resource  string // the resource type, such as Topic
+	Name      string // the resource name
 }
 
-// FailedLogin is a login that did not succeed. Its principal is who the client said it is.
+// FailedLogin describes a failed authentication. The principal is the unverified identity that the client claimed.
 type FailedLogin struct {
 	Caller
 	Mechanism string
-	Reason    string // for the administrator: more than the client was told, and never a secret
+	Reason    string // Reason is for administrators. It may say more than the client was told, but never contains a secret.
 }
 
-// Kind is what a change is about.
+// Kind is the type of object that an audited change affects.
 type Kind string
 
-// The kinds of changes.
+// These are the types of objects whose changes are audited.
 const (
 	Users    Kind = "user"
 	Rules    Kind = "acl"
 	Quotas   Kind = "quota"
 	Topics   Kind = "topic"
 	Settings Kind = "setting"
-	Cluster  Kind = "cluster" // brokers, feature levels, leaders, replicas
+	Cluster  Kind = "cluster" // changes to brokers, feature levels, leaders or replicas
 
-	Transactions Kind = "transaction" // that an operator ends
-	Schemas      Kind = "schema"      // subjects, their settings, and ids
-	Signs        Kind = "producer"    // what they have dropped, which an operator accepts
+	Transactions Kind = "transaction" // an operator ends a transaction
+	Schemas      Kind = "schema"      // changes to schema subjects, their settings, or schema ids
+	Signs        Kind = "producer"    // an operator acknowledges that a producer dropped records
 )
 
-// Change is one thing that somebody changed, or tried to change.
+// Change describes one administrative change, or a failed attempt at a change.
 type Change struct {
 	Caller
 	Kind   Kind
-	Action string // such as create, alter or delete
-	Name   string // of what is changed
-	// Detail says what is different after the change, such as retention.ms=1000.
+	Action string // the action, such as create, alter or delete
+	Name   string // the name of the changed object
+	// Detail describes the new state, such as retention.ms=1000.
 	Detail string
-	// Result is ErrNone for a change that was made.
+	// Result is ErrNone if the change succeeded, and otherwise the error code.
 	Result kafka.ErrorCode
 }
 
-// Nobody is a Log that keeps nothing.
+// NopLog is a Log that discards all events.
 type Nobody struct{}
 
 // Refused implements Log.

@@ -6,47 +6,50 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// The bounds of what is told apart in one window.
+// Repeated denials and failed authentications are aggregated per Window. The other constants limit how many
+// distinct events one window tracks.
 const (
 	Window     = time.Minute
-	perHostMax = 50   // kinds of refusals of one address
-	kindsMax   = 1000 // of all addresses
+	perHostMax = 50   // distinct events per client address
+	kindsMax   = 1000 // distinct events across all addresses
 )
 
-// Digest turns events into lines. The first refusal of a kind is a line at once; what
-// follows is counted, and becomes one line when the window ends. The zero value is ready.
-// The caller serialises.
+// Digest formats audit events as lines and aggregates repeats. The first occurrence of a denial or failed
+// authentication is logged at once. Repeats are counted, and logged as one line when the window ends. The zero
+// value is ready to use. A Digest is not safe for concurrent use.
 type Digest struct {
-	ends    time.Time // of the window; zero: nothing was refused lately
+	ends    time.Time // ends is the end of the current window, or zero if no window is open.
 	byKind  map[line]*refusals
 	inOrder []*refusals
 	perHost map[string]int
 }
 
-// refusals are those of one kind since its last line.
+// repeatCounter counts the repeats of one event since the event's last line in the audit log.
 type refusals struct {
 	line  line
 	count int64
 }
 
-// Ends is when the window ends, and Close has something to say perhaps.
+// WindowEnd returns the time at which the current aggregation window ends and Close should be called. `open` is
+// false if there is no current window.
 func (d *Digest) Ends() (at time.Time, open bool) { return d.ends, !d.ends.IsZero() }
 
-// Refused appends the line of a refusal, if it needs one by itself.
+// Refused appends the line for a denied request to dst. A repeat within the current window is only counted.
 func (d *Digest) Refused(dst []byte, now time.Time, r Refusal) []byte {
 	l := lineOf(eventAccess, resultRefused, r.Caller)
 	l.Operation, l.Resource, l.Name = clip(r.Operation), clip(r.Resource), clip(r.Name)
 	return d.repeatable(dst, now, l)
 }
 
-// LoginFailed appends the line of a failed login, if it needs one by itself.
+// LoginFailed appends the line for a failed authentication to dst. A repeat within the current window is only
+// counted.
 func (d *Digest) LoginFailed(dst []byte, now time.Time, f FailedLogin) []byte {
 	l := lineOf(eventLogin, resultFailed, f.Caller)
 	l.Mechanism, l.Reason = clip(f.Mechanism), clip(f.Reason)
 	return d.repeatable(dst, now, l)
 }
 
-// Changed appends the line of a change. Each has its own.
+// Changed appends the line for an administrative change to dst. Changes are never aggregated.
 func (d *Digest) Changed(dst []byte, now time.Time, c Change) []byte {
 	l := lineOf(eventChange, resultDone, c.Caller)
 	if c.Result != kafka.ErrNone {
@@ -56,13 +59,13 @@ func (d *Digest) Changed(dst []byte, now time.Time, c Change) []byte {
 	return l.append(dst, now)
 }
 
-// Lost appends the line that says how many events are missing before it.
+// Lost appends to dst a line that reports how many earlier events are missing from the audit log.
 func Lost(dst []byte, now time.Time, events int64) []byte {
 	return line{Event: eventLost, Detail: "events that could not be written", Count: events}.append(dst, now)
 }
 
-// Close ends the window: it appends a line for each kind of refusal that was repeated.
-// These kinds stay known, so that one which goes on has one line for each window.
+// Close ends the current window and appends a line with a count for each event that was repeated. Those events stay
+// tracked in the next window, so an event that keeps recurring produces one line per window.
 func (d *Digest) Close(dst []byte, now time.Time) []byte {
 	last := d.inOrder
 	*d = Digest{}
@@ -108,7 +111,8 @@ func (d *Digest) know(now time.Time, l line) {
 	d.perHost[l.Host]++
 }
 
-// kindOf is what equal refusals have in common. One program may use several client ids.
+// kindOf returns the key under which repeats of an event are counted. The key omits the client id, because one
+// application may use several client ids.
 func kindOf(l line) line {
 	l.ClientID = ""
 	return l

@@ -1,15 +1,14 @@
-// Package audit decides what the audit log says: which lines become of refused access,
-// failed logins and changes by operators.
+// Package audit turns denied requests, failed authentications and administrative changes into the lines of the
+// audit log. Request handlers report these events through the Log interface.
 //
-// What it is not: it writes no file (trail does), and it decides nothing about access.
+// The package writes no files (package auditsvc does) and makes no authorization decisions.
 //
 // # Invariants
 //
-//  1. No method of a Log waits. What cannot be kept is counted as lost.
-//  2. No event holds a secret: no password, key, salt or token, and no value of a
-//     setting that is sensitive.
-//  3. An event is one line of JSON, whatever texts a client has sent. A line has no
-//     character that a terminal obeys.
-//  4. Equal refusals are one line at once, and one line with a count for each window. No
-//     client makes more lines in a window than are allowed for one address.
+//  1. No method of a Log blocks. An event that cannot be buffered is counted as lost.
+//  2. No event contains a secret: no password, key, salt or token, and no value of a sensitive setting.
+//  3. Each event is one line of JSON, whatever strings a client has sent. A line contains no character that a
+//     terminal would interpret.
+//  4. The first of several identical denials is logged at once, and the repeats are logged as one line with a count
+//     per window. The number of lines per window is limited for each client address.
 package audit

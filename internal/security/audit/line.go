@@ -12,14 +12,15 @@ import (
 	"unicode/utf8"
 )
 
-// textMax bounds each text of a line, in bytes. clientMax does so for client ids, which anybody
-// may choose without a login.
+// textMax is the maximum length in bytes of each string in an audit line. clientMax is the lower limit for client
+// ids, which unauthenticated clients can choose freely.
 const (
 	textMax   = 1000
 	clientMax = 200
 )
 
-// What lines are about, and the results that have no error code.
+// These are the values of an audit line's "event" field, and the values of its "result" field other than Kafka
+// error codes.
 const (
 	eventAccess = "access"
 	eventLogin  = "login"
@@ -31,7 +32,8 @@ const (
 	resultDone    = "done"
 )
 
-// line is one line of the log. Without time and counts it tells refusals apart.
+// line is one JSON line of the audit log. With Time and Count unset, a line also serves as the key for counting
+// repeated events.
 type line struct {
 	Time      string `json:"time"`
 	Event     string `json:"event"`
@@ -46,7 +48,7 @@ type line struct {
 	Mechanism string `json:"mechanism,omitempty"`
 	Reason    string `json:"reason,omitempty"`
 	Detail    string `json:"detail,omitempty"`
-	Count     int64  `json:"count,omitempty"` // how often it happened since the last such line
+	Count     int64  `json:"count,omitempty"` // Count is the number of occurrences since the previous line for the same event.
 }
 
 func lineOf(event, result string, c Caller) line {
@@ -54,7 +56,7 @@ func lineOf(event, result string, c Caller) line {
 		Listener: clip(c.Listener), ClientID: clipTo(clientMax, c.ClientID)}
 }
 
-// address is a host without its port, which is another one for each connection.
+// address strips the port from a client's address, because the port differs for each connection.
 func address(host string) string {
 	if at, err := netip.ParseAddrPort(host); err == nil {
 		return at.Addr().Unmap().String()
@@ -62,7 +64,8 @@ func address(host string) string {
 	return host
 }
 
-// clip bounds a stranger's text. It is a copy, so that nothing larger stays in memory.
+// clip truncates an untrusted string to textMax bytes. It returns a copy, so that the audit log does not keep a
+// larger buffer alive.
 func clip(text string) string { return clipTo(textMax, text) }
 
 func clipTo(limit int, text string) string {
@@ -72,18 +75,18 @@ func clipTo(limit int, text string) string {
 	return strings.ToValidUTF8(text[:limit], "") + "..."
 }
 
-// IsChange reports whether a line of the log tells of a change.
+// IsChange reports whether a line of the audit log records an administrative change.
 func IsChange(text []byte) bool {
 	const begins = `{"time":"2006-01-02T15:04:05.000Z",`
 	return len(text) > len(begins) && bytes.HasPrefix(text[len(begins):], []byte(`"event":"`+eventChange+`"`))
 }
 
-// append adds the line to the text of a log.
+// append appends the line to dst as JSON with the timestamp `now`. Non-printable characters are escaped.
 func (l line) append(dst []byte, now time.Time) []byte {
 	l.Time = now.UTC().Format("2006-01-02T15:04:05.000Z")
 	text, err := json.Marshal(l)
 	if err != nil {
-		return dst // texts and numbers always have a form
+		return dst // Marshalling strings and numbers cannot fail.
 	}
 	for rest := text; len(rest) > 0; {
 		r, size := utf8.DecodeRune(rest)

@@ -5,8 +5,8 @@ import (
 	"crypto/sha256"
 )
 
-// Key is a key that whoever has the secret can make, and nobody else. The purpose keeps it apart
-// from others. Without a secret it is nothing.
+// Key derives a key from the broker secret with HMAC-SHA256. Different values of `purpose` give independent keys.
+// If there is no secret, the key is all zeros.
 func (s Secret) Key(purpose string) (key [32]byte) {
 	if s.IsZero() {
 		return key

@@ -9,32 +9,32 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// OperatorMechanism is the SASL mechanism by which whoever can read the broker's secret
-// logs in as an operator, from the broker's own machine:
+// OperatorMechanism is the SASL mechanism with which a process on the broker's machine authenticates as an
+// operator, by proving that it knows the broker secret:
 //
-//	operator                                broker
+//	operator                             broker
 //	version, nonce                    ->
-//	                                  <-    version, nonce, cluster, connection, listener
-//	proof                             ->    verified first
-//	verified                          <-    proof
+//	                                  <- version, nonce, cluster, connection, listener
+//	proof                             -> verifies the proof first
+//	verifies the proof                <- proof
 //
-// Unlike brokers, the two do not seal what they say afterwards. Instead the proof covers
-// both ends of the connection, and the operator signs only for a connection of its own: a
-// program between the two has two other connections, and gets no proof that is good for one.
+// Unlike a connection between brokers, the connection is not encrypted afterwards. Instead, the proof covers the
+// addresses of both ends, and the operator signs only for a connection that its own process has open. A man in the
+// middle has two different connections, and cannot obtain a valid proof for either.
 const OperatorMechanism = "HOLDFAST-OPERATOR"
 
-// contextOperator is the first thing that is signed. It keeps these proofs apart from those
-// of brokers.
+// contextOperator is the prefix of the signed data in an operator's authentication. The prefix prevents an
+// operator's proof from being used as a broker's proof, and vice versa.
 const contextOperator = "holdfast operator login, version 1"
 
-// operatorVersion begins the first message of each side.
+// operatorVersion is the protocol version, sent as the first byte of each side's first message.
 const operatorVersion = 1
 
-// Connection is a TCP connection as both of its ends see it.
+// Connection identifies a TCP connection by the addresses of its two ends.
 type Connection struct{ Client, Broker netip.AddrPort }
 
-// ConnectionOf reads two addresses as package net writes them. What is no IP address gives
-// the zero Connection, which nobody logs in on.
+// ConnectionOf parses two addresses in the IP:PORT form of package net. If either address does not parse, it
+// returns the zero Connection, on which authentication always fails.
 func ConnectionOf(client, broker string) Connection {
 	from, errFrom := netip.ParseAddrPort(client)
 	to, errTo := netip.ParseAddrPort(broker)
@@ -44,13 +44,14 @@ func ConnectionOf(client, broker string) Connection {
 	return Connection{plain(from), plain(to)}
 }
 
-// plain is the address in the one form that both ends know.
+// canonicalAddr removes the IPv4-in-IPv6 mapping and the zone from an address, so that both ends of a connection
+// compute the same value.
 func plain(a netip.AddrPort) netip.AddrPort {
 	return netip.AddrPortFrom(a.Addr().Unmap().WithZone(""), a.Port())
 }
 
-// IsLocal reports whether both ends are on one machine: on loopback, or at one address. No
-// packet comes from another machine under an address of this one.
+// IsLocal reports whether both ends of the connection are on the same machine: both are loopback addresses, or both
+// have the same IP address. This relies on the kernel dropping outside packets that claim a local source address.
 func (c Connection) IsLocal() bool {
 	return c.Client.IsValid() && (c.Client.Addr().IsLoopback() && c.Broker.Addr().IsLoopback() || c.Client.Addr() == c.Broker.Addr())
 }
@@ -72,15 +73,16 @@ func readConnection(b []byte) Connection {
 	return Connection{read(b), read(b[connectionBytes/2:])}
 }
 
-// login is what both sides know of an operator's login.
+// operatorTranscript holds the values that both sides sign when an operator authenticates.
 type login struct {
-	nonces   [2]Nonce // the operator's, the broker's
+	nonces   [2]Nonce // the operator's nonce, then the broker's nonce
 	cluster  kafka.ClusterID
 	at       Connection
 	listener string
 }
 
-// prove signs the login. Every part has a fixed length but the last.
+// prove returns the HMAC of the transcript for the side r. The encoding is unambiguous, because every field except
+// the last has a fixed length.
 func (l login) prove(s Secret, r role) Proof {
 	b := append(make([]byte, 0, 256), contextOperator...)
 	b = append(b, 0, byte(r))
@@ -94,31 +96,32 @@ func (l login) prove(s Secret, r role) Proof {
 	return Proof(mac.Sum(nil))
 }
 
-// loggingIn is what both machines are made of.
+// operatorHandshake is the state common to OperatorServer and OperatorClient.
 type loggingIn struct {
 	secret Secret
 	login  login
 	state  state
-	prove  func(login, Secret, role) Proof // login.prove, but in tests of worse ones
+	// prove is operatorTranscript.prove, except in tests that substitute a deliberately weak proof.
+	prove func(login, Secret, role) Proof
 }
 
 func (l *loggingIn) verify(r role, message []byte) bool {
 	want := l.prove(l.login, l.secret, r)
-	return hmac.Equal(want[:], message) // in constant time
+	return hmac.Equal(want[:], message) // constant-time comparison
 }
 
-// OperatorServer is the broker's side of one login. It is used once.
+// OperatorServer is the broker's side of one operator authentication. It cannot be reused.
 type OperatorServer struct{ loggingIn }
 
-// NewOperatorServer begins a login on a connection that came in through the listener. The
-// nonce was never used before.
+// NewOperatorServer starts an operator authentication on the connection `at`, which arrived on the named listener.
+// The nonce must never have been used before.
 func NewOperatorServer(secret Secret, cluster kafka.ClusterID, listener string, at Connection, nonce Nonce) *OperatorServer {
 	return &OperatorServer{loggingIn{secret: secret, prove: login.prove,
 		login: login{nonces: [2]Nonce{1: nonce}, cluster: cluster, at: at, listener: listener}}}
 }
 
-// Step takes the operator's next message and returns the answer to it. done: the operator has
-// logged in, and learns it from the answer. The error is a *RefusedError and ends the login.
+// Step processes the operator's next message and returns the reply to send. `done` is true once the operator is
+// authenticated; the final reply must still be sent. An error is a *RefusedError and ends the exchange.
 func (s *OperatorServer) Step(message []byte) (answer []byte, done bool, err error) {
 	was := s.state
 	s.state = over
@@ -137,7 +140,8 @@ func (s *OperatorServer) Step(message []byte) (answer []byte, done bool, err err
 		own = append(own, s.login.cluster[:]...)
 		return append(s.login.at.append(own), s.login.listener...), false, nil
 	}
-	for _, s.secret = range s.secret.Accepted() { // it stays at the one that fits
+	// Try each accepted secret. s.secret keeps the secret that matches, which then signs the reply.
+	for _, s.secret = range s.secret.Accepted() {
 		if was == greeted && s.verify(roleInitiator, message) {
 			proof := s.prove(s.login, s.secret, roleResponder)
 			return proof[:], true, nil
@@ -150,26 +154,26 @@ func refuseOperator(format string, args ...any) error {
 	return refuse(kafka.ErrSaslAuthenticationFailed, format, args...)
 }
 
-// OperatorClient is the operator's side of one login. It is used once: Hello, then Step until
-// it is done.
+// OperatorClient is the operator's side of one authentication. Call Hello, and then Step until Step reports done.
+// The client cannot be reused.
 type OperatorClient struct {
 	loggingIn
 	isOwn func(Connection) bool
 }
 
-// NewOperatorClient begins a login. The nonce was never used before; isOwn tells whether this
-// process has the connection open.
+// NewOperatorClient starts an operator authentication. The nonce must never have been used before. `isOwn` must
+// report whether this process has the given connection open.
 func NewOperatorClient(secret Secret, nonce Nonce, isOwn func(Connection) bool) *OperatorClient {
 	return &OperatorClient{loggingIn{secret: secret, state: greeted, prove: login.prove, login: login{nonces: [2]Nonce{nonce}}}, isOwn}
 }
 
-// Hello is the first message.
+// Hello returns the operator's first message: the version and the nonce.
 func (c *OperatorClient) Hello() []byte {
 	return append([]byte{operatorVersion}, c.login.nonces[0][:]...)
 }
 
-// Step takes the broker's next message and returns the answer to it. done: the broker has
-// proved itself, and nothing is to be sent. The error is a *RefusedError.
+// Step processes the broker's next message and returns the reply to send. `done` is true once the broker has proved
+// that it knows the secret; there is then no reply. An error is a *RefusedError.
 func (c *OperatorClient) Step(message []byte) (answer []byte, done bool, err error) {
 	was := c.state
 	c.state = over
@@ -189,7 +193,8 @@ func (c *OperatorClient) Step(message []byte) (answer []byte, done bool, err err
 	return nil, false, refuseOperator("what answers is no broker with this broker secret")
 }
 
-// challenged takes what the broker says of itself.
+// readChallenge parses the broker's first message, and checks that the connection that the broker sees belongs to
+// this process.
 func (c *OperatorClient) challenged(b []byte) error {
 	const nonceAt, clusterAt = 1, 1 + len(Nonce{})
 	const connectionAt = clusterAt + len(kafka.ClusterID{})

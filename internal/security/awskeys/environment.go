@@ -23,28 +23,31 @@ import (
 	"holdfast/internal/platform/env"
 )
 
-// DefaultRegion applies where nothing names one.
+// DefaultRegion is the AWS region to use if none is configured.
 const DefaultRegion = "us-east-1"
 
 const (
-	renewAhead = 5 * time.Minute // so that a role's keys outlast the request that they sign
+	// renewAhead is how long before expiry a role's credentials are renewed, so that they outlast the request that
+	// they sign.
+	renewAhead = 5 * time.Minute
 	dialLimit  = 3 * time.Second
 	askLimit   = 30 * time.Second
 )
 
-// Environment looks where AWS's tools do. Of what it finds it takes keys and region, and no endpoint.
+// Environment is a Source that uses the AWS SDK's default credential chain. It takes the credentials and the region
+// from the environment, but never an endpoint.
 type Environment struct {
 	Env env.Env
-	// Setting is the one that asks for this, for errors.
+	// Setting is the name of the setting that selected this source. It is used in error messages.
 	Setting string
-	// Region and Profile take the place of those that the environment names.
+	// Region and Profile, if set, override the region and the profile from the environment.
 	Region, Profile string
 	Role            Role
 
 	found atomic.Pointer[aws.Config]
 }
 
-// Role is assumed with the keys that were found. Without an ARN, none is.
+// Role is an IAM role to assume with the credentials from the environment. If ARN is empty, no role is assumed.
 type Role struct{ ARN, Session, ExternalID string }
 
 // Keys implements Source.
@@ -72,9 +75,9 @@ func (e *Environment) load(ctx context.Context) (aws.Config, error) {
 		awsconfig.WithDefaultRegion(DefaultRegion),
 		awsconfig.WithSharedConfigProfile(e.Profile),
 		awsconfig.WithHTTPClient(client),
-		// The provider for containers ignores WithHTTPClient.
+		// The SDK's container credentials provider ignores WithHTTPClient, so set the client separately.
 		awsconfig.WithEndpointCredentialOptions(func(o *endpointcreds.Options) { o.HTTPClient = client }),
-		// Every other mode puts the SDK's dialer back.
+		// Every other defaults mode replaces the custom dialer with the SDK's dialer.
 		awsconfig.WithDefaultsMode(aws.DefaultsModeLegacy),
 		awsconfig.WithRetryer(func() aws.Retryer { return aws.NopRetryer{} }),
 		awsconfig.WithCredentialsCacheOptions(renewEarly),
@@ -93,7 +96,7 @@ func (r Role) apply(o *stscreds.AssumeRoleOptions) {
 	}
 }
 
-// undialled is a connection that was never made.
+// dialError wraps the error of a failed connection attempt, so that explain can recognise the failure.
 type undialled struct{ error }
 
 func (u undialled) Unwrap() error { return u.error }
@@ -106,7 +109,8 @@ func (e *Environment) dial(_ context.Context, _, address string) (net.Conn, erro
 	return conn, nil
 }
 
-// explain repeats little of the SDK's error, which can hold a token, or what a credential_process has printed.
+// explain converts an SDK error to an Error with advice. It quotes little of the SDK's text, which can contain a
+// token or the output of a credential_process.
 func (e *Environment) explain(err error) *Error {
 	failed := e.Setting + " gives no keys: "
 	if u, is := errors.AsType[undialled](err); is {

@@ -14,15 +14,16 @@ import (
 )
 
 const (
-	// FileLife is how long the keys of a file are used before it is read again.
+	// FileLife is how long the credentials from a file are cached before the file is read again.
 	FileLife = time.Minute
 	fileMax  = 1 << 20
 )
 
-// File follows a file that is replaced, as that of a Secret in Kubernetes is.
+// File is a Source that periodically rereads an AWS credentials file, so the file may be replaced, as a mounted
+// Kubernetes Secret is.
 type File struct {
 	Env env.Env
-	// Setting is the one that names the file, for errors.
+	// Name is the path of the file. Setting is the name of the setting that gave the path, for error messages.
 	Setting, Name string
 
 	last atomic.Pointer[reading]
@@ -51,7 +52,8 @@ func (f *File) Keys(context.Context) (Keys, *Error) {
 	return Keys{Credentials: found}, nil
 }
 
-// parseKeys takes only keys. The SDK's reader would follow the file to a role or a program.
+// parseKeys extracts the static credentials of the default profile from a credentials file. The SDK's parser is not
+// used, because it would also assume a role or run a program named in the file.
 func parseKeys(text string) aws.Credentials {
 	values, profile := map[string]string{}, ""
 	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {

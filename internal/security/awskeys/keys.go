@@ -1,10 +1,11 @@
-// Package awskeys finds the keys that requests to Amazon's services are signed with: those of a backup's bucket, and those of
-// a login to Amazon MSK.
+// Package awskeys supplies the credentials that sign requests to AWS. The backup store uses them for S3 buckets,
+// and clients use them to authenticate to Amazon MSK.
 //
 // # Invariants
 //
-//  1. Only Environment looks where AWS's tools do, so only it may ask a metadata address.
-//  2. No error has a key or a token in it.
+//  1. Only Environment uses the AWS default credential chain, so only Environment may contact an instance or
+//     container metadata service.
+//  2. No error contains a key or a token.
 package awskeys
 
 import (
@@ -16,13 +17,14 @@ import (
 	"holdfast/internal/platform/caused"
 )
 
-// Keys sign one request.
+// Keys holds the AWS credentials for signing one request.
 type Keys struct {
 	aws.Credentials
-	Region string // empty: their source names none
+	Region string // Region is empty if the Source does not supply a region.
 }
 
-// Hide is for servers that repeat a key in their refusal.
+// Hide replaces the keys and the session token in `text` with "[hidden]". Some servers echo a key in their error
+// responses.
 func (k Keys) Hide(text string) string {
 	for _, secret := range []string{k.SessionToken, k.SecretAccessKey, k.AccessKeyID} {
 		if secret != "" {
@@ -32,26 +34,26 @@ func (k Keys) Hide(text string) string {
 	return text
 }
 
-// Cause says why there are no keys.
+// Cause says why credentials could not be obtained.
 type Cause string
 
-// The causes.
+// These are the reasons why a Source can fail to supply credentials.
 const (
-	Unreadable  Cause = "unreadable"  // a file is missing, or has none
-	Unreachable Cause = "unreachable" // the service that hands out a role
-	Refused     Cause = "refused"     // the role
+	Unreadable  Cause = "unreadable"  // A file cannot be read or contains no credentials.
+	Unreachable Cause = "unreachable" // The service that issues role credentials is unreachable.
+	Refused     Cause = "refused"     // The request for the role was denied.
 	NotFound    Cause = "not-found"
 )
 
-// Error is a failure with one of these causes.
+// Error is a failure to obtain credentials, together with its Cause.
 type Error = caused.Error[Cause]
 
-// Source is asked before each request. It is safe for concurrent use.
+// Source supplies AWS credentials. Callers invoke Keys before each request. A Source is safe for concurrent use.
 type Source interface {
 	Keys(ctx context.Context) (Keys, *Error)
 }
 
-// Fixed are keys that never change.
+// Fixed returns a Source that always supplies the given static credentials.
 func Fixed(id, secret, token string) Source {
 	return fixed{AccessKeyID: id, SecretAccessKey: secret, SessionToken: token}
 }

@@ -5,13 +5,13 @@ import (
 	"errors"
 )
 
-// element is a value of ASN.1. Package asn1 reads only DER, and Bouncy Castle and Windows write
-// PKCS12 in BER, with open lengths and strings in pieces. What is missing is the zero element.
+// element is a parsed ASN.1 value in BER. Go's encoding/asn1 reads only DER, but Bouncy Castle and Windows write
+// PKCS12 in BER, with indefinite lengths and segmented strings. The zero element represents a missing value.
 type element struct {
 	tag   byte
-	whole []byte    // as it stands in the file
-	body  []byte    // of a primitive one
-	parts []element // of a constructed one
+	whole []byte    // the complete encoding, with tag and length
+	body  []byte    // the content of a primitive value
+	parts []element // the children of a constructed value
 }
 
 const (
@@ -19,13 +19,15 @@ const (
 	tagOID         = 0x06
 	tagSequence    = 0x30
 	bitConstructed = 0x20
-	lengthOpen     = 0x80 // two zeros end the value; above it, the number of bytes of the length
-	depthMax       = 24   // a PKCS12 file has about ten
+	// lengthIndefinite is the length byte of a value that ends with two zero bytes. In a larger length byte, the
+	// low bits count the length bytes that follow.
+	lengthOpen = 0x80
+	depthMax   = 24 // depthMax limits nesting. A PKCS12 file has about ten levels.
 )
 
 var errMalformed = errors.New("it cannot be read as PKCS12, JKS or PEM: it is something else, damaged, or still being written")
 
-// readSequence reads a sequence that fills data.
+// readSequence parses data as exactly one ASN.1 SEQUENCE with no trailing bytes.
 func readSequence(data []byte) (element, error) {
 	e, rest, ok := readElement(data, 0)
 	if !ok || len(rest) > 0 || e.tag != tagSequence {
@@ -64,7 +66,8 @@ func readElement(data []byte, depth int) (e element, rest []byte, ok bool) {
 	return e, rest, ok
 }
 
-// cutBody takes a length, and as many bytes, off data.
+// cutBody reads a BER definite length from the start of data, and returns that many following bytes and the
+// remainder.
 func cutBody(data []byte) (body, rest []byte, ok bool) {
 	length, data := uint64(data[0]), data[1:]
 	if length > lengthOpen {
@@ -87,7 +90,8 @@ func bigEndian(digits []byte) (n uint64) {
 	return n
 }
 
-// at goes down: at(1, 0) is the first part of the second part.
+// at returns the descendant at the given child indexes, or the zero element if there is none. For example, at(1, 0)
+// is the first child of the second child.
 func (e element) at(path ...int) element {
 	for _, i := range path {
 		if i >= len(e.parts) {
@@ -98,7 +102,7 @@ func (e element) at(path ...int) element {
 	return e
 }
 
-// octets are those of a string, also of one in pieces or inside a tag.
+// octets returns the bytes of an ASN.1 string, even if the string is segmented or wrapped in an explicit tag.
 func (e element) octets() []byte {
 	if e.tag&bitConstructed == 0 {
 		return e.body
@@ -110,7 +114,7 @@ func (e element) octets() []byte {
 	return all
 }
 
-// oid is an object identifier with dots; empty: it is none.
+// oid returns the element as an object identifier in dotted form, or "" if the element is not an object identifier.
 func (e element) oid() string {
 	var id asn1.ObjectIdentifier
 	if _, err := asn1.Unmarshal(e.whole, &id); e.tag != tagOID || err != nil {
@@ -119,7 +123,7 @@ func (e element) oid() string {
 	return id.String()
 }
 
-// count is an integer from 1 to most; 0: it is none of these.
+// positiveInt returns the element's value if the element is an integer from 1 to `most`, and 0 otherwise.
 func (e element) count(most int) int {
 	if e.tag != tagInteger || len(e.body) > 4 || bigEndian(e.body) > uint64(most) {
 		return 0

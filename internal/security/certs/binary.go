@@ -8,22 +8,22 @@ import (
 	"slices"
 )
 
-// The first bytes of Java's own formats.
+// These are the magic numbers at the start of Java's JKS and JCEKS files.
 const (
 	magicJKS   = 0xfeedfeed
 	magicJCEKS = 0xcececece
 )
 
-// binaryStore is what a PKCS12 or JKS file holds. One file can be keystore and truststore.
+// binaryStore is the content of a PKCS12 or JKS file. One file can serve as both keystore and truststore.
 type binaryStore struct {
 	keys    []func(password string) (pkcs8 []byte, err error)
-	leaves  [][]byte // the certificates of the keys
-	chains  [][]byte // these, and what may have signed them
-	trusted [][]byte // what `keytool -importcert` has added
+	leaves  [][]byte // the leaf certificates of the private keys
+	chains  [][]byte // the leaf certificates and their possible issuers
+	trusted [][]byte // trusted certificates, as added by `keytool -importcert`
 }
 
-// readBinary reads a PKCS12 or JKS file. Java writes PKCS12 where nobody asks for JKS, and
-// reads each under the other's name: the first bytes tell.
+// readBinary parses a PKCS12 or JKS file. The format is detected from the first bytes, because Java writes PKCS12
+// by default and reads either format whatever the configured type is.
 func readBinary(data []byte, password string) (binaryStore, error) {
 	if len(data) < 4 {
 		return binaryStore{}, errors.New("it is empty, or still being written")
@@ -37,12 +37,13 @@ func readBinary(data []byte, password string) (binaryStore, error) {
 	return readPKCS12(data, password)
 }
 
-// own are the private keys and their certificates.
+// keystoreEntries decrypts the private keys, and returns the keys with their certificate chains.
 func (s binaryStore) own(password, keyPassword string) (entries, error) {
 	found := certificatesOf(s.chains)
 	for _, unlock := range s.keys {
 		der, err := unlock(cmp.Or(keyPassword, password))
-		if errors.Is(err, errPassword) && keyPassword != "" { // keytool ignores -keypass for PKCS12
+		// Retry with the store's password, because keytool ignores -keypass for PKCS12.
+		if errors.Is(err, errPassword) && keyPassword != "" {
 			der, err = unlock(password)
 		}
 		if errors.Is(err, errPassword) {
@@ -50,7 +51,8 @@ func (s binaryStore) own(password, keyPassword string) (entries, error) {
 		} else if err != nil {
 			return entries{}, err
 		}
-		if key, err := x509.ParsePKCS8PrivateKey(der); err == nil { // keytool used to make DSA keys unless told otherwise
+		// Skip keys of unsupported types. Older versions of keytool generate DSA keys by default.
+		if key, err := x509.ParsePKCS8PrivateKey(der); err == nil {
 			found.keys = append(found.keys, key)
 		}
 	}
@@ -60,9 +62,9 @@ func (s binaryStore) own(password, keyPassword string) (entries, error) {
 	return found, nil
 }
 
-// authorities are the certificates that were added to be trusted. What has only signed a key's
-// certificate is none of them, in Java either. A file without any vouches for its own keys, if
-// they have signed their certificates themselves.
+// trustedEntries returns the certificates that are marked as trusted. As in Java, a CA that appears only in a
+// private key's chain is not trusted. If no certificate is marked, the self-signed certificates of the file's own
+// keys are returned.
 func (s binaryStore) authorities() (entries, error) {
 	if len(s.trusted) > 0 {
 		return certificatesOf(s.trusted), nil

@@ -20,16 +20,16 @@ var (
 	errCipher   = errors.New("it is protected in a way that is not supported; convert it with `keytool -importkeystore`")
 )
 
-// roundsMax is how often a file may ask for a password to be hashed. Java has the same limit.
+// roundsMax is the highest iteration count that a file may specify for password hashing. Java has the same limit.
 const roundsMax = 5_000_000
 
-// blocks is the half of a block cipher that reading needs.
+// blockDecrypter is the decrypting half of cipher.Block, which is all that reading a keystore needs.
 type blocks interface {
 	BlockSize() int
 	Decrypt(dst, src []byte)
 }
 
-// cipherKind is a block cipher with one size of key.
+// cipherKind is a block cipher with a fixed key size in bytes.
 type cipherKind struct {
 	keySize int
 	with    func(key []byte) (blocks, error)
@@ -39,7 +39,7 @@ func withAES(key []byte) (blocks, error) { return aes.NewCipher(key) }
 func withDES(key []byte) (blocks, error) { return des.NewCipher(key) }
 func withRC2(key []byte) (blocks, error) { return newRC2(key), nil }
 
-// withTripleDES takes the first key again where there are only two.
+// withTripleDES returns a Triple DES cipher. With a 16-byte key, the first DES key is reused as the third.
 func withTripleDES(key []byte) (blocks, error) {
 	return des.NewTripleDESCipher(slices.Concat(key, key)[:24])
 }
@@ -49,7 +49,7 @@ const (
 	oidPBES2  = "1.2.840.113549.1.5.13"
 )
 
-// The ways to encrypt with a password, by their object identifiers.
+// These tables map the object identifiers of password-based encryption schemes to their hashes and ciphers.
 var (
 	pbes1 = map[string]struct {
 		hash   func() hash.Hash
@@ -72,7 +72,7 @@ var (
 	}
 )
 
-// decrypt returns the sequence that is encrypted in data.
+// decrypt decrypts data with the password-based scheme `algorithm`, and parses the plaintext as an ASN.1 SEQUENCE.
 func decrypt(algorithm element, data []byte, password string) (element, error) {
 	for _, s := range spellings(password) {
 		c, iv, err := cipherOf(algorithm, s)
@@ -86,7 +86,7 @@ func decrypt(algorithm element, data []byte, password string) (element, error) {
 	return element{}, errPassword
 }
 
-// decryptKey returns the key in an EncryptedPrivateKeyInfo, as PKCS8.
+// decryptKey decrypts an EncryptedPrivateKeyInfo and returns the private key in PKCS8 form.
 func decryptKey(info element, password string) ([]byte, error) {
 	key, err := decrypt(info.at(0), info.at(1).octets(), password)
 	return key.whole, err
@@ -115,7 +115,8 @@ func cipherOf(algorithm element, s spelling) (c blocks, iv []byte, err error) {
 	return nil, nil, errCipher
 }
 
-// deriveByPBKDF2 makes a key as an algorithm says: salt, rounds, perhaps a size, perhaps a hash.
+// deriveByPBKDF2 derives a key of `size` bytes from the password. `algorithm` holds the PBKDF2 parameters: salt,
+// iteration count, an optional key size and an optional hash.
 func deriveByPBKDF2(algorithm element, s spelling, size int) ([]byte, error) {
 	parameters, h := algorithm.at(1), sha1.New
 	rounds := parameters.at(1).count(roundsMax)
@@ -130,7 +131,8 @@ func deriveByPBKDF2(algorithm element, s spelling, size int) ([]byte, error) {
 	return pbkdf2.Key(h, string(s.narrow), parameters.at(0).octets(), rounds, size)
 }
 
-// decryptCBC is nil where sizes or padding are wrong.
+// decryptCBC decrypts data in CBC mode and removes the padding. It returns nil if the sizes or the padding are
+// invalid.
 func decryptCBC(c blocks, iv, data []byte) []byte {
 	size := c.BlockSize()
 	if len(iv) != size || len(data) == 0 || len(data)%size != 0 {

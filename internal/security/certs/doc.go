@@ -1,32 +1,30 @@
-// Package certs reads private keys and certificates from the files that Kafka's settings
-// name, and keeps what a listener encrypts with up to date while the broker runs.
+// Package certs reads private keys and certificates from the keystores and truststores that Kafka's ssl.* settings
+// name, and reloads a listener's TLS configuration while the broker runs. Brokers use it for listeners, and package
+// client uses it for client connections.
 //
-// What it is not: it makes no certificates, and it does not know who a client is (package
-// subject does).
+// The package does not create certificates. Package subject maps a client's certificate to a user name.
 //
-// Invariants
+// # Invariants
 //
-//  1. What works is replaced only by what has been tested: a key that belongs to its
-//     certificate, valid by the clock, in a handshake. Until then it stays in use.
-//
-//  2. No error, and so no log line, holds a password or a part of a key.
-//
-//  3. Only TLS 1.3, and TLS 1.2 with AEAD suites.
-//
-//  4. The chain of a key makes nobody trusted.
+//  1. A working configuration is replaced only by one that has been tested: the key matches its certificate, the
+//     certificate passes the checks in renewal.go, and a test handshake succeeds. Until then, the old configuration
+//     stays in use.
+//  2. No error, and therefore no log line, contains a password or any part of a key.
+//  3. Only TLS 1.3, and TLS 1.2 with AEAD cipher suites, are used.
+//  4. A CA is not trusted merely because it appears in a private key's certificate chain.
 //
 // # File map
 //
-//	source.go    Source: what a listener encrypts with
-//	run.go       looking at its files, and trying what they hold
-//	renewal.go   which new certificate is refused
-//	expiry.go    what ends first, of a chain and of the clients' authorities
-//	store.go     keystores and truststores
-//	pair.go      a key, its certificate and their issuers
+//	source.go    Source, a listener's reloadable TLS configuration
+//	run.go       polling the files, and the test handshake
+//	renewal.go   the checks that a replacement certificate must pass
+//	expiry.go    the expiry of a certificate chain and of the client CAs
+//	store.go     reading keystores and truststores
+//	pair.go      choosing a key and building its certificate chain
 //	pem.go       PEM files
-//	binary.go    what JKS and PKCS #12 share
-//	jks.go       Java's keystores
+//	binary.go    code common to JKS and PKCS #12
+//	jks.go       Java's JKS format
 //	pkcs12.go    PKCS #12
-//	ber.go       the looser encoding that some of those files have
-//	decrypt.go, password.go, rc2.go  encrypted keys and stores
+//	ber.go       a parser for the BER encoding of some PKCS #12 files
+//	decrypt.go, password.go, rc2.go  password-based decryption of keys and stores
 package certs

@@ -9,37 +9,41 @@ import (
 )
 
 const (
-	// agedBefore is how long before its end a certificate of a year or more is old.
+	// renewalMargin is how long before expiry a long-lived certificate counts as overdue for renewal. For a
+	// short-lived certificate, the margin is a quarter of the lifetime.
 	agedBefore = 14 * 24 * time.Hour
-	// leftOverAfter is how long after its end an authority of clients still counts, while another one is valid. Later it has had
-	// no client for so long that it is only a leftover of a rotation.
+	// expiredCAGrace is how long an expired client CA is still reported if the truststore has a CA that expires
+	// later. After this time, the expired CA is assumed to be a leftover of a rotation, because no client can have
+	// used it.
 	leftOverAfter = 14 * 24 * time.Hour
 )
 
-// Role is what a certificate is to a listener.
+// Role says how a listener uses a certificate.
 type Role int
 
-// The roles.
+// These are the ways in which a listener can depend on a certificate.
 const (
-	Own           Role = iota // the listener's certificate
-	Issuer                    // an authority above that one, in the keystore
-	LastAuthority             // of the clients' authorities, the one that lasts longest
-	OneAuthority              // another of those, which no client may be using
+	Own           Role = iota // the listener's own certificate
+	Issuer                    // a CA in the chain of the listener's certificate
+	LastAuthority             // the client CA that expires last
+	OneAuthority              // any other client CA, which may be unused
 )
 
-// Expiry is the end of a certificate that a listener relies on.
+// Expiry describes when a certificate that a listener depends on expires.
 type Expiry struct {
 	Role    Role
 	Subject string
 	At      time.Time
-	// AgedAt is when it should have been replaced: whoever renews certificates by a program does it when a third of their time is left.
+	// RenewBy is the time after which renewal is overdue. Automated tools renew earlier, when a third of the
+	// lifetime is left.
 	AgedAt time.Time
 }
 
-// Expires is when the first clients may be refused.
+// Expires returns the earliest time at which an expired certificate may make client connections fail.
 func (s *Source) Expires() time.Time { return s.Expiries(s.o.Clock.Now())[0].At }
 
-// Expiries lists the first end in the listener's chain, and the ends of its clients' authorities, the earliest first.
+// Expiries returns the earliest expiry in the listener's certificate chain and the expiries of the client CAs,
+// sorted by time.
 func (s *Source) Expiries(now time.Time) []Expiry {
 	current := s.current.Load()
 	expiryOf := func(role Role, c *x509.Certificate) Expiry {
@@ -61,7 +65,8 @@ func (s *Source) Expiries(now time.Time) []Expiry {
 	return all
 }
 
-// Describe says what ends, and what to do. refuses is true once that is certain to keep clients out.
+// Describe returns a message that says which certificate expires and what the operator should do. `refuses` is true
+// if the certificate has expired and client connections are certain to fail.
 func (e Expiry) Describe(now time.Time) (text string, refuses bool) {
 	const keystore, truststore = "the file that ssl.keystore.location names", "the file that ssl.truststore.location names"
 	ended, when := !now.Before(e.At), e.At.UTC().Format("2006-01-02 15:04 MST")
@@ -86,11 +91,13 @@ func (e Expiry) Describe(now time.Time) (text string, refuses bool) {
 	return text, ended && e.Role != OneAuthority
 }
 
-// FirstToEnd returns the certificate with which the chain of leaf ends: leaf, or one of all that lead from it to a root. Of an
-// authority with several certificates, as after its renewal or a cross-signing, the way that lasts longest counts.
+// FirstToExpire returns the certificate whose expiry invalidates the chain of `leaf`: the leaf itself, or one of
+// its issuers in `all`. If a CA has several certificates, as after a renewal or cross-signing, the path that stays
+// valid longest is used.
 func FirstToEnd(leaf *x509.Certificate, all []*x509.Certificate) *x509.Certificate {
 	chain := withIssuers(nil, leaf, all)
-	// An issuer's way is at most as long as the chain, so that many rounds settle every end, also where two have signed each other.
+	// No path to a root is longer than the chain, so len(chain) rounds settle every ends[i], even if two CAs have
+	// signed each other.
 	ends, issuers := slices.Clone(chain), make([][]int, len(chain))
 	for i, c := range chain {
 		for k, other := range chain {
@@ -112,7 +119,8 @@ func FirstToEnd(leaf *x509.Certificate, all []*x509.Certificate) *x509.Certifica
 
 func byEnd(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
 
-// withoutRenewed sorts authorities by their ends, and leaves out each that a later one with the same name and key replaces.
+// withoutRenewed returns the CAs sorted by expiry. It omits each CA that is superseded by a later-expiring
+// certificate with the same subject and public key.
 func withoutRenewed(authorities []*x509.Certificate) (kept []*x509.Certificate) {
 	sorted := slices.SortedStableFunc(slices.Values(authorities), byEnd)
 	for i, c := range sorted {

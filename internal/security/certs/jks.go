@@ -7,14 +7,14 @@ import (
 	"slices"
 )
 
-// The kinds of entries of a JKS file.
+// These are the tags of the entry types in a JKS file.
 const (
 	jksKey     = 1
 	jksTrusted = 2
 )
 
-// readJKS reads a file of a magic number, a version, entries, and a hash of these and the password.
-// Without a password the entries are read and not verified, as Java does it.
+// readJKS parses a JKS file: a magic number, a version, the entries, and a hash over all of these and the password.
+// As in Java, the hash is not verified if the password is empty.
 func readJKS(data []byte, password string) (binaryStore, error) {
 	r := jksReader{rest: data[4:]}
 	r.version = r.number(4)
@@ -31,7 +31,8 @@ func readJKS(data []byte, password string) (binaryStore, error) {
 	return s, nil
 }
 
-// jksReader reads zeros once something is wrong.
+// jksReader reads the fields of a JKS file. After the first malformed field, `damaged` is set and all reads return
+// zero values.
 type jksReader struct {
 	rest    []byte
 	version uint64
@@ -50,15 +51,15 @@ func (r *jksReader) number(size uint64) uint64 { return bigEndian(r.take(size)) 
 
 func (r *jksReader) certificate() []byte {
 	if r.version == 2 {
-		r.take(r.number(2)) // "X.509"
+		r.take(r.number(2)) // Skip the certificate type, "X.509".
 	}
 	return r.take(r.number(4))
 }
 
 func (r *jksReader) entry(s *binaryStore) {
 	kind := r.number(4)
-	r.take(r.number(2)) // the alias
-	r.take(8)           // when it was made
+	r.take(r.number(2)) // Skip the alias.
+	r.take(8)           // Skip the creation time.
 	switch kind {
 	case jksKey:
 		locked := r.take(r.number(4))
@@ -77,7 +78,8 @@ func (r *jksReader) entry(s *binaryStore) {
 	}
 }
 
-// unlockJKS decrypts a salt, a key under a chain of hashes, and a hash of the key.
+// unlockJKS decrypts a private key in JKS format. The data consists of a salt, the key XORed with a chain of SHA-1
+// hashes, and a hash of the plaintext key.
 func unlockJKS(locked []byte, password string) ([]byte, error) {
 	info, err := readSequence(locked)
 	data := info.at(1).octets()

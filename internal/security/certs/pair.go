@@ -12,13 +12,15 @@ import (
 	"time"
 )
 
-// Use is what a key is wanted for. It decides between the keys of a store that has several.
+// Use describes the purpose for which a key is needed. It is used to choose among several keys in one keystore.
 type Use struct {
-	As  x509.ExtKeyUsage // a server or a client
+	As  x509.ExtKeyUsage // server authentication or client authentication
 	Now time.Time
 }
 
-// compare is positive where a is better than b: made for the use, no authority, valid, and with a chain, of all, that lasts longer.
+// compare returns a positive number if certificate a suits the use better than b. The criteria, in order, are: the
+// extended key usage fits, the certificate is not a CA, it is currently valid, and its chain (built from `all`)
+// expires later.
 func (u Use) compare(a, b *x509.Certificate, all []*x509.Certificate) int {
 	return cmp.Or(cmp.Compare(u.merit(a), u.merit(b)), byEnd(FirstToEnd(a, all), FirstToEnd(b, all)), byEnd(a, b))
 }
@@ -40,8 +42,8 @@ func madeFor(c *x509.Certificate, use x509.ExtKeyUsage) bool {
 	return len(c.ExtKeyUsage) == 0 || slices.Contains(c.ExtKeyUsage, use) || slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny)
 }
 
-// pairOf puts the certificate of a key first, and behind it what signed it, in any order
-// that the file has them.
+// pairOf chooses the best private key in `found` for the use, and returns the key with its certificate chain. The
+// leaf comes first and its issuers follow, whatever their order in the file.
 func pairOf(found entries, use Use) (tls.Certificate, error) {
 	switch {
 	case len(found.keys) == 0:
@@ -72,11 +74,12 @@ func pairOf(found entries, use Use) (tls.Certificate, error) {
 	return pair, nil
 }
 
-// chainMax bounds the search for issuers. Java's clients take 10 certificates.
+// chainMax limits the length of a certificate chain that is built from a keystore. Java clients accept at most 10
+// certificates.
 const chainMax = 32
 
-// withIssuers adds c to a chain, and then whatever leads from it to a root. An authority that two
-// others have signed has two such ways, and clients may trust either.
+// withIssuers appends c to the chain, followed by every certificate in `all` on a path from c to a root. For a
+// cross-signed CA it includes both paths, because clients may trust either root.
 func withIssuers(chain []*x509.Certificate, c *x509.Certificate, all []*x509.Certificate) []*x509.Certificate {
 	chain = append(chain, c)
 	for _, other := range all {
@@ -87,8 +90,9 @@ func withIssuers(chain []*x509.Certificate, c *x509.Certificate, all []*x509.Cer
 	return chain
 }
 
-// hasSigned compares names as RFC 5280 does, whatever their string type, case and spaces. Whether the
-// issuer was allowed to sign, and in that way, is for the client to judge.
+// hasSigned reports whether `issuer` signed the certificate c. Names are compared as in RFC 5280, ignoring string
+// type, case and extra spaces. Checking the issuer's right to sign and the strength of the algorithm is left to the
+// client.
 func hasSigned(issuer, c *x509.Certificate) bool {
 	if !slices.EqualFunc(strings.Fields(issuer.Subject.String()), strings.Fields(c.Issuer.String()), strings.EqualFold) {
 		return false
@@ -98,7 +102,7 @@ func hasSigned(issuer, c *x509.Certificate) bool {
 	return err == nil || weak || errors.Is(err, x509.ErrUnsupportedAlgorithm)
 }
 
-// validAt refuses a certificate that clients would refuse at that time.
+// validAt returns an error if the certificate is expired or not yet valid at the time `now`.
 func validAt(leaf *x509.Certificate, now time.Time) error {
 	when := func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") }
 	switch {

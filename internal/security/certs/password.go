@@ -7,13 +7,14 @@ import (
 	"unicode/utf16"
 )
 
-// spelling is a password as bytes. The formats disagree on which.
+// encodedPassword holds a password in the byte encodings that the different keystore formats need.
 type spelling struct {
-	narrow []byte // for PKCS5
-	wide   []byte // UTF-16 and two zeros, for PKCS12; JKS leaves the zeros out
+	narrow []byte // the password's raw bytes, for PKCS5
+	wide   []byte // wide is big-endian UTF-16 followed by two zero bytes, for PKCS12. JKS omits the zero bytes.
 }
 
-// spellings are the ways in which the writer of a file may have understood a password.
+// passwordEncodings returns the encodings of a password that the tool that wrote a keystore may have used. Callers
+// try each encoding in turn.
 func spellings(password string) []spelling {
 	all := []spelling{spell(password)}
 	latin1 := make([]rune, len(password))
@@ -21,9 +22,11 @@ func spellings(password string) []spelling {
 		latin1[i] = rune(password[i])
 	}
 	switch {
-	case password == "": // some write not even the zeros
+	case password == "": // Some tools omit even the two terminating zero bytes of an empty password.
 		all = append(all, spelling{})
-	case string(latin1) != password: // Java reads properties as ISO 8859-1, and OpenSSL 1.0 its arguments: ü is Ã¼
+	// Java reads properties files as ISO 8859-1, as OpenSSL 1.0 does its arguments. The UTF-8 bytes of "ü" then
+	// become "Ã¼".
+	case string(latin1) != password:
 		all = append(all, spell(string(latin1)))
 	}
 	return all
@@ -37,14 +40,14 @@ func spell(password string) spelling {
 	return s
 }
 
-// What PKCS12 derives bytes for.
+// These are the purpose bytes of the PKCS12 key derivation: an encryption key, an IV or a MAC key.
 const (
 	forKey = 1
 	forIV  = 2
 	forMAC = 3
 )
 
-// derive makes size bytes of a password as in appendix B of RFC 7292.
+// derive derives `size` bytes from the password with the PKCS12 algorithm in appendix B of RFC 7292.
 func (s spelling) derive(h hash.Hash, purpose byte, salt []byte, rounds, size int) []byte {
 	width := h.BlockSize()
 	input := append(fill(salt, width), fill(s.wide, width)...)
@@ -53,7 +56,8 @@ func (s spelling) derive(h hash.Hash, purpose byte, salt []byte, rounds, size in
 		sum := rehash(h, append(bytes.Repeat([]byte{purpose}, width), input...), rounds)
 		out = append(out, sum...)
 		addend := fill(sum, width)
-		for start := 0; start < len(input); start += width { // each block becomes block + addend + 1
+		// Set each input block to block + addend + 1, as big-endian integers.
+		for start := 0; start < len(input); start += width {
 			carry := 1
 			for i := width - 1; i >= 0; i-- {
 				carry += int(input[start+i]) + int(addend[i])
@@ -64,7 +68,7 @@ func (s spelling) derive(h hash.Hash, purpose byte, salt []byte, rounds, size in
 	return out[:size]
 }
 
-// fill repeats b up to the next multiple of width.
+// repeatToMultiple repeats b until the length reaches the next multiple of `width`.
 func fill(b []byte, width int) []byte {
 	out := make([]byte, (len(b)+width-1)/width*width)
 	for i := range out {
@@ -73,7 +77,7 @@ func fill(b []byte, width int) []byte {
 	return out
 }
 
-// rehash hashes data, then the hash, and so on. It overwrites data.
+// rehash applies the hash `rounds` times: first to data, and then to each previous result. It overwrites data.
 func rehash(h hash.Hash, data []byte, rounds int) []byte {
 	for range rounds {
 		h.Reset()

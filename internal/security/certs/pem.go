@@ -13,9 +13,9 @@ import (
 	"github.com/youmark/pkcs8"
 )
 
-// block is one part of a PEM text.
+// block is one decoded PEM block.
 type block struct {
-	label string // "CERTIFICATE"
+	label string // the block's type, such as "CERTIFICATE"
 	der   []byte
 }
 
@@ -24,8 +24,8 @@ var (
 	dashes    = []byte("-----")
 )
 
-// nextBlock takes the next block off text; ok is false when there is none. Lines may be
-// of any length, or joined to one: so texts stand in properties files and variables.
+// nextBlock decodes the first PEM block in the text. `ok` is false if there is none. Lines may have any length or
+// be joined into one line, as PEM text often is in properties files and environment variables.
 func nextBlock(text []byte) (b block, rest []byte, ok bool, err error) {
 	_, text, ok = bytes.Cut(text, beginMark)
 	if !ok {
@@ -59,14 +59,13 @@ func nextBlock(text []byte) (b block, rest []byte, ok bool, err error) {
 	return b, rest, true, nil
 }
 
-// clip bounds what an error repeats of a file.
+// clip truncates a PEM label that is quoted in an error message.
 func clip(label string) string {
 	const most = 40
 	return strings.ToValidUTF8(label[:min(len(label), most)], "")
 }
 
-// parsePEM reads every certificate and the private key of a text. Other parts are passed
-// over.
+// parsePEM parses all certificates and at most one private key from PEM text. It skips other block types.
 func parsePEM(text []byte, password string) (found entries, err error) {
 	for {
 		b, rest, ok, err := nextBlock(text)
@@ -126,11 +125,11 @@ func parseEncryptedKey(der []byte, password string) (crypto.PrivateKey, error) {
 	if errors.Is(err, errPassword) {
 		return nil, errKeyPassword
 	}
-	key, _, err := pkcs8.ParsePrivateKey(der, []byte(password)) // it knows scrypt, too
+	key, _, err := pkcs8.ParsePrivateKey(der, []byte(password)) // Fall back to the pkcs8 library, which also supports scrypt.
 	switch {
 	case err == nil:
 		return key, nil
-	case strings.Contains(err.Error(), "supported"): // the way, not the password
+	case strings.Contains(err.Error(), "supported"): // The encryption scheme is unsupported; the password is not at fault.
 		return nil, errors.New("the private key is encrypted in a way that is not supported; convert it with " +
 			"`openssl pkcs8 -topk8 -v2 aes-256-cbc`")
 	}

@@ -9,7 +9,7 @@ import (
 	"slices"
 )
 
-// Object identifiers of RFC 7292, but for the last two.
+// These are the object identifiers used in PKCS12 files. All except the last two are from RFC 7292.
 const (
 	oidData          = "1.2.840.113549.1.7.1"
 	oidEncryptedData = "1.2.840.113549.1.7.6"
@@ -18,7 +18,8 @@ const (
 	oidCertBag       = "1.2.840.113549.1.12.10.1.3"
 	oidLocalKeyID    = "1.2.840.113549.1.9.21"
 	oidPBMAC1        = "1.2.840.113549.1.5.14"
-	oidJavaTrusts    = "2.16.840.1.113894.746875.1.1" // `keytool -importcert` marks a certificate with it
+	// oidJavaTrusts is the attribute with which `keytool -importcert` marks a certificate as trusted.
+	oidJavaTrusts = "2.16.840.1.113894.746875.1.1"
 )
 
 var digests = map[string]func() hash.Hash{
@@ -26,7 +27,8 @@ var digests = map[string]func() hash.Hash{
 	"2.16.840.1.101.3.4.2.2": sha512.New384, "2.16.840.1.101.3.4.2.3": sha512.New,
 }
 
-// readPKCS12 reads a file of a version, the contents, and perhaps their MAC.
+// readPKCS12 parses a PKCS12 file, which consists of a version, the contents and an optional MAC. It verifies the
+// MAC if there is one.
 func readPKCS12(data []byte, password string) (binaryStore, error) {
 	file, err := readSequence(data)
 	if err != nil || file.at(0).count(3) != 3 || file.at(1, 0).oid() != oidData {
@@ -52,7 +54,8 @@ func readPKCS12(data []byte, password string) (binaryStore, error) {
 			s.addBag(bag)
 		}
 	}
-	s.chains = append(s.chains, s.trusted...) // the format has no chains: an issuer may be any certificate
+	// PKCS12 does not record chains, so any certificate in the file may be the issuer of a key's certificate.
+	s.chains = append(s.chains, s.trusted...)
 	return s, nil
 }
 
@@ -61,13 +64,14 @@ func bagsOf(content element, password string) (element, error) {
 	case oidData:
 		return readSequence(content.at(1).octets())
 	case oidEncryptedData:
-		info := content.at(1, 0, 1) // a type, an algorithm, the bytes
+		info := content.at(1, 0, 1) // EncryptedContentInfo: content type, algorithm, ciphertext
 		return decrypt(info.at(1), info.at(2).octets(), password)
 	}
 	return element{}, errCipher
 }
 
-// addBag takes a bag of a type, a value and attributes. Secrets and lists of revocations are passed over.
+// addBag adds the key or certificate in a PKCS12 SafeBag (a type, a value and attributes) to the store. It skips
+// secrets and certificate revocation lists.
 func (s *binaryStore) addBag(bag element) {
 	value := bag.at(1, 0)
 	has := func(attribute string) bool {
@@ -91,7 +95,8 @@ func (s *binaryStore) addBag(bag element) {
 	}
 }
 
-// verifyMAC checks an algorithm with its digest, a salt and perhaps rounds.
+// verifyMAC verifies the MAC of a PKCS12 file over the bytes `signed`. `mac` holds the algorithm and digest, a
+// salt, and an optional iteration count.
 func verifyMAC(mac element, signed []byte, password string) error {
 	for _, s := range spellings(password) {
 		h, key, err := macKey(mac, s)
@@ -110,7 +115,9 @@ func verifyMAC(mac element, signed []byte, password string) error {
 func macKey(mac element, s spelling) (h func() hash.Hash, key []byte, err error) {
 	id, parameters := mac.at(0, 0, 0).oid(), mac.at(0, 0, 1)
 	if id == oidPBMAC1 {
-		const least, most = 20, 64 // RFC 9579: a key of one byte fits every 256th password
+		// These bound the MAC key's size in bytes (RFC 9579). A one-byte key would accept one in 256 wrong
+		// passwords.
+		const least, most = 20, 64
 		size := parameters.at(0, 1, 2).count(most)
 		if h = hmacs[parameters.at(1, 0).oid()]; h == nil || size < least {
 			return nil, nil, errCipher

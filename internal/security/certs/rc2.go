@@ -5,10 +5,11 @@ import (
 	"math/bits"
 )
 
-// rc2 decrypts by RFC 2268. Java 8 and OpenSSL 1 encrypt the certificates of a PKCS12 file so.
+// rc2 is an expanded RC2 key (RFC 2268), for decryption only. Java 8 and OpenSSL 1 encrypt the certificates in a
+// PKCS12 file with RC2.
 type rc2 [64]uint16
 
-// piTable is the permutation in section 2 of the RFC.
+// piTable is the permutation PITABLE from section 2 of RFC 2268.
 const piTable = "" +
 	"\xd9\x78\xf9\xc4\x19\xdd\xb5\xed\x28\xe9\xfd\x79\x4a\xa0\xd8\x9d\xc6\x7e\x37\x83\x2b\x76\x53\x8e\x62\x4c\x64\x88\x44\x8b\xfb\xa2" +
 	"\x17\x9a\x59\xf5\x87\xb3\x4f\x13\x61\x45\x6d\x8d\x09\x81\x7d\x32\xbd\x8f\x40\xeb\x86\xb7\x7b\x0b\xf0\x95\x21\x22\x5c\x6b\x4e\x82" +
@@ -19,7 +20,7 @@ const piTable = "" +
 	"\x2d\x5d\xfa\x98\xe3\x8a\x92\xae\x05\xdf\x29\x10\x67\x6c\xba\xc9\xd3\x00\xe6\xcf\xe1\x9e\xa8\x2c\x63\x16\x01\x3f\x58\xe2\x89\xa9" +
 	"\x0d\x38\x34\x1b\xab\x33\xff\xb0\xbb\x48\x0c\x5f\xb9\xb1\xcd\x2e\xc5\xf3\xdb\x47\xe5\xa5\x9c\x77\x0a\xa6\x20\x68\xfe\x7f\xc1\xad"
 
-// newRC2 expands a key, all bits of which count.
+// newRC2 expands an RC2 key. The effective key length is the full length of the key.
 func newRC2(key []byte) *rc2 {
 	var wide [128]byte
 	n := copy(wide[:], key)
@@ -37,10 +38,10 @@ func newRC2(key []byte) *rc2 {
 	return &k
 }
 
-// BlockSize implements blocks.
+// BlockSize implements blockDecrypter.
 func (*rc2) BlockSize() int { return 8 }
 
-// Decrypt implements blocks. It undoes 16 rounds of mixing, and the mashing before rounds 5 and 11.
+// Decrypt decrypts one block. It reverses RC2's 16 mixing rounds and the mashing steps before rounds 5 and 11.
 func (k *rc2) Decrypt(dst, src []byte) {
 	var r [4]uint16
 	for i := range r {

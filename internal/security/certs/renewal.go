@@ -10,7 +10,8 @@ import (
 
 var errNotOfServer = errors.New("the certificate is not one for a server: its extended key usage lacks serverAuth")
 
-// checkRenewal refuses a certificate that clients of host would refuse, unless the old one is no better.
+// checkRenewal returns an error if clients that connect to `host` would reject the replacement certificate `next`.
+// The replacement is accepted if the certificate `old` is no better.
 func checkRenewal(old, next *x509.Certificate, host string, now time.Time) error {
 	err := validAt(next, now)
 	switch {
@@ -27,7 +28,8 @@ func checkRenewal(old, next *x509.Certificate, host string, now time.Time) error
 	return nil
 }
 
-// isForHost takes the common name of a certificate without alternative names, as Java does.
+// isForHost reports whether the certificate is valid for the host. As in Java, the common name is accepted if the
+// certificate has no DNS alternative names.
 func isForHost(c *x509.Certificate, host string) bool {
 	if len(c.DNSNames) == 0 && strings.EqualFold(c.Subject.CommonName, host) {
 		return host != ""

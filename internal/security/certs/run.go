@@ -10,21 +10,22 @@ import (
 	"holdfast/internal/platform/vnet"
 )
 
-// lookEvery is how often files are looked at. What they hold counts, not when they were
-// written: orchestrators replace the directory above them.
+// pollInterval is how often the keystore and truststore files are checked for changes. Contents are compared rather
+// than modification times, because orchestrators replace the parent directory.
 const lookEvery = 5 * time.Second
 
-// Run looks at the files until ctx ends.
+// Run polls the keystore and truststore files for changes until ctx is cancelled.
 func (s *Source) Run(ctx context.Context) {
 	for clock.Wait(ctx, s.o.Clock, lookEvery, s.asked) {
 		s.Look()
 	}
 }
 
-// Reload has Run look at the files now. It never waits.
+// Reload asks Run to check the files immediately. It never blocks.
 func (s *Source) Reload() { clock.Signal(s.asked) }
 
-// rehearse makes a connection in memory with what clients are about to be given.
+// testHandshake performs an in-memory TLS handshake with the configuration c, to verify that c works before it is
+// used for clients.
 func (s *Source) rehearse(c *tls.Config) error {
 	const address = "certificate:1"
 	inside := vnet.NewMem(s.o.Clock, 1)
@@ -49,10 +50,11 @@ func (s *Source) rehearse(c *tls.Config) error {
 		return err
 	}
 	defer here.Close()
-	// Whether the certificate is valid is judged apart: this asks only whether it works.
+	// Skip verification: the certificate's validity is checked separately, and this handshake tests only that the
+	// key and certificate work.
 	err = tls.Client(here, &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12, Time: c.Time}).Handshake()
 	if theirs := <-served; theirs != nil {
-		err = theirs // the better reason
+		err = theirs // The server's error is the more informative.
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", errRehearsal, err)

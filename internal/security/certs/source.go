@@ -18,39 +18,41 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Options are what a Source is made of. All fields but Host are set.
+// Options configures a Source. All fields except Host are required.
 type Options struct {
-	Name  string // of the listener, for the log
-	Host  string // that it advertises
+	Name  string // the listener's name, for log messages
+	Host  string // the host name that the listener advertises
 	TLS   config.TLS
 	FS    vfs.FS
 	Clock clock.Clock
 	Log   *slog.Logger
 }
 
-// Source is what a listener encrypts with. It is safe for concurrent use.
+// Source supplies the current TLS configuration of one listener, and reloads the configuration when the files
+// change. It is safe for concurrent use.
 type Source struct {
 	o       Options
 	current atomic.Pointer[state]
-	asked   chan struct{} // capacity 1: somebody wants a look now
-	// The looker's own: why the last look changed nothing, and whether that was said.
+	asked   chan struct{} // signals Run to check the files now; capacity 1
+	// lastFailure is the error of the last failed reload, and failureLogged is true once that error has been
+	// logged. Only the goroutine that calls Refresh uses these fields.
 	refused string
 	said    bool
 }
 
-// state is one pair of key and certificate in use.
+// state is one loaded version of a listener's keystore and truststore.
 type state struct {
 	config  *tls.Config
 	leaf    *x509.Certificate
-	files   [2]string // what it was read from
-	remarks []string  // about these
+	files   [2]string // the raw contents of the keystore and the truststore
+	remarks []string  // warnings about unused parts of the files
 
-	firstToEnd  *x509.Certificate   // of the chain
-	authorities []*x509.Certificate // of clients, the earliest end first
+	firstToEnd  *x509.Certificate   // the certificate whose expiry invalidates the chain
+	authorities []*x509.Certificate // the client CAs, sorted by expiry
 }
 
-// Open reads the files of a listener. An expired certificate is an error of nobody here: a
-// broker that would not start for it would take its partitions away from everybody.
+// Open loads a listener's keystore and truststore. An expired certificate causes only a warning, because a broker
+// that refused to start would make its partitions unavailable to all clients.
 func Open(o Options) (*Source, error) {
 	s := &Source{o: o, asked: make(chan struct{}, 1)}
 	next, err := s.read()
@@ -77,10 +79,10 @@ func (s *Source) use(next *state) {
 	s.current.Store(next)
 }
 
-// Config is what a new connection is encrypted with. It never waits.
+// Config returns the TLS configuration to use for a new connection. It never blocks.
 func (s *Source) Config() *tls.Config { return s.current.Load().config }
 
-// User is who a client is by its certificate.
+// User returns the principal of a client certificate according to ssl.principal.mapping.rules.
 func (s *Source) User(shown *x509.Certificate) (kafka.Principal, error) {
 	name, err := subject.Name(shown.RawSubject)
 	if err != nil {
@@ -93,10 +95,11 @@ func (s *Source) User(shown *x509.Certificate) (kafka.Principal, error) {
 	return kafka.Principal("User:" + user), nil
 }
 
-// Name is the listener's.
+// Name returns the name of the listener.
 func (s *Source) Name() string { return s.o.Name }
 
-// Look takes over what the files hold if that is other than what is in use, and works.
+// Refresh reloads the keystore and truststore if their contents have changed. If the new files fail validation or a
+// test handshake, the current configuration stays in use.
 func (s *Source) Look() {
 	old := s.current.Load()
 	files, err := s.files()
@@ -126,8 +129,8 @@ func (s *Source) Look() {
 	s.o.Log.Info("using a new certificate", "listener", s.o.Name, "expires", next.firstToEnd.NotAfter.UTC().Format(time.RFC3339))
 }
 
-// refuse says once why new files are not used. The first look may have come while they were
-// being written.
+// reportFailure logs once why changed files are not used. It waits until the same error has occurred twice in a
+// row, because the first read may have caught the files while they were being written.
 func (s *Source) refuse(err error) {
 	if why := err.Error(); why != s.refused {
 		s.refused, s.said = why, false
@@ -139,7 +142,8 @@ func (s *Source) refuse(err error) {
 	}
 }
 
-// files are the files as they are. Comparing them costs less than decrypting them.
+// files returns the raw contents of the keystore and the truststore. Comparing these is cheaper than decrypting the
+// files.
 func (s *Source) files() (content [2]string, err error) {
 	var key, trusted []byte
 	if name := s.o.TLS.Keystore.Location; name != "" {
@@ -155,7 +159,7 @@ func (s *Source) files() (content [2]string, err error) {
 	return [2]string{string(key), string(trusted)}, nil
 }
 
-// read makes a state of what the files hold.
+// read loads the keystore and the truststore and builds a TLS configuration from them.
 func (s *Source) read() (*state, error) {
 	t := s.o.TLS
 	files, err := s.files()
@@ -172,7 +176,7 @@ func (s *Source) read() (*state, error) {
 		MaxVersion:   t.MaxVersion,
 		CipherSuites: t.CipherSuites,
 		Time:         s.o.Clock.Now,
-		// Small first records help pages to appear, not batches to arrive.
+		// Small initial TLS records reduce the latency of web pages, but do not help record batches.
 		DynamicRecordSizingDisabled: true,
 	}
 	chain, err := x509.ParseCertificates(slices.Concat(pair.Certificate...))

@@ -13,19 +13,19 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// fileMax is the largest file that is read, in bytes. A list of all public authorities
-// has a fifth of that.
+// fileMax is the maximum size in bytes of a keystore or truststore file. A bundle of all public CAs is about a
+// fifth of this size.
 const fileMax = 1 << 20
 
-// entries are what a file holds.
+// entries holds the private keys and certificates parsed from a file.
 type entries struct {
 	keys  []crypto.PrivateKey
 	certs []*x509.Certificate
-	odd   []error // why other certificates are left out
+	odd   []error // one error for each certificate that could not be parsed
 }
 
-// addCertificate leaves out one that Go cannot read, such as one with a negative serial number:
-// the others of a bundle are no worse for it.
+// addCertificate parses and adds a DER certificate. A certificate that Go cannot parse, such as one with a negative
+// serial number, is skipped so that the rest of the bundle stays usable.
 func (e *entries) addCertificate(der []byte) {
 	if c, err := x509.ParseCertificate(der); err != nil {
 		e.odd = append(e.odd, fmt.Errorf("certificate %d cannot be read: %w", len(e.certs)+len(e.odd)+1, err))
@@ -34,7 +34,8 @@ func (e *entries) addCertificate(der []byte) {
 	}
 }
 
-// lacking is why something is missing: a certificate that was left out, or else what it is told.
+// explainMissing returns the error `otherwise`, extended with the parse error of the first skipped certificate if
+// there is one. The skipped certificate may be the reason that something is missing.
 func (e *entries) lacking(otherwise error) error {
 	if len(e.odd) > 0 {
 		return fmt.Errorf("%w: %w", otherwise, e.odd[0])
@@ -42,14 +43,14 @@ func (e *entries) lacking(otherwise error) error {
 	return otherwise
 }
 
-// ReadKeystore reads a private key and its certificates. Of several keys it takes the best for
-// a use. The error names the setting to change.
+// ReadKeystore reads a private key and its certificate chain. If the keystore has several keys, it chooses the key
+// that best suits `use`. An error names the setting to correct.
 func ReadKeystore(fs vfs.FS, k config.Keystore, use Use) (tls.Certificate, error) {
 	pair, _, err := readKeystore(fs, k, use)
 	return pair, err
 }
 
-// readKeystore also returns what an operator should know of the file.
+// readKeystore is like ReadKeystore, but also returns warnings about skipped certificates and unused keys.
 func readKeystore(fs vfs.FS, k config.Keystore, use Use) (pair tls.Certificate, remarks []string, err error) {
 	where, found, err := readEntries(fs, k)
 	if err == nil {
@@ -101,7 +102,8 @@ func readEntries(fs vfs.FS, k config.Keystore) (where string, found entries, err
 	return where, found, err
 }
 
-// readKeyFiles reads a keystore. A name that ends in a slash is a directory, as Kubernetes mounts a Secret for TLS.
+// readKeyFiles returns the contents of a keystore. A location that ends in a slash is a directory with tls.key and
+// tls.crt, as Kubernetes mounts a TLS Secret.
 func readKeyFiles(fs vfs.FS, location string) ([]byte, error) {
 	if !strings.HasSuffix(location, "/") {
 		return vfs.ReadFile(fs, location, fileMax)
@@ -114,14 +116,14 @@ func readKeyFiles(fs vfs.FS, location string) ([]byte, error) {
 	return bytes.Join([][]byte{key, chain}, []byte("\n")), err
 }
 
-// ReadTruststore reads the certificates of a truststore. There is at least one. The error
-// names the setting to change.
+// ReadTruststore returns the CA certificates of a truststore, and fails if there are none. An error names the
+// setting to correct.
 func ReadTruststore(fs vfs.FS, t config.Truststore) ([]*x509.Certificate, error) {
 	authorities, _, err := readTruststore(fs, t)
 	return authorities, err
 }
 
-// readTruststore also returns what an operator should know of the file.
+// readTruststore is like ReadTruststore, but also returns warnings about skipped certificates.
 func readTruststore(fs vfs.FS, t config.Truststore) (authorities []*x509.Certificate, remarks []string, err error) {
 	where := "ssl.truststore.certificates"
 	if t.Location != "" {
@@ -158,7 +160,7 @@ func readAuthorities(fs vfs.FS, t config.Truststore) (entries, error) {
 	return store.authorities()
 }
 
-// Pool is a list of authorities as package tls wants it.
+// Pool returns an x509.CertPool that contains the given CA certificates.
 func Pool(authorities []*x509.Certificate) *x509.CertPool {
 	pool := x509.NewCertPool()
 	for _, a := range authorities {
@@ -167,6 +169,6 @@ func Pool(authorities []*x509.Certificate) *x509.CertPool {
 	return pool
 }
 
-// isPEM reports whether a file is text: its content counts, not its name or type, as one
-// kind is often taken for the other.
+// isPEM reports whether the data is PEM text. The format is detected from the content, because file names and
+// configured store types are often wrong.
 func isPEM(data []byte) bool { return bytes.Contains(data, []byte("-----BEGIN ")) }

@@ -2,9 +2,9 @@ package client
 
 import "holdfast/internal/protocol/kafka"
 
-// Basic is what the client logs in with by HTTP Basic; empty: nothing, since it has no
-// password of its own. inClear says that the password may be sent without TLS as well, as the
-// client does so with brokers.
+// Basic returns the user and password for HTTP Basic authentication, or empty strings if the client has no password
+// of its own. `inClear` is true if the password may be sent without TLS, because the client already uses PLAIN
+// without TLS for brokers.
 func (s Settings) Basic() (user, password string, inClear bool) {
 	if s.User() == "" || s.delegated {
 		return "", "", false

@@ -1,14 +1,15 @@
-// Package client is the security of a client: it reads the properties by which Apache
-// Kafka's Java clients and librdkafka encrypt connections and log in, and makes a TLS
-// configuration and a SASL mechanism of them.
+// Package client parses the TLS and SASL properties of Apache Kafka's Java client and of librdkafka, and builds a
+// TLS configuration and SASL mechanisms from them. Holdfast uses it wherever it acts as a Kafka client, such as in
+// commands and mirror links.
 //
-// It opens no connection to a broker. By itself it asks only for a token or for the keys of AWS, when a connection logs in.
+// The package opens no connection to a broker. Its only network requests fetch an OAuth token or AWS credentials
+// when a connection authenticates.
 //
 // # Invariants
 //
-//  1. The last property that says something wins, whatever its name: sasl.username after
-//     sasl.jaas.config replaces its user.
-//  2. No error and no description has the value of a secret property in it.
-//  3. Nothing that would weaken a connection is assumed: without a word about it, the
-//     certificate of the broker and its name are verified, and no password is sent in clear.
+//  1. If several properties set the same thing, the last one wins. For example, sasl.username after
+//     sasl.jaas.config replaces the user from the JAAS line.
+//  2. No error or description contains the value of a secret property.
+//  3. The defaults never weaken a connection. Unless a property says otherwise, the broker's certificate and host
+//     name are verified, and no password is sent unencrypted.
 package client

@@ -15,16 +15,18 @@ import (
 	"holdfast/internal/security/awskeys"
 )
 
-// MSKIAM is the mechanism by which Amazon MSK takes the keys of IAM. Our brokers do not offer it.
+// MSKIAM is the SASL mechanism with which Amazon MSK authenticates IAM credentials. Holdfast supports it only as a
+// client.
 const MSKIAM = "AWS_MSK_IAM"
 
-// iam says where the keys of AWS_MSK_IAM come from.
+// iamSettings says where the AWS credentials for the AWS_MSK_IAM mechanism come from.
 type iam struct {
 	id, secret, token string
 	file              string
 	fromEnvironment   bool
 
-	// What follows is from an IAMLoginModule, which by itself means the environment.
+	// hasModule is true if sasl.jaas.config has an IAMLoginModule, which sets the fields below. Without other
+	// properties, the module selects credentials from the environment.
 	hasModule       bool
 	profile, region string
 	role            awskeys.Role
@@ -37,14 +39,16 @@ func setCredentials(s *Settings, v string) error {
 	return nil
 }
 
-// setModule refuses an option that it does not know: without it, the client might log in as somebody else.
+// setModule applies the options of an IAMLoginModule. It rejects unknown options, because ignoring an option might
+// make the client authenticate as a different identity.
 func (k *iam) setModule(options map[string]string) error {
 	k.hasModule, k.profile, k.region = true, options["awsProfileName"], options["awsStsRegion"]
 	k.role = awskeys.Role{ARN: options["awsRoleArn"], Session: options["awsRoleSessionName"], ExternalID: options["awsRoleExternalId"]}
 	for _, name := range slices.Sorted(maps.Keys(options)) {
 		switch name {
 		case "awsProfileName", "awsStsRegion", "awsRoleArn", "awsRoleSessionName", "awsRoleExternalId":
-		case "awsDebugCreds", "awsMaxRetries", "awsMaxBackOffTimeMs", "awsAddDefaultProviders": // they change nobody's identity
+		// These options do not affect the client's identity and are ignored.
+		case "awsDebugCreds", "awsMaxRetries", "awsMaxBackOffTimeMs", "awsAddDefaultProviders":
 		default:
 			return errors.New("IAMLoginModule takes awsProfileName, awsRoleArn, awsRoleSessionName, awsRoleExternalId and awsStsRegion; " +
 				"the keys that assume a role come from the variables AWS_* or a profile")
@@ -81,7 +85,7 @@ func (k iam) source(fs vfs.FS) awskeys.Source {
 	return &awskeys.Environment{Env: e, Setting: "the environment", Region: k.region, Profile: k.profile, Role: k.role}
 }
 
-// SigningError is why a login by AWS_MSK_IAM could not be signed.
+// SigningError is returned if an AWS_MSK_IAM authentication request cannot be signed.
 type SigningError struct{ Err error }
 
 // Error implements error.
@@ -89,10 +93,11 @@ func (e *SigningError) Error() string {
 	return fmt.Sprintf("cannot sign the login by %s: %v", MSKIAM, e.Err)
 }
 
-// Unwrap is the cause.
+// Unwrap returns the underlying error.
 func (e *SigningError) Unwrap() error { return e.Err }
 
-// signing asks for keys at each login, since those of a role expire.
+// iamMechanism is the AWS_MSK_IAM SASL mechanism. It gets credentials from the source for every authentication,
+// because a role's credentials expire.
 type signing struct{ keys awskeys.Source }
 
 // Name implements sasl.Mechanism.
@@ -106,7 +111,7 @@ func (s signing) Authenticate(ctx context.Context, address string) (sasl.Session
 	}
 	login := aws.Auth{AccessKey: keys.AccessKeyID, SecretKey: keys.SecretAccessKey, SessionToken: keys.SessionToken, UserAgent: "holdfast"}
 	session, first, err := login.AsManagedStreamingIAMMechanism().Authenticate(ctx, address)
-	if err != nil { // with keys, only the region can be lacking
+	if err != nil { // The credentials are present, so only a missing region can cause this error.
 		return nil, nil, &SigningError{fmt.Errorf("%w; set the variable AWS_REGION", err)}
 	}
 	return session, first, nil

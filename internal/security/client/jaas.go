@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// setJAAS takes the user, or what fetches a token, from a login module of Java.
+// setJAAS applies a sasl.jaas.config value. Depending on the login module, it sets the user and password, the OAuth
+// options or the IAM options.
 func setJAAS(s *Settings, text string) error {
 	class, options, err := config.ParseJAAS(text)
 	if err != nil {
@@ -42,7 +43,7 @@ func setJAAS(s *Settings, text string) error {
 	return nil
 }
 
-// setTokenOptions takes what an OAuthBearerLoginModule is given.
+// setTokenOptions applies the options of an OAuthBearerLoginModule.
 func (s *Settings) setTokenOptions(options map[string]string) {
 	for key, to := range map[string]*string{"clientId": &s.oauth.clientID, "clientSecret": &s.oauth.secret, "scope": &s.oauth.scope} {
 		if v, ok := options[key]; ok {

@@ -15,15 +15,16 @@ var (
 	oidNameConstraints  = asn1.ObjectIdentifier{2, 5, 29, 30}
 )
 
-// ForHost is what Settings.TLS has returned, for connections to one host. Like Java and unlike Go,
-// it takes the common name of a certificate without alternative names, though never for an address.
+// ForHost adapts a configuration from Settings.TLS for connections to one host. As in Java, and unlike Go's
+// default, a certificate without alternative names is accepted if its common name matches the host. This never
+// applies to an IP address.
 func ForHost(all *tls.Config, host string) *tls.Config {
 	c := all.Clone()
 	c.ServerName = host
 	if c.InsecureSkipVerify || host == "" || net.ParseIP(host) != nil {
 		return c
 	}
-	c.InsecureSkipVerify = true // verify does all of it
+	c.InsecureSkipVerify = true // VerifyConnection below does the complete verification instead.
 	c.VerifyConnection = func(state tls.ConnectionState) error {
 		_, err := verify(state, c.RootCAs, host)
 		if err == nil || len(state.PeerCertificates) == 0 || !hasOnlyCommonName(state.PeerCertificates[0], host) {
@@ -38,7 +39,8 @@ func ForHost(all *tls.Config, host string) *tls.Config {
 	return c
 }
 
-// hasOnlyCommonName reports whether all that a certificate says of hosts is one common name, which fits.
+// hasOnlyCommonName reports whether the certificate has no alternative names and exactly one common name, which
+// matches the host.
 func hasOnlyCommonName(c *x509.Certificate, host string) bool {
 	names := 0
 	for _, n := range c.Subject.Names {
@@ -50,8 +52,8 @@ func hasOnlyCommonName(c *x509.Certificate, host string) bool {
 	return names == 1 && !hasExtension(c, oidAlternativeNames) && named.VerifyHostname(host) == nil
 }
 
-// allowsAnyName is false where an authority is limited to some names: Go holds only alternative
-// names against that.
+// allowsAnyName reports whether no certificate in the chain has name constraints. Go checks constraints only
+// against alternative names, so a common name must not be accepted under a constrained CA.
 func allowsAnyName(chain []*x509.Certificate) bool {
 	return !slices.ContainsFunc(chain, func(c *x509.Certificate) bool { return hasExtension(c, oidNameConstraints) })
 }

@@ -19,20 +19,20 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// tokenMax is how long a token endpoint may take.
+// tokenTimeout is the timeout of a request to the OAuth token endpoint.
 const tokenMax = 10 * time.Second
 
-// tokenFileMax bounds a file with a token.
+// tokenFileMax is the maximum size in bytes of a file that holds a token.
 const tokenFileMax = 512 << 10
 
-// tokens say where the tokens of OAUTHBEARER come from.
+// oauthSettings says where the client gets its OAUTHBEARER tokens.
 type tokens struct {
-	token            string // as it is; empty: from the endpoint
-	endpoint         string // file:///PATH is a file with a token
+	token            string // a fixed token; if empty, the endpoint supplies tokens
+	endpoint         string // the token endpoint's URL, or file:///PATH for a token file
 	clientID, secret string
 	scope            string
 	extensions       map[string]string
-	authorities      source // of the endpoint
+	authorities      source // the CAs for verifying the token endpoint
 }
 
 func checkEndpoint(text string) error {
@@ -69,7 +69,8 @@ func (t tokens) mechanism(fs vfs.FS) (sasl.Mechanism, error) {
 			}
 			file = u.Path
 		}
-		next = func(context.Context) (string, error) { // again for each login: somebody may renew it
+		// Reread the file for every authentication, because another process may renew the token.
+		next = func(context.Context) (string, error) {
 			data, err := vfs.ReadFile(fs, file, tokenFileMax)
 			return strings.TrimSpace(string(data)), err
 		}
@@ -86,7 +87,7 @@ func (t tokens) mechanism(fs vfs.FS) (sasl.Mechanism, error) {
 	}), nil
 }
 
-// TokenError is why a token endpoint gave no token.
+// TokenError is returned if no token can be obtained from the OAuth token endpoint.
 type TokenError struct {
 	Endpoint string
 	Err      error
@@ -95,10 +96,11 @@ type TokenError struct {
 // Error implements error.
 func (e *TokenError) Error() string { return fmt.Sprintf("no token from %s: %v", e.Endpoint, e.Err) }
 
-// Unwrap is the cause.
+// Unwrap returns the underlying error.
 func (e *TokenError) Unwrap() error { return e.Err }
 
-// fetching returns a function that asks the endpoint, and keeps a token while it is valid.
+// newFetcher returns a function that requests a token from the endpoint with the client credentials grant, and
+// caches the token while it is valid.
 func (t tokens) fetching(fs vfs.FS) (func(context.Context) (string, error), error) {
 	roots, err := t.authorities.pool(fs)
 	if err != nil {
@@ -109,16 +111,18 @@ func (t tokens) fetching(fs vfs.FS) (func(context.Context) (string, error), erro
 		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment,
 			TLSClientConfig:   &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
 			DisableKeepAlives: true},
-		CheckRedirect: func(*http.Request, []*http.Request) error { // the secret is for this address alone
+		// Do not follow redirects, because the client secret must be sent only to the configured URL.
+		CheckRedirect: func(*http.Request, []*http.Request) error {
 			return errors.New("it redirects to another address; set sasl.oauthbearer.token.endpoint.url to that one")
 		},
 	}
 	c := clientcredentials.Config{ClientID: t.clientID, ClientSecret: t.secret, TokenURL: t.endpoint, Scopes: strings.Fields(t.scope)}
-	var last atomic.Pointer[oauth2.Token] // connections that log in at once may each fetch one
+	// `last` caches the token. Connections that authenticate concurrently may each fetch a token.
+	var last atomic.Pointer[oauth2.Token]
 	return func(ctx context.Context) (string, error) {
 		token := last.Load()
 		if !token.Valid() {
-			var err error // of this call alone: logins run at the same time
+			var err error // Use a local err, because authentications run concurrently.
 			if token, err = c.Token(context.WithValue(ctx, oauth2.HTTPClient, web)); err != nil {
 				return "", &TokenError{Endpoint: t.endpoint, Err: tokenCause(err)}
 			}
@@ -128,7 +132,8 @@ func (t tokens) fetching(fs vfs.FS) (func(context.Context) (string, error), erro
 	}, nil
 }
 
-// tokenCause is short and has no text in it that the endpoint may have made long.
+// tokenCause shortens an error response from the token endpoint to the HTTP status and at most 200 bytes of the
+// endpoint's text. Other errors are returned unchanged.
 func tokenCause(err error) error {
 	var refused *oauth2.RetrieveError
 	if !errors.As(err, &refused) {

@@ -10,19 +10,21 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Property is one that this package understands.
+// Property describes one client security property that this package supports.
 type Property struct {
 	Name string
-	Doc  string // empty: accepted without effect, because programs of others need it
-	// Secret: its value is shown to nobody.
+	// Doc is empty for a property that is accepted but ignored, and that exists only because other Kafka clients
+	// need it.
+	Doc string
+	// Secret is true if the value must never be displayed.
 	Secret bool
-	// File: its value names a file.
+	// File is true if the value is a file path.
 	File bool
 
 	set func(s *Settings, value string) error
 }
 
-// Properties are all of them by name.
+// Properties returns all supported properties, sorted by name.
 func Properties() []Property { return properties }
 
 func find(name string) (Property, bool) {
@@ -33,13 +35,13 @@ func find(name string) (Property, bool) {
 	return properties[i], true
 }
 
-// Find returns the property of that name.
+// Find returns the property with the given name, and whether the property is supported.
 func Find(name string) (Property, bool) { return find(name) }
 
-// Hidden is what is shown for a secret.
+// Hidden is the placeholder that is displayed instead of a secret value.
 const Hidden = "(hidden)"
 
-// Show is KEY=VALUE as others may read it.
+// Show returns a KEY=VALUE option for display. The value of a secret property is replaced with Hidden.
 func Show(option string) string {
 	name, _, ok := strings.Cut(option, "=")
 	if p, known := find(name); ok && known && p.Secret {
@@ -48,7 +50,8 @@ func Show(option string) string {
 	return option
 }
 
-// Table of all properties; the names of Java come first where two say the same.
+// properties defines all supported properties. Where Java and librdkafka have different names for the same
+// property, Java's name is written first.
 var properties = sorted(
 	Property{Name: "security.protocol", Doc: "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", set: func(s *Settings, v string) (err error) {
 		s.protocol, err = oneOf(v, Protocols)
@@ -210,7 +213,8 @@ var properties = sorted(
 			return nil
 		}},
 
-	// How Java finds the classes that do all this, and what a file's content says by itself.
+	// These properties are accepted and ignored. They select Java implementation classes, or state a file format
+	// that is detected from the content.
 	Property{Name: "ssl.truststore.type"}, Property{Name: "ssl.keystore.type"}, Property{Name: "ssl.protocol"},
 	Property{Name: "ssl.provider"},
 	Property{Name: "ssl.keymanager.algorithm"}, Property{Name: "ssl.trustmanager.algorithm"},

@@ -9,8 +9,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// SASL returns the mechanisms of the login, the preferred one first; none where there is no
-// login.
+// SASL returns the SASL mechanisms to try, in order of preference. It returns nil if the security protocol does not
+// use SASL.
 func (s Settings) SASL(fs vfs.FS) ([]sasl.Mechanism, error) {
 	if err := s.Check(); err != nil || !s.LogsIn() {
 		return nil, err

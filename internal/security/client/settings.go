@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// The values of security.protocol.
+// These are the values of security.protocol.
 const (
 	Plaintext     = "PLAINTEXT"
 	SSL           = "SSL"
@@ -15,42 +15,43 @@ const (
 	SASLSSL       = "SASL_SSL"
 )
 
-// Protocols are all values of security.protocol.
+// Protocols lists all values of security.protocol.
 var Protocols = []string{Plaintext, SSL, SASLPlaintext, SASLSSL}
 
-// Settings are what a client was told about security. The zero value is a client that was
-// told nothing. They are a value: With returns others.
+// Settings holds a client's TLS and SASL configuration. The zero value means PLAINTEXT with no properties set.
+// Settings is a value type: With returns a modified copy.
 type Settings struct {
-	protocol  string // empty: nobody said
-	mechanism string // empty: nobody said
+	protocol  string // security.protocol, or empty if unset
+	mechanism string // sasl.mechanism, or empty if unset
 
 	user, password string
-	delegated      bool // the user is the id of a delegation token
+	delegated      bool // true if `user` is the id of a delegation token
 
 	oauth tokens
 	iam   iam
 
-	authorities source // whom the client trusts; empty: whom the system trusts
-	chain       source // the client's own certificate, perhaps with its key
-	key         source // its key; empty: it is in chain
-	anyName     bool   // the certificate may have another name than the broker
-	unverified  bool   // the certificate may be anybody's
+	authorities source // the trusted CAs; empty means the system's CAs
+	chain       source // the client's certificate chain, possibly with the private key
+	key         source // the private key; empty if the key is in `chain`
+	anyName     bool   // Do not verify the broker's host name.
+	unverified  bool   // Do not verify the broker's certificate at all.
 	versions    []string
 
-	last string // the property that was set last of those that need a secured protocol
+	last string // lastProperty is the most recently set TLS or SASL property. Check names it if security.protocol is unset.
 }
 
-// source is a file with keys or certificates, or their text.
+// certSource supplies keys or certificates, either from a file or as inline PEM text.
 type source struct {
 	file     string
 	text     string
 	password string
-	property string // by which it was named
+	property string // the property that configured this source, for error messages
 }
 
 func (s source) isEmpty() bool { return s.file == "" && s.text == "" }
 
-// With adds a property. Its errors say what is expected.
+// With returns a copy of the settings with one property applied. An error describes the values that the property
+// expects.
 func (s Settings) With(name, value string) (Settings, error) {
 	p, ok := find(name)
 	if !ok {
@@ -66,7 +67,7 @@ func (s Settings) With(name, value string) (Settings, error) {
 	return s, p.set(&s, value)
 }
 
-// Protocol is the security.protocol that holds.
+// Protocol returns the effective security.protocol, which defaults to PLAINTEXT.
 func (s Settings) Protocol() string {
 	if s.protocol == "" {
 		return Plaintext
@@ -77,15 +78,16 @@ func (s Settings) Protocol() string {
 // Encrypts reports whether connections use TLS.
 func (s Settings) Encrypts() bool { return s.protocol == SSL || s.protocol == SASLSSL }
 
-// HasCertificate reports whether the client has one of its own to show.
+// HasCertificate reports whether the client uses TLS and has a client certificate to present.
 func (s Settings) HasCertificate() bool {
 	return s.Encrypts() && (s.chain.file != "" || s.chain.text != "")
 }
 
-// LogsIn reports whether connections log in.
+// UsesSASL reports whether connections authenticate with SASL.
 func (s Settings) LogsIn() bool { return s.protocol == SASLPlaintext || s.protocol == SASLSSL }
 
-// User is who logs in by a password; empty: nobody, or a token or a key does.
+// User returns the user name for PLAIN or SCRAM. It returns "" if the client does not use SASL, or authenticates
+// with an OAuth token or AWS credentials.
 func (s Settings) User() string {
 	if !s.LogsIn() || s.mechanism == kafka.OAuthBearer || s.mechanism == MSKIAM {
 		return ""
@@ -93,7 +95,7 @@ func (s Settings) User() string {
 	return s.user
 }
 
-// Mechanism is that of the login; empty: there is none.
+// Mechanism returns the effective SASL mechanism, or "" if the client does not use SASL.
 func (s Settings) Mechanism() string {
 	switch {
 	case !s.LogsIn():
@@ -104,7 +106,7 @@ func (s Settings) Mechanism() string {
 	return s.mechanism
 }
 
-// Check reports what is missing, or does not fit together.
+// Check returns an error if a required property is missing or if properties conflict.
 func (s Settings) Check() error {
 	switch {
 	case s.protocol == "" && s.last != "":
@@ -124,8 +126,9 @@ func (s Settings) Check() error {
 	return nil
 }
 
-// CheckProtocol judges the protocol before an address, which may be empty. As in Kafka's clients it chooses nothing.
-// But whoever writes SSL:// expects encryption, and must not go without it unawares.
+// CheckProtocol checks the protocol prefix of a bootstrap address, such as SSL://, against security.protocol.
+// `written` is that protocol and may be empty. As in Kafka's clients, the prefix selects nothing, but a prefix that
+// implies TLS or SASL is an error if the settings lack it, so that the user is not left unprotected without notice.
 func (s Settings) CheckProtocol(written string) error {
 	if expected := (Settings{protocol: written}); expected.Encrypts() && !s.Encrypts() || expected.LogsIn() && !s.LogsIn() {
 		return fmt.Errorf("the address begins with %s://, but security.protocol is %s; set security.protocol=%[1]s", written, s.Protocol())

@@ -15,8 +15,8 @@ import (
 
 var tlsVersions = map[string]uint16{"TLSv1.2": tls.VersionTLS12, "TLSv1.3": tls.VersionTLS13}
 
-// TLS returns the configuration of connections, without the name of the broker; nil where
-// they are not encrypted.
+// TLS returns the TLS configuration for connections to brokers, without a server name (see ForHost). It returns nil
+// if the security protocol does not use TLS.
 func (s Settings) TLS(fs vfs.FS) (*tls.Config, error) {
 	if err := s.Check(); err != nil || !s.Encrypts() {
 		return nil, err
@@ -37,14 +37,15 @@ func (s Settings) TLS(fs vfs.FS) (*tls.Config, error) {
 		if err != nil {
 			return nil, err
 		}
-		// It is sent whoever the broker says it trusts, so that the broker can say what is wrong.
+		// Send the certificate whichever CAs the broker asks for, so that the broker can report what is wrong with
+		// the certificate.
 		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own, nil }
 	}
 	switch {
 	case s.unverified:
 		c.InsecureSkipVerify = true
 	case s.anyName:
-		c.InsecureSkipVerify = true // verify does the rest of it
+		c.InsecureSkipVerify = true // VerifyConnection below still verifies the chain, without the host name.
 		c.VerifyConnection = func(state tls.ConnectionState) error {
 			_, err := verify(state, c.RootCAs, "")
 			return err
@@ -53,7 +54,8 @@ func (s Settings) TLS(fs vfs.FS) (*tls.Config, error) {
 	return c, nil
 }
 
-// verify verifies a certificate as TLS does, and its name unless host is empty.
+// verify verifies the server's certificate chain against `roots`, as crypto/tls would. It also verifies the host
+// name unless `host` is empty.
 func verify(state tls.ConnectionState, roots *x509.CertPool, host string) ([][]*x509.Certificate, error) {
 	if len(state.PeerCertificates) == 0 {
 		return nil, errors.New("the broker has sent no certificate")
@@ -66,7 +68,7 @@ func verify(state tls.ConnectionState, roots *x509.CertPool, host string) ([][]*
 	return chains, nil
 }
 
-// read returns the text of a source.
+// read returns the contents of the source's file, or the inline text if there is no file.
 func (s source) read(fs vfs.FS) (string, error) {
 	if s.file == "" {
 		return s.text, nil
@@ -79,7 +81,8 @@ func (s source) read(fs vfs.FS) (string, error) {
 	return string(data), nil
 }
 
-// pool is nil, the system's authorities, for an empty source.
+// pool returns the source's CA certificates as a pool. For an empty source it returns nil, which selects the
+// system's CAs.
 func (s source) pool(fs vfs.FS) (*x509.CertPool, error) {
 	if s.isEmpty() {
 		return nil, nil
@@ -91,7 +94,8 @@ func (s source) pool(fs vfs.FS) (*x509.CertPool, error) {
 	return certs.Pool(all), nil
 }
 
-// named puts the property that was set into an error, in place of Java's that says the same.
+// withPropertyName rewrites an error from package certs so that it names the property that the user set, instead of
+// the equivalent Java property.
 func (s source) named(err error) error {
 	text := err.Error()
 	for _, java := range []string{"ssl.truststore.location", "ssl.truststore.certificates", "ssl.keystore.location",
@@ -104,7 +108,7 @@ func (s source) named(err error) error {
 	return err
 }
 
-// certificate is the client's own.
+// certificate loads the client's certificate chain and private key for mTLS.
 func (s Settings) certificate(fs vfs.FS) (*tls.Certificate, error) {
 	if s.chain.isEmpty() {
 		return nil, fmt.Errorf("%s is set, but no certificate for that key: set ssl.certificate.location or ssl.keystore.certificate.chain",

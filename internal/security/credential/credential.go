@@ -1,5 +1,5 @@
-// Package credential is what the cluster stores of a user's password. The metadata keeps it, and package login checks
-// passwords against it.
+// Package credential defines the SCRAM credential that the cluster stores in place of a user's password. The
+// cluster metadata holds the credentials, and package login verifies passwords against them.
 package credential
 
 import (
@@ -8,16 +8,16 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Mechanism is a way to prove a password. The numbers are the protocol's.
+// Mechanism is a SCRAM mechanism. The values are the codes of the Kafka protocol.
 type Mechanism int8
 
-// The mechanisms.
+// These are the supported SCRAM mechanisms.
 const (
 	SCRAMSHA256 Mechanism = 1
 	SCRAMSHA512 Mechanism = 2
 )
 
-// String is the mechanism's name in SASL.
+// String returns the mechanism's SASL name, such as SCRAM-SHA-256.
 func (m Mechanism) String() string {
 	switch m {
 	case SCRAMSHA256:
@@ -28,8 +28,8 @@ func (m Mechanism) String() string {
 	return fmt.Sprintf("mechanism %d", int8(m))
 }
 
-// Credential is what a password is checked against (RFC 5802). A user has one for each
-// mechanism. It never holds the password.
+// Credential is a stored SCRAM credential (RFC 5802), against which a password is verified. A user has at most one
+// for each mechanism. A Credential never contains the password itself.
 type Credential struct {
 	User       string
 	Mechanism  Mechanism
@@ -39,10 +39,10 @@ type Credential struct {
 	ServerKey  []byte
 }
 
-// String leaves out what would help to guess the password.
+// String describes the credential without the salt and the keys, which would help to guess the password.
 func (c *Credential) String() string {
 	return fmt.Sprintf("%s of user %q, %d iterations", c.Mechanism, c.User, c.Iterations)
 }
 
-// GoString is String: %#v prints no key either.
+// GoString returns the same text as String, so that %#v does not print the keys.
 func (c *Credential) GoString() string { return c.String() }

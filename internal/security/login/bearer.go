@@ -6,7 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// Bearer is a login by RFC 7628: the client has a token that somebody else has signed.
+// Bearer is the server side of one OAUTHBEARER authentication (RFC 7628), in which the client presents a token
+// signed by an identity provider.
 type Bearer struct {
 	judge  func(token string) (Identity, error)
 	who    Identity
@@ -14,14 +15,15 @@ type Bearer struct {
 	over   bool
 }
 
-// NewBearer begins a login. judge says who a token is for; its errors are for the log.
+// NewBearer starts an OAUTHBEARER authentication. `judge` validates a token and returns the identity in the token.
+// Its errors are logged but not sent to the client.
 func NewBearer(judge func(token string) (Identity, error)) *Bearer { return &Bearer{judge: judge} }
 
-// separator stands between the parts of a message.
+// separator is the byte that delimits the key-value pairs of an OAUTHBEARER message.
 const separator = "\x01"
 
-// Step implements Exchange. A refused token is answered with the reason as the protocol has it,
-// and the client says that it has heard it before the login fails.
+// Step implements Exchange. For a rejected token, Step first replies with an error status, as RFC 7628 requires,
+// and returns the error only after the client has acknowledged that reply.
 func (b *Bearer) Step(message []byte) (reply []byte, done bool, err error) {
 	switch {
 	case b.over:
@@ -46,8 +48,8 @@ func (b *Bearer) Step(message []byte) (reply []byte, done bool, err error) {
 	return []byte{}, true, nil
 }
 
-// Refused is why the token does not count, once Step has found that out; nil: it may. Some clients hang
-// up before they are told the end.
+// Refused returns the reason why Step rejected the token, or nil if no token has been rejected. Callers need it
+// because some clients disconnect before the final Step, which would return the error.
 func (b *Bearer) Refused() *RefusedError {
 	if b.failed == nil {
 		return nil
@@ -55,14 +57,14 @@ func (b *Bearer) Refused() *RefusedError {
 	return &RefusedError{Say: `{"status":"invalid_token"}`, Why: b.failed.Error()}
 }
 
-// Who implements Exchange.
+// Identity implements Exchange.
 func (b *Bearer) Who() Identity { return b.who }
 
-// tokenOnly has the characters of a token.
+// tokenChars lists the characters that a bearer token may contain.
 const tokenOnly = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_."
 
-// readBearer takes the message apart: n,a=NAME,^Aauth=Bearer TOKEN^AKEY=VALUE^A^A. Extensions
-// mean nothing here.
+// readBearer returns the authorization id and the token of an OAUTHBEARER message. The format is
+// n,a=NAME,^Aauth=Bearer TOKEN^AKEY=VALUE^A^A, where ^A is the byte 0x01. SASL extensions are ignored.
 func readBearer(message string) (as, token string, ok bool) {
 	header, rest, found := strings.Cut(message, separator)
 	if !found || !utf8.ValidString(message) || !strings.HasSuffix(rest, separator+separator) {
@@ -94,5 +96,6 @@ func readBearer(message string) (as, token string, ok bool) {
 	return as, token, token != ""
 }
 
-// ErrUnknownKey says that a token is signed with a key that is not in the set. It may be new.
+// ErrUnknownKey means that a token is signed with a key that is not in the key set. The identity provider may have
+// added the key recently.
 var ErrUnknownKey = errors.New("the key that signed the token is not in the key set")

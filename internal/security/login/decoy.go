@@ -7,23 +7,24 @@ import (
 	"holdfast/internal/security/credential"
 )
 
-// Decoy makes credentials for users that do not exist. They look like those of real ones and
-// are the same at each try, so that nobody learns which names exist.
+// Decoy generates fake SCRAM credentials for users that do not exist. The credentials look like real ones and are
+// the same on every attempt, so a client cannot learn which user names exist.
 type Decoy struct {
-	// Key is the same on every broker of a cluster and after each start.
+	// Key is the HMAC key from which fake credentials are derived. It must be the same on all brokers of a cluster
+	// and across restarts.
 	Key [32]byte
-	// Iterations and SaltSize are what the credentials of most users have.
+	// Iterations and SaltSize should match the credentials of most real users.
 	Iterations int
 	SaltSize   int
 }
 
-// What Apache Kafka's tools give to new credentials.
+// These are the iteration count and the salt size that Apache Kafka's tools use for new credentials.
 const (
 	usualIterations = 4096
 	usualSalt       = 26
 )
 
-// Like sets the form of the decoys to what most of the credentials have.
+// Imitate sets Iterations and SaltSize to the most common combination among the given real credentials.
 func (d *Decoy) Like(all []*credential.Credential) {
 	type form struct{ iterations, salt int }
 	count := map[form]int{}
@@ -37,7 +38,7 @@ func (d *Decoy) Like(all []*credential.Credential) {
 	d.Iterations, d.SaltSize = best.iterations, best.salt
 }
 
-// credential is what a user that does not exist seems to have. No password fits it.
+// credential returns the fake credential for a user that does not exist. No password matches this credential.
 func (d *Decoy) credential(name string, m credential.Mechanism) *credential.Credential {
 	c := &credential.Credential{User: name, Mechanism: m, Iterations: d.Iterations}
 	if c.Iterations == 0 {

@@ -1,17 +1,16 @@
-// Package login is the server's side of SASL: who a client is, by a password or a token.
+// Package login implements the server side of SASL authentication: PLAIN, SCRAM and OAUTHBEARER.
 //
-// It is pure: a value for each login under way takes the client's messages and returns the
-// answers. Time and randomness are arguments. It is NOT a connection, a policy about who has to
-// log in, or a store of passwords: package api has the requests around the messages, and package
-// meta the credentials.
+// The package does no I/O. Each authentication in progress is an Exchange, which takes the client's messages and
+// returns the replies. Time and randomness are passed in as arguments. Package api handles the Kafka requests that
+// carry the messages, and package meta stores the credentials. This package does not decide which clients must
+// authenticate.
 //
 // # Invariants
 //
-//  1. An unknown user and a wrong password cannot be told apart: the answers, and how long they
-//     take, are the same.
-//  2. Nobody acts as somebody else: an authorization id is empty or the user's own name.
-//  3. No error holds a password, a proof or a token.
+//  1. A client cannot distinguish an unknown user from a wrong password. The replies and their timing are the same.
+//  2. There is no impersonation: the authorization id must be empty or equal to the user's name.
+//  3. No error contains a password, a proof or a token.
 //  4. Passwords, keys and proofs are compared in constant time.
-//  5. Failed tries are limited by address and user together, in bounded memory. A limit for the
-//     user alone would let anybody lock others out.
+//  5. Failed attempts are rate-limited per pair of client address and user, in bounded memory. A limit per user
+//     alone would let any client lock out other users.
 package login

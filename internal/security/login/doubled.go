@@ -10,22 +10,25 @@ import (
 	"holdfast/internal/security/credential"
 )
 
-// doubledNonce is the last step of SCRAM for librdkafka before 2.6.1, which the library refuses.
-// With the nonces C of the client and S of the server, RFC 5802 has r=CS in the last message, and
-// these clients write r=CCS. Their proof signs S twice, so that it is good for this login alone.
+// doubledNonce verifies the final SCRAM message of librdkafka before 2.6.1, which the SCRAM library rejects. With
+// client nonce C and server nonce S, RFC 5802 requires r=CS in that message, but these clients send r=CCS. Their
+// proof still covers S, so it is valid only for this authentication.
 //
 // Deviations from Apache Kafka:
-//   - This form passes, so that the kcat of Debian and Ubuntu can log in.
+//   - This form is accepted, so that the kcat packages of Debian and Ubuntu can authenticate.
 type doubledNonce struct {
 	hash func() hash.Hash
 	own  string                 // the server's part of the nonce
-	keys *credential.Credential // of the user, or a decoy
+	keys *credential.Credential // the user's credential, or a decoy for an unknown user
 
-	last   string // the last message up to its proof; empty: the first was refused
-	signed string // what both proofs sign
+	// finalPrefix is the expected client-final message without its proof. It is empty if the client-first message
+	// was rejected.
+	last   string
+	signed string // the AuthMessage of RFC 5802, which both proofs sign
 }
 
-// begin works out what is expected after the first messages, which the library has accepted and made.
+// begin computes the expected client-final message from the client-first and server-first messages, which the SCRAM
+// library has already validated and generated.
 func (d *doubledNonce) begin(client, server string) {
 	binding, rest, _ := strings.Cut(client, ",")
 	as, bare, _ := strings.Cut(rest, ",")
@@ -34,13 +37,15 @@ func (d *doubledNonce) begin(client, server string) {
 	d.signed = bare + "," + server + "," + d.last
 }
 
-// proofIn returns the proof of a message that has this form.
+// proofIn returns the proof from a client-final message. `ok` is false unless the message has the doubled client
+// nonce.
 func (d *doubledNonce) proofIn(message string) (proof string, ok bool) {
 	proof, ok = strings.CutPrefix(message, d.last+",p=")
 	return proof, ok && d.last != ""
 }
 
-// verify checks a proof as in section 3 of RFC 5802, and returns the server's.
+// verify checks the client's proof as in section 3 of RFC 5802, and returns the server-final message with the
+// server's signature.
 func (d *doubledNonce) verify(proof string) (reply string, proved bool) {
 	clientKey, err := base64.StdEncoding.DecodeString(proof)
 	signature := d.sign(d.keys.StoredKey)

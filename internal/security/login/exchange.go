@@ -8,71 +8,74 @@ import (
 	"holdfast/internal/security/credential"
 )
 
-// Exchange is one login under way.
+// Exchange is the server side of one SASL authentication in progress.
 type Exchange interface {
-	// Step takes the client's next message and returns the answer to it. Once done, Who says
-	// who the client is. After an error nothing more may be asked.
+	// Step processes the client's next message and returns the reply. Once `done` is true, Identity returns the
+	// authenticated client. Step must not be called again after an error.
 	Step(message []byte) (reply []byte, done bool, err error)
-	// Who is the client, once Step was done.
+	// Identity returns the authenticated client. The result is valid only after Step has reported done.
 	Who() Identity
 }
 
-// Identity is who has logged in.
+// Identity describes an authenticated client.
 type Identity struct {
 	Principal kafka.Principal
-	// Until is when what proved it ends; zero: never.
+	// Expires is when the client's token expires. The zero time means no expiry.
 	Until time.Time
-	// Credential is what the password was checked against; nil: the user is not one of the cluster.
+	// Credential is the stored SCRAM credential that the password was verified against. It is nil for a token and
+	// for a PLAIN password from the JAAS configuration.
 	Credential *credential.Credential
 }
 
-// RefusedError ends a login.
+// RefusedError is the error that ends a failed authentication.
 type RefusedError struct {
-	// Say is for the client. It is the same whether the user does not exist or the password
-	// is wrong. Empty: nothing but that it failed.
+	// ClientMessage is the error message for the client. It is the same for an unknown user and for a wrong
+	// password. If it is empty, the client learns only that authentication failed.
 	Say string
-	// Why is for the log. It holds no secret and nothing that helps to guess one.
+	// Why is the reason for the broker's log. It contains no secret and nothing that helps to guess a secret.
 	Why string
-	// Limited: too many passwords were tried, and this one was not looked at.
+	// Limited is true if the password was not checked because of too many failed attempts.
 	Limited bool
-	// Wrong: the password was looked at, and counts as a failed try.
+	// WrongPassword is true if the password was checked and was wrong, which counts as a failed attempt.
 	Wrong bool
-	// User is who the client said it is, as far as it came; nobody has proved it.
+	// User is the unverified user name that the client claimed, or empty if the exchange did not get that far.
 	User string
 }
 
 // Error implements error.
 func (r *RefusedError) Error() string { return r.Why }
 
-// errOver is about a message behind the end of an exchange.
+// errFinished is returned for a message that arrives after the SASL exchange has ended.
 var errOver = errors.New("the login is over")
 
-// Users are what passwords are checked against.
+// Users gives a PLAIN or SCRAM exchange access to the credentials and to the rate limit for failed attempts.
 type Users struct {
-	// Credential returns a user's credential for a mechanism, nil if there is none.
+	// Credential returns the user's SCRAM credential for the mechanism, or nil if there is none.
 	Credential func(user string, m credential.Mechanism) *credential.Credential
-	// Decoy stands in for the credentials of users that do not exist.
+	// Decoy supplies fake credentials for users that do not exist.
 	Decoy Decoy
-	// Passwords are those that the configuration has for PLAIN, by user.
+	// Passwords holds the PLAIN passwords from the broker's configuration, by user name.
 	Passwords map[string]string
-	// Known remembers passwords that were right. Nil: nobody does.
+	// Cache remembers PLAIN passwords that were verified before. Nil disables caching.
 	Known interface {
 		Knows(c *credential.Credential, password []byte) bool
 		Learn(c *credential.Credential, password []byte)
 	}
-	// Guard limits how often a password may be guessed. Nil: nobody does.
+	// Guard rate-limits password attempts. Nil disables the limit.
 	Guard Guard
 }
 
-// Guard counts the passwords that are tried.
+// Guard rate-limits password attempts, to slow down guessing.
 type Guard interface {
-	// Begin asks whether one may be looked at, and counts it as wrong.
+	// Begin reports whether a password attempt for the user is allowed. An allowed attempt counts as failed until
+	// Succeeded is called.
 	Begin(user string) bool
-	// Succeeded says that it was right.
+	// Succeeded records that the password of the current attempt was correct.
 	Succeeded(user string)
 }
 
-// compare asks the guard before it lets isRight look at a password.
+// checkPassword calls isRight to verify a password, unless the Guard's rate limit forbids the attempt. It returns a
+// *RefusedError if the attempt is forbidden or the password is wrong.
 func (u *Users) compare(user string, isRight func() bool) error {
 	if u.Guard != nil && !u.Guard.Begin(user) {
 		return &RefusedError{User: user, Limited: true, Why: "too many failed logins of this user from this address; further ones are " +
@@ -87,5 +90,5 @@ func (u *Users) compare(user string, isRight func() bool) error {
 	return nil
 }
 
-// user is the principal of a name.
+// principalOf returns the principal "User:NAME" for a user name.
 func user(name string) kafka.Principal { return kafka.Principal("User:" + name) }

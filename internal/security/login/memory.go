@@ -7,39 +7,40 @@ import (
 	"holdfast/internal/security/credential"
 )
 
-// Memory knows passwords that were right. To compare one with a credential takes milliseconds, and
-// after a restart all clients come back at once, most of them as one of a few users. It holds no
-// password, only hashes with a key that is drawn at each start, and forgets nothing wrong: a new
-// credential has other hashes. The caller serialises.
+// PasswordCache remembers PLAIN passwords that have been verified. Verifying a password takes milliseconds, and
+// after a restart all clients reconnect at once, mostly as the same few users.
+//
+// The cache holds no passwords, only HMACs under a key that is generated at each start. Entries need no
+// invalidation, because a changed credential yields different HMACs. The cache is not safe for concurrent use.
 type Memory struct {
 	key   [32]byte
 	known map[[32]byte]struct{}
 }
 
-// memoryMax is how many passwords are known.
+// passwordCacheMax is the maximum number of entries in a PasswordCache.
 const memoryMax = 10_000
 
-// NewMemory makes one that knows nothing. The key is random.
+// NewPasswordCache returns an empty cache. The HMAC key must be random.
 func NewMemory(key [32]byte) *Memory { return &Memory{key: key, known: make(map[[32]byte]struct{})} }
 
-// sum is the hash of a password for a credential.
+// sum returns the cache key for a password and a credential: an HMAC over both.
 func (m *Memory) sum(c *credential.Credential, password []byte) (sum [32]byte) {
 	inner := sha256.Sum256(password)
 	mac := hmac.New(sha256.New, m.key[:])
-	mac.Write(inner[:]) // of fixed length, as the next one is for its mechanism
+	mac.Write(inner[:]) // The input is unambiguous, because this hash has a fixed length, as StoredKey has for each mechanism.
 	mac.Write(c.StoredKey)
 	mac.Write(c.Salt)
 	copy(sum[:], mac.Sum(nil))
 	return sum
 }
 
-// Knows reports whether the password was right for this credential before.
+// Knows reports whether the password has been verified against this credential before.
 func (m *Memory) Knows(c *credential.Credential, password []byte) bool {
 	_, ok := m.known[m.sum(c, password)]
 	return ok
 }
 
-// Learn remembers a right password. A full memory begins anew.
+// Learn adds a verified password to the cache. If the cache is full, it is cleared first.
 func (m *Memory) Learn(c *credential.Credential, password []byte) {
 	if len(m.known) >= memoryMax {
 		clear(m.known)

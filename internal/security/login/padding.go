@@ -7,18 +7,19 @@ import (
 	"strings"
 )
 
-// coordinateSizes are the bytes of x and y of a key, by its curve.
+// coordinateSizes gives the size in bytes of the x and y coordinates of an elliptic-curve key, by curve name.
 var coordinateSizes = map[string]int{"P-256": 32, "P-384": 48, "P-521": 66}
 
-// tidyKey writes the numbers of a JSON Web Key as RFC 7518 wants them. Providers pad them with =,
-// use the other alphabet of base64, or add and drop zeros in front, and Java reads all that. No
-// number changes, and what cannot be read is left for the library to refuse.
+// normalizeJWK re-encodes the numbers of a JSON Web Key as RFC 7518 requires. Some identity providers add base64
+// padding, use the standard base64 alphabet, or add or drop leading zeros, and Java accepts all of these. No value
+// changes, and a field that cannot be decoded is left for the JOSE library to reject.
 func tidyKey(raw json.RawMessage) json.RawMessage {
 	var key map[string]any
 	if json.Unmarshal(raw, &key) != nil {
 		return raw
 	}
-	// Thumbprints only name a key, and some providers write what is no hash there.
+	// Drop the certificate thumbprints. They only identify a key, and some providers fill them with values that are
+	// not valid hashes.
 	delete(key, "x5t")
 	delete(key, "x5t#S256")
 	alphabet := strings.NewReplacer("+", "-", "/", "_")

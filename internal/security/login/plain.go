@@ -12,8 +12,8 @@ import (
 	"holdfast/internal/security/credential"
 )
 
-// PlainLogin is a login by RFC 4616: the client sends its password. Step computes for some
-// milliseconds.
+// PlainLogin is the server side of one SASL PLAIN authentication (RFC 4616), in which the client sends its
+// password. Step may take some milliseconds of CPU time to hash the password.
 type PlainLogin struct {
 	users  Users
 	name   string
@@ -21,10 +21,10 @@ type PlainLogin struct {
 	proved *credential.Credential
 }
 
-// NewPlain begins a login.
+// NewPlain starts a SASL PLAIN authentication.
 func NewPlain(users Users) *PlainLogin { return &PlainLogin{users: users} }
 
-// wrongPassword is what a client hears, also of users that do not exist.
+// wrongPassword is the error message that a client gets for both a wrong password and an unknown user.
 const wrongPassword = "Authentication failed: Invalid username or password"
 
 // Step implements Exchange.
@@ -62,7 +62,8 @@ func (p *PlainLogin) Step(message []byte) (reply []byte, done bool, err error) {
 	return []byte{}, true, nil
 }
 
-// isRight takes the same time for a wrong password as for a user that does not exist.
+// verifyPassword reports whether the password is correct for the user. A wrong password and an unknown user take
+// the same time, so timing does not reveal which users exist.
 func (p *PlainLogin) isRight(name string, password []byte) bool {
 	written, isWritten := p.users.Passwords[name]
 	if isWritten {
@@ -94,7 +95,7 @@ func (p *PlainLogin) isRight(name string, password []byte) bool {
 	return right
 }
 
-// fits reports whether a password is the one that a credential was made of.
+// passwordMatches reports whether the SCRAM credential c was derived from the password.
 func fits(c *credential.Credential, password []byte) bool {
 	h := hashOf(c.Mechanism)
 	salted, err := pbkdf2.Key(h, string(password), c.Salt, c.Iterations, h().Size())
@@ -108,5 +109,5 @@ func fits(c *credential.Credential, password []byte) bool {
 	return hmac.Equal(stored.Sum(nil), c.StoredKey)
 }
 
-// Who implements Exchange.
+// Identity implements Exchange.
 func (p *PlainLogin) Who() Identity { return Identity{Principal: user(p.name), Credential: p.proved} }

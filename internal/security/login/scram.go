@@ -12,12 +12,12 @@ import (
 	"holdfast/internal/security/credential"
 )
 
-// SCRAM is a login by RFC 5802: client and server prove to each other that they know the
-// password, and neither sends it.
+// SCRAM is the server side of one SCRAM authentication (RFC 5802). Client and server prove to each other that they
+// know the user's credential, without sending the password.
 type SCRAM struct {
 	users Users
 	talk  *scram.ServerConversation
-	known *credential.Credential // nil: the user does not exist
+	known *credential.Credential // the user's credential, or nil if the user does not exist
 	name  string
 	step  int
 	old   doubledNonce
@@ -30,7 +30,7 @@ func hashOf(m credential.Mechanism) func() hash.Hash {
 	return sha256.New
 }
 
-// NewSCRAM begins a login. nonce is random, printable and without commas.
+// NewSCRAM starts a SCRAM authentication. The server nonce must be random, printable and free of commas.
 func NewSCRAM(users Users, m credential.Mechanism, nonce string) *SCRAM {
 	s := &SCRAM{users: users, old: doubledNonce{hash: hashOf(m), own: nonce}}
 	server, err := scram.HashGeneratorFcn(hashOf(m)).NewServer(func(name string) (scram.StoredCredentials, error) {
@@ -43,14 +43,13 @@ func NewSCRAM(users Users, m credential.Mechanism, nonce string) *SCRAM {
 			StoredKey: c.StoredKey, ServerKey: c.ServerKey}, nil
 	})
 	if err != nil {
-		panic("login: " + err.Error()) // the library has no reason for one
+		panic("login: " + err.Error()) // The library's NewServer never returns an error.
 	}
 	s.talk = server.WithNonceGenerator(func() string { return nonce }).NewConversation()
 	return s
 }
 
-// Step implements Exchange. What the library says about a message may repeat parts of a proof,
-// and goes nowhere.
+// Step implements Exchange. Errors from the SCRAM library are discarded, because they may quote parts of a proof.
 func (s *SCRAM) Step(message []byte) (reply []byte, done bool, err error) {
 	s.step++
 	switch s.step {
@@ -86,7 +85,7 @@ func (s *SCRAM) first(message string) ([]byte, error) {
 	return []byte(text), nil
 }
 
-// final checks the client's proof, and returns the server's.
+// final verifies the proof in the client-final message, and returns the server-final message.
 func (s *SCRAM) final(message string) (reply string, proved bool) {
 	if proof, ok := s.old.proofIn(message); ok {
 		return s.old.verify(proof)
@@ -95,8 +94,8 @@ func (s *SCRAM) final(message string) (reply string, proved bool) {
 	return reply, err == nil && s.talk.Valid()
 }
 
-// isToken reports whether the extensions of a first message say that the name is the id of a
-// delegation token (KIP-48).
+// isDelegationToken reports whether a client-first message has the extension tokenauth=true, which marks the user
+// name as a delegation token id (KIP-48).
 func isToken(message string) bool {
 	fields := strings.Split(message, ",")
 	for _, f := range fields[min(len(fields), 4):] {
@@ -112,7 +111,7 @@ func otherAuthorizationID(name string) *RefusedError {
 		Why: "the client asked to act as another user than the one that logs in"}
 }
 
-// Who implements Exchange.
+// Identity implements Exchange.
 func (s *SCRAM) Who() Identity { return Identity{Principal: user(s.name), Credential: s.known} }
 
 var _ Exchange = (*SCRAM)(nil)

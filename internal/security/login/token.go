@@ -11,14 +11,14 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 )
 
-// keysMax bounds a key set.
+// keysMax is the maximum number of keys in a JSON Web Key Set.
 const keysMax = 100
 
-// KeySet are the public keys of those who issue tokens.
+// KeySet holds the public keys with which token signatures are verified.
 type KeySet struct{ keys []jose.JSONWebKey }
 
-// ParseKeys reads a JSON Web Key Set. Keys of kinds that sign no tokens here are left out, and so
-// are secret ones: whoever may read the set could sign with them.
+// ParseKeys parses a JSON Web Key Set. It skips keys that are unsupported or not meant for signatures. It also
+// skips symmetric and private keys, because any reader of the set could forge tokens with them.
 func ParseKeys(text []byte) (KeySet, error) {
 	var set struct {
 		Keys []json.RawMessage `json:"keys"`
@@ -42,22 +42,24 @@ func ParseKeys(text []byte) (KeySet, error) {
 	return s, nil
 }
 
-// Len is how many keys there are.
+// Len returns the number of keys in the set.
 func (s KeySet) Len() int { return len(s.keys) }
 
-// algorithms are those with a public key. The others would let the public key sign.
+// algorithms lists the accepted signature algorithms, which are all asymmetric. Accepting HMAC would let an
+// attacker sign tokens with the public key.
 var algorithms = []jose.SignatureAlgorithm{jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256,
 	jose.ES384, jose.ES512, jose.EdDSA}
 
-// TokenRules say which tokens count.
+// TokenRules holds the conditions that an OAUTHBEARER token must meet.
 type TokenRules struct {
-	Audiences []string // one of them is enough: in aud, or in client_id of a token without aud
+	Audiences []string // A token must have one of the Audiences in its "aud" claim, or in "client_id" if it has no "aud".
 	Issuer    string
-	UserClaim string // has the name of the user
+	UserClaim string // the claim that holds the user name
 	Skew      time.Duration
 }
 
-// Judge says who a token is for. No error repeats any of it.
+// Validate verifies a token's signature and claims, and returns the identity in the token. Errors never quote the
+// token.
 func (r *TokenRules) Judge(token string, keys KeySet, now time.Time) (Identity, error) {
 	parsed, err := jwt.ParseSigned(token, algorithms)
 	if err != nil || len(parsed.Headers) != 1 {
@@ -71,7 +73,8 @@ func (r *TokenRules) Judge(token string, keys KeySet, now time.Time) (Identity, 
 	if standard.Expiry == nil {
 		return Identity{}, errors.New("the token has no end (exp)")
 	}
-	if _, has := all["aud"]; !has { // Amazon Cognito says for whom an access token is in this way
+	// Access tokens from Amazon Cognito have no "aud" claim, and name their audience in "client_id".
+	if _, has := all["aud"]; !has {
 		client, _ := all["client_id"].(string)
 		if client == "" || !slices.Contains(r.Audiences, client) {
 			return Identity{}, errors.New("the token does not count here: it has no audience (aud), and no client_id that is in " +
@@ -89,7 +92,8 @@ func (r *TokenRules) Judge(token string, keys KeySet, now time.Time) (Identity, 
 	return Identity{Principal: user(name), Until: standard.Expiry.Time().Add(r.Skew)}, nil
 }
 
-// verify reads the claims of a token that one of the keys has signed.
+// verify checks the token's signature against the key set, and decodes the payload into `claims`. It returns
+// ErrUnknownKey if no key matches the token's key id and algorithm.
 func verify(t *jwt.JSONWebToken, keys KeySet, claims ...any) error {
 	id, found := t.Headers[0].KeyID, false
 	for _, k := range keys.keys {

@@ -6,37 +6,38 @@ import (
 	"time"
 )
 
-// How many wrong passwords an address may send for one user, and how fast it may go on then.
+// These constants limit failed password attempts. Each pair of client address and user may fail attemptBurst times
+// in a burst, and then once per attemptInterval.
 const (
 	triesAtOnce = 10
 	triesEvery  = 5 * time.Second
-	// triesFree is how many wrong passwords are answered at once, and holdMax how long a later one
-	// may have to wait: Java's clients give a request 30 s.
+	// undelayedAttempts is how many wrong passwords are answered without an extra delay. failureDelayMax caps the
+	// delay for later failures below the 30 s request timeout of Java clients.
 	triesFree = 3
 	holdMax   = 25 * time.Second
-	// triesUsers is how many users of one address are told apart. Whoever tries more of them
-	// is guessing names, and the rest share one limit.
+	// usersPerAddressMax is how many users are tracked separately for one address. A client that tries more users
+	// is guessing names, so the remaining users share one limit.
 	triesUsers = 50
-	// triesAddresses is how many addresses are remembered. The one that has been quiet for
-	// longest is forgotten first.
+	// addressesMax is how many client addresses are tracked. The least recently used address is evicted first.
 	triesAddresses = 10_000
 )
 
-// Tries limits the failed logins of each address and user together: a limit for the user alone
-// would let anybody lock others out. The caller serialises. The zero value is ready.
+// AttemptLimiter rate-limits failed authentications per pair of client address and user. A limit per user alone
+// would let any client lock out other users. The zero value is ready to use. It is not safe for concurrent use.
 type Tries struct {
-	addresses map[string]*list.Element // of *origin
-	recent    list.List                // the newest first
+	addresses map[string]*list.Element // elements of `recent`, which hold *addressAttempts
+	recent    list.List                // the LRU list of addresses, most recently used first
 }
 
-// origin is what failed from one address.
+// addressAttempts tracks the failed authentications from one client address, by user.
 type origin struct {
 	address string
 	users   map[string]*allowance
-	others  allowance // of users that are not told apart
+	others  allowance // shared by the users beyond usersPerAddressMax
 }
 
-// allowance is how much of triesAtOnce is used, and when that was so.
+// attemptBucket is a leaky bucket of failed attempts. `used` is how much of attemptBurst was consumed at the time
+// `at`.
 type allowance struct {
 	used float64
 	at   time.Time
@@ -46,8 +47,9 @@ func (a *allowance) now(now time.Time) float64 {
 	return max(0, a.used-float64(now.Sub(a.at))/float64(triesEvery))
 }
 
-// Begin asks whether a password may be looked at, and counts it as wrong until Succeeded. In is
-// when the next one may be, if this one may not.
+// Begin reports whether a password attempt from the address for the user is allowed, and counts an allowed attempt
+// as failed until Succeeded is called. If the attempt is not allowed, `in` is the time until the next allowed
+// attempt.
 func (t *Tries) Begin(address, user string, now time.Time) (in time.Duration, ok bool) {
 	a := t.of(address).of(user, now)
 	used := a.now(now)
@@ -58,22 +60,25 @@ func (t *Tries) Begin(address, user string, now time.Time) (in time.Duration, ok
 	return 0, true
 }
 
-// Succeeded says that the password was right.
+// Succeeded refunds the attempt that Begin counted, because the password was correct.
 func (t *Tries) Succeeded(address, user string, now time.Time) {
 	a := t.of(address).of(user, now)
 	a.used, a.at = max(0, a.now(now)-1), now
 }
 
-// Hold is how long the answer to a wrong password waits: until all but triesFree tries are
-// forgiven. A client that repeats an old password waits for each answer, so it takes one try in
-// triesEvery and leaves the rest to those at its address who have the new one. With SCRAM nobody
-// can tell its tries from guesses. Who does not wait meets the limit of Begin.
+// FailureDelay returns how long to delay the reply to a wrong password: until the bucket has drained to
+// undelayedAttempts, and at most failureDelayMax.
+//
+// With SCRAM, a client that retries an outdated password is indistinguishable from an attacker. Because such a
+// client waits for each reply, it uses only one attempt per attemptInterval and leaves the rest for clients at the
+// same address that have the new password. A client that does not wait reaches the limit in Begin.
 func (t *Tries) Hold(address, user string, now time.Time) time.Duration {
 	over := t.of(address).of(user, now).now(now) - triesFree
 	return min(time.Duration(max(over, 0)*float64(triesEvery)), holdMax)
 }
 
-// of finds what is remembered of an address, or begins to remember.
+// forAddress returns the entry for a client address and marks it as recently used. If there is none, it creates an
+// entry, evicting the oldest entry if necessary.
 func (t *Tries) of(address string) *origin {
 	address = network(address)
 	if e, ok := t.addresses[address]; ok {
@@ -111,10 +116,11 @@ func (o *origin) of(user string, now time.Time) *allowance {
 	return a
 }
 
-// userMax is the longest name of a user, in bytes.
+// userMax is the maximum length of a user name in bytes.
 const userMax = 256
 
-// network is whom an address belongs to: a customer has 2^64 addresses of version 6.
+// addressKey returns the key under which an address is rate-limited. IPv6 addresses are grouped by /64 prefix,
+// because a single customer usually controls a whole /64.
 func network(address string) string {
 	ip, err := netip.ParseAddr(address)
 	if err != nil || ip.Unmap().Is4() {

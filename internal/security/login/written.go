@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/security/credential"
 )
 
-// Written are the credentials of users whose passwords stand in a broker's settings, and not in the metadata.
+// StaticUsers holds SCRAM credentials for users whose passwords are in the broker's configuration rather than in
+// the cluster metadata.
 type Written map[writtenFor]*credential.Credential
 
 type writtenFor struct {
@@ -16,8 +17,8 @@ type writtenFor struct {
 	mechanism credential.Mechanism
 }
 
-// NewWritten computes for some milliseconds for each user. Salts and iterations are those of the decoys of key, so
-// that they do not show who exists.
+// NewStaticUsers derives SCRAM credentials from the passwords, which takes some milliseconds per user. It uses the
+// salts and iteration counts that a Decoy with `key` would generate, so that these do not reveal which users exist.
 func NewWritten(key [32]byte, passwords map[string]string) (Written, error) {
 	w, decoy := Written{}, Decoy{Key: key}
 	for name, password := range passwords {
@@ -38,7 +39,7 @@ func NewWritten(key [32]byte, passwords map[string]string) (Written, error) {
 	return w, nil
 }
 
-// Credential is nil for a user who is not among them.
+// Credential returns the user's credential for the mechanism, or nil if the user is not configured.
 func (w Written) Credential(user string, m credential.Mechanism) *credential.Credential {
 	return w[writtenFor{user, m}]
 }

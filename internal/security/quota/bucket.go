@@ -2,12 +2,13 @@ package quota
 
 import "time"
 
-// Window is how long who uses less than its quota may save for, and the longest that anybody has
-// to wait at once: a request that waits for longer is given up by its client, and sent again.
+// Window is how many seconds' worth of unused quota a client can save for a burst. It is also the longest single
+// throttle time, because a client would time out and retry a request that is delayed for longer.
 const Window = 10 * time.Second
 
-// PauseMax is the longest that a client is silenced at once for a kind of quota. Every request takes time, heartbeats
-// too: a consumer that waited for Window after each could be thrown out of its group. Kafka's bound is a second as well.
+// ThrottleMax returns the longest single throttle time for the quota type. For RequestTime it is one second, as in
+// Kafka: every request counts against that quota, heartbeats included, and a consumer throttled for Window after
+// each request could be removed from its group.
 func (k Kind) PauseMax() time.Duration {
 	if k == RequestTime {
 		return time.Second
@@ -15,27 +16,31 @@ func (k Kind) PauseMax() time.Duration {
 	return Window
 }
 
-// mutationDebt bounds how far ahead of its quota a change to metadata may bring a client.
+// mutationDebt limits how far a controller mutation can overdraw a bucket, expressed as the time needed to repay
+// the debt.
 const mutationDebt = time.Hour
 
-// Bucket is what is left of a quota. It has a unit for each byte, percent of a second or other
-// thing that was not used. The zero value is full. The caller serialises.
+// Bucket is the token bucket of one quota. A token is one unit of the quota, such as a byte or one percent of a
+// second of request time. The zero value is a full bucket. A Bucket is not safe for concurrent use.
 type Bucket struct {
-	// Sharers is how many buckets there are for one quota, which together save for Window; 0: one.
+	// Sharers is the number of brokers that have a bucket for the same quota. The burst capacity is divided by this
+	// number. 0 means 1.
 	Sharers int
 
-	left float64 // below 0: used in advance
+	left float64 // the available tokens; negative if the bucket is overdrawn
 	at   time.Time
 }
 
-// Spend takes an amount, and returns how long whoever used it has to wait. It never says no.
+// Spend takes `amount` tokens and returns the throttle time, which is at most Window. It never rejects the request.
 func (b *Bucket) Spend(amount, rate float64, now time.Time) time.Duration {
 	b.fill(rate, now)
-	b.left = min(b.left, max(b.left-amount, -rate*Window.Seconds())) // a change to metadata may owe more
+	// Cap the debt at one Window, but keep a larger debt that a controller mutation has already caused.
+	b.left = min(b.left, max(b.left-amount, -rate*Window.Seconds()))
 	return min(b.wait(rate), Window)
 }
 
-// TrySpend takes an amount only if nothing was used in advance. in is when it would have, if not.
+// TrySpend takes `amount` tokens only if the bucket is not overdrawn. Otherwise `ok` is false, and `in` is the time
+// until the debt is repaid.
 func (b *Bucket) TrySpend(amount, rate float64, now time.Time) (in time.Duration, ok bool) {
 	b.fill(rate, now)
 	if b.left < 0 {
@@ -62,7 +67,8 @@ func (b *Bucket) wait(rate float64) time.Duration {
 	return time.Duration(-b.left / rate * float64(time.Second))
 }
 
-// IsFull reports whether nothing is lost when the bucket is forgotten.
+// IsFull reports whether the bucket is at capacity. A full bucket can be discarded, because a new bucket is
+// equivalent.
 func (b *Bucket) IsFull(rate float64, now time.Time) bool {
 	b.fill(rate, now)
 	return b.left >= b.full(rate)

@@ -1,22 +1,23 @@
-// Package quota says how much clients may use, and how long who used more has to wait. It has
-// Apache Kafka's quotas and their precedence.
+// Package quota holds the client quotas and computes the throttle time of a client that exceeds its quota. It
+// implements Apache Kafka's quota types and order of precedence. The cluster metadata holds the Limits, and package
+// usage tracks consumption.
 //
 // # Invariants
 //
-//  1. Limits never change: With returns others, and both share what is the same.
-//  2. The most specific quota counts, for each kind of quota by itself.
-//  3. Over any time, a bucket gives no more than its rate and what it had saved, except to who
-//     has waited for the PauseMax of its kind already.
+//  1. A Limits value is immutable. With returns a new value that shares its unchanged parts with the old one.
+//  2. The most specific quota applies. Precedence is resolved separately for each quota type.
+//  3. Over any period, a bucket allows no more than its rate plus its saved burst. The exception is a client that
+//     has already been throttled for the ThrottleMax of the quota type.
 //
 // Files:
 //
-//	entity.go   who a quota is for
-//	kind.go     what is limited, and which values are possible
-//	limits.go   all quotas, and which one counts for a client
-//	filter.go   choosing quotas by whom they are for
-//	bucket.go   how long a client waits
-//	share.go    what each broker gives of a cluster's quota
+//	entity.go  quota entities: users, client ids and IP addresses
+//	kind.go    quota types and their valid values
+//	limits.go  the set of all quotas, and which quota applies to a client
+//	filter.go  filters for DescribeClientQuotas
+//	bucket.go  the token bucket that computes throttle times
+//	share.go   dividing a cluster-wide quota among brokers
 //
-// KIPs: 13 and 124 (bytes and time), 55 (users), 219 (waiting after the answer), 546 (the
-// requests), 599 (changes to metadata), 612 (connections).
+// KIPs: 13 and 124 (byte rate and request time), 55 (users), 219 (throttling after the response), 546 (the quota
+// APIs), 599 (controller mutations), 612 (connection rate).
 package quota

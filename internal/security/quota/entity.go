@@ -7,46 +7,46 @@ import (
 	"strings"
 )
 
-// Scope says how much of a kind a Name covers.
+// Scope says whether one component of a quota entity is absent, the default, or a specific name.
 type Scope uint8
 
-// The scopes.
+// These are the scopes of a quota entity's component.
 const (
-	Absent  Scope = iota // the quota does not look at it
-	Default              // everybody who has no quota of their own
+	Absent  Scope = iota // The entity does not have this component.
+	Default              // the default for all names without a quota of their own
 	Named
 )
 
-// Name is a user, a client id or an address that a quota is for.
+// Name is one component of a quota entity: a user, a client id or an IP address.
 type Name struct {
 	Scope Scope  `json:"Scope"`
-	Text  string `json:"Text"` // of Named
+	Text  string `json:"Text"` // set only if Scope is Named
 }
 
-// Everybody is the default.
+// Everybody returns the default entity name, which covers all names that have no quota of their own.
 func Everybody() Name { return Name{Scope: Default} }
 
-// Only is a single one.
+// Only returns the Name of one specific user, client id or IP address.
 func Only(text string) Name { return Name{Scope: Named, Text: text} }
 
-// Entity is whom a quota is for: a user, a client id, both together, or an address.
+// Entity identifies the clients that a quota applies to: a user, a client id, both together, or an IP address.
 type Entity struct {
 	User     Name `json:"User"`
 	ClientID Name `json:"ClientID"`
 	IP       Name `json:"IP"`
 }
 
-// The names of the parts in Kafka's protocol.
+// These are the entity type names in Kafka's protocol.
 const (
 	TypeUser     = "user"
 	TypeClientID = "client-id"
 	TypeIP       = "ip"
 )
 
-// Types lists them.
+// Types returns the names of all quota entity types.
 func Types() []string { return []string{TypeUser, TypeClientID, TypeIP} }
 
-// Part is the part of that type, nil where there is no such type.
+// Part returns a pointer to the entity's component of the given entity type, or nil if the type is unknown.
 func (e *Entity) Part(kind string) *Name {
 	switch kind {
 	case TypeUser:
@@ -59,7 +59,7 @@ func (e *Entity) Part(kind string) *Name {
 	return nil
 }
 
-// Compare orders entities: addresses last, defaults before names.
+// Compare defines the sort order of entities. IP entities come last, and defaults come before specific names.
 func (e Entity) Compare(other Entity) int {
 	return cmp.Or(e.IP.compare(other.IP), e.User.compare(other.User), e.ClientID.compare(other.ClientID))
 }
@@ -68,7 +68,8 @@ func (n Name) compare(other Name) int {
 	return cmp.Or(cmp.Compare(n.Scope, other.Scope), strings.Compare(n.Text, other.Text))
 }
 
-// IsValid reports whether a quota can be for the entity.
+// IsValid reports whether a quota can be set for the entity. A valid entity has a user, a client id or both, or
+// else only an IP address in canonical form or the default IP.
 func (e Entity) IsValid() bool {
 	for _, n := range []Name{e.User, e.ClientID, e.IP} {
 		if n.Scope > Named || (n.Scope == Named) != (n.Text != "") {
@@ -81,7 +82,7 @@ func (e Entity) IsValid() bool {
 	return e.User.Scope == Absent && e.ClientID.Scope == Absent && (e.IP.Scope == Default || Address(e.IP.Text) == e.IP.Text)
 }
 
-// Address is the one way in which an address is written here, empty for what is none.
+// Address returns the canonical form of an IP address, or "" if the text is not an IP address or has a zone.
 func Address(text string) string {
 	a, err := netip.ParseAddr(text)
 	if err != nil || a.Zone() != "" {
@@ -90,7 +91,7 @@ func Address(text string) string {
 	return a.Unmap().String()
 }
 
-// String is the entity as people read it.
+// String formats the entity for messages, such as `user "alice" with any client-id`.
 func (e Entity) String() string {
 	var parts []string
 	for _, kind := range Types() {

@@ -1,13 +1,14 @@
 package quota
 
-// Filter chooses entities by one of their parts.
+// Filter matches quota entities by one component, as in a DescribeClientQuotas request.
 type Filter struct {
-	Type string // one of Types
-	// Name has to be there, unless it is Absent: then any will do.
+	Type string // the entity type, one of Types
+	// Name is the value that the component must have. If its scope is Absent, any value of the component matches.
 	Name Name
 }
 
-// Choose reports whether all filters agree to the entity. Strictly, it has no other parts.
+// Matches reports whether the entity satisfies all filters. If `strict` is true, the entity must also have no
+// components other than those in the filters.
 func Choose(e Entity, filters []Filter, strict bool) bool {
 	for _, f := range filters {
 		n := e.Part(f.Type)

@@ -5,30 +5,31 @@ import (
 	"math"
 )
 
-// Kind is what is limited. The numbers are on disk.
+// Kind is a quota type, such as the producer byte rate. The numeric values are stored on disk and must not change.
 type Kind uint8
 
-// The kinds.
+// These are the quota types.
 const (
-	ProducedBytes Kind = iota + 1 // a second
-	ConsumedBytes                 // a second
-	RequestTime                   // percent of one processor
-	Mutations                     // partitions that are created or deleted, a second
-	Connections                   // that are made, a second
+	ProducedBytes Kind = iota + 1 // bytes per second
+	ConsumedBytes                 // bytes per second
+	RequestTime                   // percent of one CPU
+	Mutations                     // partitions created or deleted per second
+	Connections                   // new connections per second
 	kinds
 )
 
-// KindsMax is above every kind.
+// KindsMax is greater than every valid Kind.
 const KindsMax = kinds
 
-// kindNames are those of Kafka's protocol.
+// kindNames holds the name of each quota type in Kafka's protocol.
 var kindNames = [kinds]string{ProducedBytes: "producer_byte_rate", ConsumedBytes: "consumer_byte_rate",
 	RequestTime: "request_percentage", Mutations: "controller_mutation_rate", Connections: "connection_creation_rate"}
 
-// Kinds lists all kinds.
+// Kinds returns all quota types.
 func Kinds() []Kind { return []Kind{ProducedBytes, ConsumedBytes, RequestTime, Mutations, Connections} }
 
-// KindOf finds a kind by its name; ok is false where there is none.
+// KindOf returns the quota type with the given protocol name, such as producer_byte_rate. `ok` is false if the name
+// is unknown.
 func KindOf(name string) (k Kind, ok bool) {
 	for _, k := range Kinds() {
 		if kindNames[k] == name {
@@ -38,7 +39,7 @@ func KindOf(name string) (k Kind, ok bool) {
 	return 0, false
 }
 
-// String is the name in Kafka's protocol.
+// String returns the quota type's name in Kafka's protocol.
 func (k Kind) String() string {
 	if k.IsValid() {
 		return kindNames[k]
@@ -46,14 +47,14 @@ func (k Kind) String() string {
 	return fmt.Sprintf("quota %d", uint8(k))
 }
 
-// IsValid reports whether there is such a kind.
+// IsValid reports whether k is a known quota type.
 func (k Kind) IsValid() bool { return k > 0 && k < kinds }
 
-// Suits reports whether an entity can have the quota: connections are counted by address, and
-// everything else by who speaks.
+// AppliesTo reports whether the quota type can be set for the entity. The connection rate applies only to IP
+// entities, and all other types only to users and client ids.
 func (k Kind) Suits(e Entity) bool { return (k == Connections) == (e.IP.Scope != Absent) }
 
-// Check says what is wrong with a value, empty for a good one.
+// Check returns the reason why the value is invalid for this quota type, or "" if the value is valid.
 func (k Kind) Check(value float64) string {
 	whole, most := k == ProducedBytes || k == ConsumedBytes || k == Connections, math.MaxFloat64
 	switch k {

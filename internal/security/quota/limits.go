@@ -6,22 +6,22 @@ import (
 	"holdfast/internal/platform/ordered"
 )
 
-// Values are the quotas of one entity by kind; 0: none.
+// Values holds the quotas of one entity, indexed by Kind. 0 means that the quota is not set.
 type Values [kinds]float64
 
-// Limits are all quotas. They never change.
+// Limits is an immutable set of all configured client quotas.
 type Limits struct {
 	all ordered.Map[Entity, *Values]
-	set int // values
+	set int // the number of quota values across all entities
 }
 
-// None returns no limits at all.
+// None returns an empty set of quotas.
 func None() *Limits { return &Limits{all: ordered.New[Entity, *Values](Entity.Compare)} }
 
-// Len is how many values there are.
+// Len returns the number of quota values that are set, across all entities.
 func (l *Limits) Len() int { return l.set }
 
-// Of returns the quotas of exactly this entity.
+// Of returns the quotas that are set for exactly this entity, without falling back to defaults.
 func (l *Limits) Of(e Entity) Values {
 	if v, ok := ordered.Get(l.all, e); ok {
 		return *v
@@ -29,10 +29,11 @@ func (l *Limits) Of(e Entity) Values {
 	return Values{}
 }
 
-// All lists the entities that have quotas, in order.
+// All iterates in sorted order over the entities that have quotas.
 func (l *Limits) All() iter.Seq2[Entity, *Values] { return ordered.All(l.all) }
 
-// With returns the limits with one value set; 0 removes it.
+// With returns a copy of the set in which the entity's quota of type k has the given value. The value 0 removes the
+// quota.
 func (l *Limits) With(e Entity, k Kind, value float64) *Limits {
 	values := l.Of(e)
 	next := &Limits{all: l.all, set: l.set}
@@ -51,16 +52,17 @@ func (l *Limits) With(e Entity, k Kind, value float64) *Limits {
 	return next
 }
 
-// Limit is a quota that counts for a client.
+// Limit is the quota that applies to a particular client.
 type Limit struct {
 	Rate float64
-	// Shared names who shares it: all connections of a user, of a client id, or of both together.
+	// Shared identifies the connections that share this quota: all connections of a user, of a client id, of both
+	// together, or of an IP address.
 	Shared Entity
 }
 
-// For returns what counts for a client, ok is false where nothing does. The first of these has
-// the say: a user with a client id, a user with any client id, the user, any user with the client
-// id, any user with any client id, any user, the client id, any client id.
+// For returns the quota of type k that applies to a client. `ok` is false if no quota applies. The order of
+// precedence is Kafka's: user with client id, user with default client id, user; default user with client id,
+// default user with default client id, default user; client id, default client id.
 func (l *Limits) For(k Kind, user, clientID string) (limit Limit, ok bool) {
 	both := Entity{User: Only(user), ClientID: Only(clientID)}
 	for _, u := range []Name{both.User, Everybody(), {}} {
@@ -82,8 +84,8 @@ func (l *Limits) For(k Kind, user, clientID string) (limit Limit, ok bool) {
 	return Limit{}, false
 }
 
-// ForAddress returns how many connections a second an address may make, ok is false where there
-// is no limit. address is as Address writes it.
+// ForAddress returns the connection creation rate limit of an IP address, which must be in the form that Address
+// returns. `ok` is false if there is no limit.
 func (l *Limits) ForAddress(address string) (limit Limit, ok bool) {
 	for _, n := range []Name{Only(address), Everybody()} {
 		if v, there := ordered.Get(l.all, Entity{IP: n}); there && v[Connections] > 0 {

@@ -1,15 +1,16 @@
 package quota
 
-// Use is what another broker gave a client lately.
+// Use is a client's recent consumption of a quota on one broker.
 type Use struct {
-	Given float64 // a second
-	// Wants: the client had to wait there.
+	Given float64 // in the quota's units per second
+	// Throttled is true if the client was throttled on that broker.
 	Wants bool
 }
 
-// Share is the part of a cluster's quota that this broker may give a client. Brokers at which the
-// client does not wait keep what they give, and the others have equal parts of the rest. A broker
-// that hears nothing of others gives all of the quota. None gives less than an equal part.
+// Share returns this broker's part of the cluster-wide quota `rate`, given the client's usage on the other brokers.
+// Brokers that do not throttle the client keep their current consumption, and the rest is split equally among this
+// broker and the throttling brokers. Without reports, the result is the whole quota. The result is never less than
+// an equal split among all of these brokers.
 func Share(rate float64, others []Use) float64 {
 	left, wanting := rate, 1.0
 	for _, x := range others {

@@ -1,16 +1,17 @@
-// Package trail keeps the audit log in a file.
+// Package auditsvc writes the broker's audit log to a file and rotates the file.
 //
-// What it is not: it does not decide what the log says (audit does), and no part of the
-// broker relies on it: a full disk loses lines of the audit log and nothing else.
+// Package audit decides what the lines contain. No part of the broker depends on the audit log, so a full disk only
+// causes audit lines to be lost.
 //
 // # Invariants
 //
-//  1. Who reports an event waits for a lock that is held for no disk, and for nothing else.
-//  2. Every line that Written counts is on stable storage. Lines that wait are bounded;
-//     what comes above is counted in Lost, and the log says how many are missing.
-//  3. The file and its older parts take at most Options.Bytes. After a crash the file ends
-//     with a whole line.
-//  4. Refused access and failed logins, which anybody can cause, push no change out of the log.
+//  1. A caller that reports an event waits only for a mutex, which is never held during disk I/O.
+//  2. Every line counted in Stats.Written is on stable storage. The buffer of unwritten lines is bounded. Events
+//     that do not fit are counted in Stats.Lost, and the log records how many are missing.
+//  3. The file and its rotated files together take at most Options.Bytes. After a crash, the file is repaired to
+//     end with a complete line.
+//  4. Denied requests and failed authentications, which any client can cause, never push administrative changes out
+//     of the log.
 //
-// oldest.go says what is kept longer than the rest.
+// oldest.go implements the longer retention of administrative changes.
 package trail

@@ -13,27 +13,27 @@ import (
 )
 
 const (
-	// parts is how many files there are at most: the log, and older parts of it with the
-	// endings .1 (the newest) to .9. The oldest one keeps only what tells of changes.
+	// parts is the maximum number of files: the active log, and rotated files with the suffixes .1 (the newest) to
+	// .9. The oldest file keeps only administrative changes.
 	parts = 10
-	// mendMax is how much of the end of the log may be damaged by a crash, in bytes: more
-	// than is ever written at once.
+	// repairMax is how many bytes at the end of the log are checked for crash damage. It is larger than any single
+	// write.
 	mendMax = 16 << 20
-	// begins is what every line begins with, and so every audit log.
+	// linePrefix begins every audit line, and therefore identifies a file as an audit log.
 	begins = `{"time":"`
 )
 
-// file is the log on disk. It is opened for each write, so that an administrator may move or
-// empty it at any time.
+// file is the audit log on disk. The file is reopened for each write, so an administrator may move or truncate it
+// at any time.
 type file struct {
 	fs      vfs.FS
 	name    string
 	partMax int64
-	whole   bool // its end was looked at, and everything after that was written in full
+	whole   bool // tailIntact is true if the end of the file has been checked and no partial write has been left since.
 }
 
-// append adds whole lines. They are durable when it returns no error; otherwise none of them
-// counts as written.
+// append writes complete lines to the log, and rotates the log first if needed. If append returns nil, the lines
+// are durable. Otherwise none of the lines counts as written.
 func (f *file) append(lines []byte) error {
 	info, err := f.fs.Stat(f.name)
 	if err == nil && f.whole && info.Size > 0 && info.Size+int64(len(lines)) > f.partMax {
@@ -65,15 +65,15 @@ func (f *file) appendTo(h vfs.File, lines []byte) error {
 		err = f.fs.SyncDir(path.Dir(f.name))
 	}
 	f.whole = err == nil
-	if err != nil { // they are written again
+	if err != nil { // Remove the partial write, because the caller retries the same lines.
 		f.whole = h.Truncate(size) == nil
 	}
 	return err
 }
 
-// rotate makes the log the newest of the older parts. Where all of them exist, the oldest one
-// takes the changes of the one before it, which makes room. Each step is durable before the next,
-// which would replace what it has moved.
+// rotate renames the active log to .1 and shifts the older files up. If all rotated files exist, it first frees the
+// second oldest by merging that file's administrative changes into the oldest. Each step is made durable before the
+// next step overwrites the moved file's old name.
 func (f *file) rotate() error {
 	free := 1
 	for free < parts && f.exists(free) {
@@ -83,7 +83,7 @@ func (f *file) rotate() error {
 		err := f.keepChanges()
 		free = parts - 2
 		if errors.Is(err, vfs.ErrNoSpace) {
-			free, err = parts-1, nil // the oldest part goes: what happens today is worth more
+			free, err = parts-1, nil // The disk is full. Drop the oldest file, because current events matter more.
 		}
 		if err != nil {
 			return err
@@ -113,8 +113,8 @@ func (f *file) exists(i int) bool {
 	return err == nil
 }
 
-// mend cuts what a crash has left of the last write, and returns the size after that. It
-// changes no file that is not an audit log.
+// repairTail truncates the incomplete or damaged lines that a crash left at the end of the log, and returns the new
+// size. If the file is not an audit log, repairTail returns an error and changes nothing.
 func mend(h vfs.File, size int64) (int64, error) {
 	head := make([]byte, min(size, int64(len(begins))))
 	if err := vfs.ReadFull(h, head, 0); err != nil {
@@ -139,7 +139,7 @@ func mend(h vfs.File, size int64) (int64, error) {
 	return good, h.Truncate(good)
 }
 
-// wholeLines is the length of the lines before the first one that is damaged.
+// wholeLines returns the length in bytes of the leading lines that are complete and valid JSON.
 func wholeLines(text []byte) (n int) {
 	for line := range bytes.Lines(text) {
 		if !bytes.HasSuffix(line, []byte("\n")) || !json.Valid(line) {

@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// oldestMax bounds the oldest part, which is put together in memory.
+	// oldestMax limits the size in bytes of the oldest rotated file, because that file is assembled in memory.
 	oldestMax = 16 << 20
-	// lineMax is more than any line has.
+	// lineMax is the scanner's buffer limit in bytes. It is larger than any audit line.
 	lineMax = 1 << 20
 )
 
-// keepChanges adds to the oldest part what the one before it tells of changes, and drops
-// everything else from it. If the power goes before the other part is replaced, this happens
-// again, and adds nothing twice.
+// keepChanges rewrites the oldest rotated file so that it holds only administrative changes: its own, followed by
+// those of the second oldest file. The operation is idempotent, so repeating it after a power failure adds no
+// duplicates.
 func (f *file) keepChanges() error {
 	limit := int(min(f.partMax, oldestMax))
 	oldest, err := f.changesIn(parts-1, limit)
@@ -36,8 +36,8 @@ func (f *file) keepChanges() error {
 	return vfs.WritePrivateFile(f.fs, f.part(parts-1), oldest)
 }
 
-// changesIn returns the newest lines of a part that tell of changes. A part that is damaged must
-// not stop the log for ever: what lies behind the damage is given up.
+// changesIn returns the newest lines about administrative changes in a rotated file, up to `limit` bytes. If the
+// file is damaged, the lines after the damage are dropped, because a damaged file must not block rotation forever.
 func (f *file) changesIn(part, limit int) (found []byte, err error) {
 	h, err := f.fs.OpenFile(f.part(part), 0)
 	if err != nil {
@@ -65,7 +65,7 @@ func (f *file) changesIn(part, limit int) (found []byte, err error) {
 	return newest(found, limit), nil
 }
 
-// newest returns the last whole lines that fit into limit bytes.
+// newest returns the last complete lines that fit into `limit` bytes.
 func newest(lines []byte, limit int) []byte {
 	if len(lines) <= limit {
 		return lines

@@ -11,17 +11,17 @@ import (
 )
 
 const (
-	// pause is between two writes, each of which is synced.
+	// writeInterval is the minimum time between two writes to the audit log. Each write is followed by an fsync.
 	pause = time.Second
-	// pauseAfterFailure is how long a disk that refused a write is left alone.
+	// retryDelay is the delay before a failed write to the audit log is retried.
 	pauseAfterFailure = 5 * time.Second
-	// idle is how long Run sleeps where nothing is to be expected.
+	// idleWait is how long Run sleeps if no aggregation window is open and no event arrives.
 	idle = time.Hour
 )
 
 var errFull = errors.New("the disk is nearly full")
 
-// Run writes the log until ctx ends, and then what is left.
+// Run writes buffered lines to the audit log until ctx is cancelled, and then flushes the remaining lines.
 func (t *Trail) Run(ctx context.Context) {
 	var next []byte
 	for going := true; going; {
@@ -40,7 +40,8 @@ func (t *Trail) Run(ctx context.Context) {
 	}
 }
 
-// rest is how long nothing has to be done unless an event comes.
+// sleepDuration returns how long Run may sleep if no event arrives: until the current aggregation window ends, or
+// idleWait if no window is open.
 func (t *Trail) rest() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -50,8 +51,8 @@ func (t *Trail) rest() time.Duration {
 	return idle
 }
 
-// closeWindow adds the lines of repeated refusals when it is time, or anyway. Where much
-// waits for the disk, they are counted on.
+// closeWindow buffers the summary lines for repeated events if the aggregation window has ended or `force` is true.
+// While the buffer is backed up, the window stays open and repeats continue to be counted.
 func (t *Trail) closeWindow(anyway bool) {
 	now := t.o.Env.Clock.Now()
 	t.mu.Lock()
@@ -62,8 +63,8 @@ func (t *Trail) closeWindow(anyway bool) {
 	}
 }
 
-// fill takes what waits, unless the last write has to be done again. It is false when there
-// is nothing to write.
+// nextBatch moves the buffered lines into *next, unless *next still holds a failed write to retry. It returns false
+// if there is nothing to write.
 func (t *Trail) fill(next *[]byte) bool {
 	if len(*next) > 0 {
 		return true
@@ -78,7 +79,8 @@ func (t *Trail) fill(next *[]byte) bool {
 	return len(*next) > 0
 }
 
-// write writes a batch and empties it, or keeps it for another try.
+// write writes the batch *next to the file and reports whether the write succeeded. It clears the batch on success,
+// and keeps the batch for a retry on failure.
 func (t *Trail) write(next *[]byte) bool {
 	err := errFull
 	if !t.o.Full() {

@@ -11,64 +11,63 @@ import (
 )
 
 const (
-	// waitingMax bounds the lines that wait for the disk, in bytes: those that tell of changes,
-	// and as much again of others. So strangers take no room from administrators.
+	// waitingMax limits the bytes of lines that wait to be written. Administrative changes and other events each
+	// get this budget, so unauthenticated clients cannot crowd out administrative changes.
 	waitingMax = 1 << 20
-	// offAfter is for how long the log goes on when security was turned off, so that it
-	// says who did that.
+	// disableDelay is how long the audit log keeps recording after security is turned off, so that the log records
+	// who turned security off.
 	offAfter = time.Minute
 )
 
-// Options are what a Trail is made of. All fields are set.
+// Options configures a Trail. All fields are required.
 type Options struct {
 	Env  env.Env
 	File string
-	// Bytes bounds the file with its older parts.
+	// Bytes limits the total size of the log file and its rotated files.
 	Bytes int64
-	// Full reports whether the disk has no space that the audit log may take.
+	// Full reports whether the disk is too full for the audit log to be written.
 	Full func() bool
 	Log  *slog.Logger
 }
 
-// Trail is an audit log in a file. It is off until it is switched on, and safe for
+// Trail is an audit.Log that writes to a file. It records nothing until SetEnabled(true) is called. It is safe for
 // concurrent use.
 type Trail struct {
 	o    Options
 	file file
-	wake chan struct{} // there is something to write
+	wake chan struct{} // signals Run that there may be lines to write
 	mu   struct {
 		sync.Mutex
 		on      bool
-		until   time.Time // of a log that is off: when it ends
+		until   time.Time // After the log is disabled, events are still recorded until this time.
 		digest  audit.Digest
-		waiting []byte // whole lines
-		changes int    // how many bytes of them tell of changes
-		gap     int64  // events that were lost since the log said so
+		waiting []byte // complete lines that wait to be written
+		changes int    // changes is how many bytes of `waiting` describe administrative changes.
+		gap     int64  // gap counts the lost events that the log has not yet reported.
 		stats   Stats
 	}
 }
 
-// Stats say how the log is doing.
+// Stats holds the counters and the last write error of the audit log.
 type Stats struct {
-	Written int64 // lines
-	Lost    int64 // events that no line tells of
-	Trouble error // why the last write failed; nil: it did not
+	Written int64 // lines written to stable storage
+	Lost    int64 // events dropped because the buffer was full
+	Trouble error // the error of the last write, or nil if it succeeded
 }
 
-// New returns a log that Run writes.
+// New returns a disabled Trail. The caller must run Run to have lines written to the file.
 func New(o Options) *Trail {
 	return &Trail{o: o, file: file{fs: o.Env.FS, name: o.File, partMax: o.Bytes / parts}, wake: make(chan struct{}, 1)}
 }
 
-// Stats returns the counters.
+// Stats returns the current counters of the audit log.
 func (t *Trail) Stats() Stats {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.mu.stats
 }
 
-// Switch says whether there is anything to watch over. Switched off, the log ends a little
-// later.
+// SetEnabled turns the recording of events on or off. After it is turned off, recording continues for disableDelay.
 func (t *Trail) Switch(on bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -93,7 +92,8 @@ func (t *Trail) Changed(c audit.Change) {
 	t.take(true, func(dst []byte, now time.Time) []byte { return t.mu.digest.Changed(dst, now, c) })
 }
 
-// take adds the line that an event becomes, if it becomes one.
+// enqueue buffers the line, if any, that appendLine produces for an event. If the buffer is full, the event is
+// counted as lost. `change` is true for administrative changes, which have a separate budget.
 func (t *Trail) take(change bool, appendLine func(dst []byte, now time.Time) []byte) {
 	now := t.o.Env.Clock.Now()
 	t.mu.Lock()

@@ -1,4 +1,4 @@
-// Package certstest makes authorities and certificates for tests.
+// Package certstest creates certificate authorities and certificates for tests.
 package certstest
 
 import (
@@ -14,13 +14,13 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// TB is what these functions need of a test. Programs that measure brokers have it, too.
+// TB is the subset of testing.TB that this package needs. Benchmark programs can implement it too.
 type TB interface {
 	Helper()
 	Fatal(args ...any)
 }
 
-// Authority signs certificates.
+// Authority is a certificate authority (CA) for tests.
 type Authority struct {
 	Cert *x509.Certificate
 	key  *ecdsa.PrivateKey
@@ -33,7 +33,7 @@ type Issued struct {
 	by   *Authority
 }
 
-// New makes an authority of which the certificates are valid for a year from now.
+// New creates a self-signed root CA that is valid for one year from now.
 func New(t TB) *Authority {
 	t.Helper()
 	key := newKey(t)
@@ -43,13 +43,15 @@ func New(t TB) *Authority {
 	return &Authority{Cert: sign(t, template, template, key, key), key: key}
 }
 
-// Below makes an authority that a has signed. It ends so long from now, and began an hour before the earlier of the two.
+// Intermediate creates an intermediate CA signed by `a`. The new CA expires after the duration `valid`, which may
+// be negative. Its validity starts an hour before now or before its expiry, whichever is earlier.
 func (a *Authority) Below(t TB, name string, valid time.Duration) *Authority {
 	t.Helper()
 	return (&Authority{Cert: &x509.Certificate{Subject: pkix.Name{CommonName: name}}, key: newKey(t)}).Renewed(t, a, valid)
 }
 
-// Renewed is Below with the name and the key that a has.
+// Renewed returns a CA with the same subject and key as `a`, and a new certificate that is signed by `by` and
+// expires after the duration `valid`.
 func (a *Authority) Renewed(t TB, by *Authority, valid time.Duration) *Authority {
 	t.Helper()
 	now := clock.Real{}.Now()
@@ -59,13 +61,14 @@ func (a *Authority) Renewed(t TB, by *Authority, valid time.Duration) *Authority
 	return &Authority{Cert: sign(t, template, by.Cert, a.key, by.key), key: a.key}
 }
 
-// Issue makes a certificate for localhost and broker, valid for that long from now.
+// Issue creates a key and a certificate for the host names "localhost" and "broker". The certificate expires after
+// the duration `valid`.
 func (a *Authority) Issue(t TB, name pkix.Name, valid time.Duration) *Issued {
 	t.Helper()
 	return a.IssueWith(t, name, valid, func(*x509.Certificate) {})
 }
 
-// IssueWith is Issue with a change before the signature.
+// IssueWith is like Issue, but lets `change` modify the certificate template before it is signed.
 func (a *Authority) IssueWith(t TB, name pkix.Name, valid time.Duration, change func(*x509.Certificate)) *Issued {
 	t.Helper()
 	key := newKey(t)
@@ -98,17 +101,17 @@ func sign(t TB, template, parent *x509.Certificate, key, by *ecdsa.PrivateKey) *
 	return c
 }
 
-// PEM is the authority's certificate as text.
+// PEM returns the CA's certificate in PEM format.
 func (a *Authority) PEM() string { return Text("CERTIFICATE", a.Cert.Raw) }
 
-// Pool is the authority as clients have it.
+// Pool returns a certificate pool that trusts only this CA.
 func (a *Authority) Pool() *x509.CertPool {
 	pool := x509.NewCertPool()
 	pool.AddCert(a.Cert)
 	return pool
 }
 
-// KeyPEM is the private key as text.
+// KeyPEM returns the private key in PKCS8 PEM format.
 func (i *Issued) KeyPEM(t TB) string {
 	t.Helper()
 	der, err := x509.MarshalPKCS8PrivateKey(i.Key)
@@ -118,15 +121,15 @@ func (i *Issued) KeyPEM(t TB) string {
 	return Text("PRIVATE KEY", der)
 }
 
-// PEM is the certificate as text.
+// PEM returns the certificate in PEM format.
 func (i *Issued) PEM() string { return Text("CERTIFICATE", i.Cert.Raw) }
 
-// TLS is the pair as crypto/tls has it.
+// TLS returns the key, the certificate and the issuer's certificate as a tls.Certificate.
 func (i *Issued) TLS() tls.Certificate {
 	return tls.Certificate{Certificate: [][]byte{i.Cert.Raw, i.by.Cert.Raw}, PrivateKey: i.Key, Leaf: i.Cert}
 }
 
-// Text is a part of a PEM text.
+// Text encodes DER bytes as a PEM block with the given label.
 func Text(label string, der []byte) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: label, Bytes: der}))
 }

@@ -1,14 +1,13 @@
-// Package jwks keeps the keys that sign the tokens of OAUTHBEARER, from a file or a URL that the
-// configuration names.
+// Package jwks loads and refreshes the JSON Web Key Set with which OAUTHBEARER tokens are verified, from the file
+// or URL in the broker's configuration.
 //
-// It is a thin shell: which tokens count is decided in package login. Nothing that a client sends
-// says where keys come from.
+// The package only fetches keys. Package login decides which tokens are valid. Nothing that a client sends
+// influences where keys are fetched from.
 //
 // # Invariants
 //
-//  1. One look at the source at a time, with a limit for its time and its size. Redirects are
-//     not followed.
-//  2. A source that fails is left alone for a while, longer each time, and the last good keys
-//     go on to count.
-//  3. Tokens with unknown keys cause one look in unknownPause, however many come.
+//  1. At most one fetch runs at a time, with limits on its duration and size. Redirects are not followed.
+//  2. After a failed fetch, retries back off exponentially, and the last good keys stay in use.
+//  3. Once keys are loaded, tokens with unknown keys trigger at most one fetch per refetchIntervalMin, however many
+//     such tokens arrive.
 package jwks

@@ -15,44 +15,45 @@ import (
 	"holdfast/internal/security/login"
 )
 
-// Options are what a set of keys is made of. All fields but the last two are set.
+// Options configures Keys. All fields except RootCAs and Proxy are required.
 type Options struct {
-	URL     string // https, http or file; the configuration has checked it
+	URL     string // an https, http or file URL, already validated by package config
 	Refresh time.Duration
 	FS      vfs.FS
 	Net     vnet.Net
 	Clock   clock.Clock
 	Log     *slog.Logger
-	// Authorities are whom an https server needs its certificate from, asked for each look. Nil: the system's.
+	// RootCAs returns the CAs for verifying an HTTPS server, and is called for each fetch. Nil selects the system's
+	// CAs.
 	Authorities func() (*x509.CertPool, error)
-	// Proxy is that of a request by https. Nil: there is none.
+	// Proxy returns the proxy for an HTTPS request. Nil means no proxy.
 	Proxy func(*http.Request) (*url.URL, error)
 }
 
-// Keys are the keys of one source. It is safe for concurrent use.
+// Keys caches the JSON Web Key Set from one URL. It is safe for concurrent use.
 type Keys struct {
 	o      Options
 	source *url.URL
-	wake   chan struct{} // capacity 1: somebody wants newer keys
+	wake   chan struct{} // signals Run to fetch the keys now; capacity 1
 
 	mu struct {
 		sync.Mutex
 		set     login.KeySet
-		looked  time.Time     // the last look
-		failed  int           // looks in a row
-		changed chan struct{} // closed after the next look
+		looked  time.Time     // when the last fetch finished
+		failed  int           // the number of consecutive failed fetches
+		changed chan struct{} // closed when the next fetch finishes
 	}
 }
 
 const (
-	// unknownPause is the least time between two looks for keys that are not in the set.
+	// refetchIntervalMin is how long after a fetch a token with an unknown key may trigger another fetch.
 	unknownPause = 30 * time.Second
-	// pauseMin and pauseMax are how long a source is left alone that has failed.
+	// backoffMin and backoffMax bound the exponential backoff after failed fetches.
 	pauseMin = time.Second
 	pauseMax = time.Minute
 )
 
-// New makes keys that Run reads.
+// New returns an empty key cache. The caller must run Run to load the keys.
 func New(o Options) (*Keys, error) {
 	source, err := url.Parse(o.URL)
 	if err != nil {
@@ -63,23 +64,23 @@ func New(o Options) (*Keys, error) {
 	return k, nil
 }
 
-// Now returns the keys in force. It never waits.
+// Current returns the cached key set. It never waits for a fetch.
 func (k *Keys) Now() login.KeySet {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.mu.set
 }
 
-// IsFailing reports whether the last look at the source has failed. It never waits.
+// IsFailing reports whether the most recent fetch of the key set failed. It never waits for a fetch.
 func (k *Keys) IsFailing() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.mu.failed > 0
 }
 
-// Newer returns the keys in force after another look, which it asks for and awaits, because a token
-// has a key that is not known. It does not wait when the last look is too young or gone is closed:
-// even so there may be other keys than those that the caller had.
+// Refetch triggers a fetch, waits for it, and returns the cached key set. Call it when a token is signed with an
+// unknown key. It does not wait if the last fetch is too recent or `gone` is closed, but the result may still be
+// newer than the caller's keys.
 func (k *Keys) Newer(gone <-chan struct{}) login.KeySet {
 	if next := k.ask(); next != nil {
 		select {
@@ -90,12 +91,13 @@ func (k *Keys) Newer(gone <-chan struct{}) login.KeySet {
 	return k.Now()
 }
 
-// ask returns what is closed after the next look, or nil when the last one is too young for another.
+// requestFetch asks Run for a fetch, and returns a channel that is closed when the fetch finishes. It returns nil
+// if the last fetch is too recent to allow another.
 func (k *Keys) ask() <-chan struct{} {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	least := unknownPause
-	if k.mu.set.Len() == 0 { // nobody can log in before there are any
+	if k.mu.set.Len() == 0 { // Skip the minimum interval, because no client can authenticate until some keys are loaded.
 		least = 0
 	}
 	if !k.mu.looked.IsZero() && k.o.Clock.Since(k.mu.looked) < max(least, pause(k.mu.failed)) {
@@ -105,7 +107,7 @@ func (k *Keys) ask() <-chan struct{} {
 	return k.mu.changed
 }
 
-// pause is how long a source is left alone after so many failures in a row.
+// retryBackoff returns the delay before the next fetch after `failed` consecutive failures.
 func pause(failed int) time.Duration {
 	if failed == 0 {
 		return 0
@@ -113,7 +115,7 @@ func pause(failed int) time.Duration {
 	return min(pauseMin<<min(failed-1, 10), pauseMax)
 }
 
-// look reads the source once.
+// refresh fetches the key set once, updates the cache on success, and wakes the callers that wait in Refetch.
 func (k *Keys) look(ctx context.Context) {
 	set, err := k.read(ctx)
 	k.mu.Lock()
@@ -131,14 +133,15 @@ func (k *Keys) look(ctx context.Context) {
 		k.mu.set, k.mu.failed = set, 0
 	}
 	select {
-	case <-k.wake: // whoever asked meanwhile has the answer
+	case <-k.wake: // This fetch also satisfies requests that arrived while it ran.
 	default:
 	}
 	close(k.mu.changed)
 	k.mu.changed = make(chan struct{})
 }
 
-// wait is how long the next look may wait if nobody asks for one.
+// nextFetchDelay returns the time until the next scheduled fetch: the backoff after a failure, and otherwise the
+// refresh interval.
 func (k *Keys) wait() time.Duration {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -2,7 +2,7 @@ package jwks
 
 import "context"
 
-// Run reads the keys until ctx ends.
+// Run fetches the key set at once, and then periodically or on request, until ctx is cancelled.
 func (k *Keys) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		k.look(ctx)

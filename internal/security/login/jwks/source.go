@@ -35,12 +35,13 @@ func (k *Keys) read(ctx context.Context) (login.KeySet, error) {
 	return login.ParseKeys(text)
 }
 
-// transport makes a connection for each look: there is one in an hour. A connection that is being
-// made outlives the look, and so it has limits of its own.
+// transport returns an HTTP transport without keep-alive, because fetches are rare (hourly by default). Dialling
+// and the TLS handshake have their own timeouts, because they continue after the request is cancelled.
 func (k *Keys) transport() (*http.Transport, error) {
 	t := &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10, TLSHandshakeTimeout: readLimit,
 		DialContext: func(_ context.Context, _, address string) (net.Conn, error) { return k.o.Net.Dial(address, readLimit) }}
-	if k.source.Scheme != "https" { // it is on this machine, and a proxy could replace the keys
+	// Use no proxy for plain HTTP. The server is on this machine, and a proxy could replace the keys.
+	if k.source.Scheme != "https" {
 		return t, nil
 	}
 	t.Proxy = k.o.Proxy
@@ -61,7 +62,8 @@ func (k *Keys) fetch(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	q.Header.Set("Accept", "application/json, application/jwk-set+json, */*;q=0.1") // Kubernetes has only the second
+	// The Kubernetes API server offers only application/jwk-set+json.
+	q.Header.Set("Accept", "application/json, application/jwk-set+json, */*;q=0.1")
 	transport, err := k.transport()
 	if err != nil {
 		return nil, err

@@ -10,28 +10,28 @@ import (
 	"holdfast/internal/security/quota"
 )
 
-// heardMax is for how long it counts what another broker has said.
+// peerReportTTL is how long a usage report from another broker stays valid.
 const heardMax = 3 * time.Second
 
-// Account is what one kind of quota has left for everybody who shares it. It is safe for
-// concurrent use.
+// Account tracks one quota for all connections that share the quota. It is safe for concurrent use.
 type Account struct {
-	brokers *atomic.Int64 // that share the quota; nil: each has all of it
+	// brokers is the number of brokers that share the quota. It is nil for quota types that apply per broker.
+	brokers *atomic.Int64
 	mu      sync.Mutex
 	bucket  quota.Bucket
-	rate    float64   // of the last use
-	given   quota.Use // since the last report, and not by second
+	rate    float64   // this broker's part of the quota at the last use
+	given   quota.Use // unreported is the usage since the last report, as a total rather than a rate.
 	others  []heard
 }
 
-// heard is what another broker gives.
+// peerUsage is the usage of one account that another broker last reported.
 type heard struct {
 	from kafka.BrokerID
 	use  quota.Use
 	at   time.Time
 }
 
-// Share is the part of a rate that this broker may give.
+// Share returns this broker's part of the cluster-wide quota `rate`, based on recent reports from other brokers.
 func (a *Account) Share(rate float64, now time.Time) float64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -53,7 +53,8 @@ func (a *Account) share(rate float64, now time.Time) float64 {
 	return quota.Share(rate, uses)
 }
 
-// Spend takes an amount, and returns how long whoever used it has to wait. It never says no.
+// Spend charges `amount` against this broker's part of the quota `rate`, and returns the throttle time. It never
+// rejects the request.
 func (a *Account) Spend(amount, rate float64, now time.Time) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -63,7 +64,8 @@ func (a *Account) Spend(amount, rate float64, now time.Time) time.Duration {
 	return wait
 }
 
-// TrySpend takes an amount only if nothing was used in advance. in is when it would have, if not.
+// TrySpend charges `amount` only if the account is not overdrawn. Otherwise `ok` is false, and `in` is the time
+// until the debt is repaid.
 func (a *Account) TrySpend(amount, rate float64, now time.Time) (in time.Duration, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -10,10 +10,11 @@ import (
 	"holdfast/internal/security/quota"
 )
 
-// ID names an account, the same on every broker. Clients choose their ids, which can be long.
+// ID identifies an account, and is the same on every broker. It is a fixed-size hash, because client ids are chosen
+// by clients and can be long.
 type ID [16]byte
 
-// idOf is the account of whoever shares a quota of that kind.
+// idOf returns the ID of the account for the quota type k and the entity that shares the quota.
 func idOf(k quota.Kind, shared quota.Entity) (id ID) {
 	b := []byte{byte(k)}
 	for _, kind := range quota.Types() {
@@ -26,13 +27,13 @@ func idOf(k quota.Kind, shared quota.Entity) (id ID) {
 	return id
 }
 
-// accountsMax bounds the accounts, and looked is how many are looked at to make room.
+// accountsMax is the maximum number of accounts. evictionSample is how many accounts one eviction examines.
 const (
 	accountsMax = 50_000
 	looked      = 20
 )
 
-// Book has the accounts of a broker. It is safe for concurrent use.
+// Tracker holds all quota accounts of a broker. It is safe for concurrent use.
 type Book struct {
 	mu       sync.Mutex
 	accounts map[ID]*Account
@@ -40,10 +41,11 @@ type Book struct {
 	brokers  atomic.Int64
 }
 
-// NewBook returns one without accounts.
+// NewTracker returns a Tracker without accounts.
 func NewBook() *Book { return &Book{accounts: make(map[ID]*Account)} }
 
-// Account finds the account of whoever shares a quota, or opens one.
+// Account returns the account for the quota type k and the entity that shares the quota, and creates the account if
+// necessary.
 func (b *Book) Account(k quota.Kind, shared quota.Entity, now time.Time) *Account {
 	id := idOf(k, shared)
 	b.mu.Lock()
@@ -62,8 +64,8 @@ func (b *Book) Account(k quota.Kind, shared quota.Entity, now time.Time) *Accoun
 	return a
 }
 
-// makeRoom forgets accounts that are as good as new ones. If it finds none, it forgets another:
-// whoever it belongs to may begin anew.
+// evict examines a sample of accounts and removes those with a full bucket, which are equivalent to new accounts.
+// If there is none, it removes an arbitrary account, whose clients then start again with a full bucket.
 func (b *Book) makeRoom(now time.Time) {
 	n := 0
 	var last ID

@@ -1,17 +1,15 @@
-// Package usage keeps how much clients have used of their quotas. Connections that share a quota
-// share an account.
+// Package usage tracks how much of their quotas clients have consumed on this broker. Connections that share a
+// quota share an Account. Brokers exchange usage reports, so that quotas apply to the cluster as a whole.
 //
 // # Invariants
 //
-//  1. It is bounded: an account that nothing is owed to makes room for others.
-//
-//  2. Without word from other brokers, clients get their quotas all the same.
-//
-//  3. Whoever has no quota has no account, and costs nothing.
+//  1. The number of accounts is bounded. Accounts with a full bucket are evicted to make room for new accounts.
+//  2. Clients still get their quotas if no reports arrive from other brokers.
+//  3. A client without a quota has no account and uses no memory here.
 //
 // Files:
 //
-//	book.go      the accounts
-//	account.go   one of them
-//	report.go    what brokers tell each other, so that quotas hold for the whole cluster
+//	tracker.go  Tracker, the set of accounts
+//	account.go  Account, the usage of one quota
+//	report.go   the usage reports that brokers exchange
 package usage

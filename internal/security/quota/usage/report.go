@@ -9,17 +9,18 @@ import (
 	"holdfast/internal/security/quota"
 )
 
-// ReportMax is how many accounts a broker tells others about, those that it gave the most.
+// ReportMax is the maximum number of accounts in a broker's usage report. The accounts with the highest usage are
+// reported.
 const ReportMax = 1_000
 
-// Report is what a broker has lately given of one account.
+// Report is the recent usage of one account on one broker.
 type Report struct {
 	ID ID
 	quota.Use
 }
 
-// Report returns what this broker has given since the last call, for the other brokers. brokers is
-// how many there are, with this one.
+// Report returns this broker's usage per second since the last call, to be sent to the other brokers. `brokers` is
+// the number of brokers, including this broker.
 func (b *Book) Report(brokers int, now time.Time) (list []Report) {
 	b.brokers.Store(int64(brokers))
 	b.mu.Lock()
@@ -39,8 +40,8 @@ func (b *Book) Report(brokers int, now time.Time) (list []Report) {
 	return list[:min(len(list), ReportMax)]
 }
 
-// take returns what was given since the last call. ok is false where that is nothing, or nothing
-// that concerns others.
+// takeUnreported returns and resets the usage since the last call. `ok` is false if there was no usage, or if the
+// quota applies per broker and is not reported.
 func (a *Account) take() (use quota.Use, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -48,7 +49,7 @@ func (a *Account) take() (use quota.Use, ok bool) {
 	return use, a.brokers != nil && use != quota.Use{}
 }
 
-// Hear takes the report of another broker. Accounts that nobody uses here do not matter.
+// Receive applies the usage report of another broker. It ignores accounts that do not exist on this broker.
 func (b *Book) Hear(from kafka.BrokerID, reports []Report, now time.Time) {
 	for _, r := range reports {
 		b.mu.Lock()
