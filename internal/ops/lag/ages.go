@@ -19,26 +19,27 @@ import (
 	"holdfast/internal/ops/position"
 )
 
-// Effort bounds how much FindAges reads. 0 is no bound.
+// ReadBudget limits how much FindAges reads. A field that is 0 sets no limit.
 type Effort struct {
-	Partitions int // of each group: those with the largest lags
-	Bytes      int // from each leader
+	Partitions int // Partitions limits the partitions read for each group. The partitions with the largest lags are chosen.
+	Bytes      int // Bytes limits the bytes read from each leader.
 }
 
-// One batch of each partition is enough. A broker sends the first batch of an answer however large it is, and others
-// only if they fit.
+// One fetch asks for at most probesAtOnce partitions, with probeBytes for each, because one batch per partition is
+// enough. A broker sends the first batch of a response whatever its size, and further batches only if they fit.
 const (
 	probesAtOnce = 64
 	probeBytes   = 32 << 10
 )
 
-// probe looks for the first record at or after an offset. Groups that stand at the same offset share one.
+// probe is a search for the first record at or after an offset, in order to learn its timestamp. Groups with the
+// same committed offset share one probe.
 type probe struct {
 	Place
 	route     route
 	next, end int64
 	outcome   outcome
-	at        time.Time // of hasRecord; zero: the record has no time
+	at        time.Time // at is the timestamp of the record that was found, or zero if the record has none.
 }
 
 type outcome uint8
@@ -46,13 +47,16 @@ type outcome uint8
 const (
 	looking outcome = iota
 	hasRecord
-	onlyMarkers // up to the end: no program would get anything more, and most commit before a marker
+	// onlyMarkers means that only transaction markers follow, so the group has nothing left to read. This is
+	// common, because most consumers commit the offset before a marker.
+	onlyMarkers
 	refused
-	forbidden // to this user
+	forbidden // forbidden means that the user may not read the topic.
 )
 
-// FindAges reads the first record that was not consumed in the partitions that lag, and notes its age. What does
-// not answer in time, or may not be read, stays Unknown. Group.Unanswered counts the former.
+// FindAges reads the first unconsumed record of each lagging partition, and stores its age in BehindMs. The age
+// stays Unknown if the leader does not respond in time, which Group.Unanswered counts, or if the user may not read
+// the topic.
 func (s Source) FindAges(ctx context.Context, list []Group, e Effort) {
 	type start struct {
 		Place
@@ -95,7 +99,8 @@ func (s Source) FindAges(ctx context.Context, list []Group, e Effort) {
 	}
 }
 
-// age is that of the record that was found, in milliseconds.
+// age returns the age in milliseconds of the record that the probe found, or Unknown if the record has no
+// timestamp.
 func (p *probe) age(now time.Time) int64 {
 	if p.at.IsZero() {
 		return Unknown
@@ -103,8 +108,8 @@ func (p *probe) age(now time.Time) int64 {
 	return max(0, now.Sub(p.at).Milliseconds())
 }
 
-// lagging are the positions that have a record left, the largest lags first, up to a number of them.
-// The leader of a queue has told the age itself.
+// laggingPartitions returns up to `most` partitions that have unconsumed records, with the largest lags first.
+// Share-partitions with known statistics are left out, because their leader has already reported the age.
 func (g *Group) lagging(most int) (list []*Position) {
 	for i := range g.Offsets {
 		if p := &g.Offsets[i]; p.Lag > 0 && p.Start >= 0 && p.Start < p.End && !p.Queue.IsKnown() {
@@ -118,28 +123,29 @@ func (g *Group) lagging(most int) (list []*Position) {
 	return list
 }
 
-// readable leaves out the topics that the user may only describe. Otherwise a page that is left open would fill
-// the audit log with refused reads.
+// readable removes the partitions of topics that the user may describe but not read. Otherwise a console page that
+// is left open would fill the audit log with denied reads.
 func (s Source) readable(ctx context.Context, positions []*Position) []*Position {
 	topics := map[string]bool{}
 	for _, p := range positions {
 		topics[p.Topic] = true
 	}
 	if len(topics) == 0 {
-		return nil // to the client, none are all
+		return nil // The client would treat an empty list as all topics.
 	}
-	m, _ := s.admin().Metadata(kadm.WithAuthorizedOps(ctx), slices.Collect(maps.Keys(topics))...) // without it, the leaders decide
+	// If this request fails, every topic is tried and the leaders check the permissions.
+	m, _ := s.admin().Metadata(kadm.WithAuthorizedOps(ctx), slices.Collect(maps.Keys(topics))...)
 	return slices.DeleteFunc(positions, func(p *Position) bool {
 		rights := m.Topics[p.Topic].AuthorizedOperations
 		return slices.Contains(rights, kadm.OpDescribe) && !slices.Contains(rights, kadm.OpRead)
 	})
 }
 
-// queue is the probes of one partition that are still looking, by offset. A request names a partition once, so it
-// asks for the first of them, and the answer serves as many as it reaches.
+// probeQueue holds the unfinished probes of one partition, sorted by offset. A fetch can name a partition only
+// once, so it starts at the first probe's offset, and the response completes every probe that it covers.
 type queue []*probe
 
-// queuesOf keeps the order in which the partitions first come.
+// queuesOf groups the probes by partition, in the order in which the partitions first appear.
 func queuesOf(probes []*probe) (list []*queue) {
 	of := map[Place]*queue{}
 	for _, p := range probes {
@@ -155,9 +161,10 @@ func queuesOf(probes []*probe) (list []*queue) {
 	return list
 }
 
-// read asks one leader until every probe has its outcome, or an answer brings none of them further.
+// read fetches from one leader until every probe has an outcome, a response brings no progress, or bytesMax bytes
+// were read.
 func (s Source) read(ctx context.Context, leader int32, probes []*probe, bytesMax int) {
-	decompressor, _ := s.Conn.Client.OptValue(kgo.WithDecompressor).(kgo.Decompressor) // every client has one
+	decompressor, _ := s.Conn.Client.OptValue(kgo.WithDecompressor).(kgo.Decompressor) // Every client has a decompressor.
 	var open []*queue
 	waiting := queuesOf(probes)
 	for bytes, moved := 0, true; moved && len(open)+len(waiting) > 0 && (bytesMax == 0 || bytes < bytesMax); {
@@ -187,7 +194,7 @@ func (s Source) read(ctx context.Context, leader int32, probes []*probe, bytesMa
 	}
 }
 
-// fetchRequest asks for the first probe of each queue.
+// fetchRequest builds a Fetch request that starts at the offset of the first probe of each partition.
 func fetchRequest(queues []*queue) *kmsg.FetchRequest {
 	topics := map[string]kmsg.FetchRequestTopic{}
 	for _, q := range queues {
@@ -201,22 +208,23 @@ func fetchRequest(queues []*queue) *kmsg.FetchRequest {
 	return q
 }
 
-// timeOf is zero for a record without a timestamp (-1), and for one that is no time in milliseconds. The client
-// turns timestamps into nanoseconds, which overflow after the year 2262.
+// timeOf returns the timestamp of a record. The result is zero if the record has no timestamp (-1), or if the batch
+// has a timestamp after the year 2262, which overflows in the client's conversion to nanoseconds.
 func timeOf(r *kgo.Record, batch []byte) time.Time {
 	const latest = math.MaxInt64 / int64(time.Millisecond)
 	var h kmsg.RecordBatch
-	hasHeader := h.ReadFrom(batch) == nil && h.Magic == 2 // the formats before batches have none
+	hasHeader := h.ReadFrom(batch) == nil && h.Magic == 2 // Message formats v0 and v1 have no batch header.
 	if r.Timestamp.UnixMilli() < 0 || hasHeader && h.MaxTimestamp > latest {
 		return time.Time{}
 	}
 	return r.Timestamp
 }
 
-// unpacking lets a broker unpack one batch at a time, however many pages of its console ask.
+// decompressMu lets the process decompress only one batch at a time, however many console pages are being served.
 var unpacking sync.Mutex
 
-// take decodes no more batches than it needs, each of them once, and reports whether the queue has come further.
+// take completes probes from one partition's fetch response, and reports whether any probe has made progress. It
+// decodes only as many batches as needed, and each batch once.
 func (q *queue) take(part kmsg.FetchResponseTopicPartition, d kgo.Decompressor) (moved bool) {
 	first := (*q)[0]
 	began := first.next
@@ -239,13 +247,15 @@ func (q *queue) take(part kmsg.FetchResponseTopicPartition, d kgo.Decompressor) 
 		part.RecordBatches, rest = rest[:size], rest[size:]
 		if !q.takeBatch(part, d) {
 			q.pop(refused)
-			return true // the next probe may be for the same batch, and must not take a later record for its own
+			// Stop here: the next probe may point into the same unreadable batch, and must not be given a later
+			// record.
+			return true
 		}
 	}
 	return first.outcome != looking || first.next > began
 }
 
-// takeBatch reports false if the batch cannot be read.
+// takeBatch completes the probes that one batch covers. It returns false if the batch cannot be decoded.
 func (q *queue) takeBatch(part kmsg.FetchResponseTopicPartition, d kgo.Decompressor) bool {
 	unpacking.Lock()
 	batch, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: (*q)[0].next}, &part, d, nil)
@@ -266,7 +276,8 @@ func (q *queue) takeBatch(part kmsg.FetchResponseTopicPartition, d kgo.Decompres
 	return true
 }
 
-// pop ends the first probe. The next one need not look at the markers that it has passed.
+// pop removes the first probe and gives it the outcome o. The next probe skips the transaction markers that the
+// first one has already passed.
 func (q *queue) pop(o outcome) {
 	first := (*q)[0]
 	first.outcome, *q = o, (*q)[1:]

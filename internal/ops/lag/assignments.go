@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// Assignment lists partitions by topic.
+// Assignment maps topic names to sorted partition numbers.
 type Assignment map[string][]int32
 
 func assignmentOf(a kmsg.Assignment) Assignment {
@@ -27,7 +27,7 @@ func assignmentOf(a kmsg.Assignment) Assignment {
 	return out
 }
 
-// without are its partitions that the other does not have.
+// without returns the partitions of a that are not in `other`.
 func (a Assignment) without(other Assignment) Assignment {
 	out := Assignment{}
 	for topic, partitions := range a {
@@ -40,7 +40,7 @@ func (a Assignment) without(other Assignment) Assignment {
 	return out
 }
 
-// Places lists its partitions, sorted.
+// Partitions returns the assigned partitions, sorted by topic and number.
 func (a Assignment) Places() (list []Place) {
 	for _, topic := range slices.Sorted(maps.Keys(a)) {
 		for _, p := range a[topic] {
@@ -50,21 +50,24 @@ func (a Assignment) Places() (list []Place) {
 	return list
 }
 
-// Reconciling is what a member of a group of the consumer protocol has, and is to have.
+// Reconciling holds the current and the target assignment of a member of a KIP-848 consumer group.
 type Reconciling struct {
-	Protocol string     `json:"protocol"` // that the member itself speaks
+	Protocol string     `json:"protocol"` // Protocol is the group protocol that this member uses: Classic or Consumer.
 	Epoch    int32      `json:"member_epoch"`
 	Current  Assignment `json:"assignment"`
 	Target   Assignment `json:"target_assignment"`
-	// Releasing are partitions that others wait for, and ReleasingMs for how long; -1: unknown, or there are none.
+	// Releasing are the partitions that the member has yet to revoke, and that other members wait for. ReleasingMs
+	// is how long the revocation has been pending, or -1 if that is unknown or nothing is pending.
 	Releasing   Assignment `json:"releasing"`
 	ReleasingMs int64      `json:"releasing_ms"`
 }
 
-// holdingTag is the tagged field of a described member that says for how long it has had partitions to give up.
+// revokingTag is the number of Holdfast's tagged field in a ConsumerGroupDescribe member. The field says for how
+// many milliseconds the member has had partitions to revoke.
 const holdingTag = 100
 
-// findAssignments adds what the coordinators know of groups of the consumer protocol. The others stay classic.
+// findAssignments adds the state, members and assignments from ConsumerGroupDescribe to the KIP-848 groups in the
+// list. Other groups are left unchanged. It returns the lookups that failed.
 func (s Source) findAssignments(ctx context.Context, list []Group) (gaps []Gap) {
 	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
@@ -79,7 +82,7 @@ func (s Source) findAssignments(ctx context.Context, list []Group) (gaps []Gap) 
 	}
 	for _, shard := range shards {
 		answer, ok := shard.Resp.(*kmsg.ConsumerGroupDescribeResponse)
-		if !ok || shard.Err != nil { // a broker without the protocol does not know the request
+		if !ok || shard.Err != nil { // A broker without KIP-848 support does not know this request.
 			continue
 		}
 		for i := range answer.Groups {
@@ -96,7 +99,8 @@ func (s Source) findAssignments(ctx context.Context, list []Group) (gaps []Gap) 
 	return gaps
 }
 
-// learn replaces what the classic description has said of state and members.
+// applyDescription replaces the state and the members from DescribeGroups with those from a ConsumerGroupDescribe
+// response.
 func (g *Group) learn(d *kmsg.ConsumerGroupDescribeResponseGroup) {
 	g.Type, g.State, g.Assignor, g.Epoch, g.Members = Consumer, d.State, d.AssignorName, d.Epoch, []Member{}
 	for i := range d.Members {
@@ -130,13 +134,15 @@ func (g *Group) learn(d *kmsg.ConsumerGroupDescribeResponseGroup) {
 	}
 	for i := range g.Offsets {
 		p := &g.Offsets[i]
-		if m := owners[p.Topic][p.Partition]; m != nil { // also one that has been told to give it up
+		// A member that has been asked to revoke the partition still counts as its owner.
+		if m := owners[p.Topic][p.Partition]; m != nil {
 			p.Member, p.Client, p.Host = m.Member, m.Client, m.Host
 		}
 	}
 }
 
-// StateOf is the state of a group as Explain has it. The classic description has only classic names.
+// StateOf returns the state of a group under the name that Explain uses. It sends a further request, because
+// DescribeGroups reports only the classic state names, even for KIP-848 groups.
 func (s Source) StateOf(ctx context.Context, g kadm.DescribedGroup) (state string, gaps []Gap) {
 	list := []Group{{Group: g.Group, State: g.State}}
 	if len(g.Members) > 0 {
@@ -145,7 +151,8 @@ func (s Source) StateOf(ctx context.Context, g kadm.DescribedGroup) (state strin
 	return list[0].State, gaps
 }
 
-// newerGroups are the types of all but classic groups, as far as brokers tell. One that is too old for the filter names all its groups.
+// nonClassicTypes returns the type of each KIP-848 group and share group by name, as far as the brokers report it.
+// The types are checked here too, because a broker that is too old for the type filter lists all its groups.
 func (s Source) newerGroups(ctx context.Context) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()

@@ -6,43 +6,60 @@ import (
 	"time"
 )
 
-// Reason is why a group lags, or seems to. A lower one is told first.
+// Reason is why a group lags, or appears to. Reasons with lower values are shown first.
 type Reason uint8
 
-// The reasons, and the fields of a Cause that each sets besides Places.
+// The reasons for lag. Each comment names the fields of Cause that the reason sets in addition to Places.
 const (
-	StuckQueue      Reason = iota // of a share group: see Jams
-	NoMembers                     // Records: nobody reads them
-	OpenTransaction               // Records behind it, By if somebody names it: readers of committed records wait
-	PendingOffsets                // By: members that begin with the partitions wait
-	HeldUpMove                    // Member: it has yet to give the partitions up
-	Rebalancing                   // members wait for their assignments
-	Unassigned                    // Records: the group has members, and none has the partitions
-	SlowMember                    // Member, Records, BehindMs: it commits slowly, or not at all
-	ExpiredUnread                 // Records: deleted before the group read them
-	MayHaveExpired                // Records: the most that were deleted before a share group finished them
-	GivenUp                       // Records of a share group: they have failed, and got no dead letter
-	OldJobs                       // Records, BehindMs: a share group has members, and they do not keep up
-	NotBegun                      // the partitions hold records, and a share group has no state in them
-	BeyondEnd                     // the group has committed offsets that the partitions have not reached
-	NoCommit                      // the partitions hold records, and where the group begins is up to its members
-	NoAnswer                      // the lag of the partitions is unknown
+	// StuckSharePartition means that share-partitions cannot make progress. Group.Jams has the details.
+	StuckQueue Reason = iota
+	NoMembers         // NoMembers means that the group has no members to read its records. It sets Records.
+	// OpenTransaction means that read_committed consumers wait for an open transaction. It sets Records to the
+	// blocked records, and By if the transaction is known.
+	OpenTransaction
+	// PendingOffsets means that members that take over the partitions wait for a transactional offset commit. It
+	// sets By.
+	PendingOffsets
+	HeldUpMove  // PendingRevocation means that a member has not revoked the partitions yet. It sets Member.
+	Rebalancing // Rebalancing means that the members are waiting for their assignments. It sets Records.
+	// Unassigned means that the group has members, but the partitions are assigned to none of them. It sets
+	// Records.
+	Unassigned
+	// SlowMember means that a member commits slowly or not at all. It sets Member, Records and BehindMs.
+	SlowMember
+	ExpiredUnread // ExpiredUnread means that records were deleted before the group read them. It sets Records.
+	// MayHaveExpired means that records may have been deleted before a share group finished them. It sets Records
+	// to an upper bound.
+	MayHaveExpired
+	// DroppedRecords means that records failed in a share group and got no dead letter. It sets Records.
+	GivenUp
+	// SlowShareGroup means that the members of a share group do not keep up. It sets Records and BehindMs.
+	OldJobs
+	// NoShareState means that the partitions hold records, but the share group has no state for them yet.
+	NotBegun
+	// BeyondEnd means that the group's committed offsets are greater than the end offsets of the partitions.
+	BeyondEnd
+	// NoCommit means that the partitions hold records but have no committed offset, so the members'
+	// auto.offset.reset decides where the group starts.
+	NoCommit
+	NoAnswer // NoAnswer means that the lag of the partitions is unknown because a request failed.
 )
 
-// Cause is one reason, and what it concerns.
+// Cause is one reason for a group's lag, with the partitions and records that it affects.
 type Cause struct {
 	Reason   Reason
 	Places   []Place
 	Records  int64
-	BehindMs int64 // of the oldest of those records; or Unknown
+	BehindMs int64 // BehindMs is the age of the oldest affected record, or Unknown.
 	Member   *Member
 	By       *Holder
 }
 
-// Usual is the age up to which a lag or a transaction is nothing to tell of: most clients commit every 5 s.
+// NormalDelay is the age up to which a lag or an open transaction is not worth reporting. Most clients commit every
+// 5 s.
 const Usual = 10 * time.Second
 
-// Causes says why a group lags. It has none if it keeps up.
+// Causes returns the reasons why the group lags, in display order. The list is empty if the group keeps up.
 func (g *Group) Causes() []Cause {
 	c := causes{at: map[causeKey]int{}, members: map[string]*Member{}}
 	for i := range g.Members {
@@ -69,7 +86,7 @@ func (g *Group) Causes() []Cause {
 	return c.list
 }
 
-// causes gathers the partitions of each cause.
+// causeCollector merges the findings of single partitions into one Cause per reason, member and transaction.
 type causes struct {
 	list    []Cause
 	at      map[causeKey]int
@@ -103,7 +120,8 @@ func (c *causes) ofPosition(g *Group, p Position) {
 		readable = max(0, p.Stable-max(p.Committed, p.Start))
 	}
 	isOld := p.HeldBy != nil && p.HeldBy.AgeMs >= Usual.Milliseconds()
-	// A group that has come past the last stable offset reads uncommitted records, and waits for no transaction.
+	// A group that has committed beyond the last stable offset must be read_uncommitted, so it waits for no
+	// transaction.
 	waits := p.IsHeld() && p.Committed <= p.Stable && (readable == 0 || isOld)
 	if waits {
 		c.add(p, Cause{Reason: OpenTransaction, Records: left - readable, By: p.HeldBy})

@@ -18,21 +18,25 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// Clients write subscriptions and assignments, and brokers store them unread. Four bytes name a partition, and its Position takes
-// hundreds. So both are read where they lie, and a group gets only so many rows and questions for what is not known to exist.
+// These constants limit how many topics and partitions a group's members may name that are not known to exist:
+// unverifiedPerCall for all groups together, but at least unverifiedMin for each group. Brokers store subscriptions
+// and assignments without validation, and a partition that takes four bytes there takes hundreds as a PartitionLag.
+// For the same reason, both are parsed in place.
 const doubtfulPerCall, doubtfulLeast = 4096, 16
 
-// doubtfulEach is that number for each of so many groups.
+// unverifiedPerGroup returns how many topics or partitions that are not known to exist each group may name, if
+// `groups` groups are described together.
 func doubtfulEach(groups int) int { return max(doubtfulLeast, doubtfulPerCall/max(groups, 1)) }
 
-// described is a group as DescribeGroups has it, with its members sorted.
+// groupDescription is one group from a DescribeGroups response, with its members sorted.
 type described struct {
 	kmsg.DescribeGroupsResponseGroup
 	coordinator int32
 	err         error
 }
 
-// describe returns the groups that have been described, and why others have not.
+// describe sends DescribeGroups and returns the descriptions by group name. `failed` is the first error of a
+// request, which explains missing groups.
 func (s Source) describe(ctx context.Context, names []string) (found map[string]described, failed error) {
 	if len(names) == 0 {
 		return nil, nil
@@ -71,11 +75,12 @@ func staticFirst(x, y kmsg.DescribeGroupsResponseGroupMember) int {
 	return strings.Compare(x.MemberID, y.MemberID)
 }
 
-// subscribed yields the topics of a consumer's subscription, as far as it can be read. They share its memory.
+// subscribed iterates over the topics in an encoded consumer subscription, and stops at malformed data. The strings
+// point into `subscription`.
 func subscribed(subscription []byte) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		r := kbin.Reader{Src: subscription}
-		r.Int16() // every version begins with the topics
+		r.Int16() // Skip the version: every version continues with the topics.
 		for range r.ArrayLen() {
 			if topic := r.UnsafeString(); !r.Ok() || !yield(topic) {
 				return
@@ -84,7 +89,8 @@ func subscribed(subscription []byte) iter.Seq[string] {
 	}
 }
 
-// assigned yields the partitions of a consumer's assignment in the same way.
+// assigned iterates over the partitions in an encoded consumer assignment, and stops at malformed data. The topic
+// names point into `assignment`.
 func assigned(assignment []byte) iter.Seq[Place] {
 	return func(yield func(Place) bool) {
 		r := kbin.Reader{Src: assignment}
@@ -100,10 +106,11 @@ func assigned(assignment []byte) iter.Seq[Place] {
 	}
 }
 
-// isOfConsumers reports whether subscriptions and assignments have the form that these read.
+// usesConsumerFormat reports whether the group's protocol type is "consumer", so that its subscriptions and
+// assignments can be parsed.
 func (d described) isOfConsumers() bool { return d.ProtocolType == "consumer" }
 
-// topics yields those that the members have or want, some of them many times.
+// topics iterates over the topics that the members are assigned or subscribe to. A topic may appear many times.
 func (d described) topics(yield func(string) bool) {
 	if !d.isOfConsumers() {
 		return
@@ -122,12 +129,12 @@ func (d described) topics(yield func(string) bool) {
 	}
 }
 
-// topicChoice collects the topics that the cluster is asked about.
+// topicSelection collects the topics for which metadata and offsets will be requested.
 type topicChoice struct {
 	s      Source
-	each   int // how many a group may name without a look at existing
+	each   int // each is how many topics one group may add before their existence is checked.
 	chosen map[string]bool
-	// existing are the topics that the user sees; nil until a group names more.
+	// existing holds all topics that the user may describe. It is nil until a group names more than `each` topics.
 	existing map[string]bool
 }
 
@@ -135,7 +142,8 @@ func (s Source) newTopicChoice(groups int) *topicChoice {
 	return &topicChoice{s: s, each: doubtfulEach(groups), chosen: map[string]bool{}}
 }
 
-// addNamed adds the first topics that the members of one group name, and of the others those that exist.
+// addNamed adds the topics that the members of one group name. After the first c.each topics, it adds only topics
+// that exist.
 func (c *topicChoice) addNamed(ctx context.Context, topics iter.Seq[string]) {
 	added := 0
 	for topic := range topics {
@@ -146,7 +154,8 @@ func (c *topicChoice) addNamed(ctx context.Context, topics iter.Seq[string]) {
 	}
 }
 
-// exists is false without an answer, too. The group's partitions of such a topic then make its lag unknown.
+// exists reports whether a topic exists, and fetches the list of all topics on the first call. If that request
+// fails, exists returns false, and the partitions of the topic make the group's lag unknown.
 func (c *topicChoice) exists(ctx context.Context, topic string) bool {
 	if c.existing != nil {
 		return c.existing[topic]

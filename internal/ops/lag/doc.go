@@ -1,10 +1,11 @@
-// Package lag finds out how far consumer groups and share groups are behind, and why, for the command line and the console.
-// It returns values, which each of them puts into its own words.
+// Package lag computes how far consumer groups and share groups are behind, and why. It queries a cluster as a
+// Kafka client, and returns plain values that the command line and the web console each format in their own way.
 //
 // # Invariants
 //
-// What cannot be worked out is Unknown, never 0. A broker that is silent, or a group or topic that the user
-// may not see, makes only its own part unknown.
+// A value that cannot be determined is Unknown, never 0. An unresponsive broker, or a group or topic that the user
+// may not describe, makes only the affected values unknown.
 //
-// What members have sent is not trusted to be small: memory follows what exists in the cluster (described.go).
+// The subscriptions and assignments that members have sent may be huge. Memory use is therefore proportional to the
+// partitions that exist in the cluster, not to those that members name (see described.go).
 package lag

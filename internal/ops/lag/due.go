@@ -12,8 +12,9 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// Due lists the places at whose offsets the records are past their topic's retention, so that its next pass may delete them. What
-// the brokers do not tell is left out. For retention.bytes it takes all records of a partition to be of one size.
+// PastRetention returns the partitions in which the record at the given offset is already past the topic's
+// retention, so that the next retention pass may delete it. Partitions for which the brokers give no information
+// are left out. For retention.bytes, all records of a partition are assumed to have the same size.
 func (s Source) Due(ctx context.Context, offsets map[string]map[int32]int64) (due []Place) {
 	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
@@ -35,7 +36,8 @@ func (s Source) Due(ctx context.Context, offsets map[string]map[int32]int64) (du
 	return due
 }
 
-// keptFrom is the first offset of each partition that a topic's retention still wants. A question that fails leaves it lower.
+// keptFrom returns, for each partition of a topic, the first offset that is still within retention. A failed
+// request makes the result too low.
 func (s Source) keptFrom(ctx context.Context, topic kadm.ResourceConfig) map[int32]int64 {
 	kept, adm := map[int32]int64{}, s.admin()
 	if ms, known := display.NumberOf(topic, "retention.ms"); known && ms >= 0 {

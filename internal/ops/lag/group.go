@@ -15,77 +15,87 @@ import (
 	"holdfast/internal/ops/shares"
 )
 
-// Unknown stands for an offset, a lag or an age that cannot be worked out.
+// Unknown is the value of an offset, a lag or an age that could not be determined.
 const Unknown = -1
 
-// The types of groups.
+// The values of Group.Type.
 const (
 	Classic  = "classic"
-	Consumer = "consumer" // KIP-848
+	Consumer = "consumer" // Consumer is a group that uses the consumer protocol of KIP-848.
 	Share    = shares.Type
 )
 
-// Group is everything that is known of a group. Its JSON is that of group describe.
+// Group holds everything that is known about a consumer group or share group. Its JSON form is the output of `group
+// describe`.
 type Group struct {
-	Group       string     `json:"group"`
-	State       string     `json:"state"`
-	Type        string     `json:"type"`                  // Classic, Consumer or Share
-	Epoch       int32      `json:"group_epoch,omitempty"` // not of the type Classic
-	Protocol    string     `json:"protocol_type"`
-	Assignor    string     `json:"assignor"`
-	Coordinator int32      `json:"coordinator"`
-	Members     []Member   `json:"members"`
-	Lag         int64      `json:"lag"`            // records, over all partitions; or Unknown
-	StableLag   int64      `json:"stable_lag"`     // the same up to the last stable offsets
-	BehindMs    int64      `json:"behind_ms"`      // age of the oldest record that was not consumed; 0: none; or Unknown
-	Unread      int64      `json:"expired_unread"` // offsets that were deleted before the group came to them
-	Offsets     []Position `json:"offsets"`
-	Pending     []Pending  `json:"pending_offsets,omitempty"`
-	Missed      []Missed   `json:"missed,omitempty"` // see FindMissed
-	// Unlisted counts the assigned partitions that Offsets leaves out. None of them is known to exist.
+	Group       string   `json:"group"`
+	State       string   `json:"state"`
+	Type        string   `json:"type"`                  // Type is Classic, Consumer or Share.
+	Epoch       int32    `json:"group_epoch,omitempty"` // Epoch is the group epoch. Classic groups have none.
+	Protocol    string   `json:"protocol_type"`
+	Assignor    string   `json:"assignor"`
+	Coordinator int32    `json:"coordinator"`
+	Members     []Member `json:"members"`
+	Lag         int64    `json:"lag"`        // Lag is the number of unconsumed records in all partitions, or Unknown.
+	StableLag   int64    `json:"stable_lag"` // StableLag is the lag counted only up to the last stable offsets.
+	// BehindMs is the age of the oldest unconsumed record. It is 0 if there is none, and may be Unknown.
+	BehindMs int64 `json:"behind_ms"`
+	// Unread is the number of offsets that were deleted before the group read them.
+	Unread  int64      `json:"expired_unread"`
+	Offsets []Position `json:"offsets"`
+	Pending []Pending  `json:"pending_offsets,omitempty"`
+	// Missed holds the offset ranges that the group has missed. FindMissed sets it.
+	Missed []Missed `json:"missed,omitempty"`
+	// Unlisted counts the assigned partitions that Offsets omits in order to limit memory. None of these partitions
+	// is known to exist.
 	Unlisted int `json:"unlisted_partitions,omitempty"`
 
-	// Of a share group.
-	Queue    *Queue           `json:"queue,omitempty"`
-	Settings *shares.Settings `json:"settings,omitempty"` // see Explain; nil: not known
+	// Queue holds the record counts of a share group. It is nil for other groups.
+	Queue *Queue `json:"queue,omitempty"`
+	// Settings holds a share group's settings, or nil if they are unknown. Explain sets it.
+	Settings *shares.Settings `json:"settings,omitempty"`
 
-	// LeastLag, LeastBehindMs and LeastQueue are of the partitions that are known.
+	// LeastLag, LeastBehindMs and LeastQueue cover only the partitions whose values are known, so they are lower
+	// bounds.
 	LeastLag      int64 `json:"-"`
 	LeastBehindMs int64 `json:"-"`
 	LeastQueue    Queue `json:"-"`
-	// HasUnstarted says that Lag leaves out partitions with records, in which the group has committed nothing.
+	// HasUnstarted is true if Lag omits partitions that hold records but have no committed offset.
 	HasUnstarted bool `json:"-"`
-	// Err is why the coordinator has not described the group or told its offsets.
+	// Err is the reason why the coordinator did not return the group's description or offsets.
 	Err error `json:"-"`
 
-	hasUnseen bool // some unlisted partitions may exist
-	sent      int  // bytes of subscriptions and assignments
+	hasUnseen bool // hasUnseen is true if some of the partitions counted in Unlisted may exist.
+	sent      int  // payloadBytes is the size of the members' subscriptions and assignments.
 }
 
-// IsLagWhole reports whether Lag is known, and counts every partition that has records.
+// IsLagWhole reports whether Lag is known and includes every partition that has records.
 func (g Group) IsLagWhole() bool { return g.Lag >= 0 && !g.HasUnstarted }
 
-// Member is one consumer.
+// Member is one member of a group.
 type Member struct {
 	Member       string   `json:"member"`
 	Instance     string   `json:"instance,omitempty"`
 	Client       string   `json:"client"`
 	Host         string   `json:"host"`
 	Partitions   int      `json:"partitions"`
-	Topics       []string `json:"topics,omitempty"` // of a member of a share group
-	*Reconciling          // only in a group of the type Consumer
+	Topics       []string `json:"topics,omitempty"` // Topics are the subscribed topics. They are set only in share groups.
+	*Reconciling          // Reconciling is nil unless the group's type is Consumer.
 }
 
-// Place is a partition.
+// TopicPartition identifies a partition by topic name and number.
 type Place struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 }
 
-// Position is how far a group came in one partition. Each offset, lag and age may be Unknown.
+// PartitionLag holds a group's committed offset and lag in one partition. Every offset, lag and age in it may be
+// Unknown.
 type Position struct {
 	Place
-	Committed int64   `json:"committed"` // -1: nothing was committed. Of a share group, its first unfinished offset
+	// Committed is the committed offset, or -1 if there is none. For a share group it is the first unfinished
+	// offset.
+	Committed int64   `json:"committed"`
 	Start     int64   `json:"start_offset"`
 	End       int64   `json:"end_offset"`
 	Lag       int64   `json:"lag"`
@@ -99,22 +109,26 @@ type Position struct {
 	Metadata  string  `json:"metadata,omitempty"`
 	Error     string  `json:"error,omitempty"`
 
-	// Of a share group that has begun in the partition.
+	// Queue holds the record counts of the share-partition. It is nil unless a share group has a state for the
+	// partition.
 	Queue *Queue         `json:"queue,omitempty"`
 	Stuck *verdict.Stuck `json:"stuck,omitempty"`
 
 	route route
-	asOf  time.Time // when the offset was asked for: the group may have come further since
-	// lacksAge: the leader has not sent the record that BehindMs is of.
+	// asOf is when the committed offset was fetched. Ages are measured at that time, because the group may have
+	// advanced since.
+	asOf time.Time
+	// lacksAge is true if the leader did not return the record from which BehindMs is computed.
 	lacksAge bool
-	// isHidden: the user may not see the topic.
+	// isHidden is true if the user may not describe the topic.
 	isHidden bool
 }
 
-// IsHeld reports whether readers of committed records cannot come to the end.
+// IsHeld reports whether the last stable offset is below the end offset, so that an open transaction blocks
+// read_committed consumers.
 func (p Position) IsHeld() bool { return p.Stable >= 0 && p.Stable < p.End }
 
-// Expired is how many offsets were deleted before the group came to them.
+// Expired returns how many offsets were deleted before the group read them.
 func (p Position) Expired() int64 {
 	if p.Queue != nil {
 		return max(0, p.Queue.Expired)
@@ -125,17 +139,18 @@ func (p Position) Expired() int64 {
 	return max(0, p.Start-p.Committed)
 }
 
-// hasFailed reports whether the lag is unknown for lack of an answer.
+// hasFailed reports whether the lag is unknown because a request failed.
 func (p Position) hasFailed() bool { return p.Lag == Unknown && p.Error != "" }
 
-// IsIdle reports whether the partition holds no records, and the group has committed nothing there.
+// IsIdle reports whether the partition holds no records and has no committed offset of the group.
 func (p Position) IsIdle() bool { return p.Lag == Unknown && p.Error == "" && p.End <= max(p.Start, 0) }
 
-// isUnstarted reports whether the partition may hold records, and the group has committed nothing there.
+// isUnstarted reports whether the partition may hold records but has no committed offset of the group.
 func (p Position) isUnstarted() bool { return p.Lag == Unknown && p.Error == "" && !p.IsIdle() }
 
-// groupOf puts together what the coordinator and the leaders have said. It has a position for each commit, for each partition of
-// the topics that the group names, and for so many doubtful ones: those that are assigned, and not known to exist.
+// groupOf builds a Group from the responses of the coordinator and the partition leaders. The Group lists every
+// partition with a committed offset, every partition of the group's topics, and at most `unverified` assigned
+// partitions that are not known to exist.
 func groupOf(d described, committed kadm.OffsetResponses, m *marks, asOf time.Time, doubtful int) Group {
 	g := Group{Group: d.Group, State: d.State, Protocol: d.ProtocolType, Assignor: d.Protocol, Coordinator: d.coordinator,
 		Type: Classic, Members: make([]Member, len(d.Members))}
@@ -160,7 +175,7 @@ func groupOf(d described, committed kadm.OffsetResponses, m *marks, asOf time.Ti
 		}
 	}
 	g.Offsets = make([]Position, 0, len(owners))
-	names := map[string]string{} // a position must not keep the whole answer in memory
+	names := map[string]string{} // Clone the topic names, which point into the response and would keep all of it in memory.
 	for at, owner := range owners {
 		if _, has := names[at.Topic]; !has {
 			names[at.Topic] = strings.Clone(at.Topic)
@@ -176,7 +191,8 @@ func byPlace(x, y Position) int {
 	return cmp.Or(strings.Compare(x.Topic, y.Topic), cmp.Compare(x.Partition, y.Partition))
 }
 
-// placesOf has the partitions with a commit, and those that exist of the group's topics. None has an owner yet.
+// partitionsOf returns the partitions that have a committed offset, and all existing partitions of the group's
+// topics. The map's values, which are for the owning members, are still nil.
 func (m *marks) placesOf(d described, committed kadm.OffsetResponses) map[Place]*Member {
 	places, seen := map[Place]*Member{}, map[string]bool{}
 	addExisting := func(topic string) {
@@ -214,7 +230,8 @@ func positionOf(at Place, owner *Member, committed kadm.OffsetResponses, m *mark
 		p.Error, p.isHidden = err.Error(), IsDenied(err)
 	case commit.Err != nil:
 		p.Error = commit.Err.Error()
-	case p.Committed >= 0: // otherwise it is up to the members where the group will begin
+	// Without a committed offset the lag stays unknown, because the members decide where the group starts.
+	case p.Committed >= 0:
 		p.Lag = max(0, p.End-p.Committed)
 	}
 	if owner != nil {
@@ -223,24 +240,26 @@ func positionOf(at Place, owner *Member, committed kadm.OffsetResponses, m *mark
 	return p
 }
 
-// failedGroup is one of which nothing is known.
+// failedGroup returns a Group with unknown lag and with Err set to err.
 func failedGroup(name string, err error) Group {
 	return Group{Group: name, Type: Classic, Coordinator: -1, Lag: Unknown, StableLag: Unknown, BehindMs: Unknown, Err: err}
 }
 
-// IsNotFound reports whether there is no such group. Some brokers call one dead that never was.
+// IsNotFound reports whether the group does not exist. Some brokers describe such a group as Dead instead of
+// returning an error.
 func (g *Group) IsNotFound() bool {
 	return errors.Is(g.Err, kerr.GroupIDNotFound) || g.Err == nil && g.State == "Dead" && len(g.Members)+len(g.Offsets)+len(g.Missed) == 0
 }
 
-// Sum adds up some positions, as if they were those of a group.
+// Sum returns a Group with the totals of the given partitions.
 func Sum(positions []Position) Group {
 	g := Group{Offsets: slices.Clone(positions)}
 	g.sumUp()
 	return g
 }
 
-// sumUp adds up the partitions. One without a commit counts for nothing, but the sum is not called 0 while it holds records.
+// sumUp computes the group's totals from its partitions. A partition without a committed offset adds nothing, but
+// if it holds records, a total lag of 0 is reported as Unknown.
 func (g *Group) sumUp() {
 	g.LeastLag, g.LeastBehindMs, g.StableLag, g.Unread = 0, 0, 0, 0
 	for i := range g.Offsets {
@@ -251,7 +270,7 @@ func (g *Group) sumUp() {
 		case p.Lag > 0 && p.Stable >= 0:
 			p.StableLag = min(max(0, p.Stable-p.Committed), p.Lag)
 		}
-		if p.Lag > 0 && p.End > 0 && p.Start == p.End { // what it lacks is gone, so no record waits
+		if p.Lag > 0 && p.End > 0 && p.Start == p.End { // The unread records have all been deleted, so no record is waiting.
 			p.BehindMs = 0
 		}
 		g.LeastLag += max(0, p.Lag)
@@ -277,8 +296,8 @@ func (g *Group) sumUp() {
 
 func (g *Group) has(is func(Position) bool) bool { return slices.ContainsFunc(g.Offsets, is) }
 
-// Unanswered counts the partitions whose lag, and those whose age, is unknown for lack of an answer. What the user
-// may not see does not count.
+// Unanswered counts the partitions whose lag is unknown, and those whose age is unknown, because a broker did not
+// respond. Partitions for which the user lacks permission are not counted.
 func (g *Group) Unanswered() (lags, ages int) {
 	for _, p := range g.Offsets {
 		switch {
@@ -291,14 +310,15 @@ func (g *Group) Unanswered() (lags, ages int) {
 	return lags, ages
 }
 
-// IsDenied reports whether an answer was refused because the user lacks a right.
+// IsDenied reports whether err is an authorization failure.
 func IsDenied(err error) bool {
 	_, denied := errors.AsType[*kadm.AuthError](err)
 	return denied || slices.ContainsFunc([]error{kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed,
 		kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed}, func(code error) bool { return errors.Is(err, code) })
 }
 
-// HasStarts reports whether Unread is whole: it is known where each partition begins that the group has an offset for.
+// HasStarts reports whether Unread is complete. For a consumer group, that requires the log start offset of every
+// partition with a committed offset.
 func (g *Group) HasStarts() bool {
 	if g.IsShare() {
 		return g.Queue.IsKnown()
@@ -306,7 +326,7 @@ func (g *Group) HasStarts() bool {
 	return !g.has(func(p Position) bool { return p.Committed >= 0 && p.Start == Unknown && p.Lag != 0 })
 }
 
-// Topics are those that the group reads or has offsets for, sorted.
+// Topics returns the sorted names of the topics that the group reads or has committed offsets for.
 func (g *Group) Topics() (topics []string) {
 	for _, p := range g.Offsets {
 		topics = append(topics, p.Topic)

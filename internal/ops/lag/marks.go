@@ -17,22 +17,25 @@ import (
 
 var errGone = errors.New("the partition no longer exists")
 
-// route is how a partition is asked for records.
+// route holds the leader and the topic id that are needed to fetch from a partition.
 type route struct {
 	leader int32
 	topic  [16]byte
 }
 
-// marks are where partitions begin and end. Every partition that exists is among the ends, with an error if need be.
+// logOffsets holds the log start, end and last stable offsets of partitions. Every existing partition has an entry
+// in `ends`, which may be an error.
 type marks struct {
-	mu                    sync.Mutex // while the leaders answer
+	mu                    sync.Mutex // mu guards the offsets while the leaders are queried concurrently.
 	starts, ends, stables kadm.ListedOffsets
 	routes                map[Place]route
-	topics                map[string]error // whose partitions are known (nil), or why they are not
-	err                   error            // why no topic is known
+	// topics maps each topic to its metadata error, which is nil if its partitions are known.
+	topics map[string]error
+	err    error // err is the error of the whole metadata request.
 }
 
-// whyNot says why the end of a partition is not known. Only the metadata can tell that it is gone: a leader's silence does not.
+// endOffsetError returns why the end offset of a partition is unknown, or nil if it is known. It returns errGone
+// only if the metadata shows that the partition does not exist, never because a leader did not respond.
 func (m *marks) whyNot(p Place) error {
 	err, told := m.topics[p.Topic]
 	end, exists := m.ends.Lookup(p.Topic, p.Partition)
@@ -45,7 +48,8 @@ func (m *marks) whyNot(p Place) error {
 	return inTime(cmp.Or(err, end.Err))
 }
 
-// marksOf asks each leader by itself, so that one that is silent uses up only its own time.
+// fetchLogOffsets fetches the log start, end and last stable offsets of all partitions of the topics. Each leader
+// is queried separately, so that an unresponsive leader does not delay the others.
 func (s Source) marksOf(ctx context.Context, topics []string) *marks {
 	m := &marks{starts: kadm.ListedOffsets{}, ends: kadm.ListedOffsets{}, stables: kadm.ListedOffsets{},
 		routes: map[Place]route{}, topics: map[string]error{}}
@@ -58,7 +62,8 @@ func (s Source) marksOf(ctx context.Context, topics []string) *marks {
 	for _, topic := range topics {
 		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
 	}
-	answer, err := s.Conn.Client.RequestCachedMetadata(ctx, q, time.Nanosecond) // a partition that is new must not seem gone
+	// Use fresh metadata, so that a new partition is not reported as deleted.
+	answer, err := s.Conn.Client.RequestCachedMetadata(ctx, q, time.Nanosecond)
 	if m.err = err; err != nil {
 		return m
 	}
@@ -76,7 +81,7 @@ func (s Source) marksOf(ctx context.Context, topics []string) *marks {
 	return m
 }
 
-// learn notes which partitions exist, and returns them by leader and topic.
+// applyMetadata records which partitions exist, and returns their numbers by leader and topic.
 func (m *marks) learn(answer *kmsg.MetadataResponse) map[int32]map[string][]int32 {
 	led := map[int32]map[string][]int32{}
 	for _, t := range answer.Topics {
@@ -113,7 +118,8 @@ func offsetsRequest(partitions map[string][]int32, timestamp int64, isolation in
 	return q
 }
 
-// listOffsets notes what is answered. The client follows a leadership that has moved.
+// listOffsets sends a ListOffsets request and stores the results in `into`. The client retries at the new leader if
+// the leadership has moved.
 func (s Source) listOffsets(ctx context.Context, m *marks, into kadm.ListedOffsets, q *kmsg.ListOffsetsRequest) {
 	shards := s.Conn.Client.RequestSharded(ctx, q)
 	m.mu.Lock()
@@ -132,7 +138,8 @@ func (s Source) listOffsets(ctx context.Context, m *marks, into kadm.ListedOffse
 	}
 }
 
-// Extents says where each of a topic's partitions begins and ends. Where either is Unknown, Error says why.
+// OffsetRanges returns the log start offset and the end offset of each partition of a topic. If either offset is
+// Unknown, the entry's Error says why.
 func (s Source) Extents(ctx context.Context, topic string, partitions int) []Position {
 	m, list := s.marksOf(ctx, []string{topic}), make([]Position, partitions)
 	for i := range list {

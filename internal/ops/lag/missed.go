@@ -16,40 +16,44 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Missed is what a group has missed of one topic, as its coordinator has stored it.
+// Missed holds the offset ranges (gaps) that a group has missed in one topic, as stored by the group's coordinator.
 type Missed struct {
-	Topic   string        `json:"topic"`
-	Offsets int64         `json:"offsets"` // in all, also of gaps that are no longer listed
-	Gaps    []MissedRange `json:"gaps"`    // the newest, the oldest of them first
+	Topic string `json:"topic"`
+	// Offsets is the total number of missed offsets, including those in older ranges that Gaps omits.
+	Offsets int64         `json:"offsets"`
+	Gaps    []MissedRange `json:"gaps"` // Gaps holds the most recent missed ranges, in chronological order.
 
 	id [16]byte
 }
 
-// MissedRange is one gap: offsets that the group had not committed when the records were deleted, or its own offset expired.
+// MissedRange is one gap: a range of offsets that the group had not committed when the records were deleted, or
+// when the group's committed offset expired.
 type MissedRange struct {
 	Partition int32  `json:"partition"`
-	Range            // of the gap
-	TimeMs    int64  `json:"time_ms"` // since 1970
-	Cause     string `json:"cause"`   // see wire.MissedCause
-	// Skipped ends at the group's first commit after the gap. It may have jumped there, or have read that far.
+	Range            // Range holds the missed offsets.
+	TimeMs    int64  `json:"time_ms"` // TimeMs is a Unix time in milliseconds.
+	Cause     string `json:"cause"`   // Cause is the name of a wire.MissedCause.
+	// Skipped is the range that ends at the group's first commit after the gap. The group may have read these
+	// records, or may have jumped over them.
 	Skipped *Range `json:"possibly_skipped,omitempty"`
-	// Seek is the command that goes back to what is left of that. Only the oldest such gap of a partition has one.
+	// Seek is a `group seek` command that goes back to the possibly skipped records that still exist. It is set
+	// only for the oldest such gap of each partition.
 	Seek string `json:"seek,omitempty"`
 }
 
-// Range is the offsets from First to Last.
+// Range is the offsets from First to Last, inclusive.
 type Range struct {
 	First int64 `json:"first_offset"`
 	Last  int64 `json:"last_offset"`
 }
 
-// Text is the range for people.
+// Text formats the range for display, such as "10 to 19".
 func (r Range) Text() string { return fmt.Sprintf("%d to %d", r.First, r.Last) }
 
-// Time is when the gap was found, or has last grown.
+// Time returns when the gap was detected or last extended.
 func (r MissedRange) Time() time.Time { return time.UnixMilli(r.TimeMs).UTC() }
 
-// Unlisted is how many offsets lay in older gaps.
+// Unlisted returns the number of missed offsets in older ranges that m.Gaps omits.
 func (m Missed) Unlisted() int64 {
 	n := m.Offsets
 	for _, x := range m.Gaps {
@@ -58,7 +62,7 @@ func (m Missed) Unlisted() int64 {
 	return max(0, n)
 }
 
-// Seeks are the commands of its gaps.
+// Seeks returns the `group seek` commands that go back to the topic's possibly skipped records.
 func (m Missed) Seeks() (list []string) {
 	for _, x := range m.Gaps {
 		if x.Seek != "" {
@@ -68,7 +72,7 @@ func (m Missed) Seeks() (list []string) {
 	return list
 }
 
-// MissedOffsets is the sum over all topics.
+// MissedOffsets returns the number of offsets that the group has missed in all topics.
 func (g *Group) MissedOffsets() (n int64) {
 	for _, m := range g.Missed {
 		n += m.Offsets
@@ -76,10 +80,11 @@ func (g *Group) MissedOffsets() (n int64) {
 	return n
 }
 
-// AcceptCommand is the command that drops the group's gaps.
+// AcceptCommand returns the `group accept` command line that clears the group's missed offset ranges.
 func (g *Group) AcceptCommand() string { return shell.Holdfast("group accept", g.Group).String() }
 
-// WithMissed names the groups that have gaps, also those of which nothing else is left.
+// WithMissed returns the sorted names of the groups that have missed records, including groups that otherwise do
+// not exist any more.
 func (s Source) WithMissed(ctx context.Context) (names []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
@@ -95,7 +100,7 @@ func (s Source) WithMissed(ctx context.Context) (names []string, err error) {
 			err = kerr.ErrorForCode(answer.ErrorCode)
 		}
 		for _, g := range answer.Groups {
-			if g.GroupState == "" { // a broker that does not know the tag lists all its groups, with their states
+			if g.GroupState == "" { // A broker that does not know the tag lists all its groups, and those entries have a state.
 				names = append(names, g.Group)
 			}
 		}
@@ -104,7 +109,8 @@ func (s Source) WithMissed(ctx context.Context) (names []string, err error) {
 	return slices.Compact(names), err
 }
 
-// FindMissed adds their gaps to the groups of Lags. A group of which only gaps are left is no longer one that is not found.
+// FindMissed sets Missed in groups that Lags has returned, and returns the lookups that failed. If a group was not
+// found but has missed ranges, its Err is cleared and its state becomes Dead.
 func (s Source) FindMissed(ctx context.Context, list []Group) (unknown []Gap) {
 	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
@@ -140,7 +146,9 @@ func (s Source) FindMissed(ctx context.Context, list []Group) (unknown []Gap) {
 	return unknown
 }
 
-// askMissed asks one coordinator itself: the client would drop the tag when it parts a request. It returns an entry for each group.
+// fetchMissed requests the missed ranges of some groups from their coordinator, and returns the errors by group
+// name. It addresses the broker directly, because the client would drop Holdfast's tagged field when it splits the
+// request by coordinator.
 func (s Source) askMissed(ctx context.Context, coordinator int32, groups []*Group) map[string]error {
 	q := kmsg.NewPtrDescribeGroupsRequest()
 	q.UnknownTags.Set(wire.MissedTag, []byte{1})
@@ -190,10 +198,12 @@ func (g *Group) learnMissed(coordinator int32, topics []wire.DescribeGroupsRespo
 	}
 }
 
-// seekBack is empty where nothing is left to go back to.
+// seekBack returns the `group seek` command that goes back to the possibly skipped records of a gap, or "" if none
+// of those records still exists.
 func (g *Group) seekBack(topic string, x wire.DescribeGroupsResponseGroupMissedGap) string {
 	to, end := x.SkippedFrom, x.SkippedTo
-	if end < 0 && wire.MissedCause(x.Cause).LeavesRecords() { // its consumers have yet to jump
+	// The group has not committed since the gap, and the gap's own records may still exist.
+	if end < 0 && wire.MissedCause(x.Cause).LeavesRecords() {
 		end = x.To
 	}
 	if i := slices.IndexFunc(g.Offsets, func(p Position) bool { return p.Place == Place{topic, x.Partition} }); i >= 0 {
@@ -208,7 +218,8 @@ func (g *Group) seekBack(topic string, x wire.DescribeGroupsResponseGroupMissedG
 // acceptVersion is the first version of DeleteGroups with tagged fields.
 const acceptVersion = 2
 
-// Accept drops the gaps in g.Missed. Those of a topic stay if the group has missed more of it since.
+// Accept clears the missed offset ranges in g.Missed at the coordinator. The ranges of a topic are kept if the
+// group has missed more of that topic since they were fetched.
 func (s Source) Accept(ctx context.Context, g *Group) error {
 	ours := wire.DeleteGroupsRequest{AcceptGroup: g.Group}
 	for _, m := range g.Missed {

@@ -6,14 +6,15 @@ import (
 	"sync"
 )
 
-// A piece has about so many offsets and members, which take 1 KiB each while they are worked out. Nobody knows the size of
-// a group beforehand, so each piece goes by the one before it.
+// LagsInBatches aims for batchSize partitions and members per batch, each of which takes about 1 KiB while the lags
+// are computed. The size of a group is not known in advance, so each batch is sized from the previous one.
 const (
 	pieceSize             = 2000
-	pieceFirst, pieceMost = 8, 64 // groups
+	pieceFirst, pieceMost = 8, 64 // These are the number of groups in the first batch, and the maximum in any batch.
 )
 
-// Pieces is Lags for a few groups at a time. A leader that has not answered for one piece is not asked for the next ones.
+// LagsInBatches calls Lags for a few groups at a time, to limit memory. A leader that times out in one batch is not
+// queried for later batches.
 func (s Source) Pieces(ctx context.Context, names []string) iter.Seq[[]Group] {
 	s.silent = &sync.Map{}
 	return func(yield func([]Group) bool) {
@@ -32,7 +33,8 @@ func (s Source) Pieces(ctx context.Context, names []string) iter.Seq[[]Group] {
 	}
 }
 
-// Size is the number of offsets and members. A KiB of subscriptions, assignments or the text of commits counts as one more.
+// Size estimates the memory of the group as its number of partitions and members. Each KiB of subscriptions,
+// assignments and commit metadata adds one.
 func (g *Group) Size() int {
 	text := g.sent
 	for i := range g.Offsets {
@@ -41,7 +43,8 @@ func (g *Group) Size() int {
 	return len(g.Offsets) + len(g.Members) + text>>10
 }
 
-// unlessSilent asks a leader, and notes if that has used up the time.
+// unlessTimedOut calls `ask` to query a leader, unless that leader has timed out before. It remembers a timeout
+// only if s.timedOut is not nil.
 func (s Source) unlessSilent(ctx context.Context, leader int32, ask func()) {
 	if s.silent == nil {
 		ask()

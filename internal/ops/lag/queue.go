@@ -7,39 +7,45 @@ import (
 	"holdfast/internal/cluster/verdict"
 )
 
-// Queue is what has become of the records of a share group. Waiting, InFlight and Archiving add up to the lag; the others
-// count since the group began. All of them are Unknown, or only the Attempts, or none.
+// ShareStats holds the record counts of a share group or of one share-partition. Waiting, InFlight and Archiving
+// add up to the lag. Accepted, DeadLetters, GivenUp and Expired are totals since the group began. Either all counts
+// are Unknown, or only those in Attempts, or none.
 type Queue struct {
 	Waiting     int64 `json:"waiting"`
 	InFlight    int64 `json:"in_flight"`
-	Archiving   int64 `json:"archiving"` // failed, and their dead letters are not written yet
+	Archiving   int64 `json:"archiving"` // Archiving counts the failed records whose dead letters are not written yet.
 	Accepted    int64 `json:"accepted"`
 	DeadLetters int64 `json:"dead_letters"`
-	GivenUp     int64 `json:"given_up"` // failed, without a dead letter topic
-	Expired     int64 `json:"expired"`  // deleted before they were finished
+	// GivenUp counts the failed records that were dropped because there was no dead letter topic.
+	GivenUp int64 `json:"given_up"`
+	Expired int64 `json:"expired"` // Expired counts the records that were deleted before the group had finished them.
 	Attempts
 	Bounds
 }
 
-// Bounds says which figures may count offsets that had no job, such as transaction markers. None is ever too low.
+// Bounds says which counts are only upper bounds, because they may include offsets without a deliverable record,
+// such as transaction markers. No count is ever too low.
 type Bounds struct {
-	WaitingAtMost bool `json:"waiting_at_most,omitempty"` // and so is the lag
+	// WaitingAtMost is true if Waiting, and therefore the lag, is an upper bound.
+	WaitingAtMost bool `json:"waiting_at_most,omitempty"`
 	ExpiredAtMost bool `json:"expired_at_most,omitempty"`
 }
 
-// Attempts is how the deliveries of a share group go. An older leader, or one below feature level 22, does not know it.
+// Attempts holds the retry statistics of a share group. They are Unknown if the leader runs an older version or a
+// feature level below 22.
 type Attempts struct {
-	Paused       int64 `json:"paused"`        // of those that wait
-	ExpiredLocks int64 `json:"expired_locks"` // deliveries whose worker has not answered in time
-	Redeliveries int64 `json:"redeliveries"`  // deliveries after one that has failed
+	Paused int64 `json:"paused"` // Paused is how many of the waiting records are in a retry backoff.
+	// ExpiredLocks counts the deliveries that were not acknowledged before the lock expired.
+	ExpiredLocks int64 `json:"expired_locks"`
+	Redeliveries int64 `json:"redeliveries"` // Redeliveries counts the deliveries that followed a failed one.
 }
 
 var unknownAttempts = Attempts{Unknown, Unknown, Unknown}
 
-// HasAttempts is false for nil, too.
+// HasAttempts reports whether the retry statistics are known. It returns false for a nil receiver.
 func (q *Queue) HasAttempts() bool { return q != nil && q.ExpiredLocks != Unknown }
 
-// LocksCure is what to do about locks that expire.
+// LocksCure returns advice for an operator whose share group has expiring acquisition locks.
 func (g Group) LocksCure() string {
 	renewal := "or have the workers renew their locks, "
 	if g.Settings != nil && g.Settings.ForbidsRenewal {
@@ -49,7 +55,8 @@ func (g Group) LocksCure() string {
 		renewal + "or ask for fewer records at a time"
 }
 
-// AtLimit lists the partitions in which new jobs wait because the most are unfinished that the group allows.
+// AtLimit returns the partitions in which new records wait because the unfinished records have reached the group's
+// share.partition.max.record.locks.
 func (g Group) AtLimit() (list []Place) {
 	if g.Settings == nil || g.Settings.LocksMax == 0 {
 		return nil
@@ -64,11 +71,12 @@ func (g Group) AtLimit() (list []Place) {
 	return list
 }
 
-// LimitCure is what to do about the partitions of AtLimit.
+// LimitAdvice tells an operator what to do about partitions that have reached their limit of unfinished records.
 const LimitCure = "New jobs go on as the unfinished ones end. If those are paused, mend what makes them fail; " +
 	"or raise the group's share.partition.max.record.locks"
 
-// LocksExpire reports whether that is more than a mishap: at least one lock for each hundred finished records.
+// LocksExpire reports whether acquisition locks expire regularly, which means at least once per hundred finished
+// records.
 func (q *Queue) LocksExpire() bool {
 	return q != nil && q.ExpiredLocks > 0 && q.ExpiredLocks >= (q.Accepted+q.DeadLetters+q.GivenUp)/100
 }
@@ -77,10 +85,10 @@ func unknownQueue() *Queue {
 	return &Queue{Unknown, Unknown, Unknown, Unknown, Unknown, Unknown, Unknown, unknownAttempts, Bounds{}}
 }
 
-// IsKnown is false for nil, too.
+// IsKnown reports whether the counts are known. It returns false for a nil receiver.
 func (q *Queue) IsKnown() bool { return q != nil && q.Waiting != Unknown }
 
-// Add counts a queue that is known.
+// Add adds the counts of `other`, which must be known, to q.
 func (q *Queue) Add(other *Queue) {
 	q.Waiting += other.Waiting
 	q.InFlight += other.InFlight
@@ -98,13 +106,14 @@ func (q *Queue) Add(other *Queue) {
 	}
 }
 
-// IsLagAtMost reports whether the lag of a share group is an upper bound.
+// IsLagAtMost reports whether the lag of a share group is only an upper bound.
 func (g Group) IsLagAtMost() bool { return g.LeastQueue.WaitingAtMost }
 
-// IsShare reports whether it is a share group.
+// IsShare reports whether the group is a share group.
 func (g Group) IsShare() bool { return g.Type == Share }
 
-// isUncounted reports whether a partition may have jobs that are in no figure. Without a queue, only one that is empty has none.
+// isUncounted reports whether the partition may hold records that the share group's counts omit. That is the case
+// if its counts are unknown, or if it has no share state and is not known to be empty.
 func (p Position) isUncounted() bool {
 	if p.Queue == nil {
 		return p.End == Unknown || !p.IsIdle()
@@ -112,7 +121,8 @@ func (p Position) isUncounted() bool {
 	return !p.Queue.IsKnown()
 }
 
-// sumQueues calls no sum known that lacks a partition.
+// sumShareStats adds up the counts of a share group's partitions. A total is Unknown if any partition is missing
+// from it.
 func (g *Group) sumQueues() {
 	g.LeastQueue = Queue{}
 	for _, p := range g.Offsets {
@@ -132,7 +142,7 @@ func (g *Group) sumQueues() {
 	}
 }
 
-// Unbegun lists the partitions that may have jobs, and in which a share group has no queue yet.
+// Uninitialized returns the partitions that may hold records, but for which the share group has no state yet.
 func (g *Group) Unbegun() (list []Place) {
 	for _, p := range g.Offsets {
 		if p.Queue == nil && p.isUncounted() {
@@ -142,7 +152,8 @@ func (g *Group) Unbegun() (list []Place) {
 	return list
 }
 
-// ByTopic yields a share group as if it had only one of its topics, for each of them.
+// ByTopic iterates over the topics of a share group. For each topic it yields a Group with only that topic's
+// partitions and totals.
 func (g *Group) ByTopic(yield func(topic string, part Group) bool) {
 	for rest := g.Offsets; len(rest) > 0; {
 		n := slices.IndexFunc(rest, func(p Position) bool { return p.Topic != rest[0].Topic })
@@ -158,13 +169,14 @@ func (g *Group) ByTopic(yield func(topic string, part Group) bool) {
 	}
 }
 
-// Jam is the partitions that are stuck for one reason.
+// StuckPartitions lists the share-partitions that cannot make progress for the same reason.
 type Jam struct {
 	verdict.Stuck
 	Places []Place
 }
 
-// Jams gathers the partitions that are stuck, by cause. The leader's words are those about the first.
+// Jams returns the share-partitions that cannot make progress, grouped by cause. Each entry has the leader's
+// message about its first partition.
 func (g *Group) Jams() (list []Jam) {
 	for _, p := range g.Offsets {
 		if p.Stuck == nil {
@@ -179,7 +191,8 @@ func (g *Group) Jams() (list []Jam) {
 	return list
 }
 
-// ofQueue is ofPosition for a share group, in which no partition belongs to a member.
+// addShareCauses collects the reasons for lag in one partition of a share group. Unlike in a consumer group, no
+// single member owns the partition.
 func (c *causes) ofQueue(g *Group, p Position) {
 	if p.Stuck != nil {
 		c.add(p, Cause{Reason: StuckQueue})
@@ -209,5 +222,6 @@ func (c *causes) ofQueue(g *Group, p Position) {
 	}
 }
 
-// WaitsForTransactions is false where it is known that the group reads uncommitted records. Consumers decide that themselves.
+// WaitsForTransactions reports whether open transactions may block the group. It is false only for a share group
+// that is known to be read_uncommitted. In a consumer group, each consumer chooses its own isolation level.
 func (g *Group) WaitsForTransactions() bool { return g.Settings == nil || g.Settings.ReadsCommitted }

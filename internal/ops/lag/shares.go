@@ -19,7 +19,8 @@ import (
 
 var errUnmeasured = errors.New("its leader has not answered")
 
-// findShares replaces the groups that were not found as consumer groups, and are share groups.
+// findShares looks up the groups in the list that were not found as consumer groups. It replaces those that are
+// share groups with their share group description and lag.
 func (s Source) findShares(ctx context.Context, list []Group) {
 	found := s.describeShares(ctx, list)
 	if len(found) == 0 {
@@ -42,7 +43,8 @@ func (s Source) findShares(ctx context.Context, list []Group) {
 	}
 }
 
-// sharedTopics yields what the members of a share group subscribe to.
+// subscribedTopics iterates over the topics that the members of a share group subscribe to. A topic may appear many
+// times.
 func (g *Group) sharedTopics(yield func(string) bool) {
 	for _, m := range g.Members {
 		for _, topic := range m.Topics {
@@ -53,12 +55,13 @@ func (g *Group) sharedTopics(yield func(string) bool) {
 	}
 }
 
-// describeShares returns the share groups among those that were not found. One of which that stays unknown gets an Err.
+// describeShares sends ShareGroupDescribe for the groups that were not found as consumer groups, and returns those
+// that are share groups. A group whose lookup fails gets Err set.
 func (s Source) describeShares(ctx context.Context, list []Group) (found []*Group) {
 	q, open := kmsg.NewPtrShareGroupDescribeRequest(), map[string][]*Group{}
 	for i := range list {
 		if g := &list[i]; g.IsNotFound() {
-			open[g.Group] = append(open[g.Group], g) // a name may be given twice
+			open[g.Group] = append(open[g.Group], g) // The list may contain the same name twice.
 		}
 	}
 	if q.GroupIDs = slices.Sorted(maps.Keys(open)); len(open) == 0 {
@@ -95,7 +98,7 @@ func (s Source) describeShares(ctx context.Context, list []Group) (found []*Grou
 	return found
 }
 
-// stringBytes is what a string takes beside its text.
+// stringBytes is the size of a Go string header.
 const stringBytes = 16
 
 func shareGroupOf(d kmsg.ShareGroupDescribeResponseGroup, coordinator int32) Group {
@@ -115,7 +118,8 @@ func shareGroupOf(d kmsg.ShareGroupDescribeResponseGroup, coordinator int32) Gro
 	return g
 }
 
-// measure asks the coordinators for the figures of all partitions. A group without an answer gets an Err.
+// fetchShareOffsets requests the start offsets and record counts of all partitions of the share groups from their
+// coordinators. A group whose request fails gets Err set.
 func (s Source) measure(ctx context.Context, groups []*Group) map[string]wire.DescribeShareGroupOffsetsResponseGroup {
 	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
@@ -128,7 +132,8 @@ func (s Source) measure(ctx context.Context, groups []*Group) map[string]wire.De
 		var answer wire.DescribeShareGroupOffsetsResponse
 		err := shard.Err
 		if err == nil {
-			err = answer.Decode(shard.Resp.AppendTo(nil), shard.Resp.GetVersion()) // the client does not know our tag
+			// Decode the response again, because the client does not know Holdfast's tagged field.
+			err = answer.Decode(shard.Resp.AppendTo(nil), shard.Resp.GetVersion())
 		}
 		if err != nil {
 			failed = cmp.Or(failed, err)
@@ -152,7 +157,8 @@ func (s Source) measure(ctx context.Context, groups []*Group) map[string]wire.De
 	return told
 }
 
-// learnQueues gives the group a position for each partition that its coordinator names, or that a member subscribes to.
+// applyShareOffsets fills g.Offsets with every partition that the share group's coordinator reports or that a
+// member subscribes to, and computes the totals.
 func (g *Group) learnQueues(topics []wire.DescribeShareGroupOffsetsResponseGroupTopic, m *marks, asOf time.Time) {
 	all := map[Place]Position{}
 	for _, member := range g.Members {
@@ -176,7 +182,8 @@ func (g *Group) learnQueues(topics []wire.DescribeShareGroupOffsetsResponseGroup
 	g.sumUp()
 }
 
-// unbegun is the position of a group that has no offset or state in the partition.
+// withoutCommit returns a PartitionLag that has only the partition's log offsets, as for a group without a
+// committed offset or share state.
 func (m *marks) unbegun(at Place) Position {
 	p := Position{Place: at, Committed: -1, Lag: Unknown, StableLag: Unknown, BehindMs: Unknown, Start: Unknown, End: Unknown,
 		Stable: Unknown}
@@ -187,7 +194,7 @@ func (m *marks) unbegun(at Place) Position {
 		p.End = o.Offset
 	}
 	if o, ok := m.stables.Lookup(at.Topic, at.Partition); ok && o.Err == nil && p.End >= 0 {
-		p.Stable = min(o.Offset, p.End) // it was asked later
+		p.Stable = min(o.Offset, p.End) // The last stable offset was fetched after the end offset, so it may be greater.
 	}
 	return p
 }
@@ -213,14 +220,14 @@ func (p *Position) learnQueue(group string, told wire.DescribeShareGroupOffsetsR
 		if f.Oldest >= 0 {
 			p.BehindMs = max(0, asOf.UnixMilli()-f.Oldest)
 		}
-	case told.Lag >= 0: // Apache Kafka tells no more
+	case told.Lag >= 0: // Apache Kafka reports only the start offset and the lag.
 		p.Committed, p.Lag, p.Queue = told.StartOffset, told.Lag, unknownQueue()
 	default:
 		p.Committed, p.Queue, p.Error = told.StartOffset, unknownQueue(), errUnmeasured.Error()
 	}
 }
 
-// findSettings adds those of the share groups.
+// findSettings fetches the settings of the share groups in the list, and returns the lookups that failed.
 func (s Source) findSettings(ctx context.Context, list []Group) (gaps []Gap) {
 	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()

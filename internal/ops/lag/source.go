@@ -14,12 +14,14 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Source asks a cluster about its groups.
+// Source queries a cluster for its groups and their lag.
 type Source struct {
-	Conn *ops.Conn // connected
-	// Patience bounds each round of questions, so that a silent broker does not keep the rest from being shown.
+	Conn *ops.Conn // Conn must already be connected.
+	// Timeout limits each round of requests, so that an unresponsive broker does not prevent the other results from
+	// being shown.
 	Patience time.Duration
-	// silent has the leaders that are not asked again; nil: all are.
+	// timedOut holds the ids of the leaders that have timed out and are not queried again. If it is nil, every
+	// leader is always queried.
 	silent *sync.Map
 }
 
@@ -27,7 +29,8 @@ func (s Source) admin() *kadm.Client { return kadm.NewClient(s.Conn.Client) }
 
 var errNoAnswer = errors.New("no answer in time")
 
-// inTime has plainer words for the end of a context.
+// explainTimeout replaces a context deadline error with the plainer errNoAnswer, and returns other errors
+// unchanged.
 func inTime(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return errNoAnswer
@@ -35,8 +38,8 @@ func inTime(err error) error {
 	return err
 }
 
-// List finds the groups in some states, or all, sorted and with their lags in records. silent are the brokers
-// whose groups are missing, because they have not answered within listing.
+// List returns the groups in the given states, or all groups, sorted and with their lags in records. `silent` names
+// the brokers whose groups are missing because they did not respond within the timeout `listing`.
 func (s Source) List(ctx context.Context, listing time.Duration, states ...string) (list []Group, silent []kadm.ShardError, err error) {
 	if list, silent, err = s.Listed(ctx, listing, states...); err != nil {
 		return nil, nil, err
@@ -47,7 +50,7 @@ func (s Source) List(ctx context.Context, listing time.Duration, states ...strin
 	return list, silent, nil
 }
 
-// Names are those of the groups.
+// Names returns the names of the groups.
 func Names(list []Group) []string {
 	names := make([]string, len(list))
 	for i := range list {
@@ -56,16 +59,17 @@ func Names(list []Group) []string {
 	return names
 }
 
-// As is a group of Lags, with what Listed has said of it.
+// WithListing returns g, a result of Lags, with the state, protocol, coordinator and type from the group's
+// ListWithoutLag entry.
 func (g Group) As(listed *Group) Group {
 	g.State, g.Protocol, g.Coordinator = listed.State, listed.Protocol, listed.Coordinator
-	if !g.IsShare() { // the list of types may be missing
+	if !g.IsShare() { // Keep the type Share, because the request for the group types may have failed.
 		g.Type = listed.Type
 	}
 	return g
 }
 
-// Listed is List without members, offsets and lags: each group has an Err.
+// ListWithoutLag is like List, but fetches no members, offsets or lags. Every returned group therefore has Err set.
 func (s Source) Listed(ctx context.Context, listing time.Duration, states ...string) (list []Group, silent []kadm.ShardError, err error) {
 	var asking fanout.Group
 	var types map[string]string
@@ -89,8 +93,8 @@ func (s Source) Listed(ctx context.Context, listing time.Duration, states ...str
 	return list, silent, nil
 }
 
-// Uncoordinated counts the partitions of the topic of groups that have no leader. No broker lists their groups, and none
-// says so. The user needs the right to describe that topic; without it the count is 0.
+// Uncoordinated counts the partitions of __consumer_offsets that have no leader. The groups of those partitions are
+// missing from ListGroups without any error. The count is 0 if the user may not describe that topic.
 func Uncoordinated(ctx context.Context, adm *kadm.Client) (partitions int, err error) {
 	partitions, err = UncoordinatedOrRefused(ctx, adm)
 	if _, hidden := errors.AsType[*kadm.AuthError](err); hidden {
@@ -99,7 +103,8 @@ func Uncoordinated(ctx context.Context, adm *kadm.Client) (partitions int, err e
 	return partitions, err
 }
 
-// UncoordinatedOrRefused fails without that right.
+// UncoordinatedOrRefused is like Uncoordinated, but returns an error if the user may not describe
+// __consumer_offsets.
 func UncoordinatedOrRefused(ctx context.Context, adm *kadm.Client) (partitions int, err error) {
 	m, err := adm.Metadata(ctx, kafka.OffsetsTopic)
 	for _, p := range m.Topics[kafka.OffsetsTopic].Partitions {
@@ -110,9 +115,11 @@ func UncoordinatedOrRefused(ctx context.Context, adm *kadm.Client) (partitions i
 	return partitions, err
 }
 
-// Lags describes share groups, and all others as classic ones, with their lags in records. The result has the order of the names.
+// Lags describes the named groups with their lags in records, in the order of `names`. Every group that is not a
+// share group is described as a classic group.
 func (s Source) Lags(ctx context.Context, names []string) []Group {
-	// The offsets come first: they are refused group by group, where one refusal would end the whole description.
+	// Fetch the offsets first. That call reports authorization failures per group, whereas one such failure would
+	// end the whole description.
 	short, cancel := context.WithTimeout(ctx, s.Patience)
 	committed := s.admin().FetchManyOffsets(short, names...)
 	cancel()
@@ -146,29 +153,32 @@ func (s Source) Lags(ctx context.Context, names []string) []Group {
 	return list
 }
 
-// Gap is a question of Explain that has had no answer.
+// FailedLookup describes a detail of a group that Explain or FindMissed could not fetch.
 type Gap struct {
 	What    Question
-	Group   string  // empty: all
-	Err     error   // nil for WhosePending
-	Message string  // that a broker has given with Err
-	Places  []Place // of WhosePending
+	Group   string  // Group is empty if the lookup concerned all groups.
+	Err     error   // Err is nil for LookupPendingOwner.
+	Message string  // Message is the error message that the broker sent with Err.
+	Places  []Place // Partitions are the partitions with pending offsets. They are set only for LookupPendingOwner.
 }
 
-// Question is what a Gap is about.
+// LookupKind says which information a FailedLookup was meant to fetch.
 type Question uint8
 
-// What Explain may not find out.
+// The kinds of lookups that may fail.
 const (
-	WhichAssignments Question = iota // of a group of the consumer protocol
-	WhichOpen                        // transactions
-	WhichPending                     // transactions have sent offsets
-	WhosePending                     // the offsets of a group are: nobody names the transaction to this user
-	WhatMissed                       // a group has, see FindMissed
-	WhichSettings                    // a share group has
+	WhichAssignments Question = iota // LookupAssignments fetches the assignments of a KIP-848 consumer group.
+	WhichOpen                        // LookupOpenTxns fetches the open transactions.
+	WhichPending                     // LookupPendingOffsets fetches the transactions that have pending offset commits.
+	// LookupPendingOwner finds the transaction behind a group's pending offsets. It fails if no broker reports that
+	// transaction to this user.
+	WhosePending
+	WhatMissed    // LookupMissed fetches the offset ranges that a group has missed; see FindMissed.
+	WhichSettings // LookupSettings fetches the settings of a share group.
 )
 
-// Explain adds to the groups of Lags their assignments or settings, the transactions that they wait for, and the ages of their lags.
+// Explain adds details to groups that Lags has returned: KIP-848 assignments, share group settings, blocking
+// transactions, and the age of the lag. It returns the lookups that failed.
 func (s Source) Explain(ctx context.Context, list []Group, e Effort) []Gap {
 	gaps := s.findAssignments(ctx, list)
 	gaps = append(gaps, s.findSettings(ctx, list)...)

@@ -12,29 +12,32 @@ import (
 	"holdfast/internal/ops/txns"
 )
 
-// Holder is the transaction at which the readers of committed records wait.
+// BlockingTxn is an open transaction that a group waits for, because it holds back the last stable offset or has
+// pending offset commits.
 type Holder struct {
-	ID       string `json:"transactional_id"` // empty: nobody knows it
+	ID       string `json:"transactional_id"` // ID is empty if no broker knows the transactional id.
 	Producer int64  `json:"producer_id"`
 	State    string `json:"state"`
-	Began    int64  `json:"began_ms"` // since 1970
+	Began    int64  `json:"began_ms"` // Began is a Unix time in milliseconds.
 	AgeMs    int64  `json:"age_ms"`
-	Name     string `json:"-"` // what people call it
+	Name     string `json:"-"` // Name is the transaction's display name.
 }
 
 func holderOf(t *txns.Transaction) Holder {
 	return Holder{ID: t.ID, Producer: t.Producer, State: t.State, Began: t.Began, AgeMs: t.AgeMs, Name: t.Name()}
 }
 
-// Pending is an offset that an open transaction has sent. A member that is given its partition waits until that has ended.
+// Pending is an offset that an open transaction has committed for a group. A member that is assigned the partition
+// waits until the transaction has ended.
 type Pending struct {
 	Place
-	Offset int64  `json:"offset"`
-	By     Holder `json:"transaction"` // with the age of the offset
+	Offset int64 `json:"offset"`
+	// By is the transaction. Its Began and AgeMs refer to the offset commit, not to the transaction's start.
+	By Holder `json:"transaction"`
 }
 
-// findTransactions adds those that hold the last stable offsets, and the pending offsets, the oldest first. The
-// brokers' reports are fetched only if a group has any.
+// findTransactions adds to each group the transactions that hold back its last stable offsets, and its pending
+// offsets, oldest first. The brokers' transaction reports are fetched only if some group needs them.
 func (s Source) findTransactions(ctx context.Context, list []Group) (gaps []Gap) {
 	isHeld := slices.ContainsFunc(list, func(g Group) bool { return g.WaitsForTransactions() && g.has(Position.IsHeld) })
 	unstable := s.unstable(ctx, list)
@@ -65,7 +68,7 @@ func (s Source) findTransactions(ctx context.Context, list []Group) (gaps []Gap)
 	return gaps
 }
 
-// unstable are the partitions with pending offsets, by group.
+// unstable returns, for each group, the partitions that have pending transactional offset commits.
 func (s Source) unstable(ctx context.Context, list []Group) map[string][]Place {
 	ctx, cancel := context.WithTimeout(ctx, min(2*position.OffsetsMax, s.Patience))
 	defer cancel()
@@ -102,7 +105,7 @@ func (g *Group) learnPending(found *txns.Findings, nowMs int64) {
 			continue
 		}
 		at := slices.IndexFunc(found.List, func(t *txns.Transaction) bool { return t.Producer == int64(p.Producer) })
-		if at < 0 { // it has ended meanwhile
+		if at < 0 { // The transaction has ended meanwhile.
 			continue
 		}
 		by := holderOf(found.List[at])
@@ -111,8 +114,8 @@ func (g *Group) learnPending(found *txns.Findings, nowMs int64) {
 	}
 }
 
-// OldestPending names the transaction with the oldest pending offset, and the partitions that it has sent offsets for.
-// A busy group always has some young ones.
+// OldestPending returns the transaction with the group's oldest pending offset, and the partitions for which that
+// transaction has pending offsets. Only the oldest matters, because a busy group always has some recent ones.
 func (g *Group) OldestPending() (oldest *Holder, places []Place) {
 	if len(g.Pending) == 0 {
 		return nil, nil

@@ -13,42 +13,48 @@ import (
 	"holdfast/internal/storage/compaction"
 )
 
-// Change is one of the settings of a topic.
+// Change is a requested change to the settings of a topic.
 type Change struct {
 	Topic   string
 	Before  Settings
 	Configs []kadm.AlterConfig
 }
 
-// Alteration is what a Change would lose.
+// Alteration describes the data that a change of a topic's settings would lose.
 type Alteration struct {
-	Costs      []Cost
-	Limits     []Limit
-	Sooner     []string    // MinLagKey, TombstonesKey: delays of compaction that get shorter
-	Idle       []string    // limits that are set, and have no effect while the topic is only compacted
-	Expiry     Expiry      // what the Limits take of the records that exist now
-	Compaction *Compaction // nil unless the topic becomes a compacted one
-	Waiting    Waiting     // afterwards
-	Missing    []string    // new names in it that no group has
+	Costs  []Cost
+	Limits []Limit
+	Sooner []string // Sooner names the compaction delays that get shorter: MinLagKey, TombstonesKey or both.
+	// Idle names the retention limits that are being set, but have no effect while cleanup.policy is only
+	// "compact".
+	Idle       []string
+	Expiry     Expiry      // Expiry counts the existing records that the new Limits delete.
+	Compaction *Compaction // Compaction is nil unless the change makes the topic compacted.
+	Waiting    Waiting     // Waiting holds the groups that retention waits for after the change.
+	Missing    []string    // Missing holds the names newly added to retention.groups for which no group exists.
 	Unknown    error
 }
 
-// Expiry is what retention deletes of the records that a topic has now.
+// Expiry counts the existing records of a topic that retention will delete.
 type Expiry struct {
 	Records int64
-	Most    int64    // above Records where a limit of bytes decides: so many can go if the oldest records are the smallest
-	AtMost  bool     // otherwise it is about so many: whole segments go
-	Unread  []Unread // the groups that have not read all of them, the farthest behind first
+	// Most is the worst case. It exceeds Records if retention.bytes decides, because the oldest records may be the
+	// smallest.
+	Most int64
+	// AtMost is true if Records is an upper bound. Otherwise Records is an estimate, because only whole segments
+	// are deleted.
+	AtMost  bool
+	Unread  []Unread // Unread lists the groups that have not read all of these records, with the largest count first.
 	Unknown error
 }
 
-// Compaction is what a first compaction deletes of the records that a topic has now.
+// Compaction estimates how many existing records the first compaction of a topic will delete.
 type Compaction struct {
 	compaction.Estimate
 	Unknown error
 }
 
-// Alter works out what the change deletes.
+// Alter works out which records a change of a topic's settings would delete. It changes nothing.
 func Alter(ctx context.Context, cl *kgo.Client, c Change, now time.Time) Alteration {
 	values := map[string]*string{}
 	for _, config := range c.Configs {
@@ -73,7 +79,7 @@ func Alter(ctx context.Context, cl *kgo.Client, c Change, now time.Time) Alterat
 	return a
 }
 
-// Kinds are those of the plan.
+// Kinds returns the kinds of loss that the change of settings causes.
 func (a Alteration) Kinds() []Kind {
 	kinds := append(costKinds(a.Costs), unreadKinds(a.Expiry.Unread)...)
 	for _, l := range a.Limits {
@@ -94,7 +100,8 @@ func (a Alteration) Kinds() []Kind {
 	return append(kinds, Kind{What: Compacted})
 }
 
-// Expire counts the records that retention takes under the new settings. What named groups still hold is left out.
+// Expire counts the existing records that retention will delete under the new settings. Records that are kept for
+// the groups in retention.groups are not counted.
 func Expire(ctx context.Context, adm *kadm.Client, c Change, now time.Time) Expiry {
 	e, value := Expiry{AtMost: c.Before.IsCompacted()}, c.Before.after(c.Configs)
 	if !strings.Contains(value(PolicyKey), "delete") {
@@ -104,8 +111,8 @@ func Expire(ctx context.Context, adm *kadm.Client, c Change, now time.Time) Expi
 	if e.Unknown = unknown; unknown != nil {
 		e.AtMost = false
 	}
-	if c.Before.IsCompacted() { // its first offsets may have no records
-		first, _ := offsetsAfter(ctx, adm, c.Topic, 0, kept) // without them the count is only higher
+	if c.Before.IsCompacted() { // Compaction may have removed the records at the first offsets.
+		first, _ := offsetsAfter(ctx, adm, c.Topic, 0, kept) // If this request fails, the count is merely too high.
 		for p, offset := range first {
 			if offset < kept[p].to {
 				kept[p] = span{max(kept[p].from, offset), kept[p].to}
@@ -125,7 +132,9 @@ func Expire(ctx context.Context, adm *kadm.Client, c Change, now time.Time) Expi
 	waiting := c.Before.waitingAfter(c.Configs)
 	heldFrom := waiting.heldFrom
 	if waiting.Ends && len(c.Before.Losses(c.Configs))+len(c.Before.Waiting().without(waiting)) == 0 {
-		heldFrom = waiting.youngFrom // what the groups have committed goes with or without this change
+		// Only the wait gets shorter. Records that the groups have committed are deleted with or without this
+		// change.
+		heldFrom = waiting.youngFrom
 	}
 	held, unknown := heldFrom(ctx, adm, c.Topic, kept, now)
 	e.Unknown = cmp.Or(e.Unknown, unknown)
@@ -133,7 +142,8 @@ func Expire(ctx context.Context, adm *kadm.Client, c Change, now time.Time) Expi
 	for p, s := range kept {
 		l := certainLoss(span{s.from, max(s.from, young[p])})
 		if size, known := sizes[p]; known && size > most {
-			// No broker tells at which offset the limit lies. It may be behind 5,000 small records and before 20 large ones.
+			// No broker reports the offset at which the size limit is reached, so estimate it. Record sizes vary:
+			// 5,000 small records may be followed by 20 large ones.
 			share := float64(size-most) / float64(size)
 			e.AtMost = false
 			l.likely.to = max(l.likely.to, s.from+max(1, int64(share*float64(s.to-s.from))))

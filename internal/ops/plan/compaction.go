@@ -21,10 +21,11 @@ import (
 	"holdfast/internal/storage/compaction"
 )
 
-// Exchange sends a request with members that only our own codec knows to one broker. carrier is the
-// same request of the client's codec, which keeps them as tags.
+// Exchange sends one broker a request with tagged fields that only Holdfast's codec knows, and decodes the reply
+// into `response`. `carrier` is an empty request of the same API in the client's codec, which preserves those
+// fields as unknown tags.
 func Exchange(ctx context.Context, broker *kgo.Broker, carrier kmsg.Request, request, response wire.Message) error {
-	const flexible = 2 // in both requests that are sent so
+	const flexible = 2 // Version 2 has tagged fields in both APIs that are sent this way.
 	carrier.SetVersion(flexible)
 	if err := carrier.ReadFrom(request.Append(nil, flexible)); err != nil {
 		return err
@@ -36,20 +37,22 @@ func Exchange(ctx context.Context, broker *kgo.Broker, carrier kmsg.Request, req
 	return response.Decode(reply.AppendTo(nil), reply.GetVersion())
 }
 
-// Replica is one replica of a topic.
+// Replica identifies one replica of a topic by broker id and partition.
 type Replica struct{ Broker, Partition int32 }
 
-// Report is what a replica says.
+// Report is the compaction status that one replica has reported.
 type Report struct {
 	Replica
 	compaction.Report
 }
 
-// compactAnswerMax is how long a broker has for its answer. Its estimates read for four seconds.
+// compactTimeout is how long a broker may take to respond to a compaction request. An estimate reads the log for up
+// to four seconds.
 const compactAnswerMax = 8 * time.Second
 
-// AskReplicas sends wire.OffsetCompact or wire.OffsetEstimate to the brokers of replicas, side by
-// side. Each replica has its offset for CompactBelow.
+// AskReplicas sends a compaction request to the brokers of the replicas in parallel, and returns each replica's
+// report. `what` is wire.OffsetCompact or wire.OffsetEstimate. `replicas` maps each replica to its CompactBelow
+// offset.
 func AskReplicas(ctx context.Context, cl *kgo.Client, topic string, what int64, replicas map[Replica]int64) (list []Report, err error) {
 	asked := map[int32][]wire.DeleteRecordsRequestTopicPartition{}
 	for r, below := range replicas {
@@ -92,7 +95,7 @@ func AskReplicas(ctx context.Context, cl *kgo.Client, topic string, what int64, 
 	return list, nil
 }
 
-// Estimate asks the leaders about how many records of a topic compaction would remove.
+// Estimate asks the partition leaders approximately how many records of a topic compaction would remove.
 func Estimate(ctx context.Context, cl *kgo.Client, d kadm.TopicDetail) (compaction.Estimate, error) {
 	leaders := map[Replica]int64{}
 	for _, p := range d.Partitions {
@@ -116,7 +119,7 @@ func Estimate(ctx context.Context, cl *kgo.Client, d kadm.TopicDetail) (compacti
 	return sum, err
 }
 
-// Compact works out what a topic loses now when it becomes a compacted one.
+// Compact estimates which existing records a topic loses if it becomes compacted. It changes nothing.
 func Compact(ctx context.Context, cl *kgo.Client, topic string) (c Compaction) {
 	ctx, cancel := context.WithTimeout(ctx, compactAnswerMax+time.Second)
 	defer cancel()

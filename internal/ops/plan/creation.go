@@ -12,13 +12,13 @@ import (
 	"holdfast/internal/config"
 )
 
-// Cost is a setting that lets acknowledged records be lost.
+// Cost is a topic setting that allows acknowledged records to be lost.
 type Cost struct {
 	Key, Value string
-	Why        string // as config.Cost says it
+	Why        string // Why is the explanation that config.Cost returns.
 }
 
-// Costs lists the settings that cost the promise something, by key.
+// Costs returns the settings that allow acknowledged records to be lost, sorted by key.
 func Costs(settings map[string]*string) (list []Cost) {
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
 		if settings[key] == nil {
@@ -38,7 +38,7 @@ func costKinds(costs []Cost) (kinds []Kind) {
 	return kinds
 }
 
-// NewTopic is a topic as it is asked for. -1 leaves a number to the brokers.
+// NewTopic is a request to create a topic. A Partitions or Replicas of -1 selects the brokers' default.
 type NewTopic struct {
 	Name       string
 	Partitions int32
@@ -46,20 +46,23 @@ type NewTopic struct {
 	Settings   map[string]*string
 }
 
-// FewCopies tells of a topic that gets too few copies. The broker knows best, because it applies
-// the defaults and counts brokers that are down; older ones and Apache Kafka say nothing.
+// LowReplication warns that a new topic gets too few replicas. The broker's warning is preferred, because the
+// broker applies the defaults and also counts brokers that are down. Older versions and Apache Kafka send no
+// warning.
 type FewCopies struct {
-	Warning string // the broker's
-	Single  bool   // the broker has none, and each partition gets one copy
+	Warning string // Warning is the broker's warning text.
+	Single  bool   // Single is true if the broker sent no warning and the replication factor is 1.
 }
 
-// CopiesOf reads the broker's answer about a new topic. factor and settings are what was asked for.
+// LowReplicationOf derives the warning about too few replicas from a CreateTopics response. `factor` and `settings`
+// are the values that were requested.
 func CopiesOf(r kadm.CreateTopicResponse, factor int16, settings map[string]*string) FewCopies {
 	_, asked := settings[config.MinISRKey]
 	switch {
 	case r.Err != nil:
 		return FewCopies{}
-	case asked && strings.HasPrefix(r.ErrMessage, config.MinISRKey): // it is among the Costs
+	// The warning is about min.insync.replicas, which Costs already reports.
+	case asked && strings.HasPrefix(r.ErrMessage, config.MinISRKey):
 		return FewCopies{}
 	case r.ErrMessage != "":
 		return FewCopies{Warning: r.ErrMessage}
@@ -67,15 +70,16 @@ func CopiesOf(r kadm.CreateTopicResponse, factor int16, settings map[string]*str
 	return FewCopies{Single: factor == 1 || r.ReplicationFactor == 1}
 }
 
-// Creation is what a new topic would be like.
+// Creation describes a topic as it would be created, with any warnings.
 type Creation struct {
-	Answer  kadm.CreateTopicResponse // with the numbers that it would get, or the refusal
+	// Answer is the broker's validation result: the partition count and replication factor, or an error.
+	Answer  kadm.CreateTopicResponse
 	Costs   []Cost
 	Copies  FewCopies
-	Missing []string // names in retention.groups that no group has
+	Missing []string // Missing holds the names in retention.groups for which no group exists.
 }
 
-// Create lets the brokers check a new topic.
+// Create has the brokers validate a new topic, without creating it.
 func Create(ctx context.Context, adm *kadm.Client, t NewTopic) (Creation, error) {
 	answers, err := adm.ValidateCreateTopics(ctx, t.Partitions, t.Replicas, t.Settings, t.Name)
 	if err != nil {
@@ -89,7 +93,7 @@ func Create(ctx context.Context, adm *kadm.Client, t NewTopic) (Creation, error)
 		Missing: MissingGroups(ctx, adm, NamedIn(t.Settings))}, nil
 }
 
-// Kinds are those of the plan.
+// Kinds returns the kinds of loss that the new topic's settings and replication factor allow.
 func (c Creation) Kinds() []Kind {
 	kinds := costKinds(c.Costs)
 	if c.Copies != (FewCopies{}) {

@@ -17,19 +17,22 @@ import (
 	"holdfast/internal/ops/shares"
 )
 
-// TopicDeletion is what goes with a topic.
+// TopicDeletion describes the data that deleting a topic would lose.
 type TopicDeletion struct {
 	Topic      string
 	ID         kadm.TopicID
 	Partitions int
-	Brokers    []int32 // that have replicas of it
-	Uncounted  int     // partitions that no broker serves now
+	Brokers    []int32 // Brokers are the brokers that have replicas of the topic.
+	Uncounted  int     // Uncounted is the number of partitions whose offsets could not be fetched, and which Records omits.
 	Records    int64
-	AtMost     bool     // otherwise it is about so many: markers have offsets, too
-	Named      []string // the groups that its retention waits for
-	Unread     []Unread // only after FindUnread
-	Unknown    error
-	// LettersOf are the groups whose dead letter topic it is, and LettersUnknown why there may be more; only after FindLetterGroups.
+	// AtMost is true if Records is an upper bound. Otherwise Records is approximate, because transaction markers
+	// take offsets too.
+	AtMost  bool
+	Named   []string // Named holds the groups in the topic's retention.groups.
+	Unread  []Unread // Unread lists the groups that have not read all records. FindUnread sets it.
+	Unknown error
+	// LettersOf holds the share groups that use the topic as their dead letter topic. DeadLetterErr says why that
+	// list may be incomplete. FindDeadLetterGroups sets both.
 	LettersOf      []string
 	LettersUnknown error
 
@@ -37,7 +40,7 @@ type TopicDeletion struct {
 	spans        map[int32]span
 }
 
-// DeleteTopics counts what the topics hold.
+// DeleteTopics counts the records that deleting the topics would lose. It deletes nothing.
 func DeleteTopics(ctx context.Context, adm *kadm.Client, topics ...string) (list []TopicDeletion, err error) {
 	details, err := adm.ListTopicsWithInternal(ctx, topics...)
 	if err != nil {
@@ -52,7 +55,8 @@ func DeleteTopics(ctx context.Context, adm *kadm.Client, topics ...string) (list
 	if err != nil {
 		return nil, err
 	}
-	settings, _ := SettingsOf(ctx, adm, topics...) // only for AtMost, Named and LettersOf
+	// An error is ignored, because the settings only refine AtMost, Named and LettersOf.
+	settings, _ := SettingsOf(ctx, adm, topics...)
 	for _, topic := range topics {
 		t := details[topic]
 		d := TopicDeletion{Topic: topic, ID: t.ID, Partitions: len(t.Partitions), AtMost: settings[topic].IsCompacted()}
@@ -73,7 +77,8 @@ func DeleteTopics(ctx context.Context, adm *kadm.Client, topics ...string) (list
 	return list, nil
 }
 
-// FindUnread adds the groups that have not read all of the records. It asks for the offsets of every group.
+// FindUnread sets Unread to the groups that have not read all records of the topic. It fetches the offsets of every
+// group.
 func (d *TopicDeletion) FindUnread(ctx context.Context, adm *kadm.Client) {
 	lost := map[int32]loss{}
 	for p, s := range d.spans {
@@ -83,14 +88,15 @@ func (d *TopicDeletion) FindUnread(ctx context.Context, adm *kadm.Client) {
 	d.Unread, d.Unknown = unread, cmp.Or(d.Unknown, unknown)
 }
 
-// FindLetterGroups adds the share groups that write their dead letters to the topic, of those that the user may see.
+// FindDeadLetterGroups sets LettersOf to the share groups that write their dead letters to the topic. It finds only
+// groups that the user may describe.
 func (d *TopicDeletion) FindLetterGroups(ctx context.Context, cl *kgo.Client) {
 	if !d.takesLetters {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
-	groups, err := kadm.NewClient(cl).ListGroups(ctx) // some may be known
+	groups, err := kadm.NewClient(cl).ListGroups(ctx) // A partial result is used even if there is an error.
 	d.LettersUnknown = err
 	maps.DeleteFunc(groups, func(_ string, g kadm.ListedGroup) bool { return g.ProtocolType != shares.Type })
 	for some := range slices.Chunk(groups.Groups(), groupsAtOnce) {
@@ -103,7 +109,7 @@ func (d *TopicDeletion) FindLetterGroups(ctx context.Context, cl *kgo.Client) {
 	slices.Sort(d.LettersOf)
 }
 
-// Kinds are those of the plan.
+// Kinds returns the kinds of loss that deleting the topic causes.
 func (d TopicDeletion) Kinds() []Kind {
 	kinds := append(unreadKinds(d.Unread), Kind{Basis, d.ID.String()})
 	if d.Records > 0 {
@@ -112,17 +118,19 @@ func (d TopicDeletion) Kinds() []Kind {
 	return kinds
 }
 
-// GroupDeletion is what goes with a group.
+// GroupDeletion describes the data that deleting a group would lose.
 type GroupDeletion struct {
 	kadm.DescribedGroup
-	Offsets int            // that it has committed
-	ByTopic map[string]int // the same
+	Offsets int            // Offsets is the number of the group's committed offsets.
+	ByTopic map[string]int // ByTopic is the number of committed offsets in each topic.
 	IsShare bool
-	// Unfinished are the records that a share group has still to work on; -1: a leader has not told.
+	// Unfinished is the number of records that a share group has not finished, or -1 if a leader did not report its
+	// count.
 	Unfinished int64
 }
 
-// DeleteGroups counts what the groups have committed, for the topics that the user may see.
+// DeleteGroups counts the committed offsets that deleting the groups would lose, in the topics that the user may
+// describe. It deletes nothing.
 func DeleteGroups(ctx context.Context, adm *kadm.Client, names ...string) (list []GroupDeletion, err error) {
 	for _, name := range names {
 		d := GroupDeletion{ByTopic: map[string]int{}}
@@ -146,7 +154,7 @@ func DeleteGroups(ctx context.Context, adm *kadm.Client, names ...string) (list 
 	return list, nil
 }
 
-// Kinds are those of the plan.
+// Kinds returns the kinds of loss that deleting the group causes.
 func (d GroupDeletion) Kinds() (kinds []Kind) {
 	for _, topic := range slices.Sorted(maps.Keys(d.ByTopic)) {
 		kinds = append(kinds, Kind{GroupOffsets, topic})

@@ -1,8 +1,9 @@
-// Package plan works out what a change would lose, for the command line and the console. It returns
-// values, which each of them puts into its own words. Only Move.Make and AskReplicas change anything.
+// Package plan works out which records or offsets an administrative change would lose, before the change is made.
+// It returns plain values that the command line and the web console each format in their own way. Only
+// OffsetReset.Apply and AskReplicas change anything in the cluster.
 //
 // # Invariants
 //
-// What could not be asked is not counted, and the field Unknown of the plan says why: a count of 0 means
-// nothing unless that is nil.
+// Data that could not be fetched is not counted, and the plan's field Unknown holds the error. A count of 0 is
+// therefore meaningful only if Unknown is nil.
 package plan

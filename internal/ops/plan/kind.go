@@ -7,39 +7,44 @@ import (
 	"slices"
 )
 
-// What is one way in which a change loses something.
+// LossType is one way in which an administrative change can lose data.
 type What uint8
 
-// The ways to lose something, and what Kind.Of is for each.
+// The loss types. Each comment says what Kind.Of holds for that type.
 const (
-	Basis           What = iota // no loss: what the plan is about, such as the id of a topic
-	UnsafeSetting               // the key of a setting that lets acknowledged records be lost
-	TooFewCopies                // the number of copies
-	LowerLimit                  // the key of a setting by which records go sooner
-	Compacted                   // older values of keys go
-	ExistingRecords             // records that exist now go; the cleanup policy that takes them, if one does
-	UnreadRecords               // a group that has not read some of them
-	GroupOffsets                // a topic whose committed offsets go
-	SkippedRecords              // a topic of which a group never reads some records
-	RepeatedRecords             // a topic of which it reads some again
-	CutTransaction              // a topic in which it misses the first records of an open transaction
-	NoUndelete                  // a deleted topic is not kept, or may not be
+	Basis         What = iota // Basis is not a loss. Of identifies the object that the plan applies to, such as a topic id.
+	UnsafeSetting             // UnsafeSetting means that a setting allows acknowledged records to be lost. Of is its key.
+	TooFewCopies              // TooFewReplicas means that the replication factor is too low. Of is the replication factor.
+	LowerLimit                // LowerLimit means that a setting makes records be deleted sooner. Of is its key.
+	Compacted                 // Compacted means that compaction will remove the older values of each key.
+	// ExistingRecords means that existing records are deleted. Of is the cleanup policy that deletes them, if any.
+	ExistingRecords
+	UnreadRecords   // UnreadRecords means that a group has not read some of the deleted records. Of is the group.
+	GroupOffsets    // GroupOffsets means that committed offsets are deleted. Of is their topic.
+	SkippedRecords  // SkippedRecords means that a group will never read some records. Of is their topic.
+	RepeatedRecords // RepeatedRecords means that a group will read some records again. Of is their topic.
+	// PartialTransaction means that a group will miss the first records of an open transaction. Of is the topic.
+	CutTransaction
+	NoUndelete // NoUndelete means that a deleted topic is not, or may not be, kept for undeletion.
 )
 
-// Kind is a loss without its number. While producers write, the numbers of a plan grow, and its kinds stay.
+// Kind describes a loss without its record count. While producers write, the counts of a plan grow but its kinds
+// stay the same, so two plans can be compared by their kinds.
 type Kind struct {
 	What What
 	Of   string
 }
 
-// Token stands for the kind in a form: names are long, and browsers change line breaks in them.
+// Token returns a short hash that represents the kind in an HTML form. Names are not used directly, because they
+// can be long and browsers alter line breaks in them.
 func (k Kind) Token() string {
 	const length = 8
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d %s", k.What, k.Of))
 	return hex.EncodeToString(sum[:length])
 }
 
-// Grown lists the kinds of a plan that are not among the tokens of the plan that was shown.
+// NewKinds returns the kinds of loss whose tokens are not in `shown`, that is, which the user has not yet seen in a
+// plan.
 func Grown(kinds []Kind, shown []string) []Kind {
 	seen := make(map[string]bool, len(shown))
 	for _, token := range shown {

@@ -18,27 +18,29 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// Offsets are by topic and partition.
+// Offsets maps a topic and a partition number to an offset.
 type Offsets = map[string]map[int32]int64
 
-// Standing is where a group is before a move.
+// GroupOffsetState holds a group's type and committed offsets before an offset reset.
 type Standing struct {
 	Group     string
 	Exists    bool
 	IsShare   bool
 	Committed kadm.OffsetResponses
-	// Busy is the group if consumers are in it. They would overwrite what is moved under them.
+	// Busy is the group's description if the group has members, and nil otherwise. Active members would overwrite
+	// the reset offsets.
 	Busy *kadm.DescribedGroup
 }
 
-// StandingOf asks the coordinator of a group.
+// OffsetStateOf fetches a group's description and committed offsets from its coordinator.
 func StandingOf(ctx context.Context, adm *kadm.Client, group string) (Standing, error) {
 	g, isShare, err := describe(ctx, adm, group)
 	if err != nil {
 		return Standing{}, err
 	}
 	p, err := ProgressOf(ctx, adm, group)
-	if err == nil && g.State == dead && len(p.Committed) > 0 { // somebody has created it in between, perhaps as a share group
+	// The group was created between the two requests, perhaps as a share group.
+	if err == nil && g.State == dead && len(p.Committed) > 0 {
 		g, isShare, err = describe(ctx, adm, group)
 	}
 	s := Standing{Group: group, Exists: g.State != dead || len(p.Committed) > 0, IsShare: isShare, Committed: p.Committed}
@@ -48,7 +50,8 @@ func StandingOf(ctx context.Context, adm *kadm.Client, group string) (Standing, 
 	return s, err
 }
 
-// AsShare is the standing of a share group, which a move may have to create.
+// AsShare returns s marked as a share group, which the reset creates if it does not exist. It fails if the name
+// belongs to a group of another type, or if the cluster does not support share groups.
 func (s Standing) AsShare(ctx context.Context, adm *kadm.Client) (Standing, error) {
 	if s.IsShare {
 		return s, nil
@@ -65,7 +68,7 @@ func (s Standing) AsShare(ctx context.Context, adm *kadm.Client) (Standing, erro
 	return s, nil
 }
 
-// Shifted are committed offsets, moved by so many records.
+// Shifted returns the valid committed offsets with `shift` added to each.
 func Shifted(committed kadm.OffsetResponses, shift int64) Offsets {
 	found := Offsets{}
 	committed.Each(func(r kadm.OffsetResponse) {
@@ -76,11 +79,12 @@ func Shifted(committed kadm.OffsetResponses, shift int64) Offsets {
 	return found
 }
 
-// Topics are those that the group has committed offsets for, sorted.
+// Topics returns the sorted names of the topics in which the group has committed offsets.
 func (s Standing) Topics() []string { return slices.Sorted(maps.Keys(Shifted(s.Committed, 0))) }
 
-// At is a place in every partition of the named topics, or of those that the group has committed
-// for. One without a commit is read from its beginning otherwise.
+// At resolves the point p to an offset in every partition of `topics`, or by default of the topics with committed
+// offsets. Partitions without a committed offset are included, because the group would otherwise read them from the
+// beginning.
 func (s Standing) At(ctx context.Context, adm *kadm.Client, p position.Point, topics []string) (Offsets, error) {
 	if len(topics) == 0 {
 		topics = s.Topics()
@@ -95,27 +99,28 @@ func (s Standing) At(ctx context.Context, adm *kadm.Client, p position.Point, to
 	return all.Resolve(ctx, adm, p, topics)
 }
 
-// Move is where each partition of a group goes.
+// OffsetReset is a plan that sets a group's offset in each of some partitions.
 type Move struct {
 	Group   string
 	IsShare bool
-	Steps   []Step // sorted
+	Steps   []Step // Steps is sorted by topic and partition.
 	Unknown error
 }
 
-// Step is one partition of a Move.
+// Step is the part of an OffsetReset that concerns one partition.
 type Step struct {
 	Topic     string
 	Partition int32
-	From      int64 // -1: nothing was committed
+	From      int64 // From is the current committed offset, or -1 if there is none.
 	To        int64
-	Again     int64 // records that will be read once more
-	Skipped   int64 // records that will never be read
-	Open      int64 // where an open transaction begins whose first records are missed; -1: none does
-	Err       error // why Make has not moved it
+	Again     int64 // Again is the number of records that the group will read a second time.
+	Skipped   int64 // Skipped is the number of records that the group will never read.
+	Open      int64 // Open is the first offset of an open transaction whose first records the group will miss, or -1.
+	Err       error // Err is set by Apply if this partition's offset could not be changed.
 }
 
-// Move brings the wanted offsets into the bounds of their partitions, of all or of those that are named.
+// PlanReset plans a reset to the `wanted` offsets, each clamped between its partition's log start and end offsets.
+// If `only` is not empty, just those partition numbers are included.
 func (s Standing) Move(ctx context.Context, adm *kadm.Client, wanted Offsets, only []int32) (Move, error) {
 	m, topics := Move{Group: s.Group, IsShare: s.IsShare}, slices.Sorted(maps.Keys(wanted))
 	if len(topics) == 0 {
@@ -126,7 +131,9 @@ func (s Standing) Move(ctx context.Context, adm *kadm.Client, wanted Offsets, on
 		return m, err
 	}
 	var queues kadm.ShareOffsets
-	if s.IsShare { // after the ends, so that records which arrive meanwhile do not seem finished
+	// Fetch the share lag after the end offsets, so that records that arrive in between are not counted as
+	// finished.
+	if s.IsShare {
 		now := shares.Offsets(ctx, adm, s.Group)[s.Group]
 		queues, m.Unknown = now.Offsets, now.Err
 	}
@@ -159,7 +166,8 @@ func (s Standing) Move(ctx context.Context, adm *kadm.Client, wanted Offsets, on
 	return m, nil
 }
 
-// stepOf counts only offsets that the partition holds: what retention has taken is not skipped by the move.
+// stepOf plans the reset of one partition. It counts only offsets within `held`, because records that retention has
+// already deleted are not skipped by the reset.
 func stepOf(from, wanted int64, held span, stable int64) Step {
 	within := func(offset int64) int64 { return min(max(offset, held.from), held.to) }
 	s := Step{From: from, To: within(wanted), Open: -1}
@@ -170,8 +178,8 @@ func stepOf(from, wanted int64, held span, stable int64) Step {
 	return s
 }
 
-// forget corrects a step of a share group, which forgets what it has finished behind its start offset. Nobody tells which
-// records those are, so both counts are the most that they can be.
+// adjustForShare corrects the counts for a share group, in which a reset also forgets which records after the start
+// offset are finished. Brokers do not report which records those are, so Again and Skipped become upper bounds.
 func (s *Step) forget(q kadm.ShareOffset, held span) (unknown error) {
 	if q.Lag < 0 {
 		return position.InPartition(s.Topic, s.Partition, errNoAnswer)
@@ -182,7 +190,8 @@ func (s *Step) forget(q kadm.ShareOffset, held span) (unknown error) {
 	return nil
 }
 
-// Kinds are those of the plan. Its basis is where the group stands, so that a shift is not made twice.
+// Kinds returns the kinds of loss that the reset causes. The Basis kind holds the group's current offsets, so that
+// a relative shift is not applied twice.
 func (m Move) Kinds() (kinds []Kind) {
 	var basis []byte
 	found := map[Kind]bool{}
@@ -200,7 +209,7 @@ func (m Move) Kinds() (kinds []Kind) {
 	return append(kinds, Kind{Basis, string(basis)})
 }
 
-// Make commits the offsets. A step that has failed gets its Err.
+// Apply commits the new offsets. If a single partition fails, the Err of its Step is set.
 func (m Move) Make(ctx context.Context, adm *kadm.Client) error {
 	offsets := kadm.Offsets{}
 	for _, s := range m.Steps {

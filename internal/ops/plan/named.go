@@ -17,14 +17,15 @@ import (
 	"holdfast/internal/ops/position"
 )
 
-// Waiting is for whom the retention of a topic waits. The zero Waiting is for nobody.
+// RetentionWait holds the groups whose commits a topic's retention waits for (retention.groups), and the time limit
+// of that wait. The zero value waits for no group.
 type Waiting struct {
 	Groups []string
-	Ends   bool // retention.groups.max.ms is set
+	Ends   bool // Ends is true if retention.groups.max.ms limits the wait.
 	Max    time.Duration
 }
 
-// WaitingOf reads the values of retention.groups and retention.groups.max.ms.
+// ParseRetentionWait parses the values of retention.groups and retention.groups.max.ms.
 func WaitingOf(groups, maxMs string) Waiting {
 	w := Waiting{Groups: config.ParseGroups(groups).Names()}
 	ms, err := strconv.ParseInt(maxMs, 10, 64)
@@ -34,7 +35,7 @@ func WaitingOf(groups, maxMs string) Waiting {
 	return w
 }
 
-// Waiting is that of the topic now.
+// Waiting returns the groups that the topic's retention currently waits for.
 func (s Settings) Waiting() Waiting { return s.waitingAfter(nil) }
 
 func (s Settings) waitingAfter(changes []kadm.AlterConfig) Waiting {
@@ -42,12 +43,13 @@ func (s Settings) waitingAfter(changes []kadm.AlterConfig) Waiting {
 	return WaitingOf(value(config.GroupsKey), value(config.GroupsMaxKey))
 }
 
-// without are the groups that other does not name.
+// without returns the groups of w that are not in `other`.
 func (w Waiting) without(other Waiting) []string {
 	return config.GroupsOf(w.Groups).Without(config.GroupsOf(other.Groups))
 }
 
-// shortenedTo lists the limits by which a topic waits less.
+// shortenedTo returns the limits by which retention waits less under `after` than under w: removed groups, and a
+// shorter maximum wait.
 func (w Waiting) shortenedTo(after Waiting) (list []Limit) {
 	if removed := w.without(after); len(removed) > 0 {
 		list = append(list, Limit{Key: config.GroupsKey, Groups: removed})
@@ -58,16 +60,18 @@ func (w Waiting) shortenedTo(after Waiting) (list []Limit) {
 	return list
 }
 
-// Commits are what a group has committed in a topic, or the start offsets of a share group.
+// Commits holds a group's committed offsets in one topic. For a share group, these are its start offsets.
 type Commits struct {
 	Group   string
-	Offsets map[int32]int64 // without the partitions for which it has none
+	Offsets map[int32]int64 // Offsets omits the partitions that have no committed offset.
 	Unknown error
 
 	progress Progress
 }
 
-// CommitsOf asks for all offsets of the groups: where a request names a partition, a named group is told the log start instead.
+// CommitsOf returns the committed offsets of each group in `topic`. It requests all offsets of the groups, because
+// a request that names a partition returns the log start offset for a group in retention.groups that has not
+// committed there.
 func CommitsOf(ctx context.Context, adm *kadm.Client, topic string, groups []string) (list []Commits) {
 	if len(groups) == 0 {
 		return nil
@@ -94,11 +98,12 @@ func CommitsOf(ctx context.Context, adm *kadm.Client, topic string, groups []str
 	return list
 }
 
-// isHidden reports whether the user may not see the group.
+// isHidden reports whether the user may not describe the group.
 func (s Commits) isHidden() bool { return errors.Is(s.Unknown, kerr.GroupAuthorizationFailed) }
 
-// heldFrom finds the first offset of each partition that waits for a group. A group that cannot be asked holds nothing here,
-// so that a count of what goes is too high rather than too low.
+// retainedFrom returns, for each partition, the first offset that retention keeps for a group in retention.groups.
+// A group whose offsets cannot be fetched is ignored, so that the count of deleted records is too high rather than
+// too low.
 func (w Waiting) heldFrom(ctx context.Context, adm *kadm.Client, topic string, of map[int32]span, now time.Time) (
 	held map[int32]int64, unknown error) {
 	held = map[int32]int64{}
@@ -123,7 +128,8 @@ func (w Waiting) heldFrom(ctx context.Context, adm *kadm.Client, topic string, o
 	return held, cmp.Or(unknown, err)
 }
 
-// youngFrom finds the first offset of each partition for which the wait has not ended. It leaves out where that is all of them.
+// withinWaitFrom returns, for each partition, the first offset that is younger than retention.groups.max.ms. The
+// map is empty if the wait has no limit.
 func (w Waiting) youngFrom(ctx context.Context, adm *kadm.Client, topic string, of map[int32]span, now time.Time) (
 	map[int32]int64, error) {
 	if ms := now.Add(-w.Max).UnixMilli(); w.Ends && ms > 0 {
@@ -132,14 +138,15 @@ func (w Waiting) youngFrom(ctx context.Context, adm *kadm.Client, topic string, 
 	return map[int32]int64{}, nil
 }
 
-// Passing is what a trim takes from the named groups.
+// TrimImpact describes which records a DeleteRecords request would take from the groups in retention.groups.
 type Passing struct {
-	Unread  []Unread // the groups that have not committed all that goes
-	Unasked []string // of these it is not known
-	Unknown error    // why
+	Unread  []Unread // Unread lists the groups that have not committed all of the deleted records.
+	Unasked []string // Unasked lists the groups whose offsets could not be fetched.
+	Unknown error    // Unknown is the first error from fetching the offsets.
 }
 
-// PassedBy counts what the groups have not committed of the offsets between the starts of partitions and their targets.
+// ImpactOfTrim counts, for each group in w, the uncommitted records that deleting the offsets from `starts` up to
+// `targets` would remove.
 func (w Waiting) PassedBy(ctx context.Context, adm *kadm.Client, topic string, starts, targets map[int32]int64) (x Passing) {
 	for _, s := range CommitsOf(ctx, adm, topic, w.Groups) {
 		if s.Unknown != nil {
@@ -157,7 +164,7 @@ func (w Waiting) PassedBy(ctx context.Context, adm *kadm.Client, topic string, s
 	return x
 }
 
-// MissingGroups are those of the names that no group has. It lists none unless every coordinator has answered.
+// MissingGroups returns the names for which no group exists. It returns nil unless every coordinator has responded.
 func MissingGroups(ctx context.Context, adm *kadm.Client, names []string) []string {
 	if len(names) == 0 {
 		return nil
@@ -166,12 +173,12 @@ func MissingGroups(ctx context.Context, adm *kadm.Client, names []string) []stri
 	defer cancel()
 	groups, err := adm.ListGroups(ctx)
 	if err != nil {
-		return nil // health warns of such a name later
+		return nil // `cluster health` warns of a nonexistent group later.
 	}
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { _, exists := groups[name]; return exists })
 }
 
-// NamedIn are the groups that the settings of a new topic name.
+// RetentionGroupsIn returns the groups listed in retention.groups in the settings of a new topic.
 func NamedIn(settings map[string]*string) []string {
 	if value := settings[config.GroupsKey]; value != nil {
 		return config.ParseGroups(*value).Names()

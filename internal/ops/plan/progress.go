@@ -12,20 +12,22 @@ import (
 	"holdfast/internal/ops/shares"
 )
 
-// Progress is how far a group of any type has come.
+// Progress holds the committed offsets of a consumer group, or the start offsets and lags of a share group.
 type Progress struct {
-	// Committed has the start offsets of a share group: all records before them are finished.
+	// Committed holds the committed offsets. For a share group it holds the start offsets, before which all records
+	// are finished.
 	Committed kadm.OffsetResponses
 	Err       error
 
-	queues kadm.ShareOffsets // empty for a consumer group
+	queues kadm.ShareOffsets // shareOffsets is empty for a consumer group.
 }
 
-// IsShare reports whether the offsets are those of a share group.
+// IsShare reports whether the offsets belong to a share group.
 func (p Progress) IsShare() bool { return len(p.queues) > 0 }
 
-// unread is how many of some offsets the group has not read, if it goes on at one. Of a share group it is the most that
-// can be unfinished: nobody tells which of the records behind its start offset are.
+// unread returns how many offsets in the span `some` the group has not read, if it continues at the offset `at`.
+// For a share group the result is an upper bound, because brokers do not report which records after the start
+// offset are finished.
 func (p Progress) unread(topic string, partition int32, some span, at int64) int64 {
 	if q, ok := p.queues.Lookup(topic, partition); ok && q.StartOffset >= 0 && q.Lag >= 0 {
 		return min(some.countFrom(at), q.Lag)
@@ -33,10 +35,10 @@ func (p Progress) unread(topic string, partition int32, some span, at int64) int
 	return some.countFrom(at)
 }
 
-// unfinished is the lag of a share group, or -1.
+// unfinished returns the total lag of a share group, or -1 if the lag of any partition is unknown.
 func (p Progress) unfinished() (records int64) {
 	for _, q := range p.queues.Sorted() {
-		if q.Err != nil || q.Lag < 0 { // also where it has not begun
+		if q.Err != nil || q.Lag < 0 { // The lag is also negative for a partition that has no share state yet.
 			return -1
 		}
 		records += q.Lag
@@ -44,7 +46,8 @@ func (p Progress) unfinished() (records int64) {
 	return records
 }
 
-// progressOf has an entry for each group. One that does not exist has no offsets, and no Err.
+// progressOf fetches the offsets of groups of any type, and returns an entry for each group. The entry of a group
+// that does not exist has no offsets and no Err.
 func progressOf(ctx context.Context, adm *kadm.Client, groups ...string) map[string]Progress {
 	all, answers := map[string]Progress{}, adm.FetchManyOffsets(ctx, groups...)
 	var without []string
@@ -64,7 +67,7 @@ func progressOf(ctx context.Context, adm *kadm.Client, groups ...string) map[str
 	return all
 }
 
-// ProgressOf asks for one group.
+// ProgressOf fetches the offsets of one consumer group or share group.
 func ProgressOf(ctx context.Context, adm *kadm.Client, group string) (Progress, error) {
 	p := progressOf(ctx, adm, group)[group]
 	if p.Err != nil {
@@ -73,7 +76,7 @@ func ProgressOf(ctx context.Context, adm *kadm.Client, group string) (Progress, 
 	return p, nil
 }
 
-// describe finds a group of any type. It has the State Dead if there is none.
+// describe describes a group of any type. If the group does not exist, the result has the state Dead.
 func describe(ctx context.Context, adm *kadm.Client, name string) (g kadm.DescribedGroup, isShare bool, _ error) {
 	groups, err := adm.DescribeGroups(ctx, name)
 	if err != nil {
@@ -83,8 +86,10 @@ func describe(ctx context.Context, adm *kadm.Client, name string) (g kadm.Descri
 	case errors.Is(g.Err, kerr.GroupIDNotFound):
 	case g.Err != nil:
 		return g, false, fmt.Errorf("group %s: %w", display.Clean(name), g.Err)
-	case g.State != dead && g.State != "": // some brokers call a group dead that never was
-		for i := range g.Members { // no plan needs what the client has decoded of these, and one may have many groups
+	case g.State != dead && g.State != "": // Some brokers describe a nonexistent group as Dead instead of returning an error.
+		// Drop the decoded subscriptions and assignments to save memory. No plan needs them, and a plan may cover
+		// many groups.
+		for i := range g.Members {
 			g.Members[i].Join, g.Members[i].Assigned = kadm.GroupMemberMetadata{}, kadm.GroupMemberAssignment{}
 		}
 		return g, false, nil
@@ -103,5 +108,5 @@ func describe(ctx context.Context, adm *kadm.Client, name string) (g kadm.Descri
 	return g, true, nil
 }
 
-// The states of a group without members, and of one that does not exist.
+// empty is the state of a group without members, and dead the state of a group that does not exist.
 const empty, dead = "Empty", "Dead"

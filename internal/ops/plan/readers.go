@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/ops/position"
 )
 
-// ReadersOf has for each topic the groups of any type that have an offset in it, of those that the user may see.
+// ReadersOf returns, for each topic, the set of consumer groups and share groups that have an offset in it. It
+// finds only groups that the user may describe. `unknown` says why the result may be incomplete.
 func ReadersOf(ctx context.Context, adm *kadm.Client, topics []string) (readers map[string]map[string]bool, unknown error) {
 	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
@@ -21,7 +22,7 @@ func ReadersOf(ctx context.Context, adm *kadm.Client, topics []string) (readers 
 	for _, topic := range topics {
 		readers[topic] = map[string]bool{}
 	}
-	groups, err := adm.ListGroups(ctx) // some may be known
+	groups, err := adm.ListGroups(ctx) // A partial result is used even if there is an error.
 	if err != nil {
 		unknown = fmt.Errorf("the list of groups: %w", err)
 	}

@@ -20,10 +20,11 @@ import (
 
 var errNoAnswer = errors.New("no broker has answered")
 
-// Refresh makes a client forget what it remembers of topics: they may have grown, or been deleted and created again.
+// Refresh reloads the client's cached metadata of the topics, which may have gained partitions, or been deleted and
+// recreated.
 func Refresh(ctx context.Context, cl *kgo.Client, topics ...string) error {
 	if len(topics) == 0 {
-		return nil // to the client, none are all
+		return nil // The client would treat an empty list as all topics.
 	}
 	q := kmsg.NewPtrMetadataRequest()
 	for _, topic := range topics {
@@ -33,8 +34,8 @@ func Refresh(ctx context.Context, cl *kgo.Client, topics ...string) error {
 	return err
 }
 
-// Extents asks for the first offsets and the ends of topics, for a count. Partitions that
-// nobody serves are left out: they must not keep the rest waiting.
+// OffsetRanges fetches the log start offsets and end offsets of the topics, for counting their records. Unavailable
+// partitions are left out, so that they do not delay the result for the others.
 func Extents(ctx context.Context, adm *kadm.Client, topics ...string) (starts, ends kadm.ListedOffsets, err error) {
 	short, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
@@ -50,18 +51,19 @@ func Extents(ctx context.Context, adm *kadm.Client, topics ...string) (starts, e
 	return starts, ends, err
 }
 
-// span is the offsets from one up to before another.
+// span is the half-open range of offsets [from, to).
 type span struct{ from, to int64 }
 
-// countFrom is how many of the offsets are at or behind one.
+// countFrom returns how many offsets of the span are at or after `offset`.
 func (s span) countFrom(offset int64) int64 { return max(0, s.to-max(s.from, offset)) }
 
-// loss is the offsets of a partition that go by an estimate, and those that go at worst.
+// loss holds the offsets of a partition that a change will probably delete, and those that it deletes in the worst
+// case.
 type loss struct{ likely, possible span }
 
 func certainLoss(s span) loss { return loss{s, s} }
 
-// offsetOf is what has been listed for a partition, or why nothing has.
+// offsetOf returns a partition's offset from a ListOffsets result, or an error if the offset is missing.
 func offsetOf(listed kadm.ListedOffsets, topic string, partition int32) (int64, error) {
 	o, ok := listed.Lookup(topic, partition)
 	if !ok || o.Err != nil {
@@ -70,7 +72,8 @@ func offsetOf(listed kadm.ListedOffsets, topic string, partition int32) (int64, 
 	return o.Offset, nil
 }
 
-// spansIn are the offsets that the partitions of a topic hold. unknown is about the first one that is left out.
+// spansIn returns the range of offsets that each partition of a topic holds. Partitions with an error are left out,
+// and `unknown` is the first such error.
 func spansIn(t kadm.TopicDetail, starts, ends kadm.ListedOffsets) (spans map[int32]span, unknown error) {
 	spans = map[int32]span{}
 	for _, p := range t.Partitions.Sorted() {
@@ -97,15 +100,17 @@ func spansOf(ctx context.Context, adm *kadm.Client, topic string) (spans map[int
 	return spansIn(details[topic], starts, ends)
 }
 
-// offsetsAfter finds the first record at or after a time in each of the partitions; its end where there is none.
+// offsetsAfter returns, for each partition in `of`, the offset of the first record at or after the time `ms`, or
+// the end offset if there is no such record.
 func offsetsAfter(ctx context.Context, adm *kadm.Client, topic string, ms int64, of map[int32]span) (found map[int32]int64, unknown error) {
 	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
-	listed, failed := adm.ListOffsetsAfterMilli(ctx, ms, topic) // some may be known
+	listed, failed := adm.ListOffsetsAfterMilli(ctx, ms, topic) // A partial result is used even if there is an error.
 	found = map[int32]int64{}
 	for p := range of {
 		offset, err := offsetOf(listed, topic, p)
-		if err != nil || offset < 0 { // the second question, for the end, was not answered
+		// A negative offset means that the client's follow-up request for the end offset got no response.
+		if err != nil || offset < 0 {
 			unknown = cmp.Or(unknown, err, failed, errNoAnswer)
 			continue
 		}
@@ -114,7 +119,7 @@ func offsetsAfter(ctx context.Context, adm *kadm.Client, topic string, ms int64,
 	return found, unknown
 }
 
-// sizesOf finds the bytes of the largest replica of each of the partitions that hold records.
+// sizesOf returns the size in bytes of the largest replica of each partition in `of` that holds records.
 func sizesOf(ctx context.Context, adm *kadm.Client, topic string, of map[int32]span) (sizes map[int32]int64, unknown error) {
 	set := kadm.TopicsSet{}
 	for p, s := range of {
@@ -123,11 +128,11 @@ func sizesOf(ctx context.Context, adm *kadm.Client, topic string, of map[int32]s
 		}
 	}
 	if len(set) == 0 {
-		return nil, nil // to the client, none are all
+		return nil, nil // The client would treat an empty set as all partitions.
 	}
 	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
-	dirs, failed := adm.DescribeAllLogDirs(ctx, set) // some may be known
+	dirs, failed := adm.DescribeAllLogDirs(ctx, set) // A partial result is used even if there is an error.
 	sizes = map[int32]int64{}
 	dirs.Each(func(d kadm.DescribedLogDir) {
 		for p, replica := range d.Topics[topic] {
@@ -142,11 +147,11 @@ func sizesOf(ctx context.Context, adm *kadm.Client, topic string, of map[int32]s
 	return sizes, nil
 }
 
-// Unread is how many of the records that would go a group has not read.
+// Unread counts the records that a change would delete although one group has not read them.
 type Unread struct {
 	Group   string
 	Records int64
-	Most    int64 // as in Expiry. Records can be 0 beside it
+	Most    int64 // Most is the worst-case count. It can be positive while the estimate in Records is 0.
 }
 
 func unreadKinds(list []Unread) (kinds []Kind) {
@@ -156,15 +161,17 @@ func unreadKinds(list []Unread) (kinds []Kind) {
 	return kinds
 }
 
-// groupsAtOnce is how many groups one request asks what they have read. With 200 partitions each, the answer takes 3 MB.
+// groupsAtOnce is the number of groups in one request for committed offsets. With 200 partitions per group, the
+// response is about 3 MB.
 const groupsAtOnce = 64
 
-// unreadIn counts the lost records that groups have not read, of the groups that read the partition and that the user may see.
-// A named group reads every partition, also before its first commit.
+// unreadIn counts, for each group, the records in `lost` that the group has not read. It covers the groups that the
+// user may describe, in the partitions where they have a committed offset. A group in retention.groups (`named`)
+// counts as reading every partition, even before its first commit.
 func unreadIn(ctx context.Context, adm *kadm.Client, topic string, lost map[int32]loss, named []string) (list []Unread, unknown error) {
 	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
-	groups, err := adm.ListGroups(ctx) // some may be known
+	groups, err := adm.ListGroups(ctx) // A partial result is used even if there is an error.
 	if err != nil {
 		unknown = fmt.Errorf("the list of groups: %w", err)
 	}

@@ -17,7 +17,7 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// The settings that say what a topic keeps.
+// The keys of the topic settings that control retention and compaction.
 const (
 	PolicyKey     = "cleanup.policy"
 	AgeKey        = "retention.ms"
@@ -26,33 +26,35 @@ const (
 	TombstonesKey = "delete.retention.ms"
 )
 
-// Settings are those that a topic has.
+// Settings holds the current settings of a topic.
 type Settings struct {
 	Values   map[string]string
-	Err      error             // why the broker has not told them
-	defaults map[string]string // that hold once the topic has no value of its own
+	Err      error             // Err is the reason why the broker did not return the settings.
+	defaults map[string]string // defaults holds the values that apply if the topic's own value is deleted.
 }
 
-// SettingsFrom reads what a broker has described.
+// SettingsFrom builds Settings from a topic's entries in a DescribeConfigs response.
 func SettingsFrom(configs []kadm.Config) Settings {
 	s := Settings{Values: map[string]string{}, defaults: map[string]string{}}
 	for _, c := range configs {
 		if s.Values[c.Key] = "unset"; c.Value != nil {
 			s.Values[c.Key] = *c.Value
 		}
-		if c.Key == config.GroupsKey { // it has no default, and "unset" could be a group
+		// retention.groups has no default, and the placeholder "unset" could be mistaken for a group name.
+		if c.Key == config.GroupsKey {
 			s.Values[c.Key], s.defaults[c.Key] = display.Deref(c.Value), ""
 		}
 		if c.Key == config.GroupsMaxKey {
 			s.defaults[c.Key] = "-1"
 		}
-		if c.Key == AgeKey { // its built-in default is not among the synonyms
+		if c.Key == AgeKey { // The built-in default of retention.ms is not among the synonyms.
 			s.defaults[c.Key] = config.BuiltIn(config.RetentionMsKey)
 		}
-		for _, other := range c.Synonyms { // the one that counts first
+		for _, other := range c.Synonyms { // The synonyms are ordered by precedence.
 			if other.Source != kmsg.ConfigSourceDynamicTopicConfig && other.Value != nil {
 				s.defaults[c.Key] = *other.Value
-				if ms, is := config.PolicyIn(map[string]string{other.Key: *other.Value})[config.RetentionMsKey]; is { // from hours
+				// Convert a default given in another unit, such as hours, to milliseconds.
+				if ms, is := config.PolicyIn(map[string]string{other.Key: *other.Value})[config.RetentionMsKey]; is {
 					s.defaults[c.Key] = ms
 				}
 				break
@@ -62,7 +64,7 @@ func SettingsFrom(configs []kadm.Config) Settings {
 	return s
 }
 
-// SettingsOf asks for the settings of topics. One that is unknown has none.
+// SettingsOf fetches the settings of the topics. The entry of an unknown topic has no values, and has Err set.
 func SettingsOf(ctx context.Context, adm *kadm.Client, topics ...string) (map[string]Settings, error) {
 	configs, err := adm.DescribeTopicConfigs(ctx, topics...)
 	if err != nil {
@@ -79,7 +81,8 @@ func SettingsOf(ctx context.Context, adm *kadm.Client, topics ...string) (map[st
 	return all, nil
 }
 
-// ByName finds the settings of a topic without a search through all. Those of one that is missing have an error.
+// ByName indexes a DescribeConfigs result and returns a function that looks up one topic in it. For a missing
+// topic, the function returns an entry with Err set.
 func ByName(configs kadm.ResourceConfigs) func(topic string) kadm.ResourceConfig {
 	all := make(map[string]kadm.ResourceConfig, len(configs))
 	for _, c := range configs {
@@ -93,30 +96,35 @@ func ByName(configs kadm.ResourceConfigs) func(topic string) kadm.ResourceConfig
 	}
 }
 
-// IsCompacted reports whether compaction may have left offsets without a record. A count of offsets is then an upper bound.
+// IsCompacted reports whether cleanup.policy includes "compact". Offsets may then have no record, so a count of
+// offsets is only an upper bound of the records.
 func (s Settings) IsCompacted() bool { return strings.Contains(s.Values[PolicyKey], "compact") }
 
-// IsCompactedAfter is IsCompacted once the changes are made.
+// IsCompactedAfter reports whether cleanup.policy includes "compact" once the changes are applied.
 func (s Settings) IsCompactedAfter(changes []kadm.AlterConfig) bool {
 	return strings.Contains(s.after(changes)(PolicyKey), "compact")
 }
 
-// BecomesCompacted reports whether the changes add compact to the cleanup.policy of a topic that exists.
+// BecomesCompacted reports whether the changes add "compact" to the cleanup.policy of an existing topic.
 func (s Settings) BecomesCompacted(changes []kadm.AlterConfig) bool {
 	_, known := s.Values[PolicyKey]
 	return known && !s.IsCompacted() && s.IsCompactedAfter(changes)
 }
 
-// Limit is a new value by which records go that were kept before.
+// Limit is a changed setting that makes a topic delete records that it kept before.
 type Limit struct {
-	Key    string        // AgeKey, SizeKey or PolicyKey: the field of that name is set. Or a key of retention.groups
-	Age    time.Duration // older records go
-	Size   int64         // the oldest records of a larger partition go
-	Policy string        // it makes the other two count
-	Groups []string      // that config.GroupsKey no longer names, or for which config.GroupsMaxKey ends the wait at Age
+	// Key is AgeKey, SizeKey, PolicyKey, config.GroupsKey or config.GroupsMaxKey, and determines which other fields
+	// are set.
+	Key    string
+	Age    time.Duration // Age is the new time limit. Older records are deleted.
+	Size   int64         // Size is the new limit in bytes. The oldest records of a larger partition are deleted.
+	Policy string        // Policy is the new cleanup.policy, which makes the limits of age and size take effect.
+	// Groups are the groups removed from retention.groups, or the groups for which retention will wait only up to
+	// Age.
+	Groups []string
 }
 
-// Losses lists the limits by which the changes delete records, soon and for ever.
+// Losses returns the changes that make retention delete more records, soon and irreversibly.
 func (s Settings) Losses(changes []kadm.AlterConfig) (list []Limit) {
 	after := s.after(changes)
 	isLimit := func(key string) bool { return !strings.HasPrefix(after(key), "-") }
@@ -143,7 +151,7 @@ func (s Settings) Losses(changes []kadm.AlterConfig) (list []Limit) {
 	return list
 }
 
-// sooner lists the delays of compaction that the changes shorten.
+// shortenedDelays returns the keys of the compaction delays that the changes shorten.
 func (s Settings) sooner(changes []kadm.AlterConfig) (keys []string) {
 	if !s.IsCompactedAfter(changes) {
 		return nil
@@ -158,7 +166,8 @@ func (s Settings) sooner(changes []kadm.AlterConfig) (keys []string) {
 	return keys
 }
 
-// idle lists the limits that are set although the topic is only compacted.
+// ineffectiveLimits returns the keys of the retention limits that the changes set although cleanup.policy is only
+// "compact".
 func (s Settings) idle(changes []kadm.AlterConfig) (keys []string) {
 	if s.after(changes)(PolicyKey) != "compact" {
 		return nil
@@ -171,7 +180,8 @@ func (s Settings) idle(changes []kadm.AlterConfig) (keys []string) {
 	return keys
 }
 
-// doubt says why Losses and BecomesCompacted may miss something; nil: they do not.
+// checkKnown returns an error if a setting is unknown that Losses and BecomesCompacted depend on, so that they may
+// miss a loss.
 func (s Settings) doubt(changes []kadm.AlterConfig) error {
 	if s.Err != nil {
 		return fmt.Errorf("the settings of the topic: %w", s.Err)
@@ -193,7 +203,7 @@ func (s Settings) doubt(changes []kadm.AlterConfig) error {
 	return nil
 }
 
-// after are the values that hold once the changes are made.
+// after returns a function that looks up the value of a setting once the changes are applied.
 func (s Settings) after(changes []kadm.AlterConfig) func(key string) string {
 	values := map[string]string{}
 	for _, c := range changes {
@@ -209,7 +219,7 @@ func (s Settings) after(changes []kadm.AlterConfig) func(key string) string {
 	}
 }
 
-// NewValue is what a setting has after a change; not ok where that is not known.
+// NewValue returns the value of a setting after the change c. ok is false if the value is unknown.
 func (s Settings) NewValue(c kadm.AlterConfig) (value string, ok bool) {
 	switch {
 	case c.Op == kadm.DeleteConfig:
@@ -227,8 +237,8 @@ func (s Settings) NewValue(c kadm.AlterConfig) (value string, ok bool) {
 	return strings.Join(left, ","), true
 }
 
-// itemsOf reads a list as the brokers do.
+// itemsOf splits a list setting into its items in the same way as the brokers.
 func itemsOf(text string) []string {
-	v, _ := config.ParseValue(config.List, text) // a list has no wrong value
+	v, _ := config.ParseValue(config.List, text) // Parsing a list never fails.
 	return v.List
 }

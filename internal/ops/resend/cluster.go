@@ -22,15 +22,15 @@ const (
 	fetchBytes  = 1 << 20
 )
 
-// cluster asks the leaders of topics, and finds them again when they change.
+// cluster sends requests to partition leaders, and reloads a topic's metadata after a failed attempt.
 type cluster struct {
 	*ops.Conn
 	patience time.Duration
-	mu       sync.Mutex // guards topics; a leaf
+	mu       sync.Mutex // mu guards topics. No other lock is taken while it is held.
 	topics   map[string]*scan.Topic
 }
 
-// final marks an error that another attempt would not mend.
+// permanentError marks an error that a retry cannot fix.
 type final struct{ error }
 
 func (f final) Unwrap() error { return f.error }
@@ -43,7 +43,7 @@ func isFinal(err error) bool {
 	return is && !code.Retriable
 }
 
-// insist repeats a question until its patience ends.
+// retry calls `ask` until it succeeds, fails permanently, or c.timeout has passed.
 func (c *cluster) insist(ctx context.Context, ask func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, c.patience)
 	defer cancel()
@@ -55,7 +55,8 @@ func (c *cluster) insist(ctx context.Context, ask func(context.Context) error) e
 	}
 }
 
-// withTopic insists on a question about a topic, unless there is no such topic.
+// withTopic calls `ask` with the topic's metadata and retries on errors, with fresh metadata each time. It fails at
+// once if the topic does not exist.
 func (c *cluster) withTopic(ctx context.Context, name string, ask func(context.Context, *scan.Topic) error) error {
 	c.mu.Lock()
 	t := c.topics[name]
@@ -90,7 +91,7 @@ func isGone(err error) bool {
 	return errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.InvalidTopicException)
 }
 
-// log is a topic that has to stay the same one.
+// topicRef identifies a topic by name and id, so that a deleted and recreated topic is detected.
 type log struct {
 	name string
 	id   [16]byte
@@ -105,7 +106,8 @@ func (c *cluster) withLog(ctx context.Context, l log, ask func(context.Context, 
 	})
 }
 
-// extentOf has no offsets of the partitions whose leaders do not tell them, and says why for each.
+// offsetsOf returns the id of a topic, and the log start and end offsets of its partitions. `silent` holds the
+// error of each partition whose leader did not report its offsets; those offsets are 0.
 func (c *cluster) extentOf(ctx context.Context, name string) (x extent, silent map[int32]error, err error) {
 	err = c.withTopic(ctx, name, func(ctx context.Context, t *scan.Topic) error {
 		if !t.MayRead() {
@@ -130,7 +132,7 @@ func (c *cluster) extentOf(ctx context.Context, name string) (x extent, silent m
 	return x, silent, err
 }
 
-// unreadError is a failure to fetch, as against one of whoever gets the batches.
+// unreadError is a failed fetch, as opposed to an error from the callback that processes the batches.
 type unreadError struct {
 	from int64
 	err  error
@@ -141,13 +143,14 @@ func (e *unreadError) Error() string {
 }
 func (e *unreadError) Unwrap() error { return e.err }
 
-// span is offsets of a partition, without the one at end.
+// span is the half-open range of offsets [from, end) in one partition.
 type span struct {
 	partition int32
 	from, end int64
 }
 
-// eachBatch leaves out markers, aborted transactions, and what retention has deleted.
+// eachBatch calls `take` for each batch in the span. It skips transaction markers, aborted transactions, and
+// offsets that retention has deleted.
 func (c *cluster) eachBatch(ctx context.Context, l log, s span, take func(record.Header, []byte) error) error {
 	for s.from < s.end {
 		var batches []scan.Batch

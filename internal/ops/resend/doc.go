@@ -1,16 +1,19 @@
-// Package resend sends the dead letters of a share group back to their topics, as new jobs.
+// Package resend sends the dead letters of a share group back to their original topics as new records. The command
+// `holdfast group resend` and the web console call it.
 //
-// What has been sent is noted in a ledger, which is a topic beside the dead letter topic. A run claims a lot of letters
-// there, under a new producer id. It sends one parcel, which is one batch, to each partition, and notes the outcomes.
-// Whoever needs a letter of a parcel without an outcome sends the same batch under the same producer id. The broker stores
-// it once, so no run waits for another, or has to know whether it lives.
+// Progress is recorded in the resend ledger, a topic that is named after the dead letter topic. A run first writes
+// a claim to the ledger, which names a set of dead letters and a new producer id. It then sends one batch to each
+// destination partition, and records the outcomes. A run that finds a claimed batch without an outcome sends the
+// same batch with the same producer id. The broker stores the batch only once, so no run has to wait for another
+// run or know whether it is alive.
 //
 // # Invariants
 //
-//  1. A parcel is noted as sent only after a leader has acknowledged a batch with exactly its letters.
-//  2. A claim counts only if its writer had read every earlier claim that counts.
-//  3. A letter counts as sent only if a letter with the same origin and content was sent, by a run that began after both
-//     were written to this very topic. In doubt, a letter goes again.
-//  4. A run holds one fetch, one unpacked batch and one lot, twice while it finishes another run's parcel, and at most
-//     Limits.Letters fingerprints.
+//  1. A batch is recorded as sent only after a leader has acknowledged a batch with exactly its dead letters.
+//  2. A claim is valid only if its writer had read every earlier valid claim.
+//  3. A dead letter counts as sent only if a dead letter with the same origin and content was sent, by a run that
+//     began after both were written to this same dead letter topic. If that is uncertain, the dead letter is sent
+//     again.
+//  4. A run holds in memory one fetch response, one decompressed batch and the records of one claim (twice that
+//     while it finishes another run's batch), and at most Limits.DeadLetters fingerprints.
 package resend

@@ -7,60 +7,65 @@ import (
 	"slices"
 )
 
-// entryVersion is that of docs/internals/format/resend-ledger.md.
+// entryVersion is the format version of resend ledger entries, which docs/internals/format/resend-ledger.md
+// describes.
 const entryVersion = 1
 
-// entry is the value of a record in the ledger. Its key is the group.
+// entry is the JSON value of a record in the resend ledger: either a claim or an outcome. The record's key is the
+// group name.
 type entry struct {
 	Version int      `json:"version"`
 	Claim   *lot     `json:"claim,omitempty"`
 	Outcome *outcome `json:"outcome,omitempty"`
 }
 
-// lot is letters of one partition that are sent together.
+// claimSet is a set of dead letters from one partition of the dead letter topic, which a run claims and resends
+// under one producer id.
 type lot struct {
-	Seen      int64     `json:"seen"` // its writer had read the ledger below this offset
-	Producer  int64     `json:"producer_id"`
-	Epoch     int16     `json:"producer_epoch"`
-	TopicID   []byte    `json:"topic_id"` // of the dead letter topic
-	Ends      []int64   `json:"ends"`     // of its partitions, when the run began
+	Seen     int64  `json:"seen"` // Seen is the offset up to which the claim's writer had read the ledger.
+	Producer int64  `json:"producer_id"`
+	Epoch    int16  `json:"producer_epoch"`
+	TopicID  []byte `json:"topic_id"` // TopicID is the id of the dead letter topic.
+	// Ends holds the end offsets of the dead letter topic's partitions when the run began.
+	Ends      []int64   `json:"ends"`
 	Partition int32     `json:"partition"`
 	Parcels   []*parcel `json:"parcels"`
 
-	at int64 // the offset of its claim
+	at int64 // at is the offset of this claim in the ledger.
 }
 
-// parcel is the letters of a lot that go to one partition.
+// claimedBatch is the part of a claim that is resent to one destination partition, as a single record batch.
 type parcel struct {
 	Topic     string  `json:"topic"`
 	Partition int32   `json:"partition"`
-	Offsets   []int64 `json:"offsets"`      // of the letters, ascending
-	Prints    []byte  `json:"fingerprints"` // one behind the other
+	Offsets   []int64 `json:"offsets"`      // Offsets holds the offsets of the dead letters, in ascending order.
+	Prints    []byte  `json:"fingerprints"` // Fingerprints holds the concatenated fingerprints of the dead letters.
 
 	lot   *lot
 	state state
 	role  role
-	err   error // why this run could not finish it
+	err   error // err is the reason why this run could not finish sending the batch.
 }
 
 type state uint8
 
 const (
-	open state = iota // it may or may not be stored
+	open state = iota // open means that the batch has no outcome yet, and may or may not be stored.
 	sent
-	returned // its letters may be claimed again
+	returned // returned means that the batch was abandoned, and its dead letters may be claimed again.
 )
 
-// role is what a parcel is to the run that has read it.
+// role says how a claimed batch relates to the current run.
 type role uint8
 
 const (
 	foreign   role = iota
-	own            // the run has claimed it
-	inherited      // it was open when the run began
+	own            // own means that the current run has claimed the batch.
+	inherited      // inherited means that another run's batch had no outcome when the current run began.
 )
 
-// outcome names parcels by their index in a lot.
+// outcome is a ledger entry that records which batches of a claim were sent or abandoned. It names the claim by its
+// ledger offset, and the batches by their index.
 type outcome struct {
 	Claim    int64 `json:"claim"`
 	Sent     []int `json:"sent,omitempty"`
@@ -87,13 +92,13 @@ func isMalformed(p *parcel) bool {
 		len(p.Prints) != len(p.Offsets)*len(fingerprint{})
 }
 
-// extent is what a dead letter topic had when a run began.
+// topicOffsets holds a topic's id, and the log start and end offsets of its partitions when a run began.
 type extent struct {
 	id           [16]byte
 	starts, ends []int64
 }
 
-// hasLettersOf reports whether a lot may cover a letter that is still there.
+// mayOverlap reports whether the claim l may cover a dead letter that the topic still holds.
 func (x extent) hasLettersOf(l *lot) bool {
 	if !slices.Equal(l.TopicID, x.id[:]) {
 		return false
@@ -106,21 +111,25 @@ func (x extent) hasLettersOf(l *lot) bool {
 	return false
 }
 
-// ledger is what the entries of one group say.
+// ledger is the state built from one group's entries in the resend ledger topic: which dead letters are claimed or
+// sent.
 type ledger struct {
 	extent
-	next     int64 // the first offset that was not read
-	last     *lot  // the last claim that counts
+	next     int64 // next is the first offset of the ledger topic that has not been read.
+	last     *lot  // last is the latest valid claim.
 	open     map[int64]*lot
-	parcelOf map[fingerprint]*parcel // the last one
-	earlier  map[fingerprint]*parcel // the last one before that which was sent; few have one
+	parcelOf map[fingerprint]*parcel // batchOf maps a fingerprint to the latest batch that claimed it.
+	// earlier maps a fingerprint to the last sent batch before the one in batchOf. Few fingerprints have such a
+	// batch.
+	earlier map[fingerprint]*parcel
 }
 
 func newLedger(x extent) *ledger {
 	return &ledger{extent: x, open: map[int64]*lot{}, parcelOf: map[fingerprint]*parcel{}, earlier: map[fingerprint]*parcel{}}
 }
 
-// claim reports whether the claim at an offset counts.
+// applyClaim applies the claim at the ledger offset `at`, and reports whether it is valid. A claim is invalid if
+// its writer had not read the previous valid claim.
 func (g *ledger) claim(at int64, l *lot) bool {
 	if g.last != nil && l.Seen <= g.last.at {
 		return false
@@ -160,8 +169,9 @@ func (g *ledger) settle(o *outcome) {
 	}
 }
 
-// covering is the parcel, open or sent, that has this letter or its twin; nil: there is none. A letter that was written after
-// that run began is no twin: the group may have been reset, and the job have failed again.
+// covering returns the open or sent batch that contains the dead letter l or a duplicate of it, or nil if there is
+// none. A dead letter written after that batch's run began is not a duplicate: the group may have been reset, and
+// the record may have failed again.
 func (g *ledger) covering(l *letter) *parcel {
 	for _, p := range []*parcel{g.earlier[l.print], g.parcelOf[l.print]} {
 		if p != nil && p.state != returned && int(l.partition) < len(p.lot.Ends) && l.offset < p.lot.Ends[l.partition] {

@@ -16,10 +16,11 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// LedgerOf names the topic that says which letters of a dead letter topic were sent back.
+// LedgerOf returns the name of the resend ledger topic, which records which dead letters of deadLetterTopic were
+// resent.
 func LedgerOf(deadLetterTopic string) string { return deadLetterTopic + ".holdfast-resent" }
 
-// openLedger reads all that the ledger has. One that does not exist has nothing.
+// openLedger reads the whole resend ledger topic. A ledger topic that does not exist counts as empty.
 func (r *run) openLedger(ctx context.Context) error {
 	name := LedgerOf(r.letters.name)
 	x, silent, err := r.extentOf(ctx, name)
@@ -42,7 +43,8 @@ func (r *run) createLedger(ctx context.Context) error {
 			return &ops.Answered{Err: err, Message: answer.ErrMessage}
 		}
 		if _, err := r.lookUp(ctx, name); err != nil {
-			return fmt.Errorf("the brokers do not show it yet: %v", err) // not final, as it is otherwise
+			// The error is not wrapped, so that an unknown topic is retried here rather than treated as permanent.
+			return fmt.Errorf("the brokers do not show it yet: %v", err)
 		}
 		return nil
 	})
@@ -85,7 +87,8 @@ func (r *run) apply(at int64, value []byte) error {
 	return r.checkMemory()
 }
 
-// note appends an entry, perhaps twice, and reads the ledger up to it.
+// appendEntry appends an entry to the ledger topic, and then reads the ledger up to and including that entry. A
+// retry may append the entry twice.
 func (r *run) note(ctx context.Context, e entry) error {
 	e.Version = entryVersion
 	value, err := json.Marshal(e)

@@ -13,10 +13,10 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// Cause is why a job has become a dead letter.
+// Cause is the reason why a record became a dead letter.
 type Cause string
 
-// The causes.
+// A record becomes a dead letter because a consumer rejected it, or because it has exhausted its delivery attempts.
 const (
 	Rejected  Cause = "rejected"
 	Exhausted Cause = "exhausted"
@@ -24,14 +24,14 @@ const (
 
 const headerPrefix = "__dlq.errors."
 
-// causeOf has Kafka's texts.
+// causeOf maps the values of the dead letter header "message", which are Kafka's texts, to causes.
 var causeOf = map[string]Cause{"Offset rejected by client.": Rejected, "Offset delivery count exceeded the threshold.": Exhausted}
 
-// Filter picks letters. The zero value picks all.
+// Filter selects the dead letters to resend. The zero value selects all.
 type Filter struct {
-	Since, Until time.Time // when the letter was written; Until is exclusive
+	Since, Until time.Time // Since and Until limit the time at which the dead letter was written. Until is exclusive.
 	Cause        Cause
-	Topics       []string // of the jobs
+	Topics       []string // Topics limits the original topics of the records.
 }
 
 func (f Filter) picks(l *letter) bool {
@@ -40,30 +40,31 @@ func (f Filter) picks(l *letter) bool {
 		(f.Cause == "" || f.Cause == l.cause) && (len(f.Topics) == 0 || slices.Contains(f.Topics, l.home.topic))
 }
 
-// fingerprint is the same for letters of the same origin with the same content. The origin alone would not do: a topic
-// that is made anew has other jobs at the same offsets.
+// fingerprint is a hash that is equal for dead letters with the same origin and the same content. The origin alone
+// is not enough, because a recreated topic has different records at the same offsets.
 type fingerprint [16]byte
 
-// place is a partition of a topic.
+// topicPartition identifies a partition by topic name and number.
 type place struct {
 	topic     string
 	partition int32
 }
 
-// letter is a record of a dead letter topic.
+// deadLetter is a parsed record of a dead letter topic.
 type letter struct {
-	partition int32 // of the dead letter topic
+	partition int32 // partition is the partition of the dead letter topic.
 	offset    int64
 	written   kafka.Timestamp
 	codec     record.Codec
 	group     string
 	cause     Cause
-	home      place // of its job
+	home      place // origin is the partition of the original record.
 	print     fingerprint
-	job       record.Record // its key, value and own headers
+	job       record.Record // original holds the key, value and headers of the original record.
 }
 
-// parseLetter reports false for a record that does not say where it is from.
+// parseDeadLetter parses a record of the dead letter topic. It returns false if the headers do not name the group
+// and the original topic, partition and offset.
 func parseLetter(r record.Record) (l letter, isLetter bool) {
 	l = letter{offset: int64(r.Offset), written: r.Timestamp, job: record.Record{Key: r.Key, Value: r.Value}}
 	told := map[string]string{}
@@ -85,7 +86,9 @@ func parseLetter(r record.Record) (l letter, isLetter bool) {
 		} else {
 			l.job.Headers = append(l.job.Headers, h)
 		}
-		if !isTold || name != "delivery.count" && name != "message" { // the job may have failed in another way after a crash
+		// The fingerprint omits the delivery count and the cause. After a broker crash, the same record may get a
+		// second dead letter in which they differ.
+		if !isTold || name != "delivery.count" && name != "message" {
 			note([]byte(h.Key))
 			note(h.Value)
 		}
@@ -100,7 +103,7 @@ func (l *letter) hasBody() bool {
 	return l.job.Key != nil || l.job.Value != nil || len(l.job.Headers) > 0
 }
 
-// size is the most that its job takes in a batch without compression.
+// size returns an upper bound of the bytes that the original record takes in an uncompressed batch.
 func (l *letter) size() int {
 	const recordOverhead, headerOverhead = 32, 10
 	n := recordOverhead + len(l.job.Key) + len(l.job.Value)
@@ -110,7 +113,7 @@ func (l *letter) size() int {
 	return n
 }
 
-// detached does not keep the batch in memory that it was read from.
+// clone returns a copy of the dead letter that does not keep the fetched batch in memory.
 func (l *letter) detached() *letter {
 	c := *l
 	c.job = record.Record{Key: bytes.Clone(l.job.Key), Value: bytes.Clone(l.job.Value)}
@@ -120,7 +123,8 @@ func (l *letter) detached() *letter {
 	return &c
 }
 
-// batchOf makes the jobs of letters. It compresses them only to get below the limit, and may fail to.
+// buildBatch builds a record batch from the original records of the dead letters. It compresses the batch only if
+// it would exceed `limit` bytes, and the result may still exceed the limit.
 func batchOf(letters []*letter, by record.Producer, now time.Time, limit int) (batch []byte, err error) {
 	for _, codec := range slices.Compact([]record.Codec{record.None, letters[0].codec, record.Zstd, record.Gzip}) {
 		b := record.NewBuilder(record.Options{Producer: &by, Compression: record.Compression{Codec: codec}})

@@ -12,11 +12,13 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// outset is where the group goes on, or would begin.
+// groupStart says where a share group continues in each partition, or where it would start. It is used to check
+// that the group will receive resent records.
 type outset struct {
 	group  string
 	starts kadm.ShareOffsets
-	// isFromEarliest: it gets every job of a partition in which it has not begun. With by_duration, that depends on when it does.
+	// isFromEarliest is true if the group's own share.auto.offset.reset is "earliest", so that it gets every record
+	// of a partition for which it has no state yet. With "by_duration", that would depend on when the group starts.
 	isFromEarliest bool
 	err            error
 }
@@ -31,14 +33,17 @@ func (r *run) findOutset(ctx context.Context) *outset {
 		}
 		s := shares.SettingsOf(ctx, r.Client, group)[group]
 		if o.isFromEarliest = s.OwnStart == "earliest"; errors.Is(s.Err, kerr.GroupAuthorizationFailed) {
-			return nil // only letters for partitions that have not begun are left for that
+			// Without permission to read the settings, only the dead letters for partitions without a share state
+			// stay unsent.
+			return nil
 		}
 		return s.Err
 	})
 	return o
 }
 
-// findSkipped has an obstacle for each of the partitions in which the group may pass over a new job, or one for the whole topic.
+// findSkipped returns an obstacle for each partition of the topic in which the group might skip a resent record.
+// The second result is an obstacle for the whole topic, if the group's offsets are unknown.
 func (r *run) findSkipped(ctx context.Context, topic string, partitions int32) (map[int32]*obstacle, *obstacle) {
 	if r.outset == nil {
 		r.outset = r.findOutset(ctx)
@@ -58,7 +63,8 @@ func (r *run) findSkipped(ctx context.Context, topic string, partitions int32) (
 	return skipped, nil
 }
 
-// obstacleAt is nil where the group gets a new job.
+// obstacleAt returns why the group might not receive a record that is resent to the partition `at`, or nil if it
+// will receive the record.
 func (o *outset) obstacleAt(at place, ends kadm.ListedOffsets) *obstacle {
 	start, isTold := o.starts.Lookup(at.topic, at.partition)
 	end, hasEnd := ends.Lookup(at.topic, at.partition)
@@ -66,7 +72,9 @@ func (o *outset) obstacleAt(at place, ends kadm.ListedOffsets) *obstacle {
 	case start.Err != nil:
 		return unknownStart(start.Err)
 	case !hasBegun && o.isFromEarliest:
-	case !hasBegun: // a seek to the end would skip jobs that a worker may still get, by retention.groups or by_duration
+	// Do not suggest a seek to the end here. That would skip records that the group may still get because of
+	// retention.groups or by_duration.
+	case !hasBegun:
 		return &obstacle{WouldSkip, "the group has not begun there, and may begin behind the job: start a worker, and try again"}
 	case !hasEnd || end.Err != nil:
 		return &obstacle{Refused, "the leader of its partition has not told where that ends: try again"}
@@ -81,12 +89,14 @@ func unknownStart(err error) *obstacle {
 	return &obstacle{Refused, fmt.Sprintf("where the group goes on is not known: %v", err)}
 }
 
-// endsOf has what the leaders have told when its patience ends.
+// endsOf returns the end offsets of a topic's partitions, as far as the leaders report them before the timeout. It
+// returns nil if the group has no offsets in the topic.
 func (r *run) endsOf(ctx context.Context, topic string) (ends kadm.ListedOffsets) {
 	if len(r.outset.starts[topic]) == 0 {
 		return nil
 	}
-	_ = r.insist(ctx, func(ctx context.Context) error { // the caller looks at each partition
+	// The error is ignored, because the caller checks the result of each partition.
+	_ = r.insist(ctx, func(ctx context.Context) error {
 		told, err := kadm.NewClient(r.Client).ListEndOffsets(ctx, topic)
 		if len(told) > 0 {
 			ends = told

@@ -21,24 +21,25 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// Order says which letters are to go.
+// Request says which dead letters of a share group are to be resent.
 type Order struct {
 	Group string
-	From  string // the dead letter topic; empty: the one that the group has now
+	From  string // From is the dead letter topic. If it is empty, the group's current dead letter topic is used.
 	Filter
-	Limits Limits // each that is zero is that of a command
+	Limits Limits // Each field of Limits that is zero takes its default value.
 }
 
-// Limits bound the memory of a run, and its waits.
+// Limits bounds the memory use and the timeouts of a resend run.
 type Limits struct {
-	Letters  int           // that were sent or are to go; each takes about 100 bytes
-	Unpacked int           // bytes of one batch of letters
-	Patience time.Duration // for one answer; it should outlast the election of a leader
+	Letters  int           // DeadLetters limits how many sent or planned dead letters a run tracks. Each takes about 100 bytes.
+	Unpacked int           // Unpacked limits the decompressed size of one batch of dead letters, in bytes.
+	Patience time.Duration // Timeout limits one request with its retries. It should be longer than a leader election.
 }
 
 var commandLimits = Limits{Letters: 10_000_000, Unpacked: 1 << 30, Patience: 20 * time.Second}
 
-// Plan is about the letters that were there when it was made. Send leaves later ones, so that it ends while jobs fail again.
+// Plan is a prepared resend of the dead letters that existed when the plan was made. Send ignores later dead
+// letters, so that it terminates even if the resent records fail again.
 type Plan struct {
 	Report
 	conn   *ops.Conn
@@ -46,10 +47,12 @@ type Plan struct {
 	limits Limits
 	extent extent
 	silent map[int32]error
-	copies map[string]string // why each of these topics takes no writes
+	// unwritable maps each topic that accepts no writes because it is a copy, such as a mirror, to the reason.
+	copies map[string]string
 }
 
-// Prepare works a plan out. It changes nothing.
+// Prepare reads the dead letter topic and the resend ledger, and returns a plan of the dead letters to resend. It
+// changes nothing.
 func Prepare(ctx context.Context, conn *ops.Conn, o Order) (*Plan, error) {
 	p := &Plan{Report: Report{Group: o.Group, DeadLetterTopic: o.From}, conn: conn, filter: o.Filter, limits: o.Limits}
 	p.limits.Letters = cmp.Or(p.limits.Letters, commandLimits.Letters)
@@ -89,7 +92,9 @@ func (p *Plan) findLetters(ctx context.Context) (err error) {
 			"Check its name with `holdfast group list`. If it had a dead letter topic before, name that with --from.")
 	}
 	p.copies = ops.UnwritableCopies(ctx, p.conn)
-	if why := p.copies[p.DeadLetterTopic]; why != "" { // a ledger here would take the name of the source's
+	// The dead letter topic is a copy from another cluster. A ledger topic created here would collide with the name
+	// of the source's ledger.
+	if why := p.copies[p.DeadLetterTopic]; why != "" {
 		return failure.WithFix(fmt.Errorf("no letter of topic %s is sent from here: %s", display.Clean(p.DeadLetterTopic), why),
 			"Run this against the cluster where the workers run.")
 	}
@@ -117,7 +122,8 @@ func (p *Plan) findGroups(ctx context.Context) {
 	}
 }
 
-// Kinds are what a person has to have seen before the plan is carried out.
+// Kinds returns the effects of the resend that a user must have seen before it is carried out: the topics and
+// groups that get records again.
 func (p *Plan) Kinds() []plan.Kind {
 	kinds := []plan.Kind{{What: plan.Basis, Of: fmt.Sprintf("%x", p.extent.id)}}
 	for _, t := range p.Topics {
@@ -129,19 +135,22 @@ func (p *Plan) Kinds() []plan.Kind {
 	return kinds
 }
 
-// run is one pass over the letters, to plan or to send.
+// run is one pass over the dead letter topic, either to make a plan or to send.
 type run struct {
 	*cluster
 	plan      *Plan
 	letters   log
 	ledger    *ledger
-	ledgerLog *log // nil: it does not exist
+	ledgerLog *log // ledgerTopic is nil if the ledger topic does not exist.
 	targets   map[string]*target
-	outset    *outset // nil: not asked yet
+	outset    *outset // groupStart is nil until it has been fetched.
 	report    Report
 
-	foreseen      map[fingerprint]struct{} // of a run that plans
-	claiming, won *lot                     // the claim that is being written, and the same if the ledger counts it
+	// planned holds the fingerprints of the dead letters that would be sent. Only a planning run uses it.
+	foreseen map[fingerprint]struct{}
+	// claiming is the claim that is being written. won is the same claim as read back from the ledger, or nil
+	// unless it is valid.
+	claiming, won *lot
 }
 
 func (p *Plan) newRun() *run {
@@ -151,7 +160,7 @@ func (p *Plan) newRun() *run {
 		report: Report{Group: p.Group, DeadLetterTopic: p.DeadLetterTopic, Topics: []Topic{}, LeftLetters: []Left{}, Unread: []Unread{}}}
 }
 
-// ErrTooMany says that Limits.Letters is not enough.
+// ErrTooMany is returned if a run would have to track more dead letters than Limits.DeadLetters allows.
 var ErrTooMany = errors.New("there are too many letters")
 
 func (r *run) checkMemory() error {
@@ -162,7 +171,8 @@ func (r *run) checkMemory() error {
 	return nil
 }
 
-// eachLetter calls take with the group's letters in a span, and unreadable for each batch that cannot be unpacked.
+// eachDeadLetter calls `take` for each of the group's dead letters in the span, and calls `unreadable` for each
+// batch that cannot be decoded.
 func (r *run) eachLetter(ctx context.Context, s span, take func(*letter) error, unreadable func(error)) error {
 	return r.eachBatch(ctx, r.letters, s, func(h record.Header, batch []byte) error {
 		var stopped error
@@ -180,7 +190,8 @@ func (r *run) eachLetter(ctx context.Context, s span, take func(*letter) error, 
 	})
 }
 
-// eachPicked calls take with the letters of a partition that the filter picks. What it cannot read goes into the report.
+// eachSelected calls `take` for each dead letter in a partition that matches the filter. Parts of the partition
+// that cannot be read are noted in the report.
 func (r *run) eachPicked(ctx context.Context, partition int32, take func(context.Context, *letter) error) error {
 	unreadable := func(why error) { r.report.noteUnread(partition, why) }
 	if why := r.plan.silent[partition]; why != nil {
@@ -202,7 +213,7 @@ func (r *run) eachPicked(ctx context.Context, partition int32, take func(context
 	return display.CmpOr(stopped, ctx.Err())
 }
 
-// foresee counts what Send would do with a letter.
+// countPlanned counts a dead letter in the report according to what Send would do with it.
 func (r *run) foresee(ctx context.Context, l *letter) error {
 	if p := r.ledger.covering(l); p != nil && p.state == sent {
 		r.report.SentBefore++

@@ -5,64 +5,69 @@ import (
 	"strings"
 )
 
-// Report is what a run would do, or has done.
+// Report describes what a resend would do, or what it has done.
 type Report struct {
 	Group           string  `json:"group"`
 	DeadLetterTopic string  `json:"dead_letter_topic"`
-	Jobs            int64   `json:"jobs"` // that it sends, or has sent
+	Jobs            int64   `json:"jobs"` // Jobs is the number of records that the run will send, or has sent.
 	Topics          []Topic `json:"topics"`
-	SentBefore      int64   `json:"sent_before"` // by other runs
-	Duplicates      int64   `json:"duplicates"`  // letters whose twin is among Jobs
-	NotPicked       int64   `json:"not_picked"`  // the group's letters that the filter leaves out
-	Left            int64   `json:"left"`        // letters that are picked, and not sent
-	LeftLetters     []Left  `json:"left_letters"`
-	// Unread is what could not be looked at, and may have letters. Like LeftLetters, it has the first namedMax.
+	SentBefore      int64   `json:"sent_before"` // SentBefore counts the dead letters that other runs have sent.
+	// Duplicates counts the dead letters that are skipped because this run sends an identical one.
+	Duplicates  int64  `json:"duplicates"`
+	NotPicked   int64  `json:"not_picked"` // NotPicked counts the group's dead letters that do not match the filter.
+	Left        int64  `json:"left"`       // Left counts the dead letters that match the filter but cannot be sent.
+	LeftLetters []Left `json:"left_letters"`
+	// Unread lists the parts of the dead letter topic that could not be read, and that may hold more dead letters.
+	// Like LeftLetters, it has at most listedMax entries.
 	Unread []Unread `json:"unread"`
-	// GroupsUnknown is why Topics may lack groups.
+	// GroupsUnknown says why the lists of other groups in Topics may be incomplete.
 	GroupsUnknown string `json:"groups_unknown,omitempty"`
-	// StartUnknown is why nobody has checked that the group will get the jobs.
+	// StartUnknown says why it could not be checked that the group will receive the resent records.
 	StartUnknown string `json:"start_unknown,omitempty"`
 }
 
 const namedMax = 1000
 
-// Topic is one that gets jobs.
+// Topic is a destination topic of resent records.
 type Topic struct {
-	Topic       string   `json:"topic"`
-	Jobs        int64    `json:"jobs"`
-	OtherGroups []string `json:"other_groups"` // that read it, and that the user may see
+	Topic string `json:"topic"`
+	Jobs  int64  `json:"jobs"`
+	// OtherGroups are the other groups that read the topic, as far as the user may describe them.
+	OtherGroups []string `json:"other_groups"`
 }
 
-// Reason is why a letter is left.
+// Reason is why a dead letter is not resent.
 type Reason string
 
-// The reasons. A later run tries each such letter again.
+// The reasons for not resending a dead letter. A later run tries such a dead letter again.
 const (
-	NoBody      Reason = "no-body"
-	TooLarge    Reason = "too-large"
-	TopicGone   Reason = "topic-gone"
-	Mirror      Reason = "mirror"
-	WouldSkip   Reason = "would-skip" // the group would begin behind its job
-	Refused     Reason = "refused"
-	Unconfirmed Reason = "unconfirmed" // its job may be stored
+	NoBody    Reason = "no-body"
+	TooLarge  Reason = "too-large"
+	TopicGone Reason = "topic-gone"
+	Mirror    Reason = "mirror"
+	// WouldSkip means that the group might start after the resent record, and never receive it.
+	WouldSkip Reason = "would-skip"
+	Refused   Reason = "refused"
+	// Unconfirmed means that the write was not acknowledged, so the record may or may not be stored.
+	Unconfirmed Reason = "unconfirmed"
 )
 
-// Left is a letter that is not sent.
+// Unsent describes a dead letter that is not resent, with the reason.
 type Left struct {
-	Partition int32  `json:"partition"` // of the dead letter topic
+	Partition int32  `json:"partition"` // Partition is the partition of the dead letter topic.
 	Offset    int64  `json:"offset"`
-	Topic     string `json:"topic"` // of its job
+	Topic     string `json:"topic"` // Topic is the topic of the original record.
 	Reason    Reason `json:"reason"`
 	Why       string `json:"why"`
 }
 
-// Unread is a part of the dead letter topic.
+// Unread describes a part of the dead letter topic that could not be read.
 type Unread struct {
 	Partition int32  `json:"partition"`
 	Why       string `json:"why"`
 }
 
-// obstacle is why letters cannot go.
+// obstacle is the reason why dead letters cannot be resent, with a message for the user.
 type obstacle struct {
 	reason Reason
 	why    string
@@ -91,5 +96,5 @@ func (r *Report) noteUnread(partition int32, why error) {
 	}
 }
 
-// IsWhole reports whether every letter was looked at, and none that was picked is left.
+// IsWhole reports whether the whole dead letter topic could be read, and no selected dead letter remains unsent.
 func (r *Report) IsWhole() bool { return r.Left == 0 && len(r.Unread) == 0 }

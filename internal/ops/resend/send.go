@@ -16,11 +16,12 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// A lot has at most so many letters, bytes beside its last letter, and parcels.
+// These constants limit one claim: its number of dead letters, its bytes (which the last dead letter may exceed),
+// and its number of batches.
 const lotLetters, lotBytes, lotParcels = 500, 4 << 20, 64
 
-// Send carries the plan out. The report counts only what is acknowledged, also beside an error. When ctx ends, the lot that
-// is under way is finished first.
+// Send resends the planned dead letters. The report counts only acknowledged records, and is valid even if an error
+// is returned. If ctx is cancelled, the claim in progress is finished first.
 func (p *Plan) Send(ctx context.Context) (Report, error) {
 	r := p.newRun()
 	err := r.sendAll(ctx)
@@ -33,7 +34,7 @@ func (p *Plan) Send(ctx context.Context) (Report, error) {
 	return r.report, err
 }
 
-// topic is nil for one to which the plan sends nothing.
+// topic returns the plan's entry for a destination topic, or nil if the plan sends nothing to that topic.
 func (p *Plan) topic(name string) *Topic {
 	if i := slices.IndexFunc(p.Topics, func(t Topic) bool { return t.Topic == name }); i >= 0 {
 		return &p.Topics[i]
@@ -81,7 +82,8 @@ func (r *run) sendPartition(ctx context.Context, partition int32) error {
 	return r.send(ctx, held)
 }
 
-// isDue reports whether a letter has to be claimed. Any other it counts.
+// needsClaim reports whether a dead letter still has to be claimed and sent. If not, the dead letter is counted in
+// the report. An unfinished batch that covers the dead letter is finished first.
 func (r *run) isDue(ctx context.Context, l *letter) (bool, error) {
 	p := r.ledger.covering(l)
 	if p != nil && p.state == sent {
@@ -118,7 +120,7 @@ func (r *run) countCovered(p *parcel, l *letter) {
 	}
 }
 
-// send claims and delivers letters of one partition, in as many lots as that takes.
+// send claims and resends dead letters from one partition of the dead letter topic, in as many claims as necessary.
 func (r *run) send(ctx context.Context, letters []*letter) error {
 	for len(letters) > 0 {
 		if r.ledgerLog == nil {
@@ -126,7 +128,8 @@ func (r *run) send(ctx context.Context, letters []*letter) error {
 				return err
 			}
 		}
-		// Whatever the ledger is read for below, the claim is good only for what has been checked here.
+		// Take the ledger offset before the check. The check may read the ledger further, but the claim is valid
+		// only for the state that all its dead letters were checked against.
 		seen := r.ledger.next
 		due, err := r.stillDue(ctx, letters)
 		if err != nil || len(due) == 0 {
@@ -171,7 +174,8 @@ func (r *run) stillDue(ctx context.Context, letters []*letter) (due []*letter, _
 	return due, ctx.Err()
 }
 
-// pack makes a lot, with the letters of each parcel. A twin stays behind, and is covered by then.
+// pack builds one claim from the dead letters, and returns it with the dead letters of each batch and those that
+// did not fit. A duplicate of a packed dead letter also goes into `rest`, where this claim will later cover it.
 func (r *run) pack(letters []*letter) (l *lot, loads [][]*letter, rest []*letter) {
 	l = &lot{TopicID: r.letters.id[:], Ends: r.plan.extent.ends, Partition: letters[0].partition}
 	index, packed, room := map[place]int{}, map[fingerprint]bool{}, []int{}
@@ -182,7 +186,7 @@ func (r *run) pack(letters []*letter) (l *lot, loads [][]*letter, rest []*letter
 		if packed[x.print] || exists && x.size() > room[i] || !exists && len(l.Parcels) == lotParcels {
 			rest = append(rest, x)
 			if exists && !packed[x.print] {
-				room[i] = 0 // no later job overtakes this one
+				room[i] = 0 // Close the batch, so that no later record overtakes this one.
 			}
 			continue
 		}
@@ -198,7 +202,8 @@ func (r *run) pack(letters []*letter) (l *lot, loads [][]*letter, rest []*letter
 	return l, loads, rest
 }
 
-// claim returns the lot as the ledger has it, or nil if another run was quicker.
+// claim gets a new producer id and writes the claim l to the ledger. It returns the claim as read back from the
+// ledger, or nil if another run wrote a claim first.
 func (r *run) claim(ctx context.Context, l *lot) (*lot, error) {
 	err := r.insist(ctx, func(ctx context.Context) error {
 		answer, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, r.Client)
@@ -240,13 +245,15 @@ func (r *run) deliverOwn(ctx context.Context, l *lot, loads [][]*letter) error {
 	return err
 }
 
-// finish delivers a parcel of another run, which may have died. Afterwards it is not open, or has an err.
+// finish sends an open batch of another run, which may have crashed. Afterwards the batch has an outcome, or p.err
+// is set.
 func (r *run) finish(ctx context.Context, p *parcel) error {
 	var letters []*letter
 	var unreadable error
 	where := span{p.lot.Partition, p.Offsets[0], p.Offsets[len(p.Offsets)-1] + 1}
 	err := r.eachLetter(ctx, where, func(l *letter) error {
-		if p.has(l) && l.home.topic == p.Topic && len(letters) < lotLetters { // no claim leads a job to another topic
+		// Check the topic, so that a forged claim cannot redirect a record to another topic.
+		if p.has(l) && l.home.topic == p.Topic && len(letters) < lotLetters {
 			letters = append(letters, l.detached())
 		}
 		return nil
@@ -265,11 +272,13 @@ func (r *run) finish(ctx context.Context, p *parcel) error {
 	if p.err = errors.Join(err, unreadable); p.err != nil {
 		return ctx.Err()
 	}
-	// Some of its letters are gone. A leader could not tell what is left from the whole, so that goes under a new claim.
+	// Some dead letters of the batch have been deleted. A leader could not distinguish the remainder from the whole
+	// batch under the same producer id, so abandon the batch and let the remainder be claimed again.
 	return r.note(ctx, entry{Outcome: &outcome{Claim: p.lot.at, Returned: []int{index}}})
 }
 
-// deliver writes the parcels that have a load, and notes what became of them. It returns an error or nil for each.
+// deliver produces, in parallel, each batch of the claim that has dead letters in `loads`, and records the outcomes
+// in the ledger. The returned slice holds an error or nil for each batch.
 func (r *run) deliver(ctx context.Context, l *lot, loads [][]*letter) ([]error, error) {
 	ctx = context.WithoutCancel(ctx)
 	failures := make([]error, len(loads))
@@ -299,7 +308,8 @@ func (r *run) deliver(ctx context.Context, l *lot, loads [][]*letter) ([]error, 
 	return failures, r.note(ctx, entry{Outcome: o})
 }
 
-// write stores a parcel, once however often it is called by whomever: each has the first sequence numbers of its producer.
+// write produces one claimed batch. The broker stores it only once, however many runs send it, because it always
+// has the claim's producer id and starts at sequence 0.
 func (r *run) write(ctx context.Context, l *lot, p *parcel, letters []*letter) error {
 	by := record.Producer{ID: kafka.ProducerID(l.Producer), Epoch: kafka.ProducerEpoch(l.Epoch)}
 	batch, err := batchOf(letters, by, r.Clock.Now(), r.targets[p.Topic].limit)
@@ -319,7 +329,7 @@ func isTooLarge(err error) bool {
 	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
 }
 
-// isAboutRecords reports a refusal that one letter may have caused for all of its parcel.
+// isAboutRecords reports whether err is an error that a single record may have caused for its whole batch.
 func isAboutRecords(err error) bool { return isTooLarge(err) || errors.Is(err, kerr.InvalidRecord) }
 
 func obstacleIn(err error) obstacle {

@@ -15,21 +15,23 @@ import (
 )
 
 const (
-	// usualLimit stands in for a max.message.bytes that the user may not see. The leader then has the last word.
+	// defaultBatchLimit is assumed for max.message.bytes if the user may not read that setting. The leader then
+	// decides whether a batch is too large.
 	usualLimit = 1 << 20
-	// targetsMax bounds the topics that the letters of one run can name.
+	// targetsMax limits the number of destination topics in one run.
 	targetsMax = 10_000
 )
 
-// target is a topic that letters name.
+// target holds what a run knows about one destination topic of dead letters.
 type target struct {
 	partitions   int32
-	limit        int // bytes of a batch
+	limit        int // limit is the maximum size of a batch, in bytes.
 	isLimitKnown bool
 	obstacle     *obstacle
-	// silent are the partitions that have not acknowledged a parcel. Each further one would be waited for as long.
+	// unacknowledged holds the error of each partition that did not acknowledge a batch. No further batch is sent
+	// there, because each would wait for the whole timeout again.
 	silent map[int32]error
-	// skipped are the partitions in which the group would not get a new job.
+	// skipped holds an obstacle for each partition in which the group might not receive a resent record.
 	skipped map[int32]*obstacle
 }
 
@@ -79,7 +81,7 @@ func (r *run) findLimit(ctx context.Context, name string, t *target) {
 	}
 }
 
-// obstacleOf is nil for a letter that can go, as far as can be told without sending it.
+// obstacleOf returns why a dead letter cannot be resent, or nil if no reason is known before sending it.
 func (r *run) obstacleOf(ctx context.Context, l *letter) *obstacle {
 	if !l.hasBody() {
 		return &obstacle{NoBody, "it has no key, value or header of the job, as with errors.deadletterqueue.copy.record.enable=false"}

@@ -9,13 +9,13 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// Words are an Order as a person gives it, in flags or in a form. Each may be empty.
+// Args is an unparsed Request, as given in command-line flags or in a web form. Every field may be empty.
 type Words struct {
 	From, Since, Until, Cause string
 	Topics                    []string
 }
 
-// Order reads them.
+// Parse validates the arguments and returns the Request for the given group.
 func (w Words) Order(group string, now time.Time) (Order, error) {
 	since, sinceErr := timeIn("since", w.Since, now)
 	until, untilErr := timeIn("until", w.Until, now)
@@ -35,7 +35,7 @@ func timeIn(name, text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	if text[0] == '@' { // as consume and seek write a time
+	if text[0] == '@' { // Accept a leading "@", with which `consume` and `group seek` mark a time.
 		text = text[1:]
 	}
 	at, err := position.ParseTime(text, now)
@@ -45,7 +45,7 @@ func timeIn(name, text string, now time.Time) (time.Time, error) {
 	return at, nil
 }
 
-// Command asks for the same.
+// Command returns the `holdfast group resend` command line that is equivalent to the arguments.
 func (w Words) Command(group string) shell.Command {
 	line := shell.Holdfast("group resend", group)
 	for _, flag := range [][2]string{{"--from", w.From}, {"--since", w.Since}, {"--until", w.Until}, {"--cause", w.Cause}} {

@@ -12,24 +12,26 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// Settings are those of a share group that decide what becomes of its records.
+// Settings holds the settings of a share group that decide how its records are delivered and how failures are
+// handled.
 type Settings struct {
-	DeadLetterTopic string `json:"dead_letter_topic"` // empty: records that fail are given up
+	DeadLetterTopic string `json:"dead_letter_topic"` // DeadLetterTopic is empty if failed records are dropped.
 	ReadsCommitted  bool   `json:"read_committed"`
-	// OwnStart is share.auto.offset.reset if the group has one of its own.
+	// OwnOffsetReset is share.auto.offset.reset if it is set on the group itself, and empty otherwise.
 	OwnStart string `json:"-"`
-	// LacksPause: a job that fails comes again at once, and nobody has chosen that.
+	// LacksBackoff is true if failed records are redelivered at once, and the group has not chosen that explicitly.
 	LacksPause bool `json:"-"`
-	// ForbidsRenewal: a job has to end within one lock.
+	// ForbidsRenewal is true if consumers may not renew locks, so that a record must be processed within one lock
+	// duration.
 	ForbidsRenewal bool `json:"-"`
-	// LocksMax is how many records of a partition may be unfinished; 0: that is not known.
+	// LocksMax is the maximum number of unfinished records per partition, or 0 if it is unknown.
 	LocksMax int64 `json:"-"`
-	// LockMs is 0 if it is not known.
+	// LockMs is the acquisition lock duration in milliseconds, or 0 if it is unknown.
 	LockMs int64 `json:"-"`
-	Err    error `json:"-"` // why they are not known
+	Err    error `json:"-"` // Err is the reason why the settings could not be fetched.
 }
 
-// SettingsOf has an entry for each name. The groups need not exist.
+// SettingsOf fetches the settings of share groups, and returns an entry for each name. The groups need not exist.
 func SettingsOf(ctx context.Context, cl *kgo.Client, names ...string) map[string]Settings {
 	all := map[string]Settings{}
 	if len(names) == 0 {

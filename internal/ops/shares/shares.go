@@ -1,5 +1,6 @@
-// Package shares asks what the requests about consumer groups do not tell of share groups. To those, a share group is one
-// that does not exist, so whoever has found nothing asks here next.
+// Package sharesettings fetches the description, start offsets and settings of share groups, for the command line,
+// the web console and the other ops packages. The consumer group APIs report a share group as nonexistent, so
+// callers that find no consumer group try this package next.
 package shares
 
 import (
@@ -12,21 +13,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Type is the type of a share group, and its protocol type.
+// Type is the group type and the protocol type of a share group.
 const Type = "share"
 
 var errNoAnswer = errors.New("its coordinator has not answered")
 
-// IsUnsupported reports the error of a cluster without share groups. The client does not export the one for a request
-// that a broker does not know.
+// IsUnsupported reports whether err means that the cluster does not support share groups. It also matches an error
+// text, because the client does not export its error for a request that the broker does not know.
 func IsUnsupported(err error) bool {
 	return errors.Is(err, kerr.UnsupportedVersion) || err != nil && strings.Contains(err.Error(), "broker is too old")
 }
 
-// IsAbsent reports an error which says that there is no share group of the name.
+// IsAbsent reports whether err means that no share group with the requested name exists.
 func IsAbsent(err error) bool { return errors.Is(err, kerr.GroupIDNotFound) || IsUnsupported(err) }
 
-// Describe asks the coordinator of one group.
+// Describe returns the description of one share group from its coordinator.
 func Describe(ctx context.Context, adm *kadm.Client, name string) (kadm.DescribedShareGroup, error) {
 	found, err := adm.DescribeShareGroups(ctx, name)
 	g, answered := found[name]
@@ -36,11 +37,12 @@ func Describe(ctx context.Context, adm *kadm.Client, name string) (kadm.Describe
 	return g, g.Err
 }
 
-// Offsets has an entry for each name, with the start offset -1 where it has not begun. One that is no share group has none.
+// Offsets fetches the start offsets of share groups, and returns an entry for each name. The start offset is -1 in
+// a partition without a share state. The entry of a name that is not a share group has no offsets and no error.
 func Offsets(ctx context.Context, adm *kadm.Client, names ...string) kadm.DescribedShareGroupsOffsets {
 	all := kadm.DescribedShareGroupsOffsets{}
 	if len(names) == 0 {
-		return all // to the client, none are all
+		return all // The client would treat an empty list as all groups.
 	}
 	found, err := adm.DescribeShareGroupOffsets(ctx, names...)
 	for _, name := range names {
@@ -56,7 +58,8 @@ func Offsets(ctx context.Context, adm *kadm.Client, names ...string) kadm.Descri
 	return all
 }
 
-// Committed gives start offsets the form of committed ones: both are where a group goes on.
+// Committed converts the start offsets of a share group to the type of committed offsets, since both say where a
+// group continues.
 func Committed(starts kadm.ShareOffsets) kadm.OffsetResponses {
 	all := kadm.OffsetResponses{}
 	starts.Each(func(o kadm.ShareOffset) {

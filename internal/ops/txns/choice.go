@@ -6,11 +6,11 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// Choice is how a command line names a transaction.
+// Selector selects transactions by transactional id, or by producer id and epoch, as given on the command line.
 type Choice struct {
 	ID       string
-	Producer int64 // -1: any
-	Epoch    int16 // -1: any
+	Producer int64 // Producer is the producer id, or -1 for any.
+	Epoch    int16 // Epoch is the producer epoch, or -1 for any.
 }
 
 func (c Choice) String() string {

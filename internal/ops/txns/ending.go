@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-// OtherIn is what is open in some of its partitions, as a transaction that no coordinator knows.
+// OtherIn returns the records that are open in the named partitions as a separate transaction without a
+// coordinator. It implements `txn resolve --other`, and fails unless every named partition is Ambiguous.
 func (t *Transaction) OtherIn(names []string) (*Transaction, error) {
 	other := *t
 	other.Coordinator, other.Decision, other.Partitions = -1, "", nil
@@ -26,7 +27,8 @@ func (t *Transaction) OtherIn(names []string) (*Transaction, error) {
 	return &other, nil
 }
 
-// Refusal says why it cannot be aborted, or resolved.
+// Refusal returns an error that explains why the transaction cannot be aborted, or cannot be resolved if `resolve`
+// is true. `several` is passed to Advice.
 func (t *Transaction) Refusal(resolve, several bool) error {
 	why := fmt.Sprintf("is not open (%s)", t.State)
 	switch {

@@ -15,21 +15,23 @@ import (
 	"holdfast/internal/ops/scan"
 )
 
-// In version 2 the markers of a transaction have the next producer epoch, and no other transaction's have. So a partition that
-// has ended it knows the decision that its coordinator has lost.
+// In transaction version 2, the markers of a transaction carry the next producer epoch, which no other
+// transaction's markers have. A marker in any partition therefore reveals a decision that the coordinator has lost.
 
 const (
-	// markersReadFor bounds the search in all partitions together.
+	// markerSearchTimeout limits the search for markers in all partitions together.
 	markersReadFor = 10 * time.Second
-	// clocksDiffer is how long before the transaction's beginning the search begins.
+	// clockSkewMargin is how long before the transaction's start time the search for its marker begins, because the
+	// brokers' clocks may differ.
 	clocksDiffer = 5 * time.Second
 )
 
-// Ended is what was found in a partition where a transaction in doubt is not open.
+// MarkerSearch is the result of searching for a transaction's marker in a partition in which the transaction is not
+// open.
 type Ended struct {
-	Result string `json:"result,omitempty"` // commit or abort; empty: no marker was found
-	Offset int64  `json:"offset"`           // of the marker, or -1
-	Error  string `json:"error,omitempty"`  // why the search did not reach the end
+	Result string `json:"result,omitempty"` // Result is "commit" or "abort", or empty if no marker was found.
+	Offset int64  `json:"offset"`           // Offset is the offset of the marker, or -1.
+	Error  string `json:"error,omitempty"`  // Error says why the search did not reach the end of the partition.
 }
 
 func (e *Ended) note() string {
@@ -39,7 +41,9 @@ func (e *Ended) note() string {
 	return fmt.Sprintf("ended here, and stays so: %s marker at offset %d", e.Result, e.Offset)
 }
 
-// FindMarkers fills Partition.Ended, where a marker would prove something.
+// FindMarkers searches for the transaction's marker in the partitions where it is not open, and sets
+// Partition.Ended. It does so only for a version 2 transaction that is in doubt and known to its coordinator,
+// because only then does a marker prove the outcome.
 func (t *Transaction) FindMarkers(ctx context.Context, cl *kgo.Client) {
 	if !t.IsInDoubt() || t.Version < 2 || t.Coordinator < 0 {
 		return
@@ -59,7 +63,7 @@ func (t *Transaction) FindMarkers(ctx context.Context, cl *kgo.Client) {
 
 func (t *Transaction) findMarker(ctx context.Context, cl *kgo.Client, p *Partition) error {
 	topic, err := scan.OpenTopic(ctx, cl, p.Topic)
-	if errors.Is(err, kerr.UnknownTopicOrPartition) { // it was deleted, with its markers
+	if errors.Is(err, kerr.UnknownTopicOrPartition) { // The topic was deleted, together with its markers.
 		return nil
 	}
 	if err != nil {
@@ -81,7 +85,8 @@ func resultOf(commit bool) string {
 	return "abort"
 }
 
-// CheckMarkers refuses a choice that a partition has carried out the opposite of, or may have. It follows FindMarkers.
+// CheckMarkers returns an error if a partition has a marker that contradicts the chosen outcome. It also fails if a
+// partition could not be searched and no marker confirms the choice. FindMarkers must be called first.
 func (t *Transaction) CheckMarkers(commit bool) error {
 	choice, other := resultOf(commit), resultOf(!commit)
 	if p := t.whereEnded(func(e *Ended) bool { return e.Result == other }); p != nil {
@@ -104,7 +109,7 @@ func (t *Transaction) CheckMarkers(commit bool) error {
 	return nil
 }
 
-// whereEnded is the first partition with such a finding; nil: there is none.
+// firstWithSearch returns the first partition whose marker search result satisfies `is`, or nil if there is none.
 func (t *Transaction) whereEnded(is func(*Ended) bool) *Partition {
 	for _, p := range t.Partitions {
 		if p.Ended != nil && is(p.Ended) {

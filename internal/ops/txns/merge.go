@@ -14,54 +14,65 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// Transaction is the newest one of an id, or an older one that a partition still has open.
+// Transaction is the latest transaction of a transactional id, or an older one that is still open in a partition.
 type Transaction struct {
-	ID          string `json:"transactional_id"` // empty: nobody knows it
-	State       string `json:"state"`
-	Producer    int64  `json:"producer_id"`
-	Epoch       int16  `json:"producer_epoch"`
-	Version     int8   `json:"version,omitempty"` // of the protocol; 0: unknown
-	Coordinator int32  `json:"coordinator"`       // -1: none has named it
-	Began       int64  `json:"began_ms"`          // since 1970; -1: it has had none
-	AgeMs       int64  `json:"age_ms"`            // -1: it is finished
-	TimeoutMs   int32  `json:"timeout_ms"`        // -1: unknown
-	// Stuck says that its markers are late, or that it has outlived every timeout.
+	ID       string `json:"transactional_id"` // ID is empty if no broker knows the transactional id.
+	State    string `json:"state"`
+	Producer int64  `json:"producer_id"`
+	Epoch    int16  `json:"producer_epoch"`
+	Version  int8   `json:"version,omitempty"` // Version is the transaction version (KIP-890), or 0 if it is unknown.
+	// Coordinator is the coordinator's broker id, or -1 if no coordinator has reported the transaction.
+	Coordinator int32 `json:"coordinator"`
+	// Began is a Unix time in milliseconds, or -1 if the id has had no transaction.
+	Began     int64 `json:"began_ms"`
+	AgeMs     int64 `json:"age_ms"`     // AgeMs is -1 if the transaction is finished.
+	TimeoutMs int32 `json:"timeout_ms"` // TimeoutMs is -1 if the timeout is unknown.
+	// Stuck is true if the transaction's markers are late, or if it has outlived every timeout.
 	Stuck bool `json:"stuck"`
-	// Damaged is a partition where corrupt records may hide its marker. Their repair would overrule an operator.
+	// Damaged is a partition in which corrupt records may hide the transaction's marker, or nil. Repairing those
+	// records could overrule an operator's decision.
 	Damaged *Partition `json:"-"`
-	// Doubt says why it is in doubt.
+	// Doubt is the reason why the transaction is in doubt.
 	Doubt string `json:"doubt,omitempty"`
-	// Decision is what its coordinator has stored for one in doubt, or for one that cannot be told from it: commit or abort.
+	// Decision is "commit" or "abort" if the transaction is in doubt and a coordinator has stored a decision for
+	// it, or for a transaction that cannot be distinguished from it.
 	Decision string `json:"stored_decision,omitempty"`
-	// Weak says that a power cut may take a part of it.
+	// Weak is true if the transaction has written to a topic with durability=page-cache, so that a power failure
+	// may lose part of it.
 	Weak bool `json:"weak"`
-	// Partitions are those that have no marker yet.
+	// Partitions are the transaction's partitions that have no marker yet.
 	Partitions []*Partition `json:"partitions"`
 
 	places map[place]*Partition
-	number int64 // its coordinator's; 0: unknown
-	// Behind says that its coordinator is in doubt about another transaction of the same producer epoch.
+	number int64 // number is the coordinator's sequence number for the transaction, or 0 if it is unknown.
+	// Behind is true if the coordinator has a different transaction of the same producer epoch in doubt, which must
+	// be resolved first.
 	Behind bool `json:"Behind"`
 }
 
-// Partition is one that a transaction has joined.
+// Partition is a partition that belongs to a transaction.
 type Partition struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	Leader    int32  `json:"leader"`       // -1: unknown
-	First     int64  `json:"first_offset"` // -1: it has written nothing there, or the leader has not told
-	// Marker says why the marker is outstanding.
+	Leader    int32  `json:"leader"` // Leader is the leader's broker id, or -1 if it is unknown.
+	// First is the transaction's first offset in the partition. It is -1 if nothing was written there, or if the
+	// leader did not report it.
+	First int64 `json:"first_offset"`
+	// Marker is the reason why the transaction's marker has not been written to this partition yet.
 	Marker string `json:"marker,omitempty"`
 	Doubt  string `json:"doubt,omitempty"`
 	Weak   bool   `json:"weak"`
-	// Cut says that it has lost records since it joined, so that the transaction cannot commit.
+	// Truncated is true if the partition has lost records since it was added to the transaction, so that the
+	// transaction cannot commit.
 	Cut bool `json:"cut,omitempty"`
-	// Ambiguous says that the transaction is in doubt, and that what is open here may be another one of its producer epoch.
+	// Ambiguous is true if the transaction is in doubt, and the open records in this partition may belong to
+	// another transaction of the same producer epoch.
 	Ambiguous bool `json:"ambiguous,omitempty"`
-	// Ended is nil unless FindMarkers has looked there.
+	// Ended is the result of the search for the transaction's marker, or nil if FindMarkers has not searched this
+	// partition.
 	Ended *Ended `json:"ended,omitempty"`
 
-	Joined bool `json:"Joined"` // its coordinator lists it
+	Joined bool `json:"Joined"` // Joined is true if the coordinator lists the partition as part of the transaction.
 }
 
 type place struct {
@@ -69,13 +80,14 @@ type place struct {
 	partition int32
 }
 
-// producer names a transaction in a log. Version 1 has one after another under the same name.
+// producer identifies a transaction in a log by producer id and epoch. In transaction version 1, consecutive
+// transactions have the same id and epoch.
 type producer struct {
 	id    int64
 	epoch int16
 }
 
-// Name is what people call it.
+// Name returns the transaction's display name: its transactional id, or "(producer N)" if that id is unknown.
 func (t *Transaction) Name() string {
 	if t.ID == "" {
 		return fmt.Sprintf("(producer %d)", t.Producer)
@@ -83,18 +95,18 @@ func (t *Transaction) Name() string {
 	return display.Clean(t.ID)
 }
 
-// IsInDoubt reports whether only an operator can end it.
+// IsInDoubt reports whether the transaction's outcome may have been lost, so that only an operator can end it.
 func (t *Transaction) IsInDoubt() bool { return t.State == stateInDoubt }
 
-// IsFinished reports whether its id is idle.
+// IsFinished reports whether the transactional id has no unfinished transaction.
 func (t *Transaction) IsFinished() bool { return t.AgeMs < 0 }
 
-// HasJoined reports whether one of its partitions belongs to one of the topics.
+// HasJoined reports whether the transaction includes a partition of any of the topics.
 func (t *Transaction) HasJoined(topics ...string) bool {
 	return slices.ContainsFunc(t.Partitions, func(p *Partition) bool { return slices.Contains(topics, p.Topic) })
 }
 
-// in returns its partition of that name, which is added if need be.
+// partitionFor returns the transaction's entry for a partition, and adds the entry if it is missing.
 func (t *Transaction) in(topic string, partition int32) *Partition {
 	at := place{topic, partition}
 	if t.places[at] == nil {
@@ -104,8 +116,9 @@ func (t *Transaction) in(topic string, partition int32) *Partition {
 	return t.places[at]
 }
 
-// Holder is the transaction at whose first offset the readers of a partition wait; nil: none is known. Where
-// leaders do not tell the offsets, it is the oldest one that has joined the partition.
+// Blocking returns the transaction whose first offset in a partition equals the last stable offset `stable`, or nil
+// if none is known. If no broker reports first offsets, as with Apache Kafka, it returns the oldest transaction
+// that includes the partition.
 func (f *Findings) Holder(topic string, partition int32, stable int64) (holder *Transaction) {
 	for _, t := range f.List {
 		switch p := t.places[place{topic, partition}]; {
@@ -119,10 +132,12 @@ func (f *Findings) Holder(topic string, partition int32, stable int64) (holder *
 	return holder
 }
 
-// justEnded is up to which age a transaction that a leader has named, and then no coordinator, is taken to have ended between the two.
+// justEndedAge applies to a transaction that a leader reports as open but no coordinator lists. Below this age, the
+// transaction is assumed to have ended between the two requests.
 const justEnded = 10 * time.Second
 
-// Merge puts together what coordinators and leaders have said.
+// Merge combines the coordinators' descriptions and the brokers' reports into one list of transactions, oldest
+// first.
 func Merge(described []kadm.DescribedTransaction, reports []admin.TransactionStatus, now time.Time) (list []*Transaction) {
 	coordinated, strays := map[producer]*Transaction{}, map[producer]*Transaction{}
 	for i := range described {
@@ -174,12 +189,13 @@ func Merge(described []kadm.DescribedTransaction, reports []admin.TransactionSta
 	return list
 }
 
-// decisions are the results that a coordinator's states stand for.
+// decisions maps each coordinator state that implies an outcome to "commit" or "abort".
 var decisions = map[string]string{
 	statePrepareCommit: "commit", "CompleteCommit": "commit", statePrepareAbort: "abort", "CompleteAbort": "abort",
 }
 
-// noteDecisions gives the transactions in doubt the decisions that may be theirs.
+// noteDecisions sets Decision in each transaction in doubt to the stored decision of the same producer id and
+// epoch, if that decision may apply to it.
 func noteDecisions(list []*Transaction, described []kadm.DescribedTransaction) {
 	stored := map[producer]string{}
 	for _, d := range described {
@@ -202,7 +218,8 @@ func ofCoordinator(d *kadm.DescribedTransaction, now time.Time) *Transaction {
 	return t
 }
 
-// learn adds what its coordinator has reported.
+// applyCoordinatorReport adds the details that the transaction's coordinator has reported through the admin
+// endpoint.
 func (t *Transaction) learn(x *verdict.Transaction) {
 	t.Version, t.number, t.Stuck = x.Version, x.Number, x.IsStuck()
 	if x.InDoubt {
@@ -223,11 +240,12 @@ func (t *Transaction) learn(x *verdict.Transaction) {
 	}
 }
 
-// includes reports whether what a leader has open under the same producer epoch is taken for a part of the coordinator's transaction.
+// includes reports whether the transaction o, which a leader has open with the same producer id and epoch, is
+// treated as part of the coordinator's transaction t.
 func (t *Transaction) includes(o *verdict.OpenTransaction) bool {
 	switch p := t.places[place{o.Topic, int32(o.Partition)}]; {
 	case !t.IsInDoubt():
-		return o.Doubt == "" // otherwise the coordinator may be at a later one
+		return o.Doubt == "" // If only the leader is in doubt, the coordinator may already be at a later transaction.
 	case t.Version >= 2:
 		return true
 	case o.Number != 0:
@@ -237,7 +255,7 @@ func (t *Transaction) includes(o *verdict.OpenTransaction) bool {
 	}
 }
 
-// learnOfLeader adds what the leader of one of its partitions has reported.
+// applyLeaderReport adds the details that the leader of one of the transaction's partitions has reported.
 func (t *Transaction) learnOfLeader(o *verdict.OpenTransaction, leader int32, now time.Time) {
 	p := t.in(o.Topic, int32(o.Partition))
 	p.Leader, p.First, p.Doubt, p.Weak = leader, int64(o.First), o.Doubt, o.Weak

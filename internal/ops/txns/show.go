@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// Standing is its state, with what is unusual about it.
+// Standing returns the transaction's state for display, followed by its stored decision and the flags "stuck" and
+// "weak" where they apply.
 func (t *Transaction) Standing() string {
 	text := t.State
 	if t.Decision != "" && t.Coordinator >= 0 {
@@ -25,7 +26,7 @@ func (t *Transaction) Standing() string {
 	return text
 }
 
-// Where names its first few partitions.
+// Where formats the transaction's first three partitions, and the number of further ones.
 func (t *Transaction) Where() string {
 	const shown = 3
 	var names []string
@@ -38,7 +39,7 @@ func (t *Transaction) Where() string {
 	return display.Dash(strings.Join(names, " "))
 }
 
-// Spell is a time in milliseconds for people; a negative one is a dash.
+// FormatMillis formats a duration in milliseconds for display. A negative duration becomes "-".
 func Spell(ms int64) string {
 	if ms < 0 {
 		return "-"
@@ -50,7 +51,8 @@ func Spell(ms int64) string {
 	return d.Round(time.Second).String()
 }
 
-// Note says what is unusual about one of its partitions.
+// Note returns remarks on one of the transaction's partitions for display, such as an outstanding marker or lost
+// records.
 func (t *Transaction) Note(p *Partition) string {
 	var notes []string
 	if t.State == statePrepareCommit || t.State == statePrepareAbort {
@@ -71,7 +73,8 @@ func (t *Transaction) Note(p *Partition) string {
 	return strings.Join(notes, "; ")
 }
 
-// Ambiguity warns where nobody can tell which transaction is open.
+// Ambiguity returns a warning that lists the partitions in which the open records may belong to another transaction
+// of the same producer epoch. The result is empty if there are none.
 func (t *Transaction) Ambiguity() string {
 	var places strings.Builder
 	for _, p := range t.Partitions {
@@ -91,7 +94,9 @@ func (t *Transaction) Ambiguity() string {
 		"prove their result.\n"
 }
 
-// Named is a command about it. exactly tells it from others of its id.
+// CommandLine returns the holdfast subcommand `words` with arguments that select this transaction. If `exactly` is
+// true, it uses the producer id and epoch, to distinguish the transaction from others with the same transactional
+// id.
 func (t *Transaction) Named(words string, exactly bool) shell.Command {
 	if exactly || t.ID == "" || !shell.CanPass(t.ID) {
 		return shell.Holdfast(words).With("--producer-id", t.Producer, "--producer-epoch", t.Epoch)
@@ -99,7 +104,8 @@ func (t *Transaction) Named(words string, exactly bool) shell.Command {
 	return shell.Holdfast(words, t.ID)
 }
 
-// Advice says what ends it. several: its id has others, from which a command must tell it.
+// Advice tells the operator how the transaction will end, or how to end it. `several` is true if its transactional
+// id has other transactions, from which the suggested commands must distinguish it.
 func (t *Transaction) Advice(several bool) string {
 	if p := t.Damaged; p != nil && (t.IsInDoubt() || t.State == stateUnknown) {
 		return fmt.Sprintf("Corrupt records may hide its marker. Wait for their repair, or see `%s`.\nThen describe it again.",
@@ -132,7 +138,7 @@ func (t *Transaction) Advice(several bool) string {
 	return "Nothing of this id is open at its coordinator."
 }
 
-// adviceOfDecided is for one in doubt whose coordinator has a decision.
+// adviceOfDecided returns the advice for a transaction in doubt whose coordinator has a stored decision.
 func (t *Transaction) adviceOfDecided(resolve shell.Command) string {
 	return fmt.Sprintf("It is in doubt: %s.\nThe last stored decision of this producer is to %s. This carries it out:\n  %s\n"+
 		"If the records show that a partition has another transaction open, end that one first:\n"+

@@ -17,36 +17,39 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// The states of a transaction. All but the last two have Kafka's names.
+// The states of a transaction. All but the last two have the same names as in Kafka.
 const (
 	StateOngoing       = "Ongoing"
 	statePrepareCommit = "PrepareCommit"
 	statePrepareAbort  = "PrepareAbort"
-	stateInDoubt       = "InDoubt" // only an operator can end it
-	stateUnknown       = "Unknown" // it is open in a partition, and no coordinator has named it
+	// stateInDoubt means that the outcome may have been lost, so that only an operator can end the transaction.
+	stateInDoubt = "InDoubt"
+	// stateUnknown means that the transaction is open in a partition, but no coordinator has reported it.
+	stateUnknown = "Unknown"
 )
 
-// Unfinished are the states in which a transaction may hold readers back.
+// Unfinished lists the states in which a transaction may block read_committed consumers.
 var Unfinished = []string{StateOngoing, statePrepareCommit, statePrepareAbort, "PrepareEpochFence"}
 
-// Findings are the transactions of a cluster, the oldest first.
+// Findings holds the transactions found in a cluster, oldest first, and says which responses were missing.
 type Findings struct {
 	List []*Transaction
-	// Pending are the offsets that they have sent for groups; those of one group are the oldest first.
+	// Pending holds the pending offset commits of the open transactions. Within one group, the oldest comes first.
 	Pending []verdict.PendingOffset
-	// Missing says who has not answered, each as a sentence. The list may lack something then.
+	// Missing has one sentence for each response that is missing. If there are any, List may be incomplete.
 	Missing []string
-	// hidden is how many entries the reports leave out. Those in doubt are the last to go.
+	// hidden is the number of entries that the brokers left out of their reports. Transactions in doubt are left
+	// out last.
 	hidden int
-	// Ours says that some broker has answered as only Holdfast's do.
+	// IsHoldfast is true if at least one broker has returned a transaction report, which only Holdfast brokers do.
 	Ours bool
-	// Denied says that a broker has refused this login its report.
+	// Denied is true if a broker refused its transaction report because the user lacks permission.
 	Denied bool
-	// noReports says that none was asked for.
+	// noReports is true if the brokers' transaction reports were not requested.
 	noReports bool
 }
 
-// Lacks says, in sentences, why the list may be incomplete.
+// Lacks returns one sentence for each reason why the list of transactions may be incomplete.
 func (f *Findings) Lacks() []string {
 	if f.hidden == 0 {
 		return f.Missing
@@ -54,21 +57,23 @@ func (f *Findings) Lacks() []string {
 	return append(slices.Clip(f.Missing), fmt.Sprintf("the brokers have left out the %d youngest entries", f.hidden))
 }
 
-// Survey finds the transactions that are unfinished.
+// Survey returns the cluster's unfinished transactions.
 func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client) (*Findings, error) {
 	f := &Findings{}
 	return f.survey(ctx, a, adm, func() ([]string, error) { return f.listed(ctx, adm, nil, Unfinished) })
 }
 
-// Question narrows or widens a Look.
+// ListOptions selects which transactions List returns.
 type Question struct {
-	Idle bool   // also ids whose last transaction is finished
-	ID   string // only this one; empty: all
-	// NoReports leaves the leaders unasked, for a login that they would refuse. Offsets and doubts are unknown then.
+	Idle bool   // Idle also includes the transactional ids whose last transaction is finished.
+	ID   string // ID restricts the list to one transactional id, unless it is empty.
+	// NoReports skips the brokers' transaction reports, for a user who may not read them. First offsets, and
+	// whether a transaction is in doubt, are then unknown.
 	NoReports bool
 }
 
-// Look lists transactions. It describes only ids that a coordinator has listed, so that it never creates their topic.
+// List returns the transactions that q selects. It describes only ids that a coordinator has listed, so that it
+// never causes __transaction_state to be created.
 func Look(ctx context.Context, a *ops.Conn, adm *kadm.Client, q Question) (*Findings, error) {
 	states := Unfinished
 	if q.Idle {
@@ -89,7 +94,8 @@ func Look(ctx context.Context, a *ops.Conn, adm *kadm.Client, q Question) (*Find
 	return f, nil
 }
 
-// SurveyOf finds those of a choice, also an id that is idle.
+// SurveyOf returns the transactions that c selects, including a transactional id whose last transaction is
+// finished.
 func SurveyOf(ctx context.Context, a *ops.Conn, adm *kadm.Client, c Choice) (*Findings, error) {
 	f := &Findings{}
 	_, err := f.survey(ctx, a, adm, func() ([]string, error) {
@@ -105,9 +111,10 @@ func SurveyOf(ctx context.Context, a *ops.Conn, adm *kadm.Client, c Choice) (*Fi
 	return f, nil
 }
 
-// keep drops what a choice does not take.
+// keep removes the transactions that c does not select.
 func (f *Findings) keep(c Choice) {
-	// A leader that has taken over knows the producer of a transaction, but not its id.
+	// A new leader knows the producer id of an open transaction but not its transactional id, so copy that id from
+	// another entry.
 	for _, t := range f.List {
 		sameProducer := func(named *Transaction) bool { return named.ID != "" && named.Producer == t.Producer }
 		if at := slices.IndexFunc(f.List, sameProducer); t.ID == "" && at >= 0 {
@@ -117,10 +124,13 @@ func (f *Findings) keep(c Choice) {
 	f.List = slices.DeleteFunc(f.List, func(t *Transaction) bool { return !c.takes(t) })
 }
 
-// survey asks the leaders first: what ends meanwhile is then young, and can be told from what no coordinator knows.
+// survey fills f with the brokers' reports and the descriptions of the ids that `choose` returns. It queries the
+// leaders before the coordinators. A transaction that ends in between is then young, which distinguishes it from a
+// transaction that no coordinator knows.
 func (f *Findings) survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, choose func() ([]string, error)) (*Findings, error) {
 	m, err := adm.Metadata(ctx, kafka.TransactionsTopic)
-	if _, hidden := errors.AsType[*kadm.AuthError](err); hidden { // the owner of an id need not see the internal topic
+	// A user who may describe a transactional id may still lack permission for __transaction_state.
+	if _, hidden := errors.AsType[*kadm.AuthError](err); hidden {
 		m, err = adm.BrokerMetadata(ctx)
 	}
 	if err != nil {
@@ -132,7 +142,7 @@ func (f *Findings) survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, ch
 	}
 	coordinators := m.Topics[kafka.TransactionsTopic]
 	if len(doors) > 0 && errors.Is(coordinators.Err, kerr.UnknownTopicOrPartition) {
-		return f, nil // there has never been a transaction, and a question about one would create the topic
+		return f, nil // The cluster has never had a transaction, and a request about one would create __transaction_state.
 	}
 	reports := f.reports(ctx, doors)
 	var offline []int32
@@ -162,7 +172,8 @@ func (f *Findings) miss(format string, args ...any) {
 	}
 }
 
-// partly notes the brokers whose answers are missing. The error is one that leaves nothing to show.
+// notePartialFailure adds the coordinators that failed in a sharded request to f.Missing, and returns nil. Any
+// other error is returned unchanged, because it leaves no result to show.
 func (f *Findings) partly(err error) error {
 	some, ok := errors.AsType[*kadm.ShardErrors](err)
 	if !ok {
@@ -179,7 +190,7 @@ func (f *Findings) listed(ctx context.Context, adm *kadm.Client, producers []int
 	return listed.TransactionalIDs(), f.partly(err)
 }
 
-// idsAtOnce is how many ids one request describes.
+// idsAtOnce is the number of transactional ids in one DescribeTransactions request.
 const idsAtOnce = 5_000
 
 func (f *Findings) described(ctx context.Context, adm *kadm.Client, ids []string) (list []kadm.DescribedTransaction, err error) {
@@ -200,7 +211,8 @@ func (f *Findings) described(ctx context.Context, adm *kadm.Client, ids []string
 	return list, nil
 }
 
-// reports are those of the brokers that are Holdfast's.
+// reports fetches the transaction report of each broker from its admin endpoint, and notes failures in f.Missing.
+// Only Holdfast brokers have such reports.
 func (f *Findings) reports(ctx context.Context, doors []ops.Door) []admin.TransactionStatus {
 	var list []admin.TransactionStatus
 	ops.AskDoors(ctx, doors, admin.TransactionsRoute, func(d ops.Door, body []byte, why string) {
