@@ -29,7 +29,7 @@ func (a *app) doctorConnectCommand() *cobra.Command {
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			ctx, cancel := a.Interruptible(cmd.Context())
 			defer cancel()
-			a.AsWritten = true // the address that was given is the one to be checked
+			a.AsWritten = true // Check exactly the given address, and never fall back to another broker.
 			if len(args) == 1 {
 				a.Brokers = args
 			}
@@ -44,7 +44,7 @@ func (a *app) doctorConnectCommand() *cobra.Command {
 	return cmd
 }
 
-// checkConnections checks the addresses that were given, then those that the brokers name.
+// checkConnections diagnoses the bootstrap addresses, and then every address that the brokers advertise.
 func checkConnections(ctx context.Context, c ops.ClientConfig) []connect.Finding {
 	var found []connect.Finding
 	var told []string
@@ -77,7 +77,7 @@ func checkConnections(ctx context.Context, c ops.ClientConfig) []connect.Finding
 	return found
 }
 
-// printFindings prints them, and makes the status of them.
+// printFindings prints the results of the connection checks. It returns exit status ExitBad if any check failed.
 func (a *app) printFindings(found []connect.Finding) error {
 	rows := make([]any, len(found))
 	ok := true

@@ -12,14 +12,14 @@ import (
 	"holdfast/internal/cluster/verdict"
 )
 
-// The bounds of a report that is not asked to be whole.
+// These limit the length of the report, unless -O wide or --topic asks for all of it.
 const (
 	topicsShown   = 30
 	findingsShown = 15
-	fixesShown    = 3 // topics whose commands one finding prints
+	fixesShown    = 3 // fixesShown is the number of topics for which one finding prints its fix commands.
 )
 
-// text is the report for people. whole leaves nothing out.
+// text formats the risk report for people. If `whole` is set, nothing is left out.
 func text(report *risk.Report, whole bool) string {
 	var out strings.Builder
 	rest, isLocal := report.ApartFromMachine()
@@ -53,7 +53,7 @@ func text(report *risk.Report, whole bool) string {
 	return out.String()
 }
 
-// headline is such as "can lose: 12 topic(s); 1 can lose, 2 can stop, 9 safe".
+// headline returns the report's first line, such as "can lose: 12 topic(s); 1 can lose, 2 can stop, 9 safe".
 func headline(r *risk.Report) string {
 	line, separator := fmt.Sprintf("%s: %d topic(s)", r.Level, len(r.Topics)), "; "
 	for _, level := range slices.Backward(risk.Levels()) {
@@ -64,7 +64,8 @@ func headline(r *risk.Report) string {
 	return line
 }
 
-// writeTable has the worst topics, each with its mildest failures.
+// writeTable writes a table of the topics most at risk, each with the smallest failure that would lose records or
+// stop writes.
 func writeTable(out *strings.Builder, topics []risk.TopicReport) {
 	var rows [][]any
 	for _, t := range topics[:min(len(topics), topicsShown)] {
@@ -86,7 +87,7 @@ func mildest(list []risk.Failure) string {
 	return list[0].String()
 }
 
-// writeFailures has all those of a topic.
+// writeFailures lists every failure that would lose records of the topic or stop its writes.
 func writeFailures(out *strings.Builder, t risk.TopicReport) {
 	fmt.Fprintf(out, "\n%s: %s\n", t.Name, t.Level)
 	if event := t.OneEvent(); event != "" {

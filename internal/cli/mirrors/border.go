@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// readersFirst is the order in which a chain of applications moves.
+// readersFirst is advice on the order in which to migrate a chain of applications: consumers before the topics that
+// they read.
 const readersFirst = "A promoted topic gets no new records at the source, so its readers move first: promote the topics that they " +
 	"write to, or use `holdfast mirror move-group` for those that write nothing"
 
@@ -75,7 +76,8 @@ func crossingText(x cutover.Crossing) string {
 	return "moves"
 }
 
-// writeStaying is the last word before an operator starts an application without its offsets.
+// writeUnmovedGroups warns about groups whose offsets were not copied for every topic. It is the last warning
+// before an operator might start an application without its offsets.
 func writeStaying(p *page, link string, b cutover.Border) {
 	staying := b.Staying()
 	for _, x := range staying {

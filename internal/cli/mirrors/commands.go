@@ -19,11 +19,12 @@ import (
 
 const (
 	nothingChanged = "nothing was changed"
-	// waitDefault outlasts the minute after which a copy believes that its source is shorter.
+	// waitDefault is the default of --wait. It is longer than the minute after which a mirror accepts that its
+	// source's log has become shorter.
 	waitDefault = 2 * time.Minute
 )
 
-// Commands are the commands that this package adds to the root command.
+// Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
 	return []*cobra.Command{command.Parent("mirror", "Move in from another cluster with the same offsets, or keep a standby of it",
 		[]string{"mirrors"}, checkCommand(with), createCommand(with), standbyCommand(with), statusCommand(with), verifyCommand(with),
@@ -33,11 +34,13 @@ func Commands(with *connect.App) []*cobra.Command {
 
 type page = connect.Page
 
-// run is one run of a command about a link, with the flags that several have.
+// run is one run of a command about a mirror link. It holds the flags that several subcommands share.
 type run struct {
 	*connect.App
-	name        string
-	after       int // how many arguments follow the link; command.NoMost: it is no argument
+	name string
+	// argsAfterLink is the number of arguments after the link name. command.Unlimited means that the link is given
+	// only by --link.
+	after       int
 	pattern     string
 	exclude     string
 	topics      cutover.Choice
@@ -45,7 +48,8 @@ type run struct {
 	yes, dryRun bool
 }
 
-// does makes f the work of a command. prepare reads the rest of the command line, and may be nil.
+// setHandler makes cmd parse the shared flags, connect and call f. `prepare`, which may be nil, parses the
+// remaining arguments before the command connects.
 func (r *run) does(cmd *cobra.Command, prepare func(args []string) error, f func(context.Context, cutover.Link) error) {
 	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) (err error) {
 		if args, err = r.takeLink(cmd, args); err != nil {
@@ -73,7 +77,9 @@ func (r *run) does(cmd *cobra.Command, prepare func(args []string) error, f func
 			}
 		}
 		return r.Aim(r.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
-			r.Silence.Stop() // it is mostly the source that takes its time, and the steps say so
+			// Stop the "no answer yet" warning: delays here usually come from the source cluster, and the steps
+			// report their own progress.
+			r.Silence.Stop()
 			return f(ctx, cutover.Link{Conn: r.Conn, Name: r.name, Wait: r.wait, Tell: func(text string) { r.Say("%s", text) }})
 		}))
 	})
@@ -92,7 +98,8 @@ func (r *run) linkFlag(cmd *cobra.Command) {
 	r.CompleteFlag(cmd, "link", completeLinks(r.App))
 }
 
-// takeLink reads the link from the first argument or from --link, and returns the other arguments. There may be no link.
+// takeLink sets r.name from the first argument or from --link, and returns the remaining arguments. It is not an
+// error if no link is named.
 func (r *run) takeLink(cmd *cobra.Command, args []string) ([]string, error) {
 	isFlag, isArgument := cmd.Flags().Changed("link"), r.after != command.NoMost && len(args) > r.after
 	switch {
@@ -146,7 +153,7 @@ func completeFirstLink(a *connect.App) cobra.CompletionFunc {
 	}
 }
 
-// parseRate reads bytes a second; 0 is no limit.
+// sizeText formats a size in bytes, or "?" if the size is negative, which means unknown.
 func sizeText(bytes int64) string {
 	if bytes < 0 {
 		return "?"
@@ -158,7 +165,7 @@ func unmirroredText(left cutover.Sample) string {
 	return fmt.Sprintf("no mirror here for %s of the source: %s", count(left.Count, "topic"), left)
 }
 
-// count is "1 topic" or "2 topics".
+// count formats a number with a singular or plural noun, such as "1 topic" or "2 topics".
 func count[N int | int64](n N, noun string) string {
 	if n == 1 {
 		return "1 " + noun

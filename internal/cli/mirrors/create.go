@@ -34,7 +34,7 @@ again to replace the pattern; mirrors that no longer match go on.`
 
 const topicsUsage = `a regular expression for whole names, such as orders,payments or 'shop\..*'`
 
-// create is one run of mirror create or mirror standby.
+// createRun holds the flags of one run of `mirror create` or `mirror standby`.
 type create struct {
 	run
 	creation cutover.Creation
@@ -124,7 +124,8 @@ func (o *create) stand(ctx context.Context, l cutover.Link) error {
 	})
 }
 
-// carryOut goes on without the topics that are refused, and then fails.
+// execute shows the plan, asks for confirmation and applies `change`. Refused topics do not stop the others, but
+// make the command fail at the end.
 func (o *create) carryOut(plan *cutover.CopyPlan, isNew bool, question string, change func() (string, error)) error {
 	write := func(p *page, _ bool) { writeCopyPlan(p, *plan) }
 	if o.dryRun {

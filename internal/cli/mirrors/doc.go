@@ -1,24 +1,26 @@
-// Package mirrors is holdfast mirror: flags, plans and tables. Package cutover does the work.
+// Package mirrors implements the `holdfast mirror` commands: their flags, plans and tables. Package cli adds them
+// to the root command. Packages cutover and failbacksteps do the work.
 //
 // # Invariants
 //
-//  1. A command that changes something shows its plan first. As JSON or YAML it prints one document, the plan or the result.
-//  2. Names and texts of the source are cleaned before they reach a terminal.
+//  1. A command that changes something shows its plan first. With JSON or YAML output it prints one document, the
+//     plan or the result.
+//  2. Names and texts from the source cluster are sanitised before they reach a terminal.
 //
 // # File map
 //
-//	commands.go   the family, and what its commands share
-//	check.go      mirror check
-//	create.go     mirror create and standby
-//	link.go       mirror throttle and remove
-//	status.go     mirror status
-//	verify.go     mirror verify
-//	losses.go     mirror losses and accept
-//	save.go       mirror save
-//	move_group.go mirror move-group
-//	offsets.go    mirror offsets
-//	promote.go    mirror promote
-//	border.go     its lines about what stays at the source
-//	move_back.go  mirror move-back
-//	schemas.go    the lines about schemas
+//	commands.go         the parent command, and what its subcommands share
+//	check.go            mirror check
+//	create.go           mirror create and standby
+//	link.go             mirror throttle and remove
+//	status.go           mirror status
+//	verify.go           mirror verify
+//	losses.go           mirror losses and accept
+//	save.go             mirror save
+//	move_group.go       mirror move-group
+//	offsets.go          mirror offsets
+//	promote.go          mirror promote
+//	promote_partial.go  mirror promote: output about the topics, producers and groups that stay at the source
+//	failback.go         mirror move-back
+//	schemas.go          output about schemas
 package mirrors

@@ -15,12 +15,12 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// change is what has become of a link.
+// linkResult is the JSON or YAML output of `mirror throttle` and `mirror remove`.
 type change struct {
 	Link     string `json:"link"`
-	Result   string `json:"result"` // throttled, removed, unchanged, would-...
+	Result   string `json:"result"` // Result is "throttled", "removed", "unchanged", or "would-..." in a dry run.
 	Throttle *int64 `json:"throttle,omitzero"`
-	// Unmirrored are the topics that a link which is removed leaves at the source.
+	// Unmirrored lists the source topics that have no mirror here when the link is removed.
 	Unmirrored cutover.Sample `json:"unmirrored,omitzero"`
 }
 
@@ -35,7 +35,7 @@ func throttleCommand(a *connect.App) *cobra.Command {
 	}, func(ctx context.Context, l cutover.Link) error {
 		status, err := l.Status(ctx)
 		result, verb := change{Link: l.Name, Result: "would-throttle", Throttle: &rate}, "would be"
-		if err == nil && !o.dryRun { // nobody is asked: it is taken back as easily
+		if err == nil && !o.dryRun { // No confirmation is requested, because a throttle is easy to change back.
 			result.Result, verb, err = "throttled", "is", l.Throttle(ctx, rate)
 		}
 		if err != nil {
@@ -75,7 +75,8 @@ func (r *run) remove(ctx context.Context, l cutover.Link) error {
 	case err != nil:
 		return err
 	case !found:
-		if unknown := l.Unknown(ctx); unknown != nil { // no error, since it may have been removed before
+		// An unknown link is not an error, because an earlier run may have removed it.
+		if unknown := l.Unknown(ctx); unknown != nil {
 			r.Say("%v. %s.", unknown, cutover.Cure(l.Name, cutover.NoLink))
 		}
 		return done("unchanged", "there is nothing to remove; "+nothingChanged)

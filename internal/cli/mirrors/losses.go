@@ -19,10 +19,10 @@ import (
 const lossesLong = `List the offsets that the mirrors of a link lack, or may lack: all of them, for every partition. They are
 stored with the topics, and stay when they are accepted or saved, and when the link is removed.`
 
-// ranges is what losses and accept print.
+// lossesResult is the JSON or YAML output of `mirror losses` and `mirror accept`.
 type ranges struct {
 	Link   string            `json:"link"`
-	Result string            `json:"result,omitzero"` // accepted, would-accept, unchanged
+	Result string            `json:"result,omitzero"` // "accepted", "would-accept" or "unchanged"
 	Losses []mirrorcall.Loss `json:"losses"`
 }
 
@@ -45,7 +45,7 @@ func lossesCommand(a *connect.App) *cobra.Command {
 	return cmd
 }
 
-// writeLosses has every range, and what each cause means.
+// writeLosses writes a table of all lost offset ranges, followed by an explanation of each cause.
 func writeLosses(p *page, list []mirrorcall.Loss) {
 	var rows [][]any
 	var causes []mirrorcall.LossCause

@@ -30,11 +30,13 @@ login with the --source flags.
 
 --give-up opens the topics here again, if a way back was refused or is no longer wanted.`
 
-// moveBack is one run of mirror move-back.
+// failbackRun holds the flags of one run of `mirror move-back`, which returns promoted topics to the source
+// cluster.
 type moveBack struct {
 	run
-	source        connect.Other
-	config        *ops.ClientConfig // nil: the source is not asked
+	source connect.Other
+	// config is the client configuration for the source cluster, or nil if the source is not contacted.
+	config        *ops.ClientConfig
 	groups        []string
 	giveUp, force bool
 }
@@ -219,7 +221,7 @@ func writeWayBack(p *page, plan moveback.Plan, wide bool) {
 	writeReturningGroups(p, plan, wide)
 }
 
-// spansShown is how many partitions a plan lists without -O wide.
+// spansShown is the number of partitions that a failback plan lists without -O wide.
 const spansShown = 12
 
 func writeSpans(p *page, plan moveback.Plan, rows [][]any, wide bool) {

@@ -119,7 +119,8 @@ func writeMoves(p *page, moves []cutover.Move, wide bool) {
 	writeChanges(p, moves, nil)
 }
 
-// writeChanges has a line for every changed offset, however many they are, unless an earlier plan has shown it.
+// writeChanges writes a line for every adjusted group offset, without a limit, and for changed group settings. It
+// omits changes that the plan `shown` has already displayed.
 func writeChanges(p *page, moves, shown []cutover.Move) {
 	said := map[string]cutover.Move{}
 	for _, m := range shown {

@@ -32,10 +32,11 @@ offsets in the topics that stay mirrors, too. Without --groups, every group that
 known to be missing. Only a standby has the offsets of groups then. Retention by age and compaction
 wait for a day, so that consumers can catch up.`
 
-// idleDefault is longer than most producers and automatic commits pause.
+// idleDefault is the default of --idle, the time for which the source must have had no writes or commits. It is
+// longer than the pauses of most producers and of automatic offset commits.
 const idleDefault = 5 * time.Second
 
-// promote is one run of mirror promote.
+// promoteRun holds the flags of one run of `mirror promote`.
 type promote struct {
 	run
 	promotion cutover.Promotion
@@ -134,7 +135,7 @@ func unskipped(plan cutover.PromotionPlan) error {
 		"Only a promotion skips offsets. Set a program that stores its own position to the end that `holdfast topic describe` shows.")
 }
 
-// unasked tells of --force where the source does not answer.
+// suggestForce adds a hint about --force to err if the source cluster is unreachable.
 func (o *promote) unasked(err error) error {
 	if why, is := errors.AsType[*source.Error](err); is && why.Cause == source.Unreachable {
 		return failure.WithFix(errors.New(err.Error()), "%s.\nIf the source is lost, --force promotes without it.",
@@ -165,7 +166,8 @@ func (o *promote) refuse(plan cutover.PromotionPlan) error {
 		"No topic was promoted. Run the command again when that is put right."))
 }
 
-// writeObstacles has the first few of each cause, and its cure if there is one.
+// writeObstacles lists the obstacles grouped by cause, with the suggested fix for each cause if `fix` is not nil.
+// Unless `all` is set, it lists only the first few of each cause.
 func writeObstacles(p *page, list []cutover.Obstacle, all bool, cure func(source.Cause) string) {
 	var causes []source.Cause
 	for _, x := range list {
@@ -275,7 +277,8 @@ func (o *promote) writeLoss(p *page, plan cutover.PromotionPlan) {
 
 func (o *promote) writeResult(p *page, plan cutover.PromotionPlan, shown []cutover.Move) {
 	writeChanges(p, plan.Raised, shown)
-	for _, settled := range plan.Settings { // workers are about to start
+	// Repeat the warnings about group settings that were not copied, because the consumers are about to start.
+	for _, settled := range plan.Settings {
 		writeSettings(p, mirrorcall.Settled{Group: settled.Group, Left: settled.Left})
 	}
 	for _, m := range plan.Raised {
@@ -289,7 +292,7 @@ func (o *promote) writeResult(p *page, plan cutover.PromotionPlan, shown []cutov
 		p.Line("%s and open for writes. Start the clients with the address of this cluster.", promotedText(plan))
 		p.Line("`%s` names what is still written at the source.", cutover.StatusCommand(o.name))
 	}
-	if !o.promotion.Force { // the last copy came after the plan
+	if !o.promotion.Force { // Check again, because the final copy of the schemas ran after the plan was shown.
 		o.writeSchemaDoubt(p, plan)
 	}
 	writeStaying(p, o.name, plan.Border)
@@ -303,7 +306,7 @@ func (o *promote) writeResult(p *page, plan cutover.PromotionPlan, shown []cutov
 	}
 }
 
-// promotedText counts what this run has promoted, if it has.
+// promotedText counts the topics that this run promoted or, if there are none, the topics promoted earlier.
 func promotedText(plan cutover.PromotionPlan) string {
 	if len(plan.Topics) == 0 {
 		return count(len(plan.Before), "topic") + " promoted before,"

@@ -26,7 +26,7 @@ results a second time. Choose with --topics, and give up the rest with "mirror a
 In a compacted topic, a key that was written or deleted here since the promotion stays as it is. The
 command refuses such a topic once compaction may have removed one of those tombstones.`
 
-// salvages is what the command prints.
+// saveResult is the JSON or YAML output of `mirror save`.
 type salvages struct {
 	Link   string            `json:"link"`
 	DryRun bool              `json:"dry_run,omitzero"`
@@ -113,7 +113,8 @@ func writeSalvages(p *page, done []cutover.Salvage, wide bool) {
 	p.Line("%s saved", count(saved, "record"))
 }
 
-// unsaved is the error for the first range that stays open.
+// unsavedError returns an error for the first range of late records that was not saved completely, or nil if all
+// were.
 func unsaved(link string, list []cutover.Salvage) error {
 	i := slices.IndexFunc(list, func(s cutover.Salvage) bool { return s.Error != nil || s.Gone+s.Uncertain > 0 })
 	switch {

@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/ops/moveback"
 )
 
-// writeSchemas says nothing of a source without any.
+// writeSchemas writes the state of schema copying for a link. It writes nothing if the source has no schemas.
 func writeSchemas(p *page, s *mirrorcall.Schemas) {
 	switch {
 	case s == nil:
@@ -31,7 +31,7 @@ func writeSchemaTroubles(p *page, s *mirrorcall.Schemas) {
 	}
 }
 
-// writeSchemaDoubt is for a promotion that does not know that all ids are here.
+// warnOfMissingSchemas writes a warning if a promotion cannot be sure that all schemas were copied from the source.
 func (o *promote) writeSchemaDoubt(p *page, plan cutover.PromotionPlan) {
 	switch s := plan.Schemas; {
 	case !plan.IsDue(), s != nil && (s.State == mirrorcall.RegistryNone || s.State == mirrorcall.RegistryOff):

@@ -26,10 +26,10 @@ at the source. -O wide has a row for each partition.
 
 Exit status: 0, or 10 if a link has a problem for which "cluster health" fails.`
 
-// statuses is what the command prints.
+// statusResult is the JSON or YAML output of `mirror status`.
 type statuses struct {
 	Links  []mirrored.Link `json:"links"`
-	Unused []string        `json:"unused,omitzero"` // have settings, and copy nothing
+	Unused []string        `json:"unused,omitzero"` // Unused lists the links that are configured but copy nothing.
 }
 
 func statusCommand(a *connect.App) *cobra.Command {
@@ -146,7 +146,7 @@ func writeLink(p *page, l mirrored.Link, asked time.Time) {
 		p.Grid([]any{"TOPIC", "PARTITION", "OFFSETS"}, late)
 	}
 	for _, t := range l.Troubles {
-		if t.Severity == trouble.Passing { // the cure is for when it stays
+		if t.Severity == trouble.Passing { // A transient problem is shown without its fix, which applies only if it persists.
 			p.Line("note: %s. This may pass by itself.", t.Text)
 			continue
 		}
@@ -155,17 +155,19 @@ func writeLink(p *page, l mirrored.Link, asked time.Time) {
 	}
 }
 
-// omittedShown is how many rows of omissions fit on a screen beside the rest.
+// omittedShown is the number of incompletely copied items that the status lists without -O wide, so that it fits on
+// a screen.
 const omittedShown = 20
 
 func writeOmitted(p *page, l mirrored.Link, wide bool) {
-	if len(l.Omitted) == 0 || l.Pattern != "" && l.Rest == 0 && !wide { // before the first round, that is everything
+	// Before a standby's first round of copying, every topic and group would be listed.
+	if len(l.Omitted) == 0 || l.Pattern != "" && l.Rest == 0 && !wide {
 		return
 	}
 	var rows [][]any
 	for _, o := range l.Omitted {
 		place := o.Place()
-		if o.Partition >= 0 { // a line that begins with a topic's name is its row among the mirrors
+		if o.Partition >= 0 { // Add a prefix, because only rows of the mirror table may begin with a topic's name.
 			place = "partition " + place
 		} else if o.Group == "" {
 			place = "topic " + place
@@ -217,7 +219,8 @@ func windowText(window time.Duration) string {
 	if window == mirrorcall.Never {
 		return "not known"
 	}
-	return (window + time.Second - 1).Truncate(time.Second).String() // never less than it is
+	// Round up, so that the replication lag is never understated.
+	return (window + time.Second - 1).Truncate(time.Second).String()
 }
 
 func writePartitions(p *page, s mirrorcall.Status) {

@@ -35,7 +35,7 @@ func verifyCommand(a *connect.App) *cobra.Command {
 	return cmd
 }
 
-// The results, from the best to the worst.
+// These are the results of `mirror verify`, from the best to the worst.
 const (
 	equal     = "equal"
 	unknown   = "unknown"

@@ -6,10 +6,11 @@ import (
 	"holdfast/internal/cli/connect"
 )
 
-// App runs the commands of this package. Package cluster builds on it, to say what a change of a default deletes.
+// App runs the topic commands. Package cluster embeds it, to describe the records that a changed broker default
+// would delete.
 type App struct{ *connect.App }
 
-// Commands are the commands that this package adds to the root command.
+// Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
 	a := &App{App: with}
 	return []*cobra.Command{a.topicCommand()}

@@ -36,7 +36,9 @@ func (a *App) topicAccountCommand() *cobra.Command {
 			return err
 		}
 		source := account.Source{Patience: ops.AnswerMax}
-		if !own.Security.LogsIn() { // as the archive's commands do, but on a second connection: an operator may not see groups
+		// Use the broker secret for the backup figures, as the archive commands do. That needs a second connection,
+		// because the secret does not permit describing groups.
+		if !own.Security.LogsIn() {
 			source.Operator = func(ctx context.Context) (*ops.Conn, error) {
 				second := connect.New(a.Program)
 				_, err := second.ConnectAsOperator(ctx, own)

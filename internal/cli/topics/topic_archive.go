@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// archiveOutline is zero where the cluster does not tell: it is older, is not Holdfast, or this login may not describe it.
+// archiveOutline fetches a summary of the cluster's backup archive. It returns the zero value if the cluster is an
+// older version, is not Holdfast, or denies this user the request.
 func (a *App) archiveOutline(ctx context.Context) archivecall.Outline {
 	ctx, cancel := context.WithTimeout(ctx, ops.SilenceMax)
 	defer cancel()
@@ -23,7 +24,8 @@ func (a *App) archiveOutline(ctx context.Context) archivecall.Outline {
 	return s.Outline
 }
 
-// backupOf says what the newest restore point has of a partition. It is empty without one, and for a user who may not ask.
+// backupOf describes which offsets of a partition the newest restore point has, and how to restore them. It returns
+// "" if the cluster has no archive or the user may not query it.
 func (a *App) backupOf(ctx context.Context, t kadm.TopicDetail, partition int32) string {
 	ctx, cancel := context.WithTimeout(ctx, ops.SilenceMax)
 	defer cancel()
@@ -48,7 +50,8 @@ func (a *App) backupOf(ctx context.Context, t kadm.TopicDetail, partition int32)
 		point, has.From, has.To-1, restore.With("--point", answer.Point.Point))
 }
 
-// orFromArchive adds the way that is left for a topic that is not kept.
+// addArchiveHint takes the error for a deleted topic that is not kept any more. If the cluster has a backup
+// archive, it adds the hint to restore the topic from there.
 func (a *App) orFromArchive(ctx context.Context, err error, topic string) error {
 	if f, is := errors.AsType[*failure.Failure](err); is && f.Code == failure.Failed && a.archiveOutline(ctx).Archive != "" {
 		f.Fix += fmt.Sprintf("\nThe archive may still have it: `%s`.", commandHere(a, "archive restore").With("--topic", topic))
@@ -56,7 +59,8 @@ func (a *App) orFromArchive(ctx context.Context, err error, topic string) error 
 	return err
 }
 
-// tellOfArchive is for whoever purges in order to erase.
+// noteArchivedCopy points out that backups keep a purged topic's records, for users who purge in order to erase
+// data.
 func (a *App) tellOfArchive(ctx context.Context) {
 	if a.archiveOutline(ctx).Archive != "" {
 		a.Talk("What was backed up stays in the archive until its restore points expire; `%s` shows them.", commandHere(a, "archive list"))

@@ -73,7 +73,8 @@ func (a *App) compactTopics(ctx context.Context, adm *kadm.Client, names []strin
 		_, known := settings[name].Values["cleanup.policy"]
 		return known && !settings[name].IsCompacted() && !o.dryRun
 	}
-	if slices.ContainsFunc(names, func(name string) bool { return !isPlain(name) }) { // a pattern chooses compacted topics only
+	// Drop topics that are not compacted and were matched only by a pattern, provided that another topic remains.
+	if slices.ContainsFunc(names, func(name string) bool { return !isPlain(name) }) {
 		names = slices.DeleteFunc(names, func(name string) bool { return isPlain(name) && !slices.Contains(named, name) })
 	}
 	for _, name := range names {
@@ -111,7 +112,8 @@ func (a *App) compactTopics(ctx context.Context, adm *kadm.Client, names []strin
 	return a.resultsHere(list, firstErr)
 }
 
-// choosePartitions leaves the partitions that are named; all where none is.
+// choosePartitions removes from d.Partitions all partitions that are not in `named`. If `named` is empty, it keeps
+// them all.
 func choosePartitions(d kadm.TopicDetail, named []int32) error {
 	if d.Err != nil {
 		return d.Err
@@ -125,13 +127,14 @@ func choosePartitions(d kadm.TopicDetail, named []int32) error {
 	return nil
 }
 
-// compactEvery is how often the brokers are asked how far they are: first, and at least.
+// These are the first and the longest pause between polls of the brokers' compaction progress.
 const (
 	compactEveryFirst = 20 * time.Millisecond
 	compactEveryMost  = time.Second
 )
 
-// compactTopic asks the in-sync replicas for a round. The others compact when they have caught up.
+// compactTopic asks the topic's in-sync replicas to compact now and, if `wait` is set, waits until they finish.
+// Other replicas compact once they have caught up.
 func (a *App) compactTopic(ctx context.Context, adm *kadm.Client, d kadm.TopicDetail, wait bool) (result, detail string, err error) {
 	_, ends, err := plan.Extents(ctx, adm, d.Topic)
 	if err != nil {

@@ -30,12 +30,14 @@ func estimateText(e compaction.Estimate) string {
 	return text
 }
 
-// CompactionLoss says what a topic loses now when it becomes a compacted one; empty: nothing.
+// CompactionLoss describes the records that a topic would lose at once if it became a compacted topic. It returns
+// "" if there are none.
 func (a *App) CompactionLoss(ctx context.Context, topic string) string {
 	return a.compactionText(topic, plan.Compact(ctx, a.Client, topic))
 }
 
-// compactionText also tells of what stays, and of what is unknown.
+// compactionText describes the records that compaction would remove from a topic. It also prints a note about
+// records without a key, or a warning if the estimate failed.
 func (a *App) compactionText(topic string, c plan.Compaction) string {
 	switch {
 	case c.Unknown != nil:
@@ -50,11 +52,12 @@ func (a *App) compactionText(topic string, c plan.Compaction) string {
 	return fmt.Sprintf("about %d of the %d record(s) of %s that exist now", c.Go, c.Records, display.Clean(topic))
 }
 
-// compactedSum adds up what the leaders say after `topic compact`.
+// compactedSum adds up the compaction reports of a topic's leaders after `topic compact`.
 type compactedSum struct {
 	keys, tombstones, bytes int64
-	removed                 int64  // by the last round of each partition that had one
-	waits                   string // why some records were left out
+	// removed counts the records removed by the last compaction round of each partition that ran one.
+	removed int64
+	waits   string // waits is the reason why some records have not been compacted yet.
 }
 
 func (s *compactedSum) add(r compaction.Report, asked int64, ran bool) {
@@ -78,14 +81,14 @@ func (s *compactedSum) String() string {
 	return text
 }
 
-// describedCompaction is a replica in topic describe.
+// describedCompaction is one replica's compaction state in `topic describe`.
 type describedCompaction struct {
 	Broker int32 `json:"broker"`
 	compaction.Report
 }
 
-// describeCompaction asks every broker how far its replicas of the compacted topics are. What is not
-// answered is left out. The error says that the time was up.
+// describeCompaction fetches the compaction state of the compacted topics' replicas from every broker. Brokers that
+// do not respond are left out. It returns an error only if the time limit expired.
 func (a *App) describeCompaction(ctx context.Context, brokers kadm.BrokerDetails, list []DescribedTopic) error {
 	q, places := &wire.DescribeLogDirsRequest{Compaction: 1}, map[string]*DescribedTopic{}
 	for i, t := range list {
@@ -131,7 +134,8 @@ func (c describedConfig) isCompact() bool {
 	return c.Key == "cleanup.policy" && strings.Contains(display.Deref(c.Value), "compact")
 }
 
-// printCompaction shows the leaders, and the other replicas where they are stuck.
+// printCompaction prints the compaction state of each partition's leader, and of any follower whose compaction is
+// stuck.
 func (a *App) printCompaction(t DescribedTopic) error {
 	var grid [][]any
 	for _, p := range t.Partitions {

@@ -31,7 +31,8 @@ The cluster keeps a deleted topic for topic.delete.retention.ms, a day by defaul
 ` + "`holdfast topic undelete`" + ` brings it back. It goes sooner if its room is needed. The
 command says beforehand if the deletion will be final.`
 
-// keepingMax bounds the question of what the cluster keeps. A deletion does not depend on the answer.
+// deletionInfoTimeout limits the informational requests of `topic delete`, such as whether the cluster keeps
+// deleted topics. The deletion does not depend on their responses.
 const keepingMax = 3 * time.Second
 
 type topicDelete struct {
@@ -94,13 +95,15 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 	if unknown == nil {
 		limited, cancel := context.WithTimeout(ctx, keepingMax)
 		defer cancel()
-		after, _ := ops.Deletions(limited, o.Conn) // without it, nothing is promised
+		// If this request fails, the output simply does not promise that a topic can be undeleted.
+		after, _ := ops.Deletions(limited, o.Conn)
 		kept = lasting(after, deletions)
 	}
 	return o.tell(names, answers, kept)
 }
 
-// lasting are the deleted topics without those that a crowded disk is about to cost.
+// stillKept returns the deleted topics that the cluster keeps, without those of `topics` that have a replica on a
+// nearly full disk and so may be purged at once.
 func lasting(after planner.Deletions, topics []plan.TopicDeletion) []planner.DeletedTopic {
 	isCrowded := func(id int32) bool { return slices.Contains(after.Crowded, kafka.BrokerID(id)) }
 	return slices.DeleteFunc(slices.Clone(after.Topics), func(d planner.DeletedTopic) bool {
@@ -110,10 +113,11 @@ func lasting(after planner.Deletions, topics []plan.TopicDeletion) []planner.Del
 	})
 }
 
-// The outlooks of a deletion that may leave nothing.
+// These end the confirmation prompt of a deletion that cannot be undone, or that may not be undoable.
 const final, doubtful = "cannot be undone", "may be final"
 
-// outlookOf says whether a deletion can be undone: as the end of the question, and in a line of its own where there is more to say.
+// undoOutcome says whether a deletion can be undone. The first result ends the confirmation prompt, and `note` is
+// an optional line that gives the reason.
 func outlookOf(keeping planner.Deletions, unknown error, now bool, topics []plan.TopicDeletion) (outlook, note string) {
 	switch {
 	case now, errors.Is(unknown, ops.ErrNoSuchReport):
@@ -135,7 +139,7 @@ func outlookOf(keeping planner.Deletions, unknown error, now bool, topics []plan
 
 const whyNoneKept = config.DeletedKeptForKey + " is 0, or the upgrade of the cluster is not finalised."
 
-// spanText is a duration without the units that are zero at its end.
+// durationText formats milliseconds as a duration without trailing zero units, such as "24h" instead of "24h0m0s".
 func spanText(millis int64) string {
 	text := (time.Duration(millis) * time.Millisecond).String()
 	if strings.HasSuffix(text, "m0s") {
@@ -147,7 +151,8 @@ func spanText(millis int64) string {
 	return text
 }
 
-// recordsIn is the plan of a deletion: what each topic holds.
+// deletionPlan returns a "would-delete" result that describes each topic's contents, and the total number of
+// records.
 func recordsIn(deletions []plan.TopicDeletion) (list []topicResult, total int64) {
 	for _, d := range deletions {
 		total += d.Records
@@ -169,7 +174,7 @@ func recordsIn(deletions []plan.TopicDeletion) (list []topicResult, total int64)
 	return list, total
 }
 
-// send deletes the topics, and returns the answers by name.
+// send sends DeleteTopics and returns the responses by topic name.
 func (o *topicDelete) send(ctx context.Context, names []string) (map[string]kmsg.DeleteTopicsResponseTopic, error) {
 	q := kmsg.NewPtrDeleteTopicsRequest()
 	q.TopicNames = names
@@ -196,7 +201,7 @@ const groupsAfterPurge = "After the purge its groups may be forgotten, stopped o
 
 var errUnanswered = errors.New("the broker's answer leaves it out")
 
-// tell prints what became of the topics, and how those that are kept come back.
+// printResults prints the result for each topic, and the commands that undelete the topics which the cluster keeps.
 func (o *topicDelete) tell(names []string, answers map[string]kmsg.DeleteTopicsResponseTopic, kept []planner.DeletedTopic) error {
 	var list []topicResult
 	var firstErr error
@@ -243,7 +248,8 @@ func momentText(at kafka.Timestamp) string {
 	return time.UnixMilli(int64(at)).UTC().Format(time.RFC3339)
 }
 
-// commandHere is a command for the same cluster. The flags of a login are left out: they may have a password.
+// commandHere builds a suggested command line that addresses the same cluster. Authentication flags are left out,
+// because they may contain a password.
 func commandHere(a *App, words string, names ...string) shell.Command {
 	line := shell.Program(a.Called(), words, names...)
 	if a.Profile != "" {

@@ -18,7 +18,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// deletedTopics are those that can come back, the oldest first, and why none are kept if that is so.
+// deletedTopics holds the deleted topics that can be undeleted, the oldest first. If the cluster keeps no deleted
+// topics, noneKept says why.
 type deletedTopics struct {
 	*App
 	all      []planner.DeletedTopic
@@ -40,7 +41,8 @@ func askDeleted(ctx context.Context, a *App) (deletedTopics, error) {
 	return found, nil
 }
 
-// matching are those that names and patterns choose; without any, all. A name that chooses nothing is an error, a pattern is not.
+// matching returns the deleted topics that match the names and globs, or all of them if `names` is empty. A plain
+// name without a match is an error, but a glob without a match is not.
 func (d deletedTopics) matching(names []string) ([]planner.DeletedTopic, error) {
 	for _, name := range names {
 		if _, err := path.Match(name, ""); err != nil && command.IsPattern(name) {
@@ -53,7 +55,7 @@ func (d deletedTopics) matching(names []string) ([]planner.DeletedTopic, error) 
 	list := []planner.DeletedTopic{}
 	for _, t := range d.all {
 		chooses := func(name string) bool {
-			is, _ := path.Match(name, t.Topic) // checked above
+			is, _ := path.Match(name, t.Topic) // The pattern was validated above.
 			return is
 		}
 		if len(names) == 0 || slices.ContainsFunc(names, chooses) {
@@ -63,7 +65,8 @@ func (d deletedTopics) matching(names []string) ([]planner.DeletedTopic, error) 
 	return list, nil
 }
 
-// chosen is matching for a command that needs at least one. An id that is not empty leaves only the topic that has it.
+// chosen returns the deleted topics that match `names` and, if it is not empty, the topic id `id`. It fails if
+// there are none.
 func (d deletedTopics) chosen(names []string, id string) ([]planner.DeletedTopic, error) {
 	list, err := d.matching(names)
 	if err != nil {
@@ -89,7 +92,7 @@ func (d deletedTopics) notKept(what string) error {
 		commandHere(d.App, "topic list").With("--deleted"), commandHere(d.App, "loss list"))
 }
 
-// idFlag takes the id of a deleted topic.
+// idFlag adds --id, which selects a deleted topic by its topic id, with shell completion.
 func idFlag(a *App, cmd *cobra.Command, id *string, usage string) {
 	cmd.Flags().StringVar(id, "id", "", usage)
 	a.CompleteFlag(cmd, "id", completeDeleted(a, func(t planner.DeletedTopic, named []string) string {
@@ -100,7 +103,8 @@ func idFlag(a *App, cmd *cobra.Command, id *string, usage string) {
 	}))
 }
 
-// checkID also refuses an empty id, as from a variable that is not set: it would choose other topics.
+// checkID validates --id. It also rejects an empty value, as from an unset variable, which would otherwise select
+// other topics.
 func checkID(cmd *cobra.Command, id string) error {
 	if _, err := kafka.ParseUUID(id); cmd.Flags().Changed("id") && err != nil {
 		return failure.Usagef("--id %q: expected the id of a topic, as `holdfast topic list --deleted` shows it", id)
@@ -112,7 +116,8 @@ func completeDeletedNames(a *App) cobra.CompletionFunc {
 	return completeDeleted(a, func(t planner.DeletedTopic, _ []string) string { return t.Topic })
 }
 
-// completeDeleted offers a word of each deleted topic to the shell, unless that is empty.
+// completeDeleted returns a shell completion that offers the result of `word` for each deleted topic, skipping
+// empty results.
 func completeDeleted(a *App, word func(t planner.DeletedTopic, named []string) string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 		return a.Complete(cmd, toComplete, func(ctx context.Context, _ *kadm.Client) (words []string, err error) {
@@ -132,7 +137,7 @@ func partialText(t planner.DeletedTopic) string {
 	return fmt.Sprintf("%s with the id %s is a partial copy: it may lack records of its original", display.Clean(t.Topic), t.ID)
 }
 
-// listDeleted is topic list --deleted.
+// listDeleted implements `topic list --deleted`.
 func listDeleted(ctx context.Context, a *App, names []string) error {
 	deleted, err := askDeleted(ctx, a)
 	if err != nil {

@@ -24,14 +24,14 @@ are copied. On a terminal the command shows the plan and asks first.
 Only a replica that is in sync is elected. If one of the partitions has none such, nothing is
 changed. For a partition without a leader, see "topic recover".`
 
-// topicElect is what topic elect was asked for.
+// topicElect holds the flags of `topic elect`.
 type topicElect struct {
 	partitions  []int32
-	leader      int32 // negative: the preferred one
+	leader      int32 // leader is the broker to elect. A negative value means the preferred leader.
 	dryRun, yes bool
 }
 
-// election is what has to be asked of the cluster.
+// election holds the requests that `topic elect` has to send, and the result for each partition.
 type election struct {
 	list    []topicResult
 	reorder kadm.AlterPartitionAssignmentsReq
@@ -81,7 +81,8 @@ func (o topicElect) run(ctx context.Context, a *App, adm *kadm.Client, name stri
 			return err
 		}
 		o.yes = true
-		return o.run(ctx, a, adm, name) // to send the replicas of minutes ago could begin a move
+		// Plan again after the prompt: sending replica lists that are minutes old could start a reassignment.
+		return o.run(ctx, a, adm, name)
 	}
 	refused, err := sendMoves(ctx, adm, e.reorder, e.list)
 	if err != nil {
@@ -94,7 +95,8 @@ func (o topicElect) run(ctx context.Context, a *App, adm *kadm.Client, name stri
 	return a.resultsHere(e.list, display.CmpOr(refused, notElected))
 }
 
-// plan refuses everything if one partition cannot have its leader.
+// plan works out the replica reordering and the elections that are needed. It fails as a whole if any partition
+// cannot get the requested leader.
 func (o topicElect) plan(t placing) (e election, err error) {
 	chosen, err := t.chosen(o.partitions)
 	if err != nil {
@@ -141,13 +143,14 @@ func mayLead(t placing, p kadm.PartitionDetail, id int32) error {
 	case !slices.Contains(p.ISR, id):
 		return refuse("its replica is not in sync",
 			"Start the broker, or wait until it has caught up; promote it if it is demoted;")
-	case isMoving && p.Replicas[0] != id: // another order would replace the move
+	case isMoving && p.Replicas[0] != id: // Reordering the replicas would replace the reassignment in progress.
 		return refuse("the partition is moving", "Wait until `holdfast cluster moves` no longer shows it;")
 	}
 	return nil
 }
 
-// hold elects the preferred leaders, and notes in the list what was refused. It returns the first refusal.
+// send requests the preferred leader elections and records per-partition errors in e.list. `refused` is the first
+// such error.
 func (e election) hold(ctx context.Context, adm *kadm.Client) (refused, err error) {
 	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
 	defer cancel()

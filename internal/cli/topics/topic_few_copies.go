@@ -9,13 +9,14 @@ import (
 	"holdfast/internal/ops/plan"
 )
 
-// copiesWarner tells of topics that get too few copies.
+// replicationWarner warns about new topics that get too few replicas.
 type copiesWarner struct {
 	a       *App
 	ownSaid bool
 }
 
-// created warns of a new topic. factor and settings are what was asked for.
+// created warns if a newly created topic has too few replicas. `factor` and `settings` are the requested
+// replication factor and configs.
 func (w *copiesWarner) created(ctx context.Context, r kadm.CreateTopicResponse, factor int16, settings map[string]*string) {
 	switch few := plan.CopiesOf(r, factor, settings); {
 	case few.Warning != "":
@@ -28,7 +29,7 @@ func (w *copiesWarner) created(ctx context.Context, r kadm.CreateTopicResponse, 
 	}
 }
 
-// warnOfGrown passes on the broker's warning about a topic that gets more partitions.
+// warnOfGrown prints the warning that a broker may attach to a successful CreatePartitions response.
 func warnOfGrown(a *App, r kadm.CreatePartitionsResponse) {
 	if r.Err == nil && r.ErrMessage != "" {
 		a.Talk("warning: %s: %s", r.Topic, r.ErrMessage)

@@ -8,10 +8,11 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// nameKeys hold names, which stay as they are written: 007 is not 7.
+// nameKeys are the keys whose values are names and so stay strings: a topic called 007 must not become 7.
 var nameKeys = []string{"name", "topic", "topicName"}
 
-// topicsIn makes a list in the short form of one document. others counts what is there for user apply.
+// topicsIn converts one document of a `topic apply` file to a list of topics in the short form (name, partitions,
+// replicas, configs). `others` counts the parts that are meant for `user apply`.
 func topicsIn(document *command.Node) (topics any, others int, err error) {
 	switch kind := document.Kind(); kind {
 	case "":
@@ -44,7 +45,7 @@ func topicsIn(document *command.Node) (topics any, others int, err error) {
 	return topics, others, nil
 }
 
-// topicsSection reads a list of topics, or a map with their names as keys.
+// topicsSection reads the `topics` section, which is either a list of topics or a map keyed by topic name.
 func topicsSection(section *command.Node) (any, error) {
 	if section.Shape != command.Map {
 		return section.Plain(nameKeys...), nil
@@ -64,7 +65,7 @@ func topicsSection(section *command.Node) (any, error) {
 	return list, nil
 }
 
-// ofStrimzi makes the short form of a KafkaTopic resource.
+// fromStrimzi converts a Strimzi KafkaTopic resource to the short form (name, partitions, replicas, configs).
 func ofStrimzi(resource *command.Node) (map[string]any, error) {
 	short := map[string]any{"name": resource.TextAt("metadata", "name")}
 	if spec := resource.Get("spec"); spec != nil {
@@ -87,7 +88,8 @@ func ofStrimzi(resource *command.Node) (map[string]any, error) {
 	return short, nil
 }
 
-// settingText is a value as brokers take it: [compact, delete] is compact,delete.
+// settingText formats a config value as brokers expect it: the list [compact, delete] becomes "compact,delete". It
+// returns false for null or nested values.
 func settingText(value any) (text string, ok bool) {
 	list, isList := value.([]any)
 	if !isList {

@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// intendedTopics is all, but each topic of which so many replicas are wanted has those that it keeps when its moves are done.
+// withTargetReplicas returns a copy of `all` in which the topics in `wanted` list the replicas that they will have
+// once their reassignments complete. `wanted` maps topic names to the requested replication factor.
 func intendedTopics(ctx context.Context, a *App, all kadm.TopicDetails, wanted map[string]int) (kadm.TopicDetails, error) {
 	all = maps.Clone(all)
 	var doubtful kadm.TopicsSet
@@ -45,8 +46,9 @@ func intendedTopics(ctx context.Context, a *App, all kadm.TopicDetails, wanted m
 	return all, nil
 }
 
-// learnTargets takes the partitions out of doubtful whose replicas it has put into all. One that is not listed as moving may
-// have been a moment earlier or later, so the same broker is asked for its replicas before and after.
+// learnTargets stores the target replicas of partitions in `all`, and removes those partitions from `unresolved`. A
+// reassignment may start or end around the moment of listing, so the same broker is asked for the replicas before
+// and after, and an unlisted partition counts only if both agree.
 func learnTargets(ctx context.Context, a *App, doubtful kadm.TopicsSet, all kadm.TopicDetails) error {
 	cluster, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, a.Client)
 	if err != nil {
@@ -95,7 +97,8 @@ func replicasAt(ctx context.Context, broker kmsg.Requestor, topics []string) (ma
 	return replicas, nil
 }
 
-// assumeMoves is for a user who may not list moves, and so may not begin any: what looks like a move counts as one.
+// assumeMoves guesses the target replicas for a user who may not list reassignments, and so cannot start any
+// either. A partition with more replicas than both the wanted count and its ISR is taken to be in a reassignment.
 func assumeMoves(a *App, doubtful kadm.TopicsSet, all kadm.TopicDetails, wanted map[string]int) {
 	assumed := 0
 	doubtful.Each(func(topic string, index int32) {

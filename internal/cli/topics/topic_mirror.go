@@ -12,8 +12,9 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// mirrorLinks has the link of each topic that is a mirror, and the phase of each that a way back has closed. They are empty
-// where the cluster does not tell: it is older, is not Holdfast, or this login may not describe it.
+// mirrorLinks returns two maps by topic name: the link of each mirror, and the failback phase of each topic that a
+// failback has closed for writes. Both are empty if the cluster is an older version, is not Holdfast, or denies
+// this user the request.
 func (a *App) mirrorLinks(ctx context.Context) (links, closed map[string]string) {
 	ctx, cancel := context.WithTimeout(ctx, ops.SilenceMax)
 	defer cancel()
@@ -32,7 +33,8 @@ func (a *App) mirrorLinks(ctx context.Context) (links, closed map[string]string)
 	return links, closed
 }
 
-// describeMirrors asks for the links only if a leader has said that it leads a mirror, or a topic may be closed.
+// describeMirrors fills in the mirror, failback and restore state of the topics. It queries the links only if a
+// leader has reported a mirror partition, or if a failback may have closed a topic.
 func (a *App) describeMirrors(ctx context.Context, list []DescribedTopic) {
 	hasCopies := slices.ContainsFunc(list, DescribedTopic.isCopied)
 	if !hasCopies && !slices.ContainsFunc(list, DescribedTopic.mayBeClosed) {
@@ -43,11 +45,13 @@ func (a *App) describeMirrors(ctx context.Context, list []DescribedTopic) {
 	for i := range list {
 		t := &list[i]
 		t.MirrorOf, t.Closed = links[t.Topic], closed[t.Topic]
-		t.Restoring = t.isCopied() && t.MirrorOf == "" && isRestoring // the link of a restore is in no list
+		// A restore copies through an internal link, which the list of links omits.
+		t.Restoring = t.isCopied() && t.MirrorOf == "" && isRestoring
 	}
 }
 
-// mayBeClosed: closing begins a new leader epoch in every partition.
+// mayBeClosed reports whether a failback may have closed the topic. Closing bumps the leader epoch of every
+// partition, so a partition in epoch 0 rules it out.
 func (t DescribedTopic) mayBeClosed() bool {
 	return !slices.ContainsFunc(t.Partitions, func(p describedPartition) bool { return p.LeaderEpoch == 0 })
 }
@@ -56,7 +60,8 @@ func (t DescribedTopic) isCopied() bool {
 	return slices.ContainsFunc(t.Partitions, func(p describedPartition) bool { return p.isMirror })
 }
 
-// mirrorLine is empty for other topics.
+// mirrorLine returns the line of `topic describe` for a topic that is a mirror, is being restored or is closed by a
+// failback. It returns "" for other topics.
 func (t DescribedTopic) mirrorLine() string {
 	if t.Restoring {
 		return "Restore:             it is being restored, and takes no writes until that ends; see `holdfast archive status`\n"
@@ -71,8 +76,9 @@ func (t DescribedTopic) mirrorLine() string {
 		shell.Holdfast("mirror promote").With("--link", t.MirrorOf))
 }
 
-// guardMovedGroups tells what becomes of the offsets that groups have in mirrors, which the source may lack. It refuses to lose
-// them unasked. A cluster that does not tell its mirrors stops no deletion.
+// guardMovedGroups warns about groups with committed offsets in mirrors that are about to be deleted, since the
+// source cluster may lack those offsets. It refuses a deletion that would lose them, unless --now is set. If the
+// mirrors cannot be listed, the deletion proceeds.
 func (o *topicDelete) guardMovedGroups(ctx context.Context, names []string, isKept bool) error {
 	ctx, cancel := context.WithTimeout(ctx, keepingMax)
 	defer cancel()

@@ -26,14 +26,14 @@ progress. "doctor" prints this command where replicas share a host or a rack.
 --cancel takes moves that are under way back. The cluster begins those of a drain or a balance
 again: cancel these with their own command.`
 
-// topicMove is what topic move was asked for.
+// topicMove holds the flags of `topic move`, which reassigns partitions.
 type topicMove struct {
 	partitions, to      []int32
 	dryRun, yes, cancel bool
 	wait                time.Duration
 }
 
-// placing is where the replicas of a topic are, and where they are going.
+// topicAssignment holds a topic's replica assignment, its ongoing reassignments and the ids of the live brokers.
 type placing struct {
 	kadm.TopicDetail
 	running []int32
@@ -102,7 +102,8 @@ func (o topicMove) run(ctx context.Context, a *App, adm *kadm.Client, name strin
 	return awaitMoves(ctx, a, adm, t, o)
 }
 
-// placingOf asks the cluster. What is wrong with the topic is its Err.
+// fetchAssignment fetches a topic's metadata and ongoing reassignments. A topic-level error, such as an unknown
+// topic, is returned in the result's Err.
 func placingOf(ctx context.Context, adm *kadm.Client, name string) (placing, error) {
 	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
 	defer cancel()
@@ -118,7 +119,7 @@ func placingOf(ctx context.Context, adm *kadm.Client, name string) (placing, err
 	return placing{TopicDetail: t, running: m.Brokers.NodeIDs(), moves: moves[name]}, err
 }
 
-// chosen are the partitions that were named, sorted; all if none was.
+// chosen validates and sorts the partitions in `named`. If `named` is empty, it returns all partitions.
 func (t placing) chosen(named []int32) ([]int32, error) {
 	if len(named) == 0 {
 		return slices.Sorted(slices.Values(t.Partitions.Numbers())), nil
@@ -135,7 +136,8 @@ func without(ids, others []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(others, id) })
 }
 
-// plan never lowers the number of replicas: a broker that was left out by mistake would cost a copy.
+// plan builds the reassignment request and the result for each partition. It refuses to lower the replication
+// factor, because a broker left out of --to by mistake would cost a replica.
 func (o topicMove) plan(t placing, sizes map[int32]int64) (list []topicResult, q kadm.AlterPartitionAssignmentsReq, err error) {
 	for _, index := range o.partitions {
 		p := t.Partitions[index]
@@ -170,7 +172,8 @@ func (o topicMove) plan(t placing, sizes map[int32]int64) (list []topicResult, q
 	return list, q, nil
 }
 
-// askOnTerminal shows a plan and asks. Nothing is lost by it, so scripts are not asked.
+// confirmOnTerminal shows a plan and asks for confirmation, but only on a terminal. Scripts are not asked, because
+// the change loses no data.
 func askOnTerminal(a *App, yes bool, list []topicResult, question string, partitions int) error {
 	if yes || !a.Streams.InTTY {
 		return nil
@@ -181,11 +184,12 @@ func askOnTerminal(a *App, yes bool, list []topicResult, question string, partit
 	return a.Confirm(false, fmt.Sprintf(question+" on %s.", partitions, a.Target))
 }
 
-// sendMoves sends the request, and notes in the list what was refused. It returns the first refusal.
+// sendMoves sends the reassignment request and records per-partition errors in `list`. `refused` is the first such
+// error.
 func sendMoves(ctx context.Context, adm *kadm.Client, q kadm.AlterPartitionAssignmentsReq, list []topicResult) (refused, err error) {
 	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
 	defer cancel()
-	answers, err := adm.AlterPartitionAssignments(ctx, q) // it asks nobody if q is empty
+	answers, err := adm.AlterPartitionAssignments(ctx, q) // The client sends nothing if q is empty.
 	for i, r := range list {
 		if answer := answers[r.Topic][*r.Partition]; answer.Err != nil {
 			list[i], refused = failed(r.Topic, answer.Err, answer.ErrMessage), display.CmpOr(refused, answer.Err)

@@ -14,11 +14,13 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// replicaSizes are bytes by partition and broker. Brokers that do not answer soon are left out.
+// replicaSizes returns the size in bytes of each replica, by partition and broker. Brokers that do not respond
+// promptly are left out.
 func replicaSizes(ctx context.Context, adm *kadm.Client, t placing) map[int32]map[int32]int64 {
 	ctx, cancel := context.WithTimeout(ctx, ops.DoorAnswerMax)
 	defer cancel()
-	dirs, _ := adm.DescribeAllLogDirs(ctx, kadm.TopicDetails{t.Topic: t.TopicDetail}.TopicsSet()) // sizes only inform
+	// The error is ignored, because the sizes are only displayed.
+	dirs, _ := adm.DescribeAllLogDirs(ctx, kadm.TopicDetails{t.Topic: t.TopicDetail}.TopicsSet())
 	sizes := map[int32]map[int32]int64{}
 	dirs.Each(func(d kadm.DescribedLogDir) {
 		for index, p := range d.Topics[t.Topic] {
@@ -38,7 +40,7 @@ func largest(byBroker map[int32]int64) (most int64) {
 	return most
 }
 
-// largestReplicas are the sizes of the partitions.
+// largestReplicas returns the size of each partition's largest replica, in bytes.
 func largestReplicas(ctx context.Context, adm *kadm.Client, t placing) map[int32]int64 {
 	sizes := map[int32]int64{}
 	for index, byBroker := range replicaSizes(ctx, adm, t) {
@@ -47,8 +49,8 @@ func largestReplicas(ctx context.Context, adm *kadm.Client, t placing) map[int32
 	return sizes
 }
 
-// underWay are the partitions that are not where they should be. That none is listed as moving is not enough: a broker may
-// not have heard of the move yet.
+// unfinished returns the partitions whose replicas are not yet the target, with every new replica in the ISR. An
+// empty list of reassignments is not enough, because a broker may not have learnt of the reassignment yet.
 func (o topicMove) underWay(before, now placing) []int32 {
 	return slices.DeleteFunc(slices.Clone(o.partitions), func(index int32) bool {
 		p := now.Partitions[index]
@@ -57,7 +59,8 @@ func (o topicMove) underWay(before, now placing) []int32 {
 	})
 }
 
-// pace estimates the time that is left from the bytes that were left at first.
+// timeEstimator estimates the remaining time of a reassignment from how far the remaining bytes have fallen since
+// their peak.
 type pace struct {
 	since time.Time
 	from  int64

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/ops/plan"
 )
 
-// groupsText is "group a" or "groups a, b".
+// groupsText formats group ids as "group a" or "groups a, b".
 func groupsText(names []string) string {
 	if len(names) == 1 {
 		return "group " + display.Clean(names[0])
@@ -20,7 +20,8 @@ func groupsText(names []string) string {
 	return "groups " + display.Clean(strings.Join(names, ", "))
 }
 
-// warnMissingGroups is for names that a topic gets: a typing error would keep its records for months.
+// warnMissingGroups warns about groups that are being added to a topic's retention.groups but do not exist. A
+// typing error there would hold back retention for months.
 func (a *App) warnMissingGroups(topic string, missing []string) {
 	for _, group := range missing[:min(len(missing), config.GroupsMax)] {
 		a.Talk("warning: %s: there is no group %q yet. Retention deletes nothing until it commits, so check the name",
@@ -28,7 +29,8 @@ func (a *App) warnMissingGroups(topic string, missing []string) {
 	}
 }
 
-// waitingLine is the line of describe; empty: retention waits for nobody.
+// waitingLine returns the line of `topic describe` that names the groups in retention.groups, or "" if there are
+// none.
 func (t DescribedTopic) waitingLine() string {
 	values := map[string]string{}
 	for _, c := range t.Configs {
@@ -45,12 +47,13 @@ func (t DescribedTopic) waitingLine() string {
 	return fmt.Sprintf("Retention waits for: %s  (%s)\n", groupsText(w.Groups), limit)
 }
 
-// seeksText says why the commands of a recovery are needed.
+// seeksText introduces the `group seek` commands that `topic recover` suggests, and explains why they are needed.
 const seeksText = "New records get the offsets of the lost ones. From feature level 19 on, groups that had read further go back by\n" +
 	"themselves. Below it they would skip those records, and retention would delete them: after the recovery, stop the\n" +
 	"consumers of each group in retention.groups, and run:"
 
-// seeksAfter are the commands that put the named groups where they miss nothing, once a partition is cut.
+// seeksAfter returns `group seek` commands for the groups in retention.groups, so that they skip no records after
+// the partition is truncated to offset `cut`.
 func (a *App) seeksAfter(ctx context.Context, adm *kadm.Client, topic string, partition int32, cut int64) (lines []string) {
 	settings, err := plan.SettingsOf(ctx, adm, topic)
 	if err = display.CmpOr(err, settings[topic].Err); err != nil {
@@ -63,7 +66,8 @@ func (a *App) seeksAfter(ctx context.Context, adm *kadm.Client, topic string, pa
 	return lines
 }
 
-// seekTarget never moves a group forward. In doubt the group reads the partition again.
+// seekTarget returns the offset to reset a group to after a truncation to `cut`, never beyond its committed offset.
+// If either offset is unknown it returns "start", so that the group rereads the partition.
 func seekTarget(s plan.Commits, partition int32, cut int64) string {
 	if offset, known := s.Offsets[partition]; known && cut >= 0 {
 		return fmt.Sprint(min(offset, cut))

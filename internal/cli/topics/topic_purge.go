@@ -91,7 +91,8 @@ func (o *topicPurge) run(ctx context.Context, names []string) error {
 	return o.resultsHere(list, firstErr)
 }
 
-// send purges the topics, and returns the answers by id. The broker refuses one that has come back meanwhile.
+// send purges the topics and returns the responses by topic id. The broker refuses to purge a topic that has been
+// undeleted in the meantime.
 func (o *topicPurge) send(ctx context.Context, topics []planner.DeletedTopic) (map[string]kmsg.DeleteTopicsResponseTopic, error) {
 	q := kmsg.NewPtrDeleteTopicsRequest()
 	for _, t := range topics {

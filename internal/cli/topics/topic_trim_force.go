@@ -19,7 +19,8 @@ import (
 
 const trimPastGroups = "Let the consumers catch up, trim less, or add --force to delete the records unread."
 
-// passingText says what a trim takes from the named groups; empty: nothing.
+// unreadText describes the records that a trim would delete before the groups in retention.groups have committed
+// them. It returns "" if there are none.
 func passingText(x plan.Passing) string {
 	var parts []string
 	for _, u := range x.Unread {
@@ -31,8 +32,9 @@ func passingText(x plan.Passing) string {
 	return strings.Join(parts, "; ")
 }
 
-// allowPassing refuses a trim before any partition is touched, if the brokers would refuse a part of it. Where that is not sure,
-// it warns, and they decide.
+// allowUnreadTrim fails, before any partition is trimmed, if the brokers would refuse part of the trim because
+// groups in retention.groups have not read the records. If that is uncertain, it only warns and leaves the decision
+// to the brokers.
 func (a *App) allowPassing(topic string, w plan.Waiting, x plan.Passing, o topicTrim) error {
 	text := passingText(x)
 	if text == "" {
@@ -50,13 +52,15 @@ func (a *App) allowPassing(topic string, w plan.Waiting, x plan.Passing, o topic
 	return nil
 }
 
-// deleteRecords asks each leader itself when it forces: the client's own routing would drop the tag.
+// deleteRecords sends DeleteRecords. With `force` it addresses each leader directly, because the client's own
+// routing would drop the tagged field that carries the flag.
 func (a *App) deleteRecords(ctx context.Context, adm *kadm.Client, topic string, offsets kadm.Offsets, force bool) (
 	kadm.DeleteRecordsResponses, error) {
 	if !force {
 		return adm.DeleteRecords(ctx, offsets)
 	}
-	if err := plan.Refresh(ctx, a.Client, topic); err != nil { // a person may have taken long to confirm
+	// Refresh the metadata, because the user may have taken a long time to confirm.
+	if err := plan.Refresh(ctx, a.Client, topic); err != nil {
 		return nil, err
 	}
 	details, err := adm.ListTopicsWithInternal(ctx, topic)

@@ -99,7 +99,8 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 		return err
 	}
 	if err := kerr.ErrorForCode(answer.ErrorCode); err != nil {
-		// The broker's message says what to do. The advice that goes with its code is about creating topics.
+		// Hide the error code: its generic advice is about creating topics, and the broker's message already says
+		// what to do.
 		refusal := errNotUndeleted
 		if errors.Is(err, kerr.TopicAlreadyExists) && cmp.Or(o.as, name) == name {
 			refusal = o.nameInUse(t)
@@ -121,7 +122,8 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 	return o.resultsHere([]topicResult{r}, nil)
 }
 
-// lastIsPartial lets the user choose: the copy may have taken writes that the original lacks.
+// lastIsPartial returns an error that lists the deleted topics of one name, when the newest is a partial copy. The
+// user has to choose, because the copy may contain writes that the original lacks.
 func (o *topicUndelete) lastIsPartial(all []planner.DeletedTopic) error {
 	var choices strings.Builder
 	for _, t := range all {
@@ -141,7 +143,8 @@ func (o *topicUndelete) lastIsPartial(all []planner.DeletedTopic) error {
 		len(all), display.Clean(all[0].Topic)), "Choose one by its id. Before --force, stop the clients of the copy.%s", &choices)
 }
 
-// nameInUse gives the next commands. They have the id: once the other topic is deleted, the name alone means that one.
+// nameInUse returns the error for an undelete whose name is taken, with commands that resolve it. The commands use
+// --id, because once the other topic is deleted too, the name alone would select that topic.
 func (o *topicUndelete) nameInUse(t planner.DeletedTopic) error {
 	undelete := func() shell.Command { return commandHere(o.App, "topic undelete", t.Topic).With("--id", t.ID) }
 	return failure.WithFix(errNotUndeleted,

@@ -16,13 +16,14 @@ import (
 	"holdfast/internal/ops/position"
 )
 
-// unknowns are the answers that topic describe was due and has not got, a line for each kind. What the login
-// may not see is not among them, nor what the brokers are too old to tell.
+// missingInfo holds one warning line for each kind of information that `topic describe` failed to fetch. It omits
+// information that the user is not authorized to see, or that the brokers are too old to report.
 type unknowns []string
 
 var errLate = errors.New("no answer in time")
 
-// add notes why something is not known; nil: it is.
+// add records that `what` is unknown because of the error `why`. It does nothing if `why` is nil or an
+// authorization error.
 func (u *unknowns) add(what string, why error) {
 	if _, denied := errors.AsType[*kadm.AuthError](why); why == nil || denied || errors.Is(why, kerr.ClusterAuthorizationFailed) {
 		return
@@ -33,7 +34,7 @@ func (u *unknowns) add(what string, why error) {
 	*u = append(*u, fmt.Sprintf("%s are unknown: %s", what, display.Clean(why.Error())))
 }
 
-// addPartitions notes the partitions of which something is not known, with the first reason.
+// addPartitions records for how many partitions `what` is unknown, with the first error that whyNot returns.
 func (u *unknowns) addPartitions(what string, list []DescribedTopic, whyNot func(*DescribedTopic, *describedPartition) error) {
 	var first error
 	lacking := 0
@@ -47,7 +48,8 @@ func (u *unknowns) addPartitions(what string, list []DescribedTopic, whyNot func
 	u.add(fmt.Sprintf("%s of %d of %d partition(s)", what, lacking, partitionsOf(list)), first)
 }
 
-// addOffsets also gives each partition without offsets an error, so that no format takes it for an empty one.
+// addOffsets records the partitions whose offsets or write rates are unknown. It also sets Error on each partition
+// without offsets, so that no output format shows it as empty.
 func (u *unknowns) addOffsets(list []DescribedTopic, recent kadm.ListedOffsets) {
 	u.addPartitions("the offsets", list, func(_ *DescribedTopic, p *describedPartition) error {
 		if p.Start >= 0 && p.End >= 0 {
@@ -67,7 +69,8 @@ func (u *unknowns) addOffsets(list []DescribedTopic, recent kadm.ListedOffsets) 
 	})
 }
 
-// addSizes takes the error of Sizes. A broker that is down causes one, and has no size to tell.
+// addSizes records the partitions whose size is unknown. `failed` is the error from Sizes. Leaderless partitions
+// are skipped, because a broker that is down causes an error but has no size to report.
 func (u *unknowns) addSizes(list []DescribedTopic, failed error) {
 	u.addPartitions("the sizes", list, func(_ *DescribedTopic, p *describedPartition) error {
 		if p.Bytes != nil || p.Leader < 0 {
@@ -91,7 +94,7 @@ func (u *unknowns) addReplicas(list []DescribedTopic, doors []ops.Door) {
 	})
 }
 
-// tell warns of them, and returns the command's status.
+// warn prints the collected warnings. It returns exit status ExitUnknown if there are any, and nil otherwise.
 func (u *unknowns) tell(a *command.App) error {
 	for _, line := range *u {
 		a.Talk("warning: %s", line)
@@ -109,8 +112,8 @@ func partitionsOf(list []DescribedTopic) (count int) {
 	return count
 }
 
-// patience is how long a question about so many partitions is waited for: with 10,000 of them, 3 s more than for one.
-// More would leave no time for the other questions while a broker is silent.
+// scaledTimeout returns the timeout for a request about many partitions: forOne plus 3 s per 10,000 partitions. The
+// addition is capped, so that one silent broker leaves time for the command's other requests.
 func patience(forOne time.Duration, partitions int) time.Duration {
 	const each = 300 * time.Microsecond
 	return forOne + min(time.Duration(partitions)*each, position.OffsetsMax)

@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/trial/witness"
 )
 
-// A terminal has one line, which is drawn again and again. A log gets a new one now and then.
+// These are the intervals between progress updates. On a terminal one line is redrawn often; in a log a new line is
+// added less often.
 const (
 	drawEvery = 250 * time.Millisecond
 	logEvery  = 10 * time.Second
@@ -27,7 +28,7 @@ func readingLine(p witness.Progress) string {
 	return fmt.Sprintf("read %d of %d", min(p.Checked, p.Acknowledged), p.Acknowledged)
 }
 
-// showProgress says how far the run is, until the function that it returns is called.
+// showProgress prints the run's progress in the background until the returned function is called.
 func (a *app) showProgress(w *witness.Witness, line func(witness.Progress) string) (end func()) {
 	show, every := func(text string) { a.Talk("%s", text) }, logEvery
 	if a.Streams.ErrTTY {
@@ -61,7 +62,8 @@ func (a *app) showProgress(w *witness.Witness, line func(witness.Progress) strin
 	}
 }
 
-// draw replaces the last line of the terminal. It switches wrapping off meanwhile: a long text would scroll.
+// draw overwrites the last line of the terminal. It turns line wrapping off while writing, because a long text
+// would otherwise scroll.
 func (a *app) draw(text string) {
 	fmt.Fprintf(command.Verbatim(a.Streams.Err), "\r\x1b[K\x1b[?7l%s\x1b[?7h", text)
 }

@@ -15,10 +15,11 @@ import (
 
 const timeLayout = "2006-01-02 15:04:05 UTC"
 
-// rangesShown is how many rows of offsets the text has without -O wide.
+// rangesShown is the number of offset ranges that the text report lists without -O wide.
 const rangesShown = 30
 
-// report prints the verdict and returns its status. A loss is never hidden behind an output that was closed.
+// report prints the verdict and returns the exit status as an error. A bad or undecided verdict sets the status
+// even when printing fails, for example on a closed pipe.
 func (a *app) report(v witness.Verdict) error {
 	err := a.Print(command.Listing{Value: v, Text: func(wide bool) error {
 		_, err := io.WriteString(a.Streams.Out, verdictText(v, wide))

@@ -23,14 +23,14 @@ import (
 	"holdfast/internal/trial/witness"
 )
 
-// settle is long enough for a new leader to hear from followers that answer.
+// settleTime is long enough for a newly elected leader to receive a fetch from each live follower.
 const settle = 5 * time.Second
 
 func (a *app) witnessOptions(c ops.ClientConfig) witness.Options {
 	return witness.Options{Client: c.Options(), Clock: a.Streams.Clock, Patience: a.wait, Settle: settle}
 }
 
-// run writes, and then checks. Each Ctrl-C ends the step that is under way.
+// run writes records and then reads them back. Each Ctrl-C ends only the current step.
 func (a *app) run(ctx context.Context) error {
 	c, err := a.ClientConfig()
 	if err != nil {
@@ -44,11 +44,11 @@ func (a *app) run(ctx context.Context) error {
 	load := witness.Load{Run: run, Topic: cmp.Or(a.topic.Existing, a.topic.New, "holdfast-verify-"+run),
 		AcksOne: acksOne, Idempotent: !acksOne && !a.noIdempotence, Rate: a.rate, Size: a.size}
 	name := cmp.Or(a.file, "holdfast-verify-"+run+".acks")
-	file, err := createFile(name) // first, so that a directory without room leaves no topic behind
+	file, err := createFile(name) // Create the file before the topic, so that a full disk leaves no topic behind.
 	if err != nil {
 		return err
 	}
-	defer func() { _ = file.Close() }() // everything in it is synced
+	defer func() { _ = file.Close() }() // The error is ignored, because everything in the file has been fsynced.
 	writing, done := a.Interruptible(ctx)
 	defer done()
 	w, err := a.start(writing, load, file)
@@ -70,7 +70,8 @@ func (a *app) run(ctx context.Context) error {
 	return err
 }
 
-// where are the flags that have chosen the cluster. Those of a login are left out: they may have a password.
+// clusterFlags returns the flags that selected the cluster, for use in suggested commands. Authentication flags are
+// left out, because they may contain a password.
 func (a *app) where() (flags []any) {
 	if a.Profile != "" {
 		flags = append(flags, "--profile", a.Profile)
@@ -99,7 +100,7 @@ func explainRefusal(err error) error {
 		"For a cluster without idempotent producers, add --no-idempotence.")
 }
 
-// start finds or makes the topic, and begins to write.
+// start finds or creates the topic, and starts producing to it.
 func (a *app) start(ctx context.Context, load witness.Load, file *os.File) (*witness.Witness, error) {
 	adm, c, err := a.Admin(ctx)
 	if err != nil {
@@ -129,7 +130,8 @@ func (a *app) announce(topic kadm.TopicDetail, file string) {
 	a.Talk("partitions: %d, replicas of each: %d; acknowledgements go to %s", len(topic.Partitions), topic.Partitions.NumReplicas(), file)
 }
 
-// write returns when the time is over, at Ctrl-C, or when the run cannot go on.
+// write waits while records are being produced: until --duration has passed, the user presses Ctrl-C, or the run
+// cannot continue.
 func (a *app) write(ctx context.Context, w *witness.Witness) {
 	defer a.showProgress(w, writingLine)()
 	var over <-chan time.Time
@@ -160,7 +162,7 @@ func (a *app) judge(ctx context.Context, w *witness.Witness) witness.Verdict {
 	return w.Check(ctx)
 }
 
-// checkAgain judges the file of an earlier run.
+// checkAgain implements --check: it compares the topic with the acknowledgement file of an earlier run.
 func (a *app) checkAgain(ctx context.Context) error {
 	w, err := a.recall(ctx)
 	if err != nil {
@@ -182,7 +184,8 @@ func (a *app) recall(ctx context.Context) (*witness.Witness, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", a.check, err)
 	}
-	adm, c, err := a.Admin(ctx) // which says why, where no broker lets us in
+	// Connect with the admin client first, because its errors explain why a connection or login fails.
+	adm, c, err := a.Admin(ctx)
 	if err != nil {
 		return nil, err
 	}

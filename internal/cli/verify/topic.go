@@ -20,10 +20,11 @@ import (
 	"holdfast/internal/trial/ackfile"
 )
 
-// kept is how long the records of a run stay after its end, for --check.
+// retentionAfterRun is how long the topic keeps a run's records after the run has ended, so that --check can read
+// them.
 const kept = 7 * 24 * time.Hour
 
-// prepare returns the topic to write to.
+// prepare finds or creates the topic to write to, and warns if its layout leaves brokers or replication untested.
 func (a *app) prepare(ctx context.Context, adm *kadm.Client, name string) (kadm.TopicDetail, error) {
 	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax+a.wait)
 	defer cancel()
@@ -62,7 +63,8 @@ func (a *app) findExisting(ctx context.Context, adm *kadm.Client, name string) (
 	return m, nil
 }
 
-// create lets the cluster place the partitions, as it would for anybody. It then adds one for each broker that leads none.
+// create creates the topic with the cluster's normal replica placement. Unless --partitions was given, it then adds
+// a partition for each broker that leads none.
 func (a *app) create(ctx context.Context, adm *kadm.Client, name string) (kadm.Metadata, error) {
 	m, err := adm.BrokerMetadata(ctx)
 	if err != nil {
@@ -98,7 +100,8 @@ func (a *app) create(ctx context.Context, adm *kadm.Client, name string) (kadm.M
 	return a.awaitLeaders(ctx, adm, name, count+len(more))
 }
 
-// topicSettings keep the records. What decides how safe they are is left to the cluster: that is being tested.
+// topicSettings returns the configs of the new topic, which stop retention from deleting the run's records.
+// Durability settings are left at the cluster's defaults, because those are under test.
 func (a *app) topicSettings() map[string]*string {
 	settings := map[string]*string{
 		"cleanup.policy": kadm.StringPtr("delete"), "retention.bytes": kadm.StringPtr("-1"),
@@ -111,11 +114,12 @@ func (a *app) topicSettings() map[string]*string {
 	return settings
 }
 
-// batchLimit is the topic's max.message.bytes, or 0 if it is not told: a run needs no right to describe settings.
+// batchLimit returns the topic's max.message.bytes, or 0 if it cannot be fetched. A run does not require permission
+// to describe configs.
 func (a *app) batchLimit(ctx context.Context, name string) int64 {
 	const key = "max.message.bytes"
 	if limit, err := strconv.ParseInt(display.Deref(a.topicSettings()[key]), 10, 64); err == nil {
-		return limit // the broker that would be asked may not know of the new topic yet
+		return limit // Use the value from --set, because the broker that would be asked may not know the new topic yet.
 	}
 	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
 	defer cancel()
@@ -127,7 +131,7 @@ func (a *app) batchLimit(ctx context.Context, name string) int64 {
 	return 0
 }
 
-// awaitLeaders waits until the topic has so many partitions, each with a leader.
+// awaitLeaders waits until the topic has at least `count` partitions, each with a leader.
 func (a *app) awaitLeaders(ctx context.Context, adm *kadm.Client, name string, count int) (kadm.Metadata, error) {
 	for {
 		m, err := adm.Metadata(ctx, name)
@@ -168,7 +172,7 @@ func (a *app) addPartitions(ctx context.Context, name string, count int, more []
 	return nil
 }
 
-// withoutLeader are the brokers that lead no partition of the topic.
+// withoutLeader returns the brokers that lead no partition of the topic.
 func withoutLeader(brokers kadm.BrokerDetails, topic kadm.TopicDetail) []int32 {
 	ids := brokers.NodeIDs()
 	for _, p := range topic.Partitions {
@@ -177,11 +181,11 @@ func withoutLeader(brokers kadm.BrokerDetails, topic kadm.TopicDetail) []int32 {
 	return ids
 }
 
-// assignments are the replicas of one more partition for each broker that leads none. Its followers are the next
-// brokers in the list, those of other racks first.
+// assignments returns the replicas of one additional partition for each broker that leads none. The followers are
+// the next brokers in the list, preferring those in other racks.
 func assignments(brokers kadm.BrokerDetails, topic kadm.TopicDetail) (more [][]int32) {
 	idle, factor := withoutLeader(brokers, topic), topic.Partitions.NumReplicas()
-	if factor > len(brokers) { // a broker that has replicas is away
+	if factor > len(brokers) { // Too few brokers are up for the replication factor.
 		return nil
 	}
 	for i, leader := range brokers {

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/trial/history"
 )
 
-// app runs the command, and has its flags.
+// app holds the flags of `holdfast verify` and runs the command.
 type app struct {
 	*connect.App
 	check, file    string
@@ -28,7 +28,7 @@ type app struct {
 
 const (
 	rateMax = 1_000_000
-	sizeMax = 512 << 10 // a batch of one record stays below the 1 MB that brokers accept by default
+	sizeMax = 512 << 10 // sizeMax keeps a batch of one record below the 1 MB that brokers accept by default.
 )
 
 const long = `Write numbered records to a new topic, note each acknowledgement in a local file, and
@@ -46,7 +46,7 @@ const example = `  holdfast verify -b kafka-1:9092,kafka-2:9092 --duration 10m
   holdfast verify --check night.acks                 is all of it still there?
   holdfast verify --acks 1 -r 3                      as a producer with acks=1 would fare`
 
-// Commands are the commands that this package adds to the root command.
+// Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
 	a := &app{App: with}
 	cmd := &cobra.Command{Use: "verify", Short: "Test whether a cluster loses acknowledged records", Long: long, Example: example,
@@ -79,7 +79,8 @@ func Commands(with *connect.App) []*cobra.Command {
 	return []*cobra.Command{cmd}
 }
 
-// The flags that shape a new topic, and the others that only a run has use for.
+// creatingFlags apply only to a new topic, and writingFlags only to a run that writes. Neither may be combined with
+// --check.
 var (
 	creatingFlags = []string{"topic", "partitions", "replicas", "set"}
 	writingFlags  = []string{"duration", "file", "existing-topic", "rate", "record-size", "acks", "no-idempotence"}
@@ -110,7 +111,8 @@ func (a *app) checkFlags(cmd *cobra.Command) error {
 	return nil
 }
 
-// isAcksOne reads --acks or -X acks.
+// isAcksOne parses the value of --acks or -X acks and reports whether it is 1. It rejects acks=0, which leaves
+// nothing to verify.
 func isAcksOne(acks string) (bool, error) {
 	switch acks {
 	case "all", "-1":
