@@ -9,28 +9,31 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// What all pages of a console may use together, however many look.
+// These limits apply to all pages of a console together, regardless of the number of users.
 const (
-	// keptBytesMax bounds the cached values of all seats.
+	// cachedBytesMax limits the total size of the cached values of all users.
 	keptBytesMax = 32 << 20
-	// answerBytesMax bounds one answer of a broker to a page, and half of it one fetch.
+	// responseBytesMax limits the size of one broker response to a page. A fetch requests at most half this size.
 	answerBytesMax = 32 << 20
-	// So many values of one type are loaded at once, and so many requests of one route are worked on. Types and routes do not
-	// wait for each other: a frozen broker holds some of them up for seconds.
+	// concurrentLoads limits the concurrent cache loads per value type, and concurrentPages the concurrent requests
+	// per HTTP route. The limits are separate for each type and route, because a hung broker can block some of them
+	// for seconds.
 	loadsAtOnce, pagesAtOnce = 2, 8
-	// turnWait is how long a request waits for a turn. A load waits longer, and serves the next request.
+	// slotWait is how long an HTTP request waits for a concurrency slot, and loadSlotWait how long a cache load
+	// does. A load waits longer because its result can still serve a later request.
 	turnWait, loadTurnWait = 10 * time.Second, 30 * time.Second
 )
 
-// budget is shared by the caches of all seats. The zero value is unused.
+// budget enforces the memory and concurrency limits that the caches of all users share. The zero value is ready to
+// use.
 type budget struct {
-	mu    sync.Mutex // guards the entries of those caches, too
+	mu    sync.Mutex // mu also guards the entries of every cache that uses this budget.
 	lanes map[string]lane
-	kept  list.List // of *entry with a value, the last used first
+	kept  list.List // lru lists each *entry that holds a value, most recently used first.
 	bytes int
 }
 
-// laneOf is where the loads of a type take turns.
+// slotsFor returns the semaphore that limits concurrent cache loads of the value type `kind`.
 func (b *budget) laneOf(kind string) lane {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -43,8 +46,9 @@ func (b *budget) laneOf(kind string) lane {
 	return b.lanes[kind]
 }
 
-// keepLocked gives an entry its value, and takes theirs from those that were used longest ago. The new one stays in any case:
-// a page that does not wait for it would never get it.
+// storeLocked stores a load's result in a cache entry, and evicts the least recently used values to stay within
+// cachedBytesMax. The new value is stored even if it exceeds the limit, because a page that does not wait for loads
+// would otherwise never receive it.
 func (b *budget) keepLocked(e *entry, l *loading) {
 	b.dropLocked(e)
 	for b.kept.Len() > 0 && b.bytes+l.bytes > keptBytesMax {
@@ -63,10 +67,11 @@ func (b *budget) dropLocked(e *entry) {
 	e.last, e.place = nil, nil
 }
 
-// lane lets as many in as its capacity, in the order in which they come.
+// semaphore limits concurrency to the capacity of the channel. Waiters are admitted in order of arrival.
 type lane chan struct{}
 
-// enter returns what ends the turn, and may be called again.
+// acquire waits up to `wait` for a free slot and returns errBusy on timeout. The returned function releases the
+// slot and may be called more than once.
 func (l lane) enter(ctx context.Context, c clock.Clock, wait time.Duration) (leave func(), err error) {
 	t := c.NewTimer(wait)
 	defer t.Stop()

@@ -14,50 +14,52 @@ import (
 )
 
 const (
-	// patience is how long a page waits for a newer value when it has an older one.
+	// refreshWait is how long a page waits for a reload before it uses the older cached value.
 	patience = 200 * time.Millisecond
-	// A value is loaded again after restFactor times the time that its load took, if that is later than it asks for, but
-	// after restMax at the latest: a large cluster is asked less often.
+	// After a load finishes, the next load of the value waits at least reloadFactor times the load's duration,
+	// capped at reloadDelayMax, even if the caller asks for a shorter interval. A large cluster is therefore
+	// queried less often.
 	restFactor = 10
 	restMax    = 5 * time.Second
-	// A value that has been due for lateAfter marks its page as stale. After uselessAfter it is not shown at all.
+	// A page is marked as stale if it shows a value whose reload is overdue by staleAfter. A value that is overdue
+	// by discardAfter is not shown at all.
 	lateAfter    = 5 * time.Second
 	uselessAfter = 30 * time.Second
-	// An error is remembered for errorRest at most.
+	// errorTTL is the longest time for which the error of a failed load is cached.
 	errorRest  = time.Second
 	entriesMax = 256
 )
 
-// cache is what was read for one seat.
+// cache holds the values that were read from the cluster for one user and IP address.
 type cache struct {
 	ctx     context.Context
 	clock   clock.Clock
 	log     *slog.Logger
 	budget  *budget
-	entries map[digest]*entry // guarded by budget.mu. A key may hold a name of any length
+	entries map[digest]*entry // entries is guarded by budget.mu. Keys are hashed because they may contain names of any length.
 }
 
 type entry struct {
-	last, next *loading // the newest that is done; the one under way. Either may be nil
+	last, next *loading // last is the newest finished load, and next is the load in progress. Either may be nil.
 	used       time.Time
-	place      *list.Element // in budget.kept, while there is a last
+	place      *list.Element // lruElement is the entry's element in budget.lru. It is set while last is not nil.
 }
 
-// loading is one call of a load. Its other fields are set when done is closed.
+// cacheLoad is one call of a load function. Its result fields are valid once done is closed.
 type loading struct {
 	began time.Time
 	done  chan struct{}
-	// started is closed when it has had its turn, or has given up.
+	// started is closed when the load has acquired a concurrency slot or has failed to acquire one.
 	started chan struct{}
 	bytes   int
 	value   any
 	err     error
 	due     time.Time
-	// revision is that of the metadata from which the value follows, or unrelated.
+	// revision is the metadata revision from which the value was derived, or noRevision.
 	revision int64
 }
 
-// question is what a page asks of the cache.
+// cacheQuery describes a value that a page requests from the cache, and how to load the value.
 type question struct {
 	key      digest
 	lane     lane
@@ -67,38 +69,43 @@ type question struct {
 	load     func(context.Context) (any, error)
 }
 
-// questionOf keeps the keys and the turns of different types apart.
+// newCacheQuery builds the query for a value of type T. Each type has its own key space and its own concurrency
+// slots.
 func questionOf[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) question {
 	kind := fmt.Sprintf("%T", (*T)(nil))
 	return question{key: sha256.Sum256([]byte(kind + " " + key)), lane: r.seat.cache.budget.laneOf(kind), every: every,
 		patience: patience, revision: unrelated, load: func(ctx context.Context) (any, error) { return load(ctx) }}
 }
 
-// unrelated is the revision of a value that may change while the metadata does not.
+// noRevision is the revision of a cached value that can change without a change of the cluster metadata.
 const unrelated = math.MinInt64
 
-// holdsAt reports whether another load would bring the same.
+// isCurrentAt reports whether the load succeeded at the given metadata revision, so that a reload would return the
+// same value.
 func (l *loading) holdsAt(revision int64) bool {
 	return l.err == nil && revision != unrelated && revision == l.revision
 }
 
-// Cached is what load has returned for this user and address within the last every. One load of a key runs at a time.
-// If it takes long, the value before it is returned, and the page shows that. Nobody may change the value.
+// Cached returns the result of `load`, cached per user and IP address for the interval `every`. Only one load runs
+// per key at a time. If a reload is slow, Cached returns the previous value, and the page is marked as stale once
+// that value is long overdue. Callers must not modify the value.
 //
-// load may outlive the request: it uses its own context, and of the request only its clients and cached values of other types.
+// `load` may outlive the HTTP request. It must use the context passed to it, and may use the request only for its
+// clients and for cached values of other types.
 func Cached[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (T, error) {
 	return awaited[T](r, questionOf(r, key, every, load))
 }
 
-// CachedWhileUnchanged is Cached for a value that follows from the metadata of this broker alone, rules and settings
-// included. It is not loaded again until that changes, and then no sooner than Cached would.
+// CachedWhileUnchanged is like Cached, for a value that depends only on this broker's metadata, including ACLs and
+// settings. The value is reloaded only after the metadata has changed, and no sooner than Cached would reload it.
 func CachedWhileUnchanged[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (T, error) {
 	q := questionOf(r, key, every, load)
 	q.revision = r.entry.Revision
 	return awaited[T](r, q)
 }
 
-// cachedSmall is Cached for what every page needs, and what does not grow with the data. It waits for no other seat.
+// cachedSmall is like Cached, for small values that every page needs. Its loads bypass the shared concurrency
+// limit, so they never wait for another user's loads.
 func cachedSmall[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (T, error) {
 	q := questionOf(r, key, every, load)
 	q.lane = make(lane, 1)
@@ -118,22 +125,23 @@ func awaited[T any](r *Request, q question) (none T, err error) {
 		<-next.done
 		got = next
 	}
-	if got.holdsAt(q.revision) { // however old it is, it is not late
+	if got.holdsAt(q.revision) { // The metadata is unchanged, so the value is not stale, whatever its age.
 		value, _ := got.value.(T)
 		return value, nil
 	}
 	return valueOf[T](r, got)
 }
 
-// ErrPending says that a value is still being loaded.
+// ErrPending is returned while a value is still being loaded and no usable older value is cached.
 var ErrPending = errors.New("the answer is not there yet")
 
-// CachedIfReady is Cached for a live page that can do without the value: instead of waiting, it returns ErrPending.
+// CachedIfReady is like Cached, for a live page that can be rendered without the value. If no value is available
+// within refreshWait, it returns ErrPending.
 func CachedIfReady[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (value T, err error) {
 	return CachedWithin(r, key, every, patience, load)
 }
 
-// CachedWithin is CachedIfReady for a value that is worth a longer wait, counted from the start of its load.
+// CachedWithin is like CachedIfReady, but waits up to `wait`, counted from the start of the load.
 func CachedWithin[T any](r *Request, key string, every, wait time.Duration, load func(context.Context) (T, error)) (value T, err error) {
 	q := questionOf(r, key, every, load)
 	q.patience = wait
@@ -148,11 +156,12 @@ func valueOf[T any](r *Request, got *loading) (T, error) {
 	if now := r.seat.cache.clock.Now(); now.Sub(got.due) >= lateAfter {
 		r.late.Store(int64(now.Sub(got.began)))
 	}
-	value, _ := got.value.(T) // it is nil after a panic
+	value, _ := got.value.(T) // got.value is nil if the load panicked.
 	return value, got.err
 }
 
-// get returns the best value that there is within its patience, or else the load that will bring one.
+// get returns the newest usable result that is available within q.maxWait, or nil, and starts a reload if one is
+// due. If a load is still running when get returns, `next` is that load.
 func (c *cache) get(q question) (got, next *loading) {
 	now := c.clock.Now()
 	c.budget.mu.Lock()
@@ -174,7 +183,7 @@ func (c *cache) get(q question) (got, next *loading) {
 	if last != nil && now.Sub(last.due) >= uselessAfter {
 		last = nil
 	}
-	// The time counts from the start of the load, so that a frozen broker does not slow every request down.
+	// The wait counts from the start of the load, so that a hung broker does not delay every request.
 	t := c.clock.NewTimer(q.patience - now.Sub(next.began))
 	defer t.Stop()
 	select {
@@ -185,7 +194,8 @@ func (c *cache) get(q question) (got, next *loading) {
 	}
 }
 
-// entryLocked makes room for a new key by dropping the one that was used longest ago.
+// entryLocked returns the entry for a key, creating it if needed. Creating an entry evicts the least recently used
+// entry if the cache is full or that entry has been unused for userIdleTimeout.
 func (c *cache) entryLocked(key digest, now time.Time) *entry {
 	if c.entries == nil {
 		c.entries = map[digest]*entry{}
@@ -237,7 +247,7 @@ func (c *cache) load(l *loading, q question) error {
 	return err
 }
 
-// forget drops every value, also those whose loads have begun.
+// clear drops all cached values. The results of loads that are in progress will not be cached either.
 func (c *cache) forget() {
 	c.budget.mu.Lock()
 	defer c.budget.mu.Unlock()

@@ -19,25 +19,25 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// Family is some pages that belong together.
+// PageSet is a set of related console pages, with their routes, templates and navigation entries.
 type Family struct {
-	// Templates has files *.html with named templates, which only this family sees.
+	// Templates holds *.html files that define named templates. Only this PageSet can use those templates.
 	Templates fs.FS
 	Funcs     template.FuncMap
-	Style     string // added to the stylesheet
-	Nav       []Link // for the sidebar
-	TopicTabs []Link // of every topic; their URLs follow that of the topic
-	// Routes are by the patterns of http.ServeMux. An error is shown as a page.
+	Style     string // Style is CSS that is appended to the console's stylesheet.
+	Nav       []Link // Nav lists the entries to add to the sidebar.
+	TopicTabs []Link // TopicTabs lists the tabs to add to every topic's page. Their URLs are relative to the topic's URL.
+	// Routes maps http.ServeMux patterns to handlers. An error that a handler returns is rendered as an error page.
 	Routes map[string]func(*Request) error
 }
 
-// Link is a link, a tab or a button.
+// Link is a titled URL, which is rendered as a hyperlink, a tab or a button.
 type Link struct {
 	Title, URL string
-	Class      string // of a button: primary or danger
+	Class      string // Class is the CSS class of a button: "primary" or "danger".
 }
 
-// Options are what a console is made of. All fields are set.
+// Options holds the dependencies and pages of a Console. All fields are required.
 type Options struct {
 	Host     admin.Host
 	Config   *config.Broker
@@ -48,23 +48,24 @@ type Options struct {
 }
 
 const (
-	// answerMax is how long a page may take, and a browser to send a form or to take an answer.
+	// requestTimeout is how long a page handler may run. The deadlines for reading a form and writing a response
+	// are derived from it.
 	answerMax = 15 * time.Second
-	// bodyMax has room for a record of 1 MiB in hex.
+	// bodyMax limits the size of a request body. It leaves room for a 1 MiB record written in hex.
 	bodyMax = 2<<20 + 64<<10
 )
 
-// Console is an admin.Console. It is safe for concurrent use.
+// Console is the HTTP handler of the web console and implements admin.Console. It is safe for concurrent use.
 type Console struct {
 	o        Options
 	root     root
-	rooted   *strings.Replacer // see root.inPages
+	rooted   *strings.Replacer // urlRewriter adds the path prefix to URLs in HTML; see pathPrefix.htmlRewriter.
 	handler  http.Handler
 	frame    *template.Template
 	nav      []Link
 	tabs     []Link
 	sessions sessions
-	links    sessions // that nobody has followed yet
+	links    sessions // loginLinks holds the one-time login links that have not been used yet.
 	seats    seats
 	pace     pace
 	ctx      context.Context
@@ -74,13 +75,14 @@ type Console struct {
 //go:embed frame.html
 var frameHTML string
 
-// The order of the sidebar and of the tabs of a topic. Others come last.
+// navOrder and tabOrder give the order of the sidebar entries and of a topic's tabs, by URL. Unlisted URLs come
+// last.
 var (
 	navOrder = []string{"/", "/topics", "/groups", "/transactions", "/brokers", "/users", "/moves", "/mirrors", "/backups"}
 	tabOrder = []string{"", "/records", "/settings"}
 )
 
-// New makes a console. It panics for a template that is malformed.
+// New returns a Console that serves the given pages. It panics if a template is malformed.
 func New(o Options) *Console {
 	c := &Console{o: o, frame: parse(Family{}), root: root(o.Config.AdminConsolePath)}
 	c.rooted = c.root.inPages()
@@ -110,7 +112,7 @@ func New(o Options) *Console {
 	return c
 }
 
-// parse gives a family its templates, and those of the frame.
+// parse parses the templates of a PageSet together with the shared templates in frame.html.
 func parse(f Family) *template.Template {
 	urls := template.FuncMap{"topicURL": TopicURL, "groupURL": GroupURL, "brokerURL": BrokerURL}
 	t := template.Must(template.New("").Funcs(web.Funcs()).Funcs(urls).Funcs(f.Funcs).Parse(frameHTML))
@@ -132,10 +134,11 @@ func sortLike(links []Link, order []string) {
 
 // ServeHTTP implements http.Handler.
 func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	// The listener has no such limits, since a profile takes as long as it is asked to. A stream lifts them.
+	// The admin listener sets no read or write deadlines, because a profiling request runs as long as its caller
+	// asks. The console therefore sets its own deadlines here. A Stream extends the write deadline with each event.
 	control, now := http.NewResponseController(w), c.o.Env.Clock.Now()
 	if r.ContentLength != 0 {
-		_ = control.SetReadDeadline(now.Add(2 * answerMax)) // a connection that has ended needs none
+		_ = control.SetReadDeadline(now.Add(2 * answerMax)) // The error is ignored: a closed connection needs no deadline.
 	}
 	_ = control.SetWriteDeadline(now.Add(4 * answerMax))
 	r.Body = http.MaxBytesReader(w, r.Body, bodyMax)
@@ -148,11 +151,12 @@ func (c *Console) Close() {
 	c.seats.close()
 }
 
-// TopicURL is the address of a topic's page.
+// TopicURL returns the URL of a topic's page.
 func TopicURL(name string) string { return "/topics/" + url.PathEscape(name) }
 
-// GroupURL is the address of a group's page. A group may be called "..", which no path can hold.
+// GroupURL returns the URL of a group's page. The name goes in the query, because a group may be named "..", which
+// a URL path cannot contain.
 func GroupURL(name string) string { return "/group?name=" + url.QueryEscape(name) }
 
-// BrokerURL is the address of a broker's page. The id may be of any type of integer.
+// BrokerURL returns the URL of a broker's page. `id` may be of any integer type.
 func BrokerURL(id any) string { return fmt.Sprintf("/brokers/%d", id) }

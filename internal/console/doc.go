@@ -1,38 +1,42 @@
-// Package console is the frame of the web console: who gets in, how a page reaches the cluster, and how it is drawn.
-// The pages are in the packages below, one Family each, which cli/serve puts together.
+// Package console is the framework of the web console. It authenticates visitors, connects pages to the cluster,
+// caches the results and renders the common layout. The pages are in the packages below this one. Each provides a
+// PageSet, and cli/serve builds a Console from them.
 //
-// The console is a client of the cluster and has no right of its own. Every connection that a page uses is one of the
-// user who logged in, from the browser's address, so brokers authorise, limit and audit it as they do any other.
+// The console is an ordinary client of the cluster and has no permissions of its own. Every connection that a page
+// uses carries the logged-in user's principal and the browser's IP address, so brokers authorise, throttle and
+// audit it like any other connection.
 //
-// Invariants
+// # Invariants
 //
-//  1. GET changes nothing in the cluster.
-//  2. What was read for one user and address is never shown to another: each has a seat with its own client and cache.
-//  3. Nothing is asked of the cluster unless a request waits for it, and a seat that nobody uses is closed.
-//  4. Every address that a browser gets lies below admin.console.path, though no page knows it.
+//   - A GET request changes nothing in the cluster.
+//   - Data that was read for one user and IP address is never shown to another. Each such pair has a userState with
+//     its own clients and cache.
+//   - The console only queries the cluster on behalf of an HTTP request, and closes a userState that is idle.
+//   - Every URL that a browser receives is below admin.console.path, although the pages do not know that prefix.
 //
 // # Locks
 //
-// sessions.mu, seats.mu, pace.mu, notices.mu and budget.mu are leaves; no wait happens under them.
+// sessions.mu, userPool.mu, refreshLimiter.mu, notices.mu and budget.mu are leaf locks. No code blocks while
+// holding one.
 //
 // # File map
 //
-//	console.go   the handler, and what a family of pages is
-//	entry.go     who gets in
-//	root.go      the path under which a proxy serves it
-//	login.go     the login form
-//	link.go      links that let a visitor in without a login
-//	sessions.go  who has logged in
-//	seats.go     the client of each user and address
-//	cache.go     what was read lately
-//	budget.go    what all pages may use together
-//	weigh.go     the bytes of a cached value
-//	request.go   what a page gets
-//	page.go      what it answers; frame.html draws the rest
-//	notices.go   what a form tells the next page of its browser
-//	pace.go      how often live pages are fetched again
-//	pager.go     long lists
-//	stream.go    answers that come piece by piece
-//	mirror.go    which topics are mirrors
-//	problem.go   errors, for people
+//	console.go       the HTTP handler, and the PageSet type
+//	access.go        which requests are admitted, and as which user
+//	path_prefix.go   serving below a path prefix, behind a reverse proxy
+//	login.go         the login form
+//	login_link.go    one-time links that admit a visitor without a password
+//	sessions.go      login sessions
+//	user_state.go    the Kafka clients and the cache of each user and IP address
+//	cache.go         the cache of values read from the cluster
+//	budget.go        memory and concurrency limits shared by all users
+//	value_size.go    estimating the memory size of a cached value
+//	request.go       the Request that a page handler receives
+//	page.go          rendering a page into the layout of frame.html
+//	notices.go       one-time messages shown after a form was submitted
+//	refresh.go       how often live pages are refreshed
+//	pager.go         pagination and filtering of long lists
+//	stream.go        server-sent events
+//	mirror.go        finding out which topics are mirrors
+//	problem.go       turning errors into messages for users
 package console

@@ -12,7 +12,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// hostsOf are the names that the operator has given this broker.
+// hostsOf returns the host names that are configured for this broker: the console hosts, the admin listener's host
+// and the advertised hosts.
 func hostsOf(c *config.Broker) []string {
 	hosts := append(slices.Clone(c.AdminConsoleHosts), (&url.URL{Host: c.AdminListen}).Hostname())
 	for _, l := range c.Listeners {
@@ -21,7 +22,8 @@ func hostsOf(c *config.Broker) []string {
 	return hosts
 }
 
-// addressOf is where a request comes from; the zero one is no address that a broker accepts.
+// addressOf returns the remote address of a request. If the address cannot be parsed, it returns the zero address,
+// which no broker accepts.
 func addressOf(r *http.Request) netip.AddrPort {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
@@ -30,7 +32,8 @@ func addressOf(r *http.Request) netip.AddrPort {
 	return netip.AddrPortFrom(from.Addr().Unmap(), from.Port())
 }
 
-// closedTo says why the console does not answer, under the setting admin.console; empty: it does.
+// denialBySetting returns the reason why the admin.console value `setting` denies access to the console, or "" if
+// access is allowed. `local` is true for a request from the broker's own machine.
 func closedTo(local bool, setting string, e admin.Entry) string {
 	switch {
 	case setting == "all", setting == "auto" && (local || e.Enforced), setting == "loopback" && local:
@@ -51,7 +54,7 @@ func closedTo(local bool, setting string, e admin.Entry) string {
 	return "The console is switched off (admin.console=off)."
 }
 
-// shutOut says why the console does not answer a request; empty: it does.
+// denialReason returns the reason why the console refuses a request, or "" if the request is admitted.
 func (c *Console) shutOut(r *http.Request, e admin.Entry) string {
 	if c.comesByLink(r, e) {
 		return ""
@@ -59,7 +62,7 @@ func (c *Console) shutOut(r *http.Request, e admin.Entry) string {
 	return closedTo(admin.SeemsLocal(r), c.o.Config.AdminConsole, e)
 }
 
-// admitting lets through those whom the console answers at all.
+// checkAccess wraps a handler and responds with 403 Forbidden to requests that may not use the console at all.
 func (c *Console) admitting(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if why := c.shutOut(r, c.o.Host.Entry()); why != "" {
@@ -70,13 +73,14 @@ func (c *Console) admitting(next http.Handler) http.Handler {
 	})
 }
 
-// visitor is who a request is from.
+// visitor is the identity behind an HTTP request.
 type visitor struct {
-	user    kafka.Principal // empty: it has to log in
-	session bool            // it has logged in with a password, or come by a link
+	user    kafka.Principal // user is empty if the visitor must log in first.
+	session bool            // session is true if the visitor logged in with a password or a login link.
 }
 
-// identify goes by the session, then by the certificate. Nobody is anonymous here who could not be so on a listener.
+// identify determines the visitor from the session cookie, or else from the TLS client certificate. It falls back
+// to the anonymous principal only if some listener also admits anonymous clients and no login link is required.
 func (c *Console) identify(r *http.Request, e admin.Entry) visitor {
 	if user := c.sessions.user(tokenOf(r)); user != "" {
 		return visitor{user: user, session: true}

@@ -11,15 +11,17 @@ import (
 
 const (
 	linkPath = "/enter"
-	// linkLife is how long a link may wait for its one use.
+	// linkTTL is how long a one-time login link stays valid.
 	linkLife = 10 * time.Minute
 )
 
-// admitsAnonymous reports whether a client that does not say who it is could do everything on some listener.
+// admitsAnonymous reports whether an unauthenticated client has full access on some listener, because ACLs are not
+// enforced.
 func admitsAnonymous(e admin.Entry) bool { return e.Open && !e.Enforced }
 
-// needsLink reports whether a visitor without a login gets in by a link, and by nothing else. Its address proves
-// nothing: a proxy on this machine connects from loopback, and need not say for whom.
+// needsLink reports whether an unauthenticated visitor needs a one-time login link to use the console. A loopback
+// address is not sufficient, because a proxy on this machine also connects from loopback and may not reveal the
+// real client.
 func (c *Console) needsLink(e admin.Entry) bool {
 	return c.o.Config.AdminConsole == "auto" && admitsAnonymous(e)
 }
@@ -40,12 +42,14 @@ func (c *Console) Link() (string, error) {
 	return string(c.root) + linkPath + "?key=" + key, nil
 }
 
-// comesByLink reports whether a request follows a link, or is of a browser that has.
+// usesLoginLink reports whether a request is opening a login link, or belongs to a session that a login link
+// created.
 func (c *Console) comesByLink(r *http.Request, e admin.Entry) bool {
 	return c.needsLink(e) && (r.URL.Path == linkPath || c.sessions.user(tokenOf(r)) == kafka.Anonymous)
 }
 
-// enter exchanges a link for a session, so that the address in the browser's history is worth nothing.
+// redeemLink exchanges a one-time login link for a session, so that the URL left in the browser's history cannot be
+// reused.
 func (c *Console) enter(w http.ResponseWriter, r *http.Request) {
 	if !c.links.spend(r.URL.Query().Get("key")) {
 		http.Error(w, "This link was used already, is too old, or is for another broker. `holdfast console` prints a new one.",

@@ -11,16 +11,18 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// loginPage is the form, or why there is none.
+// loginPage is the template data of the login page, which shows the form or explains why password login is
+// unavailable.
 type loginPage struct {
 	Cluster           string
 	Next, User, Error string
-	Passwords         bool // the broker takes them
-	Links             bool // a link lets a visitor in, too
-	InClear           bool // it does not over this connection
+	Passwords         bool // Passwords is true if the broker accepts password logins.
+	Links             bool // Links is true if a one-time login link also grants access.
+	InClear           bool // InClear is true if the broker refuses passwords on this connection because it is not encrypted.
 }
 
-// cookieName has the port in it: browsers share cookies between the ports of a host, and each broker has its own sessions.
+// cookieName returns the name of the session cookie. The name includes the port, because browsers share cookies
+// between all ports of a host, while each broker has its own sessions.
 func cookieName(r *http.Request) string { return "holdfast_" + (&url.URL{Host: r.Host}).Port() }
 
 func tokenOf(r *http.Request) string {
@@ -31,7 +33,7 @@ func tokenOf(r *http.Request) string {
 	return cookie.Value
 }
 
-// setToken ends the session in the browser if the token is empty.
+// setToken sets the session cookie, or deletes the cookie if `token` is empty.
 func (c *Console) setToken(w http.ResponseWriter, r *http.Request, token string) {
 	cookie := c.root.cookie(r, cookieName(r), token)
 	if token == "" {
@@ -40,8 +42,9 @@ func (c *Console) setToken(w http.ResponseWriter, r *http.Request, token string)
 	http.SetCookie(w, cookie)
 }
 
-// ownPath is next if that is a page of this console, and otherwise the first page. Browsers read //host and /\host
-// as another site, and leave tabs out before they do. A part .. would lead out of the root.
+// safeRedirectPath returns `next` if that is a path within this console, and "/" otherwise. It rejects //host and
+// /\host, which browsers treat as another site, even with tab characters in between. It also rejects a ".."
+// segment, which could escape the path prefix.
 func ownPath(next string) string {
 	u, err := url.Parse(next)
 	if err != nil || !strings.HasPrefix(next, "/") || strings.HasPrefix(next, "//") || strings.Contains(u.Path, `\`) {
@@ -53,7 +56,8 @@ func ownPath(next string) string {
 	return next
 }
 
-// askToLogIn sends a browser to the form, and a script that refreshes a page to nowhere.
+// askToLogIn redirects a browser to the login form. Background refreshes and event streams get 401 Unauthorized
+// instead.
 func askToLogIn(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case isRefresh(r), r.Header.Get("Accept") == eventStream:
@@ -66,7 +70,8 @@ func askToLogIn(w http.ResponseWriter, r *http.Request) {
 }
 
 func (c *Console) loginForm(w http.ResponseWriter, r *http.Request) {
-	// At an address without the root, a browser keeps its cookie to itself, and is sent here although it has logged in.
+	// A browser does not send the session cookie to a URL outside the path prefix, so a logged-in user can be
+	// redirected to this form. Send such a user on to the requested page.
 	if next := r.URL.Query().Get("next"); c.root != "" && next != "" && c.sessions.user(tokenOf(r)) != "" {
 		w.Header().Set("Location", ownPath(next))
 		w.WriteHeader(http.StatusSeeOther)
@@ -105,7 +110,8 @@ func (c *Console) logIn(w http.ResponseWriter, r *http.Request) {
 	}
 	c.o.Log.Info("a user has logged in to the console", "principal", user, "client", r.RemoteAddr)
 	c.setToken(w, r, token)
-	w.Header().Set("Location", ownPath(r.FormValue("next"))) // as it is: http.Redirect would rewrite it
+	// The header is set directly because http.Redirect would rewrite the path.
+	w.Header().Set("Location", ownPath(r.FormValue("next")))
 	w.WriteHeader(http.StatusSeeOther)
 }
 

@@ -8,11 +8,12 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// linksKeptFor is long, because every leader of a mirror is asked.
+// mirrorLinksTTL is how long the list of mirror links is cached. It is long because loading the list queries every
+// leader of a mirror topic.
 const linksKeptFor = 10 * time.Second
 
-// LinkOf names the link that copies into a topic. It is empty for an ordinary one, and while that is not known.
-// Only a user who may describe the cluster learns of links.
+// LinkOf returns the name of the mirror link that copies records into a topic. It returns "" for an ordinary topic,
+// while the links are not known, and if the user may not describe the cluster.
 func LinkOf(r *Request, topic string) string {
 	if !r.SeesCluster() {
 		return ""
@@ -28,6 +29,6 @@ func LinkOf(r *Request, topic string) string {
 			}
 		}
 		return links, err
-	}) // the doctor's findings on the topic's page say when links are not known
+	}) // The error is ignored, because the doctor's findings on the topic page already report when the mirror links are unknown.
 	return links[topic]
 }

@@ -8,17 +8,18 @@ import (
 )
 
 const (
-	// noticesMax is how many notices of a seat wait for their pages. One more drops the oldest.
+	// noticesMax limits the undelivered notices per user and IP address. Adding another notice drops the oldest.
 	noticesMax = requestsPerSeat
-	// noticeSeconds is how long a browser has to come for its notice.
+	// noticeSeconds is the lifetime of the cookie with which a browser retrieves its notice.
 	noticeSeconds = 60
 )
 
-// notices are what forms have left for the pages that follow them. Visitors behind one proxy can share a seat, so each
-// notice has a random id, which only its browser gets. The text stays here: nobody can make a page say something else.
+// notices holds one-time messages that form handlers leave for the next page. Visitors behind one proxy can share a
+// userState, so each notice has a random id that only the submitting browser receives. The text stays on the
+// server, so a client cannot forge a message.
 type notices struct {
 	mu      sync.Mutex
-	waiting []notice // the oldest first
+	waiting []notice // waiting holds the undelivered notices, oldest first.
 }
 
 type notice struct{ id, text string }
@@ -32,7 +33,7 @@ func (n *notices) leave(id, text string) {
 	n.waiting = append(n.waiting, notice{id, text})
 }
 
-// take returns a text once. It is empty for an id that is not known.
+// take removes the notice with the given id and returns its text. It returns "" for an unknown id.
 func (n *notices) take(id string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -47,14 +48,14 @@ func (n *notices) take(id string) string {
 
 func noticeCookieName(r *http.Request) string { return cookieName(r) + "_notice" }
 
-// setNoticeCookie deletes the cookie if seconds is negative.
+// setNoticeCookie sets the cookie that carries a notice's id, or deletes the cookie if `seconds` is negative.
 func (r *Request) setNoticeCookie(id string, seconds int) {
 	cookie := r.console.root.cookie(r.Request, noticeCookieName(r.Request), id)
 	cookie.MaxAge = seconds
 	http.SetCookie(r.w, cookie)
 }
 
-// leaveNotice keeps a text for the next page of this browser.
+// addNotice stores a message to show on the next page that this browser loads.
 func (r *Request) leaveNotice(text string) {
 	var random [16]byte
 	r.console.o.Env.Rand.Read(random[:])
@@ -63,7 +64,7 @@ func (r *Request) leaveNotice(text string) {
 	r.setNoticeCookie(id, noticeSeconds)
 }
 
-// takeNotice is what was left for this browser, if anything.
+// takeNotice removes and returns the notice stored for this browser, or returns "" if there is none.
 func (r *Request) takeNotice() string {
 	cookie, err := r.Cookie(noticeCookieName(r.Request))
 	if err != nil {

@@ -7,28 +7,33 @@ import (
 )
 
 const (
-	// refreshesMax is how many refreshes a second all open pages together get at the pace that they ask for.
-	// One takes about 10 ms of a processor, counted over all brokers.
+	// refreshesMax is the total number of page refreshes per second above which refresh intervals are lengthened.
+	// One refresh costs about 10 ms of CPU time, summed over all brokers.
 	refreshesMax = 4.0
-	// slowdownMax keeps a page that asks for every second moving every three.
+	// slowdownMax is the largest factor by which a refresh interval is lengthened. A page that asks for one second
+	// is refreshed at least every three seconds.
 	slowdownMax = 3.0
-	// So many of the slowest pages ask for more than refreshesMax*slowdownMax, so further ones need not be counted.
+	// openPagesMax limits how many open pages are tracked. Even at the longest refresh interval, this many pages
+	// exceed refreshesMax*slowdownMax, so further pages would not change the result.
 	openPagesMax = 256
 )
 
-// pace slows live pages down while many are open: eight that ask for every second get every other.
+// refreshLimiter lengthens the refresh interval of live pages while many are open. For example, eight pages that
+// ask for one second are each refreshed every two seconds.
 type pace struct {
 	mu   sync.Mutex
 	open []openPage
 }
 
-// openPage was sent to a browser. It counts until it is due: then it has been closed, or is fetched and counted again.
+// openPage is a live page that was sent to a browser. It counts as open until its refresh is due. By then the page
+// has either been closed, or is fetched and counted again.
 type openPage struct {
 	wants time.Duration
 	due   time.Time
 }
 
-// grant counts a page that is sent now, and returns when to fetch it again.
+// grant counts a live page that is being sent, and returns the interval after which the browser should refresh it.
+// `wants` is the interval that the page asks for.
 func (p *pace) grant(now time.Time, wants time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -12,26 +12,27 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// Page is what a request is answered with.
+// Page describes the HTML page that a handler responds with.
 type Page struct {
 	Title    string
-	Lead     string // a line below the title
+	Lead     string // Lead is a line of text shown below the title.
 	Template string
 	Data     any
-	// Section is the URL of the sidebar's entry that the page belongs to; empty: that of the first part of its path.
+	// Section is the URL of the sidebar entry to highlight. If it is empty, the first segment of the request path
+	// is used.
 	Section string
-	// Topic gives the page the tabs of a topic, and its name if it has no title.
+	// Topic, if set, adds that topic's tabs to the page and is the default title.
 	Topic   string
 	Tabs    []Link
 	Actions []Link
-	// Live is how often the browser fetches the page again, for the elements with an id and data-live; 0: never.
-	// It is less often while many pages are open.
+	// Live is the interval at which the browser fetches the page again and updates the elements that have an id and
+	// a data-live attribute. Zero disables refreshing. The interval is lengthened while many pages are open.
 	Live   time.Duration
-	Plots  bool // it has elements with data-plot
-	Status int  // 0 is 200
+	Plots  bool // Plots is true if the page has charts (elements with data-plot).
+	Status int  // Status is the HTTP status; 0 means 200.
 }
 
-// layout is all that frame.html draws.
+// layout is the template data of the page layout in frame.html.
 type layout struct {
 	Page
 	Body        template.HTML
@@ -42,19 +43,19 @@ type layout struct {
 	Broker      kafka.BrokerID
 	Cluster     string
 	Version     string
-	User        string // empty: nobody has said who it is
+	User        string // User is empty for an anonymous visitor.
 	Here        string
-	LogIn, Quit bool // which of the two the user can do
+	LogIn, Quit bool // LogIn and Quit are true if the page offers logging in or logging out, respectively.
 }
 
-// place is a link that may lead to where the user is.
+// navItem is a sidebar entry or a tab. Current is true if the item represents the page being shown.
 type place struct {
 	Link
 	Icon    string
 	Current bool
 }
 
-// Render answers with a page. Nothing is sent if its template fails.
+// Render sends a page as the response. If the page's template fails, Render sends nothing and returns the error.
 func (r *Request) Render(p Page) error {
 	body, err := r.draw(p.Template, p.Data)
 	if err != nil {
@@ -69,7 +70,7 @@ func (r *Request) Render(p Page) error {
 	if r.seat != nil && r.Method == http.MethodGet && !isRefresh(r.Request) {
 		l.Notice = r.takeNotice()
 	}
-	if r.Method != http.MethodGet { // the same address would give another page
+	if r.Method != http.MethodGet { // Refreshing would send a GET to the same URL, which returns a different page.
 		l.Live = 0
 	}
 	if l.Live > 0 {
@@ -82,7 +83,7 @@ func (r *Request) Render(p Page) error {
 	return nil
 }
 
-// draw runs a template of the request's family.
+// executeTemplate renders the named template of the request's PageSet to HTML.
 func (r *Request) draw(name string, data any) (template.HTML, error) {
 	var out strings.Builder
 	if err := r.templates.ExecuteTemplate(&out, name, data); err != nil {
@@ -91,7 +92,7 @@ func (r *Request) draw(name string, data any) (template.HTML, error) {
 	return template.HTML(out.String()), nil
 }
 
-// whereabouts are the sidebar, and the pages above this one.
+// navigation returns the sidebar entries and the breadcrumbs for a page.
 func (r *Request) whereabouts(p Page) (nav []place, crumbs []Link) {
 	first, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	section := cmp.Or(p.Section, "/"+first)
@@ -110,7 +111,7 @@ func (r *Request) whereabouts(p Page) (nav []place, crumbs []Link) {
 	return nav, crumbs
 }
 
-// tabs marks the tab that is the page itself, or else the one that it is nearest below.
+// tabs returns the tabs of a page. The tab whose URL is the longest prefix of the request URL is marked as current.
 func (r *Request) tabs(p Page) (tabs []place) {
 	if p.Topic != "" {
 		for _, l := range r.console.tabs {
@@ -133,12 +134,12 @@ func (r *Request) tabs(p Page) (tabs []place) {
 	return tabs
 }
 
-// showStart is the page of a broker that does not serve yet, or any more.
+// showStart responds with the 503 page that is shown while the broker is starting or stopping.
 func (c *Console) showStart(w http.ResponseWriter, e admin.Entry) {
 	c.write(w, http.StatusServiceUnavailable, "starting", Problem{Title: "This broker is not serving", Text: web.Sentence(e.Starting)})
 }
 
-// write answers with a template of the frame.
+// write renders a template of frame.html and sends the result as the response.
 func (c *Console) write(w http.ResponseWriter, status int, name string, data any) {
 	var out strings.Builder
 	if err := c.frame.ExecuteTemplate(&out, name, data); err != nil {
@@ -147,5 +148,5 @@ func (c *Console) write(w http.ResponseWriter, status int, name string, data any
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	_, _ = c.rooted.WriteString(w, out.String()) // a browser that went away
+	_, _ = c.rooted.WriteString(w, out.String()) // A write error only means that the browser has disconnected.
 }

@@ -5,20 +5,21 @@ import (
 	"strings"
 )
 
-// PageSize is how many rows a page of a list has.
+// PageSize is the number of rows on one page of a list.
 const PageSize = 50
 
-// Pager is where a page is in its list, for the template "pager".
+// Pager describes the position of a page within its list. It is the data of the "pager" template.
 type Pager struct {
-	From, To, Total int    // rows, counted from 1
-	Previous, Next  string // URLs; empty: there is none
+	From, To, Total int    // From and To are row numbers, starting at 1. Total is the number of rows.
+	Previous, Next  string // Previous and Next are URLs, or empty if there is no such page.
 	First, Last     string
 }
 
-// Paginate cuts the rows out that the parameter page asks for. A page beyond the end is the last one.
+// Paginate returns the rows of the page that the query parameter "page" selects. A page number beyond the end
+// selects the last page.
 func Paginate[T any](r *Request, all []T) ([]T, Pager) {
 	last := max(1, (len(all)+PageSize-1)/PageSize)
-	page, _ := strconv.Atoi(r.URL.Query().Get("page")) // what is no number is the first
+	page, _ := strconv.Atoi(r.URL.Query().Get("page")) // An invalid number selects the first page.
 	page = min(max(page, 1), last)
 	from, to := (page-1)*PageSize, min(page*PageSize, len(all))
 	p := Pager{From: from + 1, To: to, Total: len(all)}
@@ -31,13 +32,14 @@ func Paginate[T any](r *Request, all []T) ([]T, Pager) {
 	return all[from:to:to], p
 }
 
-// Matches reports whether a name holds what was typed into the template "search", in any case.
+// Matches reports whether a name contains the text of the search box (parameter "q"), ignoring case.
 func (r *Request) Matches(name string) bool {
 	wanted := strings.TrimSpace(r.Form.Get("q"))
 	return wanted == "" || strings.Contains(strings.ToLower(name), strings.ToLower(wanted))
 }
 
-// With is the address of the first page of this list with one parameter changed; an empty value removes it.
+// With returns the URL of the first page of the current list with one query parameter changed. An empty value
+// removes the parameter.
 func (r *Request) With(key, value string) string {
 	query := r.URL.Query()
 	query.Del("page")

@@ -19,17 +19,17 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// Problem is an error as the template "problem" shows it.
+// Problem is an error prepared for display. It is the data of the "problem" template.
 type Problem struct {
-	Status int // of HTTP
+	Status int // Status is the HTTP status code.
 	Title  string
 	Text   string
-	Fix    string // what the user can do; may be empty
+	Fix    string // Fix tells the user what to do about the error. It may be empty.
 
-	unanswered bool // the cluster may have done what it was asked
+	unanswered bool // noResponse is true if the cluster did not respond, so the operation may have taken effect.
 }
 
-// refusal is an error of the console itself.
+// httpError is an error raised by the console itself, with the HTTP status to respond with.
 type refusal struct {
 	status int
 	text   string
@@ -37,7 +37,7 @@ type refusal struct {
 
 func (r *refusal) Error() string { return r.text }
 
-// contained turns a panic of f into an error: a fault in a page must not end the broker.
+// recoverPanic calls f and turns a panic into an error, so that a bug in a page cannot crash the broker.
 func contained(log *slog.Logger, f func() error) (err error) {
 	if p := fanout.Catch(func() { err = f() }); p != nil {
 		log.Error("a page of the console has failed", "panic", fmt.Sprint(p.Value), "stack", p.Stack)
@@ -46,7 +46,7 @@ func contained(log *slog.Logger, f func() error) (err error) {
 	return err
 }
 
-// NotFound is the error for a page about something that does not exist.
+// NotFound returns an error that is rendered as a 404 page with the formatted message.
 func NotFound(format string, args ...any) error {
 	return &refusal{http.StatusNotFound, fmt.Sprintf(format, args...)}
 }
@@ -61,7 +61,7 @@ var (
 		http.StatusServiceUnavailable: "This broker is not serving", http.StatusGatewayTimeout: "The cluster does not answer"}
 )
 
-// Explain says what has failed and what to do about it.
+// Explain converts an error into a Problem, with an HTTP status, a message and advice for the user.
 func Explain(err error) Problem {
 	p := Problem{Status: http.StatusBadGateway, Text: web.Sentence(err.Error())}
 	known, explained := errors.AsType[*failure.Failure](err)
@@ -94,7 +94,8 @@ func Explain(err error) Problem {
 	return p
 }
 
-// explainAfter is Explain for the error that has ended a request. Only a form can have changed something.
+// explainForMethod is like Explain, for the error that ended an HTTP request. If a POST got no response from the
+// cluster, it adds a warning that the change may have been applied.
 func explainAfter(method string, err error) Problem {
 	p := Explain(err)
 	if p.unanswered && method == http.MethodPost {
@@ -103,7 +104,8 @@ func explainAfter(method string, err error) Problem {
 	return p
 }
 
-// finish shows the error of a handler, if it has one.
+// finish completes the response after the handler has returned. It ends an open stream, and shows the handler's
+// error if there is one.
 func (r *Request) finish(err error) {
 	cause := context.Cause(r.Context())
 	if cause != nil && (errors.Is(err, context.Canceled) || err == nil && r.stream != nil) {
@@ -113,10 +115,14 @@ func (r *Request) finish(err error) {
 	case r.stream != nil:
 		r.stream.end(err)
 	case err == nil:
-	case r.Header.Get("Accept") == eventStream: // a browser does not read the answer to such a request unless it is a stream
-		html, _ := r.draw("problem", Explain(err)) // without it, the page says that the stream has failed
+	// A browser that requested an event stream ignores any other kind of response, so the error is sent as an
+	// event.
+	case r.Header.Get("Accept") == eventStream:
+		// If rendering fails, the page shows a generic message that the stream failed.
+		html, _ := r.draw("problem", Explain(err))
 		r.w.Header().Set("Content-Type", eventStream)
-		_ = (&Stream{r: r}).send(event{Do: "failed", HTML: html}) // nobody may be left to tell
+		// The error is ignored because the browser may have disconnected.
+		_ = (&Stream{r: r}).send(event{Do: "failed", HTML: html})
 	default:
 		p := explainAfter(r.Method, err)
 		if failed := r.Render(Page{Title: p.Title, Template: "failed", Data: p, Status: p.Status}); failed != nil {

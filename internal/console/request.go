@@ -25,14 +25,16 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// Request is a request of a user who may use the console. Its context ends after answerMax, unless it is a Stream.
+// Request is an HTTP request from a user who was admitted to the console. Its context is cancelled after
+// requestTimeout, unless the handler starts a Stream.
 type Request struct {
 	*http.Request
-	// App and Admin are connected as the user. Other requests share them: nobody changes or closes them.
+	// Conn and Admin are Kafka clients that act as the user. Other requests share them, so handlers must not modify
+	// or close them.
 	Conn  *ops.Conn
 	Admin *kadm.Client
-	// Surveyor is the same with connections of its own, for questions that a frozen broker can hold up for seconds:
-	// answers on a connection come in order.
+	// SlowConn is like Conn but has separate connections, for requests that a hung broker can block for seconds.
+	// Responses on a connection arrive in order, so such requests would otherwise delay the user's other pages.
 	Surveyor *ops.Conn
 	User     kafka.Principal
 
@@ -44,21 +46,24 @@ type Request struct {
 	seat      *seat
 	limit     clock.Timer
 	cancel    context.CancelCauseFunc
-	endTurn   func()       // lets the next request of the route in, before this one waits for its browser
-	stream    *Stream      // nil: the answer is none
-	late      atomic.Int64 // the age of a cached value that should have been newer; 0: there is none
+	// releaseSlot frees the route's concurrency slot. It is called before writing to a browser, which may be slow.
+	endTurn func()
+	stream  *Stream // stream is nil unless the response is an event stream.
+	// staleAge is the age, in nanoseconds, of an overdue cached value that the page uses, or 0 if there is none.
+	late atomic.Int64
 
 	mu      sync.Mutex
-	clients []*kgo.Client // of this request alone
+	clients []*kgo.Client // clients holds the Kafka clients created by NewClient for this request.
 }
 
-// Viewer is equal for requests that have the same rights: ACLs go by user and host.
+// Viewer returns a key made of the client's IP address and the principal. Requests with the same key have the same
+// permissions, because ACLs depend only on user and host.
 func (r *Request) Viewer() string { return addressOf(r.Request).Addr().String() + " " + string(r.User) }
 
-// isRefresh reports whether the script of an open page asks.
+// isRefresh reports whether a request is a background refresh sent by the script of an open page.
 func isRefresh(r *http.Request) bool { return r.Header.Get("X-Refresh") != "" }
 
-// page is the handler of a route.
+// page returns the HTTP handler for one route. It authenticates the visitor, builds a Request and calls `answer`.
 func (c *Console) page(templates *template.Template, answer func(*Request) error) http.Handler {
 	turns := make(lane, pagesAtOnce)
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
@@ -87,7 +92,7 @@ func (r *Request) serve(turns lane, answer func(*Request) error) (err error) {
 	if r.entry.Hangs != "" {
 		return &refusal{http.StatusServiceUnavailable, r.entry.Hangs + ". Meanwhile, use the console of another broker"}
 	}
-	if err := r.ParseForm(); err != nil { // or else a form that was cut off would count as one with empty fields
+	if err := r.ParseForm(); err != nil { // Without this check, a truncated form would be treated as a form with empty fields.
 		return failure.Usagef("the request cannot be read: %v", err)
 	}
 	if r.seat, err = r.console.seats.take(r.User, addressOf(r.Request), r.entry.Address); err != nil {
@@ -110,7 +115,8 @@ func (r *Request) serve(turns lane, answer func(*Request) error) (err error) {
 	return answer(r)
 }
 
-// NewClient is a client of the user for this request alone, to consume or produce with. It is closed with the request.
+// NewClient returns a new Kafka client that acts as the user, for consuming or producing in this request only. The
+// client is closed when the request ends.
 func (r *Request) NewClient(opts ...kgo.Opt) (*kgo.Client, error) {
 	c, err := r.Conn.CurrentConfig()
 	if err != nil {
@@ -135,7 +141,8 @@ func (r *Request) closeClients() {
 	}
 }
 
-// Redirect answers a form with the address of a page, which shows the notice once, and only in this browser.
+// Redirect responds to a form submission with a redirect to `url`. The next page shows `notice` once, and only in
+// this browser.
 func (r *Request) Redirect(url, notice string) error {
 	r.leaveNotice(notice)
 	r.w.Header().Set("Location", ownPath(url))
@@ -143,24 +150,24 @@ func (r *Request) Redirect(url, notice string) error {
 	return nil
 }
 
-// Download answers with a file, which the browser saves and never shows.
+// Download responds with a file attachment, which the browser saves instead of displaying.
 func (r *Request) Download(filename string, body []byte) error {
 	r.w.Header().Set("Content-Type", "application/octet-stream")
 	r.w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": filename}))
-	_, _ = r.w.Write(body) // a browser that went away
+	_, _ = r.w.Write(body) // A write error only means that the browser has disconnected.
 	return nil
 }
 
-// How old the shared picture of the cluster may be.
+// These constants say how long basic cluster information and the brokers' admin endpoints are cached.
 const (
 	pictureEvery   = 2 * time.Second
 	openDoorsEvery = 15 * time.Second
 )
 
-// IsLarge reports whether the cluster has too many partitions to ask for all at once.
+// IsLarge reports whether the cluster has too many partitions to query all of them in one request.
 func (r *Request) IsLarge() bool { return r.entry.Large }
 
-// TopicCount is how many topics the user may see. It is cached.
+// TopicCount returns the number of topics that the user may describe. The result is cached.
 func (r *Request) TopicCount() (int, error) {
 	return CachedWhileUnchanged(r, "topic count", pictureEvery, func(ctx context.Context) (n int, err error) {
 		err = ops.EachTopic(ctx, r.Conn.Client.SeedBrokers()[0], func(*kmsg.MetadataResponseTopic) { n++ })
@@ -168,13 +175,15 @@ func (r *Request) TopicCount() (int, error) {
 	})
 }
 
-// SeesCluster reports whether the user may describe the cluster. Asking this is no refusal in the audit log.
+// SeesCluster reports whether the user may describe the cluster. The check does not cause a denial in the audit
+// log.
 func (r *Request) SeesCluster() bool {
 	sees, err := r.MaySeeCluster()
 	return err == nil && sees
 }
 
-// MaySeeCluster is SeesCluster for a page that must not take a failure for a refusal.
+// MaySeeCluster is like SeesCluster but also returns the error, for pages that must distinguish a failed check from
+// a denial.
 func (r *Request) MaySeeCluster() (bool, error) {
 	return cachedSmall(r, "sees the cluster", pictureEvery, func(ctx context.Context) (bool, error) {
 		q := kmsg.NewPtrDescribeClusterRequest()
@@ -188,7 +197,7 @@ func (r *Request) MaySeeCluster() (bool, error) {
 	})
 }
 
-// MustSeeCluster is the error of a page that is only for those who may describe the cluster.
+// MustSeeCluster returns an error unless the user is known to have DESCRIBE permission on the cluster.
 func (r *Request) MustSeeCluster() error {
 	sees, err := r.MaySeeCluster()
 	if err == nil && !sees {
@@ -197,7 +206,8 @@ func (r *Request) MustSeeCluster() error {
 	return err
 }
 
-// Doors lead to the reports of all members. A user who may not describe the cluster has none. They are cached.
+// AdminEndpoints returns the admin endpoints of all cluster members, from which their reports can be read. It
+// returns none if the user may not describe the cluster. The result is cached.
 func (r *Request) Doors() ([]ops.Door, error) {
 	if sees, err := r.MaySeeCluster(); err != nil || !sees {
 		return nil, err
@@ -209,7 +219,8 @@ func (r *Request) Doors() ([]ops.Door, error) {
 	find := func(ctx context.Context) ([]ops.Door, error) {
 		return ops.WithUnlisted(r.Conn.Doors(ctx, r.Admin, brokers)), ctx.Err()
 	}
-	// Finding them takes a question to every broker. Those that are open stay so while the same brokers live.
+	// Finding the endpoints takes a request to every broker. The cache key is the set of live brokers, because a
+	// reachable endpoint stays reachable while that set is unchanged.
 	key := fmt.Sprint(brokers.NodeIDs())
 	doors, err := cachedSmall(r, key, openDoorsEvery, find)
 	if err != nil || !slices.ContainsFunc(doors, ops.Door.IsShut) {
@@ -218,8 +229,9 @@ func (r *Request) Doors() ([]ops.Door, error) {
 	return r.doorsAgain(key+" with some shut", brokers, doors)
 }
 
-// doorsAgain gives slow brokers more time. The page goes on with the first doors meanwhile, unless even that of its own
-// broker is shut: this one is not frozen, so the machine is busy.
+// retryEndpoints looks up the admin endpoints again with a longer timeout, and returns the earlier result `first`
+// while that lookup is pending. If even the local broker was unreachable in `first`, it waits for the lookup,
+// because the cause is then a busy machine and not a hung broker.
 func (r *Request) doorsAgain(key string, brokers kadm.BrokerDetails, first []ops.Door) ([]ops.Door, error) {
 	find := func(ctx context.Context) ([]ops.Door, error) {
 		return ops.WithUnlisted(ops.DoorsAgain(ctx, r.Conn, r.Admin, brokers)), ctx.Err()
@@ -234,11 +246,12 @@ func (r *Request) doorsAgain(key string, brokers kadm.BrokerDetails, first []ops
 	return doors, err
 }
 
-// Brokers are the live ones, by their ids. They are cached. Admin.BrokerMetadata may answer with what was so minutes ago.
+// Brokers returns the live brokers, sorted by id. The result is cached briefly. Use it instead of
+// Admin.BrokerMetadata, whose result can be minutes old.
 func (r *Request) Brokers() (kadm.BrokerDetails, error) {
 	return cachedSmall(r, "brokers", pictureEvery/2, func(ctx context.Context) (brokers kadm.BrokerDetails, err error) {
 		q := kmsg.NewPtrMetadataRequest()
-		q.Topics = []kmsg.MetadataRequestTopic{} // null would be all
+		q.Topics = []kmsg.MetadataRequestTopic{} // An empty list requests no topics; nil would request all.
 		answer, err := r.Conn.Client.SeedBrokers()[0].RetriableRequest(ctx, q)
 		if err != nil {
 			return nil, err
@@ -251,8 +264,9 @@ func (r *Request) Brokers() (kadm.BrokerDetails, error) {
 	})
 }
 
-// Planned reads a route that the active controller answers, through this broker. It needs the right to describe the cluster.
-// The error is connect.ErrNoSuchReport where the controller is too old.
+// ControllerReport reads an admin route that the active controller serves, through the local broker. The user needs
+// DESCRIBE permission on the cluster. The error is ops.ErrNoSuchReport if the controller's version is too old for
+// the route.
 func Planned[T any](ctx context.Context, r *Request, route string) (report T, err error) {
 	err = ops.AskAt(ctx, r.Surveyor, r.Surveyor.Client.SeedBrokers()[0], route, &report)
 	return report, err

@@ -5,14 +5,16 @@ import (
 	"strings"
 )
 
-// root is the path under which browsers see the console, such as /holdfast; empty: it is at the top. It comes from the
-// settings, never from a request. Pages and handlers know only addresses without it: it is taken off and put on here.
+// pathPrefix is the URL path under which browsers see the console, such as /holdfast, or empty for no prefix. It
+// comes from admin.console.path, never from a request. Pages and handlers use URLs without the prefix, and the
+// methods of this type strip and add it.
 type root string
 
-// addressAttributes are those whose values are addresses of the console.
+// urlAttributes lists the HTML attributes whose values are console URLs.
 var addressAttributes = []string{"href", "src", "action", "formaction", "data-stream", "data-resume", "data-copy-link"}
 
-// inPages puts it before the addresses of drawn HTML. Templates escape every quote in a text, so only their own attributes match.
+// htmlRewriter returns a replacer that adds the prefix to the URLs in rendered HTML. Templates escape all quotes in
+// data, so only attributes written in the templates can match.
 func (p root) inPages() *strings.Replacer {
 	var pairs []string
 	for _, name := range addressAttributes {
@@ -23,7 +25,8 @@ func (p root) inPages() *strings.Replacer {
 	return strings.NewReplacer(pairs...)
 }
 
-// serve takes it off a request that has it, and puts it before redirects. Some proxies have taken it off already.
+// serve wraps a handler so that the prefix is stripped from request paths and added to redirects. Requests without
+// the prefix are also served, because some proxies strip it themselves.
 func (p root) serve(next http.Handler) http.Handler {
 	if p == "" {
 		return next
@@ -43,7 +46,8 @@ func (p root) serve(next http.Handler) http.Handler {
 	})
 }
 
-// rootedWriter sees all redirects, also those with which http.ServeMux tidies a path.
+// prefixWriter adds the path prefix to every redirect, including the redirects that http.ServeMux sends to clean up
+// a path.
 type rootedWriter struct {
 	http.ResponseWriter
 	root root
@@ -57,13 +61,15 @@ func (w rootedWriter) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
 }
 
-// Unwrap is for http.ResponseController.
+// Unwrap returns the underlying writer, for http.ResponseController.
 func (w rootedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// cookie is one that the browser does not send to the other tools on the host.
+// cookie returns an HttpOnly cookie that is scoped to the path prefix, so that the browser does not send it to
+// other applications on the same host.
 func (p root) cookie(r *http.Request, name, value string) *http.Cookie {
-	// What a request says can only make the cookie stricter.
+	// Trusting these request headers is safe, because they can only add the Secure attribute to the cookie.
 	encrypted := r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https://") || r.Header.Get("X-Forwarded-Proto") == "https"
-	// Lax lets a link in a chat lead to its page. Other sites get no more than that past the guard.
+	// SameSite=Lax lets a link from another site, such as a chat, open a console page. web.Guard blocks other
+	// cross-site requests.
 	return &http.Cookie{Name: name, Value: value, Path: string(p) + "/", HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: encrypted}
 }

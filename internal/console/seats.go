@@ -19,30 +19,32 @@ import (
 
 const (
 	seatsMax = 64
-	// seatIdle is how long a seat stays after its last request.
+	// userIdleTimeout is how long a userState is kept after its last request.
 	seatIdle = 2 * time.Minute
-	// requestsPerSeat bounds the pages and streams that are under way for one seat.
+	// requestsPerUser limits the page requests and streams in progress for one user and IP address.
 	requestsPerSeat = 64
-	// A stream has a client of its own, with megabytes of records. Nobody takes all of them.
+	// streamsMax limits the open event streams of a console, because each stream can hold megabytes of records.
+	// streamsPerUser keeps one user from taking all of them.
 	streamsMax     = 32
 	streamsPerSeat = 12
-	// clientID is what the console is called in quotas and logs.
+	// clientID is the Kafka client id of the console, as seen in quotas and logs.
 	clientID = "holdfast-console"
 )
 
-// seatKey is all that access rules go by.
+// userKey identifies a userState by principal and IP address, the only two properties of a client that ACLs depend
+// on.
 type seatKey struct {
 	user kafka.Principal
 	from netip.Addr
 }
 
-// seat is what all tabs of one user at one address share.
+// userState holds the Kafka clients, cache and notices that all browser tabs of one user at one IP address share.
 type seat struct {
 	app, surveyor *ops.Conn
 	cache         *cache
 	notices       notices
 	cancel        context.CancelFunc
-	// Guarded by seats.mu.
+	// The following fields are guarded by userPool.mu.
 	busy    int
 	streams int
 	left    time.Time
@@ -71,7 +73,8 @@ type seats struct {
 
 var errBusy = &refusal{http.StatusTooManyRequests, "the console of this broker is busy: close some tabs, or use that of another broker"}
 
-// take returns the seat of a user, who has to leave it. seed is the address of this broker.
+// acquire returns the userState for a user and IP address, creating it if needed. The caller must call release
+// afterwards. `seed` is the address of the local broker.
 func (s *seats) take(user kafka.Principal, from netip.AddrPort, seed string) (*seat, error) {
 	key := seatKey{user, from.Addr()}
 	s.mu.Lock()
@@ -109,7 +112,8 @@ func (s *seats) take(user kafka.Principal, from netip.AddrPort, seed string) (*s
 	return x, nil
 }
 
-// makeRoomLocked closes the seat that has been left longest if all are taken.
+// makeRoomLocked reports whether there is room for another userState. If the pool is full, it closes the state that
+// has been idle longest, and returns false if none is idle.
 func (s *seats) makeRoomLocked() bool {
 	if s.all == nil {
 		s.all = map[seatKey]*seat{}
@@ -142,7 +146,8 @@ func (s *seats) leave(x *seat) {
 	}
 }
 
-// beginStream reports whether there is room for one more.
+// beginStream reserves room for one more event stream, and returns false if the console's or the user's limit is
+// reached.
 func (s *seats) beginStream(x *seat) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -174,7 +179,7 @@ func (s *seats) expire(key seatKey) {
 	}
 }
 
-// close is called when ctx has ended.
+// close closes every userState. It must be called after s.ctx has been cancelled.
 func (s *seats) close() {
 	s.mu.Lock()
 	all := s.all

@@ -13,15 +13,16 @@ import (
 )
 
 const (
-	// A session ends after sessionIdle without a request, and after sessionLife in any case.
+	// A session expires after sessionIdle without a request, and at the latest sessionLife after the login.
 	sessionIdle = time.Hour
 	sessionLife = 12 * time.Hour
-	// One more than sessionsPerUser ends that user's oldest, so that nobody uses up sessionsMax alone.
+	// sessionsPerUser limits the sessions of one user, so that no single user can exhaust sessionsMax. A further
+	// login ends that user's least recently used session.
 	sessionsPerUser = 32
 	sessionsMax     = 4096
 )
 
-// sessions are the logins of browsers. They are in memory, and hold no password.
+// sessions stores the login sessions of browsers. Sessions are kept in memory only and contain no password.
 type sessions struct {
 	clock clock.Clock
 	rand  interface{ Read([]byte) }
@@ -30,12 +31,13 @@ type sessions struct {
 	all map[digest]*session
 }
 
-// digest is that of a token: how long a look-up takes tells nothing about the tokens.
+// digest is the SHA-256 hash of a session token or cache key. Sessions are looked up by hash so that the lookup
+// time reveals nothing about the tokens.
 type digest [sha256.Size]byte
 
 type session struct {
 	user        kafka.Principal
-	holds       func() bool // the password is still the user's
+	holds       func() bool // isValid reports whether the login still holds, for example that the password has not changed.
 	began, used time.Time
 }
 
@@ -43,7 +45,7 @@ func (s *session) isOver(now time.Time) bool {
 	return now.Sub(s.used) >= sessionIdle || now.Sub(s.began) >= sessionLife || !s.holds()
 }
 
-// begin returns the token of a new session.
+// begin creates a session and returns its token. The session ends as soon as `holds` returns false.
 func (s *sessions) begin(user kafka.Principal, holds func() bool) (string, error) {
 	var random [32]byte
 	s.rand.Read(random[:])
@@ -79,7 +81,8 @@ func (s *sessions) makeRoomLocked(user kafka.Principal) {
 	}
 }
 
-// user is empty for a token whose session has ended, or never was.
+// user returns the principal of the token's session and marks the session as used. It returns "" if the token is
+// unknown or the session has expired.
 func (s *sessions) user(token string) kafka.Principal {
 	key, now := digest(sha256.Sum256([]byte(token))), s.clock.Now()
 	s.mu.Lock()
@@ -99,7 +102,8 @@ func (s *sessions) end(token string) {
 	delete(s.all, sha256.Sum256([]byte(token)))
 }
 
-// spend ends a session, and reports whether it was still good. Of two calls at once, one gets true.
+// redeem deletes a session and reports whether it was still valid. Of several concurrent calls with the same token,
+// at most one returns true.
 func (s *sessions) spend(token string) bool {
 	key := digest(sha256.Sum256([]byte(token)))
 	s.mu.Lock()

@@ -14,7 +14,7 @@ import (
 
 const (
 	eventStream = "text/event-stream"
-	// streamLook is how often a stream looks whether its user is still let in, and shows the browser that it lives.
+	// keepAliveInterval is how often a stream checks that its user still has access and sends a keep-alive event.
 	streamLook = 2 * time.Second
 )
 
@@ -23,22 +23,23 @@ var (
 	errLoggedOut = &refusal{http.StatusUnauthorized, "the session has ended: load the page again to log in"}
 )
 
-// Stream fills elements of an open page. It is safe for concurrent use, until its handler returns.
+// Stream updates elements of an open page through server-sent events. It is safe for concurrent use until the page
+// handler returns.
 type Stream struct {
 	r     *Request
 	watch sync.WaitGroup
-	mu    sync.Mutex // one event at a time
+	mu    sync.Mutex // mu serialises the writing of events.
 }
 
-// event is what the script reads.
+// event is the JSON payload of one server-sent event, which the page's script interprets.
 type event struct {
 	Do   string        `json:"do"`
 	ID   string        `json:"id,omitempty"`
 	HTML template.HTML `json:"html,omitempty"`
 }
 
-// Stream answers with server-sent events. From here on the context of the request has no limit: it ends when the browser
-// leaves, the session ends or the broker stops.
+// Stream starts a response of server-sent events and removes the request's timeout. The request context is then
+// cancelled when the browser disconnects, the session ends or the broker stops.
 func (r *Request) Stream() (*Stream, error) {
 	if !r.console.seats.beginStream(r.seat) {
 		return nil, errBusy
@@ -46,7 +47,7 @@ func (r *Request) Stream() (*Stream, error) {
 	r.limit.Stop()
 	r.endTurn()
 	r.w.Header().Set("Content-Type", eventStream)
-	r.w.Header().Set("X-Accel-Buffering", "no") // proxies pass each event on at once
+	r.w.Header().Set("X-Accel-Buffering", "no") // This header tells proxies to forward each event without buffering.
 	r.stream = &Stream{r: r}
 	r.stream.watch.Go(func() { r.cancel(contained(r.console.o.Log, r.stream.look)) })
 	return r.stream, r.stream.send(event{Do: "alive"})
@@ -62,23 +63,23 @@ func (s *Stream) look() error {
 		case c.identify(r.Request, e).user != r.User || c.shutOut(r.Request, e) != "":
 			r.cancel(errLoggedOut)
 		default:
-			_ = s.send(event{Do: "alive"}) // a failure ends the context
+			_ = s.send(event{Do: "alive"}) // A failed send cancels the request context, which ends the loop.
 		}
 	}
 	return r.Context().Err()
 }
 
-// Append draws a template behind what the element with that id holds.
+// Append renders a template and adds the result after the content of the HTML element with the given id.
 func (s *Stream) Append(id, template string, data any) error {
 	return s.put("append", id, template, data)
 }
 
-// Prepend draws a template before what the element holds.
+// Prepend renders a template and adds the result before the content of the HTML element with the given id.
 func (s *Stream) Prepend(id, template string, data any) error {
 	return s.put("prepend", id, template, data)
 }
 
-// Replace draws a template in place of what the element holds.
+// Replace renders a template and replaces the content of the HTML element with the given id.
 func (s *Stream) Replace(id, template string, data any) error {
 	return s.put("replace", id, template, data)
 }
@@ -100,10 +101,12 @@ func (s *Stream) send(e event) error {
 	defer s.mu.Unlock()
 	w := s.r.w
 	control := http.NewResponseController(w)
-	_ = control.SetWriteDeadline(s.r.console.o.Env.Clock.Now().Add(answerMax)) // a connection that has ended needs none
-	out := json.NewEncoder(w)                                                  // one line, whatever the text holds
+	// The error is ignored: a closed connection needs no deadline.
+	_ = control.SetWriteDeadline(s.r.console.o.Env.Clock.Now().Add(answerMax))
+	// JSON encoding keeps the event on one line, whatever the HTML contains.
+	out := json.NewEncoder(w)
 	out.SetEscapeHTML(false)
-	_, _ = fmt.Fprint(w, "data: ") // Flush tells of all three
+	_, _ = fmt.Fprint(w, "data: ") // Flush reports a failure of any of these three writes.
 	_ = out.Encode(e)
 	_, _ = fmt.Fprint(w, "\n")
 	err := control.Flush()
@@ -113,7 +116,7 @@ func (s *Stream) send(e event) error {
 	return err
 }
 
-// end tells the page whether it has everything.
+// end closes the stream with a final event: "done" if err is nil, and "failed" otherwise.
 func (s *Stream) end(err error) {
 	s.r.cancel(nil)
 	s.watch.Wait()
@@ -121,7 +124,8 @@ func (s *Stream) end(err error) {
 	last := event{Do: "done"}
 	if err != nil {
 		last.Do = "failed"
-		last.HTML, _ = s.r.draw("problem", Explain(err)) // without it, the page says that the stream has failed
+		// If rendering fails, the page shows a generic message that the stream failed.
+		last.HTML, _ = s.r.draw("problem", Explain(err))
 	}
-	_ = s.send(last) // nobody may be left to tell
+	_ = s.send(last) // The error is ignored because the browser may have disconnected.
 }

@@ -5,21 +5,22 @@ import (
 	"strings"
 )
 
-// weigh estimates the bytes that a cached value keeps alive. It goes by reflection, so that no page can forget to count.
+// estimateSize estimates how many bytes of memory a cached value keeps reachable. It uses reflection, so that pages
+// need not report the sizes of their values.
 func weigh(value any) int {
 	return scale{}.behind(reflect.ValueOf(&value).Elem())
 }
 
-// scale has the pointers that were followed.
+// sizeEstimator is the set of pointers already followed, so that shared data is counted once.
 type scale map[uintptr]bool
 
-// behind is what a value points to, without its own size.
+// indirectSize returns the size of the memory that a value refers to, excluding the value's own size.
 func (s scale) behind(v reflect.Value) (bytes int) {
 	switch v.Kind() {
 	case reflect.String:
 		return v.Len()
 	case reflect.Interface:
-		if !v.IsNil() && v.Type().NumMethod() == 0 { // errors and clients are not data
+		if !v.IsNil() && v.Type().NumMethod() == 0 { // Interfaces with methods, such as errors and clients, are not counted.
 			return s.whole(v.Elem())
 		}
 	case reflect.Pointer:
@@ -33,21 +34,24 @@ func (s scale) behind(v reflect.Value) (bytes int) {
 		}
 	case reflect.Slice:
 		bytes = v.Cap() * int(v.Type().Elem().Size())
-		for i := 0; v.Type().Elem().Kind() > reflect.Array && i < v.Len(); i++ { // the kinds before that are numbers
+		// The kinds up to reflect.Array are numbers and arrays, whose elements are not inspected.
+		for i := 0; v.Type().Elem().Kind() > reflect.Array && i < v.Len(); i++ {
 			bytes += s.behind(v.Index(i))
 		}
 	case reflect.Map:
 		for at := v.MapRange(); at.Next(); {
 			bytes += s.whole(at.Key()) + s.whole(at.Value())
 		}
-		bytes += v.Len() * int(v.Type().Key().Size()+v.Type().Elem().Size()) // about half of the slots are free
+		// Count the slots again, since about half of a map's slots are empty.
+		bytes += v.Len() * int(v.Type().Key().Size()+v.Type().Elem().Size())
 	}
 	return bytes
 }
 
 func (s scale) whole(v reflect.Value) int { return int(v.Type().Size()) + s.behind(v) }
 
-// isData is false for clients and whatever else others may be changing: a map that is read meanwhile ends the process.
+// isData reports whether the size estimate may follow a pointer to type t. It must be false for clients and other
+// objects that may be modified concurrently, because reading a map during a write crashes the process.
 func isData(t reflect.Type) bool {
 	from := t.PkgPath()
 	isOurs := strings.HasPrefix(from, "holdfast/") && t.Name() != "App" && t != reflect.TypeFor[Request]()

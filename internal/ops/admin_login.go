@@ -15,28 +15,30 @@ import (
 	"holdfast/internal/security/client"
 )
 
-// DoorLogin is how admin listeners are read: with the login and the authorities that the
-// client has for brokers. The zero value has neither.
+// AdminLogin holds the credentials and trusted CAs for HTTP requests to admin listeners. They are the same as the
+// client uses for brokers. The zero value has no credentials and uses the system's CAs.
 type DoorLogin struct {
 	User, password string
-	inClear        bool        // the password may be sent without TLS to other machines
-	tls            *tls.Config // nil: the system's authorities
-	closed         bool        // the Conn speaks for somebody elsewhere, who must not gain this machine's address
-	secret         auth.Secret // the broker's, with which an operator has logged in; zero: nobody has
+	inClear        bool        // allowPlaintext permits sending the password to other machines without TLS.
+	tls            *tls.Config // tls is nil to use the system's CAs.
+	// forConsole blocks all requests. The console acts for a remote user, who must not benefit from this machine's
+	// source address.
+	closed bool
+	secret auth.Secret // secret is the broker secret if the operator authenticated with it, and zero otherwise.
 }
 
 func (a *Conn) DoorLogin() (l DoorLogin) {
 	l.secret = a.Secret
 	c, err := a.CurrentConfig()
 	if err != nil {
-		return l // whoever connects to brokers says it
+		return l // The error is reported when connecting to the brokers.
 	}
 	l.tls, l.closed = c.Secured.TLS, c.Secured.through != nil
 	l.User, l.password, l.inClear = c.Security.Basic()
 	return l
 }
 
-// Do sends a request to an admin listener.
+// Do sends an HTTP request to an admin listener, with whichever credentials may be used on that connection.
 func (l DoorLogin) Do(q *http.Request) (*http.Response, error) {
 	if l.closed {
 		return nil, errors.New("the console does not ask admin listeners")
@@ -49,7 +51,7 @@ func (l DoorLogin) Do(q *http.Request) (*http.Response, error) {
 		if ConnectionOf(conn).IsLocal() {
 			return l.prove(q, conn)
 		}
-		_ = conn.Close() // the secret is no login from another machine
+		_ = conn.Close() // The broker secret is accepted only from the broker's own machine.
 	}
 	encrypted := q.URL.Scheme == "https"
 	if l.User != "" && (encrypted || l.inClear || IsLoopback(q.URL.Hostname())) {
@@ -62,8 +64,9 @@ func (l DoorLogin) Do(q *http.Request) (*http.Response, error) {
 	return c.Do(q)
 }
 
-// prove reads as an operator. The proof says who answers, so that no certificate has to, and is good
-// for this connection alone.
+// doAsOperator sends a request over `conn`, authenticating with the broker secret by challenge and response. The
+// exchange also authenticates the server, so its certificate is not verified, and is valid only for this
+// connection.
 func (l DoorLogin) prove(q *http.Request, conn net.Conn) (*http.Response, error) {
 	only := make(chan net.Conn, 1)
 	only <- conn
@@ -92,11 +95,12 @@ func (l DoorLogin) prove(q *http.Request, conn net.Conn) (*http.Response, error)
 	}
 	text, asked := strings.CutPrefix(got.Header.Get("WWW-Authenticate"), auth.OperatorMechanism+" ")
 	if !asked {
-		return got, nil // it is of an earlier version, or has no secret
+		return got, nil // No challenge: the broker is an older version or has no secret.
 	}
-	_, _ = io.Copy(io.Discard, io.LimitReader(got.Body, doorAnswerBytesMax)) // else the connection ends
+	// Drain the body so that the connection can be reused.
+	_, _ = io.Copy(io.Discard, io.LimitReader(got.Body, doorAnswerBytesMax))
 	_ = got.Body.Close()
-	message, _ := base64.StdEncoding.DecodeString(text) // a wrong one is refused
+	message, _ := base64.StdEncoding.DecodeString(text) // If decoding fails, Step rejects the message.
 	if message, _, err = machine.Step(message); err != nil {
 		return nil, err
 	}
@@ -111,7 +115,7 @@ func (l DoorLogin) prove(q *http.Request, conn net.Conn) (*http.Response, error)
 	return got, nil
 }
 
-// Unread is what to do about an answer that is none.
+// HintForStatus returns advice to append to the error for an admin listener's HTTP status, or "" if there is none.
 func Unread(status int) string {
 	switch status {
 	case http.StatusBadRequest:

@@ -2,7 +2,7 @@ package ops
 
 import "holdfast/internal/ops/display"
 
-// Answered is an error of a broker with what it said.
+// BrokerError is an error code returned by a broker, together with the broker's error message.
 type Answered struct {
 	Err     error
 	Message string

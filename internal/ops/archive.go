@@ -14,13 +14,15 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// Archive asks how the backups and restores of the cluster are. The error is ErrNoSuchReport where brokers know none.
+// Archive fetches the status of the cluster's backups and restores. The error is ErrNoSuchReport if the broker does
+// not support archives.
 func Archive(ctx context.Context, a *Conn) (status archivecall.Status, err error) {
 	err = askAnyBroker(ctx, a, admin.ArchiveRoute, &status)
 	return status, withoutArchive(a, err)
 }
 
-// CallArchive has any broker answer, or the one of the call's ticket. What that says has failed is the error, too: an *objects.Error.
+// CallArchive sends an archive call to the broker named in the call's ticket, or to any broker if there is no
+// ticket. A failure reported in the response is also returned as the error, of type *objects.Error.
 func CallArchive(ctx context.Context, a *Conn, call archivecall.Call) (archivecall.Answer, error) {
 	var to kmsg.Requestor = a.Client
 	if call.Ticket != (archivecall.Ticket{}) {
@@ -44,7 +46,8 @@ func withoutArchive(a *Conn, err error) error {
 		"Run this against a Holdfast cluster, and upgrade it if it is older than this command.")
 }
 
-// Backups lists what is wrong with backups and restores. A cluster whose brokers know of none is not asked.
+// Backups returns the problems with the cluster's backups and restores. It sends no request if no broker's status
+// mentions an archive.
 func (s *survey) Backups(ctx context.Context, a *Conn) ([]backups.Trouble, error) {
 	has := false
 	for _, status := range s.Statuses {

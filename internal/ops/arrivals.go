@@ -13,18 +13,21 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// Arrivals are the reassignments under way, by topic and partition. Nil knows of none.
+// Reassignments holds the ongoing partition reassignments, by topic and partition. A nil map is valid and contains
+// none.
 type Arrivals map[string]map[int32]kmsg.ListPartitionReassignmentsResponseTopicPartition
 
-// AskArrivals needs the right to describe the cluster. Without an answer, every replica that is not in sync counts as missing.
+// TryReassignments is like ListReassignments, but uses a short timeout and returns nil on failure. Callers then
+// count every out-of-sync replica as missing. The user needs DESCRIBE permission on the cluster.
 func AskArrivals(ctx context.Context, broker kmsg.Requestor) Arrivals {
 	ctx, cancel := context.WithTimeout(ctx, DoorAnswerMax)
 	defer cancel()
-	all, _ := ListArrivals(ctx, broker) // nil after an error
+	all, _ := ListArrivals(ctx, broker) // The result is nil after an error.
 	return all
 }
 
-// ListArrivals is AskArrivals for a command that changes something by the answer.
+// ListReassignments fetches the ongoing partition reassignments. Commands that change something based on the result
+// use it instead of TryReassignments, because it returns errors.
 func ListArrivals(ctx context.Context, broker kmsg.Requestor) (Arrivals, error) {
 	list, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, broker)
 	if err == nil {
@@ -43,7 +46,8 @@ func ListArrivals(ctx context.Context, broker kmsg.Requestor) (Arrivals, error) 
 	return all, nil
 }
 
-// plannedArrivals leaves out the moves that an operator has begun: scripts wait for these with `cluster health --wait`.
+// autoAddedReplicas returns the replicas being added by a reassignment that the cluster planned itself.
+// Reassignments started by an operator are excluded, because scripts wait for those with `cluster health --wait`.
 func plannedArrivals(p admin.PartitionStatus) []kafka.BrokerID {
 	if !p.Planned {
 		return nil
@@ -51,16 +55,18 @@ func plannedArrivals(p admin.PartitionStatus) []kafka.BrokerID {
 	return p.Arriving
 }
 
-// Of is verdict.Arriving for a partition that has these replicas.
+// Adding returns the replicas that a reassignment is adding to a partition to replace others. `replicas` is the
+// partition's replica list in the metadata; if the reassignment has a different list, Adding returns nil.
 func (a Arrivals) Of(topic string, partition int32, replicas []int32) []int32 {
 	move := a[topic][partition]
-	if !slices.Equal(move.Replicas, replicas) { // the answers are of different moments
+	if !slices.Equal(move.Replicas, replicas) { // The metadata and the reassignment list were read at different times.
 		return nil
 	}
 	return verdict.Arriving(move.AddingReplicas, move.RemovingReplicas)
 }
 
-// Target are the replicas that a partition keeps when its move is done; those that it has, if it does not move.
+// Target returns the replicas that a partition will have when its reassignment completes, or `replicas` if it is
+// not being reassigned.
 func (a Arrivals) Target(topic string, partition int32, replicas []int32) []int32 {
 	move, isMoving := a[topic][partition]
 	if !isMoving {
@@ -69,7 +75,7 @@ func (a Arrivals) Target(topic string, partition int32, replicas []int32) []int3
 	return slices.DeleteFunc(slices.Clone(move.Replicas), func(id int32) bool { return slices.Contains(move.RemovingReplicas, id) })
 }
 
-// Factor is the replication factor of a topic: the smallest Target of its partitions.
+// ReplicationFactor returns the smallest number of Target replicas among the topic's partitions.
 func (a Arrivals) Factor(t kadm.TopicDetail) (least int) {
 	for _, p := range t.Partitions {
 		if n := len(a.Target(t.Topic, p.Partition, p.Replicas)); least == 0 || n < least {
@@ -79,7 +85,8 @@ func (a Arrivals) Factor(t kadm.TopicDetail) (least int) {
 	return least
 }
 
-// MayMove reports whether a partition of the topic can be moving: a move ends when its replicas are in sync.
+// MayBeReassigning reports whether some partition of the topic has a replica outside the ISR. Only such a partition
+// can be under reassignment, because a reassignment completes once its replicas are in sync.
 func MayMove(t kadm.TopicDetail) bool {
 	for _, p := range t.Partitions {
 		if len(p.ISR) < len(p.Replicas) {
@@ -89,7 +96,8 @@ func MayMove(t kadm.TopicDetail) bool {
 	return false
 }
 
-// ArrivalsIn is AskArrivals, if one of the topics may move.
+// ReassignmentsIn calls TryReassignments if any of the topics may be under reassignment, and otherwise returns nil
+// without a request.
 func ArrivalsIn(ctx context.Context, broker kmsg.Requestor, topics ...kadm.TopicDetail) Arrivals {
 	if !slices.ContainsFunc(topics, MayMove) {
 		return nil

@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/platform/vnet"
 )
 
-// IsAway reports whether a broker did not answer, or knows no leader.
+// IsUnavailable reports whether an error means that the connection to a broker failed, or that a partition has no
+// working leader on that broker.
 func IsAway(err error) bool {
 	return vnet.IsRefused(err) || vnet.IsReset(err) || errors.Is(err, io.EOF) ||
 		errors.Is(err, kerr.LeaderNotAvailable) || errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.KafkaStorageError)

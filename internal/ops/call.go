@@ -10,8 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// callBroker has any broker answer a call, which travels as JSON in a tag of DescribeCluster. The error says that no answer has
-// come. It is ErrNoSuchReport where the broker does not know the tag.
+// callBroker sends a call to any broker, as JSON in a tagged field of a DescribeCluster request, and decodes the
+// response. An error means that no result was received. The error is ErrNoSuchReport if the broker does not know
+// the tag.
 func callBroker[Answer any](ctx context.Context, a *Conn, tag uint32, call any) (Answer, error) {
 	return callAt[Answer](ctx, a.Client, tag, call)
 }
@@ -27,10 +28,12 @@ func callAt[Answer any](ctx context.Context, to kmsg.Requestor, tag uint32, call
 	return answer, err
 }
 
-// CallMax is how long a broker may work on a call. A source that is silent takes most of that.
+// CallTimeout is how long a broker may take to process a call. A call to an unresponsive mirror source can use most
+// of that time.
 const CallMax = time.Minute
 
-// patiently sends calls. The client would give the broker up after SilenceMax, and never hear what is wrong with the source.
+// longTimeout sends requests with the timeout CallTimeout. The client would otherwise give up after
+// TimeoutOverhead, and never receive the error that explains what is wrong with a mirror's source.
 type patiently struct{ to kmsg.Requestor }
 
 func (p patiently) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {

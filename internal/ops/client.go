@@ -10,35 +10,36 @@ import (
 
 const (
 	DefaultBroker = "127.0.0.1:9092"
-	// AnswerMax is how long a command that asks once waits for its answer.
+	// RequestTimeout is how long a command that sends a single request waits for the response.
 	AnswerMax = 30 * time.Second
-	// Patience is how long anything may be waited for before stderr says so.
+	// WaitNoticeDelay is how long a command waits for anything before it reports the wait on stderr.
 	Patience = 2 * time.Second
 	DialMax  = 5 * time.Second
-	// SilenceMax is how long a broker may be silent, beyond what a request itself
-	// waits for, before another one is asked. A paused one is silent for good.
+	// TimeoutOverhead is how long the client waits for a response, beyond the request's own timeout, before it
+	// tries another broker. A paused broker never responds.
 	SilenceMax = 3 * time.Second
 )
 
-// Options are those of every client.
+// Options returns the franz-go options that all clients with this configuration use.
 func (c ClientConfig) Options() []kgo.Opt {
 	return append(c.Secured.options(),
 		kgo.SeedBrokers(c.Brokers...), kgo.ClientID(c.ClientID), kgo.DialTimeout(DialMax), kgo.DisableClientMetrics(),
 		kgo.ProduceRequestTimeout(c.RequestMax), kgo.MetadataMinAge(250*time.Millisecond), kgo.RequestTimeoutOverhead(SilenceMax))
 }
 
-// NewClient makes the client of a command that asks and answers. The caller closes it.
+// NewClient creates the Kafka client for a request/response command, and the Links that track its connections. The
+// caller must close the client.
 func (c ClientConfig) NewClient(now clock.Clock) (*kgo.Client, *Links, error) {
 	links := NewLinks(now, c.Secured)
-	for _, b := range c.Silent { // the client would ask them again, and wait
+	for _, b := range c.Silent { // Block brokers already found unresponsive, or the client would wait for them again.
 		links.Cut(b, AnswerMax)
 	}
 	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(5), kgo.RetryTimeout(AnswerMax), kgo.Dialer(links.Dial))...)
 	return cl, links, err
 }
 
-// ConnectMax is how long is waited for brokers that are silent, what is asked to explain it
-// included.
+// ConnectTimeout returns how long to wait for unresponsive bootstrap brokers, including the time needed to diagnose
+// the failure.
 func (c ClientConfig) ConnectMax() time.Duration {
 	return time.Duration(max(1, len(c.Brokers)))*SilenceMax + DialMax
 }

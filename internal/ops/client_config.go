@@ -9,26 +9,29 @@ import (
 	"holdfast/internal/security/client"
 )
 
-// ClientConfig is what -X can set.
+// ClientConfig holds the Kafka client settings of a command, such as those given with -X.
 type ClientConfig struct {
-	Security    client.Settings
-	Secured     Secured // what security comes to, with its files read
-	Withheld    string  // a profile whose login is for other brokers; empty: none
+	Security client.Settings
+	Secured  Secured // Secured is the result of loading Security, with its files read.
+	// WithheldProfile names a profile whose credentials are not used because they belong to other brokers. It is
+	// usually empty.
+	Withheld    string
 	Brokers     []string
-	Silent      []string // other brokers, that were asked first and said nothing
-	Profile     string   // that the brokers are from; empty: they were named otherwise
+	Silent      []string // Unresponsive lists other brokers that were tried first and did not respond.
+	Profile     string   // Profile names the profile that Brokers came from, or is empty if they were given another way.
 	ClientID    string
 	Acks        string
 	Linger      time.Duration
-	HasLinger   bool // linger.ms was given, perhaps as 0
+	HasLinger   bool // HasLinger is true if linger.ms was set, even to 0.
 	Compression string
-	SecretFile  string // of the broker; empty: where it usually is
+	SecretFile  string // SecretFile is the path of the broker secret, or empty for the default location.
 	RequestMax  time.Duration
-	Instance    string        // of a group's member
-	SessionMax  time.Duration // of a group's member; 0: the client's default
-	// SchemaRegistry are the properties of a schema registry as KEY=VALUE, the weakest first. Only who decodes checks them.
+	Instance    string        // Instance is the group.instance.id of a consumer.
+	SessionMax  time.Duration // SessionTimeout is the consumer's session timeout; 0 means the client's default.
+	// SchemaRegistry holds schema registry properties as KEY=VALUE, lowest precedence first. They are validated
+	// only by commands that decode records.
 	SchemaRegistry []string
-	// ReadCommitted is isolation.level=read_committed, ConsumerProtocol group.protocol=consumer.
+	// ReadCommitted is true for isolation.level=read_committed, and ConsumerProtocol for group.protocol=consumer.
 	ReadCommitted, ConsumerProtocol bool
 }
 
@@ -41,7 +44,7 @@ func DefaultClient() ClientConfig {
 	return ClientConfig{ClientID: "holdfast", Acks: "all", Compression: "none", RequestMax: 10 * time.Second}
 }
 
-// Target names the cluster for people: its profile, and where it is.
+// Target describes the cluster for messages, by its profile name and its first few broker addresses.
 func (c ClientConfig) Target() string {
 	const shown = 3
 	at := strings.Join(c.Brokers[:min(shown, len(c.Brokers))], ",")

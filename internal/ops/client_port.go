@@ -15,14 +15,15 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Why a member gives no report on the port for clients, besides verdict.Paused.
+// These are reasons why a node returns no report through the Kafka listener. healthcheck.Paused is a further
+// reason.
 const (
 	notAllowed   = "this login may not ask"
 	olderVersion = "it runs an older version"
 )
 
-// askPort reads a route of a member's admin listener on the port for clients of a broker, which is
-// that member or passes the question on.
+// readViaClientPort reads an admin route of the node `member` through the Kafka listener of the broker `via`, which
+// forwards the request if it is not that node. On failure, `why` has the reason.
 func askPort(ctx context.Context, via *kgo.Broker, member int32, route string) (body []byte, why string) {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(wire.RouteTag, kbin.AppendCompactString(nil, route))
@@ -51,5 +52,6 @@ func askPort(ctx context.Context, via *kgo.Broker, member int32, route string) (
 	return body, ""
 }
 
-// IsNotAllowed reports whether a door has given no answer because the login lacks the right.
+// IsNotAllowed reports whether the failure reason `why` from an admin endpoint means that the user lacks
+// permission.
 func IsNotAllowed(why string) bool { return why == notAllowed }

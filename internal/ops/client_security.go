@@ -13,18 +13,18 @@ import (
 	"holdfast/internal/security/client"
 )
 
-// Secured is how the connections to brokers are encrypted, and how they log in. The zero
-// value does neither.
+// Secured holds the TLS and SASL configuration for connections to brokers. The zero value uses neither.
 type Secured struct {
-	TLS  *tls.Config // without the broker's name
+	TLS  *tls.Config // TLS has no server name; that is set for each connection.
 	Sasl []sasl.Mechanism
-	// Network stands in for this machine's network and its name servers; nil: nothing does.
+	// Network, if not nil, replaces the machine's real network and name resolution.
 	Network vnet.Net
-	// through makes the connections in place of the network; nil: it does not.
+	// customDial, if not nil, opens all connections instead of the network. The console uses it.
 	through Dialer
 }
 
-// Opposite is for asking who is there: without TLS where s has it, and else with TLS that trusts anybody.
+// Opposite returns a configuration for probing which protocol a listener speaks. It has no TLS if s has TLS, and
+// otherwise TLS without certificate verification.
 func (s Secured) Opposite() Secured {
 	opposite := s.plain()
 	if s.TLS == nil {
@@ -33,10 +33,10 @@ func (s Secured) Opposite() Secured {
 	return opposite
 }
 
-// plain takes the same way, without TLS and without a login.
+// plain returns a copy of s that uses the same network but no TLS and no SASL.
 func (s Secured) plain() Secured { return Secured{Network: s.Network, through: s.through} }
 
-// options are those of a client that connects in this way.
+// options returns the franz-go options for this TLS and SASL configuration.
 func (s Secured) options() []kgo.Opt {
 	opts := []kgo.Opt{kgo.Dialer(s.Dial)}
 	if len(s.Sasl) > 0 {
@@ -45,7 +45,7 @@ func (s Secured) options() []kgo.Opt {
 	return opts
 }
 
-// Dial connects to a broker.
+// Dial opens a connection to a broker, including the TLS handshake if TLS is configured.
 func (s Secured) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	if s.through != nil {
 		return s.through(ctx, address)
@@ -64,8 +64,8 @@ func (s Secured) dialNetwork(ctx context.Context, network, address string) (net.
 	return (&net.Dialer{Timeout: DialMax}).DialContext(ctx, network, address)
 }
 
-// encrypt begins TLS on a new connection, where connections are encrypted. It closes the
-// connection when that fails.
+// encrypt performs the TLS handshake on a new connection if TLS is configured. It closes the connection if the
+// handshake fails.
 func (s Secured) encrypt(ctx context.Context, conn net.Conn, address string) (net.Conn, error) {
 	if s.TLS == nil {
 		return conn, nil

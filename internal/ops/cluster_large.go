@@ -17,7 +17,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// IsLarge reports whether a broker says that the cluster has too many partitions to ask for all at once. Older ones never do.
+// IsLarge reports whether the cluster has too many partitions to query all at once, according to the first seed
+// broker that responds. Older brokers never report that.
 func (a *Conn) IsLarge(ctx context.Context) bool {
 	if a.Client == nil {
 		return false
@@ -34,7 +35,8 @@ func (a *Conn) IsLarge(ctx context.Context) bool {
 	return false
 }
 
-// SurveyAll is Survey for all topics. Of a large cluster it has only the partitions that Unsettled lists, and those that refuse writes.
+// SurveyAll is like Survey for all topics. If `large` is true, the result includes only the partitions that a
+// broker lists as unhealthy (see admin.Unsettled) and the partitions that refuse writes.
 func (a *Conn) SurveyAll(ctx context.Context, adm *kadm.Client, large bool) (*survey, kadm.Metadata, error) {
 	if !large {
 		return a.Survey(ctx, adm)
@@ -68,10 +70,11 @@ func (a *Conn) SurveyAll(ctx context.Context, adm *kadm.Client, large bool) (*su
 	return s, m, ctx.Err()
 }
 
-// askedMost is how many members askNewest tries.
+// newestTriesMax is how many nodes readFromNewest tries.
 const askedMost = 3
 
-// askNewest reads a route from the member with the newest metadata, or else from one of the next. It says why none has answered.
+// readFromNewest reads an admin route from the node with the newest metadata, falling back to the next newest
+// nodes. It returns "" on success, and otherwise the reason for the last failure.
 func (s *survey) askNewest(ctx context.Context, route string, into any) (why string) {
 	doors := slices.DeleteFunc(slices.Clone(s.doors), func(d Door) bool { return s.Statuses[d.Broker].Topics == 0 })
 	slices.SortStableFunc(doors, func(x, y Door) int {
@@ -91,8 +94,8 @@ func (s *survey) askNewest(ctx context.Context, route string, into any) (why str
 	return why
 }
 
-// EachTopic calls do for the topics that the login may see, in the order of their names. It asks page by page, so it holds one
-// topic at a time, and the topics are of different moments.
+// EachTopic calls `do` for each topic that the user may see, in name order. It pages through
+// DescribeTopicPartitions and so never holds all topics in memory, but the topics are not a consistent snapshot.
 func EachTopic(ctx context.Context, broker kmsg.Requestor, do func(*kmsg.MetadataResponseTopic)) error {
 	q, open := kmsg.NewPtrDescribeTopicPartitionsRequest(), (*kmsg.MetadataResponseTopic)(nil)
 	for {

@@ -16,17 +16,20 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// Each broker answers from its own copy of the metadata, and the client asks any of them. One that has not
-// heard of `topic alter -r 3` yet describes a topic with one replica, which is in sync: all seems well.
+// A survey waits for all brokers to apply the newest metadata, because the client may query any of them. A broker
+// that has not yet applied `topic alter -r 3` would describe one in-sync replica, and the topic would wrongly look
+// healthy.
 
 const (
-	// catchUpMax is how long a broker may take to apply what another member has. It usually takes milliseconds.
+	// catchUpTimeout is how long a broker may take to apply metadata that another node has committed. It usually
+	// takes milliseconds.
 	catchUpMax   = 2 * DoorAnswerMax
 	catchUpEvery = 10 * time.Millisecond
 )
 
-// mayDiffer reports whether it is worth waiting for the brokers to agree. One that is silent, not ready or
-// without a controller may never do so, and is named for that.
+// shouldAwaitMetadata reports whether it is worth waiting for the brokers' metadata to converge. It is false if
+// some broker is unresponsive, not ready or without a controller, because that broker may never catch up and is
+// reported anyway.
 func (s *survey) mayDiffer(m kadm.Metadata) bool {
 	return len(s.Statuses) > 1 && !slices.ContainsFunc(m.Brokers, func(b kadm.BrokerDetail) bool {
 		status := s.Statuses[b.NodeID]
@@ -34,8 +37,9 @@ func (s *survey) mayDiffer(m kadm.Metadata) bool {
 	})
 }
 
-// awaitNewest waits until the brokers have applied every change that a member knew to be committed when it gave its
-// status. Whichever of them answers afterwards knows all that was done before the survey began.
+// awaitMetadata waits up to catchUpTimeout until the brokers have applied the highest metadata offset that any node
+// reported as committed. Later responses then reflect every change made before the survey began. Brokers that stay
+// behind are noted in s.Unanswered.
 func (s *survey) awaitNewest(ctx context.Context, now clock.Clock, brokers []int32) {
 	var newest kafka.Offset
 	for _, status := range s.Statuses {
@@ -48,19 +52,21 @@ func (s *survey) awaitNewest(ctx context.Context, now clock.Clock, brokers []int
 		if len(behind) == 0 || now.Since(began) > catchUpMax || !clock.Wait(ctx, now, catchUpEvery, nil) {
 			break
 		}
-		said, _ = BrokerStatuses(ctx, behind) // who is silent stays behind
+		said, _ = BrokerStatuses(ctx, behind) // A broker that does not respond still counts as behind.
 	}
 	for _, d := range behind {
 		s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not applied the newest changes of metadata", d.Broker))
 	}
 }
 
-// appliedBy is the end of the metadata that a broker answers from. An older one tells only what it is about to apply.
+// appliedBy returns the metadata offset up to which a broker has applied changes. Older brokers report only the
+// committed offset, which is used instead.
 func appliedBy(s admin.BrokerStatus) kafka.Offset {
 	return cmp.Or(s.Quorum.Applied, s.Quorum.Committed)
 }
 
-// addUnheardDemotion speaks for a broker whose disk is so slow that it has not stored its own demotion yet.
+// addUnappliedDemotion adds a "demoted" health check for each broker whose disk is so slow that the broker has not
+// yet stored the metadata record of its own demotion.
 func (s *survey) addUnheardDemotion() {
 	var newest admin.BrokerStatus
 	for _, status := range s.Statuses {

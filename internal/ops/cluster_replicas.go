@@ -15,19 +15,21 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// SurveyStop asks for all that the verdict on the stop of some members goes by.
+// SurveyStop collects the cluster state needed to decide whether the nodes in `stopping` can be stopped safely.
 func (a *Conn) SurveyStop(ctx context.Context, adm *kadm.Client, stopping []kafka.BrokerID) (*verdict.Cluster, error) {
 	s, _, err := a.Survey(ctx, adm)
 	if err != nil {
 		return nil, err
 	}
 	s.AddReplicas(ctx, stopping)
-	deleted, _ := ReplicaStatuses(ctx, s.doors, []string{admin.DeletedTopics}) // they are never an obstacle
+	// Failures are ignored, because deleted topics never block a stop.
+	deleted, _ := ReplicaStatuses(ctx, s.doors, []string{admin.DeletedTopics})
 	s.Partitions = append(s.Partitions, deletedPartitions(deleted)...)
 	return &s.Cluster, ctx.Err()
 }
 
-// AddReplicas asks the brokers how their replicas and their links are. Those that are to stop need not answer.
+// AddReplicas adds the state of each broker's replicas and peer links to the survey. The nodes in `stopping` need
+// not respond.
 func (s *survey) AddReplicas(ctx context.Context, stopping []kafka.BrokerID) {
 	s.recheckLinks(ctx, stopping)
 	replicas, silent := ReplicaStatuses(ctx, s.doors, nil)
@@ -39,7 +41,8 @@ func (s *survey) AddReplicas(ctx context.Context, stopping []kafka.BrokerID) {
 	s.Partitions = withReplicas(s.Partitions, replicas)
 }
 
-// recheckLinks has the members that stay probe their links now. A link that nothing uses may not have had its turn for long.
+// recheckLinks makes the nodes that are not stopping probe their peer links immediately. An idle peer link may not
+// have been probed for a long time.
 func (s *survey) recheckLinks(ctx context.Context, stopping []kafka.BrokerID) {
 	staying := slices.DeleteFunc(slices.Clone(s.doors), func(d Door) bool {
 		_, answered := s.Statuses[d.Broker]
@@ -60,8 +63,8 @@ func (s *survey) recheckLinks(ctx context.Context, stopping []kafka.BrokerID) {
 	})
 }
 
-// withReplicas adds to the partitions what each broker that has answered says of its replicas. That brings in
-// the partitions that this login may not see in the metadata.
+// withReplicas merges the brokers' replica reports into the partitions `listed`. The result also includes
+// partitions that the user may not see in the metadata.
 func withReplicas(listed []verdict.Partition, said map[int32][]admin.PartitionStatus) []verdict.Partition {
 	type replica struct {
 		kafka.TopicPartition
@@ -80,7 +83,7 @@ func withReplicas(listed []verdict.Partition, said map[int32][]admin.PartitionSt
 			if !known {
 				p = verdict.Partition{TopicPartition: key, Leader: x.Leader, Replicas: x.Replicas, ISR: x.ISR, MinISR: x.MinISR}
 			}
-			if x.Leading { // it is asked later, and goes by its own min ISR
+			if x.Leading { // The leader's report is newer than the metadata, and has the min ISR in effect.
 				p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), func(b kafka.BrokerID) bool { return !slices.Contains(x.ISR, b) })
 				p.MinISR, p.Suspended = x.MinISR, x.Suspended
 			}
@@ -108,7 +111,8 @@ func withReplicas(listed []verdict.Partition, said map[int32][]admin.PartitionSt
 	return list
 }
 
-// deletedPartitions are those of deleted topics. An older broker may answer with others.
+// deletedPartitions returns the partitions of deleted topics from the brokers' replica reports. It filters them
+// because an older broker may report other partitions as well.
 func deletedPartitions(said map[int32][]admin.PartitionStatus) (list []verdict.Partition) {
 	for _, p := range withReplicas(nil, said) {
 		if p.Topic, _, p.Deleted = strings.Cut(p.Topic, admin.DeletedTopics); p.Deleted {

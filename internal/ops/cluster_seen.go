@@ -21,14 +21,15 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// StillSilent are the addresses that the command was given and went past, and at which nobody answers now either.
+// StillUnresponsive probes the bootstrap addresses that the command skipped as unresponsive, and returns the
+// addresses that still do not respond.
 func (s *survey) StillSilent() []string {
 	return slices.DeleteFunc(slices.Clone(s.given.Silent), func(b string) bool { return Probe(b, s.given.Secured) != SpokenNothing })
 }
 
-// LeaveSilent finds the brokers that are down, or take connections and answer nothing, and has the
-// client leave them alone. It asks any broker for most things, and would wait for seconds each time
-// it comes across one of them, until no time is left for those that are well.
+// SkipUnresponsive probes all brokers and blocks the client from using any that are down or hung. It returns their
+// addresses. The client sends most requests to an arbitrary broker, and would otherwise lose seconds on each such
+// broker until no time is left for the healthy brokers.
 func (a *Conn) LeaveSilent(ctx context.Context) (silent []string) {
 	if a.Client == nil || a.Links == nil {
 		return nil
@@ -46,7 +47,7 @@ func (a *Conn) LeaveSilent(ctx context.Context) (silent []string) {
 	answers := make([]bool, len(brokers))
 	for i, b := range brokers {
 		wg.Go(func() {
-			tries := 2 // it may be busy
+			tries := 2 // Try twice, because the broker may only be busy.
 			if a.Links.isAside(Address(b.Host, b.Port)) {
 				tries = 1
 			}
@@ -68,18 +69,19 @@ func (a *Conn) LeaveSilent(ctx context.Context) (silent []string) {
 	return silent
 }
 
-// survey is what the members of a cluster have said when each was asked once.
+// survey is a snapshot of the cluster's state, built by querying each node once.
 type survey struct {
 	verdict.Cluster
-	doors    []Door // more can be asked there
+	doors    []Door // endpoints holds the nodes' admin endpoints, for further queries.
 	Statuses map[int32]admin.BrokerStatus
-	given    ClientConfig // zero: the command has named no broker
-	Shifted  bool         // a move has begun or ended between two answers
-	// Unsettled is set for a large cluster.
+	given    ClientConfig // config is the command's client configuration, or zero if the Conn has none.
+	Shifted  bool         // ReplicasChanged is true if a reassignment started or ended during the survey.
+	// Unsettled summarises the unhealthy partitions. It is set only for a large cluster.
 	Unsettled admin.Unsettled
 }
 
-// Members asks the brokers and the controllers how they are.
+// Members queries the status of all brokers and controllers, and returns a survey without partitions. `silent`
+// lists the addresses already known to be unresponsive.
 func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, silent []string) *survey {
 	s := &survey{Cluster: verdict.Cluster{NoController: m.Controller < 0}}
 	s.doors = WithUnlisted(a.listedDoors(ctx, adm, m.Brokers, silent))
@@ -93,7 +95,7 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 	s.Statuses, why = BrokerStatuses(ctx, s.doors)
 	for _, b := range registered {
 		if !b.IsFenced {
-			continue // it is among the others
+			continue // Unfenced brokers are added from the metadata below.
 		}
 		x := verdict.Broker{ID: kafka.BrokerID(b.NodeID), Fenced: true}
 		if said := OfItself(s.Statuses[b.NodeID]); said.Has(verdict.DiskHangs) {
@@ -107,7 +109,7 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 	}
 	for _, b := range m.Brokers {
 		if s.member(kafka.BrokerID(b.NodeID)) != nil {
-			continue // it has been fenced since
+			continue // The broker was fenced after the metadata was read.
 		}
 		x := s.said(b.NodeID, why[b.NodeID])
 		x.Address, x.Impostor = Address(b.Host, b.Port), s.impostor(b.NodeID, m.Cluster)
@@ -133,7 +135,8 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 	return s
 }
 
-// listedDoors are those of the brokers that clients are told of.
+// listedEndpoints returns the admin endpoints of the brokers in the client's metadata. Brokers whose addresses are
+// in `silent` are marked unreachable without being contacted.
 func (a *Conn) listedDoors(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDetails, silent []string) []Door {
 	var quiet []Door
 	answering := slices.DeleteFunc(slices.Clone(brokers), func(b kadm.BrokerDetail) bool {
@@ -145,12 +148,13 @@ func (a *Conn) listedDoors(ctx context.Context, adm *kadm.Client, brokers kadm.B
 	})
 	open := a.Doors(ctx, adm, answering)
 	if slices.ContainsFunc(open, func(d Door) bool { return d.why == verdict.Paused || d.why == Late }) {
-		open = DoorsAgain(ctx, a, adm, answering) // it may have been busy
+		open = DoorsAgain(ctx, a, adm, answering) // Retry, because the broker may only have been busy.
 	}
 	return append(open, quiet...)
 }
 
-// said is what a member has said of itself; silent is why it has said nothing.
+// brokerFromStatus builds a node's entry for the health check from its status report. `silent` is the reason why
+// the node sent no report, if any.
 func (s *survey) said(id int32, silent string) (x verdict.Broker) {
 	if status, ok := s.Statuses[id]; ok {
 		x = OfItself(status)
@@ -162,7 +166,8 @@ func (s *survey) said(id int32, silent string) (x verdict.Broker) {
 	return x
 }
 
-// addUnlisted adds the members that only other brokers have named.
+// addUnlisted adds the nodes that are missing from the client's metadata and are known only from other brokers'
+// reports.
 func (s *survey) addUnlisted(silent map[int32]string) {
 	for _, d := range s.doors {
 		m := d.unlisted
@@ -175,7 +180,8 @@ func (s *survey) addUnlisted(silent map[int32]string) {
 	}
 }
 
-// addRegistrations adds what only the brokers know of each other.
+// addRegistrations adds the registration details that only the brokers' reports contain: each node's peer address,
+// rack, and whether it may vote.
 func (s *survey) addRegistrations() {
 	for _, status := range s.Statuses {
 		for _, m := range status.Members {
@@ -186,10 +192,11 @@ func (s *survey) addRegistrations() {
 	}
 }
 
-// Doors are the ways to all members, for further questions.
+// AdminEndpoints returns the admin endpoints of all nodes, for further queries.
 func (s *survey) Doors() []Door { return s.doors }
 
-// impostor is who else answers at the address of a listed broker; empty: nobody.
+// impostor describes the different broker that responds at the address of broker `id`, or returns "" if there is
+// none.
 func (s *survey) impostor(id int32, cluster string) string {
 	at := slices.IndexFunc(s.doors, func(d Door) bool { return d.Broker == id })
 	if at < 0 {
@@ -201,8 +208,9 @@ func (s *survey) impostor(id int32, cluster string) string {
 	return s.doors[at].impostor
 }
 
-// markLackingListener marks the running brokers that have no address on the listener that was asked.
-// registered are those that have one: a broker that has just been unfenced is unlisted, too.
+// markLackingListener marks the running brokers that have no address on the listener that the client uses.
+// `registered` lists the brokers that have such an address. It is needed because a broker that was just unfenced is
+// also missing from the metadata.
 func (s *survey) markLackingListener(registered []kmsg.DescribeClusterResponseBroker) {
 	for i := range s.Brokers {
 		b := &s.Brokers[i]
@@ -211,7 +219,8 @@ func (s *survey) markLackingListener(registered []kmsg.DescribeClusterResponseBr
 	}
 }
 
-// LiveBrokers counts those that are not fenced, whether or not clients were told of them.
+// LiveBrokers returns the number of unfenced brokers, including brokers that are missing from the client's
+// metadata.
 func (s *survey) LiveBrokers() (count int) {
 	for _, b := range s.Brokers {
 		if !b.Fenced && !b.OnlyController {
@@ -221,7 +230,8 @@ func (s *survey) LiveBrokers() (count int) {
 	return count
 }
 
-// HasNewcomer reports whether a broker has joined since the metadata was read. Its own address has not been tried.
+// HasNewBroker reports whether a broker joined after the metadata was read. The survey has not tested that broker's
+// address.
 func (s *survey) HasNewcomer() bool {
 	return slices.ContainsFunc(s.Brokers, func(b verdict.Broker) bool {
 		return b.Unlisted && !b.Fenced && !b.OnlyController && !b.LacksListener
@@ -235,8 +245,8 @@ func (s *survey) member(id kafka.BrokerID) *verdict.Broker {
 	return nil
 }
 
-// doubtsVoters reports whether another look is worth the time: a new leader of the quorum takes a
-// moment to hear of everybody.
+// shouldRecheckVoters reports whether the quorum should be queried again after a short wait. A newly elected quorum
+// leader needs a moment to hear from all voters, which look down or behind until then.
 func (s *survey) doubtsVoters() bool {
 	if len(s.Controllers) == 0 {
 		return verdict.NoController(s.Brokers) == "" && len(s.Statuses) > 0
@@ -247,8 +257,8 @@ func (s *survey) doubtsVoters() bool {
 	})
 }
 
-// idleMembers counts the live members that could vote and do not. Of an older version's brokers it
-// is not known whether they may.
+// eligibleNonVoters counts the live nodes that could be controller voters but are not. Older brokers do not report
+// whether a node may vote, so such nodes are counted as eligible.
 func (s *survey) idleMembers() (idle int) {
 	neverVotes := map[kafka.BrokerID]bool{}
 	for _, status := range s.Statuses {
@@ -265,7 +275,7 @@ func (s *survey) idleMembers() (idle int) {
 	return idle
 }
 
-// OfItself is what a broker says of itself.
+// BrokerOfStatus converts a broker's own status report into the form that the health check uses.
 func OfItself(s admin.BrokerStatus) verdict.Broker {
 	b := verdict.Broker{ID: s.Broker, NoController: s.Quorum.Leader == kafka.NoBroker, Voters: len(s.Quorum.Voters), Access: s.Access}
 	b.LeftOut, b.Links = s.LeftOut, s.BrokerLinks
@@ -279,7 +289,8 @@ func OfItself(s admin.BrokerStatus) verdict.Broker {
 	return b
 }
 
-// partitions are those of all topics, as the metadata has them.
+// partitions converts the partitions in the metadata into the form that the health check uses, and fetches each
+// topic's min.insync.replicas.
 func (a *Conn) partitions(ctx context.Context, m kadm.Metadata) (list []verdict.Partition) {
 	minISRs := a.minISRs(ctx, m.Topics)
 	for _, t := range m.Topics.Sorted() {
@@ -292,7 +303,8 @@ func (a *Conn) partitions(ctx context.Context, m kadm.Metadata) (list []verdict.
 	return list
 }
 
-// Survey asks everybody once, for all that a verdict goes by. It has all topics unless some are named.
+// Survey queries every node once and collects all the state that a health check needs. It covers the named topics,
+// or all topics if none are named.
 func (a *Conn) Survey(ctx context.Context, adm *kadm.Client, topics ...string) (*survey, kadm.Metadata, error) {
 	silent := a.LeaveSilent(ctx)
 	m, err := a.Metadata(ctx, adm, topics...)
@@ -318,14 +330,15 @@ func (a *Conn) Survey(ctx context.Context, adm *kadm.Client, topics ...string) (
 		}
 	}
 	s.Partitions = a.partitions(ctx, m)
-	hidden := len(topics) == 0 && s.Topics() > len(m.Topics) // this login may not see them, or they are new
+	// The brokers know more topics: the user may not see them, or they are new.
+	hidden := len(topics) == 0 && s.Topics() > len(m.Topics)
 	if v := s.Judge(); hidden || !v.Well() {
 		s.leadersSay(ctx, admin.PartitionsRoute+admin.TopicsQuery(topics), hidden)
 	}
-	return s, m, ctx.Err() // who has not answered may not even have been asked
+	return s, m, ctx.Err() // After a cancellation, brokers that seem unresponsive may never have been queried.
 }
 
-// surveyMembers is Members for a login that has to be allowed to ask them.
+// surveyMembers is like Members, but returns an authorization error if the user may not query the nodes.
 func (a *Conn) surveyMembers(ctx context.Context, adm *kadm.Client, m kadm.Metadata, silent []string) (*survey, error) {
 	s := a.Members(ctx, adm, m, silent)
 	if a.Config != nil {
@@ -338,7 +351,8 @@ func (a *Conn) surveyMembers(ctx context.Context, adm *kadm.Client, m kadm.Metad
 	return s, nil
 }
 
-// doubtBrokers says so if those that were asked may not be the cluster.
+// checkBrokerList adds a note to s.Unanswered if the surveyed brokers may not represent the cluster: the metadata
+// lists no broker, or the bootstrap addresses belong to several clusters.
 func (s *survey) doubtBrokers(ctx context.Context, a *Conn, m kadm.Metadata) {
 	if len(m.Brokers) == 0 {
 		s.Unanswered = append(s.Unanswered, "the cluster names no broker to its clients")
@@ -348,7 +362,7 @@ func (s *survey) doubtBrokers(ctx context.Context, a *Conn, m kadm.Metadata) {
 	}
 }
 
-// Topics is how many the brokers say there are; 0: they do not say.
+// Topics returns the number of topics that the brokers report, or 0 if no broker reports it.
 func (s *survey) Topics() (most int) {
 	for _, status := range s.Statuses {
 		most = max(most, status.Topics)
@@ -356,9 +370,9 @@ func (s *survey) Topics() (most int) {
 	return most
 }
 
-// leadersSay adds what only the leaders know: which partitions take no writes, which replicas arrive, and the min ISR
-// in force. It is lower than the setting while partitions are getting more copies. With hidden
-// it also adds the partitions that the metadata has left out.
+// addLeaderReports adds what only partition leaders know: whether writes are refused, which replicas are being
+// added, and the min ISR in effect, which is below the setting while the replication factor is being raised. If
+// `hidden` is true, it also adds the partitions that are missing from the metadata.
 func (s *survey) leadersSay(ctx context.Context, route string, hidden bool) {
 	said := map[kafka.TopicPartition]admin.PartitionStatus{}
 	statuses, silent := replicasAt(ctx, s.doors, route)
@@ -379,7 +393,7 @@ func (s *survey) leadersSay(ctx context.Context, route string, hidden bool) {
 		p.States = faulty[p.TopicPartition]
 		x, known := said[p.TopicPartition]
 		if leader := s.member(x.Leader); known && p.Leader == kafka.NoBroker && leader != nil && leader.LacksListener {
-			p.Leader = x.Leader // the metadata names no leader that the client cannot reach
+			p.Leader = x.Leader // The metadata omits a leader that has no address on the client's listener.
 		}
 		if x.Leading {
 			p.RefusesFor = display.Clean(x.RefusesFor)
@@ -409,9 +423,9 @@ func (s *survey) leadersSay(ctx context.Context, route string, hidden bool) {
 	})
 }
 
-// Registered are all brokers, those that are away too; none where the cluster does not tell.
+// Registered returns all registered brokers, including fenced brokers. It returns nil if the request fails.
 func (a *Conn) Registered(ctx context.Context) []kmsg.DescribeClusterResponseBroker {
-	list, _ := a.askRegistered(ctx) // a broker that does not know the question names those that it has
+	list, _ := a.askRegistered(ctx) // The error is ignored; a broker that cannot list fenced brokers lists only the others.
 	return list
 }
 
@@ -430,7 +444,7 @@ func (a *Conn) askRegistered(ctx context.Context) ([]kmsg.DescribeClusterRespons
 	return answer.Brokers, kerr.ErrorForCode(answer.ErrorCode)
 }
 
-// minISRs are the min.insync.replicas of the topics, as far as brokers tell.
+// minISRs returns min.insync.replicas by topic, omitting topics for which no broker reports a value.
 func (a *Conn) minISRs(ctx context.Context, topics kadm.TopicDetails) map[string]int {
 	all := map[string]int{}
 	ctx, cancel := context.WithTimeout(ctx, 2*DoorAnswerMax)
@@ -443,8 +457,8 @@ func (a *Conn) minISRs(ctx context.Context, topics kadm.TopicDetails) map[string
 	return all
 }
 
-// TopicSettings asks for a few settings of many topics: all settings of 10,000 topics are 400,000 values. A topic
-// for which no broker has answered is left out.
+// TopicSettings fetches only the settings `keys` for many topics, because all settings of 10,000 topics would be
+// 400,000 values. Topics for which no broker responds are omitted.
 func TopicSettings(ctx context.Context, cl *kgo.Client, topics []string, keys ...string) (list []kadm.ResourceConfig) {
 	if len(topics) == 0 {
 		return nil
@@ -469,7 +483,8 @@ func TopicSettings(ctx context.Context, cl *kgo.Client, topics []string, keys ..
 	return list
 }
 
-// LevelOf is the newest feature level that a member has registered which clients cannot ask; 0 for others.
+// LevelOf returns the highest feature level registered by a node that clients cannot query directly. It returns 0
+// for other nodes.
 func (s *survey) LevelOf(id int32) int {
 	for _, d := range s.doors {
 		if d.Broker == id && d.unlisted != nil {

@@ -14,8 +14,9 @@ import (
 	"holdfast/internal/ops/fanout"
 )
 
-// severalClusters says that the given addresses do not all lead to one cluster; empty: those that answer
-// do. Each such cluster is well by itself, and a client with the same list writes to any of them.
+// severalClusters returns a warning if the bootstrap addresses that respond belong to more than one cluster, and ""
+// otherwise. Each such cluster looks healthy by itself, but a client with this bootstrap list could write to any of
+// them.
 func (a *Conn) severalClusters(ctx context.Context) string {
 	seeds := a.Client.SeedBrokers()
 	if len(seeds) < 2 {
@@ -25,14 +26,14 @@ func (a *Conn) severalClusters(ctx context.Context) string {
 	defer cancel()
 	var wg fanout.Group
 	var mu sync.Mutex
-	clusters := map[string]string{} // by id: the address of a broker
+	clusters := map[string]string{} // clusters maps each cluster id to the address of one of its brokers.
 	for _, seed := range seeds {
 		wg.Go(func() {
 			q := kmsg.NewPtrMetadataRequest()
 			q.Topics = []kmsg.MetadataRequestTopic{}
 			answer, err := q.RequestWith(ctx, seed)
 			if err != nil || answer.ClusterID == nil || len(answer.Brokers) == 0 {
-				return // if it is a member, it is judged as one
+				return // If this address belongs to a member, the health check reports it anyway.
 			}
 			mu.Lock()
 			defer mu.Unlock()

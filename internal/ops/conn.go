@@ -9,20 +9,23 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-// Conn is a connection to a cluster, of a command or of the console's pages.
+// Conn is a connection to a cluster, used by a CLI command or by the console's pages.
 type Conn struct {
-	Client *kgo.Client // nil before it is made
-	Links  *Links      // of that client; nil where it has none
-	Target string      // the cluster that it asks, for people
+	Client *kgo.Client // Client is nil until the command has connected.
+	Links  *Links      // Links tracks the connections of Client. It may be nil.
+	Target string      // Target describes the cluster in messages.
 	Clock  clock.Clock
-	// Config is how it connects; nil while that is not settled, and FindConfig is asked.
+	// Config is the client configuration. While it is nil, CurrentConfig calls FindConfig instead.
 	Config     *ClientConfig
 	FindConfig func() (ClientConfig, error)
-	Secret     auth.Secret // the broker's, with which it has logged in; zero: it has not
-	older      sync.Map    // of a Conn made by Through: the addresses of brokers that are too old for its connections
+	Secret     auth.Secret // Secret is the broker secret if the Conn authenticated with it, and zero otherwise.
+	// oldBrokers holds the addresses of brokers that are too old to accept the console's connections. It is used
+	// only by a Conn that ConsoleConn created.
+	older sync.Map
 }
 
-// CurrentConfig is how it connects, or would.
+// CurrentConfig returns the client configuration in use, or the one that would be used if the Conn is not connected
+// yet.
 func (a *Conn) CurrentConfig() (ClientConfig, error) {
 	if a.Config != nil {
 		return *a.Config, nil
@@ -30,7 +33,7 @@ func (a *Conn) CurrentConfig() (ClientConfig, error) {
 	return a.FindConfig()
 }
 
-// listens reports whether anybody takes connections at an address.
+// listens reports whether some process accepts connections at an address.
 func (a *Conn) listens(address string) bool {
 	if a.Config == nil {
 		return Listens(address)

@@ -13,19 +13,21 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// clusterController is a member that votes, or is about to. Ends are exclusive.
+// clusterController describes a voter or observer of the controller quorum.
 type clusterController struct {
 	ID        int32  `json:"id"`
 	Address   string `json:"address,omitempty"`
 	Directory string `json:"directory_id"`
 	Leader    bool   `json:"leader"`
 	Voter     bool   `json:"voter"`
-	End       int64  `json:"log_end"`       // -1: unknown
-	Lag       int64  `json:"lag"`           // entries; -1: unknown
-	Silent    int64  `json:"silent_millis"` // since the leader has heard of it; -1: it never has
+	End       int64  `json:"log_end"` // End is the exclusive end offset of the node's metadata log, or -1 if unknown.
+	// Lag is the number of committed metadata entries that the node lacks, or -1 if unknown.
+	Lag int64 `json:"lag"`
+	// SilentMillis is the time since the quorum leader last heard from the node, or -1 if it never has.
+	Silent int64 `json:"silent_millis"`
 }
 
-// Controllers asks the quorum about itself.
+// Controllers returns the voters and observers of the controller quorum, using DescribeQuorum.
 func (a *Conn) Controllers(ctx context.Context) ([]clusterController, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*DoorAnswerMax)
 	defer cancel()
@@ -47,7 +49,7 @@ func (a *Conn) Controllers(ctx context.Context) ([]clusterController, error) {
 	if err := kerr.ErrorForCode(q.ErrorCode); err != nil {
 		return nil, &Answered{Err: err, Message: display.Deref(q.ErrorMessage)}
 	}
-	now := int64(-1) // by the leader's clock
+	now := int64(-1) // `now` is the current time on the quorum leader's clock.
 	for _, x := range q.CurrentVoters {
 		if x.ReplicaID == q.LeaderID {
 			now = x.LastFetchTimestamp
@@ -76,15 +78,16 @@ func (a *Conn) Controllers(ctx context.Context) ([]clusterController, error) {
 	return list, nil
 }
 
-// silenceOfDead is how long a controller is silent before it counts as down; the leader
-// hears of a live one ten times a second.
+// controllerTimeout is how long a controller may be silent before it counts as down. The quorum leader hears from a
+// live controller ten times per second.
 const silenceOfDead = 3 * time.Second
 
 func (c clusterController) IsDown() bool {
 	return c.Silent < 0 || c.Silent > silenceOfDead.Milliseconds()
 }
 
-// voters are the controllers that vote; none where nobody leads: the brokers tell that.
+// voters returns the voters of the controller quorum. It returns nil if the quorum has no leader, which the
+// brokers' status reports show separately.
 func (a *Conn) voters(ctx context.Context) (all []verdict.Controller) {
 	if a.Client == nil {
 		return nil
@@ -99,8 +102,8 @@ func (a *Conn) voters(ctx context.Context) (all []verdict.Controller) {
 	return all
 }
 
-// controllerLagMax is how many entries a controller may lack and count as caught up.
+// controllerLagMax is how many metadata entries a controller may lag and still count as caught up.
 const controllerLagMax = 100
 
-// electionRest is how long a new leader of the quorum takes to hear of everybody.
+// electionSettleTime is how long a newly elected quorum leader needs to hear from all voters.
 const electionRest = 500 * time.Millisecond

@@ -12,26 +12,29 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// Deletions asks which deleted topics can come back. The error is ErrNoSuchReport where none ever can.
+// Deletions fetches the list of deleted topics that can still be undeleted. The error is ErrNoSuchReport if the
+// cluster does not support undeleting.
 func Deletions(ctx context.Context, a *Conn) (d planner.Deletions, err error) {
 	err = askAnyBroker(ctx, a, admin.DeletedRoute, &d)
 	return d, err
 }
 
-// Keeping is Deletions without the list: what becomes of a topic that is deleted now.
+// DeletionPolicy is like Deletions but omits the list of topics. The result says whether, and for how long, a topic
+// deleted at this moment would be kept.
 func Keeping(ctx context.Context, a *Conn) (d planner.Deletions, err error) {
 	err = askAnyBroker(ctx, a, admin.DeletedRoute+"?topics=0", &d)
 	return d, err
 }
 
-// Undeletion brings the deleted topic with an id back, under a name.
+// Undeletion is a request to restore the deleted topic with the id ID under the name Name.
 type Undeletion struct {
 	ID, Name string
-	Force    bool // takes its old name although another topic has had that since
-	DryRun   bool // lets the broker check it, and changes nothing
+	Force    bool // Force reuses the old name even though another topic has had that name since.
+	DryRun   bool // DryRun only validates the request and changes nothing.
 }
 
-// Send asks for no partitions, so that a broker that does not know the tag creates nothing. A refusal is in the answer.
+// Send sends the undeletion as a tagged CreateTopics request. The request asks for zero partitions, so that a
+// broker that does not know the tag creates nothing. A rejection is returned in the response, not as the error.
 func (u Undeletion) Send(ctx context.Context, a *Conn) (*kmsg.CreateTopicsResponseTopic, error) {
 	id, err := kafka.ParseUUID(u.ID)
 	if err != nil {
@@ -54,12 +57,14 @@ func (u Undeletion) Send(ctx context.Context, a *Conn) (*kmsg.CreateTopicsRespon
 	return &answer.Topics[0], nil
 }
 
-// KeepNothing makes a deletion final. A broker that does not know the tag keeps nothing anyway.
+// DeletePermanently tags a DeleteTopics request so that the topics cannot be undeleted. A broker that does not know
+// the tag deletes permanently anyway.
 func KeepNothing(q *kmsg.DeleteTopicsRequest) {
 	q.UnknownTags.Set(wire.RemovalTag, []byte{byte(wire.RemovalNow)})
 }
 
-// Purge makes a request that names ids one about topics that are deleted already.
+// Purge tags a DeleteTopics request so that it permanently removes already deleted topics. The request must name
+// the topics by id.
 func Purge(q *kmsg.DeleteTopicsRequest) {
 	q.UnknownTags.Set(wire.RemovalTag, []byte{byte(wire.RemovalPurge)})
 }

@@ -1,44 +1,45 @@
-// Package ops is what commands and the console's pages both ask of a cluster. It returns values, and knows neither flags nor a
-// terminal. This package is the connection, and the survey of all brokers that verdicts go by. Those below it answer one question
-// each.
+// Package ops holds the cluster queries that the CLI commands and the web console share. Its functions return
+// values, and know nothing of flags or terminals. This package provides the connection to a cluster (Conn) and the
+// survey, which collects the status of all brokers for health checks. Each package below it covers one subject.
 //
-// The console runs this code inside a broker, so goroutines start through fanout, which contains their panics.
+// The console runs this code inside a broker, so goroutines are started through package fanout, which keeps their
+// panics from crashing the process.
 //
 // # Locks
 //
-// Links.mu is a leaf; no wait happens under it.
+// Links.mu is a leaf lock. No code blocks while holding it.
 //
 // # File map
 //
-//	conn.go               Conn
-//	give_up.go            replicas whose disks are lost are removed
-//	through.go            a Conn for the console, whose broker makes the connections
-//	client.go             time limits, and the options of every client
-//	client_config.go      how a client connects
-//	client_security.go    connections with TLS and a login
-//	client_links.go       connections of a client: who owes an answer
-//	client_probe.go       who speaks at an address
-//	cluster_seen.go       what cluster health and upgrade-check ask for their verdicts
-//	cluster_large.go      the same without a list of all partitions
-//	cluster_newest.go     waits until the brokers know the same, before a verdict
-//	cluster_replicas.go   what can-stop and upgrade-check also ask: how each replica is
-//	cluster_strangers.go  addresses that lead to different clusters
-//	advertised.go         brokers that tell clients a wrong address
-//	admin_doors.go        what the brokers' admin listeners tell
-//	client_port.go        the same on the port for clients
-//	admin_login.go        who reads them
-//	answered.go           a refusal with the broker's own words
-//	away.go               errors that mean that a broker is away
-//	metadata.go           metadata from any broker that answers
-//	controllers.go        the controllers, and how far each is behind
-//	moves.go              what the cluster moves, and who its members are
-//	time_left.go          how long moves will take
-//	arrivals.go           replicas that moves are still copying
-//	deleted.go            which deleted topics it keeps, and how to have it keep none
-//	room.go               whether bytes fit on the brokers' disks
-//	call.go               questions and orders that travel as JSON
+//	conn.go               Conn, the connection to a cluster
+//	console_conn.go       a Conn for the console, whose broker opens the connections
+//	client.go             timeouts, and the options of every Kafka client
+//	client_config.go      the client settings
+//	client_security.go    connections with TLS and SASL
+//	client_links.go       tracking a client's connections and their outstanding requests
+//	client_probe.go       probing which protocol is spoken at an address
+//	survey.go             collecting the cluster state for `cluster health` and `upgrade-check`
+//	survey_large.go       the survey of a large cluster, without listing all partitions
+//	survey_catchup.go     waiting until all brokers have applied the newest metadata
+//	survey_replicas.go    the state of each replica, for `can-stop` and `upgrade-check`
+//	survey_bootstrap.go   detecting bootstrap addresses that belong to different clusters
+//	advertised.go         detecting brokers that advertise a wrong address
+//	admin_doors.go        finding and querying the brokers' admin endpoints (Door)
+//	client_port.go        reading admin routes through the Kafka listener
+//	admin_login.go        authenticating to admin listeners
+//	broker_error.go       an error code with the broker's message
+//	unavailable.go        errors that mean that a broker or leader is unavailable
+//	metadata.go           metadata requests that skip brokers that are down
+//	controllers.go        the controller quorum, and the lag of each controller
+//	reports.go            reading reports from any broker: reassignment status and cluster members
+//	time_left.go          estimating how long reassignments will take
+//	reassignments.go      ongoing reassignments, and the replicas that they add
+//	force_remove.go       removing replicas whose disks are lost
+//	deleted.go            listing, undeleting and purging deleted topics
+//	disk_space.go         whether data fits on the brokers' disks
+//	call.go               JSON calls carried in DescribeCluster requests
 //	archive.go            backups and restores
-//	mirrors.go            links to other clusters: how far they have come, and calls about them
-//	schemas.go calls of the schema registry
-//	signs.go  what producers have dropped
+//	mirrors.go            the status of mirror links, and calls that manage them
+//	schemas.go            calls to the schema registry
+//	dropped_records.go    evidence that producers have dropped records
 package ops

@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// GiveUpReplicas leaves a partition only the replicas that stay, even if the others may have its last good copy.
+// ForceRemoveReplicas reassigns a partition to only the replicas in `staying`, even if a removed replica may hold
+// the last good copy of some records.
 func GiveUpReplicas(ctx context.Context, via kmsg.Requestor, topic string, partition int32, staying []int32) error {
 	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	q.TimeoutMillis = int32(AnswerMax / time.Millisecond)

@@ -15,11 +15,11 @@ import (
 	"holdfast/internal/platform/vnet"
 )
 
-// HealthEvery is the pause between two questions of --wait.
+// HealthEvery is the polling interval of commands that run with --wait.
 const HealthEvery = 200 * time.Millisecond
 
-// metadataTries is how often a client is asked again that has found nobody, although one
-// listens.
+// metadataTries is how many times a metadata request is retried when the client picked a broker that is down or
+// blocked, although another broker may be reachable.
 const metadataTries = 10
 
 func (a *Conn) someListens() bool {
@@ -27,12 +27,14 @@ func (a *Conn) someListens() bool {
 	return err == nil && slices.ContainsFunc(c.Brokers, Listens)
 }
 
-// Metadata asks for that of the cluster, past brokers that are down. It has all topics unless some are named.
+// Metadata fetches the cluster's metadata, retrying if the client picks a broker that is down. It covers the named
+// topics, or all topics if none are named.
 func (a *Conn) Metadata(ctx context.Context, adm *kadm.Client, topics ...string) (kadm.Metadata, error) {
 	return PastDown(a, func() (kadm.Metadata, error) { return adm.Metadata(ctx, topics...) })
 }
 
-// ListBrokers asks which brokers run, sorted by id. That of kadm has every topic described for it.
+// ListBrokers returns the live brokers, sorted by id. Unlike kadm's ListBrokers, it does not request the metadata
+// of every topic.
 func ListBrokers(ctx context.Context, cl *kgo.Client) (kadm.BrokerDetails, error) {
 	m, err := withoutTopics(ctx, cl)
 	return m.Brokers, err
@@ -53,7 +55,7 @@ func withoutTopics(ctx context.Context, cl *kgo.Client) (kadm.Metadata, error) {
 	return kadm.Metadata{Cluster: display.Deref(answer.ClusterID), Controller: answer.ControllerID, Brokers: list}, nil
 }
 
-// metadataAnew is Metadata without the client's cache, which it fills first.
+// freshMetadata is like Conn.Metadata, but first refreshes the client's metadata cache.
 func metadataAnew(ctx context.Context, a *Conn, adm *kadm.Client, topics []string) (kadm.Metadata, error) {
 	q := kmsg.NewPtrMetadataRequest()
 	for _, topic := range topics {
@@ -73,7 +75,7 @@ func PastDown(a *Conn, ask func() (kadm.Metadata, error)) (kadm.Metadata, error)
 		if !errors.Is(err, errAside) && (!vnet.IsRefused(err) || !a.someListens()) {
 			break
 		}
-		m, err = ask() // the client asked one that is down
+		m, err = ask() // The client picked a broker that is down.
 	}
 	return m, err
 }

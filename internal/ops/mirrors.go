@@ -14,13 +14,15 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// Mirrors asks how far one link has come, or with no name all of them. The error is ErrNoSuchReport where brokers know no links.
+// Mirrors fetches the status of the named mirror link, or of all links if `name` is empty. The error is
+// ErrNoSuchReport if the broker does not support mirroring.
 func Mirrors(ctx context.Context, a *Conn, name string) (all mirrorcall.Links, err error) {
 	err = askAnyBroker(ctx, a, admin.MirrorsRoute+"?link="+url.QueryEscape(name), &all)
 	return all, withoutLinks(a, err)
 }
 
-// CallLink has any broker answer. What that says has failed is the error, too: a *source.Error.
+// CallLink sends a call about a mirror link to any broker. A failure reported in the response is also returned as
+// the error, of type *mirrorsource.Error.
 func CallLink(ctx context.Context, a *Conn, call mirrorcall.Call) (mirrorcall.Answer, error) {
 	answer, err := callBroker[mirrorcall.Answer](ctx, a, wire.CallTag, call)
 	if err != nil {
@@ -40,7 +42,7 @@ func withoutLinks(a *Conn, err error) error {
 		"Run this against the Holdfast cluster that gets the copy, and upgrade it if it is older than this command.")
 }
 
-// Mirrors sums all links up. A cluster whose brokers know of none is not asked.
+// Mirrors returns a summary of each mirror link. It sends no request if no broker's status mentions a link.
 func (s *survey) Mirrors(ctx context.Context, a *Conn) ([]mirrored.Link, error) {
 	links := 0
 	for _, status := range s.Statuses {
@@ -61,8 +63,8 @@ func (s *survey) Mirrors(ctx context.Context, a *Conn) ([]mirrored.Link, error) 
 	return mirrored.All(all), nil
 }
 
-// UnwritableCopies says for each topic of a link that takes no writes why that is. It is empty, too, where the cluster does not
-// tell its mirrors.
+// ReadOnlyMirrors returns, by topic name, the reason why each mirrored or failed-back topic refuses writes. It
+// returns nil if the mirror status cannot be fetched.
 func UnwritableCopies(ctx context.Context, a *Conn) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, SilenceMax)
 	defer cancel()

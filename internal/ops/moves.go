@@ -19,7 +19,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// Moves asks what the cluster moves. With a query such as ?drain=4 it asks what it would move.
+// ReassignStatus fetches the cluster's running and planned reassignments. With a query such as "?drain=4", it
+// returns the reassignments that such a change would cause.
 func Moves(ctx context.Context, a *Conn, query string) (s planner.Status, err error) {
 	if err = askAnyBroker(ctx, a, admin.MovesRoute+query, &s); err == nil && len(s.Brokers) == 0 {
 		err = errors.New("its report of moves names no broker")
@@ -27,7 +28,7 @@ func Moves(ctx context.Context, a *Conn, query string) (s planner.Status, err er
 	return s, err
 }
 
-// Members are all that are registered, also those that are down or only controllers.
+// Members returns all registered nodes, including nodes that are down and controller-only nodes.
 func Members(ctx context.Context, a *Conn) ([]admin.Member, error) {
 	var s admin.Introduction
 	err := askAnyBroker(ctx, a, admin.IntroductionRoute, &s)
@@ -37,15 +38,16 @@ func Members(ctx context.Context, a *Conn) ([]admin.Member, error) {
 	return s.Members, err
 }
 
-// ErrNoSuchReport is why a broker does not know a route.
+// ErrNoSuchReport means that a broker does not support the requested admin route or call.
 var ErrNoSuchReport = errors.New("it runs an older version, or is not Holdfast")
 
-// askAnyBroker reads a route for which one broker is as good as another. The client passes over those that are down.
+// readAnyReport reads an admin route that any broker can serve. The client skips brokers that are down.
 func askAnyBroker(ctx context.Context, a *Conn, route string, into any) error {
 	return AskAt(ctx, a, a.Client, route, into)
 }
 
-// AskAt reads a route of whoever gets the request.
+// ReadReport reads an admin route from whichever broker `broker` sends the request to, and decodes the JSON into
+// `into`.
 func AskAt(ctx context.Context, a *Conn, broker kmsg.Requestor, route string, into any) error {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(wire.RouteTag, kbin.AppendCompactString(nil, route))
@@ -58,7 +60,7 @@ func AskAt(ctx context.Context, a *Conn, broker kmsg.Requestor, route string, in
 	return err
 }
 
-// askFor sends a request whose answer is a report.
+// requestReport sends a tagged DescribeCluster request and decodes the JSON report in the response into `into`.
 func askFor(ctx context.Context, broker kmsg.Requestor, q *kmsg.DescribeClusterRequest, into any) error {
 	answer, err := q.RequestWith(ctx, broker)
 	if err != nil {
@@ -82,7 +84,7 @@ func askFor(ctx context.Context, broker kmsg.Requestor, q *kmsg.DescribeClusterR
 	return json.Unmarshal(body, into)
 }
 
-// TimeText is an estimate for people.
+// TimeText formats an estimated number of seconds as rounded text, such as "about 5 min".
 func TimeText(seconds int64) string {
 	const minute, hour = int64(time.Minute / time.Second), int64(time.Hour / time.Second)
 	switch minutes := (seconds + minute/2) / minute; {

@@ -12,21 +12,21 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// NotKnown stands for a size that nobody has told.
+// NotKnown is the value of a size that could not be determined.
 const NotKnown = -1
 
-// Room is disk space on all brokers together.
+// DiskSpace compares the disk space that an operation needs with the free space on all brokers together.
 type Room struct {
-	Needed int64 `json:"needed"` // by all replicas, or NotKnown
-	Free   int64 `json:"free"`   // or NotKnown
-	// Unknown says why one of them is not known.
+	Needed int64 `json:"needed"` // Needed is the bytes needed for all replicas, or NotKnown.
+	Free   int64 `json:"free"`   // Free is the free bytes, or NotKnown.
+	// Unknown is the reason why Needed or Free is not known.
 	Unknown string `json:"unknown,omitzero"`
 }
 
-// IsShort reports whether the bytes are known not to fit.
+// IsShort reports whether the needed space is known to exceed the free space.
 func (r Room) IsShort() bool { return r.Free != NotKnown && r.Needed > r.Free }
 
-// String is one line.
+// String describes the needed and the free space in one line.
 func (r Room) String() string {
 	switch {
 	case r.Needed == NotKnown:
@@ -37,7 +37,8 @@ func (r Room) String() string {
 	return fmt.Sprintf("%s are needed, and %s are free", display.BytesText(r.Needed), display.BytesText(r.Free))
 }
 
-// RoomFor asks the brokers. What they keep in reserve is not free.
+// DiskSpaceFor queries the brokers' free disk space for a comparison with `needed` bytes. The space that brokers
+// keep in reserve does not count as free.
 func RoomFor(ctx context.Context, a *Conn, needed int64) Room {
 	doors, err := ListDoors(ctx, a)
 	if err != nil {
@@ -56,7 +57,7 @@ func RoomFor(ctx context.Context, a *Conn, needed int64) Room {
 	return r
 }
 
-// ListDoors finds those of all brokers.
+// ListAdminEndpoints returns the admin endpoints of all live brokers.
 func ListDoors(ctx context.Context, a *Conn) ([]Door, error) {
 	ctx, cancel := clock.Within(ctx, a.Clock, AnswerMax)
 	defer cancel()

@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// CallSchemas asks the cluster's own schema registry, with the user's rights. It is a schemacopy.Registry.
+// CallSchemas sends a call to the cluster's own schema registry, with the user's permissions. The method value can
+// be used as a schemacopy.Registry.
 func (a *Conn) CallSchemas(ctx context.Context, call schema.Call) (schema.Answer, error) {
 	return callBroker[schema.Answer](ctx, a, wire.SchemasTag, call)
 }

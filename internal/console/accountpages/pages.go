@@ -1,4 +1,6 @@
-// Package accountpages is the console's picture of a topic's account.
+// Package accountpages provides the Account tab of a topic in the web console. The tab charts how many of the
+// topic's records were dropped, kept, deleted, copied, read or missed, as computed by package account. It changes
+// nothing in the cluster. Package pages adds it to the console.
 package accountpages
 
 import (
@@ -19,10 +21,11 @@ var (
 	style string
 )
 
-// patience leaves time to draw the page without the answers that are missing.
+// queryTimeout limits the wait for brokers, so that there is time left to render the page without the missing
+// responses.
 const patience = 9 * time.Second
 
-// Pages is the tab Account of a topic.
+// Pages returns the page set for a topic's Account tab.
 func Pages() console.Family {
 	return console.Family{
 		Templates: templates,
@@ -32,10 +35,11 @@ func Pages() console.Family {
 	}
 }
 
-// showAccount is not live: an account asks every group, and the archive's store.
+// showAccount renders a topic's Account tab. The page does not refresh itself, because each load queries every
+// group and the archive's object store.
 func showAccount(r *console.Request) error {
 	name := r.PathValue("topic")
-	here := r.Conn.Client.SeedBrokers()[0] // the client would choose any, also one that is frozen
+	here := r.Conn.Client.SeedBrokers()[0] // Use the local broker, because the client might pick one that is hung.
 	found, err := account.Source{Conn: r.Surveyor, Broker: here, Patience: patience}.Of(r.Context(), name)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.InvalidTopicException) {
 		return console.NotFound("there is no topic %q", name)

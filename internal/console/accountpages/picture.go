@@ -7,25 +7,27 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// fills has the figures that are parts of a bar. The kinds of dropped records overlap, so they have none.
+// fills maps each record outcome that is drawn as part of a bar to its CSS fill class. The kinds of dropped records
+// overlap, so they are not drawn.
 var fills = map[account.Fate]string{
 	account.Deleted: "gone", account.Kept: "info", account.Copied: "ok", account.NotCopied: "warn",
 	account.Read: "ok", account.Missed: "bad", account.Failed: "bad", account.DeadLetters: "gone", account.Waiting: "warn",
 }
 
-// partLeast keeps one missed record among millions visible, as a share of the longest bar.
+// partWidthMin is the minimum width of a bar's part, as a fraction of the longest bar. It keeps one missed record
+// among millions visible.
 const partLeast = 0.004
 
-// station is a stage in the picture.
+// stageBar is one stage of a topic's record accounting, such as its producers or a consumer group, drawn as a bar.
 type station struct {
 	account.Stage
 	Parts  []part
 	HasBar bool
-	// IsUnknown: a part has no count or only a lower bound, so the bar would mislead.
+	// IsUnknown is true if some part has no count or only a lower bound, so that the bar would be misleading.
 	IsUnknown bool
 }
 
-// part is a figure, with its place in the bar in percent.
+// part is one record count within a bar. X and Width give its position as percentages.
 type part struct {
 	account.Figure
 	Fill     string
@@ -33,7 +35,8 @@ type part struct {
 	X, Width float64
 }
 
-// pictureOf draws all bars to one scale. They end at the right, with the newest record.
+// chartOf lays out one bar per stage, all to the same scale. The bars are aligned at the right edge, which
+// represents the newest record.
 func pictureOf(a account.Account) []station {
 	stations, longest := make([]station, len(a.Stages)), 1.0
 	for i, s := range a.Stages {

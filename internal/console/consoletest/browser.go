@@ -11,31 +11,31 @@ import (
 	"strings"
 )
 
-// Browser has cookies, follows redirects, and runs no script.
+// Browser is an HTTP client for console tests. It keeps cookies and follows redirects, but runs no JavaScript.
 type Browser struct {
-	// Base is the URL of the console that it asks: at first, that of the first broker.
+	// Base is the URL of the console that requests go to. It is initially the first broker's console.
 	Base   string
 	Client *http.Client
 
 	c *Cluster
 }
 
-// Answer is a whole answer.
+// Response is an HTTP response whose body has been read completely.
 type Answer struct {
 	Status int
 	Header http.Header
-	URL    *url.URL // after all redirects
+	URL    *url.URL // URL is the final URL after all redirects.
 	Body   string
 }
 
 var tags = regexp.MustCompile(`(?s)<head>.*?</head>|<[^>]*>`)
 
-// Text is what a person reads: tags count as a space, and spaces in a row as one.
+// Text returns the visible text of the body. Each HTML tag becomes a space, and runs of white space are collapsed.
 func (a Answer) Text() string {
 	return strings.Join(strings.Fields(html.UnescapeString(tags.ReplaceAllString(a.Body, " "))), " ")
 }
 
-// Browser is one that has not logged in.
+// Browser returns a new Browser that is not logged in.
 func (c *Cluster) Browser() *Browser {
 	jar, err := cookiejar.New(nil)
 	c.must(err)
@@ -44,29 +44,29 @@ func (c *Cluster) Browser() *Browser {
 	return &Browser{Base: c.URL(0), Client: client, c: c}
 }
 
-// Login is a browser in which the user has logged in.
+// Login returns a new Browser that is logged in as `user`.
 func (c *Cluster) Login(user string) *Browser {
 	c.t.Helper()
 	b := c.Browser()
-	c.Await(user+" can log in", func() bool { // a new user may not have reached this broker yet
+	c.Await(user+" can log in", func() bool { // Retry, because a new user may not have propagated to this broker yet.
 		return b.Post("/login", url.Values{"user": {user}, "password": {Password}, "next": {"/assets/icon.svg"}}).Status == http.StatusOK
 	})
 	return b
 }
 
-// Get asks for a page.
+// Get sends a GET request for a path and returns the response.
 func (b *Browser) Get(path string) Answer {
 	b.c.t.Helper()
 	return b.Do(http.MethodGet, path, "")
 }
 
-// Post sends a form of the console's own.
+// Post submits a form with a same-origin Origin header, as a console page would.
 func (b *Browser) Post(path string, form url.Values) Answer {
 	b.c.t.Helper()
 	return b.Do(http.MethodPost, path, form.Encode(), "Origin", b.Base)
 }
 
-// Do sends any request. headers are names and values in turn; Host is one of them.
+// Do sends an arbitrary request. `headers` holds alternating names and values, and may include Host.
 func (b *Browser) Do(method, path, form string, headers ...string) Answer {
 	b.c.t.Helper()
 	q, err := http.NewRequestWithContext(b.c.t.Context(), method, b.Base+path, strings.NewReader(form))
@@ -86,7 +86,7 @@ func (b *Browser) Do(method, path, form string, headers ...string) Answer {
 	return Answer{Status: got.StatusCode, Header: got.Header, URL: got.Request.URL, Body: string(body)}
 }
 
-// Await asks for a page until its Text holds a text.
+// Await polls a page until its visible text contains `text`, and returns the last response.
 func (b *Browser) Await(path, text string) (last Answer) {
 	b.c.t.Helper()
 	defer func() {

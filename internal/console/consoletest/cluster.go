@@ -1,4 +1,5 @@
-// Package consoletest runs brokers with consoles in the process of a test, and asks them as a browser would.
+// Package consoletest runs brokers with web consoles inside a test process, and sends them requests as a browser
+// would. It can also inject disk and network faults. Only tests use it.
 package consoletest
 
 import (
@@ -28,32 +29,34 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// Password is that of every user.
+// Password is the password of every test user.
 const Password = "a password for tests"
 
-// patience is how long anything may take on a machine that is busy.
+// testTimeout limits every wait in a test. It is long enough for a busy machine.
 const patience = 2 * time.Minute
 
-// Options say which cluster a test wants.
+// Options configures the cluster that Start creates.
 type Options struct {
-	Brokers int      // 0 is one
-	Secure  bool     // clients log in, and rules are enforced. The user admin may do everything
-	Unruled bool     // with Secure: clients log in, but rules are off
-	Set     []string // settings of every broker, as KEY=VALUE
-	// Level is the newest feature level that the brokers know; 0: that of this version.
+	Brokers int      // Brokers is the number of brokers; 0 means 1.
+	Secure  bool     // Secure requires clients to authenticate and enforces ACLs. The user "admin" is a super user.
+	Unruled bool     // NoACLs, together with Secure, requires authentication but does not enforce ACLs.
+	Set     []string // Set lists extra settings for every broker, as KEY=VALUE.
+	// Level is the highest feature level that the brokers support. Zero means the highest level of this build.
 	Level meta.FeatureLevel
-	// Large: with more than one partition, the cluster counts as one that has too many to ask for all at once.
+	// Large makes the cluster count as too large to query all partitions at once, as soon as it has more than one
+	// partition.
 	Large bool
-	// Host stands between each console and its broker; nil: nothing does.
+	// Host, if not nil, wraps the interface through which each console calls its broker.
 	Host func(admin.Host) admin.Host
 }
 
-// Cluster is some brokers, with the ids 1, 2 and so on. They are numbered from 0 in calls.
+// Cluster is a set of in-process test brokers. Their broker ids start at 1, but the methods take an index that
+// starts at 0.
 type Cluster struct {
-	// Client and Admin may do everything.
+	// Client and Admin are Kafka clients with all permissions.
 	Client *kgo.Client
 	Admin  *kadm.Client
-	// Addresses are where clients connect.
+	// Addresses lists the Kafka listener address of each broker.
 	Addresses []string
 
 	t        testing.TB
@@ -64,7 +67,7 @@ type Cluster struct {
 	consoles []*console.Console
 }
 
-// Start starts a cluster whose consoles have those pages. It ends with the test.
+// Start starts a cluster whose consoles serve the given page sets. The cluster is stopped when the test ends.
 func Start(t testing.TB, o Options, families ...console.Family) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, dir: t.TempDir(), nodes: make([]*node.Node, max(1, o.Brokers))}
@@ -98,7 +101,7 @@ func Start(t testing.TB, o Options, families ...console.Family) *Cluster {
 	t.Cleanup(c.Client.Close)
 	c.Admin = kadm.NewClient(c.Client)
 	c.Await("all brokers are live", func() bool {
-		m, err := c.Admin.Metadata(t.Context()) // BrokerMetadata would repeat its first answer
+		m, err := c.Admin.Metadata(t.Context()) // BrokerMetadata would keep returning its first, cached result.
 		return err == nil && len(m.Brokers) == len(c.nodes)
 	})
 	if o.Secure && !o.Unruled {
@@ -107,7 +110,7 @@ func Start(t testing.TB, o Options, families ...console.Family) *Cluster {
 	return c
 }
 
-// enforce switches the rules on, and waits until every broker goes by them.
+// enforce turns on ACL enforcement and waits until it has taken effect on every broker.
 func (c *Cluster) enforce() {
 	c.AddUser("admin")
 	done, err := c.Admin.AlterBrokerConfigs(c.t.Context(), []kadm.AlterConfig{{Name: "security.mode", Value: new("enforce")}})
@@ -122,7 +125,8 @@ func (c *Cluster) enforce() {
 	}
 }
 
-// freeAddresses are for the brokers. Several have to know each other's before they start.
+// freeAddresses picks a loopback listener address for each broker. With several brokers the ports are chosen in
+// advance, because the brokers need each other's addresses to start.
 func (c *Cluster) freeAddresses() (list []string) {
 	if len(c.nodes) == 1 {
 		return []string{"127.0.0.1:0"}
@@ -137,14 +141,14 @@ func (c *Cluster) freeAddresses() (list []string) {
 	return list
 }
 
-// reserve leaves a connection of the port in TIME_WAIT. For a minute, the system then gives the port only to who names it,
-// and not to another test that asks for any.
+// reserve leaves a connection on the listener's port in TIME_WAIT. For a minute, the OS then assigns the port only
+// on an explicit bind, and not to another test that asks for any free port.
 func (c *Cluster) reserve(l net.Listener) {
 	client, err := net.Dial("tcp", l.Addr().String())
 	c.must(err)
 	server, err := l.Accept()
 	c.must(err)
-	c.must(server.Close()) // first: the side that closes first is the one that waits
+	c.must(server.Close()) // The server closes first, because that side enters TIME_WAIT.
 	c.must(client.Close())
 }
 
@@ -198,14 +202,15 @@ func (c *Cluster) start(i int, o Options, families []console.Family) (*node.Node
 		}})
 }
 
-// Link is the path at which a browser gets into the console of the first broker, as `holdfast console` prints it.
+// Link returns the path that opens the first broker's console, as `holdfast console` prints it.
 func (c *Cluster) Link() string {
 	link, err := c.consoles[0].Link()
 	c.must(err)
 	return link
 }
 
-// RoomyEnv is the real one on a disk that is half full. On a fuller one, deleted topics are purged and no replica moves.
+// HalfFullEnv returns the real environment, except that the disk always appears half full. On a nearly full disk,
+// brokers would purge deleted topics and would not reassign replicas.
 func RoomyEnv() env.Env {
 	ground := env.NewReal()
 	ground.FS = roomyFS{}
@@ -220,7 +225,7 @@ func (f roomyFS) Space(name string) (free, total int64, err error) {
 	return free, 2 * free, err
 }
 
-// Withheld is for vfs.Withheld.
+// Withheld reports that no disk space is withheld. It is called by vfs.Withheld.
 func (roomyFS) Withheld(string) (int64, error) { return 0, nil }
 
 func (c *Cluster) must(err error) {
@@ -230,23 +235,23 @@ func (c *Cluster) must(err error) {
 	}
 }
 
-// Dir is the data directory of a broker.
+// Dir returns the data directory of the broker with index i.
 func (c *Cluster) Dir(i int) string { return filepath.Join(c.dir, fmt.Sprint(i)) }
 
-// URL is that of a broker's console, without a path.
+// URL returns the base URL of the console of the broker with index i.
 func (c *Cluster) URL(i int) string { return "http://" + c.nodes[i].AdminAddress() }
 
-// Stop ends a broker at once: it hands nothing over.
+// Stop stops the broker with index i immediately, without a controlled shutdown.
 func (c *Cluster) Stop(i int) {
 	if c.nodes[i] == nil {
 		return
 	}
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = c.nodes[i].Stop(ended) // without time it complains, and stops all the same
+	_ = c.nodes[i].Stop(ended) // With a cancelled context, Stop returns an error but still stops the broker.
 }
 
-// AddUser adds a user without rights to a cluster that is Secure.
+// AddUser creates a SCRAM user without any ACLs. The cluster must have been started with Options.Secure.
 func (c *Cluster) AddUser(name string) {
 	c.t.Helper()
 	done, err := c.Admin.AlterUserSCRAMs(c.t.Context(), nil,
@@ -255,7 +260,8 @@ func (c *Cluster) AddUser(name string) {
 	c.must(done.Error())
 }
 
-// Await waits until something is so.
+// Await polls until the condition `is` returns true, and fails the test after testTimeout. `what` describes the
+// condition.
 func (c *Cluster) Await(what string, is func() bool) {
 	c.t.Helper()
 	now := clock.Real{}

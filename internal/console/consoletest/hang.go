@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// Hang holds the probes of an idle broker's disk until it is repaired. The broker notices that after five seconds.
+// Hang simulates a stalled disk on an idle broker by blocking its disk probe writes until `repair` is called. The
+// broker detects the stall after five seconds.
 func (c *Cluster) Hang(i int) (repair func()) {
 	c.disks[i].held.Lock()
 	repair = sync.OnceFunc(c.disks[i].held.Unlock)
@@ -17,7 +18,7 @@ func (c *Cluster) Hang(i int) (repair func()) {
 	return repair
 }
 
-// Fill has every broker find no room for a new file below a directory, until that is freed.
+// Fill makes file creation below `dir` fail with "no space" on every broker, until `free` is called.
 func (c *Cluster) Fill(dir string) (free func()) {
 	set := func(full *string) {
 		for i := range c.disks {
@@ -51,7 +52,8 @@ type probeFile struct {
 	disk *disk
 }
 
-// WriteAt implements vfs.File. It writes nothing, so that what other tests do to the machine's disk demotes nobody.
+// WriteAt implements vfs.File. It writes nothing, so that disk load from other tests cannot get a broker demoted as
+// slow.
 func (f probeFile) WriteAt(p []byte, _ int64) (int, error) {
 	f.disk.held.Lock()
 	defer f.disk.held.Unlock()

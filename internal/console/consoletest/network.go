@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/platform/vnet"
 )
 
-// Refuse has the new connections of one broker to another fail, as a firewall does.
+// Refuse makes new connections from the broker with index `from` to the broker with index `to` fail, as a firewall
+// would.
 func (c *Cluster) Refuse(from, to int) { c.networks[from].refused.Store(&c.Addresses[to]) }
 
 type network struct {

@@ -8,14 +8,14 @@ import (
 	"strings"
 )
 
-// Root is the path under which Proxy serves a console. Its broker needs the setting WithRoot.
+// Root is the path prefix under which Proxy serves a console. WithRoot is the broker setting that this requires.
 const (
 	Root     = "/tools/holdfast"
 	WithRoot = "admin.console.path=" + Root + "/"
 )
 
-// Proxy serves the console of the first broker under Root, and returns its own URL without a path. A request for anything
-// else fails the test.
+// Proxy starts a reverse proxy that serves the first broker's console under Root, and returns the proxy's base URL.
+// If `strips` is true, the proxy removes the prefix before forwarding. A request outside Root fails the test.
 func (c *Cluster) Proxy(strips bool) string {
 	target, err := url.Parse(c.URL(0))
 	c.must(err)
@@ -36,7 +36,7 @@ func (c *Cluster) Proxy(strips bool) string {
 		switch {
 		case strings.HasPrefix(r.URL.Path, Root+"/"):
 			pass.ServeHTTP(w, r)
-		case r.URL.Path == "/favicon.ico": // browsers ask for it beside a plain text
+		case r.URL.Path == "/favicon.ico": // Browsers request this icon when they show a plain-text response.
 			w.WriteHeader(http.StatusNoContent)
 		default:
 			c.t.Errorf("%s %s is outside of %s", r.Method, r.URL, Root)
@@ -44,7 +44,7 @@ func (c *Cluster) Proxy(strips bool) string {
 		}
 	}))
 	c.t.Cleanup(func() {
-		server.CloseClientConnections() // a stream would keep it open
+		server.CloseClientConnections() // An open event stream would block Close.
 		server.Close()
 	})
 	return server.URL

@@ -1,3 +1,4 @@
-// Package grouppages is the console's pages of consumer groups: how far each is behind, and why. Package lag
-// finds that out.
+// Package grouppages provides the web console's pages for consumer groups and share groups. The pages show each
+// group's lag and its causes, as computed by package lag, and change nothing in the cluster. Package pages adds
+// them to the console.
 package grouppages

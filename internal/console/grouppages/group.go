@@ -11,14 +11,15 @@ import (
 	"holdfast/internal/ops/lag"
 )
 
-// How much the page of a group shows and reads.
+// These constants limit the lag causes and members shown on a group's page, and the partitions that are read to
+// explain its lag.
 const (
 	causesShown    = 8
 	membersShown   = 100
 	probesPerGroup = 256
 )
 
-// explained is what the brokers say of one group. It is shared between requests.
+// groupReport holds one group's lag and its causes. It is cached and shared between requests.
 type explained struct {
 	lag.Group
 	gaps []lag.Gap
@@ -26,10 +27,11 @@ type explained struct {
 
 type groupView struct {
 	*lag.Group
-	Causes      []cause
-	MoreCauses  int
-	Gaps        []console.Problem
-	Unnamed     []lag.Place // have pending offsets of a transaction that nobody names
+	Causes     []cause
+	MoreCauses int
+	Gaps       []console.Problem
+	// Unnamed lists partitions with pending offset commits from a transaction that could not be identified.
+	Unnamed     []lag.Place
 	Positions   []lag.Position
 	LargestLag  int64
 	Pager       console.Pager
@@ -42,17 +44,17 @@ type groupView struct {
 
 type cause struct {
 	lag.Cause
-	Next     *lag.Position // the one of its partitions with the oldest record
-	Members  int           // of the group
-	IsAlone  bool          // no other member is slow
-	IsPart   bool          // the lag of some partition of the group is unknown
-	IsAtMost bool          // the lag of some partition is an upper bound
+	Next     *lag.Position // Next is the affected partition with the oldest unconsumed record.
+	Members  int           // Members is the number of members in the group.
+	IsAlone  bool          // IsAlone is true if no other cause has the same reason, for example no other member is slow.
+	IsPart   bool          // IsPart is true if the lag of some partition of the group is unknown.
+	IsAtMost bool          // IsAtMost is true if the lag of some partition is only an upper bound.
 }
 
 type member struct {
 	lag.Member
 	Places []lag.Place
-	Share  lag.Group // as if its partitions were a group of their own
+	Share  lag.Group // Share is the lag summed over this member's partitions.
 }
 
 func showGroup(r *console.Request) error {
@@ -105,7 +107,8 @@ func explain(ctx context.Context, s lag.Source, name string) (*explained, error)
 	return &explained{list[0], gaps}, nil
 }
 
-// causesOf keeps the first cause of every reason, so that twenty slow members do not hide expired records.
+// causesOf returns the lag causes to show and the number omitted. The first cause of each reason is kept even
+// beyond causesShown, so that twenty slow members cannot hide expired records.
 func causesOf(g *lag.Group) (list []cause, more int) {
 	all, counts := g.Causes(), map[lag.Reason]int{}
 	for _, c := range all {
@@ -131,7 +134,8 @@ func causesOf(g *lag.Group) (list []cause, more int) {
 	return list, len(all) - len(list)
 }
 
-// membersOf adds up the partitions of each member. The one that is farthest behind comes first.
+// membersOf sums the lag of each member's partitions. It returns up to membersShown members, largest lag first, and
+// the number omitted.
 func membersOf(g *lag.Group) (list []member, more int) {
 	owned := map[string][]lag.Position{}
 	for _, p := range g.Offsets {

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/ops/lag"
 )
 
-// filter is a choice of groups. Its key is the value of the parameter show.
+// filter selects a subset of the group list. Its key is the value of the query parameter "show".
 type filter struct {
 	key, title string
 	takes      func(*summary) bool
@@ -35,24 +35,26 @@ type segment struct {
 }
 
 type listView struct {
-	Total               int // without any filter
+	Total               int // Total is the number of groups before filtering.
 	Silent              []int32
 	Made                time.Time
 	Pace                time.Duration
 	Uncoordinated       int
 	Unlisted, Uncounted int
-	Topic, AllTopics    string // the only topic, and the address without it
-	Segments            []segment
-	ByName              bool
-	NameURL, LagURL     string
-	Rows                []row
-	Pager               console.Pager
+	// Topic is the topic that the list is restricted to. AllTopics is the URL without that restriction.
+	Topic, AllTopics string
+	Segments         []segment
+	ByName           bool
+	NameURL, LagURL  string
+	Rows             []row
+	Pager            console.Pager
 }
 
-// row is a group without its partitions and members: the cache keeps the rows of many pages.
+// row is one group in the group list. It omits the group's offsets and members to save memory, because the rows of
+// many pages are cached.
 type row struct {
 	lag.Group
-	Size       int // members
+	Size       int // Size is the number of members.
 	Reasons    []lag.Reason
 	FirstTopic string
 	MoreTopics int
@@ -95,20 +97,22 @@ func (x *pictures) list(r *console.Request) error {
 	return r.Render(console.Page{Title: "Groups", Lead: "How far consumers are behind, and why.", Template: "list", Data: v, Live: every})
 }
 
-// byLag has the largest lags first, and an unknown one before none.
+// byLag orders groups by descending lag. A group with unknown lag sorts before a group with zero lag.
 func byLag(x, y *lag.Group) int {
 	return cmp.Or(cmp.Compare(y.LeastLag, x.LeastLag), cmp.Compare(x.Lag, y.Lag))
 }
 
-// probesPerPage is in how many partitions one page of the list looks for the oldest unread record.
+// probesPerPage limits how many partitions one page of the group list reads to find the oldest unconsumed record.
 const probesPerPage = 400
 
-// rowsOf adds the ages. They take a read each, so only the groups of one page get them.
+// rowsOf builds the list rows for `groups`, including the age of each group's oldest unconsumed record. Each age
+// requires a fetch, so ages are computed for only one page of groups.
 func rowsOf(r *console.Request, of picture, groups []*summary) ([]row, error) {
 	if len(groups) == 0 {
 		return nil, nil
 	}
-	names := fmt.Append(nil, of.made.UnixNano()) // rows belong to one picture
+	// The cache key includes the snapshot's time, so each snapshot has its own rows.
+	names := fmt.Append(nil, of.made.UnixNano())
 	for _, g := range groups {
 		names = strconv.AppendQuote(names, g.Group.Group)
 	}
@@ -122,7 +126,8 @@ func rowsOf(r *console.Request, of picture, groups []*summary) ([]row, error) {
 		if !of.isWhole {
 			pieces = source(r).Pieces(ctx, lag.Names(listed))
 		}
-		aging, cancel := context.WithTimeout(ctx, 2*patience) // a frozen leader takes its time from all pieces together
+		// All batches of groups share one timeout, so that a hung leader delays the page only once.
+		aging, cancel := context.WithTimeout(ctx, 2*patience)
 		defer cancel()
 		rows := make([]row, 0, len(groups))
 		for piece := range pieces {

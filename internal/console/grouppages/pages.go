@@ -18,15 +18,17 @@ var templates embed.FS
 
 const (
 	listURL = "/groups"
-	// every is how often the brokers are asked while somebody looks. Most clients commit no more often.
+	// refreshInterval is how often the brokers are queried while a page is open. Most clients do not commit offsets
+	// more often.
 	every = 5 * time.Second
-	// patience is how long a page waits for each round of answers. The client leaves a frozen broker for another after 3 s.
+	// queryTimeout is how long a page waits for each round of requests. It exceeds the 3 s after which the client
+	// switches from a hung broker to another.
 	patience = 4 * time.Second
-	// ageBytes is how much is read from each leader for the ages on one page.
+	// ageBytes limits the bytes fetched from each leader to find the ages of unconsumed records for one page.
 	ageBytes = 8 << 20
 )
 
-// Pages are the list of groups and the page of one.
+// Pages returns the page set with the group list and the page of a single group.
 func Pages() console.Family {
 	return console.Family{
 		Templates: templates,
@@ -45,12 +47,13 @@ func Pages() console.Family {
 	}
 }
 
-// agesMax keeps the age of a record with an absurd timestamp within a Duration: 200 years.
+// agesMax caps a record's age at 200 years, in milliseconds, so that an absurd timestamp cannot overflow a
+// time.Duration.
 const agesMax = 200 * 365 * 24 * int64(time.Hour/time.Millisecond)
 
 func source(r *console.Request) lag.Source { return lag.Source{Conn: r.Conn, Patience: patience} }
 
-// label is a reason in a few words. The template "cause" goes by its Name.
+// label is the short text and CSS class for a reason for lag. The "cause" template selects its explanation by Name.
 type label struct{ Name, Class string }
 
 var labels = map[lag.Reason]label{
@@ -72,7 +75,8 @@ var labels = map[lag.Reason]label{
 	lag.NoAnswer:        {"no answer", "bad"},
 }
 
-// placesText names the first few runs of sorted partitions: orders/0–3, orders/7.
+// placesText formats sorted partitions as ranges, such as "orders/0–3, orders/7". Only the first few ranges are
+// listed.
 func placesText(places []lag.Place) string {
 	var runs []string
 	for len(places) > 0 {
@@ -89,7 +93,7 @@ func placesText(places []lag.Place) string {
 	return display.SomeNames(runs)
 }
 
-// recordURL leads to the first record that the group has not consumed.
+// recordURL returns the URL of the record list, starting at the first record that the group has not consumed.
 func recordURL(p lag.Position) string {
 	return fmt.Sprintf("%s/records?partition=%d&offset=%d", console.TopicURL(p.Topic), p.Partition, max(p.Committed, p.Start))
 }

@@ -10,42 +10,49 @@ import (
 	"holdfast/internal/ops/lag"
 )
 
-// Sizes are those of lag.Group.Size.
+// The size limits below are in the unit of lag.Group.Size, which is roughly the number of offsets plus members.
 const (
-	// A picture lists groupsMax groups, and counts their lags until it has come to countedMax, or countingMax has passed.
+	// A snapshot lists at most groupsMax groups. It stops computing their lag when their total size reaches
+	// countedMax or after countTimeout.
 	groupsMax, countedMax, countingMax = 20_000, 500_000, 3 * patience
-	// wholeMax is up to which size it keeps the partitions of its groups. Beyond that, each page asks for its own again.
+	// detailsSizeMax is the largest total size at which a snapshot keeps the offsets and members of its groups.
+	// Above it, each list page fetches those details again for its own groups.
 	wholeMax = 2000
-	// countedPerSecond is what the pictures of all users get together, once each has its first.
+	// countedPerSecond limits the total group size that the snapshots of all users may process per second. A user's
+	// first snapshot is never delayed.
 	countedPerSecond = 50_000
 	paceMax          = 5 * time.Minute
 )
 
-// picture is the groups that a user may see, by name. It is shared between requests.
+// groupsSnapshot holds the lag of all groups that one user may see, sorted by name. It is cached and shared between
+// requests.
 type picture struct {
-	made                time.Time
-	groups              []summary
-	isWhole             bool    // the groups have their offsets and members
-	unlisted, uncounted int     // groups beyond the limits
-	silent              []int32 // brokers whose groups are missing
-	uncoordinated       int     // partitions whose groups are missing
+	made    time.Time
+	groups  []summary
+	isWhole bool // hasDetails is true if the groups still include their offsets and members.
+	// unlisted counts the groups omitted because of groupsMax, and uncounted the listed groups whose lag was not
+	// computed.
+	unlisted, uncounted int
+	silent              []int32 // unresponsive lists the brokers that did not respond, whose groups are missing.
+	uncoordinated       int     // uncoordinated counts the leaderless __consumer_offsets partitions, whose groups are missing.
 }
 
-// summary is what the list filters and sorts by.
+// summary holds the properties of a group by which the group list is filtered and sorted.
 type summary struct {
 	lag.Group
 	members int
 	topics  []string
 }
 
-// pictures paces those of all users.
+// snapshotLimiter throttles how often the group snapshots of all users are reloaded.
 type pictures struct {
 	mu sync.Mutex
-	// paidAt is when what was counted so far is within countedPerSecond.
+	// throttledUntil is the time at which the work done so far is back within the rate countedPerSecond.
 	paidAt time.Time
 }
 
-// charge adds what was counted, and returns how long it takes to make up for all.
+// charge records that groups of total size `size` were processed. It returns the throttle time that has
+// accumulated, capped at intervalMax.
 func (x *pictures) charge(now time.Time, size int) time.Duration {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -54,7 +61,7 @@ func (x *pictures) charge(now time.Time, size int) time.Duration {
 	return owed
 }
 
-// of is the picture of a user, and how long a new one lasts.
+// snapshotFor returns the user's cached snapshot of all groups, and the interval at which the snapshot is reloaded.
 func (x *pictures) of(r *console.Request) (picture, time.Duration, error) {
 	clock := r.Conn.Clock
 	pace := max(paceOf(r), x.charge(clock.Now(), 0)).Round(time.Second)
@@ -79,7 +86,8 @@ func (x *pictures) of(r *console.Request) (picture, time.Duration, error) {
 	return p, pace, err
 }
 
-// count sums the groups up, a few at a time.
+// count computes the lag of the listed groups in batches and stores their summaries in the snapshot. It returns the
+// total size of the groups processed.
 func (p *picture) count(ctx context.Context, s lag.Source, listed []lag.Group) (size int) {
 	p.groups = make([]summary, min(len(listed), groupsMax))
 	for i := range p.groups {
@@ -107,10 +115,11 @@ func (p *picture) count(ctx context.Context, s lag.Source, listed []lag.Group) (
 	return size
 }
 
-// paceOf is how often one user gets a picture. That costs in proportion to the groups, so 1,000 of them get 20 s.
+// snapshotInterval returns how often one user's group snapshot is reloaded. The interval grows with the number of
+// groups, as the cost does: 1,000 groups give 20 s.
 func paceOf(r *console.Request) time.Duration {
 	const perGroup, slowest, recount = 20 * time.Millisecond, 30 * time.Second, time.Minute
-	// Without a count the pace is that of few groups, and the picture has the error.
+	// If the groups cannot be counted, the shortest interval applies. Loading the snapshot will report the error.
 	n, _ := console.CachedIfReady(r, "number of groups", recount, func(ctx context.Context) (int, error) {
 		ctx, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()

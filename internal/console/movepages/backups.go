@@ -10,15 +10,15 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// backupsEvery is long, because every broker is asked.
+// backupsEvery is the refresh interval of the backups page. It is long because each refresh queries every broker.
 const backupsEvery = 5 * time.Second
 
 type backupsPage struct {
 	report[archivecall.Status]
 	Troubles []backups.Trouble
 	Backlog  int64
-	Restores []archivecall.Restoration // the newest first
-	Here     string                    // the flag that leads a command to this cluster
+	Restores []archivecall.Restoration // Restores lists the restores of this cluster, newest first.
+	Here     string                    // Here is the -b flag that points a suggested command at this cluster.
 }
 
 func showBackups(r *console.Request) error {

@@ -45,8 +45,9 @@ func showDeleted(r *console.Request) error {
 		Section: "/topics", Template: "deleted", Data: page, Live: deletedEvery})
 }
 
-// undeleteURL is the plan that brings this very topic back, also after another of its name was deleted. For one whose name
-// was used since, it is the form, which proposes another.
+// undeleteURL returns the URL of the plan that undeletes a topic. The URL uses the topic id, because several
+// deleted topics can share a name. If the name has been reused, the URL opens the form instead, with a different
+// name filled in.
 func undeleteURL(t planner.DeletedTopic) string {
 	const nameMax, suffix = 249, "-restored"
 	query := url.Values{"id": {t.ID}}

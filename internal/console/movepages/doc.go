@@ -1,3 +1,4 @@
-// Package movepages is the console's pages of what the cluster does by itself: the moves of replicas, the mirrors, and the deleted
-// topics that it keeps. They change nothing, and name the commands that do.
+// Package movepages provides the web console's pages for the cluster's background work: partition reassignments,
+// mirrors, backups, and deleted topics that can still be restored. The pages change nothing, but show the commands
+// that do. Package pages adds them to the console.
 package movepages

@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// mirrorsEvery is long, because every leader is asked for each of its partitions.
+// mirrorsEvery is the refresh interval of the mirrors page. It is long because each refresh queries every leader
+// about each mirrored partition.
 const mirrorsEvery = 5 * time.Second
 
 type mirrorsPage struct {
@@ -22,13 +23,13 @@ type mirrorsPage struct {
 	Links  []mirrored.Link
 	Topics []mirror
 	Pager  console.Pager
-	Here   string // the flag that leads a command to this cluster
+	Here   string // Here is the -b flag that points a suggested command at this cluster.
 }
 
-// Aimed is a cure whose commands lead to this cluster.
+// Aimed returns the suggested fix `cure` with this cluster's bootstrap addresses added to its commands.
 func (p mirrorsPage) Aimed(cure string) string { return mirrored.Aimed(cure, p.Here) }
 
-// addressesShown are enough for a command to find a broker that lives.
+// addressesShown is how many bootstrap addresses a suggested command lists. Three are enough to find a live broker.
 const addressesShown = 3
 
 func flagHere(r *console.Request) string {

@@ -12,7 +12,8 @@ import (
 
 const (
 	movesEvery = 2 * time.Second
-	// stuckShown is how many partitions that cannot move are listed. Most have the same reason.
+	// stuckShown limits how many partitions that cannot be reassigned are listed. Most are stuck for the same
+	// reason.
 	stuckShown = 20
 )
 
@@ -21,9 +22,9 @@ type movesPage struct {
 	Moves []move
 	Pager console.Pager
 	Stuck []planner.StuckStatus
-	// MoreMoves and MoreStuck are how many are in no list.
+	// MoreMoves and MoreStuck count the reassignments and stuck partitions that the lists omit.
 	MoreMoves, MoreStuck int
-	// IsMoving: brokers will hold something else than now.
+	// IsMoving is true if any reassignment is running or planned.
 	IsMoving bool
 }
 
@@ -32,7 +33,8 @@ type move struct {
 	IsRunning bool
 }
 
-// Leaves and Joins say what becomes of a broker of the move.
+// Leaves reports whether the reassignment removes the given broker from the replica set. Joins, below, reports
+// whether it adds the broker.
 func (m move) Leaves(id kafka.BrokerID) bool { return !slices.Contains(m.To, id) }
 func (m move) Joins(id kafka.BrokerID) bool  { return !slices.Contains(m.From, id) }
 

@@ -18,7 +18,7 @@ import (
 //go:embed *.html
 var templates embed.FS
 
-// Pages are those of moves, of mirrors, of backups and of deleted topics.
+// Pages returns the page set for reassignments, mirrors, backups and deleted topics.
 func Pages() console.Family {
 	return console.Family{
 		Templates: templates,
@@ -33,14 +33,16 @@ func Pages() console.Family {
 	}
 }
 
-// report is the controller's answer, or why there is none. A live page goes on without one, as during an election.
+// report holds the controller's response to an admin route, or the reason why there is none. A live page keeps
+// refreshing without a response, for example during a controller election.
 type report[T any] struct {
-	Value   *T // other requests share it
+	Value   *T // Value is shared with other requests and must not be modified.
 	Older   bool
 	Problem *console.Problem
 }
 
-// reportOf reads a route for a user who may describe the cluster.
+// reportOf reads an admin route from the controller and caches the result for the interval `every`. It returns an
+// error unless the user may describe the cluster.
 func reportOf[T any](r *console.Request, route string, every time.Duration) (report[T], error) {
 	if err := r.MustSeeCluster(); err != nil {
 		return report[T]{}, err

@@ -16,7 +16,8 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// Each point costs a request to the store, which may be billed. So the page has few, and is not live.
+// Each listed restore point costs an object store request, which may be billed. The page therefore lists few
+// restore points and does not refresh itself.
 const (
 	pointsShown = 50
 	pointsEvery = 5 * time.Second
@@ -24,9 +25,9 @@ const (
 
 type pointsPage struct {
 	archivecall.Answer
-	Newest  []pointRow // the newest first
+	Newest  []pointRow // Newest lists the page's restore points, newest first.
 	IsFirst bool
-	Older   string // the address of the next page
+	Older   string // Older is the URL of the next page, with older restore points.
 	Here    string
 }
 
@@ -55,7 +56,7 @@ func showPoints(r *console.Request) error {
 	list, err := console.Cached(r, "points before "+before, pointsEvery, func(ctx context.Context) (archivecall.Answer, error) {
 		return ops.CallArchive(ctx, r.Surveyor, call)
 	})
-	if err != nil && objects.CauseOf(err) != objects.NoSettings { // without a store, there are none
+	if err != nil && objects.CauseOf(err) != objects.NoSettings { // If no object store is configured, show an empty list.
 		return err
 	}
 	page := pointsPage{Answer: list, IsFirst: before == "", Here: flagHere(r)}

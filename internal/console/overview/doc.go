@@ -1,8 +1,10 @@
-// Package overview is the first page of the console, and that of the loss ledger.
+// Package overview provides the web console's start page and the page of the loss ledger (the cluster's list of
+// data losses and forced decisions). The pages change nothing in the cluster. Package pages adds them to the
+// console.
 //
-// Each part of the page is loaded by itself, so that one that fails or is slow leaves the others alone.
+// Each section of the start page is loaded independently, so a slow or failing section does not affect the others.
 //
 // # Locks
 //
-// history.mu is a leaf.
+// history.mu is a leaf lock.
 package overview

@@ -18,14 +18,15 @@ const (
 	entriesShown = 5
 )
 
-// ledger is some entries of the loss ledger.
+// ledger holds the loss ledger entries to display, with counts over the whole ledger.
 type ledger struct {
 	Entries             []admin.Incident
 	Total, Losses, Open int
 	Pager               console.Pager
 }
 
-// readLedger has the open losses first, then the newest entries.
+// readLedger reads the cluster's loss ledger. Open entries come first, and both open and other entries are sorted
+// newest first.
 func readLedger(ctx context.Context, r *console.Request) (l ledger, err error) {
 	doors, err := r.Doors()
 	if err != nil {

@@ -10,10 +10,11 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// linksEvery is long, because every leader of a mirror is asked. Without links nobody is.
+// linksEvery is how long the state of the mirror links is cached. It is long because loading the state queries
+// every leader of a mirror topic. If there are no links, no leader is queried.
 const linksEvery = 10 * time.Second
 
-// linkLine is the line about a link.
+// linkLine is the overview's summary line for one mirror link.
 type linkLine struct {
 	Name    string
 	State   mirrored.State
@@ -21,7 +22,8 @@ type linkLine struct {
 	Window  time.Duration
 }
 
-// linksNow is empty while they are not known: the verdict says why.
+// linksNow returns a summary line for each mirror link. It returns nil while the links are unknown; the health
+// section of the page shows the reason.
 func linksNow(r *console.Request) []linkLine {
 	lines, err := console.CachedIfReady(r, "", linksEvery, func(ctx context.Context) (lines []linkLine, _ error) {
 		all, err := console.Planned[mirrorcall.Links](ctx, r, admin.MirrorsRoute)

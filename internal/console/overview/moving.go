@@ -14,17 +14,19 @@ import (
 
 const movingEvery = 4 * time.Second
 
-// moving is the line about moves.
+// reassignSummary is the overview's summary line for partition reassignments.
 type moving struct {
 	Running, Planned, Stuck int
 	BytesLeft               int64
 	Estimate                string
 }
 
-// movingNow is nil while nothing moves, or that is not known: the page of moves says why.
+// currentReassignments summarises the partition reassignments in progress. It returns nil if there are none or if
+// their state is unknown; the Moves page shows the reason.
 func movingNow(r *console.Request) *moving {
 	m, err := console.CachedIfReady(r, "", movingEvery, func(ctx context.Context) (*moving, error) {
-		// A plan has every broker report on every replica. This broker alone knows whether that is worth it.
+		// The controller's status makes every broker report on every replica, so first check on the local broker
+		// whether any reassignment exists.
 		list, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, r.Conn.Client.SeedBrokers()[0])
 		if err != nil || len(list.Topics) == 0 {
 			return nil, err

@@ -16,25 +16,25 @@ var templates embed.FS
 //go:embed overview.css
 var style string
 
-// refreshEvery is how often the open page is fetched again.
+// refreshEvery is the interval at which the browser refreshes the overview page.
 const refreshEvery = 2 * time.Second
 
-// pages is what the overviews of one console share.
+// pages holds the state that the overview pages of all users of one console share.
 type pages struct {
 	history history
 	live    liveBrokers
 	turn    turn
-	topics  atomic.Int64 // how many the cluster had at the last verdict
+	topics  atomic.Int64 // topics is the number of topics at the last health check, or 0 for a large cluster.
 }
 
-// Pages are the overview and the ledger.
+// Pages returns the page set with the overview and the loss ledger.
 func Pages() console.Family {
 	p := &pages{turn: make(turn, 1)}
 	return console.Family{Templates: templates, Style: style, Nav: []console.Link{{Title: "Overview", URL: "/"}},
 		Routes: map[string]func(*console.Request) error{"GET /{$}": p.overview, "GET /ledger": ledgerPage}}
 }
 
-// part is a part of the page. While it is being loaded, it has neither a value nor a problem.
+// part is one independently loaded section of the overview. Both fields are nil while the section is still loading.
 type part[T any] struct {
 	Value   *T
 	Problem *console.Problem
@@ -52,7 +52,7 @@ func partOf[T any](value T, err error) part[T] {
 
 type overview struct {
 	Verdict part[verdict]
-	Age     time.Duration // of the verdict
+	Age     time.Duration // Age is the age of the health summary.
 	Traffic traffic
 	Ledger  part[ledger]
 	Moving  *moving
@@ -68,7 +68,7 @@ func (p *pages) overview(r *console.Request) error {
 		return restricted(r)
 	}
 	var o overview
-	var all fanout.Group // each may wait for a moment
+	var all fanout.Group // The sections load concurrently, because each may block briefly.
 	all.Go(func() { o.Verdict = partOf(p.verdict(r)) })
 	all.Go(func() { o.Traffic = p.traffic(r) })
 	all.Go(func() { o.Ledger = partOf(newestEntries(r)) })
@@ -81,7 +81,8 @@ func (p *pages) overview(r *console.Request) error {
 	return r.Render(console.Page{Title: "Overview", Template: "overview", Data: o, Live: refreshEvery, Plots: true})
 }
 
-// restricted is the overview of a user who may not describe the cluster.
+// restrictedOverview renders the overview for a user who may not describe the cluster. It shows only the numbers of
+// brokers and topics.
 func restricted(r *console.Request) error {
 	brokers, err := r.Brokers()
 	if err != nil {

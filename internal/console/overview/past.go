@@ -7,8 +7,9 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// pastPoints are those of the time in which nobody has looked; the last one is now. Brokers tell their past by
-// its age, so their clocks need not agree.
+// pastPoints returns the chart points for the last `span`, in which no samples were taken, using the traffic
+// history that the brokers keep. The last point is at `now`. The history is addressed by age, so the brokers'
+// clocks need not agree.
 func (s sample) pastPoints(now time.Time, span time.Duration) (points []point) {
 	const step = admin.TrafficStep
 	if !s.hasPast() {
@@ -16,7 +17,7 @@ func (s sample) pastPoints(now time.Time, span time.Duration) (points []point) {
 	}
 	for age := span.Truncate(step) - step; age >= 0; age -= step {
 		after := s.ago(age)
-		if len(after) == 0 { // of the time before the brokers began, one point stays, as a gap in the line
+		if len(after) == 0 { // For the time before any broker started, keep a single point, which is drawn as a gap.
 			points = nil
 		}
 		points = append(points, point{now.Add(-age), between(s.ago(age+step), after, step)})
@@ -24,7 +25,8 @@ func (s sample) pastPoints(now time.Time, span time.Duration) (points []point) {
 	return points
 }
 
-// hasPast is false with an older broker: without its share, the past would look calmer than it was.
+// hasPast reports whether every broker in the sample included its traffic history. Brokers of an older version do
+// not, and without their share past traffic would appear too low.
 func (s sample) hasPast() bool {
 	for _, t := range s {
 		if len(t.Past) == 0 {
@@ -34,7 +36,7 @@ func (s sample) hasPast() bool {
 	return len(s) > 0
 }
 
-// ago is the sample that would have been taken then.
+// ago reconstructs the sample that would have been taken `age` earlier.
 func (s sample) ago(age time.Duration) sample {
 	then := sample{}
 	for id, t := range s {
@@ -45,7 +47,8 @@ func (s sample) ago(age time.Duration) sample {
 	return then
 }
 
-// countersAt are those of a broker that had been up for so many milliseconds. Between two notes, traffic counts as even.
+// countersAt returns a broker's traffic counters at an uptime of `up` milliseconds, interpolating linearly between
+// the entries of its history. `known` is false if the history does not go back that far.
 func countersAt(t admin.Traffic, up int64) (_ admin.Traffic, known bool) {
 	past := t.Past
 	t.Past = nil
@@ -55,7 +58,7 @@ func countersAt(t admin.Traffic, up int64) (_ admin.Traffic, known bool) {
 		return t, true
 	case len(past) == 0:
 		return admin.Traffic{}, false
-	case next == 0: // a step earlier too, so that the first seconds of a broker are plotted
+	case next == 0: // The oldest entry also covers the step before it, so that a broker's first seconds are charted.
 		return past[0], past[0].Up-up < admin.TrafficStep.Milliseconds()
 	case next < 0:
 		return partWay(past[len(past)-1], t, up), true
@@ -63,7 +66,8 @@ func countersAt(t admin.Traffic, up int64) (_ admin.Traffic, known bool) {
 	return partWay(past[next-1], past[next], up), true
 }
 
-// partWay leaves the times of requests and flushes as they were at a: their shares would be no counts.
+// interpolate returns the record and byte counters at the uptime `up`, between the entries a and b. The request and
+// flush latencies keep the values of a, because interpolating them would give fractional counts.
 func partWay(a, b admin.Traffic, up int64) admin.Traffic {
 	share := float64(up-a.Up) / float64(b.Up-a.Up)
 	a.RecordsIn += int64(share * float64(b.RecordsIn-a.RecordsIn))

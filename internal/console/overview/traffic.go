@@ -17,62 +17,65 @@ import (
 )
 
 const (
-	// A sample is taken every sampleEvery at most, however many users look.
+	// sampleEvery is the minimum interval between traffic samples, regardless of the number of users.
 	sampleEvery = 1500 * time.Millisecond
-	// Samples that are more than gapAfter apart give no point: nobody has looked, so the brokers are asked for their past.
+	// gapAfter is the longest interval between two samples that still yields a chart point. After a longer gap, in
+	// which no overview was open, the brokers' own traffic history is fetched instead.
 	gapAfter = 12 * time.Second
-	// pastWait is how long a page waits for that, rather than begin with empty plots.
+	// pastWait is how long the page waits for the brokers' traffic history, to avoid starting with empty charts.
 	pastWait = time.Second
-	// plotted is how far the plots go back.
+	// chartWindow is the time span that the traffic charts cover.
 	plotted = admin.TrafficKept
 )
 
-// The values of a point. One that is NaN is not known.
+// These constants are the indexes into point.values. A value of NaN means unknown.
 const (
 	bytesIn = iota
 	bytesOut
 	recordsIn
-	ackMedian // milliseconds, like the next two
+	ackMedian // ackMedian, ackP99 and flushMean are in milliseconds.
 	ackP99
 	flushMean
 	valueCount
 )
 
-// point is the cluster's traffic between two samples.
+// point holds the cluster's traffic rates and latencies between two samples.
 type point struct {
 	at     time.Time
 	values [valueCount]float64
 }
 
-// sample is what the brokers that answered have counted, by their ids.
+// sample holds the traffic counters of the brokers that responded, by broker id.
 type sample map[int32]admin.Traffic
 
-// history is the same for all users. Only those who may describe the cluster add to it, and see it.
+// history holds the recent traffic points, shared by all users. Only users who may describe the cluster add samples
+// or see the history.
 type history struct {
 	mu     sync.Mutex
-	asked  time.Time // when the newest sample was begun
-	silent []int32   // who is not in the last one
+	asked  time.Time // lastStarted is the time at which the newest sample was started.
+	silent []int32   // unresponsive lists the brokers missing from the last sample.
 	at     time.Time
 	last   sample
 	points []point
 }
 
-// traffic is the history as the page shows it.
+// traffic is the template data of the overview's traffic section.
 type traffic struct {
 	Plots   []plot
-	Silent  []int32 // brokers that are not counted
+	Silent  []int32 // Silent lists the brokers whose traffic is missing from the charts.
 	Problem *console.Problem
 }
 
 type plot struct {
 	ID, Title, Unit string
 	Lines           []line
-	Data            string // JSON: the seconds since 1970, then the values of each line
+	Data            string // Data is a JSON array of columns: the Unix times in seconds, then the values of each line.
 }
 
 type line struct{ Name, Now string }
 
-// traffic has plots in any case, so that they are on the page when the first sample comes.
+// traffic returns the traffic section of the overview. It includes the charts even without data, so that they are
+// already on the page when the first sample arrives.
 func (p *pages) traffic(r *console.Request) traffic {
 	load := func(ctx context.Context) (struct{}, error) { return struct{}{}, p.sample(ctx, r) }
 	var sampled part[struct{}]
@@ -88,7 +91,8 @@ func (p *pages) traffic(r *console.Request) traffic {
 	return t
 }
 
-// sample asks every broker, unless another user has just done so.
+// sample reads the traffic counters of every broker and adds them to the history, unless another request has just
+// done so.
 func (p *pages) sample(ctx context.Context, r *console.Request) error {
 	doors, err := r.Doors()
 	if err != nil {
@@ -116,7 +120,7 @@ func (p *pages) sample(ctx context.Context, r *console.Request) error {
 	return nil
 }
 
-// begin reports whether it is time for a sample. The caller takes it then.
+// begin reports whether a new sample is due. If it returns true, the caller must take the sample.
 func (h *history) begin(now time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -127,14 +131,14 @@ func (h *history) begin(now time.Time) bool {
 	return true
 }
 
-// hasGap reports whether the last sample is too old to compare another with.
+// hasGap reports whether the last sample is too old to compute rates from.
 func (h *history) hasGap(now time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return now.Sub(h.at) > gapAfter
 }
 
-// uncounted are the brokers that the last sample lacks.
+// uncounted returns the brokers that are missing from the last sample.
 func (h *history) uncounted() []int32 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -147,7 +151,8 @@ func (h *history) add(now time.Time, s sample, silent ...int32) {
 	switch since := now.Sub(h.at); {
 	case since < sampleEvery:
 		return
-	case since > gapAfter && len(s) == 0: // the next sample asks for the past again
+	// No broker responded. Leave the gap open, so that the next sample requests the history again.
+	case since > gapAfter && len(s) == 0:
 		h.silent = silent
 		return
 	case since > gapAfter:
@@ -159,7 +164,8 @@ func (h *history) add(now time.Time, s sample, silent ...int32) {
 	h.at, h.last, h.silent = now, s.ago(0), silent
 }
 
-// upTo returns the points that are plotted. The last one is the present: it knows nothing if no sample is recent.
+// upTo returns the points to chart at the time `now`. If there is no recent sample, it appends a point with unknown
+// values for the present.
 func (h *history) upTo(now time.Time) []point {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -170,7 +176,8 @@ func (h *history) upTo(now time.Time) []point {
 	return points
 }
 
-// between leaves a broker out whose counters have begun again or fallen.
+// trafficBetween computes the rates and latencies between two samples taken `took` apart. It skips brokers that
+// have restarted or whose counters have decreased.
 func between(before, after sample, took time.Duration) (values [valueCount]float64) {
 	var flushes, flushMicros, compared float64
 	acks := map[int64]int64{}
@@ -199,7 +206,8 @@ func between(before, after sample, took time.Duration) (values [valueCount]float
 	return values
 }
 
-// quantile is the milliseconds that such a share of the requests took at most; NaN if there were none.
+// quantile returns the latency in milliseconds at the quantile `share` of a histogram keyed by microseconds. It
+// returns NaN for an empty histogram.
 func quantile(byMicros map[int64]int64, share float64) float64 {
 	var all, below int64
 	for _, count := range byMicros {
@@ -232,7 +240,7 @@ func plots(points []point) (all []plot) {
 		for _, x := range points {
 			columns[0] = append(columns[0], float64(x.at.UnixMilli()/100)/10)
 			for i, which := range kind.values {
-				var value any // null is a gap
+				var value any // A JSON null is drawn as a gap.
 				if v := x.values[which]; !math.IsNaN(v) {
 					value = math.Round(v*100) / 100
 				}
@@ -242,7 +250,7 @@ func plots(points []point) (all []plot) {
 		for _, which := range kind.values {
 			p.Lines = append(p.Lines, line{lineNames[which], inUnit(points[len(points)-1].values[which], kind.unit)})
 		}
-		data, _ := json.Marshal(columns) // finite numbers and nulls
+		data, _ := json.Marshal(columns) // Marshal cannot fail on finite numbers and nulls.
 		p.Data = string(data)
 		all = append(all, p)
 	}

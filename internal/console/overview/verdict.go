@@ -19,31 +19,33 @@ import (
 )
 
 const (
-	// restPerTopic lets a verdict stand for longer where it is dear: for a minute with 10,000 topics.
+	// ttlPerTopic lengthens the cache time of the health summary as the check gets more expensive. With 10,000
+	// topics the summary is cached for a minute.
 	restPerTopic = 6 * time.Millisecond
-	// turnMax is how long a verdict waits for those of other users, which a frozen broker may hold up.
+	// healthSlotWait limits how long a health check waits for the checks of other users, which a hung broker may
+	// block.
 	turnMax = 2 * time.Second
-	// So many lines of each kind are shown; the commands list all.
+	// These constants limit the lines of each kind in the health section. The CLI commands list all lines.
 	reasonsShown  = 12
 	findingsShown = 6
 	topicsShown   = 5
 )
 
-// verdict is what cluster health and doctor say of one look at the cluster.
+// healthSummary combines the results of `cluster health` and `doctor` for one observation of the cluster.
 type verdict struct {
 	health.Health
 	At         time.Time
-	Registered int // brokers, also those that are down
+	Registered int // Registered counts the registered brokers, including brokers that are down.
 	Answering  int
-	More       int // reasons and warnings that are left out
+	More       int // More counts the reasons and warnings that are not shown.
 	Loss, Stop margin
 	Findings   []finding
-	Unlisted   int // findings
+	Unlisted   int // Unlisted counts the findings that are not shown.
 	Unknown    []string
-	Local      string // says that all brokers run on loopback, if they do
+	Local      string // Local is a note that all brokers run on loopback, or empty if they do not.
 }
 
-// margin is how many brokers may fail.
+// margin is the number of broker failures that the cluster tolerates, formatted for display.
 type margin struct {
 	Count string
 	Tone  string
@@ -54,18 +56,20 @@ type finding struct {
 	risk.Finding
 	Tone   string
 	Topics []string
-	// Count is how many topics it is about, Others how many of them are not named.
+	// Count is the number of topics that the finding affects. Others is how many of those are not listed in Topics.
 	Count, Others int
 }
 
-// liveBrokers counts the changes of who is live. A broker that is back does not bring back the verdict from before it left.
+// liveBrokers counts changes of the set of live brokers. The count serves as a cache key, so that a returning
+// broker does not revive the health summary that was cached before the broker left.
 type liveBrokers struct {
 	mu      sync.Mutex
 	ids     string
 	changes int
 }
 
-// period names the time since the last change.
+// generation returns a string that changes whenever the live broker ids `ids` differ from those of the previous
+// call.
 func (l *liveBrokers) period(ids string) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -76,11 +80,12 @@ func (l *liveBrokers) period(ids string) string {
 	return strconv.Itoa(l.changes)
 }
 
-// turn has verdicts made one after another. With 10,000 topics each takes a processor for half a second, and five at once
-// would leave none for other pages.
+// checkSlot makes health checks run one at a time. With 10,000 topics a check uses half a second of CPU time, and
+// five concurrent checks would starve the other pages.
 type turn chan struct{}
 
-// take waits for turnMax at most. The caller goes on in any case, and calls leave when it is done.
+// acquire waits up to healthSlotWait for the slot. The caller proceeds even after a timeout, and calls `leave` when
+// it is done.
 func (t turn) take(now clock.Clock) (leave func()) {
 	limit := now.NewTimer(turnMax)
 	defer limit.Stop()
@@ -94,7 +99,7 @@ func (t turn) take(now clock.Clock) (leave func()) {
 
 func (p *pages) verdict(r *console.Request) (verdict, error) {
 	key, every := "", max(refreshEvery, time.Duration(p.topics.Load())*restPerTopic)
-	if every > 2*refreshEvery { // a verdict that stands for long falls with any broker
+	if every > 2*refreshEvery { // A summary that is cached for long must be invalidated when the live brokers change.
 		live, err := r.Brokers()
 		if err != nil {
 			return verdict{}, err
@@ -110,7 +115,7 @@ func (p *pages) verdict(r *console.Request) (verdict, error) {
 			return verdict{}, fmt.Errorf("check the cluster: %w", err)
 		}
 		if r.IsLarge() {
-			p.topics.Store(0) // the verdict costs nothing for each
+			p.topics.Store(0) // The cost of checking a large cluster does not depend on its number of topics.
 			return summarise(at, h, risksOfLarge(ctx, r, h)), nil
 		}
 		p.topics.Store(int64(h.Topics))
@@ -118,14 +123,15 @@ func (p *pages) verdict(r *console.Request) (verdict, error) {
 	})
 }
 
-// risksOfLarge has only the margins, which this broker works out from its metadata.
+// risksOfLarge returns the risk report for a large cluster. The report contains only the number of tolerated broker
+// failures, which is computed from the metadata.
 func risksOfLarge(ctx context.Context, r *console.Request, h health.Health) risk.Report {
 	report := risk.Report{Unknown: []string{"with so many partitions, this page does not list the risks: `holdfast doctor` does"}}
 	m, err := console.Planned[risk.Margin](ctx, r, admin.RisksRoute)
 	if err != nil {
 		m = risk.Margin{ToLoss: risk.NotKnown, ToStop: risk.NotKnown}
 	}
-	doubtful := len(h.Seen.Unanswered) > 0 // the metadata does not know what brokers find in themselves
+	doubtful := len(h.Seen.Unanswered) > 0 // The metadata does not reflect problems that brokers detect locally.
 	for _, b := range h.Seen.Brokers {
 		doubtful = doubtful || !b.Fenced && b.Doubt() != ""
 	}
@@ -133,7 +139,8 @@ func risksOfLarge(ctx context.Context, r *console.Request, h health.Health) risk
 	return report
 }
 
-// summarise keeps what the page shows, and lets go of what grows with the cluster.
+// summarise reduces the health and risk reports to what the page shows, dropping the data that grows with the
+// cluster.
 func summarise(at time.Time, h health.Health, report risk.Report) verdict {
 	v := verdict{At: at, Unknown: first(report.Unknown, reasonsShown),
 		Health: health.Health{Healthy: h.Healthy, Reasons: first(h.Reasons, reasonsShown), Warnings: first(h.Warnings, reasonsShown),
@@ -167,7 +174,8 @@ func summarise(at time.Time, h health.Health, report risk.Report) verdict {
 	return v
 }
 
-// marginOf turns the fewest failures that do harm into the most that do none. tight is the tone where that is none.
+// marginOf converts `harmful`, the fewest broker failures that cause harm, into the number of failures tolerated.
+// `tight` is the CSS tone to use when a single failure would cause harm.
 func marginOf(harmful int, text, tight string) margin {
 	switch harmful {
 	case risk.NotKnown:

@@ -1,4 +1,4 @@
-// Package pages puts the whole console together.
+// Package pages lists all page sets of the web console, for the code that creates a console.Console.
 package pages
 
 import (
@@ -17,10 +17,11 @@ import (
 	"holdfast/internal/ops/decode/registry"
 )
 
-// All are all pages of the console, with the cluster's own schema registry.
+// All returns all page sets of the console. Records are decoded with the cluster's own schema registry.
 func All() []console.Family { return With(nil) }
 
-// With are all pages, which decode records through another registry. It may be nil.
+// With returns all page sets of the console, decoding records with the external schema registry `schemas`. If
+// `schemas` is nil, the cluster's own registry is used.
 func With(schemas *registry.Client) []console.Family {
 	return []console.Family{
 		topicpages.Pages(),

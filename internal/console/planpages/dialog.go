@@ -19,7 +19,8 @@ var templates embed.FS
 //go:embed style.css
 var style string
 
-// Pages are the forms. The query of each says what is to be changed, so that a plan has an address.
+// Pages returns the page set with the change forms. The URL query of each form describes the whole change, so every
+// plan has its own URL.
 func Pages() console.Family {
 	routes := map[string]func(*console.Request) error{}
 	for path, open := range map[string]func(*console.Request) (dialog, error){
@@ -43,48 +44,48 @@ func Pages() console.Family {
 	return console.Family{Templates: templates, Style: style, Routes: routes}
 }
 
-// dialog is one change, from its form to its confirmation.
+// dialog describes the steps of one kind of change: the form, the plan and the confirmation.
 type dialog struct {
 	title   string
 	section string
-	back    string // where Cancel leads
-	name    string // of its templates NAME-form and NAME-plan
-	group   string // that it is about, if any
-	form    any    // nil: there is nothing to fill in
+	back    string // back is the URL that the Cancel button leads to.
+	name    string // name selects the templates NAME-form and NAME-plan.
+	group   string // group is the name of the affected group, if any.
+	form    any    // form is the form's template data, or nil if the change needs no form.
 	propose func() (proposal, error)
 }
 
-// proposal is a plan that can be carried out.
+// proposal is a planned change, with the data to display and the function that applies the change.
 type proposal struct {
-	plan    any // for the template
+	plan    any // plan is the data of the plan template.
 	kinds   []plan.Kind
 	unknown error
-	command shell.Command // asks for the same change
+	command shell.Command // command is the CLI command that makes the same change.
 	button  string
-	loses   bool   // the button is red
-	retype  string // what has to be typed to confirm; empty: nothing
+	loses   bool   // destructive makes the confirmation button red.
+	retype  string // retype is the text that the user must type to confirm, or empty if none is required.
 	make    func() error
-	next    string  // where the browser goes afterwards
-	done    string  // what it is told there
-	told    *string // instead of done, where only make knows that
+	next    string  // next is the URL to redirect to after the change.
+	done    string  // notice is the success message shown after the change.
+	told    *string // resultNotice, if set, replaces notice with a message that apply fills in.
 }
 
-// view is what the templates of a dialog get.
+// view is the data of a dialog's form and plan templates.
 type view struct {
 	Form, Plan any
-	Problem    *console.Problem // with what was filled in, or with the change
-	Unknown    *console.Problem // why the plan is not whole
+	Problem    *console.Problem // Problem is the error in the form input or in planning the change.
+	Unknown    *console.Problem // Unknown explains why the plan is incomplete.
 	Refusal    refusal
-	Action     string // the address of the confirmation
+	Action     string // Action is the URL that the confirmation is posted to.
 	Edit, Back string
-	Shown      string // the tokens of the kinds that the browser has seen
+	Shown      string // Shown holds the tokens of the loss kinds that the browser has been shown.
 	Command    string
 	Button     string
 	Loses      bool
 	Retype     string
 }
 
-// refusal is why a confirmation has changed nothing. The template "outcome" has the words.
+// refusal is the reason why a confirmation was rejected. The "outcome" template has the message for each value.
 type refusal string
 
 const (
@@ -108,13 +109,13 @@ func (d dialog) serve(r *console.Request) error {
 		v.Problem.Title = "There is no plan for this"
 		return d.render(r, "-form", http.StatusUnprocessableEntity, v)
 	}
-	// The tokens of one change must not confirm another.
+	// Add the command as a token, so that the tokens shown for one change cannot confirm a different change.
 	kinds := append(p.kinds, plan.Kind{What: plan.Basis, Of: p.command.String()})
 	shown := strings.Fields(r.PostFormValue("shown"))
 	grown := plan.Grown(kinds, shown)
 	v.Plan, v.Command, v.Button, v.Loses, v.Retype = p.plan, p.command.String(), p.button, p.loses, p.retype
 	v.Action, v.Shown = r.URL.RequestURI(), withTokens(shown, grown)
-	if !shell.CanPass(d.group) { // a shell would cut the name, and reach another group
+	if !shell.CanPass(d.group) { // Hide the command if a shell would truncate the group name and so address a different group.
 		v.Command = ""
 	}
 	if d.form != nil {
@@ -147,8 +148,8 @@ func (p proposal) refuses(grown []plan.Kind, typed string) refusal {
 	return notRefused
 }
 
-// withTokens keeps what earlier plans have shown. Otherwise a group that catches up and falls behind by turns
-// would have a change refused for ever.
+// withTokens adds the tokens of the loss kinds `more` to the tokens already shown. Earlier tokens are kept, because
+// otherwise a change could be refused forever for a group that alternately catches up and falls behind.
 func withTokens(shown []string, more []plan.Kind) string {
 	for _, k := range more {
 		shown = append(shown, k.Token())
@@ -165,7 +166,7 @@ func (d dialog) render(r *console.Request, step string, status int, v view) erro
 	return r.Render(console.Page{Title: d.title, Lead: lead, Section: d.section, Template: d.name + step, Data: v, Status: status})
 }
 
-// brokerError is an error code with the broker's own words.
+// brokerError is a Kafka error code together with the broker's error message.
 type brokerError struct {
 	code    error
 	message string
@@ -174,7 +175,7 @@ type brokerError struct {
 func (e brokerError) Error() string { return display.Detailed(e.code, e.message) }
 func (e brokerError) Unwrap() error { return e.code }
 
-// answerOf is nil where the broker has refused nothing.
+// brokerErrorOf combines an error code and the broker's message into one error. It returns nil if `code` is nil.
 func answerOf(code error, message string) error {
 	if code == nil {
 		return nil

@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-// parseCount reads a number from 1 that fits into so many bits. An empty field is -1: the brokers choose.
+// parseCount parses a positive integer that fits in `bits` bits. An empty field returns -1, which selects the
+// broker's default.
 func parseCount(label, text string, bits int) (int64, error) {
 	if text = strings.TrimSpace(text); text == "" {
 		return -1, nil
@@ -19,7 +20,7 @@ func parseCount(label, text string, bits int) (int64, error) {
 	return n, nil
 }
 
-// parseSettings reads lines KEY=VALUE.
+// parseSettings parses topic settings given as one KEY=VALUE pair per line.
 func parseSettings(text string) (map[string]*string, error) {
 	settings := map[string]*string{}
 	for line := range strings.Lines(text) {
@@ -39,7 +40,8 @@ func parseSettings(text string) (map[string]*string, error) {
 	return settings, nil
 }
 
-// parsePartitions reads a list such as 0,3. An empty field is all of them, but a comma alone is not.
+// parsePartitions parses a comma-separated list of partitions, such as "0,3". An empty field returns nil, which
+// means all partitions. A lone comma is an error.
 func parsePartitions(text string) (list []int32, err error) {
 	if strings.TrimSpace(text) == "" {
 		return nil, nil

@@ -22,8 +22,9 @@ import (
 
 const groupsURL = "/groups"
 
-// standingOf finds the group that the query names. A form has the name escaped once more: a browser changes
-// the line breaks in a field, and would name another group.
+// groupStateOf loads the state of the group that the URL query names. Forms send the name URL-escaped a second
+// time, in the parameter "escaped", because a browser normalises line breaks in form fields and could thus name a
+// different group.
 func standingOf(r *console.Request) (plan.Standing, error) {
 	q := r.URL.Query()
 	name, err := url.QueryUnescape(q.Get("escaped"))
@@ -40,14 +41,14 @@ func standingOf(r *console.Request) (plan.Standing, error) {
 	return s, err
 }
 
-// busyForm stands in for the form of a group that has members.
+// busyForm is shown instead of the form when the group has active members.
 type busyForm struct {
 	Members []kadm.DescribedGroupMember
 	More    int
 }
 
-// groupDialog opens a dialog about the group that the query names. fill adds its form and its proposal, unless the
-// group has members.
+// groupDialog builds a dialog for the group that the URL query names. It calls `fill` to add the form and the
+// proposal, unless the group has active members.
 func groupDialog(r *console.Request, verb, name string, fill func(*dialog, plan.Standing)) (dialog, error) {
 	s, err := standingOf(r)
 	if err != nil {
@@ -62,7 +63,7 @@ func groupDialog(r *console.Request, verb, name string, fill func(*dialog, plan.
 	return d, nil
 }
 
-// refuseBusy is a dialog that has no way forward.
+// refuseBusy turns a dialog into one that only lists the group's active members and cannot be confirmed.
 func refuseBusy(d dialog, g *kadm.DescribedGroup) dialog {
 	shown := min(display.SomeShown, len(g.Members))
 	d.name, d.form = "busy", busyForm{Members: g.Members[:shown], More: len(g.Members) - shown}
@@ -81,10 +82,10 @@ type movePlan struct {
 	Steps          []plan.Step
 	Pager          console.Pager
 	Again, Skipped int64
-	Open           int    // partitions in which a transaction is cut
-	Export         string // the command that saves the offsets
+	Open           int    // Open counts the partitions in which the reset skips the first records of an open transaction.
+	Export         string // Export is the CLI command that saves the current offsets to a file.
 	IsShare        bool
-	Date           string // that the group goes to, if it goes to a time
+	Date           string // Date is the target date, if the offsets are reset to a timestamp.
 }
 
 func exportCommand(group string) string {
@@ -140,7 +141,7 @@ func proposeMove(r *console.Request, s plan.Standing, f moveForm) (proposal, err
 		make: func() error { return makeMove(r, m) }}, nil
 }
 
-// target finds the offsets that the form asks for, and the command that does so.
+// target returns the offsets that the form asks for, and the equivalent CLI command.
 func (f moveForm) target(r *console.Request, s plan.Standing) (plan.Offsets, shell.Command, error) {
 	ctx, line := r.Context(), shell.Holdfast("group seek", s.Group)
 	switch f.To {
@@ -177,7 +178,7 @@ func (f moveForm) target(r *console.Request, s plan.Standing) (plan.Offsets, she
 	return wanted, line.With("--to", to), err
 }
 
-// makeMove fails if any partition has not moved.
+// applyReset commits the group's new offsets, and returns an error if that failed for any partition.
 func makeMove(r *console.Request, m plan.Move) error {
 	if err := m.Make(r.Context(), r.Admin); err != nil {
 		return err
@@ -198,7 +199,7 @@ type groupDeletionPlan struct {
 	plan.GroupDeletion
 	Topics []string
 	Pager  console.Pager
-	Export string // the command that saves the offsets
+	Export string // Export is the CLI command that saves the current offsets to a file.
 }
 
 func deleteGroup(r *console.Request) (dialog, error) {

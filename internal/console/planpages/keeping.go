@@ -13,12 +13,14 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// keeping is whether a deletion can be undone. The zero value: it cannot.
+// undeleteWindow says whether, and for how long, a topic deletion can be undone. The zero value means that the
+// deletion is final.
 type keeping struct {
 	For time.Duration
-	// Crowded are brokers with replicas of the topic from whose disks deleted topics may be purged at once.
+	// Crowded lists the brokers with replicas of the topic whose disks are so full that deleted topics may be
+	// purged immediately.
 	Crowded []kafka.BrokerID
-	// Unknown says why nothing can be promised.
+	// Unknown, if not empty, is the reason why the undelete window could not be determined.
 	Unknown string
 }
 
@@ -41,13 +43,14 @@ func keepingOf(r *console.Request, d plan.TopicDeletion) keeping {
 		Crowded: slices.DeleteFunc(kept.Crowded, func(id kafka.BrokerID) bool { return !slices.Contains(d.Brokers, int32(id)) })}
 }
 
-// IsKept reports whether the topic can be expected to come back.
+// IsKept reports whether the topic is expected to be restorable after its deletion.
 func (k keeping) IsKept() bool { return k.For > 0 && len(k.Crowded) == 0 }
 
-// IsFinal reports whether it certainly cannot.
+// IsFinal reports whether the deletion is known to be irreversible.
 func (k keeping) IsFinal() bool { return k.For == 0 && k.Unknown == "" }
 
-// kinds keep a plan that has promised an undelete from confirming a deletion without one.
+// kinds returns the loss kind NoUndelete unless the topic will be restorable. A confirmation is therefore refused
+// if the plan shown promised an undelete that is not possible any more.
 func (k keeping) kinds() []plan.Kind {
 	if k.IsKept() {
 		return nil

@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/ops/scan"
 )
 
-// resendLimits keep a page within some 10 MB of the broker's memory, beside a batch and a lot, and within its time.
+// resendLimits bounds a resend of dead letters from the console, so that it finishes within the request timeout. It
+// uses about 10 MB of broker memory, plus the batch being read and the records being sent.
 var resendLimits = resend.Limits{Letters: 100_000, Unpacked: scan.UnpackedMax, Patience: 5 * time.Second}
 
 type resendForm struct {

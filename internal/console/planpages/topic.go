@@ -32,14 +32,16 @@ type creationForm struct{ Name, Partitions, Replicas, Settings string }
 
 type creationPlan struct {
 	plan.Creation
-	Topic    string
-	Settings []setting // that were asked for, and those that say what is kept
+	Topic string
+	// Settings lists the requested settings, plus the effective cleanup policy, retention and min.insync.replicas.
+	Settings []setting
 }
 
-// setting is a value for people.
+// setting is a topic setting, with methods that help templates format its value.
 type setting struct{ Key, Value string }
 
-// Time is the value of a setting in milliseconds; 0 for others.
+// Time returns the value of a *.ms setting as a duration. It returns 0 for other settings and for values out of
+// range.
 func (s setting) Time() time.Duration {
 	ms, err := strconv.ParseInt(s.Value, 10, 64)
 	if !strings.HasSuffix(s.Key, ".ms") || err != nil || ms < 0 || ms > int64(math.MaxInt64/time.Millisecond) {
@@ -48,7 +50,7 @@ func (s setting) Time() time.Duration {
 	return time.Duration(ms) * time.Millisecond
 }
 
-// Size is the value of a setting in bytes; 0 for others.
+// Size returns the value of a *.bytes setting. It returns 0 for other settings and for negative values.
 func (s setting) Size() int64 {
 	n, err := strconv.ParseInt(s.Value, 10, 64)
 	if !strings.HasSuffix(s.Key, ".bytes") || err != nil {
@@ -57,7 +59,7 @@ func (s setting) Size() int64 {
 	return max(0, n)
 }
 
-// IsEndless reports whether it is a limit of retention that limits nothing.
+// IsEndless reports whether the setting is retention.ms or retention.bytes with the value -1 (unlimited).
 func (s setting) IsEndless() bool {
 	return s.Value == "-1" && (s.Key == plan.AgeKey || s.Key == plan.SizeKey)
 }
@@ -116,7 +118,7 @@ func creationCommand(t plan.NewTopic) shell.Command {
 	return line
 }
 
-// topicOf finds the topic that the query names, as it is now.
+// topicOf returns fresh metadata for the topic that the URL query names.
 func topicOf(r *console.Request) (kadm.TopicDetail, error) {
 	name := r.URL.Query().Get("topic")
 	if name == "" {
@@ -135,7 +137,7 @@ func topicOf(r *console.Request) (kadm.TopicDetail, error) {
 
 type settingForm struct {
 	Topic string
-	Keys  []config.Key // to choose from, if Key has no name
+	Keys  []config.Key // Keys lists the settings to choose from while Key is not set.
 	Key   config.Key
 	Now   setting
 	Value string
@@ -146,11 +148,12 @@ type settingPlan struct {
 	Topic     string
 	From, To  setting
 	ToDefault bool
-	Ignored   string // why the setting has no effect
+	Ignored   string // Ignored, if not empty, explains why the setting has no effect.
 	Unread    unread
 }
 
-// unread is the first of the groups that have not read what would go.
+// unreadGroups lists the first few groups that have not consumed the records that a change would delete. More
+// counts the remaining groups.
 type unread struct {
 	Groups []plan.Unread
 	More   int
@@ -161,14 +164,15 @@ func firstUnread(all []plan.Unread) unread {
 	return unread{Groups: all[:min(shown, len(all))], More: max(0, len(all)-shown)}
 }
 
-// missingGroups is an error while groups with unread records may be missing from a plan.
+// missingGroups returns an error if a plan may be missing groups with unconsumed records, for example because a
+// partition of __consumer_offsets has no leader.
 func missingGroups(r *console.Request) error {
 	sees, err := r.MaySeeCluster()
 	if err != nil {
 		return fmt.Errorf("ask whether all groups can be seen: %w", err)
 	}
 	if !sees {
-		return nil // the plan says that it has only the groups that the user sees
+		return nil // The plan already states that it covers only the groups that the user can see.
 	}
 	n, err := lag.Uncoordinated(r.Context(), r.Admin)
 	if err == nil && n > 0 {
@@ -213,7 +217,7 @@ func proposeSetting(r *console.Request, t kadm.TopicDetail, before plan.Settings
 	if a.Expiry.Records > 0 {
 		a.Unknown = cmp.Or(a.Unknown, missingGroups(r))
 	}
-	to, _ := before.NewValue(change) // a default that no broker names is shown without its value
+	to, _ := before.NewValue(change) // If no broker reports the default value, the plan shows the change without a value.
 	key, _ := config.TopicKey(change.Name)
 	shown := settingPlan{Alteration: a, Topic: t.Topic, From: setting{key.Name, before.Values[key.Name]}, To: setting{key.Name, to},
 		ToDefault: change.Op == kadm.DeleteConfig, Ignored: key.Ignored, Unread: firstUnread(a.Expiry.Unread)}
@@ -227,7 +231,7 @@ func proposeSetting(r *console.Request, t kadm.TopicDetail, before plan.Settings
 		make: func() error { return alter(r.Context(), r.Admin.AlterTopicConfigs, c) }}, nil
 }
 
-// alter lets the brokers check a change, or make it.
+// alter sends a topic settings change through `send`, which either validates or applies the change.
 func alter(ctx context.Context, send func(context.Context, []kadm.AlterConfig, ...string) (kadm.AlterConfigsResponses, error),
 	c plan.Change) error {
 	answers, err := send(ctx, c.Configs, c.Topic)
@@ -273,7 +277,7 @@ func deleteTopic(r *console.Request) (dialog, error) {
 		propose: propose}, err
 }
 
-// deleteByID spares a topic that has just been created under the name of the one in the plan.
+// deleteByID deletes a topic by id, so that a new topic that was just created under the same name is not deleted.
 func deleteByID(r *console.Request, id kadm.TopicID) error {
 	q := kmsg.NewPtrDeleteTopicsRequest()
 	q.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}

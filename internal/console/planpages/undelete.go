@@ -21,23 +21,24 @@ import (
 
 const deletedURL = "/deleted"
 
-// undeletion is both the form and the plan.
+// undeletion is the template data of both the form and the plan for undeleting a topic.
 type undeletion struct {
 	planner.DeletedTopic
 	As    string
 	Force bool
 }
 
-// When is the time of the deletion.
+// When returns the time at which the topic was deleted.
 func (u undeletion) When() time.Time { return time.UnixMilli(int64(u.DeletedAt)) }
 
-// IsRenamed reports whether the topic gets another name than it had.
+// IsRenamed reports whether the topic is restored under a different name.
 func (u undeletion) IsRenamed() bool { return u.As != u.Topic }
 
-// IsForced reports whether it takes a name that another topic has had. A tick that was not needed forces nothing later.
+// IsForced reports whether the topic is forced back under its old name although another topic has used that name
+// since. The force checkbox is ignored when it is not needed.
 func (u undeletion) IsForced() bool { return u.Force && u.Reused && !u.IsRenamed() }
 
-// deletedTopicOf finds the one whose id the query has, as it is now.
+// deletedTopicOf returns the current state of the deleted topic whose id is in the URL query.
 func deletedTopicOf(r *console.Request) (planner.DeletedTopic, error) {
 	id := r.URL.Query().Get("id")
 	if id == "" {
@@ -79,7 +80,7 @@ func (u undeletion) propose(r *console.Request) (proposal, error) {
 	if err := u.send(r, check); err != nil {
 		return proposal{}, err
 	}
-	// The time tells this deletion from a later one of the same topic.
+	// The deletion time distinguishes this deletion from a later deletion of the same topic.
 	p := proposal{plan: u, kinds: []plan.Kind{{What: plan.Basis, Of: fmt.Sprint(u.DeletedAt)}}, command: u.command(),
 		button: "Undelete the topic", next: console.TopicURL(u.As), done: "Topic " + u.As + " is back.",
 		make: func() error { return u.send(r, order) }}
@@ -103,7 +104,8 @@ func (u undeletion) send(r *console.Request, order ops.Undeletion) error {
 }
 
 func (u undeletion) command() shell.Command {
-	line := shell.Holdfast("topic undelete", u.Topic).With("--id=" + u.ID) // an id may begin with a dash
+	// The "=" form is needed because a topic id may begin with a dash.
+	line := shell.Holdfast("topic undelete", u.Topic).With("--id=" + u.ID)
 	switch {
 	case u.IsRenamed():
 		return line.With("--as=" + u.As)

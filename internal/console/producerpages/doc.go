@@ -1,3 +1,4 @@
-// Package producerpages is the console's pages of producers. They show what holdfast producer list and describe show, and name
-// the command that accepts signs.
+// Package producerpages provides the web console's pages for producers. They show the same information as `holdfast
+// producer list` and `holdfast producer describe`, including evidence that a producer dropped records. The pages
+// change nothing, but show the command that accepts such evidence. Package pages adds them to the console.
 package producerpages

@@ -20,10 +20,11 @@ var templates embed.FS
 
 const (
 	listURL = "/brokers/producers"
-	every   = 5 * time.Second // every broker is asked
+	every   = 5 * time.Second // Each refresh queries every broker.
 )
 
-// Pages are the pages of producers. Both take the query of a signs.Filter.
+// Pages returns the page set with the producer list and the page of a single producer. Both pages accept the query
+// parameters of a drop.Filter.
 func Pages() console.Family {
 	return console.Family{
 		Templates: templates,
@@ -40,9 +41,9 @@ func urlOf(p drops.Producer) string {
 	return "/brokers/producer?" + signs.Filter{User: &p.User, ClientID: &p.ClientID}.Query().Encode()
 }
 
-// seen is shared between requests.
+// producerReport holds the producers that the brokers report. It is cached and shared between requests.
 type seen struct {
-	all    []drops.Producer // the worst first
+	all    []drops.Producer // all lists the producers, those with the worst problems first.
 	Flaws  []signs.Flaw
 	Limits []string
 }
@@ -75,7 +76,7 @@ func show(r *console.Request, title, name string) error {
 	}
 	got, err := look(r)
 	data := page{seen: got, Older: errors.Is(err, ops.ErrNoSuchReport), Topic: r.FormValue("topic")}
-	if err != nil { // a live page goes on, and asks again
+	if err != nil { // Show the error within the page, so that the page keeps refreshing.
 		data.Problem = new(console.Explain(err))
 	}
 	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(got.all), func(p drops.Producer) bool {

@@ -13,25 +13,26 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// The ways to show bytes.
+// These constants are the formats in which a record's key or value can be displayed.
 const (
 	viewJSON = "json"
 	viewText = "text"
 	viewHex  = "hex"
 )
 
-// shown is a key or a value, laid out. The template escapes its pieces.
+// formattedField is a record key or value formatted for display. The template HTML-escapes its pieces.
 type shown struct {
 	View   string
 	Pieces []piece
-	// Bytes is how much of the field the pieces cover, Size how much there is.
+	// Bytes is the number of the field's bytes that Pieces covers. Size is the field's full size.
 	Bytes, Size int
 }
 
-// piece is a run of text in one colour.
+// textSpan is a run of text with one CSS class for syntax highlighting.
 type piece struct{ Class, Text string }
 
-// textOf is the field without a character that clipping has cut in two; not ok: it is binary.
+// textOf returns the field's bytes, without a last UTF-8 character that clipping has split. `ok` is false if the
+// field is binary.
 func textOf(f scan.Field) (text []byte, ok bool) {
 	text = f.Bytes
 	for cut := 1; f.IsClipped() && cut < utf8.UTFMax && len(text) > 0 && !utf8.Valid(text); cut++ {
@@ -41,7 +42,8 @@ func textOf(f scan.Field) (text []byte, ok bool) {
 	return text, utf8.Valid(text) && !bytes.ContainsFunc(text, isControl)
 }
 
-// typedForm is what the search takes for these bytes.
+// searchTerm returns the text to enter in the search form to match the bytes b: the bytes themselves if they are
+// printable, and otherwise hex with a 0x prefix.
 func typedForm(b []byte) string {
 	if text := string(b); shell.Visible(text) == text {
 		return text
@@ -49,7 +51,8 @@ func typedForm(b []byte) string {
 	return "0x" + hex.EncodeToString(b)
 }
 
-// line is at most so many bytes of a field, on one line.
+// line formats up to `most` bytes of a record field on a single line. Binary data is shown as hex, with half as
+// many bytes.
 func line(f scan.Field, most int) string {
 	_, isText := textOf(f)
 	if !isText {
@@ -69,8 +72,8 @@ func line(f scan.Field, most int) string {
 
 var oneLine = strings.NewReplacer("\n", `\n`, "\t", `\t`)
 
-// content lays a field out, in at most so many lines of JSON or hex. An empty view is the one that suits it, and
-// only that is decoded.
+// content formats a record field in the given view, limiting JSON and hex to `lines` lines. An empty view picks the
+// format automatically, and is the only view that shows schema-decoded data.
 func content(f scan.Field, view string, lines int) shown {
 	if view == "" {
 		f = readable(f)
@@ -87,7 +90,7 @@ func content(f scan.Field, view string, lines int) shown {
 	return shown{View: viewText, Pieces: []piece{{Text: shell.Lines(string(text))}}, Bytes: len(text), Size: f.Size}
 }
 
-// isJSON reports whether the text is an object or an array, or the beginning of one where it is clipped.
+// isJSON reports whether the text is a JSON object or array or, if `isClipped` is true, the beginning of one.
 func isJSON(text []byte, isClipped bool) bool {
 	if start := bytes.TrimLeft(text, jsonSpace); len(start) == 0 || start[0] != '{' && start[0] != '[' {
 		return false
@@ -100,12 +103,12 @@ func isJSON(text []byte, isClipped bool) bool {
 
 const (
 	jsonSpace = " \t\r\n"
-	// depthMax is where lines move no further to the right: 4 KiB of brackets would else become 8 MB of spaces.
+	// depthMax limits the indentation depth of JSON. Without it, 4 KiB of brackets would expand to 8 MB of spaces.
 	depthMax = 24
 )
 
-// indent lays JSON out, and returns how many bytes have fitted into the lines. Only white space changes: decoding
-// would round numbers, sort names and drop those that are there twice.
+// indent pretty-prints JSON in at most `lines` lines, and also returns the number of input bytes used. It changes
+// only white space, because decoding the JSON would round numbers, sort keys and drop duplicate keys.
 func indent(text []byte, lines int) (pieces []piece, n int) {
 	depth, last := 0, byte(0)
 	for ; n < len(text); n += len(tokenAt(text[n:])) {
@@ -132,7 +135,7 @@ func indent(text []byte, lines int) (pieces []piece, n int) {
 	return pieces, n
 }
 
-// tokenAt is a string, a number, a word, or else one byte.
+// tokenAt returns the JSON token at the start of the text: a string, a number, a literal, or else a single byte.
 func tokenAt(text []byte) []byte {
 	if text[0] == '"' {
 		for i := 1; i < len(text); i++ {

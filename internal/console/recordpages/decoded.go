@@ -16,7 +16,8 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// keyType is what the parameter keys names: one of Kafka's types of numbers. The zero value: keys go by their schema ids.
+// keyType is the Kafka number type, such as int or long, as which record keys are decoded. The query parameter
+// "keys" selects it. With the zero value, keys are decoded by their schema ids.
 type keyType struct {
 	name  string
 	given decode.Given
@@ -33,7 +34,8 @@ func parseKeyType(name string) (keyType, error) {
 	return keyType{name, given}, nil
 }
 
-// in adds it to an address, with pairs of parameters and values.
+// urlWith builds a URL from `path`, the key type, and `pairs` of query parameter names and values. Empty values are
+// omitted.
 func (k keyType) in(path string, pairs ...string) string {
 	query := url.Values{}
 	for pairs = append(pairs, "keys", k.name); len(pairs) >= 2; pairs = pairs[2:] {
@@ -44,9 +46,11 @@ func (k keyType) in(path string, pairs ...string) string {
 	return strings.TrimSuffix(path+"?"+query.Encode(), "?")
 }
 
-// decoders are those of one request, or of one look of a tail. They ask the registry for decode.PageIDsMax ids at most.
+// decoders returns the key and value decoders for one request or one poll of a live tail. They look up at most
+// decode.PageIDsMax schema ids in the registry.
 func (p *pages) decoders(r *console.Request, keys keyType) scan.Decoders {
-	// With the minute in it, neither a right that was taken away nor an erased schema lasts in the cache.
+	// The cache key includes the current minute, so that a revoked permission or a deleted schema takes effect
+	// within a minute.
 	viewer := fmt.Sprintln(r.Viewer(), clock.Real{}.Now().Truncate(time.Minute).Unix())
 	values := p.decoder.OrCluster(schemainfo.ForDecoding(r.Surveyor.Client), viewer).Page(scan.DecodeLimits)
 	if keys.name == "" {
@@ -58,7 +62,8 @@ func (p *pages) decoders(r *console.Request, keys keyType) scan.Decoders {
 
 func isDecoded(f scan.Field) bool { return f.Decoded != nil && f.Decoded.Outcome == decode.Decoded }
 
-// whyUndecoded is why a field is shown as bytes; empty: it has no schema id, or was decoded.
+// whyUndecoded returns the reason why a field could not be decoded. It returns "" if the field has no schema id or
+// was decoded.
 func whyUndecoded(f scan.Field) string {
 	if f.Decoded == nil {
 		return ""
@@ -66,7 +71,7 @@ func whyUndecoded(f scan.Field) string {
 	return f.Decoded.Reason()
 }
 
-// readable is the JSON of a field that was decoded, and otherwise the field.
+// readable returns the decoded JSON of a field if there is any, and otherwise the field unchanged.
 func readable(f scan.Field) scan.Field {
 	if isDecoded(f) {
 		return f.Decoded.Text
@@ -74,7 +79,8 @@ func readable(f scan.Field) scan.Field {
 	return f
 }
 
-// origin says how a field was decoded, such as "Avro · schema 7 · shop.Order".
+// origin describes how a field was decoded, for example "Avro · schema 7 · shop.Order". It returns "" for a field
+// that was not decoded.
 func origin(f scan.Field) string {
 	if !isDecoded(f) {
 		return ""
@@ -90,19 +96,21 @@ func origin(f scan.Field) string {
 	return strings.Join(parts, " · ")
 }
 
-// lacksRegistry reports whether a field would need one, and the broker has none.
+// lacksRegistry reports whether a field could not be decoded because the broker has no schema registry.
 func lacksRegistry(f scan.Field) bool {
 	return f.Decoded != nil && f.Decoded.Cause == decode.NoRegistry
 }
 
-// guess is what a key would be if it were a number. Nothing in a record says so.
+// keyGuess is a binary record key interpreted as a number. It is only a guess, because a record does not state its
+// key's type.
 type guess struct {
 	Type   string
 	Number int64
-	URL    string // of the topic's records with such keys
+	URL    string // URL leads to the topic's records with keys decoded as this type.
 }
 
-// KeyGuess is nil unless its key is binary, has the size of an int or a long, and was not decoded.
+// KeyGuess interprets the record's key as a number. It returns nil unless the key is binary, is 4 or 8 bytes long,
+// and was not decoded.
 func (r row) KeyGuess() *guess {
 	if _, isText := textOf(r.Key); isText || isDecoded(r.Key) {
 		return nil
@@ -120,20 +128,22 @@ func (r row) KeyGuess() *guess {
 	return &g
 }
 
-// HasSmallKey reports whether its key only looks as if it had a schema id: no schema has the id 0.
+// HasSmallKey reports whether the key is probably a small number whose leading zeros only look like a schema id. No
+// schema has the id 0.
 func (r row) HasSmallKey() bool {
 	d := r.Key.Decoded
 	return r.KeyGuess() != nil && d != nil && d.ID == (registry.ID{}) && (d.Cause == decode.UnknownID || d.Cause == decode.NoRegistry)
 }
 
-// HasDecoded reports whether its key or its value is shown as something else than its bytes.
+// HasDecoded reports whether the record's key or value was decoded.
 func (r row) HasDecoded() bool { return isDecoded(r.Key) || isDecoded(r.Value) }
 
-// undecodedNotice is why the first of some rows could not be decoded, where that is not the fault of the record.
+// undecodedNotice returns the first record value that could not be decoded because the schema registry is missing
+// or unavailable. It returns nil if there is no such value.
 func undecodedNotice(rows []row) *scan.Field {
 	for _, r := range rows {
 		d := r.Value.Decoded
-		if d == nil || d.ID == (registry.ID{}) { // no schema has the id 0: such a value merely begins with zeros
+		if d == nil || d.ID == (registry.ID{}) { // No schema has the id 0, so this value merely begins with zero bytes.
 			continue
 		}
 		if d.Outcome == decode.Unavailable || d.Cause == decode.NoRegistry {
@@ -143,7 +153,8 @@ func undecodedNotice(rows []row) *scan.Field {
 	return nil
 }
 
-// unsearched is a record that a search could not look into. It travels in the addresses with which the search goes on.
+// unsearched holds the position of the first record whose content a search could not examine. It is carried along
+// in the URLs that continue the search.
 type unsearched struct{ place *scan.Place }
 
 func parseUnsearched(text string) unsearched {
@@ -167,5 +178,6 @@ func (u *unsearched) note(page scan.Page) {
 	}
 }
 
-// Unsearched is nil while the search has looked into every record.
+// Unsearched returns the position of the first record that the search could not examine, or nil if it examined
+// every record.
 func (u unsearched) Unsearched() *scan.Place { return u.place }

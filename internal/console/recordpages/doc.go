@@ -1,11 +1,11 @@
-// Package recordpages is the console's pages of records: the search through a topic, its live tail, one record, and
-// the form that writes one. Package scan does the reading.
+// Package recordpages provides the web console's pages for records: searching a topic, tailing it live, viewing one
+// record, and producing a record. Package scan reads the records. Package pages adds these pages to the console.
 //
 // # Invariants
 //
-//  1. The address of a page says all that it shows, so that it can be shared.
-//  2. A search says that nothing more matches only if every partition was read to its end, and every
-//     record with a schema id that might match was decoded.
-//  3. The bytes of a record reach a browser as escaped text, or as a download that it does not interpret.
-//  4. The size of a page does not depend on how large its records are, or how deeply their JSON is nested.
+//   - The URL of a page fully determines what the page shows, so URLs can be shared.
+//   - A search reports that there are no more matches only if every partition was read to its end, and every record
+//     with a schema id that might match was decoded.
+//   - Record bytes reach a browser only as escaped text, or as a download that the browser does not interpret.
+//   - The size of a page is bounded, however large its records are and however deeply their JSON is nested.
 package recordpages

@@ -14,57 +14,59 @@ import (
 
 const pageRecords = 50
 
-// listClip is what a row shows when it is opened.
+// listClip limits how much of a record's key, value and headers an expanded row of the record list shows.
 var listClip = scan.Clip{Key: 512, Value: 4 << 10, Header: 256, Headers: 16}
 
-// Pace is how long things take. A round of 0 is one fetch.
+// Timing holds the time limits of record searches and live tails. A search runs in rounds, and a round with a limit
+// of 0 makes a single fetch.
 type Pace struct {
-	First   time.Duration // the round before the page is sent
-	Round   time.Duration // each of the stream
-	Stream  time.Duration // all of them; then the search waits to be continued
-	Look    time.Duration // between two looks of a tail
-	Tailing time.Duration // all of them
+	First   time.Duration // First limits the search round that runs before the page is sent.
+	Round   time.Duration // Round limits each later round, whose results are streamed.
+	Stream  time.Duration // Stream limits all streamed rounds together. The user must then continue the search.
+	Look    time.Duration // PollInterval is the pause between two polls of a live tail.
+	Tailing time.Duration // TailMax limits the total duration of a live tail.
 }
 
 var usualPace = Pace{First: 120 * time.Millisecond, Round: 300 * time.Millisecond, Stream: 2 * time.Minute,
 	Look: time.Second, Tailing: time.Hour}
 
-// roundMax bounds a round of a stream whose leaders are silent.
+// roundTimeout is the hard limit for one streamed search round or tail poll, in case partition leaders do not
+// respond.
 const roundMax = 15 * time.Second
 
-// progress is how far a search has come.
+// progress is the state of a record search that is under way.
 type progress struct {
 	Search search
 	Left   scan.Cursor
-	// Total is how many offsets there were when the search began, Shown how many entries this page has.
+	// Total is the number of offsets to search when the search began. Shown is the number of entries on this page.
 	Total, Shown int64
 	Deleted      int64
 	Troubles     []scan.Trouble
 	Stuck        bool
-	// IsLater says that pages have come before this one.
+	// IsLater is true if this is not the first page of the search.
 	IsLater bool
 	unsearched
 	decoders scan.Decoders
 }
 
-// Searched is how many offsets are behind it.
+// Searched returns the number of offsets searched so far.
 func (g *progress) Searched() int64 { return max(0, g.Total-g.Left.Offsets()) }
 
 // IsComplete reports whether every partition was read to its end.
 func (g *progress) IsComplete() bool { return len(g.Left) == 0 }
 
-// IsFull reports whether the rest belongs on another page.
+// IsFull reports whether the page has its maximum number of records.
 func (g *progress) IsFull() bool { return g.Shown >= pageRecords }
 
-// GoesOn reports whether another round would help.
+// GoesOn reports whether the search should run another round for this page.
 func (g *progress) GoesOn() bool { return !g.IsComplete() && !g.IsFull() && !g.Stuck }
 
-// Next is the address of the page that continues.
+// Next returns the URL of the page that continues the search.
 func (g *progress) Next() string {
 	return g.Search.URL("", "cursor", g.Left.String(), "total", fmt.Sprint(g.Total), "unsearched", g.unsearched.String())
 }
 
-// Stream is the address of what fills this page.
+// Stream returns the URL of the event stream that adds further results to this page.
 func (g *progress) Stream() string {
 	later := ""
 	if g.IsLater {
@@ -74,7 +76,7 @@ func (g *progress) Stream() string {
 		"deleted", fmt.Sprint(g.Deleted), "later", later, "unsearched", g.unsearched.String())
 }
 
-// resume takes up where an address says.
+// resume restores the search's progress from the request's query parameters.
 func (g *progress) resume(r *console.Request) (err error) {
 	if g.Left, err = scan.ParseCursor(r.FormValue("cursor")); err != nil {
 		return failure.Usagef("%v", err)
@@ -83,7 +85,8 @@ func (g *progress) resume(r *console.Request) (err error) {
 		return failure.Usagef("%v", scan.ErrCursor)
 	}
 	number := func(name string) int64 {
-		n, _ := strconv.ParseUint(r.FormValue(name), 10, 62) // these only make the text below the rows
+		// Errors are ignored, because these numbers are only progress counters.
+		n, _ := strconv.ParseUint(r.FormValue(name), 10, 62)
 		return int64(n)
 	}
 	g.Total, g.Shown, g.Deleted = max(number("total"), g.Left.Offsets()), number("shown"), number("deleted")
@@ -91,7 +94,8 @@ func (g *progress) resume(r *console.Request) (err error) {
 	return nil
 }
 
-// advance runs a round, and returns its rows.
+// advance runs one search round of at most the duration `limit`, updates the progress g, and returns the matching
+// rows.
 func (p *pages) advance(ctx context.Context, topic *scan.Topic, g *progress, limit time.Duration) ([]row, error) {
 	page, err := p.scanner.Run(ctx, topic, scan.Query{Cursor: g.Left, Backward: g.Search.backward, Filter: g.Search.filter,
 		Clip: listClip, Decoders: g.decoders, Limit: int(pageRecords - g.Shown), Time: limit})
@@ -105,10 +109,10 @@ func (p *pages) advance(ctx context.Context, topic *scan.Topic, g *progress, lim
 	return rowsOf(g.Search, page.Entries), nil
 }
 
-// listPage is the data of the template records.
+// listPage is the data of the "records" template.
 type listPage struct {
 	Search   search
-	Problem  *console.Problem // with what was typed
+	Problem  *console.Problem // Problem is the error in the search input, if any.
 	Rows     []row
 	Progress *progress
 	Tail     *tailing
@@ -122,7 +126,8 @@ func openTopic(r *console.Request) (*scan.Topic, error) {
 	return scan.OpenTopic(r.Context(), r.Conn.Client, r.PathValue("topic"))
 }
 
-// list sends the page with what a short round finds. If that is not all, the page opens the stream.
+// list renders the record list with the results of one short search round. If more rounds are needed, the page
+// opens an event stream to receive their results.
 func (p *pages) list(r *console.Request) error {
 	topic, err := openTopic(r)
 	if err != nil {
@@ -155,14 +160,15 @@ func (p *pages) list(r *console.Request) error {
 	if data.Rows, err = p.advance(r.Context(), topic, g, p.pace.First); err != nil {
 		return err
 	}
-	if len(unasked) == len(g.Troubles) { // the same partitions, with their causes
+	if len(unasked) == len(g.Troubles) { // scan.Begin failed on the same partitions, and its errors include the causes.
 		g.Troubles = unasked
 	}
 	data.Progress = g
 	return r.Render(page)
 }
 
-// nextRound looks the leaders up again: a search outlasts their changes.
+// nextRound runs one streamed search round. It reloads the topic's metadata first, because leaders can change
+// during a search.
 func (p *pages) nextRound(r *console.Request, g *progress) ([]row, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), roundMax)
 	defer cancel()
@@ -173,7 +179,8 @@ func (p *pages) nextRound(r *console.Request, g *progress) ([]row, error) {
 	return p.advance(ctx, topic, g, p.pace.Round)
 }
 
-// stream runs rounds until the page is full, or the browser hangs up.
+// stream runs search rounds and streams their results until the search ends, the page is full, the time limit is
+// reached or the browser disconnects.
 func (p *pages) stream(r *console.Request) error {
 	topic, err := openTopic(r)
 	if err != nil {
@@ -197,7 +204,8 @@ func (p *pages) stream(r *console.Request) error {
 		if err != nil {
 			return err
 		}
-		// The rows go first: who stops between the two gets them again, and misses none.
+		// Send the rows before the progress. If the stream breaks in between, the resumed search repeats rows
+		// instead of skipping them.
 		if err := out.Append("rows", "rows", rows); err != nil {
 			return err
 		}

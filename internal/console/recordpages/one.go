@@ -11,20 +11,23 @@ import (
 	"holdfast/internal/ops/scan"
 )
 
-// oneClip is what the page of a record shows. The rest of its key and value can be downloaded.
+// recordClip limits how much of a record the single-record page shows. The complete key and value can be
+// downloaded.
 var oneClip = scan.Clip{Key: 16 << 10, Value: 256 << 10, Header: 1 << 10, Headers: 200}
 
-// onePage is the data of the template record.
+// recordPage is the data of the "record" template, which shows a single record.
 type onePage struct {
 	row
 	View string
-	// Command is that of the row, with the schema registry.
+	// Command is the CLI command that prints the record. Unlike row.Command, it includes the schema registry's
+	// address.
 	Command string
-	// Before and After are the addresses of its neighbours; Before is empty at offset 0.
+	// Before and After are the URLs of the previous and next records; Before is empty at offset 0. From is the URL
+	// of the record list starting at this record.
 	Before, After, From string
 }
 
-// entryOf reads what the address names.
+// entryOf reads the record at the topic, partition and offset in the request path.
 func (p *pages) entryOf(r *console.Request, clip scan.Clip, d scan.Decoders) (row, error) {
 	topic, err := openTopic(r)
 	if err != nil {
@@ -56,7 +59,7 @@ func (p *pages) one(r *console.Request) error {
 	}
 	e.keys = keys
 	first, end := e.Offset, e.End
-	if !e.IsData() { // it stands for its whole batch
+	if !e.IsData() { // An entry that is not a data record, such as a marker, represents its whole batch.
 		first, end = int64(e.Batch.BaseOffset), int64(e.Batch.End())
 	}
 	data := onePage{row: e, View: r.FormValue("view"), After: keys.in(recordURL(e.Topic, e.Partition, end)),
@@ -68,7 +71,7 @@ func (p *pages) one(r *console.Request) error {
 	return r.Render(console.Page{Topic: e.Topic, Template: "record", Data: data})
 }
 
-// download sends a key or a value as it is stored.
+// download sends the raw bytes of a record's key or value as a file.
 func (p *pages) download(r *console.Request) error {
 	part := r.PathValue("part")
 	clip, ok := map[string]scan.Clip{"key": {Key: math.MaxInt}, "value": {Value: math.MaxInt}}[part]
@@ -76,7 +79,8 @@ func (p *pages) download(r *console.Request) error {
 		return console.NotFound("a record has a key and a value, but no %q", part)
 	}
 	select {
-	case p.downloads <- struct{}{}: // each holds its bytes until the browser has taken them
+	// Concurrent downloads are limited, because each keeps its bytes in memory until the browser has received them.
+	case p.downloads <- struct{}{}:
 		defer func() { <-p.downloads }()
 	case <-r.Context().Done():
 		return failure.WithFix(errors.New("other downloads keep this broker busy"), "Try again, or use `holdfast consume`.")

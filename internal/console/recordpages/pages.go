@@ -17,23 +17,24 @@ var templates embed.FS
 //go:embed records.css
 var style string
 
-// pages are those of one broker.
+// pages holds the state that the record pages of one broker's console share.
 type pages struct {
 	scanner *scan.Scanner
 	decoder *decode.Decoder
-	schemas *registry.Client // nil: the cluster's own
+	schemas *registry.Client // schemas is the external schema registry, or nil to use the cluster's own.
 	pace    Pace
-	// downloads has an element for each that is under way.
+	// downloads is a semaphore with one element for each download in progress.
 	downloads chan struct{}
 }
 
-// Pages are the pages of records, with the cluster's own schema registry.
+// Pages returns the page set for records, which decodes records with the cluster's own schema registry.
 func Pages() console.Family { return Paced(usualPace) }
 
-// With is Pages with another schema registry, which may be nil.
+// With is like Pages, but uses the external schema registry `schemas` if that is not nil.
 func With(schemas *registry.Client) console.Family { return family(usualPace, schemas) }
 
-// Paced is Pages at another pace: tests make a search long without many records.
+// WithTiming is like Pages, but with other time limits. Tests use it to make a search take many rounds with few
+// records.
 func Paced(at Pace) console.Family { return family(at, nil) }
 
 func family(at Pace, schemas *registry.Client) console.Family {

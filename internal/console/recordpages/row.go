@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// row is an entry of a topic.
+// row is one entry of the record list: a record, a transaction marker or an unreadable batch.
 type row struct {
 	scan.Entry
 	Topic string
@@ -28,20 +28,21 @@ func recordURL(topic string, partition int32, offset int64) string {
 	return fmt.Sprintf("%s/%d/%d", recordsURL(topic), partition, offset)
 }
 
-// URL is the address of its own page.
+// URL returns the URL of the record's own page.
 func (r row) URL() string { return r.ViewURL("") }
 
-// ViewURL is the address of its page with the bytes shown in that way.
+// ViewURL returns the URL of the record's page in the given view (JSON, text or hex).
 func (r row) ViewURL(view string) string {
 	return r.keys.in(recordURL(r.Topic, r.Partition, r.Offset), "view", view)
 }
 
-// DownloadURL is the address of its key or value as a file.
+// DownloadURL returns the URL that downloads the record's key or value. `part` is "key" or "value".
 func (r row) DownloadURL(part string) string {
 	return recordURL(r.Topic, r.Partition, r.Offset) + "/" + part
 }
 
-// SameKey is the address of the search for its key; empty: no search can name it.
+// SameKey returns the URL of a search for the record's key. It returns "" if the key is null, empty or too long to
+// search for.
 func (r row) SameKey() string {
 	typed := typedForm(r.Key.Bytes)
 	if r.keys.name != "" && isDecoded(r.Key) {
@@ -53,31 +54,33 @@ func (r row) SameKey() string {
 	return r.keys.in(recordsURL(r.Topic), "key", typed)
 }
 
-// IsData reports whether it is a record of an application.
+// IsData reports whether the row is an application's record, and not a marker or an unreadable batch.
 func (r row) IsData() bool { return r.Kind == scan.Data }
 
-// lastTime is the end of the year 9999. A producer may give a record any time.
+// timestampMax is the end of the year 9999 in Unix milliseconds. Producers can set any timestamp, including later
+// ones.
 const lastTime = 253402300799999
 
-// HasTime reports whether its time is one that a calendar has.
+// HasTime reports whether the record's timestamp is between 1970 and the year 9999.
 func (r row) HasTime() bool { return r.Time >= 0 && r.Time <= lastTime }
 
-// When is its time.
+// When returns the record's timestamp in UTC.
 func (r row) When() time.Time { return time.UnixMilli(r.Time).UTC() }
 
-// MoreHeaders is how many of its headers are left out.
+// MoreHeaders returns the number of the record's headers that are not shown.
 func (r row) MoreHeaders() int { return r.HeaderCount - len(r.Headers) }
 
-// IsAborted reports whether readers of committed records never get it.
+// IsAborted reports whether the record belongs to an aborted transaction, so that read_committed consumers never
+// receive it.
 func (r row) IsAborted() bool { return r.IsData() && r.Outcome == scan.Aborted }
 
-// IsUndecided reports whether its transaction may be open.
+// IsUndecided reports whether the record's transaction may still be open.
 func (r row) IsUndecided() bool { return r.Outcome == scan.Open || r.Outcome == scan.Unstable }
 
-// mark is a badge, and what it means.
+// badge is a label shown next to a record, with its CSS class and an explanation.
 type mark struct{ Title, Class, Meaning string }
 
-// Marks are what is unusual about it.
+// Marks returns the badges for a record, such as "tombstone" or "aborted".
 func (r row) Marks() (list []mark) {
 	if !r.IsData() {
 		return nil
@@ -99,7 +102,8 @@ func (r row) Marks() (list []mark) {
 	return list
 }
 
-// Note says what an entry is that is no record.
+// Note returns the explanation for a row that is not a data record, such as a transaction marker or an unreadable
+// batch.
 func (r row) Note() string {
 	offsets := fmt.Sprintf("offsets %d to %d", r.Batch.BaseOffset, r.Batch.End()-1)
 	if r.Batch.LastOffsetDelta == 0 {
@@ -119,10 +123,11 @@ func (r row) Note() string {
 	return fmt.Sprintf("The batch at %s cannot be decoded, and is neither shown nor searched.", offsets)
 }
 
-// Command prints it in a terminal; empty: there is nothing to print.
+// Command returns the CLI command that prints the record. It returns "" for a marker or for lost records.
 func (r row) Command() string { return r.command(nil) }
 
-// command names the registry, which may be nil, without its login.
+// command builds the `holdfast consume` command for the record. If `schemas` is not nil, the command includes that
+// registry's address, without credentials.
 func (r row) command(schemas *registry.Client) string {
 	if r.Kind == scan.Marker || r.Kind == scan.GivenUp {
 		return ""
@@ -140,7 +145,7 @@ func (r row) command(schemas *registry.Client) string {
 	return line.String()
 }
 
-// Transaction says whether it is part of one, and how that has ended.
+// Transaction returns the state of the record's transaction as text, or "none" if the record is not transactional.
 func (r row) Transaction() string {
 	return map[scan.Outcome]string{scan.NoTransaction: "none", scan.Committed: "committed", scan.Aborted: "aborted",
 		scan.Open: "open", scan.Unstable: "not known yet"}[r.Outcome]

@@ -14,27 +14,30 @@ import (
 	"holdfast/internal/ops/scan"
 )
 
-// Both keep an address with its cursor below the 16 KiB that the admin listener takes: a partition has up to 15 letters.
+// These limits keep a search URL, including its cursor, below the 16 KiB that the admin listener accepts. Each
+// partition adds up to 15 characters to the cursor.
 const (
 	partitionsMax = 500
 	typedMax      = 512
 )
 
-// fields are the parameters that make a search; cursor and the like say how far it has come.
+// fields lists the query parameters that define a search. Other parameters, such as "cursor", only track its
+// progress.
 var fields = []string{"key", "match", "keys", "value", "header", "partition", "order", "offset", "time", "committed"}
 
-// search is what an address asks for.
+// search is a record search, parsed from the URL query.
 type search struct {
 	topic    string
 	typed    url.Values
-	count    int32 // of the topic's partitions
+	count    int32 // count is the topic's number of partitions.
 	start    scan.Start
 	filter   scan.Filter
 	keys     keyType
 	backward bool
 }
 
-// parseSearch returns what was typed with an error, too, so that the form can be shown again.
+// parseSearch parses a search from a URL query. Even on error it returns the user's input, so that the form can be
+// shown again.
 func parseSearch(topic string, count int32, query url.Values, now time.Time) (s search, err error) {
 	s = search{topic: topic, count: count, typed: url.Values{}}
 	for _, name := range fields {
@@ -75,7 +78,8 @@ func parseOffset(text string) (int64, error) {
 	return int64(n), nil
 }
 
-// parsePartitions reads N or FIRST-LAST. Nothing stands for as many as are searched at once.
+// parsePartitions parses a partition number N or a range FIRST-LAST. Empty text selects all partitions, up to the
+// first partitionsMax.
 func parsePartitions(text string, count int32) (list []int32, err error) {
 	first, last := int64(0), int64(min(count, partitionsMax)-1)
 	if text != "" {
@@ -99,21 +103,22 @@ func parsePartitions(text string, count int32) (list []int32, err error) {
 	return list, nil
 }
 
-// Get is what was typed into a field.
+// Get returns the user's input for the named field of the search form.
 func (s search) Get(name string) string { return s.typed.Get(name) }
 
-// IsFiltered reports whether records may be left out.
+// IsFiltered reports whether the search has a filter that can exclude records.
 func (s search) IsFiltered() bool { return s.filter.IsSet() }
 
-// IsBackward reports whether the newest come first.
+// IsBackward reports whether the search lists the newest records first.
 func (s search) IsBackward() bool { return s.backward }
 
-// IsNarrowed reports whether anything was typed that hides records.
+// IsNarrowed reports whether the search is restricted by a filter, a partition, a start offset or a start time.
 func (s search) IsNarrowed() bool {
 	return s.IsFiltered() || s.typed.Has("partition") || s.typed.Has("offset") || s.typed.Has("time")
 }
 
-// Part names the partitions that are searched, where the topic has too many for one search; otherwise it is empty.
+// Part describes the range of partitions being searched if the topic has too many for one search. Otherwise it
+// returns "".
 func (s search) Part() string {
 	list := s.start.Partitions
 	if s.count <= partitionsMax || len(list) < 2 {
@@ -122,8 +127,8 @@ func (s search) Part() string {
 	return fmt.Sprintf("%d to %d of %d", list[0], list[len(list)-1], s.count)
 }
 
-// URL is the address of this search below the topic's records, with pairs of parameters and values changed. An empty
-// value removes one.
+// URL returns the URL of this search, with `path` appended to the topic's records URL. `pairs` holds names and
+// values of query parameters to change; an empty value removes the parameter.
 func (s search) URL(path string, pairs ...string) string {
 	query := maps.Clone(s.typed)
 	for ; len(pairs) >= 2; pairs = pairs[2:] {
@@ -134,17 +139,18 @@ func (s search) URL(path string, pairs ...string) string {
 	return strings.TrimSuffix(recordsURL(s.topic)+path+"?"+query.Encode(), "?")
 }
 
-// Plain is the address of the topic's records without a search.
+// Plain returns the URL of the topic's record list without any search parameters.
 func (s search) Plain() string { return recordsURL(s.topic) }
 
-// RecordURL is the address of a record's page, with keys as in this search.
+// RecordURL returns the URL of a record's page, keeping this search's key type.
 func (s search) RecordURL(at *scan.Place) string {
 	return s.keys.in(recordURL(s.topic, at.Partition, at.Offset))
 }
 
 type option struct{ Value, Title string }
 
-// Partitions are the choices of the form: all or each block of them, and the single ones of the present block.
+// Partitions returns the options of the form's partition selector. They are "All", or ranges of partitionsMax
+// partitions for a larger topic, followed by the single partitions of the current range.
 func (s search) Partitions() []option {
 	list := []option{{"", "All"}}
 	if s.count > partitionsMax {

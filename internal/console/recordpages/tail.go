@@ -12,33 +12,33 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// tailing is how far a tail has come.
+// tailState is the progress of a live tail of a topic.
 type tailing struct {
 	Search   search
 	Seen     scan.Cursor
-	Written  int64 // offsets since the page was opened
+	Written  int64 // Written counts the offsets appended since the page was opened.
 	Shown    int64
 	Troubles []scan.Trouble
 	unsearched
 }
 
-// Stream is the address of what fills the page.
+// Stream returns the URL of the event stream that delivers new records to the page.
 func (t *tailing) Stream() string {
 	return t.Search.URL("/tail", "cursor", t.Seen.String(), "unsearched", t.unsearched.String())
 }
 
-// Next is the address of the page that continues.
+// Next returns the URL of the page that resumes the tail at its current position.
 func (t *tailing) Next() string { return t.Search.URL("", "live", "1", "cursor", t.Seen.String()) }
 
-// skipped stands for what came faster than a tail shows it.
+// skippedRecords is a placeholder row for records that arrived faster than the live tail can show them.
 type skipped struct {
 	Offsets int64
 	URL     string
 }
 
-// beginTail begins where the address says, or else at the ends of the partitions.
+// beginTail starts a live tail at the cursor in the URL, or at the ends of the partitions if the URL has no cursor.
 func beginTail(r *console.Request, topic *scan.Topic, s search) (*tailing, error) {
-	if !topic.MayRead() { // or else the page would wait until there is something to be refused
+	if !topic.MayRead() { // Check now, because the denial would otherwise appear only when the first record arrives.
 		return nil, fmt.Errorf("topic %s: %w", topic.Topic, kerr.TopicAuthorizationFailed)
 	}
 	for _, name := range []string{"order", "offset", "time"} {
@@ -55,8 +55,8 @@ func beginTail(r *console.Request, topic *scan.Topic, s search) (*tailing, error
 	return &tailing{Search: s, Seen: look.Seen, Troubles: look.Troubles}, nil
 }
 
-// tail streams new records until the browser hangs up. A fetch that waits for them would hold up the other pages of
-// the user, which share its connection, so it asks for the ends instead.
+// tail streams new records until the browser disconnects or Timing.TailMax has passed. It polls the end offsets,
+// because a long-polling fetch would block the user's other pages, which share the connection.
 func (p *pages) tail(r *console.Request) error {
 	topic, err := openTopic(r)
 	if err != nil {
@@ -86,11 +86,13 @@ func (p *pages) tail(r *console.Request) error {
 	return nil
 }
 
-// look sends the newest page of what was written since the last one.
+// pollTail sends the records appended since the previous poll. If there are more than one page holds, only the
+// newest are sent.
 func (p *pages) look(r *console.Request, out *console.Stream, t *tailing) error {
 	ctx, cancel := context.WithTimeout(r.Context(), roundMax)
 	defer cancel()
-	topic, err := scan.OpenTopic(ctx, r.Conn.Client, t.Search.topic) // leaders change, and partitions are added
+	// Reload the metadata, because leaders can change and partitions can be added.
+	topic, err := scan.OpenTopic(ctx, r.Conn.Client, t.Search.topic)
 	if err != nil {
 		return err
 	}

@@ -17,19 +17,20 @@ import (
 	"holdfast/internal/ops/produce"
 )
 
-// writePage is the data of the template write.
+// writePage is the data of the "write" template, the form that produces a record.
 type writePage struct {
 	url.Values
-	Records string // the address of the topic's
-	Last    int    // partition
+	Records string // Records is the URL of the topic's record list.
+	Last    int    // Last is the topic's highest partition number.
 	Problem *console.Problem
-	// Unknown says that the record may be stored in spite of the problem.
+	// Unknown is true if the record may have been stored despite the error.
 	Unknown bool
 }
 
 func showForm(r *console.Request, data writePage, status int) error {
 	topic, err := openTopic(r)
-	if err != nil && data.Problem == nil { // otherwise what was typed, and its fate, matter more
+	// After a failed produce, showing the user's input and that failure matters more than this error.
+	if err != nil && data.Problem == nil {
 		return err
 	}
 	if err == nil {
@@ -55,7 +56,8 @@ func write(r *console.Request) error {
 		return showForm(r, writePage{Values: r.PostForm, Problem: &problem, Unknown: errors.Is(err, produce.ErrUnknownFate)},
 			http.StatusUnprocessableEntity)
 	}
-	// Whoever may only write could not open the record's page, and would take the refusal for a failure.
+	// A user without read permission is sent back to the form. The record's page would deny access, which would
+	// look like a failed write.
 	notice := fmt.Sprintf("The record was acknowledged: partition %d, offset %d.", record.Partition, record.Offset)
 	if !mayRead(r) {
 		return r.Redirect(recordsURL(record.Topic)+"/write", notice)
@@ -68,7 +70,7 @@ func mayRead(r *console.Request) bool {
 	return err == nil && topic.MayRead()
 }
 
-// recordOf reads the form.
+// recordOf builds the record to produce from the submitted form.
 func recordOf(form url.Values) (r *kgo.Record, err error) {
 	r = &kgo.Record{Partition: -1}
 	if text := strings.TrimSpace(form.Get("partition")); text != "" {
@@ -99,9 +101,9 @@ func recordOf(form url.Values) (r *kgo.Record, err error) {
 	return r, nil
 }
 
-// typedBytes is the bytes that a field of the form stands for.
+// parseBytes converts the text of a form field to bytes. `as` is the format: text, JSON, hex or tombstone.
 func typedBytes(field, text, as string) ([]byte, error) {
-	b := []byte(strings.ReplaceAll(text, "\r\n", "\n")) // a browser sends each line break as both
+	b := []byte(strings.ReplaceAll(text, "\r\n", "\n")) // Browsers submit each line break as CRLF.
 	switch {
 	case as == "" || as == viewText:
 		return b, nil

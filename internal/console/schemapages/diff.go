@@ -2,14 +2,14 @@ package schemapages
 
 import "slices"
 
-// change is what became of a line. It is a class of the style sheet.
+// change says whether a line of a diff was kept, added or removed. Its values are also CSS class names.
 type change string
 
 const (
 	kept    change = "kept"
 	added   change = "added"
 	removed change = "removed"
-	folded  change = "folded" // stands for lines that were kept
+	folded  change = "folded" // folded marks the placeholder for a run of unchanged lines.
 )
 
 type line struct {
@@ -17,10 +17,11 @@ type line struct {
 	Text   string
 }
 
-// cellsMax bounds the work of a comparison. Beyond it, all between the first and the last difference counts as replaced.
+// cellsMax limits the size of the table used to compute a diff. Above the limit, all lines between the first and
+// the last difference are shown as replaced.
 const cellsMax = 2 << 20
 
-// diff has all lines of both texts, in their order.
+// diff returns the lines of both texts in order, each marked as kept, added or removed.
 func diff(old, now []string) []line {
 	head, tail, most := 0, 0, min(len(old), len(now))
 	for head < most && old[head] == now[head] {
@@ -41,13 +42,14 @@ func marked(c change, texts []string) []line {
 	return lines
 }
 
-// align keeps the longest common subsequence.
+// align diffs two texts by computing their longest common subsequence of lines.
 func align(old, now []string) (lines []line) {
 	width := len(now) + 1
 	if len(old)+1 > cellsMax/width {
 		return append(marked(removed, old), marked(added, now)...)
 	}
-	common := make([]uint16, (len(old)+1)*width) // of old[i:] and now[j:]
+	// common[i*width+j] is the length of the longest common subsequence of old[i:] and now[j:].
+	common := make([]uint16, (len(old)+1)*width)
 	for i := range slices.Backward(old) {
 		for j := range slices.Backward(now) {
 			at := i*width + j
@@ -71,7 +73,8 @@ func align(old, now []string) (lines []line) {
 	return slices.Concat(lines, marked(removed, old[i:]), marked(added, now[j:]))
 }
 
-// fold leaves the changes, and the lines around them. It is empty where nothing has changed.
+// fold reduces a diff to its changed lines and four lines of context around them. It returns nil if nothing
+// changed.
 func fold(all []line) (lines []line) {
 	const around = 4
 	isChange := func(l line) bool { return l.Change != kept }

@@ -20,10 +20,10 @@ var templates embed.FS
 //go:embed schemas.css
 var style string
 
-// A first part of their own could be somebody's admin.console.path.
+// These pages are below /brokers because a new top-level path could collide with an operator's admin.console.path.
 const listURL, subjectPath = "/brokers/schemas", "/brokers/schema"
 
-// Pages are the pages of schemas.
+// Pages returns the page set with the list of subjects and the page of a single subject.
 func Pages() console.Family {
 	return console.Family{
 		Templates: templates,
@@ -37,7 +37,7 @@ func Pages() console.Family {
 	}
 }
 
-// urlOf takes 0 for the latest version.
+// urlOf returns the URL of one version of a subject. The version number 0 means the latest version.
 func urlOf(subject string, number int32) string {
 	query := url.Values{"subject": {subject}}
 	if number > 0 {
@@ -46,7 +46,8 @@ func urlOf(subject string, number int32) string {
 	return subjectPath + "?" + query.Encode()
 }
 
-// registryOf uses the surveyor, since a call may wait for an election.
+// registryOf returns a schema registry client for the request. It uses SlowConn, because a registry call may block
+// during a leader election.
 func registryOf(r *console.Request) schemainfo.Registry {
 	return schemainfo.Registry{Registry: r.Surveyor.CallSchemas}
 }
@@ -65,7 +66,7 @@ type listPage struct {
 	List        []schemainfo.Version
 	Pager       console.Pager
 	WithDeleted bool
-	OtherScope  string // a URL
+	OtherScope  string // OtherScope is the URL that toggles whether deleted subjects are listed.
 }
 
 func showList(r *console.Request) error {

@@ -16,15 +16,17 @@ import (
 )
 
 type subjectPage struct {
-	Shown, Other schemainfo.Version // Other has no number where there is nothing to compare with
+	// Shown is the displayed version and Other the version it is compared with. Other.Number is 0 if there is
+	// nothing to compare.
+	Shown, Other schemainfo.Version
 	Settings     schema.Settings
-	Versions     []schemainfo.Version // the newest first
+	Versions     []schemainfo.Version // Versions lists the page's versions, newest first.
 	Pager        console.Pager
 	Text, Diff   excerpt
 	Command      string
 }
 
-// excerpt is as many lines as a page takes.
+// excerpt holds the lines of a text that fit on a page. More counts the omitted lines.
 type excerpt struct {
 	Lines []line
 	More  int
@@ -44,7 +46,8 @@ func showSubject(r *console.Request) error {
 		return err
 	}
 	numbers, err := at.Numbers(ctx, subject, schemainfo.WithDeleted)
-	if err != nil && !schemainfo.IsNotFound(err) { // a version that a schema refers to outlives its subject
+	// Ignore "not found", because a version that another schema references outlives its subject.
+	if err != nil && !schemainfo.IsNotFound(err) {
 		return err
 	}
 	if shown == 0 && len(numbers) > 0 {
@@ -61,7 +64,7 @@ func showSubject(r *console.Request) error {
 		return err
 	}
 	_, data.Pager = console.Paginate(r, numbers)
-	from, to := len(numbers)-data.Pager.To, len(numbers)-data.Pager.From+1 // counted from the end
+	from, to := len(numbers)-data.Pager.To, len(numbers)-data.Pager.From+1 // Pages are counted from the newest version.
 	if data.Versions, err = at.History(ctx, subject, numbers[from:to], from, schemainfo.WithDeleted); err != nil {
 		return err
 	}
@@ -69,7 +72,7 @@ func showSubject(r *console.Request) error {
 	return r.Render(console.Page{Title: shell.Visible(subject), Section: listURL, Template: "schema", Data: data})
 }
 
-// numberIn is 0 where the parameter is missing.
+// numberIn parses the named query parameter as a version number. It returns 0 if the parameter is missing.
 func numberIn(r *console.Request, name string) (int32, error) {
 	n, err := strconv.ParseUint(cmp.Or(r.FormValue(name), "0"), 10, 31)
 	if err != nil {
@@ -100,12 +103,13 @@ func (p *subjectPage) compare(ctx context.Context, at schemainfo.Registry, subje
 	return nil
 }
 
-// linesOf leaves what is beyond 50,000 lines in the last one.
+// linesOf splits the formatted schema into at most 50,000 lines. Any remaining text stays in the last line.
 func linesOf(v schemainfo.Version) []string {
 	return strings.SplitN(strings.NewReplacer("\r\n", "\n", "\t", "    ").Replace(v.Indented()), "\n", 50_000)
 }
 
-// withFacts adds what else two versions may differ in.
+// diffableLines returns the lines to diff for a schema version: its type, references and metadata, followed by the
+// schema text.
 func withFacts(v schemainfo.Version) []string {
 	lines := []string{"Type: " + string(v.Type)}
 	for _, to := range v.References {

@@ -20,23 +20,25 @@ import (
 )
 
 const (
-	// answerMax is how long a page waits for other brokers. It is drawn without those that take longer, unless
-	// they are known to be slow.
+	// brokerTimeout is how long a page waits for other brokers. The page is rendered without the data of brokers
+	// that take longer, unless they are already known to be slow.
 	answerMax = ops.DoorAnswerMax
-	// keptFor is how long answers about the whole cluster are used again.
+	// clusterTTL is how long cluster-wide results, such as the topic and broker lists, are cached.
 	keptFor = 2 * time.Second
 )
 
-// here is the broker that serves the page. The client would choose any, also one that is frozen.
+// localBroker returns a requestor for the broker that serves the page. The client itself might pick a broker that
+// is hung.
 func here(r *console.Request) kmsg.Requestor { return retrying{r.Conn.Client.SeedBrokers()[0]} }
 
-// broker is one of those that clients are told of.
+// broker returns a requestor for the broker with the given id, which must be listed in the client's metadata.
 func broker(r *console.Request, id int32) kmsg.Requestor {
 	return retrying{r.Conn.Client.Broker(int(id))}
 }
 
-// retrying asks a second time: the tabs of a user share a connection, and one that gives up closes it for all. The
-// client's own retries would spend all of answerMax on a broker that is down.
+// retryOnce retries a failed request once. A user's browser tabs share a connection, and a request that one tab
+// cancels closes the connection for all. The client's own retries would spend all of brokerTimeout on a broker that
+// is down.
 type retrying struct{ to kmsg.Requestor }
 
 // Request implements kmsg.Requestor.
@@ -48,7 +50,8 @@ func (b retrying) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, e
 	return answer, err
 }
 
-// allTopics is the metadata of the topics that the user may see, in the order of their names. It must not be changed.
+// allTopics returns the cached metadata of all topics that the user may see, sorted by name. Callers must not
+// modify the result.
 func allTopics(r *console.Request) (*kmsg.MetadataResponse, error) {
 	return console.CachedWhileUnchanged(r, "topics", keptFor, func(ctx context.Context) (*kmsg.MetadataResponse, error) {
 		m, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, here(r))
@@ -59,17 +62,18 @@ func allTopics(r *console.Request) (*kmsg.MetadataResponse, error) {
 	})
 }
 
-// topic is the metadata of one topic.
+// topic holds the metadata of one topic.
 type topic struct {
 	name       string
 	internal   bool
 	partitions []kmsg.MetadataResponseTopicPartition
-	operations int32 // what the user may do to it, a bit each
+	operations int32 // operations is the bit set of ACL operations that the user may perform on the topic.
 	arrivals   func() ops.Arrivals
 	presence   presence
 }
 
-// topicOf asks for the topic that the path names. The brokers decide here whether the user may see it.
+// topicOf fetches the metadata of the topic named in the request path. The broker checks the user's permission to
+// describe the topic in this request.
 func topicOf(r *console.Request) (topic, error) {
 	name := r.PathValue("topic")
 	q := kmsg.NewPtrMetadataRequest()
@@ -91,16 +95,17 @@ func topicOf(r *console.Request) (topic, error) {
 	}
 }
 
-// may reports whether the user has a right on the topic. A page that tried would fill the audit log with refusals.
+// may reports whether the user may perform an operation on the topic. Pages check this first, because denied
+// requests would fill the audit log.
 func (t topic) may(op kmsg.ACLOperation) bool { return t.operations&(1<<op) != 0 }
 
-// only is the topic with some of its partitions.
+// withPartitions returns a copy of the topic that is restricted to the given partitions.
 func (t topic) only(partitions []kmsg.MetadataResponseTopicPartition) topic {
 	t.partitions = partitions
 	return t
 }
 
-// holders are the brokers that have replicas of the partitions, sorted.
+// replicaBrokers returns the sorted ids of the brokers that have a replica of any of the partitions.
 func holders(partitions []kmsg.MetadataResponseTopicPartition) []int32 {
 	var ids []int32
 	for _, p := range partitions {
@@ -110,7 +115,8 @@ func holders(partitions []kmsg.MetadataResponseTopicPartition) []int32 {
 	return slices.Compact(ids)
 }
 
-// answers are what brokers have told, and why the others have not.
+// brokerResults holds the responses to a request sent to several brokers, and the failure reason for each broker
+// that gave none.
 type answers[T any] struct {
 	of     map[int32]T
 	silent map[int32]string
@@ -118,7 +124,7 @@ type answers[T any] struct {
 
 func newAnswers[T any]() answers[T] { return answers[T]{of: map[int32]T{}, silent: map[int32]string{}} }
 
-// missing names the brokers without an answer, and the reasons.
+// missing returns one message for each broker without a result, including the reason.
 func (a answers[T]) missing() (list []string) {
 	for _, id := range slices.Sorted(maps.Keys(a.silent)) {
 		list = append(list, fmt.Sprintf("broker %d is left out: %s", id, a.silent[id]))
@@ -126,7 +132,7 @@ func (a answers[T]) missing() (list []string) {
 	return list
 }
 
-// askEach asks brokers side by side.
+// queryBrokers calls `ask` for each broker concurrently, with a shared timeout of brokerTimeout.
 func askEach[T any](ctx context.Context, brokers []int32, ask func(ctx context.Context, id int32) (T, error)) answers[T] {
 	ctx, cancel := context.WithTimeout(ctx, answerMax)
 	defer cancel()
@@ -147,7 +153,7 @@ func askEach[T any](ctx context.Context, brokers []int32, ask func(ctx context.C
 	return a
 }
 
-// silence says why a broker has not told what it was asked.
+// failureReason turns the error of a broker request into a reason to show to the user.
 func silence(err error) string {
 	if refusal, refused := errors.AsType[*kerr.Error](err); refused {
 		return "it answers " + refusal.Message
@@ -161,10 +167,12 @@ func silence(err error) string {
 	return verdict.Paused
 }
 
-// everybody stands for all members, also those that clients are not told of.
+// allMembers is the nil broker list, which makes queryRoute query every cluster member, including members that are
+// not in the client's metadata.
 var everybody []int32
 
-// askRoute reads a route of the admin listener of each of the brokers. It needs the right to describe the cluster.
+// queryRoute reads an admin route from each of the brokers and decodes the JSON responses. The user needs DESCRIBE
+// permission on the cluster.
 func askRoute[T any](ctx context.Context, r *console.Request, brokers []int32, route string) answers[T] {
 	a, why := newAnswers[T](), verdict.Paused
 	doors, err := r.Doors()

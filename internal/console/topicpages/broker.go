@@ -17,19 +17,19 @@ import (
 
 type brokerPage struct {
 	brokerRow
-	Allowed bool // the user may describe the cluster
+	Allowed bool // Allowed is true if the user may describe the cluster.
 	Topics  []hosted
 	Pager   console.Pager
 }
 
-// hosted is what a broker has of a topic.
+// hostedTopic summarises the replicas of one topic on one broker.
 type hosted struct {
 	Name string
 	share
-	Bytes int64 // or unknown
+	Bytes int64 // Bytes is the total size of those replicas, or the constant `unknown`.
 }
 
-// memberOf is the one that the path names.
+// memberOf returns the broker or controller whose id is in the request path.
 func memberOf(r *console.Request) (member, error) {
 	members, err := membersOf(r)
 	if err != nil {
@@ -42,7 +42,8 @@ func memberOf(r *console.Request) (member, error) {
 	return members[at], nil
 }
 
-// page is the frame of a member's pages. Clients cannot ask one that is only a controller for its settings.
+// page returns the title and tabs common to a member's pages. A controller-only node has no settings tab, because
+// clients cannot query it.
 func (m member) page(template string, data any) console.Page {
 	p := console.Page{Title: fmt.Sprint("Controller ", m.ID), Lead: m.Address, Template: template, Data: data}
 	if home := fmt.Sprint("/brokers/", m.ID); !m.OnlyController {
@@ -86,7 +87,7 @@ func showBroker(r *console.Request) error {
 	return r.Render(p)
 }
 
-// compare puts the topics first in which the broker is behind, and then the largest.
+// compare sorts topics in which the broker has out-of-sync replicas first, then by descending size, then by name.
 func (a hosted) compare(b hosted) int {
 	if order := cmp.Or(min(b.Behind, 1)-min(a.Behind, 1), cmp.Compare(b.Bytes, a.Bytes)); order != 0 {
 		return order
@@ -94,19 +95,21 @@ func (a hosted) compare(b hosted) int {
 	return cmp.Compare(a.Name, b.Name)
 }
 
-// sizesKeptFor is long, because the broker lists every replica for them.
+// sizesTTL is how long a broker's topic sizes are cached. It is long because the broker must list all its replicas
+// to report them.
 const sizesKeptFor = 30 * time.Second
 
-// sizesOn has the bytes of each topic on a broker, also of those that the user may not see. It is nil without an answer.
+// sizesOn returns the size in bytes of each topic on a broker, including topics that the user may not see. It
+// returns nil if the broker does not respond.
 func sizesOn(r *console.Request, m member) map[string]int64 {
 	if m.Status == nil || m.OnlyController || m.Fenced {
 		return nil
 	}
-	// After an error, the page shows the sizes as unknown.
+	// The error is ignored, and the page shows the sizes as unknown.
 	sizes, _ := console.Cached(r, fmt.Sprint("sizes/", m.ID), sizesKeptFor, func(ctx context.Context) (map[string]int64, error) {
 		told := askLogDirs(ctx, r, []int32{m.ID}, logDirsOf())
 		if why := told.silent[m.ID]; why != "" {
-			return nil, errors.New(why) // so that it is asked again soon
+			return nil, errors.New(why) // Return an error, because errors are cached only briefly.
 		}
 		sizes := map[string]int64{}
 		for at, replica := range told.of[m.ID] {

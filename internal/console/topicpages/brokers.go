@@ -18,25 +18,28 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// membersEvery is the time between two refreshes of the pages of brokers.
+// membersEvery is the refresh interval of the broker pages.
 const membersEvery = 5 * time.Second
 
-// member is a broker or a controller.
+// member is a node of the cluster: a broker, a controller or both.
 type member struct {
 	ID             int32
 	Address, Rack  string
 	Fenced         bool
 	OnlyController bool
-	// Vote is its part in the metadata quorum; empty: none, or not known.
+	// Vote is the node's role in the metadata quorum: "active", "votes", or empty if it is not a voter or the role
+	// is unknown.
 	Vote string
-	// Stage is draining or leaving; empty: it stays, or that is not known.
+	// Stage is "draining" or "leaving" while the node is being removed. It is empty otherwise, or if the stage is
+	// unknown.
 	Stage string
-	// Status is what it says of itself. It is nil where it is Silent, or the user may not ask.
+	// Status is the node's own status report. It is nil if the node did not respond (Silent has the reason) or the
+	// user may not describe the cluster.
 	Status *admin.BrokerStatus
 	Silent string
 }
 
-// membersOf lists who is registered, in the order of their ids. The list must not be changed.
+// membersOf returns all registered nodes, sorted by id. The list is cached and must not be modified.
 func membersOf(r *console.Request) ([]member, error) {
 	sees := r.SeesCluster()
 	return console.Cached(r, "members", keptFor, func(ctx context.Context) ([]member, error) {
@@ -59,7 +62,8 @@ func membersOf(r *console.Request) ([]member, error) {
 	})
 }
 
-// newMembers adds to the brokers that clients are told of those that only brokers know.
+// newMembers merges the brokers from a DescribeCluster response with the nodes' status reports, which also name
+// nodes that clients cannot see. The result is sorted by id.
 func newMembers(listed []kmsg.DescribeClusterResponseBroker, told answers[admin.BrokerStatus]) (list []member) {
 	for _, b := range listed {
 		m := member{ID: b.NodeID, Fenced: b.IsFenced}
@@ -99,7 +103,8 @@ func newMembers(listed []kmsg.DescribeClusterResponseBroker, told answers[admin.
 	return list
 }
 
-// stageOf goes by the broker with the newest metadata.
+// stageOf returns the removal stage of a node according to the broker with the newest metadata, or "" if the node
+// is not being removed.
 func stageOf(id int32, told answers[admin.BrokerStatus]) string {
 	var newest admin.BrokerStatus
 	for _, s := range told.of {
@@ -115,7 +120,7 @@ func stageOf(id int32, told answers[admin.BrokerStatus]) string {
 	return ""
 }
 
-// State is the member in a word.
+// State returns the node's health as a status label.
 func (m member) State() remark {
 	switch {
 	case m.says(verdict.DiskHangs) != "":
@@ -135,7 +140,8 @@ func (m member) State() remark {
 	return remark{Tone: good, Word: "healthy"}
 }
 
-// says is the member's own text on a cause; empty: it has not found that.
+// checkReason returns the message of the node's own health check with the given cause, or "" if the node reports no
+// such check.
 func (m member) says(cause verdict.Cause) string {
 	if m.Status == nil {
 		return ""
@@ -148,7 +154,7 @@ func (m member) says(cause verdict.Cause) string {
 	return ""
 }
 
-// unanswered is the state of a broker that has not told of itself.
+// unresponsiveLabel returns the status label for a broker that did not respond for the reason `why`.
 func unanswered(why string) remark {
 	if why == ops.Late {
 		return remark{busy, "slow", why}
@@ -156,7 +162,7 @@ func unanswered(why string) remark {
 	return remark{warning, "silent", why}
 }
 
-// Checks are what the member has looked at in itself, the worst first.
+// Checks returns the node's own health checks and its broken peer links, worst first.
 func (m member) Checks() (list []remark) {
 	for _, c := range m.Status.Checks {
 		x := remark{good, c.Name, c.Reason}
@@ -176,19 +182,19 @@ func (m member) Checks() (list []remark) {
 	return list
 }
 
-// Started is when its process did.
+// Started returns the time at which the node's process started.
 func (m member) Started() time.Time { return time.UnixMilli(int64(m.Status.Started)) }
 
-// disk is the file system of a data directory.
+// disk is the status of the file system that holds a broker's data directory.
 type disk struct {
 	*admin.DiskStatus
 	Used int64
 	Tone tone
-	// FlushMillis is the mean time of a flush round.
+	// FlushMillis is the mean duration of a journal flush, in milliseconds.
 	FlushMillis float64
 }
 
-// Disk is nil where the member does not tell.
+// Disk returns the node's disk status, or nil if the node did not report one.
 func (m member) Disk() *disk {
 	if m.Status == nil || m.Status.Disk == nil {
 		return nil
@@ -207,10 +213,11 @@ func (m member) Disk() *disk {
 	return d
 }
 
-// Probe is how long a small write takes; empty: an only broker or an older one does not measure that.
+// Probe returns the formatted latency of a small test write. It returns "" for a single-broker cluster or an older
+// broker, which do not measure that.
 func (d *disk) Probe() string { return delayText(d.ProbeSeconds) }
 
-// RoundTrip is that to the nearest other broker; empty: not known.
+// RoundTrip returns the formatted network round-trip time to the nearest other broker, or "" if it is unknown.
 func (m member) RoundTrip() string {
 	if m.Status.Network == nil {
 		return ""
@@ -218,7 +225,7 @@ func (m member) RoundTrip() string {
 	return delayText(m.Status.Network.RoundTripSeconds)
 }
 
-// share is what a broker has of some partitions.
+// replicaCounts counts a broker's replicas, the partitions it leads, and its replicas that are out of sync.
 type share struct{ Replicas, Leads, Behind int }
 
 func (s share) plus(more share) share {
@@ -233,7 +240,7 @@ func (s *share) add(broker int32, t topic) {
 	}
 }
 
-// addShares counts a topic for all its brokers.
+// addReplicaCounts adds the replicas of a topic to the per-broker counts.
 func addShares(all *map[int32]share, t topic) {
 	if *all == nil {
 		*all = map[int32]share{}
@@ -245,7 +252,8 @@ func addShares(all *map[int32]share, t topic) {
 	}
 }
 
-// shareOf is that of one replica.
+// countReplica returns the counts for one broker's replica of partition p. A replica that a reassignment is still
+// copying does not count as out of sync.
 func (t topic) shareOf(broker int32, p *kmsg.MetadataResponseTopicPartition) share {
 	s := share{Replicas: 1}
 	if p.Leader == broker {
@@ -259,7 +267,7 @@ func (t topic) shareOf(broker int32, p *kmsg.MetadataResponseTopicPartition) sha
 
 type brokersPage struct {
 	Rows    []brokerRow
-	Allowed bool // the user may describe the cluster
+	Allowed bool // Allowed is true if the user may describe the cluster.
 }
 
 type brokerRow struct {

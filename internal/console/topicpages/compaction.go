@@ -12,20 +12,21 @@ import (
 	"holdfast/internal/storage/compaction"
 )
 
-// compactionEvery is rare, because each replica plans its next round for the answer.
+// compactionEvery is the refresh interval of the compaction page. It is long because each replica must plan its
+// next compaction round to respond.
 const compactionEvery = 5 * time.Second
 
 type compactionPage struct {
-	// Policy is cleanup.policy; Plain: it is known not to compact.
+	// Policy is the topic's cleanup.policy. Plain is true if the topic is known not to be compacted.
 	Policy  string
 	Plain   bool
-	Allowed bool // the user may describe the cluster
+	Allowed bool // Allowed is true if the user may describe the cluster.
 	Rows    []compacted
 	Pager   console.Pager
 	Missing []string
 }
 
-// compacted is how far one replica is.
+// compactionRow is the compaction progress of one replica.
 type compacted struct {
 	Partition, Broker int32
 	Leads             bool
@@ -54,7 +55,8 @@ func showCompaction(r *console.Request) error {
 	return r.Render(console.Page{Topic: t.name, Template: "compaction", Data: page, Live: compactionEvery})
 }
 
-// compactionOf lists the replicas that are compacted, each of which does that for itself.
+// compactionOf returns the compaction progress of each replica, since replicas compact independently. `missing` has
+// a message for each broker that did not respond.
 func compactionOf(ctx context.Context, r *console.Request, t topic) (rows []compacted, missing []string) {
 	q := logDirsOf(t)
 	q.Compaction = 1
@@ -70,11 +72,11 @@ func compactionOf(ctx context.Context, r *console.Request, t topic) (rows []comp
 	return rows, told.missing()
 }
 
-// Dirty is the bytes that no round has read yet.
+// Dirty returns the number of bytes that compaction has not processed yet.
 func (c compacted) Dirty() int64 { return c.DirtyBytes + c.HeldBytes }
 
-// All is the bytes of the replica.
+// All returns the replica's total size in bytes.
 func (c compacted) All() int64 { return c.CleanBytes + c.Dirty() }
 
-// Ended is when the last round did.
+// Ended returns the time at which the last compaction round ended.
 func (c compacted) Ended() time.Time { return time.UnixMilli(int64(c.LastRound)) }

@@ -1,32 +1,36 @@
-// Package topicpages is the console's pages of topics, and of the brokers that hold them.
+// Package topicpages provides the web console's pages for topics, partitions and brokers. Package pages adds them
+// to the console.
 //
-// What it is not: it changes nothing, and has no right of its own. Whether a user sees a topic, the brokers decide
-// when its metadata is asked for. Ends of replicas, sizes and health take the right to describe the cluster.
+// The pages change nothing and have no permissions of their own. The brokers decide whether a user may see a topic
+// when its metadata is requested. Replica end offsets, sizes and health require DESCRIBE permission on the cluster.
 //
-// Invariants
+// # Invariants
 //
-//  1. Only the broker that serves a page can fail it. The others have answerMax, slow ones more, and what they have not
-//     told is shown as unknown, never as zero or as healthy.
-//  2. The pages of one topic ask about no other. Lists ask for offsets and sizes of the rows on the page only.
-//  3. The ends of a partition are of one moment, the leader's.
+//   - A page fails only if the broker that serves it fails. Other brokers get brokerTimeout to respond, or longer
+//     if they are known to be slow. Data that a broker did not report is shown as unknown, never as zero or as
+//     healthy.
+//   - The pages of one topic request no data about other topics. Lists request offsets and sizes only for the rows
+//     on the current page.
+//   - The end offsets of a partition's replicas come from the leader's report where there is one, so they are from
+//     the same moment.
 //
 // # File map
 //
-//	pages.go       the routes
-//	fold.go        sums over all topics, also where they are too many to keep
-//	ask.go         metadata; questions to several brokers
-//	extent.go      offsets and sizes
-//	presence.go    who is in sync by its own answer
-//	list.go        the list of topics
-//	topic.go       the pages of a topic and of a partition
-//	replicas.go    what brokers tell of a partition, put together
-//	waits.go       what an acknowledgement waits for
-//	lanes.go       the picture of the replicas
-//	promise.go     what an acknowledgement means; who writes with weak acks
-//	findings.go    what the doctor says of a topic
-//	settings.go    settings of a topic or a broker
-//	compaction.go  how far each replica is compacted
-//	brokers.go     the list of brokers
-//	broker.go      the pages of one broker
-//	words.go       remarks and lists for people
+//	pages.go          the routes
+//	fold.go           aggregating over all topics, even if their metadata is too large to cache
+//	query.go          topic metadata, and requests to several brokers
+//	offsets.go        partition offsets and replica sizes
+//	liveness.go       which ISR members are down or unresponsive
+//	list.go           the topic list
+//	topic.go          the pages of a topic and of a partition
+//	replicas.go       combining the brokers' reports about a partition
+//	write_status.go   what a write waits for, or why writes are refused
+//	replica_chart.go  the chart of a partition's replicas
+//	durability.go     a topic's durability settings, and producers that use acks=0 or acks=1
+//	findings.go       the doctor's findings for a topic
+//	settings.go       the settings of a topic or a broker
+//	compaction.go     the compaction progress of each replica
+//	brokers.go        the broker list
+//	broker.go         the pages of one broker
+//	format.go         status labels and text formatting
 package topicpages

@@ -12,22 +12,23 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// place is a partition of a topic.
+// topicPartition identifies one partition of a topic.
 type place struct {
 	topic     string
 	partition int32
 }
 
-// span is the offsets that a consumer can read: from the log start up to the high watermark.
+// offsetRange is the range of offsets that a consumer can read, from the log start offset to the high watermark.
 type span struct{ start, end int64 }
 
-// The timestamps of ListOffsets that stand for the ends of a log.
+// These are the special ListOffsets timestamps that select the end and the start of a log.
 const (
 	latest   = -1
 	earliest = -2
 )
 
-// spansOf asks the leaders. That takes no right but to describe the topics. Partitions without an answer are left out.
+// offsetRangesOf fetches the start and end offsets of the topics' partitions from their leaders. It needs only
+// DESCRIBE permission on the topics. Partitions without a response are omitted.
 func spansOf(ctx context.Context, r *console.Request, topics []topic) map[place]span {
 	led := map[int32][]place{}
 	for _, t := range topics {
@@ -59,7 +60,8 @@ func spansOf(ctx context.Context, r *console.Request, topics []topic) map[place]
 	return all
 }
 
-// listOffsets takes places in which those of a topic stand together.
+// listOffsets sends one ListOffsets request to a leader, and omits partitions with errors from the result.
+// Partitions of the same topic must be adjacent in `places`.
 func listOffsets(ctx context.Context, leader kmsg.Requestor, places []place, timestamp int64) (map[place]int64, error) {
 	q := kmsg.NewPtrListOffsetsRequest()
 	for i, at := range places {
@@ -86,10 +88,12 @@ func listOffsets(ctx context.Context, leader kmsg.Requestor, places []place, tim
 	return offsets, nil
 }
 
-// stored is the size of a replica, and how far it is compacted if that was asked.
+// logDirEntry is one replica's entry in a DescribeLogDirs response: its size and, if requested, its compaction
+// progress.
 type stored = wire.DescribeLogDirsResponseDirTopicPartition
 
-// logDirsOf is the question for the sizes of the topics' replicas. Without topics it is that for all.
+// logDirsRequest builds a DescribeLogDirs request for the replicas of the topics. With no topics, the request
+// covers all replicas.
 func logDirsOf(topics ...topic) *wire.DescribeLogDirsRequest {
 	q := &wire.DescribeLogDirsRequest{}
 	for _, t := range topics {
@@ -102,7 +106,9 @@ func logDirsOf(topics ...topic) *wire.DescribeLogDirsRequest {
 	return q
 }
 
-// askLogDirs needs the right to describe the cluster. The client's codec carries the fields that only ours knows as tags.
+// describeLogDirs sends a DescribeLogDirs request to each broker. The user needs DESCRIBE permission on the
+// cluster. The messages are converted to and from franz-go's types, which carry Holdfast's extra fields as unknown
+// tags.
 func askLogDirs(ctx context.Context, r *console.Request, brokers []int32, q *wire.DescribeLogDirsRequest) answers[map[place]stored] {
 	const firstWithTags = 2
 	question := q.Append(nil, firstWithTags)
@@ -134,7 +140,7 @@ func askLogDirs(ctx context.Context, r *console.Request, brokers []int32, q *wir
 	})
 }
 
-// sum adds up figures of which some may be missing.
+// sum is a total that also counts how many of its terms were known and how many were missing.
 type sum struct {
 	Value          int64
 	Known, Missing int

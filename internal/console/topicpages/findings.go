@@ -14,18 +14,20 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// findingsKeptFor is long, because the doctor asks every broker. A change of leaders or in-sync sets has it ask at once.
+// findingsTTL is how long the doctor's findings for a topic are cached. It is long because the doctor queries every
+// broker. A change in the topic's ISR sizes or leaderless partitions causes an immediate reload.
 const findingsKeptFor = 10 * time.Second
 
-// findings are what the doctor says of a topic. Report is nil while it is being made, and with a Problem.
+// findings holds the doctor's report for a topic. Report is nil while it is still loading, and if Problem is set.
 type findings struct {
 	Report     *risk.TopicReport
 	Problem    *console.Problem
-	IsLocal    bool // the Report leaves out that all brokers share a machine
-	partitions int  // of the topic
+	IsLocal    bool // IsLocal is true if all brokers run on one machine. Report then omits that risk.
+	partitions int  // partitions is the topic's number of partitions.
 }
 
-// findingsOf does not keep the page waiting for a silent broker. It needs the right to describe the cluster.
+// findingsOf returns the doctor's findings for a topic, without blocking the page on an unresponsive broker. The
+// user needs DESCRIBE permission on the cluster.
 func findingsOf(r *console.Request, t topic) *findings {
 	inSync := 0
 	for _, p := range t.partitions {
@@ -45,7 +47,7 @@ func findingsOf(r *console.Request, t topic) *findings {
 	return &findings{Report: &report, IsLocal: isLocal, partitions: len(t.partitions)}
 }
 
-// Where names the partitions that something is about; empty: all.
+// Where formats the partitions that a finding affects. It returns "" if the list is empty or covers all partitions.
 func (f *findings) Where(list []kafka.PartitionIndex) string {
 	if len(list) == 0 || len(list) == f.partitions {
 		return ""
@@ -53,16 +55,18 @@ func (f *findings) Where(list []kafka.PartitionIndex) string {
 	return risk.PartitionsText(list)
 }
 
-// failureLines are the first of some failures. Each follows "if".
+// failureLines holds the first few broker failure scenarios as text, each phrased to follow the word "if". More
+// counts the omitted scenarios.
 type failureLines struct {
 	Shown []string
 	More  int
 }
 
-// failuresShown bounds a list: in a large cluster, each partition has a set of brokers of its own.
+// failuresShown limits the failure scenarios listed, because in a large cluster every partition can have a
+// different set of brokers.
 const failuresShown = 4
 
-// Lines is for the failures of the Report.
+// Lines formats a list of failure scenarios from Report for display.
 func (f *findings) Lines(list []risk.Failure) (lines failureLines) {
 	for _, x := range list[:min(len(list), failuresShown)] {
 		line := x.String()

@@ -12,10 +12,12 @@ import (
 	"holdfast/internal/ops"
 )
 
-// foldTopics adds up the topics that the user may see, in the order of their names. Nobody may change the result.
+// foldTopics calls `add` for each topic that the user may see, in name order, and returns the accumulated value.
+// Callers must not modify the result.
 //
-// The metadata of a large cluster is too much to keep: there the topics pass by one at a time, and the result is cached. So add
-// uses nothing of the request, and key names whatever else it goes by.
+// In a large cluster the metadata is too big to cache, so the topics are streamed one at a time and the result is
+// cached instead. `add` must therefore not use the request, and `key` must identify any other input that `add`
+// depends on.
 func foldTopics[T any](r *console.Request, key any, now presence, add func(sum *T, t topic)) (sum T, err error) {
 	of := func(t *kmsg.MetadataResponseTopic, arrivals func() ops.Arrivals) topic {
 		return topic{name: *t.Topic, internal: t.IsInternal, partitions: t.Partitions, arrivals: arrivals, presence: now}
@@ -44,7 +46,7 @@ func foldTopics[T any](r *console.Request, key any, now presence, add func(sum *
 	})
 }
 
-// someTopics is the metadata of the brokers, and of those of the topics that are still there.
+// someTopics returns the metadata of the named topics that still exist, and the list of live brokers.
 func someTopics(r *console.Request, names []string) ([]*kmsg.MetadataResponseTopic, []kmsg.MetadataResponseBroker, error) {
 	var m *kmsg.MetadataResponse
 	var err error

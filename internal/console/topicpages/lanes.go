@@ -2,25 +2,28 @@ package topicpages
 
 import "strconv"
 
-// A lane is a row of boxes for the newest offsets of a replica. lanes.css has their number, too.
+// The replica chart draws the newest offsets of each replica as a row of boxes. The number of boxes is repeated in
+// lanes.css.
 const (
 	boxes = 24
-	// boxesApart is the most by which the ends of a partition differ, so that all of them are in the picture.
+	// boxesApart is the maximum distance, in boxes, between the end offsets of a partition's replicas, so that all
+	// of them fit in the chart.
 	boxesApart = 14
-	// boxesStep is by how many the picture moves on. In between, the lanes grow.
+	// boxesStep is the number of boxes by which the chart scrolls at a time. Between scrolls, the bars grow.
 	boxesStep = 4
 )
 
-// picture draws the replicas of a partition on one scale.
+// replicaChart shows the replicas of a partition as bars on a common offset scale.
 type picture struct {
-	From, To int64 // offsets at the edges
-	Unit     int64 // records in a box
-	// Mark is where the high watermark stands; empty: it is not known.
+	From, To int64 // From and To are the offsets at the left and right edges.
+	Unit     int64 // Unit is the number of offsets per box.
+	// Mark is the position of the high watermark as a percentage, or empty if the high watermark is unknown.
 	Mark  string
 	Lanes []lane
 }
 
-// lane has percentages of the width. Each part is drawn from Left, over the one before.
+// replicaBar is one replica's bar in the chart. Left and the three widths are percentages of the chart's width.
+// Each part starts at Left and is drawn over the previous part.
 type lane struct {
 	replica
 	Left                        string
@@ -28,7 +31,8 @@ type lane struct {
 	Lacks                       int64
 }
 
-// Picture is the newest part of the log: what is older is the same everywhere.
+// Picture returns the chart of the partition's replicas. It covers only the tail of the log, because the replicas
+// are identical before that.
 func (p *partition) Picture() picture {
 	low, high := p.HighWatermark, p.End
 	for _, x := range p.Replicas {
@@ -49,7 +53,8 @@ func (p *partition) Picture() picture {
 	return v
 }
 
-// frame chooses a scale for the offsets from low to high: boxes of 1, 10, 100 records and so on, with free ones on the right.
+// scaleChart returns an empty chart whose scale fits the offsets from `low` to `high`. A box holds 1, 10, 100, ...
+// offsets, and some boxes on the right stay free.
 func frame(low, high int64) picture {
 	unit := int64(1)
 	for (high-low)/unit >= boxesApart {
@@ -60,7 +65,7 @@ func frame(low, high int64) picture {
 	return picture{From: first * unit, To: (first + boxes) * unit, Unit: unit}
 }
 
-// width is the share of the picture that the offsets [from, to) take.
+// width returns the width of the offset range [from, to) as a CSS percentage of the chart.
 func (v *picture) width(from, to int64) string {
 	share := float64(max(0, to-from)) / float64(v.Unit) / boxes
 	return strconv.FormatFloat(100*share, 'f', 2, 64) + "%"

@@ -14,10 +14,12 @@ import (
 	"holdfast/internal/ops/fanout"
 )
 
-// listEvery is rare, because a refresh after a change reads the metadata of all topics.
+// listEvery is the refresh interval of the topic list. It is long because a refresh after any metadata change
+// reloads the metadata of all topics.
 const listEvery = 10 * time.Second
 
-// The values of the parameter show. Without one, a list has all but the internal topics.
+// These are the values of the query parameter "show". Without the parameter, the list shows all non-internal
+// topics.
 const (
 	showTrouble  = "trouble"
 	showInternal = "internal"
@@ -28,7 +30,7 @@ type listPage struct {
 	Rows     []listRow
 	Pager    console.Pager
 	Filtered bool
-	Sizes    bool // the user may see them
+	Sizes    bool // Sizes is true if the user may see topic sizes.
 }
 
 type listRow struct {
@@ -39,7 +41,8 @@ type listRow struct {
 	State                remark
 }
 
-// entry is what the list knows of every topic, also of those on other pages.
+// topicSummary is the little that the topic list keeps for every topic, including topics on other pages of the
+// list.
 type entry struct {
 	name               string
 	internal, troubled bool
@@ -91,7 +94,8 @@ func showList(r *console.Request) error {
 	return r.Render(console.Page{Title: "Topics", Template: "list", Data: page, Live: listEvery, Actions: actions})
 }
 
-// listRows asks the brokers for records and bytes, of the topics on the page only.
+// listRows builds the rows of the topic list. It queries record counts and sizes only for the topics on the current
+// page.
 func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []kmsg.MetadataResponseBroker,
 	arrivals func() ops.Arrivals, now presence) []listRow {
 	topics := make([]topic, len(shown))
@@ -130,7 +134,7 @@ func (t topic) isTroubled(p kmsg.MetadataResponseTopicPartition) bool {
 	return p.Leader < 0 || verdict.IsUnderReplicated(p.Replicas, t.presence.inSync(p), t.arriving(p))
 }
 
-// arriving are the replicas that a move adds in the place of others, and that may not be in sync yet.
+// addingReplicas returns the replicas that a reassignment is adding to replace others. They may not be in sync yet.
 func (t topic) arriving(p kmsg.MetadataResponseTopicPartition) []int32 {
 	if len(p.ISR) == len(p.Replicas) || t.arrivals == nil {
 		return nil
@@ -138,7 +142,8 @@ func (t topic) arriving(p kmsg.MetadataResponseTopicPartition) []int32 {
 	return t.arrivals().Of(t.name, p.Partition, p.Replicas)
 }
 
-// arrivalsFor asks once, when it is first called, and only for a user who may know.
+// reassignmentsFor returns a function that fetches the ongoing reassignments on its first call. That function
+// returns nil if the user may not describe the cluster.
 func arrivalsFor(r *console.Request) func() ops.Arrivals {
 	return sync.OnceValue(func() ops.Arrivals {
 		if !r.SeesCluster() {
@@ -148,7 +153,8 @@ func arrivalsFor(r *console.Request) func() ops.Arrivals {
 	})
 }
 
-// factor is the number of replicas of the partition that has the fewest, once moves are done.
+// replicationFactor returns the smallest number of replicas of any partition, counting a partition under
+// reassignment by its target replicas.
 func (t topic) factor() (least int) {
 	for i, p := range t.partitions {
 		target := p.Replicas
@@ -162,7 +168,7 @@ func (t topic) factor() (least int) {
 	return least
 }
 
-// state is what is known of all partitions.
+// state summarises the health of all of the topic's partitions as a status label.
 func (t topic) state() remark {
 	leaderless, behind := 0, 0
 	for _, p := range t.partitions {

@@ -14,7 +14,7 @@ var (
 	style string
 )
 
-// Pages are those of topics and brokers.
+// Pages returns the page set for topics and brokers.
 func Pages() console.Family {
 	return console.Family{
 		Templates: templates,

@@ -12,10 +12,11 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// presence is what the brokers' own answers say against the metadata's word that they are in sync.
+// brokerLiveness lists the brokers that are down, unresponsive or unable to write. Pages use it to correct the ISR
+// in the metadata, which may still include those brokers.
 type presence struct {
 	absent verdict.Absent
-	late   []int32 // they may only be busy
+	late   []int32 // late lists brokers that timed out but may only be busy.
 }
 
 func presenceOf(members []member) (p presence) {
@@ -34,12 +35,13 @@ func (p presence) inSync(of kmsg.MetadataResponseTopicPartition) []int32 {
 	return verdict.InSync(of.ISR, p.absent)
 }
 
-// isUnconfirmed reports whether a member of the ISR has yet to answer.
+// isUnconfirmed reports whether a member of the partition's ISR has not responded in time.
 func (p presence) isUnconfirmed(of kmsg.MetadataResponseTopicPartition) bool {
 	return slices.ContainsFunc(p.late, func(id int32) bool { return slices.Contains(of.ISR, id) })
 }
 
-// silentAmong says which brokers do not answer at all, and why. That takes no right.
+// unresponsiveAmong returns the unfenced brokers that do not respond to a request, with the reason for each. It
+// needs no permissions.
 func silentAmong(ctx context.Context, r *console.Request, listed []kmsg.DescribeClusterResponseBroker) map[int32]string {
 	var ids []int32
 	for _, b := range listed {

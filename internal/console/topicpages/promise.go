@@ -15,30 +15,33 @@ import (
 )
 
 const (
-	// promiseKeptFor is longer than a refresh: settings and writers change seldom.
+	// durabilityTTL is how long a topic's durability settings and weak-acks producers are cached. It exceeds the
+	// page's refresh interval because both rarely change.
 	promiseKeptFor = 5 * time.Second
-	// writersShown bounds the table of weak writers.
+	// writersShown limits the rows in the table of producers that use acks=0 or acks=1.
 	writersShown = 20
 )
 
-// promise is what an acknowledgement of a topic is worth.
+// durabilityInfo describes what an acknowledgement guarantees for a topic.
 type promise struct {
 	terms
-	// Weak is nil for a user who may not describe the cluster.
+	// Weak lists the producers that use acks=0 or acks=1. It is nil if the user may not describe the cluster.
 	Weak    *weakWriters
 	Problem *console.Problem
 }
 
-// terms are the values of the settings on acknowledgements; empty: the user may not see them.
+// ackSettings holds the topic settings that affect acknowledgements and group-based retention. The values are empty
+// if the user may not describe the topic's configs.
 type terms struct {
 	Durability, AcksPolicy, MinISR string
 	Waiting                        plan.Waiting
 }
 
-// weakWriters are the clients that have asked for less than acks=all.
+// weakWriters lists the clients that have produced to a topic with acks=0 or acks=1.
 type weakWriters struct {
 	Rows []weakWriter
-	// Others is how many batches came from clients that are not named: brokers remember only so many.
+	// Others counts the batches from clients that are not listed, because brokers track only a limited number of
+	// clients and the table is limited too.
 	Others  int64
 	Missing []string
 }
@@ -60,7 +63,8 @@ func termsOf(r *console.Request, t topic) (terms, error) {
 	})
 }
 
-// promiseOf never fails the page.
+// durabilityOf loads the durability section of a topic's page. An error is returned in the Problem field, so it
+// never fails the page.
 func promiseOf(r *console.Request, t topic) (p promise) {
 	var err error
 	if p.terms, err = termsOf(r, t); err == nil && r.SeesCluster() {
@@ -75,7 +79,8 @@ func promiseOf(r *console.Request, t topic) (p promise) {
 	return p
 }
 
-// newWeakWriters adds up what each broker has counted. An older one tells of all topics.
+// newWeakWriters sums the brokers' counts of acks=0 and acks=1 batches for one topic. It filters by topic because
+// older brokers report all topics.
 func newWeakWriters(topic, policy string, told answers[admin.WeakAckStatus]) *weakWriters {
 	w, batches := &weakWriters{Missing: told.missing()}, map[admin.WeakClient]int64{}
 	for _, s := range told.of {
@@ -100,7 +105,8 @@ func newWeakWriters(topic, policy string, told answers[admin.WeakAckStatus]) *we
 	return w
 }
 
-// outcome is what such a write gets under the topic's acks.policy.
+// weakAcksLabel returns the label that says how a write with the given acks value is treated under the topic's
+// acks.policy.
 func outcome(acks int16, policy string) remark {
 	switch {
 	case policy == "reject":

@@ -10,25 +10,27 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// partition is the metadata of one, and what its brokers tell. Offsets are exclusive ends, or unknown.
+// partition combines a partition's metadata with the reports of its brokers. End offsets are exclusive, and an
+// unreported offset has the value `unknown`.
 type partition struct {
 	Index, Leader, Epoch      int32
 	Start, HighWatermark, End int64
 	Replicas                  []replica
-	// Lead is the leader's report; nil without one.
+	// Lead is the leader's report, or nil if there is none.
 	Lead *admin.PartitionStatus
-	// What any replica tells.
+	// The following fields can come from any replica's report.
 	MinISR    int
 	PageCache bool
 	Forced    *admin.ForcedStatus
 	GivenUp   []admin.GivenUp
 	electable []kafka.BrokerID
 	isMirror  bool
-	// kept are the offsets that are committed at least: the leader's, or else the highest that a replica knows.
+	// committed is the offset range known to be committed. It comes from the leader, or else from the highest
+	// offsets that any replica reports.
 	kept span
 }
 
-// role is the part that a replica has in acknowledgements.
+// role is a replica's role in replication: leader, in sync, joining the ISR, or out of sync.
 type role string
 
 const (
@@ -38,26 +40,27 @@ const (
 	outOfSync role = "not in sync"
 )
 
-// replica is one copy of a partition.
+// replica is the displayed state of one replica of a partition.
 type replica struct {
 	Broker            int32
 	Role              role
 	Durable, Received int64
 	Bytes             int64
-	Behind            time.Duration // since it last had all that the leader had
-	// Down: the controller does not count on its broker.
+	Behind            time.Duration // Behind is the time since the replica was last caught up with the leader.
+	// Down is true if the metadata lists the replica as offline, because the controller considers its broker down.
 	Down bool
-	// Silent is why its broker does not tell of it, Fault why it does not serve.
+	// Silent is the reason why the replica's broker gave no report. Fault is the reason why the replica is not
+	// serving.
 	Silent, Fault string
 	diskFull      bool
 	demoted       bool
-	arriving      bool // a move adds it in the place of another
+	arriving      bool // beingAdded is true if a reassignment is adding this replica to replace another.
 }
 
-// reports are what the brokers tell of their replicas of one topic.
+// reports holds each broker's status report for its replicas of one topic.
 type reports = answers[admin.PartitionStatuses]
 
-// reportOf is what a broker tells of its own replica; nil: nothing.
+// reportOf returns a broker's report for its replica of partition `index`, or nil if there is none.
 func reportOf(told reports, broker, index int32) *admin.PartitionStatus {
 	list := told.of[broker].Partitions
 	at := slices.IndexFunc(list, func(s admin.PartitionStatus) bool { return int32(s.Index) == index })
@@ -67,8 +70,9 @@ func reportOf(told reports, broker, index int32) *admin.PartitionStatus {
 	return &list[at]
 }
 
-// newPartition puts together what is known. Each broker has answered at a moment of its own, so the leader's figures
-// count wherever it has some. A follower that was asked a millisecond earlier would seem to lack committed records.
+// newPartition merges a partition's metadata with the brokers' reports. The leader's figures take precedence,
+// because the brokers respond at different times. A follower that responded a millisecond earlier would otherwise
+// appear to lack committed records.
 func newPartition(m kmsg.MetadataResponseTopicPartition, told reports) partition {
 	p := partition{Index: m.Partition, Leader: m.Leader, Epoch: m.LeaderEpoch, Start: unknown, HighWatermark: unknown, End: unknown}
 	for _, id := range m.Replicas {
@@ -77,7 +81,7 @@ func newPartition(m kmsg.MetadataResponseTopicPartition, told reports) partition
 			continue
 		}
 		p.learn(own)
-		// A broker that is cut off still leads in an epoch that has ended.
+		// Check the epoch, because a partitioned broker may still claim leadership of an old epoch.
 		if own.Leading && int32(own.Leader) == id && int32(own.LeaderEpoch) >= p.Epoch {
 			p.Lead, p.Leader, p.Epoch = own, id, int32(own.LeaderEpoch)
 		}
@@ -108,7 +112,7 @@ func newPartition(m kmsg.MetadataResponseTopicPartition, told reports) partition
 	return p
 }
 
-// learn takes what any replica knows of the whole partition.
+// mergeReport merges the partition-wide fields of one replica's report into p.
 func (p *partition) learn(own *admin.PartitionStatus) {
 	p.MinISR, p.electable = own.MinISR, own.Electable
 	p.PageCache = p.PageCache || own.PageCache
@@ -123,7 +127,8 @@ func (p *partition) learn(own *admin.PartitionStatus) {
 	}
 }
 
-// hear takes what the replica's broker has answered.
+// applyOwnReport fills in the replica's offsets, size and fault from its own broker's report. A nil report means
+// that the replica's log is not open.
 func (x *replica) hear(own *admin.PartitionStatus) {
 	if own == nil {
 		x.Fault = "its log is not open"
@@ -132,7 +137,7 @@ func (x *replica) hear(own *admin.PartitionStatus) {
 	x.Durable, x.Received, x.Bytes, x.Fault = int64(own.Durable), int64(own.LogEnd), own.Bytes, own.Fault
 }
 
-// hearLeader takes what the leader knows of the replica.
+// applyLeaderReport overrides the replica's role, lag and offsets with the leader's view of that follower.
 func (x *replica) hearLeader(followers []admin.FollowerStatus) {
 	at := slices.IndexFunc(followers, func(f admin.FollowerStatus) bool { return int32(f.Broker) == x.Broker })
 	if at < 0 {
@@ -153,7 +158,8 @@ func (x *replica) hearLeader(followers []admin.FollowerStatus) {
 	}
 }
 
-// held is the end of what counts of a replica for the high watermark.
+// effectiveEnd returns the replica's end offset as it counts towards the high watermark: the log end offset in
+// page-cache mode, and the durable end offset otherwise.
 func (p *partition) held(x replica) int64 {
 	if p.PageCache {
 		return x.Received
@@ -161,7 +167,8 @@ func (p *partition) held(x replica) int64 {
 	return x.Durable
 }
 
-// lacks is how many of the leader's records do not count at a replica yet; 0 where that is not known.
+// lagOf returns the number of offsets by which the replica's effectiveEnd trails the leader's log end offset, or 0
+// if either is unknown.
 func (p *partition) lacks(x replica) int64 {
 	if p.End == unknown || p.held(x) == unknown {
 		return 0
@@ -169,12 +176,12 @@ func (p *partition) lacks(x replica) int64 {
 	return max(0, p.End-p.held(x))
 }
 
-// awaited are the replicas for which the high watermark waits.
+// awaited returns the replicas that the high watermark waits for: the ISR members and any joining replicas.
 func (p *partition) awaited() []replica {
 	return slices.DeleteFunc(slices.Clone(p.Replicas), func(x replica) bool { return x.Role == outOfSync })
 }
 
-// State is the replica in a word.
+// State returns the replica's state as a status label.
 func (x replica) State() remark {
 	switch {
 	case x.Down:
@@ -199,5 +206,5 @@ func (x replica) State() remark {
 	return remark{neutral, string(x.Role), "it has every acknowledged record, and can take over"}
 }
 
-// InSync counts the members of the in-sync set that would store a write now.
+// InSync returns the number of ISR members that are currently able to store a write.
 func (p *partition) InSync() int { return len(p.judged().Present()) }

@@ -16,20 +16,22 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// showAll is the value of the parameter show for every setting.
+// showAll is the value of the query parameter "show" that lists every setting.
 const showAll = "all"
 
-// keepers decide what an acknowledgement is worth and how long records stay. They are shown with their defaults, too.
+// importantSettings lists the topic settings that determine durability and retention. They are shown even when they
+// have their default values.
 var keepers = []string{"acks.policy", "cleanup.policy", "durability", "min.insync.replicas", "retention.bytes", "retention.ms"}
 
-// setting is one of a topic or a broker.
+// setting is one configuration entry of a topic or a broker.
 type setting struct {
 	Key, Value, Doc string
 	Secret          bool
 	source          kmsg.ConfigSource
 }
 
-// settingsOf asks for the keys, or without any for all.
+// settingsOf fetches the given settings with DescribeConfigs, or all settings if `keys` is nil. The result is
+// sorted by key.
 func settingsOf(ctx context.Context, asked kmsg.Requestor, kind kmsg.ConfigResourceType, name string, keys []string) ([]setting, error) {
 	q := kmsg.NewPtrDescribeConfigsRequest()
 	q.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name, ConfigNames: keys}}
@@ -59,7 +61,7 @@ func valueOf(list []setting, key string) string {
 	return ""
 }
 
-// Source says where the value was set.
+// Source returns a label that says where the value was set.
 func (s setting) Source() remark {
 	switch s.source {
 	case kmsg.ConfigSourceDynamicTopicConfig:
@@ -74,7 +76,8 @@ func (s setting) Source() remark {
 	return remark{Word: "default"}
 }
 
-// Duration is the value of a setting in milliseconds, 0 for others and where a number says as much.
+// Duration returns the value of a *.ms setting as a duration. It returns 0 for other settings, and for values below
+// one second or too large for a duration.
 func (s setting) Duration() time.Duration {
 	n, err := strconv.ParseInt(s.Value, 10, 64)
 	if err != nil || !strings.HasSuffix(s.Key, ".ms") || n < 1000 || n > math.MaxInt64/int64(time.Millisecond) {
@@ -83,7 +86,8 @@ func (s setting) Duration() time.Duration {
 	return time.Duration(n) * time.Millisecond
 }
 
-// Bytes is the same for sizes.
+// Bytes returns the value of a *.bytes setting. It returns 0 for other settings, and for values below 1 KiB or
+// equal to the maximum int64.
 func (s setting) Bytes() int64 {
 	n, err := strconv.ParseInt(s.Value, 10, 64)
 	if err != nil || !strings.HasSuffix(s.Key, ".bytes") || n < 1024 || n == math.MaxInt64 {
@@ -96,11 +100,13 @@ type settingsPage struct {
 	Segments []segment
 	Rows     []setting
 	Pager    console.Pager
-	// Change is the form for a setting, to which its key is added; empty: there is none for this user.
+	// Change is the URL of the form that changes a setting; the template appends the key. It is empty if this user
+	// has no such form.
 	Change string
 }
 
-// newSettingsPage searches among all settings, whichever are shown without a filter.
+// newSettingsPage filters and paginates the settings. By default it shows only non-default and important settings,
+// but a search covers all settings.
 func newSettingsPage(r *console.Request, all []setting) (page settingsPage) {
 	all = slices.DeleteFunc(all, func(s setting) bool { return !r.Matches(s.Key) })
 	chosen := slices.DeleteFunc(slices.Clone(all), func(s setting) bool {

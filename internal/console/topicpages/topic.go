@@ -16,7 +16,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// rowsPerSecond is how many partitions a page draws in a second: one with more is refreshed less often.
+// rowsPerSecond sets the refresh interval of a topic's page: the interval is one second, plus a second for every
+// rowsPerSecond partitions shown.
 const rowsPerSecond = 16
 
 type topicPage struct {
@@ -25,14 +26,14 @@ type topicPage struct {
 	Segments             []segment
 	Rows                 []partition
 	Pager                console.Pager
-	// Records and Bytes are of the Rows, which may not be the Whole topic.
+	// Records and Bytes are totals over Rows only. Whole is true if Rows covers the entire topic.
 	Records, Bytes sum
 	Whole          bool
-	// Ends: the user may see how far each replica is.
+	// Ends is true if the user may see the end offset of each replica.
 	Ends     bool
 	Promise  promise
-	Findings *findings // nil for a user who may not describe the cluster
-	Link     string    // of a mirror
+	Findings *findings // Findings is nil if the user may not describe the cluster.
+	Link     string    // Link is the name of the mirror link, if the topic is a mirror.
 }
 
 func showTopic(r *console.Request) error {
@@ -53,7 +54,7 @@ func showTopic(r *console.Request) error {
 	}
 	chosen, page.Pager = console.Paginate(r, chosen)
 	page.Whole = len(chosen) == len(t.partitions)
-	var asking fanout.Group // a silent broker is waited for once
+	var asking fanout.Group // The queries run concurrently, so that an unresponsive broker delays the page only once.
 	asking.Go(func() { page.Rows = partitionsOf(r.Context(), r, t.only(chosen)) })
 	if page.Ends {
 		asking.Go(func() { page.Findings = findingsOf(r, t) })
@@ -73,11 +74,11 @@ func showTopic(r *console.Request) error {
 		Actions: []console.Link{{Title: "Groups that read it", URL: "/groups" + t.query()}}})
 }
 
-// query names the topic to other families of pages.
+// query returns the URL query string that passes the topic's name to other pages.
 func (t topic) query() string { return "?topic=" + url.QueryEscape(t.name) }
 
-// partitionsOf asks the brokers about the partitions, which are in order. A user who may not describe the cluster
-// gets what every client can ask for.
+// partitionsOf queries the brokers for the state of the topic's partitions, which must be sorted. A user who may
+// not describe the cluster gets only the metadata and offsets that any client can request.
 func partitionsOf(ctx context.Context, r *console.Request, t topic) []partition {
 	if len(t.partitions) == 0 {
 		return nil
@@ -91,7 +92,7 @@ func partitionsOf(ctx context.Context, r *console.Request, t topic) []partition 
 	} else {
 		spans = spansOf(ctx, r, []topic{t})
 	}
-	set, _ := termsOf(r, t) // only for brokers of an older version, whose reports do not name the mode
+	set, _ := termsOf(r, t) // The settings are only needed for older brokers, whose reports do not include page-cache mode.
 	list := make([]partition, len(t.partitions))
 	for i, m := range t.partitions {
 		list[i] = newPartition(m, told)
@@ -130,7 +131,8 @@ func showPartition(r *console.Request) error {
 		Live: time.Second})
 }
 
-// losses are the decisions of operators to go on without records.
+// losses describes each time that an operator accepted data loss in this partition: a forced recovery, or offsets
+// recorded as lost.
 func (p *partition) losses() (list []string) {
 	if f := p.Forced; f != nil {
 		list = append(list, fmt.Sprintf("a forced recovery began epoch %d, and gave up what stood from offset %d on%s",

@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Writes says what an acknowledgement waits for, or why writes are refused.
+// Writes returns a status label that says what a write to the partition waits for, or why writes are refused.
 func (p *partition) Writes() remark {
 	if text := p.judged().Writes(); text != "" {
 		return remark{bad, "stopped", text}
@@ -17,7 +17,7 @@ func (p *partition) Writes() remark {
 	leader := p.leader()
 	switch {
 	case p.Lead == nil && leader.Silent == "" && leader.Durable == unknown && leader.Fault == "":
-		return remark{} // nobody was asked
+		return remark{} // No broker was queried for a report.
 	case p.Lead == nil:
 		why := cmp.Or(leader.Silent, leader.Fault, "it has not begun to lead yet")
 		return remark{warning, "unknown", fmt.Sprintf("broker %d is the leader, but %s", p.Leader, why)}
@@ -32,7 +32,8 @@ func (p *partition) Writes() remark {
 	return p.idle()
 }
 
-// judged is the partition for a verdict on what stops writes. Writes that only wait are for pending.
+// forHealthCheck converts the partition into the form that the health check uses to decide whether writes are
+// refused. Writes that are merely delayed are explained by pendingLabel.
 func (p *partition) judged() *verdict.Partition {
 	v := &verdict.Partition{Leader: kafka.BrokerID(p.Leader), MinISR: p.MinISR, Electable: p.electable,
 		Suspended: p.Lead != nil && p.Lead.Suspended}
@@ -44,7 +45,7 @@ func (p *partition) judged() *verdict.Partition {
 		if member {
 			v.ISR = append(v.ISR, id)
 		}
-		if x.diskFull && x.Role != leads { // a leader says itself that it refuses
+		if x.diskFull && x.Role != leads { // A leader with a full disk reports the refusal itself.
 			x.Fault = cmp.Or(x.Fault, "its disk is full")
 		}
 		v.States = append(v.States, verdict.Replica{Broker: id, InSync: member, Lacks: p.lacks(x), Down: x.Down, Silent: x.Silent,
@@ -60,7 +61,8 @@ func (p *partition) leader() replica {
 	return replica{Durable: unknown}
 }
 
-// pending says who holds back the oldest record that is not acknowledged. Its offset is the high watermark.
+// pendingLabel says which replicas are delaying the oldest unacknowledged record, which is the record at the high
+// watermark.
 func (p *partition) pending() remark {
 	var silent, copying, syncing []int32
 	for _, x := range p.awaited() {
@@ -89,7 +91,7 @@ func (p *partition) pending() remark {
 	return remark{busy, "waiting", text + cmp.Or(listed(causes), "the followers to report to the new leader")}
 }
 
-// idle says what the next write will wait for.
+// idleLabel says what the next write will wait for, when no write is pending.
 func (p *partition) idle() remark {
 	var ids, silent, unable []int32
 	for _, x := range p.awaited() {
@@ -115,5 +117,6 @@ func (p *partition) idle() remark {
 	return remark{good, "ready", "the next write is acknowledged once it is on disk at " + brokersText(ids)}
 }
 
-// isAbsent reports whether the broker is gone, and not only unable to tell of itself, as an old version is.
+// isAbsent reports whether the replica's broker is down or unresponsive. It is false for a broker that merely
+// cannot send a report, such as an older version.
 func (x replica) isAbsent() bool { return x.Down || x.Silent == verdict.Paused }

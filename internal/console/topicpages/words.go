@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/console"
 )
 
-// tone is the class that colours a remark.
+// tone is the CSS class that colours a status label.
 type tone string
 
 const (
@@ -18,16 +18,16 @@ const (
 	bad     tone = "bad"
 )
 
-// remark is a state in a word or two, and the same at length.
+// statusLabel is a state shown as a coloured word or two, with a longer explanation in Text.
 type remark struct {
 	Tone       tone
 	Word, Text string
 }
 
-// unknown stands for an offset or a size that nobody has told.
+// unknown is the value of an offset or size that no broker has reported.
 const unknown = -1
 
-// delayText is "0.4 ms" or "12.0 s", and empty for 0.
+// delayText formats a latency as, for example, "0.4 ms" or "12.0 s". It returns "" for 0.
 func delayText(seconds float64) string {
 	switch {
 	case seconds == 0:
@@ -38,7 +38,7 @@ func delayText(seconds float64) string {
 	return fmt.Sprintf("%.1f s", seconds)
 }
 
-// brokersText is "broker 1", or "brokers 1, 2 and 3".
+// brokersText formats broker ids as "broker 1" or "brokers 1, 2 and 3".
 func brokersText(ids []int32) string {
 	if len(ids) == 1 {
 		return fmt.Sprint("broker ", ids[0])
@@ -50,7 +50,7 @@ func brokersText(ids []int32) string {
 	return "brokers " + listed(words)
 }
 
-// listed is "a, b and c".
+// joinWithAnd joins words as "a, b and c".
 func listed(words []string) string {
 	if len(words) < 2 {
 		return strings.Join(words, "")
@@ -58,7 +58,7 @@ func listed(words []string) string {
 	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
 }
 
-// segment is one of the choices above a table, which the parameter show holds.
+// segment is one of the filter buttons above a table. The query parameter "show" holds the selected filter.
 type segment struct {
 	Title, URL string
 	Count      int

@@ -1,3 +1,4 @@
-// Package txnpages is the console's pages of transactions. They show what holdfast txn list and describe show, and
-// name the command that ends one.
+// Package txnpages provides the web console's pages for transactions. They show the same information as `holdfast
+// txn list` and `holdfast txn describe`. The pages change nothing, but show the command that ends a transaction.
+// Package pages adds them to the console.
 package txnpages

@@ -24,7 +24,7 @@ const (
 	every   = 2 * time.Second
 )
 
-// Pages are the pages of transactions.
+// Pages returns the page set with the transaction list and the page of a single transaction.
 func Pages() console.Family {
 	return console.Family{
 		Templates: templates,
@@ -36,7 +36,7 @@ func Pages() console.Family {
 	}
 }
 
-// urlOf names a transaction whose id nobody knows by its producer.
+// urlOf returns the URL of a transaction's page. If the transactional id is unknown, the URL uses the producer id.
 func urlOf(t *txns.Transaction) string {
 	if t.ID == "" {
 		return fmt.Sprintf("/transaction?producer=%d", t.Producer)
@@ -44,7 +44,7 @@ func urlOf(t *txns.Transaction) string {
 	return "/transaction?id=" + url.QueryEscape(t.ID)
 }
 
-// tone is the colour of its state.
+// tone returns the CSS class that colours the transaction's state.
 func tone(t *txns.Transaction) string {
 	switch {
 	case t.IsInDoubt():
@@ -57,14 +57,14 @@ func tone(t *txns.Transaction) string {
 	return "info"
 }
 
-// seen is what both pages say beside their transactions.
+// caveats tells the user what may be missing from the transactions shown.
 type seen struct {
 	Lacks []string
-	// Partly says that the user may not ask the leaders.
+	// Partly is true if the partition leaders were not queried, because the user may not describe the cluster.
 	Partly bool
 }
 
-// look returns findings that other requests share.
+// loadTransactions returns the transactions that match q. The result is cached and shared with other requests.
 func look(r *console.Request, q txns.Question) (*txns.Findings, seen, error) {
 	sees, err := r.MaySeeCluster()
 	if err != nil {
@@ -85,7 +85,7 @@ type listPage struct {
 	seen
 	List  []*txns.Transaction
 	Pager console.Pager
-	// Of all that are unfinished, whatever the filter:
+	// These statistics cover all unfinished transactions, regardless of the filter.
 	Open, Stuck, InDoubt int
 	OldestMs             int64
 
@@ -134,14 +134,15 @@ type onePage struct {
 	List []shown
 }
 
-// shown is a transaction with a page of its partitions.
+// txnView is a transaction with one page of its partitions.
 type shown struct {
 	*txns.Transaction
 	Page  []*txns.Partition
 	Pager console.Pager
 }
 
-// one shows the newest transaction of an id and older ones that a partition still has open, or those of a producer.
+// showTransaction renders the newest transaction of a transactional id, plus older ones that are still open in some
+// partition. Given a producer id instead, it renders that producer's transactions.
 func one(r *console.Request) error {
 	id := r.FormValue("id")
 	title, takes := display.Clean(id), func(*txns.Transaction) bool { return true }

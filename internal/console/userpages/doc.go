@@ -1,3 +1,4 @@
-// Package userpages is the console's pages of users, access rules and quotas. They only read, with the rights of
-// whoever looks, and name the commands that change something.
+// Package userpages provides the web console's pages for users, ACLs and quotas. The pages only read, with the
+// permissions of the logged-in user, and show the commands that make changes. Package pages adds them to the
+// console.
 package userpages

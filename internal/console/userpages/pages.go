@@ -14,13 +14,13 @@ import (
 //go:embed *.html
 var templates embed.FS
 
-// every is how long an answer is used. The pages do not refresh themselves: each look of a user without the
-// right would be a line in the audit log.
+// cacheTTL is how long results are cached. These pages do not refresh themselves, because every refresh by a user
+// without permission would add a line to the audit log.
 const every = 2 * time.Second
 
 var tabs = []console.Link{{Title: "Users", URL: "/users"}, {Title: "Access rules", URL: "/rules"}, {Title: "Quotas", URL: "/quotas"}}
 
-// Pages are the pages of users and rules.
+// Pages returns the page set for users, ACLs and quotas.
 func Pages() console.Family {
 	return console.Family{
 		Templates: templates,
@@ -36,10 +36,10 @@ func render(r *console.Request, title, template string, data any) error {
 	return r.Render(console.Page{Title: title, Section: "/users", Tabs: tabs, Template: template, Data: data})
 }
 
-// report says whether the rules are enforced, and whom they would refuse.
+// report returns the access report, which says whether ACLs are enforced and which principals they would deny.
 func report(r *console.Request) (rights.AccessReport, error) {
 	return console.Cached(r, "access report", every, func(ctx context.Context) (rights.AccessReport, error) {
-		m, err := r.Admin.BrokerMetadata(ctx) // for the cluster's id; its brokers may be those of minutes ago
+		m, err := r.Admin.BrokerMetadata(ctx) // Only the cluster id is used; the broker list may be minutes old.
 		if err == nil {
 			m.Brokers, err = r.Brokers()
 		}
@@ -54,10 +54,11 @@ func report(r *console.Request) (rights.AccessReport, error) {
 	})
 }
 
-// mode is the data of the notice above users and rules. A list of rules says little unless one knows that they count.
+// aclMode is the data of the notice above the user and ACL lists, which says whether ACLs are enforced. The lists
+// would be misleading without that fact.
 type mode struct {
 	rights.AccessReport
-	// Unknown is why no broker has told it.
+	// Unknown, if not empty, is the reason why the ACL mode could not be determined.
 	Unknown string
 }
 

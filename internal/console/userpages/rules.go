@@ -14,14 +14,15 @@ import (
 
 type rulesPage struct {
 	Mode mode
-	// Choice says in words what the rules were chosen for; empty: they are all.
+	// Choice describes the active ACL filter in words. It is empty if all ACLs are listed.
 	Choice string
 	List   []rights.RuleLine
 	Pager  console.Pager
 	Total  int
 }
 
-// choiceOf reads the address, as acl list reads its arguments.
+// aclFilterOf builds an ACL filter from the query parameters, as `holdfast acl list` does from its arguments. It
+// also returns a description of the filter.
 func choiceOf(r *console.Request) (c rights.RuleChoice, words string) {
 	var parts []string
 	for _, part := range []struct {
@@ -50,7 +51,8 @@ func rules(r *console.Request) error {
 	return render(r, "Access rules", "rules", data)
 }
 
-// need is a line of the report. The last of a user has the steps that let that user in.
+// neededPermission is one row of the access report: a permission that a user lacks. The last row of each user also
+// has the steps that grant the permissions.
 type need struct {
 	User string
 	rights.RefusedNeed
@@ -63,7 +65,7 @@ type refusedPage struct {
 	Pager console.Pager
 }
 
-// refused is acl report.
+// showDenied renders the requests that the ACLs deny or would deny, like `holdfast acl report`.
 func refused(r *console.Request) error {
 	sees, err := r.MaySeeCluster()
 	if err == nil && !sees {

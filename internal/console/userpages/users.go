@@ -12,11 +12,12 @@ import (
 	"holdfast/internal/ops/rights"
 )
 
-// user is somebody who has a password, a rule, or both. Who logs in with a certificate or a token has no password.
+// user is a principal that has SCRAM credentials, ACLs or both. Users who authenticate with a certificate or a
+// token have no SCRAM credentials.
 type user struct {
 	Name       string
 	Mechanisms []string
-	Rules      int // lines on the page of rules
+	Rules      int // Rules is the user's number of rows on the ACL page.
 }
 
 type usersPage struct {

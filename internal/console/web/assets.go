@@ -20,7 +20,8 @@ var (
 	uPlotLicence string
 )
 
-// Licences are those of the scripts in assets/vendor, for the notices of a release. Those scripts are other people's, unchanged.
+// Licences returns the licence texts of the unmodified third-party scripts in assets/vendor, for the notices of a
+// release.
 func Licences() string {
 	return "==== idiomorph 0.8.0\n\n" + idiomorphLicence + "\n==== uPlot 1.6.32\n\n" + uPlotLicence
 }
@@ -28,7 +29,8 @@ func Licences() string {
 var contentTypes = map[string]string{".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8",
 	".svg": "image/svg+xml", ".txt": "text/plain; charset=utf-8"}
 
-// Assets serves /assets/NAME. The stylesheet console.css ends with extraCSS.
+// Assets returns a handler that serves the embedded files as /assets/NAME. It appends `extraCSS` to the stylesheet
+// console.css.
 func Assets(extraCSS string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name := path.Base(r.URL.Path)
@@ -43,7 +45,7 @@ func Assets(extraCSS string) http.Handler {
 		if name == "console.css" {
 			content = append(content, extraCSS...)
 		}
-		// The browser asks every time, so that it has the new files after an upgrade.
+		// The browser must revalidate on every use, so that it gets the new files after an upgrade.
 		w.Header().Set("Cache-Control", "no-cache")
 		w.Header().Set("ETag", fmt.Sprintf(`"%.8x"`, sha256.Sum256(content)))
 		w.Header().Set("Content-Type", contentTypes[path.Ext(name)])

@@ -1,14 +1,15 @@
-// Package web is what every page of Holdfast has in common, in the console and in the lab: the guard against other
-// sites, the stylesheet and scripts, and how numbers and names are written. It knows nothing of brokers.
+// Package web holds what all of Holdfast's web pages share, in the console and in the lab: protection against
+// cross-site requests, the stylesheet and scripts, and template functions that format numbers and names. It does
+// not depend on the broker.
 //
-// The scripts give behaviour to attributes, so that pages have no script and no style of their own:
+// Pages contain no inline scripts or styles. The shared scripts attach behaviour to these HTML attributes:
 //
-//	data-every       on body: the page is fetched again after so many milliseconds, while it is visible
-//	data-live        with an id: the element takes the new content
-//	data-filter      on a form: the same, as the user types
-//	data-stream      the URL of server-sent events that fill elements; data-stop ends them, data-keep bounds an element
-//	data-resume      within a stream: the URL that goes on from here. The stream then rests while its tab is hidden
-//	data-plot        the id of a live element whose data-points it draws
-//	data-copy        a button that copies this text; data-copy-link copies the URL of this path
-//	data-must-equal  an input that has to hold this text before its form can be sent
+//	data-every       on body: fetch the page again at this interval in milliseconds, while it is visible
+//	data-live        on an element with an id: replace its content on each refresh
+//	data-filter      on a form: refresh the live elements as the user types
+//	data-stream      the URL of server-sent events that fill elements; data-stop ends the stream, data-keep limits an element's size
+//	data-resume      within a stream: the URL that resumes from this point, which lets the stream pause while its tab is hidden
+//	data-plot        the id of a live element whose data-points to draw as a chart
+//	data-copy        on a button: copy this text; data-copy-link copies the full URL of this path
+//	data-must-equal  on an input: the form can be submitted only if the input has this text
 package web

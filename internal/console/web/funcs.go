@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// Funcs are the functions of every template. Numbers may be of any type.
+// Funcs returns the functions available to every template. Their numeric arguments may be of any numeric type.
 func Funcs() template.FuncMap {
 	return template.FuncMap{
 		"count":    func(n any) string { return Count(whole(n)) },
@@ -31,7 +31,8 @@ func Funcs() template.FuncMap {
 	}
 }
 
-// whole panics for what is no number, which a template turns into its error.
+// toInt64 converts any number, or a pointer to one, to int64. It panics for other values, which the template engine
+// reports as an error.
 func whole(n any) int64 {
 	return reflect.Indirect(reflect.ValueOf(n)).Convert(reflect.TypeFor[int64]()).Int()
 }
@@ -47,7 +48,7 @@ func percent(part, all float64) float64 {
 	return float64(int(min(max(part/all, 0), 1)*1000)) / 10
 }
 
-// Count writes 1234567 as 1,234,567.
+// Count formats a number with thousands separators, such as "1,234,567".
 func Count(n int64) string {
 	text := strconv.FormatInt(n, 10)
 	for at := len(text) - 3; at > 0 && text[at-1] != '-'; at -= 3 {
@@ -56,7 +57,7 @@ func Count(n int64) string {
 	return text
 }
 
-// Plural writes "1 topic" and "3 topics".
+// Plural formats a count with its noun, such as "1 topic" or "3 topics".
 func Plural(n int64, noun string) string {
 	if n == 1 {
 		return "1 " + noun
@@ -67,7 +68,7 @@ func Plural(n int64, noun string) string {
 	return Count(n) + " " + noun + "s"
 }
 
-// Bytes writes 1536 as 1.5 KiB.
+// Bytes formats a size in binary units; for example, 1536 becomes "1.5 KiB".
 func Bytes(n int64) string {
 	if n < 1024 {
 		return Count(n) + " B"
@@ -79,7 +80,7 @@ func Bytes(n int64) string {
 	return fmt.Sprintf("%.1f %ciB", size, "KMGTPE"[unit])
 }
 
-// Duration writes the two largest units: 3 min 20 s.
+// Duration formats a duration with at most its two largest units, such as "3 min 20 s".
 func Duration(d time.Duration) string {
 	const day = 24 * time.Hour
 	two := func(large time.Duration, name string, small time.Duration, lesser string) string {
@@ -103,13 +104,15 @@ func Duration(d time.Duration) string {
 	return fmt.Sprintf("%d ms", d.Milliseconds())
 }
 
-// Sentence begins with a capital, ends with a full stop, and has no character that cannot be seen.
+// Sentence formats a message as a sentence: it capitalises the first word, adds a full stop, and escapes invisible
+// characters.
 func Sentence(text string) string {
 	text = strings.TrimSpace(shell.Lines(text))
 	if text == "" {
 		return ""
 	}
-	if word, _, _ := strings.Cut(text, " "); !strings.ContainsAny(word, "._=-") { // a setting or a name keeps its case
+	// A first word that looks like a setting or a name keeps its case.
+	if word, _, _ := strings.Cut(text, " "); !strings.ContainsAny(word, "._=-") {
 		first, size := utf8.DecodeRuneInString(text)
 		text = string(unicode.ToUpper(first)) + text[size:]
 	}
@@ -119,7 +122,7 @@ func Sentence(text string) string {
 	return text + "."
 }
 
-// prose is a Sentence in which what stands between two backquotes is set as code.
+// prose formats text like Sentence and returns HTML, in which text between backquotes becomes a code element.
 func prose(text string) template.HTML {
 	parts := strings.Split(Sentence(text), "`")
 	var out strings.Builder
@@ -137,7 +140,7 @@ func prose(text string) template.HTML {
 	return template.HTML(out.String())
 }
 
-// when is in UTC until the script has put the browser's time zone in.
+// when formats a time as an HTML time element in UTC. The page's script converts it to the browser's time zone.
 func when(t time.Time) template.HTML {
 	if t.IsZero() {
 		return "–"
@@ -146,7 +149,8 @@ func when(t time.Time) template.HTML {
 	return template.HTML(`<time datetime="` + t.Format("2006-01-02T15:04:05.000Z") + `">` + t.Format(time.DateTime) + ` UTC</time>`)
 }
 
-// bar is drawn with attributes, since the policy forbids styles in a page.
+// bar returns an SVG bar that is `filled` percent full. It uses attributes because the Content-Security-Policy
+// forbids inline styles.
 func bar(filled any, tone string) template.HTML {
 	const shape = `<svg class="bar" role="img" aria-label="%.0f%%"><rect class="fill-track" width="100%%" height="100%%"/>` +
 		`<rect class="fill-%s" width="%.1f%%" height="100%%"/></svg>`
@@ -154,7 +158,7 @@ func bar(filled any, tone string) template.HTML {
 	return template.HTML(fmt.Sprintf(shape, width, template.HTMLEscapeString(tone), width))
 }
 
-// icons are lines on a grid of 24 by 24.
+// icons maps icon names to SVG paths on a 24 by 24 grid.
 var icons = map[string]string{
 	"check":        "M5 12.5l4.5 4.5L19 7.5",
 	"alert":        "M12 4L2.5 20h19zM12 10v4.5M12 17.2v.1",
@@ -181,7 +185,7 @@ func icon(name string) template.HTML {
 	return template.HTML(`<svg class="icon" viewBox="0 0 24 24" aria-hidden="true"><path d="` + icons[name] + `"/></svg>`)
 }
 
-// inWords is Duration for a sentence: "1 day 2 hours".
+// inWords is like Duration but spells out the units, such as "1 day 2 hours".
 func inWords(d time.Duration) string {
 	units := map[string]string{"d": "day", "h": "hour", "min": "minute", "s": "second"}
 	words := strings.Fields(Duration(d))

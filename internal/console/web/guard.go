@@ -8,12 +8,13 @@ import (
 	"strings"
 )
 
-// policy lets a page load nothing but its own files, and run no script or style that stands in its text.
+// contentSecurityPolicy lets a page load only files from its own origin, and forbids inline scripts and styles.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 
-// Guard keeps other sites from using a visitor's browser: it refuses their requests, and host names other than
-// hosts, localhost and IP addresses. With a name of its own that leads here, a site would count as the same origin.
+// Guard wraps a handler with security headers and rejects cross-site requests. It also rejects any Host other than
+// `hosts`, localhost or an IP address, which prevents DNS rebinding: a site whose name resolves to this server
+// would count as the same origin.
 func Guard(hosts []string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
@@ -34,7 +35,7 @@ func Guard(hosts []string, next http.Handler) http.Handler {
 	})
 }
 
-// isKnown reports whether a Host header names this server. The port does not matter: a tunnel changes it.
+// isKnownHost reports whether a Host header names this server. The port is ignored because a tunnel can change it.
 func isKnown(hosts []string, header string) bool {
 	name := strings.TrimSuffix((&url.URL{Host: header}).Hostname(), ".")
 	if _, err := netip.ParseAddr(name); err == nil || strings.EqualFold(name, "localhost") {
@@ -43,8 +44,9 @@ func isKnown(hosts []string, header string) bool {
 	return name != "" && slices.ContainsFunc(hosts, func(h string) bool { return strings.EqualFold(strings.TrimSuffix(h, "."), name) })
 }
 
-// isOwn reports whether a request comes from a page of this server, or is a link that the user follows. Browsers send
-// Sec-Fetch-Site only over TLS and to loopback; elsewhere they name the Origin of whatever is not a plain GET.
+// isAllowedOrigin reports whether a request comes from one of this server's pages, or from the user following a
+// link. Browsers send Sec-Fetch-Site only over TLS and to loopback. Otherwise they send Origin with every request
+// except a plain GET.
 func isOwn(r *http.Request) bool {
 	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
 	site, origin := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Origin")
