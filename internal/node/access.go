@@ -7,8 +7,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// accessStatus is what this broker knows about access rules and the clients that they would
-// refuse.
+// accessStatus returns this broker's security mode, its SASL listeners, and the client requests that the ACLs would
+// have denied while security.mode is observe.
 func (n *Node) accessStatus() admin.AccessStatus {
 	mode, log, refusals := n.api.Observed()
 	self := n.dir.Identity().NodeID

@@ -11,8 +11,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// accessSettings is what a broker's file says on access, in a form that is the same where the effect is.
-// The super users are a digest, because whoever may read a status need not have the right to read settings.
+// accessSettings returns the authorization settings of a broker's config file in a normalized form, so that
+// settings with the same effect compare equal between brokers. The super users are reported as a hash, because a
+// user who may read the status may lack permission to read configs.
 func accessSettings(file *config.Broker, cluster kafka.ClusterID) map[string]string {
 	alwaysEnforces := file.WithSecurityMode(nil).Access.Mode == config.SecurityEnforce
 	users := slices.Compact(slices.Sorted(slices.Values(file.Access.SuperUsers)))

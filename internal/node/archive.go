@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// buildArchive comes after the mirrors, which copy the records of restores, and after the schema registry.
+// buildArchive creates the backup and restore services. It must run after the mirror service, which copies the
+// records of a restore, and the schema registry have been built.
 func (n *Node) buildArchive() {
 	self := n.dir.Identity().NodeID
 	stores := &archive.Stores{Self: self, DataDir: n.o.DataDir, Config: n.o.Config, Env: n.o.Env}
@@ -29,7 +30,7 @@ func (n *Node) buildArchive() {
 	stores.Knower = n.archiver
 }
 
-// archiveStatus is admin.Options.Archive.
+// archiveStatus returns the status of the backup archive as JSON. It implements admin.Options.Archive.
 func (n *Node) archiveStatus(ctx context.Context, _ string, _ url.Values) ([]byte, error) {
 	if !n.built.Load() {
 		return nil, errors.New("the broker is starting")

@@ -9,8 +9,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// lateCompaction names the replicas whose rounds have failed or been due for too long, and says why
-// of the first one.
+// lateCompaction returns a warning that lists the replicas whose compaction has failed or is overdue, with the
+// reason for the first replica. It returns "" if there are none.
 func (n *Node) lateCompaction() string {
 	var names []string
 	first, why := "", ""

@@ -17,10 +17,11 @@ import (
 	"holdfast/internal/serving/api"
 )
 
-// consoleHost is the broker as its console sees it. The console takes only the logins that some listener takes.
+// consoleHost implements admin.Host, the web console's interface to its broker. The console accepts only the kinds
+// of authentication that one of the broker's listeners accepts.
 type consoleHost struct{ n *Node }
 
-// newConsole is nil where there is none.
+// newConsole creates the web console. It returns nil if this broker runs without a console.
 func newConsole(n *Node) admin.Console {
 	if n.o.Console == nil {
 		return nil
@@ -43,7 +44,7 @@ func (h consoleHost) Entry() admin.Entry {
 		Open: slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return !l.Proves() })}
 }
 
-// link answers admin.ConsoleLinkRoute.
+// link returns the URL parts of this broker's console as JSON. It serves admin.ConsoleLinkRoute.
 func (h consoleHost) link() ([]byte, error) {
 	if why := h.Entry().Starting; why != "" {
 		return nil, errors.New(why)
@@ -63,25 +64,28 @@ func (h consoleHost) link() ([]byte, error) {
 	return json.Marshal(link)
 }
 
-// revision counts a change twice: when it is in the image, and when the settings have followed.
+// revision returns a number that grows twice with each metadata change: once when the change is in the metadata
+// image, and again when the broker has applied the change to its settings.
 func (h consoleHost) revision() int64 {
 	return int64(h.n.quorum.Image().Offset()) + int64(h.n.broker.Applied())
 }
 
-// address is where other brokers reach this one.
+// address returns the advertised address of this broker's inter-broker listener.
 func (h consoleHost) address() string {
 	at := slices.IndexFunc(h.n.bound, func(b Bound) bool { return b.Name == h.n.o.Config.InterBrokerListener })
 	return h.n.bound[max(at, 0)].Advertised.String()
 }
 
-// passwordListener is the first listener that takes passwords, and demands no more than the console; empty: none does.
+// passwordListener returns the first listener that accepts passwords and has no stricter client certificate
+// requirement than the console. It returns "" if there is none.
 func passwordListener(c *config.Broker) string {
 	return listenerWith(c, c.AdminTLS, passwordMechanisms...)
 }
 
 var passwordMechanisms = []string{kafka.Plain, kafka.ScramSHA256, kafka.ScramSHA512}
 
-// listenerWith is the first listener that takes one of the mechanisms, and demands no more than a door with its own TLS.
+// listenerForMechanisms returns the first listener that enables one of the SASL mechanisms and has no stricter
+// client certificate requirement than an HTTP endpoint with the TLS settings `own`. It returns "" if there is none.
 func listenerWith(c *config.Broker, own *config.TLS, mechanisms ...string) string {
 	isWanted := func(m string) bool { return slices.Contains(mechanisms, m) }
 	for _, l := range c.Listeners {
@@ -92,7 +96,8 @@ func listenerWith(c *config.Broker, own *config.TLS, mechanisms ...string) strin
 	return ""
 }
 
-// demandsMore reports whether a listener wants a certificate that a visitor of the admin listener need not have.
+// requiresStricterCert reports whether a Kafka listener requires a client certificate that an HTTP endpoint with
+// the TLS settings `own` does not require.
 func demandsMore(listener, own *config.TLS) bool {
 	if listener == nil || listener.ClientAuth != config.ClientAuthRequired {
 		return false
@@ -109,7 +114,8 @@ func (h consoleHost) LogIn(ctx context.Context, v admin.Visitor) (kafka.Principa
 	return h.n.api.CheckGuest(ctx, listener, api.Visitor{From: v.From, Encrypted: v.Encrypted, User: v.User, Password: v.Password})
 }
 
-// Certified implements admin.Host. A certificate that only the admin listener trusts is for metrics, and no login.
+// Certified implements admin.Host. A certificate that only the admin listener trusts allows reading metrics, but
+// does not authenticate a console user.
 func (h consoleHost) Certified(shown *x509.Certificate) kafka.Principal {
 	c := h.n.o.Config
 	if c.AdminTLS == nil || !slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return namesAlike(l, c.AdminTLS) }) {
@@ -122,7 +128,8 @@ func (h consoleHost) Certified(shown *x509.Certificate) kafka.Principal {
 	return who
 }
 
-// namesAlike reports whether a listener names its clients by their certificates as the admin listener does.
+// sameCertMapping reports whether the listener authenticates clients by certificate, with the same truststore and
+// principal mapping as the TLS settings `own`.
 func namesAlike(l config.Listener, own *config.TLS) bool {
 	if l.Login() || l.TLS == nil || l.TLS.ClientAuth == config.ClientAuthNone {
 		return false
@@ -130,17 +137,19 @@ func namesAlike(l config.Listener, own *config.TLS) bool {
 	return reflect.DeepEqual(l.TLS.Truststore, own.Truststore) && reflect.DeepEqual(l.TLS.Users, own.Users)
 }
 
-// Dial implements admin.Host. Only members of the cluster are ever connected to.
+// Dial implements admin.Host. It connects only to members of the cluster.
 func (h consoleHost) Dial(_ context.Context, address string, who kafka.Principal, from netip.AddrPort) (net.Conn, error) {
 	n, guest := h.n, api.Guest{Principal: who, From: from}
-	failed := func(err error) error { return &net.OpError{Op: "dial", Net: "tcp", Err: err} } // the client tries another broker then
+	// A dial error makes the console's Kafka client try another broker.
+	failed := func(err error) error { return &net.OpError{Op: "dial", Net: "tcp", Err: err} }
 	if !n.ready.Load() {
 		return nil, failed(kafka.ErrBrokerNotAvailable)
 	}
 	member := h.memberAt(address)
 	if address == h.address() || member == n.dir.Identity().NodeID {
 		near, far := vnet.Pipe()
-		go n.server.ServeGuest(far, n.o.Config.InterBrokerListener, guest) // the server waits for it
+		// The server waits for this goroutine when it shuts down.
+		go n.server.ServeGuest(far, n.o.Config.InterBrokerListener, guest)
 		return near, nil
 	}
 	nc, err := n.peers.Tunnel(member, guest.Message())
@@ -150,7 +159,8 @@ func (h consoleHost) Dial(_ context.Context, address string, who kafka.Principal
 	return nc, nil
 }
 
-// memberAt is NoBroker for an address that no member has. One that is gone may have left its address to a live one.
+// memberAt returns the broker that advertises the address, or NoBroker. An unfenced broker is preferred, because it
+// may have taken over the address of a broker that is gone.
 func (h consoleHost) memberAt(address string) kafka.BrokerID {
 	found := kafka.NoBroker
 	for _, b := range h.n.quorum.Image().Brokers() {

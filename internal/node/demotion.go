@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/storage/probe"
 )
 
-// What a broker shows of a slow or demoted one, and how it starts and stops beside one.
+// This file reports the status of slow and demoted brokers, and adapts startup and shutdown to a demoted broker.
 
 func (n *Node) showDemotion(image *meta.Image, v *admin.View) {
 	for _, f := range n.life.Delays.Findings() {
@@ -38,7 +38,7 @@ func (n *Node) showDemotion(image *meta.Image, v *admin.View) {
 	}
 }
 
-// leftOut is how far a replica is behind in a partition that is led here.
+// demotedLag returns how far the replica on broker `id` lags in a partition that this broker leads.
 func (n *Node) leftOut(p *partition.Partition, id kafka.BrokerID) verdict.LeftOut {
 	var d partition.Description
 	if p != nil {
@@ -54,8 +54,9 @@ func (n *Node) leftOut(p *partition.Partition, id kafka.BrokerID) verdict.LeftOu
 	return verdict.LeftOut{Partitions: 1, CatchingUp: 1}
 }
 
-// keptUpWith are the leaders that see this broker within replica.lag.time.max.ms, if it is demoted. For /readyz that is as
-// good as in sync: a rolling restart would wait for a join that never comes.
+// leadersCaughtUpWith returns, if this broker is demoted, the leaders that see it within replica.lag.time.max.ms.
+// /readyz treats that as being in sync. A demoted broker is kept out of the ISR, so a rolling restart would
+// otherwise wait forever.
 func (n *Node) keptUpWith(ctx context.Context, image *meta.Image) []kafka.BrokerID {
 	self := n.dir.Identity().NodeID
 	if !image.IsDemoted(self) {
@@ -66,7 +67,8 @@ func (n *Node) keptUpWith(ctx context.Context, image *meta.Image) []kafka.Broker
 	})
 }
 
-// announceStop waits until no leader counts on this broker when it leaves a demoted one out.
+// announceStop announces that this broker is shutting down, and waits briefly until the metadata records that.
+// Leaders then stop relying on this broker when they keep a demoted broker out of the ISR.
 func (n *Node) announceStop(ctx context.Context) {
 	ctx, cancel := clock.Within(ctx, n.o.Env.Clock, stopWaitAnswer)
 	defer cancel()

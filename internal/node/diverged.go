@@ -10,8 +10,9 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// diverged names the replicas that have committed records which their leader lacks, as after the leader's directory was
-// restored. They look like any replica that is behind, and an empty directory would "repair" them.
+// diverged returns a health check that lists the replicas with committed records that their leader lacks, for
+// example after the leader's directory was restored from a backup. Such a replica looks like any lagging replica,
+// and an operator who "repaired" it by emptying its directory would lose the records.
 func diverged(replicas []*partition.Partition) []admin.Check {
 	var places []string
 	for _, p := range replicas {

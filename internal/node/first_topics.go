@@ -14,15 +14,17 @@ import (
 )
 
 const (
-	// firstTopicsLimit is how long a start waits for the brokers that its first topics need.
+	// firstTopicsLimit is how long startup waits for enough brokers to create the topics of KAFKA_CREATE_TOPICS.
 	firstTopicsLimit = 5 * time.Minute
 	firstTopicsPause = 250 * time.Millisecond
-	// companyLimit is how long it waits for brokers that the cluster knows, and that no topic needs.
+	// knownBrokersTimeout is how long startup waits for registered brokers that are not needed to reach any topic's
+	// replication factor.
 	companyLimit = 10 * time.Second
 )
 
-// createFirstTopics creates the missing topics of KAFKA_CREATE_TOPICS, and changes none that exists. A broker that is alone
-// accepts no client before, so that no producer makes one of them with the defaults.
+// createFirstTopics creates the missing topics of KAFKA_CREATE_TOPICS and leaves existing topics unchanged. A
+// single broker accepts no clients until this has finished, so that no producer auto-creates one of the topics with
+// default settings.
 func (n *Node) createFirstTopics(ctx context.Context) error {
 	if len(n.o.Config.Container.Topics) == 0 || !n.o.Config.Role.HoldsPartitions() {
 		return nil
@@ -51,8 +53,8 @@ func (n *Node) createFirstTopics(ctx context.Context) error {
 	}
 }
 
-// awaitCompany waits, if a topic is missing, until every known broker is live. The first of three to be admitted would lead
-// every partition.
+// awaitKnownBrokers waits, if a topic still has to be created, until every registered broker is live. Otherwise the
+// first broker to be unfenced would lead every partition.
 func (n *Node) awaitCompany(ctx context.Context) {
 	isAway := func(b *meta.Broker) bool { return !b.IsLive() }
 	for began := n.o.Env.Clock.Now(); len(n.missingTopics()) > 0 && slices.ContainsFunc(n.quorum.Image().Hosts(), isAway); {
@@ -71,7 +73,8 @@ func (n *Node) missingTopics() (missing []controller.NewTopic) {
 	return missing
 }
 
-// tryFirstTopics asks once. lacking names a topic for which there are too few brokers yet.
+// tryFirstTopics makes one attempt to create the missing topics. The result `lacking` describes a topic for which
+// there are not enough brokers yet.
 func (n *Node) tryFirstTopics(ctx context.Context) (lacking string, err error) {
 	command := controller.CreateTopics{Topics: n.missingTopics()}
 	if len(command.Topics) == 0 {
@@ -85,7 +88,7 @@ func (n *Node) tryFirstTopics(ctx context.Context) (lacking string, err error) {
 		switch t.Code {
 		case kafka.ErrNone:
 			n.o.Log.Info("topic created for KAFKA_CREATE_TOPICS", "topic", t.Name, "partitions", t.Partitions)
-		case kafka.ErrTopicAlreadyExists: // another broker has the same list
+		case kafka.ErrTopicAlreadyExists: // Another broker with the same list has created the topic.
 		case kafka.ErrInvalidReplicationFactor:
 			lacking = fmt.Sprintf("topic %s: %s", t.Name, t.Message)
 		default:

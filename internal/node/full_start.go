@@ -9,20 +9,22 @@ import (
 	"holdfast/internal/storage/datadir"
 )
 
-// startBytes is the free space that a start can do with: it counts itself, elects and
-// registers, all of which is written.
+// startBytes is the minimum free disk space for startup. A starting broker has to write its start counter, its
+// quorum election state and its registration.
 const startBytes = 1 << 20
 
-// makeRoom gives a start the space that is set aside for metadata, where the disk is full.
-// Reads are served then, and writes refused.
+// releaseReserveIfFull frees the disk space that is reserved for metadata if the disk is too full to start. The
+// broker then serves reads and rejects writes.
 func (n *Node) makeRoom() {
 	free, _, err := n.o.Env.FS.Space(n.o.DataDir)
 	if err != nil || free >= startBytes {
-		return // the directory may not be there yet
+		return // The data directory may not exist yet.
 	}
 	held, err := datadir.Hold(n.o.Env.FS, n.o.DataDir)
 	if err != nil {
-		return // a broker that runs there needs its reserve; opening the directory says so
+		// A broker that is running in this directory needs its reserve. Opening the directory later reports the
+		// conflict.
+		return
 	}
 	defer held.Close()
 	if quorum.FreeReserve(n.o.Env.FS, n.o.DataDir) == nil {
@@ -31,7 +33,8 @@ func (n *Node) makeRoom() {
 	}
 }
 
-// explainFull says how much space a start needs, and where.
+// explainFull adds to an out-of-space error how much free space startup needs, and in which directory. It returns
+// other errors unchanged.
 func (n *Node) explainFull(err error) error {
 	if !errors.Is(err, vfs.ErrNoSpace) {
 		return err

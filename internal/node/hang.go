@@ -9,14 +9,16 @@ import (
 	"holdfast/internal/storage/probe"
 )
 
-// What a broker still does while its disk hangs. Any lock of a partition may be held by a write that does not return.
+// This file has the operations that must keep working while the broker's disk hangs. Any partition lock may then be
+// held by a write that never returns.
 
 func newProbe(n *Node) *probe.Probe {
 	return probe.New(probe.Options{Env: n.o.Env, Dir: n.dir, Log: n.o.Log,
 		Wanted: func() bool { return len(n.quorum.Image().Brokers()) > 1 }})
 }
 
-// turnAway is lifecycle.Options.TurnAway.
+// rejectClients starts or stops rejecting clients. When it starts, it also closes the open client connections. The
+// lifecycle package calls it when the disk hangs or recovers.
 func (n *Node) turnAway(away bool) {
 	n.door.TurnAway(away)
 	if away {
@@ -24,7 +26,7 @@ func (n *Node) turnAway(away bool) {
 	}
 }
 
-// turnedAway says why clients are; empty: they are served.
+// rejectionReason returns why this broker is rejecting clients, or "" if it serves them.
 func (n *Node) turnedAway() string {
 	since := n.probe.Reading().Hangs
 	if since == 0 || !n.door.IsTurningAway() {
@@ -33,7 +35,8 @@ func (n *Node) turnedAway() string {
 	return verdict.HangingDisk(n.dir.Path(), since).Reason
 }
 
-// unlessHung is the result of f, which is left behind when the disk hangs.
+// unlessHung runs f in a goroutine and returns its result. If the disk hangs first, unlessHung abandons the
+// goroutine and returns the result of `otherwise`.
 func unlessHung[T any](hung <-chan struct{}, f, otherwise func() T) T {
 	result := make(chan T, 1)
 	go func() { result <- f() }()
@@ -45,7 +48,7 @@ func unlessHung[T any](hung <-chan struct{}, f, otherwise func() T) T {
 	}
 }
 
-// guardLook makes a look at the broker that never waits for a disk that hangs.
+// guardView wraps a function that collects the broker's status, so that the caller never blocks on a hung disk.
 func (n *Node) guardLook(look func() admin.View) func() admin.View {
 	return func() admin.View {
 		switch {
@@ -59,15 +62,16 @@ func (n *Node) guardLook(look func() admin.View) func() admin.View {
 	}
 }
 
-// hungView is what the broker knows without a look at its partitions.
+// hungView returns the part of the broker's status that can be collected without locking any partition.
 func (n *Node) hungView() admin.View {
 	v := n.outline(n.quorum.Image())
-	v.Storage.Hangs = true // also if it has answered in this moment: the rest is missing
+	v.Storage.Hangs = true // Set even if the disk has just recovered, because this view lacks the partitions.
 	v.Checks = []admin.Check{verdict.HangingDisk(v.Storage.Path, n.probe.Reading().Hangs)}
 	return v
 }
 
-// stopUnlessHung does not wait for files that cannot be closed.
+// stopUnlessHung shuts the broker down. If the disk hangs, it returns an error instead of waiting for files that
+// cannot be closed.
 func (n *Node) stopUnlessHung(ctx context.Context) error {
 	return unlessHung(n.probe.Hung(), func() error { return n.shutdown(ctx) }, func() error {
 		return fmt.Errorf("the disk of %s hangs, so its files were not closed; acknowledged records are safe, "+

@@ -11,26 +11,27 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// Views and checks leave deleted topics out. Only deletedReplicas, deletedDamage and verdict.DeletedCopies are about them.
+// Status views and health checks omit deleted topics that are not purged yet. The exceptions are deletedReplicas,
+// deletedDamage and healthcheck.DeletedCopies.
 
 func isDeleted(image *meta.Image, id kafka.TopicID) bool {
 	t := image.TopicByID(id)
 	return t != nil && t.Deleted != nil
 }
 
-// served takes the replicas of deleted topics out of a list.
+// withoutDeleted removes the replicas of deleted topics from the list, in place.
 func served(list []*partition.Partition) []*partition.Partition {
 	return slices.DeleteFunc(list, func(p *partition.Partition) bool { return p.Name().IsDeleted() })
 }
 
-// failedServed are the logs that did not open, with the reasons.
+// failedLogs returns the logs that failed to open, with their errors. It omits deleted topics.
 func (n *Node) failedServed() map[kafka.TopicIDPartition]error {
 	image, failed := n.quorum.Image(), n.broker.Failed()
 	maps.DeleteFunc(failed, func(id kafka.TopicIDPartition, _ error) bool { return isDeleted(image, id.TopicID) })
 	return failed
 }
 
-// deletedDamage names the replicas of deleted topics that are offline or corrupt here.
+// deletedDamage returns a health check that lists this broker's offline or corrupt replicas of deleted topics.
 func (n *Node) deletedDamage(image *meta.Image) verdict.Check {
 	if image.DeletedVolume().Topics == 0 {
 		return verdict.Check{}
@@ -42,7 +43,7 @@ func (n *Node) deletedDamage(image *meta.Image) verdict.Check {
 	return verdict.DeletedDamage(image, damaged)
 }
 
-// deletedReplicas are the replicas of deleted topics that are open here.
+// deletedReplicas returns this broker's open replicas of deleted topics.
 func (n *Node) deletedReplicas() (list []admin.Partition) {
 	image := n.quorum.Image()
 	for _, p := range n.broker.Partitions() {

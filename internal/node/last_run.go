@@ -17,14 +17,16 @@ import (
 	"holdfast/internal/storage/datadir"
 )
 
-// runNotes reads what the last process has left in the data directory, and leaves the same for the next one.
+// runRecorder reads the last-run and peers files that the previous broker process left in the data directory, and
+// keeps both files current for the next process.
 type runNotes struct {
 	n       *Node
 	last    datadir.Run
-	peers   datadir.Peers // as stored
+	peers   datadir.Peers // The contents of the peers file.
 	reached kafka.Timestamp
-	changed chan struct{} // a broker has registered
-	// timeFailure and peersFailure are why a file is not current; nil: it is.
+	changed chan struct{} // Signalled when a broker's registration changes.
+	// timeFailure and peersFailure hold the last write error of the last-run file and of the peers file, or nil if
+	// the file is current.
 	timeFailure, peersFailure atomic.Pointer[error]
 }
 
@@ -40,7 +42,8 @@ func (n *Node) openRunNotes() (*runNotes, error) {
 	return &runNotes{n: n, last: last, peers: peers, reached: last.Time, changed: make(chan struct{}, 1)}, errors.Join(err, peersErr)
 }
 
-// medianLook is how often a broker that has just started looks whether it knows the time.
+// clusterTimePoll is how often a newly started broker checks whether it knows the cluster's time, which is the
+// median of the brokers' clocks.
 const medianLook = 100 * time.Millisecond
 
 func (r *runNotes) run(ctx context.Context) {
@@ -60,7 +63,7 @@ func (r *runNotes) run(ctx context.Context) {
 	}
 }
 
-// metadataChanged never waits.
+// metadataChanged wakes the recorder if a broker's registration has changed. It never blocks.
 func (r *runNotes) metadataChanged(delta meta.Delta) {
 	if len(delta.Brokers()) == 0 {
 		return
@@ -68,7 +71,7 @@ func (r *runNotes) metadataChanged(delta meta.Delta) {
 	clock.Signal(r.changed)
 }
 
-// keepTime returns when it is due again.
+// saveTime writes the cluster's current time to the last-run file, and returns the delay until the next call.
 func (r *runNotes) keepTime() time.Duration {
 	reached, err := r.n.time.Keep()
 	if err != nil {
@@ -79,7 +82,8 @@ func (r *runNotes) keepTime() time.Duration {
 	return walltime.KeepEvery
 }
 
-// keepPeers may fail: the older file then counts, by which more replicas are kept.
+// savePeers writes the incarnation ids of the other brokers to the peers file. A failed write is safe, because the
+// older file only makes the next process retain more replicas.
 func (r *runNotes) keepPeers() {
 	peers := datadir.Peers{}
 	for _, b := range r.n.quorum.Image().Brokers() {
@@ -97,22 +101,26 @@ func (r *runNotes) keepPeers() {
 	r.written(datadir.PeersName, &r.peersFailure, err)
 }
 
-// isCompared reports whether no replica here may still have records that nobody else has.
+// isReconciled reports whether it is certain that no replica on this broker holds records that all other replicas
+// lack.
 func (r *runNotes) isCompared() bool {
 	isBlind := func(p *partition.Partition) bool { return p.Tail().BlindSpot().Exists() }
 	return r.n.broker.IsWhole() && !r.n.broker.HasUnwitnessed() && !slices.ContainsFunc(r.n.broker.Partitions(), isBlind)
 }
 
-// end comes when nothing follows or leads any more.
+// end writes the last-run file for the final time. It is called at shutdown, after all replicas have stopped
+// leading and following.
 func (r *runNotes) end() { r.note(r.isCompared()) }
 
-// note may fail: the older note then counts, which calls no later run complete.
+// saveRun writes the last-run file. A failed write is safe, because the older file never marks a later run as
+// complete.
 func (r *runNotes) note(complete bool) {
 	err := r.n.dir.Runs().Note(datadir.Run{Time: r.reached, Stamp: r.n.time.Stamp(r.n.o.Env.Clock.Now()), Complete: complete})
 	r.written(datadir.LastRunName, &r.timeFailure, err)
 }
 
-// written keeps the outcome of a write for health. A disk that is full or has failed has a check of its own.
+// recordWriteResult stores the result of a file write for the health report. It ignores errors while the disk is
+// full or has failed, because other health checks report those conditions.
 func (r *runNotes) written(name string, failure *atomic.Pointer[error], err error) {
 	if err == nil || r.n.dir.Full() || r.n.dir.Err() != nil {
 		failure.Store(nil)
@@ -125,7 +133,7 @@ func (r *runNotes) written(name string, failure *atomic.Pointer[error], err erro
 	}
 }
 
-// warning is empty while both files are current.
+// warning returns the last write error of the last-run file or the peers file, or "" if both are current.
 func (r *runNotes) warning() string {
 	for _, failure := range []*error{r.timeFailure.Load(), r.peersFailure.Load()} {
 		if failure != nil {

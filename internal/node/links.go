@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// What a broker shows of its links to the others, and who hears of trouble on one.
+// This file reports the state of the network links between this broker and the other brokers, and passes suspected
+// link failures on to the link monitor.
 
 func (n *Node) suspectLink(id kafka.BrokerID) {
 	if p := n.present.Load(); p != nil {
@@ -34,7 +35,8 @@ func (n *Node) recheckLinks(ctx context.Context) {
 	}
 }
 
-// wayAround is a third broker that reaches both ends, where the link to another one is noted as broken.
+// relayFor returns a third broker that can relay requests to broker `to`, if the metadata records the direct link
+// as broken. The result `needed` is false if the link works or there is no relay.
 func (n *Node) wayAround(to kafka.BrokerID) (via kafka.BrokerID, needed bool) {
 	image := n.quorum.Image()
 	broken := image.BrokenLinks()
@@ -69,7 +71,8 @@ func (n *Node) showLinks(image *meta.Image, v *admin.View) {
 	}
 }
 
-// unreached ends the reason why this broker is not admitted; empty: no link is broken.
+// brokenLinksSuffix describes broken peer links, as a suffix for the message that explains why this broker is still
+// fenced. It returns "" if no link is broken.
 func unreached(broken []reach.Link) string {
 	if len(broken) == 0 {
 		return ""
@@ -77,8 +80,9 @@ func unreached(broken []reach.Link) string {
 	return "; " + verdict.Unreached(broken) + "; " + broken[0].Advice()
 }
 
-// unreachedAtStart is the same for a broker that is not registered yet, and has not begun to probe its links. It tries the
-// controller, the live members, and whom it has met.
+// probeLinksAtStart returns brokenLinksSuffix for a broker that is not registered yet, and so does not monitor its
+// links yet. It probes the active controller, the unfenced brokers, and the brokers that this broker has already
+// met.
 func (n *Node) unreachedAtStart(ctx context.Context) string {
 	self := n.dir.Identity().NodeID
 	ids := slices.Concat(liveOthers(n.quorum.Image(), self), slices.Collect(maps.Keys(n.peers.Learned())))
@@ -88,7 +92,7 @@ func (n *Node) unreachedAtStart(ctx context.Context) string {
 	var all sync.WaitGroup
 	for i, id := range ids {
 		all.Go(func() {
-			result, _ := n.peers.Probe(ctx, id) // the link's state says what has failed
+			result, _ := n.peers.Probe(ctx, id) // The link's state in the result describes any failure.
 			links[i] = result.Link
 		})
 	}

@@ -14,8 +14,8 @@ import (
 	"holdfast/internal/serving/logins"
 )
 
-// loginOptions are what the logins of clients are made of. The keys of tokens are read until
-// ctx ends.
+// loginOptions builds the options for client authentication. It starts a goroutine for each OAUTHBEARER listener
+// that refreshes the JWKS keys until ctx ends.
 func (n *Node) loginOptions(ctx context.Context) (logins.Options, error) {
 	all := map[string]*jwks.Keys{}
 	for _, l := range n.o.Config.Listeners {
@@ -44,7 +44,8 @@ func (n *Node) loginOptions(ctx context.Context) (logins.Options, error) {
 		TokenKeys: func(listener string) logins.TokenKeys { return all[listener] }}, nil
 }
 
-// providerAuthorities reads the truststore of a JAAS line; nil: it names none.
+// providerAuthorities returns a function that loads the CA certificates for the identity provider from the
+// truststore of a JAAS config. It returns nil if no truststore is configured.
 func providerAuthorities(fs vfs.FS, t config.Truststore) func() (*x509.CertPool, error) {
 	if t.IsZero() {
 		return nil
@@ -58,7 +59,8 @@ func providerAuthorities(fs vfs.FS, t config.Truststore) func() (*x509.CertPool,
 	}
 }
 
-// loginKey is the same on all brokers that share a secret. One without it has no others.
+// loginKey returns the key from which decoy credentials for unknown users are derived. The key is the same on all
+// brokers that share the broker secret. A broker without a secret has no peers, and uses a random key.
 func (n *Node) loginKey() (key [32]byte) {
 	if secret := n.secretNow(); !secret.IsZero() {
 		return secret.Key("users that do not exist")

@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/storage/datadir"
 )
 
-// lossLedger is the loss ledger of an image, for the admin door.
+// lossLedger converts the loss ledger (the list of data losses and destructive changes in the metadata) into the
+// form that the admin API returns.
 func lossLedger(image *meta.Image) admin.LossLedger {
 	ledger := admin.LossLedger{Kept: image.FeatureLevel() >= meta.LevelDeletion, Offset: image.Offset(), Entries: []admin.Incident{}}
 	for _, x := range image.Incidents() {
@@ -35,10 +36,12 @@ func statementOf(s meta.Statement) admin.Statement {
 	return admin.Statement{Time: time.UnixMilli(int64(s.At)).UTC(), Principal: s.By, Reason: s.Reason}
 }
 
-// lossChecks name what nobody has accepted, in the ledger or on its way there.
+// lossChecks returns health checks for the data losses that no operator has accepted, both those in the loss ledger
+// and those that this broker has not yet reported to the controller.
 func (n *Node) lossChecks() []verdict.Check {
 	tails := n.dir.UnreportedTails()
-	image := n.quorum.Image() // after the tails: what has left them is in it
+	// Read the image after the unreported tails, so that a tail that was just reported is found in the image.
+	image := n.quorum.Image()
 	var places []string
 	for _, tail := range tails {
 		place := meta.Range{Topic: tail.ID.TopicID.String(), Partition: tail.ID.Partition, From: tail.From, To: tail.To}

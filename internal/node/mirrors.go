@@ -32,7 +32,8 @@ func (n *Node) openSource(properties []config.Setting) (mirror.Source, error) {
 	return source, nil
 }
 
-// sayUnusableLinks tells at the start what would show only at a link's first use. The broker serves its own topics anyway.
+// logUnusableLinks logs, at startup, the configuration errors of mirror links, which would otherwise show only when
+// a link is first used. The broker serves its own topics regardless.
 func (n *Node) sayUnusableLinks() {
 	for _, name := range n.o.Config.Links() {
 		source, err := n.openSource(n.o.Config.Link(name))
@@ -44,7 +45,7 @@ func (n *Node) sayUnusableLinks() {
 	}
 }
 
-// mirrorStatus is admin.Options.Mirrors.
+// mirrorStatus returns the status of the mirror links as JSON. It implements admin.Options.Mirrors.
 func (n *Node) mirrorStatus(ctx context.Context, _ string, query url.Values) ([]byte, error) {
 	if !n.built.Load() {
 		return nil, errors.New("the broker is starting")
@@ -56,7 +57,7 @@ func (n *Node) mirrorStatus(ctx context.Context, _ string, query url.Values) ([]
 	return report, nil
 }
 
-// fillLinks adds what this broker does for each link.
+// fillLinks adds this broker's status of each mirror link to the view.
 func (n *Node) fillLinks(image *meta.Image, v *admin.View) {
 	for l := range image.ClusterLinks() {
 		shown := admin.Link{Status: n.mirrors.Outline(image, l), Work: n.mirrors.Work(l.Name), Names: map[kafka.TopicID]string{}}
@@ -72,7 +73,8 @@ func (n *Node) fillLinks(image *meta.Image, v *admin.View) {
 	}
 }
 
-// followsSubject is registrar.Options.IsFollowed.
+// followsSubject reports whether the mirror link copies the schema subject. It implements
+// schemastoresvc.Options.IsFollowed.
 func (n *Node) followsSubject(link, subject string) bool {
 	return n.mirrors.FollowsSubject(link, subject)
 }

@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// amountsShown bounds a scrape: so many pairs of group and topic are listed in each metric, the largest first.
+// maxGroupSeries limits the (group, topic) pairs in each metric about unread or missed records. The pairs with the
+// largest values are kept.
 const amountsShown = 1000
 
 func (n *Node) fillUnread(v *admin.View) {
@@ -27,7 +28,9 @@ func (n *Node) fillUnread(v *admin.View) {
 	v.Unread.MissedCount = n.coord.MissedCount()
 }
 
-// missedChecks warn only of named groups. Others were promised nothing, and every abandoned one would be a line.
+// missedChecks returns health warnings about groups that missed records because the records were deleted unread. It
+// covers only groups listed in retention.groups: other groups have no retention guarantee, and every abandoned
+// group would add a warning.
 func (n *Node) missedChecks() (list []verdict.Check) {
 	for _, x := range n.coord.Missed() {
 		if x.IsNamed && len(list) < unreadShown {

@@ -19,15 +19,17 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// Routes between brokers. Clients cannot ask for them.
+// These report routes are used only between brokers. Clients cannot request them.
 const (
-	spaceRoute = "space" // a planner.Disk
-	sizesRoute = "sizes" // the same with every replica
-	// controllerRoute, in front of admin.MovesRoute or DeletedRoute, has the member answer itself: a question is passed on once.
+	spaceRoute = "space" // Returns a reassign.Disk.
+	sizesRoute = "sizes" // Returns a reassign.Disk that includes the size of every replica.
+	// controllerRoute is a prefix for admin.MovesRoute or admin.DeletedRoute. It tells the receiving broker to
+	// answer the request itself, so that a request is forwarded at most once.
 	controllerRoute = "/controller"
 )
 
-// This file connects the mover to this broker's disk, to the other brokers, and to those who ask for its plan.
+// This file connects the reassignment service to this broker's disk, to the other brokers, and to the admin routes
+// that return its plan.
 
 func newMover(n *Node) *mover.Mover {
 	return mover.New(mover.Options{Self: n.dir.Identity().NodeID, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log, Config: n.o.Config,
@@ -53,9 +55,10 @@ func (n *Node) diskOf(ctx context.Context, id kafka.BrokerID, sizes bool) (*plan
 	return d, nil
 }
 
-// ownDisk asks the file system itself: what the directory has seen last may be from before a purge.
+// ownDisk returns this broker's disk usage for the reassignment planner, with the size of each replica if `sizes`
+// is true. It queries the file system, because the data directory's cached value may predate a topic purge.
 func (n *Node) ownDisk(sizes bool) (*planner.Disk, error) {
-	if err := n.broker.StraysErr(); err != nil { // a silent broker counts as one that may keep files
+	if err := n.broker.StraysErr(); err != nil { // The planner assumes that a broker without a report may still hold files.
 		return nil, err
 	}
 	d := &planner.Disk{Applied: n.broker.Applied(), LacksFiles: n.tooManyLogs() != "", Spares: n.broker.Kept(),
@@ -74,7 +77,9 @@ func (n *Node) ownDisk(sizes bool) (*planner.Disk, error) {
 	if !sizes {
 		return d, nil
 	}
-	d.Doubted = n.doubted() // first, so that none is missed while it turns out corrupt
+	// Read the unverified replicas before the corrupt ones, so that a replica that is just being found corrupt is
+	// not missed.
+	d.Doubted = n.doubted()
 	for _, u := range n.broker.Unmended() {
 		d.Corrupt = append(d.Corrupt, u.ID)
 	}
@@ -90,7 +95,8 @@ func (n *Node) ownDisk(sizes bool) (*planner.Disk, error) {
 	return d, nil
 }
 
-// showMoves adds what the mover has to say, if this is the active controller.
+// showReassignments adds the progress and warnings of planned reassignments to the view, if this broker is the
+// active controller.
 func (n *Node) showMoves(v *admin.View) {
 	o := n.mover.Outlook()
 	if o == nil {
@@ -102,7 +108,7 @@ func (n *Node) showMoves(v *admin.View) {
 	}
 }
 
-// movesForBroker answers the routes between brokers.
+// serveReassignRoute handles the broker-to-broker report routes for disk usage and for the reassignment plan.
 func (n *Node) movesForBroker(ctx context.Context, route string) ([]byte, error) {
 	if route == spaceRoute || route == sizesRoute {
 		return asJSON(n.ownDisk(route == sizesRoute))
@@ -114,7 +120,8 @@ func (n *Node) movesForBroker(ctx context.Context, route string) ([]byte, error)
 	return n.ownPlan(ctx, asked.Path, asked.Query())
 }
 
-// planned is admin.Options.Planned.
+// planReport returns the reassignment plan or the list of deleted topics as JSON, and forwards the request to the
+// active controller if necessary. It implements admin.Options.Planned.
 func (n *Node) planned(ctx context.Context, route string, query url.Values) ([]byte, error) {
 	if _, err := previewIn(query); err != nil {
 		return nil, err
@@ -144,10 +151,11 @@ func (n *Node) ownPlan(ctx context.Context, route string, query url.Values) ([]b
 	return asJSON(n.mover.Status(ctx, after))
 }
 
-// previewKeys are the stages as a query names them.
+// previewKeys maps each stage of a broker's departure to the URL query parameter that previews the stage.
 var previewKeys = map[meta.Stage]string{meta.Draining: "drain", meta.Leaving: "decommission"}
 
-// previewIn is the command that a query asks about; nil: none.
+// parsePreview returns the controller command (drain, decommission or balance) that the URL query wants to preview,
+// or nil if the query asks for no preview.
 func previewIn(query url.Values) (controller.Command, error) {
 	for _, stage := range []meta.Stage{meta.Leaving, meta.Draining} {
 		key := previewKeys[stage]
@@ -170,17 +178,20 @@ func previewIn(query url.Values) (controller.Command, error) {
 	return nil, nil
 }
 
-// dropRefusals is api.Options.DropRefusals.
+// dropRefusals returns, by index in the list, why a reassignment may not remove its replicas. It implements
+// api.Options.DropRefusals.
 func (n *Node) dropRefusals(ctx context.Context, list []controller.Reassignment) map[int]*controller.Error {
 	return n.mover.DropRefusals(ctx, list)
 }
 
-// giveUpRefusal is api.Options.GiveUpRefusal.
+// giveUpRefusal returns why the partition's missing records may not be recorded as lost, or "" if nothing speaks
+// against it. It implements api.Options.GiveUpRefusal.
 func (n *Node) giveUpRefusal(ctx context.Context, id kafka.TopicIDPartition) string {
 	return n.mover.GiveUpRefusal(ctx, id)
 }
 
-// drainRefusal is api.Options.Refusal.
+// drainRefusal previews a drain or decommission, and returns why it cannot be carried out, or "" if it can. It
+// implements api.Options.Refusal.
 func (n *Node) drainRefusal(ctx context.Context, mark controller.MarkBrokers) (string, error) {
 	words := make([]string, len(mark.Brokers))
 	for i, id := range mark.Brokers {

@@ -8,20 +8,22 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// Peeked is what a broker has of the first partition of a topic, for a program that runs brokers in its own process.
+// Peeked is a snapshot of one broker's replica of partition 0 of a topic. It is for programs that run brokers in
+// their own process, such as the lab.
 type Peeked struct {
-	// State is the partition in the metadata that the broker has applied, up to MetadataOffset.
+	// State is the partition's metadata on this broker, as of MetadataOffset.
 	State          meta.Partition
 	MetadataOffset kafka.Offset
-	Demoted        kafka.BrokerID // NoBroker: none is
-	CutOff         bool           // it is demoted for its links
+	Demoted        kafka.BrokerID // The demoted broker, or NoBroker.
+	CutOff         bool           // True if that broker was demoted because it cannot reach its peers.
 	BrokenLinks    reach.Broken
 	Replica        partition.Description
-	LastEpoch      kafka.LeaderEpoch // of the replica's last batch
+	LastEpoch      kafka.LeaderEpoch // The leader epoch of the replica's last batch.
 	log            *log.Log
 }
 
-// Peek looks into a broker without a request. It is false while the broker has no such replica.
+// Peek returns a snapshot of this broker's replica of partition 0 of the topic, without a network request. It
+// returns false if the broker has no such replica.
 func (n *Node) Peek(topic string) (Peeked, bool) {
 	image := n.quorum.Image()
 	t := image.TopicByName(topic)
@@ -37,7 +39,8 @@ func (n *Node) Peek(topic string) (Peeked, bool) {
 		LastEpoch: p.Log().LastEpoch(), log: p.Log(), Demoted: demoted, CutOff: cutOff, BrokenLinks: image.BrokenLinks()}, true
 }
 
-// Batches returns at most maxBytes of the replica's batches from an offset on, also those that are not committed.
+// Batches reads up to maxBytes of the replica's batches, starting at the offset `from`. It includes batches above
+// the high watermark.
 func (p Peeked) Batches(from kafka.Offset, maxBytes int) ([]byte, error) {
 	found, err := p.log.Read(from, p.Replica.LogEnd, maxBytes, false)
 	if err != nil || found.Source == nil {

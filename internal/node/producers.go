@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/replication/broker"
 )
 
-// manyProducers says that producers take much of their memory, and in which topic most of them write.
+// producerMemoryWarning returns a warning if producer state is close to producer.state.max.bytes, and "" otherwise.
+// The warning names the topic with the most producer state.
 func (n *Node) manyProducers(m broker.ProducerMemory) string {
 	if !m.IsHigh() {
 		return ""
@@ -18,7 +19,8 @@ func (n *Node) manyProducers(m broker.ProducerMemory) string {
 	image, byTopic := n.quorum.Image(), map[string]int64{}
 	for _, p := range n.broker.Partitions() {
 		name := p.Topic()
-		if t := image.TopicByID(p.ID().TopicID); t != nil && t.Deleted != nil { // it keeps its producers for an undelete
+		// A deleted topic keeps its producer state in case it is undeleted.
+		if t := image.TopicByID(p.ID().TopicID); t != nil && t.Deleted != nil {
 			name = fmt.Sprintf("%s, which is deleted (`%s` frees their memory)", t.PlainName(),
 				shell.Holdfast("topic purge", t.PlainName()))
 		}
@@ -26,7 +28,7 @@ func (n *Node) manyProducers(m broker.ProducerMemory) string {
 	}
 	topics := slices.Sorted(maps.Keys(byTopic))
 	if len(topics) == 0 {
-		return "" // the logs have been closed since
+		return "" // The logs have been closed in the meantime.
 	}
 	most := slices.MaxFunc(topics, func(x, y string) int { return cmp.Compare(byTopic[x], byTopic[y]) })
 	effect := "above it, new producers have to wait"

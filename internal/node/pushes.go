@@ -7,17 +7,19 @@ import (
 	"holdfast/internal/serving/api"
 )
 
-// newPushes makes the streams on which leaders push to their followers.
+// newPushes creates the replication streams on which leaders push records to their followers.
 func newPushes(n *Node) *push.Streams {
 	find := func(id kafka.TopicIDPartition) *partition.Partition {
-		p, _ := n.broker.ByID(id.TopicID, id.Partition) // the leader hears of a refusal, and the fetch of its reason
+		// The error can be ignored: the push is rejected, and the follower's fetch reports the reason.
+		p, _ := n.broker.ByID(id.TopicID, id.Partition)
 		return p
 	}
 	return push.New(push.Options{Follower: push.Follower{Find: find, Epoch: n.brokerEpoch}, Dial: n.peers.Pushes, Flusher: n.dir,
 		Clock: n.o.Env.Clock, Log: n.o.Log})
 }
 
-// apiPushes is nil where the settings say that this broker only fetches, and is only fetched from.
+// apiPushes returns the push replication streams for the API layer. It returns nil if push replication is disabled,
+// so that this broker replicates only by fetching.
 func (n *Node) apiPushes() api.Pushes {
 	if !n.o.Config.ReplicaPush {
 		return nil

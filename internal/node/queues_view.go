@@ -14,10 +14,11 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// queuesShown bounds a scrape: so many pairs of share group and topic are listed, with 15 series each.
+// maxShareSeries limits the (share group, topic) pairs in one metrics scrape. Each pair has 15 time series.
 const queuesShown = 2000
 
-// queues is admin.View.Queues. It asks the leaders, so only a scrape calls it.
+// shareGroupMetrics collects the share group metrics for admin.View.Queues. It sends requests to the partition
+// leaders, so it is called only for a metrics scrape.
 func (n *Node) queues() admin.Queues {
 	return unlessHung(n.probe.Hung(), func() admin.Queues {
 		all := sumQueues(n.dispatcher.Survey(context.Background()), n.o.Env.Clock.Now())
@@ -26,14 +27,15 @@ func (n *Node) queues() admin.Queues {
 	}, func() admin.Queues { return admin.Queues{IsUnknown: true} })
 }
 
-// queueName is a share group in a topic.
+// groupTopic identifies one topic of one share group.
 type queueName struct{ group, topic string }
 
 func (x queueName) compare(y queueName) int {
 	return cmp.Or(cmp.Compare(x.group, y.group), cmp.Compare(x.topic, y.topic))
 }
 
-// sumQueues adds the partitions up. It cuts the list by name, so that each scrape has the same series.
+// sumShareMetrics adds up the share-partition figures for each group and topic. If there are too many pairs, it
+// keeps the first ones by name, so that every scrape has the same series.
 func sumQueues(measured []dispatch.Measured, now time.Time) (all admin.Queues) {
 	sums := map[queueName]*admin.Queue{}
 	for i := range measured {
@@ -79,10 +81,11 @@ func addFigures(q *admin.Queue, f *wire.QueueFigures, now time.Time) {
 	}
 }
 
-// stuckShown bounds the lines that one broker adds to health.
+// maxStuckChecks limits the lines about stuck share-partitions that one broker adds to the health report.
 const stuckShown = 10
 
-// queueChecks has a line for each group, topic and kind of trouble that has lasted, the oldest first.
+// shareGroupChecks returns one health check for each combination of share group, topic and kind of persistent
+// problem. The oldest problem comes first.
 func queueChecks(troubles []dispatch.Trouble) (list []verdict.Check) {
 	type subject struct {
 		queueName

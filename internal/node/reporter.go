@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// reporter lets a client of any broker ask every member how it is.
+// reporter implements api.Reporter, which lets a client of any broker request the status of every cluster member.
 type reporter struct {
 	own     *admin.Reports
 	peers   *peer.Peers
@@ -35,14 +35,17 @@ func (r reporter) Report(ctx context.Context, asker kafka.BrokerID, route string
 	return r.own.Get(ctx, route)
 }
 
-// handshakeRoute has a broker make a new connection to the one that asks. Clients cannot ask for it.
+// handshakeRoute makes the receiving broker open a new connection back to the requesting broker. Clients cannot
+// request this route.
 const handshakeRoute = "handshake"
 
-// handshakeWait is more than the other one takes to connect and to prove itself.
+// handshakeWait is the timeout of a handshakeRoute request. It is longer than the other broker takes to connect and
+// authenticate.
 const handshakeWait = 5 * time.Second
 
-// handshakes makes a new connection to a member, and has it make one back: each proves itself with its
-// own first secret, so one direction may work and the other not. An older version tries only the first.
+// handshakes opens a new connection to a member and has the member open one back. Each broker authenticates with
+// the first secret in its own file, so one direction can work while the other fails. If the member runs an older
+// version, only the outgoing direction is tested.
 func (r reporter) handshakes(ctx context.Context, member kafka.BrokerID) error {
 	if err := r.peers.Handshake(member); err != nil {
 		return err
@@ -60,7 +63,7 @@ func (r reporter) ReportOf(ctx context.Context, member kafka.BrokerID, route str
 	q, answer := wire.NewDescribeClusterRequest(), wire.NewDescribeClusterResponse()
 	q.Route, q.Member = route, int32(member)
 	send := r.node.send
-	if route == handshakeRoute { // it is about the link itself
+	if route == handshakeRoute { // This request tests the direct link, so it must not be relayed.
 		send = r.node.sendDirectly
 	}
 	if err := send(ctx, member, peer.Report, &q, &answer); err != nil {
@@ -77,7 +80,7 @@ func (r reporter) ReportOf(ctx context.Context, member kafka.BrokerID, route str
 	return answer.Report, nil
 }
 
-// members lists everybody who is registered, at the address that other brokers use.
+// members lists all registered brokers and controllers, each with its inter-broker address.
 func (n *Node) members(image *meta.Image) (list []admin.Member) {
 	for _, b := range image.Brokers() {
 		list = append(list, admin.Member{ID: b.ID, Address: n.addressOf(b), Broker: b.Role.HoldsPartitions(), MayVote: b.Role.MayVote(),

@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// risks assesses the cluster as this broker sees it. That takes a look at every partition, so it is done only when somebody asks.
+// risks returns a function that assesses how many failures the cluster survives, according to this broker's
+// metadata. The assessment visits every partition, so it runs only on demand.
 func (n *Node) risks(image *meta.Image, q admin.Quorum) func() risk.Tally {
 	return func() risk.Tally {
 		c := risk.MembersOf(image, q.Voters, n.addressOf)
@@ -20,16 +21,16 @@ func (n *Node) risks(image *meta.Image, q admin.Quorum) func() risk.Tally {
 	}
 }
 
-// assessed is the last assessment, and what it went by.
+// riskCache holds the last risk assessment and the inputs from which it was computed.
 type assessed struct {
 	mu       sync.Mutex
 	cluster  risk.Cluster
-	topics   []*meta.Topic // a topic that changes is replaced
+	topics   []*meta.Topic // Compared by pointer, because a changed topic is a new object.
 	settings *config.Broker
 	tally    risk.Tally
 }
 
-// tallyOf assesses anew only after a change.
+// tallyOf returns the cached risk assessment, and recomputes it only if an input has changed.
 func (a *assessed) tallyOf(c risk.Cluster, topics []*meta.Topic, settings *config.Broker) risk.Tally {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -7,12 +7,14 @@ import (
 	"holdfast/internal/config"
 )
 
-// idleRules tells of access rules that do not count: whoever made them believes that they do.
+// ineffectiveACLs returns warnings about ACLs that have no effect, because the operator who created them probably
+// believes that they protect the cluster.
 func idleRules(image *meta.Image, mode string) (reasons []string) {
 	rules := image.Rules()
 	if n := rules.Len(); n > 0 && mode != config.SecurityEnforce {
 		next := "`holdfast cluster config set security.mode=enforce` makes them count"
-		if mode == config.SecurityOff { // to enforce at once would lock out whom the rules have forgotten
+		// Suggest observe mode first, because enforcing at once would lock out clients that lack an ACL.
+		if mode == config.SecurityOff {
 			next = "Begin with `holdfast cluster config set security.mode=observe`; `holdfast acl report` then shows whom they would refuse"
 		}
 		reasons = append(reasons, fmt.Sprintf("%d are not enforced, because security.mode is %s: every client may read and write "+

@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/serving/server"
 )
 
-// schemaRegistry has the parts of it. Every broker answers commands and other brokers; HTTP only with schema.registry.listen.
+// schemaRegistry holds the components of the built-in schema registry. Every broker serves registry calls from the
+// CLI and from other brokers. The HTTP server runs only if schema.registry.listen is set.
 type schemaRegistry struct {
 	registrar *registrar.Registrar
 	service   *schemas.Service
@@ -22,7 +23,7 @@ type schemaRegistry struct {
 	server    *http.Server
 }
 
-// SchemasAddress is HOST:PORT of the schema registry, empty when it has no listener.
+// SchemasAddress returns the HOST:PORT of the schema registry's HTTP listener, or "" if there is none.
 func (n *Node) SchemasAddress() string {
 	if n.schemas.door.Listener == nil {
 		return ""
@@ -30,7 +31,7 @@ func (n *Node) SchemasAddress() string {
 	return n.schemas.door.Listener.Addr().String()
 }
 
-// buildSchemas comes after the broker and the audit log.
+// buildSchemas creates the schema registry. It must run after the broker and the audit log have been created.
 func (n *Node) buildSchemas(background context.Context) {
 	self := n.dir.Identity().NodeID
 	n.schemas.registrar = registrar.New(background, registrar.Options{Self: self, Broker: n.broker, Image: n.quorum.Image,
@@ -69,18 +70,19 @@ func (n *Node) openSchemas(background context.Context) {
 	})
 }
 
-// closeGrace is how long requests may take to end when the broker stops.
+// closeGrace is how long schema registry requests may take to finish when the broker shuts down.
 const closeGrace = time.Second
 
 func (r *schemaRegistry) close(ctx context.Context) {
 	if r.server != nil {
 		limited, cancel := context.WithTimeout(ctx, closeGrace)
 		defer cancel()
-		_ = r.server.Shutdown(limited) // whoever is left is cut off, and asks another broker
+		// Clients whose requests are still running are disconnected, and retry on another broker.
+		_ = r.server.Shutdown(limited)
 		_ = r.server.Close()
 	}
 	if r.door.Listener != nil {
-		_ = r.door.Listener.Close() // the server may have
+		_ = r.door.Listener.Close() // The HTTP server may have closed the listener already.
 	}
 	if r.registrar != nil {
 		r.registrar.Close()

@@ -12,15 +12,16 @@ import (
 	"holdfast/internal/serving/schemas"
 )
 
-// schemaGate gives the schema registry the broker's logins and ACLs. It takes only the logins that some listener takes.
+// schemaAuth authenticates and authorizes schema registry requests with the broker's users and ACLs. It accepts
+// only the kinds of authentication that one of the broker's listeners accepts.
 type schemaGate struct{ n *Node }
 
-// Refusal implements schemas.Rights.
+// Refusal implements schemaapi.Authorizer.
 func (g schemaGate) Refusal(by schema.Caller, right schemas.Right, topic string) string {
 	return g.n.api.SchemaRefusal(by, right, topic)
 }
 
-// Has implements schemas.Rights.
+// Has implements schemaapi.Authorizer.
 func (g schemaGate) Has(by schema.Caller, right schemas.Right, topic string) bool {
 	return g.n.api.HasSchemaRight(by, right, topic)
 }
@@ -36,7 +37,8 @@ func (g schemaGate) logIn(ctx context.Context, v schemas.Visitor) (schema.Caller
 	return schema.Caller{Principal: who, From: v.From, Listener: schemas.Entrance}, nil
 }
 
-// recognise passes over a login of a kind that no listener takes: clients keep theirs for a cluster without any.
+// authenticate returns the principal of a schema registry request. It ignores credentials of a kind that no
+// listener accepts, because clients keep sending their configured credentials to a cluster without authentication.
 func (g schemaGate) recognise(ctx context.Context, v schemas.Visitor) (kafka.Principal, error) {
 	c, listener := g.n.o.Config, ""
 	switch {
@@ -59,7 +61,7 @@ func (g schemaGate) recognise(ctx context.Context, v schemas.Visitor) (kafka.Pri
 	return "", errors.New("log in as at the broker's listeners: with a user and its password (HTTP Basic), a token or a certificate")
 }
 
-// isOpenTo reports whether a listener would take a client from an address without a login.
+// isOpenTo reports whether any listener would accept an unauthenticated client from the address `from`.
 func (g schemaGate) isOpenTo(from string) bool {
 	for i, l := range g.n.o.Config.Listeners {
 		if !l.Proves() && (config.IsLoopback(from) || !config.IsLoopback(g.n.bound[i].Address)) {

@@ -9,10 +9,11 @@ import (
 	"holdfast/internal/storage/datadir"
 )
 
-// lateScrub says for how long closed segments have gone unchecked, where that is too long.
+// lateScrub returns a health warning if the scrub (the background checksum verification) has not checked some
+// closed segments for too long.
 func (n *Node) lateScrub() []admin.Check {
 	a, known := n.broker.ScrubAge()
-	if !known || !a.IsOverdue() { // a broker that does not know is not ready
+	if !known || !a.IsOverdue() { // A broker that does not know the age yet already reports that it is not ready.
 		return nil
 	}
 	return []admin.Check{{Name: "scrub", OK: true, Reason: whyScrubIsLate(a)}}
@@ -33,7 +34,7 @@ func whyScrubIsLate(a broker.ScrubAge) string {
 	return age + "; the last pass could not read them all: see the broker's log"
 }
 
-// unchecked is the age of the oldest check of a closed segment; nil: it is not known.
+// scrubAge returns the longest time since any closed segment had its checksums verified, or nil if that is unknown.
 func (n *Node) unchecked() *time.Duration {
 	if a, known := n.broker.ScrubAge(); known {
 		return &a.Age

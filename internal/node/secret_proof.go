@@ -12,22 +12,24 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// secretProof finds out whether a changed secret works. Connections that are open stay open, so a wrong
-// one would show only when the next broker restarts. It is safe for concurrent use.
+// secretCheck tests whether a changed broker secret works, by opening new connections to the other brokers.
+// Existing connections stay open, so a wrong secret would otherwise be noticed only at the next broker restart. It
+// is safe for concurrent use.
 type secretProof struct {
-	wake chan struct{} // capacity 1
+	wake chan struct{} // Wakes the run loop. Its capacity is 1.
 
 	mu struct {
 		sync.Mutex
-		changes    int                      // of the secret since the start
-		handshakes map[kafka.BrokerID]error // since the last change; nil: it has succeeded
-		unreadable error                    // why the file could not be read at the last look
+		changes int // The number of times the secret has changed since startup.
+		// The result of the handshake with each broker since the last change. A nil value means success.
+		handshakes map[kafka.BrokerID]error
+		unreadable error // The error of the last attempt to read the secret file.
 	}
 }
 
 func newSecretProof() *secretProof { return &secretProof{wake: make(chan struct{}, 1)} }
 
-// changed hears that another secret is in use.
+// changed records that a new secret is in use, so that the handshake with every broker is tested again.
 func (p *secretProof) changed() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -36,14 +38,15 @@ func (p *secretProof) changed() {
 	clock.Signal(p.wake)
 }
 
-// read hears how a look at the file has ended.
+// recordFileRead stores the result of the latest attempt to read the secret file.
 func (p *secretProof) read(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.unreadable = err
 }
 
-// prove tries every live member that has not succeeded since the last change, until ctx ends.
+// run periodically tests the handshake with every unfenced broker for which none has succeeded since the secret
+// last changed. It returns when ctx ends.
 func (p *secretProof) prove(ctx context.Context, c clock.Clock, others func() []kafka.BrokerID, r reporter) {
 	for clock.Wait(ctx, c, secretEvery, p.wake) {
 		for _, id := range others() {
@@ -63,14 +66,15 @@ func (p *secretProof) owes(id kafka.BrokerID) (change int, owed bool) {
 func (p *secretProof) note(change int, id kafka.BrokerID, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if change == p.mu.changes { // else it is about the secret before
+	if change == p.mu.changes { // Ignore a result that was obtained with the previous secret.
 		p.mu.handshakes[id] = err
 	}
 }
 
 var errNotTried = errors.New("it has not been tried yet")
 
-// failureLocked is why the secret is not known to work with a member; nil: it is.
+// failureLocked returns why the secret is not known to work with the given broker, or nil if it works or has never
+// changed.
 func (p *secretProof) failureLocked(id kafka.BrokerID) error {
 	err, tried := p.mu.handshakes[id]
 	if p.mu.changes > 0 && !tried {
@@ -79,7 +83,8 @@ func (p *secretProof) failureLocked(id kafka.BrokerID) error {
 	return err
 }
 
-// check names the first of the others with which the secret is not known to work.
+// check returns a health check that reports an unreadable secret file, or else the first broker in `others` with
+// which the changed secret is not known to work.
 func (p *secretProof) check(others []kafka.BrokerID) verdict.Check {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -98,7 +103,8 @@ func (p *secretProof) check(others []kafka.BrokerID) verdict.Check {
 	return c
 }
 
-// liveOthers are the members besides self that are not fenced. A fenced one is a problem by itself.
+// liveOthers returns the unfenced members of the cluster other than `self`. Fenced members are omitted because they
+// are reported as a separate problem.
 func liveOthers(image *meta.Image, self kafka.BrokerID) (ids []kafka.BrokerID) {
 	for _, b := range image.Brokers() {
 		if b.ID != self && !b.Fenced {

@@ -6,9 +6,9 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// These views show parts of the broker, and look at nothing else.
+// The views in this file each collect only one part of the broker's status, so that they stay cheap.
 
-// reportOptions are what the routes below /v1 read.
+// reportOptions returns the data sources for the admin routes under /v1.
 func (n *Node) reportOptions() admin.Options {
 	guard := n.guardLook
 	some := func(s admin.Selection) admin.View { return guard(func() admin.View { return n.selectedView(s) })() }
@@ -17,7 +17,8 @@ func (n *Node) reportOptions() admin.Options {
 		Recheck: n.recheckLinks, Mirrors: n.mirrorStatus, Archive: n.archiveStatus, Producers: n.producersReport}
 }
 
-// briefView has who this broker is, the members, the loss ledger and the unsettled partitions.
+// briefView returns a view with only this broker's identity, the cluster members, the loss ledger, and the offline
+// or under-replicated partitions.
 func (n *Node) briefView() admin.View {
 	if !n.built.Load() {
 		return n.viewOfStart()
@@ -30,7 +31,7 @@ func (n *Node) briefView() admin.View {
 		}}
 }
 
-// transactionsView has all that the broker knows of them.
+// transactionsView returns a view with only this broker's transaction state.
 func (n *Node) transactionsView() admin.View {
 	if !n.built.Load() {
 		return n.viewOfStart()
@@ -40,7 +41,8 @@ func (n *Node) transactionsView() admin.View {
 	return v
 }
 
-// selectedView has the selected replicas that are open here, and who writes to their topic with weak acks.
+// selectedView returns a view with the selected replicas that are open on this broker, and the clients that write
+// to their topic with acks=0 or acks=1.
 func (n *Node) selectedView(s admin.Selection) admin.View {
 	if !n.built.Load() {
 		return n.viewOfStart()

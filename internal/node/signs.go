@@ -14,7 +14,8 @@ func newBookkeeper(n *Node) *bookkeeper.Keeper {
 		Settings: n.o.Config.Signs, Image: n.quorum.Image, Partition: n.broker.ServedByID, Send: n.send, Faults: n.plant.bookkeeper()})
 }
 
-// producersReport is admin.Options.Producers.
+// producersReport returns, as JSON, the cluster-wide report of producers and the records that they have dropped. It
+// implements admin.Options.Producers.
 func (n *Node) producersReport(ctx context.Context, _ string, query url.Values) ([]byte, error) {
 	if !n.built.Load() {
 		return nil, errors.New("the broker is starting")

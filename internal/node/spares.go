@@ -15,10 +15,11 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// sparesQuietFor is how long a removed replica may stay without a word in health.
+// retainedWarnAfter is how long a removed replica may remain on disk before the health report mentions it.
 const sparesQuietFor = 30 * time.Second
 
-// keptSpares says which removed replicas are still here, and why. Those that others need come first.
+// retainedReplicaChecks returns a health check that lists the removed replicas whose files this broker still keeps,
+// and why. Replicas with records that the partition may need come first.
 func (n *Node) keptSpares() []admin.Check {
 	var needed, others []string
 	image := n.quorum.Image()
@@ -68,7 +69,8 @@ func waitingSpare(s broker.Spare, t *meta.Topic) string {
 	return fmt.Sprintf("%s-%d (%s)", t.Name, s.ID.Partition, state)
 }
 
-// joiningReplicas says which replicas hold up their moves, because they read the files that they had before.
+// joiningReplicas returns a health check that lists the added replicas that delay their reassignment, because they
+// must first verify the files left from an earlier assignment to this broker.
 func (n *Node) joiningReplicas() []admin.Check {
 	var stuck, reading []string
 	image := n.quorum.Image()
@@ -92,7 +94,8 @@ func (n *Node) joiningReplicas() []admin.Check {
 	return []admin.Check{{Name: "added replicas", OK: true, Reason: reason}}
 }
 
-// keptOldCopies says which of them will not go by themselves. A decommission waits for them.
+// keptOldCopies returns health checks for the old copies of replicas that this broker will not delete
+// automatically. A decommission waits until those copies are gone.
 func (n *Node) keptOldCopies() (list []admin.Check) {
 	var unread []string
 	for _, s := range n.broker.FailedReadings() {

@@ -16,15 +16,16 @@ import (
 )
 
 const (
-	// stopWaitLook is how often a broker that waits to stop looks whether that still helps.
+	// stopWaitPoll is how often a broker that delays its shutdown checks whether waiting still helps.
 	stopWaitLook = 200 * time.Millisecond
-	// stopWaitAnswer is how long another broker may take to say how it is.
+	// peerStatusTimeout is how long a broker waits for another broker's status.
 	stopWaitAnswer = 2 * time.Second
 )
 
-// stopWait is the wait of a broker whose stop would halt writes, for replicas that are catching up.
+// stopWait delays a shutdown that would stop writes to some partitions, until the replicas that are catching up
+// have joined the ISR.
 type stopWait struct {
-	now atomic.Pointer[waiting] // nil: it does not wait
+	now atomic.Pointer[waiting] // The current wait, or nil if the broker is not waiting.
 }
 
 type waiting struct {
@@ -32,7 +33,8 @@ type waiting struct {
 	end context.CancelFunc
 }
 
-// EndStopWait lets a broker that waits to stop go on with its stop, and reports whether it did wait.
+// EndStopWait makes a broker that is delaying its shutdown continue to shut down at once. It reports whether the
+// broker was waiting.
 func (n *Node) EndStopWait() bool {
 	w := n.stopWait.now.Load()
 	if w != nil {
@@ -41,7 +43,8 @@ func (n *Node) EndStopWait() bool {
 	return w != nil
 }
 
-// checks has one while the broker waits. Other brokers go by it: nobody waits for one that is stopping too.
+// checks returns a health check while the broker delays its shutdown. Other brokers read this check, so that they
+// do not wait for a broker that is also shutting down.
 func (s *stopWait) checks() []admin.Check {
 	if w := s.now.Load(); w != nil {
 		return []admin.Check{{Name: verdict.Stopping, Reason: "it waits before it stops: " + w.why}}
@@ -49,7 +52,8 @@ func (s *stopWait) checks() []admin.Check {
 	return nil
 }
 
-// run waits for as long as that helps, and at most two thirds of the time that a stop has.
+// run delays the shutdown for as long as waiting helps to keep partitions writable, but for at most two thirds of
+// the controlled shutdown timeout.
 func (s *stopWait) run(ctx context.Context, n *Node) {
 	most := n.o.Config.ControlledStopLimit / 3 * 2
 	limited, cancel := clock.Within(ctx, n.o.Env.Clock, most)
@@ -81,13 +85,14 @@ func (s *stopWait) run(ctx context.Context, n *Node) {
 			n.o.Log.Warn("waiting before the stop: "+w.String()+"; a second signal ends the wait", "at_most", most)
 		}
 		said = true
-		if n.wait(ctx, stopWaitLook) != nil && ctx.Err() == nil { // the quorum has stopped
+		if n.wait(ctx, stopWaitLook) != nil && ctx.Err() == nil { // The metadata quorum has stopped.
 			return
 		}
 	}
 }
 
-// waitBeforeStop goes by the broken links that the metadata has, and by those that this broker knows itself.
+// waitBeforeStop determines whether delaying the shutdown would keep partitions writable. It considers both the
+// broken peer links in the metadata and those that this broker has detected itself.
 func (n *Node) waitBeforeStop(unfit []kafka.BrokerID) verdict.StopWait {
 	image := n.quorum.Image()
 	s := verdict.Stopper{Self: n.dir.Identity().NodeID, Unfit: unfit}
@@ -100,13 +105,15 @@ func (n *Node) waitBeforeStop(unfit []kafka.BrokerID) verdict.StopWait {
 	return w
 }
 
-// unfitOf asks brokers how they are, and returns those that cannot be counted on.
+// unreliableBrokers requests the status of the given brokers, and returns those that do not reply or are not
+// healthy enough to rely on.
 func (n *Node) unfitOf(ctx context.Context, ids []kafka.BrokerID) []kafka.BrokerID {
 	fit := n.brokersThat(ctx, ids, func(s *admin.BrokerStatus) bool { return s.Fitness() <= verdict.Joining })
 	return slices.DeleteFunc(slices.Clone(ids), func(id kafka.BrokerID) bool { return slices.Contains(fit, id) })
 }
 
-// brokersThat asks brokers how they are, and returns those that answer, and of whose status something is true.
+// brokersWithStatus requests the status of the given brokers in parallel, and returns those that reply with a
+// status for which the predicate `is` returns true.
 func (n *Node) brokersThat(ctx context.Context, ids []kafka.BrokerID, is func(*admin.BrokerStatus) bool) []kafka.BrokerID {
 	ctx, cancel := clock.Within(ctx, n.o.Env.Clock, stopWaitAnswer)
 	defer cancel()

@@ -16,7 +16,8 @@ import (
 	"holdfast/internal/serving/server"
 )
 
-// encrypt gives a door its certificate, which is looked after until background ends.
+// enableTLS loads a listener's certificate, and keeps reloading it until the context `background` ends. It does
+// nothing for a listener without TLS.
 func (n *Node) encrypt(background context.Context, door *server.Listener, l config.Listener) error {
 	if l.TLS == nil {
 		return nil
@@ -32,7 +33,8 @@ func (n *Node) encrypt(background context.Context, door *server.Listener, l conf
 	return nil
 }
 
-// withTLS has a listener for HTTP encrypt with the certificate that a door has at each moment, if it has one.
+// withTLS wraps an HTTP listener in TLS if TLS is configured. Each handshake uses the current certificate, so
+// reloads take effect without a restart.
 func withTLS(l net.Listener, door *server.Listener) net.Listener {
 	current := door.TLS
 	if current == nil {
@@ -41,7 +43,7 @@ func withTLS(l net.Listener, door *server.Listener) net.Listener {
 	return tls.NewListener(l, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return current(), nil }})
 }
 
-// passReloads tells every listener of each wish, until ctx ends.
+// forwardReloads makes every listener reload its certificates whenever a reload is requested, until ctx ends.
 func passReloads(ctx context.Context, wishes <-chan struct{}, sources []*certs.Source) {
 	for {
 		select {
@@ -55,10 +57,12 @@ func passReloads(ctx context.Context, wishes <-chan struct{}, sources []*certs.S
 	}
 }
 
-// agedMax is after how many warnings of one listener further authorities of its clients get none. A bundle may have hundreds.
+// maxExpiryWarnings is the number of expiry warnings for one listener after which further client CA certificates
+// get no warning. A CA bundle may contain hundreds of certificates.
 const agedMax = 3
 
-// oldCertificates tells of certificates that keep clients out, and of those that may or soon will.
+// oldCertificates returns two lists of warnings: `expired` for certificates that already prevent clients from
+// connecting, and `aged` for certificates that may do so or will soon.
 func (n *Node) oldCertificates() (expired, aged []string) {
 	now := n.o.Env.Clock.Now()
 	for _, c := range n.certificates {
@@ -77,7 +81,8 @@ func (n *Node) oldCertificates() (expired, aged []string) {
 	return expired, aged
 }
 
-// missingListeners names the listeners that live brokers have and this one has not.
+// missingListeners returns a warning about listeners that other live brokers have and this broker lacks, or "" if
+// there are none.
 func missingListeners(image *meta.Image, self kafka.BrokerID) string {
 	own := image.Broker(self)
 	if own == nil || !own.Role.HoldsPartitions() {
@@ -99,8 +104,8 @@ func missingListeners(image *meta.Image, self kafka.BrokerID) string {
 		strings.Join(slices.Compact(names), ", "))
 }
 
-// openListeners names the listeners that other machines reach and where nobody has to say who it
-// is, with what that means in a security mode.
+// openListeners returns a warning for each listener that accepts unauthenticated clients from other machines. The
+// warning explains the consequence in the given security mode.
 func openListeners(list []config.Listener, bound []Bound, mode string) (open []string) {
 	means := "whoever reaches it can read, change and delete everything; docs/guide/security.md shows how to close it"
 	if mode == config.SecurityEnforce {

@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// traffic is zero while the broker starts. It looks at no partition.
+// traffic returns the broker's throughput counters without touching any partition. It returns zero values while the
+// broker is starting.
 func (n *Node) traffic() admin.Traffic {
 	if !n.built.Load() {
 		return admin.Traffic{}
@@ -18,7 +19,8 @@ func (n *Node) traffic() admin.Traffic {
 		Flushes: disk.Rounds.Load(), FlushMicros: disk.Nanoseconds.Load() / 1000, Acks: n.api.Stats().Acks.Read()}
 }
 
-// keepTraffic also runs on a broker without a console: that of another broker plots the whole cluster.
+// sampleTraffic periodically records the throughput counters for the console's charts. It also runs on brokers
+// without a console, because another broker's console charts the whole cluster.
 func (n *Node) keepTraffic(ctx context.Context) {
 	for clock.Wait(ctx, n.o.Env.Clock, admin.TrafficStep, nil) {
 		n.trafficLog.Add(n.traffic())

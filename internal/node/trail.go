@@ -12,11 +12,11 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// auditName is the audit log's file in the data directory, where nothing else is set: every
-// broker may write there, in a container as well, and it stays.
+// auditName is the default file name of the audit log. The file is in the data directory, which is writable and
+// persistent for every broker, even in a container.
 const auditName = "audit.log"
 
-// openTrail begins the audit log. It is written while security.mode is not off.
+// openAuditLog starts the audit log. Events are written whenever security.mode is not off.
 func (n *Node) openTrail(background context.Context) {
 	c := n.o.Config
 	if c.AuditBytes == 0 {
@@ -41,7 +41,8 @@ func (n *Node) openTrail(background context.Context) {
 	n.group.Go(func() { n.trail.Run(background) })
 }
 
-// auditLog is what the API and the schema registry tell.
+// auditLog returns the audit log for the Kafka API and the schema registry. If auditing is disabled, the returned
+// log discards all events.
 func (n *Node) auditLog() audit.Log {
 	if n.trail == nil {
 		return audit.Nobody{}
@@ -49,7 +50,7 @@ func (n *Node) auditLog() audit.Log {
 	return n.trail
 }
 
-// fillTrail adds how the audit log is doing.
+// fillAuditStats adds the counts of written and lost audit events to the view.
 func (n *Node) fillTrail(v *admin.View) {
 	if n.trail != nil {
 		s := n.trail.Stats()
@@ -57,7 +58,7 @@ func (n *Node) fillTrail(v *admin.View) {
 	}
 }
 
-// unaudited says why the audit log is not written.
+// auditWarning returns why the audit log cannot be written, or "" if there is no error.
 func (n *Node) unaudited() string {
 	if n.trail == nil || n.trail.Stats().Trouble == nil {
 		return ""

@@ -9,14 +9,15 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// newTransactions makes the coordinator of transactions, after the broker and the coordinator of groups.
+// newTransactions creates the transaction coordinator. The broker and the group coordinator must exist already.
 func newTransactions(n *Node) *txncoord.Coordinator {
 	return txncoord.New(txncoord.Options{Self: n.dir.Identity().NodeID, Broker: n.broker, Groups: n.coord, Image: n.quorum.Image,
 		Submit: n.quorum.Submit, Send: n.send, Flush: n.dir.Flush, Accepted: n.accepted.Load, Clock: n.o.Env.Clock, Log: n.o.Log,
 		Memory: n.o.Memory})
 }
 
-// send is a request to another broker.
+// send sends a request to another broker and waits for the response. If the direct link is broken, the request is
+// relayed through a third broker.
 func (n *Node) send(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, request, response wire.Message) error {
 	if via, needed := n.wayAround(to); needed {
 		return n.peers.Through(ctx, peer.Way{Via: via, To: to, Purpose: purpose}, request, response)

@@ -13,8 +13,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// checkTransactions says what is wrong with transactions. It lists only those in trouble, and a bounded number of them. It looks
-// at no partition in a cluster that has never had a transaction.
+// checkTransactions returns the health checks about transactions. It lists a bounded number of problematic
+// transactions, and visits no partition if the cluster has never used transactions.
 func (n *Node) checkTransactions(image *meta.Image) []admin.Check {
 	if image.FeatureLevel() < meta.LevelTransactions {
 		return nil
@@ -31,7 +31,7 @@ func (n *Node) checkTransactions(image *meta.Image) []admin.Check {
 	return n.transactionsIn(&r, now, new(verdict.Sieve).Keeps).Checks()
 }
 
-// fillTransactions adds all that the broker knows of transactions.
+// fillTransactions adds this broker's complete transaction state to the view.
 func (n *Node) fillTransactions(image *meta.Image, v *admin.View) {
 	if image.FeatureLevel() < meta.LevelTransactions || image.TopicByName(kafka.TransactionsTopic) == nil {
 		v.Transactions = &verdict.Transactions{MaxTimeoutMs: n.broker.Settings().Transactions.MaxTimeout.Milliseconds()}
@@ -47,10 +47,11 @@ func (n *Node) fillTransactions(image *meta.Image, v *admin.View) {
 	v.Transactions = t
 }
 
-// keeper chooses the open transactions that are listed.
+// openTxnFilter decides whether an open transaction is included in a report.
 type keeper func(*verdict.Transactions, *verdict.OpenTransaction) bool
 
-// transactionsIn puts the report of the coordinators together with what the partitions say.
+// transactionsIn combines the transaction coordinator's report with the open transactions of this broker's
+// partitions.
 func (n *Node) transactionsIn(r *txncoord.Report, now kafka.Timestamp, keeps keeper) *verdict.Transactions {
 	t := &verdict.Transactions{MaxTimeoutMs: n.broker.Settings().Transactions.MaxTimeout.Milliseconds(),
 		Unloaded: r.Unloaded, Full: r.Full, Fill: r.Fill, IDs: r.IDs}

@@ -7,16 +7,17 @@ import (
 	"time"
 )
 
-// Go keeps as much memory again as is in use, and gives it back minutes after it was needed. With
-// many partitions that is most of what they cost.
+// These constants control when an idle broker returns memory to the operating system. The Go runtime keeps about
+// twice the live heap, and releases the excess only after minutes. With many partitions, that excess is most of
+// their memory cost.
 const (
 	trimEvery = 2 * time.Second
-	trimLogs  = 1000    // or schemas; with fewer, it is not worth a collection
-	quietMost = 1 << 20 // bytes allocated in trimEvery by a broker that nobody uses
-	trimLeast = 4 << 20 // bytes to be gained
+	trimLogs  = 1000    // With fewer logs and fewer schemas than this, a forced garbage collection is not worthwhile.
+	quietMost = 1 << 20 // The most bytes that an idle broker allocates per trimEvery.
+	trimLeast = 4 << 20 // The least growth of the heap, in bytes, that is worth a trim.
 )
 
-// heapUse is what the process has allocated so far, and what its heap takes of the machine.
+// heapUse holds the total bytes that the process has allocated so far, and the resident size of its heap.
 type heapUse struct{ allocated, resident uint64 }
 
 func readHeapUse() (u heapUse) {
@@ -33,21 +34,25 @@ func readHeapUse() (u heapUse) {
 	return u
 }
 
-// trimmer decides when memory is given back: when work has left some, and has ended.
+// trimmer decides when to return memory to the operating system: after the heap has grown and the broker has become
+// idle.
 type trimmer struct {
-	served    int64  // bytes of records, at the last look
-	allocated uint64 // at the last look
-	least     uint64 // resident since the last time
+	served    int64  // Total bytes produced and fetched, as of the last check.
+	allocated uint64 // Total bytes allocated, as of the last check.
+	least     uint64 // The smallest resident heap size since the last trim.
 }
 
-// isDue takes the bytes that producers and consumers have moved so far. A slow client allocates little, and would pay, too.
+// isDue reports whether memory should be released. The parameter `served` is the total bytes produced and fetched
+// so far. Any traffic prevents a trim, because a slow client causes few allocations but would still be delayed by
+// the collection.
 func (t *trimmer) isDue(u heapUse, served int64) bool {
 	quiet := u.allocated-t.allocated <= quietMost && served == t.served
 	t.served, t.allocated, t.least = served, u.allocated, min(t.least, u.resident)
 	return quiet && u.resident >= t.least+trimLeast
 }
 
-// trimMemory gives the system back what a broker with many partitions or schemas does not need at rest.
+// trimMemory returns unused heap memory to the operating system whenever a broker with many partitions or schemas
+// becomes idle. It runs until ctx ends.
 func (n *Node) trimMemory(ctx context.Context) {
 	var t trimmer
 	for n.wait(ctx, trimEvery) == nil {

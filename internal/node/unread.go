@@ -10,10 +10,12 @@ import (
 	"holdfast/internal/replication/unread"
 )
 
-// unreadShown bounds the lines of each kind that one broker adds to health.
+// maxUnreadChecks limits the lines of each kind about unread or missed records that one broker adds to the health
+// report.
 const unreadShown = 10
 
-// unreadChecks are about the topics that name groups. A slow group is only a warning, or it would stop every rolling restart.
+// unreadChecks returns the health checks for topics whose retention waits for the consumer groups in
+// retention.groups. A slow group causes only a warning, because a failing check would block every rolling restart.
 func (n *Node) unreadChecks() (list []verdict.Check) {
 	report, refusing := n.broker.Unread(), n.broker.Refusing()
 	names := slices.SortedFunc(maps.Keys(refusing), func(a, b unread.Name) int {

@@ -10,14 +10,15 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// manyPartitions is the size of a cluster above which health and the console do not ask for all partitions at once.
+// manyPartitions is the partition count above which the health check and the console do not request all partitions
+// at once.
 const manyPartitions = 20_000
 
 func (n *Node) isLarge(image *meta.Image) bool {
 	return image.PartitionCount() > cmp.Or(n.o.ManyPartitions, manyPartitions)
 }
 
-// lack is what is wrong with a partition, the worst first.
+// shortfall classifies what a partition is missing. The values are ordered from most to least severe.
 type lack int
 
 const (
@@ -27,7 +28,8 @@ const (
 	lacksNothing
 )
 
-// lackOf does not count on the absent brokers. isShort is whether the partition is under-replicated.
+// shortfallOf classifies a partition, treating the `absent` brokers as out of sync. The result isShort is true if
+// the partition is under-replicated.
 func lackOf(p meta.Partition, absent verdict.Absent) (_ lack, isShort bool) {
 	inSync := p.ISR
 	if slices.ContainsFunc(inSync, func(id kafka.BrokerID) bool { return slices.Contains(absent, id) }) {
@@ -52,10 +54,12 @@ func plannedArrivals(p meta.Partition) []kafka.BrokerID {
 	return verdict.Arriving(p.Adding, p.Removing)
 }
 
-// unsettledOf lists at most so many partitions, by topic and index.
+// unsettledOf lists up to `most` partitions that are offline, below min ISR or under-replicated, in order of topic
+// and index. If there are more, it lists the most severe and counts the rest.
 func unsettledOf(topics []*meta.Topic, absent verdict.Absent, most int) admin.Unsettled {
 	u := admin.Unsettled{Topics: len(topics), Listed: []admin.UnsettledPartition{}}
-	var room [lacksNothing + 1]int // first how many have each lack, and then how many of those are listed
+	// First counts the partitions with each shortfall, and then how many of them may still be listed.
+	var room [lacksNothing + 1]int
 	for _, t := range topics {
 		u.Partitions += len(t.Partitions)
 		if kafka.IsInternalTopic(t.Name) {

@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/security/login/jwks"
 )
 
-// usable are the checks of what clients need besides partitions, as far as they have something to say.
+// serviceChecks returns the health checks that do not concern partitions: bootstrap, the broker secret, the schema
+// registry, group coordinators and OAUTHBEARER keys. It omits checks that have nothing to report.
 func (n *Node) usable() []verdict.Check {
 	image := n.quorum.Image()
 	list := []verdict.Check{n.alone(image), n.proof.check(liveOthers(image, n.dir.Identity().NodeID))}
@@ -44,7 +45,8 @@ func tokenChecks(byListener map[string]*jwks.Keys) (list []verdict.Check) {
 	return list
 }
 
-// alone says nothing once others have joined: the first broker of a cluster needs no bootstrap.
+// bootstrapCheck reports a single broker that has no bootstrap addresses. It reports nothing once other brokers
+// have joined, because the first broker of a cluster needs no bootstrap addresses.
 func (n *Node) alone(image *meta.Image) verdict.Check {
 	if len(n.o.Config.Bootstrap) > 0 || len(image.Brokers()) > 1 {
 		return verdict.Check{}

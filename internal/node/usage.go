@@ -11,11 +11,12 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// usageEvery is how often brokers tell each other what clients get of their quotas.
+// usageEvery is how often brokers send each other their clients' quota usage.
 const usageEvery = time.Second
 
-// tellUsage lets quotas hold for the whole cluster. Where nobody uses any, nothing is sent. A
-// report that does not arrive is replaced by the next.
+// broadcastQuotaUsage periodically sends this broker's quota usage to the other live brokers, so that quotas apply
+// to the whole cluster. Nothing is sent while no quota is in use. A lost report is not retried, because the next
+// report replaces it.
 func (n *Node) tellUsage(ctx context.Context) {
 	for n.wait(ctx, clock.ToNext(n.o.Env.Clock, usageEvery)) == nil {
 		live := slices.DeleteFunc(n.quorum.Image().Hosts(), func(b *meta.Broker) bool { return !b.IsLive() })

@@ -14,10 +14,11 @@ import (
 	"holdfast/internal/config"
 )
 
-// advertisedWait bounds the look at one advertised address, with the search for its name.
+// advertisedWait is the timeout for checking one advertised address, including the DNS lookup.
 const advertisedWait = 3 * time.Second
 
-// warnUnheard names the listeners that send their clients to another port of this machine, on which nobody listens.
+// warnUnboundPorts logs a warning for each listener that advertises another port of this machine on which nothing
+// is listening.
 func warnUnheard(ctx context.Context, logger *slog.Logger, listeners []config.Listener) {
 	for _, l := range listeners {
 		if l.Advertised.Port != l.Bind.Port && refusesHere(ctx, l.Advertised) {
@@ -28,7 +29,8 @@ func warnUnheard(ctx context.Context, logger *slog.Logger, listeners []config.Li
 	}
 }
 
-// refusesHere reports whether the address is of this machine, and refuses connections. No other machine is connected to.
+// isClosedLocalPort reports whether the address belongs to this machine and refuses connections. It never connects
+// to another machine.
 func refusesHere(ctx context.Context, at config.Endpoint) bool {
 	ctx, cancel := context.WithTimeout(ctx, advertisedWait)
 	defer cancel()
@@ -40,7 +42,7 @@ func refusesHere(ctx context.Context, at config.Endpoint) bool {
 	for _, a := range addresses {
 		conn, err := new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(a.Unmap().String(), strconv.Itoa(at.Port)))
 		if err == nil {
-			_ = conn.Close() // nothing was sent
+			_ = conn.Close() // Nothing was written, so a close error does not matter.
 			return false
 		}
 		refused = refused || errors.Is(err, syscall.ECONNREFUSED)
@@ -49,7 +51,7 @@ func refusesHere(ctx context.Context, at config.Endpoint) bool {
 }
 
 func isElsewhere(a netip.Addr) bool {
-	own, _ := net.InterfaceAddrs() // without them, only loopback is known to be here
+	own, _ := net.InterfaceAddrs() // If this fails, only loopback addresses count as local.
 	return !a.IsLoopback() && !slices.ContainsFunc(own, func(o net.Addr) bool {
 		network, ok := o.(*net.IPNet)
 		return ok && network.IP.Equal(a.AsSlice())

@@ -8,7 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// An access control list as Linux stores it: a version, and entries of a tag, rights and an id.
+// These constants describe a POSIX ACL as Linux stores it: a version number, followed by entries of a tag,
+// permissions and an id.
 const (
 	aclVersion   = 2
 	aclEntrySize = 8
@@ -18,9 +19,9 @@ const (
 	aclMask  = 0x10
 )
 
-// onlyOurs reports whether the access control list of a file lets in nobody but root and the user of
-// this process. systemd's LoadCredential= hands a secret over so. The mode then shows the list's mask
-// in the place of the group's rights: 0440, although no group may read.
+// onlyOurs reports whether a file's POSIX ACL grants access only to root and the user of this process. systemd's
+// LoadCredential= provides secrets in this way. The file mode then shows the ACL mask as the group permissions, so
+// the mode is 0440 although no group can read the file.
 func onlyOurs(name string) bool {
 	var info unix.Stat_t
 	list := make([]byte, 1024)
@@ -28,7 +29,8 @@ func onlyOurs(name string) bool {
 	return err == nil && unix.Stat(name, &info) == nil && admitsOnly(list[:n], info.Uid, uint32(os.Geteuid()))
 }
 
-// admitsOnly reports whether the list of an owner's file gives rights to root and one user alone.
+// grantsOnly reports whether the POSIX ACL `list`, on a file that belongs to `owner`, grants permissions only to
+// root and `user`.
 func admitsOnly(list []byte, owner, user uint32) bool {
 	if len(list) <= 4 || len(list)%aclEntrySize != 4 || binary.LittleEndian.Uint32(list) != aclVersion || owner != 0 && owner != user {
 		return false

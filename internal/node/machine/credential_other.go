@@ -2,5 +2,6 @@
 
 package machine
 
-// onlyOurs reads no access control lists here: the mode of a file decides.
+// onlyOurs always returns false on systems other than Linux, where only the file mode is checked and POSIX ACLs are
+// not read.
 func onlyOurs(string) bool { return false }

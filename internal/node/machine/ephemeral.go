@@ -6,8 +6,8 @@ import (
 	"holdfast/internal/config"
 )
 
-// Ephemeral says why a data directory may not outlast a boot or its container; empty: nothing is known against it.
-// The directory need not exist yet.
+// Ephemeral returns why the data directory may not survive a reboot or the removal of its container, or "" if no
+// such risk is known. The directory need not exist yet.
 func Ephemeral(dir string) string {
 	at := existingPart(dir)
 	target, err := filepath.EvalSymlinks(at)
@@ -17,7 +17,7 @@ func Ephemeral(dir string) string {
 	return withoutVolume(at)
 }
 
-// existingPart is dir, or the nearest directory above it that exists.
+// existingPart returns dir if it exists, and otherwise its nearest existing ancestor.
 func existingPart(dir string) string {
 	for dir != filepath.Dir(dir) && !exists(dir) {
 		dir = filepath.Dir(dir)

@@ -12,13 +12,14 @@ func exists(name string) bool {
 	return err == nil
 }
 
-// InImage reports whether the file system is that of the container image.
+// InImage reports whether this process runs inside Holdfast's container image.
 func InImage() bool { return inImage(exists) }
 
 func inImage(exists func(name string) bool) bool { return exists(path.Dir(config.ImageSecret)) }
 
-// SecretFor is where the broker looks for a secret that no setting names. A broker that is alone in the image draws one
-// of its own: without it, nobody could create the first user.
+// SecretFor returns the default path of the broker secret file. A single broker in the container image that has no
+// file at the path `usual` generates its own secret at another path, because the secret is needed to create the
+// first user.
 func SecretFor(b *config.Broker, usual string) string { return secretFor(b, usual, exists) }
 
 func secretFor(b *config.Broker, usual string, exists func(name string) bool) string {

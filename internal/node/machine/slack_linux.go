@@ -7,11 +7,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// timerSlack is how late the kernel may end a timed wait. Go's monitor thread sleeps for 20 µs again and again while
-// system calls are under way: ten times for each batch of 16 KB. No acknowledgement waits for a timer.
+// timerSlack is how late the kernel may end a timed wait. It reduces the wakeups of Go's monitor thread, which
+// sleeps for 20 µs at a time while system calls are running, about ten times per 16 KB batch. Produce latency is
+// not affected, because no acknowledgement waits for a timer.
 const timerSlack = time.Millisecond
 
-// relaxTimers gives every thread of the process that slack; new ones inherit it. A build with cgo cannot.
+// relaxTimers sets timerSlack on every thread of the process, and new threads inherit the value. It fails in a
+// build with cgo.
 func relaxTimers() error {
 	if _, _, errno := syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, uintptr(timerSlack), 0); errno != 0 {
 		return errno

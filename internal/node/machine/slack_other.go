@@ -2,5 +2,5 @@
 
 package machine
 
-// relaxTimers does nothing: only Linux lets a process choose the slack of its timers.
+// relaxTimers does nothing on this platform, because only Linux lets a process set its timer slack.
 func relaxTimers() error { return nil }

@@ -1,5 +1,5 @@
-// Package machine fits a broker to the real machine: its disks and timers, its container, and the service manager.
-// Labs and tests call node.Start with a simulated one.
+// Package machine adapts a broker to the real machine: its disks, timers, memory and container. The broker command
+// starts its broker through this package. Labs and tests call node.Start directly with a simulated environment.
 package machine
 
 import (
@@ -12,7 +12,8 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// Start is node.Start for the broker of this process. It fills in the options that depend on the machine.
+// Start starts the broker of this process. It fills in the options that depend on the real machine, and calls
+// node.Start.
 func Start(ctx context.Context, o node.Options) (*Running, error) {
 	if err := relaxTimers(); err != nil {
 		o.Log.Debug("the slack of timers cannot be set, so that small batches cost more processor time", "error", err)
@@ -31,13 +32,12 @@ func Start(ctx context.Context, o node.Options) (*Running, error) {
 	return &Running{n, make([]byte, heapFloor)}, nil
 }
 
-// heapFloor is a part of the heap that nobody touches, so that it costs no memory.
-// Garbage is collected when the heap has doubled: with the few megabytes that a
-// broker holds that would be many times a second under load, each time at the cost of
-// whoever waits for an acknowledgement.
+// heapFloor is the size of a heap ballast, which is never touched and so uses no physical memory. Go collects
+// garbage whenever the heap has doubled. A broker's live heap is only a few megabytes, so without the ballast,
+// collections would run many times a second under load and add to produce latency.
 const heapFloor = 8 << 20
 
-// Running is the broker of this process.
+// Running is the started broker of this process, together with its heap ballast.
 type Running struct {
 	*node.Node
 	floor []byte

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// withoutVolume says why what is written to dir goes with the container or at a boot; empty: it does not, as
-// far as the system tells.
+// withoutVolume returns why data in dir would be lost at a reboot or with the container, or "" if the file system
+// shows no such risk.
 func withoutVolume(dir string) string {
 	var own unix.Statfs_t
 	if unix.Statfs(dir, &own) != nil {
@@ -19,8 +19,8 @@ func withoutVolume(dir string) string {
 	return volumeMissing(uint32(own.Type), inContainer && deviceOf(dir) == deviceOf("/"))
 }
 
-// volumeMissing judges a directory by the kind of its file system, and by whether that is the
-// container's own.
+// volumeMissing returns a warning if a directory is in memory or in the container's overlay file system, and ""
+// otherwise. The parameter `kind` is the file system type, and `own` is true for the container's root file system.
 func volumeMissing(kind uint32, own bool) string {
 	switch {
 	case kind == unix.TMPFS_MAGIC, kind == unix.RAMFS_MAGIC:
@@ -31,16 +31,17 @@ func volumeMissing(kind uint32, own bool) string {
 	return ""
 }
 
-// OnVolume reports whether dir is, or would be made, on another file system than the container's own.
+// OnVolume reports whether dir is, or would be created, on a mounted volume instead of the container's own file
+// system.
 func OnVolume(dir string) bool {
 	own := "/"
-	if strings.HasPrefix(dir, "/tmp/") { // containers that cannot write elsewhere mount one for it
+	if strings.HasPrefix(dir, "/tmp/") { // Containers with a read-only root mount a scratch file system at /tmp.
 		own = "/tmp"
 	}
 	return deviceOf(existingPart(dir)) != deviceOf(own)
 }
 
-// deviceOf is the file system that a path is on, 0 where the system does not tell.
+// deviceOf returns the device number of the file system that contains the path, or 0 if it is unknown.
 func deviceOf(name string) uint64 {
 	info, err := os.Stat(name)
 	if err != nil {

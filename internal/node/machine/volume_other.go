@@ -2,8 +2,8 @@
 
 package machine
 
-// withoutVolume has nothing to say: containers are Linux's.
+// withoutVolume always returns "" on this platform, because containers run only on Linux.
 func withoutVolume(string) string { return "" }
 
-// OnVolume is for containers, which run on Linux.
+// OnVolume always returns false on this platform, because containers run only on Linux.
 func OnVolume(string) bool { return false }

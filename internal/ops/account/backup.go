@@ -15,15 +15,16 @@ import (
 	"holdfast/internal/ops/restore"
 )
 
-// backup is what the newest restore point has of a topic.
+// backup describes what the newest restore point contains of a topic.
 type backup struct {
 	hasArchive bool
-	point      *catalog.Head // nil: there is none, or it is not known
+	point      *catalog.Head // Nil if there is no restore point, or if it is unknown.
 	partitions []catalog.Partition
 	proof      *archivecall.Proof
 }
 
-// askBackup may know the point although it fails: only administrators see what is in it.
+// fetchBackup looks the topic up in the newest restore point. The result may name the restore point even if an
+// error is returned, because only administrators may see a restore point's contents.
 func (s Source) askBackup(ctx context.Context, t topic) (backup, error) {
 	status, err := ops.Archive(ctx, s.Conn)
 	b := backup{hasArchive: status.Archive != ""}
@@ -31,7 +32,8 @@ func (s Source) askBackup(ctx context.Context, t topic) (backup, error) {
 		return b, err
 	}
 	call := archivecall.Call{Kind: archivecall.Show, Topics: []string{t.name}, Choice: archivecall.Choice{TopicID: catalog.TopicID(t.id)}}
-	if status.Watch != nil && status.Watch.Newest != nil { // or else the broker reads every point in search of a new topic
+	// Name the restore point, or the broker would search every restore point for a topic that is new.
+	if status.Watch != nil && status.Watch.Newest != nil {
 		b.point, call.Choice.Point = status.Watch.Newest, status.Watch.Newest.Point
 	}
 	shown, err := s.callArchive(ctx, call)

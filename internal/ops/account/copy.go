@@ -2,24 +2,25 @@ package account
 
 import "holdfast/internal/ops/lag"
 
-// span is the offsets [from, to) of a partition.
+// span is the offset range [from, to) of a partition.
 type span struct{ from, to int64 }
 
 func (s span) size() int64 { return max(0, s.to-s.from) }
 
 func (s span) shared(o span) int64 { return span{max(s.from, o.from), min(s.to, o.to)}.size() }
 
-// holding is what a backup or a standby has of a topic.
+// copyRanges holds the offset ranges of a topic that a backup or a standby cluster contains.
 type holding struct {
-	spans   map[int32]span // without an entry, it has nothing of a partition
+	spans   map[int32]span // By partition. A partition without an entry has not been copied.
 	unknown map[int32]bool
-	// hasHoles: it may lack offsets inside the spans.
+	// hasHoles is true if the copy may lack some offsets inside its ranges.
 	hasHoles bool
 }
 
 const notCopiedRestsOn = "kept here, and outside the offsets of the copy"
 
-// addCopy compares each partition by itself: what a copy has more of one makes up for no other.
+// addCopy adds the counts of copied and not yet copied offsets to the stage. It compares each partition separately,
+// so that a surplus in one partition cannot hide a shortfall in another.
 func (s *Stage) addCopy(log []lag.Position, r holding, restsOn string) {
 	copied, lacking := sum{mayBeLess: r.hasHoles}, sum{}
 	for _, p := range log {

@@ -11,10 +11,11 @@ import (
 	"holdfast/internal/ops/lag"
 )
 
-// groupsMax bounds the groups of an account.
+// groupsMax is the maximum number of groups in one report.
 const groupsMax = 1000
 
-// askGroups has to ask every group: nothing lists those of a topic.
+// fetchGroups returns one stage for each group that reads the topic. It has to query every group, because no API
+// lists the groups of a topic.
 func (s Source) askGroups(ctx context.Context, t topic) (stages []Stage) {
 	rest := Stage{Kind: Groups}
 	if !t.seesCluster {
@@ -52,7 +53,8 @@ func (s Source) askGroups(ctx context.Context, t topic) (stages []Stage) {
 	return stages
 }
 
-// listGroups also has those of which only gaps are left. It notes in rest why some may be missing.
+// listGroups returns the names of all groups, including groups of which only a record of missed offsets remains. It
+// adds to `rest` the reasons why the list may be incomplete.
 func (s Source) listGroups(ctx context.Context, t topic, rest *Stage) []string {
 	listed, silent, listErr := s.lags().Listed(ctx, ops.SilenceMax)
 	for _, shard := range silent {
@@ -73,7 +75,8 @@ func (s Source) listGroups(ctx context.Context, t topic, rest *Stage) []string {
 	return slices.Compact(slices.Sorted(slices.Values(append(lag.Names(listed), withGaps...))))
 }
 
-// groupStage is false for a group that is not known to read the topic. gapsErr is why its gaps are not known.
+// groupStage builds the stage for one group. It returns false if the group is not known to read the topic. The
+// parameter gapsErr is the error, if any, from fetching the offsets that the group has missed.
 func groupStage(topic string, g lag.Group, gapsErr error) (Stage, bool) {
 	positions := slices.DeleteFunc(slices.Clone(g.Offsets), func(p lag.Position) bool { return p.Topic != topic })
 	if g.IsShare() {
@@ -109,7 +112,8 @@ func consumerStage(group string, positions []lag.Position, gaps answer[lag.Misse
 			s.noteUnknown("partition %d ends at %d, and the group has committed %d", p.Partition, p.End, p.Committed)
 		case p.Committed >= 0:
 			read.known += outsideGaps(span{0, p.Committed}, p.Partition, gaps.value)
-			missed.known += outsideGaps(span{p.Committed, p.Start}, p.Partition, gaps.value) // a gap is stored a moment later
+			// Count offsets that were deleted so recently that the coordinator has not yet recorded them as missed.
+			missed.known += outsideGaps(span{p.Committed, p.Start}, p.Partition, gaps.value)
 			waiting.known += span{max(p.Committed, p.Start), p.End}.size()
 		case p.End > p.Start:
 			waiting.known, waiting.mayBeLess = waiting.known+p.End-p.Start, true

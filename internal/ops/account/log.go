@@ -42,7 +42,8 @@ func logStage(topic string, log []lag.Position, ledger answer[[]admin.Incident])
 	return s
 }
 
-// noteLosses names the newest first, and counts them.
+// noteLosses adds a note for each entry of the loss ledger that may concern the topic, newest first, and returns
+// the number of entries that name the topic.
 func (s *Stage) noteLosses(topic string, ledger answer[[]admin.Incident]) (n sum) {
 	if ledger.err != nil {
 		s.noteUnknown("the loss ledger: %v", ledger.err)

@@ -15,7 +15,8 @@ var signRestsOn = map[signs.Kind]string{
 	signs.Reported: "the clients' own count; only Java's client reports",
 }
 
-// producerStages has the topic's own signs first. The two stages that stand apart are left out if they have none.
+// producerStages returns the stages that count records dropped by producers. The first stage is for this topic. The
+// stages for an unknown topic and for unauthorized users are omitted if they are empty.
 func producerStages(topic string, report answer[signs.Report]) []Stage {
 	own, isPartial := Stage{Kind: Producers}, report.err != nil
 	if isPartial {
@@ -56,7 +57,8 @@ func producerStages(topic string, report answer[signs.Report]) []Stage {
 	return slices.DeleteFunc(stages, func(s Stage) bool { return len(s.Figures) == 0 })
 }
 
-// concerning keeps a row without a topic only if its client writes to this one, or it stands for many clients.
+// producersOfTopic returns the producers of the topic. It includes a row whose topic is unknown only if the same
+// client also writes to this topic, or if the row aggregates many clients.
 func concerning(topic string, all []signs.Producer) []signs.Producer {
 	seen := map[signs.Writer]bool{}
 	for _, p := range all {
@@ -78,7 +80,8 @@ func stageOfSign(w signs.Writer, sign signs.Sign) Kind {
 	return Producers
 }
 
-// noteSigns names the producers whose signs belong to the stage, and counts those.
+// noteEvidence adds a note for each producer with dropped records that belong to this stage, and returns the totals
+// by kind.
 func (s *Stage) noteSigns(rows []signs.Producer) map[signs.Kind]int64 {
 	totals := map[signs.Kind]int64{}
 	for _, p := range rows {

@@ -21,31 +21,34 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// Source asks a cluster for accounts.
+// Source queries a cluster for the data of a topic's Account.
 type Source struct {
 	Conn *ops.Conn
-	// Broker describes the topic, which must not fail.
+	// Broker receives the requests that describe the topic. If those fail, no report can be built.
 	Broker kmsg.Requestor
-	// Standby asks another cluster for its links; nil: none is named.
+	// Standby fetches the mirror links of the standby cluster. It is nil if the user has named no standby.
 	Standby func(context.Context) (mirrorcall.Links, error)
-	// Operator connects with the broker's secret, for a user who may not see restore points; nil: there is no such way.
+	// Operator opens a connection that is authenticated with the broker secret, for a user who may not see restore
+	// points. It is nil if the secret is not available.
 	Operator func(context.Context) (*ops.Conn, error)
-	// Patience bounds all questions but the last, which has ops.SilenceMax.
+	// Timeout limits all requests except the final one for the partitions' offsets, which is limited by
+	// ops.SilenceMax.
 	Patience time.Duration
 }
 
-// topic is what an account is about.
+// topic identifies the topic of a report.
 type topic struct {
 	name, cluster string
 	id            kafka.TopicID
 	partitions    int
-	// seesCluster: the user may describe it. Asking without that right would fill the audit log with refusals.
+	// seesCluster is true if the user has DESCRIBE permission on the cluster. Cluster-wide requests are skipped
+	// otherwise, because their denials would fill the audit log.
 	seesCluster bool
 }
 
 var errNoRight = errors.New("that needs the right DESCRIBE on the cluster")
 
-// answer is a value, or why there is none.
+// queryResult holds the value or the error of one request.
 type answer[T any] struct {
 	value T
 	err   error
@@ -57,7 +60,8 @@ func (a *answer[T]) set(value T, err error) {
 	}
 }
 
-// Of fails only if the topic cannot be described.
+// Of builds the Account of the named topic. It fails only if the topic cannot be described or ctx ends. Other
+// failures appear in the Account as unknown figures.
 func (s Source) Of(ctx context.Context, name string) (Account, error) {
 	short, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
@@ -85,7 +89,8 @@ func (s Source) Of(ctx context.Context, name string) (Account, error) {
 	}
 	all.Go(func() { groups = s.askGroups(short, t) })
 	all.Wait()
-	// The ends come last, so that a copy which is beyond them has records that the topic has lost.
+	// Fetch the end offsets last. A backup or mirror that is still ahead of them must then hold records that the
+	// topic has lost.
 	log := s.lags().Extents(ctx, name, t.partitions)
 	stages := append(producerStages(name, report), logStage(name, log, ledger), backupStage(log, archive))
 	mirror, isMirror := mirrorStage(t, own.value)

@@ -9,21 +9,21 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// Account is the stages of a topic's records, in the order in which they pass them.
+// Account counts a topic's records at each stage, in the order in which records pass through the stages.
 type Account struct {
 	Topic  string  `json:"topic"`
 	Stages []Stage `json:"stages"`
 }
 
-// IsAnswered reports whether every question that was asked has had an answer.
+// IsAnswered reports whether every request for the report received a response.
 func (a Account) IsAnswered() bool {
 	return !slices.ContainsFunc(a.Stages, func(s Stage) bool { return len(s.Unknown) > 0 })
 }
 
-// Kind tells stages apart.
+// Kind identifies the type of a Stage.
 type Kind string
 
-// The kinds.
+// These are the kinds of stages in a report.
 const (
 	Producers     Kind = "producers"
 	AnyTopic      Kind = "producers-any-topic"
@@ -31,10 +31,10 @@ const (
 	Log           Kind = "log"
 	Backup        Kind = "backup"
 	Standby       Kind = "standby"
-	Mirror        Kind = "mirror" // the topic itself is a copy
+	Mirror        Kind = "mirror" // The topic itself is a mirror of another cluster's topic.
 	ConsumerGroup Kind = "group"
 	ShareGroup    Kind = "share-group"
-	Groups        Kind = "groups" // what is to be said of their list
+	Groups        Kind = "groups" // Holds notes about the list of groups as a whole.
 )
 
 var titles = map[Kind]string{
@@ -50,17 +50,18 @@ var titles = map[Kind]string{
 	Groups:        "Groups",
 }
 
-// Stage is one place on the way of the records. Its notes are safe to print.
+// Stage is one step in the path of a topic's records, such as the producers, the log, the backup or one consumer
+// group. Its notes are sanitized for printing.
 type Stage struct {
 	Kind    Kind     `json:"stage"`
-	Name    string   `json:"name,omitzero"` // of the group, the link or the restore point
+	Name    string   `json:"name,omitzero"` // The name of the group, mirror link or restore point.
 	Figures []Figure `json:"figures,omitempty"`
 	Notes   []string `json:"notes,omitempty"`
-	// Unknown says which answers are missing.
+	// Unknown describes the information that could not be obtained.
 	Unknown []string `json:"unknown,omitempty"`
 }
 
-// Title is safe to print.
+// Title returns the heading of the stage, sanitized for printing.
 func (s Stage) Title() string {
 	if s.IsGroup() || s.Kind == Mirror {
 		return titles[s.Kind] + " " + display.Clean(s.Name)
@@ -68,7 +69,7 @@ func (s Stage) Title() string {
 	return titles[s.Kind]
 }
 
-// IsGroup reports whether Name is that of a group.
+// IsGroup reports whether the stage describes one consumer group or share group.
 func (s Stage) IsGroup() bool { return s.Kind == ConsumerGroup || s.Kind == ShareGroup }
 
 func (s *Stage) add(fate Fate, n sum, unit Unit, restsOn string) {
@@ -96,7 +97,7 @@ func (s *Stage) noteUnknown(format string, args ...any) {
 	s.Unknown = withLine(s.Unknown, format, args...)
 }
 
-// linesMax bounds each list of a stage.
+// linesMax is the maximum number of lines in a stage's Notes, and in its Unknown list.
 const linesMax = 10
 
 func withLine(lines []string, format string, args ...any) []string {
@@ -109,28 +110,29 @@ func withLine(lines []string, format string, args ...any) []string {
 	return lines
 }
 
-// sum is a count over partitions or brokers.
+// sum is a count that is added up over partitions or brokers.
 type sum struct {
 	known     int64
-	isPartial bool // some have not answered
+	isPartial bool // True if some partitions or brokers did not respond.
 	mayBeLess bool
 }
 
 var unanswered = sum{isPartial: true}
 
-// Figure counts what has met one fate.
+// Figure is the count of records, offsets or ledger entries with one outcome.
 type Figure struct {
 	Fate    Fate   `json:"fate"`
-	Count   *int64 `json:"count"` // nil: unknown
+	Count   *int64 `json:"count"` // Nil if the count is unknown.
 	Bound   Bound  `json:"bound,omitzero"`
 	Unit    Unit   `json:"unit"`
 	RestsOn string `json:"rests_on"`
 }
 
-// Fate names a figure. Those of dropped records are the words of signs.Kind.
+// Outcome names what happened to the records that a Figure counts. For dropped records, the values are those of
+// drop.Kind.
 type Fate string
 
-// The other fates.
+// These are the outcomes other than those of drop.Kind.
 const (
 	AwaitingRetry   Fate = "awaiting-retry"
 	NotFollowed     Fate = "not-followed"
@@ -148,29 +150,29 @@ const (
 	Waiting         Fate = "waiting"
 )
 
-// Words is the fate as people read it.
+// Words returns the outcome as text for display.
 func (f Fate) Words() string { return strings.ReplaceAll(signs.Kind(f).Words(), "-", " ") }
 
-// Bound says on which side a count may err. It is empty for an exact one.
+// Bound marks a count as a lower or an upper bound. It is empty for an exact count.
 type Bound string
 
-// The bounds.
+// These values mark a count as a lower bound or an upper bound.
 const (
 	AtLeast Bound = "at-least"
 	AtMost  Bound = "at-most"
 )
 
-// Unit is what a figure counts.
+// Unit is the unit in which a Figure is counted.
 type Unit string
 
-// The units.
+// These are the units in which figures are counted.
 const (
 	Records Unit = "record"
 	Offsets Unit = "offset"
 	Entries Unit = "entry"
 )
 
-// Amount is "3 offsets", "at least 1 record" or "unknown".
+// Amount formats the count for display, for example "3 offsets", "at least 1 record" or "unknown".
 func (f Figure) Amount() string {
 	if f.Count == nil {
 		return "unknown"

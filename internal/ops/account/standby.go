@@ -19,7 +19,8 @@ func unnamedStandby(topic string) Stage {
 	return s
 }
 
-// standbyStage goes by ids: a topic of the same name may be a copy of another cluster's, or of one that was deleted.
+// standbyStage builds the stage for the topic's mirror on the standby cluster. It matches cluster and topic ids,
+// because a topic with the same name may mirror another cluster or a deleted topic.
 func standbyStage(t topic, log []lag.Position, links answer[mirrorcall.Links]) Stage {
 	s, why := Stage{Kind: Standby}, "the cluster that was named has no mirror of this topic"
 	if links.err != nil {
@@ -46,7 +47,8 @@ func standbyStage(t topic, log []lag.Position, links answer[mirrorcall.Links]) S
 	return s
 }
 
-// mirrorStage is the standby's own side.
+// mirrorStage builds the stage for a topic that is itself a mirror of another cluster's topic. It returns false for
+// any other topic.
 func mirrorStage(t topic, own mirrorcall.Links) (s Stage, isMirror bool) {
 	for _, link := range own.Links {
 		for _, m := range link.Topics {
@@ -79,7 +81,8 @@ func stageOfMirror(link mirrorcall.Status, m mirrorcall.Topic) Stage {
 	return s
 }
 
-// noteMirror says how a mirror is, and returns what it has.
+// noteMirror adds notes about the state of a mirror to the stage, and returns the offset ranges that the mirror
+// contains.
 func (s *Stage) noteMirror(link mirrorcall.Status, m mirrorcall.Topic) holding {
 	s.Name = link.Name
 	switch {

@@ -6,12 +6,13 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// dialect is how one client library is told to keep its records. Each field is a sentence without its full stop.
+// clientAdvice holds the instructions that keep one client library from dropping records. Each field is a sentence
+// without its final period.
 type dialect struct {
-	delivery string // acks=all, with idempotence
-	patience string // no limit on retries
-	errors   string // how the program learns of a failure
-	size     string // what bounds a batch
+	delivery string // How to enable acks=all and idempotence.
+	patience string // How to retry without a limit.
+	errors   string // How the application learns of a failed send.
+	size     string // Which setting limits the size of a batch.
 }
 
 var (
@@ -72,7 +73,8 @@ var (
 	}
 )
 
-// dialectOf goes by the default client ids of libraries where a client does not name its software.
+// adviceFor returns the advice for the producer's client library. If the client reports no software name, the
+// library is guessed from its default client id.
 func dialectOf(p *signs.Producer) dialect {
 	name := p.Software
 	if name == "" {

@@ -1,8 +1,8 @@
-// Package drops puts into words what producers have dropped or may drop, with the cure in each client's own settings. The commands,
-// health, the doctor and the console read it. It is pure.
+// Package dropadvice explains which records producers have dropped or may drop, and gives the fix in the settings
+// of each client library. The CLI, the health check, `holdfast doctor` and the console call it. It does no I/O.
 //
 // # Invariants
 //
-//  1. Records of different kinds of signs are never added up.
-//  2. The text and the cure of a trouble hold nothing that a client has chosen.
+//  1. Record counts from different kinds of drop evidence are never added together.
+//  2. The text and the fix of a Finding contain no string that a client has chosen.
 package drops

@@ -7,8 +7,8 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// Foremost chooses at most so many, and puts the worst first. Users take turns, or hosts without logins, so that none can
-// hide another behind many client ids.
+// SelectWorst returns up to `most` producers, the worst first. It selects round-robin by user, or by host for
+// anonymous clients, so that one user with many client ids cannot crowd out the others.
 func Foremost(all []Producer, most int) []Producer {
 	var turns [][]Producer
 	had := map[signs.Owner]int{}
@@ -26,7 +26,8 @@ func Foremost(all []Producer, most int) []Producer {
 	return chosen
 }
 
-// WorstFirst orders by signs: those of users who may write come first, and then the surest kinds.
+// WorstFirst compares producers by their dropped records. Producers that are authorized to write sort first, and
+// then those with more records of the most certain kind of evidence.
 func WorstFirst(x, y Producer) int {
 	if first := x.HasAuthorizedSign(); first != y.HasAuthorizedSign() {
 		if first {

@@ -6,10 +6,10 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// Unseen stands beside every statement that there is no sign.
+// Caveat is printed with every statement that no dropped records were found.
 const Unseen = "Brokers cannot see the buffer of a client that is killed, or what most clients drop before sending."
 
-// Limits says what a report leaves out although nothing is wrong with its brokers.
+// Limits returns notes on what the report omits even though all brokers have responded normally.
 func Limits(r signs.Report) (all []string) {
 	if r.Crowded {
 		all = append(all, "there are too many producers: some without signs are not listed, and counts of written records may be too low")

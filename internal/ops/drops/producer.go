@@ -12,14 +12,15 @@ import (
 
 const withoutRight = "; its user had no right to write there"
 
-// Producer is what one client id of one user does with one topic.
+// Producer describes the writes of one client id and user to one topic, with explanations of any problems.
 type Producer struct {
 	signs.Producer
-	// Troubles has one for each of Signs, in their order, and then the risks.
+	// Troubles has one finding for each element of Signs (the evidence of dropped records), in the same order,
+	// followed by the risks of the producer's settings.
 	Troubles []Trouble `json:"troubles,omitempty"`
 }
 
-// Explain adds the troubles.
+// Explain returns the producers with an explanation and a fix for each of their problems.
 func Explain(seen []signs.Producer) []Producer {
 	all := make([]Producer, len(seen))
 	for i := range seen {
@@ -33,17 +34,17 @@ func Explain(seen []signs.Producer) []Producer {
 	return all
 }
 
-// WithSigns selects those that have any.
+// WithEvidence returns the producers for which there is evidence of dropped records.
 func WithSigns(all []Producer) []Producer {
 	return slices.DeleteFunc(slices.Clone(all), func(p Producer) bool { return len(p.Signs) == 0 })
 }
 
-// HasAuthorizedSign reports whether one of its signs is of a user who had the right to write.
+// HasAuthorizedSign reports whether the producer dropped any records that its user was authorized to write.
 func (p Producer) HasAuthorizedSign() bool {
 	return slices.ContainsFunc(p.Signs, func(s signs.Sign) bool { return s.Authorized })
 }
 
-// Name is its client id in a table.
+// Name returns the producer's client id, formatted for a table cell.
 func (p Producer) Name() string {
 	if p.Others {
 		return "(others)"
@@ -51,20 +52,20 @@ func (p Producer) Name() string {
 	return cmp.Or(shell.Visible(p.ClientID), "(none)")
 }
 
-// TopicName is its topic in a table.
+// TopicName returns the producer's topic, formatted for a table cell.
 func (p Producer) TopicName() string { return cmp.Or(shell.Visible(p.Topic), "(unknown)") }
 
-// UserName is its user in a table.
+// UserName returns the producer's user name, formatted for a table cell.
 func (p Producer) UserName() string {
 	return cmp.Or(shell.Visible(strings.TrimPrefix(string(p.User), "User:")), "(others)")
 }
 
-// Library is its software and version.
+// Library returns the name and version of the producer's client library.
 func (p Producer) Library() string {
 	return cmp.Or(shell.Visible(strings.TrimSpace(p.Software+" "+p.Version)), "unnamed")
 }
 
-// Who names the program in a sentence.
+// Who describes the producer by client id, user and host, for use in a sentence.
 func (p Producer) Who() string {
 	if p.Others {
 		return "further clients of user " + p.UserName()
@@ -72,7 +73,8 @@ func (p Producer) Who() string {
 	return "client " + strconv.QuoteToGraphic(p.ClientID) + " of user " + p.UserName() + " at " + shell.Visible(p.Host)
 }
 
-// Dropped is such as "3 records lost, 1 record refused"; empty without signs.
+// Dropped summarizes the dropped records, for example "3 records lost, 1 record refused". It returns "" if there
+// are none.
 func (p Producer) Dropped() string {
 	var parts []string
 	for _, kind := range signs.Kinds() {
@@ -83,7 +85,8 @@ func (p Producer) Dropped() string {
 	return strings.Join(parts, ", ")
 }
 
-// Summary says who has dropped what, and where. It is for a producer with signs.
+// Summary returns one line with the client, the topic and the counts of dropped records. Call it only for a
+// producer that has dropped records.
 func (p Producer) Summary() string {
 	text := p.Who() + ", topic " + p.TopicName() + ": " + p.Dropped()
 	if !p.HasAuthorizedSign() {
@@ -92,7 +95,7 @@ func (p Producer) Summary() string {
 	return text
 }
 
-// DescribeCommand shows it.
+// DescribeCommand returns the CLI command that shows the details of this producer.
 func (p Producer) DescribeCommand() string {
 	if p.Others || !shell.CanPass(p.ClientID) {
 		return "holdfast producer list --dropped"
@@ -100,7 +103,7 @@ func (p Producer) DescribeCommand() string {
 	return shell.Holdfast("producer describe", p.ClientID).String()
 }
 
-// AcceptCommand is the narrowest one that ends its signs.
+// AcceptCommand returns the most specific CLI command that clears this producer's evidence of dropped records.
 func (p Producer) AcceptCommand() string {
 	if p.User == "" {
 		return "holdfast producer accept --all"

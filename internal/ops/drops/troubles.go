@@ -10,10 +10,10 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// Cause is a signs.Kind, or one of the risks.
+// Cause identifies a Finding. It is either a drop.Kind or one of the risks of a producer's settings.
 type Cause string
 
-// The risks. None of them says that a record was dropped.
+// These causes are risks of a producer's settings. They do not mean that a record was dropped.
 const (
 	NoAcks        Cause = "no-acks"
 	WeakAcks      Cause = "weak-acks"
@@ -21,7 +21,8 @@ const (
 	UnknownFate   Cause = "unknown-fate"
 )
 
-// Trouble is a sign, whose severity is Warning, or a risk.
+// Finding explains either evidence of dropped records, which has the severity Warning, or a risk of a producer's
+// settings.
 type Trouble = trouble.Trouble[Cause]
 
 var meanings = map[signs.Kind]string{
@@ -60,7 +61,8 @@ func (d dialect) ofSign(s signs.Sign) Trouble {
 	return Trouble{Severity: trouble.Warning, Cause: Cause(s.Kind), Text: text, Cure: sentences(append(steps, d.errors)...)}
 }
 
-// againstRefusal is empty for the errors that a retry cures.
+// fixForError returns the steps that fix the cause of a produce error. It returns nil for errors without specific
+// advice, such as retriable errors.
 func (d dialect) againstRefusal(code kafka.ErrorCode) []string {
 	switch code {
 	case kafka.ErrMessageTooLarge:

@@ -7,23 +7,24 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// AccessStatus is what GET /v1/access answers: whether access rules count, and, while they are
-// only watched, what they would refuse to the clients of this broker.
+// AccessStatus is the response of GET /v1/access. It tells whether ACLs are enforced and, in observe mode, which
+// requests of this broker's clients the ACLs would deny.
 type AccessStatus struct {
 	Broker   kafka.BrokerID  `json:"broker"`
-	Mode     string          `json:"mode"`           // of security.mode
-	Since    time.Time       `json:"since,omitzero"` // when the broker began to watch
-	Lost     int64           `json:"lost,omitempty"` // refusals that are not listed: there were too many
-	Logins   []string        `json:"logins"`         // NAME://HOST:PORT of listeners where clients log in
+	Mode     string          `json:"mode"`           // The value of security.mode.
+	Since    time.Time       `json:"since,omitzero"` // When the broker began to record would-be denials.
+	Lost     int64           `json:"lost,omitempty"` // The number of denials that did not fit into Refusals.
+	Logins   []string        `json:"logins"`         // The SASL listeners, each as NAME://HOST:PORT.
 	Refusals []AccessRefusal `json:"refusals"`
 }
 
-// AccessRefusal is a request that would be refused. Operation and resource have Kafka's names.
+// AccessRefusal describes requests that the ACLs would deny if they were enforced. Operation and Resource use
+// Kafka's names.
 type AccessRefusal struct {
 	Principal kafka.Principal `json:"principal"`
 	Host      string          `json:"host"`
 	Listener  string          `json:"listener"`
-	Software  string          `json:"software,omitempty"` // as the client calls itself
+	Software  string          `json:"software,omitempty"` // The software name that the client reports.
 	Operation string          `json:"operation"`
 	Resource  string          `json:"resource"`
 	Name      string          `json:"name"`
@@ -32,7 +33,7 @@ type AccessRefusal struct {
 	Last      time.Time       `json:"last"`
 }
 
-// accessStatus answers GET /v1/access.
+// accessStatus returns the handler for GET /v1/access.
 func accessStatus(look func() View) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		v := look()

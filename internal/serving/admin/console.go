@@ -13,29 +13,31 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Console is the web console. It gets every path that is not one of this package, and checks its visitors itself.
+// Console is the web console. It receives every request whose path this package does not serve, and does its own
+// authentication.
 type Console interface {
 	http.Handler
-	// Link is the path and query at which a browser gets in. It may hold a key.
+	// Link returns the URL path and query at which a browser opens the console. The query may contain an access
+	// key.
 	Link() (string, error)
-	// Close ends its streams and connections.
+	// Close closes the console's streams and connections.
 	Close()
 }
 
-// ConsoleLinkRoute answers with a ConsoleLink. It is served on the port for clients alone: whoever gets in there can
-// already do all that a link allows, and whoever reads metrics cannot.
+// ConsoleLinkRoute returns a ConsoleLink. The route is served only over the Kafka port, not on the admin listener:
+// a Kafka client can already do everything that the link allows, but a client that only reads metrics cannot.
 const ConsoleLinkRoute = "/v1/console-link"
 
-// ConsoleLink says where a browser opens the console of one broker.
+// ConsoleLink holds the parts of the URL at which a browser opens one broker's console.
 type ConsoleLink struct {
 	Broker kafka.BrokerID `json:"broker"`
 	Scheme string         `json:"scheme"`
-	Listen string         `json:"listen"` // HOST:PORT, as it is bound
-	Path   string         `json:"path"`   // with Root and its query
-	Root   string         `json:"root"`   // admin.console.path
+	Listen string         `json:"listen"` // The HOST:PORT to which the admin listener is bound.
+	Path   string         `json:"path"`   // The URL path, including Root and the query.
+	Root   string         `json:"root"`   // The value of admin.console.path.
 }
 
-// ConsoleLink is Console.Link.
+// ConsoleLink returns the URL path and query of this broker's console, or an error if there is no console.
 func (s *Server) ConsoleLink() (string, error) {
 	if s.console == nil {
 		return "", errors.New("this broker has no console")
@@ -43,8 +45,8 @@ func (s *Server) ConsoleLink() (string, error) {
 	return s.console.Link()
 }
 
-// SeemsLocal reports whether a request comes from loopback, and no proxy says that it speaks for somebody else.
-// Not every proxy says so.
+// SeemsLocal reports whether a request comes from a loopback address and has no proxy header such as
+// X-Forwarded-For. The result is not proof, because some proxies add no header.
 func SeemsLocal(r *http.Request) bool {
 	forwarded := slices.ContainsFunc([]string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Real-Ip", "Via"},
 		func(name string) bool { return r.Header.Get(name) != "" })
@@ -52,37 +54,45 @@ func SeemsLocal(r *http.Request) bool {
 	return err == nil && from.Addr().Unmap().IsLoopback() && !forwarded
 }
 
-// Host is all that a console gets of its broker. It lends no right: a connection has those of its user.
+// Host is the console's only interface to its broker. It grants no extra permissions: each connection has the
+// permissions of the console user.
 type Host interface {
-	// Entry says who gets in at this moment.
+	// Entry returns the broker's current state and the kinds of authentication that it accepts.
 	Entry() Entry
-	// LogIn checks the visitor's password. holds reports from then on whether it is still that user's.
+	// LogIn checks the password of an HTTP client. The returned function `holds` reports at any later time whether
+	// that password is still valid for the user.
 	LogIn(ctx context.Context, v Visitor) (who kafka.Principal, holds func() bool, err error)
-	// Certified is the user that a certificate names; empty: it is no login for clients.
+	// Certified returns the principal of a client certificate, or "" if no Kafka listener would authenticate a
+	// client with that certificate.
 	Certified(shown *x509.Certificate) kafka.Principal
-	// Dial connects to the broker at an address of the metadata, as a client that has logged in and comes from there.
+	// Dial connects to the broker that advertises `address`. The broker treats the connection as authenticated as
+	// `who` and as coming from the address `from`.
 	Dial(ctx context.Context, address string, who kafka.Principal, from netip.AddrPort) (net.Conn, error)
 }
 
-// Entry is what a broker says about itself and its ways in.
+// Entry describes a broker to its console: the broker's identity, its state, and how users can authenticate.
 type Entry struct {
-	// Starting says what the broker waits for; then nothing else is set.
+	// Starting describes what the broker is waiting for during startup. If it is set, all other fields are empty.
 	Starting string
-	Cluster  string // its id
+	Cluster  string // The cluster id.
 	Broker   kafka.BrokerID
-	Address  string // its own, for Dial
-	Enforced bool   // access rules are
-	// Revision grows with every change of the metadata here: of topics, leaders, rules and settings.
+	Address  string // This broker's address, for use with Host.Dial.
+	Enforced bool   // True if ACLs are enforced.
+	// Revision increases with every metadata change on this broker, such as a change of topics, leaders, ACLs or
+	// configs.
 	Revision int64
-	// Large: the cluster has too many partitions to ask for all at once.
+	// Large is true if the cluster has too many partitions to request them all at once.
 	Large bool
-	// Open: some listener takes clients that do not say who they are. Passwords: some listener takes those.
+	// Open is true if some listener accepts unauthenticated clients. Passwords is true if some listener accepts
+	// passwords.
 	Open, Passwords bool
-	// Hangs says that its disk does, so that pages would get no answers; empty: it does not.
+	// Hangs is a message that the broker's disk hangs, so that console pages would get no responses. It is empty
+	// while the disk works.
 	Hangs string
 }
 
-// withConsole leaves the routes of this package as they are without a console.
+// withConsole returns a handler that sends this package's routes to `own` and all other paths to the console.
+// Without a console it returns `own`.
 func withConsole(console Console, own http.Handler) http.Handler {
 	if console == nil {
 		return own

@@ -10,28 +10,29 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-// Visitor is who sent a request, as far as the request says it.
+// HTTPCaller holds the address and the credentials that an HTTP request presents.
 type Visitor struct {
-	From      string // HOST:PORT
+	From      string // The client's HOST:PORT.
 	Encrypted bool
-	// Certificate is the one that the visitor has shown, nil if there is none.
+	// Certificate is the client's TLS certificate, or nil if the client presented none.
 	Certificate *x509.Certificate
-	// Operator: it has proved that it can read the broker's secret. Unproven says why it could
-	// not; empty: it did not try.
+	// Operator is true if the client has authenticated with the broker secret. OperatorError is the reason why such
+	// an attempt failed, and is empty if there was no failed attempt.
 	Operator bool
 	Unproven string
-	// User and Password are those of HTTP Basic, empty if the request has none.
+	// User and Password are the HTTP Basic credentials. Both are empty if the request has none.
 	User, Password string
 }
 
-// Gate says whether a visitor may read, ErrNone if so, and why not otherwise. It may wait for
-// its turn to check a password, for as long as ctx lasts.
+// Authorizer decides whether an HTTP client may read the admin routes. It returns ErrNone if so, and otherwise an
+// error code and a reason. It may block until ctx ends, because the number of concurrent password checks is
+// limited.
 type Gate func(ctx context.Context, v Visitor) (code kafka.ErrorCode, why string)
 
-// open are the routes that need no login: orchestrators ask them, and they say little.
+// publicRoutes need no authentication, because orchestrators probe them and they reveal little.
 var open = []string{"/livez", "/readyz"}
 
-// statusOf is the HTTP status for a refusal.
+// statusOf returns the HTTP status for an authentication or authorization error code.
 func statusOf(code kafka.ErrorCode) int {
 	switch code {
 	case kafka.ErrSaslAuthenticationFailed:
@@ -42,7 +43,8 @@ func statusOf(code kafka.ErrorCode) int {
 	return http.StatusForbidden
 }
 
-// guarded lets through to next whom the gate admits.
+// withAuth wraps `next` so that it receives only requests that the authorizer allows, and requests for
+// publicRoutes.
 func guarded(gate Gate, operator beginLogin, next http.Handler) http.Handler {
 	if gate == nil {
 		return next

@@ -7,52 +7,58 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// LossesRoute is the path of LossLedger.
+// LossesRoute is the admin route that returns the LossLedger.
 const LossesRoute = "/v1/losses"
 
-// LossLedger is what GET /v1/losses answers: the loss ledger in the metadata that this broker has applied.
+// LossLedger is the response of GET /v1/losses: the list of data losses and destructive changes in this broker's
+// copy of the metadata.
 type LossLedger struct {
-	// Kept is false until the feature level allows a ledger.
+	// Kept is false while the cluster's feature level is too low for a loss ledger.
 	Kept bool `json:"kept"`
-	// Offset is that of the metadata: of two answers, the higher one is the newer.
+	// Offset is the metadata offset of this response. Of two responses, the one with the higher offset is newer.
 	Offset  kafka.Offset `json:"metadata_offset"`
-	Entries []Incident   `json:"entries"` // the oldest first
+	Entries []Incident   `json:"entries"` // Oldest first.
 }
 
-// Incident is one entry of the loss ledger.
+// Incident is one entry of the loss ledger: a data loss, a forced decision or a destructive change.
 type Incident struct {
 	Number int64  `json:"number"`
 	Cause  string `json:"cause"`
-	// Loss: a partition went on without acknowledged records, or may have. Otherwise it is a change.
+	// Loss is true if a partition continued, or may have continued, without some acknowledged records. Otherwise
+	// the entry records a deliberate change.
 	Loss bool `json:"loss"`
-	// Open: it waits for an operator to accept it.
+	// Open is true if the entry still has to be accepted by an operator.
 	Open bool `json:"open"`
-	// Unproven: the records were acknowledged only if a data directory was restored.
+	// Unproven is true if the records were acknowledged only in case a data directory was restored from a backup,
+	// which the cluster cannot determine.
 	Unproven bool `json:"unproven,omitempty"`
 	Statement
-	Partitions int             `json:"partitions"`
-	Ranges     []IncidentRange `json:"ranges"`           // of the first partitions
-	Folded     int64           `json:"folded,omitempty"` // how many losses it stands for, after the ledger overflowed
-	Accepted   *Statement      `json:"accepted,omitempty"`
+	Partitions int `json:"partitions"`
+	// The affected offsets. With many partitions, only the first are listed.
+	Ranges []IncidentRange `json:"ranges"`
+	// The number of losses merged into this entry when the ledger overflowed.
+	Folded   int64      `json:"folded,omitempty"`
+	Accepted *Statement `json:"accepted,omitempty"`
 }
 
-// Statement is who did something, when and why.
+// Statement records who took an action, when, and for what reason.
 type Statement struct {
 	Time      time.Time       `json:"time"`
-	Principal kafka.Principal `json:"principal"` // empty: nobody asked for it, or it was done offline
+	Principal kafka.Principal `json:"principal"` // Empty if no user requested the action, or if it was done offline.
 	Reason    string          `json:"reason"`
 }
 
-// IncidentRange is the offsets [From, To) of a partition. -1 stands for every partition, or an unknown offset.
+// IncidentRange is the offset range [From, To) of a partition. The value -1 means all partitions, or an unknown
+// offset.
 type IncidentRange struct {
 	Topic     string               `json:"topic"`
 	Partition kafka.PartitionIndex `json:"partition"`
 	From      kafka.Offset         `json:"from"`
 	To        kafka.Offset         `json:"to"`
-	Text      string               `json:"text"` // the same for people
+	Text      string               `json:"text"` // The range formatted for display.
 }
 
-// lossLedger answers GET /v1/losses.
+// lossLedger returns the handler for GET /v1/losses.
 func lossLedger(look func() View) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		v := look()
@@ -64,7 +70,8 @@ func lossLedger(look func() View) http.HandlerFunc {
 	}
 }
 
-// losses are the same on every broker, so that an alert outlives any one of them.
+// losses emits the metrics of the loss ledger. Every broker emits the same values, so that an alert survives the
+// failure of any one broker.
 func (e emitter) losses(v *View) {
 	if v.Losses == nil {
 		return

@@ -2,7 +2,7 @@ package admin
 
 import "time"
 
-// Cleaner is what compaction has done since the broker started. See cleaner.Counts.
+// Cleaner holds the log compaction counters since the broker started. See compactionsvc.Counts for the fields.
 type Cleaner struct {
 	Rounds, FailedRounds, FailedReceipts int64
 	Bytes, Kept, Removed, Reaped         int64

@@ -8,11 +8,12 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Link is what one broker knows of a link without asking another. The Status has no topics, and a Watch only on the controller.
+// Link is one broker's local view of a mirror link to a source cluster. Its Status lists no topics, and
+// Status.Watch is set only on the active controller.
 type Link struct {
 	mirrorcall.Status
 	Work mirrorcall.Work
-	// Names are those of the topics in Work.
+	// Names maps the ids of the topics in Work to their names.
 	Names map[kafka.TopicID]string
 }
 

@@ -10,30 +10,33 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// partitionMetric has a series for each partition that some brokers speak for.
+// partitionMetric defines a metric that has one time series per partition.
 type partitionMetric struct {
 	name, help string
 	kind       dto.MetricType
 	by         speaker
-	// summed: above admin.metrics.partitions.max there is a sum for each topic. Otherwise only troubled partitions are left.
+	// summed selects what is emitted when the broker has more replicas than admin.metrics.partitions.max: one sum
+	// per topic if true, and only the unhealthy partitions if false.
 	summed bool
 	value  func(*Partition) float64
 }
 
-// speaker is which broker reports on a partition.
+// emittedBy selects which brokers emit a metric for a partition.
 type speaker int
 
 const (
-	// eachReplica speaks of itself.
+	// eachReplica means that every replica emits its own value.
 	eachReplica speaker = iota
-	// oneBroker is for the names of kafka_exporter. That is one process for a whole cluster, and dashboards sum what it says: so
-	// one broker speaks for a partition, its leader, or the active controller where there is none.
+	// oneBroker means that only the leader emits the metric, or the active controller if there is no leader. It is
+	// used for the metric names of kafka_exporter, which runs once per cluster, so that dashboards that sum the
+	// values count each partition once.
 	oneBroker
-	// theLeader alone knows the offsets.
+	// theLeader means that only the leader emits the metric, because only the leader knows the partition's offsets.
 	theLeader
 )
 
-// led is 0 on a follower, as in Kafka: dashboards sum over the brokers.
+// leaderOnly returns the value on the leader and 0 on a follower. Kafka does the same, and dashboards sum such
+// metrics over all brokers.
 func led(p *Partition, value float64) float64 { return number(p.Leading) * value }
 
 const notLed = "; 0 on a broker that does not lead the partition."
@@ -81,18 +84,20 @@ func partitionMetrics() []partitionMetric {
 	}
 }
 
-// labelled is a partition with the text of its index.
+// labelled is a partition with its index preformatted as a metric label.
 type labelled struct {
 	*Partition
 	index string
 }
 
-// spokenFor lists the partitions that this broker reports on in one role, by topic and index.
+// partitionsEmitted returns the partitions for which this broker emits metrics of the kind `by`, sorted by topic
+// and index.
 func (v *View) spokenFor(by speaker) []labelled {
 	list := make([]labelled, 0, len(v.Partitions))
 	add := func(p *Partition) { list = append(list, labelled{p, strconv.Itoa(int(p.Index))}) }
 	for i := range v.Partitions {
-		// One that has just got a leader may still be among those without: a series must not come twice.
+		// A partition that has just elected a leader may still be in v.Leaderless, and its series must not be
+		// emitted twice.
 		if p := &v.Partitions[i]; by == eachReplica || p.Leading && p.Leader != kafka.NoBroker {
 			add(p)
 		}
@@ -104,7 +109,7 @@ func (v *View) spokenFor(by speaker) []labelled {
 	return list
 }
 
-// isCondensed reports whether there are more replicas here than admin.metrics.partitions.max.
+// isCondensed reports whether this broker has more replicas than admin.metrics.partitions.max.
 func (v *View) isCondensed() bool {
 	return v.PartitionSeriesMax > 0 && len(v.Partitions) > v.PartitionSeriesMax
 }
@@ -138,7 +143,8 @@ func partitionStreams(v *View) (streams []stream) {
 	return append(streams, topicStreams(lists[eachReplica])...)
 }
 
-// put writes the series of some partitions. first are labels that come before those of the partition.
+// put writes the metric's series for the listed partitions. The labels in `first` precede the partition and topic
+// labels.
 func (m partitionMetric) put(e *exposition, list []labelled, condensed bool, first ...string) {
 	if condensed && m.summed {
 		putSums(e, list, m.value, first...)
@@ -152,7 +158,7 @@ func (m partitionMetric) put(e *exposition, list []labelled, condensed bool, fir
 	}
 }
 
-// putSums writes a series for each topic.
+// putSums writes one series per topic with the sum over its partitions. The list must be sorted by topic.
 func putSums(e *exposition, list []labelled, value func(*Partition) float64, first ...string) {
 	labels, sum := append(make([]string, 0, 2*labelsMax), first...), 0.0
 	for i, p := range list {
@@ -164,7 +170,7 @@ func putSums(e *exposition, list []labelled, value func(*Partition) float64, fir
 	}
 }
 
-// topicStreams sum replicas to the per-topic names of Kafka's dashboards.
+// topicStreams returns the per-topic metrics that Kafka dashboards expect, summed over this broker's replicas.
 func topicStreams(replicas []labelled) []stream {
 	sum := func(name, help string, count func(*Partition) int64) stream {
 		value := func(p *Partition) float64 { return float64(count(p)) }

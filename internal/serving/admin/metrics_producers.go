@@ -1,6 +1,6 @@
 package admin
 
-// Producers is what the partitions here remember of producers.
+// Producers holds the memory usage of the idempotent producer state in this broker's partitions.
 type Producers struct {
 	Bytes, Max int64
 	Forgotten  int64

@@ -2,31 +2,35 @@ package admin
 
 import "time"
 
-// Queues is what a broker knows of share groups.
+// ShareMetrics holds one broker's share group metrics.
 type Queues struct {
-	// List has those that are coordinated here.
+	// List has one entry for each topic of each share group that this broker coordinates.
 	List []Queue
-	// Hidden is how many List leaves out.
+	// Hidden is the number of entries omitted from List because there are too many.
 	Hidden int
-	// Sessions are those that workers have with this broker.
+	// Sessions is the number of share sessions on this broker.
 	Sessions int
-	// IsUnknown: the broker could not look, so the rest says nothing.
+	// IsUnknown is true if the broker could not collect the metrics. The other fields are then meaningless.
 	IsUnknown bool
 }
 
-// Queue is what one share group has of one topic. The sums are of the partitions whose leaders have answered.
+// ShareTopicMetrics holds the metrics of one share group in one topic. The sums cover only the partitions whose
+// leaders have responded.
 type Queue struct {
 	Group, Topic string
-	// Of its partitions.
+	// Unknown counts the partitions without figures, and Stuck counts those that cannot store their state or write
+	// dead letters.
 	Unknown, Stuck int
-	// Of its records.
+	// These fields count the records in each delivery state.
 	Waiting, InFlight, Archiving            int64
 	Accepted, DeadLetters, GivenUp, Expired int64
 	Oldest                                  time.Duration
 	Paused, ExpiredLocks, Redeliveries      int64
-	// LacksAttempts: a leader does not know those three. LacksAge: one has not found the time of its oldest record.
+	// LacksAttempts is true if some leader does not track Paused, ExpiredLocks and Redeliveries. LacksAge is true
+	// if some leader has not found the timestamp of its oldest unfinished record.
 	LacksAttempts, LacksAge bool
-	// These two figures may count offsets that had no job.
+	// These fields are true if Waiting or Expired is only an upper bound, because it may include offsets without a
+	// record, such as transaction markers.
 	WaitingAtMost, ExpiredAtMost bool
 }
 
@@ -60,7 +64,7 @@ func (e emitter) queue(q *Queue) {
 		float64(q.Stuck), l...)
 	e.gauge("holdfast_queue_unknown_partitions", "Partitions of a share group whose leaders have not answered, "+
 		"or in which it has not begun. While there are any, the metrics of its records are left out.", float64(q.Unknown), l...)
-	if q.Unknown > 0 { // no sum that is too small: a counter would seem to have been reset
+	if q.Unknown > 0 { // Omit partial sums, because a counter that decreases looks like a reset.
 		return
 	}
 	e.gauge("holdfast_queue_waiting_records", "Records that wait for a worker of a share group.", float64(q.Waiting), l...)

@@ -1,20 +1,24 @@
 package admin
 
-// Unread is what groups have not read: what is kept for them, and what they have missed.
+// Unread holds the metrics about records that consumer groups have not read: records retained for a group, and
+// records deleted before a group read them.
 type Unread struct {
-	// Kept is the bytes that the partitions led here keep only for a group.
+	// Kept lists the bytes that partitions led by this broker keep beyond their retention because a group has not
+	// consumed them.
 	Kept []GroupAmount
-	// Refusing is how many partitions led here refuse producers for a group.
+	// Refusing is the number of partitions led by this broker that reject produce requests because they retain
+	// records for a group on a nearly full disk.
 	Refusing int
-	// Missed is the offsets that the groups coordinated here have missed, until they are accepted.
+	// Missed lists the offsets that were deleted before a group coordinated by this broker consumed them. An entry
+	// remains until an operator accepts it.
 	Missed []GroupAmount
-	// MissedUnlisted is how many more pairs of group and topic have gaps.
+	// MissedUnlisted is the number of (group, topic) pairs with missed offsets that did not fit into Missed.
 	MissedUnlisted int
-	// MissedCount is those that were found since the start.
+	// MissedCount is the total number of missed offsets detected since the broker started.
 	MissedCount int64
 }
 
-// GroupAmount is a number about one group and one topic.
+// GroupAmount is a metric value for one group and one topic.
 type GroupAmount struct {
 	Group, Topic string
 	Amount       int64

@@ -8,21 +8,24 @@ import (
 	"time"
 )
 
-// The routes that the active controller answers, whichever member is asked.
+// The active controller answers these routes. Any other member forwards the request to it.
 const (
-	// MovesRoute answers a planner.Status. With drain=IDS, decommission=IDS or balance=1 it is a preview.
+	// MovesRoute returns the reassignment plan as a reassign.Status. With the query drain=IDS, decommission=IDS or
+	// balance=1, it returns a preview of that operation.
 	MovesRoute = "/v1/moves"
-	// DeletedRoute answers planner.Deletions; with topics=0, without the list.
+	// DeletedRoute returns the deleted topics as reassign.Deletions. The query topics=0 omits the list of topics.
 	DeletedRoute = "/v1/deleted"
 )
 
-// ErrBadQuery is wrapped by what Options.Planned says of a query that it cannot read.
+// ErrBadQuery is wrapped in the error that Options.Planned returns for an invalid URL query.
 var ErrBadQuery = errors.New("the query cannot be read")
 
-// plannedWait bounds an answer over HTTP, whose client may wait for ever.
+// clusterReportTimeout limits the time to build a cluster-wide report, because an HTTP client may have no timeout
+// of its own.
 const plannedWait = 10 * time.Second
 
-// planned answers both routes. Each answer has every broker asked, so only a few are under way at once.
+// clusterReport returns the handler for a route whose response is gathered from all brokers. Such requests are
+// expensive, so only a few may run at once, and the rest get status 503.
 func planned(ask func(ctx context.Context, route string, query url.Values) ([]byte, error)) http.HandlerFunc {
 	turns := make(chan struct{}, scrapesInFlight)
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -43,12 +46,12 @@ func planned(ask func(ctx context.Context, route string, query url.Values) ([]by
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		default:
 			w.Header().Set("Content-Type", "application/json")
-			_, _ = w.Write(body) // who has left needs no answer
+			_, _ = w.Write(body) // A write error only means that the client has disconnected.
 		}
 	}
 }
 
-// Moves is what the planner has left to do.
+// Reassignments counts the work that the reassignment planner has left to do.
 type Moves struct {
 	Running, Planned, Stuck int
 	BytesLeft               int64

@@ -10,35 +10,37 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-// An operator logs in with the broker's secret as on the other listeners. Its messages are in two
-// requests on one connection, for which the proof is good:
+// An operator authenticates to the admin listener with the broker secret, as on the Kafka listeners. The challenge
+// and response take two HTTP requests on the same connection, and the proof is valid only for that connection:
 //
-//	Authorization: HOLDFAST-OPERATOR (its first message)
-//	                                   401  WWW-Authenticate: HOLDFAST-OPERATOR (the broker's)
-//	Authorization: HOLDFAST-OPERATOR (its proof)
-//	                                   the answer, with Authentication-Info: (the broker's proof)
+//	Authorization: HOLDFAST-OPERATOR (the client's first message)
+//	                                   401 WWW-Authenticate: HOLDFAST-OPERATOR (the broker's challenge)
+//	Authorization: HOLDFAST-OPERATOR (the client's proof)
+//	                                   the response, with Authentication-Info: (the broker's proof)
 
-// listenerName is what the proof calls this listener.
+// listenerName identifies the admin listener in an operator's authentication exchange.
 const listenerName = "admin"
 
-// beginLogin begins a login on a connection.
+// beginLogin starts an operator's authentication exchange on a connection.
 type beginLogin func(listener string, at auth.Connection) *auth.OperatorServer
 
-// proof is the login of one connection. Its requests come one after another.
+// operatorAuth is the state of an operator's authentication on one HTTP connection. It needs no lock, because a
+// connection's requests are handled one at a time.
 type proof struct {
 	at    auth.Connection
-	login *auth.OperatorServer // nil: none is under way
+	login *auth.OperatorServer // Nil if no exchange is in progress.
 }
 
 type proofKey struct{}
 
-// withProof gives a new connection its proof.
+// withOperatorAuth adds an empty authentication state to the context of a new connection.
 func withProof(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, proofKey{}, &proof{at: auth.ConnectionOf(c.RemoteAddr().String(), c.LocalAddr().String())})
 }
 
-// prove takes the visitor's next message. The answer is empty where there was none, or a wrong
-// one; waits: another message has to follow.
+// stepOperatorAuth processes the operator authentication message in the request's Authorization header. It returns
+// the reply, which is empty if the message is missing or wrong. The result `waits` is true if the client must send
+// another message.
 func (v *Visitor) prove(r *http.Request, begin beginLogin) (answer string, waits bool) {
 	scheme, text, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	p, ok := r.Context().Value(proofKey{}).(*proof)
@@ -50,7 +52,7 @@ func (v *Visitor) prove(r *http.Request, begin beginLogin) (answer string, waits
 	}
 	message, err := base64.StdEncoding.DecodeString(text)
 	if err != nil {
-		message = nil // which is refused as the wrong one
+		message = nil // Step rejects an empty message like any other wrong message.
 	}
 	reply, done, err := p.login.Step(message)
 	if done || err != nil {

@@ -8,25 +8,26 @@ import (
 	"strings"
 )
 
-// Reports answers the routes below /v1 without a listener: a broker serves them on its port for
-// clients, too. Who may read them is the caller's business. It is safe for concurrent use.
+// Reports serves the admin routes under /v1 without an HTTP listener, so that a broker can also offer them over the
+// Kafka protocol. The caller must authorize the requests. Reports is safe for concurrent use.
 type Reports struct {
 	routes *http.ServeMux
-	turns  chan struct{} // as many at once as scrapes: each costs a whole View
+	turns  chan struct{} // Limits concurrent reports like metrics scrapes, because each may collect a whole View.
 }
 
-// NewReports takes the functions of Options that return a View or the Traffic.
+// NewReports creates a Reports. It uses only the functions in Options that supply the data of the /v1 routes.
 func NewReports(o Options) *Reports {
 	return &Reports{routes: reportRoutes(o), turns: make(chan struct{}, scrapesInFlight)}
 }
 
-// MirrorsRoute answers mirrorcall.Links for the whole cluster. With ?link=NAME it has only that link.
+// MirrorsRoute returns the status of all mirror links as mirrorcall.Links. The query ?link=NAME selects a single
+// link.
 const MirrorsRoute = "/v1/mirrors"
 
-// ArchiveRoute answers archivecall.Status for the whole cluster.
+// ArchiveRoute returns the cluster-wide status of the backup archive as an archivecall.Status.
 const ArchiveRoute = "/v1/archive"
 
-// reportRoutes are on the admin listener, too. They only read.
+// reportRoutes returns the read-only routes under /v1. Both Reports and the admin listener serve them.
 func reportRoutes(o Options) *http.ServeMux {
 	if o.Brief == nil {
 		o.Brief = o.Summary
@@ -61,7 +62,7 @@ func reportRoutes(o Options) *http.ServeMux {
 	return mux
 }
 
-// Get is what GET answers for a route, which may have a query.
+// Get returns the response body of a GET request for the route, which may include a query.
 func (r *Reports) Get(ctx context.Context, route string) ([]byte, error) {
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, route, nil)
 	if err != nil {
@@ -81,7 +82,7 @@ func (r *Reports) Get(ctx context.Context, route string) ([]byte, error) {
 	return got.Bytes(), nil
 }
 
-// recorded keeps an answer in memory.
+// responseBuffer is an http.ResponseWriter that stores the response in memory.
 type recorded struct {
 	bytes.Buffer
 	header http.Header

@@ -2,7 +2,8 @@ package admin
 
 import "holdfast/internal/cluster/risk"
 
-// risks gives what holdfast doctor says, as far as this broker's metadata tells it.
+// risks emits the fault tolerance findings of `holdfast doctor` as metrics, as far as they follow from this
+// broker's metadata.
 func (e emitter) risks(v *View) {
 	if v.Risks == nil {
 		return
@@ -14,7 +15,7 @@ func (e emitter) risks(v *View) {
 	e.gauge("holdfast_failures_to_stop",
 		"The fewest brokers whose failure stops writes; 0: some are stopped now; -1: not known.", float64(r.ToStop))
 	for _, level := range risk.Levels() {
-		if level != risk.Warning { // which takes the clients of all brokers
+		if level != risk.Warning { // Skip warnings, because computing them needs the client data of all brokers.
 			e.gauge("holdfast_topics_by_risk",
 				"Topics of the cluster by the verdict of holdfast doctor, apart from its warnings about clients.",
 				float64(r.Topics[level]), "level", level.String())

@@ -7,7 +7,8 @@ import (
 	"sync"
 )
 
-// sampling is a profile that slows the process down, and is therefore collected only while somebody asks for it.
+// sampling controls a pprof profile that slows the process down, and is therefore enabled only while a request for
+// it is running.
 type sampling struct {
 	rate    int
 	setRate func(int)
@@ -16,10 +17,11 @@ type sampling struct {
 	asking int
 }
 
-// The rates belong to the process, which may have several brokers.
+// These variables are global because sampling rates apply to the whole process, which may run several brokers.
 var (
 	mutexSampling = &sampling{rate: 5, setRate: func(oneIn int) { runtime.SetMutexProfileFraction(oneIn) }}
-	blockSampling = &sampling{rate: 10_000, setRate: runtime.SetBlockProfileRate} // one sample for so many nanoseconds
+	// One sample per this many nanoseconds of blocking.
+	blockSampling = &sampling{rate: 10_000, setRate: runtime.SetBlockProfileRate}
 )
 
 func (s *sampling) serve(w http.ResponseWriter, r *http.Request) {

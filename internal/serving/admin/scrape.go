@@ -17,8 +17,8 @@ import (
 	"github.com/prometheus/common/expfmt"
 )
 
-// scraper answers GET /metrics. Metrics with a few series go through Prometheus's registry, which builds all of them in memory.
-// Those with a series for each partition, topic or committed offset are streamed.
+// scraper serves GET /metrics. Metrics with few series go through the Prometheus registry, which builds them all in
+// memory. Metrics with one series per partition, topic or committed offset are streamed.
 type scraper struct {
 	look   func() View
 	system *prometheus.Registry
@@ -57,26 +57,28 @@ func (s *scraper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header()["Vary"] = []string{"Accept", "Accept-Encoding"}
 	if acceptsGzip(r.Header) {
 		w.Header().Set("Content-Encoding", "gzip")
-		packed, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level is valid
-		defer func() { _ = packed.Close() }()               // a reader that went away
+		packed, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // This fails only for an invalid level.
+		defer func() { _ = packed.Close() }()               // An error means that the client has disconnected.
 		body = packed
 	}
 	if err := (&exposition{to: body, format: format}).write(built, streams); err != nil {
-		panic(http.ErrAbortHandler) // a part must not pass for the whole
+		// Abort the response, so that the client does not mistake partial output for a complete scrape.
+		panic(http.ErrAbortHandler)
 	}
 }
 
-// acceptsGzip reports whether Accept-Encoding likes gzip, and no less than no encoding.
+// acceptsGzip reports whether the Accept-Encoding header accepts gzip with at least the weight of the identity
+// encoding.
 func acceptsGzip(h http.Header) bool {
 	weights := map[string]float64{}
 	for offer := range strings.SplitSeq(strings.Join(h.Values("Accept-Encoding"), ","), ",") {
 		name, text, _ := strings.Cut(strings.ReplaceAll(offer, " ", ""), ";q=")
-		weights[name], _ = strconv.ParseFloat(cmp.Or(text, "1"), 64) // what is no number counts as 0
+		weights[name], _ = strconv.ParseFloat(cmp.Or(text, "1"), 64) // An invalid weight counts as 0.
 	}
 	return weights["gzip"] > 0 && weights["gzip"] >= weights["identity"]
 }
 
-// stream is a metric whose series are made while they are sent.
+// stream is a metric whose series are generated while the response is being written.
 type stream struct {
 	kind       dto.MetricType
 	name, help string
@@ -88,23 +90,23 @@ const (
 	counter = dto.MetricType_COUNTER
 )
 
-// pieceSeries is how many series are encoded at once in the text format. In the formats of protobuf a metric is one message, so
-// all its series are.
+// seriesPerChunk is how many series are encoded at once in the text format. In the protobuf formats a metric is a
+// single message, so all of its series are encoded at once.
 const pieceSeries = 256
 
-// exposition writes metrics in one format.
+// exposition writes metrics in one Prometheus exposition format.
 type exposition struct {
 	to     io.Writer
 	format expfmt.Format
 	err    error
 
-	family dto.MetricFamily // the series that are not written yet
-	begun  bool             // others of the same metric are
-	slots  []*slot          // their memory, which is used again
+	family dto.MetricFamily // The series of the current metric that are not written yet.
+	begun  bool             // True if some series of the current metric have been written.
+	slots  []*slot          // Reusable memory for the series in `family`.
 	text   bytes.Buffer
 }
 
-// slot is the memory of one series.
+// slot is the reusable memory for one time series.
 type slot struct {
 	metric  dto.Metric
 	gauge   dto.Gauge
@@ -117,7 +119,7 @@ type slot struct {
 
 const labelsMax = 3
 
-// write sends all metrics in the order of their names. built is in that order.
+// write sends all metrics, sorted by name. The list `built` must already be sorted.
 func (e *exposition) write(built []*dto.MetricFamily, streams []stream) error {
 	slices.SortFunc(streams, func(a, b stream) int { return cmp.Compare(a.name, b.name) })
 	for e.err == nil && len(built)+len(streams) > 0 {
@@ -135,7 +137,8 @@ func (e *exposition) write(built []*dto.MetricFamily, streams []stream) error {
 	return e.err
 }
 
-// put adds a series to the metric that is being written. labels are names and values, in the order of the names, and UTF-8.
+// put adds a series to the current metric. The labels alternate between names and values, must be sorted by name,
+// and must be valid UTF-8.
 func (e *exposition) put(value float64, labels ...string) {
 	n := len(e.family.Metric)
 	if n == len(e.slots) {
@@ -174,7 +177,7 @@ func (e *exposition) encode() error {
 		return err
 	}
 	piece := e.text.Bytes()
-	for e.begun && piece[0] == '#' { // HELP and TYPE stand once
+	for e.begun && piece[0] == '#' { // Write the HELP and TYPE lines only once per metric.
 		_, piece, _ = bytes.Cut(piece, []byte("\n"))
 	}
 	_, err := e.to.Write(piece)

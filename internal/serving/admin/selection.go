@@ -12,24 +12,24 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// The routes that take a Selection as their query.
+// These admin routes accept a Selection in their URL query.
 const (
 	PartitionsRoute = "/v1/partitions"
 	WeakAcksRoute   = "/v1/weak-acks"
 )
 
-// Selection names partitions of one topic. A report on them costs the same however many others there are.
-// An older broker answers with more than was selected.
+// Selection selects a range of partitions of one topic. The cost of a report on a selection does not depend on the
+// number of other partitions. An older broker may return more than was selected.
 type Selection struct {
 	Topic string
 	From  kafka.PartitionIndex
-	Count int // 0: all from there on
+	Count int // 0 selects all partitions starting at From.
 }
 
-// DeletedTopics, as the Topic of a Selection, stands for all deleted topics. Each is called NAME~ID there.
+// DeletedTopics, used as Selection.Topic, selects all deleted topics. The response names each of them as NAME~ID.
 const DeletedTopics = "~"
 
-// Query is the selection as it follows a route.
+// Query returns the selection as a URL query, including the leading question mark.
 func (s Selection) Query() string {
 	query := "?topic=" + url.QueryEscape(s.Topic)
 	if s.From > 0 {
@@ -41,14 +41,15 @@ func (s Selection) Query() string {
 	return query
 }
 
-// The bounds of a query that names topics. Headers may have 16 KiB.
+// These limits apply to a URL query that lists topics, because the request headers may have only 16 KiB.
 const (
 	topicsMax      = 256
 	topicsBytesMax = 8 << 10
 )
 
-// TopicsQuery follows a route to select whole topics. It is empty, which means all of them, for none and for too many.
-// Several have a key of their own: an older broker would take only the first topic=, and answers topics= with all.
+// TopicsQuery returns the URL query that selects whole topics. For no topics or too many it returns "", which
+// selects all. Several topics use the key topics=, which an older broker ignores and answers with all topics. With
+// a repeated topic= it would return only the first.
 func TopicsQuery(topics []string) string {
 	if len(topics) == 1 {
 		return Selection{Topic: topics[0]}.Query()
@@ -60,7 +61,7 @@ func TopicsQuery(topics []string) string {
 	return "?topics=" + list
 }
 
-// Range is the selected indexes [from, to) of a topic with so many partitions.
+// Range returns the selected partition indexes [from, to) for a topic with the given number of partitions.
 func (s Selection) Range(partitions int) (from, to int) {
 	from = min(int(s.From), partitions)
 	if s.Count == 0 {
@@ -69,7 +70,7 @@ func (s Selection) Range(partitions int) (from, to int) {
 	return from, from + min(s.Count, partitions-from)
 }
 
-// parseSelection is the reverse of Query. Without a topic, everything is meant.
+// parseSelection parses the output of Selection.Query. A selection without a topic selects everything.
 func parseSelection(query url.Values) (Selection, error) {
 	from, errFrom := wholeNumber(query, "from")
 	count, errCount := wholeNumber(query, "count")
@@ -80,7 +81,7 @@ func parseSelection(query url.Values) (Selection, error) {
 	return s, errors.Join(errFrom, errCount)
 }
 
-// parseSelections is the reverse of Query and of TopicsQuery. Without any, everything is meant.
+// parseSelections parses the output of Selection.Query or TopicsQuery. An empty result selects everything.
 func parseSelections(query url.Values) (list []Selection, err error) {
 	one, err := parseSelection(query)
 	topics := strings.FieldsFunc(query.Get("topics"), func(r rune) bool { return r == ',' })
@@ -110,7 +111,7 @@ func wholeNumber(query url.Values, key string) (int, error) {
 	return int(n), nil
 }
 
-// selected answers with a report on what the query selects.
+// selected returns a handler that responds with a report on the partitions that the URL query selects.
 func selected[R any](o Options, report func(View) R) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		list, err := parseSelections(r.URL.Query())
@@ -139,7 +140,8 @@ func (o *Options) viewOf(list []Selection) View {
 	return v
 }
 
-// refusedForHang answers for a broker that cannot look at its partitions: an empty list would say that it has none.
+// refusedForHang responds with status 503 and returns true if the broker's disk hangs. The broker cannot inspect
+// its partitions then, and an empty list would suggest that it has none.
 func refusedForHang(w http.ResponseWriter, v *View) bool {
 	if v.Storage.Hangs {
 		http.Error(w, "its disk hangs", http.StatusServiceUnavailable)

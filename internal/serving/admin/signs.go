@@ -6,12 +6,13 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// ProducersRoute answers signs.Report for the whole cluster. It takes the query of a signs.Filter.
+// ProducersRoute returns the cluster-wide drop.Report on producers and their dropped records. It accepts a
+// drop.Filter as its URL query.
 const ProducersRoute = "/v1/producers"
 
-// Signs is what this broker knows of the records that producers have dropped.
+// DropStats holds this broker's metrics about records that producers have dropped.
 type Signs struct {
-	HasNews      bool // see BrokerStatus.Signs
+	HasNews      bool // True if ProducersRoute may have something to report from this broker.
 	Totals       []signs.Entry
 	UnreadPushes int64
 }

@@ -9,27 +9,28 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TransactionsRoute answers with a TransactionStatus.
+// TransactionsRoute is the admin route that returns a TransactionStatus.
 const TransactionsRoute = "/v1/transactions"
 
-// TransactionStatus is what GET /v1/transactions answers: the transactions that this broker coordinates, and those
-// that are open in the partitions that it leads. Of each it lists the oldest, after those that are in doubt.
+// TransactionStatus is the response of GET /v1/transactions. It lists the transactions that this broker
+// coordinates, and those that are open in the partitions that it leads. Each list has the in-doubt transactions
+// first, and then the oldest.
 type TransactionStatus struct {
 	Broker kafka.BrokerID `json:"broker"`
 	verdict.Transactions
-	// Hidden is how many entries are left out, because there are too many.
+	// Hidden is the number of entries omitted because the lists were too long.
 	Hidden int `json:"hidden,omitempty"`
 }
 
-// Endings counts the transactions that the coordinators here have decided since the broker started.
+// TxnOutcomes counts the transactions that this broker's coordinators have ended since the broker started.
 type Endings struct {
 	Committed, Aborted, TimedOut int64
 }
 
-// transactionsShown bounds each list of an answer.
+// transactionsShown is the maximum length of each list in a TransactionStatus.
 const transactionsShown = 10_000
 
-// transactionStatus answers GET /v1/transactions.
+// transactionStatus returns the handler for GET /v1/transactions.
 func transactionStatus(look func() View) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		v := look()
@@ -48,7 +49,8 @@ func transactionStatus(look func() View) http.HandlerFunc {
 	}
 }
 
-// urgent keeps those of a list that an operator needs first, and counts the others.
+// mostUrgent returns up to transactionsShown entries, with in-doubt transactions first and then the oldest. It adds
+// the number of omitted entries to `hidden`.
 func urgent[T any](list []T, hidden *int, of func(T) (inDoubt bool, age int64)) []T {
 	list = slices.SortedStableFunc(slices.Values(list), func(x, y T) int {
 		xDoubt, xAge := of(x)
@@ -60,7 +62,8 @@ func urgent[T any](list []T, hidden *int, of func(T) (inDoubt bool, age int64)) 
 	return list[:shown]
 }
 
-// transactions has no label of a transactional id: clients choose them, and any number.
+// transactions emits the transaction metrics. They have no label for the transactional id, because clients can
+// create any number of ids.
 func (e emitter) transactions(v *View) {
 	t := v.Transactions
 	if t == nil {

@@ -12,44 +12,48 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// The routes by which the health of a large cluster is judged. Their answers do not grow with the partitions that are well.
+// The health check uses these routes for large clusters. The size of their responses does not grow with the number
+// of healthy partitions.
 const (
-	// UnsettledRoute answers Unsettled. An older broker does not have it.
+	// UnsettledRoute returns an Unsettled, which lists the unhealthy partitions. Older brokers do not have this
+	// route.
 	UnsettledRoute = "/v1/unsettled"
-	// RefusingRoute is PartitionsRoute for those led here that refuse writes for a reason of which the metadata does not know.
-	// An older broker answers with all.
+	// RefusingRoute is PartitionsRoute restricted to the partitions that this broker leads and that reject writes
+	// for a reason not visible in the metadata. An older broker returns all partitions.
 	RefusingRoute = PartitionsRoute + "?refusing"
-	// RisksRoute answers a risk.Margin for the whole cluster, by this broker's metadata.
+	// RisksRoute returns a risk.Margin: how many broker failures the cluster survives, according to this broker's
+	// metadata.
 	RisksRoute = "/v1/risks"
 )
 
-// UnsettledMax is how many partitions an Unsettled lists.
+// UnsettledMax is the maximum number of partitions in Unsettled.Listed.
 const UnsettledMax = 5000
 
-// Unsettled is what a broker's metadata says of all partitions of the cluster.
+// Unsettled summarizes the health of all partitions in the cluster, according to one broker's metadata.
 type Unsettled struct {
 	Topics     int `json:"topics"`
 	Internal   int `json:"internal_topics"`
 	Partitions int `json:"partitions"`
-	// Listed lack a leader or a replica, or refuse writes. Where they are too many, the worst are listed.
+	// Listed has the partitions that are leaderless, below min ISR or under-replicated. If there are too many, it
+	// has the most severe.
 	Listed []UnsettledPartition `json:"listed"`
-	// Unlisted counts the rest.
+	// Unlisted counts the unhealthy partitions that did not fit into Listed.
 	Unlisted Unlisted `json:"unlisted"`
 }
 
-// UnsettledPartition is a partition as the metadata has it.
+// UnsettledPartition is the metadata of a partition that is leaderless, below min ISR or under-replicated.
 type UnsettledPartition struct {
 	Topic    string               `json:"topic"`
 	Index    kafka.PartitionIndex `json:"partition"`
-	Leader   kafka.BrokerID       `json:"leader"` // -1: none
+	Leader   kafka.BrokerID       `json:"leader"` // -1 if there is no leader.
 	Replicas []kafka.BrokerID     `json:"replicas"`
 	ISR      []kafka.BrokerID     `json:"isr"`
 	MinISR   int                  `json:"min_insync_replicas"`
-	// Arriving are the replicas that a move of the controller adds in the place of others.
+	// Arriving lists the replicas that a planned reassignment is adding to replace other replicas.
 	Arriving []kafka.BrokerID `json:"arriving,omitempty"`
 }
 
-// Unlisted counts partitions as cluster health does.
+// Unlisted counts unhealthy partitions in the categories of `holdfast cluster health`.
 type Unlisted struct {
 	Partitions      int `json:"partitions"`
 	Leaderless      int `json:"leaderless"`
@@ -57,7 +61,8 @@ type Unlisted struct {
 	UnderReplicated int `json:"under_replicated"`
 }
 
-// UnsettledQuery follows UnsettledRoute. It names the brokers that do not count as in sync, whatever the metadata says.
+// UnsettledQuery returns the URL query for UnsettledRoute. The `absent` brokers are treated as out of sync, even if
+// the metadata has them in the ISR.
 func UnsettledQuery(absent verdict.Absent) string {
 	ids := make([]string, len(absent))
 	for i, id := range absent {
@@ -66,7 +71,7 @@ func UnsettledQuery(absent verdict.Absent) string {
 	return "?absent=" + strings.Join(ids, ",")
 }
 
-// absentMax bounds the brokers of a query: each partition is held against all of them.
+// absentMax limits the absent brokers in a query, because every partition is checked against all of them.
 const absentMax = 1000
 
 func unsettled(look func() View) http.HandlerFunc {
@@ -100,7 +105,7 @@ func margin(look func() View) http.HandlerFunc {
 	}
 }
 
-// orRefusing answers RefusingRoute, and leaves every other question to all.
+// orRefusing returns a handler that serves RefusingRoute, and passes all other requests to the handler `all`.
 func orRefusing(o Options, all http.HandlerFunc) http.HandlerFunc {
 	some := selected(o, func(v View) PartitionStatuses {
 		v.Partitions = slices.DeleteFunc(v.Partitions, func(p Partition) bool { return !p.Leading || !p.Suspended && p.RefusesFor == "" })

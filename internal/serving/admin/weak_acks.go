@@ -2,8 +2,8 @@ package admin
 
 import "holdfast/internal/protocol/kafka"
 
-// WeakAckStatus is what GET /v1/weak-acks answers: the writes to this broker since its start that
-// asked for less than acks=all. Topics without any are left out. It takes a Selection.
+// WeakAckStatus is the response of GET /v1/weak-acks, which accepts a Selection. It counts the produce requests
+// with acks=0 or acks=1 since this broker started. Topics without such requests are omitted.
 type WeakAckStatus struct {
 	Broker  kafka.BrokerID      `json:"broker"`
 	Topics  map[string]WeakAcks `json:"topics"`

@@ -2,14 +2,14 @@ package api
 
 // SaslHandshake, key 17, versions 0 and 1 (KIP-43, KIP-152).
 //
-//	0  the messages of the login follow without requests around them
-//	1  they follow in SaslAuthenticate
+//	0 the SASL tokens follow as raw frames, without Kafka request headers
+//	1 the SASL tokens follow in SaslAuthenticate requests
 //
-// It also begins another login on a connection whose first one ends (KIP-368).
+// The request also starts re-authentication on a connection whose session expires (KIP-368).
 //
 // Deviations from Apache Kafka:
-//   - ApiVersions is answered at any time, and as often as a client asks.
-//   - Logging in again with another mechanism is refused here, not at the next request.
+//   - ApiVersions is answered at any time, and as often as a client sends it.
+//   - Re-authentication with a different mechanism is rejected in the handshake, not at the next request.
 
 import (
 	"holdfast/internal/protocol/kafka"
@@ -26,7 +26,9 @@ func (a *API) saslHandshake(r *Request) (*Reply, Pending) {
 	again := s.in.Load()
 	out := wire.NewSASLHandshakeResponse()
 	var x login.Exchange
-	if s.exchange == nil && (again || !s.asked) { // else requests of somebody else may be under way
+	// A first login after other requests is not allowed, because those may still be running as the anonymous
+	// principal.
+	if s.exchange == nil && (again || !s.asked) {
 		x = a.exchange(r.Conn, q.Mechanism)
 	}
 	switch {
@@ -52,8 +54,8 @@ func (a *API) saslHandshake(r *Request) (*Reply, Pending) {
 	return respond(r, &out), nil
 }
 
-// mayReturn reports whether a client that has logged in may do so again: where its login ends,
-// and not all the time.
+// mayReauthenticate reports whether an authenticated client may authenticate again. That requires a session that
+// expires, and at least reauthInterval since the previous re-authentication began.
 func (s *admission) mayReturn(r *Request) bool {
 	return !s.until.IsZero() && (s.exchange != nil || s.began.IsZero() || r.Received.Sub(s.began) >= relogEvery)
 }

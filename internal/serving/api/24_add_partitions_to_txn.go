@@ -1,14 +1,16 @@
 package api
 
-// AddPartitionsToTxn, key 24, versions 0 to 3: transaction version 1.
+// AddPartitionsToTxn, key 24, versions 0 to 3. Clients use it with transaction version 1.
 //
 //	2 PRODUCER_FENCED (KIP-588); 3 flexible
 //
-// Behaviours: all partitions are added or none. Where one is refused, the others get OPERATION_NOT_ATTEMPTED.
+// Behaviours: either all partitions are added or none. If one partition is rejected, the others get
+// OPERATION_NOT_ATTEMPTED.
 //
 // Deviations from Apache Kafka:
 //   - Versions 4 and 5, which only brokers send, are not offered.
-//   - A request that meets an ending transaction waits for it, and gets CONCURRENT_TRANSACTIONS only after a second.
+//   - A request that arrives while the previous transaction is completing waits for it, and gets
+//     CONCURRENT_TRANSACTIONS only after a second.
 
 import (
 	"cmp"
@@ -61,7 +63,8 @@ func (c txnCall) addPartitions(q *wire.AddPartitionsToTxnRequest) (*Reply, Pendi
 	return c.await(c.coordinator.AddPartitions(c.client(), add), answer)
 }
 
-// writable finds a topic that the client may write to. Who may not does not hear whether it exists.
+// writable returns the topic if the client may write to it in a transaction, or nil if the topic does not exist. An
+// unauthorized client does not learn whether the topic exists.
 func (c txnCall) writable(image *meta.Image, name string) (*meta.Topic, kafka.ErrorCode) {
 	if code := c.lacks("Topics", name); code != kafka.ErrNone {
 		return nil, code
@@ -70,7 +73,8 @@ func (c txnCall) writable(image *meta.Image, name string) (*meta.Topic, kafka.Er
 		return nil, kafka.ErrTopicAuthorizationFailed
 	}
 	t := image.Served().TopicByName(name)
-	if t != nil && t.Mirror.IsCopying() { // the marker of its abort would take the offset of the source's next record
+	// Reject mirror topics, because an abort marker would take the offset of the source cluster's next record.
+	if t != nil && t.Mirror.IsCopying() {
 		return nil, kafka.ErrPolicyViolation
 	}
 	if t != nil && t.Mirror.IsClosed() {

@@ -1,11 +1,11 @@
 package api
 
-// AddOffsetsToTxn, key 25, versions 0 to 4: transaction version 1.
+// AddOffsetsToTxn, key 25, versions 0 to 4. Clients use it with transaction version 1.
 //
 //	2 PRODUCER_FENCED (KIP-588); 3 flexible; 4 TRANSACTION_ABORTABLE (KIP-890)
 //
-// Behaviours: the group's partition of __consumer_offsets joins the transaction. The topic is made if nobody has used
-// a group yet.
+// Behaviours: the group's partition of __consumer_offsets is added to the transaction. That topic is created if it
+// does not exist yet.
 
 import (
 	"context"
@@ -41,7 +41,8 @@ func (c txnCall) addOffsets(q *wire.AddOffsetsToTxnRequest) (*Reply, Pending) {
 	})
 }
 
-// addGroup asks the coordinator; it returns nil while the topic of groups does not exist.
+// addGroup asks the transaction coordinator to add the group's partition of __consumer_offsets to the transaction.
+// It returns nil if that topic does not exist yet.
 func (c txnCall) addGroup(q *wire.AddOffsetsToTxnRequest) *txncoord.Call {
 	topic := c.a.o.Quorum.Image().TopicByName(kafka.OffsetsTopic)
 	if topic == nil {

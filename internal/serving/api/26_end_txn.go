@@ -3,13 +3,15 @@ package api
 // EndTxn, key 26, versions 0 to 5.
 //
 //	2 PRODUCER_FENCED (KIP-588); 3 flexible; 4 TRANSACTION_ABORTABLE
-//	5 transaction version 2: the answer has the producer's next epoch (KIP-890)
+//	5 transaction version 2: the response has the producer's next epoch (KIP-890)
 //
-// Behaviours: the answer leaves when the decision is committed. Markers follow.
+// Behaviours: the response is sent once the commit or abort decision is durable in the transaction log. The markers
+// are written afterwards.
 //
 // Deviations from Apache Kafka:
-//   - In transaction version 1, a request on an older connection than the id's last accepted request gets
-//     COORDINATOR_NOT_AVAILABLE, and the connection is closed: it may have been delayed, and would end the next transaction.
+//   - In transaction version 1, a request that arrives on an older connection than the transactional id's last
+//     accepted request gets COORDINATOR_NOT_AVAILABLE, and the connection is closed. Such a request may have been
+//     delayed, and would end the next transaction.
 
 import (
 	"holdfast/internal/protocol/kafka"

@@ -1,14 +1,15 @@
 package api
 
-// WriteTxnMarkers, key 27, versions 1 and 2: an operator ends a transaction (KIP-664).
+// WriteTxnMarkers, key 27, versions 1 and 2. An operator sends it to end a hanging transaction (KIP-664).
 //
 // Deviations from Apache Kafka:
-//   - The request never writes half of a transaction's markers. An abort goes to the coordinator, which ends the whole
-//     transaction and fences its producer, or refuses with INVALID_TXN_STATE because a commit is decided.
-//   - Only a transaction in doubt can be committed, or ended in one partition without its coordinator.
-//   - The coordinator epoch is ignored, unless it is delivery.CoordinatorOnly or delivery.PartitionOnly.
-//   - A tagged field of the answer says why something was refused.
-//   - Brokers do not send it.
+//   - The request never writes only some of a transaction's markers. An abort goes to the coordinator, which ends
+//     the whole transaction and fences its producer, or returns INVALID_TXN_STATE if a commit is already decided.
+//   - Only a transaction in doubt (one whose outcome may be among lost records) can be committed, or ended in one
+//     partition without its coordinator.
+//   - The coordinator epoch is ignored, unless it is txnmarker.CoordinatorOnly or txnmarker.PartitionOnly.
+//   - A tagged field of the response explains an error.
+//   - Brokers do not send this request.
 
 import (
 	"cmp"
@@ -39,7 +40,8 @@ func (c txnCall) writeMarkers(q *wire.WriteTxnMarkersRequest) (*Reply, Pending) 
 	return c.now(c.eachMarker(q, func(*wire.WriteTxnMarkersRequestMarker, kafka.TopicPartition) txncoord.Result { return refusal }))
 }
 
-// eachMarker makes the answer out of the result for each partition. Its message is that of the first refusal.
+// eachMarker calls `end` for each partition in the request and builds the response from the results. The response
+// carries the first error message.
 func (c txnCall) eachMarker(q *wire.WriteTxnMarkersRequest,
 	end func(*wire.WriteTxnMarkersRequestMarker, kafka.TopicPartition) txncoord.Result) wire.Message {
 	out := wire.NewWriteTxnMarkersResponse()
@@ -64,7 +66,7 @@ func (c txnCall) eachMarker(q *wire.WriteTxnMarkersRequest,
 	return &out
 }
 
-// endForOperator ends a transaction, and tells the audit log.
+// endForOperator commits or aborts a transaction at an operator's request, and records the action in the audit log.
 func (c txnCall) endForOperator(ctx context.Context, m *wire.WriteTxnMarkersRequestMarker, p kafka.TopicPartition) txncoord.Result {
 	if ctx.Err() != nil {
 		return txncoord.Result{Code: kafka.ErrRequestTimedOut, Message: "the request has named more partitions than there was time for"}

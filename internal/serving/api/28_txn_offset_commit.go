@@ -3,17 +3,18 @@ package api
 // TxnOffsetCommit, key 28, versions 0 to 5.
 //
 //	2 leader epoch (KIP-320); 3 flexible; member and generation (KIP-447); 4 TRANSACTION_ABORTABLE (KIP-890)
-//	5 transaction version 2: the group's partition of __consumer_offsets joins the transaction by itself
+//	5 transaction version 2: the group's partition of __consumer_offsets is added to the transaction implicitly
 //
-// Behaviours: it is answered when the offsets are as durable as any acknowledged record; they count once the transaction
-// commits. A transaction's first commit in a partition of __consumer_offsets is verified with its coordinator, in the
-// connection's reader, so that commits keep their order. Partitions that do not exist are refused one by one.
+// Behaviours: the response is sent when the offsets are as durable as any acknowledged record. The offsets take
+// effect when the transaction commits. A transaction's first commit to a partition of __consumer_offsets is
+// verified with the transaction coordinator. The connection's reader goroutine waits for that verification, so that
+// commits keep their order. Unknown partitions are rejected individually.
 //
 // Deviations from Apache Kafka:
-//   - Below version 5, a commit that comes on an older connection than the producer's last one is refused with
-//     COORDINATOR_NOT_AVAILABLE, and the connection is closed.
-//     So is one that adds to an open transaction on a connection from before the coordinator was loaded.
-//   - On a full disk the answer is COORDINATOR_NOT_AVAILABLE until there is space.
+//   - Below version 5, a commit that arrives on an older connection than the producer's latest gets
+//     COORDINATOR_NOT_AVAILABLE, and the connection is closed. The same happens to a commit that adds to an open
+//     transaction on a connection that was opened before the coordinator was loaded.
+//   - On a full disk the response is COORDINATOR_NOT_AVAILABLE until there is space.
 
 import (
 	"holdfast/internal/coordinator/coord"
@@ -26,7 +27,8 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// txnCommitAdds is the first version that is not preceded by AddOffsetsToTxn.
+// txnCommitAdds is the first TxnOffsetCommit version that adds the offsets partition to the transaction itself,
+// without a preceding AddOffsetsToTxn.
 const txnCommitAdds = 5
 
 func (c txnCall) commitOffsets(q *wire.TxnOffsetCommitRequest) (*Reply, Pending) {
@@ -60,7 +62,8 @@ func (c txnCall) commitOffsets(q *wire.TxnOffsetCommitRequest) (*Reply, Pending)
 	return g.await(func(outcomes []coord.Outcome) wire.Message { return c.offsetsAnswer(q, parts, outcomes[0]) }, ticket)
 }
 
-// joinTransaction makes sure that the group's partition of the internal topic belongs to the producer's open transaction.
+// joinTransaction ensures that the group's partition of __consumer_offsets is part of the producer's open
+// transaction.
 func (c txnCall) joinTransaction(q *wire.TxnOffsetCommitRequest, by effect.Producer) (coord.Joining, kafka.ErrorCode) {
 	j, code := c.a.o.Coord.BeginTransactional(q.Group, q.TransactionalID, by)
 	if code != kafka.ErrNone || !j.Verify {
@@ -74,15 +77,17 @@ func (c txnCall) joinTransaction(q *wire.TxnOffsetCommitRequest, by effect.Produ
 	return j, verdict.Code
 }
 
-// offsetsAnswer is the response to q. The outcome's code may be of either coordinator, or of the partition.
+// offsetsAnswer builds the TxnOffsetCommit response. The error code in the outcome may come from the group
+// coordinator, the transaction coordinator or the offsets partition.
 func (c txnCall) offsetsAnswer(q *wire.TxnOffsetCommitRequest, parts *committing, o coord.Outcome) wire.Message {
 	if _, old := o.Value.(group.OldConnection); old {
-		// A client that still waits asks again, on a new connection.
+		// A client that is still waiting for this response retries on a new connection.
 		retry := c.offsetsAnswer(q, parts, coord.Outcome{Code: kafka.ErrCoordinatorNotAvailable})
 		return lastAnswer{retry, "its TxnOffsetCommit may be meant for an earlier transaction"}
 	}
 	switch o.Code {
-	case kafka.ErrNone, kafka.ErrNotCoordinator, kafka.ErrCoordinatorNotAvailable: // about the group's coordinator
+	// These codes refer to the group coordinator, and are returned unchanged.
+	case kafka.ErrNone, kafka.ErrNotCoordinator, kafka.ErrCoordinatorNotAvailable:
 	case kafka.ErrNotLeaderOrFollower:
 		o.Code = kafka.ErrNotCoordinator
 	default:
@@ -93,7 +98,8 @@ func (c txnCall) offsetsAnswer(q *wire.TxnOffsetCommitRequest, parts *committing
 	for i, t := range parts.response(o.Code, from).Topics {
 		topic := wire.TxnOffsetCommitResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
-			if code, refused := parts.refused[i][p.Partition]; refused { // whatever became of the others
+			// A rejected partition keeps its own error, regardless of the commit's result.
+			if code, refused := parts.refused[i][p.Partition]; refused {
 				p.ErrorCode = int16(code)
 			}
 			topic.Partitions = append(topic.Partitions, wire.TxnOffsetCommitResponseTopicPartition(p))
@@ -103,7 +109,8 @@ func (c txnCall) offsetsAnswer(q *wire.TxnOffsetCommitRequest, parts *committing
 	return &out
 }
 
-// asOffsetCommit is what q has in common with an OffsetCommit.
+// asOffsetCommit converts a TxnOffsetCommit request into the equivalent OffsetCommit request, without the
+// transactional fields.
 func asOffsetCommit(q *wire.TxnOffsetCommitRequest) *wire.OffsetCommitRequest {
 	plain := wire.NewOffsetCommitRequest()
 	plain.Group, plain.Generation, plain.MemberID, plain.InstanceID = q.Group, q.Generation, q.MemberID, q.InstanceID

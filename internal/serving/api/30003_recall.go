@@ -1,6 +1,7 @@
 package api
 
-// RaftMessages, key 30003, with a question: a starting broker asks what this voter recalls of its data directory.
+// recall handles a RaftMessages request (key 30003) that carries a question. A starting broker asks what this voter
+// remembers of the broker's data directory, to detect a directory that was restored from a backup.
 
 import (
 	"context"
@@ -10,7 +11,7 @@ import (
 )
 
 func (d *Door) recall(r *Request, q *wire.RaftMessagesRequest) Pending {
-	question := slices.Clone(q.Question) // the frame ends with Begin
+	question := slices.Clone(q.Question) // Copy, because the request buffer is reused after Begin returns.
 	return later(r, shortWaitMax, func(ctx context.Context) wire.Message {
 		out := wire.NewRaftMessagesResponse()
 		if d.o.Services.Recall == nil {

@@ -1,6 +1,6 @@
 package api
 
-// ReportUsage, key 30010: what another broker gives clients of their quotas.
+// reportUsage handles ReportUsage (key 30010), in which another broker reports its clients' quota usage.
 
 import (
 	"holdfast/internal/protocol/wire"
@@ -19,8 +19,8 @@ func (a *API) reportUsage(r *Request, from auth.Identity, q *wire.ReportUsageReq
 	return respond(r, &out)
 }
 
-// Usage is what this broker has given clients of their quotas since the last call, for the other
-// brokers. It is nil where nobody has used any. brokers is how many there are, with this one.
+// Usage returns this broker's quota usage since the last call, as a request for the other brokers. It returns nil
+// if no quota was used. The parameter `brokers` is the number of live brokers, including this one.
 func (a *API) Usage(brokers int) *wire.ReportUsageRequest {
 	list := a.meter.Book.Report(brokers, a.o.Clock.Now())
 	if len(list) == 0 {

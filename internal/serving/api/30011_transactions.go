@@ -1,7 +1,7 @@
 package api
 
-// WriteMarkers, VerifyTransaction and FindTransactions, keys 30011 to 30013: what coordinators of transactions and leaders
-// of partitions ask each other. Package txncoord answers them within 100 ms.
+// WriteMarkers, VerifyTransaction and FindTransactions (keys 30011 to 30013) are internal requests between
+// transaction coordinators and partition leaders. Package txnsvc responds to them within 100 ms.
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// aboutTransactions answers one of the three.
+// handleTxnPeerRequest handles a WriteMarkers, VerifyTransaction or FindTransactions request from another broker.
 func (a *API) aboutTransactions(r *Request, q wire.Request) Pending {
 	return later(r, shortWaitMax, func(ctx context.Context) wire.Message { return a.o.Transactions.Answer(ctx, q) })
 }

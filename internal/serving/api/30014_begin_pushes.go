@@ -1,7 +1,7 @@
 package api
 
-// BeginPushes, key 30014: a leader asks this broker to take records without fetching them. After the answer the
-// connection belongs to package push.
+// BeginPushes, key 30014. A leader sends it to start pushing records to this broker, which then need not fetch
+// them. After the response, package push takes over the connection.
 
 import (
 	"net"
@@ -12,11 +12,11 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-// Pushes are the streams of this broker; *push.Streams is the real one.
+// Pushes is this broker's set of push replication streams. *push.Streams implements it.
 type Pushes interface {
-	// To is the way to a follower. It never waits.
+	// To returns the stream on which this broker pushes records to the follower. It never blocks.
 	To(follower kafka.BrokerID) partition.Pusher
-	// Serve takes what a leader pushes, until the connection ends.
+	// Serve receives the records that a leader pushes, until the connection closes.
 	Serve(leader kafka.BrokerID, nc net.Conn)
 }
 
@@ -33,5 +33,6 @@ func beginPushes(streams Pushes, r *Request, from auth.Identity, q *wire.BeginPu
 	return respond(r, &out)
 }
 
-// Heir is who has the connection after the reply to the last request, until it ends; nil: requests go on. The reader asks.
+// NextOwner returns the function that takes over the connection after the response to the last request, or nil if
+// the connection continues with Kafka requests. Only the connection's reader goroutine may call it.
 func (c *Conn) Heir() func(net.Conn) { return c.heir }

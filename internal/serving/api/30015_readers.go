@@ -1,7 +1,8 @@
 package api
 
-// FindPositions and FindStarts, keys 30015 and 30016: what the leaders of partitions and the coordinators of the groups in
-// retention.groups ask each other. With FindCuts, a coordinator asks where a log has lost records. Package readers answers them.
+// handleGroupQuery passes internal requests between partition leaders and group coordinators to package groupquery.
+// FindPositions and FindStarts (keys 30015 and 30016) exchange committed offsets and log start offsets for
+// retention.groups. With FindCuts, a coordinator asks where a log has lost records.
 
 import (
 	"context"

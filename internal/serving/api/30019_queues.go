@@ -1,7 +1,8 @@
 package api
 
-// StoreQueues, WriteLetters, MeasureQueues and ReserveWorker, keys 30019 to 30021 and 30024: what the leaders of share-partitions,
-// the coordinators of their groups and the leaders of dead letter topics ask each other. Package dispatch answers them.
+// StoreQueues, WriteLetters, MeasureQueues and ReserveWorker (keys 30019 to 30021, and 30024) are internal requests
+// between share-partition leaders, share group coordinators and the leaders of dead letter topics. Package
+// sharepartitionsvc handles them.
 
 import (
 	"bytes"
@@ -12,7 +13,7 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// queueing is a request that waits for a commit, and not for long.
+// pendingShareWrite is an internal share group request that waits briefly for a write to be committed.
 type queueing struct {
 	request  Request
 	response *dispatch.Response
@@ -23,7 +24,7 @@ func (a *API) aboutQueues(r *Request, q wire.Request) Pending {
 	if !ok {
 		return &queueing{Request{Conn: r.Conn, Received: r.Received, Header: r.Header}, a.o.Dispatcher.Respond(q, r.Conn.Wake)}
 	}
-	for i := range measure.Queues { // the frame ends with Begin
+	for i := range measure.Queues { // Copy the states, because the request buffer is reused after Begin returns.
 		measure.Queues[i].State = bytes.Clone(measure.Queues[i].State)
 	}
 	return later(r, shortWaitMax, func(ctx context.Context) wire.Message { return a.o.Dispatcher.MeasureHere(ctx, measure) })

@@ -2,12 +2,13 @@ package api
 
 // SaslAuthenticate, key 36, versions 0 to 2 (KIP-152).
 //
-//	1  the answer says how long the login is valid (KIP-368)
-//	2  flexible
+//	1 the response has the session lifetime (KIP-368)
+//	2 flexible
 //
-// A failed login is answered after connection.failed.authentication.delay.ms, and its connection
-// is closed. Repeated wrong passwords wait longer (login.Tries.Hold). Who has tried too many gets
-// no answer, as if the connection had broken: clients with the right one try again then.
+// A failed authentication is answered after connection.failed.authentication.delay.ms, and the connection is
+// closed. Repeated wrong passwords are delayed longer (see login.Tries). A client that has exceeded the limit on
+// attempts is disconnected without a response, so that a client with the correct password treats the failure as
+// retriable.
 
 import (
 	"errors"
@@ -47,7 +48,7 @@ func (a *API) saslAuthenticate(r *Request) (*Reply, Pending) {
 	return respond(r, &out), nil
 }
 
-// said is what a client hears of its failed login. Clients show it to their users.
+// authErrorMessage returns the error message for a failed authentication. Clients show this message to their users.
 func (a *API) said(err error, mechanism string, again bool) string {
 	if refused, ok := errors.AsType[*login.RefusedError](err); ok && refused.Say != "" {
 		return refused.Say
@@ -59,7 +60,8 @@ func (a *API) said(err error, mechanism string, again bool) string {
 	return "Authentication failed during " + during + " due to invalid credentials with SASL mechanism " + mechanism
 }
 
-// bareMessage answers a message of a login that has no request around it.
+// rawSASLToken handles a SASL token that arrives without a Kafka request header, as it does after SaslHandshake
+// version 0.
 func (a *API) bareMessage(r *Request) (*Reply, Pending) {
 	message, _, err := a.step(r, r.body)
 	if err != nil {

@@ -4,11 +4,12 @@ package api
 //
 //	1 the protocol of each member (KIP-1099)
 //
-// Behaviours: a classic group is GROUP_ID_NOT_FOUND, which sends clients to DescribeGroups. So is every group below the
-// feature level that has the consumer protocol.
+// Behaviours: a classic group gets GROUP_ID_NOT_FOUND, which makes clients fall back to DescribeGroups. Every group
+// gets that error while the cluster's feature level is too low for the consumer protocol.
 //
 // Deviations from Apache Kafka:
-//   - A member's assignment includes what it has been told to give up and still holds. Tagged field 100 says for how long.
+//   - A member's assignment includes the partitions that the member was told to revoke and still holds. Tagged
+//     field 100 says for how long.
 
 import (
 	"math"
@@ -44,7 +45,8 @@ func consumerGroupDescribe(a *API, r *Request) (*Reply, Pending) {
 	}, tickets...)
 }
 
-// describable is the group, or a refusal if it reads a topic that the client may not describe. The refusal does not name it.
+// describable returns the group description unchanged, or an authorization error if the group is assigned a topic
+// that the client may not describe. The error does not name the topic.
 func (a *API) describable(c *Conn, g wire.ConsumerGroupDescribeResponseGroup) wire.ConsumerGroupDescribeResponseGroup {
 	allowed := map[string]bool{}
 	for _, m := range g.Members {

@@ -2,13 +2,15 @@ package api
 
 // ShareGroupHeartbeat, key 76, version 1 (KIP-932).
 //
-// Behaviours: it is answered when what the reply says about its member is durable. The request is offered below the feature
-// level that has it, too: a librdkafka that does not find it looks for another coordinator, for ever and in silence.
+// Behaviours: the response is sent once the member state that it reports is durable. The API is advertised even if
+// the feature level is too low for share groups, because librdkafka would otherwise silently look for another
+// coordinator forever.
 //
 // Deviations from Apache Kafka:
-//   - The answer to the first heartbeat has the assignment, which is every partition of the member's topics.
-//   - A member of a group that is gone gets UNKNOWN_MEMBER_ID, after which clients join again.
-//   - After `cluster recover`, a reply has no member id: see echoedID.
+//   - The response to the first heartbeat already has the assignment, which is every partition of the subscribed
+//     topics.
+//   - A member of a deleted group gets UNKNOWN_MEMBER_ID, after which clients rejoin.
+//   - After `cluster recover`, a response has no member id. See echoedID.
 
 import (
 	"holdfast/internal/cluster/meta"
@@ -19,14 +21,15 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// noShareGroups is what clients are told until the cluster has the feature level.
+// noShareGroups is the error message for share group requests while the cluster's feature level is too low.
 const noShareGroups = "this cluster does not have share groups yet: run `holdfast cluster upgrade`, or use a consumer group"
 
 func (a *API) hasShareGroups() bool {
 	return a.o.Quorum.Image().FeatureLevel() >= meta.LevelShareGroups
 }
 
-// shareRefusal is what every request about a share group begins with: the feature level, and the right on the group.
+// shareRefusal checks that the feature level allows share groups and that the client is authorized for the named
+// resource. It returns nil if both checks pass. Every share group request starts with it.
 func (a *API) shareRefusal(r *Request, field, name string) *share.Refusal {
 	if !a.hasShareGroups() {
 		return &share.Refusal{Code: kafka.ErrUnsupportedVersion, Why: noShareGroups}

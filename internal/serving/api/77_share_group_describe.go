@@ -2,7 +2,8 @@ package api
 
 // ShareGroupDescribe, key 77, version 1 (KIP-932).
 //
-// Behaviours: below the feature level, each group that is named gets UNSUPPORTED_VERSION, with the reason.
+// Behaviours: while the feature level is too low for share groups, each requested group gets UNSUPPORTED_VERSION
+// with an explanation.
 
 import (
 	"holdfast/internal/coordinator/coord"
@@ -47,7 +48,8 @@ func shareGroupDescribe(a *API, r *Request) (*Reply, Pending) {
 	}, tickets...)
 }
 
-// describableShares is the group, or a refusal if it reads a topic that the client may not describe. The refusal does not name it.
+// describableShares returns the share group description unchanged, or an authorization error if the group is
+// assigned a topic that the client may not describe. The error does not name the topic.
 func (a *API) describableShares(c *Conn, g wire.ShareGroupDescribeResponseGroup) wire.ShareGroupDescribeResponseGroup {
 	for _, m := range g.Members {
 		for _, t := range m.Assignment.TopicPartitions {

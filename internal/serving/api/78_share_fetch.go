@@ -4,17 +4,19 @@ package api
 //
 //	2 an exact limit of records (KIP-1206); renewing locks (KIP-1222)
 //
-// Behaviours: its acknowledgements are applied as it begins. It acquires records while they are being written, and is answered
-// after both. The next request of its session ends its wait for records.
+// Behaviours: the request's acknowledgements are applied first. Records are acquired while the acknowledgements are
+// being written, and the response waits for both. The next request in the same session ends the wait for records.
 //
 // Deviations from Apache Kafka:
-//   - A reply that has records does not wait for MinBytes, and has at most 4 MiB of them beside its first batch.
-//   - BatchSize is ignored: acquired records that follow each other are one range.
-//   - Markers and records below the log start are never acquired.
-//   - A session that is opened again releases the locks of the old one.
-//   - A topic that no member subscribes to is UNKNOWN_TOPIC_OR_PARTITION, where Kafka fails with UNKNOWN_SERVER_ERROR. A deleted
-//     one is UNKNOWN_TOPIC_ID, also within a session. An unknown acquire mode counts as batch_optimized.
-//   - Package dispatch lists the others.
+//   - A response that has records does not wait for MinBytes. It has at most 4 MiB of records in addition to its
+//     first batch.
+//   - BatchSize is ignored: consecutive acquired records form one range.
+//   - Transaction markers and records below the log start offset are never acquired.
+//   - Reopening a session releases the acquisition locks of the old session.
+//   - A topic that no member subscribes to gets UNKNOWN_TOPIC_OR_PARTITION, where Kafka fails with
+//     UNKNOWN_SERVER_ERROR. A deleted topic gets UNKNOWN_TOPIC_ID, also within a session. An unknown acquire mode
+//     is treated as batch_optimized.
+//   - Package sharepartitionsvc lists further deviations.
 
 import (
 	"context"
@@ -30,7 +32,7 @@ import (
 	"holdfast/internal/security/quota"
 )
 
-// acquireExactly is the acquire mode record_limit.
+// acquireExactly is the wire value of the share acquire mode record_limit (KIP-1206).
 const acquireExactly = 1
 
 func shareFetch(a *API, r *Request) (*Reply, Pending) {
@@ -47,7 +49,7 @@ func shareFetch(a *API, r *Request) (*Reply, Pending) {
 	if no.Code != kafka.ErrShareSessionLimitReached {
 		return respond(r, out), nil
 	}
-	wait := min(millis(q.MaxWaitMillis), shortWaitMax) // clients ask again at once
+	wait := min(millis(q.MaxWaitMillis), shortWaitMax) // Delay the error, because clients retry immediately.
 	return nil, a.later(r, 2*shortWaitMax, func(ctx context.Context) wire.Message {
 		clock.Wait(ctx, a.o.Clock, wait, nil)
 		return out
@@ -83,11 +85,12 @@ func (a *API) beginShareFetch(r *Request, q *wire.ShareFetchRequest) (Pending, *
 func (a *API) shareAppetite(r *Request, q *wire.ShareFetchRequest) *dispatch.Fetch {
 	f := &dispatch.Fetch{Records: int(q.MaxRecords), Bytes: min(int(q.MaxBytes), a.settings().FetchBytesMax),
 		Exact: q.ShareAcquireMode == acquireExactly, Wait: min(millis(q.MaxWaitMillis), fetchWaitMax)}
-	if q.MaxRecords <= 0 || q.MaxBytes <= 0 { // it only acknowledges
+	if q.MaxRecords <= 0 || q.MaxBytes <= 0 { // The request only acknowledges records.
 		f.Records, f.Wait = 0, 0
 	}
 	if w := r.work; w != nil {
-		if rate, limited := w.Share(quota.ConsumedBytes); limited { // many short waits are better than a long one
+		// Fetch at most one second's quota, because many short throttles are better than a long one.
+		if rate, limited := w.Share(quota.ConsumedBytes); limited {
 			f.Bytes = min(f.Bytes, int(rate))
 		}
 	}

@@ -4,13 +4,16 @@ package api
 //
 //	2 renewing locks (KIP-1222)
 //
-// Behaviours: it is answered when the state is committed, and the dead letters before it. One invalid acknowledgement refuses
-// all of its partition. After REQUEST_TIMED_OUT, any of them may take effect.
+// Behaviours: the response is sent once any dead letters, and then the share-partition state, are committed. One
+// invalid acknowledgement rejects all acknowledgements for its partition. After REQUEST_TIMED_OUT, any of the
+// acknowledgements may still take effect.
 //
 // Deviations from Apache Kafka:
-//   - An acknowledgement below the start offset is INVALID_RECORD_STATE, like any other for a record that the member does not hold.
-//     So is one beyond all that is acquired, and ranges that share an offset are INVALID_REQUEST: Kafka has these two codes swapped.
-//   - Offsets without a record are never acquired, so type 0 for one that was counts as a reject.
+//   - An acknowledgement below the start offset gets INVALID_RECORD_STATE, like any other for a record that the
+//     member has not acquired. An acknowledgement beyond all acquired records gets the same error, and overlapping
+//     ranges get INVALID_REQUEST. Kafka has these two codes swapped.
+//   - Offsets without a record are never acquired, so acknowledge type 0 (gap) for an acquired offset counts as a
+//     reject.
 
 import (
 	"holdfast/internal/cluster/meta"

@@ -4,13 +4,15 @@ package api
 //
 //	1 the lag (KIP-1226)
 //
-// Behaviours: the coordinator asks the leaders of the partitions. Tagged field 100 has all their figures, for our own tools.
-// That of a group has the topics that it reads and that have no entry, since they need not exist.
+// Behaviours: the coordinator gets the current figures from the partition leaders. Tagged field 100 of a partition
+// has all those figures, for Holdfast's own tools. Tagged field 100 of a group lists the subscribed topics that
+// have no entry in the response, for example because they do not exist.
 //
 // Deviations from Apache Kafka:
-//   - The start offset is that of this moment, and never below the log start. Kafka tells the one before its last write.
-//   - Where a leader does not answer within 2 s, the stored start offset comes with the lag -1.
-//   - A partition of the group's topics in which it has not begun is listed, with the start offset -1.
+//   - The start offset is current, and never below the log start offset. Kafka returns the start offset from before
+//     its last state write.
+//   - If a leader does not respond within 2 s, the stored start offset is returned with a lag of -1.
+//   - A partition of a subscribed topic that the group has not started to consume is listed with start offset -1.
 
 import (
 	"context"
@@ -73,7 +75,8 @@ func (a *API) shareStates(ctx context.Context, r *Request, group string) ([]shar
 	return a.storedShareStates(ctx, group)
 }
 
-// storedShareStates checks no right.
+// storedShareStates returns the share-partition states that the coordinator has stored for the group. It does no
+// authorization check.
 func (a *API) storedShareStates(ctx context.Context, group string) ([]share.State, *share.Refusal) {
 	return askOfShareGroup[[]share.State](ctx, a.o.Coord.ShareStates, group)
 }
@@ -81,7 +84,7 @@ func (a *API) storedShareStates(ctx context.Context, group string) ([]share.Stat
 func askOfShareGroup[T any](ctx context.Context, ask func(*purgatory.Waiter, string) *coord.Ticket,
 	group string) (none T, _ *share.Refusal) {
 	o := coord.Await(ctx, func(w *purgatory.Waiter) *coord.Ticket { return ask(w, group) })
-	if o.Code == kafka.ErrRequestTimedOut { // the client looks for the coordinator, and asks again
+	if o.Code == kafka.ErrRequestTimedOut { // NOT_COORDINATOR makes the client rediscover the coordinator and retry.
 		o.Code = kafka.ErrNotCoordinator
 	}
 	if o.Code != kafka.ErrNone {
@@ -90,7 +93,7 @@ func askOfShareGroup[T any](ctx context.Context, ask func(*purgatory.Waiter, str
 	return o.Value.(T), nil
 }
 
-// unlisted are the subscriptions that the client may see, and that a reply has no entry for.
+// unlisted returns the subscribed topics that the client may describe and that have no entry in the response.
 func (a *API) unlisted(c *Conn, subscriptions []string, topics []shareOffsetsTopic) []string {
 	listed := map[string]bool{}
 	for _, t := range topics {
@@ -101,19 +104,21 @@ func (a *API) unlisted(c *Conn, subscriptions []string, topics []shareOffsetsTop
 	})
 }
 
-// shareOffsets are the states that a reply tells of, and where.
+// shareOffsets pairs the share-partition states with their entries in the response, so that the entries can be
+// updated with the leaders' figures.
 type shareOffsets struct {
 	states []share.State
 	places []*shareOffsetsPartition
 }
 
-// describe answers for the topics that were asked for; without any, for all that the client may see.
+// describe builds the response entries for the requested topics. If `asked` is nil, it covers all of the group's
+// topics that the client may describe.
 func (d *shareOffsets) describe(a *API, c *Conn, asked []wire.DescribeShareGroupOffsetsRequestGroupTopic,
 	states []share.State) (topics []shareOffsetsTopic) {
 	const key = wire.KeyDescribeShareGroupOffsets
 	image, all := a.o.Quorum.Image().Served(), asked == nil
 	stored := make(map[kafka.TopicIDPartition]share.State, len(states))
-	places := map[kafka.TopicID]int{} // in asked
+	places := map[kafka.TopicID]int{} // Maps a topic id to its index in `asked`.
 	for _, x := range states {
 		stored[x.TopicIDPartition] = x
 		t := image.TopicByID(x.TopicID)

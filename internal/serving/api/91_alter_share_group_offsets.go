@@ -2,11 +2,12 @@ package api
 
 // AlterShareGroupOffsets, key 91, version 0 (KIP-932).
 //
-// Behaviours: the group must have no members, and is created if there is none.
+// Behaviours: the group must have no members, and is created if it does not exist.
 //
 // Deviations from Apache Kafka:
-//   - A negative offset is INVALID_REQUEST. One outside of the log counts as its start or its end.
-//   - A partition whose leader does not tell these is LEADER_NOT_AVAILABLE, and stays as it is.
+//   - A negative offset gets INVALID_REQUEST. An offset outside the log is clamped to the log's start or end.
+//   - A partition whose leader does not report its log's start and end gets LEADER_NOT_AVAILABLE, and is left
+//     unchanged.
 
 import (
 	"context"
@@ -42,14 +43,16 @@ func alterShareOffsets(a *API, r *Request) (*Reply, Pending) {
 	}, g.inTime(r, func() *coord.Ticket { return a.o.Coord.ResetShares(g.waiter, q.GroupID, targets) }))
 }
 
-// A leader that is new knows the end of its log after a moment, so it is asked again.
+// The request for a log's offsets is retried, because a newly elected leader needs a moment to learn the end of its
+// log.
 const (
 	fitRounds = 3
 	fitPause  = 500 * time.Millisecond
 )
 
-// fitToLogs asks the leaders, in the reader of the connection. A start beyond the end would skip whatever is written until a
-// worker comes, and one below the log start would count as expired.
+// clampToLogs limits each new start offset to its partition's log, and returns separately the targets whose leader
+// did not respond. It blocks the connection's reader goroutine. A start offset beyond the log end would skip the
+// records written before a consumer joins, and offsets below the log start would be counted as expired.
 func (a *API) fitToLogs(group string, targets []share.Target) (fitted, unknown []share.Target) {
 	ctx, end := inReader()
 	defer end()
@@ -61,7 +64,8 @@ func (a *API) fitToLogs(group string, targets []share.Target) (fitted, unknown [
 	return fitted, unknown
 }
 
-// addExpired asks the leaders what has expired where the log start has passed the group. Without an answer, every offset has.
+// addExpired asks the leaders how many records have expired in the partitions where the log start offset has passed
+// the group's start offset. If a leader does not respond, every passed offset counts as expired.
 func (a *API) addExpired(ctx context.Context, group string, targets []share.Target) {
 	byID := map[kafka.TopicIDPartition]*share.Target{}
 	for i := range targets {
@@ -123,7 +127,7 @@ func refuseUnknown(out *wire.AlterShareGroupOffsetsResponse, unknown []share.Tar
 	}
 }
 
-// shareChanged is what has become of a change of a share group.
+// shareChangeResult returns the error code and message for the outcome of a change to a share group.
 func shareChanged(o coord.Outcome) (kafka.ErrorCode, *string) {
 	code := o.Code
 	if code == kafka.ErrNone {
@@ -138,7 +142,8 @@ func shareChanged(o coord.Outcome) (kafka.ErrorCode, *string) {
 	return code, nil
 }
 
-// resettable is the answer if the coordinator agrees, and what it is asked for.
+// planShareReset validates the request. It returns the response to send if the coordinator accepts the reset, and
+// the new start offsets to pass to the coordinator.
 func (a *API) resettable(r *Request, q *wire.AlterShareGroupOffsetsRequest) (*wire.AlterShareGroupOffsetsResponse, []share.Target) {
 	out, image := &wire.AlterShareGroupOffsetsResponse{}, a.o.Quorum.Image()
 	var targets []share.Target

@@ -5,7 +5,8 @@ package api
 // Behaviours: the group must have no members.
 //
 // Deviations from Apache Kafka:
-//   - A topic of which the group has no state is no error: a large deletion is done in steps, and clients send it again.
+//   - A topic for which the group has no state is not an error, because a large deletion is done in steps and
+//     clients retry it.
 
 import (
 	"maps"

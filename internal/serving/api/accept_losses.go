@@ -10,8 +10,9 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// acceptLosses answers wire.ElectionAccept. It needs the same right as giving records up, or the broker's
-// secret: it changes no record.
+// acceptLosses handles an ElectLeaders request of type wire.ElectionAccept, with which an operator accepts entries
+// of the loss ledger. It needs ALTER on the cluster, like a forced recovery. Authentication with the broker secret
+// also suffices, because the request changes no records.
 func (a *API) acceptLosses(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pending) {
 	answer := func(code kafka.ErrorCode, why string) *wire.ElectLeadersResponse {
 		out := wire.NewElectLeadersResponse()

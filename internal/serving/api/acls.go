@@ -10,8 +10,7 @@ import (
 	"holdfast/internal/security/access"
 )
 
-// aclRefusal is why a request about access rules is refused as a whole; the code is ErrNone
-// where it is not.
+// aclRefusal returns the error with which a whole ACL request is rejected, or ErrNone if the request may proceed.
 func (a *API) aclRefusal(c *Conn, key kafka.APIKey) (code kafka.ErrorCode, why string) {
 	switch {
 	case !a.may(c, key, "", ""):
@@ -23,14 +22,14 @@ func (a *API) aclRefusal(c *Conn, key kafka.APIKey) (code kafka.ErrorCode, why s
 	return kafka.ErrNone, ""
 }
 
-// aclFilter is a filter as both requests that have one send it.
+// aclFilter converts the wire filter of a DescribeAcls or DeleteAcls request into an access.Filter.
 func aclFilter(f wire.DeleteACLsRequestFilter) access.Filter {
 	return access.Filter{Resource: access.Resource(f.ResourceType), Pattern: access.Pattern(f.ResourcePatternType), Name: f.ResourceName,
 		Principal: (*kafka.Principal)(f.Principal), Host: f.Host, Operation: access.Operation(f.Operation),
 		Permission: access.Permission(f.PermissionType)}
 }
 
-// addACLs adds rules in as many steps as it takes, and tells what became of each.
+// addACLs creates the ACLs, using as many controller commands as needed, and returns one result for each ACL.
 func (a *API) addACLs(ctx context.Context, r *Request, rules []access.Rule) []controller.ACLResult {
 	results := make([]controller.ACLResult, 0, len(rules))
 	for len(rules) > 0 {
@@ -48,8 +47,8 @@ func (a *API) addACLs(ctx context.Context, r *Request, rules []access.Rule) []co
 	return results
 }
 
-// removeACLs removes what filters choose, in as many steps as it takes. found is called for
-// each filter and each rule that it chose. An error says that rules may be left.
+// removeACLs deletes the ACLs that match the filters, using as many controller commands as needed. It calls `found`
+// for each filter and each deleted ACL that matches that filter. After an error, some matching ACLs may remain.
 func (a *API) removeACLs(ctx context.Context, r *Request, filters []access.Filter,
 	found func(filter int, rule access.Rule)) error {
 	for first := 0; first < len(filters); {
@@ -73,7 +72,7 @@ func (a *API) removeACLs(ctx context.Context, r *Request, filters []access.Filte
 	return nil
 }
 
-// aclStep is how many of the filters one command takes.
+// aclStep returns how many of the leading filters fit into one controller command.
 func aclStep(filters []access.Filter) (n int) {
 	broad := 0
 	for n < min(len(filters), controller.ACLStep) {

@@ -1,6 +1,7 @@
 package api
 
-// Calls about the archive: DescribeCluster with the tag Backup (decisions/0046). Package archiver answers them.
+// Backup and restore calls are sent as DescribeCluster requests with the tagged field Backup (decisions/0046).
+// Package archivesvc handles them.
 
 import (
 	"context"
@@ -16,13 +17,14 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// Archiver makes backups; *archiver.Service is the real one.
+// Archiver is the backup service. *archivesvc.Service implements it.
 type Archiver interface {
 	Answer(ctx context.Context, call archivecall.Call, submit mirror.Submit) archivecall.Answer
 	BeforeTrim(ctx context.Context, patience time.Duration, trims map[*partition.Partition]kafka.Offset)
 }
 
-// callArchive needs an administrator in every security.mode: a restore reads any topic, and brings users and ACLs.
+// callArchive handles a backup or restore call. It requires an administrator in every security.mode, because a
+// restore can read any topic and can create users and ACLs.
 func (a *API) callArchive(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pending) {
 	refuse := func(code kafka.ErrorCode, why string) (*Reply, Pending) { return respond(r, noReport(code, why)), nil }
 	var call archivecall.Call
@@ -44,7 +46,8 @@ func (a *API) callArchive(r *Request, q *wire.DescribeClusterRequest) (*Reply, P
 	})
 }
 
-// archiveRight names the row of the rights that a call needs. It reads only a small call, since its sender may have no right at all.
+// archivePermission returns the key and field of the row in the permission table that the call requires. It parses
+// only small calls, because the sender has not been authorized yet.
 func archiveRight(text []byte) (_ kafka.APIKey, part string) {
 	const smallMax = 256
 	var call archivecall.Call
@@ -54,7 +57,8 @@ func archiveRight(text []byte) (_ kafka.APIKey, part string) {
 	return wire.KeyDescribeCluster, "Archive"
 }
 
-// archiveBeforeTrims lets a restore point that is being made have what the request deletes.
+// archiveBeforeTrims lets a restore point that is in progress back up the records that a DeleteRecords request is
+// about to delete.
 func (a *API) archiveBeforeTrims(ctx context.Context, r *Request, q *wire.DeleteRecordsRequest) {
 	if a.o.Archiver == nil {
 		return

@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/serving/changes"
 )
 
-// caller is who sent the request, as the audit log names them.
+// caller returns the sender of the request in the form that the audit log uses.
 func (r *Request) caller() audit.Caller {
 	c := r.Conn.caller()
 	c.ClientID = r.clientID()
@@ -21,7 +21,7 @@ func (c *Conn) caller() audit.Caller {
 	return audit.Caller{Principal: c.Principal, Host: c.Host(), Listener: c.entrance()}
 }
 
-// failedLogin is what the audit log hears of a login that was refused.
+// failedLogin builds the audit event for a failed authentication.
 func failedLogin(by audit.Caller, mechanism string, refused *login.RefusedError) audit.FailedLogin {
 	if refused.User != "" {
 		by.Principal = kafka.Principal("User:" + refused.User)
@@ -29,7 +29,8 @@ func failedLogin(by audit.Caller, mechanism string, refused *login.RefusedError)
 	return audit.FailedLogin{Caller: by, Mechanism: mechanism, Reason: refused.Why}
 }
 
-// submitFor submits what a client has asked for, and tells the audit log what became of it.
+// submitFor submits a controller command on behalf of a client, after charging the client's mutation quota. It
+// records the result in the audit log.
 func (a *API) submitFor(ctx context.Context, r *Request, command controller.Command) (controller.Reply, error) {
 	if err := a.mayMutate(r, command); err != nil {
 		return controller.Reply{}, err

@@ -12,17 +12,19 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// produceAdds is the first version of Produce that adds its partitions to the transaction (KIP-890).
+// produceAdds is the first Produce version that implicitly adds its partitions to the transaction (KIP-890).
 const produceAdds = 12
 
-// claims are the transactional batches of a produce request, each with its right to be part of a transaction.
+// txnBatches holds the transactional batches of a produce request, each with the state of its transaction
+// verification.
 type claims struct {
 	transactionalID string
 	of              map[*wire.ProduceRequestTopicPartition]*claimed
 	unverified      []*claimed
 }
 
-// claimed is one of them. It goes to the partition that it was verified for, also if another topic has that name by then.
+// txnBatch is one transactional batch of a produce request. The batch is appended to the partition for which it was
+// verified, even if the topic name refers to another topic by then.
 type claimed struct {
 	part   *partition.Partition
 	origin producer.Origin
@@ -30,7 +32,8 @@ type claimed struct {
 	code   kafka.ErrorCode
 }
 
-// claimAll finds the transactional batches of a request whose client may use its transactional id.
+// findTxnBatches collects the transactional batches of a produce request, and determines which need verification by
+// the transaction coordinator. The client must already be authorized for the transactional id.
 func (p *producing) claimAll(q *wire.ProduceRequest) *claims {
 	all := &claims{transactionalID: *q.TransactionID, of: map[*wire.ProduceRequestTopicPartition]*claimed{}}
 	for i := range q.Topics {
@@ -39,7 +42,7 @@ func (p *producing) claimAll(q *wire.ProduceRequest) *claims {
 			in := &t.Partitions[j]
 			h, err := record.ParseHeader(in.Records)
 			if err != nil || !h.Attributes.Transactional() || h.Attributes.Control() || !h.HasProducer() {
-				continue // the partition takes it as a plain batch, or says what is wrong with it
+				continue // The partition appends this as a non-transactional batch, or rejects it as invalid.
 			}
 			c := &claimed{origin: producer.OriginOf(h)}
 			all.of[in] = c
@@ -57,8 +60,8 @@ func (p *producing) claimAll(q *wire.ProduceRequest) *claims {
 
 func (all *claims) needsVerifying() bool { return all != nil && len(all.unverified) > 0 }
 
-// verify asks the coordinator about all batches at once that are the first of their transaction in a partition. That
-// takes a second or so at most.
+// verify asks the transaction coordinator, in one call, to verify all batches that are the first of their
+// transaction in a partition. It takes at most about a second.
 func (all *claims) verify(ctx context.Context, p *producing) {
 	if !all.needsVerifying() {
 		return
@@ -76,7 +79,8 @@ func (all *claims) verify(ctx context.Context, p *producing) {
 	}
 }
 
-// findClaimed is find for any batch. The claim is nil for one that is not transactional.
+// partitionOfBatch returns the partition to which a batch is appended, and the batch's transaction verification.
+// The verification is nil for a non-transactional batch.
 func (p *producing) findClaimed(t *wire.ProduceRequestTopic, in *wire.ProduceRequestTopicPartition) (
 	*partition.Partition, *producer.Claim, kafka.ErrorCode) {
 	if p.claims != nil {
@@ -88,9 +92,10 @@ func (p *producing) findClaimed(t *wire.ProduceRequestTopic, in *wire.ProduceReq
 	return part, nil, code
 }
 
-// transactionalCode is the code by which a version of Produce hears why a transactional batch was refused.
+// transactionalCode maps the error for a rejected transactional batch to the code that the given Produce version
+// understands.
 func transactionalCode(code kafka.ErrorCode, version int16) kafka.ErrorCode {
-	if code == kafka.ErrInvalidTxnState { // its transaction has ended, and the producer may begin another one
+	if code == kafka.ErrInvalidTxnState { // The batch's transaction has ended, but the producer may begin another.
 		code = kafka.ErrTransactionAbortable
 	}
 	return txn.ProduceError(code, version)

@@ -12,19 +12,19 @@ import (
 	"holdfast/internal/security/access"
 )
 
-// clearances are the rights on topics that a connection turned out to have. A fetch of a
-// thousand partitions costs half as much again if the rules are searched for each of them.
+// aclCache caches the topic permissions that the ACLs have granted to one connection. Without the cache, a fetch of
+// a thousand partitions costs about 50% more.
 //
-// They hold for the rules and settings that they were found in, which are never changed but
-// replaced. So a new rule counts for the next request.
+// The entries are valid only for the ACLs and settings from which they were computed. Both are immutable and are
+// replaced on every change, so a new ACL takes effect with the next request.
 type clearances struct {
 	mu       sync.Mutex
 	who      kafka.Principal
 	rules    *access.Rules
 	settings *config.Broker
-	level    meta.FeatureLevel // decides whether rules for networks count
+	level    meta.FeatureLevel // Determines whether ACLs for network ranges apply.
 	known    map[clearance]struct{}
-	all      *atomic.Int64 // of all connections
+	all      *atomic.Int64 // The number of cache entries of all connections together.
 	closed   bool
 }
 
@@ -33,10 +33,11 @@ type clearance struct {
 	topic string
 }
 
-// clearancesMax bounds what all connections together remember.
+// aclCacheMax limits the total number of entries in the ACL caches of all connections.
 const clearancesMax = 200_000
 
-// cleared reports whether the rules give a client a right.
+// allowedByACLs reports whether the ACLs grant the client the permission x on the named resource. It caches
+// positive results for topics.
 func (a *API) cleared(c *Conn, x *right, name string) bool {
 	if x.resource != access.Topic {
 		return a.satisfied(question(c, x.op, x.resource, name), x.extra)

@@ -1,7 +1,8 @@
 package api
 
-// Compaction on request: DeleteRecords with wire.OffsetCompact or wire.OffsetEstimate
-// (decisions/0014). Any replica answers for itself, with a compaction.Report in a tag.
+// A client requests compaction, or an estimate of its effect, with a DeleteRecords request whose offset is
+// wire.OffsetCompact or wire.OffsetEstimate (decisions/0014). Each replica responds for its own log, with a
+// compaction.Report in a tagged field.
 
 import (
 	"context"
@@ -17,24 +18,24 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// Cleaner compacts the replicas here; *cleaner.Cleaner is the real one.
+// Cleaner compacts this broker's replicas. *compactionsvc.Cleaner implements it.
 type Cleaner interface {
 	Ask(p *partition.Partition, below kafka.Offset) error
 	Report(p *partition.Partition) (compaction.Report, bool)
 	Estimate(ctx context.Context, l *log.Log, high kafka.Offset, until time.Time) (compaction.Estimate, error)
 }
 
-// estimateMax is how long the estimates of one request read, all together.
+// estimateMax is the total time that one request may spend reading logs for compaction estimates.
 const estimateMax = 4 * time.Second
 
-// compacting is the part of a DeleteRecords request that is about compaction.
+// compactRequest handles the partitions of a DeleteRecords request that ask for compaction or for an estimate.
 type compacting struct {
 	a      *API
 	conn   *Conn
 	caller audit.Caller
-	until  time.Time // estimates end
+	until  time.Time // The deadline for all estimates of the request.
 	seen   map[*partition.Partition]bool
-	left   int // estimates that share the time until then
+	left   int // The number of remaining estimates, which share the time until the deadline.
 }
 
 func (a *API) newCompacting(r *Request, q *wire.DeleteRecordsRequest) *compacting {
@@ -50,7 +51,8 @@ func (a *API) newCompacting(r *Request, q *wire.DeleteRecordsRequest) *compactin
 	return c
 }
 
-// answer is false for a partition whose records are to be deleted instead.
+// answer handles one partition of the request. It returns false if the partition asks for an ordinary deletion of
+// records.
 func (c *compacting) answer(ctx context.Context, topic string, in wire.DeleteRecordsRequestTopicPartition) (
 	out wire.DeleteRecordsResponseTopicPartition, is bool) {
 	if in.Offset != wire.OffsetCompact && in.Offset != wire.OffsetEstimate || c.a.o.Cleaner == nil {
@@ -58,7 +60,7 @@ func (c *compacting) answer(ctx context.Context, topic string, in wire.DeleteRec
 	}
 	out = wire.DeleteRecordsResponseTopicPartition{Partition: in.Partition, LowWatermark: -1}
 	code := kafka.ErrNone
-	// Who may make a topic a compacted one may know first what that does.
+	// A client that may enable compaction on the topic may also request an estimate of its effect.
 	if in.Offset == wire.OffsetCompact || !c.a.sees(c.conn, wire.KeyIncrementalAlterConfigs, "Topics", topic) {
 		code = c.a.refusal(c.conn, wire.KeyDeleteRecords, "Topics", topic)
 	}
@@ -66,7 +68,7 @@ func (c *compacting) answer(ctx context.Context, topic string, in wire.DeleteRec
 	if code == kafka.ErrNone {
 		p, code = c.a.o.Broker.ByName(topic, kafka.PartitionIndex(in.Partition))
 	}
-	if code == kafka.ErrNone && c.seen[p] { // a report is much larger than the question
+	if code == kafka.ErrNone && c.seen[p] { // Reject duplicates, because each report is much larger than its request.
 		code = kafka.ErrInvalidRequest
 	}
 	c.seen[p] = true
@@ -81,7 +83,8 @@ func (c *compacting) answer(ctx context.Context, topic string, in wire.DeleteRec
 	return out, true
 }
 
-// compact asks for a round. Without an offset it only says how far that is.
+// compact requests compaction of the offsets below `below`, and returns the replica's compaction status. If `below`
+// is not positive, it only returns the status.
 func (c *compacting) compact(p *partition.Partition, below kafka.Offset) compaction.Report {
 	if below > 0 {
 		if err := c.a.o.Cleaner.Ask(p, below); err != nil {
@@ -106,11 +109,11 @@ func (c *compacting) estimate(ctx context.Context, p *partition.Partition) compa
 }
 
 func reportText(r compaction.Report) string {
-	text, _ := json.Marshal(r) // it has nothing that cannot be written
+	text, _ := json.Marshal(r) // Marshaling a Report cannot fail.
 	return string(text)
 }
 
-// compactionOf is the report of a replica, empty for one that is not compacted.
+// compactionOf returns a replica's compaction report as JSON, or "" if the replica is not compacted.
 func (a *API) compactionOf(p *partition.Partition) string {
 	if a.o.Cleaner != nil {
 		if report, compacted := a.o.Cleaner.Report(p); compacted {

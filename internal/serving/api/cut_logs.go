@@ -1,13 +1,14 @@
 package api
 
-// Before a group's offsets are told or replaced, those whose log may have lost records are checked against it. That is rare, and
-// happens in the reader of the connection.
+// Before a group's committed offsets are returned or replaced, any offset whose log may have lost records is
+// checked against that log. This is rare, and blocks the connection's reader goroutine.
 //
 // Deviations from Apache Kafka:
-//   - An offset beyond the place where a recovery has cut the log goes back to that place.
-//   - While the partition's leader cannot be asked about such an offset, an OffsetFetch that names the partition gets
-//     UNSTABLE_OFFSET_COMMIT, also without RequireStable.
-//   - In a topic that was made anew, members whose group had an offset in the old one are told the log start, not "no offset".
+//   - A committed offset beyond the point at which a recovery truncated the log is moved back to that point.
+//   - While the partition leader cannot be reached for this check, an OffsetFetch that names the partition gets
+//     UNSTABLE_OFFSET_COMMIT, even without RequireStable.
+//   - If a topic was recreated and the group had an offset in the old topic, members get the log start offset
+//     instead of "no offset".
 
 import (
 	"time"
@@ -51,10 +52,12 @@ func (a *API) checkOffsets(doubts []group.Doubt, deadline func() time.Time) {
 	a.o.Readers.Check(ctx, doubts)
 }
 
-// beginnings are the log starts of the partitions in which a group begins anew. kafka.NoOffset: the leader has not answered.
+// restartOffsets holds the log start offsets of the partitions in which a group starts over, as after a topic was
+// recreated. The value kafka.NoOffset means that the leader did not respond.
 type beginnings map[kafka.TopicIDPartition]kafka.Offset
 
-// beginningsOf asks the leaders, and leaves the group a gap for what has gone already.
+// fetchRestartOffsets asks the leaders for the log start offsets of the partitions in which the group starts over.
+// Records that are already deleted are recorded as missed by the group.
 func (a *API) beginningsOf(q wire.OffsetFetchRequestGroup, deadline func() time.Time) beginnings {
 	ids := a.o.Coord.Beginnings(q)
 	if len(ids) == 0 {
@@ -74,7 +77,8 @@ func (a *API) beginningsOf(q wire.OffsetFetchRequestGroup, deadline func() time.
 	return starts
 }
 
-// lift raises the offset 0 to the log start, or has the consumer ask again.
+// apply replaces the offset 0 in an OffsetFetch response with the log start offset. If that is unknown, it sets
+// UNSTABLE_OFFSET_COMMIT so that the consumer retries.
 func (b beginnings) lift(topics []wire.OffsetFetchResponseGroupTopic) {
 	for _, t := range topics {
 		for i := range t.Partitions {

@@ -10,14 +10,15 @@ import (
 	"holdfast/internal/serving/session"
 )
 
-// listening knows which followers get this leader's answers. A request proves that only if it continues a session: a follower
-// whose answers are lost keeps asking, each time for a new session.
+// followerContact tracks which followers receive this leader's fetch responses. Only a fetch that continues a
+// session proves that, because a follower whose responses are lost keeps fetching with a new session each time.
 type listening struct {
 	mu    sync.Mutex
 	until map[kafka.BrokerID]time.Time
 }
 
-// continued notes such a request, which is answered at the latest at a time.
+// sessionContinued records a follower's fetch that continues its session. The parameter `answered` is the latest
+// time at which the fetch will be answered.
 func (l *listening) continued(follower kafka.BrokerID, answered time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -27,7 +28,8 @@ func (l *listening) continued(follower kafka.BrokerID, answered time.Time) {
 	l.until[follower] = answered.Add(partition.InTouchWithin)
 }
 
-// isInTouch reports whether a follower gets the answers, and copies the partition without standing still.
+// isInTouch reports whether a follower receives this leader's fetch responses and has not been lagging in the
+// partition for long.
 func (l *listening) isInTouch(r isr.ReplicaState, now time.Time) bool {
 	if !r.LagSince.IsZero() && now.Sub(r.LagSince) > partition.InTouchWithin {
 		return false
@@ -37,12 +39,12 @@ func (l *listening) isInTouch(r isr.ReplicaState, now time.Time) bool {
 	return now.Before(l.until[r.ID])
 }
 
-// fromFollower reports whether a follower may answer: a consumer that names its
-// rack was sent there (KIP-392).
+// fromFollower reports whether a follower may serve this fetch. That is the case if the consumer sends its rack,
+// because a leader may have redirected it to the follower (KIP-392).
 func (f *fetching) fromFollower() bool { return f.request.Header.Version >= 11 && f.reader.rack != "" }
 
-// prefer is the in-sync follower in the consumer's rack that it had better read
-// from, NoBroker when that is this leader or nobody (KIP-392).
+// preferredReadReplica returns the in-sync follower in the consumer's rack from which the consumer should read
+// (KIP-392). It returns NoBroker if the leader is in that rack or no follower qualifies.
 func (f *fetching) prefer(part *partition.Partition, w session.Want) kafka.BrokerID {
 	if !f.fromFollower() || f.reader.isReplica() {
 		return kafka.NoBroker
@@ -64,8 +66,9 @@ func (f *fetching) prefer(part *partition.Partition, w session.Want) kafka.Broke
 	return best
 }
 
-// sendBack names the leader to a consumer that would stand still at this follower. The leader comes as the preferred replica and
-// without an error: after NOT_LEADER_OR_FOLLOWER, older clients only renew their metadata and ask the follower again.
+// redirectToLeader sends a consumer back to the leader if it would make no progress on this follower. The response
+// names the leader as the preferred read replica and has no error, because after NOT_LEADER_OR_FOLLOWER older
+// clients only refresh their metadata and fetch from the follower again.
 func (f *fetching) sendBack(part *partition.Partition, w session.Want, out *answered) {
 	if !out.Offsets.Following || !f.fromFollower() || f.mends() {
 		return
@@ -73,7 +76,7 @@ func (f *fetching) sendBack(part *partition.Partition, w session.Want, out *answ
 	switch out.Code {
 	case kafka.ErrNone:
 		if w.From < f.visible(out.Offsets) {
-			return // what is committed here is served first
+			return // First serve the committed records that this follower has.
 		}
 	case kafka.ErrOffsetNotAvailable, kafka.ErrUnknownLeaderEpoch, kafka.ErrKafkaStorageError:
 	default:

@@ -7,9 +7,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// logFewCopies logs the controller's warnings about topics that are less safe than they could be,
-// one line for each topic. Most clients do not show them, and automatic creation has no answer
-// that could carry one.
+// logWeakDurability logs the controller's warnings about topics with weak durability settings, one line per topic.
+// Most clients do not display these warnings, and automatic topic creation has no response that could carry them.
 func logFewCopies(log *slog.Logger, command controller.Command, reply *controller.Reply) {
 	topics := func(message string, validateOnly bool) {
 		for _, t := range reply.Topics {

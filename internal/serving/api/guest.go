@@ -1,8 +1,9 @@
 package api
 
-// Guests: the console of a broker speaks for a browser, with that user's rights and from that address (decisions/0027).
-// To reach another broker it proves itself as a broker, and gives the connection up to the guest with a SaslAuthenticate
-// that names the two. A broker of an older version answers ILLEGAL_SASL_STATE.
+// A broker's web console sends Kafka requests on behalf of a browser, with the permissions of the browser's user
+// and with the browser's address (decisions/0027). To reach another broker, the console authenticates as a broker,
+// and then hands the connection over to the user with a SaslAuthenticate request that carries the principal and the
+// address. An older broker responds with ILLEGAL_SASL_STATE.
 
 import (
 	"context"
@@ -18,10 +19,10 @@ import (
 	"holdfast/internal/security/login"
 )
 
-// consoleEntrance is what logs call the way of a guest, in place of a listener.
+// consoleListenerName is logged in place of a listener name for connections of console users.
 const consoleEntrance = "console"
 
-// entrance is the name of the way that the client has come in by.
+// listenerLabel returns the listener name to log for this connection, which is "console" for a console user.
 func (c *Conn) entrance() string {
 	if c.Console {
 		return consoleEntrance
@@ -29,16 +30,17 @@ func (c *Conn) entrance() string {
 	return c.Listener
 }
 
-// Guest is a user of a console, and the address of the browser.
+// ConsoleUser is a user of the web console, with the address of the user's browser.
 type Guest struct {
 	Principal kafka.Principal
 	From      netip.AddrPort
 }
 
-// Message is the guest as one broker names it to another: ADDRESS:PORT, a space, and the principal.
+// Message encodes the console user for another broker as ADDRESS:PORT, a space, and the principal.
 func (g Guest) Message() []byte { return []byte(g.From.String() + " " + string(g.Principal)) }
 
-// IsUser reports whether the guest is an ordinary user: nobody becomes a broker or an operator through a console.
+// IsUser reports whether the address is valid and the principal is an ordinary user. A console connection must
+// never get the principal of a broker or an operator.
 func (g Guest) IsUser() bool {
 	return g.From.IsValid() && strings.HasPrefix(string(g.Principal), "User:")
 }
@@ -50,7 +52,8 @@ func parseGuest(message []byte) (Guest, bool) {
 	return g, err == nil && g.IsUser()
 }
 
-// handOver answers a broker that gives its connection up to a guest.
+// handOver handles the SaslAuthenticate request with which another broker hands its connection over to a console
+// user.
 func (d *Door) handOver(r *Request) *Reply {
 	q := wire.NewSASLAuthenticateRequest()
 	if err := q.Decode(r.body, r.Header.Version); err != nil {
@@ -65,22 +68,23 @@ func (d *Door) handOver(r *Request) *Reply {
 	return respond(r, &out)
 }
 
-// TakeGuest is who speaks after the reply to the last request, nil when nothing changes. The reader asks.
+// TakeConsoleUser returns and clears the console user who takes over the connection after the response to the last
+// request, or nil if there is none. Only the connection's reader goroutine may call it.
 func (c *Conn) TakeGuest() *Guest {
 	guest := c.guest
 	c.guest = nil
 	return guest
 }
 
-// Why the password of a guest is refused.
+// These errors are returned when a console user's password is rejected.
 var (
 	ErrWrongPassword = errors.New("unknown user or wrong password")
 	ErrTooManyLogins = errors.New("too many failed logins: try again in some seconds")
 	ErrInClear       = errors.New("passwords are only accepted over TLS: set admin.listen=https://HOST:PORT on the broker")
 )
 
-// CheckGuest checks a visitor's password as a listener does, with the same limits, delays and audit log. holds reports
-// from then on whether it is still the user's password.
+// CheckConsoleLogin checks a console user's password as the given listener would, with the same rate limits, delays
+// and audit events. The returned function `holds` reports at any later time whether the password is still valid.
 func (a *API) CheckGuest(ctx context.Context, listener string, v Visitor) (who kafka.Principal, holds func() bool, err error) {
 	c := &Conn{Listener: listener, Console: true, Principal: kafka.Anonymous, Client: v.From}
 	if !v.Encrypted && !isLoopback(c.Host()) && !a.settings().AdminPlain {
@@ -93,7 +97,7 @@ func (a *API) CheckGuest(ctx context.Context, listener string, v Visitor) (who k
 	a.stats.Logins.Add(1)
 	proved := (*meta.Credential)(user.Credential)
 	return user.Principal, func() bool {
-		if proved == nil { // the password is in the broker's file
+		if proved == nil { // The password is from the broker's config file, not from the metadata.
 			return true
 		}
 		now := a.o.Quorum.Image().Credential(proved.User, proved.Mechanism)
@@ -101,7 +105,8 @@ func (a *API) CheckGuest(ctx context.Context, listener string, v Visitor) (who k
 	}, nil
 }
 
-// checkPassword goes by the settings of c's listener. The audit log hears of by.
+// checkPassword verifies a password with the settings of the connection's listener. A failure is recorded in the
+// audit log under the caller `by`.
 func (a *API) checkPassword(ctx context.Context, c *Conn, by audit.Caller, user, password string) (login.Identity, error) {
 	if !a.logins.Enter(kafka.Plain, ctx.Done()) {
 		return login.Identity{}, ErrTooManyLogins
@@ -115,7 +120,8 @@ func (a *API) checkPassword(ctx context.Context, c *Conn, by audit.Caller, user,
 	return plain.Who(), nil
 }
 
-// refuseGuest notes a failed login, and holds the answer back.
+// rejectPassword counts and audits a failed password check, waits for the failure delay, and returns the error for
+// the client.
 func (a *API) refuseGuest(ctx context.Context, c *Conn, by audit.Caller, err error) error {
 	a.stats.LoginsFailed.Add(1)
 	refused, ok := errors.AsType[*login.RefusedError](err)

@@ -11,10 +11,11 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// intentBrokersMax bounds the brokers that one request names.
+// intentBrokersMax is the maximum number of brokers in one drain or decommission request.
 const intentBrokersMax = 1000
 
-// intend answers the tag Intent of AlterPartitionReassignments, whose right the caller has checked.
+// handleIntent handles an AlterPartitionReassignments request with the tagged field Intent, which asks for an
+// operation such as a drain, decommission, balance or demotion. The caller has already authorized the request.
 func (a *API) intend(r *Request, q *wire.AlterPartitionAssignmentsRequest) Pending {
 	return a.later(r, millis(q.TimeoutMillis), func(ctx context.Context) wire.Message {
 		out := wire.NewAlterPartitionAssignmentsResponse()
@@ -30,7 +31,8 @@ func (a *API) intend(r *Request, q *wire.AlterPartitionAssignmentsRequest) Pendi
 	})
 }
 
-// intended is the command for an intent, unless the plan says that it cannot be carried out.
+// intentCommand returns the controller command for the request's Intent. It returns an error if the request is
+// invalid, or if the reassignment planner finds that the operation cannot be carried out.
 func (a *API) intended(ctx context.Context, q *wire.AlterPartitionAssignmentsRequest) (controller.Command, error) {
 	refuse := func(code kafka.ErrorCode, why string) error { return &controller.Error{Code: code, Message: why} }
 	stages := map[int8]meta.Stage{wire.IntentStay: meta.Staying, wire.IntentDrain: meta.Draining, wire.IntentLeave: meta.Leaving}
@@ -38,7 +40,7 @@ func (a *API) intended(ctx context.Context, q *wire.AlterPartitionAssignmentsReq
 	switch level := a.o.Quorum.Image().FeatureLevel(); {
 	case len(q.Topics) == 0 && (q.Intent == wire.IntentDemote || q.Intent == wire.IntentPromote):
 		return intendedRank(level, q)
-	case level < meta.LevelMoves: // the controller may not know the command
+	case level < meta.LevelMoves: // An older controller may not know the command.
 		return nil, refuse(kafka.ErrUnsupportedVersion, fmt.Sprintf("drains and balances need feature level %d, and the cluster is at %d: "+
 			"upgrade all brokers, then run `holdfast cluster upgrade`", meta.LevelMoves, level))
 	case len(q.Topics) > 0:

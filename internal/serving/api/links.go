@@ -1,6 +1,7 @@
 package api
 
-// Calls about links: DescribeCluster with the tag Call (decisions/0045). Package mirror answers them.
+// Calls that manage mirror links are sent as DescribeCluster requests with the tagged field Call (decisions/0045).
+// Package mirrorsvc handles them.
 
 import (
 	"context"
@@ -17,19 +18,21 @@ import (
 	"holdfast/internal/serving/changes"
 )
 
-// Links answers calls; *mirror.Service is the real one.
+// Links handles the calls that manage mirror links. *mirrorsvc.Service implements it.
 type Links interface {
 	Answer(ctx context.Context, call mirrorcall.Call, submit mirror.Submit) mirrorcall.Answer
 	HasStandby() bool
 	DeleteOffsets(ctx context.Context, group string, topics []string, call func(*purgatory.Waiter) *coord.Ticket) coord.Outcome
 }
 
-// callBytesMax bounds a call. The largest have the offsets of many groups.
+// callBytesMax is the maximum size of a mirror or archive call. The largest calls carry the committed offsets of
+// many groups.
 const callBytesMax = 8 << 20
 
 func (a *API) callLink(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pending) {
 	refuse := func(code kafka.ErrorCode, why string) (*Reply, Pending) { return respond(r, noReport(code, why)), nil }
-	// Whoever may not even promote has no megabytes of JSON read.
+	// Check the weakest permission first, so that an unauthorized client cannot make the broker parse megabytes of
+	// JSON.
 	if !r.Conn.IsOperator() && !a.may(r.Conn, wire.KeyDescribeCluster, "Promote", "") {
 		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyDescribeCluster, "Promote", ""))
 	}

@@ -16,38 +16,42 @@ import (
 	"holdfast/internal/serving/logins"
 )
 
-// relogEvery is how often a client may log in again on one connection.
+// reauthInterval is the minimum time between two re-authentications on one connection.
 const relogEvery = time.Second
 
-// admission is how far a client has got with its login, and how long that is good for. All but
-// in belongs to the connection's reader.
+// authState is the SASL authentication state of a connection. Only the connection's reader goroutine may use the
+// fields, except for `authenticated`.
 type admission struct {
-	exchange  login.Exchange        // under way
-	mechanism string                // of it, or of the last one
-	bare      bool                  // its messages come without requests around them
-	refused   bool                  // it has failed: nothing more is answered
-	noted     bool                  // the logs know that it has failed
-	asked     bool                  // something else than how to log in was asked
-	began     time.Time             // when the last login began on a connection that had one
-	until     time.Time             // when the login ends; zero: with the connection
-	among     *logins.Roster[*Conn] // knows the connection under user; nil: it is not of a user of the cluster
-	user      string
-	in        atomic.Bool // the client has logged in
+	exchange  login.Exchange // The SASL exchange in progress, or nil.
+	mechanism string         // The mechanism of the current or last exchange.
+	bare      bool           // True if SASL tokens arrive without Kafka request headers.
+	refused   bool           // True if authentication failed. No further request is answered.
+	noted     bool           // True if the failure has already been logged.
+	asked     bool           // True if the client has sent a request other than ApiVersions or SASL.
+	began     time.Time      // When the last re-authentication began.
+	until     time.Time      // When the session expires. Zero means never.
+	// The index that lists this connection under `user`. It is nil unless the user is stored in the cluster
+	// metadata.
+	among *logins.Roster[*Conn]
+	user  string
+	in    atomic.Bool // True once the client has authenticated.
 }
 
-// IsStranger reports whether the client has yet to log in. It may be called at any time.
+// NeedsLogin reports whether the client is on a SASL listener and has not authenticated yet. Any goroutine may call
+// it.
 func (c *Conn) IsStranger() bool {
 	return c.Login && !c.admission.in.Load() && c.peer.Load() == nil
 }
 
-// IsBare reports whether the next frame is a message of a login without a request around it, as
-// clients send that know SaslHandshake only in version 0. It is for the reader.
+// ExpectsRawToken reports whether the next frame is a SASL token without a Kafka request header, as sent after
+// SaslHandshake version 0. Only the connection's reader goroutine may call it.
 func (c *Conn) IsBare() bool { return c.admission.bare }
 
-// loginKeys are what a client may ask before it has logged in.
+// loginKeys are the APIs that a client may use before it has authenticated.
 var loginKeys = []kafka.APIKey{wire.KeyApiVersions, wire.KeySASLHandshake, wire.KeySASLAuthenticate}
 
-// strangersLimits is the largest frame of a client that has not logged in.
+// preAuthLimits returns the maximum frame size and the decoding memory factor for a request from a client that has
+// not authenticated.
 func (a *API) strangersLimits(c *Conn, key kafka.APIKey) (frameMax, decodeFactor int) {
 	if !c.IsBare() && !slices.Contains(loginKeys, key) {
 		return 0, 1
@@ -55,11 +59,12 @@ func (a *API) strangersLimits(c *Conn, key kafka.APIKey) (frameMax, decodeFactor
 	return a.login(c).MessageMax, 2
 }
 
-// login is how the clients of a listener log in.
+// login returns the SASL settings of the connection's listener.
 func (a *API) login(c *Conn) config.Login { return a.o.Broker.Settings().Login(c.Listener) }
 
-// admit lets a request through, or returns the end of its connection. What was asked before is
-// answered first: a login that ends stops no write that has begun.
+// admit returns nil if the connection's authentication state allows the request, and otherwise a reply that closes
+// the connection. Earlier requests are answered first, so an expiring session does not abort a write that has
+// begun.
 func (a *API) admit(r *Request) *Reply {
 	c, key := r.Conn, r.Header.Key
 	s := &c.admission
@@ -83,7 +88,7 @@ func (a *API) admit(r *Request) *Reply {
 	return nil
 }
 
-// mechanisms are those that a client may use on its connection now.
+// mechanisms returns the SASL mechanisms that are offered on this connection.
 func (a *API) mechanisms(c *Conn) []string {
 	if c.Login && !c.OnlyProof {
 		return a.login(c).Mechanisms
@@ -91,7 +96,7 @@ func (a *API) mechanisms(c *Conn) []string {
 	return nil
 }
 
-// exchange begins a login, nil if the mechanism is not for this connection.
+// exchange starts a SASL exchange. It returns nil if the mechanism is not allowed on this connection.
 func (a *API) exchange(c *Conn, mechanism string) login.Exchange {
 	if mechanism == auth.OperatorMechanism && a.o.Operator != nil {
 		return operatorLogin{a.o.Operator(c.Listener, auth.ConnectionOf(c.Client, c.Local))}
@@ -102,13 +107,13 @@ func (a *API) exchange(c *Conn, mechanism string) login.Exchange {
 	return a.logins.Exchange(a.loginClient(c), mechanism)
 }
 
-// loginClient is a connection as its logins see it.
+// loginClient describes the connection in the form that package loginsvc needs.
 func (a *API) loginClient(c *Conn) logins.Client {
 	return logins.Client{Listener: c.Listener, Host: c.Host(), Gone: c.Gone, Settings: func() config.Login { return a.login(c) }}
 }
 
-// operatorLogin is the login of somebody who can read the broker's secret. It is for every
-// listener, and not among the mechanisms that clients are offered.
+// operatorLogin is the SASL exchange in which an operator authenticates with the broker secret. It works on every
+// listener, but is not advertised among the listener's mechanisms.
 type operatorLogin struct{ *auth.OperatorServer }
 
 // Step implements login.Exchange.
@@ -122,17 +127,18 @@ func (o operatorLogin) Step(message []byte) (reply []byte, done bool, err error)
 // Who implements login.Exchange.
 func (operatorLogin) Who() login.Identity { return login.Identity{Principal: kafka.Operator} }
 
-// IsOperator reports whether an operator has logged in. It may be called at any time.
+// IsOperator reports whether the client has authenticated with the broker secret. Any goroutine may call it.
 func (c *Conn) IsOperator() bool { return c.admission.in.Load() && c.Principal == kafka.Operator }
 
-// IsLocal reports whether the client is on this machine.
+// IsLocal reports whether the client runs on the same machine as this broker.
 func (c *Conn) IsLocal() bool { return auth.ConnectionOf(c.Client, c.Local).IsLocal() }
 
-// errAway ends a login whose client is gone.
+// errClientGone aborts an authentication whose client has disconnected.
 var errAway = errors.New("the client has gone")
 
-// step hands a message to the login under way. It waits for its turn: nothing else is asked on
-// the connection meanwhile, and what was asked before is answered.
+// stepLogin passes a client's token to the SASL exchange in progress. It may block, because the number of
+// concurrent password checks is limited. Meanwhile no further request is read from the connection, but earlier
+// requests are still answered.
 func (a *API) step(r *Request, message []byte) (reply []byte, done bool, err error) {
 	c, s := r.Conn, &r.Conn.admission
 	if !a.logins.Enter(s.mechanism, c.Gone) {
@@ -161,7 +167,7 @@ func (a *API) step(r *Request, message []byte) (reply []byte, done bool, err err
 	}
 	s.exchange, s.bare = nil, false
 	s.until = until(a.o.Clock.Now(), a.login(c).Lifetimes[s.mechanism], who.Until)
-	if !s.in.Load() { // other goroutines read it from now on
+	if !s.in.Load() { // Set the principal only once, because other goroutines read it after authentication.
 		c.Principal = who.Principal
 		s.in.Store(true)
 	}
@@ -169,7 +175,8 @@ func (a *API) step(r *Request, message []byte) (reply []byte, done bool, err err
 	return reply, true, nil
 }
 
-// until is when a login ends: after its lifetime, or with what proved it. Zero: neither.
+// sessionExpiry returns the earlier of the end of the session lifetime and the credential's expiry time `proof`. It
+// returns the zero time if neither is set.
 func until(now time.Time, lifetime time.Duration, proof time.Time) time.Time {
 	if lifetime == 0 {
 		return proof
@@ -180,7 +187,7 @@ func until(now time.Time, lifetime time.Duration, proof time.Time) time.Time {
 	return proof
 }
 
-// refuse ends a connection with the answer to a failed login, which is held back for a while.
+// failLogin handles a failed authentication. It delays the reply, and closes the connection after sending it.
 func (a *API) refuse(r *Request, reply *Reply, err error) (*Reply, Pending) {
 	a.fail(r)
 	r.Conn.admission.refused = true
@@ -200,7 +207,8 @@ func (a *API) refuse(r *Request, reply *Reply, err error) (*Reply, Pending) {
 	return nil, &verdict{reply: reply, at: r.Received.Add(delay)}
 }
 
-// noteFailed counts a failed login, and tells the logs why, if that is known.
+// logFailedLogin counts a failed authentication. If the reason is known, it also writes the reason to the broker
+// log and the audit log.
 func (a *API) noteFailed(r *Request, refused *login.RefusedError) {
 	a.stats.LoginsFailed.Add(1)
 	if refused == nil {
@@ -214,7 +222,7 @@ func (a *API) noteFailed(r *Request, refused *login.RefusedError) {
 	a.o.Audit.LoginFailed(failedLogin(r.caller(), r.Conn.admission.mechanism, refused))
 }
 
-// verdict is the answer to a failed login.
+// delayedReply is the response to a failed authentication, which is held back until the time `at`.
 type verdict struct {
 	reply *Reply
 	at    time.Time
@@ -240,15 +248,14 @@ func (v *verdict) Holds() bool { return false }
 // Idle implements Pending.
 func (v *verdict) Idle() bool { return true }
 
-// leave forgets a connection that has ended.
+// leave removes a closed connection from the index of connections by user.
 func (s *admission) leave(c *Conn) {
 	if s.among != nil {
 		s.among.Remove(c, s.user)
 	}
 }
 
-// UsersChanged ends the connections of users that an entry of the metadata has deleted. It never
-// waits.
+// UsersChanged closes the connections of users who have been deleted from the metadata. It never blocks.
 func (a *API) UsersChanged(image *meta.Image) {
 	found := a.loggedIn.Orphans(image)
 	if len(found) == 0 {

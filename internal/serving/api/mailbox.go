@@ -12,9 +12,10 @@ import (
 	"holdfast/internal/serving/session"
 )
 
-// mailbox is where the partitions of a session tell of their changes, and where its fetch waits.
+// mailbox collects the change notifications for the partitions of a fetch session, and wakes the session's waiting
+// fetch.
 type mailbox struct {
-	mu     sync.Mutex // a leaf
+	mu     sync.Mutex // No other lock is acquired while this one is held.
 	of     session.Mailbox
 	waiter *purgatory.Waiter
 }
@@ -38,8 +39,8 @@ func (m *mailbox) empty(dst []*session.Partition) []*session.Partition {
 	return m.of.Empty(dst)
 }
 
-// await registers w to be told of such news. It reports false, and does not register, when there
-// are some already.
+// await registers the waiter to be woken by a change of the kinds in n. It returns false without registering if
+// such a change is already pending.
 func (m *mailbox) await(n session.News, w *purgatory.Waiter) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -50,14 +51,14 @@ func (m *mailbox) await(n session.News, w *purgatory.Waiter) bool {
 	return true
 }
 
-// subscription is a session that hears of one partition. It implements partition.Subscriber and
-// session.Source.
+// subscription forwards the changes of one partition to a fetch session's mailbox. It implements
+// partition.Subscriber and session.Source.
 type subscription struct {
 	mail     *mailbox
 	at       *session.Partition
 	to       *partition.Partition
 	follower bool
-	pushed   atomic.Bool // the last look has found that
+	pushed   atomic.Bool // True if the last read found that the leader pushes this partition to the follower.
 }
 
 // Changed implements partition.Subscriber.
@@ -81,7 +82,8 @@ func (s *subscription) Waits() bool {
 // Close implements session.Source.
 func (s *subscription) Close() { s.to.Unsubscribe(s) }
 
-// subscribe has the session hear of the partition that p is about. It comes before p is read.
+// subscribe makes the session receive the change notifications of the partition `to`. It must be called before the
+// partition is read, so that no change is missed.
 func (n *openSession) subscribe(p *session.Partition, to *partition.Partition, follower bool) *subscription {
 	if old, ok := p.Source.(*subscription); ok {
 		if old.to == to {
@@ -96,7 +98,7 @@ func (n *openSession) subscribe(p *session.Partition, to *partition.Partition, f
 	return s
 }
 
-// end ends a session that was taken out of the list. Its fetch, if one waits, is told so.
+// end closes a fetch session that has been removed from the session cache, and wakes its waiting fetch, if any.
 func (n *openSession) end() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -118,17 +120,17 @@ func (n *openSession) endLocked() {
 	}
 }
 
-// view is what the answers to a consumer depend on beside the partitions. When it changes, there
-// may be another answer for each of them.
+// consumerContext holds everything besides the partitions' state that affects a consumer's fetch response. When it
+// changes, all partitions of the session must be read again.
 type view struct {
 	rules     *access.Rules
 	settings  *config.Broker
-	client    string // HOST:PORT: rules may name hosts
+	client    string // The client's HOST:PORT, because ACLs can depend on the host.
 	rack      string
 	isolation int8
 }
 
-// due is what this fetch looks at.
+// due returns the session's partitions that may have changed, and that this fetch therefore has to read.
 func (f *fetching) due() []*session.Partition {
 	n := f.session
 	if !f.reader.isReplica() {
@@ -145,8 +147,8 @@ func (f *fetching) due() []*session.Partition {
 	return due
 }
 
-// sample looks at a few partitions of which nobody has told anything. One that has changed all the
-// same is answered like the others. If nobody tells of that later, there is a fault in the broker.
+// sample reads a few partitions for which no change notification has arrived, as a safety net. A partition that has
+// changed is included in the response. If its notification never arrives, the broker has a bug, which is logged.
 func (f *fetching) sample(b *building) {
 	list, unheard := f.session.of.Sample(f.request.Received)
 	if unheard != nil {

@@ -10,26 +10,28 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// listing is the topics of a reply to Metadata. It has everything that their bytes depend on, so clients with equal listings can
-// be sent the same bytes. They are encoded by hand, straight from the image: a message would take five times the memory.
+// topicListing is the topic list of a Metadata response. It holds everything on which the encoded bytes depend, so
+// that clients with equal listings can share one encoding. The list is encoded by hand from the metadata image,
+// because building a wire message would take five times the memory.
 type listing struct {
 	version int16
 	image   *meta.Image
-	// leaders has the brokers that are not fenced, and what a partition that one of them leads is answered.
+	// leaders maps each unfenced broker to the error code that is returned for the partitions it leads.
 	leaders    map[kafka.BrokerID]kafka.ErrorCode
 	topics     []listed
 	partitions int
 }
 
-// listed is a topic, or why there is none.
+// listedTopic is one entry of a Metadata response: a topic, or the error for a requested topic.
 type listed struct {
-	topic      *meta.Topic                // it never changes; nil: see asked and code
-	asked      *wire.MetadataRequestTopic // nil beside a topic
+	topic      *meta.Topic                // Immutable. If nil, `asked` and `code` describe the error.
+	asked      *wire.MetadataRequestTopic // The requested topic. It is nil if `topic` is set.
 	code       kafka.ErrorCode
 	operations int32
 }
 
-// name is nil for an id that no topic has, or that the client may not know.
+// name returns the topic name. It returns nil for a requested topic id that does not exist or that the client may
+// not describe.
 func (t *listed) name() *string {
 	if t.topic != nil {
 		return &t.topic.Name
@@ -64,7 +66,7 @@ func (l *listing) equals(other *listing) bool {
 
 func (l *listing) isFlexible() bool { return l.version >= 9 }
 
-// bytesMost is never less than what append adds.
+// maxEncodedSize returns an upper bound for the number of bytes that append adds.
 func (l *listing) bytesMost() int {
 	const count, ofTopic, ofPartition, id = 5, 36, 26, 4
 	n := count
@@ -98,7 +100,7 @@ func (l *listing) countOffline(p meta.Partition) (n int) {
 	return n
 }
 
-// append adds the field Topics of the response.
+// append encodes the Topics field of the Metadata response and appends it to dst.
 func (l *listing) append(dst []byte) []byte {
 	dst = bin.AppendCount(dst, len(l.topics), l.isFlexible())
 	for i := range l.topics {
@@ -178,20 +180,21 @@ func (l *listing) appendTags(dst []byte) []byte {
 	return dst
 }
 
-// afterTopics is how many bytes of the response follow its topics.
+// afterTopics returns the number of bytes that follow the Topics field in the encoded response.
 func (l *listing) afterTopics() (n int) {
 	if l.version >= 8 && l.version <= 10 {
-		n += 4 // the operations on the cluster
+		n += 4 // ClusterAuthorizedOperations.
 	}
 	if l.version >= 13 {
-		n += 2 // the error
+		n += 2 // The top-level ErrorCode.
 	}
 	return n + len(l.appendTags(nil))
 }
 
-// metadataAnswer is a response whose topics are a listing. Without one, it is encoded with a gap in their place.
+// metadataAnswer is a Metadata response whose topics come from a topicListing. If `topics` is nil, the Topics field
+// is left out of the encoding, so that a shared encoding can be inserted.
 type metadataAnswer struct {
-	*wire.MetadataResponse // without topics
+	*wire.MetadataResponse // All fields except Topics.
 	topics                 *listing
 }
 

@@ -10,49 +10,53 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// A large reply to Metadata takes its memory before it is built, and clients that are told the same share it. That memory is not
-// the one of other replies, so only requests for much metadata wait for it. They wait in their connection's reader: a later request
-// cannot overtake them with an older image.
+// A large Metadata response reserves its memory before it is built, and clients that get the same topic list share
+// one encoding. This memory is separate from that of other responses, so only large Metadata requests wait for it.
+// They wait in the connection's reader goroutine, so that a later request cannot overtake them with an older
+// metadata image.
 
 const (
-	// ownPartitionsMax is how many partitions a reply may list in memory of its own, which is about 50 bytes each.
+	// ownPartitionsMax is the most partitions that a Metadata response may list without using shared memory. Each
+	// partition takes about 50 bytes.
 	ownPartitionsMax = 1000
-	// sharedBytesMax bounds all shared listings. One that is larger is built when there is no other.
+	// sharedBytesMax limits the total size of all shared topic lists. A single larger list is built only when no
+	// other list is in memory.
 	sharedBytesMax = 128 << 20
-	// sharedBuilders is how many are made at once.
+	// sharedBuilders is the number of topic lists that may be built concurrently.
 	sharedBuilders = 2
-	// sharedKept is how long a listing that has been sent waits for another client.
+	// sharedKept is how long an encoded topic list is kept for reuse after it has been sent.
 	sharedKept = 5 * time.Second
-	// sharedPatience is how long a client may hold a listing while another one waits for the memory.
+	// sharedHoldTimeout is how long a client may take to read a shared topic list while another request waits for
+	// the memory. A slower client is disconnected.
 	sharedPatience = 5 * time.Second
-	// sharedWaitMax bounds the wait for that memory. Clients have given up by then.
+	// sharedWaitMax limits how long a Metadata request waits for shared memory. Clients have timed out by then.
 	sharedWaitMax = 30 * time.Second
 )
 
-// sharedListings are the large listings that are being sent, or were a moment ago.
+// sharedListings caches the large encoded topic lists that are being sent, or were sent recently.
 type sharedListings struct {
 	clock clock.Clock
 	max   int
-	turns chan struct{} // of those who make a listing; nobody waits for a client with one
-	first chan struct{} // taken by the first of those who wait for memory
-	freed chan struct{} // tells it to try again
+	turns chan struct{} // Limits concurrent builds. A slot is never held while waiting for a client.
+	first chan struct{} // Held by the first of the requests that wait for memory.
+	freed chan struct{} // Signals to the first waiting request that memory may be free.
 
 	mu    sync.Mutex
 	all   []*sharedListing
 	bytes int
-	image *meta.Image // from which all topics were listed last
-	sweep clock.Timer // drops what nobody holds; nil before the first listing
+	image *meta.Image // The metadata image from which all topics were last listed.
+	sweep clock.Timer // Drops unreferenced lists. It is nil until first needed.
 }
 
 type sharedListing struct {
-	of    *listing // nil: it takes no new holders
-	size  int      // reserved
+	of    *listing // Nil if no further response may share this list.
+	size  int      // The number of bytes reserved.
 	built chan struct{}
-	bytes []byte // set when built is closed
+	bytes []byte // The encoding, which is valid once `built` is closed.
 	holds map[*hold]struct{}
 }
 
-// hold is one reply's claim on a shared listing.
+// listingRef is one response's reference to a shared topic list.
 type hold struct {
 	in    *sharedListings
 	on    *sharedListing
@@ -65,8 +69,9 @@ func newSharedListings(c clock.Clock, bytes int) *sharedListings {
 		freed: make(chan struct{}, 1)}
 }
 
-// imageFor is the image from which to list all topics, for a request that came at the image since. Any from then on is true, and
-// with that of the last listing a crowd of clients shares one although the metadata keeps changing.
+// imageFor returns the metadata image from which to list all topics, for a request that arrived when the image
+// `since` was current. Any image at least that new is correct. Reusing the previous list's image lets many clients
+// share one encoding while the metadata keeps changing.
 func (s *sharedListings) imageFor(since, newest *meta.Image) *meta.Image {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -77,7 +82,8 @@ func (s *sharedListings) imageFor(since, newest *meta.Image) *meta.Image {
 	return s.image
 }
 
-// respond answers with what list returns. list is called in a turn, and again after a wait for memory.
+// respond builds the Metadata response from the result of `list`, and waits for shared memory if necessary. It
+// calls `list` while holding a build slot, and again after each wait.
 func (s *sharedListings) respond(r *Request, list func() metadataAnswer) *Reply {
 	if reply := s.try(r, list); reply != nil {
 		return reply
@@ -114,7 +120,7 @@ func (s *sharedListings) respond(r *Request, list func() metadataAnswer) *Reply 
 	}
 }
 
-// try returns nil where there is no memory.
+// try makes one attempt to build the response. It returns nil if there is not enough shared memory.
 func (s *sharedListings) try(r *Request, list func() metadataAnswer) *Reply {
 	r.waits(true)
 	s.turns <- struct{}{}
@@ -139,7 +145,7 @@ func (s *sharedListings) try(r *Request, list func() metadataAnswer) *Reply {
 	return reply
 }
 
-// join holds an equal listing; nil: there is none.
+// join returns a reference to a cached topic list that equals l, or nil if there is none.
 func (s *sharedListings) join(c *Conn, l *listing) *hold {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,7 +162,8 @@ func (s *sharedListings) joinLocked(c *Conn, l *listing) *hold {
 	return h
 }
 
-// build holds a new listing, or that of somebody who was faster; nil: there is no memory.
+// build encodes a new shared topic list and returns a reference to it, or to an equal list that another request has
+// added meanwhile. It returns nil if there is not enough memory.
 func (s *sharedListings) build(c *Conn, l *listing) *hold {
 	x := &sharedListing{of: l, size: l.bytesMost(), built: make(chan struct{}), holds: map[*hold]struct{}{}}
 	h := s.reserve(c, x)
@@ -203,7 +210,8 @@ func (s *sharedListings) sweepLaterLocked() {
 	})
 }
 
-// endSlowHolders closes the connections that have held a listing for too long. It returns when the next one will have.
+// endSlowHolders closes the connections that have held a shared topic list for longer than sharedHoldTimeout. It
+// returns the time until the next connection reaches that limit.
 func (s *sharedListings) endSlowHolders() (next time.Duration) {
 	var slow []*hold
 	next = sharedPatience
@@ -215,7 +223,7 @@ func (s *sharedListings) endSlowHolders() (next time.Duration) {
 				continue
 			}
 			slow = append(slow, h)
-			x.of = nil // or new holders could keep it for ever
+			x.of = nil // Stop sharing the list, or new references could keep it in memory forever.
 		}
 	}
 	s.mu.Unlock()
@@ -226,7 +234,7 @@ func (s *sharedListings) endSlowHolders() (next time.Duration) {
 	return next
 }
 
-// release says that the reply has been sent, or never will.
+// release drops the reference after the response has been sent or abandoned.
 func (h *hold) release() {
 	s := h.in
 	s.mu.Lock()

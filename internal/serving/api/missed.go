@@ -1,7 +1,9 @@
 package api
 
-// What groups have missed. TellRemovals and FindRests, keys 30017 and 30018, bring it to the coordinators, and package notice answers
-// them. Our own tools read and accept it through tagged fields of DescribeGroups, ListGroups and DeleteGroups.
+// This file handles the offsets that were deleted before a group consumed them. The internal requests TellRemovals
+// and FindRests (keys 30017 and 30018) bring that information to the group coordinators, and package groupgaps
+// handles them. Holdfast's tools read and accept missed offsets through tagged fields of DescribeGroups, ListGroups
+// and DeleteGroups.
 
 import (
 	"context"
@@ -16,15 +18,17 @@ func (a *API) aboutMissed(r *Request, q wire.Request) Pending {
 	return later(r, shortWaitMax, func(ctx context.Context) wire.Message { return a.o.Notices.Answer(ctx, q) })
 }
 
-// visibleMissed leaves out the topics whose offsets the client would not be told either.
+// visibleMissed filters a group's list of missed offsets, and keeps only the topics whose committed offsets the
+// client may fetch.
 func (a *API) visibleMissed(c *Conn, list []wire.DescribeGroupsResponseGroupMissed) []wire.DescribeGroupsResponseGroupMissed {
 	return slices.DeleteFunc(list, func(t wire.DescribeGroupsResponseGroupMissed) bool {
 		return !a.sees(c, wire.KeyOffsetFetch, "Topics", t.Topic)
 	})
 }
 
-// acceptMissed answers a DeleteGroups with the tag Accepted. That names no group in Groups, so a broker that does not know the
-// tag deletes nothing.
+// acceptMissed handles a DeleteGroups request with the tagged field Accepted, with which a user acknowledges that a
+// group has missed records. The request's Groups list is empty, so a broker that does not know the tag deletes
+// nothing.
 func (a *API) acceptMissed(r *Request, q *wire.DeleteGroupsRequest) (*Reply, Pending) {
 	answer := func(code kafka.ErrorCode) wire.Message {
 		return &wire.DeleteGroupsResponse{Groups: []wire.DeleteGroupsResponseGroup{{Group: q.AcceptGroup, ErrorCode: int16(code)}}}
@@ -41,7 +45,8 @@ func (a *API) acceptMissed(r *Request, q *wire.DeleteGroupsRequest) (*Reply, Pen
 	}, g.inTime(r, func() *coord.Ticket { return a.o.Coord.AcceptMissed(g.waiter, q.AcceptGroup, q.Accepted) }))
 }
 
-// acceptRefusal asks for the rights of a commit: who may move a group past records may also accept that it has missed some.
+// acceptRefusal authorizes a request to accept missed records. It requires the same permissions as an offset
+// commit, because a client that may commit could skip those records anyway.
 func (a *API) acceptRefusal(c *Conn, q *wire.DeleteGroupsRequest) kafka.ErrorCode {
 	if code := a.refusal(c, wire.KeyDeleteGroups, "AcceptGroup", q.AcceptGroup); code != kafka.ErrNone {
 		return code

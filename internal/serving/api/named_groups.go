@@ -1,10 +1,11 @@
 package api
 
-// What clients' requests have to do with the groups that a topic names in retention.groups.
+// This file handles client requests that involve the consumer groups listed in a topic's retention.groups.
 //
 // Deviations from Apache Kafka:
-//   - A named group is never told "no offset", or one below the log start, by an OffsetFetch that names the partition. It gets the
-//     log start: with auto.offset.reset=latest it would skip records, and its next commit would release them.
+//   - For a listed group, an OffsetFetch that names the partition never returns "no offset" or an offset below the
+//     log start offset. It returns the log start offset instead. Otherwise a consumer with auto.offset.reset=latest
+//     would skip records, and its next commit would release them for deletion.
 
 import (
 	"time"
@@ -16,7 +17,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// namingRefusal refuses a client that adds a group to retention.groups which it may not read: health would tell it how far that is.
+// retentionGroupsRefusal rejects a config change that adds a group to retention.groups if the client lacks READ
+// permission on that group. The health report would otherwise reveal the group's progress.
 func (a *API) namingRefusal(r *Request, topic, key string, value *string) (kafka.ErrorCode, string) {
 	if key != config.GroupsKey || value == nil {
 		return kafka.ErrNone, ""
@@ -26,7 +28,7 @@ func (a *API) namingRefusal(r *Request, topic, key string, value *string) (kafka
 		before = namedBy(t)
 	}
 	added := config.ParseGroups(*value).Without(before)
-	for _, group := range added[:min(len(added), config.GroupsMax+1)] { // the controller refuses more
+	for _, group := range added[:min(len(added), config.GroupsMax+1)] { // The controller rejects a longer list anyway.
 		if code := a.refusal(r.Conn, r.Header.Key, "NamedGroups", group); code != kafka.ErrNone {
 			return code, needs(r.Conn, r.Header.Key, "NamedGroups", group) + " to name it in " + config.GroupsKey
 		}
@@ -36,14 +38,16 @@ func (a *API) namingRefusal(r *Request, topic, key string, value *string) (kafka
 
 func namedBy(t *meta.Topic) config.GroupList { return config.ParseGroups(t.Configs[config.GroupsKey]) }
 
-// floors are the log starts of the partitions that one group has asked for, and whose topics name it. kafka.NoOffset: the leader
-// has not answered.
+// offsetFloors holds the log start offsets of the requested partitions whose topics list the group in
+// retention.groups. The value kafka.NoOffset means that the leader did not respond.
 type floors map[kafka.TopicIDPartition]kafka.Offset
 
-// startsWait is how long an OffsetFetch waits for them.
+// startsWait is how long an OffsetFetch waits for partition leaders to report their log start offsets.
 const startsWait = time.Second
 
-// floorsOf asks the leaders, in the reader of the connection. All groups of a request share the time until the deadline.
+// fetchOffsetFloors asks the leaders for the log start offsets of the requested partitions whose topics list the
+// group in retention.groups. It blocks the connection's reader goroutine. All groups of a request share the same
+// deadline.
 func (a *API) floorsOf(q wire.OffsetFetchRequestGroup, deadline func() time.Time) floors {
 	image := a.o.Quorum.Image()
 	var ids []kafka.TopicIDPartition
@@ -73,7 +77,8 @@ func (a *API) floorsOf(q wire.OffsetFetchRequestGroup, deadline func() time.Time
 	return all
 }
 
-// isAhead reports whether a consumer knows of a topic or a partition that the metadata here lacks. It may name the group.
+// isAhead reports whether the request names a topic or partition that this broker's metadata does not have yet.
+// Such a topic might list the group in retention.groups.
 func (a *API) isAhead(q wire.OffsetFetchRequestGroup) bool {
 	image := a.o.Quorum.Image()
 	if image.FeatureLevel() < meta.LevelUnread {
@@ -90,7 +95,8 @@ func (a *API) isAhead(q wire.OffsetFetchRequestGroup) bool {
 	return false
 }
 
-// lift raises the offsets of an answer to their floors. It is false where a partition has neither.
+// apply raises each offset in an OffsetFetch response to at least the log start offset. It returns false if a
+// partition has neither a committed offset nor a known log start offset.
 func (f floors) lift(topics []wire.OffsetFetchResponseGroupTopic) bool {
 	for _, t := range topics {
 		for i := range t.Partitions {

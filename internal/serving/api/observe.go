@@ -8,15 +8,15 @@ import (
 	"holdfast/internal/security/access"
 )
 
-// watch is what would have been refused while security.mode is observe. This broker knows
-// of its own clients only.
+// observedDenials records the requests that the ACLs would have denied while security.mode is observe. It covers
+// only this broker's clients.
 type watch struct {
 	on atomic.Bool
 	mu sync.Mutex
-	of *access.Observed // nil while nothing is watched
+	of *access.Observed // Nil outside observe mode.
 }
 
-// logLocked begins the watch where none is under way.
+// logLocked returns the log of would-be denials, and creates it if necessary.
 func (w *watch) logLocked(a *API) *access.Observed {
 	if w.of == nil {
 		w.of = access.NewObserved(a.o.Clock.Now())
@@ -25,7 +25,7 @@ func (w *watch) logLocked(a *API) *access.Observed {
 	return w.of
 }
 
-// end forgets a watch when the mode has changed: the next one begins anew.
+// end discards the recorded denials after security.mode has changed, so that the next observe period starts empty.
 func (w *watch) end() {
 	if w.on.Load() {
 		w.mu.Lock()
@@ -35,7 +35,7 @@ func (w *watch) end() {
 	}
 }
 
-// observe notes that the client would have been refused.
+// observe records that the ACLs would have denied the client the permission x on the named resource.
 func (a *API) observe(c *Conn, x *right, name string) {
 	asked := access.Asked{Question: question(c, x.op, x.resource, name), Clusterwide: x.extra == clusterwide, Listener: c.entrance()}
 	now := a.o.Clock.Now()
@@ -44,8 +44,8 @@ func (a *API) observe(c *Conn, x *right, name string) {
 	a.watch.logLocked(a).Add(asked, c.software(), now)
 }
 
-// Observed is what this broker has seen while security.mode is observe, and the mode. The log
-// is nil in other modes. What rules allow by now is left out.
+// Observed returns the security mode and, in observe mode, the requests that the ACLs would have denied. The log is
+// nil in other modes. Requests that the current ACLs allow are omitted from `refusals`.
 func (a *API) Observed() (mode string, log *access.Observed, refusals []access.Refusal) {
 	if mode = a.settings().Access.Mode; mode != config.SecurityObserve {
 		a.watch.end()

@@ -1,6 +1,7 @@
 package api
 
-// The requests that delete offsets of groups. On a standby, package mirror hears of each deletion first.
+// This file has the code shared by the requests that delete committed offsets. On a standby cluster, each deletion
+// goes through package mirrorsvc first.
 
 import (
 	"context"
@@ -11,10 +12,10 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// offsetDeletion is the part of a request that is about one group.
+// offsetDeletion is the deletion of one group's committed offsets.
 type offsetDeletion struct {
 	group   string
-	topics  []string // nil: all
+	topics  []string // Nil means all topics.
 	refused kafka.ErrorCode
 	call    func(*purgatory.Waiter) *coord.Ticket
 }

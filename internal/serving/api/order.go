@@ -9,27 +9,29 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Order says which earlier requests of its connection a request waits for before it begins, and
-// which later ones wait for it. Every row of the table of APIs states one.
+// Order defines which earlier requests on the same connection a request waits for before it begins, and which later
+// requests wait for it. Every row of the API table has an Order.
 type Order uint8
 
 const (
-	// unstated is a row that forgot. It counts as Alone.
+	// unstated is the zero value, for a row that sets no Order. It is treated as Alone.
 	unstated Order = iota
-	// Parks is for what may wait for ever: fetches, joins, syncs. It holds nothing up, or two members
-	// that share a connection would wait for each other.
+	// Parks is for requests that may wait a long time, such as Fetch, JoinGroup and SyncGroup. They never block
+	// later requests, or two group members that share a connection would deadlock.
 	Parks
-	// Overlaps is for writes, and for whatever else ends soon. They begin in order and run side by side.
+	// Overlaps is for writes and other short requests. They begin in order and run concurrently.
 	Overlaps
-	// Follows is for a question about what earlier writes have done.
+	// Follows is for reads that must see the effect of earlier writes on the connection.
 	Follows
-	// Alone is for administrative changes. Otherwise the second of two settings may reach the controller
-	// first, and a write may go to a topic that the same connection has deleted. It is also for the steps of a
-	// transaction: an EndTxn that overtakes an AddPartitionsToTxn ends nothing, and leaves a transaction open.
+	// Alone is for requests that must not overlap with others. Administrative changes need it, or the second of two
+	// config changes could reach the controller first, and a write could go to a topic that the same connection has
+	// deleted. Transaction requests need it too: an EndTxn that overtook an AddPartitionsToTxn would end nothing
+	// and leave a transaction open.
 	Alone
 )
 
-// WaitsFor reports whether a request may not begin while an earlier one has not taken effect.
+// WaitsFor reports whether a request with order o must wait until a preceding request with order `earlier` has
+// taken effect.
 func (o Order) WaitsFor(earlier Order) bool {
 	switch earlier {
 	case Parks:
@@ -40,15 +42,16 @@ func (o Order) WaitsFor(earlier Order) bool {
 	return true
 }
 
-// Settling is a Pending that knows whether it has taken effect while its answer still stands in
-// line, perhaps behind a parked fetch. Any other one has when it is answered.
+// Settling is implemented by a Pending request that can tell that it has taken effect while its response is still
+// queued, for example behind a waiting fetch. Any other Pending counts as having taken effect only when it is
+// answered.
 type Settling interface {
-	// Settled is true when the request is done or its time is up. Any goroutine may ask.
+	// Settled reports whether the request has completed or timed out. Any goroutine may call it.
 	Settled(now time.Time) bool
 }
 
-// Order implements server.Handler. What one broker asks of another is about many clients, none
-// of which waits for the rest.
+// Order implements server.Handler. Requests from another broker never wait for each other, because they are made on
+// behalf of many independent clients.
 func (d *Door) Order(c *Conn, key kafka.APIKey) Order {
 	if _, broker := c.Peer(); broker || wire.IsPrivate(key) {
 		return Parks
@@ -59,7 +62,7 @@ func (d *Door) Order(c *Conn, key kafka.APIKey) Order {
 	return orders[key]
 }
 
-// orders is the table's column, by key.
+// orders holds the Order of each API, indexed by API key.
 var orders = func() (by [apiKeys]Order) {
 	for _, h := range served() {
 		by[h.key] = h.order
@@ -78,7 +81,8 @@ func (b *background) Settled(now time.Time) bool {
 	return b.reply.Load() != nil || !now.Before(b.deadline)
 }
 
-// inTime makes a change of a group, unless the request has waited for its turn until its time was up.
+// inTime calls `change` to modify a group, unless the request has already timed out while waiting for earlier
+// requests on its connection.
 func (g *grouped) inTime(r *Request, change func() *coord.Ticket) *coord.Ticket {
 	if r.Waited >= groupWait {
 		return coord.Refused(g.waiter, codeOf(context.DeadlineExceeded))

@@ -10,21 +10,23 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// How many bytes are kept of what clients call themselves and their topics; see also clientIDMax.
+// These are the maximum bytes stored of a client's software name or version, and of a topic name that it sends. See
+// also clientIDMax.
 const (
 	softwareMax  = 64
 	topicNameMax = 249
 )
 
-// sender is who writes on a connection. It is immutable.
+// sender identifies the producer on a connection. It is immutable.
 type sender struct {
-	clientID string // as it was sent, up to clientIDMax
+	clientID string // The client id as sent, truncated to clientIDMax.
 	software *Software
-	writer   signs.Writer // without a topic
-	client   signs.Client // without a delivery
+	writer   signs.Writer // The Topic field is not set.
+	client   signs.Client // The Delivery field is not set.
 }
 
-// sender is made anew only when the client says something else of itself.
+// sender returns the producer's identity. The value is cached on the connection, and rebuilt only if the client id,
+// software or principal changes.
 func (r *Request) sender() *sender {
 	id, software := r.clientID(), r.Conn.Software.Load()
 	id = id[:min(len(id), clientIDMax)]
@@ -40,17 +42,19 @@ func (r *Request) sender() *sender {
 	return s
 }
 
-// keptText is a client's text as JSON and labels can hold it.
+// sanitizeText returns a copy of a client-supplied string that is cut to `most` bytes and is valid UTF-8, as JSON
+// and metric labels require.
 func keptText(s string, most int) string {
 	return strings.Clone(strings.ToValidUTF8(s[:min(len(s), most)], "?"))
 }
 
-// signer tells the book of signs what has become of the batches of one produce request.
+// dropTracker reports the outcome of each batch in a produce request to the service that detects records dropped by
+// producers.
 type signer struct {
 	a        *API
 	conn     *Conn
 	sender   *sender
-	delivery signs.Delivery // as far as the request says
+	delivery signs.Delivery // Derived from the request. Idempotence is detected per batch.
 }
 
 func (a *API) signerOf(r *Request, q *wire.ProduceRequest) signer {
@@ -66,7 +70,8 @@ func (a *API) signerOf(r *Request, q *wire.ProduceRequest) signer {
 	return s
 }
 
-// noteAll takes the first answer to each batch, by its places in the request.
+// noteAll reports the initial result of every batch in the request. The function codeAt returns the error code for
+// the given topic and partition indexes in the request.
 func (s signer) noteAll(q *wire.ProduceRequest, codeAt func(topic, index int) kafka.ErrorCode) {
 	topics, now := s.a.o.Quorum.Image().Served(), s.a.o.Clock.Now()
 	for i := range q.Topics {
@@ -88,7 +93,8 @@ func (s signer) noteAll(q *wire.ProduceRequest, codeAt func(topic, index int) ka
 	}
 }
 
-// batchOf counts one record where the header cannot be believed.
+// batchOf extracts the producer id, sequence and record count from a batch header. If the header is invalid, the
+// batch counts as one record without a producer id.
 func batchOf(records []byte) signs.Batch {
 	h, err := record.ParseHeader(records)
 	if err != nil || h.Count != h.LastOffsetDelta+1 {
@@ -98,7 +104,8 @@ func batchOf(records []byte) signs.Batch {
 		Stream: signs.Stream{Producer: h.ProducerID, Epoch: h.ProducerEpoch}}
 }
 
-// noteUncommitted takes a batch that was appended, and is answered with an error after all.
+// noteUncommitted reports a batch that was appended to the log but is answered with an error, for example because
+// replication timed out.
 func (s signer) noteUncommitted(w parkedAppend, code kafka.ErrorCode) {
 	id := w.partition.ID()
 	x := signs.Batch{Writer: signs.Writer{Topic: w.partition.Name().Plain}, Code: code, WasTaken: true, At: s.a.o.Clock.Now(),
@@ -107,7 +114,7 @@ func (s signer) noteUncommitted(w parkedAppend, code kafka.ErrorCode) {
 	s.note(&x, s.a.o.Quorum.Image().Served().TopicByID(id.TopicID))
 }
 
-// note adds who has sent a batch, and where to. t is nil if there is no such topic.
+// note adds the sender and the topic to a batch's outcome and reports it. The topic t is nil if it does not exist.
 func (s signer) note(x *signs.Batch, t *meta.Topic) {
 	x.User, x.ClientID, x.Client = s.sender.writer.User, s.sender.writer.ClientID, s.sender.client
 	x.Delivery, x.Led = s.delivery, kafka.NoLeaderEpoch
@@ -120,7 +127,8 @@ func (s signer) note(x *signs.Batch, t *meta.Topic) {
 	if x.Code != kafka.ErrNone {
 		x.Authorized = s.a.sees(s.conn, wire.KeyProduce, "Topics", x.Topic)
 	}
-	if x.Code != kafka.ErrNone && t != nil && !x.WasTaken { // one that was taken may be committed without a retry
+	// Skip appended batches, because they may still be committed without a retry.
+	if x.Code != kafka.ErrNone && t != nil && !x.WasTaken {
 		if state, exists := t.Partition(x.Partition); exists && state.Leader == s.a.o.Self {
 			x.Led = state.LeaderEpoch
 		}

@@ -1,7 +1,8 @@
 package api
 
-// Reports: DescribeCluster with a route of the admin listener in a tag (decisions/0021). The member
-// that is named answers for itself; any other passes the question on. If none is named, whoever is asked answers.
+// A client requests a status report by sending DescribeCluster with an admin route in a tagged field
+// (decisions/0021). If the request names another member, the receiving broker forwards it to that member. Otherwise
+// the receiving broker answers it.
 
 import (
 	"context"
@@ -13,21 +14,23 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Reporter tells how the members of the cluster are.
+// Reporter provides the status reports of the cluster's members.
 type Reporter interface {
-	// Report is what a route of this member's admin listener answers. asker is the broker that
-	// asks, NoBroker for a client.
+	// Report returns this member's response for an admin route. The parameter `asker` is the requesting broker, or
+	// NoBroker for a client.
 	Report(ctx context.Context, asker kafka.BrokerID, route string) ([]byte, error)
-	// ReportOf asks another member for the same. One of an older version is ErrUnsupportedVersion.
+	// ReportOf requests the response for an admin route from another member. It returns ErrUnsupportedVersion if
+	// that member is too old.
 	ReportOf(ctx context.Context, member kafka.BrokerID, route string) ([]byte, error)
 }
 
 const (
-	// reportWait is less than the 3 s that the command line waits, so that it learns who is silent.
+	// reportWait is the timeout for a report. It is shorter than the CLI's 3 s timeout, so that the CLI learns
+	// which member did not respond.
 	reportWait = 2500 * time.Millisecond
-	// clientRoutes begins the routes that clients may ask for.
+	// clientRoutes is the prefix of the routes that clients may request.
 	clientRoutes = "/v1/"
-	// reportsKeptMax is how many bytes of finished replies a connection may have in line and still get a report.
+	// reportsKeptMax is the size of a connection's queued responses at which further reports are rejected.
 	reportsKeptMax = 16 << 20
 )
 
@@ -42,14 +45,15 @@ func (a *API) report(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pendin
 		return refuse(kafka.ErrInvalidRequest, "a route begins with "+clientRoutes)
 	case member == a.o.Self, member == kafka.NoBroker:
 		return nil, laterReport(r, func(ctx context.Context) ([]byte, error) { return a.o.Reporter.Report(ctx, asker.Broker, route) })
-	case ofBroker, a.o.Quorum.Image().Broker(member) == nil: // a question is passed on once at most
+	case ofBroker, a.o.Quorum.Image().Broker(member) == nil: // A request is forwarded at most once.
 		return refuse(kafka.ErrBrokerIDNotRegistered, fmt.Sprintf("broker %d does not know a member %d", a.o.Self, member))
 	}
 	return nil, laterReport(r, func(ctx context.Context) ([]byte, error) { return a.o.Reporter.ReportOf(ctx, member, route) })
 }
 
-// laterReport answers with what get returns. A request of 40 bytes can ask for megabytes, and all of a
-// connection's may have begun before the first is finished: so the bound is looked at afterwards.
+// laterReport responds asynchronously with the result of `get`. The limit on queued responses is checked after the
+// report is built, because a 40-byte request can produce megabytes, and all pipelined requests may have begun
+// before the first one finishes.
 func laterReport(r *Request, get func(context.Context) ([]byte, error)) Pending {
 	conn := r.Conn
 	return later(r, reportWait, func(ctx context.Context) wire.Message {

@@ -7,10 +7,12 @@ import (
 	"holdfast/internal/security/access"
 )
 
-// right is what a part of a request needs: an operation on the resource that it names.
+// permission is the ACL operation and resource type that one field of a request requires.
 type right struct {
-	api      kafka.APIKey
-	field    string // that names the resource; empty: the API is about the cluster, or about everything
+	api kafka.APIKey
+	// The request field that names the resource. It is empty if the permission is for the cluster or for the
+	// request as a whole.
+	field    string
 	op       access.Operation
 	resource access.Resource
 	extra    extra
@@ -19,21 +21,22 @@ type right struct {
 type extra uint8
 
 const (
-	// clusterwide: the same operation on the cluster is as good.
+	// clusterwide means that the same operation on the cluster resource is also sufficient.
 	clusterwide extra = iota + 1
-	// writers: to be allowed to write to any topic is as good.
+	// anyTopicWriter means that WRITE permission on any topic is also sufficient.
 	writers
-	// security: the request is about users, rules or the settings that make them count.
+	// security marks requests that concern users, ACLs, or the settings that enforce them.
 	security
-	// guarded: the request changes what protects the cluster. Only administrators may send it
-	// once access rules are watched or enforced.
+	// guarded marks requests that change the cluster's protections, such as quotas. Only administrators may send
+	// them once security.mode is observe or enforce.
 	guarded
 )
 
-// nothing is the operation of requests that everybody may send.
+// noOperation marks the requests that need no permission.
 const nothing access.Operation = 0
 
-// rights is what the requests of clients need, as in Apache Kafka with its StandardAuthorizer.
+// permissions lists the ACL permissions that each client request requires. They match Apache Kafka's
+// StandardAuthorizer.
 //
 //lint:table
 var rights = []right{
@@ -60,13 +63,15 @@ var rights = []right{
 	{wire.KeySASLHandshake, "", nothing, 0, 0},
 	{wire.KeySASLAuthenticate, "", nothing, 0, 0},
 	{wire.KeyCreateTopics, "Topics", access.Create, access.Topic, clusterwide},
-	{wire.KeyCreateTopics, "Configs", access.DescribeConfigs, access.Topic, 0}, // of the answer
-	{wire.KeyCreateTopics, "NamedGroups", access.Read, access.Group, 0},        // of retention.groups
+	{wire.KeyCreateTopics, "Configs", access.DescribeConfigs, access.Topic, 0}, // To see the configs in the response.
+	{wire.KeyCreateTopics, "NamedGroups", access.Read, access.Group, 0},        // To list a group in retention.groups.
 	{wire.KeyCreateTopics, "Undelete", access.Alter, access.Cluster, 0},
-	{wire.KeyCreateTopics, "UndeleteDeleted", access.Delete, access.Topic, clusterwide}, // by the name that it had
-	{wire.KeyCreateTopics, "UndeleteRecords", access.Read, access.Topic, 0},             // likewise
+	// Checked on the deleted topic's old name.
+	{wire.KeyCreateTopics, "UndeleteDeleted", access.Delete, access.Topic, clusterwide},
+	// Checked on the deleted topic's old name.
+	{wire.KeyCreateTopics, "UndeleteRecords", access.Read, access.Topic, 0},
 	{wire.KeyDeleteTopics, "Topics", access.Delete, access.Topic, clusterwide},
-	{wire.KeyDeleteTopics, "Names", access.Describe, access.Topic, 0}, // of the answer
+	{wire.KeyDeleteTopics, "Names", access.Describe, access.Topic, 0}, // To see the topic names in the response.
 	{wire.KeyDeleteRecords, "Topics", access.Delete, access.Topic, 0},
 	{wire.KeyDeleteRecords, "Force", access.Alter, access.Cluster, 0},
 	{wire.KeyInitProducerID, "", access.IdempotentWrite, access.Cluster, writers},
@@ -88,28 +93,29 @@ var rights = []right{
 	{wire.KeyDescribeConfigs, "Groups", access.DescribeConfigs, access.Group, 0},
 	{wire.KeyDescribeConfigs, "", access.DescribeConfigs, access.Cluster, 0},
 	{wire.KeyAlterConfigs, "Topics", access.AlterConfigs, access.Topic, 0},
-	{wire.KeyAlterConfigs, "NamedGroups", access.Read, access.Group, 0}, // of retention.groups
+	{wire.KeyAlterConfigs, "NamedGroups", access.Read, access.Group, 0}, // To list a group in retention.groups.
 	{wire.KeyAlterConfigs, "Groups", access.AlterConfigs, access.Group, 0},
-	{wire.KeyAlterConfigs, "DeadLetters", access.Alter, access.Cluster, 0}, // of a group's dead letter topic
+	{wire.KeyAlterConfigs, "DeadLetters", access.Alter, access.Cluster, 0}, // To set a share group's dead letter topic.
 	{wire.KeyAlterConfigs, "", access.AlterConfigs, access.Cluster, 0},
-	{wire.KeyAlterConfigs, "Security", access.Alter, access.Cluster, security}, // of config.IsSecurity
+	{wire.KeyAlterConfigs, "Security", access.Alter, access.Cluster, security}, // For the keys of config.IsSecurity.
 	{wire.KeyAlterReplicaLogDirs, "", access.Alter, access.Cluster, 0},
 	{wire.KeyDescribeLogDirs, "", access.Describe, access.Cluster, 0},
 	{wire.KeyCreatePartitions, "Topics", access.Alter, access.Topic, 0},
-	{wire.KeyCreateDelegationToken, "", nothing, 0, 0}, // there are no tokens
+	{wire.KeyCreateDelegationToken, "", nothing, 0, 0}, // Delegation tokens are not supported.
 	{wire.KeyRenewDelegationToken, "", nothing, 0, 0},
 	{wire.KeyExpireDelegationToken, "", nothing, 0, 0},
 	{wire.KeyDescribeDelegationToken, "", nothing, 0, 0},
 	{wire.KeyDeleteGroups, "Groups", access.Delete, access.Group, 0},
-	{wire.KeyDeleteGroups, "AcceptGroup", access.Read, access.Group, 0}, // of group accept
+	{wire.KeyDeleteGroups, "AcceptGroup", access.Read, access.Group, 0}, // For `holdfast group accept`.
 	{wire.KeyDeleteGroups, "Accepted", access.Read, access.Topic, 0},
 	{wire.KeyElectLeaders, "", access.Alter, access.Cluster, 0},
 	{wire.KeyIncrementalAlterConfigs, "Topics", access.AlterConfigs, access.Topic, 0},
-	{wire.KeyIncrementalAlterConfigs, "NamedGroups", access.Read, access.Group, 0}, // of retention.groups
+	{wire.KeyIncrementalAlterConfigs, "NamedGroups", access.Read, access.Group, 0}, // To list a group in retention.groups.
 	{wire.KeyIncrementalAlterConfigs, "Groups", access.AlterConfigs, access.Group, 0},
-	{wire.KeyIncrementalAlterConfigs, "DeadLetters", access.Alter, access.Cluster, 0}, // of a group's dead letter topic
+	// To set a share group's dead letter topic.
+	{wire.KeyIncrementalAlterConfigs, "DeadLetters", access.Alter, access.Cluster, 0},
 	{wire.KeyIncrementalAlterConfigs, "", access.AlterConfigs, access.Cluster, 0},
-	{wire.KeyIncrementalAlterConfigs, "Security", access.Alter, access.Cluster, security}, // of config.IsSecurity
+	{wire.KeyIncrementalAlterConfigs, "Security", access.Alter, access.Cluster, security}, // For the keys of config.IsSecurity.
 	{wire.KeyAlterPartitionAssignments, "", access.Alter, access.Cluster, 0},
 	{wire.KeyListPartitionReassignments, "", access.Describe, access.Cluster, 0},
 	{wire.KeyOffsetDelete, "Group", access.Delete, access.Group, 0},
@@ -120,14 +126,14 @@ var rights = []right{
 	{wire.KeyAlterUserSCRAMCredentials, "", access.Alter, access.Cluster, security},
 	{wire.KeyDescribeQuorum, "", access.Describe, access.Cluster, 0},
 	{wire.KeyUpdateFeatures, "", access.Alter, access.Cluster, 0},
-	{wire.KeyDescribeCluster, "", access.Describe, access.Cluster, 0}, // for reports, and what it says about rights
+	{wire.KeyDescribeCluster, "", access.Describe, access.Cluster, 0}, // For status reports and authorized operations.
 	{wire.KeyDescribeCluster, "Link", access.Alter, access.Cluster, security},
 	{wire.KeyDescribeCluster, "Archive", access.Alter, access.Cluster, security},
 	{wire.KeyDescribeCluster, "Promote", access.Alter, access.Cluster, 0},
 	{wire.KeyDescribeProducers, "Topics", access.Read, access.Topic, 0},
 	{wire.KeyUnregisterBroker, "", access.Alter, access.Cluster, 0},
 	{wire.KeyDescribeTransactions, "TransactionalIDs", access.Describe, access.TransactionalID, 0},
-	{wire.KeyDescribeTransactions, "Topics", access.Describe, access.Topic, 0}, // of the answer
+	{wire.KeyDescribeTransactions, "Topics", access.Describe, access.Topic, 0}, // To see the topics in the response.
 	{wire.KeyListTransactions, "", access.Describe, access.TransactionalID, 0},
 	{wire.KeyConsumerGroupHeartbeat, "Group", access.Read, access.Group, 0},
 	{wire.KeyConsumerGroupHeartbeat, "Topics", access.Describe, access.Topic, 0},
@@ -153,7 +159,7 @@ var rights = []right{
 	{wire.KeyDeleteShareGroupOffsets, "Topics", access.Read, access.Topic, 0},
 }
 
-// rightsByAPI is the same, for who looks one up.
+// permissionsByAPI holds the rows of the permission table, indexed by API key.
 var rightsByAPI = func() (by [apiKeys][]right) {
 	for _, x := range rights {
 		by[x.api] = append(by[x.api], x)
@@ -161,7 +167,7 @@ var rightsByAPI = func() (by [apiKeys][]right) {
 	return by
 }()
 
-// rightFor is the row for a field of a request.
+// permissionFor returns the row of the permission table for a field of a request. The row must exist.
 func rightFor(key kafka.APIKey, field string) *right {
 	for i := range rightsByAPI[key] {
 		if x := &rightsByAPI[key][i]; x.field == field {
@@ -172,7 +178,7 @@ func rightFor(key kafka.APIKey, field string) *right {
 	return nil
 }
 
-// refusal is the code for a client that lacks the right.
+// refusal returns the error code for a client that lacks this permission.
 func (x *right) refusal() kafka.ErrorCode {
 	switch x.resource {
 	case access.Topic:

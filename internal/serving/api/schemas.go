@@ -1,6 +1,7 @@
 package api
 
-// The schema registry: DescribeCluster with the tag Schemas, and the rights of those who call it (decisions/0063).
+// This file handles schema registry calls that arrive as DescribeCluster requests with the tagged field Schemas,
+// and authorizes all schema registry callers (decisions/0063).
 
 import (
 	"context"
@@ -15,7 +16,7 @@ import (
 	"holdfast/internal/serving/schemas"
 )
 
-// schemaCallBytesMax has room for the largest body in base64.
+// schemaCallBytesMax is the maximum size of a schema registry call. It allows for the largest HTTP body in base64.
 const schemaCallBytesMax = schema.BodyBytesMax * 3 / 2
 
 func (a *API) callSchemas(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pending) {
@@ -33,7 +34,7 @@ func (a *API) callSchemas(r *Request, q *wire.DescribeClusterRequest) (*Reply, P
 	})
 }
 
-// schemaRows are the rows of the table of rights that hold for subjects.
+// schemaRows maps each schema registry permission to the equivalent row of the Kafka permission table.
 var schemaRows = [...]struct {
 	key   kafka.APIKey
 	field string
@@ -45,12 +46,14 @@ var schemaRows = [...]struct {
 	schemas.AlterCluster: {wire.KeyElectLeaders, ""},
 }
 
-// connOf remembers no rights, since nobody closes it.
+// connOf returns a temporary Conn for authorizing a schema registry caller. Its ACL cache is disabled, because the
+// Conn is never closed and so would never release the entries.
 func connOf(by schema.Caller) *Conn {
 	return &Conn{Principal: by.Principal, Client: by.From, Listener: by.Listener, clearances: clearances{closed: true}}
 }
 
-// SchemaRefusal is schemas.Rights.Refusal.
+// SchemaRefusal returns why the caller is denied the permission on the topic, or "" if the caller has it. It backs
+// schemaapi.Authorizer.Refusal.
 func (a *API) SchemaRefusal(by schema.Caller, right schemas.Right, topic string) string {
 	if c, row := connOf(by), schemaRows[right]; !a.may(c, row.key, row.field, topic) {
 		return needs(c, row.key, row.field, topic)
@@ -58,12 +61,14 @@ func (a *API) SchemaRefusal(by schema.Caller, right schemas.Right, topic string)
 	return ""
 }
 
-// HasSchemaRight is schemas.Rights.Has.
+// HasSchemaPermission reports whether the caller has the permission on the topic, without auditing a denial. It
+// backs schemaapi.Authorizer.Has.
 func (a *API) HasSchemaRight(by schema.Caller, right schemas.Right, topic string) bool {
 	return a.sees(connOf(by), schemaRows[right].key, schemaRows[right].field, topic)
 }
 
-// CheckSchemaLogin checks a visitor's token, or else its password, as a listener does.
+// CheckSchemaLogin authenticates a schema registry client as the given listener would. It checks the bearer token
+// if there is one, and otherwise the password.
 func (a *API) CheckSchemaLogin(ctx context.Context, listener string, v schemas.Visitor) (kafka.Principal, error) {
 	c := &Conn{Listener: listener, Principal: kafka.Anonymous, Client: v.From, Gone: ctx.Done()}
 	by := audit.Caller{Principal: kafka.Anonymous, Host: c.Host(), Listener: schemas.Entrance}

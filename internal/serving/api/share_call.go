@@ -1,6 +1,7 @@
 package api
 
-// What ShareFetch and ShareAcknowledge have in common. Package dispatch answers both.
+// This file has the code shared by ShareFetch and ShareAcknowledge. Package sharepartitionsvc processes both
+// requests.
 
 import (
 	"strings"
@@ -13,7 +14,7 @@ import (
 	"holdfast/internal/security/quota"
 )
 
-// sharing is such a request from its acknowledgements to its reply.
+// pendingShare is a ShareFetch or ShareAcknowledge request in progress.
 type sharing struct {
 	a       *API
 	request Request
@@ -21,7 +22,8 @@ type sharing struct {
 	answer  func(*sharing, []*dispatch.Outcome) wire.Message
 }
 
-// shareRequest checks who asks. The caller adds what for.
+// shareRequest validates and authorizes the group and member of a share request, and returns a request to which the
+// caller adds the partitions.
 func (a *API) shareRequest(r *Request, group, member *string, epoch int32) (dispatch.Request, *share.Refusal) {
 	if group == nil {
 		return dispatch.Request{}, invalidShare("the group id is missing")
@@ -41,7 +43,8 @@ func invalidShare(why string) *share.Refusal {
 	return &share.Refusal{Code: kafka.ErrInvalidRequest, Why: why}
 }
 
-// shareable says whether a partition exists, and the client may read it.
+// checkSharePartition returns ErrNone if the partition exists and the client may read it, and otherwise the error
+// code.
 func (a *API) shareable(c *Conn, key kafka.APIKey, id kafka.TopicIDPartition) kafka.ErrorCode {
 	t := a.o.Quorum.Image().Served().TopicByID(id.TopicID)
 	if t == nil {
@@ -56,7 +59,7 @@ func (a *API) shareable(c *Conn, key kafka.APIKey, id kafka.TopicIDPartition) ka
 	return kafka.ErrNone
 }
 
-// namedOnce gathers the acknowledgements of partitions that a request names several times.
+// mergeDuplicates merges the acknowledgements of partitions that appear more than once in a request.
 func namedOnce(list []dispatch.Named) (once []dispatch.Named) {
 	places := make(map[kafka.TopicIDPartition]int, len(list))
 	for _, named := range list {
@@ -79,7 +82,8 @@ func (a *API) beginSharing(r *Request, asked dispatch.Request, answer func(*shar
 	return &sharing{a: a, request: Request{Conn: r.Conn, Received: r.Received, Header: r.Header, work: r.work}, x: x, answer: answer}, nil
 }
 
-// refusedShare counts a refusal, and names those in the log that a new session does not cure.
+// refusedShare counts a rejected share request. It also logs the error, unless the client can recover by opening a
+// new session.
 func (a *API) refusedShare(r *Request, no *share.Refusal) {
 	a.fail(r)
 	if no.Code != kafka.ErrShareSessionNotFound && no.Code != kafka.ErrInvalidShareSessionEpoch {
@@ -113,7 +117,8 @@ func (s *sharing) Holds() bool { return false }
 // Idle implements Pending.
 func (s *sharing) Idle() bool { return s.x.IsIdle() }
 
-// leaderOf is who leads a partition that a client has asked the wrong broker about.
+// leaderOf returns the partition's current leader if the error shows that the client contacted the wrong broker,
+// and noHint otherwise.
 func leaderOf(h *hints, o *dispatch.Outcome) leaderHint {
 	if explains(o.Code) || explains(o.AckCode) {
 		return h.byID(o.TopicID, o.Partition)
@@ -121,7 +126,7 @@ func leaderOf(h *hints, o *dispatch.Outcome) leaderHint {
 	return noHint
 }
 
-// byTopic gathers outcomes by their topics, in the order of their first.
+// byTopic groups the outcomes by topic, in order of first appearance.
 func byTopic(outcomes []*dispatch.Outcome) (topics [][]*dispatch.Outcome) {
 	places := map[kafka.TopicID]int{}
 	for _, o := range outcomes {
@@ -134,7 +139,7 @@ func byTopic(outcomes []*dispatch.Outcome) (topics [][]*dispatch.Outcome) {
 	return topics
 }
 
-// messageOf is nil for no text.
+// messageOf converts an error message to a nullable wire string, which is nil for "".
 func messageOf(why string) *string {
 	if why == "" {
 		return nil

@@ -1,7 +1,8 @@
 package api
 
-// Calls about what producers have dropped: DescribeCluster with the tag Signs (decisions/0062). A client is answered for the
-// cluster, and a broker for this one.
+// Calls about records that producers have dropped are sent as DescribeCluster requests with the tagged field Signs
+// (decisions/0062). A client's call applies to the whole cluster. A call from another broker applies only to this
+// broker.
 
 import (
 	"context"
@@ -15,7 +16,7 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// filterBytesMax bounds a client's call.
+// filterBytesMax is the maximum size of a client's call about dropped records.
 const filterBytesMax = 8 << 10
 
 func (a *API) callSigns(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pending) {
@@ -35,7 +36,8 @@ func (a *API) callSigns(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pen
 		return answer(func(context.Context) any { return a.o.Signs.Part(call) })
 	case call.Accept == nil || call.List != nil || call.Streams != nil:
 		return refuse(kafka.ErrInvalidRequest, "a client may only accept signs here; /v1/producers lists them")
-	case !r.Conn.IsOperator() && !a.may(r.Conn, wire.KeyElectLeaders, "", ""): // as for accepting a loss
+	// This needs the same permission as accepting an entry of the loss ledger.
+	case !r.Conn.IsOperator() && !a.may(r.Conn, wire.KeyElectLeaders, "", ""):
 		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyElectLeaders, "", ""))
 	}
 	change := audit.Change{Caller: r.Conn.caller(), Kind: audit.Signs, Action: "accept", Name: call.Accept.Query().Encode()}

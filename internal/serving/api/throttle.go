@@ -11,18 +11,20 @@ import (
 	"holdfast/internal/serving/throttle"
 )
 
-// spendingOf returns what the client may use, nil where nothing is limited.
+// quotasOf returns the quotas that apply to the request's client, or nil if the client is not limited.
 func (a *API) spendingOf(r *Request) *throttle.Spending {
 	limits := a.o.Quorum.Image().Quotas()
 	if limits.Len() == 0 || isBroker(r.Conn) || r.Conn.IsStranger() || r.Conn.Principal == kafka.Operator {
 		return nil
 	}
 	id := r.clientID()
-	id = id[:min(len(id), controller.QuotaTextMax)] // it is kept, and no quota has a longer one
+	// Truncate the id, because it is stored and no quota can match a longer one.
+	id = id[:min(len(id), controller.QuotaTextMax)]
 	return a.meter.Spending(&r.Conn.Throttle, limits, r.Conn.Principal, id)
 }
 
-// metered begins a request of a client that has quotas.
+// metered calls `begin` for a client that has quotas, and charges the client for the produced bytes and the
+// processing time.
 func (a *API) metered(r *Request, s *throttle.Spending, begin func(*API, *Request) (*Reply, Pending)) (*Reply, Pending) {
 	if r.Header.Key == wire.KeyProduce {
 		s.Spend(quota.ProducedBytes, float64(len(r.body)))
@@ -34,7 +36,8 @@ func (a *API) metered(r *Request, s *throttle.Spending, begin func(*API, *Reques
 	return reply, pending
 }
 
-// waits begins or ends a time in which the reader waits for somebody else.
+// waits pauses (true) or resumes (false) the accounting of request time, so that time spent blocked is not charged
+// to the client's quota.
 func (r *Request) waits(begins bool) {
 	switch {
 	case r.work == nil:
@@ -45,7 +48,7 @@ func (r *Request) waits(begins bool) {
 	}
 }
 
-// throttle is what the answer to a request says of the client's silence, in milliseconds.
+// throttle returns the ThrottleTimeMs for the response to this request.
 func (r *Request) throttle() int32 {
 	if r.work != nil {
 		r.work.Count()
@@ -53,12 +56,12 @@ func (r *Request) throttle() int32 {
 	return int32((r.Conn.Throttle.Muted() + time.Millisecond - 1) / time.Millisecond)
 }
 
-// strictSince has the first versions whose clients know THROTTLING_QUOTA_EXCEEDED. Older ones
-// only have to wait.
+// strictSince holds the first version of each API whose clients understand THROTTLING_QUOTA_EXCEEDED. Requests of
+// older versions succeed, and the client is only throttled.
 var strictSince = map[kafka.APIKey]int16{wire.KeyCreateTopics: 6, wire.KeyCreatePartitions: 3, wire.KeyDeleteTopics: 5}
 
-// mayMutate counts the partitions that a command makes or deletes, and refuses it if the client
-// has changed too many lately.
+// mayMutate charges the partitions that a command creates or deletes to the client's controller mutation quota. It
+// returns an error if the quota is exhausted.
 func (a *API) mayMutate(r *Request, command controller.Command) error {
 	s := a.spendingOf(r)
 	if s == nil {
@@ -81,7 +84,7 @@ func (a *API) mayMutate(r *Request, command controller.Command) error {
 		s.Rate(quota.Mutations), in.Round(time.Second))}
 }
 
-// mutations are the partitions that a command makes or deletes if it succeeds.
+// mutations returns the number of partitions that a command creates or deletes if it succeeds.
 func (a *API) mutations(command controller.Command) (n int) {
 	image := a.o.Quorum.Image()
 	switch c := command.(type) {

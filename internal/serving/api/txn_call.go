@@ -10,18 +10,20 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// txnWait is how long a request waits for a transaction coordinator. Clients give up after 30 s; before that they are
-// told to find the coordinator again.
+// txnWait is how long a request waits for the transaction coordinator. It is shorter than the clients' 30 s
+// timeout, so that they get an error that makes them rediscover the coordinator.
 const txnWait = 20 * time.Second
 
-// txnCall is a client's request about transactions. It outlives the request's frame.
+// txnCall is a client's request to the transaction coordinator. It stays valid after the request's buffer has been
+// reused.
 type txnCall struct {
 	a           *API
 	coordinator *txncoord.Coordinator
 	request     *Request
 }
 
-// txnHandler makes a row of the table of APIs out of a method of txnCall, which gets the decoded request.
+// txnHandler adapts a txnCall method into a handler for the API table. The handler decodes the request and passes
+// it to the method.
 func txnHandler[Q wire.Message](answer func(txnCall, Q) (*Reply, Pending)) func(*API, *Request) (*Reply, Pending) {
 	return func(a *API, r *Request) (*Reply, Pending) {
 		q := wire.NewRequest(r.Header.Key).(Q)
@@ -37,7 +39,8 @@ func newTxnCall(a *API, r *Request) txnCall {
 	return txnCall{a: a, coordinator: a.o.Transactions, request: kept}
 }
 
-// refusal is why the client may not use a transactional id, ErrNone if it may.
+// refusal returns the error code if the client may not use the transactional id or the cluster does not support
+// transactions, and ErrNone otherwise.
 func (c txnCall) refusal(id string) kafka.ErrorCode {
 	if code := c.lacks("TransactionalID", id); code != kafka.ErrNone {
 		return code
@@ -48,7 +51,8 @@ func (c txnCall) refusal(id string) kafka.ErrorCode {
 	return kafka.ErrNone
 }
 
-// lacks is the code for a client without the right that a field of the request needs, ErrNone for one that has it.
+// authorize checks the permission that the given request field requires on the named resource. It returns ErrNone
+// or the authorization error.
 func (c txnCall) lacks(field, name string) kafka.ErrorCode {
 	return c.a.refusal(c.request.Conn, c.request.Header.Key, field, name)
 }
@@ -57,7 +61,8 @@ func (c txnCall) client() txn.Client {
 	return txn.Client{Version: c.request.Header.Version, Connection: c.request.Conn.Number}
 }
 
-// told counts a refusal, names it in the log if it is the client's fault, and returns it as the wire has it.
+// reportCode returns the error code as a wire value. It also counts any error, and logs the error if the client
+// caused it.
 func (c txnCall) told(id string, code kafka.ErrorCode) int16 {
 	if code != kafka.ErrNone {
 		c.a.fail(c.request)
@@ -72,20 +77,21 @@ func (c txnCall) later(work func(context.Context) wire.Message) (*Reply, Pending
 	return nil, later(c.request, txnWait, work)
 }
 
-// await answers with what the coordinator says to a call. A call is handed over before this, in the order of the
-// connection's requests.
+// await responds asynchronously with the coordinator's result for the call. The call has already been submitted, so
+// that calls reach the coordinator in the order of the connection's requests.
 func (c txnCall) await(call *txncoord.Call, answer func(value any, code kafka.ErrorCode) wire.Message) (*Reply, Pending) {
 	return c.later(func(ctx context.Context) wire.Message {
 		value, code := call.Wait(ctx, func(ctx context.Context) (kafka.ProducerID, error) { return c.a.drawProducerID(ctx) })
 		if code == txn.ErrOldConnection {
-			// A client that still waits asks again, on a new connection. An end without an answer is final for franz-go.
+			// Respond before closing, so that a waiting client retries on a new connection. franz-go treats a close
+			// without a response as fatal.
 			return lastAnswer{answer(nil, kafka.ErrCoordinatorNotAvailable), "its EndTxn may be meant for an earlier transaction"}
 		}
 		return answer(value, code)
 	})
 }
 
-// producerOf is the producer that a request names.
+// producerOf converts the producer id and epoch of a request into a txn.Producer.
 func producerOf(id int64, epoch int16) txn.Producer {
 	return txn.Producer{ID: kafka.ProducerID(id), Epoch: kafka.ProducerEpoch(epoch)}
 }

@@ -1,6 +1,7 @@
 package api
 
-// What clients can do with deleted topics: CreateTopics with the tag Undelete, and DeleteTopics with wire.RemovalPurge.
+// This file handles the operations on deleted topics: undelete (CreateTopics with the tagged field Undelete) and
+// purge (DeleteTopics with wire.RemovalPurge).
 
 import (
 	"context"
@@ -12,7 +13,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// currentImage has all that the controller had decided before the call. Rights to a deleted topic go by its name in there.
+// currentImage returns a metadata image that includes everything the controller decided before the call. Requests
+// for a deleted topic are authorized against the topic's name in that image.
 func (a *API) currentImage(ctx context.Context) (*meta.Image, error) {
 	reply, err := a.submit(ctx, controller.Confirm())
 	if err != nil {
@@ -26,7 +28,7 @@ func (a *API) currentImage(ctx context.Context) (*meta.Image, error) {
 	return image, nil
 }
 
-// deletedTopic finds one by its id.
+// deletedTopic returns the deleted topic with the given id, or an error if the topic was purged or is not deleted.
 func deletedTopic(image *meta.Image, id kafka.TopicID) (*meta.Topic, error) {
 	if t := image.TopicByID(id); t != nil && t.Deleted != nil {
 		return t, nil
@@ -35,7 +37,8 @@ func deletedTopic(image *meta.Image, id kafka.TopicID) (*meta.Topic, error) {
 		Message: fmt.Sprintf("no deleted topic has the id %s: it was purged, or is not deleted", id)}
 }
 
-// require is refusal with its reason, and nil for a client that may.
+// require returns nil if the client has the permission for a request field, and otherwise an authorization error
+// that names the missing permission.
 func (a *API) require(c *Conn, key kafka.APIKey, field, name string) error {
 	if code := a.refusal(c, key, field, name); code != kafka.ErrNone {
 		return &controller.Error{Code: code, Message: needs(c, key, field, name)}
@@ -45,7 +48,7 @@ func (a *API) require(c *Conn, key kafka.APIKey, field, name string) error {
 
 func isUndelete(t wire.CreateTopicsRequestTopic) bool { return !kafka.TopicID(t.Undelete).IsZero() }
 
-// undeleteTopic answers a CreateTopics request that has the tag.
+// undeleteTopic handles a CreateTopics request with the tagged field Undelete, which restores a deleted topic.
 func (a *API) undeleteTopic(r *Request, q *wire.CreateTopicsRequest) (*Reply, Pending) {
 	in := &q.Topics[0]
 	if len(q.Topics) > 1 || len(in.Configs) > 0 || len(in.ReplicaAssignment) > 0 {
@@ -73,7 +76,8 @@ func (a *API) undeleteTopic(r *Request, q *wire.CreateTopicsRequest) (*Reply, Pe
 	})
 }
 
-// mayUndelete asks for the rights to the old name. Without them, another name would open anybody's records.
+// mayUndelete checks that the client has DELETE and READ permission on the deleted topic's old name. Otherwise a
+// client could read any deleted topic by restoring it under a name that the client may read.
 func (a *API) mayUndelete(ctx context.Context, c *Conn, id kafka.TopicID) error {
 	image, err := a.currentImage(ctx)
 	if err != nil {
@@ -89,7 +93,8 @@ func (a *API) mayUndelete(ctx context.Context, c *Conn, id kafka.TopicID) error 
 	return a.require(c, wire.KeyCreateTopics, "UndeleteRecords", t.PlainName())
 }
 
-// purgeTopics answers a DeleteTopics request with wire.RemovalPurge.
+// purgeTopics handles a DeleteTopics request with wire.RemovalPurge, which permanently removes topics that are
+// already deleted.
 func (a *API) purgeTopics(r *Request, q *wire.DeleteTopicsRequest) (*Reply, Pending) {
 	byName := len(q.TopicNames) > 0
 	for _, t := range q.Topics {
@@ -127,7 +132,8 @@ func (a *API) purgeTopics(r *Request, q *wire.DeleteTopicsRequest) (*Reply, Pend
 	})
 }
 
-// purgeable finds a deleted topic that the client may purge. Its name is told only to who may see it.
+// purgeable returns the deleted topic if the client may purge it. The error reveals the topic's name only to a
+// client that may describe the topic.
 func (a *API) purgeable(c *Conn, image *meta.Image, id kafka.TopicID) (*meta.Topic, error) {
 	t, err := deletedTopic(image, id)
 	if err != nil {

@@ -2,16 +2,19 @@ package api
 
 import "sync/atomic"
 
-// unsent counts a finished reply against the memory for replies until its connection takes it. That may
-// be long: behind a parked fetch, hundreds of them can stand in line.
+// unsent charges a finished response to the memory limit for responses until the connection takes it for writing.
+// That can take long, because hundreds of responses can queue behind a waiting fetch.
 type unsent struct {
-	conn  *Conn
-	bytes atomic.Int64 // 0: not finished yet; settled: taken or given up
+	conn *Conn
+	// The bytes charged. It is 0 before the response is finished, and `settled` after the response was taken or
+	// abandoned.
+	bytes atomic.Int64
 }
 
 const settled = -1
 
-// count does nothing for brokers: clients must not wait for what they are sent.
+// count charges the response's size to the memory limit. Responses to brokers are exempt, so that they never make
+// clients wait for memory.
 func (u *unsent) count(reply *Reply) {
 	if u.conn.Owes == nil || isBroker(u.conn) {
 		return
@@ -23,7 +26,7 @@ func (u *unsent) count(reply *Reply) {
 	}
 }
 
-// settle may come before count, and more than once.
+// settle releases the charged bytes. It may be called before count, and more than once.
 func (u *unsent) settle() {
 	if bytes := u.bytes.Swap(settled); bytes > 0 {
 		u.add(-bytes)

@@ -11,30 +11,34 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// line has the produce requests of a connection whose batches are not appended yet, because they or earlier ones wait for a
-// verification. The verifications run side by side, so that those which add partitions share the coordinator's flush. The
-// batches are appended in the order in which they came. Its methods are the reader's.
+// verifyQueue holds a connection's produce requests that are not appended yet, because they or earlier requests
+// wait for transaction verification. The verifications run concurrently, so that those that add partitions share
+// one flush on the coordinator. The batches are appended in arrival order. Only the connection's reader goroutine
+// may call the methods.
 type line struct {
 	length atomic.Int32
-	last   <-chan struct{} // closed when the newest request has left the line; nil before the first
-	init   <-chan struct{} // closed when the newest InitProducerId with a transactional id has its outcome; may be nil
+	last   <-chan struct{} // Closed when the newest request has left the queue. It is nil before the first request.
+	init   <-chan struct{} // Closed when the newest InitProducerId with a transactional id has completed. It may be nil.
 }
 
-// lineMax is as many requests as a producer has under way. With one more the reader waits.
+// verifyQueueMax is the capacity of a verifyQueue, which equals the most requests that a producer has in flight. A
+// further request blocks the connection's reader.
 const lineMax = producer.Remembered
 
 func (l *line) isBusy() bool { return l.length.Load() > 0 }
 
 func (l *line) hasRoom() bool { return l.length.Load() < lineMax }
 
-// awaitInit has the reader wait for the outcome of an InitProducerId, which may change the producer's epoch. The table of APIs
-// cannot ask for that: without a transactional id such a request waits for nothing, and nothing waits for it.
+// awaitInit blocks the connection's reader until a pending InitProducerId has completed, because that request may
+// change the producer epoch. The API table cannot express this ordering, since an InitProducerId without a
+// transactional id needs none.
 func (l *line) awaitInit(r *Request) {
 	awaitInReader(r, l.init)
 	l.init = nil
 }
 
-// beginInit has the reader wait for earlier batches and an earlier InitProducerId. The caller closes the channel at its outcome.
+// beginInit blocks the connection's reader until earlier batches are appended and any earlier InitProducerId has
+// completed. The caller must close the returned channel when its own InitProducerId completes.
 func (l *line) beginInit(r *Request) chan<- struct{} {
 	l.awaitInit(r)
 	awaitInReader(r, l.last)
@@ -51,7 +55,8 @@ func awaitInReader(r *Request, done <-chan struct{}) {
 	}
 }
 
-// await has the reader verify a request itself, and wait until the line is empty.
+// await verifies a produce request synchronously in the connection's reader, and then waits until the queue is
+// empty.
 func (l *line) await(p *producing) {
 	ctx, cancel := inReader()
 	defer cancel()
@@ -61,7 +66,8 @@ func (l *line) await(p *producing) {
 	}
 }
 
-// enter takes over a request that wants an answer. The reader gives its frame back, so what points into that is copied.
+// enter adds a produce request that expects a response to the queue, and starts its verification. It copies the
+// records and the client id, because the reader reuses the request buffer.
 func (l *line) enter(p *producing, q wire.ProduceRequest) *verifying {
 	for i := range q.Topics {
 		for j := range q.Topics[i].Partitions {
@@ -78,14 +84,15 @@ func (l *line) enter(p *producing, q wire.ProduceRequest) *verifying {
 	return v
 }
 
-// verifying is a produce request that has entered a line. Until appended is closed, p is run's.
+// queuedProduce is a produce request in a verifyQueue. Until `appended` is closed, the field p belongs to the
+// goroutine that executes run.
 type verifying struct {
 	p         *producing
 	q         wire.ProduceRequest
-	before    <-chan struct{} // line.last when it entered
+	before    <-chan struct{} // Closed when the preceding request has left the queue.
 	appended  chan struct{}
-	closeConn bool               // see appendAll
-	cancel    context.CancelFunc // ends the verification
+	closeConn bool               // The result of appendAll: true if the connection must be closed.
+	cancel    context.CancelFunc // Cancels the verification.
 }
 
 func (v *verifying) run(ctx context.Context) {
@@ -95,7 +102,9 @@ func (v *verifying) run(ctx context.Context) {
 	if v.before != nil {
 		<-v.before
 	}
-	if !isClosed(conn.Gone) { // else its client may have aborted by now, and in version 1 the batches would join its next transaction
+	// Skip the append if the client has disconnected. It may have aborted since, and in transaction version 1 the
+	// batches would join its next transaction.
+	if !isClosed(conn.Gone) {
 		v.closeConn = p.appendAll(&v.q)
 		conn.inOrder.begin(p)
 		p.a.o.Flusher.Flush()
@@ -120,7 +129,7 @@ func (v *verifying) Finish(expired bool) (*Reply, bool) {
 	switch appended := isClosed(v.appended); {
 	case !appended && !expired:
 		return nil, false
-	case !appended: // nothing true can be said
+	case !appended: // The outcome is unknown, so no error code would be correct.
 		v.Abandon()
 		return dropFor("a verification has not ended although its time is up"), true
 	case v.closeConn:
@@ -130,7 +139,8 @@ func (v *verifying) Finish(expired bool) (*Reply, bool) {
 	return v.p.Finish(expired)
 }
 
-// Deadline implements Pending. Verifications end by themselves, and the request's own timeout counts afterwards.
+// Deadline implements Pending. Verification has its own timeout, and the produce request's timeout applies after
+// the append.
 func (v *verifying) Deadline() time.Time {
 	if isClosed(v.appended) {
 		return v.p.Deadline()
@@ -144,7 +154,7 @@ func (v *verifying) Abandon() {
 	v.p.Abandon()
 }
 
-// Holds implements Pending: the records were copied.
+// Holds implements Pending. It returns true, because the request holds a copy of its records.
 func (v *verifying) Holds() bool { return true }
 
 // Idle implements Pending.

@@ -13,28 +13,28 @@ import (
 	"holdfast/internal/security/login"
 )
 
-// visitors is the name by which logs and rules of settings call the admin listener.
+// adminListenerName is the name of the admin listener in logs and in listener-specific settings.
 const visitors = "admin"
 
-// Visitor is who asks for what the admin listener shows.
+// HTTPCaller holds the address and credentials of an HTTP client of the admin listener.
 type Visitor struct {
-	From      string // HOST:PORT
+	From      string // The client's HOST:PORT.
 	Encrypted bool
-	Certified kafka.Principal // who its certificate names; empty: it has none
-	// Operator: it has proved that it can read the broker's secret. Unproven says why it could
-	// not; empty: it did not try.
+	Certified kafka.Principal // The principal of the client certificate, or "" if there is none.
+	// Operator is true if the client has authenticated with the broker secret. OperatorError is the reason why such
+	// an attempt failed, and is empty if there was no failed attempt.
 	Operator bool
 	Unproven string
-	// User and Password are what the visitor logs in with, empty if it does not.
+	// User and Password are the client's credentials. Both are empty if the client sent none.
 	User, Password string
 }
 
-// readCluster is what a visitor needs.
+// readCluster is the permission that a client of the admin listener needs: DESCRIBE on the cluster.
 var readCluster = right{op: access.Describe, resource: access.Cluster}
 
-// Visit reports whether somebody may read metrics, health and status: ErrNone, or why not. Once
-// rules are enforced, that is who may describe the cluster. It may wait for its turn to check a
-// password, for as long as ctx lasts.
+// AuthorizeAdmin returns ErrNone if an HTTP client may read metrics, health and status, and otherwise an error code
+// and a reason. When ACLs are enforced, the client needs DESCRIBE on the cluster. The call may block until ctx
+// ends, because concurrent password checks are limited.
 func (a *API) Visit(ctx context.Context, v Visitor) (code kafka.ErrorCode, why string) {
 	mode := a.settings().Access.Mode
 	if mode == config.SecurityOff {
@@ -72,7 +72,8 @@ func (a *API) Visit(ctx context.Context, v Visitor) (code kafka.ErrorCode, why s
 	return code, why
 }
 
-// recognise checks the visitor's password, and makes the connection the user's.
+// checkBasicAuth verifies the client's HTTP Basic password, and on success sets the connection's principal to that
+// user.
 func (a *API) recognise(ctx context.Context, c *Conn, v Visitor) (kafka.ErrorCode, string) {
 	if !v.Encrypted && !isLoopback(c.Host()) && !a.settings().AdminPlain {
 		return kafka.ErrSaslAuthenticationFailed, "passwords are only accepted over TLS: set admin.listen=https://HOST:PORT " +

@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// settle asks the leaders about the doubts once, and reports whether any is left.
+// checkRetries asks the partition leaders once whether producers have successfully retried the rejected batches. It
+// reports whether any pending retry remains.
 func (k *Keeper) settle(ctx context.Context, withSigns bool) (left bool) {
 	var answers map[signs.Stream]signs.Standing
 	k.with(func(b *signs.Book) { answers = b.Doubted(withSigns) })
@@ -30,7 +31,7 @@ func (k *Keeper) settle(ctx context.Context, withSigns bool) (left bool) {
 	}
 	for leader, o := range askAll(ctx, k.o.Env.Clock, slices.Sorted(maps.Keys(byLeader)), askLeader) {
 		if o.err != nil || len(o.answer) != len(byLeader[leader]) {
-			continue // its doubts go on waiting, which reports show
+			continue // This leader's batches stay pending, and reports show them as waiting for a retry.
 		}
 		for i, s := range byLeader[leader] {
 			answers[s] = o.answer[i]
@@ -43,7 +44,8 @@ func (k *Keeper) settle(ctx context.Context, withSigns bool) (left bool) {
 	return left
 }
 
-// Standings answers Call.Streams.
+// ProducerStates returns what this broker, as partition leader, knows about each producer's committed sequences. It
+// serves another broker's drop.Call with Streams set.
 func (k *Keeper) Standings(streams []signs.Stream) []signs.Standing {
 	list := make([]signs.Standing, len(streams))
 	for i, s := range streams {

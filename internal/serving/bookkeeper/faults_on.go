@@ -2,5 +2,5 @@
 
 package bookkeeper
 
-// Plants reports whether a fault is planted.
+// Plants returns its argument. In a build with the tag "faults", the faults that a test has selected take effect.
 func (Faults) Plants(planted bool) bool { return planted }

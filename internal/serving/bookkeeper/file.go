@@ -13,24 +13,26 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// FileName is in the data directory.
+// FileName is the name of the file in the data directory that stores the evidence of dropped records.
 const FileName = "holdfast.signs"
 
 const (
 	asideName = FileName + ".unreadable"
-	// staleName is there while the file lacks changes that could not be written. It is empty, so a full disk takes it.
+	// staleName is a marker file that exists while the evidence file lacks changes that could not be written. The
+	// marker is empty, so it can be created on a full disk.
 	staleName = FileName + ".stale"
-	// fileMax is more than the fullest book takes.
+	// fileMax limits how much of the evidence file is read. It exceeds the size of a completely full drop.Tracker.
 	fileMax = 256 << 20
 )
 
-// file is the state of the stored book.
+// file is the state of the evidence file on disk.
 type file struct {
-	turn    turn.Turn // for the next two
+	turn    turn.Turn // Guards `revision` and isUnreadable.
 	edition uint64
-	// isUnreadable: what is there has to be set aside before it is replaced.
+	// isUnreadable is true if the existing file could not be read, and must be copied aside before it is
+	// overwritten.
 	isUnreadable bool
-	failure      atomic.Pointer[string] // of the last write; nil: none
+	failure      atomic.Pointer[string] // The error message of the last write, or nil.
 }
 
 func (k *Keeper) load() *signs.Book {
@@ -59,7 +61,8 @@ func (k *Keeper) read() *signs.Book {
 	return book
 }
 
-// save makes the book durable as it is now, and returns how many bytes that took. Reports tell of a failure.
+// save writes the tracker's current state durably if it has changed, and returns the size of the encoding. A write
+// error is kept and shown in reports.
 func (k *Keeper) save() (written int) {
 	k.file.turn.Take()
 	defer k.file.turn.End()
@@ -86,7 +89,8 @@ func (k *Keeper) save() (written int) {
 	return len(bytes)
 }
 
-// markStale tells the next start whether a write has failed. It returns that failure, or else its own.
+// markStale creates the stale marker after a failed write and removes it after a successful write, so that the next
+// startup knows whether the file is current. It returns `failure` if that is set, and otherwise its own error.
 func (k *Keeper) markStale(failure error) error {
 	name := path.Join(k.o.DataDir, staleName)
 	if failure == nil {
@@ -106,7 +110,8 @@ func (k *Keeper) replace(bytes []byte) error {
 	if !k.file.isUnreadable {
 		return vfs.WriteFile(k.o.Env.FS, name, bytes)
 	}
-	// A copy, for after a rename and a crash nothing would tell of the gap.
+	// Copy the unreadable file instead of renaming it. After a rename and a crash, nothing would show that evidence
+	// is missing.
 	if old, err := vfs.ReadFile(k.o.Env.FS, name, fileMax); err == nil {
 		if err := vfs.WriteFile(k.o.Env.FS, path.Join(k.o.DataDir, asideName), old); err != nil {
 			return err

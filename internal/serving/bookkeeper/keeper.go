@@ -1,5 +1,7 @@
-// Package bookkeeper keeps a broker's book of signs: it stores it, asks leaders about its doubts, and gathers the books of the
-// cluster. Package signs decides. Nothing here delays or refuses a write.
+// Package dropsvc runs the detection of records that producers have dropped. It saves the broker's drop.Tracker to
+// disk, asks partition leaders whether rejected batches were retried, and gathers reports from all brokers. Package
+// api reports the outcome of each batch to it, and package drop makes the decisions. Nothing in this package delays
+// or rejects a write.
 package bookkeeper
 
 import (
@@ -19,7 +21,7 @@ import (
 	"holdfast/internal/serving/telemetry"
 )
 
-// Options are what a Keeper is made of. All fields but Faults are set.
+// Options holds the dependencies of a Store. All fields except Faults are required.
 type Options struct {
 	Self      kafka.BrokerID
 	Env       env.Env
@@ -32,36 +34,40 @@ type Options struct {
 	Faults    Faults
 }
 
-// Faults are planted ones, in a build with the tag "faults".
+// Faults selects deliberate bugs for tests. They take effect only in a build with the tag "faults".
 type Faults struct {
 	plant.None[bool]
-	// RetriesUnseen: a leader tells of no stored sequence.
+	// RetriesUnseen makes a leader report that no sequence is committed, so that successful retries go unnoticed.
 	RetriesUnseen bool
 }
 
-// Keeper is safe for concurrent use.
+// Store holds and persists one broker's evidence of records that producers have dropped. It is safe for concurrent
+// use.
 type Keeper struct {
 	o    Options
 	file file
-	// changed and doubted wake the goroutines that save and ask.
+	// `changed` wakes the goroutine that saves the file, and retryCheck wakes the goroutine that queries the
+	// leaders.
 	changed, doubted chan struct{}
 	unreadPushes     atomic.Int64
 
-	mu struct { // every write takes it
+	mu struct { // Every produced batch takes this lock.
 		sync.Mutex
 		book   *signs.Book
 		budget telemetry.Budget
 	}
 }
 
-// Open reads the stored signs. If it cannot, the broker starts all the same, and reports say what is missing.
+// Open creates a Store and loads the saved evidence. If the file is unreadable, the broker still starts, and
+// reports say that evidence may be missing.
 func Open(o Options) *Keeper {
 	k := &Keeper{o: o, changed: make(chan struct{}, 1), doubted: make(chan struct{}, 1)}
 	k.mu.book = k.load()
 	return k
 }
 
-// with runs a function on the book, and has what it has changed saved and asked about.
+// with calls `use` on the tracker under the lock. If the tracker changed, it wakes the goroutines that save the
+// file and query the leaders.
 func (k *Keeper) with(use func(*signs.Book)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -73,19 +79,20 @@ func (k *Keeper) with(use func(*signs.Book)) {
 	}
 }
 
-// Note takes what this broker has answered to a batch.
+// Note records this broker's response to one produced batch.
 func (k *Keeper) Note(x *signs.Batch) { k.with(func(b *signs.Book) { b.Note(x) }) }
 
-// HasNews reports whether a report may have something from here that health should say.
+// HasEvidence reports whether this broker may have something for the health report: evidence of dropped records, a
+// pending retry, or a problem with the evidence file.
 func (k *Keeper) HasNews() (has bool) {
 	k.with(func(b *signs.Book) { has = !b.IsEmpty() })
 	return has || k.file.failure.Load() != nil
 }
 
-// seriesMax bounds a scrape.
+// seriesMax limits the time series about dropped records in one metrics scrape.
 const seriesMax = 1000
 
-// Totals are this broker's signs, for metrics.
+// Totals returns this broker's counts of dropped records, summed for metrics.
 func (k *Keeper) Totals() []signs.Entry {
 	var stored signs.Part
 	k.with(func(b *signs.Book) { stored = b.Stored() })

@@ -5,19 +5,20 @@ import (
 	"holdfast/internal/serving/telemetry"
 )
 
-// Push is a client's metrics, and who has sent them.
+// Push is the payload of a PushTelemetry request (KIP-714), with the identity of its sender.
 type Push struct {
-	signs.Writer // without a topic
+	signs.Writer // The Topic field is not set.
 	signs.Client
 	Connection uint64
 	Metrics    []byte
-	// MayWrite reports whether the user may write to a topic; for the empty name, to any.
+	// MayWrite reports whether the user may write to the topic. For the empty name, it reports whether the user may
+	// write to any topic.
 	MayWrite func(topic string) bool
 }
 
-// NotePush counts the records that a client reports as failed.
+// NotePush counts the records that a client reports as failed in its telemetry.
 func (k *Keeper) NotePush(p Push) {
-	if len(p.Metrics) == 0 { // of a consumer
+	if len(p.Metrics) == 0 { // Consumers push no producer metrics.
 		return
 	}
 	if len(p.Metrics) > telemetry.BytesMax || !k.admits(&p) {
@@ -45,5 +46,6 @@ func (k *Keeper) admits(p *Push) bool {
 	return k.mu.budget.Admits(string(signs.OwnerOf(p.Writer, p.Client)), p.Connection, len(p.Metrics), k.o.Env.Clock.Now())
 }
 
-// UnreadPushes counts those that were too large, too many or malformed.
+// UnreadPushes returns the number of telemetry pushes that were ignored because they were too large, too frequent
+// or malformed.
 func (k *Keeper) UnreadPushes() int64 { return k.unreadPushes.Load() }

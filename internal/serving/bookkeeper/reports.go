@@ -10,12 +10,13 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// reportRows bounds each list of a report. The brokers share them.
+// reportRows limits each list of a cluster-wide report. Every broker gets an equal share of the rows.
 const reportRows = 9000
 
 var errNoAnswer = errors.New("no answer in time")
 
-// Report answers a call with List or Accept for the whole cluster. Brokers that are down are asked, too: they may have signs.
+// Report executes a List or Accept call on all brokers and merges the results. Brokers that are down are included,
+// because they may hold evidence, and the report then names them as not responding.
 func (k *Keeper) Report(ctx context.Context, call signs.Call) signs.Report {
 	var brokers []kafka.BrokerID
 	for _, b := range k.o.Image().Hosts() {
@@ -44,7 +45,7 @@ func (k *Keeper) Report(ctx context.Context, call signs.Call) signs.Report {
 	return r
 }
 
-// Part answers such a call for this broker.
+// Part executes a List or Accept call on this broker only.
 func (k *Keeper) Part(call signs.Call) (p signs.Part) {
 	switch {
 	case call.Accept != nil:

@@ -11,17 +11,19 @@ import (
 )
 
 const (
-	// savePause is the least time between two writes of the file. A large one has so much more that it takes saveRate bytes a second.
+	// savePause is the minimum time between two writes of the evidence file. The pause grows with the file's size,
+	// so that writes average at most saveRate bytes per second.
 	savePause = time.Second
 	saveRate  = 1 << 20
-	// expireEvery is the only timer of a book without doubts.
+	// expireEvery is how often old evidence is expired. No other timer runs while there are no pending retries.
 	expireEvery = time.Minute
-	// Leaders are asked about doubts after each askPause, and about those that are signs in one of signRounds.
+	// Leaders are asked about pending retries every retryCheckInterval. Retries that have already timed out are
+	// included only once every timedOutCheckRounds rounds.
 	askPause   = time.Second
 	signRounds = 10
 )
 
-// Run works until ctx ends, and then saves the book once more.
+// Run saves the evidence and checks pending retries until ctx ends, and then saves once more.
 func (k *Keeper) Run(ctx context.Context) {
 	var both sync.WaitGroup
 	both.Go(func() { k.runAsking(ctx) })
@@ -54,17 +56,19 @@ func (k *Keeper) runAsking(ctx context.Context) {
 	}
 }
 
-// outcome is a broker's answer, or why there is none.
+// outcome is one broker's response, or the error that prevented a response.
 type outcome[A any] struct {
 	from   kafka.BrokerID
 	answer A
 	err    error
 }
 
-// askWait is less than a command waits, so that it learns who is silent.
+// peerTimeout is how long to wait for other brokers. It is shorter than the CLI's timeout, so that the CLI learns
+// which broker did not respond.
 const askWait = 2 * time.Second
 
-// askAll asks brokers side by side. It does not wait for an answer that ignores its context, as one from a disk that hangs.
+// askAll calls `ask` for all brokers in parallel and returns their outcomes. It returns after peerTimeout even if a
+// call ignores its context, for example because a disk hangs.
 func askAll[A any](ctx context.Context, c clock.Clock, brokers []kafka.BrokerID,
 	ask func(context.Context, kafka.BrokerID) (A, error)) map[kafka.BrokerID]outcome[A] {
 	ctx, cancel := clock.Within(ctx, c, askWait)

@@ -1,5 +1,6 @@
-// Package changes says, in the words of the audit log, what a command to the controller has changed or tried to change.
-// It never shows the value of a setting that is, or may be, secret.
+// Package auditevents translates controller commands and mirror calls into audit log events that describe what a
+// client changed or tried to change. Package api calls it after each command. An event never contains the value of
+// a config that is, or may be, secret.
 package changes
 
 import (
@@ -15,8 +16,8 @@ import (
 	"holdfast/internal/security/audit"
 )
 
-// By is what a command has changed, or tried to. failed is why there is no reply, or
-// ErrNone. What is only validated changes nothing.
+// ForCommand returns the audit events for a controller command and its reply. The parameter `failed` is the error
+// that prevented a reply, or ErrNone. A validate-only command produces no events.
 func By(command controller.Command, reply *controller.Reply, failed kafka.ErrorCode) (list []audit.Change) {
 	add := func(kind audit.Kind, action, name, detail string, code kafka.ErrorCode) {
 		if failed != kafka.ErrNone {
@@ -88,7 +89,8 @@ func By(command controller.Command, reply *controller.Reply, failed kafka.ErrorC
 	return list
 }
 
-// orderIn is what an operator wants of brokers; empty: the command is about something else.
+// brokerAction describes a command that acts on brokers, such as a drain or a demotion. The result `what` is empty
+// for any other command.
 func orderIn(command controller.Command) (what, whom, detail string) {
 	switch c := command.(type) {
 	case controller.MarkBrokers:
@@ -105,7 +107,7 @@ func orderIn(command controller.Command) (what, whom, detail string) {
 	return "", "", ""
 }
 
-// changedFates is By for deletions, and for what becomes of deleted topics.
+// deletionEvents adds the audit events for deleting, purging and undeleting topics.
 func changedFates(command controller.Command, reply *controller.Reply, add func(audit.Kind, string, string, string, kafka.ErrorCode)) {
 	switch c := command.(type) {
 	case controller.DeleteTopics:
@@ -129,7 +131,7 @@ func changedFates(command controller.Command, reply *controller.Reply, add func(
 	}
 }
 
-// changedRules is By for access rules.
+// aclEvents adds the audit events for created and deleted ACLs.
 func changedRules(c controller.AlterACLs, reply *controller.Reply, add func(audit.Kind, string, string, string, kafka.ErrorCode)) {
 	for i, rule := range c.Add {
 		code := kafka.ErrNone
@@ -143,7 +145,7 @@ func changedRules(c controller.AlterACLs, reply *controller.Reply, add func(audi
 	}
 }
 
-// changedUsers is By for passwords.
+// changedUsers adds the audit events for SCRAM credentials that were set or deleted.
 func changedUsers(c controller.AlterCredentials, reply *controller.Reply, add func(audit.Kind, string, string, string, kafka.ErrorCode)) {
 	codes := make(map[string]kafka.ErrorCode, len(reply.Users))
 	for _, u := range reply.Users {
@@ -157,7 +159,7 @@ func changedUsers(c controller.AlterCredentials, reply *controller.Reply, add fu
 	}
 }
 
-// changedQuotas is By for quotas.
+// changedQuotas adds the audit events for changes of client quotas.
 func changedQuotas(c controller.AlterQuotas, reply *controller.Reply, add func(audit.Kind, string, string, string, kafka.ErrorCode)) {
 	for i, x := range c.Entities {
 		if c.ValidateOnly {
@@ -193,7 +195,8 @@ func partitionCode(reply *controller.Reply, i int) kafka.ErrorCode {
 	return kafka.ErrNone
 }
 
-// createdWith is what a client asked of a new topic. What it left to the cluster is not in it.
+// createdWith formats the settings that the client specified for a new topic. It omits settings that were left at
+// the cluster's defaults.
 func createdWith(t controller.NewTopic) string {
 	var words []string
 	if t.Partitions != controller.Default {
@@ -208,7 +211,7 @@ func createdWith(t controller.NewTopic) string {
 	return strings.Join(words, " ")
 }
 
-// changedSettings is what is asked of one resource, in the way in which commands write it.
+// changedSettings formats the requested config changes of one resource, with each value as key=value.
 func changedSettings(x controller.ResourceChange, replace bool) string {
 	var words []string
 	if replace {
@@ -229,8 +232,8 @@ func changedSettings(x controller.ResourceChange, replace bool) string {
 	return strings.Join(words, " ")
 }
 
-// settingText is a setting without the values that nobody may read: those of sensitive
-// settings, and those of names that are not known, which may be misspelt sensitive ones.
+// settingText formats a config as key=value. It hides the value if the key is sensitive or unknown, because an
+// unknown key may be a misspelled sensitive key.
 func settingText(of meta.ResourceType, key string, value *string) string {
 	find := config.BrokerKey
 	switch of {

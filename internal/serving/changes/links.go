@@ -45,8 +45,8 @@ func changedLinks(command controller.Command, reply *controller.Reply, add func(
 	}
 }
 
-// ByCall is what a call about a link has changed without a command: the offsets of groups that an operator has moved,
-// and the records that one has saved.
+// ForMirrorCall returns the audit events for changes that a mirror call makes without a controller command: copying
+// groups' committed offsets, and saving records that reached the source cluster after a promotion.
 func ByCall(call mirrorcall.Call, answer mirrorcall.Answer) (list []audit.Change) {
 	if call.Kind == mirrorcall.Save && answer.Saving.Saved > 0 {
 		return []audit.Change{{Kind: audit.Topics, Action: "save", Name: call.Topics[0],

@@ -1,4 +1,5 @@
-// Package complaints decides which refusals of clients are worth a line in the log.
+// Package refusallog decides which rejected client requests are written to the broker log. Package api calls it.
+// The log gets at most one line per minute for each combination of host, API and error code.
 package complaints
 
 import (
@@ -9,29 +10,29 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// How often one client's refusals for one reason are said, and how many of both are told
-// apart; what more of them do wrong is counted only.
+// The same Rejection is logged at most once per logEvery. At most rejectionsMax different rejections are tracked,
+// and further ones are not logged.
 const (
 	complainEvery = time.Minute
 	complaintsMax = 1000
 )
 
-// Book has what clients were refused for lately, so that an operator finds the cause
-// and no client fills the log. The zero one is empty. It is safe for concurrent use.
+// Limiter rate-limits the log lines about rejected requests, so that an operator can find the cause of an error but
+// no client can flood the log. The zero value is ready to use. It is safe for concurrent use.
 type Book struct {
 	mu     sync.Mutex
 	said   map[Complaint]time.Time
-	sorted time.Time // when the old ones were forgotten last
+	sorted time.Time // When expired entries were last removed.
 }
 
-// Complaint is one reason for which one client was refused one kind of request.
+// Rejection identifies a kind of rejected request by client host, API and error code.
 type Complaint struct {
 	Host string
 	Key  kafka.APIKey
 	Code kafka.ErrorCode
 }
 
-// IsNew notes a refusal, and reports whether it is worth a line.
+// IsNew reports whether the rejection should be logged, and if so records that it was logged at the time `now`.
 func (c *Book) IsNew(x Complaint, now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -58,12 +59,11 @@ func (c *Book) IsNew(x Complaint, now time.Time) bool {
 	return true
 }
 
-// IsClientsFault reports whether a refusal is about what was asked for, and not about how
-// the cluster stands.
+// IsClientsFault reports whether an error is caused by the request itself, and not by the state of the cluster.
 func IsClientsFault(code kafka.ErrorCode) bool {
 	switch code {
 	case kafka.ErrUnknownTopicOrPartition, kafka.ErrUnknownTopicID, kafka.ErrCorruptMessage:
-		return true // though a client may try again
+		return true // These codes are retriable, but usually indicate a client mistake.
 	case kafka.ErrNone, kafka.ErrKafkaStorageError, kafka.ErrUnknownServerError:
 		return false
 	}

@@ -1,7 +1,8 @@
-// Package logins has what the logins of one broker share: who may compute now, how often a password may be guessed,
-// the passwords that were right, and the connections of each user.
+// Package loginsvc holds the authentication state that all connections of a broker share: the limit on concurrent
+// password checks, the rate limit on password guesses, the cache of verified passwords, and the connections of each
+// user.
 //
-// What it is not: the mechanisms and their rules are in package login, and the requests that carry them in package api.
+// Package api calls it when it handles SASL requests. The SASL mechanisms themselves are in package login.
 package logins
 
 import (
@@ -19,41 +20,43 @@ import (
 	"holdfast/internal/security/login"
 )
 
-// Options are what logins are made of.
+// Options holds the dependencies of Logins.
 type Options struct {
 	Rand interface{ Read([]byte) }
-	// Key is known to the brokers of the cluster alone.
+	// Key is a secret that only the cluster's brokers know. Decoy credentials for unknown users are derived from
+	// it.
 	Key [32]byte
-	// TokenKeys returns the keys of a listener with OAUTHBEARER.
+	// TokenKeys returns the token signing keys for a listener with OAUTHBEARER.
 	TokenKeys func(listener string) TokenKeys
-	// Written are the users of SCRAM that this broker's variables name, by listener.
+	// StaticUsers holds the SCRAM users that this broker's environment variables define, by listener.
 	Written map[string]login.Written
 }
 
-// TokenKeys are the keys that sign the tokens of a listener's clients.
+// TokenKeys provides the public keys with which a listener verifies OAUTHBEARER tokens.
 type TokenKeys interface {
-	// Now returns the keys that are known. It never waits.
+	// Now returns the cached keys. It never blocks.
 	Now() login.KeySet
-	// Newer returns the keys after another look, if there is reason for one.
+	// Newer refreshes the keys from the identity provider, if a refresh is warranted, and returns the current keys.
 	Newer(gone <-chan struct{}) login.KeySet
 }
 
-// Logins are what all logins of a broker share. They are safe for concurrent use.
+// Logins holds the state that all authentications on a broker share. It is safe for concurrent use.
 type Logins struct {
 	o     Options
 	clock clock.Clock
 	image func() *meta.Image
 
-	plain turns // passwords, which cost milliseconds
-	scram turns // proofs, which cost microseconds, and wait for no password
+	plain turns // Limits concurrent PLAIN checks, which take milliseconds.
+	scram turns // Limits concurrent SCRAM checks, which take microseconds and must not wait behind PLAIN checks.
 	mu    sync.Mutex
 	known *login.Memory
 	tries login.Tries
 	decoy login.Decoy
-	liked time.Time // when decoy was made like the credentials that there are
+	liked time.Time // When the decoy's parameters were last matched to the real credentials.
 }
 
-// New makes the logins of a broker. image returns the metadata in force, and never waits.
+// New creates the authentication state of a broker. The function `image` must return the current metadata without
+// blocking.
 func New(o Options, c clock.Clock, image func() *meta.Image) *Logins {
 	var key [32]byte
 	o.Rand.Read(key[:])
@@ -61,16 +64,16 @@ func New(o Options, c clock.Clock, image func() *meta.Image) *Logins {
 		plain: make(turns, min(max(1, runtime.GOMAXPROCS(0)/loginShare), turnsMax)), scram: make(turns, turnsMax)}
 }
 
-// Client is who logs in.
+// Client describes the connection that is authenticating.
 type Client struct {
 	Listener, Host string
-	// Settings are those of the listener at this moment.
+	// Settings returns the listener's current SASL settings.
 	Settings func() config.Login
-	// Gone is closed when the connection is.
+	// Gone is closed when the connection closes.
 	Gone <-chan struct{}
 }
 
-// Exchange begins a login, nil if there is no such mechanism.
+// Exchange starts a SASL exchange. It returns nil for an unknown mechanism.
 func (l *Logins) Exchange(c Client, mechanism string) login.Exchange {
 	switch mechanism {
 	case kafka.ScramSHA256:
@@ -91,7 +94,8 @@ func (l *Logins) nonce() string {
 	return fmt.Sprintf("%x", b)
 }
 
-// Judge says who a token is for. A key that is not known may be new.
+// ValidateToken verifies an OAUTHBEARER token and returns its identity. If the signing key is unknown, it refreshes
+// the keys and tries once more.
 func (l *Logins) Judge(c Client, token string) (login.Identity, error) {
 	t, keys := c.Settings().Tokens, l.o.TokenKeys(c.Listener)
 	rules := login.TokenRules{Audiences: t.Audiences, Issuer: t.Issuer, UserClaim: t.UserClaim, Skew: t.Skew}
@@ -102,7 +106,7 @@ func (l *Logins) Judge(c Client, token string) (login.Identity, error) {
 	return who, err
 }
 
-// Users are what the passwords of a client are checked against.
+// Users returns the credentials, password cache and rate limiter with which the client's password is checked.
 func (l *Logins) Users(c Client) login.Users {
 	return login.Users{
 		Credential: func(user string, m meta.Mechanism) *credential.Credential {
@@ -115,20 +119,20 @@ func (l *Logins) Users(c Client) login.Users {
 	}
 }
 
-// IsWritten reports whether a credential is one of Options.Written, and so not of a user of the cluster.
+// IsStatic reports whether a credential comes from Options.StaticUsers instead of the cluster metadata.
 func (l *Logins) IsWritten(listener string, c *credential.Credential) bool {
 	return c == l.o.Written[listener].Credential(c.User, c.Mechanism)
 }
 
-// Hold is how long the answer to a wrong password waits.
+// FailureDelay returns how long to delay the response to a wrong password for this host and user.
 func (l *Logins) Hold(host, user string) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.tries.Hold(host, user, l.clock.Now())
 }
 
-// withWritten adds the users that variables name for a listener. A user of the cluster outranks one of the same name,
-// so that `holdfast user` can replace a password.
+// withStaticUsers adds the listener's users from environment variables to `users`. A user in the cluster metadata
+// overrides a static user of the same name, so that `holdfast user` can replace the password.
 func (l *Logins) withWritten(users login.Users, listener string) login.Users {
 	stored := users.Credential
 	users.Credential = func(user string, m meta.Mechanism) *credential.Credential {
@@ -140,7 +144,7 @@ func (l *Logins) withWritten(users login.Users, listener string) login.Users {
 	return users
 }
 
-// decoyEvery is how often decoys are made like the credentials that there are.
+// decoyEvery is how often the decoy credentials for unknown users are adjusted to resemble the real credentials.
 const decoyEvery = time.Minute
 
 func (l *Logins) decoyNow() login.Decoy {
@@ -157,24 +161,24 @@ func (l *Logins) decoyNow() login.Decoy {
 	return l.decoy
 }
 
-// known remembers right passwords for all connections.
+// passwordCache gives all connections synchronized access to the cache of verified passwords.
 type known struct{ l *Logins }
 
-// Knows reports whether a password was right before.
+// Knows reports whether this password was verified for the credential before.
 func (k known) Knows(c *credential.Credential, password []byte) bool {
 	k.l.mu.Lock()
 	defer k.l.mu.Unlock()
 	return k.l.known.Knows(c, password)
 }
 
-// Learn remembers that a password was right.
+// Learn records that the password is correct for the credential.
 func (k known) Learn(c *credential.Credential, password []byte) {
 	k.l.mu.Lock()
 	defer k.l.mu.Unlock()
 	k.l.known.Learn(c, password)
 }
 
-// guard limits how often passwords may be guessed from one address.
+// guard rate-limits password attempts from one host.
 type guard struct {
 	l    *Logins
 	host string

@@ -7,18 +7,19 @@ import (
 	"holdfast/internal/security/login"
 )
 
-// Roster has the connections of the cluster's users, so that those of a deleted user can be
-// ended. To refuse its next request would not do: a fetch that waits still gets records.
+// UserConns indexes the authenticated connections by user, so that a deleted user's connections can be closed.
+// Rejecting the next request would not be enough, because a waiting fetch would still receive records.
 //
 // Deviations from Apache Kafka:
-//   - There, the connections of a deleted user stay open until they have to log in again.
+//   - Kafka keeps a deleted user's connections open until they have to re-authenticate.
 type Roster[C comparable] struct {
 	mu     sync.Mutex
 	byUser map[string]map[C]struct{}
 }
 
-// Add notes a connection that has proved to know the password of a credential, if that is still
-// the user's. image is asked under the lock, so that a deletion is seen here or by Orphans.
+// Add registers a connection that has authenticated with the credential `proved`. It fails if that credential has
+// been deleted or changed meanwhile. The metadata is read under the lock, so that either Add or TakeDeleted sees a
+// concurrent deletion.
 func (l *Roster[C]) Add(c C, proved *meta.Credential, image func() *meta.Image) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -35,7 +36,7 @@ func (l *Roster[C]) Add(c C, proved *meta.Credential, image func() *meta.Image) 
 	return nil
 }
 
-// Remove forgets a connection that has ended.
+// Remove unregisters a closed connection.
 func (l *Roster[C]) Remove(c C, user string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -45,7 +46,8 @@ func (l *Roster[C]) Remove(c C, user string) {
 	}
 }
 
-// Orphans takes out the connections of users who have no password left.
+// TakeDeleted removes and returns the connections of users who have no SCRAM credential left, each with its user
+// name.
 func (l *Roster[C]) Orphans(image *meta.Image) map[C]string {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -3,19 +3,21 @@ package logins
 import "holdfast/internal/protocol/kafka"
 
 const (
-	// loginShare is the part of the processor that passwords may take, one in so many: after a
-	// restart all clients come back at once, and heartbeats must not wait.
+	// cpuDivisor limits password hashing to one in this many CPUs. All clients reconnect at once after a restart,
+	// and their authentication must not delay heartbeats.
 	loginShare = 4
-	// turnsMax is the most of either kind at once. What is being looked at counts as a wrong
-	// password, and an address has ten of these for a user: its programs log in as one, all at once.
+	// slotsMax is the maximum number of concurrent PLAIN checks, and of concurrent SCRAM checks. A check in
+	// progress counts as a failed attempt, and a host may have only ten of those per user. The limit keeps many
+	// clients on one host that authenticate at once from being locked out.
 	turnsMax = 4
 )
 
-// turns bound how many logins compute at once. There is one in it for each that does.
+// slots is a semaphore that limits concurrent authentication steps. The channel holds one element for each running
+// step.
 type turns chan struct{}
 
-// turnsOf is what a login with a mechanism has to wait for; nil: nothing. Looking at a token costs
-// little, and may wait for the keys.
+// slotsFor returns the semaphore for a SASL mechanism, or nil if the mechanism is not limited. OAUTHBEARER is not
+// limited, because verifying a token is cheap and may block on fetching keys.
 func (l *Logins) turnsOf(mechanism string) turns {
 	switch mechanism {
 	case kafka.Plain:
@@ -26,7 +28,8 @@ func (l *Logins) turnsOf(mechanism string) turns {
 	return nil
 }
 
-// Enter waits for a turn to compute a step of a login, which Leave ends. It is false when the client has gone meanwhile.
+// Enter waits for a free slot to compute one authentication step. It returns false if the client disconnects first.
+// Otherwise the caller must call Leave.
 func (l *Logins) Enter(mechanism string, gone <-chan struct{}) bool {
 	t := l.turnsOf(mechanism)
 	if t == nil {
@@ -40,7 +43,7 @@ func (l *Logins) Enter(mechanism string, gone <-chan struct{}) bool {
 	}
 }
 
-// Leave ends a turn.
+// Leave releases the slot that Enter acquired.
 func (l *Logins) Leave(mechanism string) {
 	if t := l.turnsOf(mechanism); t != nil {
 		<-t

@@ -11,18 +11,22 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// An id never gets another schema, so its answer may be kept. It is asked for again only because it may have been erased.
+// The schema of an id never changes, so lookups by id can be cached. Entries expire only because an administrator
+// may have erased the schema.
 
 const (
 	cacheFor      = time.Minute
 	cacheBytesMax = 32 << 20
-	// leaderBytesMax is less, because the leader has every schema in its state already.
+	// leaderBytesMax is the cache size on the leader of __schemas. It is small, because the leader already has
+	// every schema in memory.
 	leaderBytesMax = 512 << 10
-	// renewWait is how long a kept answer waits for the leader: ClickHouse gives up after a second.
+	// renewWait is how long the refresh of an expired cache entry waits for the leader before the old entry is
+	// served. It is short because ClickHouse times out after one second.
 	renewWait = 250 * time.Millisecond
-	// renewPause is how long it is served after that, without asking.
+	// renewPause is how long an expired cache entry is served after a failed refresh, before the next attempt.
 	renewPause = 5 * time.Second
-	// subjectsMax is how many subjects an entry knows. The readers of others ask the leader.
+	// subjectsMax is the maximum number of subjects stored in a cache entry. A caller who may describe none of them
+	// has its request forwarded to the leader.
 	subjectsMax = 8
 )
 
@@ -37,7 +41,7 @@ type cacheKey struct {
 
 type cached struct {
 	body     []byte
-	subjects []string // whoever may describe one of them may have it
+	subjects []string // A caller who may describe any of these subjects may read the entry.
 	until    time.Time
 }
 
@@ -60,7 +64,8 @@ func (c *cache) get(key cacheKey) cached {
 	return c.entries[key]
 }
 
-// put takes the zero value to forget an entry. Any others make room.
+// put stores a cache entry, or removes the key if e is the zero value. It evicts arbitrary other entries to stay
+// within bytesMax.
 func (c *cache) put(key cacheKey, e cached, bytesMax int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -81,7 +86,7 @@ func (c *cache) put(key cacheKey, e cached, bytesMax int) {
 	}
 }
 
-// expire has every entry asked for again.
+// expire marks all entries as expired, so that each is refreshed from the leader on its next use.
 func (c *cache) expire() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/security/audit"
 )
 
-// shown is a schema in an answer. Older clients for Java fail on any further field.
+// schemaResponse is the JSON form of a schema in a response. Older Java clients fail on any additional field.
 type shown struct {
 	Subject    string             `json:"subject,omitzero"`
 	Version    int32              `json:"version,omitzero"`
@@ -59,7 +59,7 @@ func (r *request) showVersion(ctx context.Context, subject string, v schema.Vers
 	return out, err
 }
 
-// textOf answers with only the text of what another route shows.
+// textOf wraps a route handler so that the response contains only the schema text.
 func textOf(whole func(context.Context, *request) (any, error)) func(context.Context, *request) (any, error) {
 	return func(ctx context.Context, r *request) (any, error) {
 		answer, err := whole(ctx, r)
@@ -68,7 +68,8 @@ func textOf(whole func(context.Context, *request) (any, error)) func(context.Con
 	}
 }
 
-// witnessOf is a subject by which the caller may read an id. An id without any has the rights of __schemas.
+// readableSubject returns a subject that uses the schema id and that the caller may describe. The result isSeen is
+// false if there is none. An id that no subject uses is authorized as the topic __schemas.
 func (r *request) witnessOf(id schema.ID) (subject string, isSeen bool) {
 	subject = kafka.SchemasTopic
 	for subject = range r.Users(id) {
@@ -79,7 +80,7 @@ func (r *request) witnessOf(id schema.ID) (subject string, isSeen bool) {
 	return subject, r.sees(subject)
 }
 
-// readable finds the first of some ids that the caller may read.
+// readable returns the first of the given schemas that the caller may read, and the subject that grants the access.
 func (r *request) readable(ids ...schema.ID) (_ *schema.Schema, witness string, _ error) {
 	ids = slices.DeleteFunc(ids, func(id schema.ID) bool { return r.Schema(id) == nil })
 	if len(ids) == 0 {
@@ -90,14 +91,14 @@ func (r *request) readable(ids ...schema.ID) (_ *schema.Schema, witness string, 
 		id = ids[i]
 		witness, isSeen = r.witnessOf(id)
 	}
-	if r.need(Describe, witness) != nil { // whose words would name the subject
+	if r.need(Describe, witness) != nil { // Replace the error, because its message would reveal the subject.
 		return nil, "", schema.Errorf(schema.Forbidden, "%s needs the right DESCRIBE on the topic of a subject that has this schema",
 			r.By.Principal)
 	}
 	return r.Schema(id), witness, nil
 }
 
-// id is the one in the path. What is no number is 0, which no schema has.
+// id returns the schema id in the URL path. It returns 0, which no schema has, if the path has no valid number.
 func (r *request) id() schema.ID {
 	n, err := strconv.ParseInt(r.args[0], 10, 32)
 	if err != nil {
@@ -148,7 +149,7 @@ func subjectsOfID(_ context.Context, r *request) (any, error) {
 	return paged(r, slices.Compact(names)), err
 }
 
-// listBytesMax bounds the schemas in one answer.
+// listBytesMax limits the total size of the schemas in one list response.
 const listBytesMax = 8 << 20
 
 func listSchemas(ctx context.Context, r *request) (any, error) {

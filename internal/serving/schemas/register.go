@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// sent is a schema in a request.
+// schemaBody is the JSON form of a schema in a request.
 type sent struct {
 	Text       string             `json:"schema"`
 	Type       schema.Type        `json:"schemaType"`
@@ -26,7 +26,7 @@ type sent struct {
 	Version    int32              `json:"version"`
 }
 
-// draft parses the schema in the body.
+// draft parses the schema in the request body. It also returns the version number that the body requests, or 0.
 func (r *request) draft(ctx context.Context, subject string, scope subjects.Scope) (d *formats.Draft, number int32, _ error) {
 	err := r.inTurn(ctx, func() error {
 		var in sent
@@ -46,7 +46,9 @@ func (r *request) draft(ctx context.Context, subject string, scope subjects.Scop
 	return d, number, err
 }
 
-// idByShortSum is the id that a draft would get by its short sum. It is 0 if there is none, or if the subject has the full sum.
+// idByShortSum returns the id of an existing schema that matches the draft's ShortSum, the fingerprint that
+// imported schemas have. It returns 0 if there is none, or if the subject has a version with the draft's full
+// fingerprint.
 func (r *request) idByShortSum(d *formats.Draft, subject string, scope subjects.Scope) schema.ID {
 	if _, ok := r.LookUp(subject, d.Sum, scope); ok {
 		return 0
@@ -62,9 +64,10 @@ func (r *request) idByShortSum(d *formats.Draft, subject string, scope subjects.
 
 func (r *request) resolve(in sent) (schema.Schema, error) {
 	x := schema.Schema{ID: max(in.ID, 0), Type: cmp.Or(in.Type, schema.Avro), Metadata: in.Metadata}
-	x.Text = strings.TrimPrefix(in.Text, "\uFEFF") // of the file that a program has read
+	x.Text = strings.TrimPrefix(in.Text, "\uFEFF") // Strip the byte order mark of a schema that was read from a file.
 	switch {
-	case !formats.IsEmpty(in.RuleSet) || !formats.IsEmpty(in.TagsToAdd): // without its encryption rule, a field would go out as plain text
+	// Reject rule sets. If an encryption rule were silently ignored, clients would send the field as plain text.
+	case !formats.IsEmpty(in.RuleSet) || !formats.IsEmpty(in.TagsToAdd):
 		return x, schema.Errorf(schema.InvalidRuleSet, "this registry has no rule sets and adds no tags: register the schema without them")
 	case strings.TrimSpace(in.Text) == "":
 		return x, schema.Errorf(schema.InvalidSchema, "Empty schema")
@@ -111,11 +114,12 @@ func lookUp(ctx context.Context, r *request) (any, error) {
 	return r.showVersion(ctx, subject, v)
 }
 
-// originalOf finds the version that Confluent's client for Go has reprinted, if only one id can be meant.
+// originalOf finds the version that matches a schema that Confluent's Go client has parsed and printed again. It
+// returns false unless exactly one schema id matches.
 func (r *request) originalOf(ctx context.Context, subject string, d *formats.Draft) (found schema.Version, ok bool, _ error) {
 	for _, v := range r.Versions(subject, r.scope()) {
 		x, isOriginal := r.Schema(v.ID), false
-		if x == nil || x.Sum != v.Sum { // the lost schema may be the one that is meant
+		if x == nil || x.Sum != v.Sum { // This version's schema is lost, and might be the match.
 			return found, false, nil
 		}
 		err := r.inTurn(ctx, func() (err error) {
@@ -141,7 +145,7 @@ func register(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	v, err := r.register(ctx, subject)
-	for errors.Is(err, subjects.ErrStale) { // somebody else has made progress, and ctx bounds it
+	for errors.Is(err, subjects.ErrStale) { // Retry after a concurrent change. The loop ends at the latest with ctx.
 		v, err = r.register(ctx, subject)
 	}
 	if err != nil || !r.TakesGUID {
@@ -160,7 +164,9 @@ func (r *request) register(ctx context.Context, subject string) (v schema.Versio
 	if known, is := r.Knows(subject, d.Sum); is && d.ID == 0 {
 		return known, nil
 	}
-	if err := r.need(Write, subject); err != nil { // only now: serializers register the shared types that they import, too
+	// Check WRITE only for a new version, because serializers also register the existing shared types that they
+	// import.
+	if err := r.need(Write, subject); err != nil {
 		return v, err
 	}
 	asked := subjects.Registration{Subject: subject, Schema: d.Schema, Number: number, Compared: r.Basis(subject)}
@@ -178,12 +184,13 @@ func (r *request) register(ctx context.Context, subject string) (v schema.Versio
 	return v, err
 }
 
-// admits checks what the machine cannot.
+// checkRegistration performs the checks that the schema store's state machine cannot: the permission to choose an
+// id, the schema's validity, and its compatibility with earlier versions.
 func (r *request) admits(ctx context.Context, d *formats.Draft, asked *subjects.Registration) error {
 	switch _, isVersion := r.LookUp(asked.Subject, d.Sum, subjects.Live); {
-	case d.ID != 0: // an id that is free here may be in records all the same
+	case d.ID != 0: // Choosing an id needs an administrator, because records may use an id that is free in this registry.
 		return r.need(AlterCluster, "")
-	case isVersion: // only its records are missing
+	case isVersion: // The version exists, and only its records in __schemas have to be written again.
 		asked.Compared = subjects.Basis{}
 		return nil
 	case d.Flaw != nil:
@@ -197,7 +204,8 @@ func (r *request) admits(ctx context.Context, d *formats.Draft, asked *subjects.
 		"whose level is %s: %s", asked.Subject, asked.Compared.Config.Level, strings.Join(reasons, "; "))
 }
 
-// compare gives the reasons of the newest version that has some. Each takes a turn of its own, so that others come between.
+// compare checks the draft against earlier versions, newest first, and returns the reasons for the first
+// incompatibility. Each comparison acquires its own CPU slot, so that other requests can run in between.
 func (r *request) compare(ctx context.Context, d *formats.Draft, b subjects.Basis) (reasons []string, err error) {
 	for _, older := range slices.Backward(b.Older) {
 		err = r.inTurn(ctx, func() (err error) {
@@ -228,7 +236,7 @@ func testCompatibility(ctx context.Context, r *request) (any, error) {
 		if basis.Older, err = r.namedVersion(); err != nil {
 			return nil, err
 		}
-	case isVersion: // registering it would succeed
+	case isVersion: // A schema that is already a version of the subject counts as compatible.
 		basis.Older = nil
 	}
 	reasons, err := r.compare(ctx, d, basis)
@@ -239,7 +247,8 @@ func testCompatibility(ctx context.Context, r *request) (any, error) {
 	return verdict, err
 }
 
-// namedVersion is empty for the latest one of a new subject, which any schema fits.
+// namedVersion returns the version that the URL path names, as a list with one element. The list is empty for
+// "latest" of a subject without versions, with which any schema is compatible.
 func (r *request) namedVersion() ([]schema.Version, error) {
 	subject, number, err := r.place(Describe)
 	if err != nil {

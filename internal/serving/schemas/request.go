@@ -15,16 +15,18 @@ import (
 	"holdfast/internal/security/audit"
 )
 
-// request is a call on the leader.
+// request is a schema registry call that is being handled on the leader of __schemas.
 type request struct {
 	schema.Call
 	*registrar.Session
 	s     *Service
-	args  []string // the parts of the path that vary
+	args  []string // The values of the wildcards in the route's path.
 	query url.Values
-	// isCertain: the answer is true even if another broker has taken over.
+	// skipConfirm is true if the response is correct even if another broker has become leader, so that the
+	// leadership need not be confirmed.
 	isCertain bool
-	// witness is schema.Answer.Subject.
+	// grantingSubject is the subject through which the caller may read the returned schema. It becomes
+	// schema.Answer.Subject.
 	witness string
 }
 
@@ -44,10 +46,10 @@ func (r *request) need(right Right, subject string) error {
 	return nil
 }
 
-// defaultContext may stand before a subject.
+// defaultContext is the optional prefix of a subject in Confluent's default schema context.
 const defaultContext = ":.:"
 
-// name is the subject in the path, or else schema.Global.
+// name returns the subject in the URL path, or schema.Global if the route has no subject.
 func (r *request) name() (string, error) {
 	if len(r.args) == 0 {
 		return schema.Global, nil
@@ -56,7 +58,8 @@ func (r *request) name() (string, error) {
 	return name, schema.CheckSubject(name)
 }
 
-// subject is name, if the caller has a right on it. Everybody may read the global settings.
+// subject returns the subject in the URL path, and an error if the caller lacks the given permission on it. Anyone
+// may read the global settings, and changing them needs ALTER on the cluster.
 func (r *request) subject(right Right) (string, error) {
 	name, err := r.name()
 	switch {
@@ -68,7 +71,8 @@ func (r *request) subject(right Right) (string, error) {
 	return name, r.need(right, name)
 }
 
-// place is the subject and the version in the path.
+// subjectVersion returns the subject and the version number in the URL path, after checking the caller's permission
+// on the subject.
 func (r *request) place(right Right) (subject string, number int32, _ error) {
 	subject, err := r.subject(right)
 	if err != nil || strings.EqualFold(r.args[1], "latest") || r.args[1] == "-1" {
@@ -93,7 +97,8 @@ func (r *request) scope() subjects.Scope {
 	return subjects.Live
 }
 
-// paged applies the parameters offset and limit. It is never nil, which JSON would write as null.
+// paged applies the query parameters offset and limit to a list. It never returns nil, which JSON would encode as
+// null.
 func paged[T any](r *request, list []T) []T {
 	if offset, err := strconv.Atoi(r.query.Get("offset")); err == nil && offset > 0 {
 		list = list[min(offset, len(list)):]
@@ -114,7 +119,8 @@ func (r *request) decode(into any) error {
 	return nil
 }
 
-// inTurn does what takes a processor for long. A parser's panic costs only the request.
+// withCPUSlot runs CPU-intensive work, such as parsing, under a concurrency limit. It converts a panic into an
+// error, so that a parser bug fails only this request.
 func (r *request) inTurn(ctx context.Context, work func() error) (err error) {
 	if r.s.turns.Acquire(ctx, 1) != nil {
 		return schema.Errorf(schema.Unavailable, "parsing and comparing has taken more than %v, with the wait for other schemas",
@@ -129,7 +135,7 @@ func (r *request) inTurn(ctx context.Context, work func() error) (err error) {
 	return work()
 }
 
-// change makes one, and tells the audit log.
+// change applies a change to the schema store and records it in the audit log.
 func (r *request) change(ctx context.Context, action, name string, decide func(*subjects.Change) (detail string, _ error)) error {
 	var detail string
 	err := r.Change(ctx, func(c *subjects.Change) (err error) {
@@ -140,7 +146,7 @@ func (r *request) change(ctx context.Context, action, name string, decide func(*
 	return err
 }
 
-// audit tells of what was written, or may have been.
+// audit writes an audit event if the request has written, or may have written, to the schema store.
 func (r *request) audit(c audit.Change, err error) {
 	if schema.CodeOf(err) == schema.Unsettled {
 		c.Result = kafka.ErrRequestTimedOut

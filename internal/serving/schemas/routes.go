@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// route has * in its path for a part that varies.
+// route maps an HTTP method and a path pattern to a handler. A * in the pattern matches one path segment.
 type route struct {
 	method, path string
 	answer       func(context.Context, *request) (any, error)
@@ -66,7 +66,8 @@ func constant(answer any) func(context.Context, *request) (any, error) {
 	}
 }
 
-// match returns the parts that vary. A subject may have an escaped slash.
+// match reports whether the path segments match the route, and returns the values of the wildcards. Segments are
+// unescaped individually, because a subject may contain an escaped slash.
 func (x route) match(parts []string) (args []string, ok bool) {
 	if strings.Count(x.path, "/")+1 != len(parts) {
 		return nil, false
@@ -97,10 +98,12 @@ func findRoute(call schema.Call) (route, []string, error) {
 	return route{}, nil, schema.Errorf(code, "HTTP %d %s", code, http.StatusText(code.Status()))
 }
 
-// confirmWait bounds one wait for the controller. The answers behind it on another broker's connection wait as well.
+// confirmWait limits one wait for the controller to confirm this broker's leadership. It is short because later
+// responses on a forwarding broker's connection wait as well.
 const confirmWait = 2 * time.Second
 
-// lead answers as the leader.
+// serveAsLeader handles a call on the leader of __schemas. If the response could be outdated on a deposed leader,
+// it first has the controller confirm the leadership.
 func (s *Service) lead(ctx context.Context, call schema.Call) schema.Answer {
 	x, args, err := findRoute(call)
 	if err != nil {
@@ -128,7 +131,7 @@ func (s *Service) lead(ctx context.Context, call schema.Call) schema.Answer {
 	return answerWith(value, r.witness)
 }
 
-// plain is an answer that is not JSON.
+// plainText is a response body that is sent as it is, without JSON encoding.
 type plain string
 
 func answerWith(value any, witness string) schema.Answer {

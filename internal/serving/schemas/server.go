@@ -21,37 +21,38 @@ import (
 
 const (
 	connectionsMax = 4096
-	headerBytesMax = 32 << 10 // a token may be long
+	headerBytesMax = 32 << 10 // Large enough for a long bearer token.
 	headerTimeout  = 5 * time.Second
 	bodyTimeout    = 30 * time.Second
 	idleTimeout    = 2 * time.Minute
 	contentType    = "application/vnd.schemaregistry.v1+json"
 )
 
-// Entrance is what the audit log calls the listener.
+// ListenerName is the name of the schema registry's listener in the audit log.
 const Entrance = "schemas"
 
-// Visitor is who has sent a request, as far as the request says it.
+// HTTPCaller holds the address and the credentials that an HTTP request presents.
 type Visitor struct {
-	From           string // HOST:PORT
+	From           string // The client's HOST:PORT.
 	IsEncrypted    bool
 	Certificate    *x509.Certificate
 	User, Password string
 	Token          string
 }
 
-// LogIn says who a visitor is. Its error has a code of package schema.
+// LogIn authenticates an HTTP client. Any error that it returns carries an error code of package schema.
 type LogIn func(context.Context, Visitor) (schema.Caller, error)
 
 type door struct {
 	s     *Service
 	logIn LogIn
-	// moving bounds the large bodies that slow clients send or take.
+	// bodyBytes limits the memory of large request and response bodies that are being transferred, which slow
+	// clients can hold for long.
 	moving      *semaphore.Weighted
 	connections atomic.Int64
 }
 
-// NewServer makes the HTTP server of a service. Requests end with ctx.
+// NewServer creates the HTTP server for the schema registry. Running requests are cancelled when ctx ends.
 func NewServer(ctx context.Context, s *Service, logIn LogIn, log *slog.Logger) *http.Server {
 	d := &door{s: s, logIn: logIn, moving: semaphore.NewWeighted(heldBytesMax)}
 	return &http.Server{Handler: d, ConnState: d.count, BaseContext: func(net.Listener) context.Context { return ctx },
@@ -64,7 +65,7 @@ func (d *door) count(c net.Conn, state http.ConnState) {
 	case state == http.StateClosed:
 		d.connections.Add(-1)
 	case state == http.StateNew && d.connections.Add(1) > connectionsMax:
-		_ = c.Close() // the server notices
+		_ = c.Close() // The HTTP server notices the close and cleans up.
 	}
 }
 
@@ -72,7 +73,7 @@ func (d *door) count(c net.Conn, state http.ConnState) {
 func (d *door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a := d.answer(r)
 	switch size := int64(len(a.Body)); {
-	case size <= requestBytes: // the number of connections bounds these
+	case size <= requestBytes: // Small bodies are bounded by the connection limit.
 	case d.moving.TryAcquire(size):
 		defer d.moving.Release(size)
 	default:
@@ -89,7 +90,7 @@ func (d *door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.Set("WWW-Authenticate", `Basic realm="holdfast", charset="UTF-8"`)
 	}
 	w.WriteHeader(a.Status)
-	_, _ = w.Write(a.Body) // the client has gone
+	_, _ = w.Write(a.Body) // A write error only means that the client has disconnected.
 }
 
 func (d *door) answer(r *http.Request) schema.Answer {
@@ -112,7 +113,8 @@ func (d *door) answer(r *http.Request) schema.Answer {
 	return d.s.Answer(r.Context(), call)
 }
 
-// read takes room as the bytes come, since a length that is only announced costs its sender nothing.
+// read reads the request body. It reserves memory as the bytes arrive, because a client could announce a large
+// Content-Length without sending anything.
 func (d *door) read(r *http.Request) ([]byte, error) {
 	var body bytes.Buffer
 	var held int64

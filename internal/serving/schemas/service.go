@@ -19,19 +19,22 @@ import (
 )
 
 const (
-	// leaderWait outlasts an election: Flink's client fails at the first 503.
+	// leaderWait is how long a request waits for a leader of __schemas. It is longer than an election takes,
+	// because Flink's client fails at the first 503.
 	leaderWait = 10 * time.Second
 	retryPause = 50 * time.Millisecond
-	// heldBytesMax is what requests may hold together. Each counts with requestBytes besides its body.
+	// heldBytesMax limits the memory that all requests hold together. Each request is charged requestBytes in
+	// addition to its body.
 	heldBytesMax = 64 << 20
 	requestBytes = 16 << 10
 	turnsMax     = 2
 )
 
-// Right is what a request needs: on the topic of its subject, or on the cluster.
+// Permission is the ACL operation that a request needs, either on the topic of its subject or on the cluster.
 type Right uint8
 
-// The rights.
+// These are the permissions that schema registry requests need. All except AlterCluster apply to the subject's
+// topic.
 const (
 	Describe Right = iota
 	Write
@@ -40,15 +43,16 @@ const (
 	AlterCluster
 )
 
-// Rights are the broker's ACLs and security.mode.
+// Authorizer checks permissions against the broker's ACLs and security.mode.
 type Rights interface {
-	// Refusal says what a caller lacks, and tells the audit log; empty: nothing.
+	// Refusal returns a message that names the permission that the caller lacks, and records the denial in the
+	// audit log. It returns "" if the caller is authorized.
 	Refusal(by schema.Caller, right Right, topic string) string
-	// Has is for what is left out of an answer without a word.
+	// Has reports whether the caller has the permission, without auditing a denial. It is used to filter responses.
 	Has(by schema.Caller, right Right, topic string) bool
 }
 
-// Options are what a service is made of. All fields are set.
+// Options holds the dependencies of a Service. All fields are required.
 type Options struct {
 	Self      kafka.BrokerID
 	Registrar *registrar.Registrar
@@ -58,7 +62,7 @@ type Options struct {
 	Clock     clock.Clock
 }
 
-// Service is the registry of one broker. It is safe for concurrent use.
+// Service is the schema registry API of one broker. It is safe for concurrent use.
 type Service struct {
 	o     Options
 	cache cache
@@ -66,7 +70,7 @@ type Service struct {
 	turns *semaphore.Weighted
 }
 
-// New makes one. It has no goroutine.
+// New creates a Service. It starts no goroutines.
 func New(o Options) *Service {
 	turns := min(turnsMax, max(1, runtime.GOMAXPROCS(0)/2))
 	return &Service{o: o, held: semaphore.NewWeighted(heldBytesMax), turns: semaphore.NewWeighted(int64(turns))}
@@ -74,24 +78,28 @@ func New(o Options) *Service {
 
 var errBusy = schema.Errorf(schema.Unavailable, "requests to the registry hold %d MiB on this broker: try again", heldBytesMax>>20)
 
-// Answer has the leader answer a call.
+// Answer handles a schema registry call. It serves a lookup by id from the cache if possible, and otherwise passes
+// the call to the leader of __schemas.
 func (s *Service) Answer(ctx context.Context, call schema.Call) schema.Answer {
 	if call.Method == http.MethodGet && isOfID(call.Target) && !strings.HasSuffix(call.Target, schema.Uncached) {
 		return s.answerForID(ctx, call)
 	}
-	if _, _, err := findRoute(call); err != nil { // serializers first ask for /associations, which need not wait for a leader
+	// Reject unknown routes without waiting for a leader, because serializers start by probing /associations.
+	if _, _, err := findRoute(call); err != nil {
 		return refusal(err)
 	}
 	return s.admit(ctx, call, s.pursue)
 }
 
-// AsBroker is a schemacopy.Registry with every right.
+// AsBroker handles a call from the broker itself, which has all permissions. It can be used as a
+// schemacopy.Registry.
 func (s *Service) AsBroker(ctx context.Context, call schema.Call) (schema.Answer, error) {
 	call.By = schema.Caller{IsBroker: true}
 	return s.Answer(ctx, call), nil
 }
 
-// AnswerHere is Answer for a call that another broker has passed on.
+// AnswerHere handles a call that another broker has forwarded to this broker as the leader. It never forwards the
+// call again.
 func (s *Service) AnswerHere(ctx context.Context, call schema.Call) schema.Answer {
 	return s.admit(ctx, call, s.lead)
 }
@@ -107,7 +115,8 @@ func (s *Service) admit(ctx context.Context, call schema.Call, answer func(conte
 	return answer(ctx, call)
 }
 
-// pursue tries until ctx ends.
+// sendWithRetry passes a call to the leader, and retries while the leader is unavailable, until ctx ends. Deletions
+// are not retried.
 func (s *Service) pursue(ctx context.Context, call schema.Call) schema.Answer {
 	if call.Method == http.MethodDelete {
 		return s.deleteOnce(ctx, call)
@@ -119,7 +128,9 @@ func (s *Service) pursue(ctx context.Context, call schema.Call) schema.Answer {
 			return a
 		}
 		if last.Code != schema.Unsettled && (ctx.Err() == nil || last.Code == 0) || a.Code == schema.Unsettled {
-			last = a // an attempt that was cut short says less than the one before it
+			// Keep the most informative error: an attempt that was cut short by ctx says less than the previous
+			// attempt.
+			last = a
 		}
 		if !clock.Wait(ctx, s.o.Clock, retryPause, nil) {
 			return last
@@ -127,7 +138,8 @@ func (s *Service) pursue(ctx context.Context, call schema.Call) schema.Answer {
 	}
 }
 
-// deleteOnce waits for a leader with a call that changes nothing: deleting the latest version twice would delete two.
+// deleteOnce waits for a leader by retrying a harmless read, and then sends the deletion only once. A retried
+// deletion of the latest version could delete two versions.
 func (s *Service) deleteOnce(ctx context.Context, call schema.Call) schema.Answer {
 	if a := s.pursue(ctx, schema.Call{Method: http.MethodGet, Target: "/mode", By: call.By}); a.Code != 0 {
 		return a
@@ -148,7 +160,8 @@ func (s *Service) try(ctx context.Context, call schema.Call) schema.Answer {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(term.Lasts, cancel)() // a frozen leader would take all the time
+	// Cancel when the leader changes, so that a hung leader cannot use up the whole timeout.
+	defer context.AfterFunc(term.Lasts, cancel)()
 	question, silence := peer.Question{To: term.Leader, Purpose: peer.SchemaChange, Tag: wire.SchemasTag, Call: call}, schema.Unsettled
 	if call.Method == http.MethodGet {
 		question.Purpose, silence = peer.SchemaRead, schema.Unavailable

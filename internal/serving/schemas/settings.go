@@ -21,7 +21,7 @@ func getConfig(_ context.Context, r *request) (any, error) {
 	return r.InForce(subject).Config, err
 }
 
-// configChange has what a request names, and is its answer.
+// configChange holds the settings in a PUT /config request. The same value is returned as the response.
 type configChange struct {
 	Level     schema.Level  `json:"compatibility,omitzero"`
 	Policy    schema.Policy `json:"compatibilityPolicy,omitzero"`
@@ -36,7 +36,7 @@ func (x configChange) on(c schema.Config) schema.Config {
 	return c
 }
 
-// settingsBytesMax bounds a body that is decoded without a turn.
+// settingsBytesMax limits the body of a config request, which is decoded without a CPU slot.
 const settingsBytesMax = 16 << 10
 
 func (r *request) configChange() (x configChange, _ error) {
@@ -49,7 +49,7 @@ func (r *request) configChange() (x configChange, _ error) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		switch value := all[key]; {
-		case key == "compatibilityLevel" && value != nil: // as it is read, which some clients send back
+		case key == "compatibilityLevel" && value != nil: // GET /config uses this key, and some clients send it back.
 			x.Level = cmp.Or(x.Level, schema.Level(fmt.Sprint(value)))
 		case key == "compatibility", key == "compatibilityPolicy", key == "normalize", formats.IsEmpty(value), value == "", value == false:
 		case strings.HasSuffix(key, "RuleSet"):
@@ -73,7 +73,8 @@ func putConfig(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	// KafkaJS sets the level after registering. That is not stored, or else it would outrank a later global one.
+	// KafkaJS sets the compatibility level after registering a schema. If that changes nothing and the caller
+	// cannot alter the config, report success without storing the level, which would override later global changes.
 	if now := r.InForce(subject).Config; subject != schema.Global && x.on(now) == now &&
 		(!r.s.has(r.By, AlterConfigs, subject) || r.Trial().CheckWritable(subject) != nil) {
 		return x, r.need(Write, subject)
@@ -110,7 +111,8 @@ func getMode(_ context.Context, r *request) (any, error) {
 	mode := r.InForce(subject).Mode
 	switch {
 	case err != nil:
-	case mode == schema.ReadWrite && r.Trial().CheckWritable(subject) != nil: // a link copies it
+	// A subject that a mirror link copies is read-only.
+	case mode == schema.ReadWrite && r.Trial().CheckWritable(subject) != nil:
 		mode = schema.ReadOnly
 	case subject != schema.Global && r.Settings(subject).Mode == "" && !r.flag("defaultToGlobal"):
 		err = schema.Errorf(schema.NoMode, "Subject '%s' does not have subject-level mode configured", subject)

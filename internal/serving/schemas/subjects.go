@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// names are the subjects that the caller may see, and has asked for.
+// names returns the subjects that match the request's subjectPrefix and that the caller may describe.
 func (r *request) names() (list []string) {
 	prefix := strings.TrimPrefix(strings.TrimPrefix(r.query.Get("subjectPrefix"), ":*:"), defaultContext)
 	for name := range r.NamesFrom(prefix) {
@@ -48,7 +48,8 @@ func listVersions(_ context.Context, r *request) (any, error) {
 	return paged(r, numbers), nil
 }
 
-// version also finds one that is deleted, if an id refers to it: that is how clients fetch references.
+// version looks up a version of a subject. It also returns a deleted version if another schema references it,
+// because clients resolve references by subject and version.
 func (r *request) version(subject string, number int32, scope subjects.Scope) (schema.Version, error) {
 	v, err := r.Version(subject, number, scope)
 	if pinned, is := r.Pinned(subject, number); is && err != nil {
@@ -81,7 +82,8 @@ func referencedBy(_ context.Context, r *request) (any, error) {
 	return paged(r, r.Referrers(subject, v.Number)), err
 }
 
-// latestWithMetadata serves the clients' use.latest.with.metadata.
+// latestWithMetadata returns the newest version whose metadata has the requested properties. It supports the client
+// setting use.latest.with.metadata.
 func latestWithMetadata(ctx context.Context, r *request) (any, error) {
 	subject, err := r.subject(Describe)
 	if err != nil {
@@ -101,7 +103,8 @@ func latestWithMetadata(ctx context.Context, r *request) (any, error) {
 	return nil, r.notFound(subject)
 }
 
-// notFound is the error of a search in a subject.
+// notFound returns the error for a failed search in a subject: "subject not found" if the subject has no versions,
+// and otherwise "schema not found".
 func (r *request) notFound(subject string) error {
 	if len(r.Versions(subject, r.scope())) == 0 {
 		return subjects.NoSubject(subject)

@@ -12,12 +12,14 @@ import (
 )
 
 const (
-	// pageBytes is about where a page of an export ends. Each item counts with itemBytes besides its texts.
+	// pageBytes is the approximate size of one page of an export. Each item counts as itemBytes in addition to its
+	// text.
 	pageBytes = 1 << 20
 	itemBytes = 128
 )
 
-// An export goes through these stages. Ids never go, so whatever changes between two pages, each version finds its schema.
+// An export pages through these stages in order. Schemas come last and their ids are never removed, so every
+// exported version has its schema even if the registry changes between pages.
 const (
 	ofSubjects = "subjects"
 	ofUses     = "uses"
@@ -31,7 +33,8 @@ type exporting struct {
 	added map[schema.ID]bool
 }
 
-// export takes the parameter after as STAGE/ID/SUBJECT.
+// export returns one page of the registry's contents. The query parameter `after` is a cursor of the form
+// STAGE/ID/SUBJECT.
 func export(_ context.Context, r *request) (any, error) {
 	e := exporting{r: r, Page: schema.Page{Revision: r.Revision()}, added: map[schema.ID]bool{}}
 	if e.IsUnchanged = r.query.Get("unless") == e.Revision; e.IsUnchanged {
@@ -53,7 +56,7 @@ func export(_ context.Context, r *request) (any, error) {
 	return e.Page, nil
 }
 
-// endsAt ends a page that is full.
+// endsAt reports whether the page is full. If so, it sets the cursor of the next page to the given item.
 func (e *exporting) endsAt(stage string, id schema.ID, subject string) bool {
 	if e.bytes >= pageBytes {
 		e.Next = fmt.Sprintf("%s/%d/%s", stage, id, subject)
@@ -100,7 +103,8 @@ func (e *exporting) fromSchema(first schema.ID) {
 	}
 }
 
-// add brings references along: one with a lower id may be newer than the pages before.
+// add adds a schema and its references to the page. References are included because one with a lower id may have
+// been registered after the earlier pages were exported.
 func (e *exporting) add(x *schema.Schema) {
 	if x == nil || e.added[x.ID] {
 		return

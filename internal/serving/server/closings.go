@@ -9,18 +9,19 @@ import (
 	"time"
 )
 
-// The broker closes no connection without a line in the log: all that a client learns is that it is
-// closed. Clients come back at once, so the lines are bounded, and what is left out is counted.
+// The broker logs the reason whenever it closes a connection, because the client learns only that the connection
+// was closed. Clients reconnect immediately, so these log lines are rate-limited, and the suppressed lines are
+// counted.
 
-// How many lines there are in closingsEvery for one reason: about one address, and about all.
+// These constants limit the log lines for one close reason within closeLogWindow, per client address and in total.
 const (
 	closingsEvery     = time.Minute
 	closingsOfAddress = 50
 	closingsOfReason  = 200
 )
 
-// closings counts the lines of the present closingsEvery. Reasons are texts of this program, never
-// of a client, so there are few.
+// closeLog counts the log lines about closed connections in the current closeLogWindow. The map stays small,
+// because the reasons are fixed strings that never come from a client.
 type closings struct {
 	mu      sync.Mutex
 	since   int64
@@ -32,7 +33,7 @@ type closingsFor struct {
 	byAddress      map[string]int
 }
 
-// of is what is counted for a reason. mu is held.
+// of returns the counters for a close reason, and creates them if necessary. The caller must hold mu.
 func (all *closings) of(why string) *closingsFor {
 	if all.reasons[why] == nil {
 		if all.reasons == nil {
@@ -43,7 +44,7 @@ func (all *closings) of(why string) *closingsFor {
 	return all.reasons[why]
 }
 
-// admit reports whether a closing gets a line of its own.
+// admit counts a closed connection, and reports whether the rate limit allows a log line for it.
 func (all *closings) admit(ip, why string) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -57,14 +58,15 @@ func (all *closings) admit(ip, why string) bool {
 	return true
 }
 
-// leaveOut counts a closing that gets none.
+// suppress counts a closed connection that gets no log line.
 func (all *closings) leaveOut(why string) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	all.of(why).leftOut++
 }
 
-// sumUp says what was left out and begins anew, if the last time is at least so long ago.
+// logSummary logs how many lines were suppressed and starts a new window, if the current window is at least `every`
+// old.
 func (all *closings) sumUp(log *slog.Logger, now int64, every time.Duration) {
 	all.mu.Lock()
 	var reasons map[string]*closingsFor
@@ -79,7 +81,8 @@ func (all *closings) sumUp(log *slog.Logger, now int64, every time.Duration) {
 	}
 }
 
-// say tells the log why the connection ends. Only the first reason counts: the others follow from it.
+// logClose logs why the connection is being closed. Only the first reason is logged, because later errors are its
+// consequences.
 func (c *conn) say(level slog.Level, why string, details ...any) {
 	if c.said.Swap(true) || !c.s.closings.admit(c.ip, why) {
 		return
@@ -88,7 +91,7 @@ func (c *conn) say(level slog.Level, why string, details ...any) {
 		append([]any{"client", c.api.Client, "listener", c.api.Listener}, details...)...)
 }
 
-// closeFor ends the connection at once, and says why.
+// closeFor logs the reason and closes the connection immediately.
 func (c *conn) closeFor(level slog.Level, why string, details ...any) {
 	c.say(level, why, details...)
 	c.close()

@@ -6,18 +6,19 @@ import (
 	"sync/atomic"
 )
 
-// Reading and decrypting a large request takes about as long as appending it. So while the reader begins one, another goroutine
-// decrypts what has come behind it. That goroutine never waits for the client, and ends before the reader reads on.
+// Reading and decrypting a large request takes about as long as appending it. While the connection's reader
+// processes one request, another goroutine therefore decrypts the data that has arrived after it. That goroutine
+// never waits for the client, and stops before the reader continues to read.
 
 const (
-	// decryptBehind is the size of a request from which on that is worth a goroutine.
+	// decryptAheadMin is the smallest request during which a goroutine is started to decrypt the following data.
 	decryptBehind = 48 << 10
-	// decryptedMax is how much is decrypted ahead: a request of a client's usual limit.
+	// decryptedMax is the most data that is decrypted ahead. It equals the usual maximum request size of clients.
 	decryptedMax = 1 << 20
 )
 
-// decryptBuffers bounds how many connections decrypt ahead: more than there are processors would gain nothing.
-// An element is nil until it is first used.
+// decryptBuffers is a pool that limits how many connections decrypt ahead at once. It has one buffer per CPU,
+// because more would gain nothing. An element is nil until its first use.
 type decryptBuffers chan []byte
 
 func newDecryptBuffers() decryptBuffers {
@@ -28,17 +29,19 @@ func newDecryptBuffers() decryptBuffers {
 	return all
 }
 
-// decrypter has what was decrypted ahead on one connection. It is the reader's own, but between begin and end.
+// decrypter holds the data that was decrypted ahead on one TLS connection. It belongs to the connection's reader,
+// except between begin and end, when the decrypting goroutine uses it.
 type decrypter struct {
 	buffers decryptBuffers
-	buffer  []byte // nil: it has none
-	plain   []byte // the part of it that is not read yet
-	err     error  // comes behind plain
+	buffer  []byte // The buffer from the pool, or nil.
+	plain   []byte // The decrypted bytes that have not been read yet.
+	err     error  // The read error to return once `plain` is consumed.
 	stop    atomic.Bool
-	done    chan struct{} // nil: no goroutine is at work
+	done    chan struct{} // Closed when the goroutine ends. It is nil if none is running.
 }
 
-// begin starts the goroutine, if more has come behind a request of this size.
+// begin starts the decrypting goroutine if the current request, of `size` bytes, is large enough and more data has
+// already arrived.
 func (d *decrypter) begin(c *conn, size int) {
 	t, encrypted := c.stream.(*tls.Conn)
 	if !encrypted || size < decryptBehind || d.isAhead() || c.api.IsStranger() || !c.hasInput() {
@@ -62,7 +65,8 @@ func (d *decrypter) begin(c *conn, size int) {
 		defer close(d.done)
 		d.decrypt(t, below)
 	})
-	runtime.Gosched() // a new goroutine waits for the processor of its maker, and others take it from there only after a sleep
+	// Yield, because a new goroutine is queued on its creator's CPU, and idle CPUs steal it only after a delay.
+	runtime.Gosched()
 }
 
 func (d *decrypter) decrypt(t *tls.Conn, below *handshake) {
@@ -74,13 +78,15 @@ func (d *decrypter) decrypt(t *tls.Conn, below *handshake) {
 		n, d.err = t.Read(d.buffer[have:])
 		have += n
 	}
-	if timedOut(d.err) { // nothing more has come; a deadline that has passed ends the next read, too
+	// A timeout means that no more data is available. If a real deadline has passed, the next read reports it
+	// again.
+	if timedOut(d.err) {
 		d.err = nil
 	}
 	d.plain = d.buffer[:have]
 }
 
-// end waits for the goroutine, which stops after the record of TLS that it is at.
+// end stops the decrypting goroutine after its current TLS record, and waits for it.
 func (d *decrypter) end() {
 	if d.done == nil {
 		return
@@ -93,10 +99,10 @@ func (d *decrypter) end() {
 	}
 }
 
-// isAhead reports whether more has come than the reader has read.
+// isAhead reports whether the decrypter is running, or holds data or an error that the reader has not consumed.
 func (d *decrypter) isAhead() bool { return d.done != nil || len(d.plain) > 0 || d.err != nil }
 
-// read reads from the connection, behind what was decrypted ahead.
+// read returns the data that was decrypted ahead, and reads from the connection once that data is consumed.
 func (d *decrypter) read(c *conn, p []byte) (int, error) {
 	switch {
 	case len(d.plain) > 0:

@@ -6,14 +6,16 @@ import (
 	"holdfast/internal/serving/api"
 )
 
-// The pause after a wait for the disk is twice as long, but at most pauseMax for each pauseBytes that are begun.
+// After a consumer's read has waited for the disk, the connection pauses for twice that time, but for at most
+// pauseMax per pauseBytes of data, rounded up.
 const (
 	pauseMax   = 8 * time.Millisecond
 	pauseBytes = 256 << 10
 )
 
-// givingWay has a client pause that has waited for the disk while records are written: their syncs need it too. A broker never
-// pauses, because its copy makes records safe.
+// withDiskBackoff wraps `send` so that a consumer whose read waited for the disk pauses while records are being
+// appended, which leaves the disk to the producers' fsyncs. Followers never pause, because replication makes
+// records safe.
 func (c *conn) givingWay(send func(api.FilePart) error) func(api.FilePart) error {
 	if c.s.o.Appended == nil || c.isBroker() {
 		return send

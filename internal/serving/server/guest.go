@@ -6,8 +6,9 @@ import (
 	"holdfast/internal/serving/api"
 )
 
-// guestConn is a connection on which a console speaks for a browser. It seems to come from the browser, so that rules,
-// quotas and limits count that address, and to lead to no address, so that it is never one within this machine.
+// consoleConn is a connection on which the web console acts for a browser. Its remote address is the browser's, so
+// that ACLs, quotas and connection limits apply to that address. Its local address is a placeholder, so that the
+// client never counts as local to this machine.
 type guestConn struct {
 	net.Conn
 	from net.Addr
@@ -19,8 +20,8 @@ func (g guestConn) RemoteAddr() net.Addr { return g.from }
 // LocalAddr implements net.Conn.
 func (guestConn) LocalAddr() net.Addr { return &net.UnixAddr{Net: "console", Name: "console"} }
 
-// ServeGuest serves nc as a client's connection on which the guest has logged in, and returns when it has ended.
-// Brokers are named to it by their addresses on the listener.
+// ServeConsoleUser serves nc as a client connection that is already authenticated as the console user, and returns
+// when the connection closes. Metadata responses contain the brokers' addresses for the given listener.
 func (s *Server) ServeGuest(nc net.Conn, listener string, g api.Guest) {
 	s.mu.Lock()
 	welcome := !s.mu.stopping && g.IsUser()
@@ -29,7 +30,7 @@ func (s *Server) ServeGuest(nc net.Conn, listener string, g api.Guest) {
 	}
 	s.mu.Unlock()
 	if !welcome {
-		_ = nc.Close() // the console learns it by its read
+		_ = nc.Close() // The console notices the close on its next read.
 		return
 	}
 	defer s.group.Done()
@@ -38,8 +39,9 @@ func (s *Server) ServeGuest(nc net.Conn, listener string, g api.Guest) {
 	}
 }
 
-// handOver gives a broker's connection away if its last request has asked for that, and then returns true when it has ended.
-// Nothing of what the broker had proved goes to a guest.
+// handOver passes a broker's connection on to a console user or to push replication, if the last request asked for
+// that. It then blocks until the connection ends, and returns true. A console user inherits none of the broker's
+// authentication.
 func (c *conn) handOver() bool {
 	guest, heir := c.api.TakeGuest(), c.api.Heir()
 	if guest == nil && heir == nil {
@@ -47,7 +49,8 @@ func (c *conn) handOver() bool {
 	}
 	c.awaitQuiet()
 	switch {
-	case c.start != c.end: // the other side waits for the answer before it says more
+	// Unread data is a protocol violation, because the peer must wait for the response before it sends more.
+	case c.start != c.end:
 	case guest != nil:
 		c.s.ServeGuest(c.stream, c.listener.Name, *guest)
 	default:

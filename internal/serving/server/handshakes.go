@@ -12,48 +12,50 @@ import (
 	"time"
 )
 
-// handshakes are the TLS handshakes under way. Their calculations take a bounded share of
-// the processor: when all clients come back at once, heartbeats and writes must not wait.
+// handshakes tracks the TLS handshakes in progress, and limits their share of the CPU. When all clients reconnect
+// at once, their handshakes must not delay heartbeats and writes.
 type handshakes struct {
-	turns turns // to calculate
+	turns turns // Limits how many handshakes compute at once.
 
 	mu    sync.Mutex
-	all   list.List // of *handshake, the oldest first
+	all   list.List // The elements are *handshake, oldest first.
 	said  map[refusal]bool
-	since int64 // when said began
+	since int64 // When `logged` was last reset.
 }
 
 func newHandshakes() *handshakes {
 	return &handshakes{turns: turns{free: max(1, runtime.GOMAXPROCS(0)/2)}}
 }
 
-// handshake is one of them, and the connection below TLS: while it waits for its client, it
-// leaves the processor to others.
+// handshake is one TLS handshake, and also the net.Conn underneath the TLS connection. It releases its CPU slot
+// while it waits for data from the client.
 type handshake struct {
 	net.Conn
 	c     *conn
 	place *list.Element
-	first []byte // read already
-	most  int    // bytes that the client may send for it
-	got   int    // of them, without first
+	first []byte // Bytes that were read before the handshake began.
+	most  int    // The most bytes that the client may send during the handshake.
+	got   int    // The bytes received so far, excluding `first`.
 	over  bool
 	reads reading
-	holds bool // a turn
-	// answered: the client has something from us, and what it says next is its answer.
+	holds bool // True while the handshake holds a CPU slot.
+	// answered is true once the broker has sent data to the client, so that any further data from the client
+	// continues the handshake.
 	answered bool
 
-	since atomic.Int64 // when the wait for the client began, less what it has waited before; 0: it does not wait
-	spent int64        // on waiting for the client
+	// When the current wait for the client began, minus the duration of earlier waits. It is 0 while not waiting.
+	since atomic.Int64
+	spent int64 // The total time spent waiting for the client.
 }
 
-// What a client may send for its handshake: TLS keeps it in memory outside every pool. A hello
-// takes about 2 KiB, and the rest is for certificates.
+// These constants limit the bytes that a client may send during the TLS handshake, because crypto/tls buffers them
+// outside the broker's memory limits. A ClientHello takes about 2 KiB, and the rest is for certificates.
 const (
 	handshakeMax             = 16 << 10
-	handshakeMaxCertificates = 64 << 10 // where clients are asked for one
+	handshakeMaxCertificates = 64 << 10 // Applies if the listener requests client certificates.
 )
 
-// begin adds a connection that has not said anything yet.
+// begin registers a handshake for a new connection that has not sent any data yet.
 func (all *handshakes) begin(c *conn) *handshake {
 	h := &handshake{Conn: c.nc, c: c}
 	all.mu.Lock()
@@ -72,16 +74,17 @@ func (all *handshakes) end(h *handshake) {
 	all.mu.Unlock()
 }
 
-// reading is how far TLS may go for more bytes.
+// readMode controls whether a read by the TLS layer may use the socket, and whether it may block.
 type reading uint8
 
 const (
 	patiently  reading = iota
-	fromSocket         // what has come
-	notAtAll           // it gives what it has already
+	fromSocket         // Read only the data that has already arrived on the socket.
+	notAtAll           // Return only the data that the TLS layer has already buffered.
 )
 
-// errDry ends a read that may not wait. TLS goes on after it.
+// errWouldBlock is returned by a read that is not allowed to block. It is a timeout error, so the TLS connection
+// remains usable.
 var errDry = os.ErrDeadlineExceeded
 
 // Read implements net.Conn.
@@ -117,7 +120,7 @@ func (h *handshake) Write(p []byte) (int, error) {
 	return h.Conn.Write(p)
 }
 
-// enter waits until this handshake may calculate. It is false when its connection has ended.
+// acquireSlot waits until this handshake may use the CPU. It returns false if the connection closes first.
 func (h *handshake) enter() bool {
 	h.holds = h.c.s.handshakes.turns.take(h.answered, h.c.gone)
 	return h.holds
@@ -130,7 +133,7 @@ func (h *handshake) leave() {
 	}
 }
 
-// await notes whether the client is waited for.
+// markWaiting records the start (true) or the end (false) of a wait for data from the client.
 func (h *handshake) await(client bool) {
 	if now := h.c.s.ticks.Now(); client {
 		h.since.Store(now - h.spent)
@@ -139,8 +142,8 @@ func (h *handshake) await(client bool) {
 	}
 }
 
-// trim ends the oldest handshakes where more than most have waited for their clients for
-// silentAfter. All clients may come back at once, and be far away: who is new is left alone.
+// trim closes the oldest handshakes if more than `most` have waited for their clients for longer than silentAfter.
+// Newer handshakes are never closed, because many distant clients may reconnect at once.
 func (all *handshakes) trim(now int64, most int) {
 	var waiting []*handshake
 	all.mu.Lock()
@@ -156,7 +159,7 @@ func (all *handshakes) trim(now int64, most int) {
 	}
 }
 
-// isLate reports whether the client has taken too long with its handshake.
+// isLate reports whether the client has exceeded the TLS handshake timeout.
 func (c *conn) isLate(now int64) bool {
 	h := c.shaking.Load()
 	if h == nil {
@@ -166,16 +169,17 @@ func (c *conn) isLate(now int64) bool {
 	return since != 0 && now-since > int64(c.s.o.Limits.Handshake)
 }
 
-// refusal is why somebody was not let in.
+// refusal identifies a refused connection by client address and reason.
 type refusal struct{ ip, why string }
 
-// What is said of refusals: each once in refusalsEvery, and refusalsMax of them.
+// Each distinct refusal is logged once per refusalsEvery, and at most refusalsMax are logged in that period.
 const (
 	refusalsEvery = time.Minute
 	refusalsMax   = 100
 )
 
-// isNew reports whether a refusal is worth a line: clients come back at once.
+// isNew reports whether a refused connection should be logged. Repeats are suppressed, because clients reconnect
+// immediately.
 func (all *handshakes) isNew(r refusal, now int64) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()

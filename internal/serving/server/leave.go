@@ -6,15 +6,15 @@ import (
 )
 
 const (
-	// goodbyeMax is how long a client may take to let the end of TLS in.
+	// closeNotifyTimeout is the write timeout for the TLS close_notify alert.
 	goodbyeMax = time.Second
-	// leaveMax is how long a client may take to read its last answers and to close its side.
+	// lingerTimeout is how long a client may take to read its last responses and close its side of the connection.
 	leaveMax = 2 * time.Second
 )
 
-// leave ends the connection behind an answer that was written. If it were closed while the client
-// sends on, TCP would reset it, and answers that are under way would be lost. So the client is told
-// that nothing more comes, and the reader drops what it sends until it has closed its side.
+// halfClose shuts down the sending side of the connection after the last response. A full close while the client is
+// still sending would cause a TCP reset and lose the responses in flight. The reader then discards incoming data
+// until the client closes its side.
 func (c *conn) leave() {
 	c.once.Do(func() {
 		c.leaving.Store(true)
@@ -25,11 +25,12 @@ func (c *conn) leave() {
 		if half, ok := c.nc.(interface{ CloseWrite() error }); ok {
 			_ = half.CloseWrite()
 		}
-		_ = c.nc.SetReadDeadline(c.s.o.Clock.Now()) // the reader may wait for a request
+		_ = c.nc.SetReadDeadline(c.s.o.Clock.Now()) // Wake the reader, which may be blocked waiting for a request.
 	})
 }
 
-// part is the reader's last act.
+// finishClose closes the connection when the reader goroutine exits. After halfClose, it first discards incoming
+// data for up to lingerTimeout.
 func (c *conn) part() {
 	if !c.isGone() {
 		c.endTLS()
@@ -46,6 +47,6 @@ func (c *conn) part() {
 	c.leaving.Store(false)
 }
 
-// hurry closes a connection whose client has not noticed the end: the server cannot wait any
+// stopLinger ends the wait for the client to close its side of the connection, because the server cannot wait any
 // longer.
 func (c *conn) hurry() { _ = c.nc.SetReadDeadline(c.s.o.Clock.Now()) }

@@ -2,20 +2,20 @@ package server
 
 import "net"
 
-// sitOut waits while the client has used more than its quota. The start of its next request is
-// there, and nothing more of it is read: no memory and no other goroutine is held meanwhile, and
-// replies that are owed leave. A client that has gone is noticed, unless it has sent more.
+// awaitThrottle blocks while the client is throttled for exceeding a quota. Only the start of the next request has
+// been read, so the wait holds no request memory, and pending responses are still sent. A disconnect is noticed
+// unless the client has sent more data.
 func (c *conn) sitOut() error {
 	for {
 		left := c.api.Throttle.Muted()
 		if left == 0 || c.stop.Load() || c.isBroker() {
 			return nil
 		}
-		c.sequence.fresh = true // the time of a change does not run while its client has to be silent
+		c.sequence.fresh = true // Time spent throttled does not count against the request's timeout.
 		t := c.s.o.Clock.NewTimer(left)
 		select {
 		case <-t.C():
-		case <-c.room: // or the server stops
+		case <-c.room: // This is also signalled when the server stops.
 			t.Stop()
 		case <-c.gone:
 			t.Stop()

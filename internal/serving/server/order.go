@@ -14,49 +14,50 @@ import (
 	"holdfast/internal/serving/api"
 )
 
-// The requests of one connection take effect in the order in which they came (api.Order). One that
-// has to wait does so before memory is reserved for it, and nothing more is read meanwhile.
+// The requests of one connection take effect in arrival order (see api.Order). A request that has to wait for
+// earlier ones does so before memory is reserved for it, and nothing more is read from the connection meanwhile.
 
-// lookEvery is how often a reader that waits looks whether its client is still there.
+// disconnectPoll is how often a reader that waits for earlier requests checks whether the client has disconnected.
 const lookEvery = 50 * time.Millisecond
 
-// errLeft ends a connection whose client has closed its side while a change was involved. It may have
-// asked another broker since and built upon that: done now, the change would undo what followed.
+// errClientLeft closes a connection whose client disconnected while requests were queued behind, or as, an
+// administrative change. The client may have retried on another broker and made further changes, which executing
+// the old requests would undo.
 var errLeft = errors.New("the client left while requests waited for earlier ones; they are not carried out")
 
-// sequence is what a connection knows about the order of its requests. It is the reader's own, but
-// for waits and wake.
+// sequence is a connection's state for ordering its requests. Only the reader goroutine uses the fields, except for
+// `waits` and `wake`.
 type sequence struct {
-	changing bool  // a change has begun, and was not seen to end
-	heldUp   bool  // the reader has waited, and what it finds may be old
-	fresh    bool  // bytes have come since the last request
-	arrived  int64 // when the last bytes did
+	changing bool  // True if a request with order api.Alone has begun and is not known to have finished.
+	heldUp   bool  // True if the reader has waited, so that the buffered requests may be old.
+	fresh    bool  // True if bytes have arrived since the last request was read.
+	arrived  int64 // When bytes last arrived.
 
-	waits atomic.Bool   // the reader listens to wake
-	wake  chan struct{} // capacity 1: an earlier request may have taken effect
+	waits atomic.Bool   // True while the reader waits on `wake`.
+	wake  chan struct{} // Signals that an earlier request may have taken effect. Its capacity is 1.
 }
 
-// poke tells a reader that waits to look again. It never waits.
+// wakeReader makes a waiting reader check again whether earlier requests have taken effect. It never blocks.
 func (q *sequence) poke() {
 	if q.waits.Load() {
 		clock.Signal(q.wake)
 	}
 }
 
-// turn is a request's place in the sequence.
+// requestOrder is a request's ordering class, and the time that the request has waited for earlier requests.
 type turn struct {
 	order  api.Order
-	waited time.Duration // since it came
+	waited time.Duration // Measured from the request's arrival.
 }
 
-// awaitTurn waits until the request that the buffer begins with may begin. Behind writes, a write
-// passes without a lock.
+// awaitTurn waits until the next request in the read buffer may begin. A write that follows only other writes
+// proceeds without taking a lock.
 func (c *conn) awaitTurn(now int64) (turn, error) {
 	q := &c.sequence
 	if q.fresh {
 		q.fresh, q.arrived = false, now
 	}
-	if c.api.IsBare() { // a message of a login, which has no key
+	if c.api.IsBare() { // A raw SASL token has no API key.
 		return turn{order: api.Overlaps}, nil
 	}
 	t := turn{order: c.s.o.Handler.Order(&c.api, kafka.APIKey(binary.BigEndian.Uint16(c.buf[c.start+4:])))}
@@ -76,7 +77,7 @@ func (c *conn) awaitTurn(now int64) (turn, error) {
 	return t, nil
 }
 
-// awaitEarlier waits until everything has taken effect that a request of this order waits for.
+// awaitEarlier waits until all earlier requests that must precede a request of the given order have taken effect.
 func (c *conn) awaitEarlier(order api.Order) error {
 	q := &c.sequence
 	if !c.isHeldUp(order) {
@@ -85,14 +86,14 @@ func (c *conn) awaitEarlier(order api.Order) error {
 	q.heldUp = true
 	q.waits.Store(true)
 	defer q.waits.Store(false)
-	c.frameSince.Store(0) // the wait is not the client's fault
+	c.frameSince.Store(0) // Suspend the read timeout, because the client is not causing this wait.
 	look := c.s.o.Clock.NewTimer(lookEvery)
 	defer look.Stop()
 	for {
 		held := c.isHeldUp(order)
 		switch {
 		case c.stop.Load():
-			return os.ErrDeadlineExceeded // as a read ends when the server stops
+			return os.ErrDeadlineExceeded // A blocked read returns the same error when the server stops.
 		case (q.changing || order == api.Alone) && held && vnet.HasEnded(c.nc):
 			return errLeft
 		case !held:
@@ -110,7 +111,8 @@ func (c *conn) awaitEarlier(order api.Order) error {
 	}
 }
 
-// errIfGone tells a queue that is empty because it was abandoned from one that was answered.
+// errIfGone returns net.ErrClosed if the connection has closed. Callers use it to distinguish a request queue that
+// was abandoned from one that was fully answered.
 func (c *conn) errIfGone() error {
 	if c.isGone() {
 		return net.ErrClosed
@@ -118,7 +120,7 @@ func (c *conn) errIfGone() error {
 	return nil
 }
 
-// isHeldUp reports whether a request of this order has an earlier one to wait for.
+// isHeldUp reports whether a request of the given order must still wait for an earlier request on this connection.
 func (c *conn) isHeldUp(order api.Order) bool {
 	now := c.s.o.Clock.Now()
 	c.queue.Lock()

@@ -6,8 +6,8 @@ import (
 	"holdfast/internal/serving/api"
 )
 
-// packer gathers what goes to a connection that cannot send files by itself: under TLS each
-// write is a record and a system call of its own.
+// packer buffers the response data for a connection that cannot use sendfile. Under TLS, each small write would
+// otherwise cost its own TLS record and system call.
 type packer struct {
 	to   net.Conn
 	room []byte
@@ -15,7 +15,7 @@ type packer struct {
 	sent func(int64)
 }
 
-// pack calls write with a packer for this connection, and sends what is left in it.
+// pack calls `write` with a packer for this connection, and then flushes the packer.
 func (c *conn) pack(write func(*packer) error) error {
 	buf := copyBuffers.Get().(*[]byte)
 	defer copyBuffers.Put(buf)
@@ -49,7 +49,7 @@ func (p *packer) write(b []byte) error {
 	return nil
 }
 
-// writeFile adds a range of a file.
+// writeFile copies a range of a file into the buffer, and flushes whenever the buffer is full.
 func (p *packer) writeFile(part api.FilePart) error {
 	end := part.Position + part.Length
 	for off := part.Position; off < end; {

@@ -6,18 +6,19 @@ import (
 	"time"
 )
 
-// Clients that have not logged in yet are nobody: they have memory of their own, which grows with
-// what they have sent, and a limited time. Who makes room for new connections is one of them.
+// Clients that have not authenticated yet are untrusted. They use a separate memory pool, are charged only for
+// bytes that they have actually sent, and must authenticate within a time limit. Their connections are the ones
+// closed to make room for new connections.
 
 const (
-	// strangersMemory is for frames above smallFrame of all clients that have not logged in.
+	// preAuthMemory limits the total memory for frames larger than smallFrame from all unauthenticated clients.
 	strangersMemory = 32 << 20
-	// loginLimit is how long a client may take to log in. When all of them come back at once,
-	// their passwords are checked one after the other.
+	// loginLimit is how long a client may take to authenticate. It is generous because password checks queue up
+	// when all clients reconnect at once.
 	loginLimit = time.Minute
 )
 
-// readStrangers reads a large frame of a client that has not logged in.
+// readPreAuthFrame reads a large frame from an unauthenticated client. The buffer grows only as data arrives.
 func (c *conn) readStrangers(size int) (frame, error) {
 	f := frame{from: c.s.strangers}
 	f.bytes = append(f.bytes, c.buf[c.start+4:min(c.end, c.start+4+size)]...)
@@ -46,7 +47,8 @@ func (c *conn) readStrangers(size int) (frame, error) {
 	return f, nil
 }
 
-// isStillUnknown reports whether the client has had its time to log in, and says so.
+// loginTimedOut reports whether the client has failed to authenticate within loginLimit. If so, it also counts and
+// logs the timeout.
 func (c *conn) isStillUnknown(now int64) bool {
 	if !c.api.IsStranger() || now-c.acceptedAt <= int64(loginLimit) {
 		return false

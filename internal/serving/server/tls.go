@@ -12,15 +12,16 @@ import (
 	"holdfast/internal/platform/vnet"
 )
 
-// On a listener with TLS the first byte decides. Clients begin a handshake. The hello of a
-// broker is a request, which begins with its length and so with a zero: it passes as it is,
-// because brokers prove themselves with their secret and need no certificate.
+// On a TLS listener, the first byte tells clients and brokers apart. A client starts a TLS handshake. A broker
+// sends a plain request, whose length prefix starts with a zero byte. That request is accepted without TLS, because
+// brokers authenticate with the broker secret and need no certificate.
 const (
 	firstOfRequest   = 0x00
 	firstOfHandshake = 0x16
 )
 
-// openTLS lets a client of a listener with TLS in. It is false when the connection has ended.
+// openTLS performs the TLS handshake on a new connection, unless the first byte shows a plain request from a
+// broker. It returns false if the connection must be closed.
 func (c *conn) openTLS() bool {
 	h := c.s.handshakes.begin(c)
 	defer c.s.handshakes.end(h)
@@ -29,7 +30,7 @@ func (c *conn) openTLS() bool {
 	h.await(false)
 	switch {
 	case n == 0:
-		if c.isGone() { // it took too long, or had to make room
+		if c.isGone() { // The server closed the connection because of a timeout, or to make room.
 			c.s.stats.HandshakesFailed.Add(1)
 		} else if err != io.EOF {
 			c.explain(err)
@@ -70,8 +71,7 @@ func (c *conn) openTLS() bool {
 	return true
 }
 
-// endTLS tells the client that nothing was cut off. OpenSSL reports an error where that is
-// missing.
+// endTLS sends the TLS close_notify alert. OpenSSL reports an error if a connection ends without that alert.
 func (c *conn) endTLS() {
 	if t, ok := c.stream.(*tls.Conn); ok {
 		_ = c.nc.SetWriteDeadline(c.s.o.Clock.Now().Add(goodbyeMax))
@@ -79,10 +79,11 @@ func (c *conn) endTLS() {
 	}
 }
 
-// nameBy takes the client's name from its certificate.
+// setCertPrincipal derives the client's principal from its certificate. It returns false if the connection must be
+// refused.
 func (c *conn) nameBy(shown *x509.Certificate) bool {
 	who, err := c.listener.User(shown)
-	if err != nil && c.api.Login { // the login will name it
+	if err != nil && c.api.Login { // On a SASL listener, the principal comes from the SASL exchange instead.
 		return true
 	}
 	if err != nil {
@@ -97,7 +98,8 @@ func (c *conn) nameBy(shown *x509.Certificate) bool {
 	return true
 }
 
-// refuse says why a connection ends before its first request, unless that was said lately.
+// refuse logs why a connection is closed before its first request, unless the same reason was recently logged for
+// the same address.
 func (c *conn) refuse(why string) {
 	if c.s.handshakes.isNew(refusal{c.ip, why}, c.s.ticks.Now()) {
 		c.s.o.Log.Warn("connection refused", "client", c.api.Client, "listener", c.api.Listener, "reason", why)
@@ -106,7 +108,8 @@ func (c *conn) refuse(why string) {
 	c.s.closings.leaveOut("refused before the first request")
 }
 
-// refuseClient ends a connection on which only a broker may speak.
+// refuseClient counts and logs the refusal of a client on a connection that only a broker may use: one without TLS
+// on a TLS listener, or one above the connection limits.
 func (c *conn) refuseClient() {
 	if c.bare.Load() {
 		c.s.stats.HandshakesFailed.Add(1)
@@ -127,7 +130,8 @@ const (
 	toBeTrusted = "it needs the authority that signed it, and has to connect to a name that the certificate has"
 )
 
-// whyRefused says in plain words why a handshake failed; empty: the client went away.
+// whyRefused explains a failed TLS handshake in plain words. It returns "" if the client merely disconnected or
+// timed out.
 func whyRefused(err error) string {
 	text := err.Error()
 	_, verify := errors.AsType[*tls.CertificateVerificationError](err)
@@ -142,7 +146,7 @@ func whyRefused(err error) string {
 	case isRemote && strings.Contains(remote, "certificate"):
 		return "the client does not accept the certificate of this broker (" + remote + "): " + toBeTrusted
 	case strings.HasSuffix(text, "local error: tls: bad record MAC"):
-		// In TLS 1.3, OpenSSL sends its alert without encryption, and crypto/tls fails to decrypt that.
+		// In TLS 1.3, OpenSSL sends its alert unencrypted, and crypto/tls reports that as a decryption failure.
 		return "the client broke the handshake off, most likely because it does not accept the certificate of this broker " +
 			"(its alert could not be decrypted, which is usual with OpenSSL, librdkafka and Python): " + toBeTrusted
 	}

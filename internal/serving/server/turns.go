@@ -5,18 +5,18 @@ import (
 	"sync"
 )
 
-// turns lets a few handshakes calculate at a time. Where thousands wait, those whose client
-// has answered go first, for they are almost in, and then those that came last: who has waited
-// for long may have given up, and time spent on him would be lost to all others too.
+// handshakeSlots limits how many TLS handshakes compute at once. Handshakes that are already in progress go first,
+// because they are almost complete. Within each class the newest goes first, because a client that has waited long
+// may have timed out, and work on its handshake would be wasted.
 type turns struct {
 	mu   sync.Mutex
 	free int
-	// waiting has the channels of those that wait: clients that have answered, and new ones.
-	// The last one that came is at the front.
+	// These lists hold the channels of the waiting handshakes: `answered` for those in progress, and `fresh` for
+	// new ones. The newest entry is at the front.
 	answered, fresh list.List
 }
 
-// take waits for a turn, and reports false where gone is closed first.
+// acquire waits for a free slot. It returns false if the channel `gone` is closed first.
 func (t *turns) take(answered bool, gone <-chan struct{}) bool {
 	t.mu.Lock()
 	if t.free > 0 {
@@ -39,7 +39,7 @@ func (t *turns) take(answered bool, gone <-chan struct{}) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	select {
-	case <-mine: // it came together with the end
+	case <-mine: // A slot was granted just as the connection closed, so pass the slot on.
 		t.passLocked()
 	default:
 		line.Remove(place)
@@ -47,7 +47,7 @@ func (t *turns) take(answered bool, gone <-chan struct{}) bool {
 	return false
 }
 
-// pass ends a turn.
+// release frees a slot, and passes it to the next waiting handshake, if any.
 func (t *turns) pass() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -2,26 +2,27 @@ package session
 
 import "holdfast/internal/protocol/kafka"
 
-// News says what has changed of a partition, as far as a fetch that waits is concerned.
+// ChangeKind is a bit set that classifies a partition's change by how soon a waiting fetch must report it.
 type News uint8
 
 const (
-	// Urgent is worth an answer at once: records, another leader, an end of something.
+	// Urgent is a change that completes a waiting fetch at once, such as new records or a leader change.
 	Urgent News = 1 << iota
-	// Mark is a high watermark that has moved. It may wait for records, see Wait.
+	// HighWatermarkMoved means that only the high watermark has advanced. The response may briefly wait for
+	// records; see Wait.
 	Mark
 )
 
-// Mailbox has the partitions of a session that have changed since it was emptied, each once.
-// Those who change them fill it, from anywhere: its owner guards it, with a lock of its own.
+// Mailbox holds the partitions of a fetch session that have changed since the last Drain, each at most once. Many
+// goroutines add to it, so its owner must guard it with a lock.
 type Mailbox struct {
 	list    []*Partition
-	news    News // of all that is in the list
-	awaited News // what a fetch waits for; 0: none does
+	news    News // The union of the change kinds in the list.
+	awaited News // The change kinds that a fetch is waiting for, or 0 if none is waiting.
 }
 
-// Put notes that a partition has changed. It is called after the change can be seen, and reports
-// whether to wake the fetch that waits.
+// Put records that a partition has changed, and reports whether the waiting fetch must be woken. It must be called
+// after the change has become visible to readers.
 func (m *Mailbox) Put(p *Partition, n News) (wake bool) {
 	if !p.mailed {
 		p.mailed = true
@@ -34,7 +35,7 @@ func (m *Mailbox) Put(p *Partition, n News) (wake bool) {
 	return wake
 }
 
-// Empty appends the list to dst and begins another one.
+// Drain appends the changed partitions to dst, and empties the mailbox.
 func (m *Mailbox) Empty(dst []*Partition) []*Partition {
 	for _, p := range m.list {
 		p.mailed = false
@@ -45,7 +46,8 @@ func (m *Mailbox) Empty(dst []*Partition) []*Partition {
 	return dst
 }
 
-// Await has Put tell of such news. It is false where there are some already.
+// Await registers that a fetch waits for the change kinds in n. It returns false if such a change is already
+// pending.
 func (m *Mailbox) Await(n News) bool {
 	if m.news&n != 0 {
 		return false
@@ -54,8 +56,8 @@ func (m *Mailbox) Await(n News) bool {
 	return true
 }
 
-// Begin begins a look at what may have changed: the partitions that are due, and those that were
-// in the mailbox. They are read in this order, and Looked ends the look.
+// BeginScan returns the partitions that a fetch has to read, in order: those that were already due, and then those
+// in `mail`, which come from the Mailbox. The caller must call EndScan afterwards.
 func (s *Session) Begin(mail []*Partition) []*Partition {
 	for _, p := range mail {
 		if s.addDue(p); p == s.suspect {
@@ -73,16 +75,16 @@ func (s *Session) addDue(p *Partition) {
 	}
 }
 
-// Seen is what a look has found at one partition.
+// ReadResult is the result of reading one partition for a fetch.
 type Seen struct {
 	Partition *Partition
 	Answer    Answer
-	Told      bool // in the reply, if there is one
+	Told      bool // True if the partition is included in the response, should one be sent.
 }
 
-// Looked ends a look, and the request if it is answered now: the client will know what it is told.
-// A partition stays due until there is nothing more to say of it. Those of which there are records
-// in the reply come last the next time, so that a full reply does not starve the others.
+// EndScan finishes the scan that BeginScan started. If `answered` is true, it advances the session epoch and
+// records what the response told the client. A partition stays due for the next scan while it has more to report.
+// Partitions that returned records move to the end, so that a full response does not starve the others.
 func (s *Session) Looked(seen []Seen, answered bool) {
 	for _, p := range s.looking {
 		p.due = false
@@ -107,7 +109,8 @@ func (s *Session) Looked(seen []Seen, answered bool) {
 	clear(s.looking)
 }
 
-// Renew makes every partition due: something has changed that no partition tells of.
+// MarkAllDue makes the next fetch read every partition of the session. It is used after a change for which
+// partitions send no notification, such as a change of ACLs.
 func (s *Session) Renew() {
 	for _, p := range s.all {
 		s.addDue(p)

@@ -2,18 +2,19 @@ package session
 
 import "time"
 
-// A slow look at partitions that are not due. There is nothing new to say of them, unless somebody
-// has changed one and told nobody. Without this look such a partition would be forgotten for good.
+// A fetch session slowly samples the partitions for which no change was signalled. This is a safety net: if a bug
+// lost a notification, the partition would otherwise never be fetched again.
 
 const (
 	sampleEvery = time.Second
-	// samplePass is how many samples there are until every partition has had its turn: about a
-	// quarter of an hour.
+	// samplePass is the number of samples in which all partitions of a session are covered. At one sample per
+	// second, that takes about a quarter of an hour.
 	samplePass = 1000
 )
 
-// Sample returns a few partitions that are not due, in turn, and seldom more than none. It is called
-// during a look. unheard is one that Suspect was called for, and of which nobody has told since.
+// Sample returns a few partitions for which no change was signalled, in rotation and at most once per sampleEvery.
+// It must be called during a scan. The result `unheard` is a partition that was passed to Suspect and for which no
+// notification has arrived since.
 func (s *Session) Sample(now time.Time) (list []*Partition, unheard *Partition) {
 	if now.Sub(s.sampled) < sampleEvery {
 		return nil, nil
@@ -29,6 +30,6 @@ func (s *Session) Sample(now time.Time) (list []*Partition, unheard *Partition) 
 	return list, unheard
 }
 
-// Suspect notes that there was something to say of a partition that was not due. As a rule it is
-// being told at this moment.
+// Suspect records that a sampled partition had changed without a notification. Usually the notification is just
+// about to arrive. Otherwise the next Sample reports the partition.
 func (s *Session) Suspect(p *Partition) { s.suspect = p }

@@ -2,22 +2,22 @@ package session
 
 import "time"
 
-// newsWait is how long a follower's fetch waits for records before it is answered
-// with a high watermark that has moved. Answered at once it would be under way when
-// the next write comes, which would wait for its return; and each write would cost
-// two fetches of every follower instead of one. Nothing that is acknowledged waits
-// for what a follower knows of the high watermark.
+// highWatermarkDelay is how long a follower's fetch waits for records before it returns with only a new high
+// watermark. An immediate response would often be in flight when the next write arrives, which would delay that
+// write and cost two fetches per write instead of one. No acknowledgement depends on the follower's knowledge of
+// the high watermark.
 const newsWait = 5 * time.Millisecond
 
-// Wait decides how long a fetch is kept that finds too little. It keeps nobody waiting itself.
+// Wait decides how long a fetch with too little data is delayed. It only computes times, and never blocks.
 type Wait struct {
 	follower           bool
 	received, deadline time.Time
-	newsAt             time.Time // until then only records are worth an answer; zero: everything is
+	// Until this time, a new high watermark alone does not complete the fetch. Zero means that it does.
+	newsAt time.Time
 }
 
-// NewWait is that of a request which may be kept for so long. follower: a broker fetches for its
-// own replicas.
+// NewWait returns the Wait for a fetch that may be delayed for at most `most`. The parameter `follower` is true for
+// a replica fetch.
 func NewWait(received time.Time, most time.Duration, follower bool) Wait {
 	w := Wait{follower: follower, received: received, deadline: received.Add(most)}
 	if follower {
@@ -26,13 +26,13 @@ func NewWait(received time.Time, most time.Duration, follower bool) Wait {
 	return w
 }
 
-// RecordsOnly reports whether the fetch leaves a moved high watermark for later.
+// RecordsOnly reports whether the fetch keeps waiting for records even if the high watermark has advanced.
 func (w *Wait) RecordsOnly() bool { return !w.newsAt.IsZero() }
 
-// Deadline is when the fetch is answered at the latest.
+// Deadline returns the latest time at which the fetch is answered.
 func (w *Wait) Deadline() time.Time { return w.deadline }
 
-// Until is when the fetch is looked at again, if nothing happens before.
+// Until returns when the fetch must be checked again, unless a partition changes earlier.
 func (w *Wait) Until() time.Time {
 	if w.RecordsOnly() && w.newsAt.Before(w.deadline) {
 		return w.newsAt
@@ -40,8 +40,9 @@ func (w *Wait) Until() time.Time {
 	return w.deadline
 }
 
-// Over is asked when that time has come. True: the fetch is answered with what there is. False:
-// a moved high watermark is worth an answer from here on, and it is looked at again.
+// Over is called when the time from Until is reached, and reports whether the fetch must be answered with the
+// available data. If it returns false, the caller reads the partitions again, and from then on a new high watermark
+// completes the fetch.
 func (w *Wait) Over(now time.Time) bool {
 	if !w.RecordsOnly() || now.Before(w.newsAt) || !now.Before(w.deadline) {
 		return true
@@ -50,17 +51,18 @@ func (w *Wait) Over(now time.Time) bool {
 	return false
 }
 
-// Look is what one look at the partitions of a fetch has found.
+// ScanResult summarizes one pass over the partitions of a fetch.
 type Look struct {
-	Bytes  int  // of records
-	Failed bool // there is an error to tell
-	Open   bool // there are records that are not committed yet
-	Short  bool // there are committed records that the reply does not take, however long it waits
-	news   bool // a follower learns of something
-	later  bool // of a high watermark, which may wait for records to come
+	Bytes  int  // The total size of the records found.
+	Failed bool // True if some partition has an error to report.
+	Open   bool // True if there are records above the high watermark.
+	Short  bool // True if there are committed records that the response will not include, however long it waits.
+	news   bool // True if a follower must be told of a change at once.
+	later  bool // True if a follower has a new high watermark to learn, which may wait for records.
 }
 
-// Found adds what there is to say of a partition. known: the client knows all of it.
+// Found adds one partition's result to the scan result. It reports whether the client already knows everything in
+// that result.
 func (w *Wait) Found(l *Look, p *Partition, a Answer) (known bool) {
 	known, butHighWatermark := p.Knows(a)
 	if w.follower && !known {
@@ -70,13 +72,13 @@ func (w *Wait) Found(l *Look, p *Partition, a Answer) (known bool) {
 	return known
 }
 
-// Enough reports whether the fetch is answered after a look: with so many bytes of records at
-// least, or with something that cannot wait.
+// Enough reports whether the fetch should be answered after a scan: it has at least `least` bytes of records, or
+// something to report that cannot wait.
 func (w *Wait) Enough(l *Look, least int) bool {
 	if l.Bytes >= least || l.Short && l.Bytes > 0 || l.Failed || l.news || w.deadline.Equal(w.received) {
 		return true
 	}
-	if !l.later && !l.Open { // no high watermark moves before there are records
+	if !l.later && !l.Open { // The high watermark cannot advance before new records arrive, so no extra timer is needed.
 		w.newsAt = time.Time{}
 	}
 	return false

@@ -6,12 +6,13 @@ import (
 	"time"
 )
 
-// Counts are records of a writer since the start of each broker. They are no signs.
+// Counts holds a producer's record counts since each broker started. They are not evidence of dropped records.
 type Counts struct {
 	Written int64 `json:"written"`
-	// Retried were refused for now, and stored later.
+	// Retried counts records that were rejected with a retriable error and stored later.
 	Retried int64 `json:"retried"`
-	// Unknown were refused for now, and cannot be followed. A record that is refused again may count again.
+	// Unknown counts records that were rejected with a retriable error and whose retry cannot be tracked. A record
+	// that is rejected again may be counted again.
 	Unknown int64 `json:"unknown"`
 }
 
@@ -21,7 +22,7 @@ func (c *Counts) add(more Counts) {
 	c.Unknown = Sum(c.Unknown, more.Unknown)
 }
 
-// Activity is what one broker has seen of a writer.
+// Activity holds one broker's statistics about one producer.
 type Activity struct {
 	Writer
 	Client
@@ -29,15 +30,16 @@ type Activity struct {
 	LastSeen time.Time `json:"last_seen"`
 }
 
-// ActiveFor is how long a silent writer without signs is listed.
+// ActiveFor is how long an idle producer without dropped records remains listed.
 const ActiveFor = 24 * time.Hour
 
-// activities makes room for an owner's new writer by forgetting its most silent one.
+// activities is the bounded table of producer statistics. When an owner (a user or a host) has no room for a new
+// producer, the owner's least recently active producer is evicted.
 type activities struct {
 	room     room
 	byWriter map[Writer]*active
-	byOwner  map[Owner]*list.List // of *active, the most silent one first
-	// crowded is when a writer was last forgotten, or not noted, for want of room.
+	byOwner  map[Owner]*list.List // Each list holds *active elements, the least recently active first.
+	// lastOverflow is when a producer was last evicted or not recorded because the table was full.
 	crowded time.Time
 }
 
@@ -63,7 +65,8 @@ func (all *activities) note(w Writer, c Client, at time.Time, more Counts) {
 	}
 }
 
-// add returns nil where there is no room.
+// add inserts a producer, and evicts another of the same owner if necessary. It returns nil if the table is full
+// and the owner has no entry to evict.
 func (all *activities) add(w Writer, o Owner, at time.Time) *active {
 	if !all.room.admits(o, activityLimits) {
 		all.crowded = at

@@ -6,33 +6,33 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Batch is one that a broker has taken or refused.
+// Batch describes a produced batch that a broker has appended or rejected.
 type Batch struct {
 	Writer
 	Client
 	Stream
 	Sequence kafka.Sequence
 	Records  int32
-	Stamp    kafka.Timestamp // of its first record; NoTimestamp: not known
+	Stamp    kafka.Timestamp // The timestamp of the first record, or NoTimestamp if unknown.
 	At       time.Time
 
-	// The rest is for a refusal.
+	// Code is the error returned to the producer. The fields below it matter only for a rejected batch.
 	Code       kafka.ErrorCode
-	Authorized bool              // see Cause
-	Led        kafka.LeaderEpoch // in which this broker leads the partition; NoLeaderEpoch: it does not
-	// WasTaken: the book has heard of it as taken, and then it was not committed in time.
+	Authorized bool              // See Cause.Authorized.
+	Led        kafka.LeaderEpoch // The partition's leader epoch if this broker is the leader, and otherwise NoLeaderEpoch.
+	// WasAppended is true if the batch was already reported as appended, but then was not committed in time.
 	WasTaken bool
 }
 
-// Stream is what sequences count in.
+// Stream is the scope of an idempotent producer's sequence numbers: one producer id and epoch in one partition.
 type Stream struct {
-	TopicID   kafka.TopicID        `json:"topic_id"` // zero: there is no such topic
+	TopicID   kafka.TopicID        `json:"topic_id"` // Zero if the topic does not exist.
 	Partition kafka.PartitionIndex `json:"partition"`
 	Producer  kafka.ProducerID     `json:"producer_id"`
 	Epoch     kafka.ProducerEpoch  `json:"producer_epoch"`
 }
 
-// fate is what an answer means for a batch's records.
+// batchOutcome classifies what a produce response means for the records of a batch.
 type fate int
 
 const (
@@ -47,7 +47,8 @@ func (b *Batch) fate() fate {
 	switch {
 	case b.Code == kafka.ErrNone:
 		return isTaken
-	case b.Delivery == AcksZero && b.Code != kafka.ErrKafkaStorageError: // that one may come after the append
+	// A storage error can occur after the append, so the records may not be lost.
+	case b.Delivery == AcksZero && b.Code != kafka.ErrKafkaStorageError:
 		return isLost
 	case isAboutProducer(b.Code):
 		return isUnknown
@@ -60,7 +61,8 @@ func (b *Batch) fate() fate {
 	}
 }
 
-// isAboutProducer reports whether clients recover from an error with other sequences or another transaction.
+// isAboutProducer reports whether clients recover from the error by resending with new sequence numbers or in a new
+// transaction, which makes the retry impossible to track.
 func isAboutProducer(code kafka.ErrorCode) bool {
 	switch code {
 	case kafka.ErrOutOfOrderSequenceNumber, kafka.ErrDuplicateSequenceNumber, kafka.ErrUnknownProducerID, kafka.ErrInvalidProducerEpoch,

@@ -8,14 +8,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Book is what one broker has seen. It is not safe for concurrent use.
+// Tracker holds one broker's evidence of dropped records, its pending retries and its producer statistics. It is
+// not safe for concurrent use.
 type Book struct {
 	entries    map[entryKey]*entry
 	entryRoom  [folds]room
 	doubts     map[doubtKey]*Doubt
 	doubtRoom  room
 	activities activities
-	// gap is when the stored signs were found unreadable or stale; zero: none is missing.
+	// gap is when the saved evidence was found to be unreadable or stale. It is zero if no evidence is missing.
 	gap     time.Time
 	edition uint64
 }
@@ -30,25 +31,27 @@ type entry struct {
 	owner Owner
 }
 
-// NewBook returns an empty one.
+// NewTracker returns an empty Tracker.
 func NewBook() *Book {
 	return &Book{entries: map[entryKey]*entry{}, doubts: map[doubtKey]*Doubt{},
 		activities: activities{byWriter: map[Writer]*active{}, byOwner: map[Owner]*list.List{}}}
 }
 
-// Edition rises with every change of what Stored returns.
+// Revision returns a counter that increases whenever the result of Stored changes.
 func (b *Book) Edition() uint64 { return b.edition }
 
-// IsEmpty reports whether it has no sign, no doubt and no gap.
+// IsEmpty reports whether the tracker has no evidence, no pending retry, and no note that evidence is missing.
 func (b *Book) IsEmpty() bool { return len(b.entries)+len(b.doubts) == 0 && b.gap.IsZero() }
 
-// NoteGap says that earlier signs may be missing. That ends as a sign does.
+// NoteGap records that evidence from before `now` may be missing. Accept and Expire clear this note as they clear
+// evidence.
 func (b *Book) NoteGap(now time.Time) {
 	b.gap = now
 	b.edition++
 }
 
-// Note takes what a broker has answered to a batch. The topic's name may point into a request.
+// Note records the broker's response to a produced batch. The topic name may alias a request buffer, and is copied
+// if it is stored.
 func (b *Book) Note(x *Batch) {
 	records, fate := int64(x.Records), x.fate()
 	var counts Counts
@@ -76,12 +79,14 @@ func (b *Book) Note(x *Batch) {
 	b.activities.note(x.Writer, x.Client, x.At, counts)
 }
 
-// NoteReport takes a client's own count of the records that have failed since its last one.
+// NoteReport records the number of records that a client reports, in its telemetry, as failed since its previous
+// report.
 func (b *Book) NoteReport(w Writer, c Client, authorized bool, records int64, at time.Time) {
 	b.count(Entry{w, c, Sign{Cause{Kind: Reported, Authorized: authorized}, min(records, recordsMax), at, at}})
 }
 
-// fold is how much of a writer is left out. Each has a room of its own.
+// foldLevel says how many of a producer's names (client id, topic, user) were removed to merge its entry with
+// others in a full table. Each level has its own row quota.
 type fold int
 
 const (
@@ -105,7 +110,7 @@ func (w Writer) fold() fold {
 	}
 }
 
-// folded leaves one more name out.
+// folded returns the entry with one more name removed: first the client id, then the topic, and then the user.
 func (e Entry) folded() Entry {
 	switch e.fold() {
 	case named:
@@ -115,13 +120,14 @@ func (e Entry) folded() Entry {
 	default:
 		e.User = ""
 	}
-	if e.Topic == "" { // so that the smallest share holds all causes
+	if e.Topic == "" { // Also drop the error code, so that the smallest row quota can hold all remaining causes.
 		e.Code = kafka.ErrNone
 	}
 	return e
 }
 
-// count never loses a record, only the names of its writer.
+// count adds evidence to the table. If the table is full, the evidence is merged into an entry with fewer names, so
+// that no record count is ever lost.
 func (b *Book) count(e Entry) {
 	b.edition++
 	for o := OwnerOf(e.Writer, e.Client); ; e = e.folded() {
@@ -144,7 +150,8 @@ func (b *Book) insert(e Entry) {
 	b.entryRoom[e.fold()].take(o)
 }
 
-// Accept ends the signs of some writers, and returns them. Doubts that are no signs yet stay.
+// Accept removes and returns the evidence of the producers that match the filter. Pending retries that have not
+// timed out are kept.
 func (b *Book) Accept(f Filter) Part {
 	if f == (Filter{}) {
 		b.closeGap()
@@ -152,7 +159,8 @@ func (b *Book) Accept(f Filter) Part {
 	return b.remove(func(e *Entry, isSign bool) bool { return isSign && f.selects(e.Writer) })
 }
 
-// Expire ends the signs whose last record is older than retention, and forgets silent writers.
+// Expire removes the evidence whose latest record is older than `retention`, and the statistics of producers that
+// have been idle for ActiveFor.
 func (b *Book) Expire(now time.Time, retention time.Duration) {
 	before := now.Add(-retention)
 	if b.gap.Before(before) {
@@ -186,7 +194,7 @@ func (b *Book) remove(goes func(e *Entry, isSign bool) bool) (gone Part) {
 	return gone
 }
 
-// Stored is what outlives the process, in no order.
+// Stored returns the state that is saved across restarts, in no particular order.
 func (b *Book) Stored() Part { return b.signsOf(Filter{}) }
 
 func (b *Book) signsOf(f Filter) Part {
@@ -204,7 +212,7 @@ func (b *Book) signsOf(f Filter) Part {
 	return p
 }
 
-// List is all that may be about some writers, in no order.
+// List returns all evidence, pending retries and statistics that may match the filter, in no particular order.
 func (b *Book) List(f Filter) Part {
 	p := b.signsOf(f)
 	p.Crowded = !b.activities.crowded.IsZero()

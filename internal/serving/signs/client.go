@@ -6,19 +6,21 @@ import (
 	"strings"
 )
 
-// Client is the program behind a writer. Of several with one client id, it is the last that was seen.
+// Client describes the application behind a producer. If several applications share a client id, it describes the
+// one seen last.
 type Client struct {
 	Host string `json:"host"`
-	// Software and Version are what it says of itself (KIP-511). KafkaJS and old clients say nothing.
+	// Software and Version are the values that the client reports (KIP-511). KafkaJS and old clients report none.
 	Software string   `json:"software"`
 	Version  string   `json:"version"`
-	Delivery Delivery `json:"delivery"` // empty: no batch of it was seen
+	Delivery Delivery `json:"delivery"` // Empty if no batch from the client has been seen.
 }
 
-// Delivery is what a producer asks for.
+// Delivery is the delivery guarantee that a producer has configured.
 type Delivery string
 
-// The deliveries, the weakest first. The first three are without idempotence, and the others with acks=all.
+// The delivery guarantees are listed from weakest to strongest. The first three are without idempotence, and the
+// last two imply acks=all.
 const (
 	AcksZero      Delivery = "acks=0"
 	AcksOne       Delivery = "acks=1"
@@ -27,28 +29,31 @@ const (
 	Transactional Delivery = "transactional"
 )
 
-// The software whose habits the rules go by.
+// These are the software names of the client libraries whose retry behaviour this package knows.
 const (
 	Java        = "apache-kafka-java"
 	FranzGo     = "kgo"
 	KafkaPython = "kafka-python"
 )
 
-// splits reports whether it sends the records of a batch that is too large again, in smaller ones.
+// splits reports whether the client splits a batch that is too large and resends its records in smaller batches.
 func (c Client) splits() bool {
 	return c.Software == Java || c.Software == KafkaPython && c.isAtLeast(3, 0, 0)
 }
 
-// canBeFollowed reports whether its retries have the same partition and sequences. KafkaJS, which has no name, chooses anew.
+// hasTrackableRetries reports whether the client retries a batch on the same partition with the same sequence
+// numbers. KafkaJS, which reports no software name, chooses the partitions again.
 func (c Client) canBeFollowed() bool { return c.Delivery == Idempotent && c.Software != "" }
 
-// reusesSequences reports whether it gives the sequences of failed records to the next ones, and never changes a batch that it retries.
+// reusesSequences reports whether the client assigns the sequence numbers of failed records to later records, and
+// never modifies a batch that it retries.
 func (c Client) reusesSequences() bool { return c.Software == FranzGo }
 
-// HasTelemetry reports whether it counts its failed records, and can be asked for them safely. An older Java consumer may wait
-// 30 s for its last push when it closes (KAFKA-17731).
+// HasTelemetry reports whether the client counts its failed records and can safely be asked to push that metric. An
+// older Java consumer may block for 30 s on its last push when it closes (KAFKA-17731).
 func (c Client) HasTelemetry() bool {
-	if strings.HasSuffix(c.Version, "-ccs") || strings.HasSuffix(c.Version, "-ce") { // Confluent's numbers
+	// Confluent's builds have their own version numbers.
+	if strings.HasSuffix(c.Version, "-ccs") || strings.HasSuffix(c.Version, "-ce") {
 		return c.Software == Java && c.isAtLeast(7, 9, 1)
 	}
 	return c.Software == Java && c.isAtLeast(3, 9, 1)

@@ -1,11 +1,14 @@
-// Package signs decides what a broker can know of the records that producers drop (decisions/0062). It is pure: package
-// bookkeeper brings the time, the file and the other brokers.
+// Package drop infers, from a broker's produce responses and from client telemetry, which records producers have
+// dropped (decisions/0062). It does no I/O: its caller, package dropsvc, supplies the time, the file and the
+// communication with other brokers.
 //
-// A Book is what one broker has seen. Merge makes a Report for the cluster from a Part of each.
+// A Tracker holds the evidence that one broker has collected. Merge combines one Part from each broker into a
+// Report for the cluster.
 //
 // Invariants
 //
-//  1. Counts of different kinds are never added.
-//  2. A sign ends by Accept or Expire, and one that rests on a doubt also when its sequences are stored. Nothing evicts it.
-//  3. Every table has a bound, and each user has a share of it.
+//  1. Counts of different kinds of evidence are never added together.
+//  2. Evidence is removed only by Accept or Expire, and is never evicted. Evidence from a timed-out PendingRetry is
+//     also removed when its sequences turn out to be stored.
+//  3. Every table has a size limit, of which each user gets a share.
 package signs

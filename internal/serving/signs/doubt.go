@@ -7,22 +7,27 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Doubt is records that were refused for now, and whose sequences are not known to be stored.
+// PendingRetry describes records that were rejected with a retriable error, and whose sequence numbers are not
+// known to have been stored since.
 type Doubt struct {
 	Entry
 	Stream
-	// The records are among the sequences [From, To].
+	// The rejected records lie within the sequence range [From, To].
 	From  kafka.Sequence  `json:"from"`
 	To    kafka.Sequence  `json:"to"`
-	Stamp kafka.Timestamp `json:"stamp"` // of the batch that begins at From; NoTimestamp: not known
-	// IsSign: its client has had time enough.
+	Stamp kafka.Timestamp `json:"stamp"` // The timestamp of the batch that starts at From, or NoTimestamp if unknown.
+	// TimedOut is true if the client has had enough time to retry and has not done so. The records then count as
+	// evidence of a drop.
 	IsSign bool `json:"given_up"`
 
-	quiet time.Duration     // for which its partition has taken writes, without a retry
-	led   kafka.LeaderEpoch // see Batch.Led; while it lasts, this book hears of every retry
+	quiet time.Duration // How long the partition has accepted writes without receiving a retry.
+	// The epoch in which this broker led the partition at the rejection. During that epoch, this broker sees every
+	// retry.
+	led kafka.LeaderEpoch
 }
 
-// doubtKey has the writer, so that nobody settles or extends another user's doubt with its producer id.
+// retryKey identifies a PendingRetry. It includes the user and client id, so that a client cannot resolve or extend
+// another user's entry by using the same producer id.
 type doubtKey struct {
 	Writer
 	Stream
@@ -30,14 +35,15 @@ type doubtKey struct {
 
 func (d *Doubt) key() doubtKey { return doubtKey{d.Writer, d.Stream} }
 
-// ahead is how far a sequence lies behind another in the stream; negative if it comes first. Sequences have 31 bits, and wrap.
+// sequenceDiff returns s minus `of`, which is negative if s comes first. Sequence numbers have 31 bits and wrap
+// around.
 func ahead(s, of kafka.Sequence) int64 { return int64(int32(s-of) << 1 >> 1) }
 
 func doubtOf(x *Batch) *Doubt {
 	return &Doubt{Entry: x.entry(GivenUp), Stream: x.Stream, From: x.Sequence, To: x.lastSequence(), Stamp: x.Stamp, led: x.Led}
 }
 
-// extend counts no sequence twice.
+// extend merges the sequence range of `more` into d, without counting any sequence number twice.
 func (d *Doubt) extend(more *Doubt) {
 	before, behind := max(0, ahead(d.From, more.From)), max(0, ahead(more.To, d.To))
 	if before > 0 {
@@ -54,7 +60,7 @@ func (d *Doubt) extend(more *Doubt) {
 	d.add(added)
 }
 
-// open is false where there is no room.
+// addRetry creates a PendingRetry for a rejected batch. It returns false if the table is full.
 func (b *Book) open(x *Batch) bool {
 	if !b.doubtRoom.admits(OwnerOf(x.Writer, x.Client), storedLimits) {
 		return false
@@ -76,7 +82,8 @@ func (b *Book) close(d *Doubt) {
 	b.edition++
 }
 
-// follow applies a batch to the doubt about its stream, and reports whether that has taken it in.
+// updateRetry applies a new batch to the PendingRetry of the same producer and partition, if there is one. It
+// reports whether the batch was merged into that entry.
 func (b *Book) follow(x *Batch, f fate) (doubted bool) {
 	d := b.doubts[doubtKey{x.Writer, x.Stream}]
 	switch {
@@ -91,16 +98,18 @@ func (b *Book) follow(x *Batch, f fate) (doubted bool) {
 		d.IsSign, d.quiet, d.led = false, 0, x.Led
 		b.edition++
 		return true
-	case d.IsSign && ahead(x.Sequence, d.To) > 0: // its client has gone on without them
-	default: // the batch is counted by itself, and its client may send the rest with other sequences
+	// The client has continued without the timed-out records, so the evidence stays.
+	case d.IsSign && ahead(x.Sequence, d.To) > 0:
+	default: // This batch is counted separately, and the client may resend the other records with new sequence numbers.
 		b.close(d)
 		b.credit(d, Counts{Unknown: max(0, d.Records-int64(x.Records))})
 	}
 	return false
 }
 
-// endEarlierEpoch ends the doubt whose records a refused batch may hold under new sequences. No leader learns of an epoch that
-// stores nothing, so they would count twice.
+// endEarlierEpoch removes the PendingRetry of the producer's previous epoch, because the rejected batch may hold
+// the same records with new sequence numbers. The leader never learns of an epoch in which nothing was stored, so
+// the records would otherwise be counted twice.
 func (b *Book) endEarlierEpoch(x *Batch) {
 	earlier := doubtKey{x.Writer, x.Stream}
 	earlier.Epoch--
@@ -114,7 +123,8 @@ func (d *Doubt) isReplacedBy(x *Batch) bool {
 	return d.reusesSequences() && x.Sequence == d.From && x.Stamp != d.Stamp && x.Stamp != kafka.NoTimestamp && d.Stamp != kafka.NoTimestamp
 }
 
-// trim takes out the sequences up to a stored one, and returns how many records those were.
+// trim removes the sequence numbers up to and including `stored` from the PendingRetry, and returns the number of
+// records removed.
 func (b *Book) trim(d *Doubt, stored kafka.Sequence) (records int64) {
 	if ahead(stored, d.From) < 0 {
 		return 0

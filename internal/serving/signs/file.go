@@ -12,18 +12,19 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// ErrFile is the cause where stored signs cannot be read.
+// ErrFile is returned when the evidence file is corrupt or has a newer format.
 var ErrFile = errors.New("it is damaged, or of a newer version")
 
 func headOf(body []byte) []byte { return fmt.Appendf(nil, "version=1 checksum=%08x", bin.CRC32C(body)) }
 
-// The file is encoded a few rows at a time into one buffer: all at once takes four times its size.
+// The evidence file is encoded a few rows at a time into one buffer, because encoding it all at once would take
+// four times its size in memory.
 const (
 	lineRows   = 32
-	usualBytes = 400 // of a row
+	usualBytes = 400 // The typical size of an encoded row.
 )
 
-// Encode is the file of what Book.Stored has returned (format/datadir.md).
+// Encode returns the contents of the evidence file for the result of Tracker.Stored (see format/datadir.md).
 func Encode(stored Part) ([]byte, error) {
 	lines := []Part{{Gap: stored.Gap}}
 	for some := range slices.Chunk(stored.Entries, lineRows) {
@@ -44,7 +45,7 @@ func Encode(stored Part) ([]byte, error) {
 	return file.Bytes(), nil
 }
 
-// Decode reads a file. All of it loads, whatever the shares of its users are.
+// Decode parses the evidence file. It loads every row, even if a user exceeds its row quota.
 func Decode(file []byte) (*Book, error) {
 	head, body, _ := bytes.Cut(file, []byte("\n"))
 	if !bytes.Equal(head, headOf(body)) {

@@ -6,20 +6,21 @@ import (
 	"time"
 )
 
-// Part is what one broker adds to a report.
+// Part is one broker's contribution to a Report.
 type Part struct {
 	Entries    []Entry    `json:"entries,omitempty"`
 	Doubts     []Doubt    `json:"doubts,omitempty"`
 	Activities []Activity `json:"activities,omitempty"`
-	Gap        time.Time  `json:"gap,omitzero"`     // see Book.NoteGap
-	Crowded    bool       `json:"crowded,omitzero"` // some writers are not among Activities
-	Omitted    int        `json:"omitted,omitzero"` // entries and doubts that Cut has left out
-	// Unsaved says why the broker cannot write its file; empty: it can.
+	Gap        time.Time  `json:"gap,omitzero"`     // If set, evidence from before this time may be missing.
+	Crowded    bool       `json:"crowded,omitzero"` // True if some producers are missing from Activities for lack of room.
+	Omitted    int        `json:"omitted,omitzero"` // The number of entries and pending retries that Limit has removed.
+	// Unsaved is the reason why the broker cannot write its evidence file, or "" if it can.
 	Unsaved      string `json:"unsaved,omitzero"`
 	TelemetryOff bool   `json:"telemetry_off,omitzero"`
 }
 
-// Cut keeps at most so many rows of each list. Users take turns, each with its most important rows first.
+// Limit shortens each list to at most `rows` rows. It selects round-robin by user, and takes each user's most
+// important rows first.
 func (p Part) Cut(rows int) Part {
 	p.Omitted += max(0, len(p.Entries)-rows) + max(0, len(p.Doubts)-rows)
 	p.Crowded = p.Crowded || len(p.Activities) > rows
@@ -57,8 +58,9 @@ func inTurns[T any](all []T, most int, ownerOf func(T) Owner, compare func(x, y 
 	return slices.Concat(turns...)[:most]
 }
 
-// Totals adds the signs up by topic, user, kind and right, for metrics. Each kind and right has a row without topic and user, which
-// also takes what does not fit into so many rows. Topics that isTopic denies are not named: clients make their names up.
+// Totals sums the dropped records by topic, user, kind and authorization, for metrics. It returns up to `rows` such
+// rows, plus one catch-all row without topic and user for each kind and authorization. Topic names for which
+// isTopic returns false are omitted, because clients can send arbitrary names.
 func (p Part) Totals(rows int, isTopic func(name string) bool) []Entry {
 	all := slices.Clone(p.Entries)
 	for _, d := range p.Doubts {

@@ -9,46 +9,51 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Call is a question about signs. One field is set. Clients may only send Accept.
+// Call is a request about dropped records. Exactly one field is set. Clients may send only Accept.
 type Call struct {
-	// List asks for the writers that may be meant, also those whose topic or client id is not known.
+	// List requests the producers that may match the filter, including those whose topic or client id is unknown.
 	List *Filter `json:"list,omitempty"`
-	// Accept ends the signs of the writers that are surely meant, and answers with them.
+	// Accept removes the evidence of the producers that definitely match the filter. The response contains the
+	// removed evidence.
 	Accept *Filter `json:"accept,omitempty"`
-	// Streams asks their leader for a Standing of each.
+	// Streams asks the partition leader for the ProducerState of each listed producer and partition.
 	Streams []Stream `json:"streams,omitempty"`
 }
 
-// Report answers List or Accept for the whole cluster.
+// Report is the cluster-wide response to a List or Accept call.
 type Report struct {
-	Producers []Producer `json:"producers"` // by topic, user and client id
-	// Flaws say why signs may be missing, or come back. Only without any is the report complete.
+	Producers []Producer `json:"producers"` // Sorted by topic, user and client id.
+	// Flaws lists the reasons why evidence may be missing, or may reappear after being accepted. The report is
+	// complete only if this list is empty.
 	Flaws []Flaw `json:"flaws,omitempty"`
-	// Crowded: there was no room for some writers without signs, or for their counts.
+	// Crowded is true if a broker had no room for the statistics of some producers. Evidence of dropped records is
+	// not affected.
 	Crowded      bool             `json:"crowded,omitzero"`
 	TelemetryOff []kafka.BrokerID `json:"telemetry_off,omitempty"`
 }
 
-// Flaw is what is wrong with the part of one broker.
+// ReportProblem describes why one broker's part of a Report is incomplete or unreliable.
 type Flaw struct {
 	Broker kafka.BrokerID `json:"broker"`
 	Cause  FlawCause      `json:"cause"`
 	Detail string         `json:"detail,omitzero"`
 }
 
-// FlawCause is the kind of a Flaw.
+// ProblemCause is the kind of a ReportProblem.
 type FlawCause string
 
-// The causes.
+// These are the reasons why a broker's part of a report can be incomplete or unreliable.
 const (
-	Silent     FlawCause = "silent"     // it has not answered: its signs are unknown, and were not accepted
-	Older      FlawCause = "older"      // its version keeps no signs
-	Unsaved    FlawCause = "unsaved"    // it cannot write its file: a restart undoes the last changes
-	Unreadable FlawCause = "unreadable" // signs from before the time in Detail may be missing; accepting all ends this
-	CutShort   FlawCause = "cut-short"  // it has more than an answer holds: ask for one topic or user
+	Silent FlawCause = "silent" // The broker did not respond, so its evidence is unknown and was not accepted.
+	Older  FlawCause = "older"  // The broker runs an older version that collects no evidence.
+	// The broker cannot write its evidence file, so a restart would undo the latest changes.
+	Unsaved FlawCause = "unsaved"
+	// Evidence from before the time in Detail may be missing. Accepting all evidence clears this problem.
+	Unreadable FlawCause = "unreadable"
+	CutShort   FlawCause = "cut-short" // The broker has more evidence than fits into a response. Filter by topic or user.
 )
 
-// String says it with its cure, without a full stop.
+// String describes the problem and its fix, without a final period.
 func (f Flaw) String() string {
 	switch f.Cause {
 	case Silent:
@@ -67,15 +72,15 @@ func (f Flaw) String() string {
 	}
 }
 
-// Producer is what the cluster has seen of a writer.
+// Producer combines all brokers' statistics and evidence for one topic, user and client id.
 type Producer struct {
 	Activity
-	// Waiting are records that were refused for now, and whose client may still send them again.
+	// Waiting counts the records that were rejected with a retriable error, and that the client may still retry.
 	Waiting int64  `json:"waiting"`
-	Signs   []Sign `json:"signs,omitempty"` // the surest first
+	Signs   []Sign `json:"signs,omitempty"` // The evidence of dropped records, most certain first.
 }
 
-// Records adds its signs of one kind.
+// Records returns the number of the producer's dropped records of the given kind.
 func (p *Producer) Records(kind Kind) (n int64) {
 	for _, s := range p.Signs {
 		if s.Kind == kind {
@@ -85,7 +90,8 @@ func (p *Producer) Records(kind Kind) (n int64) {
 	return n
 }
 
-// Merge makes a report of the parts. Records that several brokers have refused count once, and wait while one of them waits.
+// Merge combines the brokers' parts into a Report. Records that several brokers have rejected are counted once, and
+// count as waiting for a retry until they have timed out on all of those brokers.
 func Merge(parts map[kafka.BrokerID]Part) Report {
 	r, all, doubts := Report{Producers: []Producer{}}, producers{}, map[doubtKey]*Doubt{}
 	for _, id := range slices.Sorted(maps.Keys(parts)) {
@@ -137,7 +143,8 @@ func (r *Report) noteFlaws(id kafka.BrokerID, p *Part) {
 
 type producers map[Writer]*Producer
 
-// seen keeps the newest that is known of a client. A batch tells more of it than a report does.
+// seen returns the producer's row, and updates it with the newest client details. Details from a produced batch
+// take precedence over those from telemetry, which lack the delivery guarantee.
 func (all producers) seen(w Writer, c Client, at time.Time) *Producer {
 	p := all[w]
 	if p == nil {

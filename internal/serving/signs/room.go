@@ -2,21 +2,23 @@ package signs
 
 import "holdfast/internal/protocol/kafka"
 
-// limits let an owner have share rows of a table until that has shared ones. The rest, up to rows, is for those with fewer than shareMin.
+// limits bounds the rows of a table. An owner may have up to `share` rows while the table has fewer than `shared`
+// rows. The remaining capacity, up to `rows`, is reserved for owners with fewer than shareMin rows.
 type limits struct{ share, shared, rows int }
 
 const shareMin = 8
 
-// A row that is stored costs several times its size whenever the file is written.
+// The limits for saved rows are lower than those for statistics, because writing the file takes several times each
+// row's size in memory.
 var (
 	storedLimits   = limits{share: 400, shared: 1000, rows: 1600}
 	activityLimits = limits{share: 1000, shared: 4000, rows: 5000}
 )
 
-// Owner has a share of each bound: a user or, without a login, a host.
+// Owner is the party to which table rows are charged: the user, or the host for an anonymous client.
 type Owner string
 
-// OwnerOf is whose share a writer uses.
+// OwnerOf returns the Owner whose row quota a producer uses.
 func OwnerOf(w Writer, c Client) Owner {
 	if w.User == kafka.Anonymous {
 		return Owner(c.Host)
@@ -24,7 +26,7 @@ func OwnerOf(w Writer, c Client) Owner {
 	return Owner(w.User)
 }
 
-// room shares the rows of a table out.
+// rowQuota counts the rows of a table by owner, so that the table's limits can be enforced.
 type room struct {
 	rows int
 	of   map[Owner]int

@@ -6,27 +6,31 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Standing is what the leader of a partition knows of a stream. The zero one is no answer.
+// ProducerState is what a partition leader knows about one producer id and epoch. The zero value means that the
+// leader did not respond.
 type Standing struct {
 	Memory Memory `json:"memory"`
-	// Committed is the last sequence below the high watermark, for Remembered; NoSequence: there is none.
+	// Committed is the producer's last sequence number below the high watermark, or NoSequence if there is none. It
+	// is valid if Knowledge is Remembered.
 	Committed   kafka.Sequence    `json:"committed"`
 	LeaderEpoch kafka.LeaderEpoch `json:"leader_epoch"`
-	// Open: a retry would be taken now, and no batch of the stream waits for its commit.
+	// Open is true if the partition would accept a retry now, and none of the producer's batches is waiting to be
+	// committed.
 	Open bool `json:"open"`
 }
 
-// Memory is whether a leader can tell what a stream has stored.
+// Knowledge says whether a leader can tell which of a producer's sequence numbers are stored.
 type Memory string
 
-// The answers.
+// These values say whether the leader still has the producer's state.
 const (
-	Remembered Memory = "remembered" // also where it has stored nothing
-	Forgotten  Memory = "forgotten"  // perhaps
-	Ended      Memory = "ended"      // the producer has a newer epoch, or the topic is gone
+	Remembered Memory = "remembered" // The leader knows what the producer has stored, which may be nothing.
+	Forgotten  Memory = "forgotten"  // The leader may have evicted the producer's state.
+	Ended      Memory = "ended"      // The producer has a newer epoch, or the topic was deleted.
 )
 
-// Doubted lists the streams to ask about, in no order. Without all, it leaves out those of signs.
+// PendingStreams returns the producers and partitions that have pending retries, as map keys with zero values.
+// Retries that have timed out are included only if `all` is true.
 func (b *Book) Doubted(all bool) map[Stream]Standing {
 	streams := map[Stream]Standing{}
 	for _, d := range b.doubts {
@@ -37,10 +41,12 @@ func (b *Book) Doubted(all bool) map[Stream]Standing {
 	return streams
 }
 
-// HasDoubts reports whether there is anything to ask.
+// HasPendingRetries reports whether any rejected batch still has to be checked with its partition leader.
 func (b *Book) HasDoubts() bool { return len(b.doubts) > 0 }
 
-// Settle takes the answers of one round. A round counts as step, however long it took: while this broker stood still, it saw nothing.
+// ResolveRetries applies one round of the leaders' responses to the pending retries. A retry times out once its
+// partition has been writable for `timeout`. Each round counts as `step` regardless of the real time, because a
+// broker that was paused could not observe retries.
 func (b *Book) Settle(answers map[Stream]Standing, step, patience time.Duration) {
 	for _, d := range b.doubts {
 		if s, asked := answers[d.Stream]; asked {
@@ -53,7 +59,7 @@ func (b *Book) settle(d *Doubt, s Standing, step, patience time.Duration) {
 	isStored := s.Memory == Remembered && s.Committed != kafka.NoSequence && ahead(s.Committed, d.From) >= 0
 	isOutOfSight := s.Memory == Ended || s.Memory == Forgotten && s.LeaderEpoch != d.led
 	switch {
-	case isStored && d.reusesSequences(): // they may be other records
+	case isStored && d.reusesSequences(): // The stored sequence numbers may belong to different records.
 		b.credit(d, Counts{Unknown: b.trim(d, s.Committed)})
 	case isStored:
 		b.credit(d, Counts{Retried: b.trim(d, s.Committed)})

@@ -7,21 +7,24 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Kind is what a sign says of its records.
+// Kind classifies evidence by how the records were dropped.
 type Kind string
 
-// The kinds.
+// These are the ways in which a producer can drop records.
 const (
-	Lost     Kind = "lost"     // sent with acks=0, and refused
-	Refused  Kind = "refused"  // for good: the program was told, and may have sent them in another form
-	GivenUp  Kind = "given-up" // probably: refused for now, and never sent again
-	Reported Kind = "reported" // the client counts them as failed; one that timed out may be stored
+	Lost Kind = "lost" // The records were sent with acks=0 and rejected.
+	// The records got a non-retriable error. The application was told, and may have resent them in another form.
+	Refused Kind = "refused"
+	// The records got a retriable error and were not sent again, so the client has probably dropped them.
+	GivenUp Kind = "given-up"
+	// The client's telemetry counts the records as failed. A record that timed out may still be stored.
+	Reported Kind = "reported"
 )
 
-// Kinds lists them, the surest first.
+// Kinds returns all kinds of evidence, the most certain first.
 func Kinds() []Kind { return []Kind{Lost, Refused, GivenUp, Reported} }
 
-// Words is the kind as people read it.
+// Words returns the kind as text for display.
 func (k Kind) Words() string {
 	switch k {
 	case GivenUp:
@@ -33,13 +36,15 @@ func (k Kind) Words() string {
 	}
 }
 
-// Writer is who writes where. Clients choose the texts, which are valid UTF-8.
+// Writer identifies a producer by topic, user and client id. The strings are chosen by clients, and are valid
+// UTF-8.
 type Writer struct {
-	// Topic is empty where it is not known, as for what a client has failed before sending.
+	// Topic is empty if it is unknown, for example for records that failed in the client before they were sent.
 	Topic    string          `json:"topic"`
 	User     kafka.Principal `json:"user"`
 	ClientID string          `json:"client_id"`
-	// Others: it stands for the writers that there was no room for. Then an empty field means any.
+	// Others is true for a row that aggregates the producers that did not fit into the table. An empty field then
+	// means any value.
 	Others bool `json:"others,omitzero"`
 }
 
@@ -59,7 +64,7 @@ func trueFirst(x, y bool) int {
 	}
 }
 
-// Sign counts the records of one writer that have met the same fate.
+// Evidence counts the records that one producer has dropped for the same cause.
 type Sign struct {
 	Cause
 	Records int64     `json:"records"`
@@ -67,19 +72,19 @@ type Sign struct {
 	Last    time.Time `json:"last"`
 }
 
-// Cause tells the signs of a writer apart.
+// Cause is the reason why records were dropped. A producer has one Evidence for each Cause.
 type Cause struct {
 	Kind Kind            `json:"kind"`
-	Code kafka.ErrorCode `json:"error_code"` // of the refusal; none for Reported
-	// Authorized: the user had the right to write to the topic, or to some topic if it is not known. Anybody who can
-	// connect can make the other signs.
+	Code kafka.ErrorCode `json:"error_code"` // The produce error. It is ErrNone for the kind Reported.
+	// Authorized is true if the user had permission to write to the topic, or to some topic if the topic is
+	// unknown. Any client that can connect can create unauthorized evidence.
 	Authorized bool `json:"authorized"`
 }
 
-// recordsMax keeps sums exact in JSON, and far from an overflow.
+// recordsMax caps record counts, so that they stay exact as JSON numbers and cannot overflow.
 const recordsMax = 1 << 53
 
-// Sum adds counts that clients can make as large as they like.
+// Sum adds two record counts and caps the result, because clients can report arbitrarily large counts.
 func Sum(x, y int64) int64 { return min(x+y, recordsMax) }
 
 func (s *Sign) add(more Sign) {
@@ -92,7 +97,7 @@ func (s *Sign) add(more Sign) {
 	}
 }
 
-// Entry is a sign with whom it is about.
+// Entry is evidence of dropped records together with the producer that dropped them.
 type Entry struct {
 	Writer
 	Client

@@ -1,4 +1,5 @@
-// Package stopwatch times requests.
+// Package acklatency provides a lock-free histogram of request latencies. Package api records produce latencies in
+// it, and the console charts them.
 package stopwatch
 
 import (
@@ -10,23 +11,24 @@ import (
 )
 
 const (
-	// Each bucket ends 19% later than the one before it, the last one after 2^27 microseconds, or two minutes.
+	// Each bucket's upper bound is 19% above the previous one. The last bound is 2^27 microseconds, or about two
+	// minutes.
 	bucketsPerDoubling = 4
 	bucketsMax         = 27*bucketsPerDoubling + 1
 )
 
-// Stopwatch counts how long requests take. A request pays a look at the clock and one atomic addition.
+// Histogram counts requests by latency. Recording a request costs one clock read and one atomic addition.
 type Stopwatch struct {
 	buckets [bucketsMax]atomic.Int64
 }
 
-// Stop counts a request that has ended.
+// Observe records the latency of a request that started at `began` and has just completed.
 func (s *Stopwatch) Stop(began time.Time, now clock.Clock) {
 	micros := max(1, now.Since(began).Microseconds())
 	s.buckets[min(int(math.Ceil(bucketsPerDoubling*math.Log2(float64(micros)))), bucketsMax-1)].Add(1)
 }
 
-// Read returns the counts by the microseconds that the requests took at most.
+// Read returns the request counts of the non-empty buckets, keyed by each bucket's upper bound in microseconds.
 func (s *Stopwatch) Read() map[int64]int64 {
 	counts := map[int64]int64{}
 	for i := range s.buckets {

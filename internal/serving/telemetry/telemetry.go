@@ -1,5 +1,6 @@
-// Package telemetry reads what clients push of their failed records (KIP-714), and bounds how much they push. It is pure.
-// A push is untrusted input: nothing in it names a user or a client.
+// Package telemetry extracts the counts of failed records from the metrics that clients push (KIP-714), and
+// rate-limits those pushes. Package dropsvc calls it, and it does no I/O. A push is untrusted input, so its
+// contents are never used to identify a user or a client.
 package telemetry
 
 import (
@@ -14,22 +15,23 @@ import (
 )
 
 const (
-	// Interval is how often a client is asked to push.
+	// Interval is the push interval that the broker requests from clients.
 	Interval = time.Minute
-	// BytesMax bounds a push. It holds the counts of some 1,500 topics.
+	// BytesMax is the maximum size of a telemetry push. It is enough for the counts of about 1,500 topics.
 	BytesMax = 256 << 10
-	// depthMax is twice that of a push.
+	// depthMax is the recursion limit for decoding protobuf. It is twice the nesting depth of a normal push.
 	depthMax = 16
 )
 
-// The metrics. The first also counts the records that have failed before they were in a batch.
+// These are the producer metrics that count failed records. OfClient also includes records that failed before they
+// were added to a batch.
 const (
 	OfClient = "org.apache.kafka.producer.record.error.total"
 	OfTopic  = "org.apache.kafka.producer.topic.record.error.total"
 )
 
-// Failed returns the records that have failed since the last push, by topic. Those that no topic claims are under the empty name.
-// Together they are the client's own count.
+// Failed returns the number of records that failed since the client's previous push, by topic. Failures that belong
+// to no topic are under the empty name. The values add up to the client's total count.
 func Failed(push []byte) (map[string]int64, error) {
 	var data otlp.MetricsData
 	if err := (proto.UnmarshalOptions{DiscardUnknown: true, RecursionLimit: depthMax}).Unmarshal(push, &data); err != nil {
@@ -52,7 +54,8 @@ func Failed(push []byte) (map[string]int64, error) {
 	return failed, nil
 }
 
-// pointsOf leaves totals out, which would count again with each push.
+// pointsOf returns the delta data points of the named metric. It skips cumulative sums, which would be counted
+// again with each push.
 func pointsOf(data *otlp.MetricsData, name string) (points []*otlp.NumberDataPoint) {
 	for _, resource := range data.GetResourceMetrics() {
 		for _, scope := range resource.GetScopeMetrics() {
@@ -67,7 +70,8 @@ func pointsOf(data *otlp.MetricsData, name string) (points []*otlp.NumberDataPoi
 	return points
 }
 
-// countOf is 0 for what is no count.
+// countOf returns the value of a data point as a record count. It returns 0 for a value that is below 1, infinite
+// or NaN.
 func countOf(p *otlp.NumberDataPoint) int64 {
 	if n := p.GetAsDouble() + float64(p.GetAsInt()); n >= 1 && !math.IsInf(n, 0) {
 		return int64(min(n, math.MaxInt32))

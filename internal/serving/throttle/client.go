@@ -7,19 +7,21 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// Client is the state of one connection. The zero one has used nothing. It is safe for concurrent use.
+// Client is the throttling state of one connection. The zero value is not throttled. It is safe for concurrent use.
 type Client struct {
-	muted  atomic.Pointer[mute]
-	spends atomic.Pointer[Spending] // the last one: a client id hardly ever changes
+	muted atomic.Pointer[mute]
+	// The cached result of the last quota lookup, because a connection's client id rarely changes.
+	spends atomic.Pointer[Spending]
 }
 
-// mute is a client's time of silence.
+// mute is a period during which the broker reads no requests from a throttled client.
 type mute struct {
 	until time.Time
 	clock clock.Clock
 }
 
-// Muted is for how long nothing more is to be read from the client. It may be called at any time.
+// ThrottledFor returns the remaining time during which no request may be read from the client. Any goroutine may
+// call it.
 func (c *Client) Muted() time.Duration {
 	if m := c.muted.Load(); m != nil {
 		return max(0, m.until.Sub(m.clock.Now()))
@@ -27,8 +29,8 @@ func (c *Client) Muted() time.Duration {
 	return 0
 }
 
-// Silence lets the client's silence last for at least so long, and returns by how much that is
-// longer than before.
+// Throttle throttles the client for at least `wait` from now, and returns by how much that extends the current
+// throttle.
 func (c *Client) Silence(by clock.Clock, wait time.Duration) (longer time.Duration) {
 	if wait <= 0 {
 		return 0

@@ -1,9 +1,11 @@
-// Package throttle charges clients for what they use, and says for how long they have to be silent.
+// Package quotasvc enforces client quotas: it charges clients for their usage and computes their throttle times.
+// Packages api and server call it.
 //
-// Whoever uses more than its quota is answered at once, and hears for how long to send nothing
-// more (KIP-219). The server reads nothing of the connection meanwhile. What is under way goes on.
+// A client that exceeds its quota gets its response at once, together with the throttle time (KIP-219). The server
+// reads nothing from the connection during that time, but requests in progress continue.
 //
-// What it is not: package quota says which limit counts, usage keeps the accounts, and api knows what a request costs.
+// Package quota decides which limit applies, package usage keeps the accounts, and package api determines what a
+// request costs.
 package throttle
 
 import (
@@ -16,17 +18,19 @@ import (
 	"holdfast/internal/security/quota/usage"
 )
 
-// Waits is for how many nanoseconds clients were told to wait, by the quota.
+// ThrottleTimes holds the total nanoseconds for which clients were throttled, indexed by quota kind.
 type Waits [quota.KindsMax]atomic.Int64
 
-// Meter charges the clients of one broker. All fields are set. It is safe for concurrent use.
+// Meter charges the clients of one broker against their quotas. All fields are required. It is safe for concurrent
+// use.
 type Meter struct {
 	Book  *usage.Book
 	Clock clock.Clock
 	Waits *Waits
 }
 
-// Admits counts a new connection from an address, unless there were too many.
+// Admits charges a new connection to the connection rate quota of its IP address. It returns false if that quota is
+// exhausted.
 func (m *Meter) Admits(limits *quota.Limits, ip string) bool {
 	if limits.Len() == 0 {
 		return true
@@ -40,7 +44,8 @@ func (m *Meter) Admits(limits *quota.Limits, ip string) bool {
 	return ok
 }
 
-// Spending returns what a client may use, nil where nothing is limited. It keeps a copy of clientID.
+// QuotasFor returns the quotas that apply to a principal and client id, or nil if there are none. The result is
+// cached on the Client, with a copy of clientID.
 func (m *Meter) Spending(c *Client, limits *quota.Limits, who kafka.Principal, clientID string) *Spending {
 	s := c.spends.Load()
 	if s == nil || s.limits != limits || s.clientID != clientID {

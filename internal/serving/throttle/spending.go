@@ -7,28 +7,30 @@ import (
 	"holdfast/internal/security/quota/usage"
 )
 
-// Spending is what a client may use, by the quotas that were in force when it was looked up.
+// ClientQuotas holds the quotas that applied to a client when they were looked up, and the accounts to which its
+// usage is charged.
 type Spending struct {
 	meter    *Meter
 	client   *Client
 	limits   *quota.Limits
 	clientID string
-	of       map[quota.Kind]allowance // only what is limited
+	of       map[quota.Kind]allowance // Has entries only for the kinds that are limited.
 }
 
 type allowance struct {
 	account *usage.Account
-	rate    float64 // of the cluster or, for time and connections, of each broker
+	rate    float64 // The limit for the whole cluster. For request time and connections, it is the limit per broker.
 }
 
-// Spend counts what the client has used, and silences it where that was too much.
+// Spend charges usage to the client's quota of kind k, and throttles the client if the quota is exceeded.
 func (s *Spending) Spend(k quota.Kind, amount float64) {
 	if x, limited := s.of[k]; limited {
 		s.silence(k, x.account.Spend(amount, x.rate, s.meter.Clock.Now()))
 	}
 }
 
-// TrySpend counts what the client wants to use, unless it has used too much lately: then it is silenced, and may try again after wait.
+// TrySpend charges usage unless the client's quota is already exhausted. In that case it throttles the client, and
+// returns false and the time after which the client may retry.
 func (s *Spending) TrySpend(k quota.Kind, amount float64) (wait time.Duration, ok bool) {
 	x, limited := s.of[k]
 	if !limited {
@@ -44,10 +46,11 @@ func (s *Spending) silence(k quota.Kind, wait time.Duration) {
 	s.meter.Waits[k].Add(int64(s.client.Silence(s.meter.Clock, min(wait, k.PauseMax()))))
 }
 
-// Rate is the client's quota, 0 where it has none.
+// Rate returns the client's quota of kind k, or 0 if there is no limit.
 func (s *Spending) Rate(k quota.Kind) float64 { return s.of[k].rate }
 
-// Share is the part of the client's quota that this broker gives it now.
+// Share returns the part of the client's cluster-wide quota that this broker currently grants. The result `limited`
+// is false if there is no quota.
 func (s *Spending) Share(k quota.Kind) (rate float64, limited bool) {
 	x, limited := s.of[k]
 	if !limited {
@@ -56,21 +59,22 @@ func (s *Spending) Share(k quota.Kind) (rate float64, limited bool) {
 	return x.account.Share(x.rate, s.meter.Clock.Now()), true
 }
 
-// Work is the time that this broker spends on a request. One goroutine at a time uses it.
+// Work measures the broker's processing time for one request, for the request time quota. It is not safe for
+// concurrent use.
 type Work struct {
 	*Spending
 	since time.Time
 }
 
-// Begin begins the work on a request.
+// Begin starts to measure the processing time of a request.
 func (s *Spending) Begin() *Work { return &Work{Spending: s, since: s.meter.Clock.Now()} }
 
-// Count charges the client for the time since the last call.
+// Count charges the client for the time since the last call of Begin, Count or Resume.
 func (w *Work) Count() {
 	now := w.meter.Clock.Now()
 	w.Spend(quota.RequestTime, 100*now.Sub(w.since).Seconds())
 	w.since = now
 }
 
-// Resume forgets the time since the last call, in which the request has waited for somebody else.
+// Resume restarts the measurement without charging the elapsed time, during which the request was blocked.
 func (w *Work) Resume() { w.since = w.meter.Clock.Now() }

@@ -1,4 +1,4 @@
-// Package pushtest makes pushes of client metrics for tests.
+// Package pushtest builds client telemetry payloads (KIP-714) for tests.
 package pushtest
 
 import (
@@ -9,7 +9,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Of is a push with the failed records of a client, and of one of its topics.
+// Of returns an encoded telemetry push that reports ofClient failed records in total, and ofTopic failed records
+// for the given topic.
 func Of(t testing.TB, ofClient float64, topic string, ofTopic float64) []byte {
 	name := &common.KeyValue{Key: "topic", Value: &common.AnyValue{Value: &common.AnyValue_StringValue{StringValue: topic}}}
 	scope := &otlp.ScopeMetrics{Metrics: []*otlp.Metric{sum("record.error.total", ofClient),
