@@ -27,7 +27,7 @@ func checkNamedTests(t *tree) (found []finding) {
 	return found
 }
 
-var rulesPages = []string{"docs/internals/rules.md", "docs/internals/rules-mirrors.md"}
+var rulesPages = []string{"docs/internals/rules.md"}
 
 var numberedRule = regexp.MustCompile(`(?m)^[0-9]+\. `)
 
