@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/ops"
 )
 
-// kafkaRequests are the requests of clients by key, with the name and the newest version that they have in kafkaVersion.
+// kafkaRequests maps each client API key to its name and its newest version in the emulated Kafka release,
+// kafkaVersion.
 var kafkaRequests = map[int16]struct {
 	name   string
 	newest int16
@@ -41,7 +42,8 @@ var kafkaRequests = map[int16]struct {
 	94: {"UnregisterController", 0},
 }
 
-// apiVersions is kafka-broker-api-versions. Like Kafka's, it asks each address once and does not wait for a broker.
+// apiVersions implements kafka-broker-api-versions. Like Kafka's tool, it tries each bootstrap address once and
+// does not wait for a broker to start.
 func (t *tool) apiVersions(ctx context.Context, args []string) error {
 	line, err := t.parse(options.Spec{"bootstrap-server": options.One, "command-config": options.One}, args)
 	if err != nil {
@@ -76,13 +78,14 @@ func (t *tool) apiVersions(ctx context.Context, args []string) error {
 	return nil
 }
 
-// versionsOf is the list of one broker, or why there is none. That is no failure: a health check in a container passes
-// although the broker advertises an address that only the host can reach.
+// versionsOf returns one broker's API versions as text, or an error text. An error does not fail the command, so
+// that a health check in a container passes even if the broker advertises an address that only the host can reach.
 func (s *session) versionsOf(ctx context.Context, id int32) string {
 	ctx, cancel := context.WithTimeout(ctx, ops.DialMax)
 	defer cancel()
 	q := kmsg.NewPtrApiVersionsRequest()
-	q.ClientSoftwareName, q.ClientSoftwareVersion = "apache-kafka-java", kafkaVersion // brokers offer telemetry by this name
+	// Use the Java client's name, because brokers decide by client name whether to offer the telemetry APIs.
+	q.ClientSoftwareName, q.ClientSoftwareVersion = "apache-kafka-java", kafkaVersion
 	answer, err := q.RequestWith(ctx, punctual{s.client.Broker(int(id))})
 	if err == nil {
 		err = refusalOf(answer.ErrorCode, nil)

@@ -28,7 +28,8 @@ const (
 	retryPause     = 100 * time.Millisecond
 )
 
-// clientConfig reads what every kind of client has: brokers, name and security.
+// clientConfig reads the properties that every kind of client has: bootstrap servers, client id, request timeout
+// and security.
 func clientConfig(line options.Line, p *properties, id string) (ops.ClientConfig, error) {
 	p.override(line, map[string]string{"bootstrap-server": "bootstrap.servers"})
 	c := ops.DefaultClient()
@@ -46,14 +47,15 @@ func clientConfig(line options.Line, p *properties, id string) (ops.ClientConfig
 			return c, fmt.Errorf("property %s: %w", s.Key, err)
 		}
 	}
-	if err := c.Security.Check(); err != nil { // Secure would give it the status of holdfast's wrong usage
+	// Validate here: connect.Secure would report the error with Holdfast's usage exit status instead of Kafka's.
+	if err := c.Security.Check(); err != nil {
 		return c, err
 	}
 	c.Secured, err = connect.Secure(c.Security)
 	return c, err
 }
 
-// parseAddresses reads a list such as "PLAINTEXT://kafka:9092, :9093".
+// parseAddresses parses a bootstrap list such as "PLAINTEXT://kafka:9092, :9093" into HOST:PORT addresses.
 func parseAddresses(list string) (all []string, err error) {
 	for _, address := range strings.FieldsFunc(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }) {
 		if _, rest, ok := strings.Cut(address, "://"); ok {
@@ -77,15 +79,15 @@ func parseAddresses(list string) (all []string, err error) {
 	return all, nil
 }
 
-// session is a client that waits for brokers.
+// session is a tool's Kafka client, together with the timeout for which it retries requests while brokers start.
 type session struct {
 	*tool
 	client   *kgo.Client
 	config   ops.ClientConfig
-	patience time.Duration // of one question, with all its tries
+	patience time.Duration // timeout limits one request, including all its retries.
 }
 
-// admin is the session of a tool that only asks and answers.
+// admin opens the session of an admin tool, configured by --bootstrap-server and --command-config.
 func (t *tool) admin(line options.Line) (*session, error) {
 	p, err := t.readProperties(line, "command-config", "")
 	if err != nil {
@@ -102,7 +104,7 @@ func (t *tool) admin(line options.Line) (*session, error) {
 	return t.open(c, patience)
 }
 
-// open makes a session. It connects at its first question.
+// open creates a session. It connects on its first request.
 func (t *tool) open(c ops.ClientConfig, patience time.Duration) (*session, error) {
 	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(0), kgo.RequestTimeoutOverhead(min(c.RequestMax, apiTimeout)))...)
 	return &session{tool: t, client: cl, config: c, patience: patience}, err
@@ -110,15 +112,15 @@ func (t *tool) open(c ops.ClientConfig, patience time.Duration) (*session, error
 
 func (s *session) close() { s.client.Close() }
 
-// timeoutError ends a question that no broker has answered in time.
+// timeoutError means that a request did not succeed within its time limit.
 type timeoutError struct {
 	after time.Duration
-	last  error // of the last try that the deadline did not cut short
+	last  error // last is the error of the last attempt that ended before the deadline.
 }
 
 func (e *timeoutError) Error() string { return fmt.Sprintf("timed out after %s: %v", e.after, e.last) }
 
-// retry asks until there is an answer that another try would not change, or the session's patience ends.
+// retry calls `ask` until it succeeds, fails with a non-retriable error, or the session's timeout expires.
 func (s *session) retry(ctx context.Context, ask func(ctx context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.patience)
 	defer cancel()
@@ -150,7 +152,8 @@ func (s *session) retry(ctx context.Context, ask func(ctx context.Context) error
 	return &timeoutError{after: s.patience, last: last}
 }
 
-// isFinal reports a refusal, as against the trouble of a broker that is starting.
+// isFinal reports whether err is non-retriable, a Kafka error or a TLS rejection, as opposed to an error from a
+// broker that is still starting.
 func isFinal(err error) bool {
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		return !code.Retriable
@@ -160,7 +163,8 @@ func isFinal(err error) bool {
 	return untrusted || ok && alert.Op == "remote error"
 }
 
-// punctual returns when the context ends. The client does not while it greets a broker that takes connections and is silent.
+// cancelableRequestor makes a request return as soon as its context ends. The franz-go client does not, during the
+// handshake with a broker that accepts connections but never responds.
 type punctual struct{ kmsg.Requestor }
 
 func (p punctual) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
@@ -183,7 +187,7 @@ func (p punctual) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, e
 
 var errNoBrokers = errors.New("the cluster has no broker yet")
 
-// metadata asks once, and past the client's cache. No topics are all of them.
+// metadata sends one Metadata request, bypassing the client's cache. A nil `topics` requests all topics.
 func metadata(ctx context.Context, of kmsg.Requestor, topics []kmsg.MetadataRequestTopic) (*kmsg.MetadataResponse, error) {
 	q := kmsg.NewPtrMetadataRequest()
 	q.Topics = topics
@@ -194,10 +198,10 @@ func metadata(ctx context.Context, of kmsg.Requestor, topics []kmsg.MetadataRequ
 	return answer, err
 }
 
-// noTopics makes a request for metadata ask only for the brokers.
+// noTopics is an empty, non-nil topic list, which makes a Metadata request return only the brokers.
 var noTopics = []kmsg.MetadataRequestTopic{}
 
-// awaitMetadata is metadata from a cluster that may still be starting.
+// awaitMetadata fetches metadata, retrying while the cluster may still be starting.
 func (s *session) awaitMetadata(ctx context.Context, topics []kmsg.MetadataRequestTopic) (m *kmsg.MetadataResponse, err error) {
 	err = s.retry(ctx, func(ctx context.Context) (err error) {
 		m, err = metadata(ctx, s.client, topics)
@@ -206,7 +210,7 @@ func (s *session) awaitMetadata(ctx context.Context, topics []kmsg.MetadataReque
 	return m, err
 }
 
-// refusal is an error in the words of the broker or of Kafka's tool.
+// kafkaError is an error whose text is the broker's message, or the wording of Kafka's own tool.
 type refusal struct {
 	cause error
 	text  string
@@ -215,7 +219,7 @@ type refusal struct {
 func (r refusal) Error() string { return r.text }
 func (r refusal) Unwrap() error { return r.cause }
 
-// refusalOf is nil for the code of success.
+// errorForCode converts a Kafka error code and optional message to an error. It returns nil for code 0.
 func refusalOf(code int16, message *string) error {
 	if code == 0 {
 		return nil
@@ -227,7 +231,7 @@ func refusalOf(code int16, message *string) error {
 	return refusal{known, known.Description}
 }
 
-// exceptions are the classes that scripts look for in what a tool has said.
+// exceptions maps Kafka errors to the Java exception names that scripts look for in a tool's output.
 var exceptions = map[*kerr.Error]string{
 	kerr.ClusterAuthorizationFailed: "ClusterAuthorizationException",
 	kerr.GroupAuthorizationFailed:   "GroupAuthorizationException",
@@ -240,7 +244,7 @@ var exceptions = map[*kerr.Error]string{
 	kerr.TopicAuthorizationFailed:   "TopicAuthorizationException",
 }
 
-// withException puts the name that Java has for an error before it, where scripts know one.
+// withException prefixes err with the name of the matching Java exception, if it is one that scripts look for.
 func withException(err error) error {
 	if _, ok := errors.AsType[*timeoutError](err); ok {
 		return fmt.Errorf("org.apache.kafka.common.errors.TimeoutException: %w", err)

@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// cluster is kafka-cluster, of which health checks use cluster-id.
+// cluster implements kafka-cluster. Only the subcommand cluster-id is supported, which health checks use.
 func (t *tool) cluster(ctx context.Context, args []string) error {
 	if len(args) == 0 || args[0] != "cluster-id" {
 		return absent("kafka-cluster, except for cluster-id,", "cluster info", "cluster unregister")

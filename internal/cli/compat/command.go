@@ -19,10 +19,10 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// kafkaVersion is that of the tools whose output these have.
+// kafkaVersion is the Apache Kafka release whose tools' output this package reproduces.
 const kafkaVersion = "4.4.0"
 
-// tool is one run of a tool.
+// tool is one run of an emulated Kafka tool.
 type tool struct {
 	*command.App
 	name string
@@ -42,7 +42,7 @@ var tools = map[string]func(t *tool, ctx context.Context, args []string) error{
 	"kafka-topics":              (*tool).topics,
 }
 
-// Command is holdfast compat.
+// Command returns the hidden command `holdfast compat`.
 func Command(a *command.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "compat TOOL [ARGUMENT...]", Short: "Stand in for one of Apache Kafka's tools",
@@ -59,7 +59,9 @@ func Command(a *command.App) *cobra.Command {
 func (t *tool) run(ctx context.Context, args []string) error {
 	if run, ok := tools[t.name]; ok {
 		err := run(t, ctx, args)
-		if command.QuietEnd(err) { // the broken pipe is a broker's, and must not pass for a reader that has gone
+		// This broken pipe is on a broker connection. Drop the error's type, so that it is not mistaken for a
+		// closed stdout and ignored.
+		if command.QuietEnd(err) {
 			return errors.New(err.Error())
 		}
 		return err
@@ -71,7 +73,8 @@ func (t *tool) run(ctx context.Context, args []string) error {
 	return absent(t.name, instead...)
 }
 
-// absent is the failure of what Kafka's tools do and these do not. It names the commands of holdfast for the job.
+// unsupportedError returns the error for a Kafka tool or option that is not emulated. It suggests the holdfast
+// commands in `instead`.
 func absent(what string, instead ...string) error {
 	err := fmt.Errorf("%s is not part of Holdfast's image", what)
 	if len(instead) == 0 {
@@ -84,7 +87,8 @@ func absent(what string, instead ...string) error {
 	return failure.WithFix(err, "Use one of these; --help explains each:\n%s", strings.Join(lines, "\n"))
 }
 
-// parse reads the command line of a tool that takes only options. After --help and --version, the error is only a status.
+// parse parses the command line of a tool that takes only options. For --help and --version it prints the text and
+// returns an error that only sets the exit status.
 func (t *tool) parse(own options.Spec, args []string) (options.Line, error) {
 	spec := options.Spec{"help": options.Flag, "version": options.Flag}
 	maps.Copy(spec, own)
@@ -102,15 +106,16 @@ func (t *tool) parse(own options.Spec, args []string) (options.Line, error) {
 		return line, cmp.Or(t.print("%s (Holdfast %s)\n", kafkaVersion, t.Version), command.Exit(command.ExitOK))
 	}
 	for _, word := range line.Words {
-		if strings.TrimSpace(word) != "" { // as after a backslash in a folded line of YAML
-			name, _, _ := strings.Cut(word, "=") // the rest may be a password
+		// Blank arguments are ignored silently. They come from a backslash in a folded YAML line.
+		if strings.TrimSpace(word) != "" {
+			name, _, _ := strings.Cut(word, "=") // Show only the part before "=", because the rest may be a password.
 			t.Talk("warning: %q belongs to no option, and is ignored", name)
 		}
 	}
 	return line, nil
 }
 
-// print writes text to standard output. Its reader may have gone, as grep -q does.
+// print writes text to standard output. It ignores a closed pipe, as with `grep -q`.
 func (t *tool) print(format string, args ...any) error {
 	if _, err := fmt.Fprintf(t.Streams.Out, format, args...); !command.QuietEnd(err) {
 		return err
@@ -118,12 +123,12 @@ func (t *tool) print(format string, args ...any) error {
 	return nil
 }
 
-// signalled is the cause of a context that a signal has ended.
+// signalled is the cancellation cause of a context that was ended by a signal.
 type signalled struct{ os.Signal }
 
 func (s signalled) Error() string { return s.String() }
 
-// interruptible is a context that ends at the first signal.
+// interruptible returns a context that is cancelled by the first signal.
 func (t *tool) interruptible(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	signals := t.Streams.Interrupts()
@@ -137,7 +142,8 @@ func (t *tool) interruptible(ctx context.Context) (context.Context, context.Canc
 	return ctx, func() { cancel(nil) }
 }
 
-// signalStatus is the status of a Java program that a signal has ended; nil: none has ended the context.
+// signalStatus returns the exit status that a Java program has when a signal ends it, or nil if no signal cancelled
+// ctx.
 func signalStatus(ctx context.Context) error {
 	const base = 128
 	s, ok := errors.AsType[signalled](context.Cause(ctx))

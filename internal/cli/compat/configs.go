@@ -25,7 +25,8 @@ var configsOptions = options.Spec{
 
 var entityKinds = []string{"topic", "client", "user", "broker", "ip", "group"}
 
-// entity is what has settings. With neither a name nor isDefault, it stands for all of its kind.
+// entity is the target of kafka-configs, such as a topic, broker or user. With neither a name nor isDefault, it
+// means all entities of its kind.
 type entity struct {
 	kind, name string
 	isDefault  bool
@@ -33,11 +34,11 @@ type entity struct {
 
 func (e entity) isAll() bool { return e.name == "" && !e.isDefault }
 
-// configsCall is one run of kafka-configs.
+// configsCall holds the parsed options of one run of kafka-configs.
 type configsCall struct {
 	*session
 	line     options.Line
-	entities []entity // one, or a user and a client
+	entities []entity // entities holds one entity, or a user and a client id.
 	added    map[string]string
 	deleted  []string
 }
@@ -128,7 +129,7 @@ func entitiesOf(line options.Line) ([]entity, error) {
 	return all, err
 }
 
-// entitiesByType gives the first --entity-type the first --entity-name or --entity-default, and so on.
+// entitiesByType pairs each --entity-type with the --entity-name or --entity-default in the same position.
 func entitiesByType(line options.Line) (all []entity, _ error) {
 	for _, plural := range line.Values("entity-type") {
 		kind, isPlural := strings.CutSuffix(plural, "s")
@@ -151,14 +152,15 @@ func entitiesByType(line options.Line) (all []entity, _ error) {
 	return all, nil
 }
 
-// addedPair is the first KEY=VALUE of --add-config. Brackets protect commas and equal signs.
+// addedPair matches the first KEY=VALUE of --add-config. A value in square brackets may contain commas and equal
+// signs.
 var addedPair = regexp.MustCompile(`^\s*([\w.$-]+)\s*=\s*(?:\[([^\]]*)\]\s*|([^,=\[\]]*))(?:,|$)`)
 
 func (t *tool) addedConfigs(line options.Line) (map[string]string, error) {
 	added := map[string]string{}
 	for rest := line.Value("add-config"); rest != ""; {
 		pair := addedPair.FindStringSubmatch(rest)
-		if pair == nil { // the text is not shown: it may have a password
+		if pair == nil { // The error does not quote the text, which may contain a password.
 			return nil, errors.New("--add-config: expected KEY=VALUE,KEY=VALUE, with brackets around a list: KEY=[A,B]")
 		}
 		added[pair[1]], rest = strings.TrimSpace(pair[2]+pair[3]), rest[len(pair[0]):]

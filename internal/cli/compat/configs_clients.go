@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// quotaTypes are the protocol's names for the entities that have quotas.
+// quotaTypes maps the entity kinds that have quotas to their names in the Kafka protocol.
 var quotaTypes = map[string]string{"user": "user", "client": "client-id", "ip": "ip"}
 
 var mechanisms = map[string]kadm.ScramMechanism{"SCRAM-SHA-256": kadm.ScramSha256, "SCRAM-SHA-512": kadm.ScramSha512}
@@ -63,7 +63,8 @@ func (c *configsCall) hasPasswords() bool {
 
 func quotaLine(q kadm.DescribedClientQuota) string {
 	var whose, values []string
-	slices.SortFunc(q.Entity, func(a, b kadm.ClientQuotaEntityComponent) int { return strings.Compare(b.Type, a.Type) }) // the user first
+	// Sort in reverse, so that the user comes before the client id.
+	slices.SortFunc(q.Entity, func(a, b kadm.ClientQuotaEntityComponent) int { return strings.Compare(b.Type, a.Type) })
 	for _, part := range q.Entity {
 		kind := strings.Replace(part.Type, "user", "user-principal", 1)
 		if part.Name == nil {
@@ -139,7 +140,7 @@ func (c *configsCall) describePasswords(ctx context.Context, user entity) error 
 
 var credential = regexp.MustCompile(`^(?:iterations=(\d+),)?password=(.+)$`)
 
-// The iterations of SCRAM that Kafka takes. The least are its default.
+// These are the limits that Kafka accepts for SCRAM iterations. The minimum is also its default.
 const (
 	iterationsMin = 4096
 	iterationsMax = 16384

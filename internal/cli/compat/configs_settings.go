@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// resourceKinds are the entities that have settings, with the source of the values that are set on the entity itself.
+// resourceKinds maps each entity kind that has configs to its resource type, and to the config source of values set
+// on the entity itself.
 var resourceKinds = map[string]struct {
 	resource kmsg.ConfigResourceType
 	own      kmsg.ConfigSource
@@ -25,7 +26,7 @@ var resourceKinds = map[string]struct {
 	"group":  {kmsg.ConfigResourceTypeGroupConfig, sourceGroup},
 }
 
-// sourceGroup is DYNAMIC_GROUP_CONFIG in Kafka's output.
+// sourceGroup is the config source that Kafka prints as DYNAMIC_GROUP_CONFIG.
 const sourceGroup kmsg.ConfigSource = 8
 
 type setting = kmsg.DescribeConfigsResponseResourceConfig
@@ -41,7 +42,9 @@ func (c *configsCall) alterSettings(ctx context.Context, e entity) error {
 	}
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	q.Resources = append(q.Resources, resource)
-	var refused error // not tried again: the code of an unknown topic would be, for a minute
+	// An unknown topic is reported through `refused`, because its error code is retriable and would be retried for
+	// a minute.
+	var refused error
 	err := c.retry(ctx, func(ctx context.Context) error {
 		answer, err := q.RequestWith(ctx, punctual{c.client})
 		if err != nil {
@@ -58,7 +61,8 @@ func (c *configsCall) alterSettings(ctx context.Context, e entity) error {
 	return cmp.Or(err, refused)
 }
 
-// namesOfKind has the empty name for the defaults of brokers.
+// namesOfKind lists the names of all topics, brokers or groups. For brokers it adds "", which stands for the
+// cluster-wide defaults.
 func (c *configsCall) namesOfKind(ctx context.Context, m *kmsg.MetadataResponse, kind string) (names []string, _ error) {
 	switch kind {
 	case "topic":
@@ -77,7 +81,8 @@ func (c *configsCall) namesOfKind(ctx context.Context, m *kmsg.MetadataResponse,
 	for _, g := range groups {
 		names = append(names, g.Group)
 	}
-	q := kmsg.NewPtrListConfigResourcesRequest() // a group may have settings before it exists
+	// Also list config resources, because a group may have configs before it exists.
+	q := kmsg.NewPtrListConfigResourcesRequest()
 	q.ResourceTypes = append(q.ResourceTypes, int8(kmsg.ConfigResourceTypeGroupConfig))
 	err = c.retry(ctx, func(ctx context.Context) error {
 		answer, err := q.RequestWith(ctx, punctual{c.client})

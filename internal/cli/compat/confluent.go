@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-// cub is Confluent's helper that waits for services. It is written in Python, so wrong usage has status 2.
+// cub emulates Confluent's helper that waits for services. The original is written in Python, so a usage error
+// exits with status 2.
 func (t *tool) cub(ctx context.Context, args []string) error {
 	switch {
 	case len(args) > 0 && args[0] == "kafka-ready":
@@ -25,7 +26,7 @@ func (t *tool) cub(ctx context.Context, args []string) error {
 	return usage("cub kafka-ready -b HOST:PORT [-c FILE] BROKERS SECONDS, or cub zk-ready HOST:PORT SECONDS")
 }
 
-// dub is Confluent's helper for start scripts.
+// dub emulates Confluent's helper for start scripts. Only `dub wait` is supported.
 func (t *tool) dub(ctx context.Context, args []string) error {
 	if len(args) == 4 && args[0] == "wait" {
 		return t.awaitPort(ctx, net.JoinHostPort(args[1], args[2]), args[3])
@@ -73,7 +74,7 @@ func (t *tool) kafkaReady(ctx context.Context, args []string) error {
 	})
 }
 
-// parseSeconds leaves time for one try, also of 0.
+// parseSeconds parses a timeout in seconds. It turns 0 into 1 s, to leave time for one attempt.
 func parseSeconds(text string) (time.Duration, error) {
 	n, err := strconv.ParseUint(text, 10, 31)
 	if err != nil {
@@ -82,10 +83,10 @@ func parseSeconds(text string) (time.Duration, error) {
 	return time.Duration(max(n, 1)) * time.Second, nil
 }
 
-// awaitPort waits until one of some addresses takes a connection. That is all that can be asked of the image's ZooKeeper,
-// which only keeps its port open.
+// awaitPort waits until one of the listed addresses accepts a TCP connection. No more can be checked for ZooKeeper,
+// because the image's stand-in for it only keeps a port open.
 func (t *tool) awaitPort(ctx context.Context, list, seconds string) error {
-	list, _, _ = strings.Cut(list, "/") // ZooKeeper's root path
+	list, _, _ = strings.Cut(list, "/") // Drop ZooKeeper's chroot path.
 	addresses, err := parseAddresses(list)
 	if err != nil {
 		return failure.Usagef("%w", err)

@@ -25,20 +25,20 @@ var consumerOptions = options.Spec{
 	"key-deserializer": options.One, "value-deserializer": options.One,
 }
 
-// unlimited is --max-messages and --timeout-ms when they are not given.
+// unlimited is the value of --max-messages and --timeout-ms when they are not given.
 const unlimited = -1
 
-// consumerPlan is a command line of kafka-console-consumer that was found good.
+// consumerPlan is the validated configuration of one run of kafka-console-consumer.
 type consumerPlan struct {
 	config     ops.ClientConfig
 	options    []kgo.Opt
 	format     *recordFormat
-	most       int           // records, or unlimited
-	idleMax    time.Duration // negative: unlimited
+	most       int           // most is --max-messages, or `unlimited`.
+	idleMax    time.Duration // idleMax is --timeout-ms. A negative value means no limit.
 	skipsBad   bool
-	reset      string // auto.offset.reset
-	committed  bool   // isolation.level=read_committed
-	isMember   bool   // of a group
+	reset      string // the value of auto.offset.reset
+	committed  bool   // true for isolation.level=read_committed
+	isMember   bool   // isMember is true if the consumer joins a group.
 	hasCommits bool
 }
 
@@ -102,7 +102,7 @@ func (t *tool) planConsumer(line options.Line) (*consumerPlan, error) {
 	return plan, cmp.Or(t.check(formatter), t.check(p))
 }
 
-// resetOf says where to read without an offset.
+// resetOf returns the effective auto.offset.reset, which --from-beginning sets to "earliest".
 func resetOf(line options.Line, p *properties) string {
 	if !line.Has("from-beginning") {
 		return p.oneOf("auto.offset.reset", "latest", "earliest", "none")
@@ -115,7 +115,8 @@ func resetOf(line options.Line, p *properties) string {
 
 func (c *consumerPlan) fetchOptions(p *properties) []kgo.Opt {
 	reset := map[string]kgo.Offset{"earliest": kgo.NewOffset().AtStart(), "latest": kgo.NewOffset().AtEnd(), "none": kgo.NoResetOffset()}
-	// The markers of transactions are kept, so that the group's offsets pass them and it shows no lag.
+	// Control records are kept, so that the committed offsets move past transaction markers and the group shows no
+	// lag.
 	opts := []kgo.Opt{kgo.ConsumeStartOffset(reset[c.reset]), kgo.ConsumeResetOffset(reset[c.reset]), kgo.KeepControlRecords(),
 		kgo.FetchMaxWait(500 * time.Millisecond), kgo.Rack(p.text("client.rack", ""))}
 	if c.committed {
@@ -127,7 +128,7 @@ func (c *consumerPlan) fetchOptions(p *properties) []kgo.Opt {
 	return opts
 }
 
-// assign reads one partition, without a group.
+// assign configures the consumer to read one partition, without a group.
 func (c *consumerPlan) assign(line options.Line, p *properties) error {
 	if _, ok := p.lookup("group.id"); ok || line.Has("group") {
 		return errors.New("a group and --partition cannot be specified together")
@@ -151,7 +152,8 @@ func (c *consumerPlan) assign(line options.Line, p *properties) error {
 	return nil
 }
 
-// subscribe reads as a member of a group. Without a name it is a new one, which commits nothing.
+// subscribe configures the consumer to join a group. Without a group id it makes up a new group, which by default
+// commits no offsets.
 func (c *consumerPlan) subscribe(line options.Line, p *properties) error {
 	group, isNamed := p.lookup("group.id")
 	if line.Has("group") {
@@ -187,7 +189,8 @@ var balancers = map[string]func() kgo.GroupBalancer{
 	"CooperativeStickyAssignor": kgo.CooperativeStickyBalancer,
 }
 
-// memberOptions let the tool share a group with Java's consumers.
+// memberOptions returns the group protocol, assignor and timeout options, with Java's defaults so that the tool can
+// share a group with Java consumers.
 func memberOptions(p *properties) (opts []kgo.Opt) {
 	if id := p.text("group.instance.id", ""); id != "" {
 		opts = append(opts, kgo.InstanceID(id))

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// recordFormat is Kafka's DefaultMessageFormatter.
+// recordFormat formats records like Kafka's DefaultMessageFormatter.
 type recordFormat struct {
 	columns                   []column
 	between, end              string
@@ -19,10 +19,10 @@ type recordFormat struct {
 	key, value, valueOfHeader deserializer
 }
 
-// column appends one part of a record to a line.
+// column appends one field of a record, such as its key or offset, to an output line.
 type column func(f *recordFormat, line []byte, r *kgo.Record) ([]byte, error)
 
-// columns are all that can be printed, in their order.
+// columns lists the fields that can be printed, in output order, each with the property that enables it.
 var columns = []struct {
 	property string
 	column
@@ -43,10 +43,10 @@ var columns = []struct {
 		return fmt.Append(line, "Offset:", r.Offset), nil
 	}},
 	{"print.delivery", func(_ *recordFormat, line []byte, _ *kgo.Record) ([]byte, error) {
-		return append(line, "Delivery:NOT_PRESENT"...), nil // only share groups count deliveries
+		return append(line, "Delivery:NOT_PRESENT"...), nil // Only share groups have a delivery count.
 	}},
 	{"print.epoch", func(_ *recordFormat, line []byte, _ *kgo.Record) ([]byte, error) {
-		return append(line, "Epoch:NOT_PRESENT"...), nil // Kafka's tool drops it before it formats a record
+		return append(line, "Epoch:NOT_PRESENT"...), nil // Kafka's tool drops the leader epoch before it formats a record.
 	}},
 	{"print.headers", (*recordFormat).appendHeaders},
 	{"print.key", func(f *recordFormat, line []byte, r *kgo.Record) ([]byte, error) {
@@ -72,7 +72,8 @@ func newRecordFormat(p *properties) *recordFormat {
 	return f
 }
 
-// appendRecord leaves the text as it was if the record cannot be shown.
+// appendRecord appends a formatted record to `text`. If the record cannot be deserialized, it returns `text`
+// unchanged with the error.
 func (f *recordFormat) appendRecord(text []byte, r *kgo.Record) ([]byte, error) {
 	longer := text
 	for i, column := range f.columns {
@@ -116,7 +117,7 @@ func (f *recordFormat) appendBytes(line, data []byte, d deserializer) ([]byte, e
 	return append(line, d.show(data)...), nil
 }
 
-// deserializer shows a number of a fixed size. The zero value passes bytes on.
+// deserializer formats a number of a fixed size in bytes. The zero value prints the bytes unchanged.
 type deserializer struct {
 	size int
 	show func([]byte) string
@@ -141,7 +142,7 @@ func deserializerOf(p *properties, key string) deserializer {
 	return d
 }
 
-// javaFloat writes a number as Java does: 1.0, 0.001, 1.0E7.
+// javaFloat formats a floating-point number as Java does: 1.0, 0.001, 1.0E7.
 func javaFloat(x float64, bits int) string {
 	withPoint := func(digits string) string {
 		if strings.Contains(digits, ".") {

@@ -14,7 +14,7 @@ import (
 
 type offsets = map[string]map[int32]kgo.EpochOffset
 
-// positions are the offsets that a member has reached and not committed yet.
+// pendingOffsets holds the offsets that the consumer has reached but not yet committed.
 type positions struct {
 	mu      sync.Mutex
 	pending offsets
@@ -32,14 +32,15 @@ func (p *positions) set(topic string, partition int32, at kgo.EpochOffset) {
 	p.pending[topic][partition] = at
 }
 
-// pass moves behind records that were written out.
+// advance moves the pending offsets past records that have been written to stdout.
 func (p *positions) pass(records []*kgo.Record) {
 	for _, r := range records {
 		p.set(r.Topic, r.Partition, kgo.EpochOffset{Epoch: r.LeaderEpoch, Offset: r.Offset + 1})
 	}
 }
 
-// forget is for partitions that are now another member's, whose commits must not be overwritten.
+// forget drops the pending offsets of revoked or lost partitions, so that the new owner's commits are not
+// overwritten.
 func (p *positions) forget(_ context.Context, _ *kgo.Client, gone map[string][]int32) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -61,7 +62,8 @@ func (p *positions) take() offsets {
 	return taken
 }
 
-// commit outlasts a signal: what is on standard output should not come again.
+// commit commits the pending offsets. A signal does not cancel it, so that records already printed are not
+// delivered again.
 func (p *positions) commit(ctx context.Context, cl *kgo.Client) (failed error) {
 	taken := p.take()
 	if len(taken) == 0 {
@@ -86,8 +88,9 @@ func (p *positions) commit(ctx context.Context, cl *kgo.Client) (failed error) {
 
 var errNoOffset = errors.New("the group has no offset, and auto.offset.reset is none")
 
-// begin finds the first offset of each partition for which the group has none. It is committed also if no record comes, as
-// Java does it: the next run then shows what was written in between.
+// resolveStartOffsets applies auto.offset.reset to each assigned partition without a committed offset. As in Java,
+// the resulting offset is committed even if no record arrives, so that the next run sees what was written in
+// between.
 func (c *consuming) begin(ctx context.Context, assigned map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 	<-c.made
 	adm := kadm.NewClient(c.client)
@@ -108,7 +111,9 @@ func (c *consuming) begin(ctx context.Context, assigned map[string]map[int32]kgo
 				return nil, fmt.Errorf("%s-%d: %w", topic, partition, errNoOffset)
 			}
 			if listed == nil {
-				listed, _ = list(ctx, topic) // what is missing is left to the client, which waits for a leader
+				// The error is ignored: partitions missing from the result are left to the client, which waits for
+				// their leaders.
+				listed, _ = list(ctx, topic)
 			}
 			if first, ok := listed.Lookup(topic, partition); ok && first.Err == nil && first.Offset >= 0 {
 				partitions[partition] = kgo.NewOffset().At(first.Offset)

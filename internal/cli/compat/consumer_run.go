@@ -16,25 +16,28 @@ import (
 )
 
 const (
-	pollMax        = time.Second // so long a first offset may stay uncommitted
+	pollMax        = time.Second // pollMax limits one poll, and so how long a start offset can stay uncommitted.
 	pollRecordsMax = 10_000
 )
 
-// consuming is one run of kafka-console-consumer.
+// consumerRun is the state of one run of kafka-console-consumer.
 type consuming struct {
 	*tool
-	plan      *consumerPlan
-	client    *kgo.Client
-	made      chan struct{} // closed when client is set: the client calls back from its first moment
+	plan   *consumerPlan
+	client *kgo.Client
+	// clientReady is closed once `client` is set. Callbacks wait for it, because they can run before kgo.NewClient
+	// returns.
+	made      chan struct{}
 	positions positions
-	count     int       // of records that were written out or skipped
-	lastAt    time.Time // of the last of them, or of the start
+	count     int       // count is the number of records printed or skipped.
+	lastAt    time.Time // lastAt is when the last record was printed or skipped, or when the run started.
 }
 
-// unreadable is the error of a record that a deserializer does not take.
+// deserializeError is the error for a record that the chosen deserializer rejects.
 type unreadable struct{ error }
 
-// run has the status of Kafka's tool: whatever a broker says or fails to say, it is 0.
+// run consumes and prints records. As with Kafka's tool, broker errors and timeouts are printed but still give exit
+// status 0.
 func (c *consuming) run(ctx context.Context) error {
 	c.lastAt = c.Streams.Clock.Now()
 	err := c.awaitBroker(ctx)
@@ -56,7 +59,8 @@ func (c *consuming) run(ctx context.Context) error {
 	return nil
 }
 
-// awaitBroker finds a refused login, which the reading client would try again and again.
+// awaitBroker waits until a broker responds. It detects a failed authentication, which the consuming client would
+// retry forever.
 func (c *consuming) awaitBroker(ctx context.Context) error {
 	patience := c.plan.idleMax
 	if patience < 0 {
@@ -87,7 +91,8 @@ func (c *consuming) join() (err error) {
 	return err
 }
 
-// leave gives the partitions to the next run at once, unless the broker is gone.
+// leave closes the client and leaves the group, so that the next run gets the partitions at once. It gives up if
+// the broker does not respond.
 func (c *consuming) leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ops.DialMax)
 	defer cancel()
@@ -120,7 +125,8 @@ func (c *consuming) read(ctx context.Context) error {
 	return nil
 }
 
-// silence says why nothing was read: the first join of a group takes some seconds.
+// noRecordsError explains why --timeout-ms expired without a record. It points out if the consumer had not joined
+// its group yet, which takes a few seconds at first.
 func (c *consuming) silence() error {
 	if _, generation := c.client.GroupMetadata(); c.plan.isMember && generation < 0 {
 		return errors.New("no record has come: the consumer had not joined its group yet, so try a longer --timeout-ms")
@@ -128,7 +134,8 @@ func (c *consuming) silence() error {
 	return errors.New("no record has come")
 }
 
-// poll writes out what one poll brings, and commits it before the group may give the partitions to another member.
+// poll prints the records of one poll and commits their offsets, before it allows a rebalance to move the
+// partitions to another member.
 func (c *consuming) poll(ctx context.Context, wait time.Duration, most int) error {
 	pollCtx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
@@ -141,7 +148,8 @@ func (c *consuming) poll(ctx context.Context, wait time.Duration, most int) erro
 			c.Talk("warning: the commit has failed, so the group may read some records again: %v", withException(err))
 		}
 	}
-	if c.count > before { // only now: a slow reader of the output is no silence of the topic
+	// Restart the idle timer only after writing, so that a slow reader of stdout does not count as an idle topic.
+	if c.count > before {
 		c.lastAt = c.Streams.Clock.Now()
 	}
 	for _, failed := range fetches.Errors() {
@@ -152,14 +160,15 @@ func (c *consuming) poll(ctx context.Context, wait time.Duration, most int) erro
 	return err
 }
 
-// endsReading reports an error that the client does not get over by itself.
+// endsReading reports whether a fetch error is one that the client cannot recover from by itself.
 func endsReading(err error) bool {
 	rejoins := []error{kerr.IllegalGeneration, kerr.UnknownMemberID, kerr.RebalanceInProgress, kerr.FencedMemberEpoch,
 		kerr.StaleMemberEpoch}
 	return errors.Is(err, errNoOffset) || isFinal(err) && !slices.ContainsFunc(rejoins, func(e error) bool { return errors.Is(err, e) })
 }
 
-// write shows records up to the first that cannot be shown, and moves the positions behind those that are out.
+// write prints the records and advances the pending offsets past them. It stops at the first record that cannot be
+// deserialized, unless --skip-message-on-error is set.
 func (c *consuming) write(records []*kgo.Record) error {
 	var text []byte
 	var bad error

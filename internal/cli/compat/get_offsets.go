@@ -24,7 +24,7 @@ var getOffsetsOptions = options.Spec{
 var namedTimes = map[string]int64{"latest": timeLatest, "earliest": timeEarliest, "max-timestamp": -3, "earliest-local": -4,
 	"latest-tiered": -5, "earliest-pending-upload": -6}
 
-// getOffsets is kafka-get-offsets.
+// getOffsets implements kafka-get-offsets.
 func (t *tool) getOffsets(ctx context.Context, args []string) error {
 	line, err := t.parse(getOffsetsOptions, args)
 	if err != nil {
@@ -54,7 +54,7 @@ func (t *tool) getOffsets(ctx context.Context, args []string) error {
 	if err != nil {
 		return withException(err)
 	}
-	// Kafka's tool sorts them as text: 1, 10, 2.
+	// Sort the partitions as text (1, 10, 2), as Kafka's tool does.
 	slices.SortFunc(chosen, func(a, b topicPartition) int { return strings.Compare(a.String(), b.String()) })
 	var text strings.Builder
 	for _, p := range chosen {
@@ -76,7 +76,7 @@ func parseTime(text string) (int64, error) {
 	return millis, nil
 }
 
-// partitionRange chooses some partitions of some topics.
+// partitionRange selects a range of partition numbers in the topics that match a pattern.
 type partitionRange struct {
 	topics      *regexp.Regexp
 	from, below uint64

@@ -23,7 +23,8 @@ var groupsOptions = options.Spec{
 	"state": options.Optional, "type": options.Optional, "members": options.Flag, "offsets": options.Flag,
 	"execute": options.Flag, "dry-run": options.Flag, "to-earliest": options.Flag, "to-latest": options.Flag, "to-current": options.Flag,
 	"to-offset": options.One, "shift-by": options.One, "to-datetime": options.One, "by-duration": options.One,
-	"verbose": options.Flag, "export": options.Flag, "from-file": options.One, // only to be refused with a hint
+	// These options are parsed only so that they can be rejected with a hint.
+	"verbose": options.Flag, "export": options.Flag, "from-file": options.One,
 }
 
 var groupsActions = map[string]func(*groupsCall, context.Context) error{
@@ -31,7 +32,7 @@ var groupsActions = map[string]func(*groupsCall, context.Context) error{
 	"reset-offsets": (*groupsCall).reset, "delete-offsets": (*groupsCall).deleteOffsets,
 }
 
-// groupsCall is one run of kafka-consumer-groups.
+// groupsCall holds the options and the output of one run of kafka-consumer-groups.
 type groupsCall struct {
 	*session
 	line   options.Line
@@ -63,7 +64,8 @@ func (t *tool) groups(ctx context.Context, args []string) error {
 	if _, err = s.awaitMetadata(ctx, noTopics); err == nil {
 		err = groupsActions[action](c, ctx)
 	}
-	if err != nil && !errors.Is(err, errNothingToShift) { // Kafka's tool ends with 0, and scripts look for this line
+	// Kafka's tool exits with status 0 on these errors, and scripts look for this line instead.
+	if err != nil && !errors.Is(err, errNothingToShift) {
 		fmt.Fprintf(&c.out, "\nError: Executing consumer group command failed due to %s\n", display.Clean(withException(err).Error()))
 		t.Talk("error: %v", withException(err))
 		err = nil
@@ -71,7 +73,7 @@ func (t *tool) groups(ctx context.Context, args []string) error {
 	return errors.Join(err, t.print("%s", &c.out))
 }
 
-// exactlyOne fails unless one of the options is given, and no other of them.
+// exactlyOne returns an error unless exactly one of the named options was given.
 func exactlyOne(line options.Line, names ...string) error {
 	if len(line.Among(names...)) != 1 {
 		return fmt.Errorf("the command must include exactly one of --%s", strings.Join(names, ", --"))
@@ -79,7 +81,7 @@ func exactlyOne(line options.Line, names ...string) error {
 	return nil
 }
 
-// groupsActionOf checks which options stand together.
+// groupsActionOf returns the action that the command line selects, and checks that the other options fit it.
 func groupsActionOf(line options.Line) (action string, err error) {
 	actions := []string{"list", "describe", "delete", "reset-offsets", "delete-offsets"}
 	if err := cmp.Or(line.Require("bootstrap-server"), exactlyOne(line, actions...)); err != nil {
@@ -110,7 +112,7 @@ func groupsActionOf(line options.Line) (action string, err error) {
 	return action, cmp.Or(err, exactlyOne(line, "group", "all-groups"))
 }
 
-// filterOf is the words after --state or --type.
+// filterOf returns the comma-separated values of --state or --type, in lower case.
 func filterOf(line options.Line, option string) []string {
 	return strings.Fields(strings.ReplaceAll(strings.ToLower(line.Value(option)), ",", " "))
 }
@@ -124,7 +126,8 @@ func checkFilter(line options.Line, option string, valid ...string) error {
 	return nil
 }
 
-// groupTypes leaves out share groups. A broker from before types of groups names none.
+// groupTypes maps the group types that the tool lists to their display names; share groups are excluded. Brokers
+// that predate group types report "".
 var groupTypes = map[string]string{"classic": "Classic", "consumer": "Consumer", "": "Unknown"}
 
 func (c *groupsCall) consumerGroups(ctx context.Context) ([]kmsg.ListGroupsResponseGroup, error) {
@@ -136,7 +139,7 @@ func (c *groupsCall) consumerGroups(ctx context.Context) ([]kmsg.ListGroupsRespo
 	}), err
 }
 
-// listGroups fails unless every broker has answered.
+// listGroups returns the groups of all brokers, sorted by id. It fails unless every broker responds.
 func (s *session) listGroups(ctx context.Context, q *kmsg.ListGroupsRequest) (found []kmsg.ListGroupsResponseGroup, _ error) {
 	err := s.retry(ctx, func(ctx context.Context) error {
 		answer, err := q.RequestWith(ctx, punctual{s.client})
@@ -150,7 +153,7 @@ func (s *session) listGroups(ctx context.Context, q *kmsg.ListGroupsRequest) (fo
 	return found, err
 }
 
-// chosen are the names of the groups to work on, sorted.
+// chosen returns the sorted ids of the groups selected by --group or --all-groups.
 func (c *groupsCall) chosen(ctx context.Context) (names []string, _ error) {
 	if !c.line.Has("all-groups") {
 		return slices.Compact(slices.Sorted(slices.Values(c.line.Values("group")))), nil

@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// inKafkasWords gives an error of the admin client the broker's message, or else the description of its code.
+// inKafkasWords rewords a Kafka error from the admin client with the broker's message or, if that is empty, the
+// description of its error code.
 func inKafkasWords(err error, message string) error {
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		return refusalOf(code.Code, &message)

@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// group describes a group of either protocol in the form of the newer one.
+// group describes a group of either the classic or the consumer protocol (KIP-848), always in the form of the
+// latter.
 func (c *groupsCall) group(ctx context.Context, name string) (g kadm.DescribedConsumerGroup, _ error) {
 	err := c.retry(ctx, func(ctx context.Context) error {
 		classic, err := c.adm.DescribeGroups(ctx, name)

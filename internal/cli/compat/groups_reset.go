@@ -24,10 +24,10 @@ var resetOptions = []string{"to-earliest", "to-latest", "to-current", "to-offset
 
 var errNothingToShift = errors.New("the group has no offset to shift; use --to-offset")
 
-// resetTarget is where --reset-offsets moves a group.
+// resetTarget is the target of --reset-offsets: the option that was given, such as "to-offset", and its value.
 type resetTarget struct {
 	option string
-	number int64 // an offset, a shift or a time, as the option says
+	number int64 // number is an offset, a shift or a timestamp in milliseconds, depending on `option`.
 }
 
 func resetTargetOf(line options.Line, now time.Time) (resetTarget, error) {
@@ -71,7 +71,8 @@ func durationMillis(text string) (millis int64, _ error) {
 	return millis, nil
 }
 
-// topicChoice is a --topic such as "orders" or "orders:0,1". Without partitions it means all.
+// topicChoice is a value of --topic, such as "orders" or "orders:0,1". An empty partition list means all
+// partitions.
 type topicChoice struct {
 	name       string
 	partitions []int32
@@ -97,7 +98,7 @@ func parseTopicChoices(texts []string) (all []topicChoice, _ error) {
 	return all, nil
 }
 
-// namedPartitions are those of --topic. All of them must exist.
+// namedPartitions returns the partitions selected by --topic. It fails if any of them does not exist.
 func (c *groupsCall) namedPartitions(ctx context.Context) (all []topicPartition, _ error) {
 	for _, choice := range c.topics {
 		found, err := c.partitionsWhere(ctx, func(t kmsg.MetadataResponseTopic, p kmsg.MetadataResponseTopicPartition) bool {
@@ -125,7 +126,7 @@ func (c *groupsCall) reset(ctx context.Context) error {
 	}
 	moved := table{headings: []heading{{"GROUP", nameWidth}, {"TOPIC", nameWidth}, {"PARTITION", 10}, {"NEW-OFFSET", 0}}}
 	for _, name := range names {
-		moved.fit(0, name) // also for a group that gets no row
+		moved.fit(0, name) // Widen the GROUP column even for a group that gets no row.
 		if err = c.resetGroup(ctx, name, &moved); err != nil {
 			break
 		}
@@ -138,7 +139,7 @@ func (c *groupsCall) reset(ctx context.Context) error {
 
 func (c *groupsCall) resetGroup(ctx context.Context, name string, moved *table) error {
 	switch g, err := c.group(ctx, name); {
-	case errors.Is(err, kerr.GroupIDNotFound): // the commit makes it
+	case errors.Is(err, kerr.GroupIDNotFound): // Committing the offsets creates the group.
 	case err != nil:
 		return err
 	case g.State != "Empty":

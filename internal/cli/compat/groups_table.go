@@ -9,16 +9,18 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// nameWidth is the least width of most columns.
+// nameWidth is the minimum width of most table columns.
 const nameWidth = 15
 
-// heading begins a column, which grows with its cells. A column of width 0 is not padded.
+// heading is the title and width of a table column. The width grows to fit the cells, except that a column of width
+// 0 is not padded.
 type heading struct {
 	title string
 	width int
 }
 
-// table is laid out as those of kafka-consumer-groups. An empty cell is a dash, so that awk finds every column.
+// table is laid out like the tables of kafka-consumer-groups. An empty cell is printed as a dash, so that awk finds
+// every column.
 type table struct {
 	headings []heading
 	rows     [][]string

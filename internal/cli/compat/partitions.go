@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The times that ListOffsets takes for the ends of a partition.
+// These are the special timestamps with which ListOffsets requests the end and the start of a partition.
 const (
 	timeLatest   = -1
 	timeEarliest = -2
@@ -27,7 +27,7 @@ func (p topicPartition) compare(other topicPartition) int {
 	return cmp.Or(strings.Compare(p.topic, other.topic), cmp.Compare(p.index, other.index))
 }
 
-// partitionsWhere are the partitions of the cluster that pass a test, sorted.
+// partitionsWhere returns the cluster's partitions for which `passes` returns true, sorted.
 func (s *session) partitionsWhere(ctx context.Context, passes func(kmsg.MetadataResponseTopic, kmsg.MetadataResponseTopicPartition) bool,
 ) (found []topicPartition, _ error) {
 	m, err := s.awaitMetadata(ctx, nil)
@@ -45,14 +45,15 @@ func (s *session) partitionsWhere(ctx context.Context, passes func(kmsg.Metadata
 	return found, nil
 }
 
-// offsetsAt leaves out the partitions that have no record from that time on.
+// offsetsAt returns each partition's offset for the timestamp `millis`, using ListOffsets. Partitions with no
+// record at or after that time are left out.
 func (s *session) offsetsAt(ctx context.Context, partitions []topicPartition, millis int64) (map[topicPartition]int64, error) {
 	found := map[topicPartition]int64{}
 	if len(partitions) == 0 {
 		return found, nil
 	}
 	q := kmsg.NewPtrListOffsetsRequest()
-	for _, p := range partitions { // the client groups them by leader and topic
+	for _, p := range partitions { // One entry per partition is enough, because the client regroups them by leader and topic.
 		asked := kmsg.NewListOffsetsRequestTopicPartition()
 		asked.Partition, asked.Timestamp = p.index, millis
 		q.Topics = append(q.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.topic,

@@ -25,7 +25,7 @@ var producerOptions = options.Spec{
 	"metadata-expiry-ms": options.One, "socket-buffer-size": options.One,
 }
 
-// producerKeys are the properties that options stand for.
+// producerKeys maps the options of kafka-console-producer to the client properties that they set.
 var producerKeys = map[string]string{
 	"broker-list": "bootstrap.servers", "request-required-acks": "acks", "request-timeout-ms": "request.timeout.ms",
 	"max-block-ms": "max.block.ms", "message-send-max-retries": "retries", "retry-backoff-ms": "retry.backoff.ms",
@@ -33,7 +33,7 @@ var producerKeys = map[string]string{
 	"max-memory-bytes": "buffer.memory", "metadata-expiry-ms": "metadata.max.age.ms", "socket-buffer-size": "send.buffer.bytes",
 }
 
-// producerPlan is a command line of kafka-console-producer that was found good.
+// producerPlan is the validated configuration of one run of kafka-console-producer.
 type producerPlan struct {
 	config      ops.ClientConfig
 	options     []kgo.Opt
@@ -41,8 +41,8 @@ type producerPlan struct {
 	format      lineFormat
 	sync        bool
 	recordMax   int32         // max.request.size
-	blockMax    time.Duration // for the topic to be there
-	deliveryMax time.Duration // for a record to be acknowledged
+	blockMax    time.Duration // blockMax is max.block.ms, the time to wait for the topic to exist.
+	deliveryMax time.Duration // deliveryMax is delivery.timeout.ms, the time to wait for a record's acknowledgement.
 }
 
 func (t *tool) producer(ctx context.Context, args []string) error {
@@ -65,10 +65,10 @@ func (t *tool) producer(ctx context.Context, args []string) error {
 	return cmp.Or(withException((&producing{tool: t, plan: plan}).run(ctx)), signalStatus(ctx))
 }
 
-// className is the name of a Java class without its package, which differs between versions of Kafka.
+// className returns the name of a Java class without its package, which differs between versions of Kafka.
 func className(full string) string { return full[strings.LastIndexAny(full, ".$")+1:] }
 
-// onlyClass refuses an option that names a class of Java, unless that is one of those which are built in here.
+// onlyClass rejects an option that names a Java class, unless the class is one of the emulated ones in `known`.
 func onlyClass(line options.Line, option string, known ...string) error {
 	if line.Has(option) && !slices.Contains(known, className(line.Value(option))) {
 		return fmt.Errorf("--%s %s: no class of Java can be loaded here; expected %s",
@@ -104,11 +104,12 @@ func (t *tool) planProducer(line options.Line) (*producerPlan, error) {
 func producerOptionsOf(p *properties) []kgo.Opt {
 	p.unsupported("this tool writes no transactions; `holdfast produce --transaction` does", "transactional.id")
 	p.unsupported("no class of Java can be loaded here", "interceptor.classes")
-	for _, key := range []string{"key.serializer", "value.serializer"} { // Kafka's tool replaces them, too
+	// Serializers are accepted and ignored, because Kafka's tool overrides them too.
+	for _, key := range []string{"key.serializer", "value.serializer"} {
 		p.lookup(key)
 	}
 	for _, key := range []string{"batch.size", "buffer.memory", "linger.ms", "metadata.max.age.ms", "retry.backoff.ms"} {
-		p.number(key, 0) // only checked
+		p.number(key, 0) // The value is validated but not used.
 	}
 	level := p.oneOf("acks", "all", "-1", "1", "0")
 	acks, _ := connect.ParseAcks(level)
@@ -125,7 +126,7 @@ func producerOptionsOf(p *properties) []kgo.Opt {
 	return opts
 }
 
-// partitionerOf sends a key where Java's producer does.
+// partitionerOf returns a partitioner that maps keys to the same partitions as the Java producer.
 func partitionerOf(p *properties) kgo.Partitioner {
 	const stickyBytes = 16 << 10
 	byKey := !p.boolean("partitioner.ignore.keys", false)

@@ -10,14 +10,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// lineFormat says how a line holds a record: [HEADERS<tab>][KEY<tab>]VALUE.
+// lineFormat describes how an input line encodes a record: [HEADERS<tab>][KEY<tab>]VALUE.
 type lineFormat struct {
 	hasKey, hasHeaders bool
-	lenient            bool // ignore.error: a part without its separator is taken to be absent
+	// lenient is ignore.error: if a separator is missing, the key or headers count as absent instead of causing an
+	// error.
+	lenient bool
 
 	keyEnd, headersEnd, headerKeyEnd []byte
 	betweenHeaders                   *regexp.Regexp
-	null                             []byte // nil: no text stands for null
+	// null is null.marker, the text that stands for null. It is nil if there is no such text.
+	null []byte
 }
 
 func newLineFormat(p *properties) lineFormat {
@@ -44,7 +47,7 @@ func newLineFormat(p *properties) lineFormat {
 	return f
 }
 
-// parse makes a record that shares the bytes of the line.
+// parse converts an input line to a record. The record's key and value alias `line`.
 func (f lineFormat) parse(line []byte) (*kgo.Record, error) {
 	r := &kgo.Record{}
 	if f.hasHeaders {
@@ -78,7 +81,8 @@ func (f lineFormat) parseHeaders(text []byte) (all []kgo.RecordHeader, err error
 		return nil, nil
 	}
 	pairs := f.betweenHeaders.Split(string(text), -1)
-	for len(text) > 0 && len(pairs) > 0 && pairs[len(pairs)-1] == "" { // as Java splits
+	// Drop trailing empty strings, as Java's String.split does.
+	for len(text) > 0 && len(pairs) > 0 && pairs[len(pairs)-1] == "" {
 		pairs = pairs[:len(pairs)-1]
 	}
 	for _, pair := range pairs {
@@ -97,7 +101,8 @@ func (f lineFormat) parseHeaders(text []byte) (all []kgo.RecordHeader, err error
 	return all, nil
 }
 
-// orNull is nil for the null marker and for nothing else: an empty value must not delete a key.
+// orNull returns nil if `text` is the null marker, and otherwise a non-nil slice, so that an empty value never
+// becomes a tombstone.
 func (f lineFormat) orNull(text []byte) []byte {
 	switch {
 	case f.null != nil && bytes.Equal(text, f.null):
@@ -108,7 +113,7 @@ func (f lineFormat) orNull(text []byte) []byte {
 	return text
 }
 
-// newLineScanner ends lines where Java does: at LF, CR LF and CR.
+// newLineScanner returns a scanner that ends lines where Java does: at LF, CR LF and CR.
 func newLineScanner(in io.Reader, longest int) *bufio.Scanner {
 	s := bufio.NewScanner(in)
 	s.Buffer(make([]byte, min(longest, 64<<10)), longest)

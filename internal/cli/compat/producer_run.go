@@ -20,27 +20,27 @@ import (
 )
 
 const (
-	batchMin    = 512       // the client's
-	batchMax    = 100 << 20 // the client's, and a broker's socket.request.max.bytes
-	bufferedMax = 32 << 20  // Kafka's buffer.memory
+	batchMin    = 512       // the smallest batch limit that the client accepts
+	batchMax    = 100 << 20 // batchMax is the client's limit on a request, and a broker's default socket.request.max.bytes.
+	bufferedMax = 32 << 20  // Kafka's default buffer.memory
 	linesAhead  = 32
 )
 
-// producing is one run of kafka-console-producer.
+// producerRun is the state of one run of kafka-console-producer.
 type producing struct {
 	*tool
 	plan   *producerPlan
-	client *kgo.Client // nil before the first record: Kafka's tool needs no broker for an empty input
+	client *kgo.Client // client is nil until the first record, because Kafka's tool needs no broker for an empty input.
 	sent   int
 	tally  tally
 }
 
-// tally counts what became of the records.
+// tally counts the outcomes of the produced records.
 type tally struct {
 	mu           sync.Mutex
 	acknowledged int
-	first        error // of a record that was not acknowledged
-	unanswered   bool  // one of them was not refused either
+	first        error // first is the error of the first record that was not acknowledged.
+	unanswered   bool  // unanswered is true if some record was neither acknowledged nor rejected.
 }
 
 func (t *tally) add(_ *kgo.Record, err error) {
@@ -61,7 +61,8 @@ func (t *tally) read() (acknowledged int, unanswered bool, first error) {
 	return t.acknowledged, t.unanswered, t.first
 }
 
-// run sends until the input ends, a line is wrong or a signal comes, and then waits for what was sent.
+// run sends records until the input ends, a line is invalid or a signal arrives. It then waits for the outstanding
+// acknowledgements.
 func (p *producing) run(ctx context.Context) error {
 	err := p.sendAll(ctx)
 	if p.client == nil {
@@ -76,20 +77,21 @@ func (p *producing) run(ctx context.Context) error {
 	return err
 }
 
-// flush outlasts a signal: what was read is not dropped.
+// flush waits for all buffered records. A signal does not cancel it, so that lines already read are not dropped.
 func (p *producing) flush(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.plan.deliveryMax+ops.SilenceMax)
 	defer cancel()
 	return p.client.Flush(ctx)
 }
 
-// input is a line, or why no more come.
+// input is one line of stdin, or the error that ended reading.
 type input struct {
 	line []byte
 	err  error
 }
 
-// readLines reads beside the sender, because a signal does not end a read.
+// readLines sends the lines of stdin to a channel. It runs in its own goroutine, because a signal does not
+// interrupt a read.
 func (p *producing) readLines(ctx context.Context, to chan<- input) {
 	defer close(to)
 	const separatorsMax = 64 << 10
@@ -148,7 +150,8 @@ func (p *producing) send(ctx context.Context, in input) error {
 			return err
 		}
 	}
-	// After a refusal the next record may pass. After silence, each would wait as long again.
+	// Without --sync, continue after a rejected record, since the next may succeed. Stop after a timeout, since
+	// every further record would wait as long.
 	if _, unanswered, first := p.tally.read(); unanswered || first != nil && p.plan.sync {
 		return errors.New("an earlier record has failed")
 	}
@@ -160,7 +163,8 @@ func (p *producing) send(ctx context.Context, in input) error {
 	return nil
 }
 
-// connect waits for the topic, which the broker may create, and makes the client that writes to it.
+// connect waits until the topic exists, letting the broker auto-create it, and returns the client that produces to
+// it.
 func (p *producing) connect(ctx context.Context) (*kgo.Client, error) {
 	s, err := p.open(p.plan.config, max(p.plan.blockMax, retryPause))
 	if err != nil {
@@ -190,8 +194,9 @@ func (p *producing) connect(ctx context.Context) (*kgo.Client, error) {
 	})...)
 }
 
-// batchLimit is the topic's max.message.bytes. Java's batches are small, while those of this client grow to its limit, and
-// would be refused. A user who may not ask gets the limit of max.request.size.
+// batchLimit returns the topic's max.message.bytes. Unlike Java's small batches, this client's batches grow to its
+// limit, and would be rejected above the topic's. If the config cannot be read it returns batchMax, so that
+// max.request.size applies.
 func (s *session) batchLimit(ctx context.Context, topic string) int32 {
 	ctx, cancel := context.WithTimeout(ctx, ops.SilenceMax)
 	defer cancel()

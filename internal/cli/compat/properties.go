@@ -13,15 +13,16 @@ import (
 	"holdfast/internal/config"
 )
 
-// properties are KEY=VALUE from a file and from options. The last one of a key wins. They remember which keys were asked
-// for, so that the others can be named, and which values were wrong, so that there is one place to check.
+// properties holds KEY=VALUE client properties from a file and from options; the last value of a key wins. It
+// records which keys were looked up and which values were invalid, so that tool.check can report both at the end.
 type properties struct {
 	list  []config.Setting
 	asked map[string]bool
 	wrong []error
 }
 
-// readProperties reads the file that one option names, and then the pairs of another.
+// readProperties reads the properties file named by the option fileOption, and then the KEY=VALUE pairs of the
+// option pairOption.
 func (t *tool) readProperties(line options.Line, fileOption, pairOption string) (*properties, error) {
 	p := &properties{asked: map[string]bool{}}
 	if line.Has(fileOption) {
@@ -45,7 +46,8 @@ func (t *tool) readProperties(line options.Line, fileOption, pairOption string) 
 	return p, p.addJAASFile(sources)
 }
 
-// addJAASFile takes the login from the JAAS file in KAFKA_OPTS, where one is needed and the properties have none.
+// addJAASFile takes sasl.jaas.config from the JAAS file named in KAFKA_OPTS, if SASL is used and the properties do
+// not set it.
 func (p *properties) addJAASFile(sources config.Sources) error {
 	const key = "sasl.jaas.config"
 	if !strings.HasPrefix(strings.ToUpper(p.text("security.protocol", "")), "SASL") || p.text(key, "") != "" {
@@ -53,7 +55,8 @@ func (p *properties) addJAASFile(sources config.Sources) error {
 	}
 	login, err := config.ClientJAAS(sources)
 	if login != "" {
-		p.list = slices.Insert(p.list, 0, config.Setting{Key: key, Value: login}) // any other property outranks it
+		// Insert it first, so that any other property overrides it.
+		p.list = slices.Insert(p.list, 0, config.Setting{Key: key, Value: login})
 	}
 	return err
 }
@@ -62,7 +65,8 @@ func (p *properties) set(key, value string) {
 	p.list = append(p.list, config.Setting{Key: key, Value: value})
 }
 
-// override lets options outrank the properties that they stand for.
+// override copies the values of command line options to their equivalent properties, so that the options take
+// precedence.
 func (p *properties) override(line options.Line, keyByOption map[string]string) {
 	for option, key := range keyByOption {
 		if line.Has(option) {
@@ -81,7 +85,8 @@ func (p *properties) lookup(key string) (string, bool) {
 	return "", false
 }
 
-// exact is a value with its spaces, as a separator needs it.
+// exact returns a property's value without trimming spaces, as separators require. If the key is not set it returns
+// `otherwise`.
 func (p *properties) exact(key, otherwise string) string {
 	if value, ok := p.lookup(key); ok {
 		return value
@@ -93,12 +98,12 @@ func (p *properties) text(key, otherwise string) string {
 	return strings.TrimSpace(p.exact(key, otherwise))
 }
 
-// isTrue reads a switch of a reader or a formatter, for which everything but "true" is false.
+// isTrue reads a boolean property of a line reader or formatter, where any value other than "true" means false.
 func (p *properties) isTrue(key string, otherwise bool) bool {
 	return strings.EqualFold(p.text(key, strconv.FormatBool(otherwise)), "true")
 }
 
-// oneOf reads one of some words, in any case. The first is the default.
+// oneOf reads a property that must be one of `words`, ignoring case. The first word is the default.
 func (p *properties) oneOf(key string, words ...string) string {
 	value := strings.ToLower(p.text(key, words[0]))
 	if !slices.Contains(words, value) {
@@ -112,7 +117,8 @@ func (p *properties) boolean(key string, otherwise bool) bool {
 	return p.oneOf(key, strconv.FormatBool(otherwise), strconv.FormatBool(!otherwise)) == "true"
 }
 
-// number reads one that is not negative. Java's "for ever" is the largest of 64 bits, so larger ones than 31 bits are cut.
+// number reads a non-negative integer property. Values beyond 31 bits are capped, because Java users write
+// Long.MAX_VALUE for "forever".
 func (p *properties) number(key string, otherwise int32) int32 {
 	n, err := strconv.ParseUint(p.text(key, strconv.Itoa(int(otherwise))), 10, 63)
 	if err != nil {
@@ -126,7 +132,8 @@ func (p *properties) millis(key string, otherwise time.Duration) time.Duration {
 	return time.Duration(p.number(key, int32(otherwise.Milliseconds()))) * time.Millisecond
 }
 
-// unsupported refuses properties without which other records would be written or shown.
+// unsupported marks the given properties as invalid if they are set. It is for properties that cannot be ignored,
+// because they would change which records are written or shown.
 func (p *properties) unsupported(why string, keys ...string) {
 	for _, key := range keys {
 		if p.text(key, "") != "" {
@@ -135,18 +142,20 @@ func (p *properties) unsupported(why string, keys ...string) {
 	}
 }
 
-// refuse notes a wrong value. It does not show it: it may be a secret.
+// refuse records that a property has an invalid value. The error omits the value, which may be a secret.
 func (p *properties) refuse(key, why string) {
 	p.wrong = append(p.wrong, fmt.Errorf("property %s: %s", key, why))
 }
 
-// tuning are the beginnings of properties that change only how fast a Java client is, or what it measures.
+// tuning lists the prefixes of properties that affect only a Java client's performance or metrics. They are ignored
+// without a warning.
 var tuning = []string{"auto.commit.interval.ms", "batch.size", "buffer.memory", "check.crcs", "client.dns.lookup", "config.providers",
 	"connections.max.idle.ms", "enable.metrics.push", "fetch.", "linger.ms", "max.in.flight.", "max.partition.fetch.bytes",
 	"max.poll.", "metadata.", "metrics.", "receive.buffer.bytes", "reconnect.backoff.", "retry.backoff.", "send.buffer.bytes",
 	"socket.connection."}
 
-// check is called when every property was asked for. It fails for wrong values, and warns of keys that have no effect.
+// check returns an error for invalid property values, and warns about keys that have no effect. Call it after all
+// properties have been looked up.
 func (t *tool) check(p *properties) error {
 	if err := errors.Join(p.wrong...); err != nil {
 		return err

@@ -16,7 +16,7 @@ var formatOptions = options.Spec{
 	"no-initial-controllers N": options.Flag, "initial-controllers I": options.One,
 }
 
-// storage is kafka-storage.
+// storage implements the subcommands random-uuid and format of kafka-storage.
 func (t *tool) storage(_ context.Context, args []string) error {
 	switch {
 	case len(args) == 1 && args[0] == "random-uuid":
@@ -27,7 +27,8 @@ func (t *tool) storage(_ context.Context, args []string) error {
 	return absent("kafka-storage, except for random-uuid and format,", "log check", "cluster info")
 }
 
-// randomUUID is one of version 4 that no command line takes for an option.
+// randomUUID returns a random version 4 UUID in Kafka's base64 form. It never starts with "-", so that it is not
+// mistaken for an option.
 func randomUUID(r env.Rand) string {
 	for {
 		var id [16]byte
@@ -40,7 +41,8 @@ func randomUUID(r env.Rand) string {
 	}
 }
 
-// format opens no file: a broker prepares its directory when it first starts.
+// format emulates `kafka-storage format` but touches no file, because a Holdfast broker prepares its data directory
+// at its first start.
 func (t *tool) format(args []string) error {
 	line, err := t.parse(formatOptions, args)
 	if err != nil {

@@ -28,18 +28,18 @@ var topicsOptions = options.Spec{
 	"at-min-isr-partitions": options.Flag, "topics-with-overrides": options.Flag, "partition-size-limit-per-response": options.One,
 }
 
-// topicsAction is one of the things that kafka-topics does.
+// topicsAction describes one action of kafka-topics, such as --list or --create.
 type topicsAction struct {
 	run      func(c *topicsCall, ctx context.Context) error
-	call     string // the first one that Kafka's tool makes, which it names when it times out
+	call     string // call is the first admin call that Kafka's tool makes for this action, which its timeout message names.
 	required []string
-	allowed  []string // of topicsRestricted
+	allowed  []string // allowed lists the options of topicsRestricted that this action accepts.
 }
 
 var partitionFilters = []string{"under-replicated-partitions", "unavailable-partitions", "under-min-isr-partitions",
 	"at-min-isr-partitions"}
 
-// topicsRestricted are the options that only some actions take.
+// topicsRestricted lists the options of kafka-topics that only some actions accept.
 var topicsRestricted = append([]string{"config", "partitions", "replication-factor", "replica-assignment", "if-exists",
 	"if-not-exists", "exclude-internal", "topics-with-overrides", "topic-id"}, partitionFilters...)
 
@@ -54,7 +54,7 @@ var topicsActions = map[string]topicsAction{
 	"delete": {(*topicsCall).delete, "listTopics", []string{"topic"}, []string{"if-exists"}},
 }
 
-// topicsCall is one run of kafka-topics.
+// topicsCall holds the session and the options of one run of kafka-topics.
 type topicsCall struct {
 	*session
 	line options.Line
@@ -84,7 +84,7 @@ func (t *tool) topics(ctx context.Context, args []string) error {
 	return errors.Join(withException(err), t.print("Error while executing topic command : %s\n", text))
 }
 
-// topicsActionOf checks which options stand together.
+// topicsActionOf returns the action that the command line selects, and checks that the other options fit it.
 func topicsActionOf(line options.Line) (topicsAction, error) {
 	chosen := line.Among("list", "describe", "create", "alter", "delete")
 	if len(chosen) != 1 {
@@ -106,20 +106,21 @@ func topicsActionOf(line options.Line) (topicsAction, error) {
 	return action, err
 }
 
-// wholeName makes a regular expression match only whole names, as Java's do.
+// wholeName compiles a regular expression that must match a whole name, as with Java's String.matches.
 func wholeName(pattern string) (*regexp.Regexp, error) {
-	if _, err := regexp.Compile(pattern); err != nil { // alone, so that "a)|(b" is not mended by the brackets
+	// Validate the pattern on its own first, because the added parentheses would make "a)|(b" valid.
+	if _, err := regexp.Compile(pattern); err != nil {
 		return nil, refusal{err, pattern + " is an invalid regex."}
 	}
 	return regexp.Compile("^(?:" + pattern + ")$")
 }
 
-// topicsPattern is a regular expression for whole names, in which a comma means "or".
+// topicsPattern compiles the value of --topic: a regular expression for whole names, in which a comma means "or".
 func topicsPattern(text string) (*regexp.Regexp, error) {
 	return wholeName(strings.Trim(strings.NewReplacer(",", "|", " ", "").Replace(strings.TrimSpace(text)), `"'`))
 }
 
-// matching are the topics that --topic chooses, by name.
+// matching returns the topics that --topic selects, sorted by name.
 func (c *topicsCall) matching(ctx context.Context) ([]kmsg.MetadataResponseTopic, error) {
 	pattern := ".*"
 	if c.line.Has("topic") && !c.line.Has("topic-id") {
@@ -149,7 +150,7 @@ func namesOf(topics []kmsg.MetadataResponseTopic) (names []string) {
 	return names
 }
 
-// existing is matching for the actions that want a topic.
+// existing returns the topics that --topic selects. It fails if there are none, unless --if-exists is given.
 func (c *topicsCall) existing(ctx context.Context) ([]kmsg.MetadataResponseTopic, error) {
 	found, err := c.matching(ctx)
 	if name := c.line.Value("topic"); err == nil && len(found) == 0 && name != "" && !c.line.Has("if-exists") {
@@ -183,7 +184,8 @@ func (c *topicsCall) delete(ctx context.Context) error {
 				return err
 			}
 			for _, t := range answer.Topics {
-				if t.ErrorCode != kerr.UnknownTopicOrPartition.Code { // an earlier try has deleted it
+				// An unknown topic counts as success, because an earlier attempt has deleted it.
+				if t.ErrorCode != kerr.UnknownTopicOrPartition.Code {
 					err = cmp.Or(err, refusalOf(t.ErrorCode, t.ErrorMessage))
 				}
 			}
@@ -203,11 +205,13 @@ func (c *topicsCall) timeoutMillis() int32 {
 	return int32(min(c.config.RequestMax, c.patience).Milliseconds())
 }
 
-// spreadMax bounds the wait for brokers to learn of a change: about what Java takes to start.
+// propagationTimeout limits the wait for all brokers to learn of a topic change. It is about the startup time of a
+// Java tool.
 const spreadMax = 2 * time.Second
 
-// spread waits until every broker shows a change of a topic. Scripts count on that without knowing it, because the next
-// of Kafka's tools needs seconds to start. The change is made, so a broker that lags is no failure.
+// awaitPropagation waits until every broker's metadata shows a topic change. Scripts unknowingly rely on this,
+// because each of Kafka's Java tools takes seconds to start. The change is already made, so a lagging broker is not
+// an error.
 func (c *topicsCall) spread(ctx context.Context, name string, shows func(kmsg.MetadataResponseTopic) bool) {
 	ctx, cancel := context.WithTimeout(ctx, spreadMax)
 	defer cancel()

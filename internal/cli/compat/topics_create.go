@@ -17,7 +17,7 @@ import (
 	"holdfast/internal/cli/compat/options"
 )
 
-// What Kafka's tool prints, and scripts may compare.
+// These messages are copied from Kafka's tool, because scripts may compare them.
 const (
 	collisionWarning = "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. " +
 		"To avoid issues it is best to use either, but not both."
@@ -26,7 +26,7 @@ const (
 	badFactor     = "The replication factor must be between 1 and 32767 inclusive"
 )
 
-// byBroker leaves a number to the broker's default.
+// brokerDefault, as a partition count or replication factor, makes the broker use its default.
 const byBroker = -1
 
 func (c *topicsCall) create(ctx context.Context) error {
@@ -67,7 +67,7 @@ func (c *topicsCall) create(ctx context.Context) error {
 	return c.print("Created topic %s.\n", topic.Topic)
 }
 
-// newTopic reads the options of --create.
+// newTopic builds the topic of a CreateTopics request from the options of --create.
 func newTopic(line options.Line) (kmsg.CreateTopicsRequestTopic, error) {
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	partitions, err1 := line.Int("partitions", byBroker)
@@ -93,7 +93,7 @@ func newTopic(line options.Line) (kmsg.CreateTopicsRequestTopic, error) {
 	return topic, nil
 }
 
-// parseConfigs reads KEY=VALUE. The last value of a key wins.
+// parseConfigs parses KEY=VALUE topic configs. The last value of a key wins.
 func parseConfigs(pairs []string) (map[string]string, error) {
 	configs := map[string]string{}
 	for _, pair := range pairs {
@@ -106,7 +106,7 @@ func parseConfigs(pairs []string) (map[string]string, error) {
 	return configs, nil
 }
 
-// parseAssignment reads the replicas of each partition from a text such as "1:2,2:3".
+// parseAssignment parses a replica assignment such as "1:2,2:3" into the replicas of each partition.
 func parseAssignment(text string) (all [][]int32, err error) {
 	if text == "" {
 		return nil, nil
@@ -149,7 +149,7 @@ func (c *topicsCall) alter(ctx context.Context) error {
 	var failed error
 	for _, topic := range found {
 		grown := kmsg.CreatePartitionsRequestTopic{Topic: nameOf(topic), Count: count}
-		if assignment != nil { // it names the old partitions, too
+		if assignment != nil { // --replica-assignment also lists the existing partitions, which the request must leave out.
 			grown.Assignment = []kmsg.CreatePartitionsRequestTopicAssignment{}
 			for _, replicas := range assignment[min(len(topic.Partitions), len(assignment)):] {
 				grown.Assignment = append(grown.Assignment, kmsg.CreatePartitionsRequestTopicAssignment{Replicas: replicas})

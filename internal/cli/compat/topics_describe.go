@@ -17,7 +17,7 @@ import (
 
 type partitionState = kmsg.DescribeTopicPartitionsResponseTopicPartition
 
-// description is what --describe knows of a topic.
+// description holds everything that --describe fetches about one topic.
 type description struct {
 	name       string
 	id         [16]byte
@@ -53,7 +53,7 @@ func (c *topicsCall) describe(ctx context.Context) error {
 	return nil
 }
 
-// described are the topics to describe. --topic-id outranks --topic.
+// described returns the topics to describe. --topic-id takes precedence over --topic.
 func (c *topicsCall) described(ctx context.Context) ([]kmsg.MetadataResponseTopic, error) {
 	if !c.line.Has("topic-id") {
 		return c.existing(ctx)
@@ -107,14 +107,16 @@ func (c *topicsCall) askMoves(ctx context.Context, d *description) error {
 		asked.Add(d.name, p.Partition)
 	}
 	all, err := kadm.NewClient(c.client).ListPartitionReassignments(ctx, asked)
-	if errors.Is(err, kerr.ClusterAuthorizationFailed) { // the right to describe a topic is enough for the rest
+	// Without cluster permission, omit the reassignments: Describe on the topic is enough for the rest of the
+	// output.
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return nil
 	}
 	d.moves = all[d.name]
 	return err
 }
 
-// show is the text of a topic, as far as the filters let it through.
+// show formats the --describe output of one topic, applying filters such as --under-replicated-partitions.
 func (c *topicsCall) show(d description) string {
 	var b strings.Builder
 	filters, overrides := c.line.Among(partitionFilters...), d.overrides()
@@ -153,7 +155,7 @@ func joinIDs(ids []int32, separator string) string {
 	return strings.Join(words, separator)
 }
 
-// factor does not count the replicas that a move is still adding.
+// factor returns a partition's replication factor, without the replicas that a reassignment is still adding.
 func (d description) factor(p partitionState) int {
 	adding := d.moves[p.Partition].AddingReplicas
 	return len(slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return slices.Contains(adding, id) }))
@@ -180,8 +182,8 @@ func (d description) minISR() int {
 	return 1
 }
 
-// overrides are the settings that are not at their default. They stand in the order of the Java HashMap that holds all
-// settings, because scripts compare the whole list.
+// overrides formats the topic's non-default configs. They are in the iteration order of the Java HashMap in which
+// Kafka's tool holds all configs, because scripts compare the whole list.
 func (d description) overrides() string {
 	buckets := uint32(16)
 	for len(d.configs) > int(buckets/4*3) {

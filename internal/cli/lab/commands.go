@@ -39,7 +39,7 @@ const labExample = `  holdfast lab
 // app runs the commands of this package.
 type app struct{ *command.App }
 
-// Commands are the commands that this package adds to the root command.
+// Commands returns the commands that this package adds to the root command.
 func Commands(with *command.App) []*cobra.Command {
 	a := &app{App: with}
 	c := &cobra.Command{Use: "lab", Short: "Try to lose a record: three brokers on a page, with buttons for faults",
@@ -50,7 +50,7 @@ func Commands(with *command.App) []*cobra.Command {
 	return []*cobra.Command{c}
 }
 
-// loopback reads an address that only this machine reaches. It asks no name server.
+// loopback parses a listen address and requires it to be a loopback address. It does no DNS lookup.
 func loopback(address string) (netip.AddrPort, error) {
 	numeric := address
 	if port, named := strings.CutPrefix(address, "localhost:"); named {
@@ -64,7 +64,7 @@ func loopback(address string) (netip.AddrPort, error) {
 	return at, nil
 }
 
-// serve runs the page until a signal.
+// serve runs the lab and serves its web page until a signal arrives.
 func (a *app) serve(ctx context.Context, address string) error {
 	at, err := loopback(address)
 	if err != nil {
@@ -79,7 +79,7 @@ func (a *app) serve(ctx context.Context, address string) error {
 	if err != nil {
 		return failure.WithFix(err, "If another lab runs there, open that one. Otherwise choose another port with --listen 127.0.0.1:0")
 	}
-	a.Streams.Interrupts() // from here on a signal is an end in order
+	a.Streams.Interrupts() // Install the signal handler, so that from here on a signal causes a clean shutdown.
 	ctx, cancel := a.Interruptible(ctx)
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -89,7 +89,7 @@ func (a *app) serve(ctx context.Context, address string) error {
 	running.Go(func() { c.Run(ctx) })
 	running.Go(func() {
 		<-ctx.Done()
-		_ = server.Close() // Serve says how it ended
+		_ = server.Close() // The error is ignored, because Serve reports how the server ended.
 	})
 	_, _ = fmt.Fprintf(a.Streams.Out, "The lab is open at http://%s/\nCtrl-C ends it, and leaves nothing behind.\n", listener.Addr())
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {

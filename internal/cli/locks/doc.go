@@ -1,2 +1,3 @@
-// Package locks says which process holds a data directory or an unacked file.
+// Package locks takes file locks for CLI commands, and finds out which process has locked a data directory or the
+// unacked file of `holdfast produce`.
 package locks

@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// TryLock locks a file until it is closed, for this process alone or together with others.
-// syscall.EWOULDBLOCK: somebody else has it.
+// TryLock locks a file without blocking, until the file is closed. The lock is exclusive if `alone` is set, and
+// shared otherwise. It returns syscall.EWOULDBLOCK if a conflicting lock is held.
 func TryLock(f *os.File, alone bool) error {
 	how := syscall.LOCK_SH
 	if alone {
@@ -19,7 +19,7 @@ func TryLock(f *os.File, alone bool) error {
 	return syscall.Flock(int(f.Fd()), how|syscall.LOCK_NB)
 }
 
-// inodeOf is the number of a file within its file system.
+// inodeOf returns a file's inode number as text, and whether it is available.
 func inodeOf(info fs.FileInfo) (string, bool) {
 	s, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
@@ -28,5 +28,5 @@ func inodeOf(info fs.FileInfo) (string, bool) {
 	return strconv.FormatUint(s.Ino, 10), true
 }
 
-// UnixOnly refuses what does not work on Windows.
+// UnixOnly returns an error for features that do not work on Windows. On Unix it always returns nil.
 func UnixOnly(string) error { return nil }

@@ -13,8 +13,8 @@ func TryLock(*os.File, bool) error { return errors.ErrUnsupported }
 
 func inodeOf(fs.FileInfo) (string, bool) { return "", false }
 
-// UnixOnly refuses what does not work here: brokers, and what promises something about
-// files that was never tried on Windows.
+// UnixOnly returns an error saying that the feature `what` needs Linux or macOS. It guards running a broker, and
+// features whose file guarantees were never tested on Windows.
 func UnixOnly(what string) error {
 	return failure.WithFix(fmt.Errorf("%s needs Linux or macOS", what),
 		"On Windows, Holdfast has the commands that use a broker on another machine: name it with -b HOST:PORT.")

@@ -1,2 +1,3 @@
-// Package logs is holdfast log: it checks and dumps the logs of a data directory, without a broker.
+// Package logs implements `holdfast log`, which checks and dumps the logs of a data directory without a running
+// broker. Package cli adds it to the root command.
 package logs

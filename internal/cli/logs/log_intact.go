@@ -9,17 +9,18 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// nowhere is behind every position of a file.
+// noIntactBatch is a file position after all others. It means that no further intact batch exists.
 const nowhere = math.MaxInt64
 
-// intactAhead is the next batch with a right checksum in a damaged file. It only moves forward, so no byte is searched twice.
+// intactBatchFinder tracks the position of the next batch with a valid checksum in a damaged segment. It only moves
+// forward, so no byte is searched twice.
 type intactAhead struct {
 	fsys     vfs.FS
 	name     string
 	position int64
 }
 
-// pass moves to the first such batch behind a position.
+// advance moves to the first batch with a valid checksum after `position`.
 func (n *intactAhead) pass(position int64) error {
 	if n.position > position {
 		return nil
@@ -42,7 +43,8 @@ func (n *intactAhead) pass(position int64) error {
 	return err
 }
 
-// checkLength is for a batch with a wrong checksum: its length may be what is wrong, and would hide the batches that it covers.
+// checkLength examines a batch whose checksum is wrong. It returns an error if an intact batch starts within the
+// batch's stated length, since a corrupt length field would hide the batches that it covers.
 func (n *intactAhead) checkLength(position int64, h record.Header) error {
 	if err := n.pass(position); err != nil {
 		return err

@@ -13,11 +13,13 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// dumpedMarker is the end of a transaction as log dump prints it.
+// dumpedMarker is a transaction marker as `log dump` prints it.
 type dumpedMarker struct {
-	Result           string `json:"result"` // commit or abort
+	Result           string `json:"result"` // "commit" or "abort"
 	CoordinatorEpoch int32  `json:"coordinator_epoch"`
-	First            int64  `json:"first_offset"` // of the transaction, in the files that were read; -1: they have no batch of it
+	// First is the transaction's first offset in the files that were read, or -1 if they contain none of its
+	// batches.
+	First int64 `json:"first_offset"`
 }
 
 func (m dumpedMarker) text(at int64) string {
@@ -35,10 +37,11 @@ func resultOf(commit bool) string {
 	return "abort"
 }
 
-// begun is where the open transactions of a log have their first batches.
+// openTransactions maps each producer with an open transaction to the offset of the transaction's first batch.
 type begun map[kafka.ProducerID]kafka.Offset
 
-// note tells of the next batch, and returns its marker if it has one.
+// note updates the open transactions with the next batch of the log. It returns the batch's transaction marker, or
+// nil if it is not one.
 func (b begun) note(h *record.Header, batch []byte) *dumpedMarker {
 	if !h.Attributes.Transactional() || record.Verify(batch) != nil {
 		return nil
@@ -57,7 +60,7 @@ func (b begun) note(h *record.Header, batch []byte) *dumpedMarker {
 	return &dumpedMarker{Result: resultOf(marker.Commit), CoordinatorEpoch: marker.CoordinatorEpoch, First: int64(first)}
 }
 
-// dumpedIndex is the transaction index of a segment.
+// dumpedIndex is a segment's transaction index as `log dump` prints it.
 type dumpedIndex struct {
 	File         string              `json:"file"`
 	Base         int64               `json:"base_offset"`
@@ -67,13 +70,14 @@ type dumpedIndex struct {
 }
 
 type dumpedTransaction struct {
-	ProducerID int64  `json:"producer_id"`
-	First      int64  `json:"first_offset"`  // in the segment; -1: only the marker is there
-	Marker     int64  `json:"marker_offset"` // -1: open at the end of the segment
-	Result     string `json:"result"`        // commit, abort or open
+	ProducerID int64 `json:"producer_id"`
+	// First is the transaction's first offset in the segment, or -1 if the segment has only its marker.
+	First  int64  `json:"first_offset"`
+	Marker int64  `json:"marker_offset"` // Marker is -1 if the transaction is still open at the end of the segment.
+	Result string `json:"result"`        // "commit", "abort" or "open"
 }
 
-// readIndex reads the transaction index beside a segment. It is false where there is none.
+// readIndex reads the transaction index file of a segment. It returns false if the segment has none.
 func readIndex(fsys vfs.FS, segment string) (dumpedIndex, bool) {
 	d := dumpedIndex{File: strings.TrimSuffix(segment, segmentSuffix) + logfile.SuffixTransactions, Transactions: []dumpedTransaction{}}
 	list, of, err := logfile.ReadTransactions(fsys, d.File)
@@ -110,7 +114,8 @@ func (d dumpedIndex) text() string {
 	return b.String()
 }
 
-// dumpIndexes prints the transaction indexes of segments.
+// dumpIndexes prints the transaction indexes of the segments under the given paths. It returns exit status ExitBad
+// if an index is unreadable.
 func (a *app) dumpIndexes(names []string) error {
 	fsys := vfs.OS{}
 	list, err := places(fsys, names)

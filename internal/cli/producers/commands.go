@@ -24,7 +24,7 @@ use "holdfast produce".
 One record can be of two kinds, so never add them up. A client that is killed takes its buffer
 along, and no broker can know.`
 
-// Commands are the commands that this package adds to the root command.
+// Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
 	a := &app{App: with}
 	c := command.Parent("producer", "Show who writes where, and who drops records", []string{"producers"},
@@ -33,7 +33,8 @@ func Commands(with *connect.App) []*cobra.Command {
 	return []*cobra.Command{c}
 }
 
-// withFilter gives a command the flags that all three have, and runs it with the producers that they and a client id select.
+// withFilter adds the flags shared by list, describe and accept to cmd. It makes cmd call `run` with the filter
+// built from --topic, --user and the client id argument.
 func (a *app) withFilter(cmd *cobra.Command, run func(signs.Filter) error) *cobra.Command {
 	topic := cmd.Flags().StringP("topic", "t", "", "only the producers of this topic; '' is for signs whose topic is unknown")
 	user := cmd.Flags().String("user", "", "only the producers of this user")

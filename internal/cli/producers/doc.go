@@ -1,7 +1,8 @@
-// Package producers is holdfast producer: list, describe, accept.
+// Package producers implements `holdfast producer list`, `describe` and `accept`, which show the brokers' evidence
+// that producers have dropped records. Package cli adds them to the root command.
 //
 // # Invariants
 //
-//  1. A listing that may lack signs says why, and ends with status 11.
-//  2. No command says that nothing was dropped, only that no sign was seen.
+//  1. A listing whose evidence may be incomplete says why, and exits with status 11.
+//  2. No command claims that nothing was dropped, only that the brokers have seen no evidence of it.
 package producers

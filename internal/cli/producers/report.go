@@ -7,10 +7,10 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// report is the cluster's, with the cures.
+// report is the cluster's report on its producers, with a suggested fix for each problem.
 type report struct {
 	Producers []drops.Producer `json:"producers"`
-	// Complete: every broker has told all its signs.
+	// Complete is true if every broker has reported all its evidence of dropped records.
 	Complete bool         `json:"complete"`
 	Flaws    []signs.Flaw `json:"flaws,omitempty"`
 	Limits   []string     `json:"limits,omitempty"`
@@ -20,7 +20,8 @@ func reportOf(r signs.Report) report {
 	return report{Producers: drops.Explain(r.Producers), Complete: len(r.Flaws) == 0, Flaws: r.Flaws, Limits: drops.Limits(r)}
 }
 
-// print says the flaws in every format.
+// print prints the report. In every output format it also warns on stderr about each reason why the report is
+// incomplete.
 func (a *app) print(r report, text func(wide bool) error) error {
 	rows := make([]any, len(r.Producers))
 	for i := range rows {
@@ -33,7 +34,8 @@ func (a *app) print(r report, text func(wide bool) error) error {
 	return err
 }
 
-// printSeen is print for a listing.
+// printListing prints the report of `producer list` or `describe`, with notes on its limits. It returns exit status
+// ExitUnknown if the report is incomplete.
 func (a *app) printSeen(r report, text func(wide bool) error) error {
 	if err := a.print(r, text); err != nil {
 		return err

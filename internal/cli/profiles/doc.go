@@ -1,2 +1,3 @@
-// Package profiles is holdfast profile: the commands that save the way to a cluster.
+// Package profiles implements `holdfast profile`, the commands that save a cluster's addresses and client
+// properties under a name. Package cli adds them to the root command.
 package profiles

@@ -9,7 +9,7 @@ import (
 // app runs the commands of this package.
 type app struct{ *connect.App }
 
-// Commands are the commands that this package adds to the root command.
+// Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
 	a := &app{App: with}
 	return []*cobra.Command{a.produceCommand(), a.consumeCommand()}

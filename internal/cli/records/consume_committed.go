@@ -17,18 +17,21 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// The client drops aborted records and does not say how far it has come. Their marker usually tells, but
-// it may lie behind a transaction that is still open:
+// A read with an end offset cannot always tell that it is done. The client drops aborted records without reporting
+// its position. Their abort marker usually shows the position, but the marker may come after a transaction that is
+// still open:
 //
-//	offset 10: aborted   11: open, and the last stable offset   12: the marker that aborts 10
+//	offset 10: aborted    11: open, and the last stable offset    12: the marker that aborts 10
 //
-// Nothing ever arrives for the end 11. Nor does it for the batches without records in which a mirror may end.
-// So when nothing arrives, the rest is looked at with fetches of our own.
+// A read that ends at 11 then never receives a record. The same happens with the empty batches in which a mirror
+// may end. So when nothing arrives, the command inspects the rest of the partition with its own Fetch requests.
 
-// quietFor is how long nothing may arrive before that.
+// idleProbeDelay is how long a read with an end offset may receive nothing before the command checks whether any
+// records remain.
 const quietFor = time.Second
 
-// marks are where the partitions begin and end for this reader.
+// listBounds returns the start and end offsets of the partitions. With --read-committed, the end is the last stable
+// offset.
 func (c *consuming) marks(ctx context.Context, adm *kadm.Client, topics []string) (position.Marks, error) {
 	if c.o.committed {
 		return position.ListStableMarks(ctx, adm, topics)
@@ -36,7 +39,8 @@ func (c *consuming) marks(ctx context.Context, adm *kadm.Client, topics []string
 	return position.ListMarks(ctx, adm, topics)
 }
 
-// passDamage moves the ends that corrupt records hold back. Committed ones lie behind them, so the reader has to wait there.
+// extendPastCorruption raises the end offsets in m where corrupt records, not an open transaction, hold back the
+// last stable offset. Committed records follow the corruption, so the reader must wait there instead of finishing.
 func (c *consuming) passDamage(ctx context.Context, cl *kgo.Client, m position.Marks) error {
 	for topic, partitions := range m.Ends {
 		open := sync.OnceValues(func() (*scan.Topic, error) { return scan.OpenTopic(ctx, cl, topic) })
@@ -54,7 +58,7 @@ func (c *consuming) passDamage(ctx context.Context, cl *kgo.Client, m position.M
 				end.Offset = written
 			case err != nil:
 				return position.InPartition(topic, number, err)
-			default: // the repair may have come in between
+			default: // The corruption may have been repaired in the meantime, so use the current last stable offset.
 				end.Offset = max(end.Offset, min(got.LastStableOffset, written))
 			}
 			partitions[number] = end
@@ -67,14 +71,17 @@ func (c *consuming) reads(partition int32) bool {
 	return len(c.o.partitions) == 0 || slices.Contains(c.o.partitions, partition)
 }
 
-// heldFor is how long a last stable offset stands still before a person is told.
+// stuckLSODelay is how long a last stable offset must stay unchanged before the user is told about the open
+// transaction.
 const heldFor = 3 * time.Second
 
-// watchTransactions says once that an open transaction holds records back, unless ctx ends first.
+// watchTransactions prints one message if an open transaction keeps holding back records, and then returns. It also
+// returns when ctx ends.
 func (c *consuming) watchTransactions(ctx context.Context, cl *kgo.Client) {
 	var before position.Marks
 	for {
-		// What is unknown is not held, and presence tells of the trouble.
+		// The error is ignored: unknown partitions count as not held back, and connection problems are reported
+		// elsewhere.
 		now, _ := position.ListStableMarks(ctx, kadm.NewClient(cl), c.chosen)
 		if c.passDamage(ctx, cl, now) != nil {
 			now = position.Marks{}
@@ -96,7 +103,8 @@ func (c *consuming) watchTransactions(ctx context.Context, cl *kgo.Client) {
 	}
 }
 
-// pollRecords is the client's, but it returns without records when a bounded read is quiet.
+// pollRecords polls the client. If a read with end offsets receives nothing for idleProbeDelay, it closes the
+// partitions that have no records left and returns nil.
 func (c *consuming) pollRecords(ctx context.Context, cl *kgo.Client, most int) kgo.Fetches {
 	if c.ends == nil {
 		return cl.PollRecords(ctx, most)
@@ -117,14 +125,14 @@ func (c *consuming) pollRecords(ctx context.Context, cl *kgo.Client, most int) k
 	return nil
 }
 
-// isThrough reports whether nothing is left to print of a partition before its end. In doubt there is:
-// the client meets the same trouble, and tells of it.
+// reachedEnd reports whether a partition has no records left to print before offset `end`. On any error it returns
+// false; the consuming client hits the same error and reports it.
 func (c *consuming) isThrough(ctx context.Context, cl *kgo.Client, topic string, number int32, end int64) bool {
 	leaders, err := scan.OpenTopic(ctx, cl, topic)
 	if err != nil {
 		return false
 	}
-	level, bytes := kgo.ReadUncommitted(), int32(1) // the first batch tells
+	level, bytes := kgo.ReadUncommitted(), int32(1) // With read_uncommitted, the first batch is enough to decide.
 	if c.o.committed {
 		level, bytes = kgo.ReadCommitted(), 4<<20
 	}
@@ -134,7 +142,8 @@ func (c *consuming) isThrough(ctx context.Context, cl *kgo.Client, topic string,
 			return false
 		}
 		if c.o.committed && got.LastStableOffset <= from && got.HighWatermark >= c.written[topic][number].Offset {
-			c.tellOpenAt(topic, number, got.LastStableOffset) // damage had hidden it
+			// Corrupt records had hidden this open transaction when the end offset was chosen.
+			c.tellOpenAt(topic, number, got.LastStableOffset)
 			return true
 		}
 		opts := kgo.ProcessFetchPartitionOpts{Offset: from, IsolationLevel: level, Topic: topic, Partition: number}
@@ -152,7 +161,8 @@ func (c *consuming) tellOpenAt(topic string, number int32, offset int64) {
 		topic, number, offset)
 }
 
-// warnOfUncommitted speaks at the first record of a transaction. Its marker would come too late, or lie behind the end of the read.
+// warnOfUncommitted warns once, at the first transactional record, that a read_uncommitted read also prints aborted
+// and open transactions. An abort marker would come too late for the warning, or after the end of the read.
 func (c *consuming) warnOfUncommitted(r *kgo.Record) {
 	if c.o.committed || c.uncommitted || !r.Attrs.IsTransactional() {
 		return

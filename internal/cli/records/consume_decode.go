@@ -17,25 +17,26 @@ import (
 	"holdfast/internal/ops/schemainfo"
 )
 
-// decoding decodes the records of one run of consume.
+// recordDecoder decodes the keys and values of one run of consume.
 type decoding struct {
 	app      *app
-	registry *registry.Client // nil: none is named
+	registry *registry.Client // registry is nil if no schema registry is configured.
 	decoder  *decode.Decoder
 	reader   *decode.Reader
-	// keys and values are decoded only if they are printed.
+	// keys and values are true if the output format prints that part. Only printed parts are decoded.
 	keys, values bool
 	undecoded    int
 	told         map[complaint]bool
 }
 
-// complaint is what is said only once on stderr.
+// warningKey identifies a decoding warning, so that it is printed only once for each topic, record part and cause.
 type complaint struct {
 	topic, part string
 	cause       decode.Cause
 }
 
-// newDecoding refuses wrong files and addresses before a group is joined.
+// newRecordDecoder builds the decoder from the flags. It runs before a group is joined, so that invalid .proto
+// files and registry URLs fail early.
 func (a *app) newDecoding(o decodeOptions, format string) (_ *decoding, err error) {
 	options := decode.Options{Clock: a.Streams.Clock}
 	if options.Key, options.Value, err = a.givenTypes(o); err != nil {
@@ -53,18 +54,20 @@ func (a *app) decodingWith(options decode.Options, format string) *decoding {
 		told: map[complaint]bool{}, keys: shows(format, &kgo.Record{Key: some}), values: shows(format, &kgo.Record{Value: some})}
 }
 
-// useCluster has the cluster's own registry asked, unless another is named.
+// useCluster makes the decoder use the cluster's built-in schema registry, unless another registry is configured.
 func (d *decoding) useCluster(cl *kgo.Client) {
 	d.reader = d.decoder.OrCluster(schemainfo.ForDecoding(cl), "").Stream(decode.Limits{})
 }
 
-// shows reports whether a format prints r otherwise than an empty record.
+// shows reports whether `format` prints r differently from an empty record, which means that it uses the part that
+// r sets.
 func shows(format string, r *kgo.Record) bool {
 	if format == command.FormatJSON || format == command.FormatJSONL {
 		return true
 	}
 	printed := func(r *kgo.Record) []byte {
-		f, err := kgo.NewRecordFormatter(command.OfKcat(format)) // a new one, since %i counts the records
+		// Use a new formatter each time, because %i counts the records.
+		f, err := kgo.NewRecordFormatter(command.OfKcat(format))
 		if err != nil {
 			return nil
 		}
@@ -82,7 +85,8 @@ func (d *decoding) close() {
 	}
 }
 
-// record decodes r. It fails if the registry is unavailable: then r must be neither printed nor committed.
+// record decodes r's key and value. It fails if the schema registry is unavailable, and r must then be neither
+// printed nor committed.
 func (d *decoding) record(ctx context.Context, r *kgo.Record) (got decode.Results, _ error) {
 	record := decode.Of(r)
 	if d.values {
@@ -102,7 +106,8 @@ func (d *decoding) record(ctx context.Context, r *kgo.Record) (got decode.Result
 	return got, nil
 }
 
-// stopAt does not wrap the registry's error: it would be explained as if a broker had caused it.
+// registryUnavailable returns the error that stops consume at record r when the schema registry is unavailable. It
+// does not wrap the registry's error, which would be explained as a broker connection problem.
 func stopAt(ctx context.Context, r *kgo.Record, part string, got decode.Result) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -142,7 +147,7 @@ func (d *decoding) tell(r *kgo.Record, part string, got decode.Result) {
 		part, r.Topic, r.Partition, r.Offset, display.Clean(got.Reason()), hint)
 }
 
-// textOf is what %k or %v prints.
+// textOf returns what %k or %v prints: the decoded JSON if decoding succeeded, and otherwise the raw bytes.
 func textOf(got decode.Result, raw []byte) []byte {
 	if got.Outcome == decode.Decoded {
 		return escapeC1(got.JSON)
@@ -150,7 +155,7 @@ func textOf(got decode.Result, raw []byte) []byte {
 	return raw
 }
 
-// printedDecoding is what --decode adds to a record in JSON.
+// printedDecoding holds the fields that --decode adds to a record's JSON output.
 type printedDecoding struct {
 	KeySchema        *printedSchema  `json:"key_schema,omitempty"`
 	KeyDecoded       json.RawMessage `json:"key_decoded,omitempty"`

@@ -25,26 +25,29 @@ import (
 
 const (
 	shellPath = "/bin/sh"
-	// The statuses with which a shell says that it could not start a program, and that one has written to a closed pipe.
+	// These are the shell's exit statuses for a program that is not executable, is not found, or was killed by
+	// SIGPIPE.
 	statusNotExecutable, statusNotFound, statusBrokenPipe = 126, 127, 128 + int(syscall.SIGPIPE)
-	// keyInEnvMax keeps a job's key from making the environment too large for any command.
+	// keyInEnvMax is the longest key that is passed in JOB_KEY. A longer key could make the environment too large
+	// to start any command.
 	keyInEnvMax = 32 << 10
-	// longJob is how often the worker says that a command is still running.
+	// longRunReminder is the interval between warnings that a command of --exec is still running.
 	longJob = time.Minute
 )
 
-// executor is --exec.
+// executor runs the shell command of --exec, once for each record.
 type executor struct {
 	line    string
-	limit   time.Duration // for one job; 0: none
+	limit   time.Duration // limit is --exec-timeout, the time limit for one record. 0 means no limit.
 	streams command.Streams
-	input   bytes.Buffer // the job, as the printer has formatted it
+	input   bytes.Buffer // input is the formatted record, which the command gets on stdin.
 }
 
-// firstWord finds the program that a line begins with, if that takes no expansion.
+// firstWord matches the program name at the start of a shell command, if the name needs no shell expansion.
 var firstWord = regexp.MustCompile(`^\s*([\w./+-]+)(\s*$|\s+[^\s(])`)
 
-// check finds a command that cannot start before it has used up an attempt of any job.
+// check validates the command's syntax and that its program exists, so that a broken command uses up no record's
+// delivery attempts.
 func (x *executor) check(ctx context.Context) error {
 	if err := locks.UnixOnly("--exec"); err != nil {
 		return err
@@ -81,17 +84,19 @@ func environmentOf(r *kgo.Record) []string {
 	return env
 }
 
-// start gives the command a process group of its own, so that a terminal's Ctrl-C does not make a good job fail.
+// start starts the command in its own process group, so that Ctrl-C at the terminal does not kill it and fail a
+// good record.
 func (x *executor) start(ctx context.Context, env []string) (*exec.Cmd, error) {
 	cmd := x.shell(context.WithoutCancel(ctx), "-c", x.line)
 	cmd.Env = append(cmd.Env, env...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = &x.input, command.Verbatim(x.streams.Out), command.Verbatim(x.streams.Err)
 	cmd.SysProcAttr = ownProcessGroup()
-	cmd.WaitDelay = finishMax // for what it has left in the background with its streams
+	cmd.WaitDelay = finishMax // Limit the wait for background processes that keep the command's streams open.
 	return cmd, cmd.Start()
 }
 
-// catchBrokenPipes ends the ignoring of SIGPIPE, which commands would inherit. A closed pipe stays an error of the write.
+// catchBrokenPipes handles SIGPIPE instead of ignoring it, because child commands would inherit an ignored signal.
+// Writing to a closed pipe still returns an error.
 func catchBrokenPipes() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
 
 func isPipe(out io.Writer) bool {
@@ -103,7 +108,8 @@ func isPipe(out io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeNamedPipe != 0
 }
 
-// execute runs the command for one job, and answers for it. An error says that the next job would fare no better.
+// execute runs the command for one record, then accepts the record on success and releases it otherwise. It returns
+// an error only for failures that would affect the next record too.
 func (w *worker) execute(ctx context.Context, r *kgo.Record) error {
 	env := environmentOf(r)
 	w.exec.input.Reset()
@@ -127,7 +133,7 @@ func (w *worker) execute(ctx context.Context, r *kgo.Record) error {
 		jobName(r), r.DeliveryCount(), cmd.ProcessState)
 	const spared = "The worker has stopped, so that the other jobs keep their attempts."
 	switch {
-	case isStopped: // its status is an answer to the signal
+	case isStopped: // The command was stopped by a signal from awaitCommand, so its exit status means nothing.
 	case status == statusNotExecutable, status == statusNotFound:
 		return failure.WithFix(fmt.Errorf("--exec: status %d says that a program could not be started", status), spared)
 	case status == statusBrokenPipe && isPipe(w.exec.streams.Out):
@@ -136,15 +142,16 @@ func (w *worker) execute(ctx context.Context, r *kgo.Record) error {
 	return nil
 }
 
-// await renews the job's lock until the command has ended. It stops the command at its time limit, and at the second Ctrl-C:
-// its status then does not say that the job is done.
+// awaitCommand renews the record's acquisition lock until the command exits. It stops the command at --exec-timeout
+// or on the second Ctrl-C. isStopped is then true, and the status does not mean that the record was processed.
 func (w *worker) await(ctx context.Context, cmd *exec.Cmd, r *kgo.Record) (status int, isStopped bool) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		_ = cmd.Wait() // ProcessState has all that counts
+		_ = cmd.Wait() // The error is ignored, because cmd.ProcessState has the exit status.
 	}()
-	signalAll := func(s syscall.Signal) { _ = signalGroup(cmd.Process.Pid, s) } // it may have ended just now
+	// The error is ignored, because the process group may have just exited.
+	signalAll := func(s syscall.Signal) { _ = signalGroup(cmd.Process.Pid, s) }
 	now, every := w.app.Streams.Clock, w.renewalPause(r)
 	renewal := now.NewTimer(every)
 	defer renewal.Stop()
@@ -166,7 +173,7 @@ func (w *worker) await(ctx context.Context, cmd *exec.Cmd, r *kgo.Record) (statu
 		select {
 		case <-ended:
 			if isStopped {
-				signalAll(syscall.SIGKILL) // what the shell has left behind
+				signalAll(syscall.SIGKILL) // Kill any processes that the shell left behind.
 			}
 			return statusOf(cmd.ProcessState), isStopped
 		case <-renewal.C():
@@ -201,7 +208,7 @@ func (x *executor) limitText() string {
 	return fmt.Sprintf("--exec-timeout stops it after %v", x.limit)
 }
 
-// statusOf is what a shell would say.
+// statusOf returns a process's exit status as a shell reports it: 128 plus the signal number if a signal killed it.
 func statusOf(s *os.ProcessState) int {
 	if s == nil {
 		return -1

@@ -10,12 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// intake takes no job ahead. A poll that empties the client's buffer may start another fetch before it returns, and
-// nobody would renew the lock of that job. So a job is taken as it enters the buffer, and stays there until it is answered.
+// intake keeps a share consumer from acquiring records ahead. A poll that empties the client's buffer may start
+// another fetch, whose acquisition locks would not be renewed. So intake takes each record from a hook as it enters
+// the buffer, and leaves it buffered until it is acknowledged.
 type intake struct {
 	mu      sync.Mutex
 	jobs    []*kgo.Record
-	endPoll func() // returns when the poll has
+	endPoll func() // endPoll cancels the current poll and waits until it has returned.
 }
 
 // OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered.
@@ -29,7 +30,8 @@ func (in *intake) OnFetchRecordBuffered(r *kgo.Record) {
 	}
 }
 
-// next returns up to so many jobs, or polls once and returns the errors of that. The records of a poll have been answered before.
+// next returns up to `most` waiting records. If there are none, it polls once and returns only that poll's errors;
+// any records that the poll drains have already been acknowledged.
 func (in *intake) next(ctx context.Context, cl *kgo.Client, most int) ([]*kgo.Record, []kgo.FetchError) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -39,7 +41,9 @@ func (in *intake) next(ctx context.Context, cl *kgo.Client, most int) ([]*kgo.Re
 		faults := cl.PollFetches(ctx).Errors()
 		return nil, slices.DeleteFunc(faults, func(e kgo.FetchError) bool { return errors.Is(e.Err, context.Canceled) })
 	}
-	for cl.BufferedFetchRecords() == 0 && ctx.Err() == nil { // the client counts a fetch as soon as the hook has had its last record
+	// Wait until the fetch is complete: the client counts it as buffered only after the hook has seen its last
+	// record.
+	for cl.BufferedFetchRecords() == 0 && ctx.Err() == nil {
 		runtime.Gosched()
 	}
 	in.mu.Lock()
@@ -49,7 +53,8 @@ func (in *intake) next(ctx context.Context, cl *kgo.Client, most int) ([]*kgo.Re
 	return taken, nil
 }
 
-// mayPoll reports whether no job waits. The next one then ends the poll.
+// mayPoll reports whether no record is waiting. If so, it registers `end`, which the next arriving record calls to
+// end the poll.
 func (in *intake) mayPoll(end func()) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()

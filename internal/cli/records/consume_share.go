@@ -18,7 +18,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// checkShare refuses what a worker cannot do.
+// checkShare rejects the flags that cannot be used with --share-group.
 func (o *consumeOptions) checkShare(span position.OffsetRange) error {
 	if len(o.partitions) > 0 {
 		return failure.Usagef("-p cannot be combined with --share-group: every worker takes records from all partitions")
@@ -30,7 +30,8 @@ func (o *consumeOptions) checkShare(span position.OffsetRange) error {
 	return nil
 }
 
-// checkOutlet looks at where a worker's jobs would go.
+// checkOutput validates the command of --exec. Without --exec, it warns if a share consumer writes to a pipe, where
+// records count as accepted even if never read.
 func (c *consuming) checkOutlet(ctx context.Context) error {
 	if c.exec != nil {
 		catchBrokenPipes()
@@ -43,7 +44,8 @@ func (c *consuming) checkOutlet(ctx context.Context) error {
 	return nil
 }
 
-// planShare checks that the group can be joined, and gives it a start in the topics that are new to it.
+// planShare checks that the share group can be joined, and sets its start offsets in topics that it has not
+// consumed before.
 func (c *consuming) planShare(ctx context.Context, adm *kadm.Client, from position.Point) error {
 	s, err := plan.StandingOf(ctx, adm, c.o.shareGroup)
 	if err == nil {
@@ -64,7 +66,8 @@ func (c *consuming) planShare(ctx context.Context, adm *kadm.Client, from positi
 	if err = c.begin(ctx, adm, s, from, fresh); !errors.Is(err, kerr.NonEmptyGroup) {
 		return err
 	}
-	if now, err := plan.ProgressOf(ctx, adm, s.Group); err == nil { // another worker may have been a moment quicker
+	// Check again, because another share consumer may have just set the start offsets.
+	if now, err := plan.ProgressOf(ctx, adm, s.Group); err == nil {
 		fresh = slices.DeleteFunc(fresh, func(topic string) bool { return len(now.Committed[topic]) > 0 })
 	}
 	for _, topic := range fresh {
@@ -75,7 +78,8 @@ func (c *consuming) planShare(ctx context.Context, adm *kadm.Client, from positi
 	return nil
 }
 
-// checkIsolation refuses --read-committed where it would not hold: the group decides for all its workers.
+// checkIsolation rejects --read-committed unless the group has share.isolation.level=read_committed, because the
+// group's config applies to all its members. Without the flag, it adopts the group's level.
 func (c *consuming) checkIsolation(s shares.Settings) error {
 	switch {
 	case !c.o.committed:
@@ -89,7 +93,7 @@ func (c *consuming) checkIsolation(s shares.Settings) error {
 	return nil
 }
 
-// committedCure says how to get only committed records.
+// readCommittedHint tells the user how to read only committed records.
 func (c *consuming) committedCure() string {
 	if c.o.shareGroup == "" {
 		return "add --read-committed"
@@ -98,8 +102,8 @@ func (c *consuming) committedCure() string {
 		shell.Holdfast("group config set", c.o.shareGroup, "share.isolation.level=read_committed"))
 }
 
-// begin sets the first offsets of topics, which the brokers would put at the end: records that were produced before the
-// first worker came would never be delivered.
+// setShareStart sets the share group's start offsets in the given topics. The brokers would start at the log end,
+// so that records produced before the first consumer joined would never be delivered.
 func (c *consuming) begin(ctx context.Context, adm *kadm.Client, s plan.Standing, from position.Point, topics []string) error {
 	if s.Busy != nil {
 		return kerr.NonEmptyGroup
@@ -108,7 +112,8 @@ func (c *consuming) begin(ctx context.Context, adm *kadm.Client, s plan.Standing
 	if err != nil {
 		return err
 	}
-	isUnlisted := func(topic string) bool { return len(wanted[topic]) == 0 && !kafka.IsInternalTopic(topic) } // the client hides those
+	// Internal topics are exempt, because the client omits them from its listing.
+	isUnlisted := func(topic string) bool { return len(wanted[topic]) == 0 && !kafka.IsInternalTopic(topic) }
 	if i := slices.IndexFunc(topics, isUnlisted); i >= 0 {
 		return failure.WithFix(fmt.Errorf("no partition of topic %s was listed, so the group's start there cannot be set", topics[i]),
 			"Run the command again.")

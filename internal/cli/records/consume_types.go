@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-// decodeOptions are the flags that say how to decode.
+// decodeOptions holds the flags that control how keys and values are decoded.
 type decodeOptions struct {
 	on                  bool
 	proto               string
@@ -40,7 +40,7 @@ func (a *app) decodeFlags(cmd *cobra.Command, o *decodeOptions) {
 	cmd.MarkFlagsMutuallyExclusive("value-type", "message")
 }
 
-// asked reports whether to decode: naming a type says so, too.
+// enabled reports whether decoding is on. --proto, --key-type and --value-type imply --decode.
 func (o decodeOptions) asked() bool {
 	return o.on || o.proto != "" || o.keyType != "" || o.valueType != ""
 }
@@ -57,7 +57,7 @@ func (o decodeOptions) check(metaOnly bool) error {
 	return nil
 }
 
-// givenTypes returns the types that the flags name for keys and values.
+// givenTypes returns the number types or Protobuf messages that the flags specify for keys and values.
 func (a *app) givenTypes(o decodeOptions) (key, value decode.Given, err error) {
 	if key, err = givenNumber("--key-type", o.keyType); err != nil {
 		return key, value, err

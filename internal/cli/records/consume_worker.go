@@ -18,19 +18,23 @@ import (
 )
 
 const (
-	// takenMax is how many records a worker holds at once.
+	// acquiredMax is the most records that a share consumer holds at once.
 	takenMax = 500
-	// takeWait is short because one broker is asked at a time, and an idle one keeps the others waiting.
+	// shareFetchWait is the maximum wait of a ShareFetch. It is short because brokers are fetched from one at a
+	// time, so an idle broker delays the others.
 	takeWait = 100 * time.Millisecond
-	// finishMax is how long a worker goes on writing what it holds after Ctrl-C.
+	// finishMax is how long a share consumer keeps writing its acquired records after Ctrl-C. It is also the grace
+	// period of a stopped --exec command.
 	finishMax = 2 * time.Second
-	// renewalsPerLock leaves time for a renewal that is slow.
+	// renewalsPerLock is the number of renewals within one acquisition lock's duration. Three leave time for a slow
+	// renewal.
 	renewalsPerLock = 3
 	renewalMin      = 100 * time.Millisecond
 )
 
-// work is consume as a member of a share group. A record that is taken and given back has used up an attempt, so it takes
-// no more than -n has left. A client's limit is fixed: when less is left, another client goes on, with half of that.
+// consumeShare consumes as a member of a share group. Releasing a record costs a delivery attempt, so it never
+// acquires more records than -n has left. A client's fetch limit is fixed, so when fewer are left, a new client
+// continues with half of the remainder.
 func (c *consuming) work(ctx context.Context, opts []kgo.Opt) error {
 	most := int64(takenMax)
 	if c.left > 0 {
@@ -59,7 +63,7 @@ func (c *consuming) work(ctx context.Context, opts []kgo.Opt) error {
 	return nil
 }
 
-// worker is one membership of a share group.
+// shareConsumer is one member of a share group, with its own client.
 type worker struct {
 	*consuming
 	client *kgo.Client
@@ -67,7 +71,8 @@ type worker struct {
 	intake intake
 }
 
-// refusals remembers the first acknowledgement that has failed. The client tells from a goroutine of its own.
+// ackErrors remembers the first failed acknowledgement of a share consumer. It needs a lock, because the client
+// reports results from its own goroutine.
 type refusals struct {
 	mu    sync.Mutex
 	first error
@@ -86,7 +91,8 @@ func (r *refusals) take() (first error) {
 	return first
 }
 
-// take polls once. After an error nobody may poll again: the client would accept what was not written.
+// pollOnce polls once, and handles and acknowledges the records. After an error the caller must not poll again,
+// because the client would implicitly accept records that were not written.
 func (w *worker) take(ctx context.Context, most int) error {
 	records, faults := w.intake.next(ctx, w.client, most)
 	if len(records) > 0 {
@@ -109,7 +115,7 @@ func (w *worker) take(ctx context.Context, most int) error {
 
 func (w *worker) handle(ctx context.Context, records []*kgo.Record) error {
 	if w.exec != nil {
-		return w.execute(ctx, records[0]) // it has polled for one
+		return w.execute(ctx, records[0]) // With --exec, only one record is acquired at a time.
 	}
 	return w.writeOut(ctx, records)
 }
@@ -118,7 +124,8 @@ func (w *worker) renewalPause(r *kgo.Record) time.Duration {
 	return max(r.AcquisitionDeadline().Sub(w.app.Streams.Clock.Now())/renewalsPerLock, renewalMin)
 }
 
-// writeOut accepts each record when the kernel has it, and keeps the locks of the others while stdout is slow.
+// writeOut prints the records and accepts each one once it has been flushed to stdout. While stdout is slow, it
+// renews the acquisition locks of the rest.
 func (w *worker) writeOut(ctx context.Context, records []*kgo.Record) error {
 	writing, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
@@ -152,7 +159,8 @@ func (w *worker) writeOut(ctx context.Context, records []*kgo.Record) error {
 	return nil
 }
 
-// write tells the result of each record, up to the first that fails. It may outlive the run in a write that never returns.
+// write prints the records and sends each result to `written`, stopping at the first error. Its goroutine may
+// outlive the command if a write blocks forever.
 func (w *worker) write(ctx context.Context, records []*kgo.Record, written chan<- error) {
 	for _, r := range records {
 		err := ctx.Err()
@@ -168,7 +176,8 @@ func (w *worker) write(ctx context.Context, records []*kgo.Record, written chan<
 	}
 }
 
-// renew waits for the answer: an acceptance that overtook it would be sent twice, and refused.
+// renew renews the records' acquisition locks and waits for the response. An accept that overtook the renewal would
+// be sent twice, and rejected.
 func (w *worker) renew(ctx context.Context, records []*kgo.Record) {
 	if w.forbidsRenewal {
 		return
@@ -176,10 +185,11 @@ func (w *worker) renew(ctx context.Context, records []*kgo.Record) {
 	ctx, cancel := context.WithTimeout(ctx, commitMax)
 	defer cancel()
 	w.client.MarkAcks(kgo.AckRenew, records...)
-	_ = w.client.FlushAcks(ctx) // a lock that was lost shows when its record is accepted
+	_ = w.client.FlushAcks(ctx) // The error is ignored: a lost acquisition lock is reported when its record is accepted.
 }
 
-// confirm waits for the answers to the acceptances, also after Ctrl-C: what is on stdout should not come again.
+// confirm waits for the responses to the acknowledgements, even after Ctrl-C, so that printed records are not
+// delivered again.
 func (w *worker) confirm(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commitMax)
 	defer cancel()
@@ -198,7 +208,8 @@ func (w *worker) confirm(ctx context.Context) error {
 	return nil
 }
 
-// lockAdvice is empty unless a lock was lost in a group that forbids renewals. It asks anew, as that may have been set meanwhile.
+// lockAdvice returns a hint if an acquisition lock expired in a group that forbids renewals, and "" otherwise. It
+// fetches the group's config again, since that may have changed during the run.
 func (w *worker) lockAdvice(ctx context.Context, refusal error) string {
 	if !errors.Is(refusal, kerr.InvalidRecordState) {
 		return ""
@@ -215,13 +226,14 @@ func (w *worker) lockAdvice(ctx context.Context, refusal error) string {
 		shell.Holdfast("group config set", group, "share.renew.acknowledge.enable=true"))
 }
 
-// leave releases what the worker still holds.
+// leave leaves the share group, which releases the records that this consumer still holds, and closes the client.
 func (w *worker) leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveMax)
 	defer cancel()
-	if err := w.client.LeaveGroupContext(ctx); err != nil && transient(err) { // a refusal means that this run is no member
+	// A non-transient error means that this consumer is not a member anyway.
+	if err := w.client.LeaveGroupContext(ctx); err != nil && transient(err) {
 		w.app.Talk("leaving the group is not confirmed (%v): it counts this member until its session ends", err)
-		go w.client.Close() // it would wait for the same answer
+		go w.client.Close() // Close in the background, because Close would wait for the same response.
 		return
 	}
 	w.client.Close()

@@ -5,7 +5,7 @@ import (
 	"syscall"
 )
 
-// These are never called: executor.check refuses --exec on Windows.
+// These functions are never called, because executor.check rejects --exec on Windows.
 
 func ownProcessGroup() *syscall.SysProcAttr { return nil }
 

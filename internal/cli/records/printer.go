@@ -15,14 +15,14 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-// Printing is the flags that say how records are printed.
+// PrintFlags holds the flags that choose how records are printed.
 type Printing struct {
 	format   string
-	output   string // -O: json, jsonl or empty
+	output   string // the value of -O: "json", "jsonl" or ""
 	metaOnly bool
 }
 
-// Flags gives them to a command.
+// Flags adds --format, --output and --meta-only to cmd.
 func (o *Printing) Flags(a *command.App, cmd *cobra.Command) {
 	f, names := cmd.Flags(), []string{command.FormatJSON, command.FormatJSONL}
 	f.StringVarP(&o.format, "format", "f", "json", `format of a record, such as '%v\n'; json is JSON over several lines, jsonl on one`)
@@ -37,12 +37,12 @@ func (o *Printing) Flags(a *command.App, cmd *cobra.Command) {
 // Printer prints records to stdout.
 type Printer struct {
 	out      *bufio.Writer
-	name     string               // the format as it was given
-	format   *kgo.RecordFormatter // nil: JSON
+	name     string               // the format as the user gave it
+	format   *kgo.RecordFormatter // format is nil for JSON output.
 	metaOnly bool
 }
 
-// Printer refuses a format that it does not know.
+// Printer returns a Printer for the chosen format, or a usage error if the format is invalid.
 func (o *Printing) Printer(s command.Streams) (_ *Printer, err error) {
 	p := &Printer{out: bufio.NewWriterSize(command.Verbatim(s.Out), 64<<10), name: cmp.Or(o.output, o.format), metaOnly: o.metaOnly}
 	switch {
@@ -61,10 +61,10 @@ func (o *Printing) Printer(s command.Streams) (_ *Printer, err error) {
 	return p, nil
 }
 
-// Print may keep the text until Flush.
+// Print prints one record. The output may stay buffered until Flush.
 func (p *Printer) Print(r *kgo.Record) error { return p.print(r, decode.Results{}) }
 
-// Flush hands what was printed to the kernel.
+// Flush writes the buffered output to stdout.
 func (p *Printer) Flush() error { return p.out.Flush() }
 
 func (p *Printer) print(r *kgo.Record, decoded decode.Results) error {
@@ -79,14 +79,15 @@ func (p *Printer) print(r *kgo.Record, decoded decode.Results) error {
 	return err
 }
 
-// printedRecord is a record in JSON.
+// printedRecord is the JSON form of a record.
 type printedRecord struct {
-	Topic       string                  `json:"topic"`
-	Partition   int32                   `json:"partition"`
-	Offset      int64                   `json:"offset"`
-	LeaderEpoch int32                   `json:"leader_epoch"`
-	Timestamp   int64                   `json:"timestamp"`                // milliseconds since 1970
-	Delivery    int32                   `json:"delivery_count,omitempty"` // in a share group
+	Topic       string `json:"topic"`
+	Partition   int32  `json:"partition"`
+	Offset      int64  `json:"offset"`
+	LeaderEpoch int32  `json:"leader_epoch"`
+	Timestamp   int64  `json:"timestamp"` // milliseconds since 1970
+	// Delivery is the delivery count, set only in a share group.
+	Delivery    int32                   `json:"delivery_count,omitempty"`
 	Headers     []command.PrintedHeader `json:"headers,omitempty"`
 	Key         *string                 `json:"key,omitempty"`
 	KeyBase64   string                  `json:"key_base64,omitempty"`
@@ -97,7 +98,7 @@ type printedRecord struct {
 	printedDecoding
 }
 
-// printedMeta is a record in JSON without its bytes.
+// printedMeta is the JSON form of a record with --meta-only: sizes instead of the key and value.
 type printedMeta struct {
 	Topic       string `json:"topic"`
 	Partition   int32  `json:"partition"`
@@ -129,7 +130,7 @@ func (p *Printer) printJSON(r *kgo.Record, decoded decode.Results) error {
 	return enc.Encode(x)
 }
 
-// c1Escaper takes a whole value of JSON in each write.
+// c1Escaper is a writer that escapes C1 control characters in JSON. Each Write must be one whole JSON value.
 type c1Escaper struct{ to *bufio.Writer }
 
 func (e c1Escaper) Write(text []byte) (int, error) {
@@ -139,9 +140,10 @@ func (e c1Escaper) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// escapeC1 escapes U+0080 to U+009F in JSON, which allows them in strings. A terminal would act on them.
+// escapeC1 escapes the control characters U+0080 to U+009F in JSON text. JSON allows them in strings, but a
+// terminal would interpret them.
 func escapeC1(text []byte) []byte {
-	const lead, last = 0xc2, 0x9f // their bytes in UTF-8
+	const lead, last = 0xc2, 0x9f // In UTF-8 these characters are 0xc2 followed by 0x80 to 0x9f.
 	if bytes.IndexByte(text, lead) < 0 {
 		return text
 	}

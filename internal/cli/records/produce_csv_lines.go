@@ -9,19 +9,20 @@ import (
 
 var errOpenQuote = errors.New(`a value starts with " and never ends`)
 
-// csvLines feeds a csv.Reader one line at a time, so that a row is sent as soon as it is complete.
+// csvLines feeds a csv.Reader one line at a time, so that each row is produced as soon as it is complete.
 type csvLines struct {
 	lines lineReader
-	rest  []byte // read and not handed out
-	count int    // lines read
+	rest  []byte // rest holds bytes that were read but not yet returned by Read.
+	count int    // the number of lines read
 	ended bool
-	// row is the bytes of the row so far. The reader of rows resets it.
+	// row is the size in bytes of the current row so far. The caller resets it after each row.
 	row int
-	// empty counts the rows without a value; firstEmpty is the line of the first.
+	// empty counts the empty rows, and firstEmpty is the line number of the first.
 	empty, firstEmpty int
 }
 
-// more adds a line to rest. It passes over empty lines between rows, of which a csv.Reader would not tell.
+// readLine appends the next line to l.rest. It skips and counts empty lines between rows, which a csv.Reader would
+// skip silently.
 func (l *csvLines) more() error {
 	for {
 		line, err := l.lines.next()
@@ -50,7 +51,8 @@ func (l *csvLines) noteEmpty() {
 	}
 }
 
-// peek is the first line, which Read will hand out; and the next few, if it ends between quotes.
+// peek returns the first line without consuming it. If that line ends inside a quoted value, the following lines
+// are included.
 func (l *csvLines) peek() (string, error) {
 	const most = 64 << 10
 	err := l.more()

@@ -12,19 +12,20 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// The client drops the message of a refusal that it retries. But a full disk, a group that holds the topic and too few replicas
-// all have one error code, and only the message tells them apart. So the answers are read along while somebody waits.
+// The client discards the broker's message for an error that it retries. But a full disk, a group that holds the
+// topic and too few replicas share one error code, and only the message tells them apart. So Produce responses are
+// parsed off the connection while the command is waiting.
 
 const (
-	sizeBytes = 4 // in front of every request and answer
-	// overheardMax bounds an answer that is read along.
+	sizeBytes = 4 // the size prefix of every request and response
+	// tappedResponseMax is the largest Produce response that is captured and parsed.
 	overheardMax = 1 << 20
 	notProduce   = -1
 )
 
 type dialer = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// overhearing makes connections whose refusals w hears of.
+// tappingDialer wraps a dialer so that its connections report retriable Produce errors to w.
 func (w *waits) overhearing(dial dialer) dialer {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
@@ -35,15 +36,16 @@ func (w *waits) overhearing(dial dialer) dialer {
 	}
 }
 
-// overheard is a connection. The client writes each request in one piece, has connections for Produce alone, and reads in one
-// goroutine at a time.
+// tappedConn is a connection that inspects the Produce responses passing through it. It relies on the client to
+// write each request in one call, to use separate connections for Produce, and to read from one goroutine at a
+// time.
 type overheard struct {
 	net.Conn
 	waits   *waits
-	version atomic.Int32 // of the last request, or notProduce
+	version atomic.Int32 // version is the version of the last request if that was a Produce, and otherwise notProduce.
 
-	size   []byte // of the next answer, as far as it has come
-	left   int    // bytes of the present one
+	size   []byte // size holds the bytes of the next response's size prefix received so far.
+	left   int    // left is the number of bytes remaining in the current response.
 	keeps  bool
 	answer []byte
 }
@@ -67,7 +69,7 @@ func (c *overheard) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// take uses the bytes up to the end of a size or an answer, and returns how many they are.
+// take consumes bytes of b up to the end of the current size prefix or response, and returns how many it consumed.
 func (c *overheard) take(b []byte) (n int) {
 	if c.left <= 0 {
 		n = min(len(b), sizeBytes-len(c.size))
@@ -87,18 +89,19 @@ func (c *overheard) take(b []byte) (n int) {
 	return n
 }
 
-// retried is an error that the client retries, with the broker's message.
+// retriableError is an error that the client retries, together with the broker's message.
 type retried struct {
 	err     error
 	message string
 }
 
-// refusalIn finds the first one of an answer to Produce; the zero one: it has none.
+// retriableErrorIn returns the first retriable error with a message in an encoded Produce response, or the zero
+// value if there is none.
 func refusalIn(answer []byte, version int16) retried {
 	r := kmsg.ProduceResponse{Version: version}
-	header := 4 // the number of the request
+	header := 4 // the correlation id
 	if r.IsFlexible() {
-		header++ // and no tagged field
+		header++ // a flexible header adds an empty tagged field section
 	}
 	if len(answer) < header || r.ReadFrom(answer[header:]) != nil {
 		return retried{}

@@ -26,7 +26,7 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// transactionOptions are the flags of produce --transaction.
+// transactionOptions holds the flags of `produce --transaction`.
 type transactionOptions struct {
 	wanted  bool
 	id      string
@@ -41,15 +41,18 @@ func (o *transactionOptions) addFlags(a *app, cmd *cobra.Command) {
 	a.CompleteFlag(cmd, "transactional-id", cobra.NoFileCompletions)
 }
 
-// transaction is the one that a run of produce writes. It is a hook of the client.
+// transaction is the single transaction that a run of `produce --transaction` writes. It is also a hook of the
+// client, to count EndTxn requests.
 type transaction struct {
 	id      string
 	timeout time.Duration
-	doomed  chan struct{} // capacity 1: a record was not acknowledged, so nothing more need be read
-	ends    atomic.Int32  // EndTxn requests that were sent
+	// failed has capacity 1. It is signalled when a record was not acknowledged, so that no more input needs to be
+	// read.
+	doomed chan struct{}
+	ends   atomic.Int32 // the number of EndTxn requests sent
 }
 
-// newTransaction checks the flags. The transaction is nil where none is wanted.
+// newTransaction validates the transaction flags. It returns nil if --transaction is not set.
 func newTransaction(cmd *cobra.Command, o produceOptions, acks string) (*transaction, error) {
 	changed := cmd.Flags().Changed
 	if !o.transaction.wanted {
@@ -77,7 +80,7 @@ func newTransaction(cmd *cobra.Command, o produceOptions, acks string) (*transac
 	return t, nil
 }
 
-// timeoutMost is what the protocol has room for.
+// txnTimeoutMax is the largest transaction timeout that the protocol's 32-bit field can hold.
 const timeoutMost = (1<<31 - 1) * time.Millisecond
 
 func (t *transaction) options() []kgo.Opt {
@@ -87,14 +90,14 @@ func (t *transaction) options() []kgo.Opt {
 	return []kgo.Opt{kgo.TransactionalID(t.id), kgo.TransactionTimeout(t.timeout), kgo.WithHooks(t)}
 }
 
-// OnBrokerE2E is called by the client when a request has been answered, or has failed.
+// OnBrokerE2E counts EndTxn requests. The client calls it whenever a request has completed or failed.
 func (t *transaction) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, _ kgo.BrokerE2E) {
 	if key == kmsg.EndTxn.Int16() {
 		t.ends.Add(1)
 	}
 }
 
-// doom says that the transaction cannot commit any more.
+// markFailed signals that the transaction cannot commit any more. t may be nil.
 func (t *transaction) doom() {
 	if t == nil {
 		return
@@ -102,7 +105,8 @@ func (t *transaction) doom() {
 	clock.Signal(t.doomed)
 }
 
-// whenDoomed is never ready without a transaction.
+// whenFailed returns a channel that receives when the transaction cannot commit any more. Without a transaction,
+// the channel is nil.
 func (t *transaction) whenDoomed() <-chan struct{} {
 	if t == nil {
 		return nil
@@ -110,7 +114,8 @@ func (t *transaction) whenDoomed() <-chan struct{} {
 	return t.doomed
 }
 
-// begin asks for the producer id first, so that a refusal comes before any input is read.
+// begin starts the transaction. It requests the producer id first, so that a rejection is reported before any input
+// is read.
 func (t *transaction) begin(ctx context.Context, cl *kgo.Client) error {
 	if t == nil {
 		return nil
@@ -135,17 +140,18 @@ func (t *transaction) begin(ctx context.Context, cl *kgo.Client) error {
 	return err
 }
 
-// whyFenced replaces Kafka's descriptions of two error codes, which know of one cause each. The producer cannot tell which it was.
+// whyFenced replaces Kafka's descriptions of PRODUCER_FENCED and INVALID_PRODUCER_EPOCH in `text` with a list of
+// all possible causes. Each description names only one, and the producer cannot tell which applies.
 func whyFenced(text string) string {
 	const why = "the transaction was aborted: it took longer than --transaction-timeout, somebody ran `holdfast txn abort`, " +
 		"or another producer began with its --transactional-id"
 	return strings.NewReplacer(kerr.ProducerFenced.Description, why, kerr.InvalidProducerEpoch.Description, why).Replace(text)
 }
 
-// finishTransaction commits if every record of the input was acknowledged, and aborts otherwise.
+// finishTransaction commits the transaction if every input record was acknowledged, and aborts it otherwise.
 func (p *producing) finishTransaction(ctx context.Context, end ending, began time.Time) error {
 	p.stop()
-	defer func() { go p.cl.Close() }() // it waits for requests under way, and nobody waits for it
+	defer func() { go p.cl.Close() }() // Close in the background, because Close waits for requests in flight.
 	counts, pending, _ := p.snapshot()
 	sent := counts[produce.Acknowledged] + counts[produce.Refused] + counts[produce.UnknownFate] + int64(pending)
 	p.mu.Lock()
@@ -175,8 +181,8 @@ func (p *producing) finishTransaction(ctx context.Context, end ending, began tim
 	return p.abort(ctx, sent, began, code)
 }
 
-// signalDelay is how long a signal may take to come through. Ctrl-C also ends the program that feeds this one,
-// and the end of its output must not be taken for the end of the input.
+// signalDelay is how long the command waits for a signal before it commits. Ctrl-C also ends the program that feeds
+// stdin, and the resulting EOF must not be taken for the end of a complete input.
 const signalDelay = 100 * time.Millisecond
 
 func (p *producing) isInterruptedSoon() bool {
@@ -190,10 +196,11 @@ func (p *producing) isInterruptedSoon() bool {
 	}
 }
 
-// errLeft ends a wait that a signal or the time has ended.
+// errStoppedWaiting means that a signal or a time limit ended the wait for a response.
 var errLeft = errors.New("no answer")
 
-// await runs a call of the client until a signal comes, and for at most so long; 0 is without limit.
+// await runs `call` and waits for its result, until a signal arrives or the time `most` has passed. A `most` of 0
+// means no limit.
 func (p *producing) await(ctx context.Context, what string, most time.Duration, call func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -221,8 +228,9 @@ func (p *producing) await(ctx context.Context, what string, most time.Duration, 
 	}
 }
 
-// notCommitted are the answers to a first EndTxn which say that the commit was not decided. To a repeated
-// one they prove nothing: the first may have committed, before another producer took the id.
+// notCommitted lists the errors that prove, in response to the first EndTxn, that the transaction did not commit.
+// After a retry they prove nothing: the first request may have committed before another producer took over the
+// transactional id.
 var notCommitted = []error{kerr.OperationNotAttempted, kerr.TransactionAbortable, kerr.InvalidTxnState, kerr.ProducerFenced,
 	kerr.InvalidProducerEpoch, kerr.InvalidProducerIDMapping, kerr.TransactionalIDAuthorizationFailed}
 
@@ -251,11 +259,11 @@ func (p *producing) commit(ctx context.Context, records int64, began time.Time) 
 	return command.Exit(command.ExitUnknown)
 }
 
-// markersMax is how long a run that has committed waits for the markers.
+// markersTimeout is how long the command waits for the transaction markers after a successful commit.
 const markersMax = 5 * time.Second
 
-// untilVisible returns when the markers are written. The commit is answered before that, and the next command of a
-// script would not find the records.
+// awaitMarkers waits until the transaction's commit markers are written. EndTxn returns before that, so a script's
+// next command might not see the records yet.
 func (p *producing) untilVisible(ctx context.Context) error {
 	for pause := time.Millisecond; ; pause = min(2*pause, tick) {
 		described, err := kadm.NewClient(p.cl).DescribeTransactions(ctx, p.txn.id)
@@ -269,7 +277,8 @@ func (p *producing) untilVisible(ctx context.Context) error {
 	}
 }
 
-// abort only saves readers the wait for the timeout: a transaction that nobody commits is aborted anyway.
+// abort aborts the transaction and returns the exit status `code`. The abort is best effort: it only spares
+// consumers the wait for the transaction timeout, at which the broker aborts anyway.
 func (p *producing) abort(ctx context.Context, records int64, began time.Time, code int) error {
 	if records > 0 {
 		err := p.await(ctx, "abort", lastWait, func(ctx context.Context) error {
@@ -281,7 +290,8 @@ func (p *producing) abort(ctx context.Context, records int64, began time.Time, c
 		switch {
 		case p.clock.Since(began) >= p.txn.timeout:
 			p.app.Talk("the transaction took longer than %s; --transaction-timeout gives it more time", p.txn.timeout)
-		case errors.Is(err, kerr.ProducerFenced), errors.Is(err, kerr.InvalidProducerEpoch): // it is aborted already
+		// The coordinator has already aborted the transaction.
+		case errors.Is(err, kerr.ProducerFenced), errors.Is(err, kerr.InvalidProducerEpoch):
 		case err != nil:
 			p.app.Talk("the abort is not confirmed (%v): readers may wait until the broker aborts it, after %s", err, p.txn.timeout)
 		}

@@ -1,5 +1,6 @@
-// Package options reads command lines as JOpt Simple does, the parser of Apache Kafka's tools: one dash or two, a value
-// behind "=" or in the next word, and any beginning of a name that only one option has.
+// Package options parses command lines for package compat in the way of JOpt Simple, the parser of Apache Kafka's
+// tools. An option has one dash or two, takes its value after "=" or as the next argument, and may be abbreviated
+// to any unambiguous prefix.
 package options
 
 import (
@@ -9,34 +10,34 @@ import (
 	"strings"
 )
 
-// Kind says which values an option takes.
+// Kind says how many values an option takes, and whether it may be repeated.
 type Kind uint8
 
 const (
-	Flag     Kind = iota // none
-	One                  // one, and it may be given once
-	Many                 // one, each time that it is given
-	Optional             // one, unless the next word is an option
+	Flag     Kind = iota // takes no value
+	One                  // takes one value, and may be given only once
+	Many                 // takes one value, and may be repeated
+	Optional             // takes one value, unless the next argument is an option
 )
 
-// Spec has the options of a tool. An option with several spellings has them in one key, separated by spaces, and is
-// asked for by the first.
+// Spec defines the options of a tool. An option with aliases lists them in one key, separated by spaces, and is
+// looked up by the first name.
 type Spec map[string]Kind
 
-// Line is a command line that was read.
+// Line is a parsed command line.
 type Line struct {
 	values map[string][]string
 	order  []string
-	// Words are what is neither an option nor the value of one.
+	// Words holds the arguments that are neither options nor their values.
 	Words []string
 }
 
-// UnknownError is about an option that the tool does not have.
+// UnknownError reports an option that the tool does not have.
 type UnknownError struct{ Name string }
 
 func (e *UnknownError) Error() string { return e.Name + " is not a recognized option" }
 
-// Parse reads a command line.
+// Parse parses a command line according to the spec.
 func (s Spec) Parse(args []string) (Line, error) {
 	line := Line{values: map[string][]string{}}
 	for len(args) > 0 {
@@ -57,7 +58,8 @@ func (s Spec) Parse(args []string) (Line, error) {
 		}
 		name, kind := firstOf(key), s[key]
 		switch {
-		case kind == Flag && hasValue && !strings.EqualFold(value, "true"): // Kafka would read --delete=false as --delete
+		// Reject this, because Kafka's parser would read --delete=false as --delete.
+		case kind == Flag && hasValue && !strings.EqualFold(value, "true"):
 			return Line{}, fmt.Errorf("option --%s takes no value", name)
 		case kind == Flag || hasValue:
 		case len(args) > 0 && (kind != Optional || !isOption(args[0])):
@@ -81,7 +83,8 @@ func firstOf(key string) string {
 	return name
 }
 
-// find returns the key of the option that has this name, or of the only one that begins with it.
+// find returns the spec key of the option with this exact name, or else of the only option whose name starts with
+// it.
 func (s Spec) find(written string) (string, error) {
 	var begun []string
 	for key := range s {
@@ -106,7 +109,7 @@ func (s Spec) find(written string) (string, error) {
 	return "", fmt.Errorf("%s is not a recognized option: write --%s", written, strings.Join(begun, " or --"))
 }
 
-// Usage lists the options, one in each line.
+// Usage returns a sorted list of the options, one per line.
 func (s Spec) Usage() string {
 	var lines []string
 	for key, kind := range s {
@@ -124,20 +127,20 @@ func (s Spec) Usage() string {
 // Has reports whether the option was given.
 func (l Line) Has(name string) bool { return len(l.values[name]) > 0 }
 
-// Among returns those of the options that were given.
+// Among returns those of the named options that were given, in the order of `names`.
 func (l Line) Among(names ...string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !l.Has(name) })
 }
 
-// InOrder is Among in the order of the command line, with repetitions.
+// InOrder returns the occurrences of the named options in command line order, including repetitions.
 func (l Line) InOrder(names ...string) []string {
 	return slices.DeleteFunc(slices.Clone(l.order), func(name string) bool { return !slices.Contains(names, name) })
 }
 
-// Values are those of an option, in their order.
+// Values returns all values of an option, in command line order.
 func (l Line) Values(name string) []string { return l.values[name] }
 
-// Value is that of an option; empty: it was not given.
+// Value returns the first value of an option, or "" if the option was not given.
 func (l Line) Value(name string) string {
 	if !l.Has(name) {
 		return ""
@@ -145,7 +148,7 @@ func (l Line) Value(name string) string {
 	return l.values[name][0]
 }
 
-// Int is the value of an option as a number of 32 bits, or otherwise if it was not given.
+// Int returns the value of an option as a 32-bit integer, or the default `otherwise` if the option was not given.
 func (l Line) Int(name string, otherwise int32) (int32, error) {
 	if !l.Has(name) {
 		return otherwise, nil
@@ -157,7 +160,7 @@ func (l Line) Int(name string, otherwise int32) (int32, error) {
 	return int32(n), nil
 }
 
-// Require fails unless all these options were given.
+// Require returns an error unless all the named options were given.
 func (l Line) Require(names ...string) error {
 	for _, name := range names {
 		if !l.Has(name) {
@@ -167,7 +170,7 @@ func (l Line) Require(names ...string) error {
 	return nil
 }
 
-// Exclude fails if the option was given together with one of the others.
+// Exclude returns an error if the option `name` was given together with any of `others`.
 func (l Line) Exclude(name string, others ...string) error {
 	if given := l.Among(others...); l.Has(name) && len(given) > 0 {
 		return fmt.Errorf("option --%s cannot be used with --%s", name, given[0])

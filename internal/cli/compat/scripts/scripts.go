@@ -1,4 +1,5 @@
-// Package scripts names the tools for which the compat image has a script. Each script runs `holdfast compat NAME`.
+// Package scripts lists the tools for which the compat container image has a script. Each script runs `holdfast
+// compat NAME`.
 package scripts
 
 import (
@@ -6,7 +7,8 @@ import (
 	"slices"
 )
 
-// Kafka are the names of Apache Kafka's tools, sorted. Each is also called with ".sh".
+// Kafka returns the sorted names of the Apache Kafka tools that have a script. Each script also exists with the
+// suffix ".sh".
 func Kafka() []string {
 	all := []string{"kafka-broker-api-versions", "kafka-cluster", "kafka-console-consumer", "kafka-console-producer",
 		"kafka-configs", "kafka-consumer-groups", "kafka-get-offsets", "kafka-storage", "kafka-topics"}
@@ -15,11 +17,11 @@ func Kafka() []string {
 	return all
 }
 
-// Confluent are the helpers of Confluent's images. They have no ".sh".
+// Confluent returns the names of the helpers from Confluent's images. Their scripts have no ".sh" variant.
 func Confluent() []string { return []string{"cub", "dub"} }
 
-// Instead returns the commands of holdfast that do the job of a tool which only fails. There are none for a
-// feature that Holdfast lacks.
+// Instead returns the holdfast commands that replace a Kafka tool which is not emulated; isAbsent reports whether
+// `tool` is such a tool. The list is empty if Holdfast lacks the feature.
 func Instead(tool string) (commands []string, isAbsent bool) {
 	commands, isAbsent = absent[tool]
 	return slices.Clone(commands), isAbsent
