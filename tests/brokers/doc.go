@@ -1,8 +1,9 @@
-// Package brokers tests whole brokers inside one process: one or several nodes with disks, a network and a clock in
-// memory, and franz-go as the client. They are part of `make test`. The directories in testdata were written by earlier
-// releases, and must open whole.
+// Package brokers tests complete brokers inside one process. One or more nodes run with in-memory disks, network
+// and clock, and franz-go is the client. These tests are part of `make test`. The data directories in testdata were
+// written by earlier releases, and must open without loss.
 //
-// The clock is that of a testing/synctest bubble, but the order of goroutines is not fixed: settle_test.go has what keeps
-// it from deciding a test. Sweeps over seeds and crash points have their full size with HOLDFAST_RIG_FULL=1. With -short,
-// which is for the race detector, only the tests in which much happens at once run: see busyBubble.
+// The clock comes from a testing/synctest bubble, but goroutine order is not deterministic. The helpers in
+// settle_test.go keep that order from affecting a test's result. Tests that iterate over seeds and crash points run
+// at full size with HOLDFAST_RIG_FULL=1. With -short, which is meant for the race detector, only the highly
+// concurrent tests run (see busyBubble).
 package brokers

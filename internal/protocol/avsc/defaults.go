@@ -8,20 +8,23 @@ import (
 	"strings"
 )
 
-// fit says how well a default suits its type. Higher is better.
+// fit rates how well a field's default value matches the field's type. A higher value is a better match.
 type fit uint8
 
 const (
 	unchecked fit = iota
 	wrong
-	tolerated // Apache Avro parses it, but fails when a record needs it: a string that is no symbol of its enum
+	// Apache Avro parses such a default but fails when a record needs it. This is a string that is not a symbol of
+	// its enum.
+	tolerated
 	usable
 )
 
-// defaultStepsMax bounds the search through unions of records, which can take exponential time.
+// defaultStepsMax limits the work of validating a schema's defaults. Matching a default against nested unions of
+// records can take exponential time.
 const defaultStepsMax = 4_000_000
 
-// bytesPerStep is how much of a string is hashed or scanned for the price of a step.
+// bytesPerStep is the number of bytes of a string whose hashing or scanning counts as one step of the work limit.
 const bytesPerStep = 64
 
 func (p *parser) checkDefaults() error {
@@ -43,7 +46,8 @@ func (p *parser) checkDefaults() error {
 	return nil
 }
 
-// unquoteNumber turns "1.5" into 1.5, as Apache Avro does with the default of a float or a double.
+// unquoteNumber converts a quoted number such as "1.5" to the number 1.5, as Apache Avro does with the default of a
+// float or a double. Other values are returned unchanged.
 func unquoteNumber(value any) any {
 	text, _ := value.(string)
 	n, err := strconv.ParseFloat(strings.TrimRight(strings.TrimSpace(text), "fFdD"), 64)
@@ -57,7 +61,7 @@ type defaultChecker struct{ steps, depth int }
 
 func (c *defaultChecker) fitField(f *Field) fit {
 	if f.defaultFit == unchecked {
-		f.defaultFit = wrong // also for a default that needs itself
+		f.defaultFit = wrong // Setting this before the recursive check also rejects a default that depends on itself.
 		if f.hasDefault {
 			f.defaultFit = c.fitValue(f.Type, f.defaultValue)
 		}

@@ -13,12 +13,14 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// jsonDepthMax allows three levels of JSON for each record, and leaves room for defaults and properties.
+// jsonDepthMax limits the nesting of a schema's JSON. Each nested record needs three JSON levels, and the remainder
+// is room for defaults and properties.
 const jsonDepthMax = 4 * schema.DepthMax
 
 var errTooDeep = fmt.Errorf("the schema is nested more than %d levels deep: make it flatter", schema.DepthMax)
 
-// object is a JSON object in the order of its keys. The other values are nil, bool, string, json.Number and []any.
+// object is a JSON object that preserves the order of its keys. Other JSON values are represented as nil, bool,
+// string, json.Number and []any.
 type object []member
 
 type member struct {
@@ -40,7 +42,8 @@ func (o object) get(key string) any {
 	return value
 }
 
-// text is nil unless the key has a string. Apache Avro, too, ignores a doc or a namespace that is something else.
+// getString returns the value of the key if that value is a string, and nil otherwise. Apache Avro also ignores a
+// doc or a namespace that is not a string.
 func (o object) text(key string) *string {
 	if s, ok := o.get(key).(string); ok {
 		return &s
@@ -151,7 +154,7 @@ func (r jsonReader) object(depth int) (o object, err error) {
 		if err != nil {
 			return nil, err
 		}
-		key, _ := token.(string) // the decoder allows nothing else here
+		key, _ := token.(string) // The JSON decoder only returns strings as object keys.
 		at, isRepeated := positions[key]
 		if isRepeated && !r.isLax {
 			return nil, fmt.Errorf("an object has the key %.80q twice, near byte %d: remove one", key, r.InputOffset())

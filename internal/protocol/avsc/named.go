@@ -9,10 +9,12 @@ import (
 	"unicode"
 )
 
-// nameMax bounds a name and a namespace, which are hashed at each use.
+// nameMax is the maximum length in bytes of a name and of a namespace. The limit exists because both are hashed at
+// each use.
 const nameMax = 512
 
-// define reads a record, an enum or a fixed, and returns the Type that all uses of its name share.
+// define parses the definition of a record, an enum or a fixed. It returns the Type that is shared by all uses of
+// the defined name.
 func (p *parser) define(t *Type, o object, parseBody func(*Type, object) error) (_ *Type, err error) {
 	if t.name, err = p.parseName(o); err != nil {
 		return nil, err
@@ -51,7 +53,8 @@ func (p *parser) parseName(o object) (name, error) {
 	if _, is := primitive(n.short); is && n.space == "" {
 		return n, fmt.Errorf("%q is a primitive type: choose another name", n)
 	}
-	// Debezium makes namespaces of the names of servers and tables, with their dashes and digits.
+	// Only control characters are rejected in a namespace. Debezium builds namespaces from server and table names,
+	// which contain dashes and digits.
 	if !p.isLax && strings.ContainsFunc(n.space, unicode.IsControl) {
 		return n, fmt.Errorf("the namespace %.80q has a control character: remove it", n.space)
 	}
@@ -86,7 +89,8 @@ func (p *parser) checkLetters(word string) error {
 	return nil
 }
 
-// parseAliases takes any string, because an alias is how a wrong name gets repaired.
+// parseAliases returns the "aliases" attribute of o. Any string is accepted as an alias, because a schema fixes an
+// invalid name by keeping the old name as an alias.
 func (p *parser) parseAliases(o object) ([]string, error) {
 	aliases, ok := asStrings(o.get("aliases"))
 	if !ok && o.get("aliases") != nil && !p.isLax {

@@ -7,23 +7,26 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// typeKeys are never properties. Where one has no meaning, such as the name of an array, it is dropped.
+// typeKeys are the JSON keys that Avro reserves in a type, so they are never kept as custom properties. A reserved
+// key that has no meaning for the type, such as "name" on an array, is dropped.
 var typeKeys = []string{"type", "name", "namespace", "doc", "aliases", "fields", "symbols", "items", "values", "size"}
 
-// parser reads one text. The parsers of a schema and its imports share named and defaults.
+// parser parses the text of one schema. A schema and its imports each get a parser, and these parsers share `named`
+// and `defaults`.
 type parser struct {
 	named    map[name]*Type
 	defaults *defaultChecker
 	isLax    bool
 	isImport bool
 
-	added   []*Type // what this text adds to named
-	repeats []*Type // second definitions of a name
+	added   []*Type // added lists the types that this text has added to `named`.
+	repeats []*Type // repeats lists the definitions of names that were already defined.
 	depth   int
-	at      place // after an error, where it was found
+	at      place // at is the location being parsed. After an error, it is the location of the error.
 }
 
-// place is a named type, or a field of it. The zero value is the top of a schema.
+// location identifies a named type, or a field of a named type, in error messages. The zero value is the top level
+// of the schema.
 type place struct {
 	owner name
 	field string
@@ -139,7 +142,8 @@ func (p *parser) parseUnion(branches []any) (*Type, error) {
 	return union, nil
 }
 
-// lookUp tries the enclosing namespace and then none. A name that is in neither must be defined later.
+// lookUp resolves a type name, first in the enclosing namespace and then without a namespace. An unknown name gets
+// a placeholder type, and must be defined later in the schema.
 func (p *parser) lookUp(spelling string) (*Type, error) {
 	n := qualify(spelling, p.at.owner.space)
 	if global := p.named[qualify(spelling, "")]; global != nil && p.named[n] == nil {
@@ -158,7 +162,8 @@ func (p *parser) declare(n name) *Type {
 	return t
 }
 
-// checkDefinitions demands one meaning for each name. Equal definitions may repeat: two imports can each spell a type out.
+// checkDefinitions returns an error if a name is undefined or has two different definitions. Identical definitions
+// may repeat, because two imports can each contain the same type.
 func (p *parser) checkDefinitions() error {
 	for _, t := range p.added {
 		if t.Kind == undefined {
@@ -181,7 +186,8 @@ func (p *parser) checkDefinitions() error {
 	return nil
 }
 
-// printOutline prints once, since a long definition can have many short repeats.
+// printOutline returns the type's definition in the asOutline style. The result is cached, because one long
+// definition may be compared with many short redefinitions.
 func (t *Type) printOutline() (_ string, err error) {
 	if t.outline == "" {
 		t.outline, err = printType(t, asOutline, nil)

@@ -11,12 +11,16 @@ import (
 type style uint8
 
 const (
-	asText    style = iota // in the order of Apache Avro's Java library
-	asForm                 // one spelling for each meaning. Ids are made of it, so it never changes
-	asOutline              // the form of one definition, with only the names of the types inside it
+	asText style = iota // asText prints attributes in the same order as Apache Avro's Java library.
+	// asForm prints the canonical form, which is equal for equivalent schemas. Schema ids are derived from it, so
+	// this output must never change.
+	asForm
+	// asOutline prints the canonical form of a single definition, in which nested named types appear by name only.
+	asOutline
 )
 
-// printer makes JSON of types. It defines a name where it is first used, which is what every library can read.
+// printer converts types to JSON. It defines each named type at its first use, because that is the layout that
+// every Avro library can read.
 type printer struct {
 	style     style
 	named     map[name]*Type
@@ -28,7 +32,8 @@ func printType(root *Type, s style, named map[name]*Type) (string, error) {
 	p := printer{style: s, named: named, isDefined: map[*Type]bool{}}
 	w := jsonWriter{isCanonical: s != asText}
 	w.value(p.tree(root, "", 1), 0)
-	if p.isTooDeep || w.isTooDeep { // moving definitions to their first use can deepen a schema
+	// Moving definitions to their first use can nest the printed schema more deeply than its source.
+	if p.isTooDeep || w.isTooDeep {
 		return "", errTooDeep
 	}
 	return string(w.out), nil
@@ -67,7 +72,7 @@ func (p *printer) reference(n name, space string) string {
 		return n.String()
 	}
 	if p.style == asText && n.space == "" && p.named[name{space, n.short}] == nil {
-		return n.short // not every library knows the leading dot
+		return n.short // Omit the leading dot where that is unambiguous, because some Avro libraries do not support it.
 	}
 	return n.spell(space)
 }

@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// The kinds of findings. All but the last are Apache Avro's.
+// The kinds of incompatibility that the check reports. All except the last have the same name in Apache Avro.
 const (
 	typeMismatch   = "TYPE_MISMATCH"
 	nameMismatch   = "NAME_MISMATCH"
@@ -19,21 +19,24 @@ const (
 	ambiguousAlias = "AMBIGUOUS_FIELD_ALIAS"
 )
 
-// stepsPerPair makes the bound of steps a bound of memory, too.
+// stepsPerPair is the number of steps charged for queueing a pair of types, so that the step limit also bounds
+// memory.
 const stepsPerPair = 10
 
 type pair struct{ reader, writer *Type }
 
-// resolver compares each pair of named types once. Pairs wait in a queue, because two circles of records can form a very long chain.
+// resolver checks whether a reader schema can read a writer schema, and compares each pair of named types once. It
+// uses a queue instead of recursion, because two recursive record types can produce a very long chain of pairs.
 type resolver struct {
 	comparison *schema.Comparison
 	queue      []pair
 	isQueued   map[pair]bool
-	at         place // in the reader
-	isOver     bool  // no steps are left, or no room for findings
+	at         place // at is the location in the reader schema that is being compared.
+	isOver     bool  // isStopped is true once the step limit or the maximum number of findings is reached.
 }
 
-// Reads applies Avro's rules of schema resolution.
+// Reads applies Avro's schema resolution rules, and records in c each reason why this schema cannot read data
+// written with `writer`.
 func (p *parsed) Reads(writer schema.Parsed, c *schema.Comparison) {
 	r := resolver{comparison: c, isQueued: map[pair]bool{}}
 	w, ok := writer.(*parsed)
@@ -56,7 +59,7 @@ func (r *resolver) spend(steps int) bool {
 
 func (r *resolver) notef(kind, format string, args ...any) {
 	if r.isOver {
-		return // a search that was cut short proves nothing
+		return // The comparison was cut short, so this finding could be wrong.
 	}
 	before := len(r.comparison.Findings)
 	r.comparison.Note(schema.Finding{Kind: kind, Path: cmp.Or(r.at.String(), "/"), Text: fmt.Sprintf(format, args...)})
@@ -96,17 +99,18 @@ func (r *resolver) noteMismatch(reader, writer *Type) {
 		writer.describe(), reader.describe())
 }
 
-// match says how well two types correspond, whatever they hold. Higher is better.
+// match rates how well a reader type corresponds to a writer type by kind and name, ignoring their contents. A
+// higher value is a better match.
 type match uint8
 
 const (
 	noMatch    match = iota
-	looseMatch       // a promotion, or the same name in another namespace
+	looseMatch       // looseMatch is a type promotion, such as int to long, or the same short name in another namespace.
 	aliasMatch
 	exactMatch
 )
 
-// promotions lists the readers' kinds for a writer's kind.
+// promotions maps a writer's kind to the other kinds that a reader may read it as (Avro's type promotion).
 var promotions = map[Kind][]Kind{Int: {Long, Float, Double}, Long: {Float, Double}, Float: {Double}, String: {Bytes}, Bytes: {String}}
 
 func (r *resolver) match(reader, writer *Type) match {
@@ -125,7 +129,8 @@ func (r *resolver) match(reader, writer *Type) match {
 	return noMatch
 }
 
-// pickBranch returns the first of the branches that match best. A reader does not try another if that one fails.
+// pickBranch returns the first of the union's branches that best match the writer's type, or nil if none matches.
+// An Avro reader does not try another branch if this branch fails.
 func (r *resolver) pickBranch(union, writer *Type) (picked *Type) {
 	best := noMatch
 	for i := 0; i < len(union.Branches) && best != exactMatch && r.spend(1); i++ {
@@ -150,7 +155,7 @@ func (r *resolver) compareDefinitions(reader, writer *Type) {
 	}
 }
 
-// position finds a field or a symbol.
+// position returns the index of the record field or enum symbol named `word` in t, and whether it exists.
 func (r *resolver) position(t *Type, word string) (int, bool) {
 	r.spend(1 + len(word)/bytesPerStep)
 	at, has := t.positions[word]

@@ -14,7 +14,7 @@ type parsed struct {
 func (p *parsed) Form() []byte { return []byte(p.form) }
 func (p *parsed) Text() string { return p.text }
 
-// Parse reads an Avro schema. It may use every named type that its imports define.
+// Parse parses and validates an Avro schema. The schema may use every named type that its imports define.
 func Parse(s schema.Source) (schema.Parsed, error) {
 	root, named, err := parseSource(s)
 	if err != nil {
@@ -27,14 +27,16 @@ func Parse(s schema.Source) (schema.Parsed, error) {
 	if p.text, err = printType(root, asText, named); err != nil {
 		return nil, err
 	}
-	s.Text = p.text // can be longer than the source, and must parse again
+	// The printed text is stored and must parse again, and it can be longer than the source. So its size is checked
+	// too.
+	s.Text = p.text
 	if err := checkSize(s); err != nil {
 		return nil, err
 	}
 	return p, nil
 }
 
-// ParseType is Parse for those who read records.
+// ParseType parses an Avro schema like Parse, but returns the root Type, for callers that decode records.
 func ParseType(s schema.Source) (*Type, error) {
 	root, _, err := parseSource(s)
 	return root, err
@@ -46,7 +48,7 @@ func parseSource(s schema.Source) (*Type, map[name]*Type, error) {
 	}
 	named, defaults := map[name]*Type{}, &defaultChecker{}
 	for _, imported := range s.Imports {
-		// An import was judged when it was registered.
+		// Imports are parsed leniently, because they were validated when they were registered.
 		p := parser{named: named, defaults: defaults, isLax: true, isImport: true}
 		if _, err := p.parseText(imported.Text); err != nil {
 			return nil, nil, fmt.Errorf("reference %.200q: %w", imported.Name, err)

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// Kind is one of Avro's types.
+// Kind identifies an Avro type, such as int, enum or record.
 type Kind uint8
 
-// The primitive kinds come first.
+// The kinds of Avro types. The primitive kinds must come before Fixed.
 const (
 	Null Kind = iota
 	Boolean
@@ -25,7 +25,7 @@ const (
 	Map
 	Union
 	Record
-	undefined // a name whose definition is still to come
+	undefined // undefined is the kind of a name that was used but has not been defined yet.
 )
 
 var kindNames = []string{"null", "boolean", "int", "long", "float", "double", "bytes", "string",
@@ -38,24 +38,25 @@ func primitive(word string) (Kind, bool) {
 	return Kind(i), i >= 0
 }
 
-// Type is a node of a schema. All uses of a name share one Type, so types may form circles. Callers do not change it.
+// Type is a node of a parsed Avro schema. All uses of a name share one Type, so the graph of types may have cycles.
+// Callers must not modify a Type.
 type Type struct {
 	Kind     Kind
-	Fields   []*Field // of a record
-	Branches []*Type  // of a union
-	Element  *Type    // of an array or a map
-	Symbols  []string // of an enum
-	Size     int      // of a fixed
+	Fields   []*Field // Fields are the fields of a record.
+	Branches []*Type  // Branches are the branches of a union.
+	Element  *Type    // Element is the type of an array's items or of a map's values.
+	Symbols  []string // Symbols are the symbols of an enum.
+	Size     int      // Size is the length in bytes of a fixed.
 
 	name       name
 	aliases    []name
 	doc        *string
-	fallback   *string        // the default of an enum
-	positions  map[string]int // of the fields or the symbols
+	fallback   *string
+	positions  map[string]int // positions maps each field name or enum symbol to its index.
 	properties object
-	isError    bool // a record that is spelled "error"
+	isError    bool // isError is true for a record that was declared with the type "error".
 	isImported bool
-	outline    string // only of a type that is defined twice
+	outline    string // outline caches the result of printOutline. It is set only if the type is defined twice.
 }
 
 // Field is a field of a record.
@@ -65,17 +66,18 @@ type Field struct {
 
 	aliases      []string
 	doc          *string
-	order        string // empty for ascending
+	order        string // order is the field's sort order. It is empty for "ascending".
 	hasDefault   bool
 	defaultValue any
 	defaultFit   fit
 	properties   object
 }
 
-// Name is the full name of a record, an enum or a fixed, and otherwise empty.
+// Name returns the full name of a record, an enum or a fixed. It returns "" for other types.
 func (t *Type) Name() string { return t.name.String() }
 
-// Property is an attribute that the bytes do not depend on, such as logicalType; nil if there is none. Numbers are json.Number.
+// Property returns an attribute that does not affect the binary encoding, such as logicalType, or nil if the type
+// lacks the attribute. Numbers are returned as json.Number.
 func (t *Type) Property(key string) any { return t.properties.get(key) }
 
 func (t *Type) isNamed() bool { return t.name.short != "" }
@@ -92,10 +94,11 @@ func (t *Type) describe() string {
 	return t.Kind.String()
 }
 
-// name keeps its parts apart, so that the names in a namespace share its bytes.
+// name is an Avro full name. The namespace is stored separately from the short name, so that all names in a
+// namespace share one copy of the namespace string.
 type name struct{ space, short string }
 
-// qualify returns the name that a spelling means inside a namespace.
+// qualify returns the full name that `spelling` refers to when it appears in the namespace `space`.
 func qualify(spelling, space string) name {
 	if dot := strings.LastIndexByte(spelling, '.'); dot >= 0 {
 		return name{spelling[:dot], spelling[dot+1:]}
@@ -103,7 +106,7 @@ func qualify(spelling, space string) name {
 	return name{space, spelling}
 }
 
-// spell is the reverse of qualify.
+// spell returns the name as it must be written inside the namespace `space`. It is the inverse of qualify.
 func (n name) spell(space string) string {
 	if n.space == space {
 		return n.short

@@ -9,9 +9,10 @@ import (
 	"strings"
 )
 
-// jsonWriter writes compact JSON. It does not use encoding/json, whose escapes have changed between releases of Go.
+// jsonWriter writes compact JSON. It does not use encoding/json, because that package's string escapes have changed
+// between Go releases, and the output must be stable.
 type jsonWriter struct {
-	isCanonical bool // keys are sorted, and each number has one spelling
+	isCanonical bool // isCanonical makes the writer sort object keys and normalize numbers.
 	out         []byte
 	isTooDeep   bool
 }
@@ -73,14 +74,15 @@ func (w *jsonWriter) quote(text string) {
 	w.out = append(w.out, '"')
 }
 
-// canonicalNumber spells 1.50, 1.5 and 0.15E1 as 15e-1, and rounds nothing. JavaScript prints 1.0 as 1, and Java 1e3 as 1000.0.
+// canonicalNumber normalizes a JSON number without rounding: 1.50, 1.5 and 0.15E1 all become 15e-1. Clients
+// reformat numbers; for example, JavaScript prints 1.0 as 1, and Java prints 1e3 as 1000.0.
 func canonicalNumber(number string) string {
 	unsigned := strings.TrimPrefix(number, "-")
 	sign := number[:len(number)-len(unsigned)]
 	mantissa, power, _ := strings.Cut(strings.ToLower(unsigned), "e")
 	exponent, err := strconv.ParseInt(cmp.Or(power, "0"), 10, 32)
 	if err != nil {
-		return number // no client can hold it, so none spells it anew
+		return number // No client can represent an exponent this large, so no client will reformat the number.
 	}
 	whole, fraction, _ := strings.Cut(mantissa, ".")
 	padded := strings.TrimLeft(whole+fraction, "0")

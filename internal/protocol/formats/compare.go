@@ -6,7 +6,8 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// Compare says in words why a draft may not follow an older version; nothing: it may.
+// Compare checks the draft against an older version of its subject, at the compatibility level in c. It returns a
+// message for each incompatibility, and no messages if the draft is compatible.
 func (d *Draft) Compare(older schema.Version, c schema.Config, find Find) (reasons []string, _ error) {
 	if c.Level == schema.None || older.Sum == d.Sum {
 		return nil, nil

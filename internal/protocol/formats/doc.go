@@ -1,8 +1,10 @@
-// Package formats is Avro, Protobuf and JSON Schema behind one door: it parses a schema with all that it refers to, gives it
-// its sum, and compares it with older versions.
+// Package schemaformats gives the schema registry one interface to Avro, Protobuf and JSON Schema. It parses a
+// schema together with the schemas it references, computes the schema's sum (the hash from which its id is
+// derived), and checks compatibility with older versions.
 //
 // # Invariants
 //
-//  1. The sum of an id never changes from one release to the next.
-//  2. A comparison that was not finished is an error, and no verdict.
+//  1. The sum that belongs to a schema id never changes from one release to the next.
+//  2. A compatibility check that could not be finished returns an error. It never counts as compatible or
+//     incompatible.
 package formats

@@ -6,7 +6,8 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// importing collects what a schema refers to, within the bounds.
+// importCollector gathers the schemas that a schema references, directly or indirectly, and enforces the limits on
+// their number and total size.
 type importing struct {
 	find    Find
 	imports []schema.Import
@@ -48,7 +49,8 @@ func (in *importing) follow(s *schema.Schema) error {
 	return nil
 }
 
-// add leaves out a schema that has come under this name already, by another subject or version.
+// add appends `target` to the imports, unless the same text was already imported under the same name through
+// another subject or version.
 func (in *importing) add(r schema.Reference, target *schema.Schema) {
 	x := schema.Import{Name: r.Name, Text: target.Text}
 	if !slices.Contains(in.imports, x) {

@@ -15,24 +15,28 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// Find returns the schema of an id, or nil.
+// Find returns the schema with the given id, or nil if there is none.
 type Find = func(schema.ID) *schema.Schema
 
-// Draft is a schema that a client has sent, parsed and with its sum.
+// Draft is a schema that a client has sent, after it was parsed and its sum (content hash) was computed.
 type Draft struct {
 	schema.Schema
-	// Flaw is why it may be looked up and imported, but not registered; nil: there is none.
+	// StrictErr is the error from strict parsing, or nil. A schema that only passes lax parsing may be looked up
+	// and imported, but not registered.
 	Flaw error
-	// MayBeReprint says that IsReprintOf is worth asking. A descriptor is never one: it has the indexes of its sender's records.
+	// MayBeReprint is false if IsReprintOf is certain to return false. A schema sent as a Protobuf descriptor is
+	// never a reprint, because a descriptor has the same message indexes as its sender's records.
 	MayBeReprint bool
-	// ShortSum leaves out where Protobuf's groups stand, so several schemas can share it. Imported ids have it, and those that
-	// earlier builds have made. Without such groups it equals the full sum.
+	// ShortSum is the schema's hash without the positions of proto2 groups, so several schemas can share it.
+	// Imported ids, and ids assigned by earlier builds, use this sum. For a schema without such groups, it equals
+	// the full sum.
 	ShortSum schema.Sum
 	fullSum  schema.Sum
 	parsed   schema.Parsed
 }
 
-// Read parses a schema whose references have their ids and sums.
+// Read parses a schema and computes its sum. The schema's references must already have their ids and sums filled
+// in.
 func Read(s schema.Schema, find Find) (*Draft, error) {
 	d := &Draft{Schema: s}
 	var err error
@@ -52,11 +56,13 @@ func Read(s schema.Schema, find Find) (*Draft, error) {
 	form, groups := d.parsed.Form(), protofile.GroupIndexes(d.parsed)
 	d.ShortSum, d.fullSum = sumOf(&d.Schema, form), sumOf(&d.Schema, slices.Concat(form, groups))
 	d.Text, d.Sum = d.parsed.Text(), d.fullSum
-	if s.ID != 0 && s.Sum != d.fullSum && s.ID != firstID(d.fullSum) { // a link or an import must arrive at the sum that it has stored
+	// A mirror link or an import must compute the same sum that it stored earlier, which is the short sum.
+	if s.ID != 0 && s.Sum != d.fullSum && s.ID != firstID(d.fullSum) {
 		d.Sum = d.ShortSum
 	}
 	d.MayBeReprint = d.Text == s.Text && (protofile.HasShiftedMessage(d.parsed) || len(groups) > 0)
-	_, err = sourceOf(&d.Schema, find) // a descriptor is longer as text
+	// Check the size limit again, because a Protobuf descriptor grows when it is printed as text.
+	_, err = sourceOf(&d.Schema, find)
 	return d, err
 }
 
@@ -67,7 +73,7 @@ func firstID(sum schema.Sum) (id schema.ID) {
 	return id
 }
 
-// AdoptSum gives the draft the sum of a stored schema, if that is the same schema.
+// AdoptSum sets the draft's sum to the sum of the stored schema with the given id, if both are the same schema.
 func (d *Draft) AdoptSum(id schema.ID, find Find) {
 	if s := find(id); s != nil {
 		if stored, err := Read(*s, find); err == nil && stored.fullSum == d.fullSum {
@@ -76,7 +82,8 @@ func (d *Draft) AdoptSum(id schema.ID, find Find) {
 	}
 }
 
-// IsReprintOf reports whether the draft is a Protobuf schema with its maps and groups moved in front of the nested messages.
+// IsReprintOf reports whether the draft is the Protobuf schema s with its maps and groups moved in front of the
+// nested messages. Confluent's Go client reorders schemas in this way.
 func (d *Draft) IsReprintOf(s *schema.Schema, find Find) (bool, error) {
 	if !d.MayBeReprint || s.Type != schema.Protobuf {
 		return false, nil
@@ -90,7 +97,7 @@ func (d *Draft) IsReprintOf(s *schema.Schema, find Find) (bool, error) {
 	return err == nil && sumOf(s, form) == d.fullSum, err
 }
 
-// Serialize returns a Protobuf schema as a descriptor in base64.
+// Serialize returns a Protobuf schema as a base64-encoded FileDescriptorProto.
 func Serialize(s *schema.Schema, find Find) (string, error) {
 	source, err := sourceOf(s, find)
 	if err != nil {
@@ -117,12 +124,14 @@ func parse(t schema.Type, source schema.Source) (parsed schema.Parsed, err error
 	return parsed, nil
 }
 
-// sumOf leaves the numbers of versions out: after a loss a subject may count differently, and the schema must get its id back.
+// sumOf hashes a schema's type, canonical form, metadata and references. The version numbers of references are left
+// out: after data loss, a subject may number its versions differently, and the schema must still get the same id.
 func sumOf(s *schema.Schema, form []byte) schema.Sum {
 	parts := [][]byte{[]byte(s.Type), form, s.Metadata}
 	byName := func(a, b schema.Reference) int { return cmp.Compare(a.Name, b.Name) }
 	for _, r := range slices.SortedStableFunc(slices.Values(s.References), byName) {
-		if s.Type != schema.Protobuf || !protofile.IsBuiltIn(r.Name) { // only some clients name those
+		// References to built-in Protobuf files are skipped, because only some clients list them.
+		if s.Type != schema.Protobuf || !protofile.IsBuiltIn(r.Name) {
 			parts = append(parts, []byte(r.Name), []byte(r.Subject), r.Sum[:])
 		}
 	}
@@ -133,7 +142,8 @@ func sumOf(s *schema.Schema, form []byte) schema.Sum {
 	return sha256.Sum256(all)
 }
 
-// plainMetadata sorts the keys, and drops the empty parts that some clients send. It is nil where nothing is left.
+// normalizeMetadata sorts the keys of a schema's metadata, and drops the empty entries that some clients send. It
+// returns nil if no entry remains.
 func plainMetadata(raw json.RawMessage) (json.RawMessage, error) {
 	if len(raw) == 0 {
 		return nil, nil
@@ -151,7 +161,8 @@ func plainMetadata(raw json.RawMessage) (json.RawMessage, error) {
 	return json.Marshal(parts)
 }
 
-// IsEmpty reports whether decoded JSON is null, an empty list, or an object that has nothing else.
+// IsEmpty reports whether a decoded JSON value is null, an empty list, or an object whose values are all empty in
+// this sense.
 func IsEmpty(v any) bool {
 	switch v := v.(type) {
 	case []any:

@@ -9,11 +9,13 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// Seal makes a bundle from outside fit for a merge: it parses every schema, and fills in all sums, and the ids of references.
-// What it cannot take, it names and leaves out. A subject goes on without such versions.
+// Seal prepares a bundle from an external source for a merge. It parses every schema, and fills in all sums and the
+// ids of references. A schema that cannot be accepted is left out and reported as an obstacle. Its subject keeps
+// the remaining versions.
 func Seal(b schema.Bundle) (schema.Bundle, []schema.Obstacle) { return SealBeside(b, nil) }
 
-// SealBeside is Seal for a bundle that has grown. It does not parse the schemas again that an earlier call has returned.
+// SealIncremental is like Seal, but does not parse the schemas in `sealed` again, which an earlier call has
+// returned. It is for a bundle that has grown since that call.
 func SealBeside(b schema.Bundle, sealed []schema.Schema) (schema.Bundle, []schema.Obstacle) {
 	s := sealing{given: map[schema.ID]*schema.Schema{}, sealed: map[schema.ID]*schema.Schema{}, ids: map[place]schema.ID{}}
 	s.out.Schemas = slices.Clone(sealed)
@@ -52,9 +54,10 @@ type place struct {
 }
 
 type sealing struct {
-	given     map[schema.ID]*schema.Schema
-	ids       map[place]schema.ID
-	sealed    map[schema.ID]*schema.Schema // nil: it is being sealed, or cannot be
+	given map[schema.ID]*schema.Schema
+	ids   map[place]schema.ID
+	// sealed holds the processed schemas. A nil entry marks a schema that is still in progress or was rejected.
+	sealed    map[schema.ID]*schema.Schema
 	out       schema.Bundle
 	obstacles []schema.Obstacle
 }
@@ -91,7 +94,7 @@ func (s *sealing) read(given *schema.Schema, depth int) (*schema.Schema, error) 
 	for i := range x.References {
 		r := &x.References[i]
 		if r.ID = cmp.Or(r.ID, s.ids[place{r.Subject, r.Version}]); r.ID == 0 {
-			continue // Read says so
+			continue // Read reports the missing reference.
 		}
 		if target := s.seal(r.ID, depth+1); target != nil {
 			r.Sum = target.Sum
@@ -101,7 +104,7 @@ func (s *sealing) read(given *schema.Schema, depth int) (*schema.Schema, error) 
 	if err != nil {
 		return nil, err
 	}
-	x = d.Schema // without the parsed form
+	x = d.Schema // Copy the schema, so that its parsed form is not retained.
 	return &x, nil
 }
 

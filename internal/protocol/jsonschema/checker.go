@@ -10,10 +10,11 @@ import (
 
 const (
 	recursionMax = 5000
-	memoSteps    = 8 // for an entry of a map, so that the steps bound memory, too
+	// memoSteps is the number of steps charged for each cached result, so that the step limit also bounds memory.
+	memoSteps = 8
 )
 
-// checker makes one comparison. Once the steps have run out, its answers mean nothing.
+// checker holds the state of one compatibility check. Its results are meaningless once the step limit is exceeded.
 type checker struct {
 	comparison *schema.Comparison
 	isLenient  bool
@@ -23,15 +24,17 @@ type checker struct {
 	matchers   map[string]matcher
 }
 
-// claim says that the reader accepts what all of some writers' nodes accept.
+// claim is a statement to be proved: the reader subschema accepts every value that satisfies all the given writer
+// subschemas.
 type claim struct {
 	reader    *node
-	writers   string // their ids
+	writers   string // writers holds the ids of the writer nodes, encoded as varints.
 	isLenient bool
 }
 
-// proofs remembers claims about recursive schemas. A claim may be assumed within its own proof, because there it is about a
-// smaller value. If it then fails, what was proved meanwhile is forgotten.
+// proofs caches the results of proofs about recursive schemas. A claim may be assumed true inside its own proof,
+// because there it applies to a smaller value. If an assumed claim then fails, the results that were proved in the
+// meantime are discarded.
 type proofs[K comparable] struct {
 	known  map[K]*proof
 	proved []K
@@ -73,12 +76,14 @@ func (c *checker) spend(steps int) bool {
 	return c.comparison.Err() == nil
 }
 
-// spendOn pays for looking a name up in each part of v.
+// spendOn charges the steps for looking up `name` in each subschema of v. It returns false if the step limit is
+// exceeded.
 func (c *checker) spendOn(v variant, name string) bool {
 	return c.spend((1 + len(v.parts)) * (1 + len(name)/256))
 }
 
-// descend bounds the stack. Its caller defers ascend.
+// descend enters one level of recursion and charges `steps`. It returns false if the step limit or the depth limit
+// is exceeded. The caller must defer ascend.
 func (c *checker) descend(steps int) bool {
 	c.depth++
 	if c.depth > recursionMax {
@@ -102,7 +107,8 @@ func (c *checker) isAlike(a, b *likeness) bool {
 	}) == nil
 }
 
-// covers proves that r accepts every value that all the writers accept.
+// covers tries to prove that the reader subschema r accepts every value that satisfies all of `writers`. It returns
+// nil on success, and otherwise the reasons for the failure.
 func (c *checker) covers(r *node, writers ...*node) findings {
 	if !c.spend(1 + len(writers)) {
 		return unproved
@@ -132,7 +138,8 @@ func (c *checker) covers(r *node, writers ...*node) findings {
 	})
 }
 
-// acceptsWhere proves that r accepts those values of v that the nodes accept.
+// acceptsWhere tries to prove that the reader subschema r accepts every value in v that also satisfies all of
+// `nodes`. It returns nil on success.
 func (c *checker) acceptsWhere(r *node, v variant, nodes []*node) (found findings) {
 	for _, narrowed := range c.variants(v, nodes) {
 		found = found.and(c.accepts(r, narrowed))
@@ -140,7 +147,7 @@ func (c *checker) acceptsWhere(r *node, v variant, nodes []*node) (found finding
 	return found
 }
 
-// accepts proves that r accepts every value of v.
+// accepts tries to prove that the reader subschema r accepts every value in the set v. It returns nil on success.
 func (c *checker) accepts(r *node, v variant) findings {
 	defer c.ascend()
 	switch {
@@ -154,7 +161,8 @@ func (c *checker) accepts(r *node, v variant) findings {
 		return find(valueMissing, r, "the reader takes only the values of its enum or const, and the writer allows others")
 	case r.values != nil && r.values.at[v.value.digest] == nil:
 		return find(valueMissing, r, "the writer allows %s, which the reader's enum or const lacks", v.value.value)
-	case !c.spend(len(r.children) / 8): // ahead, so that little is left of the loops when the steps run out
+	// Charge for the loops below in advance, so that little looping remains after the step limit is exceeded.
+	case !c.spend(len(r.children) / 8):
 		return unproved
 	}
 	found := c.acceptsExtent(r, v).and(c.acceptsContent(r, v)).and(c.acceptsRules(r, v))
@@ -219,9 +227,12 @@ func (c *checker) acceptsUnion(r *node, keyword string, branches []*node, v vari
 				"use anyOf, or tell them apart by a required property with a const", possible[0].place, possible[1].place)
 		}
 	}
-	if len(possible) == 0 { // a branch of the right type explains best what is wrong
+	// Every branch was ruled out. Use the branches of the right JSON type, which give the most helpful error
+	// message.
+	if len(possible) == 0 {
 		possible = slices.DeleteFunc(slices.Clone(branches), func(b *node) bool { return c.rejects(b, variant{kinds: v.kinds}, 0) })
-		// One that accepts v although it was ruled out shows that v is empty.
+		// If a branch that was ruled out still accepts v, then v contains no values, and there is no
+		// incompatibility.
 		if len(possible) != 1 && !slices.ContainsFunc(possible, func(b *node) bool { return c.accepts(b, v) == nil }) {
 			return find(branchMissing, r, "the writer allows %s, and no branch of the reader's %s does", v, keyword)
 		}
@@ -238,7 +249,8 @@ func (c *checker) acceptsUnion(r *node, keyword string, branches []*node, v vari
 	return nearest
 }
 
-// narrowerTypes has, for a connect.type, the others whose values it holds.
+// narrowerTypes maps a Kafka Connect type (the keyword connect.type) to the narrower types whose values it can
+// represent.
 var narrowerTypes = map[string][]string{
 	"int16": {"int8"}, "int32": {"int8", "int16"}, "int64": {"int8", "int16", "int32"},
 	"float32": {"int8", "int16"}, "float64": {"int8", "int16", "int32", "float32"},

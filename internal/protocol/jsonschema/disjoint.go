@@ -2,10 +2,11 @@ package jsonschema
 
 import "slices"
 
-// rejectionLevels is how deep in required properties a contradiction is looked for.
+// rejectionLevels is how many levels of nested required properties are searched to prove that two schemas have no
+// value in common.
 const rejectionLevels = 3
 
-// rejects proves that n accepts no value of v.
+// rejects reports whether the subschema n provably accepts no value in the set v.
 func (c *checker) rejects(n *node, v variant, levels int) bool {
 	if !c.spend(1) || n.kinds&v.kinds == 0 || v.value != nil && c.rejectsValue(n, v.value) {
 		return true
@@ -27,7 +28,8 @@ func (c *checker) rejects(n *node, v variant, levels int) bool {
 		slices.ContainsFunc(n.allOf, rejects) || allReject(n.anyOf) || allReject(n.oneOf)
 }
 
-// rejectsValue looks only at the keywords of n that have no subschemas.
+// rejectsValue reports whether the subschema n provably rejects the constant. It only checks the keywords of n that
+// have no subschemas.
 func (c *checker) rejectsValue(n *node, value *constant) bool {
 	if !c.spend(1) || n.values != nil && n.values.at[value.digest] == nil {
 		return true
@@ -62,9 +64,10 @@ func (c *checker) rejectsObject(n *node, v variant, levels int) bool {
 	})
 }
 
-// isExcluded proves that the writer's own "not" or oneOf keeps all that n accepts out of v.
+// isExcluded reports whether the writer's own "not" or "oneOf" provably excludes from v every value that n accepts.
 func (c *checker) isExcluded(n *node, v variant) bool {
-	// The sides change places here, and LENIENT assumes nothing about what a reader allows.
+	// Reader and writer swap roles in this proof. LENIENT is switched off, because its assumption only holds for
+	// the real writer.
 	defer func(was bool) { c.isLenient = was }(c.isLenient)
 	c.isLenient = false
 	if !c.spend(len(v.parts)) || v.has(func(w *node) bool { return w.not != nil && c.covers(w.not, n) == nil }) {

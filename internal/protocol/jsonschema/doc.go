@@ -1,17 +1,17 @@
-// Package jsonschema parses JSON Schemas for the registry, and proves that one accepts all that another allows.
-// What it cannot prove is incompatible.
+// Package jsonschema parses JSON Schemas for the schema registry, and checks their compatibility. A reader schema
+// is compatible only if the checker can prove that it accepts every value that the writer schema allows.
 //
-//	parse.go     Parse, and what it returns
-//	value.go     bounded JSON, and the form of which ids are made
-//	validity.go  the drafts and their meta-schemas
-//	node.go      a subschema as the checker sees it
-//	keywords.go  from keywords to nodes
-//	refs.go      $id and $ref
-//	interval.go  bounds of numbers and sizes
+//	parse.go     Parse and its result
+//	value.go     a JSON decoder with size limits, and the canonical form from which ids are derived
+//	validity.go  the JSON Schema drafts, and validation against their meta-schemas
+//	node.go      the checker's representation of a subschema
+//	keywords.go  builds nodes from keywords
+//	refs.go      resolves $id and $ref
+//	interval.go  bounds on numbers and sizes
 //	pattern.go   regular expressions
-//	variant.go   splits what a writer allows into simple cases
-//	checker.go   the proof: recursion, unions, and keywords that must stay as they are
-//	members.go   the proof for objects and arrays
-//	disjoint.go  the proof that no value fits, for oneOf and not
-//	finding.go   why a proof failed
+//	variant.go   splits the values that a writer allows into simple cases
+//	checker.go   the compatibility proof: recursion, unions, and keywords that must not change
+//	members.go   the compatibility proof for objects and arrays
+//	disjoint.go  the proof that two schemas have no value in common, for "oneOf" and "not"
+//	finding.go   the reasons why a proof failed, and their messages
 package jsonschema

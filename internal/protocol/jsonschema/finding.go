@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// The kinds of findings.
+// The kinds of incompatibility that the checker reports.
 const (
 	typeMismatch    = "TYPE_MISMATCH"
 	valueMissing    = "ENUM_VALUE_MISSING"
@@ -30,7 +30,8 @@ const (
 	shownBytesMax = 200
 )
 
-// finding gets its words late, because most belong to a branch that was only tried.
+// finding is one reason why a compatibility proof failed. Its message is formatted lazily, because most findings
+// come from union branches that were tried and discarded.
 type finding struct {
 	kind   string
 	reader *node
@@ -38,10 +39,10 @@ type finding struct {
 	args   []any
 }
 
-// findings is nil if a proof holds.
+// findings lists the reasons why a compatibility proof failed. It is nil if the proof succeeded.
 type findings []*finding
 
-// unproved is for a failure that is never shown.
+// unproved is a failure without a message. It is returned where the result is never shown to the user.
 var unproved = findings{{}}
 
 func find(kind string, reader *node, text string, args ...any) findings {
@@ -54,7 +55,7 @@ func (f findings) and(more findings) findings {
 	}
 	for _, m := range more {
 		if len(f) < findingsMax && !slices.Contains(f, m) {
-			f = append(slices.Clip(f), m) // proofs share their findings
+			f = append(slices.Clip(f), m) // Copy before appending, because cached proofs share these slices.
 		}
 	}
 	return f

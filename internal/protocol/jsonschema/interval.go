@@ -7,21 +7,22 @@ const (
 	upper
 )
 
-// inward is the direction from each side of an interval to its middle.
+// inward gives, for the lower and the upper bound of an interval, the sign of the direction toward the interval's
+// middle.
 var inward = [...]int{lower: 1, upper: -1}
 
 type bound struct {
 	at          *big.Rat
 	isExclusive bool
-	source      *value // the keyword, if there is one
+	source      *value // source is the schema keyword that sets this bound, or nil.
 }
 
-// interval has nil for a side without a bound.
+// interval holds a lower and an upper bound. An unbounded side is nil.
 type interval [2]*bound
 
 func count(n int) *big.Rat { return new(big.Rat).SetInt64(int64(n)) }
 
-// measureOf is the key of node.limits for a kind.
+// measureOf returns the key in node.limits for the JSON type k. Integers and fractions share one key.
 func measureOf(k kinds) kinds {
 	if k&numberKinds != 0 {
 		return numberKinds
@@ -29,7 +30,8 @@ func measureOf(k kinds) kinds {
 	return k
 }
 
-// implies says that what keeps b also keeps the other bound of that side.
+// implies reports whether every value that satisfies the bound b also satisfies `other`. `side` says whether both
+// are lower or upper bounds.
 func (b *bound) implies(other *bound, side int) bool {
 	if other == nil || b == nil {
 		return other == nil
@@ -55,13 +57,13 @@ func (i interval) isEmpty() bool {
 	return order > 0 || order == 0 && (i[lower].isExclusive || i[upper].isExclusive)
 }
 
-// integers moves the bounds to the first and the last integer inside.
+// integers returns the interval narrowed to the first and the last integer that it contains.
 func (i interval) integers() interval {
 	for side, b := range i {
 		if b == nil || b.at.IsInt() && !b.isExclusive {
 			continue
 		}
-		at := new(big.Int).Div(b.at.Num(), b.at.Denom()) // rounds down
+		at := new(big.Int).Div(b.at.Num(), b.at.Denom()) // Div rounds toward negative infinity here.
 		if side == lower || b.at.IsInt() {
 			at.Add(at, big.NewInt(int64(inward[side])))
 		}

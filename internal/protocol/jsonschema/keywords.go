@@ -7,7 +7,8 @@ import (
 
 const nodesMax = 50_000
 
-// annotations do not count in a comparison. The second half is what common generators write.
+// annotations are the keywords that the compatibility check ignores. The list has the standard annotations first,
+// followed by keywords that common schema generators write.
 var annotations = strings.Fields(`$schema $id id $anchor $dynamicAnchor $recursiveAnchor $vocabulary $comment title description default
 	examples deprecated readOnly writeOnly contentEncoding contentMediaType contentSchema
 	example discriminator javaType existingJavaType propertyOrder options enumNames markdownDescription confluent:tags
@@ -21,10 +22,11 @@ var typeKinds = map[string]kinds{
 type syntax struct {
 	isWellFormed func(*value) bool
 	since        draft
-	isMap        bool // its keys are the user's names
+	isMap        bool // isMap is true if the keyword's value is an object with user-chosen keys.
 }
 
-// grammar has the known keywords. A malformed one, which only a lax schema has, counts as unknown.
+// grammar describes the known JSON Schema keywords. A keyword with a malformed value, which only passes lax
+// parsing, is treated as unknown.
 var grammar = map[string]syntax{
 	"$ref":                  {(*value).isString, draft4, false},
 	"$recursiveRef":         {(*value).isString, draft2019, false},
@@ -104,7 +106,7 @@ func (b *builder) build(v *value, s *scope) *node {
 	s = b.enter(v, s)
 	b.built[v], b.scopes[v] = n, s
 	switch {
-	case v.isNames(): // of a dependency
+	case v.isNames(): // A list of names is the value of a dependency, and means the same as "required".
 		n.addLiteral("required", v, v)
 	case v.is(booleanKind) && !v.isTrue():
 		n.kinds = 0
@@ -120,7 +122,8 @@ func (b *builder) build(v *value, s *scope) *node {
 	return n
 }
 
-// sortKeyword decides whether and where the keyword v of an object counts.
+// classifyKeyword adds the keyword v of `object` to the node n. The keyword is ignored as an annotation, recorded
+// as unknown, added to n.draftIgnored, or added as a normal constraint.
 func (b *builder) sortKeyword(n *node, v, object *value, s *scope) {
 	known, isKnown := grammar[v.name]
 	switch {
@@ -136,7 +139,9 @@ func (b *builder) sortKeyword(n *node, v, object *value, s *scope) {
 		r.isUnknown = true
 		form := v.form()
 		r.mark(form)
-		if isKnown && strings.Contains(form, `"$ref"`) { // its target is not followed, and may have changed
+		// A $ref inside a malformed keyword is not followed, and its target may have changed. So the digest of all
+		// documents is included.
+		if isKnown && strings.Contains(form, `"$ref"`) {
 			r.mark(string(b.whole[:]))
 		}
 	case known.since > s.draft, s.draft < draft2019 && v.name != "$ref" && object.get("$ref").isString():
@@ -234,14 +239,15 @@ func (b *builder) addRule(n *node, v, object *value, s *scope) {
 		r := n.rule(v.name, k)
 		b.buildChild(&r.likeness, v, s)
 		r.mark(drafts[s.draft].String())
-		r.children = append(r.children, &b.built[object].likeness) // its meaning depends on all keywords beside it
+		// The meaning of an "unevaluated" keyword depends on all of its sibling keywords.
+		r.children = append(r.children, &b.built[object].likeness)
 	case "format":
 		n.rule(v.name, stringKind|numberKinds).mark(v.text)
 	case "connect.type":
 		r := n.rule(v.name, allKinds&^nullKind)
 		r.text = clip(v.text)
 		r.mark(v.text)
-	case "connect.parameters": // only a decimal's scale changes what a value means
+	case "connect.parameters": // Of the Connect parameters, only a decimal's scale changes the meaning of a value.
 		if scale := v.get("scale"); scale != nil {
 			n.rule(v.name, allKinds&^nullKind).mark(scale.form())
 		}
@@ -250,7 +256,7 @@ func (b *builder) addRule(n *node, v, object *value, s *scope) {
 	}
 }
 
-// addLiteral takes a keyword that has no subschema.
+// addLiteral adds a keyword that has no subschema, such as "type" or "minimum", to the node.
 func (n *node) addLiteral(keyword string, v, object *value) {
 	n.mark(keyword + ":" + v.form())
 	switch keyword {

@@ -8,7 +8,7 @@ func (c *checker) acceptsArray(r *node, v variant) (found findings) {
 	if r.isUnique && !hasAtMost(1) && !v.has(func(w *node) bool { return w.isUnique }) {
 		found = find(constraintAdded, r, `the reader has "uniqueItems", and the writer allows repeated items`)
 	}
-	last := len(r.prefix) // stands for all later items, too
+	last := len(r.prefix) // The index `last` also represents all later items of the array.
 	for _, w := range v.parts {
 		last = max(last, len(w.prefix))
 	}
@@ -53,7 +53,7 @@ func (c *checker) acceptsObject(r *node, v variant) (found findings) {
 	return found
 }
 
-// schemasOf lists the subschemas of some objects that certainly apply to a property.
+// schemasOf returns the subschemas of `objects` that are certain to apply to the property `name`.
 func (c *checker) schemasOf(name string, objects ...*node) (all []*node) {
 	for _, n := range objects {
 		if !c.spendOn(variant{}, name) {
@@ -77,12 +77,14 @@ func (c *checker) schemasOf(name string, objects ...*node) (all []*node) {
 	return all
 }
 
-// isUndeclared says that the writer allows a property only because its object is open. LENIENT assumes that it is never written.
+// isUndeclared reports whether the writer allows the property only because its object permits additional
+// properties. The LENIENT policy assumes that such a property is never written.
 func (c *checker) isUndeclared(name string, v variant) bool {
 	return v.value == nil && !v.has(func(w *node) bool { return c.declares(w, name, v.hasUnsplitUnion) })
 }
 
-// declares also looks into the subschemas of w that apply only sometimes, which are no parts of a variant.
+// declares reports whether the writer subschema w mentions or constrains the property `name`. It also searches the
+// conditional subschemas of w, because those are not included in variant.parts.
 func (c *checker) declares(w *node, name string, withBranches bool) bool {
 	if !c.spendOn(variant{}, name) || w.required.at[name] || w.properties.at[name] != nil || !w.additional.isAnything() ||
 		slices.ContainsFunc(w.patterns.keys, func(pattern string) bool { return c.matches(pattern, name) != no }) ||
@@ -98,7 +100,8 @@ func (c *checker) declares(w *node, name string, withBranches bool) bool {
 
 func (c *checker) acceptsProperty(r *node, v variant, name string) findings {
 	isUndeclared := c.isUndeclared(name, v)
-	if isUndeclared && (c.isLenient || r.required.at[name]) { // that it is required is a finding already
+	// If the reader requires the property, acceptsObject has already reported that.
+	if isUndeclared && (c.isLenient || r.required.at[name]) {
 		return nil
 	}
 	if !c.spend(1) {
@@ -129,7 +132,8 @@ func (c *checker) acceptsProperty(r *node, v variant, name string) findings {
 	return found
 }
 
-// acceptsUnnamed is about the properties that neither side lists. One part of the writer must keep them within the reader's limits.
+// acceptsUnnamed checks the properties that neither schema lists by name. At least one subschema of the writer must
+// restrict these properties to values that the reader accepts.
 func (c *checker) acceptsUnnamed(r *node, v variant) (found findings) {
 	for _, pattern := range r.patterns.keys {
 		wanted := r.patterns.at[pattern]

@@ -13,7 +13,8 @@ type digest [sha256.Size]byte
 
 func (d digest) with(text string) digest { return sha256.Sum256(append(d[:], text...)) }
 
-// likeness is what some keywords say, without annotations. With equal digests and alike children, two allow the same values.
+// fingerprint summarizes the keywords of a subschema, without annotations. Two subschemas allow the same values if
+// their digests are equal and their children's fingerprints match recursively.
 type likeness struct {
 	digest   digest
 	children []*likeness
@@ -21,7 +22,7 @@ type likeness struct {
 
 func (l *likeness) mark(text string) { l.digest = l.digest.with(text) }
 
-// table is a map that keeps its order, so that findings and the count of steps are repeatable.
+// orderedMap is a map that remembers insertion order, so that findings and step counts are deterministic.
 type table[K comparable, V any] struct {
 	keys []K
 	at   map[K]V
@@ -37,15 +38,16 @@ func (t *table[K, V]) put(key K, v V) {
 	t.at[key] = v
 }
 
-// node is a subschema. A value must satisfy all its fields.
+// node is a parsed subschema. A JSON value is valid only if it satisfies the constraints in all of the node's
+// fields.
 type node struct {
 	likeness
 	id    int
 	place *place
 
 	kinds      kinds
-	values     *table[digest, *constant] // nil allows all
-	limits     map[kinds]interval        // by measureOf
+	values     *table[digest, *constant] // values holds the values allowed by "enum" and "const". Nil means no restriction.
+	limits     map[kinds]interval        // limits holds the bounds on numbers and sizes, keyed by measureOf.
 	multipleOf *big.Rat
 	pattern    string
 
@@ -53,18 +55,21 @@ type node struct {
 	items    *node
 	isUnique bool
 
-	properties, patterns      table[string, *node]
-	tags                      []string // the properties with enum or const, which tell a union's branches apart
+	properties, patterns table[string, *node]
+	// discriminators lists the properties that have "enum" or "const". Such properties distinguish the branches of
+	// a union.
+	tags                      []string
 	additional, propertyNames *node
 	required                  table[string, bool]
 	dependencies              []dependency
 
-	allOf, anyOf, oneOf []*node // allOf includes the target of $ref
+	allOf, anyOf, oneOf []*node // The target of a $ref is appended to allOf.
 	not                 *node
 	rules               table[string, *rule]
 
-	// disputed has what the draft ignores and many validators enforce: keywords of later drafts, and those beside an old $ref.
-	// A writer's count only against a reader's.
+	// draftIgnored holds the keywords that the schema's draft ignores but many validators enforce: keywords of
+	// later drafts, and siblings of $ref before draft 2019-09. The writer's draftIgnored keywords are only used to
+	// satisfy the reader's draftIgnored keywords.
 	disputed *node
 }
 
@@ -78,19 +83,22 @@ type dependency struct {
 	then *node
 }
 
-// rule is a keyword that the checker does not reason about. The writer must have it as the reader does.
+// rule is a keyword whose meaning the checker does not analyze. If the reader has such a keyword, the writer must
+// have it with the same value.
 type rule struct {
 	likeness
-	kinds     kinds   // that it applies to
-	isUnknown bool    // it may allow more, as "nullable" does, so the reader cannot drop it either
-	text      string  // of connect.type
-	inPlace   []*node // its subschemas that apply to the value itself
+	kinds kinds // kinds are the JSON types that the keyword applies to.
+	// isUnknown is true for an unrecognized keyword. Such a keyword may allow more values, as "nullable" does, so
+	// the reader must not drop it either.
+	isUnknown bool
+	text      string  // text is the value of the keyword connect.type.
+	inPlace   []*node // inPlace lists the keyword's subschemas that apply to the value itself, not to its members.
 }
 
 type constant struct {
 	*value
 	digest  digest
-	measure *big.Rat // the number or the size
+	measure *big.Rat // measure is the value of a number, or the size of a string, array or object.
 }
 
 func newConstant(v *value) *constant {
@@ -106,7 +114,8 @@ func newConstant(v *value) *constant {
 	return c
 }
 
-// countCharacters counts half a surrogate pair as one, where package utf8 sees three.
+// countCharacters returns the number of characters in s. An unpaired surrogate counts as one character, whereas
+// package utf8 would count three.
 func countCharacters(s string) (n int) {
 	for at := range len(s) {
 		if s[at]&0xc0 != 0x80 {
@@ -136,7 +145,8 @@ func (n *node) item(at int) *node {
 	return n.items
 }
 
-// inPlace lists the subschemas that apply to the same value as n, and not to its members.
+// inPlace returns the subschemas that apply to the same JSON value as n, rather than to that value's properties or
+// items.
 func (n *node) inPlace() []*node {
 	all := slices.Concat(n.allOf, n.anyOf, n.oneOf, n.conditionals())
 	if n.not != nil {
@@ -158,7 +168,8 @@ func (n *node) conditionals() (all []*node) {
 	return all
 }
 
-// checkCircles makes sure that every recursion enters a property or an item. The checker's induction rests on that.
+// checkCycles returns an error if a schema recurses without descending into a property or an array item. The
+// checker's proof by induction depends on this.
 func checkCircles(nodes []*node) error {
 	heights := make([]int, len(nodes))
 	var measure func(n *node, depth int) bool

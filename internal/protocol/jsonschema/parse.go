@@ -14,19 +14,20 @@ type parsed struct {
 	root       *node
 }
 
-// builder makes the nodes of a schema and its imports.
+// builder builds the nodes of a JSON Schema and of its imports.
 type builder struct {
 	nodes      []*node
 	built      map[*value]*node
 	scopes     map[*value]*scope
 	refs       []reference
-	names, ids addresses // of all documents
+	names, ids addresses // names and ids index all documents, by reference name and by $id.
 	metas      map[draft]*library.Schema
-	whole      digest // of all documents
-	err        error  // the first one
+	whole      digest // sourceDigest is a digest of the schema and all of its imports.
+	err        error  // err is the first error that occurred.
 }
 
-// Parse checks a JSON Schema. It resolves references only within the source.
+// Parse parses and validates a JSON Schema. A $ref is resolved only within the schema and its imports, and is never
+// fetched.
 func Parse(s schema.Source) (schema.Parsed, error) {
 	size := len(s.Text)
 	for _, i := range s.Imports {
@@ -46,7 +47,7 @@ func Parse(s schema.Source) (schema.Parsed, error) {
 		built: map[*value]*node{}, scopes: map[*value]*scope{}, metas: map[draft]*library.Schema{},
 		names: addresses{}, ids: addresses{}, whole: digest{}.with(p.form),
 	}
-	d.isLax = true // imports are registered already
+	d.isLax = true // Imports are parsed leniently, because they are already registered.
 	imports := make([]*value, len(s.Imports))
 	for at, i := range s.Imports {
 		if imports[at], err = d.decode(i.Name, i.Text); err != nil {
@@ -58,7 +59,7 @@ func Parse(s schema.Source) (schema.Parsed, error) {
 	for at := 0; at < len(imports) && b.err == nil; at++ {
 		b.buildImport(s.Imports[at].Name, imports[at], b.scopes[top].base)
 	}
-	for at := 0; at < len(b.refs) && b.err == nil; at++ { // linking may find more
+	for at := 0; at < len(b.refs) && b.err == nil; at++ { // Resolving a reference can append more references to b.refs.
 		b.link(b.refs[at])
 	}
 	if b.err != nil {
@@ -80,13 +81,14 @@ func (b *builder) fail(at *value, format string, args ...any) {
 	}
 }
 
-// Form is JSON with sorted keys, and with one spelling for each string and number.
+// Form returns the schema's canonical form: JSON with sorted keys and normalized strings and numbers.
 func (p *parsed) Form() []byte { return []byte(p.form) }
 
-// Text is what the user wrote, without white space.
+// Text returns the schema as the user wrote it, with insignificant white space removed.
 func (p *parsed) Text() string { return p.text }
 
-// Reads notes nothing only if every value that is valid for the writer is valid for p, or if the steps run out.
+// Reads records in c why this schema may reject values that are valid for `writer`. It records nothing only if
+// every such value is provably accepted, or if the step limit is exceeded.
 func (p *parsed) Reads(writer schema.Parsed, c *schema.Comparison) {
 	w, ok := writer.(*parsed)
 	if !ok {

@@ -8,7 +8,7 @@ import (
 	"unicode"
 )
 
-const patternBytesMax = 500 // a longer one is compared only as text
+const patternBytesMax = 500 // A pattern longer than patternBytesMax is not compiled, and is only compared as text.
 
 type answer int
 
@@ -18,7 +18,8 @@ const (
 	yes
 )
 
-// checkPattern refuses only what no dialect takes. Clients use those of ECMA, Java and Python.
+// checkPattern rejects a regular expression only if it is invalid in every dialect. Clients use the ECMAScript,
+// Java and Python dialects.
 func (b *builder) checkPattern(at *value, pattern string, s *scope) {
 	groups, isInClass, isEscaped := 0, false, false
 	for i := 0; i < len(pattern) && groups >= 0; i++ {
@@ -38,19 +39,21 @@ func (b *builder) checkPattern(at *value, pattern string, s *scope) {
 	}
 }
 
-// dependsOnDialect finds what Go compiles, but reads in another way than a client may.
+// dependsOnDialect reports whether the pattern uses syntax that Go compiles, but that a client's regular expression
+// engine may interpret differently.
 func dependsOnDialect(pattern string) bool {
 	return slices.ContainsFunc([]string{"[]", "[^]", "[:", "&&", "{,", `\A`, `\a`, `\z`, `\Q`, `\p`, `\P`, `\x{`},
 		func(s string) bool { return strings.Contains(pattern, s) })
 }
 
 type matcher struct {
-	regexp *regexp.Regexp // nil if Go cannot match the pattern
+	regexp *regexp.Regexp // regexp is nil if Go cannot match the pattern reliably.
 	size   int
 }
 
 func compilePattern(pattern string) matcher {
-	hasFlags := strings.Count(pattern, "(?") != strings.Count(pattern, "(?:") // folding the case of a wide class is slow
+	// Patterns with flags are not compiled, because case folding of a wide character class is slow.
+	hasFlags := strings.Count(pattern, "(?") != strings.Count(pattern, "(?:")
 	if len(pattern) > patternBytesMax || hasFlags || dependsOnDialect(pattern) {
 		return matcher{}
 	}
@@ -83,7 +86,8 @@ func (c *checker) matches(pattern, text string) answer {
 		c.matchers[pattern] = m
 		c.spend(100 + 4*m.size)
 	}
-	// Dialects differ on line ends, unusual spaces and characters beyond 16 bits.
+	// Regular expression dialects differ on line endings, unusual spaces and characters beyond 16 bits, so the
+	// result for such text is unknown.
 	isUnusual := func(r rune) bool { return !unicode.IsPrint(r) || r >= unicode.ReplacementChar }
 	switch {
 	case m.regexp == nil || strings.ContainsFunc(text, isUnusual) || !c.spend(m.size*(1+len(text))/64):

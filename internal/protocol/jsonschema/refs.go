@@ -10,7 +10,7 @@ import (
 
 const addressBytesMax = 2048
 
-// nowhere is the base of a schema without $id.
+// defaultBase is the base URL of a schema that has no $id.
 var nowhere = &url.URL{Scheme: "registry", Path: "/"}
 
 var (
@@ -19,7 +19,8 @@ var (
 	errAmbiguous  = errors.New("two different schemas have that name; refer to only one version of it")
 )
 
-// addresses has nil for a name with two meanings.
+// addresses maps a URL or an anchor name to the subschema that it identifies. The entry is nil if the name is
+// ambiguous.
 type addresses map[string]*value
 
 func (a addresses) add(name string, v *value) {
@@ -29,14 +30,14 @@ func (a addresses) add(name string, v *value) {
 	a[name] = v
 }
 
-// scope is a document, or a part of one that has an $id.
+// scope is the context in which references are resolved: a schema document, or a subschema that has its own $id.
 type scope struct {
 	top     *value
 	base    *url.URL
 	draft   draft
 	isLax   bool
 	anchors addresses
-	ids     addresses // of the document
+	ids     addresses // ids holds every $id in the enclosing document.
 }
 
 type reference struct {
@@ -47,10 +48,10 @@ type reference struct {
 
 func join(base *url.URL, address string) (*url.URL, error) {
 	u, err := url.Parse(strings.TrimSuffix(address, "#"))
-	if err != nil { // the name of a reference can be any text
+	if err != nil { // A registry reference's name can be any text, so an invalid URL is treated as a path.
 		u = &url.URL{Path: address}
 	}
-	if base.Opaque != "" { // a URN has no relative addresses
+	if base.Opaque != "" { // A relative address cannot be resolved against a URN.
 		base = nowhere
 	}
 	u = base.ResolveReference(u)
@@ -79,7 +80,7 @@ func (b *builder) buildImport(name string, v *value, importer *url.URL) {
 	}
 }
 
-// enter returns the scope of v, and notes the names by which v can be found.
+// enter returns the scope of the subschema v, and registers the $id and the anchors by which v can be referenced.
 func (b *builder) enter(v *value, outer *scope) *scope {
 	d, isKnown := outer.draft, true
 	if named := v.get("$schema"); named.isString() {
@@ -138,7 +139,8 @@ func (b *builder) link(r reference) {
 		b.fail(r.keyword, "cannot resolve %s: %v", quote(text), err)
 	case errors.Is(err, errNoDocument):
 		r.from.rule(keyword, allKinds).mark(r.scope.base.String() + " " + text)
-	case err != nil || keyword != "$ref": // any change anywhere may change the target
+	// The target is not known here, so a change anywhere in the documents counts as a change of the target.
+	case err != nil || keyword != "$ref":
 		r.from.rule(keyword, allKinds).mark(string(b.whole[:]) + text)
 	default:
 		r.from.allOf = append(r.from.allOf, target)
@@ -151,7 +153,8 @@ func (b *builder) findDocument(address string, s *scope) (*value, error) {
 	if address == "" {
 		return s.top, nil
 	}
-	// Clients often name a reference just as the $ref is written, whatever the base is.
+	// The address is also tried without the base URL, because clients often give a registry reference the literal
+	// text of the $ref as its name.
 	for _, try := range []struct {
 		among addresses
 		base  *url.URL

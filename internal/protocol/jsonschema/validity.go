@@ -30,8 +30,8 @@ func draftAt(address string) (draft, bool) {
 	return draft(at), at >= 0
 }
 
-// validate holds one subschema, without those inside it, against its draft's meta-schema. The library never compiles a user's
-// schema: the time for that grows with the square of the number of subschemas.
+// validate checks one subschema against its draft's meta-schema, ignoring nested subschemas. The validation library
+// never compiles the user's schema, because compile time is quadratic in the number of subschemas.
 func (b *builder) validate(v *value, d draft) {
 	if b.metas[d] == nil {
 		c := library.NewCompiler()
@@ -58,17 +58,22 @@ func (b *builder) validate(v *value, d draft) {
 		})
 	}
 	if cause != nil && len(cause.InstanceLocation) > 1 && v.get(cause.InstanceLocation[0]).is(arrayKind) {
-		cause.InstanceLocation = cause.InstanceLocation[:1] // an outline's items are at other positions
+		// Drop the array index from the error, because the simplified array that was validated has its items at
+		// other positions.
+		cause.InstanceLocation = cause.InstanceLocation[:1]
 	}
 	b.fail(v, "not valid by %s: %s", drafts[d], quote(err.Error()))
 }
 
-// outlineKeyword leaves out what is checked elsewhere, or could make the library slow.
+// outlineKeyword returns a simplified copy of a keyword's value for meta-schema validation. It omits the parts that
+// are checked elsewhere or that could make the validation library slow.
 func outlineKeyword(v *value) any {
 	switch {
-	case v.name == "pattern" && v.isString(): // Go's regexp lacks much of ECMA's
+	// The pattern is not validated here, because Go's regexp lacks much of the ECMAScript syntax.
+	case v.name == "pattern" && v.isString():
 		return ""
-	case v.name == "enum" && v.is(arrayKind) && len(v.members) > 0: // the search for repeated values can be quadratic
+	// The values are omitted, because the library's search for duplicates can take quadratic time.
+	case v.name == "enum" && v.is(arrayKind) && len(v.members) > 0:
 		return []any{nil}
 	case v.is(objectKind) && grammar[v.name].isMap:
 		members := map[string]any{}
@@ -76,7 +81,8 @@ func outlineKeyword(v *value) any {
 			if !m.isSchema() || v.name == "dependentRequired" {
 				members[clip(m.name)] = outline(m, 1)
 			}
-			if !m.isSchema() && (!m.isNames() || !strings.HasPrefix(v.name, "dependen")) { // one error is enough
+			// Stop at the first invalid member, because one error is enough.
+			if !m.isSchema() && (!m.isNames() || !strings.HasPrefix(v.name, "dependen")) {
 				break
 			}
 		}
@@ -97,7 +103,7 @@ func outline(v *value, levels int) any {
 		return map[string]any{}
 	case arrayKind:
 		items := []any{}
-		var seen kinds // only strings differ for a meta-schema, so one item of each other type will do
+		var seen kinds // A meta-schema only distinguishes between string items, so one item of each other JSON type is enough.
 		for _, m := range v.members {
 			if levels > 0 && (m.isString() || !m.is(seen)) {
 				items = append(items, outline(m, levels-1))

@@ -17,10 +17,10 @@ import (
 
 const (
 	valuesMax = 200_000
-	digitsMax = 400 // of a number, and its largest exponent; every float64 fits
+	digitsMax = 400 // digitsMax limits both the significant digits and the exponent of a number. Every float64 fits.
 )
 
-// kinds is a set of JSON's types. Each value is of exactly one.
+// kinds is a bit set of JSON types. Each JSON value has exactly one of these types.
 type kinds uint8
 
 const (
@@ -36,7 +36,7 @@ const (
 	allKinds    = objectKind<<1 - 1
 )
 
-// place is a path in a document.
+// place is the path to a value in a JSON document. It is printed as a JSON pointer.
 type place struct {
 	parent *place
 	name   string
@@ -57,8 +57,8 @@ func (p *place) String() string {
 type value struct {
 	*place
 	kind    kinds
-	text    string   // a string's content, or the form of another scalar
-	members []*value // an object's are sorted by name
+	text    string   // text is the content of a string, or the canonical form of any other scalar.
+	members []*value // members are an array's items, or an object's members sorted by name.
 }
 
 func (v *value) get(name string) *value {
@@ -83,13 +83,14 @@ func (v *value) holds(container kinds, test func(*value) bool) bool {
 }
 
 func (v *value) number() *big.Rat {
-	n, _ := new(big.Rat).SetString(v.text) // the decoder wrote the text
+	n, _ := new(big.Rat).SetString(v.text) // This cannot fail, because the decoder has normalized the text.
 	return n
 }
 
 func (v *value) form() string { return string(v.appendForm(nil)) }
 
-// appendForm must never change its output, so it uses no library's encoder.
+// appendForm appends the value's canonical JSON. Schema ids are derived from this output, so it must never change,
+// and no library encoder is used.
 func (v *value) appendForm(to []byte) []byte {
 	brackets := "[]"
 	switch v.kind {
@@ -122,7 +123,7 @@ func appendString(to []byte, s string) []byte {
 			to = append(to, '\\', c)
 		case c < ' ':
 			to = fmt.Appendf(to, `\u%04x`, c)
-		case c == 0xed && s[at+1] >= 0xa0: // half a surrogate pair
+		case c == 0xed && s[at+1] >= 0xa0: // These three bytes encode an unpaired surrogate.
 			to = fmt.Appendf(to, `\ud%03x`, int(s[at+1]&0x3f)<<6|int(s[at+2]&0x3f))
 			at += 2
 		default:
@@ -132,11 +133,12 @@ func appendString(to []byte, s string) []byte {
 	return append(to, '"')
 }
 
-// decoder walks text that encoding/json has checked. That package's own decoder hides repeated keys and replaces half a
-// surrogate pair, so two different schemas would share an id.
+// decoder builds values from JSON text whose syntax encoding/json has already checked. The decoder of encoding/json
+// is not used, because it hides duplicate keys and replaces unpaired surrogates, so two different schemas could get
+// the same id.
 type decoder struct {
 	isLax  bool
-	values int // of all documents
+	values int // values counts the JSON values decoded so far, across all documents.
 	text   string
 	at     int
 }
@@ -211,7 +213,8 @@ func (d *decoder) readMembers(v *value, depth int) error {
 	if v.kind == arrayKind {
 		return nil
 	}
-	slices.Reverse(v.members) // of a repeated key the last one counts, as in the clients' parsers
+	// Reverse first, so that the last of several duplicate keys is kept, as in the clients' JSON parsers.
+	slices.Reverse(v.members)
 	slices.SortStableFunc(v.members, func(a, b *value) int { return strings.Compare(a.name, b.name) })
 	for at := 1; at < len(v.members) && !d.isLax; at++ {
 		if m := v.members[at]; m.name == v.members[at-1].name {
@@ -254,11 +257,13 @@ func (d *decoder) peekEscape() rune {
 	if !strings.HasPrefix(d.text[d.at:], `\u`) {
 		return 0
 	}
-	unit, _ := strconv.ParseUint(d.text[d.at+2:d.at+6], 16, 16) // the syntax is checked
+	// This cannot fail, because the JSON syntax was already checked.
+	unit, _ := strconv.ParseUint(d.text[d.at+2:d.at+6], 16, 16)
 	return rune(unit)
 }
 
-// respellNumber writes a number as digits without zeros at either end, and an exponent unless that is 0.
+// normalizeNumber rewrites a number as digits without leading or trailing zeros, followed by an exponent unless the
+// exponent is 0. It also sets the value's kind to integer or fraction.
 func (v *value) respellNumber() error {
 	unsigned := strings.TrimPrefix(v.text, "-")
 	sign := v.text[:len(v.text)-len(unsigned)]

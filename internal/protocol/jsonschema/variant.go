@@ -2,20 +2,23 @@ package jsonschema
 
 import "slices"
 
-// combinationsMax bounds the product of several unions. Beyond it a union is ignored, so the writer seems to allow more.
+// combinationsMax limits the number of branch combinations when several unions apply to one value. A union that
+// would exceed the limit is ignored, so the writer appears to allow more values than it does.
 const combinationsMax = 256
 
-// variant is a set of values. A writer's variants together hold at least what it allows.
+// variant is a set of JSON values, and one simple case of a writer schema. Together, a writer's variants contain at
+// least every value that the writer allows.
 type variant struct {
-	kinds   kinds     // one, after split
-	value   *constant // if it is only one
-	parts   []*node   // each accepts all its values
+	kinds   kinds     // kinds are the possible JSON types. After split, there is exactly one.
+	value   *constant // value is set if the variant contains a single value.
+	parts   []*node   // parts are the writer subschemas that every value of the variant satisfies.
 	choices []choice
 
-	hasUnsplitUnion bool // see combinationsMax
+	hasUnsplitUnion bool // hasUnsplitUnion is true if a union was ignored because of combinationsMax.
 }
 
-// choice is the branch of a oneOf that accepts a variant. The other branches reject it.
+// choice records which branch of a "oneOf" accepts a variant's values. All other branches of that "oneOf" reject
+// these values.
 type choice struct{ of, branch *node }
 
 var finiteKinds = map[kinds][]*constant{
@@ -23,7 +26,8 @@ var finiteKinds = map[kinds][]*constant{
 	booleanKind: {newConstant(&value{kind: booleanKind, text: "false"}), newConstant(&value{kind: booleanKind, text: "true"})},
 }
 
-// variants splits the values of v that all the nodes accept.
+// variants narrows v to the values that satisfy all of `nodes`, and splits the result into simple cases by union
+// branch and JSON type.
 func (c *checker) variants(v variant, nodes []*node) (all []variant) {
 	narrowed := []variant{v}
 	for _, n := range nodes {
@@ -87,7 +91,8 @@ func (c *checker) branch(before []variant, branches []*node, oneOf *node) (after
 	return after
 }
 
-// split appends v by type, or value by value if those are listed.
+// split appends to `to` one variant for each JSON type of v, or one variant for each value if the values are
+// enumerated.
 func (c *checker) split(to []variant, v variant) []variant {
 	add := func(k kinds, value *constant) {
 		one := v
@@ -124,7 +129,7 @@ func (c *checker) split(to []variant, v variant) []variant {
 	return to
 }
 
-// extent bounds the variant's numbers, or the size of its strings, arrays or objects.
+// bounds returns the range of the variant's numbers, or the range of sizes of its strings, arrays or objects.
 func (v variant) extent() (i interval) {
 	if v.value != nil {
 		return v.value.extent()
@@ -158,7 +163,7 @@ func (v variant) requires(name string) bool {
 	return v.has(func(n *node) bool { return n.required.at[name] })
 }
 
-// collect lists a subschema of each part that has it.
+// collect calls `get` on each subschema in v.parts, and returns the non-nil results.
 func (v variant) collect(get func(*node) *node) (all []*node) {
 	for _, n := range v.parts {
 		if inner := get(n); inner != nil {

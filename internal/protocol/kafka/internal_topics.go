@@ -2,15 +2,17 @@ package kafka
 
 import "slices"
 
-// The topics in which coordinators keep their state. No client writes to them.
+// The internal topics in which coordinators store their state. Clients cannot produce to these topics.
 const (
 	OffsetsTopic      = "__consumer_offsets"
 	TransactionsTopic = "__transaction_state"
 	SchemasTopic      = "__schemas"
 )
 
-// InternalTopics lists them. Package controller has their settings, in internal_topics.go.
+// InternalTopics returns the names of all internal topics. Their settings are in internal_topics.go of package
+// controller.
 func InternalTopics() []string { return []string{OffsetsTopic, TransactionsTopic, SchemasTopic} }
 
-// IsInternalTopic reports whether a topic is one of them, by its name. Where there is metadata, ask Image.IsInternal.
+// IsInternalTopic reports whether `name` is the name of an internal topic. Code that has a metadata image should
+// call Image.IsInternal instead.
 func IsInternalTopic(name string) bool { return slices.Contains(InternalTopics(), name) }

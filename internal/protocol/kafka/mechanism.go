@@ -1,6 +1,6 @@
 package kafka
 
-// The mechanisms by which clients log in, by their names in SASL.
+// The names of the SASL mechanisms with which clients can authenticate.
 const (
 	Plain       = "PLAIN"
 	ScramSHA256 = "SCRAM-SHA-256"
@@ -8,5 +8,5 @@ const (
 	OAuthBearer = "OAUTHBEARER"
 )
 
-// Mechanisms lists them, the preferred one first.
+// Mechanisms returns the supported SASL mechanisms, the preferred mechanism first.
 func Mechanisms() []string { return []string{ScramSHA512, ScramSHA256, OAuthBearer, Plain} }

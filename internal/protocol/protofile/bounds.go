@@ -12,23 +12,30 @@ import (
 )
 
 const (
-	// filesMax bounds the files that one file imports, directly or not.
+	// filesMax limits the number of files that a .proto file imports, directly or indirectly.
 	filesMax = 1000
-	// nameMax bounds a name. The full name of a message or an enum is copied into everything inside it.
+	// nameMax limits the length of a name in bytes. The limit matters because the full name of a message or enum is
+	// copied into every declaration inside it.
 	nameMax = 512
-	// partsMax bounds the punctuation of a text and the values of a descriptor: each is a byte or two, and hundreds in memory.
+	// partsMax limits the punctuation marks in .proto text, and the values in a descriptor. Each takes one or two
+	// bytes of input, but hundreds of bytes of memory once parsed.
 	partsMax = 200_000
-	// membersMax bounds the fields of a message and the values of an enum, which the libraries search one by one.
+	// membersMax limits the fields of a message and the values of an enum, because the Protobuf libraries search
+	// these lists linearly.
 	membersMax = 10_000
-	// searchesMax bounds how often linking may look for a name in a file.
+	// searchesMax limits the estimated number of times that the linker looks up a name in a file.
 	searchesMax = 20_000_000
-	// membersPerSearch is how many members are passed in the time of one such search.
+	// membersPerSearch is the number of fields or enum values whose linear scan costs as much as one name lookup in
+	// a file.
 	membersPerSearch = 10
-	// namesBytesMax bounds the full names of a file together, each taken to be as long as the longest.
+	// namesBytesMax limits the total size of all full names in a file. The estimate assumes that every name is as
+	// long as the longest.
 	namesBytesMax = 16 << 20
-	// faultsMax bounds the faults that lax linking passes over: to place one, the linker reads its whole line.
+	// linkErrorsMax limits the errors that lax linking tolerates. Each error is costly, because the linker reads
+	// the whole source line to compute the error's position.
 	faultsMax = 100
-	// indexedMax bounds the parts that are indexed to link imports: for each file, the linker indexes all its imports anew.
+	// indexedMax limits the total number of descriptor elements that the linker indexes for imported files. The
+	// linker indexes all imports of each file again.
 	indexedMax = 500_000
 )
 
@@ -41,10 +48,12 @@ var (
 	errManySearches = fmt.Errorf("its names could take more than %d steps to find; use fewer imports or options", searchesMax)
 )
 
-// weightAt is what a part counts for. The libraries copy the path to a part, and print it once for each level around it.
+// weightAt returns how much an element at the given nesting depth counts toward partsMax. Deep elements cost more,
+// because the libraries copy the path to each element, and print the element once for each enclosing level.
 func weightAt(depth int) int { return 1 + depth*depth/32 }
 
-// checkText counts brackets and other punctuation, outside of comments and strings.
+// checkText returns an error if .proto text is nested too deeply or has too many elements. It estimates both from
+// the brackets and other punctuation outside comments and strings.
 func checkText(text string) error {
 	depth, parts := 0, 0
 	for i := 0; i < len(text); i++ {
@@ -79,7 +88,8 @@ func checkText(text string) error {
 	return nil
 }
 
-// countValues counts the fields in an encoded message. It stops at what Unmarshal refuses.
+// countValues counts the fields in an encoded message, including those of nested messages. It stops at data that
+// Unmarshal would reject.
 func countValues(of protoreflect.MessageDescriptor, data []byte, depth int) (count int) {
 	for len(data) > 0 && depth <= schema.DepthMax {
 		number, wire, size := protowire.ConsumeField(data)
@@ -96,15 +106,16 @@ func countValues(of protoreflect.MessageDescriptor, data []byte, depth int) (cou
 	return count
 }
 
-// extent is what the time to link a file depends on.
+// fileStats holds the counts that determine how long a .proto file takes to link.
 type extent struct {
 	parts   int
-	names   int // that must be found in some file
-	words   int // in options; each may name a member
-	members int // of the largest message or enum
+	names   int // names counts the names that the linker must resolve.
+	words   int // words counts the words in options. Each word may name a field or an enum value.
+	members int // members is the number of fields or values of the largest message or enum.
 }
 
-// checkDeclarations holds a file to the bounds, and measures it.
+// checkDeclarations checks a file descriptor against the size limits, and returns the counts from which its link
+// time is estimated.
 func checkDeclarations(file *descriptorpb.FileDescriptorProto) (e extent, err error) {
 	longest := len(file.GetPackage()) + longestName(file.MessageType, file.EnumType)
 	if longest > nameMax {
@@ -153,7 +164,8 @@ func longestName(messages []*descriptorpb.DescriptorProto, enums []*descriptorpb
 	return longest
 }
 
-// eachPart visits a part of a FileDescriptorProto and all that is inside it, but for the values of custom options.
+// eachPart calls `visit` for an element of a FileDescriptorProto and for all nested elements, except the values of
+// custom options.
 func eachPart(part protoreflect.Message, visit func(protoreflect.Message)) {
 	visit(part)
 	for field, value := range part.Range {

@@ -18,14 +18,16 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
-// IsBuiltIn reports whether an import needs no reference. That is so only for the files that this package has, so that a newer
-// file in one of their folders can be given as a reference.
+// IsBuiltIn reports whether a schema can import the file without a registry reference. This is true only for the
+// exact files that this package contains, so a newer file in the same directory can still be supplied as a
+// reference.
 func IsBuiltIn(importName string) bool {
 	_, isCommon := commonFile(importName)
 	return isCommon || StandardFile(importName) != nil
 }
 
-// StandardFiles come with Protobuf. No schema replaces them, so their messages have the fields that their JSON needs.
+// StandardFiles returns the .proto files that ship with Protobuf. A schema cannot replace these files, so their
+// messages always have the fields that their JSON mapping needs.
 func StandardFiles() []protoreflect.FileDescriptor {
 	return []protoreflect.FileDescriptor{
 		anypb.File_google_protobuf_any_proto, apipb.File_google_protobuf_api_proto, descriptorpb.File_google_protobuf_descriptor_proto,
@@ -37,7 +39,7 @@ func StandardFiles() []protoreflect.FileDescriptor {
 	}
 }
 
-// StandardFile is the one of StandardFiles with this name, or nil.
+// StandardFile returns the file of StandardFiles that has the given path, or nil.
 func StandardFile(name string) protoreflect.FileDescriptor {
 	for _, f := range StandardFiles() {
 		if f.Path() == name {
@@ -49,7 +51,7 @@ func StandardFile(name string) protoreflect.FileDescriptor {
 
 const metaFile = "confluent/meta.proto"
 
-// commonFile is a file that serializers import and do not register.
+// commonFile returns the text of a well-known .proto file that serializers import without registering it.
 func commonFile(name string) (text string, ok bool) {
 	const syntax = `syntax = "proto3"; `
 	const features = `syntax = "proto2"; package pb; import "google/protobuf/descriptor.proto"; `
@@ -57,7 +59,7 @@ func commonFile(name string) (text string, ok bool) {
 		return syntax + "package google.type; " + googleTypes[base], true
 	}
 	switch name {
-	case "confluent/types/decimal.proto": // the name in older clients
+	case "confluent/types/decimal.proto": // Older clients import decimal.proto by this path.
 		return syntax + `import public "confluent/type/decimal.proto";`, true
 	case "confluent/type/variant.proto":
 		return syntax + `package confluent.type; message Variant { bytes metadata = 1; bytes value = 2; }`, true

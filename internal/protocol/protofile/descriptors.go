@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// list is any of protoreflect's lists.
+// list is the interface that all list types of package protoreflect share.
 type list[T any] interface {
 	Len() int
 	Get(int) T
@@ -28,19 +28,21 @@ func sortedBy[T any, K cmp.Ordered](l list[T], key func(T) K) []T {
 	return slices.SortedStableFunc(all(l), func(a, b T) int { return cmp.Compare(key(a), key(b)) })
 }
 
-// scope is a file or a message.
+// scope is a descriptor that can contain declarations: a file or a message.
 type scope interface {
 	Messages() protoreflect.MessageDescriptors
 	Enums() protoreflect.EnumDescriptors
 	Extensions() protoreflect.ExtensionDescriptors
 }
 
-// declaresMessage reports whether the field is a map or a group, whose message has no declaration of its own in a text.
+// declaresMessage reports whether the field is a map or a proto2 group. Such a field implicitly declares a message
+// type, which has no declaration of its own in .proto text.
 func declaresMessage(field protoreflect.FieldDescriptor) bool {
 	return field.IsMap() || field.Kind() == protoreflect.GroupKind && field.Syntax() != protoreflect.Editions
 }
 
-// messagesOf separates the messages that a text declares as such from those of maps and groups.
+// messagesOf splits the messages of a scope into explicitly declared messages and messages that are implied by map
+// and group fields.
 func messagesOf(s scope) (declared, implied []protoreflect.MessageDescriptor) {
 	fields := slices.Collect(all(s.Extensions()))
 	if m, ok := s.(protoreflect.MessageDescriptor); ok {
@@ -62,7 +64,8 @@ func messagesOf(s scope) (declared, implied []protoreflect.MessageDescriptor) {
 	return declared, implied
 }
 
-// oneofOf is the oneof of a field, or nil. The one that proto3 makes for an optional field does not count.
+// oneofOf returns the oneof that contains the field, or nil. The synthetic oneof of a proto3 optional field is
+// ignored.
 func oneofOf(field protoreflect.FieldDescriptor) protoreflect.OneofDescriptor {
 	if oneof := field.ContainingOneof(); oneof != nil && !oneof.IsSynthetic() {
 		return oneof
@@ -70,7 +73,7 @@ func oneofOf(field protoreflect.FieldDescriptor) protoreflect.OneofDescriptor {
 	return nil
 }
 
-// typeName is the full name of a field's message or enum, and empty for a scalar.
+// typeName returns the full name of a field's message or enum type, or "" for a scalar field.
 func typeName(field protoreflect.FieldDescriptor) protoreflect.FullName {
 	switch {
 	case field.Message() != nil:

@@ -11,16 +11,18 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 )
 
-// form writes what makes a schema itself, a declaration in a line. Ids are made of these bytes, so they must never change:
-// nothing here is formatted by a library, and kinds, labels and options stand as their numbers in descriptor.proto.
+// form writes the canonical form of a Protobuf schema, one declaration per line. Schema ids are derived from these
+// bytes, so the output must never change. For that reason no Protobuf library formats any of it, and kinds, labels
+// and options are written as their numbers in descriptor.proto.
 //
-// Messages keep their order, by which records name them, and one behind a map has its index, which counts the map's entry. All else
-// is sorted, since printers move it: Java's puts oneofs behind the other fields.
+// Messages keep their order, because records identify their message by index. A message that follows a map also has
+// its index written, because the map's entry message counts in that index. Everything else is sorted, because
+// printers reorder it. For example, the Java printer puts oneofs after the other fields.
 type form struct {
 	out    []byte
 	types  *dynamicpb.Types
 	maps   placement
-	values int // of options
+	values int // values is the weighted count of option values written so far.
 	err    error
 }
 
@@ -134,7 +136,8 @@ func (f *form) field(field protoreflect.FieldDescriptor) {
 	if field.HasDefault() {
 		f.add(" default=%s", scalar(field.Default()))
 	}
-	if !field.ContainingMessage().IsMapEntry() { // some compilers copy the features of a map into its entry
+	// Options of map entry fields are skipped, because some compilers copy a map's features into its entry.
+	if !field.ContainingMessage().IsMapEntry() {
 		f.options(field.Options())
 	}
 }
@@ -164,10 +167,10 @@ func (f *form) enum(e protoreflect.EnumDescriptor) {
 	f.add("\nend")
 }
 
-// span is a range of numbers.
+// span is an inclusive range of field or enum numbers.
 type span struct {
 	first, last int64
-	index       int // in its declaration
+	index       int // index is the position of an extension range in its message's declaration.
 }
 
 func (s span) compare(other span) int { return cmp.Compare(s.first, other.first) }

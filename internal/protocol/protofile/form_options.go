@@ -16,7 +16,8 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// options writes values and not their bytes, which compilers order, pack and split in different ways.
+// options writes the decoded values of options to the canonical form. The encoded bytes are not used, because
+// compilers order, pack and split them differently.
 func (f *form) options(options proto.Message) {
 	raw, err := proto.Marshal(options)
 	f.err = cmp.Or(f.err, err)
@@ -43,7 +44,7 @@ func (f *form) members(m protoreflect.Message, depth int) {
 	}
 	var fields []protoreflect.FieldDescriptor
 	for field := range m.Range {
-		// Generated code lacks the options that are retained only in the source.
+		// Options with source retention are skipped, because the descriptors in generated code lack them.
 		options, _ := field.Options().(*descriptorpb.FieldOptions)
 		if options.GetRetention() != descriptorpb.FieldOptions_RETENTION_SOURCE {
 			fields = append(fields, field)
@@ -62,15 +63,18 @@ func (f *form) members(m protoreflect.Message, depth int) {
 	}
 }
 
-// anyDepth is how many levels an Any counts for, because each one copies all that is inside it.
+// anyDepth is the number of nesting levels that one google.protobuf.Any counts as, because decoding an Any copies
+// all of its contents.
 const anyDepth = 10
 
-// typeInAny is the type of the bytes in the field, if that is the value of an Any and the schema has the type.
+// typeInAny returns the message type that is packed in the field, if the field is the value of a
+// google.protobuf.Any and the schema defines that type. Otherwise it returns nil.
 func (f *form) typeInAny(m protoreflect.Message, field protoreflect.FieldDescriptor) protoreflect.MessageType {
 	if field.FullName() != "google.protobuf.Any.value" {
 		return nil
 	}
-	inner, _ := f.types.FindMessageByURL(m.Get(m.Descriptor().Fields().ByName("type_url")).String()) // nil where there is none
+	// The result is nil if the type is unknown.
+	inner, _ := f.types.FindMessageByURL(m.Get(m.Descriptor().Fields().ByName("type_url")).String())
 	return inner
 }
 
@@ -131,5 +135,5 @@ func scalar(v protoreflect.Value) string {
 	}
 }
 
-// counted puts the length in front of a string, so that it needs no escapes.
+// lengthPrefixed returns s with its length in front, so that the string needs no escaping.
 func counted(s string) string { return strconv.Itoa(len(s)) + ":" + s }

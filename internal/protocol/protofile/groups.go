@@ -9,8 +9,9 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// GroupIndexes says where the proto2 groups stand among other messages. Together with the form, that fixes the index of every message
-// that a record can name. Ids are made of these bytes, too. They are empty for a schema in which no group can move.
+// GroupIndexes returns text that lists the position of each proto2 group among its sibling messages. Together with
+// the canonical form, this fixes the index of every message that a record can refer to. Schema ids are also derived
+// from these bytes. The result is empty if no group has a sibling message.
 func GroupIndexes(s schema.Parsed) []byte {
 	p, ok := s.(*parsed)
 	if !ok || p.isVerbatim {
@@ -40,7 +41,8 @@ func appendGroups(out []byte, s scope, at placement) []byte {
 	return out
 }
 
-// groupExtensions are the extensions that declare a message, by its index.
+// groupExtensions returns the extension fields of a scope that are proto2 groups, keyed by the index of the group's
+// message.
 func groupExtensions(s scope) map[int]protoreflect.FieldDescriptor {
 	found := map[int]protoreflect.FieldDescriptor{}
 	for extension := range all(s.Extensions()) {

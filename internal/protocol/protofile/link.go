@@ -13,18 +13,19 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 )
 
-// Imports returns the text of an imported file, or an error with fs.ErrNotExist.
+// Imports returns the text of an imported .proto file. If the file is unknown, the error wraps fs.ErrNotExist.
 type Imports func(name string) (string, error)
 
-// Linked is a file with all that it imports. It is immutable.
+// Linked is a .proto file whose names are resolved, together with all of its imports. It is immutable.
 type Linked struct {
 	Root       protoreflect.FileDescriptor
-	Files      *protoregistry.Files // the root, too
+	Files      *protoregistry.Files // Files contains Root and all imported files.
 	needsPrint bool
 }
 
-// Link reads a file for decoding, and lets through what no record depends on. The caller's own version of a built-in file counts
-// if it links, unless that is one of the StandardFiles.
+// Link parses and links a .proto file for decoding records, and tolerates errors that do not affect decoding. If
+// `imports` supplies its own version of a built-in file, that version is used as long as it links. The
+// StandardFiles are never replaced.
 func Link(name, text string, imports Imports) (Linked, error) {
 	hasOwnVersion := false
 	linked, err := link(name, text, lax, func(name string) (string, error) {
@@ -49,7 +50,8 @@ func link(name, text string, r rigor, imports Imports) (_ Linked, err error) {
 	return l.compile(name, text, r)
 }
 
-// recoverAs turns a library's panic into an error, as the parser's own compiler does.
+// recoverAs is deferred to turn a panic in a Protobuf library into an error, as the parser library's own compiler
+// does.
 func recoverAs(err *error, what string) {
 	if p := recover(); p != nil {
 		*err = fmt.Errorf("%s: %v", what, p)
@@ -63,14 +65,15 @@ type loader struct {
 	begun    map[string]bool
 	finished map[string]loaded
 	searches int64
-	parts    int // of the files so far
-	members  int // of their largest message or enum
+	parts    int // parts counts the descriptor elements of the files loaded so far.
+	members  int // members is the size of the largest message or enum loaded so far.
 	indexed  int
 }
 
 type loaded struct {
 	file linker.File
-	// paths counts the ways to the file itself and through its public imports. A search for a name takes every one of them.
+	// paths is 1 for the file itself, plus the number of import paths through its public imports. A name lookup
+	// follows every one of these paths.
 	paths int64
 }
 
@@ -122,7 +125,7 @@ func (l *loader) loadImports(d *draft) (imports linker.Files, err error) {
 		}
 		imports = append(imports, l.finished[name].file)
 	}
-	meta, _ := l.files.FindDescriptorByName("confluent.Meta") // nil where there is none
+	meta, _ := l.files.FindDescriptorByName("confluent.Meta") // The result is nil if no file defines the type.
 	isMetaRenamed := meta != nil && meta.ParentFile().Path() != metaFile
 	if d.rigor == strict && !isMetaRenamed && d.lacksMetaImport() {
 		d.file.Dependency, d.needsPrint = append(d.file.Dependency, metaFile), true
@@ -145,7 +148,7 @@ func (l *loader) load(name string) error {
 	if err != nil {
 		return fmt.Errorf("import %q: %w", name, err)
 	}
-	_, err = l.compile(name, text, lax) // it was judged when it was registered
+	_, err = l.compile(name, text, lax) // Imports are linked leniently, because they were validated when they were registered.
 	return err
 }
 
@@ -175,7 +178,8 @@ func (l *loader) build(d *draft) (protoreflect.FileDescriptor, error) {
 		}
 	}
 	if err == nil && file.Syntax() == protoreflect.Editions {
-		// Delimited encoding is applied only to fields that were known to be messages beforehand.
+		// Build the file a second time, because protodesc applies delimited encoding only to fields that its input
+		// already marks as messages.
 		return protodesc.NewFile(protodesc.ToFileDescriptorProto(file), l.files)
 	}
 	return file, err
@@ -185,7 +189,8 @@ func (l *loader) finish(file protoreflect.FileDescriptor) error {
 	var imports linker.Files
 	paths := int64(1)
 	for imported := range all(file.Imports()) {
-		if err := l.load(imported.Path()); err != nil { // standard files import each other
+		// Standard files import each other, and their imports have not been loaded yet.
+		if err := l.load(imported.Path()); err != nil {
 			return err
 		}
 		imports = append(imports, l.finished[imported.Path()].file)

@@ -18,25 +18,27 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// rigor says what is held against a file.
+// strictness selects which errors cause a .proto file to be rejected.
 type rigor int
 
 const (
-	// strict is protoc's rules, but for two habits of Confluent's Java library: it spells a map out as a message with the option
-	// map_entry, and uses the options of confluent/meta.proto without the import.
+	// strict applies protoc's rules, with two exceptions for Confluent's Java library. That library writes a map as
+	// a message with the option map_entry, and uses the options of confluent/meta.proto without importing the file.
 	strict rigor = iota
-	// lax drops the options, defaults and services that are wrong.
+	// lax drops invalid options, defaults and services instead of rejecting the file.
 	lax
 )
 
-// draft is a file whose names are not resolved yet.
+// draft is a parsed .proto file whose names are not resolved yet.
 type draft struct {
 	file  *descriptorpb.FileDescriptorProto
-	tree  parser.Result // nil for a descriptor
+	tree  parser.Result // tree is the syntax tree. It is nil if the file was given as a descriptor.
 	rigor rigor
-	// needsPrint says that protoc, and so many a client, would not take the file as it came.
+	// needsPrint is true if the file must be printed as new .proto text, because protoc, and therefore many
+	// clients, would not accept the original.
 	needsPrint bool
-	// skipsLinker leaves the names of a lax file to protodesc, which stumbles over a field that is named like its type.
+	// skipsLinker is true if a lax file's names are resolved by protodesc instead of the linker. protodesc fails on
+	// a field that has the same name as its type.
 	skipsLinker bool
 }
 
@@ -59,7 +61,8 @@ func parse(name, text string, r rigor) (*draft, error) {
 	return &draft{file: file, rigor: r, needsPrint: true}, nil
 }
 
-// unmarshalFile leaves custom options as bytes, whatever extensions this program happens to know.
+// unmarshalFile decodes a FileDescriptorProto. Custom options stay as raw bytes, even if their extensions happen to
+// be compiled into this program.
 func unmarshalFile(raw []byte, file *descriptorpb.FileDescriptorProto) error {
 	return proto.UnmarshalOptions{RecursionLimit: schema.DepthMax, Resolver: &protoregistry.Types{}}.Unmarshal(raw, file)
 }
@@ -91,14 +94,15 @@ func (d *draft) hasOption(matches func(name string) bool) (found bool) {
 	return found
 }
 
-// lacksMetaImport reports whether the file uses Confluent's options and does not import their file.
+// lacksMetaImport reports whether the file uses Confluent's options without importing confluent/meta.proto.
 func (d *draft) lacksMetaImport() bool {
 	return d.file.GetPackage() != "confluent" && !slices.Contains(d.file.Dependency, metaFile) && d.hasOption(func(name string) bool {
 		return strings.HasPrefix(name, "confluent.") && strings.HasSuffix(name, "_meta")
 	})
 }
 
-// resolve gives the types of a text their full names, and its options their values.
+// resolve replaces type names with full names, and interprets the options. It does nothing for a file that was
+// given as a descriptor.
 func (d *draft) resolve(imports linker.Files) error {
 	if d.tree == nil {
 		return nil
@@ -110,7 +114,8 @@ func (d *draft) resolve(imports linker.Files) error {
 	if err := resolve(imports); err != nil {
 		return err
 	}
-	// The values of options point into the syntax tree, which has a hundred times the size of the text.
+	// Copy the descriptor by encoding and decoding it. Its option values point into the syntax tree, which is a
+	// hundred times larger than the text and should be freed.
 	raw, err := proto.MarshalOptions{AllowPartial: true, Deterministic: true}.Marshal(d.file)
 	if err != nil {
 		return err
@@ -121,7 +126,7 @@ func (d *draft) resolve(imports linker.Files) error {
 
 func (d *draft) resolveStrictly(imports linker.Files) error {
 	errs := reporter.NewHandler(nil)
-	if !d.needsPrint { // else the print is validated
+	if !d.needsPrint { // A file that will be printed again is validated later, in its printed form.
 		if _, err := parser.ResultFromAST(d.tree.AST(), true, errs); err != nil {
 			return err
 		}
@@ -136,7 +141,8 @@ func (d *draft) resolveStrictly(imports linker.Files) error {
 	return linked.ValidateOptions(errs, &linker.Symbols{})
 }
 
-// resolveLaxly resolves what it can. Whatever records depend on is checked afterwards, by protodesc.
+// resolveLaxly resolves as many names and options as possible, and drops the options that remain. protodesc later
+// checks everything that decoding depends on.
 func (d *draft) resolveLaxly(imports linker.Files) error {
 	defer d.drop("uninterpreted_option")
 	if !d.skipsLinker && d.linkLaxly(imports) == nil {
@@ -163,7 +169,7 @@ func (d *draft) linkLaxly(imports linker.Files) error {
 	return err
 }
 
-// drop clears a field in all parts of the descriptor that have it.
+// drop clears the named field in every element of the file descriptor that has such a field.
 func (d *draft) drop(name protoreflect.Name) {
 	eachPart(d.file.ProtoReflect(), func(part protoreflect.Message) {
 		if field := part.Descriptor().Fields().ByName(name); field != nil {

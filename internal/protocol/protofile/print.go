@@ -39,17 +39,21 @@ func printText(l Linked, names spelling, bytesMax int) (_ string, err error) {
 	if err := printer.PrintProtoFile(ordered, &out); err != nil {
 		return "", err
 	}
-	if names == fullNames { // the printer puts a dot in front of an extension inside an option's value, too, where none may be
+	// Remove the leading dot that the printer puts before an extension name inside an option value, where a dot is
+	// invalid.
+	if names == fullNames {
 		out.text = regexp.MustCompile(`\[\.([\w.]+\]:)`).ReplaceAll(out.text, []byte("[$1"))
 	}
 	return string(out.text), nil
 }
 
-// The numbers of message_type and extension in FileDescriptorProto, and of field, nested_type and extension in DescriptorProto.
+// These are the field numbers of message_type and extension in FileDescriptorProto, and of field, nested_type and
+// extension in DescriptorProto.
 const pathMessages, pathExtensions, pathFields, pathNested, pathNestedExtensions = 4, 7, 2, 3, 6
 
-// layout makes up lines for fields and nested messages, by which the printer sorts. By itself it would put all maps in front of the
-// nested messages. That would change the indexes by which records name a nested message, because they count the entries of maps.
+// layout assigns artificial line numbers to fields and nested messages, because the printer sorts by line.
+// Otherwise the printer would put all maps before the nested messages. That would change the indexes by which
+// records refer to nested messages, because map entry messages count in these indexes.
 type layout []*descriptorpb.SourceCodeInfo_Location
 
 func (l *layout) message(m protoreflect.MessageDescriptor, path []int32) {
@@ -69,7 +73,8 @@ func (l *layout) message(m protoreflect.MessageDescriptor, path []int32) {
 	placeNested(m.Messages().Len())
 }
 
-// extend gives a group, if there is one, a block of its own. The printer would join all that extend one message, and put them last.
+// extend gives a group extension its own `extend` block, and does nothing if `group` is nil. Otherwise the printer
+// would merge all extensions of one message and print them last.
 func (l *layout) extend(parent []int32, kind int32, group protoreflect.FieldDescriptor) {
 	if group != nil {
 		path := l.place(parent, kind, group.Index())

@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// The kinds of findings.
+// The kinds of incompatibility that the check reports.
 const (
 	formatMismatch    = "FORMAT_MISMATCH"
 	packageMismatch   = "PACKAGE_MISMATCH"
@@ -24,12 +24,13 @@ const (
 	oneofFieldMissing = "ONEOF_FIELD_MISSING"
 )
 
-// Reads notes nothing only if this holds for every message that the writer's file declares: the reader has a message of that
-// name, which parses every valid record of it, and gets every value of each field whose number both have. An integer may be cast
-// to another width or sign on its way, as Protobuf defines it.
+// Reads records in c why this schema cannot read data written with `writer`. The schemas are compatible if, for
+// every message in the writer's file, the reader has a message of the same name that parses every valid record, and
+// receives every value of each field number that both have. An integer may be cast to another width or sign, as
+// Protobuf defines.
 //
-// Two changes are refused although the bytes would parse, because their meaning is lost: a field whose message or enum has
-// another name, and a oneof that lacks one of the writer's cases.
+// Two changes are rejected although the bytes would parse, because their meaning would be lost: renaming the
+// message or enum type of a field, and removing one of the writer's cases from a oneof.
 func (p *parsed) Reads(writer schema.Parsed, c *schema.Comparison) {
 	r := reading{Comparison: c, seen: map[pair]bool{}}
 	w, ok := writer.(*parsed)
@@ -49,7 +50,8 @@ func (p *parsed) Reads(writer schema.Parsed, c *schema.Comparison) {
 	}
 }
 
-// reading is one comparison. It has a queue, because messages can refer to each other in circles and in long chains.
+// compatCheck holds the state of one compatibility check. It uses a queue instead of recursion, because messages
+// can refer to each other in cycles and long chains.
 type reading struct {
 	*schema.Comparison
 	reader, writer side
@@ -61,10 +63,11 @@ type pair struct {
 	reader, writer protoreflect.MessageDescriptor
 }
 
-// side is the reader's or the writer's schema.
+// side is one of the two schemas in a compatibility check: the reader's or the writer's.
 type side struct {
 	Linked
-	extensions map[protoreflect.FullName][]protoreflect.FieldDescriptor // by the message that they extend
+	// extensions holds the extension fields, keyed by the message that they extend.
+	extensions map[protoreflect.FullName][]protoreflect.FieldDescriptor
 }
 
 func (r *reading) sideOf(l Linked) side {
@@ -86,7 +89,7 @@ func (r *reading) collectExtensions(from scope, into side) {
 	}
 }
 
-// fieldList is the fields and extensions of a message, sorted by their numbers.
+// fieldList holds the fields and extensions of a message, sorted by field number.
 type fieldList []protoreflect.FieldDescriptor
 
 func (s side) fields(m protoreflect.MessageDescriptor) fieldList {
@@ -122,7 +125,7 @@ func (r *reading) matchMessages(writer scope) {
 		if !r.Step() {
 			return
 		}
-		found, _ := r.reader.Files.FindDescriptorByName(m.FullName()) // nil where there is none
+		found, _ := r.reader.Files.FindDescriptorByName(m.FullName()) // The result is nil if the reader lacks the name.
 		if reader, ok := found.(protoreflect.MessageDescriptor); ok {
 			r.enqueue(pair{reader: reader, writer: m})
 			r.matchMessages(m)
@@ -163,8 +166,8 @@ func (r *reading) message(reader, writer protoreflect.MessageDescriptor) {
 	}
 }
 
-// oneofs checks that the writer sets at most one field of each of the reader's oneofs. It returns the names that these have on
-// either side.
+// oneofs checks that the writer can set at most one field of each oneof of the reader. It returns the names of
+// these oneofs, in both the reader's and the writer's schema.
 func (r *reading) oneofs(reader protoreflect.MessageDescriptor, written fieldList) map[protoreflect.Name]bool {
 	names := map[protoreflect.Name]bool{}
 	for oneof := range all(reader.Oneofs()) {

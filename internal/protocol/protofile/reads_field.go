@@ -6,7 +6,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// field compares two fields of one number. Packing plays no part: a repeated field reads both encodings, and a single value, too.
+// field compares the reader's and the writer's field with the same number. Packing is ignored, because a repeated
+// field can read packed values, unpacked values and a single value.
 func (r *reading) field(reader, writer protoreflect.FieldDescriptor) {
 	mismatch := func(kind, effect string) {
 		r.note(kind, reader.FullName(), "field %d is %s for the reader and %s for the writer%s; keep the type, or use a new field number",
@@ -22,7 +23,8 @@ func (r *reading) field(reader, writer protoreflect.FieldDescriptor) {
 		mismatch(repeatedMismatch, ", so values would be lost")
 	case reader.IsMap() && !writer.IsMap():
 		mismatch(repeatedMismatch, ", so entries with the same key would be lost")
-	case isRenamed && !writer.IsMap(): // the entry of a map is named after its field
+	// Maps are exempt, because a map's entry type is named after its field and changes when the field is renamed.
+	case isRenamed && !writer.IsMap():
 		mismatch(typeMismatch, "")
 	case reader.Message() != nil:
 		r.enqueue(pair{reader: reader.Message(), writer: writer.Message()})
@@ -34,7 +36,7 @@ func (r *reading) field(reader, writer protoreflect.FieldDescriptor) {
 	}
 }
 
-// encodingOf is the same for kinds that read each other's bytes.
+// encodingOf returns the same kind for all field kinds that have a compatible wire encoding.
 func encodingOf(kind protoreflect.Kind) protoreflect.Kind {
 	switch kind {
 	case protoreflect.Int32Kind, protoreflect.Uint32Kind, protoreflect.Uint64Kind, protoreflect.BoolKind, protoreflect.EnumKind:
@@ -51,7 +53,8 @@ func encodingOf(kind protoreflect.Kind) protoreflect.Kind {
 	return kind
 }
 
-// closedEnum checks an enum as proto2 has it, which takes a field with an unknown number for unset.
+// closedEnum checks that the reader's closed (proto2) enum has every value that the writer can write. A closed enum
+// treats a field with an unknown number as unset.
 func (r *reading) closedEnum(reader, writer protoreflect.FieldDescriptor) {
 	if writer.Enum() == nil || !writer.Enum().IsClosed() {
 		r.note(enumValueMissing, reader.FullName(), "the writer can put any number into field %d, but the reader's enum %s is closed and "+

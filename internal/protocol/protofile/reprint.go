@@ -8,10 +8,11 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// Confluent's client for Go sends a reprint of its schema, in which all maps and groups stand in front of the nested messages, and
-// extensions behind them. Its records have the indexes of the original all the same.
+// Confluent's Go client sends a "reprint" of its schema: all maps and groups are moved before the nested messages,
+// and extensions after them. The client's records still use the message indexes of the original schema.
 
-// placement says where the maps and groups of a message are taken to stand.
+// placement selects where the maps and groups of a message are assumed to be: where they were declared, or before
+// the nested messages.
 type placement int
 
 const (
@@ -19,7 +20,8 @@ const (
 	mapsFirst
 )
 
-// ReprintForm is the form of a schema's reprint, with its GroupIndexes behind it.
+// ReprintForm returns the canonical form that the schema would have after Confluent's Go client has reordered it,
+// followed by the GroupIndexes of the reordered schema.
 func ReprintForm(s schema.Source) ([]byte, error) {
 	p, err := parseSource(s)
 	if err != nil {
@@ -32,8 +34,8 @@ func ReprintForm(s schema.Source) ([]byte, error) {
 	return appendGroups(form, p.Root, mapsFirst), err
 }
 
-// HasShiftedMessage reports whether a map stands in front of a nested message. Only such a schema, or one with GroupIndexes,
-// can be the reprint of another.
+// HasShiftedMessage reports whether a map is declared before a nested message, which shifts that message's index.
+// Only such a schema, or a schema with GroupIndexes, can be a client's reordered copy of another schema.
 func HasShiftedMessage(s schema.Parsed) bool {
 	p, ok := s.(*parsed)
 	return ok && slices.ContainsFunc(slices.Collect(all(p.Root.Messages())), hasShiftedMessage)

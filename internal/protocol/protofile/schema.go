@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// rootName stands for the schema in errors.
+// rootName is the file name that error messages use for the schema being parsed.
 const rootName = "(schema)"
 
 type parsed struct {
@@ -27,7 +27,7 @@ type parsed struct {
 func (p *parsed) Form() []byte { return p.form }
 func (p *parsed) Text() string { return p.text }
 
-// Parse reads .proto text, or a FileDescriptorProto in base64.
+// Parse parses and validates a Protobuf schema, given as .proto text or as a base64-encoded FileDescriptorProto.
 func Parse(s schema.Source) (schema.Parsed, error) {
 	p, err := parseSource(s)
 	if err != nil {
@@ -36,14 +36,15 @@ func Parse(s schema.Source) (schema.Parsed, error) {
 	return p, nil
 }
 
-// Serialize returns the schema as a FileDescriptorProto in base64, with full type names and with values for its options.
+// Serialize returns the schema as a base64-encoded FileDescriptorProto, with full type names and interpreted
+// options.
 func Serialize(s schema.Source) (string, error) {
 	p, err := parseSource(s)
 	if err != nil {
 		return "", err
 	}
 	file := protodesc.ToFileDescriptorProto(p.Root)
-	file.Name = new("default") // what Confluent's clients call a file that is no import
+	file.Name = new("default") // Confluent's clients use this file name for a schema that is not an import.
 	raw, err := proto.MarshalOptions{Deterministic: true}.Marshal(file)
 	if err != nil {
 		return "", fmt.Errorf("the schema cannot be serialized: %w", err)
@@ -70,7 +71,8 @@ func parseSource(s schema.Source) (*parsed, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Some of it was not understood, so only the same bytes are known to be the same schema.
+	// Parts of the schema were not understood, so its canonical form is its exact text. Only an identical text
+	// counts as the same schema.
 	return &parsed{Linked: linked, form: []byte("verbatim\n" + s.Text), text: s.Text, isVerbatim: true}, nil
 }
 
@@ -86,7 +88,8 @@ func parseStrictly(text string, refs references) (*parsed, error) {
 	return &parsed{Linked: linked, form: form, text: text}, nil
 }
 
-// printed is the same schema with a text that protoc takes. Short names read better, but an inner type can hide what they mean.
+// printed returns the same schema with newly printed text that protoc accepts. It tries short type names first,
+// which are more readable, and falls back to full names, because a nested type can shadow a short name.
 func (p *parsed) printed(refs references) (*parsed, error) {
 	var failure error
 	for _, names := range []spelling{shortNames, fullNames} {
@@ -106,7 +109,7 @@ func (p *parsed) printed(refs references) (*parsed, error) {
 	return nil, failure
 }
 
-// references are the files that a schema may import, besides the built-in ones.
+// references holds the files that a schema may import in addition to the built-in files.
 type references struct {
 	texts map[string]string
 	bytes int

@@ -7,9 +7,11 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A batch that is copied from another cluster keeps its offsets and its records, and belongs to no producer here.
+// This file has helpers for batches that are copied from another cluster. Such a batch keeps its offsets and
+// records, but belongs to no producer of this cluster.
 
-// Disown takes the producer and the transaction off a whole, verified batch with header h, in place, and returns its header.
+// StripProducer clears the producer id, producer epoch, base sequence and transactional flag of the batch b in
+// place, and returns the new header. b must be a complete, verified batch with the header h.
 func Disown(b []byte, h Header) Header {
 	if !h.HasProducer() && !h.Attributes.Transactional() && h.BaseSequence == kafka.NoSequence {
 		return h
@@ -19,8 +21,9 @@ func Disown(b []byte, h Header) Header {
 	return seal(b, h)
 }
 
-// AppendRest appends what a whole batch with header h has at or above from, which lies inside it, as a batch that begins
-// there. It has no records where none is left.
+// AppendSuffix appends to dst a new batch that starts at the offset `from` and has the records of `batch` from that
+// offset on. `batch` must be complete, have the header h, and span `from`. The new batch is empty if no record
+// remains.
 func AppendRest(dst, batch []byte, h Header, from kafka.Offset) ([]byte, error) {
 	var (
 		c    Cursor
@@ -39,7 +42,8 @@ func AppendRest(dst, batch []byte, h Header, from kafka.Offset) ([]byte, error) 
 	return rest.Build(dst, h)
 }
 
-// withOffsetDelta encodes a record that a Cursor has read once more, with another place in its batch.
+// withOffsetDelta returns a copy of an encoded record, as returned by Cursor.Bytes, with its offset delta replaced
+// by `delta`.
 func withOffsetDelta(encoded []byte, delta int64) []byte {
 	_, attributes := varint(encoded, 0)
 	_, offset := varlong(encoded, attributes+1)
@@ -49,15 +53,15 @@ func withOffsetDelta(encoded []byte, delta int64) []byte {
 	return append(appendVarint(nil, int64(len(body))), body...)
 }
 
-// IsOldFormat reports whether b begins with a message of format 0 or 1, from before Kafka 0.11.
+// IsOldFormat reports whether b begins with a message of format v0 or v1, which Kafka used before 0.11.
 func IsOldFormat(b []byte) bool { return len(b) > posMagic && b[posMagic] < magic2 }
 
-// Filler appends a batch without records that takes the offsets from base on, up to end or as far as one batch can reach,
-// and returns its header.
+// Filler appends to dst an empty batch that covers the offsets from `base` up to `end`, or as many of them as one
+// batch can span. It also returns the batch's header.
 func Filler(dst []byte, base, end kafka.Offset) ([]byte, Header) {
 	at := len(dst)
 	dst, err := AppendEmpty(dst, base, min(end, base.Add(math.MaxInt32)), kafka.NoLeaderEpoch)
 	invariant.Check(err == nil, "a filler of the offsets %d to %d", base, end)
-	h, _ := parseFields(dst[at:]) // it was just made
+	h, _ := parseFields(dst[at:]) // This cannot fail, because the batch was just built.
 	return dst, h
 }

@@ -6,11 +6,11 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// An empty batch stands where a cleaner has removed records: offsets go on without a hole, and
-// every client steps over it. Kafka's cleaner leaves such batches, too.
+// An empty batch takes the place of records that compaction has removed, so that the log's offsets have no gap.
+// Every client skips empty batches. Kafka's log cleaner also leaves such batches.
 
-// AppendEmpty appends a batch without records that takes the offsets [base, end). end is at
-// most so far away as a batch can reach.
+// AppendEmpty appends to dst a batch without records that covers the offsets [base, end). It returns ErrGapOffsets
+// if the range is empty or larger than one batch can span.
 func AppendEmpty(dst []byte, base, end kafka.Offset, epoch kafka.LeaderEpoch) ([]byte, error) {
 	if n := end - base; n <= 0 || n > math.MaxInt32 {
 		return dst, ErrGapOffsets
@@ -20,8 +20,8 @@ func AppendEmpty(dst []byte, base, end kafka.Offset, epoch kafka.LeaderEpoch) ([
 		ProducerID:   kafka.NoProducerID, ProducerEpoch: kafka.NoProducerEpoch, BaseSequence: kafka.NoSequence}), nil
 }
 
-// AppendEmptied appends what is left of a batch whose records were all removed: its offsets and
-// what its producer's next batch is compared with.
+// AppendEmptied appends to dst the batch with the header h, with all records removed. The batch keeps its offsets,
+// and the producer fields against which that producer's next batch is validated.
 func AppendEmptied(dst []byte, h Header) []byte {
 	h.Attributes &^= attrCodecMask | attrDeleteHorizon
 	return appendEmpty(dst, h)
@@ -35,8 +35,8 @@ func appendEmpty(dst []byte, h Header) []byte {
 	return dst
 }
 
-// IsEmpty reports whether a cleaner has left the batch without records.
+// IsEmpty reports whether the batch has no records, for example because compaction has removed them all.
 func (h Header) IsEmpty() bool { return h.Count == 0 }
 
-// IsFiller reports whether the batch only takes offsets: nothing else is left of what was there.
+// IsFiller reports whether the batch only covers offsets: it has neither records nor a producer id.
 func (h Header) IsFiller() bool { return h.IsEmpty() && !h.HasProducer() }

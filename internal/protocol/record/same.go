@@ -8,10 +8,10 @@ import (
 	"io"
 )
 
-// SameRecords reports whether two whole batches hold the same records in the same order:
-// keys, values and headers. Offsets, times and the codec do not count, because some clients set
-// the time anew when they send a batch again, and topics may change all three. Compressed
-// batches are not held in memory as a whole. Errors are *CorruptionError.
+// SameRecords reports whether two complete batches have the same keys, values and headers in the same order.
+// Offsets, timestamps and the codec are ignored, because some clients set new timestamps when they resend a batch,
+// and the topic may change all three. Compressed batches are streamed instead of being decompressed into memory.
+// Errors are of type *CorruptionError.
 func SameRecords(a, b []byte, r Rules) (bool, error) {
 	ha, err := ParseHeader(a)
 	if err != nil {
@@ -27,7 +27,7 @@ func SameRecords(a, b []byte, r Rules) (bool, error) {
 	if ha.Attributes.Compression() == hb.Attributes.Compression() && bytes.Equal(a[HeaderSize:], b[HeaderSize:]) {
 		return true, nil
 	}
-	limit := 2 * r.maxDecompressed() // other times may need a few bytes more
+	limit := 2 * r.maxDecompressed() // The limit is generous, because different timestamps may need a few more bytes.
 	one, err := contents(a, ha, limit)
 	if err != nil {
 		return false, ignoreTooLarge(err)
@@ -36,8 +36,8 @@ func SameRecords(a, b []byte, r Rules) (bool, error) {
 	return err == nil && one == other, ignoreTooLarge(err)
 }
 
-// ignoreTooLarge: a batch that is much larger than what the topic takes is not the same as
-// one that it took.
+// ignoreTooLarge returns nil for ErrTooLarge, and any other error unchanged. A batch that far exceeds the topic's
+// size limit cannot equal a batch that the topic has accepted.
 func ignoreTooLarge(err error) error {
 	if errors.Is(err, ErrTooLarge) {
 		return nil
@@ -45,7 +45,7 @@ func ignoreTooLarge(err error) error {
 	return err
 }
 
-// contents is a digest of what the application put into the batch b with header h.
+// contentDigest returns a SHA-256 hash of the keys, values and headers in the batch b, whose header is h.
 func contents(b []byte, h Header, limit int) (sum [sha256.Size]byte, err error) {
 	payload, codec := b[HeaderSize:], h.Attributes.Compression()
 	if codec == None {
@@ -57,7 +57,8 @@ func contents(b []byte, h Header, limit int) (sum [sha256.Size]byte, err error) 
 			d.release()
 		}
 	}
-	if errors.Is(err, errWindow) { // as in scanRecords
+	// The zstd window is too large for streaming, so decompress the whole payload, as scanRecords does.
+	if errors.Is(err, errWindow) {
 		if payload, err = decodeZstdWhole(nil, payload, limit); err == nil {
 			sum, err = digest(bytes.NewReader(payload), h.Count, limit)
 		}
@@ -68,8 +69,8 @@ func contents(b []byte, h Header, limit int) (sum [sha256.Size]byte, err error) 
 	return sum, err
 }
 
-// digest reads count records, and leaves out of each what stands before its key: attributes,
-// time and offset.
+// digest hashes `count` encoded records. It skips the fields before each record's key: the attributes, the
+// timestamp delta and the offset delta.
 func digest(records io.Reader, count int32, limit int) (sum [sha256.Size]byte, err error) {
 	w := window{r: records, buf: windows.Get().(*[windowSize]byte), left: limit}
 	defer windows.Put(w.buf)

@@ -6,23 +6,24 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Cursor goes over the records of stored batches, one batch after the other, and allocates
-// nothing for a record. The zero value is ready for Open.
+// Cursor iterates over the records of a stored batch without allocating per record, and can be reused for further
+// batches. The zero value is ready for Open.
 type Cursor struct {
 	h          *Header
 	payload    []byte
-	from, next int // where the last record begins in payload, and the next one
+	from, next int // from and next are the positions in payload of the record last read and of the next record.
 	read       int32
 	err        error
-	buffer     []byte // of decompressed records
+	buffer     []byte // buffer holds decompressed records, and is reused.
 }
 
-// Open moves the cursor before the first record of a whole batch with header h. It does not check
-// the CRC. Errors come from Err.
+// Open positions the cursor before the first record of a complete batch with the header h. It does not check the
+// CRC. Err reports any error.
 func (c *Cursor) Open(batch []byte, h *Header) {
 	*c = Cursor{h: h, payload: batch[HeaderSize:], buffer: c.buffer}
 	if codec := h.Attributes.Compression(); codec != None && h.Count > 0 {
-		// Its size was limited when it was accepted, by a setting that may have changed since.
+		// Only the format's maximum size applies here. The batch was checked against the configured limit when it
+		// was produced, and that setting may have changed since.
 		plain, err := Decompress(c.buffer[:0], codec, c.payload, LengthMax-HeaderSize)
 		if err != nil {
 			c.err = &CorruptionError{Base: h.BaseOffset, Cause: err}
@@ -32,8 +33,8 @@ func (c *Cursor) Open(batch []byte, h *Header) {
 	}
 }
 
-// Next reads a record into x, without its headers. Key and value are valid until the next Open.
-// It is false at the end, and after an error.
+// Next reads the next record, without its headers, into x. The key and value are valid until the next call of Open.
+// Next returns false at the end of the batch and after an error.
 func (c *Cursor) Next(x *Record) bool {
 	if c.err != nil {
 		return false
@@ -57,24 +58,24 @@ func (c *Cursor) Next(x *Record) bool {
 	return false
 }
 
-// Bytes is the record that Next has read, as it is encoded.
+// Bytes returns the encoded bytes of the record that Next has just read.
 func (c *Cursor) Bytes() []byte { return c.payload[c.from:c.next] }
 
-// Err is what ended the batch early: a *CorruptionError, or nil.
+// Err returns the *CorruptionError that stopped the iteration, or nil.
 func (c *Cursor) Err() error { return c.err }
 
-// Thinner makes a batch of some records of another one. They keep their bytes, and the batch keeps
-// its offsets, producer and codec. The zero value is empty.
+// SubsetBuilder builds a batch from a subset of another batch's records. The records keep their encoded bytes, and
+// the new batch keeps the original's offsets, producer fields and codec. The zero value is an empty builder.
 type Thinner struct {
 	records []byte
 	count   int32
 	latest  kafka.Timestamp
 }
 
-// Reset empties it.
+// Reset removes all records from the builder.
 func (t *Thinner) Reset() { t.records, t.count = t.records[:0], 0 }
 
-// Keep adds a record: what Cursor.Bytes returned, and its time.
+// Keep adds a record to the new batch. `encoded` is the result of Cursor.Bytes, and `at` is the record's timestamp.
 func (t *Thinner) Keep(encoded []byte, at kafka.Timestamp) {
 	if t.count == 0 || at > t.latest {
 		t.latest = at
@@ -83,10 +84,10 @@ func (t *Thinner) Keep(encoded []byte, at kafka.Timestamp) {
 	t.count++
 }
 
-// Count is how many records were kept.
+// Count returns the number of records added with Keep.
 func (t *Thinner) Count() int32 { return t.count }
 
-// Build appends the batch to dst. h is the header of the batch that the records come from.
+// Build appends the new batch to dst. h is the header of the batch that the records came from.
 func (t *Thinner) Build(dst []byte, h Header) ([]byte, error) {
 	if t.count == 0 {
 		return AppendEmptied(dst, h), nil

@@ -1,94 +1,110 @@
 package schema
 
-// Bundle is what a registry holds, or a part of it.
+// Bundle holds all or some of the contents of a schema registry, for export and import.
 type Bundle struct {
 	Schemas []Schema `json:"schemas,omitzero"`
-	// Subjects has the global settings under the name Global.
+	// Subjects lists the subjects. The registry's global settings appear as a subject with the name Global.
 	Subjects []Subject `json:"subjects,omitzero"`
-	// Uses may leave out what the versions say.
+	// Uses lists which subjects have used which schemas. It may omit the pairs that already follow from the
+	// subjects' versions.
 	Uses []Use `json:"uses,omitzero"`
 }
 
-// Subject has all versions of one, in their order.
+// Subject is a registry subject with its settings and all of its versions, in ascending order.
 type Subject struct {
 	Name     string    `json:"subject"`
 	Versions []Version `json:"versions,omitzero"`
 	Settings Settings  `json:"settings,omitzero"`
-	// From is the id of the cluster from which a link copies it now. Only an export sets it.
+	// From is the id of the source cluster from which a mirror link currently copies the subject. It is set only in
+	// an export.
 	From string `json:"from,omitzero"`
 }
 
-// Use says that a subject has or had a schema, which gives its readers the right to the id.
+// Use records that a subject has or once had a schema. A principal that may read the subject may therefore fetch
+// the schema by id.
 type Use struct {
 	ID      ID     `json:"id"`
 	Sum     Sum    `json:"sum,omitzero"`
 	Subject string `json:"subject"`
 }
 
-// The routes that other registries lack.
+// The HTTP routes that only Holdfast's schema registry has.
 const (
-	// ExportRoute answers GET with a Page. Its parameter after is the Next of the page before, and unless is a Revision.
+	// ExportRoute answers a GET with a Page. The query parameter `after` takes the previous page's Next. The
+	// parameter `unless` takes a Revision, and gives an empty page if the registry is still at that revision.
 	ExportRoute = "/holdfast/export"
-	// MergeRoute takes a Merge by POST, and answers with Merged.
+	// MergeRoute accepts a Merge in a POST, and responds with a MergeResult.
 	MergeRoute = "/holdfast/merge"
-	// EraseRoute, with an id behind it, takes DELETE. Its parameter reason goes into the loss ledger.
+	// EraseRoute, followed by a schema id, accepts a DELETE that erases the schema. The query parameter `reason` is
+	// recorded in the loss ledger, the cluster's list of destructive changes.
 	EraseRoute = "/holdfast/ids/"
 )
 
-// Page is a part of an export. Schemas come behind all subjects, with what they refer to: so some come twice.
+// Page is one page of a registry export. Schemas are exported after all subjects, each together with the schemas it
+// references, so a schema can appear twice.
 type Page struct {
 	Bundle
-	Next string `json:"next,omitzero"` // empty: this is the last one
-	// Revision is another after any change.
+	Next string `json:"next,omitzero"` // Next is the cursor for the next page. It is empty on the last page.
+	// Revision identifies the registry's state. It differs after any change to the registry.
 	Revision string `json:"revision"`
-	// IsUnchanged: the revision is the one that the caller has, and the page is empty.
+	// IsUnchanged is true if the registry is still at the revision that the caller has sent. The page is then
+	// empty.
 	IsUnchanged bool `json:"unchanged,omitzero"`
-	// Hidden counts what was left out, because the caller may not see it.
+	// Hidden counts the entries that were left out because the caller is not authorized to see them.
 	Hidden int `json:"hidden,omitzero"`
 }
 
-// Manner says what a merge does to a subject that is here already. Ids are added in every manner, and never replaced.
+// MergeMode selects what a merge does to a subject that already exists in this registry. In every mode, new schema
+// ids are added and existing ids are never replaced.
 type Manner string
 
-// The manners.
+// The merge modes.
 const (
-	Restoring Manner = "restore" // it stays as it is
-	Extending Manner = "import"  // it gets the other's further versions, deletions and settings
-	// Following is Extending. Besides, a subject that the link has brought becomes what the source has; what that lacks is soft-deleted.
+	Restoring Manner = "restore" // MergeRestore leaves an existing subject unchanged.
+	// MergeImport adds the source's additional versions, deletions and settings to an existing subject.
+	Extending Manner = "import"
+	// MergeFollow works like MergeImport. In addition, a subject that the mirror link has copied is made equal to
+	// the source's subject, and versions that the source lacks are soft-deleted.
 	Following Manner = "follow"
 )
 
-// Merge adds a bundle, with its sums, in which each schema comes behind those that it refers to.
+// Merge is a request to add a bundle to the registry. The bundle's sums must be filled in, and each schema must
+// come after the schemas that it references.
 type Merge struct {
 	Bundle
 	Manner Manner `json:"manner"`
-	Link   string `json:"link,omitzero"` // of Following
-	// IsDry changes nothing. It does not look for what is Incomplete, since earlier parts were not added either.
+	Link   string `json:"link,omitzero"` // Link names the mirror link in a MergeFollow merge.
+	// IsDryRun makes the merge change nothing. A dry run does not report Incomplete obstacles, because the earlier
+	// parts of the same import were not added either.
 	IsDry bool `json:"dry,omitzero"`
 }
 
-// Merged counts what a merge has changed. All that no obstacle names is here now.
+// MergeResult counts the schemas and subjects that a merge has changed. Everything in the bundle that is not listed
+// in Obstacles is in the registry afterwards.
 type Merged struct {
 	Schemas   int        `json:"schemas"`
 	Subjects  int        `json:"subjects"`
 	Obstacles []Obstacle `json:"obstacles,omitzero"`
 }
 
-// Obstacle is a schema, or else a subject, that was not taken. Only one with an ID keeps records from being read.
+// Obstacle describes a schema or a subject that could not be merged. Only an obstacle with an ID, which concerns a
+// schema, prevents records from being decoded.
 type Obstacle struct {
 	Cause   Cause  `json:"cause"`
 	ID      ID     `json:"id,omitzero"`
 	Subject string `json:"subject,omitzero"`
-	Text    string `json:"text"` // a whole sentence
+	Text    string `json:"text"` // Text explains the obstacle in a full sentence.
 }
 
-// Cause is why something was not taken.
+// Cause is the reason why a schema or subject could not be merged.
 type Cause string
 
-// The causes.
+// The reasons why a schema or subject could not be merged.
 const (
-	OtherMeaning Cause = "other-meaning" // the id or the GUID stands for another schema here
-	OtherVersion Cause = "other-version" // the subject has other versions here
-	Incomplete   Cause = "incomplete"    // it needs a schema that is not here
-	Unsupported  Cause = "unsupported"   // it is invalid or too large, or has a rule set or a context
+	// IDConflict means that the id or the GUID belongs to a different schema in this registry.
+	OtherMeaning Cause = "other-meaning"
+	OtherVersion Cause = "other-version" // VersionConflict means that the subject has different versions in this registry.
+	Incomplete   Cause = "incomplete"    // Incomplete means that the schema or subject needs a schema that this registry lacks.
+	// Unsupported means that the schema or subject is invalid, is too large, or uses a rule set or a context.
+	Unsupported Cause = "unsupported"
 )

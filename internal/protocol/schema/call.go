@@ -2,38 +2,44 @@ package schema
 
 import "holdfast/internal/protocol/kafka"
 
-// BodyBytesMax bounds a request. A schema of BytesMax fits, however it is escaped.
+// BodyBytesMax is the maximum size of a request body. A schema of BytesMax bytes fits regardless of how it is
+// escaped in JSON.
 const BodyBytesMax = 7 << 20
 
-// Uncached, as the query for an id, keeps a broker from answering with what it remembers: that may have been lost since.
+// Uncached is a query string for fetching a schema by id. It makes the broker bypass its cache, which may still
+// hold a schema that the registry has lost.
 const Uncached = "uncached=true"
 
-// Call is a request of the registry's HTTP API. DescribeCluster carries it from a command to a broker, and on to the leader.
+// Call is a request to the schema registry's HTTP API. A tagged field of DescribeCluster carries it from the CLI to
+// a broker, and from that broker to the registry's leader.
 type Call struct {
 	Method string `json:"method"`
-	Target string `json:"target"` // the path and the query, escaped
+	Target string `json:"target"` // Target is the URL path and query, in escaped form.
 	Body   []byte `json:"body,omitzero"`
-	// TakesGUID: the client does not fail on fields that it does not know.
+	// AcceptsGUID is true if the client tolerates unknown response fields, so the response may include the schema's
+	// GUID.
 	TakesGUID bool `json:"guid,omitzero"`
-	// By is set by the broker that has taken the request.
+	// By identifies the caller. The broker that first receives the request sets this field.
 	By Caller `json:"by,omitzero"`
 }
 
-// Caller is whose rights count.
+// Caller identifies the client whose permissions apply to a schema registry request.
 type Caller struct {
 	Principal kafka.Principal `json:"principal,omitzero"`
-	From      string          `json:"from,omitzero"` // HOST:PORT
+	From      string          `json:"from,omitzero"` // From is the client's address as HOST:PORT.
 	Listener  string          `json:"listener,omitzero"`
-	// IsBroker: a backup, a restore or a link asks, with every right.
+	// IsBroker is true if the request comes from a broker's own backup, restore or mirror link. Such a caller has
+	// all permissions.
 	IsBroker bool `json:"broker,omitzero"`
 }
 
-// Answer is the response to a Call. From status 400 on, the body is an Error.
+// Answer is the HTTP response to a Call. If the status is 400 or higher, the body is an Error in JSON.
 type Answer struct {
 	Status int    `json:"status"`
 	Body   []byte `json:"body"`
-	// Subject is set where a schema was found by its id: whoever may describe it may have the same answer.
+	// Subject is set if the response is a schema that was fetched by id. The same response may be given to any
+	// principal that is allowed to describe this subject.
 	Subject string `json:"subject,omitzero"`
-	// Code is that of the Error.
+	// Code is the error code from the body, if the body is an Error.
 	Code Code `json:"code,omitzero"`
 }

@@ -1,9 +1,9 @@
-// Package schema has the words that the parts of the schema registry share.
+// Package schema defines the types and constants that all parts of the schema registry share.
 //
-//	schema.go    a schema, and what names it
+//	schema.go    a schema, with its id and its sum (content hash)
 //	subject.go   subjects, versions and their settings
-//	bundle.go    schemas on their way from one registry to another
-//	call.go      a request of the HTTP API, as Kafka's protocol carries it
-//	error.go     the error codes of that API
-//	format.go    what the package of a format is given, and what it returns
+//	bundle.go    export and import of schemas between registries
+//	call.go      an HTTP API request, as carried over the Kafka protocol
+//	error.go     the error codes of the HTTP API
+//	format.go    the interface to the Avro, Protobuf and JSON Schema packages
 package schema

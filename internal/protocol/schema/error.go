@@ -5,10 +5,10 @@ import (
 	"fmt"
 )
 
-// Code is an error code of Confluent's API. Its first three digits are the HTTP status.
+// Code is an error code of the Confluent Schema Registry API. Its first three digits are the HTTP status.
 type Code int
 
-// The codes. Those of status 503 are ours.
+// The error codes. The codes with HTTP status 503 are specific to Holdfast.
 const (
 	BadRequest        Code = 400
 	NoRoute           Code = 404
@@ -37,11 +37,11 @@ const (
 	TooLarge          Code = 42209
 	InvalidRuleSet    Code = 42210
 	Broken            Code = 50001
-	Unavailable       Code = 50301 // nothing was changed
-	Unsettled         Code = 50302 // the change may have been made
+	Unavailable       Code = 50301 // Unavailable means that the request failed and changed nothing.
+	Unsettled         Code = 50302 // OutcomeUnknown means that the change may or may not have been applied.
 )
 
-// Status is the HTTP status.
+// Status returns the HTTP status for the error code.
 func (c Code) Status() int {
 	if c >= 1000 {
 		return int(c) / 100
@@ -49,7 +49,7 @@ func (c Code) Status() int {
 	return int(c)
 }
 
-// Error is a refusal, as the API writes it.
+// Error is the JSON body of a schema registry error response.
 type Error struct {
 	Code    Code   `json:"error_code"`
 	Message string `json:"message"`
@@ -57,12 +57,13 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Message }
 
-// Errorf makes an *Error.
+// Errorf returns an *Error with the given code and a formatted message.
 func Errorf(code Code, format string, args ...any) error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
-// CodeOf is 0 for nil, and Broken for an error without a code.
+// CodeOf returns the registry error code of err. It returns 0 for nil, and InternalError for an error that has no
+// code.
 func CodeOf(err error) Code {
 	if err == nil {
 		return 0
@@ -73,5 +74,6 @@ func CodeOf(err error) Code {
 	return Broken
 }
 
-// ErrDisputed is what is said of an id that Schema.IsDisputed.
+// ErrDisputed is the error for a schema id under which a mirror's or a restore's source had a different schema. See
+// Schema.IsDisputed.
 var ErrDisputed = errors.New("the source of a link or a restore had another schema under this id, which records from there mean")

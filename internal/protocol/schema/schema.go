@@ -12,29 +12,31 @@ import (
 // Type is the format of a schema.
 type Type string
 
-// The formats.
+// The supported schema formats.
 const (
 	Avro     Type = "AVRO"
 	Protobuf Type = "PROTOBUF"
 	JSON     Type = "JSON"
 )
 
-// ID is what a record names its schema by. It is positive.
+// ID is the schema id that serializers put into each record. It is always positive.
 type ID int32
 
-// Ids that are made here lie above those that other registries count, and leave room for one that counts on from them.
+// Schema ids that this registry generates are in the range [IDMin, IDEnd). The range is above the sequential ids of
+// other registries, and leaves room for a registry that later continues counting from these ids.
 const (
 	IDMin ID = 1 << 24
 	IDEnd ID = 1 << 30
 )
 
-// Sum is the meaning of a schema: two with one sum are the same. Package formats makes it.
+// Sum is the content hash of a schema. Two schemas with the same sum are the same schema. Package schemaformats
+// computes it.
 type Sum [sha256.Size]byte
 
-// MarshalText writes hex digits.
+// MarshalText encodes the sum as hexadecimal digits.
 func (s Sum) MarshalText() ([]byte, error) { return hex.AppendEncode(nil, s[:]), nil }
 
-// UnmarshalText reads them.
+// UnmarshalText decodes a sum from hexadecimal digits.
 func (s *Sum) UnmarshalText(text []byte) error {
 	if len(text) != hex.EncodedLen(len(s)) {
 		return fmt.Errorf("a sum has %d hex digits, not %d", hex.EncodedLen(len(s)), len(text))
@@ -43,14 +45,15 @@ func (s *Sum) UnmarshalText(text []byte) error {
 	return err
 }
 
-// GUID is the one that is made here: a UUID of version 8.
+// GUID returns the GUID that this registry assigns to a schema with this sum. It is a version 8 UUID.
 func (s Sum) GUID() string {
 	b := s[16:]
 	b[6], b[8] = b[6]&0x0f|0x80, b[8]&0x3f|0x80
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
-// IDs are the ids that a schema may get, without end. It gets the first one that is free.
+// IDs returns the infinite sequence of candidate ids for a schema with this sum. The schema gets the first
+// candidate that is not in use.
 func (s Sum) IDs() iter.Seq[ID] {
 	return func(yield func(ID) bool) {
 		next := s
@@ -60,14 +63,16 @@ func (s Sum) IDs() iter.Seq[ID] {
 	}
 }
 
-// Schema is what an id stands for.
+// Schema is a registered schema: its id, text, references and metadata.
 type Schema struct {
 	ID   ID     `json:"id"`
 	GUID string `json:"guid,omitzero"`
 	Sum  Sum    `json:"sum,omitzero"`
-	// IsDisputed: the source of a link or a restore had another schema under this id, and its records may mean that one.
+	// IsDisputed is true if the source of a mirror link or of a restore had a different schema under this id.
+	// Records from that source may need the other schema.
 	IsDisputed bool `json:"disputed,omitzero"`
-	// IsErased: only the fields above are left, so that the id gets no other meaning.
+	// IsErased is true if the schema's content was erased. Only the id, GUID, sum and flags remain, so that the id
+	// is never reused for another schema.
 	IsErased   bool            `json:"erased,omitzero"`
 	Type       Type            `json:"schemaType,omitzero"`
 	Text       string          `json:"schema,omitzero"`
@@ -75,7 +80,7 @@ type Schema struct {
 	Metadata   json.RawMessage `json:"metadata,omitzero"`
 }
 
-// Reference is how a schema names another one. Clients know only the first three fields.
+// Reference points from one schema to another schema that it imports. Clients only see Name, Subject and Version.
 type Reference struct {
 	Name    string `json:"name"`
 	Subject string `json:"subject"`
@@ -84,7 +89,7 @@ type Reference struct {
 	Sum     Sum    `json:"sum,omitzero"`
 }
 
-// Size is how many bytes of a schema count towards BytesMax.
+// Size returns the number of bytes of the schema that count toward BytesMax.
 func (s *Schema) Size() int {
 	size := len(s.Text) + len(s.Metadata)
 	for _, r := range s.References {

@@ -7,19 +7,20 @@ import (
 	"unicode/utf8"
 )
 
-// The bounds of a subject.
+// The limits on the length of a subject's name and on its number of versions.
 const (
 	SubjectBytesMax = 512
 	VersionsMax     = 10_000
 )
 
-// Global stands in the place of a subject for the settings of the whole registry.
+// Global is the pseudo subject name that selects the settings of the whole registry.
 const Global = ""
 
-// Latest stands in the place of a version for the newest one.
+// Latest is the pseudo version number that selects a subject's newest version.
 const Latest int32 = -1
 
-// CheckSubject refuses a name that no URL can carry, or that names a context.
+// CheckSubject returns an error if the subject name cannot be used in a URL, or if it names a Confluent schema
+// context.
 func CheckSubject(name string) error {
 	switch {
 	case name == "" || name == "." || name == ".." || len(name) > SubjectBytesMax:
@@ -32,7 +33,8 @@ func CheckSubject(name string) error {
 	return nil
 }
 
-// TopicOf is the topic whose ACLs hold for a subject.
+// TopicOf returns the topic whose ACLs apply to a subject: the subject's name without the suffix "-value" or
+// "-key".
 func TopicOf(subject string) string {
 	if topic, is := strings.CutSuffix(subject, "-value"); is {
 		return topic
@@ -40,18 +42,20 @@ func TopicOf(subject string) string {
 	return strings.TrimSuffix(subject, "-key")
 }
 
-// Version is one schema of a subject.
+// Version is one numbered version of a subject, and identifies that version's schema.
 type Version struct {
 	Number    int32 `json:"version"`
 	ID        ID    `json:"id"`
 	Sum       Sum   `json:"sum,omitzero"`
-	IsDeleted bool  `json:"deleted,omitzero"` // softly
+	IsDeleted bool  `json:"deleted,omitzero"` // IsDeleted is true if the version is soft-deleted.
 }
 
-// Level says which versions of a subject must be able to read each other's records.
+// Level is a compatibility level. It determines which versions of a subject must be able to read each other's
+// records.
 type Level string
 
-// The levels. Backward: a new version reads the one before it. Forward: that reads the new one.
+// The compatibility levels. BACKWARD requires the new version to read records of the previous version. FORWARD
+// requires the previous version to read records of the new version.
 const (
 	None               Level = "NONE"
 	Backward           Level = "BACKWARD"
@@ -62,59 +66,61 @@ const (
 	FullTransitive     Level = "FULL_TRANSITIVE"
 )
 
-// Levels lists them.
+// Levels returns all compatibility levels.
 func Levels() []Level {
 	return []Level{None, Backward, BackwardTransitive, Forward, ForwardTransitive, Full, FullTransitive}
 }
 
-// IsBackward reports whether a new version must read older ones.
+// IsBackward reports whether a new schema version must be able to read records of older versions.
 func (l Level) IsBackward() bool { return l != None && l != Forward && l != ForwardTransitive }
 
-// IsForward reports whether older versions must read a new one.
+// IsForward reports whether older schema versions must be able to read records of a new version.
 func (l Level) IsForward() bool { return l != None && l != Backward && l != BackwardTransitive }
 
-// IsTransitive reports whether all older versions count, and not only the last.
+// IsTransitive reports whether a new schema is checked against all older versions, instead of only the latest.
 func (l Level) IsTransitive() bool {
 	return l == BackwardTransitive || l == ForwardTransitive || l == FullTransitive
 }
 
-// Policy says how JSON Schemas are compared.
+// Policy selects strict or lenient compatibility checks for JSON Schemas.
 type Policy string
 
-// The policies; see Comparison.IsLenient.
+// The compatibility policies for JSON Schemas. Comparison.IsLenient describes the difference.
 const (
 	Strict  Policy = "STRICT"
 	Lenient Policy = "LENIENT"
 )
 
-// Mode says which changes a subject takes.
+// Mode determines which changes a subject accepts, such as none (READONLY).
 type Mode string
 
-// The modes.
+// The modes of a subject or of the whole registry.
 const (
-	ReadWrite        Mode = "READWRITE"
-	ReadOnly         Mode = "READONLY"
-	ReadOnlyOverride Mode = "READONLY_OVERRIDE" // as the global mode, it outranks those of subjects
-	Importing        Mode = "IMPORT"            // schemas come with their ids, and are not compared
+	ReadWrite Mode = "READWRITE"
+	ReadOnly  Mode = "READONLY"
+	// As the global mode, ReadOnlyOverride takes precedence over the modes of individual subjects.
+	ReadOnlyOverride Mode = "READONLY_OVERRIDE"
+	// In the mode Importing, clients supply schema ids, and compatibility is not checked.
+	Importing Mode = "IMPORT"
 )
 
-// Config is what the route /config shows. What is not set is empty.
+// Config holds the settings of the registry's /config route. A setting that is not set has its zero value.
 type Config struct {
 	Level  Level  `json:"compatibilityLevel,omitzero"`
 	Policy Policy `json:"compatibilityPolicy,omitzero"`
-	// Normalize is kept for tools that read it back. It changes nothing.
+	// Normalize has no effect. It is stored only for tools that read the setting back.
 	Normalize bool `json:"normalize,omitzero"`
 }
 
-// Settings are those of one subject, or the global ones. What is not set is empty.
+// Settings holds the settings of one subject, or the global settings. A setting that is not set has its zero value.
 type Settings struct {
 	Config
 	Mode Mode `json:"mode,omitzero"`
-	// Link is the one that has copied the subject from its source.
+	// Link names the mirror link that has copied the subject from a source cluster.
 	Link string `json:"link,omitzero"`
 }
 
-// Check refuses unknown values.
+// Check returns an error if the compatibility level, the policy or the mode has an unknown value.
 func (s Settings) Check() error {
 	switch {
 	case s.Level != "" && !slices.Contains(Levels(), s.Level):

@@ -1,13 +1,15 @@
 package wire
 
-// ElectionAccept is a kind of election that elects nobody: an operator accepts the entries of the
-// loss ledger that AcceptLosses numbers. The answer's Message says why not. It travels in a request
-// of Kafka's, so that any client library can carry it, and an older broker refuses it in words.
+// ElectionAccept is a Holdfast-specific election type for ElectLeaders that elects no leader. With it, an operator
+// accepts the loss ledger entries (recorded data losses) that the request's AcceptLosses field lists by number. The
+// response's Message explains a refusal. A Kafka request is used so that any client library can send it, and so
+// that an older broker rejects it with an error message.
 const ElectionAccept int8 = 102
 
-// The numbers of its tagged fields, for programs that use another library than this package.
+// The tag numbers of the ElectLeaders fields that ElectionAccept uses, for programs that use another Kafka protocol
+// library.
 const (
-	AcceptLossesTag = 110 // of the request
-	AcceptReasonTag = 111 // of the request
-	MessageTag      = 110 // of the response
+	AcceptLossesTag = 110 // a field of the request
+	AcceptReasonTag = 111 // a field of the request
+	MessageTag      = 110 // a field of the response
 )

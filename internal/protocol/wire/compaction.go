@@ -1,10 +1,12 @@
 package wire
 
-// Offsets of a DeleteRecords request that only this program knows. Apache Kafka, and older versions
-// of this program, answer OFFSET_OUT_OF_RANGE and delete nothing.
+// Special offsets in a DeleteRecords request, which only Holdfast understands. Apache Kafka and older Holdfast
+// versions respond with OFFSET_OUT_OF_RANGE and delete nothing.
 const (
-	// OffsetCompact has the replica that is asked compact its records below CompactBelow.
+	// OffsetCompact asks the replica that receives the request to compact its records below the request's
+	// CompactBelow offset.
 	OffsetCompact = -100
-	// OffsetEstimate has it say about how many records compaction would remove, and changes nothing.
+	// OffsetEstimate asks the replica for an estimate of how many records compaction would remove. It changes
+	// nothing.
 	OffsetEstimate = -101
 )

@@ -1,30 +1,36 @@
 package wire
 
-// What an operator can ask for in the tag Intent of an AlterPartitionAssignments request without topics. The response
-// repeats the tag: a broker that does not know it answers without, and has done nothing.
+// The operations that an operator can request with the tagged field Intent of an AlterPartitionAssignments request
+// that has no topics. The response echoes the field. A broker that does not support the field responds without it,
+// and has done nothing.
 const (
-	IntentStay        int8 = 1 // takes a drain or a decommission of Brokers back
+	IntentStay        int8 = 1 // IntentCancelDrain cancels the drain or decommission of the listed Brokers.
 	IntentDrain       int8 = 2
-	IntentLeave       int8 = 3 // decommissions Brokers
+	IntentLeave       int8 = 3 // IntentDecommission decommissions the listed Brokers.
 	IntentBalance     int8 = 4
 	IntentStopBalance int8 = 5
-	IntentDemote      int8 = 6 // one of Brokers
+	IntentDemote      int8 = 6 // IntentDemote demotes one broker, given in Brokers.
 	IntentPromote     int8 = 7
-	// IntentGiveUp is the one that comes with topics. Their reassignments may remove the last good copy of some records.
+	// IntentAllowLoss is the only intent that is sent together with topics. It allows their reassignments to remove
+	// the last intact replica of some records.
 	IntentGiveUp int8 = 8
 )
 
-// What the tag Removal of a DeleteTopics request asks for. Without it, the topics are kept for topic.delete.retention.ms.
+// The values of the tagged field Removal in a DeleteTopics request. Without the field, deleted topics are kept for
+// topic.delete.retention.ms and can be undeleted.
 const (
-	RemovalNow   int8 = 1 // keeps nothing
-	RemovalPurge int8 = 2 // the ids name deleted topics, which go for good
+	RemovalNow   int8 = 1 // RemovalNow deletes the topics without keeping them for an undelete.
+	RemovalPurge int8 = 2 // RemovalPurge permanently removes topics that are already deleted. The request names them by id.
 )
 
-// The numbers of these tagged fields, for programs that use another library than this package.
+// The tag numbers of Holdfast's fields in Kafka's admin requests, for programs that use another Kafka protocol
+// library.
 const (
-	IntentTag        = 110 // of AlterPartitionAssignments, request and response
-	BrokersTag       = 111
-	RemovalTag       = 110 // of DeleteTopics
-	UndeleteTag      = 110 // of a topic in CreateTopics: the id of the deleted topic that comes back under this name
+	IntentTag  = 110 // IntentTag is a field of both the AlterPartitionAssignments request and its response.
+	BrokersTag = 111
+	RemovalTag = 110 // RemovalTag is a field of the DeleteTopics request.
+	// UndeleteTag is a field of a topic in CreateTopics. It holds the id of a deleted topic to restore under this
+	// name.
+	UndeleteTag      = 110
 	UndeleteForceTag = 111
 )

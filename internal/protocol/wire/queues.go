@@ -1,28 +1,39 @@
 package wire
 
-// QueueTag is the tag of a partition's figures in DescribeShareGroupOffsets.
+// QueueTag is the number of the tagged field in DescribeShareGroupOffsets that carries a share-partition's
+// statistics (QueueFigures).
 const QueueTag = 100
 
-// QueueTrouble is why a share-partition does not get on. It is QueueFigures.Trouble.
+// QueueProblem is the reason why a share-partition makes no progress. It is sent in QueueFigures.Trouble.
 type QueueTrouble int8
 
-// The troubles.
+// The reasons why a share-partition can be stalled.
 const (
-	NoTrouble           QueueTrouble = iota
-	StateUnstored                    // its state cannot be loaded or written, so nothing is delivered
-	LettersRefused                   // its dead letters cannot be written, so these records stay unfinished
-	SettingsUnconfirmed              // no controller confirms the settings for a step that cannot be undone
+	NoTrouble QueueTrouble = iota
+	// StateUnavailable means that the share-partition's state cannot be loaded or written, so no records are
+	// delivered.
+	StateUnstored
+	// DeadLettersRefused means that writes to the dead letter topic fail, so the affected records stay unfinished.
+	LettersRefused
+	// SettingsUnconfirmed means that an irreversible step is waiting for a controller to confirm the settings.
+	SettingsUnconfirmed
 )
 
-// Reservation is a broker's answer to ReserveWorker.
+// Reservation is a broker's reply to ReserveWorker, with which another broker reserves a share consumer to test a
+// suspected poison record.
 type Reservation int8
 
-// The answers. With the first two, the worker gets nothing there for the time that was asked for.
+// The replies to ReserveWorker. After ConsumerIdle or ConsumerBusy, the replying broker delivers no records to the
+// share consumer for the requested time.
 const (
-	WorkerIdle  Reservation = iota + 1 // it holds nothing there, and owes no answer
-	WorkerBusy                         // it does
-	WorkerTaken                        // that broker has reserved it for itself
+	// ConsumerIdle means that the consumer holds no records from the replying broker, and owes it no
+	// acknowledgement.
+	WorkerIdle Reservation = iota + 1
+	// ConsumerBusy means that the consumer holds records from the replying broker, or owes it an acknowledgement.
+	WorkerBusy
+	// ConsumerTaken means that the replying broker has reserved the consumer for its own test.
+	WorkerTaken
 )
 
-// Lag is how many offsets are unfinished (KIP-1226).
+// Lag returns the number of unfinished offsets in the share-partition (KIP-1226).
 func (f *QueueFigures) Lag() int64 { return f.Waiting + f.InFlight + f.Archiving }

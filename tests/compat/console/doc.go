@@ -1,3 +1,3 @@
-// Package console tries the console of `holdfast dev` in Chromium, with other people's programs: behind nginx, and with
-// the records of Confluent's Python serializers. Its tests need the build tag rig.
+// Package console tests the web console of `holdfast dev` in Chromium together with third-party software: behind
+// nginx, and with records from Confluent's Python serializers. The tests need the build tag rig.
 package console

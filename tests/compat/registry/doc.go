@@ -1,7 +1,7 @@
-// Package registry has five clients of schema registries read each other's records, through three real brokers.
+// Package registry tests that five schema registry clients can read each other's records, using three real brokers.
 //
-// A program in testdata takes a JSON list of jobs, and prints a list of results. It gives every job a new client, so that nothing
-// comes from a cache. The test moves the bytes through a topic.
+// Each client program in testdata reads a JSON list of tasks and prints a list of results. It creates a new client
+// for every task, so that no result comes from a cache. The test passes the serialized bytes through a topic.
 //
 //	go test -tags rig -v ./tests/compat/registry
 package registry

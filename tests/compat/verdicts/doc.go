@@ -1,3 +1,3 @@
-// Package verdicts holds the schema registry's verdicts on compatibility against other people's checkers.
-// Its tests need the build tag rig, Java and Maven.
+// Package verdicts compares the schema registry's compatibility results with those of third-party checkers. The
+// tests need the build tag rig, Java and Maven.
 package verdicts

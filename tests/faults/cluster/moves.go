@@ -15,9 +15,9 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// JudgeMoves goes through the whole metadata log, and counts the moves that have ended. It is an
-// error that a partition ever has fewer in-sync replicas than just before, unless a broker has gone down in that very entry or
-// a move has ended and has put an in-sync replica in the place of each that left.
+// CheckReassignments replays the whole metadata log, and returns the number of completed reassignments. It returns
+// an error if a partition's ISR ever shrinks, unless a broker went down in the same log entry, or a reassignment
+// completed and replaced each removed replica with an in-sync replica.
 func (h *Chronicle) JudgeMoves() (moves int, err error) {
 	entries, err := h.entries()
 	if err != nil {
@@ -49,14 +49,15 @@ func (h *Chronicle) JudgeMoves() (moves int, err error) {
 	return moves, nil
 }
 
-// judgeChange applies a change to p, as far as it matters here.
+// checkISRChange applies a change of the replicas, the ISR or the reassignment to p, and returns an error if the
+// ISR shrinks without cause. `ended` is true if the change completes a reassignment.
 func judgeChange(p *meta.PartitionRecord, c *meta.PartitionChange, down map[kafka.BrokerID]bool) (ended bool, err error) {
 	if p == nil {
 		return false, fmt.Errorf("the first entry of topic %s was not seen", c.TopicID)
 	}
 	before := slices.DeleteFunc(slices.Clone(p.ISR), func(id kafka.BrokerID) bool { return down[id] })
 	if c.Fields&meta.SetReassignment != 0 {
-		if len(c.Adding) == 0 { // they were copies on top
+		if len(c.Adding) == 0 { // The reassignment is over. Its adding replicas were extra, so the ISR may lose them.
 			before = slices.DeleteFunc(before, func(id kafka.BrokerID) bool { return slices.Contains(p.Adding, id) })
 		}
 		p.Adding = c.Adding
@@ -75,16 +76,18 @@ func judgeChange(p *meta.PartitionRecord, c *meta.PartitionChange, down map[kafk
 	return ended, nil
 }
 
-// Chronicle keeps the files of every broker's metadata log open: a snapshot removes them. One goroutine uses it at a time.
+// MetadataHistory keeps every broker's metadata log files open, so that they stay readable after a snapshot deletes
+// them. It is not safe for concurrent use.
 type Chronicle struct{ files map[string]*os.File }
 
-// Look opens those that are new.
+// OpenNewFiles opens the nodes' metadata log files that are not open yet.
 func (h *Chronicle) Look(nodes []*Node) {
 	if h.files == nil {
 		h.files = map[string]*os.File{}
 	}
 	for _, n := range nodes {
-		names, _ := filepath.Glob(filepath.Join(n.Place.DataDir, quorum.LogDirectory, "*.log")) // entries reports what is missed
+		// Errors are ignored here, because the method `entries` reports any gap in the log.
+		names, _ := filepath.Glob(filepath.Join(n.Place.DataDir, quorum.LogDirectory, "*.log"))
 		for _, name := range names {
 			if h.files[name] != nil {
 				continue
@@ -96,13 +99,13 @@ func (h *Chronicle) Look(nodes []*Node) {
 	}
 }
 
-// entry is one of the log, as the latest leader has written it.
+// entry is one entry of the metadata log, in the version with the highest leader epoch.
 type entry struct {
 	term    kafka.LeaderEpoch
 	records []meta.Record
 }
 
-// entries closes the files, and returns the records of each entry.
+// entries closes the files, and returns the records of each metadata log entry in offset order.
 func (h *Chronicle) entries() (list [][]meta.Record, err error) {
 	all := map[kafka.Offset]entry{}
 	for name, f := range h.files {
@@ -121,7 +124,8 @@ func (h *Chronicle) entries() (list [][]meta.Record, err error) {
 	return list, nil
 }
 
-// readEntries ends at a torn batch: brokers are killed.
+// readEntries adds the metadata entries in b to `into`. It stops without an error at a torn batch, because the
+// tests kill brokers.
 func readEntries(b []byte, into map[kafka.Offset]entry) error {
 	for {
 		h, err := record.ParseHeader(b)
@@ -129,7 +133,7 @@ func readEntries(b []byte, into map[kafka.Offset]entry) error {
 			return nil
 		}
 		err = record.Iterate(b[:h.Size()], len(b), func(r record.Record) (err error) {
-			const head = 2 // the version of the entry, and 0 for one with records
+			const head = 2 // An entry starts with two bytes: its version, and its type, which is 0 for an entry with records.
 			x := entry{term: h.LeaderEpoch}
 			if len(r.Value) > head && r.Value[1] == 0 {
 				x.records, err = meta.DecodeRecords(r.Value[head:])

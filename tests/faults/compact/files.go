@@ -16,33 +16,34 @@ import (
 type Segment struct {
 	Path    string
 	Base    kafka.Offset
-	Cleaned bool // a cleaner wrote it
+	Cleaned bool // Cleaned is true if compaction wrote the file.
 	Size    int64
 	Batches []Batch
 }
 
-// Batch is a stored batch.
+// Batch is a record batch that was read from a segment file.
 type Batch struct {
 	record.Header
 	Records []record.Record
 }
 
-// Log is the segments of a partition, in the order of their offsets.
+// Log holds the segments of a partition in offset order.
 type Log []Segment
 
 var segmentName = regexp.MustCompile(`^(\d{20})(\.[^.]+)?\.log$`)
 
-// IsCleaned reports whether a cleaner has written the .log file of this name.
+// IsCleaned reports whether `name` is the name of a .log file that compaction has written.
 func IsCleaned(name string) bool {
 	m := segmentName.FindStringSubmatch(name)
 	return m != nil && m[2] != ""
 }
 
-// ErrOverlap says that the files which a round reads and those which it writes are both there.
+// ErrOverlap means that two segment files cover the same offset. This happens while both the input and the output
+// files of a compaction round exist.
 var ErrOverlap = errors.New("two files cover the same offset")
 
-// ReadLog reads every .log file of a partition whose broker was stopped in order. It fails unless
-// their batches follow each other without a hole or an overlap.
+// ReadLog reads every .log file of a partition whose broker was shut down cleanly. It returns an error if the
+// batches have a gap or an overlap in their offsets.
 func ReadLog(dir string) (Log, error) {
 	log, err := list(dir)
 	if err != nil {
@@ -51,8 +52,9 @@ func ReadLog(dir string) (Log, error) {
 	return log, log.read()
 }
 
-// ReadCleaned does the same up to the last cleaned file, and so may be used on a broker that runs
-// or was killed: its newest batches need not be in their files. It also returns the others, unread.
+// ReadCleaned reads a partition's segments up to the last compacted file, and returns the later segments unread as
+// `dirty`. Unlike ReadLog, it works on a running or killed broker, whose newest batches may not be in the segment
+// files yet.
 func ReadCleaned(dir string) (clean, dirty Log, err error) {
 	log, err := list(dir)
 	n := len(log)
@@ -144,7 +146,7 @@ func (s *Segment) read() error {
 	return nil
 }
 
-// End is the offset behind the last batch.
+// End returns the offset after the segment's last batch.
 func (s Segment) End() kafka.Offset {
 	if len(s.Batches) == 0 {
 		return s.Base
@@ -152,13 +154,13 @@ func (s Segment) End() kafka.Offset {
 	return s.Batches[len(s.Batches)-1].End()
 }
 
-// Active is the segment that is written to.
+// Active returns the active (last) segment.
 func (l Log) Active() Segment { return l[len(l)-1] }
 
-// End is the offset behind the last batch.
+// End returns the log end offset.
 func (l Log) End() kafka.Offset { return l.Active().End() }
 
-// Batches are those of all segments.
+// Batches returns the batches of all segments.
 func (l Log) Batches() (all []Batch) {
 	for _, s := range l {
 		all = append(all, s.Batches...)
@@ -166,7 +168,7 @@ func (l Log) Batches() (all []Batch) {
 	return all
 }
 
-// Records are those of all batches.
+// Records returns the records of all batches in the log.
 func (l Log) Records() (all []record.Record) {
 	for _, b := range l.Batches() {
 		all = append(all, b.Records...)

@@ -1,3 +1,3 @@
-// Package avsctest draws pairs of Avro schemas that differ by a few changes, and records for them.
-// It shares no code with the parser that they try.
+// Package avsctest generates random pairs of Avro schemas that differ by a few changes, together with encoded
+// records for each schema. It is for tests, and shares no code with the parser under test.
 package avsctest

@@ -5,16 +5,17 @@ import (
 	"slices"
 )
 
-// Pick draws a number from 0 to n-1.
+// Pick returns a random number from 0 to n-1.
 type Pick func(n int) int
 
-// Version is a valid schema with some records that it allows.
+// Version is a valid Avro schema, with some binary-encoded records that conform to it.
 type Version struct {
 	Text    string
 	Records [][]byte
 }
 
-// Pair draws a schema and changes it. Either version can be the reader, and their texts differ.
+// Pair generates a random schema and a modified version of that schema. Either version may be returned as the
+// reader. The two texts always differ.
 func Pair(pick Pick) (reader, writer Version) {
 	g := generator{pick: pick}
 	root := g.record(3)
@@ -85,7 +86,7 @@ func (g *generator) shape(depth int) *shape {
 		return g.addNamed(shape{kind: "enum", symbols: []string{"A", "B"}, hasDefault: g.pick(3) == 0})
 	case choice == 3:
 		return g.addNamed(shape{kind: "fixed", size: 1 + g.pick(3)})
-	case choice == 4: // every circle leads through an array or a map, so values and defaults can end
+	case choice == 4: // Recursive references only occur inside an array or a map, so that values and defaults can be finite.
 		return g.add(shape{kind: "array", inner: []*shape{g.named[g.pick(len(g.named))]}})
 	case choice == 5:
 		return g.add(shape{kind: []string{"array", "map"}[g.pick(2)], inner: []*shape{g.shape(depth - 1)}})

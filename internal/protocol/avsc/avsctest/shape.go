@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// shape is a type. A named one can be used in several places, and inside itself.
+// shape is a generated Avro type. A named type can be used in several places, including inside itself.
 type shape struct {
 	kind, space, name, alias string
 	fields                   []*field
-	inner                    []*shape // the branches of a union, or what an array or a map holds
+	inner                    []*shape // inner holds the branches of a union, or the element type of an array or a map.
 	symbols                  []string
-	hasDefault               bool // of an enum
+	hasDefault               bool // hasDefault is true if an enum has a default symbol.
 	size                     int
 }
 
@@ -89,7 +89,8 @@ func (s *shape) defaultText() string {
 	return cmp.Or(defaults[s.kind], `"`+strings.Repeat("x", s.size)+`"`)
 }
 
-// appendValue draws a value in Avro's binary encoding. Below the depth 0, arrays and maps are empty.
+// appendValue appends a random value of this type to b, in Avro's binary encoding. Once `depth` reaches 0, arrays
+// and maps are empty.
 func (s *shape) appendValue(b []byte, pick Pick, depth int) []byte {
 	switch s.kind {
 	case "boolean":
