@@ -46,7 +46,8 @@ func (a *app) check(ctx context.Context, topic string, parts []schemainfo.Part) 
 	if err != nil {
 		return err
 	}
-	if err := a.registry().Get(ctx, "/", new(any)); errors.Is(err, ops.ErrNoSuchReport) { // any other error comes again, for each id
+	// Only a missing registry is fatal here. Any other error recurs for each schema id, and is reported there.
+	if err := a.registry().Get(ctx, "/", new(any)); errors.Is(err, ops.ErrNoSuchReport) {
 		return err
 	}
 	a.Silence.Stop()

@@ -26,7 +26,7 @@ own port with your login, so they also work where schema.registry.listen is not 
 A subject holds the versions of one schema. Serializers use the subjects TOPIC-key and TOPIC-value,
 which have the rights of that topic. An id comes from the schema's content: ids do not count 1, 2, 3.`
 
-// Commands are the commands that this package adds to the root command.
+// Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
 	a := &app{App: with}
 	c := command.Parent("schema", "Register, show and check the schemas of records", []string{"schemas"},
@@ -36,7 +36,7 @@ func Commands(with *connect.App) []*cobra.Command {
 	return []*cobra.Command{c}
 }
 
-// withFlags gives a command the flags that most have, and what it runs.
+// withFlags makes `run` the handler of cmd, and adds the output and client flags and completion of subject names.
 func (a *app) withFlags(cmd *cobra.Command, run func(args []string) error) *cobra.Command {
 	cmd.RunE = command.Run(func(_ *cobra.Command, args []string) error { return run(args) })
 	if cmd.ValidArgsFunction == nil {
@@ -49,7 +49,8 @@ func (a *app) withFlags(cmd *cobra.Command, run func(args []string) error) *cobr
 
 func (a *app) registry() schemainfo.Registry { return schemainfo.Registry{Registry: a.CallSchemas} }
 
-// ask runs f while connected, and says what to do about a refusal. Each call is bounded, but a person's answer is not.
+// withCluster connects, runs f, and adds advice to registry errors. There is no overall timeout, because f may wait
+// for the user; each registry call has its own.
 func (a *app) ask(cmd *cobra.Command, f func(context.Context) error) error {
 	return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.Aim(a.explain(f(ctx))) })
 }
@@ -81,7 +82,8 @@ func (a *app) completeSubjects(cmd *cobra.Command, args []string, typed string) 
 	})
 }
 
-// subjectOf is the first argument, or else schema.Global. An empty variable in a script must not mean the whole registry.
+// subjectOf returns the subject in the first argument, or schema.Global if there are no arguments. An empty
+// argument is an error, so that an unset variable in a script never selects the whole registry.
 func subjectOf(args []string) (string, error) {
 	if len(args) == 0 {
 		return schema.Global, nil

@@ -21,7 +21,7 @@ producers that do not register their schema no longer find it.
 A soft deletion leaves the version in "schema list --deleted", and --permanent removes it there,
 too. Records stay readable in both cases: only "holdfast schema erase" takes an id's schema away.`
 
-// allVersions stands in the place of a version for the whole subject.
+// allVersions is the version number that selects the whole subject for deletion.
 const allVersions int32 = 0
 
 type deletion struct {
@@ -75,7 +75,8 @@ func (a *app) delete(ctx context.Context, d deletion, yes bool) error {
 	return a.Show(d, func(p *connect.Page, _ bool) { p.Line("deleted %s", d.text()) })
 }
 
-// choose finds the versions. Latest is what the registry means by it: a permanent deletion also counts the soft-deleted ones.
+// choose sets d.Versions to the versions to delete. It resolves "latest" as the registry does: for a permanent
+// deletion, soft-deleted versions count too.
 func (d *deletion) choose(ctx context.Context, at schemainfo.Registry) (err error) {
 	if d.Versions, err = at.Numbers(ctx, d.Subject, schemainfo.Scope(d.IsPermanent)); err != nil || d.number == allVersions {
 		return err

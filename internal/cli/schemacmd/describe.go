@@ -27,7 +27,7 @@ func (a *app) describeCommand() *cobra.Command {
 	return a.withSchema(cmd, a.describe)
 }
 
-// withSchema runs a command with the schema that its arguments name.
+// withSchema makes cmd fetch the schema named by a subject and --version, or by --id, and pass it to `run`.
 func (a *app) withSchema(cmd *cobra.Command, run func(context.Context, schemainfo.Version) error) *cobra.Command {
 	cmd.Args = command.Words(0, 1)
 	version := cmd.Flags().String("version", "latest", "the version of the subject; a number also finds a soft-deleted one")
@@ -56,11 +56,14 @@ func (a *app) withSchema(cmd *cobra.Command, run func(context.Context, schemainf
 	})
 }
 
-// printSchema is not Show, which would rewrite a doc string that names a command.
+// printSchema prints a schema's text after the header `head`. It avoids App.Show, which would rewrite any holdfast
+// command mentioned in the schema's doc strings.
 func (a *app) printSchema(value any, head string, v schemainfo.Version) error {
 	return a.Print(command.Listing{Value: value, Text: func(bool) error {
 		out := a.Streams.Out
-		if head == "" && !a.Streams.OutTTY { // with an invisible character spelled out, the file would be another schema
+		// Write redirected output unescaped, because escaping an invisible character would change the schema in the
+		// file.
+		if head == "" && !a.Streams.OutTTY {
 			out = command.Verbatim(out)
 		}
 		_, err := fmt.Fprintln(out, head+v.Indented())
@@ -71,8 +74,9 @@ func (a *app) printSchema(value any, head string, v schemainfo.Version) error {
 type description struct {
 	schemainfo.Version
 	schema.Settings
-	Versions []int32              `json:"versions,omitzero"` // of its subject
-	UsedAs   []schemainfo.Version `json:"used_as,omitzero"`  // of a schema that was found by its id
+	Versions []int32 `json:"versions,omitzero"` // all live versions of the subject
+	// UsedAs lists the subject versions that use the schema, if it was looked up by id.
+	UsedAs []schemainfo.Version `json:"used_as,omitzero"`
 }
 
 func (a *app) describe(ctx context.Context, v schemainfo.Version) (err error) {

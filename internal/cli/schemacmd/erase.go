@@ -54,7 +54,8 @@ func (a *app) erase(ctx context.Context, e erasure, yes bool) error {
 	e.Cluster = a.Target
 	id := strconv.FormatInt(e.ID, 10)
 	var uses []schemainfo.Version
-	// Erasing needs no right to read the schema, and the registry checks this again.
+	// Check whether a subject still uses the id. A Forbidden error is tolerated, because erasing needs no
+	// permission to read the schema and the registry repeats this check.
 	switch err := a.registry().Get(ctx, schemainfo.IDPath(id)+"/versions?deleted=true", &uses); {
 	case err != nil && (e.IsDry || schema.CodeOf(err) != schema.Forbidden):
 		return err

@@ -25,7 +25,7 @@ and compared. The command fails if anything is missing there, or hidden from you
 
 const exportFormat = "holdfast-schemas/1"
 
-// exported is a file of export.
+// exportFile is the JSON file that `schema export` writes and `schema import` reads.
 type exported struct {
 	Format string `json:"format"`
 	Hidden int    `json:"hidden,omitzero"`
@@ -64,7 +64,8 @@ func (t *transfer) takeOut(ctx context.Context) error {
 	})
 }
 
-// writeExport leaves an earlier file as it is, until the new one is on the disk.
+// writeExport writes the export file atomically, so that an existing file stays intact until the new one is
+// fsynced.
 func writeExport(name string, all exported) error {
 	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*")
 	if err != nil {

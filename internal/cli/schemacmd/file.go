@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// readSchema makes the body of a request of a file and the flags about it.
+// readSchema builds the body of a registry request from a schema file and the values of --type and --reference.
 func (a *app) readSchema(file, format string, references []string) (v schemainfo.Version, err error) {
 	if v.Type, err = typeOf(file, format); err != nil {
 		return v, err
@@ -23,7 +23,8 @@ func (a *app) readSchema(file, format string, references []string) (v schemainfo
 		}
 		v.References = append(v.References, to)
 	}
-	const fileBytesMax = 5 * schema.BytesMax // more than a schema that fits has in UTF-16 with CR LF
+	// This leaves room for the largest schema even if it is saved as UTF-16 with CR LF.
+	const fileBytesMax = 5 * schema.BytesMax
 	text, err := a.Streams.ReadText(file, fileBytesMax)
 	switch {
 	case err != nil:
@@ -56,7 +57,8 @@ func typeOf(file, format string) (schema.Type, error) {
 	return "", failure.Usagef("%q does not end with .avsc, .proto or .json: add --type avro, protobuf or json", file)
 }
 
-// parseReference splits from the right: the name of a JSON Schema may be a URL.
+// parseReference parses NAME=SUBJECT:VERSION. It splits from the right, because the name of a JSON Schema reference
+// may be a URL.
 func parseReference(text string) (to schema.Reference, err error) {
 	colon := strings.LastIndex(text, ":")
 	equals := strings.LastIndex(text[:max(colon, 0)], "=")

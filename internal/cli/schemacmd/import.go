@@ -29,11 +29,11 @@ a file of "holdfast schema export". No id that is here changes its meaning. It c
 If anything cannot be taken, such as a rule set or a context, the command names it, changes nothing
 and fails. A login is part of the URL, or -X schema.registry.basic.auth.user.info=USER:PASSWORD.`
 
-// transfer is one run of import or export.
+// transfer holds the flags and the result of one run of `schema import` or `schema export`.
 type transfer struct {
-	// Other is the file, or the URL without its login.
+	// Other is the file name, or the other registry's URL without credentials.
 	Other string `json:"other"`
-	// IDs and Subjects count those that change.
+	// IDs and Subjects count the schema ids and subjects that the transfer adds or changes.
 	IDs        int      `json:"ids"`
 	Subjects   int      `json:"subjects"`
 	Left       []string `json:"left_out,omitzero"`
@@ -42,7 +42,7 @@ type transfer struct {
 	IsComplete bool     `json:"complete"`
 
 	*app           `json:"-"`
-	web            *schemaweb.Client // nil: it is a file
+	web            *schemaweb.Client // web is the client of the other registry, or nil if Other is a file.
 	yes, isPartial bool
 }
 
@@ -96,7 +96,7 @@ func (t *transfer) writer(verb string) func(*connect.Page, bool) {
 	}
 }
 
-// end shows what there is, and fails if anything is left out.
+// showResult prints the counts of the transfer. It returns an error with the advice `fix` if anything was left out.
 func (t *transfer) end(verb, fix string) error {
 	if err := t.Show(t, t.writer(verb)); err != nil || len(t.Left) == 0 {
 		return err
@@ -104,7 +104,8 @@ func (t *transfer) end(verb, fix string) error {
 	return failure.WithFix(fmt.Errorf("not all schemas can be copied: %s", display.Clean(t.Left[0])), "%s", fix)
 }
 
-// carryOut shows the plan, asks the question if there is one, and shows what work has made of it.
+// execute shows the plan, asks `question` unless it is empty, runs `work` and shows the result. It stops after the
+// plan in a dry run, or if something would be left out without --partial.
 func (t *transfer) carryOut(planned, question, done string, work func() error) error {
 	if t.IsDry || len(t.Left) > 0 && !t.isPartial {
 		return t.end(planned, "Nothing was changed. --partial copies the rest.")
@@ -130,7 +131,8 @@ func (t *transfer) bringIn(ctx context.Context) error {
 		return failure.WithFix(fmt.Errorf("read the schemas of %s: %w", schemaweb.ShowURL(t.Other), err),
 			"Name a file of `holdfast schema export`, or the URL and the login that serializers use, such as http://registry:8081.")
 	}
-	bundle, unsealed := formats.Seal(there.Bundle) // a sum from outside is not believed
+	// Recompute the schemas' checksums, because those from outside are not trusted.
+	bundle, unsealed := formats.Seal(there.Bundle)
 	merge := func(isDry bool) error {
 		merged, err := t.registry().Merge(ctx, schema.Merge{Bundle: bundle, Manner: schema.Extending, IsDry: isDry})
 		t.IDs, t.Subjects = merged.Schemas, merged.Subjects
@@ -159,7 +161,7 @@ func (t *transfer) readOther(ctx context.Context) (*schemacopy.Reading, error) {
 	defer f.Close()
 	var file exported
 	d := json.NewDecoder(&command.Sniffer{In: io.LimitReader(f, 2*schemacopy.BytesMax), Text: true, Say: func(string, ...any) {}})
-	d.DisallowUnknownFields() // such as a rule set
+	d.DisallowUnknownFields() // Reject unsupported fields, such as a rule set, instead of dropping them silently.
 	if err := d.Decode(&file); err != nil {
 		return nil, err
 	}

@@ -62,14 +62,14 @@ func (a *app) registerCommand() *cobra.Command {
 	})
 }
 
-// result is what became of a schema.
+// result is the outcome of `schema register`.
 type result string
 
 const (
 	registered   result = "registered"
 	unchanged    result = "unchanged"
 	compatible   result = "compatible"
-	newSubject   result = "new-subject" // of a dry run, which had nothing to compare with
+	newSubject   result = "new-subject" // newSubject means that a dry run found no earlier version to compare with.
 	incompatible result = "incompatible"
 	invalid      result = "invalid"
 )
@@ -84,14 +84,15 @@ type registration struct {
 	Cluster string       `json:"cluster"`
 }
 
-// settle fails only where there is no verdict.
+// run registers the schema, or only checks it in a dry run, and sets r.Result. An incompatible or invalid schema is
+// a result, not an error.
 func (r *registration) settle(ctx context.Context, at schemainfo.Registry, body schemainfo.Version, isDry bool) error {
 	err := r.lookUp(ctx, at, body)
 	switch {
 	case err != nil, isDry && r.Result == unchanged:
 	case isDry:
 		err = r.compare(ctx, at, body)
-	default: // also of a known schema, whose references a recovery may have lost
+	default: // Register even a schema that is already known, because a recovery may have lost its references.
 		err = r.register(ctx, at, body)
 	}
 	if schema.CodeOf(err) == schema.InvalidSchema {
@@ -122,7 +123,9 @@ func (r *registration) register(ctx context.Context, at schemainfo.Registry, bod
 		}
 		return err
 	}
-	if r.compare(ctx, at, body) != nil || r.Result != incompatible { // it is asked only for a line for each reason
+	// Run the compatibility check only to get each reason on a line of its own. If that fails, use the error's
+	// text.
+	if r.compare(ctx, at, body) != nil || r.Result != incompatible {
 		r.Result, r.Reasons = incompatible, []string{err.Error()}
 	}
 	return nil

@@ -53,12 +53,13 @@ func (a *app) modeCommand() *cobra.Command {
 	})
 }
 
-// constant also takes full-transitive.
+// enumValue converts user input such as full-transitive to the registry's spelling, FULL_TRANSITIVE.
 func constant[S ~string](typed string) S {
 	return S(strings.ToUpper(strings.ReplaceAll(typed, "-", "_")))
 }
 
-// withSetting runs a command that changes what its flags name at a route, and then shows what is in force.
+// withSetting makes cmd set or reset the setting at the registry path `route`, as its flags say, and then print the
+// effective value.
 func (a *app) withSetting(cmd *cobra.Command, route string, wanted func() (_ schema.Settings, query string)) *cobra.Command {
 	cmd.Args = command.Words(0, 1)
 	reset := cmd.Flags().Bool("reset", false, "remove the setting, so that the global one or the default holds")
@@ -81,7 +82,8 @@ func (a *app) withSetting(cmd *cobra.Command, route string, wanted func() (_ sch
 			} else if *reset {
 				err = a.registry().Do(ctx, http.MethodDelete, path, nil, new(any))
 			}
-			if err != nil && (isSet || schema.CodeOf(err) != schema.NoSubject) { // else there was nothing to remove
+			// An unknown subject is no error for --reset, because there was nothing to remove.
+			if err != nil && (isSet || schema.CodeOf(err) != schema.NoSubject) {
 				return err
 			}
 			return a.showSetting(ctx, subject, path)

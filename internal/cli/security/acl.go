@@ -35,7 +35,7 @@ func (a *App) aclResourceFlags(cmd *cobra.Command, n *rights.ACLNames) {
 	cmd.Flags().BoolVar(&n.Cluster, "cluster", false, "the cluster itself: its settings, rules and brokers")
 }
 
-// aclTable has a line for rules that differ in their operation alone.
+// aclTable builds the table of ACLs. ACLs that differ only in their operation share one row.
 func aclTable(rows []rights.ACLRow) (header []any, grid [][]any) {
 	header = []any{"USER", "MAY", "RESOURCE", "NAME", "FROM"}
 	order, operations := rights.JoinRows(rows)
@@ -56,7 +56,8 @@ func aclTable(rows []rights.ACLRow) (header []any, grid [][]any) {
 	return header, grid
 }
 
-// printACLs prints rules, and what failed on stderr.
+// printACLs prints the ACLs to stdout, and the errors of failed ones to stderr. It returns a failure status if any
+// failed.
 func (a *App) printACLs(list []rights.ACLRow) error {
 	rows := make([]any, len(list))
 	var done []rights.ACLRow

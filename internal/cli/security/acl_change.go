@@ -18,7 +18,7 @@ import (
 	"holdfast/internal/security/access"
 )
 
-// aclRules are rules as flags say them.
+// aclFlags holds the flags with which a command describes a set of ACLs.
 type aclRules struct {
 	names       rights.ACLNames
 	allow, deny []string
@@ -53,7 +53,7 @@ func completeOperations(_ *cobra.Command, _ []string, toComplete string) (list [
 	return list, cobra.ShellCompDirectiveNoFileComp
 }
 
-// said is an operation with whether it is allowed.
+// aclAction is an ACL operation together with its permission type, allow or deny.
 type said struct {
 	operation  access.Operation
 	permission access.Permission
@@ -105,7 +105,7 @@ func (a *App) aclCreateCommand() *cobra.Command {
 	return cmd
 }
 
-// rules are all that the flags add up to.
+// rules returns one ACL for each combination of the given users and the flags' resources, operations and hosts.
 func (o aclRules) rules(users []string) (rules []access.Rule, err error) {
 	who, err := rights.Principals(users)
 	if err != nil {
@@ -149,7 +149,7 @@ func (o aclRules) rules(users []string) (rules []access.Rule, err error) {
 	return rules, nil
 }
 
-// CreateACLs creates rules and prints what became of them.
+// CreateACLs creates the ACLs and prints the result for each.
 func (a *App) CreateACLs(ctx context.Context, rules []access.Rule) error {
 	refusals, err := createRules(ctx, a.Client, rules)
 	if err != nil {
@@ -160,7 +160,7 @@ func (a *App) CreateACLs(ctx context.Context, rules []access.Rule) error {
 	return a.printACLs(list)
 }
 
-// createRules returns for each rule why the broker has refused it, or nil.
+// createRules sends CreateAcls and returns the broker's error for each ACL, nil for those that were created.
 func createRules(ctx context.Context, cl *kgo.Client, rules []access.Rule) ([]error, error) {
 	q := kmsg.NewPtrCreateACLsRequest()
 	for _, r := range rules {
@@ -191,7 +191,7 @@ func refusalsOf[Answer any](rules []access.Rule, answers []Answer, refusal func(
 	return list, nil
 }
 
-// noteRefused notes in list which rules the broker has refused to create or delete.
+// noteRefused marks the rows of the ACLs that the broker refused to create or delete as failed.
 func noteRefused(list []rights.ACLRow, refusals []error) {
 	for i, err := range refusals {
 		if err != nil {
@@ -239,7 +239,7 @@ func (a *App) aclDeleteCommand() *cobra.Command {
 	return cmd
 }
 
-// rulesOf choose every rule of the users, or every rule where none is named.
+// filtersFor returns filters that match all ACLs of the given principals, or every ACL if there are none.
 func rulesOf(who []kafka.Principal) []access.Filter {
 	if len(who) == 0 {
 		return []access.Filter{access.Everything()}
@@ -252,7 +252,8 @@ func rulesOf(who []kafka.Principal) []access.Filter {
 	return filters
 }
 
-// chooser tells which rules the flags describe; nil where they describe none.
+// matcher returns a function that reports whether an ACL matches the flags and principals. It returns nil if no
+// criterion was given.
 func (o aclRules) chooser(who []kafka.Principal) (func(access.Rule) bool, error) {
 	places, err := o.names.Places()
 	if err != nil {
@@ -272,7 +273,7 @@ func (o aclRules) chooser(who []kafka.Principal) (func(access.Rule) bool, error)
 	}, nil
 }
 
-// deleteACLs shows rules, asks, and deletes these and no others.
+// deleteACLs shows the ACLs, asks for confirmation, and deletes exactly those.
 func (a *App) deleteACLs(ctx context.Context, rules []access.Rule, o aclRules) error {
 	if o.dryRun || len(rules) == 0 {
 		if len(rules) == 0 {
@@ -300,10 +301,10 @@ func (a *App) deleteACLs(ctx context.Context, rules []access.Rule, o aclRules) e
 	return a.printACLs(list)
 }
 
-// deletionsMax is how many rules one request deletes: a broker takes no request of any size.
+// deletionsMax is the most ACLs deleted by one request, because brokers limit the size of requests.
 const deletionsMax = 5_000
 
-// deleteRules returns for each rule why the broker has not deleted it, or nil.
+// deleteRules sends DeleteAcls and returns the broker's error for each ACL, nil for those that were deleted.
 func deleteRules(ctx context.Context, cl *kgo.Client, rules []access.Rule) ([]error, error) {
 	q := kmsg.NewPtrDeleteACLsRequest()
 	for i := range rules {
@@ -325,7 +326,7 @@ func deleteRules(ctx context.Context, cl *kgo.Client, rules []access.Rule) ([]er
 	return refusalsOf(rules, answer.Results, func(r *kmsg.DeleteACLsResponseResult) error { return rights.ACLError(r.ErrorCode, r.ErrorMessage) })
 }
 
-// showACLs shows people what a question is about.
+// showACLs prints a table of ACLs to stderr, ahead of a confirmation prompt.
 func (a *App) showACLs(rules []access.Rule) error {
 	out := a.Streams.Out
 	a.Streams.Out = a.Streams.Err

@@ -68,7 +68,8 @@ func (a *App) aclRevokeCommand() *cobra.Command {
 	})
 }
 
-// aclRoleCommand makes a command that takes a role, a user, topics and groups.
+// aclRoleCommand completes cmd as a command that takes a role, a user and resource flags, and passes the role's
+// ACLs to `do`.
 func (a *App) aclRoleCommand(cmd *cobra.Command, do func(context.Context, []access.Rule, aclRules) error) *cobra.Command {
 	var o aclRules
 	cmd.Args = command.Words(2, 2)

@@ -33,7 +33,9 @@ func (a *App) aclReportCommand() *cobra.Command {
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error {
 				r, err := a.accessReport(ctx, adm)
 				if err == nil && len(r.Open) > 0 && clock.Wait(ctx, a.Streams.Clock, ops.HealthEvery, nil) {
-					r, err = a.accessReport(ctx, adm) // the mode may just have been changed
+					// Fetch again after a pause, because security.mode may have just changed and not reached every
+					// broker.
+					r, err = a.accessReport(ctx, adm)
 				}
 				if err != nil {
 					return err

@@ -33,7 +33,7 @@ The whole file is checked first; if it has a fault or an unknown field, nothing 
 is removed without --prune, and whoever is not in the file stays as they are. A user who has a
 password keeps it without --set-passwords. Passwords are never shown.`
 
-// applyOptions are the flags of user apply.
+// applyOptions holds the flags of `user apply`.
 type applyOptions struct {
 	files        []string
 	secrets      string
@@ -77,7 +77,7 @@ func (a *App) userApplyCommand() *cobra.Command {
 	return cmd
 }
 
-// apply plans and checks all changes, and then makes them.
+// apply plans and validates all changes first, and only then makes them.
 func (a *App) apply(ctx context.Context, cluster applier, w *wanted, o applyOptions) error {
 	has, err := cluster.read(ctx)
 	p := planner{has: has, o: o, passwords: passwordStore{a, w.secrets, o.secrets}}
@@ -114,7 +114,7 @@ func (a *App) apply(ctx context.Context, cluster applier, w *wanted, o applyOpti
 	return printErr
 }
 
-// stopText says how to go on after a change has failed.
+// stopText tells the user how to continue after a change has failed.
 func stopText(err error, changes []*change) string {
 	tookRights := func(c *change) bool { return c.done && (c.stage == addDeny || c.stage == removeAllow) }
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) && slices.ContainsFunc(changes, tookRights) {
@@ -151,11 +151,11 @@ func (a *App) confirmRemovals(changes []*change, yes bool) error {
 	return a.Confirm(false, fmt.Sprintf("%d rule(s), quota(s) or mechanism(s) on %s will be deleted.", len(grid), a.Target))
 }
 
-// appliedRow is what became of one change, or of a subject that needs none.
+// appliedRow is one output row of `user apply`: the result of a change, or a user or quota entity that needed none.
 type appliedRow struct {
 	For    string `json:"for"`
 	Change string `json:"change,omitempty"`
-	Result string `json:"result"` // created, altered, deleted, would-..., unchanged, failed, skipped
+	Result string `json:"result"` // Result is "created", "altered", "deleted", "would-...", "unchanged", "failed" or "skipped".
 	Error  string `json:"error,omitempty"`
 }
 

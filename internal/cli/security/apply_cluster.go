@@ -17,7 +17,7 @@ import (
 	"holdfast/internal/security/quota"
 )
 
-// applier reads and changes the users, rules and quotas of a cluster.
+// applier reads and changes the SCRAM users, ACLs and quotas of a cluster.
 type applier struct {
 	cl  *kgo.Client
 	adm *kadm.Client
@@ -58,7 +58,8 @@ func (x applier) read(ctx context.Context) (present, error) {
 	return has, nil
 }
 
-// entityFrom undoes entityOf. With a part that is unknown here, it is nobody.
+// entityFrom converts a quota entity from the admin client's form; it is the inverse of entityOf. It returns the
+// zero entity if a component has an unknown type.
 func entityFrom(parts kadm.ClientQuotaEntity) (e quota.Entity) {
 	for _, c := range parts {
 		switch part := e.Part(c.Type); {
@@ -73,14 +74,15 @@ func entityFrom(parts kadm.ClientQuotaEntity) (e quota.Entity) {
 	return e
 }
 
-// changesMax is how many changes one request has. Brokers take 1,000.
+// changesMax is the most changes sent in one request. Brokers accept up to 1,000.
 const changesMax = 500
 
 func inStage(changes []*change, s stage) []*change {
 	return slices.DeleteFunc(slices.Clone(changes), func(c *change) bool { return c.stage != s })
 }
 
-// check lets the brokers check the quotas. Kafka's protocol has no such question for rules and users.
+// check has the brokers validate the quota changes without applying them. Kafka's protocol has no validate-only
+// mode for ACLs and SCRAM users.
 func (x applier) check(ctx context.Context, changes []*change) error {
 	for batch := range slices.Chunk(slices.Concat(inStage(changes, setQuota), inStage(changes, removeQuota)), changesMax) {
 		if err := cmp.Or(alterQuotas(ctx, batch, x.adm.ValidateAlterClientQuotas), firstRefusal(batch)); err != nil {
@@ -90,7 +92,7 @@ func (x applier) check(ctx context.Context, changes []*change) error {
 	return nil
 }
 
-// run makes the changes stage by stage, and stops at the first request of which anything fails.
+// run applies the changes stage by stage. It stops after the first request in which any change fails.
 func (x applier) run(ctx context.Context, changes []*change) error {
 	for s := range stages {
 		size := changesMax
@@ -123,7 +125,7 @@ func firstRefusal(batch []*change) error {
 	return nil
 }
 
-// send makes changes of one stage, and notes in each what the broker has against it.
+// send applies a batch of changes of one stage, and stores the broker's error, if any, in each change.
 func (x applier) send(ctx context.Context, batch []*change) error {
 	switch first := batch[0]; first.stage {
 	case addDeny, addAllow:
@@ -158,7 +160,7 @@ func (x applier) alterRules(ctx context.Context, batch []*change,
 func alterQuotas(ctx context.Context, batch []*change,
 	alter func(context.Context, []kadm.AlterClientQuotaEntry) (kadm.AlteredClientQuotas, error)) error {
 	var entries []kadm.AlterClientQuotaEntry
-	places := map[quota.Entity]int{} // a request may name each once
+	places := map[quota.Entity]int{} // A request may list each entity only once, so remember its index in `entries`.
 	for _, c := range batch {
 		i, ok := places[c.of.entity]
 		if !ok {
@@ -185,7 +187,8 @@ func alterQuotas(ctx context.Context, batch []*change,
 	return nil
 }
 
-// laxMode is the security.mode of a cluster that does not enforce rules; empty: it does, or does not say.
+// laxMode returns the cluster's security.mode if ACLs are not enforced. It returns "" if they are, or if the mode
+// cannot be fetched.
 func (x applier) laxMode(ctx context.Context) string {
 	brokers, err := x.adm.ListBrokers(ctx)
 	if err != nil || len(brokers) == 0 {

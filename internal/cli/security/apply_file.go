@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/security/quota"
 )
 
-// addDocument reads sections, a list of users, or one user.
+// addDocument reads one document in Holdfast's own format: a map with `users` and `quotas` sections, a list of
+// users, or a single user.
 func (w *wanted) addDocument(d *command.Node) error {
 	users, quotas := d, (*command.Node)(nil)
 	if d.Shape == command.Map && d.Get("name") == nil {
@@ -85,10 +86,12 @@ func (s *subject) readLogin(n *command.Node) error {
 	return s.setLogin(wantedLogin{mechanisms, origins[0]})
 }
 
-// withoutFlags turns a message about flags into one about the fields that have their names.
+// withoutFlags rewrites an error message about command line flags so that it names the equivalent fields of the
+// file.
 var withoutFlags = strings.NewReplacer("--topic ", "topic: ", "--group out", "it out", "--group ", "group: ", "--mechanism", "mechanism")
 
-// readRules reads what the flags of acl grant or acl create would say.
+// readRules reads one entry of a user's `acls`, whose fields correspond to the flags of `acl grant` or `acl
+// create`.
 func (w *wanted) readRules(s *subject, n *command.Node) error {
 	if err := only(n, "role", "allow", "deny", "topic", "group", "transactional_id", "cluster", "host"); err != nil {
 		return err
@@ -170,7 +173,8 @@ func quotaNames() (names []string) {
 	return names
 }
 
-// readQuota reads what the arguments of quota set would say.
+// readQuota reads one entry of the `quotas` section, whose fields correspond to the arguments and flags of `quota
+// set`.
 func (w *wanted) readQuota(n *command.Node) error {
 	keys := append(quotaNames(), "user", "client_id", "ip", "default_user", "default_client_id", "default_ip")
 	if err := only(n, keys...); err != nil {

@@ -14,10 +14,11 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// passwordOrigin is where a file has a password. It is read only when it is to be set, so that whoever changes
-// rules needs no passwords. Errors never show one.
+// passwordOrigin is the source of a user's password, as named in a `user apply` file. It is read only when the
+// password is to be set, so that changing ACLs needs no access to passwords. Errors never show a password.
 type passwordOrigin interface {
-	// read finds the password. isNew: the user has none yet. errNoPassword: nobody has given one, and none is needed.
+	// read returns the password. isNew is true if the user has none yet. It returns errNoPassword if no password is
+	// provided and none is required.
 	read(from passwordStore, isNew bool) (foundPassword, error)
 }
 
@@ -25,24 +26,25 @@ var errNoPassword = errors.New("no password is given")
 
 type foundPassword struct {
 	text   string
-	keepIn string // the file for one that was drawn here
+	keepIn string // saveTo is the file in which to save a generated password, or "".
 }
 
-// passwordStore is what passwords are read from.
+// passwordStore holds the places that passwords are read from: the environment and files, Kubernetes Secrets, and
+// the --secrets directory.
 type passwordStore struct {
 	app     *App
 	secrets map[string][]*command.Node
-	dir     string // --secrets
+	dir     string // the directory given by --secrets
 }
 
-// fieldPassword is the field password, password_file or password_env.
+// fieldPassword is a password given by the field `password`, `password_file` or `password_env`.
 type fieldPassword struct{ field *command.Node }
 
 func (p fieldPassword) read(from passwordStore, _ bool) (found foundPassword, err error) {
 	switch value := p.field.Text; p.field.Key {
 	case "password_env":
 		if found.text = from.app.Streams.Getenv(value); found.text == "" {
-			// Its name is not shown: a shell may have put the password in its place.
+			// The variable's name is not shown, because a shell may have expanded it to the password.
 			return found, p.field.Faultf("password_env: the variable is not set, or empty")
 		}
 	case "password_file":
@@ -66,7 +68,8 @@ func checked(found foundPassword, err error, at *command.Node) (foundPassword, e
 	return found, nil
 }
 
-// checkFilled keeps ${PASSWORD} from becoming a password that everybody can read in the file.
+// checkFilled rejects an unexpanded placeholder such as ${PASSWORD}, which would otherwise become a password known
+// to every reader of the file.
 func checkFilled(password string) error {
 	if strings.HasSuffix(password, "}") && (strings.HasPrefix(password, "${") || strings.HasPrefix(password, "{{")) {
 		return errors.New("the password is a placeholder that nothing has filled; password_env names a variable")
@@ -74,7 +77,8 @@ func checkFilled(password string) error {
 	return nil
 }
 
-// file reads a password as people save it, also on Windows.
+// file reads a password file without its final line break. It also accepts the encodings and line ends of Windows
+// editors.
 func (s passwordStore) file(name string) (string, error) {
 	text, err := s.app.Streams.ReadText(name, 4*passwordMax)
 	if err != nil {
@@ -83,7 +87,7 @@ func (s passwordStore) file(name string) (string, error) {
 	return strings.TrimSuffix(string(text), "\n"), nil
 }
 
-// secretPassword is a key of a Kubernetes Secret.
+// secretPassword is a password stored under a key of a Kubernetes Secret.
 type secretPassword struct {
 	at                   *command.Node
 	namespace, name, key string
@@ -144,7 +148,8 @@ func (p secretPassword) valueIn(secret *command.Node) (string, error) {
 	return string(password), nil
 }
 
-// keep makes a password that was drawn durable before any broker gets it: nobody could find it out afterwards.
+// save writes a generated password to its file and fsyncs it. This must happen before a broker gets the password,
+// which cannot be recovered afterwards.
 func (p foundPassword) keep() error {
 	if p.keepIn == "" {
 		return nil

@@ -14,9 +14,10 @@ import (
 	"holdfast/internal/security/quota"
 )
 
-// stage is a kind of change. They are made in this order, so that a run that ends half way allows nothing that
-// neither the old nor the new rules allow, and a new user gets in only when all of its limits are in place.
-// Rules come before quotas because on an open cluster only they need an administrator: others then change nothing.
+// stage is a kind of change in `user apply`. Stages run in the order of their constants, so that an interrupted run
+// allows nothing that neither the old nor the new ACLs allow, and a new user can log in only once all its limits
+// are in place. ACLs come before quotas because on an open cluster only ACL changes need an administrator, so a run
+// by anyone else fails before it changes anything.
 type stage uint8
 
 const (
@@ -33,12 +34,12 @@ const (
 
 func (s stage) removes() bool { return s >= removeAllow && s != setPassword }
 
-// change is one difference between the files and the cluster.
+// change is one difference between the files and the cluster, and the result of applying it.
 type change struct {
 	of    *subject
 	stage stage
 	text  string
-	verb  string // create, alter or delete
+	verb  string // "create", "alter" or "delete"
 
 	rule       access.Rule
 	quota      kadm.AlterClientQuotaOp
@@ -49,22 +50,22 @@ type change struct {
 	refusal error
 }
 
-// present is what the cluster has.
+// currentState holds the ACLs, quotas and SCRAM mechanisms that the cluster has before `user apply`.
 type present struct {
 	rules      map[kafka.Principal][]access.Rule
 	quotas     map[quota.Entity]quota.Values
 	mechanisms map[string][]kadm.ScramMechanism
 }
 
-// planner compares the files with the cluster.
+// planner compares the files with the cluster and collects the changes to make.
 type planner struct {
 	has       present
 	o         applyOptions
 	passwords passwordStore
 
 	changes   []*change
-	surplus   int // removals that were not asked for
-	unchecked int // passwords that stay, and may differ from those of the files
+	surplus   int // unpruned counts the removals that were skipped because --prune is not set.
+	unchecked int // unchecked counts the existing passwords that are kept, and may differ from those in the files.
 }
 
 func (p *planner) add(c change) {
@@ -108,7 +109,7 @@ func (p *planner) planRules(s *subject) {
 	}
 }
 
-// lacking are the items that the others lack, each once.
+// lacking returns the elements of `items` that are not in `others`, without duplicates.
 func lacking[T comparable](items, others []T) (list []T) {
 	seen := map[T]bool{}
 	for _, item := range others {
@@ -140,7 +141,8 @@ func (p *planner) planQuotas(s *subject) {
 	}
 }
 
-// planLogin replaces a password only when asked to: brokers do not tell whether it is the one of the file.
+// planLogin plans the changes to a user's SCRAM credentials. It replaces an existing password only with
+// --set-passwords, because brokers cannot tell whether it matches the file's.
 func (p *planner) planLogin(s *subject) error {
 	has, want := p.has.mechanisms[s.name()], s.login.mechanisms
 	switch {
@@ -154,7 +156,7 @@ func (p *planner) planLogin(s *subject) error {
 	if len(extra) > 0 {
 		p.add(change{of: s, stage: removePassword, verb: "delete", text: passwordText(extra), mechanisms: extra})
 	}
-	if !p.o.prune { // the old password must not stay good for those
+	if !p.o.prune { // Mechanisms that are not pruned get the new password too, so that the old one stops working.
 		want = slices.Concat(want, extra)
 	}
 	found, err := foundPassword{}, errNoPassword

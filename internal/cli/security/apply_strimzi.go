@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/security/quota"
 )
 
-// The words of a KafkaUser. Those for a field that is not there are Strimzi's defaults.
+// These maps translate the values of a Strimzi KafkaUser. The entries for "" are Strimzi's defaults for a missing
+// field.
 var (
 	strimziResources = map[string]access.Resource{
 		"topic": access.Topic, "group": access.Group, "cluster": access.Cluster, "transactionalId": access.TransactionalID}
@@ -23,11 +24,12 @@ var (
 		"requestPercentage": quota.RequestTime, "controllerMutationRate": quota.Mutations}
 )
 
-// metadataKeys are those of every resource. Another one may be a part of spec that is indented wrongly.
+// metadataKeys lists the standard metadata fields of a Kubernetes resource. Any other field is rejected, because it
+// may be a wrongly indented part of `spec`.
 var metadataKeys = []string{"name", "namespace", "labels", "annotations", "uid", "resourceVersion", "generation", "generateName",
 	"creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "finalizers", "ownerReferences", "managedFields", "selfLink"}
 
-// oneOf reads a field that has one of some words.
+// oneOf reads the field `key`, whose value must be a key of `words`, and returns the value that it maps to.
 func oneOf[T any](n *command.Node, key string, words map[string]T) (T, error) {
 	word, err := single(n, key)
 	meaning, known := words[word]
@@ -40,7 +42,7 @@ func oneOf[T any](n *command.Node, key string, words map[string]T) (T, error) {
 
 func (w *wanted) addKafkaUser(d *command.Node) error {
 	name, spec := d.TextAt("metadata", "name"), d.Get("spec")
-	// template only labels the Secret that Strimzi makes.
+	// `template` is accepted and ignored, because it only labels the Secret that Strimzi creates.
 	err := cmp.Or(only(d, "apiVersion", "kind", "metadata", "spec", "status"),
 		only(spec, "authentication", "authorization", "quotas", "template"), only(spec.Get("template"), "secret"),
 		only(d.Get("metadata"), metadataKeys...), w.checkMetadata(d))
@@ -67,7 +69,8 @@ func (w *wanted) addKafkaUser(d *command.Node) error {
 	return err
 }
 
-// checkMetadata refuses a user whom Strimzi would not let into this cluster.
+// checkMetadata rejects a KafkaUser that Strimzi would not apply to this cluster: one labelled for another cluster,
+// paused, or being deleted.
 func (w *wanted) checkMetadata(d *command.Node) error {
 	cluster := d.TextAt("metadata", "labels", "strimzi.io/cluster")
 	w.cluster = cmp.Or(w.cluster, cluster)
@@ -82,10 +85,12 @@ func (w *wanted) checkMetadata(d *command.Node) error {
 	return nil
 }
 
-// addAuthenticated adds the user under the name by which brokers know its clients.
+// addAuthenticated adds a KafkaUser under its principal name, which is CN=NAME for certificate authentication, and
+// records the source of its SCRAM password.
 func (w *wanted) addAuthenticated(name string, d *command.Node) (*subject, error) {
 	n := d.Get("spec", "authentication")
-	if n == nil || n.Shape != command.List && len(n.Items) == 0 && n.Text == "" { // an identity provider names the user
+	// Without an authentication section, an identity provider supplies the user's name.
+	if n == nil || n.Shape != command.List && len(n.Items) == 0 && n.Text == "" {
 		return w.addUser(name, d)
 	}
 	byCertificate, err := oneOf(n, "type", map[string]bool{"scram-sha-512": false, "tls": true, "tls-external": true})
@@ -110,7 +115,8 @@ func (w *wanted) addAuthenticated(name string, d *command.Node) (*subject, error
 	return s, s.setLogin(wantedLogin{[]kadm.ScramMechanism{kadm.ScramSha512}, origin})
 }
 
-// secretOf is the Secret that a KafkaUser names, or else the one in which Strimzi keeps the password that it drew.
+// secretOf returns the Secret that holds a KafkaUser's password: the one that it references, or else the one in
+// which Strimzi stores the password that it generated.
 func secretOf(name string, d *command.Node) (secretPassword, error) {
 	n := d.Get("spec", "authentication")
 	p := secretPassword{at: n, namespace: d.TextAt("metadata", "namespace")}
@@ -156,7 +162,8 @@ func (w *wanted) readAuthorization(s *subject, n *command.Node) error {
 	return nil
 }
 
-// strimziRule reads an entry of acls, which stands for a rule for each operation.
+// strimziRule reads one entry of a KafkaUser's `acls`. The entry stands for one ACL like r for each of the returned
+// operations.
 func strimziRule(n *command.Node) (r access.Rule, operations []access.Operation, err error) {
 	resource := n.Get("resource")
 	err = cmp.Or(only(n, "resource", "type", "host", "operations", "operation"), only(resource, "type", "name", "patternType"))
@@ -173,7 +180,7 @@ func strimziRule(n *command.Node) (r access.Rule, operations []access.Operation,
 	kind, err5 := oneOf(resource, "type", strimziResources)
 	pattern, err6 := oneOf(resource, "patternType", strimziPatterns)
 	r = access.Rule{Resource: kind, Pattern: pattern, Host: cmp.Or(host, access.Wildcard), Permission: permission}
-	if kind == access.Cluster { // there is one, whatever the file calls it
+	if kind == access.Cluster { // There is only one cluster resource, so any name in the file is ignored.
 		r.Pattern, r.Name = access.Literal, access.ClusterName
 	} else {
 		r.Name, err = required(resource, "name")

@@ -17,26 +17,27 @@ import (
 	"holdfast/internal/security/quota"
 )
 
-// What brokers take. Rules and users have no request that only checks them, so their faults have to be found here.
+// These are the brokers' limits on users and ACLs. Kafka has no validate-only request for those, so the limits are
+// checked here before anything is changed.
 const (
 	userBytesMax = 255
 	ruleBytesMax = 1_000
 	rulesMax     = 200_000
 )
 
-// subject is a user, or whoever else can have a quota, as the files want it.
+// subject is the desired state of one user, or of another quota entity such as a client id or an IP address.
 type subject struct {
 	entity quota.Entity
 	at     *command.Node
-	isUser bool // the files say which rules it has, if none
+	isUser bool // isUser is true if the files list it as a user, and so define all its ACLs, even if there are none.
 	rules  []access.Rule
 	quotas quota.Values
-	login  *wantedLogin // nil: the files say nothing of a password
+	login  *wantedLogin // login is nil if the files specify no password.
 }
 
-// wantedLogin is how a user logs in with a password.
+// desiredLogin is a user's desired SCRAM mechanisms and the source of the password.
 type wantedLogin struct {
-	mechanisms []kadm.ScramMechanism // none: those that the user has, or both
+	mechanisms []kadm.ScramMechanism // If mechanisms is empty, the user keeps its current mechanisms, and a new user gets both.
 	origin     passwordOrigin
 }
 
@@ -44,14 +45,15 @@ func (s *subject) name() string { return s.entity.User.Text }
 
 func (s *subject) principal() kafka.Principal { return kafka.Principal("User:" + s.name()) }
 
-// wanted is what the files say. Whatever it does not understand is a fault: it may be meant to keep somebody out.
+// desiredState is the content of the files given to `user apply`. Any unknown field is an error, because it may
+// have been meant to deny access.
 type wanted struct {
 	subjects []*subject
-	secrets  map[string][]*command.Node // Kubernetes resources by name
-	notes    []string                   // for people
+	secrets  map[string][]*command.Node // Kubernetes Secret resources, by name
+	notes    []string                   // messages to print for the user
 
 	byEntity map[quota.Entity]*subject
-	cluster  string // that Strimzi's resources are labelled with
+	cluster  string // cluster is the strimzi.io/cluster label of the KafkaUser resources.
 	rules    int
 }
 
@@ -103,7 +105,7 @@ func (w *wanted) addUser(name string, at *command.Node) (*subject, error) {
 	if name == "" || len("User:"+name) > ruleBytesMax || strings.ContainsFunc(name, unicode.IsControl) {
 		return nil, at.Faultf("the name of the user is empty, too long, or has a control character")
 	}
-	if name != strings.TrimSpace(name) { // its rules would miss the user who is meant
+	if name != strings.TrimSpace(name) { // With the extra space, the ACLs would not match the intended user.
 		return nil, at.Faultf("the name %q begins or ends with a space", name)
 	}
 	s, err := w.add(quota.Entity{User: quota.Only(name)}, at)
@@ -113,7 +115,7 @@ func (w *wanted) addUser(name string, at *command.Node) (*subject, error) {
 	return s, err
 }
 
-// String names the subject as quota set does.
+// String names the user or quota entity in the same words as `quota set`.
 func (s *subject) String() string { return entityText(entityOf(s.entity)) }
 
 func entityOf(e quota.Entity) (parts kadm.ClientQuotaEntity) {
@@ -166,7 +168,8 @@ func (s *subject) setQuota(kind quota.Kind, field *command.Node) error {
 	return nil
 }
 
-// only refuses a node that is no map, or has other fields. n may be nil.
+// onlyKeys returns an error if n is not a map, or has a field that is not in `keys`. A nil or empty node is
+// accepted.
 func only(n *command.Node, keys ...string) error {
 	if n == nil || n.Shape == command.Empty {
 		return nil
@@ -178,7 +181,9 @@ func only(n *command.Node, keys ...string) error {
 	for _, field := range n.Items {
 		switch {
 		case slices.Contains(keys, field.Key):
-		case field.Shape == command.Empty: // in {password: ab,cd}, cd is such a field
+		// Do not show the field's name, which may be part of a password: YAML reads {password: ab,cd} as having a
+		// field cd.
+		case field.Shape == command.Empty:
 			return field.Faultf("unknown field without a value; expected %s", expected)
 		default:
 			return field.Faultf("unknown field %q; expected %s", field.Key, expected)
@@ -187,8 +192,8 @@ func only(n *command.Node, keys ...string) error {
 	return nil
 }
 
-// texts are the values of a field that has one or a list; none: there is no such field. A field that is there and
-// empty is a fault, not a default: "host:" from a template that lacked a value must not mean every host.
+// texts returns the values of a field that holds one value or a list, or nil if the field is absent. An empty field
+// is an error, not a default: "host:" from a template that lacked a value must not mean every host.
 func texts(n *command.Node, key string) (list []string, err error) {
 	field := n.Get(key)
 	for _, item := range field.Each() {
@@ -203,7 +208,8 @@ func texts(n *command.Node, key string) (list []string, err error) {
 	return list, nil
 }
 
-// single is the value of a field; empty: there is no such field.
+// single returns the scalar value of a field, or "" if the field is absent. A field that is empty or not a scalar
+// is an error.
 func single(n *command.Node, key string) (string, error) {
 	if field := n.Get(key); field != nil && field.Text == "" {
 		return "", field.Faultf("%s: expected a single value that is not empty", key)
@@ -211,7 +217,7 @@ func single(n *command.Node, key string) (string, error) {
 	return n.TextAt(key), nil
 }
 
-// required is single for a field that has to be there. n is not nil.
+// required returns the scalar value of a field that must be present. n must not be nil.
 func required(n *command.Node, key string) (string, error) {
 	if n.Get(key) == nil {
 		return "", n.Faultf("%s is missing", key)
@@ -219,7 +225,7 @@ func required(n *command.Node, key string) (string, error) {
 	return single(n, key)
 }
 
-// isSet reads a field that is true, or false as if it were not there.
+// isSet reads a boolean field. An absent field is false.
 func isSet(n *command.Node, key string) (bool, error) {
 	field := n.Get(key)
 	if field == nil {
@@ -231,7 +237,7 @@ func isSet(n *command.Node, key string) (bool, error) {
 	return false, field.Faultf("%s: expected true or false", key)
 }
 
-// operationsAt reads a field with names of operations.
+// operationsAt reads a field with ACL operations, given as a list or separated by commas.
 func operationsAt(n *command.Node, key string) (list []access.Operation, err error) {
 	values, err := texts(n, key)
 	for _, value := range values {
@@ -246,7 +252,7 @@ func operationsAt(n *command.Node, key string) (list []access.Operation, err err
 	return list, err
 }
 
-// ruleText is a rule without its user, in the words of the commands.
+// ruleText describes an ACL without its principal, such as "allow read on topic orders".
 func ruleText(r access.Rule) string {
 	place := fmt.Sprintf("%s %s", rights.ACLWord(r.Resource), access.Name{Pattern: r.Pattern, Text: r.Name})
 	if r.Resource == access.Cluster {

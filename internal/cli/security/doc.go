@@ -1,20 +1,21 @@
-// Package security is holdfast acl, user and quota: who may log in, do what, and use how much.
+// Package security implements `holdfast acl`, `user` and `quota`, which manage ACLs, SCRAM users and client quotas.
+// Package cli adds them to the root command, and package serve uses it to set up `dev --secure`.
 //
 // # File map
 //
-//	commands.go       the commands that this package adds
-//	acl.go            acl list; how rules are named and shown
-//	acl_change.go     acl create, delete
-//	acl_grant.go      acl grant, revoke
-//	acl_report.go     who access rules would refuse, and how to let them in
-//	apply.go          user apply: flags, the order of its steps, output
-//	apply_wanted.go   user apply: what files want, and how their fields are read
-//	apply_file.go     user apply: the fields of its own format
-//	apply_strimzi.go  user apply: KafkaUser resources
-//	apply_password.go user apply: passwords in files, variables and Secrets
-//	apply_plan.go     user apply: what differs, and in which order it is changed
-//	apply_cluster.go  user apply: the requests
-//	quota.go          how much clients may use
-//	user.go           user create, list, alter, delete
-//	user_password.go  where a password comes from
+//	commands.go        the commands that this package adds
+//	acl.go             acl list; the resource flags, and how ACLs are printed
+//	acl_change.go      acl create and delete
+//	acl_grant.go       acl grant and revoke
+//	acl_report.go      acl report: which clients the ACLs would deny, and how to allow them
+//	apply.go           user apply: flags, the order of its steps, output
+//	apply_desired.go   user apply: the desired state, and helpers that read its fields
+//	apply_file.go      user apply: Holdfast's own file format
+//	apply_strimzi.go   user apply: Strimzi's KafkaUser resources
+//	apply_password.go  user apply: passwords in files, environment variables and Secrets
+//	apply_plan.go      user apply: the differences, and the order in which they are applied
+//	apply_cluster.go   user apply: the requests to the cluster
+//	quota.go           quota list, set and delete
+//	user.go            user create, list, alter and delete
+//	user_password.go   reading, prompting for and generating passwords
 package security

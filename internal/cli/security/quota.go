@@ -32,7 +32,7 @@ func (a *App) quotaCommand() *cobra.Command {
 	return c
 }
 
-// quotaEntity is whom a quota is for, as flags say it.
+// quotaEntity holds the flags that select a quota's entity: a user, a client id, an IP address, or their defaults.
 type quotaEntity struct {
 	names    map[string]*string
 	defaults map[string]*bool
@@ -52,7 +52,7 @@ func (o *quotaEntity) flags(a *App, cmd *cobra.Command) {
 	}
 }
 
-// parsed is what the flags name; it may be nothing.
+// parsed returns the quota entity that the flags select. It is empty if no such flag was given.
 func (o *quotaEntity) parsed(cmd *cobra.Command) (e kadm.ClientQuotaEntity, err error) {
 	for _, kind := range quota.Types() {
 		switch {
@@ -68,7 +68,7 @@ func (o *quotaEntity) parsed(cmd *cobra.Command) (e kadm.ClientQuotaEntity, err 
 	return e, nil
 }
 
-// needed is parsed for commands that change something.
+// required returns the quota entity that the flags select, and fails if they select none.
 func (o *quotaEntity) needed(cmd *cobra.Command) (kadm.ClientQuotaEntity, error) {
 	e, err := o.parsed(cmd)
 	if err == nil && len(e) == 0 {
@@ -77,7 +77,7 @@ func (o *quotaEntity) needed(cmd *cobra.Command) (kadm.ClientQuotaEntity, error)
 	return e, err
 }
 
-// quotaKeys offers the names of quotas to the shell.
+// quotaKeys returns a shell completion for the quota keys, each followed by `suffix`.
 func quotaKeys(suffix string) func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 	return func(*cobra.Command, []string, string) (list []string, _ cobra.ShellCompDirective) {
 		for _, k := range quota.Kinds() {
@@ -134,7 +134,7 @@ func (a *App) alterQuota(ctx context.Context, adm *kadm.Client, e kadm.ClientQuo
 	return nil
 }
 
-// entityText is whom a quota is for, in words.
+// entityText describes a quota entity, such as "user ann with each client-id".
 func entityText(e kadm.ClientQuotaEntity) string {
 	var parts []string
 	for _, c := range e {
@@ -192,7 +192,7 @@ func (a *App) deleteQuota(ctx context.Context, adm *kadm.Client, e kadm.ClientQu
 	return a.alterQuota(ctx, adm, e, ops)
 }
 
-// matchOf asks for what is named.
+// matchOf converts a quota entity to the DescribeClientQuotas filter that matches it.
 func matchOf(e kadm.ClientQuotaEntity) (list []kadm.DescribeClientQuotaComponent) {
 	for _, c := range e {
 		match := kmsg.QuotasMatchTypeExact
@@ -204,7 +204,8 @@ func matchOf(e kadm.ClientQuotaEntity) (list []kadm.DescribeClientQuotaComponent
 	return list
 }
 
-// listedQuota is what quota list prints: whom quotas are for, null for a default, and their values.
+// listedQuota is one entry of `quota list` in JSON: an entity, in which null stands for a default, and its quota
+// values.
 type listedQuota struct {
 	Entity map[string]*string `json:"entity"`
 	Quotas map[string]float64 `json:"quotas"`

@@ -29,21 +29,22 @@ func (a *App) userCommand() *cobra.Command {
 	return c
 }
 
-// userResult is what became of one user.
+// userResult is the result of a user command for one user.
 type userResult struct {
 	User       string   `json:"user"`
-	Result     string   `json:"result"` // created, altered, deleted, would-delete, failed
+	Result     string   `json:"result"` // Result is "created", "altered", "deleted", "would-delete" or "failed".
 	Mechanisms []string `json:"mechanisms,omitempty"`
-	// Password is one that was drawn here. Nobody can show it again.
+	// Password is set only if the command generated it. It cannot be shown again.
 	Password string `json:"password,omitempty"`
 	Error    string `json:"error,omitempty"`
 	Cluster  string `json:"cluster,omitempty"`
 }
 
-// DefaultIterations make a password as hard to guess as Kafka's tools do.
+// DefaultIterations is the default number of SCRAM iterations. It makes a password as hard to guess as Kafka's
+// tools do.
 const DefaultIterations = 8192
 
-// userPassword says how a user's password is kept.
+// userPassword holds the flags that give a user's password source, SCRAM mechanisms and iterations.
 type userPassword struct {
 	source     PasswordSource
 	mechanisms []string
@@ -59,7 +60,7 @@ func (o *userPassword) flags(a *App, cmd *cobra.Command, mechanisms string) {
 	a.CompleteFlag(cmd, "mechanism", cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp))
 }
 
-// parsed are the mechanisms that were named.
+// parsed validates the flags and returns the SCRAM mechanisms named by --mechanism, sorted.
 func (o *userPassword) parsed() (list []kadm.ScramMechanism, err error) {
 	if o.iterations < 4096 || o.iterations > 16384 {
 		return nil, failure.Usagef("--iterations %d: expected 4096 to 16384", o.iterations)
@@ -78,15 +79,16 @@ func (o *userPassword) parsed() (list []kadm.ScramMechanism, err error) {
 	return slices.Compact(list), nil
 }
 
-// NewPassword is a password on its way to the brokers.
+// NewPassword is a change to a user's SCRAM credentials.
 type NewPassword struct {
 	User, Password string
 	Iterations     int32
-	Want, has      []kadm.ScramMechanism // that it is for, and that the user had one for
+	// Want lists the mechanisms to set the password for, and `has` those for which the user has a password now.
+	Want, has []kadm.ScramMechanism
 }
 
-// Set asks the brokers to keep the password for the wanted mechanisms and no other, so that an
-// old one is good for nothing. The error holds what the broker said.
+// Set stores the password for the mechanisms in Want and deletes the user's other credentials, so that the old
+// password stops working. The error includes the broker's message.
 func (p NewPassword) Set(ctx context.Context, adm *kadm.Client) error {
 	var upsert []kadm.UpsertSCRAM
 	for _, m := range p.Want {
@@ -110,7 +112,8 @@ func (p NewPassword) Set(ctx context.Context, adm *kadm.Client) error {
 	return nil
 }
 
-// mechanismsOf are those for which a user has a password; none: there is no such user.
+// mechanismsOf returns the SCRAM mechanisms for which a user has a password. An empty list means that the user does
+// not exist.
 func mechanismsOf(ctx context.Context, adm *kadm.Client, user string) (list []kadm.ScramMechanism, err error) {
 	all, err := adm.DescribeUserSCRAMs(ctx, user)
 	if err != nil {
@@ -175,7 +178,7 @@ func (a *App) userCreateCommand() *cobra.Command {
 	return cmd
 }
 
-// userDone prints what became of a user, and a password that was drawn for him.
+// userDone prints the result for one user, including the password if the command generated it.
 func (a *App) userDone(r userResult) error {
 	r.Cluster = a.Target
 	err := a.Print(command.Listing{Value: r, Text: func(bool) error {
@@ -293,8 +296,8 @@ func (a *App) deleteUsers(ctx context.Context, adm *kadm.Client, names []string,
 	return a.userResults(list)
 }
 
-// warnOfRules tells of access rules that outlive their users: whoever gets such a name next has
-// the same rights.
+// warnOfRules warns if ACLs remain for the deleted users, because a future user with the same name would get the
+// same permissions.
 func (a *App) warnOfRules(ctx context.Context, names []string) {
 	who, err := rights.Principals(names)
 	if err != nil {
@@ -302,7 +305,7 @@ func (a *App) warnOfRules(ctx context.Context, names []string) {
 	}
 	rules, err := rights.FindACLs(ctx, a.Client, rulesOf(who)...)
 	if err != nil || len(rules) == 0 {
-		return // perhaps nobody may look, and there is nothing to say
+		return // Stay silent on an error, because the caller may not be allowed to list ACLs.
 	}
 	var users []string
 	for _, r := range rules {
@@ -312,7 +315,7 @@ func (a *App) warnOfRules(ctx context.Context, names []string) {
 		"`%s` deletes them", len(rules), shell.Holdfast("acl delete", slices.Compact(users)...))
 }
 
-// userResults prints what became of several users, and fails when one of them failed.
+// userResults prints the results for several users, and returns a failure status if any of them failed.
 func (a *App) userResults(list []userResult) error {
 	refused, err := command.PrintOutcomes(a, list, func(r userResult) command.Outcome {
 		return command.Outcome{Name: display.Clean(r.User), Result: r.Result, Cluster: r.Cluster, Failure: r.Error}
@@ -323,7 +326,7 @@ func (a *App) userResults(list []userResult) error {
 	return err
 }
 
-// listedUser is one line of user list.
+// listedUser is one entry of `user list`.
 type listedUser struct {
 	User       string            `json:"user"`
 	Mechanisms []listedMechanism `json:"mechanisms"`
@@ -392,7 +395,7 @@ func (a *App) listUsers(ctx context.Context, adm *kadm.Client, names []string) e
 	}})
 }
 
-// completeUsers offers the names of users to the shell.
+// completeUsers completes user names for the shell.
 func (a *App) completeUsers(cmd *cobra.Command, _ []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 	return a.Complete(cmd, toComplete, func(ctx context.Context, adm *kadm.Client) (names []string, err error) {
 		all, err := adm.DescribeUserSCRAMs(ctx)

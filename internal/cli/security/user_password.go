@@ -18,11 +18,11 @@ import (
 	"holdfast/internal/platform/env"
 )
 
-// passwordMax bounds a password in bytes.
+// passwordMax is the maximum length of a password in bytes.
 const passwordMax = 1024
 
-// PasswordSource is where a password comes from. It is never an argument: everybody on the
-// machine can read those of a process.
+// PasswordSource says where to read a password: a file, stdin or a prompt. The zero value means that one is
+// generated. A password is never an argument, because every user of the machine can read a process's arguments.
 type PasswordSource struct {
 	file  string
 	stdin bool
@@ -38,7 +38,8 @@ func (s *PasswordSource) flags(cmd *cobra.Command) {
 
 func (s *PasswordSource) isGiven() bool { return s.file != "" || s.stdin || s.ask }
 
-// Password gets a password. drawn is the same one where nobody knows it yet: it was drawn here.
+// Password reads a password from s, or generates a random one if s names no source. The second result repeats the
+// password only if it was generated, so that the caller can show it.
 func (a *App) Password(s PasswordSource) (password, drawn string, err error) {
 	switch {
 	case s.ask:
@@ -67,8 +68,8 @@ func (a *App) readPassword(name string) (string, error) {
 	return strings.TrimSuffix(strings.TrimSuffix(string(b), "\n"), "\r"), nil
 }
 
-// checkPassword refuses what clients would send in another way than it is written here. The
-// error never shows the password.
+// checkPassword rejects passwords that clients could not send exactly as entered here. The error never shows the
+// password.
 func checkPassword(password string) error {
 	switch {
 	case password == "":
@@ -83,7 +84,7 @@ func checkPassword(password string) error {
 	return nil
 }
 
-// typedPassword lets a person type a password twice. Ctrl-C and Ctrl-D end it.
+// typedPassword prompts twice for a password on the terminal, without echo. Ctrl-C and Ctrl-D cancel it.
 func (a *App) typedPassword() (string, error) {
 	f, ok := a.Streams.In.(*os.File)
 	if !ok || !a.Streams.InTTY {
@@ -106,7 +107,7 @@ func (a *App) typedPassword() (string, error) {
 		}
 	}
 	if errors.Is(err, io.EOF) {
-		fmt.Fprint(command.Verbatim(a.Streams.Err), "\r\n") // the cursor stands behind the question
+		fmt.Fprint(command.Verbatim(a.Streams.Err), "\r\n") // End the line, because the cursor is still after the prompt.
 		return "", errors.New("no password was given: nothing was changed")
 	}
 	return first, err

@@ -13,7 +13,7 @@ type app struct {
 	orphans orphans
 }
 
-// Commands are the commands that this package adds to the root command.
+// Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
 	a := &app{App: &security.App{App: with}}
 	return []*cobra.Command{a.devCommand(), a.serverCommand()}

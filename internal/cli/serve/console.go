@@ -17,7 +17,8 @@ import (
 func newConsole(o command.BrokerOptions) func(admin.Host) admin.Console {
 	ground := env.NewReal()
 	schemas, err := schemaRegistryOf(o.Config, ground.FS)
-	if err != nil { // no record is at stake, and the pages say that they have no registry
+	// Start the broker anyway: no records are at risk, and the console's pages say that the registry is missing.
+	if err != nil {
 		o.Log.Error("the console cannot use the schema registry, and has only the cluster's own; correct the setting", "error", err)
 	}
 	return func(host admin.Host) admin.Console {
@@ -26,7 +27,8 @@ func newConsole(o command.BrokerOptions) func(admin.Host) admin.Console {
 	}
 }
 
-// schemaRegistryOf is nil where the settings name none, or there is no console. It reads their files, and does not connect.
+// schemaRegistryOf returns a client for the external schema registry in the broker's settings, or nil if none is
+// set or the console is off. It reads the files that the settings name, but does not connect.
 func schemaRegistryOf(b *config.Broker, fs vfs.FS) (_ *registry.Client, err error) {
 	var settings registry.Settings
 	for _, s := range b.SchemaRegistry() {
@@ -40,7 +42,8 @@ func schemaRegistryOf(b *config.Broker, fs vfs.FS) (_ *registry.Client, err erro
 	return registry.New(settings, fs)
 }
 
-// consoleText is where a browser on this machine finds the console of a broker whose admin listener is at that address.
+// consoleText returns the URL at which a local browser reaches the console on the admin listener `address`, or
+// "off".
 func consoleText(b *config.Broker, address string) string {
 	at, err := config.ParseEndpoint(address)
 	if err != nil || b.AdminConsole == "off" {

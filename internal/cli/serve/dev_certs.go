@@ -17,16 +17,15 @@ import (
 	"holdfast/internal/cli/connect"
 )
 
-// The certificates of dev --secure are valid for a year, and made anew at the first start in
-// their last month.
+// The certificates of `dev --secure` are valid for a year, and are regenerated at the first start within their last
+// month.
 const (
 	devCertValid = 365 * 24 * time.Hour
 	devCertRenew = 30 * 24 * time.Hour
 )
 
-// devCertificate makes sure that keystore holds a certificate for all these names, and
-// authority the certificate that clients trust. Nobody keeps the key of the authority: it signs
-// only once.
+// devCertificate ensures that the file `keystore` holds a certificate for all of `names`, and the file `authority`
+// the CA certificate for clients. The CA's key signs once and is then discarded.
 func devCertificate(keystore, authority string, names []string, now time.Time) error {
 	if pair, err := tls.LoadX509KeyPair(keystore, keystore); err == nil && now.Before(pair.Leaf.NotAfter.Add(-devCertRenew)) {
 		if _, err := os.Stat(authority); err == nil && coversAll(pair.Leaf, names) {

@@ -11,13 +11,15 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// With childFlag, a server whose directory was decommissioned ends with exitRetired. Only the cluster knows that of it.
+// A server started with childFlag exits with status exitRetired if its data directory was decommissioned. dev
+// cannot know that beforehand, because only the cluster has the information.
 const (
 	childFlag   = "child-of-dev"
 	exitRetired = 12
 )
 
-// besideFirst is the id and the directory of the i-th broker beside the first one.
+// devBrokerAt returns the node id and data directory of dev's broker number i, counted from 0, derived from those
+// of the first broker.
 func besideFirst(first *config.Broker, i int) (id int, dir string) {
 	id, dir = int(max(first.NodeID, 1))+i, first.DataDir
 	if i > 0 {
@@ -26,7 +28,8 @@ func besideFirst(first *config.Broker, i int) (id int, dir string) {
 	return id, dir
 }
 
-// countBrokers is how many brokers dev starts: without --brokers, also those that an earlier run has added.
+// countBrokers returns how many brokers dev starts. Without --brokers, this includes the brokers that an earlier
+// run added.
 func (a *app) countBrokers(o serverOptions, first *config.Broker) int {
 	for n := connect.DevBrokersMax; n > o.brokers; n-- {
 		id, dir := besideFirst(first, n-1)
@@ -42,7 +45,7 @@ func (a *app) countBrokers(o serverOptions, first *config.Broker) int {
 	return o.brokers
 }
 
-// isDirOf tells the directory of a broker from one that only has such a name.
+// isDirOf reports whether `dir` is the data directory of broker `id`, according to its meta.properties.
 func (a *app) isDirOf(dir string, id int) bool {
 	text, err := a.Streams.ReadInput(filepath.Join(dir, "meta.properties"), config.PropertiesMax)
 	if err != nil {
@@ -54,7 +57,8 @@ func (a *app) isDirOf(dir string, id int) bool {
 	})
 }
 
-// goOnWithout leaves out a broker that has ended during its start, if that is because it was decommissioned.
+// dropIfRetired removes a broker that exited during startup from the dev cluster, if it exited because it was
+// decommissioned and is not the last one. It reports whether it did so.
 func (d *devCluster) goOnWithout(b *devBroker) bool {
 	if b.cmd.ProcessState.ExitCode() != exitRetired || len(d.brokers) == 1 {
 		return false
@@ -64,7 +68,8 @@ func (d *devCluster) goOnWithout(b *devBroker) bool {
 	return true
 }
 
-// tellRetired says who is left out, and how it comes back. With flag a command reaches the cluster.
+// printRetired names the decommissioned brokers that dev left out, and the command that brings each back. `flag` is
+// appended so that the command reaches this cluster.
 func (d *devCluster) tellRetired(flag string) {
 	for _, b := range d.retired {
 		fmt.Fprintf(d.a.Streams.Out, "\nBroker %d (%s) was decommissioned, so the cluster runs without it.\n"+

@@ -7,24 +7,24 @@ import (
 	"sync"
 )
 
-// prefixed writes lines with a prefix. It is safe for concurrent use.
+// prefixWriter writes each line with a prefix. It is safe for concurrent use.
 type prefixed struct {
 	prefix string
 	to     io.Writer
 
 	mu   sync.Mutex
-	part []byte        // a line that has not ended
-	held *bytes.Buffer // takes the lines instead; nil: they go out
+	part []byte        // the incomplete last line
+	held *bytes.Buffer // held collects the lines between hold and release. If it is nil, lines are written at once.
 }
 
-// hold keeps from now on what is written, until release; past its bound it is lost.
+// hold buffers all further output until release is called. Output beyond prefixedHeldMax is dropped.
 func (p *prefixed) hold() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.held = new(bytes.Buffer)
 }
 
-// release writes what was held.
+// release writes the output buffered since hold, and ends the buffering.
 func (p *prefixed) release() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -35,8 +35,8 @@ func (p *prefixed) release() {
 }
 
 const (
-	prefixedLineMax = 64 << 10 // bounds a line that never ends
-	prefixedHeldMax = 1 << 20  // bounds what is held back
+	prefixedLineMax = 64 << 10 // prefixedLineMax is the length at which an unterminated line is written anyway.
+	prefixedHeldMax = 1 << 20  // prefixedHeldMax limits the output buffered between hold and release.
 )
 
 // Write implements io.Writer.

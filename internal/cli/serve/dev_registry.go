@@ -18,23 +18,27 @@ import (
 	"holdfast/internal/ops/decode/registry"
 )
 
-// Dev itself holds the registry's usual port, and passes connections on to a broker that runs. So one address outlasts the kill of
-// any broker, two devs cannot both believe that it is theirs, and 8082 and 8083 stay free for a REST proxy and Kafka Connect.
+// The dev process itself listens on the schema registry's usual port and relays connections to a running broker.
+// One address therefore survives the kill of any broker, two dev processes cannot both own it, and 8082 and 8083
+// stay free for a REST proxy and Kafka Connect.
 const (
 	devRegistryAddress = "127.0.0.1:8081"
 	anyLoopbackPort    = "127.0.0.1:0"
 	devRelaysMax       = 1024
 )
 
-// devRegistry is the schema registry of dev. The zero value leaves it to the user's settings.
+// devRegistry is dev's proxy for the built-in schema registry. The zero value has no proxy, and leaves the
+// registry's listener to the user's settings.
 type devRegistry struct {
 	front  net.Listener
 	whyOff string
 }
 
-// claimRegistry takes the usual port, unless the user's settings speak of a registry. It then gives the brokers ports behind it.
+// claimRegistry listens on port 8081, unless the user's settings configure a schema registry. On success it changes
+// `o` so that the brokers serve their registries on free ports behind the proxy.
 func (a *app) claimRegistry(o *serverOptions) (r devRegistry) {
-	if info, err := os.Stat(o.file); o.file == "-" || err == nil && !info.Mode().IsRegular() { // a pipe can be read only once
+	// The checks below read the config file, and a pipe can be read only once.
+	if info, err := os.Stat(o.file); o.file == "-" || err == nil && !info.Mode().IsRegular() {
 		return r
 	}
 	with := *o
@@ -46,9 +50,10 @@ func (a *app) claimRegistry(o *serverOptions) (r devRegistry) {
 	asDefault, _, badDefault := a.brokerConfig(with)
 	switch {
 	case badSet != nil || badDefault != nil, asSet.Schemas.Listen != "", asDefault.Schemas.Listen == "":
-		return r // the caller meets a wrong setting, too
+		return r // An invalid setting is not reported here, because the caller runs into it too.
 	case slices.ContainsFunc(asSet.SchemaRegistry(), func(s config.Setting) bool { return s.Key == registry.URLProperty && s.Value != "" }):
-		return devRegistry{whyOff: registry.URLProperty + " names another one"} // which starts after the brokers, and may want the port
+		// Leave the port free: the external registry starts after the brokers, and may need it.
+		return devRegistry{whyOff: registry.URLProperty + " names another one"}
 	}
 	front, err := listenAlone(devRegistryAddress)
 	switch {
@@ -62,7 +67,8 @@ func (a *app) claimRegistry(o *serverOptions) (r devRegistry) {
 	return r
 }
 
-// listenAlone also fails beside a program that listens on all addresses, whose clients macOS would hand to us.
+// listenExclusive listens on `address`, but fails if another program already listens on that port on all
+// interfaces. macOS would allow both, and send that program's local clients here.
 func listenAlone(address string) (net.Listener, error) {
 	if runtime.GOOS != "linux" && ops.Listens(address) {
 		return nil, syscall.EADDRINUSE
@@ -72,11 +78,12 @@ func listenAlone(address string) (net.Listener, error) {
 
 func (r devRegistry) close() {
 	if r.front != nil {
-		_ = r.front.Close() // connections end with their brokers
+		_ = r.front.Close() // Only the listener is closed. Relayed connections end when their brokers stop.
 	}
 }
 
-// open serves clients from now on, and returns their schema.registry.url; empty: there is none.
+// open starts the proxy, if there is one, and returns the schema.registry.url for clients, or "" if there is none.
+// `brokers` are the addresses of the brokers' registries.
 func (r devRegistry) open(b *config.Broker, brokers ...string) string {
 	if r.front != nil {
 		go r.accept(brokers)
@@ -96,7 +103,7 @@ func (r devRegistry) accept(brokers []string) {
 	for {
 		client, err := r.front.Accept()
 		if err != nil {
-			r.close() // clients are refused, and not left waiting
+			r.close() // Close the listener, so that clients are refused rather than left waiting.
 			return
 		}
 		relays <- struct{}{}
@@ -107,7 +114,7 @@ func (r devRegistry) accept(brokers []string) {
 	}
 }
 
-// relay connects a client with the first broker that takes it.
+// relay forwards a client's connection to the first broker that accepts a connection.
 func relay(client net.Conn, brokers []string) {
 	defer client.Close()
 	for _, address := range brokers {
@@ -117,14 +124,14 @@ func relay(client net.Conn, brokers []string) {
 		}
 		go func() {
 			defer broker.Close()
-			_, _ = io.Copy(broker, client) // either side learns of an error by the end of its connection
+			_, _ = io.Copy(broker, client) // Errors are ignored, because each side notices when its connection closes.
 		}()
 		_, _ = io.Copy(client, broker)
 		return
 	}
 }
 
-// text tells a person of the URL that open has returned.
+// text describes the registry's URL, as returned by open, for the user, or explains why there is none.
 func (r devRegistry) text(url string) string {
 	switch {
 	case r.whyOff != "":
@@ -144,7 +151,8 @@ func schemasURL(b *config.Broker, address string) string {
 	return "http://" + address
 }
 
-// planSchemas is where the next broker has its registry; empty: nowhere.
+// planSchemas returns the schema registry address for the next broker of the dev cluster, or "" if the brokers have
+// no registry listener.
 func (d *devCluster) planSchemas() (string, error) {
 	if d.first.Schemas.Listen == "" {
 		return "", nil
@@ -153,7 +161,7 @@ func (d *devCluster) planSchemas() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for { // the system may name a free port twice
+	for { // Retry on a duplicate, because the operating system may offer the same free port twice.
 		address, err := countOn(at.Host, int(at.Port), len(d.brokers))
 		if err != nil || !slices.ContainsFunc(d.brokers, func(b *devBroker) bool { return b.schemas == address }) {
 			return address, err

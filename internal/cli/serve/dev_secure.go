@@ -24,21 +24,21 @@ import (
 	"holdfast/internal/security/client"
 )
 
-// The users of dev --secure, and the profile that logs in as its administrator.
+// These are the two users of `dev --secure`, and the name of the profile that logs in as the administrator.
 const (
 	devAdmin   = "admin"
 	devUser    = "app"
 	devProfile = "dev-secure"
 )
 
-// devSecurity is the directory with what brokers and clients of a secured dev need. Only its
-// owner can read it.
+// devSecurity is the directory of certificates and client files for `dev --secure`, with the users' passwords. Only
+// its owner can read the directory.
 type devSecurity struct {
 	dir       string
-	passwords map[string]string // by user
+	passwords map[string]string // passwords maps user names to passwords.
 }
 
-// devClients are the files that clients are given.
+// devClients holds the profile name and the paths of the config files that `dev --secure` writes for clients.
 type devClients struct {
 	Profile     string `json:"profile"`
 	Admin       string `json:"admin_properties"`
@@ -54,7 +54,7 @@ func (s *devSecurity) clients() *devClients {
 		Librdkafka: s.file("librdkafka.conf"), Authorities: s.file("ca.pem")}
 }
 
-// tell says who can log in, and with which files.
+// print tells the user which users exist and which files log in as them.
 func (c *devClients) tell(a *app) error {
 	_, err := fmt.Fprintf(a.Streams.Out, `
 Clients need TLS and a login:
@@ -68,14 +68,17 @@ Clients need TLS and a login:
 	return err
 }
 
-// secureDev prepares the files, and makes the brokers encrypt and ask for logins.
+// secureDev prepares the certificates and passwords for `dev --secure`, and changes `o` so that the brokers require
+// TLS and SASL.
 func (a *app) secureDev(o *serverOptions) (*devSecurity, error) {
 	if o.dataDir == "" && !a.saysDataDir(*o) {
 		dir, err := a.userDataDir()
 		if err != nil {
 			return nil, err
 		}
-		o.dataDir = dir + "-secure" // the clients of an open one do not log in
+		// Use a separate data directory, because the clients of an existing unsecured dev cluster do not
+		// authenticate.
+		o.dataDir = dir + "-secure"
 	}
 	if o.listeners == "" {
 		o.listeners = client.SASLSSL + "://" + ops.DefaultBroker
@@ -109,7 +112,7 @@ func (a *app) secureDev(o *serverOptions) (*devSecurity, error) {
 
 var passwordInFile = regexp.MustCompile(`password="([a-z2-7]+)"`)
 
-// keptPassword is the one in a file of an earlier start, else a new one.
+// keptPassword returns the password in a client file from an earlier start, or generates a new one.
 func (a *app) keptPassword(file string) (string, error) {
 	const most = 64 << 10
 	text, err := a.Streams.ReadInput(file, most)
@@ -123,13 +126,13 @@ func (a *app) keptPassword(file string) (string, error) {
 	return drawn, err
 }
 
-// as is how a user connects.
+// loginAs returns the TLS and SASL configuration for connecting as `user`.
 func (s *devSecurity) as(a *app, user string) (ops.Secured, error) {
 	return a.secureBy("security.protocol="+client.SASLSSL, "sasl.mechanism="+kafka.ScramSHA512, "ssl.ca.location="+s.file("ca.pem"),
 		"sasl.username="+user, "sasl.password="+s.passwords[user])
 }
 
-// secureBy is secure for properties.
+// secureBy builds the TLS and SASL configuration from KEY=VALUE client properties.
 func (a *app) secureBy(properties ...string) (ops.Secured, error) {
 	c, err := a.WithOptions(ops.DefaultClient(), properties)
 	if err != nil {
@@ -138,8 +141,8 @@ func (a *app) secureBy(properties ...string) (ops.Secured, error) {
 	return connect.Secure(c.Security)
 }
 
-// enforce creates the users, and has the cluster go by their rights from then on. It logs in
-// with the secret of the brokers, which this user has.
+// enforce creates the users and ACLs of `dev --secure`, and then sets security.mode=enforce. It authenticates with
+// the broker secret, which the local user can read.
 func (d *devCluster) enforce(ctx context.Context) error {
 	s, a := d.security, d.a
 	c := ops.DefaultClient()
@@ -174,7 +177,7 @@ func (d *devCluster) enforce(ctx context.Context) error {
 	return err
 }
 
-// writeClients writes the files for clients, and the profile.
+// writeClients writes the config files for Java and librdkafka clients, and saves the administrator's profile.
 func (d *devCluster) writeClients() error {
 	s, files := d.security, d.security.clients()
 	var brokers []string

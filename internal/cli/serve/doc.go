@@ -1,21 +1,22 @@
-// Package serve is holdfast server and holdfast dev: the commands that run brokers.
+// Package serve implements `holdfast server` and `holdfast dev`, the commands that run brokers. Package cli adds
+// them to the root command.
 //
 // # File map
 //
-//	commands.go     the commands that this package adds
-//	server.go       server, dev
-//	log_queue.go  a log that cannot stop the broker
-//	dev_cluster.go  dev --brokers: several brokers in one terminal
-//	dev_members.go  which of them run: added and decommissioned ones
-//	dev_output.go   their output
-//	dev_registry.go port 8081, in front of their schema registry
-//	dev_secure.go   dev --secure: users, rights and files for clients
-//	dev_certs.go    its certificates
-//	dev_child_*.go  what binds their processes to dev
-//	start.go        starts the broker of this process
-//	console.go      the pages of its console
-//	ready_lines.go  what tests wait for in the log of the compat image
-//	notify.go       what systemd is told
-//	hangup.go       what SIGHUP does
-//	orphans*.go     what process 1 of a container owes the others
+//	commands.go      the commands that this package adds
+//	server.go        server and dev
+//	log_queue.go     a log writer that cannot block the broker
+//	dev_cluster.go   dev --brokers: several brokers in one terminal
+//	dev_members.go   which brokers dev starts, after some were added or decommissioned
+//	dev_output.go    prefixing the output of dev's brokers
+//	dev_registry.go  the proxy on port 8081 for the schema registry of dev's brokers
+//	dev_secure.go    dev --secure: users, ACLs and files for clients
+//	dev_certs.go     dev --secure: certificates
+//	dev_child_*.go   tying the brokers' processes to the dev process
+//	start.go         starting the broker of this process
+//	console.go       setting up the broker's web console
+//	ready_lines.go   the log lines that tests wait for in the compat image
+//	notify.go        status notifications to systemd
+//	hangup.go        reloading certificates on SIGHUP
+//	orphans*.go      reaping orphaned processes as process 1 of a container
 package serve

@@ -11,18 +11,19 @@ import (
 )
 
 const (
-	// logWait is how long a line may keep the broker waiting.
+	// logWait is the longest time for which writing a log line may block the broker.
 	logWait = 500 * time.Millisecond
-	// logQueueMax is how many bytes are kept while the log takes none.
+	// logQueueMax is the most bytes of log lines that are queued while the output is blocked.
 	logQueueMax = 4 << 20
 )
 
-// logQueue keeps a log that does not move from stopping the broker: it may lie on the disk that hangs, or be a pipe that
-// nobody reads. As a rule a line is written when Write returns, so that a crash loses none.
+// logQueue keeps a blocked log output from blocking the broker. The log may be on a hanging disk, or be a pipe that
+// is not read. Normally a line has been written when Write returns, so that a crash loses none.
 type logQueue struct {
 	to    io.Writer
 	clock clock.Clock
-	// dropped hears how many lines found no room, when the log moves again.
+	// dropped is called with the number of lines that did not fit into the queue, once the output accepts writes
+	// again.
 	dropped func(lines int)
 
 	mu      sync.Mutex
@@ -41,7 +42,8 @@ func (q *logQueue) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// enqueue puts a line behind the write that is under way. False: there is none, and the caller begins one.
+// enqueue queues a line, or drops it if the queue is full, when another write is in progress. It returns false if
+// none is; the caller must then write the line itself.
 func (q *logQueue) enqueue(line []byte) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -60,7 +62,7 @@ func (q *logQueue) enqueue(line []byte) bool {
 func (q *logQueue) drain(lines []byte, done chan<- struct{}) {
 	defer close(done)
 	for more := true; more; {
-		_, _ = q.to.Write(lines) // there is nowhere to report it
+		_, _ = q.to.Write(lines) // The error is ignored, because there is no other log to report it to.
 		q.mu.Lock()
 		lost := q.lost
 		lines, q.waiting, q.lost = q.waiting, nil, 0

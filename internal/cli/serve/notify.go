@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// notify tells systemd how the broker is doing, where systemd asks for that: a unit with
-// Type=notify has NOTIFY_SOCKET in its environment. A broker goes on without it.
+// notify sends the broker's state to systemd if NOTIFY_SOCKET is set, as it is in a unit with Type=notify. A
+// failure is only logged.
 func (a *app) notify(logger *slog.Logger, state string) {
 	address := a.Streams.Getenv("NOTIFY_SOCKET")
 	if address == "" {
@@ -20,7 +20,8 @@ func (a *app) notify(logger *slog.Logger, state string) {
 	}
 }
 
-// tell sends a datagram. An address that begins with @ is no file, which net knows.
+// sendNotification sends `state` as a datagram to a Unix socket. Package net treats an address that starts with @
+// as an abstract socket.
 func tell(address, state string) error {
 	c, err := net.Dial("unixgram", address)
 	if err != nil {
@@ -33,7 +34,8 @@ func tell(address, state string) error {
 
 const notifyReady = "READY=1"
 
-// notifyStopping also asks for the time that a stop may take, whatever the unit allows.
+// notifyStopping returns the systemd notification that the broker is stopping. It also extends the unit's stop
+// timeout to `most`.
 func notifyStopping(most time.Duration) string {
 	return fmt.Sprintf("STOPPING=1\nEXTEND_TIMEOUT_USEC=%d", most.Microseconds())
 }

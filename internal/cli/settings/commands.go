@@ -9,7 +9,7 @@ import (
 // app runs the commands of this package.
 type app struct{ *command.App }
 
-// Commands are the commands that this package adds to the root command.
+// Commands returns the commands that this package adds to the root command.
 func Commands(with *command.App) []*cobra.Command {
 	a := &app{App: with}
 	return []*cobra.Command{a.configCommand()}

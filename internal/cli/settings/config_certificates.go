@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/security/certs"
 )
 
-// checkFiles opens what a broker opens at its start. Where the settings are refused as they are, there is nothing to open.
+// checkFiles checks the certificates, mirror links and object stores that a broker opens at startup. It checks
+// nothing if the settings themselves are invalid.
 func (a *app) checkFiles(s config.Sources, load loader, settings []config.Setting) []config.Finding {
 	b, _, err := load(s)
 	if err != nil {
@@ -20,7 +21,8 @@ func (a *app) checkFiles(s config.Sources, load loader, settings []config.Settin
 	return slices.Concat(a.checkCertificates(b, settings), checkLinks(b, settings), checkStores(b, settings))
 }
 
-// checkCertificates opens the files that the listeners encrypt with.
+// checkCertificates opens each TLS listener's keystore and truststore, and reports files that are unusable and
+// certificates that have expired.
 func (a *app) checkCertificates(b *config.Broker, settings []config.Setting) (found []config.Finding) {
 	listeners := append(slices.Clip(b.Listeners), config.Listener{Name: config.AdminListener, TLS: b.AdminTLS},
 		config.Listener{Name: config.SchemasListener, TLS: b.Schemas.TLS})
@@ -50,10 +52,10 @@ func (a *app) checkCertificates(b *config.Broker, settings []config.Setting) (fo
 	return found
 }
 
-// loader is config.Load or config.LoadFile.
+// loader builds a broker's configuration from its sources. It is config.Load or config.LoadFile.
 type loader func(config.Sources) (*config.Broker, []config.Warning, error)
 
-// namedIn is the setting that an error names first.
+// namedIn returns the name of the setting with which an error message begins.
 func namedIn(err error) string {
 	name, _, _ := strings.Cut(err.Error(), ":")
 	name, _, _ = strings.Cut(name, "=")
@@ -67,7 +69,8 @@ func storeOf(e certs.Expiry) string {
 	return "ssl.truststore.location"
 }
 
-// settingOf is the setting of that name which is to blame: a listener may have its own.
+// settingOf returns a finding that points at the setting `name` as it applies to a listener. A listener.name.*
+// override takes precedence over the general setting.
 func settingOf(settings []config.Setting, listener, name string) (f config.Finding) {
 	f.Key = name
 	for _, key := range []string{name, "listener.name." + strings.ToLower(listener) + "." + name} {

@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// checkLinks reads the properties of each link, and the files that they name, as a broker does. It connects to nobody.
+// checkLinks loads each mirror link's properties and the files that they name, as a broker does, and reports the
+// errors. It opens no connection.
 func checkLinks(b *config.Broker, settings []config.Setting) (found []config.Finding) {
 	for _, name := range b.Links() {
 		source, err := remote.Open(b.Link(name), env.Env{FS: vfs.OS{}})
@@ -21,7 +22,7 @@ func checkLinks(b *config.Broker, settings []config.Setting) (found []config.Fin
 		}
 		f := config.Finding{Verdict: config.VerdictRefused, Key: config.LinkPrefix + name + "." + config.LinkServers,
 			Text: fmt.Sprintf("the broker would start, but could not use link %s: %v", name, err)}
-		for _, p := range b.Link(name) { // an error begins with the property that is to blame, if one is
+		for _, p := range b.Link(name) { // Find the property at fault: if there is one, the error message begins with its name.
 			if strings.HasPrefix(err.Error(), p.Origin+":") || strings.HasPrefix(err.Error(), p.Key+"=") {
 				f.Key = p.Origin
 			}

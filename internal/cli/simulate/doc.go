@@ -1,2 +1,3 @@
-// Package simulate is holdfast sim: it runs the seeded worlds of package sim.
+// Package simulate implements `holdfast sim`, which runs the seeded simulations of package sim. Package cli adds it
+// to the root command.
 package simulate

@@ -9,11 +9,12 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// pagesMax is several times what a full registry has.
+// pagesMax limits the pages of one export. It is several times the number that a full registry needs.
 const pagesMax = 2000
 
-// Export returns, as one page, all that the registry held when the call began, and that the caller may see. It is fit for
-// Merge. unless may be the revision of an earlier export that hid nothing.
+// Export fetches all pages of a Holdfast registry's export and returns them as one, ready for Merge. It has
+// everything that the registry held when the call began and that the caller may see. `unless` may be the revision
+// of an earlier export that hid nothing; if that is still current, the result only has IsUnchanged set.
 func (ask Registry) Export(ctx context.Context, unless string) (all schema.Page, _ error) {
 	query, seen := url.Values{"unless": {unless}}, map[schema.ID]bool{}
 	bytes := 0

@@ -8,14 +8,14 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// Holdings are what a registry has, without the texts.
+// Inventory indexes the schema ids, uses and subjects of a registry, without the schema texts.
 type Holdings struct {
 	schemas  map[schema.ID]schema.Schema
 	uses     map[schema.Use]bool
 	subjects map[string]schema.Subject
 }
 
-// HoldingsOf indexes an export.
+// InventoryOf builds the inventory of an exported bundle.
 func HoldingsOf(b schema.Bundle) Holdings {
 	h := Holdings{map[schema.ID]schema.Schema{}, map[schema.Use]bool{}, map[string]schema.Subject{}}
 	for _, x := range b.Schemas {
@@ -30,7 +30,8 @@ func HoldingsOf(b schema.Bundle) Holdings {
 	return h
 }
 
-// Lacking are the ids and uses of a bundle that are not held so. An erased id is among them: new records may name it.
+// Lacking returns the schemas and uses in b that the inventory lacks or has in a different state. This includes ids
+// that were erased in the inventory but not in b, because new records may refer to them.
 func (h Holdings) Lacking(b schema.Bundle) (due schema.Bundle) {
 	for _, x := range b.Schemas {
 		held := h.schemas[x.ID]
@@ -46,7 +47,7 @@ func (h Holdings) Lacking(b schema.Bundle) (due schema.Bundle) {
 	return due
 }
 
-// HasVersions reports whether all versions of a subject are held as they are.
+// HasVersions reports whether the inventory has every version of the subject s, in the same state.
 func (h Holdings) HasVersions(s schema.Subject) bool {
 	rest := s.Versions
 	for _, v := range h.subjects[s.Name].Versions {
@@ -57,20 +58,21 @@ func (h Holdings) HasVersions(s schema.Subject) bool {
 	return len(rest) == 0
 }
 
-// Claim is what a link has to do with a subject.
+// SubjectRole says how a subject relates to a mirror link, which decides whether the link copies the subject.
 type Claim uint8
 
-// The claims. Ids are copied under each.
+// These are the roles of a subject. Schema ids are copied whatever the role.
 const (
-	Unclaimed Claim = iota // it belongs to this cluster, or to another link
-	Shared                 // it is of no topic here, and records of any mirror may use it
-	Mirrored               // it is of a topic that the link copies
+	Unclaimed Claim = iota // NotCopied is for a subject that belongs to this cluster or to another link.
+	Shared                 // Shared is for a subject that belongs to no topic here. Records of any mirror may use it.
+	Mirrored               // Mirrored is for the subject of a topic that the link copies.
 )
 
-// Follower makes the registry here follow that of a link's source. It is for one goroutine.
+// Syncer keeps this cluster's schema registry up to date with the registry of a mirror link's source. It is not
+// safe for concurrent use.
 type Follower struct {
 	Here    Registry
-	Cluster string // the id of this one
+	Cluster string // the id of this cluster
 	Link    string
 	ClaimOn func(subject string) Claim
 
@@ -78,7 +80,9 @@ type Follower struct {
 	revision string
 }
 
-// Take merges what differs, and returns what was not taken. It compares anew each time, so what is lost here comes again.
+// Sync merges into the local registry whatever differs from the source's snapshot `there`, and returns the
+// obstacles for what could not be copied. It compares both sides on every call, so anything lost locally is copied
+// again.
 func (f *Follower) Take(ctx context.Context, there *Reading) ([]schema.Obstacle, error) {
 	if len(there.Schemas)+len(there.Subjects) == 0 {
 		return there.Obstacles, nil
@@ -100,7 +104,8 @@ func (f *Follower) Take(ctx context.Context, there *Reading) ([]schema.Obstacle,
 	return slices.Concat(there.Obstacles, merged.Obstacles), err
 }
 
-// vanished are the subjects that the link has brought, and that the source is known to have no longer.
+// deletedAtSource returns the subjects that this link copied earlier and that the source has since removed. It
+// returns nil if the snapshot may be incomplete.
 func (f *Follower) vanished(there *Reading) (list []schema.Subject) {
 	if there.Hidden > 0 || slices.ContainsFunc(there.Obstacles, func(o schema.Obstacle) bool { return o.Cause == Unread }) {
 		return nil
@@ -123,14 +128,17 @@ func (f *Follower) vanished(there *Reading) (list []schema.Subject) {
 func (f *Follower) isDue(s schema.Subject) bool {
 	here := f.held.subjects[s.Name]
 	switch claim := f.ClaimOn(s.Name); {
-	case claim == Unclaimed, s.From == f.Cluster: // with links in both directions, ours come back
+	// With links in both directions, this cluster's own subjects come back from the source, and are skipped.
+	case claim == Unclaimed, s.From == f.Cluster:
 		return false
 	case s.Name == schema.Global:
 		return here.Settings.Config != s.Settings.Config && (here.Settings.Link == f.Link || here.Settings.Config == schema.Config{})
 	case here.Settings.Link == f.Link:
 		return !f.held.HasVersions(s) || countLive(here) != countLive(s) ||
 			here.Settings.Config != s.Settings.Config || here.Settings.Mode != s.Settings.Mode
-	case claim == Shared && here.Name != "": // if both sides took an equal subject over, neither could change it
+	// Leave a shared subject alone if it already has the source's versions. If the links of both clusters took over
+	// an identical subject, neither side could change it.
+	case claim == Shared && here.Name != "":
 		return !slices.EqualFunc(s.Versions, here.Versions[:min(len(s.Versions), len(here.Versions))], isSameSchema)
 	}
 	return true

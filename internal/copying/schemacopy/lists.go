@@ -9,15 +9,16 @@ import (
 )
 
 const (
-	// A list of pageLeast items or more may be only a page, so the next one is asked for.
+	// A list with at least pageLeast items may be only one page, so the next page is requested.
 	pageLeast = 10
-	// A list of exactly listPage items, from a registry that knows no pages, may have been cut off.
+	// A list of exactly listPage items, from a registry without pagination, may have been truncated.
 	listPage = 1000
 )
 
 var errCutOff = fmt.Errorf("the registry lists exactly %d, and may have more: raise its limit", listPage)
 
-// listOf returns all pages, sorted. target has a query. It stops when it has more than most, and with errCutOff it has a list.
+// listOf fetches all pages of a list and returns the items sorted. `target` must already have a query string. It
+// stops once it has more than `most` items. With errCutOff, the items fetched so far are still returned.
 func listOf[T cmp.Ordered](ctx context.Context, ask Registry, target string, most int) (all []T, _ error) {
 	for next := target; len(all) <= most; next = fmt.Sprint(target, "&offset=", len(all)) {
 		var page []T

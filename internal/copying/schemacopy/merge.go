@@ -7,13 +7,15 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// A piece has about pieceBytes, or one item that is larger. Each item counts with itemBytes besides its texts.
+// Merge splits a bundle into requests of about pieceBytes each, or of a single larger item. Each item counts as
+// itemBytes plus the size of its texts.
 const (
 	pieceBytes = 512 << 10
 	itemBytes  = 256
 )
 
-// Merge adds a bundle of any size. After an error a part may be there: repeating it does no harm.
+// Merge adds a bundle of any size to a Holdfast registry, in several requests if needed. After an error part of the
+// bundle may have been added; repeating the call is safe.
 func (ask Registry) Merge(ctx context.Context, m schema.Merge) (all schema.Merged, _ error) {
 	for _, m.Bundle = range piecesOf(m.Bundle) {
 		var merged schema.Merged

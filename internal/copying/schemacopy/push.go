@@ -16,25 +16,27 @@ type place struct {
 	number  int32
 }
 
-// Push is what another registry lacks of a bundle. A second plan after Send is the proof that it has all.
+// Push is a plan for writing a bundle to another registry: the parts that the registry lacks. To verify a push,
+// plan again after Send and check that nothing is left.
 type Push struct {
-	// Subjects are those that have to change there.
+	// Subjects lists the subjects that have to change in the target registry.
 	Subjects []schema.Subject
-	// Obstacles name what cannot go there.
+	// Obstacles describes what cannot be written to the target registry.
 	Obstacles []schema.Obstacle
-	// IDs counts those that it lacks, and OtherGUIDs those that it has under another GUID, or none.
+	// IDs counts the schema ids that the target lacks. OtherGUIDs counts those that it has with a different GUID or
+	// with none.
 	IDs, OtherGUIDs int
 
 	to       Registry
 	held     Holdings
 	schemas  map[schema.ID]schema.Schema
 	there    map[place]schema.Version
-	versions map[place]schema.Version // of Subjects
+	versions map[place]schema.Version // all versions of Subjects
 	sent     map[place]error
-	deleting []place // each behind those that it refers to
+	deleting []place // deleting lists the versions to soft-delete at the end, each after the versions that it references.
 }
 
-// PlanPush reads the registry, and changes nothing.
+// PlanPush reads the target registry and returns what it lacks of the bundle. It changes nothing.
 func (ask Registry) PlanPush(ctx context.Context, b schema.Bundle) (*Push, error) {
 	there, err := (&Reader{From: ask}).Read(ctx, Thorough)
 	if err != nil {
@@ -54,7 +56,9 @@ func (ask Registry) PlanPush(ctx context.Context, b schema.Bundle) (*Push, error
 		}
 		p.planSubject(s, global)
 	}
-	for _, id := range slices.Sorted(maps.Keys(p.schemas)) { // other registries keep an id only while a version has it
+	// Other registries keep an id only while some version uses it, so an id without a version gets a soft-deleted
+	// subject of its own.
+	for _, id := range slices.Sorted(maps.Keys(p.schemas)) {
 		name := fmt.Sprint("holdfast-id-", id)
 		if !placed[id] && (!p.holds(id) || p.held.subjects[name].Name != "") {
 			only := []schema.Version{{Number: 1, ID: id, Sum: p.schemas[id].Sum, IsDeleted: true}}
@@ -98,7 +102,8 @@ func (p *Push) planIDs(all []schema.Schema) {
 	}
 }
 
-// withTargets are the named subjects, with a soft-deleted version for each that only a reference still knows.
+// subjectsToPush returns the bundle's subjects that have versions, sorted by name. It adds a soft-deleted version
+// for each reference whose target version is not in the bundle.
 func withTargets(b schema.Bundle) (list []schema.Subject) {
 	subjects, places := HoldingsOf(b).subjects, placesOf(b.Subjects)
 	for _, x := range b.Schemas {
@@ -140,17 +145,20 @@ func inForce(own, global schema.Config) schema.Config {
 	return schema.Config{Level: cmp.Or(own.Level, global.Level, schema.Backward), Policy: cmp.Or(own.Policy, global.Policy, schema.Strict)}
 }
 
-// planSubject gives it the settings that have to be set there. The global ones stay, since they may be those of other subjects too.
+// planSubject adds s to p.Subjects if it has to change in the target, with the settings to set there. The target's
+// global settings are never changed, because other subjects may depend on them.
 func (p *Push) planSubject(s schema.Subject, global schema.Config) {
 	there := p.held.subjects[s.Name].Settings
 	want, has := inForce(s.Settings.Config, global), inForce(there.Config, p.held.subjects[schema.Global].Settings.Config)
 	s.Settings = schema.Settings{}
 	if want != has && countLive(s) > 0 {
-		if s.Settings.Level = want.Level; want.Policy != has.Policy { // few registries know the policy
+		// Set the policy only if it differs, because few registries support it.
+		if s.Settings.Level = want.Level; want.Policy != has.Policy {
 			s.Settings.Policy = want.Policy
 		}
 	}
-	if there.Mode != schema.Importing { // which an interrupted run has left
+	// Keep the subject's mode in the target, unless it is IMPORT, left over from an interrupted run.
+	if there.Mode != schema.Importing {
 		s.Settings.Mode = there.Mode
 	}
 	if !p.held.HasVersions(s) || s.Settings.Level != "" || there.Mode == schema.Importing {
@@ -158,7 +166,8 @@ func (p *Push) planSubject(s schema.Subject, global schema.Config) {
 	}
 }
 
-// Send writes through the mode IMPORT of each subject, and returns what was refused. After an error, a new plan has the rest.
+// Send writes the plan to the target registry, with each subject temporarily in IMPORT mode. It returns a message
+// for each request that the registry rejected. After an error, a new plan covers the rest.
 func (p *Push) Send(ctx context.Context) (refusals []string, failure error) {
 	try := func(subject string, step func() error) bool {
 		if failure != nil {
@@ -179,7 +188,8 @@ func (p *Push) Send(ctx context.Context) (refusals []string, failure error) {
 			opened = append(opened, s)
 			continue
 		}
-		for _, v := range s.Versions { // outside that mode it might get another id
+		// Skip the subject's versions, because outside IMPORT mode the registry might assign other ids.
+		for _, v := range s.Versions {
 			delete(p.versions, place{s.Name, v.Number})
 		}
 	}
@@ -208,7 +218,7 @@ func (p *Push) setMode(ctx context.Context, subject string, mode schema.Mode) (e
 	if mode != "" {
 		err = p.to.Do(ctx, http.MethodPut, routeOf("/mode", subject)+"?force=true", map[string]schema.Mode{"mode": mode}, new(any))
 	} else if err = p.to.Do(ctx, http.MethodDelete, routeOf("/mode", subject), nil, new(any)); statusOf(err) == http.StatusNotFound {
-		return nil // it has gone with the last version
+		return nil // The subject's mode was already deleted together with its last version.
 	}
 	if err != nil {
 		return fmt.Errorf("set its mode to %s: %w", cmp.Or(mode, "the global one"), err)
@@ -229,7 +239,7 @@ func (p *Push) setConfig(ctx context.Context, s schema.Subject) error {
 
 var errUnsent = schema.Errorf(schema.InvalidSchema, "it refers to a version that is not there")
 
-// put registers a version once, behind those that it refers to.
+// put registers a version at most once, after the versions that it references.
 func (p *Push) put(ctx context.Context, at place) error {
 	v, isDue := p.versions[at]
 	if err, isTried := p.sent[at]; isTried || !isDue {
@@ -250,7 +260,8 @@ func (p *Push) register(ctx context.Context, at place, v schema.Version) error {
 	}{told{ID: x.ID, Type: x.Type, Text: x.Text, Metadata: x.Metadata}, v.Number}
 	for _, r := range x.References {
 		target := place{r.Subject, r.Version}
-		if err := p.put(ctx, target); err != nil || p.there[target].Sum != r.Sum { // the id would get another meaning
+		// Without exactly the referenced schema in the target, the id would stand for a different schema there.
+		if err := p.put(ctx, target); err != nil || p.there[target].Sum != r.Sum {
 			return cmp.Or(err, errUnsent)
 		}
 		body.References = append(body.References, schema.Reference{Name: r.Name, Subject: r.Subject, Version: r.Version})

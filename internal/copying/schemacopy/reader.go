@@ -8,50 +8,55 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// ErrNoRegistry is the answer of a cluster that has none: Apache Kafka, or an older Holdfast.
+// ErrNoRegistry means that a cluster has no built-in schema registry, as with Apache Kafka or an older Holdfast.
 var ErrNoRegistry = errors.New("the cluster has no schema registry")
 
-// Unread is the cause of an obstacle for what a registry has failed to tell. Asking again may help.
+// Unread is the cause of an obstacle for something that could not be read from the registry. A retry may succeed.
 const Unread schema.Cause = "unread"
 
-// Reading is what a registry held at some time after the reading began. It is fit for a merge, and nobody changes it.
+// Snapshot is the content of a registry at some time after the read began. It is ready to be merged, and must not
+// be modified.
 type Reading struct {
 	schema.Bundle
-	// Hidden counts what the registry is known to keep from this login.
+	// Hidden counts the subjects and ids that the registry is known to hide from this user.
 	Hidden int
-	// Obstacles name what the bundle lacks besides.
+	// Obstacles describes what else is missing from the bundle.
 	Obstacles []schema.Obstacle
 }
 
-// Depth says how closely a Reader looks.
+// Depth says how thoroughly a Reader checks a registry for changes.
 type Depth uint8
 
-// The depths.
+// These are the depths at which a Reader can read.
 const (
-	Glance   Depth = iota // one request, unless that shows something new. It may miss a change
-	Thorough              // all that the registry lists
+	Glance   Depth = iota // Quick sends one request, and reads on only if that shows something new. It may miss a change.
+	Thorough              // Thorough reads everything that the registry lists.
 )
 
-// Reader reads one registry again and again, and remembers what it has got, also of a reading that failed. It is for one goroutine.
+// Reader reads one registry repeatedly and caches what it has fetched, even from a read that failed. It is not safe
+// for concurrent use.
 type Reader struct {
 	From Registry
 
 	last     *Reading
 	revision string
-	walker   *walker // nil: the registry has Holdfast's export
+	walker   *walker // walker is nil if the registry supports Holdfast's export route.
 }
 
-// Read returns the same pointer as before if it has found no change.
+// Read returns a snapshot of the registry. If nothing has changed, it returns the same pointer as the previous
+// call.
 func (r *Reader) Read(ctx context.Context, depth Depth) (*Reading, error) {
 	if r.walker != nil && depth == Glance {
 		return r.walker.glance(ctx)
 	}
-	if r.last != nil && r.last.Hidden > 0 && depth == Thorough { // a new ACL makes no new revision
+	// Force a full export, because a new ACL may reveal hidden items without changing the revision.
+	if r.last != nil && r.last.Hidden > 0 && depth == Thorough {
 		r.revision = ""
 	}
 	page, err := r.From.Export(ctx, r.revision)
 	switch {
-	case isAbsent(err) || statusOf(err) == http.StatusForbidden: // some refuse every route that they do not know
+	// There is no export route, so use Confluent's API. Some registries answer every unknown route with 403.
+	case isAbsent(err) || statusOf(err) == http.StatusForbidden:
 		if r.walker == nil {
 			r.walker = &walker{ask: r.From}
 		}
@@ -67,7 +72,7 @@ func (r *Reader) Read(ctx context.Context, depth Depth) (*Reading, error) {
 	return r.last, nil
 }
 
-// statusOf is that of a refusal, and else 0.
+// statusOf returns the HTTP status of an error response from a registry, and 0 for any other error or nil.
 func statusOf(err error) int {
 	if refusal, is := errors.AsType[*schema.Error](err); is {
 		return refusal.Code.Status()
@@ -75,7 +80,7 @@ func statusOf(err error) int {
 	return 0
 }
 
-// isAbsent reports whether a registry says that it has no such thing, or no such route.
+// isAbsent reports whether err means that the requested item or route does not exist in the registry.
 func isAbsent(err error) bool {
 	switch statusOf(err) {
 	case http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusConflict, http.StatusNotImplemented:

@@ -5,10 +5,11 @@ import (
 	"sync/atomic"
 )
 
-// asksAtOnce is how many requests another registry gets at a time.
+// parallelRequests is the most concurrent requests sent to another registry.
 const asksAtOnce = 8
 
-// sideBySide calls do for each number below n, and returns when all are through.
+// inParallel calls `do` for each index below n, in up to parallelRequests goroutines, and returns when all calls
+// have finished.
 func sideBySide(n int, do func(int)) {
 	var group sync.WaitGroup
 	var next atomic.Int64

@@ -1,4 +1,6 @@
-// Package schemacopy takes all schemas out of a registry, and puts schemas into one: Holdfast's, or any with Confluent's API.
+// Package schemacopy reads all schemas from a schema registry and writes schemas into one. The registry may be
+// Holdfast's or any with Confluent's API. It serves `holdfast schema import` and `export`, mirror links, failback
+// and restores. It sends every request through a Registry function that the caller supplies.
 package schemacopy
 
 import (
@@ -10,11 +12,12 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// Registry answers calls: that of this broker, of a cluster that a client is connected to, or one at a URL. Its error says
-// that no answer has come.
+// Registry sends one call to a schema registry: this broker's, that of a cluster to which a client is connected, or
+// one at a URL. An error means that no response arrived; an HTTP error status is returned in the Answer.
 type Registry func(context.Context, schema.Call) (schema.Answer, error)
 
-// Do sends in as JSON unless it is nil, and decodes the answer into out. A refusal is a *schema.Error.
+// Do sends a request with `in` as its JSON body, unless `in` is nil, and decodes the response into `out`. An error
+// response is returned as a *schema.Error.
 func (ask Registry) Do(ctx context.Context, method, target string, in, out any) (err error) {
 	call := schema.Call{Method: method, Target: target, TakesGUID: true}
 	if in != nil {
@@ -28,7 +31,8 @@ func (ask Registry) Do(ctx context.Context, method, target string, in, out any) 
 	}
 	if a.Status != http.StatusOK {
 		refusal := &schema.Error{}
-		if json.Unmarshal(a.Body, refusal) != nil || refusal.Code == 0 { // a proxy's page may repeat the login
+		// Do not quote a body that is not a registry error, because a proxy's error page may echo the credentials.
+		if json.Unmarshal(a.Body, refusal) != nil || refusal.Code == 0 {
 			return schema.Errorf(schema.Code(a.Status), "HTTP %d %s", a.Status, http.StatusText(a.Status))
 		}
 		return refusal

@@ -15,7 +15,7 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// told is a schema in Confluent's API.
+// apiSchema is a schema as Confluent's API represents it.
 type told struct {
 	ID         schema.ID          `json:"id"`
 	GUID       string             `json:"guid,omitzero"`
@@ -40,7 +40,8 @@ func (t told) size() int64 {
 	return int64(x.Size() + len(x.GUID) + itemBytes*(1+len(x.References)))
 }
 
-// get repeats what fails now and then: a reading counts only if each of its many requests was answered.
+// get sends a GET request, with up to four attempts on status 500 or 502. Reading a whole registry takes many
+// requests, and all must succeed.
 func (ask Registry) get(ctx context.Context, target string, out any) (err error) {
 	const tries = 4
 	for range tries {
@@ -52,7 +53,7 @@ func (ask Registry) get(ctx context.Context, target string, out any) (err error)
 	return err
 }
 
-// getIfAny leaves out as it is where the registry has no such thing.
+// getIfAny is like get, but leaves `out` unchanged and returns nil if the item or route does not exist.
 func (ask Registry) getIfAny(ctx context.Context, target string, out any) error {
 	if err := ask.get(ctx, target, out); !isAbsent(err) {
 		return err
@@ -60,7 +61,7 @@ func (ask Registry) getIfAny(ctx context.Context, target string, out any) error 
 	return nil
 }
 
-// routeOf is a route for a subject, or for schema.Global.
+// routeOf returns the URL path of `route` for a subject. For schema.Global it returns the route itself.
 func routeOf(route, subject string) string {
 	return strings.TrimSuffix(route+"/"+url.PathEscape(subject), "/")
 }
@@ -73,15 +74,15 @@ func (ask Registry) byID(ctx context.Context, id schema.ID) (t told, _ error) {
 	return t, err
 }
 
-// listing is what is known of one subject of a registry with Confluent's API.
+// subjectListing holds what has been read of one subject in a registry with Confluent's API.
 type listing struct {
 	name     string
 	versions map[int32]told
-	live     []int32 // sorted
-	untold   []int32 // soft-deleted ones that it lists, and does not tell
+	live     []int32 // the versions that are not deleted, sorted
+	untold   []int32 // withheld lists the soft-deleted versions that the registry lists but does not return.
 	settings schema.Settings
-	foreign  string // a setting that does not exist here
-	err      error  // of the last reading
+	foreign  string // unsupported names a setting of the subject that Holdfast does not support, if there is one.
+	err      error  // the error of the last read
 }
 
 func (w *walker) readSubject(ctx context.Context, l *listing) error {
@@ -110,7 +111,8 @@ func has(sorted []int32, n int32) bool {
 	return found
 }
 
-// readVersions asks for the known ones, too: the subject may have been begun anew.
+// readVersions fetches the given versions of a subject. It fetches cached versions again, because the subject may
+// have been deleted and recreated.
 func (w *walker) readVersions(ctx context.Context, l *listing, numbers []int32) (refusal error) {
 	l.untold = nil
 	for _, n := range slices.Backward(numbers) {
@@ -136,7 +138,8 @@ func (w *walker) readVersions(ctx context.Context, l *listing, numbers []int32) 
 	return refusal
 }
 
-// foreignSettings change what producers write, or which schema they find.
+// unsupportedSettings lists subject settings that Holdfast lacks and cannot ignore, because they change what
+// producers write or which schema they find.
 var foreignSettings = []string{"defaultRuleSet", "overrideRuleSet", "defaultMetadata", "overrideMetadata", "alias", "compatibilityGroup"}
 
 func (ask Registry) readSettings(ctx context.Context, l *listing) error {

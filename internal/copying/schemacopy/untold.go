@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// findUntold asks the ids for the soft-deleted versions that are listed and not told, as by Apicurio. It searches once for each.
+// findWithheld finds the schemas of soft-deleted versions that a registry, such as Apicurio, lists but does not
+// return. It asks which versions use each known id. Each such version is searched for only once.
 func (w *walker) findUntold(ctx context.Context, known map[schema.ID]told) (hasFound bool, _ error) {
 	wanted, untold := map[place]bool{}, map[place]bool{}
 	for name, l := range w.subjects {

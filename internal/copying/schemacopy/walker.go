@@ -16,33 +16,37 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// BytesMax bounds what is read of another registry. It is twice what one here can hold.
+// BytesMax limits the schema bytes read from another registry. It is twice what a Holdfast registry can hold.
 const BytesMax = 512 << 20
 
 const (
 	subjectsMax = 200_000
-	// A reading ends when so many requests in a row have got no answer.
+	// unansweredMax is the number of consecutive subjects without a response after which a read is abandoned.
 	silencesMax = 2 * asksAtOnce
-	// gapMax is how many ids are tried behind each known one. A registry may have used some up, or removed them.
+	// gapMax is the number of ids probed after each known id. Ids can have gaps, because a registry may have
+	// skipped or removed some.
 	gapMax = 3
 )
 
 var errTooLarge = fmt.Errorf("the registry has more than %d MiB of schemas, or %d subjects", BytesMax>>20, subjectsMax)
 
-// walker reads a registry through Confluent's API, subject by subject.
+// walker reads a registry through Confluent's API, subject by subject, and caches what it has read.
 type walker struct {
 	ask      Registry
 	subjects map[string]*listing
-	unlisted map[schema.ID]told // ids that no listed version has
-	absent   map[schema.ID]bool // below the highest, so they will not come
-	sought   map[place]bool     // by findUntold
-	highest  schema.ID
-	bytes    atomic.Int64 // of the reading under way
+	unlisted map[schema.ID]told // unlisted holds the schemas whose ids no listed version uses.
+	// absent marks missing ids below the highest known id. They will never be assigned, so they are not probed
+	// again.
+	absent  map[schema.ID]bool
+	sought  map[place]bool // searched holds the versions that findWithheld has already searched for.
+	highest schema.ID
+	bytes   atomic.Int64 // bytes is the size of the schemas fetched by the current read.
 
-	raw, sealed *Reading // the last ones
+	raw, sealed *Reading // raw is the last snapshot as it was read, and sealed is the same after seal.
 }
 
-// glance counts on a registry that counts its ids upwards.
+// quickRead returns the last snapshot if the id after the highest known one does not exist, and otherwise reads
+// everything. It assumes that the registry assigns ids in ascending order.
 func (w *walker) glance(ctx context.Context) (*Reading, error) {
 	if w.sealed != nil {
 		if _, err := w.ask.byID(ctx, w.highest+1); statusOf(err) != 0 {
@@ -62,7 +66,9 @@ func (w *walker) read(ctx context.Context) (*Reading, error) {
 	if err := w.readAll(ctx, list); err != nil {
 		return nil, err
 	}
-	if len(list) > 0 { // the defaults of an empty registry are nothing to copy
+	// Read the global settings only if there are subjects, because an empty registry's defaults are not worth
+	// copying.
+	if len(list) > 0 {
 		global.err = w.ask.readSettings(ctx, global)
 		list = append(list, global)
 	}
@@ -75,7 +81,7 @@ func (w *walker) read(ctx context.Context) (*Reading, error) {
 	return w.sealed, nil
 }
 
-// gather makes one bundle of the listings, and of the ids that they lack.
+// gather combines the subject listings into one snapshot, and adds the schemas whose ids no listing has.
 func (w *walker) gather(ctx context.Context, list []*listing, obstacles []schema.Obstacle, globalMode schema.Mode) (*Reading, error) {
 	for {
 		raw, known := &Reading{Obstacles: slices.Clone(obstacles)}, map[schema.ID]told{}
@@ -89,7 +95,7 @@ func (w *walker) gather(ctx context.Context, list []*listing, obstacles []schema
 		if err != nil {
 			raw.refuse(Unread, noSubject, "%.300v", err)
 		}
-		if err != nil || !hasFound { // the second search has nothing left to find
+		if err != nil || !hasFound { // The loop runs at most twice, because findWithheld searches for each version only once.
 			return raw, nil
 		}
 	}
@@ -99,7 +105,7 @@ func (r *Reading) refuse(cause schema.Cause, subject, format string, args ...any
 	r.Obstacles = append(r.Obstacles, schema.Obstacle{Cause: cause, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 
-// list returns the subjects, with what earlier readings have got of them.
+// list returns the registry's subjects, each with what earlier reads have cached of it.
 func (w *walker) list(ctx context.Context, raw *Reading) (list []*listing, _ error) {
 	names, err := w.names(ctx, raw)
 	if err != nil {
@@ -139,7 +145,8 @@ func (w *walker) names(ctx context.Context, raw *Reading) ([]string, error) {
 	return names, err
 }
 
-// readAll fails only for what concerns the whole registry.
+// readAll reads all subjects in parallel. It stores a subject's error in its listing, and fails only if the
+// registry is too large or stops responding, or ctx ends.
 func (w *walker) readAll(ctx context.Context, list []*listing) error {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
@@ -164,7 +171,9 @@ func (r *Reading) addSubject(l *listing, known map[schema.ID]told, globalMode sc
 	if l.name == schema.Global {
 		what = "the global configuration"
 	}
-	if s.Settings.Mode == globalMode { // some answer with the mode in force, and a source is often made read-only for a move
+	// Drop a mode that equals the global one. Some registries return the effective mode, and a source is often made
+	// read-only for a migration.
+	if s.Settings.Mode == globalMode {
 		s.Settings.Mode = ""
 	}
 	for _, n := range slices.Sorted(maps.Keys(l.versions)) {
@@ -182,7 +191,8 @@ func (r *Reading) addSubject(l *listing, known map[schema.ID]told, globalMode sc
 	}
 }
 
-// addSchema reports whether it can be taken. It adds a second text for one id too, so that sealing refuses both.
+// addSchema adds a schema to the snapshot and reports whether it can be copied, which a schema with a rule set
+// cannot. A second, different schema for the same id is added too, so that seal rejects both.
 func (r *Reading) addSchema(t told, subject string, known map[schema.ID]told) bool {
 	first, isKnown := known[t.ID]
 	if known[t.ID] = t; !formats.IsEmpty(t.RuleSet) {
@@ -196,7 +206,8 @@ func (r *Reading) addSchema(t told, subject string, known map[schema.ID]told) bo
 	return true
 }
 
-// findUnlisted tries the ids behind the known ones. No route lists those whose versions are gone or hidden, and records name them.
+// findUnlisted probes the ids after each known id. No route lists the ids whose versions are deleted or hidden, but
+// records may still refer to them.
 func (w *walker) findUnlisted(ctx context.Context, raw *Reading, known map[schema.ID]told) error {
 	if w.unlisted == nil {
 		w.unlisted, w.absent = map[schema.ID]told{}, map[schema.ID]bool{}
@@ -219,7 +230,7 @@ func (w *walker) findUnlisted(ctx context.Context, raw *Reading, known map[schem
 	return nil
 }
 
-// noSubject is no name of one.
+// noSubject is the subject of an obstacle that concerns no subject. It is not a valid subject name.
 const noSubject = "."
 
 func (w *walker) tryID(ctx context.Context, raw *Reading, id schema.ID) (isFound bool, err error) {
@@ -233,7 +244,7 @@ func (w *walker) tryID(ctx context.Context, raw *Reading, id schema.ID) (isFound
 	switch status := statusOf(err); {
 	case isAbsent(err):
 		w.absent[id] = id < w.highest
-	case status == http.StatusForbidden && id > w.highest: // some say so of an id that does not exist
+	case status == http.StatusForbidden && id > w.highest: // Some registries return 403 for an id that does not exist.
 	case status == http.StatusForbidden:
 		raw.Hidden++
 	case status != 0:
@@ -248,7 +259,8 @@ func (w *walker) tryID(ctx context.Context, raw *Reading, id schema.ID) (isFound
 	return err == nil, nil
 }
 
-// seal leaves out each subject that is not whole: without its newest version or its rules, producers would write something else.
+// seal parses and checksums the schemas of a raw snapshot, and drops every subject that has an obstacle. With a
+// subject that lacked its newest version or its rules, producers would write different data.
 func (w *walker) seal(raw *Reading) *Reading {
 	bundle, obstacles := formats.SealBeside(raw.Bundle, w.stillSealed(raw))
 	refused := map[string]bool{}
@@ -259,7 +271,8 @@ func (w *walker) seal(raw *Reading) *Reading {
 	return &Reading{Bundle: bundle, Hidden: raw.Hidden, Obstacles: slices.Concat(raw.Obstacles, obstacles)}
 }
 
-// stillSealed are the schemas that need not be parsed again: all of the last reading, unless an id has changed or gone.
+// stillSealed returns the schemas that need not be parsed again: all those of the last snapshot, or none if any id
+// has changed or disappeared.
 func (w *walker) stillSealed(raw *Reading) []schema.Schema {
 	if w.raw == nil {
 		return nil

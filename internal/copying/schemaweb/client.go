@@ -1,4 +1,5 @@
-// Package schemaweb reaches a schema registry at a URL, with its login and TLS. It follows no redirect, and shows no secret.
+// Package schemaweb is the HTTP client and the settings for an external schema registry, with credentials and TLS.
+// The CLI, record decoding and mirror links use it. It follows no redirects, and never prints a secret.
 package schemaweb
 
 import (
@@ -26,7 +27,8 @@ const (
 	mediaType      = "application/vnd.schemaregistry.v1+json"
 )
 
-// Resolve returns the addresses without a login, and settings that have it instead.
+// Resolve splits s.URL into its URLs without credentials. Credentials in a URL move to the returned settings,
+// unless those already have some.
 func (s Settings) Resolve() (_ Settings, urls []string, _ error) {
 	all, err := addresses(s.URL)
 	if err != nil {
@@ -43,7 +45,8 @@ func (s Settings) Resolve() (_ Settings, urls []string, _ error) {
 	return s, urls, nil
 }
 
-// Transport reads the files that the settings name.
+// Transport returns an HTTP transport with the registry's TLS settings. It reads the certificate files that they
+// name.
 func (s Settings) Transport(fs vfs.FS) (*http.Transport, error) {
 	encrypted, err := s.tls.With("security.protocol", client.SSL)
 	if err != nil {
@@ -57,15 +60,16 @@ func (s Settings) Transport(fs vfs.FS) (*http.Transport, error) {
 	return t, nil
 }
 
-// Client asks one registry. It is safe for concurrent use.
+// Client sends requests to one schema registry, which may have several URLs. It is safe for concurrent use.
 type Client struct {
 	login     Settings
 	urls      []string
-	answering atomic.Int64 // the index of the address that has answered last
+	answering atomic.Int64 // lastGood is the index of the URL that responded most recently.
 	transport *http.Transport
 }
 
-// New does not connect. Without a network in e it uses that of the process, and its proxy.
+// New returns a Client without connecting. If e.Net is nil, the client uses the real network and the proxy from the
+// environment.
 func New(s Settings, e env.Env) (c *Client, err error) {
 	c = &Client{}
 	if c.login, c.urls, err = s.Resolve(); err != nil {
@@ -81,13 +85,14 @@ func New(s Settings, e env.Env) (c *Client, err error) {
 	return c, nil
 }
 
-// String is the registry's address, without a login.
+// String returns the registry's URLs without credentials.
 func (c *Client) String() string { return strings.Join(c.urls, ",") }
 
-// Close ends the idle connections.
+// Close closes the client's idle connections.
 func (c *Client) Close() { c.transport.CloseIdleConnections() }
 
-// Ask is a schemacopy.Registry. It tries each address, so the call must be one that can be repeated.
+// Ask sends a call to the registry; it can be used as a schemacopy.Registry. It tries each URL in turn until one
+// responds, so the call must be safe to repeat.
 func (c *Client) Ask(ctx context.Context, call schema.Call) (a schema.Answer, err error) {
 	first := int(c.answering.Load())
 	for i := range c.urls {
@@ -122,7 +127,7 @@ func (c *Client) askAt(ctx context.Context, address string, call schema.Call) (s
 		return schema.Answer{}, err
 	}
 	defer got.Body.Close()
-	if got.StatusCode == http.StatusUnauthorized { // its words may repeat the login
+	if got.StatusCode == http.StatusUnauthorized { // Drop the body of a 401 response, because it may echo the credentials.
 		return schema.Answer{Status: got.StatusCode}, nil
 	}
 	body, err := io.ReadAll(io.LimitReader(got.Body, answerBytesMax+1))

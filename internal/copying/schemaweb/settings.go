@@ -9,17 +9,18 @@ import (
 	"holdfast/internal/security/client"
 )
 
-// Settings say where a registry is, and how to get in. The zero value names none. They are a value: With returns others.
+// Settings holds a schema registry's URL, credentials and TLS settings. The zero value names no registry. It is a
+// value type: With returns a modified copy.
 type Settings struct {
-	// URL is one address, or several of one registry with commas between them. It may hold USER:PASSWORD@.
+	// URL is one URL, or a comma-separated list of URLs of the same registry. It may contain USER:PASSWORD@.
 	URL            string
-	User, Password string // for a basic login
-	Token          string // for a bearer login
+	User, Password string // for HTTP basic authentication
+	Token          string // for bearer token authentication
 
 	tls client.Settings // from the properties schema.registry.ssl.*
 }
 
-// The names of properties are those of Confluent's clients.
+// These are the names of the schema registry's client properties, as in Confluent's clients.
 const (
 	Prefix = "schema.registry."
 
@@ -47,10 +48,10 @@ var properties = []client.Property{
 	{Name: Prefix + "ssl.keystore.password", Doc: "password of that file", Secret: true},
 }
 
-// Properties are those that With takes.
+// Properties returns the properties that Settings.With accepts.
 func Properties() []client.Property { return properties }
 
-// Find returns the property of that name.
+// Find returns the schema registry property with the given name, and whether there is one.
 func Find(name string) (client.Property, bool) {
 	i := slices.IndexFunc(properties, func(p client.Property) bool { return p.Name == name })
 	if i < 0 {
@@ -59,7 +60,7 @@ func Find(name string) (client.Property, bool) {
 	return properties[i], true
 }
 
-// With adds a property. Its errors say what is expected, and never repeat the value.
+// With returns a copy of s with one property set. Its errors say what was expected and never include the value.
 func (s Settings) With(name, value string) (_ Settings, err error) {
 	if _, ok := Find(name); !ok {
 		return s, errors.New("unknown property")
@@ -88,14 +89,15 @@ var errAddress = errors.New("expected a URL such as http://localhost:8081, with 
 
 func addresses(list string) (all []*url.URL, _ error) {
 	for text := range strings.SplitSeq(list, ",") {
-		u, err := url.Parse(strings.TrimSpace(text)) // its error repeats the password
+		u, err := url.Parse(strings.TrimSpace(text)) // The parser's error is not passed on, because it would show the password.
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
 			return nil, errAddress
 		}
 		if u.RawQuery != "" || u.Fragment != "" || strings.Contains(u.Path, "@") {
 			return nil, errAddress
 		}
-		if u.User != nil && len(all) > 0 && all[0].User == nil { // the comma may be part of a password
+		// Reject a list in which only a later URL has credentials, because the comma may be part of a password.
+		if u.User != nil && len(all) > 0 && all[0].User == nil {
 			return nil, errAddress
 		}
 		all = append(all, u)
@@ -103,7 +105,8 @@ func addresses(list string) (all []*url.URL, _ error) {
 	return all, nil
 }
 
-// ShowURL is a URL, or a list of them, as others may read it: without a login.
+// ShowURL returns a URL, or a list of URLs, without credentials, for printing. An invalid value that may contain a
+// secret is hidden entirely.
 func ShowURL(list string) string {
 	all, err := addresses(list)
 	if err != nil && strings.ContainsAny(list, "@?#") {
@@ -120,7 +123,8 @@ func ShowURL(list string) string {
 	return strings.Join(shown, ",")
 }
 
-// Show is KEY=VALUE as others may read it. It leaves properties of others as they are.
+// Show returns a KEY=VALUE option with any schema registry secret hidden, for printing. Other properties are
+// returned unchanged.
 func Show(option string) string {
 	name, value, _ := strings.Cut(option, "=")
 	switch p, _ := Find(name); {
@@ -132,5 +136,5 @@ func Show(option string) string {
 	return option
 }
 
-// String keeps the secrets out of whatever prints the settings.
+// String returns only the URL without credentials, so that printing the settings reveals no secret.
 func (s Settings) String() string { return ShowURL(s.URL) }
