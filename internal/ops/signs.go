@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// Producers asks who writes where, and what each has dropped. The error is ErrNoSuchReport where brokers keep no signs.
+// Producers fetches the producers that match the filter, with any evidence that they dropped records. The error is
+// ErrNoSuchReport if no broker tracks such evidence.
 func Producers(ctx context.Context, a *Conn, of signs.Filter) (r signs.Report, err error) {
 	err = askNewer(ctx, a, func(broker kmsg.Requestor) error {
 		return AskAt(ctx, a, broker, admin.ProducersRoute+"?"+of.Query().Encode(), &r)
@@ -22,7 +23,8 @@ func Producers(ctx context.Context, a *Conn, of signs.Filter) (r signs.Report, e
 	return r, err
 }
 
-// AcceptSigns ends the signs of some producers, and returns them. The report's flaws name the brokers that may still have some.
+// AcceptDrops clears the evidence of dropped records for the producers that match the filter, and returns the
+// cleared evidence. The report also names the brokers that may not have cleared theirs.
 func AcceptSigns(ctx context.Context, a *Conn, of signs.Filter) (r signs.Report, err error) {
 	err = askNewer(ctx, a, func(broker kmsg.Requestor) error {
 		r, err = callAt[signs.Report](ctx, broker, wire.SignsTag, signs.Call{Accept: &of})
@@ -31,7 +33,8 @@ func AcceptSigns(ctx context.Context, a *Conn, of signs.Filter) (r signs.Report,
 	return r, err
 }
 
-// askNewer passes over the brokers that keep no signs, as during an upgrade.
+// trySupportingBroker calls `ask` with an arbitrary broker and, if that returns ErrNoSuchReport, with each broker
+// in turn. During a rolling upgrade, only some brokers track dropped records.
 func askNewer(ctx context.Context, a *Conn, ask func(kmsg.Requestor) error) error {
 	if err := ask(a.Client); !errors.Is(err, ErrNoSuchReport) {
 		return err
@@ -49,7 +52,7 @@ func askNewer(ctx context.Context, a *Conn, ask func(kmsg.Requestor) error) erro
 		"Run this against a Holdfast cluster, and upgrade it if it is older than this command.")
 }
 
-// HasSigns reports whether a broker has said that it may have signs of dropped records.
+// HasDropEvidence reports whether any broker's status says that it may have evidence of dropped records.
 func (s *survey) HasSigns() bool {
 	for _, status := range s.Statuses {
 		if status.Signs {
@@ -59,7 +62,7 @@ func (s *survey) HasSigns() bool {
 	return false
 }
 
-// ProducersInTime is Producers with the patience of a survey.
+// ProducersWithTimeout is like Producers, but with the short timeout that a survey uses.
 func ProducersInTime(ctx context.Context, a *Conn, f signs.Filter) (signs.Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*DoorAnswerMax)
 	defer cancel()

@@ -18,14 +18,16 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// unpackedMax bounds what a batch that is read for its time may take of a broker's memory. A larger one has no known time.
+// unpackedMax limits the memory for decompressing a batch that the console reads only for a record's timestamp. The
+// timestamp of a larger batch is reported as unknown.
 const unpackedMax = 4 << 20
 
-// Dialer connects to the broker at an address. One that is too old for that is kafka.ErrUnsupportedVersion.
+// Dialer opens a connection to the broker at an address. It returns kafka.ErrUnsupportedVersion if that broker is
+// too old to accept such a connection.
 type Dialer func(ctx context.Context, address string) (net.Conn, error)
 
-// Through is a Conn whose connections dial makes: they need no TLS and no login. It reads no
-// profile and no environment. The caller closes its Client.
+// ConsoleConn returns a Conn whose connections are opened by `dial`, and therefore need no TLS or SASL of their
+// own. It reads no profile and no environment variables. The caller must close its Client.
 func Through(dial Dialer, seed, clientID string, now clock.Clock, more ...kgo.Opt) (*Conn, error) {
 	a := &Conn{Clock: now}
 	noting := func(ctx context.Context, address string) (net.Conn, error) {
@@ -39,10 +41,11 @@ func Through(dial Dialer, seed, clientID string, now clock.Clock, more ...kgo.Op
 	}
 	c := DefaultClient()
 	c.Brokers, c.Secured, c.ClientID = []string{seed}, Secured{through: noting}, clientID
-	// The page behind a change has to show it, so the client remembers metadata for as short as it can.
+	// The page shown after a change must reflect that change, so the client caches metadata as briefly as possible.
 	own := []kgo.Opt{kgo.MaxDecompressBatchBytes(unpackedMax),
 		kgo.RequestRetries(3), kgo.RetryTimeout(DialMax), kgo.MetadataMinAge(10 * time.Millisecond),
-		kgo.RetryBackoffFn(func(tries int) time.Duration { return time.Duration(tries) * 30 * time.Millisecond })} // somebody waits
+		// The backoff is short because a user is waiting.
+		kgo.RetryBackoffFn(func(tries int) time.Duration { return time.Duration(tries) * 30 * time.Millisecond })}
 	cl, err := kgo.NewClient(slices.Concat(c.Options(), own, more)...)
 	if err != nil {
 		return nil, err
@@ -51,8 +54,9 @@ func Through(dial Dialer, seed, clientID string, now clock.Clock, more ...kgo.Op
 	return a, nil
 }
 
-// guestDoor is findDoor for a Conn made by Through. Its own broker passes questions on to one that is too old, and only
-// to those: answers on a connection come in order, so a frozen broker would hold up those of all others.
+// consoleEndpoint is the equivalent of findDoor for a Conn created by ConsoleConn. Requests are forwarded through
+// the local broker only if the target broker is too old for a direct connection. Responses on a connection arrive
+// in order, so forwarding to a hung broker would delay all other responses.
 func (a *Conn) guestDoor(ctx context.Context, b kadm.BrokerDetail) *Door {
 	began := a.Clock.Now()
 	d := doorThrough(ctx, a.Client.Broker(int(b.NodeID)), b)

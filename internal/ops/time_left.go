@@ -2,7 +2,7 @@ package ops
 
 import "holdfast/internal/cluster/planner"
 
-// TimeLeft is how long the moves of a plan will take.
+// TimeLeft formats the estimated time until all reassignments finish, or returns "no progress" if they are stalled.
 func TimeLeft(s planner.Status) string {
 	if s.IsStalled() {
 		return "no progress"

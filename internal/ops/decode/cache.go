@@ -10,13 +10,15 @@ import (
 )
 
 const (
-	schemasMax     = 1000
-	schemaBytesMax = 4 << 20 // of their texts; parsed, they take 5 to 40 times as much
+	schemasMax = 1000
+	// schemaBytesMax limits the total size of the cached schemas' texts. Parsed schemas take 5 to 40 times as much
+	// memory.
+	schemaBytesMax = 4 << 20
 	missesMax      = 10_000
 	missTime       = time.Minute
 )
 
-// verdict is what the registry's answer means for an id: a schema, or why there is none.
+// lookupResult is the result of looking up a schema id: the parsed schema, or the reason why there is none.
 type verdict struct {
 	schema schema
 	bytes  int
@@ -24,20 +26,21 @@ type verdict struct {
 	err    error
 }
 
-// cache keeps the schemas that were used last, and the ids without one. Those are kept apart: keys that are numbers
-// look like ever new ids, and must not push the schemas out.
+// cache holds the most recently used schemas and, separately, the ids that have no usable schema. Numeric keys look
+// like an endless series of new schema ids, and these misses must not evict real schemas.
 type cache struct {
 	clock clock.Clock
 
 	mu      sync.Mutex
-	schemas map[cacheKey]*list.Element // of kept
-	byUse   list.List                  // the last used in front
+	schemas map[cacheKey]*list.Element // Each element's value is a *cachedSchema.
+	byUse   list.List                  // lru lists the schemas, most recently used first.
 	bytes   int
 	misses  map[cacheKey]miss
-	asking  map[cacheKey]chan struct{} // closed when whoever asks has finished
+	asking  map[cacheKey]chan struct{} // inFlight has a channel for each running lookup, which is closed when the lookup ends.
 }
 
-// cacheKey keeps apart what was fetched with different rights.
+// cacheKey identifies a cached schema. It includes the viewer, so that users with different permissions do not
+// share schemas.
 type cacheKey struct {
 	viewer string
 	id     registry.ID
@@ -88,7 +91,8 @@ func (c *cache) put(id cacheKey, v verdict) {
 	}
 }
 
-// claim makes the caller the one who asks for an id, until release. If somebody else is, it returns what to wait for.
+// beginLookup returns nil and reserves the lookup of an id for the caller, who must then call endLookup. If another
+// lookup of the id is running, it returns a channel that is closed when that lookup ends.
 func (c *cache) claim(id cacheKey) (busy <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -10,36 +10,37 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// Options make a Decoder. Only Clock must be set.
+// Options configures a Decoder. Only Clock is required.
 type Options struct {
 	Clock    clock.Clock
-	Registry *registry.Client // nil: of what has a schema id, only JSON is decoded
-	// Key and Value outrank schema ids.
+	Registry *registry.Client // Registry may be nil. Of the data with a schema id, only JSON is then decoded.
+	// Key and Value, if set, fix the type of all keys or values and take precedence over schema ids.
 	Key, Value Given
 }
 
-// Decoder knows the schemas. It is safe for concurrent use.
+// Decoder fetches, parses and caches schemas for its Readers. It is safe for concurrent use.
 type Decoder struct {
 	options Options
 	cache   *cache
-	parsing chan struct{} // a token for each schema that is being parsed
-	// isOfCluster: nobody has named the registry, so an id that it lacks may be of another one.
+	parsing chan struct{} // parsing is a semaphore that limits how many schemas are parsed at once.
+	// usesClusterRegistry is true if no registry was configured and the cluster's own is used by default. An id
+	// that it lacks may then belong to another registry.
 	isOfCluster bool
 	viewer      string
 }
 
 const (
 	parsingMax = 2
-	lookupMax  = 30 * time.Second // for a schema with all its references
+	lookupMax  = 30 * time.Second // lookupTimeout limits the lookup of one schema with all its references.
 )
 
-// New returns a Decoder that has asked for nothing yet.
+// New returns a Decoder with an empty schema cache.
 func New(o Options) *Decoder {
 	return &Decoder{options: o, cache: newCache(o.Clock), parsing: make(chan struct{}, parsingMax)}
 }
 
-// OrCluster is d if that has a registry, and otherwise a Decoder that asks the cluster's own. All that are made of d share its
-// bounds, but only those with the same viewer share schemas.
+// OrCluster returns d if d has a registry, and otherwise a Decoder that uses the cluster's registry `own`. All
+// Decoders derived from d share its cache and limits, but cached schemas are visible only to the same `viewer`.
 func (d *Decoder) OrCluster(own *registry.Client, viewer string) *Decoder {
 	if d.options.Registry != nil {
 		return d
@@ -49,7 +50,8 @@ func (d *Decoder) OrCluster(own *registry.Client, viewer string) *Decoder {
 	return &with
 }
 
-// lookUp asks the registry, or waits for whoever does. Its error is a *registry.UnavailableError.
+// lookUp fetches a schema from the registry, or waits for a concurrent lookup of the same id. Any error is a
+// *schemalookup.UnavailableError.
 func (d *Decoder) lookUp(ctx context.Context, id registry.ID) (verdict, error) {
 	ctx, cancel := clock.Within(ctx, d.options.Clock, lookupMax)
 	defer cancel()
@@ -102,7 +104,7 @@ func (d *Decoder) fetch(ctx context.Context, id registry.ID) (verdict, error) {
 	return verdict{schema: parsed, bytes: fetched.Bytes}, nil
 }
 
-// badSchema keeps only the beginning of the error, which may quote the whole schema.
+// badSchema returns the result for an unusable schema. It truncates the error, which may quote the whole schema.
 func badSchema(id registry.ID, err error) verdict {
 	return verdict{cause: BadSchema, err: fmt.Errorf("schema %s cannot be used: %.400s", id, err.Error())}
 }

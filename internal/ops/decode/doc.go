@@ -1,25 +1,26 @@
-// Package decode turns keys and values in Avro, Protobuf and JSON Schema into JSON.
+// Package decode converts record keys and values from Avro, Protobuf and JSON Schema encodings to JSON. The CLI and
+// the console's record pages use it.
 //
-// A program has one Decoder, which keeps the schemas and is shared by all goroutines:
+// A program has one Decoder, which caches the schemas and is shared by all goroutines:
 //
-//	settings := registry.Settings{URL: "https://registry:8081", User: "ann", Password: "..."}
-//	settings, err := settings.With(registry.CAProperty, "/etc/ca.pem")
-//	client, err := registry.New(settings, env.FS)
-//	decoder := decode.New(decode.Options{Clock: env.Clock, Registry: client}) // without a registry: only JSON
+//	settings := schemalookup.Settings{URL: "https://registry:8081", User: "ann", Password: "..."}
+//	settings, err := settings.With(schemalookup.CAProperty, "/etc/ca.pem")
+//	client, err := schemalookup.New(settings, env.FS)
+//	decoder := decode.New(decode.Options{Clock: env.Clock, Registry: client}) // without a registry, only JSON is decoded
 //
-// Each page or search takes a Reader of its own, with limits for one key or value:
+// Each page or search creates its own Reader, with limits that apply to each key or value:
 //
 //	reader := decoder.Page(decode.Limits{Bytes: 1 << 20, Time: 100 * time.Millisecond})
-//	all := reader.All(ctx, records)           // asks for the schemas of values first
+//	all := reader.All(ctx, records) // fetches the schemas of the values first
 //	one := reader.Value(ctx, decode.Of(kgoRecord))
 //
-// The Outcome of a Result says what to show. The context bounds the waiting for the registry. A consumer takes
-// Decoder.Stream instead of Page, and must not commit a record that is Unavailable.
+// Result.Outcome says what to display. The context limits the wait for the registry. A consumer uses Decoder.Stream
+// instead of Page, and must not commit the offset of a record whose outcome is Unavailable.
 //
 // # Invariants
 //
-//  1. What is Decoded was read to its last byte, and its JSON is valid and within the limits.
-//  2. What is Undecoded stays so whether the registry is up or not, unless its Cause is TooManyIDs.
-//  3. An id that the registry does not know is not asked for again within a minute.
-//  4. Nothing in a record or a schema makes this package open a file, or ask anybody but the registry.
+//   - A Decoded key or value was read to its last byte, and its JSON is valid and within the limits.
+//   - An Undecoded result does not depend on whether the registry is up, unless its Cause is TooManyIDs.
+//   - A schema id that the registry does not know is not requested again within a minute.
+//   - No content of a record or a schema can make this package open a file or contact any server but the registry.
 package decode

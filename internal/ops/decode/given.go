@@ -9,10 +9,12 @@ import (
 	"holdfast/internal/ops/decode/protobuf"
 )
 
-// Given is a type that the user names, for bytes that do not name theirs. The zero value is none.
+// FixedType is a type that the user specifies for keys or values that do not identify their own schema. The zero
+// value means that no type was specified.
 type Given struct{ schema schema }
 
-// AsMessage reads everything as one Protobuf message, also behind a schema id.
+// AsMessage returns a FixedType that decodes all data as the Protobuf message m, skipping a schema id prefix if
+// there is one.
 func AsMessage(m protobuf.Message) Given { return Given{givenMessage{m}} }
 
 type givenMessage struct{ protobuf.Message }
@@ -20,7 +22,7 @@ type givenMessage struct{ protobuf.Message }
 func (givenMessage) format() Format { return Protobuf }
 
 func (m givenMessage) write(w *jsonout.Writer, f frame) string {
-	if hasNumber(f.payload) { // no message begins with a zero byte
+	if hasNumber(f.payload) { // A Protobuf message never begins with a zero byte, so this is a schema id.
 		writeIndexed(w, f.payload[numberSize:], func(protobuf.Indexes) (protobuf.Message, error) { return m.Message, nil })
 	} else {
 		m.DecodeUnframed(w, f.payload)
@@ -28,7 +30,7 @@ func (m givenMessage) write(w *jsonout.Writer, f frame) string {
 	return m.Name()
 }
 
-// number is what one of Kafka's serializers of numbers writes: big-endian, and of one size.
+// number is the encoding of one of Kafka's number serializers: big-endian, with a fixed size.
 type number struct {
 	name  string
 	size  int
@@ -37,7 +39,7 @@ type number struct {
 
 var numbers = []number{{"short", 2, false}, {"int", 4, false}, {"long", 8, false}, {"float", 4, true}, {"double", 8, true}}
 
-// NumberTypes are the names that AsNumber takes.
+// NumberTypes returns the type names that AsNumber accepts.
 func NumberTypes() (names []string) {
 	for _, n := range numbers {
 		names = append(names, n.name)
@@ -45,7 +47,8 @@ func NumberTypes() (names []string) {
 	return names
 }
 
-// AsNumber reads what Kafka's ShortSerializer, IntegerSerializer, LongSerializer, FloatSerializer or DoubleSerializer wrote.
+// AsNumber returns the FixedType with the given name, which decodes the output of Kafka's ShortSerializer,
+// IntegerSerializer, LongSerializer, FloatSerializer or DoubleSerializer.
 func AsNumber(name string) (Given, error) {
 	for _, n := range numbers {
 		if n.name == name {

@@ -7,10 +7,11 @@ import (
 	"holdfast/internal/ops/decode/protobuf"
 )
 
-// messageAt finds the message that indexes stand for.
+// messageAt returns the Protobuf message type that a list of message indexes selects.
 type messageAt func(protobuf.Indexes) (protobuf.Message, error)
 
-// writeIndexed reads the message indexes behind a schema id, and the message behind them. It returns that message's name.
+// writeIndexed parses the Protobuf message indexes that follow a schema id, and writes the message after them as
+// JSON. It returns the name of the message type.
 func writeIndexed(w *jsonout.Writer, data []byte, at messageAt) string {
 	indexes, payload, err := protobuf.CutIndexes(data)
 	if err != nil {
@@ -20,7 +21,8 @@ func writeIndexed(w *jsonout.Writer, data []byte, at messageAt) string {
 	if err != nil {
 		return writeGuessed(w, data, at, err)
 	}
-	// The first byte of a message reads as a count of four or more.
+	// The first byte of a message without indexes would parse as a count of four or more, so try that reading
+	// first.
 	if len(indexes) >= 4 {
 		if name, done := attempt(w, protobuf.NoIndexes, data, at); done {
 			return name
@@ -32,7 +34,8 @@ func writeIndexed(w *jsonout.Writer, data []byte, at messageAt) string {
 	return message.Name()
 }
 
-// writeGuessed is for serializers that write no indexes, as that of KafkaJS, or unsigned ones, as old ones of Confluent.
+// writeGuessed decodes data from serializers that write no message indexes (KafkaJS) or unsigned indexes (old
+// Confluent versions). If neither format fits, it fails the writer with `why`.
 func writeGuessed(w *jsonout.Writer, data []byte, at messageAt, why error) string {
 	for _, cut := range []cutter{protobuf.NoIndexes, protobuf.CutUnsignedIndexes} {
 		if name, done := attempt(w, cut, data, at); done {
@@ -45,7 +48,8 @@ func writeGuessed(w *jsonout.Writer, data []byte, at messageAt, why error) strin
 
 type cutter func([]byte) (protobuf.Indexes, []byte, error)
 
-// attempt leaves w empty unless it is done: the bytes fit exactly, or are over a limit.
+// tryDecode decodes the data using one format of message indexes. `done` is true if the data matches the message
+// exactly or exceeds a limit. Otherwise w is left empty.
 func attempt(w *jsonout.Writer, cut cutter, data []byte, at messageAt) (name string, done bool) {
 	indexes, payload, err := cut(data)
 	if err != nil {

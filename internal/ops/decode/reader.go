@@ -12,22 +12,22 @@ import (
 	"holdfast/internal/ops/decode/registry"
 )
 
-// Limits bound the decoding of one key or value. The zero value is the highest of each.
+// Limits restricts the decoding of one key or value. The zero value selects the highest limits.
 type Limits = jsonout.Limits
 
-// PageIDsMax is how many ids a page may ask the registry for. Keys get at most half of them, because a key that is a
-// number looks as if it had one.
+// PageIDsMax limits how many schema ids one page may look up in the registry. Keys may use at most half of them,
+// because a numeric key can look like a schema id.
 const PageIDsMax = 100
 
-// Reader decodes for one page, one search or one consumer. It is for one goroutine.
+// Reader decodes records for one page, one search or one consumer. It is not safe for concurrent use.
 type Reader struct {
 	decoder *Decoder
 	out     *jsonout.Writer
 	left    allowance
-	down    error // once the registry was unavailable, nobody waits for it again
+	down    error // registryErr is set once the registry was unavailable. The Reader then does not contact it again.
 }
 
-// allowance is how many more ids may be asked for.
+// lookupBudget counts the remaining schema lookups, in total and for keys.
 type allowance struct{ all, ofKeys int }
 
 type part uint8
@@ -48,17 +48,17 @@ func (a *allowance) take(p part) bool {
 	return true
 }
 
-// Page returns a Reader that asks for at most PageIDsMax ids.
+// Page returns a Reader that looks up at most PageIDsMax schema ids.
 func (d *Decoder) Page(l Limits) *Reader {
 	return &Reader{decoder: d, out: jsonout.New(d.options.Clock, l), left: allowance{PageIDsMax, PageIDsMax / 2}}
 }
 
-// Stream returns a Reader that asks for every id that it meets: a consumer does not come back to a record.
+// Stream returns a Reader with no limit on schema lookups, for a consumer, which sees each record only once.
 func (d *Decoder) Stream(l Limits) *Reader {
 	return &Reader{decoder: d, out: jsonout.New(d.options.Clock, l), left: allowance{math.MaxInt, math.MaxInt}}
 }
 
-// All decodes the values of records, and then their keys.
+// All decodes the values of all records first and then their keys, so that values have priority for schema lookups.
 func (r *Reader) All(ctx context.Context, records []Record) []Results {
 	all := make([]Results, len(records))
 	for i, record := range records {
@@ -125,7 +125,8 @@ func (r *Reader) find(ctx context.Context, p part, id registry.ID) (v verdict, _
 	return v, r.down
 }
 
-// withoutRegistry takes only an object or an array for JSON: the end of a number may well be digits.
+// withoutRegistry decodes a payload as JSON without fetching its schema. It accepts only objects and arrays,
+// because the last bytes of a binary number could happen to be ASCII digits.
 func (r *Reader) withoutRegistry(f frame) Result {
 	if text := bytes.TrimLeft(f.payload, " \t\r\n"); len(text) > 0 && (text[0] == '{' || text[0] == '[') {
 		if result := r.write(jsonSchema{}, f); result.Cause != Malformed {

@@ -10,19 +10,20 @@ import (
 	"holdfast/internal/ops/decode/registry"
 )
 
-// The headers in which a serializer may put the schema id, instead of in front of the bytes.
+// KeyHeader and ValueHeader name the record headers in which a serializer may put the schema id, instead of
+// prefixing it to the data.
 const (
 	KeyHeader   = "__key_schema_id"
 	ValueHeader = "__value_schema_id"
 )
 
-// Record is what decoding needs of a record. Nothing of it is changed or kept.
+// Record holds the parts of a Kafka record that decoding needs. Decoding neither modifies nor retains the bytes.
 type Record struct {
 	Key, Value     []byte
-	KeyID, ValueID []byte // the values of KeyHeader and ValueHeader; nil: there is none
+	KeyID, ValueID []byte // KeyID and ValueID are the values of the headers KeyHeader and ValueHeader, or nil if absent.
 }
 
-// Of takes a record of the client library.
+// Of converts a franz-go record to a Record.
 func Of(r *kgo.Record) Record {
 	record := Record{Key: r.Key, Value: r.Value}
 	for _, h := range r.Headers {
@@ -31,7 +32,8 @@ func Of(r *kgo.Record) Record {
 	return record
 }
 
-// AddHeader notes a header if it holds a schema id. The last of a name counts.
+// AddHeader stores a record header if it carries a schema id, and ignores other headers. If a name repeats, the
+// last value wins.
 func (r *Record) AddHeader(name string, value []byte) {
 	switch name {
 	case KeyHeader:
@@ -41,12 +43,12 @@ func (r *Record) AddHeader(name string, value []byte) {
 	}
 }
 
-// frame is a key or a value with a schema id.
+// frame is a key or value split into its schema id and its payload.
 type frame struct {
 	id       registry.ID
-	payload  []byte // Protobuf's message indexes are in front of it, unless inHeader
+	payload  []byte // payload starts with the Protobuf message indexes, if any, unless inHeader is true.
 	inHeader bool
-	indexes  []byte // what follows the id in the header
+	indexes  []byte // indexes holds the bytes after the schema id in the header.
 }
 
 const (
@@ -56,7 +58,8 @@ const (
 
 var errHeader = errors.New("the header with its schema id is malformed")
 
-// frameOf finds the schema id. A GUID counts only in a header: too much else begins with a 1.
+// frameOf extracts the schema id from the header, or else from the start of the data. A GUID is recognised only in
+// a header, because too much other data begins with its magic byte 1.
 func frameOf(data, header []byte) (f frame, found bool, err error) {
 	switch {
 	case header == nil && hasNumber(data):
@@ -73,8 +76,8 @@ func frameOf(data, header []byte) (f frame, found bool, err error) {
 	return frame{}, false, errHeader
 }
 
-// IDOf is the schema id of a key or a value, given its id header. It is the zero value for a null, for bytes without an id, and for a
-// small binary number.
+// IDOf returns the schema id of a key or value, given its schema id header. It returns the zero ID for null, for
+// data without an id, and for a small binary number, whose leading zeros read as the id 0.
 func IDOf(data, header []byte) (registry.ID, error) {
 	if data == nil {
 		return registry.ID{}, nil

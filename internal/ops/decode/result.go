@@ -2,29 +2,32 @@ package decode
 
 import "holdfast/internal/ops/decode/registry"
 
-// Outcome says what became of a key or a value.
+// Outcome says whether a key or value was decoded.
 type Outcome uint8
 
 const (
-	NoID        Outcome = iota // it has no schema id, or is null: show it as without a decoder
-	Decoded                    // show Result.JSON
-	Undecoded                  // show the bytes, with Result.Reason
-	Unavailable                // the registry is silent, fails or refuses the login: it may decode later
+	NoID      Outcome = iota // NoID means that the data is null or has no schema id. Show it unchanged.
+	Decoded                  // Decoded means success. Show Result.JSON.
+	Undecoded                // Undecoded means that decoding failed. Show the raw bytes with Result.Reason.
+	// Unavailable means that the registry did not respond, failed or rejected the credentials. A retry may succeed.
+	Unavailable
 )
 
-// Cause is why something is Undecoded.
+// Cause is the reason for the outcome Undecoded.
 type Cause uint8
 
 const (
-	NoRegistry Cause = iota + 1 // it has an id, is not JSON, and may be of a registry that nobody has named
-	UnknownID                   // the registry has no such schema
-	BadSchema                   // the schema cannot be parsed, is too large, or lacks a reference
-	Malformed                   // the bytes do not fit the schema
-	OverLimit                   // it is too deep, too long or too slow
-	TooManyIDs                  // the page has asked for as many schemas as it may
+	// NoRegistry means that the data has a schema id and is not JSON, and its registry may be one that was not
+	// configured.
+	NoRegistry Cause = iota + 1
+	UnknownID        // UnknownID means that the registry has no schema with this id.
+	BadSchema        // BadSchema means that the schema cannot be parsed, is too large, or has a missing reference.
+	Malformed        // Malformed means that the data does not match the schema.
+	OverLimit        // OverLimit means that the data is too deeply nested, too large or too slow to decode.
+	TooManyIDs       // TooManyIDs means that the page has used up its schema lookups.
 )
 
-// Format is how a key or a value is encoded, in a word for people.
+// Format is the display name of a key's or value's encoding.
 type Format string
 
 const (
@@ -34,19 +37,21 @@ const (
 	Number   Format = "number"
 )
 
-// Result is a key or a value after decoding.
+// Result is the result of decoding one key or value.
 type Result struct {
 	Outcome Outcome
-	ID      registry.ID // the zero value where it has none
-	Format  Format      // empty where the schema is not known
-	Message string      // the full name of the Protobuf message or of the Avro record, if any
-	JSON    []byte      // on one line; it belongs to the caller
-	Cause   Cause       // of Undecoded
-	// Err is why it is Undecoded or Unavailable. For the latter it is a *registry.UnavailableError.
+	ID      registry.ID // ID is the schema id, or the zero value if the data has none.
+	Format  Format      // Format is empty if the schema is unknown.
+	Message string      // Message is the full name of the Protobuf message or Avro record, if any.
+	JSON    []byte      // JSON is the decoded data on one line. The caller owns the slice.
+	Cause   Cause       // Cause is set if Outcome is Undecoded.
+	// Err is the reason for the outcome Undecoded or Unavailable. For Unavailable, it is a
+	// *schemalookup.UnavailableError.
 	Err error
 }
 
-// Reason is Err for people; empty without one. It may quote a schema, so it is somebody else's text.
+// Reason returns the message of Err, truncated for display, or "" if Err is nil. The text may quote a schema, so
+// treat it as untrusted.
 func (r Result) Reason() string {
 	const most = 500
 	if r.Err == nil {
@@ -59,7 +64,7 @@ func (r Result) Reason() string {
 	return text
 }
 
-// Results are the key and the value of one record.
+// Results holds the decoded key and value of one record.
 type Results struct{ Key, Value Result }
 
 func (r Result) undecoded(c Cause, err error) Result {

@@ -10,10 +10,10 @@ import (
 	"holdfast/internal/ops/decode/registry"
 )
 
-// schema reads the payloads of one id. It is safe for concurrent use.
+// schema decodes the payloads that carry one schema id. It is safe for concurrent use.
 type schema interface {
 	format() Format
-	// write leaves any failure in w, and returns the name of the message.
+	// write writes the payload to w as JSON and returns the name of its type. A failure is recorded in w.
 	write(w *jsonout.Writer, f frame) string
 }
 
@@ -87,7 +87,7 @@ func (s protobufSchema) write(w *jsonout.Writer, f frame) string {
 	return message.Name()
 }
 
-// jsonSchema is any JSON Schema: a payload is shown whether it is valid under it or not.
+// jsonSchema stands for any JSON Schema. The payload is shown without being validated against the schema.
 type jsonSchema struct{}
 
 func (jsonSchema) format() Format { return JSON }

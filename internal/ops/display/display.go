@@ -13,10 +13,11 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// Clean makes a name of strangers fit for one line of a terminal.
+// Clean escapes the invisible and control characters in an untrusted name, so that it can be printed on one line of
+// a terminal.
 func Clean(text string) string { return shell.Visible(text) }
 
-// NumberOf is a setting of a topic; not ok where the cluster does not tell it.
+// NumberOf returns the integer value of a setting. `ok` is false if the setting is missing or is not an integer.
 func NumberOf(r kadm.ResourceConfig, key string) (n int64, ok bool) {
 	at := slices.IndexFunc(r.Configs, func(c kadm.Config) bool { return c.Key == key })
 	if at < 0 || r.Configs[at].Value == nil {
@@ -33,7 +34,7 @@ func Put[V any](m map[string]map[int32]V, topic string, partition int32, v V) {
 	m[topic][partition] = v
 }
 
-// SomeNames shortens a list for one line.
+// SomeNames joins the first SomeShown names with commas, and appends "and N more" for the rest.
 func SomeNames(names []string) string {
 	if len(names) > SomeShown {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:SomeShown], ", "), len(names)-SomeShown)
@@ -41,7 +42,7 @@ func SomeNames(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// AreText names brokers as the subject of what they are.
+// AreText formats broker ids as the start of a sentence: "broker 1 is" or "brokers 1 and 2 are".
 func AreText(list []int32) string {
 	if len(list) == 1 {
 		return fmt.Sprintf("broker %d is", list[0])
@@ -56,9 +57,8 @@ func Dash(text string) string {
 	return text
 }
 
-// Detailed is the text of a broker's answer. Where the broker says what is wrong,
-// that replaces the text that Kafka has in stock for the code, which may say
-// something else.
+// Detailed formats an error code from a broker's response. If the broker sent a message, that replaces Kafka's
+// generic description of the code, which may not match the real cause.
 func Detailed(err error, message string) string {
 	var code *kerr.Error
 	if message != "" && errors.As(err, &code) {
@@ -67,7 +67,7 @@ func Detailed(err error, message string) string {
 	return err.Error()
 }
 
-// Deref is the text, or the empty one where there is none.
+// Deref returns the string that `text` points to, or "" if `text` is nil.
 func Deref(text *string) string {
 	if text == nil {
 		return ""
@@ -75,7 +75,7 @@ func Deref(text *string) string {
 	return *text
 }
 
-// CmpOr is the first error of the two that is one.
+// CmpOr returns the first of the two errors that is not nil.
 func CmpOr(first, second error) error {
 	if first != nil {
 		return first
@@ -91,7 +91,7 @@ func Joined(list []int32, separator string) string {
 	return strings.Join(text, separator)
 }
 
-// SomeShown is how many partitions a few lines name.
+// SomeShown is how many items, such as partitions or names, a shortened list shows.
 const SomeShown = 8
 
 func BytesText(n int64) string {

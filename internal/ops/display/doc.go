@@ -1,2 +1,3 @@
-// Package display turns names, numbers and lists into text for people. What a cluster has sent stays text.
+// Package display formats names, numbers and lists for the messages of the CLI and the console. Strings received
+// from a cluster are escaped, so that they cannot act as terminal control sequences.
 package display

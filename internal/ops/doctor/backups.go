@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/ops/trouble"
 )
 
-// addBackups gives every topic the troubles that leave the backups behind, or would take them along.
+// addBackups adds a finding, which applies to all topics, for each problem that makes the backups lag or could
+// destroy them together with a replica.
 func addBackups(c *risk.Cluster, troubles []backups.Trouble, err error) {
 	if err != nil {
 		c.UnknownOfClients = append(c.UnknownOfClients, display.Clean(err.Error()))

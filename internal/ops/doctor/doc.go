@@ -1,8 +1,10 @@
-// Package doctor gathers the facts that package risk judges: brokers, topics, their writers and their readers.
+// Package doctor gathers the facts about brokers, topics, producers and consumer groups that package risk assesses.
+// The `holdfast doctor` command and the console call it.
 //
 // # Invariants
 //
-//  1. It changes nothing. It fetches records only to see whether a group has more left than markers.
-//  2. A question that is not answered becomes an Unknown of the facts, never a default.
-//  3. One request asks about all topics, or all groups, at once.
+//   - It changes nothing in the cluster. It fetches records only to check whether a group's remaining lag consists
+//     of transaction markers.
+//   - A request that fails is recorded as unknown in the facts, and is never replaced by a default value.
+//   - Requests are batched: one request covers all topics or all groups.
 package doctor

@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// Survey gathers the facts of some topics, or of all, with their writers, links and backups.
+// Survey gathers the facts about the named topics, or about all topics if none are named, including their
+// producers, mirror links and backups.
 func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string) (risk.Cluster, error) {
 	s, m, err := a.Survey(ctx, adm, topics...)
 	if err != nil {
@@ -34,7 +35,7 @@ func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string)
 	return facts, nil
 }
 
-// OfTopic assesses one topic, without its groups.
+// OfTopic assesses the risks of one topic, without looking at its consumer groups.
 func OfTopic(ctx context.Context, a *ops.Conn, adm *kadm.Client, name string) (risk.TopicReport, error) {
 	facts, err := Survey(ctx, a, adm, []string{name})
 	if err != nil {

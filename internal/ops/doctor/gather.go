@@ -19,7 +19,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Gather adds to a survey of the cluster what an assessment needs besides. Writers and groups are left out.
+// Gather builds the facts for a risk assessment from a cluster survey, and fetches the topic settings and eligible
+// leader replicas that the survey lacks. It does not include producers or groups.
 func Gather(ctx context.Context, cl *kgo.Client, seen *verdict.Cluster, m kadm.Metadata) risk.Cluster {
 	c := risk.Cluster{Members: members(seen, m), Topics: topicsOf(seen.Partitions), Unknown: slices.Clone(seen.Unanswered),
 		NoController: seen.NoController || len(seen.Controllers) == 0 && verdict.NoController(seen.Brokers) != ""}
@@ -90,7 +91,8 @@ func byName(topics []risk.Topic) map[string]*risk.Topic {
 	return all
 }
 
-// addSettings leaves those empty that no broker tells, and risk names them.
+// addSettings fetches the topics' durability settings. Settings that no broker reports stay empty, and package risk
+// reports them as unknown.
 func addSettings(ctx context.Context, cl *kgo.Client, topics []risk.Topic) {
 	names := make([]string, len(topics))
 	for i := range topics {
@@ -106,7 +108,9 @@ func addSettings(ctx context.Context, cl *kgo.Client, topics []risk.Topic) {
 			t.Unknown = append(t.Unknown, "its settings were not described: "+r.Err.Error())
 		}
 		if minISR, told := display.NumberOf(r, "min.insync.replicas"); told {
-			for i := range t.Partitions { // the survey has less patience, but knows better where a leader has told it
+			// Prefer the survey's value, which may come from the leader. It can be missing because the survey's
+			// timeout is shorter.
+			for i := range t.Partitions {
 				t.Partitions[i].MinISR = cmp.Or(t.Partitions[i].MinISR, int(minISR))
 			}
 		}
@@ -123,8 +127,9 @@ func addSettings(ctx context.Context, cl *kgo.Client, topics []risk.Topic) {
 	}
 }
 
-// doubtHighMinISR is for brokers that are not Holdfast's. With one replica and min.insync.replicas=2, some refuse writes and
-// others, such as Kafka 4.3, acknowledge with the one. The assessment takes the case that can lose a record.
+// capMinISR lowers min.insync.replicas to the replica count, for clusters that are not Holdfast. With one replica
+// and min.insync.replicas=2, some brokers refuse writes and others, such as Kafka 4.3, acknowledge them. The
+// assessment assumes the case that can lose records.
 func doubtHighMinISR(topics []risk.Topic) {
 	for i := range topics {
 		t, lowered := &topics[i], false
@@ -139,7 +144,9 @@ func doubtHighMinISR(topics []risk.Topic) {
 	}
 }
 
-// addElectable asks for the replicas that have every record without being in sync. There are some only where writes are stopped.
+// addElectable fetches the eligible leader replicas (ELR): replicas outside the ISR that have every committed
+// record. It queries only topics with a leaderless or under-min-ISR partition, because other partitions have no
+// ELR.
 func addElectable(ctx context.Context, cl *kgo.Client, topics []risk.Topic) {
 	q, asked := kmsg.NewPtrDescribeTopicPartitionsRequest(), map[string]*risk.Topic{}
 	isStopped := func(p risk.Partition) bool { return p.Leader == kafka.NoBroker || len(p.ISR) < p.MinISR }

@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/ops/trouble"
 )
 
-// The findings that troubles of a link make. Those that are not here leave the copy behind its source.
+// mirrorFindings maps the causes of mirror link problems to findings. Any other cause means that the mirror lags
+// behind its source, and maps to mirrorBehind.
 var (
 	mirrorFindings = map[source.Cause]*risk.Finding{
 		source.Diverged:           {Cause: risk.MirrorDiffers, What: "the mirror has records that its source lacks, and gets no more"},
@@ -25,7 +26,8 @@ var (
 	mirrorBehind = &risk.Finding{Cause: risk.MirrorBehind, What: "records or offsets of groups are missing here if the source is lost"}
 )
 
-// addMirrors gives each topic the troubles of its link. One that names no topic is about all that are copied.
+// addMirrors adds the problems of each mirror link to the affected topics as findings. A problem that names no
+// topic applies to all topics that the link copies.
 func addMirrors(c *risk.Cluster, links []mirrored.Link, err error) {
 	if err != nil {
 		c.UnknownOfClients = append(c.UnknownOfClients, display.Clean(err.Error()))

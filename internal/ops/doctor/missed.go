@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/ops/lag"
 )
 
-// addMissed adds the gaps that coordinators have stored.
+// addMissed adds the offset ranges that groups have missed, for example because retention deleted them unread, as
+// recorded by the group coordinators.
 func (r *readers) addMissed(ctx context.Context, source lag.Source) {
 	names, err := source.WithMissed(ctx)
 	if err != nil {
@@ -50,7 +51,8 @@ func missedOf(group string, m lag.Missed) risk.Missed {
 	return x
 }
 
-// waitingOf reads what the settings of a topic say of groups. It is nil for a broker that does not have them.
+// groupRetentionOf extracts a topic's retention.groups settings, which make retention wait for consumer groups. It
+// returns nil if the broker does not have those settings.
 func waitingOf(said kadm.ResourceConfig) *risk.Waiting {
 	at := slices.IndexFunc(said.Configs, func(c kadm.Config) bool { return c.Key == config.GroupsKey })
 	maxMs, hasMax := display.NumberOf(said, config.GroupsMaxKey)

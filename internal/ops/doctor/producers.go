@@ -14,10 +14,11 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// producersShown bounds the findings of one cause in a topic.
+// producersShown limits how many producers with dropped records get their own finding in one topic.
 const producersShown = 5
 
-// addProducers adds what producers have dropped, and the cures of their risks. It comes after addWriters.
+// addProducers adds findings about records that producers have dropped, and fixes for risky producer settings. It
+// must be called after addWriters.
 func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []string, hasSigns bool) {
 	var filter signs.Filter
 	if len(chosen) == 1 {
@@ -25,14 +26,16 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 	}
 	r, err := ops.ProducersInTime(ctx, a, filter)
 	if err != nil {
-		if hasSigns || !errors.Is(err, ops.ErrNoSuchReport) { // an older cluster is judged without signs
+		// An older cluster, which does not track dropped records, is assessed without them.
+		if hasSigns || !errors.Is(err, ops.ErrNoSuchReport) {
 			c.UnknownOfClients = append(c.UnknownOfClients, display.Clean(err.Error()))
 		}
 		return
 	}
 	givesCounts := slices.ContainsFunc(r.Producers, func(p signs.Producer) bool { return len(p.Signs) > 0 })
 	for _, f := range r.Flaws {
-		// As for weak acks, the doctor goes by the brokers that run. But a count must not pass for complete.
+		// As with weak acks, brokers that are down or too old are normally not reported. They are reported if
+		// counts are shown, because those counts may be incomplete.
 		isDown := slices.ContainsFunc(c.Members, func(m risk.Member) bool { return m.ID == f.Broker && m.Down })
 		if givesCounts || !isDown && f.Cause != signs.Older {
 			c.UnknownOfClients = append(c.UnknownOfClients, display.Clean(f.String()))
@@ -56,7 +59,8 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 	}
 }
 
-// ofSigns makes only advice of the signs that anybody who can connect can make.
+// dropFindings returns findings for producers with evidence of dropped records. Evidence that any client could
+// create without authorization yields only advice, not a warning.
 func ofSigns(all []drops.Producer) (list []risk.Finding) {
 	for _, p := range drops.Foremost(all, producersShown) {
 		f := risk.Finding{Level: risk.Safe, Cause: risk.DroppedRecords, What: p.Summary(), Why: p.Troubles[0].Text,
@@ -74,7 +78,8 @@ func ofSigns(all []drops.Producer) (list []risk.Finding) {
 	return list
 }
 
-// adviceOnIdempotence has one piece for each cure, so its length does not grow with the clients.
+// adviceOnIdempotence returns advice for producers without idempotence. There is one finding per distinct fix, so
+// the list does not grow with the number of clients.
 func adviceOnIdempotence(all []drops.Producer) (list []risk.Finding) {
 	names := map[string][]string{}
 	for _, p := range all {
@@ -95,7 +100,7 @@ func adviceOnIdempotence(all []drops.Producer) (list []risk.Finding) {
 	return list
 }
 
-// addCures lets the finding on acks=0 speak each client's language.
+// addFixes attaches to each acks=0 producer the fix that is specific to its client library.
 func addCures(writers []risk.Writer, all []drops.Producer) {
 	cures := map[string]string{}
 	for _, p := range all {

@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// addQueues adds share groups as readers that stand at their first unfinished record. It returns those that are not wholly known.
+// addShareGroups adds each share group as a reader positioned at its first unfinished record. It returns the groups
+// whose state could not be fully read.
 func (r *readers) addQueues(ctx context.Context, source lag.Source, names []string) (silent []string) {
 	for piece := range source.Pieces(ctx, names) {
 		for _, g := range piece {
@@ -35,7 +36,8 @@ func (r *readers) addQueues(ctx context.Context, source lag.Source, names []stri
 
 func (r *readers) assesses(topic string) bool { return r.topics[topic] != nil }
 
-// addFlaws adds what is amiss with share groups. Settings that cannot be read are a doubt only where a finding depends on them.
+// addShareProblems adds the problems of share groups to their topics. Unreadable group settings are reported as
+// unknown only if a finding depends on them.
 func (r *readers) addFlaws(ctx context.Context, groups []lag.Group) {
 	all := shares.SettingsOf(ctx, r.cl, lag.Names(groups)...)
 	missing := r.missingLetterTopics(ctx, groups, all)
@@ -54,7 +56,8 @@ func (r *readers) addFlaws(ctx context.Context, groups []lag.Group) {
 	}
 }
 
-// missingLetterTopics has, by group, the dead letter topics that do not exist. They need not be among the topics that are assessed.
+// missingDLQTopics returns, by share group, the name of the configured dead letter topic if that topic does not
+// exist. It checks dead letter topics even if they are not being assessed.
 func (r *readers) missingLetterTopics(ctx context.Context, groups []lag.Group, all map[string]shares.Settings) map[string]string {
 	var names []string
 	for _, s := range all {
@@ -80,9 +83,9 @@ func (r *readers) missingLetterTopics(ctx context.Context, groups []lag.Group, a
 	return missing
 }
 
-// flawsOf takes a group in one topic.
+// shareProblemsOf returns the problems of one share group in one topic.
 func flawsOf(g *lag.Group, settings shares.Settings) risk.Queue {
-	// A cluster that does not count attempts has no pauses yet.
+	// A cluster that does not report delivery attempts does not support redelivery pauses either.
 	q := risk.Queue{Group: g.Group, LockMs: settings.LockMs, LacksPause: settings.LacksPause && g.Queue.HasAttempts(),
 		ForbidsRenewal: settings.ForbidsRenewal}
 	if settings.Err == nil && settings.DeadLetterTopic == "" {

@@ -22,13 +22,14 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// The timestamps by which ListOffsets asks for the ends of a partition.
+// These are the special ListOffsets timestamps that select the start and the end of a partition.
 const (
 	atStart = -2
 	atEnd   = -1
 )
 
-// readers collects the positions of groups. A partition that does not answer a question drops out, and is named.
+// groupCollector collects the committed offsets of groups and the retention facts about their partitions. A
+// partition for which a request fails is dropped, and its topic is reported as unknown.
 type readers struct {
 	cl      *kgo.Client
 	cluster *risk.Cluster
@@ -36,7 +37,8 @@ type readers struct {
 	all     map[kafka.TopicPartition][]risk.Reader
 }
 
-// AddReaders adds the groups that have records left to read in topics with retention.
+// AddReaders adds the groups that have unconsumed records in topics with delete retention, so that the assessment
+// can warn before those records expire.
 func AddReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster) {
 	now := a.Clock.Now()
 	r := &readers{cl: a.Client, cluster: c, topics: byName(c.Topics), all: map[kafka.TopicPartition][]risk.Reader{}}
@@ -71,7 +73,7 @@ func (r *readers) unknown(format string, args ...any) {
 	}
 }
 
-// keep drops the other positions.
+// keep removes the committed offsets for which the function `is` returns false.
 func (r *readers) keep(is func(risk.Reader) bool) {
 	for at, list := range r.all {
 		if r.all[at] = slices.DeleteFunc(list, func(x risk.Reader) bool { return !is(x) }); len(r.all[at]) == 0 {
@@ -80,7 +82,8 @@ func (r *readers) keep(is func(risk.Reader) bool) {
 	}
 }
 
-// dropUnanswered drops the partitions that have not answered a question, and names their topics.
+// dropUnanswered removes the partitions for which `answered` returns false, and reports their topics as unknown.
+// `what` names the missing information.
 func (r *readers) dropUnanswered(what string, answered func(kafka.TopicPartition) bool) {
 	var names []string
 	for at := range r.all {
@@ -128,7 +131,7 @@ func (r *readers) addCommitted(ctx context.Context, source lag.Source) {
 	}
 }
 
-// add notes where a group goes on in a partition, if that is one of those that are assessed.
+// add records a group's committed offset in a partition, if the topic is being assessed.
 func (r *readers) add(group string, p lag.Place, offset int64) {
 	if t := r.topics[p.Topic]; t != nil && offset >= 0 && int(p.Partition) < len(t.Partitions) {
 		at := kafka.TopicPartition{Topic: p.Topic, Partition: kafka.PartitionIndex(p.Partition)}
@@ -136,7 +139,8 @@ func (r *readers) add(group string, p lag.Place, offset int64) {
 	}
 }
 
-// addLimits reads the retention of the topics that have readers. It drops those that only compact, and keep the newest record of each key.
+// addRetention fetches the retention settings of the topics that groups consume. It drops compact-only topics,
+// which always keep the newest record of each key.
 func (r *readers) addLimits(ctx context.Context) {
 	deletes := map[string]bool{}
 	names := map[string]bool{}
@@ -157,7 +161,8 @@ func (r *readers) addLimits(ctx context.Context) {
 	maps.DeleteFunc(r.all, func(at kafka.TopicPartition, _ []risk.Reader) bool { return !deletes[at.Topic] })
 }
 
-// list asks every partition for the offset at a timestamp, in one request to each leader.
+// listOffsets looks up the offset at the timestamp `when` in every partition, with one request per leader. It calls
+// `take` with the result for each of the partition's groups.
 func (r *readers) list(ctx context.Context, when func(*risk.Topic) int64, take func(x *risk.Reader, found kafka.Offset, ms int64)) {
 	if len(r.all) == 0 {
 		return
@@ -189,11 +194,12 @@ func (r *readers) list(ctx context.Context, when func(*risk.Topic) int64, take f
 	r.dropUnanswered("their offsets", func(at kafka.TopicPartition) bool { return answered[at] })
 }
 
-// markersMost is how many offsets at the end of a partition are looked at to see whether all of them are markers.
+// markerScanMax is the largest lag, in offsets, that is checked for consisting only of transaction markers.
 const markersMost = 100
 
-// dropMarkers drops the positions behind which only old markers are left: most consumers commit before the last marker of
-// a partition, and would seem to be behind for ever. A position that cannot be read stays.
+// dropMarkers removes the committed offsets that are followed only by old transaction markers. Most consumers
+// commit before a partition's last marker, and would appear to lag forever. An offset is kept if the partition
+// cannot be read.
 func (r *readers) dropMarkers(ctx context.Context, source lag.Source) {
 	suspects := map[string][]lag.Place{}
 	for at, list := range r.all {
@@ -219,17 +225,17 @@ func (r *readers) dropMarkers(ctx context.Context, source lag.Source) {
 	}
 }
 
-// earliestAppend is 2016-01-01 in milliseconds, the year in which Kafka's records got timestamps. A record with an
-// earlier one (-1 for none, 0, seconds instead of milliseconds) was not appended at that time.
+// earliestAppend is 2016-01-01 in Unix milliseconds, the year in which Kafka introduced record timestamps. An
+// earlier timestamp (-1, 0, or seconds instead of milliseconds) cannot be the record's real append time.
 const earliestAppend = 1_451_606_400_000
 
-// addOldest finds the age of each partition's first record that has a time. Retention ages the others by the time of
-// their append, which no client can ask for. So a group that has only such records to read before the young ones is
-// named as not known: they may be a second old, or about to go.
+// addOldest finds the age of each partition's first record with a plausible timestamp. Retention ages other records
+// by their append time, which clients cannot query. If a group's old unconsumed records all lack such a timestamp,
+// the topic is reported as unknown, because they may be new or about to expire.
 func (r *readers) addOldest(ctx context.Context, now time.Time) {
 	r.list(ctx, func(*risk.Topic) int64 { return earliestAppend }, func(x *risk.Reader, found kafka.Offset, ms int64) {
 		if found >= 0 && found < x.Young {
-			x.Oldest = max(time.Millisecond, now.Sub(time.UnixMilli(ms))) // 0 stays for none
+			x.Oldest = max(time.Millisecond, now.Sub(time.UnixMilli(ms))) // Oldest is at least 1 ms, because 0 means "none".
 		}
 	})
 	var names []string
@@ -246,7 +252,8 @@ func (r *readers) addOldest(ctx context.Context, now time.Time) {
 	}
 }
 
-// addSizes asks for the partitions that have a limit of bytes. Of the replicas the largest counts.
+// addSizes fetches the sizes of the partitions that have a retention.bytes limit. It uses the size of the largest
+// replica.
 func (r *readers) addSizes(ctx context.Context) {
 	var limited kadm.TopicsSet
 	for at := range r.all {
@@ -258,7 +265,8 @@ func (r *readers) addSizes(ctx context.Context) {
 		return
 	}
 	sizes := map[kafka.TopicPartition]int64{}
-	brokers, _ := kadm.NewClient(r.cl).DescribeAllLogDirs(ctx, limited) // one replica's answer is enough; a partition without any is named
+	// The error is ignored: one replica's size is enough, and a partition with none is reported below.
+	brokers, _ := kadm.NewClient(r.cl).DescribeAllLogDirs(ctx, limited)
 	brokers.Each(func(dir kadm.DescribedLogDir) {
 		dir.Topics.Each(func(p kadm.DescribedLogDirPartition) {
 			at := kafka.TopicPartition{Topic: p.Topic, Partition: kafka.PartitionIndex(p.Partition)}

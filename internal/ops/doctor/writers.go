@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// addWriters adds the clients that have used weak acks since the brokers started.
+// addWriters adds the clients that have produced with acks=0 or acks=1 since the brokers started.
 func addWriters(ctx context.Context, doors []ops.Door, c *risk.Cluster) {
 	doors = slices.DeleteFunc(slices.Clone(doors), func(d ops.Door) bool {
 		return slices.ContainsFunc(c.Members, func(m risk.Member) bool { return int32(m.ID) == d.Broker && (m.Down || m.OnlyController) })
@@ -41,7 +41,7 @@ func takeWriters(topics map[string]*risk.Topic, said admin.WeakAckStatus) {
 			t.Writers = append(t.Writers, risk.Writer{ClientID: w.ClientID, Acks: w.Acks})
 		}
 	}
-	for name, counts := range said.Topics { // a broker keeps the names of 1,000 clients only
+	for name, counts := range said.Topics { // A broker tracks only 1,000 client ids, so add an unnamed writer for the rest.
 		t := topics[name]
 		for acks, count := range [...]int64{counts.Zero, counts.One} {
 			if t != nil && count > 0 && !slices.ContainsFunc(t.Writers, func(w risk.Writer) bool { return int(w.Acks) == acks }) {

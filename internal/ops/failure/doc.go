@@ -1,2 +1,3 @@
-// Package failure is an error with what to do about it, for a command to print or a page to show.
+// Package failure defines an error type that carries an exit code and advice for the user. CLI commands print these
+// errors, and console pages display them.
 package failure

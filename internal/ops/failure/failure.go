@@ -2,18 +2,18 @@ package failure
 
 import "fmt"
 
-// The codes of a Failure. A command ends with them, and has some more.
+// These are the values of Failure.Code. Commands use them as exit codes, and define further codes of their own.
 const (
-	Failed = 1 // it could not be done or asked
-	Usage  = 2 // what was asked for is wrong
+	Failed = 1 // Failed means that the operation or query failed.
+	Usage  = 2 // Usage means that the user's input is invalid.
 )
 
-// Failure is an error with a code and what to do about it.
+// Failure is an error with an exit code and advice on how to fix the problem.
 type Failure struct {
 	Code int
 	Err  error
-	Fix  string // what the user can do; may be empty
-	// Silent: the command has already said everything.
+	Fix  string // Fix tells the user what to do. It may be empty.
+	// Silent is true if the command has already reported the error, so nothing more is printed.
 	Silent bool
 }
 
@@ -24,7 +24,7 @@ func Usagef(format string, args ...any) error {
 	return &Failure{Code: Usage, Err: fmt.Errorf(format, args...)}
 }
 
-// WithFix adds what to do about an error.
+// WithFix wraps err in a Failure with the formatted advice. It returns nil if err is nil.
 func WithFix(err error, format string, args ...any) error {
 	if err == nil {
 		return nil

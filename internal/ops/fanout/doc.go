@@ -1,3 +1,3 @@
-// Package fanout asks side by side, and hands a panic to whoever waits. The console runs the code of commands inside a
-// broker, which a panic in a goroutine of its own would end.
+// Package fanout runs functions concurrently and re-raises their panics in the goroutine that waits for them. The
+// console runs the CLI's query code inside a broker, where a panic in a separate goroutine would crash the process.
 package fanout

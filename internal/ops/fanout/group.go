@@ -7,16 +7,17 @@ import (
 	"sync/atomic"
 )
 
-// Panic is one that was caught.
+// Panic is a recovered panic, with its stack trace.
 type Panic struct {
 	Value any
-	Stack string // of the goroutine in which it began
+	Stack string // Stack is the trace of the goroutine that first panicked.
 }
 
-// Error is value and stack, as a command prints them when nobody catches it again.
+// Error returns the panic value and the original stack trace, so that both are printed if the panic is not
+// recovered again.
 func (p *Panic) Error() string { return fmt.Sprintf("%v\n\n%s", p.Value, p.Stack) }
 
-// Catch calls f, and returns its panic, or nil.
+// Catch calls f and returns its recovered panic, or nil if f did not panic.
 func Catch(f func()) (caught *Panic) {
 	defer func() {
 		switch value := recover().(type) {
@@ -31,7 +32,7 @@ func Catch(f func()) (caught *Panic) {
 	return nil
 }
 
-// Group is used like a sync.WaitGroup.
+// Group is like sync.WaitGroup, except that Wait re-raises the first panic of its goroutines.
 type Group struct {
 	running sync.WaitGroup
 	first   atomic.Pointer[Panic]
@@ -42,7 +43,7 @@ func (g *Group) Go(f func()) {
 	g.running.Go(func() { g.first.CompareAndSwap(nil, Catch(f)) })
 }
 
-// Wait returns when all have ended. It panics if one of them has.
+// Wait blocks until all goroutines have ended. If any of them panicked, Wait panics with the first *Panic.
 func (g *Group) Wait() {
 	g.running.Wait()
 	if p := g.first.Load(); p != nil {

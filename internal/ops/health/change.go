@@ -11,16 +11,17 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// lowered is a default of a topic setting that keeps less after a change.
+// loweredDefault holds the old and new value of a topic default that a change makes less safe, such as a shorter
+// retention.
 type lowered struct{ From, To string }
 
-// DefaultsChange is what a change of dynamic settings means for the topics that follow the defaults.
+// DefaultsChange describes how a change of dynamic broker settings affects the topics that use the defaults.
 type DefaultsChange struct {
-	Lowered map[string]lowered // by the name of the topic setting
-	Resumes bool               // it ends a pause of deletion
+	Lowered map[string]lowered // Lowered is keyed by the name of the topic setting.
+	Resumes bool               // Resumes is true if the change resumes deletion after a pause.
 }
 
-// withChanges returns settings after the changes.
+// withChanges returns a copy of the settings with the changes applied.
 func withChanges(settings map[string]string, changes []kadm.AlterConfig) map[string]string {
 	after := map[string]string{}
 	maps.Copy(after, settings)
@@ -34,7 +35,8 @@ func withChanges(settings map[string]string, changes []kadm.AlterConfig) map[str
 	return after
 }
 
-// Change works out what the changes do, to the cluster's settings or to those of some brokers.
+// Change predicts the effect of applying `changes` to the given brokers, or to the cluster-wide settings if
+// `brokers` is empty.
 func (s defaultsSeen) Change(changes []kadm.AlterConfig, brokers []int32) DefaultsChange {
 	x, after := DefaultsChange{Lowered: map[string]lowered{}}, s.Defaults
 	if len(brokers) == 0 {
@@ -51,13 +53,15 @@ func (s defaultsSeen) Change(changes []kadm.AlterConfig, brokers []int32) Defaul
 	}
 	for _, key := range policy.Weakened(s.Defaults, after) {
 		if !slices.ContainsFunc(changes, func(c kadm.AlterConfig) bool { return c.Name == key }) {
-			continue // it only seems so, for a broker that is down
+			continue // This key is not being changed; it only appears weakened because a broker is down.
 		}
 		name := config.TopicKeyOf(key)
 		if name == "" {
-			continue // offsets.retention.minutes, which the brokers take only from their files
+			continue // Skip offsets.retention.minutes, which brokers read only from their files.
 		}
-		for i, h := range after.Hosts { // until defaults are stored, the broker that keeps least may lead
+		// Until the cluster stores its defaults, any broker may become leader and apply its own, so use the least
+		// safe value.
+		for i, h := range after.Hosts {
 			l := lowered{s.UsedBy(s.Hosts[i], key), after.UsedBy(h, key)}
 			least, found := x.Lowered[name]
 			if policy.Safer(key, l.From, l.To) != l.To && (!found || policy.Safer(key, l.To, least.To) == least.To) {

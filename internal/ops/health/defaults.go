@@ -18,15 +18,16 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// defaultsSeen are the defaults of a cluster as far as its running brokers tell them. Older versions tell
-// them, too.
+// clusterDefaults holds a cluster's topic defaults as reported by its running brokers. Older broker versions report
+// them too.
 type defaultsSeen struct {
 	policy.Defaults
 	paused bool
-	Unseen []int32 // registered, and no answer
+	Unseen []int32 // Unseen lists the registered brokers that did not respond.
 }
 
-// AskDefaults asks every running broker for its settings. level is the feature level in force.
+// FetchDefaults reads the topic defaults from the settings of every running broker. `level` is the cluster's
+// current feature level.
 func AskDefaults(ctx context.Context, a *ops.Conn, adm *kadm.Client, level int) (seen defaultsSeen, err error) {
 	brokers, err := ops.ListBrokers(ctx, a.Client)
 	if err != nil {
@@ -54,7 +55,8 @@ func AskDefaults(ctx context.Context, a *ops.Conn, adm *kadm.Client, level int) 
 	return seen, nil
 }
 
-// take adds what one broker has described.
+// addBroker adds the defaults from one broker's DescribeConfigs response. `stores` is true if the cluster stores
+// its defaults in the metadata.
 func (s *defaultsSeen) take(id kafka.BrokerID, configs []kadm.Config, stores bool) {
 	file, own, cluster := map[string]string{}, map[string]string{}, map[string]string{}
 	layers := map[kmsg.ConfigSource]map[string]string{kmsg.ConfigSourceStaticBrokerConfig: file,
@@ -77,13 +79,15 @@ func (s *defaultsSeen) take(id kafka.BrokerID, configs []kadm.Config, stores boo
 		if value, set := h.File[key]; set {
 			s.Stored[key] = value
 		}
-		if value, listed := file[config.StoredPrefix+key]; listed { // only where it is another
+		// The stored default is listed only if it differs from the file's value.
+		if value, listed := file[config.StoredPrefix+key]; listed {
 			s.Stored[key] = value
 		}
 	}
 }
 
-// stalls names the brokers of an older version that hold writes up by their durability. They cannot say so themselves.
+// durabilityStalls returns a problem for each older-version broker whose durability setting blocks writes. Those
+// brokers cannot report this themselves.
 func stalls(ctx context.Context, a *ops.Conn, adm *kadm.Client, brokers []verdict.Broker) (reasons []verdict.Reason) {
 	var older []kafka.BrokerID
 	for _, b := range brokers {
@@ -94,9 +98,9 @@ func stalls(ctx context.Context, a *ops.Conn, adm *kadm.Client, brokers []verdic
 	if len(older) == 0 {
 		return nil
 	}
-	seen, err := AskDefaults(ctx, a, adm, int(meta.LevelCompaction)) // an older broker knows no later level
+	seen, err := AskDefaults(ctx, a, adm, int(meta.LevelCompaction)) // An older broker supports no higher feature level.
 	if err != nil {
-		// As all that is not known of an older version, it is a warning.
+		// Missing information about an older version is always only a warning.
 		return []verdict.Reason{{Severity: verdict.Warning, Text: fmt.Sprint("whether the brokers agree on durability is unknown: ", err)}}
 	}
 	for _, line := range seen.Stalls(func(id kafka.BrokerID) bool { return slices.Contains(older, id) }) {

@@ -9,10 +9,11 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// droppersShown bounds the lines that name a producer.
+// droppersShown limits how many producers with dropped records are listed by name.
 const droppersShown = 10
 
-// ofProducers are the lines about dropped records. All are warnings: no client may make a cluster unhealthy.
+// producerWarnings returns the health messages about dropped records. All are warnings, because a client must not
+// be able to make the cluster unhealthy.
 func ofProducers(r signs.Report, err error) (reasons []verdict.Reason) {
 	warn := func(text string) {
 		reasons = append(reasons, verdict.Reason{Severity: verdict.Warning, Text: "dropped records: " + text})

@@ -13,49 +13,53 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// Health is the verdict over a cluster.
+// Health is the result of a cluster health check.
 type Health struct {
 	Healthy  bool     `json:"healthy"`
-	Reasons  []string `json:"reasons"`  // why not; empty where it is
-	Warnings []string `json:"warnings"` // what does not stop anything yet, or could not be asked
+	Reasons  []string `json:"reasons"`  // Reasons says why the cluster is unhealthy. It is empty for a healthy cluster.
+	Warnings []string `json:"warnings"` // Warnings lists issues that block nothing yet, and checks that could not be made.
 	Brokers  int      `json:"brokers"`
 	Topics   int      `json:"topics"`
-	// Partitions of all topics, those without a leader, those that refuse writes,
-	// those with a replica that is not in sync.
+	// Partitions is the total number of partitions. The next three fields count the partitions that have no leader,
+	// that refuse writes, and that have an out-of-sync replica.
 	Partitions      int `json:"partitions"`
 	Leaderless      int `json:"leaderless_partitions"`
 	Refusing        int `json:"refusing_partitions"`
 	UnderReplicated int `json:"under_replicated_partitions"`
-	// ScrubAgeSeconds is the longest time for which a closed segment may not have been checked; null: not every broker tells.
+	// ScrubAgeSeconds is the longest time for which a closed segment may have gone without a checksum check. It is
+	// nil unless every broker reports it.
 	ScrubAgeSeconds *float64 `json:"scrub_age_seconds"`
-	// Internal is how many of the topics are.
+	// Internal is the number of internal topics.
 	Internal int `json:"-"`
-	// Seen and Metadata are what the verdict goes by. Of a large cluster they have no topics, and only some partitions.
+	// Seen and Metadata are the data on which the check was based. For a large cluster they contain no topics and
+	// only some partitions.
 	Seen     *verdict.Cluster `json:"-"`
 	Metadata kadm.Metadata    `json:"-"`
-	// mayPass: what was found may come from answers of different moments.
+	// mayBeTransient is true if a finding may be an artefact of responses from different moments, so the check is
+	// worth repeating.
 	mayPass bool
 }
 
-// refusalLooks is how often partitions are looked at again that seem to refuse writes.
+// rechecksMax is how many times a health check is repeated while its findings may be transient.
 const refusalLooks = 3
 
-// Judge is the verdict of cluster health, without its warning about feature levels.
+// Check runs the checks of `cluster health`, except for its warning about feature levels.
 func Judge(ctx context.Context, a *ops.Conn, adm *kadm.Client) (Health, error) {
 	return JudgeBySize(ctx, a, adm, a.IsLarge(ctx))
 }
 
-// JudgeBySize is Judge for a caller that knows whether the cluster is large.
+// CheckBySize is like Check, for a caller that already knows whether the cluster is large.
 func JudgeBySize(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (Health, error) {
 	h, err := JudgeOnce(ctx, a, adm, large)
 	for look := 0; look < refusalLooks && err == nil && h.mayPass && clock.Wait(ctx, a.Clock, ops.HealthEvery, nil); look++ {
-		// The in-sync sets are older than the settings, or of a broker that learns later, or a topic has just been deleted.
+		// Check again: the ISRs may predate the settings or come from a lagging broker, or a topic may just have
+		// been deleted.
 		h, err = JudgeOnce(ctx, a, adm, large)
 	}
 	return h, err
 }
 
-// JudgeOnce asks everybody once.
+// CheckOnce surveys the cluster once and evaluates the result, without rechecking transient findings.
 func JudgeOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (Health, error) {
 	s, m, err := a.SurveyAll(ctx, adm, large)
 	if err != nil {
@@ -63,14 +67,14 @@ func JudgeOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 	}
 	v := s.Judge()
 	v.Reasons = append(v.Reasons, stalls(ctx, a, adm, s.Brokers)...)
-	if v.Well() { // else a broker that is down has its own line
+	if v.Well() { // Otherwise, a broker that is down is already reported.
 		for _, address := range s.StillSilent() {
 			v.Reasons = append(v.Reasons, verdict.Reason{Severity: verdict.Problem, Text: "nothing answers at " + display.Clean(address) +
 				", although all brokers are up: its listener or its broker is gone, and clients that know only this address are cut off"})
 		}
 	}
 	ofLinks, linksMayPass := ofMirrors(s.Mirrors(ctx, a))
-	linksMayPass = linksMayPass && v.Well() // a broker that is down does not answer the next time either
+	linksMayPass = linksMayPass && v.Well() // Do not recheck if a broker is down, because it will not respond next time either.
 	ofArchive, archiveMayPass := ofBackups(s.Backups(ctx, a))
 	archiveMayPass = archiveMayPass && v.Well()
 	v.Reasons = slices.Concat(v.Reasons, ofLinks, ofArchive)
@@ -94,7 +98,7 @@ func JudgeOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 	}, nil
 }
 
-// scrubAge is the largest that the brokers tell, nil unless all do.
+// scrubAge returns the largest scrub age among the brokers, or nil unless all brokers report one.
 func scrubAge(brokers []verdict.Broker) (oldest *float64) {
 	for _, b := range brokers {
 		if b.ScrubAgeSeconds == nil {

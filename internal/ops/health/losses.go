@@ -12,7 +12,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// LossLedger has the entries of the broker with the newest metadata. Errors call the cluster by that name.
+// LossLedger returns the loss ledger entries from the broker with the newest metadata. `name` is what error
+// messages call the cluster.
 func LossLedger(ctx context.Context, doors []ops.Door, name string) ([]admin.Incident, error) {
 	var newest *admin.LossLedger
 	var silent []string
@@ -35,7 +36,7 @@ func LossLedger(ctx context.Context, doors []ops.Door, name string) ([]admin.Inc
 	case newest == nil:
 		return nil, fmt.Errorf("no broker of %s has shown the loss ledger: %s", name,
 			cmp.Or(strings.Join(silent, "; "), "this command is for clusters of Holdfast"))
-	case !newest.Kept: // an empty list would say that nothing was lost
+	case !newest.Kept: // Return an error, because an empty list would claim that nothing was lost.
 		return nil, fmt.Errorf("%s keeps no loss ledger yet: when every broker runs this version, run `holdfast cluster upgrade`", name)
 	}
 	return newest.Entries, nil

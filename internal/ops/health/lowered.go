@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/ops/plan"
 )
 
-// Of is the change as if it were made to one topic.
+// Of translates the change of defaults into the equivalent settings change for one topic, given that topic's
+// current settings.
 func (x DefaultsChange) Of(configs []kadm.Config) (before plan.Settings, changes []kadm.AlterConfig) {
 	before = plan.SettingsFrom(configs)
 	for _, c := range configs {
@@ -16,7 +17,7 @@ func (x DefaultsChange) Of(configs []kadm.Config) (before plan.Settings, changes
 		if !is || c.Source == kmsg.ConfigSourceDynamicTopicConfig {
 			l, is = lowered{To: display.Deref(c.Value)}, x.Resumes
 		}
-		if x.Resumes { // a pause is like having no limits and no policy
+		if x.Resumes { // Paused deletion is equivalent to unlimited retention and no cleanup policy.
 			l.From = map[string]string{"retention.ms": "-1", "retention.bytes": "-1"}[c.Key]
 			is = l.From != "" || c.Key == "cleanup.policy"
 		}

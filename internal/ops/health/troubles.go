@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/ops/trouble"
 )
 
-// reasonsOf makes lines of a feature's troubles. They are no checks of a broker, so no source and no store can make one unready
-// or keep it from stopping.
+// reasonsOf converts a feature's problems into health messages, skipping transient ones. They are not broker health
+// checks, so a mirror source or an object store can never make a broker unready or block its stop.
 func reasonsOf[C ~string](prefix string, troubles []trouble.Trouble[C]) (reasons []verdict.Reason) {
 	for _, t := range troubles {
 		r := verdict.Reason{Severity: verdict.Warning, Text: display.Clean(prefix + t.String())}
@@ -29,7 +29,8 @@ func unanswered(err error) []verdict.Reason {
 	return []verdict.Reason{{Severity: verdict.Unknown, Text: display.Clean(err.Error())}}
 }
 
-// ofMirrors are the lines about links. mayPass: a leader or a controller that is new may answer the next time.
+// mirrorReasons returns the health messages about mirror links. `transient` is true if a response was missing,
+// which a new leader or controller may give on a retry.
 func ofMirrors(links []mirrored.Link, err error) (reasons []verdict.Reason, mayPass bool) {
 	if err != nil {
 		return unanswered(err), true
@@ -41,7 +42,8 @@ func ofMirrors(links []mirrored.Link, err error) (reasons []verdict.Reason, mayP
 	return reasons, mayPass
 }
 
-// ofBackups are the lines about the archive.
+// backupReasons returns the health messages about backups. `transient` is true if the backup status could not be
+// fetched.
 func ofBackups(troubles []backups.Trouble, err error) (reasons []verdict.Reason, mayPass bool) {
 	if err != nil {
 		return unanswered(err), true

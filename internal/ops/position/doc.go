@@ -1,3 +1,3 @@
-// Package position reads places in a partition as people write them (start, end, a number, a time)
-// and finds their offsets, for consume, group seek and topic trim.
+// Package position parses positions in a partition as users write them (start, end, an offset or a time) and
+// resolves them to offsets. The commands `consume`, `group seek` and `topic trim` use it, as does the console.
 package position

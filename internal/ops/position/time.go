@@ -8,14 +8,15 @@ import (
 	"time"
 )
 
-// unspaced turns a time as commands and pages print it into RFC 3339. Other names of zones are ambiguous.
+// toRFC3339 converts a time in the format that commands and pages print into RFC 3339. UTC is the only zone name
+// accepted, because other names are ambiguous.
 var unspaced = strings.NewReplacer(" UTC", "Z", " +", "+", " -", "-", " ", "T")
 
-// ParseTime reads a point in time: RFC 3339, a date with or without a time of day, milliseconds since 1970, or a duration
-// before now. Without a zone it is in UTC.
+// ParseTime parses RFC 3339, a date with an optional time of day, Unix milliseconds, or a negative duration
+// relative to `now`. A time without a zone is in UTC.
 func ParseTime(text string, now time.Time) (time.Time, error) {
 	at, err := parseTime(strings.TrimSpace(text), now)
-	if err == nil && at.UnixMilli() < 0 { // to a broker, -1 is the end of the partition
+	if err == nil && at.UnixMilli() < 0 { // Clamp to 0, because a broker reads the timestamp -1 as the end of the partition.
 		return time.UnixMilli(0), nil
 	}
 	return at, err
@@ -41,10 +42,11 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 	return time.Time{}, fmt.Errorf("%q is not a time; expected 2026-01-31, 2026-01-31T12:00:00Z, milliseconds since 1970, or -24h", text)
 }
 
-// CheckUnit refuses a number that, as a date or in another unit than milliseconds, is a time between 2001 and 2096.
-// Any other text passes.
+// CheckUnit returns an error for a number that was probably not meant as Unix milliseconds: one that gives a time
+// between 2001 and 2096 when read as a date, or as seconds, microseconds or nanoseconds. Any other text is
+// accepted.
 func CheckUnit(text string) error {
-	const from, to = 1e9, 4e9 // seconds since 1970
+	const from, to = 1e9, 4e9 // The bounds are in Unix seconds.
 	n, _ := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
 	for name, perSecond := range map[string]int64{"seconds": 1, "microseconds": 1e6, "nanoseconds": 1e9} {
 		if seconds := n / perSecond; seconds >= from && seconds < to {
@@ -61,7 +63,8 @@ func CheckUnit(text string) error {
 	return nil
 }
 
-// CheckUnits is CheckUnit for the times in a text of ParseOffsets.
+// CheckUnits applies CheckUnit to each time in a text in the syntax of ParseOffsets. It also rejects a time of day
+// without a date.
 func CheckUnits(text string) error {
 	if !strings.HasPrefix(text, "@") {
 		return nil
@@ -77,7 +80,8 @@ func CheckUnits(text string) error {
 	return nil
 }
 
-// ParseTarget reads the one place that a group is moved to, or a topic is trimmed to.
+// ParseTarget parses the single position that a group's offsets are reset to, or that a topic is trimmed to. A
+// range is an error.
 func ParseTarget(text string, now time.Time) (Point, error) {
 	if err := CheckUnits(text); err != nil {
 		return Point{}, err
@@ -92,19 +96,20 @@ func ParseTarget(text string, now time.Time) (Point, error) {
 	return r.From, nil
 }
 
-// CheckReached refuses an offset that no partition has reached, and that is a present time with its @ forgotten.
+// CheckReached returns an error for an offset that is beyond `reached`, the highest end offset, and looks like a
+// recent time in Unix milliseconds. The user has then probably forgotten the "@".
 func CheckReached(text string, reached int64) error {
-	const from, to = 1e12, 4e12 // milliseconds since 1970
+	const from, to = 1e12, 4e12 // The bounds are in Unix milliseconds.
 	if n, _ := strconv.ParseInt(text, 10, 64); n > reached && n >= from && n < to {
 		return fmt.Errorf("offset %d is beyond the end, and looks like a time: write @%d for that time, or end", n, n)
 	}
 	return nil
 }
 
-// Time is zero unless the point was named by one.
+// Time returns the point's time, or the zero time if the point was not given as a time.
 func (p Point) Time() time.Time { return p.at }
 
-// Date is Time for a plan, or empty.
+// Date returns the point's time formatted in UTC, or "" if the point was not given as a time.
 func (p Point) Date() string {
 	if p.Kind != pointInstant {
 		return ""

@@ -8,16 +8,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// fate is what became of a record.
+// outcome says whether a produced record was stored.
 type fate uint8
 
 const (
 	Acknowledged fate = iota
-	Refused           // the broker, or the client before it was sent, said no
-	UnknownFate       // sent, perhaps, and never answered
+	Refused           // Refused means that the broker, or the client before sending, rejected the record.
+	UnknownFate       // UnknownOutcome means that the record may have been sent and stored, but was not acknowledged.
 )
 
-// ambiguous are errors that end a record without saying whether it is stored.
+// ambiguousErrors lists the non-retriable errors that fail a record without proving that it was not stored.
 var ambiguous = []*kerr.Error{kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState,
 	kerr.UnknownServerError, kerr.OutOfOrderSequenceNumber, kerr.UnknownProducerID, kerr.InvalidProducerEpoch, kerr.ProducerFenced}
 
@@ -35,8 +35,8 @@ func FateOf(err error) fate {
 	return UnknownFate
 }
 
-// LacksPartition finds an error for which the client has no name: a partition that does not exist, before
-// anything was sent.
+// LacksPartition reports whether the client rejected a record before sending it because its partition does not
+// exist. It matches the message text, because franz-go exports no error value for this case.
 func LacksPartition(err error) bool {
 	return strings.Contains(err.Error(), "invalid record partitioning choice")
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// ParseHeader reads NAME:VALUE or NAME=VALUE.
+// ParseHeader parses a record header written as NAME:VALUE or NAME=VALUE.
 func ParseHeader(text string) (h kgo.RecordHeader, ok bool) {
 	name, value, ok := strings.Cut(text, ":")
 	if !ok {

@@ -17,15 +17,15 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// ErrUnknownFate says that a record was neither acknowledged nor refused.
+// ErrUnknownOutcome means that a record was neither acknowledged nor refused, so it may or may not be stored.
 var ErrUnknownFate = errors.New("the record may or may not be stored")
 
-// oneAnswerMax is how long the leader waits for its followers.
+// produceTimeout is the produce request's timeout, for which the leader waits for its followers.
 const oneAnswerMax = 10 * time.Second
 
-// ProduceOne sends a record once, and sets its partition and offset. A partition below 0 is chosen as produce
-// chooses it. The client has to have acks=all, which is its default. An error that is not ErrUnknownFate means that
-// nothing was stored: a producer that retries could not say so.
+// ProduceOne sends a record once, without retries, and sets its partition and offset. If the partition is negative,
+// it is chosen as `holdfast produce` would choose it. The client must use acks=all, which is its default. Any error
+// other than ErrUnknownOutcome means that nothing was stored, which a retrying producer could not guarantee.
 func ProduceOne(ctx context.Context, cl *kgo.Client, r *kgo.Record) error {
 	topic, err := scan.OpenTopic(ctx, cl, r.Topic)
 	if err != nil {
@@ -42,7 +42,7 @@ func ProduceOne(ctx context.Context, cl *kgo.Client, r *kgo.Record) error {
 	return err
 }
 
-// ProduceBatch is ProduceOne for a batch that is made already. It returns its first offset.
+// ProduceBatch is like ProduceOne, for an already encoded batch. It returns the batch's base offset.
 func ProduceBatch(ctx context.Context, cl *kgo.Client, topic *scan.Topic, partition int32, batch []byte) (int64, error) {
 	leader, err := topic.Leader(partition)
 	if err != nil {
@@ -70,7 +70,7 @@ func batchOf(r *kgo.Record) ([]byte, error) {
 	return b.Build(nil)
 }
 
-// offsetOf reads the answer to one batch.
+// offsetOf returns the base offset or the error from the produce response for a single batch.
 func offsetOf(answer *kmsg.ProduceResponse) (int64, error) {
 	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
 		return -1, fmt.Errorf("%w: the answer lacks the partition", ErrUnknownFate)
@@ -81,7 +81,8 @@ func offsetOf(answer *kmsg.ProduceResponse) (int64, error) {
 		return got.BaseOffset, nil
 	}
 	err := &ops.Answered{Err: code, Message: display.Deref(got.ErrorMessage)}
-	if FateOf(code) == Refused || errors.Is(code, kerr.NotEnoughReplicas) { // that one is said before the append
+	// NOT_ENOUGH_REPLICAS is retriable, but is returned before the append.
+	if FateOf(code) == Refused || errors.Is(code, kerr.NotEnoughReplicas) {
 		return -1, err
 	}
 	return -1, fmt.Errorf("%w: %w", ErrUnknownFate, err)

@@ -18,13 +18,13 @@ import (
 	"holdfast/internal/security/access"
 )
 
-// ACLNames are the resources that a command is about.
+// ACLNames holds the resource names given to an ACL command.
 type ACLNames struct {
 	Topics, Groups, Ids []string
 	Cluster             bool
 }
 
-// ACLPlace is one resource that a command names.
+// ACLResource is one resource, by type and name pattern, that an ACL command names.
 type ACLPlace struct {
 	Resource access.Resource
 	Name     access.Name
@@ -60,7 +60,8 @@ func parseNames(flag string, texts []string) (names []access.Name, err error) {
 	return names, nil
 }
 
-// Principals are users as rules name them. Whoever writes User: means it.
+// Principals converts user names to principals by adding the prefix "User:". A name that already has the prefix is
+// left unchanged.
 func Principals(users []string) (list []kafka.Principal, err error) {
 	for _, user := range users {
 		if user == "" || user == "User:" {
@@ -74,7 +75,7 @@ func Principals(users []string) (list []kafka.Principal, err error) {
 	return list, nil
 }
 
-// UserArgument is what principals reads as that principal.
+// UserArgument returns the shortest safe command-line argument that Principals converts back to p.
 func UserArgument(p kafka.Principal) string {
 	short := strings.TrimPrefix(string(p), "User:")
 	if short == "" || strings.HasPrefix(short, "-") || strings.HasPrefix(short, "User:") {
@@ -83,7 +84,7 @@ func UserArgument(p kafka.Principal) string {
 	return short
 }
 
-// ACLRow is a rule as the commands print it, and what became of it.
+// ACLRow is one ACL as the commands print it, with the result of the operation on it.
 type ACLRow struct {
 	Principal  string `json:"principal"`
 	Permission string `json:"permission"`
@@ -92,13 +93,13 @@ type ACLRow struct {
 	Name       string `json:"name"`
 	Pattern    string `json:"pattern"`
 	Host       string `json:"host"`
-	Result     string `json:"result,omitempty"` // created, exists, deleted, would-..., failed
+	Result     string `json:"result,omitempty"` // Result is created, exists, deleted, failed, or "would-..." for a dry run.
 	Error      string `json:"error,omitempty"`
-	// Shown is the name as people write it.
+	// Shown is the resource name as users write it, such as "orders-*" for a prefix.
 	Shown string `json:"Shown"`
 }
 
-// ACLWord is one of Kafka's names as a flag takes it.
+// ACLWord converts a Kafka enum name to the form used in flags, such as DESCRIBE_CONFIGS to "describe-configs".
 func ACLWord(name fmt.Stringer) string {
 	return strings.ReplaceAll(strings.ToLower(name.String()), "_", "-")
 }
@@ -125,7 +126,7 @@ func ACLRows(rules []access.Rule, result string) []ACLRow {
 	return rows
 }
 
-// JoinRows joins rules that differ in their operation alone.
+// JoinRows merges rows that differ only in their operation. It returns the merged rows and the operations of each.
 func JoinRows(rows []ACLRow) (joined []ACLRow, operations map[ACLRow][]string) {
 	operations = map[ACLRow][]string{}
 	for _, r := range rows {
@@ -139,7 +140,8 @@ func JoinRows(rows []ACLRow) (joined []ACLRow, operations map[ACLRow][]string) {
 	return joined, operations
 }
 
-// Applying are the rules that apply to one of the users at one of the places; none of either stands for all.
+// MatchingACLs returns the ACLs that apply to any of the principals `who` on any of the resources `places`. An
+// empty list matches all principals or all resources.
 func Applying(ctx context.Context, cl *kgo.Client, who []kafka.Principal, places []ACLPlace) ([]access.Rule, error) {
 	filters := []access.Filter{access.Everything()}
 	if len(places) > 0 {
@@ -149,7 +151,7 @@ func Applying(ctx context.Context, cl *kgo.Client, who []kafka.Principal, places
 		f := access.Everything()
 		f.Resource, f.Name, f.Pattern = p.Resource, &p.Name.Text, access.Match
 		if p.Name.Pattern == access.Prefixed || p.Name.Text == access.Wildcard {
-			f.Pattern = p.Name.Pattern // the rule itself
+			f.Pattern = p.Name.Pattern // For a prefix or wildcard, find only ACLs with exactly that pattern.
 		}
 		filters = append(filters, f)
 	}
@@ -159,7 +161,7 @@ func Applying(ctx context.Context, cl *kgo.Client, who []kafka.Principal, places
 	}), err
 }
 
-// FindACLs asks for the rules that any of the filters chooses, sorted by user.
+// FindACLs returns the ACLs that match any of the filters, sorted by principal and without duplicates.
 func FindACLs(ctx context.Context, cl *kgo.Client, filters ...access.Filter) ([]access.Rule, error) {
 	found := []access.Rule{}
 	for _, f := range filters {
@@ -192,7 +194,7 @@ func FindACLs(ctx context.Context, cl *kgo.Client, filters ...access.Filter) ([]
 	return slices.Compact(found), nil
 }
 
-// ACLError is the answer's error in the broker's words.
+// ACLError converts a response's error code and message into an error. It returns nil for the code 0.
 func ACLError(code int16, message *string) error {
 	if err := kerr.ErrorForCode(code); err != nil {
 		return &ops.Answered{Err: err, Message: display.Deref(message)}

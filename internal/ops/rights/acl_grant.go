@@ -15,7 +15,7 @@ func RoleNames() (list []string) {
 	return list
 }
 
-// Role are the rules of a role for what the flags name.
+// Role returns the ACLs that grant `user` the named role, such as producer or consumer, on the resources in n.
 func (n ACLNames) Role(name, user string) ([]access.Rule, error) {
 	role := access.Role(name)
 	if !slices.Contains(access.Roles, role) {

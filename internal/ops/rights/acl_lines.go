@@ -7,22 +7,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// RuleChoice is what acl list takes: users, and names as people write them. Its zero value chooses every rule.
+// ACLFilter selects ACLs by user and resource names, written as for `acl list`. The zero value selects all ACLs.
 type RuleChoice struct{ Users, Topics, Groups, TransactionalIDs []string }
 
-// RuleLine is the rules that differ in their operation alone, in the words of the commands.
+// ACLLine is a group of ACLs that differ only in their operation, formatted as the commands print them.
 type RuleLine struct {
-	User       string // * is everybody
+	User       string // User is "*" for all users.
 	Denies     bool
 	Operations []string
 	Resource   string
-	Name       string // orders-* is a prefix
+	Name       string // Name ends in "*" for a prefix, as in "orders-*".
 	Host       string
-	// Idle says why they can match no request; empty: they can.
+	// Idle, if not empty, explains why these ACLs can never match a request.
 	Idle string
 }
 
-// RuleLines are the rules that apply to a choice, by user.
+// ACLLines returns the ACLs that match a filter, merged into lines and sorted by user.
 func RuleLines(ctx context.Context, cl *kgo.Client, c RuleChoice) (lines []RuleLine, err error) {
 	who, err := Principals(c.Users)
 	if err != nil {

@@ -23,18 +23,19 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// AccessReport is what all brokers have seen.
+// AccessReport combines, from all brokers, the ACL mode and the requests that the ACLs deny or would deny.
 type AccessReport struct {
 	Mode    string           `json:"mode"`
-	Since   time.Time        `json:"since,omitzero"` // every broker has watched from then on
+	Since   time.Time        `json:"since,omitzero"` // Since is the time from which all brokers have been observing requests.
 	Refused []RefusedUser    `json:"refused"`
-	Lost    int64            `json:"lost,omitempty"` // refusals that brokers had no room for
+	Lost    int64            `json:"lost,omitempty"` // Lost counts the denials that brokers had no room to record.
 	Unasked map[int32]string `json:"unasked,omitempty"`
-	// Open are the brokers that do not enforce the rules although others do. Mode is theirs then.
+	// Open lists the brokers that do not enforce ACLs although other brokers do. Mode is then the mode of the open
+	// brokers.
 	Open []int32 `json:"open_brokers,omitempty"`
 }
 
-// Failure is why the report must not be relied on; nil: it may.
+// Failure returns the reason why the report cannot be relied on, or nil if the report is complete and consistent.
 func (r AccessReport) Failure() error {
 	switch {
 	case len(r.Open) > 0:
@@ -47,15 +48,15 @@ func (r AccessReport) Failure() error {
 	return nil
 }
 
-// RefusedUser is somebody who would be refused something.
+// RefusedUser is a principal with requests that the ACLs deny or would deny.
 type RefusedUser struct {
 	Principal kafka.Principal `json:"principal"`
 	Needs     []RefusedNeed   `json:"needs"`
-	// Steps let the user in: commands, or what to do first.
+	// Steps lists the commands or instructions that grant the user the missing permissions.
 	Steps []string `json:"steps"`
 }
 
-// RefusedNeed is one right that somebody lacks.
+// MissingPermission is one permission that a principal lacks, with statistics on the affected requests.
 type RefusedNeed struct {
 	Operation string    `json:"operation"`
 	Resource  string    `json:"resource"`
@@ -66,7 +67,7 @@ type RefusedNeed struct {
 	Last      time.Time `json:"last"`
 }
 
-// Report asks the members of a cluster what they have seen.
+// Report fetches the ACL denials that each node has recorded and merges them into one report.
 func Report(ctx context.Context, m kadm.Metadata, doors []ops.Door) (AccessReport, error) {
 	var all []admin.AccessStatus
 	unasked := map[int32]string{}
@@ -101,7 +102,7 @@ func firstReason(unasked map[int32]string) string {
 	return "there is none"
 }
 
-// joinAccess joins what several brokers have seen.
+// joinAccess merges the access statuses of several brokers into one report.
 func joinAccess(all []admin.AccessStatus) AccessReport {
 	r := AccessReport{Mode: all[0].Mode, Refused: []RefusedUser{}}
 	users := map[kafka.Principal]map[refusedKey]*RefusedNeed{}
@@ -167,10 +168,11 @@ func with(list []string, text string) []string {
 	return append(list, text)
 }
 
-// flagWord is one of Kafka's names as the flags of acl create take it.
+// flagWord converts a Kafka enum name to the form that the flags of `acl create` take.
 func flagWord(name string) string { return strings.ReplaceAll(strings.ToLower(name), "_", "-") }
 
-// isImplied reports whether another need of the same user brings this one along.
+// isImplied reports whether granting another of the user's missing permissions would also grant n, as READ implies
+// DESCRIBE.
 func isImplied(needs map[refusedKey]*RefusedNeed, n *RefusedNeed) bool {
 	stronger := map[string][]string{"describe": {"read", "write", "delete", "alter"}, "describe-configs": {"alter-configs"}}
 	for _, op := range stronger[n.Operation] {
@@ -178,7 +180,7 @@ func isImplied(needs map[refusedKey]*RefusedNeed, n *RefusedNeed) bool {
 			return true
 		}
 	}
-	if n.Operation == "idempotent-write" { // whoever may write to a topic may do so
+	if n.Operation == "idempotent-write" { // WRITE on any topic implies IDEMPOTENT_WRITE.
 		for k := range needs {
 			if k.operation == "write" && k.resource == "topic" {
 				return true
@@ -188,7 +190,8 @@ func isImplied(needs map[refusedKey]*RefusedNeed, n *RefusedNeed) bool {
 	return false
 }
 
-// grants are the commands that let somebody in: one for all resources that need the same.
+// grantCommands returns the `acl create` commands that grant a user's missing permissions. Resources that need the
+// same operations share one command.
 func grants(u RefusedUser) (steps []string) {
 	if why := noRuleFor("user", strings.TrimPrefix(string(u.Principal), "User:")); why != "" {
 		return []string{why}
@@ -225,20 +228,21 @@ func grants(u RefusedUser) (steps []string) {
 	return steps
 }
 
-// noRuleFor says what to do about a name for which no command makes a rule; "" for any other.
-// The name itself is left out, because people paste these lines.
+// ungrantableAdvice returns advice for a user or resource name for which no command can create an ACL, and "" for
+// any other name. The advice omits the name, because users paste these lines into a shell.
 func noRuleFor(what, name string) string {
 	switch {
 	case name == access.Wildcard:
 		return fmt.Sprintf("# rename the %s whose name is *: a rule for it would be one for every %s", what, what)
-	case name == "", !shell.CanPass(name), strings.ContainsRune(name, utf8.RuneError): // JSON has that for bytes that are not UTF-8
+	// JSON replaces invalid UTF-8 with RuneError.
+	case name == "", !shell.CanPass(name), strings.ContainsRune(name, utf8.RuneError):
 		return fmt.Sprintf("# rename each %s whose name is empty, has a NUL or is not UTF-8: no command can name it", what)
 	}
 	return ""
 }
 
-// loginSteps say how a client without a login gets one. A rule for everybody who does not log
-// in would be worth nothing.
+// loginSteps returns instructions for making anonymous clients authenticate. It suggests no ACL, because an ACL for
+// all anonymous clients would protect nothing.
 func loginSteps(logins []string) []string {
 	if len(logins) == 0 {
 		return []string{"add a listener where clients log in, such as SASL_SSL, to listeners in the configuration of each broker",

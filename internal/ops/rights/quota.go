@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/security/quota"
 )
 
-// AmountText is a value as people read it.
+// AmountText formats a quota value for display. Byte rates get a unit, such as "1.0 MiB/s".
 func AmountText(key string, v float64) string {
 	if k, _ := quota.KindOf(key); (k == quota.ProducedBytes || k == quota.ConsumedBytes) && v < 1<<62 {
 		return display.BytesText(int64(v)) + "/s"
@@ -17,10 +17,11 @@ func AmountText(key string, v float64) string {
 	return strconv.FormatFloat(v, 'g', -1, 64)
 }
 
-// QuotaLine is one limit for people. A part of its entity is a name, "(default)", or empty.
+// QuotaLine is one quota value formatted for display. User, ClientID and Address are each a name, "(default)", or
+// empty.
 type QuotaLine struct{ User, ClientID, Address, Quota, Value string }
 
-// QuotaLines has a line for each limit.
+// QuotaLines returns one line for each value of each quota entity.
 func QuotaLines(all kadm.DescribedClientQuotas) (lines []QuotaLine) {
 	for _, q := range all {
 		names := map[string]string{}

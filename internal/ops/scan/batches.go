@@ -12,25 +12,26 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// Outcome is what has become of the transaction of a record.
+// Outcome is the state of the transaction that a record belongs to.
 type Outcome uint8
 
-// The outcomes.
+// These are the possible transaction outcomes of a record.
 const (
 	NoTransaction Outcome = iota
 	Committed
 	Aborted
-	Open // the partition has no marker for it
-	// Unstable is open, or ended by a marker that was not read: the leader tells only below the last stable offset.
+	Open // Open means that the partition has no marker for the transaction yet.
+	// Unstable means that the transaction is either open or ended by a marker that was not read. The leader reports
+	// aborted transactions only below the last stable offset.
 	Unstable
 )
 
-// batch is a whole one with the right checksum.
+// batch is a complete record batch whose checksum has been verified.
 type batch struct {
 	record.Header
 	bytes   []byte
 	outcome Outcome
-	held    bool // it lies behind the last stable offset
+	held    bool // pastLSO is true if the batch is at or after the last stable offset.
 }
 
 func (b *batch) base() int64 { return int64(b.BaseOffset) }
@@ -38,11 +39,13 @@ func (b *batch) end() int64  { return int64(b.End()) }
 
 var errNothing = errors.New("its leader returns no records there at present")
 
-// fetchBatches returns at least one batch that ends behind f.From.
+// fetchBatches fetches batches from a partition and determines their transaction outcomes. On success it returns at
+// least one batch that ends after f.From.
 func fetchBatches(ctx context.Context, l Leaders, f Fetch) ([]batch, error) {
 	f.Committed = true
 	got, err := l.Fetch(ctx, f)
-	if err == nil && len(got.RecordBatches) == 0 { // nothing is left below the last stable offset
+	// Nothing is left below the last stable offset, so retry with read_uncommitted.
+	if err == nil && len(got.RecordBatches) == 0 {
 		f.Committed = false
 		got, err = l.Fetch(ctx, f)
 	}
@@ -51,7 +54,7 @@ func fetchBatches(ctx context.Context, l Leaders, f Fetch) ([]batch, error) {
 	}
 	batches, err := split(got.RecordBatches)
 	batches = slices.DeleteFunc(batches, func(b batch) bool { return b.end() <= f.From })
-	if len(batches) == 0 { // what is corrupt behind good batches is met by the next fetch
+	if len(batches) == 0 { // Corruption is reported only if no good batch precedes it. Otherwise the next fetch reports it.
 		return nil, cmp.Or(err, errNothing)
 	}
 	if f.Committed {
@@ -62,14 +65,15 @@ func fetchBatches(ctx context.Context, l Leaders, f Fetch) ([]batch, error) {
 	return batches, nil
 }
 
-// Batch is a whole one with the right checksum.
+// Batch is a complete record batch with a verified checksum, and its transaction outcome.
 type Batch struct {
 	record.Header
 	Bytes   []byte
 	Outcome Outcome
 }
 
-// FetchBatches is for readers that need whole records. It returns at least one batch that ends behind f.From.
+// FetchBatches fetches batches for callers that need complete, unclipped records. On success it returns at least
+// one batch that ends after f.From.
 func FetchBatches(ctx context.Context, l Leaders, f Fetch) (list []Batch, _ error) {
 	batches, err := fetchBatches(ctx, l, f)
 	for _, b := range batches {
@@ -78,7 +82,8 @@ func FetchBatches(ctx context.Context, l Leaders, f Fetch) (list []Batch, _ erro
 	return list, err
 }
 
-// split returns the batches before the first that is corrupt. An answer may end with a part of one.
+// splitBatches parses the batches of a fetch response, up to the first corrupt batch. It ignores a partial batch at
+// the end, which fetch responses may contain.
 func split(b []byte) (batches []batch, err error) {
 	for len(b) >= record.HeaderSize {
 		h, err := record.ParseHeader(b)
@@ -96,7 +101,7 @@ func split(b []byte) (batches []batch, err error) {
 	return batches, nil
 }
 
-// marker is the outcome that a batch gives to the transaction of its producer; NoTransaction: it is no marker.
+// marker returns Committed or Aborted if the batch is a transaction marker, and NoTransaction otherwise.
 func (b *batch) marker() Outcome {
 	if !b.Attributes.Control() || b.Attributes.Compression() != record.None {
 		return NoTransaction
@@ -110,8 +115,8 @@ func (b *batch) marker() Outcome {
 	return Aborted
 }
 
-// judgeStable is for batches below the last stable offset. The leader names where each aborted transaction
-// begins; it lasts until the next marker of its producer.
+// setStableOutcomes sets the transaction outcomes of batches below the last stable offset. The leader lists the
+// first offset of each aborted transaction, which extends to its producer's next marker.
 func judgeStable(batches []batch, aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction) {
 	slices.SortFunc(aborted, func(x, y kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
 		return cmp.Compare(x.FirstOffset, y.FirstOffset)
@@ -136,7 +141,8 @@ func judgeStable(batches []batch, aborted []kmsg.FetchResponseTopicPartitionAbor
 	}
 }
 
-// judgeUnstable has only the markers among the batches to go by.
+// setUnstableOutcomes sets the transaction outcomes of batches fetched with read_uncommitted. It can use only the
+// markers among those batches.
 func judgeUnstable(batches []batch, got *kmsg.FetchResponseTopicPartition) {
 	unmarked := Unstable
 	if batches[len(batches)-1].end() >= got.HighWatermark {
@@ -151,9 +157,9 @@ func judgeUnstable(batches []batch, got *kmsg.FetchResponseTopicPartition) {
 			b.outcome = b.marker()
 			next[b.ProducerID] = cmp.Or(b.outcome, Unstable)
 		case !b.Attributes.Transactional():
-		case !b.held: // it has ended since the first fetch
+		case !b.held: // The transaction has ended since the first fetch.
 			b.outcome = cmp.Or(next[b.ProducerID], Unstable)
-		case b.base() == got.LastStableOffset: // it is what holds that offset back
+		case b.base() == got.LastStableOffset: // This transaction is holding back the last stable offset.
 			b.outcome = cmp.Or(next[b.ProducerID], Open)
 		default:
 			b.outcome = cmp.Or(next[b.ProducerID], unmarked)

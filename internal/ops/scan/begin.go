@@ -6,21 +6,22 @@ import (
 	"time"
 )
 
-// Start says which offsets a scan covers. It ends where the partitions end when it begins.
+// Start selects the offsets that a scan covers. The scan ends at the end offsets that the partitions have when it
+// begins.
 type Start struct {
-	Partitions []int32   // ascending
-	Offset     int64     // nothing before it
-	Time       time.Time // nothing before the first record at or after it; zero: no bound
+	Partitions []int32   // Partitions must be in ascending order.
+	Offset     int64     // Offset is the lowest offset to scan.
+	Time       time.Time // Time, if not zero, starts the scan at the first record with this timestamp or a later one.
 }
 
-// Trouble is why a partition cannot be read at present.
+// PartitionError is the reason why a partition cannot currently be read.
 type Trouble struct {
 	Partition int32
 	Err       error
 }
 
-// Begin is the cursor of a new scan. A partition whose leader does not answer stays in it as unknown, so that no
-// later round looks complete.
+// Begin returns the cursor for a new scan. A partition whose leader does not respond stays in the cursor with
+// unknown offsets, so that the scan never appears complete.
 func Begin(ctx context.Context, l Leaders, s Start) (c Cursor, troubles []Trouble) {
 	partitions := s.Partitions
 	first := int64(timeStart)
@@ -47,22 +48,23 @@ func Begin(ctx context.Context, l Leaders, s Start) (c Cursor, troubles []Troubl
 	return c, troubles
 }
 
-// Tail is one look of somebody who waits for new records.
+// Tail is the result of one poll for new records.
 type Tail struct {
-	New      Cursor // written since the look before
-	Seen     Cursor // for the next look: an empty span at the end of each partition
+	New      Cursor // New holds the offsets appended since the previous poll.
+	Seen     Cursor // Seen is the input for the next poll: an empty span at the end of each partition.
 	Troubles []Trouble
 }
 
-// Ends says which ends a tail follows.
+// Ends selects the partitions that Follow polls, and which end offset it uses.
 type Ends struct {
-	Partitions []int32 // ascending
-	// Stable takes the last stable offsets, so that the records of a transaction are new when it has ended.
+	Partitions []int32 // Partitions must be in ascending order.
+	// Stable uses the last stable offset as the end, so that a transaction's records appear only after it has
+	// ended.
 	Stable bool
 }
 
-// Follow finds what was written since seen, which is empty at the first look. A partition that was added meanwhile
-// is new from its start.
+// Follow returns the offsets appended since the cursor `seen`, which is empty on the first poll. For a partition
+// that was added since the previous poll, all offsets count as new.
 func Follow(ctx context.Context, l Leaders, e Ends, seen Cursor) (t Tail) {
 	before := map[int32]int64{}
 	for _, s := range seen {

@@ -8,22 +8,23 @@ import (
 	"slices"
 )
 
-// Span is the offsets [From, To) of a partition.
+// Span is the offset range [From, To) of a partition.
 type Span struct {
 	Partition int32
 	From, To  int64
 }
 
-// unknown is both ends of a span whose leader has not answered.
+// unknown is the value of both ends of a Span whose partition leader did not respond.
 const unknown = -1
 
 func (s Span) isUnknown() bool { return s.From == unknown }
 func (s Span) isEmpty() bool   { return s.From >= s.To }
 
-// Cursor is what a scan has left, by ascending partition.
+// Cursor lists the offset ranges that a scan still has to read, in ascending partition order.
 type Cursor []Span
 
-// Offsets is how many it spans. Markers and compaction make the records fewer.
+// Offsets returns the number of offsets in the cursor. There may be fewer records, because of transaction markers
+// and compaction.
 func (c Cursor) Offsets() (n int64) {
 	for _, s := range c {
 		n += min(s.To-s.From, math.MaxInt64-n)
@@ -31,10 +32,11 @@ func (c Cursor) Offsets() (n int64) {
 	return n
 }
 
-// IsWhole reports whether it knows the offsets of all its partitions. Otherwise only a new scan can be complete.
+// IsWhole reports whether the cursor has known offsets for all its partitions. If not, only a new scan can be
+// complete.
 func (c Cursor) IsWhole() bool { return !slices.ContainsFunc(c, Span.isUnknown) }
 
-// String is the cursor in letters that need no escape in an address.
+// String encodes the cursor as URL-safe text.
 func (c Cursor) String() string {
 	var b []byte
 	for _, s := range c {
@@ -45,13 +47,13 @@ func (c Cursor) String() string {
 	return base64.RawURLEncoding.EncodeToString(b)
 }
 
-// ErrCursor is the answer to a text that String has not written.
+// ErrCursor is returned for text that is not a cursor encoded by Cursor.String.
 var ErrCursor = errors.New("the place at which the search should go on cannot be read; search again")
 
-// offsetMax keeps sums of offsets from overflowing.
+// offsetMax is the largest offset accepted in a cursor, so that sums of offsets cannot overflow.
 const offsetMax = 1 << 61
 
-// ParseCursor reads what String has written.
+// ParseCursor decodes a cursor that Cursor.String encoded.
 func ParseCursor(text string) (c Cursor, err error) {
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil {

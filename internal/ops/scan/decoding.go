@@ -13,13 +13,16 @@ import (
 )
 
 const (
-	// A spell waits for the registry during its first registryWait, and decodes nothing after spellMax.
+	// A decodePass waits for the schema registry only during its first registryWait, and stops decoding after
+	// decodeTimeout.
 	registryWait, spellMax = 2 * time.Second, 4 * time.Second
-	// silenceKept is how long nobody waits for a registry that was silent: a step holds up all other searches.
+	// registryBackoff is how long scans stop waiting for the registry after it has timed out. A step that waits
+	// blocks all other searches.
 	silenceKept = 5 * time.Second
 )
 
-// DecodeLimits are those of one key or value. Every search that is under way may hold a buffer of that size.
+// DecodeLimits are the limits for decoding one key or value. Every running search may hold a buffer of
+// DecodeLimits.Bytes.
 var DecodeLimits = decode.Limits{Bytes: 2 << 20, Time: time.Second}
 
 var (
@@ -27,14 +30,14 @@ var (
 	errTooSlow = errors.New("the records around it took too long to decode")
 )
 
-// Decoders read the keys and the values of one page, through all its rounds. They may be the same. The zero value
+// Decoders holds the key and value decoders for all rounds of one page. Both may be the same Reader. The zero value
 // decodes nothing.
 type Decoders struct{ Keys, Values *decode.Reader }
 
-// Decoded is what has become of a key or a value with a schema id.
+// Decoded is the result of decoding a key or value with a schema id or a fixed type.
 type Decoded struct {
-	decode.Result       // without its JSON
-	Text          Field // the JSON, clipped like the bytes
+	decode.Result       // Result.JSON is nil; use Text instead.
+	Text          Field // Text is the decoded JSON, clipped to the same length limit as the raw bytes.
 }
 
 func decodedOf(r decode.Result, most int) *Decoded {
@@ -46,13 +49,13 @@ func decodedOf(r decode.Result, most int) *Decoded {
 	return &Decoded{r, text}
 }
 
-// Place is that of a record.
+// Position identifies a record by partition and offset.
 type Place struct {
 	Partition int32
 	Offset    int64
 }
 
-// silence is when the registry was last waited for in vain.
+// registryOutage records when a wait for the schema registry last timed out.
 type silence struct{ at atomic.Pointer[time.Time] }
 
 func (s *silence) lasts(c clock.Clock) bool {
@@ -60,17 +63,18 @@ func (s *silence) lasts(c clock.Clock) bool {
 	return at != nil && c.Since(*at) < silenceKept
 }
 
-// spell is decoding within one bound of time: that of a step, or of the entries at the end of a round.
+// decodePass is a period of decoding with one shared time limit. It covers either one step, or the page's entries
+// at the end of a round.
 type spell struct {
 	Decoders
 	scanner          *Scanner
 	working, waiting context.Context
 	end              func()
-	// isTrusting says that the registry has not failed in this spell, nor lately.
+	// registryOK is true if the registry has failed neither during this pass nor within registryBackoff before it.
 	isTrusting bool
 }
 
-// beginSpell returns one whose end has to be called.
+// beginDecodePass starts a decodePass and its timers. The caller must call the pass's end function.
 func (r *round) beginSpell(ctx context.Context) *spell {
 	c := r.scanner.clock
 	working, stop := clock.Within(ctx, c, spellMax)
@@ -101,12 +105,14 @@ func (s *spell) read(with *decode.Reader, part readPart, r decode.Record, data, 
 	switch {
 	case with == nil, data == nil:
 		return decode.Result{}
-	case s.working.Err() != nil && (header != nil || len(data) > 0 && data[0] == 0): // anything else costs no time
+	// After the timeout, skip only data that may have a schema id. Other data is cheap to handle.
+	case s.working.Err() != nil && (header != nil || len(data) > 0 && data[0] == 0):
 		return decode.Result{Outcome: decode.Undecoded, Cause: decode.OverLimit, Err: errTooSlow}
 	}
 	got := part(with, s.waiting, r)
 	if down, is := errors.AsType[*registry.UnavailableError](got.Err); is && errors.Is(down.Err, context.Canceled) {
-		got.Err = &registry.UnavailableError{Registry: down.Registry, Trouble: down.Trouble, Err: errSilent} // its client drops the cause
+		// Restore the cause of the cancellation, which the registry's HTTP client discards.
+		got.Err = &registry.UnavailableError{Registry: down.Registry, Trouble: down.Trouble, Err: errSilent}
 	}
 	if got.Outcome == decode.Unavailable && s.isTrusting {
 		s.isTrusting = false
@@ -117,7 +123,7 @@ func (s *spell) read(with *decode.Reader, part readPart, r decode.Record, data, 
 	return got
 }
 
-// toDecode is valid as long as its batch is.
+// toDecode returns the record in the form that package decode takes. The result aliases the batch's memory.
 func (s *stored) toDecode() decode.Record {
 	r := decode.Record{Key: s.Key, Value: s.Value}
 	for name, value := range s.headers() {
@@ -126,11 +132,12 @@ func (s *stored) toDecode() decode.Record {
 	return r
 }
 
-// idMax is room for the header with a schema id: a GUID and the indexes of a Protobuf message.
+// idMax is the largest schema id header that is copied for later decoding. It fits a GUID and Protobuf message
+// indexes.
 const idMax = 256
 
-// decodeClipped decodes what an entry has only the beginning of. The rest waits for the end of the round: most entries
-// that are found are not returned.
+// decodeClipped immediately decodes a key or value that the entry stores only in part, while the whole record is
+// still available. Other fields are decoded at the end of the round, because most matches are not returned.
 func (s *spell) decodeClipped(e *Entry, whole decode.Record, c Clip) {
 	if e.Value.IsClipped() || len(whole.ValueID) > idMax {
 		e.Value.Decoded = decodedOf(s.value(whole), c.Value)
@@ -144,14 +151,15 @@ func (s *spell) decodeClipped(e *Entry, whole decode.Record, c Clip) {
 	}
 }
 
-// decodeRest takes the values first: keys that are numbers look like ever new schema ids.
+// decodeRest decodes the fields that decodeClipped deferred. It decodes values first, because numeric keys look
+// like an endless series of new schema ids and can use up the time.
 func (s *spell) decodeRest(entries []Entry, c Clip) {
 	for i := range entries {
 		if e := &entries[i]; e.undecoded.Value != nil {
 			e.Value.Decoded = decodedOf(s.value(e.undecoded), c.Value)
 		}
 	}
-	s.isTrusting = false // if such keys use the time up, that is no silence
+	s.isTrusting = false // A timeout caused by such keys must not count as a registry outage.
 	for i := range entries {
 		if e := &entries[i]; e.undecoded.Key != nil {
 			e.Key.Decoded = decodedOf(s.key(e.undecoded), c.Key)

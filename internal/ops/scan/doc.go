@@ -1,19 +1,21 @@
-// Package scan looks through the records of a topic for a person: newest or oldest first, filtered, a page at a time.
+// Package scan searches the records of a topic interactively: newest or oldest first, with a filter, one page at a
+// time. The console's record pages use it, and some commands use its helpers for reading batches.
 //
-// A scan goes in rounds. Each takes a Cursor and returns the one that is left, so nothing is kept between two of
-// them: a scan is stopped by not asking again, and any broker can continue it.
+// A scan runs in rounds. Each round takes a Cursor and returns a Cursor for the offsets that remain, so no state is
+// kept between rounds. A caller stops a scan by not running another round, and any broker can continue the scan.
 //
-// It fetches and unpacks batches itself. The client's consumer would unpack a whole answer at once, whatever that
-// grows to, and cannot tell aborted records from the others without dropping them.
+// The package fetches and decompresses batches itself. The franz-go consumer would decompress a whole fetch
+// response at once, with no size limit, and cannot identify aborted records without dropping them.
 //
 // # Invariants
 //
-//  1. The rounds of a scan return every match once, those of a partition in the order of their offsets. What could
-//     not be looked at is never passed over in silence: it is an entry of its own, a Trouble, Page.Deleted or
-//     Page.Unsearched.
-//  2. A record is called committed or aborted only if its leader has said so, or its marker was read.
-//  3. No byte of a batch with a wrong checksum is returned.
-//  4. Whatever the records are, a round holds one answer of a leader, one unpacked batch of at most UnpackedMax,
+//   - The rounds of a scan return every match exactly once, in offset order within each partition. Data that could
+//     not be examined is never skipped silently: it is reported as its own Entry, as a PartitionError, in
+//     Page.Deleted or in Page.Unsearched.
+//   - A record is reported as committed or aborted only if its leader said so or its transaction marker was read.
+//   - No byte of a batch with a wrong checksum is returned.
+//   - For any input, a round holds at most one fetch response, one decompressed batch of up to UnpackedMax bytes,
 //     one decoded value within DecodeLimits, and clipped copies of its matches.
-//  5. Whatever the records and the registry do, decoding holds a step up for spellMax and one more value at most.
+//   - For any input and any registry behaviour, decoding delays a step by at most decodeTimeout plus the time for
+//     one more value.
 package scan

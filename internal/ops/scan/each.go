@@ -10,11 +10,12 @@ import (
 	"holdfast/internal/ops/decode"
 )
 
-// fetchBytes is what a reader of a whole span asks for at once.
+// fetchBytes is the fetch size for reading a whole span.
 const fetchBytes = 4 << 20
 
-// Each hands over the records of a span, also those of aborted and open transactions. A record is valid only during the call.
-// Records that were deleted or given up are no error. After an error, next is the first offset that may not have been handed over.
+// Each calls `take` for every record in a span, including records of aborted and open transactions. A record is
+// valid only during the call. Offsets that were deleted or recorded as lost are skipped without an error. After an
+// error, `next` is the first offset that may not have been delivered.
 func Each(ctx context.Context, l Leaders, s Span, take func(offset int64, r decode.Record)) (next int64, _ error) {
 	var u unpacker
 	for s.From < s.To {

@@ -10,61 +10,65 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// Kind is what an entry stands for.
+// Kind says whether an Entry is a record, a transaction marker, or a placeholder for unreadable records.
 type Kind uint8
 
-// The kinds. A scan returns the last three whatever its filter, since a match may have been among them.
+// These are the kinds of Entry. A scan returns Lost, TooLarge and Malformed entries regardless of its filter,
+// because they may hide a match.
 const (
 	Data      Kind = iota
-	Marker         // ends a transaction; only One returns it
-	GivenUp        // offsets whose records were lost; Value is the reason
-	TooLarge       // a batch that unpacks to more than UnpackedMax
-	Malformed      // a batch whose records cannot be decoded
+	Marker         // Marker is a transaction marker. Only Scanner.One returns markers.
+	GivenUp        // Lost stands for offsets whose records were lost. Entry.Value holds the reason.
+	TooLarge       // TooLarge stands for a batch that decompresses to more than UnpackedMax.
+	Malformed      // Malformed stands for a batch whose records cannot be parsed.
 )
 
-// UnpackedMax is the most that is unpacked of one batch. A few kilobytes of zstd can hold gigabytes.
+// UnpackedMax limits the decompressed size of one batch. A few kilobytes of zstd can expand to gigabytes.
 const UnpackedMax = 16 << 20
 
-// Entry is a record, or what stands in the place of some.
+// Entry is one result of a scan: a record, or a placeholder for a batch whose records are not shown.
 type Entry struct {
 	Kind      Kind
 	Partition int32
 	Offset    int64
-	End       int64 // behind its last offset
-	Time      int64 // milliseconds since 1970; below 0: it has none
+	End       int64 // End is the offset after the entry's last offset.
+	Time      int64 // Time is the timestamp in Unix milliseconds, or negative if there is none.
 	Outcome   Outcome
-	// Held says that it lies behind the last stable offset, where readers of committed records wait.
+	// Held is true if the entry is at or after the last stable offset, so read_committed consumers cannot read it
+	// yet.
 	Held       bool
 	Key, Value Field
 	Headers    []Header
-	// HeaderCount is how many it has, which may be more than Headers.
+	// HeaderCount is the record's number of headers, which may exceed len(Headers).
 	HeaderCount int
 	Batch       record.Header
 
-	undecoded decode.Record // what is left to the end of the round
+	undecoded decode.Record // undecoded holds the fields whose decoding is deferred to the end of the round.
 }
 
-// Field is the beginning of a key or a value.
+// Field is a key, a value or part of a header, possibly clipped to a prefix.
 type Field struct {
 	Bytes []byte
-	Size  int // of the whole; -1: null
-	// Decoded is nil for what has no schema id.
+	Size  int // Size is the full size in bytes, or -1 for null.
+	// Decoded is nil if no decoding was attempted, for example because the field has no schema id.
 	Decoded *Decoded
 }
 
-// IsNull tells a null from an empty one.
+// IsNull reports whether the field is null, as opposed to empty.
 func (f Field) IsNull() bool { return f.Size < 0 }
 
-// IsClipped reports whether Bytes is not all of it.
+// IsClipped reports whether Bytes holds only a prefix of the field.
 func (f Field) IsClipped() bool { return len(f.Bytes) < f.Size }
 
-// Header is one that the application gave to a record.
+// Header is one record header.
 type Header struct{ Name, Value Field }
 
-// Clip is how much of a record is kept: bytes of the key, of the value and of each half of a header, and how many headers.
+// Clip limits how much of a record an Entry keeps: the bytes of the key, of the value, and of each header name and
+// value, and the number of headers.
 type Clip struct{ Key, Value, Header, Headers int }
 
-// clipped copies, so that a match does not keep its batch in memory.
+// clipped returns a Field with a copy of up to `most` bytes of b. Copying keeps a match from pinning its whole
+// batch in memory.
 func clipped(b []byte, most int) Field {
 	if b == nil {
 		return Field{Size: -1}
@@ -72,13 +76,14 @@ func clipped(b []byte, most int) Field {
 	return Field{Bytes: bytes.Clone(b[:min(most, len(b))]), Size: len(b)}
 }
 
-// stored is a record within its batch.
+// rawRecord is a record whose bytes still point into its batch.
 type stored struct {
 	record.Record
 	encoded []byte
 }
 
-// headers decodes them one by one: in a list, a header of 2 bytes would take 40. The cursor has checked the lengths.
+// headers iterates over the record's headers without building a list, in which a 2-byte header would take 40 bytes.
+// record.Cursor has already validated the lengths.
 func (s *stored) headers() iter.Seq2[[]byte, []byte] {
 	return func(yield func(name, value []byte) bool) {
 		b := s.encoded
@@ -95,8 +100,8 @@ func (s *stored) headers() iter.Seq2[[]byte, []byte] {
 		}
 		number()  // length
 		b = b[1:] // attributes
-		number()  // time
-		number()  // offset
+		number()  // timestamp delta
+		number()  // offset delta
 		field()   // key
 		field()   // value
 		for range number() {
@@ -107,7 +112,7 @@ func (s *stored) headers() iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// whole is the entry for a batch whose records are not shown.
+// batchEntry returns an Entry of the given kind that covers the whole batch.
 func (b *batch) whole(kind Kind, partition int32) Entry {
 	return Entry{Kind: kind, Partition: partition, Offset: b.base(), End: b.end(), Time: int64(b.MaxTimestamp),
 		Outcome: b.outcome, Held: b.held, Batch: b.Header}
@@ -125,15 +130,15 @@ func (b *batch) entry(partition int32, s *stored, c Clip) Entry {
 	return e
 }
 
-// unpacker reads the records of batches, one batch after the other, in the same memory.
+// unpacker decompresses batches and iterates over their records, reusing one buffer.
 type unpacker struct {
 	plain []byte
-	// work is how many bytes it has gone over.
+	// work counts the uncompressed bytes processed so far.
 	work int
 }
 
-// each calls take with every record of a batch, until that returns false. The records are valid until the next call.
-// The result is Data, or why the records cannot be read.
+// each calls `take` for every record of a batch until `take` returns false. The records' bytes are valid until the
+// next call of each. It returns Data on success, and TooLarge or Malformed if the batch cannot be read.
 func (u *unpacker) each(b *batch, take func(*stored) bool) Kind {
 	h, whole := b.Header, b.bytes
 	if codec := h.Attributes.Compression(); codec != record.None {
@@ -145,7 +150,8 @@ func (u *unpacker) each(b *batch, take func(*stored) bool) Kind {
 			}
 			return Malformed
 		}
-		h.Attributes -= record.Attributes(codec) // the cursor would unpack without a bound
+		// Clear the codec, or record.Cursor would decompress the data again, without a size limit.
+		h.Attributes -= record.Attributes(codec)
 		u.plain, whole = plain, plain
 	}
 	u.work += len(whole)

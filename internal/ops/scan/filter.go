@@ -13,23 +13,24 @@ import (
 	"holdfast/internal/ops/decode"
 )
 
-// Filter chooses records. All of its parts must hold; the zero value chooses every record. Key and Value
-// are looked for in the bytes, and in the JSON that these decode to.
+// Filter selects records. A record must satisfy all conditions, and the zero value matches every record. Key and
+// Value are matched against both the raw bytes and the decoded JSON.
 type Filter struct {
 	Key     Text
-	KeyPart bool // the key contains Key; otherwise it is Key
-	Value   Text // the value contains it
-	// Header is contained in the name or the value of a header. NAME:TEXT is also a header of that name whose value
-	// contains the text.
+	KeyPart bool // KeyPart matches keys that contain Key. Otherwise the key must equal Key.
+	Value   Text // Value must be contained in the record's value.
+	// Header must be contained in the name or value of some header. The form NAME:TEXT also matches a header named
+	// NAME whose value contains TEXT.
 	Header Text
-	// Committed leaves out what a reader of committed records does not get.
+	// Committed excludes the records that a read_committed consumer would not receive.
 	Committed bool
 }
 
-// Text is the bytes that somebody may mean by what they typed; none: they typed nothing.
+// Text holds the alternative byte strings that a search term may mean. It is nil for an empty term.
 type Text [][]byte
 
-// ParseText takes 0x6869 both as these six letters and as the two bytes that they spell, and JSON also without its layout.
+// ParseText returns the possible meanings of a search term. "0x6869" matches both those six characters and the two
+// bytes they encode in hex. A JSON fragment also matches with its white space removed.
 func ParseText(typed string) Text {
 	if typed == "" {
 		return nil
@@ -46,8 +47,8 @@ func ParseText(typed string) Text {
 	return t
 }
 
-// ParseValue is ParseText for values, which are often JSON. It also takes Müller as M\u00fcller, which Python writes,
-// and as M\u00FCller, which .NET writes.
+// ParseValue is like ParseText, for record values, which are often JSON. It also matches JSON escapes: Müller
+// matches M\u00fcller, as Python writes it, and M\u00FCller, as .NET writes it.
 func ParseValue(typed string) Text {
 	t := ParseText(typed)
 	if t == nil || !utf8.ValidString(typed) {
@@ -63,8 +64,9 @@ func ParseValue(typed string) Text {
 	return t
 }
 
-// compact drops the white space outside the strings of a piece of JSON, such as "name": "Ada" from the page of a record.
-// The piece may begin inside a string: the end of a name tells. Text without one stays as it is.
+// compact removes the white space outside of strings from a JSON fragment, such as `"name": "Ada"` copied from a
+// record's page. The fragment may start inside a string, which is inferred from the first `":`. Text without `":`
+// is returned unchanged.
 func compact(typed string) (form []byte) {
 	before, _, isJSON := strings.Cut(typed, `":`)
 	if !isJSON {
@@ -83,7 +85,8 @@ func compact(typed string) (form []byte) {
 	return form
 }
 
-// escaped leaves ASCII as it is: a quote that was typed is more likely one of the JSON than one within a string.
+// escaped replaces non-ASCII characters with \u escapes in the given format. ASCII is left unchanged, because a
+// typed quote is more likely JSON syntax than part of a string.
 func escaped(text, format string) (form []byte) {
 	for _, unit := range utf16.Encode([]rune(text)) {
 		if unit < utf8.RuneSelf {
@@ -112,7 +115,7 @@ func (t Text) isInHeader(name, value []byte) bool {
 	return named && parted && bytes.Contains(value, bytes.TrimPrefix(rest, []byte(" ")))
 }
 
-// IsSet reports whether it may leave a record out.
+// IsSet reports whether the filter has any condition, so that it can exclude records.
 func (f *Filter) IsSet() bool {
 	return f.Key != nil || f.Value != nil || f.Header != nil || f.Committed
 }
@@ -121,16 +124,16 @@ func (f *Filter) takesBatch(b *batch) bool {
 	return !f.Committed || !b.held && (b.outcome == NoTransaction || b.outcome == Committed)
 }
 
-// match is whether a record has what is looked for. Of several parts, the lowest counts.
+// match says whether a record satisfies a filter condition. The result for several conditions is their minimum.
 type match uint8
 
 const (
 	no    match = iota
-	maybe       // not in its bytes, and these have a schema id and did not decode
+	maybe       // maybe means that the raw bytes do not match, and that they have a schema id but could not be decoded.
 	yes
 )
 
-// judge decodes only what the bytes leave open.
+// evaluate applies the filter to a record. It decodes a key or value only if the raw bytes do not already match.
 func (f *Filter) judge(d *spell, s *stored) match {
 	if !f.takesHeaders(s) {
 		return no
@@ -151,7 +154,8 @@ func matchOf(r decode.Result, takes func(text []byte) bool) match {
 	switch {
 	case r.Outcome == decode.Decoded && takes(r.JSON):
 		return yes
-	case r.Outcome == decode.Decoded, r.Outcome == decode.NoID, r.Format == decode.Number: // a number has no other form
+	// Data that is not a valid number has no other decoded form.
+	case r.Outcome == decode.Decoded, r.Outcome == decode.NoID, r.Format == decode.Number:
 		return no
 	}
 	return maybe
@@ -164,7 +168,8 @@ func (f *Filter) takesKey(key []byte) bool {
 	return f.Key.is(key)
 }
 
-// takesDecodedKey also takes a key that is a string without its quotes.
+// matchesDecodedKey matches the filter against a key's decoded JSON. A key that is a JSON string also matches
+// without its quotes.
 func (f *Filter) takesDecodedKey(text []byte) bool {
 	var plain string
 	return f.takesKey(text) || text[0] == '"' && json.Unmarshal(text, &plain) == nil && f.takesKey([]byte(plain))

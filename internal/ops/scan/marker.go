@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Sought is the first marker of a producer epoch that a partition has from a time on.
+// MarkerQuery selects the first transaction marker of a producer id and epoch in a partition, starting at the time
+// Since.
 type Sought struct {
 	Partition int32
 	Since     time.Time
@@ -14,11 +15,12 @@ type Sought struct {
 	Epoch     int16
 }
 
-// FindMarker reads until that marker, or the end of the partition.
+// FindMarker reads the partition until it finds the marker that s selects, or reaches the end.
 func FindMarker(ctx context.Context, l Leaders, s Sought) (marker Batch, found bool, _ error) {
 	list := func(time int64) Listed { return l.List(ctx, []int32{s.Partition}, time)[s.Partition] }
 	from, end := list(s.Since.UnixMilli()), list(timeEnd)
-	if from.Err == nil && from.Offset < 0 { // the times of records are the producers' word
+	// No record is that recent, but producers set the timestamps, so search from the start.
+	if from.Err == nil && from.Offset < 0 {
 		from = list(timeStart)
 	}
 	if err := cmp.Or(from.Err, end.Err); err != nil {

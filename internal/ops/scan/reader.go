@@ -11,25 +11,27 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// A step ends after so many unpacked bytes, or after so long, so that the round can look at its clock.
+// A step ends after processing stepWork uncompressed bytes or after stepTime, so that the round can check its own
+// time limit.
 const stepWork, stepTime = 4 << 20, 100 * time.Millisecond
 
-// reader is one partition during a round. Its offsets lie in this order, or backwards in the opposite one:
+// reader is the scan state of one partition during a round. The partition's offsets fall into three consecutive
+// ranges, in reverse order for a backward scan:
 //
-//	returned or passed over | found, and what lies between them | unread
+//	returned or skipped | found, and the offsets between those matches | unread
 type reader struct {
 	*round
 	unread Span
 	found  []Entry
-	// reached is the time up to which it has read, once hasRead.
+	// reached is the timestamp up to which the partition has been read. It is valid if hasRead is true.
 	reached int64
 	hasRead bool
-	// window is how many offsets before the end the next fetch of a backward scan begins.
+	// window is how many offsets before the end of the unread range the next fetch of a backward scan starts.
 	window int64
 	err    error
 }
 
-// left is what a later round has to read.
+// remaining returns the offsets that a later round must read, including matches that were found but not returned.
 func (r *reader) left() Span {
 	s := r.unread
 	switch {
@@ -42,7 +44,7 @@ func (r *reader) left() Span {
 	return s
 }
 
-// step fetches once, and looks through what it got.
+// step makes one fetch from the partition and searches the batches received.
 func (r *reader) step(ctx context.Context) error {
 	from := r.unread.From
 	if r.Backward {
@@ -75,7 +77,7 @@ func (r *reader) step(ctx context.Context) error {
 			return nil
 		}
 	}
-	if r.Backward { // compaction may have left offsets without a batch
+	if r.Backward { // Advance over the whole fetched range, because compaction may have left offsets without a batch.
 		r.unread.To = min(r.unread.To, from)
 	} else {
 		r.unread.From = min(r.unread.To, end)
@@ -83,8 +85,9 @@ func (r *reader) step(ctx context.Context) error {
 	return nil
 }
 
-// fitWindow reports whether a fetch has come up to the end of what is unread, and sizes the next one. A log
-// can be read only forwards, and nobody knows beforehand how many offsets fit into an answer.
+// fitWindow reports whether a backward scan's fetch reached the end of the unread range, and adjusts the window for
+// the next fetch. A log can only be fetched forwards, and the number of offsets that fit in a response is not known
+// in advance.
 func (r *reader) fitWindow(batches []batch, from, end int64) bool {
 	if end < r.unread.To {
 		r.window = min(end-from, r.unread.To-end)
@@ -100,7 +103,8 @@ func (r *reader) fitWindow(batches []batch, from, end int64) bool {
 	return true
 }
 
-// passDeleted goes on at the log start, where retention has overtaken the scan.
+// skipDeleted moves the scan to the log start offset if retention has deleted unread offsets. Otherwise it returns
+// `cause`.
 func (r *reader) passDeleted(ctx context.Context, cause error) error {
 	p := r.unread.Partition
 	start := r.leaders.List(ctx, []int32{p}, timeStart)[p]
@@ -113,13 +117,14 @@ func (r *reader) passDeleted(ctx context.Context, cause error) error {
 	return nil
 }
 
-// look takes the matches of a batch, as many as there is room for, and moves on behind them.
+// scanBatch collects a batch's matches, up to the partition's limit, and removes the searched offsets from the
+// unread range.
 func (r *reader) look(u *unpacker, d *spell, b *batch) {
 	room := r.each - len(r.found)
 	matches := r.matches(u, d, b, room)
 	r.found = append(r.found, matches...)
 	from, to := b.base(), b.end()
-	if len(matches) == room { // the rest of the batch may have more
+	if len(matches) == room { // The limit was reached, so the rest of the batch may have more matches.
 		from, to = matches[room-1].Offset, matches[room-1].End
 	}
 	if r.Backward {
@@ -132,7 +137,7 @@ func (r *reader) look(u *unpacker, d *spell, b *batch) {
 	}
 }
 
-// matches are the first ones of a batch in the direction of the scan.
+// matches returns up to `most` matching entries of a batch, the first in the direction of the scan.
 func (r *reader) matches(u *unpacker, d *spell, b *batch, most int) (list []Entry) {
 	switch {
 	case b.IsGap():
@@ -149,7 +154,7 @@ func (r *reader) matches(u *unpacker, d *spell, b *batch, most int) (list []Entr
 		if at := int64(s.Offset); at < r.unread.From || at >= r.unread.To || !r.takes(d, s) {
 			return at < r.unread.To
 		}
-		if len(kept) == 2*most { // backwards, only the last ones count
+		if len(kept) == 2*most { // A backward scan needs only the batch's last matches.
 			kept = append(kept[:0], kept[most:]...)
 		}
 		kept = append(kept, *s)
@@ -169,7 +174,8 @@ func (r *reader) matches(u *unpacker, d *spell, b *batch, most int) (list []Entr
 	return list
 }
 
-// takes reports whether a record matches, and notes the first of which nobody can tell.
+// isMatch reports whether a record matches the filter. It stores the position of the first undecidable record in
+// Page.Unsearched.
 func (r *reader) takes(d *spell, s *stored) bool {
 	answer := r.Filter.judge(d, s)
 	if answer == maybe && r.page.Unsearched == nil {
@@ -178,7 +184,8 @@ func (r *reader) takes(d *spell, s *stored) bool {
 	return answer == yes
 }
 
-// within keeps an entry for a whole batch from leading the cursor out of its span.
+// clampToUnread limits a whole-batch entry to the unread range, so that the entry cannot move the cursor outside
+// its span.
 func (r *reader) within(e Entry) Entry {
 	e.Offset, e.End = max(e.Offset, r.unread.From), min(e.End, r.unread.To)
 	return e

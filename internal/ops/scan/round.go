@@ -13,27 +13,29 @@ import (
 )
 
 const (
-	// roundsMax is how many rounds run at once; the others wait their turn.
+	// roundsMax limits the scan rounds that run concurrently. Further rounds wait.
 	roundsMax = 8
-	// foundMax is about how many matches a round holds while it finds out which come first.
+	// foundMax is roughly how many matches a round buffers while it merges the partitions by timestamp.
 	foundMax = 1000
-	// A round shares roundBytes among its first fetches.
+	// roundBytes is divided among a round's partitions to give the fetch size, which is kept between fetchBytesMin
+	// and fetchBytesMax.
 	roundBytes, fetchBytesMin, fetchBytesMax = 8 << 20, 16 << 10, 1 << 20
 )
 
-// Scanner runs the scans of a process. Together they use one processor at most: the process may be a broker.
+// Scanner runs all scans of a process. Only one scan decompresses and searches at a time, which limits scans to one
+// CPU, because the process may be a broker.
 type Scanner struct {
 	clock             clock.Clock
 	rounds, unpacking turns
 	silence           silence
 }
 
-// NewScanner returns one that is idle.
+// NewScanner returns an idle Scanner.
 func NewScanner(c clock.Clock) *Scanner {
 	return &Scanner{clock: c, rounds: make(turns, roundsMax), unpacking: make(turns, 1)}
 }
 
-// turns let as many in as their capacity.
+// semaphore limits concurrency to the capacity of the channel.
 type turns chan struct{}
 
 func (t turns) enter(ctx context.Context) error {
@@ -47,56 +49,60 @@ func (t turns) enter(ctx context.Context) error {
 
 func (t turns) leave() { <-t }
 
-// Query is one round.
+// Query holds the parameters of one scan round.
 type Query struct {
 	Cursor   Cursor
-	Backward bool // newest first
+	Backward bool // Backward returns the newest records first.
 	Filter   Filter
 	Clip     Clip
 	Decoders Decoders
-	Limit    int // of entries; at least 1
-	// Time is after how long the round returns what it has. It goes on until it has moved the cursor.
+	Limit    int // Limit is the maximum number of entries, at least 1.
+	// Time is the duration after which the round returns what it has found. The round runs longer if it has not yet
+	// advanced the cursor.
 	Time time.Duration
 }
 
-// Page is what a round has found. Its entries are merged by their times, as far as the round has come.
+// Page is the result of one scan round. Its entries are merged by timestamp across the partitions, as far as the
+// round has read them.
 type Page struct {
 	Entries []Entry
-	Left    Cursor // empty: the scan is complete
-	// Troubles are about partitions that stay in Left.
+	Left    Cursor // Left is the cursor for the next round. It is empty if the scan is complete.
+	// Errors lists the partitions that could not be read. They remain in Left.
 	Troubles []Trouble
-	// Deleted is how many offsets were deleted before the scan came to them.
+	// Deleted counts the offsets that were deleted before the scan reached them.
 	Deleted int64
-	// Unsearched is a record that may match, but has a schema id and did not decode; nil: there was none.
+	// Unsearched is the first record that may match but could not be decoded with its schema id, or nil if there
+	// was none.
 	Unsearched *Place
-	// Stuck says that all that is left has a trouble.
+	// Stuck is true if every partition in Left has an error, so another round would not help.
 	Stuck bool
 }
 
-// round is the state of one.
+// round is the state of one running scan round.
 type round struct {
 	Query
 	scanner    *Scanner
 	leaders    Leaders
 	readers    []*reader
 	page       Page
-	each       int // matches that a partition holds at most
+	each       int // perPartition limits the matches buffered for one partition.
 	fetchBytes int32
-	markers    bool // are entries, too
+	markers    bool // markers makes the round return transaction markers as entries.
 }
 
-// ErrNotAsked is the trouble of a partition that Begin could not ask.
+// ErrOffsetsUnknown is the error for a partition whose offsets Begin could not fetch.
 var ErrNotAsked = errors.New("its leader did not answer when the search began")
 
-// Run is one round. It fails only if ctx ends before its turn, or the topic may not be read.
+// Run runs one scan round. It returns an error only if ctx ends while the round waits to start, or if the user may
+// not read the topic. Other failures are reported in Page.Errors.
 func (s *Scanner) Run(ctx context.Context, l Leaders, q Query) (Page, error) {
 	return (&round{Query: q, scanner: s, leaders: l}).run(ctx)
 }
 
-// ErrNoRecord says that a partition has nothing at an offset.
+// ErrNoRecord means that a partition has no record at the requested offset.
 var ErrNoRecord = errors.New("no record")
 
-// One is what a partition has at an offset. Where it has nothing, the error says why, and wraps ErrNoRecord.
+// One returns the entry at one offset of a partition. If there is none, the error wraps ErrNoRecord and says why.
 func (s *Scanner) One(ctx context.Context, l Leaders, at Place, clip Clip, d Decoders) (Entry, error) {
 	partition, offset := at.Partition, at.Offset
 	end := l.List(ctx, []int32{partition}, timeEnd)[partition]
@@ -155,7 +161,7 @@ func (r *round) prepare() {
 	r.each = min(r.Limit, max(1, foundMax/n))
 	r.fetchBytes = int32(min(max(roundBytes/n, fetchBytesMin), fetchBytesMax))
 	if r.markers {
-		r.fetchBytes = fetchBytesMax // a marker behind the record may tell its outcome
+		r.fetchBytes = fetchBytesMax // Fetch more, because a later marker may reveal the record's transaction outcome.
 	}
 	window := int64(r.each)
 	if r.Filter.IsSet() {
@@ -170,7 +176,8 @@ func (r *round) prepare() {
 	}
 }
 
-// first is the partition whose next match may come before those of the others; nil: none has anything to do.
+// nextReader returns the partition whose next match could come first in timestamp order, or nil if no partition has
+// work left. If `onlyFound` is true, it considers only partitions with buffered matches.
 func (r *round) first(onlyFound bool) (best *reader) {
 	var bestRank int64
 	for _, p := range r.readers {
@@ -194,14 +201,17 @@ func (r *round) first(onlyFound bool) (best *reader) {
 	return best
 }
 
-// advance lets a partition take a step.
+// advance runs one step of a partition's reader. Only an authorization failure is returned; other errors are kept
+// in the reader.
 func (r *round) advance(ctx context.Context, p *reader) error {
 	isFirst := !p.hasRead
 	p.err = p.step(ctx)
 	if errors.Is(p.err, kerr.TopicAuthorizationFailed) {
 		return p.err
 	}
-	if isFirst && len(p.found) > 0 && r.held() > foundMax { // its time is enough to know when its turn comes
+	// Too many matches are buffered. Keep only the first match's timestamp, which is enough for ordering, and read
+	// the matches again later.
+	if isFirst && len(p.found) > 0 && r.held() > foundMax {
 		p.unread, p.reached, p.found = p.left(), p.found[0].Time, nil
 	}
 	return nil

@@ -15,47 +15,55 @@ import (
 	"holdfast/internal/ops/fanout"
 )
 
-// Fetch is one question for batches.
+// Fetch holds the parameters of one fetch request for a single partition.
 type Fetch struct {
 	Partition int32
 	From      int64
-	Bytes     int32 // a first batch that is larger comes whole
-	Committed bool  // only up to the last stable offset, and with the aborted transactions
+	Bytes     int32 // Bytes limits the response size, but a larger first batch is still returned whole.
+	// Committed fetches with read_committed: only up to the last stable offset, and with the list of aborted
+	// transactions.
+	Committed bool
 }
 
-// Listed is an offset, or why a leader has not told it.
+// ListedOffset is one partition's result of a ListOffsets request: an offset or an error.
 type Listed struct {
 	Offset int64
 	Err    error
 }
 
-// The times that stand for the ends of a partition.
+// These are the special timestamps that select the start or an end of a partition.
 const (
 	timeEnd   = -1
 	timeStart = -2
-	// timeStable is the last stable offset. The protocol has no such time: it is timeEnd for a reader of committed records.
+	// timeStable selects the last stable offset. It is not part of the protocol, and is sent as timeEnd with
+	// read_committed.
 	timeStable = -100
 )
 
-// Leaders answer for the partitions of one topic. They are asked once: a person waits, and can ask again.
+// Leaders sends requests to the partition leaders of one topic. Requests are not retried, because a user is waiting
+// and can retry.
 type Leaders interface {
-	// List finds in each of the partitions the first offset at or after a time in milliseconds; -1: there is none.
+	// List returns, for each partition, the first offset whose timestamp is at or after `time` (Unix milliseconds).
+	// The offset is -1 if there is none.
 	List(ctx context.Context, partitions []int32, time int64) map[int32]Listed
-	// Fetch returns an answer without an error code, or that code as the error.
+	// Fetch returns the fetch response for one partition. An error code in the response is returned as the error.
 	Fetch(ctx context.Context, f Fetch) (*kmsg.FetchResponseTopicPartition, error)
 }
 
-// Topic is the Leaders of a cluster, as they were when it was opened. It serves one round, or one page.
+// Topic implements Leaders with the leaders that a topic had when OpenTopic was called. Use it for only one round
+// or one page.
 type Topic struct {
 	kadm.TopicDetail
 	client *kgo.Client
-	// failed are the leaders that have not answered a fetch. One that is frozen would cost seconds for each of its partitions.
+	// failed holds the leaders that did not respond to a fetch. They are not tried again, because a hung leader
+	// would cost seconds for each of its partitions.
 	failed map[int]error
 }
 
-// OpenTopic looks a topic up.
+// OpenTopic fetches a topic's current metadata, including the operations that the user may perform on it.
 func OpenTopic(ctx context.Context, cl *kgo.Client, name string) (*Topic, error) {
-	// Asking for the operations also gets past the client's cache, which may name a leader that has gone.
+	// Requesting the authorized operations also bypasses the client's metadata cache, which may have an outdated
+	// leader.
 	topics, err := kadm.NewClient(cl).ListTopicsWithInternal(kadm.WithAuthorizedOps(ctx), name)
 	if err != nil {
 		return nil, fmt.Errorf("topic %s: %w", name, err)
@@ -70,7 +78,7 @@ func OpenTopic(ctx context.Context, cl *kgo.Client, name string) (*Topic, error)
 	return &Topic{TopicDetail: detail, client: cl, failed: map[int]error{}}, nil
 }
 
-// MayRead reports whether the brokers would let this client fetch from it.
+// MayRead reports whether the client has READ permission on the topic.
 func (t *Topic) MayRead() bool { return slices.Contains(t.AuthorizedOperations, kadm.OpRead) }
 
 var (
@@ -78,7 +86,7 @@ var (
 	errLeftOut  = errors.New("the leader has left it out of its answer")
 )
 
-// Leader is the broker that leads a partition.
+// Leader returns the id of the broker that leads a partition.
 func (t *Topic) Leader(partition int32) (int, error) {
 	p, ok := t.Partitions[partition]
 	switch {
@@ -90,7 +98,8 @@ func (t *Topic) Leader(partition int32) (int, error) {
 	return int(p.Leader), nil
 }
 
-// List implements Leaders. It asks them side by side, so that one who is silent costs the others nothing.
+// List implements Leaders. It queries the leaders concurrently, so that an unresponsive leader does not delay the
+// requests to the others.
 func (t *Topic) List(ctx context.Context, partitions []int32, time int64) map[int32]Listed {
 	found := make(map[int32]Listed, len(partitions))
 	var isolation int8
@@ -114,7 +123,7 @@ func (t *Topic) List(ctx context.Context, partitions []int32, time int64) map[in
 		wg.Go(func() {
 			q := kmsg.NewPtrListOffsetsRequest()
 			q.IsolationLevel = isolation
-			q.TimeoutMillis = 0 // the client would wait that much longer for a leader that is frozen
+			q.TimeoutMillis = 0 // The client would add this timeout to its wait for a hung leader.
 			q.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: t.Topic, Partitions: asked}}
 			answer, err := q.RequestWith(ctx, t.client.Broker(leader))
 			mu.Lock()
@@ -136,7 +145,7 @@ func (t *Topic) List(ctx context.Context, partitions []int32, time int64) map[in
 	return found
 }
 
-// Bounds are the first and the last stable offsets of partitions.
+// Bounds returns the log start offset and the last stable offset of each partition.
 func (t *Topic) Bounds(ctx context.Context, partitions []int32) (starts, stable map[int32]Listed) {
 	return t.List(ctx, partitions, timeStart), t.List(ctx, partitions, timeStable)
 }

@@ -12,51 +12,54 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// IDsMax bounds the ids of the keys of a topic, and those of its values: keys that are numbers look like ever new ids.
+// IDsMax limits the distinct schema ids checked in a topic, separately for keys and values. Numeric keys look like
+// an endless series of new ids.
 const IDsMax = 10_000
 
-// State is what is known of an id, or of all in a topic.
+// State says whether a schema id, or every id in a topic, can be resolved.
 type State string
 
-// The states.
+// These are the possible results of checking a schema id.
 const (
-	Resolved State = "resolved" // the registry has the schema, and all that it refers to
+	Resolved State = "resolved" // Resolved means that the registry has the schema and all its references.
 	Missing  State = "missing"
 	Unknown  State = "unknown"
 )
 
-// Part is where in a record an id was found. An id in a header counts for the part that it is about.
+// Part says whether a schema id belongs to a record's key or its value. An id in a header counts for the part that
+// it describes.
 type Part string
 
-// The parts.
+// Key and Value are the two parts of a record that can have a schema id.
 const Key, Value Part = "key", "value"
 
-// Use is an id in the keys or the values of a topic.
+// Use describes one schema id found in the keys or the values of a topic.
 type Use struct {
-	ID      string `json:"id"` // a number or a GUID
+	ID      string `json:"id"` // ID is a number or a GUID.
 	Part    Part   `json:"in"`
 	Records int64  `json:"records"`
-	// Partition is the lowest that has the id, and Offset the first there.
+	// Partition is the lowest partition that contains the id, and Offset is the id's first occurrence there.
 	Partition int32  `json:"first_partition"`
 	Offset    int64  `json:"first_offset"`
 	State     State  `json:"state"`
 	Reason    string `json:"reason,omitzero"`
 }
 
-// Checked is what Check has found.
+// CheckResult is the result of Registry.Check.
 type Checked struct {
 	State   State `json:"state"`
 	Records int64 `json:"records"`
 	Uses    []Use `json:"ids"`
-	// Unchecked says in sentences which records were not looked at.
+	// Unchecked has one message for each set of records that was not checked.
 	Unchecked []string `json:"unchecked"`
 }
 
-// Check reads partitions up to where they end now, and asks for each id in these parts of their records.
+// Check reads the partitions up to their current end offsets, and looks up every schema id found in the given parts
+// of their records.
 func (r Registry) Check(ctx context.Context, l scan.Leaders, partitions []int32, parts []Part) Checked {
 	c := census{Checked: Checked{Uses: []Use{}, Unchecked: []string{}}, index: map[Part]map[registry.ID]int{Key: {}, Value: {}}}
 	c.read(ctx, l, partitions, parts)
-	var silence error // nobody waits for each id in turn
+	var silence error // After one registry failure, the remaining ids are not looked up.
 	for i := range c.Uses {
 		u, err := &c.Uses[i], silence
 		if err == nil {
@@ -88,7 +91,7 @@ func (c Checked) verdict() State {
 	return Resolved
 }
 
-// resolve fetches what a deserializer would.
+// resolve fetches a schema and all its references, as a deserializer would.
 func (r Registry) resolve(ctx context.Context, id string) error {
 	var v Version
 	if err := r.Get(ctx, IDPath(id)+"?"+schema.Uncached, &v); err != nil {
@@ -115,10 +118,10 @@ func (r Registry) resolve(ctx context.Context, id string) error {
 	return nil
 }
 
-// census counts the ids in records.
+// idCounter counts the records that use each schema id.
 type census struct {
 	Checked
-	index              map[Part]map[registry.ID]int // into Uses
+	index              map[Part]map[registry.ID]int // index maps each id to its position in Uses.
 	surplus, malformed int64
 }
 

@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// ForDecoding is the registry of a client's cluster. A cluster that has none is asked only once.
+// ForDecoding returns a client for the schema registry of the cluster that cl connects to. If the cluster turns out
+// to have no registry, it is not queried again.
 func ForDecoding(cl *kgo.Client) *registry.Client {
 	conn := &ops.Conn{Client: cl}
 	var isAbsent atomic.Bool
@@ -32,8 +33,9 @@ func ForDecoding(cl *kgo.Client) *registry.Client {
 	})
 }
 
-// hasNoRegistry judges the error of a call. A broker with a registry asks for no right on the cluster, and some brokers of
-// others lack the request that carries calls.
+// hasNoRegistry reports whether the error of a registry call means that the cluster has no registry. A broker with
+// a registry never requires a cluster permission for the call. Some other Kafka implementations lack
+// DescribeCluster, the request that carries the call.
 func hasNoRegistry(ctx context.Context, cl *kgo.Client, err error) bool {
 	if errors.Is(err, ops.ErrNoSuchReport) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return true

@@ -1,8 +1,9 @@
-// Package schemainfo asks the cluster's schema registry what commands and pages show: subjects, versions, and the ids in a topic
-// that do not resolve.
+// Package schemainfo queries the cluster's schema registry for the CLI and the console. It lists subjects and
+// versions, and finds the schema ids in a topic that the registry cannot resolve.
 //
 // # Invariants
 //
-//  1. An id is called missing only if the registry has said so. What could not be read or asked is named as unknown.
-//  2. A version whose schema was lost is listed, and does not hide the others.
+//   - An id is reported as missing only if the registry said so. Records that could not be read and ids that could
+//     not be looked up are reported as unknown.
+//   - A version whose schema was lost is still listed, and does not hide the other versions.
 package schemainfo

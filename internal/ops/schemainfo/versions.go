@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// Version is a schema as the API shows it. One that was found by its id has no subject and no number.
+// Version is one version of a subject, as the registry's API returns it. Subject and Number are empty if the schema
+// was fetched by id.
 type Version struct {
 	Subject    string             `json:"subject,omitzero"`
 	Number     int32              `json:"version,omitzero"`
@@ -27,11 +28,12 @@ type Version struct {
 	Text       string             `json:"schema,omitzero"`
 	IsDeleted  bool               `json:"deleted,omitzero"`
 	IsDisputed bool               `json:"disputed,omitzero"`
-	// Lost is set in a listing, in the place of the schema. It has the registry's words.
+	// Lost is the registry's error message if the version's schema was lost. It is set only in listings.
 	Lost string `json:"lost,omitzero"`
 }
 
-// Indented is the text for people, without a line break at its end.
+// Indented returns the schema text formatted for display, without a trailing newline. JSON is indented unless that
+// would make it too large.
 func (v Version) Indented() string {
 	var out bytes.Buffer
 	if v.Type == schema.Protobuf || indentBytes(v.Text) > 4*schema.BytesMax || json.Indent(&out, []byte(v.Text), "", "  ") != nil {
@@ -40,7 +42,8 @@ func (v Version) Indented() string {
 	return strings.TrimSpace(out.String())
 }
 
-// indentBytes is how much indenting adds to JSON at most. A deep schema would grow a hundredfold.
+// indentBytes returns an upper bound on the bytes that indenting adds to a JSON text. A deeply nested schema could
+// grow a hundredfold.
 func indentBytes(text string) (n int) {
 	depth, isQuoted := 0, false
 	for i := 0; i < len(text); i++ {
@@ -62,23 +65,23 @@ func indentBytes(text string) (n int) {
 	return n
 }
 
-// Registry is the cluster's, with somebody's rights.
+// Registry is a client of the cluster's schema registry that acts with one user's permissions.
 type Registry struct{ schemacopy.Registry }
 
-// Get decodes the answer of a route.
+// Get sends a GET request for an API path and decodes the JSON response into `out`.
 func (r Registry) Get(ctx context.Context, target string, out any) error {
 	return r.Do(ctx, http.MethodGet, target, nil, out)
 }
 
-// SubjectPath is the route of a subject.
+// SubjectPath returns the API path of a subject.
 func SubjectPath(subject string) string { return "/subjects/" + url.PathEscape(subject) }
 
-// VersionPath is the route of a version, which may be schema.Latest.
+// VersionPath returns the API path of one version of a subject. `number` may be schema.Latest.
 func VersionPath(subject string, number int32) string {
 	return SubjectPath(subject) + "/versions/" + strconv.Itoa(int(number))
 }
 
-// IDPath is the route of a number or a GUID.
+// IDPath returns the API path of a schema, given its numeric id or its GUID.
 func IDPath(id string) string {
 	if strings.Contains(id, "-") {
 		return "/schemas/guids/" + url.PathEscape(id)
@@ -86,39 +89,39 @@ func IDPath(id string) string {
 	return "/schemas/ids/" + url.PathEscape(id)
 }
 
-// Scope says whether what is soft-deleted counts.
+// Scope says whether a query includes soft-deleted subjects and versions.
 type Scope bool
 
-// The scopes.
+// Live excludes soft-deleted subjects and versions, and WithDeleted includes them.
 const Live, WithDeleted Scope = false, true
 
 func (s Scope) query() string { return "?deleted=" + strconv.FormatBool(bool(s)) }
 
-// IsNotFound reports whether the registry has said that a subject, a version or a schema does not exist.
+// IsNotFound reports whether an error is the registry's response that a subject, version or schema does not exist.
 func IsNotFound(err error) bool {
 	return slices.Contains([]schema.Code{schema.NoSubject, schema.NoVersion, schema.NoSchema}, schema.CodeOf(err))
 }
 
-// Subjects are the names that the user may see, in their order.
+// Subjects returns the sorted names of the subjects that the user may see.
 func (r Registry) Subjects(ctx context.Context, s Scope) (names []string, err error) {
 	err = r.Get(ctx, "/subjects"+s.query(), &names)
 	return names, err
 }
 
-// Numbers are those of the versions of a subject, ascending.
+// Numbers returns the version numbers of a subject in ascending order.
 func (r Registry) Numbers(ctx context.Context, subject string, s Scope) (numbers []int32, err error) {
 	err = r.Get(ctx, SubjectPath(subject)+"/versions"+s.query(), &numbers)
 	return numbers, err
 }
 
-// Version fetches one.
+// Version fetches one version of a subject.
 func (r Registry) Version(ctx context.Context, subject string, number int32, s Scope) (Version, error) {
 	v := Version{Type: schema.Avro}
 	err := r.Get(ctx, VersionPath(subject, number)+s.query(), &v)
 	return v, err
 }
 
-// ByID fetches the schema of a number or a GUID.
+// ByID fetches a schema by its numeric id or its GUID.
 func (r Registry) ByID(ctx context.Context, id string) (Version, error) {
 	v := Version{Type: schema.Avro}
 	if n, err := strconv.ParseInt(id, 10, 32); err == nil {
@@ -128,7 +131,7 @@ func (r Registry) ByID(ctx context.Context, id string) (Version, error) {
 	return v, err
 }
 
-// Settings are those in force for a subject, or for schema.Global.
+// Settings returns the effective configuration and mode of a subject, or the global ones for schema.Global.
 func (r Registry) Settings(ctx context.Context, subject string) (s schema.Settings, err error) {
 	for _, route := range []string{"/config/", "/mode/"} {
 		if err := r.Get(ctx, route+url.PathEscape(subject)+"?defaultToGlobal=true", &s); err != nil {
@@ -138,8 +141,8 @@ func (r Registry) Settings(ctx context.Context, subject string) (s schema.Settin
 	return s, nil
 }
 
-// Latest lists the newest version of some subjects, without the texts. It takes few calls if the names are those of Subjects from
-// an offset on.
+// Latest returns the newest version of each named subject, without the schema texts. It needs only a few calls if
+// `names` is a contiguous part of the result of Subjects that starts at index `offset`.
 func (r Registry) Latest(ctx context.Context, names []string, offset int, s Scope) ([]Version, error) {
 	places := make([]place, len(names))
 	for i, name := range names {
@@ -148,7 +151,8 @@ func (r Registry) Latest(ctx context.Context, names []string, offset int, s Scop
 	return r.list(ctx, places, "&latestOnly=true", offset, s)
 }
 
-// History is Latest for some versions of one subject, as Numbers has them from an offset on.
+// History is like Latest, for the given versions of one subject. `numbers` should be a contiguous part of the
+// result of Numbers that starts at index `offset`.
 func (r Registry) History(ctx context.Context, subject string, numbers []int32, offset int, s Scope) ([]Version, error) {
 	places := make([]place, len(numbers))
 	for i, n := range numbers {
@@ -162,7 +166,8 @@ type place struct {
 	number  int32
 }
 
-// list asks for many at once. One lost schema or too much text fails that, and then each is asked for by itself.
+// list fetches many versions per call. If such a call fails because a schema is lost or the response is too large,
+// it fetches those versions one by one.
 func (r Registry) list(ctx context.Context, places []place, filter string, offset int, s Scope) ([]Version, error) {
 	const atOnce = 200
 	list := []Version{}
@@ -180,7 +185,7 @@ func (r Registry) list(ctx context.Context, places []place, filter string, offse
 				list = append(list, v)
 			case schema.CodeOf(err) == schema.NoSchema:
 				list = append(list, Version{Subject: p.subject, Number: max(p.number, 0), Lost: err.Error()})
-			case !IsNotFound(err): // else it was deleted meanwhile
+			case !IsNotFound(err): // "Not found" means that the version was deleted in the meantime.
 				return nil, err
 			}
 		}

@@ -1,5 +1,5 @@
-// Package trouble is the form in which a feature says what is wrong with it, and what cures that. Health, the doctor, the console
-// and the commands read it. It is pure.
+// Package trouble defines the common form in which a feature, such as mirroring or backups, reports a problem and
+// its fix. The health check, the doctor, the console and the CLI read these reports. The package does no I/O.
 package trouble
 
 import (
@@ -8,17 +8,18 @@ import (
 	"time"
 )
 
-// Severity is what a trouble means for health.
+// Severity says how an Issue affects the cluster's health check.
 type Severity string
 
-// The severities, the worst first.
+// These are the severities, worst first.
 const (
-	Problem Severity = "problem" // health fails: records are not where the operator believes them to be
-	Warning Severity = "warning" // nothing is lost, and it may pass by itself
-	Passing Severity = "passing" // young, or usual: health leaves it out
+	Problem Severity = "problem" // Problem fails the health check: records are not where the operator expects them to be.
+	Warning Severity = "warning" // Warning means that nothing is lost, and the issue may resolve itself.
+	Passing Severity = "passing" // Passing means that the issue is recent or routine. The health check omits it.
 )
 
-// After is the severity of what may pass by itself, and has lasted so long.
+// After returns the severity of an issue that may resolve itself: Passing while it has lasted less than `grace`,
+// and Warning after that.
 func After(lasted, patience time.Duration) Severity {
 	if lasted < patience {
 		return Passing
@@ -26,27 +27,28 @@ func After(lasted, patience time.Duration) Severity {
 	return Warning
 }
 
-// Trouble is one thing that is wrong. C is the feature's type of causes.
+// Issue is one problem that a feature reports. C is the feature's type for causes.
 type Trouble[C ~string] struct {
 	Severity Severity `json:"severity"`
 	Cause    C        `json:"cause"`
-	// Topics and the number of a Restore say what it is about. Without either, it is about the whole feature, or groups.
+	// Topics and Restore (a restore's number) identify what is affected. If both are empty, the issue concerns the
+	// whole feature or consumer groups.
 	Topics  []string `json:"topics,omitzero"`
 	Restore int64    `json:"restore,omitzero"`
-	Text    string   `json:"text"` // without a full stop
-	Cure    string   `json:"cure"` // commands stand in backticks
+	Text    string   `json:"text"` // Text describes the issue, without a final full stop.
+	Cure    string   `json:"cure"` // Cure is the suggested fix, with commands in backticks.
 }
 
-// String is the text with its cure.
+// String returns the description followed by the suggested fix.
 func (t Trouble[C]) String() string { return strings.TrimSuffix(t.Text+". "+t.Cure, " ") }
 
-// Sort puts the worst first, and keeps the order of the rest.
+// Sort sorts issues by severity, worst first, keeping the order of equally severe issues.
 func Sort[C ~string](all []Trouble[C]) {
 	order := []Severity{Problem, Warning, Passing}
 	slices.SortStableFunc(all, func(x, y Trouble[C]) int { return slices.Index(order, x.Severity) - slices.Index(order, y.Severity) })
 }
 
-// HasProblem reports whether any is a Problem.
+// HasProblem reports whether any of the issues has the severity Problem.
 func HasProblem[C ~string](all []Trouble[C]) bool {
 	return slices.ContainsFunc(all, func(t Trouble[C]) bool { return t.Severity == Problem })
 }

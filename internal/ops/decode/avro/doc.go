@@ -1,7 +1,8 @@
-// Package avro turns Avro's binary encoding into JSON.
+// Package avro converts Avro's binary encoding to JSON, for package decode.
 //
-// Package avsc parses the schemas. The bytes are read here, because the limits must hold while they are read:
-// ten bytes can be an array of a billion nulls.
+// Package avsc parses the schemas. The data is read by this package's own code, because the limits must be enforced
+// during reading: ten bytes can encode an array of a billion nulls.
 //
-// A union is its value, without the name of the branch. Bytes are base64. Dates, times, decimals and UUIDs are strings.
+// A union is written as its value, without the branch name. Bytes are written as base64. Dates, times, decimals and
+// UUIDs are written as strings.
 package avro

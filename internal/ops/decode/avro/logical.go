@@ -11,12 +11,13 @@ import (
 	"holdfast/internal/protocol/avsc"
 )
 
-// logical is what a number or some bytes stand for. The zero value is nothing more than they are.
+// logicalType is an Avro logical type, such as a date or a decimal. The zero value means that the type has no
+// logical type.
 type logical struct {
 	meaning   meaning
-	perSecond int64  // units of a time
-	layout    string // of a time
-	scale     int    // of a decimal
+	perSecond int64  // perSecond is the number of time units in a second.
+	layout    string // layout is the format for a date or time.
+	scale     int    // scale is the scale of a decimal.
 }
 
 type meaning uint8
@@ -51,11 +52,13 @@ var logicals = map[string]logical{
 const (
 	localLayout   = "2006-01-02T15:04:05.999999999"
 	secondsPerDay = 24 * 60 * 60
-	// The seconds of the years 1 to 9999. Outside of them a time stays a number: it is a marker such as the highest long.
+	// firstSecond and lastSecond bound the years 1 to 9999, in Unix seconds. A time outside that range is written
+	// as a number, because it is usually a sentinel such as the maximum long.
 	firstSecond, lastSecond = -62135596800, 253402300799
 )
 
-// logicalOf ignores a logical type that does not suit its type, as Avro's specification asks.
+// logicalOf returns the logical type of t. It ignores a logical type that is invalid for the underlying type, as
+// the Avro specification requires.
 func logicalOf(t *avsc.Type) logical {
 	name, _ := t.Property("logicalType").(string)
 	l, suits := logicals[name], false
@@ -83,7 +86,8 @@ func decimalScale(t *avsc.Type) (int, bool) {
 	return scale, precision >= 1 && scale >= 0 && scale <= precision && fits
 }
 
-// wholeNumber is 0 for a missing property, and -1 for one that is no count.
+// wholeNumber returns a schema property as a non-negative integer. It returns 0 if the property is missing and -1
+// if it is invalid.
 func wholeNumber(property any) int {
 	if property == nil {
 		return 0
@@ -96,7 +100,7 @@ func wholeNumber(property any) int {
 	return int(n)
 }
 
-// writeNumber writes an int or a long.
+// writeNumber writes an Avro int or long, formatted as a date or time if the logical type says so.
 func (l *logical) writeNumber(w *jsonout.Writer, n int64) {
 	var seconds, nanos int64
 	readable := false
@@ -114,7 +118,7 @@ func (l *logical) writeNumber(w *jsonout.Writer, n int64) {
 	w.Time(time.Unix(seconds, nanos).UTC(), l.layout)
 }
 
-// writeBytes writes bytes or a fixed.
+// writeBytes writes an Avro bytes or fixed value according to its logical type, or as base64 if it has none.
 func (l *logical) writeBytes(w *jsonout.Writer, b []byte) {
 	switch {
 	case l.meaning == decimal:

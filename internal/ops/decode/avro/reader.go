@@ -13,15 +13,15 @@ import (
 
 var errShort = errors.New("the bytes end in the middle of a value")
 
-// Decode writes data as JSON. The writer fails unless data is exactly one value of the schema.
+// Decode writes data to w as JSON. It fails the writer unless data is exactly one value of the schema.
 func (s *Schema) Decode(w *jsonout.Writer, data []byte) {
 	r := reader{w: w, rest: data}
 	r.value(s.root)
 	r.end()
 }
 
-// DecodePayload is Decode for what Confluent's serializers put behind a schema id. They write a schema of the type bytes
-// without a length, and one for .NET leaves zeros behind the value.
+// DecodePayload is like Decode, for the payload that Confluent's serializers write after a schema id. Those
+// serializers omit the length of a top-level bytes value, and a .NET serializer pads the value with trailing zeros.
 func (s *Schema) DecodePayload(w *jsonout.Writer, data []byte) {
 	if s.root.kind == avsc.Bytes {
 		s.root.logical.writeBytes(w, data)
@@ -34,7 +34,7 @@ func (s *Schema) DecodePayload(w *jsonout.Writer, data []byte) {
 	}
 }
 
-// reader reads one value. After a failure, which the writer keeps, it returns zeros.
+// reader decodes one Avro value. Errors are recorded in the writer, and a failed read returns a zero value.
 type reader struct {
 	w    *jsonout.Writer
 	rest []byte
@@ -46,7 +46,7 @@ func (r *reader) value(n *node) {
 		if !ok {
 			return
 		}
-		n = n.children[i] // never a union
+		n = n.children[i] // A union's branch is never a union.
 	}
 	if !r.w.Item() {
 		return
@@ -103,7 +103,7 @@ func (r *reader) record(n *node) {
 	r.w.Close('}')
 }
 
-// blocks reads what an array or a map holds.
+// blocks reads the items of an array or map, which Avro encodes as a series of blocks.
 func (r *reader) blocks(n *node) {
 	for count := r.count(); count > 0; count = r.count() {
 		for ; count > 0; count-- {
@@ -120,7 +120,8 @@ func (r *reader) blocks(n *node) {
 	}
 }
 
-// count reads how many items a block has. A negative count is followed by the block's size, for those who skip it.
+// count reads the number of items in a block. A negative count is followed by the block's size in bytes, which is
+// not needed here.
 func (r *reader) count() uint64 {
 	count := r.long()
 	if count >= 0 {

@@ -9,22 +9,22 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// Schema is a parsed schema. It is safe for concurrent use.
+// Schema is a parsed Avro schema. It is safe for concurrent use.
 type Schema struct {
 	root *node
 	name string
 }
 
-// node is what decoding needs of a type. A recursive type points to itself.
+// node is an Avro type, compiled for decoding. Recursive types form cycles of nodes.
 type node struct {
 	kind     avsc.Kind
-	children []*node  // the fields of a record, the branches of a union, or what an array or a map holds
-	labels   []string // as JSON: the names of fields with their colon, or the symbols of an enum
-	size     int      // of a fixed
+	children []*node  // children holds a record's fields, a union's branches, or the element type of an array or map.
+	labels   []string // labels holds JSON-quoted field names, each with its colon, or enum symbols.
+	size     int      // size is the length of a fixed type.
 	logical  logical
 }
 
-// Parse reads a schema that comes last, behind those that it refers to.
+// Parse parses the last of `texts` as an Avro schema. The earlier texts are the schemas that it references.
 func Parse(texts ...string) (*Schema, error) {
 	if len(texts) == 0 {
 		return nil, errors.New("no schema")
@@ -41,7 +41,7 @@ func Parse(texts ...string) (*Schema, error) {
 	return &Schema{root: nodes{}.compile(root), name: root.Name()}, nil
 }
 
-// Name is the full name of the schema's type; empty where that has none.
+// Name returns the full name of the schema's root type, or "" if that type is unnamed.
 func (s *Schema) Name() string { return s.name }
 
 type nodes map[*avsc.Type]*node

@@ -1,4 +1,4 @@
-// Package decodetest is a schema registry for tests, with records in the three formats.
+// Package decodetest provides a fake schema registry for tests, with sample records in Avro, Protobuf and JSON.
 //
 //	fake := decodetest.NewRegistry(t)
 //	for _, s := range decodetest.Samples() { produce(s.Value) } // each decodes to s.JSON

@@ -16,10 +16,11 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// Registry has Confluent's API, and the schemas of Samples. It is an http.Handler, too, for a server with TLS.
+// Registry is a fake schema registry with Confluent's API, preloaded with the schemas of Samples. It is also an
+// http.Handler, so a test can serve it over TLS.
 type Registry struct {
 	URL string
-	// Fake takes more schemas (SeedSchema, with ids from FreeID on) and other answers (Intercept).
+	// Fake lets tests add schemas (SeedSchema, with ids from FreeID upwards) and override responses (Intercept).
 	Fake *srfake.Registry
 
 	requests atomic.Int64
@@ -27,10 +28,10 @@ type Registry struct {
 	login    atomic.Pointer[string]
 }
 
-// FreeID is the first id that the samples leave free.
+// FreeID is the first schema id that tests may use without colliding with the samples.
 const FreeID = 100
 
-// NewRegistry listens on the loopback address until the test ends.
+// NewRegistry starts a Registry on a loopback address. It is stopped when the test ends.
 func NewRegistry(t testing.TB) *Registry {
 	r := &Registry{Fake: srfake.NewRegistry()}
 	seed(r.Fake)
@@ -40,7 +41,7 @@ func NewRegistry(t testing.TB) *Registry {
 	return r
 }
 
-// silence is the status that stands for no answer.
+// statusHang is the pseudo HTTP status that makes the registry never respond.
 const silence = -1
 
 func (r *Registry) ServeHTTP(w http.ResponseWriter, q *http.Request) {
@@ -59,7 +60,8 @@ func (r *Registry) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	}
 }
 
-// register answers as a look-up does: with the GUID, which a serializer needs for a header and srfake leaves out.
+// register registers a schema and responds with the result of looking it up. That response includes the GUID, which
+// serializers need for headers and which srfake omits on registration.
 func (r *Registry) register(w http.ResponseWriter, q *http.Request) {
 	schema, err := io.ReadAll(q.Body)
 	if err != nil {
@@ -77,19 +79,20 @@ func (r *Registry) register(w http.ResponseWriter, q *http.Request) {
 	post(w, strings.TrimSuffix(q.URL.EscapedPath(), "/versions"))
 }
 
-// Fail answers every request with an HTTP status; 0 ends that, and Hang.
+// Fail makes the registry respond to every request with the given HTTP status. Fail(0) restores normal operation,
+// also after Hang.
 func (r *Registry) Fail(status int) { r.status.Store(int64(status)) }
 
-// Hang answers no request, until its client gives up.
+// Hang makes the registry block every request until its client gives up.
 func (r *Registry) Hang() { r.status.Store(silence) }
 
-// Require refuses requests without this value of the header Authorization.
+// Require makes the registry reject requests whose Authorization header differs from the given value.
 func (r *Registry) Require(authorization string) { r.login.Store(&authorization) }
 
-// Requests is how many have come.
+// Requests returns the number of requests received.
 func (r *Registry) Requests() int { return int(r.requests.Load()) }
 
-// Client asks this registry without a login.
+// Client returns an unauthenticated client for this registry.
 func (r *Registry) Client(t testing.TB) *registry.Client {
 	t.Helper()
 	c, err := registry.New(registry.Settings{URL: r.URL}, vfs.OS{})
@@ -100,7 +103,7 @@ func (r *Registry) Client(t testing.TB) *registry.Client {
 	return c
 }
 
-// GUIDHeader is the value of a header that names the first version of a subject by its GUID.
+// GUIDHeader returns the value of a schema id header that identifies version 1 of a subject by its GUID.
 func (r *Registry) GUIDHeader(t testing.TB, subject string, indexes ...int) []byte {
 	t.Helper()
 	s, ok := r.Fake.GetSchema(subject, 1)

@@ -7,20 +7,21 @@ import (
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 )
 
-// Sample is a value with its schema id in front.
+// Sample is an encoded record value, prefixed with its schema id, together with the expected decoding.
 type Sample struct {
-	Format  string // as decode.Format
+	Format  string // Format is a decode.Format value.
 	Subject string
 	ID      uint32
 	Message string
 	Value   []byte
-	JSON    string // what it decodes to
+	JSON    string // JSON is the expected result of decoding Value.
 }
 
-// Samples are an order in Avro, one in Protobuf and one in JSON. The first two have a reference, and hold a long and a
-// decimal whose digits are not in their bytes, and do not fit into a float.
+// Samples returns one sample order each in Avro, Protobuf and JSON. The Avro and Protobuf schemas have a reference.
+// Those two samples contain a long and a decimal that are too precise for a float, and whose digits do not appear
+// in the raw bytes.
 func Samples() []Sample {
-	const unscaled = "\x09\x06\xb1\x4e\x9f\x81\x2f\x36\x6c\x39" // nine bytes, behind their length
+	const unscaled = "\x09\x06\xb1\x4e\x9f\x81\x2f\x36\x6c\x39" // This is a length byte followed by nine bytes.
 	return []Sample{
 		{Format: "Avro", Subject: "avro-value", ID: 2, Message: "shop.Order",
 			Value: Framed(2, "\x82\x80\x80\x80\x80\x80\x80\x20"+"\x06Ada"+"\x12"+unscaled[1:]),
@@ -34,7 +35,7 @@ func Samples() []Sample {
 	}
 }
 
-// Framed puts a schema id in front of a payload.
+// Framed prefixes a payload with the magic byte and a schema id.
 func Framed(id uint32, payload string) []byte {
 	return append(binary.BigEndian.AppendUint32([]byte{0}, id), payload...)
 }

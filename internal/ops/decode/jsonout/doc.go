@@ -1,7 +1,8 @@
-// Package jsonout writes the JSON of one decoded key or value, within limits.
+// Package jsonout builds the JSON for one decoded key or value while enforcing limits on size, depth and time. The
+// Avro, Protobuf and JSON decoders write through it.
 //
 // # Invariants
 //
-//  1. The first error stays, and nothing that is written after it counts.
-//  2. Text that was finished without an error is no longer than Limits.Bytes.
+//   - The first error is kept, and anything written after it is discarded.
+//   - The text that Finish returns without an error is at most Limits.Bytes long.
 package jsonout

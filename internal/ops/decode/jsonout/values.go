@@ -19,11 +19,11 @@ var errNotUTF8 = errors.New("a string is not UTF-8")
 // Bool writes true or false.
 func (w *Writer) Bool(b bool) { w.text = strconv.AppendBool(w.text, b) }
 
-// Int writes a number with every digit.
+// Int writes an integer with all its digits.
 func (w *Writer) Int(n int64) { w.text = strconv.AppendInt(w.text, n, 10) }
 
-// Float writes the shortest number that reads back as f in 32 or 64 bits. JSON has none for NaN and the
-// infinities, which become strings.
+// Float writes the shortest number that parses back to f at the given precision, 32 or 64 bits. NaN and the
+// infinities are written as strings, because JSON has no numbers for them.
 func (w *Writer) Float(f float64, bits int) {
 	switch size := math.Abs(f); {
 	case math.IsNaN(f):
@@ -39,7 +39,8 @@ func (w *Writer) Float(f float64, bits int) {
 	}
 }
 
-// String writes text. What is not UTF-8 fails: a replacement character would hide what the record holds.
+// String writes s as a JSON string. Invalid UTF-8 fails the writer, because a replacement character would hide the
+// record's real content.
 func (w *Writer) String(s []byte) {
 	if !utf8.Valid(s) {
 		w.Fail(errNotUTF8)
@@ -72,14 +73,14 @@ func appendEscaped(text []byte, c byte) []byte {
 	return append(text, '\\', 'u', '0', '0', digits[c>>4], digits[c&0xf])
 }
 
-// Quote is s as a string of JSON, for the names in a schema.
+// Quote returns s as a JSON string literal. It is used for the names in a schema.
 func Quote(s string) string {
 	w := Writer{limits: Highest}
 	w.String([]byte(strings.ToValidUTF8(s, string(utf8.RuneError))))
 	return string(w.text)
 }
 
-// Base64 writes bytes as a string.
+// Base64 writes b as a base64-encoded JSON string.
 func (w *Writer) Base64(b []byte) {
 	if !w.Fits(base64.StdEncoding.EncodedLen(len(b))) {
 		return
@@ -89,7 +90,7 @@ func (w *Writer) Base64(b []byte) {
 	w.text = append(w.text, '"')
 }
 
-// Time writes t as a string.
+// Time writes t as a JSON string in the given layout.
 func (w *Writer) Time(t time.Time, layout string) {
 	w.text = append(w.text, '"')
 	w.text = t.AppendFormat(w.text, layout)
@@ -97,12 +98,13 @@ func (w *Writer) Time(t time.Time, layout string) {
 }
 
 const (
-	decimalBytesMax = 1024 // finding the digits takes more than linear time
-	zerosMax        = 1000 // a higher scale is written as an exponent
+	// decimalBytesMax limits a decimal's size, because converting it to digits takes more than linear time.
+	decimalBytesMax = 1024
+	zerosMax        = 1000 // A decimal with a scale above zerosMax is written with an exponent.
 )
 
-// Decimal writes unscaled / 10^scale, where unscaled is in big-endian two's complement. It is a string, because most
-// readers of JSON would round a number.
+// Decimal writes unscaled / 10^scale, where `unscaled` is big-endian two's complement. The value is written as a
+// string, because most JSON parsers would round a number.
 func (w *Writer) Decimal(unscaled []byte, scale int) {
 	if len(unscaled) > decimalBytesMax {
 		w.Fail(fmt.Errorf("%w of %d bytes for a decimal", ErrLimit, decimalBytesMax))
@@ -150,7 +152,7 @@ func appendSigned(text, b []byte) []byte {
 	return append(text, n.String()...)
 }
 
-// JSON writes a document without its white space, and leaves its numbers as they are.
+// JSON writes a JSON document with its white space removed and its numbers unchanged.
 func (w *Writer) JSON(document []byte) {
 	if !utf8.Valid(document) {
 		w.Fail(errNotUTF8)
@@ -166,7 +168,7 @@ func (w *Writer) JSON(document []byte) {
 	w.text = text.Bytes()
 }
 
-// count holds a document to the limits of depth and items.
+// count checks a JSON document against the depth and item limits, and reports whether it is within them.
 func (w *Writer) count(document []byte) bool {
 	quoted := false
 	for i := 0; i < len(document) && w.err == nil; i++ {

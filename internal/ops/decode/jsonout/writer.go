@@ -8,15 +8,16 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// Limits bound the decoding of one key or value. A field that is zero, or higher than that of Highest, is that of Highest.
+// Limits restricts the decoding of one key or value. A field that is zero, or above the same field of Highest,
+// takes the value from Highest.
 type Limits struct {
-	Depth int           // objects and arrays inside each other
-	Items int           // values of any kind
-	Bytes int           // of JSON
-	Time  time.Duration // without waiting for a registry
+	Depth int           // Depth limits the nesting of objects and arrays.
+	Items int           // Items limits the number of values of any kind.
+	Bytes int           // Bytes limits the size of the JSON output.
+	Time  time.Duration // Time limits the decoding time, excluding waits for a registry.
 }
 
-// Highest are the limits that nobody can raise.
+// Highest holds the maximum limits, which callers cannot raise.
 var Highest = Limits{Depth: 200, Items: 1_000_000, Bytes: 64 << 20, Time: 10 * time.Second}
 
 func lowered[T int | time.Duration](wanted, highest T) T {
@@ -26,35 +27,36 @@ func lowered[T int | time.Duration](wanted, highest T) T {
 	return min(wanted, highest)
 }
 
-// ErrLimit is in the error of what may be valid, and is too much.
+// ErrLimit is wrapped by errors for data that may be valid but exceeds a limit.
 var ErrLimit = errors.New("over the limit")
 
-// Writer collects the JSON of one value after another. It is for one goroutine.
+// Writer builds the JSON for one key or value at a time, and is reused after Reset. It is not safe for concurrent
+// use.
 type Writer struct {
 	clock  clock.Clock
 	limits Limits
 	text   []byte
 	depth  int
 	items  int
-	began  time.Time // zero until the value has itemsPerLook items: most never read the clock
+	began  time.Time // began is zero until the value has itemsPerTimeCheck items, so most values never read the clock.
 	err    error
 }
 
-// itemsPerLook is how many items lie between two looks at the clock.
+// itemsPerTimeCheck is the number of items between two checks of the time limit.
 const itemsPerLook = 1024
 
-// New returns an empty Writer.
+// New returns an empty Writer with the given limits.
 func New(c clock.Clock, l Limits) *Writer {
 	return &Writer{clock: c, limits: Limits{Depth: lowered(l.Depth, Highest.Depth), Items: lowered(l.Items, Highest.Items),
 		Bytes: lowered(l.Bytes, Highest.Bytes), Time: lowered(l.Time, Highest.Time)}}
 }
 
-// Reset begins the next value.
+// Reset clears the output and any error, to begin the next value.
 func (w *Writer) Reset() {
 	*w = Writer{clock: w.clock, limits: w.limits, text: w.text[:0]}
 }
 
-// Finish returns the text, which is valid until Reset.
+// Finish returns the JSON written, or the first error. The bytes are valid until Reset.
 func (w *Writer) Finish() ([]byte, error) {
 	if !w.Fits(0) {
 		return nil, w.err
@@ -62,17 +64,17 @@ func (w *Writer) Finish() ([]byte, error) {
 	return w.text, nil
 }
 
-// Fail ends the value, unless it has failed before.
+// Fail records err as the writer's error, unless the writer already has one.
 func (w *Writer) Fail(err error) {
 	if w.err == nil {
 		w.err = err
 	}
 }
 
-// Failed reports whether there is no use in going on.
+// Failed reports whether the writer has an error, so that decoding can stop.
 func (w *Writer) Failed() bool { return w.err != nil }
 
-// Fits reports whether n more bytes may be written, and fails if not.
+// Fits reports whether the writer has no error and room for n more bytes. If there is no room, it fails the writer.
 func (w *Writer) Fits(n int) bool {
 	if n > w.limits.Bytes-len(w.text) {
 		w.Fail(fmt.Errorf("%w of %d bytes of JSON", ErrLimit, w.limits.Bytes))
@@ -80,7 +82,7 @@ func (w *Writer) Fits(n int) bool {
 	return w.err == nil
 }
 
-// Item counts one value, and reports whether to go on.
+// Item counts one value against the item and time limits, and reports whether decoding may continue.
 func (w *Writer) Item() bool {
 	w.items++
 	switch {
@@ -94,7 +96,7 @@ func (w *Writer) Item() bool {
 	return w.Fits(0)
 }
 
-// Descend goes one level down, and reports whether to go on.
+// Descend enters one nesting level, checks the depth limit, and reports whether decoding may continue.
 func (w *Writer) Descend() bool {
 	w.depth++
 	if w.depth > w.limits.Depth {
@@ -103,29 +105,29 @@ func (w *Writer) Descend() bool {
 	return w.err == nil
 }
 
-// Ascend undoes Descend.
+// Ascend leaves the nesting level that Descend entered.
 func (w *Writer) Ascend() { w.depth-- }
 
-// Open begins an object or an array.
+// Open writes the opening bracket of an object or array and enters a nesting level.
 func (w *Writer) Open(bracket byte) {
 	w.Descend()
 	w.text = append(w.text, bracket)
 }
 
-// Close ends what Open began.
+// Close writes the closing bracket of an object or array and leaves its nesting level.
 func (w *Writer) Close(bracket byte) {
 	w.Ascend()
 	w.text = append(w.text, bracket)
 }
 
-// Next begins a member or an element: with a comma, unless it is the first.
+// Next writes the comma before an object member or array element, unless that is the first.
 func (w *Writer) Next() {
 	if last := w.text[len(w.text)-1]; last != '{' && last != '[' {
 		w.text = append(w.text, ',')
 	}
 }
 
-// Raw writes what is JSON already.
+// Raw writes text that is already JSON, without escaping.
 func (w *Writer) Raw(text string) {
 	if w.Fits(len(text)) {
 		w.text = append(w.text, text...)

@@ -1,10 +1,12 @@
-// Package protobuf turns the messages of .proto files into JSON. Package protofile parses the files.
+// Package protobuf converts Protobuf messages to JSON, for package decode. Package protofile parses the .proto
+// files.
 //
-// The JSON is Protobuf's own mapping, with the field names of the .proto file, and with the zero of a field that has
-// no presence. One thing differs: confluent.type.Decimal is a string of digits.
+// The output follows Protobuf's standard JSON mapping. It uses the field names from the .proto file, and includes
+// zero values for fields without presence. The one deviation is that confluent.type.Decimal is written as a string
+// of digits.
 //
 // # Invariants
 //
-//  1. An import is a built-in file or one that the caller's Source returns. This package opens nothing.
-//  2. A message is held to the limits before any memory is spent on it.
+//   - An import is either a built-in file or a file that the caller's Source returns. This package opens no files.
+//   - A message is checked against the limits before any memory is allocated for it.
 package protobuf

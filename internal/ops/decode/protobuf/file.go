@@ -15,17 +15,17 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// Source returns the text of an imported file, or an error with fs.ErrNotExist.
+// Source returns the text of an imported .proto file, or an error that wraps fs.ErrNotExist.
 type Source func(name string) (string, error)
 
-// File is a compiled file with its imports. It is safe for concurrent use.
+// File is a compiled .proto file with its imports. It is safe for concurrent use.
 type File struct {
 	root  protoreflect.FileDescriptor
 	files *protoregistry.Files
 	types *dynamicpb.Types
 }
 
-// Compile reads a file, as text or as a descriptor in base64, and what it imports.
+// Compile compiles a .proto file and its imports. `text` is either source text or a base64-encoded descriptor.
 func Compile(name, text string, imports Source) (*File, error) {
 	linked, err := protofile.Link(name, text, protofile.Imports(imports))
 	if err != nil {
@@ -34,14 +34,16 @@ func Compile(name, text string, imports Source) (*File, error) {
 	return &File{root: linked.Root, files: linked.Files, types: dynamicpb.NewTypes(linked.Files)}, nil
 }
 
-// Named finds a message by its full name, or by its name in the file's package. Without a name, it is the file's only one.
+// Named returns the message type with the given full name, or with that name in the file's package. An empty name
+// selects the file's only top-level message.
 func (f *File) Named(name string) (Message, error) {
 	top := f.root.Messages()
 	if name == "" && top.Len() == 1 {
 		return Message{file: f, descriptor: standardOf(top.Get(0))}, nil
 	}
 	for _, full := range []string{strings.TrimPrefix(name, "."), string(f.root.Package()) + "." + name} {
-		found, _ := f.files.FindDescriptorByName(protoreflect.FullName(full)) // nil where there is none
+		// The error is ignored; found is nil if there is no match.
+		found, _ := f.files.FindDescriptorByName(protoreflect.FullName(full))
 		if descriptor, ok := found.(protoreflect.MessageDescriptor); ok {
 			return Message{file: f, descriptor: standardOf(descriptor)}, nil
 		}
@@ -56,15 +58,16 @@ func (f *File) Named(name string) (Message, error) {
 	return Message{}, fmt.Errorf("%s has no message %s; it has %v", f.root.Path(), name, have)
 }
 
-// Indexes name a message by its position in the file, and in the messages around it.
+// Indexes identifies a message type by its position in the .proto file, with one index per nesting level.
 type Indexes []int
 
 var errIndexes = errors.New("the message indexes behind the schema id are malformed")
 
-// CutIndexes reads the indexes that follow a schema id. A count of zero stands for the first message.
+// CutIndexes parses the message indexes that follow a schema id, and returns them with the remaining data. A count
+// of zero selects the first message.
 func CutIndexes(data []byte) (Indexes, []byte, error) { return cutIndexes(data, binary.Varint) }
 
-// CutUnsignedIndexes is CutIndexes for numbers without the zigzag encoding.
+// CutUnsignedIndexes is like CutIndexes, for varints without zigzag encoding.
 func CutUnsignedIndexes(data []byte) (Indexes, []byte, error) {
 	return cutIndexes(data, func(b []byte) (int64, int) {
 		n, size := binary.Uvarint(b)
@@ -72,7 +75,8 @@ func CutUnsignedIndexes(data []byte) (Indexes, []byte, error) {
 	})
 }
 
-// NoIndexes is CutIndexes for data that has none, and so is the first message.
+// NoIndexes is like CutIndexes, for data without message indexes. It selects the first message and consumes
+// nothing.
 func NoIndexes(data []byte) (Indexes, []byte, error) { return Indexes{0}, data, nil }
 
 func cutIndexes(data []byte, varint func([]byte) (int64, int)) (Indexes, []byte, error) {
@@ -92,7 +96,7 @@ func cutIndexes(data []byte, varint func([]byte) (int64, int)) (Indexes, []byte,
 	return indexes, data, nil
 }
 
-// At finds the message at a position.
+// At returns the message type that the indexes select.
 func (f *File) At(indexes Indexes) (Message, error) {
 	var found protoreflect.MessageDescriptor
 	among := f.root.Messages()
@@ -108,7 +112,9 @@ func (f *File) At(indexes Indexes) (Message, error) {
 	return Message{file: f, descriptor: standardOf(found)}, nil
 }
 
-// nth counts as descriptors do, with the entries of maps. Nobody writes such an entry: then the writer has counted in the text.
+// nth returns the message type at index i, counting the synthetic map entry types as descriptors do. Serializers
+// never write a map entry, so if the index selects one, the serializer must have counted only the declared
+// messages, and nth does the same.
 func nth(among protoreflect.MessageDescriptors, i int) protoreflect.MessageDescriptor {
 	if i >= among.Len() {
 		return nil

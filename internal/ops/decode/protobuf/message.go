@@ -11,16 +11,17 @@ import (
 	"holdfast/internal/ops/decode/jsonout"
 )
 
-// Message is a type of message. It is safe for concurrent use.
+// Message is a Protobuf message type. It is safe for concurrent use.
 type Message struct {
 	file       *File
 	descriptor protoreflect.MessageDescriptor
 }
 
-// Name is the full name.
+// Name returns the full name of the message type.
 func (m Message) Name() string { return string(m.descriptor.FullName()) }
 
-// tolerance is what becomes of fields that the schema lacks. Much that is no message parses as such fields.
+// unknownPolicy says whether fields that are not in the schema are accepted. Strict policies exist because much
+// arbitrary data parses as unknown fields.
 type tolerance uint8
 
 const (
@@ -29,20 +30,23 @@ const (
 	anyUnknown
 )
 
-// Decode writes data as JSON, and fields that the schema lacks by their numbers. The writer fails unless data is such a message.
+// Decode writes data to w as JSON, with unknown fields under their field numbers. It fails the writer if data is
+// not a valid message of this type.
 func (m Message) Decode(w *jsonout.Writer, data []byte) { m.decode(w, data, anyUnknown) }
 
-// DecodeUnframed is Decode for bytes that may be anything. It also fails if the schema knows none of their fields.
+// DecodeUnframed is like Decode, for data without a schema id, which may not be Protobuf at all. It also fails if
+// all fields in the data are unknown.
 func (m Message) DecodeUnframed(w *jsonout.Writer, data []byte) {
 	m.decode(w, data, unknownBesideKnown)
 }
 
-// DecodeExactly is Decode where the beginning of the message is a guess. It also fails if the schema lacks a field.
+// DecodeExactly is like Decode, but also fails on any unknown field. It is used when the start of the message was
+// guessed.
 func (m Message) DecodeExactly(w *jsonout.Writer, data []byte) { m.decode(w, data, noUnknown) }
 
 func (m Message) decode(w *jsonout.Writer, data []byte, t tolerance) {
 	defer func() {
-		if p := recover(); p != nil { // dynamicpb trusts descriptors further than protodesc checks them
+		if p := recover(); p != nil { // dynamicpb can panic on descriptors that protodesc accepts.
 			w.Fail(fmt.Errorf("the schema cannot be used: %v", p))
 		}
 	}()
@@ -56,12 +60,13 @@ func (m Message) decode(w *jsonout.Writer, data []byte, t tolerance) {
 	}
 }
 
-// showsUnknown reports whether a message may have fields that the schema lacks. Only an object has a place for them.
+// showsUnknown reports whether unknown fields are accepted in a message type. They are accepted only if the type is
+// written as a JSON object, which can hold them.
 func (p printer) showsUnknown(of protoreflect.MessageDescriptor) bool {
 	return p.tolerance != noUnknown && !of.IsMapEntry() && p.special(of) == nil
 }
 
-// read returns nil after a failure.
+// read validates and unmarshals a message. On failure it records the error in the writer and returns nil.
 func (p printer) read(of protoreflect.MessageDescriptor, data []byte) protoreflect.Message {
 	if p.w.Fits(len(data)) {
 		p.survey(of, data)
@@ -77,8 +82,9 @@ func (p printer) read(of protoreflect.MessageDescriptor, data []byte) protorefle
 	return message
 }
 
-// survey counts items and levels, and refuses what would not be shown. Two bytes can be a message,
-// which takes hundreds in memory.
+// validate walks the wire format before unmarshalling, enforcing the item and depth limits and rejecting fields
+// that could not be shown. This bounds memory use, because a two-byte message can take hundreds of bytes once
+// unmarshalled.
 func (p printer) survey(of protoreflect.MessageDescriptor, data []byte) {
 	p.w.Descend()
 	defer p.w.Ascend()

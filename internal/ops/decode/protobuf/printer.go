@@ -10,12 +10,13 @@ import (
 	"holdfast/internal/ops/decode/jsonout"
 )
 
-// printer writes one message. Its items were counted when it was read.
+// printer writes one Protobuf message as JSON. The message's items were already counted against the limits by
+// validate.
 type printer struct {
 	w         *jsonout.Writer
 	types     *dynamicpb.Types
 	tolerance tolerance
-	anys      int // around what is written
+	anys      int // anyDepth is the number of enclosing google.protobuf.Any messages.
 }
 
 func (p printer) message(m protoreflect.Message) {
@@ -34,7 +35,7 @@ func (p printer) fields(m protoreflect.Message) {
 		switch field := declared.Get(i); {
 		case m.Has(field):
 			p.field(string(field.Name()), field, m.Get(field))
-		case !p.w.Item(): // what is absent takes time, too
+		case !p.w.Item(): // Absent fields also cost time, so they count as items.
 		case !field.HasPresence():
 			p.field(string(field.Name()), field, m.Get(field))
 		}

@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/protocol/protofile"
 )
 
-// special returns how a message with a JSON form of its own is written; nil for the others.
+// special returns the function that writes a message type with its own JSON form, such as Timestamp or Any. It
+// returns nil for ordinary types.
 func (p printer) special(of protoreflect.MessageDescriptor) func(protoreflect.Message) {
 	if isDecimal(of) {
 		return p.decimal
@@ -29,7 +30,7 @@ func (p printer) special(of protoreflect.MessageDescriptor) func(protoreflect.Me
 	return nil
 }
 
-// The fields of confluent.type.Decimal, and those of google.protobuf.Any.
+// These are the field numbers of confluent.type.Decimal and google.protobuf.Any.
 const (
 	decimalValue, decimalScale = 1, 3
 	anyURL, anyValue           = 1, 2
@@ -57,15 +58,17 @@ func (p printer) wellKnown(m protoreflect.Message) {
 		p.w.JSON(text)
 		return
 	}
-	p.w.Open('{') // such as a time behind the year 9999, whose fields still say what was written
+	p.w.Open('{') // The value has no standard JSON form, for example a timestamp after the year 9999, so write its raw fields.
 	p.fields(m)
 	p.w.Close('}')
 }
 
-// anysMax is lower than the limit of depth, because each level copies all that is inside it.
+// anyDepthMax limits nested Any messages. It is below the general depth limit, because each level copies all of its
+// content.
 const anysMax = 8
 
-// any writes the message inside where the schema has its type, and else its bytes. The type's URL is only a name.
+// any writes a google.protobuf.Any. It decodes the embedded message if the schema has that type, and otherwise
+// writes base64. The type URL is used only as a name and is never fetched.
 func (p printer) any(m protoreflect.Message) {
 	url, data := get(m, anyURL).String(), get(m, anyValue).Bytes()
 	p.w.Open('{')

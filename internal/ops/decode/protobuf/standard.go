@@ -6,8 +6,8 @@ import (
 	"holdfast/internal/protocol/protofile"
 )
 
-// standardOf is the built-in message that m is a copy of, and else m. A serializer registers the file of a Timestamp that is
-// a whole value like any other schema.
+// standardOf returns the built-in well-known type that m is a copy of, or m itself. Copies occur because a
+// serializer registers a type such as Timestamp like any other schema when it is the top-level value.
 func standardOf(m protoreflect.MessageDescriptor) protoreflect.MessageDescriptor {
 	if m.FullName().Parent() != "google.protobuf" {
 		return m

@@ -12,7 +12,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// unknown writes the fields that the schema lacks, under their numbers. They were surveyed, so they are well-formed.
+// unknown writes the fields that are not in the schema, keyed by field number. validate has already checked that
+// they are well-formed.
 func (p printer) unknown(data []byte) {
 	if len(data) == 0 {
 		return

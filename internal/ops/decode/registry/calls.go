@@ -10,13 +10,15 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// Ask answers a call of a registry's API. Its error says that no answer has come, or is ErrNotFound.
+// CallFunc performs one call of the schema registry API. An error means that no response was received, or is
+// ErrNotFound.
 type Ask = func(context.Context, schema.Call) (schema.Answer, error)
 
-// ErrAbsent is the ErrNotFound of a cluster that has no registry at all.
+// ErrAbsent means that the cluster has no schema registry at all. It wraps ErrNotFound.
 var ErrAbsent = fmt.Errorf("%w: the cluster has none", ErrNotFound)
 
-// Over makes a client of a registry that is not reached by HTTP. Messages call it "the schema registry at" where.
+// NewWithCall returns a Client that reaches its registry through the function `ask` instead of HTTP. `where`
+// describes the registry's location in error messages.
 func Over(where string, ask Ask) *Client { return &Client{shown: where, ask: ask} }
 
 func (c *Client) call(ctx context.Context, path string, into *answer) error {
@@ -35,7 +37,8 @@ func (c *Client) call(ctx context.Context, path string, into *answer) error {
 	return nil
 }
 
-// judgeRefusal keeps the words of the answer: no proxy has written them.
+// classifyResponse converts an error response to a non-HTTP call into an error. It keeps the response's message,
+// which is safe because no proxy can have written it.
 func (c *Client) judgeRefusal(got schema.Answer) error {
 	refusal := &schema.Error{}
 	switch err := json.Unmarshal(got.Body, refusal); {
@@ -43,13 +46,14 @@ func (c *Client) judgeRefusal(got schema.Answer) error {
 		return c.judgeStatus(got.Status, int(got.Code))
 	case got.Status == http.StatusNotFound:
 		return c.judgeStatus(got.Status, int(refusal.Code))
-	case refusal.Code == schema.Forbidden: // it is about this schema, and others may be readable
+	case refusal.Code == schema.Forbidden: // Only this schema is forbidden, so the registry is not unavailable.
 		return fmt.Errorf("it may not be read: %w", refusal)
 	}
 	return c.unavailable(Failed, refusal)
 }
 
-// IsFromContent reports whether an id lies where a Holdfast registry makes its own.
+// IsFromContent reports whether the id is in the range of ids that a Holdfast registry derives from a schema's
+// content.
 func (id ID) IsFromContent() bool {
 	return id.Number >= uint32(schema.IDMin) && id.Number < uint32(schema.IDEnd)
 }

@@ -16,19 +16,19 @@ import (
 )
 
 const (
-	answerBytesMax = 4 << 20 // a schema of schemaBytesMax, escaped
+	answerBytesMax = 4 << 20 // responseBytesMax leaves room for a schema of schemaBytesMax after JSON escaping.
 	answerTimeMax  = 10 * time.Second
 )
 
-// Client asks one registry. It is safe for concurrent use.
+// Client fetches schemas from one registry. It is safe for concurrent use.
 type Client struct {
 	shown     string
 	api       *sr.Client
 	transport *http.Transport
-	ask       Ask // in the place of api and transport
+	ask       Ask // callFunc, if set, is used instead of api and transport.
 }
 
-// New reads the files that the settings name. It does not connect.
+// New returns an HTTP client for the registry. It reads the files that the settings name, but does not connect yet.
 func New(s Settings, fs vfs.FS) (*Client, error) {
 	s, urls, err := s.Resolve()
 	if err != nil {
@@ -51,17 +51,17 @@ func New(s Settings, fs vfs.FS) (*Client, error) {
 	return &Client{shown: strings.Join(urls, ","), api: api, transport: t}, nil
 }
 
-// String is the registry's address, without a login.
+// String returns the registry's address, without credentials.
 func (c *Client) String() string { return c.shown }
 
-// Close ends the idle connections.
+// Close closes the client's idle connections.
 func (c *Client) Close() {
 	if c.transport != nil {
 		c.transport.CloseIdleConnections()
 	}
 }
 
-// bounded cuts answers off, also those that were compressed.
+// limitedTransport limits response bodies to responseBytesMax, measured after decompression.
 type bounded struct{ http.RoundTripper }
 
 func (b bounded) RoundTrip(q *http.Request) (*http.Response, error) {
@@ -72,17 +72,18 @@ func (b bounded) RoundTrip(q *http.Request) (*http.Response, error) {
 	return answer, err
 }
 
-// Trouble is why a registry gave no answer that can be believed.
+// FailureKind says why a registry gave no usable response.
 type Trouble uint8
 
 const (
-	Silent    Trouble = iota + 1 // no connection, no TLS, or no answer in time
-	Refused                      // 401 or 403
-	Failed                       // another status, or an answer that is not a registry's
-	Untrusted                    // its certificate does not pass
+	Silent    Trouble = iota + 1 // NoResponse means that the connection or TLS handshake failed, or the request timed out.
+	Refused                      // Refused means HTTP status 401 or 403.
+	Failed                       // Failed means another error status, or a response that is not from a registry.
+	Untrusted                    // Untrusted means that the registry's certificate failed verification.
 )
 
-// UnavailableError says that nothing is known about the schema: asking again may find it.
+// UnavailableError means that the registry gave no usable response, so the schema may exist and a retry may find
+// it.
 type UnavailableError struct {
 	Registry string
 	Trouble  Trouble
@@ -96,14 +97,14 @@ func (e *UnavailableError) Error() string {
 
 func (e *UnavailableError) Unwrap() error { return e.Err }
 
-// ErrNotFound is the registry's own word that it has no such schema.
+// ErrNotFound means that the registry itself confirmed that it has no such schema.
 var ErrNotFound = errors.New("not in the registry")
 
-// The error codes for a subject, a version and a schema that do not exist.
+// firstNotFound to lastNotFound are the registry's error codes for a missing subject, version and schema.
 const firstNotFound, lastNotFound = 40401, 40403
 
-// judge makes ErrNotFound or an UnavailableError of the error of a request. It drops the body of an answer, in which a
-// proxy may repeat the login.
+// classifyError converts the error of an HTTP request into ErrNotFound or an *UnavailableError. It discards the
+// response body, in which a proxy might echo the credentials.
 func (c *Client) judge(err error) error {
 	if answer, ok := errors.AsType[*sr.ResponseError](err); ok {
 		return c.judgeStatus(answer.StatusCode, answer.ErrorCode)

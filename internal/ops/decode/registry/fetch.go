@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// ID names a schema by a number or, where GUID is set, by that.
+// ID identifies a schema by its GUID if that is set, and otherwise by its number.
 type ID struct {
 	Number uint32
 	GUID   string
@@ -27,30 +27,31 @@ func (id ID) String() string {
 	return strconv.FormatUint(uint64(id.Number), 10)
 }
 
-// The types of schemas.
+// These are the schema types, as the registry's API names them.
 const (
 	Avro     = "AVRO"
 	Protobuf = "PROTOBUF"
 	JSON     = "JSON"
 )
 
-// Schema is a schema with all that it refers to.
+// Schema is a schema's text together with the texts of all schemas that it references.
 type Schema struct {
-	Type       string
-	Text       string
-	References []Reference // direct or not; each comes behind those that it refers to
-	Bytes      int         // of all texts
+	Type string
+	Text string
+	// References lists direct and indirect references. Each comes after the schemas that it references itself.
+	References []Reference
+	Bytes      int // Bytes is the total size of all texts.
 }
 
-// Reference is a schema under the name by which another knows it.
+// Reference is a referenced schema, with the name under which it is imported.
 type Reference struct{ Name, Text string }
 
 const (
 	referencesMax  = 100
-	schemaBytesMax = 1 << 20 // with the references
+	schemaBytesMax = 1 << 20 // schemaBytesMax limits the size of a schema including its references.
 )
 
-// answer is what the registry says of one schema.
+// schemaResponse is the registry's JSON response for one schema.
 type answer struct {
 	Text       *string              `json:"schema"`
 	Type       string               `json:"schemaType"`
@@ -58,13 +59,14 @@ type answer struct {
 	IsDisputed bool                 `json:"disputed"`
 }
 
-// Fetch returns a schema. Its error is ErrNotFound, an *UnavailableError, or says why the schema is of no use.
+// Fetch returns a schema with its references. The error is ErrNotFound, an *UnavailableError, or another error that
+// says why the schema is unusable.
 func (c *Client) Fetch(ctx context.Context, id ID) (Schema, error) {
 	path := "/schemas/ids/" + id.String()
 	if id.GUID != "" {
 		path = "/schemas/guids/" + url.PathEscape(id.GUID)
 	}
-	if id.Number > math.MaxInt32 { // registries do not take it for an id, and would answer as for a wrong URL
+	if id.Number > math.MaxInt32 { // Registries cannot parse such an id, and would respond as if the URL were wrong.
 		return Schema{}, ErrNotFound
 	}
 	root, err := c.get(ctx, path)
@@ -78,7 +80,7 @@ func (c *Client) Fetch(ctx context.Context, id ID) (Schema, error) {
 	if root.Type == "" {
 		f.schema.Type = Avro
 	}
-	if root.Type == JSON { // a payload is shown unchecked, so nothing of the schema is needed
+	if root.Type == JSON { // JSON payloads are not validated, so the schema's text is not needed.
 		return Schema{Type: JSON}, nil
 	}
 	err = f.follow(ctx, root)
@@ -105,11 +107,12 @@ type version struct {
 	number  int
 }
 
-// fetching collects the references of one schema.
+// referenceFetcher recursively fetches the references of one schema.
 type fetching struct {
 	client *Client
 	schema Schema
-	texts  map[version]*string // nil while the references of that version are followed
+	// A value in texts is nil while that version's references are being fetched, which reveals cycles.
+	texts map[version]*string
 }
 
 func (f *fetching) follow(ctx context.Context, from answer) error {
@@ -143,7 +146,7 @@ func (f *fetching) text(ctx context.Context, v version) (string, error) {
 		return "", fmt.Errorf("version %d of subject %q refers to itself", v.number, v.subject)
 	case len(f.texts) == referencesMax:
 		return "", errTooMany
-	case v.subject == "" || v.subject == "." || v.subject == "..": // it would name another route
+	case v.subject == "" || v.subject == "." || v.subject == "..": // Such a subject would change the URL path.
 		return "", fmt.Errorf("it refers to the subject %q", v.subject)
 	}
 	f.texts[v] = nil
@@ -151,7 +154,7 @@ func (f *fetching) text(ctx context.Context, v version) (string, error) {
 	if v.number == -1 {
 		number = "latest"
 	}
-	// Records outlive the soft deletion of a version.
+	// Include soft-deleted versions, because records may still use them.
 	a, err := f.client.get(sr.WithParams(ctx, sr.ShowDeleted), "/subjects/"+url.PathEscape(v.subject)+"/versions/"+number)
 	if errors.Is(err, ErrNotFound) {
 		return "", fmt.Errorf("it refers to version %d of subject %q, which is not in the registry", v.number, v.subject)

@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// Of makes a client that knows only these schemas, such as those of a restore point. Their references have the ids of their targets.
+// NewStatic returns a Client that serves only the given schemas, such as the schemas of a restore point. Their
+// references must carry the ids of the referenced schemas.
 func Of(where string, all []schema.Schema) *Client {
 	schemas, ids := map[schema.ID]schema.Schema{}, map[string]schema.ID{}
 	for _, x := range all {

@@ -5,10 +5,10 @@ import (
 	"holdfast/internal/security/client"
 )
 
-// Settings say where a registry is, and how to get in. Links have the same ones.
+// Settings holds a schema registry's address and credentials. Mirror links use the same settings.
 type Settings = schemaweb.Settings
 
-// The names of properties.
+// These are the names of the schema registry's client properties.
 const (
 	Prefix        = schemaweb.Prefix
 	URLProperty   = schemaweb.URLProperty
@@ -17,14 +17,14 @@ const (
 	CAProperty    = schemaweb.CAProperty
 )
 
-// Properties are those that Settings take.
+// Properties returns the client properties that Settings accepts.
 func Properties() []client.Property { return schemaweb.Properties() }
 
-// Find returns the property of that name.
+// Find returns the schema registry property with the given name.
 func Find(name string) (client.Property, bool) { return schemaweb.Find(name) }
 
-// ShowURL is a URL, or a list of them, without a login.
+// ShowURL returns a URL, or a list of URLs, with any credentials removed.
 func ShowURL(list string) string { return schemaweb.ShowURL(list) }
 
-// Show is KEY=VALUE as others may read it.
+// Show returns a KEY=VALUE option with any secret hidden, for display.
 func Show(option string) string { return schemaweb.Show(option) }
