@@ -10,29 +10,30 @@ import (
 	"holdfast/internal/trial/history"
 )
 
-// The ways in which compaction breaks its promise, besides those that package history names.
+// The kinds of compaction errors that these tests detect, in addition to the anomalies of package history.
 const (
-	// KeyIsBack: the last record of a deleted key is a value.
+	// KeyResurrected means that the last remaining record of a deleted key is a value.
 	KeyIsBack history.Kind = "deleted-key-is-back"
-	// Touched: a record above the clean limit is gone, or one that only such a record follows.
+	// RemovedAboveLimit means that compaction removed a record that Limits protects, or a value that is superseded
+	// only by such a record.
 	Touched history.Kind = "touched-above-the-limit"
-	// EarlyReap: a tombstone is gone before delete.retention.ms was over.
+	// TombstoneRemovedEarly means that a tombstone was removed before delete.retention.ms had passed.
 	EarlyReap history.Kind = "tombstone-gone-early"
 )
 
-// Limits say what a cleaner had to leave alone.
+// Limits describes the records that compaction was not allowed to remove.
 type Limits struct {
-	Offset     int64     // records from this one on
-	Young      time.Time // records that are later
-	Tombstones time.Time // tombstones that are later
+	Offset     int64     // Offset protects the records at or above this offset.
+	Young      time.Time // Young protects the records with a later timestamp.
+	Tombstones time.Time // Tombstones protects the tombstones with a later timestamp.
 }
 
-// Verdict is what was found in logs.
+// Verdict holds the anomalies that were found by comparing logs with the Ledger.
 type Verdict struct {
 	Counts   map[history.Kind]int64
 	Examples []string
-	// Removed counts the records that are rightly gone, and Reaped the tombstones among them that
-	// were the last of their keys.
+	// Removed counts the records that compaction has correctly removed. Reaped counts the subset that were
+	// tombstones and the last records of their keys.
 	Removed, Reaped int64
 }
 
@@ -42,7 +43,7 @@ func (v *Verdict) note(kind history.Kind, format string, args ...any) {
 	v.Add("", Verdict{Counts: map[history.Kind]int64{kind: 1}, Examples: []string{string(kind) + ": " + fmt.Sprintf(format, args...)}})
 }
 
-// Add adds the verdict over another log, whose examples begin with where.
+// Add merges the verdict for another log into v. Each added example is prefixed with `where`.
 func (v *Verdict) Add(where string, more Verdict) {
 	if v.Counts == nil {
 		v.Counts = map[history.Kind]int64{}
@@ -56,7 +57,7 @@ func (v *Verdict) Add(where string, more Verdict) {
 	v.Removed, v.Reaped = v.Removed+more.Removed, v.Reaped+more.Reaped
 }
 
-// Anomalies is the number of findings of all kinds.
+// Anomalies returns the total number of anomalies of all kinds.
 func (v Verdict) Anomalies() (sum int64) {
 	for _, n := range v.Counts {
 		sum += n
@@ -64,8 +65,8 @@ func (v Verdict) Anomalies() (sum int64) {
 	return sum
 }
 
-// Judge compares a whole log, which did not change while it was read, with the ledger. Every
-// write must have been answered.
+// Judge compares a complete log with the writes in the ledger. The log must not have changed while it was read, and
+// every write must have been acknowledged.
 func (l *Ledger) Judge(log []record.Record, limits Limits) (v Verdict) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -92,8 +93,9 @@ func (l *Ledger) Judge(log []record.Record, limits Limits) (v Verdict) {
 	return v
 }
 
-// JudgeRead compares what a client has read, from the start up to end, while the log was written
-// and cleaned. Such a reader may miss a tombstone, but no value that is still the last of its key.
+// JudgeRead checks the records that a consumer has read from the log start up to the offset `end`, while producers
+// and compaction were running. The consumer may miss a tombstone, but must see every value that is still the latest
+// for its key.
 func (l *Ledger) JudgeRead(read []record.Record, end int64) (v Verdict) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -106,7 +108,8 @@ func (l *Ledger) JudgeRead(read []record.Record, end int64) (v Verdict) {
 	return v
 }
 
-// identify says which writes the records are, and which is the last of each key.
+// identify matches the records to the ledger's writes, and adds any anomalies to v. It returns which writes are
+// present, and the last present write of each key.
 func (l *Ledger) identify(log []record.Record, v *Verdict) (there []bool, last map[int32]int) {
 	there, last = make([]bool, len(l.writes)), map[int32]int{}
 	for i, r := range log {
@@ -136,7 +139,7 @@ func (w write) is(r record.Record, number int32) bool {
 		(r.Value == nil) == (w.size == 0) && bytes.Equal(r.Value, valueOf(number, w.size))
 }
 
-// numberOf is what the record's header says, or -1.
+// numberOf returns the write number from the record's header, or -1 if the header is missing or invalid.
 func numberOf(r record.Record) int {
 	if len(r.Headers) != 1 || r.Headers[0].Key != "n" {
 		return -1

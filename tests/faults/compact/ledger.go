@@ -9,26 +9,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Ledger is every write to one partition, in the order of sending. A record carries its place in
-// this order as a header, so that a tombstone, too, says which write it is.
+// Ledger records every write to one partition, in the order of sending. Each record carries its write number in a
+// header, so that tombstones can be identified too.
 type Ledger struct {
 	mu     sync.Mutex
 	writes []write
-	latest map[int32]int32 // by key
+	latest map[int32]int32 // latest maps each key to the number of its latest write.
 }
 
-// write is one record that was sent.
+// write describes one record that was sent to the broker.
 type write struct {
-	offset int64 // unanswered until it is acknowledged
-	at     int64 // its timestamp
+	offset int64 // offset is the acknowledged offset, or the constant `unacknowledged`.
+	at     int64 // at is the record's timestamp in milliseconds.
 	key    int32
-	next   int32 // the next write of its key; 0: none
-	size   int32 // of the value; 0: a tombstone
+	next   int32 // next is the number of the next write to the same key, or 0 if there is none.
+	size   int32 // size is the length of the value, or 0 for a tombstone.
 }
 
 const unanswered = -1
 
-// Send notes a write and returns its record and number. A size of 0 deletes the key.
+// Send adds a write to the ledger, and returns the record to produce and the write's number. A size of 0 makes a
+// tombstone.
 func (l *Ledger) Send(key, size int32, at time.Time) (*kgo.Record, int32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -47,7 +48,7 @@ func (l *Ledger) Send(key, size int32, at time.Time) (*kgo.Record, int32) {
 	}, number
 }
 
-// Acknowledge notes where a write is.
+// Acknowledge stores the offset that the broker has acknowledged for a write.
 func (l *Ledger) Acknowledge(number int32, offset int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -56,7 +57,7 @@ func (l *Ledger) Acknowledge(number int32, offset int64) {
 
 func keyOf(key int32) []byte { return strconv.AppendInt([]byte("key-"), int64(key), 10) }
 
-// valueOf is the number of the write, repeated.
+// valueOf returns a record value of `size` bytes that repeats the write's number. It returns nil if size is 0.
 func valueOf(number, size int32) []byte {
 	if size == 0 {
 		return nil

@@ -20,24 +20,26 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// Habit is how one writer writes.
+// WriterProfile describes the write pattern of one producer.
 type Habit struct {
 	Codec kgo.CompressionCodec
-	Keys  int           // that it uses at a time in each partition
-	Size  int32         // of the largest value; the smallest has half of it
-	Burst int           // records that it sends together, to one partition
-	Pace  time.Duration // between two bursts
-	// Keep of a hundred keys have a value when the writer leaves them for good; the others are deleted.
+	Keys  int           // Keys is the number of keys in use at a time in each partition.
+	Size  int32         // Size is the largest value size. The smallest value is half as large.
+	Burst int           // Burst is the number of records sent together to one partition.
+	Pace  time.Duration // Pace is the pause between two bursts.
+	// Keep is the percentage of keys that still have a value when the producer stops using them. The other keys are
+	// deleted.
 	Keep int
 }
 
-// One write in so many is the last of its key, and one in so many of the others is a tombstone.
+// On average, one write in writesPerKey is the last write to its key. Of the other writes, one in deleteOneIn is a
+// tombstone.
 const (
 	writesOfAKey = 8
 	deleteOneIn  = 10
 )
 
-// Load is writers at work, and what they were told.
+// Load is a set of running producers, with a ledger of their writes for each partition.
 type Load struct {
 	Ledgers    map[kafka.TopicPartition]*Ledger
 	partitions []kafka.TopicPartition
@@ -49,13 +51,14 @@ type Load struct {
 	sent, acks atomic.Int64
 
 	mu      sync.Mutex
-	allowed int64 // the writers wait when they have sent so many
+	allowed int64 // The producers wait once they have sent `allowed` records in total.
 	ahead   int64
 	verdict Verdict
 	reads   int
 }
 
-// StartLoad starts a writer of each habit on all partitions of the topics. They end with the test.
+// StartLoad starts one producer for each profile, which writes to all partitions of the topics. The producers stop
+// when the test ends.
 func StartLoad(tb testing.TB, addr string, seed uint64, topics []rig.Topic, habits ...Habit) *Load {
 	l := &Load{Ledgers: map[kafka.TopicPartition]*Ledger{}, addr: addr, allowed: endless, ahead: endless}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
@@ -75,7 +78,7 @@ func StartLoad(tb testing.TB, addr string, seed uint64, topics []rig.Topic, habi
 	return l
 }
 
-// Stop ends writers and readers.
+// Stop stops the producers and consumers, and waits for them to exit.
 func (l *Load) Stop() {
 	l.cancel()
 	l.group.Wait()
@@ -109,15 +112,15 @@ func (l *Load) write(cl *kgo.Client, h Habit, rng *rand.Rand) {
 
 const endless = 1 << 60
 
-// StayNear has the writers wait when they are so many records beyond what Go has asked for. Otherwise
-// a slow machine gets longer logs, and becomes slower by them.
+// LimitAhead makes the producers wait once they have sent `records` more records than Go has requested. Without
+// this limit, a slow machine would build longer logs and become slower still.
 func (l *Load) StayNear(records int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.ahead, l.allowed = records, l.sent.Load()+records
 }
 
-// maySend counts records as sent, unless the writers have to wait.
+// maySend reports whether the producers may send more records. If so, it counts n records as sent.
 func (l *Load) maySend(n int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -142,7 +145,7 @@ func (l *Load) send(cl *kgo.Client, tp kafka.TopicPartition, key, size int32) {
 	})
 }
 
-// Refused: a client got an error that it does not retry.
+// Refused is the anomaly in which a client receives a non-retriable error.
 const Refused history.Kind = "refused"
 
 func (l *Load) complain(kind history.Kind, format string, args ...any) {
@@ -151,10 +154,11 @@ func (l *Load) complain(kind history.Kind, format string, args ...any) {
 	l.verdict.note(kind, format, args...)
 }
 
-// Acks is the number of acknowledged writes.
+// Acks returns the number of acknowledged writes.
 func (l *Load) Acks() int64 { return l.acks.Load() }
 
-// Seen is what the clients found wrong, and how often a partition was read to its end.
+// Seen returns the anomalies that the clients have observed, and the number of times that a partition was read to
+// its end.
 func (l *Load) Seen() (v Verdict, reads int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -162,7 +166,7 @@ func (l *Load) Seen() (v Verdict, reads int) {
 	return v, l.reads
 }
 
-// Go lets the writers write, and waits until so many more writes are acknowledged.
+// Go resumes the producers, and waits up to `limit` until `more` further writes are acknowledged.
 func (l *Load) Go(more int64, limit time.Duration) error {
 	l.mu.Lock()
 	l.allowed = l.sent.Load() + more + l.ahead
@@ -171,7 +175,7 @@ func (l *Load) Go(more int64, limit time.Duration) error {
 	return l.await(limit, func() bool { return l.Acks() >= want })
 }
 
-// Rest holds the writers back, and waits until every write is acknowledged.
+// Pause stops the producers from sending, and waits up to `limit` until every write is acknowledged.
 func (l *Load) Rest(limit time.Duration) error {
 	l.mu.Lock()
 	l.allowed = 0
@@ -188,19 +192,20 @@ func (l *Load) await(limit time.Duration, done func() bool) error {
 	return nil
 }
 
-// KeepReading reads one partition after the other from its start to its end, with a pause between
-// them. Its fetches are small, so that segments are replaced under it.
+// KeepReading starts a consumer that reads each partition in turn from start to end, pausing between partitions.
+// Its fetches are small, so that compaction replaces segments during a read.
 func (l *Load) KeepReading(pause time.Duration) {
 	l.group.Go(func() {
 		for i := 0; l.ctx.Err() == nil; i++ {
-			_ = l.Read(l.partitions[i%len(l.partitions)], 5*time.Second) // brokers may be down; what is wrong is in Seen
+			// The error is ignored because brokers may be down. Seen reports any anomalies.
+			_ = l.Read(l.partitions[i%len(l.partitions)], 5*time.Second)
 			time.Sleep(pause)
 		}
 	})
 }
 
-// Read reads a partition from offset 0 to where it ends now, as a client that builds a table does.
-// An error says that it did not get there; what it found wrong is in Seen.
+// Read consumes a partition from offset 0 to its current end, like a client that builds a table. An error means
+// that the end was not reached. Seen reports any anomalies in the records.
 func (l *Load) Read(tp kafka.TopicPartition, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(l.ctx, limit)
 	defer cancel()
@@ -237,7 +242,8 @@ func (l *Load) Read(tp kafka.TopicPartition, limit time.Duration) error {
 	return nil
 }
 
-// isWrongAnswer tells the errors that make a consumer jump or stop from those of a broker that is down.
+// isWrongAnswer reports whether a fetch error would make a consumer reset its offset or stop. Errors that only mean
+// that a broker is down do not count.
 func isWrongAnswer(err error) bool {
 	var lost *kgo.ErrDataLoss
 	return errors.As(err, &lost) || errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, kerr.CorruptMessage)

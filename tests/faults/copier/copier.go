@@ -14,42 +14,45 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// Input is the topic that is copied. A transaction copies PerTransaction records of it,
-// each to one of the OutputPartitions of every output.
+// Input is the topic that is copied. Each transaction copies PerTransaction records, and writes each record to one
+// of the OutputPartitions partitions of every output topic.
 const (
 	Input            = "input"
 	PerTransaction   = 2
 	OutputPartitions = 3
 )
 
-// One of so many transactions is aborted, and one of so many is left open by a copier that is replaced.
+// On average, one transaction in abortOneIn is aborted, and one in replaceOneIn is left open by a producer that is
+// then replaced.
 const (
 	abortOneIn   = 10
 	replaceOneIn = 40
 )
 
-// stepLimit ends a client that has hung in one transaction; the next one begins at the committed offset.
+// stepLimit is the timeout for starting a client and for one transaction. After a timeout, a new client resumes at
+// the committed offset.
 const stepLimit = 30 * time.Second
 
-// restartPause keeps a copier from spinning while every broker is down.
+// restartPause is the delay before a failed copier restarts. It prevents a busy loop while all brokers are down.
 const restartPause = 200 * time.Millisecond
 
-// Copier copies one partition of the input.
+// Copier copies one partition of the input topic to the output topics, in transactions.
 type Copier struct {
 	Addr      string
 	Partition int32
 	Version   Version
-	Network   *Network // nil: no request is held up, and the brokers may have TLS
+	Network   *Network // If Network is nil, no request is delayed, and the brokers may use TLS.
 	Ledger    *Ledger
 	Rand      *rand.Rand
-	// Report is told how a client ended, and Fail how the promise was broken.
+	// Report is called with the error that ended a client. Fail is called with a violation of exactly-once
+	// semantics.
 	Report, Fail func(error)
 
-	// Copied is the position in the input that is known to be committed.
+	// Copied is the latest input offset that is known to be committed for the group.
 	Copied atomic.Int64
-	// pending says that a commit beyond Copied was asked for, and its answer is missing.
+	// pending is true if a commit beyond Copied was requested and its outcome is unknown.
 	pending bool
-	// zombie has left a transaction open, and is yet to be replaced.
+	// zombie is a producer that has left a transaction open and is about to be fenced by its replacement.
 	zombie *Transactor
 }
 
@@ -57,7 +60,8 @@ func (c *Copier) source() kafka.TopicPartition {
 	return kafka.TopicPartition{Topic: Input, Partition: kafka.PartitionIndex(c.Partition)}
 }
 
-// Run copies until the context ends. After an error it starts from scratch, as a program that is restarted.
+// Run copies records until the context ends. After an error it starts over with a new client, like an application
+// that was restarted.
 func (c *Copier) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		if err := c.life(ctx); err != nil && ctx.Err() == nil {
@@ -70,7 +74,8 @@ func (c *Copier) Run(ctx context.Context) {
 	}
 }
 
-// life is one client, from its start to its first error.
+// runClient starts one transactional client, and copies with it until an error occurs or the client is to be
+// replaced.
 func (c *Copier) life(ctx context.Context) error {
 	t, err := c.start(ctx)
 	if err != nil {
@@ -106,7 +111,8 @@ func (c *Copier) life(ctx context.Context) error {
 	return nil
 }
 
-// start fences the client before, and learns from the group where to go on.
+// start creates a transactional producer, which fences the previous producer, and fetches the group's committed
+// offset from which to resume.
 func (c *Copier) start(ctx context.Context) (*Transactor, error) {
 	ctx, cancel := context.WithTimeout(ctx, stepLimit)
 	defer cancel()
@@ -138,7 +144,7 @@ func (c *Copier) start(ctx context.Context) (*Transactor, error) {
 	return t, nil
 }
 
-// transact copies the records in one transaction.
+// transact copies the records in one transaction, and returns the transaction's outcome.
 func (c *Copier) transact(ctx context.Context, t *Transactor, records []*kgo.Record) (Fate, error) {
 	ctx, cancel := context.WithTimeout(ctx, stepLimit)
 	defer cancel()
@@ -154,7 +160,8 @@ func (c *Copier) transact(ctx context.Context, t *Transactor, records []*kgo.Rec
 	if err := t.BeginTransaction(); err != nil {
 		return Aborted, err
 	}
-	// Closing is the only way to give up records that may have been written.
+	// Close the client on timeout. That is the only way to make franz-go abandon records that may have been
+	// written.
 	stop := context.AfterFunc(ctx, t.Close)
 	defer stop()
 	if err := errors.Join(t.ProduceSync(ctx, copies...).FirstErr(), t.CommitOffset(ctx, c.source(), next)); err != nil {

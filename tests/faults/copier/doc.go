@@ -1,13 +1,13 @@
-// Package copier tries to break exactly-once. Copiers read a topic, write each record to two
-// others and commit their position, all in one transaction. Meanwhile brokers are killed, paused, cut
-// off and lose power, requests arrive after their retries, and copiers abort, or are replaced in the
-// middle of a transaction and try to commit it afterwards. Half of them use transaction version 1.
+// Package copier tests exactly-once semantics under faults. Each copier reads a topic, writes each record to two
+// other topics, and commits its offset, all in one transaction. Meanwhile brokers are killed, paused, cut off from
+// the network and lose power, and requests arrive after their retries. Copiers also abort, or are replaced in the
+// middle of a transaction and then try to commit it. Half of the copiers use transaction version 1.
 //
-// What readers with read_committed saw, during the accidents and after them, must have every input
-// record once in each topic, from one transaction that was not aborted.
+// Consumers with read_committed, both during and after the faults, must see every input record exactly once in each
+// output topic, and never from an aborted transaction.
 //
-//	transactor.go  a transactional client that commits offsets without being a member
+//	transactor.go  a transactional producer that commits offsets without joining the group
 //	late.go        connections whose requests arrive after their retries
-//	copier.go      one copier, over all its restarts
-//	ledger.go      what became of each transaction, and the judge
+//	copier.go      one copier, across all of its restarts
+//	ledger.go      the outcome of each transaction, and the final check
 package copier

@@ -14,20 +14,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Network makes connections on which a request is now and then held up. Its client sees the connection
-// break and tries again on another; the broker gets the first request later, as from a slow proxy.
+// Network creates connections that occasionally delay a request. The client sees the connection break and retries
+// on another connection. The broker receives the original request later, as if through a slow proxy.
 type Network struct {
 	oneIn int
 
 	mu  sync.Mutex
 	rng *rand.Rand
 
-	// Delayed counts the requests that were held up, and Ends the EndTxn requests of each Version.
+	// Delayed counts the delayed requests. Ends counts the EndTxn requests of each transaction version.
 	Delayed atomic.Int64
 	Ends    [Version2 + 1]atomic.Int64
 }
 
-// NewNetwork holds up one of so many requests of transactions.
+// NewNetwork returns a Network that delays one in `oneIn` of the requests that transactions use.
 func NewNetwork(seed uint64, oneIn int) *Network {
 	return &Network{oneIn: oneIn, rng: rand.New(rand.NewPCG(seed, 0))}
 }
@@ -35,7 +35,7 @@ func NewNetwork(seed uint64, oneIn int) *Network {
 var delayable = []kmsg.Key{kmsg.Produce, kmsg.InitProducerID, kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn, kmsg.EndTxn,
 	kmsg.TxnOffsetCommit}
 
-// Dial is for kgo.Dialer.
+// Dial opens a connection that may delay requests. Pass it to kgo.Dialer.
 func (n *Network) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	conn, err := (&net.Dialer{Timeout: 2 * time.Second}).DialContext(ctx, network, addr)
 	if err != nil {
@@ -44,7 +44,8 @@ func (n *Network) Dial(ctx context.Context, network, addr string) (net.Conn, err
 	return &lateConn{Conn: conn, network: n}, nil
 }
 
-// delay is how long a request is held up: 0, or 4 to 512 ms, which is one to a hundred transactions.
+// delay returns how long to delay a request: either 0, or 4 to 512 ms, which is the duration of one to a hundred
+// transactions.
 func (n *Network) delay(frame []byte) time.Duration {
 	key, version := kmsg.Key(binary.BigEndian.Uint16(frame[4:])), binary.BigEndian.Uint16(frame[6:])
 	if key == kmsg.EndTxn && version >= 5 {
@@ -64,11 +65,11 @@ func (n *Network) delay(frame []byte) time.Duration {
 type lateConn struct {
 	net.Conn
 	network *Network
-	// held: the connection belongs to the late request, and the client cannot close it.
+	// held is true once the connection is reserved for a delayed request. The client can then not close it.
 	held atomic.Bool
 }
 
-// Write gets one whole request from franz-go.
+// Write sends or delays one request. franz-go passes one complete request in each call.
 func (c *lateConn) Write(frame []byte) (int, error) {
 	delay := c.network.delay(frame)
 	if delay == 0 {
@@ -77,7 +78,7 @@ func (c *lateConn) Write(frame []byte) (int, error) {
 	c.held.Store(true)
 	frame = slices.Clone(frame)
 	time.AfterFunc(delay, func() {
-		_, _ = c.Conn.Write(frame) // the broker may be dead
+		_, _ = c.Conn.Write(frame) // The error is ignored because the broker may be dead.
 		time.AfterFunc(time.Second, func() { _ = c.Conn.Close() })
 	})
 	return 0, io.EOF

@@ -5,26 +5,26 @@ import (
 	"sync"
 )
 
-// Outputs are the topics that get a copy of every record.
+// Outputs are the topics that each receive a copy of every input record.
 var Outputs = []string{"left", "right"}
 
-// Fate is what a copier knows of a transaction.
+// Outcome is the result of a transaction, as far as the copier knows it.
 type Fate int
 
-// A transaction is Unknown from when its commit is asked for until that is acknowledged.
+// The outcomes of a transaction. A transaction is Unknown from the commit request until the commit is acknowledged.
 const (
-	Aborted Fate = iota // or never asked to commit
+	Aborted Fate = iota // Aborted also covers a transaction whose commit was never requested.
 	Unknown
 	Committed
 )
 
-// Source is a record of the input. Each copier has one partition.
+// Source identifies a record of the input topic. Each copier reads one partition.
 type Source struct {
 	Partition int32
 	Offset    int64
 }
 
-// Copy is a record of an output.
+// Copy is a record in an output topic. It names its input record and the transaction that wrote it.
 type Copy struct {
 	Topic       string
 	Source      Source
@@ -35,7 +35,7 @@ func (c Copy) value() []byte {
 	return fmt.Appendf(nil, "%d %d %d", c.Source.Partition, c.Source.Offset, c.Transaction)
 }
 
-// ParseCopy reads a record of an output.
+// ParseCopy decodes the value of a record from an output topic.
 func ParseCopy(topic string, value []byte) (Copy, error) {
 	c := Copy{Topic: topic}
 	_, err := fmt.Sscanf(string(value), "%d %d %d", &c.Source.Partition, &c.Source.Offset, &c.Transaction)
@@ -48,13 +48,14 @@ type transaction struct {
 	fate  Fate
 }
 
-// Ledger has every transaction that was begun. It is safe for concurrent use.
+// Ledger records every transaction that the copiers have begun. It is safe for concurrent use.
 type Ledger struct {
 	mu           sync.Mutex
 	transactions []transaction
 }
 
-// Begin numbers a transaction that copies so many records.
+// Begin registers a transaction that copies `count` records starting at `first`, and returns the transaction's
+// number.
 func (l *Ledger) Begin(first Source, count int) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -62,14 +63,14 @@ func (l *Ledger) Begin(first Source, count int) int {
 	return len(l.transactions) - 1
 }
 
-// Note says what has become of a transaction.
+// SetOutcome records the outcome of the transaction with the given number.
 func (l *Ledger) Note(number int, fate Fate) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.transactions[number].fate = fate
 }
 
-// Count is the number of transactions with the fate.
+// Count returns the number of transactions with the given outcome.
 func (l *Ledger) Count(fate Fate) (n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -81,10 +82,10 @@ func (l *Ledger) Count(fate Fate) (n int) {
 	return n
 }
 
-// Finding is a way in which the promise is broken.
+// Finding is a kind of violation of exactly-once semantics.
 type Finding string
 
-// The findings.
+// The violations of exactly-once semantics that Judge detects.
 const (
 	Lost        Finding = "lost"
 	Doubled     Finding = "doubled"
@@ -92,7 +93,7 @@ const (
 	ReadAborted Finding = "read although aborted"
 )
 
-// Verdict has examples of each finding, one for each case.
+// Verdict maps each kind of violation to a description of every occurrence.
 type Verdict map[Finding][]string
 
 func (v Verdict) add(f Finding, format string, args ...any) {
@@ -106,7 +107,8 @@ func (v Verdict) String() (text string) {
 	return text
 }
 
-// Judge compares all that a reader saw with the ledger, when so many records of each partition have been copied.
+// Judge compares all records that a consumer has seen with the ledger. Call it after `records` records of each
+// input partition have been copied.
 func (l *Ledger) Judge(seen []Copy, partitions int32, records int64) Verdict {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -18,20 +18,22 @@ import (
 // Version is a version of the transaction protocol.
 type Version int
 
-// Version 2 raises the producer's epoch with every transaction (KIP-890).
+// The transaction protocol versions. Version 2 bumps the producer epoch with every transaction (KIP-890).
 const (
 	Version1 Version = 1
 	Version2 Version = 2
 )
 
-// Transactor is a transactional producer. It commits offsets for the group that has the name of its transactional id.
+// Transactor is a transactional producer. It commits offsets for the consumer group whose name equals its
+// transactional id.
 type Transactor struct {
 	*kgo.Client
 	id      string
 	version Version
 }
 
-// NewTransactor returns when earlier producers of the id are fenced, and their transactions have ended.
+// NewTransactor creates a transactional producer. It returns once earlier producers with this transactional id are
+// fenced and their transactions have ended.
 func NewTransactor(ctx context.Context, addr, id string, version Version, more ...kgo.Opt) (*Transactor, error) {
 	more = append(more, kgo.TransactionalID(id), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))
@@ -49,7 +51,7 @@ func NewTransactor(ctx context.Context, addr, id string, version Version, more .
 	return &Transactor{Client: client, id: id, version: version}, nil
 }
 
-// CommitOffset adds the group's position in a partition to the open transaction.
+// CommitOffset adds an offset commit for the partition to the open transaction.
 func (t *Transactor) CommitOffset(ctx context.Context, tp kafka.TopicPartition, offset int64) error {
 	producer, epoch, err := t.ProducerID(ctx)
 	if err != nil {
@@ -83,7 +85,8 @@ func (t *Transactor) CommitOffset(ctx context.Context, tp kafka.TopicPartition, 
 	})
 }
 
-// Position is the group's committed offset in a partition, once no transaction holds another; 0 if there is none.
+// CommittedOffset returns the group's committed offset for a partition, or 0 if there is none. It waits until no
+// transaction has a pending commit for that partition.
 func (t *Transactor) Position(ctx context.Context, tp kafka.TopicPartition) (offset int64, err error) {
 	fetch := kmsg.NewPtrOffsetFetchRequest()
 	fetch.Group, fetch.RequireStable = t.id, true
@@ -104,10 +107,10 @@ func (t *Transactor) Position(ctx context.Context, tp kafka.TopicPartition) (off
 	return offset, err
 }
 
-// retryPause is the Java client's pause after CONCURRENT_TRANSACTIONS.
+// retryPause is the backoff between retries. It matches the Java client's backoff after CONCURRENT_TRANSACTIONS.
 const retryPause = 20 * time.Millisecond
 
-// again repeats a request for as long as its answer says so.
+// retry repeats a request while the response has a retriable error code or CONCURRENT_TRANSACTIONS.
 func again(ctx context.Context, request func() (code int16, err error)) error {
 	for {
 		code, err := request()

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Delay adds to the round trip between a broker and each of the others. Their bandwidth stays.
+// Delay adds `roundTrip` to the round-trip time between a broker and each other broker. Bandwidth is not affected.
 func (p *Proxy) Delay(broker int, roundTrip time.Duration) {
 	p.doors[broker-1].delay.Store(int64(roundTrip / 2))
 }
@@ -18,7 +18,7 @@ func (p *Proxy) delay(from, to int) time.Duration {
 	return time.Duration(p.doors[from-1].delay.Load() + p.doors[to-1].delay.Load())
 }
 
-// parcelsMax are under way on a line; then its sender waits.
+// delayedChunksMax is the number of delayed writes that can be in flight on a delayLine before the sender blocks.
 const parcelsMax = 1024
 
 type parcel struct {
@@ -26,7 +26,7 @@ type parcel struct {
 	due   time.Time
 }
 
-// line is one direction of a connection. It writes at once until it is first delayed.
+// delayLine is one direction of a proxied connection. It writes directly until the first time that a delay applies.
 type line struct {
 	to      io.Writer
 	parcels chan parcel
@@ -60,7 +60,7 @@ func (l *line) deliver() {
 	}
 }
 
-// drain waits for what is under way.
+// drain waits until all delayed data has been written.
 func (l *line) drain() {
 	if l.parcels != nil {
 		close(l.parcels)

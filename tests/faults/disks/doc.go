@@ -1,11 +1,12 @@
-// Package disks runs three real brokers, each on an ext4 with the speed of a plain cloud volume, under 1,000 records
-// of 1 KiB a second. Then disks become slow or hang, or a link becomes slow. The cluster has to step around a sick
-// broker in time, has to leave a sound one alone, and must lose nothing.
+// Package disks tests how the cluster handles slow disks and links. It runs three real brokers, each on an ext4
+// file system with the speed of a basic cloud volume, under a load of 1,000 records of 1 KiB per second. Then disks
+// become slow or hang, or a network link becomes slow. The cluster must demote an affected broker in time, must not
+// demote a healthy broker, and must lose no records.
 //
-// It needs root, FUSE and loop devices. Only a full run, on a quiet machine, holds the brokers to the stated times;
-// a small one allows four times as much:
+// The tests need root, FUSE and loop devices. Only a full run, on a quiet machine, enforces the documented time
+// limits. A small run allows four times as long:
 //
 //	HOLDFAST_RIG_FULL=1 go test -count 1 -tags rig -timeout 30m -v -run TestSlowBrokerIsDemoted/link ./tests/faults/disks
 //
-// The rates under full load are rows of tests/performance/bench.
+// Throughput under full load is measured by tests/performance/bench.
 package disks

@@ -11,39 +11,41 @@ import (
 	"holdfast/tests/harness/sites"
 )
 
-// The topics.
+// The topics that the restore test writes to.
 const (
 	Plain         = "plain"
 	Trimmed       = "trimmed"
 	Transactional = "transactional"
-	Compacted     = "compacted" // with and without transactions
+	Compacted     = "compacted" // Compacted is written both with and without transactions.
 )
 
-// sent is a record on its way. Its number is in a header, since a tombstone has no value.
+// sentRecord tracks a record that was given to a producer. The record's number is in a header, because a tombstone
+// has no value.
 type sent struct {
 	content   string
-	offset    int64     // -1 until it is acknowledged
-	aborted   bool      // its producer never means to commit it
-	committed time.Time // when the producer heard so; zero: it never has
+	offset    int64     // offset is -1 until the record is acknowledged.
+	aborted   bool      // aborted is true if the producer does not intend to commit the record.
+	committed time.Time // committed is when the producer learned that the record is committed, or zero if it never did.
 	record    *kgo.Record
 }
 
-// mark is an offset of a partition, and a time.
+// timedOffset is a partition offset together with the time of the event that set it.
 type mark struct {
 	offset int64
 	at     time.Time
 }
 
-// Ledger is safe for concurrent use.
+// Ledger records the writes, DeleteRecords requests and offset commits of the test's clients. It is safe for
+// concurrent use.
 type Ledger struct {
 	mu      sync.Mutex
 	sent    []*sent
-	trims   map[sites.Partition][]mark // when each was asked for
-	commits map[sites.Partition][]mark // of the group, when each was acknowledged
-	ends    map[sites.Partition]int64  // of what was acknowledged
+	trims   map[sites.Partition][]mark // trims holds the DeleteRecords offsets, with the time of each request.
+	commits map[sites.Partition][]mark // commits holds the group's committed offsets, with the time of each acknowledgement.
+	ends    map[sites.Partition]int64  // ends holds the offset after the last committed record of each partition.
 }
 
-// NewLedger has seen nothing.
+// NewLedger returns an empty Ledger.
 func NewLedger() *Ledger {
 	return &Ledger{trims: map[sites.Partition][]mark{}, commits: map[sites.Partition][]mark{}, ends: map[sites.Partition]int64{}}
 }
@@ -57,7 +59,7 @@ func contentOf(r *kgo.Record) string {
 		r.Timestamp.UnixMilli())
 }
 
-// find is nil for a record that Send has not seen.
+// find returns the ledger's entry for a record, or nil if the record was not registered with Send.
 func (l *Ledger) find(r *kgo.Record) *sent {
 	if len(r.Headers) != 1 {
 		return nil
@@ -69,7 +71,7 @@ func (l *Ledger) find(r *kgo.Record) *sent {
 	return l.sent[n]
 }
 
-// Send numbers records before they are produced.
+// Send registers records and gives each a number in a header. Call it before producing the records.
 func (l *Ledger) Send(records []*kgo.Record, toBeAborted bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -79,7 +81,8 @@ func (l *Ledger) Send(records []*kgo.Record, toBeAborted bool) {
 	}
 }
 
-// Commit notes records that were acknowledged, and whose transaction was, if they have one.
+// Commit marks acknowledged records as committed. For transactional records, call it only after the transaction's
+// commit was acknowledged.
 func (l *Ledger) Commit(records []*kgo.Record, at time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -90,28 +93,28 @@ func (l *Ledger) Commit(records []*kgo.Record, at time.Time) {
 	}
 }
 
-// End is behind the last committed record.
+// End returns the offset after the partition's last committed record.
 func (l *Ledger) End(p sites.Partition) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.ends[p]
 }
 
-// Trim is called before DeleteRecords is sent.
+// Trim records a DeleteRecords request up to the offset `start`. Call it before sending the request.
 func (l *Ledger) Trim(p sites.Partition, start int64, at time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.trims[p] = append(l.trims[p], mark{start, at})
 }
 
-// Advance is called when the group's commit is acknowledged.
+// CommitOffset records an offset commit of the group. Call it when the commit is acknowledged.
 func (l *Ledger) Advance(p sites.Partition, offset int64, at time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.commits[p] = append(l.commits[p], mark{offset, at})
 }
 
-// Position is how far the group had surely come by then.
+// CommittedOffset returns the group's highest offset whose commit was acknowledged before the time `by`.
 func (l *Ledger) Position(p sites.Partition, by time.Time) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -127,14 +130,16 @@ func highest(marks []mark, by time.Time) (offset int64) {
 	return offset
 }
 
-// Verdict has a line for each fault, and counts the records that were promised.
+// Verdict is the result of checking a restored cluster. It has a line for each lost or wrong record, and counts the
+// records that the restore point had to cover.
 type Verdict struct {
 	Lost, Wrong               []string
 	Kept, Superseded, Trimmed int
-	Aborted                   int // were sent, and are not there
+	Aborted                   int // Aborted counts the aborted records that are correctly absent.
 }
 
-// Judge compares a restored cluster with a point. That notes the starts of logs some time after it began, and before it has finished.
+// Judge checks a restored cluster against the restore point that was created between `began` and `finished`. A
+// restore point captures the log start offsets at an unknown time in that interval.
 func (l *Ledger) Judge(restored sites.Logs, began, finished time.Time) (v Verdict) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

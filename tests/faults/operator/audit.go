@@ -15,17 +15,19 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// stepLimit is how long a reader waits for its next step. The whole has no limit: a fetch ends with its segment, and
-// with segment.ms=1 there are thousands.
+// stepLimit is how long a reader waits without progress. There is no limit for the whole read, because a fetch
+// stops at the end of a segment, and segment.ms=1 creates thousands of segments.
 const stepLimit = 20 * time.Second
 
-// holding is what a replica gives to consumers.
+// replicaContents is what a consumer could read from one replica: the log start offset, and the indexes of the
+// records.
 type holding struct {
 	start   int64
 	indexes map[int]bool
 }
 
-// audit reads every replica of every partition.
+// audit reads every replica of every partition, and returns an error if an acknowledged record is missing or a
+// deleted record has reappeared.
 func (r *Run) audit() error {
 	for _, w := range r.load.writers {
 		last, offset := w.newest()
@@ -46,7 +48,8 @@ func (r *Run) audit() error {
 		if err != nil {
 			return fmt.Errorf("%w: %s is not read: %w", ErrNotServing, w.TopicPartition, err)
 		}
-		r.load.pass(r.settings) // after reading: what was deleted meanwhile was due by now
+		// Update the model after reading, so that it allows for records that retention deleted during the read.
+		r.load.pass(r.settings)
 		for n, h := range held {
 			if err := r.judge(w, last, h, n.ID == p.Leader); err != nil {
 				return fmt.Errorf("%s on broker %d (%s): %w", w.TopicPartition, n.ID, p, err)
@@ -56,7 +59,8 @@ func (r *Run) audit() error {
 	return nil
 }
 
-// judge compares what a replica holds with the records up to the index last.
+// checkReplica compares a replica's contents with the acknowledged records up to the index `last`. A leader must
+// also not have records below an acknowledged DeleteRecords offset.
 func (r *Run) judge(w *writer, last int, h holding, leads bool) error {
 	w.Lock()
 	defer w.Unlock()
@@ -76,7 +80,7 @@ func (r *Run) judge(w *writer, last int, h holding, leads bool) error {
 	return nil
 }
 
-// read fetches what a replica has of the offsets [from, end), and perhaps more.
+// read fetches the offsets [from, end) from the replica on broker n. The result may include later records.
 func read(n *cluster.Node, w *writer, from, end int64) (holding, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -93,7 +97,7 @@ func read(n *cluster.Node, w *writer, from, end int64) (holding, error) {
 		}
 	}
 	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(int16(kmsg.Fetch), 12) // the last one that names topics
+	versions.SetMaxKeyVersion(int16(kmsg.Fetch), 12) // Version 12 is the last Fetch version that identifies topics by name.
 	client, err := kgo.NewClient(append(rig.Login(n.Place.Addr), kgo.SeedBrokers(n.Place.Addr), kgo.MaxVersions(versions))...)
 	if err != nil {
 		return h, err
@@ -119,13 +123,13 @@ func read(n *cluster.Node, w *writer, from, end int64) (holding, error) {
 	return h, nil
 }
 
-// fetch asks one broker as a consumer does, whether it leads or follows.
+// fetch sends one consumer Fetch request to the given broker, which may be the leader or a follower.
 func fetch(ctx context.Context, broker *kgo.Broker, w *writer, from int64) (records []*kgo.Record, next int64, err error) {
 	p := kmsg.NewFetchRequestTopicPartition()
 	p.Partition, p.FetchOffset, p.PartitionMaxBytes = int32(w.Partition), from, 8<<20
 	request := kmsg.NewPtrFetchRequest()
 	request.MaxWaitMillis, request.MinBytes = 500, 1
-	request.Rack = "any" // only a consumer that names a rack is served by followers
+	request.Rack = "any" // Followers only serve consumers that specify a rack.
 	request.Topics = []kmsg.FetchRequestTopic{{Topic: w.Topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
 	answer, err := request.RequestWith(ctx, broker)
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// What a campaign can find.
+// The failures that a campaign can detect.
 var (
 	ErrGone        = errors.New("an acknowledged record or offset is gone")
 	ErrBack        = errors.New("a trimmed record is back")
@@ -30,36 +30,39 @@ var (
 	ErrNeverHealth = errors.New("the cluster does not become healthy")
 )
 
-// Campaign says what the operator does.
+// Campaign configures a seeded sequence of operator actions against a cluster.
 type Campaign struct {
 	Seed uint64
-	// Binary is the broker and its tools; Before is the release to go back to. With Before the
-	// cluster is founded by that release and upgraded, and the last round finalises the upgrade.
+	// Binary is the path of the holdfast program under test. Before is the path of the previous release, for
+	// downgrades. If Before is set, that release creates the cluster, the cluster is then upgraded, and the last
+	// round finalises the upgrade.
 	Binary, Before string
-	// Retentions are log.retention.ms in the first file of each broker; none: four brokers keep everything.
+	// Retentions gives log.retention.ms for the initial configuration file of each broker. If it is nil, four
+	// brokers run with unlimited retention.
 	Retentions []string
-	Actions    []Action // each once in a drawn order, then again
+	Actions    []Action // Actions are each run once in random order, and then reshuffled and repeated.
 	Rounds     int
-	Deadline   time.Time // ends it between two rounds; zero: never
-	// Patience is how long a healthy cluster may take to serve; 0: a minute, and longer in a small run.
+	Deadline   time.Time // Deadline stops the campaign between two rounds. Zero means no deadline.
+	// Patience is the time within which a healthy cluster must serve requests. Zero means one minute, or longer in
+	// a small run.
 	Patience time.Duration
 }
 
-// Action is something that the operator or the world does. It leaves every broker running.
+// Action is an operator action or an external fault. When it returns, every broker is running again.
 type Action struct {
 	Name string
 	Do   func(*Run) error
 }
 
-// Outcome sums up a campaign.
+// Outcome holds the statistics of a finished campaign.
 type Outcome struct {
 	Rounds       int
 	Acknowledged int64
-	Kept         int64 // how often a record that had to be on a replica was found there
+	Kept         int64 // Kept counts the times that a record was found on a replica that was required to have it.
 	Actions      map[string]int
 }
 
-// Run is a campaign under way.
+// Run holds the state of a running campaign.
 type Run struct {
 	Campaign
 	tb       testing.TB
@@ -71,20 +74,21 @@ type Run struct {
 	outcome  Outcome
 }
 
-// These limits only guard against hangs.
+// These timeouts are generous, and only guard against hangs.
 var (
 	healthLimit = rig.Limit(2 * time.Minute)
 	stopLimit   = rig.Limit(time.Minute)
 )
 
 const (
-	brokers = 4 // so that one can be removed, and partitions have somewhere to go
-	// dwell is how long the result of an action stands before it is judged: several passes of
+	brokers = 4 // With four brokers, one can be removed, and partitions with three replicas can be reassigned.
+	// settleTime is the wait between an action and the check of its result. It is long enough for several passes of
 	// retention and compaction.
 	dwell = time.Second
 )
 
-// everyFile has the brokers act on their settings at once, and keep everything unless told otherwise.
+// baseConfig is the default configuration file of every broker. It sets unlimited retention, and short check
+// intervals so that changed settings take effect quickly.
 var everyFile = model.Values{"log.retention.ms": "-1", "log.retention.check.interval.ms": "200", "log.cleaner.backoff.ms": "200",
 	"log.segment.bytes": "4096", "offsets.topic.num.partitions": "4", "group.initial.rebalance.delay.ms": "0"}
 
@@ -94,7 +98,7 @@ var topics = []rig.Topic{
 	{Name: "table", Partitions: 1, Replicas: 3, Configs: map[string]string{"cleanup.policy": "compact", "min.compaction.lag.ms": "3000"}},
 }
 
-// Go runs the campaign until its end or its first finding.
+// Go runs the campaign until it is complete or a check fails.
 func (c Campaign) Go(tb testing.TB) (Outcome, error) {
 	r := &Run{Campaign: c, tb: tb, rng: rand.New(rand.NewPCG(c.Seed, 0x6f70)), outcome: Outcome{Actions: map[string]int{}}}
 	r.Patience = cmp.Or(r.Patience, rig.Limit(time.Minute))
@@ -170,7 +174,8 @@ func (r *Run) round(a Action) error {
 	return nil
 }
 
-// check makes both checks, and half of the time the second with a broker killed.
+// check waits for a healthy cluster, then verifies that the cluster serves requests and that no replica has lost
+// records. Half of the time, it also verifies that the cluster still serves with one broker killed.
 func (r *Run) check() error {
 	if err := r.awaitHealth(); err != nil {
 		return err
@@ -188,13 +193,14 @@ func (r *Run) check() error {
 	return r.probeWithout(r.someBroker())
 }
 
-// awaitHealth returns as soon as `cluster health` returns 0.
+// awaitHealth waits until `cluster health` exits with 0.
 func (r *Run) awaitHealth() error {
 	_, err := r.awaitHealthOr("")
 	return err
 }
 
-// awaitHealthOr returns also when it fails with some advice, unless that is empty.
+// awaitHealthOr is like awaitHealth, but also returns, with `said` true, when the output of a failing health check
+// contains `advice`. An empty `advice` never matches.
 func (r *Run) awaitHealthOr(advice string) (said bool, err error) {
 	for deadline := time.Now().Add(healthLimit); ; {
 		out, err := r.Tool("cluster", "health", "--wait", "5s")
@@ -215,7 +221,8 @@ func (r *Run) awaitHealthOr(advice string) (said bool, err error) {
 	}
 }
 
-// balanceLeaders has every broker lead again: only a leader deletes by age.
+// balanceLeaders runs a preferred leader election, so that every broker leads partitions again. This matters
+// because only a leader applies time-based retention.
 func (r *Run) balanceLeaders() error {
 	return r.ask(healthLimit, func(ctx context.Context, admin *kadm.Client) error {
 		_, err := admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, nil)
@@ -223,8 +230,8 @@ func (r *Run) balanceLeaders() error {
 	})
 }
 
-// ask repeats a question until its answer is nil, each time with a client that has not heard of
-// brokers that are gone.
+// retryAdmin calls `question` until it returns nil or `limit` has passed. Each attempt gets a new admin client,
+// which has no stale metadata about removed brokers.
 func (r *Run) ask(limit time.Duration, question func(context.Context, *kadm.Client) error) error {
 	return r.cluster.Await(limit, func(ctx context.Context) error {
 		client, err := kgo.NewClient(rig.Options(r.cluster.Addr(), kgo.RequestRetries(5))...)
@@ -236,7 +243,7 @@ func (r *Run) ask(limit time.Duration, question func(context.Context, *kadm.Clie
 	})
 }
 
-// Tool runs a command of the product, and returns what it printed.
+// Tool runs a holdfast command against the cluster, and returns the command's output.
 func (r *Run) Tool(args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), healthLimit)
 	defer cancel()
@@ -248,7 +255,7 @@ func (r *Run) Tool(args ...string) (string, error) {
 	return string(out), err
 }
 
-// members are the brokers that have not been removed.
+// members returns the brokers that have not been removed from the cluster.
 func (r *Run) members() []*cluster.Node {
 	return slices.DeleteFunc(slices.Clone(r.cluster.Nodes), func(n *cluster.Node) bool { return r.settings.Files[n.ID] == nil })
 }

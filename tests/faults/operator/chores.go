@@ -19,7 +19,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// Actions that tests name.
+// The actions that individual tests refer to by name.
 var (
 	ShortFile     = Action{"one file with a short retention", shortFile}
 	TrimAlone     = Action{"trim without the follower", trimAlone}
@@ -30,16 +30,16 @@ var (
 	FinaliseLevel = Action{"finalise", finalise}
 )
 
-// Settings are the actions that change settings.
+// Settings lists the actions that change the configuration of topics, brokers or the cluster.
 var Settings = []Action{{"settings of a topic", alterTopic}, {"settings of the cluster", alterCluster},
 	{"settings of a broker", alterBroker}, {"another file on one broker", oneFile}}
 
-// Chores are the other actions of a cluster whose upgrade is finalised.
+// Operations lists the actions, other than those in Settings, for a cluster whose upgrade is finalised.
 var Chores = []Action{ShortFile, TrimAlone, RestoreDrill, RemoveAVoter, {"another file on all brokers", allFiles},
 	{"raise retention while the leader hangs", raiseWhileHung}, {"trim", trimSome}, {"move", move}, {"wrong clock", wrongClock},
 	{"start without the volume", startWithoutVolume}, {"lose a disk", loseDisk}}
 
-// restart stops a broker in order, changes it, and waits for a healthy cluster.
+// restart shuts a broker down cleanly, calls `whileDown`, starts the broker again, and waits for a healthy cluster.
 func (r *Run) restart(n *cluster.Node, whileDown func() error) error {
 	if err := n.Stop(stopLimit); err != nil {
 		return err
@@ -62,7 +62,8 @@ func (r *Run) roles(w *writer) (leader, follower *cluster.Node, err error) {
 	return r.cluster.Node(p.Leader), r.cluster.Node(p.Follower()), nil
 }
 
-// trim asks to delete what is before the newest record. Any answer will do: only success promises something.
+// trim sends DeleteRecords for everything before the writer's newest acknowledged record. A failed request is
+// tolerated. Only after a successful request must the records stay deleted.
 func (r *Run) trim(w *writer) {
 	index, offset := w.newest()
 	if index < 0 {
@@ -90,7 +91,8 @@ func trimSome(r *Run) error {
 	return nil
 }
 
-// trimAlone trims a topic of two replicas while its follower is down, and then has that one lead.
+// trimAlone sends DeleteRecords to a partition with two replicas while the follower is down. It then kills the
+// leader and restarts the follower, which must not expose the deleted records if it becomes leader.
 func trimAlone(r *Run) error {
 	w := r.load.of("pairs")
 	leader, follower, err := r.roles(w)
@@ -105,7 +107,7 @@ func trimAlone(r *Run) error {
 	if err := follower.Launch(); err != nil {
 		return err
 	}
-	// With min ISR 1 the follower may not lead, and the partition waits.
+	// With min.insync.replicas=1 the follower is not eligible to lead, so this wait may time out.
 	p, err := r.cluster.WaitPartition(8*time.Second, w.TopicPartition, "another leader", func(p cluster.Partition) bool {
 		held, _ := p.On(follower.ID)
 		return held.Leading
@@ -116,7 +118,8 @@ func trimAlone(r *Run) error {
 	return leader.Launch()
 }
 
-// reassign asks for other replicas; nil cancels. A refusal is an answer too.
+// reassign requests a reassignment of the partition to the brokers `to`. A nil `to` cancels the reassignment. A
+// rejection by the cluster is logged, and is not an error.
 func (r *Run) reassign(tp kafka.TopicPartition, to []int32) error {
 	var request kadm.AlterPartitionAssignmentsReq
 	request.Assign(tp.Topic, int32(tp.Partition), to)
@@ -127,7 +130,7 @@ func (r *Run) reassign(tp kafka.TopicPartition, to []int32) error {
 	})
 }
 
-// move sends a partition to other brokers, and half of the time cancels that.
+// reassignRandomly reassigns a random partition to random brokers, and cancels the reassignment half of the time.
 func move(r *Run) error {
 	w := oneOf(r.rng, r.load.writers)
 	count := topics[slices.IndexFunc(topics, func(t rig.Topic) bool { return t.Name == w.Topic })].Replicas
@@ -142,7 +145,7 @@ func move(r *Run) error {
 	return r.reassign(w.TopicPartition, nil)
 }
 
-// drain moves every replica of a broker to the others.
+// drain reassigns every replica of the broker n to other brokers, and waits for completion.
 func (r *Run) drain(n *cluster.Node) error {
 	return r.ask(healthLimit, func(ctx context.Context, admin *kadm.Client) error {
 		all, err := admin.ListTopicsWithInternal(ctx)
@@ -169,7 +172,7 @@ func (r *Run) drain(n *cluster.Node) error {
 	})
 }
 
-// voters returns two brokers that vote on metadata.
+// voters returns two random voters of the metadata quorum.
 func (r *Run) voters() (one, other *cluster.Node, err error) {
 	var ids []kafka.BrokerID
 	err = r.cluster.Await(healthLimit, func(ctx context.Context) (err error) {
@@ -185,15 +188,16 @@ func (r *Run) voters() (one, other *cluster.Node, err error) {
 	return r.cluster.Node(ids[order[0]]), r.cluster.Node(ids[order[1]]), nil
 }
 
-// removeBroker retires a voter as the manual says, goes on with the next voter, and adds a new
-// broker in the place of the first.
+// removeBroker removes a voter as the manual describes, checks that the cluster survives the loss of another voter,
+// and then adds an empty broker with the removed broker's id.
 func removeBroker(r *Run) error {
 	n, next, err := r.voters()
 	if err != nil {
 		return err
 	}
 	r.say("broker %d is removed", n.ID)
-	for _, key := range slices.Sorted(maps.Keys(r.settings.Brokers[n.ID])) { // or a new broker of its id would have them
+	// Remove the broker's dynamic settings, or a new broker with the same id would inherit them.
+	for _, key := range slices.Sorted(maps.Keys(r.settings.Brokers[n.ID])) {
 		if err := r.set(r.broker(n), key, nil); err != nil {
 			return err
 		}
@@ -225,8 +229,9 @@ func removeBroker(r *Run) error {
 	})
 }
 
-// startCopies is a restore drill: snapshots of running brokers start at other addresses. As a rule
-// they are of all brokers and name only each other.
+// startCopies simulates a restore drill: it starts snapshots of the running brokers' data directories at other
+// addresses. Usually all brokers are copied, and the copies know only each other. Sometimes a single copy starts
+// with the real cluster's member list.
 func startCopies(r *Run) error {
 	dir := rig.TempDir(r.tb)
 	drill, err := rig.Cluster(dir, brokers)
@@ -243,15 +248,16 @@ func startCopies(r *Run) error {
 		drill = []rig.Place{oneOf(r.rng, drill)}
 		drill[0].Members = r.cluster.Nodes[0].Place.Members
 	}
-	if err := r.awaitHealth(); err != nil { // a broker that is fenced may be replaced
+	// Wait until the paused brokers are live again, because a copy could legitimately replace a fenced broker.
+	if err := r.awaitHealth(); err != nil {
 		return err
 	}
 	r.say("%d copies start below %s", len(drill), dir)
 	for _, p := range drill {
-		defer func() { _ = os.RemoveAll(p.DataDir) }() // or the end of the test does
+		defer func() { _ = os.RemoveAll(p.DataDir) }() // If this fails, the test's cleanup removes the directory.
 		defer rig.StartBroker(r.tb, rig.Holdfast{}, p).Kill()
 	}
-	time.Sleep(8 * time.Second) // they may give up, or wait
+	time.Sleep(8 * time.Second) // The copies may either exit or keep waiting.
 	return nil
 }
 
@@ -266,7 +272,8 @@ func snapshot(n *cluster.Node, to string) error {
 	return nil
 }
 
-// startWithoutVolume starts a broker once on an empty directory, and then on its own again.
+// startWithoutVolume restarts a broker on an empty data directory, as if its volume were not mounted, and then
+// restarts it on its real directory.
 func startWithoutVolume(r *Run) error {
 	n := r.someBroker()
 	own := n.Place.DataDir
@@ -284,19 +291,21 @@ func startWithoutVolume(r *Run) error {
 	})
 }
 
-// loseDisk stops the broker in order, so that min ISR 1 leaves no record on it alone.
+// loseDisk wipes the disk of a random broker. The broker is shut down cleanly first, so that it is not the only
+// holder of any record when min.insync.replicas is 1.
 func loseDisk(r *Run) error {
 	n := r.someBroker()
 	r.say("broker %d loses its disk", n.ID)
 	return r.restart(n, n.Wipe)
 }
 
-// wrongClock has a machine boot a month ahead or behind and lead, and then with the right time.
+// wrongClock restarts a broker with its clock a month ahead or behind, lets the broker lead partitions, and then
+// restarts it with the correct time.
 func wrongClock(r *Run) error {
 	n := r.someBroker()
 	skew := oneOf(r.rng, []string{"720h", "-720h"})
 	r.say("the clock of broker %d is off by %s", n.ID, skew)
-	// A week is the built-in retention, which the wrong clock has to outrun.
+	// Set one week, the built-in default retention. The clock error of a month exceeds it.
 	if err := r.set(r.topic(topics[0].Name), "retention.ms", new("604800000")); err != nil {
 		return err
 	}
@@ -315,7 +324,7 @@ func wrongClock(r *Run) error {
 	})
 }
 
-// replace restarts a broker with another program.
+// replace restarts a broker with a different binary.
 func (r *Run) replace(n *cluster.Node, binary string) error {
 	return r.restart(n, func() error {
 		n.Place.Binary = binary
@@ -332,7 +341,8 @@ func (r *Run) upgradeAll() error {
 	return nil
 }
 
-// goBackCached takes the fsync from the follower of a topic that needs both of its replicas, in this release and in the one before.
+// downgradeWithPageCache sets durability=page-cache on the follower of a topic that needs both of its replicas. It
+// checks that the cluster serves, and then downgrades that follower to the previous release.
 func goBackCached(r *Run) error {
 	_, follower, err := r.roles(r.load.of("pairs"))
 	if err != nil {
@@ -347,9 +357,11 @@ func goBackCached(r *Run) error {
 	return r.goBack(follower)
 }
 
-// goBack has a broker lead with the release before, with whatever was set meanwhile.
+// downgrade restarts a broker with the previous release and the current settings, lets the broker lead, checks the
+// cluster, and upgrades the broker again.
 func (r *Run) goBack(n *cluster.Node) error {
-	// That release drops all settings of a topic whose compaction lag contradicts its file. No controller can prevent it.
+	// Remove the compaction lag settings from the broker's file first. The previous release drops all settings of a
+	// topic whose compaction lag conflicts with that file, and the controller cannot prevent this.
 	isLag := func(key, _ string) bool { return strings.HasSuffix(key, "compaction.lag.ms") }
 	if err := r.restartWithout(n, isLag); err != nil {
 		return err
@@ -378,7 +390,8 @@ func (r *Run) goBack(n *cluster.Node) error {
 	return r.replace(n, r.Binary)
 }
 
-// awaitHealthObeying is awaitHealth for an operator who takes an older broker out of page-cache mode when health says so.
+// awaitHealthWithAdvice is like awaitHealth, but sets durability=fsync on the downgraded broker n if `cluster
+// health` advises that.
 func (r *Run) awaitHealthObeying(n *cluster.Node) error {
 	advice := fmt.Sprintf("cluster config set durability=fsync --broker %d", n.ID)
 	said, err := r.awaitHealthOr(advice)

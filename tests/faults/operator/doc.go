@@ -1,11 +1,12 @@
-// Package operator lets an operator loose on a cluster of real brokers under load: settings at
-// every level, different files, wrong clocks, trims, moves, copies of directories, removed
-// brokers and the release before, between kills, pauses and lost disks.
+// Package operator runs random operator actions against a cluster of real brokers under load. The actions include
+// configuration changes at every level, differing configuration files, wrong clocks, DeleteRecords, reassignments,
+// copies of data directories, broker removal and downgrades to the previous release. They are mixed with kills,
+// pauses and lost disks.
 //
-// After each action it waits until `holdfast cluster health` returns 0, and checks two things:
+// After each action, the test waits until `holdfast cluster health` exits with 0, and checks two things:
 //
-//  1. No replica lacks an acknowledged record, unless package internal/sim/operator allows that,
-//     and no leader has one that was trimmed.
-//  2. A write, a read and a commit succeed, and still do after a broker is killed, wherever copies
-//     exceed min ISR.
+//  1. No replica lacks an acknowledged record, unless the model in internal/sim/operator allows its deletion. No
+//     leader has a record that DeleteRecords has removed.
+//  2. A write, a read and an offset commit succeed. They still succeed after a broker is killed, wherever the
+//     replication factor exceeds min.insync.replicas.
 package operator

@@ -18,12 +18,13 @@ import (
 const (
 	writeEvery = 40 * time.Millisecond
 	keysInUse  = 20
-	// recordBytes is more than a batch of one record takes, also where it is stored twice.
+	// recordBytes is an upper bound on the stored size of a single-record batch, even if the batch is stored twice.
 	recordBytes = 300
 	noOffset    = -1
 )
 
-// load writes to every partition, one record at a time. A record's value is its index in the book.
+// load writes to every partition, one record at a time. Each record's value is its index in the writer's model of
+// the partition (writer.book).
 type load struct {
 	writers []*writer
 	cancel  context.CancelFunc
@@ -34,9 +35,9 @@ type writer struct {
 	kafka.TopicPartition
 	sync.Mutex
 	book    model.Book
-	offsets []int64 // by index; noOffset: not acknowledged
-	refusal error   // of the last record
-	trimmed int64   // an acknowledged trim has deleted what is below
+	offsets []int64 // offsets maps each record's index to its acknowledged offset, or to noOffset.
+	refusal error   // lastErr is the produce error of the latest record, or nil.
+	trimmed int64   // trimmed is the offset of the latest acknowledged DeleteRecords request.
 }
 
 func startLoad(tb testing.TB, addr string) *load {
@@ -47,7 +48,8 @@ func startLoad(tb testing.TB, addr string) *load {
 			w := &writer{TopicPartition: kafka.TopicPartition{Topic: t.Name, Partition: kafka.PartitionIndex(p)}}
 			l.writers = append(l.writers, w)
 			client := rig.NewClient(tb, addr, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
-			context.AfterFunc(ctx, client.Close) // a record that is under way waits for its answer otherwise
+			// Close the client on cancellation, or an in-flight produce would keep waiting for its response.
+			context.AfterFunc(ctx, client.Close)
 			l.done.Go(func() { w.run(ctx, client) })
 		}
 	}
@@ -79,14 +81,14 @@ func (w *writer) run(ctx context.Context, client *kgo.Client) {
 	}
 }
 
-// written is how many records have been begun.
+// written returns the number of records that the writer has started to send.
 func (w *writer) written() int {
 	w.Lock()
 	defer w.Unlock()
 	return len(w.offsets)
 }
 
-// newest is the last acknowledged record; its index is -1 where there is none.
+// newest returns the index and offset of the last acknowledged record. The index is -1 if there is none.
 func (w *writer) newest() (index int, offset int64) {
 	w.Lock()
 	defer w.Unlock()
@@ -98,7 +100,8 @@ func (w *writer) newest() (index int, offset int64) {
 	return -1, noOffset
 }
 
-// pass notes that the settings may have been in force until now.
+// pass tells the model of each partition that the settings s may have been in effect until now, so records that s
+// allows to be deleted may be gone.
 func (l *load) pass(s model.Settings) {
 	for _, w := range l.writers {
 		w.Lock()
@@ -120,7 +123,7 @@ func (l *load) acknowledged() (count int64) {
 	return count
 }
 
-// of returns the writer of a topic's first partition.
+// writerOf returns the writer of a topic's first partition.
 func (l *load) of(topic string) *writer {
 	for _, w := range l.writers {
 		if w.Topic == topic {

@@ -15,17 +15,19 @@ import (
 const (
 	group        = "operator"
 	offsetsTopic = "__consumer_offsets"
-	// offsetsKept is less than the shortest offsets.retention.minutes.
+	// offsetsKept is how long a committed offset must survive. It is below the shortest possible
+	// offsets.retention.minutes.
 	offsetsKept = 50 * time.Second
 )
 
-// commit is the group's last acknowledged one.
+// commit is an acknowledged offset commit of the test's consumer group.
 type commit struct {
 	offset int64
 	at     time.Time
 }
 
-// probeWithout kills a broker the moment that health returns 0, probes, and starts it again.
+// probeWithout kills the broker n as soon as `cluster health` succeeds, checks that the cluster still serves
+// requests, and restarts the broker.
 func (r *Run) probeWithout(n *cluster.Node) error {
 	if err := r.awaitHealth(); err != nil {
 		return err
@@ -41,8 +43,8 @@ func (r *Run) probeWithout(n *cluster.Node) error {
 	return r.awaitHealth()
 }
 
-// probe wants a new record in every partition, written and read, and a commit. Excused are
-// the partitions that cannot do without the broker that is down.
+// probe checks that a new record can be written to and read from every partition, and that an offset can be
+// committed. It skips the partitions that cannot reach min.insync.replicas without the broker `down`.
 func (r *Run) probe(down kafka.BrokerID) error {
 	begun := map[*writer]int{}
 	for _, w := range r.load.writers {
@@ -86,14 +88,15 @@ func (r *Run) serves(ctx context.Context, w *writer, from int, down kafka.Broker
 	return err
 }
 
-// needs reports whether the partition has the broker among its replicas, and none to spare.
+// requiresBroker reports whether the broker hosts a replica of the partition, and min.insync.replicas requires all
+// replicas.
 func needs(p cluster.Partition, id kafka.BrokerID) bool {
 	needsAll := func(h cluster.Replica) bool { return h.MinISR >= len(p.Replicas) }
 	return slices.Contains(p.Replicas, id) && slices.ContainsFunc(p.Held, needsAll)
 }
 
-// commits reads the group's offset and commits the next one. It returns the offset that it has
-// read where that is less than was committed, and else noOffset.
+// probeCommit fetches the group's committed offset, and then commits the next offset. If the fetched offset is
+// below the last acknowledged commit, it returns the fetched offset. Otherwise it returns noOffset.
 func (r *Run) commits(ctx context.Context, admin *kadm.Client, down kafka.BrokerID) (wrong int64, err error) {
 	if down != kafka.NoBroker {
 		list, err := r.cluster.Partitions(ctx, offsetsTopic)
@@ -105,7 +108,7 @@ func (r *Run) commits(ctx context.Context, admin *kadm.Client, down kafka.Broker
 	if err != nil {
 		return noOffset, err
 	}
-	got, _ := fetched.Lookup(topics[0].Name, 0) // none is 0
+	got, _ := fetched.Lookup(topics[0].Name, 0) // A missing offset is treated as 0.
 	if got.At < r.commit.offset && time.Since(r.commit.at) < offsetsKept {
 		return max(got.At, 0), got.Err
 	}

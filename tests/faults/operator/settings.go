@@ -18,32 +18,35 @@ import (
 	"holdfast/tests/faults/cluster"
 )
 
-// menus leave out the settings after which the operator could not work on.
+// menus lists the settings that the test may change at random. It excludes the settings below, which would prevent
+// the test from continuing.
 var menus = model.Menus(
-	"node.id", "broker.id", // another broker
-	"security.mode", "max.connections", // lock the operator out
-	"broker.session.timeout.ms", "broker.heartbeat.interval.ms", "replica.lag.time.max.ms", // how long a dead broker is waited for
+	"node.id", "broker.id", // These would change the broker's identity.
+	"security.mode", "max.connections", // These would lock the operator out.
+	// These control how long the cluster waits for a dead broker.
+	"broker.session.timeout.ms", "broker.heartbeat.interval.ms", "replica.lag.time.max.ms",
 	"controlled.shutdown.max.wait.ms", "offsets.commit.timeout.ms", "queued.max.request.bytes", "connections.max.idle.ms",
-	"offsets.topic.replication.factor", // one copy is not promised to survive a lost disk
+	"offsets.topic.replication.factor", // A single replica is not guaranteed to survive a lost disk.
 )
 
-// forbidding are the ends of names of settings that may forbid writes, reads or commits. They
-// stand for a moment, and are removed before the cluster has to serve.
+// blockingSuffixes are the name suffixes of settings that can make writes, reads or commits fail. The test applies
+// such a setting briefly, and removes it before checking that the cluster serves.
 var forbidding = []string{"max.message.bytes", "message.max.bytes", "message.timestamp.before.max.ms", "message.timestamp.after.max.ms"}
 
 func forbids(key string) bool {
 	return slices.ContainsFunc(forbidding, func(end string) bool { return strings.HasSuffix(key, end) })
 }
 
-// shreds reports whether a setting gives every few records a segment of their own: with segment.ms=1, each
-// minute adds 80,000 files. Such a setting stands until the cluster has been checked with it.
+// makesTinySegments reports whether a setting causes a new segment every few records. With segment.ms=1, each
+// minute adds 80,000 files. Such a setting is therefore kept only until the cluster has been checked once.
 func shreds(key, value string) bool {
 	n, err := strconv.Atoi(value)
 	rolling := []string{"segment.ms", "log.roll.ms", "segment.index.bytes", "log.index.size.max.bytes"}
 	return err == nil && n <= 100 && slices.Contains(rolling, key)
 }
 
-// endShredding takes those settings back.
+// resetTinySegments removes every setting that causes tiny segments, from the dynamic configuration and from the
+// brokers' files.
 func (r *Run) endShredding() error {
 	places := []place{r.wholeCluster()}
 	for _, t := range topics {
@@ -71,11 +74,11 @@ func (r *Run) endShredding() error {
 	return nil
 }
 
-// errRefused is a change that the cluster has refused, as it may.
+// errRefused means that the cluster has rejected a configuration change. That is not a test failure.
 var errRefused = errors.New("refused")
 
-// change has the settings edited, and carried out by do. Until that is done, the old and the
-// new ones may be in force.
+// change applies `edit` to the model of the settings, and calls `do` to make the same change in the cluster. Until
+// `do` returns, the model allows both the old and the new settings to be in effect.
 func (r *Run) change(edit func(*model.Settings), do func() error) error {
 	next := r.settings.Clone()
 	edit(&next)
@@ -91,7 +94,7 @@ func (r *Run) change(edit func(*model.Settings), do func() error) error {
 	return err
 }
 
-// place is where settings are changed while the cluster runs.
+// configResource is a target of dynamic configuration changes: a topic, a broker or the whole cluster.
 type place struct {
 	name   string
 	level  model.Level
@@ -126,7 +129,8 @@ func (r *Run) broker(n *cluster.Node) place {
 		}}
 }
 
-// set changes one setting; nil removes it. It asks until it has an answer.
+// set changes one setting, or removes the setting if `value` is nil. It retries until the cluster accepts or
+// rejects the change.
 func (r *Run) set(p place, key string, value *string) error {
 	change := kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key}
 	edit := func(s *model.Settings) { delete(p.values(s), key) }
@@ -153,7 +157,8 @@ func (r *Run) set(p place, key string, value *string) error {
 	})
 }
 
-// alter makes three drawn changes at a place: new values, and removals of earlier ones.
+// alter makes three random changes to a resource's configuration. Each change sets a value or removes an earlier
+// value.
 func (r *Run) alter(p place) error {
 	for range 3 {
 		if keys := slices.Sorted(maps.Keys(p.values(&r.settings))); r.rng.IntN(6) < len(keys) {
@@ -180,7 +185,7 @@ func alterTopic(r *Run) error   { return r.alter(r.topic(oneOf(r.rng, topics).Na
 func alterCluster(r *Run) error { return r.alter(r.wholeCluster()) }
 func alterBroker(r *Run) error  { return r.alter(r.broker(r.someBroker())) }
 
-// lines are values as --set takes them.
+// lines formats settings as key=value strings for the flag --set.
 func lines(values model.Values) (list []string) {
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		list = append(list, key+"="+values[key])
@@ -188,7 +193,8 @@ func lines(values model.Values) (list []string) {
 	return list
 }
 
-// restartWith gives a broker another file. The old one counts until the cluster is healthy.
+// restartWith restarts a broker with a different configuration file. The model allows for the old file until the
+// cluster is healthy again.
 func (r *Run) restartWith(n *cluster.Node, file model.Values) error {
 	r.say("broker %d restarts with %v", n.ID, lines(file))
 	return r.change(func(s *model.Settings) { s.Files[n.ID] = file }, func() error {
@@ -199,7 +205,8 @@ func (r *Run) restartWith(n *cluster.Node, file model.Values) error {
 	})
 }
 
-// restartWithout takes some lines out of a broker's file, if it has any.
+// restartWithout restarts a broker with the `unwanted` settings removed from its configuration file. It does
+// nothing if the file has no such setting.
 func (r *Run) restartWithout(n *cluster.Node, unwanted func(key, value string) bool) error {
 	file := maps.Clone(r.settings.Files[n.ID])
 	maps.DeleteFunc(file, unwanted)
@@ -209,8 +216,8 @@ func (r *Run) restartWithout(n *cluster.Node, unwanted func(key, value string) b
 	return r.restartWith(n, file)
 }
 
-// drawFile returns the usual file with two more lines that a broker starts with, and at times
-// without its retention.
+// drawFile returns baseConfig with up to two random additional settings, such that a broker accepts the file. Half
+// of the time, it also removes log.retention.ms.
 func (r *Run) drawFile() model.Values {
 	for {
 		file := maps.Clone(everyFile)
@@ -244,14 +251,16 @@ func allFiles(r *Run) error {
 	return nil
 }
 
-// shortFile starts one broker with a file from a test system, which keeps records for a moment.
+// shortFile restarts one broker with a retention of 500 ms in its configuration file, as if the file came from a
+// test system.
 func shortFile(r *Run) error {
 	file := maps.Clone(everyFile)
 	file["log.retention.ms"] = "500"
 	return r.restartWith(r.someBroker(), file)
 }
 
-// raiseWhileHung raises a topic's retention while its leader hangs for longer than the old one.
+// raiseWhileHung pauses a topic's leader, makes the topic's retention unlimited, and keeps the leader paused for
+// longer than the old retention.
 func raiseWhileHung(r *Run) error {
 	const old = 4 * time.Second
 	name := topics[0].Name

@@ -1,17 +1,22 @@
-// Package queues has a share group work off jobs on three real brokers, while workers and brokers are killed, the power of one
-// machine or of all is cut, and, in a full run, disks are slow. The workers are franz-go's. They accept most jobs, release some once,
-// reject some, and die of a few. The rig demands:
+// Package queues tests share groups under faults. A share group consumes records from three real brokers while
+// consumers and brokers are killed, one or all machines lose power and, in a full run, disks are slow. The share
+// consumers use franz-go. They accept most records, release some once, reject some, and crash on a few. The test
+// requires:
 //
-//  1. Every job is accepted, or its copy is in the dead letter topic. A confirmed reject has such a copy.
-//  2. No job is confirmed as accepted twice, or delivered to a fetch that was sent after its acceptance was confirmed.
-//  3. The group's own counts add up to the jobs, and none is given up or expired.
+//  1. Every record is accepted or has a copy in the dead letter topic. A record whose rejection was confirmed has
+//     such a copy.
+//  2. No record is confirmed as accepted twice, or is delivered to a fetch that was sent after the acceptance was
+//     confirmed.
+//  3. The group's own counters add up to the number of records, and no record is dropped or expired.
 //
-// Acquiring a record is not written. So a leader that does not know yet of its successor may deliver what that one has confirmed,
-// and can confirm nothing itself. The judge counts such deliveries, and allows no others.
+// Acquisitions are not persisted. So a deposed leader that does not know about its successor yet may deliver
+// records that the successor has confirmed, although the deposed leader can confirm nothing itself. The check
+// counts such deliveries, and allows no other redelivery of a confirmed record.
 //
-// The history is taken from the workers' connections, because the client tells neither when it has asked for a record nor which
-// offsets an answer confirms. So a worker runs in the test's process, and dies as brokers see it: its connections close.
+// The history is captured from the consumers' connections, because the client reports neither when it sent a fetch
+// nor which offsets a response confirms. Each consumer therefore runs in the test's process, and its crash is
+// simulated by closing its connections.
 //
-//	history.go  what workers have sent and heard, and the verdict
-//	tap.go      a connection that takes it down
+//	history.go  the consumers' requests and responses, and the check of that history
+//	tap.go      a connection wrapper that records the history
 package queues

@@ -6,56 +6,61 @@ import (
 	"slices"
 )
 
-// Place is where a job is in its topic.
+// RecordID identifies a record of the topic by partition and offset.
 type Place struct {
 	Partition int32
 	Offset    int64
 }
 
-// The acknowledge types of the protocol that finish a job.
+// The share group acknowledge types that finish a record.
 const (
 	accept = 1
 	reject = 3
 )
 
-// Exchange is what one request and its answer say about one partition. Its times are ticks of one counter.
+// Exchange is the part of one share request and its response that concerns one partition. Its times are ticks of a
+// logical clock that all connections share.
 type Exchange struct {
 	Broker         string
 	Partition      int32
-	Sent, Answered int64 // 0: there was no answer
+	Sent, Answered int64 // Answered is 0 if no response arrived.
 	Accepts        []int64
 	Rejects        []int64
-	Confirmed      bool // those two
-	Refused        bool // they have had no effect
+	Confirmed      bool // Confirmed is true if the broker has confirmed Accepts and Rejects.
+	Refused        bool // Refused is true if Accepts and Rejects are known to have had no effect.
 	Delivered      []int64
 }
 
-// Counts are what the group shows of all its partitions.
+// Counts holds the share group's own counters, summed over all partitions.
 type Counts struct{ Unfinished, Accepted, DeadLetters, GivenUp, Expired int64 }
 
-// History is a whole run.
+// History holds everything that was produced, delivered and acknowledged in one test run.
 type History struct {
-	Jobs      map[Place]string // by where their producer was told that they are
+	Jobs      map[Place]string // Jobs holds the values of the produced records, by their acknowledged partition and offset.
 	Exchanges []*Exchange
-	Letters   map[Place]string // by the place that their headers name
-	Counts    Counts
+	// Letters holds the values of the dead letters, by the original partition and offset in their headers.
+	Letters map[Place]string
+	Counts  Counts
 }
 
-// Verdict is what the judge has found. Its first three lists are empty if the promise has held.
+// Verdict is the result of checking a History. Unaccounted, Again and Other list the violations, and are empty if
+// the guarantees have held.
 type Verdict struct {
 	Unaccounted, Again, Other []string
 
-	Confirmed, Unconfirmed, Lettered int64 // jobs; Unconfirmed: the answer to their acceptance was lost
+	// These count records. A record is Unconfirmed if the response to its acceptance was lost, and Lettered if it
+	// is a dead letter.
+	Confirmed, Unconfirmed, Lettered int64
 	Deliveries, ByDeposed            int64
 }
 
-// fate is what has become of one job.
+// recordOutcome tracks the acknowledgements of one record.
 type fate struct {
-	accepted              *Exchange // the first that confirmed it
+	accepted              *Exchange // accepted is the first exchange that confirmed the record's acceptance.
 	isClaimed, isRejected bool
 }
 
-// Judge holds a history against the promise.
+// Judge checks the history against the share group guarantees that the package comment lists.
 func (h *History) Judge() (v Verdict) {
 	exchanges := slices.SortedFunc(slices.Values(h.Exchanges), func(a, b *Exchange) int { return cmp.Compare(a.Answered, b.Answered) })
 	fates := make(map[Place]fate, len(h.Jobs))
@@ -102,7 +107,8 @@ func (v *Verdict) delivered(x *Exchange, later []*Exchange, fates map[Place]fate
 	}
 }
 
-// isDeposed reports whether the next acknowledgements that count are confirmed by another broker.
+// isDeposed reports whether x was served by a deposed leader: the partition's next confirmed acknowledgement came
+// from a different broker.
 func (x *Exchange) isDeposed(later []*Exchange) bool {
 	next := slices.IndexFunc(later, func(y *Exchange) bool { return y.Partition == x.Partition && y.Confirmed && y.Sent > x.Answered })
 	return next >= 0 && later[next].Broker != x.Broker

@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Recorder takes down what goes over the connections of workers that read one topic. It is safe for concurrent use.
+// Recorder records the share requests and responses on the connections of consumers that read one topic. It is safe
+// for concurrent use.
 type Recorder struct {
 	mu        sync.Mutex
 	ticks     int64
@@ -20,38 +21,40 @@ type Recorder struct {
 	err       error
 }
 
-// Exchanges is all of it, once the connections are closed. The error is of frames that could not be read.
+// Exchanges returns all recorded exchanges. Call it after the connections are closed. The error reports frames that
+// could not be decoded.
 func (r *Recorder) Exchanges() ([]*Exchange, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.exchanges, r.err
 }
 
-// Accepted counts the acceptances that are confirmed.
+// Accepted returns the number of acceptances that brokers have confirmed.
 func (r *Recorder) Accepted() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.accepted
 }
 
-// Tap listens in on a connection without TLS.
+// Tap wraps a connection so that its traffic is recorded. The connection must not use TLS.
 func (r *Recorder) Tap(c net.Conn) net.Conn { return &tap{Conn: c, r: r, open: map[int32]*call{}} }
 
 type tap struct {
 	net.Conn
 	r       *Recorder
-	out, in []byte          // of frames that are not whole yet
-	open    map[int32]*call // by correlation id
+	out, in []byte          // out and in buffer incomplete request and response frames.
+	open    map[int32]*call // open holds the requests that await a response, by correlation id.
 }
 
-// call is a ShareFetch or a ShareAcknowledge.
+// call is a ShareFetch or ShareAcknowledge request that awaits its response.
 type call struct {
 	response   kmsg.Response
 	sent       int64
 	partitions map[int32]*Exchange
 }
 
-// Write notes a request before it leaves, and Read an answer after it has come. So the judge errs in the brokers' favour.
+// Write records a request before sending it, whereas Read records a response after receiving it. Timing uncertainty
+// therefore never causes a false violation.
 func (t *tap) Write(b []byte) (int, error) {
 	t.frames(&t.out, b, t.request)
 	return t.Conn.Write(b)
@@ -91,7 +94,7 @@ func (t *tap) request(frame *kbin.Reader) error {
 	if key != kmsg.ShareFetch && key != kmsg.ShareAcknowledge {
 		return nil
 	}
-	frame.NullableString() // the client's id
+	frame.NullableString() // Skip the client id.
 	kmsg.SkipTags(frame)
 	request := key.Request()
 	request.SetVersion(version)

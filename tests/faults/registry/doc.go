@@ -1,3 +1,4 @@
-// Package registry registers schemas through three real brokers during kills, power cuts, a forced recovery that loses some, a
-// restore into a new cluster, and a fail-over. No id may get two meanings, and every restored record has to decode.
+// Package registry tests the schema registry on three real brokers under faults: kills, power cuts, a forced
+// recovery that loses some schemas, a restore into a new cluster, and a failover. No schema id may ever refer to
+// two different schemas, and every restored record must be decodable.
 package registry

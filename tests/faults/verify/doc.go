@@ -1,8 +1,9 @@
-// Package verify runs the command `holdfast verify` beside kills and power cuts, as a user would, and looks only at
-// its status, its output and its file. It demands no loss from Holdfast, and the offsets of what brokers with a planted
-// fault and Apache Kafka lose. Each verdict is repeated with --check.
+// Package verify runs `holdfast verify` during kills and power cuts, as a user would, and looks only at the
+// command's exit status, output and result file. The command must report no loss for Holdfast. It must report the
+// lost offsets for Apache Kafka, and for brokers with a planted fault (a deliberate bug). Each result is checked
+// again with --check.
 //
-// Five planted faults of the rigs are out of the command's sight. commit-early, commit-before-high-watermark,
-// clean-moves-nothing and clean-raises-early lose offsets of groups, and it commits none. forget-reaped brings deleted
-// keys back, and it writes no tombstones.
+// The command cannot detect five of the planted faults. commit-early, commit-before-high-watermark,
+// clean-moves-nothing and clean-raises-early lose committed group offsets, and the command commits no offsets.
+// forget-reaped resurrects deleted keys, and the command writes no tombstones.
 package verify

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// What a file system of one file needs of version 7.31 of the kernel's protocol (linux/fuse.h).
+// The parts of the FUSE kernel protocol, version 7.31 (linux/fuse.h), that a single-file file system needs.
 const (
 	opForget    = 2
 	opGetattr   = 3
@@ -52,7 +52,7 @@ type attrReply struct {
 
 var native = binary.NativeEndian
 
-// file is a mounted file system whose root is a regular file.
+// file is a mounted FUSE file system whose root is a regular file.
 type file struct {
 	fd      int
 	content []byte
@@ -71,13 +71,14 @@ func mount(name string, content []byte) (*file, error) {
 	return &file{fd: fd, content: content, in: make([]byte, requestHead+transferHead+transferMax)}, nil
 }
 
-// receive takes one request. Transfers join the queue, and the rest is answered at once.
+// receive reads one FUSE request. Reads and writes are added to the queue, and other requests are handled
+// immediately.
 func (f *file) receive(q *queue) error {
 	n, err := unix.Read(f.fd, f.in)
 	switch {
 	case errors.Is(err, unix.EAGAIN), errors.Is(err, unix.EINTR):
 		return nil
-	case errors.Is(err, unix.ENODEV): // unmounted
+	case errors.Is(err, unix.ENODEV): // The file system was unmounted.
 		return io.EOF
 	case err != nil:
 		return fmt.Errorf("read a request: %w", err)
@@ -99,10 +100,10 @@ func (f *file) receive(q *queue) error {
 	case opForget, opInterrupt:
 		return nil
 	}
-	return f.reply(id, unix.ENOSYS, nil) // fsync too: like a cloud volume, the disk has no cache to flush
+	return f.reply(id, unix.ENOSYS, nil) // This includes fsync. Like a cloud volume, the simulated disk has no cache to flush.
 }
 
-// finish answers a transfer.
+// finish sends the FUSE reply for a completed read or write.
 func (f *file) finish(t transfer) error {
 	if t.opcode == opRead {
 		return f.reply(t.id, 0, f.content[t.at:][:t.size])
@@ -125,7 +126,8 @@ func (f *file) reply(id uint64, errno unix.Errno, body []byte) error {
 	native.PutUint32(head[0:], uint32(replyHead+len(body)))
 	native.PutUint32(head[4:], -uint32(errno))
 	native.PutUint64(head[8:], id)
-	if _, err := unix.Writev(f.fd, [][]byte{head[:], body}); err != nil && !errors.Is(err, unix.ENOENT) { // nobody waits any more
+	// ENOENT means that the kernel is not waiting for this reply any more.
+	if _, err := unix.Writev(f.fd, [][]byte{head[:], body}); err != nil && !errors.Is(err, unix.ENOENT) {
 		return fmt.Errorf("answer a request: %w", err)
 	}
 	return nil

@@ -1,16 +1,17 @@
 //go:build linux
 
-// Command blockdev is a disk in memory that is as slow as it is told to be. It mounts itself over a file with FUSE,
-// and rig.Volume puts a loop device and an ext4 on that.
+// Command blockdev simulates an in-memory disk with a configurable speed. It mounts itself over a file with FUSE,
+// and rig.Volume puts a loop device and an ext4 file system on that file.
 //
 //	blockdev [-mib SIZE] [-populate] FILE
 //
-// A line "NANOSECONDS IOPS BYTES_PER_SECOND HANGS" on its input sets the speed; 0 is no limit, and HANGS is true or
-// false. It answers each line with "REQUESTS BYTES", the counts so far, and ends with its input.
+// A line "NANOSECONDS IOPS BYTES_PER_SECOND HANGS" on standard input sets the speed. A value of 0 means no limit,
+// and HANGS is true or false. The command replies to each line with "REQUESTS BYTES", the totals so far, and exits
+// at the end of its input.
 //
-// It is a process of its own because a test that dies while it waits for its own disk could never be reaped. It has
-// one thread and no FUSE library, because it shares the processors with what is measured: a request costs three or
-// four system calls, and no goroutine or timer.
+// It runs as a separate process, because a test process that dies while waiting for a disk that it serves itself
+// could never be reaped. It uses one thread and no FUSE library, because it shares the CPUs with the brokers being
+// measured. A request costs three or four system calls, and no goroutine or timer.
 package main
 
 import (
@@ -42,7 +43,7 @@ func run(name string, size int, populate bool) error {
 		return fmt.Errorf("map %d bytes: %w", size, err)
 	}
 	if populate {
-		_ = unix.Madvise(content, unix.MADV_HUGEPAGE) // only faster
+		_ = unix.Madvise(content, unix.MADV_HUGEPAGE) // Huge pages are only an optimization, so the error is ignored.
 		for at := 0; at < size; at += os.Getpagesize() {
 			content[at] = 0
 		}
@@ -70,14 +71,16 @@ func run(name string, size int, populate bool) error {
 	return err
 }
 
-// poll hides its wait from Go's scheduler, whose monitor would wake up for each one. A signal only ends it early.
+// poll waits up to `limit` for input. It uses a raw system call, because Go's runtime monitor would otherwise wake
+// up for every wait. A signal only ends the wait early, which is harmless.
 func poll(fds *[2]unix.PollFd, limit time.Duration) {
 	fds[0].Revents, fds[1].Revents = 0, 0
 	timeout := unix.NsecToTimespec(int64(limit))
 	_, _, _ = unix.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(fds)), uintptr(len(fds)), uintptr(unsafe.Pointer(&timeout)), 0, 0, 0)
 }
 
-// obey takes one line. Its sender waits for the answer, so that no second line is buffered.
+// applySpeed reads one line of speed settings, applies it, and prints the traffic totals. The sender waits for this
+// reply, so a second line is never buffered.
 func obey(orders *bufio.Reader, q *queue) error {
 	line, err := orders.ReadString('\n')
 	if err != nil {

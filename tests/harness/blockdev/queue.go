@@ -4,19 +4,20 @@ package main
 
 import "time"
 
-// burst is how much unused time a volume makes up for.
+// burst is the maximum amount of idle time that the volume saves up as credit for later requests.
 const burst = 100 * time.Millisecond
 
-// transfer is a read or a write that has not been answered.
+// transfer is a read or write request that has not completed yet.
 type transfer struct {
 	id       uint64
 	opcode   uint32
 	at, size int64
-	served   time.Time // when the limits have let it through; the latency comes on top
+	served   time.Time // served is when the IOPS and bandwidth limits admit the request. The latency is added to this time.
 }
 
-// queue decides when transfers end. Each takes its share of the IOPS or of the bandwidth, whichever is more: 4 KiB
-// take 0.33 ms of 3,000 IOPS, and 1 MiB takes 8.4 ms of 125 MB/s. All wait for the latency side by side.
+// queue decides when reads and writes complete. Each request occupies the disk for its IOPS cost or its bandwidth
+// cost, whichever is longer: 4 KiB takes 0.33 ms at 3,000 IOPS, and 1 MiB takes 8.4 ms at 125 MB/s. The latencies
+// of requests overlap.
 type queue struct {
 	latency         time.Duration
 	iops, bandwidth int64
@@ -35,7 +36,7 @@ func (q *queue) add(t transfer, now time.Time) {
 	q.bytes += t.size
 }
 
-// wait is how long nothing ends, unless something changes.
+// wait returns the time until the next transfer completes, or an hour if the queue is empty or the disk hangs.
 func (q *queue) wait(now time.Time) time.Duration {
 	if q.hangs || len(q.waiting) == 0 {
 		return time.Hour
@@ -43,7 +44,7 @@ func (q *queue) wait(now time.Time) time.Duration {
 	return max(q.waiting[0].served.Add(q.latency).Sub(now), 0)
 }
 
-// take removes a transfer that has ended.
+// take removes and returns the first transfer if that transfer has completed.
 func (q *queue) take(now time.Time) (transfer, bool) {
 	if q.wait(now) > 0 {
 		return transfer{}, false

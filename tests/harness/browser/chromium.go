@@ -16,7 +16,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// chromium is the one of this process.
+// chromium is the single browser instance that all tests of this process share.
 var chromium struct {
 	once sync.Once
 	ctx  context.Context
@@ -36,7 +36,7 @@ func findChromium() (string, error) {
 	return "", errors.New("install it (apt install chromium), or name it in HOLDFAST_CHROMIUM")
 }
 
-// started is the context of Chromium, which starts at the first call.
+// chromiumContext returns the chromedp context of the shared browser. The first call starts Chromium.
 func started(tb testing.TB) context.Context {
 	tb.Helper()
 	path, err := findChromium()
@@ -45,7 +45,8 @@ func started(tb testing.TB) context.Context {
 	}
 	chromium.once.Do(func() {
 		options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU,
-			chromedp.StartTimeout(patience), chromedp.Flag("no-sandbox", os.Geteuid() == 0), // as root it does not start with one
+			// Chromium does not start as root with its sandbox enabled.
+			chromedp.StartTimeout(patience), chromedp.Flag("no-sandbox", os.Geteuid() == 0),
 			chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true), chromedp.Flag("no-proxy-server", true),
 			chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1"))
 		process, end := chromedp.NewExecAllocator(context.Background(), options...)
@@ -61,7 +62,7 @@ func started(tb testing.TB) context.Context {
 	return chromium.ctx
 }
 
-// Main is rig.Main, and ends Chromium. Call it from TestMain.
+// Main runs rig.Main, and then stops Chromium. Call it from TestMain.
 func Main(m *testing.M) int {
 	code := rig.Main(m)
 	if chromium.stop != nil {

@@ -16,20 +16,21 @@ import (
 	"github.com/chromedp/cdproto/runtime"
 )
 
-// faults collects what a page has done that no page may do.
+// faults collects the forbidden behavior of a page, such as script errors and requests to other hosts.
 type faults struct {
 	mu       sync.Mutex
-	hosts    []string // HOST:PORT that it may ask
+	hosts    []string // hosts lists the HOST:PORT addresses to which the page may send requests.
 	found    []string
 	expected []string
-	dismiss  func() // closes a dialog, without waiting
+	dismiss  func() // dismiss closes an open dialog without blocking.
 }
 
-// assets are what a page is broken without. An error of a document or of a fetch is for the test to judge.
+// assets are the resource types whose HTTP errors always count as faults. The test itself decides whether an error
+// for a document or a fetch is acceptable.
 var assets = []network.ResourceType{network.ResourceTypeScript, network.ResourceTypeStylesheet, network.ResourceTypeImage,
 	network.ResourceTypeFont}
 
-// hear takes an event of the page. Chromium's answers wait meanwhile.
+// onEvent handles a DevTools event of the page. Replies from Chromium are blocked until it returns.
 func (f *faults) hear(event any) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -40,7 +41,7 @@ func (f *faults) hear(event any) {
 		if e.Type == runtime.ConsoleAPICalledTypeError {
 			f.add("script error: console.error %s", describe(e.Args...))
 		}
-	case *log.EventEntryAdded: // violations of the content security policy come this way
+	case *log.EventEntryAdded: // Violations of the content security policy are reported as log entries.
 		if e.Entry.Level == log.EntryLevelError && e.Entry.Source != log.EntrySourceNetwork {
 			f.add("%s error: %s", e.Entry.Source, e.Entry.Text)
 		}
@@ -91,7 +92,7 @@ func (f *faults) expect(text string) {
 	f.expected = append(f.expected, text)
 }
 
-// judge returns the faults that nobody has expected, and the expectations that none has met.
+// judge returns the faults that the test did not expect, and the expected faults that did not occur.
 func (f *faults) judge() (unexpected, unmet []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -18,27 +18,28 @@ import (
 )
 
 const (
-	// patience only guards against a hang.
+	// stepTimeout limits each browser action and wait. It is generous, and only guards against hangs.
 	patience = 3 * time.Minute
-	// lookEvery is the pause between two looks at a condition.
+	// pollInterval is the pause between two checks of a condition.
 	lookEvery = 50 * time.Millisecond
 )
 
-// Keys for Press.
+// Special keys that can be passed to Page.Press.
 const (
 	Enter  = kb.Enter
 	Tab    = kb.Tab
 	Escape = kb.Escape
 )
 
-// Page is a tab. Elements are named by CSS selectors.
+// Page is a browser tab. Its methods identify elements by CSS selector.
 type Page struct {
 	tb     testing.TB
 	ctx    context.Context
 	faults *faults
 }
 
-// Open shows an address in a new tab of 1280 by 900 pixels, which is closed and judged at the end of the test.
+// Open loads a URL in a new tab of 1280 by 900 pixels. When the test ends, the tab is checked for faults and
+// closed.
 func Open(tb testing.TB, address string) *Page {
 	tb.Helper()
 	p := &Page{tb: tb, faults: &faults{}}
@@ -46,10 +47,11 @@ func Open(tb testing.TB, address string) *Page {
 	p.ctx = ctx
 	p.faults.dismiss = func() {
 		go func() {
-			_, _ = chromedp.Call(ctx, page.HandleJavaScriptDialog, page.HandleJavaScriptDialogParams{}) // the test has failed already
+			// The error is ignored, because the dialog already fails the test.
+			_, _ = chromedp.Call(ctx, page.HandleJavaScriptDialog, page.HandleJavaScriptDialogParams{})
 		}()
 	}
-	if err := chromedp.Do(ctx); err != nil { // without a time limit, which would end the tab
+	if err := chromedp.Do(ctx); err != nil { // No timeout is used here, because ending the context would close the tab.
 		closeTab()
 		tb.Fatalf("open a tab: %v", err)
 	}
@@ -63,7 +65,8 @@ func Open(tb testing.TB, address string) *Page {
 }
 
 func (p *Page) judge() {
-	if _, err := run(p, chromedp.Evaluate[bool]("true")); err != nil { // events that are under way come before the answer
+	// This round trip ensures that all pending events have been received.
+	if _, err := run(p, chromedp.Evaluate[bool]("true")); err != nil {
 		p.tb.Logf("the page has not answered at the end: %v", err)
 	}
 	unexpected, unmet := p.faults.judge()
@@ -90,7 +93,8 @@ func must[T any](p *Page, what string, action chromedp.Action[T]) T {
 	return value
 }
 
-// Trust lets the page ask the host and port of an address. Open and Go do that for theirs.
+// Trust allows the page to send requests to the host and port of a URL. Open and Go do this for the URL that they
+// load.
 func (p *Page) Trust(address string) {
 	p.tb.Helper()
 	u, err := url.Parse(address)
@@ -100,7 +104,7 @@ func (p *Page) Trust(address string) {
 	p.faults.trust(u.Host)
 }
 
-// Expect waits for a fault whose text contains this, and does not count such faults against the test.
+// Expect waits for a page fault whose message contains `text`. Such faults then do not fail the test.
 func (p *Page) Expect(text string) {
 	p.tb.Helper()
 	p.faults.expect(text)
@@ -110,20 +114,20 @@ func (p *Page) Expect(text string) {
 	})
 }
 
-// Go loads an address, whatever its status is.
+// Go loads a URL. An HTTP error status does not fail the test.
 func (p *Page) Go(address string) {
 	p.tb.Helper()
 	p.Trust(address)
 	must(p, "load "+address, chromedp.Navigate(address))
 }
 
-// Size sets that of the window, in pixels.
+// Size sets the size of the window in pixels.
 func (p *Page) Size(width, height int) {
 	p.tb.Helper()
 	must(p, "set the size", chromedp.EmulateViewport(int64(width), int64(height)))
 }
 
-// Dark has the user prefer dark pages.
+// Dark emulates a user who prefers the dark color scheme.
 func (p *Page) Dark() {
 	p.tb.Helper()
 	dark := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: "dark"}}}
@@ -133,37 +137,39 @@ func (p *Page) Dark() {
 	}))
 }
 
-// Eval is the value of a JavaScript expression; of a promise, what that gives. The page's policy does not apply to it.
+// Eval returns the value of a JavaScript expression, and waits for the result if the value is a promise. The page's
+// content security policy does not apply to the expression.
 func Eval[T any](p *Page, expression string) T {
 	p.tb.Helper()
 	return must(p, expression, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
 }
 
-// quote is a text in JavaScript.
+// quote returns `text` as a JavaScript string literal.
 func quote(text string) string {
-	quoted, _ := json.Marshal(text) // every string has a form in JSON
+	quoted, _ := json.Marshal(text) // Marshaling a string cannot fail.
 	return string(quoted)
 }
 
-// textOf is the expression for Text.
+// textOf returns the JavaScript expression that computes the result of Page.Text.
 func textOf(selector string) string {
 	return fmt.Sprintf(`[...document.querySelectorAll(%s)].filter(e => e.checkVisibility()).map(e => e.innerText ?? e.textContent)
 		.join(" ").replace(/\s+/g, " ").trim()`, quote(selector))
 }
 
-// Text is what the visible elements show, with all white space as single spaces.
+// Text returns the text of the visible elements that match the selector, with white space collapsed to single
+// spaces.
 func (p *Page) Text(selector string) string {
 	p.tb.Helper()
 	return Eval[string](p, textOf(selector))
 }
 
-// Count is the number of elements, visible or not.
+// Count returns the number of elements that match the selector, including invisible elements.
 func (p *Page) Count(selector string) int {
 	p.tb.Helper()
 	return Eval[int](p, fmt.Sprintf("document.querySelectorAll(%s).length", quote(selector)))
 }
 
-// URL is what the address bar shows.
+// URL returns the page's current URL.
 func (p *Page) URL() string {
 	p.tb.Helper()
 	return Eval[string](p, "location.href")
@@ -179,7 +185,8 @@ func (p *Page) until(what string, isSo func() bool) {
 	}
 }
 
-// AwaitTrue waits until a JavaScript expression is true in a page that has loaded. It goes on while another page loads.
+// AwaitTrue waits until the page has loaded and a JavaScript expression is true. It keeps waiting across
+// navigations.
 func (p *Page) AwaitTrue(expression string) {
 	p.tb.Helper()
 	p.await(expression, expression)
@@ -193,7 +200,8 @@ func (p *Page) await(what, expression string) {
 	})
 }
 
-// Await waits until an element is visible, and Text contains the text.
+// Await waits until an element that matches the selector is visible, and the text of the matching elements contains
+// `text`.
 func (p *Page) Await(selector, text string) {
 	p.tb.Helper()
 	p.await(fmt.Sprintf("%q in %s", text, selector),
@@ -201,19 +209,20 @@ func (p *Page) Await(selector, text string) {
 			quote(selector), textOf(selector), quote(text)))
 }
 
-// AwaitGone waits until no such element is visible.
+// AwaitGone waits until no element that matches the selector is visible.
 func (p *Page) AwaitGone(selector string) {
 	p.tb.Helper()
 	p.await("the end of "+selector, fmt.Sprintf("![...document.querySelectorAll(%s)].some(e => e.checkVisibility())", quote(selector)))
 }
 
-// Click clicks with the mouse on the first element that is visible, enabled and not covered, as soon as there is one.
+// Click waits until the first visible, enabled element that matches the selector is not covered, and clicks that
+// element with the mouse.
 func (p *Page) Click(selector string) {
 	p.tb.Helper()
 	p.ClickText(selector, "")
 }
 
-// ClickText is Click for an element that shows the text.
+// ClickText is like Click, but only considers elements that contain `text`.
 func (p *Page) ClickText(selector, text string) {
 	p.tb.Helper()
 	find := fmt.Sprintf(`(() => {
@@ -232,7 +241,7 @@ func (p *Page) ClickText(selector, text string) {
 	must(p, "click on "+selector, chromedp.MouseClickXY(at[0], at[1]))
 }
 
-// Type replaces the text of a field, key by key.
+// Type replaces the text of an input field by typing `text` key by key.
 func (p *Page) Type(selector, text string) {
 	p.tb.Helper()
 	p.Click(selector)
@@ -243,13 +252,13 @@ func (p *Page) Type(selector, text string) {
 	p.Press(text)
 }
 
-// Press presses keys where the focus is.
+// Press sends key presses to the focused element.
 func (p *Page) Press(keys string) {
 	p.tb.Helper()
 	must(p, fmt.Sprintf("press %q", keys), chromedp.KeyEvent(keys))
 }
 
-// Shot writes a picture of the window to a PNG file.
+// Screenshot saves an image of the window as a PNG file.
 func (p *Page) Shot(file string) {
 	p.tb.Helper()
 	if err := os.WriteFile(file, must(p, "take a picture", chromedp.CaptureScreenshot()), 0o644); err != nil {

@@ -13,10 +13,10 @@ import (
 	"holdfast/tests/harness/stores"
 )
 
-// composeVersion is that of Docker Compose, from conda-forge.
+// composeVersion is the version of Docker Compose that is installed from conda-forge.
 const composeVersion = "5.5.1"
 
-// Compose runs `docker compose` with further variables, and returns its standard output.
+// Compose runs `docker compose` with the additional environment variables `env`, and returns its standard output.
 func (e *Engine) Compose(tb testing.TB, env []string, args ...string) (string, error) {
 	tb.Helper()
 	program := stores.Program(tb, "docker-compose", composeVersion, "docker-compose")
@@ -30,7 +30,8 @@ func (e *Engine) Compose(tb testing.TB, env []string, args ...string) (string, e
 	return Output(cmd)
 }
 
-// runHealthChecks does the work of systemd's timers, without which Podman runs no health check.
+// runHealthChecks runs the containers' health checks every two seconds until `stop` is closed. Podman normally
+// relies on systemd timers for this.
 func (e *Engine) runHealthChecks(stop <-chan struct{}) {
 	for {
 		select {
@@ -38,7 +39,7 @@ func (e *Engine) runHealthChecks(stop <-chan struct{}) {
 			return
 		case <-time.After(2 * time.Second):
 		}
-		// Podman stores the verdict, and Compose reports it.
+		// The result is ignored here. Podman stores the health status, and Compose reports it.
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		_ = e.OnHost(ctx, "sh", "-c", `for id in $(podman ps --quiet --filter health=starting --filter health=unhealthy); do
 			podman healthcheck run "$id"; done`).Run()
@@ -46,7 +47,7 @@ func (e *Engine) runHealthChecks(stop <-chan struct{}) {
 	}
 }
 
-// Container is what `podman inspect` says of one.
+// Container holds part of the output of `podman inspect` for one container.
 type Container struct {
 	Name  string
 	State struct {
@@ -56,7 +57,7 @@ type Container struct {
 	Config struct{ Labels map[string]string }
 }
 
-// Services are the containers that Compose has made, by the name of their service.
+// Services returns the containers that Compose has created, keyed by service name.
 func (e *Engine) Services(tb testing.TB) map[string]Container {
 	tb.Helper()
 	const label = "com.docker.compose.service"

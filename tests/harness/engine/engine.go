@@ -18,8 +18,9 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// configs keep Podman in one directory, and let it run without systemd. Unlike crun, runc accepts a mix of both
-// versions of cgroups. Podman's default limits are above what some machines allow.
+// configs holds Podman's configuration files, which confine Podman to one directory and let it run without systemd.
+// runc is used because, unlike crun, it accepts a mix of cgroups v1 and v2. The ulimits are lowered because
+// Podman's defaults exceed what some machines allow.
 var configs = map[string]string{
 	"containers.conf": `[containers]
 default_ulimits = ["nofile=20000:20000", "nproc=10000:10000"]
@@ -44,7 +45,8 @@ skip_mount_home = "true"
 `,
 }
 
-// serve offers Docker's API until its input ends. The containers are therefore removed even if the test is killed.
+// serve is a shell script that serves the Docker API until its standard input closes, and then removes all
+// containers. The containers are therefore removed even if the test is killed.
 const serve = `ip link set lo up
 podman system service --time 0 "$DOCKER_HOST" &
 read -r _
@@ -52,14 +54,15 @@ podman rm --all --force --time 0
 kill $!
 wait`
 
-// Engine is a Podman with its images. One test uses it at a time.
+// Engine is a private Podman instance with its own images. Only one test may use it at a time.
 type Engine struct {
 	dir     string
 	service *exec.Cmd
 	input   io.Closer
 }
 
-// Start starts a Podman without images. It outlives the test, so that the next one finds its images: call Close.
+// Start starts a Podman instance without images. The instance outlives the test, so that later tests can reuse its
+// images. The caller must call Close.
 func Start(tb testing.TB) *Engine {
 	tb.Helper()
 	if os.Getuid() != 0 {
@@ -94,7 +97,7 @@ func Start(tb testing.TB) *Engine {
 	return nil
 }
 
-// Close ends Podman and removes its files.
+// Close stops Podman and removes its files.
 func (e *Engine) Close() error {
 	e.input.Close()
 	if err := e.service.Wait(); err != nil {
@@ -105,20 +108,22 @@ func (e *Engine) Close() error {
 
 func (e *Engine) socket() string { return filepath.Join(e.dir, "api.sock") }
 
-// env leaves out the user's variables, which may name another engine.
+// env returns the environment for Podman commands. Of the user's variables it keeps only PATH, because the others
+// may point to another container engine.
 func (e *Engine) env() []string {
 	return []string{"PATH=" + os.Getenv("PATH"), "HOME=" + e.dir, "DOCKER_HOST=unix://" + e.socket(),
 		"CONTAINERS_CONF=" + e.dir + "/containers.conf", "CONTAINERS_STORAGE_CONF=" + e.dir + "/storage.conf"}
 }
 
-// OnHost is a program of this machine that sees the published ports on localhost, and has this engine as DOCKER_HOST.
+// OnHost returns a command that runs a local program in the engine's network namespace. The program sees the
+// containers' published ports on localhost, and DOCKER_HOST points to this engine.
 func (e *Engine) OnHost(ctx context.Context, line ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "nsenter", append([]string{"--target", strconv.Itoa(e.service.Process.Pid), "--net"}, line...)...)
 	cmd.Env, cmd.WaitDelay = e.env(), 10*time.Second
 	return cmd
 }
 
-// Podman runs a command that must succeed, and returns its standard output.
+// Podman runs a podman command and returns its standard output. It fails the test if the command fails.
 func (e *Engine) Podman(tb testing.TB, args ...string) string {
 	tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
@@ -128,19 +133,20 @@ func (e *Engine) Podman(tb testing.TB, args ...string) string {
 	return said
 }
 
-// Version is the engine's name and version.
+// Version returns the engine's name and version.
 func (e *Engine) Version(tb testing.TB) string {
 	tb.Helper()
 	return "Podman " + strings.TrimSpace(strings.TrimPrefix(e.Podman(tb, "--version"), "podman version"))
 }
 
-// Log is all that a container has printed.
+// Log returns all output of a container.
 func (e *Engine) Log(container string) string {
-	said, _ := e.OnHost(context.Background(), "podman", "logs", container).CombinedOutput() // Podman prints why it fails
+	// If the command fails, its output has the reason.
+	said, _ := e.OnHost(context.Background(), "podman", "logs", container).CombinedOutput()
 	return string(said)
 }
 
-// Clear removes all containers and volumes. If the test has failed, it first shows the containers' logs.
+// Clear removes all containers and volumes. If the test has failed, it first prints the containers' logs.
 func (e *Engine) Clear(tb testing.TB) {
 	tb.Helper()
 	if tb.Failed() {
@@ -152,7 +158,8 @@ func (e *Engine) Clear(tb testing.TB) {
 	e.Podman(tb, "volume", "prune", "--force")
 }
 
-// Output runs a command and returns its standard output. An error has the end of all that it printed.
+// Output runs a command and returns its standard output. If the command fails, the error includes the last part of
+// its standard output and standard error.
 func Output(cmd *exec.Cmd) (string, error) {
 	var complaints strings.Builder
 	cmd.Stderr = &complaints

@@ -11,7 +11,8 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// Build builds a Dockerfile in its directory. The archive of Debian takes the place of debian:bookworm-slim.
+// Build builds an image from a Dockerfile, with the Dockerfile's directory as the context. A locally built Debian
+// image substitutes for debian:bookworm-slim.
 func (e *Engine) Build(tb testing.TB, dockerfile, tag string) {
 	tb.Helper()
 	e.Podman(tb, "import", "--change", "ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
@@ -23,7 +24,8 @@ func (e *Engine) Build(tb testing.TB, dockerfile, tag string) {
 	must(tb, err)
 }
 
-// Debian is the path of a tar archive of a minimal Debian 12. It is made once, in the user's cache directory.
+// Debian returns the path of a tar archive of a minimal Debian 12. The archive is built once and kept in the user's
+// cache directory.
 func Debian(tb testing.TB) string {
 	tb.Helper()
 	cache, err := os.UserCacheDir()

@@ -1,5 +1,5 @@
-// Package flock runs real brokers in one process, each on a machine whose disk and network are in memory. It is for tests
-// inside a testing/synctest bubble, which gives them their time.
+// Package flock runs real brokers in one process, each on a simulated machine with an in-memory disk and network.
+// It is for tests that run inside a testing/synctest bubble, which provides the clock.
 package flock
 
 import (
@@ -11,48 +11,49 @@ import (
 	"holdfast/internal/platform/env"
 )
 
-// stopMax is how long an orderly stop may take.
+// stopMax is the timeout for a clean shutdown of a broker.
 const stopMax = 30 * time.Second
 
-// Stop ends a broker as SIGTERM does.
+// Stop shuts a broker down cleanly, as SIGTERM does.
 func Stop(n *node.Node) error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopMax)
 	defer cancel()
 	return n.Stop(ctx)
 }
 
-// Abandon ends the goroutines of a broker whose disk is gone, as the end of its process would.
+// Abandon stops the goroutines of a broker whose simulated disk has been cut off, as the exit of its process would.
 func Abandon(n *node.Node) {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = n.Stop(ended) // it can only complain of its disk
+	_ = n.Stop(ended) // The only possible errors are about the missing disk.
 }
 
-// Machine has one broker, or none while that is down. One goroutine at a time may use it.
+// Machine is a simulated host that runs at most one broker. It is not safe for concurrent use.
 type Machine struct {
 	Host   string
 	Ground *env.Test
-	// Options are those of each start. Their Env is that of Ground.
+	// Options are used for each start of the broker. Start replaces their Env with Ground.Env.
 	Options node.Options
 
-	process *process // nil: the broker is down
+	process *process // process is nil while the broker is down.
 }
 
-// process is one life of a broker.
+// process is one run of a broker, from start to exit.
 type process struct {
 	cancel  context.CancelFunc
-	started chan struct{} // closed when node or err is set
+	started chan struct{} // started is closed once `node` or `err` is set.
 	node    *node.Node
 	err     error
 }
 
-// ErrStarting is the state of a broker that does not serve yet.
+// ErrStarting means that the broker is starting and does not serve requests yet.
 var ErrStarting = errors.New("it is still starting")
 
-// ErrDown is the state of a machine without a broker.
+// ErrDown means that no broker is running on the machine.
 var ErrDown = errors.New("it is down")
 
-// Start does not wait, because a broker is not ready before it has found a majority. One that runs is left alone.
+// Start starts the broker in the background, and does nothing if the broker is already running. It does not wait,
+// because a broker is not ready until it has reached a majority of the controllers.
 func (m *Machine) Start() {
 	if m.process != nil {
 		return
@@ -72,7 +73,8 @@ func (m *Machine) Start() {
 	}()
 }
 
-// Node is the broker while it runs. Otherwise the error is ErrDown, ErrStarting, or why it has ended by itself.
+// Node returns the running broker. If the broker is not running, the error is ErrDown, ErrStarting, or the reason
+// why the broker exited by itself.
 func (m *Machine) Node() (*node.Node, error) {
 	p := m.process
 	if p == nil {
@@ -94,7 +96,7 @@ func (m *Machine) Node() (*node.Node, error) {
 	}
 }
 
-// Stop ends the broker in order, or its start.
+// Stop shuts the broker down cleanly, or cancels a start that is in progress.
 func (m *Machine) Stop() error {
 	if n := m.takeNode(); n != nil {
 		return Stop(n)
@@ -102,14 +104,16 @@ func (m *Machine) Stop() error {
 	return nil
 }
 
-// Kill ends the process as kill -9 does. The disk dies before the network, so no acknowledgement is lost that was true.
+// Kill simulates kill -9 of the broker's process. The disk is cut off before the network, so acknowledgements for
+// writes that reached the disk can still be sent.
 func (m *Machine) Kill(seed uint64) {
 	m.Ground = m.Ground.Kill(seed)
 	m.Ground.Network.Kill(m.Host)
 	m.abandon()
 }
 
-// PowerCut also takes what was not synced, and tells nobody. The machine stays silent until Start.
+// PowerCut simulates a power failure. Unlike Kill, it discards data that was not fsynced, and peers do not see
+// their connections close. The machine is unreachable until Start.
 func (m *Machine) PowerCut(seed uint64) {
 	m.Ground = m.Ground.Crash(seed)
 	m.Ground.Network.PowerOff(m.Host)
@@ -122,7 +126,8 @@ func (m *Machine) abandon() {
 	}
 }
 
-// takeNode ends a start that is under way. It returns nil if no broker has come of it.
+// takeNode detaches the broker from the machine and returns it, after cancelling any start that is in progress. It
+// returns nil if no broker was started successfully.
 func (m *Machine) takeNode() *node.Node {
 	p := m.process
 	if p == nil {

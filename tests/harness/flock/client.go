@@ -13,10 +13,12 @@ import (
 	"holdfast/internal/platform/vnet"
 )
 
-// seedPrefix makes a seed of a broker's address. Like a load balancer, a seed leads to the next broker when that one is down.
+// seedPrefix marks a broker address as a bootstrap address. Like a load balancer, a bootstrap address connects to
+// another broker when its own broker is down.
 const seedPrefix = "seed."
 
-// Seeds are the options with which a client on a host reaches brokers at these addresses, whichever of them are down.
+// Seeds returns the franz-go options with which a client on the simulated `host` bootstraps from `addresses`, even
+// if some of these brokers are down.
 func Seeds(host vnet.Net, addresses []string) []kgo.Opt {
 	var seeds []string
 	for _, a := range addresses {
@@ -36,7 +38,8 @@ func Seeds(host vnet.Net, addresses []string) []kgo.Opt {
 	return []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.Dialer(dial)}
 }
 
-// refusedForNow is a refusal after which the client tries again. After a plain one it gives some requests up.
+// temporaryRefusal is a "connection refused" error that franz-go retries. After a plain ECONNREFUSED, franz-go
+// fails some requests without a retry.
 type refusedForNow string
 
 func (r refusedForNow) Error() string { return string(r) + ": connection refused" }

@@ -1,4 +1,4 @@
-// Package logtest keeps a log for a test to read.
+// Package logtest captures log output, so that a test can inspect it.
 package logtest
 
 import (
@@ -6,8 +6,9 @@ import (
 	"sync"
 )
 
-// Buffer may be read while others write. It needs a lock in a bubble too: synctest.Wait orders earlier writes before a
-// read, but nothing orders the read before what a timer has written later.
+// Buffer collects log output, and may be read while other goroutines write to it. It needs a lock even in a
+// synctest bubble: synctest.Wait orders earlier writes before a read, but nothing orders that read before a later
+// write from a timer.
 type Buffer struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -20,14 +21,14 @@ func (b *Buffer) Write(p []byte) (int, error) {
 	return b.text.Write(p)
 }
 
-// String is all that was written.
+// String returns everything that was written since the last Reset.
 func (b *Buffer) String() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.text.String()
 }
 
-// Reset forgets it.
+// Reset discards the buffer's contents.
 func (b *Buffer) Reset() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

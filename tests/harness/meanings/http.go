@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// At is the registry at HOST:PORT. Each call has a connection of its own.
+// At returns a client for the schema registry at `address` (HOST:PORT). Each call uses a new connection.
 func At(address string, dial func(address string, limit time.Duration) (net.Conn, error)) schemacopy.Registry {
 	client := &http.Client{Timeout: 15 * time.Second, Transport: &http.Transport{DisableKeepAlives: true,
 		DialContext: func(context.Context, string, string) (net.Conn, error) { return dial(address, time.Second) }}}

@@ -1,4 +1,5 @@
-// Package meanings registers schemas as producers do, remembers the ids that were answered, and judges any registry by them.
+// Package meanings tests that schema ids stay stable. It registers schemas as producers do, remembers the ids that
+// the registry returned, and checks any schema registry against these ids.
 package meanings
 
 import (
@@ -26,18 +27,18 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// The errors that asking again does not excuse.
+// The errors that show a violated guarantee. Unlike other errors, they must not be retried.
 var (
 	ErrDenied  = errors.New("the registry denies a schema")
 	ErrMeaning = errors.New("an id has changed its meaning")
 )
 
-// IsFinding reports whether an error is one of them.
+// IsFinding reports whether err wraps ErrSchemaMissing or ErrIDChanged, and so shows a violated guarantee.
 func IsFinding(err error) bool { return errors.Is(err, ErrDenied) || errors.Is(err, ErrMeaning) }
 
-// Book has the schemas of one topic. It is safe for concurrent use.
+// Ledger records the schemas that were registered for one topic, and their ids. It is safe for concurrent use.
 type Book struct {
-	Topic string // letters only: it is in the names of subjects and types
+	Topic string // Topic must consist of letters only, because it is used in subject names and Avro type names.
 
 	drawn, asked, deleted atomic.Int64
 
@@ -46,17 +47,18 @@ type Book struct {
 	answered []Entry
 }
 
-// Entry is a schema whose id was answered. One with an odd number refers to a part of its own.
+// Entry is a registered schema with the id that the registry returned. An entry with an odd Number also references
+// a second schema, its "part".
 type Entry struct {
 	Number   int64
 	ID       schema.ID
 	Answered time.Time
 }
 
-// Key names the entry in its record.
+// Key returns the record key for the entry, which is the entry's number.
 func (e Entry) Key() []byte { return strconv.AppendInt(nil, e.Number, 10) }
 
-// Value is in Confluent's framing, and has the number in each field.
+// Value returns an Avro record value in Confluent's wire format. Each field contains the entry's number.
 func (e Entry) Value() []byte {
 	value := binary.AppendVarint(binary.BigEndian.AppendUint32([]byte{0}, uint32(e.ID)), e.Number)
 	if e.hasPart() {
@@ -67,7 +69,7 @@ func (e Entry) Value() []byte {
 
 func (e Entry) hasPart() bool { return e.Number%2 == 1 }
 
-// version is a request or an answer of the API.
+// version is the JSON body of a schema registry request or response about one subject version.
 type version struct {
 	Subject    string             `json:"subject,omitzero"`
 	ID         schema.ID          `json:"id,omitzero"`
@@ -78,10 +80,10 @@ type version struct {
 
 func (v version) path() string { return fmt.Sprintf("/subjects/%s/versions/%d", v.Subject, v.Number) }
 
-// versionsEach is how many entries share a subject.
+// versionsPerSubject is the number of entries that are registered under one subject.
 const versionsEach = 8
 
-// Register adds a new schema.
+// Register registers a new, unique schema, and records the id that the registry returns.
 func (b *Book) Register(ctx context.Context, at schemacopy.Registry) (Entry, error) {
 	e := Entry{Number: b.drawn.Add(1)}
 	root, err := b.registerWithPart(ctx, at, e)
@@ -95,7 +97,8 @@ func (b *Book) Register(ctx context.Context, at schemacopy.Registry) (Entry, err
 	return e, nil
 }
 
-// RegisterAgain demands the same id, also of a registry that has lost the schema.
+// RegisterAgain registers an entry's schema again, and returns ErrIDChanged if the id differs. Even a registry that
+// has lost the schema must return the same id.
 func (b *Book) RegisterAgain(ctx context.Context, at schemacopy.Registry, e Entry) error {
 	root, err := b.registerWithPart(ctx, at, e)
 	if err == nil && root.ID != e.ID {
@@ -124,7 +127,8 @@ func (b *Book) registerWithPart(ctx context.Context, at schemacopy.Registry, e E
 	return root, err
 }
 
-// register sets the id.
+// register registers v and sets v.ID. It returns ErrIDChanged if the registry has already returned that id for a
+// different schema.
 func (b *Book) register(ctx context.Context, at schemacopy.Registry, v *version) error {
 	var got version
 	err := at.Do(ctx, http.MethodPost, "/subjects/"+v.Subject+"/versions", version{Text: v.Text, References: v.References}, &got)
@@ -143,7 +147,8 @@ func (b *Book) register(ctx context.Context, at schemacopy.Registry, v *version)
 	return nil
 }
 
-// Delete deletes the version of an entry and then that of its part, softly or for good. Its record has to decode all the same.
+// Delete deletes an entry's subject version, and then the version of the schema that the entry references. Each
+// deletion is soft or permanent at random. The entry's record must remain decodable.
 func (b *Book) Delete(ctx context.Context, at schemacopy.Registry, e Entry, dice *rand.Rand) error {
 	var going []version
 	if err := at.Do(ctx, http.MethodGet, fmt.Sprintf("/schemas/ids/%d/versions", e.ID), nil, &going); err != nil {
@@ -163,17 +168,18 @@ func (b *Book) Delete(ctx context.Context, at schemacopy.Registry, e Entry, dice
 	return nil
 }
 
-// Deleted counts the versions.
+// Deleted returns the number of subject versions that Delete has deleted.
 func (b *Book) Deleted() int64 { return b.deleted.Load() }
 
-// Entries are in the order of their answers.
+// Entries returns the registered schemas in the order in which the registry responded.
 func (b *Book) Entries() []Entry {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Clone(b.answered)
 }
 
-// Decode reads a record as a consumer does. Each call has another target, since a broker's cache would hide a loss for a minute.
+// Decode decodes a record as a consumer does, and checks the result against the record's key. Each request gets a
+// unique URL, because a broker's cache would otherwise hide a lost schema for a minute.
 func (b *Book) Decode(ctx context.Context, at schemacopy.Registry, key, value []byte) error {
 	var failure error
 	client := registry.Over("the site", func(ctx context.Context, call schema.Call) (schema.Answer, error) {
@@ -200,7 +206,9 @@ func orDenied(err error, what string) error {
 	return err
 }
 
-// Step is the work of a producer with a new schema, whose record goes to write. Each call goes to a drawn broker.
+// Step acts like a producer with a new schema: it registers the schema, and passes the entry to `write`. It then
+// sometimes deletes the version, and decodes the new record and an older record. Each request goes to a random
+// broker.
 func (b *Book) Step(ctx context.Context, brokers []schemacopy.Registry, dice *rand.Rand, write func(Entry)) error {
 	anywhere := func(ctx context.Context, call schema.Call) (schema.Answer, error) {
 		return brokers[dice.IntN(len(brokers))](ctx, call)
@@ -220,7 +228,8 @@ func (b *Book) Step(ctx context.Context, brokers []schemacopy.Registry, dice *ra
 	return errors.Join(b.Decode(ctx, anywhere, e.Key(), e.Value()), b.Decode(ctx, anywhere, old.Key(), old.Value()))
 }
 
-// Revive is for an entry that a registry may have lost. It reports whether registering it again has brought it back.
+// RestoreIfLost checks whether the registry has lost an entry's schema, and if so registers the schema again. It
+// reports whether the schema was lost and has been registered again under its old id.
 func (b *Book) Revive(ctx context.Context, at schemacopy.Registry, e Entry) (wasLost bool, _ error) {
 	if err := b.Decode(ctx, at, e.Key(), e.Value()); !errors.Is(err, ErrDenied) {
 		return false, err

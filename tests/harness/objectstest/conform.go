@@ -15,16 +15,16 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// Archive is the directory that Begin makes.
+// Archive is the directory in the object store that Begin creates, and that the tests write to.
 const Archive = "archive"
 
-// Begin stores the marker.
+// Begin creates the directory Archive by storing its marker object.
 func Begin(t *testing.T, s objects.Store) {
 	t.Helper()
 	Put(t, s, Archive+"/"+objects.Marker, []byte("{}"))
 }
 
-// Put has to succeed.
+// Put stores an object, and fails the test on an error.
 func Put(t *testing.T, s objects.Store, name string, content []byte) {
 	t.Helper()
 	if err := s.Put(t.Context(), name, content); err != nil {
@@ -32,7 +32,7 @@ func Put(t *testing.T, s objects.Store, name string, content []byte) {
 	}
 }
 
-// Has demands an object's whole content.
+// Has fails the test unless the object exists with exactly the content `want`.
 func Has(t *testing.T, s objects.Store, name string, want []byte) {
 	t.Helper()
 	if got, err := s.Get(t.Context(), name, 0, len(want)+1); err != nil || !bytes.Equal(got, want) {
@@ -40,7 +40,7 @@ func Has(t *testing.T, s objects.Store, name string, want []byte) {
 	}
 }
 
-// Fails demands a cause.
+// Fails fails the test unless err has the cause `want`.
 func Fails(t *testing.T, err error, want objects.Cause) {
 	t.Helper()
 	if got := objects.CauseOf(err); got != want {
@@ -48,7 +48,7 @@ func Fails(t *testing.T, err error, want objects.Cause) {
 	}
 }
 
-// Permit allows everything in Archive to be deleted.
+// Permit returns a permit that allows deleting every object in the directory Archive.
 func Permit(t *testing.T) permit.Objects {
 	t.Helper()
 	confirmed, err := permit.Confirm(1, 0, 0)
@@ -62,7 +62,8 @@ func Permit(t *testing.T) permit.Objects {
 	return allowed
 }
 
-// Conform tries an empty store. One listing has so many objects, and a tenth as many directories.
+// Conform runs the conformance tests against an empty store. The listing test creates `many` objects, and a tenth
+// as many directories.
 func Conform(t *testing.T, s objects.Store, many int) {
 	lists(t, s, "")
 	_, err := s.Get(t.Context(), Archive+"/a", 0, 1)
@@ -82,7 +83,7 @@ func Conform(t *testing.T, s objects.Store, many int) {
 	withoutMarker(t, s)
 }
 
-// withoutMarker: points show that an archive is there, too.
+// withoutMarker checks that a store recognizes an archive by its restore points when the marker object is missing.
 func withoutMarker(t *testing.T, s objects.Store) {
 	Put(t, s, Archive+"/"+objects.PointsDir+"/1-a", nil)
 	if err := s.Delete(t.Context(), Permit(t), Archive+"/"+objects.Marker); err != nil {
@@ -98,9 +99,9 @@ func ranges(t *testing.T, s objects.Store) {
 	var stored []objects.Entry
 	for _, size := range []int{0, 1, 1000, 3<<20 + 1} {
 		name, content := fmt.Sprint(Archive, "/ranges/", size), make([]byte, size)
-		_, _ = rand.NewChaCha8([32]byte{}).Read(content) // it never fails
+		_, _ = rand.NewChaCha8([32]byte{}).Read(content) // This read cannot fail.
 		Put(t, s, name, content)
-		Put(t, s, name, content) // as after a reply that was lost
+		Put(t, s, name, content) // Repeat the call, as a client would after a lost response.
 		Has(t, s, name, content)
 		stored = append(stored, objects.Entry{Name: fmt.Sprint(size), Size: int64(size)})
 		lists(t, s, Archive+"/ranges", stored...)
@@ -142,7 +143,7 @@ func deletions(t *testing.T, s objects.Store) {
 	lists(t, s, dir)
 }
 
-// listing returns the objects that it has stored.
+// listing tests List on a large directory, and returns the names of the objects that it has stored.
 func listing(t *testing.T, s objects.Store, many int) (names []string) {
 	const dir = Archive + "/many"
 	var want []objects.Entry
@@ -172,7 +173,8 @@ func listing(t *testing.T, s objects.Store, many int) (names []string) {
 	return names
 }
 
-// batches deletes objects in several directories of Archive/many, all but the first.
+// batches tests DeleteAll by deleting all of `names` except the first. The objects are in several directories below
+// Archive/many.
 func batches(t *testing.T, s objects.Store, names []string) {
 	const dir = Archive + "/many"
 	kept, names := names[0], append(names[1:], dir+"/never-stored", dir+"/no-directory/a&b<c")
@@ -182,7 +184,7 @@ func batches(t *testing.T, s objects.Store, names []string) {
 	if gone, err := s.DeleteAll(t.Context(), Permit(t), []string{kept, "other/a"}); gone != 0 || !errors.Is(err, permit.ErrNoObjects) {
 		t.Errorf("with one name beyond the permit %d are gone, with error %v", gone, err)
 	}
-	for range 2 { // as after a reply that was lost
+	for range 2 { // Repeat the call, as a client would after a lost response.
 		if gone, err := s.DeleteAll(t.Context(), Permit(t), names); gone != len(names) || err != nil {
 			t.Errorf("%d of %d are gone, with error %v", gone, len(names), err)
 		}

@@ -1,9 +1,10 @@
-// Package objectstest has what every objects.Store must do, and keeps tests of a bucket away from all but their own servers.
+// Package objectstest has the conformance tests for implementations of objects.Store, and helpers that keep S3
+// tests from contacting any server except their own.
 //
-// What it is not: a store. It makes no faults either; those differ from one kind of store to the next.
+// The package contains no store, and injects no faults, because faults differ between kinds of stores.
 //
 // # Invariants
 //
-//  1. Conform writes only below Archive.
+//  1. Conform writes only below the directory Archive.
 //  2. A Fence dials no address that it was not given.
 package objectstest

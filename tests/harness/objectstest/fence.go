@@ -12,11 +12,11 @@ import (
 	"holdfast/internal/platform/vnet"
 )
 
-// Fence is a network on which only the test's own servers can be dialled. Any other dial fails the test.
+// Fence is a network that only allows connections to the test's own servers. Any other dial fails the test.
 type Fence struct {
 	vnet.Net
 	T   *testing.T
-	Own []string // host:port
+	Own []string // Own lists the allowed addresses as host:port.
 }
 
 // Dial implements vnet.Net.
@@ -28,12 +28,13 @@ func (f Fence) Dial(address string, timeout time.Duration) (net.Conn, error) {
 	return f.Net.Dial(address, timeout)
 }
 
-// Isolate leaves the SDK nothing of the machine to find: no file, no variable, no proxy and no metadata address.
+// Isolate hides the machine's AWS configuration from the AWS SDK for this test: configuration files, environment
+// variables, proxies and the instance metadata service.
 func Isolate(t *testing.T) {
 	for _, variable := range os.Environ() {
 		name, _, _ := strings.Cut(variable, "=")
 		if strings.HasPrefix(name, "AWS_") || strings.HasSuffix(strings.ToUpper(name), "_PROXY") {
-			t.Setenv(name, "") // puts it back afterwards
+			t.Setenv(name, "") // Setenv restores the variable when the test ends.
 			if err := os.Unsetenv(name); err != nil {
 				t.Fatal(err)
 			}
@@ -41,7 +42,7 @@ func Isolate(t *testing.T) {
 	}
 	home := t.TempDir()
 	t.Setenv("HOME", home)
-	// The SDK has noted the real HOME when the process began.
+	// The file paths must be overridden too, because the AWS SDK read the real HOME at process start.
 	t.Setenv("AWS_CONFIG_FILE", home+"/config")
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", home+"/credentials")
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")

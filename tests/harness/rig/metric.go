@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// ErrNoMetric is for a page without a series of the name.
+// ErrNoMetric means that a broker's /metrics page has no series with the requested name.
 var ErrNoMetric = errors.New("no metric")
 
-// Metric is what the admin listener at addr says of a counter, summed over its labels.
+// Metric fetches a metric from the admin listener at addr, and returns its sum over all labels.
 func Metric(addr, name string) (sum int64, err error) {
 	resp, err := (&http.Client{Timeout: 10 * time.Second}).Get("http://" + addr + "/metrics")
 	if err != nil {

@@ -18,25 +18,25 @@ import (
 	"holdfast/internal/security/certs/certstest"
 )
 
-// Secured reports whether clients of the rigs use TLS and log in.
+// Secured reports whether the test clients must use TLS and SASL authentication (HOLDFAST_RIG_SECURED=1).
 func Secured() bool { return os.Getenv("HOLDFAST_RIG_SECURED") == "1" }
 
-// secured is what brokers and clients of a test process share.
+// secured holds the TLS configuration that all brokers and clients of a test process share.
 var secured struct {
 	sync.Mutex
-	keys    string // the broker's key store; empty: not made yet
+	keys    string // keys is the path of the brokers' keystore. It is empty until the keystore is created.
 	clients *tls.Config
-	at      map[string]bool // addresses where clients need both
+	at      map[string]bool // at holds the broker addresses that require TLS and SASL.
 }
 
-// User and Password are the login of the rigs' clients.
+// User and Password are the SASL credentials of the test clients.
 const (
 	User     = "rig"
 	Password = "rig-password"
 )
 
-// Secure returns the settings of a broker that takes clients with TLS and a login at the
-// address. Clients with Options know what they need there.
+// Secure returns the broker settings for TLS and SASL/PLAIN. It also registers `addr` as secured, so that clients
+// created with Options use TLS and authenticate there.
 func Secure(tb certstest.TB, addr string) []string {
 	tb.Helper()
 	secured.Lock()
@@ -63,39 +63,41 @@ func Secure(tb certstest.TB, addr string) []string {
 	return []string{"ssl.keystore.type=PEM", "ssl.keystore.location=" + secured.keys, "sasl.enabled.mechanisms=PLAIN"}
 }
 
-// Authority is a PEM file with the certificate that clients of secured brokers trust. Secure
-// writes it.
+// Authority returns the path of the PEM file with the CA certificate that clients of secured brokers trust. Secure
+// writes the file.
 func Authority() string { return filepath.Join(buildDir(), "authority.pem") }
 
-// ClientTLS is what clients of secured brokers encrypt with. Secure makes it.
+// ClientTLS returns the TLS configuration for clients of secured brokers. Secure must have been called first.
 func ClientTLS() *tls.Config {
 	secured.Lock()
 	defer secured.Unlock()
 	return secured.clients.Clone()
 }
 
-// Secured is the place with TLS and a login, for the user of the rigs.
+// Secured returns a copy of the broker's configuration with a SASL_SSL listener that accepts the test user.
 func (p Place) Secured(tb testing.TB) Place {
 	tb.Helper()
 	p.Set, p.Listeners = append(withUser(Secure(tb, p.Addr)), p.Set...), "SASL_SSL://"+p.Addr
 	return p
 }
 
-// withUser has a broker know the user of the rigs, who is otherwise to be created.
+// withUser appends a JAAS setting that defines the test user on the broker. Without the setting, the user would
+// have to be created first.
 func withUser(settings []string) []string {
 	return append(settings, "listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule "+
 		"required user_"+User+`="`+Password+`";`)
 }
 
-// Tool is a command of the product as somebody runs it who can read the secret of the brokers at
-// the place: that is a login for whoever manages users and access rules.
+// Tool returns a holdfast command for this broker that can read the cluster's broker secret. The secret
+// authenticates the command to manage users and ACLs.
 func (p Place) Tool(ctx context.Context, binary string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, binary, append(args, "-b", p.Addr)...)
 	cmd.Env = append(os.Environ(), "XDG_CONFIG_HOME="+p.Shared)
 	return cmd
 }
 
-// LoginArgs are Login's options as arguments of kcat and of commands of the product.
+// LoginArgs returns the TLS and SASL options of Login as -X arguments for kcat and holdfast commands. It returns
+// nil if `addr` is not secured.
 func LoginArgs(addr string) (args []string) {
 	if Login(addr) == nil {
 		return nil
@@ -107,7 +109,8 @@ func LoginArgs(addr string) (args []string) {
 	return args
 }
 
-// Login is how a client reaches the brokers at addr (host:port, separated by commas).
+// Login returns the franz-go TLS and SASL options for the brokers at `addr` (host:port, separated by commas). It
+// returns nil if these brokers are not secured.
 func Login(addr string) []kgo.Opt {
 	first, _, _ := strings.Cut(addr, ",")
 	secured.Lock()

@@ -14,21 +14,22 @@ import (
 	"time"
 )
 
-// Speed is how fast a Volume is. The zero Speed has no limit.
+// Speed sets the performance of a simulated Volume. The zero value has no limits.
 type Speed struct {
-	Latency   time.Duration // of each request
+	Latency   time.Duration // Latency is added to each request.
 	IOPS      int64
-	Bandwidth int64 // bytes a second
-	Hangs     bool  // no request ends until another speed is set
+	Bandwidth int64 // Bandwidth is in bytes per second.
+	Hangs     bool  // Hangs blocks all requests until another Speed is set.
 }
 
-// CloudVolume is the plain network volume of a cloud.
+// CloudVolume is the speed of a basic network volume in a public cloud.
 var CloudVolume = Speed{Latency: time.Millisecond, IOPS: 3000, Bandwidth: 125e6}
 
-// Traffic is what the disk of a Volume was asked to read and write.
+// Traffic counts the read and write requests to a Volume's disk, and their bytes.
 type Traffic struct{ Requests, Bytes int64 }
 
-// Volume is an ext4 on a disk in memory (tests/harness/blockdev) whose speed can be set. It is for one goroutine at a time.
+// Volume is an ext4 file system on an in-memory disk (tests/harness/blockdev) whose speed can be changed. It is not
+// safe for concurrent use.
 type Volume struct {
 	dir     string
 	server  *exec.Cmd
@@ -37,7 +38,8 @@ type Volume struct {
 	speed   Speed
 }
 
-// NewVolume mounts a volume until the test ends. Without root, FUSE or loop devices the test is Missing "volume".
+// NewVolume mounts a volume of `mib` MiB until the test ends. Without root, FUSE or loop devices, it calls Missing
+// with the prerequisite "volume".
 func NewVolume(tb testing.TB, mib int) *Volume {
 	tb.Helper()
 	v, err := MountVolume(mib, false)
@@ -52,7 +54,8 @@ func NewVolume(tb testing.TB, mib int) *Volume {
 	return v
 }
 
-// MountVolume is NewVolume outside a test. A volume that is populated takes all its memory at once.
+// MountVolume is like NewVolume, but for use outside a test. If `populated` is true, the volume allocates all of
+// its memory at once.
 func MountVolume(mib int, populated bool) (*Volume, error) {
 	if os.Geteuid() != 0 {
 		return nil, errors.New("mounting a volume needs root")
@@ -89,12 +92,13 @@ func (v *Volume) start(image string) (err error) {
 	}
 	v.answers = bufio.NewReader(out)
 	v.server.Stderr = os.Stderr
-	v.server.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // it is needed for the unmount after a ctrl-C
+	// The disk process gets its own process group, because it must survive a ctrl-C for the unmount.
+	v.server.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	return v.server.Start()
 }
 
 func (v *Volume) format() error {
-	if err := v.Set(Speed{}); err != nil { // it answers when it is mounted
+	if err := v.Set(Speed{}); err != nil { // The disk process replies only after its FUSE mount is ready.
 		return err
 	}
 	return v.attach(func(device string) error {
@@ -103,7 +107,7 @@ func (v *Volume) format() error {
 }
 
 func (v *Volume) attach(prepare func(device string) error) error {
-	// Without direct I/O a loop device has one request under way.
+	// Without direct I/O, a loop device handles only one request at a time.
 	out, err := exec.Command("losetup", "--find", "--show", "--direct-io=on", filepath.Join(v.dir, "image")).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("losetup: %w: %s", err, out)
@@ -112,20 +116,20 @@ func (v *Volume) attach(prepare func(device string) error) error {
 	if err = prepare(device); err == nil {
 		err = run("mount", "-t", "ext4", "-o", "noatime", device, v.Path())
 	}
-	return errors.Join(err, run("losetup", "-d", device)) // which takes effect with the unmount
+	return errors.Join(err, run("losetup", "-d", device)) // The detach takes effect when the file system is unmounted.
 }
 
-// Path is the mount point.
+// Path returns the volume's mount point.
 func (v *Volume) Path() string { return filepath.Join(v.dir, "mnt") }
 
-// Set changes the speed. A process that waits for a disk that hangs cannot be killed.
+// Set changes the volume's speed. Note that a process cannot be killed while it waits for a hanging disk.
 func (v *Volume) Set(s Speed) error {
 	v.speed = s
 	_, err := v.Traffic()
 	return err
 }
 
-// Traffic counts from the making of the volume.
+// Traffic returns the disk's total traffic since the volume was created.
 func (v *Volume) Traffic() (t Traffic, err error) {
 	if _, err = fmt.Fprintln(v.orders, int64(v.speed.Latency), v.speed.IOPS, v.speed.Bandwidth, v.speed.Hangs); err == nil {
 		_, err = fmt.Fscanln(v.answers, &t.Requests, &t.Bytes)
@@ -136,13 +140,13 @@ func (v *Volume) Traffic() (t Traffic, err error) {
 	return t, nil
 }
 
-// Sync writes back everything on the volume.
+// Sync flushes all dirty data of the volume's file system to the simulated disk.
 func (v *Volume) Sync() error { return (&Disk{mount: v.Path()}).Sync() }
 
-// Cut is Disk.Cut.
+// Cut simulates a power failure of the volume, like Disk.Cut.
 func (v *Volume) Cut() error { return (&Disk{mount: v.Path()}).Cut() }
 
-// Restore is Disk.Restore.
+// Restore mounts the volume again after Cut, like Disk.Restore.
 func (v *Volume) Restore() error {
 	if err := unmount(v.Path()); err != nil {
 		return err
@@ -150,7 +154,7 @@ func (v *Volume) Restore() error {
 	return v.attach(func(string) error { return nil })
 }
 
-// Remove unmounts the volume. Nobody may have a file open.
+// Remove unmounts and deletes the volume. No process may have a file open on it.
 func (v *Volume) Remove() error {
 	return errors.Join(v.Set(Speed{}), removeDisk(v.dir), v.orders.Close(), v.server.Wait())
 }

@@ -11,17 +11,18 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// ApicurioVersion is the one that Apicurio starts.
+// ApicurioVersion is the version of the Apicurio registry that the tests run.
 const ApicurioVersion = "2.6.13.Final"
 
-// Apicurio starts a registry that keeps its schemas in memory, and returns the URL of its API for Confluent's clients.
-// That API has no GUIDs.
+// Apicurio starts an in-memory Apicurio registry, and returns the URL of its Confluent-compatible API. That API
+// does not support schema GUIDs.
 func Apicurio(tb testing.TB) string {
 	tb.Helper()
 	return startApicurio(tb, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512m")
 }
 
-// ApicurioAtFullSpeed is Apicurio for benchmarks: with both of Java's compilers, a roomy heap, and a quiet log.
+// ApicurioAtFullSpeed is like Apicurio, but tuned for benchmarks: it uses both JIT compilers, a larger heap and
+// less logging.
 func ApicurioAtFullSpeed(tb testing.TB) string {
 	tb.Helper()
 	return startApicurio(tb, "-XX:+UseParallelGC", "-Xms1g", "-Xmx1g", "-Dquarkus.log.level=WARN")

@@ -12,14 +12,14 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// Broker is a real one whose registry listens.
+// Broker is a Holdfast broker process with its schema registry listener enabled.
 type Broker struct {
 	rig.Place
 	Process *rig.Process
 	URL     string
 }
 
-// Brokers starts a cluster, and waits until it serves.
+// Brokers starts a cluster of n brokers with the schema registry enabled, and waits until all are ready.
 func Brokers(tb testing.TB, n int) []Broker {
 	tb.Helper()
 	places, err := rig.Cluster(rig.TempDir(tb), n)
@@ -40,21 +40,21 @@ func Brokers(tb testing.TB, n int) []Broker {
 	return brokers
 }
 
-// Text is a schema as a build sends it.
+// Text is the JSON body of a request that registers a schema.
 type Text struct {
 	Type       string      `json:"schemaType"`
 	Schema     string      `json:"schema"`
 	References []Reference `json:"references,omitzero"`
 }
 
-// Reference names another schema.
+// Reference points to another registered schema, by subject and version.
 type Reference struct {
 	Name    string `json:"name"`
 	Subject string `json:"subject"`
 	Version int    `json:"version"`
 }
 
-// Register returns the id that a registry gives the text.
+// Register registers the schema under `subject` at the registry `url`, and returns the schema's id.
 func (t Text) Register(client *http.Client, url, subject string) (uint32, error) {
 	body, err := json.Marshal(t)
 	if err != nil {

@@ -7,7 +7,8 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// NodeModules returns a folder node_modules with the registry clients of Confluent and KafkaJS, and with TypeScript.
+// NodeModules returns the path of a node_modules directory with TypeScript and the schema registry clients of
+// Confluent and KafkaJS.
 func NodeModules(tb testing.TB) string {
 	tb.Helper()
 	dir, err := install("node", []string{"npm", "install", "--prefix=.", "--ignore-scripts", "--no-audit",
@@ -18,7 +19,7 @@ func NodeModules(tb testing.TB) string {
 	return filepath.Join(dir, "node_modules")
 }
 
-// Flink returns the classpath of Flink's format avro-confluent, which has Confluent's Java client inside.
+// Flink returns the classpath of Flink's avro-confluent format, which bundles Confluent's Java client.
 func Flink(tb testing.TB) string {
 	tb.Helper()
 	var commands [][]string

@@ -1,6 +1,6 @@
-// Package schemas has other people's software for records with schemas: Confluent's serializers for Python, which write
-// them (Write), the clients for Node and of Flink, Apicurio, a real registry, and Apache Avro. All are fetched once, into the
-// user's cache directory. Brokers starts a cluster for them.
+// Package schemas provides third-party software for schema registry tests: Confluent's Python serializers (see
+// Write), the registry clients for Node.js and Flink, the Apicurio registry, and Apache Avro. Each is downloaded
+// once into the user's cache directory. Brokers starts a Holdfast cluster for these tests.
 //
-// HOLDFAST_ALLOW_MISSING=serializers, apicurio or avro runs the rest without them.
+// Set HOLDFAST_ALLOW_MISSING to serializers, apicurio or avro to run the remaining tests without that software.
 package schemas

@@ -9,7 +9,8 @@ import (
 	"syscall"
 )
 
-// install runs commands once on a machine, in a directory that is named after them, and returns that.
+// install runs the commands once per machine, in a cache directory whose name includes a hash of the commands. It
+// returns that directory.
 func install(name string, commands ...[]string) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -24,7 +25,8 @@ func install(name string, commands ...[]string) (string, error) {
 		return "", err
 	}
 	defer lock.Close()
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil { // one process fetches, the others wait
+	// One process installs while the others wait for the lock.
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
 		return "", err
 	}
 	done := filepath.Join(dir, ".installed")

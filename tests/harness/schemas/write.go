@@ -13,10 +13,10 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// ClientVersion is that of confluent-kafka for Python.
+// ClientVersion is the version of the Python package confluent-kafka that the tests use.
 const ClientVersion = "2.16.2"
 
-// Python is an interpreter that has Confluent's serializers, and protoc.
+// Python returns a command that runs a Python interpreter with Confluent's serializers and protoc installed.
 func Python(ctx context.Context, tb testing.TB, args ...string) *exec.Cmd {
 	tb.Helper()
 	dir, err := install("serializers", []string{"python3", "-m", "venv", "venv"},
@@ -30,23 +30,24 @@ func Python(ctx context.Context, tb testing.TB, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// Place is where a serializer puts the schema id.
+// IDLocation selects where a serializer puts the schema id: in front of the payload, or in a record header.
 type Place string
 
 const (
 	InFront  Place = "prefix"
-	InHeader Place = "header" // as a GUID
+	InHeader Place = "header" // In a header, the schema is identified by its GUID.
 )
 
-// Written is a record, and what its key and value must decode to. The texts are JSON with other white space.
+// Written describes a produced record by the JSON that its key and value must decode to. White space in the JSON
+// may differ.
 type Written struct {
-	Format string `json:"format"` // Avro, Protobuf or JSON
+	Format string `json:"format"` // Format is Avro, Protobuf or JSON.
 	Key    string `json:"key"`
 	Value  string `json:"value"`
 }
 
-// Write registers schemas with references, and writes orders in the three formats to partition 0 of a topic that exists.
-// It returns them in the order of their offsets.
+// Write registers schemas with references, and produces sample records in Avro, Protobuf and JSON to partition 0 of
+// an existing topic. It returns the records in offset order.
 func Write(tb testing.TB, broker, registry, topic string, id Place) []Written {
 	tb.Helper()
 	ctx, cancel := context.WithTimeout(tb.Context(), rig.Limit(5*time.Minute))

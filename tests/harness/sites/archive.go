@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/copying/archivecall"
 )
 
-// Backups is what `archive status` prints, whether that ends well or not.
+// Backups runs `archive status` and returns the status that it prints, even if the command exits with an error.
 func (h Holdfast) Backups() (s archivecall.Status, _ error) {
 	out, failure := h.Try("archive", "status", "--output", "json")
 	if err := DecodeFirst(out, &s); err != nil {
@@ -17,7 +17,7 @@ func (h Holdfast) Backups() (s archivecall.Status, _ error) {
 	return s, nil
 }
 
-// AwaitBackups returns the first status that the condition has no error for.
+// AwaitBackups polls the archive status until `condition` returns nil, and returns that status.
 func (h Holdfast) AwaitBackups(what string, condition func(archivecall.Status) error) (s archivecall.Status) {
 	h.tb.Helper()
 	Await(h.tb, what, func() (err error) {
@@ -29,7 +29,7 @@ func (h Holdfast) AwaitBackups(what string, condition func(archivecall.Status) e
 	return s
 }
 
-// DecodeFirst reads the JSON that a command's output begins with. What it says to people may follow.
+// DecodeFirst decodes the JSON value at the start of a command's output, and ignores any text after that value.
 func DecodeFirst(out string, into any) error {
 	return json.NewDecoder(strings.NewReader(out)).Decode(into)
 }

@@ -8,9 +8,10 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// Cluster is the brokers of one site. They end with the test.
+// Cluster is the set of broker processes at one site. The brokers are killed when the test ends.
 type Cluster struct {
-	// Places may be changed for the next start.
+	// Places holds each broker's addresses, directories and settings. Changes take effect at the broker's next
+	// start.
 	Places []rig.Place
 
 	tb       testing.TB
@@ -28,7 +29,7 @@ func newCluster(tb testing.TB, target rig.Target, brokers int) *Cluster {
 	return &Cluster{Places: places, tb: tb, target: target, procs: make([]*rig.Process, brokers)}
 }
 
-// Addr has every broker, separated by commas.
+// Addr returns the addresses of all brokers, separated by commas.
 func (c *Cluster) Addr() string {
 	var all []string
 	for _, p := range c.Places {
@@ -37,10 +38,10 @@ func (c *Cluster) Addr() string {
 	return strings.Join(all, ",")
 }
 
-// Processes are those of the last start, in the order of Places.
+// Processes returns each broker's most recent process, in the order of Places.
 func (c *Cluster) Processes() []*rig.Process { return c.procs }
 
-// Start starts the brokers that do not run, and waits until all serve.
+// Start starts the brokers that are not running, and waits until all brokers are ready.
 func (c *Cluster) Start() {
 	c.tb.Helper()
 	for i, p := range c.Places {
@@ -55,7 +56,8 @@ func (c *Cluster) Start() {
 	}
 }
 
-// StartOne starts a broker that needs no other, counted from 0.
+// StartOne starts the broker with the zero-based index i, and waits until it is ready. The broker must be able to
+// become ready on its own.
 func (c *Cluster) StartOne(i int) {
 	c.tb.Helper()
 	c.procs[i] = rig.StartBroker(c.tb, c.target, c.Places[i])
@@ -64,20 +66,20 @@ func (c *Cluster) StartOne(i int) {
 	}
 }
 
-// Kill is kill -9 of one broker, counted from 0.
+// Kill sends SIGKILL to the broker with the zero-based index i.
 func (c *Cluster) Kill(i int) { c.procs[i].Kill() }
 
-// KillAll is that of every broker.
+// KillAll sends SIGKILL to every broker.
 func (c *Cluster) KillAll() {
 	for _, p := range c.procs {
 		p.Kill()
 	}
 }
 
-// patience only guards against hangs. On a busy machine, Kafka needs a minute to start.
+// waitTimeout limits each wait, and only guards against hangs. On a busy machine, Kafka needs a minute to start.
 const patience = 4 * time.Minute
 
-// Await returns when the condition has no error.
+// Await polls `condition` until it returns nil. It fails the test after waitTimeout.
 func Await(tb testing.TB, what string, condition func() error) {
 	tb.Helper()
 	for began := time.Now(); ; time.Sleep(200 * time.Millisecond) {

@@ -1,8 +1,9 @@
-// Package sites runs the two ends of a link as real processes, for the rigs and the benchmarks of mirrors and backups.
+// Package sites runs source and destination clusters as real processes, for the tests and benchmarks of mirroring
+// and backups.
 //
-//	cluster.go   brokers of either maker, which are killed and started again
+//	cluster.go   a cluster of Holdfast or Apache Kafka brokers, which can be killed and restarted
 //	kafka.go     Apache Kafka 4.4, and 2.8 with ZooKeeper
-//	holdfast.go  the product, its commands, and what it says of a link
-//	archive.go   what it says of its archive
-//	read.go      all that is committed in some topics
+//	holdfast.go  a Holdfast cluster, its commands, and the status of its mirror links
+//	archive.go   the status of a Holdfast cluster's archive
+//	read.go      reads all committed records of some topics
 package sites

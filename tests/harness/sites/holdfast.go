@@ -13,10 +13,10 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// Holdfast is a cluster of the product.
+// Holdfast is a cluster of Holdfast broker processes.
 type Holdfast struct{ *Cluster }
 
-// StartHoldfast gives every broker the settings, as key=value.
+// StartHoldfast starts a Holdfast cluster. Every broker gets the settings in `set`, given as key=value.
 func StartHoldfast(tb testing.TB, brokers int, set ...string) Holdfast {
 	tb.Helper()
 	h := NewHoldfast(tb, brokers, set...)
@@ -24,7 +24,7 @@ func StartHoldfast(tb testing.TB, brokers int, set ...string) Holdfast {
 	return h
 }
 
-// NewHoldfast does not start them yet.
+// NewHoldfast prepares a Holdfast cluster like StartHoldfast, but does not start the brokers.
 func NewHoldfast(tb testing.TB, brokers int, set ...string) Holdfast {
 	tb.Helper()
 	h := Holdfast{newCluster(tb, rig.Holdfast{}, brokers)}
@@ -32,7 +32,8 @@ func NewHoldfast(tb testing.TB, brokers int, set ...string) Holdfast {
 	return h
 }
 
-// Confine gives brokers and commands these variables, as KEY=value, and none that the test has inherited.
+// Confine makes brokers and commands run with the environment variables `env` (KEY=value), instead of inheriting
+// the test's environment.
 func (h Holdfast) Confine(env ...string) {
 	h.confined = env
 	for i := range h.Places {
@@ -40,7 +41,8 @@ func (h Holdfast) Confine(env ...string) {
 	}
 }
 
-// Link are the settings of a link, of properties as key=value.
+// Link returns the broker settings that define a mirror link to the source cluster `servers`. `properties` are
+// additional link properties as key=value.
 func Link(name, servers string, properties ...string) []string {
 	set := []string{"mirror.link." + name + ".bootstrap.servers=" + servers}
 	for _, p := range properties {
@@ -49,14 +51,14 @@ func Link(name, servers string, properties ...string) []string {
 	return set
 }
 
-// Set replaces the settings from the next start on.
+// Set replaces the settings of all brokers. The change takes effect at each broker's next start.
 func (h Holdfast) Set(set ...string) {
 	for i := range h.Places {
 		h.Places[i].Set = set
 	}
 }
 
-// Try runs a command as an administrator, and returns what it has printed.
+// Try runs a holdfast command as an administrator, and returns the command's output and error.
 func (h Holdfast) Try(args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -68,7 +70,7 @@ func (h Holdfast) Try(args ...string) (string, error) {
 	return string(out), err
 }
 
-// Do is Try for a command that has to succeed.
+// Do runs a holdfast command like Try, and fails the test if the command fails.
 func (h Holdfast) Do(args ...string) string {
 	h.tb.Helper()
 	out, err := h.Try(args...)
@@ -78,7 +80,8 @@ func (h Holdfast) Do(args ...string) string {
 	return out
 }
 
-// Refuses is Try for a command that has to fail, and to say something.
+// Refuses runs a holdfast command like Try, and fails the test unless the command fails and its output contains
+// `says`.
 func (h Holdfast) Refuses(says string, args ...string) string {
 	h.tb.Helper()
 	out, err := h.Try(args...)
@@ -88,7 +91,7 @@ func (h Holdfast) Refuses(says string, args ...string) string {
 	return out
 }
 
-// AwaitSaid repeats a command until it says something, whether it fails or not.
+// AwaitOutput repeats a holdfast command until its output contains `says`, regardless of the exit status.
 func (h Holdfast) AwaitSaid(says string, args ...string) {
 	h.tb.Helper()
 	Await(h.tb, "holdfast "+strings.Join(args, " ")+" says "+says, func() error {
@@ -101,7 +104,7 @@ func (h Holdfast) AwaitSaid(says string, args ...string) {
 	})
 }
 
-// Status is what the first broker says of a link.
+// Status returns the status of a mirror link, as reported by the first broker.
 func (h Holdfast) Status(name string) (mirrorcall.Status, error) {
 	resp, err := (&http.Client{Timeout: patience}).Get("http://" + h.Places[0].Admin + admin.MirrorsRoute + "?link=" + name)
 	if err != nil {
@@ -115,7 +118,7 @@ func (h Holdfast) Status(name string) (mirrorcall.Status, error) {
 	return all.Links[0], nil
 }
 
-// AwaitStatus returns the first status that the condition has no error for.
+// AwaitStatus polls the status of a mirror link until `condition` returns nil, and returns that status.
 func (h Holdfast) AwaitStatus(name, what string, condition func(mirrorcall.Status) error) (s mirrorcall.Status) {
 	h.tb.Helper()
 	Await(h.tb, what, func() (err error) {
@@ -127,7 +130,8 @@ func (h Holdfast) AwaitStatus(name, what string, condition func(mirrorcall.Statu
 	return s
 }
 
-// AwaitPartitions returns when the condition holds for every partition that the link copies, and there is one.
+// AwaitPartitions waits until the mirror link copies at least one partition, and `holds` is true for all of the
+// link's partitions.
 func (h Holdfast) AwaitPartitions(name, what string, holds func(topic string, p mirrorcall.Progress) bool) {
 	h.tb.Helper()
 	h.AwaitStatus(name, what, func(s mirrorcall.Status) error {
@@ -143,7 +147,7 @@ func (h Holdfast) AwaitPartitions(name, what string, holds func(topic string, p 
 	})
 }
 
-// For is the same cluster for a subtest, which its failures then end.
+// For returns a handle to the same cluster that reports failures to the subtest tb.
 func (h Holdfast) For(tb testing.TB) Holdfast {
 	c := *h.Cluster
 	c.tb = tb

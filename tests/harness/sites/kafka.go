@@ -13,10 +13,10 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// Release is one of Apache Kafka.
+// Release is a version of Apache Kafka.
 type Release string
 
-// The releases that mirrors are tried with.
+// The Apache Kafka releases against which mirroring is tested.
 const (
 	Kafka44 Release = "4.4.0"
 	Kafka28 Release = "2.8.2"
@@ -29,41 +29,43 @@ var (
 	artifacts28 []byte
 )
 
-// Classpath fetches the jars at the first call on a machine.
+// Classpath returns the release's Java classpath. The first call on a machine downloads the jars.
 func (r Release) Classpath(tb testing.TB) string {
 	tb.Helper()
 	return rig.KafkaOf(tb, map[Release][]byte{Kafka44: artifacts44, Kafka28: artifacts28}[r])
 }
 
-// The flags of a JVM.
+// Sets of JVM flags for running Apache Kafka.
 var (
-	// Small starts quickly and leaves the machine to others.
+	// Small makes the JVM start quickly and use little memory and CPU.
 	Small = []string{"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx384m"}
-	// Measured is what Kafka's own start scripts use.
+	// Measured has the flags of Kafka's own start scripts, for benchmarks.
 	Measured = []string{"-Xms1g", "-Xmx1g", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
 		"-XX:+ExplicitGCInvokesConcurrent"}
 )
 
-// Java runs a main class that logs only warnings.
+// Java returns a command that runs a Java main class, with logging limited to warnings.
 func Java(flags []string, classpath, log string, classAndArgs ...string) rig.Command {
 	common := []string{"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", classpath}
 	return rig.Command{Path: "java", Args: slices.Concat(flags, common, classAndArgs), Log: log}
 }
 
-// Kafka says what kind of cluster NewKafka makes. Every broker has a replica of everything.
+// Kafka configures the Apache Kafka cluster that NewKafka creates. The default replication factor equals the number
+// of brokers.
 type Kafka struct {
 	Release Release
-	Brokers int      // 0 is 1. The first is the only controller
-	JVM     []string // none: Small
-	// Secured is the address of one more listener of a single broker, with TLS and SCRAM-SHA-512. The cluster then has ACLs, and
-	// clients of the plain listener may do everything.
+	Brokers int      // Brokers is the number of brokers; 0 means 1. The first broker is the only controller.
+	JVM     []string // JVM holds the JVM flags. The default is Small.
+	// Secured is the address of an additional listener with TLS and SCRAM-SHA-512, for a single-broker cluster.
+	// Setting it also enables ACLs. Clients of the plaintext listener are super users.
 	Secured string
-	Set     []string // key=value
+	Set     []string // Set holds additional broker properties as key=value.
 
 	zooKeeper string
 }
 
-// NewKafka starts ZooKeeper where the release needs it, but no broker yet.
+// NewKafka prepares an Apache Kafka cluster. It starts ZooKeeper if the release needs it, but does not start the
+// brokers.
 func NewKafka(tb testing.TB, k Kafka) *Cluster {
 	tb.Helper()
 	if k.JVM == nil {
@@ -81,7 +83,8 @@ func (k Kafka) Name() string { return "Apache Kafka " + string(k.Release) }
 // ReadyURL implements rig.Target.
 func (Kafka) ReadyURL(rig.Place) string { return "" }
 
-// Command implements rig.Target. It formats a new directory first.
+// Command implements rig.Target. For a KRaft broker, it first formats the data directory if that directory does not
+// exist.
 func (k Kafka) Command(tb testing.TB, p rig.Place) rig.Command {
 	tb.Helper()
 	jars, config := k.Release.Classpath(tb), WriteProperties(tb, filepath.Dir(p.Log), k.properties(tb, p))
@@ -113,7 +116,7 @@ func (k Kafka) properties(tb testing.TB, p rig.Place) []string {
 		return slices.Concat(lines, []string{fmt.Sprint("broker.id=", p.ID), "listeners=" + listeners, "zookeeper.connect=" + k.zooKeeper,
 			fmt.Sprint("zookeeper.session.timeout.ms=", ZooKeeperSession.Milliseconds()), "zookeeper.connection.timeout.ms=120000"}, k.Set)
 	}
-	if replicas > 1 { // the others take over soon
+	if replicas > 1 { // Short timeouts let the other brokers take over quickly after a kill.
 		lines = append(lines, "broker.heartbeat.interval.ms=500", "broker.session.timeout.ms=4000")
 	}
 	roles := "broker"
@@ -126,7 +129,8 @@ func (k Kafka) properties(tb testing.TB, p rig.Place) []string {
 		"initial.broker.registration.timeout.ms=240000"}, k.Set)
 }
 
-// ZooKeeperSession is how long a broker that was killed stays registered. One that starts sooner gives up.
+// ZooKeeperSession is the ZooKeeper session timeout, for which a killed broker stays registered. A broker that
+// restarts sooner fails to start.
 const ZooKeeperSession = 4 * time.Second
 
 func startZooKeeper(tb testing.TB, r Release) (addr string) {
@@ -139,7 +143,7 @@ func startZooKeeper(tb testing.TB, r Release) (addr string) {
 	return fmt.Sprint("127.0.0.1:", port)
 }
 
-// Run starts a program that ends with the test.
+// Run starts a process that is killed when the test ends.
 func Run(tb testing.TB, c rig.Command) *rig.Process {
 	tb.Helper()
 	proc, err := rig.Start(c)
@@ -150,7 +154,8 @@ func Run(tb testing.TB, c rig.Command) *rig.Process {
 	return proc
 }
 
-// WriteProperties returns the path of the file. Of two lines with one key, the later counts.
+// WriteProperties writes `lines` to a Java properties file in dir, and returns the file's path. If a key appears
+// twice, the later line wins.
 func WriteProperties(tb testing.TB, dir string, lines []string) string {
 	tb.Helper()
 	path := filepath.Join(dir, "java.properties")

@@ -10,17 +10,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Partition names one.
+// Partition identifies a topic partition.
 type Partition struct {
 	Topic     string
 	Partition int32
 }
 
-// Logs are records in their order.
+// Logs holds the records of each partition in offset order.
 type Logs map[Partition][]*kgo.Record
 
-// Read has all that is committed now. It sends fetches itself, because a consumer does not tell that it has passed the
-// empty batches or markers that a partition ends in.
+// Read returns all records of the topics that are currently committed (read_committed). It sends Fetch requests
+// directly, because a consumer does not report that it has passed empty batches or transaction markers at the end
+// of a partition.
 func Read(tb testing.TB, cl *kgo.Client, topics ...string) (all Logs) {
 	tb.Helper()
 	Await(tb, "all is read", func() (err error) {
@@ -59,7 +60,7 @@ func tryToRead(ctx context.Context, cl *kgo.Client, topics []string) (Logs, erro
 	return all, nil
 }
 
-// readPartition reads from the first of the offsets up to the second.
+// readPartition fetches the committed records from offsets[0] up to offsets[1].
 func readPartition(ctx context.Context, leader *kgo.Broker, id kadm.TopicID, at Partition, offsets [2]int64) ([]*kgo.Record, error) {
 	var records []*kgo.Record
 	for next := offsets[0]; next < offsets[1]; {

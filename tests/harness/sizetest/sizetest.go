@@ -1,6 +1,6 @@
-// Package sizetest says how much a test does. By default a sweep over seeds, crash points or
-// depths is small, and the same in every run. With HOLDFAST_RIG_FULL=1, which make prove sets,
-// it has its full size, and what is drawn differs from run to run.
+// Package sizetest selects how much work a test does. By default, a test that iterates over seeds, crash points or
+// depths is small and deterministic. With HOLDFAST_RIG_FULL=1, which `make prove` sets, such a test runs at full
+// size, and its random choices differ from run to run.
 package sizetest
 
 import (
@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// Full reports whether tests have their full size.
+// Full reports whether tests should run at full size (HOLDFAST_RIG_FULL=1).
 func Full() bool { return os.Getenv("HOLDFAST_RIG_FULL") == "1" }
 
-// Pick returns full where tests have their full size, and small elsewhere.
+// Pick returns `full` if tests run at full size, and `small` otherwise.
 func Pick[T any](small, full T) T {
 	if Full() {
 		return full
@@ -22,9 +22,8 @@ func Pick[T any](small, full T) T {
 	return small
 }
 
-// Work returns the CPU time that the process spends outside of the kernel while f runs. Unlike the
-// time on the wall it does not grow on a busy machine. It is for telling linear work from quadratic
-// work, with a limit that is far from both.
+// CPUTime returns the user CPU time that the process spends while f runs. Unlike wall-clock time, it does not grow
+// on a busy machine. Use it to distinguish linear from quadratic work, with a limit that is far from both.
 func Work(t testing.TB, f func()) time.Duration {
 	t.Helper()
 	used := func() time.Duration {
@@ -39,8 +38,8 @@ func Work(t testing.TB, f func()) time.Duration {
 	return used() - before
 }
 
-// SkipSweep skips a test under -short, which is for the race detector. It is for tests that
-// repeat what others do with many seeds, wrong bits or mutants: they show the detector nothing new.
+// SkipSweep skips a test under -short, which is the mode for the race detector. Use it in tests that repeat other
+// tests with many seeds, flipped bits or mutants, because such repetitions reveal no new races.
 func SkipSweep(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
@@ -48,9 +47,9 @@ func SkipSweep(t testing.TB) {
 	}
 }
 
-// FixRapidSeed makes the checks of pgregory.net/rapid draw the same cases in every run, except
-// at full size, where rapid draws a seed and prints it with a failure. Call it from an init
-// function, so that -rapid.seed still wins.
+// FixRapidSeed makes pgregory.net/rapid generate the same cases in every run. At full size it does nothing, so
+// rapid picks a seed and prints that seed on failure. Call it from an init function, so that the flag -rapid.seed
+// still overrides it.
 func FixRapidSeed() {
 	if Full() || os.Getenv("RAPID_SEED") != "" {
 		return

@@ -1,11 +1,12 @@
-// Package stores gives the rigs a place for backups: a directory, or a real S3 server on loopback. Its tests hold package
-// bucket against both servers.
+// Package stores provides object stores for backup tests: a directory, or a real S3 server on the loopback
+// interface. The package's own tests run package bucket against both S3 servers.
 //
-// The servers come from conda-forge, with micromamba, once for each user. They are only run: Garage is under the AGPL.
-// Neither they nor their clients get an address outside the machine, or the user's HOME.
+// The servers are installed from conda-forge with micromamba, once per user. They are only run as programs, because
+// Garage is licensed under the AGPL. Neither the servers nor their clients are given an address outside the
+// machine, or the user's HOME.
 //
-//	store.go      what the three have in common; the directory
-//	install.go    fetching a server
+//	store.go      the Store interface, the directory store, and the code that both S3 servers share
+//	install.go    installs a server
 //	garage.go     Garage
 //	seaweedfs.go  SeaweedFS
 package stores

@@ -26,10 +26,10 @@ s3_region = "garage"
 api_bind_addr = %[3]q
 `
 
-// Garage is a cluster of one node.
+// Garage is a single-node cluster of the S3 server Garage.
 type Garage struct{ *Server }
 
-// StartGarage returns when its bucket takes objects.
+// StartGarage starts a Garage server, and waits until its bucket accepts objects.
 func StartGarage(tb testing.TB) Garage {
 	tb.Helper()
 	g := Garage{newServer(tb, Program(tb, "garage", "2.2", "garage"), "garage")}
@@ -51,10 +51,11 @@ func StartGarage(tb testing.TB) Garage {
 	return g
 }
 
-// SetQuota takes a size such as 1MiB, or none.
+// SetQuota limits the bucket's size. `size` is a value such as "1MiB", or "none".
 func (g Garage) SetQuota(size string) { g.do("bucket", "set-quotas", "--max-size", size, bucketName) }
 
-// LoseBlock removes an object's data from Garage's disk, which still lists the object. Garage has a block for one of 3 KiB to 1 MiB.
+// LoseBlock deletes the data block with the given content from Garage's disk, while Garage still lists the object.
+// Only an object of 3 KiB to 1 MiB is stored as a single block.
 func (g Garage) LoseBlock(tb testing.TB, content []byte) {
 	tb.Helper()
 	isLost := false
@@ -62,7 +63,8 @@ func (g Garage) LoseBlock(tb testing.TB, content []byte) {
 		if err != nil || e.IsDir() {
 			return err
 		}
-		if block, err := os.ReadFile(name); err != nil || !bytes.Equal(block, content) { // another one may just have been renamed
+		// Read errors are ignored, because Garage may just have renamed an unrelated block.
+		if block, err := os.ReadFile(name); err != nil || !bytes.Equal(block, content) {
 			return nil
 		}
 		isLost = true

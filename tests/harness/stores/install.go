@@ -13,7 +13,8 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// Program is the path of a package's program. Where it cannot be had, the test is Missing the package's name.
+// Program returns the path of a program from a conda-forge package, and installs the package if necessary. If the
+// installation fails, it calls rig.Missing with the package's name.
 func Program(tb testing.TB, pkg, version, name string) string {
 	tb.Helper()
 	prefix, err := install(tb.Context(), pkg, version)
@@ -23,7 +24,8 @@ func Program(tb testing.TB, pkg, version, name string) string {
 	return filepath.Join(prefix, "bin", name)
 }
 
-// install marks what is complete: an environment of conda cannot be renamed.
+// install installs a conda-forge package into the user's cache, and returns its prefix. A marker file shows that
+// the installation is complete, because a conda environment cannot be renamed into place.
 func install(ctx context.Context, pkg, version string) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -39,7 +41,8 @@ func install(ctx context.Context, pkg, version string) (string, error) {
 		return "", err
 	}
 	defer lock.Close()
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil { // one process fetches, the others wait
+	// One process installs while the others wait for the lock.
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
 		return "", err
 	}
 	complete := filepath.Join(prefix, "complete")

@@ -11,13 +11,13 @@ import (
 
 const seaweedIdentities = `{"identities": [{"name": "rig", "credentials": [{"accessKey": %q, "secretKey": %q}], "actions": ["Admin"]}]}`
 
-// SeaweedFS is master, volume server, filer and gateway in one process.
+// SeaweedFS is an S3 server that runs the SeaweedFS master, volume server, filer and gateway in one process.
 type SeaweedFS struct {
 	*Server
-	master string // host:port.grpcPort
+	master string // master is the master's address, as host:port.grpcPort.
 }
 
-// StartSeaweedFS returns when its bucket takes objects.
+// StartSeaweedFS starts a SeaweedFS server, and waits until its bucket accepts objects.
 func StartSeaweedFS(tb testing.TB) SeaweedFS {
 	tb.Helper()
 	s := SeaweedFS{Server: newServer(tb, Program(tb, "seaweedfs", "4.18", "weed"), "us-east-1")}
@@ -47,12 +47,14 @@ func StartSeaweedFS(tb testing.TB) SeaweedFS {
 	return s
 }
 
-// ExceedQuota returns when the bucket is read-only. It must have more than 1 MiB.
+// ExceedQuota sets a quota of 1 MiB, and waits until the bucket is read-only. The bucket must already hold more
+// than 1 MiB.
 func (s SeaweedFS) ExceedQuota() {
 	s.shell("s3.bucket.quota -name "+bucketName+" -op set -sizeMB 1\ns3.bucket.quota.enforce -apply", "read only")
 }
 
-// shell goes by what a command says, for the shell ends well whatever has happened.
+// shell repeats a command in the SeaweedFS shell until the output contains `says`. The exit status is useless,
+// because the shell always exits with 0.
 func (s SeaweedFS) shell(command, says string) {
 	s.tb.Helper()
 	s.await(command, func() error {

@@ -19,17 +19,17 @@ import (
 	"holdfast/tests/harness/sites"
 )
 
-// Store can be taken away from its brokers. It ends with the test.
+// Store is an object store that a test can kill and restart while brokers use it. It is stopped when the test ends.
 type Store interface {
-	// Settings are those of a broker, as key=value.
+	// Settings returns the broker settings, as key=value, that select this store.
 	Settings() []string
-	// Kill does not wait for calls that are under way.
+	// Kill makes the store unavailable, without waiting for requests in progress.
 	Kill()
-	// Start returns when it serves again.
+	// Start restarts the store, and waits until it serves requests.
 	Start()
 }
 
-// Parse reads settings as a broker does. A later one replaces an earlier one.
+// Parse parses object store settings (key=value) as a broker does. If a key appears twice, the later value wins.
 func Parse(tb testing.TB, settings ...string) config.Store {
 	tb.Helper()
 	values := map[string]string{}
@@ -42,18 +42,20 @@ func Parse(tb testing.TB, settings ...string) config.Store {
 	return s
 }
 
-// Environment is for a process that uses a store. It leaves it no keys to find, and no metadata address to ask.
+// Environment returns environment variables for a process that uses a store. They give the process an empty HOME
+// without AWS credentials, and disable the instance metadata service.
 func Environment(tb testing.TB) []string {
 	return []string{"HOME=" + tb.TempDir(), "AWS_EC2_METADATA_DISABLED=true"}
 }
 
-// Directory is a mount: a link that is gone while the store is down.
+// Directory is a store in a local directory. A symbolic link simulates the mount point, and is removed while the
+// store is down.
 type Directory struct {
 	tb          testing.TB
 	disk, mount string
 }
 
-// StartDirectory puts it below dir.
+// StartDirectory creates a directory store below dir.
 func StartDirectory(tb testing.TB, dir string) Directory {
 	d := Directory{tb, filepath.Join(dir, "disk"), filepath.Join(dir, "backups")}
 	must(tb, os.Mkdir(d.disk, 0o700))
@@ -72,16 +74,16 @@ func (d Directory) Kill() {
 	must(d.tb, os.Remove(d.mount))
 }
 
-// The keys have the form that Garage demands.
+// The test bucket and its credentials. The keys have the format that Garage requires.
 const (
 	bucketName = "backups"
 	accessKey  = "GK0123456789abcdef01234567"
 	secretKey  = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 )
 
-// Server speaks S3, and has one bucket.
+// Server is an S3 server process with one bucket.
 type Server struct {
-	Addr string // host:port
+	Addr string // Addr is the S3 endpoint as host:port.
 
 	tb      testing.TB
 	region  string
@@ -124,7 +126,8 @@ func (s *Server) launch() {
 	must(s.tb, err)
 }
 
-// awaitBucket writes beside the prefix of the brokers.
+// awaitBucket waits until the bucket accepts an object. The object is written outside the prefix that the brokers
+// use.
 func (s *Server) awaitBucket() {
 	beside, err := bucket.Open(Parse(s.tb, append(s.Settings(), "archive.url=s3://"+bucketName+"/ready")...), env.NewReal())
 	must(s.tb, err)
@@ -141,7 +144,7 @@ func (s *Server) await(what string, condition func() error) {
 	})
 }
 
-// tool runs the server's program as its own client.
+// tool runs the server's binary as a command-line client, with `input` as standard input, and returns its output.
 func (s *Server) tool(input string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(s.tb.Context(), time.Minute)
 	defer cancel()

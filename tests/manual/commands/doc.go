@@ -1,2 +1,3 @@
-// Package commands tests that the parser knows every command and flag that README.md and docs/ name. No command is run.
+// Package commands tests that the CLI parser accepts every command and flag that README.md and docs/ mention. No
+// command is executed.
 package commands

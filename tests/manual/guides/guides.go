@@ -1,4 +1,5 @@
-// Package guides types the commands of a page of the guide into a shell. Its own tests need the build tag rig.
+// Package guides runs the commands from a page of the user guide in a shell, and compares their output with the
+// page. The package's own tests need the build tag rig.
 package guides
 
 import (
@@ -16,13 +17,13 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// Shell is where a page is typed.
+// Shell is the environment in which the commands of a guide page are run.
 type Shell struct {
 	Dir     string
-	Brokers string   // stands for 127.0.0.1:9092
-	Here    []string // pairs of other texts of the page, and what stands for them
-	Path    string   // a directory with programs; may be empty
-	// Quiet leaves what the commands say on stderr out of the comparison.
+	Brokers string   // Brokers replaces 127.0.0.1:9092 in the page.
+	Here    []string // Here lists further replacements in the page, as pairs of old and new text.
+	Path    string   // Path is an optional directory that is added to PATH.
+	// Quiet excludes the commands' standard error from the comparison.
 	Quiet bool
 }
 
@@ -31,7 +32,8 @@ var (
 	session   = regexp.MustCompile("(?s)```console\n(.*?)```")
 )
 
-// Type saves the files of a page, and fails unless its commands print what it shows. It returns how many there were.
+// Type writes the files that the guide page `name` tells the reader to save, and runs the page's commands. It fails
+// the test unless the output matches the page. It returns the number of commands.
 func (s Shell) Type(t *testing.T, name string) int {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(rig.Root(), "docs", "guide", name))

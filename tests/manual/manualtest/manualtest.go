@@ -1,4 +1,4 @@
-// Package manualtest serves the tests of the programs that the guide shows.
+// Package manualtest has helpers for testing the example programs that the user guide shows.
 package manualtest
 
 import (
@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// WantShown fails unless a page of the guide has the test's main.go as it is.
+// WantShown fails the test unless the guide page `name` contains the current directory's main.go verbatim.
 func WantShown(t *testing.T, name string) {
 	t.Helper()
 	page, err := os.ReadFile("../../../docs/guide/" + name)
@@ -32,7 +32,7 @@ func WantShown(t *testing.T, name string) {
 	}
 }
 
-// Broker runs in the test's process.
+// Broker is a Holdfast broker that runs inside the test's process.
 type Broker struct {
 	Address string
 	t       *testing.T
@@ -43,11 +43,11 @@ func run(ctx context.Context, streams command.Streams, signals chan os.Signal, a
 	return cli.Run(ctx, cli.Program{Streams: streams, StartBroker: serve.StartNode}, args)
 }
 
-// Run runs a command of holdfast, and returns its output.
+// Run runs a holdfast command against the broker, and returns its output. It fails the test if the command fails.
 func (b Broker) Run(input string, args ...string) string {
 	t := b.t
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // so that a failure ends with a message
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // The timeout turns a hang into a failure with a message.
 	defer cancel()
 	var out strings.Builder
 	streams := command.Streams{In: strings.NewReader(input), Out: &out, Err: t.Output()}
@@ -57,7 +57,7 @@ func (b Broker) Run(input string, args ...string) string {
 	return out.String()
 }
 
-// Start starts a broker that ends with the test.
+// Start starts a broker that is stopped when the test ends.
 func Start(t *testing.T) Broker {
 	log, talk := io.Pipe()
 	signals, ended, dir := make(chan os.Signal, 1), make(chan int), t.TempDir()
@@ -75,7 +75,8 @@ func Start(t *testing.T) Broker {
 	})
 	for lines := bufio.NewScanner(log); lines.Scan(); {
 		if _, rest, ok := strings.Cut(lines.Text(), "listeners="); ok && strings.Contains(lines.Text(), "msg=ready") {
-			go func() { _, _ = io.Copy(io.Discard, log) }() // the broker must not wait for its log
+			// Keep draining the log, so that the broker never blocks on writing to it.
+			go func() { _, _ = io.Copy(io.Discard, log) }()
 			return Broker{Address: strings.Fields(rest)[0], t: t}
 		}
 	}

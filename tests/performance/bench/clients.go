@@ -20,24 +20,26 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// client is somebody else's program that loads a broker, with its default settings.
+// client is a third-party load generator, such as kafka-producer-perf-test, that runs with its default settings.
 type client struct {
 	name, title string
 	program     string
-	args        string  // with ADDR, TOPIC, COUNT and LINES for what a run puts there
-	times       float64 // the records of a run are so many times -records, so that all runs take about as long
-	reads       bool    // kbench writes the records first
+	args        string  // args is the command line, with the placeholders ADDR, TOPIC, COUNT and LINES.
+	times       float64 // recordsFactor multiplies the flag -records for this client, so that all runs take about equally long.
+	reads       bool    // reads is true for a consumer. kbench then produces the records first.
 	figures     []figure
 
-	// printed matches the program's result; its groups are named after what they hold. Without it, the time of the process counts.
+	// resultPattern matches the result in the program's output, and its named groups are the measured values. If it
+	// is nil, the rate is computed from the process's run time.
 	printed *regexp.Regexp
 }
 
 const (
-	clientRecord = 1024 // bytes of a value
+	clientRecord = 1024 // clientRecord is the size of a record value in bytes.
 	clientMax    = 5 * time.Minute
 
-	// javaTool has the heap and the collector of Kafka's own scripts, and prints numbers with a point.
+	// javaTool is the start of the command line for Kafka's Java tools. It uses the heap size and garbage collector
+	// of Kafka's own scripts, and a locale with a decimal point.
 	javaTool = "-Xmx512m -server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 " +
 		"-Duser.language=en -Duser.country=US org.apache.kafka.tools."
 )
@@ -48,12 +50,12 @@ var (
 	javaProducer = &client{name: "javaprod", title: "kafka-producer-perf-test", program: "java", times: 1, figures: rateAndCost,
 		args: javaTool + "ProducerPerformance --bootstrap-server ADDR --topic TOPIC --num-records COUNT " +
 			"--record-size 1024 --throughput -1",
-		// Its lines in between have no percentiles.
+		// Match the percentiles to find the final summary, because the tool's progress lines have none.
 		printed: regexp.MustCompile(`(?m)^(?P<count>\d+) records sent, (?P<rate>[\d.]+) records/sec.* ms 99\.9th`)}
 	javaConsumer = &client{name: "javacons", title: "kafka-consumer-perf-test", program: "java", times: 4, reads: true,
 		figures: rateAndCost,
 		args:    javaTool + "ConsumerPerformance --bootstrap-server ADDR --topic TOPIC --group TOPIC --num-records COUNT --timeout 60000",
-		// The last column, fetch.nMsg.sec, leaves out the seconds in which the group forms.
+		// Use the last column, fetch.nMsg.sec, which excludes the time of the group's initial rebalance.
 		printed: regexp.MustCompile(`(?m)^(?:[^,\n]+, ){4}(?P<count>\d+), (?:[^,\n]+, ){4}(?P<rate>[\d.]+)$`)}
 	javaLatency = &client{name: "javalat", title: "kafka-e2e-latency", program: "java", times: 0.005,
 		figures: []figure{{"mean", "mean", "ms", nil}, {"p99", "p99", "ms", nil}},
@@ -64,7 +66,8 @@ var (
 		args: "-P -b ADDR -t TOPIC -l LINES"}
 )
 
-// row is the client on so many partitions. The floors are for its first figure, with three brokers.
+// row returns the benchmark that runs this client on the given number of partitions. The performance thresholds in
+// `first` apply to the client's first metric, with three brokers.
 func (c *client) row(partitions int, first ...floor) row {
 	figures := slices.Clone(c.figures)
 	figures[0].floors = floors{3: first}
@@ -79,10 +82,10 @@ func partitionWords(n int) string {
 	return fmt.Sprintf("%d partitions", n)
 }
 
-// count is how many records a run has.
+// count returns the number of records in one run of the client.
 func (c *client) count(o options) int { return max(1, int(c.times*float64(o.records))) }
 
-// missing says why the client cannot be run here, or is nil.
+// missing returns the reason why the client cannot run on this machine, or nil.
 func (c *client) missing() error {
 	_, err := exec.LookPath(c.program)
 	if err == nil && c.program == "java" {
@@ -91,7 +94,7 @@ func (c *client) missing() error {
 	return err
 }
 
-// measure runs the client once, on a topic of its own.
+// measure runs the client once on a new topic, and returns the measured values.
 func (c *client) measure(ctx context.Context, f *field, s *system, topic string, partitions int) (measurement, error) {
 	ctx, cancel := context.WithTimeout(ctx, clientMax)
 	defer cancel()
@@ -142,7 +145,8 @@ func (c *client) command(ctx context.Context, f *field, s *system, topic string)
 	return cmd, err
 }
 
-// writeLines makes a file with a record in each line, unless it is there. It is synced, or the brokers would pay for it.
+// writeLines creates an input file with one record per line, unless the file exists. The file is fsynced, so that
+// its writeback does not slow the brokers during the measurement.
 func writeLines(path string, count int) error {
 	if _, err := os.Stat(path); err == nil {
 		return nil
@@ -158,13 +162,14 @@ func writeLines(path string, count int) error {
 	w := bufio.NewWriterSize(file, 1<<20)
 	for range count {
 		at := rand.IntN(len(letters) - clientRecord)
-		_, _ = w.Write(letters[at : at+clientRecord]) // Flush has the error
+		_, _ = w.Write(letters[at : at+clientRecord]) // Flush returns any write error.
 		_ = w.WriteByte('\n')
 	}
 	return errors.Join(w.Flush(), file.Sync(), file.Close())
 }
 
-// result reads what the client has printed. One that has not done all its records has no figures.
+// result parses the client's output into a measurement. It returns an error if the client has processed fewer than
+// `count` records.
 func (c *client) result(out string, count int, used usage) (measurement, error) {
 	values := map[string]float64{"count": float64(count), "rate": float64(count) / used.seconds}
 	if c.printed != nil {
@@ -191,7 +196,8 @@ func (c *client) result(out string, count int, used usage) (measurement, error) 
 	return measurement{values: values, foreign: values["foreign"]}, nil
 }
 
-// usage is how long a client ran, and who used how many processor seconds meanwhile.
+// usage holds a client's run time, and the CPU seconds that the client, the brokers and the whole machine used
+// during that time.
 type usage struct{ seconds, client, brokers, all float64 }
 
 func runMetered(cmd *exec.Cmd, brokers []*rig.Process) (string, usage, error) {

@@ -10,10 +10,11 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// volumeMiB holds what ten seconds write, with the blocks that are reserved behind it. Three of them lie in memory.
+// volumeMiB is the size of each simulated volume. It fits ten seconds of writes plus the preallocated blocks after
+// them. Three such volumes are held in memory.
 const volumeMiB = 3072
 
-// cloudRows are measured with a simulated cloud volume for each broker.
+// cloudRows returns the benchmarks in which each broker runs on a simulated cloud volume.
 func cloudRows() []row {
 	rate := func(name, title string, partitions int, args []string) row {
 		return row{name: name, title: title + ", " + partitionWords(partitions), partitions: partitions, args: args,
@@ -43,7 +44,8 @@ func cloudRows() []row {
 	return append(rows, young)
 }
 
-// volumes has one for each broker of a system, or none. The systems share them, since one runs at a time.
+// volumes holds one simulated volume per broker, or is empty. All systems under test share the volumes, because
+// only one system runs at a time.
 type volumes []*rig.Volume
 
 func mountVolumes(n int) (all volumes, err error) {
@@ -58,7 +60,8 @@ func mountVolumes(n int) (all volumes, err error) {
 	return all, nil
 }
 
-// limit lets them be as slow as in a cloud, once they have written what the system before has left in the page cache.
+// limit slows the volumes to the speed of a cloud volume. It first flushes the dirty pages that the previous system
+// has left.
 func (all volumes) limit() (err error) {
 	for _, v := range all {
 		err = errors.Join(err, v.Sync(), v.Set(rig.CloudVolume))
@@ -66,7 +69,7 @@ func (all volumes) limit() (err error) {
 	return err
 }
 
-// release lifts the limits while nothing is measured.
+// release removes the volumes' speed limits, for the time between measurements.
 func (all volumes) release() (err error) {
 	for _, v := range all {
 		err = errors.Join(err, v.Set(rig.Speed{}))
@@ -82,7 +85,7 @@ func (all volumes) remove() {
 	}
 }
 
-// sizingTable is Holdfast's column of the section for cloud volumes, with a line for each load.
+// sizingTable formats Holdfast's results on cloud volumes as a Markdown table, with one line per workload.
 func sizingTable(s section) string {
 	lines := []string{"", "", "| load | three brokers on cloud volumes |", "|---|---|"}
 	for _, r := range slices.DeleteFunc(cloudRows(), func(r row) bool { return s[r.name] == nil }) {
@@ -99,7 +102,7 @@ func sizingTable(s section) string {
 	return strings.Join(lines, "\n") + "\n\n"
 }
 
-// writeSizing copies figures from the page for cloud volumes to the guide.
+// writeSizing copies the cloud volume results from the file `page` into the table in the file `guide`.
 func writeSizing(page, guide string) error {
 	_, figures, _, err := cutPage(page, 3)
 	if err != nil {

@@ -16,11 +16,13 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// historyRecords of 1 KiB are more than most disks read during a measurement.
+// historyRecords is the number of 1 KiB records in the topic for cold reads. Most disks cannot read that much
+// during one measurement.
 const historyRecords = 8_000_000
 
-// coldReads runs the load alone, and while a consumer reads what is not in memory. Writing the history can
-// disturb the machine for a while, so the load runs alone before that and after it, and the better run counts.
+// coldReads measures produce latency with and without a consumer that reads old data from disk. Writing the old
+// data can disturb the machine for a while, so the baseline runs both before and after that write, and the better
+// baseline counts.
 func (r row) coldReads(ctx context.Context, f *field, s *system, topic string) (measurement, error) {
 	args := r.timed(f.o)
 	first, err := f.load(ctx, s, topic+"-first", r.partitions, args)
@@ -28,7 +30,7 @@ func (r row) coldReads(ctx context.Context, f *field, s *system, topic string) (
 		return measurement{}, err
 	}
 	history, total := topic+"-history", strconv.Itoa(historyRecords)
-	// One replica is enough: only the leader is read.
+	// One replica is enough, because only the leader serves the reads.
 	remove, err := s.makeTopic(ctx, rig.Topic{Name: history, Partitions: int32(r.partitions), Replicas: 1})
 	if err != nil {
 		return measurement{}, err
@@ -71,19 +73,21 @@ func (r row) coldReads(ctx context.Context, f *field, s *system, topic string) (
 		return m, errors.New("no history was read")
 	}
 	if m.values["MB/s"] = read.mb / read.seconds; read.cached >= 0 {
-		m.values["cached"] = min(100, 100*read.cached/read.mb) // the files also hold the headers of the records
+		// Cap the percentage, because the files also contain record overhead that read.mb does not count.
+		m.values["cached"] = min(100, 100*read.cached/read.mb)
 	}
 	return m, nil
 }
 
-// reader is what the passes over a topic gave together.
+// readTotals sums the results of repeated passes of a consumer over a topic.
 type reader struct {
 	mb, seconds float64
-	cached      float64 // MB that they left in the page cache; below 0: unknown
+	cached      float64 // cached is the MB that the passes left in the page cache. It is negative if unknown.
 	err         error
 }
 
-// readAgain reads the whole topic from the disk until ctx ends.
+// readAgain reads the whole topic repeatedly until ctx ends. It evicts the topic from the page cache after each
+// pass.
 func (f *field) readAgain(ctx context.Context, s *system, topic string, partitions int) (r reader) {
 	for ctx.Err() == nil && r.err == nil {
 		line, err := f.kbenchOn(ctx, s, topic, partitions, []string{"cons", "-total", strconv.Itoa(historyRecords)})
@@ -99,13 +103,13 @@ func (f *field) readAgain(ctx context.Context, s *system, topic string, partitio
 	return r
 }
 
-// evict takes the segments of a topic below dir out of the page cache, and nothing else. It returns
-// how many bytes of them were there, or -1 where the kernel does not tell (before Linux 6.5).
+// evict removes only the topic's segment files below dir from the page cache. It returns the number of bytes that
+// were cached, or -1 if the kernel cannot report that (before Linux 6.5).
 func evict(dir, topic string) (cached int64, err error) {
 	files := 0
 	err = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(path) != ".log" || !strings.HasPrefix(filepath.Base(filepath.Dir(path)), topic+"-") {
-			return nil // what cannot be read is a deleted topic's
+			return nil // Errors are ignored, because unreadable entries belong to deleted topics.
 		}
 		f, err := os.Open(path)
 		if err != nil {
