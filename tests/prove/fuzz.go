@@ -13,10 +13,12 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// fuzzedName is the file, below the repository's root, that names the target which was fuzzed last.
+// fuzzedName is the path, relative to the repository's root, of the file that names the most recently fuzzed
+// target.
 const fuzzedName = "tests/prove/fuzzed.txt"
 
-// fuzzTargets lists all, as "DIRECTORY FuzzName". Those of a package stand together, because each package is compiled anew for it.
+// fuzzTargets returns all fuzz targets as "DIRECTORY FuzzName". The list is sorted, which keeps a package's targets
+// together, because each package must be recompiled for fuzzing.
 func fuzzTargets() (targets []string, err error) {
 	found, err := git("grep", "--only-matching", "--extended-regexp", `^func Fuzz\w+`, "--", "*_test.go")
 	if err != nil {
@@ -30,7 +32,8 @@ func fuzzTargets() (targets []string, err error) {
 	return targets, nil
 }
 
-// planFuzzing has a run for each target, from the one behind last, which may be gone.
+// planFuzzing returns one run for each fuzz target, starting after the target `last` and wrapping around. `last`
+// need not exist any more.
 func planFuzzing(targets []string, last string) (runs []*outcome) {
 	inPackage := map[string]int{}
 	for _, target := range targets {
@@ -42,7 +45,8 @@ func planFuzzing(targets []string, last string) (runs []*outcome) {
 	}
 	for _, target := range slices.Concat(targets[next:], targets[:next]) {
 		pkg, name, _ := strings.Cut(target, " ")
-		// Package wire has a generated target for every message, which would otherwise take most of all turns.
+		// A package's targets share a time limit. Otherwise package wire, which has a generated target for every
+		// message, would use most of the fuzzing time.
 		lasts := min(max(2*time.Minute/time.Duration(inPackage[pkg]), time.Second), 10*time.Second).Round(time.Second)
 		args := []string{"-fuzz", "^" + name + "$", "-fuzztime", lasts.String(), "-fuzzminimizetime", "10s"}
 		runs = append(runs, &outcome{suite: suite{name: target, pkg: pkg, args: args, alone: true}, tests: "^$", small: true})
@@ -50,7 +54,8 @@ func planFuzzing(targets []string, last string) (runs []*outcome) {
 	return runs
 }
 
-// fuzzInTurn begins targets for a share of the budget. It returns their turns, and the last target that has had all of its own.
+// fuzzInTurn starts fuzz targets one after another until fuzzing's share of the budget is spent. It returns the
+// turns that were started, and the name of the last target that the end of the run did not interrupt.
 func fuzzInTurn(ctx context.Context, runs []*outcome, b budget, run func(context.Context, *outcome)) (turns []*turn, last string) {
 	for began := time.Now(); len(turns) < len(runs) && time.Since(began) < b.share() && ctx.Err() == nil; {
 		o := runs[len(turns)]
@@ -64,7 +69,7 @@ func fuzzInTurn(ctx context.Context, runs []*outcome, b budget, run func(context
 	return turns, last
 }
 
-// fuzz goes on where the last run has ended.
+// fuzz runs fuzz targets, continuing after the last target of the previous run, and records where it has stopped.
 func fuzz(ctx context.Context, b budget, run func(context.Context, *outcome)) ([]*turn, error) {
 	targets, err := fuzzTargets()
 	if err != nil {

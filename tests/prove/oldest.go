@@ -11,11 +11,12 @@ import (
 	"time"
 )
 
-// proveOldest runs new worlds, some fuzz targets and the promises with the oldest rows, until the budget is spent.
+// proveOldest implements the flag -oldest. Until the time budget is spent, it runs randomized cluster simulations
+// with new seeds, some fuzz targets, and then the promises (tested guarantees) whose results are oldest.
 func (o options) proveOldest(ctx context.Context, p *proof, rows page, env []string, w io.Writer) error {
 	ctx, cancel := context.WithDeadline(ctx, p.began.Add(time.Duration(o.budget)-stopGrace))
 	defer cancel()
-	if os.Getenv("HOLDFAST_RIG_SEED") == "" { // small counts get new plans too
+	if os.Getenv("HOLDFAST_RIG_SEED") == "" { // Use a new seed, so that even runs with small counts try new fault schedules.
 		env = append(env, fmt.Sprint("HOLDFAST_RIG_SEED=", p.began.Unix()))
 	}
 	run := aloud(w)
@@ -47,7 +48,8 @@ var endings = map[ending]string{
 	tooLong:     "too long for a turn; the next one has small counts, and make prove has no limit",
 }
 
-// commitTimes tells when commits were made. One that this clone does not have is older than all.
+// commitTimes returns a function that gives a commit's Unix time. A commit that this clone lacks gets 0, and so
+// counts as the oldest.
 func commitTimes() func(commit string) int64 {
 	known := map[string]int64{"": 0}
 	return func(commit string) int64 {

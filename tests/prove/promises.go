@@ -7,26 +7,31 @@ import (
 	"time"
 )
 
-// promise is a row of docs/reference/proof.md: what holds, and the tests that try to break it.
+// promise is a guarantee of the product, with the tests that try to violate it. Each promise is a row of
+// docs/reference/proof.md.
 type promise struct {
-	text          string
-	suites, tests string // the suites as -only takes them; no tests: all of theirs
-	figures       bool   // the result has what the tests measured
-	plain         bool   // the result is only whether they pass
-	core          bool   // README.md makes it, and its tests fit into the core
-	// lasting is set for worlds. Every run with -oldest begins with them, for a share of its time.
-	// It returns the variable that makes their tests take about so long.
+	text string
+	// suites is a comma-separated list, as for -only. If `tests` is empty, all tests of these suites count.
+	suites, tests string
+	figures       bool // figures makes the result show the tests' measurements.
+	plain         bool // plain makes the result show only whether the tests pass.
+	// core is true if README.md states this guarantee, and its tests are short enough for `make prove-core`.
+	core bool
+	// lasting is set for the randomized cluster simulations ("worlds"), with which every -oldest run begins. It
+	// returns the environment variable that makes the simulations run for about the given duration.
 	lasting func(time.Duration) string
 }
 
-// simWorlds asks for as many worlds of sim as a machine of two cores runs in that time, and for enough to judge their averages.
+// simWorlds returns the environment variable that selects as many simulated clusters as a two-core machine runs in
+// d. It selects at least 20, so that averages over them are meaningful.
 func simWorlds(d time.Duration) string {
 	return fmt.Sprint("HOLDFAST_RIG_ROUNDS=", max(20, int(2*d.Seconds())))
 }
 
 func realWorlds(d time.Duration) string { return fmt.Sprint("HOLDFAST_WORLDS_FOR=", d) }
 
-// promises has every test of the rigs once, but for suites that repeat others; a test sees to that.
+// promises lists all guarantees. Every process-level test belongs to exactly one of them, except in suites that
+// repeat other suites. A test enforces this.
 var promises = []promise{
 	{
 		text:   "An acknowledged write survives `kill -9` of any broker, and is stored once",
@@ -569,20 +574,21 @@ var promises = []promise{
 	},
 }
 
-// unitSuite has the tests of `make test-all`, with full counts.
+// unitSuite is the name of the suite that runs `make test-all` with full iteration counts.
 const unitSuite = "unit"
 
 func (p promise) needs(suite string) bool {
 	return slices.Contains(strings.Split(p.suites, ","), suite)
 }
 
-// has reports whether a test of one of its suites belongs to the promise.
+// has reports whether a test from one of the promise's suites belongs to the promise.
 func (p promise) has(test string) bool {
 	name, _, _ := strings.Cut(test, "/")
 	return p.tests == "" || slices.Contains(strings.Fields(p.tests), name)
 }
 
-// testsOf is what -run gets so that a suite tries these promises; empty: all of its tests.
+// testsOf returns the -run pattern that selects a suite's tests for the promises in `tried`. It returns "" if all
+// tests of the suite are needed.
 func testsOf(suite string, tried []promise) string {
 	var tests []string
 	whole := true

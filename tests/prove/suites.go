@@ -6,69 +6,75 @@ import (
 	"time"
 )
 
-// suite is one package of process tests, or what a target of the Makefile tests.
+// suite is a unit of testing: one package of process-level tests, or the tests of one Makefile target.
 type suite struct {
 	name string
 	pkg  string
 	tags string
-	// target of the Makefile, in place of pkg, tags, parallel and args.
+	// target is a Makefile target. If it is set, pkg, tags, parallel and args are ignored.
 	target string
-	// smallTarget takes its place with small counts; empty: none does.
+	// smallTarget, if set, replaces `target` in a run with small iteration counts.
 	smallTarget string
-	full        time.Duration // limit of a full run
-	// ci names the tests that CI runs, or is everyTest. They must not judge time.
+	full        time.Duration // full is the timeout of a full run.
+	// ci lists the tests that CI runs, or is everyTest. These tests must not assert timings.
 	ci string
-	// divisor: the core and a turn make one in so many of the rounds of a full run; 0: the core all, a turn by turnDivisor.
+	// divisor divides a full run's number of rounds in `make prove-core` and in -oldest runs. If it is 0,
+	// prove-core runs all rounds, and -oldest uses turnDivisor.
 	divisor int
-	// long: fewer rounds would not make it fit into a turn, so there it has small counts.
+	// long is true if the suite would exceed its time slot in an -oldest run even with fewer rounds. It then runs
+	// with small counts.
 	long bool
-	// first: the core runs it before all else, while the machine is still quiet.
+	// first makes `make prove-core` run the suite before all others, while the machine is still quiet.
 	first bool
-	// alone: the suite measures time, or takes the whole machine. The others run side
-	// by side; most of their time is spent waiting.
+	// alone is true if the suite measures time or needs the whole machine. Other suites run concurrently, because
+	// they spend most of their time waiting.
 	alone bool
-	// once: a full run has the counts of a small one, because another suite has the full ones.
+	// once makes the suite use small counts even in a full run, because another suite runs the same tests with full
+	// counts.
 	once bool
-	// parallel is how many tests of the suite run side by side; 0: as many as CPUs.
+	// parallel is the number of the suite's tests that run concurrently. Zero means the number of CPUs.
 	parallel int
-	args     []string // of go test
+	args     []string // args are additional arguments for go test.
 	env      []string
 }
 
-// everyTest has CI run all tests of a suite.
+// everyTest is the value of suite.ci that makes CI run all tests of a suite.
 const everyTest = "."
 
-// smallLimit ends a run with small counts that hangs.
+// smallLimit is the timeout of a suite that runs with small iteration counts.
 const smallLimit = 20 * time.Minute
 
-// manyMembers is the test of package groups that measures time.
+// manyMembers matches the timing-sensitive test of package groups.
 const manyMembers = "^TestManyMembersConverge$"
 
-// manyBrokers are the tests of package compat that need several brokers.
+// manyBrokers matches the tests of package compat that need several brokers.
 const manyBrokers = "^(TestCoordinatorsHeir|TestRetentionWaits)$"
 
-// anHour is the test of package compact that takes so long.
+// hourLongTest matches the test of package compact that runs for an hour.
 const anHour = "^TestBytesOnDiskStayBounded$"
 
-// oneBroker are the tests of package compat for which one broker is enough.
+// oneBroker matches the tests of package compat that need only one broker.
 const oneBroker = "^(TestLogins|TestTokens|TestTakenProducers|TestTablesAreRestored|TestStandIns|TestLinkFollowsApicurio|TestDecode.*)$"
 
-// exactlyOnce are the tests of package compat that have a suite of their own.
+// exactlyOnce matches the tests of package compat for transactions and the new group protocol, which run as a
+// separate suite.
 const exactlyOnce = "^(TestExactlyOnce|TestExactJudge|TestNewGroupProtocol|TestToolsOfTransactionsAndGroups)$"
 
-// guideQueues are the tests of package compat that run the guide's workers, on brokers of their own.
+// guideShareTests matches the tests of package compat that run the user guide's share consumers. These tests start
+// their own brokers.
 const guideQueues = "^(TestGuideWorkersDoTheirJobs|TestQueueOutlastsOutage)$"
 
-// signs are the tests of package compat about records that producers drop.
+// dropEvidenceTests matches the tests of package compat about detecting records that producers drop.
 const signs = "^TestSigns"
 
-// overTLS has the brokers and clients of a suite use TLS and logins.
+// overTLS is the environment that makes a suite's brokers and clients use TLS and SASL authentication.
 var overTLS = []string{"HOLDFAST_RIG_SECURED=1"}
 
-// suites in the order in which they start. The unit suite is counted, not listed.
+// suites lists all test suites in the order in which they start. For the unit suite, reports give the number of
+// tests instead of listing them.
 var suites = []suite{
 	{name: "unit", target: "test-all", full: time.Hour, alone: true, long: true,
-		env: []string{"HOLDFAST_WORLDS=6"}}, // the suite worlds has the full count
+		env: []string{"HOLDFAST_WORLDS=6"}}, // The suite "worlds" runs the full count.
 	{name: "planted", target: "planted", full: 30 * time.Minute, alone: true},
 	{name: "race", target: "race-full", smallTarget: "race", full: time.Hour, alone: true, once: true},
 	{name: "worlds", pkg: "./tests/worlds", full: 2 * time.Hour, alone: true},
@@ -143,7 +149,7 @@ var suites = []suite{
 	{name: "restart", pkg: "./tests/performance/restart", tags: "rig", full: 30 * time.Minute, alone: true},
 }
 
-// testsOfCI is the pattern of the tests that CI runs; empty: all.
+// testsOfCI returns the -run pattern of the suite's tests that CI runs. An empty pattern selects all tests.
 func (s suite) testsOfCI() string {
 	if s.ci == everyTest || s.ci == "" {
 		return ""
@@ -151,13 +157,15 @@ func (s suite) testsOfCI() string {
 	return "^(" + strings.Join(strings.Fields(s.ci), "|") + ")$"
 }
 
-// command runs the tests that match the pattern, or all, and prints the events of go test -json.
+// command returns the command line that runs the suite with `go test -json` output. `tests` is a -run pattern, or
+// empty for all tests.
 func (s suite) command(tests string, limit time.Duration) []string {
 	flags := []string{"-json", "-count", "1", "-timeout", limit.String()}
 	if s.target != "" {
 		return []string{"make", "-s", s.target, "GOTESTFLAGS=" + strings.Join(flags, " ")}
 	}
-	// make lint has vetted these packages; the vet of go test would analyse all that they import again.
+	// Vet is off because `make lint` has already vetted these packages, and go test would analyse all of their
+	// imports again.
 	words := append([]string{"go", "test", "-vet=off", "-tags", s.tags}, flags...)
 	if s.parallel > 0 {
 		words = append(words, "-parallel", strconv.Itoa(s.parallel))

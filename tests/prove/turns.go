@@ -10,46 +10,49 @@ import (
 	"time"
 )
 
-// A run with -oldest tries one promise in each turn. The page is all that it remembers: the last cell of a row gets these marks.
+// A run with -oldest tests one promise per time slot ("turn"). Its only persistent state is the results page, where
+// it appends these marks to the last cell of a row.
 const (
 	inTurn      = ", in turn"
 	smallCounts = ", small counts"
-	cutOffAt    = ", *cut off at " // and a commit: there, the row's tests have outlasted a whole turn
+	cutOffAt    = ", *cut off at " // cutOffAt is followed by the commit at which the row's tests exceeded a whole turn.
 )
 
-// budget is the time of a run with -oldest.
+// budget is the total time available to a run with -oldest.
 type budget time.Duration
 
-// share is what each kind of world gets, and fuzzing.
+// share returns the time given to each kind of randomized cluster simulation, and to fuzzing.
 func (b budget) share() time.Duration { return time.Duration(b) / 10 }
 
-// turn is the most that one promise gets, so that it cannot keep the others waiting.
+// turn returns the maximum time for one promise's tests, so that one promise cannot starve the others.
 func (b budget) turn() time.Duration { return time.Duration(b) / 3 }
 
-// turnDivisor: a turn makes one in so many of the rounds of a full run, unless its suite has a divisor.
+// turnDivisor divides a full run's number of rounds in an -oldest run, unless the suite sets its own divisor.
 const turnDivisor = 5
 
-// leadingSuites go first until one of their rows has had a turn: CI runs nothing of them.
+// leadingSuites are scheduled first until one of their promises has been tested by an -oldest run, because CI runs
+// none of their tests.
 var leadingSuites = []string{"mirror", "cluster-tls", "disks"}
 
-// ending is how far a turn has come.
+// turnStatus says whether a turn has started, has finished or was cut off.
 type ending int
 
 const (
 	notBegun ending = iota
 	finished
-	outOfBudget // the run has ended; the promise stays the oldest
-	tooLong     // it has had a whole turn
+	outOfBudget // outOfBudget means that the whole run ended during the turn. The promise remains the oldest.
+	tooLong     // tooLong means that the tests exceeded the time limit of a turn.
 )
 
-// turn is one promise, whose suites run one after the other.
+// turn is the time slot of one promise in an -oldest run. The promise's suites run sequentially in that slot.
 type turn struct {
 	promise promise
 	runs    []*outcome
 	ending  ending
 }
 
-// lastTried is the commit from which the age of a row counts. It is empty for a row that shows nothing yet.
+// lastTried returns the commit that determines the age of a row. It returns "" if the row has no passing result and
+// was never cut off.
 func (r row) lastTried() string {
 	if _, mark, ok := strings.Cut(r.run, cutOffAt); ok {
 		commit, _, _ := strings.Cut(mark, "*")
@@ -62,12 +65,14 @@ func (r row) lastTried() string {
 	return commit
 }
 
-// needsSmallCounts reports whether a turn was once too short for the row. That holds until a full run replaces it.
+// needsSmallCounts reports whether the row's tests have once exceeded the time limit of a turn. This stays true
+// until a full run replaces the row.
 func (r row) needsSmallCounts() bool {
 	return strings.Contains(r.run, cutOffAt) || strings.Contains(r.run, inTurn+smallCounts)
 }
 
-// oldestFirst orders the promises by the times of their commits.
+// oldestFirst returns the promises ordered by the commit time of their latest result, oldest first. A promise of
+// each of the leadingSuites goes first if that suite has not had a turn.
 func (p page) oldestFirst(timeOf func(commit string) int64) []promise {
 	order := slices.Clone(promises)
 	slices.SortStableFunc(order, func(a, b promise) int {
@@ -85,7 +90,8 @@ func (p page) oldestFirst(timeOf func(commit string) int64) []promise {
 	return order
 }
 
-// planTurns has a turn for each promise whose suites the options choose: the worlds, which every run has, and the others.
+// planTurns creates a turn for each promise whose suites the options select. The randomized cluster simulations,
+// which every run includes, are returned separately as `worlds`.
 func (o options) planTurns(rows page, order []promise, env ...string) (worlds, others []*turn) {
 	for _, p := range order {
 		t := &turn{promise: p, runs: o.plan([]promise{p}, env...)}
@@ -113,12 +119,14 @@ func (t *turn) isAlone() bool {
 	return slices.ContainsFunc(t.runs, func(o *outcome) bool { return o.suite.alone })
 }
 
-// disturbs reports whether two turns must not run side by side. A suite has its ports only once.
+// conflictsWith reports whether two turns must not run concurrently: either turn needs the machine alone, or both
+// use the same suite, whose ports would clash.
 func (t *turn) disturbs(other *turn) bool {
 	return t.isAlone() || other.isAlone() || slices.ContainsFunc(t.runs, func(o *outcome) bool { return other.promise.needs(o.suite.name) })
 }
 
-// nextTurn is the first that can run beside those that do, or -1. None overtakes a turn that waits to be alone.
+// nextTurn returns the index of the first waiting turn that can run concurrently with the running turns, or -1. No
+// turn overtakes a turn that is waiting to run alone.
 func nextTurn(waiting, running []*turn) int {
 	for i, t := range waiting {
 		if !slices.ContainsFunc(running, t.disturbs) {
@@ -131,7 +139,8 @@ func nextTurn(waiting, running []*turn) int {
 	return -1
 }
 
-// takeTurns runs turns in their order, so many side by side, until ctx ends.
+// takeTurns runs the turns in order until ctx ends. It runs up to `parallelism` turns at a time, each for at most
+// `limit`.
 func takeTurns(ctx context.Context, turns []*turn, lanes int, limit time.Duration, run func(context.Context, *outcome)) {
 	waiting, ended := slices.Clone(turns), make(chan *turn)
 	var running []*turn
@@ -173,7 +182,7 @@ func (t *turn) take(ctx context.Context, limit time.Duration, run func(context.C
 	t.ending = finished
 }
 
-// forgetUnfinished keeps of a suite that was cut off only the tests that had ended.
+// forgetUnfinished marks a suite's run as cut off, and discards the tests that had not finished.
 func (o *outcome) forgetUnfinished() {
 	o.cutOff, o.err = true, nil
 	for test, end := range o.ends {
@@ -190,7 +199,8 @@ func (t *turn) hasFailed() bool {
 	return slices.ContainsFunc(t.runs, func(o *outcome) bool { return o.err != nil })
 }
 
-// renew writes what a turn has shown. One that was cut off has shown nothing, unless a test had failed by then.
+// renew updates a promise's row with the result of a turn. A turn that was cut off does not change the result,
+// unless a test had already failed.
 func (p page) renew(t *turn, got proof) {
 	r := cmp.Or(p[t.promise.text], row{result: notRun, run: "-"})
 	switch {

@@ -1,9 +1,9 @@
-// Command changed prints the packages whose tests a change can affect, for make changed.
+// Command changed prints the packages whose tests may be affected by a change. `make changed` uses it.
 //
-//	go run ./tools/changed HEAD   what is not committed yet
-//	go run ./tools/changed main   that, and what was committed since the branch left main
+//	go run ./tools/changed HEAD   uncommitted changes
+//	go run ./tools/changed main   uncommitted changes, and commits since the branch left main
 //
-// It goes by imports. A test that reads the files of a package that it does not import is not found.
+// It follows imports only, so it misses a test that reads the files of a package without importing that package.
 package main
 
 import (
@@ -17,10 +17,11 @@ import (
 
 const module = "holdfast"
 
-// houseRules reads every file of the repository.
+// lintPackage is affected by every change, because its tests read every file of the repository.
 const houseRules = module + "/tools/lint"
 
-// readers are the folders whose tests read what is outside of all packages: the manual, the Makefile, .ci.
+// repoFileReaders are the directories whose tests read files that belong to no package, such as the manual, the
+// Makefile and .ci.
 var readers = []string{module + "/tools/", module + "/tests/release/", module + "/tests/prove", module + "/tests/performance/bench"}
 
 func main() {
@@ -65,11 +66,11 @@ func output(name string, args ...string) (string, error) {
 	return string(out), nil
 }
 
-// graph has every package, and all that it and its tests import, directly or not.
+// graph maps each package to all packages that the package or its tests import, directly or indirectly.
 type graph map[string][]string
 
-// parse reads what go list -test says. It names a package up to four times: "p", its test program
-// "p.test", and for that program "p [p.test]" and "p_test [p.test]".
+// parse builds the import graph from the output of `go list -test`. That output names a package up to four times:
+// as "p", as its test binary "p.test", and as that binary's "p [p.test]" and "p_test [p.test]".
 func parse(list string) graph {
 	g := graph{}
 	for line := range strings.Lines(list) {
@@ -86,7 +87,7 @@ func parse(list string) graph {
 	return g
 }
 
-// touchedBy returns, sorted, the packages to test when the files have changed.
+// touchedBy returns the sorted list of packages that must be tested after the given files have changed.
 func (g graph) touchedBy(files []string) (touched []string) {
 	for pkg := range g {
 		if pkg == houseRules || slices.ContainsFunc(files, func(file string) bool { return g.touches(file, pkg) }) {
@@ -110,8 +111,9 @@ func (g graph) touches(file, pkg string) bool {
 	return pkg == owner || slices.Contains(g[pkg], owner)
 }
 
-// owner is the nearest package at or above the file, as for test data and embedded files; empty: none.
-// A package that is deleted and still imported counts, so that its importers fail.
+// owner returns the package in the file's directory or in its nearest parent, which covers test data and embedded
+// files. It returns "" if there is none. A deleted package that is still imported also counts, so that its
+// importers are tested and fail.
 func (g graph) owner(file string) string {
 	for dir := path.Dir(file); dir != "."; dir = path.Dir(dir) {
 		candidate := module + "/" + dir

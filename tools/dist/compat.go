@@ -15,10 +15,12 @@ import (
 
 const compatAssets = assets + "compat/"
 
-// toolDirs are where Confluent's, Apache's and Bitnami's images have Kafka's tools. The first is on the path.
+// toolDirs are the directories in which the images of Confluent, Apache and Bitnami keep Kafka's command-line
+// tools. The first directory is on PATH.
 var toolDirs = []string{"usr/bin/", "opt/kafka/bin/", "opt/bitnami/kafka/bin/"}
 
-// compatPlaces says where the files of files/compat go: where the images of Kafka have theirs.
+// compatPlaces maps each file in files/compat to its paths in the Kafka-compatible image. These are the paths that
+// the common Kafka images use.
 var compatPlaces = map[string][]string{
 	"run":         {"etc/confluent/docker/run", "etc/kafka/docker/run", "opt/bitnami/scripts/kafka/run.sh", "usr/bin/start-kafka.sh"},
 	"launch":      {"etc/confluent/docker/launch", "etc/kafka/docker/launch"},
@@ -38,12 +40,13 @@ func toolPlaces(name string) (places []string) {
 	return places
 }
 
-// changeable are the directories in which tests edit scripts and settings, or put files of their own.
+// changeable lists the image directories that must be writable, because integration tests edit scripts and settings
+// there, or add their own files.
 var changeable = []string{"/etc/confluent/docker", "/etc/kafka", "/etc/kafka/docker", "/etc/kafka/secrets", "/opt/kafka/config",
 	"/opt/kafka/config/kraft", "/home/appuser"}
 
-// writeCompat writes the compat image as a Dockerfile and a layer for each platform. Its base is Debian's image, which
-// only a container engine can fetch.
+// writeCompat writes the Kafka-compatible image as a Dockerfile and one layer archive per platform. It cannot write
+// a complete image, because only a container engine can fetch the Debian base image.
 func (r *release) writeCompat(out string, programs []program) error {
 	for _, p := range programs {
 		files, err := r.compatLayer(p)
@@ -63,7 +66,7 @@ func (r *release) writeCompat(out string, programs []program) error {
 	return create(filepath.Join(out, r.name()+"_compat.Dockerfile"), func(w io.Writer) error { return recipe.Execute(w, values) })
 }
 
-// compatLayer is what the compat image adds to Debian.
+// compatLayer returns the files that the Kafka-compatible image adds to Debian.
 func (r *release) compatLayer(p program) ([]file, error) {
 	files, err := r.programFiles(p)
 	if err != nil {
@@ -71,7 +74,8 @@ func (r *release) compatLayer(p program) ([]file, error) {
 	}
 	files = append(files,
 		file{path: "etc/holdfast/server.properties", mode: 0o644, content: []byte(config.CompatSettings)},
-		// Commands name files from where their images work: / for apache/kafka, and /opt/kafka for Strimzi's.
+		// These links support paths relative to other images' working directories: / for apache/kafka, and
+		// /opt/kafka for Strimzi.
 		file{path: "home/appuser/bin", mode: 0o777, link: "/opt/kafka/bin"},
 		file{path: "home/appuser/config", mode: 0o777, link: "/opt/kafka/config"},
 		file{path: "home/appuser/opt", mode: 0o777, link: "/opt"},
@@ -96,14 +100,15 @@ func (r *release) compatLayer(p program) ([]file, error) {
 			files[i].mode, files[i].owner = 0o777, config.CompatUser
 		}
 	}
-	for _, dir := range []string{"etc/", "home/", "opt/", "opt/kafka/", "run/", "var/", "var/lib/"} { // above open ones, and root's
+	// These are parents of writable directories, but stay owned by root.
+	for _, dir := range []string{"etc/", "home/", "opt/", "opt/kafka/", "run/", "var/", "var/lib/"} {
 		files = append(files, file{path: dir, mode: 0o755})
 	}
 	files = withOpenDirectories(files, append(openDirectories(), changeable...), config.CompatUser)
 	return withParents(files), nil
 }
 
-// withParents adds the directories that are missing above the files, as root's.
+// withParents adds any missing parent directories of the files, owned by root.
 func withParents(files []file) []file {
 	for _, f := range files {
 		files = withDirectories(files, path.Dir(path.Clean("/"+f.path)), file{mode: 0o755})

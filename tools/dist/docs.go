@@ -7,11 +7,12 @@ import (
 	"strings"
 )
 
-// docPaths are the manual, and what it tells its readers to use.
+// docPaths lists the documentation that a release includes, and the deployment files to which the documentation
+// refers.
 var docPaths = []string{"README.md", "CHANGELOG.md", "SECURITY.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "LICENSE", "docs", "deploy"}
 
-// readDocs reads the manual. Its files keep their places, so that links between them work.
-// Only what git knows is taken: deploy/.env may hold somebody's secret.
+// readDocs reads the documentation files for a release. The files keep their relative paths, so that links between
+// them work. Only files tracked by git are included, because an untracked deploy/.env may hold a secret.
 func (r *release) readDocs() ([]file, error) {
 	list, err := command(r.root, "git", append([]string{"ls-files", "-z", "--error-unmatch", "--"}, docPaths...)...)
 	if err != nil {
@@ -33,7 +34,8 @@ func (r *release) readDocs() ([]file, error) {
 	return files, nil
 }
 
-// docsIn is the manual below a folder, and the folders that it takes.
+// docsIn returns the documentation files with their paths moved below `top`, and the directories that these files
+// need.
 func (r *release) docsIn(top string) (files []file, folders []string) {
 	var names []string
 	for _, f := range r.docs {
@@ -48,7 +50,8 @@ func (r *release) docsIn(top string) (files []file, folders []string) {
 	return files, folders
 }
 
-// foldersOf lists the folders above relative paths, sorted: docs and docs/guide for docs/guide/alerts.md.
+// foldersOf returns the sorted parent directories of relative paths. For docs/guide/alerts.md, these are docs and
+// docs/guide.
 func foldersOf(names []string) (folders []string) {
 	for _, name := range names {
 		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
@@ -59,10 +62,12 @@ func foldersOf(names []string) (folders []string) {
 	return slices.Compact(folders)
 }
 
-// fileLink is a link or a picture with a relative target: the text, and the target without its anchor.
+// fileLink matches a Markdown link or image with a relative target. It captures the text, and the target without
+// its anchor.
 var fileLink = regexp.MustCompile(`!?\[([^\]]*)\]\(([^):#\s]+)(?:#[^)\s]*)?\)`)
 
-// unlinkSource turns links to what is not packed into words: "tests (`tests/README.md` in the source)".
+// unlinkSource replaces links to files that the release does not include with plain text, such as "tests
+// (`tests/README.md` in the source)".
 func unlinkSource(page, text string, packed []string) string {
 	return fileLink.ReplaceAllStringFunc(text, func(link string) string {
 		m := fileLink.FindStringSubmatch(link)

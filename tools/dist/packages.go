@@ -25,7 +25,8 @@ and its tools.`
 
 // writePackages writes a .deb and an .rpm for systems with systemd.
 func (r *release) writePackages(out string, p program) error {
-	// A hyphen means something else to both. nfpm writes 1.0.0~dev, which comes before 1.0.0.
+	// A hyphen has a special meaning in both deb and rpm versions. Given the prerelease separately, nfpm writes
+	// 1.0.0~dev, which sorts before 1.0.0.
 	version, prerelease, _ := strings.Cut(r.version, "-")
 	for _, kind := range []string{"deb", "rpm"} {
 		contents, err := r.contents(p, kind)
@@ -58,10 +59,10 @@ func (r *release) writePackages(out string, p program) error {
 	return nil
 }
 
-// asset is the place of a file that only packages have.
+// asset returns the path of a source file that only the .deb and .rpm packages use.
 func (r *release) asset(name string) string { return filepath.Join(r.root, assets, name) }
 
-// contents are the files of a package, in the places where its kind of system looks for them.
+// contents returns the files of a package, at the paths that are conventional for `kind` ("deb" or "rpm").
 func (r *release) contents(p program, kind string) (files.Contents, error) {
 	zsh, licence := "/usr/share/zsh/vendor-completions/", docDir+"/copyright"
 	if kind == "rpm" {
@@ -100,7 +101,7 @@ func (r *release) contents(p program, kind string) (files.Contents, error) {
 		}
 		c = append(c, r.content(from, f.path, files.TypeFile, 0o644))
 	}
-	for _, folder := range folders { // rpm removes only the folders that a package names
+	for _, folder := range folders { // List the directories too, because rpm only removes directories that the package lists.
 		c = append(c, r.content("", folder, files.TypeDir, 0o755))
 	}
 	c = append(c, r.content(r.asset("holdfast.service"), "/usr/lib/systemd/system/holdfast.service", files.TypeFile, 0o644),
@@ -117,7 +118,7 @@ func (r *release) content(from, to, kind string, mode os.FileMode) *files.Conten
 	return &files.Content{Source: from, Destination: to, Type: kind, FileInfo: info}
 }
 
-// zipped is how systems keep man pages.
+// zipped compresses `content` with gzip, the format in which man pages are installed.
 func zipped(content []byte) ([]byte, error) {
 	var b bytes.Buffer
 	w, err := gzip.NewWriterLevel(&b, gzip.BestCompression)

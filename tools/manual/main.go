@@ -1,9 +1,11 @@
-// Command manual prints, as JSON, what a release takes from the code of the commands: the version, the man pages, the
-// completions and the licences of the console's libraries. tools/dist runs it, with the time of the commit:
+// Command manual prints, as JSON, the parts of a release that are generated from the CLI's code: the version, the
+// man pages, the shell completions and the licences of the web console's libraries. tools/dist runs it with the
+// time of the commit:
 //
 //	go run ./tools/manual 2026-01-02T15:04:05Z
 //
-// It is no part of tools/dist, whose module would then have to list, and to compile again, all that the product imports.
+// It is separate from tools/dist, because the module of tools/dist would otherwise have to list and recompile all
+// of the product's dependencies.
 package main
 
 import (
@@ -49,13 +51,13 @@ func run(args []string) error {
 	return json.NewEncoder(os.Stdout).Encode(map[string]any{"Version": cli.Version, "Licences": web.Licences(), "Files": files})
 }
 
-// manual makes the man pages and completions from the commands themselves.
+// manual generates the man pages and shell completions from the CLI's command tree.
 func manual(date time.Time) ([]file, error) {
 	dir, err := os.MkdirTemp("", "holdfast-man-")
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // it is among the temporary files
+	defer func() { _ = os.RemoveAll(dir) }() // A leftover temporary directory is harmless.
 	root := cli.Commands(cli.Program{})
 	forEach(root, func(c *cobra.Command) { c.DisableAutoGenTag = true })
 	header := &doc.GenManHeader{Section: "1", Manual: "Holdfast", Source: "holdfast " + cli.Version, Date: &date}

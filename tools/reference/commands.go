@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/cli"
 )
 
-// commonFlags are explained once, as commonTo has them. A command that means something else by one lists it itself.
+// commonFlags are documented once, with the help text that they have in the command commonTo. A command that
+// defines one of these flags differently lists that flag in its own section.
 var (
 	commonFlags = []string{"brokers", "client-option", "command-config", "profile", "output"}
 	commonTo    = []string{"topic", "list"}
@@ -46,7 +47,7 @@ func writeCommands(p *page) error {
 	return nil
 }
 
-// writeCommand writes a command and all below it.
+// writeCommand writes the section of a command, followed by the sections of its subcommands.
 func writeCommand(p *page, c *cobra.Command, heading string, common [][]string) {
 	p.add("%s %s", heading, c.CommandPath())
 	usage := code(strings.TrimSuffix(c.UseLine(), " [flags]"))
@@ -105,7 +106,7 @@ func flagRow(f *pflag.Flag) []string {
 	}
 	initial := code(f.DefValue)
 	if slices.Contains([]string{"false", "[]", "0", "0s"}, f.DefValue) {
-		initial = "" // as in --help
+		initial = "" // Zero defaults are omitted, as in --help.
 	}
 	return []string{names, value, initial, prose(usage)}
 }

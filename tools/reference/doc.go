@@ -1,7 +1,7 @@
-// Command reference writes the pages of docs/reference that list what the code has.
+// Command reference generates the pages of docs/reference that list settings, commands, metrics and API versions.
 // `make gen` runs it in the root of the repository.
 //
-// The pages also pin the product's surface: a setting, flag, metric or API version that
-// comes or goes fails the test here until the page shows it, and so is seen in a review.
-// Another test holds the rules in deploy/prometheus against the metrics.
+// The pages also pin the product's public interface. If a setting, flag, metric or API version is added or removed,
+// this package's test fails until the page is regenerated, so the change is visible in review. Another test checks
+// the rules in deploy/prometheus against the existing metrics.
 package main

@@ -5,7 +5,7 @@ import (
 	"os"
 )
 
-// pages are the generated pages, by their path below the root of the repository.
+// pages lists the generated pages. The paths are relative to the root of the repository.
 var pages = []struct {
 	path  string
 	write func(*page) error

@@ -33,7 +33,8 @@ const metricsIntro = "Every metric at `/metrics` of a broker's `admin.listen`, b
 	"The usual `go_*` and `process_*` metrics of Prometheus's library for Go are served, too.\n\n" +
 	"[Alerts](../guide/alerts.md) says which to watch, and [dashboards](../guide/dashboards.md) how to chart them."
 
-// errNoProcfs is why the page can only be written on Linux.
+// errNoProcfs means that the metrics page cannot be generated on this system, because some metrics exist only on
+// Linux.
 var errNoProcfs = errors.New("the metrics of the disk need /proc/self/io, which this system lacks: use Linux")
 
 func writeMetrics(p *page) error {
@@ -61,7 +62,7 @@ func writeMetrics(p *page) error {
 	return nil
 }
 
-// oneOfEverything is a broker for which every metric has a value.
+// oneOfEverything returns a fake broker state in which every metric has at least one series.
 func oneOfEverything() admin.View {
 	return admin.View{
 		Partitions:   []admin.Partition{{Topic: "orders", Leader: 1, Leading: true}},
@@ -87,7 +88,7 @@ func oneOfEverything() admin.View {
 	}
 }
 
-// scrape reads the metrics of that broker as Prometheus would, by name.
+// scrape serves the metrics of a fake broker, scrapes them as Prometheus would, and returns them by name.
 func scrape() (map[string]*dto.MetricFamily, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -100,7 +101,7 @@ func scrape() (map[string]*dto.MetricFamily, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = answer.Body.Close() }() // it is only read
+	defer func() { _ = answer.Body.Close() }() // The body is only read, so a close error does not matter.
 	if answer.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("scrape the metrics: %s", answer.Status)
 	}

@@ -8,7 +8,7 @@ import (
 // mark is the first line of every generated page.
 const mark = "<!-- `make gen` writes this page from the code, with tools/reference; never edit it by hand. -->"
 
-// page is Markdown: blocks with an empty line between them.
+// page is a Markdown page under construction. Its blocks are joined with empty lines.
 type page struct{ blocks []string }
 
 func render(write func(*page) error) (string, error) {
@@ -24,7 +24,7 @@ func (p *page) add(format string, args ...any) {
 	p.blocks = append(p.blocks, fmt.Sprintf(format, args...))
 }
 
-// verbatim appends text whose lines and spaces stay as they are.
+// verbatim appends text as a code block, which preserves its line breaks and spaces.
 func (p *page) verbatim(text string) { p.add("```text\n%s\n```", strings.Trim(text, "\n")) }
 
 // table appends a table, unless it has no rows.
@@ -49,7 +49,7 @@ func tableRow(cells []string) string {
 	return row
 }
 
-// code shows texts as they are typed, with commas between them.
+// code formats each non-empty text as a Markdown code span, and joins the spans with commas.
 func code(texts ...string) string {
 	var spans []string
 	for _, text := range texts {
@@ -62,8 +62,8 @@ func code(texts ...string) string {
 
 var markup = strings.NewReplacer(`\`, `\\`, "*", `\*`, "<", `\<`, "__", `\_\_`, "$", `\$`)
 
-// prose is a text for terminals as Markdown: "__consumer_offsets" does not become bold.
-// What is in backquotes stays.
+// prose escapes terminal help text for Markdown, so that, for example, "__consumer_offsets" does not become bold.
+// Text in backquotes is left unchanged.
 func prose(text string) string {
 	parts := strings.Split(text, "`")
 	for i := 0; i < len(parts); i += 2 {

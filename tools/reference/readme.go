@@ -18,11 +18,12 @@ const (
 
 	figuresBegin = "<!-- make gen copies these figures from the benchmark's and the proof's pages -->\n\n"
 	figuresEnd   = "\n<!-- end of the figures -->"
-	// pair matches the cells of Holdfast and of Kafka, as besideKafka leaves them.
+	// pair matches the Holdfast cell and the Kafka cell of a table row in the output of besideKafka.
 	pair = ` \| ([\d,.]+) \| ([\d,.]+) \|`
 )
 
-// headlines are the README's figures: each text gets what its pattern finds in a page that a run has written.
+// headlines defines the README's performance figures. Each pattern is matched against a generated results page, and
+// its captures are substituted into the text.
 var headlines = []struct{ page, pattern, text string }{
 	{tablesPath, "`prod1k`\\) \\| records/s" + pair,
 		"- **It syncs every write**, and takes $1 records of 1 KiB a second in large batches. Kafka, which does not sync, takes $2."},
@@ -33,7 +34,8 @@ var headlines = []struct{ page, pattern, text string }{
 	{proofPath, `(?:\| |<br>)leader paused: p50 ([\d.]+)(m?s)`, " When it freezes, they pause for $1 $2.\n"},
 }
 
-// besideKafka has the rows of the tables with the cells of Holdfast and of Kafka alone, and no row that lacks one of them.
+// besideKafka reduces the benchmark tables in `page` to the label columns and the columns of Holdfast and Kafka. It
+// drops the tables that lack either system.
 func besideKafka(page string) string {
 	var rows strings.Builder
 	ours, theirs := -1, -1
@@ -49,7 +51,7 @@ func besideKafka(page string) string {
 	return rows.String()
 }
 
-// readme is the README of a repository, with the current figures.
+// readme returns the repository's README with its performance figures updated from the results pages.
 func readme(root fs.FS) ([]byte, error) {
 	figures := []byte(figuresBegin)
 	for _, h := range headlines {
@@ -84,5 +86,5 @@ func writeReadme() error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(readmePath, text, 0o600) // it exists, and keeps its mode
+	return os.WriteFile(readmePath, text, 0o600) // The file exists, so it keeps its permissions.
 }

@@ -76,7 +76,7 @@ func ignoredRow(k config.Key) []string {
 	return []string{code(k.Name), values(k), defaultOf(k), notes(k), prose(k.Ignored)}
 }
 
-// values is the type and the rule: "int, at least 1".
+// values describes a setting's type and allowed values, such as "int, at least 1".
 func values(k config.Key) string {
 	text := k.Type.String()
 	if k.Rule.Text != "" {

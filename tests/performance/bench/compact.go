@@ -19,17 +19,19 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// The log that is compacted has so many records of 100 B, about a gigabyte, with keys drawn evenly from
-// so many. Every system gets the same ones.
+// The compaction benchmark writes compactRecords records of 100 B, about a gigabyte, with keys drawn uniformly from
+// compactKeys distinct keys. Every system under test gets the same records.
 const (
 	compactRecords = 8_000_000
 	compactKeys    = 200_000
 	compactSegment = 32 << 20
-	// compactLeft is more than its closed segments have afterwards, and less than with one of them dirty.
+	// compactLeft is the size below which compaction counts as finished. The closed segments are smaller than this
+	// when fully compacted, and larger while any of them is still dirty.
 	compactLeft = 130*compactKeys + compactSegment/2
 )
 
-// compaction has a log compacted twice: alone, for its cost, and beside the load, for the latency.
+// compaction benchmarks log compaction twice: on an idle broker to measure its CPU cost, and under load to measure
+// its effect on produce latency.
 func (r row) compaction(ctx context.Context, f *field, s *system, topic string) (m measurement, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
@@ -59,7 +61,7 @@ func (r row) compaction(ctx context.Context, f *field, s *system, topic string) 
 			return m, err
 		}
 	}
-	pause(ctx, f.o.rest/2) // until both logs are on the disk
+	pause(ctx, f.o.rest/2) // Wait until both logs have been written to disk.
 	size, before, began := closedBytes(s.dir, cost), s.busy(), time.Now()
 	if err := s.compact(ctx, adm, cost); err != nil {
 		return m, err
@@ -78,7 +80,7 @@ func (r row) compaction(ctx context.Context, f *field, s *system, topic string) 
 	defer remove()
 	compacted := make(chan error, 1)
 	go func() {
-		pause(ctx, time.Second) // the load warms up
+		pause(ctx, time.Second) // Let the load warm up first.
 		compacted <- s.compact(ctx, adm, beside)
 	}()
 	line, err := f.kbenchOn(ctx, s, topic, r.partitions, args)
@@ -87,7 +89,7 @@ func (r row) compaction(ctx context.Context, f *field, s *system, topic string) 
 	return m, errors.Join(err, <-compacted)
 }
 
-// fillKeys writes the log.
+// fillKeys produces the keyed records that the benchmark then compacts.
 func fillKeys(ctx context.Context, cl *kgo.Client, topic string) error {
 	dice, value := rand.New(rand.NewPCG(1, 1)), make([]byte, 100)
 	var failed atomic.Pointer[error]
@@ -105,7 +107,8 @@ func fillKeys(ctx context.Context, cl *kgo.Client, topic string) error {
 	return *failed.Load()
 }
 
-// compact makes a topic a compacted one, and returns when its files have shrunk.
+// compact sets cleanup.policy=compact on a topic, and waits until the topic's closed segments have shrunk to
+// compactLeft.
 func (s *system) compact(ctx context.Context, adm *kadm.Client, topic string) error {
 	answers, err := adm.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}, topic)
 	if err != nil || answers[0].Err != nil {
@@ -117,27 +120,29 @@ func (s *system) compact(ctx context.Context, adm *kadm.Client, topic string) er
 	return ctx.Err()
 }
 
-// closedBytes is the size of the segments of a topic's one partition, without the last.
+// closedBytes returns the total size of the segments of a topic's partition 0, excluding the active segment.
 func closedBytes(dir, topic string) (bytes int64) {
 	var files []string
 	for depth := "*"; len(files) == 0 && len(depth) < 8; depth += "/*" {
 		files, _ = filepath.Glob(filepath.Join(dir, depth, topic+"-0", "*.log"))
 	}
 	for _, name := range files[:max(len(files)-1, 0)] {
-		if info, err := os.Stat(name); err == nil { // else it was replaced just now
+		if info, err := os.Stat(name); err == nil { // An error means that compaction has just replaced the file.
 			bytes += info.Size()
 		}
 	}
 	return bytes
 }
 
-// busy is the processor time that the brokers have used, in seconds.
+// cpuSeconds returns the total CPU time that the system's brokers have used.
 func (s *system) busy() float64 {
-	seconds, _, _ := surplus([2]*system{{cluster: &cluster{}}, s}) // a broker that has ended fails the next request
+	// The error is ignored, because a dead broker makes the next request fail anyway.
+	seconds, _, _ := surplus([2]*system{{cluster: &cluster{}}, s})
 	return seconds
 }
 
-// compactedAtRest measures a broker of its own that has 1,000 compacted partitions with a record each.
+// compactedAtRest measures the idle CPU usage of a separate broker that has 1,000 compacted partitions with one
+// record each.
 func (r row) compactedAtRest(ctx context.Context, f *field, s *system) (m measurement, err error) {
 	own := *s
 	if own.cluster, err = f.launch(s, filepath.Join(f.dir, s.name+"-compacted")); err != nil {

@@ -25,11 +25,12 @@ const (
 	topicsPerGroup = 10
 	openConsoles   = 20
 	pageMillisMax  = 300
-	// busyPartitions are those of the two topics whose own pages are measured.
+	// busyPartitions is the partition count of the topics "orders" and "table", whose detail pages are measured.
 	busyPartitions = 12
 )
 
-// consolePage is a page of the console. Open consoles share those that refresh themselves.
+// consolePage is a page of the web console whose response time is measured. The simulated open consoles are spread
+// over the pages that refresh automatically.
 type consolePage struct{ title, path string }
 
 var consolePages = []consolePage{
@@ -73,7 +74,7 @@ func consoleRow() row {
 	return r
 }
 
-// consoleCost measures the console of a cluster with many topics and groups.
+// consoleCost measures the web console's page latency and CPU usage on a cluster with many topics and groups.
 func consoleCost(ctx context.Context, f *field, s *system) (m measurement, err error) {
 	own := *s
 	if own.cluster, err = f.launch(s, filepath.Join(f.dir, s.name+"-console"), "admin.console=loopback"); err != nil {
@@ -83,7 +84,7 @@ func consoleCost(ctx context.Context, f *field, s *system) (m measurement, err e
 	if err := f.populate(ctx, &own); err != nil {
 		return m, err
 	}
-	pause(ctx, f.o.rest) // the first checkpoint of new logs is work, too
+	pause(ctx, f.o.rest) // Wait for the first checkpoint of the new logs, whose CPU cost would distort the baseline.
 	watched := func() float64 {
 		before, began := own.busy(), time.Now()
 		pause(ctx, f.o.rest/2)
@@ -104,7 +105,7 @@ func consoleCost(ctx context.Context, f *field, s *system) (m measurement, err e
 	for key, distinct := range map[string]int{"one": 1, "twenty": openConsoles} {
 		looking, stop := context.WithCancel(ctx)
 		ended := users.look(looking, live, distinct)
-		pause(ctx, f.o.rest/6) // until each has its page
+		pause(ctx, f.o.rest/6) // Wait until every console has loaded its page.
 		m.values[key] = watched() - atRest
 		stop()
 		if err := ended(); err != nil {
@@ -114,7 +115,8 @@ func consoleCost(ctx context.Context, f *field, s *system) (m measurement, err e
 	return m, ctx.Err()
 }
 
-// populate makes the topics, with a replica on every broker, and groups that have read a part of orders and a topic of their own.
+// populate creates the benchmark's topics, with a replica on every broker, and its consumer groups. Each group has
+// committed offsets in the topic "orders" and in one other topic.
 func (f *field) populate(ctx context.Context, s *system) error {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Minute)
 	defer cancel()
@@ -162,7 +164,8 @@ func (f *field) populate(ctx context.Context, s *system) error {
 	return nil
 }
 
-// visitors are users of one broker's console. Each has a loopback address of its own, so that they share no cache.
+// visitors simulates users of one broker's web console. Each user connects from a different loopback address, so
+// that users share no cache.
 type visitors struct {
 	door string
 	made int
@@ -174,10 +177,10 @@ func (v *visitors) next() *http.Client {
 	return &http.Client{Timeout: time.Minute, Transport: &http.Transport{DialContext: from.DialContext, MaxIdleConnsPerHost: openConsoles}}
 }
 
-// refreshes is how a page tells the browser when to fetch it again, in milliseconds.
+// refreshes matches the HTML attribute that gives a page's automatic refresh interval in milliseconds.
 var refreshes = regexp.MustCompile(`data-every="([0-9]+)"`)
 
-// get reads a page, and returns how often it refreshes itself; 0: never.
+// get fetches a console page, and returns the page's refresh interval, or 0 if the page does not refresh itself.
 func (v *visitors) get(ctx context.Context, user *http.Client, path string) (every time.Duration, err error) {
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+v.door+path, nil)
 	if err != nil {
@@ -191,7 +194,8 @@ func (v *visitors) get(ctx context.Context, user *http.Client, path string) (eve
 	if err := errors.Join(err, answer.Body.Close()); err != nil {
 		return 0, err
 	}
-	if answer.StatusCode != http.StatusOK || bytes.Contains(body, []byte(`role="alert"`)) { // a part that has failed is quick
+	// A page with a failed section is rejected, because it would look misleadingly fast.
+	if answer.StatusCode != http.StatusOK || bytes.Contains(body, []byte(`role="alert"`)) {
 		return 0, fmt.Errorf("%s: %s\n%s", path, answer.Status, body)
 	}
 	found := refreshes.FindSubmatch(body)
@@ -202,7 +206,8 @@ func (v *visitors) get(ctx context.Context, user *http.Client, path string) (eve
 	return time.Duration(millis) * time.Millisecond, err
 }
 
-// firstVisits is the median of the milliseconds that a page takes for users who have seen none before.
+// firstVisits returns the median time in milliseconds that a page takes for a new user, and the page's refresh
+// interval.
 func (v *visitors) firstVisits(ctx context.Context, path string, visits int) (millis float64, every time.Duration, err error) {
 	var took []float64
 	for range visits {
@@ -216,8 +221,8 @@ func (v *visitors) firstVisits(ctx context.Context, path string, visits int) (mi
 	return median(took), every, nil
 }
 
-// look keeps the consoles of so many users open until ctx ends, each on the next of the pages.
-// Like a browser, it fetches a page again when that page has said.
+// keepOpen simulates openConsoles browser tabs of `distinct` users until ctx ends. The tabs are spread over
+// `pages`, and each tab fetches its page again at the page's refresh interval.
 func (v *visitors) look(ctx context.Context, pages []string, distinct int) (ended func() error) {
 	if len(pages) == 0 {
 		return func() error { return errors.New("no page says that it refreshes itself") }

@@ -12,10 +12,11 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// withLimit are the systems of a row that has Holdfast without fsync as its limit.
+// withLimit lists the systems for benchmarks in which Holdfast without fsync ("cached") serves as the upper bound.
 var withLimit = []string{"holdfast", "cached", "kafka"}
 
-// everydayRows are loads that clusters in use have: several at once, or one after another.
+// everydayRows returns benchmarks that resemble production use: several workloads at once, or one directly after
+// another.
 func everydayRows() []row {
 	noHigher, noLower := floors{3: {most("kafka", 1)}}, floors{3: {least("kafka", 1)}}
 	latency := []figure{{"produce p99", "produce.p99", "ms", noHigher}, {"produce p50", "produce.p50", "ms", nil},
@@ -38,10 +39,11 @@ func everydayRows() []row {
 	return rows
 }
 
-// rereadRecords of 1 KiB fit into memory.
+// rereadRecords is the number of 1 KiB records that the second-reader benchmark reads. They fit into the page
+// cache.
 const rereadRecords = "2000000"
 
-// secondReader has a history read twice that was not in memory.
+// secondReader evicts a topic from the page cache, and then measures two consecutive reads of the whole topic.
 func (r row) secondReader(ctx context.Context, f *field, s *system, topic string) (measurement, error) {
 	remove, err := s.makeTopic(ctx, rig.Topic{Name: topic, Partitions: int32(r.partitions), Replicas: 1, Configs: s.configs})
 	if err != nil {
@@ -66,7 +68,8 @@ func (r row) secondReader(ctx context.Context, f *field, s *system, topic string
 	return m, err
 }
 
-// firstLatencies starts a cluster on cloud volumes that are slow from the beginning, and loads it at once.
+// firstLatencies starts a new cluster on simulated cloud volumes whose speed is limited from the start, and
+// measures produce latency immediately.
 func (r row) firstLatencies(ctx context.Context, f *field, s *system) (m measurement, err error) {
 	ctx, cancel := context.WithTimeout(ctx, clientMax)
 	defer cancel()

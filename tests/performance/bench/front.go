@@ -7,13 +7,14 @@ import (
 	"strings"
 )
 
-// The titles of the systems on the front page.
+// The column titles of the two systems that the summary page of the benchmark results compares.
 const (
 	ourTitle   = "Holdfast"
 	kafkaTitle = "Kafka without fsync"
 )
 
-// headlines are the figures of the front page, in words that need no other table. Without a load they belong to the one before.
+// headlines selects the results for the summary page, with descriptions that can be understood without the full
+// tables. An entry with an empty `load` continues the previous entry's workload.
 var headlines = []struct{ load, row, label string }{
 	{"records of 1 KiB in large batches", "prod1k", "records/s"},
 	{"", "prod1k", "CPU seconds per GB"},
@@ -27,7 +28,8 @@ var headlines = []struct{ load, row, label string }{
 	{"from empty directories to the first acknowledged record", "first", "time, s"},
 }
 
-// frontTable has those headlines that the section has figures for, as ratios: the figures stand in the tables.
+// frontTable formats the summary table. It shows each headline result as the ratio of Holdfast to Kafka, because
+// the absolute values are in the full tables.
 func frontTable(s section) string {
 	lines := []string{"", "", "| load | figure | Holdfast ÷ Kafka | better is |", "|---|---|--:|---|"}
 	for _, h := range headlines {
@@ -58,7 +60,7 @@ func (l line) ratio() string {
 	return fmt.Sprintf("%.2f", values[0]/values[1])
 }
 
-// writeFront sums up the tables for three brokers on the page that opens them.
+// writeFront updates the summary table in the file `front` from the page with the three-broker results.
 func writeFront(front string) error {
 	_, figures, _, err := cutPage(pageOf(front, threeBrokers), 3)
 	if err != nil {

@@ -17,10 +17,11 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// idleTopic is how many partitions each topic has that nobody uses.
+// idleTopic is the number of partitions in each of the unused topics.
 const idleTopic = 1000
 
-// idleDefault is 15,000, or as many as a broker can keep open here beside those of the loads and of groups.
+// idleDefault returns the default number of idle partitions: 15,000, or fewer if this machine's open file limit
+// requires it. It leaves room for the partitions of the workloads and of consumer groups.
 func idleDefault() int {
 	const wanted, others = 15_000, 100
 	if most := config.LogsMax(vfs.OS{}.OpenFiles()); most > 0 {
@@ -29,8 +30,8 @@ func idleDefault() int {
 	return wanted
 }
 
-// idlePartitions compares two clusters of the system that run at the same time and take turns
-// under load: a plain one, and one that also has partitions which nobody uses.
+// idlePartitions measures the cost of unused partitions. It runs two clusters of the same system at once, only one
+// of which has many idle partitions, and loads them alternately.
 func (r row) idlePartitions(ctx context.Context, f *field, s *system) (measurement, error) {
 	var pair [2]*system
 	for i, name := range []string{"plain", "crowded"} {
@@ -82,7 +83,7 @@ func (r row) idlePartitions(ctx context.Context, f *field, s *system) (measureme
 	return m, nil
 }
 
-// makeIdle makes so many partitions, and returns when each has a leader.
+// makeIdle creates topics with the given total number of partitions, and waits until every partition has a leader.
 func (f *field) makeIdle(ctx context.Context, s *system, name string, partitions int) error {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Minute)
 	defer cancel()
@@ -101,7 +102,7 @@ func (f *field) makeIdle(ctx context.Context, s *system, name string, partitions
 		if err := awaitLeaders(ctx, adm, t.Name); err != nil {
 			return err
 		}
-		// Only a leader that has made its log answers this.
+		// ListOffsets only succeeds once each leader has created its log.
 		for ctx.Err() == nil {
 			if ends, err := adm.ListEndOffsets(ctx, t.Name); err == nil && ends.Error() == nil {
 				break
@@ -112,9 +113,10 @@ func (f *field) makeIdle(ctx context.Context, s *system, name string, partitions
 	return ctx.Err()
 }
 
-// atRest lets both clusters come to rest, and then measures how much more the second one uses.
+// atRest waits until both clusters are idle, and then measures how much more CPU and memory the second cluster uses
+// than the first.
 func (f *field) atRest(ctx context.Context, pair [2]*system, values map[string]float64) error {
-	pause(ctx, f.o.rest) // the first checkpoint of new logs is work, too
+	pause(ctx, f.o.rest) // Wait for the first checkpoint of the new logs, whose CPU cost would distort the result.
 	before, _, err1 := surplus(pair)
 	began := time.Now()
 	pause(ctx, f.o.rest/3)
@@ -124,7 +126,7 @@ func (f *field) atRest(ctx context.Context, pair [2]*system, values map[string]f
 	return errors.Join(err1, err2, ctx.Err())
 }
 
-// surplus is how many more processor seconds and bytes of memory the second cluster has used.
+// usageDifference returns the CPU seconds and resident memory of the second cluster, minus those of the first.
 func surplus(pair [2]*system) (seconds, memory float64, err error) {
 	for i, sign := range []float64{-1, 1} {
 		for _, p := range pair[i].procs {
@@ -142,7 +144,7 @@ func surplus(pair [2]*system) (seconds, memory float64, err error) {
 	return seconds, memory, nil
 }
 
-// pause returns early when ctx ends.
+// pause sleeps for d, or until ctx ends.
 func pause(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():

@@ -14,11 +14,11 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// manyMembers join one group, whose topic has as many partitions.
+// manyMembers is the number of members in the group benchmark, and also the number of partitions of their topic.
 const manyMembers = 1000
 
-// formGroup measures how long members of the consumer protocol (KIP-848) take until each has one partition.
-// They speak the protocol and do nothing else, so that it is the coordinator that is measured.
+// formGroup measures how long a group on the KIP-848 consumer protocol takes until every member has exactly one
+// partition. The members only send heartbeats, so that the result reflects the coordinator alone.
 func formGroup(ctx context.Context, s *system, topic string, _ time.Duration) (measurement, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
@@ -58,13 +58,14 @@ func formGroup(ctx context.Context, s *system, topic string, _ time.Duration) (m
 
 var errFormed = errors.New("the group has formed")
 
-// gathering is the members of a group, which reads the topic of its name.
+// formingGroup tracks the assignments of a consumer group while it forms. The group subscribes to the topic of the
+// same name.
 type gathering struct {
 	group  string
 	formed func()
 
 	mu     sync.Mutex
-	single map[int]bool // members that have exactly one partition
+	single map[int]bool // single is the set of members that have exactly one partition.
 }
 
 func (g *gathering) owns(member, partitions int) {
@@ -79,7 +80,8 @@ func (g *gathering) owns(member, partitions int) {
 	}
 }
 
-// attend is one member. As the Java client does, it confirms an assignment at once, and else waits as long as it is told.
+// runMember sends the heartbeats of one group member. Like the Java client, it acknowledges a new assignment
+// immediately, and otherwise waits for the heartbeat interval that the coordinator returns.
 func (g *gathering) attend(ctx context.Context, client *kgo.Client, member int) error {
 	q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	q.Group, q.MemberID, q.RebalanceTimeoutMillis = g.group, fmt.Sprintf("member-%d", member), 300_000

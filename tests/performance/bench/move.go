@@ -14,8 +14,9 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// The topic has 1.2 GB in 12 partitions. Three brokers take 300 MB each from the fourth, which lasts about ten seconds at the
-// default rate. The load runs a little longer, so that it sees every change of leaders.
+// The reassignment benchmark uses a topic of 1.2 GB in 12 partitions. Three brokers each copy 300 MB from the
+// fourth, which takes about ten seconds with the default throttle. The load runs slightly longer, so that it covers
+// every leader change.
 const (
 	moveRecords = 1_200_000
 	moveLoad    = 12 * time.Second
@@ -31,7 +32,8 @@ func moveRow() row {
 		}}
 }
 
-// besideMove loads a topic twice: at rest, and while its partitions move with the default throttle.
+// duringReassign measures produce latency twice: on a quiet cluster, and while a broker is drained with the default
+// reassignment throttle.
 func (r row) besideMove(ctx context.Context, f *field, s *system) (m measurement, err error) {
 	ctx, cancel := context.WithTimeout(ctx, clientMax)
 	defer cancel()
@@ -48,7 +50,7 @@ func (r row) besideMove(ctx context.Context, f *field, s *system) (m measurement
 	if _, err := f.kbenchOn(ctx, &own, r.name, r.partitions, fill); err != nil {
 		return m, err
 	}
-	pause(ctx, 5*time.Second) // until the disk is at rest
+	pause(ctx, 5*time.Second) // Wait until the disk is idle.
 	args := slices.Concat(r.args, []string{"-dur", moveLoad.String()})
 	alone, err := f.kbenchOn(ctx, &own, r.name, r.partitions, args)
 	if err != nil {
@@ -57,7 +59,7 @@ func (r row) besideMove(ctx context.Context, f *field, s *system) (m measurement
 	var took time.Duration
 	drained := make(chan error, 1)
 	go func() {
-		pause(ctx, time.Second) // the load warms up
+		pause(ctx, time.Second) // Let the load warm up first.
 		began := time.Now()
 		err := drain(ctx, f.holdfast, own.cluster, four.brokers)
 		took = time.Since(began)

@@ -11,52 +11,55 @@ import (
 	"strings"
 )
 
-// The tables have the medians of Holdfast, of Apache Kafka, and of the limit broker that syncs as Holdfast does.
-// The full report has everybody, the floors, and what is not sure enough for the manual.
-// A run replaces what a page says of the rows that it has measured, and leaves the others as they are.
+// This file writes the benchmark tables of the manual. The tables show the medians of Holdfast, of Apache Kafka,
+// and of the limit broker (a minimal reference server) that fsyncs as Holdfast does. The full report also has the
+// other systems, the thresholds, and the results that are too uncertain for the manual. A run replaces the results
+// of the benchmarks that it has measured, and keeps the others.
 
-// reportOnly are figures that say how long a row took, and not how fast a broker is.
+// reportOnly lists the metrics that are left out of the manual, because they describe the length of a run and not a
+// broker's speed.
 var reportOnly = []string{"rounds", "wraps"}
 
-// What the names of the pages with tables end with.
+// The file name suffixes of the manual pages that hold the result tables.
 const (
 	oneBroker    = "-one-broker"
 	threeBrokers = "-tables"
 	onCloud      = "-cloud"
 )
 
-// pageOf is a page with tables, given the page that opens them.
+// pageOf returns the path of a page with result tables, given the path of the summary page and a suffix.
 func pageOf(front, ending string) string { return strings.TrimSuffix(front, ".md") + ending + ".md" }
 
-// marks are the lines between which a run writes its section of the page.
+// sectionMarkers returns the two HTML comments that enclose the generated section of a results page.
 func marks(brokers int) (start, end string) {
 	return fmt.Sprintf("<!-- written by tests/performance/bench -brokers %d; do not edit between these lines -->", brokers),
 		fmt.Sprintf("<!-- end of what tests/performance/bench -brokers %d has written -->", brokers)
 }
 
-// entry is what a section says of one row.
+// entry holds the results of one benchmark, as shown on a results page.
 type entry struct {
 	title string
 	lines []line
-	run   string // command, commit, time and machine
+	run   string // run describes the run that gave the results: command, commit, time and machine.
 }
 
-// line is one figure of a row.
+// line is one metric of a benchmark, shown as one table line.
 type line struct {
 	label string
-	cells map[string]string // by the title of the system
+	cells map[string]string // cells holds the formatted values, keyed by the system's title.
 }
 
-// section has the entries by the names of their rows.
+// section holds the generated part of a results page, keyed by benchmark name.
 type section map[string]*entry
 
-// The first cell of a row's first line, and the line that says which run gave some rows.
+// titleCell matches the first cell of a benchmark's first table line. runLine matches the list item that says which
+// run measured which benchmarks.
 var (
 	titleCell = regexp.MustCompile("^(.*) \\(`(\\w+)`\\)$")
 	runLine   = regexp.MustCompile("^- ([\\w, ]+): (`.*)")
 )
 
-// readSection is the reverse of text.
+// readSection parses the Markdown that section.text has written.
 func readSection(text string) section {
 	s := section{}
 	of := func(name string) *entry {
@@ -95,10 +98,11 @@ func readSection(text string) section {
 	return s
 }
 
-// absent stands for a figure that a system lacks.
+// absent is the table cell for a metric that a system has no value for.
 const absent = "-"
 
-// text has the rows in the order of the table; one that the table does not have any more is left out.
+// text formats the section as Markdown, with the benchmarks in the order of table(). Results of benchmarks that
+// table() does not list are dropped.
 func (s section) text(brokers int) string {
 	lines := []string{"", ""}
 	for _, h := range []heading{defaultClients, otherLoads, cloudVolumes} {
@@ -117,7 +121,8 @@ func (s section) text(brokers int) string {
 	return strings.Join(lines, "\n") + "\n\n"
 }
 
-// tables are those below a heading. Rows with the same systems share one, so that no column is empty.
+// tables returns the Markdown tables under the heading h. Benchmarks with results for the same systems share a
+// table, so that no column is empty.
 func (s section) tables(brokers int, h heading) (lines []string) {
 	var tables grouping
 	for _, row := range table() {
@@ -158,7 +163,7 @@ func (l line) text(title string, systems []string) string {
 	return "| " + strings.Join(cells, " | ") + " |"
 }
 
-// grouping collects texts under keys, which keep the order in which they came.
+// grouping collects strings under keys, and remembers the order in which the keys were first added.
 type grouping struct {
 	keys []string
 	of   map[string][]string
@@ -174,7 +179,7 @@ func (g *grouping) add(key, text string) {
 	g.of[key] = append(g.of[key], text)
 }
 
-// heading names a table.
+// heading is the title of a group of result tables.
 type heading string
 
 const (
@@ -193,7 +198,7 @@ func (r row) heading() heading {
 	return otherLoads
 }
 
-// columns are the systems that a table may have.
+// columns returns the systems that may appear as columns in the tables under the heading h.
 func columns(brokers int, h heading) []*system {
 	return slices.DeleteFunc(everybody(brokers), func(s *system) bool {
 		switch h {
@@ -206,18 +211,20 @@ func columns(brokers int, h heading) []*system {
 	})
 }
 
-// sure reports whether the manual may show what a system did in a row. One round is chance. A Kafka that still gets
-// faster would flatter us, and the warm-up does not watch its coordinators or the brokers that a row starts for itself.
+// isReliable reports whether a system's result in a benchmark is reliable enough for the manual. A single round is
+// too noisy. Apache Kafka must also be fully warmed up, or the comparison would favor Holdfast. The warm-up does
+// not monitor Kafka's coordinators, or the brokers that a benchmark starts for itself.
 func (r *report) sure(row row, s *system) bool {
 	rounds := len(r.got[row.name][s.name])
-	if rounds > 0 && (row.idle || row.console) { // their one measurement is the median of rounds
+	// These benchmarks store one measurement, which is already the median of several rounds.
+	if rounds > 0 && (row.idle || row.console) {
 		rounds = r.o.blocks
 	}
 	warm := row.starts || r.f.levelled && !row.alone() && row.coordinated == nil
 	return rounds > 1 && (s.maker != apacheKafka || warm)
 }
 
-// entry is what the run has to say of a row; nil: nothing that is sure.
+// entry returns this run's results for a benchmark, or nil if none of them is reliable.
 func (r *report) entry(row row) *entry {
 	e := &entry{title: row.title, run: fmt.Sprintf("`%s`, %s.", r.command(), r.where()) + r.f.warmed}
 	for _, n := range r.f.notShown {
@@ -225,7 +232,7 @@ func (r *report) entry(row row) *entry {
 	}
 	for _, fig := range row.figures {
 		unit, scale := fig.unit, 1.0
-		if unit == "µs" { // all latencies of a page have one unit
+		if unit == "µs" { // All latencies on a page are shown in milliseconds.
 			unit, scale = "ms", 1000
 		}
 		l := line{label: strings.TrimSuffix(fig.title+", "+unit, ", "), cells: map[string]string{}}
@@ -244,7 +251,8 @@ func (r *report) entry(row row) *entry {
 	return e
 }
 
-// plain is a number as one reads it, with commas. Large ones are rounded to three digits.
+// plain formats a number with thousands separators. Numbers of 10,000 and above are rounded to three significant
+// digits.
 func plain(v float64) string {
 	if v < 100 {
 		return strconv.FormatFloat(v, 'g', 3, 64)
@@ -260,7 +268,8 @@ func plain(v float64) string {
 	return digits
 }
 
-// cutPage returns what a file has between its marks, and what is around that. A missing file is an empty page.
+// cutPage splits a file into the text before, inside and after its generated section. A missing file is treated as
+// a page with an empty section.
 func cutPage(path string, brokers int) (head, text, tail string, err error) {
 	start, end := marks(brokers)
 	b, err := os.ReadFile(path)
@@ -277,7 +286,7 @@ func cutPage(path string, brokers int) (head, text, tail string, err error) {
 	return head + start, text, end + tail, nil
 }
 
-// writePage puts what the run has measured into its section of the file, or makes the file.
+// writePage merges this run's results into the generated section of the file, and creates the file if necessary.
 func (r *report) writePage(path string) error {
 	head, old, tail, err := cutPage(path, r.f.brokers)
 	if err != nil {

@@ -10,23 +10,25 @@ import (
 	"strings"
 )
 
-// plot says how the seconds of a row are drawn. Only runs with three brokers are.
+// plot describes the chart of a benchmark's per-second values. Charts are only drawn for runs with three brokers.
 type plot struct {
 	file, title, unit string
-	key               string // of each system the block is drawn that is in the middle by this figure
-	before, after     string // what happens until the measurement's turn, and from there on
+	// key names a metric. For each system, the chart shows the round with the median value of that metric.
+	key           string
+	before, after string // before and after label the two phases of the chart, which are split at measurement.turn.
 }
 
-// curve is one system in a plot.
+// curve is the line of one system in a chart.
 type curve struct {
 	title, colour string
 	values        []float64
 }
 
-// colours can be told apart without seeing red and green. Other systems are not drawn.
+// colours gives each charted system a colour that is safe for red-green colour blindness. Systems that are not
+// listed are not drawn.
 var colours = map[string]string{"holdfast": "#0072b2", "kafka": "#d55e00", "kafkaf": "#777777"}
 
-// plots are the pictures of the rows that were measured, by the names of their files.
+// plots returns the SVG charts of the measured benchmarks, keyed by file name.
 func (r *report) plots() map[string]string {
 	all := map[string]string{}
 	for _, row := range r.rows {
@@ -49,14 +51,14 @@ func (r *report) plots() map[string]string {
 	return all
 }
 
-// The picture, and the edges of the area with the curves.
+// The size of a chart in pixels, and the edges of its plotting area.
 const (
 	plotWidth, plotHeight = 720, 320
 	plotLeft, plotRight   = 56, 700
 	plotTop, plotBottom   = 78, 262
 )
 
-// draw returns SVG. It has a background of its own, so that it can be read on a dark page.
+// draw returns the chart as SVG. The chart has a white background, so that it is readable on a dark page.
 func (p *plot) draw(curves []curve, turn int, footnote string) string {
 	seconds, most := 1, 0.0
 	for _, c := range curves {
@@ -100,7 +102,7 @@ func (p *plot) draw(curves []curve, turn int, footnote string) string {
 	return b.String() + "</svg>\n"
 }
 
-// roundUp is the next number that is 1, 2 or 5 times a power of ten.
+// roundUp rounds v up to 1, 2 or 5 times a power of ten.
 func roundUp(v float64) float64 {
 	if v <= 0 {
 		return 1

@@ -17,13 +17,13 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// transactions is a load of producers that each commit one transaction after the other.
+// transactions is a workload in which each producer commits transactions back to back.
 type transactions struct {
 	producers int
-	offsets   bool // each transaction commits an offset, too
+	offsets   bool // offsets makes each transaction commit a consumer offset too.
 }
 
-// A transaction has so many records of 100 bytes, spread over all partitions of the row.
+// Each transaction has transactionRecords records of 100 bytes, spread over transactionPartitions partitions.
 const (
 	transactionRecords    = 100
 	transactionPartitions = 6
@@ -38,7 +38,8 @@ func (t transactions) row(name, title string) row {
 		}}
 }
 
-// measure counts what is committed in d, after a second in which clients find their brokers.
+// measure returns the rate and p99 latency of the transactions that commit within d. The measurement starts after
+// one second, in which the clients connect.
 func (t transactions) measure(ctx context.Context, s *system, topic string, d time.Duration) (measurement, error) {
 	ctx, cancel := context.WithTimeout(ctx, d+2*time.Minute)
 	defer cancel()
@@ -76,7 +77,8 @@ func (t transactions) measure(ctx context.Context, s *system, topic string, d ti
 	}}, nil
 }
 
-// commitUntil returns how long each transaction took that ended in [from, to).
+// commitUntil runs transactions until the time `to`, and returns the duration of each transaction that ended in
+// [from, to).
 func (t transactions) commitUntil(ctx context.Context, p *copier.Transactor, topic string, from, to time.Time) ([]time.Duration, error) {
 	var took []time.Duration
 	value := make([]byte, 100)
@@ -103,7 +105,8 @@ func (t transactions) commitUntil(ctx context.Context, p *copier.Transactor, top
 	}
 }
 
-// syncInternalTopics has Apache Kafka sync its coordinators' topics if it syncs the others, and not otherwise.
+// syncInternalTopics makes Apache Kafka fsync __consumer_offsets and __transaction_state if, and only if, it is
+// configured to fsync the benchmark's topics.
 func (s *system) syncInternalTopics(ctx context.Context, client *kgo.Client) error {
 	admin := kadm.NewClient(client)
 	if err := awaitCoordinator(ctx, client, "bench"); err != nil || s.maker != apacheKafka {
@@ -120,7 +123,8 @@ func (s *system) syncInternalTopics(ctx context.Context, client *kgo.Client) err
 	return err
 }
 
-// awaitCoordinator returns when the group has one. Apache Kafka has none while it creates the topic of groups.
+// awaitCoordinator waits until the group has a coordinator. Apache Kafka has none while it creates
+// __consumer_offsets.
 func awaitCoordinator(ctx context.Context, client *kgo.Client, group string) error {
 	for {
 		err := kadm.NewClient(client).FindGroupCoordinators(ctx, group).Error()
@@ -131,7 +135,8 @@ func awaitCoordinator(ctx context.Context, client *kgo.Client, group string) err
 	}
 }
 
-// warmCoordinators runs the loads of coordinators on Apache Kafka until its compiler has seen them.
+// warmCoordinators runs a transactional workload on Apache Kafka for d, so that the JVM compiles the coordinators'
+// code before the measurement.
 func (f *field) warmCoordinators(ctx context.Context, d time.Duration) error {
 	i := slices.IndexFunc(f.systems, func(s *system) bool { return s.maker == apacheKafka })
 	if i < 0 || d == 0 {

@@ -9,17 +9,18 @@ import (
 	"time"
 )
 
-// warmUp is one kind of load that has Apache Kafka's compiler see the paths of some rows.
+// warmUp is a workload that makes Apache Kafka's JVM compile the code paths that some benchmarks use.
 type warmUp struct {
 	client *client
-	args   string // of kbench, where there is no client
+	args   string // args are the arguments for kbench. They are used if `client` is nil.
 	tls    bool
 }
 
-// warmPartitions is how many the topic of a warm-up has.
+// warmPartitions is the partition count of each warm-up topic.
 const warmPartitions = 6
 
-// warmUps are the kinds of load that the row uses. Of loads that wait for answers, the busiest stands for all.
+// warmUps returns the warm-up workloads for this benchmark. All synchronous workloads share the warm-up with the
+// most clients.
 func (r row) warmUps() []warmUp {
 	reading := warmUp{args: "lat -rate 10000 -size 1024", tls: r.tls}
 	switch {
@@ -35,12 +36,12 @@ func (r row) warmUps() []warmUp {
 		return []warmUp{{args: strings.Join(r.args, " ")}}
 	case r.args[0] == "lat" && !r.cold && !r.compacts && r.fill == nil:
 		return []warmUp{reading}
-	default: // it fills a topic first
+	default: // The benchmark fills a topic first, so produce needs a warm-up too.
 		return []warmUp{{args: "prod -size 1024 -linger 5ms", tls: r.tls}, reading}
 	}
 }
 
-// warmUpsOf has each kind of load once that the rows put on one of the peers.
+// warmUpsOf returns the distinct warm-up workloads of the benchmarks that run on at least one of `peers`.
 func warmUpsOf(rows []row, peers []*system) (all []warmUp) {
 	for _, r := range rows {
 		for _, w := range r.warmUps() {
@@ -52,19 +53,22 @@ func warmUpsOf(rows []row, peers []*system) (all []warmUp) {
 	return all
 }
 
-// Each kind of load runs for warmStep in a pass. The loads on coordinators have no passes, and end after warmCoordinatorsMax.
+// warmStep is how long each workload runs in one warm-up pass. The coordinator warm-up has no passes, and runs for
+// at most warmCoordinatorsMax.
 const (
 	warmStep            = 5 * time.Second
 	warmCoordinatorsMax = 4 * time.Minute
 )
 
-// hasLevelled reports whether none of the last three passes was 3 % faster than the best one before them.
+// hasLevelled reports whether the warm-up has reached a plateau: none of the last three passes was 3 % faster than
+// the best earlier pass.
 func hasLevelled(speeds []float64) bool {
 	n := len(speeds) - 3
 	return n > 0 && slices.Max(speeds[n:]) < 1.03*slices.Max(speeds[:n])
 }
 
-// warm loads Apache Kafka as the rows will, in passes, until it has stopped getting faster. No pass begins after the limit.
+// warm runs the benchmarks' workloads on Apache Kafka in repeated passes, until Kafka stops getting faster. No new
+// pass starts after `limit`.
 func (f *field) warm(ctx context.Context, limit time.Duration, rows []row) error {
 	peers := slices.DeleteFunc(slices.Clone(f.systems), func(s *system) bool { return s.maker != apacheKafka })
 	loads := warmUpsOf(rows, peers)
@@ -74,7 +78,7 @@ func (f *field) warm(ctx context.Context, limit time.Duration, rows []row) error
 	var speeds []float64
 	began := time.Now()
 	for !hasLevelled(speeds) && time.Since(began) < limit {
-		mean := 1.0 // geometric
+		mean := 1.0 // This is the geometric mean of the speeds.
 		for i, load := range loads {
 			for _, s := range peers {
 				speed, err := load.run(ctx, f, s, fmt.Sprintf("warm-%s-%d-%d", s.name, len(speeds), i))
@@ -94,7 +98,8 @@ func (f *field) warm(ctx context.Context, limit time.Duration, rows []row) error
 	return nil
 }
 
-// run returns the load's rate, or the inverse of its latency where the rate is given.
+// run runs the warm-up workload once, and returns its throughput. For a fixed-rate workload, it returns the inverse
+// of the median latency instead.
 func (w warmUp) run(ctx context.Context, f *field, s *system, topic string) (speed float64, err error) {
 	if w.client != nil {
 		m, err := w.client.measure(ctx, f, s, topic, warmPartitions)
@@ -104,7 +109,7 @@ func (w warmUp) run(ctx context.Context, f *field, s *system, topic string) (spe
 	if w.tls {
 		args = s.overTLS(args)
 	}
-	f.freed = time.Time{} // a rest would warm nothing
+	f.freed = time.Time{} // Skip the usual pause before a load, because idle time warms nothing up.
 	line, err := f.load(ctx, s.withRetention(), topic, warmPartitions, args)
 	values := parse(line).values
 	if p50 := values["produce.p50"]; p50 > 0 {

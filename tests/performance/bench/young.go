@@ -8,14 +8,17 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// The load of a new cluster runs for youngAll seconds. Its first youngFirst are compared with its second half.
+// The new-cluster benchmark runs for youngAll seconds. The throughput of its first youngFirst seconds is compared
+// with that of its second half.
 const youngFirst, youngAll = 3, 12
 
-// firstSeconds starts a cluster and loads it at once.
+// firstSeconds starts a new cluster, loads it immediately, and compares the initial throughput with the later
+// throughput.
 func (r row) firstSeconds(ctx context.Context, f *field, s *system) (measurement, error) {
 	ctx, cancel := context.WithTimeout(ctx, clientMax)
 	defer cancel()
-	if err := touchFirst(ctx, touchSmall); err != nil { // before the start, or the brokers would have that long to get ready
+	// Touch the memory before the brokers start, or they would get that time to warm up.
+	if err := touchFirst(ctx, touchSmall); err != nil {
 		return measurement{}, err
 	}
 	c, err := f.launch(s, filepath.Join(f.dir, s.name+"-young"))

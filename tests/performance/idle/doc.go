@@ -1,4 +1,5 @@
-// Package idle counts how often each piece of the brokers runs while nobody uses them, with few
-// partitions and with many. What runs more often with many is work for each partition on a
-// timer, and is reported with its place. A benchmark measures the processor time of 30 brokers at rest.
+// Package idle tests that idle partitions cause no work. It counts how often each block of broker code runs in an
+// idle cluster, once with few partitions and once with many. Code that runs more often with many partitions does
+// periodic per-partition work, and is reported with its source location. A benchmark also measures the CPU time of
+// 30 idle brokers.
 package idle

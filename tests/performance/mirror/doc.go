@@ -1,5 +1,6 @@
-// Package mirror measures the first copy of a topic beside MirrorMaker 2, and what a link with 10,000 idle partitions
-// costs a broker. The source is Apache Kafka 4.4. It prints figures and judges none:
+// Package mirror benchmarks the initial copy of a topic against MirrorMaker 2, and measures the broker's cost of a
+// mirror link with 10,000 idle partitions. The source cluster is Apache Kafka 4.4. It prints results and asserts no
+// thresholds:
 //
 //	go test -tags rig -bench . -benchtime 1x -timeout 30m ./tests/performance/mirror
 package mirror

@@ -1,2 +1,3 @@
-// Package scale demands that what a broker costs follows its work, and not its size.
+// Package scale tests that a broker's resource usage grows with its workload, and not with the size of its data or
+// cluster.
 package scale

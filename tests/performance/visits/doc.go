@@ -1,6 +1,7 @@
-// Package visits counts how often each piece of three brokers runs while they answer requests,
-// beside few idle partitions and beside many. What runs more often with many is work for each
-// partition, or each topic, on a request or a timer. Package idle does the same for brokers at rest.
+// Package visits tests that requests do no work for idle partitions. It counts how often each block of code runs in
+// three brokers that serve requests, once with few idle partitions and once with many. Code that runs more often
+// with many does work per partition or per topic, in a request or on a timer. Package idle does the same for
+// brokers without requests.
 //
-// It also measures what the visitors of the console add to the memory of a broker.
+// The package also measures how much memory the users of the web console add to a broker.
 package visits

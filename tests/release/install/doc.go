@@ -1,4 +1,4 @@
-// Package install installs a release as its users do: the .deb in a clean Debian, also over a running cluster of an older
-// version, and the container images on Podman. `make dist` builds the release in a fresh clone, twice, to see that the bytes
-// are the same. CI only unpacks the .deb, and passes a record through the broker in it.
+// Package install tests installing a release as users do: the .deb on a clean Debian, including an upgrade of a
+// running cluster, and the container images on Podman. `make dist` builds the release twice in a fresh clone, to
+// check that the build is reproducible. CI only unpacks the .deb, and sends one record through the packaged broker.
 package install

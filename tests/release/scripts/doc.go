@@ -1,3 +1,3 @@
-// Package scripts runs the start scripts of the compat image with this machine's shell, and a program that only says how
-// it was called. tests/release/install runs them in the image.
+// Package scripts tests the start scripts of the Kafka-compatible container image with this machine's shell, using
+// a stub program that prints how it was called. tests/release/install runs the same scripts inside the image.
 package scripts

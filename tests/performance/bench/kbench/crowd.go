@@ -13,14 +13,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// greetEvery is how often a connection of a crowd asks something: as seldom as a client that
-// only shows that it is alive.
+// greetEvery is the interval between requests on each idle connection. It resembles a client that only sends
+// keep-alives.
 const greetEvery = 10 * time.Second
 
-// crowd is connections that are open beside a load.
+// crowd is a set of mostly idle connections that stay open during a workload.
 type crowd []net.Conn
 
-// gather opens so many connections, to each broker in turn. Each has had an answer when it returns.
+// gather opens n connections, round robin across the brokers. It returns once each connection has received a
+// response.
 func gather(ctx context.Context, addr string, n int) (all crowd, err error) {
 	brokers := strings.Split(addr, ",")
 	var dialer net.Dialer
@@ -40,11 +41,11 @@ func gather(ctx context.Context, addr string, n int) (all crowd, err error) {
 
 func (all crowd) close() {
 	for _, c := range all {
-		_ = c.Close() // nothing is under way
+		_ = c.Close() // No request is in flight, so the error does not matter.
 	}
 }
 
-// murmur has one connection after the other ask, until ctx ends, and counts those without an answer.
+// murmur sends a request on each connection in turn until ctx ends, and counts the failed requests in `failed`.
 func (all crowd) murmur(ctx context.Context, failed *atomic.Int64) {
 	began := time.Now()
 	for i := 0; len(all) > 0 && ctx.Err() == nil; i++ {
@@ -57,7 +58,7 @@ func (all crowd) murmur(ctx context.Context, failed *atomic.Int64) {
 
 var greeting = kmsg.NewRequestFormatter(kmsg.FormatterClientID("crowd")).AppendRequest(nil, kmsg.NewPtrApiVersionsRequest(), 1)
 
-// greet asks which requests the broker knows, and reads the answer.
+// greet sends an ApiVersions request, and reads the response.
 func greet(c net.Conn) error {
 	if err := c.SetDeadline(time.Now().Add(totalMax)); err != nil {
 		return err

@@ -10,11 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// formMax is how long groups may take to get their partitions.
+// formMax is the timeout for all consumer groups to receive their assignments.
 const formMax = time.Minute
 
-// members are the only ones of -groups groups, each of which reads the whole topic and commits. It returns when all have
-// their partitions. The caller closes them, also after an error.
+// members starts the consumer groups that the flag -groups requests, with one member each. Each member reads the
+// whole topic and commits offsets. The method returns when all members have their assignments. The caller must
+// close the clients, even after an error.
 func (o options) members(ctx context.Context) (all []*kgo.Client, err error) {
 	assigned := make(chan struct{}, o.groups)
 	for k := range o.groups {

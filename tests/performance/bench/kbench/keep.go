@@ -8,11 +8,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// keepStep is how much is deleted or reserved at once, like a segment of another broker.
+// keepStep is the number of bytes that are deleted or preallocated at once. It corresponds to a segment in a real
+// broker.
 const keepStep = 64 << 20
 
-// retain deletes, every second, the beginning of each file that has more than keep bytes, and
-// reserves as much room at its end. What is deleted reads as zeroes.
+// retain simulates size-based retention until ctx ends. Every second, it frees the start of each file that holds
+// more than `keep` bytes, and preallocates the same amount at the file's end. Freed ranges read as zeroes.
 func (d *disk) retain(ctx context.Context, keep int64) {
 	starts := make([]int64, len(d.files))
 	for ctx.Err() == nil {
@@ -21,7 +22,7 @@ func (d *disk) retain(ctx context.Context, keep int64) {
 	}
 }
 
-// trim does that once. starts are the positions below which the files are empty.
+// trim runs one pass of size-based retention. starts[i] is the position below which file i has already been freed.
 func (d *disk) trim(starts []int64, keep int64) {
 	d.mu.Lock()
 	sizes := slices.Clone(d.sizes)

@@ -11,7 +11,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// series is one figure for each second of a load.
+// series holds one value for each second of a workload.
 type series []float64
 
 func (s series) String() string {
@@ -22,7 +22,7 @@ func (s series) String() string {
 	return "each[" + strings.Join(words, " ") + "]"
 }
 
-// rates says by how much count grew in each second until ctx ended, multiplied by scale.
+// rates samples `count` every second until ctx ends, and returns its increase per second, multiplied by `scale`.
 func rates(ctx context.Context, count *atomic.Int64, scale float64) (s series) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -38,13 +38,13 @@ func rates(ctx context.Context, count *atomic.Int64, scale float64) (s series) {
 	}
 }
 
-// timeline has a histogram of microseconds for each second.
+// timeline holds one latency histogram, in microseconds, for each second of a workload.
 type timeline struct {
 	mu      sync.Mutex
 	seconds []*hdrhistogram.Histogram
 }
 
-// add takes down how long something took that was due so long after the start.
+// add records the latency `took` of an operation that was scheduled at `due` after the workload's start.
 func (t *timeline) add(due, took time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -52,10 +52,10 @@ func (t *timeline) add(due, took time.Duration) {
 	for len(t.seconds) <= at {
 		t.seconds = append(t.seconds, hdrhistogram.New(1, time.Hour.Microseconds(), 2))
 	}
-	_ = t.seconds[at].RecordValue(took.Microseconds()) // only what is longer than an hour is refused
+	_ = t.seconds[at].RecordValue(took.Microseconds()) // Only a latency above one hour is rejected.
 }
 
-// p99 is in milliseconds.
+// p99 returns the 99th percentile latency of each second, in milliseconds.
 func (t *timeline) p99() (s series) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
