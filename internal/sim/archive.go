@@ -17,10 +17,11 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// archived is the feature in which the cluster makes backups, and a topic is restored from one.
+// archived names the simulation feature in which the cluster takes continuous backups and restores a topic from a
+// backup.
 const archived = "archive"
 
-// What happens there.
+// These are the names of the event counters for archive uploads and deletions.
 const (
 	uploadsOvertaken = "uploads overtaken"
 	distrusted       = "manifests distrusted"
@@ -37,7 +38,8 @@ const (
 	sweepEvery  = 2 * time.Second
 )
 
-// archiving is the store and its operator. A world without the feature has nil.
+// archiveFeature simulates the backup archive: the object store and the operator who configures backups. The
+// pointer is nil in a simulation without backups.
 type archiving struct {
 	w     *World
 	shelf *shelf
@@ -62,7 +64,8 @@ func armArchive(w *World) {
 	w.after(time.Second, x.operate)
 }
 
-// beginArchiving starts what a process does for the archive.
+// beginArchiving starts the broker's background backup work: uploading and restoring, deleting unneeded objects,
+// and creating restore points.
 func (n *node) beginArchiving() {
 	buffers := archive.NewBuffers(1)
 	when := func(f func(*archiving, *errand)) func(*errand) {
@@ -86,7 +89,8 @@ func (x *archiving) of(e *errand) archive.Archive {
 	return archive.Archive{Store: remoteShelf{x.shelf, e}, ID: archiveID}
 }
 
-// operate sets the history, and at times takes the topic out of the backups for a moment.
+// operate acts as the operator: it sets how long restore points are kept, and occasionally excludes the topic from
+// backups for a short time.
 func (x *archiving) operate() {
 	w := x.w
 	w.after(w.upTo(time.Second), x.operate)
@@ -110,7 +114,8 @@ func (x *archiving) operate() {
 	}
 }
 
-// logOf is what a leader knows of its log, and of its manifest in an image.
+// logOf describes the leader's log relative to the partition's backup manifest in `image`, with any planted faults
+// applied. ok is false if this replica has nothing to upload because, for example, it is not the leader.
 func (r *replica) logOf(image *meta.Image) (l catalog.Log, ok bool) {
 	state, exists := image.Partition(r.id)
 	if !exists || !r.isOpen() || r.isInternal() || !image.Archive().IsOwned() {
@@ -132,7 +137,7 @@ func (r *replica) logOf(image *meta.Image) (l catalog.Log, ok bool) {
 	return l, ok
 }
 
-// upload does the next task of a leader, and offers its manifest.
+// upload runs the next backup upload of a partition leader and submits the resulting manifest to the controller.
 func (x *archiving) upload(e *errand, r *replica, buffers *archive.Buffers) {
 	w, image := x.w, e.n.quorum.Image()
 	l, leads := r.logOf(image)
@@ -140,7 +145,7 @@ func (x *archiving) upload(e *errand, r *replica, buffers *archive.Buffers) {
 		return
 	}
 	a, m, want, now := image.Archive(), image.Manifest(r.id), r.want, stampOf(w.moment())
-	if w.chance(10) { // as if it had a full chunk
+	if w.chance(10) { // Upload everything up to the LSO, as if a full chunk had accumulated.
 		want.End = l.Stable
 	}
 	task := catalog.Next(m, l, want, w.chance(2), now)
@@ -150,7 +155,9 @@ func (x *archiving) upload(e *errand, r *replica, buffers *archive.Buffers) {
 	if m != nil && m.State != meta.Excluded && !l.Fits && l.Start < m.End && !w.hasLost(r.id) {
 		w.find("%s is uploaded anew, and has lost nothing of %+v", r, *m)
 	}
-	if task.Chunks = 1 + w.r.IntN(16); !w.chance(4) { // a round that is under way spares nothing
+	// Usually protect tombstones during the upload. Skipping this simulates a compaction round that was already
+	// running.
+	if task.Chunks = 1 + w.r.IntN(16); !w.chance(4) {
 		defer r.p.SpareTombstones()()
 	}
 	u := archive.Upload{Archive: x.of(e), Replica: bentReplica{r.p, w.plant.upload, l.Told}, Task: task, Previous: m,
@@ -175,13 +182,14 @@ func (x *archiving) upload(e *errand, r *replica, buffers *archive.Buffers) {
 	}
 }
 
-// hasLost reports whether a recovery may have given up records of a partition.
+// hasLost reports whether a forced recovery may have discarded records of the partition.
 func (w *World) hasLost(id kafka.TopicIDPartition) bool {
-	p, _ := w.check.newest.Partition(id) // one that is gone has none
+	p, _ := w.check.newest.Partition(id) // A deleted partition yields the zero value, which has no losses.
 	return p.Forced.LostAt() > 0
 }
 
-// sweeper has the settings confirmed. It is nil where nothing may be deleted.
+// sweeper confirms the settings with the controller and returns a Sweep for deleting backup objects. It returns nil
+// if nothing may be deleted.
 func (x *archiving) sweeper(e *errand) *archive.Sweep {
 	n := e.n
 	if a := n.quorum.Image().Archive(); !a.IsOwned() || a.Horizon == 0 || e.submit(controller.Confirm()) != nil {
@@ -195,7 +203,8 @@ func (x *archiving) sweeper(e *errand) *archive.Sweep {
 	return &archive.Sweep{Archive: x.of(e), Of: image.Archive(), Confirmed: confirmed}
 }
 
-// sweep deletes what the partitions that are led here had before the oldest point.
+// sweep deletes the backup objects that predate the oldest retained restore point, for each partition that this
+// broker leads.
 func (x *archiving) sweep(e *errand) {
 	w, n := x.w, e.n
 	s := x.sweeper(e)
@@ -221,7 +230,7 @@ func (x *archiving) sweep(e *errand) {
 	w.result.Faults[objectsSwept] += int(s.Deleted)
 }
 
-// unrest says what is not as it should be in peace. It takes nil for a world without the feature.
+// pending returns a message while a restore is still running, and "" otherwise. The receiver may be nil.
 func (x *archiving) unrest() string {
 	if x == nil {
 		return ""
@@ -229,7 +238,8 @@ func (x *archiving) unrest() string {
 	return unless(!slices.ContainsFunc(x.w.check.newest.Restores(), (*meta.Restore).IsRunning), "a restore has not ended")
 }
 
-// rest wants a point that lacks nothing, and reads all that are kept once more.
+// finalCheck waits for a complete restore point of every partition, and then reads all retained restore points
+// again.
 func (x *archiving) rest() {
 	if x == nil || x.w.load.isPurged() {
 		return
@@ -241,7 +251,8 @@ func (x *archiving) rest() {
 	x.check.rest()
 }
 
-// awaitComplete waits for a point that begins from a time on, and has all of a partition.
+// awaitComplete runs the simulation until a restore point that began at or after the time `from` holds all records
+// of the partition.
 func (x *archiving) awaitComplete(id kafka.TopicIDPartition, from time.Duration) {
 	x.w.await("no point is complete", func() string {
 		isOver := x.check.completeAt[id] >= from || x.w.load.isPurged()

@@ -15,34 +15,38 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// completeParts counts the partitions of points that had records, and lacked none.
+// completeParts names the counter of partitions that were read from a restore point, were not empty, and had no
+// missing records.
 const completeParts = "complete partitions read"
 
-// archiveCheck reads every point as soon as it has a name, and sees every deletion.
+// archiveCheck verifies backups. It reads each restore point as soon as the metadata records it, and checks every
+// deletion from the object store.
 type archiveCheck struct {
 	w      *World
 	store  objects.Store
 	points map[meta.PointID]*checkedPoint
 	order  []meta.PointID
-	// expiredBelow is the highest horizon that the metadata has had.
+	// expiredBelow is the highest expiry horizon seen in the metadata. Restore points below it have expired.
 	expiredBelow meta.PointID
-	// starts are the highest that any replica has had.
+	// starts holds, for each partition, the highest log start offset that any replica has had.
 	starts map[kafka.TopicIDPartition]kafka.Offset
-	// completeAt is when the last point began that had all of a partition, and lacks what the last one says of it.
+	// completeAt holds, per partition, the start time of the last restore point that had all its records. lacks
+	// holds the latest restore point's description of what is missing.
 	completeAt map[kafka.TopicIDPartition]time.Duration
 	lacks      map[kafka.TopicIDPartition]string
-	// Points of the partition that began before rewoundUntil may have records that the checkers have not seen.
+	// rewound is the partition that undergoes a forced recovery. Its restore points that began before rewoundUntil
+	// may hold records that the checkers never saw.
 	rewound      kafka.TopicIDPartition
 	rewoundUntil time.Duration
 }
 
 type checkedPoint struct {
 	*catalog.Point
-	needs   map[string]bool // the objects that were read for it
+	needs   map[string]bool // needs holds the names of the objects that were read for this restore point.
 	records map[kafka.TopicIDPartition][]plainRecord
 }
 
-// plainRecord is what a consumer gets.
+// plainRecord is a record as a consumer sees it, in a form that can be compared with ==.
 type plainRecord struct {
 	At         kafka.Offset
 	Time       kafka.Timestamp
@@ -59,7 +63,8 @@ func newArchiveCheck(w *World, store objects.Store) *archiveCheck {
 		completeAt: map[kafka.TopicIDPartition]time.Duration{}, lacks: map[kafka.TopicIDPartition]string{}}
 }
 
-// looked and applied take nil for a world without the feature.
+// noteLogStart records a replica's log start offset for the backup checker. Like applied, it accepts a nil
+// receiver.
 func (x *archiving) looked(r *replica, start kafka.Offset) {
 	if x != nil {
 		x.check.starts[r.id] = max(x.check.starts[r.id], start)
@@ -72,7 +77,8 @@ func (x *archiving) applied(image *meta.Image) {
 	}
 }
 
-// debt is what a point has to have: the offsets that are committed, and not deleted, when its starts have been noted.
+// requiredRanges holds the offsets that a complete restore point must contain: those that were committed and not
+// deleted when its start offsets were recorded.
 type debt struct {
 	began    time.Duration
 	from, to map[kafka.TopicIDPartition]kafka.Offset
@@ -86,7 +92,7 @@ func (c *archiveCheck) owed(began time.Duration) debt {
 	return d
 }
 
-// noting is a store that notes what is read.
+// readRecorder wraps an object store and records the name of every object that is read.
 type noting struct {
 	objects.Store
 	names map[string]bool
@@ -103,7 +109,7 @@ func (c *archiveCheck) read(id meta.PointID, p *checkedPoint, t *catalog.Topic, 
 	for at := part.From; at < part.To; {
 		piece, err := cursor.Read(c.w.context, at, 1<<20)
 		for rest := piece.Batches; err == nil && len(rest) > 0; {
-			h, _ := record.ParseHeader(rest) // the cursor has
+			h, _ := record.ParseHeader(rest) // The cursor has already validated the header.
 			err = record.Iterate(rest[:h.Size()], 0, func(r record.Record) error {
 				if r.Offset >= at && !h.IsFiller() {
 					list = append(list, plainOf(r))
@@ -120,11 +126,13 @@ func (c *archiveCheck) read(id meta.PointID, p *checkedPoint, t *catalog.Topic, 
 	return list
 }
 
-// recorded is told of a point that the metadata has a name for. From now on it may be in the store.
+// checkPoint reads a restore point that the metadata has just recorded, and compares it with the committed records.
+// From this moment the point may be in the object store.
 func (c *archiveCheck) recorded(id meta.PointID, point *catalog.Point, owed debt) {
 	p := &checkedPoint{point, map[string]bool{archiveID + "/" + catalog.PointName(id, catalog.KindPoint): true},
 		map[kafka.TopicIDPartition][]plainRecord{}}
-	if c.w.note("point %s: %+v", id, point.Body.Topics); !c.isKept(id) { // its controller was paused
+	// The point has already expired, because the controller that made it was paused.
+	if c.w.note("point %s: %+v", id, point.Body.Topics); !c.isKept(id) {
 		return
 	}
 	c.points[id], c.order = p, append(c.order, id)
@@ -153,7 +161,8 @@ func (c *archiveCheck) recorded(id meta.PointID, point *catalog.Point, owed debt
 	}
 }
 
-// committedIn lists what a reader of committed records gets of some offsets, if nothing was ever removed.
+// committedIn returns the records in [from, to) that a read_committed consumer would get if nothing had ever been
+// deleted or compacted.
 func (c *checker) committedIn(id kafka.TopicIDPartition, from, to kafka.Offset) (list []plainRecord) {
 	for _, x := range c.historyOf(id).before(from, to) {
 		if x.count > 0 && c.ledger.counts(id, x) {
@@ -163,8 +172,8 @@ func (c *checker) committedIn(id kafka.TopicIDPartition, from, to kafka.Offset) 
 	return list
 }
 
-// compare: a point has the committed records of its offsets and no others. Where the topic is compacted it may lack some, if its
-// reader still ends with the last value of each key.
+// compare checks that a restore point holds exactly the committed records of its offset range. For a compacted
+// topic, records may be missing as long as a consumer still ends up with the last value of each key.
 func (c *archiveCheck) compare(what string, id kafka.TopicIDPartition, part catalog.Partition, got []plainRecord) {
 	w := c.w
 	if end := w.check.ledger.decidedBelow(id, w.check.historyOf(id).end()); part.From < part.To && part.To > end {
@@ -201,7 +210,7 @@ func (c *archiveCheck) isKept(id meta.PointID) bool {
 	return id.Compare(c.expiredBelow) >= 0 || slices.ContainsFunc(c.w.check.newest.Restores(), isRead)
 }
 
-// deletes: no object of a point that is kept is deleted.
+// checkDelete fails the simulation if the object being deleted is needed by a restore point that is still retained.
 func (c *archiveCheck) deletes(by *node, name string) {
 	for _, id := range c.order {
 		if c.points[id].needs[name] && c.isKept(id) {
@@ -210,7 +219,7 @@ func (c *archiveCheck) deletes(by *node, name string) {
 	}
 }
 
-// restored: a restored topic has the records of its point, at their offsets.
+// checkRestored verifies that a restored topic has exactly the records of its restore point, at the same offsets.
 func (c *archiveCheck) restored(id meta.PointID, t *meta.Topic) {
 	for _, p := range t.Partitions {
 		want := c.points[id].records[kafka.TopicIDPartition{TopicID: t.Mirror.SourceID, Partition: p.Index}]
@@ -220,7 +229,8 @@ func (c *archiveCheck) restored(id meta.PointID, t *meta.Topic) {
 	}
 }
 
-// rest: every point that the metadata calls stored reads as it did when it was made.
+// finalCheck verifies that every restore point that the metadata lists as stored still has the records it had when
+// it was created.
 func (c *archiveCheck) rest() {
 	for _, stored := range c.w.check.newest.Points() {
 		if stored.Stored == 0 {

@@ -13,16 +13,17 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// gone checks that a cluster at rest has removed all that it has to, from every disk.
+// removalCheck verifies that an idle cluster has removed from every disk all data that retention, compaction,
+// deletions and reassignments require it to remove.
 type gone struct {
 	w  *World
-	at time.Duration // what is due then counts
+	at time.Duration // at is when the check began. Data that was due for removal by then must go.
 }
 
-// shortLag is the longest lag of compaction, in milliseconds, that a world waits for.
+// shortLag is the longest compaction lag, in milliseconds, that the simulation waits out.
 const shortLag = 1024
 
-// datedWithin is how far ahead something may be dated, so that a world can wait for it.
+// datedWithin is how far in the future a timestamp may be for the simulation to still wait until it passes.
 const datedWithin = 10 * time.Second
 
 func (w *World) awaitGone() {
@@ -55,8 +56,9 @@ func (g gone) keptBy(n *node) string {
 	return g.strays(n)
 }
 
-// overLimit: a leader's oldest segment has a record that is young enough, and without it the log is below retention.bytes.
-// A group that has not committed it holds it, up to retention.groups.max.ms.
+// overLimit returns a message if the leader's oldest segment should have been deleted under retention.ms or
+// retention.bytes, and "" otherwise. A group in retention.groups that has not committed past the segment holds it
+// back, for up to retention.groups.max.ms.
 func (g gone) overLimit(r *replica) string {
 	o, demand := r.p.Offsets(), g.w.check.retention.demands()
 	if !o.Leading || o.LogStart == o.LogEnd || !g.w.plan.isOperated() {
@@ -67,7 +69,8 @@ func (g gone) overLimit(r *replica) string {
 		end = closed[0].End
 	}
 	demand = g.w.check.unread.demands(demand, r.id, end)
-	// In a compacted topic retention.bytes waits for the cleaner, which runs only in compacted worlds.
+	// On a compacted topic retention.bytes waits for the log cleaner, which runs only in simulations with the
+	// compaction feature.
 	waitsInVain := r.p.Config().Compact && !g.w.plan.compacted
 	if len(closed) > 0 && !waitsInVain && r.l.Size()-closed[0].Size >= demand.Bytes {
 		return fmt.Sprintf("has %d bytes, and retention.bytes is %d", r.l.Size(), demand.Bytes)
@@ -78,10 +81,11 @@ func (g gone) overLimit(r *replica) string {
 	return ""
 }
 
-// belowStart: every replica starts where its leader does, behind every acknowledged trim, and has no file of earlier records.
+// belowStart returns a message if the replica's log start offset is below the leader's or below an acknowledged
+// DeleteRecords, or if the replica still has files of earlier records. Otherwise it returns "".
 func (g gone) belowStart(r *replica) string {
 	start := r.l.Start()
-	p, _ := g.w.check.newest.Partition(r.id) // one that is gone has no leader
+	p, _ := g.w.check.newest.Partition(r.id) // A deleted partition yields the zero value, which has no leader.
 	if s := g.w.check.shadows[place{p.Leader, r.id}]; s != nil && start < s.start {
 		return fmt.Sprintf("starts at %d, and its leader at %d", start, s.start)
 	}
@@ -97,7 +101,9 @@ func (g gone) belowStart(r *replica) string {
 	if err != nil {
 		return err.Error()
 	}
-	var older []string // the last of them has the start
+	// older lists the segment files whose base offset is at most the log start offset. Only the last of them is
+	// needed.
+	var older []string
 	for _, e := range entries {
 		name, extension, _ := strings.Cut(e.Name, ".")
 		if base, err := strconv.ParseInt(name, 10, 64); err == nil && strings.HasPrefix(extension, "log") && kafka.Offset(base) <= start {
@@ -107,13 +113,15 @@ func (g gone) belowStart(r *replica) string {
 	return unless(len(older) <= 1 || start == 0, fmt.Sprintf("starts at %d, and has the files %v", start, older))
 }
 
-// uncompacted: no replica has two values of a key, a record of an aborted transaction, or a tombstone before its last record.
+// uncompacted returns a message if the replica still has a superseded value, an aborted record, or an expired
+// tombstone before its last record. Otherwise it returns "".
 func (g gone) uncompacted(r *replica) string {
 	c, settings := g.w.check, r.p.Config()
 	if !g.w.plan.compacted || !c.retention.demands().Compacts {
 		return ""
 	}
-	if t := c.newest.TopicByID(r.id.TopicID); t.IsHeld() { // for as long as it was deleted, which may outlast the wait
+	// After an undelete, cleanup is suspended for as long as the topic was deleted, which may outlast this wait.
+	if t := c.newest.TopicByID(r.id.TopicID); t.IsHeld() {
 		isLong := time.UnixMilli(int64(t.HeldUntil)).After(epochOfWorld.Add(g.at + peaceMax/2))
 		return unless(isLong, "is still held after its undelete")
 	}
@@ -138,8 +146,8 @@ func (g gone) uncompacted(r *replica) string {
 	return unless(err == nil, fmt.Sprint("is not compacted: ", err))
 }
 
-// strays: no disk has the directory of a purged topic, or of a replica that has moved away. A broker that has no word of
-// it keeps the directory, and warns.
+// strayDirs returns a message if the broker still has the directory of a purged topic or of a replica that was
+// reassigned away. A broker that never learned of the removal is allowed to keep the directory, and warns about it.
 func (g gone) strays(n *node) string {
 	dirs, err := n.dir.PartitionDirs()
 	if err != nil {

@@ -11,23 +11,26 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// commitLabel is the metadata of a commit's offsets, by which answers and records show whose they are.
+// Each simulated offset commit carries a numbered label in its offset metadata, so that responses and log records
+// can be traced back to the commit.
 const (
 	commitMark  = "commit #"
 	commitLabel = commitMark + "%d;"
 )
 
-// offsetCommit is one request.
+// offsetCommit is one OffsetCommit or TxnOffsetCommit request of a simulated consumer.
 type offsetCommit struct {
 	by      *member
 	label   string
 	request wire.OffsetCommitRequest
-	batch   *txnBatch // nil: it is in no transaction
+	batch   *txnBatch // batch is nil unless the commit is part of a transaction.
 	at      turn
-	rivals  map[int32]*member // who else had its partitions when it arrived
+	// otherOwners holds, by partition, any other consumer that owned the partition when the request arrived.
+	rivals map[int32]*member
 }
 
-// turn is the place of a call among those that coordinators have taken, which is its place in their log.
+// callOrder is the position of a request among all that the group coordinators have received. It matches the order
+// in the coordinator's log.
 type turn struct {
 	epoch  kafka.LeaderEpoch
 	number int
@@ -41,10 +44,10 @@ func (c *offsetCommit) partitions() []wire.OffsetCommitRequestTopicPartition {
 	return c.request.Topics[0].Partitions
 }
 
-// counts is false until its transaction is committed.
+// isEffective reports whether the commit is outside any transaction, or its transaction has committed.
 func (c *offsetCommit) counts() bool { return c.batch == nil || c.batch.work.result == committed }
 
-// accepted is the answer that all is stored.
+// accepted builds an OffsetCommit response that reports success for every partition.
 func (c *offsetCommit) accepted() host.Outcome {
 	var t wire.OffsetCommitResponseTopic
 	for _, p := range c.partitions() {
@@ -53,7 +56,7 @@ func (c *offsetCommit) accepted() host.Outcome {
 	return host.Outcome{Value: &wire.OffsetCommitResponse{Topics: []wire.OffsetCommitResponseTopic{t}}}
 }
 
-// labelledIn finds the commit whose label is among some bytes, nil if there is none.
+// labelledIn returns the offset commit whose label occurs in b, or nil if b contains no known label.
 func (x *groups) labelledIn(b []byte) *offsetCommit {
 	var number int
 	_, rest, _ := bytes.Cut(b, []byte(commitMark))
@@ -63,18 +66,18 @@ func (x *groups) labelledIn(b []byte) *offsetCommit {
 	return x.commits[number]
 }
 
-// offsetBook checks what the consumers of one group are told.
+// offsetCheck verifies the partition ownership and the committed offsets that the consumers of one group observe.
 type offsetBook struct {
 	of         *readers
 	partitions []bookmark
 	calls      int
 }
 
-// bookmark is what is known of a group in one partition.
+// partitionOffsets is what the checker knows about one group's progress in one partition.
 type bookmark struct {
 	acked     []*offsetCommit
-	processed kafka.Offset // every record below was, by some consumer
-	told      kafka.Offset // by the last answer to OffsetFetch
+	processed kafka.Offset // Every record below this offset was processed by some consumer.
+	told      kafka.Offset // lastFetched is the offset in the latest OffsetFetch response.
 }
 
 func (b *offsetBook) nextTurn(h *groupHost) turn {
@@ -82,7 +85,8 @@ func (b *offsetBook) nextTurn(h *groupHost) turn {
 	return turn{h.epoch(), b.calls}
 }
 
-// rival is another consumer that has a partition, and a session that cannot have ended; nil: none.
+// otherOwner returns a consumer other than m that owns the partition and whose session cannot have expired yet, or
+// nil if there is none.
 func (b *offsetBook) rival(m *member, partition int32) *member {
 	for _, other := range b.of.members {
 		if other != m && other.hasLease() && other.claims[partition] != nil {
@@ -92,7 +96,7 @@ func (b *offsetBook) rival(m *member, partition int32) *member {
 	return nil
 }
 
-// owns: no partition has two owners.
+// checkSoleOwner fails the simulation if another consumer with a live session owns one of m's partitions.
 func (b *offsetBook) owns(m *member) {
 	for i, c := range m.claims {
 		if other := b.rival(m, int32(i)); c != nil && other != nil && m.hasLease() {
@@ -112,7 +116,8 @@ func (b *offsetBook) arrived(c *offsetCommit, h *groupHost) {
 	}
 }
 
-// answered: nobody commits for a partition that another one has. It reports whether all offsets are acknowledged.
+// answered checks an OffsetCommit response: no commit may be accepted for a partition that another consumer owned.
+// It reports whether all offsets were acknowledged.
 func (b *offsetBook) answered(c *offsetCommit, o host.Outcome) bool {
 	r, ok := o.Value.(*wire.OffsetCommitResponse)
 	if !ok {
@@ -136,8 +141,9 @@ func (b *offsetBook) answered(c *offsetCommit, o host.Outcome) bool {
 	return stored == len(c.partitions())
 }
 
-// fetched: an answer has an offset that was committed, and none older than one that was acknowledged before its turn. "No offset"
-// is older than all: it sends a consumer to the end of the partition.
+// fetched checks one partition of an OffsetFetch response. The offset must have been committed, and must not be
+// older than a commit that was acknowledged and arrived before the fetch. "No offset" counts as older than any
+// commit, because it sends a consumer to the end of the partition.
 func (b *offsetBook) fetched(p wire.OffsetFetchResponseGroupTopicPartition, at turn) {
 	w, mark := b.of.w, &b.partitions[p.Partition]
 	got := w.load.groups.labelledIn([]byte(*p.Metadata))
@@ -157,7 +163,8 @@ func (b *offsetBook) fetched(p wire.OffsetFetchResponseGroupTopicPartition, at t
 	mark.told = max(kafka.Offset(p.Offset), 0)
 }
 
-// processed: a group may read a record twice, and leaves none out.
+// processed notes that the group has consumed [from, to), and fails the simulation if records were skipped. Reading
+// a record twice is allowed.
 func (b *offsetBook) processed(partition int, from, to kafka.Offset) {
 	mark := &b.partitions[partition]
 	if from > mark.processed {

@@ -17,27 +17,29 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// jobBook holds the share group to its promise. It sees requests as they arrive and replies as they leave, and its times are the
-// world's steps.
+// shareCheck verifies the delivery guarantees of the share group. It sees requests as they arrive at a broker and
+// responses as they leave. Its times are simulation step numbers.
 type jobBook struct {
 	w        *World
 	settings config.ShareGroup
 	queues   map[kafka.TopicIDPartition]*jobQueue
 	resets   []*resetting
-	lost     *lostJobs // nil until that act
+	lost     *lostJobs // lost is nil until the final forced-recovery scenario begins.
 }
 
-// jobQueue is what is known of one share-partition.
+// sharePartition is what the checker knows about one share-partition.
 type jobQueue struct {
-	jobs     map[kafka.Offset]*job
-	first    kafka.Offset // where its first state began; NoOffset: nobody was told one
-	logStart kafka.Offset // the highest that a replica has had
+	jobs map[kafka.Offset]*job
+	// first is the start offset of the share-partition's first state, or NoOffset until a coordinator has returned
+	// a state.
+	first    kafka.Offset
+	logStart kafka.Offset // logStart is the highest log start offset that any replica has had.
 }
 
-// job is one record.
+// shareRecord is the delivery history of one record in a share group.
 type job struct {
-	claims     []*acks // the requests that accept it
-	accepted   *acks   // the last of them that was confirmed
+	claims     []*acks // accepts lists the requests that acknowledged the record with Accept.
+	accepted   *acks   // accepted is the last accepting request that the broker confirmed.
 	isRejected bool
 	deliveries int
 	letteredAt int
@@ -48,15 +50,15 @@ func (j *job) String() string {
 		j.deliveries, len(j.claims), j.isRejected, j.letteredAt)
 }
 
-// acks are the acknowledgements of one request for one partition.
+// partitionAcks holds the acknowledgements that one share consumer request carries for one partition.
 type acks struct {
 	dispatching.Named
 	at      int
 	epoch   kafka.LeaderEpoch
-	isEmpty bool // it was refused, and has had no effect
+	isEmpty bool // isEmpty is true if the broker refused the acknowledgements, so that they had no effect.
 }
 
-// claims are those of a request.
+// requestAcks holds all acknowledgements of one share consumer request, and the broker that received it.
 type claims struct {
 	at   *node
 	list []*acks
@@ -76,7 +78,8 @@ func (c *acks) each(fn func(kafka.Offset, queued.Verdict)) {
 	}
 }
 
-// resetting is a reset that has reached a coordinator. Unless it is refused it may have taken effect.
+// shareReset is a request to reset the share group's offsets that has reached a coordinator. Unless it was refused,
+// it may have taken effect.
 type resetting struct {
 	to                     []share.Target
 	at                     int
@@ -87,7 +90,7 @@ func newJobBook(w *World, settings config.ShareGroup) jobBook {
 	return jobBook{w: w, settings: settings, queues: map[kafka.TopicIDPartition]*jobQueue{}}
 }
 
-// topic is the one that new workers read.
+// topic returns the ID of the topic that newly started share consumers read.
 func (b *jobBook) topic() kafka.TopicID {
 	if b.lost != nil {
 		return b.lost.id.TopicID
@@ -109,7 +112,7 @@ func (q *jobQueue) at(o kafka.Offset) *job {
 	return q.jobs[o]
 }
 
-// looked takes nil for a world without the feature.
+// noteLogStart records a replica's log start offset for the share group checker. The receiver may be nil.
 func (x *jobs) looked(r *replica, start kafka.Offset) {
 	if x != nil {
 		q := x.book.of(r.id)
@@ -130,7 +133,8 @@ func (b *jobBook) mayBeResetSince(step int) bool {
 	return slices.ContainsFunc(b.resets, func(r *resetting) bool { return r.at >= step && !r.isRefused })
 }
 
-// responded notes where the group begins: at the earliest, that is no later than the log does.
+// responded records each share-partition's initial start offset from a coordinator's response. With the reset
+// strategy "earliest", that offset must not be above the log start offset.
 func (b *jobBook) responded(by *node, request wire.Request, response wire.Message) {
 	if b.w.o.Trace != nil {
 		b.w.note("%s answers %s with %+v", by, describe(request), response)
@@ -162,7 +166,7 @@ func describe(request wire.Request) (text string) {
 		return fmt.Sprintf("%d bytes of dead letters", len(q.Records))
 	case *wire.StoreQueuesRequest:
 		for _, x := range q.Queues {
-			s, _ := queued.Decode(x.State) // a load may have none
+			s, _ := queued.Decode(x.State) // A request that only loads state may carry none.
 			text += fmt.Sprintf("[call %d for partition %d in epoch %d: %+v]", x.Number, x.Partition, x.LeaderEpoch, s)
 		}
 	}
@@ -223,7 +227,8 @@ func (b *jobBook) replied(all claims, o *dispatching.Outcome) {
 	}
 }
 
-// confirmed: a job is accepted once, and the dead letter of a reject is committed before its answer.
+// confirmed checks an acknowledgement that the broker has confirmed. A record may be accepted only once, and a
+// rejected record's dead letter must be committed before the confirmation.
 func (b *jobBook) confirmed(c *acks, o kafka.Offset, v queued.Verdict) {
 	q := b.of(c.TopicIDPartition)
 	switch j := q.at(o); v {
@@ -246,7 +251,8 @@ func (b *jobBook) confirmed(c *acks, o kafka.Offset, v queued.Verdict) {
 	}
 }
 
-// recordsIn: a reply has committed batches, and never a damaged byte. It returns the offsets of their records.
+// recordsIn checks that a ShareFetch response holds only committed, uncorrupted batches, and returns the offsets of
+// their records.
 func (b *jobBook) recordsIn(by *node, o *dispatching.Outcome) map[kafka.Offset]bool {
 	offsets := map[kafka.Offset]bool{}
 	for rest := o.Records; len(rest) > 0; {
@@ -269,11 +275,12 @@ func (b *jobBook) recordsIn(by *node, o *dispatching.Outcome) map[kafka.Offset]b
 	return offsets
 }
 
-// delivered: a job is a record that the group may read, and was not accepted before. Acquiring is not written, so a leader that does
-// not know yet of its successor may deliver what that has confirmed. It can confirm nothing.
+// delivered checks that a delivered record is one that the group may read and has not already accepted.
+// Acquisitions are not persisted, so a deposed leader may still deliver a record whose acceptance its successor has
+// confirmed. A deposed leader cannot confirm anything.
 func (b *jobBook) delivered(by *node, id kafka.TopicIDPartition, o kafka.Offset, isSent bool) {
 	w, j := b.w, b.of(id).at(o)
-	x, _ := w.check.historyOf(id).at(o) // recordsIn has found it
+	x, _ := w.check.historyOf(id).at(o) // recordsIn has already found the batch.
 	switch j.deliveries++; {
 	case !isSent:
 		w.find("%s delivers offset %d of partition %d, and sends no such record", by, o, id.Partition)
@@ -288,7 +295,8 @@ func (b *jobBook) delivered(by *node, id kafka.TopicIDPartition, o kafka.Offset,
 	}
 }
 
-// lettered takes a committed batch of the dead letter topic. Each letter is a copy of a job that has failed.
+// checkDeadLetters checks a committed batch of the dead letter topic. Each record must be a copy of a record that
+// was rejected or reached the delivery limit.
 func (b *jobBook) lettered(batch []byte) {
 	if b.lost != nil {
 		return
@@ -326,7 +334,8 @@ func (b *jobBook) hasFailed(j *job) bool {
 	return j.isRejected || j.deliveries >= b.settings.DeliveryLimit
 }
 
-// mayBeCompacted reports whether a record is a tombstone, or not the newest of its key.
+// mayBeCompacted reports whether compaction may remove the record, because it is a tombstone or not the newest
+// value of its key.
 func (b *jobBook) mayBeCompacted(id kafka.TopicIDPartition, o kafka.Offset) bool {
 	return b.w.plan.compacted && !b.newestValues(id)[o]
 }
@@ -339,7 +348,8 @@ func (b *jobBook) newestValues(id kafka.TopicIDPartition) map[kafka.Offset]bool 
 	return offsets
 }
 
-// owed is from which offset on the group has to account for its jobs, and by what has happened since when.
+// accountingStart returns the offset from which the share group must account for every record, and the simulation
+// step after which acknowledgements count. Offset resets move both.
 func (b *jobBook) owed(id kafka.TopicIDPartition) (from kafka.Offset, since int) {
 	from = b.of(id).first
 	for _, r := range b.resets {
@@ -352,7 +362,8 @@ func (b *jobBook) owed(id kafka.TopicIDPartition) (from kafka.Offset, since int)
 	return from, since
 }
 
-// judge: every job of a finished share-partition is accepted, has a dead letter, or is counted as given up or expired.
+// checkAccounted verifies that every record of a finished share-partition was accepted, has a dead letter, or is
+// counted as dropped or expired.
 func (b *jobBook) judge(id kafka.TopicIDPartition, s *queued.Stored) {
 	c, q := b.w.check, b.of(id)
 	from, since := b.owed(id)

@@ -6,11 +6,12 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// isCopy reports whether a batch of the topic is one of its link: no client of a world writes without a producer id.
+// isCopy reports whether the batch was copied by the mirror. Only copied batches lack a producer ID, because every
+// simulated client writes with one.
 func (x span) isCopy() bool { return x.producer == kafka.NoProducerID }
 
-// mirrors: what a mirror commits is one history of its source, at the same offsets. No committed record is left out that the
-// source still has.
+// checkMirrored verifies a batch that a mirror has committed. The mirror's log must match one history of the
+// source, at the same offsets, and must not omit a committed record that the source still has.
 func (c *checker) mirrors(r *replica, h *history, x span) {
 	m := c.w.mirroring
 	earlier := h.spans[:len(h.spans)-1]
@@ -20,7 +21,8 @@ func (c *checker) mirrors(r *replica, h *history, x span) {
 	case slices.ContainsFunc(earlier, func(own span) bool { return !own.isCopy() }):
 		c.w.find("%s commits the copy %s behind a record of its own", r, x)
 	}
-	s, at := m.sources[r.id.Partition], int64(0) // a filler keeps no segment
+	// A filler batch gets time 0, so that it does not keep its segment from expiring.
+	s, at := m.sources[r.id.Partition], int64(0)
 	if x.count > 0 {
 		b := s.all[sourceKey{x.base, x.crc}]
 		if b == nil {
@@ -33,7 +35,8 @@ func (c *checker) mirrors(r *replica, h *history, x span) {
 	c.retention.of(r.id).book.Add("", at, int64(len(c.written[x])))
 }
 
-// followsInSource: the last records in front of a batch are those that were in front of it at the source.
+// followsInSource checks that the batch preceding b in the mirror is the batch that preceded b in the source,
+// unless the source has deleted that batch.
 func (c *checker) followsInSource(r *replica, earlier []span, b *sourceBatch, start kafka.Offset) {
 	s := c.w.mirroring.sources[r.id.Partition]
 	var last *sourceBatch
@@ -47,7 +50,8 @@ func (c *checker) followsInSource(r *replica, earlier []span, b *sourceBatch, st
 	}
 }
 
-// ownsOffset: a client's batch lies in a promoted topic, behind the ends of the promotion.
+// ownsOffset checks that a client's batch is written to a mirror topic only after promotion, and at an offset after
+// all mirrored records.
 func (c *checker) ownsOffset(r *replica, x span) {
 	t := c.newest.TopicByID(r.id.TopicID)
 	if t != nil && (t.Mirror.IsCopying() || x.base < t.Mirror.FirstOwn(r.id.Partition)) {
@@ -55,7 +59,8 @@ func (c *checker) ownsOffset(r *replica, x span) {
 	}
 }
 
-// pastFillers is the first offset from one on that is in no filler of a mirror. A reply may leave those out.
+// pastFillers returns the first offset, at or after `at`, that is not inside one of a mirror's empty filler
+// batches. A fetch response may omit such batches.
 func (h *history) pastFillers(at kafka.Offset) kafka.Offset {
 	for x, ok := h.at(at); ok && x.isCopy() && x.count == 0; x, ok = h.at(at) {
 		at = x.end

@@ -13,45 +13,54 @@ import (
 
 const (
 	progressEvery = 250 * time.Millisecond
-	// waitMax bounds a write and a transaction: a hang has to be noticed, and then come two elections and the clients' timeouts.
+	// waitMax is the longest that a write or a transaction may take. It allows for detecting a hung disk, followed
+	// by two elections and the clients' timeouts.
 	waitMax = stall.Limit + 7*time.Second
-	// quietMax is for how long health may be 0 beside something that is overdue: the client has to ask again.
+	// quietMax is how long the cluster may report itself healthy while a request is overdue. It gives the client
+	// time to retry.
 	quietMax = produceGive + time.Second
-	// moveMax bounds a move between sound brokers, and unlistedMax the time until any other is listed as stuck.
+	// moveMax is the longest that a reassignment between healthy brokers may take. Any other reassignment must be
+	// listed as stuck within unlistedMax.
 	moveMax     = 25 * time.Second
 	unlistedMax = planner.StandingAfter + waitMax
 )
 
-// progress checks that whatever waits has a cause among the faults, and that somebody is told.
+// progressCheck verifies that every long wait is explained by an injected fault, and that the cluster reports the
+// problem.
 type progress struct {
-	w           *World
-	waits, seen map[string]wait // by what waits, at the last look and at this one
-	unwell      time.Duration   // when health was last not 0
+	w *World
+	// waits and seen hold the waiting operations, by description, at the previous check and at the current one.
+	waits, seen map[string]wait
+	unwell      time.Duration // lastUnhealthy is when the health check last reported a problem.
 }
 
-// wait has three times of the world: when it began, had a cause last, and was listed as stuck last.
+// waitTimes holds three simulation times of a waiting operation: when it began, when a fault last explained the
+// wait, and when it was last listed as stuck.
 type wait struct{ began, excused, listed time.Duration }
 
-// works reports whether a broker runs and its disk answers, however slowly.
+// works reports whether the broker is running and its disk responds, however slowly.
 func works(n *node) bool { return !n.isDown() && !n.hang.blocks() }
 
 func hasRoom(n *node) bool { return works(n) && !n.dir.Full() }
 
 func (x *progress) hasQuorum() bool {
-	return 2*len(slices.DeleteFunc(slices.Clone(x.w.nodes), works)) < len(x.w.nodes) // all of them vote
+	return 2*len(slices.DeleteFunc(slices.Clone(x.w.nodes), works)) < len(x.w.nodes) // Every broker is a voter.
 }
 
-// serves reports whether most voters, an eligible leader and min ISR replicas are sound.
+// serves reports whether the partition should be able to accept writes: a majority of voters works, and at least
+// min ISR replicas, one of them eligible as leader, pass isSound.
 func (x *progress) serves(p meta.Partition, isSound func(*node) bool) bool {
 	sound := slices.DeleteFunc(slices.Clone(p.Replicas), func(id kafka.BrokerID) bool {
-		isArriving := slices.Contains(p.Adding, id) && !p.InSync(id) // its move has a bound of its own
+		// A replica that is still being added does not count. Its reassignment has a separate time limit.
+		isArriving := slices.Contains(p.Adding, id) && !p.InSync(id)
 		return isArriving || !isSound(x.w.node(id))
 	})
 	isEligible := func(id kafka.BrokerID) bool { return p.InSync(id) || slices.Contains(p.ELR, id) }
 	return x.hasQuorum() && len(sound) >= p.MinISR && slices.ContainsFunc(sound, isEligible)
 }
 
-// takesMarkers is serves for the end of a transaction. A full disk is no cause there, unless it lacks committed records.
+// takesMarkers reports whether the partition should be able to accept transaction markers. Unlike for other writes,
+// a replica with a full disk counts as working, unless it lacks committed records.
 func (x *progress) takesMarkers(p meta.Partition) bool {
 	return x.serves(p, func(n *node) bool {
 		r := n.replicas[idOf(p)]
@@ -90,7 +99,8 @@ func (x *progress) look() {
 	}
 }
 
-// transactions takes every partition to be involved in each.
+// transactions checks that transactions keep committing and ending. It assumes that every transaction involves
+// every partition.
 func (x *progress) transactions(all []meta.Partition) {
 	canBegin, canEnd := true, true
 	for _, p := range all {
@@ -105,7 +115,8 @@ func (x *progress) transactions(all []meta.Partition) {
 	}
 }
 
-// waiting notes something that has not ended, and ends the world if it could have for longer than limit.
+// noteWait records an operation that has not finished. It fails the simulation if nothing has prevented the
+// operation from finishing for longer than limit.
 func (x *progress) waiting(what string, canEnd bool, limit time.Duration) wait {
 	now := x.w.now
 	it, known := x.waits[what]

@@ -15,24 +15,26 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// retention checks that logs lose their beginnings only as far as an operator has allowed, and
-// that no acknowledged trim is undone.
+// retentionCheck verifies that log start offsets advance only as far as the settings allow, and that no
+// acknowledged DeleteRecords is undone.
 type retention struct {
 	w        *World
 	settings operator.Settings
-	held     bool // the topic is deleted, or deletion is paused
-	copied   bool // it is a mirror, and has no retention of its own
-	// files are those that brokers have had, by what they state to the controller. A file counts
-	// from when the metadata has its statement.
+	held     bool // held is true while the topic is deleted or deletion is paused.
+	copied   bool // copied is true while the topic is a mirror, which has no retention of its own.
+	// files holds every configuration file that a broker has had, keyed by the values that the broker reports to
+	// the controller. A file takes effect once the metadata has that report.
 	files map[string]operator.Values
 	books map[kafka.TopicIDPartition]*kept
 }
 
-// kept is what is known of one partition. The book has an entry for each committed batch.
+// partitionRetention is what the retention checker knows about one partition. Its book has one entry per committed
+// batch.
 type kept struct {
 	book  operator.Book
-	trims []isr.Trim // acknowledged
-	// compactable is how much was committed when the topic was last set to compact.
+	trims []isr.Trim // trims lists the acknowledged DeleteRecords requests.
+	// compactable is the committed end offset at the last moment when the topic's cleanup policy included
+	// compaction.
 	compactable kafka.Offset
 }
 
@@ -53,7 +55,8 @@ func (x *retention) know(file *config.Broker, lines operator.Values) {
 	x.files[fmt.Sprint(file.Stated())] = lines
 }
 
-// applied follows the newest metadata. The settings before it have been in force until now.
+// applied updates the checker's settings from new metadata, after accounting for the time during which the previous
+// settings were in force.
 func (x *retention) applied(image *meta.Image) {
 	x.pass()
 	s := &x.settings
@@ -74,15 +77,18 @@ func (x *retention) applied(image *meta.Image) {
 		s.Finalise()
 	}
 	switch {
-	case len(s.Files) != len(s.Brokers): // nothing is stored while a broker is unheard
+	case len(s.Files) != len(s.Brokers): // No defaults are stored until every broker has reported its file.
 	case policy.Read(image).IsSettled():
 		s.Settle()
-	default: // a recovery has removed brokers, and a file may change again before the controller stores what the rest say
+	// A recovery has removed brokers. A file may change again before the controller stores the defaults of the
+	// remaining brokers.
+	default:
 		s.Notice()
 	}
 }
 
-// topicIn finds the topic, which has its first name until its clients know it.
+// topicIn returns the test topic in `image`. Until the clients know the topic's ID, it is looked up by its original
+// name.
 func (x *retention) topicIn(image *meta.Image) *meta.Topic {
 	if x.w.load == nil || x.w.load.topic.IsZero() {
 		return image.TopicByName(topicName)
@@ -90,7 +96,8 @@ func (x *retention) topicIn(image *meta.Image) *meta.Topic {
 	return image.TopicByID(x.w.load.topic)
 }
 
-// pass notes what may have gone until now. Nothing may before the first defaults are stored.
+// advance marks the batches that retention may have deleted by now. Nothing may be deleted before the controller
+// has first stored the cluster's defaults.
 func (x *retention) pass() {
 	if !x.held {
 		x.allow()
@@ -107,7 +114,7 @@ func (x *retention) allow() {
 	}
 	for id, k := range x.books {
 		allowed := inForce
-		allowed.Bytes -= x.w.load.underWay(id.Partition) // they count in the size of a leader's log
+		allowed.Bytes -= x.w.load.underWay(id.Partition) // Batches in flight count towards the size of the leader's log.
 		k.book.Pass(epochOfWorld.Add(x.w.now+x.leeway()).UnixMilli(), allowed)
 		if allowed.Compacts {
 			k.compactable = x.w.check.historyOf(id).end()
@@ -115,7 +122,7 @@ func (x *retention) allow() {
 	}
 }
 
-// demands is what has to be deleted.
+// demands returns the retention limits that the brokers are required to enforce on the topic.
 func (x *retention) demands() operator.Allowance {
 	stored := x.w.check.newest.Stored()
 	if x.held || stored == nil {
@@ -124,14 +131,16 @@ func (x *retention) demands() operator.Allowance {
 	return x.settings.Demands(topicName, stored.Values)
 }
 
-// compacted: a round has taken no record that came when the topic was not compacted any more.
+// checkCompaction verifies that a compaction round did not cover records that were written after the topic stopped
+// being compacted.
 func (x *retention) compacted(r *replica) {
 	if x.pass(); !r.isInternal() && r.round.Summary.To > x.of(r.id).compactable {
 		x.w.find("GONE: %s is compacted up to %d, and nobody has allowed that: %+v", r, r.round.Summary.To, x.settings)
 	}
 }
 
-// leeway is how early something may expire: a broker goes by its own clock while that is within a second of the others.
+// clockTolerance returns how early records may expire after a clock jump. A broker uses its own clock while that is
+// within a second of the other brokers' clocks.
 func (x *retention) leeway() time.Duration {
 	if x.w.result.Faults["clock jump"] > 0 {
 		return time.Second
@@ -139,7 +148,8 @@ func (x *retention) leeway() time.Duration {
 	return 0
 }
 
-// look is told where a replica's log starts.
+// checkLogStart verifies that the settings allow the replica's log start offset, and that a leader has not undone
+// an acknowledged DeleteRecords.
 func (x *retention) look(r *replica, s *shadow, h *history) {
 	o := r.p.Offsets()
 	if r.isInternal() {
@@ -166,9 +176,10 @@ func (x *retention) look(r *replica, s *shadow, h *history) {
 	}
 }
 
-// agesEarlier reports whether nothing that is too young among the batches up to last counts for the age of its segment. What
-// compaction has removed does not. Nor does a back-fill beside records of the present, which transactions write: as in Kafka,
-// such a segment is as old as its newest timestamp.
+// agesEarlier reports whether the batches up to index `last` may expire although some are too young, because none
+// of the young batches determines the age of its segment. Records that compaction has removed do not. Neither do
+// back-filled records that share a segment with current transactional records: as in Kafka, such a segment is as
+// old as its newest timestamp.
 func (x *retention) agesEarlier(r *replica, last int) bool {
 	c, k := x.w.check, x.of(r.id)
 	h := c.historyOf(r.id)
@@ -195,8 +206,8 @@ func (x *retention) agesEarlier(r *replica, last int) bool {
 	return true
 }
 
-// olderThan is the end of what may be in segments of more than an age in milliseconds. Where records need not count for the age
-// of their segment (see agesEarlier), that is everything.
+// olderThan returns the end offset of the records that may be in segments older than `age` milliseconds. If records
+// need not determine the age of their segment (see agesEarlier), it returns permit.Everything.
 func (x *retention) olderThan(id kafka.TopicIDPartition, age int64) kafka.Offset {
 	if age == operator.Never {
 		return 0
@@ -207,7 +218,7 @@ func (x *retention) olderThan(id kafka.TopicIDPartition, age int64) kafka.Offset
 	h, until := x.w.check.historyOf(id), epochOfWorld.Add(x.w.now+x.leeway()).UnixMilli()-age
 	end := h.end()
 	for i, b := range slices.Backward(h.spans) {
-		if b.marker != undecided { // the book has no time of it
+		if b.marker != undecided { // The checker does not know when a transaction marker was written.
 			continue
 		}
 		if x.of(id).book.WrittenAt(i) <= until {
@@ -224,7 +235,8 @@ func (x *retention) trimmed(r *replica, t isr.Trim) {
 	k.trims = append(k.trims, t)
 }
 
-// beyondRetries counts the committed batches that lie before the last ones of every producer.
+// beyondRetries returns how many committed batches at the start of the log can no longer be retried, because they
+// precede the last batches of every producer.
 func (c *checker) beyondRetries(id kafka.TopicIDPartition) int {
 	spans := c.historyOf(id).spans
 	if c.w.load.isQuiet {
@@ -242,7 +254,7 @@ func (c *checker) beyondRetries(id kafka.TopicIDPartition) int {
 	return count
 }
 
-// before returns the committed batches from an offset up to where a log starts.
+// before returns the committed batches from the offset `from` that end at or before the offset `start`.
 func (h *history) before(from, start kafka.Offset) (list []span) {
 	for from < start {
 		x, ok := h.at(from)

@@ -6,18 +6,18 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// cramped are the followers whose disks were down to twice their reserve when they sent their last fetch to this process. The
-// world keeps it beside what the fetches say.
+// lowSpaceSet holds the followers whose free disk space was below twice the reserve when they last fetched from
+// this broker. The simulation tracks this independently of what the fetch requests report.
 type cramped map[kafka.BrokerID]bool
 
-// isCramped goes by the broker's last look at its disk.
+// isLowOnSpace reports whether the broker's free disk space, when last measured, was below twice its reserve.
 func (n *node) isCramped() bool {
 	free, total := n.dir.Space()
 	return total > 0 && free < 2*reserveBytes
 }
 
-// leavesRoom is told of a leader that has stored a producer's batch. Where groups are named, the last room of every in-sync
-// replica is for their commits.
+// checkCommitSpace is called when a leader has appended a producer's batch. If the topic sets retention.groups, the
+// last free space of every in-sync replica is reserved for offset commits, and using it fails the simulation.
 func (c *checker) leavesRoom(r *replica) {
 	n, groups := r.n, r.p.Config().Groups
 	if groups != "" && (n.isCramped() || slices.ContainsFunc(r.inSync, func(id kafka.BrokerID) bool { return n.cramped[id] })) {

@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// result is how a transaction has ended.
+// txnResult is the outcome of a transaction: undecided, committed or aborted.
 type result uint8
 
 const (
@@ -29,31 +29,33 @@ func (r result) String() string { return [...]string{"undecided", "committed", "
 
 const (
 	markerBytes = 78
-	// openBytes is more than the batches and markers that transactional producers have under way to one partition.
+	// openBytes is an upper bound on the bytes of transactional batches and markers that are in flight to one
+	// partition.
 	openBytes = 4 << 10
 )
 
-// work is what an application means by one transaction.
+// appTxn is one transaction as the application sees it.
 type work struct {
 	id      string
 	number  int
 	batches []*txnBatch
-	wanted  bool            // its producer has asked to commit
-	unsure  bool            // it has aborted without waiting for a batch
-	result  result          // the first that its producer was told, or a log has shown
-	chosen  result          // by an operator who has found none
-	named   txn.Transaction // by its coordinator, at its first verification
+	wanted  bool            // commitRequested is true if the producer has asked to commit.
+	unsure  bool            // hasUnackedBatch is true if the producer aborted without waiting for a batch's acknowledgement.
+	result  result          // result is the first outcome that the producer received or that a log showed.
+	chosen  result          // chosen is the outcome that an operator picked because none could be found.
+	named   txn.Transaction // identity is how the coordinator identified the transaction at its first verification.
 }
 
 func (x *work) String() string { return fmt.Sprintf("transaction %d of %s", x.number, x.id) }
 
-// ledger checks transactions against the committed histories of their partitions. It reads those as a consumer does: a marker
-// ends whatever its producer id has open.
+// txnCheck verifies transactions against the committed logs of their partitions. It reads the logs as a consumer
+// does: a marker ends whatever its producer ID has open.
 type ledger struct {
 	w       *World
 	works   []*work
 	batches map[batchName]*txnBatch
-	open    map[kafka.TopicIDPartition][]openBatch // by offset
+	// open holds each partition's batches that have no marker yet, in offset order.
+	open    map[kafka.TopicIDPartition][]openBatch
 	holders map[txn.Producer]*txnProducer
 }
 
@@ -73,7 +75,8 @@ func newLedger(w *World) *ledger {
 		holders: map[txn.Producer]*txnProducer{}}
 }
 
-// granted: an epoch has one holder, and leaves room to end its transaction and to fence it.
+// granted checks a newly granted producer ID and epoch. The pair must not have been granted before, and the epoch
+// must leave room for the bumps that end the transaction and fence the producer.
 func (x *ledger) granted(p *txnProducer, next txn.Producer) {
 	if x.holders[next] != nil || next.Epoch < 0 || next.Epoch > 32765 {
 		x.w.find("%s is given %v, which is out of range or was given before", p.id, next)
@@ -92,7 +95,8 @@ func (x *ledger) sent(b *txnBatch) {
 }
 
 func (x *ledger) batchOf(id kafka.TopicIDPartition, s span) *txnBatch {
-	if groups := &x.w.load.groups; id == groups.shard() { // their coordinator has made the batch
+	// The group coordinator built this batch, so it is found by the label of its offset commit.
+	if groups := &x.w.load.groups; id == groups.shard() {
 		whole, _ := x.w.check.historyOf(id).at(s.base)
 		if c := groups.labelledIn(x.w.check.written[whole]); c != nil {
 			return c.batch
@@ -102,7 +106,8 @@ func (x *ledger) batchOf(id kafka.TopicIDPartition, s span) *txnBatch {
 	return x.batches[batchName{id, txn.Producer{ID: s.producer, Epoch: s.producerEpoch}, s.sequence}]
 }
 
-// commit takes down a transactional batch or a marker that is committed in its log. A batch is there once, as it was sent.
+// commit records a transactional batch or marker that has passed the high watermark. It checks that a batch is
+// stored only once, and exactly as it was sent.
 func (x *ledger) commit(r *replica, s span) {
 	if s.marker != undecided {
 		x.w.check.retention.of(r.id).book.Add("", epochOfWorld.UnixMilli(), markerBytes)
@@ -138,7 +143,8 @@ func (x *ledger) mark(id kafka.TopicIDPartition, s span) {
 	x.open[id] = left
 }
 
-// told: a transaction has one result, for its producer and in every partition, and commits only at its producer's word.
+// noteResult records an observed outcome of a transaction. The producer and all partitions must see the same
+// outcome, and a transaction may commit only if its producer asked to.
 func (x *ledger) told(each *work, r result) {
 	switch {
 	case r == committed && !each.wanted:
@@ -151,14 +157,15 @@ func (x *ledger) told(each *work, r result) {
 	}
 }
 
-// acked: what is acknowledged is in the log, where the acknowledgement says.
+// acked checks that an acknowledged transactional batch is committed in the log at the acknowledged offset.
 func (x *ledger) acked(b *txnBatch, at kafka.Offset) {
 	if s, ok := x.w.check.historyOf(b.to).at(at); !ok || s.base != at || x.batchOf(b.to, s) != b {
 		x.w.find("a batch of %s is acknowledged at offset %d, where it is not committed: %v", b.work, at, s)
 	}
 }
 
-// decidedBelow is the first offset of a batch without a committed marker, or end if that is less.
+// decidedBelow returns the offset of the first transactional batch that has no committed marker, or `end` if that
+// is lower.
 func (x *ledger) decidedBelow(id kafka.TopicIDPartition, end kafka.Offset) kafka.Offset {
 	if open := x.open[id]; len(open) > 0 {
 		return min(open[0].at, end)
@@ -166,7 +173,8 @@ func (x *ledger) decidedBelow(id kafka.TopicIDPartition, end kafka.Offset) kafka
 	return end
 }
 
-// stable: neither a last stable offset nor the start of a log passes a batch whose marker is not committed.
+// checkLSO verifies that neither the last stable offset nor the log start offset has passed a batch whose marker is
+// not committed.
 func (x *ledger) stable(r *replica, lastStable, start kafka.Offset) {
 	if open := x.open[r.id]; len(open) > 0 && max(lastStable, start) > open[0].at {
 		x.w.find("%s starts at %d and has the last stable offset %d, and %s is open from %d",
@@ -174,7 +182,7 @@ func (x *ledger) stable(r *replica, lastStable, start kafka.Offset) {
 	}
 }
 
-// counts reports whether a reader of committed records sees those of a batch.
+// isVisible reports whether a read_committed consumer sees the records of the batch.
 func (x *ledger) counts(id kafka.TopicIDPartition, s span) bool {
 	if !s.transactional {
 		return true
@@ -183,14 +191,16 @@ func (x *ledger) counts(id kafka.TopicIDPartition, s span) bool {
 	return b != nil && b.result == committed
 }
 
-// mayComeAgain reports whether only its sequence would keep a late copy of a batch out: its producer keeps its epoch.
+// mayComeAgain reports whether a late duplicate of the batch would be rejected only by its sequence number, because
+// its producer still uses the same epoch.
 func (x *ledger) mayComeAgain(id kafka.TopicIDPartition, s span) bool {
 	b := x.batchOf(id, s)
 	return b != nil && b.of.version == 1 && b.of.producer == b.producer && b.of.x.newest[b.of.id] == b.of
 }
 
-// read: who reads an answer and drops what it calls aborted, as clients do, is left with just what is committed.
-// checker.read has found its batches below end to be those of the history.
+// read checks a read_committed fetch response: a client that drops the listed aborted transactions must be left
+// with exactly the committed records. checker.read has already matched the batches below `end` with the committed
+// log.
 func (x *ledger) read(id kafka.TopicIDPartition, by *node, end kafka.Offset, a consumed) {
 	dropping, begun := map[kafka.ProducerID]bool{}, map[log.Aborted]bool{}
 	for rest := a.records; len(rest) > 0; {
@@ -222,7 +232,7 @@ func (x *ledger) read(id kafka.TopicIDPartition, by *node, end kafka.Offset, a c
 	}
 }
 
-// unrest says which transaction has not ended; empty: none.
+// pending describes a transaction that is still open in some partition, or returns "" if there is none.
 func (x *ledger) unrest() string {
 	for _, each := range x.works {
 		for _, b := range each.batches {
@@ -234,7 +244,7 @@ func (x *ledger) unrest() string {
 	return ""
 }
 
-// rest: all of a committed transaction is there.
+// finalCheck verifies that every batch of every committed transaction is committed in its partition.
 func (x *ledger) rest() {
 	for _, each := range x.works {
 		for _, b := range each.batches {

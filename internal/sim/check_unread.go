@@ -14,37 +14,41 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// unreadCheck holds that nothing goes before the groups that the topic names have committed it. It reads their offsets from the
-// committed log of the coordinator, and believes no answer. A world that names none has nil.
+// unreadCheck verifies that no record is deleted before the groups in the topic's retention.groups have committed
+// past it. It reads their offsets from the coordinator's committed log instead of trusting responses. The pointer
+// is nil in a simulation without retention.groups.
 type unreadCheck struct {
-	w        *World
-	policies []waitPolicy // all that the topic has had
+	w *World
+	// policies lists every setting of retention.groups and its time limit that the topic has had, oldest first.
+	policies []waitPolicy
 	offsets  map[seat][]storedOffset
-	scanned  int         // batches of the coordinator's log
-	shares   share.Table // as those leave it
-	// starts is how far passes and trims have raised each partition's start, and tombstones below where those have been released.
+	scanned  int         // scanned is the number of batches already read from the coordinator's log.
+	shares   share.Table // shares is the share group state that results from the scanned batches.
+	// starts holds how far retention and DeleteRecords have raised each partition's log start offset. tombstones
+	// holds the offset below which tombstones may be removed.
 	starts, tombstones map[kafka.TopicIDPartition]kafka.Offset
 }
 
 type waitPolicy struct {
 	groups config.GroupList
-	maxAge int64 // in milliseconds, or operator.Never
+	maxAge int64 // maxAge is retention.groups.max.ms, or operator.Never.
 }
 
-// seat is a group in a partition.
+// groupPartition identifies a group and one partition of the test topic.
 type seat struct {
 	group     string
 	partition kafka.PartitionIndex
 }
 
 type storedOffset struct {
-	commit *offsetCommit // nil: it is the start of a share-partition
+	commit *offsetCommit // commit is nil if the offset is the start offset of a share-partition.
 	offset kafka.Offset
 }
 
 func (s storedOffset) counts() bool { return s.commit == nil || s.commit.counts() }
 
-// outset is the moment at which a pass began: the policy, and each of the offsets, that counted then.
+// passStart identifies the policy and the committed offsets that were in effect when a retention pass began. Both
+// are indexes into the lists in unreadCheck.
 type outset struct {
 	policy  int
 	offsets map[seat]int
@@ -58,7 +62,7 @@ func newUnreadCheck(w *World) *unreadCheck {
 		tombstones: map[kafka.TopicIDPartition]kafka.Offset{}}
 }
 
-// applied is told of the topic in the newest metadata.
+// applied records the topic's retention.groups settings from the newest metadata, if they have changed.
 func (x *unreadCheck) applied(t *meta.Topic) {
 	if x == nil || t == nil {
 		return
@@ -69,7 +73,7 @@ func (x *unreadCheck) applied(t *meta.Topic) {
 	}
 }
 
-// scan takes down the offsets that have been committed since the last time.
+// scan reads the offset commits that the coordinator's log has committed since the previous call.
 func (x *unreadCheck) scan() {
 	c := x.w.check
 	for spans := c.historyOf(x.w.load.groups.shard()).spans; x.scanned < len(spans); x.scanned++ {
@@ -87,10 +91,10 @@ func (x *unreadCheck) take(r record.Record) error {
 	if c == nil {
 		return nil
 	}
-	index := int32(binary.BigEndian.Uint32(r.Key[len(r.Key)-4:])) // an offset's key ends with its partition
+	index := int32(binary.BigEndian.Uint32(r.Key[len(r.Key)-4:])) // The key of an offset record ends with the partition index.
 	at := seat{c.by.of.name, kafka.PartitionIndex(index)}
 	for _, p := range c.partitions() {
-		// An offset that is written again, as for a topic's new name, is no new commit.
+		// An offset that the coordinator writes again, for example under a topic's new name, is not a new commit.
 		if stored := (storedOffset{c, kafka.Offset(p.Offset)}); p.Partition == index && !slices.Contains(x.offsets[at], stored) {
 			x.offsets[at] = append(x.offsets[at], stored)
 		}
@@ -126,7 +130,8 @@ func (x *unreadCheck) now() outset {
 	return o
 }
 
-// committed is the least, among some groups, of the most that each has had committed at any moment since the outset.
+// committed takes each group's highest committed offset at any moment from `since` on, and returns the lowest of
+// these offsets.
 func (x *unreadCheck) committed(groups config.GroupList, id kafka.TopicIDPartition, since outset) kafka.Offset {
 	x.scan()
 	least := permit.Everything
@@ -142,7 +147,8 @@ func (x *unreadCheck) committed(groups config.GroupList, id kafka.TopicIDPartiti
 	return least
 }
 
-// released is the most that a replica can rightly have heard since the outset.
+// released returns the highest offset up to which the groups, or the time limit, have allowed deletion at any
+// moment from `since` on.
 func (x *unreadCheck) released(r *replica, since outset) (end kafka.Offset) {
 	for _, p := range x.policies[since.policy:] {
 		end = max(end, x.committed(p.groups, r.id, since), x.w.check.retention.olderThan(r.id, p.maxAge))
@@ -150,7 +156,8 @@ func (x *unreadCheck) released(r *replica, since outset) (end kafka.Offset) {
 	return min(end, r.l.End())
 }
 
-// raises has a leader do what may raise its log start. A deed that fails may show only after the next start.
+// checkRaise runs an action that may raise a leader's log start offset, and verifies that the groups allowed the
+// new offset. The effect of a failed action may appear only after a restart.
 func (x *unreadCheck) raises(r *replica, since outset, deed func() (failed bool)) {
 	before := r.l.Start()
 	failed := deed()
@@ -167,47 +174,53 @@ func (x *unreadCheck) raises(r *replica, since outset, deed func() (failed bool)
 	}
 }
 
-// allow lets a start rise so far, whatever the groups say.
+// allow permits the log start offset to rise to `start`, regardless of the groups' committed offsets.
 func (x *unreadCheck) allow(id kafka.TopicIDPartition, start kafka.Offset) {
 	if x != nil {
 		x.starts[id] = max(x.starts[id], start)
 	}
 }
 
-// look: nothing else raises a start.
+// checkLogStart fails the simulation if the log start offset is higher than any retention pass or DeleteRecords has
+// set it.
 func (x *unreadCheck) look(r *replica, start kafka.Offset) {
 	if x != nil && start > x.starts[r.id] {
 		x.w.find("UNREAD: %s starts at %d, and no pass or trim has gone beyond %d", r, start, x.starts[r.id])
 	}
 }
 
-// heeds is told of the end of a pass. Tombstones go later and on every replica, so a seek does not take their release back.
+// notePassEnd records which tombstones a finished retention pass allows to be removed. Every replica removes
+// tombstones later, so a subsequent offset reset does not revoke that permission.
 func (x *unreadCheck) heeds(r *replica, since outset) {
 	x.tombstones[r.id] = max(x.tombstones[r.id], x.released(r, since))
 }
 
-// cleans is told before a replica's cleaner looks. A leader that knows of no names releases all that it has.
+// beforeCleaning is called before the log cleaner examines a replica. A leader that sees no retention.groups allows
+// all tombstones in its log to be removed.
 func (x *unreadCheck) cleans(r *replica) {
 	if x != nil && r.p.Offsets().Leading && r.p.Config().Groups == "" {
 		x.tombstones[r.id] = max(x.tombstones[r.id], r.l.End())
 	}
 }
 
-// lacksTombstone: it was released.
+// lacksTombstone is called for a tombstone that a replica has removed. It fails the simulation unless the groups
+// had allowed the removal.
 func (x *unreadCheck) lacksTombstone(r *replica, at kafka.Offset) {
 	if x != nil && !r.isInternal() && at >= x.tombstones[r.id] {
 		x.w.find("UNREAD: %s lacks the tombstone at %d, and the groups have released only %d", r, at, x.tombstones[r.id])
 	}
 }
 
-// holds reports whether a group keeps something below an offset now.
+// holds reports whether a group in retention.groups currently prevents the deletion of some record below the offset
+// `end`.
 func (x *unreadCheck) holds(id kafka.TopicIDPartition, end kafka.Offset) bool {
 	return x != nil && x.committed(x.policy().groups, id, x.now()) < end
 }
 
 func (x *unreadCheck) policy() waitPolicy { return x.policies[len(x.policies)-1] }
 
-// demands is what is left of retention's demand for the records below an offset.
+// demands relaxes the retention limits `a` for the records below the offset `end`, if a group still holds those
+// records back.
 func (x *unreadCheck) demands(a operator.Allowance, id kafka.TopicIDPartition, end kafka.Offset) operator.Allowance {
 	if x.holds(id, end) {
 		a.Age, a.Bytes = max(a.Age, x.policy().maxAge), operator.Never

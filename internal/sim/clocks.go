@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/storage/datadir"
 )
 
-// Features about the age of records.
+// These simulation features affect the apparent age of records: wrong clocks, and records with old timestamps.
 const (
 	wrongClock = "wrong clock"
 	slowStart  = "most clocks behind"
@@ -17,8 +17,8 @@ const (
 	clockOffBy = 30 * 24 * time.Hour
 )
 
-// bootWithWrongClock restarts the last broker with its clock a month off, or right again. It is
-// always the same one: nothing helps against a majority of clocks that are ahead.
+// bootWithWrongClock restarts the last broker with a clock that is a month ahead, a month behind, or correct. It
+// always picks the same broker, because the cluster cannot tolerate a majority of clocks that are ahead.
 func bootWithWrongClock(w *World) {
 	n := w.nodes[len(w.nodes)-1]
 	if n.isDown() || n.away || !w.mayEnd(n) {
@@ -35,7 +35,8 @@ func (n *node) reboot(skew time.Duration) {
 	n.skew = skew
 }
 
-// bootMostBehind restarts all brokers but the last with clocks that are a month behind, and the next time with the right ones.
+// bootMostBehind restarts all brokers but the last with clocks that are a month behind. The next call restarts them
+// with correct clocks.
 func bootMostBehind(w *World) {
 	most := w.nodes[:len(w.nodes)-1]
 	if w.correctClocks() || slices.ContainsFunc(most, func(n *node) bool { return n.runs.noted == 0 }) {
@@ -49,7 +50,8 @@ func bootMostBehind(w *World) {
 
 func (w *World) areMostBehind() bool { return w.nodes[0].skew == -clockOffBy }
 
-// correctClocks ends bootMostBehind, and reports whether that was at work.
+// correctClocks undoes bootMostBehind by restarting the brokers with correct clocks. It reports whether the clocks
+// were behind.
 func (w *World) correctClocks() bool {
 	if !w.areMostBehind() {
 		return false
@@ -61,7 +63,8 @@ func (w *World) correctClocks() bool {
 	return true
 }
 
-// recordTime is the timestamp of what an idempotent producer writes now.
+// recordTime returns the timestamp for a record that is produced now. With the back-fill feature it is two months
+// in the past.
 func (w *World) recordTime() kafka.Timestamp {
 	if w.plan.has(backFill) {
 		return stampOf(w.moment().Add(-2 * clockOffBy))
@@ -69,14 +72,14 @@ func (w *World) recordTime() kafka.Timestamp {
 	return stampOf(w.moment())
 }
 
-// runNotes are what a process has from the one before it, and leaves for the next.
+// runNotes holds the cluster time that a broker process reads from its previous run and saves for its next run.
 type runNotes struct {
 	last  datadir.Run
-	noted kafka.Timestamp // by this process; 0: nothing yet
+	noted kafka.Timestamp // noted is the last time that this process saved, or 0 if it has saved none.
 	next  time.Duration
 }
 
-// noteEvery stands for walltime.KeepEvery.
+// noteEvery is how often a simulated broker saves the cluster time. It corresponds to walltime.KeepEvery.
 const noteEvery = 10 * time.Second
 
 func (x *runNotes) open(n *node) (err error) {
@@ -96,7 +99,8 @@ func (x *runNotes) keep(n *node) {
 	}
 }
 
-// copied is told that a log has grown from an offset on. A segment that a follower has just begun is as old as its leader's.
+// checkSegmentAge is called when a log has grown from the offset `from`. A segment that a follower has just begun
+// must be as old as the leader's copy of it.
 func (c *checker) copied(r *replica, from kafka.Offset) {
 	o := r.p.Offsets()
 	leader := c.w.node(c.leaders[term{r.id, o.Epoch}])

@@ -17,8 +17,8 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// compacting is the kind of "fault" that makes the topic a compacted one: records have keys, some
-// delete them, and every replica cleans without pause.
+// compacting names the simulation feature that makes the topic compacted: records have keys, some are tombstones,
+// and every replica runs the log cleaner continuously.
 const compacting = "compaction"
 
 const (
@@ -37,10 +37,11 @@ func compactedTopic(expires bool) []controller.Setting {
 		{Key: "min.compaction.lag.ms", Value: new("0")}}
 }
 
-// keyed gives a record a key, and makes some a tombstone. The keys in use move on with time, so that
-// old ones stay as they are.
+// keyed returns a key and value for a record. With compaction, a third of the records become tombstones, and the
+// range of keys shifts over time so that old keys stop changing.
 func (w *World) keyed(value []byte) (key, kept []byte) {
-	if w.plan.isOperated() && !w.plan.compacted { // a topic that is set to compact wants one; no cleaner runs there
+	// The operator may set the topic to compact, which requires keys. No cleaner runs in such a simulation.
+	if w.plan.isOperated() && !w.plan.compacted {
 		return []byte("k"), value
 	}
 	if !w.plan.compacted {
@@ -52,7 +53,8 @@ func (w *World) keyed(value []byte) (key, kept []byte) {
 	return key, value
 }
 
-// clean takes the next step of each replica's round, or begins one. Anything may happen between two steps.
+// clean advances each replica's compaction round by one step, or begins a round. Any other event may happen between
+// two steps.
 func (n *node) clean() {
 	for _, r := range n.order {
 		if r.id == n.w.check.unseen {
@@ -99,7 +101,8 @@ func (n *node) job() cleaner.Job {
 		Spare: n.dir.Spare, Pace: func(int) error { return nil }, Faults: n.w.plant.cleaner}
 }
 
-// confirmer has the time of one round, and the controller's word on its settings.
+// confirmer gives one compaction round its current time and the controller's confirmation that the broker's
+// settings are up to date.
 type confirmer struct {
 	n      *node
 	answer *controller.Confirmation
@@ -107,7 +110,7 @@ type confirmer struct {
 
 func (c *confirmer) now() kafka.Timestamp {
 	now, err := c.n.time.Now()
-	if !c.n.w.plan.isOperated() { // no median is taken there
+	if !c.n.w.plan.isOperated() { // Without the operator feature the brokers do not compute a median cluster time.
 		return stampOf(c.n.clock.Now())
 	}
 	if err != nil {
@@ -118,7 +121,8 @@ func (c *confirmer) now() kafka.Timestamp {
 
 func (c *confirmer) confirm(at kafka.Timestamp) (permit.Confirmed, error) {
 	switch w := c.n.w; {
-	case !w.plan.isOperated() && w.undeleter == nil: // the settings never change
+	// The settings never change in such a simulation, so no confirmation is needed.
+	case !w.plan.isOperated() && w.undeleter == nil:
 		return permit.Confirm(at, 0, 0)
 	case c.answer != nil:
 		return permit.Confirm(at, c.n.neededBy(*c.answer), c.n.applied)
@@ -148,7 +152,7 @@ func (g *gate) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func(
 func (c *checker) eachSent(x span, fn func(record.Record)) {
 	b, ok := c.written[x]
 	if ok {
-		x.base = 0 // it has its offsets
+		x.base = 0 // The stored batch already has absolute offsets.
 	} else {
 		b = c.producers[x.producer].sent[x.sequence].bytes
 	}
@@ -159,8 +163,8 @@ func (c *checker) eachSent(x span, fn func(record.Record)) {
 	})
 }
 
-// original returns the committed batches from an offset on that a compacted one stands for: none
-// where it has anything that they had not.
+// original returns the committed batches, from the offset `from` on, that the compacted batch b replaces. It
+// returns nil if b contains anything that those batches did not.
 func (c *checker) original(id kafka.TopicIDPartition, from kafka.Offset, h record.Header, b []byte) (list []span) {
 	if x, _ := c.historyOf(id).at(from); x == spanOf(h, b) {
 		return []span{x}
@@ -191,9 +195,9 @@ func (c *checker) original(id kafka.TopicIDPartition, from kafka.Offset, h recor
 	return list
 }
 
-// keys: who reads what a replica has of the committed records ends with the newest value of each key,
-// and with no key that was deleted; and the replica knows which tombstones it lacks. One that is still
-// copying what its leader has compacted is not in sync, and not asked.
+// checkKeys verifies compaction: reading the replica's committed records must yield the newest value of each key
+// and no deleted key, and the replica must know which tombstones it has removed. A replica that is still copying
+// what its leader has compacted is not in sync and is skipped.
 func (c *checker) keys(r *replica) {
 	s := c.shadowOf(r)
 	end := s.verifiedEnd()
@@ -229,20 +233,21 @@ func (c *checker) keys(r *replica) {
 	}
 }
 
-// newest is the last record of a key.
+// lastRecord is the offset of a key's newest record, and whether that record is a tombstone.
 type newest struct {
 	At      kafka.Offset
 	Deleted bool
 }
 
-// keyTable is what a reader of the committed records below end is left with.
+// keyTable holds the newest record of each key among the committed records below the offset `end`.
 type keyTable struct {
 	end  kafka.Offset
-	keys []string // in the order in which they came
+	keys []string // keys lists the keys in order of first appearance.
 	of   map[string]newest
 }
 
-// upTo moves the table to an offset below which all transactions have ended.
+// upTo brings the table to the offset `end` and returns the newest record of each key. All transactions below `end`
+// must have ended.
 func (t *keyTable) upTo(c *checker, id kafka.TopicIDPartition, end kafka.Offset) map[string]newest {
 	if t.of == nil || end < t.end {
 		*t = keyTable{of: map[string]newest{}}
@@ -262,16 +267,18 @@ func (t *keyTable) upTo(c *checker, id kafka.TopicIDPartition, end kafka.Offset)
 	return t.of
 }
 
-// repeatable: when everything is at rest, a log has the headers of the last batches of each producer.
+// checkRetryHeaders verifies, at the end of the simulation, that compaction has kept the headers of each producer's
+// last batches, which the producer may still retry.
 func (c *checker) repeatable(r *replica) {
 	held, left := map[kafka.Offset]bool{}, map[kafka.ProducerID]int{}
-	_ = eachBatch(r.l, r.l.Start(), r.l.End(), func(h record.Header, _ []byte) error { // rest has read it before
+	// checker.rest has already read this log successfully.
+	_ = eachBatch(r.l, r.l.Start(), r.l.End(), func(h record.Header, _ []byte) error {
 		held[h.BaseOffset] = h.HasProducer()
 		return nil
 	})
 	for _, x := range slices.Backward(c.historyOf(r.id).spans) {
 		if r.isInternal() || x.transactional || x.isCopy() {
-			continue // nothing of a transaction that has ended is taken again
+			continue // Such batches are never retried. In particular, no batch of an ended transaction is accepted again.
 		}
 		if left[x.producer]++; left[x.producer] <= windowMax && !held[x.base] && x.base >= r.l.Start() {
 			c.w.find("%s has nothing left of %s, which its producer may send again", r, x)

@@ -18,7 +18,8 @@ import (
 
 type shard = host.Shard[*txn.Machine, txn.Marker]
 
-// coordinator is a process's part in transactions: the shards that it leads, and the markers that they wait for.
+// coordinator is a simulated broker's transaction coordinator: the __transaction_state partitions that it leads,
+// and the markers that it still has to deliver.
 type coordinator struct {
 	n      *node
 	host   *host.Host[*txn.Machine, txn.Marker]
@@ -26,9 +27,10 @@ type coordinator struct {
 }
 
 const (
-	shards       = 2
-	answerWithin = 100 * time.Millisecond // how long a marker or a verification waits at its broker
-	brokerLimit  = 400 * time.Millisecond // how long a broker waits for that answer
+	shards = 2
+	// answerWithin is how long a broker holds a marker write or a verification before it replies.
+	answerWithin = 100 * time.Millisecond
+	brokerLimit  = 400 * time.Millisecond // brokerLimit is how long a broker waits for another broker's reply.
 )
 
 var txnSettings = txn.Settings{MaxTimeout: time.Minute, IDExpiration: 24 * time.Hour}
@@ -62,10 +64,12 @@ func (c *coordinator) newMachine(s *shard) *txn.Machine {
 	return m
 }
 
-// wornIDs is how many transactional ids begin at epoch 32,760: one of each version.
+// oldEpochIDs is the number of transactional IDs that start at producer epoch 32,760, close to exhaustion: one per
+// transaction version.
 const wornIDs = 2
 
-// worn are the records that these ids have from before the world. They stand before every record of the log.
+// oldEpochRecords returns the state records that put the first transactional IDs at epoch 32,760. They are replayed
+// before any record of the coordinator's log.
 var worn = sync.OnceValue(func() (records [wornIDs]effect.Record) {
 	m := txn.New(txnSettings)
 	m.Loaded(0)
@@ -80,10 +84,10 @@ var worn = sync.OnceValue(func() (records [wornIDs]effect.Record) {
 	return records
 })
 
-// hosted are the partitions of a process, as its coordinators see them.
+// hostedPartitions gives a simulated broker's coordinators access to its partitions.
 type hosted struct{ n *node }
 
-// ByID implements host.Partitions.
+// ByID implements coordruntime.Partitions.
 func (c hosted) ByID(topic kafka.TopicID, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
 	r := c.n.replicas[kafka.TopicIDPartition{TopicID: topic, Partition: index}]
 	if r == nil {
@@ -92,10 +96,10 @@ func (c hosted) ByID(topic kafka.TopicID, index kafka.PartitionIndex) (*partitio
 	return r.p, kafka.ErrNone
 }
 
-// Failed implements host.Partitions.
+// Failed implements coordruntime.Partitions.
 func (hosted) Failed() map[kafka.TopicIDPartition]error { return nil }
 
-// Leader implements delivery.View.
+// Leader implements txnmarker.View.
 func (c *coordinator) Leader(id kafka.TopicIDPartition) (delivery.Leader, bool) {
 	p, known := c.n.quorum.Image().Partition(id)
 	if !known {
@@ -104,20 +108,22 @@ func (c *coordinator) Leader(id kafka.TopicIDPartition) (delivery.Leader, bool) 
 	return delivery.Leader{Broker: p.Leader, Epoch: p.LeaderEpoch}, true
 }
 
-// Coordinates implements delivery.View.
+// Coordinates implements txnmarker.View.
 func (c *coordinator) Coordinates(index kafka.PartitionIndex, epoch kafka.LeaderEpoch) bool {
 	s := c.host.Shard(index)
 	return s != nil && s.Epoch() == epoch
 }
 
-// reconciled tells that the partitions may have changed. A world without transactions has no coordinators.
+// reconciled notifies the coordinator that the broker's partitions may have changed. The receiver is nil in a
+// simulation without transactions.
 func (c *coordinator) reconciled() {
 	if c != nil {
 		c.host.Reconciled()
 	}
 }
 
-// work does what is due. It follows every event of the process, and those come more often than any deadline needs.
+// work steps the transaction coordinator and sends the markers that are due. It runs after every event of the
+// broker, which is often enough for every deadline.
 func (c *coordinator) work() {
 	if c == nil || c.n.disk.Crashed() {
 		return
@@ -143,7 +149,8 @@ func (c *coordinator) work() {
 	}
 }
 
-// confirm finds out whether a topic is purged, or the metadata here is behind.
+// confirm determines whether a marker's unknown topic was really purged, or whether the local metadata is merely
+// behind.
 func (c *coordinator) confirm(asked *delivery.Confirmation) {
 	c.n.askWhetherCurrent(func(isCurrent bool) {
 		var current delivery.View
@@ -154,7 +161,8 @@ func (c *coordinator) confirm(asked *delivery.Confirmation) {
 	})
 }
 
-// askWhetherCurrent tells whether the metadata here has all that was committed before the call.
+// checkMetadataCurrent asks the controller whether the local metadata includes everything that was committed before
+// the call, and passes the result to `done`.
 func (n *node) askWhetherCurrent(tell func(isCurrent bool)) {
 	n.submit(controller.Confirm(), func(reply controller.Reply, err error) {
 		n.after(0, func() { tell(err == nil && n.quorum.Image().Offset() >= reply.Offset) })
@@ -171,11 +179,11 @@ func (c *coordinator) report(done []delivery.Marker) {
 	}
 }
 
-// ruling is a coordinator's answer, of whatever kind.
+// txnReply is the transaction coordinator's response to any type of request.
 type ruling struct {
 	code        kafka.ErrorCode
-	producer    txn.Producer    // InitProducerId, EndTxn
-	transaction txn.Transaction // AddPartitionsToTxn, a verification
+	producer    txn.Producer    // producer is set for InitProducerId and EndTxn.
+	transaction txn.Transaction // transaction is set for AddPartitionsToTxn and for verifications.
 }
 
 func rulingOf(o host.Outcome) ruling {
@@ -193,14 +201,15 @@ func rulingOf(o host.Outcome) ruling {
 	return ruling{code: o.Code}
 }
 
-// question is a request to a machine.
+// txnRequest applies one request to the transaction coordinator's state machine.
 type question func(m *txn.Machine, now kafka.Timestamp, call effect.CallID, from txn.Client) txn.Effects
 
-// call answers a request about a transactional id.
+// call runs the request q on the coordinator of the transactional ID and passes the response to `reply`. It
+// allocates a new producer ID if the request needs one.
 func (c *coordinator) call(id string, from txn.Client, q question, reply func(ruling)) {
 	var ticket *host.Ticket
 	answer := func() {
-		outcome, _ := ticket.Outcome() // the waiter was told
+		outcome, _ := ticket.Outcome() // The waiter has fired, so the outcome is available.
 		v := rulingOf(outcome)
 		if v.code != txn.ErrNeedsProducerID {
 			reply(v)

@@ -15,8 +15,8 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// dispatcher is a process's part in the share group: the product's, and what its Run and package api do around it. A world without
-// one has nil.
+// dispatcher serves the share group on a simulated broker. It wraps the production Dispatcher and stands in for its
+// Run loop and for package api. The pointer is nil in a simulation without a share group.
 type dispatcher struct {
 	*dispatching.Dispatcher
 	n *node
@@ -29,7 +29,7 @@ func newDispatcher(n *node) *dispatcher {
 	return &dispatcher{dispatching.New(o), n}
 }
 
-// ServedByID implements dispatch.Partitions.
+// ServedByID implements sharepartitionsvc.Partitions.
 func (c hosted) ServedByID(topic kafka.TopicID, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
 	p, code := c.ByID(topic, index)
 	if t := c.n.quorum.Image().Served().TopicByID(topic); p != nil && (t == nil || t.Name != p.Topic()) {
@@ -38,7 +38,8 @@ func (c hosted) ServedByID(topic kafka.TopicID, index kafka.PartitionIndex) (*pa
 	return p, code
 }
 
-// work follows every event of the process, and those come more often than any lock or pause needs.
+// work schedules the dispatcher's pending requests. It runs after every event of the broker, which is often enough
+// for every acquisition lock and retry delay.
 func (d *dispatcher) work() {
 	if d == nil || d.n.disk.Crashed() {
 		return
@@ -63,7 +64,8 @@ func (d *dispatcher) run(e *dispatching.Errand) {
 	w.load.jobs.planted.carry(d.n, q, send, e.Answered)
 }
 
-// copyOf is a request as it comes off the wire: its sender may change it later, and an append does.
+// copyOf copies a request, as sending it over the network would. The sender may modify the original later, and
+// appending a batch modifies its bytes.
 func copyOf(request wire.Request) wire.Request {
 	if q, ok := request.(*wire.WriteLettersRequest); ok {
 		letters := *q
@@ -76,7 +78,8 @@ func copyOf(request wire.Request) wire.Request {
 	return request
 }
 
-// respond answers StoreQueues and WriteLetters.
+// respond handles the inter-broker requests StoreQueues and WriteLetters, which persist share-partition state and
+// dead letters.
 func (d *dispatcher) respond(q wire.Request, reply func(wire.Message)) {
 	n, x := d.n, d.n.w.load.jobs
 	if n.hang.turnsAway() {
@@ -96,14 +99,14 @@ func (d *dispatcher) respond(q wire.Request, reply func(wire.Message)) {
 	n.after(dispatching.AnswerWithin, finish)
 }
 
-// shared is what a reply says about a partition.
+// shareReply is one partition's part of a ShareFetch or ShareAcknowledge response.
 type shared struct {
 	id            kafka.TopicIDPartition
 	code, ackCode kafka.ErrorCode
 	deliveries    []queued.Delivery
 }
 
-// serve answers ShareFetch and ShareAcknowledge, with nil for a refusal.
+// serve handles a ShareFetch or ShareAcknowledge request. It replies with nil if the whole request is refused.
 func (d *dispatcher) serve(r dispatching.Request, reply func([]shared)) {
 	n, book := d.n, &d.n.w.load.jobs.book
 	claims := book.claimed(n, r.Partitions)
@@ -141,7 +144,8 @@ func (d *dispatcher) serve(r dispatching.Request, reply func([]shared)) {
 	polls.wake()
 }
 
-// stateOf takes nil for a broker that is down.
+// stateOf returns the coordinator's state of a share-partition, and whether it has any. The receiver is nil for a
+// broker that is down.
 func (h *groupHost) stateOf(id kafka.TopicIDPartition) (share.State, bool) {
 	if h != nil {
 		for _, s := range h.AllShareStates() {
@@ -153,7 +157,7 @@ func (h *groupHost) stateOf(id kafka.TopicIDPartition) (share.State, bool) {
 	return share.State{}, false
 }
 
-// isEmpty reports whether the share group is known here to have no members.
+// isEmpty reports whether this coordinator knows that the share group has no members.
 func (h *groupHost) isEmpty() bool {
 	if h == nil {
 		return false

@@ -7,8 +7,8 @@ import (
 	"holdfast/internal/cluster/controller"
 )
 
-// errand is code of a process that waits in the middle, as a call to a store does. It is a coroutine: it runs only within an
-// event of its process, so the seed still decides everything.
+// coroutine runs broker code that blocks partway through, such as a call to the object store. It runs only inside
+// an event of its broker, so the simulation stays deterministic.
 type errand struct {
 	n      *node
 	life   int
@@ -16,10 +16,10 @@ type errand struct {
 	yield  func(struct{}) bool
 }
 
-// worldOver unwinds an errand.
+// worldOver is the panic value that unwinds a coroutine when the simulation ends.
 type worldOver struct{}
 
-// repeatedly has this life of the node run f, with pauses of up to d.
+// repeatedly runs f again and again in a coroutine until the broker's process ends, with random pauses of up to d.
 func (n *node) repeatedly(d time.Duration, f func(*errand)) {
 	e := &errand{n: n, life: n.life}
 	resume, stop := iter.Pull(func(yield func(struct{}) bool) {
@@ -51,7 +51,8 @@ func (e *errand) sleep(d time.Duration) {
 	e.park()
 }
 
-// submit waits for the outcome of a command. If that was accepted, it waits a while until this process has it, too.
+// submit sends a command to the controller and waits for the result. If the command was accepted, submit also
+// waits, for a limited time, until the local metadata includes it.
 func (e *errand) submit(command controller.Command) error {
 	var got outcome
 	e.n.submit(command, func(r controller.Reply, err error) {
@@ -68,7 +69,8 @@ func (e *errand) submit(command controller.Command) error {
 	return got.err
 }
 
-// call waits for the answer of another process.
+// call runs `handle` on the broker `to` over the simulated network and waits for the result. ok is false if no
+// reply arrives in time.
 func call[T any](e *errand, to *node, handle func() T) (answer T, ok bool) {
 	ask(e.n.w, rpc[T]{from: e.n, to: to, limit: commandLimit / 4, handle: func(reply func(T)) { reply(handle()) },
 		done: func(got T, arrived bool) {

@@ -13,10 +13,11 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// expireEvery is how often retention looks, where the world has an operator.
+// expireEvery is how often retention runs in a simulation with the operator feature.
 const expireEvery = 250 * time.Millisecond
 
-// state tells the controller what the file says, while the metadata does not.
+// reportDefaults sends the defaults in the broker's configuration file to the controller, unless the metadata
+// already has them.
 func (n *node) state() {
 	image := n.quorum.Image()
 	if n.epoch < 0 || n.stating || image == n.stated {
@@ -31,18 +32,18 @@ func (n *node) state() {
 	n.submit(command, func(controller.Reply, error) { n.stating = false })
 }
 
-// policyOf is what this broker goes by for a topic.
+// policyOf returns the settings that this broker applies to the topic.
 func (n *node) policyOf(image *meta.Image, all *config.Broker, t *meta.Topic) config.Topic {
 	if n.w.plant.ownFile {
 		own := n.file.InForce(image.Config(meta.ClusterResource()), image.Config(meta.BrokerResource(n.id)))
-		settings, _ := own.TopicInForce(t.Configs) // a doubt holds deletion
+		settings, _ := own.TopicInForce(t.Configs) // An invalid setting suspends deletion, so the error can be ignored.
 		return settings
 	}
-	settings, _ := policy.InForce(all, t) // a doubt shows in the limits
+	settings, _ := policy.InForce(all, t) // An invalid setting is reflected in the returned limits.
 	return settings
 }
 
-// settingsCache saves working out a broker's settings for metadata that has changed only partitions.
+// settingsCache avoids recomputing a broker's settings when only partitions have changed in the metadata.
 type settingsCache struct {
 	defaults policy.Defaults
 	dynamic  [2]map[string]string
@@ -61,14 +62,14 @@ func (c *settingsCache) at(n *node, image *meta.Image) *config.Broker {
 	return c.settings
 }
 
-// timed is the answer to a heartbeat, with the time of the cluster where that is known.
+// heartbeatReply is the controller's response to a broker heartbeat, with the median cluster time if that is known.
 type timed struct {
 	lifecycle.Heard
 	median *walltime.Median
 }
 
-// median takes what a broker's clock says, where the quorum is led. Without an operator, any
-// number of clocks jump and nothing goes by them.
+// median records a broker's clock reading on the quorum leader, and returns the median cluster time or nil. Without
+// the operator feature it always returns nil, because any number of clocks may jump and nothing depends on them.
 func (n *node) median(from kafka.BrokerID, reading walltime.Reading) *walltime.Median {
 	if !n.w.plan.isOperated() || n.quorum.Leader() != n.id {
 		return nil
@@ -86,9 +87,9 @@ func (n *node) median(from kafka.BrokerID, reading walltime.Reading) *walltime.M
 	return nil
 }
 
-// askTime is what a start does before it opens logs: it hears another broker's time, which counts until there is a median.
-// It reports false where a clock is behind and nobody is there to ask. A real start waits for a session, and then warns that
-// it goes by its own clock: what it dates so may expire early, and nobody promises otherwise.
+// syncTime runs at startup, before logs are opened. It adopts another broker's time, which is used until a median
+// is available. It returns false if the local clock is behind and no other broker is running. A real broker would
+// wait for one session timeout, warn, and use its own clock, and records that it timestamps then may expire early.
 func (n *node) askTime() bool {
 	for _, m := range n.w.nodes {
 		if m != n && m.running && n.w.plan.isOperated() {
@@ -99,7 +100,8 @@ func (n *node) askTime() bool {
 	return n.skew >= 0 || n.runs.last.Time > 0 && n.skew == -clockOffBy || !n.w.plan.isOperated()
 }
 
-// expire is a pass of retention: it fixes the time, finds what is due, has the settings confirmed, asks the groups, and deletes.
+// expire runs one retention pass. It fixes the current time, finds the expired records, confirms the settings with
+// the controller, fetches the groups' committed offsets, and then deletes.
 func (n *node) expire() {
 	at, err := n.time.Now()
 	if n.w.plant.ownClock {
@@ -122,13 +124,15 @@ func (n *node) expire() {
 	})
 }
 
-// expiring is a replica whose records below an offset are due, by settings that are not confirmed yet.
+// dueReplica is a replica whose records under the offset `below` have expired according to settings that the
+// controller has not confirmed yet.
 type expiring struct {
 	r     *replica
 	below kafka.Offset
 }
 
-// maintain also returns the leaders whose topic names groups.
+// maintain runs log maintenance on every replica. It returns the replicas with expired records, and the leaders
+// whose topic sets retention.groups.
 func (n *node) maintain(at kafka.Timestamp) (due []expiring, named []*replica) {
 	for _, r := range n.order {
 		if n.w.plant.keepSegments && !r.p.Offsets().Leading {
@@ -136,7 +140,8 @@ func (n *node) maintain(at kafka.Timestamp) (due []expiring, named []*replica) {
 		}
 		done, err := r.p.Maintain(at)
 		n.mayNotFail(r, err)
-		// A producer's last batches stay: a replica that has never seen one would store its retry.
+		// Keep each producer's last batches. A replica that has never seen a batch would store a retry of it as a
+		// duplicate.
 		if old := n.w.check.beyondRetries(r.id); done.Due > 0 && old > 0 {
 			due = append(due, expiring{r, min(done.Due, n.w.check.historyOf(r.id).spans[old-1].end)})
 		}
@@ -160,8 +165,8 @@ func (r *replica) expire(c clearance, below kafka.Offset) {
 	})
 }
 
-// neededBy is how much metadata a broker has to have before it deletes. As in broker.Confirmer, one with a full disk does not
-// wait to hear that a topic is deleted.
+// neededBy returns the metadata offset that the broker must have applied before it deletes records. As in
+// broker.Confirmer, a broker with a full disk does not wait to learn that a topic was deleted.
 func (n *node) neededBy(c controller.Confirmation) kafka.Offset {
 	if !n.dir.Full() {
 		return c.Committed

@@ -7,20 +7,23 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// feature is something that a world has or has not: a kind of client, of operation, or of fault. A seed draws each by itself.
+// feature is an optional part of a simulation: a kind of client, operation or fault. The seed enables each feature
+// independently.
 type feature struct {
 	name string
-	// oneIn so many seeds draw it; onRequest: none does.
+	// One seed in oneIn enables the feature. With the value onRequest, no seed does.
 	oneIn int
-	// shape makes a plan in which it can happen, and takes no other feature out.
+	// shape adjusts the simulation's plan so that the feature can take effect. It must not remove another feature.
 	shape func(*World, *plan)
-	// arm begins it, at the start of the safety phase.
+	// arm starts the feature when the fault-injection (safety) phase begins.
 	arm func(*World)
-	// inject is a fault. every is the mean time between two of them, relative to the others. If it counts nothing under its
-	// name, because the cluster could not survive it now, it is tried again soon.
+	// inject injects one fault. every is the mean time between two injections, relative to the other faults. If the
+	// fault's counter is still zero afterwards, because the cluster could not have survived the fault, inject is
+	// retried soon.
 	inject func(*World)
 	every  time.Duration
-	// sign is the count which shows that it has had an effect; empty: the one under its name.
+	// effectCounter names the counter that shows that the feature had an effect. If it is empty, the feature's name
+	// is used.
 	sign string
 }
 
@@ -88,7 +91,7 @@ func features() []feature {
 	}
 }
 
-// Counts that are signs.
+// These counter names show that a feature had an effect (see feature.effectCounter).
 const (
 	tornWrites   = "torn writes"
 	slowSyncs    = "slow syncs"
@@ -96,14 +99,14 @@ const (
 	reassigned   = "replicas changed"
 	plannedMoves = "planned moves ended"
 	demoted      = "brokers demoted"
-	endedBy      = "ended by " // and the kind of fault
-	altered      = "altered: " // likewise
+	endedBy      = "ended by " // endedBy is a prefix, followed by the kind of fault.
+	altered      = "altered: " // altered is a prefix, followed by the setting that changed.
 )
 
-// Faults lists the features and the kinds of faults.
+// Faults returns the names of all simulation features, including the kinds of faults.
 func Faults() []string { return namesOf(features()) }
 
-// Mixed lists those that seeds draw.
+// Mixed returns the names of the features that a seed can enable by itself.
 func Mixed() []string {
 	return namesOf(slices.DeleteFunc(features(), func(f feature) bool { return f.oneIn == onRequest }))
 }
@@ -117,7 +120,8 @@ func namesOf(list []feature) (names []string) {
 
 func counted(name string) func(*World) { return func(w *World) { w.count(name) } }
 
-// spareCopy: with min ISR 1 an acknowledged record may be on one disk, or in one page cache, alone.
+// requireTwoReplicas keeps min ISR at 2 or more. With min ISR 1, an acknowledged record may exist on only one disk
+// or in only one page cache.
 func spareCopy(_ *World, p *plan) { p.minISR, p.minISRLeast = max(p.minISR, 2), 2 }
 
 func smallSegments(_ *World, p *plan) { p.segmentBytes = min(p.segmentBytes, 8<<10) }
@@ -137,5 +141,5 @@ func shapeOperator(w *World, p *plan) {
 func shapeTransactions(w *World, p *plan) {
 	p.transactional = true
 	p.makeRoom()
-	smallSegments(w, p) // so that transactions reach across segments
+	smallSegments(w, p) // Small segments make transactions span segments.
 }

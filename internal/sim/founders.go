@@ -2,13 +2,13 @@ package sim
 
 import "time"
 
-// absentFounder is the kind of fault that comes before all others: some founders have agreed
-// to the cluster, and are gone when it begins.
+// absentFounder names a fault at cluster creation: some initial voters have agreed to form the cluster but are down
+// when it starts.
 const absentFounder = "absent founder"
 
-// awaitFounders has a minority of the founders come late, one after the other. Once all are
-// there everybody has to know soon who leads: until then directories may wait for the memory
-// of those who are absent.
+// awaitFounders makes a minority of the initial voters start late, one after the other. Once all are up, every
+// broker must soon know the quorum leader. Until then a controller may wait for the absent voters to confirm that
+// its data directory is current.
 func (w *World) awaitFounders() {
 	order := w.r.Perm(len(w.nodes))
 	absent := order[:1+w.r.IntN((len(order)-1)/2)]

@@ -12,12 +12,13 @@ import (
 )
 
 const (
-	// restoredName is that of the topic which a restore makes.
+	// restoredName is the name of the topic that a restore creates.
 	restoredName = "from-a-point"
 	restoreEnded = "topics restored"
 )
 
-// orderRestore brings the topic back once, under another name, from any point that is kept.
+// orderRestore restores the topic once, under another name, from a random retained restore point. If the restore
+// has already begun, orderRestore tries to finish it.
 func (x *archiving) orderRestore(e *errand) {
 	w, image := x.w, e.n.quorum.Image()
 	if restores := image.Restores(); len(restores) > 0 {
@@ -39,11 +40,11 @@ func (x *archiving) orderRestore(e *errand) {
 		topic := controller.RestoredTopic{Name: restoredName, SourceID: w.load.topic, Partitions: len(t.Partitions),
 			Replicas: w.plan.replication, Settings: settings}
 		_ = e.submit(controller.BeginRestore{Origin: meta.Origin{Archive: archiveID, Point: id}, Topics: []controller.RestoredTopic{topic},
-			Last: true, At: stampOf(w.moment())}) // the next turn sees whether it has begun
+			Last: true, At: stampOf(w.moment())}) // The next call sees whether the restore has begun.
 	}
 }
 
-// endRestore opens the topic when all of it is committed.
+// endRestore ends the restore, which opens the topic to clients, once all restored records are committed.
 func (x *archiving) endRestore(e *errand, r *meta.Restore) {
 	w, t := x.w, e.n.quorum.Image().TopicByName(restoredName)
 	if !r.IsRunning() {
@@ -62,7 +63,7 @@ func (x *archiving) endRestore(e *errand, r *meta.Restore) {
 	}
 }
 
-// restore has a leader append the next pieces of its point.
+// restore makes a leader of the restored topic append the next batches from the restore point.
 func (x *archiving) restore(e *errand, r *replica) {
 	w, image, epoch := x.w, e.n.quorum.Image(), r.p.Offsets().Epoch
 	t := image.TopicByID(r.id.TopicID)

@@ -16,8 +16,8 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// groupHost is a process's part in groups: the product's coordinator, and what package api does around it. A world without
-// groups has nil.
+// groupHost is a simulated broker's group coordinator. It wraps the production coordinator and stands in for
+// package api. The pointer is nil in a simulation without groups.
 type groupHost struct {
 	*coord.Stepped
 	n *node
@@ -61,7 +61,7 @@ func (h *groupHost) learned(delta meta.Delta, image *meta.Image) {
 	}
 }
 
-// work follows every event of the process.
+// work steps the group coordinator and schedules its background jobs. It runs after every event of the broker.
 func (h *groupHost) work() {
 	if h == nil || h.n.disk.Crashed() {
 		return
@@ -71,18 +71,18 @@ func (h *groupHost) work() {
 	}
 }
 
-// call replies when the outcome is there.
+// call starts a coordinator request with `begin`, and passes the outcome to `reply` once it is available.
 func (h *groupHost) call(begin func(*purgatory.Waiter) *host.Ticket, reply func(host.Outcome)) {
 	var ticket *host.Ticket
 	ticket = begin(purgatory.New(1, func() {
 		h.n.after(0, func() {
-			outcome, _ := ticket.Outcome() // the waiter was told
+			outcome, _ := ticket.Outcome() // The waiter has fired, so the outcome is available.
 			reply(outcome)
 		})
 	}))
 }
 
-// epoch is that in which this process leads the groups, as far as it knows.
+// epoch returns the leader epoch in which this broker believes it leads __consumer_offsets, or NoLeaderEpoch.
 func (h *groupHost) epoch() kafka.LeaderEpoch {
 	if r := h.n.replicas[h.n.w.load.groups.shard()]; r != nil && r.p.Offsets().Leading {
 		return r.p.Offsets().Epoch
@@ -90,13 +90,14 @@ func (h *groupHost) epoch() kafka.LeaderEpoch {
 	return kafka.NoLeaderEpoch
 }
 
-// isDeposed is what only the world knows.
+// isDeposed reports whether this broker is not the group coordinator according to the newest metadata, which the
+// broker itself may not have seen.
 func (h *groupHost) isDeposed() bool {
 	p, ok := h.n.w.check.newest.Partition(h.n.w.load.groups.shard())
 	return !ok || p.LeaderEpoch != h.epoch()
 }
 
-// commit answers OffsetCommit.
+// commit handles an OffsetCommit request.
 func (h *groupHost) commit(c *offsetCommit, reply func(host.Outcome)) {
 	q := h.take(c)
 	store := func() { h.call(func(w *purgatory.Waiter) *host.Ticket { return h.Commit(w, 9, q) }, reply) }
@@ -108,7 +109,8 @@ func (h *groupHost) commit(c *offsetCommit, reply func(host.Outcome)) {
 	store()
 }
 
-// take gives a commit its place in the order of calls, and its topic the name that it has here.
+// take registers the arrival of a commit with the checker, and returns its request with the topic name that this
+// broker knows.
 func (h *groupHost) take(c *offsetCommit) *wire.OffsetCommitRequest {
 	c.by.of.book.arrived(c, h)
 	if t := h.n.quorum.Image().TopicByID(h.n.w.load.topic); t != nil {
@@ -117,7 +119,7 @@ func (h *groupHost) take(c *offsetCommit) *wire.OffsetCommitRequest {
 	return &c.request
 }
 
-// commitInTransaction answers TxnOffsetCommit.
+// commitInTransaction handles a TxnOffsetCommit request.
 func (h *groupHost) commitInTransaction(c *offsetCommit, b *txnBatch, reply func(host.Outcome)) {
 	by := effect.Producer{ID: b.producer.ID, Epoch: b.producer.Epoch}
 	joining, code := h.BeginTransactional(c.request.Group, b.of.id, by)
@@ -138,7 +140,7 @@ func (h *groupHost) commitInTransaction(c *offsetCommit, b *txnBatch, reply func
 	leader{h.n}.verify(b, &joining.Claim, commit)
 }
 
-// fetch answers OffsetFetch for a topic by its name.
+// fetch handles an OffsetFetch request that identifies the topic by name.
 func (h *groupHost) fetch(g *readers, name string, reply func(host.Outcome)) {
 	w := h.n.w
 	asked := func() wire.OffsetFetchRequestGroup {
@@ -153,7 +155,7 @@ func (h *groupHost) fetch(g *readers, name string, reply func(host.Outcome)) {
 	}
 	answer := func(isCurrent bool) {
 		if !w.load.isMeant(name, w.check.newest) || isCurrent && !w.load.isMeant(name, h.n.quorum.Image()) {
-			reply(host.Outcome{Code: kafka.ErrUnknownTopicOrPartition}) // the answer would be about another topic
+			reply(host.Outcome{Code: kafka.ErrUnknownTopicOrPartition}) // The name belongs to a different topic at the moment.
 			return
 		}
 		at := g.book.nextTurn(h)
@@ -171,7 +173,7 @@ func (h *groupHost) fetch(g *readers, name string, reply func(host.Outcome)) {
 	answer(false)
 }
 
-// offsetsIn lists the partitions of an answer to OffsetFetch that have no error.
+// offsetsIn returns the partitions of an OffsetFetch response that have no error.
 func offsetsIn(o host.Outcome) []wire.OffsetFetchResponseGroupTopicPartition {
 	a, ok := o.Value.(wire.OffsetFetchResponseGroup)
 	if !ok || a.ErrorCode != 0 {

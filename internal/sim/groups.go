@@ -8,17 +8,18 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// The features that add a group each. Its consumers come and go, read the topic, and commit.
+// Each of these simulation features adds one consumer group, whose consumers join and leave, read the topic, and
+// commit offsets.
 const (
 	classicGroup  = "classic group"
 	consumerGroup = "KIP-848 group"
-	assigning     = "assign" // one consumer at a time, which is no member
+	assigning     = "assign" // assigning runs one consumer at a time, which uses assign() and is not a group member.
 )
 
 var groupKinds = []string{classicGroup, consumerGroup, assigning}
 
 const (
-	commitsOf     = "commits: " // and the kind of group
+	commitsOf     = "commits: " // commitsOf is a counter prefix, followed by the kind of group.
 	memberSession = 1500 * time.Millisecond
 	memberBeat    = 200 * time.Millisecond
 	churnEvery    = 800 * time.Millisecond
@@ -32,16 +33,16 @@ func shapeGroups(_ *World, p *plan) {
 	p.makeRoom()
 }
 
-// groups is what the groups of a world share.
+// groups holds the state that all consumer groups of a simulation share.
 type groups struct {
 	w       *World
-	topic   kafka.TopicID // __consumer_offsets
+	topic   kafka.TopicID // topic is the ID of __consumer_offsets.
 	all     []*readers
-	commits []*offsetCommit // by number
-	members int             // that there have been
+	commits []*offsetCommit // commits lists all offset commits, indexed by the number in their label.
+	members int             // members counts the consumers started so far.
 }
 
-// shard is the only partition of the internal topic.
+// shard returns the only partition of __consumer_offsets.
 func (x *groups) shard() kafka.TopicIDPartition { return kafka.TopicIDPartition{TopicID: x.topic} }
 
 func (x *groups) begin(topic kafka.TopicID) {
@@ -59,7 +60,8 @@ func (x *groups) begin(topic kafka.TopicID) {
 	}
 }
 
-// unrest says which group has not committed the end of a partition, and been told so; empty: none.
+// pending describes a group for which OffsetFetch has not yet returned the end offset of some partition, or returns
+// "" if there is none.
 func (x *groups) unrest() string {
 	for _, g := range x.all {
 		for i, p := range g.book.partitions {
@@ -71,11 +73,11 @@ func (x *groups) unrest() string {
 	return ""
 }
 
-// readers is one group. It has the name of its kind.
+// simGroup is one simulated consumer group. It is named after its feature, such as "classic group".
 type readers struct {
 	w       *World
 	name    string
-	members []*member // whose processes run
+	members []*member // members lists the consumers that are running.
 	book    offsetBook
 }
 
@@ -97,7 +99,7 @@ func (g *readers) launch() {
 	m.later(m.work)
 }
 
-// churn has a consumer come, leave, die, or stand still for about a session.
+// churn periodically makes a consumer join, leave, crash, or pause for about a session timeout.
 func (g *readers) churn() {
 	w := g.w
 	if w.healing {
@@ -127,7 +129,8 @@ func (g *readers) churn() {
 	}
 }
 
-// commitIn has a transaction commit where some consumer is. It reports false if that one has nothing to commit.
+// commitIn commits a random consumer's position inside the transaction of p, and then calls `next`. It returns
+// false if that consumer has nothing to commit.
 func (x *groups) commitIn(p *txnProducer, next func()) bool {
 	w, g := x.w, x.all[x.w.r.IntN(len(x.all))]
 	if g.isStopped() {
@@ -153,17 +156,19 @@ func (x *groups) commitIn(p *txnProducer, next func()) bool {
 	return true
 }
 
-// link is a client's way to the coordinator. As on a connection, no request comes twice, or after a later one.
+// coordinatorConn is a client's connection to the group coordinator. As with TCP, requests are neither duplicated
+// nor reordered.
 type link struct {
 	w             *World
 	to            *node
 	sent, arrived int
 }
 
-// groupAnswer has a Code where the call has failed as a whole.
+// groupReply is the group coordinator's response. Its Code is set if the whole request failed.
 type groupAnswer struct {
 	host.Outcome
-	// lease is until when a session lasts that the request has renewed. A coordinator that is deposed renews none.
+	// lease is the time until which the request has extended the member's session. It is 0 if the coordinator was
+	// already deposed.
 	lease time.Duration
 }
 
@@ -178,7 +183,8 @@ func (l *link) ask(limit time.Duration, handle func(*groupHost, func(host.Outcom
 		return
 	}
 	l.sent++
-	to, number, lease := l.to, l.sent, w.now+memberSession-time.Millisecond // a coordinator counts whole milliseconds
+	// The coordinator counts whole milliseconds, so the session may end up to 1 ms early.
+	to, number, lease := l.to, l.sent, w.now+memberSession-time.Millisecond
 	ask(w, rpc[groupAnswer]{to: to, limit: limit, handle: func(reply func(groupAnswer)) {
 		if number <= l.arrived || to.hang.turnsAway() {
 			return

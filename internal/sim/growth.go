@@ -11,10 +11,10 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// growing is the feature that has brokers come and go.
+// growing names the simulation feature in which brokers are drained, decommissioned and replaced.
 const growing = "growth"
 
-// What happens there.
+// These are the names of the event counters for adding and removing brokers.
 const (
 	drained        = "drain"
 	decommissioned = "decommission"
@@ -25,14 +25,16 @@ const (
 )
 
 const (
-	replaceAfter = "1200" // milliseconds: longer than most downtimes
+	// replaceAfter is how long a dead broker may be absent before its replicas are reassigned, in milliseconds. It
+	// is longer than most downtimes.
+	replaceAfter = "1200"
 	moveRate     = 200 << 10
 	tendEvery    = 250 * time.Millisecond
-	// lateMax is longer than any command is under way.
+	// lateMax is longer than any controller command can be in flight.
 	lateMax = 2 * time.Second
 )
 
-// shapeGrowth gives a world brokers to spare, and time.
+// shapeGrowth plans five brokers, so that some can leave, and slows the producers to leave time for reassignments.
 func shapeGrowth(w *World, p *plan) {
 	p.growing = true
 	p.nodes, p.partitions = 5, max(p.partitions, 2)
@@ -41,11 +43,11 @@ func shapeGrowth(w *World, p *plan) {
 	spareCopy(w, p)
 }
 
-// growth is the operator of such a world.
+// growth is the simulated operator who drains, decommissions and replaces brokers.
 type growth struct {
 	w    *World
-	dead *node // whose machine is gone for good; nil: none
-	// hasRemoved: a broker was told to leave, or has died for good.
+	dead *node // dead is the broker whose machine is permanently lost, or nil.
+	// hasRemoved is true once a broker has been decommissioned or permanently lost.
 	hasRemoved bool
 }
 
@@ -57,7 +59,8 @@ func armGrowth(w *World) {
 	w.growth = g
 }
 
-// order gives a command through any broker. Whether it has its effect shows in the metadata.
+// order submits a controller command through a random broker without waiting. The caller has to watch the metadata
+// for the effect. A success is counted under `kind`.
 func (w *World) order(kind string, command controller.Command) {
 	if n := w.someNode(); n != nil {
 		w.note("%s: %+v", kind, command)
@@ -101,7 +104,7 @@ func (g *growth) act() {
 	}
 }
 
-// marked are the brokers that are to be emptied, and still have their machines.
+// marked returns the brokers that are being drained or decommissioned and whose machines still exist.
 func (g *growth) marked() []*node {
 	return slices.DeleteFunc(slices.Clone(g.w.nodes), func(n *node) bool {
 		return n == g.dead || g.w.check.newest.DepartureOf(n.id).Stage == meta.Staying
@@ -114,7 +117,7 @@ func (g *growth) takeBack() {
 	}
 }
 
-// destroy takes a machine away for good, where the others have everything.
+// destroy permanently removes a broker's machine, but only if the other brokers have all of its data.
 func (g *growth) destroy(n *node) {
 	if !g.w.isWhole() {
 		return
@@ -132,8 +135,8 @@ func (g *growth) exchangeDisk(n *node) {
 	g.w.check.wiped(n, epoch)
 }
 
-// tend stops a decommissioned broker when it may go, and gives the id of one that is gone to a new machine. Until then its
-// supervisor starts it again on the old directory.
+// replaceMachines stops a decommissioned broker once it may go, and gives the ID of a removed broker to a new
+// machine. Until then the broker is restarted on its old data directory, as a supervisor would do.
 func (g *growth) tend() {
 	w, image := g.w, g.w.check.newest
 	w.after(w.about(tendEvery), g.tend)
@@ -150,7 +153,7 @@ func (g *growth) tend() {
 			w.happened(newMachine, "%s, for a decommissioned one", n)
 			g.exchangeDisk(n)
 			n.rise(w.upTo(time.Second))
-		case b == nil && n.epoch >= 0: // it was removed while it was cut off, and its process ends
+		case b == nil && n.epoch >= 0: // The broker was unregistered while it was unreachable, so its process exits.
 			n.die(death{kind: processEnd, back: w.plan.downtime(w)})
 		case stage == meta.Leaving && !g.mayVote(n):
 			w.note("%s is decommissioned, and is stopped", n)
@@ -159,7 +162,8 @@ func (g *growth) tend() {
 	}
 }
 
-// mayVote is false once a controller says that the broker has no vote.
+// mayVote reports whether the broker may still be a voter. It returns false once an active controller lists the
+// voters without it.
 func (g *growth) mayVote(n *node) bool {
 	return !slices.ContainsFunc(g.w.nodes, func(boss *node) bool {
 		return !boss.isDown() && boss.quorum.Decides() &&
@@ -167,17 +171,19 @@ func (g *growth) mayVote(n *node) bool {
 	})
 }
 
-// unfinished says what is, and does what an operator has to do about it.
+// pending describes an unfinished drain, replacement or rebalance, or returns "" if there is none. It also takes
+// the operator actions that are needed to finish.
 func (g *growth) unfinished() string {
 	if g == nil {
 		return ""
 	}
 	w, image := g.w, g.w.check.newest
-	if slices.ContainsFunc(g.marked(), g.isLastOfRack) { // a drain gives no rack up
+	// A drain never removes the last broker of a rack, so it would not finish.
+	if slices.ContainsFunc(g.marked(), g.isLastOfRack) {
 		g.takeBack()
 	}
 	if g.dead != nil {
-		if len(g.marked())+1 > len(w.nodes)-3 { // internal topics have three replicas
+		if len(g.marked())+1 > len(w.nodes)-3 { // Internal topics need three brokers for their replicas.
 			g.takeBack()
 		}
 		g.endOwnMoves()
@@ -192,8 +198,9 @@ func (g *growth) unfinished() string {
 	return unless(!image.IsBalancing(), "a balance has not ended:\n"+image.String())
 }
 
-// endOwnMoves ends those that the operator has begun, whose target may have the dead broker. The controller refuses to cancel
-// one whose new replica is needed for min ISR: that gets the replicas in sync as its target.
+// endManualReassignments cancels the operator's reassignments, whose targets may include the dead broker. The
+// controller refuses to cancel a reassignment whose new replica is needed for min ISR, so such a partition is
+// reassigned to its in-sync replicas instead.
 func (g *growth) endOwnMoves() {
 	image := g.w.check.newest
 	for _, p := range partitionsOf(image) {
@@ -215,7 +222,7 @@ func (g *growth) isLastOfRack(n *node) bool {
 	})
 }
 
-// applied is told of the newest metadata.
+// applied checks in the newest metadata that no broker is registered with a decommissioned data directory.
 func (g *growth) applied(image *meta.Image) {
 	for _, b := range image.Brokers() {
 		if slices.ContainsFunc(image.DepartureOf(b.ID).Retired, b.HasDirectory) {

@@ -8,18 +8,20 @@ import (
 	"holdfast/internal/storage/probe/stall"
 )
 
-// hangingDisk is the kind of fault in which one, two or all disks finish no write for a while.
+// hangingDisk names the fault in which one, two or all disks complete no write for a while.
 const hangingDisk = "hanging disk"
 
-// hang is what a process has of such a disk. The product's stall.Watch says when the broker notices.
+// diskHang is the state of a broker whose disk hangs. The production diskstall.Watch decides when the broker
+// notices the hang.
 type hang struct {
 	n     *node
 	until time.Duration
-	// ofMember: the member of the quorum waits for the disk, too. Otherwise it goes on, and could lead for ever.
+	// blocksQuorum is true if the broker's metadata quorum member also waits for the disk. Otherwise that member
+	// keeps running and could stay leader forever.
 	ofMember bool
 	watch    stall.Watch
-	probes   int64 // that have ended
-	fenced   bool  // the controller has said so
+	probes   int64 // probes counts the completed disk probes.
+	fenced   bool  // fenced is true once the controller has confirmed that the broker is fenced.
 }
 
 func hangForAMoment(w *World) {
@@ -37,14 +39,15 @@ func (w *World) hangDisks(count int, d time.Duration) {
 	}
 }
 
-// blocks reports whether writes wait now. Like the next three, it takes nil for a disk that works.
+// blocks reports whether disk writes currently hang. Like the next three methods, it accepts a nil receiver, which
+// means a healthy disk.
 func (h *hang) blocks() bool { return h != nil && h.n.w.now < h.until }
 
 func (h *hang) blocksMember() bool { return h.blocks() && h.ofMember }
 
 func (h *hang) isNoticed() bool { return h != nil && h.watch.Hangs() > 0 }
 
-// turnsAway reports whether the broker closes the connections of its clients.
+// rejectsClients reports whether the broker closes client connections because it was fenced for its hung disk.
 func (h *hang) turnsAway() bool { return h != nil && h.fenced }
 
 func (h *hang) tick() {
@@ -78,7 +81,7 @@ func (h *hang) giveUpRoles() {
 	}
 }
 
-// whenDiskWorks runs f at once, or when the disk hangs no more.
+// whenDiskWorks runs f immediately, or as soon as the disk stops hanging.
 func (n *node) whenDiskWorks(f func()) {
 	if n.hang.blocks() {
 		n.after(stall.Tick, func() { n.whenDiskWorks(f) })

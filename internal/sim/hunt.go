@@ -2,11 +2,11 @@ package sim
 
 import "strings"
 
-// huntMax is how many worlds a hunt has. The rarest planted fault comes out in about one of 50.
+// huntMax is the most simulations that Hunt runs. The rarest planted fault is detected in about one of 50.
 const huntMax = 1000
 
-// Hunt runs worlds with a planted fault, from any seed on, up to the first finding. It reports whether there is one, and that
-// is of the kind which the fault causes.
+// Hunt runs simulations with the named planted fault (a deliberate bug), starting at the seed `from`, until a
+// checker fails. found reports whether a checker failed with the message expected for that fault.
 func Hunt(name string, from uint64) (total Total, found bool) {
 	Campaign(Options{Planted: name, Seed: from}, huntMax, 1, func(r Result) bool {
 		total.Add(r)
@@ -16,5 +16,5 @@ func Hunt(name string, from uint64) (total Total, found bool) {
 	return total, found
 }
 
-// PlantIsRare reports whether a hunt takes too long for CI.
+// PlantIsRare reports whether the named planted fault is detected so rarely that Hunt takes too long for CI.
 func PlantIsRare(name string) bool { return plants[name].rare }

@@ -16,13 +16,14 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// shareGroup is the feature, and the name, of a share group whose jobs are the topic's records.
+// shareGroup names the simulation feature in which a share group consumes the topic. It is also the name of that
+// group.
 const shareGroup = "share group"
 
-// lettersTopic is its dead letter topic.
+// deadLetterTopic is the name of the share group's dead letter topic.
 const lettersTopic = "dlq.jobs"
 
-// Its counts.
+// These are the names of the share group's event counters.
 const (
 	acceptedJobs   = "jobs accepted"
 	resetJobs      = "share group reset"
@@ -31,20 +32,21 @@ const (
 
 const (
 	jobLock     = 600 * time.Millisecond
-	jobsAtOnce  = 120 // the in-flight limit
+	jobsAtOnce  = 120 // shareInFlight is the limit on in-flight records per share-partition.
 	resetsEvery = 3 * time.Second
 )
 
-// jobs is that group, and its operator. A world without it has nil.
+// shareFeature simulates the share group and the operator who manages it. The pointer is nil in a simulation
+// without a share group.
 type jobs struct {
 	w        *World
 	settings map[string]string
-	workers  []*worker // whose processes run
-	hired    int       // that there have been
-	idle     []*line   // that were left open by workers which have gone
+	workers  []*worker // consumers lists the share consumers that are running.
+	hired    int       // started counts the share consumers started so far.
+	idle     []*line   // idle lists the share sessions that stopped consumers have left open.
 	book     jobBook
 	planted  jobPlant
-	// isOver: the workers have gone for good, and the book is closed.
+	// isOver is true once the final checks are done and the share consumers have stopped for good.
 	isOver bool
 }
 
@@ -65,7 +67,8 @@ func newJobs(w *World) *jobs {
 	return x
 }
 
-// setUp has the group's settings and its dead letter topic made before next. So whoever knows a coordinator knows those, too.
+// setUp creates the share group's settings and dead letter topic, and then calls `next`. This order ensures that
+// any broker that knows the group coordinator also knows the settings and the topic.
 func (x *jobs) setUp(next func()) {
 	if x == nil {
 		next()
@@ -89,7 +92,8 @@ func (x *jobs) setUp(next func()) {
 	w.after(50*time.Millisecond, func() { x.setUp(next) })
 }
 
-// keptTopic is one that takes dead letters and loses nothing, whatever an operator makes the defaults.
+// keptTopic returns the command that creates a topic that accepts dead letters and never deletes records, whatever
+// the cluster defaults are.
 func keptTopic(name string, partitions, replicas, minISR int) controller.CreateTopics {
 	topic := controller.NewTopic{Name: name, Partitions: partitions, ReplicationFactor: replicas}
 	for _, s := range [][2]string{{config.DeadLettersKey, "true"}, {"cleanup.policy", ""}, {"durability", "fsync"},
@@ -115,7 +119,7 @@ func (x *jobs) begin() {
 	}
 }
 
-// churn has a worker come, leave, die, or stand still for longer than a lock.
+// churn periodically makes a share consumer join, leave, crash, or pause for longer than the acquisition lock.
 func (x *jobs) churn() {
 	w := x.w
 	if w.healing {
@@ -148,7 +152,8 @@ func (x *jobs) replace() {
 	}
 }
 
-// meddle has the dead letter topic refuse letters for a while, again and again. An order may be obeyed late, so it goes on looking.
+// toggleDeadLetters repeatedly makes the dead letter topic refuse dead letters for a while. A settings change may
+// be applied late, so the function keeps running after faults have stopped.
 func (x *jobs) meddle() {
 	if x.isOver {
 		return
@@ -166,7 +171,8 @@ func (x *jobs) meddle() {
 	}
 }
 
-// stop has all workers leave the group. Their sessions stay, so the leaders go on remembering where the group was.
+// stop makes all share consumers leave the group. Their share sessions stay open, so the partition leaders keep the
+// group's state in memory.
 func (x *jobs) stop() {
 	for len(x.workers) > 0 {
 		k := x.workers[0]
@@ -201,7 +207,8 @@ func (x *jobs) stopAndReset() {
 	})
 }
 
-// reset is `group seek`, to a little before the end. It is tried until it is stored, or its time is over.
+// reset moves the share group's offsets to shortly before the log end, as `group seek` does. It retries until the
+// reset is stored, and then calls `done`, or until the time `until`.
 func (x *jobs) reset(until time.Duration, done func()) {
 	w := x.w
 	if w.now >= until {
@@ -229,16 +236,18 @@ func (x *jobs) reset(until time.Duration, done func()) {
 	})
 }
 
-// coordinator is nil unless the broker runs that the newest metadata names.
+// coordinator returns the group coordinator according to the newest metadata, or nil if that broker is not running.
 func (x *jobs) coordinator() *groupHost {
-	p, _ := x.w.check.newest.Partition(x.w.load.groups.shard()) // without it there is no leader
+	// If the partition does not exist, the zero value names no leader.
+	p, _ := x.w.check.newest.Partition(x.w.load.groups.shard())
 	if n := x.w.node(p.Leader); n != nil {
 		return n.groups
 	}
 	return nil
 }
 
-// stored is the state of a share-partition at the coordinator; nil: it has none, or is not there.
+// stored returns the coordinator's state of a share-partition, or nil if there is no state or no running
+// coordinator.
 func (x *jobs) stored(id kafka.TopicIDPartition) *queued.Stored {
 	state, ok := x.coordinator().stateOf(id)
 	if !ok {
@@ -251,7 +260,7 @@ func (x *jobs) stored(id kafka.TopicIDPartition) *queued.Stored {
 	return &s
 }
 
-// unrest says where jobs are unfinished; empty: nowhere.
+// pending describes a share-partition that still has unfinished records, or returns "" if there is none.
 func (x *jobs) unrest() string {
 	if x == nil || x.isOver || x.w.load.isPurged() {
 		return ""
@@ -265,14 +274,16 @@ func (x *jobs) unrest() string {
 	return unless(len(x.workers) > 0, "the share group is stopped")
 }
 
-// rest closes the book, and has the workers go: what follows in a world needs logs that nobody writes to.
+// finalCheck verifies that every record is accounted for, and then stops the share consumers, because the later
+// phases of the simulation need logs that nothing writes to.
 func (x *jobs) rest() {
 	if x == nil {
 		return
 	}
 	w := x.w
 	x.judge()
-	if w.plan.has(soughtBack) && !w.load.isPurged() { // no record comes any more that would make a leader ask
+	// Test a reset on an idle topic, where no new record prompts a leader to contact the coordinator.
+	if w.plan.has(soughtBack) && !w.load.isPurged() {
 		isReset := false
 		x.stop()
 		x.reset(w.now+peaceMax, func() { isReset = true })

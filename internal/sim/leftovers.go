@@ -9,8 +9,8 @@ import (
 	"holdfast/internal/storage/datadir"
 )
 
-// leftovers are the replicas that entries of the metadata log have taken from a broker. As in package broker, nothing else
-// allows it to remove the directory of a log that is not open.
+// leftovers tracks the replicas that metadata records have removed from a broker. As in package broker, only such a
+// record allows the broker to delete the directory of a log that is not open.
 type leftovers struct{ told, due []datadir.Removal }
 
 func (x *leftovers) note(n *node, before, image *meta.Image) {
@@ -22,7 +22,8 @@ func (x *leftovers) note(n *node, before, image *meta.Image) {
 	}
 }
 
-// remove follows the end of those that were open. One that the broker has been given again stays.
+// remove deletes the directories of removed replicas, after any open ones have been closed. A replica that was
+// assigned to the broker again is kept.
 func (x *leftovers) remove(n *node, image *meta.Image) {
 	x.due = slices.DeleteFunc(x.due, func(r datadir.Removal) bool {
 		if p, stays := image.Partition(r.ID); stays && p.HasReplica(n.id) || n.w.plant.keepLeftovers {
@@ -37,7 +38,8 @@ func (x *leftovers) remove(n *node, image *meta.Image) {
 	}
 }
 
-// names reports whether this process was told that a directory may go. A snapshot of the metadata can hide that.
+// includes reports whether this process has learned that the directory may be deleted. Loading a metadata snapshot
+// can hide a removal.
 func (x *leftovers) names(dir kafka.TopicPartition) bool {
 	return slices.ContainsFunc(x.told, func(r datadir.Removal) bool { return r.Topic == dir.Topic && r.ID.Partition == dir.Partition })
 }

@@ -10,17 +10,18 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// presence is how a process says that it lives, and what it has seen of the ends of others. What it
-// says to whom is decided in package lifecycle.
+// livenessState holds a simulated broker's heartbeat state and its evidence that other brokers have died. Package
+// lifecycle decides which messages are sent to whom.
 type presence struct {
 	pulse    lifecycle.Pulse
-	farewell *lifecycle.Farewell // in a controlled shutdown
-	answered time.Time           // when the heartbeat was sent that was answered last
-	isolated bool                // nothing was heard of the controller for a session
+	farewell *lifecycle.Farewell // shutdown is set only during a controlled shutdown.
+	answered time.Time           // lastContact is the send time of the last heartbeat that got a response.
+	isolated bool                // isolated is true if the controller has not responded for a session timeout.
 	members  map[kafka.BrokerID]time.Time
 	office   lifecycle.Sessions
 	witness  lifecycle.Witness
-	// What it does again and again.
+	// These background loops send heartbeats, notify the local quorum member of deaths, probe suspected brokers,
+	// and report deaths to the controller.
 	beats, tellings, questions, reports *loop
 }
 
@@ -29,12 +30,12 @@ func (n *node) newPresence() presence {
 		beats: n.loop(n.beat), tellings: n.loop(n.tellMember), questions: n.loop(n.askTheDead), reports: n.loop(n.reportTheDead)}
 }
 
-// heardOf is when the quorum's member of a node was heard last.
+// lastHeardFrom returns when the last metadata quorum message arrived from the given broker.
 func (n *node) heardOf(id kafka.BrokerID) time.Time { return n.members[id] }
 
 var patience = lifecycle.Patience(sessionTimeout, heartbeatEvery)
 
-// beat sends a heartbeat, once the process is registered and has caught up.
+// beat sends a heartbeat to the controller, once the broker is registered and has caught up with the metadata.
 func (n *node) beat(rest func(time.Duration)) {
 	again := n.w.about(heartbeatEvery)
 	if n.epoch < 0 || n.applied < kafka.Offset(n.epoch) || !n.quorum.IsCompared() || n.hang.isNoticed() {
@@ -74,7 +75,7 @@ func (n *node) beat(rest func(time.Duration)) {
 	}
 }
 
-// goOnLeaving stops the process when it may go.
+// continueShutdown handles a heartbeat response during a controlled shutdown, and stops the broker once it may go.
 func (n *node) goOnLeaving(a lifecycle.Heard, rest func(time.Duration)) {
 	now := n.w.moment()
 	majority := now
@@ -89,7 +90,7 @@ func (n *node) goOnLeaving(a lifecycle.Heard, rest func(time.Duration)) {
 	rest(again)
 }
 
-// contact notes that the controller has answered what was sent at a time.
+// noteContact records that the controller has responded to a heartbeat that was sent at the time `sent`.
 func (n *node) contact(leader kafka.BrokerID, sent time.Time) {
 	if leader == n.id {
 		sent = lifecycle.MajorityHeard(n.id, n.quorum.Describe().Voters, n.heardOf, sent)
@@ -103,11 +104,11 @@ func (n *node) lookWhetherIsolated() {
 	if is != n.isolated && !(is && lifecycle.IsAlone(n.quorum.Image(), n.id)) {
 		n.isolated = is
 		n.w.note("%s is cut off: %v", n, is)
-		n.heard() // the partitions that it leads are looked at
+		n.heard() // Reconcile the partitions that this broker leads.
 	}
 }
 
-// say sends a heartbeat to who leads, and to whom that one names instead.
+// sendHeartbeat sends a heartbeat to the presumed quorum leader, and follows any redirect to another broker.
 func (n *node) say(r lifecycle.Round, done func(lifecycle.Heard)) {
 	none := lifecycle.Heard{Result: controller.HeartbeatResult{Fenced: true}, Hint: kafka.NoBroker, Err: errNoAnswer}
 	if r.To == kafka.NoBroker {
@@ -136,7 +137,7 @@ func (n *node) say(r lifecycle.Round, done func(lifecycle.Heard)) {
 	}})
 }
 
-// hear takes a heartbeat where the quorum is led.
+// handleHeartbeat processes a broker's heartbeat on the quorum leader.
 func (n *node) hear(h controller.Heartbeat, full bool, reply func(lifecycle.Heard)) {
 	now := n.w.moment()
 	if a, known := n.office.Hear(n.quorum.Image(), n.quorum.Leader(), h, full, now); known {
@@ -148,7 +149,7 @@ func (n *node) hear(h controller.Heartbeat, full bool, reply func(lifecycle.Hear
 	}))
 }
 
-// learned is told of new metadata.
+// metadataChanged wakes the death reports, and if necessary the heartbeat, when broker registrations have changed.
 func (n *node) learned(delta meta.Delta, image *meta.Image) {
 	if len(delta.Brokers()) == 0 {
 		return
@@ -159,7 +160,7 @@ func (n *node) learned(delta meta.Delta, image *meta.Image) {
 	}
 }
 
-// saw notes that the connections to another broker have ended and the next one is refused.
+// suspectDead records that the connections to another broker were closed and a new connection was refused.
 func (n *node) saw(other kafka.BrokerID, epoch kafka.BrokerEpoch) {
 	n.witness.Saw(other, epoch)
 	n.tellings.wake()
@@ -167,7 +168,7 @@ func (n *node) saw(other kafka.BrokerID, epoch kafka.BrokerEpoch) {
 	n.reports.wake()
 }
 
-// tellMember tells the member of the quorum here who is gone, and who is there again.
+// notifyQuorum tells the local metadata quorum member which brokers appear dead and which are alive again.
 func (n *node) tellMember(rest func(time.Duration)) {
 	gone, back := n.witness.Tell(n.quorum.Leader())
 	for _, id := range gone {
@@ -179,7 +180,7 @@ func (n *node) tellMember(rest func(time.Duration)) {
 	rest(lifecycle.Pause(len(gone)))
 }
 
-// askTheDead asks those who seem to be gone whether they are.
+// probeSuspects sends a request to each broker that appears dead, to find out whether it is alive after all.
 func (n *node) askTheDead(rest func(time.Duration)) {
 	questions := n.witness.Questions()
 	open := len(questions)
@@ -201,7 +202,7 @@ func (n *node) askTheDead(rest func(time.Duration)) {
 	}
 }
 
-// reportTheDead tells whoever leads the quorum of deaths.
+// reportDeaths reports the brokers that appear dead to the quorum leader.
 func (n *node) reportTheDead(rest func(time.Duration)) {
 	leader := n.quorum.Leader()
 	reports := n.witness.Reports(n.quorum.Image(), leader)
@@ -228,7 +229,7 @@ func (n *node) reportTheDead(rest func(time.Duration)) {
 	}
 }
 
-// examine takes another broker's report of a death, and looks for itself.
+// verifyDeath handles a death report on the controller. It checks the reported broker itself before fencing it.
 func (n *node) examine(r lifecycle.Report, reporter kafka.BrokerID, reply func(kafka.ErrorCode)) {
 	if !n.office.Leads() {
 		reply(kafka.ErrNotController)
@@ -242,7 +243,7 @@ func (n *node) examine(r lifecycle.Report, reporter kafka.BrokerID, reply func(k
 		reply(code)
 		return
 	case cut && !n.w.net.refuses:
-		reply(kafka.ErrUnknownServerError) // nothing comes back
+		reply(kafka.ErrUnknownServerError) // The controller's own probe gets no response, which proves nothing.
 		return
 	case !cut && !about.isDown() && !n.w.plant.oneWord:
 		reply(lifecycle.ErrAlive)

@@ -2,19 +2,18 @@ package sim
 
 import "time"
 
-// loop is what a process does again and again, as a goroutine of the product does it. A step
-// ends when it calls rest: then there is nothing to do for so long, or until somebody wakes
-// the loop. Before that it may wait for answers.
+// loop simulates a broker's background goroutine as repeated steps. A step may wait for responses, and ends by
+// calling `rest` with a delay. The next step begins after that delay, or earlier if the loop is woken.
 type loop struct {
 	n     *node
 	life  int
 	step  func(rest func(time.Duration))
-	busy  bool   // a step has begun and not ended
-	woken bool   // meanwhile
-	next  *event // begins the next one
+	busy  bool   // busy is true while a step is running.
+	woken bool   // woken is true if wake was called during the current step.
+	next  *event // next is the event that begins the next step.
 }
 
-// loop makes one, which begins when it is woken.
+// loop creates a background loop on this broker. The first step runs when the loop is woken.
 func (n *node) loop(step func(rest func(time.Duration))) *loop {
 	return &loop{n: n, life: n.life, step: step}
 }

@@ -10,16 +10,18 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// jobsRewound is a last act of a world with a share group: `topic recover` gives up jobs that were accepted, and others take their
-// offsets. It has a topic of its own with two replicas, so that the coordinator outlives the loss. The checkers of logs look away.
+// shareRewound names a final scenario for share groups: `topic recover` discards accepted records, and new records
+// take their offsets. The scenario uses its own topic with two replicas, so that the coordinator survives the loss.
+// The log checkers ignore that topic.
 const jobsRewound = "accepted jobs given up"
 
 const lostTopic = "lost_jobs"
 
-// lostJobs is that topic's partition.
+// lostRecords tracks deliveries from the partition that loses records in the share group's forced-recovery
+// scenario.
 type lostJobs struct {
 	id   kafka.TopicIDPartition
-	seen map[kafka.Offset]bool // by workers, since they were last stopped
+	seen map[kafka.Offset]bool // seen holds the offsets delivered since the share consumers were last stopped.
 }
 
 func (l *lostJobs) delivered(o *dispatching.Outcome) {
@@ -30,7 +32,8 @@ func (l *lostJobs) delivered(o *dispatching.Outcome) {
 	}
 }
 
-// rewind begins at rest. A planner would give the partition other replicas, and an archive has an act of its own.
+// rewind runs the share group's forced-recovery scenario on an idle cluster. It is skipped with automatic
+// reassignment, which would give the partition other replicas, and with backups, which have their own scenario.
 func (x *jobs) rewind() {
 	if x == nil || x.w.plan.growing || x.w.archiving != nil || x.w.load.isPurged() || slices.ContainsFunc(x.w.nodes, (*node).isDown) {
 		return
@@ -45,7 +48,7 @@ func (x *jobs) rewind() {
 	state := func() meta.Partition { now, _ := w.check.newest.Partition(id); return now }
 	w.await("the topic for a forced recovery", w.unrest)
 	w.check.unseen, x.book.lost = id, &lostJobs{id: id}
-	x.workOff(state, math.MaxInt64) // the group may begin at the end
+	x.workOff(state, math.MaxInt64) // Require no deliveries yet, because the group may start at the log end.
 
 	ahead := w.node(state().Leader)
 	kept := ahead.replicas[id].l.End()
@@ -62,7 +65,8 @@ func (x *jobs) rewind() {
 	x.workOff(state, kept)
 }
 
-// workOff appends jobs while no worker runs, and then wants every job from an offset on delivered and finished.
+// appendAndConsume appends records while no share consumer runs. It then starts a consumer and requires every
+// record from the offset `from` on to be delivered and finished.
 func (x *jobs) workOff(state func() meta.Partition, from kafka.Offset) {
 	w, lost := x.w, x.book.lost
 	var r *replica

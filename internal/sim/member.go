@@ -12,7 +12,8 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// member is the process of a consumer with a group. Its protocol says which partitions it has; beside that it reads and commits.
+// member is a simulated consumer in a group. Its protocol determines its partitions, and independently of that it
+// reads records and commits offsets.
 type member struct {
 	w        *World
 	of       *readers
@@ -21,9 +22,10 @@ type member struct {
 	link     link
 
 	id     string
-	epoch  int32    // or generation
-	claims []*claim // by partition; nil: not its own
-	// lease is until when the coordinator cannot have ended its session. It reads and commits beyond that, as real ones do.
+	epoch  int32    // epoch is the member epoch, or the generation in the classic protocol.
+	claims []*claim // assigned is indexed by partition, with nil for a partition that the consumer does not own.
+	// lease is the time before which the coordinator cannot have expired the session. The consumer keeps reading
+	// and committing after that time, as real consumers do.
 	lease       time.Duration
 	pausedUntil time.Duration
 }
@@ -33,10 +35,10 @@ type protocol interface {
 	leave()
 }
 
-// claim is a partition that a consumer takes for its own.
+// ownedPartition is a consumer's state for a partition that it believes it owns.
 type claim struct {
-	position  kafka.Offset // NoOffset: it has to ask
-	committed kafka.Offset // as far as it knows
+	position  kafka.Offset // position is NoOffset until the committed offset has been fetched.
+	committed kafka.Offset // committed is the last committed offset that the consumer knows of.
 }
 
 func (m *member) runs() bool { return slices.Contains(m.of.members, m) }
@@ -47,7 +49,8 @@ func (m *member) end() {
 	m.of.members = slices.DeleteFunc(m.of.members, func(other *member) bool { return other == m })
 }
 
-// later goes on after a heartbeat's interval, unless the process ends.
+// later runs f after about one heartbeat interval, or after the consumer's pause, unless the consumer has stopped
+// by then.
 func (m *member) later(f func()) {
 	m.w.after(max(m.w.between(memberBeat/2, 3*memberBeat/2), m.pausedUntil-m.w.now), func() {
 		if m.runs() {
@@ -56,7 +59,7 @@ func (m *member) later(f func()) {
 	})
 }
 
-// call asks the coordinator. A process that has ended gets no answer.
+// call sends a request to the group coordinator. `done` is not called if the consumer has stopped in the meantime.
 func (m *member) call(limit time.Duration, begin func(*groupHost, *purgatory.Waiter) *host.Ticket, done func(groupAnswer)) {
 	m.link.ask(limit, func(h *groupHost, reply func(host.Outcome)) {
 		h.call(func(w *purgatory.Waiter) *host.Ticket { return begin(h, w) }, reply)
@@ -67,7 +70,7 @@ func (m *member) call(limit time.Duration, begin func(*groupHost, *purgatory.Wai
 	})
 }
 
-// own makes these its partitions.
+// own replaces the consumer's assignment with the given partitions.
 func (m *member) own(partitions []int32) {
 	for i := range m.claims {
 		switch {
@@ -87,7 +90,8 @@ func (m *member) renew(a groupAnswer) {
 	m.of.book.owns(m)
 }
 
-// work does one thing at a time. It asks for offsets that it knows, too, so that the checker sees them.
+// work starts the consumer's next action: fetching committed offsets, or reading. It sometimes fetches offsets that
+// it already knows, so that the checker sees them.
 func (m *member) work() {
 	has := func(is func(*claim) bool) bool {
 		return slices.ContainsFunc(m.claims, func(c *claim) bool { return c != nil && is(c) })
@@ -117,7 +121,7 @@ func (m *member) fetch() {
 	})
 }
 
-// read polls its partitions from one on, and then commits.
+// read fetches from the consumer's partitions, starting at `index`, and then commits.
 func (m *member) read(index int) {
 	if index == len(m.claims) {
 		m.commit()
@@ -134,13 +138,16 @@ func (m *member) read(index int) {
 		done: func(a consumed, _ bool) {
 			c.position = w.check.read(id, to, q.From, a.records)
 			if a.code == kafka.ErrOffsetOutOfRange {
-				c.position = max(c.position, a.offsets.LogStart) // checker.retention has seen whether it may start there
+				// The retention checker has already verified this log start offset.
+				c.position = max(c.position, a.offsets.LogStart)
 			}
 			m.of.book.processed(index, q.From, c.position)
 			hasMore := c.position > q.From && c.position < a.offsets.HighWatermark
 			switch {
 			case !m.runs():
-			case hasMore && (w.healing || !w.chance(4)): // an answer ends with its segment, and a group that was away has to catch up
+			// A fetch response ends at a segment boundary, so a group that was stopped needs several fetches to
+			// catch up.
+			case hasMore && (w.healing || !w.chance(4)):
 				m.read(index)
 			default:
 				m.read(index + 1)
@@ -148,7 +155,8 @@ func (m *member) read(index int) {
 		}})
 }
 
-// commit at times hesitates, so that it names an earlier epoch, or a partition that has moved.
+// commit sends the consumer's positions to the coordinator. It sometimes delays the request, so that it carries a
+// stale epoch or a partition that has been revoked.
 func (m *member) commit() {
 	c, claims := m.newCommit(), slices.Clone(m.claims)
 	if c == nil || !slices.ContainsFunc(claims, func(c *claim) bool { return c != nil && c.position != c.committed }) {
@@ -173,7 +181,8 @@ func (m *member) commit() {
 	send()
 }
 
-// epochBefore is the leader epoch of the last record that it has read. Like many clients, one that is no member names none.
+// epochBefore returns the leader epoch of the record before `position`. Like many clients, a consumer that is not a
+// group member reports no epoch.
 func (m *member) epochBefore(index int, position kafka.Offset) kafka.LeaderEpoch {
 	x, ok := m.w.check.historyOf(m.w.load.partition(index)).at(position - 1)
 	if !ok || position == 0 || m.id == "" {
@@ -182,7 +191,7 @@ func (m *member) epochBefore(index int, position kafka.Offset) kafka.LeaderEpoch
 	return x.epoch
 }
 
-// newCommit is nil where it has no position.
+// newCommit builds an offset commit of the consumer's positions. It returns nil if the consumer has no position.
 func (m *member) newCommit() *offsetCommit {
 	x := &m.w.load.groups
 	c := &offsetCommit{by: m, label: fmt.Sprintf(commitLabel, len(x.commits)), request: wire.NewOffsetCommitRequest()}

@@ -10,14 +10,15 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// mending is one attempt to repair a wound from another replica, as package broker makes it.
+// repairAttempt is one attempt to repair a corrupt range of a log from another replica, in the way that package
+// broker does.
 type mending struct {
 	r     *replica
 	from  *node
 	wound *log.Wound
 }
 
-// mend asks another replica for what is wrong here.
+// repair requests the batches of the replica's corrupt range from another, randomly chosen replica.
 func (r *replica) mend() {
 	w := r.n.w
 	wound, err := r.l.Wound(r.rot)
@@ -40,7 +41,8 @@ func (r *replica) mend() {
 	}
 }
 
-// copy calls take with no batches where none have come.
+// copy fetches batches from the other replica, starting at the offset `at`, and passes them to `take`. If the fetch
+// fails, `take` gets no batches.
 func (m mending) copy(at kafka.Offset, size int, take func([]byte, compaction.Told)) {
 	r := m.r
 	r.mending = true
@@ -76,7 +78,8 @@ func (m mending) fill(batches []byte, donor compaction.Told) {
 	}
 }
 
-// remake replaces whole segments: the batches of replicas that were cleaned apart do not fit into each other's wounds.
+// remake rebuilds whole segments from the other replica. Replicas compact independently, so one replica's batches
+// may not fit into another's corrupt range.
 func (m mending) remake(donor compaction.Told) error {
 	r := m.r
 	if closed := r.l.Closed(); len(closed) == 0 || closed[len(closed)-1].End < max(m.wound.To, r.l.Told().Reaped) {

@@ -13,10 +13,11 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// mirrored is the feature in which the topic begins as a mirror, and is promoted. Producers are refused until then.
+// mirrored names the simulation feature in which the topic starts as a mirror of another cluster and is later
+// promoted to a normal topic. Producers are refused until then.
 const mirrored = "mirror"
 
-// What happens there.
+// These are the names of the event counters for mirroring.
 const (
 	copiedBatches   = "batches copied"
 	sourceLost      = "source lost records"
@@ -32,16 +33,20 @@ const (
 	copyEvery = 60 * time.Millisecond
 )
 
-// mirroring is the source and the operator who moves in from it. A world without the feature has nil.
+// mirrorFeature simulates the source cluster of a mirror and the operator who migrates from it. The pointer is nil
+// in a simulation without a mirror.
 type mirroring struct {
 	w       *World
 	sources []*sourceLog
-	// isLossy: the source loses records. Otherwise it trims, which would hide that.
+	// isLossy is true if the source loses records. Only a source that does not lose records applies retention,
+	// because retention would hide the loss.
 	isLossy bool
-	// cutover is when the source's producers stop. From forceAt on, the operator does not wait for the copy any more.
+	// cutover is when the source's producers stop. From forceAt on, the operator forces the promotion instead of
+	// waiting for the mirror to catch up.
 	cutover, forceAt time.Duration
 	skip             int64
-	// unstated are the settings that the topic has only because the source states none.
+	// unstated holds the changes that remove the settings that the mirror topic has only because the source does
+	// not set them.
 	unstated []controller.ConfigChange
 }
 
@@ -61,7 +66,8 @@ func armMirror(w *World) {
 	w.after(m.cutover-w.now, m.promote)
 }
 
-// live is the source's day.
+// runSource writes to the source cluster until the cutover, and occasionally makes the source restart, lose records
+// or apply retention.
 func (m *mirroring) live() {
 	w := m.w
 	if w.now >= m.cutover || w.healing {
@@ -80,7 +86,7 @@ func (m *mirroring) live() {
 	}
 }
 
-// command makes the topic a mirror, where the world has the feature.
+// command converts the topic creation into a mirror creation. With a nil receiver it returns `create` unchanged.
 func (m *mirroring) command(create controller.CreateTopics) controller.Command {
 	if m == nil {
 		return create
@@ -101,7 +107,8 @@ func (m *mirroring) command(create controller.CreateTopics) controller.Command {
 		Replicas: t.ReplicationFactor}
 }
 
-// isSetUp reports whether the mirror has the settings that no source gives it, and asks for them.
+// isSetUp reports whether the mirror topic has the settings that are not copied from the source. If not, it
+// requests them.
 func (m *mirroring) isSetUp(t *meta.Topic, configs func() []controller.Setting) bool {
 	if m == nil || t.Configs["min.insync.replicas"] != "" {
 		return true
@@ -121,7 +128,7 @@ func (m *mirroring) alter(t *meta.Topic, changes []controller.ConfigChange) {
 	m.w.order("settings of the mirror", controller.AlterConfigs{Resources: []controller.ResourceChange{of}})
 }
 
-// isCopying reports whether the topic is not promoted yet.
+// isCopying reports whether the topic is still a mirror, that is, not yet promoted.
 func (m *mirroring) isCopying() bool {
 	if m == nil || m.w.load.isPurged() {
 		return false
@@ -130,7 +137,8 @@ func (m *mirroring) isCopying() bool {
 	return t == nil || t.Mirror.IsCopying()
 }
 
-// afterPromotion is when clients move in that would give up on a mirror.
+// afterPromotion calls `begin` once the mirror has been promoted. It starts clients that would fail on a read-only
+// mirror.
 func (m *mirroring) afterPromotion(begin func()) {
 	if m.isCopying() {
 		m.w.after(100*time.Millisecond, func() { m.afterPromotion(begin) })
@@ -139,7 +147,7 @@ func (m *mirroring) afterPromotion(begin func()) {
 	begin()
 }
 
-// promote gives the order until it is carried out.
+// promote keeps requesting the mirror's promotion until it has happened, and then removes the settings in unstated.
 func (m *mirroring) promote() {
 	w := m.w
 	t := w.check.newest.TopicByID(w.load.topic)
@@ -160,7 +168,7 @@ func (m *mirroring) promote() {
 		command.Topics[0].Ends, hasReached = append(command.Topics[0].Ends, end), hasReached && end == s.end() && !s.hasLost
 	}
 	if w.now >= m.forceAt || w.healing {
-		// As if a day ago: a world is over before the hold would be.
+		// Backdate the forced promotion. Its hold on deletion would otherwise outlast the simulation.
 		command.Force, command.Skip, command.At = true, m.skip, stampOf(w.moment().Add(time.Second-controller.ForcedHold))
 		w.order(promotedByForce, command)
 	} else if hasReached {
@@ -168,17 +176,17 @@ func (m *mirroring) promote() {
 	}
 }
 
-// copier is the leader of a mirror's partition in one epoch, as package mirror has it.
+// copier is the fetch state of a mirror partition's leader in one leader epoch. It stands in for package mirrorsvc.
 type copier struct {
 	epoch      kafka.LeaderEpoch
 	course     convert.Course
 	tail       convert.Tail
-	connection int // of the source; -1: the check has to begin
+	connection int // connection identifies the connection to the source. -1 means that the divergence check must start again.
 	waits      bool
 	diverged   *convert.Difference
 }
 
-// copy has each mirror that is led here fetch once.
+// copy runs one fetch from the source for each mirror partition that this broker leads.
 func (n *node) copy() {
 	if n.w.load == nil {
 		return
@@ -188,7 +196,8 @@ func (n *node) copy() {
 		return
 	}
 	for _, r := range n.order {
-		// The source's settings never change, and a world is too short to wait until they are read again.
+		// Pretend that the source's settings were just read again. They never change, and the simulation is too
+		// short to wait for the next read.
 		r.p.NotePolicyRead(stampOf(n.w.moment().Add(3*time.Second-n.w.upTo(2*time.Second))), stampOf(n.w.moment()))
 		epoch := r.p.Offsets().Epoch
 		if _, stopped := t.Mirror.DivergenceOf(r.id.Partition); r.id.TopicID != t.ID || stopped || !r.p.Mirror(epoch).Leads() {
@@ -238,7 +247,9 @@ func (c *copier) append(r *replica, copied convert.Copy) bool {
 	return result.Code == kafka.ErrNone
 }
 
-// followStart trims through the gate of retention, where the world has that. The checkers know only logs that start with a batch.
+// followStart advances the mirror's log start offset towards the source's, subject to the same checks as retention.
+// It runs only with the operator feature, and stops at a batch boundary, because the checkers expect logs to start
+// at one.
 func (c *copier) followStart(r *replica) {
 	n, w, start := r.n, r.n.w, c.course.Marks().Start
 	below := w.check.historyOf(r.id).before(0, min(start, r.p.Offsets().HighWatermark))

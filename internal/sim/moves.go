@@ -15,19 +15,20 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// moveEvery is how often a controller plans.
+// reassignEvery is how often the controller plans automatic reassignments.
 const moveEvery = 150 * time.Millisecond
 
-// moving is what a process has for the planner's moves, in a world of growth or with trials. Package mover decides.
+// reassigner runs automatic partition reassignment on a simulated broker, with the growth or progress feature.
+// Package reassignsvc makes the decisions.
 type moving struct {
 	n      *node
 	course mover.Course
-	seen   planner.Input // at the last look; without an image where this is not the controller
+	seen   planner.Input // seen is the input of the last planning round. Its Image is nil unless this broker is the controller.
 }
 
 func (n *node) beginMoving() {
 	rate := int64(moveRate)
-	if n.w.plan.hasTrials() { // these worlds last longer, and have megabytes to move within moveMax
+	if n.w.plan.hasTrials() { // These simulations run longer and have to copy megabytes within moveMax.
 		rate *= 5
 	}
 	n.pace = partition.NewPace(n.w.clock, func() int64 { return rate })
@@ -66,14 +67,15 @@ func (m *moving) look() {
 	}
 }
 
-// listsAsStuck reports whether `cluster moves` would.
+// listsAsStuck reports whether `cluster moves` would list the partition's reassignment as stuck.
 func (m *moving) listsAsStuck(p meta.Partition) bool {
 	return m.seen.Image != nil && slices.ContainsFunc(planner.Make(m.seen).Stuck, func(s planner.Stuck) bool {
 		return s.Topic.ID == p.TopicID && s.Partition == p.Index
 	})
 }
 
-// plannerDisk has sizes, and a limit only where a fault has set one.
+// plannerDisk returns the broker's replica sizes for the reassignment planner. It includes the disk capacity only
+// if a fault has filled the disk.
 func (n *node) plannerDisk() *planner.Disk {
 	d := &planner.Disk{Applied: n.applied}
 	if n.full {
@@ -87,19 +89,19 @@ func (n *node) plannerDisk() *planner.Disk {
 	return d
 }
 
-// followVoters gives the votes to those who should have them.
+// updateVoters changes the metadata quorum's voters to the set that package lifecycle chooses.
 func (n *node) followVoters(image *meta.Image) {
 	d := n.quorum.Describe()
 	want := lifecycle.NextVoters(d.Voters, image, func(kafka.BrokerID) bool { return false })
 	isSame := func(x quorum.Replica, y quorum.Voter) bool { return x.Node == y.Node && x.Directory == y.Directory }
 	if !slices.EqualFunc(d.Voters, want, isSame) || len(d.Observers) > 0 {
 		ctx, giveUp := context.WithCancel(n.w.context)
-		n.after(2*sessionTimeout, giveUp) // a newcomer may be dead
+		n.after(2*sessionTimeout, giveUp) // Give up after a while, because a new voter may be dead.
 		n.note(n.quorum.ChangeVoters(ctx, want))
 	}
 }
 
-// dropPurged ends the replicas of topics that the metadata does not have any more.
+// dropPurged removes this broker's replicas of topics that are not in the metadata.
 func (n *node) dropPurged(image *meta.Image) {
 	for _, r := range slices.Clone(n.order) {
 		if image.TopicByID(r.id.TopicID) == nil {
@@ -108,7 +110,7 @@ func (n *node) dropPurged(image *meta.Image) {
 	}
 }
 
-// dirOf is where a broker keeps a topic.
+// dirOf returns the name that the broker uses for the topic's directories.
 func (n *node) dirOf(t *meta.Topic) string {
 	if n.w.plant.dirByName {
 		return t.PlainName()
@@ -116,7 +118,8 @@ func (n *node) dirOf(t *meta.Topic) string {
 	return t.Dir()
 }
 
-// forgetDeleted decides, and leaves the partitions of deleted topics as they are when a broker registers.
+// forgetDeleted is a controller with a planted fault: when a broker registers, it does not update the partitions of
+// deleted topics.
 func forgetDeleted(image *meta.Image, in controller.Inputs, command controller.Command) ([]meta.Record, controller.Reply, error) {
 	records, reply, err := controller.Decide(image, in, command)
 	if _, registers := command.(controller.RegisterBroker); !registers {
@@ -128,7 +131,8 @@ func forgetDeleted(image *meta.Image, in controller.Inputs, command controller.C
 	}), reply, err
 }
 
-// awaitWholeTarget decides, but ends no move beside a replica that is behind: only a proposal of an ISR has its effect then.
+// awaitWholeTarget is a controller with a planted fault: it does not complete a reassignment while a target replica
+// is out of sync. An AlterISR request then changes only the ISR.
 func awaitWholeTarget(image *meta.Image, in controller.Inputs, command controller.Command) ([]meta.Record, controller.Reply, error) {
 	records, reply, err := controller.Decide(image, in, command)
 	alter, isAlter := command.(controller.AlterISR)
@@ -152,7 +156,8 @@ func awaitWholeTarget(image *meta.Image, in controller.Inputs, command controlle
 }
 
 func endsMoveEarly(image *meta.Image, c *meta.PartitionChange) bool {
-	old, _ := image.Partition(kafka.TopicIDPartition{TopicID: c.TopicID, Partition: c.Index}) // a change is of one that exists
+	// A PartitionChange always refers to an existing partition.
+	old, _ := image.Partition(kafka.TopicIDPartition{TopicID: c.TopicID, Partition: c.Index})
 	isr := old.ISR
 	if c.Fields&meta.SetISR != 0 {
 		isr = c.ISR

@@ -8,17 +8,18 @@ import (
 	"holdfast/internal/config"
 )
 
-// namedGroups is the feature in which an operator names groups in the topic's retention.groups, and takes them out again.
+// namedGroups names the simulation feature in which an operator adds groups to the topic's retention.groups and
+// removes them again.
 const namedGroups = "named groups"
 
-// Its counts.
+// These are the names of the event counters for retention.groups.
 const (
 	keptForGroup = "passes that kept records for a group"
 	newNames     = "names"
 	newWaitLimit = "limit of the wait"
 )
 
-// misspelt is the name of no group.
+// unknownGroup is a group name that no group has. It simulates a typo in retention.groups.
 const misspelt = "nobody"
 
 func shapeNamed(w *World, p *plan) {
@@ -28,12 +29,13 @@ func shapeNamed(w *World, p *plan) {
 	shapeGroups(w, p)
 }
 
-// hasGroup gives a world that names groups one, if it has drawn none.
+// hasGroup reports whether the simulation runs this kind of group. A simulation that uses retention.groups but has
+// no consumer group feature gets the assign() group.
 func (p *plan) hasGroup(kind string) bool {
 	return p.has(kind) || kind == assigning && p.has(namedGroups) && !slices.ContainsFunc(groupKinds, p.has)
 }
 
-// firstNames are those that the topic is made with.
+// firstNames returns the retention.groups setting with which the topic is created, or nil without that feature.
 func (w *World) firstNames() []controller.Setting {
 	if !w.plan.has(namedGroups) {
 		return nil
@@ -50,10 +52,10 @@ func (w *World) drawNames() string {
 	return strings.Join(names, ",")
 }
 
-// namer is that operator.
+// groupsOperator is the simulated operator who changes retention.groups and deletes records.
 type namer struct {
 	w      *World
-	limits bool // the wait, with retention.groups.max.ms
+	limits bool // limits is true if the operator also changes retention.groups.max.ms.
 }
 
 func armNamed(w *World) {

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// What the store of an archive does wrong.
+// These are the names of the faults that the simulated object store injects.
 const (
 	storeRefuses  = "store refuses"
 	lostReplies   = "store loses a reply"
@@ -20,11 +20,11 @@ const (
 	alteredBytes  = "store alters bytes"
 )
 
-// shelf is the store of the archive, which outlives every broker.
+// faultyStore is the simulated object store for backups. It survives all broker failures.
 type shelf struct {
 	w         *World
 	directory objects.Directory
-	// A call takes up to slowest, and one in failsOneIn goes wrong in each way; 0: none does.
+	// A call takes up to `slowest`. Each kind of fault hits one call in failsOneIn, or none if that is 0.
 	slowest    time.Duration
 	failsOneIn int
 	listed     map[string][]objects.Entry
@@ -38,7 +38,7 @@ func (s *shelf) does(wrong, name string) bool {
 	return true
 }
 
-// remoteShelf is the store as an errand has it: the world goes on during every call.
+// storeClient accesses the simulated object store from a coroutine. Other simulation events run during every call.
 type remoteShelf struct {
 	*shelf
 	e *errand
@@ -49,7 +49,7 @@ var errStore = objects.Errorf(objects.Unreachable, "the store does not answer")
 func (s remoteShelf) reach(name string) error {
 	slowest := s.slowest
 	if !s.w.healing && strings.HasSuffix(name, catalog.KindChunk) && s.w.chance(15) {
-		slowest = time.Second // long enough for two rounds of the cleaner, a trim or an election
+		slowest = time.Second // This is long enough for two compaction rounds, a DeleteRecords or an election.
 	}
 	s.e.sleep(s.w.upTo(slowest))
 	if s.does(storeRefuses, name) {
@@ -75,7 +75,8 @@ func (s remoteShelf) Put(ctx context.Context, name string, content []byte) error
 	}
 	if s.does(latePuts, name) {
 		content = slices.Clone(content)
-		s.w.after(s.w.upTo(2*time.Second), func() { _ = s.reply(name, s.directory.Put(ctx, name, content)) }) // nobody listens any more
+		// The caller has already received an error, so the late result is dropped.
+		s.w.after(s.w.upTo(2*time.Second), func() { _ = s.reply(name, s.directory.Put(ctx, name, content)) })
 		return errStore
 	}
 	return s.reply(name, s.directory.Put(ctx, name, content))

@@ -14,22 +14,26 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// operating is the kind of "fault" that gives the world an operator, and the brokers retention.
+// operating names the simulation feature that adds an operator who changes settings and deletes records, and that
+// enables retention on the brokers.
 const operating = "operator"
 
-// operatedTopic takes writes whatever the clock of its leader says.
+// operatedTopic is the setting that makes the topic accept any future timestamp, so that writes succeed even if the
+// leader's clock is wrong.
 var operatedTopic = []controller.Setting{{Key: "message.timestamp.after.max.ms", Value: new("9223372036854775807")}}
 
-// drawLimit gives two topics in three a limit that a world reaches. The others go by the brokers' files.
+// drawLimit usually returns a topic retention limit that is low enough to be reached in the simulation. For about
+// one topic in three it returns nil, so that the brokers' configuration files apply.
 func (w *World) drawLimit() []controller.Setting {
-	if w.plan.hasTrials() { // one of them waits for a log to grow
+	if w.plan.hasTrials() { // Retention is disabled, because one trial waits for a log to grow.
 		return []controller.Setting{{Key: "retention.ms", Value: new("-1")}, {Key: "retention.bytes", Value: new("-1")}}
 	}
 	if w.plan.keeper != 0 {
 		return nil
 	}
 	limits := [][]controller.Setting{{{Key: "retention.ms", Value: new("2000")}}, {{Key: "retention.bytes", Value: new("16000")}}}
-	if !w.plan.has(namedGroups) { // without a limit nothing would wait for them
+	// With retention.groups the topic always gets a limit, or retention would never have to wait for the groups.
+	if !w.plan.has(namedGroups) {
 		limits = append(limits, nil)
 	}
 	return limits[w.r.IntN(len(limits))]
@@ -39,7 +43,7 @@ func isPaused(image *meta.Image) bool {
 	return image.Config(meta.ClusterResource())[config.DeletionPausedKey] == "true"
 }
 
-// The operator's actions.
+// These are the names and the timing of the simulated operator's actions.
 const (
 	newSetting  = "setting"
 	otherFile   = "other file"
@@ -53,7 +57,7 @@ const (
 var actions = map[string]func(*World){newSetting: (*World).alterSetting, otherFile: (*World).changeFile, trimming: (*World).trim,
 	cancelled: (*World).cancelMove, raisedLimit: raiseLimit, flippedLimit: flipLimit}
 
-// usualActions has each as often as it is drawn.
+// usualActions lists the operator's actions. An action that appears several times is chosen more often.
 var usualActions = []string{newSetting, newSetting, newSetting, newSetting, otherFile, raisedLimit,
 	trimming, trimming, cancelled}
 
@@ -62,7 +66,7 @@ func armOperator(w *World) {
 	w.operate()
 }
 
-// operate has the operator act until the liveness phase.
+// operate runs random operator actions until fault injection ends.
 func (w *World) operate() {
 	if w.healing {
 		return
@@ -75,15 +79,15 @@ func (w *World) operate() {
 	})
 }
 
-// menus leave out the settings that change batches or refuse them, which the world's clients do
-// not survive, and those that faults or worlds of their own change.
+// menus returns the settings that the operator may change. It omits settings that alter or reject batches, which
+// the simulated clients cannot handle, and settings that other faults or features control.
 var menus = sync.OnceValue(func() []*operator.Menu {
 	return operator.Menus("message.", "compression.type", "segment.bytes", "min.insync.replicas", "durability", "node.id", "broker.id",
 		"replication.factor", "log.min.isr",
 		config.ReplaceAfterKey, config.MoveRateKey, config.MoveFillKey, config.DeletedKeptForKey, config.PurgeFillKey)
 })
 
-// alterSetting sets or removes something for the topic, the cluster or one broker.
+// alterSetting sets or removes a random setting of the topic, the cluster or one broker.
 func (w *World) alterSetting() {
 	n := w.someNode()
 	if n == nil {
@@ -107,7 +111,8 @@ func (w *World) alterSetting() {
 	n.submit(command, func(r controller.Reply, err error) { w.note("%s: %+v %v", s.Key, r.Configs, err) })
 }
 
-// drawFile makes a file that a broker starts with. An operator writes up to three lines into it.
+// drawFile returns a valid broker configuration file with up to three random settings. A non-zero `limit` becomes
+// its log.retention.ms.
 func (w *World) drawFile(limit int) *config.Broker {
 	for {
 		var lines []config.Setting
@@ -131,7 +136,8 @@ func (w *World) drawFile(limit int) *config.Broker {
 	}
 }
 
-// changeFile restarts a broker with another file. At times all others get it too, for their next starts.
+// changeFile restarts a broker with a new configuration file. Sometimes all other brokers get the same file for
+// their next start.
 func (w *World) changeFile() {
 	n := w.someNode()
 	if n == nil || !w.mayEnd(n) {
@@ -147,7 +153,8 @@ func (w *World) changeFile() {
 	n.die(death{kind: processEnd, back: w.upTo(200 * time.Millisecond)})
 }
 
-// cancelMove begins a reassignment, and a little later cancels those that are under way.
+// cancelReassignment starts a reassignment, and shortly afterwards cancels that of a random partition, if one is in
+// progress.
 func (w *World) cancelMove() {
 	w.reassign()
 	w.after(w.upTo(300*time.Millisecond), func() {
@@ -162,7 +169,7 @@ func (w *World) cancelMove() {
 	})
 }
 
-// trim asks whoever is believed to lead a partition to delete its oldest batches.
+// trim sends DeleteRecords for the oldest batches of a random partition to its presumed leader.
 func (w *World) trim() {
 	id := kafka.TopicIDPartition{TopicID: w.load.topic, Partition: kafka.PartitionIndex(w.r.IntN(w.plan.partitions))}
 	n, _ := w.load.believed(id)
@@ -181,13 +188,14 @@ func (w *World) trim() {
 	})
 }
 
-// deleteRecords asks the groups as package api does: where this broker knows of names, and the trim is not forced.
+// deleteRecords handles DeleteRecords as package api does. If the topic sets retention.groups and the request is
+// not forced, it first fetches those groups' committed offsets.
 func (r *replica) deleteRecords(before kafka.Offset) {
 	n, w := r.n, r.n.w
 	switch {
 	case r.p.Config().Groups == "":
 		w.check.unread.allow(r.id, before)
-		_ = r.trim(before, permit.Released{}) // a refused trim changes nothing
+		_ = r.trim(before, permit.Released{}) // A refused request changes nothing, so the error is ignored.
 	case w.chance(5):
 		w.happened("forced trims", "%s", r)
 		w.check.unread.allow(r.id, before)

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Pair is two features, and the number of worlds in which both have had an effect.
+// Pair is two simulation features and the number of simulations in which both had an effect.
 type Pair struct {
 	Features [2]string `json:"features"`
 	Worlds   int       `json:"worlds"`
@@ -15,10 +15,10 @@ type Pair struct {
 
 func (p Pair) String() string { return p.Features[0] + " + " + p.Features[1] }
 
-// Meetings counts which features have happened in the same world. The zero value has no world.
+// Meetings counts how often two features had an effect in the same simulation. The zero value is ready to use.
 type Meetings struct{ worlds map[[2]string]int }
 
-// Add takes Result.Happened.
+// Add counts one simulation, given its Result.Happened.
 func (m *Meetings) Add(happened []string) {
 	if m.worlds == nil {
 		m.worlds = map[[2]string]int{}
@@ -30,10 +30,11 @@ func (m *Meetings) Add(happened []string) {
 	}
 }
 
-// Worlds is in how many a feature has happened.
+// Worlds returns the number of simulations in which the named feature had an effect.
 func (m *Meetings) Worlds(name string) int { return m.worlds[[2]string{name, name}] }
 
-// Pairs lists every pair of these features, the rarest first.
+// Pairs splits all pairs of the named features into those that occurred together, rarest first, and those that
+// never did.
 func (m *Meetings) Pairs(names []string) (met, never []Pair) {
 	met, never = []Pair{}, []Pair{}
 	for i, a := range names {
@@ -49,10 +50,11 @@ func (m *Meetings) Pairs(names []string) (met, never []Pair) {
 	return met, never
 }
 
-// namedMax bounds the pairs that a report names: one world leaves hundreds apart.
+// namedMax limits how many pairs Report lists. After a single simulation, hundreds of pairs have not occurred
+// together.
 const namedMax = 20
 
-// Report says how many pairs of these features have met, and which have not.
+// Report returns a text that says how many pairs of the named features occurred together, and which did not.
 func (m *Meetings) Report(names []string) string {
 	met, never := m.Pairs(names)
 	var b strings.Builder

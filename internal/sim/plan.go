@@ -10,34 +10,39 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// plan is what the seed has chosen before the world begins.
+// plan holds the parameters that the seed determines before the simulation starts.
 type plan struct {
 	features []feature
 
 	nodes, partitions, replication, minISR int
-	minISRLeast                            int // no fault sets less
-	racks                                  int // 0: brokers name none
-	// pageCache: the topic may count what is not on stable storage. The first change of its durability sets it, too.
-	pageCache               bool
-	compacted               bool
-	transactional           bool
-	grouped                 bool
-	growing                 bool
-	crowded                 bool           // see makeRoom
-	overtime                bool           // see playOvertime
-	actions                 []string       // of the operator; none: there is none
-	keeper                  kafka.BrokerID // see raise.go; 0: none
-	trials                  []string       // none: progress is not checked
+	minISRLeast                            int // minISRLeast is the lowest min ISR that a fault may set.
+	racks                                  int // racks is the number of racks, or 0 if brokers have no rack.
+	// pageCache is true if the topic may acknowledge records before fsync. The first change of the topic's
+	// durability also sets it.
+	pageCache     bool
+	compacted     bool
+	transactional bool
+	grouped       bool
+	growing       bool
+	crowded       bool // slowedProducers is true once slowProducers has run.
+	overtime      bool // overtime is true if playOvertime extends the fault injection.
+	// actions lists what the simulated operator may do. It is empty if there is no operator.
+	actions []string
+	// unlimitedBroker is the only broker whose file sets unlimited retention (see raise.go), or 0.
+	keeper kafka.BrokerID
+	// trials lists the long-lasting faults to run. If it is empty, progress is not checked.
+	trials                  []string
 	producers, batchRecords int
 	writeEvery              time.Duration
 	segmentBytes            int
-	reconcileMax            time.Duration // how long a broker takes to follow the metadata
-	proofs                  bool          // whether ends of processes are proven
-	downMax                 time.Duration
-	faultMin, faultMax      time.Duration // bounds of the mean time between two faults
+	reconcileMax            time.Duration // reconcileMax is the longest that a broker takes to act on new metadata.
+	// proofs is true if brokers can detect a dead process without waiting for its session to expire.
+	proofs             bool
+	downMax            time.Duration
+	faultMin, faultMax time.Duration // faultMin and faultMax bound the mean time between two faults.
 }
 
-// choose draws the plan.
+// choose derives the simulation's plan from the seed.
 func (w *World) choose() plan {
 	r := w.r
 	p := plan{nodes: 3, partitions: 1 + r.IntN(3), replication: 3, minISR: 2, minISRLeast: 1,
@@ -72,12 +77,13 @@ func (w *World) choose() plan {
 	return p
 }
 
-// chooseFeatures gives each feature dice of its own, so that a new one leaves the worlds without it as they are.
+// chooseFeatures selects the simulation's features. Each feature has its own random generator, so adding a feature
+// does not change the simulations that do not select it.
 func (w *World) chooseFeatures() (list []feature) {
 	wanted := w.wantedFaults()
 	for _, f := range features() {
 		name := fnv.New64a()
-		_, _ = name.Write([]byte(f.name)) // a hash takes everything
+		_, _ = name.Write([]byte(f.name)) // Writing to a hash never fails.
 		dice := rand.New(rand.NewPCG(w.o.Seed, name.Sum64()))
 		f.every = f.every/2 + time.Duration(dice.Int64N(int64(3*f.every/2)+1))
 		isForced := f.name == w.o.With || slices.Contains(w.plant.with, f.name)
@@ -89,7 +95,7 @@ func (w *World) chooseFeatures() (list []feature) {
 	return list
 }
 
-// wantedFaults are the features of the world, nil where the seed chooses.
+// wantedFaults returns the features that the options or the planted fault request, or nil if the seed chooses them.
 func (w *World) wantedFaults() []string {
 	if w.o.Faults == nil {
 		return w.plant.faults
@@ -97,7 +103,8 @@ func (w *World) wantedFaults() []string {
 	return w.o.Faults
 }
 
-// makeRoom has producers write more seldom, for a feature that needs many of the world's events.
+// slowProducers makes producers write larger batches less often, to leave simulation steps for a feature that needs
+// many. Only the first call has an effect.
 func (p *plan) makeRoom() {
 	if !p.crowded {
 		p.crowded = true
@@ -106,8 +113,8 @@ func (p *plan) makeRoom() {
 	}
 }
 
-// pace lets one fault happen in each such time: few kinds often, or many kinds seldom,
-// so that the cluster works most of the time.
+// pace scales the fault intervals so that, on average, one fault of any kind happens per `mean`. The more kinds
+// there are, the rarer each is, so that the cluster works most of the time.
 func (p *plan) pace(mean time.Duration) {
 	perSecond := 0.0
 	for _, f := range p.features {
@@ -120,7 +127,7 @@ func (p *plan) pace(mean time.Duration) {
 	}
 }
 
-// has reports whether the feature was chosen.
+// has reports whether the named feature is enabled in this simulation.
 func (p *plan) has(name string) bool {
 	return slices.ContainsFunc(p.features, func(f feature) bool { return f.name == name })
 }
@@ -129,23 +136,25 @@ func (p *plan) isOperated() bool { return len(p.actions) > 0 }
 
 func (p *plan) hasTrials() bool { return len(p.trials) > 0 }
 
-// downtime draws how long a process stays away.
+// downtime returns a random time for which a stopped broker stays down.
 func (p *plan) downtime(w *World) time.Duration {
 	return w.between(50*time.Millisecond, p.downMax)
 }
 
-// happened lists the chosen features whose signs are among the counts.
+// happened returns the names of the enabled features whose effect counter in `counts` is not zero.
 func (p *plan) happened(counts map[string]int) []string {
 	return namesOf(slices.DeleteFunc(slices.Clone(p.features), func(f feature) bool { return counts[cmp.Or(f.sign, f.name)] == 0 }))
 }
 
 const (
-	// firstWithin is about as long as a safety phase: most faults that are chosen happen.
+	// firstWithin bounds the delay before a fault's first injection. It is about as long as the fault-injection
+	// phase, so most enabled faults do happen.
 	firstWithin = 14 * time.Second
 	retryWithin = 400 * time.Millisecond
 )
 
-// armFeatures lets the chosen ones happen until the liveness phase.
+// armFeatures starts the enabled features and schedules their faults, which repeat until the recovery (liveness)
+// phase begins.
 func (w *World) armFeatures() {
 	for _, f := range w.plan.features {
 		if f.arm != nil {
@@ -175,8 +184,8 @@ func (f feature) isOver(w *World) bool {
 	return w.plan.pageCache && slices.Contains(notInPageCache, f.name) || w.inOvertime && w.result.Faults[f.name] > 0
 }
 
-// playOvertime goes on with just the faults that have not happened yet. Those that need a whole cluster, such as two kinds
-// of lost disks, would otherwise hardly ever meet.
+// playOvertime extends the fault injection with only the faults that have not happened yet. Faults that need a
+// fully healthy cluster, such as two kinds of disk loss, would otherwise hardly ever occur in one simulation.
 func (w *World) playOvertime() {
 	w.inOvertime = true
 	w.note("overtime")

@@ -10,19 +10,21 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// jobFaults break rules of share groups. All are planted between the leader and whom it asks, so the product has no branch for them.
+// shareFaults selects planted faults (deliberate bugs) for share groups. All are injected into the requests of a
+// partition leader, so the production code needs no branch for them.
 type jobFaults struct {
 	anyToken, keepToken, joinUnchecked, epochOfLoad, letterLater bool
 }
 
-// jobPlant is what they remember.
+// sharePlant holds the state that the planted share group faults need.
 type jobPlant struct {
 	jobFaults
 	writes int64
-	stored map[int64][]byte // by token
+	stored map[int64][]byte // stored holds the last share-partition state that was written, by token.
 }
 
-// carry takes a leader's request on its way.
+// intercept sends a share-partition leader's request, and applies the planted faults to the request or its
+// response.
 func (p *jobPlant) carry(from *node, request wire.Request, send func(done func(wire.Message)), answered func(wire.Message)) {
 	switch q, isStore := request.(*wire.StoreQueuesRequest); {
 	case request.Key() == wire.KeyWriteLetters && p.letterLater:
@@ -67,7 +69,8 @@ func (p *jobPlant) hear(request *wire.StoreQueuesRequest, response *wire.StoreQu
 	}
 }
 
-// arrive gives a write the token that its coordinator wants, where it has lost that to a load or to a reset.
+// arrive applies the planted token faults. A state write whose token was invalidated by a load or an offset reset
+// gets the token that the coordinator expects.
 func (p *jobPlant) arrive(h *groupHost, request wire.Request) {
 	writes, ok := request.(*wire.StoreQueuesRequest)
 	if !ok || !p.anyToken && !p.keepToken {
@@ -82,7 +85,7 @@ func (p *jobPlant) arrive(h *groupHost, request wire.Request) {
 		if p.keepToken && state.Token == 0 {
 			load := wire.StoreQueuesRequestQueue{Group: q.Group, TopicID: q.TopicID, Partition: q.Partition, LeaderEpoch: q.LeaderEpoch}
 			h.StoreQueue(purgatory.New(1, func() {}), &load).Abandon()
-			state, _ = h.stateOf(idOfQueue(q)) // it is still there
+			state, _ = h.stateOf(idOfQueue(q)) // The state still exists after the load.
 			q.Token = state.Token
 		}
 		if p.writes++; p.anyToken && state.Token != 0 {
@@ -91,5 +94,5 @@ func (p *jobPlant) arrive(h *groupHost, request wire.Request) {
 	}
 }
 
-// slowToFollow has leaders go on for a while after they are replaced.
+// slowToFollow delays the brokers' reaction to new metadata, so that deposed leaders keep serving for a while.
 func slowToFollow(p *plan) { p.reconcileMax, p.batchRecords = 400*time.Millisecond, 5 }

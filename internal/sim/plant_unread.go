@@ -12,16 +12,18 @@ import (
 	"holdfast/internal/storage/datadir"
 )
 
-// misreading is how a process with a planted fault errs about the groups that its topic names.
+// groupFaults holds the state of the planted faults (deliberate bugs) that make a broker misjudge the committed
+// offsets of the groups in retention.groups.
 type misreading struct {
 	highest map[seat]unread.Position
-	// known is the metadata in which it has found a coordinator that has not refused since; nil: there is none.
+	// known is the metadata in which the broker last found a coordinator. It is nil if there is none, or if that
+	// coordinator has since returned NOT_COORDINATOR.
 	known *meta.Image
-	// said are its last responses as a coordinator, by request.
+	// lastResponses holds the broker's last response as a coordinator to each distinct request.
 	said map[string]*wire.FindPositionsResponse
 }
 
-// image is the metadata in which the coordinators are looked up.
+// image returns the metadata in which group coordinators are looked up. With the askDeposed fault it may be stale.
 func (x *misreading) image(n *node) *meta.Image {
 	if x.known == nil || !n.w.plant.askDeposed {
 		return n.quorum.Image()
@@ -29,14 +31,17 @@ func (x *misreading) image(n *node) *meta.Image {
 	return x.known
 }
 
-// heard takes the response of a coordinator that was found in an image.
+// noteResponse remembers the metadata in which a coordinator was found, unless the coordinator returned
+// NOT_COORDINATOR.
 func (x *misreading) heard(image *meta.Image, response *wire.FindPositionsResponse) {
 	if x.known = image; isRefusal(response) {
 		x.known = nil
 	}
 }
 
-// response is what a coordinator sends. In peace a deposed one refuses at last, or the world would find only that nothing goes.
+// response returns the coordinator's response. With the askDeposed fault, a deposed coordinator repeats its last
+// response instead of refusing. It refuses once faults have stopped, because otherwise the checkers would find only
+// that nothing is deleted.
 func (x *misreading) response(w *World, q *wire.FindPositionsRequest, honest *wire.FindPositionsResponse) *wire.FindPositionsResponse {
 	if !w.plant.askDeposed || w.healing {
 		return honest
@@ -55,7 +60,7 @@ func isRefusal(response *wire.FindPositionsResponse) bool {
 	return kafka.ErrorCode(response.Groups[0].ErrorCode) == kafka.ErrNotCoordinator
 }
 
-// positions are what a leader makes of the answers.
+// positions returns the groups' committed offsets as a leader with planted faults interprets them.
 func (x *misreading) positions(r *replica, answers []unread.Position) []unread.Position {
 	list, planted := slices.Clone(answers), &r.n.w.plant
 	for i, p := range list {
@@ -79,7 +84,7 @@ func (x *misreading) remember(at seat, p unread.Position) unread.Position {
 	return x.highest[at]
 }
 
-// room is the disk as topics that name groups see it.
+// diskSpace returns the disk space information that is used for topics with retention.groups.
 func (n *node) room() datadir.Room {
 	if n.w.plant.noRoomForCommits {
 		return halfReserve{n.dir}
@@ -87,13 +92,14 @@ func (n *node) room() datadir.Room {
 	return n.dir
 }
 
-// halfReserve has such topics take writes for as long as any other does.
+// halfReserve is a planted fault: topics with retention.groups keep accepting writes as long as any other topic,
+// leaving no space for offset commits.
 type halfReserve struct{ datadir.Room }
 
 // Wanted implements datadir.Room.
 func (r halfReserve) Wanted() int64 { return r.Room.Wanted() / 2 }
 
-// muchDue has nearly every pass of retention find a segment.
+// frequentExpiry sets the write load so that nearly every retention pass finds an expired segment.
 func muchDue(p *plan) {
 	p.keeper, p.partitions, p.producers, p.batchRecords, p.writeEvery = 0, 2, 2, 30, 100*time.Millisecond
 }

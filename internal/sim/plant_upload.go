@@ -5,10 +5,10 @@ import (
 	"holdfast/internal/storage/compaction"
 )
 
-// uploadFaults are planted between a leader and its uploads.
+// uploadFaults selects planted faults (deliberate bugs) in how a backup upload reads the leader's log.
 type uploadFaults struct {
 	ignoreUsed, ignoreReaped, passStable, keepAborted bool
-	// meanwhile: the first two are only of what changes during an upload.
+	// duringUpload restricts ignoreUsed and ignoreReaped to changes that compaction makes during an upload.
 	meanwhile bool
 }
 
@@ -22,14 +22,14 @@ func (f uploadFaults) bend(told compaction.Told) compaction.Told {
 	return told
 }
 
-// bentReplica is a leader with them.
+// faultyReplica wraps a partition leader and applies the planted upload faults to its reads.
 type bentReplica struct {
 	p *partition.Partition
 	uploadFaults
 	began compaction.Told
 }
 
-// Read implements archive.Replica.
+// Read implements archivestore.Replica.
 func (b bentReplica) Read(r partition.ReadRequest) partition.ReadResult {
 	isOpen := b.passStable && r.From >= b.p.Offsets().LastStable
 	r.Committed = r.Committed && !isOpen

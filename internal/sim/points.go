@@ -12,14 +12,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// What a controller does for the archive.
+// These are the names of the event counters for the controller's backup work.
 const (
 	claimed       = "archive claimed"
 	pointsStored  = "points stored"
 	pointsExpired = "points expired"
 )
 
-// keep is one turn of the controller, which also gives the operator's commands.
+// runController runs one round of the controller's backup work: claiming the archive, or creating and expiring
+// restore points. It also issues the operator's restore commands.
 func (x *archiving) keep(e *errand) {
 	w, n := x.w, e.n
 	switch a := n.quorum.Image().Archive(); {
@@ -35,7 +36,7 @@ func (x *archiving) keep(e *errand) {
 	}
 }
 
-// claim is `archive init` or `archive claim`.
+// claim makes this cluster the owner of the archive, as `archive init` or `archive claim` does.
 func (x *archiving) claim(e *errand, had *meta.Archive) {
 	w, store := x.w, x.of(e)
 	take := controller.TakeArchive{Random: catalog.Random(w.r.Uint64()), At: stampOf(w.moment())}
@@ -51,7 +52,9 @@ func (x *archiving) claim(e *errand, had *meta.Archive) {
 	}
 }
 
-// owns lists the points, and gives the archive up where they say so. A claim of this cluster's that has failed does.
+// owns lists the restore points and claims in the object store, and reports whether this cluster owns the archive.
+// If the listing shows that it does not, which a failed claim of this cluster can also cause, the cluster gives up
+// the archive.
 func (x *archiving) owns(e *errand) (roll catalog.Roll, ok bool) {
 	roll, err := x.of(e).Roll(x.w.context)
 	image := e.n.quorum.Image()
@@ -65,18 +68,20 @@ func (x *archiving) owns(e *errand) (roll catalog.Roll, ok bool) {
 	return roll, ownership == meta.Owner
 }
 
-// draft is a point that is being made.
+// pointDraft is a restore point under construction.
 type draft struct {
 	x *archiving
 	e *errand
-	// open are the partitions that are not settled yet, and settled those that are complete, or never will be.
+	// open holds the partitions that the restore point still waits for. settled holds those that are complete or
+	// never will be.
 	open    map[kafka.TopicIDPartition]*catalog.Cover
 	settled map[kafka.TopicIDPartition]catalog.Partition
 }
 
 type marks map[kafka.TopicIDPartition]catalog.Mark
 
-// askLeaders tells them what the point wants, and returns the marks of those that still lead afterwards.
+// queryLeaders sends the partition leaders the offsets that the restore point needs, and returns the log positions
+// reported by those that are still leaders afterwards.
 func (d *draft) askLeaders() marks {
 	image, all := d.e.n.quorum.Image(), marks{}
 	for _, n := range d.x.w.nodes {
@@ -87,7 +92,7 @@ func (d *draft) askLeaders() marks {
 			}
 		}
 		if len(wants) > 0 {
-			got, _ := call(d.e, n, func() marks { return n.mark(wants) }) // a silent one has no marks
+			got, _ := call(d.e, n, func() marks { return n.mark(wants) }) // A leader that does not respond contributes nothing.
 			maps.Copy(all, got)
 		}
 	}
@@ -116,7 +121,8 @@ func (n *node) mark(wants map[kafka.TopicIDPartition]catalog.Want) marks {
 	return all
 }
 
-// await notes the high watermarks, and takes the first manifest of each partition that is complete.
+// await records each partition's high watermark, and waits for the first manifest that covers it. After one backup
+// interval it settles for incomplete partitions.
 func (d *draft) await() {
 	w := d.x.w
 	for until := w.now + d.x.interval; len(d.open) > 0; d.e.sleep(uploadEvery) {
@@ -142,7 +148,7 @@ func (d *draft) await() {
 
 func isExcluded(t *meta.Topic) bool { return t.Configs[config.ArchiveEnableKey] == "false" }
 
-// point has the topics of the first image that the last one has, too.
+// point builds the restore point from the topics that exist in both metadata images, `first` and `last`.
 func (d *draft) point(first, last *meta.Image) *catalog.Point {
 	p := &catalog.Point{}
 	for _, t := range first.Topics() {
@@ -152,7 +158,8 @@ func (d *draft) point(first, last *meta.Image) *catalog.Point {
 		topic := catalog.Topic{ID: catalog.TopicID(t.ID), Name: t.PlainName(), Deleted: t.Deleted != nil}
 		for _, state := range t.Partitions {
 			part, is := d.settled[idOf(state)]
-			if m := last.Manifest(idOf(state)); !is && m != nil { // a sweep goes by it
+			// Record the manifest even for an excluded topic, because the deletion of old objects relies on it.
+			if m := last.Manifest(idOf(state)); !is && m != nil {
 				part = catalog.Partition{Version: m.Version, Manifest: catalog.ObjectOf(m)}
 			}
 			topic.Partitions, topic.Excluded = append(topic.Partitions, part), topic.Excluded || !is
@@ -162,7 +169,8 @@ func (d *draft) point(first, last *meta.Image) *catalog.Point {
 	return p
 }
 
-// makePoint notes the starts, then the ends, waits for the uploads, records the name and stores the point.
+// makePoint creates a restore point. It collects the log start offsets and then the end offsets, waits for the
+// uploads, records the point in the metadata, and writes it to the object store.
 func (x *archiving) makePoint(e *errand) {
 	w, first := x.w, e.n.quorum.Image()
 	a, began := first.Archive(), w.now
@@ -191,11 +199,13 @@ func (x *archiving) makePoint(e *errand) {
 	if _, ok := x.owns(e); ok && e.submit(noted) == nil {
 		w.count(pointsStored)
 		rests := meta.Walk{Of: meta.ReadBack, Stage: meta.Rests}
-		_ = e.submit(controller.NoteWalk{Claim: noted.Claim, Walk: rests, Read: noted.Point.ID}) // else the next point lets others expire
+		// Mark the point as verified. If this fails, the next point allows older points to expire.
+		_ = e.submit(controller.NoteWalk{Claim: noted.Claim, Walk: rests, Read: noted.Point.ID})
 	}
 }
 
-// expire moves the horizon, deletes the points below it, and empties the topics that none of the others has.
+// expire advances the expiry horizon, deletes the restore points below it, and deletes the objects of topics that
+// no remaining point contains.
 func (x *archiving) expire(e *errand) {
 	w, n := x.w, e.n
 	roll, ok := x.owns(e)
@@ -214,7 +224,7 @@ func (x *archiving) expire(e *errand) {
 
 func (x *archiving) retire(e *errand, s *archive.Sweep) {
 	w, command := x.w, controller.RetireTopics{Claim: controller.ClaimOf(s.Of)}
-	found, _ := s.Topics(w.context) // else the next time
+	found, _ := s.Topics(w.context) // If the listing fails, the next round tries again.
 	command.Found = slices.DeleteFunc(found, func(id kafka.TopicID) bool { return e.n.quorum.Image().TopicByID(id) != nil })
 	for t := range e.n.quorum.Image().Retired() {
 		if t.Since > s.Of.Horizon {

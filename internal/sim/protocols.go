@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// alone is assign(): it takes every partition, and asks nobody.
+// manualAssignment simulates a consumer that uses assign(): it takes every partition without joining the group.
 type alone struct{ *member }
 
 func (m alone) join() {
@@ -23,7 +23,8 @@ func (m alone) join() {
 
 func (alone) leave() {}
 
-// classic is the protocol of JoinGroup and SyncGroup, with an eager assignor. An assignment has a byte for each partition.
+// classicProtocol simulates a member that uses JoinGroup and SyncGroup with an eager assignor. An assignment is
+// encoded as one byte per partition.
 type classic struct{ *member }
 
 const rebalanceLimit = memberSession + 2*memberBeat
@@ -50,7 +51,7 @@ func (m classic) join() {
 	})
 }
 
-// goesOn joins again after a refusal.
+// succeeded reports whether a response has no error code. After an error it schedules a rejoin.
 func (m classic) goesOn(answer int16) bool {
 	switch code := kafka.ErrorCode(answer); {
 	case code == kafka.ErrNone:
@@ -65,7 +66,8 @@ func (m classic) goesOn(answer int16) bool {
 	return false
 }
 
-// sync assigns, if it was told the members.
+// sync sends SyncGroup. Only the group leader has received the members, and it includes a random assignment for
+// them.
 func (m classic) sync(members []wire.JoinGroupResponseMember) {
 	q := &wire.SyncGroupRequest{Group: m.of.name, MemberID: m.id, Generation: m.epoch}
 	for turn, i := range m.w.r.Perm(len(members)) {
@@ -109,23 +111,26 @@ func (m classic) leave() {
 	m.call(requestLimit, func(h *groupHost, w *purgatory.Waiter) *host.Ticket { return h.Leave(w, 2, q) }, func(groupAnswer) {})
 }
 
-// incremental is the protocol of KIP-848. It subscribes to both names of the topic, and reads no other that has one of them.
+// consumerProtocol simulates a member that uses the KIP-848 protocol. It subscribes to both names that the test
+// topic can have, and ignores any other topic with one of those names.
 type incremental struct {
 	*member
-	// owned is what it reports, and target what it was told last.
+	// owned is the assignment that the member reports in heartbeats. target is the assignment that it last
+	// received.
 	owned, target []wire.ConsumerGroupHeartbeatRequestTopic
-	// taking is the end of its program's work on an assignment, which may not be the last one any more; nil: there is none.
+	// reconcileDone is the event at which the application finishes applying an assignment, which may be outdated by
+	// then. It is nil if no assignment is being applied.
 	taking *event
 	next   heartbeatKind
 }
 
-// heartbeatKind is how much a heartbeat says.
+// heartbeatKind selects which optional fields a ConsumerGroupHeartbeat request includes.
 type heartbeatKind uint8
 
 const (
 	signOfLife      heartbeatKind = iota
-	acknowledgement               // with the partitions that it has
-	everything                    // after a failure
+	acknowledgement               // ackHeartbeat includes the owned partitions.
+	everything                    // fullHeartbeat includes all fields. It is sent on joining and after a failure.
 )
 
 func (m *incremental) join() {
@@ -174,7 +179,7 @@ func (m *incremental) beat() {
 	m.call(requestLimit, func(h *groupHost, w *purgatory.Waiter) *host.Ticket { return h.ConsumerHeartbeat(w, request) }, m.answered)
 }
 
-// answered at times misses the answer.
+// answered handles a ConsumerGroupHeartbeat response. It sometimes drops the response, as if it had been lost.
 func (m *incremental) answered(a groupAnswer) {
 	w := m.w
 	r, ok := a.Value.(*wire.ConsumerGroupHeartbeatResponse)
@@ -202,7 +207,8 @@ func (m *incremental) answered(a groupAnswer) {
 	m.later(m.beat)
 }
 
-// take has the program begin with the newest assignment once the one before is acknowledged. Heartbeats go on meanwhile.
+// take records the assignment in a heartbeat response. The application starts applying the newest assignment once
+// the previous one is acknowledged, and heartbeats continue meanwhile.
 func (m *incremental) take(r *wire.ConsumerGroupHeartbeatResponse) {
 	m.epoch = r.MemberEpoch
 	if r.Assignment != nil {

@@ -7,12 +7,12 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// inRacks is the feature that puts the brokers into two or three racks.
+// inRacks names the simulation feature that puts the brokers into two or three racks.
 const inRacks = "racks"
 
 func shapeRacks(w *World, p *plan) {
 	p.racks = 2 + w.r.IntN(2)
-	p.nodes = max(p.nodes, 4) // so that a placement has a choice
+	p.nodes = max(p.nodes, 4) // Four brokers give replica placement a choice.
 }
 
 func (p *plan) rackOf(id kafka.BrokerID) string {
@@ -30,7 +30,7 @@ func (p *plan) racksOf(brokers []kafka.BrokerID) int {
 	return len(racks)
 }
 
-// placed: a new partition has as many racks as the brokers that can take it allow.
+// checkPlacement verifies that a new partition's replicas span as many racks as the eligible brokers allow.
 func (c *checker) placed(image *meta.Image, p meta.Partition) {
 	plan := &c.w.plan
 	if plan.racks == 0 {
@@ -48,7 +48,8 @@ func (c *checker) placed(image *meta.Image, p meta.Partition) {
 	c.w.count(inRacks)
 }
 
-// planned: a move of the planner that gives a rack up leaves the mark by which it is taken again.
+// checkRackLoss verifies that an automatic reassignment to fewer racks marks the partition as Narrowed, so that it
+// is spread out again later.
 func (c *checker) planned(old, p meta.Partition) {
 	if plan := &c.w.plan; plan.racksOf(p.Target()) < plan.racksOf(old.Replicas) && !p.Narrowed {
 		c.w.find("RACKS: the planner moves a partition into fewer racks, and does not note that: %s", p)

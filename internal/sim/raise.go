@@ -10,8 +10,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// In some worlds with an operator every file has a short retention but that of one broker, the keeper, which has none. So the
-// cluster keeps everything, and has to go on so when the keeper has left and the others' limit is raised.
+// These constants belong to a retention scenario. Every broker's file sets a short retention, except for one broker
+// (plan.unlimitedBroker) whose retention is unlimited. The cluster therefore keeps everything, and must continue to
+// do so after that broker has left and the others' limit is raised.
 
 const (
 	raisedLimit  = "raised limit"
@@ -19,7 +20,8 @@ const (
 	retentionKey = "log.retention.ms"
 )
 
-// firstLimit is log.retention.ms in the first file of a broker; 0: it is drawn like any other line.
+// firstLimit returns log.retention.ms for the broker's first configuration file, or 0 if the value is random like
+// any other setting.
 func (p *plan) firstLimit(id kafka.BrokerID) int {
 	switch p.keeper {
 	case 0:
@@ -30,7 +32,7 @@ func (p *plan) firstLimit(id kafka.BrokerID) int {
 	return 1000
 }
 
-// raiseLimit restarts a broker with a file that keeps a little more.
+// raiseLimit restarts a broker with a configuration file whose log.retention.ms is slightly higher.
 func raiseLimit(w *World) {
 	n := w.someNode()
 	if n == nil || n.limit <= 0 || !w.mayEnd(n) {
@@ -42,12 +44,14 @@ func raiseLimit(w *World) {
 	n.die(death{kind: processEnd, back: w.upTo(200 * time.Millisecond)})
 }
 
-// flipLimit has the topic keep next to nothing, or everything: a leader that misses the change would delete.
+// flipLimit sets the topic's retention.ms to either 500 ms or unlimited. A leader that missed the change to
+// unlimited would delete records wrongly.
 func flipLimit(w *World) {
 	w.alterTopic(flippedLimit, "retention.ms", func() string { return []string{"500", "-1"}[w.r.IntN(2)] })
 }
 
-// lowerOnAnyChange decides, but when all files state a retention and one of them changes, it stores the safest of them.
+// lowerOnAnyChange is a controller with a planted fault. When all brokers' files set a retention and one of them
+// changes, it stores the longest of those values, even if that lowers the cluster's default.
 func lowerOnAnyChange(image *meta.Image, in controller.Inputs, command controller.Command) ([]meta.Record, controller.Reply, error) {
 	records, reply, err := controller.Decide(image, in, command)
 	c, states := command.(controller.StateDefaults)

@@ -14,35 +14,37 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// forcedRecovery is the feature in which all machines but one are lost for good, and `cluster recover` goes on from that one.
-// The survivor has every committed record but, at times, those of the transactions' coordinators. So the checkers go on
-// demanding everything else of it.
+// forcedRecovery names the simulation feature in which all machines but one are permanently lost, and `cluster
+// recover` continues from the survivor. The survivor has every committed record, except sometimes those of
+// __transaction_state, so the checkers keep requiring all other data.
 const forcedRecovery = "forced recovery"
 
-// survival is what the survivor has, and what its operator says. The names are counts.
+// survivorState describes the data of the surviving broker and what the operator declares about it. The values are
+// also counter names.
 type survival string
 
 const (
 	survivesWhole  survival = "recovered whole"
-	survivesStale  survival = "recovered as stale"    // it has everything, and its operator does not know that
-	survivesBehind survival = "recovered with a loss" // it has left the ISRs of the coordinators
+	survivesStale  survival = "recovered as stale"    // The survivor has all data, but the operator declares it stale.
+	survivesBehind survival = "recovered with a loss" // The survivor has dropped out of the ISRs of __transaction_state.
 )
 
 type recoveryStage uint8
 
 const (
 	beforeLoss recoveryStage = iota
-	regrowing                // the new machines lack copies or votes
+	regrowing                // The replacement machines still lack replicas or are not yet voters.
 	regrown
 )
 
-// recovery is the disaster and its operator. A world without it has nil.
+// recovery simulates the loss of all brokers but one, and the operator who recovers the cluster. The pointer is nil
+// in a simulation without that feature.
 type recovery struct {
 	w        *World
 	stage    recoveryStage
 	survival survival
 	from     *node
-	// choosyUntil is how long the disaster waits for its worst moment.
+	// waitUntil is the time after which the loss stops waiting for the worst moment.
 	choosyUntil time.Duration
 	nextOrder   time.Duration
 }
@@ -51,14 +53,15 @@ func armRecovery(w *World) {
 	x := &recovery{w: w, survival: survivesWhole}
 	latest := 6 * time.Second
 	if w.plan.transactional {
-		latest = 2 * time.Second // their worlds are short
+		latest = 2 * time.Second // Simulations with transactions cover less time.
 		x.survival = []survival{survivesWhole, survivesStale, survivesBehind}[w.r.IntN(3)]
 	}
 	w.recovery = x
 	w.after(w.between(time.Second, latest), x.approach)
 }
 
-// founding counts the recoveries. Brokers of different foundings refuse each other.
+// founding returns the number of cluster recoveries so far, 0 or 1. Brokers with different numbers refuse each
+// other's connections.
 func (x *recovery) founding() int {
 	if x == nil || x.stage == beforeLoss {
 		return 0
@@ -68,7 +71,8 @@ func (x *recovery) founding() int {
 
 func (x *recovery) isRegrowing() bool { return x != nil && x.stage == regrowing }
 
-// approach waits for a survivor, and for the moment.
+// awaitMoment polls until one broker could survive alone and the moment is as bad as possible, and then destroys
+// the other brokers.
 func (x *recovery) approach() {
 	w := x.w
 	switch {
@@ -81,7 +85,8 @@ func (x *recovery) approach() {
 	}
 }
 
-// gather moves a replica of every partition to the broker that has most, and reports whether it has all.
+// gatherReplicas picks the broker with the most replicas as the survivor and reassigns a replica of every partition
+// to it. It reports whether the survivor has them all.
 func (x *recovery) gather() bool {
 	w, image := x.w, x.w.check.newest
 	if x.from == nil || x.from.away || image.DepartureOf(x.from.id).Stage != meta.Staying {
@@ -107,7 +112,8 @@ func (x *recovery) gather() bool {
 	return len(moves) == 0
 }
 
-// canSurvive reports whether the broker has the newest metadata, and a sound copy of all that the world cannot do without.
+// canSurvive reports whether the chosen survivor has the newest metadata and an uncorrupted, in-sync replica of
+// every partition that must not lose records.
 func (x *recovery) canSurvive() bool {
 	w, n := x.w, x.from
 	if n.isDown() || n.disk.Crashed() || n.applied < w.check.newest.Offset() || len(n.damage) > 0 || w.check.anyRotten() {
@@ -123,7 +129,8 @@ func (x *recovery) mayLose(p meta.Partition) bool {
 	return x.survival == survivesBehind && p.TopicID == x.w.load.transactions.topic
 }
 
-// isWorstMoment is when a decided transaction lacks a marker, and the survivor is as far behind as it is to be.
+// isWorstMoment reports whether to destroy the brokers now: a decided transaction still lacks a marker, and the
+// survivor lags as much as planned. Without transactions, or after waitUntil, any moment will do.
 func (x *recovery) isWorstMoment() bool {
 	w := x.w
 	if x.choosyUntil == 0 {
@@ -141,7 +148,8 @@ func (x *recovery) isWorstMoment() bool {
 	})
 }
 
-// fallBehind stops the survivor's copying of the coordinators' logs, and reports whether it lacks something committed.
+// fallBehind stops the survivor from replicating __transaction_state, and reports whether it lacks committed
+// records of that topic.
 func (x *recovery) fallBehind() (lacks bool) {
 	for _, r := range x.from.order {
 		if p, ok := x.w.check.newest.Partition(r.id); ok && x.mayLose(p) && p.Leader != x.from.id {
@@ -152,18 +160,19 @@ func (x *recovery) fallBehind() (lacks bool) {
 	return lacks
 }
 
-// catchUp takes that back.
+// catchUp undoes fallBehind, so that the survivor resumes replication.
 func (x *recovery) catchUp() {
 	if x.from != nil && !x.from.isDown() {
 		x.from.heard()
 	}
 }
 
-// strike reports false if metadata that was not committed yet takes a copy from the survivor. Then that one only restarts.
+// loseMajority destroys all brokers but the survivor and recovers the cluster, and reports whether it did. If
+// uncommitted metadata turns out to remove a replica from the survivor, the survivor merely restarts.
 func (x *recovery) strike() bool {
 	w, n := x.w, x.from
 	end := death{kind: processEnd, back: -1}
-	if w.correctClocks() || !w.mayEnd(n) { // new disks remember no time
+	if w.correctClocks() || !w.mayEnd(n) { // Clocks must be correct first, because the new disks have no saved time.
 		return false
 	}
 	if !w.plan.pageCache {
@@ -194,7 +203,8 @@ func (x *recovery) strike() bool {
 	return true
 }
 
-// foundAnew is `cluster recover`.
+// recoverCluster does what `cluster recover` does on the survivor's data directory. It returns a nil plan if a
+// partition would be lost entirely.
 func (x *recovery) foundAnew() (plan *survivor.Plan, err error) {
 	d, err := rescue.Open(rescue.Options{Env: x.from.ground(), Dir: dataDir, Log: x.from.log()})
 	if err != nil {
@@ -210,7 +220,7 @@ func (x *recovery) foundAnew() (plan *survivor.Plan, err error) {
 	return plan, d.Found(plan)
 }
 
-// replaceOthers gives their ids to new machines.
+// replaceOthers replaces every broker but the survivor with a new, empty machine that has the same broker ID.
 func (x *recovery) replaceOthers() {
 	w := x.w
 	for _, n := range w.nodes {
@@ -229,7 +239,8 @@ func (x *recovery) replaceOthers() {
 	}
 }
 
-// forgetLost takes out of the checker what only the lost machines had: their terms, and the ends of coordinators' logs.
+// forgetLost removes from the checker what only the lost machines had: their quorum terms and the tails of the
+// __transaction_state logs.
 func (x *recovery) forgetLost() {
 	c := x.w.check
 	clear(c.deeds)
@@ -241,7 +252,7 @@ func (x *recovery) forgetLost() {
 		if !x.mayLose(p) || p.InSync(x.from.id) {
 			continue
 		}
-		s.cut(s.durable) // the rest may have been in the memory of its process only
+		s.cut(s.durable) // Records after the durable end offset may have existed only in the process's memory.
 		if s.compare(h); s.verified < len(h.spans) {
 			x.w.count(string(survivesBehind))
 			h.spans = h.spans[:s.verified]
@@ -249,7 +260,8 @@ func (x *recovery) forgetLost() {
 	}
 }
 
-// regrow is the controller's upkeep, until the new machines have their copies and votes.
+// regrow runs the controller's periodic work after a recovery, until the new machines have their replicas and are
+// voters.
 func (x *recovery) regrow() {
 	w := x.w
 	at := slices.IndexFunc(w.nodes, func(n *node) bool { return !n.isDown() && n.quorum.Decides() })
@@ -266,7 +278,8 @@ func (x *recovery) regrow() {
 	w.after(w.about(tendEvery), x.regrow)
 }
 
-// regrowAt gives every broker a vote, as at the world's founding. With growth, the controller chooses.
+// regrowAt makes the controller restore the replication factor and make every broker a voter, as at the start of
+// the simulation. With the growth feature, the controller chooses the voters itself.
 func regrowAt(boss *node) {
 	boss.submit(controller.EnsureReplication{}, func(controller.Reply, error) {})
 	var voters []quorum.Voter

@@ -13,12 +13,13 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// clearance is what a pass of retention, or a trim, may go by.
+// deletionPermit holds what a retention pass or DeleteRecords needs before it deletes: confirmed settings, and the
+// offsets that the groups allow.
 type clearance struct {
 	confirmed permit.Confirmed
-	// releases has an entry for each leader whose topic names groups.
+	// releases has an entry for each leader whose topic sets retention.groups.
 	releases map[*replica]release
-	began    outset // for the checker
+	began    outset // began records the state at the start of the pass, for the checker.
 }
 
 type release struct {
@@ -26,7 +27,8 @@ type release struct {
 	least    unread.Position
 }
 
-// clear has the settings confirmed, and then asks the groups that these name. Without a confirmation act is not called.
+// permitDeletion confirms the settings with the controller, fetches the committed offsets of the groups in
+// retention.groups, and then calls `act`. If the confirmation fails, `act` is not called.
 func (n *node) clear(at kafka.Timestamp, named []*replica, act func(clearance)) {
 	began := n.w.check.unread.now()
 	confirm := func(settings, committed kafka.Offset) {
@@ -65,7 +67,9 @@ func (n *node) askGroups(c clearance, committed kafka.Offset, named []*replica, 
 	})
 }
 
-// findPositions asks nobody by metadata that is older than what was committed at the confirmation.
+// findPositions fetches the groups' committed offsets from their coordinators. If the local metadata has not
+// reached the offset `committed`, it treats every group as unanswered, so that a deposed coordinator is never
+// asked.
 func (n *node) findPositions(committed kafka.Offset, questions []unread.Question, done func([][]unread.Position)) {
 	if len(questions) == 0 || n.applied < committed {
 		done(unread.Unanswered(questions))
@@ -94,7 +98,7 @@ func (n *node) findPositions(committed kafka.Offset, questions []unread.Question
 	}
 }
 
-// positions answers FindPositions.
+// positions handles a FindPositions request, with which a partition leader fetches groups' committed offsets.
 func (h *groupHost) positions(q *wire.FindPositionsRequest, reply func(*wire.FindPositionsResponse)) {
 	if h.n.hang.turnsAway() {
 		return
@@ -107,7 +111,7 @@ func (h *groupHost) positions(q *wire.FindPositionsRequest, reply func(*wire.Fin
 	}
 }
 
-// heed ends a pass.
+// finishPass ends a retention pass by giving the partition the offset up to which its groups allow deletion.
 func (r *replica) heed(c clearance) {
 	x, asked := c.releases[r]
 	if !asked || !r.isOpen() {

@@ -10,10 +10,10 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// demotion is the kind of fault that marks any broker as demoted, or ends the mark.
+// demotion names the fault that demotes a random broker, as if it were slow, or ends a demotion.
 const demotion = "demotion"
 
-// slowLimit is slow.broker.ms.
+// slowLimit is the simulation's value of slow.broker.ms.
 const slowLimit = 50 * time.Millisecond
 
 func drawMark(w *World) {
@@ -29,16 +29,17 @@ func drawMark(w *World) {
 	n.after(0, func() { n.submit(command, unheeded) })
 }
 
-// promotion is by hand only where it has to be: that keeps the controller from demoting the broker again.
+// promotion returns the command that ends the demotion d. The command is marked as manual only if the demotion was,
+// because a manual promotion keeps the controller from demoting the broker again.
 func promotion(d *meta.Demotion) controller.Command {
 	return controller.PromoteBroker{Broker: d.Broker, ByHand: d.Rank == meta.DemotedByHand}
 }
 
-// unheeded takes the answer to a command whose effect shows in the metadata.
+// ignoreReply discards the controller's reply to a command whose effect is observed in the metadata instead.
 func unheeded(controller.Reply, error) {}
 
-// relief is how a process steps around slow and full brokers. Worlds without demotions have none, and their leaders stay on
-// full disks.
+// slowBrokerHandler moves leadership and ISR membership away from slow brokers and brokers with full disks.
+// Simulations without the demotion feature have none, so their leaders stay on full disks.
 type relief struct {
 	n       *node
 	judge   slow.Judge
@@ -52,7 +53,7 @@ func newRelief(n *node) *relief {
 	return x
 }
 
-// slowReport is what a broker's heartbeat says of its disk.
+// slowReport returns the disk and network latencies that the broker reports in its heartbeat.
 func (n *node) slowReport() slow.Report {
 	r := slow.Report{Epoch: n.epoch, At: n.w.moment(), Disk: max(syncMax, n.lag), Link: 2 * hopMax, Going: n.dir.Full()}
 	if n.slow {
@@ -77,7 +78,8 @@ func (x *relief) second() {
 	m := slow.Moment{Image: image, Now: n.w.moment(), Limit: slowLimit, Fresh: sessionTimeout}
 	x.judge.Second(m)
 	command := x.judge.Next(m)
-	if d := image.Demoted(); d != nil && n.w.healing { // a probation is longer than peace
+	// End the demotion directly, because the normal probation is longer than the simulation's recovery phase.
+	if d := image.Demoted(); d != nil && n.w.healing {
 		command = promotion(d)
 	}
 	if command != nil {
@@ -89,7 +91,8 @@ func (x *relief) second() {
 	}
 }
 
-// noteStarved is partition.Options.Starved.
+// noteStarved is the callback for partition.Options.Starved. It queues an in-sync replica that has no disk space to
+// leave its ISR.
 func (x *relief) noteStarved(p *partition.Partition) {
 	if x == nil {
 		return

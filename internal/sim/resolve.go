@@ -14,12 +14,13 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// resolver ends the transactions that a recovery has left. It is the leaders' inspectors, an operator, and applications that
-// repeat their last commit. The operator knows what producers were told, and yet tries the opposite of each stored decision.
+// resolver ends the transactions that a cluster recovery has left open. It simulates the leaders' checks of open
+// transactions, an operator, and applications that repeat their last commit. The operator knows the outcomes that
+// producers received, but still tries the opposite of each stored decision, which must be refused.
 type resolver struct {
 	w       *World
-	isWhole bool    // the survivor had every record, and nobody has said otherwise
-	works   []*work // from before the recovery
+	isWhole bool    // isWhole is true if the survivor had every record and was not declared stale.
+	works   []*work // txns lists the transactions that began before the recovery.
 	opposed []*work
 }
 
@@ -37,7 +38,8 @@ func (w *World) beginResolving(isWhole bool) {
 	}
 }
 
-// repeatCommit is what Flink does at each start. It gets the true result, or a code that it passes over.
+// repeatCommit sends EndTxn again for an earlier transaction, as Flink does at every restart. The response must be
+// the true outcome, or an error that Flink ignores.
 func (x *resolver) repeatCommit(each *work, times int) {
 	w, by := x.w, each.batches[0].producer
 	q := &wire.EndTxnRequest{TransactionalID: each.id, Commit: true, ProducerID: int64(by.ID), ProducerEpoch: int16(by.Epoch)}
@@ -71,7 +73,7 @@ func (x *resolver) repeatCommit(each *work, times int) {
 	})
 }
 
-// leading is the replica that leads a partition by the newest metadata; nil: none does.
+// leading returns the replica that leads the partition according to the newest metadata, or nil if there is none.
 func (x *resolver) leading(id kafka.TopicIDPartition) *replica {
 	p, ok := x.w.check.newest.Partition(id)
 	if !ok || p.Leader == kafka.NoBroker {
@@ -83,12 +85,12 @@ func (x *resolver) leading(id kafka.TopicIDPartition) *replica {
 	return nil
 }
 
-// coordinatorOf is the replica that leads the shard of an id, or nil.
+// coordinatorOf returns the leader replica of the __transaction_state partition for a transactional ID, or nil.
 func (x *resolver) coordinatorOf(id string) *replica {
 	return x.leading(kafka.TopicIDPartition{TopicID: x.w.load.transactions.topic, Partition: host.PartitionOf(id, shards)})
 }
 
-// isSettled reports whether every partition has a leader, and has committed what the survivor had.
+// isSettled reports whether every partition has a leader and has committed all records that the survivor had.
 func (x *resolver) isSettled() bool {
 	for _, p := range partitionsOf(x.w.check.newest) {
 		r := x.leading(idOf(p))
@@ -116,14 +118,15 @@ func (x *resolver) look() {
 	}
 }
 
-// doubted is a transaction from before the recovery, where it is open.
+// unresolvedTxn is a transaction from before the cluster recovery that is still open in one partition.
 type doubted struct {
 	partition.OpenTransaction
 	in   *replica
 	work *work
 }
 
-// openOf lists those of an id. isMarking says that one has a marker which is not committed yet.
+// openOf returns the transactional ID's transactions from before the recovery that are still open. isMarking is
+// true if one has a marker that is written but not yet committed.
 func (x *resolver) openOf(id string) (list []doubted, isMarking bool) {
 	for _, p := range partitionsOf(x.w.check.newest) {
 		r := x.leading(idOf(p))
@@ -141,7 +144,8 @@ func (x *resolver) openOf(id string) (list []doubted, isMarking bool) {
 	return list, isMarking
 }
 
-// lookAt ends other transactions of an id before the one that its coordinator is in doubt about, as the guide says.
+// resolveID works on the open transactions of one transactional ID. As the operator's guide prescribes, it ends the
+// ID's other transactions before the one that the coordinator holds in doubt.
 func (x *resolver) lookAt(d txn.Description) {
 	w := x.w
 	open, isMarking := x.openOf(d.TransactionalID)
@@ -155,10 +159,11 @@ func (x *resolver) lookAt(d txn.Description) {
 		case t.Doubt == "" && !d.InDoubt, w.chance(4):
 			x.inquire(t, delivery.Ask, t.Number)
 		case isOwn && storedIn(d) != undecided && !slices.Contains(x.opposed, t.work):
-			defer func() { x.opposed = append(x.opposed, t.work) }() // in all of its partitions first
+			// Deferred, so that the opposite decision is first tried in all of the transaction's partitions.
+			defer func() { x.opposed = append(x.opposed, t.work) }()
 			w.count("stored decisions opposed")
 			x.inquire(t, actionOf(storedIn(d) != committed), t.Number)
-		case isOwn && d.State == txn.Ongoing && !d.InDoubt: // its producer or its timeout comes first
+		case isOwn && d.State == txn.Ongoing && !d.InDoubt: // Leave the transaction to its producer or its timeout.
 		case isOwn && !hasOthers:
 			x.inquire(t, actionOf(x.commits(t.work, d)), t.Number)
 		case !isOwn:
@@ -187,7 +192,8 @@ func actionOf(commit bool) delivery.Action {
 	return delivery.Abort
 }
 
-// commits is what the operator finds out. Where nobody has heard of a result, the producer's wish counts.
+// commits reports whether the operator should commit the transaction. If no outcome is known anywhere, the operator
+// follows the producer's request.
 func (x *resolver) commits(each *work, d txn.Description) bool {
 	switch {
 	case each.result != undecided:
@@ -201,7 +207,7 @@ func (x *resolver) commits(each *work, d txn.Description) bool {
 	return each.chosen == committed
 }
 
-// resolveAtCoordinator is for a transaction that no partition has open.
+// resolveAtCoordinator commits or aborts an in-doubt transaction that is not open in any partition.
 func (x *resolver) resolveAtCoordinator(d txn.Description) {
 	commit := storedIn(d) == committed
 	if at := slices.IndexFunc(x.works, func(each *work) bool { return each.named == d.Transaction }); at >= 0 {
@@ -219,7 +225,8 @@ func resolving(id string, commit bool) question {
 	}
 }
 
-// inquire takes a leader's question to the one coordinator that can know the transaction.
+// inquire sends a partition leader's query about an open transaction to the only coordinator that can know it, and
+// applies the response.
 func (x *resolver) inquire(t doubted, action delivery.Action, number int64) {
 	q := delivery.Question{Partition: t.in.id, Producer: txn.Producer{ID: t.Producer, Epoch: t.Epoch},
 		Number: number, InDoubt: t.Doubt != ""}
@@ -239,7 +246,7 @@ func (x *resolver) inquire(t doubted, action delivery.Action, number int64) {
 func (n *node) answerInquiry(each *work, action delivery.Action, q delivery.Question, reply func(delivery.Answer)) {
 	var ticket *host.Ticket
 	judge := func() {
-		outcome, _ := ticket.Outcome() // the waiter was told
+		outcome, _ := ticket.Outcome() // The waiter has fired, so the outcome is available.
 		f, ok := outcome.Value.(txn.Finding)
 		if !ok {
 			return
@@ -266,7 +273,8 @@ func (n *node) answerInquiry(each *work, action delivery.Action, q delivery.Ques
 		func(m *txn.Machine) effect.Read[txn.Finding] { return m.Inquire(q.Producer) })
 }
 
-// move is the leader's part. The next look shows what has become of it.
+// apply carries out on the partition leader what the coordinator's response requires: nothing, marking the
+// transaction as in doubt, or ending it. The next poll sees the result.
 func (t doubted) move(move delivery.Move) {
 	if move == delivery.Leave {
 		return

@@ -13,14 +13,15 @@ import (
 	"holdfast/internal/replication/broker"
 )
 
-// Features in which directories go back in time.
+// These constants name the simulation features in which data directories are restored from old copies, and the
+// counter of detected old copies.
 const (
 	restoredOne  = "restored directory"
 	restoredMost = "restored voters"
 	foundOlder   = "older copies found"
 )
 
-// backup is the disk of one broker, from before its last start.
+// backup is a copy of one broker's disk, taken before the broker was restarted.
 type backup struct {
 	of        *node
 	disk      *vfs.Mem
@@ -29,7 +30,8 @@ type backup struct {
 
 func (n *node) snapshot() *vfs.Mem { return n.disk.CrashClone(vfs.CrashOptions{Kind: vfs.CrashKeep}) }
 
-// restoreOne takes a backup of a broker, and the next time puts it back, where the others have everything.
+// restoreOne copies a broker's disk on one call and restores the copy on the next. It acts only while the other
+// brokers have all data.
 func restoreOne(w *World) {
 	if !w.isWhole() || slices.ContainsFunc(w.nodes, func(n *node) bool { return n.applied < w.check.newest.Offset() }) {
 		return
@@ -49,13 +51,13 @@ func restoreOne(w *World) {
 	w.check.wiped(n, epoch)
 }
 
-// restoredCopy is a directory that was put back.
+// restoredCopy identifies a data directory that was restored from an old copy.
 type restoredCopy struct {
 	directory kafka.DirectoryID
-	found     bool // the next start makes it a new member
+	found     bool // found is true once the old copy was detected. The next start joins the quorum as a new member.
 }
 
-// explains reports whether a process ends because it was found to run on this copy.
+// explains reports whether `err` means that the broker exits because it was detected running on this old copy.
 func (x *restoredCopy) explains(n *node, err error) bool {
 	if !errors.Is(err, quorum.ErrOlderCopy) || n.dir.Identity().DirectoryID != x.directory {
 		return false
@@ -65,7 +67,7 @@ func (x *restoredCopy) explains(n *node, err error) bool {
 	return true
 }
 
-// reportTails tells the controller what was set aside here.
+// reportTails reports to the controller the log tails that this broker has set aside instead of discarding them.
 func (n *node) reportTails() {
 	list := n.dir.UnreportedTails()
 	if len(list) == 0 || n.epoch < 0 {
@@ -78,8 +80,9 @@ func (n *node) reportTails() {
 	})
 }
 
-// restoreMost begins at rest. The power fails just when a write is acknowledged, and all brokers but one follower come back on
-// snapshots from before it. The checkers do not see that acknowledgement, and the producer sends the batch again.
+// restoreMost runs on an idle cluster. Power fails just as a write is acknowledged, and all brokers but one
+// follower restart from disk snapshots taken before that write. The checkers do not see the acknowledgement, and
+// the producer sends the batch again.
 func (w *World) restoreMost() {
 	if w.plan.pageCache && !w.load.isPurged() {
 		w.leavePageCache()
@@ -108,7 +111,7 @@ func (w *World) restoreMost() {
 			return unless(isAccountedFor(good, p, at), "the good copy has cut an acknowledged record, and the loss ledger does not say so")
 		})
 	}
-	for _, n := range w.nodes { // all that was not undone
+	for _, n := range w.nodes { // Let the checkers see everything that the restore did not undo.
 		for _, r := range n.order {
 			w.check.look(r)
 		}
@@ -117,7 +120,8 @@ func (w *World) restoreMost() {
 	w.check.rest()
 }
 
-// writeUnseen has one batch written, and reports whether its leader has just acknowledged it.
+// writeUnseen writes one batch while the checkers are off and responses to clients are dropped. It reports whether
+// the leader's high watermark has just advanced.
 func (w *World) writeUnseen(p meta.Partition) bool {
 	leader := w.node(p.Leader).replicas[idOf(p)]
 	before := leader.p.Offsets().HighWatermark
@@ -136,7 +140,8 @@ func (w *World) writeUnseen(p meta.Partition) bool {
 	return leader.p.Offsets().HighWatermark > before
 }
 
-// goOnWithout starts the good copy when a restored broker leads, or cannot without it.
+// restartGoodLater restarts the broker that has the acknowledged write, once a restored broker has become leader or
+// a timeout has passed.
 func goOnWithout(good *node, p meta.Partition) {
 	w, before := good.w, kafka.BrokerEpoch(good.w.check.newest.Offset())
 	for until := w.now + peaceMax/4; w.now < until; w.goOn(tickEvery) {
@@ -148,7 +153,8 @@ func goOnWithout(good *node, p meta.Partition) {
 	good.rise(0)
 }
 
-// isAccountedFor reports whether the record at an offset, of the epoch of p, is served, in the ledger, or was deleted in order.
+// isAccountedFor reports whether the record written at the offset `at` in the leader epoch of p is still served, is
+// listed in the loss ledger, or was deleted legitimately.
 func isAccountedFor(good *node, p meta.Partition, at kafka.Offset) bool {
 	c := good.w.check
 	now, _ := c.newest.Partition(idOf(p))

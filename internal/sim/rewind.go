@@ -12,11 +12,12 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// rewound is the last act of a world with an archive: `topic recover` gives up records that are in a point, and others take
-// their offsets.
+// rewound names a final scenario for backups: `topic recover` discards records that have been backed up, and new
+// records take their offsets.
 const rewound = "archived records given up"
 
-// rewind begins at rest. The checkers do not see the records that are given up, and the brokers that have them never serve again.
+// rewind runs the forced-recovery scenario for backups on an idle cluster. The checkers never see the discarded
+// records, and the brokers that hold them never serve again.
 func (x *archiving) rewind() {
 	if x == nil || x.w.load.isPurged() || slices.ContainsFunc(x.w.nodes, (*node).isDown) || x.w.chance(2) {
 		return
@@ -26,7 +27,7 @@ func (x *archiving) rewind() {
 		w.leavePageCache()
 	}
 	w.await("before a forced recovery", w.unrest)
-	p, _ := w.somePartition() // it is not purged
+	p, _ := w.somePartition() // The topic exists, as checked above.
 	id, state := idOf(p), func() meta.Partition { now, _ := w.check.newest.Partition(idOf(p)); return now }
 	if len(p.Replicas) < 2 {
 		return
@@ -45,7 +46,7 @@ func (x *archiving) rewind() {
 		if n != behind && state().HasReplica(n.id) {
 			n.die(death{kind: processEnd, back: -1})
 			n.boot()
-			n.asking = true // it votes, and does not register
+			n.asking = true // The broker votes in the quorum but never registers.
 		}
 	}
 	w.check.unseen = kafka.TopicIDPartition{}
@@ -61,7 +62,7 @@ func (x *archiving) rewind() {
 	x.awaitComplete(id, w.now)
 }
 
-// archiveUnseen has records committed and uploaded that no client hears of.
+// archiveUnseen gets records committed and backed up without any client or checker seeing them.
 func (x *archiving) archiveUnseen(id kafka.TopicIDPartition, state func() meta.Partition) {
 	w := x.w
 	w.check.unseen, x.check.rewound, x.check.rewoundUntil = id, id, time.Duration(1<<62)
@@ -90,7 +91,8 @@ func (r *replica) appendUnseen() {
 	r.p.Append(partition.AppendRequest{Records: data, Own: true, Epoch: r.p.Offsets().Epoch})
 }
 
-// force is `topic recover`.
+// forceRecovery does what `topic recover` does: it fences the other replicas and makes the broker `behind` the
+// leader, although that broker lacks records.
 func (w *World) force(kind string, behind *node, id kafka.TopicIDPartition, state func() meta.Partition) {
 	before := state().Forced.LostAt()
 	for _, other := range state().Replicas {

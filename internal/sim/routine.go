@@ -11,15 +11,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// What an operator does when no fault interferes.
+// These are the names and the timing of routine operations, which run while no fault is active.
 const (
 	stopOne    = "stop when healthy"
 	startCopy  = "copy of a directory"
 	removeOne  = "removed broker"
-	routineGap = 20 * time.Millisecond // between two looks
+	routineGap = 20 * time.Millisecond // routineGap is the time between two checks of an awaited condition.
 )
 
-// await lets the world run until nothing is lacking.
+// await runs the simulation until `lacking` returns "". It fails the simulation if that takes longer than peaceMax.
 func (w *World) await(what string, lacking func() string) {
 	for began := w.now; lacking() != ""; {
 		if w.now-began > peaceMax {
@@ -31,7 +31,7 @@ func (w *World) await(what string, lacking func() string) {
 	}
 }
 
-// unhealthy is the first problem that `cluster health` would print; empty: it returns 0.
+// unhealthy returns the first problem that `cluster health` would print, or "" if the command would exit with 0.
 func (w *World) unhealthy() string {
 	if w.recovery.isRegrowing() {
 		return "the recovered cluster lacks copies or voters"
@@ -73,7 +73,7 @@ func (w *World) unhealthy() string {
 	return ""
 }
 
-// status is what a broker says of itself.
+// status returns the health status that the broker would report about itself.
 func (n *node) status(b *meta.Broker) verdict.Broker {
 	s := verdict.Broker{ID: n.id, Address: n.String(), Fenced: b.Fenced, Listens: !n.isDown()}
 	if n.isDown() {
@@ -92,8 +92,8 @@ func (n *node) status(b *meta.Broker) verdict.Broker {
 	return s
 }
 
-// stopWhenHealthy kills a broker at the first moment of health, and wants a write acknowledged and
-// read in every partition that has a copy to spare. It returns that broker, which is away.
+// stopWhenHealthy kills a broker as soon as the cluster reports itself healthy. Every partition with a replica to
+// spare must then acknowledge and serve a write. It returns the killed broker, which stays down.
 func (w *World) stopWhenHealthy() *node {
 	w.await("the cluster does not become healthy", w.unhealthy)
 	n := w.someNode()
@@ -121,11 +121,12 @@ func (w *World) stopWhenHealthy() *node {
 	return n
 }
 
-// routine ends a world that is at rest: a copy of a directory is started, and a broker is removed
-// where the replicas fit on the others.
+// routine runs the final operations on an idle cluster. It starts a copy of a data directory, and removes a broker
+// if the replicas fit on the others.
 func (w *World) routine() {
 	w.startCopy()
-	needsAll := func(p meta.Partition) bool { return len(p.Target()) == len(w.nodes) } // an internal topic that has regrown by a file
+	// An internal topic can be on every broker if a configuration file raised its replication factor.
+	needsAll := func(p meta.Partition) bool { return len(p.Target()) == len(w.nodes) }
 	if len(w.nodes) > 3 && !slices.ContainsFunc(partitionsOf(w.check.newest), needsAll) {
 		w.removeBroker(cmp.Or(w.node(w.plan.keeper), w.someNode()))
 		if w.plan.keeper != 0 {
@@ -136,7 +137,8 @@ func (w *World) routine() {
 	}
 }
 
-// startCopy has a snapshot of a running broker's directory register from another address.
+// startCopy simulates a second process that registers from another address with a copy of a running broker's data
+// directory. The copy must not displace the original.
 func (w *World) startCopy() {
 	n := w.someNode()
 	w.happened(startCopy, "%s", n)
@@ -152,11 +154,11 @@ func (w *World) startCopy() {
 	}
 }
 
-// removeBroker moves a broker's replicas away, stops it and unregisters it.
+// removeBroker reassigns a broker's replicas to other brokers, stops the broker and unregisters it.
 func (w *World) removeBroker(n *node) {
 	w.happened(removeOne, "%s", n)
 	others := slices.DeleteFunc(slices.Clone(w.nodes), func(m *node) bool { return m == n })
-	for _, m := range append(others, n) { // or the planner would bring the replicas back
+	for _, m := range append(others, n) { // Mark n as draining, or automatic reassignment would move the replicas back.
 		stage := meta.Staying
 		if m == n {
 			stage = meta.Draining
@@ -180,7 +182,7 @@ func (w *World) removeBroker(n *node) {
 	w.insist(controller.UnregisterBroker{Broker: n.id}, func() bool { return w.check.newest.Broker(n.id) == nil })
 }
 
-// insist gives a command again and again until it has had its effect.
+// submitUntil submits a controller command repeatedly until `done` returns true.
 func (w *World) insist(command controller.Command, done func() bool) {
 	next := w.now
 	w.await("an operator's command", func() string {

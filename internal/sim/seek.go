@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// soughtBack is the feature in which all consumers of a group stop for a while, and `group seek` sets it back meanwhile.
+// soughtBack names the simulation feature in which all consumers of a group stop for a while, and `group seek`
+// resets the group to earlier offsets meanwhile.
 const soughtBack = "group sought back"
 
 const (
@@ -55,15 +56,16 @@ func (g *readers) stop() {
 }
 
 func (x *groups) coordinatorEpoch() kafka.LeaderEpoch {
-	p, _ := x.w.check.newest.Partition(x.shard()) // the topic is never deleted
+	p, _ := x.w.check.newest.Partition(x.shard()) // __consumer_offsets is never deleted.
 	return p.LeaderEpoch
 }
 
-// seek is tried until it is stored, or the consumers are back.
+// seek is an offset reset of a stopped group. It is retried until it is stored or the consumers are back.
 type seek struct {
 	of    *readers
 	until time.Duration
-	// after is an epoch whose end it waits for: the worst moment is when the deposed coordinator has not heard of that yet.
+	// The reset waits until the coordinator's leader epoch exceeds `after`. The worst moment is when the deposed
+	// coordinator does not know of its successor yet.
 	after kafka.LeaderEpoch
 }
 
@@ -90,8 +92,9 @@ func (s *seek) try() {
 	})
 }
 
-// drawEarlier is where some batch at or below an offset begins.
+// drawEarlier returns the base offset of a random batch at or below `offset`.
 func (w *World) drawEarlier(id kafka.TopicIDPartition, offset kafka.Offset) kafka.Offset {
-	x, _ := w.check.historyOf(id).at(kafka.Offset(w.r.Int64N(int64(offset) + 1))) // at the end there is none, and that gives 0
+	// There is no batch at the log end, in which case the result is 0.
+	x, _ := w.check.historyOf(id).at(kafka.Offset(w.r.Int64N(int64(offset) + 1)))
 	return x.base
 }

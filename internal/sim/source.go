@@ -9,15 +9,16 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// sourceLog is a partition of another cluster, of which the topic is a mirror.
+// sourceLog simulates a partition in the source cluster that the topic mirrors.
 type sourceLog struct {
 	w       *World
 	batches []*sourceBatch
 	start   kafka.Offset
-	// connection counts its restarts, which a reader notices.
+	// connection counts the source's restarts. The mirror sees a change as a new connection.
 	connection int
 	hasLost    bool
-	// all are the batches with committed records that it has ever had, by their checksum here.
+	// all holds every batch of committed records that the source has ever had, keyed by base offset and by its CRC
+	// in the mirror.
 	all map[sourceKey]*sourceBatch
 }
 
@@ -29,9 +30,9 @@ type sourceKey struct {
 type sourceBatch struct {
 	record.Header
 	bytes  []byte
-	at     int64        // when it was written, in milliseconds
-	void   bool         // aborted, or a marker
-	before *sourceBatch // the one with committed records in front of it
+	at     int64        // at is when the batch was written, in Unix milliseconds.
+	void   bool         // hidden is true for an aborted batch or a transaction marker.
+	before *sourceBatch // before is the previous batch that has committed records.
 }
 
 func (s *sourceLog) end() kafka.Offset {
@@ -41,10 +42,10 @@ func (s *sourceLog) end() kafka.Offset {
 	return s.batches[len(s.batches)-1].End()
 }
 
-// write adds a batch. One in three is a transaction, with its marker.
+// write appends a batch to the source. One batch in three is a transaction, and is followed by its marker.
 func (s *sourceLog) write() {
 	w := s.w
-	// Its producers have the ids of ours, as those of two clusters do.
+	// The source's producer IDs overlap with those of the local cluster, as they do between real clusters.
 	producer := &record.Producer{ID: kafka.ProducerID(1 + w.r.IntN(3)), BaseSequence: kafka.Sequence(s.end())}
 	o := record.Options{BaseOffset: s.end(), LeaderEpoch: 77, Producer: producer, Transactional: w.chance(3)}
 	builder := record.NewBuilder(o)
@@ -82,7 +83,8 @@ func (s *sourceLog) add(data []byte, void bool) {
 	}
 }
 
-// someBoundary draws the index of one of the last batches that is no marker, so that no transaction is cut in two.
+// someBoundary returns the index of a random recent batch that is not a marker, so that cutting the log there does
+// not split a transaction.
 func (s *sourceLog) someBoundary() int {
 	i := max(0, len(s.batches)-1-s.w.r.IntN(8))
 	if s.batches[i].Attributes.Control() {
@@ -91,16 +93,16 @@ func (s *sourceLog) someBoundary() int {
 	return i
 }
 
-// trim is its retention.
+// trim advances the source's log start offset, as retention would.
 func (s *sourceLog) trim() { s.start = max(s.start, s.batches[s.someBoundary()].BaseOffset) }
 
-// losePower loses its last batches.
+// losePower simulates a power failure in which the source loses its last batches.
 func (s *sourceLog) losePower() {
 	s.batches, s.hasLost = s.batches[:s.someBoundary()], true
 	s.connection++
 }
 
-// fetch answers a reader of committed records.
+// fetch returns up to `most` batches from the offset `from`, as for a read_committed Fetch.
 func (s *sourceLog) fetch(from kafka.Offset, most int) source.Fetched {
 	f := source.Fetched{Start: s.start, Stable: s.end(), End: s.end(), OutOfRange: from < s.start || from > s.end()}
 	for _, b := range s.batches {

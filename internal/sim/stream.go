@@ -8,15 +8,15 @@ import (
 	"holdfast/internal/replication/push"
 )
 
-// pushing drives the product's push.Sender of one process to one follower.
+// pushDriver drives the production push.Sender with which a leader replicates to one follower.
 type pushing struct {
 	from, to *node
 	sender   *push.Sender
-	stream   *stream // nil: none is open
+	stream   *stream // stream is nil while no connection is open.
 }
 
-// stream is one connection. Its bytes come in order, late and in any portions; what the network loses or cuts off ends it
-// without a word to either side.
+// stream simulates one replication connection. Bytes arrive in order, with delays and in arbitrary portions. Packet
+// loss or a network partition breaks the connection without notifying either side.
 type stream struct {
 	*pushing
 	receiver        *push.Receiver
@@ -24,17 +24,17 @@ type stream struct {
 	broken          bool
 }
 
-// pipe is one direction of it.
+// pipe is one direction of a simulated replication connection.
 type pipe struct {
 	from, to *node
-	life     int    // of to
-	bytes    []byte // sent and not used
-	arrived  int    // of them
-	// take returns how many bytes it has used.
+	life     int    // life identifies the receiving broker's process.
+	bytes    []byte // bytes holds the data that was sent and not yet consumed.
+	arrived  int    // arrived is how many of the unconsumed bytes have reached the receiver.
+	// take passes the arrived bytes to the receiver and returns how many were consumed.
 	take func([]byte) (used int)
 }
 
-// pusherOf is the way from a leader to a follower.
+// pusherOf returns the sender that pushes this broker's batches to the follower, and creates it on first use.
 func (n *node) pusherOf(follower kafka.BrokerID) partition.Pusher {
 	if n.pushings[follower] == nil {
 		x := &pushing{from: n, to: n.w.node(follower)}
@@ -59,7 +59,7 @@ func (x *pushing) Open() {
 		}})
 }
 
-// accept is the follower's part.
+// accept sets up the follower's end of a new replication connection.
 func (x *pushing) accept() *stream {
 	n, s := x.to, &stream{pushing: x}
 	find := func(id kafka.TopicIDPartition) *partition.Partition {
@@ -99,7 +99,8 @@ func (x *pushing) sweepLater() {
 	})
 }
 
-// lose closes the leader's end. What is on its way still arrives at the follower.
+// closeStream closes the leader's end of the connection and schedules a retry. Bytes in flight still reach the
+// follower.
 func (x *pushing) lose() {
 	x.from.w.count("streams lost")
 	x.stream = nil
@@ -132,7 +133,7 @@ func (s *stream) hear(b []byte) int {
 	return s.sender.Hear(b)
 }
 
-// carry sends bytes, at times in two portions.
+// transmit sends bytes through the pipe, sometimes split into two portions.
 func (s *stream) carry(p *pipe, b []byte) {
 	w := p.from.w
 	if len(b) == 0 || s.broken {

@@ -12,11 +12,12 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// progressing is the kind of "fault" that adds trials to the safety phase: faults that last for longer than anything may wait,
-// while check_progress.go looks on. No seed chooses it.
+// progressing names the simulation feature that adds trials: faults that last longer than any operation may wait,
+// observed by progressCheck. It runs only on request, and no seed selects it.
 const progressing = "progress"
 
-// fitsTrials is false for what goes on beside them, and would be a cause of waiting that their checker does not know.
+// fitsTrials reports whether the feature may be combined with trials. Features that stay active during a trial may
+// not, because they would cause waits that the progress checker cannot explain.
 func fitsTrials(f feature) bool {
 	if f.inject == nil {
 		return f.name == progressing || f.name == transacting
@@ -24,7 +25,7 @@ func fitsTrials(f feature) bool {
 	return f.arm == nil && !slices.Contains([]string{"min ISR", "clock jump", durabilityChange}, f.name)
 }
 
-// The trials.
+// These are the names of the trials, the long-lasting faults under which progress is checked.
 const (
 	longHang      = "trial: disks hang"
 	allHang       = "trial: all disks hang"
@@ -39,9 +40,10 @@ const (
 const (
 	trialsEach = 3
 	trialTime  = waitMax + 4*time.Second
-	// rescueBytes is the size of a partition whose move frees more than its broker has to catch up with.
+	// rescueBytes is a partition size large enough that reassigning the partition frees more disk space than the
+	// broker needs to catch up.
 	rescueBytes = 2 * reserveBytes
-	growthMax   = 5 * time.Minute // for a log to get that large
+	growthMax   = 5 * time.Minute // growthMax is how long a log may take to reach rescueBytes.
 )
 
 func shapeProgress(w *World, p *plan) {
@@ -49,7 +51,7 @@ func shapeProgress(w *World, p *plan) {
 	p.batchRecords, p.writeEvery, p.segmentBytes = 50, 200*time.Millisecond, 32<<10
 	ofMoves := []string{fullCluster, corruptLeader, deadTarget}
 	kinds := append([]string{longHang, allHang, longSlowness, markAndDeath, fullDisks}, ofMoves...)
-	for _, i := range w.r.Perm(trialsEach) { // any three seeds in a row have every kind
+	for _, i := range w.r.Perm(trialsEach) { // Any three consecutive seeds cover every kind of trial.
 		kind := kinds[(w.o.Seed*trialsEach+uint64(i))%uint64(len(kinds))]
 		p.trials = append(p.trials, kind)
 		if slices.Contains(ofMoves, kind) {
@@ -58,12 +60,13 @@ func shapeProgress(w *World, p *plan) {
 	}
 }
 
-// trials runs them one after the other, each on a healthy cluster.
+// trials runs the long-lasting faults one after the other, each starting from a healthy cluster.
 type trials struct {
 	w *World
-	// current is the one under way; empty between two.
+	// current is the name of the running trial, or empty between two trials.
 	current string
-	// holdsWrites: producers begin no new batch, which would fill the room that a rescue makes.
+	// holdsWrites stops producers from starting new batches, which would fill the disk space that a reassignment
+	// frees.
 	holdsWrites bool
 }
 
@@ -72,7 +75,7 @@ func (w *World) runTrials() {
 	w.trials = t
 	w.count(progressing)
 	w.trap, w.load.transactions.trap = false, false
-	t.hold(3 * time.Second) // the short faults end
+	t.hold(3 * time.Second) // Wait for the short faults to end.
 	t.mend()
 	(&progress{w: w}).look()
 	run := map[string]func(){longHang: t.hang, longSlowness: t.slowDown, markAndDeath: t.markAndKill, fullDisks: t.fillSome,
@@ -85,10 +88,12 @@ func (w *World) runTrials() {
 	}
 }
 
-// holdsScrub reports whether the scrub is far away, as it is for days on a real disk.
+// holdsScrub reports whether the background checksum scan (scrub) is suspended. On a real disk, the scan may not
+// reach a segment for days.
 func (t *trials) holdsScrub() bool { return t != nil && t.current == corruptLeader }
 
-// proposed: where a mark and a death are the only faults, no leader has a reason to drop a live broker that it needs.
+// proposed checks an ISR change during the trial that demotes one broker and kills one. A leader must not shrink
+// the ISR below min ISR by removing a live broker that is merely demoted.
 func (t *trials) proposed(by *node, isr []controller.Member, before meta.Partition) {
 	if t == nil || t.current != markAndDeath || len(isr) >= before.MinISR {
 		return
@@ -113,7 +118,7 @@ func (t *trials) mend() {
 	for _, n := range w.nodes {
 		n.heal()
 	}
-	t.hold(4 * time.Second) // or the controller would demote again by what it has seen
+	t.hold(4 * time.Second) // Wait, or the controller would demote the broker again based on old measurements.
 	w.await("the cluster does not recover", func() string {
 		if d := w.check.newest.Demoted(); d != nil && w.someNode() != nil {
 			w.insist(promotion(d), func() bool { return !w.check.newest.IsDemoted(d.Broker) })
@@ -129,7 +134,7 @@ func (t *trials) demote(n *node) {
 	t.w.insist(controller.DemoteBroker{Broker: n.id, ByHand: true}, func() bool { return t.w.check.newest.IsDemoted(n.id) })
 }
 
-// perhapsDemote has one trial in three begin with a mark.
+// perhapsDemote demotes a random broker at the start of one trial in three.
 func (t *trials) perhapsDemote() {
 	if t.w.chance(3) {
 		t.demote(t.w.someNode())
@@ -166,9 +171,11 @@ func (t *trials) markAndKill() {
 	t.hold(trialTime)
 }
 
-// fill leaves a disk a little less than its reserve.
+// fill shrinks the broker's disk until the free space is just below the reserve.
 func (t *trials) fill(n *node) {
-	n.dir.Upkeep(true) // the index files of many tiny segments would take most of a reserve that is so small
+	// Run the disk upkeep first. The index files of many tiny segments would otherwise use up most of the small
+	// reserve.
+	n.dir.Upkeep(true)
 	free, total, err := n.disk.Space(dataDir)
 	n.disk.SetCapacity(total - free + reserveBytes - 1)
 	n.full = true
@@ -197,7 +204,8 @@ func (t *trials) mark(stage meta.Stage, nodes []*node) {
 	}
 }
 
-// fillAndRescue fills three brokers, of which the last has a few records more, and then lets a fourth take replicas.
+// fillAndRescue fills the disks of three brokers, the last of which has a few more records than the others. It then
+// requires a rebalance onto a fourth broker to unblock the writes.
 func (t *trials) fillAndRescue() {
 	w := t.w
 	last, spare := w.nodes[2], w.nodes[3:]
@@ -211,7 +219,7 @@ func (t *trials) fillAndRescue() {
 	t.leadAll(last)
 	for _, n := range w.nodes[:2] {
 		t.fill(n)
-		n.pausedUntil = w.now + sessionTimeout/2 // so the leader learns of it late
+		n.pausedUntil = w.now + sessionTimeout/2 // Pause the follower, so that the leader learns of the full disk late.
 	}
 	w.load.writeNow()
 	t.hold(2 * time.Second)
@@ -226,7 +234,7 @@ func (t *trials) fillAndRescue() {
 	t.mark(meta.Staying, spare)
 }
 
-// leadAll makes a broker the leader of the topic.
+// leadAll makes the broker the leader of every partition of the topic.
 func (t *trials) leadAll(n *node) {
 	for _, p := range t.w.check.newest.TopicByName(topicName).Partitions {
 		others := slices.DeleteFunc(slices.Clone(p.Replicas), func(id kafka.BrokerID) bool { return id == n.id })
@@ -235,7 +243,7 @@ func (t *trials) leadAll(n *node) {
 	}
 }
 
-// now is the newest state of a partition.
+// latest returns the partition's state in the newest metadata.
 func (t *trials) now(p meta.Partition) meta.Partition {
 	return t.w.check.newest.TopicByID(p.TopicID).Partitions[p.Index]
 }
@@ -246,16 +254,17 @@ func (t *trials) move(p meta.Partition, to []kafka.BrokerID) {
 		func() bool { return slices.Equal(t.now(p).Target(), to) })
 }
 
-// someMove draws a partition, and a target with a new broker in the last place.
+// someReassignment returns a random partition and a target replica list in which a new broker replaces the last
+// replica.
 func (t *trials) someMove() (p meta.Partition, to []kafka.BrokerID) {
-	p, _ = t.w.somePartition() // a healthy cluster has the topic
+	p, _ = t.w.somePartition() // A healthy cluster always has the topic.
 	to = slices.Clone(p.Replicas)
 	to[len(to)-1] = t.w.nodes[slices.IndexFunc(t.w.nodes, func(n *node) bool { return !p.HasReplica(n.id) })].id
 	return p, to
 }
 
 func (t *trials) corruptAndMove() {
-	t.hold(waitMax) // segments are closed, and leaders are back
+	t.hold(waitMax) // Wait until segments have been closed and preferred leaders are back.
 	p, to := t.someMove()
 	t.w.damageAt(p.Leader, idOf(p), closedSegment{}, "bit rot", (*vfs.Mem).FlipBit)
 	t.move(p, to)

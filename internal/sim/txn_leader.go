@@ -14,10 +14,12 @@ import (
 	table "holdfast/internal/storage/producer"
 )
 
-// leader is a process as the partitions of transactions see it: it has batches verified, and writes markers.
+// txnLeader is a simulated broker in its role as a partition leader in transactions. It verifies transactional
+// batches with the coordinator and writes markers.
 type leader struct{ n *node }
 
-// produce takes a transactional batch.
+// produce handles a Produce request with a transactional batch, and first verifies the transaction with the
+// coordinator if necessary.
 func (l leader) produce(b *txnBatch, reply func(produced)) {
 	w, r := l.n.w, l.n.replicas[b.to]
 	if r == nil {
@@ -45,7 +47,8 @@ func (l leader) produce(b *txnBatch, reply func(produced)) {
 	})
 }
 
-// verify asks the coordinator whether the partition is in the transaction, and writes that into the claim.
+// verify asks the transaction coordinator whether the partition is part of the transaction, and stores the
+// transaction's identity in `claim`.
 func (l leader) verify(b *txnBatch, claim *table.Claim, done func(kafka.ErrorCode)) {
 	w := l.n.w
 	to := w.load.transactions.coordinatorBy(l.n, b.of.id)
@@ -80,13 +83,15 @@ func (l leader) append(b *txnBatch, claim table.Claim, reply func(produced)) {
 	l.n.produce(b.to, partition.AppendRequest{Records: slices.Clone(b.bytes), Claim: &claim, First: true}, reply)
 }
 
-// smuggle is planted: it appends a batch as one of the broker's own, which the partition does not check.
+// appendUnchecked is a planted fault: it appends a client's batch as if the broker had written it, which bypasses
+// the partition's checks.
 func (l leader) smuggle(r *replica, b *txnBatch, reply func(produced)) {
 	request := partition.AppendRequest{Records: slices.Clone(b.bytes), Claim: &table.Claim{}, Own: true, Epoch: r.p.Offsets().Epoch}
 	l.n.produce(b.to, request, reply)
 }
 
-// meetsAnother reports whether the producer of a new batch has a transaction of another epoch open.
+// hasOtherEpochOpen reports whether the batch is not yet stored and its producer has an open transaction with a
+// different epoch in the partition.
 func meetsAnother(r *replica, b *txnBatch) bool {
 	open, ok := openOf(r, b.producer.ID)
 	return ok && open.Epoch != b.producer.Epoch && !b.stored
@@ -101,7 +106,8 @@ func openOf(r *replica, id kafka.ProducerID) (partition.OpenTransaction, bool) {
 	return partition.OpenTransaction{}, false
 }
 
-// writeMarkers answers when every marker is committed or refused, or when the time is over.
+// writeMarkers handles a WriteMarkers request. It replies when every marker is committed or refused, or after a
+// timeout.
 func (l leader) writeMarkers(q *wire.WriteMarkersRequest, reply func(*wire.WriteMarkersResponse)) {
 	outcomes := make([]func() kafka.ErrorCode, len(q.Markers))
 	waiter := purgatory.New(len(q.Markers), func() {
@@ -120,7 +126,7 @@ func (l leader) writeMarkers(q *wire.WriteMarkersRequest, reply func(*wire.Write
 	l.n.after(answerWithin, func() { waiter.Finish() })
 }
 
-// writeMarker returns what tells its outcome.
+// writeMarker appends one transaction marker, and returns a function that yields the marker's error code.
 func (l leader) writeMarker(k wire.WriteMarkersRequestMarker, waiter *purgatory.Waiter) func() kafka.ErrorCode {
 	r := l.n.replicas[kafka.TopicIDPartition{TopicID: k.TopicID, Partition: kafka.PartitionIndex(k.Partition)}]
 	if r == nil {
@@ -158,17 +164,19 @@ func (l leader) writeMarker(k wire.WriteMarkersRequestMarker, waiter *purgatory.
 	}
 }
 
-// readBeyond is a planted read_committed: it stops at what is open in the log, whether or not the markers before are committed.
+// readBeyond is a read_committed fetch with a planted fault. It reads up to the first transaction that is open in
+// the local log, even if the markers of earlier transactions are not committed yet.
 func (l leader) readBeyond(r *replica, q partition.ReadRequest) partition.ReadResult {
 	q.Committed = false
 	x := r.p.Read(q)
 	if x.Range.Source == nil {
 		return x
 	}
-	x.Aborted, _ = r.l.Transactions().Aborted(x.Range) // without them it is only more wrong
+	x.Aborted, _ = r.l.Transactions().Aborted(x.Range) // An error only makes the deliberately wrong response more wrong.
 	if first, open := r.l.Producers().FirstOpenTxn(); open {
 		x.Range.Length = 0
-		_ = eachBatch(r.l, q.From, min(first, x.Offsets.HighWatermark), func(h record.Header, _ []byte) error { // or nothing is read
+		// On an error the response is simply shorter or empty.
+		_ = eachBatch(r.l, q.From, min(first, x.Offsets.HighWatermark), func(h record.Header, _ []byte) error {
 			x.Range.Length += int64(h.Size())
 			return nil
 		})

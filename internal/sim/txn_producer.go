@@ -13,17 +13,19 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// transacting is the kind of "fault" that adds transactional producers of both versions to the topic, and consumers that
-// read only what is committed.
+// transacting names the simulation feature that adds transactional producers of both transaction versions, and
+// read_committed consumers.
 const transacting = "transactions"
 
 const (
 	transactionalIDs           = 4
 	firstTransactionalProducer = kafka.ProducerID(1000)
 	transactionTimeout         = 2 * time.Second
-	// requestLimit is short, so that a delay often makes a client repeat what is still on its way.
+	// requestLimit is the clients' request timeout. It is short, so that a network delay often makes a client retry
+	// a request that is still in flight.
 	requestLimit = 300 * time.Millisecond
-	// One of so many markers and batches arrives once more, much later, as from a connection that was given up.
+	// One in lateDuplicateOneIn markers and batches arrives a second time much later, as if from an abandoned
+	// connection.
 	stragglers = 15
 )
 
@@ -36,15 +38,15 @@ func initRequest(id string, p txn.Producer) *wire.InitProducerIDRequest {
 		ProducerID: int64(p.ID), ProducerEpoch: int16(p.Epoch)}
 }
 
-// transactions is what the transactional clients of a world share.
+// transactions holds the state that all transactional producers of a simulation share.
 type transactions struct {
 	l           *workload
-	topic       kafka.TopicID // __transaction_state
+	topic       kafka.TopicID // topic is the ID of __transaction_state.
 	newest      map[string]*txnProducer
-	busy        int // instances that have something under way
+	busy        int // busy counts the producer instances that are still running.
 	connections uint64
-	trap        bool             // the next coordinator that sends markers loses power at that moment
-	producers   kafka.ProducerID // how many ids were handed out
+	trap        bool             // crashOnMarkers makes the next coordinator that sends markers lose power at that moment.
+	producers   kafka.ProducerID // producers counts the producer IDs allocated so far.
 }
 
 func (x *transactions) begin(topic kafka.TopicID) {
@@ -60,13 +62,14 @@ func (x *transactions) freshProducer() kafka.ProducerID {
 	return firstTransactionalProducer + x.producers - 1
 }
 
-// straggle has a request arrive when the next transactions are under way. Nobody waits for its answer.
+// deliverLate delays a request until later transactions are in progress. Its response is ignored.
 func (x *transactions) straggle(to *node, arrive func()) {
 	w := x.l.w
 	w.after(w.upTo(2*w.plan.writeEvery), func() { w.send(nil, to, anyLife, arrive) })
 }
 
-// coordinatorBy is who coordinates an id by the word of a node; nil: nobody.
+// coordinatorBy returns the coordinator of the transactional ID according to the metadata of the broker n, or nil
+// if n names none.
 func (x *transactions) coordinatorBy(n *node, id string) *node {
 	if n == nil || n.hang.turnsAway() {
 		return nil
@@ -78,7 +81,8 @@ func (x *transactions) coordinatorBy(n *node, id string) *node {
 	return x.l.w.node(p.Leader)
 }
 
-// launch starts an instance of an application. One that is running goes on until it finds out that it is fenced.
+// launch starts a new producer instance for the transactional ID. An older instance keeps running until it learns
+// that it is fenced.
 func (x *transactions) launch(id string, version int8) {
 	p := &txnProducer{x: x, w: x.l.w, id: id, version: version, producer: noProducer}
 	x.newest[id] = p
@@ -86,7 +90,7 @@ func (x *transactions) launch(id string, version int8) {
 	p.w.after(p.w.upTo(50*time.Millisecond), p.start)
 }
 
-// txnProducer is an instance of a transactional producer. It does one thing at a time.
+// txnProducer is one instance of a simulated transactional producer. It has one request in flight at a time.
 type txnProducer struct {
 	x           *transactions
 	w           *World
@@ -99,7 +103,8 @@ type txnProducer struct {
 	work        *work
 }
 
-// request asks the coordinator until the answer is not one to try again after.
+// request sends q to the transaction coordinator, retries after retriable errors, and passes the final response to
+// `done`.
 func (p *txnProducer) request(version int16, q question, done func(ruling)) {
 	w := p.w
 	again := func() { w.after(w.between(produceRetry/2, produceRetry), func() { p.request(version, q, done) }) }
@@ -113,7 +118,7 @@ func (p *txnProducer) request(version int16, q question, done func(ruling)) {
 	}
 	to, from, arrived := p.coordinator, txn.Client{Version: version, Connection: p.connection}, false
 	ask(w, rpc[ruling]{to: to, limit: requestLimit, handle: func(reply func(ruling)) {
-		if !arrived { // a connection repeats nothing
+		if !arrived { // Ignore network duplicates, because a connection never delivers a request twice.
 			arrived = true
 			to.coordinator.call(p.id, from, q, reply)
 		}
@@ -121,7 +126,7 @@ func (p *txnProducer) request(version int16, q question, done func(ruling)) {
 		switch {
 		case ok && v.code == kafka.ErrConcurrentTransactions:
 			again()
-		case !ok && w.chance(2): // the application gives up, and is started again
+		case !ok && w.chance(2): // After a timeout the application sometimes exits and is restarted.
 			p.quit()
 		case !ok || v.code == txn.ErrOldConnection || v.code.Retriable():
 			p.coordinator = nil
@@ -132,7 +137,7 @@ func (p *txnProducer) request(version int16, q question, done func(ruling)) {
 	}})
 }
 
-// start gets an epoch, which aborts what is open.
+// start sends InitProducerId, which bumps the epoch and aborts any open transaction.
 func (p *txnProducer) start() {
 	q := initRequest(p.id, p.producer)
 	p.request(5, func(m *txn.Machine, now kafka.Timestamp, call effect.CallID, from txn.Client) txn.Effects {
@@ -160,7 +165,8 @@ func (p *txnProducer) become(next txn.Producer) {
 	p.producer, p.sequences = next, map[kafka.PartitionIndex]kafka.Sequence{}
 }
 
-// quit ends the instance. The application starts another, unless it has one.
+// quit stops this producer instance. A replacement is started unless a newer instance exists or fault injection has
+// ended.
 func (p *txnProducer) quit() {
 	p.x.busy--
 	if p.x.newest[p.id] == p && !p.w.healing {
@@ -181,7 +187,7 @@ func (p *txnProducer) begin() {
 	w.after(w.upTo(w.plan.writeEvery), func() { p.write(1 + w.r.IntN(4)) })
 }
 
-// write sends so many batches, one after the other, and ends the transaction.
+// write sends `left` more batches, one after the other, and then ends the transaction.
 func (p *txnProducer) write(left int) {
 	w := p.w
 	switch {
@@ -206,7 +212,8 @@ func (p *txnProducer) write(left int) {
 	})
 }
 
-// add makes the partition of a batch part of the transaction, where the producer has to.
+// add sends AddPartitionsToTxn for the batch's partition if the transaction version requires it, and then calls
+// `send`.
 func (p *txnProducer) add(b *txnBatch, send func()) {
 	if p.version == 2 || slices.ContainsFunc(p.work.batches, func(other *txnBatch) bool { return other != b && other.to == b.to }) {
 		send()
@@ -223,7 +230,7 @@ func (p *txnProducer) add(b *txnBatch, send func()) {
 	})
 }
 
-// giveUp aborts while a batch is on its way, which may arrive at any time.
+// abortInFlight aborts the transaction while the batch is still in flight. The batch may arrive at any later time.
 func (p *txnProducer) giveUp(b *txnBatch) {
 	w := p.w
 	if to, _ := p.x.l.believed(b.to); to != nil {
@@ -238,7 +245,7 @@ func (p *txnProducer) giveUp(b *txnBatch) {
 	w.after(w.upTo(10*time.Millisecond), func() { p.end(false) })
 }
 
-// txnBatch is a batch of a transaction.
+// txnBatch is one record batch that is written in a transaction.
 type txnBatch struct {
 	of       *txnProducer
 	work     *work
@@ -247,7 +254,7 @@ type txnBatch struct {
 	sequence kafka.Sequence
 	bytes    []byte
 	written  time.Time
-	stored   bool // it is committed in its partition's log, which says nothing of its transaction
+	stored   bool // stored is true once the batch is below its partition's high watermark, whatever the transaction's outcome.
 	result   result
 }
 
@@ -280,7 +287,7 @@ func (p *txnProducer) build(index kafka.PartitionIndex) *txnBatch {
 	return b
 }
 
-// send repeats a batch until it is acknowledged, or its transaction has failed.
+// send retries a batch until it is acknowledged, and then calls `next`. It stops if the transaction has failed.
 func (p *txnProducer) send(b *txnBatch, next func()) {
 	w := p.w
 	again := func() { w.after(w.between(produceRetry/2, produceRetry), func() { p.send(b, next) }) }
@@ -299,7 +306,8 @@ func (p *txnProducer) send(b *txnBatch, next func()) {
 	ask(w, rpc[produced]{to: to, limit: requestLimit,
 		handle: func(reply func(produced)) { leader{to}.produce(b, reply) },
 		done: func(a produced, ok bool) {
-			// A real client never goes back to an earlier leader, which lacks what the present one has acknowledged.
+			// A real client never returns to an earlier leader, which lacks batches that the current leader has
+			// acknowledged. A sequence error from such a leader is therefore retried.
 			state, _ := w.check.newest.Partition(b.to)
 			switch {
 			case !ok || a.code.Retriable(), a.code == kafka.ErrOutOfOrderSequenceNumber && state.Leader != to.id:
@@ -313,7 +321,8 @@ func (p *txnProducer) send(b *txnBatch, next func()) {
 		}})
 }
 
-// recover goes on after the coordinator has ended the transaction by itself. No other refusal has a cause in this world.
+// recover reinitialises the producer after the coordinator has aborted its transaction. Any other error fails the
+// simulation, because nothing in it should cause one.
 func (p *txnProducer) recover(code kafka.ErrorCode) {
 	if code == kafka.ErrTransactionAbortable && p.w.recovery.founding() > 0 {
 		p.start()
@@ -346,7 +355,7 @@ func (p *txnProducer) end(commit bool) {
 		case p.version == 2:
 			p.become(v.producer)
 			p.begin()
-		case each.unsure: // in the same epoch the batch could still join the next transaction
+		case each.unsure: // Bump the epoch, or the unacknowledged batch could still join the next transaction.
 			p.start()
 		default:
 			p.begin()
