@@ -9,23 +9,24 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// undeleted is the feature in which the topic is deleted and comes back, at times after another one has had its name.
+// undeleted names the simulation feature in which the topic is deleted and then undeleted, sometimes after another
+// topic has taken its name.
 const undeleted = "undelete"
 
-// otherName is the one that it may come back under.
+// otherName is the alternative name under which the topic may be undeleted.
 const otherName = "restored"
 
-// What else happens there.
+// These are the names of the event counters for deleting and purging the topic.
 const (
 	deletedTopic = "deleted topic"
 	reusedName   = "reused name"
 	purgedTopic  = "purged for room"
 )
 
-// undeleter is the operator who does that.
+// undeleter is the simulated operator who deletes and undeletes the topic.
 type undeleter struct {
 	w *World
-	// hadNoRoom: a controller has seen a crowded disk since the topic was deleted.
+	// sawFullDisk is true if a controller has seen a full disk since the topic was deleted.
 	hadNoRoom bool
 }
 
@@ -54,7 +55,8 @@ func (u *undeleter) act() {
 
 func stampOf(t time.Time) kafka.Timestamp { return kafka.Timestamp(t.UnixMilli()) }
 
-// undelete first frees the name. The topic that has it counts as deleted long ago, so the controller purges it.
+// undelete brings the topic back under `name`. If another topic has that name, this call only deletes the other
+// topic, with a deletion time so old that the controller purges it.
 func (u *undeleter) undelete(name string) {
 	w := u.w
 	if other := w.check.newest.TopicByName(name); other != nil && other.ID != w.load.topic {
@@ -64,20 +66,23 @@ func (u *undeleter) undelete(name string) {
 	w.order(undeleted, controller.UndeleteTopic{ID: w.load.topic, Name: name, Force: true, At: stampOf(w.moment())})
 }
 
-// unfinished says what is in peace, and brings the topic back. Like applied, it takes nil for a world without the feature.
+// pending describes what remains to be undeleted or purged after faults have stopped, or returns "". It also
+// requests the undelete. The receiver may be nil.
 func (u *undeleter) unfinished() string {
 	if u == nil {
 		return ""
 	}
 	image := u.w.check.newest
 	if t := image.TopicByID(u.w.load.topic); t != nil && t.Deleted != nil {
-		u.undelete([]string{topicName, otherName}[u.w.r.IntN(2)]) // delete.topic.enable may keep the first one taken
+		// Try both names, because delete.topic.enable may prevent freeing the original name.
+		u.undelete([]string{topicName, otherName}[u.w.r.IntN(2)])
 		return "the topic is deleted"
 	}
 	return unless(image.DeletedVolume().Topics == 0 || isPaused(image), "a deleted topic is not purged when its time is over")
 }
 
-// applied is told of the newest metadata, and of that before it. Only the want of room ends a deleted topic early.
+// applied compares two successive metadata images, and checks that a deleted topic is purged early only for lack of
+// disk space. The receiver may be nil.
 func (u *undeleter) applied(before, image *meta.Image) {
 	if u == nil {
 		return
@@ -95,7 +100,7 @@ func (u *undeleter) applied(before, image *meta.Image) {
 	}
 }
 
-// noteRoom is told when a controller looks at the disks.
+// noteDiskSpace records whether any disk is full. It is called whenever the controller examines the disks.
 func (u *undeleter) noteRoom() {
 	if u != nil && slices.ContainsFunc(u.w.nodes, func(n *node) bool { return n.full }) {
 		u.hadNoRoom = true

@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// worker is the process of a share consumer.
+// shareConsumer is a simulated member of the share group.
 type worker struct {
 	w     *World
 	of    *jobs
@@ -22,13 +22,15 @@ type worker struct {
 	link  link
 	epoch int32
 
-	topic       kafka.TopicID // that it reads
-	leaders     []*node       // by partition, of those that it is assigned; nil: it has to look
+	topic kafka.TopicID // topic is the ID of the topic that the consumer reads.
+	// leaders holds the leader of each assigned partition, or nil where the leader has to be looked up.
+	leaders     []*node
 	lines       []*line
 	pausedUntil time.Duration
 }
 
-// line is a worker's connection to one broker, and the session on it. No request comes twice, or after a later one.
+// shareSession is a share consumer's connection to one broker and the share session on it. Requests are neither
+// duplicated nor reordered.
 type line struct {
 	to    *node
 	epoch int32
@@ -36,11 +38,11 @@ type line struct {
 	busy  bool
 
 	conn          dispatching.Connection
-	life          int // of the process that has the other end
+	life          int // life identifies the broker process at the other end of the connection.
 	sent, arrived int
 }
 
-// holding is records whose locks a worker believes to have.
+// heldRange is a range of records whose acquisition locks a share consumer believes it holds.
 type holding struct {
 	id kafka.TopicIDPartition
 	queued.Range
@@ -49,10 +51,11 @@ type holding struct {
 const (
 	workEvery = 120 * time.Millisecond
 	shareWait = 200 * time.Millisecond
-	shareGive = 1200 * time.Millisecond // a client gives its connection up
+	// shareTimeout is how long a share consumer waits for a response before it closes the connection.
+	shareGive = 1200 * time.Millisecond
 )
 
-// Some jobs fail every time.
+// isBadRecord reports whether the record at the offset always fails processing, so that consumers reject it.
 func isBadJob(o kafka.Offset) bool { return o%53 == 17 }
 func isPoison(o kafka.Offset) bool { return o%1201 == 299 }
 
@@ -70,7 +73,7 @@ func (k *worker) end() {
 	k.of.workers = slices.DeleteFunc(k.of.workers, func(other *worker) bool { return other == k })
 }
 
-// later goes on after about so long, unless the process ends.
+// later runs f after roughly d, or after the consumer's pause, unless the consumer has stopped by then.
 func (k *worker) later(d time.Duration, f func()) {
 	k.w.after(max(k.w.between(d/2, 3*d/2), k.pausedUntil-k.w.now), func() {
 		if k.runs() {
@@ -85,14 +88,14 @@ func (k *worker) heartbeat(epoch int32, done func(*wire.ShareGroupHeartbeatRespo
 	if t := k.w.check.newest.TopicByID(k.topic); t != nil {
 		q.SubscribedTopicNames = []string{t.PlainName()}
 	} else if epoch == 0 {
-		return // the topic is purged
+		return // The topic has been purged, so there is nothing to subscribe to.
 	}
 	k.link.ask(requestLimit, func(h *groupHost, reply func(host.Outcome)) {
 		h.call(func(w *purgatory.Waiter) *host.Ticket {
 			return h.ShareHeartbeat(w, joining.Caller{ClientID: k.name}, &q)
 		}, reply)
 	}, func(a groupAnswer) {
-		r, _ := a.Value.(*wire.ShareGroupHeartbeatResponse) // nil: the call has failed
+		r, _ := a.Value.(*wire.ShareGroupHeartbeatResponse) // r is nil if the request failed.
 		done(r)
 	})
 }
@@ -139,7 +142,8 @@ func (k *worker) hangUp() {
 	k.lines = nil
 }
 
-// die is the end of a process, or of its machine: then brokers notice only later.
+// die simulates a crash of the share consumer's process or of its machine. After a machine crash, brokers notice
+// the closed connections only later.
 func (k *worker) die() {
 	k.w.happened("workers died", "%s", k.name)
 	k.end()
@@ -149,7 +153,7 @@ func (k *worker) die() {
 	k.of.replace()
 }
 
-// close has the broker find the connection closed after a while.
+// close makes the broker see the connection as closed after the given delay.
 func (l *line) close(after time.Duration) {
 	w := l.to.w
 	w.push(&event{at: w.now + after + w.net.hop(w), node: l.to, life: anyLife, run: func() {
@@ -159,7 +163,8 @@ func (l *line) close(after time.Duration) {
 	}})
 }
 
-// work sends a request to each leader that has answered the last one. It hears of a new leader a little late.
+// work sends a request to each leader that has responded to the previous one. The consumer learns of leader changes
+// with a small delay.
 func (k *worker) work() {
 	for i, to := range k.leaders {
 		if to == nil || k.w.chance(4) {
@@ -198,7 +203,8 @@ func (l *line) holdsPoison() bool {
 	return false
 }
 
-// request says something about all that the worker holds, and as a rule asks for more.
+// request builds a request that acknowledges or renews all records held on the session, and usually also fetches
+// more.
 func (k *worker) request(l *line) dispatching.Request {
 	w := k.w
 	r := dispatching.Request{Group: shareGroup, Member: k.name, Connection: &l.conn, Epoch: l.epoch,
@@ -266,7 +272,7 @@ func (k *worker) send(l *line, r dispatching.Request) {
 	}})
 }
 
-// answered takes nil where the connection or the session has ended.
+// answered processes a broker's response. `answers` is nil if the connection or the share session has ended.
 func (k *worker) answered(l *line, answers []shared) {
 	doubt := func(index int) {
 		if index < len(k.leaders) && k.leaders[index] == l.to {
@@ -291,7 +297,8 @@ func (k *worker) answered(l *line, answers []shared) {
 			l.held = append(l.held, holding{a.id, d.Range})
 		}
 	}
-	if len(l.held) > 0 && (k.w.healing || l.held[0].Len() == 1) { // last attempts come one by one
+	// Continue sooner, because records on their last delivery attempt arrive one at a time.
+	if len(l.held) > 0 && (k.w.healing || l.held[0].Len() == 1) {
 		k.later(workEvery/20, func() { k.serve(l) })
 	}
 }

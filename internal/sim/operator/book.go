@@ -1,24 +1,25 @@
 package operator
 
-// Book lists what was written to one partition, in order, and which of it may be gone. What may
-// be gone once stays so: a raised limit does not bring records back.
+// WriteLog lists the writes to one partition in order, and tracks which of them may have been deleted. A write that
+// may have been deleted stays so, because raising a limit does not bring records back.
 type Book struct {
 	entries []entry
-	newest  map[string]int // by key
+	newest  map[string]int // newest maps each key to the index of its latest entry.
 	bytes   int64
-	// Entries below cut may be gone. So may those whose key has a newer entry below compacted.
+	// Entries with an index below deletable may have been deleted. So may an entry whose key has a newer entry with
+	// an index below compacted.
 	cut, compacted int
-	expired        int64 // what was written until then has been too old
+	expired        int64 // Entries written at or before this time, in milliseconds, have exceeded the retention time.
 }
 
 type entry struct {
-	at     int64 // milliseconds
-	before int64 // bytes of all earlier entries and this one
-	next   int   // the next entry of its key; 0: none
+	at     int64 // at is the write time in milliseconds.
+	before int64 // cumulativeBytes is the size of this entry and all earlier ones.
+	next   int   // next is the index of the next entry with the same key, or 0 if there is none.
 }
 
-// Add notes a write and returns its index. It happened at or after the given time, and takes at
-// most so many bytes. An empty key is none.
+// Add records a write and returns its index. The write happened at or after the time `at`, in milliseconds, and
+// takes at most `bytes` bytes. An empty key means that the record has no key.
 func (b *Book) Add(key string, at, bytes int64) int {
 	index := len(b.entries)
 	b.bytes += bytes
@@ -36,7 +37,8 @@ func (b *Book) Add(key string, at, bytes int64) int {
 	return index
 }
 
-// Pass notes that an allowance has been in force until now.
+// Advance marks the entries that may have been deleted or compacted, given that the limits `a` were in force until
+// the time `now`.
 func (b *Book) Pass(now int64, a Allowance) {
 	for b.cut < len(b.entries) && (now-b.entries[b.cut].at >= a.Age || b.bytes-b.entries[b.cut].before >= a.Bytes) {
 		b.cut++
@@ -47,17 +49,18 @@ func (b *Book) Pass(now int64, a Allowance) {
 	}
 }
 
-// Trim notes that an operator has asked to delete the entries below an index.
+// Trim records that an operator has asked to delete the entries with an index less than `below`.
 func (b *Book) Trim(below int) { b.cut = max(b.cut, below) }
 
-// MayBeGone reports whether anything has allowed the entry to be deleted.
+// MayBeGone reports whether retention, compaction or DeleteRecords has allowed the entry to be deleted.
 func (b *Book) MayBeGone(index int) bool {
 	next := b.entries[index].next
 	return index < b.cut || next > 0 && next < b.compacted
 }
 
-// WrittenAt is the time that Add was given.
+// WrittenAt returns the write time that was passed to Add for the entry.
 func (b *Book) WrittenAt(index int) int64 { return b.entries[index].at }
 
-// IsExpired reports whether the entry itself has been too old. After an outage, a retry can lie behind younger entries.
+// IsExpired reports whether the entry itself has exceeded the retention time. This can differ from MayBeGone,
+// because after an outage a retried write can follow younger entries.
 func (b *Book) IsExpired(index int) bool { return b.entries[index].at <= b.expired }

@@ -1,14 +1,15 @@
-// Package operator is an operator for the rigs: it draws settings that are valid, and says
-// which records these settings allow to be gone. The seeded world and tests/faults/operator use it.
+// Package operator models a cluster operator for tests. It generates random valid settings, and computes which
+// records those settings allow brokers to delete. Package sim and tests/faults/operator use it.
 //
-// What it is not: the broker's own resolution. It reads names, types and rules from the tables
-// of package config, and works out the rest from what the manual promises, so that a fault in
-// the broker is not repeated here.
+// The package deliberately does not reuse the broker's resolution of settings. It takes names, types and validation
+// rules from package config, and derives the rest from what the manual promises, so that a bug in the broker is not
+// repeated here.
+//
+// draw.go generates settings, settings.go resolves them into retention limits, and book.go tracks which records of
+// a partition may have been deleted.
 //
 // # Invariants
 //
-//  1. Allows errs on one side only: it may allow a record to be gone that a broker keeps.
-//  2. The same random source draws the same settings.
-//
-// book.go has the records of a partition, and which of them may be gone.
+//   - Allows errs in one direction only: it may allow the deletion of a record that a broker keeps.
+//   - The same random source generates the same settings.
 package operator

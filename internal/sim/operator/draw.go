@@ -8,28 +8,29 @@ import (
 	"holdfast/internal/config"
 )
 
-// Level is where a setting is made.
+// Level is the scope of a setting: a topic, dynamic broker configuration, or a broker's file.
 type Level uint8
 
-// The levels.
+// These are the scopes at which a setting can be made.
 const (
 	Topic   Level = iota
-	Dynamic       // of the cluster, or of one running broker
+	Dynamic       // Dynamic is a setting of the cluster or of one running broker.
 	File
 )
 
-// numbers are tried on every setting, and its rule picks among them. As milliseconds they
-// lie on both sides of how long a rig runs; as bytes, on both sides of what it writes.
+// numbers are the candidate values for every numeric setting, filtered by the setting's validation rule. As
+// milliseconds they range from below to above a test's duration, and as bytes from below to above what a test
+// writes.
 var numbers = []string{"-1", "0", "1", "2", "3", "0.01", "100", "1024", "3000", "20000", "1048576", "3600000", "86400000", "2147483647"}
 
-// ofPolicy are the topic settings that decide what is kept.
+// policyKeys are the topic settings that determine which records are kept.
 var ofPolicy = []string{"retention.ms", "retention.bytes", "cleanup.policy", "min.compaction.lag.ms", "max.compaction.lag.ms",
 	"delete.retention.ms", "min.insync.replicas", "durability"}
 
-// Menu has the settings that are drawn at one level.
+// Menu holds the settings, with their valid values, that can be chosen at one Level.
 type Menu struct {
-	policy    []choice // those that decide what is kept
-	effective []choice // those that have any effect
+	policy    []choice // policy holds the settings that determine which records are kept.
+	effective []choice // effective holds the settings that the broker does not ignore.
 	all       []choice
 }
 
@@ -38,8 +39,8 @@ type choice struct {
 	values []string
 }
 
-// newMenu takes the settings of a level for which values can be made up: no paths, addresses or
-// names. It leaves out those whose names contain one of the spared texts.
+// newMenu collects the settings of a level for which values can be generated, which rules out paths, addresses and
+// names. It omits settings whose name contains one of the `excluded` strings.
 func newMenu(level Level, spared []string) *Menu {
 	keys := config.BrokerKeys()
 	if level == Topic {
@@ -63,8 +64,8 @@ func newMenu(level Level, spared []string) *Menu {
 	return m
 }
 
-// Draw returns a setting that is valid by itself; beside others it may be refused. Half of the
-// draws decide what is kept, and most others have an effect.
+// Draw returns a random setting that is valid by itself, but may be refused in combination with others. Half of the
+// results determine which records are kept, and most of the others have some effect.
 func (m *Menu) Draw(r *rand.Rand) config.Setting {
 	list := m.all
 	switch n := r.IntN(10); {
@@ -77,7 +78,8 @@ func (m *Menu) Draw(r *rand.Rand) config.Setting {
 	return config.Setting{Key: c.key, Value: c.values[r.IntN(len(c.values))]}
 }
 
-// Menus returns the menu of each level, by Level.
+// Menus returns one Menu per level, indexed by Level. Settings whose name contains one of the `excluded` strings
+// are omitted.
 func Menus(spared ...string) []*Menu {
 	return []*Menu{Topic: newMenu(Topic, spared), Dynamic: newMenu(Dynamic, spared), File: newMenu(File, spared)}
 }
@@ -97,7 +99,7 @@ func validValues(k config.Key) []string {
 	case config.Int, config.Short, config.Long, config.Double:
 		values = slices.Clone(numbers)
 	case config.String, config.List:
-		if k.Name != config.GroupsKey { // its rule speaks of names, and lists none
+		if k.Name != config.GroupsKey { // The rule of retention.groups describes group names and lists no choices.
 			values = wordsOf(k.Rule)
 		}
 	}
@@ -107,8 +109,8 @@ func validValues(k config.Key) []string {
 	})
 }
 
-// wordsOf takes the choices from a rule such as "one of fsync, page-cache". All together, and
-// none, are valid where it is a rule for lists.
+// wordsOf extracts the choices from a rule text such as "one of fsync, page-cache". It adds all choices joined by
+// commas, and the empty string, which are valid for list settings.
 func wordsOf(rule config.Rule) []string {
 	_, list, ok := strings.Cut(rule.Text, " of ")
 	if !ok {

@@ -11,34 +11,36 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Values are the settings of one place, by name.
+// Values maps setting names to values for one scope, such as a topic or a broker's file.
 type Values map[string]string
 
-// Settings is what operators have set. Files has an entry for every broker of the cluster.
+// Settings holds everything that operators have configured. Files has an entry for every broker of the cluster.
 type Settings struct {
 	Topics  map[string]Values
 	Cluster Values
-	Brokers map[kafka.BrokerID]Values // set while they run
+	Brokers map[kafka.BrokerID]Values // Brokers holds the dynamic per-broker settings.
 	Files   map[kafka.BrokerID]Values
-	// stored is, for each of limits, what the files last agreed on. It is nil until the upgrade
-	// is finalised: before that, each broker deletes by its own file.
+	// stored holds, for each entry of limits, the default that the brokers' files last agreed on. It is nil until
+	// the upgrade is finalised. Before that, each broker deletes according to its own file.
 	stored []int64
-	// alone is, for each of limits, the safest that any of so many brokers would use by itself, as of the last Settle.
+	// alone holds, for each entry of limits, the most conservative value that any broker would use by itself, and
+	// `brokers` is the number of brokers. Both are as of the last NoteBrokers or UpdateDefaults.
 	alone   [len(limits)]int64
 	brokers int
 }
 
-// Never is a limit that nothing reaches.
+// Never is the value of an unlimited retention limit.
 const Never = math.MaxInt64
 
-// Allowance is what may be deleted from a topic.
+// Allowance describes which records may be deleted from a topic.
 type Allowance struct {
-	Age      int64 // what is older, in milliseconds
-	Bytes    int64 // what has so many newer bytes behind it
-	Compacts bool  // what has a newer record of its key
+	Age      int64 // Records older than Age milliseconds may be deleted.
+	Bytes    int64 // Records followed by at least Bytes newer bytes may be deleted.
+	Compacts bool  // If Compacts is true, a record may be deleted once its key has a newer record.
 }
 
-// limit is one way in which a setting keeps records. A larger number keeps more.
+// limit describes one way in which a setting retains records. Its keeps function maps a value to a number, and a
+// larger number retains more.
 type limit struct {
 	key     string
 	builtIn string
@@ -52,7 +54,7 @@ var limits = [...]limit{
 	{"cleanup.policy", "delete", without("compact")},
 }
 
-// Amount reads a limit. One that is negative, or not set, is Never.
+// Amount parses a retention limit. It returns Never for a negative, empty or invalid value.
 func Amount(value string) int64 { return amount(value, 1) }
 
 func amount(value string, unit int64) int64 {
@@ -72,7 +74,8 @@ func without(word string) func(string, int64) int64 {
 	}
 }
 
-// in reads the limit from the first of these places of brokers that has it.
+// readFrom returns the limit from the first of the given broker-level scopes that sets it. If none does, it returns
+// the built-in default and false.
 func (l limit) in(places ...Values) (keeps int64, ok bool) {
 	k, _ := config.TopicKey(l.key)
 	for _, place := range places {
@@ -85,7 +88,7 @@ func (l limit) in(places ...Values) (keeps int64, ok bool) {
 	return l.keeps(l.builtIn, 1), false
 }
 
-// Clone returns settings that can be changed without changing s.
+// Clone returns a deep copy of the settings.
 func (s Settings) Clone() Settings {
 	return Settings{Topics: clonePlaces(s.Topics), Cluster: maps.Clone(s.Cluster), Brokers: clonePlaces(s.Brokers),
 		Files: clonePlaces(s.Files), stored: slices.Clone(s.stored), alone: s.alone, brokers: s.brokers}
@@ -99,7 +102,8 @@ func clonePlaces[K comparable](places map[K]Values) map[K]Values {
 	return out
 }
 
-// Finalise begins one policy for all brokers, with the safest of what they use.
+// Finalise switches to one retention policy for all brokers, starting with the most conservative values that any
+// broker uses.
 func (s *Settings) Finalise() {
 	s.Notice()
 	s.stored = slices.Clone(s.alone[:])
@@ -118,9 +122,9 @@ func (s Settings) safestAlone() (safest [len(limits)]int64) {
 // IsFinal reports whether Finalise was called.
 func (s Settings) IsFinal() bool { return s.stored != nil }
 
-// Settle follows a change of Files or Brokers. The default changes where all brokers state one,
-// and keeps at least as much as the built-in one where none does. An age or a size falls only when the
-// brokers ask for less than before: not when one comes or goes, nor when a limit is raised.
+// UpdateDefaults recomputes the stored defaults after a change of Files or Brokers. A default changes if all
+// brokers set a value, and retains at least as much as the built-in default if none does. A time or size limit
+// falls only when the brokers ask for less than before, and not when a broker joins or leaves or a limit is raised.
 func (s *Settings) Settle() {
 	alone := s.safestAlone()
 	for i := range s.stored {
@@ -138,10 +142,11 @@ func (s *Settings) Settle() {
 	s.Notice()
 }
 
-// Notice follows a change of Files or Brokers for which nothing has been stored.
+// NoteBrokers records a change of Files or Brokers without updating the stored defaults.
 func (s *Settings) Notice() { s.alone, s.brokers = s.safestAlone(), len(s.Files) }
 
-// stated is the safest of what brokers state themselves, and how many do.
+// stated returns the most conservative value that any broker sets for the limit, and the number of brokers that set
+// it.
 func (s Settings) stated(l limit) (safest int64, count int) {
 	for id, file := range s.Files {
 		if keeps, ok := l.in(s.Brokers[id], file); ok {
@@ -151,7 +156,7 @@ func (s Settings) stated(l limit) (safest int64, count int) {
 	return safest, count
 }
 
-// Allows says what may be deleted from a topic.
+// Allows returns the limits beyond which the topic's records may be deleted.
 func (s Settings) Allows(topic string) Allowance {
 	a := Allowance{Age: Never, Bytes: Never, Compacts: s.keeps(topic, 3) != Never}
 	if s.keeps(topic, 2) != Never {
@@ -160,7 +165,8 @@ func (s Settings) Allows(topic string) Allowance {
 	return a
 }
 
-// Demands says what has to be deleted from a topic, by the defaults that the cluster shows as stored. Those of s may keep less.
+// Demands returns the limits beyond which the topic's records must be deleted, given the defaults that the cluster
+// reports as stored. The defaults computed in s may retain less.
 func (s Settings) Demands(topic string, stored Values) Allowance {
 	s.stored = make([]int64, len(limits))
 	for i, l := range limits {
@@ -169,7 +175,7 @@ func (s Settings) Demands(topic string, stored Values) Allowance {
 	return s.Allows(topic)
 }
 
-// keeps is the limit with index i that is in force for the topic.
+// keeps returns the value of limits[i] that is in force for the topic.
 func (s Settings) keeps(topic string, i int) int64 {
 	l := limits[i]
 	if value, ok := s.Topics[topic][l.key]; ok {

@@ -1,9 +1,11 @@
-// Package ackfile is the file in which `holdfast verify` notes what a cluster has acknowledged.
-// docs/internals/format/acknowledgements.md describes it.
+// Package ackfile reads and writes the file in which `holdfast verify` records the writes that a cluster has
+// acknowledged. Package verifier writes the file during a run, and can read it later to check the cluster again.
+// docs/internals/format/acknowledgements.md describes the format.
 //
 // # Invariants
 //
-//  1. A line is written after its acknowledgements have come. A crash can make the file say too little, never too much.
-//  2. A file that exists is never overwritten, and after a write or a sync has failed nothing more is written.
-//  3. A line that cannot be read is never passed over in silence: it is a torn tail, or damage.
+//   - A line is written only after its acknowledgements have arrived. After a crash the file may lack
+//     acknowledgements, but never has false ones.
+//   - An existing file is never overwritten, and nothing more is written after a write or an fsync has failed.
+//   - An unreadable line is never skipped silently. It is counted as a torn tail or as damage.
 package ackfile

@@ -12,23 +12,24 @@ import (
 	"time"
 )
 
-// tornMax is the longest tail that counts as torn. A crash tears one write, and that has a few lines for each partition.
+// tornMax is the longest unreadable tail, in bytes, that counts as a torn write and not as damage. A crash tears
+// only one write, which has a few lines per partition.
 const tornMax = 256 << 10
 
-// Reader reads a file from its start.
+// Reader reads an acknowledgement file sequentially.
 type Reader struct {
 	Header Header
-	// The other fields are complete when Next has returned io.EOF.
-	Pause   Pause // the longest
-	Ended   bool  // the run came to its end
-	Torn    int64 // bytes at the end that a crash has left half written
-	Damaged int64 // bytes elsewhere that cannot be read: acknowledgements may be missing
+	// The exported fields below are final once Next has returned io.EOF.
+	Pause   Pause // Pause is the longest pause of the run.
+	Ended   bool  // Ended is true if the run finished and wrote its end line.
+	Torn    int64 // Torn counts the bytes at the end that a crash left half written.
+	Damaged int64 // Damaged counts unreadable bytes elsewhere. Acknowledgements may be missing because of them.
 
 	in   *bufio.Reader
-	next []int64 // by partition: the lowest counter that may follow
+	next []int64 // next holds, by partition, the lowest record counter that may follow.
 }
 
-// NewReader reads the header.
+// NewReader checks the file's format version, reads its header, and returns a Reader for the rest.
 func NewReader(in io.Reader) (*Reader, error) {
 	r := &Reader{in: bufio.NewReaderSize(in, lineMax)}
 	first, _, err := r.line()
@@ -66,7 +67,7 @@ func (r *Reader) readHeader() error {
 	return r.Header.check()
 }
 
-// line is the next one and its length. One that is too long is empty.
+// line returns the next line and its length. For a line longer than lineMax it returns nil and the full length.
 func (r *Reader) line() (line []byte, length int64, err error) {
 	for {
 		line, err = r.in.ReadSlice('\n')
@@ -84,7 +85,7 @@ func (r *Reader) line() (line []byte, length int64, err error) {
 	return line, length, err
 }
 
-// Next returns the next acknowledgements, or io.EOF.
+// Next returns the next run of acknowledged records, or io.EOF at the end of the file.
 func (r *Reader) Next() (Acks, error) {
 	for {
 		line, length, err := r.line()
@@ -99,7 +100,8 @@ func (r *Reader) Next() (Acks, error) {
 			r.Torn += length
 			continue
 		}
-		r.Damaged, r.Torn = r.Damaged+r.Torn, 0 // something follows, so that was no tail
+		// A valid line follows, so any unreadable bytes before it are damage and not a torn tail.
+		r.Damaged, r.Torn = r.Damaged+r.Torn, 0
 		a, understood := r.parse(text)
 		if !understood {
 			r.Damaged += length
@@ -110,7 +112,7 @@ func (r *Reader) Next() (Acks, error) {
 	}
 }
 
-// parse reads a line behind the header. Only a line of acknowledgements has a Count.
+// parse interprets a line after the header. The result has a non-zero Count only for an "ack" line.
 func (r *Reader) parse(text string) (a Acks, understood bool) {
 	words := strings.Split(text, " ")
 	var n []int64
@@ -126,7 +128,8 @@ func (r *Reader) parse(text string) (a Acks, understood bool) {
 	case words[0] == "end" && len(n) == 1:
 		r.Ended = true
 		return Acks{}, true
-	case len(n) == 0 || !between(0, n[0], int64(len(r.next))-1): // the other lines begin with a partition
+	// All other kinds of line must begin with a valid partition number.
+	case len(n) == 0 || !between(0, n[0], int64(len(r.next))-1):
 	case words[0] == "pause" && len(n) == 3 && between(0, n[1], math.MaxInt64/int64(time.Millisecond)) && between(0, n[2], timeMax):
 		r.Pause = Pause{Partition: int32(n[0]), Length: time.Duration(n[1]) * time.Millisecond, Ended: time.UnixMilli(n[2])}
 		return Acks{}, true
@@ -138,7 +141,8 @@ func (r *Reader) parse(text string) (a Acks, understood bool) {
 	return Acks{}, false
 }
 
-// timeMax, in milliseconds since 1970, is in the year 6429. A time beyond 9999 could not be printed as JSON.
+// timeMax is the latest accepted time in Unix milliseconds, in the year 6429. A time after the year 9999 could not
+// be encoded as JSON.
 const timeMax = 1 << 47
 
 func between(least, n, most int64) bool { return least <= n && n <= most }

@@ -12,13 +12,14 @@ import (
 	"time"
 )
 
-// File is what a Writer writes to.
+// File is the destination of a Writer, normally an *os.File.
 type File interface {
 	io.Writer
 	Sync() error
 }
 
-// Create makes an empty file that is still there after a power cut. It fails where one exists.
+// Create creates an empty file and fsyncs its directory, so that the file survives a power failure. It fails if the
+// file already exists.
 func Create(name string) (*os.File, error) {
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
@@ -31,7 +32,7 @@ func Create(name string) (*os.File, error) {
 }
 
 func syncDirectory(name string) error {
-	if runtime.GOOS == "windows" { // which has no such call
+	if runtime.GOOS == "windows" { // Windows cannot fsync a directory.
 		return nil
 	}
 	dir, err := os.Open(name)
@@ -42,18 +43,18 @@ func syncDirectory(name string) error {
 	return dir.Sync()
 }
 
-// Writer notes acknowledgements. Ack and Paused never wait for the disk, and anybody may call them. Sync and End
-// are for one caller at a time.
+// Writer records acknowledgements in a file. Ack and Paused never wait for the disk and are safe for concurrent
+// use. Sync and End must be called by one goroutine at a time.
 type Writer struct {
 	file   File
 	failed error
 
 	mu      sync.Mutex
-	waiting [][]Acks // by partition
+	waiting [][]Acks // waiting holds, by partition, the acknowledgements that are not yet written.
 	pause   *Pause
 }
 
-// NewWriter writes the header to an empty file, and syncs it.
+// NewWriter writes the header to an empty file, fsyncs it, and returns a Writer for the file.
 func NewWriter(file File, h Header) (*Writer, error) {
 	if err := h.check(); err != nil {
 		return nil, fmt.Errorf("begin the file of acknowledgements: %w", err)
@@ -69,7 +70,7 @@ func NewWriter(file File, h Header) (*Writer, error) {
 	return w, nil
 }
 
-// Ack notes one record. The counters of a partition must grow.
+// Ack buffers the acknowledgement of one record. Within a partition, `counter` must increase from call to call.
 func (w *Writer) Ack(partition int32, counter uint32, offset int64, at time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -85,17 +86,17 @@ func (w *Writer) Ack(partition int32, counter uint32, offset int64, at time.Time
 	w.waiting[partition] = append(w.waiting[partition], one)
 }
 
-// Paused notes the longest pause so far.
+// Paused buffers p as the run's longest pause so far.
 func (w *Writer) Paused(p Pause) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.pause = &p
 }
 
-// Sync puts what was noted on stable storage.
+// Sync writes the buffered acknowledgements to the file and fsyncs it.
 func (w *Writer) Sync() error { return w.write(w.take()) }
 
-// End syncs, and then says that nothing is missing from the file.
+// End calls Sync, and then writes the end line, which marks the file as complete.
 func (w *Writer) End(at time.Time) error {
 	if err := w.Sync(); err != nil {
 		return err
@@ -103,7 +104,7 @@ func (w *Writer) End(at time.Time) error {
 	return w.write(appendLine(nil, "end %d", at.UnixMilli()))
 }
 
-// take is the lines of what waits.
+// take formats the buffered acknowledgements and pause as lines, and empties the buffer.
 func (w *Writer) take() (lines []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -2,8 +2,8 @@ package history
 
 import "holdfast/internal/protocol/kafka"
 
-// FinalRead is one complete read of a log from its start to its end, after
-// every fault has been healed and every writer has its answers.
+// FinalRead is one complete read of a partition from start to end, made after all faults have ended and all
+// producers have their responses.
 type FinalRead struct {
 	c    *Checker
 	r    Reader
@@ -12,19 +12,19 @@ type FinalRead struct {
 	next map[Writer]uint32
 }
 
-// BeginFinalRead starts a complete read of tp by reader r.
+// BeginFinalRead starts a complete read of the partition tp by the reader r.
 func (c *Checker) BeginFinalRead(r Reader, tp kafka.TopicPartition) *FinalRead {
 	return &FinalRead{c: c, r: r, tp: tp, key: c.key(tp), next: map[Writer]uint32{}}
 }
 
-// Poll records the next record of the read.
+// Poll checks the next record of the final read, and reports a record that is out of its producer's order.
 func (f *FinalRead) Poll(offset kafka.Offset, v Value) {
 	s, sent := f.c.poll(f.r, f.key, offset, v)
 	if !sent {
 		return
 	}
 	switch next := f.next[v.Writer]; {
-	case s.is(inFinal): // standing twice: told by poll
+	case s.is(inFinal): // The record is a duplicate, which Checker.poll has already reported.
 	case v.Counter >= next:
 		f.next[v.Writer] = v.Counter + 1
 	case !s.is(reordered):
@@ -35,33 +35,34 @@ func (f *FinalRead) Poll(offset kafka.Offset, v Value) {
 	f.c.store(v, s)
 }
 
-// PollCorrupt records bytes that Decode refused.
+// PollCorrupt records that the value at the offset could not be decoded.
 func (f *FinalRead) PollCorrupt(offset kafka.Offset, cause error) {
 	f.c.PollCorrupt(f.r, f.tp, offset, cause)
 }
 
-// PollForeign records a record of somebody who is not part of the history.
+// PollForeign records that the offset holds a record from a producer outside the test.
 func (f *FinalRead) PollForeign(offset kafka.Offset) { f.c.PollForeign(f.r, f.tp, offset) }
 
-// Resume goes on as another reader, behind offsets that were deleted during the read.
+// Resume continues the read as the new reader r, after skipping offsets that were deleted during the read.
 func (f *FinalRead) Resume(r Reader) { f.r = r }
 
-// End closes the read: the log ended at end. Whatever was acknowledged or seen
-// and did not come is lost.
+// End finishes a read of the whole log, which ended at the offset `end`. Every record that was acknowledged or read
+// earlier, but is missing from this read, is reported as lost.
 func (f *FinalRead) End(end kafka.Offset) {
 	f.c.EndOffset(f.tp, end, f.c.partitions[f.key].end)
 	f.EndWithin(Reach{End: end, Whole: true})
 }
 
-// Reach is how much of a log a read has seen.
+// Coverage describes the part of a log that a final read has seen.
 type Reach struct {
-	// Start is the offset below which records of the history may have been deleted on purpose; 0: none were.
+	// Start is the offset below which test records may have been deleted on purpose, or 0 if none were.
 	Start kafka.Offset
-	End   kafka.Offset // where the read stopped
-	Whole bool         // the log is known to have nothing behind End
+	End   kafka.Offset // End is the offset at which the read stopped.
+	Whole bool         // Whole is true if the log is known to have no records from End on.
 }
 
-// covers reports whether the read would have seen a record at the offset; at NoOffset: wherever it is.
+// covers reports whether the read would have seen a record at the offset. For NoOffset it reports whether the read
+// saw the entire log.
 func (r Reach) covers(offset kafka.Offset) bool {
 	if offset == kafka.NoOffset {
 		return r.Start == 0 && r.Whole
@@ -69,15 +70,16 @@ func (r Reach) covers(offset kafka.Offset) bool {
 	return (r.Start == 0 || offset >= r.Start) && (offset < r.End || r.Whole)
 }
 
-// Tally is what one read has found of the acknowledged records of a log: each is present, lost or undecided.
+// Tally is the result of one final read of a log. Each acknowledged record counts as present, lost or undecided.
 type Tally struct {
 	Present, Lost, Undecided int64
-	Withdrawn                int64  // records without an acknowledgement that a reader was given, and that are gone
-	Spans                    []Span // of the kinds LostWrite, Undecided and Withdrawn
+	// Withdrawn counts unacknowledged records that a consumer had read and that are now missing.
+	Withdrawn int64
+	Spans     []Span // Spans lists the offset ranges of kind LostWrite, Undecided and Withdrawn.
 }
 
-// EndWithin closes a read that may have seen only a part of the log. A record that did not come is lost if the
-// read has covered its offset, or if something else is known to have taken that.
+// EndWithin finishes a read that may have seen only part of the log. A missing record is lost if the read covered
+// its offset, or if another record is known to have taken that offset. Otherwise it is undecided.
 func (f *FinalRead) EndWithin(reach Reach) Tally {
 	var t Tally
 	var where spans
@@ -110,7 +112,7 @@ func (f *FinalRead) EndWithin(reach Reach) Tally {
 	return t
 }
 
-// lose reports a record as lost, once.
+// reportLost reports a record as lost, unless it was already reported.
 func (f *FinalRead) lose(v Value, s send, format string, end kafka.Offset) {
 	if s.is(lost) {
 		return

@@ -6,7 +6,8 @@ import (
 	"sort"
 )
 
-// pageSize numbers take 4 KiB. A series that folds has at most pagesMax pages open.
+// A page holds pageSize numbers, which take 4 KiB. A series that folds (compresses) keeps at most pagesMax pages
+// uncompressed.
 const (
 	pageSize = 512
 	pagesMax = 8
@@ -14,24 +15,24 @@ const (
 
 type page [pageSize]int64
 
-// run is the numbers first, first+step, first+2*step and so on, at the places from up to to.
+// run is the arithmetic sequence first, first+step, first+2*step and so on, at the indexes [from, to).
 type run struct{ from, to, first, step int64 }
 
 func (r run) at(i int64) int64 { return r.first + (i-r.from)*r.step }
 
-// within is the part of the run that lies at the places from up to to.
+// within returns the part of the run at the indexes [from, to).
 func (r run) within(from, to int64) run {
 	from, to = max(from, r.from), min(to, r.to)
 	return run{from: from, to: to, first: r.at(from), step: r.step}
 }
 
-// series is an array of numbers without an end, all 0 at first. One that folds keeps what was not changed
-// lately as runs: a million offsets that follow each other take 32 bytes.
+// series is an unbounded array of numbers, initially all 0. If `folds` is true, it compresses pages that were not
+// changed recently into arithmetic runs, so that a million consecutive offsets take 32 bytes.
 type series struct {
 	folds bool
-	runs  []run           // in order; an open page outranks them
-	pages map[int64]*page // by number
-	// The page that was used last, which saves most lookups in the map.
+	runs  []run           // runs holds the compressed numbers in index order. An uncompressed page takes precedence.
+	pages map[int64]*page // pages holds the uncompressed pages, by page number.
+	// last caches the most recently used page, which avoids most map lookups.
 	last       *page
 	lastNumber int64
 }
@@ -57,7 +58,7 @@ func (s *series) set(i, x int64) {
 	p[i%pageSize] = x
 }
 
-// open is the page with that number, or nil.
+// open returns the uncompressed page with the given number, or nil if there is none.
 func (s *series) open(number int64) *page {
 	if s.last == nil || s.lastNumber != number {
 		s.last, s.lastNumber = s.pages[number], number
@@ -65,12 +66,13 @@ func (s *series) open(number int64) *page {
 	return s.last
 }
 
-// runsFrom are the runs that end behind place i.
+// runsFrom returns the runs that contain the index i or come after it.
 func (s *series) runsFrom(i int64) []run {
 	return s.runs[sort.Search(len(s.runs), func(n int) bool { return s.runs[n].to > i }):]
 }
 
-// unfold opens a page.
+// unfold creates the uncompressed page with the given number from the runs. If too many pages are uncompressed, it
+// compresses them first.
 func (s *series) unfold(number int64) *page {
 	if s.folds && len(s.pages) >= pagesMax {
 		s.fold()
@@ -93,10 +95,10 @@ func (s *series) unfold(number int64) *page {
 	return p
 }
 
-// fold turns every open page into runs.
+// fold compresses every uncompressed page into runs.
 func (s *series) fold() {
 	var folded []run
-	done := int64(0) // the places below it are in folded
+	done := int64(0) // All indexes below `done` have been copied to `folded`.
 	for _, number := range slices.Sorted(maps.Keys(s.pages)) {
 		from := number * pageSize
 		folded = s.copyRuns(folded, done, from)
@@ -111,10 +113,10 @@ func (s *series) fold() {
 	s.pages, s.last = nil, nil
 }
 
-// placesMax is beyond every place of a series, and so far below the largest number that no sum overflows.
+// indexMax is larger than any index of a series, and small enough that adding to it cannot overflow.
 const placesMax = 1 << 62
 
-// copyRuns appends what the runs have at the places from up to to.
+// copyRuns appends to `list` the parts of the series' runs that lie at the indexes [from, to).
 func (s *series) copyRuns(list []run, from, to int64) []run {
 	for _, r := range s.runsFrom(from) {
 		if r.from >= to || from == to {
@@ -125,13 +127,13 @@ func (s *series) copyRuns(list []run, from, to int64) []run {
 	return list
 }
 
-// join appends a run, as a part of the last one where it continues that.
+// join appends r to the list, or merges it into the last run if it continues that run.
 func join(list []run, r run) []run {
 	if len(list) == 0 || list[len(list)-1].to != r.from {
 		return append(list, r)
 	}
 	longer := list[len(list)-1]
-	if longer.to-longer.from == 1 { // a single number goes on by any step
+	if longer.to-longer.from == 1 { // A run of a single number can continue with any step.
 		longer.step = r.first - longer.first
 	}
 	if longer.at(r.from) != r.first || r.to-r.from > 1 && r.step != longer.step {
@@ -142,5 +144,5 @@ func join(list []run, r run) []run {
 	return list
 }
 
-// bytes is about how much memory the series takes.
+// bytes estimates the memory that the series uses.
 func (s *series) bytes() int64 { return int64(cap(s.runs))*4*8 + int64(len(s.pages))*pageSize*8 }

@@ -2,28 +2,28 @@ package history
 
 import "holdfast/internal/protocol/kafka"
 
-// Span is offsets of one log, from First to Last, with the same kind of finding. NoOffset stands for
-// records whose acknowledgement named none.
+// Span is a range of offsets in one partition, from First to Last inclusive, with the same kind of finding. The
+// offsets are NoOffset for records that were acknowledged without an offset.
 type Span struct {
 	Kind        Kind
 	Partition   kafka.TopicPartition
 	First, Last kafka.Offset
 }
 
-// Kinds of a Span that are no anomaly of their own, and are never counted in a Report.
+// These kinds occur only in a Span. They are not separate anomalies, and a Report never counts them.
 const (
-	// Repeat: a value of a writer without idempotence stands here for the second time.
+	// Repeat marks a second copy of a record from a producer that is not idempotent.
 	Repeat Kind = "repeat"
-	// Undecided: a read could not see whether an acknowledged record is there.
+	// Undecided marks an acknowledged record whose presence the read could not determine.
 	Undecided Kind = "undecided"
-	// Withdrawn: a LostWrite that a reader had seen and no writer was told of.
+	// Withdrawn marks a lost record that a consumer had read but that was never acknowledged.
 	Withdrawn Kind = "withdrawn"
 )
 
-// SpansMax bounds the spans of one kind in one log. Later findings are only counted.
+// SpansMax limits the number of spans of one kind in one partition. Further findings are only counted.
 const SpansMax = 1000
 
-// spans collects them, in the order in which they begin.
+// spans collects findings into ranges of offsets, in the order in which the ranges begin.
 type spans struct {
 	list []Span
 	open map[spanKey]openSpan
@@ -34,7 +34,7 @@ type spanKey struct {
 	tp   kafka.TopicPartition
 }
 
-// openSpan is the latest of its kind and log.
+// openSpan holds the list index of the latest span of one kind in one partition, and the number of such spans.
 type openSpan struct{ index, count int }
 
 func (s *spans) add(kind Kind, tp kafka.TopicPartition, offset kafka.Offset) {
@@ -46,7 +46,8 @@ func (s *spans) add(kind Kind, tp kafka.TopicPartition, offset kafka.Offset) {
 			span.Last = offset
 			return
 		}
-		// Two lost records may have had one offset, and each is named. Other findings are the same, seen again.
+		// Two lost records may have had the same offset, so each is listed. Any other finding inside the latest
+		// span is a repeat and is ignored.
 		if offset >= span.First && offset <= span.Last && (kind != LostWrite || offset == kafka.NoOffset) {
 			return
 		}

@@ -11,12 +11,13 @@ import (
 )
 
 const (
-	fetchBytes = 16 << 20 // from each broker
-	// failedPause keeps a consumer that is refused from spinning.
+	fetchBytes = 16 << 20 // fetchBytes is the maximum size of a fetch from each broker.
+	// failedPause is the delay after a failed fetch, which keeps the consumer from spinning.
 	failedPause = 100 * time.Millisecond
 )
 
-// consumerOptions are those of a consumer without a group, which leaves nothing behind on the cluster.
+// consumerOptions returns the client options for a consumer that starts at the offsets `from`. The consumer has no
+// group, so it leaves no state in the cluster.
 func consumerOptions(topic string, from map[int32]int64) []kgo.Opt {
 	offsets := map[int32]kgo.Offset{}
 	for partition, offset := range from {
@@ -25,7 +26,8 @@ func consumerOptions(topic string, from map[int32]int64) []kgo.Opt {
 	return []kgo.Opt{kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: offsets}), kgo.FetchMaxBytes(fetchBytes)}
 }
 
-// read times the records of the run until the client is closed. Both ends use the clock of this process.
+// read consumes the run's records and measures their end-to-end latency until the client is closed. The send and
+// receive times both come from this process's clock.
 func (l *load) read(cl *kgo.Client) {
 	ctx := context.Background()
 	for fetches := cl.PollFetches(ctx); !fetches.IsClientClosed(); fetches = cl.PollFetches(ctx) {

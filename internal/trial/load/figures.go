@@ -2,22 +2,24 @@ package load
 
 import "strconv"
 
-// Figures are of the measurement; what failed or was not read is of the warm-up too.
+// Figures holds the results of a benchmark. Rates and latencies cover only the measurement period, while the counts
+// of failed and unread records include the warm-up.
 type Figures struct {
-	Seconds     float64      `json:"seconds"`
-	Records     int64        `json:"records"`
-	Rate        float64      `json:"records_per_second"`
-	Megabytes   float64      `json:"megabytes_per_second"`
-	Latency     *percentiles `json:"latency_ms"`
-	EndToEnd    *percentiles `json:"end_to_end_ms,omitempty"`
-	Failed      int64        `json:"failed"`
-	Unanswered  int64        `json:"unanswered"` // of those that failed
-	Abandoned   int64        `json:"abandoned"`  // Ctrl-C has ended the wait for their answers
-	Failure     string       `json:"first_failure,omitempty"`
-	Unsent      int64        `json:"unsent"`
-	Unread      int64        `json:"unread"`
-	ReadFailure string       `json:"first_read_failure,omitempty"`
-	Timeline    []Point      `json:"timeline"`
+	Seconds    float64      `json:"seconds"`
+	Records    int64        `json:"records"`
+	Rate       float64      `json:"records_per_second"`
+	Megabytes  float64      `json:"megabytes_per_second"`
+	Latency    *percentiles `json:"latency_ms"`
+	EndToEnd   *percentiles `json:"end_to_end_ms,omitempty"`
+	Failed     int64        `json:"failed"`
+	Unanswered int64        `json:"unanswered"` // Unanswered counts the failed records that got no response at all.
+	// Abandoned counts the records whose responses were still outstanding when Ctrl-C ended the wait.
+	Abandoned   int64   `json:"abandoned"`
+	Failure     string  `json:"first_failure,omitempty"`
+	Unsent      int64   `json:"unsent"`
+	Unread      int64   `json:"unread"`
+	ReadFailure string  `json:"first_read_failure,omitempty"`
+	Timeline    []Point `json:"timeline"`
 }
 
 type percentiles struct {
@@ -28,7 +30,7 @@ type percentiles struct {
 	Max  float64 `json:"max"`
 }
 
-// Point is a part of the measurement.
+// Point is the throughput and p99 latency of one interval of the benchmark's timeline.
 type Point struct {
 	Until float64 `json:"until_second"`
 	Rate  float64 `json:"records_per_second"`
@@ -49,7 +51,7 @@ func (p *percentiles) Row(name string) []any {
 	return []any{name, Number(p.P50), Number(p.P90), Number(p.P99), Number(p.P999), Number(p.Max)}
 }
 
-// Number has three digits, or all that stand before the point.
+// Number formats v with about three significant digits, and never drops digits before the decimal point.
 func Number(v float64) string {
 	decimals := 0
 	for limit := 100.0; v > 0 && v < limit && decimals < 3; limit /= 10 {
@@ -58,12 +60,12 @@ func Number(v float64) string {
 	return strconv.FormatFloat(v, 'f', decimals, 64)
 }
 
-// Outcome is how a run has ended.
+// Outcome classifies how a benchmark run ended.
 type Outcome int
 
-// The outcomes.
+// These are the possible outcomes of a benchmark run.
 const (
-	Complete   Outcome = iota // every write was acknowledged
-	Failed                    // some were not
-	Incomplete                // nothing was measured, or the consumer did not get every record
+	Complete   Outcome = iota // Every write was acknowledged.
+	Failed                    // Some writes were not acknowledged.
+	Incomplete                // Nothing was measured, responses were abandoned, or the consumer did not get every record.
 )

@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// precision is how many leading bits of a time choose its bucket, which is then less than 1 % wide.
+// precision is the number of leading bits of a duration that select its bucket. A bucket is then less than 1 %
+// wide.
 const precision = 8
 
-// histogram counts times in microseconds. A second takes 1,800 buckets, and an hour 3,300.
+// histogram counts durations in microseconds. Covering one second takes 1,800 buckets, and one hour 3,300.
 type histogram struct {
 	buckets     []int64
 	count, most int64
@@ -20,7 +21,7 @@ func bucketOf(micros int64) int {
 	return shift<<(precision-1) + int(micros>>shift)
 }
 
-// highestIn is the longest time of a bucket.
+// highestIn returns the longest duration, in microseconds, that falls into the bucket.
 func highestIn(bucket int) int64 {
 	shift := max(0, bucket>>(precision-1)-1)
 	return int64(bucket-shift<<(precision-1)+1)<<shift - 1
@@ -37,7 +38,8 @@ func (h *histogram) add(d time.Duration, times int64) {
 	h.most = max(h.most, micros)
 }
 
-// at is the time in milliseconds that this share of all did not exceed. It errs upwards.
+// quantile returns the duration in milliseconds that the fraction `share` of all samples did not exceed. It rounds
+// up to the bucket's upper bound.
 func (h *histogram) at(share float64) float64 {
 	left := int64(math.Ceil(share * float64(h.count)))
 	for bucket, n := range h.buckets {
@@ -48,7 +50,7 @@ func (h *histogram) at(share float64) float64 {
 	return 0
 }
 
-// percentiles is nil where nothing was counted.
+// percentiles returns the latency percentiles, or nil if the histogram is empty.
 func (h *histogram) percentiles() *percentiles {
 	if h.count == 0 {
 		return nil

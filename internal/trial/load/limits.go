@@ -9,8 +9,8 @@ import (
 
 const (
 	rateMax       = 100_000_000
-	sizeMax       = 16 << 20 // of a record, and of a batch
-	batchMin      = 512      // the client takes no less
+	sizeMax       = 16 << 20 // sizeMax is the largest record size and batch size, in bytes.
+	batchMin      = 512      // batchMin is the smallest batch size that franz-go accepts.
 	producersMax  = 1000
 	PartitionsMax = 10_000
 	durationMax   = 30 * 24 * time.Hour

@@ -13,10 +13,10 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// Plan is the load that the flags ask for.
+// Plan describes the load that the command-line flags request.
 type Plan struct {
 	WarmUp, Duration, Wait time.Duration
-	Rate                   int // 0: no limit
+	Rate                   int // Rate is in records per second. 0 means unlimited.
 	Producers, Pending     int
 	Size, Batch            int
 	Linger                 time.Duration
@@ -26,20 +26,22 @@ type Plan struct {
 }
 
 const (
-	// The records that wait take bufferEach in a producer, as in the Java client, and bufferAll in all of them.
+	// Unacknowledged records may use bufferEach bytes per producer, as in the Java client, and bufferAll bytes
+	// across all producers.
 	bufferEach = 32 << 20
 	bufferAll  = 256 << 20
-	// recordOverhead is about what a waiting record takes beside its value.
+	// recordOverhead estimates the memory that an unacknowledged record uses in addition to its value.
 	recordOverhead = 256
-	// batchOverhead is more than the headers of a batch and of its only record take.
+	// batchOverhead is an upper bound on the header bytes of a batch with a single record.
 	batchOverhead = 128
-	// grace is how long after the end a record is still sent that was due before it.
+	// grace is how long after the end of the measurement a producer may still send records that were scheduled
+	// before the end.
 	grace = time.Second
-	// LookEvery is how often the end of a run looks for the last answers.
+	// PollInterval is how often a finishing run checks whether the last responses have arrived.
 	LookEvery = 5 * time.Millisecond
 )
 
-// Window is how many records of a producer may wait.
+// Window returns how many unacknowledged records one producer may have.
 func (p Plan) Window() int {
 	if p.Pending > 0 {
 		return p.Pending
@@ -47,13 +49,14 @@ func (p Plan) Window() int {
 	return max(1, min(bufferEach, bufferAll/p.Producers)/(p.Size+recordOverhead))
 }
 
-// options are those of the Java producer, which also keeps five requests in flight and changes the partition after each batch.
+// options returns client options that imitate the Java producer, which also keeps five requests in flight and
+// switches partitions after each batch.
 func (p Plan) options(topic string) []kgo.Opt {
 	list := []kgo.Opt{
 		kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(p.Linger), kgo.ProducerBatchCompression(p.Codec),
 		kgo.ProducerBatchMaxBytes(int32(max(p.Batch, p.Size+batchOverhead))),
 		kgo.RecordPartitioner(kgo.UniformBytesPartitioner(p.Batch, true, false, nil)),
-		kgo.MaxBufferedRecords(math.MaxInt32), // the window is the bound
+		kgo.MaxBufferedRecords(math.MaxInt32), // Window limits the buffered records instead.
 	}
 	if p.Acks == "1" {
 		list = append(list, kgo.RequiredAcks(kgo.LeaderAck()))
@@ -64,11 +67,11 @@ func (p Plan) options(topic string) []kgo.Opt {
 	return list
 }
 
-// load is the clients of a run.
+// load is a running benchmark: its clients and their measurements.
 type load struct {
 	Plan
 	clock clock.Clock
-	run   uint64 // tells its records from all others
+	run   uint64 // run is a random ID that distinguishes this run's records from all others.
 	Tally *Tally
 
 	clients          []*kgo.Client
@@ -76,7 +79,8 @@ type load struct {
 	stopSending      context.CancelFunc
 }
 
-// StartLoad writes until stop.
+// StartLoad starts the producers, and a consumer if the plan measures end-to-end latency. The caller ends the run
+// with Stop.
 func StartLoad(ctx context.Context, p Plan, c clock.Clock, reach []kgo.Opt, t Topic) (*load, error) {
 	l := &load{Plan: p, clock: c, run: rand.Uint64()}
 	options := slices.Repeat([][]kgo.Opt{p.options(t.Name)}, p.Producers)
@@ -94,7 +98,7 @@ func StartLoad(ctx context.Context, p Plan, c clock.Clock, reach []kgo.Opt, t To
 	l.Tally = newTally(p, c)
 	ctx, l.stopSending = context.WithCancel(ctx)
 	for i, cl := range l.clients[:p.Producers] {
-		// With its own context, a record would fail when the sending ends.
+		// Do not pass ctx, because records in flight would then fail when sending stops.
 		send := func(r *kgo.Record, answered func(*kgo.Record, error)) { cl.Produce(context.Background(), r, answered) }
 		l.senders.Go(func() { newProducer(l, send).write(ctx, int64(i)) })
 	}
@@ -104,7 +108,8 @@ func StartLoad(ctx context.Context, p Plan, c clock.Clock, reach []kgo.Opt, t To
 	return l, nil
 }
 
-// Stop ends the measurement now, unless it is over, and waits for the last answers until ctx ends or the patience does.
+// Stop ends the measurement, if it is still running, and closes the clients. It first waits for outstanding
+// responses until ctx ends or Plan.Wait has passed.
 func (l *load) Stop(ctx context.Context) {
 	l.Tally.finish()
 	late := l.clock.AfterFunc(grace, l.stopSending)
@@ -120,7 +125,7 @@ func (l *load) Stop(ctx context.Context) {
 	l.readers.Wait()
 }
 
-// close closes the clients side by side: each may wait a second for a broker that is silent.
+// close closes the clients concurrently, because each may wait a second for an unresponsive broker.
 func (l *load) close() {
 	var closing sync.WaitGroup
 	for _, cl := range l.clients {
@@ -129,8 +134,8 @@ func (l *load) close() {
 	closing.Wait()
 }
 
-// Topic is what a load writes to.
+// Topic describes the topic that a benchmark writes to.
 type Topic struct {
 	Name string
-	Ends map[int32]int64 // of each partition, before the run
+	Ends map[int32]int64 // Ends holds each partition's end offset before the run.
 }

@@ -2,7 +2,7 @@ package load
 
 import "fmt"
 
-// Where a record is when it is acknowledged.
+// These values say where a record is stored at the moment it is acknowledged.
 const (
 	onDisk   = "disk"
 	inMemory = "memory"
@@ -11,13 +11,15 @@ const (
 
 var MeaningKeys = []string{"durability", "acks.policy", "flush.messages", "min.insync.replicas"}
 
-// Meaning is what an acknowledgement stands for. Without it, the rates of two clusters cannot be compared.
+// AckGuarantee describes the durability that an acknowledgement implies. The throughput of two clusters cannot be
+// compared without it.
 type Meaning struct {
 	Stored string `json:"stored"`
 	Text   string `json:"text"`
 }
 
-// MeaningOf goes by the topic's settings. Only Holdfast has durability, and it has flush.messages too, without effect.
+// AckGuaranteeOf derives the durability of an acknowledgement from the topic's settings. The durability setting
+// takes precedence: only Holdfast has it, and Holdfast ignores flush.messages.
 func MeaningOf(settings map[string]string, acks string, replicas int) Meaning {
 	who := "the leader alone"
 	if replicas == 1 {

@@ -11,10 +11,11 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// stampBytes begin a value that a consumer will time: the run, and when the record was due.
+// stampBytes is the size of the value prefix used for end-to-end latency. The prefix holds the run ID and the
+// record's scheduled send time.
 const stampBytes = 16
 
-// producer sends records, and has at most a window of them waiting.
+// producer sends records, with at most Plan.Window of them unacknowledged.
 type producer struct {
 	*load
 	send func(*kgo.Record, func(*kgo.Record, error))
@@ -22,7 +23,7 @@ type producer struct {
 	made int
 }
 
-// slot is the memory of one waiting record. It is used again after the answer.
+// slot holds the memory of one unacknowledged record. It is reused after the response.
 type slot struct {
 	record   kgo.Record
 	value    []byte
@@ -34,7 +35,8 @@ func newProducer(l *load, send func(*kgo.Record, func(*kgo.Record, error))) *pro
 	return &producer{load: l, send: send, free: make(chan *slot, l.Window())}
 }
 
-// write sends until the end of the measurement. At a fixed rate the producers take turns, and first is this one's first record.
+// write sends records until the measurement ends. At a fixed rate the producers share one schedule round-robin, and
+// `first` is the index of this producer's first record.
 func (p *producer) write(ctx context.Context, first int64) {
 	if p.Rate == 0 {
 		for s := p.take(ctx); s != nil && p.sendSlot(s, p.Tally.Now()); {
@@ -61,7 +63,7 @@ func (p *producer) write(ctx context.Context, first int64) {
 	}
 }
 
-// take waits for room in the window; nil: ctx has ended.
+// take waits until another record may be sent and returns a slot for it. It returns nil if ctx has ended.
 func (p *producer) take(ctx context.Context) *slot {
 	if ctx.Err() != nil {
 		return nil
@@ -78,12 +80,13 @@ func (p *producer) take(ctx context.Context) *slot {
 	}
 }
 
-// newSlot has random capital letters, as the records of Kafka's own tool do.
+// newSlot allocates a slot whose value consists of random capital letters, like the records of Kafka's producer
+// performance tool.
 func (p *producer) newSlot() *slot {
 	s := &slot{value: make([]byte, p.Size)}
 	var random uint64
 	for i := range s.value {
-		if i%12 == 0 { // 26 to the power of 12 fits into 64 bits
+		if i%12 == 0 { // One 64-bit random number yields 12 letters, because 26^12 fits into 64 bits.
 			random = rand.Uint64()
 		}
 		s.value[i], random = byte('A'+random%26), random/26
@@ -95,7 +98,8 @@ func (p *producer) newSlot() *slot {
 	return s
 }
 
-// sendSlot is false for a record that is due after the end.
+// sendSlot sends the slot's record. It returns false without sending if the record is scheduled after the end of
+// the measurement.
 func (p *producer) sendSlot(s *slot, due time.Duration) bool {
 	if !p.Tally.admit(due) {
 		return false

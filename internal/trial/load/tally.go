@@ -9,35 +9,36 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// The measurement is plotted in slicesMax parts, or in fewer if they would be shorter than sliceMin.
+// The timeline divides the measurement into slicesMax intervals, or fewer if the intervals would be shorter than
+// sliceMin.
 const (
 	slicesMax = 50
 	sliceMin  = 100 * time.Millisecond
 )
 
-// Tally counts what becomes of the records. Its times are since the start of the warm-up. A record belongs to
-// the rate by the time of its acknowledgement, and to the latency by the time at which it was due: so a cluster
-// that stands still in the last second shows in both.
+// Tally collects the counts and latencies of a benchmark. Its times are relative to the start of the warm-up. A
+// record counts towards throughput at the time of its acknowledgement, and towards latency at its scheduled send
+// time, so a cluster that stalls in the last second shows in both.
 type Tally struct {
 	plan    Plan
 	clock   clock.Clock
 	began   time.Time
-	Refused chan struct{} // gets a signal when a record fails before any was acknowledged
+	Refused chan struct{} // Refused is signalled when a record fails before any record was acknowledged.
 
 	mu sync.Mutex
 	progress
 	end                  time.Duration
-	closed               bool // answers no longer count
+	closed               bool // closed is true once responses are ignored.
 	unsent               int64
-	failure, readFailure error // the first
+	failure, readFailure error // failure and readFailure are the first produce error and the first fetch error.
 	acks, reads          histogram
 	slices               []slice
 }
 
-// progress counts records, those of the warm-up too.
+// progress holds the record counts of a run, including the warm-up.
 type progress struct{ sent, Acked, Failed, received int64 }
 
-// slice is a part of the measurement.
+// interval holds the acknowledgement count and latencies of one part of the timeline.
 type slice struct {
 	acked int64
 	acks  histogram
@@ -52,7 +53,7 @@ func (t *Tally) Now() time.Duration { return t.clock.Since(t.began) }
 
 func (t *Tally) step() time.Duration { return t.plan.Duration / time.Duration(len(t.slices)) }
 
-// sliceLocked is nil for a time outside the measurement.
+// sliceLocked returns the timeline interval that contains the time `at`, or nil if `at` is outside the measurement.
 func (t *Tally) sliceLocked(at time.Duration) *slice {
 	if at < t.plan.WarmUp || at >= t.end {
 		return nil
@@ -66,7 +67,7 @@ func (t *Tally) isOver(at time.Duration) bool {
 	return at >= t.end
 }
 
-// admit counts a record as sent, unless it is due after the end.
+// admit counts a record as sent and returns true, unless the record is scheduled after the end of the measurement.
 func (t *Tally) admit(due time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -105,9 +106,9 @@ func (t *Tally) waitedLocked(due, until time.Duration, records int64) {
 	}
 }
 
-// giveUp counts the records that a producer with so many a second has not sent, from the one that was due first. They
-// have waited longest of all, and percentiles without them would flatter the cluster. They may be billions, so they are
-// entered in groups.
+// countUnsent accounts for the records that a producer with the rate perSecond never sent, starting with the one
+// scheduled at `due`. These records waited longest, so percentiles without them would look too good. There may be
+// billions, so they are added in groups.
 func (t *Tally) giveUp(due time.Duration, perSecond float64) {
 	const groups = 1000
 	now := t.Now()
@@ -144,7 +145,7 @@ func (t *Tally) Counts() progress {
 	return t.progress
 }
 
-// Refusal is why records have failed while none was acknowledged, or nil.
+// Refusal returns the first produce error if records have failed and none was acknowledged, and nil otherwise.
 func (t *Tally) Refusal() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -154,7 +155,7 @@ func (t *Tally) Refusal() error {
 	return t.failure
 }
 
-// finish ends the measurement now, unless it is over.
+// finish ends the measurement now, unless it has already ended.
 func (t *Tally) finish() {
 	now := t.Now()
 	t.mu.Lock()
@@ -162,13 +163,15 @@ func (t *Tally) finish() {
 	t.end = min(t.end, now)
 }
 
-// isSettled reports whether every record has its answer, and a consumer has those that were acknowledged.
+// isSettled reports whether every sent record has a response and the consumer, if there is one, has received all
+// acknowledged records.
 func (t *Tally) isSettled() bool {
 	p := t.Counts()
 	return p.Acked+p.Failed == p.sent && (!t.plan.EndToEnd || p.received >= p.Acked)
 }
 
-// close keeps out the errors that the clients give to waiting records when they are closed.
+// close makes the Tally ignore further responses, so that the errors that clients report for buffered records when
+// they close are not counted.
 func (t *Tally) close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

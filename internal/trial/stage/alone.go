@@ -10,10 +10,10 @@ import (
 	"holdfast/internal/trial/testbed"
 )
 
-// lineWidth is where the text of a step is broken.
+// lineWidth is the column at which a step's text is wrapped.
 const lineWidth = 96
 
-// Played is a scenario and what has come of it.
+// ScenarioReport holds the steps and the result of a scenario that has been run.
 type Played struct {
 	Scenario string       `json:"scenario"`
 	Settings string       `json:"settings"`
@@ -26,7 +26,7 @@ type playedStep struct {
 	Text string `json:"text"`
 }
 
-// PlayAlone plays a scenario for which nobody clicks.
+// PlayUnattended runs a scenario without waiting for user input, and writes each step to the transcript `text`.
 func PlayAlone(ctx context.Context, wall clock.Clock, version string, sc Scenario, text *Transcript) Played {
 	s := newStage(ctx, wall, version, sc.Setup)
 	defer s.bed.Close()
@@ -47,7 +47,7 @@ func PlayAlone(ctx context.Context, wall clock.Clock, version string, sc Scenari
 	return p
 }
 
-// Transcript is a scenario as text. It keeps the first error.
+// Transcript writes the progress of a scenario as text to To. Err holds the first write error.
 type Transcript struct {
 	To  io.Writer
 	Err error
@@ -76,7 +76,7 @@ func (t *Transcript) step(number int, label, said string, p *testbed.Picture) {
 	t.printf("\n")
 }
 
-// standing is a broker's role while it runs, and otherwise why it does not.
+// brokerStatus returns the broker's role if it is running, and otherwise its process state, such as "killed".
 func standing(b testbed.Broker, p testbed.Partition) string {
 	if b.State == testbed.Running && b.Role == testbed.Follower && b.ID == p.Demoted {
 		return "demoted"
@@ -87,7 +87,7 @@ func standing(b testbed.Broker, p testbed.Partition) string {
 	return string(b.State)
 }
 
-// logText is "1 2 3 (4)", where record 4 is not on the disk.
+// logText formats a broker's log as, for example, "1 2 3 (4)". Parentheses mark records that are not yet on disk.
 func logText(b testbed.Broker) string {
 	var words []string
 	for _, c := range b.Records {

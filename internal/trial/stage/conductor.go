@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/trial/testbed"
 )
 
-// speed is how time passes in free play.
+// speed is how fast simulated time passes in free play, the mode without a scenario.
 type speed string
 
 const (
@@ -20,65 +20,66 @@ const (
 )
 
 const (
-	// writePause is the real time between an acknowledgement and the next record, in free play.
+	// writePause is the real time between an acknowledgement and the next write when no scenario is running.
 	writePause = 500 * time.Millisecond
-	// readable is how long a write must wait before the page says what for. Nobody could read the hops of a quick one.
+	// explainAfter is how long a write must be pending before the page explains what it waits for. The stages of a
+	// faster write would change too quickly to read.
 	readable = 250 * time.Millisecond
-	// idleLook is how often a conductor whose time stands looks whether it should go on.
+	// idlePoll is how often the runner checks whether to resume while simulated time is stopped.
 	idleLook = 100 * time.Millisecond
 )
 
-// errReplaced ends what is played, because something else was chosen.
+// errReplaced ends the current scenario or free play because the user has selected another.
 var errReplaced = errors.New("something else was chosen")
 
-// view is all that the page shows.
+// view is the complete state that the lab page displays.
 type view struct {
 	testbed.Picture
 	Begun    bool    `json:"begun"`
 	Setup    setup   `json:"setup"`
-	Unsafe   bool    `json:"unsafe"` // the setup is
+	Unsafe   bool    `json:"unsafe"` // Unsafe is true if the settings can lose acknowledged records.
 	Speed    speed   `json:"speed"`
 	Now      string  `json:"now"`
 	Stranded bool    `json:"stranded"`
 	Entries  []entry `json:"entries"`
 	Lesson   *lesson `json:"lesson"`
-	Story    *story  `json:"story"` // nil: free play
-	// Trouble says why nothing goes on.
+	Story    *story  `json:"story"` // Story is nil when no scenario is running.
+	// Problem is the error that has stopped the lab, or empty.
 	Trouble string `json:"trouble"`
 }
 
-// story is how far a scenario has come.
+// scenarioProgress describes how far a scenario has run.
 type story struct {
 	Name  string   `json:"name"`
 	Steps []string `json:"steps"`
-	Told  []string `json:"told"` // what has come of the first steps
-	// Waits: the next step begins when somebody asks for it.
+	Told  []string `json:"told"` // Results holds the result text of each completed step.
+	// Waits is true while the scenario waits for the user to start the next step.
 	Waits   bool     `json:"waits"`
 	Verdict *verdict `json:"verdict"`
 }
 
-// choice is what is played.
+// choice is the user's selection of settings and scenario.
 type choice struct {
 	setup    setup
-	scenario *Scenario // nil: free play
+	scenario *Scenario // scenario is nil for free play, in which the user injects faults by hand.
 }
 
-// order is something that a request wants done.
+// command is an action that an HTTP handler asks the runner's goroutine to perform.
 type order struct {
 	do     func() error
-	answer chan error // holds one
+	answer chan error // reply has a buffer of one and receives the action's error.
 }
 
-// conductor plays what is chosen, one testbed after the other.
+// runner runs the selected scenario or free play. It creates a new simulated cluster for each selection.
 type conductor struct {
 	clock   clock.Clock
 	version string
 	orders  chan order
 	latest  atomic.Pointer[view]
-	// watchers counts the open pages. Without one, time stands.
+	// watchers counts the open pages. In free play, simulated time stops while no page is open.
 	watchers atomic.Int32
 
-	// The rest belongs to run.
+	// The fields below are accessed only by the goroutine that calls Run.
 	chosen   choice
 	replaced bool
 	stage    *stage
@@ -91,7 +92,7 @@ func NewConductor(c clock.Clock, version string) *conductor {
 	return &conductor{clock: c, version: version, orders: make(chan order), chosen: choice{setup: withDefaults}}
 }
 
-// Run returns when ctx has ended, and the testbed with it.
+// Run runs the lab until ctx ends, and returns once the simulated cluster has been closed.
 func (c *conductor) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		c.play(ctx)
@@ -113,7 +114,8 @@ func (c *conductor) play(ctx context.Context) {
 		c.trouble = err.Error()
 	}
 	for ctx.Err() == nil && !c.replaced {
-		_ = c.serve(ctx, time.Hour) // it fails for just those two reasons
+		// serve fails only if ctx has ended or the selection was replaced, and the loop checks both.
+		_ = c.serve(ctx, time.Hour)
 	}
 }
 
@@ -160,7 +162,8 @@ func (c *conductor) tell(sc Scenario) error {
 	return err
 }
 
-// serve shows how things are, and lets real time pass. An order ends that early, unless it is refused.
+// serve publishes the current view and handles commands for up to d of real time. It returns early after a command
+// that succeeds.
 func (c *conductor) serve(ctx context.Context, d time.Duration) error {
 	c.show()
 	timer := c.clock.NewTimer(d)
@@ -198,7 +201,7 @@ func (c *conductor) show() {
 	c.latest.Store(v)
 }
 
-// send has run do something, and returns its error.
+// send runs `do` on the runner's goroutine and returns its error.
 func (c *conductor) send(ctx context.Context, do func() error) error {
 	o := order{do: do, answer: make(chan error, 1)}
 	select {
@@ -209,7 +212,8 @@ func (c *conductor) send(ctx context.Context, do func() error) error {
 	}
 }
 
-// The orders.
+// choose replaces the current scenario or free play with `next`. Like the other command methods below, it runs on
+// the runner's goroutine.
 
 func (c *conductor) choose(next choice) error {
 	c.chosen, c.replaced = next, true

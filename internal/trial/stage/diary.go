@@ -11,47 +11,49 @@ import (
 )
 
 const (
-	// entriesKept is how many entries a diary has at most.
+	// entriesKept is the maximum number of entries in the event log.
 	entriesKept = 40
-	// settled is the time after which an action has had its effects.
+	// settleTime is the time after which a leader change is not attributed to the last user action.
 	settled = 15 * time.Second
 )
 
-// tone is the colour of an entry.
+// tone selects the colour in which the page shows an event.
 type tone string
 
 const (
-	byHand tone = "hand" // somebody has done it
+	byHand tone = "hand" // byHand marks an action of the user or the scenario.
 	plain  tone = "info"
 	good   tone = "ok"
 	uneasy tone = "warn"
 	bad    tone = "bad"
 )
 
-// entry is one thing that has happened.
+// entry is one event in the lab's event log.
 type entry struct {
-	Millis int64  `json:"ms"` // since the diary began, in the testbed's time
+	Millis int64  `json:"ms"` // Millis is the simulated time since the event log began.
 	Tone   tone   `json:"tone"`
 	Text   string `json:"text"`
 }
 
-// diary puts the differences between pictures into words. It says nothing before begin.
+// eventLog describes the differences between successive cluster snapshots in words. It ignores changes until begin
+// is called.
 type diary struct {
 	risk    risk
 	open    bool
 	began   time.Duration
-	entries []entry // replaced, never changed
-	// idle is when the writer last waited for nothing.
+	entries []entry // entries is replaced on every change and never modified in place.
+	// idle is the last time at which the producer had no unacknowledged record.
 	idle time.Duration
-	// led is the last epoch whose leader has taken up its work.
+	// leaderEpoch is the latest epoch whose leader has started to serve.
 	led kafka.LeaderEpoch
-	// touched is the time of the last action. harmed: it has hit the leader, and nobody has taken over since.
+	// lastAction is the time of the last user action. leaderHit is true if that action was a fault on the leader
+	// and no new leader has taken over since.
 	touched time.Duration
 	harmed  bool
-	// takeover waits for the reader to confirm it; nil: none does.
+	// takeover is a leader change whose effect the consumer has not verified yet, or nil.
 	takeover *takeover
 	lesson   *lesson
-	// explained are the records that were lost when the last lesson was given.
+	// explained lists the records that were already lost when the last explanation was shown.
 	explained []int
 }
 
@@ -65,7 +67,7 @@ func (d *diary) add(p *testbed.Picture, t tone, format string, args ...any) {
 	d.entries = append(slices.Clone(d.entries[max(0, len(d.entries)+1-entriesKept):]), e)
 }
 
-// did notes an action. p is the picture before it.
+// noteAction adds a user action to the event log. p is the cluster snapshot from before the action.
 func (d *diary) did(a testbed.Action, p *testbed.Picture) {
 	who := fmt.Sprintf("Broker %d", a.Broker)
 	if a.Broker == p.Partition.Leader {
@@ -105,11 +107,11 @@ func (d *diary) did(a testbed.Action, p *testbed.Picture) {
 		testbed.SlowDisk, testbed.HangDisk, testbed.LoseLarge}, a.Verb)
 	d.touched, d.harmed = p.At, harms && a.Broker == p.Partition.Leader || a.Verb == testbed.Blackout
 	if d.harmed {
-		d.lesson, d.takeover = nil, nil // they would be taken for those of this fault
+		d.lesson, d.takeover = nil, nil // Clear the previous explanation, which would otherwise seem to describe this fault.
 	}
 }
 
-// compare notes what has changed.
+// compare adds an event for each change between the snapshots `was` and `now`.
 func (d *diary) compare(was, now *testbed.Picture) {
 	if !d.open {
 		return
@@ -213,7 +215,7 @@ func (d *diary) compareClients(was, now *testbed.Picture) {
 	}
 }
 
-// lostSince lists the lost records that are not among those of before, which are sorted.
+// lostSince returns the lost records in p that are not in `before`, which must be sorted.
 func lostSince(before []int, p *testbed.Picture) []int {
 	return slices.DeleteFunc(slices.Clone(p.Count.Lost), func(n int) bool {
 		_, known := slices.BinarySearch(before, n)
@@ -221,7 +223,8 @@ func lostSince(before []int, p *testbed.Picture) []int {
 	})
 }
 
-// goneFrom lists the records that a broker had, and has not. Those that are merely too old to be shown do not count.
+// goneFrom returns the records that the broker had in `was` and lacks in `now`. Records that are merely too old to
+// be displayed are not included.
 func goneFrom(was, now testbed.Broker) (numbers []int) {
 	for _, c := range was.Records {
 		if c.Offset >= now.End-testbed.CellsShown && !slices.Contains(now.Records, c) {

@@ -1,8 +1,11 @@
-// Package stage is the lab: a page on which a testbed is drawn and harmed, and scenarios that do it step by step.
+// Package labserver implements `holdfast lab`: a web page that shows a simulated three-broker cluster (package
+// labcluster) and lets the user inject faults, and scripted scenarios that inject faults step by step.
 //
 // # Invariants
 //
-//  1. Whatever is said about a record comes from a picture of the testbed. A scenario only knows how it should end.
-//  2. The testbed's time stands between two steps of a scenario, and a step ends at a condition, not after a time.
-//  3. One goroutine, the conductor's, has the testbed. Requests send it orders.
+//   - Every statement about a record is derived from a snapshot of the cluster. A scenario knows only its expected
+//     outcome.
+//   - Simulated time stands still between two steps of a scenario, and a step ends when a condition holds, not
+//     after a fixed time.
+//   - Only the runner's goroutine accesses the cluster. HTTP handlers send commands to that goroutine.
 package stage

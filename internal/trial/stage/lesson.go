@@ -10,22 +10,24 @@ import (
 	"holdfast/internal/trial/testbed"
 )
 
-// takeover is the moment in which a new leader has begun.
+// takeover records the state at the moment when a new leader started to serve.
 type takeover struct {
 	leader kafka.BrokerID
-	// Numbers of records: the last one that was acknowledged, the last one on the leader's disk, and the one that waited.
+	// These are record numbers at the leader change: the last acknowledged record, the last record on the new
+	// leader's disk, and the record awaiting acknowledgement.
 	acknowledged, onDisk, pending int
 	lostBefore                    []int
 }
 
-// lesson says why a change of leader has lost records, or has not.
+// explanation tells the user why a leader change did or did not lose records.
 type lesson struct {
 	Tone    tone     `json:"tone"`
 	Title   string   `json:"title"`
 	Reasons []string `json:"reasons"`
 }
 
-// explain is for when the reader has read the new leader's log.
+// explain describes the effect of the leader change. It must be called after the consumer has read the new leader's
+// log.
 func (t *takeover) explain(r risk, p *testbed.Picture) *lesson {
 	rule := map[risk]string{
 		noRisk:       "The leader acknowledges a record only when every broker that is in sync has it on its disk.",
@@ -61,7 +63,7 @@ func (t *takeover) explain(r risk, p *testbed.Picture) *lesson {
 	return l
 }
 
-// ruleText says what each record waits for.
+// ruleText returns a sentence that says when a record is acknowledged under the current settings.
 func ruleText(r risk, p *testbed.Picture) string {
 	where := "on the disk of " + brokersText(p.Partition.InSync)
 	switch r {
@@ -73,7 +75,7 @@ func ruleText(r risk, p *testbed.Picture) string {
 	return fmt.Sprintf("A record is acknowledged once it is %s. Slow motion shows each hop.", where)
 }
 
-// nowText says what the writer's last record waits for.
+// nowText returns a sentence that says what the producer's latest record is waiting for.
 func nowText(r risk, p *testbed.Picture) string {
 	w := p.Writer
 	switch {
@@ -119,7 +121,7 @@ func nowText(r risk, p *testbed.Picture) string {
 	return fmt.Sprintf("Record %d is stored, and waits for its acknowledgement.", w.Pending)
 }
 
-// answering is how many brokers run.
+// runningBrokers returns the number of brokers that are running.
 func answering(p *testbed.Picture) (n int) {
 	for _, b := range p.Brokers {
 		if b.State == testbed.Running {
@@ -136,10 +138,10 @@ func numbersOf(cells []testbed.Cell) (numbers []int) {
 	return numbers
 }
 
-// runMin is from how many numbers in a row on they are written as "1 to 6".
+// runMin is the smallest count of consecutive numbers that is abbreviated as a range, such as "1 to 6".
 const runMin = 6
 
-// recordsText is "no record", "record 4", "records 1, 2 and 5" or "records 1 to 9 and 11".
+// recordsText formats record numbers as "no record", "record 4", "records 1, 2 and 5" or "records 1 to 9 and 11".
 func recordsText(numbers []int) string {
 	var parts []string
 	for rest := numbers; len(rest) > 0; {

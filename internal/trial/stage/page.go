@@ -26,17 +26,18 @@ var files embed.FS
 var style string
 
 const (
-	// frameEvery is how often a page gets a new view at most.
+	// frameEvery is the minimum time between two updates sent to a page.
 	frameEvery = 40 * time.Millisecond
-	// watchersMax bounds the open pages.
+	// watchersMax limits the number of browser pages that are open at once.
 	watchersMax = 16
-	// formBytesMax bounds an order.
+	// formBytesMax limits the size of a command's request body.
 	formBytesMax = 1 << 10
-	// frameLimit is how long a page may take to accept a view.
+	// frameLimit is the timeout for sending one update to a page.
 	frameLimit = 30 * time.Second
 )
 
-// Routes are the page and its orders, behind the guards of the console.
+// Routes returns the HTTP handler for the lab page, its updates and its commands. The handler applies the same
+// request checks as the web console.
 func Routes(c *conductor) (http.Handler, error) {
 	page, err := renderPage(c.version)
 	if err != nil {
@@ -64,7 +65,7 @@ func renderPage(version string) ([]byte, error) {
 	return page.Bytes(), err
 }
 
-// stream sends the views as server-sent events.
+// stream sends each changed view to the page as a server-sent event.
 func stream(c *conductor, w http.ResponseWriter, r *http.Request) {
 	defer c.watchers.Add(-1)
 	if c.watchers.Add(1) > watchersMax {
@@ -87,7 +88,7 @@ func stream(c *conductor, w http.ResponseWriter, r *http.Request) {
 			continue
 		}
 		sent = frame
-		_ = control.SetWriteDeadline(c.clock.Now().Add(frameLimit)) // not every connection has one
+		_ = control.SetWriteDeadline(c.clock.Now().Add(frameLimit)) // Not every connection supports deadlines.
 		if _, err := fmt.Fprintf(w, "data: %s\n\n", frame); err != nil || control.Flush() != nil {
 			return
 		}
@@ -112,7 +113,8 @@ func takeOrder(c *conductor, w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// parseOrder reads one of: scenario=NAME, setup=NAME, step=next, speed=NAME, and verb=VERB with broker and other.
+// parseCommand converts a form into an action for the runner. The form holds one of scenario=NAME, setup=NAME,
+// step=next, speed=NAME, or verb=VERB with the fields broker and other.
 func parseOrder(c *conductor, form url.Values) (func() error, error) {
 	switch {
 	case form.Has("scenario"):
@@ -142,7 +144,8 @@ func parseOrder(c *conductor, form url.Values) (func() error, error) {
 	return nil, errors.New("the order is empty")
 }
 
-// brokerIn is NoBroker where the form names none. The testbed refuses that where it needs one.
+// brokerIn returns the broker ID in the form field `key`, or NoBroker if there is none. The cluster rejects
+// NoBroker for actions that need a broker.
 func brokerIn(form url.Values, key string) kafka.BrokerID {
 	id, err := strconv.ParseInt(form.Get(key), 10, 32)
 	if err != nil {

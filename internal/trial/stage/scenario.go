@@ -8,24 +8,25 @@ import (
 	"holdfast/internal/trial/testbed"
 )
 
-// Scenario is a story that a testbed acts out.
+// Scenario is a scripted sequence of writes and faults that runs on the simulated cluster.
 type Scenario struct {
 	Name    string `json:"name"`
 	Title   string `json:"title"`
 	Summary string `json:"summary"`
-	// Loses says how it should end: with acknowledged records lost, or with none.
+	// Loses is true if the scenario is expected to lose acknowledged records.
 	Loses bool  `json:"loses"`
 	Setup setup `json:"Setup"`
 	steps []step
 }
 
-// step is one click. do returns what has come of it.
+// step is one step of a scenario, which the user starts with a click. Its `do` function returns a description of
+// the result.
 type step struct {
 	label string
 	do    func(*stage) (string, error)
 }
 
-// The same steps lose a record or keep it: only the settings differ.
+// Each of these step lists is shared by two scenarios. Only the settings decide whether a record is lost.
 var (
 	accidentSteps = []step{
 		{"Write three records", writeThree},
@@ -110,7 +111,7 @@ func ScenarioNamed(name string) (Scenario, bool) {
 	return Scenarios[i], true
 }
 
-// result is how a scenario has ended.
+// result says whether a scenario ended as expected.
 type result string
 
 const (
@@ -119,14 +120,14 @@ const (
 	Undecided  result = "undecided"
 )
 
-// verdict is the end of a scenario.
+// verdict is the final result of a scenario, with a summary and the record counts.
 type verdict struct {
 	Result result `json:"result"`
 	Text   string `json:"text"`
 	testbed.Count
 }
 
-// judge compares what the clients have seen with how the scenario should end.
+// evaluate compares what the clients have observed with the scenario's expected outcome.
 func (sc Scenario) judge(s *stage) (verdict, error) {
 	if err := s.await(normal, "the reader has the last record", isRead); err != nil {
 		return verdict{}, err
@@ -151,7 +152,8 @@ func (sc Scenario) judge(s *stage) (verdict, error) {
 	return v, nil
 }
 
-// play does the steps. before is called ahead of each, and tell with what has come of it.
+// play runs all steps of the scenario and returns its verdict. It calls `before` ahead of each step, and `report`
+// with each step's result.
 func (sc Scenario) play(s *stage, before func(step) error, tell func(step, string)) (verdict, error) {
 	if err := s.begin(); err != nil {
 		return verdict{}, err

@@ -8,24 +8,25 @@ import (
 	"holdfast/internal/trial/testbed"
 )
 
-// risk is what a setup gives up.
+// risk is the way in which a lab configuration can lose acknowledged records.
 type risk uint8
 
 const (
 	noRisk       risk = iota
-	loneLeader        // the leader acknowledges without its followers
-	unsyncedData      // brokers acknowledge without their disks
+	loneLeader        // The leader acknowledges without waiting for its followers.
+	unsyncedData      // Brokers acknowledge without waiting for fsync.
 )
 
-// setup is the settings of the topic and of the writer. They are settings of every release.
+// setup is a lab configuration of the topic, the brokers and the producer. It uses only settings that every release
+// build has.
 type setup struct {
 	Name  string `json:"name"`
 	Title string `json:"title"`
-	// Said is the settings in their own words.
+	// Said lists the settings for display, such as "acks=1, acks.policy=allow".
 	Said string `json:"said"`
-	// GivesUp: the writer drops a record that was never acknowledged.
+	// GivesUp is true if the producer drops a record that was never acknowledged.
 	GivesUp bool `json:"gives_up,omitempty"`
-	// Group is that of the reader; empty: it has none.
+	// Group is the consumer's group, or empty if it has none.
 	Group    string `json:"group,omitempty"`
 	settings map[string]string
 	brokers  map[string]string
@@ -41,7 +42,8 @@ var (
 	withPageCache = setup{Name: "page-cache", Title: "Unsafe: no fsync", Said: "acks=all, durability=page-cache",
 		settings: map[string]string{"durability": "page-cache"}, acks: testbed.AcksAll, risk: unsyncedData}
 
-	// Only scenarios have these. Their brokers look for expired records every second, instead of every five minutes.
+	// The following configurations are used only by scenarios. With eagerBrokers, retention runs every second
+	// instead of every five minutes.
 	retentionMs        = fmt.Sprint(retention.Milliseconds())
 	eagerBrokers       = map[string]string{"log.retention.check.interval.ms": "1000", "offsets.topic.num.partitions": "1"}
 	withShortRetention = setup{Name: "short-retention", Title: "A short retention", Said: "acks=all, retention.ms=" + retentionMs,
@@ -58,7 +60,7 @@ var (
 	setups = []setup{withDefaults, withAcksOne, WithWeakAcks, withPageCache}
 )
 
-// changed names the settings of the topic that are not the defaults.
+// changed returns the topic's non-default settings as text, such as "acks.policy=allow".
 func (s setup) changed() string {
 	var pairs []string
 	for name, value := range s.settings {

@@ -10,35 +10,36 @@ import (
 	"holdfast/internal/trial/testbed"
 )
 
-// pace is how much real time one step of the testbed takes.
+// pace is the real time that one tick of the simulated cluster takes.
 type pace time.Duration
 
 const (
 	hurried = pace(testbed.Step / 5)
 	normal  = pace(testbed.Step)
 	easy    = pace(testbed.Step * 6)
-	// slow shows every hop of a write. It also serves what must happen before any time limit of a broker ends: the
-	// shortest of those, 2 s, takes half a minute.
+	// slow is slow enough to show every network hop of a write. It is also used for steps that must finish before
+	// any broker timeout: at this pace the shortest timeout, 2 s, takes half a minute.
 	slow = pace(testbed.Step * 15)
 
-	// patience is how much of the testbed's time a step may take. A demotion lasts for a minute.
+	// stepTimeout is how much simulated time a scenario may wait for one condition. It must cover a broker's
+	// demotion, which lasts a minute.
 	patience = 2 * time.Minute
 )
 
-// errStuck ends a scenario without a verdict.
+// errStuck ends a scenario that cannot continue, without a verdict.
 var errStuck = errors.New("the scenario cannot go on")
 
-// stage is a testbed, the latest picture of it, and what has happened so far.
+// labSession holds a simulated cluster, its latest snapshot and its event log.
 type stage struct {
 	setup setup
 	bed   *testbed.Testbed
 	now   testbed.Picture
 	diary diary
-	// wait lets real time pass. An error ends whatever goes on.
+	// wait lets real time pass. If it returns an error, the current scenario or free play ends.
 	wait func(time.Duration) error
 }
 
-// newStage starts a testbed, which the caller closes.
+// newLabSession starts a simulated cluster with the given configuration. The caller must close the cluster.
 func newStage(ctx context.Context, wall clock.Clock, version string, with setup) *stage {
 	s := &stage{setup: with, diary: diary{risk: with.risk}}
 	s.bed = testbed.New(ctx, testbed.Options{Clock: wall, Version: version, Settings: with.settings, Acks: with.acks,
@@ -51,7 +52,7 @@ func newStage(ctx context.Context, wall clock.Clock, version string, with setup)
 	return s
 }
 
-// begin returns when the cluster is complete. The diary starts there.
+// begin waits until the topic exists and all brokers are in sync, and then starts the event log.
 func (s *stage) begin() error {
 	err := s.await(hurried, "the cluster is complete", func(p *testbed.Picture) bool { return p.Ready && isWhole(p) })
 	if err == nil {
@@ -60,7 +61,7 @@ func (s *stage) begin() error {
 	return err
 }
 
-// tick lets one step of the testbed's time pass, and gives the brokers real time for it.
+// tick advances simulated time by one step, gives the brokers real time to react, and takes a new snapshot.
 func (s *stage) tick(p pace) error {
 	s.bed.Tick()
 	if err := s.wait(time.Duration(p)); err != nil {
@@ -76,7 +77,7 @@ func (s *stage) look() {
 	s.diary.compare(&before, &s.now)
 }
 
-// await lets time pass until something is so.
+// await advances simulated time until `holds` returns true. It fails with errStuck after stepTimeout.
 func (s *stage) await(p pace, what string, holds func(*testbed.Picture) bool) error {
 	for began := s.now.At; !holds(&s.now); {
 		if s.now.At-began > patience {
@@ -98,7 +99,7 @@ func (s *stage) do(a testbed.Action) error {
 	return nil
 }
 
-// write asks for so many more records.
+// write asks the producer to send the given number of additional records.
 func (s *stage) write(records int) error {
 	for range records {
 		if err := s.bed.Write(); err != nil {
@@ -109,7 +110,7 @@ func (s *stage) write(records int) error {
 	return nil
 }
 
-// isWhole: all brokers run, are in sync and have the same log.
+// allInSync reports whether all brokers are running, are in the ISR and have the same log end offset.
 func isWhole(p *testbed.Picture) bool {
 	leader := p.Broker(p.Partition.Leader)
 	return leader.Role == testbed.Leader && len(p.Partition.InSync) == testbed.Brokers && p.All(func(b testbed.Broker) bool {
@@ -117,12 +118,13 @@ func isWhole(p *testbed.Picture) bool {
 	})
 }
 
-// isRead: every record is acknowledged, and the reader has got as far as the last one.
+// isRead reports whether every record is acknowledged and the consumer has read the last one from the current
+// leader.
 func isRead(p *testbed.Picture) bool {
 	return p.Writer.Idle && lastOf(p.Reader.Records) == p.Count.Acknowledged && p.Reader.From == p.Partition.Leader
 }
 
-// lastOf is the number of the last record, 0 where there is none.
+// lastOf returns the number of the last record, or 0 if there is none.
 func lastOf(cells []testbed.Cell) int {
 	if len(cells) == 0 {
 		return 0
@@ -130,7 +132,7 @@ func lastOf(cells []testbed.Cell) int {
 	return cells[len(cells)-1].Number
 }
 
-// lastOnDisk is the number of the last record that a broker has synced, 0 where none is known.
+// lastOnDisk returns the number of the last record that the broker has fsynced, or 0 if none is known.
 func lastOnDisk(b testbed.Broker) (number int) {
 	for _, c := range b.Records {
 		if c.Offset < b.Durable {

@@ -8,10 +8,10 @@ import (
 	"holdfast/internal/trial/testbed"
 )
 
-// failuresShown is how often the writer fails before a step ends that is about failing.
+// failuresShown is how many failed produce attempts a step waits for when it demonstrates failing writes.
 const failuresShown = 3
 
-// writeAndRead writes records, and waits until the reader has them.
+// writeAndRead writes records and waits until the consumer has read them.
 func writeAndRead(s *stage, records int, p pace) error {
 	if err := s.write(records); err != nil {
 		return err
@@ -37,7 +37,8 @@ func isolateLeader(s *stage) (string, error) {
 		"A busy network does the same for a moment.", leader), s.do(testbed.Action{Verb: testbed.Isolate, Broker: leader})
 }
 
-// writeAlone ends when the leader has decided: it has answered, or it holds the answer back.
+// writeAlone writes a record to the isolated leader. It returns once the leader has either acknowledged the record
+// or is holding the response back.
 func writeAlone(s *stage) (string, error) {
 	leader, number := s.now.Partition.Leader, s.now.Count.Acknowledged+1
 	if err := s.write(1); err != nil {
@@ -72,7 +73,8 @@ func killLeader(s *stage) (string, error) {
 		lastOf(next.Records), s.now.Count.Acknowledged), err
 }
 
-// writeLast shows what is lost: the reader finds a later record in its place.
+// writeLast writes one more record to reveal any loss: the consumer then finds a later record where a lost one
+// should be.
 func writeLast(s *stage) (string, error) {
 	err := writeAndRead(s, 1, easy)
 	text := fmt.Sprintf("The reader has read the log again from its start, and finds %s.", recordsText(numbersOf(s.now.Reader.Records)))

@@ -12,7 +12,7 @@ import (
 // slowFollower is the broker whose disk is slow in the scenario.
 const slowFollower = testbed.Brokers
 
-// timedWrite ends at the acknowledgement of one record.
+// timedWrite writes one record and returns the simulated time until its acknowledgement.
 func timedWrite(s *stage) (time.Duration, error) {
 	began := s.now.At
 	if err := s.write(1); err != nil {

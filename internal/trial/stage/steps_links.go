@@ -53,7 +53,7 @@ func repairNetwork(s *stage) (string, error) {
 		web.Duration(s.now.At-began), firstLeader), err
 }
 
-// linksText is "link 1-2" or "links 1-2 and 1-3".
+// linksText formats broker-to-broker links as "link 1-2" or "links 1-2 and 1-3".
 func linksText(links []testbed.Link) string {
 	var parts []string
 	for _, l := range links {

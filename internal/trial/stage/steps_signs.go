@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/trial/testbed"
 )
 
-// signsPatience stands for the two minutes of a real broker.
+// dropTimeout is how long the lab's brokers wait for the retry of a refused record before they report it as
+// dropped. A real broker waits two minutes.
 const signsPatience = 5 * time.Second
 
 func killBothAndWrite(s *stage) (string, error) {
@@ -19,7 +20,8 @@ func killBothAndWrite(s *stage) (string, error) {
 			return "", err
 		}
 	}
-	// Until then the leader would append the record, and its followers would copy it when they return.
+	// Wait until the leader refuses writes. Before that it would append the record, and the followers would copy it
+	// when they return.
 	err := s.await(normal, "the leader takes no writes", func(p *testbed.Picture) bool { return p.Broker(leader).Role != testbed.Leader })
 	if err != nil {
 		return "", err

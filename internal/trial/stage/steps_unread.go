@@ -10,14 +10,15 @@ import (
 
 const (
 	readerGroup = "billing"
-	// retention stands for the seven days of a real topic.
+	// retention is the topic's retention time in the lab. It stands in for the seven days of a real topic.
 	retention = 5 * time.Second
-	// absence is long enough for retention to have looked several times.
+	// absence is how long the consumer stays stopped. It is long enough for several retention checks.
 	absence = 3 * retention
 )
 
 func writeAndCommit(s *stage) (string, error) {
-	// The first group of a cluster waits for its coordinator, and the records must not expire meanwhile.
+	// Wait for the consumer before writing. The first group in a cluster has to wait for its coordinator, and
+	// records must not expire meanwhile.
 	if err := s.await(hurried, "the reader has found its group", isRead); err != nil {
 		return "", err
 	}

@@ -12,12 +12,12 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Verb names what is done.
+// Verb names a fault or repair that can be applied to the lab cluster.
 type Verb string
 
-// The verbs.
+// These are the faults and repairs that Do accepts.
 const (
-	// To one broker.
+	// These verbs apply to the broker in Action.Broker.
 	Kill     Verb = "kill"
 	Freeze   Verb = "freeze"
 	Thaw     Verb = "thaw"
@@ -25,39 +25,41 @@ const (
 	Start    Verb = "start"
 	Fill     Verb = "fill"
 	Free     Verb = "free"
-	Isolate  Verb = "isolate" // cuts both of its links; clients still reach it
+	Isolate  Verb = "isolate" // Isolate cuts the links to both other brokers. Clients can still connect.
 	Join     Verb = "join"
-	// To what it sends to the other brokers.
+	// These verbs apply to the packets that the broker sends to other brokers.
 	LoseLarge Verb = "lose-large-packets"
 	PassLarge Verb = "pass-large-packets"
-	// To its disk.
+	// These verbs apply to the broker's disk.
 	SlowDisk   Verb = "slow-disk"
 	HangDisk   Verb = "hang-disk"
 	RepairDisk Verb = "repair-disk"
-	// To the link between two.
+	// These verbs apply to both directions of the link between Action.Broker and Action.Other.
 	Cut     Verb = "cut"
 	Connect Verb = "connect"
-	// To the way from Broker to Other.
+	// These verbs apply only to the direction from Action.Broker to Action.Other.
 	CutOneWay     Verb = "cut-one-way"
 	ConnectOneWay Verb = "connect-one-way"
-	// To the reader of a group.
+	// These verbs apply to the consumer, and require that it has a group.
 	StopReader  Verb = "stop-reader"
 	StartReader Verb = "start-reader"
-	// To all.
+	// These verbs apply to the whole cluster.
 	Blackout Verb = "blackout"
-	Repair   Verb = "repair"  // undoes every fault
-	Recover  Verb = "recover" // as holdfast topic recover: the longest log leads, whatever it lacks
+	Repair   Verb = "repair" // Repair undoes every fault.
+	// Recover acts like `holdfast topic recover`: the longest log becomes the leader, even if it lacks records.
+	Recover Verb = "recover"
 )
 
-// Action is one thing that is done to a testbed.
+// Action is one fault or repair, and the brokers to which it applies.
 type Action struct {
 	Verb          Verb
 	Broker, Other kafka.BrokerID
 }
 
-// Do does it in no time, or says why it cannot be done.
+// Do applies the action without advancing simulated time. It returns an error if the action is not possible in the
+// current state.
 func (t *Testbed) Do(a Action) error {
-	now := t.Look() // the last look at a process that is about to end
+	now := t.Look() // Take a snapshot first, to capture the last state of a process that the action ends.
 	switch a.Verb {
 	case Blackout:
 		for _, m := range t.machines {
@@ -137,10 +139,12 @@ func (t *Testbed) repair() {
 	}
 }
 
-// recoverAttempts is few: a decision must not wait, and meet another accident than the one that it was about.
+// recoverAttempts limits the retries of a forced election. It is small, so that a delayed election cannot hit a
+// later failure than the one it was meant for.
 const recoverAttempts = 20
 
-// recover has an operator ask for a forced election until it is done, or not needed.
+// recover requests a forced election of the broker with the longest log. It retries in the background until the
+// election succeeds or is not needed.
 func (t *Testbed) recover(now *Picture) error {
 	if !now.IsStranded() || !t.recovering.CompareAndSwap(false, true) {
 		return errors.New("a forced recovery is only for a partition that gets no leader although all brokers are back")

@@ -16,27 +16,29 @@ import (
 )
 
 const (
-	// quickLimit bounds a connection and a question that a broker answers at once.
+	// quickLimit is the timeout for connecting, and for requests that a broker answers immediately.
 	quickLimit = 30 * Step
-	// slowLimit bounds the others. It is longer than broker.session.timeout.ms: after it, a silent leader is replaced.
+	// slowLimit is the timeout for requests that may wait at the broker. It exceeds broker.session.timeout.ms, so
+	// an unresponsive leader has been replaced when it expires.
 	slowLimit  = 2500 * time.Millisecond
 	retryPause = 3 * Step
-	// answerBytesMax holds a fetch of all records.
+	// responseBytesMax limits the size of a response. It is large enough for a fetch of all records.
 	answerBytesMax = 4 << 20
 )
 
-// client speaks Kafka's protocol, one request at a time. A client library would keep its time limits by the real
-// clock, and would not tell of the refusals after which it tries again.
+// client is a minimal Kafka client that sends one request at a time. A client library would measure its timeouts by
+// the real clock, and would hide the errors after which it retries.
 type client struct {
 	name  string
 	net   vnet.Net
 	time  clock.Clock
 	conns map[kafka.BrokerID]net.Conn
-	asked kafka.BrokerID // for the leader, last
-	// leader is of the newest epoch that it has heard of.
+	asked kafka.BrokerID // lastAsked is the broker that next returned most recently.
+	// leader is the partition leader in the highest leader epoch that the client has seen.
 	leader kafka.BrokerID
 	epoch  int32
-	// software is what it calls itself on each connection; empty: it says nothing.
+	// software is the client software name sent in ApiVersions on each connection. If it is empty, no ApiVersions
+	// request is sent.
 	software string
 }
 
@@ -44,7 +46,7 @@ func (t *Testbed) client(host string) *client {
 	return &client{name: host, net: t.network.Host(host), time: t.time, conns: map[kafka.BrokerID]net.Conn{}, leader: kafka.NoBroker}
 }
 
-// ask sends a request to a broker. After an error the connection is closed.
+// request sends q to a broker and returns the response. After an error it closes the connection.
 func ask[R kmsg.Response](c *client, to kafka.BrokerID, q kmsg.Request, limit time.Duration) (answer R, err error) {
 	if c.conns[to] == nil {
 		if c.conns[to], err = c.net.Dial(addressOf(to), quickLimit); err != nil {
@@ -81,9 +83,9 @@ func (c *client) exchange(conn net.Conn, q kmsg.Request, answer kmsg.Response, l
 	if err := binary.Read(conn, binary.BigEndian, &size); err != nil {
 		return err
 	}
-	header := uint32(4) // the number of the request
+	header := uint32(4) // The response header starts with the correlation ID.
 	if q.IsFlexible() && q.Key() != kmsg.ApiVersions.Int16() {
-		header++ // and no tagged field
+		header++ // A flexible header has one more byte for its empty tagged fields.
 	}
 	if size < header || size > answerBytesMax {
 		return fmt.Errorf("an answer of %d bytes", size)
@@ -97,7 +99,7 @@ func (c *client) exchange(conn net.Conn, q kmsg.Request, answer kmsg.Response, l
 
 func (c *client) hangUp(id kafka.BrokerID) {
 	if conn := c.conns[id]; conn != nil {
-		_ = conn.Close() // it may be closed already
+		_ = conn.Close() // The connection may already be closed.
 		delete(c.conns, id)
 	}
 }
@@ -108,14 +110,14 @@ func (c *client) close() {
 	}
 }
 
-// next names the brokers in turn.
+// next returns the next broker ID in round-robin order.
 func (c *client) next() kafka.BrokerID {
 	c.asked = c.asked%Brokers + 1
 	return c.asked
 }
 
-// findLeader asks the next broker who leads, and returns how many live brokers that knows. One that is down or
-// behind changes nothing.
+// findLeader updates the partition leader with a Metadata request to the next broker, and returns the number of
+// live brokers in the response. A broker that is down or has stale metadata leaves the leader unchanged.
 func (c *client) findLeader() (live int) {
 	q := kmsg.NewPtrMetadataRequest()
 	q.Version, q.Topics = 8, []kmsg.MetadataRequestTopic{{Topic: new(Topic)}}
@@ -131,10 +133,10 @@ func (c *client) findLeader() (live int) {
 	return len(answer.Brokers)
 }
 
-// pause waits before the next attempt. It is false when there is to be none.
+// pause waits before a retry. It returns false if ctx has ended.
 func (c *client) pause(ctx context.Context) bool { return clock.Wait(ctx, c.time, retryPause, nil) }
 
-// errorOf is nil for Kafka's code 0.
+// errorOf converts a Kafka error code to an error, and returns nil for code 0.
 func errorOf(code int16) error {
 	if code == 0 {
 		return nil

@@ -7,27 +7,28 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// Disk is how a machine's disk answers.
+// Disk is the condition of a simulated disk.
 type Disk string
 
-// The conditions of a disk.
+// These are the conditions that a simulated disk can be in.
 const (
 	Sound   Disk = ""
 	Slow    Disk = "slow"
 	Hanging Disk = "hanging"
 )
 
-// SlowWrite is how long a Slow disk takes.
+// SlowWrite is how long a synchronous write takes on a Slow disk.
 const SlowWrite = 60 * Step
 
-// These files are written with O_DSYNC, so each write to them is a sync.
+// These files are written with O_DSYNC, so every write to them includes an fsync.
 const (
 	journalName = "holdfast.journal"
 	probeName   = "holdfast.probe"
 )
 
-// setDisk lets go of the writes that hang, if the disk no longer does. Only the journal and the probe take time: a start
-// would wait for dozens of other syncs.
+// setDisk changes the condition of the machine's disk, and releases any writes that were hanging. Only writes to
+// the journal and the probe file get a latency, because a broker's startup would otherwise wait for dozens of other
+// fsyncs.
 func (m *machine) setDisk(d Disk) {
 	if m.answers != nil && d == m.seen.Disk {
 		return

@@ -8,13 +8,14 @@ import (
 	"holdfast/internal/platform/vnet"
 )
 
-// gate is the network of one process. While it is shut, the process learns nothing and says nothing, as after
-// SIGSTOP: others can still connect, and what they send waits. Once it has ended, everything fails.
+// gate wraps the network of one broker process so that the process can be frozen. While the gate is shut, the
+// process neither sends nor receives, as after SIGSTOP: peers can still connect, and their data waits. Once the
+// gate has ended, every operation fails.
 type gate struct {
 	net vnet.Net
 
 	mu     sync.Mutex
-	opened chan struct{} // closed when it opens again or ends; nil: it is open
+	opened chan struct{} // opened is nil while the gate is open. Otherwise it is closed when the gate reopens or ends.
 	ended  bool
 }
 
@@ -42,14 +43,15 @@ func (g *gate) end() {
 	g.open()
 }
 
-// isOpen reports whether the process runs.
+// isOpen reports whether the process is running, that is, neither frozen nor ended.
 func (g *gate) isOpen() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.opened == nil && !g.ended
 }
 
-// pass waits while the gate is shut. Then it calls f, which does not wait, before the gate can shut again.
+// pass waits while the gate is shut, and then calls f before the gate can shut again. f must not block. pass
+// returns net.ErrClosed if the process has ended.
 func (g *gate) pass(f func()) error {
 	g.mu.Lock()
 	for g.opened != nil {
@@ -87,14 +89,15 @@ func (g *gate) Dial(address string, timeout time.Duration) (net.Conn, error) {
 	return g.admit(g.net.Dial(address, timeout))
 }
 
-// admit hands a new connection, or the reason why there is none, to the process.
+// admit waits until the gate is open, and then returns the new connection, wrapped in the gate, or the error from
+// connecting.
 func (g *gate) admit(c net.Conn, err error) (net.Conn, error) {
 	ended := g.wait()
 	switch {
 	case err != nil:
 		return nil, err
 	case ended != nil:
-		_ = c.Close() // the end of the process may have closed it
+		_ = c.Close() // The connection may already have been closed when the process ended.
 		return nil, ended
 	}
 	return gatedConn{c, g}, nil
@@ -130,8 +133,9 @@ func (c gatedConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// Close implements net.Conn. A frozen process gives up on nobody.
+// Close implements net.Conn. It waits while the process is frozen, because a frozen process cannot close
+// connections.
 func (c gatedConn) Close() error {
-	_ = c.gate.wait() // a process that has ended closes all the same
+	_ = c.gate.wait() // Close the connection even if the process has ended.
 	return c.Conn.Close()
 }

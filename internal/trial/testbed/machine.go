@@ -20,33 +20,33 @@ import (
 
 const (
 	dataDir = "/data"
-	// diskBytes is the size of a disk. Only what is written takes memory.
+	// diskBytes is the capacity of a simulated disk. Only written data uses memory.
 	diskBytes = 1 << 30
 )
 
-// machine is what one broker runs on.
+// machine is the simulated host of one broker: its clock, disk and process.
 type machine struct {
 	bed    *Testbed
 	id     kafka.BrokerID
 	secret auth.Secret
-	time   steppedClock // stands while the process is frozen
+	time   steppedClock // time is the machine's clock, which stops while the process is frozen.
 	disk   *vfs.Mem
 	starts uint64
-	// answers is closed when the condition of the disk changes.
+	// diskChanged is closed when the disk's condition changes, which releases hanging writes.
 	answers chan struct{}
-	// process is nil when there is none; seen.State says why.
+	// process is nil while no broker process exists. seen.State then gives the reason.
 	process *process
 	seen    Broker
-	// peeked is where the log ended when seen.Records were read.
+	// peeked identifies the state of the log from which seen.Records was read.
 	peeked logEnd
 }
 
-// process is one life of a broker.
+// process is one run of a broker, from its start to its exit.
 type process struct {
 	gate   *gate
 	cancel context.CancelFunc
-	node   atomic.Pointer[node.Node] // nil while it starts
-	failed atomic.Pointer[error]     // why it has ended by itself
+	node   atomic.Pointer[node.Node] // node is nil while the broker is starting.
+	failed atomic.Pointer[error]     // failed holds the error with which the broker exited by itself.
 }
 
 func newMachine(bed *Testbed, id kafka.BrokerID, secret auth.Secret) *machine {
@@ -57,7 +57,8 @@ func newMachine(bed *Testbed, id kafka.BrokerID, secret auth.Secret) *machine {
 	return m
 }
 
-// catchUp moves the machine's clock. After a freeze it jumps, as a process finds it after SIGCONT.
+// catchUp advances the machine's clock to `now`, unless the process is frozen. After a freeze the clock jumps, as
+// it does for a real process after SIGCONT.
 func (m *machine) catchUp(now time.Time) {
 	if m.seen.State != Frozen {
 		m.time.Advance(now.Sub(m.time.Now()))
@@ -79,7 +80,7 @@ func (m *machine) start() {
 	})
 }
 
-// run returns when the broker cannot go on, or ctx has ended.
+// run starts the broker, and returns when the broker fails or ctx ends.
 func (p *process) run(ctx context.Context, id kafka.BrokerID, settings map[string]string, o node.Options) (err error) {
 	if o.Config, err = settingsOf(id, settings); err != nil {
 		return err
@@ -95,11 +96,12 @@ func (p *process) run(ctx context.Context, id kafka.BrokerID, settings map[strin
 	}
 	err = errors.Join(n.Err(), ctx.Err())
 	p.cancel()
-	_ = n.Stop(ctx) // only its goroutines are left to end
+	_ = n.Stop(ctx) // ctx is already cancelled, so Stop only ends the broker's goroutines.
 	return err
 }
 
-// settingsOf are the defaults, where the brokers are, and some more.
+// settingsOf returns a lab broker's configuration: the defaults, the brokers' addresses, and the settings in
+// `more`.
 func settingsOf(id kafka.BrokerID, more map[string]string) (*config.Broker, error) {
 	var all []string
 	for other := kafka.BrokerID(1); other <= Brokers; other++ {
@@ -124,12 +126,12 @@ func (m *machine) freeze() {
 }
 
 func (m *machine) thaw() {
-	m.seen.State = Starting // until the next look
+	m.seen.State = Starting // The next snapshot changes the state to Running.
 	m.catchUp(m.bed.time.Now())
 	m.process.gate.open()
 }
 
-// kill is kill -9: the page cache stays, and the other ends of connections are told.
+// kill simulates kill -9. The page cache survives, and peers see their connections close.
 func (m *machine) kill() {
 	m.end(Killed, func() {
 		m.disk = m.disk.Kill()
@@ -137,7 +139,7 @@ func (m *machine) kill() {
 	})
 }
 
-// powerOff takes all that was not synced, and tells nobody.
+// powerOff simulates a power failure. All data that was not fsynced is lost, and peers are not notified.
 func (m *machine) powerOff() {
 	m.end(Off, func() {
 		m.disk = m.disk.CrashWith(vfs.CrashOptions{Seed: m.starts, Kind: vfs.CrashDrop})
@@ -147,7 +149,8 @@ func (m *machine) powerOff() {
 	m.seen.Records = slices.DeleteFunc(slices.Clone(m.seen.Records), func(c Cell) bool { return c.Offset >= m.seen.End })
 }
 
-// end stops the process before it takes its disk and its connections, so that it has no last word.
+// end freezes the process before `take` removes its disk and connections, so that the process cannot send anything
+// while it dies.
 func (m *machine) end(state State, take func()) {
 	if p := m.process; p != nil {
 		p.gate.shut()
@@ -159,7 +162,7 @@ func (m *machine) end(state State, take func()) {
 	m.seen.State, m.seen.Role, m.seen.Waiting = state, NoRole, 0
 }
 
-// fill leaves no byte free, or frees the disk again.
+// fill makes the disk completely full, or restores its capacity if `full` is false.
 func (m *machine) fill(full bool) {
 	m.seen.Full = full
 	if full {

@@ -9,10 +9,10 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// earliest asks ListOffsets for the log start.
+// earliest is the ListOffsets timestamp that requests the log start offset.
 const earliest = -2
 
-// member is a reader that keeps its place as a consumer does: it commits what it has read, and goes on from there.
+// member is a consumer with a group: it commits the offsets that it has read and resumes from them.
 type member struct {
 	reader
 	group string
@@ -25,19 +25,19 @@ func (m *member) run(ctx context.Context) {
 			continue
 		}
 		if m.findLeader(); m.leader != kafka.NoBroker {
-			_ = m.follow(ctx) // whatever has failed is tried again
+			_ = m.follow(ctx) // The loop retries after any error.
 			m.tally.reading(kafka.NoBroker)
 		}
 	}
 }
 
-// follow reads until something fails, or the reader is sent away.
+// follow consumes from the committed offset until a request fails or the consumer is told to stop.
 func (m *member) follow(ctx context.Context) error {
 	next, err := m.committed()
 	for err == nil && ctx.Err() == nil && !m.tally.staysAway() {
 		var cells []Cell
 		if cells, err = m.fetch(m.leader, next); errors.Is(err, kafka.ErrOffsetOutOfRange) {
-			next, err = m.logStart() // as with auto.offset.reset=earliest
+			next, err = m.logStart() // Behave like auto.offset.reset=earliest.
 			continue
 		}
 		if err != nil {
@@ -49,7 +49,7 @@ func (m *member) follow(ctx context.Context) error {
 		}
 		m.tally.found(false, cells)
 		next = cells[len(cells)-1].Offset + 1
-		for m.commit(next) != nil { // or it would read these records twice
+		for m.commit(next) != nil { // Retry until the commit succeeds, or these records would be read twice.
 			if !m.pause(ctx) {
 				return ctx.Err()
 			}
@@ -68,7 +68,7 @@ func (m *member) coordinator() (kafka.BrokerID, error) {
 	return kafka.BrokerID(answer.NodeID), errorOf(answer.ErrorCode)
 }
 
-// committed is 0 for a group without an offset.
+// committed fetches the group's committed offset. It returns 0 if the group has none.
 func (m *member) committed() (kafka.Offset, error) {
 	at, err := m.coordinator()
 	if err != nil {

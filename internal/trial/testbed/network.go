@@ -7,16 +7,16 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// PacketBytesMax is the largest message that a broker gets to the others while it loses large packets.
+// PacketBytesMax is the largest message that still reaches other brokers from a broker that loses large packets.
 const PacketBytesMax = 1400
 
-// Link joins two brokers. The first has the lower id.
+// PeerLink is the network link between two brokers. The lower broker ID comes first.
 type Link [2]kafka.BrokerID
 
-// Links are all of them.
+// PeerLinks lists all links between the three brokers.
 var Links = []Link{{1, 2}, {1, 3}, {2, 3}}
 
-// Way is one direction of a link.
+// Direction is one direction of the link between two brokers.
 type Way struct {
 	From kafka.BrokerID `json:"from"`
 	To   kafka.BrokerID `json:"to"`
@@ -24,7 +24,8 @@ type Way struct {
 
 func (l Link) ways() (there, back Way) { return Way{l[0], l[1]}, Way{l[1], l[0]} }
 
-// doToLink cuts or connects the link between the two brokers of an action, or its way from Broker to Other.
+// doToLink cuts or reconnects the link between the action's two brokers, in both directions or only from Broker to
+// Other.
 func (t *Testbed) doToLink(a Action) error {
 	l := Link{min(a.Broker, a.Other), max(a.Broker, a.Other)}
 	switch {
@@ -49,7 +50,8 @@ func (t *Testbed) setWayCut(w Way, cut bool) {
 	t.network.Cut(hostOf(w.From), hostOf(w.To), cut)
 }
 
-// cuts are the links that are cut in both directions, and the cut ways of the others.
+// cuts returns the links that are cut in both directions, and the cut direction of each link that is cut only one
+// way.
 func (t *Testbed) cuts() (links []Link, ways []Way) {
 	links, ways = []Link{}, []Way{}
 	for _, l := range Links {
@@ -65,7 +67,8 @@ func (t *Testbed) cuts() (links []Link, ways []Way) {
 	return links, ways
 }
 
-// loseLargePackets is about what a machine sends to the other brokers. Its clients are spared.
+// loseLargePackets starts or stops dropping the large packets that the machine sends to other brokers. Traffic to
+// clients is not affected.
 func (m *machine) loseLargePackets(lose bool) {
 	limit := 0
 	if m.seen.LosesLarge = lose; lose {

@@ -10,13 +10,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// outputLines is how many lines are kept.
+// outputLines is the number of broker log lines that are kept.
 const outputLines = 60
 
-// output is the end of the brokers' logs.
+// output holds the most recent log lines of all brokers.
 type output struct {
 	mu    sync.Mutex
-	lines []string // replaced, never changed
+	lines []string // lines is replaced on every change and never modified in place.
 }
 
 func (o *output) last() []string {
@@ -31,10 +31,11 @@ func (o *output) add(line string) {
 	o.lines = append(slices.Clone(o.lines[max(0, len(o.lines)+1-outputLines):]), line)
 }
 
-// logger is that of one process.
+// logger returns the logger for one broker process.
 func (o *output) logger(id kafka.BrokerID, of *gate) *slog.Logger {
 	withoutTime := func(groups []string, a slog.Attr) slog.Attr {
-		if len(groups) == 0 && a.Key == slog.TimeKey { // it would be the real time
+		// Omit the timestamp, which would show real time instead of simulated time.
+		if len(groups) == 0 && a.Key == slog.TimeKey {
 			return slog.Attr{}
 		}
 		return a
@@ -48,7 +49,8 @@ type processOutput struct {
 	gate *gate
 }
 
-// Write takes one line. The goroutines of a killed process complain about its disk, which a real one could not.
+// Write records one log line, unless the process is frozen or has ended. The goroutines of a killed process log
+// disk errors, which a real killed process could not do.
 func (p processOutput) Write(line []byte) (int, error) {
 	if p.gate.isOpen() {
 		p.to.add(fmt.Sprintf("broker %d: %s", p.id, strings.TrimSpace(string(line))))

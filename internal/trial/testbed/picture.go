@@ -10,85 +10,91 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-// CellsShown is how many records of the end of each log a Picture has.
+// RecordsShown is how many records from the end of each log a Snapshot includes.
 const CellsShown = 16
 
-// State is how a broker's process is.
+// State is the state of a broker's process.
 type State string
 
-// The states.
+// These are the states that a broker's process can be in.
 const (
 	Starting State = "starting"
 	Running  State = "running"
 	Frozen   State = "frozen"
 	Killed   State = "killed"
-	Off      State = "off"    // its machine has no power
-	Exited   State = "exited" // by itself
+	Off      State = "off"    // The broker's machine has no power.
+	Exited   State = "exited" // The broker has exited by itself.
 )
 
-// Role is what a broker takes itself for.
+// Role is the role that a broker believes it has for the partition.
 type Role string
 
-// The roles.
+// These are the roles that a broker can have for the partition.
 const (
 	NoRole    Role = ""
 	Leader    Role = "leader"
-	Suspended Role = "suspended" // it leads and takes no writes, because it hears no controller
+	Suspended Role = "suspended" // A suspended leader accepts no writes, for example because it cannot reach the controller.
 	Follower  Role = "follower"
 )
 
-// Broker is one broker. If it does not run, it holds what it was last seen to hold; without power, what it had synced.
+// Broker is the observed state of one broker. For a broker that is not running it shows the last observed log, and
+// after a power failure only the fsynced part.
 type Broker struct {
 	ID    kafka.BrokerID    `json:"id"`
 	State State             `json:"state"`
-	Exit  string            `json:"exit"` // why it has Exited
+	Exit  string            `json:"exit"` // Exit is the error message of a broker in the state Exited.
 	Full  bool              `json:"full"`
 	Disk  Disk              `json:"disk"`
 	Role  Role              `json:"role"`
-	Epoch kafka.LeaderEpoch `json:"epoch"` // of its role
-	// LosesLarge: its large packets do not arrive at the other brokers.
+	Epoch kafka.LeaderEpoch `json:"epoch"` // Epoch is the leader epoch in which the broker has its Role.
+	// LosesLarge is true if the broker's large packets do not reach the other brokers.
 	LosesLarge bool `json:"loses_large"`
-	// The ends are exclusive.
+	// End, Durable and HighWatermark are exclusive: the log end offset, the end of the fsynced records, and the
+	// high watermark.
 	End           kafka.Offset `json:"end"`
 	Durable       kafka.Offset `json:"durable"`
 	HighWatermark kafka.Offset `json:"high_watermark"`
-	// Waiting is how many writes wait for their answer here.
+	// Waiting is the number of produce requests that wait for a response at this broker.
 	Waiting int    `json:"waiting"`
 	Records []Cell `json:"records"`
 }
 
-// Partition is what the cluster has decided.
+// Partition is the partition's state in the cluster metadata.
 type Partition struct {
 	Leader    kafka.BrokerID    `json:"leader"`
 	Epoch     kafka.LeaderEpoch `json:"epoch"`
 	InSync    []kafka.BrokerID  `json:"in_sync"`
 	MinInSync int               `json:"min_in_sync"`
-	// Distrusted may have lost records that they had reported, and are not elected.
+	// Distrusted lists the replicas that may have lost records that they had reported as stored. They are not
+	// elected leader.
 	Distrusted []kafka.BrokerID `json:"distrusted"`
-	Demoted    kafka.BrokerID   `json:"demoted"` // NoBroker: none is
-	CutOff     bool             `json:"cut_off"` // it is demoted for its links, not as slow
-	// Broken are the links that the controller has found broken.
+	// Demoted is the broker that is kept out of leadership and the ISR, or NoBroker.
+	Demoted kafka.BrokerID `json:"demoted"`
+	// CutOff is true if the broker is demoted for broken links and not for slowness.
+	CutOff bool `json:"cut_off"`
+	// Broken lists the links between brokers that the controller considers broken.
 	Broken []Link `json:"broken"`
 }
 
-// Picture is a testbed at one moment. Its slices are never changed.
+// Snapshot is the state of the lab cluster and its clients at one moment. Its slices are never modified.
 type Picture struct {
-	At time.Duration `json:"-"` // of the testbed's time
-	// Ready: the topic is there, and the writer can begin.
+	At time.Duration `json:"-"` // At is the simulated time since the cluster started.
+	// Ready is true once the topic exists and the producer can begin.
 	Ready     bool      `json:"ready"`
 	Partition Partition `json:"partition"`
 	Brokers   []Broker  `json:"brokers"`
-	Cut       []Link    `json:"cut"` // in both directions
+	Cut       []Link    `json:"cut"` // Cut lists the links that are cut in both directions.
 	CutOneWay []Way     `json:"cut_one_way"`
 	Writer    Writer    `json:"writer"`
 	Reader    Reader    `json:"reader"`
 	Count     Count     `json:"count"`
 	Output    []string  `json:"output"`
-	// SeenWriter is what the brokers report of the writer, with Options.Signs; nil: it is not known.
+	// SeenWriter is the brokers' evidence of records that the producer dropped. It is nil if that is unknown or
+	// Options.TrackDrops is off.
 	SeenWriter *signs.Producer `json:"-"`
 }
 
-// Broker is the one with an id, or the zero one.
+// Broker returns the broker with the given ID, or the zero value if there is none.
 func (p *Picture) Broker(id kafka.BrokerID) Broker {
 	if id < 1 || int(id) > len(p.Brokers) {
 		return Broker{}
@@ -96,22 +102,23 @@ func (p *Picture) Broker(id kafka.BrokerID) Broker {
 	return p.Brokers[id-1]
 }
 
-// All reports whether something is true of every broker.
+// All reports whether the predicate `is` holds for every broker.
 func (p *Picture) All(is func(Broker) bool) bool {
 	return !slices.ContainsFunc(p.Brokers, func(b Broker) bool { return !is(b) })
 }
 
-// IsStranded reports whether all brokers are back, and only an operator can give the partition a leader.
+// IsStranded reports whether all brokers are running but the partition can get a leader only through a forced
+// recovery.
 func (p *Picture) IsStranded() bool {
 	trusted := Brokers - len(p.Partition.Distrusted)
 	return p.Partition.Leader == kafka.NoBroker && trusted <= Brokers-p.Partition.MinInSync &&
 		p.All(func(b Broker) bool { return b.State == Running })
 }
 
-// Look returns the picture of now.
+// Snapshot returns the current state of the cluster and its clients.
 func (t *Testbed) Look() Picture {
 	p := Picture{At: t.time.Since(t.began), Output: t.output.last(), SeenWriter: t.seenWriter.Load()}
-	// The clients come first, so that the brokers are not shown without a record that they have acknowledged.
+	// Read the clients' state first, so that no broker is shown without a record that it has acknowledged.
 	t.tally.show(&p)
 	for _, m := range t.machines {
 		if peeked, ok := m.look(); ok && peeked.MetadataOffset >= t.metadataOffset {
@@ -130,7 +137,7 @@ func (t *Testbed) Look() Picture {
 	return p
 }
 
-// logEnd tells whether a log has changed.
+// logEnd holds a log's offset range and last leader epoch. Comparing two values shows whether the log has changed.
 type logEnd struct {
 	known bool
 	start kafka.Offset
@@ -138,7 +145,8 @@ type logEnd struct {
 	epoch kafka.LeaderEpoch
 }
 
-// look brings seen up to date, and returns what the broker says if it runs.
+// refresh updates m.seen from the broker, and returns the broker's view of the partition. It returns false if the
+// broker is not running or has no such view yet.
 func (m *machine) look() (node.Peeked, bool) {
 	if m.process == nil || m.seen.State == Frozen {
 		return node.Peeked{}, false
@@ -162,7 +170,7 @@ func (m *machine) look() (node.Peeked, bool) {
 	if now := (logEnd{known: true, start: r.LogStart, end: r.LogEnd, epoch: peeked.LastEpoch}); now != m.peeked {
 		cells, err := lastCells(peeked)
 		if err != nil {
-			return peeked, true // it was cut meanwhile: the next look sees what is left
+			return peeked, true // The log was truncated during the read. The next refresh sees what remains.
 		}
 		m.seen.Records, m.peeked = cells, now
 	}

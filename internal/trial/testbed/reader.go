@@ -12,16 +12,17 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// fetchWait is how long the leader may keep the reader waiting for records.
+// fetchWait is the consumer's fetch.max.wait.ms.
 const fetchWait = 500 * time.Millisecond
 
-// Cell is a record in a log.
+// LogRecord identifies one record in a log by its offset and its number.
 type Cell struct {
 	Offset kafka.Offset `json:"offset"`
-	Number int          `json:"number"` // that the writer gave it, from 1
+	Number int          `json:"number"` // Number is the record's position in the producer's send order, starting at 1.
 }
 
-// batchOf is a batch of one record, whose value is its number. A large one has a key that fills a packet.
+// batchOf builds a batch with one record, whose value is `number`. If `large` is true, the record gets a key that
+// fills a whole packet.
 func batchOf(number int, large bool, from *record.Producer, at time.Time) ([]byte, error) {
 	var key []byte
 	if large {
@@ -32,7 +33,8 @@ func batchOf(number int, large bool, from *record.Producer, at time.Time) ([]byt
 	return builder.Build(nil)
 }
 
-// cellsOf reads whole batches. A fetch that is full may end in the middle of one.
+// recordsOf decodes the records of all complete batches. It ignores a partial batch at the end, which a full fetch
+// response may contain.
 func cellsOf(batches []byte) (cells []Cell, err error) {
 	for len(batches) >= record.HeaderSize {
 		h, err := record.ParseHeader(batches)
@@ -59,8 +61,8 @@ func cellsOf(batches []byte) (cells []Cell, err error) {
 	return cells, nil
 }
 
-// reader follows the log. After anything has happened to its leader it reads the log again from the start: that
-// it had a record once does not show that the record is still there.
+// reader is a consumer without a group. After any fetch error or leader change it reads the log again from the
+// start, because a record that it has read once may have been lost since.
 type reader struct {
 	*client
 	tally *tally
@@ -75,7 +77,7 @@ func (r *reader) run(ctx context.Context) {
 	}
 }
 
-// follow reads from one leader for as long as that works.
+// follow reads the log from offset 0 on the current leader, until a fetch fails or the leader epoch changes.
 func (r *reader) follow(ctx context.Context) {
 	defer r.tally.reading(kafka.NoBroker)
 	leader, epoch := r.leader, r.epoch
@@ -87,7 +89,7 @@ func (r *reader) follow(ctx context.Context) {
 		r.tally.reading(leader)
 		r.tally.found(next == 0, cells)
 		if len(cells) == 0 {
-			r.findLeader() // one that is cut off does not know that it was replaced
+			r.findLeader() // Refresh the metadata, because an isolated leader does not know that it was replaced.
 			continue
 		}
 		next = cells[len(cells)-1].Offset + 1

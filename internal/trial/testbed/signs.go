@@ -16,7 +16,8 @@ import (
 
 const signsEvery = 20 * Step
 
-// watchSigns asks the brokers in turn what holdfast producer list asks them.
+// watchDrops polls the brokers round-robin for evidence that the producer has dropped records, with the request
+// that `holdfast producer list` uses.
 func (t *Testbed) watchSigns(ctx context.Context) {
 	c := t.client(operatorHost)
 	defer c.close()
@@ -25,7 +26,8 @@ func (t *Testbed) watchSigns(ctx context.Context) {
 	}
 }
 
-// askAboutWriter is nil unless every broker has told what it has seen.
+// fetchDropEvidence returns the cluster's report about the lab's producer. It returns nil if there is no report, or
+// if any broker failed to contribute.
 func (c *client) askAboutWriter(broker kafka.BrokerID) (found *signs.Producer) {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(wire.RouteTag, kbin.AppendCompactString(nil, admin.ProducersRoute))

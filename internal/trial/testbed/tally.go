@@ -12,55 +12,62 @@ import (
 	"holdfast/internal/trial/history"
 )
 
-// RecordsMax bounds the memory of a testbed, and the reader's work after each fault.
+// RecordsMax limits how many records the producer writes. It bounds the lab's memory, and how much the consumer
+// rereads after each fault.
 const RecordsMax = 10_000
 
-// Count is the counter. An acknowledged record that is neither present nor lost waits for the reader.
+// Count holds the record counts that the lab displays. An acknowledged record that is neither present nor lost has
+// not been read yet.
 type Count struct {
 	Acknowledged int `json:"acknowledged"`
-	// Present are those of them that the reader has found since it last began at the start.
+	// Present is the number of acknowledged records that the consumer has found since it last started from the
+	// beginning of the log.
 	Present int `json:"present"`
-	// Lost are the numbers of those that it has found later records in place of.
+	// Lost lists the numbers of acknowledged records in whose place the consumer found later records.
 	Lost []int `json:"lost"`
-	// Doubled is how many records it has found a second time. A writer that is not idempotent causes that.
+	// Duplicates is the number of records that the consumer found a second time. A producer that is not idempotent
+	// can cause them.
 	Doubled int `json:"doubled"`
 }
 
-// Writer is what the writer does. Records 1 to Count.Acknowledged have their acknowledgement.
+// Writer is the state of the lab's producer. Records 1 to Count.Acknowledged have been acknowledged.
 type Writer struct {
-	// Pending is the number of the record that waits for one; 0: none.
+	// Pending is the number of the record that awaits its acknowledgement, or 0 if there is none.
 	Pending int            `json:"pending"`
 	To      kafka.BrokerID `json:"to"`
-	// Attempts are those for the last record; Failure says why the last of them has failed that did.
+	// Attempts counts the attempts to send the latest record. Failure describes the last attempt that failed.
 	Attempts int    `json:"attempts"`
 	Failure  string `json:"failure"`
-	// GivenUp is the number of the last record if it has dropped that; 0: it has not.
+	// Dropped is the number of the latest record if the producer has dropped it, and 0 otherwise.
 	GivenUp int `json:"given_up"`
-	// Idle: it has nothing to do.
+	// Idle is true if the producer has no record left to send.
 	Idle bool `json:"idle"`
 }
 
-// Reader is what the reader has.
+// Reader is the state of the lab's consumer.
 type Reader struct {
-	From    kafka.BrokerID `json:"from"` // NoBroker: it looks for a leader
+	// From is the broker that the consumer fetches from, or NoBroker while it looks for the leader.
+	From    kafka.BrokerID `json:"from"`
 	Records []Cell         `json:"records"`
-	Away    bool           `json:"away"` // it has stopped, after its last commit
+	Away    bool           `json:"away"` // Away is true if the consumer has stopped, after committing all that it read.
 }
 
-// tally is what the writer was told and what the reader has found. It is safe for concurrent use.
+// tally tracks the producer's acknowledgements and the records that the consumer has found. It is safe for
+// concurrent use.
 type tally struct {
-	more chan struct{} // holds one: wanted has grown
+	more chan struct{} // more has a buffer of one and signals that `wanted` has increased.
 
 	mu      sync.Mutex
 	ready   bool
 	wanted  int
-	doomed  int // the record that the writer is to give up
+	doomed  int // toDrop is the number of the record that the producer must drop at its next failure.
 	writer  Writer
-	offsets []kafka.Offset // that the acknowledgements named
+	offsets []kafka.Offset // offsets holds the offset of each acknowledged record.
 	from    kafka.BrokerID
-	// sentAway is what the reader is told, and away what it has done.
+	// stopRequested is true if the consumer has been told to stop, and `away` is true once it has stopped.
 	sentAway, away bool
-	// Of the reader's present pass: the records, the highest number, and how many differ.
+	// These fields describe the consumer's current pass over the log: the records read, the highest record number,
+	// and the count of distinct records.
 	log      []Cell
 	highest  int
 	distinct int
@@ -88,7 +95,7 @@ func (t *tally) want() error {
 	return nil
 }
 
-// take waits until a record is wanted, and returns its number.
+// take waits until another record has been requested, and returns its number. ok is false if ctx has ended.
 func (t *tally) take(ctx context.Context) (number int, ok bool) {
 	for ctx.Err() == nil {
 		t.with(func() {
@@ -116,7 +123,7 @@ func (t *tally) sending(to kafka.BrokerID) {
 
 func (t *tally) failed(why string) { t.with(func() { t.writer.Failure = why }) }
 
-// giveUpIfTold reports whether the pending record is dropped.
+// dropIfRequested drops the pending record if DropPending asked for that, and reports whether it did.
 func (t *tally) giveUpIfTold() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -134,7 +141,8 @@ func (t *tally) acknowledged(at kafka.Offset) {
 
 func (t *tally) reading(from kafka.BrokerID) { t.with(func() { t.from = from }) }
 
-// staysAway is for a reader that has committed all that it has read.
+// isStopped applies a pending stop or start request, and reports whether the consumer is stopped. The consumer
+// calls it only when it has committed all that it read.
 func (t *tally) staysAway() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -142,7 +150,7 @@ func (t *tally) staysAway() bool {
 	return t.away
 }
 
-// found takes the next records of the log, or its first ones.
+// found adds the records that the consumer has just read. If fromStart is true, they begin a new pass over the log.
 func (t *tally) found(fromStart bool, cells []Cell) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -154,7 +162,8 @@ func (t *tally) found(fromStart bool, cells []Cell) {
 		if c.Number <= t.highest {
 			continue
 		}
-		// Record 5 was sent after record 4 was acknowledged. So where 5 follows 3, 4 is gone.
+		// A record is sent only after the previous one was acknowledged. So if record 5 follows record 3, record 4
+		// was lost.
 		for passed := t.highest + 1; passed < c.Number && passed <= len(t.offsets); passed++ {
 			t.lost[passed] = true
 		}
@@ -164,7 +173,7 @@ func (t *tally) found(fromStart bool, cells []Cell) {
 	}
 }
 
-// show fills in the clients' part of a picture.
+// fillSnapshot copies the state of the producer and the consumer into p.
 func (t *tally) show(p *Picture) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -174,12 +183,13 @@ func (t *tally) show(p *Picture) {
 	p.Count = Count{Acknowledged: len(t.offsets), Present: t.distinct, Doubled: len(t.log) - t.distinct,
 		Lost: slices.AppendSeq([]int{}, maps.Keys(t.lost))}
 	slices.Sort(p.Count.Lost)
-	if t.highest > len(t.offsets) { // the reader has it before the writer has its answer
+	if t.highest > len(t.offsets) { // The consumer has read a record whose acknowledgement has not reached the producer yet.
 		p.Count.Present--
 	}
 }
 
-// judge gives the checker of holdfast verify the acknowledgements and the reader's pass, as the whole log.
+// verify runs the checker of `holdfast verify` on the acknowledgements, and treats the consumer's current pass as
+// the whole log.
 func (t *tally) judge(idempotent bool) history.Report {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -17,13 +17,14 @@ import (
 )
 
 const (
-	// Brokers is how many there are. Their ids begin at 1.
+	// Brokers is the number of brokers in the lab cluster. Their IDs begin at 1.
 	Brokers = 3
-	// Preferred is the first leader.
+	// Preferred is the ID of the partition's preferred leader, which is also its first leader.
 	Preferred = 1
-	// Topic has one partition, with a replica on every broker.
+	// Topic is the name of the lab's topic. It has one partition, with a replica on every broker.
 	Topic = "orders"
-	// Step is the time that one Tick lets pass. A message and a sync each take one, so that every hop can be seen.
+	// Step is the simulated time that one Tick advances. A network message and an fsync each take one Step, so that
+	// every hop is visible.
 	Step = 10 * time.Millisecond
 
 	writerHost   = "writer"
@@ -31,38 +32,39 @@ const (
 	operatorHost = "operator"
 )
 
-// Options are what a Testbed is made of.
+// Options configures a lab Cluster.
 type Options struct {
-	// Clock is the real one.
+	// Clock is the real clock, not the simulated one.
 	Clock   clock.Clock
 	Version string
-	// Settings are those of the topic that differ from the defaults.
+	// Settings holds the topic's non-default settings.
 	Settings map[string]string
-	// Acks is what the writer asks for: 1, or -1 for all. With all it is idempotent.
+	// Acks is the producer's acks setting: 1, or -1 for all. With acks=all the producer is idempotent.
 	Acks int16
-	// Group makes the reader a consumer that commits, and never reads a record again; empty: it is none.
+	// Group, if not empty, is the consumer's group. The consumer then commits offsets and never rereads a record.
 	Group string
-	// Brokers are the settings of the brokers that differ from the defaults.
+	// Brokers holds the brokers' non-default settings.
 	Brokers map[string]string
-	// Signs has the brokers follow the writer's refused records, and fills Picture.SeenWriter.
+	// TrackDrops makes the brokers track the producer's refused records, and fills in Snapshot.SeenWriter.
 	Signs bool
 }
 
-// Testbed is a cluster and its clients.
+// Cluster is a simulated three-broker cluster with one producer and one consumer.
 type Testbed struct {
 	o        Options
-	time     steppedClock // of the network and the clients
+	time     steppedClock // time is the simulated clock of the network and the clients.
 	began    time.Time
 	network  *vnet.Mem
 	machines []*machine
 	cut      map[Way]bool
 	output   *output
 	tally    *tally
-	// partition is the newest that any broker has known.
+	// partition is the newest partition state that any broker has reported.
 	partition      Partition
 	metadataOffset kafka.Offset
 	recovering     atomic.Bool
-	// largeRecords is set while a broker loses large packets: the usual records would pass.
+	// largeRecords is set while a broker loses large packets. The producer then writes large records, because small
+	// ones would get through.
 	largeRecords atomic.Bool
 	seenWriter   atomic.Pointer[signs.Producer]
 
@@ -71,7 +73,7 @@ type Testbed struct {
 	running sync.WaitGroup
 }
 
-// New starts the brokers and their clients. They get on as Tick is called. The caller calls Close.
+// New starts the brokers and their clients, which make progress only as Tick is called. The caller must call Close.
 func New(ctx context.Context, o Options) *Testbed {
 	began := o.Clock.Now()
 	t := &Testbed{o: o, time: steppedClock{clock.NewSim(began)}, cut: map[Way]bool{}, tally: newTally()}
@@ -94,7 +96,7 @@ func New(ctx context.Context, o Options) *Testbed {
 		read = (&member{reader: r, group: o.Group}).run
 	}
 	if o.Signs {
-		w.software = "holdfast-lab" // brokers follow no client without a name
+		w.software = "holdfast-lab" // Brokers track dropped records only for clients that send a software name.
 		t.running.Go(func() { t.watchSigns(t.ctx) })
 	}
 	t.running.Go(func() { w.run(t.ctx) })
@@ -102,7 +104,7 @@ func New(ctx context.Context, o Options) *Testbed {
 	return t
 }
 
-// Tick lets one Step pass.
+// Tick advances simulated time by one Step.
 func (t *Testbed) Tick() {
 	for _, m := range t.machines {
 		m.catchUp(t.time.Now().Add(Step))
@@ -110,16 +112,18 @@ func (t *Testbed) Tick() {
 	t.time.Advance(Step)
 }
 
-// Write has the writer send one more record, after those that it has been asked for.
+// Write queues one more record for the producer. It fails after RecordsMax records.
 func (t *Testbed) Write() error { return t.tally.want() }
 
-// GiveUp has the writer drop its pending record at its next failure. A later Write sends that record again.
+// DropPending makes the producer drop its unacknowledged record at the next failure. A later Write sends that
+// record again.
 func (t *Testbed) GiveUp() { t.tally.with(func() { t.tally.doomed = t.tally.writer.Pending }) }
 
-// Judge also finds records that have moved or changed their order. It is for when the reader has the last record.
+// Verify checks the records with the checker of `holdfast verify`, which also detects changed offsets and
+// reordering. Call it after the consumer has read the last record.
 func (t *Testbed) Judge() history.Report { return t.tally.judge(t.o.Acks == AcksAll) }
 
-// Close ends everything, and returns when the last goroutine has.
+// Close stops the brokers and clients, and returns when all their goroutines have exited.
 func (t *Testbed) Close() {
 	t.cancel()
 	for _, m := range t.machines {
@@ -136,7 +140,7 @@ func (t *Testbed) Close() {
 		case <-ended:
 			return
 		default:
-			// Some of them wait for a time limit.
+			// Keep advancing time, because some goroutines wait for a simulated timeout.
 			for range 10 {
 				t.Tick()
 			}
@@ -145,10 +149,10 @@ func (t *Testbed) Close() {
 	}
 }
 
-// steppedClock is a clock that is moved by hand, for programs with goroutines.
+// steppedClock is a manually advanced clock that suits code with goroutines.
 type steppedClock struct{ *clock.Sim }
 
-// AfterFunc implements clock.Clock: f may wait, so it does not run inside Advance.
+// AfterFunc implements clock.Clock. It runs f in a new goroutine, because f may block and must not hold up Advance.
 func (c steppedClock) AfterFunc(d time.Duration, f func()) clock.Timer {
 	return c.Sim.AfterFunc(d, func() { go f() })
 }

@@ -13,19 +13,20 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// AcksAll is acks=all.
+// AcksAll is the protocol value for acks=all.
 const AcksAll = -1
 
 var errNoLeader = errors.New("no leader")
 
-// writer makes the topic, and writes the records that are wanted.
+// writer is the lab's producer. It creates the topic and sends the records requested with Cluster.Write.
 type writer struct {
 	*client
 	tally    *tally
 	acks     int16
 	settings map[string]string
-	large    *atomic.Bool // a record takes more than one packet
-	// producer makes it idempotent; nil: it has no id.
+	large    *atomic.Bool // large is set while records must be larger than one packet.
+	// producer holds the producer ID, epoch and sequence of an idempotent producer. It is nil while there is no
+	// producer ID.
 	producer *record.Producer
 }
 
@@ -42,9 +43,9 @@ func (w *writer) run(ctx context.Context) {
 	}
 }
 
-// prepare does all that precedes the first record.
+// prepare creates the topic, finds its leader, and obtains a producer ID if one is needed.
 func (w *writer) prepare() error {
-	if live := w.findLeader(); live < Brokers { // or else the preferred one may be passed over
+	if live := w.findLeader(); live < Brokers { // Wait for all brokers, or the preferred leader might not be elected.
 		return errNoLeader
 	}
 	topic := kmsg.NewCreateTopicsRequestTopic()
@@ -68,7 +69,7 @@ func (w *writer) prepare() error {
 	return w.identify()
 }
 
-// identify gets a producer id where one is needed.
+// initProducerID sends InitProducerId if the producer uses acks=all and has no producer ID yet.
 func (w *writer) identify() error {
 	if w.acks != AcksAll || w.producer != nil {
 		return nil
@@ -86,7 +87,7 @@ func (w *writer) identify() error {
 	return nil
 }
 
-// write sends a record until it is acknowledged.
+// write retries a record until it is acknowledged, it is dropped on request, or ctx ends.
 func (w *writer) write(ctx context.Context, number int) {
 	for {
 		w.tally.sending(w.leader)
@@ -125,14 +126,14 @@ func (w *writer) send(number int) (kafka.Offset, error) {
 	err = errorOf(p.ErrorCode)
 	switch {
 	case errors.Is(err, kafka.ErrOutOfOrderSequenceNumber), errors.Is(err, kafka.ErrUnknownProducerID):
-		w.producer = nil // the log has lost its earlier records
+		w.producer = nil // The log has lost this producer's earlier records, so get a new producer ID.
 	case err == nil && w.producer != nil:
 		w.producer.BaseSequence++
 	}
 	return kafka.Offset(p.BaseOffset), err
 }
 
-// explain says why an attempt has failed.
+// explain describes in plain words why a produce attempt to the broker `to` failed.
 func explain(to kafka.BrokerID, err error) string {
 	code, refused := errors.AsType[kafka.ErrorCode](err)
 	switch {

@@ -11,8 +11,8 @@ import (
 	"holdfast/internal/trial/history"
 )
 
-// Check reads every partition anew, from the first record of the run to the end, and judges. The writers have
-// stopped. What is not read when the context ends is undecided.
+// Check reads every partition again, from the run's first record to the log end, and returns the verdict. Writing
+// must have stopped. Records that are not yet read when ctx ends are undecided.
 func (w *Witness) Check(ctx context.Context) Verdict {
 	reads := w.beginReads()
 	var running sync.WaitGroup
@@ -29,20 +29,21 @@ func (w *Witness) Check(ctx context.Context) Verdict {
 	return w.verdictLocked(findings)
 }
 
-// read is the complete read of one partition.
+// partitionRead is the final, complete read of one partition.
 type read struct {
 	w     *Witness
 	lane  *lane
 	final *history.FinalRead
-	// floor is behind the latest record that was acknowledged or read. A log keeps its order, so a read that
-	// gets there has passed every place where an earlier record can be.
+	// floor is the offset after the latest record that was acknowledged or read. A log preserves order, so a read
+	// that reaches floor has passed every offset where an earlier record can be.
 	floor kafka.Offset
 
-	at         *seat // nil: to be asked for, with the ends of the log
-	end        kafka.Offset
-	reach      history.Reach
-	shortSince time.Time // since when all replicas agree on an end below floor; zero: they do not
-	failure    error     // why the read has given up
+	at    *seat // location is nil if the leader and the log's start and end offsets have to be requested again.
+	end   kafka.Offset
+	reach history.Reach
+	// shortSince is the time since which all replicas have agreed on a log end below floor, or zero if they do not.
+	shortSince time.Time
+	failure    error // failure is the error that ended the read early.
 }
 
 func (w *Witness) beginReads() (reads []*read) {
@@ -56,7 +57,8 @@ func (w *Witness) beginReads() (reads []*read) {
 	return reads
 }
 
-// floor is that of a read. Only a run that has written had a tail reader.
+// floor returns the offset that the final read has to reach. `tailed` is true if this run wrote records, and
+// therefore also read the partition while writing.
 func (l *lane) floor(tailed bool) int64 {
 	if tailed {
 		return max(l.behindAck, l.next)
@@ -97,7 +99,7 @@ func (r *read) run(ctx context.Context) {
 	}
 }
 
-// step reads on, or finds that the log has nothing more.
+// step fetches the next records, or establishes that the log has no more.
 func (r *read) step(ctx context.Context) error {
 	if r.at == nil {
 		if err := r.askEnds(ctx); err != nil {
@@ -140,8 +142,8 @@ func (r *read) askEnds(ctx context.Context) error {
 	return nil
 }
 
-// confirmShort returns nil when a log that ends below floor will not get its records back. A leader that has just
-// started, or waits for a follower, may name an end below what it has.
+// confirmShort returns nil once it is certain that a log that ends below floor will not get its records back. A
+// leader that has just started, or that waits for a follower, may report an end offset below what it has stored.
 func (r *read) confirmShort(ctx context.Context) error {
 	if err := r.w.topic.unanimous(ctx, r.at); err != nil {
 		return fmt.Errorf("the log ends at %d and not at %d, but %w", r.end, r.floor, err)

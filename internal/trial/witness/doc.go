@@ -1,17 +1,20 @@
-// Package witness writes records to any cluster that speaks Kafka's protocol, reads them back, and has package
-// history judge what it saw.
+// Package verifier implements `holdfast verify`. It writes records to any cluster that speaks the Kafka protocol,
+// reads them back, and has package history check the result.
 //
-// Each partition has a writer of its own, so that counters and offsets grow together and the checker folds them.
-// Writes go through franz-go's producer, as those of any program. Reads are single requests on other connections:
-// a consumer would move its position by itself where a log was cut, and that is what has to be seen.
+// Each partition has its own sequence of record counters, so that counters and offsets grow together and the
+// checker can compress them. Writes use the franz-go producer, as an application would. Reads are individual Fetch
+// requests on separate connections, because a consumer would silently reset its position after a log truncation,
+// which is exactly what has to be detected.
 //
 // # Invariants
 //
-//  1. Only what a read has proved is called lost. What it could not reach is undecided, and then so is the result.
-//  2. A record that is not this run's is never judged.
-//  3. Memory is bounded: by the records without an answer, and by historyMax.
+//   - A record is reported as lost only if a read has proved the loss. Records that the read could not reach are
+//     undecided, and then so is the result.
+//   - Records that this run did not write are never judged.
+//   - Memory is bounded by the limit on unacknowledged records and by historyMax.
 //
 // # Locks
 //
-// Witness.mu guards the checker and the lanes. Under it only the lock of the file's Writer is taken, and nothing waits.
+// Verifier.mu guards the checker and the per-partition state. While it is held, only the lock of the ackfile.Writer
+// is taken, and nothing blocks.
 package witness

@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/trial/history"
 )
 
-// Recall reads the file of an earlier run, for Check.
+// FromFile loads the acknowledgement file of an earlier run, and returns a Verifier on which Check can be called.
 func Recall(ctx context.Context, o Options, file *ackfile.Reader) (*Witness, error) {
 	h := file.Header
 	t, err := openTopic(o, h.Topic, identity{cluster: h.ClusterID, topic: h.TopicID})
@@ -58,7 +58,8 @@ func (w *Witness) recallLocked(ctx context.Context, file *ackfile.Reader) error 
 	}
 }
 
-// assumeSentLocked has every record up to the counter count as sent. The file names only those that were acknowledged.
+// assumeSentLocked registers every record up to `counter` as sent. This is needed because the file lists only
+// acknowledged records.
 func (w *Witness) assumeSentLocked(ctx context.Context, l *lane, counter uint32) error {
 	for l.sent <= int64(counter) && ctx.Err() == nil {
 		w.invokeLocked(l)

@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/trial/history"
 )
 
-// tail reads a partition while it is written: what a consumer was given must still be there in the end.
+// tail reads a partition while it is being written. Every record that a consumer could read must still be there in
+// the final check.
 func (w *Witness) tail(ctx context.Context, l *lane) {
 	var at *seat
 	for ctx.Err() == nil {
@@ -40,7 +41,8 @@ func (w *Witness) setTrouble(l *lane, err error) {
 	l.trouble = err
 }
 
-// follow reads once, and reports whether there is more to read.
+// follow fetches once from the partition, passes the records to the checker, and reports whether more are
+// available.
 func (w *Witness) follow(ctx context.Context, l *lane, at *seat) (bool, error) {
 	w.mu.Lock()
 	reader, offset := l.reader, l.next
@@ -54,7 +56,7 @@ func (w *Witness) follow(ctx context.Context, l *lane, at *seat) (bool, error) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if l.reader != reader { // an acknowledgement has sent the reader back meanwhile
+	if l.reader != reader { // An acknowledgement has rewound the reader during the fetch, so the response is stale.
 		return true, nil
 	}
 	for _, r := range got.records {
@@ -71,8 +73,8 @@ func (w *Witness) follow(ctx context.Context, l *lane, at *seat) (bool, error) {
 	return got.more, nil
 }
 
-// passDeleted moves the reader up to the start of the log. One that stands behind the end stays: the next
-// acknowledgement says where the log goes on.
+// skipDeleted handles OFFSET_OUT_OF_RANGE by advancing the reader to the log start offset. A reader that is past
+// the log end stays where it is, because the next acknowledgement shows where the log continues.
 func (w *Witness) passDeleted(ctx context.Context, l *lane, at *seat) error {
 	start, err := w.topic.offset(ctx, at, logStart)
 	if err != nil {

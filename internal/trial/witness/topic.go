@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	// requestMax is how long one request may take. A frozen broker never answers.
+	// requestMax is the timeout of one request. It is needed because a frozen broker never responds.
 	requestMax = 10 * time.Second
 	fetchBytes = 256 << 10
 )
 
-// The timestamps with which ListOffsets asks for the ends of a log.
+// These special ListOffsets timestamps request the high watermark and the log start offset.
 const (
 	logEnd   = -1
 	logStart = -2
@@ -32,17 +32,18 @@ var (
 	errNoAnswer   = errors.New("the broker's answer says nothing about it")
 )
 
-// topic asks a cluster about one topic. It never creates it.
+// topic sends Metadata, ListOffsets and Fetch requests for one topic. It never creates the topic.
 type topic struct {
 	client *kgo.Client
 	name   string
-	is     identity // zero: not known yet
+	is     identity // id is the expected identity of the topic, or zero if that is not known yet.
 }
 
-// identity tells a topic from another one of its name.
+// identity holds the cluster ID and topic ID, which distinguish a topic from another with the same name.
 type identity struct{ cluster, topic string }
 
-// same goes by the topic's id where there is one: a cluster that was recovered may have a new id and the old topics.
+// same reports whether two identities denote the same topic. It compares only the topic IDs if i has one, because a
+// recovered cluster may have a new cluster ID and its old topics.
 func (i identity) same(other identity) bool {
 	if i.topic != "" {
 		return i.topic == other.topic
@@ -58,7 +59,8 @@ func openTopic(o Options, name string, is identity) (*topic, error) {
 	return &topic{client: client, name: name, is: is}, nil
 }
 
-// describe asks one broker, or any, for the metadata of the topic.
+// describe requests the topic's metadata from `broker`, which is either one specific broker or the whole client. It
+// fails if the topic is missing or was replaced.
 func (t *topic) describe(ctx context.Context, broker kmsg.Requestor) (kmsg.MetadataResponseTopic, identity, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestMax)
 	defer cancel()
@@ -88,13 +90,14 @@ func (t *topic) describe(ctx context.Context, broker kmsg.Requestor) (kmsg.Metad
 	return about, is, err
 }
 
-// seat is where a partition is, by the word of one broker.
+// partitionLocation is a partition's leader and replicas, as reported by one broker.
 type seat struct {
 	kmsg.MetadataResponseTopicPartition
 	topicID [16]byte
 }
 
-// locate asks one broker, or any, who leads a partition.
+// locate requests a partition's leader and replicas from `broker`. It returns errNoLeader if the partition has no
+// leader.
 func (t *topic) locate(ctx context.Context, broker kmsg.Requestor, partition int32) (*seat, error) {
 	about, _, err := t.describe(ctx, broker)
 	if err != nil {
@@ -108,8 +111,9 @@ func (t *topic) locate(ctx context.Context, broker kmsg.Requestor, partition int
 	return nil, errNoLeader
 }
 
-// unanimous returns nil if every replica answers, names the same leader, and counts all replicas as in sync. A leader
-// that was replaced and does not know yet would pass by its own word, with a log that ends too early.
+// checkReplicasAgree returns nil if every replica responds, names the same leader, and reports a full ISR. Asking
+// only the leader is not enough: a deposed leader that does not know it yet would pass, with a log that ends too
+// early.
 func (t *topic) unanimous(ctx context.Context, s *seat) error {
 	for _, id := range s.Replicas {
 		theirs, err := t.locate(ctx, t.client.Broker(int(id)), s.Partition)
@@ -125,7 +129,7 @@ func (t *topic) unanimous(ctx context.Context, s *seat) error {
 	return nil
 }
 
-// offset asks the leader for logStart or logEnd.
+// offset sends ListOffsets to the leader. `which` is logStart or logEnd.
 func (t *topic) offset(ctx context.Context, s *seat, which int64) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestMax)
 	defer cancel()
@@ -144,15 +148,16 @@ func (t *topic) offset(ctx context.Context, s *seat, which int64) (int64, error)
 	return offsetIn(got.ErrorCode, got.Offset)
 }
 
-// storedEnd asks the leader where its own epoch ends: behind its last record, committed or not. logEnd gives only the
-// high watermark, which a replica with a hanging disk holds back while the metadata has it in sync.
+// storedEnd returns the leader's log end offset, including uncommitted records, by sending OffsetForLeaderEpoch for
+// the current epoch. ListOffsets returns only the high watermark, which an in-sync replica with a hung disk holds
+// back.
 func (t *topic) storedEnd(ctx context.Context, s *seat) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestMax)
 	defer cancel()
 	p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 	p.Partition, p.CurrentLeaderEpoch, p.LeaderEpoch = s.Partition, s.LeaderEpoch, s.LeaderEpoch
 	request := kmsg.NewPtrOffsetForLeaderEpochRequest()
-	request.ReplicaID = -1 // a consumer
+	request.ReplicaID = -1 // -1 identifies a consumer.
 	request.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: t.name,
 		Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{p}}}
 	answer, err := request.RequestWith(ctx, t.client.Broker(int(s.Leader)))
@@ -166,7 +171,7 @@ func (t *topic) storedEnd(ctx context.Context, s *seat) (int64, error) {
 	return offsetIn(got.ErrorCode, got.EndOffset)
 }
 
-// offsetIn is the offset of an answer, if it has one.
+// offsetIn returns the offset from a response, or an error if the response has an error code or a negative offset.
 func offsetIn(code int16, offset int64) (int64, error) {
 	if err := kerr.ErrorForCode(code); err != nil {
 		return 0, err
@@ -177,16 +182,17 @@ func offsetIn(code int16, offset int64) (int64, error) {
 	return offset, nil
 }
 
-// fetched is what a leader has from an offset on.
+// fetched is the result of one Fetch request for a partition.
 type fetched struct {
 	records []*kgo.Record
-	next    int64 // where to go on
-	more    bool  // there are records from next on
+	next    int64 // next is the offset to fetch next.
+	more    bool  // more is true if further records are available at `next`.
 }
 
 var decompressor = kgo.DefaultDecompressor()
 
-// fetch does not wait for records: the partitions of a broker share a connection, and would wait for each other.
+// fetch sends one Fetch request that does not wait for new records. The partitions on a broker share a connection,
+// so a long poll would delay the others.
 func (t *topic) fetch(ctx context.Context, s *seat, offset int64) (fetched, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestMax)
 	defer cancel()
@@ -210,13 +216,13 @@ func (t *topic) fetch(ctx context.Context, s *seat, offset int64) (fetched, erro
 	if got.Err != nil && len(got.Records) == 0 {
 		return fetched{}, got.Err
 	}
-	if got.Err != nil { // the next fetch meets the error again, and has nothing before it
+	if got.Err != nil { // Return the records before the error. The next fetch starts at the error and reports it.
 		next = got.Records[len(got.Records)-1].Offset + 1
 	}
 	return fetched{records: got.Records, next: next, more: offset < next && next < got.HighWatermark}, nil
 }
 
-// isFinal reports whether it is of no use to ask again.
+// isFinal reports whether the error is permanent, so that a retry is pointless.
 func isFinal(err error) bool {
 	return errors.Is(err, errOtherTopic) || errors.Is(err, errTooLong) || errors.Is(err, kerr.TopicAuthorizationFailed)
 }

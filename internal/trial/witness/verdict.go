@@ -9,17 +9,18 @@ import (
 	"holdfast/internal/trial/history"
 )
 
-// Result is a verdict in one word.
+// Result is the overall outcome of a verification, in one word.
 type Result string
 
-// The results. A cluster that is seen to break its promise is Broken, whatever else is undecided.
+// These are the possible results. If any guarantee was violated the result is Broken, even if other records are
+// undecided.
 const (
 	OK        Result = "ok"
 	Broken    Result = "broken"
 	Undecided Result = "undecided"
 )
 
-// Verdict is what has become of the records of a run. Each acknowledged one is present, lost or undecided.
+// Verdict reports what happened to the records of a run. Each acknowledged record is present, lost or undecided.
 type Verdict struct {
 	Result       Result `json:"result"`
 	Topic        string `json:"topic"`
@@ -29,17 +30,18 @@ type Verdict struct {
 	Present      int64  `json:"present"`
 	Lost         int64  `json:"lost"`
 	Undecided    int64  `json:"undecided"`
-	Doubled      int64  `json:"doubled"` // breaks the promise only where the writers were idempotent
+	Doubled      int64  `json:"doubled"` // Duplicates violate the guarantees only if the producer was idempotent.
 	Reordered    int64  `json:"reordered"`
-	// Other counts the rarer ways to break it, by what a Range calls them.
+	// Other counts the rarer kinds of violation, keyed by the labels used in Range.What.
 	Other        map[string]int64 `json:"other"`
 	Offsets      []Range          `json:"offsets"`
 	LongestPause Pause            `json:"longest_pause"`
-	Doubts       []string         `json:"doubts"` // what could not be decided, and why
+	Doubts       []string         `json:"doubts"` // Unverified says what could not be decided, and why.
 	Notes        []string         `json:"notes"`
 }
 
-// Range is offsets of one partition, from First to Last. They are -1 for records that were acknowledged without one.
+// Range is a span of offsets in one partition, from First to Last inclusive, with one kind of finding. Both are -1
+// for records that were acknowledged without an offset.
 type Range struct {
 	What      string `json:"what"`
 	Partition int32  `json:"partition"`
@@ -47,20 +49,20 @@ type Range struct {
 	Last      int64  `json:"last"`
 }
 
-// Pause is a time in which a partition owed an acknowledgement and gave none.
+// Pause is a period in which a partition had writes outstanding and acknowledged none.
 type Pause struct {
 	Millis    int64     `json:"ms"`
 	Partition int32     `json:"partition"`
 	Ended     time.Time `json:"ended,omitzero"`
 }
 
-// word is what people are told for a kind of finding.
+// kindLabel is the text shown to users for one kind of finding.
 type word struct {
 	kind history.Kind
 	text string
 }
 
-// words are in the order in which a verdict lists them.
+// kindLabels lists the kinds of findings in the order in which a verdict shows them.
 var words = []word{
 	{history.LostWrite, "lost"}, {history.Duplicate, "doubled"}, {history.Repeat, "doubled"}, {history.Reorder, "reordered"},
 	{history.Withdrawn, "withdrawn"}, {history.Corrupt, "corrupt"}, {history.Phantom, "never sent"},
@@ -79,7 +81,7 @@ func wordOf(kind history.Kind) string {
 	return string(kind)
 }
 
-// finding is the outcome of the complete read of one partition.
+// finding is the result of the final read of one partition.
 type finding struct {
 	history.Tally
 	partition int32
@@ -87,7 +89,7 @@ type finding struct {
 	failure   error
 }
 
-// doubt is why the partition is not known to be well; empty: it has none.
+// unverifiedReason returns why the partition could not be fully verified, or "" if it could.
 func (f finding) doubt() string {
 	switch {
 	case f.failure != nil:
@@ -122,7 +124,8 @@ func (w *Witness) verdictLocked(findings []finding) Verdict {
 		}
 		spans = append(spans, f.Spans...)
 	}
-	// The reads have named what is gone. That the offsets of lost records were used again adds nothing.
+	// The final reads have already listed the lost records. Reporting that their offsets were reused would add
+	// nothing.
 	told := func(k history.Kind) bool {
 		return k == history.LostWrite || k == history.InconsistentOffsets && v.Lost > 0
 	}

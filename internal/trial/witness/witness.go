@@ -16,57 +16,62 @@ import (
 	"holdfast/internal/trial/history"
 )
 
-// Options say how a cluster is reached, and how long it is waited for. All fields are set.
+// Options configures how the verifier connects to a cluster and how long it waits. All fields must be set.
 type Options struct {
 	Client []kgo.Opt
 	Clock  clock.Clock
-	// Patience is how long a partition may make no progress before it is given up.
+	// Timeout is how long a partition may make no progress before the verifier gives up on it.
 	Patience time.Duration
-	// Settle is how long a log must end too early, with every replica in sync, until that counts as a loss.
+	// Settle is how long a log must end too early, with every replica in sync, before the missing records count as
+	// lost.
 	Settle time.Duration
 }
 
 const (
-	// again is the pause before a partition is asked once more.
+	// retryDelay is the delay before a request for a partition is repeated.
 	again = 100 * time.Millisecond
-	// historyMax bounds the checker's memory, in bytes. Writing stops at half of it, so that the check has room.
+	// historyMax limits the checker's memory, in bytes. Writing stops at half of the limit, to leave room for the
+	// final check.
 	historyMax = 512 << 20
 )
 
 var errTooLong = fmt.Errorf("the history has too many jumps of offsets for %d MiB of memory: do others write to the topic?", historyMax>>20)
 
-// Witness is one run: what was acknowledged in it, and what was read.
+// Verifier is one run of `holdfast verify`. It tracks which records were acknowledged and which were read.
 type Witness struct {
 	o      Options
 	header ackfile.Header
 	topic  *topic
-	prefix []byte   // of the keys of its records
-	writer *writing // nil: the run is an earlier one
+	prefix []byte   // prefix starts the key of every record of this run.
+	writer *writing // writer is nil if the run was loaded from a file.
 
 	mu      sync.Mutex
 	checker *history.Checker
-	lanes   []*lane // by partition
+	lanes   []*lane // partitions is indexed by partition number.
 	readers history.Reader
 	longest ackfile.Pause
-	checked int64    // records that the complete read was given
-	doubts  []string // why the result cannot be that all is well
+	checked int64    // checked counts the run's records that the final read has fetched.
+	doubts  []string // unverified lists the reasons why the result cannot be OK.
 	notes   []string
 }
 
-// lane is one partition, with its writer and its tail reader.
+// partitionState tracks the writes to one partition and the reader that follows them.
 type lane struct {
 	tp     kafka.TopicPartition
 	writer history.Writer
-	first  int64 // no record of the run was acknowledged below this offset
+	first  int64 // first is a lower bound on the offsets of the run's acknowledged records.
 
 	sent, acknowledged int64
-	waiting            int       // records without an answer
-	owing              time.Time // since when an acknowledgement is due; zero: none is
-	behindAck          int64     // the offset behind the latest acknowledgement, which after a loss is not the highest
+	waiting            int // waiting counts the records that have no response yet.
+	// waitingSince is when the wait for the next acknowledgement began, or zero if none is outstanding.
+	owing time.Time
+	// afterLastAck is the offset after the most recently acknowledged record. After data loss it is not the highest
+	// such offset.
+	behindAck int64
 
 	reader  history.Reader
-	next    int64 // where the tail reader goes on
-	trouble error // why the last read has failed
+	next    int64 // next is the offset that the tail reader fetches next.
+	trouble error // readErr is the error of the last read, or nil.
 }
 
 func newWitness(o Options, t *topic, h ackfile.Header) *Witness {
@@ -80,7 +85,7 @@ func newWitness(o Options, t *topic, h ackfile.Header) *Witness {
 	return w
 }
 
-// Close ends the connections of the readers. Writers are ended by Stop.
+// Close closes the connections used for reading. Stop closes the producer.
 func (w *Witness) Close() { w.topic.client.Close() }
 
 func (l *lane) partition() int32 { return int32(l.tp.Partition) }
@@ -98,7 +103,7 @@ func (w *Witness) invokeLocked(l *lane) history.Value {
 func (w *Witness) ackLocked(l *lane, v history.Value, offset int64) {
 	l.acknowledged++
 	if offset == ackfile.NoOffset {
-		l.behindAck = max(l.behindAck, l.first) + 1 // at least
+		l.behindAck = max(l.behindAck, l.first) + 1 // The offset is unknown, so this is a lower bound.
 		w.checker.Ack(v, kafka.NoOffset)
 		return
 	}
@@ -110,18 +115,18 @@ func (w *Witness) isOurs(r *kgo.Record) bool {
 	return !r.Attrs.IsControl() && bytes.HasPrefix(r.Key, w.prefix)
 }
 
-// Progress is how far a run is.
+// Progress is a snapshot of a running verification, for display.
 type Progress struct {
 	history.Live
-	Checked      int64 // records that the complete read was given
+	Checked      int64 // Checked counts the run's records that the final read has fetched.
 	LongestPause time.Duration
-	Trouble      string // of one partition, where something is wrong just now
+	Trouble      string // Problem describes a current problem of one partition, or is empty.
 }
 
-// slow is how long an acknowledgement may take before Progress mentions it.
+// slowAckThreshold is how long an acknowledgement may take before Progress reports a problem.
 const slow = 2 * time.Second
 
-// Progress may be asked at any time.
+// Progress returns the current state of the run. It may be called at any time, from any goroutine.
 func (w *Witness) Progress() Progress {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -142,7 +147,7 @@ func (w *Witness) Progress() Progress {
 	return p
 }
 
-// sleep reports whether the context is still alive after the time.
+// sleep waits for d or until ctx ends, and reports whether ctx is still active.
 func sleep(ctx context.Context, c clock.Clock, d time.Duration) bool {
 	t := c.NewTimer(d)
 	defer t.Stop()

@@ -16,49 +16,52 @@ import (
 	"holdfast/internal/trial/history"
 )
 
-// Load is what a run writes.
+// Load describes the records that a verification run writes.
 type Load struct {
-	Run        string // tells its records from all others
-	Topic      string // exists
-	Partitions int    // at least so many; brokers may take a moment to learn of new ones
-	AcksOne    bool   // otherwise acks=all
-	Idempotent bool   // needs acks=all
-	Rate       int    // records a second, over all partitions
-	Size       int    // of a value, at least history.ValueSizeMin
-	BatchBytes int64  // the topic's max.message.bytes; 0: not known
+	Run   string // Run is an ID that distinguishes this run's records from all others.
+	Topic string // Topic must already exist.
+	// Partitions is the minimum partition count to wait for. Brokers may take a moment to learn of new partitions.
+	Partitions int
+	AcksOne    bool  // AcksOne selects acks=1 instead of acks=all.
+	Idempotent bool  // Idempotent requires acks=all.
+	Rate       int   // Rate is in records per second, across all partitions.
+	Size       int   // Size is the value size in bytes, at least history.ValueSizeMin.
+	BatchBytes int64 // BatchBytes is the topic's max.message.bytes, or 0 if unknown.
 }
 
 const (
-	// syncEvery is how long an acknowledgement waits for its line in the file.
+	// syncEvery is how often buffered acknowledgements are written to the file and fsynced.
 	syncEvery = 100 * time.Millisecond
-	// A partition has at most windowMax records without an answer, and all of them together windowBytes.
+	// Each partition has at most windowMax unacknowledged records, and all partitions together at most windowBytes
+	// of them.
 	windowMax   = 4096
 	windowBytes = 32 << 20
-	// The client takes no lower limit for a batch than batchBytesMin, and has batchBytesMax by default.
+	// batchBytesMin is the lowest batch size limit that franz-go accepts, and batchBytesMax is its default limit.
 	batchBytesMin = 512
 	batchBytesMax = 1_000_012
 )
 
-// writing is what only a run has that writes.
+// producerState holds the state that exists only in a run that writes records.
 type writing struct {
 	Load
 	producer *kgo.Client
 	file     *ackfile.Writer
 	window   int
 
-	sending     context.Context // its cause says why the run has ended by itself
+	sending     context.Context // sendCtx is cancelled when sending stops. Its cause says why, if the run stopped by itself.
 	stopSending context.CancelCauseFunc
 	sender      sync.WaitGroup
 	stopOthers  context.CancelFunc
 	others      sync.WaitGroup
 
-	// Under Witness.mu.
-	stopped bool // answers no longer count
+	// Verifier.mu guards the fields below.
+	stopped bool // stopped is true once produce responses are ignored.
 	refused int64
-	refusal error // the latest
+	refusal error // refusal is the most recent produce error.
 }
 
-// Start waits until every partition has a leader, begins the file, and writes until Stop. The context bounds only the start.
+// Start waits until every partition has a leader, writes the file's header, and starts producing in the background
+// until Stop is called. ctx limits only the startup.
 func Start(ctx context.Context, o Options, load Load, file ackfile.File) (_ *Witness, err error) {
 	t, err := openTopic(o, load.Topic, identity{})
 	if err != nil {
@@ -121,28 +124,30 @@ func askHeader(ctx context.Context, t *topic, load Load) (ackfile.Header, error)
 	return h, nil
 }
 
-// options are those of a producer that never gives up, and soon notices that it may go on.
+// options returns the client options for a producer that retries forever and resumes quickly after an outage.
 func (s *writing) options(partitions int) []kgo.Opt {
 	const never = 100 * 365 * 24 * time.Hour
 	list := []kgo.Opt{
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.MaxBufferedRecords(2 * s.window * partitions), // more than there are, so that no send waits
+		// The buffer is larger than all partitions' windows together, so Produce never blocks.
+		kgo.MaxBufferedRecords(2 * s.window * partitions),
 		kgo.RetryBackoffFn(func(int) time.Duration { return again }), kgo.MetadataMinAge(again),
 		kgo.UnknownTopicRetries(-1), kgo.ConsiderMissingTopicDeletedAfter(never), kgo.AlwaysRetryEOF(),
 	}
-	if s.BatchBytes > 0 { // the records that gather during a fault would be refused as one large batch
+	// Limit the batch size, or the records that accumulate during a fault would be rejected as one oversized batch.
+	if s.BatchBytes > 0 {
 		list = append(list, kgo.ProducerBatchMaxBytes(int32(min(max(s.BatchBytes, batchBytesMin), batchBytesMax))))
 	}
 	if s.AcksOne {
 		list = append(list, kgo.RequiredAcks(kgo.LeaderAck()))
 	}
-	if !s.Idempotent { // with several requests at a time, a retry would change the order
+	if !s.Idempotent { // Without idempotence, a retry could reorder records if several requests were in flight.
 		list = append(list, kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(1))
 	}
 	return list
 }
 
-// begin starts the goroutines that Stop ends.
+// begin starts the goroutines that send records, sync the file and tail each partition. Stop ends them.
 func (w *Witness) begin(ctx context.Context) {
 	s := w.writer
 	s.sending, s.stopSending = context.WithCancelCause(ctx)
@@ -155,29 +160,30 @@ func (w *Witness) begin(ctx context.Context) {
 	}
 }
 
-// Halted is closed when the run cannot go on writing. Stop says why.
+// Halted returns a channel that is closed when the run cannot continue writing. Stop returns the reason.
 func (w *Witness) Halted() <-chan struct{} { return w.writer.sending.Done() }
 
-// pace gives each partition its turn, at the rate.
+// pace sends records to the partitions round-robin at the configured rate.
 func (w *Witness) pace(ctx context.Context) {
 	s := w.writer
 	began, turn := w.o.Clock.Now(), int64(0)
 	for sleep(s.sending, w.o.Clock, max(time.Millisecond, time.Second/time.Duration(s.Rate))) {
 		due := int64(w.o.Clock.Since(began).Seconds() * float64(s.Rate))
-		turn = max(turn, due-int64(s.Rate)) // a process that was suspended makes up for one second at most
+		turn = max(turn, due-int64(s.Rate)) // After the process was suspended, catch up on at most one second of records.
 		for ; turn < due; turn++ {
 			w.send(ctx, w.lanes[turn%int64(len(w.lanes))])
 		}
 	}
 }
 
-// send sends the next record, unless too many of the partition wait. The others go on then.
+// send produces the partition's next record, unless too many of its records are unacknowledged. It never blocks, so
+// the other partitions keep going.
 func (w *Witness) send(ctx context.Context, l *lane) {
 	v, ok := w.admit(l)
 	if !ok {
 		return
 	}
-	// Each key is another one, so that compaction has nothing to remove.
+	// Every key in a partition is unique, so that compaction has nothing to remove.
 	r := &kgo.Record{Topic: l.tp.Topic, Partition: l.partition(), Value: make([]byte, w.writer.Size),
 		Key: strconv.AppendUint(slices.Clip(w.prefix), uint64(v.Counter), 10)}
 	v.Encode(r.Value)
@@ -209,7 +215,7 @@ func (w *Witness) answered(l *lane, v history.Value, offset int64, err error) {
 		return
 	}
 	l.waiting--
-	if err != nil { // an earlier try may have been stored, so nothing is known of the record
+	if err != nil { // An earlier attempt may have been stored, so the record's outcome stays unknown.
 		s.refused++
 		s.refusal = err
 		if w.checker.Live().Acknowledged == 0 {
@@ -224,7 +230,8 @@ func (w *Witness) answered(l *lane, v history.Value, offset int64, err error) {
 	if l.waiting > 0 {
 		l.owing = now
 	}
-	if offset != ackfile.NoOffset && offset < l.next && !w.checker.Seen(v) { // the log was cut behind the tail reader
+	// The log was truncated below the tail reader's position, so rewind the reader.
+	if offset != ackfile.NoOffset && offset < l.next && !w.checker.Seen(v) {
 		l.next, l.reader = offset, w.newReaderLocked()
 	}
 }
@@ -237,7 +244,8 @@ func (w *Witness) endPauseLocked(l *lane, now time.Time) {
 	l.owing = time.Time{}
 }
 
-// keepFile syncs the file, and ends the writing where that fails or the history outgrows its memory.
+// syncLoop periodically syncs the acknowledgement file. It stops the writing if a sync fails or the history exceeds
+// half of historyMax.
 func (w *Witness) keepFile(ctx context.Context) {
 	for sleep(ctx, w.o.Clock, syncEvery) {
 		if err := w.writer.file.Sync(); err != nil {
@@ -252,15 +260,16 @@ func (w *Witness) keepFile(ctx context.Context) {
 	}
 }
 
-// Stop ends the writing, waits for the answers that are out, and ends the file. It waits at most for Patience, and
-// until the context ends. The error says why the run had halted or its file is not complete; Check mentions it, too.
+// Stop stops sending, waits for outstanding responses, and completes the acknowledgement file. It waits at most for
+// Options.Timeout, or until ctx ends. The error says why the run halted or the file is incomplete, and Check
+// reports it too.
 func (w *Witness) Stop(ctx context.Context) error {
 	s := w.writer
 	s.stopSending(nil)
 	s.sender.Wait()
 	ctx, cancel := context.WithTimeout(ctx, w.o.Patience)
 	defer cancel()
-	_ = s.producer.Flush(ctx) // what stays without an answer is counted below
+	_ = s.producer.Flush(ctx) // Records that remain without a response are counted below.
 	s.stopOthers()
 	s.others.Wait()
 	w.closeLanes()
@@ -277,7 +286,7 @@ func (w *Witness) Stop(ctx context.Context) error {
 	return err
 }
 
-// closeLanes takes no more answers.
+// stopCounting makes the run ignore further produce responses, and adds notes about unanswered and refused records.
 func (w *Witness) closeLanes() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
