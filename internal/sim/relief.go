@@ -91,8 +91,8 @@ func (x *relief) second() {
 	}
 }
 
-// noteStarved is the callback for partition.Options.Starved. It queues an in-sync replica that has no disk space to
-// leave its ISR.
+// noteStarved is the callback for partition.Options.Starved. If a follower that is out of disk space is still in
+// the ISR, it is queued for removal from the ISR.
 func (x *relief) noteStarved(p *partition.Partition) {
 	if x == nil {
 		return
