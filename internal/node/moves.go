@@ -21,8 +21,8 @@ import (
 
 // These report routes are used only between brokers. Clients cannot request them.
 const (
-	spaceRoute = "space" // Returns a reassign.Disk.
-	sizesRoute = "sizes" // Returns a reassign.Disk that includes the size of every replica.
+	spaceRoute = "space" // Returns a reassignment.Disk.
+	sizesRoute = "sizes" // Returns a reassignment.Disk that includes the size of every replica.
 	// controllerRoute is a prefix for admin.MovesRoute or admin.DeletedRoute. It tells the receiving broker to
 	// answer the request itself, so that a request is forwarded at most once.
 	controllerRoute = "/controller"

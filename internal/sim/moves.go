@@ -19,7 +19,7 @@ import (
 const moveEvery = 150 * time.Millisecond
 
 // reassigner runs automatic partition reassignment on a simulated broker, with the growth or progress feature.
-// Package reassignsvc makes the decisions.
+// Package reassignmentsvc makes the decisions.
 type moving struct {
 	n      *node
 	course mover.Course

@@ -1,4 +1,4 @@
-// Package reassignsvc runs the reassignment planner (package reassign) on the active controller. It collects disk
+// Package reassignmentsvc runs the reassignment planner (package reassignment) on the active controller. It collects disk
 // reports from the brokers, starts the next partition reassignments, ends a cluster balance, unregisters
 // decommissioned brokers, and purges deleted topics. Package node runs it.
 //

@@ -1,5 +1,5 @@
-// Package reassign plans partition reassignments, and decides which deleted topics are purged. It does no I/O: the
-// input is the metadata and the brokers' disk reports, and the output is a Plan. Package reassignsvc runs it on the
+// Package reassignment plans partition reassignments, and decides which deleted topics are purged. It does no I/O: the
+// input is the metadata and the brokers' disk reports, and the output is a Plan. Package reassignmentsvc runs it on the
 // active controller.
 //
 // The package starts no reassignment and keeps no state. The metadata records what operators have requested and

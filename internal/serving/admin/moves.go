@@ -10,10 +10,10 @@ import (
 
 // The active controller answers these routes. Any other member forwards the request to it.
 const (
-	// MovesRoute returns the reassignment plan as a reassign.Status. With the query drain=IDS, decommission=IDS or
+	// MovesRoute returns the reassignment plan as a reassignment.Status. With the query drain=IDS, decommission=IDS or
 	// balance=1, it returns a preview of that operation.
 	MovesRoute = "/v1/moves"
-	// DeletedRoute returns the deleted topics as reassign.Deletions. The query topics=0 omits the list of topics.
+	// DeletedRoute returns the deleted topics as reassignment.Deletions. The query topics=0 omits the list of topics.
 	DeletedRoute = "/v1/deleted"
 )
 
