@@ -13,9 +13,9 @@ import (
 // repairAttempt is one attempt to repair a corrupt range of a log from another replica, in the way that package
 // broker does.
 type mending struct {
-	r     *replica
-	from  *node
-	wound *log.Wound
+	r       *replica
+	from    *node
+	corrupt *log.Wound
 }
 
 // repair requests the batches of the replica's corrupt range from another, randomly chosen replica.
@@ -63,16 +63,16 @@ func (m mending) fill(batches []byte, donor compaction.Told) {
 	if len(batches) == 0 {
 		return
 	}
-	err := r.l.Admit(m.wound, batches, donor)
+	err := r.l.Admit(m.corrupt, batches, donor)
 	if err == nil {
-		err = r.n.dir.Heal(r.l, m.wound, batches)
+		err = r.n.dir.Heal(r.l, m.corrupt, batches)
 	}
-	w.note("%s mends [%d, %d) with what %s has: %v", r, m.wound.From, m.wound.To, m.from, err)
+	w.note("%s mends [%d, %d) with what %s has: %v", r, m.corrupt.From, m.corrupt.To, m.from, err)
 	switch _, differs := errors.AsType[*log.CorruptionError](err); {
-	case errors.Is(err, logfile.ErrContent) && (w.plan.compacted || m.wound.Deleted):
+	case errors.Is(err, logfile.ErrContent) && (w.plan.compacted || m.corrupt.Deleted):
 		w.note("%s makes the segment anew: %v", r, m.remake(donor))
 	case differs && !w.check.isRotten(m.from, r.id):
-		w.find("%s has other records than %s in [%d, %d): %v", m.from, r, m.wound.From, m.wound.To, err)
+		w.find("%s has other records than %s in [%d, %d): %v", m.from, r, m.corrupt.From, m.corrupt.To, err)
 	case err != nil:
 		w.check.shadowOf(r).unkept = true
 	}
@@ -82,12 +82,12 @@ func (m mending) fill(batches []byte, donor compaction.Told) {
 // may not fit into another's corrupt range.
 func (m mending) remake(donor compaction.Told) error {
 	r := m.r
-	if closed := r.l.Closed(); len(closed) == 0 || closed[len(closed)-1].End < max(m.wound.To, r.l.Told().Reaped) {
+	if closed := r.l.Closed(); len(closed) == 0 || closed[len(closed)-1].End < max(m.corrupt.To, r.l.Told().Reaped) {
 		if err := r.p.CloseSegment(r.l.Writes()); err != nil {
 			return err
 		}
 	}
-	rewrite, err := r.l.Remake(m.wound, donor)
+	rewrite, err := r.l.Remake(m.corrupt, donor)
 	if err != nil {
 		return err
 	}

@@ -51,17 +51,17 @@ func isTooSmallForGap(w log.Wound) bool { return w.Size < record.GapMin }
 // needs depend on the records before it.
 func (x *gapping) all(ctx context.Context) (err error) {
 	for err == nil && ctx.Err() == nil {
-		switch wounds := x.p.Log().Destroyed(); {
-		case len(wounds) == 0:
+		switch corrupt := x.p.Log().Destroyed(); {
+		case len(corrupt) == 0:
 			return nil
-		case wounds[0].From < x.asked && x.covers(log.Lost{From: wounds[0].From, To: wounds[0].To}):
-			if err = x.fillInPlace(wounds); errors.Is(err, record.ErrGapSize) {
-				err = x.remakeFirst(ctx, wounds)
+		case corrupt[0].From < x.asked && x.covers(log.Lost{From: corrupt[0].From, To: corrupt[0].To}):
+			if err = x.fillInPlace(corrupt); errors.Is(err, record.ErrGapSize) {
+				err = x.remakeFirst(ctx, corrupt)
 			}
 		default: // This range is not checked or not in the loss ledger yet. It may have been found just now.
-			err = x.prepare(ctx, wounds)
+			err = x.prepare(ctx, corrupt)
 		}
-		if errors.Is(err, log.ErrMoreWounds) {
+		if errors.Is(err, log.ErrMoreCorruption) {
 			err = nil
 		}
 	}
@@ -70,15 +70,15 @@ func (x *gapping) all(ctx context.Context) (err error) {
 
 // prepare records in the loss ledger the leading corrupt ranges that no replica can repair. If a gap would not fit
 // into the bytes of its range, prepare rewrites the first corrupt segment instead.
-func (x *gapping) prepare(ctx context.Context, wounds []log.Wound) error {
-	err := x.p.Log().Transactions().CheckWounds(x.Undecided)
-	if errors.Is(err, record.ErrGapSize) || slices.ContainsFunc(wounds, isTooSmallForGap) {
-		return x.remakeFirst(ctx, wounds)
+func (x *gapping) prepare(ctx context.Context, corrupt []log.Wound) error {
+	err := x.p.Log().Transactions().CheckLostMarkers(x.Undecided)
+	if errors.Is(err, record.ErrGapSize) || slices.ContainsFunc(corrupt, isTooSmallForGap) {
+		return x.remakeFirst(ctx, corrupt)
 	}
 	if err != nil {
 		return err
 	}
-	hopeless, err := x.b.hopeless(ctx, x.p, wounds)
+	hopeless, err := x.b.hopeless(ctx, x.p, corrupt)
 	if len(hopeless) == 0 {
 		return err
 	}
@@ -88,18 +88,18 @@ func (x *gapping) prepare(ctx context.Context, wounds []log.Wound) error {
 
 // checkUnchanged returns log.ErrMoreCorruption if the log's corrupt ranges differ from the given list. It is called
 // after a search for transaction markers, because that search skips ranges that were found after the list was made.
-func (x *gapping) checkStill(wounds []log.Wound) error {
-	if !slices.Equal(offsetsOf(wounds), offsetsOf(x.p.Log().Destroyed())) {
-		return log.ErrMoreWounds
+func (x *gapping) checkStill(corrupt []log.Wound) error {
+	if !slices.Equal(offsetsOf(corrupt), offsetsOf(x.p.Log().Destroyed())) {
+		return log.ErrMoreCorruption
 	}
 	return nil
 }
 
 // fillInPlace overwrites the first corrupt range with a gap.
-func (x *gapping) fillInPlace(wounds []log.Wound) error {
-	w := &wounds[0]
+func (x *gapping) fillInPlace(corrupt []log.Wound) error {
+	w := &corrupt[0]
 	gap, err := x.p.Log().Gap(w, x.kept, x.Undecided)
-	if err = cmp.Or(x.checkStill(wounds), err); err == nil {
+	if err = cmp.Or(x.checkStill(corrupt), err); err == nil {
 		err = x.countAsReaped(w)
 	}
 	if err == nil {
@@ -123,29 +123,29 @@ func (x *gapping) countAsReaped(w *log.Wound) error {
 
 // remakeFirst rewrites the segment that holds the first corrupt range, with gaps in place of the corrupt ranges. In
 // a rewritten segment, a gap may be larger than the bytes that it replaces.
-func (x *gapping) remakeFirst(ctx context.Context, wounds []log.Wound) error {
-	if hopeless, err := x.b.hopeless(ctx, x.p, wounds); len(hopeless) < len(wounds) {
+func (x *gapping) remakeFirst(ctx context.Context, corrupt []log.Wound) error {
+	if hopeless, err := x.b.hopeless(ctx, x.p, corrupt); len(hopeless) < len(corrupt) {
 		return err // If err is nil, one of the ranges has just been repaired.
 	}
 	l := x.p.Log()
-	gaps, err := l.GapsForRemake(wounds, x.kept, x.Undecided)
-	if err := cmp.Or(x.checkStill(wounds), err); err != nil {
+	gaps, err := l.GapsForRemake(corrupt, x.kept, x.Undecided)
+	if err := cmp.Or(x.checkStill(corrupt), err); err != nil {
 		return err
 	}
-	if err := x.countAsReaped(&wounds[len(wounds)-1]); err != nil {
+	if err := x.countAsReaped(&corrupt[len(corrupt)-1]); err != nil {
 		return err
 	}
 	own := l.Told()
-	r, err := beginRemake(x.p, &wounds[0], own)
+	r, err := beginRemake(x.p, &corrupt[0], own)
 	if err != nil {
 		return err
 	}
 	defer r.Abandon()
-	l.NarrowWounds()
+	l.NarrowCorruptRanges()
 	used := 0
 	for left := r.Left(); left.From < left.To; left = r.Left() {
 		var batches []byte
-		if used < len(wounds) && wounds[used].From == left.From {
+		if used < len(corrupt) && corrupt[used].From == left.From {
 			batches = gaps[used]
 			used++
 		} else {
@@ -155,7 +155,7 @@ func (x *gapping) remakeFirst(ctx context.Context, wounds []log.Wound) error {
 			return err
 		}
 	}
-	lost := offsetsOf(wounds[:used])
+	lost := offsetsOf(corrupt[:used])
 	if err := x.note(ctx, lost); err != nil {
 		return err
 	}
@@ -163,6 +163,6 @@ func (x *gapping) remakeFirst(ctx context.Context, wounds []log.Wound) error {
 		return err
 	}
 	l.NoteGivenUp(lost, x.kept)
-	x.given = append(x.given, wounds[:used]...)
+	x.given = append(x.given, corrupt[:used]...)
 	return nil
 }

@@ -136,7 +136,7 @@ func (b *Repairer) giveUp(ctx context.Context, p *partition.Partition, state met
 		return "", err
 	}
 	b.mendNow(ctx, p)
-	for ctx.Err() == nil && errors.Is(p.Log().Transactions().CheckWounds(g.Undecided), log.ErrMoreWounds) {
+	for ctx.Err() == nil && errors.Is(p.Log().Transactions().CheckLostMarkers(g.Undecided), log.ErrMoreCorruption) {
 		b.mendNow(ctx, p)
 	}
 	wounds := p.Log().Destroyed()
@@ -160,7 +160,7 @@ func (b *Repairer) giveUp(ctx context.Context, p *partition.Partition, state met
 			text = fmt.Sprintf("%s (%s)", text, err)
 		}
 	}
-	if err := p.Log().Transactions().CheckWounds(g.Undecided); err != nil && !errors.Is(err, record.ErrGapSize) {
+	if err := p.Log().Transactions().CheckLostMarkers(g.Undecided); err != nil && !errors.Is(err, record.ErrGapSize) {
 		if _, undecided := errors.AsType[*log.UndecidedError](err); undecided {
 			return askToDecide(text, err, do)
 		}

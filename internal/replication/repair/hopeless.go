@@ -13,23 +13,23 @@ import (
 // unrepairable tries to repair the given corrupt ranges in order, and returns the leading ranges that no replica
 // can repair. Only those may be recorded as lost. The error explains why the next range must not be dropped, and is
 // nil if that range was repaired.
-func (b *Repairer) hopeless(ctx context.Context, p *partition.Partition, wounds []log.Wound) ([]log.Wound, error) {
-	for i := range wounds {
-		w := &wounds[i]
+func (b *Repairer) hopeless(ctx context.Context, p *partition.Partition, corrupt []log.Wound) ([]log.Wound, error) {
+	for i := range corrupt {
+		w := &corrupt[i]
 		err := b.fill(ctx, p, w)
 		// Stop if the range was repaired. Also stop if ctx has ended, because a canceled request does not prove
 		// that the records are gone.
 		if err == nil || ctx.Err() != nil {
-			return wounds[:i], ctx.Err()
+			return corrupt[:i], ctx.Err()
 		}
 		if unfit, is := errors.AsType[*unfitError](err); is {
-			return wounds[:i], heldBy(unfit.donor, log.Lost{From: w.From, To: w.To}, unfit.Error())
+			return corrupt[:i], heldBy(unfit.donor, log.Lost{From: w.From, To: w.To}, unfit.Error())
 		}
 		if err := b.checkNobodyHas(ctx, p.ID(), log.Lost{From: w.From, To: w.To}); err != nil {
-			return wounds[:i], err
+			return corrupt[:i], err
 		}
 	}
-	return wounds, nil
+	return corrupt, nil
 }
 
 func heldBy(donor kafka.BrokerID, lost log.Lost, what string) error {
@@ -78,8 +78,8 @@ func (b *Repairer) checkLacks(ctx context.Context, replica kafka.BrokerID, id ka
 }
 
 // offsetsOf returns the offsets of the corrupt ranges, with adjacent ranges merged.
-func offsetsOf(wounds []log.Wound) (lost log.Losses) {
-	for _, w := range wounds {
+func offsetsOf(corrupt []log.Wound) (lost log.Losses) {
+	for _, w := range corrupt {
 		if last := len(lost) - 1; last >= 0 && lost[last].To == w.From {
 			lost[last].To = w.To
 		} else {

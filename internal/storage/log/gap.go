@@ -37,7 +37,7 @@ func (l *Log) Gap(w *Wound, reason string, chosen Outcome) ([]byte, error) {
 
 // GapsForRemake is Gap for all that is Destroyed, in as many bytes as each needs.
 func (l *Log) GapsForRemake(wounds []Wound, reason string, chosen Outcome) ([][]byte, error) {
-	losses, err := l.transactions.searchWounds(wounds, &markerSearch{chosen: chosen, mayGrow: true})
+	losses, err := l.transactions.searchCorrupt(wounds, &markerSearch{chosen: chosen, mayGrow: true})
 	if err != nil {
 		return nil, err
 	}

@@ -115,7 +115,7 @@ type segmentPart struct {
 	name     string
 	at, size int64
 	base     kafka.Offset
-	wounds   []Wound // corrupt ranges, which are skipped because a batch there may have a valid checksum but a wrong offset
+	corrupt  []Wound // corrupt ranges, which are skipped because a batch there may have a valid checksum but a wrong offset
 }
 
 // txnIndexSource gives access to a transaction index that was built while the offsets [base, end) were still
@@ -194,7 +194,7 @@ func (m *markerSearch) read(s segmentPart) error {
 	defer w.Close()
 	behind := int64(-1) // the position after the last processed batch; a batch at this position must have the next offset
 	sound := border{s.at, s.base}
-	for wounds := s.wounds; !m.isDone(); {
+	for wounds := s.corrupt; !m.isDone(); {
 		for ; len(wounds) > 0 && wounds[0].Position <= w.Position; wounds = wounds[1:] {
 			w.Position = max(w.Position, min(wounds[0].end(), s.size))
 			sound = border{w.Position, wounds[0].To}

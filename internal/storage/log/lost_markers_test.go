@@ -44,7 +44,7 @@ func (w *txnWorld) giveUp(t *testing.T, chosen log.Outcome) error {
 		_, err := w.l.Wound(rot)
 		must(t, err)
 	}
-	if err := w.l.Transactions().CheckWounds(chosen); err != nil {
+	if err := w.l.Transactions().CheckLostMarkers(chosen); err != nil {
 		return err
 	}
 	for list := w.l.Wounds(); len(list) > 0; list = w.l.Wounds() {

@@ -15,8 +15,8 @@ import (
 // CheckLostMarkers checks, without changing the log, whether the known corrupt ranges can be replaced by gaps. It
 // returns an *UndecidedError if a transaction needs the operator's decision, and record.ErrGapSize if a gap and its
 // markers do not fit.
-func (t *Transactions) CheckWounds(chosen Outcome) error {
-	_, err := t.searchWounds(t.l.Destroyed(), &markerSearch{chosen: chosen})
+func (t *Transactions) CheckLostMarkers(chosen Outcome) error {
+	_, err := t.searchCorrupt(t.l.Destroyed(), &markerSearch{chosen: chosen})
 	return err
 }
 
@@ -24,7 +24,7 @@ func (t *Transactions) CheckWounds(chosen Outcome) error {
 // gap.
 func (t *Transactions) markersIn(w *Wound, chosen Outcome) ([]lostMarker, error) {
 	later := slices.DeleteFunc(t.l.Destroyed(), func(x Wound) bool { return x.From < w.To })
-	losses, err := t.searchWounds(append([]Wound{*w}, later...), &markerSearch{chosen: chosen})
+	losses, err := t.searchCorrupt(append([]Wound{*w}, later...), &markerSearch{chosen: chosen})
 	if err != nil || losses == nil {
 		return nil, err
 	}
@@ -32,7 +32,7 @@ func (t *Transactions) markersIn(w *Wound, chosen Outcome) ([]lostMarker, error)
 }
 
 // searchCorrupt runs the search for lost transaction markers over the given corrupt ranges of an open log.
-func (t *Transactions) searchWounds(wounds []Wound, m *markerSearch) ([]loss, error) {
+func (t *Transactions) searchCorrupt(wounds []Wound, m *markerSearch) ([]loss, error) {
 	l := t.l
 	l.takeTurn()
 	l.mu.Lock()
@@ -74,7 +74,7 @@ func (t *Transactions) searchWounds(wounds []Wound, m *markerSearch) ([]loss, er
 
 // ErrMoreCorruption means that the search for lost markers found new corruption, which may hide a transaction. The
 // new corruption must first be repaired or recorded as lost.
-var ErrMoreWounds = errors.New("more damage was found just now: try again")
+var ErrMoreCorruption = errors.New("more damage was found just now: try again")
 
 func (l *Log) checkNoneNew(known []Wound, odd []*CorruptionError) error {
 	for _, rot := range odd {
@@ -84,7 +84,7 @@ func (l *Log) checkNoneNew(known []Wound, odd []*CorruptionError) error {
 		}
 	}
 	if !slices.EqualFunc(known, l.Destroyed(), func(a, b Wound) bool { return a.isAt(b) }) {
-		return ErrMoreWounds
+		return ErrMoreCorruption
 	}
 	return nil
 }

@@ -177,7 +177,7 @@ func (x *examination) find(position, stop int64) (found []Wound) {
 		ends, islands := x.borders(border{at, next})
 		for _, end := range ends {
 			if end.next > x.start {
-				found = append(found, x.woundAround(border{at, next}, end, islands))
+				found = append(found, x.rangeAround(border{at, next}, end, islands))
 			}
 			at, next = end.at, end.next
 			x.passed(at, next)

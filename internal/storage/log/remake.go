@@ -87,7 +87,7 @@ func (r *Rewrite) AddCopy(batches []byte, told compaction.Told) error {
 
 // setCorruptAside saves the corrupt bytes that a gap from the other replica is about to replace. An operator may be
 // able to recover more from these bytes than from the other replica.
-func (r *Rewrite) setWoundsAside() error {
+func (r *Rewrite) setCorruptAside() error {
 	for _, s := range r.old {
 		for _, w := range s.known() {
 			if !slices.ContainsFunc(r.gaps, func(gap Lost) bool { return gap.From < w.To && w.From < gap.To }) {

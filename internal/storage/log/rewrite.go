@@ -273,7 +273,7 @@ func (r *Rewrite) Replace() error {
 		if now := r.l.Told(); now.Reaped != r.own.Reaped || now.Reapings != r.own.Reapings {
 			return fmt.Errorf("replace segments of log %s: %w", r.l.dir, ErrChanged)
 		}
-		if err := r.setWoundsAside(); err != nil {
+		if err := r.setCorruptAside(); err != nil {
 			return err
 		}
 		if err := r.l.dirty(r.old[0].base); err != nil {

@@ -18,25 +18,25 @@ func leavesRoom(from, to border) bool {
 	return to.at-from.at >= record.HeaderSize && to.next > from.next
 }
 
-func (x *examination) wound(from, to border) Wound {
+func (x *examination) corruptRange(from, to border) Wound {
 	return Wound{From: max(from.next, x.start), To: to.next, Position: from.at, Size: to.at - from.at, Deleted: from.next < x.start,
 		segment: x.s.base, cuts: x.cuts}
 }
 
 // rangeAround returns the corrupt range between two borders, split into parts around the islands (intact batches)
 // whose offsets fit their file positions.
-func (x *examination) woundAround(from, to border, islands []island) Wound {
-	w := x.wound(from, to)
+func (x *examination) rangeAround(from, to border, islands []island) Wound {
+	w := x.corruptRange(from, to)
 	for _, i := range islands {
 		if leavesRoom(from, i.from) && leavesRoom(i.to, to) && i.to.next > x.start {
-			part := x.wound(from, i.from)
+			part := x.corruptRange(from, i.from)
 			part.From = min(part.From, part.To-1) // the log may start at the island, which still needs a gap batch before it
 			w.parts = append(w.parts, part)
 			from = i.to
 		}
 	}
 	if w.parts != nil {
-		w.parts = append(w.parts, x.wound(from, to))
+		w.parts = append(w.parts, x.corruptRange(from, to))
 	}
 	return w
 }
@@ -58,7 +58,7 @@ func (l *Log) Destroyed() []Wound { return partsOf(l.Wounds()) }
 
 // NarrowCorruptRanges makes the intact-looking batches within corrupt ranges readable again. Call it when no
 // replica can repair the ranges.
-func (l *Log) NarrowWounds() {
+func (l *Log) NarrowCorruptRanges() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, s := range l.mu.segments {
