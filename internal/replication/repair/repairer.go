@@ -121,7 +121,7 @@ func New(host Host, o Options) *Repairer {
 	b.mend.kick = make(chan struct{}, 1)
 	b.scrubMark = b.readScrubMark()
 	b.mu.Locker = o.Mutex
-	b.mu.suspect = slices.Clone(b.scrubMark.Rot)
+	b.mu.suspect = slices.Clone(b.scrubMark.Corrupt)
 	b.mu.corrupt = make(map[corruptBlock]*corruption)
 	return b
 }

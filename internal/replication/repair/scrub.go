@@ -61,7 +61,7 @@ type scrub struct {
 
 func newScrub(b *Repairer) *scrub {
 	mark := b.scrubMark
-	return &scrub{b: b, stock: scrubStock{mark: mark}, stored: mark, offered: mark.Rot, ticked: b.o.Env.Clock.Now()}
+	return &scrub{b: b, stock: scrubStock{mark: mark}, stored: mark, offered: mark.Corrupt, ticked: b.o.Env.Clock.Now()}
 }
 
 // tick reads what one tick is worth.
@@ -76,7 +76,7 @@ func (s *scrub) tick(ctx context.Context) {
 		return
 	}
 	s.recheckSuspects(ctx)
-	s.storeChangedRot()
+	s.storeIfSpotsChanged()
 	pace := s.b.scrubPace(s.stock.stored)
 	lasted := now.Sub(time.UnixMilli(int64(mark.Began)))
 	if mark.Stage == datadir.ScrubRests && pace.limit > 0 && (mark.Began == 0 || lasted >= pace.interval || lasted < 0) {
@@ -112,9 +112,9 @@ func (s *scrub) takeStock() bool {
 // store writes the mark if it has changed. A broker without closed segments and without rot needs none.
 func (s *scrub) store() {
 	mark := s.stock.mark
-	mark.Rot = s.rotSpots()
-	s.offered = mark.Rot
-	if s.stock.stored == 0 && len(mark.Rot)+len(s.stored.Rot) == 0 || mark.Equal(s.stored) {
+	mark.Corrupt = s.spotsToStore()
+	s.offered = mark.Corrupt
+	if s.stock.stored == 0 && len(mark.Corrupt)+len(s.stored.Corrupt) == 0 || mark.Equal(s.stored) {
 		return
 	}
 	if err := s.b.o.Dir.Runs().NoteScrub(mark); err != nil {

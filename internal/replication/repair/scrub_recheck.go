@@ -27,7 +27,7 @@ const (
 
 // corruptSpot returns the ScrubSpot for a position in a partition's log, with the topic id in place of the topic
 // name. The name changes when the topic is deleted, and another topic may then reuse it.
-func rotSpot(p *partition.Partition, place log.ScrubPlace) datadir.ScrubSpot {
+func corruptSpot(p *partition.Partition, place log.ScrubPlace) datadir.ScrubSpot {
 	id := kafka.TopicPartition{Topic: p.ID().TopicID.String(), Partition: p.ID().Partition}
 	return datadir.ScrubSpot{TopicPartition: id, ScrubPlace: place}
 }
@@ -45,7 +45,7 @@ func (b *Repairer) partitionOf(spot datadir.ScrubSpot) (*partition.Partition, ka
 // scheduleRecheck makes the scrub verify a repaired segment again from the given position, because the segment may
 // have more corruption.
 func (s *scrub) again(p *partition.Partition, place log.ScrubPlace) {
-	if spot := rotSpot(p, place); !slices.Contains(s.rechecks, spot) {
+	if spot := corruptSpot(p, place); !slices.Contains(s.rechecks, spot) {
 		s.rechecks = append(s.rechecks, spot)
 	}
 }
@@ -127,8 +127,8 @@ func (b *Repairer) recheckNow(ctx context.Context, p *partition.Partition) error
 		for at := spot.ScrubPlace; at.Segment == spot.Segment && of == p; {
 			var err error
 			at, _, err = p.Log().Recheck(at, ScrubStep)
-			if rot, is := errors.AsType[*log.CorruptionError](err); is {
-				b.noteCorrupt(p, rot)
+			if corruptErr, is := errors.AsType[*log.CorruptionError](err); is {
+				b.noteCorrupt(p, corruptErr)
 			} else if err = cmp.Or(err, ctx.Err()); err != nil {
 				return fmt.Errorf("segment %d was corrupt before the restart, and is not read again yet; ask again later: %w",
 					spot.Segment, err)
@@ -147,7 +147,7 @@ func (b *Repairer) Suspect() (spots []datadir.ScrubSpot) {
 	if len(former) == 0 {
 		return nil
 	}
-	counted := b.knownRot()
+	counted := b.corruptSegments()
 	for _, spot := range former {
 		spot.Block = 0
 		p, _ := b.partitionOf(spot)
@@ -163,13 +163,13 @@ func (b *Repairer) Suspect() (spots []datadir.ScrubSpot) {
 }
 
 // corruptSegments returns the segments in which this process has found corruption that is not repaired yet.
-func (b *Repairer) knownRot() (spots []datadir.ScrubSpot) {
+func (b *Repairer) corruptSegments() (spots []datadir.ScrubSpot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for key := range b.mu.corrupt {
 		name, _, ok := logfile.ParseName(path.Base(key.file))
 		if p, _ := b.host.ByID(key.id.TopicID, key.id.Partition); p != nil && ok {
-			spots = append(spots, rotSpot(p, log.ScrubPlace{Segment: name.Base}))
+			spots = append(spots, corruptSpot(p, log.ScrubPlace{Segment: name.Base}))
 		}
 	}
 	return spots
@@ -177,8 +177,8 @@ func (b *Repairer) knownRot() (spots []datadir.ScrubSpot) {
 
 // spotsToStore returns the positions to verify again after a restart: known corruption, suspect segments and
 // scheduled rechecks. The list is sorted and has at most datadir.ScrubSpotsMax entries.
-func (s *scrub) rotSpots() []datadir.ScrubSpot {
-	spots := slices.Concat(s.b.knownRot(), s.b.suspects(), s.rechecks)
+func (s *scrub) spotsToStore() []datadir.ScrubSpot {
+	spots := slices.Concat(s.b.corruptSegments(), s.b.suspects(), s.rechecks)
 	slices.SortFunc(spots, compareSpots)
 	spots = slices.Compact(spots)
 	return spots[:min(len(spots), datadir.ScrubSpotsMax)]
@@ -186,11 +186,11 @@ func (s *scrub) rotSpots() []datadir.ScrubSpot {
 
 // storeIfSpotsChanged stores the scrub progress at once if the set of corrupt or suspect segments has changed. If
 // it waited for the periodic write, a crash could forget new corruption or report repaired corruption again.
-func (s *scrub) storeChangedRot() {
+func (s *scrub) storeIfSpotsChanged() {
 	isSameSegment := func(a, b datadir.ScrubSpot) bool {
 		return a.TopicPartition == b.TopicPartition && a.Segment == b.Segment
 	}
-	if !slices.EqualFunc(s.rotSpots(), s.offered, isSameSegment) {
+	if !slices.EqualFunc(s.spotsToStore(), s.offered, isSameSegment) {
 		s.store()
 	}
 }

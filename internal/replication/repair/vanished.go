@@ -56,8 +56,8 @@ func (b *Repairer) putFilesBack(p *partition.Partition) {
 	lost, err2 := p.Log().PutBack(gone)
 	b.o.Log.Error("somebody has deleted files of a partition: what was open is put back, the rest comes from another replica",
 		"topic", p.Topic(), "partition", p.ID().Partition, "files", len(gone), "lost", len(lost), "error", errors.Join(err, err2))
-	for _, rot := range lost {
-		b.noteCorrupt(p, rot)
+	for _, corruptErr := range lost {
+		b.noteCorrupt(p, corruptErr)
 	}
 }
 

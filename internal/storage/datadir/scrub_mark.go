@@ -49,7 +49,7 @@ type ScrubMark struct {
 	// Corrupt lists the locations of corruption that is not yet repaired. After a restart the scrub checks these
 	// first, because the corruption would otherwise be unknown until the next pass. These entries hold the topic id
 	// in place of the topic name.
-	Rot []ScrubSpot
+	Corrupt []ScrubSpot
 }
 
 const (
@@ -59,7 +59,7 @@ const (
 
 func (m ScrubMark) encode() []byte {
 	b := fmt.Appendf(nil, scrubHead, m.Stage, m.Began, m.Proven)
-	for _, s := range append([]ScrubSpot{m.At}, m.Rot...) {
+	for _, s := range append([]ScrubSpot{m.At}, m.Corrupt...) {
 		b = fmt.Appendf(b, scrubSpot, s.Topic, s.Partition, s.Segment, s.Block)
 	}
 	return fmt.Appendf(b, "checksum=%08x\n", bin.CRC32C(b))
@@ -79,7 +79,7 @@ func decodeScrubMark(b []byte) (m ScrubMark) {
 	if len(spots) == 0 || m.Stage < ScrubRests || m.Stage > ScrubMissed {
 		return ScrubMark{}
 	}
-	if m.At, m.Rot = spots[0], spots[1:]; !bytes.Equal(b, m.encode()) {
+	if m.At, m.Corrupt = spots[0], spots[1:]; !bytes.Equal(b, m.encode()) {
 		return ScrubMark{}
 	}
 	return m

@@ -14,8 +14,8 @@ const storedScrubMark = "version=1\nstage=1\nbegan=2000\nproven=1000\n\"orders\"
 
 func TestScrubMark_IsReadWholeOrNotAtAll(t *testing.T) {
 	want := ScrubMark{Stage: ScrubReads, Began: 2000, Proven: 1000,
-		At:  ScrubSpot{kafka.TopicPartition{Topic: "orders", Partition: 3}, log.ScrubPlace{Segment: 4096, Block: 17}},
-		Rot: []ScrubSpot{{kafka.TopicPartition{Topic: "a.b"}, log.ScrubPlace{Block: 2}}}}
+		At:      ScrubSpot{kafka.TopicPartition{Topic: "orders", Partition: 3}, log.ScrubPlace{Segment: 4096, Block: 17}},
+		Corrupt: []ScrubSpot{{kafka.TopicPartition{Topic: "a.b"}, log.ScrubPlace{Block: 2}}}}
 	if got := decodeScrubMark([]byte(storedScrubMark)); !reflect.DeepEqual(got, want) {
 		t.Fatalf("read %+v; written is %q", got, want.encode())
 	}

@@ -15,10 +15,10 @@ import (
 // records. The LSO therefore stays before the hole, and the table is not stored, until the segment is repaired or
 // deleted and the table is rebuilt.
 type hole struct {
-	segment *Segment
-	stable  kafka.Offset // the limit for the LSO: the start of the hole, or of the oldest transaction open there
-	end     kafka.Offset
-	rot     *CorruptionError
+	segment    *Segment
+	stable     kafka.Offset // the limit for the LSO: the start of the hole, or of the oldest transaction open there
+	end        kafka.Offset
+	corruption *CorruptionError
 }
 
 // installLocked gives the log a producer table that was loaded or rebuilt. The parameter `missed` is the corrupt
@@ -38,7 +38,7 @@ func (t *Transactions) Damage() *CorruptionError {
 	if t.hole == nil {
 		return nil
 	}
-	return t.hole.rot
+	return t.hole.corruption
 }
 
 // Resume rebuilds the producer table if the last rebuild skipped corruption that may have been repaired or deleted
@@ -79,7 +79,7 @@ func (t *Transactions) Resume(writer sync.Locker) (bool, error) {
 		writer.Unlock()
 	}
 	if left := cmp.Or(r.hole, r.skipped); left != nil {
-		l.takeDown(left.rot) // registering the corruption stops the next call from reading the whole log again
+		l.takeDown(left.corruption) // registering the corruption stops the next call from reading the whole log again
 	}
 	return true, nil
 }

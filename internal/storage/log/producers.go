@@ -107,12 +107,12 @@ func (t *rebuild) missed(to kafka.Offset, rot *CorruptionError) {
 	case to <= t.End() || t.hole != nil:
 	case !t.transactional:
 		if t.skipped == nil && to > t.l.Start() {
-			t.skipped = &hole{segment: t.s, end: to, rot: rot}
+			t.skipped = &hole{segment: t.s, end: to, corruption: rot}
 		}
 	case to <= t.l.Start(): // transactions below the log start offset have ended, but their markers may be in the corrupt range
 		*t.Table = *producer.NewAt(to)
 	default:
-		t.hole = &hole{segment: t.s, stable: t.End(), end: to, rot: rot}
+		t.hole = &hole{segment: t.s, stable: t.End(), end: to, corruption: rot}
 		if first, open := t.FirstUnstable(t.End()); open {
 			t.hole.stable = first
 		}

@@ -11,9 +11,9 @@ import (
 // sealTask is the state of sealing one closed segment, which ends with writing its sidecar file of checksums. The
 // owner of a sealTask holds the log's turn lock.
 type sealing struct {
-	l   *Log
-	s   *Segment
-	rot *CorruptionError // corruption found while computing the checksums, or nil
+	l          *Log
+	s          *Segment
+	corruption *CorruptionError // corruption found while computing the checksums, or nil
 }
 
 // seal fsyncs a closed segment for the last time, and writes its sidecar file with the segment's size, times and
@@ -58,7 +58,7 @@ func (x *sealing) write(all logfile.Epochs, durable bool) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	x.rot = rot
+	x.corruption = rot
 	l.mu.Lock()
 	offsets, times := &s.index.offsets, &s.index.times
 	side := logfile.Sidecar{Key: l.key, Base: s.base, End: s.end, Size: s.size,
@@ -77,8 +77,8 @@ func (x *sealing) end() {
 	x.l.mu.Lock()
 	s.sealed, s.sidecarLost = true, false
 	s.transactions.drop()
-	if x.rot != nil { // let the scrub report the corruption, and make readers verify the segment again
-		s.unsaid = x.rot
+	if x.corruption != nil { // let the scrub report the corruption, and make readers verify the segment again
+		s.unsaid = x.corruption
 		s.revokeAll()
 	}
 	x.l.mu.Unlock()
