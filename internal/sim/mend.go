@@ -12,14 +12,14 @@ import (
 
 // repairAttempt is one attempt to repair a corrupt range of a log from another replica, in the way that package
 // broker does.
-type mending struct {
+type repairAttempt struct {
 	r       *replica
 	from    *node
 	corrupt *log.Wound
 }
 
 // repair requests the batches of the replica's corrupt range from another, randomly chosen replica.
-func (r *replica) mend() {
+func (r *replica) repair() {
 	w := r.n.w
 	wound, err := r.l.Wound(r.rot)
 	if err != nil || r.mending {
@@ -36,14 +36,14 @@ func (r *replica) mend() {
 		return
 	}
 	if from := w.node(state.Replicas[w.r.IntN(len(state.Replicas))]); from != r.n {
-		m := mending{r, from, wound}
+		m := repairAttempt{r, from, wound}
 		m.copy(wound.From, int(wound.Size), m.fill)
 	}
 }
 
 // copy fetches batches from the other replica, starting at the offset `at`, and passes them to `take`. If the fetch
 // fails, `take` gets no batches.
-func (m mending) copy(at kafka.Offset, size int, take func([]byte, compaction.Told)) {
+func (m repairAttempt) copy(at kafka.Offset, size int, take func([]byte, compaction.Told)) {
 	r := m.r
 	r.mending = true
 	q := partition.ReadRequest{From: at, MaxBytes: size, CurrentEpoch: kafka.NoLeaderEpoch, FromFollower: true, Mends: true}
@@ -58,7 +58,7 @@ func (m mending) copy(at kafka.Offset, size int, take func([]byte, compaction.To
 		}})
 }
 
-func (m mending) fill(batches []byte, donor compaction.Told) {
+func (m repairAttempt) fill(batches []byte, donor compaction.Told) {
 	r, w := m.r, m.r.n.w
 	if len(batches) == 0 {
 		return
@@ -80,7 +80,7 @@ func (m mending) fill(batches []byte, donor compaction.Told) {
 
 // remake rebuilds whole segments from the other replica. Replicas compact independently, so one replica's batches
 // may not fit into another's corrupt range.
-func (m mending) remake(donor compaction.Told) error {
+func (m repairAttempt) remake(donor compaction.Told) error {
 	r := m.r
 	if closed := r.l.Closed(); len(closed) == 0 || closed[len(closed)-1].End < max(m.corrupt.To, r.l.Told().Reaped) {
 		if err := r.p.CloseSegment(r.l.Writes()); err != nil {
@@ -99,7 +99,7 @@ func (m mending) remake(donor compaction.Told) error {
 	return nil
 }
 
-func (m mending) refill(rewrite *log.Rewrite) {
+func (m repairAttempt) refill(rewrite *log.Rewrite) {
 	w, left := m.r.n.w, rewrite.Left()
 	if left.From >= left.To {
 		err := rewrite.Replace()

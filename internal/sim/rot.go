@@ -113,7 +113,7 @@ func (n *node) scrub() {
 	}
 	for _, r := range slices.Clone(n.order) {
 		if r.rot != nil {
-			r.mend()
+			r.repair()
 			continue
 		}
 		if n.w.trials.holdsScrub() {

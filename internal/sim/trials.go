@@ -76,7 +76,7 @@ func (w *World) runTrials() {
 	w.count(progressing)
 	w.trap, w.load.transactions.trap = false, false
 	t.hold(3 * time.Second) // Wait for the short faults to end.
-	t.mend()
+	t.heal()
 	(&progress{w: w}).look()
 	run := map[string]func(){longHang: t.hang, longSlowness: t.slowDown, markAndDeath: t.markAndKill, fullDisks: t.fillSome,
 		allHang: t.hangAll, fullCluster: t.fillAndRescue, corruptLeader: t.corruptAndMove, deadTarget: t.moveToTheDead}
@@ -84,7 +84,7 @@ func (w *World) runTrials() {
 		t.current = kind
 		w.happened(kind, "")
 		run[kind]()
-		t.mend()
+		t.heal()
 	}
 }
 
@@ -111,7 +111,7 @@ func (t *trials) hold(d time.Duration) {
 	}
 }
 
-func (t *trials) mend() {
+func (t *trials) heal() {
 	w := t.w
 	t.current, t.holdsWrites = "", false
 	w.net.heal()

@@ -49,7 +49,7 @@ func (v vault) removeAll(suffix string) {
 
 func (v vault) wantMended(call archivecall.Call, want ...string) {
 	v.t.Helper()
-	if got := v.call(call).Mended; !slices.Equal(got, want) {
+	if got := v.call(call).Repaired; !slices.Equal(got, want) {
 		v.t.Errorf("%s has put back %q, want %q", call.Kind, got, want)
 	}
 }

@@ -62,7 +62,7 @@ func (r *run) begin(ctx context.Context, c restore.Cluster, beside bool) error {
 	s, unknown := c.Status(ctx)
 	return r.Show(a, func(p *page, _ bool) {
 		writeChecks(p, a.Checks)
-		writeMended(p, a)
+		writeRepaired(p, a)
 		switch {
 		case unknown != nil || s.Archive != a.Archive: // The broker that reported the status may have stale metadata.
 			p.Line("This cluster has archive %s. `holdfast archive status` shows its restore points.", a.Archive)
@@ -76,10 +76,10 @@ func (r *run) begin(ctx context.Context, c restore.Cluster, beside bool) error {
 	})
 }
 
-func writeMended(p *page, a archivecall.Answer) {
-	if len(a.Mended) > 0 {
+func writeRepaired(p *page, a archivecall.Answer) {
+	if len(a.Repaired) > 0 {
 		p.Line("Put the archive's %s back. Look for what has deleted in the store, and run `holdfast archive verify`.",
-			strings.Join(a.Mended, " and "))
+			strings.Join(a.Repaired, " and "))
 	}
 }
 
@@ -126,7 +126,7 @@ func (r *run) claim(ctx context.Context, c restore.Cluster, call archivecall.Cal
 			return
 		}
 		writeWarnings(p, a.Checks)
-		writeMended(p, a)
+		writeRepaired(p, a)
 		p.Line("This cluster owns archive %s. `holdfast archive point` returns when its first point is complete.", a.Archive)
 	})
 }

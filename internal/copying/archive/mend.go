@@ -17,22 +17,22 @@ var errNoFit = objects.Errorf(objects.Corrupt, "a damaged object cannot be repla
 
 // repair replaces the damaged chunks and pages of the manifest with new objects for the same offsets. The damaged
 // objects stay in the store, because earlier restore points list them.
-func (u *Upload) mend(ctx context.Context) (err error) {
+func (u *Upload) repair(ctx context.Context) (err error) {
 	if len(u.Flawed) == 0 {
 		return nil
 	}
 	for i, e := range u.listing.Pages {
-		if u.listing.Pages[i], err = u.mendPage(ctx, e); err != nil {
+		if u.listing.Pages[i], err = u.repairPage(ctx, e); err != nil {
 			return err
 		}
 	}
-	u.listing.Chunks, err = u.mendAll(ctx, u.listing.Chunks)
+	u.listing.Chunks, err = u.repairEntries(ctx, u.listing.Chunks)
 	return err
 }
 
 // repairPage returns the entry of a replacement for the page `e`. It returns `e` unchanged if neither the page nor
 // any of its chunks is damaged.
-func (u *Upload) mendPage(ctx context.Context, e catalog.Entry) (catalog.Entry, error) {
+func (u *Upload) repairPage(ctx context.Context, e catalog.Entry) (catalog.Entry, error) {
 	entries := []catalog.Entry{e}
 	if !u.isFlawed(e) {
 		if e.To <= u.Task.Log.Repair.From {
@@ -44,7 +44,7 @@ func (u *Upload) mendPage(ctx context.Context, e catalog.Entry) (catalog.Entry, 
 		}
 		entries = page.Chunks
 	}
-	chunks, err := u.mendAll(ctx, entries)
+	chunks, err := u.repairEntries(ctx, entries)
 	if err != nil {
 		return e, err
 	}
@@ -54,7 +54,7 @@ func (u *Upload) mendPage(ctx context.Context, e catalog.Entry) (catalog.Entry, 
 func (u *Upload) isFlawed(e catalog.Entry) bool { return slices.Contains(u.Flawed, e.Name) }
 
 // repairEntries returns `entries` with each damaged entry replaced by newly uploaded chunks.
-func (u *Upload) mendAll(ctx context.Context, entries []catalog.Entry) (all []catalog.Entry, _ error) {
+func (u *Upload) repairEntries(ctx context.Context, entries []catalog.Entry) (all []catalog.Entry, _ error) {
 	for _, e := range entries {
 		if !u.isFlawed(e) {
 			all = append(all, e)

@@ -190,7 +190,7 @@ func (u *Upload) begin(ctx context.Context) error {
 		return err
 	}
 	u.listing = l.From(t.Start)
-	if err := u.mend(ctx); err != nil {
+	if err := u.repair(ctx); err != nil {
 		return err
 	}
 	if len(u.listing.Pages) > 0 && t.Start > l.Start {

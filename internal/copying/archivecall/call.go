@@ -218,7 +218,7 @@ type Answer struct {
 	Topics   []catalog.Topic `json:"topics,omitzero"`
 	Verified Verified        `json:"verified,omitzero"`
 	// Repaired names the lost objects that Init or Claim has rewritten: "marker" or "claim".
-	Mended []string `json:"mended,omitzero"`
+	Repaired []string `json:"mended,omitzero"`
 	// Judged lists restore points of an earlier owner that the current owner's first claim had not seen, and that
 	// this claim checks.
 	Judged  []string        `json:"judged,omitzero"`

@@ -53,7 +53,7 @@ func (s *Service) begin(ctx context.Context, call archivecall.Call, submit mirro
 		return answer, err
 	}
 	if image.Archive().IsOwned() && !call.DryRun {
-		answer.Mended, err = s.mend(ctx, archive.Archive{Store: r.Store, ID: ownID(image)})
+		answer.Repaired, err = s.repairOwnership(ctx, archive.Archive{Store: r.Store, ID: ownID(image)})
 		if err != nil {
 			return answer, err
 		}
@@ -132,7 +132,7 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 		if err := a.PutMarkerBack(ctx, roll, image.ClusterID(), s.stamp()); err != nil {
 			return answer, fmt.Errorf("put the marker back: %w", err)
 		}
-		answer.Mended = []string{"marker"}
+		answer.Repaired = []string{"marker"}
 	}
 	if answer.Checks, err = s.check(ctx, image, a.ID); err != nil {
 		return answer, err

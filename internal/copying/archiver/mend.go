@@ -43,7 +43,7 @@ func (s *Service) tracesIn(ctx context.Context, a archive.Archive) (traces, *met
 
 // repairOwnership is the part of `archive init` that rewrites the owner's lost marker and claim objects. It returns
 // the names of the objects that it rewrote.
-func (s *Service) mend(ctx context.Context, a archive.Archive) (mended []string, _ error) {
+func (s *Service) repairOwnership(ctx context.Context, a archive.Archive) (mended []string, _ error) {
 	_, unmarked := a.Marker(ctx)
 	if unmarked != nil && objects.CauseOf(unmarked) != objects.NoMarker {
 		return nil, nil // The next step of `archive init` reports this error.
@@ -88,7 +88,7 @@ func cureOfLoss(ctx context.Context, a archive.Archive) string {
 
 // repairMarker rewrites a lost marker object without operator action, but only if the store is certainly the right
 // one. The store must list the owner's newest restore point or, before the first point, the owner's claim.
-func (s *Service) mendMarker(ctx context.Context, a archive.Archive) error {
+func (s *Service) repairMarker(ctx context.Context, a archive.Archive) error {
 	found, image, err := s.tracesIn(ctx, a)
 	if err != nil {
 		return err

@@ -71,7 +71,7 @@ func (r *reach) probe(ctx context.Context) {
 		_, err = a.Marker(bounded)
 	}
 	if objects.CauseOf(err) == objects.NoMarker && of.IsOwned() && r.s.isController() {
-		err = r.mend(bounded, a, err)
+		err = r.repairMarker(bounded, a, err)
 	}
 	if err != nil {
 		r.fail(ctx, err, false)
@@ -82,8 +82,8 @@ func (r *reach) probe(ctx context.Context) {
 
 // repairMarker tries to rewrite the archive's lost marker object. It returns nil if the marker is readable
 // afterwards. If the repair fails, the result wraps the original error `lost`.
-func (r *reach) mend(ctx context.Context, a archive.Archive, lost error) error {
-	if err := r.s.mendMarker(ctx, a); err != nil {
+func (r *reach) repairMarker(ctx context.Context, a archive.Archive, lost error) error {
+	if err := r.s.repairMarker(ctx, a); err != nil {
 		return fmt.Errorf("%w. It is not put back unasked: %s", lost, err.Error())
 	}
 	_, err := a.Marker(ctx)

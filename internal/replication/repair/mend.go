@@ -62,7 +62,7 @@ func (b *Repairer) hurryMending(c *corruption) {
 	if soon := c.tried.Add(mendFirst); soon.Before(c.due) {
 		c.due = soon
 	}
-	clock.Signal(b.mend.kick)
+	clock.Signal(b.repairs.kick)
 }
 
 // mendAll mends the segments whose time has come.

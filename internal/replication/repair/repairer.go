@@ -112,13 +112,13 @@ type Repairer struct {
 
 	missed atomic.Bool // fileMissing is set when a read fails because a segment file does not exist.
 	// repairs.kick wakes RunScrub when a reader is waiting for corrupt records to be repaired.
-	mend struct{ kick chan struct{} }
+	repairs struct{ kick chan struct{} }
 }
 
 // New returns a Repairer that continues the scrub where the previous process stopped. New calls no method of host.
 func New(host Host, o Options) *Repairer {
 	b := &Repairer{o: o, host: host}
-	b.mend.kick = make(chan struct{}, 1)
+	b.repairs.kick = make(chan struct{}, 1)
 	b.scrubMark = b.readScrubMark()
 	b.mu.Locker = o.Mutex
 	b.mu.suspect = slices.Clone(b.scrubMark.Corrupt)

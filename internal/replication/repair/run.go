@@ -16,7 +16,7 @@ func (b *Repairer) RunScrub(ctx context.Context) {
 		case <-t.C():
 			s.tick(ctx)
 			t.Reset(scrubEvery)
-		case <-b.mend.kick:
+		case <-b.repairs.kick:
 			s.mendAll(ctx)
 		}
 	}

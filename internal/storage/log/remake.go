@@ -43,7 +43,7 @@ func (l *Log) Remake(w *Wound, donor compaction.Told) (*Rewrite, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.mends, r.start, r.donor = true, l.mu.start, donor
+	r.isRepair, r.start, r.donor = true, l.mu.start, donor
 	return r.holdLocked(), nil
 }
 

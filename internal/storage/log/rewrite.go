@@ -29,7 +29,7 @@ type Rewrite struct {
 	epochs   logfile.Epochs
 	next, to kafka.Offset
 	epoch    kafka.LeaderEpoch // the leader epoch of the last added batch
-	mends    bool              // true if the old segments are corrupt, and are not read
+	isRepair bool              // true if the old segments are corrupt, and are not read
 	start    kafka.Offset      // the log start offset; set only for a repair
 	own      compaction.Told   // this log's compaction state when the rewrite began
 	donor    compaction.Told   // the compaction state of the replica that supplies the records for a repair
@@ -363,7 +363,7 @@ func (r *Rewrite) placeLocked() int {
 		return -1
 	}
 	for i, s := range r.old {
-		if segments[at+i] != s || s.changes != r.changes[i] || !s.sealed || s.known() != nil && !r.mends {
+		if segments[at+i] != s || s.changes != r.changes[i] || !s.sealed || s.known() != nil && !r.isRepair {
 			return -1
 		}
 	}

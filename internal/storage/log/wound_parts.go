@@ -103,7 +103,7 @@ func (w *Wound) rest(mended border) Wound {
 
 // withoutRepaired returns the list of corrupt ranges after w has been repaired up to the given border. The range w
 // may be an element of the list or a part of an element.
-func withoutMended(list []Wound, w *Wound, mended border) []Wound {
+func withoutRepaired(list []Wound, w *Wound, mended border) []Wound {
 	list = slices.Clone(list)
 	if i := slices.IndexFunc(list, func(k Wound) bool { return slices.ContainsFunc(k.parts, w.isAt) }); i >= 0 {
 		list = slices.Replace(list, i, i+1, list[i].parts...)

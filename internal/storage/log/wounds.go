@@ -196,7 +196,7 @@ func (l *Log) noteWounds(x *examination, from, to int64, found []Wound) {
 // file, where the offset next belongs. It is compared with its checksums when it is read.
 func (s *Segment) healedLocked(w *Wound, to int64, next kafka.Offset) {
 	s.changes++
-	s.setWoundsLocked(withoutMended(s.known(), w, border{to, next}))
+	s.setWoundsLocked(withoutRepaired(s.known(), w, border{to, next}))
 	s.revokePages(w.Position, to)
 }
 

@@ -18,7 +18,7 @@ const (
 	parts = 10
 	// repairMax is how many bytes at the end of the log are checked for crash damage. It is larger than any single
 	// write.
-	mendMax = 16 << 20
+	repairMax = 16 << 20
 	// linePrefix begins every audit line, and therefore identifies a file as an audit log.
 	begins = `{"time":"`
 )
@@ -52,7 +52,7 @@ func (f *file) append(lines []byte) error {
 func (f *file) appendTo(h vfs.File, lines []byte) error {
 	size, err := h.Size()
 	if err == nil && !f.whole {
-		size, err = mend(h, size)
+		size, err = repairTail(h, size)
 	}
 	if err != nil {
 		return err
@@ -115,7 +115,7 @@ func (f *file) exists(i int) bool {
 
 // repairTail truncates the incomplete or damaged lines that a crash left at the end of the log, and returns the new
 // size. If the file is not an audit log, repairTail returns an error and changes nothing.
-func mend(h vfs.File, size int64) (int64, error) {
+func repairTail(h vfs.File, size int64) (int64, error) {
 	head := make([]byte, min(size, int64(len(begins))))
 	if err := vfs.ReadFull(h, head, 0); err != nil {
 		return 0, err
@@ -123,7 +123,7 @@ func mend(h vfs.File, size int64) (int64, error) {
 	if !strings.HasPrefix(begins, string(head)) && strings.Trim(string(head), "\x00") != "" {
 		return 0, fmt.Errorf("%s is not an audit log: set audit.log.file to the name of another file", h.Name())
 	}
-	from := max(0, size-mendMax)
+	from := max(0, size-repairMax)
 	tail := make([]byte, size-from)
 	if err := vfs.ReadFull(h, tail, from); err != nil {
 		return 0, err
