@@ -319,7 +319,7 @@ func TestSound_AnOutageOrARevokedKeyIsNoDamage(t *testing.T) {
 				v.threeLots()
 				v.store.Inject(fault)
 				for range 90 {
-					if <-time.After(time.Second); v.reading().Flaws > 0 {
+					if <-time.After(time.Second); v.reading().DamageCount > 0 {
 						t.Fatal(v.reading().Damage)
 					}
 				}

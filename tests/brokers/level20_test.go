@@ -12,7 +12,7 @@ func TestLevel20_Opens(t *testing.T) {
 		unpackKept(t, v.boxes[0].ground.Disk, "testdata/level20/level20.tar.gz")
 		v.begin()
 		wantValues(t, v.readAll("orders", 0, 9), numbers(0, 9))
-		if r := v.reading(); !strings.Contains(v.verdicts(), "sdds") || r.Flaws != 1 || r.Damage[0].Topic != "orders" {
+		if r := v.reading(); !strings.Contains(v.verdicts(), "sdds") || r.DamageCount != 1 || r.Damage[0].Topic != "orders" {
 			t.Errorf("the points are %s: %+v", v.verdicts(), r)
 		}
 		chunks := v.stored(".chunk")

@@ -82,7 +82,7 @@ func spoilObjects(w *world, b blow) func() {
 		}
 		w.awaitArchive("no point is called damaged", time.Now(), b.dice, func(ctx context.Context, c *ops.Conn) error {
 			status, err := ops.Archive(ctx, c)
-			if err == nil && status.Reading != nil && status.Reading.Flaws > 0 {
+			if err == nil && status.Reading != nil && status.Reading.DamageCount > 0 {
 				return fmt.Errorf("%v", status.Reading.Damage)
 			}
 			return err

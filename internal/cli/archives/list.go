@@ -88,7 +88,7 @@ func (r *run) writePoints(p *page, points []archivecall.Listed, withCluster bool
 	isDamaged := func(x archivecall.Listed) bool { return x.Error == nil && x.Proof != nil && len(x.Proof.Damage) > 0 }
 	if i := slices.IndexFunc(points, isDamaged); i >= 0 {
 		p.Line("warning: %s. `holdfast archive list --point POINT` names the damage of each point.",
-			backups.DamageText(points[i].Proof.Damage, points[i].Proof.Flaws))
+			backups.DamageText(points[i].Proof.Damage, points[i].Proof.DamageCount))
 	}
 }
 
@@ -144,7 +144,7 @@ func (r *run) writeProof(p *page, proof *archivecall.Proof) {
 	for i := range proof.Damage {
 		p.Line("damaged: %s", backups.DamageText(proof.Damage[i:], 1))
 	}
-	if more := proof.Flaws - len(proof.Damage); more > 0 {
+	if more := proof.DamageCount - len(proof.Damage); more > 0 {
 		p.Line("damaged: %d more; `holdfast archive verify` names all", more)
 	}
 }
@@ -185,7 +185,7 @@ func topicRow(t catalog.Topic, proof *archivecall.Proof) []any {
 		state = "expired"
 	case slices.ContainsFunc(proof.Damage, func(n archivecall.Note) bool { return n.Topic == t.Name }):
 		state = "damaged"
-	case proof.Verdict == archivecall.Doubted || proof.Flaws > len(proof.Damage):
+	case proof.Verdict == archivecall.Doubted || proof.DamageCount > len(proof.Damage):
 		state = "may be damaged"
 	}
 	if t.IsPartial() && !t.IsBeingRestored() {

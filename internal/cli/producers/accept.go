@@ -52,7 +52,7 @@ func (a *app) accept(ctx context.Context, f signs.Filter) error {
 	switch {
 	case err != nil:
 		return err
-	case slices.ContainsFunc(r.Flaws, func(f signs.Flaw) bool { return f.Cause == signs.Silent || f.Cause == signs.Unsaved }):
+	case slices.ContainsFunc(r.Gaps, func(f signs.ReportProblem) bool { return f.Cause == signs.Silent || f.Cause == signs.Unsaved }):
 		return failure.WithFix(errors.New("not every broker has accepted and saved this, so signs may come back"),
 			"Start or repair the brokers that are named above, and run the command again.")
 	case len(r.Producers) == 0:

@@ -11,13 +11,13 @@ import (
 type report struct {
 	Producers []drops.Producer `json:"producers"`
 	// Complete is true if every broker has reported all its evidence of dropped records.
-	Complete bool         `json:"complete"`
-	Flaws    []signs.Flaw `json:"flaws,omitempty"`
-	Limits   []string     `json:"limits,omitempty"`
+	Complete bool                  `json:"complete"`
+	Gaps     []signs.ReportProblem `json:"flaws,omitempty"`
+	Limits   []string              `json:"limits,omitempty"`
 }
 
 func reportOf(r signs.Report) report {
-	return report{Producers: drops.Explain(r.Producers), Complete: len(r.Flaws) == 0, Flaws: r.Flaws, Limits: drops.Limits(r)}
+	return report{Producers: drops.Explain(r.Producers), Complete: len(r.Flaws) == 0, Gaps: r.Flaws, Limits: drops.Limits(r)}
 }
 
 // print prints the report. In every output format it also warns on stderr about each reason why the report is
@@ -28,7 +28,7 @@ func (a *app) print(r report, text func(wide bool) error) error {
 		rows[i] = r.Producers[i]
 	}
 	err := a.Print(command.Listing{Value: r, Rows: rows, Text: text})
-	for _, f := range r.Flaws {
+	for _, f := range r.Gaps {
 		a.Talk("warning: %s", display.Clean(f.String()))
 	}
 	return err

@@ -151,9 +151,9 @@ func (c OfferManifests) decide(d *decision) (Reply, error) {
 // manifest `old` may be nil.
 func keepsDamage(old *meta.Manifest, m meta.Manifest) bool {
 	if old == nil {
-		return m.Flaws != 0
+		return m.DamageCount != 0
 	}
-	return m.Flaws != old.Flaws || old.State == meta.Damaged && m.Whole != m.Version
+	return m.DamageCount != old.DamageCount || old.State == meta.Damaged && m.Whole != m.Version
 }
 
 // isWellFormed reports whether all fields of the manifest are within the ranges that the metadata format can store.
@@ -233,7 +233,7 @@ func (c ExpirePoints) decide(d *decision) (Reply, error) {
 			d.emit(&meta.RemovePoint{Number: p.ID.Number})
 		}
 	}
-	d.endExpiredFlaws(a)
+	d.removeExpiredDamage(a)
 	return Reply{}, nil
 }
 

@@ -72,7 +72,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"MarkBrokers":         decodeBody[MarkBrokers],
 	"MoveLeaders":         decodeBody[MoveLeaders],
 	"NoteBrokenLinks":     decodeBody[NoteBrokenLinks],
-	"NoteFlaws":           decodeBody[NoteFlaws],
+	"NoteFlaws":           decodeBody[NoteDamage],
 	"NoteWalk":            decodeBody[NoteWalk],
 	"NoteGoing":           decodeBody[NoteGoing],
 	"NoteOmissions":       decodeBody[NoteOmissions],
@@ -95,7 +95,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"ReturnTopics":        decodeBody[ReturnTopics],
 	"SetBalancing":        decodeBody[SetBalancing],
 	"SetLink":             decodeBody[SetLink],
-	"SettleFlaws":         decodeBody[SettleFlaws],
+	"SettleFlaws":         decodeBody[SettleDamage],
 	"StartMoves":          decodeBody[StartMoves],
 	"StateDefaults":       decodeBody[StateDefaults],
 	"TakeArchive":         decodeBody[TakeArchive],
@@ -130,7 +130,7 @@ func IsRepeatable(command Command) bool {
 	switch command.(type) {
 	case RegisterBroker, Heartbeat, FenceBroker, AlterISR, FinalizeLevel, MarkBrokers, SetBalancing, DemoteBroker, PromoteBroker,
 		CreateMirrors, FollowSource, ReportDiverged, SetLink, RemoveLink, PromoteMirrors, OfferManifests, DistrustManifests, RetireTopics,
-		NoteFlaws, NoteOmissions, ReturnTopics, NoteRanges, SettleRanges:
+		NoteDamage, NoteOmissions, ReturnTopics, NoteRanges, SettleRanges:
 		return true
 	}
 	return false

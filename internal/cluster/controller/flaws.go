@@ -9,34 +9,34 @@ import (
 
 // DamagedObjectsMax is the maximum number of damaged archive objects of partitions that the metadata lists
 // individually. If there are more, all restore points count as unverified until a scrub finds no unlisted damage.
-const FlawsMax = 10_000
+const DamagedObjectsMax = 10_000
 
 // NoteDamage is the command that records damaged archive objects. It also marks for repair the partitions whose
 // current manifests may list those objects.
-type NoteFlaws struct {
+type NoteDamage struct {
 	Claim
-	Flaws []FoundFlaw `json:"Flaws"`
+	Objects []FoundDamage `json:"Flaws"`
 }
 
 // FoundDamage is a newly found damaged archive object; the controller fills in Version and Trace. The field In is
 // zero if the object was not found through a restore point.
-type FoundFlaw struct {
-	meta.Flaw
+type FoundDamage struct {
+	meta.DamagedObject
 	Made int64 `json:"Made"` // Made is the manifest version in the object's name.
 }
 
 // SettleDamage is the command that records which restore points list damaged objects (Traced), and which objects
 // have become readable again (Healed).
-type SettleFlaws struct {
+type SettleDamage struct {
 	Claim
-	Traced []TracedFlaw   `json:"Traced"`
-	Healed []meta.FlawKey `json:"Healed"`
+	Traced []TracedDamage   `json:"Traced"`
+	Healed []meta.DamageKey `json:"Healed"`
 }
 
 // TracedDamage holds new values for the fields of a meta.DamagedObject that say which restore points list the
 // object.
-type TracedFlaw struct {
-	meta.FlawKey
+type TracedDamage struct {
+	meta.DamageKey
 	Trace meta.Trace `json:"Trace"`
 	First int64      `json:"First"`
 	Until int64      `json:"Until"`
@@ -64,45 +64,45 @@ func (d *decision) ownedForReading(c Claim, items int) (*meta.Archive, *Error) {
 // mayList reports whether manifest m is still in use and may list an object that was uploaded for manifest version
 // `made`.
 func mayList(m *meta.Manifest, made int64) bool {
-	return m.Whole <= made && (m.State == meta.Following || m.State == meta.Flawed)
+	return m.Whole <= made && (m.State == meta.Following || m.State == meta.PartlyDamaged)
 }
 
-func (c NoteFlaws) decide(d *decision) (Reply, error) {
-	a, err := d.ownedForReading(c.Claim, len(c.Flaws))
+func (c NoteDamage) decide(d *decision) (Reply, error) {
+	a, err := d.ownedForReading(c.Claim, len(c.Objects))
 	if err != nil {
 		return Reply{}, err
 	}
-	room, seen, changed := FlawsMax, map[meta.FlawKey]bool{}, map[kafka.TopicIDPartition]*meta.Manifest{}
-	for range d.image.Flaws() {
+	room, seen, changed := DamagedObjectsMax, map[meta.DamageKey]bool{}, map[kafka.TopicIDPartition]*meta.Manifest{}
+	for range d.image.DamagedObjects() {
 		room--
 	}
-	for _, x := range c.Flaws {
+	for _, x := range c.Objects {
 		// Objects of an expired restore point are expected to be missing.
 		hasExpired := x.In != (meta.PointID{}) && !a.Keeps(x.In)
-		if hasExpired || seen[x.FlawKey] || d.image.Flaw(x.FlawKey) != nil || !isWellFormedFlaw(x.Flaw) {
+		if hasExpired || seen[x.DamageKey] || d.image.DamagedObject(x.DamageKey) != nil || !isWellFormedDamage(x.DamagedObject) {
 			continue
 		}
-		seen[x.FlawKey] = true
+		seen[x.DamageKey] = true
 		m, isNamed := changed[x.ID], room > 0 || x.IsPoint()
 		if m == nil {
 			m = d.image.Manifest(x.ID)
 		}
-		if next := withFlaw(m, x, isNamed); next != nil {
+		if next := withDamage(m, x, isNamed); next != nil {
 			changed[x.ID] = next
 			d.emit(next)
 		}
 		if room--; isNamed {
-			d.emit(newFlaw(a, m, x.Flaw))
+			d.emit(newDamagedObject(a, m, x.DamagedObject))
 		} else {
-			d.emit(&meta.Flaw{FlawKey: meta.FurtherFlaws, Found: x.Found, In: meta.PointID{Generation: a.Generation}, Trace: meta.Bounded,
+			d.emit(&meta.DamagedObject{DamageKey: meta.DamageOverflow, Found: x.Found, In: meta.PointID{Generation: a.Generation}, Trace: meta.Bounded,
 				Until: a.NextPoint + 1})
 		}
 	}
 	return Reply{}, nil
 }
 
-func isWellFormedFlaw(f meta.Flaw) bool {
-	return f.Name != "" && f.FlawKey != meta.FurtherFlaws && len(f.Name)+len(f.Topic)+len(f.Cause) <= RegistrationTextMax*2 &&
+func isWellFormedDamage(f meta.DamagedObject) bool {
+	return f.Name != "" && f.DamageKey != meta.DamageOverflow && len(f.Name)+len(f.Topic)+len(f.Cause) <= RegistrationTextMax*2 &&
 		f.ID.Partition >= 0 && 0 <= f.From && f.From <= f.To && f.Size >= 0 && f.Size < 1<<31 && f.Blocks >= 0 && f.Blocks < 1<<31 &&
 		f.In.Generation >= 0 && f.In.Number >= 0
 }
@@ -110,7 +110,7 @@ func isWellFormedFlaw(f meta.Flaw) bool {
 // withDamage returns a copy of manifest m that is marked for repair, or nil if m is nil or does not list the
 // object. A leader can re-upload a single object only if the metadata lists it (`isNamed`); otherwise the whole
 // partition is uploaded again.
-func withFlaw(m *meta.Manifest, x FoundFlaw, isNamed bool) *meta.Manifest {
+func withDamage(m *meta.Manifest, x FoundDamage, isNamed bool) *meta.Manifest {
 	switch {
 	case m == nil || !mayList(m, x.Made), x.IsManifest() && x.Made != m.Version, !x.IsManifest() && x.To <= m.Start:
 		return nil
@@ -119,12 +119,12 @@ func withFlaw(m *meta.Manifest, x FoundFlaw, isNamed bool) *meta.Manifest {
 		m.State = meta.Damaged
 	default:
 		m = new(*m)
-		m.State, m.Flaws = meta.Flawed, m.Flaws+1
+		m.State, m.DamageCount = meta.PartlyDamaged, m.DamageCount+1
 	}
 	return m
 }
 
-func newFlaw(a *meta.Archive, m *meta.Manifest, f meta.Flaw) *meta.Flaw {
+func newDamagedObject(a *meta.Archive, m *meta.Manifest, f meta.DamagedObject) *meta.DamagedObject {
 	f.Text, f.Version, f.Trace, f.First, f.Until = strings.ToValidUTF8(clip(f.Text), ""), 0, meta.Untraced, f.In.Number, f.In.Number+1
 	if m != nil {
 		f.Version = m.Version
@@ -138,25 +138,25 @@ func newFlaw(a *meta.Archive, m *meta.Manifest, f meta.Flaw) *meta.Flaw {
 	return &f
 }
 
-func (c SettleFlaws) decide(d *decision) (Reply, error) {
+func (c SettleDamage) decide(d *decision) (Reply, error) {
 	a, err := d.ownedForReading(c.Claim, len(c.Traced)+len(c.Healed))
 	if err != nil {
 		return Reply{}, err
 	}
 	for _, x := range c.Traced {
-		old := d.image.Flaw(x.FlawKey)
+		old := d.image.DamagedObject(x.DamageKey)
 		if old == nil || x.Trace != meta.Lasting && x.Trace != meta.Bounded || x.First < 0 || x.Until < x.First {
 			continue
 		}
 		f := *old
 		if f.Trace, f.First, f.Until = x.Trace, x.First, x.Until; isInNoPoint(a, &f) {
-			d.emit(&meta.RemoveFlaw{FlawKey: f.FlawKey})
+			d.emit(&meta.RemoveDamage{DamageKey: f.DamageKey})
 		} else {
 			d.emit(&f)
 		}
 	}
 	for _, key := range c.Healed {
-		if f := d.image.Flaw(key); f != nil && key != meta.FurtherFlaws {
+		if f := d.image.DamagedObject(key); f != nil && key != meta.DamageOverflow {
 			d.heal(f)
 		}
 	}
@@ -165,8 +165,8 @@ func (c SettleFlaws) decide(d *decision) (Reply, error) {
 
 // clearDamage removes the record of a damaged object that is readable again. If the object lists other objects,
 // those could not be checked, so the affected restore points are marked for another verification.
-func (d *decision) heal(f *meta.Flaw) {
-	d.emit(&meta.RemoveFlaw{FlawKey: f.FlawKey})
+func (d *decision) heal(f *meta.DamagedObject) {
+	d.emit(&meta.RemoveDamage{DamageKey: f.DamageKey})
 	if f.IsChunk() {
 		return
 	}
@@ -179,17 +179,17 @@ func (d *decision) heal(f *meta.Flaw) {
 	}
 }
 
-func isInNoPoint(a *meta.Archive, f *meta.Flaw) bool {
+func isInNoPoint(a *meta.Archive, f *meta.DamagedObject) bool {
 	if f.In.Generation != a.Generation && a.Horizon > 0 {
 		return true
 	}
 	return f.Trace == meta.Bounded && (f.First == f.Until || f.Until <= a.Horizon)
 }
 
-func (d *decision) endExpiredFlaws(a *meta.Archive) {
-	for f := range d.image.Flaws() {
+func (d *decision) removeExpiredDamage(a *meta.Archive) {
+	for f := range d.image.DamagedObjects() {
 		if isInNoPoint(a, f) {
-			d.emit(&meta.RemoveFlaw{FlawKey: f.FlawKey})
+			d.emit(&meta.RemoveDamage{DamageKey: f.DamageKey})
 		}
 	}
 }
@@ -210,8 +210,8 @@ func (c NoteWalk) decide(d *decision) (Reply, error) {
 		read.Read = max(c.At, 1)
 		d.emit(&read)
 	}
-	if f := d.image.Flaw(meta.FurtherFlaws); f != nil && f.Found < w.Proven {
-		d.emit(&meta.RemoveFlaw{FlawKey: f.FlawKey})
+	if f := d.image.DamagedObject(meta.DamageOverflow); f != nil && f.Found < w.Proven {
+		d.emit(&meta.RemoveDamage{DamageKey: f.DamageKey})
 	}
 	return Reply{}, nil
 }

@@ -11,19 +11,19 @@ import (
 )
 
 // chunkFlaw is in the offsets 0 to 4 of a manifest.
-func chunkFlaw(m meta.Manifest, name string, in meta.PointID) controller.FoundFlaw {
-	return controller.FoundFlaw{Made: m.Version, Flaw: meta.Flaw{FlawKey: meta.FlawKey{ID: m.ID, Name: name}, To: 5, Blocks: 1, In: in}}
+func chunkFlaw(m meta.Manifest, name string, in meta.PointID) controller.FoundDamage {
+	return controller.FoundDamage{Made: m.Version, DamagedObject: meta.DamagedObject{DamageKey: meta.DamageKey{ID: m.ID, Name: name}, To: 5, Blocks: 1, In: in}}
 }
 
-func (w *world) noteFlaws(all ...controller.FoundFlaw) {
+func (w *world) noteFlaws(all ...controller.FoundDamage) {
 	w.t.Helper()
-	w.mustDo(controller.NoteFlaws{Claim: firstClaim, Flaws: all})
+	w.mustDo(controller.NoteDamage{Claim: firstClaim, Objects: all})
 }
 
-func (w *world) trace(key meta.FlawKey, trace meta.Trace, first, until int64) {
+func (w *world) trace(key meta.DamageKey, trace meta.Trace, first, until int64) {
 	w.t.Helper()
-	traced := controller.TracedFlaw{FlawKey: key, Trace: trace, First: first, Until: until}
-	w.mustDo(controller.SettleFlaws{Claim: firstClaim, Traced: []controller.TracedFlaw{traced}})
+	traced := controller.TracedDamage{DamageKey: key, Trace: trace, First: first, Until: until}
+	w.mustDo(controller.SettleDamage{Claim: firstClaim, Traced: []controller.TracedDamage{traced}})
 }
 
 func (w *world) wantHorizon(when string, now kafka.Timestamp, want int64) {
@@ -43,13 +43,13 @@ func TestHorizon_KeepsTheNewestSoundPoint(t *testing.T) {
 	f := chunkFlaw(m, "a", third)
 	w.noteFlaws(f)
 	w.wantHorizon("while any point may have the damage", 9999, 0)
-	w.trace(f.FlawKey, meta.Lasting, second.Number, 4)
+	w.trace(f.DamageKey, meta.Lasting, second.Number, 4)
 	w.addPoint(4000)
 	w.wantHorizon("while a later point may have it", 9999, 1)
-	w.trace(f.FlawKey, meta.Bounded, second.Number, 4)
+	w.trace(f.DamageKey, meta.Bounded, second.Number, 4)
 	w.wantHorizon("before the sound point is old", 4099, 1)
 	w.mustDo(controller.ExpirePoints{Claim: firstClaim, Horizon: 4, At: 4100})
-	if w.noteFlaws(chunkFlaw(m, "b", third)); len(slices.Collect(w.image.Flaws())) > 0 {
+	if w.noteFlaws(chunkFlaw(m, "b", third)); len(slices.Collect(w.image.DamagedObjects())) > 0 {
 		t.Errorf("expired points have flaws:\n%s", w.image)
 	}
 }
@@ -59,7 +59,7 @@ func TestHorizon_StandsUntilAnUnreadablePointExpires(t *testing.T) {
 	w.addPoint(1000)
 	second := w.addPoint(2000)
 	w.addPoint(3000)
-	w.noteFlaws(controller.FoundFlaw{Flaw: meta.Flaw{FlawKey: meta.FlawKey{Name: "point"}, In: second}})
+	w.noteFlaws(controller.FoundDamage{DamagedObject: meta.DamagedObject{DamageKey: meta.DamageKey{Name: "point"}, In: second}})
 	w.wantHorizon("below it", 3099, 0)
 	w.wantHorizon("above it", 3100, 3)
 }
@@ -71,17 +71,17 @@ func TestNoteFlaws_OnlyALeaderThatKnowsAllRepairs(t *testing.T) {
 	w.accepts(m)
 	next := func() meta.Manifest {
 		n := w.nextManifest()
-		n.Whole, n.Flaws = m.Whole, w.image.Manifest(m.ID).Flaws
+		n.Whole, n.DamageCount = m.Whole, w.image.Manifest(m.ID).DamageCount
 		return n
 	}
 	unaware := next()
 	w.noteFlaws(chunkFlaw(m, "a", meta.PointID{}))
 	knowsOne := next()
 	w.noteFlaws(chunkFlaw(m, "b", meta.PointID{}))
-	if w.image.Manifest(m.ID).State != meta.Flawed || w.accepts(unaware) || w.accepts(knowsOne) || !w.accepts(next()) {
+	if w.image.Manifest(m.ID).State != meta.PartlyDamaged || w.accepts(unaware) || w.accepts(knowsOne) || !w.accepts(next()) {
 		t.Errorf("got\n%s", w.image)
 	}
-	oldManifest := controller.FoundFlaw{Made: m.Version, Flaw: meta.Flaw{FlawKey: meta.FlawKey{ID: m.ID, Name: "old"}}}
+	oldManifest := controller.FoundDamage{Made: m.Version, DamagedObject: meta.DamagedObject{DamageKey: meta.DamageKey{ID: m.ID, Name: "old"}}}
 	if w.noteFlaws(chunkFlaw(m, "a", meta.PointID{}), oldManifest); w.image.Manifest(m.ID).State != meta.Following {
 		t.Error("what the manifest no longer lists has it repaired")
 	}
@@ -97,8 +97,8 @@ func TestSettleFlaws_AListThatIsBackHasItsPointsReadAgain(t *testing.T) {
 	chunk, page := chunkFlaw(w.nextManifest(), "chunk", first), chunkFlaw(w.nextManifest(), "page", second)
 	page.Blocks = 0
 	w.noteFlaws(chunk, page)
-	w.trace(page.FlawKey, meta.Lasting, 2, 3)
-	w.mustDo(controller.SettleFlaws{Claim: firstClaim, Healed: []meta.FlawKey{chunk.FlawKey, page.FlawKey}})
+	w.trace(page.DamageKey, meta.Lasting, 2, 3)
+	w.mustDo(controller.SettleDamage{Claim: firstClaim, Healed: []meta.DamageKey{chunk.DamageKey, page.DamageKey}})
 	w.mustDo(controller.NoteWalk{Claim: firstClaim, Walk: meta.Walk{Of: meta.Scrub, Stage: meta.Rests}, Read: second, At: 1})
 	w.wantHorizon("before that", 9999, 1)
 }
@@ -107,20 +107,20 @@ func TestNoteFlaws_BeyondTheirLimitAllPointsAreInDoubt(t *testing.T) {
 	w := archiving(t)
 	m, first := w.nextManifest(), w.addPoint(1000)
 	w.accepts(m)
-	var all []controller.FoundFlaw
-	var keys []meta.FlawKey
-	for i := range controller.FlawsMax + 1 {
+	var all []controller.FoundDamage
+	var keys []meta.DamageKey
+	for i := range controller.DamagedObjectsMax + 1 {
 		all = append(all, chunkFlaw(m, fmt.Sprint(i), first))
-		all[i].Found, keys = 5000, append(keys, all[i].FlawKey)
+		all[i].Found, keys = 5000, append(keys, all[i].DamageKey)
 	}
 	for some := range slices.Chunk(all, controller.ArchiveStep) {
 		w.noteFlaws(some...)
 	}
-	if n := len(w.image.FlawsOf(m.ID)); n != controller.FlawsMax || w.image.Manifest(m.ID).State != meta.Damaged {
+	if n := len(w.image.DamagedObjectsOf(m.ID)); n != controller.DamagedObjectsMax || w.image.Manifest(m.ID).State != meta.Damaged {
 		t.Errorf("%d flaws, and %+v", n, w.image.Manifest(m.ID))
 	}
 	for some := range slices.Chunk(keys, controller.ArchiveStep) {
-		w.mustDo(controller.SettleFlaws{Claim: firstClaim, Healed: some})
+		w.mustDo(controller.SettleDamage{Claim: firstClaim, Healed: some})
 	}
 	for proven, want := range []int64{0, 1} {
 		ended := meta.Walk{Of: meta.Scrub, Stage: meta.Rests, Proven: kafka.Timestamp(5000 + proven)}

@@ -139,7 +139,7 @@ func (a *applier) applyCopying(r Record) error {
 		return a.applyOmission(r)
 	case *LossRanges:
 		return a.applyLossRanges(r)
-	case *Archive, *Manifest, *Point, *RemovePoint, *Retired, *Walk, *Flaw, *RemoveFlaw:
+	case *Archive, *Manifest, *Point, *RemovePoint, *Retired, *Walk, *DamagedObject, *RemoveDamage:
 		return a.applyBackup(r)
 	case *Restore:
 		return a.applyRestore(r)

@@ -70,7 +70,7 @@ const (
 	// again.
 	Damaged ManifestState = 3
 	// PartlyDamaged means that the manifest may list damaged chunks or pages. Only those are uploaded again.
-	Flawed ManifestState = 4
+	PartlyDamaged ManifestState = 4
 )
 
 // Manifest is the metadata record that points to a partition's manifest object, which lists the partition's
@@ -99,7 +99,7 @@ type Manifest struct {
 	Used    kafka.Offset    `json:"Used"`
 	// DamageCount counts the damaged objects found so far in the partition's manifests. A leader repeats the count
 	// in its next manifest to prove that it knew about all of them.
-	Flaws int64 `json:"Flaws"`
+	DamageCount int64 `json:"Flaws"`
 }
 
 // PointID identifies a restore point. Random distinguishes it from a point with the same number made by a clone of
@@ -152,13 +152,13 @@ type backups struct {
 	points    ordered.Map[int64, *Point]
 	retired   ordered.Map[kafka.TopicID, *Retired]
 	walks     [Scrub]*Walk
-	flaws     ordered.Map[FlawKey, *Flaw]
+	damaged   ordered.Map[DamageKey, *DamagedObject]
 }
 
 func newBackups(a *Archive) backups {
 	return backups{archive: a, manifests: ordered.New[kafka.TopicIDPartition, *Manifest](comparePartitions),
 		points: ordered.New[int64, *Point](cmp.Compare[int64]), retired: ordered.New[kafka.TopicID, *Retired](compareTopicIDs),
-		flaws: ordered.New[FlawKey, *Flaw](FlawKey.Compare)}
+		damaged: ordered.New[DamageKey, *DamagedObject](DamageKey.Compare)}
 }
 
 // Archive returns the cluster's archive record, or nil before `archive init`.
@@ -231,7 +231,7 @@ func (b backups) appendRecords(out []Record) []Record {
 			out = append(out, w)
 		}
 	}
-	for f := range ordered.Values(b.flaws) {
+	for f := range ordered.Values(b.damaged) {
 		out = append(out, f)
 	}
 	return out
@@ -241,10 +241,10 @@ func (a *applier) applyBackup(r Record) error {
 	b := &a.next.backups
 	if x, is := r.(*Archive); is {
 		if old := b.archive; old == nil || old.ID != x.ID || old.Generation != x.Generation {
-			flaws := b.flaws
+			flaws := b.damaged
 			// A new claim of the same archive inherits the older restore points, so it keeps their damaged objects.
 			if *b = newBackups(x); old != nil && old.ID == x.ID {
-				b.flaws = flaws
+				b.damaged = flaws
 			}
 			clear(a.manifests)
 		}
@@ -266,10 +266,10 @@ func (a *applier) applyBackup(r Record) error {
 		b.points = ordered.Delete(b.points, r.Number)
 	case *Walk:
 		b.walks[r.Of-1] = r
-	case *Flaw:
-		b.flaws = ordered.Set(b.flaws, r.FlawKey, r)
-	case *RemoveFlaw:
-		b.flaws = ordered.Delete(b.flaws, r.FlawKey)
+	case *DamagedObject:
+		b.damaged = ordered.Set(b.damaged, r.DamageKey, r)
+	case *RemoveDamage:
+		b.damaged = ordered.Delete(b.damaged, r.DamageKey)
 	case *Retired:
 		if b.retired = ordered.Set(b.retired, r.ID, r); r.Since == 0 {
 			b.retired = ordered.Delete(b.retired, r.ID)

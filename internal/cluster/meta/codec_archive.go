@@ -39,7 +39,7 @@ func (x *Restore) version() uint8 {
 }
 
 func (m *Manifest) version() uint8 {
-	if m.Flaws > 0 {
+	if m.DamageCount > 0 {
 		return 2
 	}
 	return 1
@@ -64,9 +64,9 @@ func decodeBackup(kind Kind, version uint8, r *bin.Reader) Record {
 	case KindWalk:
 		return decodeWalk(r)
 	case KindFlaw:
-		return decodeFlaw(r)
+		return decodeDamagedObject(r)
 	case KindRemoveFlaw:
-		return &RemoveFlaw{decodeFlawKey(r)}
+		return &RemoveDamage{decodeDamageKey(r)}
 	case KindRemovePoint:
 		return &RemovePoint{Number: natural(r)}
 	case KindRetired:
@@ -106,7 +106,7 @@ func (m *Manifest) body(dst []byte) []byte {
 		m.Break, m.Whole)
 	dst = appendNaturals(bin.AppendVarlong(dst, int64(m.WholeAt)), int64(m.Used))
 	if m.version() >= 2 {
-		dst = appendNaturals(dst, m.Flaws)
+		dst = appendNaturals(dst, m.DamageCount)
 	}
 	return dst
 }
@@ -114,13 +114,13 @@ func (m *Manifest) body(dst []byte) []byte {
 func decodeManifest(version uint8, r *bin.Reader) *Manifest {
 	id := decodePartitionID(r)
 	m := &Manifest{ID: id, Version: natural(r), Random: r.Uvarlong(), Size: int(bounded(r, math.MaxInt32)), Sum: r.Uvarint(),
-		State: numbered(r, Flawed), Start: kafka.Offset(natural(r)), End: kafka.Offset(natural(r)), Bytes: natural(r),
+		State: numbered(r, PartlyDamaged), Start: kafka.Offset(natural(r)), End: kafka.Offset(natural(r)), Bytes: natural(r),
 		Epoch: kafka.LeaderEpoch(bounded(r, math.MaxInt32)), Break: natural(r), Whole: natural(r),
 		WholeAt: timestamp(r), Used: kafka.Offset(natural(r))}
 	if version >= 2 {
-		m.Flaws = natural(r)
+		m.DamageCount = natural(r)
 	}
-	if r.OK() && (m.version() != version || m.State == Flawed && m.Flaws == 0) {
+	if r.OK() && (m.version() != version || m.State == PartlyDamaged && m.DamageCount == 0) {
 		r.Fail(errValue)
 	}
 	return m

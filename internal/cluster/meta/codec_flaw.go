@@ -11,14 +11,14 @@ import (
 func (*Walk) Kind() Kind { return KindWalk }
 
 // Kind implements Record.
-func (*Flaw) Kind() Kind { return KindFlaw }
+func (*DamagedObject) Kind() Kind { return KindFlaw }
 
 // Kind implements Record.
-func (*RemoveFlaw) Kind() Kind { return KindRemoveFlaw }
+func (*RemoveDamage) Kind() Kind { return KindRemoveFlaw }
 
-func (*Walk) version() uint8       { return 1 }
-func (*Flaw) version() uint8       { return 1 }
-func (*RemoveFlaw) version() uint8 { return 1 }
+func (*Walk) version() uint8          { return 1 }
+func (*DamagedObject) version() uint8 { return 1 }
+func (*RemoveDamage) version() uint8  { return 1 }
 
 func appendPartitionID(dst []byte, id kafka.TopicIDPartition) []byte {
 	return appendNaturals(bin.AppendUUID(dst, id.TopicID), int64(id.Partition))
@@ -49,27 +49,27 @@ func decodeWalk(r *bin.Reader) *Walk {
 	return w
 }
 
-func (k FlawKey) append(dst []byte) []byte {
+func (k DamageKey) append(dst []byte) []byte {
 	return bin.AppendString(appendPartitionID(dst, k.ID), k.Name, true)
 }
 
-func decodeFlawKey(r *bin.Reader) FlawKey {
-	return FlawKey{ID: decodePartitionID(r), Name: text(r, textMax)}
+func decodeDamageKey(r *bin.Reader) DamageKey {
+	return DamageKey{ID: decodePartitionID(r), Name: text(r, textMax)}
 }
 
-func (f *Flaw) body(dst []byte) []byte {
-	dst = bin.AppendString(f.FlawKey.append(dst), f.Topic, true)
+func (f *DamagedObject) body(dst []byte) []byte {
+	dst = bin.AppendString(f.DamageKey.append(dst), f.Topic, true)
 	dst = appendNaturals(dst, int64(f.Size), int64(f.Sum), int64(f.From), int64(f.To), int64(f.Blocks))
 	dst = bin.AppendString(bin.AppendString(dst, f.Cause, true), f.Text, true)
 	dst = appendNaturals(bin.AppendVarlong(dst, int64(f.Found)), f.Version)
 	return appendNaturals(f.In.append(dst), int64(f.Trace), f.First, f.Until)
 }
 
-func decodeFlaw(r *bin.Reader) *Flaw {
-	return &Flaw{FlawKey: decodeFlawKey(r), Topic: text(r, textMax), Size: int(bounded(r, math.MaxInt32)), Sum: r.Uvarint(),
+func decodeDamagedObject(r *bin.Reader) *DamagedObject {
+	return &DamagedObject{DamageKey: decodeDamageKey(r), Topic: text(r, textMax), Size: int(bounded(r, math.MaxInt32)), Sum: r.Uvarint(),
 		From: kafka.Offset(natural(r)), To: kafka.Offset(natural(r)), Blocks: int(bounded(r, math.MaxInt32)),
 		Cause: text(r, textMax), Text: text(r, textMax), Found: timestamp(r), Version: natural(r),
 		In: decodePointID(r), Trace: numbered(r, Bounded), First: natural(r), Until: natural(r)}
 }
 
-func (f *RemoveFlaw) body(dst []byte) []byte { return f.FlawKey.append(dst) }
+func (f *RemoveDamage) body(dst []byte) []byte { return f.DamageKey.append(dst) }

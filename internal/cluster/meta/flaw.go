@@ -10,20 +10,20 @@ import (
 )
 
 // DamageKey identifies a damaged object in the archive. ID is zero if the object is a restore point.
-type FlawKey struct {
+type DamageKey struct {
 	ID   kafka.TopicIDPartition `json:"ID"`
 	Name string                 `json:"Name"`
 }
 
 // DamageOverflow is the key of the single record that represents all damaged objects beyond the limit on individual
 // records.
-var FurtherFlaws = FlawKey{Name: "further"}
+var DamageOverflow = DamageKey{Name: "further"}
 
 // IsPoint reports whether the key identifies the object of a restore point.
-func (k FlawKey) IsPoint() bool { return k.ID.TopicID.IsZero() && k != FurtherFlaws }
+func (k DamageKey) IsPoint() bool { return k.ID.TopicID.IsZero() && k != DamageOverflow }
 
 // Compare orders keys by partition and then by object name.
-func (k FlawKey) Compare(o FlawKey) int {
+func (k DamageKey) Compare(o DamageKey) int {
 	return cmp.Or(comparePartitions(k.ID, o.ID), strings.Compare(k.Name, o.Name))
 }
 
@@ -41,8 +41,8 @@ const (
 
 // DamagedObject is the metadata record of an archive object that was found missing or corrupt. It replaces the
 // record with the same key.
-type Flaw struct {
-	FlawKey
+type DamagedObject struct {
+	DamageKey
 	Topic string `json:"Topic"` // Topic is the topic's name at the time.
 	// Size, Sum, From, To and Blocks are copied from the listing that refers to the object, so that the object can
 	// be checked again.
@@ -66,23 +66,23 @@ type Flaw struct {
 }
 
 // IsChunk reports whether the object holds record batches, as opposed to a list of other objects.
-func (f *Flaw) IsChunk() bool { return f.Blocks > 0 }
+func (f *DamagedObject) IsChunk() bool { return f.Blocks > 0 }
 
 // IsManifest reports whether the damaged object is a partition's manifest.
-func (f *Flaw) IsManifest() bool { return !f.ID.TopicID.IsZero() && f.To == 0 }
+func (f *DamagedObject) IsManifest() bool { return !f.ID.TopicID.IsZero() && f.To == 0 }
 
 // IsListedBy reports whether the restore point is known to list the damaged object.
-func (f *Flaw) Spoils(id PointID) bool {
-	return f.FlawKey != FurtherFlaws && id.Generation == f.In.Generation && f.First <= id.Number && id.Number < f.Until
+func (f *DamagedObject) Spoils(id PointID) bool {
+	return f.DamageKey != DamageOverflow && id.Generation == f.In.Generation && f.First <= id.Number && id.Number < f.Until
 }
 
 // MayBeListedBy reports whether the restore point lists or might list the damaged object.
-func (f *Flaw) MaySpoil(id PointID) bool {
+func (f *DamagedObject) MaySpoil(id PointID) bool {
 	first, until := f.doubts()
 	return id.Generation == f.In.Generation && first <= id.Number && id.Number < until
 }
 
-func (f *Flaw) doubts() (first, until int64) {
+func (f *DamagedObject) doubts() (first, until int64) {
 	const never = 1<<63 - 1
 	switch f.Trace {
 	case Untraced:
@@ -95,21 +95,21 @@ func (f *Flaw) doubts() (first, until int64) {
 
 // RemoveDamage is the metadata record that removes a DamagedObject, because the object is readable again or no
 // retained restore point lists it.
-type RemoveFlaw struct{ FlawKey }
+type RemoveDamage struct{ DamageKey }
 
 // DamagedObjects iterates over all damaged archive objects in key order.
-func (i *Image) Flaws() iter.Seq[*Flaw] { return ordered.Values(i.backups.flaws) }
+func (i *Image) DamagedObjects() iter.Seq[*DamagedObject] { return ordered.Values(i.backups.damaged) }
 
 // DamagedObject returns the record for the key, or nil if the object is not known to be damaged.
-func (i *Image) Flaw(key FlawKey) *Flaw {
-	f, _ := ordered.Get(i.backups.flaws, key)
+func (i *Image) DamagedObject(key DamageKey) *DamagedObject {
+	f, _ := ordered.Get(i.backups.damaged, key)
 	return f
 }
 
 // DamagedObjectsOf returns the damaged archive objects of a partition. With a zero id, it returns the damaged
 // objects of restore points.
-func (i *Image) FlawsOf(id kafka.TopicIDPartition) (all []*Flaw) {
-	for key, f := range ordered.From(i.backups.flaws, FlawKey{ID: id}) {
+func (i *Image) DamagedObjectsOf(id kafka.TopicIDPartition) (all []*DamagedObject) {
+	for key, f := range ordered.From(i.backups.damaged, DamageKey{ID: id}) {
 		if key.ID != id {
 			break
 		}
@@ -121,7 +121,7 @@ func (i *Image) FlawsOf(id kafka.TopicIDPartition) (all []*Flaw) {
 // UnreadablePoint returns the number of the newest retained restore point whose own object is damaged, or 0 if
 // there is none.
 func (i *Image) UnreadablePoint() (number int64) {
-	for _, f := range i.FlawsOf(kafka.TopicIDPartition{}) {
+	for _, f := range i.DamagedObjectsOf(kafka.TopicIDPartition{}) {
 		if f.IsPoint() && f.In.Generation == i.Archive().Generation && i.Archive().Keeps(f.In) {
 			number = max(number, f.In.Number)
 		}

@@ -9,15 +9,15 @@ import (
 
 func soundSamples() map[string]meta.Record {
 	m, p := archiveSamples()["manifest"].(*meta.Manifest), archiveSamples()["point"].(*meta.Point)
-	m.ID.Partition, m.State, m.Flaws, p.Read = 0, meta.Flawed, 300, 1234567890130
-	key := meta.FlawKey{ID: m.ID, Name: "2000000000009-00000000000a.chunk"}
+	m.ID.Partition, m.State, m.DamageCount, p.Read = 0, meta.PartlyDamaged, 300, 1234567890130
+	key := meta.DamageKey{ID: m.ID, Name: "2000000000009-00000000000a.chunk"}
 	r := archiveSamples()["restore"].(*meta.Restore)
 	r.NoGroups = true
-	return map[string]meta.Record{"restore": r, "manifest": m, "point": p, "remove-flaw": &meta.RemoveFlaw{FlawKey: key},
+	return map[string]meta.Record{"restore": r, "manifest": m, "point": p, "remove-flaw": &meta.RemoveDamage{DamageKey: key},
 		"walk": &meta.Walk{Of: meta.Scrub, Stage: meta.ReadsChanges, Began: 1234567890131, Proven: 1234567890132, Ended: 1234567890133,
 			Point: p.ID, Next: kafka.TopicIDPartition{TopicID: topicID(4), Partition: 7}, Open: []meta.Place{{ID: m.ID, Offset: 500}},
 			Bytes: 1 << 33, Total: 1 << 34},
-		"flaw": &meta.Flaw{FlawKey: key, Topic: "orders", Size: 1 << 24, Sum: 1<<32 - 2, From: 400, To: 900, Blocks: 16, Cause: "missing",
+		"flaw": &meta.DamagedObject{DamageKey: key, Topic: "orders", Size: 1 << 24, Sum: 1<<32 - 2, From: 400, To: 900, Blocks: 16, Cause: "missing",
 			Text: "it is gone", Found: 1234567890134, Version: m.Version, In: p.ID, Trace: meta.Lasting, First: 250, Until: 301},
 	}
 }
@@ -34,18 +34,18 @@ func TestFlaws_WaitForTheirLevelAndOutliveASnapshot(t *testing.T) {
 	}
 	i, _ := mustApply(t, below, 3, &meta.FeatureLevelRecord{Level: meta.LevelSound}, s["manifest"], s["point"], s["walk"], s["flaw"])
 	back, _ := mustApply(t, meta.Empty(), i.Offset(), i.Records()...)
-	if back.String() != i.String() || len(back.FlawsOf(id)) != 1 || back.Walk(meta.Scrub).Total == 0 {
+	if back.String() != i.String() || len(back.DamagedObjectsOf(id)) != 1 || back.Walk(meta.Scrub).Total == 0 {
 		t.Errorf("got\n%s\nwant\n%s", back, i)
 	}
 	claimed := *i.Archive()
 	claimed.Generation++
-	if after, _ := mustApply(t, i, 4, &claimed); len(after.FlawsOf(id)) != 1 {
+	if after, _ := mustApply(t, i, 4, &claimed); len(after.DamagedObjectsOf(id)) != 1 {
 		t.Error("a claim forgets the flaw")
 	}
 	other := *i.Archive()
 	other.ID = "00000000000000a3"
 	for _, r := range []meta.Record{s["remove-flaw"], &other} {
-		if after, _ := mustApply(t, i, 4, r); len(after.FlawsOf(id)) > 0 {
+		if after, _ := mustApply(t, i, 4, r); len(after.DamagedObjectsOf(id)) > 0 {
 			t.Errorf("the flaw outlives %v", r.Kind())
 		}
 	}
@@ -53,7 +53,7 @@ func TestFlaws_WaitForTheirLevelAndOutliveASnapshot(t *testing.T) {
 
 func TestSoundness(t *testing.T) {
 	flaw := func(name string, generation int64, trace meta.Trace, first, until int64) meta.Record {
-		return &meta.Flaw{FlawKey: meta.FlawKey{Name: name}, In: meta.PointID{Generation: generation}, Trace: trace,
+		return &meta.DamagedObject{DamageKey: meta.DamageKey{Name: name}, In: meta.PointID{Generation: generation}, Trace: trace,
 			First: first, Until: until}
 	}
 	for want, flaws := range map[string][]meta.Record{ // of the points 1 to 8: sound, damaged or in doubt
@@ -61,7 +61,7 @@ func TestSoundness(t *testing.T) {
 		"?d??????": {flaw("a", 2, meta.Untraced, 2, 3)},
 		"ssdd????": {flaw("a", 2, meta.Lasting, 3, 5)},
 		"sddddsds": {flaw("a", 2, meta.Bounded, 7, 8), flaw("b", 2, meta.Bounded, 2, 6), flaw("c", 2, meta.Bounded, 3, 4)},
-		"???sssss": {flaw(meta.FurtherFlaws.Name, 2, meta.Bounded, 0, 4)},
+		"???sssss": {flaw(meta.DamageOverflow.Name, 2, meta.Bounded, 0, 4)},
 	} {
 		i, _ := archived(t)
 		i, _ = mustApply(t, i, 2, append([]meta.Record{&meta.FeatureLevelRecord{Level: meta.LevelSound}}, flaws...)...)

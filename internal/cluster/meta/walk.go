@@ -76,13 +76,13 @@ type Soundness struct{ damaged, doubted spans }
 // Verification computes which restore points are affected by damaged objects. Its cost grows with the number of
 // damaged objects.
 func (i *Image) Soundness() (s Soundness) {
-	for f := range i.Flaws() {
+	for f := range i.DamagedObjects() {
 		if f.In.Generation != i.Archive().Generation {
 			continue
 		}
 		first, until := f.doubts()
 		s.doubted = append(s.doubted, span{first, until})
-		if f.FlawKey != FurtherFlaws {
+		if f.DamageKey != DamageOverflow {
 			s.damaged = append(s.damaged, span{f.First, f.Until})
 		}
 	}

@@ -149,7 +149,7 @@ func (a *assessment) assumed() []string {
 type shape struct {
 	loses, stops []Failure
 	least        Margin
-	flaws        []flaw
+	weaknesses   []weakness
 	unknown      []string
 }
 
@@ -180,11 +180,11 @@ func (a *assessment) judge(p Partition, how acking) *shape {
 		s.unknown = []string{"its min.insync.replicas or its replicas are not known"}
 		return s
 	}
-	s.loses, s.stops, s.flaws = losses(p, how), []Failure{a.members.tooFewInSync(p)}, a.flaws(p)
+	s.loses, s.stops, s.weaknesses = losses(p, how), []Failure{a.members.tooFewInSync(p)}, a.weaknesses(p)
 	if linked := a.overLinks(s.stops[0], p.MinISR); !linked.equals(s.stops[0]) {
 		s.stops[0] = linked
 		if linked.Count <= 1 {
-			s.flaws = append(s.flaws, flaw{cause: BrokenLink, exposures: exposures(linked, CanStop, a.places)})
+			s.weaknesses = append(s.weaknesses, weakness{cause: BrokenLink, exposures: exposures(linked, CanStop, a.places)})
 		}
 	}
 	if needsController(p) && a.majority != nil {
@@ -212,13 +212,13 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 	r = TopicReport{Name: t.Name, Unknown: slices.Concat(t.Unknown, unknown)}
 	loses, stops := failures{list: []Failure{}}, failures{list: []Failure{}}
 	least = Margin{ToLoss: math.MaxInt, ToStop: math.MaxInt}
-	var found []flawed
+	var found []weakPartitions
 	for _, p := range t.Partitions {
 		s := a.shapeOf(p, how)
 		loses.add(s.loses, p.Index)
 		stops.add(s.stops, p.Index)
 		least.ToLoss, least.ToStop = min(least.ToLoss, s.least.ToLoss), min(least.ToStop, s.least.ToStop)
-		found = withFlaws(found, s.flaws, p)
+		found = addWeaknesses(found, s.weaknesses, p)
 		for _, text := range s.unknown {
 			if !slices.Contains(r.Unknown, text) {
 				r.Unknown = append(r.Unknown, text)

@@ -16,7 +16,7 @@ const enoughCopies = 3
 var awaitHealth = shell.Holdfast("cluster health").With("--wait", "10m").String()
 
 // weakness is a reason why a single failure would lose records of a partition or stop its writes.
-type flaw struct {
+type weakness struct {
 	cause Cause
 	// exposures lists the single failures that would do harm. It is empty if writes are already stopped.
 	exposures []exposure
@@ -44,7 +44,7 @@ func (a *assessment) whenWell(replicas []kafka.BrokerID, minISR int) []exposure 
 	return a.exposuresOf(Partition{Leader: replicas[0], Replicas: replicas, ISR: replicas, MinISR: minISR}, all)
 }
 
-func (a *assessment) flaws(p Partition) (list []flaw) {
+func (a *assessment) weaknesses(p Partition) (list []weakness) {
 	lasting := a.whenWell(p.Replicas, p.MinISR)
 	for _, e := range lasting {
 		cause := e.cause
@@ -57,27 +57,27 @@ func (a *assessment) flaws(p Partition) (list []flaw) {
 		default:
 			cause = HighMinISR
 		}
-		at := slices.IndexFunc(list, func(f flaw) bool { return f.cause == cause })
+		at := slices.IndexFunc(list, func(f weakness) bool { return f.cause == cause })
 		if at < 0 {
-			at, list = len(list), append(list, flaw{cause: cause, target: a.target(p, cause)})
+			at, list = len(list), append(list, weakness{cause: cause, target: a.target(p, cause)})
 		}
 		list[at].exposures = append(list[at].exposures, e)
 	}
 	passing := slices.DeleteFunc(a.exposuresOf(p, a.members), func(e exposure) bool { return slices.Contains(lasting, e) })
 	switch {
 	case a.members.tooFewInSync(p).Count == 0:
-		list = append(list, flaw{cause: OutOfSync})
+		list = append(list, weakness{cause: OutOfSync})
 		if slices.ContainsFunc(passing, func(e exposure) bool { return e.level == CanLose }) {
-			list = append(list, flaw{cause: OutOfSync, exposures: passing})
+			list = append(list, weakness{cause: OutOfSync, exposures: passing})
 		}
 	case len(passing) > 0:
-		list = append(list, flaw{cause: OutOfSync, exposures: passing})
+		list = append(list, weakness{cause: OutOfSync, exposures: passing})
 	}
 	return list
 }
 
 // weakPartitions groups the partitions of a topic that have the same kind of weakness.
-type flawed struct {
+type weakPartitions struct {
 	cause      Cause
 	stopped    bool
 	exposures  []exposure
@@ -85,12 +85,12 @@ type flawed struct {
 	targets    [][]kafka.BrokerID // targets holds the suggested replica assignment for each entry of `partitions`.
 }
 
-func withFlaws(list []flawed, more []flaw, p Partition) []flawed {
+func addWeaknesses(list []weakPartitions, more []weakness, p Partition) []weakPartitions {
 	for _, f := range more {
 		stopped := len(f.exposures) == 0
-		at := slices.IndexFunc(list, func(x flawed) bool { return x.cause == f.cause && x.stopped == stopped })
+		at := slices.IndexFunc(list, func(x weakPartitions) bool { return x.cause == f.cause && x.stopped == stopped })
 		if at < 0 {
-			at, list = len(list), append(list, flawed{cause: f.cause, stopped: stopped})
+			at, list = len(list), append(list, weakPartitions{cause: f.cause, stopped: stopped})
 		}
 		x := &list[at]
 		x.partitions, x.targets = append(x.partitions, p), append(x.targets, f.target)
@@ -104,7 +104,7 @@ func withFlaws(list []flawed, more []flaw, p Partition) []flawed {
 }
 
 // finding turns a weakness of some partitions into a Finding with explanation, advice and commands.
-func (a *assessment) finding(t *Topic, x flawed) Finding {
+func (a *assessment) finding(t *Topic, x weakPartitions) Finding {
 	f := Finding{Cause: x.cause, Level: Stopped, What: "writes are stopped"}
 	if !x.stopped {
 		f.What, f.Level = effect(x.exposures)
@@ -153,7 +153,7 @@ func setMinISR(topic string, copies int) string {
 }
 
 // addReplicasFix returns the advice and the commands that fix a replication factor that is too low.
-func (a *assessment) moreCopies(t *Topic, x flawed) (advice string, commands []string) {
+func (a *assessment) moreCopies(t *Topic, x weakPartitions) (advice string, commands []string) {
 	// The short `topic alter` command gives every partition three replicas. It is rack-aware, but ignores shared
 	// hosts.
 	commands = []string{shell.Holdfast("topic alter", t.Name).With("-r", enoughCopies).String()}

@@ -40,7 +40,7 @@ func rowOf(p archivecall.Listed, ago func(kafka.Timestamp) string) pointRow {
 	row := pointRow{Listed: p, State: backups.StateText(p.Head, p.Proof), Tone: "ok", Read: backups.ReadText(p.Proof, ago)}
 	switch {
 	case p.Proof != nil && len(p.Proof.Damage) > 0:
-		row.Tone, row.Damage = "bad", backups.DamageText(p.Proof.Damage, p.Proof.Flaws)
+		row.Tone, row.Damage = "bad", backups.DamageText(p.Proof.Damage, p.Proof.DamageCount)
 	case !p.IsComplete(), p.Proof != nil && (p.Proof.Verdict == archivecall.Doubted || p.Proof.Verdict == archivecall.Outlived):
 		row.Tone = "warn"
 	}

@@ -44,7 +44,7 @@ func urlOf(p drops.Producer) string {
 // producerReport holds the producers that the brokers report. It is cached and shared between requests.
 type seen struct {
 	all    []drops.Producer // all lists the producers, those with the worst problems first.
-	Flaws  []signs.Flaw
+	Flaws  []signs.ReportProblem
 	Limits []string
 }
 

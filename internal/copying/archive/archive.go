@@ -45,7 +45,7 @@ func (a Archive) path(name string) string { return a.ID + "/" + name }
 
 // corruptError returns the error for an object that was read but failed validation. The cause is Corrupt, or Failed
 // if a newer version of Holdfast wrote the object.
-func (a Archive) damaged(name string, err error) error {
+func (a Archive) corruptError(name string, err error) error {
 	if errors.Is(err, catalog.ErrNewer) {
 		return objects.Errorf(objects.Failed, "cannot read %s: %v", a.path(name), err)
 	}
@@ -137,7 +137,7 @@ func (a Archive) head(ctx context.Context, id meta.PointID) (h catalog.Head, bod
 		err = errors.New("it is another point")
 	}
 	if err != nil {
-		return h, 0, a.damaged(name, err)
+		return h, 0, a.corruptError(name, err)
 	}
 	return h, bodyAt, nil
 }
@@ -155,7 +155,7 @@ func (a Archive) Point(ctx context.Context, id meta.PointID) (*catalog.Point, er
 	}
 	p, err := catalog.ParseBody(h, body)
 	if err != nil {
-		return nil, a.damaged(name, err)
+		return nil, a.corruptError(name, err)
 	}
 	return p, nil
 }
@@ -171,7 +171,7 @@ func (a Archive) listingOf(ctx context.Context, dir string, e catalog.Entry) (l 
 		return l, about(e, err)
 	}
 	if l, err = catalog.ParseListing(content, e.Object); err != nil {
-		return l, about(e, a.damaged(dir+"/"+e.Name, err))
+		return l, about(e, a.corruptError(dir+"/"+e.Name, err))
 	}
 	return l, nil
 }
@@ -181,7 +181,7 @@ func (a Archive) listingOf(ctx context.Context, dir string, e catalog.Entry) (l 
 func (a Archive) page(ctx context.Context, dir string, e catalog.Entry, start kafka.Offset) (catalog.Listing, error) {
 	l, err := a.listingOf(ctx, dir, e)
 	if err == nil && (l.Start != e.From || l.End() != e.To || len(l.Pages) > 0) {
-		err = about(e, a.damaged(dir+"/"+e.Name, errors.New("it has other offsets than its manifest says")))
+		err = about(e, a.corruptError(dir+"/"+e.Name, errors.New("it has other offsets than its manifest says")))
 	}
 	return l.From(start), err
 }

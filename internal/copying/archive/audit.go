@@ -55,7 +55,7 @@ func (a Archive) Audit(ctx context.Context, m *meta.Manifest) ([]archivecall.Dam
 func (a Archive) hasSize(ctx context.Context, name string, size int) error {
 	last, err := a.get(ctx, name, size-1, 2)
 	if err == nil && len(last) != 1 {
-		return a.damaged(name, errors.New("it has another size than was stored"))
+		return a.corruptError(name, errors.New("it has another size than was stored"))
 	}
 	return err
 }

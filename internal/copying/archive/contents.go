@@ -31,13 +31,13 @@ func (c *contents) open(ctx context.Context) error {
 
 // lists reports whether the manifest lists the chunk or page `e`. Pages named in `damaged` are not read, so their
 // chunks count as not listed.
-func (c *contents) lists(ctx context.Context, e catalog.Entry, flawed []string) (bool, error) {
+func (c *contents) lists(ctx context.Context, e catalog.Entry, damaged []string) (bool, error) {
 	if err := c.open(ctx); err != nil {
 		return false, err
 	}
 	last, chunks := e.To-1, c.manifest.Chunks
 	page, isPaged := holding(c.manifest.Pages, last)
-	if e.Blocks == 0 || isPaged && slices.Contains(flawed, page.Name) {
+	if e.Blocks == 0 || isPaged && slices.Contains(damaged, page.Name) {
 		return page.Name == e.Name, nil
 	}
 	if isPaged {

@@ -97,7 +97,7 @@ func (c *Cursor) readOpened(ctx context.Context, whole []byte, from kafka.Offset
 	}
 	piece, err := pieceOf(content, c.blocks[first:next], from, end)
 	if err != nil {
-		return Piece{}, c.a.damaged(name, err)
+		return Piece{}, c.a.corruptError(name, err)
 	}
 	return piece, nil
 }
@@ -110,7 +110,7 @@ func (c *Cursor) find(ctx context.Context, offset kafka.Offset) (e catalog.Entry
 	if c.manifest == nil {
 		l, err := c.a.listing(ctx, c.dir, c.part.Manifest)
 		if err == nil && (l.Start > c.part.From || l.End() != c.part.To) {
-			err = c.a.damaged(c.dir+"/"+c.part.Manifest.Name, errors.New("it has other offsets than its point says"))
+			err = c.a.corruptError(c.dir+"/"+c.part.Manifest.Name, errors.New("it has other offsets than its point says"))
 		}
 		if err != nil {
 			return e, err
@@ -157,7 +157,7 @@ func (c *Cursor) open(ctx context.Context, name string, e catalog.Entry) (whole 
 	}
 	blocks, err := catalog.ParseFooter(content[min(footer-from, len(content)):], e)
 	if err != nil {
-		return nil, c.a.damaged(name, err)
+		return nil, c.a.corruptError(name, err)
 	}
 	if c.chunk, c.blocks = e, blocks; from > 0 {
 		return nil, nil

@@ -104,7 +104,7 @@ func unlisted(image *meta.Image, archive string, roll catalog.Roll) (ids []meta.
 		}
 	}
 	// For a restore point of an earlier owner, a damage record may be the only evidence that the point existed.
-	for f := range image.Flaws() {
+	for f := range image.DamagedObjects() {
 		isAdopted := f.IsPoint() && f.In.Generation < image.Archive().Generation && image.Archive().Keeps(f.In)
 		if _, isListed := slices.BinarySearchFunc(roll.Points, f.In, meta.PointID.Compare); isAdopted && !isListed {
 			ids = append(ids, f.In)

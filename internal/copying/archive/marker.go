@@ -50,7 +50,7 @@ func (a Archive) Marker(ctx context.Context) (catalog.Marker, error) {
 	cause := objects.CauseOf(err)
 	switch {
 	case m.Format > catalog.Format:
-		return m, a.damaged(objects.Marker, catalog.ErrNewer)
+		return m, a.corruptError(objects.Marker, catalog.ErrNewer)
 	case cause == objects.Missing:
 		return m, a.lostMarker(ctx, "is missing")
 	case cause == objects.Corrupt:
@@ -75,7 +75,7 @@ func (a Archive) readMarker(ctx context.Context) (m catalog.Marker, _ error) {
 		return m, err
 	}
 	if json.Unmarshal(content, &m) != nil || m.ID != a.ID {
-		return catalog.Marker{}, a.damaged(objects.Marker, errors.New("it is not the marker of this archive"))
+		return catalog.Marker{}, a.corruptError(objects.Marker, errors.New("it is not the marker of this archive"))
 	}
 	return m, nil
 }

@@ -18,7 +18,7 @@ var errNoFit = objects.Errorf(objects.Corrupt, "a damaged object cannot be repla
 // repair replaces the damaged chunks and pages of the manifest with new objects for the same offsets. The damaged
 // objects stay in the store, because earlier restore points list them.
 func (u *Upload) repair(ctx context.Context) (err error) {
-	if len(u.Flawed) == 0 {
+	if len(u.DamagedNames) == 0 {
 		return nil
 	}
 	for i, e := range u.listing.Pages {
@@ -34,12 +34,12 @@ func (u *Upload) repair(ctx context.Context) (err error) {
 // any of its chunks is damaged.
 func (u *Upload) repairPage(ctx context.Context, e catalog.Entry) (catalog.Entry, error) {
 	entries := []catalog.Entry{e}
-	if !u.isFlawed(e) {
+	if !u.isDamaged(e) {
 		if e.To <= u.Task.Log.Repair.From {
 			return e, nil
 		}
 		page, err := u.page(ctx, u.dir(), e, u.listing.Start)
-		if err != nil || !slices.ContainsFunc(page.Chunks, u.isFlawed) {
+		if err != nil || !slices.ContainsFunc(page.Chunks, u.isDamaged) {
 			return e, err
 		}
 		entries = page.Chunks
@@ -51,12 +51,12 @@ func (u *Upload) repairPage(ctx context.Context, e catalog.Entry) (catalog.Entry
 	return u.putPage(ctx, chunks)
 }
 
-func (u *Upload) isFlawed(e catalog.Entry) bool { return slices.Contains(u.Flawed, e.Name) }
+func (u *Upload) isDamaged(e catalog.Entry) bool { return slices.Contains(u.DamagedNames, e.Name) }
 
 // repairEntries returns `entries` with each damaged entry replaced by newly uploaded chunks.
 func (u *Upload) repairEntries(ctx context.Context, entries []catalog.Entry) (all []catalog.Entry, _ error) {
 	for _, e := range entries {
-		if !u.isFlawed(e) {
+		if !u.isDamaged(e) {
 			all = append(all, e)
 			continue
 		}

@@ -31,14 +31,14 @@ func ProofOf(image *meta.Image, archive string, id meta.PointID, notes int, wasS
 	if p.At != 0 {
 		p.Verdict = archivecall.Sound
 	}
-	for f := range image.Flaws() {
-		if p.Verdict == archivecall.Sound && (f.MaySpoil(id) || isAdopted && f.FlawKey == meta.FurtherFlaws) {
+	for f := range image.DamagedObjects() {
+		if p.Verdict == archivecall.Sound && (f.MaySpoil(id) || isAdopted && f.DamageKey == meta.DamageOverflow) {
 			p.Verdict = archivecall.Doubted
 		}
 		if !f.Spoils(id) {
 			continue
 		}
-		if p.Verdict, p.Flaws = archivecall.Damaged, p.Flaws+1; len(p.Damage) < notes {
+		if p.Verdict, p.DamageCount = archivecall.Damaged, p.DamageCount+1; len(p.Damage) < notes {
 			p.Damage = append(p.Damage, NoteOf(f))
 		}
 	}
@@ -46,7 +46,7 @@ func ProofOf(image *meta.Image, archive string, id meta.PointID, notes int, wasS
 }
 
 // DamageError converts the metadata record of a damaged object into an error for display to users.
-func NoteOf(f *meta.Flaw) archivecall.Note {
+func NoteOf(f *meta.DamagedObject) archivecall.Note {
 	return archivecall.Note{Topic: f.Topic, Partition: f.ID.Partition, Error: objects.Error{Cause: objects.Cause(f.Cause), Text: f.Text}}
 }
 

@@ -21,9 +21,9 @@ func (a Archive) ReadBack(ctx context.Context, jobs []archivecall.Job, goOn func
 	outcomes := make([]archivecall.Outcome, len(jobs))
 	_ = each(len(jobs), func(i int) error { // Errors are returned per task, in its result.
 		job := jobs[i]
-		r := reading{a: a, dir: catalog.Dir(job.ID), flawed: slices.Clone(job.Flawed), goOn: goOn}
+		r := reading{a: a, dir: catalog.Dir(job.ID), knownDamaged: slices.Clone(job.KnownDamaged), goOn: goOn}
 		r.Next = job.From
-		if job.Beside.Name != "" && !slices.Contains(job.Flawed, job.Beside.Name) {
+		if job.Beside.Name != "" && !slices.Contains(job.KnownDamaged, job.Beside.Name) {
 			r.beside = &contents{a: a, dir: r.dir, object: job.Beside}
 		}
 		if i == 0 || goOn() {
@@ -37,11 +37,11 @@ func (a Archive) ReadBack(ctx context.Context, jobs []archivecall.Job, goOn func
 
 // manifestReader reads back the objects of one manifest, and collects the damage that it finds.
 type reading struct {
-	a      Archive
-	dir    string
-	beside *contents // baseline is a manifest whose objects were already verified and can be skipped, or nil.
-	flawed []string
-	goOn   func() bool
+	a            Archive
+	dir          string
+	beside       *contents // baseline is a manifest whose objects were already verified and can be skipped, or nil.
+	knownDamaged []string
+	goOn         func() bool
 	archivecall.Outcome
 }
 
@@ -64,7 +64,7 @@ func (r *reading) unlessDamage(err error) error {
 }
 
 func (r *reading) manifest(ctx context.Context, o catalog.Object) error {
-	if slices.Contains(r.flawed, o.Name) {
+	if slices.Contains(r.knownDamaged, o.Name) {
 		return nil
 	}
 	l, err := r.a.listing(ctx, r.dir, o)
@@ -77,7 +77,7 @@ func (r *reading) manifest(ctx context.Context, o catalog.Object) error {
 // entries reads back the pages and chunks in `all`, which belong to a manifest with the start offset `start`.
 func (r *reading) entries(ctx context.Context, all []catalog.Entry, start kafka.Offset) error {
 	for _, e := range all {
-		if e.To <= r.Next || slices.Contains(r.flawed, e.Name) {
+		if e.To <= r.Next || slices.Contains(r.knownDamaged, e.Name) {
 			continue
 		}
 		wasRead, err := r.wasRead(ctx, e, start)
@@ -100,9 +100,9 @@ func (r *reading) wasRead(ctx context.Context, e catalog.Entry, start kafka.Offs
 	if r.beside == nil {
 		return false, nil
 	}
-	lists, err := r.beside.lists(ctx, e, r.flawed)
+	lists, err := r.beside.lists(ctx, e, r.knownDamaged)
 	if d, is := DamageOf(err); is {
-		r.DamagedBeside, r.flawed = append(r.DamagedBeside, d), append(r.flawed, d.Entry.Name)
+		r.DamagedBeside, r.knownDamaged = append(r.DamagedBeside, d), append(r.knownDamaged, d.Entry.Name)
 		if r.beside.manifest == nil {
 			r.beside = nil
 		}
@@ -131,13 +131,13 @@ func (r *reading) entry(ctx context.Context, e catalog.Entry, start kafka.Offset
 }
 
 // EntryOf rebuilds the manifest entry of a damaged object from its metadata record.
-func EntryOf(f *meta.Flaw) catalog.Entry {
+func EntryOf(f *meta.DamagedObject) catalog.Entry {
 	return catalog.Entry{Object: catalog.Object{Name: f.Name, Size: f.Size, Sum: f.Sum}, From: f.From, To: f.To, Blocks: f.Blocks}
 }
 
 // ReadableAgain re-reads objects that are recorded as damaged, and returns the keys of the objects that are intact
 // again.
-func (a Archive) Healed(ctx context.Context, flaws []*meta.Flaw) (healed []meta.FlawKey, _ error) {
+func (a Archive) Healed(ctx context.Context, flaws []*meta.DamagedObject) (healed []meta.DamageKey, _ error) {
 	errs := make([]error, len(flaws))
 	failed := each(len(flaws), func(i int) error {
 		switch f := flaws[i]; {
@@ -156,7 +156,7 @@ func (a Archive) Healed(ctx context.Context, flaws []*meta.Flaw) (healed []meta.
 	})
 	for i, err := range errs {
 		if err == nil {
-			healed = append(healed, flaws[i].FlawKey)
+			healed = append(healed, flaws[i].DamageKey)
 		}
 	}
 	return healed, failed

@@ -115,7 +115,7 @@ func (l *life) write() {
 // upload may replace drawn objects, or all, and goes on after each failed put.
 func (l *life) upload() {
 	state := catalog.Log{Start: l.start, Stable: l.log.End(), End: l.log.End(), Fits: true}
-	var flaws []*meta.Flaw
+	var flaws []*meta.DamagedObject
 	var flawed []string
 	if l.m != nil && l.dice.IntN(3) == 0 {
 		for _, e := range l.listed(catalog.ObjectOf(l.m)) {
@@ -123,13 +123,13 @@ func (l *life) upload() {
 				flaws = append(flaws, l.flawOf(e, meta.PointID{}))
 			}
 		}
-		l.m.State = oneOf(l.dice, meta.Flawed, meta.Flawed, meta.Flawed, meta.Damaged)
+		l.m.State = oneOf(l.dice, meta.PartlyDamaged, meta.PartlyDamaged, meta.PartlyDamaged, meta.Damaged)
 		state.Repair, flawed = catalog.RepairOf(l.m, flaws)
 	}
 	task := catalog.Next(l.m, state, catalog.Want{Start: oneOf(l.dice, 0, l.start), End: state.End}, false, 1000)
 	task.Chunks = 1000
 	version := (&meta.Archive{Generation: 1}).NextVersion(l.m)
-	u := archive.Upload{Archive: l.Archive, Replica: plainReplica{l.log}, Task: task, Previous: l.m, Flawed: flawed,
+	u := archive.Upload{Archive: l.Archive, Replica: plainReplica{l.log}, Task: task, Previous: l.m, DamagedNames: flawed,
 		ChunkBytes: 200, PageChunks: 3, Next: task.Manifest(l.id, version, l.m, 1000),
 		Rand: env.NewSeededRand(l.dice.Uint64()), Buffers: archive.NewBuffers(1)}
 	l.store.putFail = func() bool { return l.dice.IntN(6) == 0 }
@@ -154,8 +154,8 @@ func (l *life) upload() {
 
 func oneOf[T any](dice *rand.Rand, list ...T) T { return list[dice.IntN(len(list))] }
 
-func (l *life) flawOf(e catalog.Entry, in meta.PointID) *meta.Flaw {
-	return &meta.Flaw{FlawKey: meta.FlawKey{ID: l.id, Name: e.Name}, Size: e.Size, Sum: e.Sum, From: e.From, To: e.To, Blocks: e.Blocks,
+func (l *life) flawOf(e catalog.Entry, in meta.PointID) *meta.DamagedObject {
+	return &meta.DamagedObject{DamageKey: meta.DamageKey{ID: l.id, Name: e.Name}, Size: e.Size, Sum: e.Sum, From: e.From, To: e.To, Blocks: e.Blocks,
 		Version: l.m.Version, In: in}
 }
 
@@ -237,7 +237,7 @@ func TestReadBack_ReadsEachChunkOnceInEitherDirection(t *testing.T) {
 func TestTrace_FindsJustThePointsThatListAnObject(t *testing.T) {
 	for seed := range uint64(30) {
 		l := newLife(t, seed)
-		flaws, want := map[string]*meta.Flaw{}, map[string]archive.Span{}
+		flaws, want := map[string]*meta.DamagedObject{}, map[string]archive.Span{}
 		for i, listed := range l.lists {
 			for name, e := range listed {
 				span, isKnown := want[name]
@@ -247,7 +247,7 @@ func TestTrace_FindsJustThePointsThatListAnObject(t *testing.T) {
 				want[name] = archive.Span{First: span.First, Until: l.points[i].Number + 1}
 			}
 		}
-		all := slices.SortedFunc(maps.Values(flaws), func(x, y *meta.Flaw) int { return x.Compare(y.FlawKey) })
+		all := slices.SortedFunc(maps.Values(flaws), func(x, y *meta.DamagedObject) int { return x.Compare(y.DamageKey) })
 		spans, err := (&archive.Tracer{Archive: l.Archive}).Trace(ctx, l.points, int64(len(l.points)+1), all)
 		must(t, err)
 		for i, f := range all {

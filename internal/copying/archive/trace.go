@@ -30,7 +30,7 @@ type Tracer struct {
 // boundary is one binary search: for the first restore point whose position relative to a damaged object is `side`
 // or later.
 type edge struct {
-	flaw   *meta.Flaw
+	object *meta.DamagedObject
 	side   side
 	number int64
 }
@@ -41,7 +41,7 @@ type Span struct{ First, Until int64 }
 // Trace returns, for each damaged object, the range of restore points that list it. `points` must be of one
 // ownership generation, oldest first, and the damaged objects must be sorted by key. `end` is the number that
 // stands for "after the last point".
-func (t *Tracer) Trace(ctx context.Context, points []meta.PointID, end int64, flaws []*meta.Flaw) ([]Span, error) {
+func (t *Tracer) Trace(ctx context.Context, points []meta.PointID, end int64, flaws []*meta.DamagedObject) ([]Span, error) {
 	var edges []*edge
 	for _, f := range flaws {
 		edges = append(edges, &edge{f, among, end}, &edge{f, after, end})
@@ -94,20 +94,20 @@ func (t *Tracer) narrow(ctx context.Context, points []meta.PointID, edges []*edg
 func (t *Tracer) sides(ctx context.Context, id meta.PointID, topics map[kafka.TopicID]*catalog.Topic, edges []*edge) ([]side, error) {
 	var firsts []int
 	for i, e := range edges {
-		if i == 0 || e.flaw.ID != edges[i-1].flaw.ID {
+		if i == 0 || e.object.ID != edges[i-1].object.ID {
 			firsts = append(firsts, i)
 		}
 	}
 	sides := make([]side, len(edges))
 	return sides, each(len(firsts), func(n int) (err error) {
-		partition := edges[firsts[n]].flaw.ID
+		partition := edges[firsts[n]].object.ID
 		topic := topics[partition.TopicID]
 		c := &contents{a: t.Archive, dir: catalog.Dir(partition), object: topic.Partition(partition.Partition).Manifest}
-		for i := firsts[n]; err == nil && i < len(edges) && edges[i].flaw.ID == partition; i++ {
-			if i > 0 && edges[i].flaw == edges[i-1].flaw {
+		for i := firsts[n]; err == nil && i < len(edges) && edges[i].object.ID == partition; i++ {
+			if i > 0 && edges[i].object == edges[i-1].object {
 				sides[i] = sides[i-1]
 			} else {
-				sides[i], err = sideOf(ctx, edges[i].flaw, id, topic, c)
+				sides[i], err = sideOf(ctx, edges[i].object, id, topic, c)
 			}
 		}
 		return err
@@ -116,7 +116,7 @@ func (t *Tracer) sides(ctx context.Context, id meta.PointID, topics map[kafka.To
 
 // sideOf returns whether the restore point `id` comes before, among or after the points that list the damaged
 // object `f`. `topic` is nil if the point does not contain the object's topic.
-func sideOf(ctx context.Context, f *meta.Flaw, id meta.PointID, topic *catalog.Topic, c *contents) (side, error) {
+func sideOf(ctx context.Context, f *meta.DamagedObject, id meta.PointID, topic *catalog.Topic, c *contents) (side, error) {
 	made, _ := catalog.VersionOf(f.Name)
 	switch {
 	case topic == nil && id.Number >= f.In.Number: // The topic was purged before this point.

@@ -62,13 +62,13 @@ type Replica interface {
 // exported fields before the first Run.
 type Upload struct {
 	Archive
-	Replica  Replica
-	Task     catalog.Task
-	Previous *meta.Manifest // Previous is the partition's current manifest, or nil.
-	Next     meta.Manifest  // Next is the new manifest's record, as prepared by archive.Task.Manifest.
-	Flawed   []string       // DamagedNames are the objects to replace; see archive.RepairOf.
-	Rand     env.Rand
-	Buffers  *Buffers
+	Replica      Replica
+	Task         catalog.Task
+	Previous     *meta.Manifest // Previous is the partition's current manifest, or nil.
+	Next         meta.Manifest  // Next is the new manifest's record, as prepared by archive.Task.Manifest.
+	DamagedNames []string       // DamagedNames are the objects to replace; see archive.RepairOf.
+	Rand         env.Rand
+	Buffers      *Buffers
 	// ChunkBytes and PageChunks, if not zero, override the constants of the same names in package archive. Tests
 	// use them to get small objects.
 	ChunkBytes, PageChunks int

@@ -16,7 +16,7 @@ type Job struct {
 	// Baseline is a manifest whose objects were already verified and can be skipped. It may be zero.
 	Beside catalog.Object `json:"beside,omitzero"`
 	// KnownDamaged names the partition's objects that are already recorded as damaged.
-	Flawed []string `json:"flawed,omitzero"`
+	KnownDamaged []string `json:"flawed,omitzero"`
 }
 
 // ReadResult reports the progress of a ReadTask. If Error is set, the progress made before the error is still
@@ -60,8 +60,8 @@ type Proof struct {
 	At kafka.Timestamp `json:"at,omitzero"`
 	// DamageCount is the number of damaged objects in the restore point, and Damage lists the first few. The error
 	// for the point's own object has no topic.
-	Flaws  int    `json:"flaws,omitzero"`
-	Damage []Note `json:"damage,omitzero"`
+	DamageCount int    `json:"flaws,omitzero"`
+	Damage      []Note `json:"damage,omitzero"`
 }
 
 // ReadBackStatus summarizes, from the metadata, the verification of all restore points created since the current
@@ -92,7 +92,7 @@ type Reading struct {
 	// DamagedPoints counts the restore points that list a damaged object. DamageCount counts the damaged objects,
 	// and Damage lists the first few. Uncounted is true if more objects are damaged than the metadata can record.
 	DamagedPoints int    `json:"damaged_points"`
-	Flaws         int    `json:"flaws"`
+	DamageCount   int    `json:"flaws"`
 	Uncounted     bool   `json:"uncounted,omitzero"`
 	Damage        []Note `json:"damage,omitzero"`
 }

@@ -26,9 +26,9 @@ func (p *sweepPass) audit(ctx context.Context, ids []kafka.TopicIDPartition) err
 		if err != nil {
 			return err
 		}
-		var flaws []controller.FoundFlaw
+		var flaws []controller.FoundDamage
 		for _, d := range damaged {
-			flaws = append(flaws, p.s.presentFlaw(id, d))
+			flaws = append(flaws, p.s.currentDamage(id, d))
 		}
 		if err := p.s.report(ctx, p.claim, flaws...); err != nil {
 			return err

@@ -28,12 +28,12 @@ type checkers struct {
 	readBackEnded chan struct{}
 	// healedLists passes damaged manifests, pages and restore points that are readable again from the scrub loop to
 	// the read-back loop. See checkerState.takeHealed.
-	healedLists chan meta.FlawKey
+	healedLists chan meta.DamageKey
 }
 
 func newCheckers(s *Service) *checkers {
 	type work = func(*checking, context.Context) (bool, error)
-	return &checkers{healedLists: make(chan meta.FlawKey, flawsAtOnce), readBackEnded: make(chan struct{}, 1),
+	return &checkers{healedLists: make(chan meta.DamageKey, damageBatch), readBackEnded: make(chan struct{}, 1),
 		ofNew: &checker{s: s, works: []work{(*checking).trace, (*checking).takeHealed, (*checking).readNew}},
 		ofOld: &checker{s: s, works: []work{(*checking).recheck, (*checking).callRoll, (*checking).readOld}}}
 }
@@ -70,7 +70,7 @@ type checking struct {
 	yielding   yielding
 
 	// rechecked is the damaged object that was retried last, and recheckAt is when the next retries are due.
-	rechecked meta.FlawKey
+	rechecked meta.DamageKey
 	recheckAt time.Time
 	// auditNext is the number of the restore point at which the audit of points continues. auditedAt is when the
 	// last audit ended.

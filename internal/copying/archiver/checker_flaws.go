@@ -52,7 +52,7 @@ func (c *checking) trace(ctx context.Context) (bool, error) {
 	if err = cmp.Or(err, c.reportPoints(ctx, tracer.Unreadable)); err != nil {
 		return false, err
 	}
-	command := controller.SettleFlaws{Claim: c.claim}
+	command := controller.SettleDamage{Claim: c.claim}
 	for i, f := range flaws {
 		command.Traced = append(command.Traced, traced(f, spans[i], generation == c.claim.Generation && spans[i].Until == end))
 	}
@@ -61,13 +61,13 @@ func (c *checking) trace(ctx context.Context) (bool, error) {
 
 // untraced returns a batch of damaged objects, all from one ownership generation, for which restore points remain
 // to be searched. `end` is the number after the newest stored point.
-func untraced(image *meta.Image) (flaws []*meta.Flaw, end int64) {
+func untraced(image *meta.Image) (flaws []*meta.DamagedObject, end int64) {
 	if newest := newestStored(image); newest != nil {
 		end = newest.ID.Number + 1
 	}
-	for f := range image.Flaws() {
+	for f := range image.DamagedObjects() {
 		isDue := f.Trace == meta.Untraced || f.Trace == meta.Lasting && (f.Until < end || f.In.Generation != image.Archive().Generation)
-		if isDue && len(flaws) < flawsAtOnce && (len(flaws) == 0 || f.In.Generation == flaws[0].In.Generation) {
+		if isDue && len(flaws) < damageBatch && (len(flaws) == 0 || f.In.Generation == flaws[0].In.Generation) {
 			flaws = append(flaws, f)
 		}
 	}
@@ -76,8 +76,8 @@ func untraced(image *meta.Image) (flaws []*meta.Flaw, end int64) {
 
 // traced merges `span` into the range of restore points already known to list the damaged object `f`. `lasts` is
 // true if the newest point still lists the object.
-func traced(f *meta.Flaw, span archive.Span, lasts bool) controller.TracedFlaw {
-	t := controller.TracedFlaw{FlawKey: f.FlawKey, Trace: meta.Bounded, First: span.First, Until: max(span.First, span.Until)}
+func traced(f *meta.DamagedObject, span archive.Span, lasts bool) controller.TracedDamage {
+	t := controller.TracedDamage{DamageKey: f.DamageKey, Trace: meta.Bounded, First: span.First, Until: max(span.First, span.Until)}
 	if lasts {
 		t.Trace = meta.Lasting
 	}
@@ -90,10 +90,10 @@ func traced(f *meta.Flaw, span archive.Span, lasts bool) controller.TracedFlaw {
 // reportPoints records the given restore points as damaged. It skips points whose write to the store was never
 // confirmed.
 func (c *checking) reportPoints(ctx context.Context, damaged map[meta.PointID]error) error {
-	var flaws []controller.FoundFlaw
+	var flaws []controller.FoundDamage
 	for id, err := range damaged {
 		if p := c.image().Point(id.Number); id.Generation != c.claim.Generation || p != nil && p.Stored != 0 {
-			flaws = append(flaws, pointFlaw(id, err))
+			flaws = append(flaws, pointDamage(id, err))
 		}
 	}
 	return c.s.report(ctx, c.claim, flaws...)
@@ -106,22 +106,22 @@ func (c *checking) recheck(ctx context.Context) (bool, error) {
 	if began.Before(c.recheckAt) {
 		return false, nil
 	}
-	var flaws []*meta.Flaw
-	for f := range c.image().Flaws() {
-		if f.Compare(c.rechecked) > 0 && f.Trace != meta.Untraced && f.FlawKey != meta.FurtherFlaws && len(flaws) < rechecksAtOnce {
+	var flaws []*meta.DamagedObject
+	for f := range c.image().DamagedObjects() {
+		if f.Compare(c.rechecked) > 0 && f.Trace != meta.Untraced && f.DamageKey != meta.DamageOverflow && len(flaws) < rechecksAtOnce {
 			flaws = append(flaws, f)
 		}
 	}
-	if c.rechecked = (meta.FlawKey{}); len(flaws) == 0 {
+	if c.rechecked = (meta.DamageKey{}); len(flaws) == 0 {
 		return false, nil
 	}
 	if len(flaws) == rechecksAtOnce {
-		c.rechecked = flaws[len(flaws)-1].FlawKey
+		c.rechecked = flaws[len(flaws)-1].DamageKey
 	}
 	healed, err := c.a.Healed(ctx, flaws)
 	isAnyBack := len(healed) > 0
-	healed = slices.DeleteFunc(healed, func(key meta.FlawKey) bool {
-		f := c.image().Flaw(key)
+	healed = slices.DeleteFunc(healed, func(key meta.DamageKey) bool {
+		f := c.image().DamagedObject(key)
 		if f != nil && !f.IsChunk() {
 			select {
 			case c.s.checkers.healedLists <- key:
@@ -145,8 +145,8 @@ func (c *checking) recheck(ctx context.Context) (bool, error) {
 // would never return to them. The affected points are then read again, which also detects a list that is lost
 // again.
 func (c *checking) takeHealed(ctx context.Context) (bool, error) {
-	var healed []meta.FlawKey
-	for lists := c.s.checkers.healedLists; c.readBack.Stage == meta.Rests && len(lists) > 0 && len(healed) < flawsAtOnce; {
+	var healed []meta.DamageKey
+	for lists := c.s.checkers.healedLists; c.readBack.Stage == meta.Rests && len(lists) > 0 && len(healed) < damageBatch; {
 		healed = append(healed, <-lists)
 	}
 	if len(healed) == 0 {
@@ -156,9 +156,9 @@ func (c *checking) takeHealed(ctx context.Context) (bool, error) {
 	return true, c.heal(ctx, healed)
 }
 
-func (c *checking) heal(ctx context.Context, healed []meta.FlawKey) error {
+func (c *checking) heal(ctx context.Context, healed []meta.DamageKey) error {
 	c.s.o.Log.Info("damaged objects of the archive can be read again", "objects", len(healed), "first", healed[0].Name)
-	return c.s.submit(ctx, controller.SettleFlaws{Claim: c.claim, Healed: healed})
+	return c.s.submit(ctx, controller.SettleDamage{Claim: c.claim, Healed: healed})
 }
 
 // auditPoints checks that the restore points exist in the store with the right sizes. It runs as often as the

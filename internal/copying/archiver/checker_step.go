@@ -51,7 +51,7 @@ func manifestOf(t *catalog.Topic, index kafka.PartitionIndex) catalog.Object {
 }
 
 func comparePartitions(x, y kafka.TopicIDPartition) int {
-	return meta.FlawKey{ID: x}.Compare(meta.FlawKey{ID: y})
+	return meta.DamageKey{ID: x}.Compare(meta.DamageKey{ID: y})
 }
 
 // newReadPlan plans the reads of a restore point, resuming from the progress saved in `w`. It skips partitions
@@ -120,14 +120,14 @@ func (c *checking) round(ctx context.Context, image *meta.Image, w *walker) erro
 	readers := c.readers(image)
 	w.handOut(min(jobsEach*len(readers), meta.PlacesMax))
 	outcomes := c.spread(ctx, image, readers, w)
-	var flaws []controller.FoundFlaw
+	var flaws []controller.FoundDamage
 	for i, o := range outcomes {
 		j := w.step.open[i]
 		for _, d := range o.Damaged {
-			flaws = append(flaws, flawOf(j.topic, j.ID, w.Point, d))
+			flaws = append(flaws, objectDamage(j.topic, j.ID, w.Point, d))
 		}
 		for _, d := range o.DamagedBeside {
-			flaws = append(flaws, flawOf(j.topic, j.ID, w.step.beside, d))
+			flaws = append(flaws, objectDamage(j.topic, j.ID, w.step.beside, d))
 		}
 	}
 	if err := c.s.report(ctx, c.claim, flaws...); err != nil {
@@ -177,7 +177,7 @@ func (c *checking) spread(ctx context.Context, image *meta.Image, readers []kafk
 		call := archivecall.Call{Kind: archivecall.ReadHere, Choice: archivecall.Choice{Archive: c.a.ID, Point: witness.String()},
 			NextRestore: nextRestore(image)}
 		for _, i := range share {
-			call.Jobs = append(call.Jobs, withFlawed(image, w.step.open[i].Job))
+			call.Jobs = append(call.Jobs, withKnownDamage(image, w.step.open[i].Job))
 		}
 		answer := archivecall.Answer{Error: objects.ErrorOf(err)}
 		if err == nil {
@@ -204,14 +204,14 @@ func (c *checking) witness(ctx context.Context, image *meta.Image, otherwise met
 	}
 	_, err := c.a.Head(ctx, id)
 	if archive.IsDamage(err) {
-		err = cmp.Or(c.s.report(ctx, c.claim, pointFlaw(id, err)), err)
+		err = cmp.Or(c.s.report(ctx, c.claim, pointDamage(id, err)), err)
 	}
 	return id, err
 }
 
-func withFlawed(image *meta.Image, j archivecall.Job) archivecall.Job {
-	for _, f := range image.FlawsOf(j.ID) {
-		j.Flawed = append(j.Flawed, f.Name)
+func withKnownDamage(image *meta.Image, j archivecall.Job) archivecall.Job {
+	for _, f := range image.DamagedObjectsOf(j.ID) {
+		j.KnownDamaged = append(j.KnownDamaged, f.Name)
 	}
 	return j
 }

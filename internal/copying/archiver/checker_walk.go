@@ -77,7 +77,7 @@ func (c *checking) readOld(ctx context.Context) (bool, error) {
 }
 
 func isReadable(image *meta.Image, id meta.PointID) bool {
-	return image.Archive().Keeps(id) && image.Flaw(pointKey(id)) == nil
+	return image.Archive().Keeps(id) && image.DamagedObject(pointKey(id)) == nil
 }
 
 // wasRead reports whether the restore point `p` was read back and is still readable. If so, objects that another
@@ -334,5 +334,5 @@ func (c *checking) point(ctx context.Context, id meta.PointID) (*catalog.Point, 
 		c.readBack.moveTo(meta.Rests, meta.PointID{})
 		return nil, nil
 	}
-	return nil, c.s.report(ctx, c.claim, pointFlaw(id, err))
+	return nil, c.s.report(ctx, c.claim, pointDamage(id, err))
 }

@@ -18,43 +18,43 @@ import (
 
 // damageBatch is the maximum number of damaged objects in one controller command, which keeps the command at about
 // 100 KB.
-const flawsAtOnce = 200
+const damageBatch = 200
 
 // objectDamage builds the report for a damaged chunk, page or manifest. `in` is the restore point that lists the
 // object, or zero if the partition's current manifest lists it.
-func flawOf(topic string, id kafka.TopicIDPartition, in meta.PointID, d archivecall.Damage) controller.FoundFlaw {
+func objectDamage(topic string, id kafka.TopicIDPartition, in meta.PointID, d archivecall.Damage) controller.FoundDamage {
 	e := d.Entry
 	made, _ := catalog.VersionOf(e.Name) // Names in a manifest always parse.
-	return controller.FoundFlaw{Made: made, Flaw: meta.Flaw{FlawKey: meta.FlawKey{ID: id, Name: e.Name}, Topic: topic, In: in,
+	return controller.FoundDamage{Made: made, DamagedObject: meta.DamagedObject{DamageKey: meta.DamageKey{ID: id, Name: e.Name}, Topic: topic, In: in,
 		Size: e.Size, Sum: e.Sum, From: e.From, To: e.To, Blocks: e.Blocks, Cause: string(d.Why.Cause), Text: d.Why.Text}}
 }
 
-func pointKey(id meta.PointID) meta.FlawKey {
-	return meta.FlawKey{Name: catalog.PointName(id, catalog.KindPoint)}
+func pointKey(id meta.PointID) meta.DamageKey {
+	return meta.DamageKey{Name: catalog.PointName(id, catalog.KindPoint)}
 }
 
 // pointDamage builds the report for a restore point whose own object is missing or corrupt.
-func pointFlaw(id meta.PointID, err error) controller.FoundFlaw {
+func pointDamage(id meta.PointID, err error) controller.FoundDamage {
 	why := objects.ErrorOf(err)
-	return controller.FoundFlaw{Flaw: meta.Flaw{FlawKey: pointKey(id), In: id, Cause: string(why.Cause), Text: why.Text}}
+	return controller.FoundDamage{DamagedObject: meta.DamagedObject{DamageKey: pointKey(id), In: id, Cause: string(why.Cause), Text: why.Text}}
 }
 
 // currentDamage builds the report for a damaged object of a partition's current manifest.
-func (s *Service) presentFlaw(id kafka.TopicIDPartition, d archivecall.Damage) controller.FoundFlaw {
-	return flawOf(noteOf(s.o.Quorum.Image(), id, &d.Why).Topic, id, meta.PointID{}, d)
+func (s *Service) currentDamage(id kafka.TopicIDPartition, d archivecall.Damage) controller.FoundDamage {
+	return objectDamage(noteOf(s.o.Quorum.Image(), id, &d.Why).Topic, id, meta.PointID{}, d)
 }
 
 // reportDamage has the controller record damaged objects, which triggers their repair. At a feature level that
 // cannot record single objects, the whole partition is uploaded again instead.
-func (s *Service) report(ctx context.Context, claim controller.Claim, flaws ...controller.FoundFlaw) error {
+func (s *Service) report(ctx context.Context, claim controller.Claim, flaws ...controller.FoundDamage) error {
 	image := s.o.Quorum.Image()
-	flaws = slices.DeleteFunc(slices.Clone(flaws), func(f controller.FoundFlaw) bool { return image.Flaw(f.FlawKey) != nil })
+	flaws = slices.DeleteFunc(slices.Clone(flaws), func(f controller.FoundDamage) bool { return image.DamagedObject(f.DamageKey) != nil })
 	if len(flaws) == 0 {
 		return nil
 	}
 	s.o.Log.Error("objects of the archive are damaged: the points that list them do not restore whole, and what the log still has is "+
 		"uploaded again", "objects", len(flaws), "topic", flaws[0].Topic, "partition", flaws[0].ID.Partition, "error", flaws[0].Text)
-	for some := range slices.Chunk(flaws, flawsAtOnce) {
+	for some := range slices.Chunk(flaws, damageBatch) {
 		distrust := controller.DistrustManifests{Claim: claim}
 		for i := range some {
 			f := &some[i]
@@ -63,7 +63,7 @@ func (s *Service) report(ctx context.Context, claim controller.Claim, flaws ...c
 				distrust.Manifests = append(distrust.Manifests, controller.ManifestVersion{ID: f.ID, Version: f.Made})
 			}
 		}
-		var command controller.Command = controller.NoteFlaws{Claim: claim, Flaws: some}
+		var command controller.Command = controller.NoteDamage{Claim: claim, Objects: some}
 		if image.FeatureLevel() < meta.LevelSound {
 			command = distrust
 		}
@@ -83,7 +83,7 @@ func (s *Service) ReportOfRestore(ctx context.Context, d restorer.Damage) {
 		return
 	}
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID(d.Topic.ID), Partition: d.Partition}
-	if err := s.report(ctx, controller.ClaimOf(image.Archive()), flawOf(d.Topic.Name, id, d.Point, damage)); err != nil {
+	if err := s.report(ctx, controller.ClaimOf(image.Archive()), objectDamage(d.Topic.Name, id, d.Point, damage)); err != nil {
 		s.o.Log.Warn("damage in the archive is not recorded yet; the restore meets it again", "error", err)
 	}
 }

@@ -48,10 +48,10 @@ func readingOf(image *meta.Image, settings *config.Broker, now kafka.Timestamp) 
 	if scrub.Stage != meta.Rests {
 		r.Scrubs = scrub.Point.String()
 	}
-	for f := range image.Flaws() {
-		if f.FlawKey == meta.FurtherFlaws {
+	for f := range image.DamagedObjects() {
+		if f.DamageKey == meta.DamageOverflow {
 			r.Uncounted = true
-		} else if r.Flaws++; len(r.Damage) < archivecall.NotesMax {
+		} else if r.DamageCount++; len(r.Damage) < archivecall.NotesMax {
 			r.Damage = append(r.Damage, archive.NoteOf(f))
 		}
 	}
@@ -95,16 +95,16 @@ func addProofs(ctx context.Context, image *meta.Image, from archive.Archive, a *
 // reportFound records in the metadata the damaged objects that a List, Show or Verify call has found in the
 // cluster's own archive.
 func (s *Service) reportFound(ctx context.Context, claim controller.Claim, a *archivecall.Answer) error {
-	var flaws []controller.FoundFlaw
+	var flaws []controller.FoundDamage
 	for _, x := range slices.Concat(a.Points, a.Passed) {
 		if id, _ := catalog.ParsePointID(x.Point); x.Error != nil && x.Error.Cause.IsDamage() {
-			flaws = append(flaws, pointFlaw(id, x.Error))
+			flaws = append(flaws, pointDamage(id, x.Error))
 		}
 	}
 	for i, x := range a.Verified.Spoiled {
 		if d, is := archive.DamageOf(x.Err); is {
 			in, _ := catalog.ParsePointID(a.Point.Point)
-			flaws = append(flaws, flawOf(a.Verified.Damaged[i].Topic, x.ID, in, d))
+			flaws = append(flaws, objectDamage(a.Verified.Damaged[i].Topic, x.ID, in, d))
 		}
 	}
 	return s.report(ctx, claim, flaws...)

@@ -82,10 +82,10 @@ func (m *making) readBack(ctx context.Context, a archive.Archive) (map[kafka.Top
 // again. The restore point then waits for those partitions again.
 func (m *making) distrust(ctx context.Context, damaged map[kafka.TopicIDPartition]error) error {
 	var all []controller.ManifestVersion
-	var flaws []controller.FoundFlaw
+	var flaws []controller.FoundDamage
 	for id, why := range damaged {
 		if d, is := archive.DamageOf(why); is { // Record the damage, because earlier restore points may list the same manifest.
-			flaws = append(flaws, m.s.presentFlaw(id, d))
+			flaws = append(flaws, m.s.currentDamage(id, d))
 		}
 		all = append(all, controller.ManifestVersion{ID: id, Version: m.settled[id].Version})
 		delete(m.settled, id)

@@ -100,7 +100,7 @@ type sight struct {
 	replica  *partition.Partition
 	manifest *meta.Manifest
 	log      catalog.Log
-	flawed   []string
+	damaged  []string
 }
 
 func (s *Service) see(image *meta.Image, state meta.Partition) (x sight, leads bool) {
@@ -109,8 +109,8 @@ func (s *Service) see(image *meta.Image, state meta.Partition) (x sight, leads b
 	if x.replica, _ = s.o.Broker.ByID(state.TopicID, state.Index); x.replica != nil {
 		x.log, leads = archive.LogOf(x.replica, state, x.manifest)
 	}
-	if x.manifest != nil && x.manifest.State == meta.Flawed {
-		x.log.Repair, x.flawed = catalog.RepairOf(x.manifest, image.FlawsOf(idOf(state)))
+	if x.manifest != nil && x.manifest.State == meta.PartlyDamaged {
+		x.log.Repair, x.damaged = catalog.RepairOf(x.manifest, image.DamagedObjectsOf(idOf(state)))
 	}
 	return x, leads
 }
@@ -217,7 +217,7 @@ func (u *uploader) prepare(id kafka.TopicIDPartition) (*archive.Upload, controll
 		return nil, controller.Claim{}
 	}
 	return &archive.Upload{Archive: a, Replica: x.replica, Task: task, Previous: x.manifest, Rand: u.s.o.Env.Rand, Buffers: u.buffers,
-		Flawed: x.flawed, Next: task.Manifest(id, of.NextVersion(x.manifest), x.manifest, now)}, controller.ClaimOf(of)
+		DamagedNames: x.damaged, Next: task.Manifest(id, of.NextVersion(x.manifest), x.manifest, now)}, controller.ClaimOf(of)
 }
 
 func (u *uploader) upload(ctx context.Context, id kafka.TopicIDPartition) {
@@ -269,8 +269,8 @@ func (u *uploader) noteStored(d *draft, bytes int64, err error) {
 // already reported, it requests a full re-upload of the partition. If the controller cannot be reached, the next
 // upload finds the damage again.
 func (s *Service) distrust(ctx context.Context, claim controller.Claim, m *meta.Manifest, damage error) {
-	if d, is := archive.DamageOf(damage); is && s.o.Quorum.Image().Flaw(meta.FlawKey{ID: m.ID, Name: d.Entry.Name}) == nil {
-		if err := s.report(ctx, claim, s.presentFlaw(m.ID, d)); err != nil {
+	if d, is := archive.DamageOf(damage); is && s.o.Quorum.Image().DamagedObject(meta.DamageKey{ID: m.ID, Name: d.Entry.Name}) == nil {
+		if err := s.report(ctx, claim, s.currentDamage(m.ID, d)); err != nil {
 			s.o.Log.Warn("damage in the archive is not recorded yet", "error", err)
 		}
 		return

@@ -86,7 +86,7 @@ func (c Cover) Of(m *meta.Manifest, lostAt kafka.LeaderEpoch) (p Partition, isFi
 		p.Lacks = "no leader has told where it ends"
 	case lostAt > end.Epoch, end.Fits && breakOf(m) > end.Version:
 		p.Lacks, isFinal = "it has lost records while the point was made", true
-	case m != nil && m.State == meta.Flawed:
+	case m != nil && m.State == meta.PartlyDamaged:
 		p.Lacks = "an object of its backup is damaged, and is not replaced yet"
 	case !end.Fits && breakOf(m) <= end.Version, m != nil && m.State != meta.Following:
 		p.Lacks = "it is being uploaded anew"

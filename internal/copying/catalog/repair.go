@@ -24,7 +24,7 @@ type Repair struct {
 
 // RepairOf plans the repair of the manifest `m`, given all damage records of its partition. It also returns the
 // names of the damaged chunks and pages that the manifest may list.
-func RepairOf(m *meta.Manifest, flaws []*meta.Flaw) (r Repair, names []string) {
+func RepairOf(m *meta.Manifest, flaws []*meta.DamagedObject) (r Repair, names []string) {
 	r.From = math.MaxInt64
 	for _, f := range flaws {
 		if made, _ := VersionOf(f.Name); f.Version != m.Version || made < m.Whole || f.To <= m.Start {
@@ -35,7 +35,7 @@ func RepairOf(m *meta.Manifest, flaws []*meta.Flaw) (r Repair, names []string) {
 	return r, names
 }
 
-func repairDueAt(f *meta.Flaw, all []*meta.Flaw) kafka.Timestamp {
+func repairDueAt(f *meta.DamagedObject, all []*meta.DamagedObject) kafka.Timestamp {
 	times := 0
 	for _, other := range all {
 		if other.From <= f.To-1 && f.To-1 < other.To {

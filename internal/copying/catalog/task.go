@@ -48,7 +48,7 @@ func (l Log) Backlog(m *meta.Manifest) int64 {
 // that object's records.
 func (l Log) mustBeginAnew(m *meta.Manifest) bool {
 	return m == nil || !l.Fits || m.State == meta.Damaged || l.Start > m.End || l.reaped() > m.End ||
-		m.State == meta.Flawed && max(l.used(), l.reaped()) > l.Repair.From
+		m.State == meta.PartlyDamaged && max(l.used(), l.reaped()) > l.Repair.From
 }
 
 // UploadTarget is what a restore point needs of a partition's manifest: all records below End, and no records below
@@ -104,9 +104,9 @@ func Next(m *meta.Manifest, l Log, w Want, isQuiet bool, now kafka.Timestamp) Ta
 		return Task{}
 	case m != nil && (!l.Fits || m.State == meta.Damaged):
 		return t
-	case m != nil && m.State == meta.Flawed && l.Repair.waits(now):
+	case m != nil && m.State == meta.PartlyDamaged && l.Repair.waits(now):
 		return Task{}
-	case m != nil && m.State == meta.Flawed:
+	case m != nil && m.State == meta.PartlyDamaged:
 		// The damaged records were deleted from the log and cannot be replaced, so advance the manifest's start.
 		if l.Repair.From < l.Start {
 			w.Start = l.Start
@@ -161,7 +161,7 @@ func (t Task) Manifest(id kafka.TopicIDPartition, version int64, m *meta.Manifes
 	next := meta.Manifest{ID: id, Version: version, State: meta.Following, Epoch: t.Log.Epoch,
 		Whole: version, WholeAt: now, Used: t.Log.used()}
 	if m != nil {
-		next.Break, next.Flaws = m.Break, m.Flaws
+		next.Break, next.DamageCount = m.Break, m.DamageCount
 	}
 	switch {
 	case t.Action == Exclude:

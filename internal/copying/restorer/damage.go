@@ -51,7 +51,7 @@ func (p *planning) warnOfDamage() {
 		planned[t.SourceID] = true
 	}
 	count := 0
-	for f := range p.image.Flaws() {
+	for f := range p.image.DamagedObjects() {
 		part := topics[f.ID.TopicID].Partition(f.ID.Partition)
 		isBelowStart := !f.IsManifest() && f.To <= part.From
 		if !planned[f.ID.TopicID] || !f.MaySpoil(p.point.ID) || isBelowStart {

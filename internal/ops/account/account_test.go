@@ -39,7 +39,7 @@ func TestProducers_KindsAndDoubtfulSignsStandApart(t *testing.T) {
 	wantFigures(t, stages[0], "lost 0 records, refused 1 record, given-up 0 records, reported 0 records")
 	wantFigures(t, stages[1], "lost 8 records, reported 2 records")
 	wantFigures(t, stages[2], "refused 16 records")
-	report.Flaws = []signs.Flaw{{Broker: 2, Cause: signs.Silent}}
+	report.Flaws = []signs.ReportProblem{{Broker: 2, Cause: signs.Silent}}
 	wantFigures(t, producerStages("t", answer[signs.Report]{value: report})[0],
 		"lost unknown, refused at least 1 record, given-up unknown, reported unknown")
 }

@@ -23,9 +23,9 @@ func producerStages(topic string, report answer[signs.Report]) []Stage {
 		own.noteUnknown("what producers have dropped: %v", report.err)
 	}
 	own.note("signs go by the topic's name; accepted and expired ones, and the buffer of a killed client, are not counted")
-	for _, flaw := range report.value.Flaws {
-		own.noteUnknown("%s", flaw.String())
-		isPartial = isPartial || flaw.Cause != signs.Unsaved
+	for _, problem := range report.value.Flaws {
+		own.noteUnknown("%s", problem.String())
+		isPartial = isPartial || problem.Cause != signs.Unsaved
 	}
 	off := report.value.TelemetryOff
 	if len(off) > 0 {

@@ -22,7 +22,7 @@ func ofReading(s archivecall.Status) (all []Trouble) {
 	if r == nil {
 		return nil
 	}
-	if r.Flaws > 0 || r.Uncounted {
+	if r.DamageCount > 0 || r.Uncounted {
 		all = append(all, ofDamage(r))
 	}
 	cure, isOverdue := readFaster, r.ProvenAge > r.ProvenAgeMax()
@@ -59,11 +59,11 @@ func ofDamage(r *archivecall.Reading) Trouble {
 	switch {
 	case r.DamagedPoints > 0:
 		text = fmt.Sprintf("%s not restore whole: %s", plural(r.DamagedPoints, "restore point does", "restore points do"),
-			DamageText(r.Damage, r.Flaws))
-	case r.Flaws > 0:
-		text = "the archive is damaged: " + DamageText(r.Damage, r.Flaws)
+			DamageText(r.Damage, r.DamageCount))
+	case r.DamageCount > 0:
+		text = "the archive is damaged: " + DamageText(r.Damage, r.DamageCount)
 	}
-	if r.Uncounted && r.Flaws > 0 {
+	if r.Uncounted && r.DamageCount > 0 {
 		text += "; there are more than can be named"
 	}
 	return Trouble{Severity: trouble.Warning, Cause: Damaged, Text: text,
@@ -98,7 +98,7 @@ func StateText(h catalog.Head, proof *archivecall.Proof) string {
 	case proof != nil && proof.Verdict == archivecall.Outlived:
 		return "expired"
 	case proof != nil && proof.Verdict == archivecall.Damaged:
-		return "damaged: " + plural(proof.Flaws, "object", "objects")
+		return "damaged: " + plural(proof.DamageCount, "object", "objects")
 	case proof != nil && proof.Verdict == archivecall.Doubted:
 		return "may be damaged"
 	case h.IsComplete():

@@ -29,7 +29,7 @@ func (r *readers) addQueues(ctx context.Context, source lag.Source, names []stri
 				}
 			}
 		}
-		r.addFlaws(ctx, slices.DeleteFunc(piece, func(g lag.Group) bool { return !slices.ContainsFunc(g.Topics(), r.assesses) }))
+		r.addShareProblems(ctx, slices.DeleteFunc(piece, func(g lag.Group) bool { return !slices.ContainsFunc(g.Topics(), r.assesses) }))
 	}
 	return silent
 }
@@ -38,7 +38,7 @@ func (r *readers) assesses(topic string) bool { return r.topics[topic] != nil }
 
 // addShareProblems adds the problems of share groups to their topics. Unreadable group settings are reported as
 // unknown only if a finding depends on them.
-func (r *readers) addFlaws(ctx context.Context, groups []lag.Group) {
+func (r *readers) addShareProblems(ctx context.Context, groups []lag.Group) {
 	all := shares.SettingsOf(ctx, r.cl, lag.Names(groups)...)
 	missing := r.missingLetterTopics(ctx, groups, all)
 	for _, g := range groups {
@@ -48,7 +48,7 @@ func (r *readers) addFlaws(ctx context.Context, groups []lag.Group) {
 		}
 		for topic, part := range g.ByTopic {
 			if t := r.topics[topic]; t != nil {
-				q := flawsOf(&part, settings)
+				q := shareProblemsOf(&part, settings)
 				q.MissingTopic = missing[g.Group]
 				t.Queues = append(t.Queues, q)
 			}
@@ -84,7 +84,7 @@ func (r *readers) missingLetterTopics(ctx context.Context, groups []lag.Group, a
 }
 
 // shareProblemsOf returns the problems of one share group in one topic.
-func flawsOf(g *lag.Group, settings shares.Settings) risk.Queue {
+func shareProblemsOf(g *lag.Group, settings shares.Settings) risk.Queue {
 	// A cluster that does not report delivery attempts does not support redelivery pauses either.
 	q := risk.Queue{Group: g.Group, LockMs: settings.LockMs, LacksPause: settings.LacksPause && g.Queue.HasAttempts(),
 		ForbidsRenewal: settings.ForbidsRenewal}

@@ -23,7 +23,7 @@ type Draft struct {
 	schema.Schema
 	// StrictErr is the error from strict parsing, or nil. A schema that only passes lax parsing may be looked up
 	// and imported, but not registered.
-	Flaw error
+	StrictErr error
 	// MayBeReprint is false if IsReprintOf is certain to return false. A schema sent as a Protobuf descriptor is
 	// never a reprint, because a descriptor has the same message indexes as its sender's records.
 	MayBeReprint bool
@@ -47,10 +47,10 @@ func Read(s schema.Schema, find Find) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	if d.parsed, d.Flaw = parse(s.Type, source); d.Flaw != nil {
+	if d.parsed, d.StrictErr = parse(s.Type, source); d.StrictErr != nil {
 		source.IsLax = true
 		if d.parsed, err = parse(s.Type, source); err != nil {
-			return nil, d.Flaw
+			return nil, d.StrictErr
 		}
 	}
 	form, groups := d.parsed.Form(), protofile.GroupIndexes(d.parsed)

@@ -43,5 +43,5 @@ func (e emitter) archiveReading(o *archivecall.Outline, r *archivecall.Reading) 
 	e.gauge("holdfast_archive_scrub_age_seconds", "The longest time for which an object that was read back may not have been read "+
 		"again.", max(r.ProvenAge, 0).Seconds())
 	e.gauge("holdfast_archive_damaged_points", "Kept points that list a damaged object.", float64(r.DamagedPoints))
-	e.gauge("holdfast_archive_damaged_objects", "Objects that were found damaged, and that a kept point may list.", float64(r.Flaws))
+	e.gauge("holdfast_archive_damaged_objects", "Objects that were found damaged, and that a kept point may list.", float64(r.DamageCount))
 }

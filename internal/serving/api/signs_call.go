@@ -45,7 +45,7 @@ func (a *API) callSigns(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pen
 	return answer(func(ctx context.Context) any {
 		report := a.o.Signs.Report(ctx, call)
 		change.Detail = fmt.Sprintf("the signs of %d producers", len(report.Producers))
-		if slices.ContainsFunc(report.Flaws, func(f signs.Flaw) bool { return f.Cause == signs.Silent || f.Cause == signs.Unsaved }) {
+		if slices.ContainsFunc(report.Flaws, func(f signs.ReportProblem) bool { return f.Cause == signs.Silent || f.Cause == signs.Unsaved }) {
 			change.Result = kafka.ErrRequestTimedOut
 		}
 		a.o.Audit.Changed(change)

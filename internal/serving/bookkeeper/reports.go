@@ -29,19 +29,19 @@ func (k *Keeper) Report(ctx context.Context, call signs.Call) signs.Report {
 		return ask[signs.Part](ctx, k, id, call)
 	})
 	parts := map[kafka.BrokerID]signs.Part{}
-	var flaws []signs.Flaw
+	var problems []signs.ReportProblem
 	for _, id := range brokers {
 		switch o := outcomes[id]; {
 		case errors.Is(o.err, kafka.ErrUnsupportedVersion):
-			flaws = append(flaws, signs.Flaw{Broker: id, Cause: signs.Older})
+			problems = append(problems, signs.ReportProblem{Broker: id, Cause: signs.Older})
 		case o.err != nil:
-			flaws = append(flaws, signs.Flaw{Broker: id, Cause: signs.Silent, Detail: o.err.Error()})
+			problems = append(problems, signs.ReportProblem{Broker: id, Cause: signs.Silent, Detail: o.err.Error()})
 		default:
 			parts[id] = o.answer
 		}
 	}
 	r := signs.Merge(parts)
-	r.Flaws = append(flaws, r.Flaws...)
+	r.Flaws = append(problems, r.Flaws...)
 	return r
 }
 

@@ -193,8 +193,8 @@ func (r *request) admits(ctx context.Context, d *formats.Draft, asked *subjects.
 	case isVersion: // The version exists, and only its records in __schemas have to be written again.
 		asked.Compared = subjects.Basis{}
 		return nil
-	case d.Flaw != nil:
-		return d.Flaw
+	case d.StrictErr != nil:
+		return d.StrictErr
 	}
 	reasons, err := r.compare(ctx, d, asked.Compared)
 	if err != nil || len(reasons) == 0 {
@@ -230,8 +230,8 @@ func testCompatibility(ctx context.Context, r *request) (any, error) {
 	}
 	basis := r.Basis(subject)
 	switch _, isVersion := r.LookUp(subject, d.Sum, subjects.Live); {
-	case d.Flaw != nil && !isVersion:
-		return nil, d.Flaw
+	case d.StrictErr != nil && !isVersion:
+		return nil, d.StrictErr
 	case len(r.args) > 1:
 		if basis.Older, err = r.namedVersion(); err != nil {
 			return nil, err

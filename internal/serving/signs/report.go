@@ -25,7 +25,7 @@ type Report struct {
 	Producers []Producer `json:"producers"` // Sorted by topic, user and client id.
 	// Flaws lists the reasons why evidence may be missing, or may reappear after being accepted. The report is
 	// complete only if this list is empty.
-	Flaws []Flaw `json:"flaws,omitempty"`
+	Flaws []ReportProblem `json:"flaws,omitempty"`
 	// Crowded is true if a broker had no room for the statistics of some producers. Evidence of dropped records is
 	// not affected.
 	Crowded      bool             `json:"crowded,omitzero"`
@@ -33,28 +33,28 @@ type Report struct {
 }
 
 // ReportProblem describes why one broker's part of a Report is incomplete or unreliable.
-type Flaw struct {
+type ReportProblem struct {
 	Broker kafka.BrokerID `json:"broker"`
-	Cause  FlawCause      `json:"cause"`
+	Cause  ProblemCause   `json:"cause"`
 	Detail string         `json:"detail,omitzero"`
 }
 
 // ProblemCause is the kind of a ReportProblem.
-type FlawCause string
+type ProblemCause string
 
 // These are the reasons why a broker's part of a report can be incomplete or unreliable.
 const (
-	Silent FlawCause = "silent" // The broker did not respond, so its evidence is unknown and was not accepted.
-	Older  FlawCause = "older"  // The broker runs an older version that collects no evidence.
+	Silent ProblemCause = "silent" // The broker did not respond, so its evidence is unknown and was not accepted.
+	Older  ProblemCause = "older"  // The broker runs an older version that collects no evidence.
 	// The broker cannot write its evidence file, so a restart would undo the latest changes.
-	Unsaved FlawCause = "unsaved"
+	Unsaved ProblemCause = "unsaved"
 	// Evidence from before the time in Detail may be missing. Accepting all evidence clears this problem.
-	Unreadable FlawCause = "unreadable"
-	CutShort   FlawCause = "cut-short" // The broker has more evidence than fits into a response. Filter by topic or user.
+	Unreadable ProblemCause = "unreadable"
+	CutShort   ProblemCause = "cut-short" // The broker has more evidence than fits into a response. Filter by topic or user.
 )
 
 // String describes the problem and its fix, without a final period.
-func (f Flaw) String() string {
+func (f ReportProblem) String() string {
 	switch f.Cause {
 	case Silent:
 		return fmt.Sprintf("broker %d has not answered, so its signs are unknown (%s)", f.Broker, f.Detail)
@@ -96,7 +96,7 @@ func Merge(parts map[kafka.BrokerID]Part) Report {
 	r, all, doubts := Report{Producers: []Producer{}}, producers{}, map[doubtKey]*Doubt{}
 	for _, id := range slices.Sorted(maps.Keys(parts)) {
 		part := parts[id]
-		r.noteFlaws(id, &part)
+		r.noteProblems(id, &part)
 		for _, a := range part.Activities {
 			all.seen(a.Writer, a.Client, a.LastSeen).add(a.Counts)
 		}
@@ -125,19 +125,19 @@ func Merge(parts map[kafka.BrokerID]Part) Report {
 	return r
 }
 
-func (r *Report) noteFlaws(id kafka.BrokerID, p *Part) {
+func (r *Report) noteProblems(id kafka.BrokerID, p *Part) {
 	r.Crowded = r.Crowded || p.Crowded
 	if p.TelemetryOff {
 		r.TelemetryOff = append(r.TelemetryOff, id)
 	}
 	if p.Unsaved != "" {
-		r.Flaws = append(r.Flaws, Flaw{id, Unsaved, p.Unsaved})
+		r.Flaws = append(r.Flaws, ReportProblem{id, Unsaved, p.Unsaved})
 	}
 	if !p.Gap.IsZero() {
-		r.Flaws = append(r.Flaws, Flaw{id, Unreadable, p.Gap.UTC().Format(time.RFC3339)})
+		r.Flaws = append(r.Flaws, ReportProblem{id, Unreadable, p.Gap.UTC().Format(time.RFC3339)})
 	}
 	if p.Omitted > 0 {
-		r.Flaws = append(r.Flaws, Flaw{Broker: id, Cause: CutShort})
+		r.Flaws = append(r.Flaws, ReportProblem{Broker: id, Cause: CutShort})
 	}
 }
 

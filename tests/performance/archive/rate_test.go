@@ -94,7 +94,7 @@ func timePoint(b *testing.B, h sites.Holdfast) (stored, read float64) {
 		if id, _ := catalog.ParsePointID(wanted); sound.Compare(id) >= 0 {
 			return storedAt.Sub(began).Seconds(), time.Since(storedAt).Seconds()
 		}
-		if s.Reading.Flaws > 0 || time.Since(storedAt) > 10*time.Minute {
+		if s.Reading.DamageCount > 0 || time.Since(storedAt) > 10*time.Minute {
 			b.Fatalf("point %s does not become sound: %+v", wanted, *s.Reading)
 		}
 		<-time.After(pause)
