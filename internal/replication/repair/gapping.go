@@ -78,12 +78,12 @@ func (x *gapping) prepare(ctx context.Context, corrupt []log.Wound) error {
 	if err != nil {
 		return err
 	}
-	hopeless, err := x.b.hopeless(ctx, x.p, corrupt)
-	if len(hopeless) == 0 {
+	lost, err := x.b.unrepairable(ctx, x.p, corrupt)
+	if len(lost) == 0 {
 		return err
 	}
-	x.asked = hopeless[len(hopeless)-1].To // If an error cut the list short, a later iteration runs into that error again.
-	return x.note(ctx, offsetsOf(hopeless))
+	x.asked = lost[len(lost)-1].To // If an error cut the list short, a later iteration runs into that error again.
+	return x.note(ctx, offsetsOf(lost))
 }
 
 // checkUnchanged returns log.ErrMoreCorruption if the log's corrupt ranges differ from the given list. It is called
@@ -124,7 +124,7 @@ func (x *gapping) countAsReaped(w *log.Wound) error {
 // remakeFirst rewrites the segment that holds the first corrupt range, with gaps in place of the corrupt ranges. In
 // a rewritten segment, a gap may be larger than the bytes that it replaces.
 func (x *gapping) remakeFirst(ctx context.Context, corrupt []log.Wound) error {
-	if hopeless, err := x.b.hopeless(ctx, x.p, corrupt); len(hopeless) < len(corrupt) {
+	if unrepairable, err := x.b.unrepairable(ctx, x.p, corrupt); len(unrepairable) < len(corrupt) {
 		return err // If err is nil, one of the ranges has just been repaired.
 	}
 	l := x.p.Log()

@@ -13,7 +13,7 @@ import (
 // unrepairable tries to repair the given corrupt ranges in order, and returns the leading ranges that no replica
 // can repair. Only those may be recorded as lost. The error explains why the next range must not be dropped, and is
 // nil if that range was repaired.
-func (b *Repairer) hopeless(ctx context.Context, p *partition.Partition, corrupt []log.Wound) ([]log.Wound, error) {
+func (b *Repairer) unrepairable(ctx context.Context, p *partition.Partition, corrupt []log.Wound) ([]log.Wound, error) {
 	for i := range corrupt {
 		w := &corrupt[i]
 		err := b.fill(ctx, p, w)
