@@ -12,7 +12,7 @@ func NeedsEveryCopy(minISR, factor int) bool { return factor > 1 && minISR >= fa
 
 // MinISRWarning returns a warning if the min ISR requires all replicas to be in sync, and "" otherwise or for a
 // single replica. `what` names the operations that would stop during a broker restart.
-func NoSpareCopy(minISR, factor int, what string) string {
+func MinISRWarning(minISR, factor int, what string) string {
 	if !NeedsEveryCopy(minISR, factor) {
 		return ""
 	}
@@ -33,7 +33,7 @@ func judgeCopies(f *Finding, final func(string) string) {
 	offsets := cmp.Or(number("offsets.topic.replication.factor"), topics)
 	transactions := max(number("transaction.state.log.replication.factor"), offsets)
 	warn := func(minISR, factor int, what string) {
-		if text := NoSpareCopy(max(minISR, byDefault.EffectiveMinISR(factor)), factor, what); text != "" {
+		if text := MinISRWarning(max(minISR, byDefault.EffectiveMinISR(factor)), factor, what); text != "" {
 			f.Text = "warning: " + text
 		}
 	}

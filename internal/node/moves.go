@@ -61,7 +61,7 @@ func (n *Node) ownDisk(sizes bool) (*planner.Disk, error) {
 	if err := n.broker.StraysErr(); err != nil { // The planner assumes that a broker without a report may still hold files.
 		return nil, err
 	}
-	d := &planner.Disk{Applied: n.broker.Applied(), LacksFiles: n.tooManyLogs() != "", Spares: n.broker.Kept(),
+	d := &planner.Disk{Applied: n.broker.Applied(), LacksFiles: n.tooManyLogs() != "", RetainedReplicas: n.broker.Kept(),
 		Strays: n.broker.Strays(), OldCopies: map[string]kafka.TopicIDPartition{}}
 	for _, c := range n.broker.OldCopies() {
 		d.OldCopies[c.Dir] = c.ID

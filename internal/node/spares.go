@@ -16,25 +16,25 @@ import (
 )
 
 // retainedWarnAfter is how long a removed replica may remain on disk before the health report mentions it.
-const sparesQuietFor = 30 * time.Second
+const retainedWarnAfter = 30 * time.Second
 
 // retainedReplicaChecks returns a health check that lists the removed replicas whose files this broker still keeps,
 // and why. Replicas with records that the partition may need come first.
-func (n *Node) keptSpares() []admin.Check {
+func (n *Node) retainedReplicaChecks() []admin.Check {
 	var needed, others []string
 	image := n.quorum.Image()
-	for _, s := range n.broker.Spares() {
+	for _, s := range n.broker.RetainedReplicas() {
 		t := image.TopicByID(s.ID.TopicID)
 		switch {
 		case t == nil || t.Partitions[s.ID.Partition].HasReplica(n.dir.Identity().NodeID):
 		case t.Deleted != nil:
 			others = append(others, "a partition of a deleted topic (until its purge at the latest)")
 		case s.IsNeeded():
-			needed = append(needed, neededSpare(s, t, n.dir.Identity().NodeID))
+			needed = append(needed, describeNeededReplica(s, t, n.dir.Identity().NodeID))
 		case t.Partitions[s.ID.Partition].Leader == kafka.NoBroker && s.Err != nil:
-			needed = append(needed, leaderlessSpare(s, t, n.dir.Identity().NodeID))
-		case n.o.Env.Clock.Since(s.Since) >= sparesQuietFor:
-			others = append(others, waitingSpare(s, t))
+			needed = append(needed, describeLeaderlessReplica(s, t, n.dir.Identity().NodeID))
+		case n.o.Env.Clock.Since(s.Since) >= retainedWarnAfter:
+			others = append(others, describeWaitingReplica(s, t))
 		}
 	}
 	if len(needed)+len(others) == 0 {
@@ -48,17 +48,17 @@ func (n *Node) keptSpares() []admin.Check {
 	return []admin.Check{{Name: "removed replicas", OK: true, Reason: reason}}
 }
 
-func neededSpare(s broker.Spare, t *meta.Topic, self kafka.BrokerID) string {
+func describeNeededReplica(s broker.RetainedReplica, t *meta.Topic, self kafka.BrokerID) string {
 	return fmt.Sprintf("%s-%d (none can read offset %d, so this may be the only good copy: `%s` lets it repair them)",
 		t.Name, s.ID.Partition, s.Next, mover.MoveBack(t, s.ID.Partition, self))
 }
 
-func leaderlessSpare(s broker.Spare, t *meta.Topic, self kafka.BrokerID) string {
+func describeLeaderlessReplica(s broker.RetainedReplica, t *meta.Topic, self kafka.BrokerID) string {
 	return fmt.Sprintf("%s-%d (it has no leader: if its replicas are lost, run `%s`, and then `%s`)", t.Name, s.ID.Partition,
 		mover.MoveBack(t, s.ID.Partition, self), shell.Holdfast("topic recover", t.Name).With("-p", s.ID.Partition).With("--from", self))
 }
 
-func waitingSpare(s broker.Spare, t *meta.Topic) string {
+func describeWaitingReplica(s broker.RetainedReplica, t *meta.Topic) string {
 	state := fmt.Sprintf("at offset %d of %d", s.Next, s.End)
 	switch {
 	case s.Err != nil:
@@ -76,7 +76,7 @@ func (n *Node) joiningReplicas() []admin.Check {
 	image := n.quorum.Image()
 	for _, j := range n.broker.Joining() {
 		switch t := image.TopicByID(j.ID.TopicID); {
-		case t == nil || n.o.Env.Clock.Since(j.Since) < sparesQuietFor:
+		case t == nil || n.o.Env.Clock.Since(j.Since) < retainedWarnAfter:
 		case j.Err != nil:
 			stuck = append(stuck, fmt.Sprintf("%s-%d (cannot read offset %d: %v)", t.Name, j.ID.Partition, j.Next, j.Err))
 		default:
@@ -100,7 +100,7 @@ func (n *Node) keptOldCopies() (list []admin.Check) {
 	var unread []string
 	for _, s := range n.broker.FailedReadings() {
 		if t := n.quorum.Image().TopicByID(s.ID.TopicID); t != nil {
-			unread = append(unread, waitingSpare(s, t))
+			unread = append(unread, describeWaitingReplica(s, t))
 		}
 	}
 	if len(unread) > 0 {

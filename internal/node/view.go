@@ -202,7 +202,7 @@ func (n *Node) checks() []admin.Check {
 	if segments := n.corruptSegments(); segments > 0 {
 		out = append(out, admin.Check{Name: "data", OK: true, Damage: true, Reason: n.corrupt(segments)})
 	}
-	out = slices.Concat(out, n.strayDirectories(), n.keptSpares(), n.keptOldCopies(), n.joiningReplicas())
+	out = slices.Concat(out, n.strayDirectories(), n.retainedReplicaChecks(), n.keptOldCopies(), n.joiningReplicas())
 	out = append(out, diverged(served(n.broker.Partitions()))...)
 	out = append(out, n.usable()...)
 	out = append(out, n.warnings()...)

@@ -80,7 +80,7 @@ func (n *Node) warnings() (list []admin.Check) {
 	say("audit log", n.unaudited(), false)
 	uneven := n.life.Balance.Uneven()
 	take(verdict.UnevenLeaders(uneven.Lent, uneven.Preferred, uneven.Topic, uneven.For, n.broker.Settings().BalanceLeaders))
-	take(verdict.SpareCopies(image))
+	take(verdict.MinISRHeadroom(image))
 	take(verdict.BoundedMinISR(n.broker.Settings(), image))
 	for _, c := range verdict.Policy(n.broker.Settings(), image, n.broker.Doubted.All()) {
 		take(c)

@@ -158,7 +158,7 @@ func (x *archiving) upload(e *errand, r *replica, buffers *archive.Buffers) {
 	// Usually protect tombstones during the upload. Skipping this simulates a compaction round that was already
 	// running.
 	if task.Chunks = 1 + w.r.IntN(16); !w.chance(4) {
-		defer r.p.SpareTombstones()()
+		defer r.p.PinTombstones()()
 	}
 	u := archive.Upload{Archive: x.of(e), Replica: bentReplica{r.p, w.plant.upload, l.Told}, Task: task, Previous: m,
 		Next: task.Manifest(r.id, a.NextVersion(m), m, now),

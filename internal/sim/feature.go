@@ -49,11 +49,11 @@ func features() []feature {
 		{name: "clock jump", oneIn: 3, every: 2 * s, inject: (*World).jump},
 		{name: "controlled shutdown", oneIn: 3, every: 3 * s, inject: (*World).leave},
 		{name: "min ISR", oneIn: 3, every: 3 * s, inject: (*World).alterMinISR, sign: altered + "min ISR"},
-		{name: "wiped disk", oneIn: 3, every: 4 * s, inject: (*World).wipe, shape: spareCopy},
+		{name: "wiped disk", oneIn: 3, every: 4 * s, inject: (*World).wipe, shape: requireTwoReplicas},
 		{name: "power cut of the in-sync", oneIn: 3, every: 3 * s, inject: (*World).cutInSync},
 		{name: "leader cut off", oneIn: 3, every: 2 * s, inject: (*World).cutLeader},
 		{name: "reassignment", oneIn: 2, every: 3 * s, inject: (*World).reassign, sign: reassigned},
-		{name: "wiped disk in the dark", oneIn: 2, every: 4 * s, inject: (*World).wipeAlone, shape: spareCopy},
+		{name: "wiped disk in the dark", oneIn: 2, every: 4 * s, inject: (*World).wipeAlone, shape: requireTwoReplicas},
 		{name: "power cut of a joiner", oneIn: 3, every: 2 * s, inject: (*World).trapJoiner},
 		{name: "bit rot", oneIn: 2, every: 2 * s, inject: (*World).rot, shape: smallSegments},
 		{name: "refused connection", oneIn: 3, every: 3 * s, inject: (*World).refuse},
@@ -61,7 +61,7 @@ func features() []feature {
 		{name: "short write", oneIn: 3, every: 4 * s, inject: (*World).cutWriteShort, sign: endedBy + "short write"},
 		{name: "unreadable sector", oneIn: 2, every: 2 * s, inject: (*World).spoil, shape: smallSegments},
 		{name: minorityAway, oneIn: 4},
-		{name: durabilityChange, oneIn: 2, every: 2 * s, inject: (*World).alterDurability, shape: spareCopy,
+		{name: durabilityChange, oneIn: 2, every: 2 * s, inject: (*World).alterDurability, shape: requireTwoReplicas,
 			sign: altered + durabilityChange},
 		{name: shortCut, oneIn: 6},
 		{name: absentFounder, oneIn: 5},
@@ -79,7 +79,7 @@ func features() []feature {
 		{name: wrongClock, oneIn: 4, every: s, inject: bootWithWrongClock, shape: shapeOperator},
 		{name: slowStart, oneIn: 4, every: s, inject: bootMostBehind, shape: shapeOperator},
 		{name: backFill, oneIn: 3, shape: smallSegments},
-		{name: restoredOne, oneIn: 2, every: 3 * s, inject: restoreOne, shape: spareCopy, sign: foundOlder},
+		{name: restoredOne, oneIn: 2, every: 3 * s, inject: restoreOne, shape: requireTwoReplicas, sign: foundOlder},
 		{name: restoredMost, oneIn: 4},
 		{name: forcedRecovery, oneIn: 4, arm: armRecovery},
 		{name: namedGroups, oneIn: 4, shape: shapeNamed, arm: armNamed, sign: keptForGroup},
@@ -122,7 +122,7 @@ func counted(name string) func(*World) { return func(w *World) { w.count(name) }
 
 // requireTwoReplicas keeps min ISR at 2 or more. With min ISR 1, an acknowledged record may exist on only one disk
 // or in only one page cache.
-func spareCopy(_ *World, p *plan) { p.minISR, p.minISRLeast = max(p.minISR, 2), 2 }
+func requireTwoReplicas(_ *World, p *plan) { p.minISR, p.minISRLeast = max(p.minISR, 2), 2 }
 
 func smallSegments(_ *World, p *plan) { p.segmentBytes = min(p.segmentBytes, 8<<10) }
 

@@ -40,7 +40,7 @@ func shapeGrowth(w *World, p *plan) {
 	p.nodes, p.partitions = 5, max(p.partitions, 2)
 	p.producers = p.partitions
 	p.makeRoom()
-	spareCopy(w, p)
+	requireTwoReplicas(w, p)
 }
 
 // growth is the simulated operator who drains, decommissions and replaces brokers.

@@ -70,7 +70,7 @@ func (w *World) choose() plan {
 		w.plant.shape(&p)
 	}
 	if p.pageCache {
-		spareCopy(w, &p)
+		requireTwoReplicas(w, &p)
 	}
 	p.pace(w.between(p.faultMin, p.faultMax))
 	w.note("the world has %q", namesOf(p.features))

@@ -238,10 +238,12 @@ func TestSpare_ItsBrokerIsNotCalledEmpty(t *testing.T) {
 		}
 		g.move(kadm.NewClient(g.c), "orders", 1, 2)
 		g.mustIntend(wire.IntentLeave, 4)
-		g.awaitPlan("the spare", func(s planner.Status) bool { return s.Brokers[3].Now.Replicas == 0 && s.Brokers[3].Spares == 1 })
+		g.awaitPlan("the spare", func(s planner.Status) bool {
+			return s.Brokers[3].Now.Replicas == 0 && s.Brokers[3].RetainedReplicas == 1
+		})
 		g.wantWarning("broker 4 is decommissioned, but keeps")
 		g.setForAll(g.c, config.MoveRateKey, "100000000")
-		g.awaitPlan("its end", func(s planner.Status) bool { return s.Brokers[3].Spares == 0 })
+		g.awaitPlan("its end", func(s planner.Status) bool { return s.Brokers[3].RetainedReplicas == 0 })
 		g.wantWarning("broker 4 is decommissioned and empty")
 	})
 }

@@ -83,7 +83,7 @@ func (l leavers) progress(ids []int32, remove bool) connect.Progress {
 			waits = "broker %d is down and empty: the controller is about to remove it"
 		case b != nil && b.DiskPercent < 0:
 			waits = "broker %d has not said whether its disk is empty"
-		case b != nil && b.Spares > 0:
+		case b != nil && b.RetainedReplicas > 0:
 			waits = "broker %d keeps the files of removed replicas, which may be the only good copies: `holdfast cluster health` says why"
 		case remove:
 			waits = "broker %d is running: stop it"

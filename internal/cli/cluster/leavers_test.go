@@ -46,7 +46,7 @@ func TestLeavers_SafeToStop(t *testing.T) {
 		"still votes":          func(l *leavers) { l.voters = []int32{1, 2, 5} },
 		"still names":          func(l *leavers) { l.named = []int32{1, 2, 5} },
 		"about to remove it":   func(l *leavers) { l.members[4].Fenced = true },
-		"keeps the files":      func(l *leavers) { l.status.Brokers[4].Spares = 1 },
+		"keeps the files":      func(l *leavers) { l.status.Brokers[4].RetainedReplicas = 1 },
 		"has not said":         func(l *leavers) { l.status.Brokers[4].DiskPercent = -1 },
 	} {
 		l := fiveBrokers()

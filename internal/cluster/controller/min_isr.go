@@ -36,10 +36,10 @@ func warnOfMinISR(settings config.Topic, factor int) string {
 	if settings.MinISRBounded && settings.MinISR > factor {
 		bounded := fmt.Sprintf("%s=%d is the default, but a topic with %d replicas cannot have that many in sync: %d is used instead",
 			minISRKey, settings.MinISR, factor, factor)
-		return strings.TrimSuffix(bounded+"; "+config.NoSpareCopy(factor, factor, "writes"), "; ")
+		return strings.TrimSuffix(bounded+"; "+config.MinISRWarning(factor, factor, "writes"), "; ")
 	}
 	if factor > 1 && settings.EffectiveMinISR(factor) == 1 {
 		return fmt.Sprintf("%s=1: a write can be acknowledged when only one of %d replicas has it, and is lost if that one is lost", minISRKey, factor)
 	}
-	return config.NoSpareCopy(settings.EffectiveMinISR(factor), factor, "writes")
+	return config.MinISRWarning(settings.EffectiveMinISR(factor), factor, "writes")
 }

@@ -30,7 +30,7 @@ type Image struct {
 	factors    []int                           // topics by replication factor, see TopicsBelow
 	shares     map[kafka.BrokerID]Share        // see ShareOf
 	dotted     ordered.Map[string, string]     // names with a dot, by their Folded form
-	tight      ordered.Map[string, struct{}]   // see WithoutSpareCopy
+	tight      ordered.Map[string, struct{}]   // see NeedingAllReplicas
 	brokers    ordered.Map[kafka.BrokerID, *Broker]
 	configs    map[string]map[string]string           // of brokers, by resource name; "" is the cluster
 	groups     ordered.Map[string, map[string]string] // their settings, by name

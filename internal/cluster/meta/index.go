@@ -24,7 +24,7 @@ func (i *Image) TopicsBelow(factor int) (n int) {
 
 // NeedingAllReplicas iterates, in name order, over the non-deleted topics whose first partition needs all of its
 // replicas in sync to accept a write. It uses an index and does not visit other topics.
-func (i *Image) WithoutSpareCopy() iter.Seq[*Topic] {
+func (i *Image) NeedingAllReplicas() iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
 		for name := range ordered.All(i.tight) {
 			if !yield(i.TopicByName(name)) {

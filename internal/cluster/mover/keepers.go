@@ -35,7 +35,7 @@ func (m *Mover) GiveUpRefusal(ctx context.Context, id kafka.TopicIDPartition) st
 	}
 	disks := m.disks(ctx, image, false)
 	keepers := slices.DeleteFunc(slices.Sorted(maps.Keys(disks)), func(b kafka.BrokerID) bool {
-		return state.HasReplica(b) || !slices.Contains(disks[b].Spares, id)
+		return state.HasReplica(b) || !slices.Contains(disks[b].RetainedReplicas, id)
 	})
 	if len(keepers) == 0 {
 		return cmp.Or(oldCopyOf(id, state, disks), silenceOf(image, state, disks))

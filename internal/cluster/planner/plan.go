@@ -50,7 +50,7 @@ type Disk struct {
 	Doubted []kafka.TopicIDPartition `json:"Doubted,omitempty"`
 	// RetainedReplicas lists the partitions whose replica was removed from this broker, but whose files the broker
 	// still retains.
-	Spares []kafka.TopicIDPartition `json:"Spares,omitempty"`
+	RetainedReplicas []kafka.TopicIDPartition `json:"Spares,omitempty"`
 	// Strays is the number of stray log directories, which an operator must inspect.
 	Strays int `json:"Strays,omitempty"`
 	// OldCopies maps each directory that a replica set aside, before it started again with an empty log, to its
@@ -67,7 +67,7 @@ type TopicSizes struct {
 
 // RetainedCount returns the number of removed replicas and old copies whose files the broker still has. A
 // decommission waits for these to be deleted.
-func (d *Disk) Kept() int { return len(d.Spares) + len(d.OldCopies) }
+func (d *Disk) Kept() int { return len(d.RetainedReplicas) + len(d.OldCopies) }
 
 // Used returns the used bytes of the whole file system, including the files of other programs.
 func (d *Disk) Used() int64 { return d.Total - d.Free }

@@ -60,7 +60,7 @@ type BrokerStatus struct {
 	// Crowded is true if the broker's disk is too full to take more replicas.
 	Crowded bool `json:"crowded,omitempty"`
 	// RetainedReplicas is the number of removed replicas and old copies whose files the broker still has.
-	Spares int `json:"spares,omitempty"`
+	RetainedReplicas int `json:"spares,omitempty"`
 	// Strays is the number of stray log directories. An operator must inspect them, because they may hold the only
 	// copy of lost records.
 	Strays int   `json:"strays,omitempty"`
@@ -184,7 +184,7 @@ func (l *layout) brokerStatuses() []BrokerStatus {
 			list[i].DiskPercent, list[i].Crowded = d.Percent(), d.Full || d.Used() > d.share(l.in.Settings.MoveFill)
 		}
 		if d := l.in.Disks[h.id]; d != nil {
-			list[i].Spares, list[i].Strays = d.Kept(), d.Strays
+			list[i].RetainedReplicas, list[i].Strays = d.Kept(), d.Strays
 		}
 		at[h.id] = &list[i]
 	}

@@ -10,11 +10,11 @@ import (
 
 // MinISRHeadroom warns about topics whose min ISR requires all their replicas, so that every broker restart stops
 // writes.
-func SpareCopies(image *meta.Image) Check {
+func MinISRHeadroom(image *meta.Image) Check {
 	c := Check{Name: "spare copies", OK: true}
 	var names []string
 	what, enough := "writes", 0
-	for t := range image.WithoutSpareCopy() {
+	for t := range image.NeedingAllReplicas() {
 		if names = append(names, t.Name); len(names) == 1 {
 			enough = t.Partitions[0].MinISR + 1
 		}

@@ -51,7 +51,7 @@ func FromClassic(s *Step, name string, from Classic) (*Group, *Refusal) {
 	if s.crowds(g.weight) {
 		return nil, refuse(kafka.ErrGroupMaxSizeReached, "the groups of this broker have reached their memory limit: try again later")
 	}
-	s.Spare -= g.weight
+	s.FreeMemory -= g.weight
 	return g, nil
 }
 

@@ -73,7 +73,7 @@ func newShard(t topics) *shard {
 func (c *shard) do(call func(s *Step)) {
 	s := &Step{
 		Settings: c.settings, Now: c.now, Wall: c.now, Session: session, Interval: interval, Metadata: c.topics,
-		Current: c.current, Writable: c.writable, Seq: effect.Seq(len(c.batches) + 1), Room: room, Spare: c.spare,
+		Current: c.current, Writable: c.writable, Seq: effect.Seq(len(c.batches) + 1), Room: room, FreeMemory: c.spare,
 	}
 	call(s)
 	if len(s.Records) > 0 {

@@ -50,11 +50,11 @@ type Step struct {
 	Metadata          Metadata
 	// Current is true if Metadata is at least as recent as everything that was loaded from the log. Only then is a
 	// topic that Metadata lacks known to be deleted.
-	Current  bool
-	Writable bool       // true if the log accepts records
-	Seq      effect.Seq // the sequence number that the batch of Records will get
-	Room     int        // how many more bytes of records fit into the batch
-	Spare    int64      // how many more bytes of memory the group may use
+	Current    bool
+	Writable   bool       // true if the log accepts records
+	Seq        effect.Seq // the sequence number that the batch of Records will get
+	Room       int        // how many more bytes of records fit into the batch
+	FreeMemory int64      // how many more bytes of memory the group may use
 
 	Records []effect.Record
 	Crowded bool // set if something was rejected because FreeMemory was too small
@@ -78,7 +78,7 @@ func (s *Step) Write(records ...effect.Record) {
 
 // exceedsMemory reports whether `more` additional bytes would exceed s.FreeMemory, and if so sets s.HitMemoryLimit.
 func (s *Step) crowds(more int64) bool {
-	over := more > 0 && more > s.Spare
+	over := more > 0 && more > s.FreeMemory
 	s.Crowded = s.Crowded || over
 	return over
 }

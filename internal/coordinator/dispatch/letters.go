@@ -45,7 +45,7 @@ func (t *term) decideOn(now kafka.Timestamp, doomed []queue.Doomed) {
 		return
 	}
 	for _, x := range doomed {
-		if t.limits().Spares(x) {
+		if t.limits().AllowsRetry(x) {
 			continue
 		}
 		if t.givenUp == nil {

@@ -35,7 +35,7 @@ func (m *Machine) Consumers() *Consumers { return &m.consumers }
 // step builds the input for one call into package groupconsumer for the named group.
 func (c *Consumers) step(name string, now kafka.Timestamp) *consumer.Step {
 	m := c.m
-	s := &consumer.Step{Settings: m.settings.Consumer, Now: now, Seq: m.seq + 1, Spare: m.limitFor(name).Members - m.weight.Members}
+	s := &consumer.Step{Settings: m.settings.Consumer, Now: now, Seq: m.seq + 1, FreeMemory: m.limitFor(name).Members - m.weight.Members}
 	s.EpochFloor = m.settings.GenerationFloor
 	if around := m.settings.Surroundings; around != nil {
 		session, interval := around.Timing(name)

@@ -35,8 +35,8 @@ func (c *Shares) isMirror(id kafka.TopicID) bool {
 // run makes one call into package sharegroup, and adds the resulting records, removed offsets and memory use to the
 // operation o.
 func (c *Shares) run(o *operation, limit Weight, call func(s *share.Step)) {
-	s := &share.Step{Step: *o.consumers.step("", o.now), SpareStates: limit.Offsets - o.weight.Offsets}
-	s.Spare = limit.Members - o.weight.Members
+	s := &share.Step{Step: *o.consumers.step("", o.now), FreeStateBytes: limit.Offsets - o.weight.Offsets}
+	s.FreeMemory = limit.Members - o.weight.Members
 	s.IsMirror = c.isMirror
 	s.Room = o.settings.MaxBatchBytes - o.bytes
 	before := c.table.Weight()

@@ -121,8 +121,8 @@ func (m *model) failf(format string, args ...any) {
 }
 
 func (m *model) step(call func(*share.Step)) {
-	s := &share.Step{SpareStates: math.MaxInt64, Step: consumer.Step{Settings: consumer.Settings{MaxSize: 1}, Metadata: oneTopic{},
-		Current: true, Writable: true, Seq: effect.Seq(len(m.batches) + 1), Room: 1 << 20, Spare: math.MaxInt64}}
+	s := &share.Step{FreeStateBytes: math.MaxInt64, Step: consumer.Step{Settings: consumer.Settings{MaxSize: 1}, Metadata: oneTopic{},
+		Current: true, Writable: true, Seq: effect.Seq(len(m.batches) + 1), Room: 1 << 20, FreeMemory: math.MaxInt64}}
 	if call(s); len(s.Records) > 0 {
 		m.batches = append(m.batches, s.Records)
 	}

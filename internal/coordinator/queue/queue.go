@@ -185,13 +185,15 @@ func (q *Queue) Doomed() (list []Doomed) {
 
 // AllowsRetry reports whether the records in x exhausted a delivery limit that has since been raised, so that they
 // may be delivered again.
-func (l Limits) Spares(x Doomed) bool { return x.Cause == Exhausted && int(x.Count) < l.Deliveries }
+func (l Limits) AllowsRetry(x Doomed) bool {
+	return x.Cause == Exhausted && int(x.Count) < l.Deliveries
+}
 
 // RetryArchiving takes records out of the Archiving state and schedules another attempt if their delivery limit has
 // been raised.
 func (q *Queue) Reprieve(l Limits, now kafka.Timestamp) {
 	for _, x := range q.Doomed() {
-		if !l.Spares(x) {
+		if !l.AllowsRetry(x) {
 			continue
 		}
 		q.edit(x.Range, func(r *run) bool {

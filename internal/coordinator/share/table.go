@@ -50,8 +50,8 @@ type extent struct {
 // for states.
 type Step struct {
 	consumer.Step
-	SpareStates int64
-	Removed     []Removed
+	FreeStateBytes int64
+	Removed        []Removed
 	// IsMirror reports whether a topic is still being mirrored from another cluster. If the function is nil, no
 	// topic is.
 	IsMirror func(kafka.TopicID) bool
@@ -82,7 +82,7 @@ type Refusal = consumer.Refusal
 // exceedsMemory reports whether the additional memory `more` would exceed the remaining budget, and notes that in
 // the Step.
 func (s *Step) crowds(more Weight) bool {
-	over := more.Members > max(0, s.Spare) || more.States > max(0, s.SpareStates)
+	over := more.Members > max(0, s.FreeMemory) || more.States > max(0, s.FreeStateBytes)
 	s.Crowded = s.Crowded || over
 	return over
 }
@@ -95,8 +95,8 @@ func (s *Step) isFull() bool { return s.Room < 2*math.MaxInt16+1024 }
 func (t *Table) write(s *Step, r entry) {
 	before := t.weight
 	r.apply(t, s.Seq)
-	s.Spare -= t.weight.Members - before.Members
-	s.SpareStates -= t.weight.States - before.States
+	s.FreeMemory -= t.weight.Members - before.Members
+	s.FreeStateBytes -= t.weight.States - before.States
 	s.Write(effect.Record{Key: r.key(), Value: r.value()})
 }
 

@@ -38,8 +38,8 @@ type bench struct {
 
 func newBench() *bench {
 	b := &bench{topics: topics{"a": 2}}
-	b.around = Step{SpareStates: math.MaxInt64, Step: consumer.Step{Settings: consumer.Settings{MaxSize: 2, EpochFloor: 100}, Now: 1,
-		Session: 45_000, Metadata: b.topics, Current: true, Writable: true, Seq: 1, Room: 256 << 10, Spare: math.MaxInt64}}
+	b.around = Step{FreeStateBytes: math.MaxInt64, Step: consumer.Step{Settings: consumer.Settings{MaxSize: 2, EpochFloor: 100}, Now: 1,
+		Session: 45_000, Metadata: b.topics, Current: true, Writable: true, Seq: 1, Room: 256 << 10, FreeMemory: math.MaxInt64}}
 	return b
 }
 
@@ -138,7 +138,7 @@ func TestStore_TheMemoryLimitRefusesOnlyNewStates(t *testing.T) {
 	b := newBench()
 	b.beat("m", 0, "a")
 	token := b.load(at('a', 0)).Token
-	b.around.SpareStates = -1
+	b.around.FreeStateBytes = -1
 	wantCode(t, b.load(at('a', 1)).ErrorCode, kafka.ErrGroupMaxSizeReached)
 	longer := queue.Stored{Next: 60, Unfinished: make([]queue.Unfinished, 1)}
 	longer.Unfinished[0].Range = queue.Range{First: 52, End: 55}

@@ -15,7 +15,7 @@ import (
 
 // tombstoneHoldMax is how long a stalled upload keeps compaction from removing tombstones in its log. If a
 // tombstone is removed afterwards, the upload has to start over.
-const spareFor = time.Hour
+const tombstoneHoldMax = time.Hour
 
 // pendingUpload is an upload whose manifest has not been submitted to the controller. It is kept across failures,
 // so that no chunk is uploaded twice. A worker owns it while the partition is busy, and the uploader owns it
@@ -110,12 +110,12 @@ func (u *uploader) own(id kafka.TopicIDPartition) (names []string, isKnown bool)
 	return names, !c.isBusy
 }
 
-func (d *draft) spareTombstones(clean func(*partition.Partition)) {
+func (d *draft) holdTombstones(clean func(*partition.Partition)) {
 	replica := d.Replica.(*partition.Partition)
 	if d.unspare != nil || !replica.Config().Compact {
 		return
 	}
-	end := replica.SpareTombstones()
+	end := replica.PinTombstones()
 	d.unspare = func() {
 		end()
 		clean(replica)
@@ -125,7 +125,7 @@ func (d *draft) spareTombstones(clean func(*partition.Partition)) {
 // expireHold lets compaction remove tombstones again if the upload has stored nothing for tombstoneHoldMax. `d` may
 // be nil.
 func (d *draft) limitSparing(now time.Time) {
-	if d != nil && now.Sub(d.storedAt) > spareFor {
+	if d != nil && now.Sub(d.storedAt) > tombstoneHoldMax {
 		d.endSparing()
 	}
 }

@@ -226,7 +226,7 @@ func (u *uploader) upload(ctx context.Context, id kafka.TopicIDPartition) {
 		u.change(id, func(c *course) { c.isBusy = false })
 		return
 	}
-	d.spareTombstones(u.s.o.Clean)
+	d.holdTombstones(u.s.o.Clean)
 	before := d.Stored
 	m, err := d.Run(ctx)
 	isStored := err == nil

@@ -105,7 +105,7 @@ type lane struct {
 	resting map[kafka.TopicIDPartition]rest
 	// cached holds the batches of the last fetch, if that was a full (non-incremental) fetch. The mirror uses a
 	// full fetch only to check its log end, and then requests the same batches again.
-	spare map[place]archive.Piece
+	cached map[place]archive.Piece
 
 	hasExpired bool // hasExpired is true if the restore point had expired at the last check.
 	lookedAt   time.Time
@@ -185,8 +185,8 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 	if f.Scope != mirror.Aside {
 		l.endRests(point, f.Wants)
 	}
-	spare := l.spare
-	l.spare = map[place]archive.Piece{}
+	spare := l.cached
+	l.cached = map[place]archive.Piece{}
 	room, began, first, isIdle := f.MaxBytes, now.Now(), l.turn, f.Scope == mirror.Changes
 	for n := range f.Wants {
 		i := (first + n) % len(f.Wants)
@@ -216,7 +216,7 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 				return mirror.Reply{}, errorOf(err)
 			}
 			if f.Scope == mirror.Whole {
-				l.spare[place{idOf(w), from}] = piece
+				l.cached[place{idOf(w), from}] = piece
 			}
 			answer.Batches = join(answer.Batches, piece.Batches)
 			from, room, l.turn = piece.End, room-max(len(piece.Batches), catalog.BlockBytes/16), i+1

@@ -134,7 +134,7 @@ type Broker struct {
 		// witnesses say which of them are set aside instead.
 		witnesses witnesses
 		// spares are those that stay until the other replicas have been read.
-		spares map[kafka.TopicIDPartition]*spare
+		spares map[kafka.TopicIDPartition]*retainedState
 		// joining are the replicas that moves add here.
 		joining map[kafka.TopicIDPartition]*joining
 		// candidates: a broker's registration changed, and with it who may be in sync.
@@ -221,7 +221,7 @@ func New(o Options) *Broker {
 	b.parked, b.spareKick = make(map[kafka.TopicIDPartition]*partition.Partition), make(chan struct{}, 1)
 	b.mu.joining, b.joiningKick = make(map[kafka.TopicIDPartition]*joining), make(chan struct{}, 1)
 	b.readings.of, b.readings.kick = make(map[kafka.TopicIDPartition]*reading), make(chan struct{}, 1)
-	b.mu.spares = make(map[kafka.TopicIDPartition]*spare)
+	b.mu.spares = make(map[kafka.TopicIDPartition]*retainedState)
 	b.stater.o, b.stater.kick = &b.o, make(chan struct{}, 1)
 	b.sending = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().LeaderThrottle })
 	b.copying = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().FollowerThrottle })

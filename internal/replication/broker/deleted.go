@@ -196,7 +196,7 @@ func (b *Broker) takeOut(next *table, id kafka.TopicIDPartition, dir string) (r 
 	}
 	if s != nil && s.fate == stays && !r.Stray {
 		s.isUnreadable = s.isUnreadable || isUnreadable
-		if r.Log != nil && s.removed > b.mu.done { // runSpares has not begun with it
+		if r.Log != nil && s.removed > b.mu.done { // runRetained has not begun with it
 			s.ownEnd = r.Log.End()
 		}
 		return r, false

@@ -94,11 +94,11 @@ type readings struct {
 }
 
 type reading struct {
-	progress Spare     // used only by runReadChecks
-	due      time.Time // due is the time of the next attempt. Only runReadChecks uses it.
+	progress RetainedReplica // used only by runReadChecks
+	due      time.Time       // due is the time of the next attempt. Only runReadChecks uses it.
 	asked    time.Time
 	isDone   bool
-	last     Spare // last is a copy of progress for health checks.
+	last     RetainedReplica // last is a copy of progress for health checks.
 }
 
 // pollReadCheck reports whether every record of the partition has been read from the other replicas, and starts
@@ -109,7 +109,7 @@ func (b *Broker) haveOthersAll(id kafka.TopicIDPartition) bool {
 	defer all.mu.Unlock()
 	r := all.of[id]
 	if r == nil {
-		r = &reading{progress: Spare{ID: id, Next: kafka.NoOffset, End: kafka.NoOffset}}
+		r = &reading{progress: RetainedReplica{ID: id, Next: kafka.NoOffset, End: kafka.NoOffset}}
 		all.of[id] = r
 		clock.Signal(all.kick)
 	}
@@ -151,7 +151,7 @@ func (b *Broker) dueReadings() (due []*reading, waiting bool) {
 
 func (b *Broker) advanceReading(ctx context.Context, r *reading) {
 	p := &r.progress
-	b.paceSpares(ctx, b.readForSpare(ctx, p))
+	b.throttleReads(ctx, b.readStep(ctx, p))
 	// Wait for current metadata, because the batches just read may be gaps that replace records declared lost a
 	// moment ago.
 	if p.isRead() {
@@ -160,7 +160,7 @@ func (b *Broker) advanceReading(ctx context.Context, r *reading) {
 	b.readings.mu.Lock()
 	defer b.readings.mu.Unlock()
 	if p.Err != nil {
-		r.due = b.o.Env.Clock.Now().Add(spareRetry)
+		r.due = b.o.Env.Clock.Now().Add(retainedRetry)
 	}
 	r.isDone = p.isRead() && p.Err == nil
 	r.last = *p
@@ -168,7 +168,7 @@ func (b *Broker) advanceReading(ctx context.Context, r *reading) {
 
 // FailedReadChecks returns the partitions whose last read from the other replicas failed. Their set-aside logs are
 // kept until the read succeeds.
-func (b *Broker) FailedReadings() (list []Spare) {
+func (b *Broker) FailedReadings() (list []RetainedReplica) {
 	all := &b.readings
 	all.mu.Lock()
 	defer all.mu.Unlock()

@@ -24,7 +24,7 @@ func (b *Broker) Run(ctx context.Context) {
 	group.Go(func() { b.runUpkeep(ctx) })
 	group.Go(func() { b.runTicks(ctx) })
 	group.Go(func() { b.runShedding(ctx) })
-	group.Go(func() { b.runSpares(ctx) })
+	group.Go(func() { b.runRetained(ctx) })
 	group.Go(func() { b.runReadings(ctx) })
 	group.Go(func() { b.runJoining(ctx) })
 	if b.o.Controller != nil {

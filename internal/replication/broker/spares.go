@@ -22,13 +22,13 @@ import (
 // others if it is assigned to this broker again.
 
 // retainedRetry is the delay before a failed read from the other replicas is retried.
-const spareRetry = 5 * time.Second
+const retainedRetry = 5 * time.Second
 
 var errNoLeaderTells = errors.New("no leader tells what the partition holds")
 
 // RetainedReplica describes a replica that was removed from this broker, and whose files are kept until every
 // record has been read from the remaining replicas.
-type Spare struct {
+type RetainedReplica struct {
 	ID    kafka.TopicIDPartition
 	Since time.Time
 	// Next is the first offset that has not been read from another replica yet, and End is the offset at which
@@ -39,9 +39,9 @@ type Spare struct {
 
 // IsNeeded reports whether the retained replica may hold the only intact copy of a record: another replica has
 // failed to read the record, and no replica has sent it.
-func (s Spare) IsNeeded() bool { return errors.Is(s.Err, kafka.ErrKafkaStorageError) }
+func (s RetainedReplica) IsNeeded() bool { return errors.Is(s.Err, kafka.ErrKafkaStorageError) }
 
-func (s Spare) isRead() bool { return s.End != kafka.NoOffset && s.Next >= s.End }
+func (s RetainedReplica) isRead() bool { return s.End != kafka.NoOffset && s.Next >= s.End }
 
 // disposition says what happens to the directory of a retained replica.
 type fate int
@@ -56,8 +56,8 @@ const (
 
 // retainedState is the broker's state for one retained replica. Broker.mu guards changes, and only runRetained
 // advances the embedded RetainedReplica.
-type spare struct {
-	Spare
+type retainedState struct {
+	RetainedReplica
 	dir     string
 	removed kafka.Offset // metadata offset of the removal
 	// incident and epoch are the newest loss ledger entry and the leader epoch before the replica was removed.
@@ -71,7 +71,7 @@ type spare struct {
 }
 
 // hasLaterLoss reports whether the partition may have lost records since this replica was removed.
-func (s *spare) isOutlived(image *meta.Image, state meta.Partition) bool {
+func (s *retainedState) isOutlived(image *meta.Image, state meta.Partition) bool {
 	isLater := func(x *meta.Incident) bool { return x.Number > s.incident && x.Cause < meta.MirrorSkipped }
 	return state.Forced != nil && state.Forced.LeaderEpoch > s.epoch || hasLoss(image, s.ID, isLater)
 }
@@ -106,8 +106,8 @@ func (b *Broker) noteRemovedLocked(id kafka.TopicIDPartition, from, image *meta.
 	b.mu.dropped[id] = dir
 	delete(b.mu.spares, id)
 	if !isReplaced(before, after) {
-		begun := Spare{ID: id, Since: b.o.Env.Clock.Now(), Next: kafka.NoOffset, End: kafka.NoOffset}
-		b.mu.spares[id] = &spare{Spare: begun, dir: dir, removed: image.Offset(), incident: from.LastIncident(), epoch: before.LeaderEpoch,
+		begun := RetainedReplica{ID: id, Since: b.o.Env.Clock.Now(), Next: kafka.NoOffset, End: kafka.NoOffset}
+		b.mu.spares[id] = &retainedState{RetainedReplica: begun, dir: dir, removed: image.Offset(), incident: from.LastIncident(), epoch: before.LeaderEpoch,
 			ownEnd: math.MaxInt64}
 	}
 }
@@ -122,11 +122,11 @@ func (b *Broker) setAsideIfOutlived(id kafka.TopicIDPartition, image *meta.Image
 	if !hasGivenUp(image, id) {
 		return
 	}
-	s := &spare{Spare: Spare{ID: id}, dir: image.TopicByID(id.TopicID).Dir()}
+	s := &retainedState{RetainedReplica: RetainedReplica{ID: id}, dir: image.TopicByID(id.TopicID).Dir()}
 	b.mu.Lock()
 	b.mu.spares[id] = s
 	b.mu.Unlock()
-	b.noteSpare(s, s.Spare, isSetAside)
+	b.updateRetained(s, s.RetainedReplica, isSetAside)
 }
 
 // unpark returns the still open partition of a retained replica that is assigned to this broker again, or nil if
@@ -141,13 +141,13 @@ func (b *Broker) unpark(id kafka.TopicIDPartition, t *meta.Topic) *partition.Par
 }
 
 // RetainedReplicas returns the removed replicas whose files this broker still keeps, sorted by partition id.
-func (b *Broker) Spares() (list []Spare) {
+func (b *Broker) RetainedReplicas() (list []RetainedReplica) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, s := range b.mu.spares {
-		list = append(list, s.Spare)
+		list = append(list, s.RetainedReplica)
 	}
-	slices.SortFunc(list, func(x, y Spare) int { return compareIDs(x.ID, y.ID) })
+	slices.SortFunc(list, func(x, y RetainedReplica) int { return compareIDs(x.ID, y.ID) })
 	return list
 }
 
@@ -168,11 +168,11 @@ func (b *Broker) Kept() []kafka.TopicIDPartition {
 
 // runRetained reads the partitions of retained replicas from the remaining replicas, one step for each partition in
 // turn, until ctx ends.
-func (b *Broker) runSpares(ctx context.Context) {
+func (b *Broker) runRetained(ctx context.Context) {
 	b.workThrough(ctx, b.spareKick, func() (worked, waiting bool) {
-		due, others := b.dueSpares()
+		due, others := b.dueRetained()
 		for _, s := range due {
-			b.paceSpares(ctx, b.advanceSpare(ctx, s))
+			b.throttleReads(ctx, b.advanceRetained(ctx, s))
 		}
 		return len(due) > 0, others > 0
 	})
@@ -180,7 +180,7 @@ func (b *Broker) runSpares(ctx context.Context) {
 
 // dueRetained returns the retained replicas that can take a read step now, and the number of the others. A replica
 // is not due until its removal has been reconciled.
-func (b *Broker) dueSpares() (due []*spare, waiting int) {
+func (b *Broker) dueRetained() (due []*retainedState, waiting int) {
 	now := b.o.Env.Clock.Now()
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -194,7 +194,7 @@ func (b *Broker) dueSpares() (due []*spare, waiting int) {
 
 // throttleReads sleeps long enough for `read` bytes to stay within the reassignment rate, which may be raised
 // during the sleep. There is no throttling while the disk is full and the space is needed.
-func (b *Broker) paceSpares(ctx context.Context, read int) {
+func (b *Broker) throttleReads(ctx context.Context, read int) {
 	for owed := int64(read); owed > 0 && !b.o.Dir.Full() && ctx.Err() == nil; {
 		rate := b.Settings().Growth.MoveRate
 		part := min(owed, rate)
@@ -205,11 +205,11 @@ func (b *Broker) paceSpares(ctx context.Context, read int) {
 
 // advanceRetained reads the next records of a retained replica from the other replicas, and decides whether its
 // directory stays. It returns the number of bytes read.
-func (b *Broker) advanceSpare(ctx context.Context, s *spare) (read int) {
-	progress := s.Spare
+func (b *Broker) advanceRetained(ctx context.Context, s *retainedState) (read int) {
+	progress := s.RetainedReplica
 	fate := b.fateOf(s, stays)
 	if fate == stays {
-		read = b.readForSpare(ctx, &progress)
+		read = b.readStep(ctx, &progress)
 		progress.End = min(progress.End, s.ownEnd)
 	}
 	if fate == stays && progress.isRead() {
@@ -225,14 +225,14 @@ func (b *Broker) advanceSpare(ctx context.Context, s *spare) (read int) {
 			fate = stays
 		}
 	}
-	b.noteSpare(s, progress, fate)
+	b.updateRetained(s, progress, fate)
 	return read
 }
 
 // dispositionOf returns the disposition that the metadata dictates for a retained replica, or `otherwise` if the
 // metadata dictates none. A replica that is assigned here again gets deleteDir, which only ends the retention:
 // dropAll keeps its files.
-func (b *Broker) fateOf(s *spare, otherwise fate) fate {
+func (b *Broker) fateOf(s *retainedState, otherwise fate) fate {
 	switch image, state, exists := b.stateOf(s.ID); {
 	case !exists || state.HasReplica(b.o.Self):
 		return isDeleted
@@ -242,12 +242,12 @@ func (b *Broker) fateOf(s *spare, otherwise fate) fate {
 	return otherwise
 }
 
-func (b *Broker) noteSpare(s *spare, progress Spare, fate fate) {
+func (b *Broker) updateRetained(s *retainedState, progress RetainedReplica, fate fate) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	s.Spare, s.fate = progress, fate
+	s.RetainedReplica, s.fate = progress, fate
 	if s.Err != nil {
-		s.due = b.o.Env.Clock.Now().Add(spareRetry)
+		s.due = b.o.Env.Clock.Now().Add(retainedRetry)
 	}
 	// A different entry in the map means that the replica has been removed a second time.
 	if fate != stays && b.mu.spares[s.ID] == s {
@@ -257,20 +257,20 @@ func (b *Broker) noteSpare(s *spare, progress Spare, fate fate) {
 	}
 }
 
-func (b *Broker) readForSpare(ctx context.Context, s *Spare) (read int) {
+func (b *Broker) readStep(ctx context.Context, s *RetainedReplica) (read int) {
 	s.Err = nil
 	if s.Next < s.End {
 		read, s.Err = b.readOthers(ctx, s)
 	}
 	if _, state, exists := b.stateOf(s.ID); exists && read == 0 && (s.End == kafka.NoOffset || s.Err != nil) {
-		b.askLeaderForSpare(ctx, s, state.Leader)
+		b.refreshReadRange(ctx, s, state.Leader)
 	}
 	return read
 }
 
 // refreshReadRange updates the range that is left to read from the leader's offsets. Retention and DeleteRecords
 // may have raised the log start offset, and truncation may have lowered the end.
-func (b *Broker) askLeaderForSpare(ctx context.Context, s *Spare, leader kafka.BrokerID) {
+func (b *Broker) refreshReadRange(ctx context.Context, s *RetainedReplica, leader kafka.BrokerID) {
 	switch held, isTold := b.logOf(ctx, leader, s.ID); {
 	case !isTold:
 		s.Err = errors.Join(errNoLeaderTells, s.Err)
@@ -299,7 +299,7 @@ func (b *Broker) logOf(ctx context.Context, replica kafka.BrokerID, id kafka.Top
 
 // readOthers requests the records at s.Next from each live replica in turn, until a replica sends valid batches. It
 // advances s.Next and returns the number of bytes read.
-func (b *Broker) readOthers(ctx context.Context, s *Spare) (read int, err error) {
+func (b *Broker) readOthers(ctx context.Context, s *RetainedReplica) (read int, err error) {
 	var failed []error
 	for _, from := range b.repairer.Donors(s.ID) {
 		batches, _, err := b.o.Followers.Copy(ctx, from, s.ID, s.Next, repair.MendBytes)

@@ -40,7 +40,7 @@ type Job struct {
 	// While it returns permit.ErrUnconfirmed, the round makes no progress, and the next Step calls it again.
 	Confirm func(kafka.Timestamp) (permit.Confirmed, error)
 	// WritableBytes returns how many bytes the round may write to the disk.
-	Spare func() (int64, error)
+	WritableBytes func() (int64, error)
 	// Throttle is called with the number of bytes read or written. It may block, and an error from it ends the
 	// round.
 	Pace func(bytes int) error

@@ -31,7 +31,7 @@ func (l *Leader) IsDemoted(id kafka.BrokerID) bool {
 //
 // Leader.propose makes every ISR shrink and expand decision. It also shrinks the ISR when a follower lags, and
 // expands it when Leader.joins accepts a follower.
-func (l *Leader) spares(r *replica, now time.Time) bool {
+func (l *Leader) shouldShrinkOut(r *replica, now time.Time) bool {
 	unwanted := l.IsDemoted(r.id) && !l.demotion.Kept || slices.Contains(l.unreached, r.id)
 	if !unwanted || r.id == l.self {
 		return false

@@ -59,7 +59,7 @@ func (l *Leader) propose(now time.Time, judge bool) bool {
 	}
 	for i := range l.replicas {
 		r := &l.replicas[i]
-		if l.spares(r, now) {
+		if l.shouldShrinkOut(r, now) {
 			r.proposed, r.holdUntil = false, time.Time{}
 			continue
 		}

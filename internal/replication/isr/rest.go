@@ -15,10 +15,10 @@ func (l *Leader) Rests(now time.Time) bool {
 			return false
 		case l.pending, r.id == l.self: // No ISR change is proposed while another is pending, and none for the leader itself.
 		case r.committed:
-			if !r.candidate || l.trailOf(r).end < l.end || l.spares(r, now) {
+			if !r.candidate || l.trailOf(r).end < l.end || l.shouldShrinkOut(r, now) {
 				return false
 			}
-		case r.candidate && l.isNear(r, now) && !l.spares(r, now):
+		case r.candidate && l.isNear(r, now) && !l.shouldShrinkOut(r, now):
 			return false // The ISR may expand to include this replica, or the high watermark is waiting for it.
 		}
 	}

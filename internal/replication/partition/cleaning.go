@@ -161,7 +161,7 @@ func (p *Partition) countLocked(high kafka.Offset, patience time.Duration) kafka
 
 // PinTombstones stops this replica from removing tombstones until the returned function is called. Otherwise a
 // backup that has already read a key's value could miss the key's deletion.
-func (p *Partition) SpareTombstones() (end func()) {
+func (p *Partition) PinTombstones() (end func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.reapingLocked().spared++

@@ -29,7 +29,7 @@ const (
 	// because only this descriptor is certain to report a write error.
 	unsynced
 	// readOnly means that the file is open only for readers, and can be closed and reopened at any time.
-	spare
+	readOnly
 	fileUses
 )
 
@@ -58,7 +58,7 @@ func (f *Files) AwaitRoom(ctx context.Context, c clock.Clock, until time.Time) {
 
 // hasTooManyReadOnly reports whether too many read-only segment files are open, so that idle files should be
 // closed.
-func (f *Files) hasTooManySpare() bool { return f != nil && f.open[spare].Load() > f.most }
+func (f *Files) hasTooManyReadOnly() bool { return f != nil && f.open[readOnly].Load() > f.most }
 
 // noteRolled counts the open file of a segment that has just rolled, and requests a checkpoint for the log.
 func (f *Files) noteRolled(l *Log, s *Segment) {
@@ -90,7 +90,7 @@ func (s *Segment) endWriting() {
 	s.handle.Lock()
 	s.handle.writable = false
 	if s.handle.file != nil {
-		s.countLocked(spare)
+		s.countLocked(readOnly)
 	}
 	s.handle.Unlock()
 	s.closeIfRetired()

@@ -257,7 +257,7 @@ func (s *Segment) open() (vfs.File, error) {
 		return f, mine.Close()
 	}
 	h.file = f
-	s.countLocked(spare)
+	s.countLocked(readOnly)
 	h.users++
 	h.Unlock()
 	return f, nil
@@ -278,7 +278,7 @@ func (s *Segment) closeIfRetired() {
 	var files []vfs.File
 	if h.users == 0 && s.holders.Load() == 0 {
 		files, h.superseded = h.superseded, nil
-		if h.file != nil && (h.retired || h.use == spare && s.files.hasTooManySpare()) {
+		if h.file != nil && (h.retired || h.use == readOnly && s.files.hasTooManyReadOnly()) {
 			files = append(files, h.file)
 			h.file = nil
 			s.countLocked(uncounted)
