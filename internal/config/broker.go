@@ -27,7 +27,7 @@ type Broker struct {
 	ConsumerGroups ConsumerGroups
 	ShareGroups    ShareGroups
 	Growth         Growth
-	Signs          Signs
+	Signs          DropDetection
 	SlowBroker     time.Duration // 0: no broker is demoted for being slow
 	Container      Container
 
@@ -317,7 +317,7 @@ func (b *Broker) fill(v map[string]Value) {
 		MetricsPartitions:   int(v["admin.metrics.partitions.max"].Int),
 		ControlledStopLimit: millis(v["controlled.shutdown.max.wait.ms"].Int),
 	}
-	b.Signs = Signs{Telemetry: v[TelemetryKey].Bool, Patience: millis(v[SignsPatienceKey].Int), Retention: millis(v[SignsRetentionKey].Int)}
+	b.Signs = DropDetection{Telemetry: v[TelemetryKey].Bool, Patience: millis(v[DropTimeoutKey].Int), Retention: millis(v[DropRetentionKey].Int)}
 	b.TopicDefaults = TopicDefaults{
 		Partitions:        int(v["num.partitions"].Int),
 		ReplicationFactor: int(v["default.replication.factor"].Int),

@@ -120,10 +120,10 @@ var brokerTable = []Key{
 		Doc: "How long the state of a silent idempotent producer is kept, counted from its last append."},
 	{Name: "producer.id.expiration.check.interval.ms", Type: Int, Default: "600000", Rule: atLeast(1), Importance: Low,
 		Doc: "How often expired producers are removed."},
-	{Name: SignsPatienceKey, Type: Int, Default: "120000", Rule: atLeast(1000), Importance: Low,
+	{Name: DropTimeoutKey, Type: Int, Default: "120000", Rule: atLeast(1000), Importance: Low,
 		Doc: "Records that were refused for now count as probably given up when their partition has taken writes for so long " +
 			"without their retry."},
-	{Name: SignsRetentionKey, Type: Long, Default: "604800000", Rule: atLeast(1000), Importance: Low,
+	{Name: DropRetentionKey, Type: Long, Default: "604800000", Rule: atLeast(1000), Importance: Low,
 		Doc: "How long a sign of dropped records is kept after the last of them, unless it is accepted."},
 	{Name: TelemetryKey, Type: Bool, Default: "true", Importance: Low,
 		Doc: "Whether Java's producers are asked once a minute how many of their records have failed (KIP-714)."},

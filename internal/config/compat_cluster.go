@@ -69,7 +69,7 @@ func namesOthers(w written, controllers Setting) bool {
 		return self.Value != "" && voter != self.Value
 	}
 	at, _ := ParseEndpoint(list[0]) // An address that does not parse matches no host.
-	return !at.Loopback() && !slices.Contains(advertisedHosts(w), at.Host) && signOfOthers(w) != ""
+	return !at.Loopback() && !slices.Contains(advertisedHosts(w), at.Host) && multiBrokerHint(w) != ""
 }
 
 // checkStandalone handles a broker whose configuration lists no controllers, as in a ZooKeeper setup. It records an
@@ -81,7 +81,7 @@ func (x *script) refuseStray(w written, hasSecret bool) {
 	case x.made.Secret != "":
 		key, sign, alone = SecretVariable, "it has a secret to share", SecretVariable
 	case shared:
-		sign = signOfOthers(w)
+		sign = multiBrokerHint(w)
 	}
 	if sign == "" {
 		x.refuseMoreCopies()
@@ -114,7 +114,7 @@ var numberedHost = regexp.MustCompile(`^[^.]*[^.0-9]0*([0-9]{1,2})(\.|$)`)
 
 // multiBrokerHint returns a phrase that says why this broker seems to be one of several, or "" if nothing suggests
 // so. If brokers are numbered from 0 or from 1, by id or by host name, the result is "" for at most one broker.
-func signOfOthers(w written) string {
+func multiBrokerHint(w written) string {
 	for _, key := range []string{"default.replication.factor", "offsets.topic.replication.factor",
 		"transaction.state.log.replication.factor", "min.insync.replicas"} {
 		if copies, _ := strconv.Atoi(w[key].Value); copies > 1 {

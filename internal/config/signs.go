@@ -3,7 +3,7 @@ package config
 import "time"
 
 // DropDetection holds the settings with which a broker collects evidence that producers have dropped records.
-type Signs struct {
+type DropDetection struct {
 	Telemetry bool
 	Patience  time.Duration
 	Retention time.Duration
@@ -11,7 +11,7 @@ type Signs struct {
 
 // These are the keys of the settings for detecting records that producers drop.
 const (
-	TelemetryKey      = "client.telemetry.enable"
-	SignsPatienceKey  = "producer.signs.patience.ms"
-	SignsRetentionKey = "producer.signs.retention.ms"
+	TelemetryKey     = "client.telemetry.enable"
+	DropTimeoutKey   = "producer.signs.patience.ms"
+	DropRetentionKey = "producer.signs.retention.ms"
 )

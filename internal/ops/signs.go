@@ -25,9 +25,9 @@ func Producers(ctx context.Context, a *Conn, of signs.Filter) (r signs.Report, e
 
 // AcceptDrops clears the evidence of dropped records for the producers that match the filter, and returns the
 // cleared evidence. The report also names the brokers that may not have cleared theirs.
-func AcceptSigns(ctx context.Context, a *Conn, of signs.Filter) (r signs.Report, err error) {
+func AcceptDrops(ctx context.Context, a *Conn, of signs.Filter) (r signs.Report, err error) {
 	err = askNewer(ctx, a, func(broker kmsg.Requestor) error {
-		r, err = callAt[signs.Report](ctx, broker, wire.SignsTag, signs.Call{Accept: &of})
+		r, err = callAt[signs.Report](ctx, broker, wire.DropEvidenceTag, signs.Call{Accept: &of})
 		return err
 	})
 	return r, err
@@ -53,7 +53,7 @@ func askNewer(ctx context.Context, a *Conn, ask func(kmsg.Requestor) error) erro
 }
 
 // HasDropEvidence reports whether any broker's status says that it may have evidence of dropped records.
-func (s *survey) HasSigns() bool {
+func (s *survey) HasDropEvidence() bool {
 	for _, status := range s.Statuses {
 		if status.Signs {
 			return true

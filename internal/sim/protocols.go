@@ -128,9 +128,9 @@ type incremental struct {
 type heartbeatKind uint8
 
 const (
-	signOfLife      heartbeatKind = iota
-	acknowledgement               // ackHeartbeat includes the owned partitions.
-	everything                    // fullHeartbeat includes all fields. It is sent on joining and after a failure.
+	minimalHeartbeat heartbeatKind = iota
+	acknowledgement                // ackHeartbeat includes the owned partitions.
+	everything                     // fullHeartbeat includes all fields. It is sent on joining and after a failure.
 )
 
 func (m *incremental) join() {
@@ -171,7 +171,7 @@ func (m *incremental) beat() {
 	if m.w.plant.freeUnrevoked {
 		q.Topics = append(m.owned[:0:0], m.target...)
 	}
-	m.next = signOfLife
+	m.next = minimalHeartbeat
 	request, refusal := kip848.NewRequest(q, 1, kip848.Caller{}, nil)
 	if refusal != nil {
 		m.w.find("a heartbeat of %s is refused: %s", m.name, refusal.Why)
@@ -220,7 +220,7 @@ func (m *incremental) take(r *wire.ConsumerGroupHeartbeatResponse) {
 	isSame := func(x, y wire.ConsumerGroupHeartbeatRequestTopic) bool {
 		return x.TopicID == y.TopicID && slices.Equal(x.Partitions, y.Partitions)
 	}
-	if m.taking != nil || m.next != signOfLife || r.Assignment == nil && slices.EqualFunc(m.owned, m.target, isSame) {
+	if m.taking != nil || m.next != minimalHeartbeat || r.Assignment == nil && slices.EqualFunc(m.owned, m.target, isSame) {
 		return
 	}
 	assignment, takes := m.target, []time.Duration{time.Millisecond, 2 * memberSession / 3}[m.w.r.IntN(2)]

@@ -32,7 +32,7 @@ type signed struct {
 
 func withSigns(t *testing.T, test func(signed)) {
 	bubble(t, func(t *testing.T) {
-		f := newFlock(t, 91, 3, config.SignsPatienceKey, "20000", config.SignsRetentionKey, "600000")
+		f := newFlock(t, 91, 3, config.DropTimeoutKey, "20000", config.DropRetentionKey, "600000")
 		f.startAll()
 		defer f.stopAll()
 		c := f.client()
@@ -74,7 +74,7 @@ func wantSigns(t *testing.T, c *kgo.Client, after time.Duration, want string) {
 
 func (s signed) wantAccepted(want string) {
 	s.t.Helper()
-	if r, err := ops.AcceptSigns(s.t.Context(), &ops.Conn{Client: s.c}, signs.Filter{}); err != nil || signsInWords(r) != want {
+	if r, err := ops.AcceptDrops(s.t.Context(), &ops.Conn{Client: s.c}, signs.Filter{}); err != nil || signsInWords(r) != want {
 		s.t.Fatalf("accepted are %q, not %q: %v", signsInWords(r), want, err)
 	}
 }
@@ -225,7 +225,7 @@ func TestSigns_AUserWithoutRightsIsMarkedAndAcceptsNothing(t *testing.T) {
 				}
 			}
 		}
-		if _, err := ops.AcceptSigns(t.Context(), &ops.Conn{Client: ann}, signs.Filter{}); !strings.Contains(fmt.Sprint(err), "ALTER") {
+		if _, err := ops.AcceptDrops(t.Context(), &ops.Conn{Client: ann}, signs.Filter{}); !strings.Contains(fmt.Sprint(err), "ALTER") {
 			t.Errorf("accepting ends with %v", err)
 		}
 		wantSigns(t, ann, 0, "/root: 4 reported, /a?n: 4 reported, without the right, orders/root: 3 reported, "+

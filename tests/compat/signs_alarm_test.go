@@ -86,7 +86,7 @@ func startOrdeal(t *testing.T, programs []*careless) *ordeal {
 		o.disks = append(o.disks, rig.NewDisk(t, 1<<10).Path())
 	}
 	o.Cluster = cluster.Run(t, cluster.Options{Dir: rig.TempDir(t), Roots: o.disks,
-		Set: []string{fmt.Sprint(config.SignsPatienceKey, "=", shortPatience.Milliseconds())}})
+		Set: []string{fmt.Sprint(config.DropTimeoutKey, "=", shortPatience.Milliseconds())}})
 	o.admin = kadm.NewClient(rig.NewClient(t, o.Addr()))
 	for _, p := range programs {
 		o.topics = append(o.topics, p.name)

@@ -64,7 +64,7 @@ func (d drop) end() error        { return d.close(d.topic()) }
 func TestSignsOfCarelessClients(t *testing.T) {
 	t.Parallel()
 	programs, began := startAllCareless(t), time.Now()
-	c := cluster.Run(t, cluster.Options{Dir: rig.TempDir(t), Set: []string{config.SignsPatienceKey + "=20000",
+	c := cluster.Run(t, cluster.Options{Dir: rig.TempDir(t), Set: []string{config.DropTimeoutKey + "=20000",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true"}})
 	cl := rig.NewClient(t, c.Addr())
 	play := func(of []mishap, steps ...func(drop) error) {

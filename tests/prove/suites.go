@@ -65,7 +65,7 @@ const exactlyOnce = "^(TestExactlyOnce|TestExactJudge|TestNewGroupProtocol|TestT
 const guideQueues = "^(TestGuideWorkersDoTheirJobs|TestQueueOutlastsOutage)$"
 
 // dropEvidenceTests matches the tests of package compat about detecting records that producers drop.
-const signs = "^TestSigns"
+const dropEvidenceTests = "^TestSigns"
 
 // overTLS is the environment that makes a suite's brokers and clients use TLS and SASL authentication.
 var overTLS = []string{"HOLDFAST_RIG_SECURED=1"}
@@ -98,15 +98,15 @@ var suites = []suite{
 	{name: "queues", pkg: "./tests/faults/queues", tags: "rig", full: 10 * time.Minute, ci: "TestNoJobIsLost"},
 	{name: "stores", pkg: "./tests/harness/stores", tags: "rig", full: 15 * time.Minute, ci: "TestGarageConforms"},
 	{name: "compat", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4,
-		args: []string{"-skip", manyBrokers + "|" + exactlyOnce + "|" + guideQueues + "|" + signs},
+		args: []string{"-skip", manyBrokers + "|" + exactlyOnce + "|" + guideQueues + "|" + dropEvidenceTests},
 		ci:   "TestKcat TestFranzEveryCodec TestToldOfDeath"},
 	{name: "compat3", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4,
-		args: []string{"-skip", oneBroker + "|" + exactlyOnce + "|" + guideQueues + "|" + signs},
+		args: []string{"-skip", oneBroker + "|" + exactlyOnce + "|" + guideQueues + "|" + dropEvidenceTests},
 		env:  []string{"HOLDFAST_COMPAT_BROKERS=3"}},
 	{name: "programs", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 2, args: []string{"-run", exactlyOnce},
 		env: []string{"HOLDFAST_COMPAT_BROKERS=3"}, ci: "TestExactJudge"},
 	{name: "outage", pkg: "./tests/compat", tags: "rig", full: 20 * time.Minute, args: []string{"-run", guideQueues}},
-	{name: "signs", pkg: "./tests/compat", tags: "rig", full: 30 * time.Minute, parallel: 4, args: []string{"-run", signs}},
+	{name: "signs", pkg: "./tests/compat", tags: "rig", full: 30 * time.Minute, parallel: 4, args: []string{"-run", dropEvidenceTests}},
 	{name: "accident", pkg: "./tests/faults/accident", tags: "rig", full: 30 * time.Minute, divisor: 5, parallel: 3,
 		ci: "TestAccident"},
 	{name: "world", pkg: "./tests/faults/world", tags: "rig", full: 90 * time.Minute, divisor: 10, ci: everyTest},

@@ -74,7 +74,7 @@ func oneOfEverything() admin.View {
 		WeakClients:  []admin.WeakClient{{Topic: "orders", ClientID: "billing"}},
 		Groups:       []admin.Group{{Name: "billing", Positions: []admin.Position{{Topic: "orders"}}}},
 		Queues:       func() admin.Queues { return admin.Queues{List: []admin.Queue{{}}} },
-		Signs:        admin.Signs{Totals: []signs.Entry{{}}},
+		Signs:        admin.DropStats{Totals: []signs.Entry{{}}},
 		Moves:        &admin.Moves{},
 		Storage:      admin.Storage{Unchecked: new(time.Duration)},
 		Unread:       admin.Unread{Kept: []admin.GroupAmount{{}}, Missed: []admin.GroupAmount{{}}},

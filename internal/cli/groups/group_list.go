@@ -108,7 +108,7 @@ func (a *app) listGroups(ctx context.Context, states []string) error {
 
 func (g listedGroup) queueCells() []any {
 	if g.Type != lag.Share {
-		return signs("-")
+		return placeholderCells("-")
 	}
 	cells := queueCells(g.Queue, *g.BehindMs)
 	if g.IsStuck {

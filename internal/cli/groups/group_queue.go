@@ -19,11 +19,13 @@ import (
 var queueHeader = []any{"WAITING", "IN-FLIGHT", "OLDEST", "DEAD-LETTERS", "GIVEN-UP", "EXPIRED"}
 
 // placeholderCells returns the same placeholder, such as "?" or "-", for every column of shareHeader.
-func signs(sign string) []any { return slices.Repeat([]any{sign}, len(queueHeader)) }
+func placeholderCells(placeholder string) []any {
+	return slices.Repeat([]any{placeholder}, len(queueHeader))
+}
 
 func queueCells(q *lag.Queue, behindMs int64) []any {
 	if !q.IsKnown() {
-		return signs("?")
+		return placeholderCells("?")
 	}
 	oldest := spell(behindMs)
 	if q.Waiting+q.InFlight+q.Archiving == 0 {
@@ -123,7 +125,7 @@ func (a *app) printQueue(g lag.Group, wide bool) error {
 			start = "-"
 		}
 		if p.Queue == nil && p.IsIdle() && p.End != lag.Unknown {
-			cells = signs("-")
+			cells = placeholderCells("-")
 		}
 		row := append([]any{display.Clean(p.Topic), p.Partition, start, command.Offset(p.End)}, cells...)
 		if p.Error != "" {

@@ -36,7 +36,7 @@ func (a *app) acceptCommand() *cobra.Command {
 }
 
 func (a *app) accept(ctx context.Context, f signs.Filter) error {
-	accepted, err := ops.AcceptSigns(ctx, a.Conn, f)
+	accepted, err := ops.AcceptDrops(ctx, a.Conn, f)
 	if err != nil {
 		return err
 	}

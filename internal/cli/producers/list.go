@@ -32,7 +32,7 @@ func (a *app) listCommand() *cobra.Command {
 			}
 			r := reportOf(seen)
 			if *onlyDropped {
-				r.Producers = drops.WithSigns(r.Producers)
+				r.Producers = drops.WithEvidence(r.Producers)
 			}
 			return a.printSeen(r, func(wide bool) error { return a.printTable(r.Producers, wide) })
 		})

@@ -46,7 +46,7 @@ func (a *app) printSeen(r report, text func(wide bool) error) error {
 	if !r.Complete {
 		return command.Exit(command.ExitUnknown)
 	}
-	if len(drops.WithSigns(r.Producers)) == 0 {
+	if len(drops.WithEvidence(r.Producers)) == 0 {
 		a.Talk("Brokers have no unaccepted sign of dropped records. %s", drops.Unseen)
 	}
 	return nil

@@ -34,7 +34,7 @@ func Ask[Answer any](ctx context.Context, send Send, question Question) (a Answe
 		q.Call = text
 	case wire.BackupTag:
 		q.Backup = text
-	case wire.SignsTag:
+	case wire.DropEvidenceTag:
 		q.Signs = text
 	case wire.SchemasTag:
 		q.Schemas = text

@@ -260,7 +260,7 @@ func (c *core) handle(rd *raft.Ready) error {
 	}
 	if len(rd.Messages) > 0 {
 		for _, m := range rd.Messages {
-			c.signHistory(m)
+			c.addHistoryChecksum(m)
 		}
 		messages, err := c.store.membership.outgoing(rd.Messages, c.image.FeatureLevel())
 		if err != nil {

@@ -52,7 +52,7 @@ func (c *core) historyHolds(m *pb.Message) bool {
 }
 
 // addHistoryChecksum adds the checksum of the preceding entries to an outgoing append message.
-func (c *core) signHistory(m *pb.Message) {
+func (c *core) addHistoryChecksum(m *pb.Message) {
 	if m.GetType() == pb.MsgApp && c.historyHolds(m) {
 		m.Context = sumBefore(c.store.entries, m.GetIndex(), summedEntries)
 	}

@@ -26,7 +26,7 @@ func wantFigures(t *testing.T, s Stage, want string) {
 func TestProducers_KindsAndDoubtfulSignsStandApart(t *testing.T) {
 	row := func(w signs.Writer, kind signs.Kind, authorized bool, n int64) signs.Producer {
 		return signs.Producer{Activity: signs.Activity{Writer: w},
-			Signs: []signs.Sign{{Cause: signs.Cause{Kind: kind, Authorized: authorized}, Records: n}}}
+			Signs: []signs.Evidence{{Cause: signs.Cause{Kind: kind, Authorized: authorized}, Records: n}}}
 	}
 	report := signs.Report{Producers: []signs.Producer{
 		row(signs.Writer{Topic: "t", User: "a", ClientID: "shop"}, signs.Refused, true, 1),

@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-var signRestsOn = map[signs.Kind]string{
+var evidenceBasis = map[signs.Kind]string{
 	signs.Lost:     "sent with acks=0, and refused",
 	signs.Refused:  "refused for good; the program was told",
 	signs.GivenUp:  "refused for now, and never sent again",
@@ -38,11 +38,11 @@ func producerStages(topic string, report answer[signs.Report]) []Stage {
 	stages := []Stage{own, {Kind: AnyTopic}, {Kind: Unauthorized}}
 	for i := range stages {
 		s := &stages[i]
-		totals := s.noteSigns(rows)
+		totals := s.noteEvidence(rows)
 		for _, kind := range signs.Kinds() {
 			if s.Kind == Producers || totals[kind] > 0 {
 				n := sum{known: totals[kind], isPartial: isPartial || kind == signs.Reported && len(off) > 0}
-				s.add(Fate(kind), n, Records, signRestsOn[kind])
+				s.add(Fate(kind), n, Records, evidenceBasis[kind])
 			}
 		}
 	}
@@ -70,9 +70,9 @@ func concerning(topic string, all []signs.Producer) []signs.Producer {
 	})
 }
 
-func stageOfSign(w signs.Writer, sign signs.Sign) Kind {
+func stageOfEvidence(w signs.Writer, evidence signs.Evidence) Kind {
 	switch {
-	case !sign.Authorized:
+	case !evidence.Authorized:
 		return Unauthorized
 	case w.Topic == "":
 		return AnyTopic
@@ -82,10 +82,10 @@ func stageOfSign(w signs.Writer, sign signs.Sign) Kind {
 
 // noteEvidence adds a note for each producer with dropped records that belong to this stage, and returns the totals
 // by kind.
-func (s *Stage) noteSigns(rows []signs.Producer) map[signs.Kind]int64 {
+func (s *Stage) noteEvidence(rows []signs.Producer) map[signs.Kind]int64 {
 	totals := map[signs.Kind]int64{}
 	for _, p := range rows {
-		p.Signs = slices.DeleteFunc(slices.Clone(p.Signs), func(x signs.Sign) bool { return stageOfSign(p.Writer, x) != s.Kind })
+		p.Signs = slices.DeleteFunc(slices.Clone(p.Signs), func(x signs.Evidence) bool { return stageOfEvidence(p.Writer, x) != s.Kind })
 		var parts []string
 		for _, kind := range signs.Kinds() {
 			if n := p.Records(kind); n > 0 {

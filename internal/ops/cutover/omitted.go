@@ -84,7 +84,7 @@ func (c Choice) parts() (parts []Choice) {
 	return parts
 }
 
-var globSigns = strings.NewReplacer(`\*`, ".*", `\?`, ".")
+var globWildcards = strings.NewReplacer(`\*`, ".*", `\?`, ".")
 
 // patternWarnings returns a warning for each part of the pattern that matches no source topic or looks like a glob.
 func (c Choice) doubts(cluster source.Cluster) (warnings []string) {
@@ -111,7 +111,7 @@ func (c Choice) slips(cluster source.Cluster) (warnings []string) {
 		})
 		if len(meant) > 0 {
 			says = append(says, fmt.Sprintf("is a regular expression, not a glob: write '%s' to get %s",
-				globSigns.Replace(regexp.QuoteMeta(part.text)), display.SomeNames(meant)))
+				globWildcards.Replace(regexp.QuoteMeta(part.text)), display.SomeNames(meant)))
 		}
 		if len(says) > 0 {
 			warnings = append(warnings, Quoted(part.text)+" "+strings.Join(says, ". It "))

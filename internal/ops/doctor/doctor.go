@@ -26,7 +26,7 @@ func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string)
 	facts := Gather(ctx, a.Client, &s.Cluster, m)
 	addWriters(ctx, s.Doors(), &facts)
 	if !s.Foreign {
-		addProducers(ctx, a, &facts, topics, s.HasSigns())
+		addProducers(ctx, a, &facts, topics, s.HasDropEvidence())
 	}
 	links, err := s.Mirrors(ctx, a)
 	addMirrors(&facts, links, err)

@@ -19,7 +19,7 @@ const producersShown = 5
 
 // addProducers adds findings about records that producers have dropped, and fixes for risky producer settings. It
 // must be called after addWriters.
-func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []string, hasSigns bool) {
+func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []string, hasEvidence bool) {
 	var filter signs.Filter
 	if len(chosen) == 1 {
 		filter.Topic = &chosen[0]
@@ -27,7 +27,7 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 	r, err := ops.ProducersInTime(ctx, a, filter)
 	if err != nil {
 		// An older cluster, which does not track dropped records, is assessed without them.
-		if hasSigns || !errors.Is(err, ops.ErrNoSuchReport) {
+		if hasEvidence || !errors.Is(err, ops.ErrNoSuchReport) {
 			c.UnknownOfClients = append(c.UnknownOfClients, display.Clean(err.Error()))
 		}
 		return
@@ -51,17 +51,17 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 			elsewhere = append(elsewhere, p)
 		}
 	}
-	c.OfProducers = ofSigns(elsewhere)
+	c.OfProducers = dropFindings(elsewhere)
 	for name, all := range byTopic {
 		t := topics[name]
-		t.OfProducers = append(ofSigns(drops.WithSigns(all)), adviceOnIdempotence(all)...)
+		t.OfProducers = append(dropFindings(drops.WithEvidence(all)), adviceOnIdempotence(all)...)
 		addCures(t.Writers, all)
 	}
 }
 
 // dropFindings returns findings for producers with evidence of dropped records. Evidence that any client could
 // create without authorization yields only advice, not a warning.
-func ofSigns(all []drops.Producer) (list []risk.Finding) {
+func dropFindings(all []drops.Producer) (list []risk.Finding) {
 	for _, p := range drops.Foremost(all, producersShown) {
 		f := risk.Finding{Level: risk.Safe, Cause: risk.DroppedRecords, What: p.Summary(), Why: p.Troubles[0].Text,
 			Advice: p.Troubles[0].Cure, Commands: []string{p.DescribeCommand(), p.AcceptCommand()}}

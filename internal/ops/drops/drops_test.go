@@ -11,12 +11,12 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-func producer(user kafka.Principal, id string, all ...signs.Sign) signs.Producer {
+func producer(user kafka.Principal, id string, all ...signs.Evidence) signs.Producer {
 	return signs.Producer{Activity: signs.Activity{Writer: signs.Writer{Topic: "t", User: user, ClientID: id}}, Signs: all}
 }
 
-func sign(kind signs.Kind, records int64, authorized bool) signs.Sign {
-	return signs.Sign{Cause: signs.Cause{Kind: kind, Authorized: authorized}, Records: records}
+func sign(kind signs.Kind, records int64, authorized bool) signs.Evidence {
+	return signs.Evidence{Cause: signs.Cause{Kind: kind, Authorized: authorized}, Records: records}
 }
 
 func explained(p signs.Producer) drops.Producer { return drops.Explain([]signs.Producer{p})[0] }

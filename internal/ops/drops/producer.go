@@ -27,7 +27,7 @@ func Explain(seen []signs.Producer) []Producer {
 		p, d := &all[i], dialectOf(&seen[i])
 		p.Producer = seen[i]
 		for _, s := range p.Signs {
-			p.Troubles = append(p.Troubles, d.ofSign(s))
+			p.Troubles = append(p.Troubles, d.explainEvidence(s))
 		}
 		p.Troubles = append(p.Troubles, d.risks(&seen[i])...)
 	}
@@ -35,13 +35,13 @@ func Explain(seen []signs.Producer) []Producer {
 }
 
 // WithEvidence returns the producers for which there is evidence of dropped records.
-func WithSigns(all []Producer) []Producer {
+func WithEvidence(all []Producer) []Producer {
 	return slices.DeleteFunc(slices.Clone(all), func(p Producer) bool { return len(p.Signs) == 0 })
 }
 
 // HasAuthorizedSign reports whether the producer dropped any records that its user was authorized to write.
 func (p Producer) HasAuthorizedSign() bool {
-	return slices.ContainsFunc(p.Signs, func(s signs.Sign) bool { return s.Authorized })
+	return slices.ContainsFunc(p.Signs, func(s signs.Evidence) bool { return s.Authorized })
 }
 
 // Name returns the producer's client id, formatted for a table cell.

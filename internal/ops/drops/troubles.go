@@ -32,7 +32,7 @@ var meanings = map[signs.Kind]string{
 	signs.Reported: "the client counts them itself, and one that timed out may be stored",
 }
 
-func (d dialect) ofSign(s signs.Sign) Trouble {
+func (d dialect) explainEvidence(s signs.Evidence) Trouble {
 	text := records(s.Records) + " " + s.Kind.Words()
 	if s.Code != kafka.ErrNone {
 		text += " (" + s.Code.String() + ")"

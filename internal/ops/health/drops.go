@@ -22,7 +22,7 @@ func ofProducers(r signs.Report, err error) (reasons []verdict.Reason) {
 		warn(display.Clean(err.Error()))
 		return reasons
 	}
-	all := drops.WithSigns(drops.Explain(r.Producers))
+	all := drops.WithEvidence(drops.Explain(r.Producers))
 	for _, p := range drops.Foremost(all, droppersShown) {
 		warn(p.Summary() + ". See `" + p.DescribeCommand() + "`")
 	}

@@ -78,7 +78,7 @@ func JudgeOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 	ofArchive, archiveMayPass := ofBackups(s.Backups(ctx, a))
 	archiveMayPass = archiveMayPass && v.Well()
 	v.Reasons = slices.Concat(v.Reasons, ofLinks, ofArchive)
-	if s.HasSigns() {
+	if s.HasDropEvidence() {
 		v.Reasons = append(v.Reasons, ofProducers(ops.ProducersInTime(ctx, a, signs.Filter{}))...)
 	}
 	rest, internal := s.Unsettled.Unlisted, s.Unsettled.Internal

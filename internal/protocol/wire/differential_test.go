@@ -92,7 +92,7 @@ var ownMembers = map[string]ownMember{
 	"DescribeClusterRequest.Member":  {101, -1},
 	"DescribeClusterRequest.Call":    {CallTag, 0},
 	"DescribeClusterRequest.Backup":  {BackupTag, 0},
-	"DescribeClusterRequest.Signs":   {SignsTag, 0},
+	"DescribeClusterRequest.Signs":   {DropEvidenceTag, 0},
 	"DescribeClusterRequest.Schemas": {SchemasTag, 0},
 	"DescribeClusterResponse.Report": {100, 0},
 

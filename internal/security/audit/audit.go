@@ -50,7 +50,7 @@ const (
 
 	Transactions Kind = "transaction" // an operator ends a transaction
 	Schemas      Kind = "schema"      // changes to schema subjects, their settings, or schema ids
-	Signs        Kind = "producer"    // an operator acknowledges that a producer dropped records
+	DropEvidence Kind = "producer"    // an operator acknowledges that a producer dropped records
 )
 
 // Change describes one administrative change, or a failed attempt at a change.

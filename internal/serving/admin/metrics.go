@@ -29,7 +29,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	e.omissions(v)
 	e.unread(&v.Unread)
 	e.producers(&v.Producers)
-	e.signs(&v.Signs)
+	e.drops(&v.Signs)
 	e.queues(v)
 	for i := range v.Links {
 		e.link(&v.Links[i])

@@ -11,13 +11,13 @@ import (
 const ProducersRoute = "/v1/producers"
 
 // DropStats holds this broker's metrics about records that producers have dropped.
-type Signs struct {
+type DropStats struct {
 	HasNews      bool // True if ProducersRoute may have something to report from this broker.
 	Totals       []signs.Entry
 	UnreadPushes int64
 }
 
-func (e emitter) signs(s *Signs) {
+func (e emitter) drops(s *DropStats) {
 	for _, x := range s.Totals {
 		e.gauge("holdfast_producer_dropped_records",
 			"Records that producers have dropped as this broker has seen it, until accepted or expired. Never add different kinds.",

@@ -58,7 +58,7 @@ type View struct {
 	GroupsHidden int
 	Unread       Unread
 	Producers    Producers
-	Signs        Signs
+	Signs        DropStats
 	// Queues asks the leaders about the share groups that are coordinated here; nil while the broker starts.
 	Queues func() Queues
 	// LinkCount is that of the cluster, and Links has what this broker does for each.

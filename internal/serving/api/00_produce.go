@@ -55,7 +55,7 @@ type producing struct {
 	deadline time.Time
 	response wire.ProduceResponse
 	parked   []parkedAppend
-	signer   signer
+	signer   dropTracker
 	owner    producer.Owner // see Access.Mode
 	claims   *claims        // of a request with a transactional id, until its batches are appended
 	// later: one flush round begins when everything is appended. A long request does not
@@ -86,7 +86,7 @@ func (a *API) produce(r *Request) (*Reply, Pending) {
 	if q.TransactionID != nil && !a.hasTransactions() {
 		return a.produceRefused(r, &q, a.refuseTransaction(r)), nil
 	}
-	p := &producing{a: a, request: Request{Conn: r.Conn, Received: r.Received, Header: r.Header}, signer: a.signerOf(r, &q)}
+	p := &producing{a: a, request: Request{Conn: r.Conn, Received: r.Received, Header: r.Header}, signer: a.newDropTracker(r, &q)}
 	p.deadline = r.Received.Add(time.Duration(max(0, q.TimeoutMillis)) * time.Millisecond)
 	if a.settings().Access.Mode == config.SecurityEnforce {
 		p.owner = producer.OwnerOf(r.Conn.Principal)
@@ -468,7 +468,7 @@ func (a *API) produceRefused(r *Request, q *wire.ProduceRequest, code kafka.Erro
 		why = fmt.Sprintf("%s, of transactional id %q", why, clipName(*q.TransactionID))
 	}
 	a.complain(r, code, topic, why)
-	a.signerOf(r, q).noteAll(q, func(int, int) kafka.ErrorCode { return code })
+	a.newDropTracker(r, q).noteAll(q, func(int, int) kafka.ErrorCode { return code })
 	if q.Acks == 0 {
 		return r.drop(refusedUnheard, "code", code.Error())
 	}

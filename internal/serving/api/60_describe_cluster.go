@@ -36,7 +36,7 @@ func (a *API) describeCluster(r *Request) (*Reply, Pending) {
 		return a.callArchive(r, &q)
 	}
 	if len(q.Signs) > 0 {
-		return a.callSigns(r, &q)
+		return a.callDrops(r, &q)
 	}
 	if len(q.Schemas) > 0 && a.o.Schemas != nil {
 		return a.callSchemas(r, &q)

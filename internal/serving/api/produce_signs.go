@@ -50,15 +50,15 @@ func keptText(s string, most int) string {
 
 // dropTracker reports the outcome of each batch in a produce request to the service that detects records dropped by
 // producers.
-type signer struct {
+type dropTracker struct {
 	a        *API
 	conn     *Conn
 	sender   *sender
 	delivery signs.Delivery // Derived from the request. Idempotence is detected per batch.
 }
 
-func (a *API) signerOf(r *Request, q *wire.ProduceRequest) signer {
-	s := signer{a: a, conn: r.Conn, sender: r.sender(), delivery: signs.AcksAll}
+func (a *API) newDropTracker(r *Request, q *wire.ProduceRequest) dropTracker {
+	s := dropTracker{a: a, conn: r.Conn, sender: r.sender(), delivery: signs.AcksAll}
 	switch {
 	case q.Acks == 0:
 		s.delivery = signs.AcksZero
@@ -72,7 +72,7 @@ func (a *API) signerOf(r *Request, q *wire.ProduceRequest) signer {
 
 // noteAll reports the initial result of every batch in the request. The function codeAt returns the error code for
 // the given topic and partition indexes in the request.
-func (s signer) noteAll(q *wire.ProduceRequest, codeAt func(topic, index int) kafka.ErrorCode) {
+func (s dropTracker) noteAll(q *wire.ProduceRequest, codeAt func(topic, index int) kafka.ErrorCode) {
 	topics, now := s.a.o.Quorum.Image().Served(), s.a.o.Clock.Now()
 	for i := range q.Topics {
 		in := &q.Topics[i]
@@ -106,7 +106,7 @@ func batchOf(records []byte) signs.Batch {
 
 // noteUncommitted reports a batch that was appended to the log but is answered with an error, for example because
 // replication timed out.
-func (s signer) noteUncommitted(w parkedAppend, code kafka.ErrorCode) {
+func (s dropTracker) noteUncommitted(w parkedAppend, code kafka.ErrorCode) {
 	id := w.partition.ID()
 	x := signs.Batch{Writer: signs.Writer{Topic: w.partition.Name().Plain}, Code: code, WasTaken: true, At: s.a.o.Clock.Now(),
 		Stream:  signs.Stream{Partition: id.Partition, Producer: w.origin.ID, Epoch: w.origin.Epoch},
@@ -115,7 +115,7 @@ func (s signer) noteUncommitted(w parkedAppend, code kafka.ErrorCode) {
 }
 
 // note adds the sender and the topic to a batch's outcome and reports it. The topic t is nil if it does not exist.
-func (s signer) note(x *signs.Batch, t *meta.Topic) {
+func (s dropTracker) note(x *signs.Batch, t *meta.Topic) {
 	x.User, x.ClientID, x.Client = s.sender.writer.User, s.sender.writer.ClientID, s.sender.client
 	x.Delivery, x.Led = s.delivery, kafka.NoLeaderEpoch
 	if x.Delivery == signs.AcksAll && x.Producer > kafka.NoProducerID {

@@ -19,7 +19,7 @@ import (
 // filterBytesMax is the maximum size of a client's call about dropped records.
 const filterBytesMax = 8 << 10
 
-func (a *API) callSigns(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pending) {
+func (a *API) callDrops(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pending) {
 	refuse := func(code kafka.ErrorCode, why string) (*Reply, Pending) { return respond(r, noReport(code, why)), nil }
 	answer := func(get func(context.Context) any) (*Reply, Pending) {
 		return nil, laterReport(r, func(ctx context.Context) ([]byte, error) { return json.Marshal(get(ctx)) })
@@ -40,7 +40,7 @@ func (a *API) callSigns(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pen
 	case !r.Conn.IsOperator() && !a.may(r.Conn, wire.KeyElectLeaders, "", ""):
 		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyElectLeaders, "", ""))
 	}
-	change := audit.Change{Caller: r.Conn.caller(), Kind: audit.Signs, Action: "accept", Name: call.Accept.Query().Encode()}
+	change := audit.Change{Caller: r.Conn.caller(), Kind: audit.DropEvidence, Action: "accept", Name: call.Accept.Query().Encode()}
 	change.ClientID = r.sender().writer.ClientID
 	return answer(func(ctx context.Context) any {
 		report := a.o.Signs.Report(ctx, call)

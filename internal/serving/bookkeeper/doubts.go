@@ -11,9 +11,9 @@ import (
 
 // checkRetries asks the partition leaders once whether producers have successfully retried the rejected batches. It
 // reports whether any pending retry remains.
-func (k *Keeper) settle(ctx context.Context, withSigns bool) (left bool) {
+func (k *Keeper) settle(ctx context.Context, includeTimedOut bool) (left bool) {
 	var answers map[signs.Stream]signs.Standing
-	k.with(func(b *signs.Book) { answers = b.Doubted(withSigns) })
+	k.with(func(b *signs.Book) { answers = b.Doubted(includeTimedOut) })
 	image, byLeader := k.o.Image(), map[kafka.BrokerID][]signs.Stream{}
 	for s := range answers {
 		state, exists := image.Partition(kafka.TopicIDPartition{TopicID: s.TopicID, Partition: s.Partition})

@@ -26,7 +26,7 @@ type Options struct {
 	Self      kafka.BrokerID
 	Env       env.Env
 	DataDir   string
-	Settings  config.Signs
+	Settings  config.DropDetection
 	Log       *slog.Logger
 	Image     func() *meta.Image
 	Partition func(kafka.TopicID, kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode)

@@ -19,8 +19,8 @@ const (
 	expireEvery = time.Minute
 	// Leaders are asked about pending retries every retryCheckInterval. Retries that have already timed out are
 	// included only once every timedOutCheckRounds rounds.
-	askPause   = time.Second
-	signRounds = 10
+	askPause            = time.Second
+	timedOutCheckRounds = 10
 )
 
 // Run saves the evidence and checks pending retries until ctx ends, and then saves once more.
@@ -46,7 +46,7 @@ func (k *Keeper) runSaving(ctx context.Context) {
 
 func (k *Keeper) runAsking(ctx context.Context) {
 	for round := 0; clock.Wait(ctx, k.o.Env.Clock, askPause, nil); round++ {
-		if k.settle(ctx, round%signRounds == 0) {
+		if k.settle(ctx, round%timedOutCheckRounds == 0) {
 			continue
 		}
 		select {

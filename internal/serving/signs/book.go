@@ -82,7 +82,7 @@ func (b *Book) Note(x *Batch) {
 // NoteReport records the number of records that a client reports, in its telemetry, as failed since its previous
 // report.
 func (b *Book) NoteReport(w Writer, c Client, authorized bool, records int64, at time.Time) {
-	b.count(Entry{w, c, Sign{Cause{Kind: Reported, Authorized: authorized}, min(records, recordsMax), at, at}})
+	b.count(Entry{w, c, Evidence{Cause{Kind: Reported, Authorized: authorized}, min(records, recordsMax), at, at}})
 }
 
 // foldLevel says how many of a producer's names (client id, topic, user) were removed to merge its entry with
@@ -133,7 +133,7 @@ func (b *Book) count(e Entry) {
 	for o := OwnerOf(e.Writer, e.Client); ; e = e.folded() {
 		if known := b.entries[entryKey{e.Writer, e.Cause}]; known != nil {
 			known.Client = e.Client
-			known.add(e.Sign)
+			known.add(e.Evidence)
 			return
 		}
 		if e.fold() == anyUser || b.entryRoom[e.fold()].admits(o, storedLimits) {
@@ -186,7 +186,7 @@ func (b *Book) remove(goes func(e *Entry, isSign bool) bool) (gone Part) {
 		}
 	}
 	for _, d := range b.doubts {
-		if goes(&d.Entry, d.IsSign) {
+		if goes(&d.Entry, d.TimedOut) {
 			gone.Doubts = append(gone.Doubts, *d)
 			b.close(d)
 		}
@@ -195,9 +195,9 @@ func (b *Book) remove(goes func(e *Entry, isSign bool) bool) (gone Part) {
 }
 
 // Stored returns the state that is saved across restarts, in no particular order.
-func (b *Book) Stored() Part { return b.signsOf(Filter{}) }
+func (b *Book) Stored() Part { return b.evidenceOf(Filter{}) }
 
-func (b *Book) signsOf(f Filter) Part {
+func (b *Book) evidenceOf(f Filter) Part {
 	p := Part{Gap: b.gap, Entries: make([]Entry, 0, len(b.entries)), Doubts: make([]Doubt, 0, len(b.doubts))}
 	for _, e := range b.entries {
 		if f.maySelect(e.Writer) {
@@ -214,7 +214,7 @@ func (b *Book) signsOf(f Filter) Part {
 
 // List returns all evidence, pending retries and statistics that may match the filter, in no particular order.
 func (b *Book) List(f Filter) Part {
-	p := b.signsOf(f)
+	p := b.evidenceOf(f)
 	p.Crowded = !b.activities.crowded.IsZero()
 	for _, a := range b.activities.byWriter {
 		if f.maySelect(a.Writer) {

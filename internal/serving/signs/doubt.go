@@ -18,7 +18,7 @@ type Doubt struct {
 	Stamp kafka.Timestamp `json:"stamp"` // The timestamp of the batch that starts at From, or NoTimestamp if unknown.
 	// TimedOut is true if the client has had enough time to retry and has not done so. The records then count as
 	// evidence of a drop.
-	IsSign bool `json:"given_up"`
+	TimedOut bool `json:"given_up"`
 
 	quiet time.Duration // How long the partition has accepted writes without receiving a retry.
 	// The epoch in which this broker led the partition at the rejection. During that epoch, this broker sees every
@@ -55,7 +55,7 @@ func (d *Doubt) extend(more *Doubt) {
 	if !more.Last.Before(d.Last) {
 		d.Code = more.Code
 	}
-	added := more.Sign
+	added := more.Evidence
 	added.Records = min(more.Records, before+behind)
 	d.add(added)
 }
@@ -95,11 +95,11 @@ func (b *Book) follow(x *Batch, f fate) (doubted bool) {
 		b.credit(d, Counts{Retried: b.trim(d, x.lastSequence())})
 	case f == isDoubted:
 		d.extend(doubtOf(x))
-		d.IsSign, d.quiet, d.led = false, 0, x.Led
+		d.TimedOut, d.quiet, d.led = false, 0, x.Led
 		b.edition++
 		return true
 	// The client has continued without the timed-out records, so the evidence stays.
-	case d.IsSign && ahead(x.Sequence, d.To) > 0:
+	case d.TimedOut && ahead(x.Sequence, d.To) > 0:
 	default: // This batch is counted separately, and the client may resend the other records with new sequence numbers.
 		b.close(d)
 		b.credit(d, Counts{Unknown: max(0, d.Records-int64(x.Records))})
@@ -113,7 +113,7 @@ func (b *Book) follow(x *Batch, f fate) (doubted bool) {
 func (b *Book) endEarlierEpoch(x *Batch) {
 	earlier := doubtKey{x.Writer, x.Stream}
 	earlier.Epoch--
-	if d := b.doubts[earlier]; d != nil && !d.IsSign {
+	if d := b.doubts[earlier]; d != nil && !d.TimedOut {
 		b.close(d)
 		b.credit(d, Counts{Unknown: d.Records})
 	}
@@ -132,7 +132,7 @@ func (b *Book) trim(d *Doubt, stored kafka.Sequence) (records int64) {
 	left := min(d.Records, max(0, ahead(d.To, stored)))
 	records = d.Records - left
 	d.From, d.Stamp, d.Records = stored.Add(1), kafka.NoTimestamp, left
-	d.IsSign, d.quiet = false, 0
+	d.TimedOut, d.quiet = false, 0
 	b.edition++
 	if left == 0 {
 		b.close(d)

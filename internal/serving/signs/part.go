@@ -24,9 +24,9 @@ type Part struct {
 func (p Part) Cut(rows int) Part {
 	p.Omitted += max(0, len(p.Entries)-rows) + max(0, len(p.Doubts)-rows)
 	p.Crowded = p.Crowded || len(p.Activities) > rows
-	p.Entries = inTurns(p.Entries, rows, Entry.owner, func(x, y Entry) int { return worstFirst(x.Sign, y.Sign) })
+	p.Entries = inTurns(p.Entries, rows, Entry.owner, func(x, y Entry) int { return worstFirst(x.Evidence, y.Evidence) })
 	p.Doubts = inTurns(p.Doubts, rows, Doubt.owner, func(x, y Doubt) int {
-		return cmp.Or(trueFirst(x.IsSign, y.IsSign), worstFirst(x.Sign, y.Sign))
+		return cmp.Or(trueFirst(x.TimedOut, y.TimedOut), worstFirst(x.Evidence, y.Evidence))
 	})
 	p.Activities = inTurns(p.Activities, rows, Activity.owner, func(x, y Activity) int { return y.LastSeen.Compare(x.LastSeen) })
 	return p
@@ -35,7 +35,7 @@ func (p Part) Cut(rows int) Part {
 func (e Entry) owner() Owner    { return OwnerOf(e.Writer, e.Client) }
 func (a Activity) owner() Owner { return OwnerOf(a.Writer, a.Client) }
 
-func worstFirst(x, y Sign) int {
+func worstFirst(x, y Evidence) int {
 	return cmp.Or(trueFirst(x.Authorized, y.Authorized), slices.Index(Kinds(), x.Kind)-slices.Index(Kinds(), y.Kind),
 		cmp.Compare(y.Records, x.Records), cmp.Compare(x.Code, y.Code))
 }
@@ -64,7 +64,7 @@ func inTurns[T any](all []T, most int, ownerOf func(T) Owner, compare func(x, y 
 func (p Part) Totals(rows int, isTopic func(name string) bool) []Entry {
 	all := slices.Clone(p.Entries)
 	for _, d := range p.Doubts {
-		if d.IsSign {
+		if d.TimedOut {
 			all = append(all, d.Entry)
 		}
 	}
@@ -79,10 +79,10 @@ func (p Part) Totals(rows int, isTopic func(name string) bool) []Entry {
 	all = all[:0]
 	for key, records := range sums {
 		if key.Writer != (Writer{}) {
-			all = append(all, Entry{Writer: key.Writer, Sign: Sign{Cause: key.Cause, Records: records}})
+			all = append(all, Entry{Writer: key.Writer, Evidence: Evidence{Cause: key.Cause, Records: records}})
 		}
 	}
-	all = inTurns(all, rows, Entry.owner, func(x, y Entry) int { return cmp.Or(worstFirst(x.Sign, y.Sign), x.compare(y.Writer)) })
+	all = inTurns(all, rows, Entry.owner, func(x, y Entry) int { return cmp.Or(worstFirst(x.Evidence, y.Evidence), x.compare(y.Writer)) })
 	for _, e := range all {
 		delete(sums, entryKey{e.Writer, e.Cause})
 	}
@@ -92,7 +92,7 @@ func (p Part) Totals(rows int, isTopic func(name string) bool) []Entry {
 	}
 	for _, kind := range Kinds() {
 		for _, c := range []Cause{{Kind: kind, Authorized: true}, {Kind: kind}} {
-			all = append(all, Entry{Sign: Sign{Cause: c, Records: rest[c]}})
+			all = append(all, Entry{Evidence: Evidence{Cause: c, Records: rest[c]}})
 		}
 	}
 	return all

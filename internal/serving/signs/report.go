@@ -76,8 +76,8 @@ func (f ReportProblem) String() string {
 type Producer struct {
 	Activity
 	// Waiting counts the records that were rejected with a retriable error, and that the client may still retry.
-	Waiting int64  `json:"waiting"`
-	Signs   []Sign `json:"signs,omitempty"` // The evidence of dropped records, most certain first.
+	Waiting int64      `json:"waiting"`
+	Signs   []Evidence `json:"signs,omitempty"` // The evidence of dropped records, most certain first.
 }
 
 // Records returns the number of the producer's dropped records of the given kind.
@@ -101,19 +101,19 @@ func Merge(parts map[kafka.BrokerID]Part) Report {
 			all.seen(a.Writer, a.Client, a.LastSeen).add(a.Counts)
 		}
 		for _, e := range part.Entries {
-			all.addSign(e)
+			all.addEvidence(e)
 		}
 		for _, d := range part.Doubts {
 			if known := doubts[d.key()]; known != nil {
 				d.extend(known)
-				d.IsSign = d.IsSign && known.IsSign
+				d.TimedOut = d.TimedOut && known.TimedOut
 			}
 			doubts[d.key()] = &d
 		}
 	}
 	for _, d := range doubts {
-		if d.IsSign {
-			all.addSign(d.Entry)
+		if d.TimedOut {
+			all.addEvidence(d.Entry)
 		} else {
 			all.seen(d.Writer, d.Client, d.Last).Waiting += d.Records
 		}
@@ -160,11 +160,11 @@ func (all producers) seen(w Writer, c Client, at time.Time) *Producer {
 	return p
 }
 
-func (all producers) addSign(e Entry) {
+func (all producers) addEvidence(e Entry) {
 	p := all.seen(e.Writer, e.Client, e.Last)
-	if i := slices.IndexFunc(p.Signs, func(s Sign) bool { return s.Cause == e.Cause }); i >= 0 {
-		p.Signs[i].add(e.Sign)
+	if i := slices.IndexFunc(p.Signs, func(s Evidence) bool { return s.Cause == e.Cause }); i >= 0 {
+		p.Signs[i].add(e.Evidence)
 	} else {
-		p.Signs = append(p.Signs, e.Sign)
+		p.Signs = append(p.Signs, e.Evidence)
 	}
 }

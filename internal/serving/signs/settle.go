@@ -34,7 +34,7 @@ const (
 func (b *Book) Doubted(all bool) map[Stream]Standing {
 	streams := map[Stream]Standing{}
 	for _, d := range b.doubts {
-		if all || !d.IsSign {
+		if all || !d.TimedOut {
 			streams[d.Stream] = Standing{}
 		}
 	}
@@ -63,7 +63,7 @@ func (b *Book) settle(d *Doubt, s Standing, step, patience time.Duration) {
 		b.credit(d, Counts{Unknown: b.trim(d, s.Committed)})
 	case isStored:
 		b.credit(d, Counts{Retried: b.trim(d, s.Committed)})
-	case isOutOfSight && d.IsSign:
+	case isOutOfSight && d.TimedOut:
 	case isOutOfSight:
 		b.close(d)
 		b.credit(d, Counts{Unknown: d.Records})
@@ -71,8 +71,8 @@ func (b *Book) settle(d *Doubt, s Standing, step, patience time.Duration) {
 		d.quiet = 0
 	case d.quiet < patience:
 		d.quiet += step
-	case !d.IsSign:
-		d.IsSign = true
+	case !d.TimedOut:
+		d.TimedOut = true
 		b.edition++
 	}
 }

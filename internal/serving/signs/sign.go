@@ -65,7 +65,7 @@ func trueFirst(x, y bool) int {
 }
 
 // Evidence counts the records that one producer has dropped for the same cause.
-type Sign struct {
+type Evidence struct {
 	Cause
 	Records int64     `json:"records"`
 	First   time.Time `json:"first"`
@@ -87,7 +87,7 @@ const recordsMax = 1 << 53
 // Sum adds two record counts and caps the result, because clients can report arbitrarily large counts.
 func Sum(x, y int64) int64 { return min(x+y, recordsMax) }
 
-func (s *Sign) add(more Sign) {
+func (s *Evidence) add(more Evidence) {
 	s.Records = Sum(s.Records, more.Records)
 	if more.First.Before(s.First) {
 		s.First = more.First
@@ -101,5 +101,5 @@ func (s *Sign) add(more Sign) {
 type Entry struct {
 	Writer
 	Client
-	Sign
+	Evidence
 }

@@ -69,7 +69,7 @@ var Scenarios = []Scenario{
 			{"Kill both followers, and write", killBothAndWrite},
 			{"Let the writer give up", giveUp},
 			{"Bring the followers back", bringBackForNobody},
-			{"Wait for the brokers to notice", awaitSign},
+			{"Wait for the brokers to notice", awaitDropReport},
 		}},
 	{Name: "slow-disk", Title: "A slow disk", Setup: withDefaults,
 		Summary: "A follower's disk holds every write up. The follower falls out of sync, and returns.",

@@ -55,7 +55,7 @@ var (
 
 	withImpatientWriter = setup{Name: "impatient-writer", Title: "The writer gives up", Said: "acks=all, a writer that gives up",
 		acks: testbed.AcksAll, GivesUp: true,
-		brokers: map[string]string{"producer.signs.patience.ms": fmt.Sprint(signsPatience.Milliseconds())}}
+		brokers: map[string]string{"producer.signs.patience.ms": fmt.Sprint(dropTimeout.Milliseconds())}}
 
 	setups = []setup{withDefaults, withAcksOne, WithWeakAcks, withPageCache}
 )

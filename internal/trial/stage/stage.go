@@ -43,7 +43,7 @@ type stage struct {
 func newStage(ctx context.Context, wall clock.Clock, version string, with setup) *stage {
 	s := &stage{setup: with, diary: diary{risk: with.risk}}
 	s.bed = testbed.New(ctx, testbed.Options{Clock: wall, Version: version, Settings: with.settings, Acks: with.acks,
-		Group: with.Group, Brokers: with.brokers, Signs: with.GivesUp})
+		Group: with.Group, Brokers: with.brokers, TrackDrops: with.GivesUp})
 	s.wait = func(d time.Duration) error {
 		clock.Wait(ctx, wall, d, nil)
 		return ctx.Err()

@@ -11,7 +11,7 @@ import (
 
 // dropTimeout is how long the lab's brokers wait for the retry of a refused record before they report it as
 // dropped. A real broker waits two minutes.
-const signsPatience = 5 * time.Second
+const dropTimeout = 5 * time.Second
 
 func killBothAndWrite(s *stage) (string, error) {
 	leader := s.now.Partition.Leader
@@ -57,7 +57,7 @@ func bringBackForNobody(s *stage) (string, error) {
 		"and wait for the retry of %s.", recordsText(numbersOf(s.now.Reader.Records)), web.Plural(s.now.SeenWriter.Waiting, "record")), nil
 }
 
-func awaitSign(s *stage) (string, error) {
+func awaitDropReport(s *stage) (string, error) {
 	err := s.await(hurried, "the brokers have a sign", func(p *testbed.Picture) bool {
 		return p.SeenWriter != nil && p.SeenWriter.Records(signs.GivenUp) > 0
 	})
@@ -65,9 +65,9 @@ func awaitSign(s *stage) (string, error) {
 		return "", err
 	}
 	seen := s.now.SeenWriter
-	sign := fmt.Sprintf("client %q has %s %s of topic %s", seen.ClientID, signs.GivenUp.Words(),
+	evidence := fmt.Sprintf("client %q has %s %s of topic %s", seen.ClientID, signs.GivenUp.Words(),
 		web.Plural(seen.Records(signs.GivenUp), "record"), seen.Topic)
-	s.diary.add(&s.now, uneasy, "The brokers report that %s.", sign)
+	s.diary.add(&s.now, uneasy, "The brokers report that %s.", evidence)
 	return fmt.Sprintf("No retry has come for %s. The brokers now report that %s. "+
-		"In a cluster of yours, health warns, and `holdfast producer list` names the client.", web.Duration(signsPatience), sign), nil
+		"In a cluster of yours, health warns, and `holdfast producer list` names the client.", web.Duration(dropTimeout), evidence), nil
 }

@@ -14,14 +14,14 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-const signsEvery = 20 * Step
+const dropPollInterval = 20 * Step
 
 // watchDrops polls the brokers round-robin for evidence that the producer has dropped records, with the request
 // that `holdfast producer list` uses.
-func (t *Testbed) watchSigns(ctx context.Context) {
+func (t *Testbed) watchDrops(ctx context.Context) {
 	c := t.client(operatorHost)
 	defer c.close()
-	for clock.Wait(ctx, c.time, signsEvery, nil) {
+	for clock.Wait(ctx, c.time, dropPollInterval, nil) {
 		t.seenWriter.Store(c.askAboutWriter(c.next()))
 	}
 }

@@ -46,7 +46,7 @@ type Options struct {
 	// Brokers holds the brokers' non-default settings.
 	Brokers map[string]string
 	// TrackDrops makes the brokers track the producer's refused records, and fills in Snapshot.SeenWriter.
-	Signs bool
+	TrackDrops bool
 }
 
 // Cluster is a simulated three-broker cluster with one producer and one consumer.
@@ -95,9 +95,9 @@ func New(ctx context.Context, o Options) *Testbed {
 	if o.Group != "" {
 		read = (&member{reader: r, group: o.Group}).run
 	}
-	if o.Signs {
+	if o.TrackDrops {
 		w.software = "holdfast-lab" // Brokers track dropped records only for clients that send a software name.
-		t.running.Go(func() { t.watchSigns(t.ctx) })
+		t.running.Go(func() { t.watchDrops(t.ctx) })
 	}
 	t.running.Go(func() { w.run(t.ctx) })
 	t.running.Go(func() { read(t.ctx) })
