@@ -185,7 +185,7 @@ func writeChecks(p *page, checks []archivecall.Checked) {
 	for _, c := range checks {
 		if c.Error != nil && !slices.Contains(causes, c.Error.Cause) {
 			causes = append(causes, c.Error.Cause)
-			p.Line("%s: %s", c.Error.Cause, backups.Cure(c.Error.Cause))
+			p.Line("%s: %s", c.Error.Cause, backups.Fix(c.Error.Cause))
 		}
 	}
 }

@@ -72,7 +72,7 @@ func (f *following) look(ctx context.Context, c restore.Cluster) (connect.Progre
 	for _, t := range restore.Troubles(f.seen) {
 		// Every new partition waits briefly for a leader, so a short wait is not reported as a problem.
 		if t.Cause != archivecall.Waits || f.seen.Stopped >= ops.Patience {
-			progress.Waits = fmt.Sprintf("%s. %s", t.Text, backups.Cure(t.Cause))
+			progress.Waits = fmt.Sprintf("%s. %s", t.Text, backups.Fix(t.Cause))
 			break
 		}
 	}
@@ -84,7 +84,7 @@ func (f *following) failure() error {
 	switch f.stage {
 	case restore.Damaged:
 		if why := backups.ExpiryOf(f.seen); why != nil {
-			return failure.WithFix(fmt.Errorf("restore %d cannot end: %s", n, display.Clean(why.Text)), "%s", backups.ExpiryCure(n))
+			return failure.WithFix(fmt.Errorf("restore %d cannot end: %s", n, display.Clean(why.Text)), "%s", backups.ExpiryFix(n))
 		}
 		var lines []string
 		for _, e := range restore.Damage(f.seen) {

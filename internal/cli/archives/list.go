@@ -83,7 +83,7 @@ func (r *run) writePoints(p *page, points []archivecall.Listed, withCluster bool
 	}
 	p.Grid(header, rows)
 	if i := slices.IndexFunc(points, func(x archivecall.Listed) bool { return x.Error != nil }); i >= 0 {
-		p.Line("warning: %s. %s", points[i].Error, backups.Cure(points[i].Error.Cause))
+		p.Line("warning: %s. %s", points[i].Error, backups.Fix(points[i].Error.Cause))
 	}
 	isDamaged := func(x archivecall.Listed) bool { return x.Error == nil && x.Proof != nil && len(x.Proof.Damage) > 0 }
 	if i := slices.IndexFunc(points, isDamaged); i >= 0 {

@@ -93,7 +93,7 @@ func makingOf(s archivecall.Status) connect.Progress {
 	progress, backlog := connect.Progress{Waits: "the point is being made"}, int64(0)
 	for _, w := range s.Brokers {
 		if backlog += w.Backlog; w.Trouble != nil {
-			progress.Waits = fmt.Sprintf("broker %d: %s. %s", w.Broker, w.Trouble, backups.Cure(w.Trouble.Cause))
+			progress.Waits = fmt.Sprintf("broker %d: %s. %s", w.Broker, w.Trouble, backups.Fix(w.Trouble.Cause))
 		}
 	}
 	w := s.Watch
@@ -101,7 +101,7 @@ func makingOf(s archivecall.Status) connect.Progress {
 		return progress
 	}
 	if w.Trouble != nil {
-		progress.Waits = fmt.Sprintf("%s. %s", w.Trouble, backups.Cure(w.Trouble.Cause))
+		progress.Waits = fmt.Sprintf("%s. %s", w.Trouble, backups.Fix(w.Trouble.Cause))
 	}
 	if len(w.WaitsFor) > 0 {
 		progress.Figures = fmt.Sprintf("about %s to upload; it waits for %s, first %s", display.BytesText(backlog),
@@ -119,5 +119,5 @@ func writeMade(p *page, h catalog.Head, incomplete []archivecall.Note, wide bool
 	p.Line("Point %s is stored, but not complete: %s.", h.Point, what)
 	writeNotes(p, "incomplete", incomplete, wide)
 	writeSilent(p, h)
-	p.Line("%s", backups.Cure(archivecall.Incomplete))
+	p.Line("%s", backups.Fix(archivecall.Incomplete))
 }

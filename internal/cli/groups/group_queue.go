@@ -82,7 +82,7 @@ func queueText(g lag.Group) string {
 	}
 	if places := g.AtLimit(); len(places) > 0 {
 		line("At the limit", fmt.Sprintf("%s: new jobs wait behind %d unfinished ones", placesText(places), g.Settings.LocksMax))
-		line("  What to do", lag.LimitCure)
+		line("  What to do", lag.LimitAdvice)
 	}
 	if places := g.Unbegun(); len(places) > 0 {
 		line("Not begun", placesText(places)+": the jobs there are in no figure")

@@ -68,8 +68,8 @@ func writeReport(p *page, report cutover.Report, wide bool) {
 		default:
 			p.Line("%s: %s", head, display.SomeNames(f.Names))
 		}
-		if f.Cure != "" {
-			p.Line("%8s %s.", "", f.Cure)
+		if f.Fix != "" {
+			p.Line("%8s %s.", "", f.Fix)
 		}
 	}
 	p.Line("%s, %s.", count(report.Count(cutover.Problem), "problem"), count(report.Count(cutover.Warning), "warning"))

@@ -77,7 +77,7 @@ func (r *run) remove(ctx context.Context, l cutover.Link) error {
 	case !found:
 		// An unknown link is not an error, because an earlier run may have removed it.
 		if unknown := l.Unknown(ctx); unknown != nil {
-			r.Say("%v. %s.", unknown, cutover.Cure(l.Name, cutover.NoLink))
+			r.Say("%v. %s.", unknown, cutover.Fix(l.Name, cutover.NoLink))
 		}
 		return done("unchanged", "there is nothing to remove; "+nothingChanged)
 	case status.Watch != nil && status.Watch.LateOffsets > 0:

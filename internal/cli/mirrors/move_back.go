@@ -163,7 +163,7 @@ func (o *moveBack) refuse(plan moveback.Plan) error {
 	}
 	err := o.Show(plan, func(p *page, wide bool) {
 		writeLost(p, plan)
-		writeObstacles(p, list, wide, func(c source.Cause) string { return moveback.Cure(o.name, c) })
+		writeObstacles(p, list, wide, func(c source.Cause) string { return moveback.Fix(o.name, c) })
 	})
 	fix := "No topic was closed."
 	if plan.Closed {

@@ -113,7 +113,7 @@ func writeMoves(p *page, moves []cutover.Move, wide bool) {
 			p.Line("warning: group %s also has offsets in what is not copied: %s", m.Group, display.SomeNames(m.Left))
 		}
 		if m.Streams {
-			p.Line("warning: group %s is a streams group. %s.", m.Group, cutover.StreamsCure)
+			p.Line("warning: group %s is a streams group. %s.", m.Group, cutover.StreamsFix)
 		}
 	}
 	writeChanges(p, moves, nil)

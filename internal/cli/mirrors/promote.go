@@ -139,7 +139,7 @@ func unskipped(plan cutover.PromotionPlan) error {
 func (o *promote) unasked(err error) error {
 	if why, is := errors.AsType[*source.Error](err); is && why.Cause == source.Unreachable {
 		return failure.WithFix(errors.New(err.Error()), "%s.\nIf the source is lost, --force promotes without it.",
-			cutover.Cure(o.name, why.Cause))
+			cutover.Fix(o.name, why.Cause))
 	}
 	return err
 }
@@ -157,7 +157,7 @@ func (o *promote) question(plan cutover.PromotionPlan) string {
 
 func (o *promote) refuse(plan cutover.PromotionPlan) error {
 	err := o.Show(plan, func(p *page, wide bool) {
-		writeObstacles(p, plan.Obstacles, wide, func(c source.Cause) string { return cutover.Cure(o.name, c) })
+		writeObstacles(p, plan.Obstacles, wide, func(c source.Cause) string { return cutover.Fix(o.name, c) })
 		if plan.WouldStarve() {
 			p.Line("%s.", readersFirst)
 		}
@@ -168,7 +168,7 @@ func (o *promote) refuse(plan cutover.PromotionPlan) error {
 
 // writeObstacles lists the obstacles grouped by cause, with the suggested fix for each cause if `fix` is not nil.
 // Unless `all` is set, it lists only the first few of each cause.
-func writeObstacles(p *page, list []cutover.Obstacle, all bool, cure func(source.Cause) string) {
+func writeObstacles(p *page, list []cutover.Obstacle, all bool, fix func(source.Cause) string) {
 	var causes []source.Cause
 	for _, x := range list {
 		if !slices.Contains(causes, x.Cause) {
@@ -188,8 +188,8 @@ func writeObstacles(p *page, list []cutover.Obstacle, all bool, cure func(source
 		if !all && n > display.SomeShown {
 			p.Line("- and %d more; -O wide lists them", n-display.SomeShown)
 		}
-		if cure != nil {
-			p.Line("  %s.", cure(cause))
+		if fix != nil {
+			p.Line("  %s.", fix(cause))
 		}
 	}
 }

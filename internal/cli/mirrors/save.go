@@ -129,5 +129,5 @@ func unsaved(link string, list []cutover.Salvage) error {
 				string(list[i].Cause)))
 	}
 	return failure.WithFix(fmt.Errorf("%s: %s", mirrored.PlaceOf(list[i].Loss), display.Clean(list[i].Error.Text)),
-		"%s. The command can be run again.", cutover.Cure(link, list[i].Error.Cause))
+		"%s. The command can be run again.", cutover.Fix(link, list[i].Error.Cause))
 }

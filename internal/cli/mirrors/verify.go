@@ -96,7 +96,7 @@ func (r *run) writeVerification(p *page, v cutover.Verification) {
 	}
 	switch result := resultOf(v.Partitions); {
 	case result == different:
-		p.Line("The copy differs. Save what you need of it. %s.", cutover.Cure(r.name, cutover.Differs))
+		p.Line("The copy differs. Save what you need of it. %s.", cutover.Fix(r.name, cutover.Differs))
 	case result == unknown:
 		p.Line("No difference was found, but not everything was compared. `%s` says what is wrong.", cutover.StatusCommand(r.name))
 	case slices.ContainsFunc(v.Partitions, func(c cutover.Comparison) bool { return c.Compacted }):

@@ -169,5 +169,5 @@ func (c *consuming) warnOfUncommitted(r *kgo.Record) {
 	}
 	c.uncommitted = true
 	c.app.Talk("warning: topic %s has transactions, and this prints the records of aborted and open ones, too. "+
-		"In a copy they would count as committed: %s", r.Topic, c.committedCure())
+		"In a copy they would count as committed: %s", r.Topic, c.readCommittedHint())
 }

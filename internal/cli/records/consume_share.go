@@ -88,13 +88,13 @@ func (c *consuming) checkIsolation(s shares.Settings) error {
 		return fmt.Errorf("--read-committed: find share.isolation.level of group %s: %w", display.Clean(c.o.shareGroup), s.Err)
 	case !s.ReadsCommitted:
 		return failure.WithFix(fmt.Errorf("--read-committed: share group %s gets uncommitted records, too", display.Clean(c.o.shareGroup)),
-			"%s.", c.committedCure())
+			"%s.", c.readCommittedHint())
 	}
 	return nil
 }
 
 // readCommittedHint tells the user how to read only committed records.
-func (c *consuming) committedCure() string {
+func (c *consuming) readCommittedHint() string {
 	if c.o.shareGroup == "" {
 		return "add --read-committed"
 	}

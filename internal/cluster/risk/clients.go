@@ -59,20 +59,20 @@ func ofWriters(t *Topic) []Finding {
 		return nil
 	}
 	return []Finding{{Level: Warning, Cause: NoAcks, What: "records sent with acks=0 can be lost, and their producer never learns of it",
-		Why: "acks=0 was used by " + who, Advice: "set acks=all there; then have the topic refuse acks=0 and acks=1" + cures(t.Writers),
+		Why: "acks=0 was used by " + who, Advice: "set acks=all there; then have the topic refuse acks=0 and acks=1" + clientFixes(t.Writers),
 		Commands: []string{set(t.Name, "acks.policy", "reject")}}}
 }
 
 // clientFixes returns advice with one sentence for each client library that has produced with acks=0.
-func cures(all []Writer) (text string) {
-	byCure := map[string][]Writer{}
+func clientFixes(all []Writer) (text string) {
+	byFix := map[string][]Writer{}
 	for _, w := range all {
-		if w.Cure != "" {
-			byCure[w.Cure] = append(byCure[w.Cure], w)
+		if w.Fix != "" {
+			byFix[w.Fix] = append(byFix[w.Fix], w)
 		}
 	}
-	for _, cure := range slices.Sorted(maps.Keys(byCure)) {
-		text += ". For " + writers(byCure[cure], 0) + ": " + cure
+	for _, fix := range slices.Sorted(maps.Keys(byFix)) {
+		text += ". For " + writers(byFix[fix], 0) + ": " + fix
 	}
 	return text
 }

@@ -94,7 +94,7 @@ type Writer struct {
 	Acks     int16
 	// Fix tells how to stop using acks=0 in this client's library, as a sentence without the final period. It is
 	// empty if unknown.
-	Cure string
+	Fix string
 }
 
 // GroupPosition is a consumer group's committed offset in one partition, with the partition's start and end

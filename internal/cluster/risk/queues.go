@@ -27,8 +27,8 @@ type Queue struct {
 
 // ShareStall lists the partitions in which a share group is stuck for the same reason.
 type Jam struct {
-	What, Why, Cure string
-	Partitions      []kafka.PartitionIndex
+	What, Why, Fix string
+	Partitions     []kafka.PartitionIndex
 }
 
 func (q *Queue) name() string { return "share group " + strconv.QuoteToGraphic(q.Group) }
@@ -37,7 +37,7 @@ func ofQueues(t *Topic) (list []Finding) {
 	for _, q := range t.Queues {
 		for _, j := range q.Jams {
 			list = append(list, Finding{Level: Warning, Cause: StuckQueue, What: q.name() + " is stuck: " + j.What, Why: j.Why,
-				Advice: j.Cure, Partitions: j.Partitions})
+				Advice: j.Fix, Partitions: j.Partitions})
 		}
 		if q.MissingTopic != "" {
 			list = append(list, q.withMissingTopic())

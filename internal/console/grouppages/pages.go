@@ -39,7 +39,7 @@ func Pages() console.Family {
 			"label":     func(r lag.Reason) label { return labels[r] },
 			"host":      func(host string) string { return display.Clean(strings.TrimPrefix(host, "/")) },
 			"names":     func(names []string) string { return display.Clean(display.SomeNames(names)) },
-			"limitCure": func() string { return lag.LimitCure },
+			"limitCure": func() string { return lag.LimitAdvice },
 			"places":    placesText,
 			"recordURL": recordURL,
 			"holderURL": holderURL,

@@ -109,14 +109,14 @@ func (a Archive) isListed(roll catalog.Roll, id meta.PointID) error {
 // CheckClaim returns an error unless the owner's claim object is listed and readable. A store that has lost this
 // claim may also have lost a later claim by another cluster.
 func (a Archive) FindClaim(ctx context.Context, roll catalog.Roll, of *meta.Archive) error {
-	const cure = "if it is lost, `holdfast archive init` puts it back"
+	const fix = "if it is lost, `holdfast archive init` puts it back"
 	own := meta.PointID{Generation: of.Generation, Random: of.Claim}
 	name := catalog.PointName(own, catalog.KindClaim)
 	if !slices.Contains(roll.Claims, own) {
-		return objects.Errorf(objects.Missing, "the store does not list this cluster's claim, %s; %s", a.path(name), cure)
+		return objects.Errorf(objects.Missing, "the store does not list this cluster's claim, %s; %s", a.path(name), fix)
 	}
 	if _, err := a.get(ctx, name, 0, 1); err != nil {
-		return fmt.Errorf("read this cluster's claim: %w; %s", err, cure)
+		return fmt.Errorf("read this cluster's claim: %w; %s", err, fix)
 	}
 	return nil
 }

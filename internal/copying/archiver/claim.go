@@ -73,7 +73,7 @@ func (s *Service) begin(ctx context.Context, call archivecall.Call, submit mirro
 	case call.Beside:
 	case had != nil && !isThere:
 		return answer, objects.Errorf(objects.NoStore, "the store does not have this cluster's archive %s. %s", had.ID,
-			cureOfLoss(ctx, archive.Archive{Store: r.Store, ID: had.ID}))
+			lostClaimFix(ctx, archive.Archive{Store: r.Store, ID: had.ID}))
 	case len(answer.Archives) > 0:
 		return answer, refuse("the store has an archive already: %s. `holdfast archive restore --all` restores it here, `holdfast "+
 			"archive claim` goes on with it, and `holdfast archive init --beside` begins another one", archive.Describe(answer.Archives))
@@ -214,12 +214,12 @@ func (s *Service) checkHeld(ctx context.Context, a archive.Archive, points []met
 }
 
 func (h holdings) checkTopics(ctx context.Context, point *archive.Chosen) error {
-	const cure = "Restore them from a complete point and to their end, with `holdfast archive restore`, or give them up with --force"
+	const fix = "Restore them from a complete point and to their end, with `holdfast archive restore`, or give them up with --force"
 	const counted = "A copy that is partial or deleted does not count, nor a mirror that is behind the point"
 	lacked, err := h.lackedTopics(ctx, point)
 	switch had := h.image.Archive(); {
 	case err != nil:
-		return refuse("which topics the archive has is not known: %v. %s", err, cure)
+		return refuse("which topics the archive has is not known: %v. %s", err, fix)
 	case len(lacked) == 0:
 		return nil
 	case had != nil && had.ID == point.Archive.ID && point.ID.Generation > had.Generation:
@@ -228,7 +228,7 @@ func (h holdings) checkTopics(ctx context.Context, point *archive.Chosen) error 
 			"names first", point.ID, len(lacked), lacked[0])
 	}
 	return refuse("this cluster lacks %d of the topics in point %s, such as %.300s, and a claim would let their backup expire. %s. %s",
-		len(lacked), point.ID, lacked[0], counted, cure)
+		len(lacked), point.ID, lacked[0], counted, fix)
 }
 
 // takeOwnership makes this cluster the archive's owner. It writes the claim to the store before updating the

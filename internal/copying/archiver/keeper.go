@@ -199,7 +199,7 @@ func (s *Service) judgedRoll(ctx context.Context, claim controller.Claim) (catal
 func (s *Service) rollOf(ctx context.Context, a archive.Archive, claim controller.Claim) (catalog.Roll, error) {
 	roll, err := a.Roll(ctx)
 	if err == nil && roll.Generation() < claim.Generation && !s.o.Faults.Plants(s.o.Faults.AnyListing) {
-		err = objects.Errorf(objects.NoStore, "the store does not list this cluster's claim of archive %s. %s", a.ID, cureOfLoss(ctx, a))
+		err = objects.Errorf(objects.NoStore, "the store does not list this cluster's claim of archive %s. %s", a.ID, lostClaimFix(ctx, a))
 	}
 	if err == nil && roll.Generation() == claim.Generation {
 		s.holdUnjudged(ctx, a, roll, claim.Generation)

@@ -78,7 +78,7 @@ func (s *Service) repairOwnership(ctx context.Context, a archive.Archive) (mende
 
 // lostClaimFix returns advice for a store that does not list this cluster's ownership claim. `archive claim` is
 // suggested only if the store still has the archive's marker, or another claim or restore point.
-func cureOfLoss(ctx context.Context, a archive.Archive) string {
+func lostClaimFix(ctx context.Context, a archive.Archive) string {
 	const anew = "`holdfast archive init --beside` begins a new archive there, and uploads every partition anew"
 	if _, err := a.Marker(ctx); objects.CauseOf(err) == objects.NoStore {
 		return "If it was emptied, put its objects back from a copy. Without one, or if it is meant to be another store, " + anew

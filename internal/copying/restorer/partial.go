@@ -29,14 +29,14 @@ func (p *planning) checkCopies(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	const cure = "choose that one with --point or --time, or take the copy with --allow-incomplete"
+	const fix = "choose that one with --point or --time, or take the copy with --allow-incomplete"
 	for _, t := range topics {
 		switch isRefused := hiding[t.ID] && !p.call.Restore.AllowIncomplete; {
 		case isRefused && t.IsPartial():
 			p.obstruct("topic %s in point %s began as a copy that was never completed, and an earlier point may have all of its "+
-				"original; %s", t.Name, p.Point.Point, cure)
+				"original; %s", t.Name, p.Point.Point, fix)
 		case isRefused:
-			p.obstruct("topic %s in point %s was a mirror, and an earlier point has more of its source; %s", t.Name, p.Point.Point, cure)
+			p.obstruct("topic %s in point %s was a mirror, and an earlier point has more of its source; %s", t.Name, p.Point.Point, fix)
 		case t.IsPartial():
 			p.warn("topic %s began as a copy that was never completed, so it may lack records of its original", t.Name)
 		case t.IsMirror():

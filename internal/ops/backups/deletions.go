@@ -49,7 +49,7 @@ func ofDeletion(w archivecall.Work, d archivecall.Deletion) Trouble {
 			Text: fmt.Sprintf("broker %d has been deleting %s for %s; %s left: %d", w.Broker, d.Of, ageText(d.Behind), unit, d.Left),
 			Cure: "It goes on by itself, and points are made meanwhile."}
 	}
-	cure := Cure(d.Trouble.Cause)
+	cure := Fix(d.Trouble.Cause)
 	if d.Trouble.Cause == objects.Denied {
 		cure = "Let the brokers delete there, or remove the lock of the bucket."
 	}

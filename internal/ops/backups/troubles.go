@@ -35,7 +35,7 @@ type Trouble = trouble.Trouble[objects.Cause]
 
 const repairs = "The cluster that owns the archive uploads the records again if it still has them, so that its next point is whole."
 
-var cures = map[objects.Cause]string{
+var fixes = map[objects.Cause]string{
 	objects.NoSettings: "For backups, give every broker and controller the same archive.url with its keys, and restart them one by one.",
 	objects.NoStore: "Mount or create the directory, or create the bucket, and check that archive.url is the same store on every " +
 		"broker. `holdfast archive check` tries it.",
@@ -60,7 +60,7 @@ var cures = map[objects.Cause]string{
 
 // Fix returns advice for the user on an error cause, in full sentences. It returns "" for archivecall.Refused,
 // because such an error's own text contains the advice.
-func Cure(cause objects.Cause) string { return cures[cause] }
+func Fix(cause objects.Cause) string { return fixes[cause] }
 
 // Findings returns all problems with the backups and the running restores, most severe first.
 func Troubles(s archivecall.Status) []Trouble {
@@ -127,10 +127,10 @@ func ofPoints(s archivecall.Status) (all []Trouble) {
 		if len(w.Incomplete) > 0 && w.Newest != nil {
 			text = "the newest restore point is incomplete in " + places(w.Incomplete, w.Newest.Incomplete)
 		}
-		all = append(all, Trouble{Severity: trouble.Warning, Cause: archivecall.Incomplete, Text: text, Cure: Cure(archivecall.Incomplete)})
+		all = append(all, Trouble{Severity: trouble.Warning, Cause: archivecall.Incomplete, Text: text, Cure: Fix(archivecall.Incomplete)})
 	}
 	if w.Trouble != nil {
-		t := Trouble{Severity: trouble.Warning, Cause: w.Trouble.Cause, Cure: Cure(w.Trouble.Cause),
+		t := Trouble{Severity: trouble.Warning, Cause: w.Trouble.Cause, Cure: Fix(w.Trouble.Cause),
 			Text: fmt.Sprintf("the controller cannot make restore points (%s): %s", w.Trouble.Cause, w.Trouble.Text)}
 		all = append(all, t)
 	}
@@ -154,7 +154,7 @@ func ofBrokers(s archivecall.Status) (all []Trouble) {
 	for _, w := range s.Brokers {
 		if w.Trouble != nil {
 			add(w, Trouble{Severity: trouble.After(w.Troubled, archivecall.Patience), Cause: w.Trouble.Cause,
-				Cure: Cure(w.Trouble.Cause), Text: fmt.Sprintf("cannot use the store (%s): %s", w.Trouble.Cause, w.Trouble.Text)})
+				Cure: Fix(w.Trouble.Cause), Text: fmt.Sprintf("cannot use the store (%s): %s", w.Trouble.Cause, w.Trouble.Text)})
 		}
 		if w.Silent {
 			add(w, Trouble{Severity: trouble.Warning, Cause: Unanswered, Text: "no answer on the backups", Cure: "Ask again."})
@@ -165,7 +165,7 @@ func ofBrokers(s archivecall.Status) (all []Trouble) {
 				Text: "the store is on the disk of the data directory, and is lost with it"})
 		}
 		if len(w.Failing) > 0 {
-			all = append(all, Trouble{Severity: trouble.Warning, Cause: w.Failing[0].Cause, Cure: Cure(w.Failing[0].Cause),
+			all = append(all, Trouble{Severity: trouble.Warning, Cause: w.Failing[0].Cause, Cure: Fix(w.Failing[0].Cause),
 				Text: fmt.Sprintf("broker %d: the backup has a fault in %s", w.Broker, places(w.Failing, len(w.Failing)))})
 		}
 	}
@@ -185,7 +185,7 @@ func ofRestore(r archivecall.Restoration) Trouble {
 	giveUp := fmt.Sprintf("Or delete its topics and restore another point, or open them as they are with `holdfast archive finish %d`.",
 		r.Number)
 	if why := ExpiryOf(r); why != nil {
-		return Trouble{Severity: trouble.Problem, Cause: why.Cause, Text: name + " cannot end: " + why.Text, Cure: ExpiryCure(r.Number)}
+		return Trouble{Severity: trouble.Problem, Cause: why.Cause, Text: name + " cannot end: " + why.Text, Cure: ExpiryFix(r.Number)}
 	}
 	if i := slices.IndexFunc(r.Troubles, func(n archivecall.Note) bool { return n.Cause.IsDamage() }); i >= 0 {
 		return Trouble{Severity: trouble.Problem, Cause: r.Troubles[i].Cause, Cure: "Put the object back, and it goes on. " + giveUp,
@@ -200,9 +200,9 @@ func ofRestore(r archivecall.Restoration) Trouble {
 			Cure: "Put the object back, and it goes on. " + giveUp}
 	case r.Stalled != nil:
 		return Trouble{Severity: trouble.Warning, Cause: r.Stalled.Cause, Text: name + " cannot end: " + r.Stalled.Text,
-			Cure: Cure(r.Stalled.Cause)}
+			Cure: Fix(r.Stalled.Cause)}
 	case len(r.Troubles) > 0:
-		return Trouble{Severity: trouble.Warning, Cause: r.Troubles[0].Cause, Cure: Cure(r.Troubles[0].Cause),
+		return Trouble{Severity: trouble.Warning, Cause: r.Troubles[0].Cause, Cure: Fix(r.Troubles[0].Cause),
 			Text: name + " waits in " + places(r.Troubles, len(r.Troubles))}
 	}
 	return Trouble{Severity: trouble.Warning, Cause: Restoring, Cure: "`holdfast archive status` shows how far it has come.",
@@ -222,9 +222,9 @@ func ExpiryOf(r archivecall.Restoration) *objects.Error {
 }
 
 // ExpiryFix returns advice for a restore whose restore point has expired.
-func ExpiryCure(restore int64) string {
+func ExpiryFix(restore int64) string {
 	return fmt.Sprintf("Delete its topics, and restore them again. %s Or open them as they are with `holdfast archive finish %d`.",
-		Cure(archivecall.Expired), restore)
+		Fix(archivecall.Expired), restore)
 }
 
 // partitionsText formats the first partition in `notes` with its error, and says how many more of the `count`

@@ -35,7 +35,7 @@ type Finding struct {
 	Text  string `json:"text"`
 	// Names lists all topics, groups, users or ACLs that the finding is about.
 	Names []string `json:"names,omitzero"`
-	Cure  string   `json:"cure,omitzero"`
+	Fix   string   `json:"cure,omitzero"`
 }
 
 // Report is the result of the pre-migration check, which looks for anything that would not work in this cluster.
@@ -75,7 +75,7 @@ func (r *Report) refused(about string, err error) error {
 	}
 	f := Finding{Level: Problem, About: about, Text: why.Text}
 	if why.Cause != source.Failed {
-		f.Cure = Cure(r.Link, why.Cause)
+		f.Fix = Fix(r.Link, why.Cause)
 	}
 	r.add(f)
 	return nil
@@ -140,7 +140,7 @@ func (l Link) checkNotItself(ctx context.Context, r *Report, sourceID string) er
 	}
 	if here.Cluster == sourceID {
 		r.add(Finding{Level: Problem, About: "source", Text: "the link leads to this very cluster: both have the id " + sourceID,
-			Cure: fmt.Sprintf("Point mirror.link.%s.bootstrap.servers at the cluster to copy from", l.Name)})
+			Fix: fmt.Sprintf("Point mirror.link.%s.bootstrap.servers at the cluster to copy from", l.Name)})
 	}
 	return nil
 }
@@ -155,7 +155,7 @@ func (r *Report) ofOmitted(plan CopyPlan) {
 	}
 	if left := sampleOf(unmirrored(plan.cluster, plan.status)); left.Count > 0 && len(plan.status.Topics) > 0 {
 		r.add(Finding{Level: Warning, About: "topics", Text: fmt.Sprintf("no mirror here for %d of the source: %s", left.Count, left),
-			Cure: CopyMore(r.Link, plan.Pattern)})
+			Fix: CopyMore(r.Link, plan.Pattern)})
 	}
 }
 
@@ -176,12 +176,12 @@ func (r *Report) ofTopics(plan CopyPlan, unreadable []string) {
 	}
 	if len(plan.Topics) == 0 {
 		r.add(Finding{Level: Problem, About: "topics", Text: "no topic matches, or the source hides them from the link's user",
-			Cure: "The pattern is for whole names. The user needs DESCRIBE on the topics"})
+			Fix: "The pattern is for whole names. The user needs DESCRIBE on the topics"})
 	}
 	r.addIfAny(Finding{Level: Problem, About: "topics", Text: "these names are taken here", Names: taken,
-		Cure: Cure(r.Link, source.NameTaken)})
+		Fix: Fix(r.Link, source.NameTaken)})
 	r.addIfAny(Finding{Level: Problem, About: "topics", Text: "the link's user may not read these", Names: unread,
-		Cure: "Give it READ on them at the source"})
+		Fix: "Give it READ on them at the source"})
 	r.conclude("topics", "%d with %d partition(s) can be copied", len(plan.Topics), partitions)
 	if len(plan.Unidentified) > 0 {
 		r.add(Finding{Level: Warning, About: "topics", Text: UnidentifiedWarning})
@@ -207,24 +207,24 @@ func (r *Report) ofSettings(topics []string, settings map[string]map[string]stri
 		}
 	}
 	r.addIfAny(Finding{Level: Problem, About: "settings", Text: "the source does not tell them, so these topics cannot be promoted",
-		Names: hidden, Cure: "Give the link's user DESCRIBE_CONFIGS on them at the source"})
+		Names: hidden, Fix: "Give the link's user DESCRIBE_CONFIGS on them at the source"})
 	r.addIfAny(Finding{Level: Problem, About: "settings", Text: "these topics have a message format from before Kafka 0.11", Names: old,
-		Cure: "Raise message.format.version at the source, and let retention delete the old messages"})
+		Fix: "Raise message.format.version at the source, and let retention delete the old messages"})
 	for _, text := range slices.Sorted(maps.Keys(byText)) {
 		r.add(Finding{Level: Warning, About: "settings", Text: text, Names: byText[text]})
 	}
 	r.conclude("settings", "all that matter are copied")
 	r.addIfAny(Finding{Level: Warning, About: "topics", Text: "compacted topics are read in full once more before their promotion",
-		Names: compacted, Cure: "Run `holdfast mirror verify` before you stop the producers, to keep that out of the downtime"})
+		Names: compacted, Fix: "Run `holdfast mirror verify` before you stop the producers, to keep that out of the downtime"})
 }
 
 func (r *Report) ofRoom(room ops.Room) {
 	f := Finding{Level: Fine, About: "disks", Text: room.String()}
 	switch {
 	case room.IsShort():
-		f.Level, f.Cure = Problem, "Add disks or brokers, choose fewer topics, or lower the retention at the source"
+		f.Level, f.Fix = Problem, "Add disks or brokers, choose fewer topics, or lower the retention at the source"
 	case room.Needed == NotKnown:
-		f.Level, f.Cure = Warning, accessRights
+		f.Level, f.Fix = Warning, accessRights
 	case room.Free == NotKnown:
 		f.Level = Warning
 	}
@@ -286,16 +286,16 @@ func (r *Report) ofGroups(groups []source.Group, topics []string, here map[strin
 		}
 	}
 	r.addIfAny(Finding{Level: Problem, About: "groups", Text: "the source does not tell their offsets", Names: hidden,
-		Cure: "Give the link's user DESCRIBE on all groups at the source"})
+		Fix: "Give the link's user DESCRIBE on all groups at the source"})
 	r.addIfAny(Finding{Level: Warning, About: "groups", Names: sharing,
 		Text: "of these share groups the start offsets and settings are copied, so jobs that were finished out of order come again",
-		Cure: "Copy their dead letter topics too. Those take letters once they are promoted"})
+		Fix:  "Copy their dead letter topics too. Those take letters once they are promoted"})
 	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "their offsets have more metadata than the default allows", Names: wordy,
-		Cure: "Give offset.metadata.max.bytes here the value that it has at the source"})
-	r.addIfAny(Finding{Level: Problem, About: "groups", Text: "these are streams groups", Names: streams, Cure: StreamsCure})
+		Fix: "Give offset.metadata.max.bytes here the value that it has at the source"})
+	r.addIfAny(Finding{Level: Problem, About: "groups", Text: "these are streams groups", Names: streams, Fix: StreamsFix})
 	r.conclude("groups", "%d have offsets in these topics, and %d of them have members", moving, running)
 	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "these also read topics that are not copied", Names: split,
-		Cure: "Copy all topics of a group, since its consumers read from one cluster"})
+		Fix: "Copy all topics of a group, since its consumers read from one cluster"})
 	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "these exist here already, and keep offsets that are higher here",
 		Names: taken})
 }
@@ -315,9 +315,9 @@ func (r *Report) ofAccess(told source.Access, here grants) {
 		{"quotas", file, told.QuotasError, quotas, Warning},
 	} {
 		if part.untold != nil {
-			r.add(Finding{Level: Warning, About: part.about, Text: "they are not known: " + part.untold.Text, Cure: accessRights})
+			r.add(Finding{Level: Warning, About: part.about, Text: "they are not known: " + part.untold.Text, Fix: accessRights})
 		}
-		r.addIfAny(Finding{Level: part.level, About: part.about, Text: "missing here", Names: part.missing, Cure: part.cure})
+		r.addIfAny(Finding{Level: part.level, About: part.about, Text: "missing here", Names: part.missing, Fix: part.cure})
 		r.conclude(part.about, "none is missing here")
 	}
 	level := Warning

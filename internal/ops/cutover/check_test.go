@@ -31,7 +31,7 @@ func TestCheck_NamesStreamsGroupsAndIsNotMisledByABusyOne(t *testing.T) {
 	var r Report
 	r.ofGroups([]source.Group{{Name: "busy", Pending: []string{"t"}, Error: &source.Error{}},
 		{Name: "words", Streams: true, Commits: []source.Commit{{Topic: "t"}}}}, []string{"t"}, nil)
-	if len(r.Findings) != 1 || r.Findings[0].Cure != StreamsCure || r.Findings[0].Names[0] != "words" {
+	if len(r.Findings) != 1 || r.Findings[0].Fix != StreamsFix || r.Findings[0].Names[0] != "words" {
 		t.Errorf("%+v", r.Findings)
 	}
 }

@@ -88,7 +88,7 @@ func changeOf(kind ChangeKind, x source.Commit, to kafka.Offset) Change {
 }
 
 // StreamsFix is the advice for migrating a streams group, a group type that Holdfast does not support.
-const StreamsCure = "Holdfast has none: start the application with group.protocol=classic, and it goes on at these offsets"
+const StreamsFix = "Holdfast has none: start the application with group.protocol=classic, and it goes on at these offsets"
 
 func byName(a, b source.Group) int { return strings.Compare(a.Name, b.Name) }
 
@@ -269,7 +269,7 @@ func (l Link) PlanMoves(ctx context.Context, names []string) ([]Move, error) {
 				continue
 			}
 			if k := slices.IndexFunc(earlier, func(o Obstacle) bool { return o.Place == "" || o.Place == "group "+g.Name }); k >= 0 {
-				moves[i].Error = source.Errorf(earlier[k].Cause, "%s. %s", earlier[k].Text, Cure(l.Name, earlier[k].Cause))
+				moves[i].Error = source.Errorf(earlier[k].Cause, "%s. %s", earlier[k].Text, Fix(l.Name, earlier[k].Cause))
 				continue
 			}
 			why := here.behind(g, ends, ago)

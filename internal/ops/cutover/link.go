@@ -143,7 +143,7 @@ func (l Link) call(ctx context.Context, call mirrorcall.Call) (mirrorcall.Answer
 	err = fmt.Errorf("link %s: %w", l.Name, a.Error)
 	switch a.Error.Cause {
 	case source.NoSettings, source.Unreachable, source.LoginRefused, source.Forbidden, source.OtherCluster:
-		return a, failure.WithFix(err, "%s.", mirrored.Cure(l.Name, a.Error.Cause))
+		return a, failure.WithFix(err, "%s.", mirrored.Fix(l.Name, a.Error.Cause))
 	}
 	return a, err
 }
@@ -161,7 +161,7 @@ func (l Link) Unknown(ctx context.Context) error {
 	if err == nil && !slices.Contains(names, l.Name) {
 		slices.Sort(names)
 		why := source.Errorf(NoLink, "%s has no link %q; its links: %s", l.Conn.Target, l.Name, cmp.Or(strings.Join(names, ", "), "none"))
-		return failure.WithFix(why, "%s.", Cure(l.Name, NoLink))
+		return failure.WithFix(why, "%s.", Fix(l.Name, NoLink))
 	}
 	return nil
 }

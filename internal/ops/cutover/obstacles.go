@@ -38,7 +38,7 @@ const (
 // settings.
 const NoLink source.Cause = "no-link"
 
-var cures = map[source.Cause]string{
+var fixes = map[source.Cause]string{
 	Written:   "Stop the producers at the source",
 	Consumed:  "Stop these consumers at the source. One that was killed stays a member until its session.timeout.ms is over",
 	Behind:    "`holdfast mirror status LINK` shows the time left; --wait waits longer",
@@ -61,11 +61,11 @@ var cures = map[source.Cause]string{
 }
 
 // Fix returns the advice for the operator on how to resolve a cause on the named link.
-func Cure(link string, cause source.Cause) string {
+func Fix(link string, cause source.Cause) string {
 	if mirrorcall.IsSchemaGap(cause) {
-		return mirrored.Cure(link, cause) + ". --allow-missing-schemas promotes without them"
+		return mirrored.Fix(link, cause) + ". --allow-missing-schemas promotes without them"
 	}
-	return strings.ReplaceAll(cmp.Or(cures[cause], mirrored.Cure(link, cause)), "LINK", link)
+	return strings.ReplaceAll(cmp.Or(fixes[cause], mirrored.Fix(link, cause)), "LINK", link)
 }
 
 // Obstacle is a reason why a promotion cannot proceed. In a forced promotion, it describes data that is known to be

@@ -132,30 +132,30 @@ func (r *Report) ofReaders(told source.Access, here grants, settings map[string]
 		r.conclude(about, "everybody may read on both sides")
 	case isOpen:
 		r.add(Finding{Level: Warning, About: about, Text: "everybody may read at the source, and here only those whom an ACL lets",
-			Cure: "Give each application a login and its ACLs, with `holdfast acl grant`"})
+			Fix: "Give each application a login and its ACLs, with `holdfast acl grant`"})
 	case isGuarded && !enforces(settings):
 		r.add(Finding{Level: Problem, About: about, Text: "the source goes by its ACLs, and here everybody may read the copies",
-			Cure: "Apply the users and ACLs, and run `holdfast cluster config set security.mode=enforce`, before you copy"})
+			Fix: "Apply the users and ACLs, and run `holdfast cluster config set security.mode=enforce`, before you copy"})
 	case !isGuarded || told.ACLsError != nil || told.Broker == nil:
-		r.add(Finding{Level: Warning, About: about, Text: "it is not known who may read at the source", Cure: accessRights})
+		r.add(Finding{Level: Warning, About: about, Text: "it is not known who may read at the source", Fix: accessRights})
 	default:
 		r.ofGates(gateOf(grantsOf(told), told.Broker), gateOf(here, settings), topics)
 		hidden := slices.DeleteFunc([]string{everyoneKey, supersKey}, func(key string) bool { return told.Broker[key] != source.Hidden })
 		r.addIfAny(Finding{Level: Warning, About: about, Text: "the source hides these settings, so they count as not set", Names: hidden,
-			Cure: "Compare them in the brokers' files"})
+			Fix: "Compare them in the brokers' files"})
 		r.conclude(about, "the same logins may read on both sides")
 	}
 }
 
 func (r *Report) ofGates(there, here gate, topics []string) {
 	more := Finding{Level: Warning, About: "readers", Text: "these may read here, and not at the source", Names: here.beyond(there, topics),
-		Cure: "Unless that is meant, correct the ACLs, " + supersKey + " or " + everyoneKey + " here"}
+		Fix: "Unless that is meant, correct the ACLs, " + supersKey + " or " + everyoneKey + " here"}
 	if slices.ContainsFunc(more.Names, func(name string) bool { return strings.HasPrefix(name, string(anybody)+" ") }) {
 		more.Level = Problem
 	}
 	r.addIfAny(more)
 	r.addIfAny(Finding{Level: Warning, About: "readers", Text: "these may read at the source, and not here",
-		Names: there.beyond(here, topics), Cure: "Give them ACLs here"})
+		Names: there.beyond(here, topics), Fix: "Give them ACLs here"})
 }
 
 // checkLogins adds findings about credentials that no broker reveals: passwords, and principals that have ACLs at
@@ -174,7 +174,7 @@ func (r *Report) ofLogins(there, here grants) {
 	}
 	r.addIfAny(Finding{Level: Warning, About: "users", Text: "these have ACLs at the source, and log in there in a way that does not move",
 		Names: slices.Compact(slices.Sorted(slices.Values(others))),
-		Cure:  "Make those with a password here, with `holdfast user create`. For certificates or tokens, set up the listener"})
+		Fix:   "Make those with a password here, with `holdfast user create`. For certificates or tokens, set up the listener"})
 }
 
 // retentionDefaults lists the broker defaults for which a lower value retains less, each with a description of what
@@ -212,7 +212,7 @@ func limitOf(settings map[string]string, key string) (_ int64, told bool) {
 // own configs, but topics created later use the defaults.
 func (r *Report) ofDefaults(there, here map[string]string) {
 	if there == nil {
-		r.add(Finding{Level: Warning, About: "defaults", Text: "those of the source's brokers are not known", Cure: accessRights})
+		r.add(Finding{Level: Warning, About: "defaults", Text: "those of the source's brokers are not known", Fix: accessRights})
 		return
 	}
 	for _, x := range keeping {
@@ -225,7 +225,7 @@ func (r *Report) ofDefaults(there, here map[string]string) {
 			theirs = -1
 		}
 		r.add(Finding{Level: Warning, About: "defaults", Text: fmt.Sprintf("%s is %d at the source and %d here, which counts for %s",
-			x.key, theirs, ours, x.of), Cure: fmt.Sprintf("Set %s=%d here", x.key, theirs)})
+			x.key, theirs, ours, x.of), Fix: fmt.Sprintf("Set %s=%d here", x.key, theirs)})
 	}
 	r.conclude("defaults", "none keeps less here")
 }

@@ -55,7 +55,7 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 	for name, all := range byTopic {
 		t := topics[name]
 		t.OfProducers = append(dropFindings(drops.WithEvidence(all)), adviceOnIdempotence(all)...)
-		addCures(t.Writers, all)
+		addFixes(t.Writers, all)
 	}
 }
 
@@ -101,18 +101,18 @@ func adviceOnIdempotence(all []drops.Producer) (list []risk.Finding) {
 }
 
 // addFixes attaches to each acks=0 producer the fix that is specific to its client library.
-func addCures(writers []risk.Writer, all []drops.Producer) {
-	cures := map[string]string{}
+func addFixes(writers []risk.Writer, all []drops.Producer) {
+	fixes := map[string]string{}
 	for _, p := range all {
 		for _, t := range p.Troubles {
 			if t.Cause == drops.NoAcks {
-				cures[p.ClientID] = strings.TrimSuffix(t.Cure, ".")
+				fixes[p.ClientID] = strings.TrimSuffix(t.Cure, ".")
 			}
 		}
 	}
 	for i := range writers {
 		if w := &writers[i]; w.Acks == 0 {
-			w.Cure = cures[w.ClientID]
+			w.Fix = fixes[w.ClientID]
 		}
 	}
 }

@@ -95,7 +95,7 @@ func shareProblemsOf(g *lag.Group, settings shares.Settings) risk.Queue {
 		q.ExpiredLocks = g.LeastQueue.ExpiredLocks
 	}
 	for _, j := range g.Jams() {
-		jam := risk.Jam{What: j.What, Why: display.Clean(j.Why), Cure: display.Clean(j.Cure)}
+		jam := risk.Jam{What: j.What, Why: display.Clean(j.Why), Fix: display.Clean(j.Cure)}
 		for _, p := range j.Places {
 			jam.Partitions = append(jam.Partitions, kafka.PartitionIndex(p.Partition))
 		}

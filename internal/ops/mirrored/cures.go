@@ -22,7 +22,7 @@ const (
 )
 
 // fixes holds the advice for each cause. LINK is a placeholder for the link's name.
-var cures = map[source.Cause]string{
+var fixes = map[source.Cause]string{
 	source.NoSettings:   "Give every broker and controller the same mirror.link.LINK settings, and restart them one by one",
 	source.Unreachable:  "Check the source, mirror.link.LINK.bootstrap.servers, and that the addresses which it advertises can be reached",
 	source.LoginRefused: "Correct the TLS and SASL settings under mirror.link.LINK, or the user at the source",
@@ -69,8 +69,8 @@ var cures = map[source.Cause]string{
 }
 
 // Fix returns the advice for the operator on how to resolve a cause on the named link.
-func Cure(link string, cause source.Cause) string {
-	return named(cmp.Or(cures[cause], seeStatus), link)
+func Fix(link string, cause source.Cause) string {
+	return named(cmp.Or(fixes[cause], seeStatus), link)
 }
 
 func named(cure, link string) string { return strings.ReplaceAll(cure, "LINK", link) }

@@ -118,7 +118,7 @@ func TestTroublesHaveTheirSeverity(t *testing.T) {
 		var got []string
 		for _, x := range Summarize(s).Troubles {
 			got = append(got, fmt.Sprint(x.Severity, " ", x.Cause))
-			if x.Text == "" || cures[x.Cause] == "" || strings.Contains(x.Cure, "LINK") {
+			if x.Text == "" || fixes[x.Cause] == "" || strings.Contains(x.Cure, "LINK") {
 				t.Errorf("case %d: no text or no cure: %+v", i, x)
 			}
 		}

@@ -39,7 +39,7 @@ type finding struct {
 	topic     string
 	place     string // empty if the finding is about the whole link
 	detail    string
-	cure      string // empty to use the default advice for the cause
+	fix       string // empty to use the default advice for the cause
 }
 
 func troublesOf(s mirrorcall.Status) []Trouble {
@@ -66,7 +66,7 @@ func gather(name string, found []finding) []Trouble {
 		parts := slices.DeleteFunc([]string{some(places[kindOf(f)]), f.predicate, f.detail}, func(s string) bool { return s == "" })
 		troubles = append(troubles, Trouble{Severity: f.severity, Cause: f.cause, Text: strings.Join(parts, ": "),
 			Topics: slices.Compact(slices.Sorted(slices.Values(topics[kindOf(f)]))),
-			Cure:   cmp.Or(named(f.cure, name), Cure(name, f.cause))})
+			Cure:   cmp.Or(named(f.fix, name), Fix(name, f.cause))})
 	}
 	trouble.Sort(troubles)
 	return troubles
@@ -144,7 +144,7 @@ func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
 			f.severity = trouble.Warning
 		}
 		if f.cause == source.Unreachable && hasFailedOver(s) {
-			f.predicate, f.cure = "the source does not answer, as expected after a forced promotion while the old site is down", siteDown
+			f.predicate, f.fix = "the source does not answer, as expected after a forced promotion while the old site is down", siteDown
 		}
 		found = append(found, f)
 	}

@@ -93,7 +93,7 @@ func (s Span) Differs() bool { return s.From != s.SourceFrom || s.To != s.Source
 // IsDue reports whether any topic or group is left to fail back.
 func (p Plan) IsDue() bool { return len(p.Topics)+len(p.Groups) > 0 }
 
-var cures = map[source.Cause]string{
+var fixes = map[source.Cause]string{
 	mirrorcall.SchemasRefused: "If no record of these topics has that id, set mirror.link.NAME.schemas=none.",
 
 	returns.Written: "Stop that producer. The source's records cannot be taken away, so these topics cannot go back: " +
@@ -118,12 +118,12 @@ var cures = map[source.Cause]string{
 }
 
 // Fix returns the advice for the operator on how to resolve a failback obstacle with the given cause.
-func Cure(link string, cause source.Cause) string {
-	return strings.ReplaceAll(cmp.Or(cures[cause], "Run the command again; --wait waits longer"), "LINK", link)
+func Fix(link string, cause source.Cause) string {
+	return strings.ReplaceAll(cmp.Or(fixes[cause], "Run the command again; --wait waits longer"), "LINK", link)
 }
 
 // isPermanent reports whether retrying cannot resolve an error with this cause.
-func isLasting(cause source.Cause) bool { return cures[cause] != "" }
+func isLasting(cause source.Cause) bool { return fixes[cause] != "" }
 
 // permanentError returns err with its cause if retrying cannot resolve it, and otherwise nil.
 func lasting(err error) *source.Error {

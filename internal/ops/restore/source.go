@@ -44,15 +44,15 @@ func (Store) Explain(err error) error {
 	case objects.NoSettings, objects.NoStore, objects.Denied, objects.Unreachable:
 		return failure.WithFix(err, "Check the store's address and keys, and that this machine has mounted it or can reach it.")
 	}
-	return withCure(err)
+	return withFix(err)
 }
 
-func withCure(err error) error {
+func withFix(err error) error {
 	why, is := errors.AsType[*objects.Error](err)
 	if !is {
 		return err
 	}
-	return failure.WithFix(err, "%s", backups.Cure(why.Cause))
+	return failure.WithFix(err, "%s", backups.Fix(why.Cause))
 }
 
 const (
@@ -81,7 +81,7 @@ func (c Cluster) Call(ctx context.Context, call archivecall.Call) (archivecall.A
 			began = c.Conn.Clock.Now()
 		}
 		if !mayPass(err) || ctx.Err() != nil || c.Conn.Clock.Since(began) >= AwayMax {
-			return a, withCure(err)
+			return a, withFix(err)
 		}
 		if pause > pauseFirst && err.Error() != told {
 			told = err.Error()
@@ -99,7 +99,7 @@ func (c Cluster) Try(ctx context.Context, call archivecall.Call) (archivecall.An
 	defer cancel()
 	a, err := ops.CallArchive(ctx, c.Conn, call)
 	if a.Error != nil && a.Error.Cause != archivecall.Waits {
-		return a, withCure(err)
+		return a, withFix(err)
 	}
 	return a, err
 }
