@@ -26,8 +26,8 @@ func TestAccess_FollowsTheFileAndTheCluster(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if b = b.InForce(c.cluster, nil); len(b.Doubts()) > 0 {
-			t.Fatal(b.Doubts())
+		if b = b.InForce(c.cluster, nil); len(b.InvalidSettings()) > 0 {
+			t.Fatal(b.InvalidSettings())
 		}
 		if !reflect.DeepEqual(b.Access, c.want) {
 			t.Errorf("%q with %v: %+v, want %+v", c.file, c.cluster, b.Access, c.want)

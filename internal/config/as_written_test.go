@@ -147,7 +147,7 @@ func TestBroker_Unsafe(t *testing.T) {
 		t.Error(got)
 	}
 	b = b.InForce(map[string]string{"min.insync.replicas": "2", "acks.policy": "allow"}, nil)
-	if doubts := b.Doubts(); len(doubts) > 0 {
+	if doubts := b.InvalidSettings(); len(doubts) > 0 {
 		t.Fatal(doubts)
 	}
 	if got := fmt.Sprint(b.Unsafe()); strings.Contains(got, "min.insync") || !strings.Contains(got, "acks.policy=allow") {

@@ -41,7 +41,7 @@ type Broker struct {
 
 	layers layers
 	logins map[string]Login // by listener
-	doubts []Doubt          // see InForce
+	doubts []InvalidSetting // see InForce
 	held   string           // see Holding
 }
 

@@ -408,7 +408,7 @@ func TestListeners_SeveralNamedOnes(t *testing.T) {
 func TestDescribeTopic_SourcesAndSynonyms(t *testing.T) {
 	b, _ := load(t, config.Sources{File: set("log.retention.hours=1")})
 	b = b.InForce(map[string]string{"log.retention.ms": "50"}, map[string]string{"log.retention.ms": "40"})
-	if doubts := b.Doubts(); len(doubts) > 0 {
+	if doubts := b.InvalidSettings(); len(doubts) > 0 {
 		t.Fatal(doubts)
 	}
 	list := b.DescribeTopic(map[string]string{"retention.ms": "30", "message.format.version": "3.0"}, 5)
@@ -489,7 +489,7 @@ func TestDynamic_OnlyWhatMayChange(t *testing.T) {
 		t.Error("an unknown setting was accepted over the wire")
 	}
 	next := b.InForce(map[string]string{"acks.policy": "reject"}, nil)
-	if doubts := next.Doubts(); len(doubts) > 0 {
+	if doubts := next.InvalidSettings(); len(doubts) > 0 {
 		t.Fatal(doubts)
 	}
 	topic, _ := config.ResolveTopic(next, nil)

@@ -14,7 +14,7 @@ import (
 const DeletionPausedKey = "deletion.paused"
 
 // InvalidSetting describes a stored dynamic setting that is invalid or contradicts another setting.
-type Doubt struct {
+type InvalidSetting struct {
 	Err *ValueError
 	// Resolved is true if two settings contradict each other and the value that retains more data is used. If
 	// Resolved is false, deletion is paused wherever the setting applies.
@@ -25,7 +25,7 @@ type Doubt struct {
 }
 
 // String describes the problem and what the broker does instead of applying the setting.
-func (d Doubt) String() string {
+func (d InvalidSetting) String() string {
 	if d.Resolved {
 		return d.Err.Error() + "; the larger one counts for both"
 	}
@@ -44,13 +44,13 @@ var strictest = map[string]string{
 // invalidate the other settings, and is reported by InvalidSettings.
 func (b *Broker) InForce(cluster, own map[string]string) *Broker {
 	l := b.layers
-	var ofCluster, ofOwn []Doubt
+	var ofCluster, ofOwn []InvalidSetting
 	l.cluster, ofCluster = usable(cluster)
 	l.own, ofOwn = usable(own)
 	doubts := slices.Concat(ofCluster, ofOwn)
 	next, errs := assemble(l)
 	if len(errs) > 0 {
-		next, doubts = b.WithSecurityMode(l.cluster), append(doubts, Doubt{Err: errs[0]})
+		next, doubts = b.WithSecurityMode(l.cluster), append(doubts, InvalidSetting{Err: errs[0]})
 	}
 	next.doubts = doubts
 	// The value was validated above, and an unset value parses as false.
@@ -65,7 +65,7 @@ func (b *Broker) InForce(cluster, own map[string]string) *Broker {
 
 // validDynamicSettings splits dynamic broker settings into valid and invalid settings. An invalid setting that is
 // listed in safestValues also appears in `valid`, with that safe value.
-func usable(settings map[string]string) (valid map[string]string, doubts []Doubt) {
+func usable(settings map[string]string) (valid map[string]string, doubts []InvalidSetting) {
 	valid = make(map[string]string, len(settings))
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		refused, invalid := errors.AsType[*ValueError](ValidateBroker(map[string]string{name: settings[name]}))
@@ -73,7 +73,7 @@ func usable(settings map[string]string) (valid map[string]string, doubts []Doubt
 			valid[name] = settings[name]
 			continue
 		}
-		doubts = append(doubts, Doubt{Err: refused, defaultOf: topicKeyOf(name).Name})
+		doubts = append(doubts, InvalidSetting{Err: refused, defaultOf: topicKeyOf(name).Name})
 		if text, ok := strictest[name]; ok {
 			valid[name] = text
 		}
@@ -107,14 +107,14 @@ func (b *Broker) Holding(why string) *Broker {
 func (b *Broker) Held() string { return b.held }
 
 // InvalidSettings returns the dynamic broker settings that InForce could not apply.
-func (b *Broker) Doubts() []Doubt { return b.doubts }
+func (b *Broker) InvalidSettings() []InvalidSetting { return b.doubts }
 
 // TopicInForce is like ResolveTopic, but for stored overrides, which cannot be rejected. An invalid setting pauses
 // deletion for the topic, and never makes the topic fall back to the defaults as a whole. The returned list covers
 // only the topic's own settings; see InvalidSettings for the broker's.
-func (b *Broker) TopicInForce(overrides map[string]string) (Topic, []Doubt) {
+func (b *Broker) TopicInForce(overrides map[string]string) (Topic, []InvalidSetting) {
 	t, doubts := resolveTopic(b, overrides)
-	applies := func(d Doubt) bool {
+	applies := func(d InvalidSetting) bool {
 		_, overridden := overrides[d.defaultOf]
 		return !d.Resolved && !overridden
 	}
@@ -133,7 +133,7 @@ func (t *Topic) hold() {
 
 // resolveTopic builds a Topic from all valid settings. It also returns the problems in a fixed order: invalid
 // values, unknown names, then contradictions.
-func resolveTopic(b *Broker, overrides map[string]string) (t Topic, doubts []Doubt) {
+func resolveTopic(b *Broker, overrides map[string]string) (t Topic, doubts []InvalidSetting) {
 	values := make(map[string]Value, len(topicIndex.keys))
 	for _, k := range topicIndex.keys {
 		text, set := overrides[k.Name]
@@ -144,13 +144,13 @@ func resolveTopic(b *Broker, overrides map[string]string) (t Topic, doubts []Dou
 		}
 		v, err := k.Parse(text)
 		if refused, invalid := errors.AsType[*ValueError](err); invalid {
-			doubts = append(doubts, Doubt{Err: refused})
+			doubts = append(doubts, InvalidSetting{Err: refused})
 			v = k.standIn()
 		}
 		values[k.Name] = v
 	}
 	if unknown, found := errors.AsType[*ValueError](onlyKnown(topicIndex, "topic", overrides)); found {
-		doubts = append(doubts, Doubt{Err: unknown})
+		doubts = append(doubts, InvalidSetting{Err: unknown})
 	}
 	t = typedTopic(values)
 	// Keep the groups even if the list is invalid, because DeleteRecords must not pass the committed offsets of
@@ -159,7 +159,7 @@ func resolveTopic(b *Broker, overrides map[string]string) (t Topic, doubts []Dou
 	_, own := overrides["min.insync.replicas"]
 	t.MinISRBounded = t.MinISR > 0 && !own
 	if t.MinCompactionLagMs > t.MaxCompactionLagMs {
-		doubts = append(doubts, Doubt{Resolved: true, Err: &ValueError{Key: "min.compaction.lag.ms",
+		doubts = append(doubts, InvalidSetting{Resolved: true, Err: &ValueError{Key: "min.compaction.lag.ms",
 			Value: strconv.FormatInt(t.MinCompactionLagMs, 10),
 			Cause: fmt.Sprintf("larger than max.compaction.lag.ms=%d", t.MaxCompactionLagMs)}})
 		t.MaxCompactionLagMs = t.MinCompactionLagMs

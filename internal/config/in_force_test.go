@@ -73,8 +73,8 @@ func TestInForce_WhatIsInvalidPromisesNoLess(t *testing.T) {
 	if got.Durability != config.DurabilityFsync || got.AcksPolicy != config.AcksUpgrade || b.Access.Mode != config.SecurityEnforce {
 		t.Errorf("%s, %s, %s", got.Durability, got.AcksPolicy, b.Access.Mode)
 	}
-	if b.Connections != 7 || len(b.Doubts()) != 3 {
-		t.Errorf("max.connections %d, doubts %v", b.Connections, b.Doubts())
+	if b.Connections != 7 || len(b.InvalidSettings()) != 3 {
+		t.Errorf("max.connections %d, doubts %v", b.Connections, b.InvalidSettings())
 	}
 	if got, _ = file.TopicInForce(pairs{"durability": "?"}); got.Durability != config.DurabilityFsync {
 		t.Errorf("a topic's invalid durability is %s", got.Durability)

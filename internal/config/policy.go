@@ -118,7 +118,7 @@ func (b *Broker) WithPolicy(inForce, stored map[string]string) *Broker {
 }
 
 func (b *Broker) holdsOffsets() bool {
-	return b.held != "" || slices.ContainsFunc(b.doubts, func(d Doubt) bool { return d.defaultOf == "" })
+	return b.held != "" || slices.ContainsFunc(b.doubts, func(d InvalidSetting) bool { return d.defaultOf == "" })
 }
 
 // minutesOf converts n minutes to a Duration, and returns Unbounded beyond 292 years. Operators write 2147483647

@@ -66,7 +66,7 @@ func TestProviders_NeverForAClient(t *testing.T) {
 		t.Fatal(b, err)
 	}
 	next := b.InForce(map[string]string{overridesKey: "${env:PW}"}, nil)
-	if doubts := next.Doubts(); len(doubts) > 0 {
+	if doubts := next.InvalidSettings(); len(doubts) > 0 {
 		t.Fatal(doubts)
 	}
 	if text, _, _ := next.layers.lookup(overridesKey); text != "${env:PW}" {

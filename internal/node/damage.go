@@ -69,7 +69,7 @@ func (n *Node) corruptSegments() int {
 	return suspect + len(n.broker.Corrupt())
 }
 
-// doubted is planner.Disk.Doubted.
+// doubted is planner.Disk.Unverified.
 func (n *Node) doubted() []kafka.TopicIDPartition {
 	ids := slices.Collect(maps.Keys(n.broker.Failed()))
 	for _, s := range n.broker.Suspect() {

@@ -26,7 +26,7 @@ func (n *Node) ownLink(id kafka.BrokerID) reach.Link {
 	if p := n.present.Load(); p != nil {
 		return p.life.Links.Own(id)
 	}
-	return reach.Link{From: n.identity().Broker, To: id, State: reach.Doubtful}
+	return reach.Link{From: n.identity().Broker, To: id, State: reach.Unverified}
 }
 
 func (n *Node) recheckLinks(ctx context.Context) {

@@ -79,7 +79,7 @@ func (n *Node) ownDisk(sizes bool) (*planner.Disk, error) {
 	}
 	// Read the unverified replicas before the corrupt ones, so that a replica that is just being found corrupt is
 	// not missed.
-	d.Doubted = n.doubted()
+	d.Unverified = n.doubted()
 	for _, u := range n.broker.Unmended() {
 		d.Corrupt = append(d.Corrupt, u.ID)
 	}

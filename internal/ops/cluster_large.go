@@ -53,7 +53,7 @@ func (a *Conn) SurveyAll(ctx context.Context, adm *kadm.Client, large bool) (*su
 	if s.mayDiffer(m) {
 		s.awaitNewest(ctx, a.Clock, m.Brokers.NodeIDs())
 	}
-	s.doubtBrokers(ctx, a, m)
+	s.checkBrokerList(ctx, a, m)
 	if why := s.askNewest(ctx, admin.UnsettledRoute+admin.UnsettledQuery(verdict.AbsentOf(s.Brokers)), &s.Unsettled); why != "" {
 		s.Unanswered = append(s.Unanswered, "no broker has said how the partitions are: "+why)
 	}

@@ -128,7 +128,7 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 		s.markLackingListener(registered)
 	}
 	s.Controllers = a.voters(ctx)
-	if !s.Foreign && s.doubtsVoters() && clock.Wait(ctx, a.Clock, electionRest, nil) {
+	if !s.Foreign && s.shouldRecheckVoters() && clock.Wait(ctx, a.Clock, electionRest, nil) {
 		s.Controllers = a.voters(ctx)
 	}
 	s.Strand(s.idleMembers())
@@ -247,7 +247,7 @@ func (s *survey) member(id kafka.BrokerID) *verdict.Broker {
 
 // shouldRecheckVoters reports whether the quorum should be queried again after a short wait. A newly elected quorum
 // leader needs a moment to hear from all voters, which look down or behind until then.
-func (s *survey) doubtsVoters() bool {
+func (s *survey) shouldRecheckVoters() bool {
 	if len(s.Controllers) == 0 {
 		return verdict.NoController(s.Brokers) == "" && len(s.Statuses) > 0
 	}
@@ -323,7 +323,7 @@ func (a *Conn) Survey(ctx context.Context, adm *kadm.Client, topics ...string) (
 		}
 		m.Topics = anew.Topics
 	}
-	s.doubtBrokers(ctx, a, m)
+	s.checkBrokerList(ctx, a, m)
 	for _, t := range m.Topics.Sorted() {
 		if t.Err != nil {
 			s.Unanswered = append(s.Unanswered, fmt.Sprintf("topic %s has not been described: %v", display.Clean(t.Topic), t.Err))
@@ -353,7 +353,7 @@ func (a *Conn) surveyMembers(ctx context.Context, adm *kadm.Client, m kadm.Metad
 
 // checkBrokerList adds a note to s.Unanswered if the surveyed brokers may not represent the cluster: the metadata
 // lists no broker, or the bootstrap addresses belong to several clusters.
-func (s *survey) doubtBrokers(ctx context.Context, a *Conn, m kadm.Metadata) {
+func (s *survey) checkBrokerList(ctx context.Context, a *Conn, m kadm.Metadata) {
 	if len(m.Brokers) == 0 {
 		s.Unanswered = append(s.Unanswered, "the cluster names no broker to its clients")
 	}

@@ -119,7 +119,7 @@ func (x *resolver) look() {
 }
 
 // unresolvedTxn is a transaction from before the cluster recovery that is still open in one partition.
-type doubted struct {
+type unresolvedTxn struct {
 	partition.OpenTransaction
 	in   *replica
 	work *work
@@ -127,7 +127,7 @@ type doubted struct {
 
 // openOf returns the transactional ID's transactions from before the recovery that are still open. isMarking is
 // true if one has a marker that is written but not yet committed.
-func (x *resolver) openOf(id string) (list []doubted, isMarking bool) {
+func (x *resolver) openOf(id string) (list []unresolvedTxn, isMarking bool) {
 	for _, p := range partitionsOf(x.w.check.newest) {
 		r := x.leading(idOf(p))
 		for _, b := range x.w.check.ledger.open[r.id] {
@@ -137,7 +137,7 @@ func (x *resolver) openOf(id string) (list []doubted, isMarking bool) {
 			t, isOpen := openOf(r, b.producer.ID)
 			isMarking = isMarking || !isOpen
 			if isOpen && t.First == b.at {
-				list = append(list, doubted{t, r, b.work})
+				list = append(list, unresolvedTxn{t, r, b.work})
 			}
 		}
 	}
@@ -149,10 +149,10 @@ func (x *resolver) openOf(id string) (list []doubted, isMarking bool) {
 func (x *resolver) lookAt(d txn.Description) {
 	w := x.w
 	open, isMarking := x.openOf(d.TransactionalID)
-	if x.isWhole && (d.InDoubt || slices.ContainsFunc(open, func(t doubted) bool { return t.Doubt != "" })) {
+	if x.isWhole && (d.InDoubt || slices.ContainsFunc(open, func(t unresolvedTxn) bool { return t.Doubt != "" })) {
 		w.find("IN DOUBT: the survivor had every record, and a transaction waits for an operator: %+v, open: %+v", d, open)
 	}
-	hasOthers := isMarking || slices.ContainsFunc(open, func(t doubted) bool { return t.work.named != d.Transaction })
+	hasOthers := isMarking || slices.ContainsFunc(open, func(t unresolvedTxn) bool { return t.work.named != d.Transaction })
 	for _, t := range open {
 		isOwn := t.work.named == d.Transaction
 		switch {
@@ -227,7 +227,7 @@ func resolving(id string, commit bool) question {
 
 // inquire sends a partition leader's query about an open transaction to the only coordinator that can know it, and
 // applies the response.
-func (x *resolver) inquire(t doubted, action delivery.Action, number int64) {
+func (x *resolver) inquire(t unresolvedTxn, action delivery.Action, number int64) {
 	q := delivery.Question{Partition: t.in.id, Producer: txn.Producer{ID: t.Producer, Epoch: t.Epoch},
 		Number: number, InDoubt: t.Doubt != ""}
 	to := x.coordinatorOf(t.work.id).n
@@ -275,7 +275,7 @@ func (n *node) answerInquiry(each *work, action delivery.Action, q delivery.Ques
 
 // apply carries out on the partition leader what the coordinator's response requires: nothing, marking the
 // transaction as in doubt, or ending it. The next poll sees the result.
-func (t doubted) move(move delivery.Move) {
+func (t unresolvedTxn) move(move delivery.Move) {
 	if move == delivery.Leave {
 		return
 	}

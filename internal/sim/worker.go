@@ -274,7 +274,7 @@ func (k *worker) send(l *line, r dispatching.Request) {
 
 // answered processes a broker's response. `answers` is nil if the connection or the share session has ended.
 func (k *worker) answered(l *line, answers []shared) {
-	doubt := func(index int) {
+	forgetLeader := func(index int) {
 		if index < len(k.leaders) && k.leaders[index] == l.to {
 			k.leaders[index] = nil
 		}
@@ -283,12 +283,12 @@ func (k *worker) answered(l *line, answers []shared) {
 		l.close(0)
 		k.lines = slices.DeleteFunc(k.lines, func(other *line) bool { return other == l })
 		for i := range k.leaders {
-			doubt(i)
+			forgetLeader(i)
 		}
 	}
 	for _, a := range answers {
 		if a.code != kafka.ErrNone {
-			doubt(int(a.id.Partition))
+			forgetLeader(int(a.id.Partition))
 		}
 		if a.ackCode != kafka.ErrNone {
 			l.held = slices.DeleteFunc(l.held, func(h holding) bool { return h.id == a.id })

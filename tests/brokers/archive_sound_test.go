@@ -52,7 +52,7 @@ func (v vault) soundPoint() string {
 func (v vault) verdicts() (letters string) {
 	for _, p := range v.listed() {
 		letters += map[archivecall.Verdict]string{archivecall.Sound: "s", archivecall.Damaged: "d", archivecall.Unread: "u",
-			archivecall.Doubted: "?"}[p.Proof.Verdict]
+			archivecall.VerdictSuspect: "?"}[p.Proof.Verdict]
 	}
 	return letters
 }

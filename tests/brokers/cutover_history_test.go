@@ -47,7 +47,7 @@ func TestHistory_ADeletedCopyIsComparedBeforeItsOffsetsCount(t *testing.T) {
 			wantDoubted := func(want ...bool) {
 				t.Helper()
 				leads, err := s.link().Leads(t.Context(), cutover.Choice{})
-				if err != nil || !slices.EqualFunc(leads, want, func(x cutover.Lead, is bool) bool { return x.Doubted == is }) {
+				if err != nil || !slices.EqualFunc(leads, want, func(x cutover.Lead, is bool) bool { return x.Unverified == is }) {
 					t.Errorf("want the doubts %v: %+v, %v", want, leads, err)
 				}
 			}

@@ -185,7 +185,7 @@ func topicRow(t catalog.Topic, proof *archivecall.Proof) []any {
 		state = "expired"
 	case slices.ContainsFunc(proof.Damage, func(n archivecall.Note) bool { return n.Topic == t.Name }):
 		state = "damaged"
-	case proof.Verdict == archivecall.Doubted || proof.DamageCount > len(proof.Damage):
+	case proof.Verdict == archivecall.VerdictSuspect || proof.DamageCount > len(proof.Damage):
 		state = "may be damaged"
 	}
 	if t.IsPartial() && !t.IsBeingRestored() {

@@ -84,7 +84,7 @@ func (o *create) create(ctx context.Context, l cutover.Link) error {
 		return err
 	}
 	if len(plan.Topics) == 0 {
-		for _, text := range plan.Doubts {
+		for _, text := range plan.PatternWarnings {
 			o.Say("warning: %s", text)
 		}
 		return failure.WithFix(fmt.Errorf("no topic at the source of link %s matches %s", l.Name, cutover.Quoted(o.topics.String())),
@@ -192,7 +192,7 @@ func writeCopyPlan(p *page, plan cutover.CopyPlan) {
 	if plan.Unmatched.Count > 0 {
 		p.Line("The pattern leaves out %s of the source: %s", count(plan.Unmatched.Count, "topic"), plan.Unmatched)
 	}
-	for _, text := range plan.Doubts {
+	for _, text := range plan.PatternWarnings {
 		p.Line("warning: %s", text)
 	}
 	p.Line("Disks: %s.", plan.Room)

@@ -272,7 +272,7 @@ func writeReturningGroups(p *page, plan moveback.Plan, wide bool) {
 		if len(lowered) > 0 {
 			p.Line("group %s is set back at the source, to where it is here: %s", m.Group, positionsText(lowered))
 		}
-		for _, x := range m.Doubted {
+		for _, x := range m.Unverified {
 			p.Line("group %s: %s-%d: offset %d becomes %d, because the source may have other records than the group has read here",
 				m.Group, x.Topic, x.Partition, x.Here, x.There)
 		}

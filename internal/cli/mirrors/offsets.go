@@ -58,8 +58,8 @@ func writeLeads(p *page, leads []cutover.Lead) {
 	}
 	p.Grid([]any{"GROUP", "TOPIC", "PARTITION", "HERE", "SOURCE"}, rows)
 	for _, x := range leads {
-		if x.Doubted {
-			p.Line("%s", doubtText(x))
+		if x.Unverified {
+			p.Line("%s", notExportedText(x))
 		}
 	}
 	if len(running) > 0 {
@@ -68,7 +68,7 @@ func writeLeads(p *page, leads []cutover.Lead) {
 	p.Line("To set them at the source, write each group to a file with --export GROUP, and give that to `group seek --from-file`.")
 }
 
-func doubtText(x cutover.Lead) string {
+func notExportedText(x cutover.Lead) string {
 	return fmt.Sprintf("warning: group %s: %s-%d is not exported, because the source may have other records than the group has read here",
 		x.Group, x.Topic, x.Partition)
 }
@@ -83,11 +83,11 @@ func (r *run) export(group string, leads []cutover.Lead) error {
 		return failure.WithFix(fmt.Errorf("group %q has members here, and reads on", group), "Stop its consumers first.")
 	}
 	for _, x := range leads {
-		if x.Doubted {
-			r.Say("%s", doubtText(x))
+		if x.Unverified {
+			r.Say("%s", notExportedText(x))
 		}
 	}
-	leads = slices.DeleteFunc(leads, func(x cutover.Lead) bool { return x.Doubted })
+	leads = slices.DeleteFunc(leads, func(x cutover.Lead) bool { return x.Unverified })
 	return r.Show(leads, func(p *page, _ bool) {
 		for _, x := range leads {
 			p.Line("%s,%d,%d", x.Topic, x.Partition, x.Here)

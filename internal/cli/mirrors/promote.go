@@ -239,7 +239,7 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	}
 	writeSchemas(p, plan.Schemas)
 	writeSchemaTroubles(p, plan.Schemas)
-	o.writeSchemaDoubt(p, plan)
+	o.warnOfMissingSchemas(p, plan)
 	p.Line("Disks, until retention has caught up: %s.", plan.Room)
 	if plan.Room.IsShort() {
 		p.Line("warning: that does not fit. Add disks, or lower retention.ms after the promotion")
@@ -293,7 +293,7 @@ func (o *promote) writeResult(p *page, plan cutover.PromotionPlan, shown []cutov
 		p.Line("`%s` names what is still written at the source.", cutover.StatusCommand(o.name))
 	}
 	if !o.promotion.Force { // Check again, because the final copy of the schemas ran after the plan was shown.
-		o.writeSchemaDoubt(p, plan)
+		o.warnOfMissingSchemas(p, plan)
 	}
 	writeStaying(p, o.name, plan.Border)
 	if plan.Open && plan.Standby != "" {

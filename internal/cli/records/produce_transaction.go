@@ -156,14 +156,14 @@ func (p *producing) finishTransaction(ctx context.Context, end ending, began tim
 	sent := counts[produce.Acknowledged] + counts[produce.Refused] + counts[produce.UnknownFate] + int64(pending)
 	p.mu.Lock()
 	p.finished = true
-	faults, doubt := p.faults, p.doubt
+	faults, unacknowledged := p.faults, p.doubt
 	p.mu.Unlock()
 	for _, f := range faults {
 		p.app.Talk("refused: %s", whyFenced(f))
 	}
 	p.app.adviseOn(faults)
-	if doubt != "" {
-		p.app.Talk("not acknowledged: %s", whyFenced(doubt))
+	if unacknowledged != "" {
+		p.app.Talk("not acknowledged: %s", whyFenced(unacknowledged))
 	}
 	whole := end.read == nil && !end.interrupted && !end.gaveUp && sent == counts[produce.Acknowledged]
 	if whole && !p.isInterruptedSoon() {

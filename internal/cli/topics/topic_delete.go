@@ -70,7 +70,7 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 	}
 	planned, total := recordsIn(deletions)
 	outlook, note := outlookOf(keeping, unknown, o.now, deletions)
-	if err := o.guardMovedGroups(ctx, names, outlook != final && outlook != doubtful); err != nil {
+	if err := o.guardMovedGroups(ctx, names, outlook != final && outlook != undoUncertain); err != nil {
 		return err
 	}
 	if o.dryRun {
@@ -114,7 +114,7 @@ func lasting(after planner.Deletions, topics []plan.TopicDeletion) []planner.Del
 }
 
 // These end the confirmation prompt of a deletion that cannot be undone, or that may not be undoable.
-const final, doubtful = "cannot be undone", "may be final"
+const final, undoUncertain = "cannot be undone", "may be final"
 
 // undoOutcome says whether a deletion can be undone. The first result ends the confirmation prompt, and `note` is
 // an optional line that gives the reason.
@@ -123,13 +123,13 @@ func outlookOf(keeping planner.Deletions, unknown error, now bool, topics []plan
 	case now, errors.Is(unknown, ops.ErrNoSuchReport):
 		return final, ""
 	case unknown != nil:
-		return doubtful, "The cluster does not tell whether it keeps deleted topics: " + unknown.Error()
+		return undoUncertain, "The cluster does not tell whether it keeps deleted topics: " + unknown.Error()
 	case keeping.KeptForMs == 0:
 		return final, "The deletion is final: " + whyNoneKept
 	}
 	for _, id := range keeping.Crowded {
 		if slices.ContainsFunc(topics, func(t plan.TopicDeletion) bool { return slices.Contains(t.Brokers, int32(id)) }) {
-			return doubtful, fmt.Sprintf("The disk of broker %d is fuller than %s: "+
+			return undoUncertain, fmt.Sprintf("The disk of broker %d is fuller than %s: "+
 				"a deleted topic with records on it may be purged at once.",
 				id, config.PurgeFillKey)
 		}

@@ -19,29 +19,29 @@ import (
 // once their reassignments complete. `wanted` maps topic names to the requested replication factor.
 func intendedTopics(ctx context.Context, a *App, all kadm.TopicDetails, wanted map[string]int) (kadm.TopicDetails, error) {
 	all = maps.Clone(all)
-	var doubtful kadm.TopicsSet
+	var unresolved kadm.TopicsSet
 	for name, n := range wanted {
 		t := all[name]
 		differs := func(p kadm.PartitionDetail) bool { return len(p.Replicas) != n }
 		if n > 0 && (ops.MayMove(t) || slices.ContainsFunc(t.Partitions.Sorted(), differs)) {
-			doubtful.Add(name, t.Partitions.Numbers()...)
+			unresolved.Add(name, t.Partitions.Numbers()...)
 			t.Partitions = maps.Clone(t.Partitions)
 			all[name] = t
 		}
 	}
 	const tries = 5
 	err := errors.New("their replicas keep changing; try again")
-	for try := 0; try < tries && len(doubtful) > 0; try++ {
-		switch failed := learnTargets(ctx, a, doubtful, all); {
+	for try := 0; try < tries && len(unresolved) > 0; try++ {
+		switch failed := learnTargets(ctx, a, unresolved, all); {
 		case errors.Is(failed, kerr.ClusterAuthorizationFailed):
-			assumeMoves(a, doubtful, all, wanted)
+			assumeMoves(a, unresolved, all, wanted)
 			return all, nil
 		case failed != nil:
 			err = failed
 		}
 	}
-	if len(doubtful) > 0 {
-		return nil, fmt.Errorf("find out which partitions of %s are moving: %w", display.SomeNames(doubtful.Topics()), err)
+	if len(unresolved) > 0 {
+		return nil, fmt.Errorf("find out which partitions of %s are moving: %w", display.SomeNames(unresolved.Topics()), err)
 	}
 	return all, nil
 }
@@ -49,13 +49,13 @@ func intendedTopics(ctx context.Context, a *App, all kadm.TopicDetails, wanted m
 // learnTargets stores the target replicas of partitions in `all`, and removes those partitions from `unresolved`. A
 // reassignment may start or end around the moment of listing, so the same broker is asked for the replicas before
 // and after, and an unlisted partition counts only if both agree.
-func learnTargets(ctx context.Context, a *App, doubtful kadm.TopicsSet, all kadm.TopicDetails) error {
+func learnTargets(ctx context.Context, a *App, unresolved kadm.TopicsSet, all kadm.TopicDetails) error {
 	cluster, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, a.Client)
 	if err != nil {
 		return err
 	}
 	broker := a.Client.Broker(int(cluster.ControllerID))
-	before, err := replicasAt(ctx, broker, doubtful.Topics())
+	before, err := replicasAt(ctx, broker, unresolved.Topics())
 	if err != nil {
 		return err
 	}
@@ -63,17 +63,17 @@ func learnTargets(ctx context.Context, a *App, doubtful kadm.TopicsSet, all kadm
 	if err != nil {
 		return err
 	}
-	after, err := replicasAt(ctx, broker, doubtful.Topics())
+	after, err := replicasAt(ctx, broker, unresolved.Topics())
 	if err != nil {
 		return err
 	}
-	doubtful.Each(func(topic string, index int32) {
+	unresolved.Each(func(topic string, index int32) {
 		_, isMoving := moves[topic][index]
 		if now := after[topic][index]; isMoving || len(now) > 0 && slices.Equal(now, before[topic][index]) {
 			p := all[topic].Partitions[index]
 			p.Replicas = moves.Target(topic, index, now)
 			all[topic].Partitions[index] = p
-			doubtful.Delete(topic, index)
+			unresolved.Delete(topic, index)
 		}
 	})
 	return nil
@@ -99,9 +99,9 @@ func replicasAt(ctx context.Context, broker kmsg.Requestor, topics []string) (ma
 
 // assumeMoves guesses the target replicas for a user who may not list reassignments, and so cannot start any
 // either. A partition with more replicas than both the wanted count and its ISR is taken to be in a reassignment.
-func assumeMoves(a *App, doubtful kadm.TopicsSet, all kadm.TopicDetails, wanted map[string]int) {
+func assumeMoves(a *App, unresolved kadm.TopicsSet, all kadm.TopicDetails, wanted map[string]int) {
 	assumed := 0
-	doubtful.Each(func(topic string, index int32) {
+	unresolved.Each(func(topic string, index int32) {
 		if p := all[topic].Partitions[index]; len(p.Replicas) > max(wanted[topic], len(p.ISR)) {
 			p.Replicas = p.Replicas[:wanted[topic]]
 			all[topic].Partitions[index] = p

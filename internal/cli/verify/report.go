@@ -59,10 +59,10 @@ func verdictText(v witness.Verdict, wide bool) string {
 	if len(v.Offsets) > 0 {
 		b.WriteString("\n" + offsetsText(v.Offsets, wide))
 	}
-	if len(v.Doubts)+len(v.Notes) > 0 {
+	if len(v.Unverified)+len(v.Notes) > 0 {
 		b.WriteString("\n")
 	}
-	for _, doubt := range v.Doubts {
+	for _, doubt := range v.Unverified {
 		fmt.Fprintf(&b, "undecided: %s\n", display.Clean(doubt))
 	}
 	for _, note := range v.Notes {

@@ -202,7 +202,7 @@ func obeyed(b *config.Broker, topic map[string]string) (config.Topic, error) {
 		}
 	}
 	_, own := topic[minISRKey]
-	for _, doubt := range b.Doubts() {
+	for _, doubt := range b.InvalidSettings() {
 		if doubt.Err.Key == minISRKey && !own {
 			return settings, doubt.Err
 		}

@@ -43,7 +43,7 @@ type PartitionRange struct {
 	IsRewound bool         `json:"IsRewound"`
 	Witness   meta.Witness `json:"Witness"`
 	// UnverifiedBelow applies to a range that becomes rewound; see meta.LossRanges.UnverifiedBelow.
-	Doubted kafka.Offset `json:"Doubted"`
+	UnverifiedBelow kafka.Offset `json:"Doubted"`
 }
 
 // RangesAtOnce is the maximum number of ranges in one command.
@@ -124,7 +124,7 @@ func (c SettleRanges) decide(d *decision) (Reply, error) {
 				after.Witness = r.Witness
 			}
 		case c.State == meta.RangeRewound:
-			after.Doubted = max(after.Doubted, r.Doubted)
+			after.UnverifiedBelow = max(after.UnverifiedBelow, r.UnverifiedBelow)
 			return after.Rewound()
 		}
 		return after

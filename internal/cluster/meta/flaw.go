@@ -78,11 +78,11 @@ func (f *DamagedObject) Spoils(id PointID) bool {
 
 // MayBeListedBy reports whether the restore point lists or might list the damaged object.
 func (f *DamagedObject) MaySpoil(id PointID) bool {
-	first, until := f.doubts()
+	first, until := f.suspectPoints()
 	return id.Generation == f.In.Generation && first <= id.Number && id.Number < until
 }
 
-func (f *DamagedObject) doubts() (first, until int64) {
+func (f *DamagedObject) suspectPoints() (first, until int64) {
 	const never = 1<<63 - 1
 	switch f.Trace {
 	case Untraced:

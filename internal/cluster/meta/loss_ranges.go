@@ -113,7 +113,7 @@ type LossRanges struct {
 	Witness Witness
 	// UnverifiedBelow is the source offset below which records may have been salvaged before the source last reused
 	// its offsets.
-	Doubted kafka.Offset
+	UnverifiedBelow kafka.Offset
 }
 
 // SentinelRecord identifies one record of the source cluster by offset and digest. The zero value means no record.
@@ -208,7 +208,7 @@ func (l LossRanges) InTopic(id kafka.TopicID) LossRanges {
 	if id == l.Recreated {
 		return l
 	}
-	l.List, l.Recreated, l.Doubted = slices.Clone(l.List), id, 0
+	l.List, l.Recreated, l.UnverifiedBelow = slices.Clone(l.List), id, 0
 	for i, r := range l.List {
 		if r.Cause.IsAtSource() && r.State == RangeOpen {
 			l.List[i].Cause = RangeDeleted
@@ -278,7 +278,7 @@ func (l *LossRanges) body(dst []byte) []byte {
 	dst = bin.AppendUvarint(bin.AppendUUID(dst, l.ID.TopicID), uint32(l.ID.Partition))
 	dst = bin.AppendUvarlong(bin.AppendUUID(dst, l.Recreated), uint64(l.Rewinds))
 	dst = bin.AppendVarlong(bin.AppendUvarlong(dst, uint64(l.Witness.End)), int64(l.Witness.Sum))
-	dst = bin.AppendUvarlong(dst, uint64(l.Doubted))
+	dst = bin.AppendUvarlong(dst, uint64(l.UnverifiedBelow))
 	dst = bin.AppendUvarint(bin.AppendVarlong(dst, int64(l.SavingFrom)), uint32(len(l.List)))
 	for _, r := range l.List {
 		dst = bin.AppendUvarint(bin.AppendUvarint(dst, uint32(r.Cause)), uint32(r.State))
@@ -291,7 +291,7 @@ func (l *LossRanges) body(dst []byte) []byte {
 func decodeLossRanges(r *bin.Reader) *LossRanges {
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID(r.UUID()), Partition: kafka.PartitionIndex(bounded(r, math.MaxInt32))}
 	l := &LossRanges{ID: id, Recreated: kafka.TopicID(r.UUID()), Rewinds: natural(r),
-		Witness: Witness{kafka.Offset(natural(r)), uint64(r.Varlong())}, Doubted: kafka.Offset(natural(r)),
+		Witness: Witness{kafka.Offset(natural(r)), uint64(r.Varlong())}, UnverifiedBelow: kafka.Offset(natural(r)),
 		SavingFrom: kafka.Offset(r.Varlong())}
 	for range count(r, math.MaxInt32, 6) {
 		x := LossRange{Cause: RangeCause(bounded(r, math.MaxUint8)), State: RangeState(bounded(r, uint32(RangeRewound))),

@@ -71,7 +71,7 @@ func (i *Image) Walk(kind WalkKind) Walk {
 
 // Verification tells which restore points of the current archive generation are verified or damaged, based on the
 // known damaged objects.
-type Soundness struct{ damaged, doubted spans }
+type Soundness struct{ damaged, suspect spans }
 
 // Verification computes which restore points are affected by damaged objects. Its cost grows with the number of
 // damaged objects.
@@ -80,18 +80,18 @@ func (i *Image) Soundness() (s Soundness) {
 		if f.In.Generation != i.Archive().Generation {
 			continue
 		}
-		first, until := f.doubts()
-		s.doubted = append(s.doubted, span{first, until})
+		first, until := f.suspectPoints()
+		s.suspect = append(s.suspect, span{first, until})
 		if f.DamageKey != DamageOverflow {
 			s.damaged = append(s.damaged, span{f.First, f.Until})
 		}
 	}
-	return Soundness{s.damaged.joined(), s.doubted.joined()}
+	return Soundness{s.damaged.joined(), s.suspect.joined()}
 }
 
 // IsVerified reports whether all objects of the restore point were read back, and no object that the point might
 // list has been found damaged.
-func (s Soundness) IsSound(p *Point) bool { return p.Read != 0 && !s.doubted.has(p.ID.Number) }
+func (s Soundness) IsSound(p *Point) bool { return p.Read != 0 && !s.suspect.has(p.ID.Number) }
 
 // IsDamaged reports whether the restore point is known to list a damaged object.
 func (s Soundness) IsDamaged(p *Point) bool { return s.damaged.has(p.ID.Number) }

@@ -47,7 +47,7 @@ func (d Drop) Damaged(disks map[kafka.BrokerID]*Disk) (damaged []kafka.BrokerID,
 			continue
 		}
 		isKnown = true
-		if slices.Contains(disk.Corrupt, d.ID) || slices.Contains(disk.Doubted, d.ID) {
+		if slices.Contains(disk.Corrupt, d.ID) || slices.Contains(disk.Unverified, d.ID) {
 			damaged = append(damaged, id)
 		}
 	}

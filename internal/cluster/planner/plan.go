@@ -47,7 +47,7 @@ type Disk struct {
 	Corrupt []kafka.TopicIDPartition `json:"Corrupt"`
 	// Unverified lists the partitions that may be damaged: the log cannot be opened, or it was corrupt before the
 	// broker started and has not been read again. It is set only if replica sizes were requested.
-	Doubted []kafka.TopicIDPartition `json:"Doubted,omitempty"`
+	Unverified []kafka.TopicIDPartition `json:"Doubted,omitempty"`
 	// RetainedReplicas lists the partitions whose replica was removed from this broker, but whose files the broker
 	// still retains.
 	RetainedReplicas []kafka.TopicIDPartition `json:"Spares,omitempty"`

@@ -26,8 +26,8 @@ func Of(file *config.Broker, self kafka.BrokerID, image *meta.Image, t *meta.Top
 //
 // A mirror has no retention of its own, and follows its source's log start offset. On a standby, `retention.groups`
 // is ignored, because it names groups of the source cluster.
-func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.Doubt) {
-	settings, doubts := b.TopicInForce(t.Configs)
+func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.InvalidSetting) {
+	settings, invalid := b.TopicInForce(t.Configs)
 	if t.IsHeld() {
 		// The invalid settings are the same as above.
 		held, _ := b.Holding("the topic is deleted, or was lately").TopicInForce(t.Configs)
@@ -47,7 +47,7 @@ func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.Doubt) {
 	if t.Mirror.IsStandby() {
 		settings.Groups = ""
 	}
-	return settings, doubts
+	return settings, invalid
 }
 
 // Settings returns the effective configuration of the broker `self`, given its configuration file and the metadata

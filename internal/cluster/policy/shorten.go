@@ -172,7 +172,7 @@ func defaultsOf(b *config.Broker) map[string]string {
 			values[d.Key.Name] = *d.Value
 		}
 	}
-	for _, d := range b.Doubts() {
+	for _, d := range b.InvalidSettings() {
 		values["doubt of "+d.Err.Key] = ""
 	}
 	return values

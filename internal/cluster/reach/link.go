@@ -15,7 +15,7 @@ type State int8
 const (
 	Sound State = 0
 	// Unverified means that the link has not been probed yet, or that its last probe failed or is overdue.
-	Doubtful State = 1
+	Unverified State = 1
 	// NoConnection means that the broker Link.From cannot open a new connection to Link.To.
 	NoConnection State = 2
 	// LosesLargePackets means that small messages get through, but large messages from Link.From do not arrive at
@@ -30,7 +30,7 @@ var stateNames = [...]string{"sound", "doubtful", "no-connection", "loses-large-
 
 // IsBroken reports whether the state is neither Healthy nor Unverified. That includes states that this version does
 // not know.
-func (s State) IsBroken() bool { return s != Sound && s != Doubtful }
+func (s State) IsBroken() bool { return s != Sound && s != Unverified }
 
 // String returns the state's name, as used in JSON and in metrics.
 func (s State) String() string {

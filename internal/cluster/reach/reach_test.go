@@ -72,7 +72,7 @@ func TestTracker_ASuspicionIsFollowedUp(t *testing.T) {
 	w.faults[70] = reach.LosesLargePackets
 	w.Suspect(70, w.now)
 	w.pass(3)
-	w.want(t, reach.Link{From: 1, To: 70, State: reach.Doubtful})
+	w.want(t, reach.Link{From: 1, To: 70, State: reach.Unverified})
 	w.pass(1)
 	w.want(t, reach.Link{From: 1, To: 70, State: reach.LosesLargePackets})
 	clear(w.faults)
@@ -114,7 +114,7 @@ func TestTracker_OneFailureBreaksNothing(t *testing.T) {
 	p := w.Due(w.now)[0]
 	w.now = w.now.Add(time.Hour)
 	w.Told(p, reach.Result{Link: reach.Link{From: 1, To: 2, State: reach.NoConnection}}, w.now)
-	w.want(t, reach.Link{From: 1, To: 2, State: reach.Doubtful})
+	w.want(t, reach.Link{From: 1, To: 2, State: reach.Unverified})
 }
 
 // What the other end says counts here, and is not said back: each would keep the other's fault alive.
@@ -151,7 +151,7 @@ func TestTracker_ANewIncarnationIsNotKnown(t *testing.T) {
 	old := w.Due(w.now)[0]
 	w.Meet([]reach.Member{{ID: 2, Epoch: 7}})
 	w.Told(old, reach.Result{}, w.now)
-	w.want(t, reach.Link{From: 1, To: 2, State: reach.Doubtful})
+	w.want(t, reach.Link{From: 1, To: 2, State: reach.Unverified})
 }
 
 // TestBroken_ConnectedIsTheLargest, in every network of five brokers.

@@ -182,7 +182,7 @@ func (t *Tracker) Own(id kafka.BrokerID, now time.Time) Link {
 	if w := t.find(id); w != nil {
 		return w.own(t.self, now)
 	}
-	return Link{From: t.self, To: id, State: Doubtful}
+	return Link{From: t.self, To: id, State: Unverified}
 }
 
 // Links returns the links to report, broken links first: every link that is not Healthy, and every link to a fenced
@@ -237,7 +237,7 @@ func (w *watch) own(self kafka.BrokerID, now time.Time) Link {
 	case w.lossy.State.IsBroken():
 		return w.lossy
 	case w.passed.IsZero(), w.failures > 0, overdue:
-		return Link{From: self, To: w.ID, State: Doubtful}
+		return Link{From: self, To: w.ID, State: Unverified}
 	}
 	return Link{From: self, To: w.ID}
 }

@@ -31,21 +31,21 @@ func Assess(c Cluster) Report {
 
 // marginAccumulator combines the margins of all topics into the cluster's Margin, which is their minimum.
 type margins struct {
-	least    Margin
-	topics   int
-	doubtful bool
+	least     Margin
+	topics    int
+	uncertain bool
 }
 
 func newMargins() margins { return margins{least: Margin{ToLoss: math.MaxInt, ToStop: math.MaxInt}} }
 
-func (m *margins) add(least Margin, doubtful bool) {
+func (m *margins) add(least Margin, uncertain bool) {
 	m.least.ToLoss, m.least.ToStop = min(m.least.ToLoss, least.ToLoss), min(m.least.ToStop, least.ToStop)
 	m.topics++
-	m.doubtful = m.doubtful || doubtful
+	m.uncertain = m.uncertain || uncertain
 }
 
 func (m *margins) of(a *assessment) Margin {
-	least, doubtful := m.least, m.doubtful || len(a.unknown) > 0
+	least, doubtful := m.least, m.uncertain || len(a.unknown) > 0
 	if m.topics == 0 && a.majority != nil {
 		least.ToStop = a.majority.Count
 	}
@@ -56,9 +56,9 @@ func (m *margins) of(a *assessment) Margin {
 
 // WithUncertainty returns the margin to report. If `uncertain` is true, counts above 1 become NotKnown, because the
 // missing information could lower them. A count of 0 or 1 stays, since that failure is known to be enough.
-func (m Margin) Settled(doubtful bool) Margin {
+func (m Margin) Settled(uncertain bool) Margin {
 	settle := func(n int) int {
-		if n == math.MaxInt || doubtful && n > 1 {
+		if n == math.MaxInt || uncertain && n > 1 {
 			return NotKnown
 		}
 		return n
@@ -115,14 +115,14 @@ func newAssessment(c Cluster) *assessment {
 		a.places = append(a.places, p)
 	}
 	a.ofAll = append(a.ofAll, c.OfBackups...)
-	a.doubtPlaces()
+	a.noteUnknownDomains()
 	a.judgeVoters(c.NoController)
 	return a
 }
 
 // noteUnknownDomains records as unknown the members whose host or rack is missing, since it is unclear which other
 // members would fail together with them.
-func (a *assessment) doubtPlaces() {
+func (a *assessment) noteUnknownDomains() {
 	if ids := a.members.where(func(m Member) bool { return m.Host == "" && !m.Down }); len(ids) > 0 {
 		a.unknown = append(a.unknown, "the host of "+brokers(ids, "and")+" is not known")
 	}
@@ -199,8 +199,8 @@ func (a *assessment) judge(p Partition, how acking) *shape {
 		s.least.ToLoss = max(1, len(a.members.running(s.loses[0].Of)))
 	}
 	for _, id := range sorted(p.Replicas) {
-		if m := a.members[id]; m.Doubt != "" && !m.Down {
-			s.unknown = append(s.unknown, fmt.Sprintf("broker %d cannot be counted on: %s", id, m.Doubt))
+		if m := a.members[id]; m.Unreliable != "" && !m.Down {
+			s.unknown = append(s.unknown, fmt.Sprintf("broker %d cannot be counted on: %s", id, m.Unreliable))
 		}
 	}
 	return s

@@ -43,7 +43,7 @@ type Member struct {
 	Temporary bool
 	// Unreliable explains why the member cannot be relied on although it is running, for example "it does not
 	// answer". It is empty otherwise.
-	Doubt string
+	Unreliable string
 }
 
 // Topic describes a topic with its effective settings, its partitions and its clients.

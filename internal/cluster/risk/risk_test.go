@@ -118,8 +118,10 @@ func TestAssess_WhatIsNotKnownIsNotSafe(t *testing.T) {
 		"partitions": func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) { t.Partitions = nil },
 		"host":       func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Members[1].Host = "" },
 		"rack":       func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Members[1].Rack = "x" },
-		"broker":     func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Members[1].Doubt = "it does not answer" },
-		"answer":     func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Unknown = []string{"no answer"} },
+		"broker": func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) {
+			c.Members[1].Unreliable = "it does not answer"
+		},
+		"answer": func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Unknown = []string{"no answer"} },
 		"voters": func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) {
 			c.Members[0].Votes, c.Members[1].Votes, c.Members[2].Votes = false, false, false
 		},

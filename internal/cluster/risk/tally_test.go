@@ -35,7 +35,7 @@ func anyCluster(dice *rand.Rand) risk.Cluster {
 		m := &c.Members[i]
 		m.Down, m.Temporary = rarely(), rarely()
 		if rarely() {
-			m.Doubt = "it does not answer"
+			m.Unreliable = "it does not answer"
 		}
 		if rarely() && i > 0 {
 			c.Broken = c.Broken.With(reach.PairOf(m.ID, m.ID-1))

@@ -33,8 +33,8 @@ func (a *assessment) judgeVoters(noController bool) {
 	}
 	a.majority = &Failure{Count: len(up) - need + 1, Of: up}
 	for _, id := range up {
-		if m := a.members[id]; m.Doubt != "" && m.OnlyController {
-			a.unknown = append(a.unknown, fmt.Sprintf("controller %d cannot be counted on: %s", id, m.Doubt))
+		if m := a.members[id]; m.Unreliable != "" && m.OnlyController {
+			a.unknown = append(a.unknown, fmt.Sprintf("controller %d cannot be counted on: %s", id, m.Unreliable))
 		}
 	}
 	if linked := a.overLinks(*a.majority, need); !linked.equals(*a.majority) {

@@ -61,20 +61,20 @@ type effect struct {
 	fitness Fitness
 	// unreliable is true if the broker may lack records that it should have according to the metadata, or may
 	// accept no more.
-	doubt bool
+	unreliable bool
 }
 
 var effects = map[Cause]effect{
-	NotServing:    {fitness: Joining, doubt: true},
-	NotAdmitted:   {fitness: Joining, doubt: true},
+	NotServing:    {fitness: Joining, unreliable: true},
+	NotAdmitted:   {fitness: Joining, unreliable: true},
 	WaitsToStop:   {fitness: Leaving},
 	CutOff:        {}, // A cut-off broker is evaluated by its broken links instead.
-	StorageFailed: {fitness: Unwritable, doubt: true},
-	DiskFull:      {fitness: Unwritable, doubt: true},
-	DiskHangs:     {fitness: Unwritable, doubt: true},
-	LogsClosed:    {doubt: true},
-	CorruptData:   {doubt: true},
-	Diverged:      {doubt: true},
+	StorageFailed: {fitness: Unwritable, unreliable: true},
+	DiskFull:      {fitness: Unwritable, unreliable: true},
+	DiskHangs:     {fitness: Unwritable, unreliable: true},
+	LogsClosed:    {unreliable: true},
+	CorruptData:   {unreliable: true},
+	Diverged:      {unreliable: true},
 }
 
 // causeByCheckName maps the name of each check that can fail in only one way to its Cause. Older brokers send only
@@ -121,9 +121,9 @@ func (b Broker) Has(cause Cause) bool {
 
 // WhyUnreliable returns the reason why the broker's replicas may not be in the state that the metadata shows, or ""
 // if there is none.
-func (b Broker) Doubt() string {
+func (b Broker) WhyUnreliable() string {
 	for _, c := range b.Checks {
-		if effects[c.Found()].doubt {
+		if effects[c.Found()].unreliable {
 			return c.Reason
 		}
 	}

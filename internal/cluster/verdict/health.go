@@ -68,7 +68,7 @@ func (c *Cluster) Judge() Health {
 // checkStoppable adds a problem for each reason why some member may not be stopped. Each reason is reported once,
 // for the first member that it applies to.
 func (h *Health) nextStop(c *Cluster) {
-	said, sure := map[string]bool{}, c.withoutDoubts()
+	said, sure := map[string]bool{}, c.withoutUnverifiedLinks()
 	for _, b := range c.Brokers {
 		for _, reason := range sure.Replace(b.ID).Reasons {
 			if !said[reason] {

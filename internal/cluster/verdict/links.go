@@ -37,11 +37,11 @@ func (c *Cluster) BrokenLinks() (list []reach.Link) {
 
 // withoutUnverifiedLinks returns a copy of the cluster without the link reports that are merely unverified, such as
 // by a late probe. A network with some packet loss always has such a link.
-func (c *Cluster) withoutDoubts() *Cluster {
+func (c *Cluster) withoutUnverifiedLinks() *Cluster {
 	sure := *c
 	sure.Brokers = slices.Clone(c.Brokers)
 	for i, b := range sure.Brokers {
-		sure.Brokers[i].Links = slices.DeleteFunc(slices.Clone(b.Links), func(l reach.Link) bool { return l.State == reach.Doubtful })
+		sure.Brokers[i].Links = slices.DeleteFunc(slices.Clone(b.Links), func(l reach.Link) bool { return l.State == reach.Unverified })
 	}
 	return &sure
 }

@@ -13,11 +13,11 @@ import (
 
 // Policy returns checks about invalid or contradictory settings, suspended deletion, and defaults on which the
 // brokers disagree. An invalid setting is a problem, and the others are warnings.
-func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.TopicID][]config.Doubt) (list []Check) {
-	for _, d := range settings.Doubts() {
+func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.TopicID][]config.InvalidSetting) (list []Check) {
+	for _, d := range settings.InvalidSettings() {
 		list = append(list, Check{Name: "invalid setting", OK: true, Damage: true, Reason: d.String()})
 	}
-	invalid, contradicting := map[string]config.Doubt{}, map[string]config.Doubt{}
+	invalid, contradicting := map[string]config.InvalidSetting{}, map[string]config.InvalidSetting{}
 	for id, doubts := range ofTopics {
 		switch t := image.Served().TopicByID(id); {
 		case t == nil:
@@ -28,10 +28,10 @@ func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.Topic
 		}
 	}
 	if len(invalid) > 0 {
-		list = append(list, Check{Name: "invalid setting", OK: true, Damage: true, Reason: firstDoubt(invalid)})
+		list = append(list, Check{Name: "invalid setting", OK: true, Damage: true, Reason: describeInvalid(invalid)})
 	}
 	if len(contradicting) > 0 {
-		list = append(list, Check{Name: "contradicting settings", OK: true, Reason: firstDoubt(contradicting)})
+		list = append(list, Check{Name: "contradicting settings", OK: true, Reason: describeInvalid(contradicting)})
 	}
 	if why := settings.Held(); why != "" {
 		c := Check{Name: "deletion", OK: true, Reason: "retention, compaction and the expiry of offsets are paused: " + why}
@@ -51,7 +51,7 @@ func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.Topic
 
 // describeInvalid returns a message that lists the topics with bad settings, and explains the error of the first
 // topic.
-func firstDoubt(byTopic map[string]config.Doubt) string {
+func describeInvalid(byTopic map[string]config.InvalidSetting) string {
 	names := slices.Sorted(maps.Keys(byTopic))
 	if len(names) == 1 {
 		return fmt.Sprintf("topic %s: %s", names[0], byTopic[names[0]])

@@ -17,9 +17,9 @@ const setBack = KeepEvery + apart
 // floor is a time that the cluster is known to have reached, and serves to detect a clock that was set back. It
 // advances with the monotonic clock.
 type floor struct {
-	reached kafka.Timestamp
-	at      time.Time
-	doubted time.Time // belowSince is when the cluster time fell below the floor, or zero if it is not below.
+	reached    kafka.Timestamp
+	at         time.Time
+	belowSince time.Time // belowSince is when the cluster time fell below the floor, or zero if it is not below.
 }
 
 // lift returns `t`, or the floor's current value if `t` is more than setBackTolerance below it. A nil floor always
@@ -84,16 +84,16 @@ func (c *Clock) Keep() (kafka.Timestamp, error) {
 	next := floor{reached: old.lift(judged, now), at: now}
 	switch {
 	case next.reached == judged:
-	case old.doubted.IsZero():
-		next.doubted = now
-	case now.Sub(old.doubted) < clock.LeapTrust:
-		next.doubted = old.doubted
+	case old.belowSince.IsZero():
+		next.belowSince = now
+	case now.Sub(old.belowSince) < clock.LeapTrust:
+		next.belowSince = old.belowSince
 	default:
 		next.reached = judged
 	}
 	c.floor.Store(&next)
 	// Restore adds CheckpointInterval, so subtract it here. Otherwise every restart would raise the floor further.
-	if !next.doubted.IsZero() {
+	if !next.belowSince.IsZero() {
 		return next.reached - millis(KeepEvery), nil
 	}
 	return next.reached, nil

@@ -41,7 +41,7 @@ func rowOf(p archivecall.Listed, ago func(kafka.Timestamp) string) pointRow {
 	switch {
 	case p.Proof != nil && len(p.Proof.Damage) > 0:
 		row.Tone, row.Damage = "bad", backups.DamageText(p.Proof.Damage, p.Proof.DamageCount)
-	case !p.IsComplete(), p.Proof != nil && (p.Proof.Verdict == archivecall.Doubted || p.Proof.Verdict == archivecall.Outlived):
+	case !p.IsComplete(), p.Proof != nil && (p.Proof.Verdict == archivecall.VerdictSuspect || p.Proof.Verdict == archivecall.Outlived):
 		row.Tone = "warn"
 	}
 	return row

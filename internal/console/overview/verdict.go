@@ -133,7 +133,7 @@ func risksOfLarge(ctx context.Context, r *console.Request, h health.Health) risk
 	}
 	doubtful := len(h.Seen.Unanswered) > 0 // The metadata does not reflect problems that brokers detect locally.
 	for _, b := range h.Seen.Brokers {
-		doubtful = doubtful || !b.Fenced && b.Doubt() != ""
+		doubtful = doubtful || !b.Fenced && b.WhyUnreliable() != ""
 	}
 	report.Margin = m.Settled(doubtful)
 	return report

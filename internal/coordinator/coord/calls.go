@@ -98,7 +98,7 @@ func (c *Coordinator) DeleteGroup(w *purgatory.Waiter, name string) *Ticket {
 // COORDINATOR_LOAD_IN_PROGRESS.
 func (c *Coordinator) Fetch(w *purgatory.Waiter, from string, q wire.OffsetFetchRequestGroup, requireStable, current bool) *Ticket {
 	return host.Read(c.shardOf(q.Group), w, func(m *groups) group.Read[wire.OffsetFetchResponseGroup] {
-		if !current && m.IsInDoubt(q) {
+		if !current && m.NeedsCurrentMetadata(q) {
 			refusal := wire.OffsetFetchResponseGroup{Group: q.Group, ErrorCode: int16(kafka.ErrCoordinatorLoadInProgress)}
 			return group.Read[wire.OffsetFetchResponseGroup]{Value: refusal}
 		}
@@ -108,7 +108,7 @@ func (c *Coordinator) Fetch(w *purgatory.Waiter, from string, q wire.OffsetFetch
 
 // IsInDoubt reports whether Fetch needs current metadata, because a topic of the group may have been undeleted.
 func (c *Coordinator) IsInDoubt(q wire.OffsetFetchRequestGroup) (doubt bool) {
-	c.shardOf(q.Group).Look(func(m *groups) { doubt = m.IsInDoubt(q) })
+	c.shardOf(q.Group).Look(func(m *groups) { doubt = m.NeedsCurrentMetadata(q) })
 	return doubt
 }
 

@@ -15,7 +15,7 @@ import (
 
 // maxChecksPerShard limits how many truncation checks one shard contributes to one round of requests to the
 // partition leaders.
-const doubtsAtOnce = 2000
+const maxChecksPerShard = 2000
 
 // logsView implements group.Logs for one metadata image. Package group uses the view to find committed offsets
 // whose log may have been truncated.
@@ -143,7 +143,7 @@ func (c *cuts) follow(l *logs) {
 
 // TruncationChecks returns the truncation checks that the named group's committed offsets need in the given
 // partitions.
-func (c *Coordinator) Doubts(name string, partitions iter.Seq[kafka.TopicIDPartition]) (doubts []group.Doubt) {
+func (c *Coordinator) TruncationChecks(name string, partitions iter.Seq[kafka.TopicIDPartition]) (doubts []group.TruncationCheck) {
 	l := c.currentLogs()
 	if l == nil {
 		return nil
@@ -157,21 +157,21 @@ func (c *Coordinator) Doubts(name string, partitions iter.Seq[kafka.TopicIDParti
 		}
 	}
 	if len(suspects) > 0 {
-		c.shardOf(name).Look(func(m *groups) { doubts = m.Doubts(name, suspects) })
+		c.shardOf(name).Look(func(m *groups) { doubts = m.TruncationChecks(name, suspects) })
 	}
 	return doubts
 }
 
 // GroupTruncationChecks returns the truncation checks that the named group's committed offsets need in any
 // partition.
-func (c *Coordinator) DoubtsOfGroup(name string) (doubts []group.Doubt) {
-	c.shardOf(name).Look(func(m *groups) { doubts = m.DoubtsOfGroup(name) })
+func (c *Coordinator) GroupTruncationChecks(name string) (doubts []group.TruncationCheck) {
+	c.shardOf(name).Look(func(m *groups) { doubts = m.GroupTruncationChecks(name) })
 	return doubts
 }
 
 // AllTruncationChecks returns a limited batch of the truncation checks that the groups on this broker need. The
 // result is empty only if no check is needed. Only one goroutine may call this method.
-func (c *Coordinator) AllDoubts() (doubts []group.Doubt) {
+func (c *Coordinator) AllTruncationChecks() (doubts []group.TruncationCheck) {
 	l := c.currentLogs()
 	if l == nil {
 		return nil
@@ -185,7 +185,7 @@ func (c *Coordinator) AllDoubts() (doubts []group.Doubt) {
 			if m.checked == c.cuts.fingerprint {
 				return
 			}
-			found := m.AllDoubts(doubtsAtOnce)
+			found := m.AllTruncationChecks(maxChecksPerShard)
 			if len(found) == 0 {
 				m.checked = c.cuts.fingerprint
 			}

@@ -128,9 +128,9 @@ func (c *Coordinator) Unbegun() (all []share.State) {
 
 // UnverifiedShares returns the share-partitions whose log may have been truncated since their state was stored. The
 // entries only identify the group and the partition.
-func (c *Coordinator) DoubtedShares() (all []share.State) {
+func (c *Coordinator) UnverifiedShares() (all []share.State) {
 	for _, s := range c.host.Shards() {
-		s.Look(func(m *groups) { all = append(all, m.Shares().Doubted()...) })
+		s.Look(func(m *groups) { all = append(all, m.Shares().Unverified()...) })
 	}
 	return all
 }

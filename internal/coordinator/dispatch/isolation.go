@@ -44,7 +44,7 @@ func (t *term) wanted(diet queue.Diet) queue.Range {
 // stopBeforeAborted shortens the result of a read_committed read so that it ends before the first aborted batch,
 // and requests a new settings lease. It does so only for read_uncommitted groups, which must not skip aborted
 // records merely because the lease has expired.
-func (t *term) keepDoubtful(got *batches) {
+func (t *term) stopBeforeAborted(got *batches) {
 	if got.firstAborted == kafka.NoOffset || t.settings().ReadCommitted {
 		return
 	}

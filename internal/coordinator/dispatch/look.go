@@ -222,7 +222,7 @@ func (l *looking) acquire(s *seat, a queue.Appetite, wanted queue.Range) (kafka.
 		return 0, kafka.ErrNone
 	}
 	t.reader.saw(&got)
-	t.keepDoubtful(&got)
+	t.stopBeforeAborted(&got)
 	if !ask.committed && !t.readsUncommitted() || !l.offer(s, a, &got) {
 		l.wake()
 		return 0, kafka.ErrNone

@@ -58,7 +58,7 @@ const (
 // backups copy only stored states, and a log forgets a truncation once its start offset has passed it.
 func (d *Dispatcher) runBeginnings(ctx context.Context) {
 	for pause := beginFirst; clock.Wait(ctx, d.o.Clock, pause, d.o.Groups.MayBeUnbegun()); {
-		unbegun := append(d.o.Groups.Unbegun(), d.o.Groups.DoubtedShares()...)
+		unbegun := append(d.o.Groups.Unbegun(), d.o.Groups.UnverifiedShares()...)
 		switch d.Measure(ctx, unbegun); {
 		case len(unbegun) == 0:
 			pause = idleWake

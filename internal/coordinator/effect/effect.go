@@ -102,8 +102,8 @@ type Moment struct {
 	Wall kafka.Timestamp
 	// UntrustedTime is how far Wall is ahead of the time that can be trusted for expiry. Subtract it from Wall
 	// before computing an age.
-	Doubted kafka.Timestamp
-	Room    Room
+	UntrustedTime kafka.Timestamp
+	Room          Room
 	// Current is true if the local metadata is at least as recent as everything that was loaded from the log. Until
 	// then, a topic that the metadata lacks may be new rather than deleted.
 	Current bool

@@ -66,7 +66,7 @@ func (l Log) mayBeInherited(c committed) bool {
 
 // shareNeedsCheck reports whether the log may have been truncated since a share-partition's state was stored in the
 // leader epoch `stored`.
-func (l Log) doubtsQueue(stored kafka.LeaderEpoch) bool {
+func (l Log) shareNeedsCheck(stored kafka.LeaderEpoch) bool {
 	return stored < l.RecoveredIn || (l.IsVolatile || l.OpenedAt > 0) && stored < l.readable()
 }
 
@@ -89,7 +89,7 @@ func (l Log) readable() kafka.LeaderEpoch {
 
 // needsCheck reports whether the log may have been truncated since the offset c was committed. It also returns the
 // leader epoch to check: the newest epoch whose records the consumer can have read before the commit.
-func (l Log) doubts(c committed) (meant kafka.LeaderEpoch, doubted bool) {
+func (l Log) needsCheck(c committed) (meant kafka.LeaderEpoch, doubted bool) {
 	meant = kafka.LeaderEpoch(c.logEpoch.value())
 	switch {
 	case c.offset < 0:
@@ -108,7 +108,7 @@ func (l Log) doubts(c committed) (meant kafka.LeaderEpoch, doubted bool) {
 
 // TruncationCheck asks a partition's leader where the leader epoch OffsetEpoch ends, in order to verify a group's
 // committed offset. CurrentEpoch is the epoch of the leader that is asked.
-type Doubt struct {
+type TruncationCheck struct {
 	Group          string
 	ID             kafka.TopicIDPartition
 	Meant, Current kafka.LeaderEpoch
@@ -117,7 +117,7 @@ type Doubt struct {
 // TruncationResult is the leader's reply to a TruncationCheck. End is the offset at which the committed offset's
 // leader epoch ends in the leader's log.
 type Cut struct {
-	Doubt
+	TruncationCheck
 	End kafka.Offset
 	// Start is the log start offset, read no earlier than End. Start is needed because a log forgets the ends of
 	// leader epochs below its start offset.
@@ -155,19 +155,19 @@ func (g *group) stored(id kafka.TopicIDPartition) (c committed, there bool) {
 
 // needsCheckIn applies Log.needsCheck to the group's committed offset for the partition `id`. It returns false if
 // the group has no offset there.
-func (g *group) doubtedIn(log Log, id kafka.TopicIDPartition) (meant kafka.LeaderEpoch, doubted bool) {
+func (g *group) needsCheckIn(log Log, id kafka.TopicIDPartition) (meant kafka.LeaderEpoch, doubted bool) {
 	if !log.MayBeCut() {
 		return 0, false
 	}
 	if c, there := g.stored(id); there {
-		return log.doubts(c)
+		return log.needsCheck(c)
 	}
 	return 0, false
 }
 
-func (m *Machine) isDoubted(g *group, id kafka.TopicIDPartition) bool {
+func (m *Machine) isUnverified(g *group, id kafka.TopicIDPartition) bool {
 	log, _ := m.logOf(id)
-	_, doubted := g.doubtedIn(log, id)
+	_, doubted := g.needsCheckIn(log, id)
 	return doubted
 }
 
@@ -180,7 +180,7 @@ func (m *Machine) logEpochOf(g *group, conn string, e *offsetEntry) (epoch optio
 	if !known {
 		return epoch
 	}
-	if meant, doubted := g.doubtedIn(log, id); doubted {
+	if meant, doubted := g.needsCheckIn(log, id); doubted {
 		return some(meant)
 	}
 	if m.isFirstCommitAcross(g, conn, log, e) {
@@ -215,11 +215,11 @@ func (g *group) ranThroughLoss(log Log, id kafka.TopicIDPartition) bool {
 
 // withholdUnverified replaces each offset that still needs a truncation check with UNSTABLE_OFFSET_COMMIT in an
 // OffsetFetch response, so that the consumer retries.
-func (m *Machine) withholdDoubted(g *group, topics []wire.OffsetFetchResponseGroupTopic) {
+func (m *Machine) withholdUnverified(g *group, topics []wire.OffsetFetchResponseGroupTopic) {
 	for _, t := range topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
-			if p.Offset >= 0 && m.isDoubted(g, kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}) {
+			if p.Offset >= 0 && m.isUnverified(g, kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}) {
 				p.Offset, p.LeaderEpoch = int64(kafka.NoOffset), int32(kafka.NoLeaderEpoch)
 				p.ErrorCode = int16(kafka.ErrUnstableOffsetCommit)
 			}
@@ -229,7 +229,7 @@ func (m *Machine) withholdDoubted(g *group, topics []wire.OffsetFetchResponseGro
 
 // TruncationChecks returns the truncation checks that the named group's committed and pending offsets need in the
 // given partitions. Partitions without a leader are omitted.
-func (m *Machine) Doubts(name string, partitions []kafka.TopicIDPartition) (doubts []Doubt) {
+func (m *Machine) TruncationChecks(name string, partitions []kafka.TopicIDPartition) (doubts []TruncationCheck) {
 	g := m.groups[name]
 	if g == nil {
 		return nil
@@ -237,17 +237,17 @@ func (m *Machine) Doubts(name string, partitions []kafka.TopicIDPartition) (doub
 	seen := map[kafka.TopicPartition]bool{}
 	for _, id := range partitions {
 		if key, found := g.find(id.TopicID, id.Partition); found && !seen[key] {
-			seen[key], doubts = true, m.appendDoubts(doubts, g, key)
+			seen[key], doubts = true, m.appendChecks(doubts, g, key)
 		}
 	}
 	return doubts
 }
 
 // GroupTruncationChecks returns the truncation checks that the named group's offsets need in any partition.
-func (m *Machine) DoubtsOfGroup(name string) (doubts []Doubt) {
+func (m *Machine) GroupTruncationChecks(name string) (doubts []TruncationCheck) {
 	if g := m.groups[name]; g != nil && m.logs() != nil {
 		for _, key := range g.keys() {
-			doubts = m.appendDoubts(doubts, g, key)
+			doubts = m.appendChecks(doubts, g, key)
 		}
 	}
 	return doubts
@@ -255,22 +255,22 @@ func (m *Machine) DoubtsOfGroup(name string) (doubts []Doubt) {
 
 // AllTruncationChecks collects the truncation checks of one group after another, and stops once it has at least
 // `enough` checks.
-func (m *Machine) AllDoubts(enough int) (doubts []Doubt) {
+func (m *Machine) AllTruncationChecks(enough int) (doubts []TruncationCheck) {
 	for _, name := range m.names() {
-		if doubts = append(doubts, m.DoubtsOfGroup(name)...); len(doubts) >= enough {
+		if doubts = append(doubts, m.GroupTruncationChecks(name)...); len(doubts) >= enough {
 			break
 		}
 	}
 	return doubts
 }
 
-func (m *Machine) appendDoubts(doubts []Doubt, g *group, key kafka.TopicPartition) []Doubt {
+func (m *Machine) appendChecks(doubts []TruncationCheck, g *group, key kafka.TopicPartition) []TruncationCheck {
 	first := len(doubts)
 	g.offsets[key.Topic].each(key.Partition, func(c committed) {
 		id := kafka.TopicIDPartition{TopicID: c.topicID, Partition: key.Partition}
 		log, _ := m.logOf(id)
-		meant, doubted := log.doubts(c)
-		if d := (Doubt{g.name, id, meant, log.Epoch}); doubted && log.IsLed && !slices.Contains(doubts[first:], d) {
+		meant, doubted := log.needsCheck(c)
+		if d := (TruncationCheck{g.name, id, meant, log.Epoch}); doubted && log.IsLed && !slices.Contains(doubts[first:], d) {
 			doubts = append(doubts, d)
 		}
 	})
@@ -327,7 +327,7 @@ func (s *settling) settlePartition(cut Cut) {
 // offset if necessary. It returns false and changes nothing if the result does not answer the check that c needs.
 func (s *settling) settleOffset(key kafka.TopicPartition, c *committed, cut Cut) bool {
 	log, _ := s.o.logOf(cut.ID)
-	if meant, doubted := log.doubts(*c); !doubted || meant != cut.Meant || c.topicID != cut.ID.TopicID {
+	if meant, doubted := log.needsCheck(*c); !doubted || meant != cut.Meant || c.topicID != cut.ID.TopicID {
 		return false
 	}
 	c.logEpoch = some(cut.Current)

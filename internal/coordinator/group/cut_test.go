@@ -42,8 +42,8 @@ func (r cutRig) recover() {
 // answerAll is a leader whose older epochs all end at one offset.
 func (r cutRig) answerAll(end kafka.Offset) {
 	var cuts []Cut
-	for _, d := range r.m.AllDoubts(10) {
-		cuts = append(cuts, Cut{Doubt: d, End: end})
+	for _, d := range r.m.AllTruncationChecks(10) {
+		cuts = append(cuts, Cut{TruncationCheck: d, End: end})
 	}
 	e, _ := r.m.Settle(r.now, "g", cuts)
 	r.take(e)
@@ -80,7 +80,7 @@ func TestCut_WhichOffsetsAreInDoubt(t *testing.T) {
 		"with the epoch of another cluster":       {volatile, in(5, 90), 5},
 		"while no new leader has come":            {Log{Epoch: 6, IsVolatile: true}, in(5, -1), -1},
 	} {
-		if meant, doubted := c.log.doubts(c.offset); doubted != (c.meant >= 0) || doubted && meant != c.meant {
+		if meant, doubted := c.log.needsCheck(c.offset); doubted != (c.meant >= 0) || doubted && meant != c.meant {
 			t.Errorf("an offset %s: in doubt %t, of epoch %d; want %d", name, doubted, meant, c.meant)
 		}
 	}
@@ -225,7 +225,7 @@ func TestCut_ATrimThatHidesTheCutLeavesAGap(t *testing.T) {
 	r.store(100)
 	r.recover()
 	r.oneLog.log.KeptTo = 20
-	e, _ := r.m.Settle(r.now, "g", []Cut{{Doubt: r.m.AllDoubts(1)[0], End: 50, Start: 50}})
+	e, _ := r.m.Settle(r.now, "g", []Cut{{TruncationCheck: r.m.AllTruncationChecks(1)[0], End: 50, Start: 50}})
 	r.take(e)
 	if got := r.m.TakeMissedCount(); got != 30 {
 		t.Errorf("%d offsets count as missed, want 30", got)

@@ -32,7 +32,7 @@ func (o *operation) beginExpiry(g *group, tp kafka.TopicPartition, c committed) 
 		o.tombstone(g, tp, Expired)
 		return
 	}
-	if _, doubted := log.doubts(c); log.IsLed && !doubted {
+	if _, doubted := log.needsCheck(c); log.IsLed && !doubted {
 		of := RemovedOf{Group: g.name, Topic: TopicRef{Name: tp.Topic, ID: c.topicID}, Cause: Due}
 		o.effects.Actions = append(o.effects.Actions, effect.Action[Removed]{Value: Removed{of, tp.Partition, c.offset}})
 	}

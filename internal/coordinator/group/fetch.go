@@ -32,7 +32,7 @@ func (m *Machine) Fetch(r wire.OffsetFetchRequestGroup, requireStable bool) Read
 		answer.Topics = g.fetchAll(m.catalog(), requireStable)
 	} else {
 		answer.Topics = g.fetch(m.catalog(), r.Topics, requireStable)
-		m.withholdDoubted(g, answer.Topics)
+		m.withholdUnverified(g, answer.Topics)
 	}
 	return Read[wire.OffsetFetchResponseGroup]{After: m.seq, Value: answer}
 }
@@ -40,7 +40,7 @@ func (m *Machine) Fetch(r wire.OffsetFetchRequestGroup, requireStable bool) Read
 // NeedsCurrentMetadata reports whether the result of Fetch could be wrong if the local metadata has missed the
 // undelete of a topic. The caller must then update the metadata first, because a consumer that gets "no offset" may
 // start at the end of the topic.
-func (m *Machine) IsInDoubt(r wire.OffsetFetchRequestGroup) bool {
+func (m *Machine) NeedsCurrentMetadata(r wire.OffsetFetchRequestGroup) bool {
 	g, catalog := m.groups[r.Group], m.catalog()
 	if g == nil || len(g.offsets) == 0 || catalog == nil {
 		return false

@@ -355,9 +355,9 @@ func TestPlace_Doubts(t *testing.T) {
 		{"a group without offsets", stranger, false, false},
 	} {
 		w.topics[one] = Standing{Name: "a", Deleted: true}
-		deleted := w.m.IsInDoubt(c.q)
+		deleted := w.m.NeedsCurrentMetadata(c.q)
 		w.topics[one] = Standing{Name: "d"}
-		if after := w.m.IsInDoubt(c.q); deleted != c.deleted || after != c.after {
+		if after := w.m.NeedsCurrentMetadata(c.q); deleted != c.deleted || after != c.after {
 			t.Errorf("%s: in doubt %t, and after the undelete %t", c.what, deleted, after)
 		}
 	}

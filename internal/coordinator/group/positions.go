@@ -19,7 +19,7 @@ func (m *Machine) Positions(q *wire.FindPositionsRequestGroup) Read[wire.FindPos
 		id := kafka.TopicIDPartition{TopicID: p.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
 		c := committed{offset: kafka.NoOffset, leaderEpoch: kafka.NoLeaderEpoch}
 		if g != nil {
-			if !m.isDoubted(g, id) {
+			if !m.isUnverified(g, id) {
 				c = g.position(id.TopicID, id.Partition)
 			}
 		} else if x, found := m.shares.table.State(q.Group, id); found {
@@ -78,7 +78,7 @@ func (m *Machine) Committed() Read[[]Committed] {
 				id.TopicID = catalog.ID(tp.Topic)
 			}
 			log, _ := m.logOf(id)
-			if meant, doubted := log.doubts(c); doubted {
+			if meant, doubted := log.needsCheck(c); doubted {
 				if log.mayBeInherited(c) {
 					c.offset = log.OpenedEnd
 				}

@@ -209,14 +209,14 @@ func (c *Shares) Unbegun() []share.State {
 
 // Unverified returns the share-partitions whose log may have been truncated since their state was stored. A
 // share-partition is verified only when the partition's leader loads its state.
-func (c *Shares) Doubted() (list []share.State) {
+func (c *Shares) Unverified() (list []share.State) {
 	logs := c.m.logs()
 	if logs == nil {
 		return nil
 	}
 	for name, id := range c.table.Partitions() {
 		if log, _ := logs.Log(id); log.MayBeCut() && log.IsLed {
-			if x, found := c.table.State(name, id); found && log.doubtsQueue(x.Epoch) {
+			if x, found := c.table.State(name, id); found && log.shareNeedsCheck(x.Epoch) {
 				list = append(list, share.State{Group: name, Position: share.Position{TopicIDPartition: id}})
 			}
 		}

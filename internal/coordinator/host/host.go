@@ -156,7 +156,7 @@ func (h *Host[M, A]) Now() kafka.Timestamp {
 
 // untrustedTime returns how far the wall-clock time `wall` is ahead of Options.TrustedNow. If TrustedNow fails, it
 // returns all of `wall`, so that nothing expires.
-func (h *Host[M, A]) doubted(wall kafka.Timestamp) kafka.Timestamp {
+func (h *Host[M, A]) untrustedTime(wall kafka.Timestamp) kafka.Timestamp {
 	if h.o.Judge == nil {
 		return 0
 	}

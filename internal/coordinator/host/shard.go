@@ -143,7 +143,7 @@ func (s *Shard[M, A]) room(admits kafka.ErrorCode) effect.Room {
 func (s *Shard[M, A]) beginLocked(room effect.Room) kafka.Timestamp {
 	s.mu.now = max(s.mu.now, s.h.Now())
 	wall := s.h.o.Wall()
-	s.mu.machine.At(effect.Moment{Now: s.mu.now, Wall: wall, Doubted: s.h.doubted(wall), Room: room, Current: s.mu.current})
+	s.mu.machine.At(effect.Moment{Now: s.mu.now, Wall: wall, UntrustedTime: s.h.untrustedTime(wall), Room: room, Current: s.mu.current})
 	return s.mu.now
 }
 

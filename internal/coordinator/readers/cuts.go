@@ -10,8 +10,8 @@ import (
 )
 
 // byLeader groups truncation checks by the leader of their partition. Partitions without a leader are omitted.
-func byLeader(image *meta.Image, doubts []group.Doubt) map[kafka.BrokerID][]group.Doubt {
-	led := map[kafka.BrokerID][]group.Doubt{}
+func byLeader(image *meta.Image, doubts []group.TruncationCheck) map[kafka.BrokerID][]group.TruncationCheck {
+	led := map[kafka.BrokerID][]group.TruncationCheck{}
 	for _, d := range doubts {
 		if p, ok := image.Partition(d.ID); ok && p.Leader != kafka.NoBroker {
 			led[p.Leader] = append(led[p.Leader], d)
@@ -20,7 +20,7 @@ func byLeader(image *meta.Image, doubts []group.Doubt) map[kafka.BrokerID][]grou
 	return led
 }
 
-func cutsRequest(doubts []group.Doubt) *wire.FindCutsRequest {
+func cutsRequest(doubts []group.TruncationCheck) *wire.FindCutsRequest {
 	q := &wire.FindCutsRequest{}
 	for _, d := range doubts {
 		q.Partitions = append(q.Partitions, wire.FindCutsRequestPartition{TopicID: d.ID.TopicID, Partition: int32(d.ID.Partition),
@@ -31,13 +31,13 @@ func cutsRequest(doubts []group.Doubt) *wire.FindCutsRequest {
 
 // truncationResults pairs each truncation check with the epoch end offset from the leader's response. Checks that
 // the leader could not answer are omitted.
-func cutsOf(doubts []group.Doubt, response *wire.FindCutsResponse) (cuts []group.Cut) {
+func cutsOf(doubts []group.TruncationCheck, response *wire.FindCutsResponse) (cuts []group.Cut) {
 	if len(response.Ends) != len(doubts) {
 		return nil
 	}
 	for i, end := range response.Ends {
 		if end >= 0 {
-			cuts = append(cuts, group.Cut{Doubt: doubts[i], End: kafka.Offset(end)})
+			cuts = append(cuts, group.Cut{TruncationCheck: doubts[i], End: kafka.Offset(end)})
 		}
 	}
 	return cuts

@@ -157,14 +157,14 @@ const checkEvery = time.Second
 func (a *Asker) Run(ctx context.Context) {
 	for clock.Wait(ctx, a.Clock, clock.ToNext(a.Clock, checkEvery), nil) {
 		bounded, cancel := clock.Within(ctx, a.Clock, positionsLimit)
-		a.Check(bounded, a.Groups.AllDoubts())
+		a.Check(bounded, a.Groups.AllTruncationChecks())
 		cancel()
 	}
 }
 
 // Check sends truncation checks to the partitions' leaders, and passes the results to the groups. An offset stays
 // unverified if its leader has not replied by the time ctx is done.
-func (a *Asker) Check(ctx context.Context, doubts []group.Doubt) {
+func (a *Asker) Check(ctx context.Context, doubts []group.TruncationCheck) {
 	var all sync.WaitGroup
 	for to, list := range byLeader(a.Image(), doubts) {
 		all.Go(func() {

@@ -55,7 +55,7 @@ func (d *desk) load() {
 }
 
 func (d *desk) at() *Machine {
-	d.m.At(effect.Moment{Now: d.now, Wall: d.now + wallAhead + d.skew, Doubted: d.doubted, Room: d.room})
+	d.m.At(effect.Moment{Now: d.now, Wall: d.now + wallAhead + d.skew, UntrustedTime: d.doubted, Room: d.room})
 	return d.m
 }
 

@@ -74,7 +74,7 @@ func (o *operation) fire(e *entry) {
 	case e.unwritten:
 		o.write(e)
 		o.rest(e)
-	case o.wall-o.moment.Doubted-e.updated >= millis(o.settings.IDExpiration):
+	case o.wall-o.moment.UntrustedTime-e.updated >= millis(o.settings.IDExpiration):
 		o.record(effect.Record{Key: encodeKey(e.id)})
 		o.forget(e)
 		return

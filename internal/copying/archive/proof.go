@@ -33,7 +33,7 @@ func ProofOf(image *meta.Image, archive string, id meta.PointID, notes int, wasS
 	}
 	for f := range image.DamagedObjects() {
 		if p.Verdict == archivecall.Sound && (f.MaySpoil(id) || isAdopted && f.DamageKey == meta.DamageOverflow) {
-			p.Verdict = archivecall.Doubted
+			p.Verdict = archivecall.VerdictSuspect
 		}
 		if !f.Spoils(id) {
 			continue

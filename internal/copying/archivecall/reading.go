@@ -43,10 +43,10 @@ type Verdict string
 
 // The possible verdicts on a restore point.
 const (
-	Sound   Verdict = "sound"   // VerdictVerified means that all objects were read back, and none has been found damaged since.
-	Unread  Verdict = "unread"  // VerdictUnread means that some objects have not been read back yet.
-	Doubted Verdict = "doubted" // VerdictSuspect means that an object is damaged, and the restore point may list that object.
-	Damaged Verdict = "damaged"
+	Sound          Verdict = "sound"   // VerdictVerified means that all objects were read back, and none has been found damaged since.
+	Unread         Verdict = "unread"  // VerdictUnread means that some objects have not been read back yet.
+	VerdictSuspect Verdict = "doubted" // VerdictSuspect means that an object is damaged, and the restore point may list that object.
+	Damaged        Verdict = "damaged"
 	// VerdictExpired means that the restore point has expired. The store still lists the point, but its objects may
 	// be deleted.
 	Outlived Verdict = "expired"

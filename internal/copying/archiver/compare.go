@@ -47,14 +47,14 @@ func (h holdings) differing(ctx context.Context, a archive.Archive, all []*compa
 	})
 	isSame := h.askLeaders(ctx, all)
 	for _, c := range all {
-		if why := c.doubt(isSame); why != nil {
+		if why := c.mismatch(isSame); why != nil {
 			notes = append(notes, archivecall.Note{Topic: c.listed.Name, Partition: c.index, Error: *why})
 		}
 	}
 	return notes
 }
 
-func (c *comparison) doubt(isSame map[kafka.TopicIDPartition]bool) *objects.Error {
+func (c *comparison) mismatch(isSame map[kafka.TopicIDPartition]bool) *objects.Error {
 	switch {
 	case c.unread != nil:
 		return objects.Errorf(archivecall.Incomplete, "its last records may be others than here, and cannot be read: %v", c.unread)

@@ -34,11 +34,11 @@ type reach struct {
 	since   time.Time // since is when the current run of errors began.
 	// uploadFailed is true from a failed upload until an upload succeeds. A passed check does not clear it, because
 	// a full store still accepts the few bytes of a check.
-	isDoubted  bool
-	next       time.Time
-	pause      time.Duration
-	failures   int64
-	sharesDisk bool
+	uploadFailed bool
+	next         time.Time
+	pause        time.Duration
+	failures     int64
+	sharesDisk   bool
 }
 
 // archive returns the archive `id`, and reports whether the store is currently usable for that archive.
@@ -93,7 +93,7 @@ func (r *reach) repairMarker(ctx context.Context, a archive.Archive, lost error)
 func (r *reach) find(id string, sharesDisk bool) {
 	r.mu.Lock()
 	r.found, r.sharesDisk, r.next = id, sharesDisk, r.s.now().Add(markerEvery)
-	isDoubted := r.isDoubted
+	isDoubted := r.uploadFailed
 	r.mu.Unlock()
 	if !isDoubted {
 		r.markHealthy()
@@ -111,7 +111,7 @@ func (r *reach) markHealthy() {
 	if r.trouble != nil {
 		r.s.o.Log.Info("the store of the archive works again")
 	}
-	r.trouble, r.isDoubted, r.pause = nil, false, 0
+	r.trouble, r.uploadFailed, r.pause = nil, false, 0
 }
 
 // fail marks the store as unusable, and schedules the next check. Repeated failures with the same cause are logged
@@ -132,7 +132,7 @@ func (r *reach) fail(ctx context.Context, err error, ofUpload bool) {
 	if r.found != "" || !ofUpload { // Double the backoff only once if several upload workers fail at the same moment.
 		r.pause = min(max(2*r.pause, retryFirst), retryLast)
 	}
-	r.found, r.trouble, r.isDoubted, r.next = "", why, r.isDoubted || ofUpload, now.Add(r.pause)
+	r.found, r.trouble, r.uploadFailed, r.next = "", why, r.uploadFailed || ofUpload, now.Add(r.pause)
 	r.failures++
 }
 

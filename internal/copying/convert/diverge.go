@@ -147,13 +147,13 @@ func (c *Course) Take(now time.Time, f source.Fetched, own func() ([]byte, error
 	case f.Error != nil:
 		return Outcome{Pause: f.Error}
 	case f.OutOfRange && f.Start <= from:
-		return c.doubt(now, from, "the source's log ends below the end of the copy")
+		return c.suspectDivergence(now, from, "the source's log ends below the end of the copy")
 	case c.IsChecking() && !c.identified && f.Start != kafka.NoOffset && f.Start < c.tail.Start:
-		return c.doubt(now, f.Start, "the source's log starts below where it had started, as that of a new topic does")
+		return c.suspectDivergence(now, f.Start, "the source's log starts below where it had started, as that of a new topic does")
 	case f.OutOfRange:
 		return c.skipTo(f.Start, into)
 	case c.tail.End < c.Expected.End && f.End != kafka.NoOffset && f.End < c.Expected.End:
-		return c.doubt(now, c.Expected.End-1, lostExpected)
+		return c.suspectDivergence(now, c.Expected.End-1, lostExpected)
 	}
 	c.marks = Marks{f.Start, f.Stable, f.End}
 	if !c.IsChecking() {
@@ -190,7 +190,7 @@ func (c *Course) add(f source.Fetched, into *Copy) (o Outcome) {
 
 // suspectDivergence handles a response that suggests a divergence. It pauses the partition, and reports the
 // divergence only once such responses have persisted for the divergence delay.
-func (c *Course) doubt(now time.Time, at kafka.Offset, reason string) Outcome {
+func (c *Course) suspectDivergence(now time.Time, at kafka.Offset, reason string) Outcome {
 	if c.shorter.note(now, c.patience()) {
 		return Outcome{Diverged: &Difference{at, reason}}
 	}

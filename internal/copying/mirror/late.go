@@ -40,7 +40,7 @@ func (k *keeper) storeLate(ctx context.Context, all []*promoted) (late []mirrorc
 				Recreated: p.recreated})
 			late = append(late, mirrorcall.Late{Topic: p.topic.Name, Partition: p.id.Partition, From: from, To: p.now.offset})
 		}
-		ranges, rewound = append(ranges, p.doubts()...), append(rewound, p.rewound(p.partsLower())...)
+		ranges, rewound = append(ranges, p.uncertainRanges()...), append(rewound, p.rewound(p.partsLower())...)
 	}
 	if err := k.storeRewound(ctx, rewound); err != nil {
 		return nil, err
@@ -124,7 +124,7 @@ func (p *promoted) shortest() kafka.Offset {
 
 // uncertainRanges returns the ranges to store besides the late records: offsets that the source's log has lost by
 // truncation, and offsets that could not be compared.
-func (p *promoted) doubts() (list []controller.PartitionRange) {
+func (p *promoted) uncertainRanges() (list []controller.PartitionRange) {
 	if end := lower(p.knownFrom(), p.shortest()); p.now.offset < end {
 		list = append(list, controller.PartitionRange{ID: p.id, Cause: p.cause, From: p.now.offset, To: end, IsRewound: true})
 	}
@@ -155,12 +155,12 @@ func (p *promoted) rewound(hasOtherHistory bool) (list []controller.PartitionRan
 		}
 		x := controller.PartitionRange{ID: p.id, Cause: p.cause, From: from, To: r.To}
 		if hasOtherHistory && r.State == meta.RangeSaved {
-			x.Doubted = min(r.To, p.now.offset)
+			x.UnverifiedBelow = min(r.To, p.now.offset)
 		}
 		// The sentinel record at this offset has been replaced at the source, so the new record cannot have been
 		// saved before.
-		if w := ranges.Witness; w.End == x.Doubted && isRecord(w) {
-			x.Doubted--
+		if w := ranges.Witness; w.End == x.UnverifiedBelow && isRecord(w) {
+			x.UnverifiedBelow--
 		}
 		list = append(list, x)
 	}
@@ -219,7 +219,7 @@ func (k *keeper) checkWitness(ctx context.Context, from Source, p *promoted) err
 		return err
 	}
 	if verdict == returns.Lost || p.partsLower() {
-		if err := k.storeRewound(ctx, append(p.rewound(true), p.acceptedDoubts()...)); err != nil {
+		if err := k.storeRewound(ctx, append(p.rewound(true), p.acceptedUncertain()...)); err != nil {
 			return err
 		}
 	}
@@ -239,7 +239,7 @@ func (k *keeper) checkWitness(ctx context.Context, from Source, p *promoted) err
 
 // acceptedUncertain returns the uncertain ranges that an operator has accepted. The caller resets them when the
 // source no longer has the records that the acceptance was about.
-func (p *promoted) acceptedDoubts() (list []controller.PartitionRange) {
+func (p *promoted) acceptedUncertain() (list []controller.PartitionRange) {
 	for _, r := range p.ranges().List {
 		if r.Cause == meta.RangeUncertain && r.IsSettled() {
 			list = append(list, controller.PartitionRange{ID: p.id, Cause: r.Cause, From: r.From, To: r.To})

@@ -139,8 +139,8 @@ func positionOf(t *meta.Topic, x group.Committed) mirrorcall.Position {
 	d, hasDiverged := t.Mirror.DivergenceOf(x.Partition)
 	hasMissedExpected := hasDiverged && t.Mirror.IsCopying() && d.At < t.LossRangesOf(x.Partition).Witness.End
 	return mirrorcall.Position{Group: x.Group, ID: t.ID, SourceID: t.Mirror.SourceID, Deleted: t.Deleted != nil,
-		Doubted: isOpen && x.Offset > unchecked.From || hasMissedExpected,
-		Commit:  source.Commit{Topic: t.PlainName(), Partition: x.Partition, Offset: x.Offset, Metadata: x.Metadata, Share: x.Share}}
+		Unverified: isOpen && x.Offset > unchecked.From || hasMissedExpected,
+		Commit:     source.Commit{Topic: t.PlainName(), Partition: x.Partition, Offset: x.Offset, Metadata: x.Metadata, Share: x.Share}}
 }
 
 // uncheckedFrom returns the first unchecked offset of each partition of the link that has an open unchecked range.

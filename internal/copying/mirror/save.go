@@ -39,7 +39,7 @@ type saving struct {
 	// An earlier saveTask may have appended late records at the local offsets [resume, began).
 	resume, began kafka.Offset
 	// Late records below this source offset may have been saved before the source's log was last truncated.
-	doubted kafka.Offset
+	maybeSavedBelow kafka.Offset
 }
 
 // saveHere runs on the partition's leader and appends the first late records of the call's range to the local log.
@@ -109,7 +109,7 @@ func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r
 		target.Returner, target.Returned = &back.Producer, returned.Here
 	}
 	x := &saving{Piece: &salvage.Piece{Target: target}, of: r, p: p, epoch: o.Epoch, first: r.From,
-		resume: lower(ranges.SavingFrom, o.LogEnd), began: o.LogEnd, doubted: ranges.Doubted}
+		resume: lower(ranges.SavingFrom, o.LogEnd), began: o.LogEnd, maybeSavedBelow: ranges.UnverifiedBelow}
 	// Records that survived a truncation of the source's log may have been saved already, so scan from the
 	// promotion on.
 	if ranges.Rewinds > 0 && target.KeepsTimes {
@@ -123,7 +123,7 @@ func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r
 		}
 	}
 	if x.mayRepeat() && !dryRun {
-		return s.leaveUncertain(ctx, r, x.doubted)
+		return s.leaveUncertain(ctx, r, x.maybeSavedBelow)
 	}
 	if err := x.checkWhole(); err != nil || dryRun {
 		return nil, mirrorcall.Saving{Next: r.From}, err
@@ -155,7 +155,7 @@ func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r
 // local log, so that saving could duplicate them.
 func (x *saving) mayRepeat() bool {
 	l := x.p.Log()
-	return x.of.From < x.doubted && (!x.KeepsTimes || l.Start() > x.Promoted || l.Told().Used > x.Promoted)
+	return x.of.From < x.maybeSavedBelow && (!x.KeepsTimes || l.Start() > x.Promoted || l.Told().Used > x.Promoted)
 }
 
 // leaveUncertain closes the part of a late range below the offset `below` without saving it, and stores that part

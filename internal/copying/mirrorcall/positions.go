@@ -17,5 +17,5 @@ type Position struct {
 	// Unverified is true if the mirror has unchecked records below the offset, or diverged before it reached the
 	// offsets inherited from a deleted mirror. Comparing the mirror's end with the source then does not prove that
 	// the offset is valid there.
-	Doubted bool `json:"doubted,omitzero"`
+	Unverified bool `json:"doubted,omitzero"`
 }

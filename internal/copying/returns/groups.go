@@ -53,7 +53,7 @@ type Move struct {
 	Further []Offset `json:"further,omitzero"`
 	// Unverified holds the offsets that are raised only up to Offset.There, or not at all, because the source may
 	// have other records beyond that.
-	Doubted []Offset `json:"doubted,omitzero"`
+	Unverified []Offset `json:"doubted,omitzero"`
 	// Left names the topics in which the group has offsets, but whose records since the promotion are not written
 	// to the source.
 	Left []string `json:"left,omitzero"`
@@ -122,7 +122,7 @@ func (g Groups) Choose() (c Choice) {
 		switch why := cmp.Or(unknown(h), unknown(t)); {
 		case why != nil:
 			refuse(why.Cause, why.Text)
-		case !isBound && len(m.Offsets)+len(m.Doubted)+len(m.Unmatched) == 0 && !slices.ContainsFunc(h.Pending, g.isMirrored):
+		case !isBound && len(m.Offsets)+len(m.Unverified)+len(m.Unmatched) == 0 && !slices.ContainsFunc(h.Pending, g.isMirrored):
 		case !isBound && h.Members+t.Members+len(t.Pending)+len(g.Named) > 0:
 			c.Staying = append(c.Staying, name)
 		case h.Members > 0:
@@ -138,7 +138,7 @@ func (g Groups) Choose() (c Choice) {
 				"set its offsets there with `holdfast group seek`, and leave it out of --groups")
 		case len(m.Offsets)+len(m.Awaited) > 0 && len(t.Commits) > 0 && h.IsShare() != t.IsShare():
 			refuse(GroupUnfit, "a group of another kind has that name at the source; delete that one")
-		case len(m.Offsets)+len(m.Further)+len(m.Doubted)+len(m.Unmatched)+len(m.Awaited) > 0, isNamed:
+		case len(m.Offsets)+len(m.Further)+len(m.Unverified)+len(m.Unmatched)+len(m.Awaited) > 0, isNamed:
 			c.Moves = append(c.Moves, m)
 		}
 	}
@@ -256,7 +256,7 @@ func (g Groups) moveOf(name string, here, there source.Group, isBound bool) Move
 func (g Groups) raise(m *Move, x Offset) {
 	if safe, has := g.Safe[kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}]; has && x.There > safe {
 		x.There = max(safe, x.Was)
-		m.Doubted = append(m.Doubted, x)
+		m.Unverified = append(m.Unverified, x)
 	}
 	if x.There > x.Was {
 		m.Offsets = append(m.Offsets, x)

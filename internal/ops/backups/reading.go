@@ -99,7 +99,7 @@ func StateText(h catalog.Head, proof *archivecall.Proof) string {
 		return "expired"
 	case proof != nil && proof.Verdict == archivecall.Damaged:
 		return "damaged: " + plural(proof.DamageCount, "object", "objects")
-	case proof != nil && proof.Verdict == archivecall.Doubted:
+	case proof != nil && proof.Verdict == archivecall.VerdictSuspect:
 		return "may be damaged"
 	case h.IsComplete():
 		return "complete"

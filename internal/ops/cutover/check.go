@@ -146,7 +146,7 @@ func (l Link) checkNotItself(ctx context.Context, r *Report, sourceID string) er
 }
 
 func (r *Report) ofOmitted(plan CopyPlan) {
-	for _, text := range plan.Doubts {
+	for _, text := range plan.PatternWarnings {
 		r.add(Finding{Level: Warning, About: "topics", Text: text})
 	}
 	if plan.Unmatched.Count > 0 && len(plan.status.Topics) == 0 {

@@ -59,8 +59,8 @@ type CopyPlan struct {
 	Replaces string `json:"replaces,omitzero"`
 	// Unmatched holds the source topics that do not match the pattern and have no mirror. PatternWarnings names
 	// parts of the pattern that look like mistakes.
-	Unmatched Sample   `json:"unmatched,omitzero"`
-	Doubts    []string `json:"pattern_warnings,omitzero"`
+	Unmatched       Sample   `json:"unmatched,omitzero"`
+	PatternWarnings []string `json:"pattern_warnings,omitzero"`
 	// Groups holds the committed offsets that groups inherit from deleted mirrors of these topics.
 	Groups []Move `json:"groups,omitzero"`
 
@@ -101,7 +101,7 @@ func (l Link) PlanCopy(ctx context.Context, c Creation) (CopyPlan, error) {
 	sizes, unsized := l.sizes(ctx, names)
 	plan, needed := planOf(cluster, status, checked.Results, sizes)
 	plan.Link, plan.Room = l.Name, ops.RoomFor(ctx, l.Conn, needed)
-	plan.Doubts = c.Topics.doubts(cluster)
+	plan.PatternWarnings = c.Topics.patternWarnings(cluster)
 	plan.Unmatched = sampleOf(slices.DeleteFunc(unmirrored(cluster, status), func(name string) bool {
 		return c.Topics.has(name, cluster.Topics[name])
 	}))

@@ -145,12 +145,12 @@ func (l Link) keepToHistory(ctx context.Context, here copies, moves []Move) {
 		}
 	}
 	l.trace(ctx, all)
-	type doubt struct {
+	type cappedOffset struct {
 		move   *Move
 		offset *source.Commit
 		limit  kafka.Offset
 	}
-	var doubts []doubt
+	var capped []cappedOffset
 	var topics []string
 	for i := range moves {
 		m := &moves[i]
@@ -160,17 +160,17 @@ func (l Link) keepToHistory(ctx context.Context, here copies, moves []Move) {
 				limit, m.Error = min(limit, h.safeHere()), cmp.Or(m.Error, h.uncompared())
 			}
 			if m.Error == nil && x.Offset > limit {
-				doubts, topics = append(doubts, doubt{m, &m.Offsets[k], limit}), append(topics, x.Topic)
+				capped, topics = append(capped, cappedOffset{m, &m.Offsets[k], limit}), append(topics, x.Topic)
 			}
 		}
 	}
-	if len(doubts) == 0 {
+	if len(capped) == 0 {
 		return
 	}
 	// On an error no leader reports its log start offset, and the affected migrations fail in lower.
 	doors, _ := ops.ListDoors(ctx, l.Conn)
 	starts, _ := replicas(ctx, doors, slices.Compact(slices.Sorted(slices.Values(topics))))
-	for _, d := range doubts {
+	for _, d := range capped {
 		d.move.lower(d.offset, d.limit, starts)
 	}
 }
@@ -217,7 +217,7 @@ func (all histories) of(p mirrorcall.Position) *history {
 func (all histories) safeThere(p mirrorcall.Position) kafka.Offset {
 	// The mirror may mix records from before and after a loss at the source, so a matching record at its end proves
 	// nothing.
-	if p.Doubted {
+	if p.Unverified {
 		return max(0, all.of(p).start)
 	}
 	return all.of(p).safeThere()

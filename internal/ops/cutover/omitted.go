@@ -87,7 +87,7 @@ func (c Choice) parts() (parts []Choice) {
 var globWildcards = strings.NewReplacer(`\*`, ".*", `\?`, ".")
 
 // patternWarnings returns a warning for each part of the pattern that matches no source topic or looks like a glob.
-func (c Choice) doubts(cluster source.Cluster) (warnings []string) {
+func (c Choice) patternWarnings(cluster source.Cluster) (warnings []string) {
 	chosen, excluded := mirrorcall.SplitPattern(c.text)
 	for _, text := range []string{chosen, excluded} {
 		if half, err := Choose(text); err == nil { // the pattern may have no exclusion

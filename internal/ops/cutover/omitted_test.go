@@ -23,7 +23,7 @@ func TestSlipsInAPatternAreNamed(t *testing.T) {
 		"ord*":              `"ord*" matches no topic at the source. It is a regular expression, not a glob: write 'ord.*' to get orders`,
 	} {
 		c, err := Choose(pattern)
-		if got := strings.Join(c.doubts(cluster), "\n"); err != nil || got != want {
+		if got := strings.Join(c.patternWarnings(cluster), "\n"); err != nil || got != want {
 			t.Errorf("%q: %s, %v; want %s", pattern, got, err, want)
 		}
 	}

@@ -189,7 +189,7 @@ type Lead struct {
 	Source    kafka.Offset         `json:"source"` // the group's offset at the source, or NoOffset if it has none
 	// Unverified is true if the source may have other records below the offset Here, so that the group must not get
 	// that offset at the source.
-	Doubted bool `json:"doubted,omitzero"`
+	Unverified bool `json:"doubted,omitzero"`
 	// Uncompared is true if Unverified is set only because the comparison with the source failed.
 	Uncompared bool `json:"uncompared,omitzero"`
 	Share      bool `json:"share,omitzero"`
@@ -243,8 +243,8 @@ func leadsOf(positions []mirrorcall.Position, there sight, active map[string]boo
 		x := Lead{Group: p.Group, Topic: p.Topic, Partition: p.Partition, Here: p.Offset, Source: there.offsetOf(p),
 			Share: p.Share, Deleted: p.Deleted, Running: active[p.Group]}
 		if x.Here > x.Source {
-			x.Doubted = x.Here > known.safeThere(p)
-			x.Uncompared = x.Doubted && known.of(p).uncompared() != nil
+			x.Unverified = x.Here > known.safeThere(p)
+			x.Uncompared = x.Unverified && known.of(p).uncompared() != nil
 			leads = append(leads, x)
 		}
 	}
@@ -265,7 +265,7 @@ func (l Link) checkNothingLeft(ctx context.Context, status mirrorcall.Status) er
 	}
 	var groups []string
 	for _, x := range leads {
-		if !x.Doubted || x.Uncompared {
+		if !x.Unverified || x.Uncompared {
 			groups = append(groups, x.Group)
 		}
 	}

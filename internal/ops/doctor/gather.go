@@ -28,7 +28,7 @@ func Gather(ctx context.Context, cl *kgo.Client, seen *verdict.Cluster, m kadm.M
 	addSettings(ctx, cl, c.Topics)
 	if seen.Foreign {
 		c.Unknown = append(c.Unknown, "these brokers are not Holdfast's, and may acknowledge and elect by other rules")
-		doubtHighMinISR(c.Topics)
+		capMinISR(c.Topics)
 	}
 	addElectable(ctx, cl, c.Topics)
 	return c
@@ -37,7 +37,7 @@ func Gather(ctx context.Context, cl *kgo.Client, seen *verdict.Cluster, m kadm.M
 func members(seen *verdict.Cluster, m kadm.Metadata) (list []risk.Member) {
 	for _, b := range seen.Brokers {
 		x := risk.Member{ID: b.ID, Host: risk.HostOf(cmp.Or(b.Peer, b.Address)), OnlyController: b.OnlyController,
-			NeverVotes: b.NeverVotes, Down: b.Fenced || b.Silent != "" && !b.Listens && !b.Unlisted, Doubt: b.Doubt()}
+			NeverVotes: b.NeverVotes, Down: b.Fenced || b.Silent != "" && !b.Listens && !b.Unlisted, Unreliable: b.WhyUnreliable()}
 		x.Temporary = b.Has(verdict.TemporaryDirectory)
 		switch {
 		case b.Has(verdict.DiskHangs):
@@ -64,8 +64,8 @@ func members(seen *verdict.Cluster, m kadm.Metadata) (list []risk.Member) {
 		case voter.Up && !voter.Stranded:
 		case x.OnlyController:
 			x.Down = true
-		case x.Doubt == "":
-			x.Doubt = "the active controller does not hear from it"
+		case x.Unreliable == "":
+			x.Unreliable = "the active controller does not hear from it"
 		}
 	}
 	return list
@@ -130,7 +130,7 @@ func addSettings(ctx context.Context, cl *kgo.Client, topics []risk.Topic) {
 // capMinISR lowers min.insync.replicas to the replica count, for clusters that are not Holdfast. With one replica
 // and min.insync.replicas=2, some brokers refuse writes and others, such as Kafka 4.3, acknowledge them. The
 // assessment assumes the case that can lose records.
-func doubtHighMinISR(topics []risk.Topic) {
+func capMinISR(topics []risk.Topic) {
 	for i := range topics {
 		t, lowered := &topics[i], false
 		for j := range t.Partitions {

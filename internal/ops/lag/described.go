@@ -22,11 +22,11 @@ import (
 // unverifiedPerCall for all groups together, but at least unverifiedMin for each group. Brokers store subscriptions
 // and assignments without validation, and a partition that takes four bytes there takes hundreds as a PartitionLag.
 // For the same reason, both are parsed in place.
-const doubtfulPerCall, doubtfulLeast = 4096, 16
+const unverifiedPerCall, unverifiedMin = 4096, 16
 
 // unverifiedPerGroup returns how many topics or partitions that are not known to exist each group may name, if
 // `groups` groups are described together.
-func doubtfulEach(groups int) int { return max(doubtfulLeast, doubtfulPerCall/max(groups, 1)) }
+func unverifiedPerGroup(groups int) int { return max(unverifiedMin, unverifiedPerCall/max(groups, 1)) }
 
 // groupDescription is one group from a DescribeGroups response, with its members sorted.
 type described struct {
@@ -139,7 +139,7 @@ type topicChoice struct {
 }
 
 func (s Source) newTopicChoice(groups int) *topicChoice {
-	return &topicChoice{s: s, each: doubtfulEach(groups), chosen: map[string]bool{}}
+	return &topicChoice{s: s, each: unverifiedPerGroup(groups), chosen: map[string]bool{}}
 }
 
 // addNamed adds the topics that the members of one group name. After the first c.each topics, it adds only topics

@@ -151,7 +151,7 @@ func (p Position) isUnstarted() bool { return p.Lag == Unknown && p.Error == "" 
 // groupOf builds a Group from the responses of the coordinator and the partition leaders. The Group lists every
 // partition with a committed offset, every partition of the group's topics, and at most `unverified` assigned
 // partitions that are not known to exist.
-func groupOf(d described, committed kadm.OffsetResponses, m *marks, asOf time.Time, doubtful int) Group {
+func groupOf(d described, committed kadm.OffsetResponses, m *marks, asOf time.Time, unverified int) Group {
 	g := Group{Group: d.Group, State: d.State, Protocol: d.ProtocolType, Assignor: d.Protocol, Coordinator: d.coordinator,
 		Type: Classic, Members: make([]Member, len(d.Members))}
 	owners := m.placesOf(d, committed)
@@ -164,12 +164,12 @@ func groupOf(d described, committed kadm.OffsetResponses, m *marks, asOf time.Ti
 		}
 		for at := range assigned(member.MemberAssignment) {
 			row.Partitions++
-			if _, listed := owners[at]; !listed && doubtful == 0 {
+			if _, listed := owners[at]; !listed && unverified == 0 {
 				g.Unlisted++
 				g.hasUnseen = g.hasUnseen || !errors.Is(m.whyNot(at), errGone)
 				continue
 			} else if !listed {
-				doubtful--
+				unverified--
 			}
 			owners[at] = row
 		}

@@ -92,7 +92,7 @@ func ofLosses(s mirrorcall.Status) (found []finding) {
 				f.cause = SkippedRecords
 			case x.Cause == mirrorcall.Uncertain:
 				f.cause = Uncompared
-				f.predicate, f.fix = doubtIn(t)
+				f.predicate, f.fix = uncertainAdvice(t)
 			case x.Cause == mirrorcall.Unchecked:
 				f.cause = UncheckedRecords
 			// A promotion without force compares all keys, so missed tombstones no longer matter after it.
@@ -109,7 +109,7 @@ func ofLosses(s mirrorcall.Status) (found []finding) {
 
 // uncertainAdvice returns what an uncertain offset range puts at risk in the topic's current phase, and what the
 // operator should do.
-func doubtIn(t mirrorcall.Topic) (predicate, fix string) {
+func uncertainAdvice(t mirrorcall.Topic) (predicate, fix string) {
 	switch {
 	case t.IsCopying():
 		return "it is not known whether the source has taken other records there since groups inherited their offsets",

@@ -63,7 +63,7 @@ func Alter(ctx context.Context, cl *kgo.Client, c Change, now time.Time) Alterat
 		}
 	}
 	a := Alteration{Costs: Costs(values), Limits: c.Before.Losses(c.Configs), Idle: c.Before.idle(c.Configs),
-		Sooner: c.Before.sooner(c.Configs), Unknown: c.Before.doubt(c.Configs)}
+		Sooner: c.Before.sooner(c.Configs), Unknown: c.Before.checkKnown(c.Configs)}
 	was := c.Before.Waiting()
 	a.Waiting = c.Before.waitingAfter(c.Configs)
 	a.Limits = append(a.Limits, was.shortenedTo(a.Waiting)...)

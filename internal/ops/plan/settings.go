@@ -182,7 +182,7 @@ func (s Settings) idle(changes []kadm.AlterConfig) (keys []string) {
 
 // checkKnown returns an error if a setting is unknown that Losses and BecomesCompacted depend on, so that they may
 // miss a loss.
-func (s Settings) doubt(changes []kadm.AlterConfig) error {
+func (s Settings) checkKnown(changes []kadm.AlterConfig) error {
 	if s.Err != nil {
 		return fmt.Errorf("the settings of the topic: %w", s.Err)
 	}

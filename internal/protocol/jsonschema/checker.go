@@ -56,8 +56,8 @@ func (p *proofs[K]) prove(key K, try func() findings) findings {
 	if this.found == nil {
 		p.proved = append(p.proved, key)
 	} else if this.isAssumed {
-		for _, doubtful := range p.proved[before:] {
-			delete(p.known, doubtful)
+		for _, dependent := range p.proved[before:] {
+			delete(p.known, dependent)
 		}
 		p.proved = p.proved[:before]
 	}

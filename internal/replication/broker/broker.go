@@ -101,7 +101,7 @@ type Broker struct {
 	// settings are the broker's, dynamic ones included.
 	settings atomic.Pointer[config.Broker]
 	// Doubted are the topics whose settings cannot be obeyed as they are written.
-	Doubted Doubted
+	Doubted InvalidSettings
 	// Totals are what producers have written here, and consumers have read.
 	Totals partition.Totals
 	// FullFollowers is told what each follower's fetch says of its disk.

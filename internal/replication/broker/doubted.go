@@ -11,14 +11,14 @@ import (
 
 // InvalidSettings caches the topic settings that cannot be applied as written, so that a health check need not
 // resolve the settings of every topic.
-type Doubted struct {
+type InvalidSettings struct {
 	mu sync.Mutex
-	of map[kafka.TopicID][]config.Doubt
+	of map[kafka.TopicID][]config.InvalidSetting
 }
 
 // note replaces the list of a topic's invalid settings. It reports whether the new list is non-empty and differs
 // from the previous list.
-func (d *Doubted) note(id kafka.TopicID, doubts []config.Doubt) (news bool) {
+func (d *InvalidSettings) note(id kafka.TopicID, doubts []config.InvalidSetting) (news bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if len(doubts) == 0 {
@@ -26,15 +26,15 @@ func (d *Doubted) note(id kafka.TopicID, doubts []config.Doubt) (news bool) {
 		return false
 	}
 	if d.of == nil {
-		d.of = map[kafka.TopicID][]config.Doubt{}
+		d.of = map[kafka.TopicID][]config.InvalidSetting{}
 	}
-	news = !slices.EqualFunc(d.of[id], doubts, func(x, y config.Doubt) bool { return *x.Err == *y.Err })
+	news = !slices.EqualFunc(d.of[id], doubts, func(x, y config.InvalidSetting) bool { return *x.Err == *y.Err })
 	d.of[id] = doubts
 	return news
 }
 
 // All returns the invalid settings by topic.
-func (d *Doubted) All() map[kafka.TopicID][]config.Doubt {
+func (d *InvalidSettings) All() map[kafka.TopicID][]config.InvalidSetting {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return maps.Clone(d.of)

@@ -20,11 +20,11 @@ type Proposals map[kafka.TopicIDPartition]*Proposal
 // definitely rejects it. If a request gets no reply, the proposal is sent again. A later rejection then proves
 // nothing, because the first request may have been applied.
 type Proposal struct {
-	Of     *partition.Partition
-	Change isr.Proposal
-	epoch  kafka.LeaderEpoch
-	doubt  bool // maybeApplied is true if an unanswered request may have been applied, or may still be.
-	done   bool // done is true if the controller has replied and the metadata will show the outcome.
+	Of           *partition.Partition
+	Change       isr.Proposal
+	epoch        kafka.LeaderEpoch
+	maybeApplied bool // maybeApplied is true if an unanswered request may have been applied, or may still be.
+	done         bool // done is true if the controller has replied and the metadata will show the outcome.
 }
 
 // Add records an ISR change that a partition requests as the leader in the given epoch. The change replaces the
@@ -80,7 +80,7 @@ func (s Proposals) Failed(list []*Proposal, err error) {
 		return
 	}
 	for _, x := range list {
-		x.doubt = true
+		x.maybeApplied = true
 	}
 }
 
@@ -89,7 +89,7 @@ func (s Proposals) Failed(list []*Proposal, err error) {
 // Proposal.Refuse. If `again` is true, the proposal must be sent again.
 func (s Proposals) Answered(x *Proposal, r controller.ISRResult) (refused, again bool) {
 	current := s[x.Of.ID()] == x
-	refused = r.Refused() && !x.doubt
+	refused = r.Refused() && !x.maybeApplied
 	switch {
 	case refused && current:
 		delete(s, x.Of.ID())

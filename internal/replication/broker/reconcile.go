@@ -167,7 +167,7 @@ func (b *Broker) reconcile(ctx context.Context) {
 // resettle takes the dynamic broker settings and the cluster's defaults over.
 func (b *Broker) resettle(image *meta.Image) {
 	next := policy.Settings(b.o.Config, b.o.Self, image)
-	for _, d := range next.Doubts() {
+	for _, d := range next.InvalidSettings() {
 		b.o.Log.Error("a dynamic broker setting is invalid", "error", d.String())
 	}
 	b.settings.Store(next)

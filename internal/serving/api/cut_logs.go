@@ -21,7 +21,7 @@ import (
 
 func (a *API) checkBeforeFetch(q wire.OffsetFetchRequestGroup, deadline func() time.Time) {
 	if q.Topics == nil {
-		a.checkOffsets(a.o.Coord.DoubtsOfGroup(q.Group), deadline)
+		a.checkOffsets(a.o.Coord.GroupTruncationChecks(q.Group), deadline)
 		return
 	}
 	asked := func(yield func(kafka.TopicIDPartition) bool) {
@@ -33,23 +33,23 @@ func (a *API) checkBeforeFetch(q wire.OffsetFetchRequestGroup, deadline func() t
 			}
 		}
 	}
-	a.checkOffsets(a.o.Coord.Doubts(q.Group, asked), deadline)
+	a.checkOffsets(a.o.Coord.TruncationChecks(q.Group, asked), deadline)
 }
 
 func (a *API) checkBeforeCommit(q *wire.OffsetCommitRequest) {
 	deadline := func() time.Time { return a.o.Clock.Now().Add(startsWait) }
-	a.checkOffsets(a.o.Coord.Doubts(q.Group, group.PartitionsOf(q.Topics)), deadline)
+	a.checkOffsets(a.o.Coord.TruncationChecks(q.Group, group.PartitionsOf(q.Topics)), deadline)
 }
 
-func (a *API) checkOffsets(doubts []group.Doubt, deadline func() time.Time) {
-	if len(doubts) == 0 {
+func (a *API) checkOffsets(checks []group.TruncationCheck, deadline func() time.Time) {
+	if len(checks) == 0 {
 		return
 	}
 	ctx, end := inReader()
 	defer end()
 	ctx, cancel := clock.Within(ctx, a.o.Clock, deadline().Sub(a.o.Clock.Now()))
 	defer cancel()
-	a.o.Readers.Check(ctx, doubts)
+	a.o.Readers.Check(ctx, checks)
 }
 
 // restartOffsets holds the log start offsets of the partitions in which a group starts over, as after a topic was

@@ -13,7 +13,7 @@ import (
 // reports whether any pending retry remains.
 func (k *Keeper) settle(ctx context.Context, includeTimedOut bool) (left bool) {
 	var answers map[signs.Stream]signs.Standing
-	k.with(func(b *signs.Book) { answers = b.Doubted(includeTimedOut) })
+	k.with(func(b *signs.Book) { answers = b.PendingStreams(includeTimedOut) })
 	image, byLeader := k.o.Image(), map[kafka.BrokerID][]signs.Stream{}
 	for s := range answers {
 		state, exists := image.Partition(kafka.TopicIDPartition{TopicID: s.TopicID, Partition: s.Partition})
@@ -39,7 +39,7 @@ func (k *Keeper) settle(ctx context.Context, includeTimedOut bool) (left bool) {
 	}
 	k.with(func(b *signs.Book) {
 		b.Settle(answers, askPause, k.o.Settings.Patience)
-		left = b.HasDoubts()
+		left = b.HasPendingRetries()
 	})
 	return left
 }

@@ -48,8 +48,8 @@ type Keeper struct {
 	file file
 	// `changed` wakes the goroutine that saves the file, and retryCheck wakes the goroutine that queries the
 	// leaders.
-	changed, doubted chan struct{}
-	unreadPushes     atomic.Int64
+	changed, retryCheck chan struct{}
+	unreadPushes        atomic.Int64
 
 	mu struct { // Every produced batch takes this lock.
 		sync.Mutex
@@ -61,7 +61,7 @@ type Keeper struct {
 // Open creates a Store and loads the saved evidence. If the file is unreadable, the broker still starts, and
 // reports say that evidence may be missing.
 func Open(o Options) *Keeper {
-	k := &Keeper{o: o, changed: make(chan struct{}, 1), doubted: make(chan struct{}, 1)}
+	k := &Keeper{o: o, changed: make(chan struct{}, 1), retryCheck: make(chan struct{}, 1)}
 	k.mu.book = k.load()
 	return k
 }
@@ -75,7 +75,7 @@ func (k *Keeper) with(use func(*signs.Book)) {
 	use(k.mu.book)
 	if k.mu.book.Edition() != edition {
 		clock.Signal(k.changed)
-		clock.Signal(k.doubted)
+		clock.Signal(k.retryCheck)
 	}
 }
 

@@ -50,7 +50,7 @@ func (k *Keeper) runAsking(ctx context.Context) {
 			continue
 		}
 		select {
-		case <-k.doubted:
+		case <-k.retryCheck:
 		case <-ctx.Done():
 		}
 	}

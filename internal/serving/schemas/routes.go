@@ -121,8 +121,8 @@ func (s *Service) lead(ctx context.Context, call schema.Call) schema.Answer {
 	if status := schema.CodeOf(err).Status(); !r.isCertain && status != http.StatusServiceUnavailable && status != http.StatusForbidden {
 		limited, cancel := context.WithTimeout(ctx, confirmWait)
 		defer cancel()
-		if doubt := r.Confirm(limited); doubt != nil {
-			return refusal(doubt)
+		if confirmErr := r.Confirm(limited); confirmErr != nil {
+			return refusal(confirmErr)
 		}
 	}
 	if err != nil {

@@ -39,7 +39,7 @@ const (
 	isTaken fate = iota
 	isLost
 	isRefused
-	isDoubted
+	isRetryPending
 	isUnknown
 )
 
@@ -55,7 +55,7 @@ func (b *Batch) fate() fate {
 	case !b.Code.Retriable() && !b.willBeSplit():
 		return isRefused
 	case b.canBeFollowed() && b.Sequence >= 0 && !b.TopicID.IsZero():
-		return isDoubted
+		return isRetryPending
 	default:
 		return isUnknown
 	}

@@ -13,8 +13,8 @@ import (
 type Book struct {
 	entries    map[entryKey]*entry
 	entryRoom  [folds]room
-	doubts     map[doubtKey]*Doubt
-	doubtRoom  room
+	retries    map[retryKey]*PendingRetry
+	retryQuota room
 	activities activities
 	// gap is when the saved evidence was found to be unreadable or stale. It is zero if no evidence is missing.
 	gap     time.Time
@@ -33,7 +33,7 @@ type entry struct {
 
 // NewTracker returns an empty Tracker.
 func NewBook() *Book {
-	return &Book{entries: map[entryKey]*entry{}, doubts: map[doubtKey]*Doubt{},
+	return &Book{entries: map[entryKey]*entry{}, retries: map[retryKey]*PendingRetry{},
 		activities: activities{byWriter: map[Writer]*active{}, byOwner: map[Owner]*list.List{}}}
 }
 
@@ -41,7 +41,7 @@ func NewBook() *Book {
 func (b *Book) Edition() uint64 { return b.edition }
 
 // IsEmpty reports whether the tracker has no evidence, no pending retry, and no note that evidence is missing.
-func (b *Book) IsEmpty() bool { return len(b.entries)+len(b.doubts) == 0 && b.gap.IsZero() }
+func (b *Book) IsEmpty() bool { return len(b.entries)+len(b.retries) == 0 && b.gap.IsZero() }
 
 // NoteGap records that evidence from before `now` may be missing. Accept and Expire clear this note as they clear
 // evidence.
@@ -58,10 +58,10 @@ func (b *Book) Note(x *Batch) {
 	if x.WasTaken {
 		counts.Written = -records
 	}
-	if fate == isRefused || fate == isDoubted {
+	if fate == isRefused || fate == isRetryPending {
 		b.endEarlierEpoch(x)
 	}
-	doubted := b.follow(x, fate)
+	merged := b.follow(x, fate)
 	switch fate {
 	case isTaken:
 		counts.Written = records
@@ -71,8 +71,8 @@ func (b *Book) Note(x *Batch) {
 		b.count(x.entry(Refused))
 	case isUnknown:
 		counts.Unknown = records
-	case isDoubted:
-		if !doubted && !b.open(x) {
+	case isRetryPending:
+		if !merged && !b.open(x) {
 			counts.Unknown = records
 		}
 	}
@@ -185,9 +185,9 @@ func (b *Book) remove(goes func(e *Entry, isSign bool) bool) (gone Part) {
 			b.edition++
 		}
 	}
-	for _, d := range b.doubts {
+	for _, d := range b.retries {
 		if goes(&d.Entry, d.TimedOut) {
-			gone.Doubts = append(gone.Doubts, *d)
+			gone.PendingRetries = append(gone.PendingRetries, *d)
 			b.close(d)
 		}
 	}
@@ -198,15 +198,15 @@ func (b *Book) remove(goes func(e *Entry, isSign bool) bool) (gone Part) {
 func (b *Book) Stored() Part { return b.evidenceOf(Filter{}) }
 
 func (b *Book) evidenceOf(f Filter) Part {
-	p := Part{Gap: b.gap, Entries: make([]Entry, 0, len(b.entries)), Doubts: make([]Doubt, 0, len(b.doubts))}
+	p := Part{Gap: b.gap, Entries: make([]Entry, 0, len(b.entries)), PendingRetries: make([]PendingRetry, 0, len(b.retries))}
 	for _, e := range b.entries {
 		if f.maySelect(e.Writer) {
 			p.Entries = append(p.Entries, e.Entry)
 		}
 	}
-	for _, d := range b.doubts {
+	for _, d := range b.retries {
 		if f.maySelect(d.Writer) {
-			p.Doubts = append(p.Doubts, *d)
+			p.PendingRetries = append(p.PendingRetries, *d)
 		}
 	}
 	return p

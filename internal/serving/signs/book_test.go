@@ -194,8 +194,8 @@ func TestBook_ACrowdLosesNoCountAndHidesNobody(t *testing.T) {
 		b.Note(batch(0, kafka.ErrInvalidRecord, single, func(x *Batch) { x.User = "User:late" }))
 		p := b.List(Filter{})
 		most := func(l limits) int { return min(l.rows, users*l.share+2) }
-		if len(p.Entries) > 3*most(storedLimits)+1 || len(p.Doubts) > most(storedLimits) || len(p.Activities) > most(activityLimits) {
-			t.Errorf("%d users: %d entries, %d doubts, %d writers", users, len(p.Entries), len(p.Doubts), len(p.Activities))
+		if len(p.Entries) > 3*most(storedLimits)+1 || len(p.PendingRetries) > most(storedLimits) || len(p.Activities) > most(activityLimits) {
+			t.Errorf("%d users: %d entries, %d doubts, %d writers", users, len(p.Entries), len(p.PendingRetries), len(p.Activities))
 		}
 		totals, sum := p.Totals(100, func(string) bool { return true }), int64(0)
 		for _, e := range totals {
@@ -210,7 +210,7 @@ func TestBook_ACrowdLosesNoCountAndHidesNobody(t *testing.T) {
 			t.Errorf("%d users: %d are left out, and the shops are %v", users, cut.Omitted, shops)
 		}
 		b.Expire(began.Add(2*ActiveFor), time.Hour)
-		if !b.IsEmpty() || len(b.entryRoom[named].of)+len(b.doubtRoom.of)+len(b.activities.byOwner) > 0 {
+		if !b.IsEmpty() || len(b.entryRoom[named].of)+len(b.retryQuota.of)+len(b.activities.byOwner) > 0 {
 			t.Errorf("%d users: something outlives its expiry", users)
 		}
 	}

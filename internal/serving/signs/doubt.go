@@ -9,7 +9,7 @@ import (
 
 // PendingRetry describes records that were rejected with a retriable error, and whose sequence numbers are not
 // known to have been stored since.
-type Doubt struct {
+type PendingRetry struct {
 	Entry
 	Stream
 	// The rejected records lie within the sequence range [From, To].
@@ -28,23 +28,23 @@ type Doubt struct {
 
 // retryKey identifies a PendingRetry. It includes the user and client id, so that a client cannot resolve or extend
 // another user's entry by using the same producer id.
-type doubtKey struct {
+type retryKey struct {
 	Writer
 	Stream
 }
 
-func (d *Doubt) key() doubtKey { return doubtKey{d.Writer, d.Stream} }
+func (d *PendingRetry) key() retryKey { return retryKey{d.Writer, d.Stream} }
 
 // sequenceDiff returns s minus `of`, which is negative if s comes first. Sequence numbers have 31 bits and wrap
 // around.
 func ahead(s, of kafka.Sequence) int64 { return int64(int32(s-of) << 1 >> 1) }
 
-func doubtOf(x *Batch) *Doubt {
-	return &Doubt{Entry: x.entry(GivenUp), Stream: x.Stream, From: x.Sequence, To: x.lastSequence(), Stamp: x.Stamp, led: x.Led}
+func pendingRetryOf(x *Batch) *PendingRetry {
+	return &PendingRetry{Entry: x.entry(GivenUp), Stream: x.Stream, From: x.Sequence, To: x.lastSequence(), Stamp: x.Stamp, led: x.Led}
 }
 
 // extend merges the sequence range of `more` into d, without counting any sequence number twice.
-func (d *Doubt) extend(more *Doubt) {
+func (d *PendingRetry) extend(more *PendingRetry) {
 	before, behind := max(0, ahead(d.From, more.From)), max(0, ahead(more.To, d.To))
 	if before > 0 {
 		d.From, d.Stamp = more.From, more.Stamp
@@ -62,30 +62,30 @@ func (d *Doubt) extend(more *Doubt) {
 
 // addRetry creates a PendingRetry for a rejected batch. It returns false if the table is full.
 func (b *Book) open(x *Batch) bool {
-	if !b.doubtRoom.admits(OwnerOf(x.Writer, x.Client), storedLimits) {
+	if !b.retryQuota.admits(OwnerOf(x.Writer, x.Client), storedLimits) {
 		return false
 	}
-	b.insertDoubt(doubtOf(x))
+	b.insertRetry(pendingRetryOf(x))
 	return true
 }
 
-func (b *Book) insertDoubt(d *Doubt) {
+func (b *Book) insertRetry(d *PendingRetry) {
 	d.Topic = strings.Clone(d.Topic)
-	b.doubts[d.key()] = d
-	b.doubtRoom.take(OwnerOf(d.Writer, d.Client))
+	b.retries[d.key()] = d
+	b.retryQuota.take(OwnerOf(d.Writer, d.Client))
 	b.edition++
 }
 
-func (b *Book) close(d *Doubt) {
-	delete(b.doubts, d.key())
-	b.doubtRoom.release(OwnerOf(d.Writer, d.Client))
+func (b *Book) close(d *PendingRetry) {
+	delete(b.retries, d.key())
+	b.retryQuota.release(OwnerOf(d.Writer, d.Client))
 	b.edition++
 }
 
 // updateRetry applies a new batch to the PendingRetry of the same producer and partition, if there is one. It
 // reports whether the batch was merged into that entry.
-func (b *Book) follow(x *Batch, f fate) (doubted bool) {
-	d := b.doubts[doubtKey{x.Writer, x.Stream}]
+func (b *Book) follow(x *Batch, f fate) (merged bool) {
+	d := b.retries[retryKey{x.Writer, x.Stream}]
 	switch {
 	case d == nil:
 	case d.isReplacedBy(x):
@@ -93,8 +93,8 @@ func (b *Book) follow(x *Batch, f fate) (doubted bool) {
 		b.count(d.Entry)
 	case f == isTaken:
 		b.credit(d, Counts{Retried: b.trim(d, x.lastSequence())})
-	case f == isDoubted:
-		d.extend(doubtOf(x))
+	case f == isRetryPending:
+		d.extend(pendingRetryOf(x))
 		d.TimedOut, d.quiet, d.led = false, 0, x.Led
 		b.edition++
 		return true
@@ -111,21 +111,21 @@ func (b *Book) follow(x *Batch, f fate) (doubted bool) {
 // the same records with new sequence numbers. The leader never learns of an epoch in which nothing was stored, so
 // the records would otherwise be counted twice.
 func (b *Book) endEarlierEpoch(x *Batch) {
-	earlier := doubtKey{x.Writer, x.Stream}
+	earlier := retryKey{x.Writer, x.Stream}
 	earlier.Epoch--
-	if d := b.doubts[earlier]; d != nil && !d.TimedOut {
+	if d := b.retries[earlier]; d != nil && !d.TimedOut {
 		b.close(d)
 		b.credit(d, Counts{Unknown: d.Records})
 	}
 }
 
-func (d *Doubt) isReplacedBy(x *Batch) bool {
+func (d *PendingRetry) isReplacedBy(x *Batch) bool {
 	return d.reusesSequences() && x.Sequence == d.From && x.Stamp != d.Stamp && x.Stamp != kafka.NoTimestamp && d.Stamp != kafka.NoTimestamp
 }
 
 // trim removes the sequence numbers up to and including `stored` from the PendingRetry, and returns the number of
 // records removed.
-func (b *Book) trim(d *Doubt, stored kafka.Sequence) (records int64) {
+func (b *Book) trim(d *PendingRetry, stored kafka.Sequence) (records int64) {
 	if ahead(stored, d.From) < 0 {
 		return 0
 	}
@@ -140,4 +140,4 @@ func (b *Book) trim(d *Doubt, stored kafka.Sequence) (records int64) {
 	return records
 }
 
-func (b *Book) credit(d *Doubt, c Counts) { b.activities.note(d.Writer, d.Client, d.Last, c) }
+func (b *Book) credit(d *PendingRetry, c Counts) { b.activities.note(d.Writer, d.Client, d.Last, c) }

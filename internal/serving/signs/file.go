@@ -30,12 +30,12 @@ func Encode(stored Part) ([]byte, error) {
 	for some := range slices.Chunk(stored.Entries, lineRows) {
 		lines = append(lines, Part{Entries: some})
 	}
-	for some := range slices.Chunk(stored.Doubts, lineRows) {
-		lines = append(lines, Part{Doubts: some})
+	for some := range slices.Chunk(stored.PendingRetries, lineRows) {
+		lines = append(lines, Part{PendingRetries: some})
 	}
 	file := bytes.NewBuffer(append(headOf(nil), '\n'))
 	headBytes := file.Len()
-	file.Grow(usualBytes * (len(stored.Entries) + len(stored.Doubts)))
+	file.Grow(usualBytes * (len(stored.Entries) + len(stored.PendingRetries)))
 	for _, line := range lines {
 		if err := json.NewEncoder(file).Encode(line); err != nil {
 			return nil, fmt.Errorf("encode signs: %w", err)
@@ -60,9 +60,9 @@ func Decode(file []byte) (*Book, error) {
 		for _, e := range stored.Entries {
 			b.insert(e)
 		}
-		for _, d := range stored.Doubts {
+		for _, d := range stored.PendingRetries {
 			d.led = kafka.NoLeaderEpoch
-			b.insertDoubt(&d)
+			b.insertRetry(&d)
 		}
 		b.gap = cmp.Or(b.gap, stored.Gap)
 	}

@@ -8,12 +8,12 @@ import (
 
 // Part is one broker's contribution to a Report.
 type Part struct {
-	Entries    []Entry    `json:"entries,omitempty"`
-	Doubts     []Doubt    `json:"doubts,omitempty"`
-	Activities []Activity `json:"activities,omitempty"`
-	Gap        time.Time  `json:"gap,omitzero"`     // If set, evidence from before this time may be missing.
-	Crowded    bool       `json:"crowded,omitzero"` // True if some producers are missing from Activities for lack of room.
-	Omitted    int        `json:"omitted,omitzero"` // The number of entries and pending retries that Limit has removed.
+	Entries        []Entry        `json:"entries,omitempty"`
+	PendingRetries []PendingRetry `json:"doubts,omitempty"`
+	Activities     []Activity     `json:"activities,omitempty"`
+	Gap            time.Time      `json:"gap,omitzero"`     // If set, evidence from before this time may be missing.
+	Crowded        bool           `json:"crowded,omitzero"` // True if some producers are missing from Activities for lack of room.
+	Omitted        int            `json:"omitted,omitzero"` // The number of entries and pending retries that Limit has removed.
 	// Unsaved is the reason why the broker cannot write its evidence file, or "" if it can.
 	Unsaved      string `json:"unsaved,omitzero"`
 	TelemetryOff bool   `json:"telemetry_off,omitzero"`
@@ -22,10 +22,10 @@ type Part struct {
 // Limit shortens each list to at most `rows` rows. It selects round-robin by user, and takes each user's most
 // important rows first.
 func (p Part) Cut(rows int) Part {
-	p.Omitted += max(0, len(p.Entries)-rows) + max(0, len(p.Doubts)-rows)
+	p.Omitted += max(0, len(p.Entries)-rows) + max(0, len(p.PendingRetries)-rows)
 	p.Crowded = p.Crowded || len(p.Activities) > rows
 	p.Entries = inTurns(p.Entries, rows, Entry.owner, func(x, y Entry) int { return worstFirst(x.Evidence, y.Evidence) })
-	p.Doubts = inTurns(p.Doubts, rows, Doubt.owner, func(x, y Doubt) int {
+	p.PendingRetries = inTurns(p.PendingRetries, rows, PendingRetry.owner, func(x, y PendingRetry) int {
 		return cmp.Or(trueFirst(x.TimedOut, y.TimedOut), worstFirst(x.Evidence, y.Evidence))
 	})
 	p.Activities = inTurns(p.Activities, rows, Activity.owner, func(x, y Activity) int { return y.LastSeen.Compare(x.LastSeen) })
@@ -63,7 +63,7 @@ func inTurns[T any](all []T, most int, ownerOf func(T) Owner, compare func(x, y 
 // isTopic returns false are omitted, because clients can send arbitrary names.
 func (p Part) Totals(rows int, isTopic func(name string) bool) []Entry {
 	all := slices.Clone(p.Entries)
-	for _, d := range p.Doubts {
+	for _, d := range p.PendingRetries {
 		if d.TimedOut {
 			all = append(all, d.Entry)
 		}

@@ -93,7 +93,7 @@ func (p *Producer) Records(kind Kind) (n int64) {
 // Merge combines the brokers' parts into a Report. Records that several brokers have rejected are counted once, and
 // count as waiting for a retry until they have timed out on all of those brokers.
 func Merge(parts map[kafka.BrokerID]Part) Report {
-	r, all, doubts := Report{Producers: []Producer{}}, producers{}, map[doubtKey]*Doubt{}
+	r, all, retries := Report{Producers: []Producer{}}, producers{}, map[retryKey]*PendingRetry{}
 	for _, id := range slices.Sorted(maps.Keys(parts)) {
 		part := parts[id]
 		r.noteProblems(id, &part)
@@ -103,15 +103,15 @@ func Merge(parts map[kafka.BrokerID]Part) Report {
 		for _, e := range part.Entries {
 			all.addEvidence(e)
 		}
-		for _, d := range part.Doubts {
-			if known := doubts[d.key()]; known != nil {
+		for _, d := range part.PendingRetries {
+			if known := retries[d.key()]; known != nil {
 				d.extend(known)
 				d.TimedOut = d.TimedOut && known.TimedOut
 			}
-			doubts[d.key()] = &d
+			retries[d.key()] = &d
 		}
 	}
-	for _, d := range doubts {
+	for _, d := range retries {
 		if d.TimedOut {
 			all.addEvidence(d.Entry)
 		} else {

@@ -31,9 +31,9 @@ const (
 
 // PendingStreams returns the producers and partitions that have pending retries, as map keys with zero values.
 // Retries that have timed out are included only if `all` is true.
-func (b *Book) Doubted(all bool) map[Stream]Standing {
+func (b *Book) PendingStreams(all bool) map[Stream]Standing {
 	streams := map[Stream]Standing{}
-	for _, d := range b.doubts {
+	for _, d := range b.retries {
 		if all || !d.TimedOut {
 			streams[d.Stream] = Standing{}
 		}
@@ -42,20 +42,20 @@ func (b *Book) Doubted(all bool) map[Stream]Standing {
 }
 
 // HasPendingRetries reports whether any rejected batch still has to be checked with its partition leader.
-func (b *Book) HasDoubts() bool { return len(b.doubts) > 0 }
+func (b *Book) HasPendingRetries() bool { return len(b.retries) > 0 }
 
 // ResolveRetries applies one round of the leaders' responses to the pending retries. A retry times out once its
 // partition has been writable for `timeout`. Each round counts as `step` regardless of the real time, because a
 // broker that was paused could not observe retries.
 func (b *Book) Settle(answers map[Stream]Standing, step, patience time.Duration) {
-	for _, d := range b.doubts {
+	for _, d := range b.retries {
 		if s, asked := answers[d.Stream]; asked {
 			b.settle(d, s, step, patience)
 		}
 	}
 }
 
-func (b *Book) settle(d *Doubt, s Standing, step, patience time.Duration) {
+func (b *Book) settle(d *PendingRetry, s Standing, step, patience time.Duration) {
 	isStored := s.Memory == Remembered && s.Committed != kafka.NoSequence && ahead(s.Committed, d.From) >= 0
 	isOutOfSight := s.Memory == Ended || s.Memory == Forgotten && s.LeaderEpoch != d.led
 	switch {

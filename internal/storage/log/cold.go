@@ -28,7 +28,7 @@ func (l *Log) verifyDoubted(s *Segment, from, to int64) error {
 	l.mu.Lock()
 	summed, size := s.sealed && !s.sidecarLost, s.size
 	l.mu.Unlock()
-	from, to, _ = s.trust.doubt(from, min(to, size), l.uptime())
+	from, to, _ = s.trust.unverified(from, min(to, size), l.uptime())
 	if from < to && !summed {
 		return l.proveStretch(s, from, to)
 	}

@@ -31,7 +31,7 @@ func (l *Log) uptime() time.Duration { return l.clock.Since(l.opened) }
 // range is already verified and still in the page cache.
 func (s *Segment) beforeRead(from, to int64) bool {
 	now := s.log.uptime()
-	first, after, fresh := s.trust.doubt(from, to, now)
+	first, after, fresh := s.trust.unverified(from, to, now)
 	isTrusted := first >= after
 	if isTrusted && fresh {
 		return true
@@ -43,7 +43,7 @@ func (s *Segment) beforeRead(from, to int64) bool {
 	}
 	defer s.done()
 	if isTrusted {
-		ahead, _, _ := s.trust.doubt(from, from+askLeast, now)
+		ahead, _, _ := s.trust.unverified(from, from+askLeast, now)
 		for _, end := range [...]int64{max(to, min(ahead, from+askLeast)), to} {
 			if f.Resident(from, end-from) {
 				s.trust.noteSeen(from, end, now)
@@ -59,7 +59,7 @@ func (s *Segment) beforeRead(from, to int64) bool {
 // its first page from disk, so that page stops being trusted if it was evicted.
 func (s *Segment) beforeWrite(f vfs.File, position int64) {
 	from, now := position-position%pageSize, s.log.uptime()
-	if _, _, fresh := s.trust.doubt(from, position, now); !fresh && from < position {
+	if _, _, fresh := s.trust.unverified(from, position, now); !fresh && from < position {
 		s.revokeEvicted(f, from, position, now)
 	}
 }

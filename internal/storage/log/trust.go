@@ -149,7 +149,7 @@ func (t *trust) removeLocked(from, to int64) {
 
 // unverified returns the shortest range [first, after) that contains all untrusted bytes of [from, to). If all
 // bytes are trusted, first >= after. The result `fresh` is true if [from, to) was in the page cache a moment ago.
-func (t *trust) doubt(from, to int64, now time.Duration) (first, after int64, fresh bool) {
+func (t *trust) unverified(from, to int64, now time.Duration) (first, after int64, fresh bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	first, after = from, to

@@ -35,12 +35,12 @@ func TestTrust_NeverOutlastsItsReason(t *testing.T) {
 		if len(x.list) > trustedMax {
 			t.Fatalf("%d stretches", len(x.list))
 		}
-		if first, after, _ := x.doubt(from, to, now); end > 0 && first < after {
+		if first, after, _ := x.unverified(from, to, now); end > 0 && first < after {
 			t.Fatalf("[%d, %d) is doubted at once: %v", from, to, x.list)
 		}
 		from = dice.Int64N(size)
 		to = min(size, from+30)
-		first, after, _ := x.doubt(from, to, now)
+		first, after, _ := x.unverified(from, to, now)
 		for at := from; at < to; at++ {
 			if (at < first || at >= after) && until[at] <= now {
 				t.Fatalf("byte %d is trusted at %v: %v", at, now, x.list)

@@ -36,7 +36,7 @@ type Verdict struct {
 	Other        map[string]int64 `json:"other"`
 	Offsets      []Range          `json:"offsets"`
 	LongestPause Pause            `json:"longest_pause"`
-	Doubts       []string         `json:"doubts"` // Unverified says what could not be decided, and why.
+	Unverified   []string         `json:"doubts"` // Unverified says what could not be decided, and why.
 	Notes        []string         `json:"notes"`
 }
 
@@ -90,7 +90,7 @@ type finding struct {
 }
 
 // unverifiedReason returns why the partition could not be fully verified, or "" if it could.
-func (f finding) doubt() string {
+func (f finding) unverifiedReason() string {
 	switch {
 	case f.failure != nil:
 		return fmt.Sprintf("partition %d was not read from offset %d on: %v", f.partition, f.reach.End, f.failure)
@@ -109,7 +109,7 @@ func (w *Witness) verdictLocked(findings []finding) Verdict {
 		Topic: w.header.Topic, Acks: w.header.Acks, Idempotent: w.header.Idempotent, Acknowledged: report.Acknowledged,
 		Doubled: report.Count(history.Duplicate) + report.Repeats, Reordered: report.Count(history.Reorder),
 		LongestPause: Pause{Millis: w.longest.Length.Milliseconds(), Partition: w.longest.Partition, Ended: w.longest.Ended.UTC()},
-		Doubts:       append([]string{}, w.doubts...), Notes: append([]string{}, w.notes...), Other: map[string]int64{},
+		Unverified:   append([]string{}, w.unverified...), Notes: append([]string{}, w.notes...), Other: map[string]int64{},
 	}
 	var spans []history.Span
 	for _, f := range findings {
@@ -119,8 +119,8 @@ func (w *Witness) verdictLocked(findings []finding) Verdict {
 		if f.Withdrawn > 0 {
 			v.Other[wordOf(history.Withdrawn)] += f.Withdrawn
 		}
-		if doubt := f.doubt(); doubt != "" {
-			v.Doubts = append(v.Doubts, doubt)
+		if reason := f.unverifiedReason(); reason != "" {
+			v.Unverified = append(v.Unverified, reason)
 		}
 		spans = append(spans, f.Spans...)
 	}
@@ -138,7 +138,7 @@ func (w *Witness) verdictLocked(findings []finding) Verdict {
 	switch {
 	case !report.OK():
 		v.Result = Broken
-	case len(v.Doubts) > 0:
+	case len(v.Unverified) > 0:
 		v.Result = Undecided
 	default:
 		v.Result = OK

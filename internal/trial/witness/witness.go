@@ -45,14 +45,14 @@ type Witness struct {
 	prefix []byte   // prefix starts the key of every record of this run.
 	writer *writing // writer is nil if the run was loaded from a file.
 
-	mu      sync.Mutex
-	checker *history.Checker
-	lanes   []*lane // partitions is indexed by partition number.
-	readers history.Reader
-	longest ackfile.Pause
-	checked int64    // checked counts the run's records that the final read has fetched.
-	doubts  []string // unverified lists the reasons why the result cannot be OK.
-	notes   []string
+	mu         sync.Mutex
+	checker    *history.Checker
+	lanes      []*lane // partitions is indexed by partition number.
+	readers    history.Reader
+	longest    ackfile.Pause
+	checked    int64    // checked counts the run's records that the final read has fetched.
+	unverified []string // unverified lists the reasons why the result cannot be OK.
+	notes      []string
 }
 
 // partitionState tracks the writes to one partition and the reader that follows them.

@@ -139,7 +139,7 @@ func brief(v witness.Verdict) string {
 
 func (s *stage) want(v witness.Verdict, want, doubt string) {
 	s.t.Helper()
-	doubts := strings.Join(v.Doubts, "\n")
+	doubts := strings.Join(v.Unverified, "\n")
 	if brief(v) != want || !strings.Contains(doubts, doubt) || doubt == "" && doubts != "" {
 		s.t.Errorf("%s with doubts %q, want %s with %q", brief(v), doubts, want, doubt)
 	}

@@ -281,7 +281,7 @@ func (w *Witness) Stop(ctx context.Context) error {
 	if err != nil {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.doubts = append(w.doubts, fmt.Sprintf("the run did not end as planned: %v", err))
+		w.unverified = append(w.unverified, fmt.Sprintf("the run did not end as planned: %v", err))
 	}
 	return err
 }

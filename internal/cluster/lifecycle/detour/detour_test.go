@@ -116,7 +116,7 @@ func TestJudge_NotesNoDoubtNoHearsayAndNobodyWhoIsDown(t *testing.T) {
 	c := newCourt(t)
 	c.fence(4)
 	c.frozen = 4
-	c.links = reports{1: links(2, reach.NoConnection, 3), 2: links(2, reach.Doubtful, 3), 3: links(3, reach.NoConnection, 4)}
+	c.links = reports{1: links(2, reach.NoConnection, 3), 2: links(2, reach.Unverified, 3), 3: links(3, reach.NoConnection, 4)}
 	c.pass(time.Minute)
 	c.wantNoted(0)
 }
@@ -154,8 +154,8 @@ func TestJudge_Heirs(t *testing.T) {
 		links reports
 		want  []kafka.BrokerID
 	}{
-		"one reaches it": {reports{1: lost, 2: links(2, reach.Doubtful, 4), 3: links(3, reach.Sound, 4)}, []kafka.BrokerID{3}},
-		"nobody does":    {reports{1: lost, 2: links(2, reach.Doubtful, 4), 3: links(3, reach.NoConnection, 4)}, nil},
+		"one reaches it": {reports{1: lost, 2: links(2, reach.Unverified, 4), 3: links(3, reach.Sound, 4)}, []kafka.BrokerID{3}},
+		"nobody does":    {reports{1: lost, 2: links(2, reach.Unverified, 4), 3: links(3, reach.NoConnection, 4)}, nil},
 		"it misses another instead": {reports{1: lost, 2: links(2, reach.Sound, 4),
 			3: slices.Concat(links(3, reach.Sound, 4), links(3, reach.NoConnection, 2))}, nil},
 	} {

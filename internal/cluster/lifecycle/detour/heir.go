@@ -87,9 +87,9 @@ func (j *Judge) better(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) [
 		j.heir.sighted = nil
 		return nil
 	}
-	running, doubted := j.heir.settled(m.Now, j.running(m, told)), reach.UnprovenOf(told)
-	best := doubted.Best(j.fit(m, self, voters), running)
-	if len(best) == 0 || len(doubted.Unreached(best[0], running)) >= len(broken.Unreached(self, running)) {
+	running, unproven := j.heir.settled(m.Now, j.running(m, told)), reach.UnprovenOf(told)
+	best := unproven.Best(j.fit(m, self, voters), running)
+	if len(best) == 0 || len(unproven.Unreached(best[0], running)) >= len(broken.Unreached(self, running)) {
 		return nil
 	}
 	if len(best) > 1 {
