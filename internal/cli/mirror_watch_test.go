@@ -36,7 +36,7 @@ func TestMirrors_EverybodyTellsOfThemAndNobodyOfThePassword(t *testing.T) {
 	hf(t, "a\nb\n", "produce", "orders", "--transaction", "-b", source.Addresses[0], "-F", login).want(t, 0)
 	p.run("topic create taken").want(t, 0)
 	conn := &ops.Conn{Client: p.Client}
-	if _, err := ops.CallLink(t.Context(), conn, mirrorcall.Call{Kind: mirrorcall.Stand, Link: "old", Pattern: ".*"}); err != nil {
+	if _, err := ops.CallLink(t.Context(), conn, mirrorcall.Call{Kind: mirrorcall.SetStandby, Link: "old", Pattern: ".*"}); err != nil {
 		t.Fatal(err)
 	}
 	p.Await("the marker is copied", func() bool {

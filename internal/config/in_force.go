@@ -145,7 +145,7 @@ func resolveTopic(b *Broker, overrides map[string]string) (t Topic, doubts []Inv
 		v, err := k.Parse(text)
 		if refused, invalid := errors.AsType[*ValueError](err); invalid {
 			doubts = append(doubts, InvalidSetting{Err: refused})
-			v = k.standIn()
+			v = k.substituteValue()
 		}
 		values[k.Name] = v
 	}
@@ -170,7 +170,7 @@ func resolveTopic(b *Broker, overrides map[string]string) (t Topic, doubts []Inv
 // substituteValue returns the value to use for a topic setting that does not parse: the built-in default, or an
 // empty list. The defaults are safe, because those of durability and acks.policy are the strictest, and retention
 // limits do not apply while deletion is paused.
-func (k Key) standIn() Value {
+func (k Key) substituteValue() Value {
 	if k.Type == List {
 		return Value{}
 	}

@@ -57,7 +57,7 @@ func (n *Node) trimMemory(ctx context.Context) {
 	var t trimmer
 	for n.wait(ctx, trimEvery) == nil {
 		totals := &n.broker.Totals
-		isLarge := n.dir.Logs() >= trimLogs || n.schemas.registrar.Standing().IDs >= trimLogs
+		isLarge := n.dir.Logs() >= trimLogs || n.schemas.registrar.Status().IDs >= trimLogs
 		if isLarge && t.isDue(readHeapUse(), totals.BytesIn.Load()+totals.BytesOut.Load()) {
 			debug.FreeOSMemory()
 			t.least = readHeapUse().resident

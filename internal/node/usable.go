@@ -17,7 +17,7 @@ func (n *Node) usable() []verdict.Check {
 	image := n.quorum.Image()
 	list := []verdict.Check{n.alone(image), n.proof.check(liveOthers(image, n.dir.Identity().NodeID))}
 	if n.o.Config.Role.HoldsPartitions() {
-		s := n.schemas.registrar.Standing()
+		s := n.schemas.registrar.Status()
 		list = append(list, verdict.SchemaRegistry(s.IsUnloaded, s.Bytes, s.BytesMax))
 		list = slices.Concat(list, n.groupChecks(image), tokenChecks(n.tokenKeys))
 	}

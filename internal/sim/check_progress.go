@@ -22,7 +22,7 @@ const (
 	// moveMax is the longest that a reassignment between healthy brokers may take. Any other reassignment must be
 	// listed as stuck within unlistedMax.
 	moveMax     = 25 * time.Second
-	unlistedMax = planner.StandingAfter + waitMax
+	unlistedMax = planner.IdleTimeout + waitMax
 )
 
 // progressCheck verifies that every long wait is explained by an injected fault, and that the cluster reports the

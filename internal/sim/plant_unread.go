@@ -65,8 +65,8 @@ func (x *misreading) positions(r *replica, answers []unread.Position) []unread.P
 	list, planted := slices.Clone(answers), &r.n.w.plant
 	for i, p := range list {
 		switch {
-		case planted.doubtReleases && p.Standing != unread.Committed:
-			list[i] = unread.Position{Group: p.Group, Standing: unread.Committed, Offset: r.l.End(), Epoch: kafka.NoLeaderEpoch}
+		case planted.doubtReleases && p.Status != unread.Committed:
+			list[i] = unread.Position{Group: p.Group, Status: unread.Committed, Offset: r.l.End(), Epoch: kafka.NoLeaderEpoch}
 		case planted.rememberOffset:
 			list[i] = x.remember(seat{p.Group, r.id.Partition}, p)
 		}

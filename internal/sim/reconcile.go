@@ -191,7 +191,7 @@ func (r *replica) assume(state meta.Partition, image *meta.Image) {
 	n := r.n
 	n.proposals.Settle(r.id, state)
 	r.inSync = state.ISR
-	standing := broker.Standing{Self: n.id, Isolated: n.isolated, Lost: n.damage.MayNotLead(r.id, state, image)}
+	standing := broker.LocalState{Self: n.id, Isolated: n.isolated, Lost: n.damage.MayNotLead(r.id, state, image)}
 	standing.Assume(r.p, state, image, r)
 }
 

@@ -117,7 +117,7 @@ func TestHistory_NoGroupPassesUncheckedRecordsUntilTheyAreAccepted(t *testing.T)
 			s.there.seek("billing", "orders", 27)
 			s.awaitEnd("orders", 30)
 			if isStandby {
-				s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+				s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 				s.here.within(time.Minute, "a round ends", func() bool { return s.status().Rounds > 0 })
 				if p := s.plan(forced); len(p.Missing) != 1 || p.Missing[0].Place != "group billing" || p.Window != mirrorcall.Never {
 					t.Errorf("want a line for billing, and no window: %v, %s", p.Missing, p.Window)

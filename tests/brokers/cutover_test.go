@@ -363,7 +363,7 @@ func TestCutover_APlannedChangeOfSiteLosesNothing(t *testing.T) {
 		s.topic("orders", 1)
 		s.write("orders", 0, 10)
 		s.there.seek("billing", "orders", 8)
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 		s.awaitRounds()
 		s.wantRefused(s.plan(planned), source.NameTaken)
 		if m := s.moveGroup("billing"); m.Error == nil || m.Error.Cause != source.Refused {
@@ -395,7 +395,7 @@ func TestCutover_AFailOverRaisesOffsetsAlsoWhenItIsRepeated(t *testing.T) {
 		s.there.seek("slow", "orders", 2)
 		s.there.seek("quick", "orders", 8)
 		s.there.mustTrim("orders", 6)
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 		s.await("orders", "follows the start", func(p mirrorcall.Progress) bool { return p.Start == 6 })
 		s.there.stopAll()
 		mute, err := s.there.boxes[0].ground.Net.Listen(s.there.boxes[0].address())

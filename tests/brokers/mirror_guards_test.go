@@ -76,7 +76,7 @@ func standbyKeepsUnreadInput(t *testing.T, faults string) error {
 	s.topic("results", 1)
 	s.write("input", 0, 5)
 	s.there.seek("job", "input", 1)
-	s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+	s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 	s.awaitRounds()
 
 	s.there.producer("other", kgo.TransactionTimeout(10*time.Minute)).open("slow", "results")

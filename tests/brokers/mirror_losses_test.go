@@ -162,7 +162,7 @@ func TestStandby_ASourceThatTrimmedInSightLeavesNothingUnchecked(t *testing.T) {
 		s := startSites(t, 1, 1)
 		s.topic("orders", 1)
 		s.write("orders", 0, 5)
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 		s.awaitEnd("orders", 5)
 		s.there.mustTrim("orders", 5)
 		<-time.After(2 * time.Second)
@@ -194,7 +194,7 @@ func (f *txnFlock) awaitCompacted(topic, text string) {
 
 func TestMirror_AnOutageOfACompactedTopicIsStored(t *testing.T) {
 	for name, begin := range map[string]mirrorcall.Call{"mirror": {Kind: mirrorcall.Create, Topics: []string{"prices"}},
-		"standby": {Kind: mirrorcall.Stand, Pattern: ".*"}} {
+		"standby": {Kind: mirrorcall.SetStandby, Pattern: ".*"}} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
 				s := startSites(t, 1, 1)
@@ -284,7 +284,7 @@ func TestStandby_AnOldSiteThatReturnsShorterIsNoticed(t *testing.T) {
 				b := s.there.boxes[0]
 				older := b.copyDisk()
 				s.write("orders", 10, 300)
-				s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+				s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 				s.awaitEnd("orders", 300)
 				b.kill(1)
 				s.wantPromoted(forced)
@@ -323,7 +323,7 @@ func TestStandby_AnOffsetThatIsLoweredHasALineInThePlan(t *testing.T) {
 		s.write("orders", 0, 5)
 		s.there.seek("billing", "orders", 7)
 		s.there.seek("reports", "orders", 50)
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 		s.awaitRounds()
 		s.write("orders", 5, 10)
 		s.awaitRounds()
@@ -356,7 +356,7 @@ func TestStandby_ATrimOnACrowdedDiskEndsTheWindowOnlyForAWhile(t *testing.T) {
 		s := startSites(t, 1, 1)
 		s.topic("orders", 1)
 		s.write("orders", 0, 5)
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 		s.awaitRounds()
 		s.here.boxes[0].leaveFree(16)
 		s.here.within(time.Minute, "the disk is crowded", func() bool { return s.status().Crowded })
@@ -374,7 +374,7 @@ func TestStandby_ARoundCommitsNoOffsetThatItsSourceHasLost(t *testing.T) {
 		s.write("orders", 0, 5)
 		s.there.seek("billing", "orders", 5)
 		older := s.there.boxes[0].copyDisk()
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 		s.awaitRounds()
 		s.there.producer("shop").open("open", "orders")
 		s.write("orders", 5, 10)

@@ -46,7 +46,7 @@ func (s schemaSites) start() schemaSites {
 }
 
 func (s schemaSites) standBy() mirrorcall.Status {
-	s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+	s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 	return s.awaitRounds()
 }
 

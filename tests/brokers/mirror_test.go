@@ -184,7 +184,7 @@ func TestMirror_KeepsItsLogWhenTheSourceIsGoneOrAnother(t *testing.T) {
 		b.ground = s.here.world.Host(b.host, 77)
 		s.there.startAll()
 		s.awaitTrouble("orders", source.OtherCluster)
-		_, err := s.try(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+		_, err := s.try(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 		if err == nil || source.ErrorOf(err).Cause != source.OtherCluster {
 			t.Errorf("a standby of another cluster: %v", err)
 		}

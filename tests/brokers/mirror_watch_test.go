@@ -47,7 +47,7 @@ func TestMirror_TroublesAreToldAndStopNoBroker(t *testing.T) {
 		s.topic("prices", 1, "cleanup.policy", "compact", "delete.retention.ms", "100000")
 		s.write("orders", 0, 3)
 		s.there.put("prices", "tea", []byte("3"))
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 		s.awaitRounds()
 		s.awaitTroubles()
 		s.wantMetrics(`partitions{link="old",state="copying"} 2`, `lag_offsets{link="old",topic="orders"} 0`, `left_out{link="old"} 0`,

@@ -71,7 +71,7 @@ func withheldVerdicts(t *testing.T, faults string) error {
 	withholds := s.withholding()
 	s.topic("orders", 1)
 	s.write("orders", 0, 5)
-	s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+	s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 	s.awaitRounds()
 	withholds.Store(true)
 	s.write("orders", 5, 10)

@@ -33,7 +33,7 @@ func TestQueue_AStandbyHasTheStartOffset(t *testing.T) {
 		s := startSites(t, 1, 1)
 		s.topic("jobs", 1)
 		a := yardOf(s.there).workSome()
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: "jobs"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "jobs"})
 		s.awaitRounds()
 		here := yardOf(s.here)
 		here.wantFigures("start 2, waiting 8")
@@ -119,14 +119,14 @@ func TestQueue_AStandbyKeepsDeadLettersAndPauses(t *testing.T) {
 		for _, group := range []string{"stranger", "unborn"} {
 			there.alter(kmsg.ConfigResourceTypeGroupConfig, group, config.GroupSessionKey, "50000")
 		}
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: "jobs"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "jobs"})
 		s.awaitRounds()
 		if status := s.status(); len(status.Unsettled) != 1 || !strings.Contains(status.Unsettled[0].Text, "dlq.work is not here") ||
 			status.Window == mirrorcall.Never {
 			t.Errorf("without the dead letter topic: %+v, and the window is %v", status.Unsettled, status.Window)
 		}
 		there.setGroup(config.ShareBackoffKey, "20000")
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: `jobs|dlq\..*`})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: `jobs|dlq\..*`})
 		s.awaitRounds()
 		here.wantSettings("work",
 			"errors.deadletterqueue.topic.name=dlq.work share.auto.offset.reset=earliest share.retry.backoff.ms=20000")
@@ -162,7 +162,7 @@ func TestQueue_AStandbyNamesSettingsThatItMayNotRead(t *testing.T) {
 		s.there.boxes[0].kill(1)
 		s.there.boxes[0].extra = nil
 		s.there.startAll()
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: "jobs"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "jobs"})
 		if notes := s.awaitRounds().Unsettled; len(notes) != 1 || notes[0].Group != "work" {
 			t.Errorf("%+v", notes)
 		}

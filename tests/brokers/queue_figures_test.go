@@ -140,7 +140,7 @@ func TestFigures_UnusedOffsetsOfAMirrorDoNotWait(t *testing.T) {
 		s := startSites(t, 1, 1)
 		s.topic("jobs", 1)
 		yardOf(s.there).transact("read_committed")
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: "jobs"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "jobs"})
 		s.awaitRounds()
 		here := yardOf(s.here)
 		here.wantFigures("start 0, waiting 1")

@@ -36,7 +36,7 @@ func TestQueue_AStandbyKeepsSubscriptionsWithoutOffsets(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)
 		s.there.visit("jobs", "secret")
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: "jobs|other"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "jobs|other"})
 		s.awaitRounds()
 		s.topic("jobs", 1)
 		s.there.produce(s.there.admin, "jobs", 0, 0, 2)
@@ -91,7 +91,7 @@ func TestQueue_AStandbyCountsNoLossBeforeItsOffsetsCome(t *testing.T) {
 		s.there.seekShare("work", "jobs", 8)
 		stuck := s.there.producer("stuck")
 		stuck.open("x", "other")
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: "jobs|other"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "jobs|other"})
 		s.awaitEnd("jobs", 10)
 		<-time.After(10 * time.Second)
 		told, err := yardOf(s.here).adm.DescribeShareGroupOffsets(t.Context(), "work")
@@ -121,7 +121,7 @@ func TestQueue_KeepsItsSubscriptionToATopicThatIsNotCopied(t *testing.T) {
 	for name, copyTo := range map[string]func(*testing.T) *txnFlock{
 		"standby": func(t *testing.T) *txnFlock {
 			return linked(t, func(s sites) {
-				s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: "orders"})
+				s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "orders"})
 				s.awaitRounds()
 				if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
 					t.Fatal(err)

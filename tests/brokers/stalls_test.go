@@ -47,7 +47,7 @@ func TestStalls_AnOperatorsMoveIsListed(t *testing.T) {
 		if r, err := adm.AlterPartitionAssignments(context.Background(), move); err != nil || r.Error() != nil {
 			g.t.Fatal(err, r)
 		}
-		<-time.After(planner.StandingAfter + 2*time.Second)
+		<-time.After(planner.IdleTimeout + 2*time.Second)
 		g.wantWarning("1 partition(s) cannot move, such as orders/0")
 	})
 }

@@ -26,7 +26,7 @@ func TestStandby_FollowsTopicsAndGroups(t *testing.T) {
 			s.write(name, 0, 10)
 			s.there.seek("billing", name, 8)
 		}
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: `shop\..*`})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: `shop\..*`})
 		status := s.awaitRounds()
 		if listed := status.Watch.Listed; len(status.Topics) != 1 || status.Listed != 1 || listed[0].Cause != source.NameTaken {
 			t.Errorf("the standby is %+v, and lists %+v", status, listed)
@@ -63,7 +63,7 @@ func TestStandby_NoGroupIsAheadOfItsResults(t *testing.T) {
 		s.topic("results", 1)
 		s.write("input", 0, 10)
 		s.there.seek("job", "input", 2)
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 		s.awaitRounds()
 
 		other := s.there.producer("other", kgo.TransactionTimeout(10*time.Minute))
@@ -92,7 +92,7 @@ func TestStandby_ListsAGroupThatReadsHere(t *testing.T) {
 		s := startSites(t, 1, 1)
 		s.topic("orders", 1)
 		s.write("orders", 0, 10)
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 		s.awaitRounds()
 		c := s.here.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
 		c.PollFetches(t.Context())

@@ -24,7 +24,7 @@ func (s sites) guardOrders() sites {
 	s.topic("orders", 1)
 	s.write("orders", 0, 10)
 	s.there.seek("billing", "orders", 4)
-	s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+	s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 	s.awaitWindow()
 	return s
 }
@@ -153,7 +153,7 @@ func TestWindow_HealthFailsWithoutACopy(t *testing.T) {
 		if <-time.After(4 * time.Minute); fails() {
 			t.Errorf("health fails within the limit: %v", mirrored.Summarize(s.status()).Troubles)
 		}
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: "orders"}) // neither this nor a restart begins the time anew
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "orders"}) // neither this nor a restart begins the time anew
 		s.here.boxes[0].kill(1)
 		s.here.startAll()
 		if <-time.After(90 * time.Second); !fails() || s.status().Exposure() < 5*time.Minute {
@@ -173,7 +173,7 @@ func TestWindow_NamesEveryGroupThatIsLeftOut(t *testing.T) {
 		for i := range groups {
 			s.there.seek(fmt.Sprint("group", i), "orders", 0)
 		}
-		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 		s.awaitRounds()
 		s.loseSourceAndRestart()
 		if omitted, missing := len(s.status().Omitted), len(s.plan(forced).Missing); omitted != groups || missing < groups {

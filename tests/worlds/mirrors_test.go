@@ -197,7 +197,7 @@ func beginStandby(w *world) func() {
 	m, dice := w.newCopying(standbyLink, "guarded"), w.dice("standby")
 	w.tasks.Go(func() {
 		w.main.operate("mirror standby", dice, func(ctx context.Context, c *ops.Conn) error {
-			return m.through(c).Stand(ctx, cutover.Creation{Topics: m.choice})
+			return m.through(c).SetStandby(ctx, cutover.Creation{Topics: m.choice})
 		})
 		m.writeWhileWatching(w.loading, dice)
 	})

@@ -190,7 +190,7 @@ func beginSchemaStandby(w *world) func() {
 	link := func(c *ops.Conn) cutover.Link { return cutover.Link{Conn: c, Name: schemasLink, Wait: 5 * time.Second} }
 	w.tasks.Go(func() {
 		w.main.operate("mirror standby "+schemasLink, dice, func(ctx context.Context, c *ops.Conn) error {
-			return link(c).Stand(ctx, cutover.Creation{Topics: choice})
+			return link(c).SetStandby(ctx, cutover.Creation{Topics: choice})
 		})
 		t.writeUntil(w.loading, dice)
 	})

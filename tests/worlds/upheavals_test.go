@@ -40,7 +40,7 @@ func beginUpheavals(w *world) func() {
 		choice, err := cutover.Choose("fickle-.*")
 		w.must(err)
 		u.operate("mirror standby", func(ctx context.Context, l cutover.Link) error {
-			return l.Stand(ctx, cutover.Creation{Topics: choice})
+			return l.SetStandby(ctx, cutover.Creation{Topics: choice})
 		})
 		for step := 0; step < upheavalsLeast || w.loading.Err() == nil; step++ {
 			u.step()

@@ -144,14 +144,14 @@ func summaryText(s planner.Status, isPlan bool) string {
 		lines = append(lines, "A balance is under way.")
 	}
 	if !isPlan {
-		lines = append(lines, standingLines(s)...)
+		lines = append(lines, policyLines(s)...)
 	}
 	return strings.Join(lines, "\n")
 }
 
 // policyLines describes whether the cluster replaces the replicas of dead brokers automatically, and lists the
 // decommissioned brokers.
-func standingLines(s planner.Status) (lines []string) {
+func policyLines(s planner.Status) (lines []string) {
 	switch after := time.Duration(s.ReplaceAfterMs) * time.Millisecond; {
 	case !s.Available:
 		lines = append(lines, fmt.Sprintf("No moves are planned below feature level %d: see `holdfast cluster upgrade`.", meta.LevelMoves))

@@ -109,7 +109,7 @@ type seekRow struct {
 }
 
 func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o groupSeek) error {
-	s, err := plan.StandingOf(ctx, adm, group)
+	s, err := plan.OffsetStateOf(ctx, adm, group)
 	if err == nil && o.share {
 		s, err = s.AsShare(ctx, adm)
 	}
@@ -172,7 +172,7 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 	return a.printSeek(rows, o, firstErr)
 }
 
-func createdAs(s plan.Standing) string {
+func createdAs(s plan.GroupOffsetState) string {
 	if s.IsShare {
 		return "as a share group"
 	}
@@ -198,7 +198,7 @@ func (a *app) refuseMembers(ctx context.Context, group string, g kadm.DescribedG
 
 // seekTargets are the offsets that were asked for, before they are brought into
 // the partitions' bounds.
-func (a *app) seekTargets(ctx context.Context, adm *kadm.Client, o groupSeek, s plan.Standing) (plan.Offsets, error) {
+func (a *app) seekTargets(ctx context.Context, adm *kadm.Client, o groupSeek, s plan.GroupOffsetState) (plan.Offsets, error) {
 	var found plan.Offsets
 	switch {
 	case o.fromFile != "":
@@ -226,7 +226,7 @@ func (a *app) seekTargets(ctx context.Context, adm *kadm.Client, o groupSeek, s 
 }
 
 // seekTo is --to.
-func (a *app) seekTo(ctx context.Context, adm *kadm.Client, o groupSeek, s plan.Standing) (plan.Offsets, error) {
+func (a *app) seekTo(ctx context.Context, adm *kadm.Client, o groupSeek, s plan.GroupOffsetState) (plan.Offsets, error) {
 	to, err := position.ParseTarget(o.to, a.Streams.Clock.Now())
 	if err != nil {
 		return nil, failure.Usagef("--to %s: %v", o.to, err)

@@ -56,7 +56,7 @@ func standbyCommand(a *connect.App) *cobra.Command {
 	o := &create{run: run{App: a}}
 	cmd := &cobra.Command{Use: "standby LINK --topics PATTERN", Short: "Follow the topics and groups of another cluster, to fail over",
 		Long: standbyLong, Args: command.Words(0, 1), Example: "  holdfast mirror standby main --topics '.*'"}
-	o.flags(cmd, o.stand)
+	o.flags(cmd, o.standby)
 	return cmd
 }
 
@@ -105,7 +105,7 @@ func (o *create) create(ctx context.Context, l cutover.Link) error {
 	})
 }
 
-func (o *create) stand(ctx context.Context, l cutover.Link) error {
+func (o *create) standby(ctx context.Context, l cutover.Link) error {
 	o.creation.Standby = true
 	plan, err := l.PlanCopy(ctx, o.creation)
 	if err != nil {
@@ -120,7 +120,7 @@ func (o *create) stand(ctx context.Context, l cutover.Link) error {
 	return o.carryOut(&plan, plan.Pattern != o.topics.String(), question, func() (string, error) {
 		plan.Pattern = o.topics.String()
 		return fmt.Sprintf("link %s is a standby of %s; `%s` shows the loss window", l.Name, pattern, cutover.StatusCommand(l.Name)),
-			l.Stand(ctx, o.creation)
+			l.SetStandby(ctx, o.creation)
 	})
 }
 

@@ -47,7 +47,7 @@ func (c *consuming) checkOutlet(ctx context.Context) error {
 // planShare checks that the share group can be joined, and sets its start offsets in topics that it has not
 // consumed before.
 func (c *consuming) planShare(ctx context.Context, adm *kadm.Client, from position.Point) error {
-	s, err := plan.StandingOf(ctx, adm, c.o.shareGroup)
+	s, err := plan.OffsetStateOf(ctx, adm, c.o.shareGroup)
 	if err == nil {
 		s, err = s.AsShare(ctx, adm)
 	}
@@ -104,7 +104,7 @@ func (c *consuming) readCommittedHint() string {
 
 // setShareStart sets the share group's start offsets in the given topics. The brokers would start at the log end,
 // so that records produced before the first consumer joined would never be delivered.
-func (c *consuming) begin(ctx context.Context, adm *kadm.Client, s plan.Standing, from position.Point, topics []string) error {
+func (c *consuming) begin(ctx context.Context, adm *kadm.Client, s plan.GroupOffsetState, from position.Point, topics []string) error {
 	if s.Busy != nil {
 		return kerr.NonEmptyGroup
 	}

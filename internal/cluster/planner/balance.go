@@ -22,7 +22,7 @@ const (
 func (l *layout) awaited() kafka.BrokerID {
 	for _, h := range l.hosts {
 		isLive, holds := l.in.Image.Broker(h.id).IsLive(), l.in.Image.ShareOf(h.id).Replicas > 0
-		if !isLive && holds || h.standing == open && (h.silent || h.demoted || len(h.unreached) > 0) {
+		if !isLive && holds || h.state == open && (h.silent || h.demoted || len(h.unreached) > 0) {
 			return h.id
 		}
 	}
@@ -33,7 +33,7 @@ func (l *layout) awaited() kafka.BrokerID {
 // rack, racks of different sizes have different means. In that case the racks are balanced first, because a broker
 // would otherwise give up too much and then get replicas back from another broker.
 func (l *layout) balance() {
-	open := slices.DeleteFunc(slices.Clone(l.hosts), func(h *host) bool { return h.standing != open })
+	open := slices.DeleteFunc(slices.Clone(l.hosts), func(h *host) bool { return h.state != open })
 	if len(open) < 2 {
 		return
 	}

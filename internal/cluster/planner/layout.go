@@ -26,21 +26,21 @@ const (
 const heavyFrom = 4 << 10
 
 // hostState is a broker's availability as the planner sees it.
-type standing uint8
+type hostState uint8
 
 const (
-	open     standing = iota // The broker is live and accepts replicas.
-	away                     // The broker is down or shutting down, and moves of its partitions wait.
-	draining                 // The broker is being emptied, whether or not it is live.
+	open     hostState = iota // The broker is live and accepts replicas.
+	away                      // The broker is down or shutting down, and moves of its partitions wait.
+	draining                  // The broker is being emptied, whether or not it is live.
 	dead
 )
 
 type host struct {
-	id       kafka.BrokerID
-	rack     int // rack identifies the broker's rack. It is the same for all brokers unless every broker has a rack configured.
-	standing standing
-	place    ring.Place
-	disk     *Disk // disk is the broker's disk report, or nil if there is none.
+	id    kafka.BrokerID
+	rack  int // rack identifies the broker's rack. It is the same for all brokers unless every broker has a rack configured.
+	state hostState
+	place ring.Place
+	disk  *Disk // disk is the broker's disk report, or nil if there is none.
 	// noReport is true if the broker did not reply to the request for its disk report, so that its free space is
 	// unknown.
 	silent  bool
@@ -59,15 +59,15 @@ type host struct {
 	replicas int
 }
 
-func (h *host) mustGo() bool { return h.standing >= draining }
+func (h *host) mustGo() bool { return h.state >= draining }
 
 func (h *host) isFull() bool { return h.disk != nil && h.disk.Full }
 
 // acceptsReplicas reports whether the broker may get a new replica now.
-func (h *host) takes() bool { return h.standing == open && !h.silent }
+func (h *host) takes() bool { return h.state == open && !h.silent }
 
 // mayAcceptLater reports whether the broker could get a new replica once it is back or has sent its disk report.
-func (h *host) isAwaited() bool { return h.standing == away || h.standing == open && h.silent }
+func (h *host) isAwaited() bool { return h.state == away || h.state == open && h.silent }
 
 // compare orders brokers by their load in class `c`, the least loaded first. Ties are broken by replica count, then
 // by id.
@@ -132,7 +132,7 @@ func newHosts(in Input) (hosts []*host) {
 	brokers := in.Image.Hosts()
 	racks := !slices.ContainsFunc(brokers, func(b *meta.Broker) bool { return b.Rack == "" })
 	for _, b := range brokers {
-		h := &host{id: b.ID, disk: in.Disks[b.ID], standing: standingOf(in, b), demoted: in.Image.IsDemoted(b.ID)}
+		h := &host{id: b.ID, disk: in.Disks[b.ID], state: hostStateOf(in, b), demoted: in.Image.IsDemoted(b.ID)}
 		h.unreached = in.Image.BrokenLinks().Of(b.ID)
 		h.silent = h.disk == nil && in.Disks != nil
 		if racks {
@@ -165,7 +165,7 @@ func MayBeCutOff(image *meta.Image, of *meta.Broker) bool {
 	return down > 1 && (down > len(hosts)/brokersForOneDown || !rackRuns)
 }
 
-func standingOf(in Input, b *meta.Broker) standing {
+func hostStateOf(in Input, b *meta.Broker) hostState {
 	stage, after := in.Image.DepartureOf(b.ID).Stage, in.Settings.ReplaceAfter
 	since, known := in.Down[b.ID]
 	overdue := b.Fenced && known && after >= 0 && since >= after
@@ -195,7 +195,7 @@ func (l *layout) host(id kafka.BrokerID) *host {
 	if h := l.byID[id]; h != nil {
 		return h
 	}
-	return &host{id: id, standing: away}
+	return &host{id: id, state: away}
 }
 
 func (l *layout) hostsOf(ids []kafka.BrokerID) []*host {
@@ -348,7 +348,7 @@ func (p *part) isFree() bool {
 	if p.IsReassigning() || p.Leader == kafka.NoBroker || p.cause != meta.NoMove && p.cause != meta.MoveBalance {
 		return false
 	}
-	return !slices.ContainsFunc(p.to, func(h *host) bool { return h.standing != open })
+	return !slices.ContainsFunc(p.to, func(h *host) bool { return h.state != open })
 }
 
 // isUnchanged reports whether the planned changes to the partition have canceled each other out, so that neither a

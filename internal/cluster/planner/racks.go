@@ -36,7 +36,7 @@ func (l *layout) spread(all bool) {
 
 // openRacks returns the number of racks that have a live broker that is not being emptied.
 func (l *layout) openRacks() int {
-	return racksOf(slices.DeleteFunc(slices.Clone(l.hosts), func(h *host) bool { return h.standing != open }))
+	return racksOf(slices.DeleteFunc(slices.Clone(l.hosts), func(h *host) bool { return h.state != open }))
 }
 
 // isNarrow reports whether the replicas span fewer racks than they could, given that `racks` racks are available.

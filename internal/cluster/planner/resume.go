@@ -52,7 +52,7 @@ func countMoving(image *meta.Image) (n int) {
 func (l *layout) holdsFor(in Input) bool {
 	was, is := l.in.Image, in.Image
 	isSame := func(a, b *host) bool {
-		return a.id == b.id && a.rack == b.rack && a.standing == b.standing && a.silent == b.silent && a.demoted == b.demoted &&
+		return a.id == b.id && a.rack == b.rack && a.state == b.state && a.silent == b.silent && a.demoted == b.demoted &&
 			a.isFull() == b.isFull() && slices.Equal(a.unreached, b.unreached) && was.Broker(a.id).IsLive() == is.Broker(b.id).IsLive()
 	}
 	return l.in.Settings == in.Settings && was.IsBalancing() == is.IsBalancing() && was.PartitionCount() == is.PartitionCount() &&

@@ -13,14 +13,14 @@ type Stall uint8
 
 // These are the values of Stall. Zero means that the reassignment is not stalled.
 const (
-	Standing Stall = iota + 1 // No data arrives at the new replicas.
-	Losing                    // The partition grows at least as fast as it is copied.
+	StallIdle Stall = iota + 1 // No data arrives at the new replicas.
+	Losing                     // The partition grows at least as fast as it is copied.
 )
 
 const (
 	// IdleTimeout is how long a reassignment may copy nothing before it counts as stalled. The delay that the
 	// replication throttle can cause is added to it.
-	StandingAfter = 30 * time.Second
+	IdleTimeout = 30 * time.Second
 	// outpacedWindow is the period within which the bytes left to copy must decrease. Otherwise the reassignment
 	// counts as too slow.
 	losingAfter = 5 * time.Minute
@@ -49,7 +49,7 @@ func (w Watch) After(plan *Plan, now time.Time) Watch {
 		return nil
 	}
 	l, next := plan.layout, Watch{}
-	patience := StandingAfter + turnBytes*time.Second/time.Duration(max(1, l.in.Settings.MoveRate))
+	patience := IdleTimeout + turnBytes*time.Second/time.Duration(max(1, l.in.Settings.MoveRate))
 	for i := range l.parts {
 		p := &l.parts[i]
 		if !p.IsReassigning() {
@@ -80,7 +80,7 @@ func (x watched) after(held, left int64, now time.Time, patience time.Duration) 
 	}
 	switch {
 	case now.Sub(x.heldAt) >= patience:
-		x.stall = Standing
+		x.stall = StallIdle
 	case x.losing && left >= x.left:
 		x.stall = Losing
 	default:

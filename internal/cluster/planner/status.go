@@ -175,7 +175,7 @@ func (l *layout) brokerStatuses() []BrokerStatus {
 			DownMs: l.in.Down[h.id].Milliseconds(), Now: Share{Replicas: share.Replicas, Leaders: share.Preferred},
 			After: Share{Replicas: h.replicas, Leaders: h.leaders[heavy] + h.leaders[light] + h.leaders[internal]}}
 		switch {
-		case h.standing == dead:
+		case h.state == dead:
 			list[i].State = "dead"
 		case !b.IsLive():
 			list[i].State = "down"
@@ -238,7 +238,7 @@ func (s Stuck) obstacle() string {
 			s.Broker)
 	case NoProgress:
 		return fmt.Sprintf("broker %d has copied nothing for %s or more: check its log, its connection to the leader, and the "+
-			"replication throttles", s.Broker, StandingAfter)
+			"replication throttles", s.Broker, IdleTimeout)
 	case TooSlow:
 		return fmt.Sprintf("it grows faster than broker %d copies it: check that broker's disk and network, and the replication "+
 			"throttles", s.Broker)

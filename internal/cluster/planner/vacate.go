@@ -35,7 +35,7 @@ func (p *part) urgency() int {
 }
 
 func (p *part) hasDead() bool {
-	return slices.ContainsFunc(p.to, func(h *host) bool { return h.standing == dead })
+	return slices.ContainsFunc(p.to, func(h *host) bool { return h.state == dead })
 }
 
 // cancelIfObsolete plans to cancel a running reassignment that the planner started, if its drain or balance was
@@ -214,7 +214,7 @@ func (l *layout) whyNarrow(to []*host, s Stuck) Stuck {
 // can start.
 func (l *layout) whyNotYet(p *part, to []*host, s Stuck) Stuck {
 	stays := func(id kafka.BrokerID) bool { return !slices.Contains(p.Adding, id) || slices.Contains(to, l.byID[id]) }
-	switch at := slices.IndexFunc(to, func(h *host) bool { return h.standing == away }); {
+	switch at := slices.IndexFunc(to, func(h *host) bool { return h.state == away }); {
 	case p.IsReassigning() && p.Move == meta.NoMove && p.class != deleted:
 		s.Why = OperatorMoves
 	case p.Leader == kafka.NoBroker:

@@ -32,7 +32,7 @@ type core struct {
 	hint     kafka.BrokerID // who leads by the word of another node, where leader is not known
 	hintAt   uint64         // the tick of that word
 	pace     pace
-	standIn  standIn
+	standIn  heartbeatResponder
 	memory   memory
 	lineage  lineage
 	canvass  canvass

@@ -15,8 +15,8 @@ import (
 // heartbeatResponder replies for it. After respondUntil the replies stop, because so slow a follower is of no use
 // to the leader.
 const (
-	standInAfter = 3 * tickInterval
-	standInMax   = 10 * time.Second
+	respondAfter = 3 * tickInterval
+	respondUntil = 10 * time.Second
 )
 
 // heartbeatResponder replies to the leader's heartbeats while a follower's Raft loop is blocked on its disk.
@@ -25,7 +25,7 @@ const (
 //
 // The reply only shows that the follower is alive. It acknowledges no entry and no Confirm, and its term is already
 // on disk.
-type standIn struct{ follows atomic.Pointer[following] }
+type heartbeatResponder struct{ follows atomic.Pointer[following] }
 
 // followerState is the leader and term that the Raft loop last published, with the time of publication.
 type following struct {
@@ -36,7 +36,7 @@ type following struct {
 
 // update publishes the current leader and term. The Raft loop calls it for each Ready, after the term is stored.
 // The leader's heartbeats cause a Ready on every tick.
-func (s *standIn) brief(c *core) {
+func (s *heartbeatResponder) brief(c *core) {
 	node := c.store.membership.node(c.leader)
 	if c.leading || c.leader == raft.None || node == kafka.NoBroker || c.stalled != nil {
 		s.dismiss()
@@ -45,16 +45,16 @@ func (s *standIn) brief(c *core) {
 	s.follows.Store(&following{self: c.id, leader: c.leader, term: c.store.hard.term, node: node, at: c.o.Env.Clock.Now()})
 }
 
-func (s *standIn) dismiss() { s.follows.Store(nil) }
+func (s *heartbeatResponder) dismiss() { s.follows.Store(nil) }
 
 // respond replies to the heartbeat m if the Raft loop appears to be blocked. It runs outside the loop, which also
 // receives the message.
-func (s *standIn) answer(m *pb.Message, o *Options) {
+func (s *heartbeatResponder) answer(m *pb.Message, o *Options) {
 	f := s.follows.Load()
 	if f == nil || m.GetType() != pb.MsgHeartbeat || m.GetTo() != f.self || m.GetFrom() != f.leader || m.GetTerm() != f.term {
 		return
 	}
-	if waited := o.Env.Clock.Since(f.at); waited < standInAfter || waited > standInMax {
+	if waited := o.Env.Clock.Since(f.at); waited < respondAfter || waited > respondUntil {
 		return
 	}
 	if b, err := proto.Marshal(&pb.Message{Type: pb.MsgHeartbeatResp.Enum(), From: &f.self, To: &f.leader, Term: &f.term}); err == nil {

@@ -25,16 +25,16 @@ const groupsURL = "/groups"
 // groupStateOf loads the state of the group that the URL query names. Forms send the name URL-escaped a second
 // time, in the parameter "escaped", because a browser normalises line breaks in form fields and could thus name a
 // different group.
-func standingOf(r *console.Request) (plan.Standing, error) {
+func groupStateOf(r *console.Request) (plan.GroupOffsetState, error) {
 	q := r.URL.Query()
 	name, err := url.QueryUnescape(q.Get("escaped"))
 	if q.Has("name") {
 		name, err = q.Get("name"), nil
 	}
 	if err != nil || !q.Has("name") && !q.Has("escaped") {
-		return plan.Standing{}, failure.Usagef("the address names no group")
+		return plan.GroupOffsetState{}, failure.Usagef("the address names no group")
 	}
-	s, err := plan.StandingOf(r.Context(), r.Admin, name)
+	s, err := plan.OffsetStateOf(r.Context(), r.Admin, name)
 	if err == nil && !s.Exists {
 		err = console.NotFound("There is no group %s.", display.Clean(name))
 	}
@@ -49,8 +49,8 @@ type busyForm struct {
 
 // groupDialog builds a dialog for the group that the URL query names. It calls `fill` to add the form and the
 // proposal, unless the group has active members.
-func groupDialog(r *console.Request, verb, name string, fill func(*dialog, plan.Standing)) (dialog, error) {
-	s, err := standingOf(r)
+func groupDialog(r *console.Request, verb, name string, fill func(*dialog, plan.GroupOffsetState)) (dialog, error) {
+	s, err := groupStateOf(r)
 	if err != nil {
 		return dialog{}, err
 	}
@@ -93,7 +93,7 @@ func exportCommand(group string) string {
 }
 
 func moveGroup(r *console.Request) (dialog, error) {
-	return groupDialog(r, "Move", "move", func(d *dialog, s plan.Standing) {
+	return groupDialog(r, "Move", "move", func(d *dialog, s plan.GroupOffsetState) {
 		q := r.URL.Query()
 		field := func(name string) string { return strings.TrimSpace(q.Get(name)) }
 		f := moveForm{Escaped: url.QueryEscape(s.Group), Topics: s.Topics(), To: field("to"), Time: field("time"), Offset: field("offset"),
@@ -102,7 +102,7 @@ func moveGroup(r *console.Request) (dialog, error) {
 	})
 }
 
-func proposeMove(r *console.Request, s plan.Standing, f moveForm) (proposal, error) {
+func proposeMove(r *console.Request, s plan.GroupOffsetState, f moveForm) (proposal, error) {
 	only, err := parsePartitions(f.Partitions)
 	if err != nil {
 		return proposal{}, err
@@ -142,7 +142,7 @@ func proposeMove(r *console.Request, s plan.Standing, f moveForm) (proposal, err
 }
 
 // target returns the offsets that the form asks for, and the equivalent CLI command.
-func (f moveForm) target(r *console.Request, s plan.Standing) (plan.Offsets, shell.Command, error) {
+func (f moveForm) target(r *console.Request, s plan.GroupOffsetState) (plan.Offsets, shell.Command, error) {
 	ctx, line := r.Context(), shell.Holdfast("group seek", s.Group)
 	switch f.To {
 	case "shift":
@@ -203,12 +203,12 @@ type groupDeletionPlan struct {
 }
 
 func deleteGroup(r *console.Request) (dialog, error) {
-	return groupDialog(r, "Delete", "delete-group", func(d *dialog, s plan.Standing) {
+	return groupDialog(r, "Delete", "delete-group", func(d *dialog, s plan.GroupOffsetState) {
 		d.propose = func() (proposal, error) { return proposeGroupDeletion(r, s) }
 	})
 }
 
-func proposeGroupDeletion(r *console.Request, s plan.Standing) (proposal, error) {
+func proposeGroupDeletion(r *console.Request, s plan.GroupOffsetState) (proposal, error) {
 	list, err := plan.DeleteGroups(r.Context(), r.Admin, s.Group)
 	if err != nil {
 		return proposal{}, err

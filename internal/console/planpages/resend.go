@@ -30,7 +30,7 @@ type resendPlan struct {
 }
 
 func resendLetters(r *console.Request) (dialog, error) {
-	s, err := standingOf(r)
+	s, err := groupStateOf(r)
 	field := func(name string) string { return strings.TrimSpace(r.URL.Query().Get(name)) }
 	f := resendForm{Escaped: url.QueryEscape(s.Group), Topic: field("topic"),
 		Words: resend.Words{From: field("from"), Since: field("since"), Until: field("until"), Cause: field("cause")}}

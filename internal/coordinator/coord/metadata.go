@@ -99,15 +99,15 @@ func (c *Coordinator) catalog() group.Catalog {
 }
 
 // Topic implements group.Catalog.
-func (c catalog) Topic(id kafka.TopicID) group.Standing {
+func (c catalog) Topic(id kafka.TopicID) group.TopicState {
 	if t := c.image.TopicByID(id); t != nil {
-		s := group.Standing{Name: t.PlainName(), Deleted: t.Deleted != nil, Held: t.IsHeld() || c.isAwaited(t) || t.Mirror.IsReturning()}
+		s := group.TopicState{Name: t.PlainName(), Deleted: t.Deleted != nil, Held: t.IsHeld() || c.isAwaited(t) || t.Mirror.IsReturning()}
 		if named := t.Configs[config.GroupsKey]; named != "" {
 			s.Waits = func(group string) bool { return config.ParseGroups(named).Has(group) }
 		}
 		return s
 	}
-	return group.Standing{}
+	return group.TopicState{}
 }
 
 // awaitsConsumers reports whether the topic is a mirror whose group offsets may have been copied before the

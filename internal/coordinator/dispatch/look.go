@@ -85,7 +85,7 @@ func (x *Exchange) answerCalls() {
 // fetchFrom acquires records from one partition of the session. It reports whether the partition has an error that
 // the client has not received yet. Only such a new error makes the response leave early.
 func (l *looking) at(s *seat) (news bool) {
-	code := l.standing(s)
+	code := l.checkPartition(s)
 	if code == kafka.ErrNone {
 		code = l.take(s)
 	}
@@ -99,7 +99,7 @@ func (l *looking) at(s *seat) (news bool) {
 }
 
 // checkPartition returns the error that prevents the session from fetching from a partition, or ErrNone.
-func (l *looking) standing(s *seat) kafka.ErrorCode {
+func (l *looking) checkPartition(s *seat) kafka.ErrorCode {
 	p := s.p
 	if l.looks == firstLook || p.term == nil || s.told != kafka.ErrNone {
 		if code := l.r.Refusal(p.id); code != kafka.ErrNone {

@@ -9,17 +9,17 @@ import (
 // not read. The offset therefore stays until the partition's leader has reported which records follow the offset.
 // Every expiry sweep asks the leader again.
 
-func (s Standing) keeps(group string) bool { return s.Held || s.Waits != nil && s.Waits(group) }
+func (s TopicState) keeps(group string) bool { return s.Held || s.Waits != nil && s.Waits(group) }
 
 // hasLeft reports whether the group has unsubscribed from the topic whose offsets are stored under `key`, so that
 // those offsets may expire although the group is active.
-func (g *group) hasLeft(key string, s Standing) bool {
+func (g *group) hasLeft(key string, s TopicState) bool {
 	return !s.keeps(g.name) && s.Name == key && g.offsets[key].isLeft
 }
 
 // isDue reports whether the retention time of the committed offset c has ended.
 func (o *operation) isDue(g *group, tp kafka.TopicPartition, c committed) bool {
-	s := o.standing(c.topicID)
+	s := o.topicState(c.topicID)
 	return !s.keeps(g.name) && o.expired(g, c) || g.hasLeft(tp.Topic, s) && o.expiredAsLeft(g, tp.Topic, c)
 }
 

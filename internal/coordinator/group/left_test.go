@@ -23,8 +23,8 @@ type leftRig struct {
 	isOld      bool // the upgrade is not finalised
 }
 
-func (r *leftRig) Topic(kafka.TopicID) Standing {
-	return Standing{Name: "t", Waits: func(string) bool { return r.isNamed }}
+func (r *leftRig) Topic(kafka.TopicID) TopicState {
+	return TopicState{Name: "t", Waits: func(string) bool { return r.isNamed }}
 }
 func (r *leftRig) ID(string) kafka.TopicID { return cutPartition.TopicID }
 func (r *leftRig) Deleted() iter.Seq2[kafka.TopicID, string] {

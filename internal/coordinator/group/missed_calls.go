@@ -164,7 +164,7 @@ func (m *Machine) AcceptMissed(now kafka.Timestamp, call CallID, group string, s
 // Missed returns the offset ranges that a group has missed, sorted by topic name. Deleted topics are omitted.
 func (m *Machine) Missed(group string) (list []wire.DescribeGroupsResponseGroupMissed) {
 	for id, h := range m.missed.of[group] {
-		s := m.standing(id)
+		s := m.topicState(id)
 		if s.Name == "" || s.Deleted {
 			continue
 		}
@@ -209,7 +209,7 @@ type MissedTotal struct {
 func (m *Machine) AppendMissed(all []MissedTotal) []MissedTotal {
 	for group, topics := range m.missed.of {
 		for id, h := range topics {
-			if s := m.standing(id); s.Name != "" && !s.Deleted {
+			if s := m.topicState(id); s.Name != "" && !s.Deleted {
 				all = append(all, MissedTotal{Group: group, Topic: s.Name, Offsets: h.total, IsNamed: s.Waits != nil && s.Waits(group)})
 			}
 		}

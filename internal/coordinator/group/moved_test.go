@@ -28,7 +28,7 @@ func TestCommit_WithAPartitionThatHasMoved(t *testing.T) {
 }
 
 func TestFetch_TellsTheOffsetWhileTheTopicIsDeleted(t *testing.T) {
-	w, id := newNameWorld(1, func(s Standing) Standing { return s }), kafka.TopicID{1}
+	w, id := newNameWorld(1, func(s TopicState) TopicState { return s }), kafka.TopicID{1}
 	want := func(when string, offset int64) {
 		t.Helper()
 		got := w.m.Fetch(asking("a", w.topics.ID("a")), false).Value.Topics[0].Partitions
@@ -36,11 +36,11 @@ func TestFetch_TellsTheOffsetWhileTheTopicIsDeleted(t *testing.T) {
 			t.Errorf("%s: %+v", when, got)
 		}
 	}
-	w.topics[id] = Standing{Name: "a"}
+	w.topics[id] = TopicState{Name: "a"}
 	w.commitTo(0, 0, "a")
-	w.topics[id] = Standing{Name: "a", Deleted: true}
+	w.topics[id] = TopicState{Name: "a", Deleted: true}
 	want("deleted", 1)
-	w.topics[kafka.TopicID{2}] = Standing{Name: "a"}
+	w.topics[kafka.TopicID{2}] = TopicState{Name: "a"}
 	want("another topic has the name", -1)
 	w.topics = shelf{id: {Name: "a"}}
 	want("back", 1)

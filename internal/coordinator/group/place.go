@@ -23,7 +23,7 @@ import (
 // Catalog is an immutable view of the topics in the local metadata. The view may be stale.
 type Catalog interface {
 	// Topic returns the state of the topic with the given id.
-	Topic(kafka.TopicID) Standing
+	Topic(kafka.TopicID) TopicState
 	// ID returns the id of the topic that clients see under `name`, or the zero id if there is no such topic.
 	ID(name string) kafka.TopicID
 	// Deleted iterates over the ids and former names of the deleted topics that can still be undeleted.
@@ -32,7 +32,7 @@ type Catalog interface {
 
 // TopicState is the part of a topic's metadata that affects committed offsets. It is the zero value for an unknown
 // topic.
-type Standing struct {
+type TopicState struct {
 	Name    string // the topic's current name, or its last name if it is deleted
 	Deleted bool
 	// Held is true if the topic's offsets must not expire, for example because the topic is deleted or was recently
@@ -52,11 +52,11 @@ func (m *Machine) catalog() Catalog {
 	return m.settings.Catalog()
 }
 
-func (m *Machine) standing(id kafka.TopicID) Standing {
+func (m *Machine) topicState(id kafka.TopicID) TopicState {
 	if c := m.catalog(); c != nil {
 		return c.Topic(id)
 	}
-	return Standing{}
+	return TopicState{}
 }
 
 // idMark is the prefix of offset keys that hold a topic id in place of a topic name. No valid topic name starts
@@ -200,7 +200,7 @@ func (o *operation) hasRoomToMove(g *group, moves []offsetEntry) bool {
 // listedAs returns the topic name to show for an offset of the topic `id` that is stored under `key`. It returns ""
 // if the offset must be hidden, for example because the topic is deleted.
 func listedAs(catalog Catalog, key string, id kafka.TopicID) string {
-	var s Standing
+	var s TopicState
 	if catalog != nil {
 		s = catalog.Topic(id)
 	}

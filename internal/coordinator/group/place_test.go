@@ -16,9 +16,9 @@ import (
 )
 
 // shelf is a Catalog.
-type shelf map[kafka.TopicID]Standing
+type shelf map[kafka.TopicID]TopicState
 
-func (s shelf) Topic(id kafka.TopicID) Standing { return s[id] }
+func (s shelf) Topic(id kafka.TopicID) TopicState { return s[id] }
 
 func (s shelf) ID(name string) kafka.TopicID {
 	for id, t := range s {
@@ -47,14 +47,14 @@ func (s shelf) ids() []kafka.TopicID {
 type nameWorld struct {
 	txnWorld
 	topics   shelf
-	told     func(Standing) Standing // what the machine hears of a topic; mutants lie
+	told     func(TopicState) TopicState // what the machine hears of a topic; mutants lie
 	made     byte
 	promised map[kafka.TopicIDPartition][]promise
 }
 
 var sharedNames = []string{"a", "b", "c"}
 
-func newNameWorld(seed uint64, told func(Standing) Standing) *nameWorld {
+func newNameWorld(seed uint64, told func(TopicState) TopicState) *nameWorld {
 	w := &nameWorld{topics: shelf{}, told: told, promised: map[kafka.TopicIDPartition][]promise{}}
 	w.txnDriver, w.now, w.random = honestTxn(), 1_000_000, rand.New(rand.NewPCG(seed, 17))
 	_ = w.load() // the log is empty
@@ -118,12 +118,12 @@ func (w *nameWorld) change(name string) {
 	deleted := slices.DeleteFunc(w.topics.ids(), func(id kafka.TopicID) bool { return !w.topics[id].Deleted })
 	switch id, draw := w.topics.ID(name), w.random.IntN(6); {
 	case !id.IsZero():
-		w.topics[id] = Standing{Name: name, Deleted: true, Held: true}
+		w.topics[id] = TopicState{Name: name, Deleted: true, Held: true}
 	case len(deleted) == 0 || draw < 2:
 		w.made++
-		w.topics[kafka.TopicID{w.made}] = Standing{Name: name}
+		w.topics[kafka.TopicID{w.made}] = TopicState{Name: name}
 	case draw < 5:
-		w.topics[deleted[w.random.IntN(len(deleted))]] = Standing{Name: name, Held: draw == 2}
+		w.topics[deleted[w.random.IntN(len(deleted))]] = TopicState{Name: name, Held: draw == 2}
 	default:
 		delete(w.topics, deleted[0])
 		w.take(w.m.DeleteTopics(w.now, slices.DeleteFunc(w.m.Topics(), func(t TopicRef) bool { return t.ID != deleted[0] })))
@@ -221,7 +221,7 @@ func (w *nameWorld) finish() error {
 	return nil
 }
 
-func exploreNames(told func(Standing) Standing) error {
+func exploreNames(told func(TopicState) TopicState) error {
 	for seed := range uint64(300) {
 		w := newNameWorld(seed, told)
 		for step := range 80 {
@@ -240,7 +240,7 @@ func exploreNames(told func(Standing) Standing) error {
 	return nil
 }
 
-func asItIs(s Standing) Standing { return s }
+func asItIs(s TopicState) TopicState { return s }
 
 func TestPlace_OffsetsFollowTheirTopic(t *testing.T) {
 	if err := exploreNames(asItIs); err != nil {
@@ -249,12 +249,12 @@ func TestPlace_OffsetsFollowTheirTopic(t *testing.T) {
 }
 
 func TestPlace_MutantsAreRefuted(t *testing.T) {
-	for name, told := range map[string]func(Standing) Standing{
-		"offsets of deleted topics expire": func(s Standing) Standing { return Standing{Name: s.Name, Deleted: s.Deleted} },
-		"they expire right after the undelete": func(s Standing) Standing {
-			return Standing{Name: s.Name, Deleted: s.Deleted, Held: s.Deleted}
+	for name, told := range map[string]func(TopicState) TopicState{
+		"offsets of deleted topics expire": func(s TopicState) TopicState { return TopicState{Name: s.Name, Deleted: s.Deleted} },
+		"they expire right after the undelete": func(s TopicState) TopicState {
+			return TopicState{Name: s.Name, Deleted: s.Deleted, Held: s.Deleted}
 		},
-		"the next topic of the name overwrites them": func(s Standing) Standing {
+		"the next topic of the name overwrites them": func(s TopicState) TopicState {
 			if s.Deleted {
 				s.Name = ""
 			}
@@ -270,7 +270,7 @@ func TestPlace_MutantsAreRefuted(t *testing.T) {
 // remade is a world in which topic 1 has the offset 1, and has lost its name a to topic 2.
 func remade() *nameWorld {
 	w := newNameWorld(0, asItIs)
-	w.topics[kafka.TopicID{1}] = Standing{Name: "a"}
+	w.topics[kafka.TopicID{1}] = TopicState{Name: "a"}
 	w.commitTo(0, 0, "a")
 	w.topics = shelf{{1}: {Name: "a", Deleted: true, Held: true}, {2}: {Name: "a"}}
 	return w
@@ -327,7 +327,7 @@ func TestPlace_OldMetadataOverwritesNothing(t *testing.T) {
 	delete(w.topics, kafka.TopicID{1}) // not heard of yet
 	w.m.settings.Surroundings = behind{}
 	w.commitTo(0, 0, "a")
-	w.topics[kafka.TopicID{1}] = Standing{Name: "b"}
+	w.topics[kafka.TopicID{1}] = TopicState{Name: "b"}
 	if err := w.check(); err != nil {
 		t.Error(err)
 	}
@@ -336,7 +336,7 @@ func TestPlace_OldMetadataOverwritesNothing(t *testing.T) {
 func TestPlace_Doubts(t *testing.T) {
 	one, two, three := kafka.TopicID{1}, kafka.TopicID{2}, kafka.TopicID{3}
 	w := remade()
-	w.topics[three] = Standing{Name: "c"}
+	w.topics[three] = TopicState{Name: "c"}
 	w.commitTo(0, 0, "a", "c")
 	w.commitTo(0, 1, "a")
 	complete, stranger := asking("c", three), asking("b", kafka.TopicID{})
@@ -354,9 +354,9 @@ func TestPlace_Doubts(t *testing.T) {
 		{"another topic with all its offsets", complete, false, false},
 		{"a group without offsets", stranger, false, false},
 	} {
-		w.topics[one] = Standing{Name: "a", Deleted: true}
+		w.topics[one] = TopicState{Name: "a", Deleted: true}
 		deleted := w.m.NeedsCurrentMetadata(c.q)
-		w.topics[one] = Standing{Name: "d"}
+		w.topics[one] = TopicState{Name: "d"}
 		if after := w.m.NeedsCurrentMetadata(c.q); deleted != c.deleted || after != c.after {
 			t.Errorf("%s: in doubt %t, and after the undelete %t", c.what, deleted, after)
 		}

@@ -46,7 +46,7 @@ func (c *Shares) run(o *operation, limit Weight, call func(s *share.Step)) {
 		o.record(r.Key, r.Value)
 	}
 	for _, x := range s.Removed {
-		of := RemovedOf{Group: x.Group, Topic: TopicRef{Name: o.standing(x.TopicID).Name, ID: x.TopicID}, Cause: shareCauses[x.Cause]}
+		of := RemovedOf{Group: x.Group, Topic: TopicRef{Name: o.topicState(x.TopicID).Name, ID: x.TopicID}, Cause: shareCauses[x.Cause]}
 		removed := Removed{Of: of, Partition: x.Partition, Offset: x.Start}
 		o.effects.Actions = append(o.effects.Actions, effect.Action[Removed]{Value: removed})
 	}

@@ -154,7 +154,7 @@ func (g *group) isSpent() bool { return g.phase == empty && len(g.offsets)+len(g
 
 // sweepKept is the regular sweep of an offset whose topic is not known to be gone.
 func (o *operation) sweepKept(g *group, tp kafka.TopicPartition, c committed) {
-	s := o.standing(c.topicID)
+	s := o.topicState(c.topicID)
 	if o.isDue(g, tp, c) {
 		o.beginExpiry(g, tp, c)
 		return

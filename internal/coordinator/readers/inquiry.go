@@ -76,11 +76,11 @@ func (x *Inquiry) take(group string, answer wire.FindPositionsResponseGroup) {
 	for i, p := range places {
 		switch {
 		case !answer.Exists:
-			p.Standing = unread.NoGroup
+			p.Status = unread.NoGroup
 		case answer.Positions[i].Offset < 0:
-			p.Standing = unread.NoOffset
+			p.Status = unread.NoOffset
 		default:
-			p.Standing = unread.Committed
+			p.Status = unread.Committed
 			p.Offset, p.Epoch = kafka.Offset(answer.Positions[i].Offset), kafka.LeaderEpoch(answer.Positions[i].LeaderEpoch)
 		}
 	}

@@ -144,15 +144,15 @@ func (r *Registrar) beginTermLocked(leader kafka.BrokerID) {
 
 // Status describes the load state and the size of the registry on this broker. It is the zero value if another
 // broker leads __schemas.
-type Standing struct {
+type Status struct {
 	IsUnloaded      bool
 	IDs             int
 	Bytes, BytesMax int64
 }
 
 // Status returns the load state and the size of the registry on this broker. It does not wait for I/O.
-func (r *Registrar) Standing() Standing {
-	s := Standing{IsUnloaded: len(r.host.Unloaded(r.o.Self)) > 0}
+func (r *Registrar) Status() Status {
+	s := Status{IsUnloaded: len(r.host.Unloaded(r.o.Self)) > 0}
 	r.host.Shard(0).Look(func(m *machine) {
 		if m.committed.State != nil {
 			s.IDs, s.Bytes = m.committed.Size()

@@ -154,7 +154,7 @@ func (s *Service) askSource(ctx context.Context, call mirrorcall.Call, submit Su
 		a.Settled, err = s.settleMoved(ctx, from, call, submit)
 	case mirrorcall.Create:
 		a.Results, err = s.create(ctx, from, call, submit)
-	case mirrorcall.Stand:
+	case mirrorcall.SetStandby:
 		if err = checkPattern(s.o.Quorum.Image(), call.Pattern); err == nil {
 			_, err = submit(ctx, controller.SetLink{Link: call.Link, Source: cluster.ID, Pattern: &call.Pattern, Throttle: call.Throttle,
 				At: s.o.Broker.Confirmer().Stamp()})

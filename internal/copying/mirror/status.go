@@ -118,7 +118,7 @@ func (s *Service) Outline(image *meta.Image, l *meta.Link) mirrorcall.Status {
 		Listed: l.Listed, WindowMax: s.o.Config.MirrorWindowMax, Crowded: !s.o.Broker.Fills.AreRoomy(), Topics: []mirrorcall.Topic{}}
 	s.fillWindow(&status, image, l, now)
 	if l.Pattern != "" {
-		status.Standing = age(l.Since, now)
+		status.StandbyAge = age(l.Since, now)
 	}
 	return status
 }

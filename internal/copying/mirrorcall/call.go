@@ -51,8 +51,8 @@ const (
 	// Reply.Results.
 	Create Kind = "create"
 	// SetStandby makes the link a standby for the topics that match Call.Pattern, with Call.Throttle.
-	Stand    Kind = "standby"
-	Throttle Kind = "throttle" // Throttle sets the link's throttle to Call.Throttle.
+	SetStandby Kind = "standby"
+	Throttle   Kind = "throttle" // Throttle sets the link's throttle to Call.Throttle.
 	// MigrateGroups commits Call.Commits locally, unless Call.DryRun is set, and sets Reply.CommitResults. It never
 	// lowers an offset.
 	MoveGroups Kind = "move-groups"

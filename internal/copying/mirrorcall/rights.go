@@ -16,7 +16,7 @@ const (
 var rights = map[Kind]Right{
 	AskTopics: Administrators, AskSettings: Administrators, AskOffsets: Administrators, AskGroups: Administrators,
 	AskSizes: Administrators, AskWriters: Administrators, AskAccess: Administrators, Compare: Administrators,
-	Create: Administrators, Stand: Administrators, Throttle: Administrators, Remove: Administrators, Settle: Administrators,
+	Create: Administrators, SetStandby: Administrators, Throttle: Administrators, Remove: Administrators, Settle: Administrators,
 	MoveGroups: Operators, Promote: Operators, StepBack: Operators,
 	AskPositions: Operators, TellPositions: Brokers,
 	TellWork: Brokers, TellWatch: Brokers, CopyGroups: Brokers, RaiseHere: Brokers, DigestHere: Brokers,

@@ -197,7 +197,7 @@ type Status struct {
 	WindowMax time.Duration `json:"window_max_ns,omitzero"`
 	// StandbyAge is how long the link has been a standby, or how long ago the last sync round with its previous
 	// pattern began.
-	Standing time.Duration `json:"standing_ns,omitzero"`
+	StandbyAge time.Duration `json:"standing_ns,omitzero"`
 	// Crowded is true if a disk of this cluster is nearly full.
 	Crowded bool    `json:"crowded,omitzero"`
 	Rounds  int64   `json:"rounds,omitzero"`
@@ -216,7 +216,7 @@ func (s Status) Exposure() time.Duration {
 	if s.Window != Never {
 		return s.Window
 	}
-	longest := cmp.Or(s.Rest, s.Standing)
+	longest := cmp.Or(s.Rest, s.StandbyAge)
 	for _, o := range s.Omitted {
 		longest = max(longest, o.For)
 	}

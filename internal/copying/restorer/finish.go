@@ -41,7 +41,7 @@ type ending struct {
 }
 
 // restoreProgress is a snapshot of how far the topics of a restore have been copied.
-type standing struct {
+type restoreProgress struct {
 	restore   *meta.Restore
 	topics    []controller.PromotedTopic
 	here      map[kafka.TopicID]string // localNames maps a topic's id in the restore point to its name in this cluster.
@@ -52,10 +52,10 @@ type standing struct {
 
 // progressOf asks the partition leaders how far the restore has come. If a topic is not in `point`, for example
 // because the restore point is unreadable, its partitions count as incomplete and end at their current offsets.
-func (s *Service) standingOf(ctx context.Context, r *meta.Restore, point map[kafka.TopicID]*catalog.Topic) standing {
+func (s *Service) progressOf(ctx context.Context, r *meta.Restore, point map[kafka.TopicID]*catalog.Topic) restoreProgress {
 	image := s.o.Quorum.Image()
 	progress, _ := s.o.Mirrors.Progress(ctx, image, r.Link())
-	x := standing{restore: r, here: map[kafka.TopicID]string{}, troubles: map[kafka.TopicPartition]*source.Error{}}
+	x := restoreProgress{restore: r, here: map[kafka.TopicID]string{}, troubles: map[kafka.TopicPartition]*source.Error{}}
 	for _, t := range topicsOf(image, r) {
 		then, promoted := point[t.Mirror.SourceID], controller.PromotedTopic{ID: t.ID}
 		if x.here[t.Mirror.SourceID] = t.Name; then != nil && !r.NoGroups {
@@ -102,7 +102,7 @@ func (e *ending) look(ctx context.Context, r *meta.Restore) (err error) {
 			return err
 		}
 	}
-	x := s.standingOf(ctx, r, e.point.ByID())
+	x := s.progressOf(ctx, r, e.point.ByID())
 	if len(x.lacking) > 0 || e.copiedAt.IsZero() {
 		e.copiedAt = s.o.Clock.Now()
 	}
@@ -132,7 +132,7 @@ func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirr
 	} else {
 		topics = point.ByID()
 	}
-	x := s.standingOf(ctx, all[i], topics)
+	x := s.progressOf(ctx, all[i], topics)
 	for _, r := range x.lacking {
 		a.Shortfall.Partitions, a.Shortfall.Offsets = a.Shortfall.Partitions+1, a.Shortfall.Offsets+int64(max(r.To-r.From, 0))
 		if len(a.Lacking) < archivecall.NotesMax {
@@ -148,7 +148,7 @@ func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirr
 
 // describeMissing says which offsets a partition lacks, and why. A partition without an error would become complete
 // if the operator waited.
-func (x standing) noteOf(r meta.Range) archivecall.Note {
+func (x restoreProgress) noteOf(r meta.Range) archivecall.Note {
 	text := fmt.Sprintf("offsets %d to %d are not copied", r.From, r.To-1)
 	if r.To <= r.From {
 		text = fmt.Sprintf("what follows offset %d is not known to be copied", r.From-1)
@@ -163,7 +163,7 @@ func (x standing) noteOf(r meta.Range) archivecall.Note {
 
 // end commits the groups' offsets, and then has the controller end the restore. The offsets come first, because a
 // consumer without a committed offset would start at the end of the log. `point` may be nil.
-func (s *Service) end(ctx context.Context, point *archive.Chosen, x standing, command controller.EndRestore, submit mirror.Submit) error {
+func (s *Service) end(ctx context.Context, point *archive.Chosen, x restoreProgress, command controller.EndRestore, submit mirror.Submit) error {
 	r := x.restore
 	command.Number, command.Topics, command.At = r.Number, x.topics, s.o.Broker.Confirmer().Stamp()
 	if point != nil {
@@ -187,7 +187,7 @@ func (s *Service) end(ctx context.Context, point *archive.Chosen, x standing, co
 // groupsOf returns the committed offsets to restore. Each is clamped to its partition's offset range, because an
 // out-of-range offset would reset the consumer. For an incompletely copied partition, the range ends where the
 // missing records begin.
-func groupsOf(point *archive.Chosen, x standing, isElsewhere bool) (groups []source.Group) {
+func groupsOf(point *archive.Chosen, x restoreProgress, isElsewhere bool) (groups []source.Group) {
 	if x.restore.NoGroups {
 		return nil
 	}
@@ -220,7 +220,7 @@ func groupsOf(point *archive.Chosen, x standing, isElsewhere bool) (groups []sou
 // shareTopicsFunc returns a function that selects which topic subscriptions of a share group are restored. A
 // restore of selected topics does not bring back a group that has offsets only in other topics. In the cluster that
 // made the restore point, it restores no subscription to other topics at all.
-func queuesHere(point *archive.Chosen, x standing, isElsewhere bool) func(g catalog.Group, hasOffsets bool) []string {
+func queuesHere(point *archive.Chosen, x restoreProgress, isElsewhere bool) func(g catalog.Group, hasOffsets bool) []string {
 	restored := map[string]string{}
 	for id, t := range point.ByID() {
 		if name := x.here[id]; name != "" {

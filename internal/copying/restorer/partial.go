@@ -80,7 +80,7 @@ func (p *planning) adviseUndelete(t *catalog.Topic) {
 
 // markIncomplete adds to `command` the restored topics that remain incomplete even with all records from the
 // restore point, because the backed-up topic was itself incomplete or a partial copy.
-func (s *Service) markInherited(ctx context.Context, point *archive.Chosen, x standing, command *controller.EndRestore) error {
+func (s *Service) markInherited(ctx context.Context, point *archive.Chosen, x restoreProgress, command *controller.EndRestore) error {
 	image, all := s.o.Quorum.Image(), point.ByID()
 	var mirrors []*catalog.Topic
 	copies := map[catalog.TopicID]kafka.TopicID{}

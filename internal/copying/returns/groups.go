@@ -13,14 +13,14 @@ import (
 )
 
 // TopicState is the role, in a failback, of a topic in which a group has committed offsets.
-type Standing uint8
+type TopicState uint8
 
 // These are the values of TopicState. The zero value, Stays, also applies to every topic that is not listed.
 const (
-	Stays    Standing = iota // producers keep writing the topic in this cluster
-	GoesBack                 // the topic is part of this failback
-	Mirrored                 // the topic is written at the source, and mirrored with the same offsets
-	WentBack                 // the topic and its groups were failed back earlier
+	Stays    TopicState = iota // producers keep writing the topic in this cluster
+	GoesBack                   // the topic is part of this failback
+	Mirrored                   // the topic is written at the source, and mirrored with the same offsets
+	WentBack                   // the topic and its groups were failed back earlier
 	// Differs means that the source has lost the topic or some of its records, so local offsets mean nothing there.
 	Differs
 )
@@ -29,7 +29,7 @@ const (
 // the source, with their members and stable offsets.
 type Groups struct {
 	Here, There []source.Group
-	Topics      map[string]Standing
+	Topics      map[string]TopicState
 	// Shared holds the end offsets at the promotion, for the promoted topics that stay or fail back. Below these
 	// offsets, both clusters have the same records at the same offsets.
 	Shared source.Offsets

@@ -262,7 +262,7 @@ func TestGroups_Choose(t *testing.T) {
 	} {
 		c.here.Name, c.there.Name = "g", "g"
 		g := returns.Groups{Here: []source.Group{c.here}, There: []source.Group{c.there}, Shared: source.Offsets{"stays": {20}},
-			Topics: map[string]returns.Standing{"back": returns.GoesBack, "mirror": returns.Mirrored, "went": returns.WentBack}}
+			Topics: map[string]returns.TopicState{"back": returns.GoesBack, "mirror": returns.Mirrored, "went": returns.WentBack}}
 		if c.isNamed {
 			g.Named = []string{"g"}
 		}

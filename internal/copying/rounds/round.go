@@ -57,7 +57,7 @@ type Round struct {
 	began          time.Time // a time before the committed offsets were read
 	wasInterrupted bool      // true if a partition has resumed copying since the round began
 	readAt         time.Time // a time after the source's high watermarks were read
-	seen           map[kafka.TopicIDPartition]*standing
+	seen           map[kafka.TopicIDPartition]*partitionWait
 	listed         []mirrorcall.Note
 	limited        []mirrorcall.Note
 	// unchecked holds, per partition, the first offset of local records that could not be compared with the source,
@@ -66,7 +66,7 @@ type Round struct {
 }
 
 // partitionWait is the state of one partition while the round waits for it to reach the source's high watermark.
-type standing struct {
+type partitionWait struct {
 	epoch   kafka.LeaderEpoch
 	skipped int64
 	state   state
@@ -131,7 +131,7 @@ func (r *Round) Topics() []Topic { return r.topics }
 // SetEnds finishes the ReadEnds step with the source's high watermarks.
 func (r *Round) TookEnds(ends source.Offsets, now time.Time) {
 	r.ends, r.readAt, r.step = ends, now, AwaitEnds
-	r.seen, r.listed = map[kafka.TopicIDPartition]*standing{}, nil
+	r.seen, r.listed = map[kafka.TopicIDPartition]*partitionWait{}, nil
 }
 
 // CheckProgress performs the AwaitEnds step with the progress that was requested from the leaders at askedAt. It
@@ -165,7 +165,7 @@ func (r *Round) Look(progress map[kafka.TopicIDPartition]mirrorcall.Progress, as
 func (r *Round) judge(topic string, id kafka.TopicIDPartition, p mirrorcall.Progress, askedAt time.Time) (why *source.Error, again bool) {
 	s := r.seen[id]
 	if s == nil && p.State != mirrorcall.Unknown {
-		s = &standing{epoch: p.Epoch, skipped: p.Skipped}
+		s = &partitionWait{epoch: p.Epoch, skipped: p.Skipped}
 		r.seen[id] = s
 	}
 	end := r.ends.Of(topic, id.Partition)

@@ -244,8 +244,8 @@ func (l Link) createMirrors(ctx context.Context, c Creation, plan *CopyPlan) err
 }
 
 // SetStandby makes the link a standby for the selected topics. The controller then creates the mirrors.
-func (l Link) Stand(ctx context.Context, c Creation) error {
-	_, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: c.Topics.String(), Throttle: c.Throttle})
+func (l Link) SetStandby(ctx context.Context, c Creation) error {
+	_, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: c.Topics.String(), Throttle: c.Throttle})
 	return err
 }
 

@@ -60,7 +60,7 @@ func TestTroublesHaveTheirSeverity(t *testing.T) {
 		}
 	}
 	standby := func(window, standing time.Duration) func(*mirrorcall.Status) {
-		return func(s *mirrorcall.Status) { s.Pattern, s.Window, s.Standing = ".*", window, standing }
+		return func(s *mirrorcall.Status) { s.Pattern, s.Window, s.StandbyAge = ".*", window, standing }
 	}
 	listed := func(cause source.Cause) func(*mirrorcall.Status) {
 		return func(s *mirrorcall.Status) {

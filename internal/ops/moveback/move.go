@@ -257,7 +257,7 @@ func (w Way) isAsPlanned(ctx context.Context, p *Plan) (isSame bool, _ error) {
 		if err != nil {
 			return err
 		}
-		groups, hidden := now.standings()
+		groups, hidden := now.topicStates()
 		groups.Here, groups.There, groups.Named, groups.Safe = here, then.there.groups, w.Groups, then.safe
 		c := groups.Choose()
 		isSame = waits == "" && hidden == nil && len(c.Obstacles) == 0 && slices.EqualFunc(c.Moves, p.Groups, isSameHere) &&

@@ -194,7 +194,7 @@ func (w Way) look(ctx context.Context) (p Plan, err error) {
 
 func (w Way) chooseGroups(ctx context.Context, p *Plan) (err error) {
 	s := &p.sight
-	groups, hidden := s.standings()
+	groups, hidden := s.topicStates()
 	if hidden != nil {
 		return hidden
 	}

@@ -211,8 +211,8 @@ func (w Way) unfit(s *sight, t mirrorcall.Topic, rights int32) *source.Error {
 
 // topicStates returns the role of each of the link's topics in the failback. Offsets in a topic that is not failed
 // back count only while that topic has the same offsets as the source's topic.
-func (s *sight) standings() (returns.Groups, *source.Error) {
-	all, shared, even := map[string]returns.Standing{}, source.Offsets{}, map[string][]uint64{}
+func (s *sight) topicStates() (returns.Groups, *source.Error) {
+	all, shared, even := map[string]returns.TopicState{}, source.Offsets{}, map[string][]uint64{}
 	for _, t := range s.status.Topics {
 		_, gone := s.there.cluster.Find("", t.Name, t.SourceID)
 		hasDiverged := slices.ContainsFunc(t.Partitions, func(p mirrorcall.Progress) bool { return p.State == mirrorcall.Diverged })

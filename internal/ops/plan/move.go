@@ -22,7 +22,7 @@ import (
 type Offsets = map[string]map[int32]int64
 
 // GroupOffsetState holds a group's type and committed offsets before an offset reset.
-type Standing struct {
+type GroupOffsetState struct {
 	Group     string
 	Exists    bool
 	IsShare   bool
@@ -33,17 +33,17 @@ type Standing struct {
 }
 
 // OffsetStateOf fetches a group's description and committed offsets from its coordinator.
-func StandingOf(ctx context.Context, adm *kadm.Client, group string) (Standing, error) {
+func OffsetStateOf(ctx context.Context, adm *kadm.Client, group string) (GroupOffsetState, error) {
 	g, isShare, err := describe(ctx, adm, group)
 	if err != nil {
-		return Standing{}, err
+		return GroupOffsetState{}, err
 	}
 	p, err := ProgressOf(ctx, adm, group)
 	// The group was created between the two requests, perhaps as a share group.
 	if err == nil && g.State == dead && len(p.Committed) > 0 {
 		g, isShare, err = describe(ctx, adm, group)
 	}
-	s := Standing{Group: group, Exists: g.State != dead || len(p.Committed) > 0, IsShare: isShare, Committed: p.Committed}
+	s := GroupOffsetState{Group: group, Exists: g.State != dead || len(p.Committed) > 0, IsShare: isShare, Committed: p.Committed}
 	if g.State != dead && g.State != empty {
 		s.Busy = &g
 	}
@@ -52,7 +52,7 @@ func StandingOf(ctx context.Context, adm *kadm.Client, group string) (Standing, 
 
 // AsShare returns s marked as a share group, which the reset creates if it does not exist. It fails if the name
 // belongs to a group of another type, or if the cluster does not support share groups.
-func (s Standing) AsShare(ctx context.Context, adm *kadm.Client) (Standing, error) {
+func (s GroupOffsetState) AsShare(ctx context.Context, adm *kadm.Client) (GroupOffsetState, error) {
 	if s.IsShare {
 		return s, nil
 	}
@@ -80,12 +80,12 @@ func Shifted(committed kadm.OffsetResponses, shift int64) Offsets {
 }
 
 // Topics returns the sorted names of the topics in which the group has committed offsets.
-func (s Standing) Topics() []string { return slices.Sorted(maps.Keys(Shifted(s.Committed, 0))) }
+func (s GroupOffsetState) Topics() []string { return slices.Sorted(maps.Keys(Shifted(s.Committed, 0))) }
 
 // At resolves the point p to an offset in every partition of `topics`, or by default of the topics with committed
 // offsets. Partitions without a committed offset are included, because the group would otherwise read them from the
 // beginning.
-func (s Standing) At(ctx context.Context, adm *kadm.Client, p position.Point, topics []string) (Offsets, error) {
+func (s GroupOffsetState) At(ctx context.Context, adm *kadm.Client, p position.Point, topics []string) (Offsets, error) {
 	if len(topics) == 0 {
 		topics = s.Topics()
 	}
@@ -121,7 +121,7 @@ type Step struct {
 
 // PlanReset plans a reset to the `wanted` offsets, each clamped between its partition's log start and end offsets.
 // If `only` is not empty, just those partition numbers are included.
-func (s Standing) Move(ctx context.Context, adm *kadm.Client, wanted Offsets, only []int32) (Move, error) {
+func (s GroupOffsetState) Move(ctx context.Context, adm *kadm.Client, wanted Offsets, only []int32) (Move, error) {
 	m, topics := Move{Group: s.Group, IsShare: s.IsShare}, slices.Sorted(maps.Keys(wanted))
 	if len(topics) == 0 {
 		return m, nil

@@ -448,7 +448,7 @@ func (b *Broker) adopt(p *partition.Partition, state meta.Partition, o *opening)
 func (b *Broker) assume(p *partition.Partition, state meta.Partition, image *meta.Image) *meta.PartitionRecord {
 	b.proposals.settle(p.ID(), state)
 	defer b.yields.Settle(p.ID(), state.LeaderEpoch) // when the old leadership has ended
-	standing := Standing{Self: b.o.Self, Isolated: b.isolated.Load(), Lost: b.mayNotLead(p.ID(), state, image)}
+	standing := LocalState{Self: b.o.Self, Isolated: b.isolated.Load(), Lost: b.mayNotLead(p.ID(), state, image)}
 	if b.mustReadFirst(p, state) {
 		standing.Assume(p, state, image, notFetching{b.o.Followers})
 		return nil

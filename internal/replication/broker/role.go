@@ -11,7 +11,7 @@ import (
 
 // LocalState holds the facts that affect a replica's role and that only this broker knows, because they are not in
 // the metadata.
-type Standing struct {
+type LocalState struct {
 	Self kafka.BrokerID
 	// Isolated is true if this broker has not heard from the controller for a session timeout, so other brokers may
 	// have taken over its leaderships.
@@ -31,7 +31,7 @@ type Fetching interface {
 }
 
 // ApplyRole makes a partition a leader, a follower or neither, according to the metadata.
-func (s Standing) Assume(p *partition.Partition, state meta.Partition, image *meta.Image, fetching Fetching) {
+func (s LocalState) Assume(p *partition.Partition, state meta.Partition, image *meta.Image, fetching Fetching) {
 	if len(state.ISR) == len(state.Replicas) {
 		p.Tail().AllInSync()
 	}

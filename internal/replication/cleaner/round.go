@@ -296,7 +296,7 @@ func (r *Round) Step() (done bool, err error) {
 	if err := r.piece(); err != nil || len(r.todo) > 0 {
 		return false, explain(r.p, err)
 	}
-	r.Summary.At, r.Summary.Tally, r.Summary.Stands = r.job.Now(), r.receipt.Tally, !r.job.Faults.noReceipt()
+	r.Summary.At, r.Summary.Tally, r.Summary.Current = r.job.Now(), r.receipt.Tally, !r.job.Faults.noReceipt()
 	r.Summary.Millis = int64(r.Summary.At - r.began.Now)
 	if r.job.Stamp != nil {
 		r.Summary.At = r.job.Stamp()

@@ -205,12 +205,12 @@ func (p *Partition) readTold(r ReadRequest) ReadResult {
 
 // electability says whether a leader election may rely on a follower's log. An electable follower has all committed
 // records, so it has seen every removed tombstone, and must never be told to discard its log.
-type standing uint8
+type electability uint8
 
 const (
 	// perhapsElectable means that the follower is in the ISR or ELR but has restarted and may have lost records. If
 	// it fetches below removed tombstones, it gets no records until the metadata settles its status.
-	perhapsElectable standing = iota + 1
+	perhapsElectable electability = iota + 1
 	electable
 )
 

@@ -73,7 +73,7 @@ type ReadResult struct {
 	LacksUpTo kafka.Offset
 	// Told is for followers, and for who mends.
 	Told     compaction.Told
-	standing standing
+	standing electability
 	orphaned kafka.Offset // see reaping
 }
 

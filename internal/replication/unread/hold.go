@@ -18,23 +18,23 @@ import (
 )
 
 // OffsetStatus says whether a group has a usable committed offset for a partition and, if not, why.
-type Standing uint8
+type OffsetStatus uint8
 
 // These are the statuses of a group's offset. Every status except Committed blocks retention for the whole
 // partition.
 const (
-	Silent    Standing = iota // The group's coordinator has not replied.
-	NoGroup                   // No group with that name exists.
-	NoOffset                  // The group has no committed offset for this partition and topic id.
-	BeyondLog                 // The committed offset refers to records lost in a forced recovery.
+	Silent    OffsetStatus = iota // The group's coordinator has not replied.
+	NoGroup                       // No group with that name exists.
+	NoOffset                      // The group has no committed offset for this partition and topic id.
+	BeyondLog                     // The committed offset refers to records lost in a forced recovery.
 	Committed
 )
 
 // GroupOffset is one group's committed offset in a partition. The zero value has the status NoResponse, which
 // blocks retention.
 type Position struct {
-	Group    string
-	Standing Standing
+	Group  string
+	Status OffsetStatus
 	// Offset is the committed offset, or an offset pending in a transaction if that is lower. Epoch is the leader
 	// epoch of the commit, or kafka.NoLeaderEpoch if the client sent none.
 	Offset kafka.Offset
@@ -62,13 +62,13 @@ func Least(positions []Position, log Log) (least Position) {
 	for i, p := range positions {
 		// Reject an offset beyond the end of its leader epoch. If a forced recovery truncates the log to 90 and it
 		// grows again, an old commit of 120 would release 30 unread records.
-		if p.Standing == Committed && p.Offset > max(log.Start(), log.EndOf(p.Epoch)) {
-			p.Standing = BeyondLog
+		if p.Status == Committed && p.Offset > max(log.Start(), log.EndOf(p.Epoch)) {
+			p.Status = BeyondLog
 		}
-		if p.Standing != Committed {
+		if p.Status != Committed {
 			p.Offset = 0
 		}
-		if i == 0 || p.Offset < least.Offset || p.Offset == least.Offset && p.Standing > least.Standing {
+		if i == 0 || p.Offset < least.Offset || p.Offset == least.Offset && p.Status > least.Status {
 			least = p
 		}
 	}
@@ -77,7 +77,7 @@ func Least(positions []Position, log Log) (least Position) {
 
 // Why returns a clause for operator messages that explains why retention is waiting for the group.
 func (p Position) Why() string {
-	switch p.Standing {
+	switch p.Status {
 	case Silent:
 		return fmt.Sprintf("the coordinator of group %q has not answered", p.Group)
 	case NoGroup:

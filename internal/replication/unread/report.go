@@ -40,7 +40,7 @@ type Tally struct {
 // AddOffsets processes the group offsets of one partition, and records the groups that do not exist.
 func (t *Tally) Heard(topic string, positions []Position) {
 	for _, p := range positions {
-		if p.Standing != NoGroup {
+		if p.Status != NoGroup {
 			continue
 		}
 		if t.unknown == nil {
@@ -57,12 +57,12 @@ func (t *Tally) Overdue(topic string, least Position, bytes int64, age time.Dura
 	}
 	name := Name{topic, least.Group}
 	if t.waits[name] == nil {
-		t.waits[name] = &Wait{Topic: topic, For: Position{Group: least.Group, Standing: least.Standing}}
+		t.waits[name] = &Wait{Topic: topic, For: Position{Group: least.Group, Status: least.Status}}
 	}
 	w := t.waits[name]
 	w.Partitions, w.Bytes, w.Age = w.Partitions+1, w.Bytes+bytes, max(w.Age, age)
 	// Keep the worst status, because a missing offset needs the operator's attention more than a slow group does.
-	w.For.Standing = min(w.For.Standing, least.Standing)
+	w.For.Status = min(w.For.Status, least.Status)
 }
 
 // Report returns the accumulated results, sorted. `left` becomes Report.Left.
@@ -88,7 +88,7 @@ func (w Wait) Text(left time.Duration) string {
 	if left > 0 {
 		text += fmt.Sprintf(". At the rate at which this disk fills, the topic refuses writes in about %s", timeText(left))
 	}
-	switch w.For.Standing {
+	switch w.For.Status {
 	case BeyondLog:
 		seek := shell.Holdfast("group seek", w.For.Group).With("--topic", w.Topic, "--to", "start")
 		return text + fmt.Sprintf(". Tell it where to go on, for example with `%s`", seek)

@@ -20,16 +20,16 @@ func (recovered) EndOf(epoch kafka.LeaderEpoch) kafka.Offset {
 
 // Every pair of positions: nothing is released that one of the groups may not have read, and nothing is held without a reason.
 func TestLeast_ReleasesWhatEveryGroupHasRead(t *testing.T) {
-	all := []unread.Position{{Standing: unread.Silent, Offset: 5}, {Standing: unread.NoGroup, Offset: 5},
-		{Standing: unread.NoOffset, Offset: 5}}
+	all := []unread.Position{{Status: unread.Silent, Offset: 5}, {Status: unread.NoGroup, Offset: 5},
+		{Status: unread.NoOffset, Offset: 5}}
 	for offset := range kafka.Offset(7) {
 		for epoch := kafka.NoLeaderEpoch; epoch <= 2; epoch++ {
-			all = append(all, unread.Position{Standing: unread.Committed, Offset: offset, Epoch: epoch})
+			all = append(all, unread.Position{Status: unread.Committed, Offset: offset, Epoch: epoch})
 		}
 	}
 	read := func(p unread.Position) kafka.Offset { // of this log
 		givenUp := p.Epoch == 0 && p.Offset > 3 || p.Epoch == 2 || p.Offset > 5
-		if p.Standing != unread.Committed || givenUp {
+		if p.Status != unread.Committed || givenUp {
 			return 0
 		}
 		return p.Offset
@@ -78,7 +78,7 @@ func TestTrend_TellsTheTimeThatIsLeft(t *testing.T) {
 func TestTally_NamesGroupBytesAgeAndTime(t *testing.T) {
 	var tally unread.Tally
 	for hours := range time.Duration(2) {
-		tally.Overdue("orders", unread.Position{Group: "billing", Standing: unread.Committed}, 3<<29, (70+hours)*time.Hour)
+		tally.Overdue("orders", unread.Position{Group: "billing", Status: unread.Committed}, 3<<29, (70+hours)*time.Hour)
 	}
 	r := tally.Report(5 * time.Hour)
 	for _, want := range []string{"3.0 GiB", "2 partition(s)", "2 days", `"billing"`, "about 5 h"} {

@@ -92,7 +92,7 @@ const transactionPause = 20 * time.Millisecond
 
 func (t *trimming) try() {
 	t.trim, t.code = t.part.Trim(t.before, t.Released)
-	if t.code == kafka.ErrPolicyViolation && t.isUpToGroups() && t.Least.Standing == unread.Silent {
+	if t.code == kafka.ErrPolicyViolation && t.isUpToGroups() && t.Least.Status == unread.Silent {
 		t.code = kafka.ErrCoordinatorNotAvailable
 	}
 }

@@ -31,7 +31,7 @@ func (a *API) callDrops(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pen
 	case !isBroker(r.Conn) && len(q.Signs) > filterBytesMax || json.Unmarshal(q.Signs, &call) != nil:
 		return refuse(kafka.ErrInvalidRequest, fmt.Sprintf("a call is JSON of at most %d bytes", filterBytesMax))
 	case isBroker(r.Conn) && call.Streams != nil:
-		return answer(func(context.Context) any { return a.o.Signs.Standings(call.Streams) })
+		return answer(func(context.Context) any { return a.o.Signs.ProducerStates(call.Streams) })
 	case isBroker(r.Conn):
 		return answer(func(context.Context) any { return a.o.Signs.Part(call) })
 	case call.Accept == nil || call.List != nil || call.Streams != nil:

@@ -12,22 +12,22 @@ import (
 // checkRetries asks the partition leaders once whether producers have successfully retried the rejected batches. It
 // reports whether any pending retry remains.
 func (k *Keeper) settle(ctx context.Context, includeTimedOut bool) (left bool) {
-	var answers map[signs.Stream]signs.Standing
+	var answers map[signs.Stream]signs.ProducerState
 	k.with(func(b *signs.Book) { answers = b.PendingStreams(includeTimedOut) })
 	image, byLeader := k.o.Image(), map[kafka.BrokerID][]signs.Stream{}
 	for s := range answers {
 		state, exists := image.Partition(kafka.TopicIDPartition{TopicID: s.TopicID, Partition: s.Partition})
 		switch {
 		case !exists || image.Served().TopicByID(s.TopicID) == nil:
-			answers[s] = signs.Standing{Memory: signs.Ended}
+			answers[s] = signs.ProducerState{Memory: signs.Ended}
 		case state.Leader == k.o.Self:
-			answers[s] = k.standingOf(s)
+			answers[s] = k.producerStateOf(s)
 		case state.Leader != kafka.NoBroker:
 			byLeader[state.Leader] = append(byLeader[state.Leader], s)
 		}
 	}
-	askLeader := func(ctx context.Context, leader kafka.BrokerID) ([]signs.Standing, error) {
-		return ask[[]signs.Standing](ctx, k, leader, signs.Call{Streams: byLeader[leader]})
+	askLeader := func(ctx context.Context, leader kafka.BrokerID) ([]signs.ProducerState, error) {
+		return ask[[]signs.ProducerState](ctx, k, leader, signs.Call{Streams: byLeader[leader]})
 	}
 	for leader, o := range askAll(ctx, k.o.Env.Clock, slices.Sorted(maps.Keys(byLeader)), askLeader) {
 		if o.err != nil || len(o.answer) != len(byLeader[leader]) {
@@ -46,32 +46,32 @@ func (k *Keeper) settle(ctx context.Context, includeTimedOut bool) (left bool) {
 
 // ProducerStates returns what this broker, as partition leader, knows about each producer's committed sequences. It
 // serves another broker's drop.Call with Streams set.
-func (k *Keeper) Standings(streams []signs.Stream) []signs.Standing {
-	list := make([]signs.Standing, len(streams))
+func (k *Keeper) ProducerStates(streams []signs.Stream) []signs.ProducerState {
+	list := make([]signs.ProducerState, len(streams))
 	for i, s := range streams {
-		list[i] = k.standingOf(s)
+		list[i] = k.producerStateOf(s)
 	}
 	return list
 }
 
-func (k *Keeper) standingOf(s signs.Stream) signs.Standing {
+func (k *Keeper) producerStateOf(s signs.Stream) signs.ProducerState {
 	p, _ := k.o.Partition(s.TopicID, s.Partition)
 	if p == nil {
-		return signs.Standing{}
+		return signs.ProducerState{}
 	}
 	progress, epoch, leads := p.ProgressOf(s.Producer, s.Epoch)
 	if !leads {
-		return signs.Standing{}
+		return signs.ProducerState{}
 	}
-	standing := signs.Standing{Memory: signs.Remembered, Committed: progress.Committed, LeaderEpoch: epoch,
+	state := signs.ProducerState{Memory: signs.Remembered, Committed: progress.Committed, LeaderEpoch: epoch,
 		Open: !progress.HasMore && p.Admits() == kafka.ErrNone}
 	switch {
 	case k.o.Faults.Plants(k.o.Faults.RetriesUnseen):
-		standing.Committed = kafka.NoSequence
+		state.Committed = kafka.NoSequence
 	case progress.Epoch > s.Epoch:
-		standing.Memory = signs.Ended
+		state.Memory = signs.Ended
 	case progress.MayBeForgotten:
-		standing.Memory = signs.Forgotten
+		state.Memory = signs.Forgotten
 	}
-	return standing
+	return state
 }

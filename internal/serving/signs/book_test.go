@@ -16,7 +16,7 @@ var (
 	began  = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	stream = Stream{TopicID: kafka.TopicID{1}, Producer: 7}
 	// nothingCame is a leader that takes writes.
-	nothingCame = Standing{Memory: Remembered, Committed: kafka.NoSequence, LeaderEpoch: 3, Open: true}
+	nothingCame = ProducerState{Memory: Remembered, Committed: kafka.NoSequence, LeaderEpoch: 3, Open: true}
 )
 
 const forNow = kafka.ErrNotEnoughReplicas
@@ -38,7 +38,9 @@ func single(x *Batch)                 { x.Records = 1 }
 func bumped(x *Batch)                 { x.Epoch++ }
 func restamped(x *Batch)              { x.Stamp += 1000 }
 
-func hear(b *Book, s Standing) { b.Settle(map[Stream]Standing{stream: s}, time.Second, time.Second) }
+func hear(b *Book, s ProducerState) {
+	b.Settle(map[Stream]ProducerState{stream: s}, time.Second, time.Second)
+}
 
 func report(books ...*Book) Report {
 	parts := map[kafka.BrokerID]Part{}
@@ -79,9 +81,13 @@ func restarted(t testing.TB, b *Book) *Book {
 
 func TestBook_Traces(t *testing.T) {
 	const large, top = kafka.ErrMessageTooLarge, math.MaxInt32
-	stored := func(s kafka.Sequence) Standing { return Standing{Memory: Remembered, Committed: s, Open: true} }
-	forgotten := func(e kafka.LeaderEpoch) Standing { return Standing{Memory: Forgotten, LeaderEpoch: e, Open: true} }
-	quiet, ended, franz := nothingCame, Standing{Memory: Ended}, by(FranzGo)
+	stored := func(s kafka.Sequence) ProducerState {
+		return ProducerState{Memory: Remembered, Committed: s, Open: true}
+	}
+	forgotten := func(e kafka.LeaderEpoch) ProducerState {
+		return ProducerState{Memory: Forgotten, LeaderEpoch: e, Open: true}
+	}
+	quiet, ended, franz := nothingCame, ProducerState{Memory: Ended}, by(FranzGo)
 	for name, c := range map[string]struct {
 		events []any
 		want   string
@@ -95,7 +101,7 @@ func TestBook_Traces(t *testing.T) {
 		"without a name":           {[]any{batch(0, forNow, by("")), quiet, quiet}, "10 unknown"},
 		"out of order":             {[]any{batch(0, forNow), batch(0, kafka.ErrOutOfOrderSequenceNumber), quiet, quiet}, "10 unknown"},
 		"given up":                 {[]any{batch(0, forNow), batch(10, forNow), batch(0, forNow), quiet, quiet}, "20 given-up"},
-		"silence proves nothing":   {[]any{batch(0, forNow), quiet, Standing{}, Standing{}, quiet}, "10 waiting"},
+		"silence proves nothing":   {[]any{batch(0, forNow), quiet, ProducerState{}, ProducerState{}, quiet}, "10 waiting"},
 		"a late retry":             {[]any{batch(0, forNow), quiet, quiet, stored(9)}, "10 retried"},
 		"a new epoch":              {[]any{batch(0, forNow), quiet, ended}, "10 unknown"},
 		"refused in a new epoch":   {[]any{batch(0, forNow), batch(0, large, bumped), quiet, quiet}, "10 refused, 10 unknown"},
@@ -115,7 +121,7 @@ func TestBook_Traces(t *testing.T) {
 			switch x := event.(type) {
 			case *Batch:
 				b.Note(x)
-			case Standing:
+			case ProducerState:
 				hear(b, x)
 			}
 		}

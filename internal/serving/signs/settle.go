@@ -8,7 +8,7 @@ import (
 
 // ProducerState is what a partition leader knows about one producer id and epoch. The zero value means that the
 // leader did not respond.
-type Standing struct {
+type ProducerState struct {
 	Memory Memory `json:"memory"`
 	// Committed is the producer's last sequence number below the high watermark, or NoSequence if there is none. It
 	// is valid if Knowledge is Remembered.
@@ -31,11 +31,11 @@ const (
 
 // PendingStreams returns the producers and partitions that have pending retries, as map keys with zero values.
 // Retries that have timed out are included only if `all` is true.
-func (b *Book) PendingStreams(all bool) map[Stream]Standing {
-	streams := map[Stream]Standing{}
+func (b *Book) PendingStreams(all bool) map[Stream]ProducerState {
+	streams := map[Stream]ProducerState{}
 	for _, d := range b.retries {
 		if all || !d.TimedOut {
-			streams[d.Stream] = Standing{}
+			streams[d.Stream] = ProducerState{}
 		}
 	}
 	return streams
@@ -47,7 +47,7 @@ func (b *Book) HasPendingRetries() bool { return len(b.retries) > 0 }
 // ResolveRetries applies one round of the leaders' responses to the pending retries. A retry times out once its
 // partition has been writable for `timeout`. Each round counts as `step` regardless of the real time, because a
 // broker that was paused could not observe retries.
-func (b *Book) Settle(answers map[Stream]Standing, step, patience time.Duration) {
+func (b *Book) Settle(answers map[Stream]ProducerState, step, patience time.Duration) {
 	for _, d := range b.retries {
 		if s, asked := answers[d.Stream]; asked {
 			b.settle(d, s, step, patience)
@@ -55,7 +55,7 @@ func (b *Book) Settle(answers map[Stream]Standing, step, patience time.Duration)
 	}
 }
 
-func (b *Book) settle(d *PendingRetry, s Standing, step, patience time.Duration) {
+func (b *Book) settle(d *PendingRetry, s ProducerState, step, patience time.Duration) {
 	isStored := s.Memory == Remembered && s.Committed != kafka.NoSequence && ahead(s.Committed, d.From) >= 0
 	isOutOfSight := s.Memory == Ended || s.Memory == Forgotten && s.LeaderEpoch != d.led
 	switch {

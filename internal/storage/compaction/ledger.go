@@ -43,7 +43,7 @@ type Summary struct {
 	Before, After int64 // the size of [From, To) in bytes, before and after the round
 	Tally
 	// Current is true if the segments of [From, To) have not been replaced or truncated since the round.
-	Stands bool
+	Current bool
 }
 
 // IsZero reports whether the ledger records no compaction at all.
@@ -82,7 +82,7 @@ func (l Ledger) GivingUp(end kafka.Offset) Ledger {
 // Those offsets count as not yet compacted.
 func (l Ledger) Dirtied(from kafka.Offset) Ledger {
 	l.Cleaned = min(l.Cleaned, from)
-	l.Last.Stands = l.Last.Stands && l.Last.To <= from
+	l.Last.Current = l.Last.Current && l.Last.To <= from
 	l.Waiting = waitsWithin(l.Waiting, 0, l.Cleaned)
 	return l
 }

@@ -101,7 +101,7 @@ func (c Cleaning) Replace(r *Rewrite, used, reaped kafka.Offset) error {
 			}
 		}
 		x := c.l.Ledger().Inherit(used, reaped)
-		x.Last.Stands = false
+		x.Last.Current = false
 		return c.l.storeLedger(x)
 	})
 }

@@ -42,7 +42,7 @@ func (r *receiptCheck) note(h *record.Header) {
 // if the segments were legitimately changed since that round.
 func (c *check) checkReceipt() {
 	r := &c.receipt
-	if s := r.stated; s.Stands && !r.gap && c.bounds.Start <= s.From && (s.Records != r.found.Records || s.Sum != r.found.Sum) {
+	if s := r.stated; s.Current && !r.gap && c.bounds.Start <= s.From && (s.Records != r.found.Records || s.Sum != r.found.Sum) {
 		c.add(KindReceipt, Fault, logfile.NameLedger, 0, fmt.Errorf("compaction left %d records with the sum %016x in [%d, %d), "+
 			"and there are %d with the sum %016x: %w", s.Records, s.Sum, s.From, s.To, r.found.Records, r.found.Sum, logfile.ErrContent))
 	}

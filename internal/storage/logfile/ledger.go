@@ -39,7 +39,7 @@ func ledgerFields(x *compaction.Ledger) []*int64 {
 func EncodeLedger(x compaction.Ledger, key journal.Key) []byte {
 	return seal(ledgerMagic, func(dst []byte) []byte {
 		flags := uint64(0)
-		if x.Last.Stands {
+		if x.Last.Current {
 			flags = 1
 		}
 		dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(appendKey(dst, key), flags), x.Last.Sum)
@@ -63,7 +63,7 @@ func decodeLedger(b []byte) (x compaction.Ledger, key journal.Key, err error) {
 	}
 	f := fields{body}
 	key, flags := f.key(), f.i64()
-	x.Last.Stands, x.Last.Sum = flags == 1, uint64(f.i64())
+	x.Last.Current, x.Last.Sum = flags == 1, uint64(f.i64())
 	if waits > 0 {
 		x.Waiting = make([]compaction.Wait, waits)
 	}

@@ -14,7 +14,7 @@ const (
 // unknown. The transaction then accepts no more batches, and only its own marker or Resolve ends it. An earlier
 // reason is kept. An empty reason clears the state, unless the log has lost records.
 func (m *Term) Doubt(t *Table, id kafka.ProducerID, first kafka.Offset, why string) {
-	if s := m.standingOf(t, id); s.open && s.first == first && (s.doubt == "" || why == "") {
+	if s := m.stateOf(t, id); s.open && s.first == first && (s.doubt == "" || why == "") {
 		s.doubt = why
 		m.keep(t, id, s.known)
 	}
@@ -23,7 +23,7 @@ func (m *Term) Doubt(t *Table, id kafka.ProducerID, first kafka.Offset, why stri
 // Resolve returns the marker that ends an in-doubt transaction. The caller writes the marker without calling
 // Decide. The result `ok` is false if the producer has no in-doubt transaction that begins at the offset `first`.
 func (m *Term) Resolve(t *Table, id kafka.ProducerID, first kafka.Offset, commit bool) (k Marker, ok bool) {
-	s := m.standingOf(t, id)
+	s := m.stateOf(t, id)
 	if !s.open || s.first != first || s.doubt == "" {
 		return Marker{}, false
 	}
@@ -45,7 +45,7 @@ type Description struct {
 func (m *Term) Describe(t *Table) []Description {
 	var list []Description
 	for _, o := range t.OpenTxns() {
-		s := m.standingOf(t, o.Producer)
+		s := m.stateOf(t, o.Producer)
 		list = append(list, Description{Open: o, TransactionalID: s.transactionalID, Number: s.verified.Number,
 			Version: s.verified.Version, Doubt: s.doubt})
 	}

@@ -29,7 +29,7 @@ type Decision struct {
 // earlier leader may hold an unreplicated batch, and only a committed record of this epoch makes that broker
 // truncate the batch.
 func (m *Term) Decide(t *Table, k Marker, end kafka.Offset) Decision {
-	s := m.standingOf(t, k.Producer)
+	s := m.stateOf(t, k.Producer)
 	write, skip := Decision{Write: true, Await: end + 1}, Decision{Await: end}
 	switch {
 	case k.LeaderEpoch < m.epoch && !m.Plants(mutantAnyLeaderEpoch):
@@ -54,7 +54,7 @@ func (m *Term) Decide(t *Table, k Marker, end kafka.Offset) Decision {
 
 // decideOpen handles a marker while the producer has an open transaction. Any marker would end that transaction,
 // because consumers and compaction ignore producer epochs.
-func (m *Term) decideOpen(t *Table, s standing, k Marker, write, skip Decision) Decision {
+func (m *Term) decideOpen(t *Table, s producerState, k Marker, write, skip Decision) Decision {
 	// A truncation may have removed this transaction's marker and later transactions of the same producer epoch. A
 	// matching epoch alone then does not prove that the marker belongs to the open transaction.
 	proven := s.doubt == "" || s.verified.isSet() || k.Version >= 2

@@ -109,14 +109,14 @@ func (m *Term) Clone() *Term {
 
 // producerState combines one producer's entry in the producer table with the leader's transaction state for that
 // producer.
-type standing struct {
+type producerState struct {
 	known
 	e    *entry // nil if the table has no transactional state for the producer
 	open bool
 }
 
-func (m *Term) standingOf(t *Table, id kafka.ProducerID) standing {
-	s := standing{known: m.known[id], e: t.get(id)}
+func (m *Term) stateOf(t *Table, id kafka.ProducerID) producerState {
+	s := producerState{known: m.known[id], e: t.get(id)}
 	if s.e != nil && !s.e.isTransactional() && !m.Plants(mutantPlainStateCounts) {
 		s.e = nil // ignore non-transactional batches, whose writer did not have to present the transactional id
 	}
@@ -150,7 +150,7 @@ func (m *Term) keep(t *Table, id kafka.ProducerID, k known) {
 // ask the coordinator and fill in Txn, which is the case for a transaction's first batch in this leader epoch.
 func (m *Term) Begin(t *Table, transactionalID string, id kafka.ProducerID, epoch kafka.ProducerEpoch) (c Claim, verify bool) {
 	c = Claim{TransactionalID: transactionalID, Guard: Guard{m.epoch, m.sweeps}}
-	s := m.standingOf(t, id)
+	s := m.stateOf(t, id)
 	if s.verified.isSet() && s.verified.Epoch == epoch && (s.transactionalID == transactionalID || m.Plants(mutantAnyTransactionalID)) {
 		c.Txn = s.verified
 	}
@@ -165,7 +165,7 @@ func (m *Term) Begin(t *Table, transactionalID string, id kafka.ProducerID, epoc
 //	INVALID_TXN_STATE        the transaction has ended in this partition since it was verified
 //	CONCURRENT_TRANSACTIONS  retry later: the verification must be repeated, or a transaction is in doubt
 func (m *Term) Admit(t *Table, c Claim, id kafka.ProducerID, epoch kafka.ProducerEpoch) kafka.ErrorCode {
-	s := m.standingOf(t, id)
+	s := m.stateOf(t, id)
 	switch {
 	case s.e != nil && epoch < s.e.epoch:
 		return kafka.ErrInvalidProducerEpoch
@@ -196,7 +196,7 @@ func (m *Term) Admit(t *Table, c Claim, id kafka.ProducerID, epoch kafka.Produce
 // order compares the producer's open transaction with x, like cmp.Compare. If an earlier leader verified the open
 // transaction, its number is unknown and only the producer epochs are compared. That is safe because a coordinator
 // starts no transaction until the previous transaction's markers are committed.
-func (m *Term) order(s standing, x Txn) int {
+func (m *Term) order(s producerState, x Txn) int {
 	if s.verified.isSet() && !m.Plants(mutantIgnoresNumber) {
 		return s.verified.compare(x)
 	}
@@ -207,7 +207,7 @@ func (m *Term) order(s standing, x Txn) int {
 // counts as a duplicate only within the open transaction, because a batch of an earlier transaction may have been
 // aborted.
 func (m *Term) Check(t *Table, c Claim, h record.Header, older kafka.ProducerID) (Verdict, error) {
-	s := m.standingOf(t, h.ProducerID)
+	s := m.stateOf(t, h.ProducerID)
 	if !s.open && c.Txn.Version >= 2 && h.BaseSequence != 0 && !m.Plants(mutantAnyFirstSequence) {
 		return Verdict{}, kafka.ErrOutOfOrderSequenceNumber
 	}
@@ -224,7 +224,7 @@ func (m *Term) Check(t *Table, c Claim, h record.Header, older kafka.ProducerID)
 // Joined records that a batch with the Verification c was appended, so that later batches of the transaction need
 // no verification.
 func (m *Term) Joined(t *Table, c Claim) {
-	s := m.standingOf(t, c.Txn.Producer)
+	s := m.stateOf(t, c.Txn.Producer)
 	if s.open && (s.verified != c.Txn || s.transactionalID != c.TransactionalID) {
 		s.verified, s.transactionalID = c.Txn, strings.Clone(c.TransactionalID)
 		m.keep(t, c.Txn.Producer, s.known)

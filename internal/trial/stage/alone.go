@@ -71,13 +71,13 @@ func (t *Transcript) step(number int, label, said string, p *testbed.Picture) {
 	}
 	t.printf("%s\n\n", line)
 	for _, b := range p.Brokers {
-		t.printf("%s\n", strings.TrimRight(fmt.Sprintf("     broker %d  %-9s %s", b.ID, standing(b, p.Partition), logText(b)), " "))
+		t.printf("%s\n", strings.TrimRight(fmt.Sprintf("     broker %d  %-9s %s", b.ID, brokerStatus(b, p.Partition), logText(b)), " "))
 	}
 	t.printf("\n")
 }
 
 // brokerStatus returns the broker's role if it is running, and otherwise its process state, such as "killed".
-func standing(b testbed.Broker, p testbed.Partition) string {
+func brokerStatus(b testbed.Broker, p testbed.Partition) string {
 	if b.State == testbed.Running && b.Role == testbed.Follower && b.ID == p.Demoted {
 		return "demoted"
 	}
