@@ -13,13 +13,13 @@ import (
 // livenessState holds a simulated broker's heartbeat state and its evidence that other brokers have died. Package
 // lifecycle decides which messages are sent to whom.
 type presence struct {
-	pulse    lifecycle.Pulse
-	farewell *lifecycle.Farewell // shutdown is set only during a controlled shutdown.
-	answered time.Time           // lastContact is the send time of the last heartbeat that got a response.
-	isolated bool                // isolated is true if the controller has not responded for a session timeout.
-	members  map[kafka.BrokerID]time.Time
-	office   lifecycle.Sessions
-	witness  lifecycle.Witness
+	pulse         lifecycle.Pulse
+	farewell      *lifecycle.Farewell // shutdown is set only during a controlled shutdown.
+	answered      time.Time           // lastContact is the send time of the last heartbeat that got a response.
+	isolated      bool                // isolated is true if the controller has not responded for a session timeout.
+	members       map[kafka.BrokerID]time.Time
+	office        lifecycle.Sessions
+	deathDetector lifecycle.Witness
 	// These background loops send heartbeats, notify the local quorum member of deaths, probe suspected brokers,
 	// and report deaths to the controller.
 	beats, tellings, questions, reports *loop
@@ -162,7 +162,7 @@ func (n *node) learned(delta meta.Delta, image *meta.Image) {
 
 // suspectDead records that the connections to another broker were closed and a new connection was refused.
 func (n *node) saw(other kafka.BrokerID, epoch kafka.BrokerEpoch) {
-	n.witness.Saw(other, epoch)
+	n.deathDetector.Saw(other, epoch)
 	n.tellings.wake()
 	n.questions.wake()
 	n.reports.wake()
@@ -170,7 +170,7 @@ func (n *node) saw(other kafka.BrokerID, epoch kafka.BrokerEpoch) {
 
 // notifyQuorum tells the local metadata quorum member which brokers appear dead and which are alive again.
 func (n *node) tellMember(rest func(time.Duration)) {
-	gone, back := n.witness.Tell(n.quorum.Leader())
+	gone, back := n.deathDetector.Tell(n.quorum.Leader())
 	for _, id := range gone {
 		n.note(n.quorum.LeaderDead(id))
 	}
@@ -182,7 +182,7 @@ func (n *node) tellMember(rest func(time.Duration)) {
 
 // probeSuspects sends a request to each broker that appears dead, to find out whether it is alive after all.
 func (n *node) askTheDead(rest func(time.Duration)) {
-	questions := n.witness.Questions()
+	questions := n.deathDetector.Questions()
 	open := len(questions)
 	if open == 0 {
 		rest(lifecycle.Pause(0))
@@ -192,7 +192,7 @@ func (n *node) askTheDead(rest func(time.Duration)) {
 		ask(n.w, rpc[kafka.BrokerEpoch]{from: n, to: to, limit: patience, handle: func(reply func(kafka.BrokerEpoch)) { reply(to.epoch) },
 			done: func(epoch kafka.BrokerEpoch, ok bool) {
 				if ok && !n.w.plant.neverForgive {
-					n.witness.Answered(q, epoch)
+					n.deathDetector.Answered(q, epoch)
 					n.tellings.wake()
 				}
 				if open--; open == 0 {
@@ -205,7 +205,7 @@ func (n *node) askTheDead(rest func(time.Duration)) {
 // reportDeaths reports the brokers that appear dead to the quorum leader.
 func (n *node) reportTheDead(rest func(time.Duration)) {
 	leader := n.quorum.Leader()
-	reports := n.witness.Reports(n.quorum.Image(), leader)
+	reports := n.deathDetector.Reports(n.quorum.Image(), leader)
 	open, left := len(reports), 0
 	end := func(settled bool) {
 		if !settled {
@@ -225,7 +225,7 @@ func (n *node) reportTheDead(rest func(time.Duration)) {
 		}
 		to := n.w.node(leader)
 		ask(n.w, rpc[kafka.ErrorCode]{from: n, to: to, limit: commandLimit, handle: func(reply func(kafka.ErrorCode)) { to.examine(r, n.id, reply) },
-			done: func(code kafka.ErrorCode, ok bool) { end(ok && n.witness.Reported(r, code)) }})
+			done: func(code kafka.ErrorCode, ok bool) { end(ok && n.deathDetector.Reported(r, code)) }})
 	}
 }
 

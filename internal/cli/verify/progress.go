@@ -29,7 +29,7 @@ func readingLine(p witness.Progress) string {
 }
 
 // showProgress prints the run's progress in the background until the returned function is called.
-func (a *app) showProgress(w *witness.Witness, line func(witness.Progress) string) (end func()) {
+func (a *app) showProgress(w *witness.Verifier, line func(witness.Progress) string) (end func()) {
 	show, every := func(text string) { a.Talk("%s", text) }, logEvery
 	if a.Streams.ErrTTY {
 		show, every = a.draw, drawEvery

@@ -26,7 +26,7 @@ import (
 // settleTime is long enough for a newly elected leader to receive a fetch from each live follower.
 const settle = 5 * time.Second
 
-func (a *app) witnessOptions(c ops.ClientConfig) witness.Options {
+func (a *app) verifierOptions(c ops.ClientConfig) witness.Options {
 	return witness.Options{Client: c.Options(), Clock: a.Streams.Clock, Patience: a.wait, Settle: settle}
 }
 
@@ -101,7 +101,7 @@ func explainRefusal(err error) error {
 }
 
 // start finds or creates the topic, and starts producing to it.
-func (a *app) start(ctx context.Context, load witness.Load, file *os.File) (*witness.Witness, error) {
+func (a *app) start(ctx context.Context, load witness.Load, file *os.File) (*witness.Verifier, error) {
 	adm, c, err := a.Admin(ctx)
 	if err != nil {
 		return nil, err
@@ -113,7 +113,7 @@ func (a *app) start(ctx context.Context, load witness.Load, file *os.File) (*wit
 	}
 	load.Partitions = len(topic.Partitions)
 	load.BatchBytes = a.batchLimit(ctx, load.Topic)
-	w, err := witness.Start(ctx, a.witnessOptions(c), load, file)
+	w, err := witness.Start(ctx, a.verifierOptions(c), load, file)
 	if err != nil {
 		return nil, connect.Explain(c.Brokers, err)
 	}
@@ -132,7 +132,7 @@ func (a *app) announce(topic kadm.TopicDetail, file string) {
 
 // write waits while records are being produced: until --duration has passed, the user presses Ctrl-C, or the run
 // cannot continue.
-func (a *app) write(ctx context.Context, w *witness.Witness) {
+func (a *app) write(ctx context.Context, w *witness.Verifier) {
 	defer a.showProgress(w, writingLine)()
 	var over <-chan time.Time
 	if a.duration > 0 {
@@ -147,14 +147,14 @@ func (a *app) write(ctx context.Context, w *witness.Witness) {
 	}
 }
 
-func (a *app) stop(ctx context.Context, w *witness.Witness) error {
+func (a *app) stop(ctx context.Context, w *witness.Verifier) error {
 	ctx, cancel := a.Interruptible(ctx)
 	defer cancel()
 	defer a.showProgress(w, stoppingLine)()
 	return w.Stop(ctx)
 }
 
-func (a *app) judge(ctx context.Context, w *witness.Witness) witness.Verdict {
+func (a *app) judge(ctx context.Context, w *witness.Verifier) witness.Verdict {
 	ctx, cancel := a.Interruptible(ctx)
 	defer cancel()
 	a.Talk("reading everything back")
@@ -172,7 +172,7 @@ func (a *app) checkAgain(ctx context.Context) error {
 	return a.report(a.judge(ctx, w))
 }
 
-func (a *app) recall(ctx context.Context) (*witness.Witness, error) {
+func (a *app) recall(ctx context.Context) (*witness.Verifier, error) {
 	ctx, cancel := a.Interruptible(ctx)
 	defer cancel()
 	file, err := os.Open(a.check)
@@ -191,7 +191,7 @@ func (a *app) recall(ctx context.Context) (*witness.Witness, error) {
 	}
 	adm.Close()
 	a.Talk("checking the run of %s in %s on %s", acks.Header.Began.UTC().Format(timeLayout), display.Clean(acks.Header.Topic), a.Target)
-	w, err := witness.Recall(ctx, a.witnessOptions(c), acks)
+	w, err := witness.Recall(ctx, a.verifierOptions(c), acks)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", a.check, err)
 	}

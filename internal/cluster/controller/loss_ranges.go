@@ -40,8 +40,8 @@ type PartitionRange struct {
 	Recreated kafka.TopicID `json:"Recreated"`
 	// IsRewound marks offsets that the source cluster has lost. Sentinel is the last saved record of a
 	// meta.RangeLate range; in NoteRanges it replaces the stored sentinel record.
-	IsRewound bool         `json:"IsRewound"`
-	Witness   meta.Witness `json:"Witness"`
+	IsRewound bool                `json:"IsRewound"`
+	Sentinel  meta.SentinelRecord `json:"Witness"`
 	// UnverifiedBelow applies to a range that becomes rewound; see meta.LossRanges.UnverifiedBelow.
 	UnverifiedBelow kafka.Offset `json:"Doubted"`
 }
@@ -80,7 +80,7 @@ func (d *decision) changeRanges(ranges []PartitionRange, change func(meta.LossRa
 	}
 	for _, id := range order {
 		before, after := d.image.TopicByID(id.TopicID).LossRangesOf(id.Partition), changed[id]
-		if before.SavingFrom != after.SavingFrom || before.Recreated != after.Recreated || before.Witness != after.Witness ||
+		if before.SavingFrom != after.SavingFrom || before.Recreated != after.Recreated || before.Sentinel != after.Sentinel ||
 			!slices.Equal(before.List, after.List) {
 			d.emit(&after)
 		}
@@ -93,8 +93,8 @@ func (c NoteRanges) decide(d *decision) (Reply, error) {
 		if r.Cause == meta.RangeRecreated {
 			l = l.InTopic(r.Recreated)
 		}
-		if r.Witness.End > 0 && r.Recreated == l.Recreated {
-			l.Witness = r.Witness
+		if r.Sentinel.End > 0 && r.Recreated == l.Recreated {
+			l.Sentinel = r.Sentinel
 		}
 		// The check that found this range began before the topic was closed for failback.
 		if r.Cause == meta.RangeLate && d.image.TopicByID(r.ID.TopicID).Mirror.IsClosed() {
@@ -120,8 +120,8 @@ func (c SettleRanges) decide(d *decision) (Reply, error) {
 		case c.State == meta.RangeSaved && r.Cause == meta.RangeRecreated && r.Recreated != l.Recreated:
 			return l
 		case c.State == meta.RangeSaved:
-			if after.SavingFrom = kafka.NoOffset; r.Cause == meta.RangeLate && r.Witness.End > l.Witness.End {
-				after.Witness = r.Witness
+			if after.SavingFrom = kafka.NoOffset; r.Cause == meta.RangeLate && r.Sentinel.End > l.Sentinel.End {
+				after.Sentinel = r.Sentinel
 			}
 		case c.State == meta.RangeRewound:
 			after.UnverifiedBelow = max(after.UnverifiedBelow, r.UnverifiedBelow)

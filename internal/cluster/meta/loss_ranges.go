@@ -110,14 +110,14 @@ type LossRanges struct {
 	Rewinds int64
 	// Sentinel is the last record that was salvaged from the source after the promotion. If the source has a
 	// different record at that offset, it has reused the offsets.
-	Witness Witness
+	Sentinel SentinelRecord
 	// UnverifiedBelow is the source offset below which records may have been salvaged before the source last reused
 	// its offsets.
 	UnverifiedBelow kafka.Offset
 }
 
 // SentinelRecord identifies one record of the source cluster by offset and digest. The zero value means no record.
-type Witness struct {
+type SentinelRecord struct {
 	End kafka.Offset `json:"End"` // End is the record's offset plus one.
 	Sum uint64       `json:"Sum"` // Sum is the record's digest; see mirror.Digest.
 }
@@ -198,7 +198,7 @@ func (l LossRanges) Settled(done LossRange) LossRanges {
 // Rewound returns the loss ranges updated for a source that has started to reuse offsets. It counts the rewind and
 // clears the salvage progress.
 func (l LossRanges) Rewound() LossRanges {
-	l.Rewinds, l.SavingFrom, l.Witness = l.Rewinds+1, kafka.NoOffset, Witness{}
+	l.Rewinds, l.SavingFrom, l.Sentinel = l.Rewinds+1, kafka.NoOffset, SentinelRecord{}
 	return l
 }
 
@@ -277,7 +277,7 @@ func (*LossRanges) version() uint8 { return 1 }
 func (l *LossRanges) body(dst []byte) []byte {
 	dst = bin.AppendUvarint(bin.AppendUUID(dst, l.ID.TopicID), uint32(l.ID.Partition))
 	dst = bin.AppendUvarlong(bin.AppendUUID(dst, l.Recreated), uint64(l.Rewinds))
-	dst = bin.AppendVarlong(bin.AppendUvarlong(dst, uint64(l.Witness.End)), int64(l.Witness.Sum))
+	dst = bin.AppendVarlong(bin.AppendUvarlong(dst, uint64(l.Sentinel.End)), int64(l.Sentinel.Sum))
 	dst = bin.AppendUvarlong(dst, uint64(l.UnverifiedBelow))
 	dst = bin.AppendUvarint(bin.AppendVarlong(dst, int64(l.SavingFrom)), uint32(len(l.List)))
 	for _, r := range l.List {
@@ -291,7 +291,7 @@ func (l *LossRanges) body(dst []byte) []byte {
 func decodeLossRanges(r *bin.Reader) *LossRanges {
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID(r.UUID()), Partition: kafka.PartitionIndex(bounded(r, math.MaxInt32))}
 	l := &LossRanges{ID: id, Recreated: kafka.TopicID(r.UUID()), Rewinds: natural(r),
-		Witness: Witness{kafka.Offset(natural(r)), uint64(r.Varlong())}, UnverifiedBelow: kafka.Offset(natural(r)),
+		Sentinel: SentinelRecord{kafka.Offset(natural(r)), uint64(r.Varlong())}, UnverifiedBelow: kafka.Offset(natural(r)),
 		SavingFrom: kafka.Offset(r.Varlong())}
 	for range count(r, math.MaxInt32, 6) {
 		x := LossRange{Cause: RangeCause(bounded(r, math.MaxUint8)), State: RangeState(bounded(r, uint32(RangeRewound))),

@@ -11,7 +11,7 @@ import (
 func cutoverSamples() map[string]meta.Record {
 	return map[string]meta.Record{
 		"loss-ranges": &meta.LossRanges{ID: kafka.TopicIDPartition{TopicID: kafka.TopicID{1}, Partition: 2}, SavingFrom: 500,
-			Recreated: kafka.TopicID{3}, Rewinds: 2, UnverifiedBelow: 2001, Witness: meta.Witness{End: 2003, Sum: 1<<63 + 5},
+			Recreated: kafka.TopicID{3}, Rewinds: 2, UnverifiedBelow: 2001, Sentinel: meta.SentinelRecord{End: 2003, Sum: 1<<63 + 5},
 			List: []meta.LossRange{{Cause: meta.RangeSkipped, From: 100, To: 1000, Offsets: 700, At: 1234567890123},
 				{Cause: meta.RangeLate, State: meta.RangeSaved, From: 2000, To: 2003, Offsets: 3, At: 1234567899999}}},
 		"mirror-returning": &meta.Mirror{ID: kafka.TopicID{1}, Link: "old", Phase: meta.Promoted, Ends: []kafka.Offset{100},

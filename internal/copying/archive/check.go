@@ -97,18 +97,18 @@ func (a Archive) clearProbes(ctx context.Context, now time.Time) (left int, _ er
 
 // ErrNoSentinel means that no sentinel object was stored, because earlier checks have left too many undeleted
 // objects in the store.
-var ErrNoWitness = errors.New("whether all brokers have the same store was not tried, because earlier checks have left too many objects")
+var ErrNoSentinel = errors.New("whether all brokers have the same store was not tried, because earlier checks have left too many objects")
 
 // WithSentinel stores a temporary sentinel object, calls `look` with its name, and deletes the object. Brokers look
 // for the sentinel to prove that they use the same store: a copy of the store would have the archive's marker, but
 // not the sentinel.
-func (a Archive) WithWitness(ctx context.Context, e env.Env, look func(name string)) error {
+func (a Archive) WithSentinel(ctx context.Context, e env.Env, look func(name string)) error {
 	left, err := a.clearProbes(ctx, e.Clock.Now())
 	if err != nil {
 		return err
 	}
 	if left >= CommandProbesMax {
-		return ErrNoWitness
+		return ErrNoSentinel
 	}
 	name := probeName(e)
 	if err := a.Store.Put(ctx, a.probePath(name), []byte(name)); err != nil {
@@ -121,7 +121,7 @@ func (a Archive) WithWitness(ctx context.Context, e env.Env, look func(name stri
 
 // FindSentinel returns an error unless this broker's store has the sentinel object that another broker has just
 // stored with WithSentinel.
-func (a Archive) FindWitness(ctx context.Context, name string) error {
+func (a Archive) FindSentinel(ctx context.Context, name string) error {
 	_, err := a.get(ctx, permit.ProbesDir+"/"+name, 0, 1)
 	if objects.CauseOf(err) == objects.Missing {
 		return objects.Errorf(objects.NoStore, "it has another store than the broker that was asked, such as a copy or a stale mount")

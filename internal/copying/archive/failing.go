@@ -22,7 +22,7 @@ const (
 	throttledFor = time.Minute
 	// probePointsMax is how many of the newest restore points are read to test whether the store works. One is not
 	// enough, because that point may be damaged too.
-	witnessesMax = 3
+	probePointsMax = 3
 )
 
 // diagnosingStore wraps a store, and distinguishes the failure of a single object from an outage of the store.
@@ -87,7 +87,7 @@ func (j judging) canReadOthers(ctx context.Context, name string) bool {
 		if _, err := a.Head(ctx, point); err == nil {
 			return true
 		}
-		if tried++; tried == witnessesMax {
+		if tried++; tried == probePointsMax {
 			break
 		}
 	}

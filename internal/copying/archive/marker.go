@@ -124,7 +124,7 @@ func (a Archive) canReadAny(ctx context.Context) bool {
 		return false
 	}
 	for kind, ids := range map[string][]meta.PointID{catalog.KindClaim: roll.Claims, catalog.KindPoint: roll.Points} {
-		for _, id := range ids[max(0, len(ids)-witnessesMax):] {
+		for _, id := range ids[max(0, len(ids)-probePointsMax):] {
 			if _, err := a.Store.Get(ctx, a.path(catalog.PointName(id, kind)), 0, 1); err == nil {
 				return true
 			}

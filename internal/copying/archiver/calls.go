@@ -80,7 +80,7 @@ func (s *Service) answerBroker(ctx context.Context, call archivecall.Call) (a ar
 		s.uploader.noteMaking(call.Number)
 		s.uploader.want(call.Wants)
 	case archivecall.CheckHere:
-		a.Checks = []archivecall.Checked{s.checkHere(ctx, call.Choice.Archive, call.Witness)}
+		a.Checks = []archivecall.Checked{s.checkHere(ctx, call.Choice.Archive, call.Sentinel)}
 	case archivecall.PointHere:
 		a, err = s.askPoint(call.After)
 	default:

@@ -171,7 +171,7 @@ func (c *checking) spread(ctx context.Context, image *meta.Image, readers []kafk
 		to := readers[(i+c.rounds)%len(readers)]
 		shares[to] = append(shares[to], i)
 	}
-	witness, err := c.witness(ctx, image, w.Point)
+	witness, err := c.sentinelPoint(ctx, image, w.Point)
 	outcomes := make([]archivecall.Outcome, len(w.step.open))
 	sideBySide(shares, func(to kafka.BrokerID, share []int) {
 		call := archivecall.Call{Kind: archivecall.ReadHere, Choice: archivecall.Choice{Archive: c.a.ID, Point: witness.String()},
@@ -194,7 +194,7 @@ func (c *checking) spread(ctx context.Context, image *meta.Image, readers []kafk
 
 // sentinelPoint returns the newest stored restore point, or `otherwise` if there is none, after checking that the
 // controller can read it. Brokers look for this point to confirm that they use the same store.
-func (c *checking) witness(ctx context.Context, image *meta.Image, otherwise meta.PointID) (meta.PointID, error) {
+func (c *checking) sentinelPoint(ctx context.Context, image *meta.Image, otherwise meta.PointID) (meta.PointID, error) {
 	id := otherwise
 	for p := image.PointBefore(image.Archive().NextPoint); p != nil; p = image.PointBefore(p.ID.Number) {
 		if p.Stored != 0 && isReadable(image, p.ID) {

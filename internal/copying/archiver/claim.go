@@ -254,15 +254,15 @@ func (s *Service) check(ctx context.Context, image *meta.Image, id string) (all 
 	if failed == nil && id != "" {
 		bounded, cancel := s.within(ctx, askLimit+askLimit/4)
 		defer cancel()
-		failed = a.WithWitness(bounded, s.o.Env, func(name string) {
-			call.Witness = name
+		failed = a.WithSentinel(bounded, s.o.Env, func(name string) {
+			call.Sentinel = name
 			all = s.askToCheck(ctx, image, call)
 		})
 	}
 	if all == nil { // The sentinel object was not stored. Run the checks anyway, because their errors are more specific.
 		all = s.askToCheck(ctx, image, call)
 	}
-	if errors.Is(failed, archive.ErrNoWitness) {
+	if errors.Is(failed, archive.ErrNoSentinel) {
 		for i := range all {
 			all[i].Warnings = append(all[i].Warnings, failed.Error())
 		}
@@ -299,15 +299,15 @@ func (s *Service) askToCheck(ctx context.Context, image *meta.Image, call archiv
 }
 
 // checkLocal tests this broker's access to the store. If the archive `id` is empty, the test only reads.
-func (s *Service) checkHere(ctx context.Context, id, witness string) archivecall.Checked {
+func (s *Service) checkHere(ctx context.Context, id, sentinel string) archivecall.Checked {
 	ctx, cancel := s.within(ctx, checkLimit)
 	defer cancel()
 	settings, _ := s.o.Stores.Config.Archive.Store("")
 	checked := archivecall.Checked{Broker: s.o.Self, URL: settings.URL}
 	a, err := s.o.Stores.Archive("", id)
 	// Look for the sentinel first, because a hanging deletion in the check may use up the timeout.
-	if err == nil && witness != "" {
-		err = a.FindWitness(ctx, witness)
+	if err == nil && sentinel != "" {
+		err = a.FindSentinel(ctx, sentinel)
 	}
 	switch {
 	case err != nil:

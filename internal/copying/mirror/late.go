@@ -22,11 +22,11 @@ type lateSearch struct {
 	search   convert.Parting
 	// isSentinelDue is true until the stored sentinel, a source record that proves the source's log unchanged, has
 	// been checked after a search. sentinel is the stored sentinel after that check.
-	isWitnessDue bool
-	witnessed    meta.Witness
+	isSentinelDue bool
+	witnessed     meta.SentinelRecord
 }
 
-func (l *lateSearch) isDone() bool { return l.search.IsDone() && !l.isWitnessDue }
+func (l *lateSearch) isDone() bool { return l.search.IsDone() && !l.isSentinelDue }
 
 func (p *promoted) mayBeLate() bool { return isWatched(p.topic) && p.now != noEnd }
 
@@ -159,7 +159,7 @@ func (p *promoted) rewound(hasOtherHistory bool) (list []controller.PartitionRan
 		}
 		// The sentinel record at this offset has been replaced at the source, so the new record cannot have been
 		// saved before.
-		if w := ranges.Witness; w.End == x.UnverifiedBelow && isRecord(w) {
+		if w := ranges.Sentinel; w.End == x.UnverifiedBelow && isRecord(w) {
 			x.UnverifiedBelow--
 		}
 		list = append(list, x)
@@ -170,7 +170,7 @@ func (p *promoted) rewound(hasOtherHistory bool) (list []controller.PartitionRan
 // beginSearch starts a new search for late records, if the previous search is done and the source's end or the
 // stored sentinel record has changed since.
 func (p *promoted) beginSearch() {
-	if !p.mayBeLate() || !p.late.isDone() || p.late.compared == p.now && p.late.witnessed == p.ranges().Witness {
+	if !p.mayBeLate() || !p.late.isDone() || p.late.compared == p.now && p.late.witnessed == p.ranges().Sentinel {
 		return
 	}
 	// Records that a failback wrote to the source have other offsets locally, so the search starts no higher than
@@ -179,7 +179,7 @@ func (p *promoted) beginSearch() {
 	if p.isNew() {
 		top = 0
 	}
-	p.late = lateSearch{compared: p.now, search: convert.NewParting(lower(top, p.now.offset)), isWitnessDue: true}
+	p.late = lateSearch{compared: p.now, search: convert.NewParting(lower(top, p.now.offset)), isSentinelDue: true}
 }
 
 func (k *keeper) searchOn(ctx context.Context, p *promoted) error {
@@ -204,16 +204,16 @@ func (p *promoted) ranges() meta.LossRanges {
 // checkSentinel verifies that the source still has the stored sentinel record, and stores any loss that this
 // reveals. It then makes the source's last record the new sentinel. The new sentinel is read first, because a
 // record read afterwards could belong to a log that was rewritten in between.
-func (k *keeper) checkWitness(ctx context.Context, from Source, p *promoted) error {
-	o, stored := k.originalOf(from, p), p.ranges().Witness
+func (k *keeper) checkSentinel(ctx context.Context, from Source, p *promoted) error {
+	o, stored := k.originalOf(from, p), p.ranges().Sentinel
 	if !storesRanges(k.s.o.Quorum.Image()) {
-		p.late.isWitnessDue = false
+		p.late.isSentinelDue = false
 		return nil
 	}
 	last, _, err := o.lastRecord(ctx, 0, p.now.offset)
 	verdict := returns.Kept
 	if err == nil && (last != stored || !isRecord(stored)) {
-		verdict, err = o.judgeWitness(ctx, stored, p.now.offset)
+		verdict, err = o.verifySentinel(ctx, stored, p.now.offset)
 	}
 	if err != nil {
 		return err
@@ -228,10 +228,10 @@ func (k *keeper) checkWitness(ctx context.Context, from Source, p *promoted) err
 			return err
 		}
 	}
-	if err := o.storeWitness(ctx, last); err != nil {
+	if err := o.storeSentinel(ctx, last); err != nil {
 		return err
 	}
-	if p.isInterrupted, p.late.isWitnessDue, p.late.witnessed = false, false, last; last.End == 0 {
+	if p.isInterrupted, p.late.isSentinelDue, p.late.witnessed = false, false, last; last.End == 0 {
 		p.late.witnessed = stored
 	}
 	return nil
@@ -250,20 +250,20 @@ func (p *promoted) acceptedUncertain() (list []controller.PartitionRange) {
 
 // unproven returns the offsets that count as copied, saved or accepted, but after which no record has been found
 // unchanged at the source.
-func (p *promoted) unproven(witness returns.Verdict) convert.Span {
+func (p *promoted) unproven(sentinelVerdict returns.Verdict) convert.Span {
 	if p.late.search.First() != kafka.NoOffset { // The search found a difference, and reports the uncertain offsets itself.
 		return convert.Span{}
 	}
 	ranges, span := p.ranges(), convert.Span{From: p.late.search.Matched(), To: p.lateFrom()}
-	if witness == returns.Kept {
-		span.From = max(span.From, ranges.Witness.End)
+	if sentinelVerdict == returns.Kept {
+		span.From = max(span.From, ranges.Sentinel.End)
 	}
 	if p.back.verdict == returns.Kept {
 		span.From = max(span.From, p.back.of.stored.There)
 	}
 	for _, r := range ranges.List {
 		// If the source has lost the sentinel record, the saved or accepted offsets count as late again instead.
-		if r.Cause == p.cause && r.IsSettled() && witness != returns.Lost {
+		if r.Cause == p.cause && r.IsSettled() && sentinelVerdict != returns.Lost {
 			span.To = max(span.To, r.To)
 		}
 	}

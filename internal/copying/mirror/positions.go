@@ -137,7 +137,7 @@ func (s *Service) committedIn(ctx context.Context, index kafka.PartitionIndex) (
 func positionOf(t *meta.Topic, x group.Committed) mirrorcall.Position {
 	unchecked, isOpen := t.LossRangesOf(x.Partition).FirstOpen(meta.RangeUnchecked)
 	d, hasDiverged := t.Mirror.DivergenceOf(x.Partition)
-	hasMissedExpected := hasDiverged && t.Mirror.IsCopying() && d.At < t.LossRangesOf(x.Partition).Witness.End
+	hasMissedExpected := hasDiverged && t.Mirror.IsCopying() && d.At < t.LossRangesOf(x.Partition).Sentinel.End
 	return mirrorcall.Position{Group: x.Group, ID: t.ID, SourceID: t.Mirror.SourceID, Deleted: t.Deleted != nil,
 		Unverified: isOpen && x.Offset > unchecked.From || hasMissedExpected,
 		Commit:     source.Commit{Topic: t.PlainName(), Partition: x.Partition, Offset: x.Offset, Metadata: x.Metadata, Share: x.Share}}

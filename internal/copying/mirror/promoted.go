@@ -179,7 +179,7 @@ func (k *keeper) compareOn(ctx context.Context, from Source, p *promoted) *sourc
 	case !p.late.search.IsDone():
 		err = k.searchOn(ctx, p)
 	default:
-		err = k.checkWitness(ctx, from, p)
+		err = k.checkSentinel(ctx, from, p)
 	}
 	// reload the topic, to see what this step has stored
 	p.topic = cmp.Or(k.s.o.Quorum.Image().TopicByID(p.id.TopicID), p.topic)

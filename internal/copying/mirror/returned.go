@@ -79,13 +79,13 @@ func (k *keeper) judgeReturned(ctx context.Context, from Source, p *promoted) (e
 // source has removed the last failed-back record. If that record or the sentinel disappeared during an
 // interruption, the source may have lost the failed-back records first, so their offsets are stored as uncertain.
 func (k *keeper) vouchForReturned(ctx context.Context, o original, p *promoted, j judgement) error {
-	e, w := j.of.stored, p.topic.LossRangesOf(p.id.Partition).Witness
-	first, deleted := max(0, p.topic.Mirror.End(p.id.Partition)), meta.Witness{End: e.There}
+	e, w := j.of.stored, p.topic.LossRangesOf(p.id.Partition).Sentinel
+	first, deleted := max(0, p.topic.Mirror.End(p.id.Partition)), meta.SentinelRecord{End: e.There}
 	switch {
 	// The stored sentinel may be left over from an earlier failback attempt, so it is replaced.
 	case j.verdict == returns.Kept && w.End >= e.There && first < e.There:
 		p.isInterrupted = false
-		return o.storeWitness(ctx, meta.Witness{End: e.Last + 1, Sum: e.Sum})
+		return o.storeSentinel(ctx, meta.SentinelRecord{End: e.Last + 1, Sum: e.Sum})
 	case j.verdict != returns.Untold, first >= e.There, e.IsLost, w == deleted:
 		p.isInterrupted = false
 		return nil
@@ -93,7 +93,7 @@ func (k *keeper) vouchForReturned(ctx context.Context, o original, p *promoted, 
 	next, start, err := o.lastRecord(ctx, e.There-1, p.now.offset)
 	verdict := returns.Untold
 	if err == nil && w.End >= e.There {
-		verdict, err = o.judgeWitness(ctx, w, p.now.offset)
+		verdict, err = o.verifySentinel(ctx, w, p.now.offset)
 	}
 	if err == nil && verdict != returns.Kept && p.isInterrupted {
 		err = k.s.storeRanges(ctx, []controller.PartitionRange{{ID: p.id, Cause: meta.RangeUncertain, From: first, To: e.There}})
@@ -108,7 +108,7 @@ func (k *keeper) vouchForReturned(ctx context.Context, o original, p *promoted, 
 		next = w
 	}
 	p.isInterrupted = false
-	return o.storeWitness(ctx, next)
+	return o.storeSentinel(ctx, next)
 }
 
 // storeVerdict stores in the metadata whether the source has lost the failed-back records. After a loss, the late

@@ -74,7 +74,7 @@ func (s *Service) saveHere(ctx context.Context, from Source, call mirrorcall.Cal
 		return step, err
 	}
 	want.To = done.To
-	want.Witness.End, want.Witness.Sum = done.Last()
+	want.Sentinel.End, want.Sentinel.Sum = done.Last()
 	_, err = s.submit(ctx, controller.SettleRanges{Ranges: []controller.PartitionRange{want}, State: meta.RangeSaved})
 	return mirrorcall.Saving{Next: done.To, Saved: done.Saved, Present: done.Present, Superseded: done.Superseded}, err
 }

@@ -46,11 +46,11 @@ func (o original) judge(ctx context.Context, e returns.End, end kafka.Offset) (r
 
 // isRecord reports whether a sentinel identifies a record. It is false for the zero value, and for a sentinel that
 // only says how far the source had deleted its log.
-func isRecord(w meta.Witness) bool { return w.Sum != 0 }
+func isRecord(w meta.SentinelRecord) bool { return w.Sum != 0 }
 
 // verifySentinel checks whether the source still has the sentinel record. It returns failback.Unknown for a
 // sentinel that identifies no record.
-func (o original) judgeWitness(ctx context.Context, w meta.Witness, end kafka.Offset) (returns.Verdict, error) {
+func (o original) verifySentinel(ctx context.Context, w meta.SentinelRecord, end kafka.Offset) (returns.Verdict, error) {
 	if !isRecord(w) {
 		return returns.Untold, nil
 	}
@@ -59,7 +59,7 @@ func (o original) judgeWitness(ctx context.Context, w meta.Witness, end kafka.Of
 
 // lastRecord returns the source's last committed record in [floor, top) as a sentinel, or the zero value if there
 // is none. It also returns `floor`, raised to the source's log start offset.
-func (o original) lastRecord(ctx context.Context, floor, top kafka.Offset) (last meta.Witness, _ kafka.Offset, _ error) {
+func (o original) lastRecord(ctx context.Context, floor, top kafka.Offset) (last meta.SentinelRecord, _ kafka.Offset, _ error) {
 	for span := kafka.Offset(2); floor < top && last.End == 0; span *= 8 {
 		bottom := max(floor, top-span)
 		for next := bottom; next < top; {
@@ -78,7 +78,7 @@ func (o original) lastRecord(ctx context.Context, floor, top kafka.Offset) (last
 				return last, floor, source.Errorf(source.Failed, "the source sends no records from offset %d on", start)
 			}
 			if n := len(side.Records); n > 0 {
-				last = meta.Witness{End: side.Records[n-1].Offset + 1, Sum: side.Records[n-1].Sum}
+				last = meta.SentinelRecord{End: side.Records[n-1].Offset + 1, Sum: side.Records[n-1].Sum}
 			}
 		}
 		top = bottom
@@ -88,12 +88,12 @@ func (o original) lastRecord(ctx context.Context, floor, top kafka.Offset) (last
 
 // storeSentinel replaces the partition's sentinel record in the metadata. It does nothing if w is the zero value or
 // is stored already.
-func (o original) storeWitness(ctx context.Context, w meta.Witness) error {
-	if t := o.s.o.Quorum.Image().TopicByID(o.topic.ID); w.End == 0 || t == nil || t.LossRangesOf(o.index).Witness == w {
+func (o original) storeSentinel(ctx context.Context, w meta.SentinelRecord) error {
+	if t := o.s.o.Quorum.Image().TopicByID(o.topic.ID); w.End == 0 || t == nil || t.LossRangesOf(o.index).Sentinel == w {
 		return nil
 	}
 	id := kafka.TopicIDPartition{TopicID: o.topic.ID, Partition: o.index}
-	r := controller.PartitionRange{ID: id, Cause: meta.RangeLate, Recreated: o.recreated, Witness: w}
+	r := controller.PartitionRange{ID: id, Cause: meta.RangeLate, Recreated: o.recreated, Sentinel: w}
 	if !o.recreated.IsZero() {
 		r.Cause = meta.RangeRecreated
 	}
@@ -112,16 +112,16 @@ func (s *Service) expectHere(ctx context.Context, from Source, call mirrorcall.C
 	o := original{s: s, from: from, topic: t, index: call.Partition}
 	// Include the offset itself, because the offset just below it may hold a transaction marker.
 	w, _, err := o.lastRecord(ctx, 0, call.To+1)
-	if err != nil || w.End <= t.LossRangesOf(call.Partition).Witness.End {
+	if err != nil || w.End <= t.LossRangesOf(call.Partition).Sentinel.End {
 		return err
 	}
-	return o.storeWitness(ctx, w)
+	return o.storeSentinel(ctx, w)
 }
 
 // expected returns the record that the replica must find at the source when copying reaches that record's offset.
 func (c *copier) expected(r *replica) convert.Expected {
 	if t := c.s.o.Quorum.Image().TopicByID(r.id.TopicID); t != nil {
-		return convert.Expected(t.LossRangesOf(r.id.Partition).Witness)
+		return convert.Expected(t.LossRangesOf(r.id.Partition).Sentinel)
 	}
 	return convert.Expected{}
 }

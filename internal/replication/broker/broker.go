@@ -132,7 +132,7 @@ type Broker struct {
 		// away, with what their directories are named after.
 		dropped map[kafka.TopicIDPartition]string
 		// witnesses say which of them are set aside instead.
-		witnesses witnesses
+		witnesses replacedReplicas
 		// spares are those that stay until the other replicas have been read.
 		spares map[kafka.TopicIDPartition]*retainedState
 		// joining are the replicas that moves add here.
@@ -241,7 +241,7 @@ func New(o Options) *Broker {
 	b.mu.failed = make(map[kafka.TopicIDPartition]error)
 	b.mu.deleted = make(map[kafka.TopicID]deletedTopic)
 	b.mu.dropped = make(map[kafka.TopicIDPartition]string)
-	b.mu.witnesses = newWitnesses(&b.o)
+	b.mu.witnesses = newReplacedReplicas(&b.o)
 	b.mu.damaged = make(Damages)
 	b.mu.starved = make(map[kafka.TopicIDPartition]struct{})
 	b.mu.closed = make(map[kafka.TopicIDPartition]struct{})

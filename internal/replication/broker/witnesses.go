@@ -14,7 +14,7 @@ import (
 //
 // After an unclean shutdown, the replica is therefore deleted only if some broker process was in the ISR together
 // with it and still is. Otherwise its directory is set aside.
-type witnesses struct {
+type replacedReplicas struct {
 	self kafka.BrokerID
 	// complete is true if this broker's previous process shut down cleanly. Every broker that continued then has
 	// that shutdown in its metadata.
@@ -27,13 +27,13 @@ type witnesses struct {
 	lacking map[kafka.TopicIDPartition]bool
 }
 
-func newWitnesses(o *Options) witnesses {
-	return witnesses{self: o.Self, complete: o.LastRun.Complete, peers: o.LastPeers,
+func newReplacedReplicas(o *Options) replacedReplicas {
+	return replacedReplicas{self: o.Self, complete: o.LastRun.Complete, peers: o.LastPeers,
 		late: map[kafka.TopicIDPartition][]kafka.BrokerID{}, lacking: map[kafka.TopicIDPartition]bool{}}
 }
 
 // note processes a metadata change of a partition that had a replica on this broker.
-func (w *witnesses) note(id kafka.TopicIDPartition, before, after meta.Partition, image *meta.Image) {
+func (w *replacedReplicas) note(id kafka.TopicIDPartition, before, after meta.Partition, image *meta.Image) {
 	delete(w.lacking, id)
 	switch {
 	case after.InSync(w.self):
@@ -46,8 +46,8 @@ func (w *witnesses) note(id kafka.TopicIDPartition, before, after meta.Partition
 	}
 }
 
-func (w *witnesses) isVouchedFor(id kafka.TopicIDPartition, before meta.Partition, image *meta.Image) bool {
-	isWitness := func(peer kafka.BrokerID) bool {
+func (w *replacedReplicas) isVouchedFor(id kafka.TopicIDPartition, before meta.Partition, image *meta.Image) bool {
+	hasRecords := func(peer kafka.BrokerID) bool {
 		now := image.Broker(peer)
 		switch {
 		case now == nil || now.Fenced:
@@ -59,7 +59,7 @@ func (w *witnesses) isVouchedFor(id kafka.TopicIDPartition, before meta.Partitio
 		seen, known := w.peers[peer]
 		return known && seen == now.Incarnation && !slices.Contains(w.late[id], peer)
 	}
-	return w.complete || slices.ContainsFunc(before.ISR, isWitness)
+	return w.complete || slices.ContainsFunc(before.ISR, hasRecords)
 }
 
 // HasPendingSetAside reports whether the directory of a replaced replica still has to be set aside. While it

@@ -43,7 +43,7 @@ func (r *Round) pass(from, limit, reach kafka.Offset, unknown func(*record.Heade
 		}
 		switch r.round.Note(h, x) {
 		case compaction.Noted:
-			r.receipt.Witness(h, x)
+			r.receipt.NoteSuperseding(h, x)
 			ahead = x.Offset + 1
 		case compaction.NoRoom:
 			r.cleaned = min(r.cleaned, x.Offset)

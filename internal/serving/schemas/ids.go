@@ -70,7 +70,7 @@ func textOf(whole func(context.Context, *request) (any, error)) func(context.Con
 
 // readableSubject returns a subject that uses the schema id and that the caller may describe. The result isSeen is
 // false if there is none. An id that no subject uses is authorized as the topic __schemas.
-func (r *request) witnessOf(id schema.ID) (subject string, isSeen bool) {
+func (r *request) readableSubject(id schema.ID) (subject string, isSeen bool) {
 	subject = kafka.SchemasTopic
 	for subject = range r.Users(id) {
 		if r.sees(subject) {
@@ -81,7 +81,7 @@ func (r *request) witnessOf(id schema.ID) (subject string, isSeen bool) {
 }
 
 // readable returns the first of the given schemas that the caller may read, and the subject that grants the access.
-func (r *request) readable(ids ...schema.ID) (_ *schema.Schema, witness string, _ error) {
+func (r *request) readable(ids ...schema.ID) (_ *schema.Schema, subject string, _ error) {
 	ids = slices.DeleteFunc(ids, func(id schema.ID) bool { return r.Schema(id) == nil })
 	if len(ids) == 0 {
 		return nil, "", subjects.NoSchema(r.args[0])
@@ -89,13 +89,13 @@ func (r *request) readable(ids ...schema.ID) (_ *schema.Schema, witness string, 
 	id, isSeen := ids[0], false
 	for i := 0; i < len(ids) && !isSeen; i++ {
 		id = ids[i]
-		witness, isSeen = r.witnessOf(id)
+		subject, isSeen = r.readableSubject(id)
 	}
-	if r.need(Describe, witness) != nil { // Replace the error, because its message would reveal the subject.
+	if r.need(Describe, subject) != nil { // Replace the error, because its message would reveal the subject.
 		return nil, "", schema.Errorf(schema.Forbidden, "%s needs the right DESCRIBE on the topic of a subject that has this schema",
 			r.By.Principal)
 	}
-	return r.Schema(id), witness, nil
+	return r.Schema(id), subject, nil
 }
 
 // id returns the schema id in the URL path. It returns 0, which no schema has, if the path has no valid number.
@@ -115,11 +115,11 @@ func schemaByGUID(ctx context.Context, r *request) (any, error) {
 }
 
 func (r *request) showFirst(ctx context.Context, ids ...schema.ID) (any, error) {
-	x, witness, err := r.readable(ids...)
+	x, subject, err := r.readable(ids...)
 	if err != nil {
 		return nil, err
 	}
-	r.isCertain, r.witness = true, witness
+	r.isCertain, r.grantingSubject = true, subject
 	return r.show(ctx, x)
 }
 

@@ -27,7 +27,7 @@ type request struct {
 	isCertain bool
 	// grantingSubject is the subject through which the caller may read the returned schema. It becomes
 	// schema.Answer.Subject.
-	witness string
+	grantingSubject string
 }
 
 func (s *Service) has(by schema.Caller, right Right, subject string) bool {

@@ -128,15 +128,15 @@ func (s *Service) lead(ctx context.Context, call schema.Call) schema.Answer {
 	if err != nil {
 		return refusal(err)
 	}
-	return answerWith(value, r.witness)
+	return answerWith(value, r.grantingSubject)
 }
 
 // plainText is a response body that is sent as it is, without JSON encoding.
 type plain string
 
-func answerWith(value any, witness string) schema.Answer {
+func answerWith(value any, subject string) schema.Answer {
 	if text, is := value.(plain); is {
-		return schema.Answer{Status: http.StatusOK, Body: []byte(text), Subject: witness}
+		return schema.Answer{Status: http.StatusOK, Body: []byte(text), Subject: subject}
 	}
 	var body bytes.Buffer
 	e := json.NewEncoder(&body)
@@ -144,7 +144,7 @@ func answerWith(value any, witness string) schema.Answer {
 	if err := e.Encode(value); err != nil {
 		return refusal(err)
 	}
-	return schema.Answer{Status: http.StatusOK, Body: bytes.TrimSpace(body.Bytes()), Subject: witness}
+	return schema.Answer{Status: http.StatusOK, Body: bytes.TrimSpace(body.Bytes()), Subject: subject}
 }
 
 func refusal(err error) schema.Answer {

@@ -110,7 +110,7 @@ func (e *exporting) add(x *schema.Schema) {
 		return
 	}
 	e.added[x.ID] = true
-	if _, isSeen := e.r.witnessOf(x.ID); !isSeen {
+	if _, isSeen := e.r.readableSubject(x.ID); !isSeen {
 		e.Hidden++
 		return
 	}

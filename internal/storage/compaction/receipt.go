@@ -61,7 +61,7 @@ type Receipt struct {
 
 	terms        Terms
 	dirty, limit kafka.Offset
-	witnesses    newest
+	superseded   newest
 	// reapable maps the key of each removable tombstone to its offset. If an older value of the key is kept, the
 	// offset is raised to mustKeep, which forbids removing the tombstone.
 	graves keyTable
@@ -75,7 +75,7 @@ const hiding kafka.Offset = 1 << 62
 // other records.
 func NewReceipt(t Terms, dirty, limit kafka.Offset) *Receipt {
 	return &Receipt{terms: t, dirty: dirty, limit: limit, left: map[kafka.ProducerID]bool{},
-		witnesses: newNewest(&t), graves: keyTable{secret: t.Secret, most: t.Keys/4 + 1}}
+		superseded: newNewest(&t), graves: keyTable{secret: t.Secret, most: t.Keys/4 + 1}}
 }
 
 // NoteTombstone registers the record x if it is a tombstone that may be removed. The result is false if the table
@@ -89,22 +89,22 @@ func (r *Receipt) Expect(h *record.Header, x *record.Record) bool {
 }
 
 // NoteSuperseding registers a record of the original log that may supersede older records with the same key.
-func (r *Receipt) Witness(h *record.Header, x *record.Record) {
+func (r *Receipt) NoteSuperseding(h *record.Header, x *record.Record) {
 	if x.Key != nil && x.Offset < r.limit && r.isData(h) {
-		r.witnesses.note(x.Key, x.Offset) // if the table is full, this record justifies no removal
+		r.superseded.note(x.Key, x.Offset) // if the table is full, this record justifies no removal
 	}
 }
 
 // Mark allows the record x to be missing from the output if a record registered in the current pass supersedes x.
 func (r *Receipt) Mark(h *record.Header, x *record.Record) {
 	if x.Key != nil && r.isData(h) {
-		r.witnesses.mark(x.Key, x.Offset)
+		r.superseded.mark(x.Key, x.Offset)
 	}
 }
 
 // ForgetKeys empties the key table for the next pass. Records that earlier passes found to be superseded stay
 // marked.
-func (r *Receipt) ForgetKeys() { r.witnesses.table.forget() }
+func (r *Receipt) ForgetKeys() { r.superseded.table.forget() }
 
 func (r *Receipt) isData(h *record.Header) bool {
 	return !h.Attributes.Control() && !r.terms.Transactions.isAborted(h)
@@ -245,7 +245,7 @@ func (r *Receipt) goes(h *record.Header, x *record.Record) (why string) {
 		return ""
 	case x.Key == nil:
 		return "a record without a key is missing"
-	case r.witnesses.supersedes(x.Key, x.Offset):
+	case r.superseded.supersedes(x.Key, x.Offset):
 		return ""
 	case x.Value != nil:
 		return "the newest value of a key is missing"

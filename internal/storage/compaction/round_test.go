@@ -154,7 +154,7 @@ func TestReceipt(t *testing.T) {
 		}
 		r := compaction.NewReceipt(compaction.Terms{Keys: 9, ReapBelow: 7, Transactions: log.transactions(),
 			Repeatable: map[kafka.ProducerID]kafka.Offset{3: 9}}, 7, 14)
-		log.each(func(h *record.Header, x *record.Record) { r.Expect(h, x); r.Witness(h, x) })
+		log.each(func(h *record.Header, x *record.Record) { r.Expect(h, x); r.NoteSuperseding(h, x) })
 		in := log
 		err := r.Compare(&in, &written)
 		switch _, refused := errors.AsType[*compaction.MismatchError](err); {

@@ -120,16 +120,16 @@ type segmentPart struct {
 
 // txnIndexSource gives access to a transaction index that was built while the offsets [base, end) were still
 // intact. The function `list` returns nil if the index is unreadable.
-type witness struct {
+type txnIndexSource struct {
 	base, end kafka.Offset
 	list      func() *logfile.TransactionList
 }
 
 // markerSearch determines which transaction markers were among a log's lost records.
 type markerSearch struct {
-	losses    []loss    // in offset order
-	witnesses []witness // in offset order
-	chosen    Outcome
+	losses  []loss           // in offset order
+	indexes []txnIndexSource // in offset order
+	chosen  Outcome
 	// mayGrow is true if the segments are being rewritten, so that the replacement may take more bytes than the
 	// lost range.
 	mayGrow bool
@@ -275,7 +275,7 @@ func (m *markerSearch) fateOf(id kafka.ProducerID, before kafka.Offset) fate {
 	spans := func(t logfile.Transaction) bool {
 		return t.Producer == id && t.First != kafka.NoOffset && t.First < before && (t.Marker >= before || t.Marker == kafka.NoOffset)
 	}
-	for _, w := range m.witnesses {
+	for _, w := range m.indexes {
 		if w.end <= f.from || w.base > f.from {
 			continue
 		}

@@ -55,7 +55,7 @@ func (t *Transactions) searchCorrupt(wounds []Wound, m *markerSearch) ([]loss, e
 	var searched []lookup
 	l.mu.Lock()
 	for _, s := range segments {
-		m.witnesses = append(m.witnesses, witness{s.base, s.end, sync.OnceValue(func() *logfile.TransactionList { return t.testimony(s) })})
+		m.indexes = append(m.indexes, txnIndexSource{s.base, s.end, sync.OnceValue(func() *logfile.TransactionList { return t.testimony(s) })})
 		if s.transactions != nil && s.end > table.End() {
 			searched = append(searched, lookup{s: s, known: s.segmentState})
 		}
@@ -127,7 +127,7 @@ func (x *salvage) searchMarkers(chosen Outcome) (losses []loss, stale kafka.Offs
 	if stale = kafka.NoOffset; len(x.losses) == 0 || len(v.pieces) == 0 || x.l.transactions.Plants(swallowMarkers) {
 		return nil, stale, nil
 	}
-	m := &markerSearch{chosen: chosen, witnesses: x.witnesses(), mayStayOpen: func(unended) bool {
+	m := &markerSearch{chosen: chosen, indexes: x.indexSources(), mayStayOpen: func(unended) bool {
 		stale = x.losses[0].From
 		return true
 	}}
@@ -152,21 +152,21 @@ func (x *salvage) searchMarkers(chosen Outcome) (losses []loss, stale kafka.Offs
 
 // indexSources returns the transaction indexes in the log directory, including those of missing segments. A sidecar
 // file that says that its segment has no transactions counts as an empty index.
-func (x *salvage) witnesses() (all []witness) {
+func (x *salvage) indexSources() (all []txnIndexSource) {
 	for _, name := range x.v.inv.Others {
 		_, suffix, _ := logfile.ParseName(name)
 		switch name = path.Join(x.l.dir, name); suffix {
 		case logfile.SuffixTransactions:
 			if _, of, err := logfile.ReadTransactions(x.l.fsys, name); err == nil && of.Key == x.l.key {
-				all = append(all, witness{of.Base, of.End, sync.OnceValue(func() *logfile.TransactionList { return x.testimony(name) })})
+				all = append(all, txnIndexSource{of.Base, of.End, sync.OnceValue(func() *logfile.TransactionList { return x.testimony(name) })})
 			}
 		case logfile.SuffixSidecar:
 			if side, err := logfile.ReadSidecarHead(x.l.fsys, name); err == nil && side.Key == x.l.key && !side.Transactional {
-				all = append(all, witness{side.Base, side.End, func() *logfile.TransactionList { return &logfile.TransactionList{} }})
+				all = append(all, txnIndexSource{side.Base, side.End, func() *logfile.TransactionList { return &logfile.TransactionList{} }})
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b witness) int { return cmp.Compare(a.base, b.base) })
+	slices.SortFunc(all, func(a, b txnIndexSource) int { return cmp.Compare(a.base, b.base) })
 	return all
 }
 

@@ -13,7 +13,7 @@ import (
 
 // Check reads every partition again, from the run's first record to the log end, and returns the verdict. Writing
 // must have stopped. Records that are not yet read when ctx ends are undecided.
-func (w *Witness) Check(ctx context.Context) Verdict {
+func (w *Verifier) Check(ctx context.Context) Verdict {
 	reads := w.beginReads()
 	var running sync.WaitGroup
 	for _, r := range reads {
@@ -31,7 +31,7 @@ func (w *Witness) Check(ctx context.Context) Verdict {
 
 // partitionRead is the final, complete read of one partition.
 type read struct {
-	w     *Witness
+	w     *Verifier
 	lane  *lane
 	final *history.FinalRead
 	// floor is the offset after the latest record that was acknowledged or read. A log preserves order, so a read
@@ -46,7 +46,7 @@ type read struct {
 	failure    error // failure is the error that ended the read early.
 }
 
-func (w *Witness) beginReads() (reads []*read) {
+func (w *Verifier) beginReads() (reads []*read) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.checked = 0

@@ -10,13 +10,13 @@ import (
 )
 
 // FromFile loads the acknowledgement file of an earlier run, and returns a Verifier on which Check can be called.
-func Recall(ctx context.Context, o Options, file *ackfile.Reader) (*Witness, error) {
+func Recall(ctx context.Context, o Options, file *ackfile.Reader) (*Verifier, error) {
 	h := file.Header
 	t, err := openTopic(o, h.Topic, identity{cluster: h.ClusterID, topic: h.TopicID})
 	if err != nil {
 		return nil, err
 	}
-	w := newWitness(o, t, h)
+	w := newVerifier(o, t, h)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err := w.recallLocked(ctx, file); err != nil {
@@ -36,7 +36,7 @@ func Recall(ctx context.Context, o Options, file *ackfile.Reader) (*Witness, err
 	return w, nil
 }
 
-func (w *Witness) recallLocked(ctx context.Context, file *ackfile.Reader) error {
+func (w *Verifier) recallLocked(ctx context.Context, file *ackfile.Reader) error {
 	for {
 		acks, err := file.Next()
 		if err == io.EOF {
@@ -60,7 +60,7 @@ func (w *Witness) recallLocked(ctx context.Context, file *ackfile.Reader) error 
 
 // assumeSentLocked registers every record up to `counter` as sent. This is needed because the file lists only
 // acknowledged records.
-func (w *Witness) assumeSentLocked(ctx context.Context, l *lane, counter uint32) error {
+func (w *Verifier) assumeSentLocked(ctx context.Context, l *lane, counter uint32) error {
 	for l.sent <= int64(counter) && ctx.Err() == nil {
 		w.invokeLocked(l)
 	}

@@ -103,7 +103,7 @@ func (f finding) unverifiedReason() string {
 	return ""
 }
 
-func (w *Witness) verdictLocked(findings []finding) Verdict {
+func (w *Verifier) verdictLocked(findings []finding) Verdict {
 	report := w.checker.Report()
 	v := Verdict{
 		Topic: w.header.Topic, Acks: w.header.Acks, Idempotent: w.header.Idempotent, Acknowledged: report.Acknowledged,

@@ -38,7 +38,7 @@ const (
 var errTooLong = fmt.Errorf("the history has too many jumps of offsets for %d MiB of memory: do others write to the topic?", historyMax>>20)
 
 // Verifier is one run of `holdfast verify`. It tracks which records were acknowledged and which were read.
-type Witness struct {
+type Verifier struct {
 	o      Options
 	header ackfile.Header
 	topic  *topic
@@ -74,8 +74,8 @@ type lane struct {
 	trouble error // readErr is the error of the last read, or nil.
 }
 
-func newWitness(o Options, t *topic, h ackfile.Header) *Witness {
-	w := &Witness{o: o, header: h, topic: t, prefix: []byte("holdfast-verify-" + h.Run + "-"), checker: history.NewFolding()}
+func newVerifier(o Options, t *topic, h ackfile.Header) *Verifier {
+	w := &Verifier{o: o, header: h, topic: t, prefix: []byte("holdfast-verify-" + h.Run + "-"), checker: history.NewFolding()}
 	for partition, start := range h.Starts {
 		w.lanes = append(w.lanes, &lane{
 			tp:     kafka.TopicPartition{Topic: h.Topic, Partition: kafka.PartitionIndex(partition)},
@@ -86,21 +86,21 @@ func newWitness(o Options, t *topic, h ackfile.Header) *Witness {
 }
 
 // Close closes the connections used for reading. Stop closes the producer.
-func (w *Witness) Close() { w.topic.client.Close() }
+func (w *Verifier) Close() { w.topic.client.Close() }
 
 func (l *lane) partition() int32 { return int32(l.tp.Partition) }
 
-func (w *Witness) newReaderLocked() history.Reader {
+func (w *Verifier) newReaderLocked() history.Reader {
 	w.readers++
 	return w.readers
 }
 
-func (w *Witness) invokeLocked(l *lane) history.Value {
+func (w *Verifier) invokeLocked(l *lane) history.Value {
 	l.sent++
 	return w.checker.Invoke(l.writer, l.tp)
 }
 
-func (w *Witness) ackLocked(l *lane, v history.Value, offset int64) {
+func (w *Verifier) ackLocked(l *lane, v history.Value, offset int64) {
 	l.acknowledged++
 	if offset == ackfile.NoOffset {
 		l.behindAck = max(l.behindAck, l.first) + 1 // The offset is unknown, so this is a lower bound.
@@ -111,7 +111,7 @@ func (w *Witness) ackLocked(l *lane, v history.Value, offset int64) {
 	w.checker.Ack(v, kafka.Offset(offset))
 }
 
-func (w *Witness) isOurs(r *kgo.Record) bool {
+func (w *Verifier) isOurs(r *kgo.Record) bool {
 	return !r.Attrs.IsControl() && bytes.HasPrefix(r.Key, w.prefix)
 }
 
@@ -127,7 +127,7 @@ type Progress struct {
 const slow = 2 * time.Second
 
 // Progress returns the current state of the run. It may be called at any time, from any goroutine.
-func (w *Witness) Progress() Progress {
+func (w *Verifier) Progress() Progress {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p := Progress{Live: w.checker.Live(), Checked: w.checked, LongestPause: w.longest.Length}

@@ -71,7 +71,7 @@ func newStage(t *testing.T) *stage {
 		o: witness.Options{Client: []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...)}, Clock: clock.Real{}, Patience: forever}}
 }
 
-func (s *stage) start(idempotent bool) *witness.Witness {
+func (s *stage) start(idempotent bool) *witness.Verifier {
 	w, err := witness.Start(s.t.Context(), s.o, witness.Load{Run: "r", Topic: "t", Idempotent: idempotent, Rate: 100, Size: 20}, &s.file)
 	must(s.t, err)
 	s.t.Cleanup(w.Close)
@@ -79,7 +79,7 @@ func (s *stage) start(idempotent bool) *witness.Witness {
 }
 
 // awaitMore returns when the tail reader has seen further records.
-func (s *stage) awaitMore(w *witness.Witness) {
+func (s *stage) awaitMore(w *witness.Verifier) {
 	goal := w.Progress().Present + 5
 	await(s.t, "records are read", func() bool { return w.Progress().Present >= goal })
 }
@@ -117,7 +117,7 @@ func (s *stage) note(idempotent bool, offsets ...int64) {
 	must(s.t, w.End(time.Time{}))
 }
 
-func (s *stage) recall() *witness.Witness {
+func (s *stage) recall() *witness.Verifier {
 	file, err := ackfile.NewReader(bytes.NewReader(s.file.Bytes()))
 	must(s.t, err)
 	w, err := witness.Recall(s.t.Context(), s.o, file)

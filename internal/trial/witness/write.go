@@ -62,7 +62,7 @@ type writing struct {
 
 // Start waits until every partition has a leader, writes the file's header, and starts producing in the background
 // until Stop is called. ctx limits only the startup.
-func Start(ctx context.Context, o Options, load Load, file ackfile.File) (_ *Witness, err error) {
+func Start(ctx context.Context, o Options, load Load, file ackfile.File) (_ *Verifier, err error) {
 	t, err := openTopic(o, load.Topic, identity{})
 	if err != nil {
 		return nil, err
@@ -84,7 +84,7 @@ func Start(ctx context.Context, o Options, load Load, file ackfile.File) (_ *Wit
 	if s.producer, err = kgo.NewClient(slices.Concat(o.Client, s.options(len(h.Starts)))...); err != nil {
 		return nil, err
 	}
-	w := newWitness(o, t, h)
+	w := newVerifier(o, t, h)
 	w.writer = s
 	w.begin(context.WithoutCancel(ctx))
 	return w, nil
@@ -148,7 +148,7 @@ func (s *writing) options(partitions int) []kgo.Opt {
 }
 
 // begin starts the goroutines that send records, sync the file and tail each partition. Stop ends them.
-func (w *Witness) begin(ctx context.Context) {
+func (w *Verifier) begin(ctx context.Context) {
 	s := w.writer
 	s.sending, s.stopSending = context.WithCancelCause(ctx)
 	s.sender.Go(func() { w.pace(ctx) })
@@ -161,10 +161,10 @@ func (w *Witness) begin(ctx context.Context) {
 }
 
 // Halted returns a channel that is closed when the run cannot continue writing. Stop returns the reason.
-func (w *Witness) Halted() <-chan struct{} { return w.writer.sending.Done() }
+func (w *Verifier) Halted() <-chan struct{} { return w.writer.sending.Done() }
 
 // pace sends records to the partitions round-robin at the configured rate.
-func (w *Witness) pace(ctx context.Context) {
+func (w *Verifier) pace(ctx context.Context) {
 	s := w.writer
 	began, turn := w.o.Clock.Now(), int64(0)
 	for sleep(s.sending, w.o.Clock, max(time.Millisecond, time.Second/time.Duration(s.Rate))) {
@@ -178,7 +178,7 @@ func (w *Witness) pace(ctx context.Context) {
 
 // send produces the partition's next record, unless too many of its records are unacknowledged. It never blocks, so
 // the other partitions keep going.
-func (w *Witness) send(ctx context.Context, l *lane) {
+func (w *Verifier) send(ctx context.Context, l *lane) {
 	v, ok := w.admit(l)
 	if !ok {
 		return
@@ -190,7 +190,7 @@ func (w *Witness) send(ctx context.Context, l *lane) {
 	w.writer.producer.Produce(ctx, r, func(r *kgo.Record, err error) { w.answered(l, v, r.Offset, err) })
 }
 
-func (w *Witness) admit(l *lane) (history.Value, bool) {
+func (w *Verifier) admit(l *lane) (history.Value, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if l.sent == math.MaxUint32 {
@@ -207,7 +207,7 @@ func (w *Witness) admit(l *lane) (history.Value, bool) {
 	return w.invokeLocked(l), true
 }
 
-func (w *Witness) answered(l *lane, v history.Value, offset int64, err error) {
+func (w *Verifier) answered(l *lane, v history.Value, offset int64, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s, now := w.writer, w.o.Clock.Now()
@@ -236,7 +236,7 @@ func (w *Witness) answered(l *lane, v history.Value, offset int64, err error) {
 	}
 }
 
-func (w *Witness) endPauseLocked(l *lane, now time.Time) {
+func (w *Verifier) endPauseLocked(l *lane, now time.Time) {
 	if pause := now.Sub(l.owing).Truncate(time.Millisecond); !l.owing.IsZero() && pause > w.longest.Length {
 		w.longest = ackfile.Pause{Partition: l.partition(), Length: pause, Ended: now}
 		w.writer.file.Paused(w.longest)
@@ -246,7 +246,7 @@ func (w *Witness) endPauseLocked(l *lane, now time.Time) {
 
 // syncLoop periodically syncs the acknowledgement file. It stops the writing if a sync fails or the history exceeds
 // half of historyMax.
-func (w *Witness) keepFile(ctx context.Context) {
+func (w *Verifier) keepFile(ctx context.Context) {
 	for sleep(ctx, w.o.Clock, syncEvery) {
 		if err := w.writer.file.Sync(); err != nil {
 			w.writer.stopSending(err)
@@ -263,7 +263,7 @@ func (w *Witness) keepFile(ctx context.Context) {
 // Stop stops sending, waits for outstanding responses, and completes the acknowledgement file. It waits at most for
 // Options.Timeout, or until ctx ends. The error says why the run halted or the file is incomplete, and Check
 // reports it too.
-func (w *Witness) Stop(ctx context.Context) error {
+func (w *Verifier) Stop(ctx context.Context) error {
 	s := w.writer
 	s.stopSending(nil)
 	s.sender.Wait()
@@ -287,7 +287,7 @@ func (w *Witness) Stop(ctx context.Context) error {
 }
 
 // stopCounting makes the run ignore further produce responses, and adds notes about unanswered and refused records.
-func (w *Witness) closeLanes() {
+func (w *Verifier) closeLanes() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := w.writer
