@@ -39,10 +39,10 @@ func (b *Broker) fillAdmin(v map[string]Value) []*ValueError {
 	if b.registryURLs, refusal = parseRegistryURLs(v[registryURLKey].Text); refusal != nil {
 		return []*ValueError{refusal}
 	}
-	if b.Schemas, refusal = b.layers.httpDoor(SchemasListener, SchemasListenKey, v[SchemasListenKey].Text); refusal != nil {
+	if b.Schemas, refusal = b.layers.httpListener(SchemasListener, SchemasListenKey, v[SchemasListenKey].Text); refusal != nil {
 		return []*ValueError{refusal}
 	}
-	door, refusal := b.layers.httpDoor(AdminListener, "admin.listen", v["admin.listen"].Text)
+	door, refusal := b.layers.httpListener(AdminListener, "admin.listen", v["admin.listen"].Text)
 	if refusal != nil {
 		return []*ValueError{refusal}
 	}

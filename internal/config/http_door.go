@@ -15,25 +15,25 @@ type HTTPDoor struct {
 }
 
 // httpListeners lists the name of each HTTP listener and the setting that enables the listener.
-var httpDoors = [...]struct{ name, key string }{{AdminListener, "admin.listen"}, {SchemasListener, SchemasListenKey}}
+var httpListeners = [...]struct{ name, key string }{{AdminListener, "admin.listen"}, {SchemasListener, SchemasListenKey}}
 
 func isHTTPDoor(name string) bool {
 	return strings.EqualFold(name, AdminListener) || strings.EqualFold(name, SchemasListener)
 }
 
-func (l layers) httpDoor(name, key, text string) (door HTTPDoor, refusal *ValueError) {
+func (l layers) httpListener(name, key, text string) (listener HTTPDoor, refusal *ValueError) {
 	address, encrypted := strings.CutPrefix(text, "https://")
 	if address = strings.TrimPrefix(address, "http://"); address == "" {
-		return door, nil
+		return listener, nil
 	}
 	at, err := ParseEndpoint(address)
 	if err != nil {
-		return door, &ValueError{Key: key, Value: clip(text), Cause: err.Error()}
+		return listener, &ValueError{Key: key, Value: clip(text), Cause: err.Error()}
 	}
 	accepted, _ := l.valueFor(name, kafka.Plain, plainInClear) // A value that does not parse counts as false.
-	door = HTTPDoor{Listen: address, TakesPlain: accepted.Bool}
+	listener = HTTPDoor{Listen: address, TakesPlain: accepted.Bool}
 	if encrypted {
-		door.TLS, refusal = l.tls(Listener{Name: name, Protocol: "SSL", Bind: at})
+		listener.TLS, refusal = l.tls(Listener{Name: name, Protocol: "SSL", Bind: at})
 	}
-	return door, refusal
+	return listener, refusal
 }

@@ -71,7 +71,7 @@ func runScript(l layers, origins map[string]string, s Sources, env []string, w w
 		x.runCompat(w)
 	}
 	x.deriveListeners()
-	for _, on := range l.doors() {
+	for _, on := range l.declaredListeners() {
 		if on.Protocol == "SSL" || on.Protocol == "SASL_SSL" {
 			x.encrypt(on)
 		}

@@ -24,7 +24,7 @@ func (x *script) deriveListeners() {
 	if err != nil || len(given) != 1 || given[0].name != "PLAINTEXT" {
 		return
 	}
-	if x.settings.doors()[0].Protocol != "PLAINTEXT" && !x.outranksFiles("listener.security.protocol.map") {
+	if x.settings.declaredListeners()[0].Protocol != "PLAINTEXT" && !x.outranksFiles("listener.security.protocol.map") {
 		return // A configuration file maps the listener name PLAINTEXT to a secure protocol.
 	}
 	advertised, _ := parseNamedList(text(key)) // An invalid list is reported later, when all settings are validated.

@@ -81,7 +81,7 @@ func (k Key) readBy(on Listener) bool {
 
 // declaredListeners returns the Kafka and HTTP listeners with only their names and protocols, without validating
 // them. The protocol is empty for a listener that is not opened, and for an HTTP listener without TLS.
-func (l layers) doors() (doors []Listener) {
+func (l layers) declaredListeners() (listeners []Listener) {
 	text := func(name string) string {
 		text, _ := l.forListener("", name)
 		return text
@@ -97,24 +97,24 @@ func (l layers) doors() (doors []Listener) {
 		if !closed.controller(name) {
 			on.Protocol = protocols[on.Name]
 		}
-		doors = append(doors, on)
+		listeners = append(listeners, on)
 	}
-	for _, door := range httpDoors {
+	for _, door := range httpListeners {
 		on := Listener{Name: door.name}
 		if strings.HasPrefix(text(door.key), "https://") {
 			on.Protocol = "SSL"
 		}
-		doors = append(doors, on)
+		listeners = append(listeners, on)
 	}
-	return doors
+	return listeners
 }
 
 // checkListenerSettings returns an error for each invalid TLS or SASL value that some listener uses. Invalid values
 // that no listener uses are harmless.
 func (l layers) checkListenerSettings() (refused []*ValueError) {
-	doors := l.doors()
+	listeners := l.declaredListeners()
 	for _, k := range brokerIndex.keys {
-		for _, on := range doors {
+		for _, on := range listeners {
 			if !k.PerListener || k.Ignored != "" || !k.readBy(on) {
 				continue
 			}
@@ -128,7 +128,7 @@ func (l layers) checkListenerSettings() (refused []*ValueError) {
 
 // unusedListenerSettings returns a warning for each TLS or SASL setting that applies to no listener.
 func (l layers) idleListenerSettings(origins map[string]string) (warnings []Warning) {
-	doors := l.doors()
+	listeners := l.declaredListeners()
 	for _, name := range slices.Sorted(maps.Keys(l.static)) {
 		listener, k, ok := ofListener(name)
 		if !ok {
@@ -141,7 +141,7 @@ func (l layers) idleListenerSettings(origins map[string]string) (warnings []Warn
 			continue
 		}
 		named, read := listener == "", false
-		for _, on := range doors {
+		for _, on := range listeners {
 			if listener == "" || strings.EqualFold(on.Name, listener) {
 				named, read = true, read || k.readBy(on)
 			}

@@ -57,7 +57,7 @@ func probe() console.Family {
 				return show(r, fmt.Sprint(len(s.Statuses), " answer, ", len(s.Partitions), " partitions, reasons ", reasons))
 			},
 			"GET /reports": func(r *console.Request) error {
-				doors, err := r.Doors()
+				doors, err := r.AdminEndpoints()
 				if err != nil {
 					return err
 				}

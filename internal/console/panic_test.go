@@ -13,7 +13,7 @@ import (
 
 func TestPanic_EndsOnlyItsPage(t *testing.T) {
 	beside := func(ctx context.Context, r *console.Request) (int, error) {
-		doors, err := r.Doors()
+		doors, err := r.AdminEndpoints()
 		ops.AskDoors(ctx, doors, "/livez", func(ops.Door, []byte, string) { panic("planted") })
 		return 0, err
 	}

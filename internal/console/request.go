@@ -160,8 +160,8 @@ func (r *Request) Download(filename string, body []byte) error {
 
 // These constants say how long basic cluster information and the brokers' admin endpoints are cached.
 const (
-	pictureEvery   = 2 * time.Second
-	openDoorsEvery = 15 * time.Second
+	pictureEvery = 2 * time.Second
+	endpointsTTL = 15 * time.Second
 )
 
 // IsLarge reports whether the cluster has too many partitions to query all of them in one request.
@@ -208,7 +208,7 @@ func (r *Request) MustSeeCluster() error {
 
 // AdminEndpoints returns the admin endpoints of all cluster members, from which their reports can be read. It
 // returns none if the user may not describe the cluster. The result is cached.
-func (r *Request) Doors() ([]ops.Door, error) {
+func (r *Request) AdminEndpoints() ([]ops.Door, error) {
 	if sees, err := r.MaySeeCluster(); err != nil || !sees {
 		return nil, err
 	}
@@ -222,17 +222,17 @@ func (r *Request) Doors() ([]ops.Door, error) {
 	// Finding the endpoints takes a request to every broker. The cache key is the set of live brokers, because a
 	// reachable endpoint stays reachable while that set is unchanged.
 	key := fmt.Sprint(brokers.NodeIDs())
-	doors, err := cachedSmall(r, key, openDoorsEvery, find)
+	doors, err := cachedSmall(r, key, endpointsTTL, find)
 	if err != nil || !slices.ContainsFunc(doors, ops.Door.IsShut) {
 		return doors, err
 	}
-	return r.doorsAgain(key+" with some shut", brokers, doors)
+	return r.retryEndpoints(key+" with some shut", brokers, doors)
 }
 
 // retryEndpoints looks up the admin endpoints again with a longer timeout, and returns the earlier result `first`
 // while that lookup is pending. If even the local broker was unreachable in `first`, it waits for the lookup,
 // because the cause is then a busy machine and not a hung broker.
-func (r *Request) doorsAgain(key string, brokers kadm.BrokerDetails, first []ops.Door) ([]ops.Door, error) {
+func (r *Request) retryEndpoints(key string, brokers kadm.BrokerDetails, first []ops.Door) ([]ops.Door, error) {
 	find := func(ctx context.Context) ([]ops.Door, error) {
 		return ops.WithUnlisted(ops.DoorsAgain(ctx, r.Conn, r.Admin, brokers)), ctx.Err()
 	}

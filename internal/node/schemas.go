@@ -19,16 +19,16 @@ import (
 type schemaRegistry struct {
 	registrar *registrar.Registrar
 	service   *schemas.Service
-	door      server.Listener
+	listener  server.Listener
 	server    *http.Server
 }
 
 // SchemasAddress returns the HOST:PORT of the schema registry's HTTP listener, or "" if there is none.
 func (n *Node) SchemasAddress() string {
-	if n.schemas.door.Listener == nil {
+	if n.schemas.listener.Listener == nil {
 		return ""
 	}
-	return n.schemas.door.Listener.Addr().String()
+	return n.schemas.listener.Listener.Addr().String()
 }
 
 // buildSchemas creates the schema registry. It must run after the broker and the audit log have been created.
@@ -42,29 +42,29 @@ func (n *Node) buildSchemas(background context.Context) {
 }
 
 func (n *Node) listenSchemas(background context.Context) (err error) {
-	c, door := n.o.Config.Schemas, &n.schemas.door
+	c, listener := n.o.Config.Schemas, &n.schemas.listener
 	if c.Listen == "" {
 		return nil
 	}
-	if err := n.encrypt(background, door, config.Listener{Name: config.SchemasListener, TLS: c.TLS}); err != nil {
+	if err := n.encrypt(background, listener, config.Listener{Name: config.SchemasListener, TLS: c.TLS}); err != nil {
 		return err
 	}
 	l, err := n.o.Env.Net.Listen(c.Listen)
 	if err != nil {
 		return fmt.Errorf("listen on %s for the schema registry (%s): %w", c.Listen, config.SchemasListenKey, err)
 	}
-	door.Listener = withTLS(l, door)
+	listener.Listener = withTLS(l, listener)
 	return nil
 }
 
 func (n *Node) openSchemas(background context.Context) {
 	r := &n.schemas
-	if r.door.Listener == nil {
+	if r.listener.Listener == nil {
 		return
 	}
 	r.server = schemas.NewServer(background, r.service, schemaGate{n}.logIn, n.o.Log)
 	n.group.Go(func() {
-		if err := r.server.Serve(r.door.Listener); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
+		if err := r.server.Serve(r.listener.Listener); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
 			n.o.Log.Error("the schema registry accepts no more connections; restart the broker", "error", err)
 		}
 	})
@@ -81,8 +81,8 @@ func (r *schemaRegistry) close(ctx context.Context) {
 		_ = r.server.Shutdown(limited)
 		_ = r.server.Close()
 	}
-	if r.door.Listener != nil {
-		_ = r.door.Listener.Close() // The HTTP server may have closed the listener already.
+	if r.listener.Listener != nil {
+		_ = r.listener.Listener.Close() // The HTTP server may have closed the listener already.
 	}
 	if r.registrar != nil {
 		r.registrar.Close()

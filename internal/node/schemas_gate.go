@@ -54,7 +54,7 @@ func (g schemaGate) recognise(ctx context.Context, v schemas.Visitor) (kafka.Pri
 	case listener != "":
 		return g.n.api.CheckSchemaLogin(ctx, listener, v)
 	case v.Certificate != nil && slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return namesAlike(l, c.Schemas.TLS) }):
-		return g.n.schemas.door.User(v.Certificate)
+		return g.n.schemas.listener.User(v.Certificate)
 	case g.isOpenTo(v.From):
 		return kafka.Anonymous, nil
 	}

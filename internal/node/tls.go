@@ -18,7 +18,7 @@ import (
 
 // enableTLS loads a listener's certificate, and keeps reloading it until the context `background` ends. It does
 // nothing for a listener without TLS.
-func (n *Node) encrypt(background context.Context, door *server.Listener, l config.Listener) error {
+func (n *Node) encrypt(background context.Context, listener *server.Listener, l config.Listener) error {
 	if l.TLS == nil {
 		return nil
 	}
@@ -27,7 +27,7 @@ func (n *Node) encrypt(background context.Context, door *server.Listener, l conf
 	if err != nil {
 		return fmt.Errorf("listener %s: %w", l.Name, err)
 	}
-	door.TLS, door.User = source.Config, source.User
+	listener.TLS, listener.User = source.Config, source.User
 	n.certificates = append(n.certificates, source)
 	n.group.Go(func() { source.Run(background) })
 	return nil
@@ -35,8 +35,8 @@ func (n *Node) encrypt(background context.Context, door *server.Listener, l conf
 
 // withTLS wraps an HTTP listener in TLS if TLS is configured. Each handshake uses the current certificate, so
 // reloads take effect without a restart.
-func withTLS(l net.Listener, door *server.Listener) net.Listener {
-	current := door.TLS
+func withTLS(l net.Listener, listener *server.Listener) net.Listener {
+	current := listener.TLS
 	if current == nil {
 		return l
 	}

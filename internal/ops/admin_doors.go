@@ -36,7 +36,7 @@ type Door struct {
 	Address string // HOST:PORT of that listener
 	// encrypted: it speaks TLS.
 	encrypted bool
-	login     DoorLogin
+	login     AdminLogin
 	// impostor is who else has answered at its address for clients.
 	impostor string
 	// Cluster is the id that was given at that address; empty: none.
@@ -90,7 +90,7 @@ func (a *Conn) Doors(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerD
 // has more time for it than a command: no page waits for a frozen broker meanwhile.
 func DoorsAgain(ctx context.Context, a *Conn, adm *kadm.Client, brokers kadm.BrokerDetails) []Door {
 	limit := DoorAnswerMax
-	if a.DoorLogin().closed {
+	if a.AdminLogin().closed {
 		limit = slowDoorMax
 	}
 	list := doorsWithin(ctx, a, adm, brokers, limit)
@@ -105,13 +105,13 @@ func DoorsAgain(ctx context.Context, a *Conn, adm *kadm.Client, brokers kadm.Bro
 func doorsWithin(ctx context.Context, a *Conn, adm *kadm.Client, brokers kadm.BrokerDetails, limit time.Duration) []Door {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	login := a.DoorLogin()
+	login := a.AdminLogin()
 	found := make([]*Door, len(brokers))
 	var wg fanout.Group
 	for i, b := range brokers {
 		wg.Go(func() {
 			if login.closed {
-				found[i] = a.guestDoor(ctx, b)
+				found[i] = a.consoleEndpoint(ctx, b)
 				return
 			}
 			found[i] = findDoor(ctx, adm, a.Client.Broker(int(b.NodeID)), b, a.askedAs(ctx, b))

@@ -17,7 +17,7 @@ import (
 
 // AdminLogin holds the credentials and trusted CAs for HTTP requests to admin listeners. They are the same as the
 // client uses for brokers. The zero value has no credentials and uses the system's CAs.
-type DoorLogin struct {
+type AdminLogin struct {
 	User, password string
 	inClear        bool        // allowPlaintext permits sending the password to other machines without TLS.
 	tls            *tls.Config // tls is nil to use the system's CAs.
@@ -27,7 +27,7 @@ type DoorLogin struct {
 	secret auth.Secret // secret is the broker secret if the operator authenticated with it, and zero otherwise.
 }
 
-func (a *Conn) DoorLogin() (l DoorLogin) {
+func (a *Conn) AdminLogin() (l AdminLogin) {
 	l.secret = a.Secret
 	c, err := a.CurrentConfig()
 	if err != nil {
@@ -39,7 +39,7 @@ func (a *Conn) DoorLogin() (l DoorLogin) {
 }
 
 // Do sends an HTTP request to an admin listener, with whichever credentials may be used on that connection.
-func (l DoorLogin) Do(q *http.Request) (*http.Response, error) {
+func (l AdminLogin) Do(q *http.Request) (*http.Response, error) {
 	if l.closed {
 		return nil, errors.New("the console does not ask admin listeners")
 	}
@@ -67,7 +67,7 @@ func (l DoorLogin) Do(q *http.Request) (*http.Response, error) {
 // doAsOperator sends a request over `conn`, authenticating with the broker secret by challenge and response. The
 // exchange also authenticates the server, so its certificate is not verified, and is valid only for this
 // connection.
-func (l DoorLogin) prove(q *http.Request, conn net.Conn) (*http.Response, error) {
+func (l AdminLogin) prove(q *http.Request, conn net.Conn) (*http.Response, error) {
 	only := make(chan net.Conn, 1)
 	only <- conn
 	c := http.Client{Transport: &http.Transport{IdleConnTimeout: DoorAnswerMax,

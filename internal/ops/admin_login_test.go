@@ -17,14 +17,14 @@ func TestDoorLogin_PasswordsStayPrivate(t *testing.T) {
 	defer encrypted.Close()
 	trusting := encrypted.Client().Transport.(*http.Transport).TLSClientConfig
 	for _, c := range []struct {
-		login DoorLogin
+		login AdminLogin
 		url   string
 		want  string
 	}{
-		{DoorLogin{}, plain.URL, ""},
-		{DoorLogin{User: "ann"}, plain.URL, "ann"},
-		{DoorLogin{User: "ann", tls: trusting}, encrypted.URL, "ann"},
-		{DoorLogin{User: "ann", tls: &tls.Config{}}, encrypted.URL, ""}, // somebody else answers there
+		{AdminLogin{}, plain.URL, ""},
+		{AdminLogin{User: "ann"}, plain.URL, "ann"},
+		{AdminLogin{User: "ann", tls: trusting}, encrypted.URL, "ann"},
+		{AdminLogin{User: "ann", tls: &tls.Config{}}, encrypted.URL, ""}, // somebody else answers there
 	} {
 		user = ""
 		q, err := http.NewRequestWithContext(t.Context(), http.MethodGet, c.url, nil)

@@ -76,7 +76,7 @@ const askedMost = 3
 // readFromNewest reads an admin route from the node with the newest metadata, falling back to the next newest
 // nodes. It returns "" on success, and otherwise the reason for the last failure.
 func (s *survey) askNewest(ctx context.Context, route string, into any) (why string) {
-	doors := slices.DeleteFunc(slices.Clone(s.doors), func(d Door) bool { return s.Statuses[d.Broker].Topics == 0 })
+	doors := slices.DeleteFunc(slices.Clone(s.endpoints), func(d Door) bool { return s.Statuses[d.Broker].Topics == 0 })
 	slices.SortStableFunc(doors, func(x, y Door) int {
 		return cmp.Compare(appliedBy(s.Statuses[y.Broker]), appliedBy(s.Statuses[x.Broker]))
 	})

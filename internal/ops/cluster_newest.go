@@ -45,7 +45,7 @@ func (s *survey) awaitNewest(ctx context.Context, now clock.Clock, brokers []int
 	for _, status := range s.Statuses {
 		newest = max(newest, status.Quorum.Committed)
 	}
-	behind := slices.DeleteFunc(slices.Clone(s.doors), func(d Door) bool { return !slices.Contains(brokers, d.Broker) })
+	behind := slices.DeleteFunc(slices.Clone(s.endpoints), func(d Door) bool { return !slices.Contains(brokers, d.Broker) })
 	said := maps.Clone(s.Statuses)
 	for began := now.Now(); ; {
 		behind = slices.DeleteFunc(behind, func(d Door) bool { return appliedBy(said[d.Broker]) >= newest })

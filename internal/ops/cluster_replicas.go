@@ -23,7 +23,7 @@ func (a *Conn) SurveyStop(ctx context.Context, adm *kadm.Client, stopping []kafk
 	}
 	s.AddReplicas(ctx, stopping)
 	// Failures are ignored, because deleted topics never block a stop.
-	deleted, _ := ReplicaStatuses(ctx, s.doors, []string{admin.DeletedTopics})
+	deleted, _ := ReplicaStatuses(ctx, s.endpoints, []string{admin.DeletedTopics})
 	s.Partitions = append(s.Partitions, deletedPartitions(deleted)...)
 	return &s.Cluster, ctx.Err()
 }
@@ -32,7 +32,7 @@ func (a *Conn) SurveyStop(ctx context.Context, adm *kadm.Client, stopping []kafk
 // not respond.
 func (s *survey) AddReplicas(ctx context.Context, stopping []kafka.BrokerID) {
 	s.recheckLinks(ctx, stopping)
-	replicas, silent := ReplicaStatuses(ctx, s.doors, nil)
+	replicas, silent := ReplicaStatuses(ctx, s.endpoints, nil)
 	for _, b := range s.Brokers {
 		if why := silent[int32(b.ID)]; why != "" && b.Silent == "" && !b.Fenced && !slices.Contains(stopping, b.ID) {
 			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not said how its replicas are: %s", b.ID, why))
@@ -44,7 +44,7 @@ func (s *survey) AddReplicas(ctx context.Context, stopping []kafka.BrokerID) {
 // recheckLinks makes the nodes that are not stopping probe their peer links immediately. An idle peer link may not
 // have been probed for a long time.
 func (s *survey) recheckLinks(ctx context.Context, stopping []kafka.BrokerID) {
-	staying := slices.DeleteFunc(slices.Clone(s.doors), func(d Door) bool {
+	staying := slices.DeleteFunc(slices.Clone(s.endpoints), func(d Door) bool {
 		_, answered := s.Statuses[d.Broker]
 		return !answered || slices.Contains(stopping, kafka.BrokerID(d.Broker))
 	})

@@ -72,10 +72,10 @@ func (a *Conn) LeaveSilent(ctx context.Context) (silent []string) {
 // survey is a snapshot of the cluster's state, built by querying each node once.
 type survey struct {
 	verdict.Cluster
-	doors    []Door // endpoints holds the nodes' admin endpoints, for further queries.
-	Statuses map[int32]admin.BrokerStatus
-	given    ClientConfig // config is the command's client configuration, or zero if the Conn has none.
-	Shifted  bool         // ReplicasChanged is true if a reassignment started or ended during the survey.
+	endpoints []Door // endpoints holds the nodes' admin endpoints, for further queries.
+	Statuses  map[int32]admin.BrokerStatus
+	given     ClientConfig // config is the command's client configuration, or zero if the Conn has none.
+	Shifted   bool         // ReplicasChanged is true if a reassignment started or ended during the survey.
 	// Unsettled summarises the unhealthy partitions. It is set only for a large cluster.
 	Unsettled admin.Unsettled
 }
@@ -84,15 +84,15 @@ type survey struct {
 // lists the addresses already known to be unresponsive.
 func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, silent []string) *survey {
 	s := &survey{Cluster: verdict.Cluster{NoController: m.Controller < 0}}
-	s.doors = WithUnlisted(a.listedDoors(ctx, adm, m.Brokers, silent))
-	answered := slices.ContainsFunc(s.doors, func(d Door) bool { return d.why != verdict.Paused })
-	s.Foreign = !answered && len(s.doors) < len(m.Brokers)
+	s.endpoints = WithUnlisted(a.listedEndpoints(ctx, adm, m.Brokers, silent))
+	answered := slices.ContainsFunc(s.endpoints, func(d Door) bool { return d.why != verdict.Paused })
+	s.Foreign = !answered && len(s.endpoints) < len(m.Brokers)
 	registered, err := a.askRegistered(ctx)
-	if err != nil && !s.Foreign && !slices.ContainsFunc(s.doors, func(d Door) bool { return len(d.members) > 0 }) {
+	if err != nil && !s.Foreign && !slices.ContainsFunc(s.endpoints, func(d Door) bool { return len(d.members) > 0 }) {
 		s.Unanswered = append(s.Unanswered, "the cluster has not said which brokers are registered: "+display.Clean(err.Error()))
 	}
 	var why map[int32]string
-	s.Statuses, why = BrokerStatuses(ctx, s.doors)
+	s.Statuses, why = BrokerStatuses(ctx, s.endpoints)
 	for _, b := range registered {
 		if !b.IsFenced {
 			continue // Unfenced brokers are added from the metadata below.
@@ -137,7 +137,7 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 
 // listedEndpoints returns the admin endpoints of the brokers in the client's metadata. Brokers whose addresses are
 // in `silent` are marked unreachable without being contacted.
-func (a *Conn) listedDoors(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDetails, silent []string) []Door {
+func (a *Conn) listedEndpoints(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDetails, silent []string) []Door {
 	var quiet []Door
 	answering := slices.DeleteFunc(slices.Clone(brokers), func(b kadm.BrokerDetail) bool {
 		is := slices.Contains(silent, Address(b.Host, b.Port))
@@ -162,14 +162,14 @@ func (s *survey) said(id int32, silent string) (x verdict.Broker) {
 		silent = "it does not answer as a Holdfast broker does"
 	}
 	x.ID, x.Silent = kafka.BrokerID(id), silent
-	x.Older = silent == olderVersion || slices.ContainsFunc(s.doors, func(d Door) bool { return d.Broker == id && d.Older })
+	x.Older = silent == olderVersion || slices.ContainsFunc(s.endpoints, func(d Door) bool { return d.Broker == id && d.Older })
 	return x
 }
 
 // addUnlisted adds the nodes that are missing from the client's metadata and are known only from other brokers'
 // reports.
 func (s *survey) addUnlisted(silent map[int32]string) {
-	for _, d := range s.doors {
+	for _, d := range s.endpoints {
 		m := d.unlisted
 		if m == nil || s.member(m.ID) != nil {
 			continue
@@ -193,19 +193,19 @@ func (s *survey) addRegistrations() {
 }
 
 // AdminEndpoints returns the admin endpoints of all nodes, for further queries.
-func (s *survey) Doors() []Door { return s.doors }
+func (s *survey) AdminEndpoints() []Door { return s.endpoints }
 
 // impostor describes the different broker that responds at the address of broker `id`, or returns "" if there is
 // none.
 func (s *survey) impostor(id int32, cluster string) string {
-	at := slices.IndexFunc(s.doors, func(d Door) bool { return d.Broker == id })
+	at := slices.IndexFunc(s.endpoints, func(d Door) bool { return d.Broker == id })
 	if at < 0 {
 		return ""
 	}
-	if said := s.Statuses[id].ClusterID; s.doors[at].Via != nil && said != "" && said != cluster {
+	if said := s.Statuses[id].ClusterID; s.endpoints[at].Via != nil && said != "" && said != cluster {
 		return "a broker of another cluster"
 	}
-	return s.doors[at].impostor
+	return s.endpoints[at].impostor
 }
 
 // markLackingListener marks the running brokers that have no address on the listener that the client uses.
@@ -344,7 +344,7 @@ func (a *Conn) surveyMembers(ctx context.Context, adm *kadm.Client, m kadm.Metad
 	if a.Config != nil {
 		s.given = *a.Config
 	}
-	if slices.ContainsFunc(s.doors, func(d Door) bool { return d.why == notAllowed }) {
+	if slices.ContainsFunc(s.endpoints, func(d Door) bool { return d.why == notAllowed }) {
 		return nil, failure.WithFix(&Answered{kerr.ClusterAuthorizationFailed, "this login may not see how the cluster is"},
 			"Log in as an administrator, with --command-config FILE or --profile NAME.")
 	}
@@ -375,7 +375,7 @@ func (s *survey) Topics() (most int) {
 // `hidden` is true, it also adds the partitions that are missing from the metadata.
 func (s *survey) leadersSay(ctx context.Context, route string, hidden bool) {
 	said := map[kafka.TopicPartition]admin.PartitionStatus{}
-	statuses, silent := replicasAt(ctx, s.doors, route)
+	statuses, silent := replicasAt(ctx, s.endpoints, route)
 	faulty := map[kafka.TopicPartition][]verdict.Replica{}
 	for id, list := range statuses {
 		for _, p := range list {
@@ -486,7 +486,7 @@ func TopicSettings(ctx context.Context, cl *kgo.Client, topics []string, keys ..
 // LevelOf returns the highest feature level registered by a node that clients cannot query directly. It returns 0
 // for other nodes.
 func (s *survey) LevelOf(id int32) int {
-	for _, d := range s.doors {
+	for _, d := range s.endpoints {
 		if d.Broker == id && d.unlisted != nil {
 			return d.unlisted.Level
 		}

@@ -40,11 +40,11 @@ func (r Room) String() string {
 // DiskSpaceFor queries the brokers' free disk space for a comparison with `needed` bytes. The space that brokers
 // keep in reserve does not count as free.
 func RoomFor(ctx context.Context, a *Conn, needed int64) Room {
-	doors, err := ListDoors(ctx, a)
+	endpoints, err := ListAdminEndpoints(ctx, a)
 	if err != nil {
 		return Room{Needed: needed, Free: NotKnown, Unknown: err.Error()}
 	}
-	all, silent := BrokerStatuses(ctx, doors)
+	all, silent := BrokerStatuses(ctx, endpoints)
 	if ids := slices.Sorted(maps.Keys(silent)); len(ids) > 0 {
 		return Room{Needed: needed, Free: NotKnown, Unknown: fmt.Sprintf("broker %d: %s", ids[0], silent[ids[0]])}
 	}
@@ -58,7 +58,7 @@ func RoomFor(ctx context.Context, a *Conn, needed int64) Room {
 }
 
 // ListAdminEndpoints returns the admin endpoints of all live brokers.
-func ListDoors(ctx context.Context, a *Conn) ([]Door, error) {
+func ListAdminEndpoints(ctx context.Context, a *Conn) ([]Door, error) {
 	ctx, cancel := clock.Within(ctx, a.Clock, AnswerMax)
 	defer cancel()
 	brokers, err := ListBrokers(ctx, a.Client)

@@ -57,11 +57,11 @@ func Through(dial Dialer, seed, clientID string, now clock.Clock, more ...kgo.Op
 // consoleEndpoint is the equivalent of findDoor for a Conn created by ConsoleConn. Requests are forwarded through
 // the local broker only if the target broker is too old for a direct connection. Responses on a connection arrive
 // in order, so forwarding to a hung broker would delay all other responses.
-func (a *Conn) guestDoor(ctx context.Context, b kadm.BrokerDetail) *Door {
+func (a *Conn) consoleEndpoint(ctx context.Context, b kadm.BrokerDetail) *Door {
 	began := a.Clock.Now()
-	d := doorThrough(ctx, a.Client.Broker(int(b.NodeID)), b)
+	d := endpointVia(ctx, a.Client.Broker(int(b.NodeID)), b)
 	if _, older := a.older.Load(Address(b.Host, b.Port)); older {
-		d = doorThrough(ctx, a.Client.SeedBrokers()[0], b)
+		d = endpointVia(ctx, a.Client.SeedBrokers()[0], b)
 	}
 	switch {
 	case !d.IsShut():
@@ -72,7 +72,7 @@ func (a *Conn) guestDoor(ctx context.Context, b kadm.BrokerDetail) *Door {
 	return d
 }
 
-func doorThrough(ctx context.Context, via *kgo.Broker, b kadm.BrokerDetail) *Door {
+func endpointVia(ctx context.Context, via *kgo.Broker, b kadm.BrokerDetail) *Door {
 	body, why := askPort(ctx, via, b.NodeID, admin.IntroductionRoute)
 	if why != "" {
 		return &Door{Broker: b.NodeID, why: why, Older: why == olderVersion}

@@ -37,7 +37,7 @@ func (a *App) ClientFlags(cmd *cobra.Command) {
 				return a.listClientOptions()
 			}
 		}
-		a.Needs = Needs{cmd, func() string { return a.DoorLogin().User }}
+		a.Needs = Needs{cmd, func() string { return a.AdminLogin().User }}
 		return a.Needs.Explain(runs(cmd, args))
 	}
 	args := cmd.Args

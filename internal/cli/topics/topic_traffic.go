@@ -182,7 +182,7 @@ func (a *App) weakAcks(ctx context.Context, open []ops.Door, admins []string, li
 		add(broker, counts, err)
 	})
 	for _, listener := range admins {
-		add(listenerWeakAcks(ctx, a.DoorLogin(), listener, route))
+		add(listenerWeakAcks(ctx, a.AdminLogin(), listener, route))
 	}
 	return missed
 }
@@ -243,7 +243,7 @@ func listenerURL(listener string) string {
 
 // listenerWeakAcks is reportedWeakAcks at an admin listener. Only a broker that is too old for the route has to
 // build all its metrics, 19 MB with 10,000 topics.
-func listenerWeakAcks(ctx context.Context, login ops.DoorLogin, listener, route string) (string, map[string]weakRequests, error) {
+func listenerWeakAcks(ctx context.Context, login ops.AdminLogin, listener, route string) (string, map[string]weakRequests, error) {
 	body, status, err := askListener(ctx, login, listener, route)
 	if err == nil {
 		if broker, counts, err := reportedWeakAcks(body); err == nil {
@@ -260,7 +260,7 @@ func listenerWeakAcks(ctx context.Context, login ops.DoorLogin, listener, route 
 }
 
 // askListener reads a route. The status is that of HTTP, 0 without an answer.
-func askListener(ctx context.Context, login ops.DoorLogin, listener, route string) (body []byte, status int, err error) {
+func askListener(ctx context.Context, login ops.AdminLogin, listener, route string) (body []byte, status int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, ops.DoorAnswerMax)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, listenerURL(listener)+route, nil)

@@ -28,7 +28,7 @@ type ledger struct {
 // readLedger reads the cluster's loss ledger. Open entries come first, and both open and other entries are sorted
 // newest first.
 func readLedger(ctx context.Context, r *console.Request) (l ledger, err error) {
-	doors, err := r.Doors()
+	doors, err := r.AdminEndpoints()
 	if err != nil {
 		return l, err
 	}

@@ -94,7 +94,7 @@ func (p *pages) traffic(r *console.Request) traffic {
 // sample reads the traffic counters of every broker and adds them to the history, unless another request has just
 // done so.
 func (p *pages) sample(ctx context.Context, r *console.Request) error {
-	doors, err := r.Doors()
+	doors, err := r.AdminEndpoints()
 	if err != nil {
 		return err
 	}

@@ -175,7 +175,7 @@ var everybody []int32
 // permission on the cluster.
 func askRoute[T any](ctx context.Context, r *console.Request, brokers []int32, route string) answers[T] {
 	a, why := newAnswers[T](), verdict.Paused
-	doors, err := r.Doors()
+	endpoints, err := r.AdminEndpoints()
 	if err != nil {
 		why = "it cannot be asked: " + err.Error()
 	}
@@ -183,15 +183,15 @@ func askRoute[T any](ctx context.Context, r *console.Request, brokers []int32, r
 		a.silent[id] = why
 	}
 	if brokers != nil {
-		doors = slices.DeleteFunc(slices.Clone(doors), func(d ops.Door) bool { return !slices.Contains(brokers, d.Broker) })
+		endpoints = slices.DeleteFunc(slices.Clone(endpoints), func(d ops.Door) bool { return !slices.Contains(brokers, d.Broker) })
 	}
 	patience := answerMax
-	for _, d := range doors {
+	for _, d := range endpoints {
 		patience = max(patience, d.Patience())
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	ops.AskDoors(ctx, doors, route, func(d ops.Door, body []byte, why string) {
+	ops.AskDoors(ctx, endpoints, route, func(d ops.Door, body []byte, why string) {
 		if why == verdict.Paused && !d.IsShut() && ctx.Err() != nil {
 			why = ops.Late
 		}

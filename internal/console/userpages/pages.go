@@ -46,7 +46,7 @@ func report(r *console.Request) (rights.AccessReport, error) {
 		if err != nil {
 			return rights.AccessReport{}, err
 		}
-		doors, err := r.Doors()
+		doors, err := r.AdminEndpoints()
 		if err != nil {
 			return rights.AccessReport{}, err
 		}

@@ -168,8 +168,8 @@ func (l Link) keepToHistory(ctx context.Context, here copies, moves []Move) {
 		return
 	}
 	// On an error no leader reports its log start offset, and the affected migrations fail in lower.
-	doors, _ := ops.ListDoors(ctx, l.Conn)
-	starts, _ := replicas(ctx, doors, slices.Compact(slices.Sorted(slices.Values(topics))))
+	endpoints, _ := ops.ListAdminEndpoints(ctx, l.Conn)
+	starts, _ := replicas(ctx, endpoints, slices.Compact(slices.Sorted(slices.Values(topics))))
 	for _, d := range capped {
 		d.move.lower(d.offset, d.limit, starts)
 	}

@@ -25,8 +25,8 @@ func at(topic string, index kafka.PartitionIndex) kafka.TopicPartition {
 
 // readLeaders returns the leaders' statuses for the topics' partitions. It also returns each topic's replication
 // factor, taken from the partition with the most replicas.
-func replicas(ctx context.Context, doors []ops.Door, topics []string) (_ leaders, factors map[string]int) {
-	all, _ := ops.ReplicaStatuses(ctx, doors, topics) // a broker that does not reply counts as leading no partition
+func replicas(ctx context.Context, endpoints []ops.Door, topics []string) (_ leaders, factors map[string]int) {
+	all, _ := ops.ReplicaStatuses(ctx, endpoints, topics) // a broker that does not reply counts as leading no partition
 	found, factors := leaders{}, map[string]int{}
 	for _, list := range all {
 		for _, p := range list {
@@ -61,9 +61,9 @@ func (all leaders) closed(topics []mirrorcall.Topic) string {
 
 // unawareBroker describes a broker that does not reply or still treats one of the topics as a mirror, or returns
 // "". As a transaction coordinator, such a broker would refuse transactions on the topic.
-func (l Link) unaware(ctx context.Context, doors []ops.Door, topics []string) string {
+func (l Link) unaware(ctx context.Context, endpoints []ops.Door, topics []string) string {
 	behind := map[int32]string{}
-	ops.AskDoors(ctx, doors, admin.MirrorsRoute+"?link="+url.QueryEscape(l.Name), func(d ops.Door, body []byte, why string) {
+	ops.AskDoors(ctx, endpoints, admin.MirrorsRoute+"?link="+url.QueryEscape(l.Name), func(d ops.Door, body []byte, why string) {
 		var told mirrorcall.Links
 		switch {
 		case why != "":

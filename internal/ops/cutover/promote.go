@@ -253,7 +253,7 @@ func (p PromotionPlan) openings(r Promotion) []Opening {
 }
 
 func (l Link) roomAfter(ctx context.Context, r Promotion, topics []mirrorcall.Topic) ops.Room {
-	doors, err := ops.ListDoors(ctx, l.Conn)
+	endpoints, err := ops.ListAdminEndpoints(ctx, l.Conn)
 	if err != nil {
 		return ops.Room{Needed: NotKnown, Free: NotKnown, Unknown: err.Error()}
 	}
@@ -262,7 +262,7 @@ func (l Link) roomAfter(ctx context.Context, r Promotion, topics []mirrorcall.To
 		hold = controller.ForcedHold
 	}
 	if len(topics) > 0 {
-		_, factors := replicas(ctx, doors, namesOf(topics))
+		_, factors := replicas(ctx, endpoints, namesOf(topics))
 		for _, t := range topics {
 			needed = min(needed+growthOf(t, hold)*int64(factors[t.Name]), 1<<60)
 		}
@@ -528,14 +528,14 @@ func (l Link) open(ctx context.Context, r Promotion, p *PromotionPlan) error {
 		if len(copying(promoted)) > 0 {
 			return "a broker has not heard of the promotion", nil
 		}
-		doors, err := ops.ListDoors(ctx, l.Conn)
+		endpoints, err := ops.ListAdminEndpoints(ctx, l.Conn)
 		if err != nil || len(promoted) == 0 {
 			return "", err
 		}
-		if waits := l.unaware(ctx, doors, namesOf(promoted)); waits != "" {
+		if waits := l.unaware(ctx, endpoints, namesOf(promoted)); waits != "" {
 			return waits, nil
 		}
-		all, _ = replicas(ctx, doors, namesOf(promoted))
+		all, _ = replicas(ctx, endpoints, namesOf(promoted))
 		return all.closed(promoted), nil
 	})
 	p.Open = err == nil && waits == ""

@@ -38,8 +38,8 @@ func (l Link) planRaising(ctx context.Context, topics []mirrorcall.Topic) ([]Mov
 		}
 		positions, _, _ = l.fetchPositions(ctx)
 	}
-	doors, _ := ops.ListDoors(ctx, l.Conn)
-	all, _ := replicas(ctx, doors, namesOf(topics))
+	endpoints, _ := ops.ListAdminEndpoints(ctx, l.Conn)
+	all, _ := replicas(ctx, endpoints, namesOf(topics))
 	return toStarts(positions, topics, all), nil
 }
 

@@ -305,11 +305,11 @@ func (p partitionAsked) end(ctx context.Context) (kafka.Offset, error) {
 	if err != nil {
 		return 0, err
 	}
-	doors, err := ops.ListDoors(ctx, p.link.Conn)
+	endpoints, err := ops.ListAdminEndpoints(ctx, p.link.Conn)
 	if err != nil {
 		return 0, err
 	}
-	all, _ := replicas(ctx, doors, topics)
+	all, _ := replicas(ctx, endpoints, topics)
 	here, told := all[at(topics[0], p.job.partition)]
 	there := stable.Of(topics[0], p.job.partition)
 	if !told || there == kafka.NoOffset {

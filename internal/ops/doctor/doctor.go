@@ -24,7 +24,7 @@ func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string)
 		}
 	}
 	facts := Gather(ctx, a.Client, &s.Cluster, m)
-	addWriters(ctx, s.Doors(), &facts)
+	addWriters(ctx, s.AdminEndpoints(), &facts)
 	if !s.Foreign {
 		addProducers(ctx, a, &facts, topics, s.HasDropEvidence())
 	}

@@ -13,14 +13,14 @@ import (
 )
 
 // addWriters adds the clients that have produced with acks=0 or acks=1 since the brokers started.
-func addWriters(ctx context.Context, doors []ops.Door, c *risk.Cluster) {
-	doors = slices.DeleteFunc(slices.Clone(doors), func(d ops.Door) bool {
+func addWriters(ctx context.Context, endpoints []ops.Door, c *risk.Cluster) {
+	endpoints = slices.DeleteFunc(slices.Clone(endpoints), func(d ops.Door) bool {
 		return slices.ContainsFunc(c.Members, func(m risk.Member) bool { return int32(m.ID) == d.Broker && (m.Down || m.OnlyController) })
 	})
 	topics := byName(c.Topics)
 	route := admin.WeakAcksRoute + admin.TopicsQuery(slices.Collect(maps.Keys(topics)))
 	var silent []string
-	ops.AskDoors(ctx, doors, route, func(d ops.Door, body []byte, why string) {
+	ops.AskDoors(ctx, endpoints, route, func(d ops.Door, body []byte, why string) {
 		var said admin.WeakAckStatus
 		if why == "" && json.Unmarshal(body, &said) != nil {
 			why = "it answers something else"

@@ -14,10 +14,10 @@ import (
 
 // LossLedger returns the loss ledger entries from the broker with the newest metadata. `name` is what error
 // messages call the cluster.
-func LossLedger(ctx context.Context, doors []ops.Door, name string) ([]admin.Incident, error) {
+func LossLedger(ctx context.Context, endpoints []ops.Door, name string) ([]admin.Incident, error) {
 	var newest *admin.LossLedger
 	var silent []string
-	ops.AskDoors(ctx, doors, admin.LossesRoute, func(d ops.Door, body []byte, why string) {
+	ops.AskDoors(ctx, endpoints, admin.LossesRoute, func(d ops.Door, body []byte, why string) {
 		var ledger admin.LossLedger
 		if why != "" && d.Older {
 			why = "it runs an older version, which has none"

@@ -58,11 +58,11 @@ func checkAttempts(status mirrorcall.Status, closed []mirrorcall.Topic) error {
 // leaders returns the leader's status for each partition of the topics, once all leaders know the topics' failback
 // phase. Otherwise `waits` names a partition whose leader does not know it yet.
 func (w Way) leaders(ctx context.Context, topics []mirrorcall.Topic) (list []admin.PartitionStatus, waits string, _ error) {
-	doors, err := ops.ListDoors(ctx, w.Link.Conn)
+	endpoints, err := ops.ListAdminEndpoints(ctx, w.Link.Conn)
 	if err != nil {
 		return nil, "", err
 	}
-	all, _ := ops.ReplicaStatuses(ctx, doors, namesOf(topics)) // a broker that does not reply counts as leading no partition
+	all, _ := ops.ReplicaStatuses(ctx, endpoints, namesOf(topics)) // a broker that does not reply counts as leading no partition
 	found := map[kafka.TopicPartition]admin.PartitionStatus{}
 	for _, replicas := range all {
 		for _, p := range replicas {

@@ -68,13 +68,13 @@ type RefusedNeed struct {
 }
 
 // Report fetches the ACL denials that each node has recorded and merges them into one report.
-func Report(ctx context.Context, m kadm.Metadata, doors []ops.Door) (AccessReport, error) {
+func Report(ctx context.Context, m kadm.Metadata, endpoints []ops.Door) (AccessReport, error) {
 	var all []admin.AccessStatus
 	unasked := map[int32]string{}
 	for _, b := range m.Brokers {
 		unasked[b.NodeID] = "it has no admin listener"
 	}
-	ops.AskDoors(ctx, doors, "/v1/access", func(d ops.Door, body []byte, why string) {
+	ops.AskDoors(ctx, endpoints, "/v1/access", func(d ops.Door, body []byte, why string) {
 		var s admin.AccessStatus
 		if why == "" && json.Unmarshal(body, &s) != nil {
 			why = "its admin listener answers something else"

@@ -136,15 +136,15 @@ func (f *Findings) survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, ch
 	if err != nil {
 		return nil, err
 	}
-	var doors []ops.Door
+	var endpoints []ops.Door
 	if !f.noReports {
-		doors = a.Doors(ctx, adm, m.Brokers)
+		endpoints = a.Doors(ctx, adm, m.Brokers)
 	}
 	coordinators := m.Topics[kafka.TransactionsTopic]
-	if len(doors) > 0 && errors.Is(coordinators.Err, kerr.UnknownTopicOrPartition) {
+	if len(endpoints) > 0 && errors.Is(coordinators.Err, kerr.UnknownTopicOrPartition) {
 		return f, nil // The cluster has never had a transaction, and a request about one would create __transaction_state.
 	}
-	reports := f.reports(ctx, doors)
+	reports := f.reports(ctx, endpoints)
 	var offline []int32
 	for _, p := range coordinators.Partitions.Sorted() {
 		if p.Leader < 0 {
@@ -213,9 +213,9 @@ func (f *Findings) described(ctx context.Context, adm *kadm.Client, ids []string
 
 // reports fetches the transaction report of each broker from its admin endpoint, and notes failures in f.Missing.
 // Only Holdfast brokers have such reports.
-func (f *Findings) reports(ctx context.Context, doors []ops.Door) []admin.TransactionStatus {
+func (f *Findings) reports(ctx context.Context, endpoints []ops.Door) []admin.TransactionStatus {
 	var list []admin.TransactionStatus
-	ops.AskDoors(ctx, doors, admin.TransactionsRoute, func(d ops.Door, body []byte, why string) {
+	ops.AskDoors(ctx, endpoints, admin.TransactionsRoute, func(d ops.Door, body []byte, why string) {
 		var s admin.TransactionStatus
 		if why == "" && json.Unmarshal(body, &s) != nil {
 			why = "its report cannot be read"

@@ -43,7 +43,7 @@ type Visitor struct {
 // LogIn authenticates an HTTP client. Any error that it returns carries an error code of package schema.
 type LogIn func(context.Context, Visitor) (schema.Caller, error)
 
-type door struct {
+type httpHandler struct {
 	s     *Service
 	logIn LogIn
 	// bodyBytes limits the memory of large request and response bodies that are being transferred, which slow
@@ -54,13 +54,13 @@ type door struct {
 
 // NewServer creates the HTTP server for the schema registry. Running requests are cancelled when ctx ends.
 func NewServer(ctx context.Context, s *Service, logIn LogIn, log *slog.Logger) *http.Server {
-	d := &door{s: s, logIn: logIn, moving: semaphore.NewWeighted(heldBytesMax)}
+	d := &httpHandler{s: s, logIn: logIn, moving: semaphore.NewWeighted(heldBytesMax)}
 	return &http.Server{Handler: d, ConnState: d.count, BaseContext: func(net.Listener) context.Context { return ctx },
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: bodyTimeout, WriteTimeout: 2 * bodyTimeout, IdleTimeout: idleTimeout,
 		MaxHeaderBytes: headerBytesMax, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug)}
 }
 
-func (d *door) count(c net.Conn, state http.ConnState) {
+func (d *httpHandler) count(c net.Conn, state http.ConnState) {
 	switch {
 	case state == http.StateClosed:
 		d.connections.Add(-1)
@@ -70,7 +70,7 @@ func (d *door) count(c net.Conn, state http.ConnState) {
 }
 
 // ServeHTTP implements http.Handler.
-func (d *door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (d *httpHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a := d.answer(r)
 	switch size := int64(len(a.Body)); {
 	case size <= requestBytes: // Small bodies are bounded by the connection limit.
@@ -93,7 +93,7 @@ func (d *door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(a.Body) // A write error only means that the client has disconnected.
 }
 
-func (d *door) answer(r *http.Request) schema.Answer {
+func (d *httpHandler) answer(r *http.Request) schema.Answer {
 	call := schema.Call{Method: r.Method, Target: r.URL.RequestURI(), TakesGUID: r.Header.Get("Confluent-Accept-Unknown-Properties") != ""}
 	if r.Method == http.MethodHead {
 		call.Method = http.MethodGet
@@ -115,7 +115,7 @@ func (d *door) answer(r *http.Request) schema.Answer {
 
 // read reads the request body. It reserves memory as the bytes arrive, because a client could announce a large
 // Content-Length without sending anything.
-func (d *door) read(r *http.Request) ([]byte, error) {
+func (d *httpHandler) read(r *http.Request) ([]byte, error) {
 	var body bytes.Buffer
 	var held int64
 	defer func() { d.moving.Release(held) }()

@@ -90,7 +90,7 @@ func consoleCost(ctx context.Context, f *field, s *system) (m measurement, err e
 		pause(ctx, f.o.rest/2)
 		return (own.busy() - before) / time.Since(began).Seconds()
 	}
-	atRest, users := watched(), &visitors{door: own.admin}
+	atRest, users := watched(), &visitors{addr: own.admin}
 	m.values = map[string]float64{}
 	var live []string
 	for _, p := range consolePages {
@@ -167,7 +167,7 @@ func (f *field) populate(ctx context.Context, s *system) error {
 // visitors simulates users of one broker's web console. Each user connects from a different loopback address, so
 // that users share no cache.
 type visitors struct {
-	door string
+	addr string
 	made int
 }
 
@@ -182,7 +182,7 @@ var refreshes = regexp.MustCompile(`data-every="([0-9]+)"`)
 
 // get fetches a console page, and returns the page's refresh interval, or 0 if the page does not refresh itself.
 func (v *visitors) get(ctx context.Context, user *http.Client, path string) (every time.Duration, err error) {
-	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+v.door+path, nil)
+	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+v.addr+path, nil)
 	if err != nil {
 		return 0, err
 	}
