@@ -108,7 +108,7 @@ type Node struct {
 	mirrors    *mirror.Service
 	restorer   *restorer.Service
 	archiver   *archiver.Service
-	signs      *bookkeeper.Keeper
+	signs      *bookkeeper.Store
 	schemas    schemaRegistry
 	api        *api.API
 	door       *api.Door

@@ -48,11 +48,11 @@ func (n *Node) fillTransactions(image *meta.Image, v *admin.View) {
 }
 
 // openTxnFilter decides whether an open transaction is included in a report.
-type keeper func(*verdict.Transactions, *verdict.OpenTransaction) bool
+type openTxnFilter func(*verdict.Transactions, *verdict.OpenTransaction) bool
 
 // transactionsIn combines the transaction coordinator's report with the open transactions of this broker's
 // partitions.
-func (n *Node) transactionsIn(r *txncoord.Report, now kafka.Timestamp, keeps keeper) *verdict.Transactions {
+func (n *Node) transactionsIn(r *txncoord.Report, now kafka.Timestamp, keeps openTxnFilter) *verdict.Transactions {
 	t := &verdict.Transactions{MaxTimeoutMs: n.broker.Settings().Transactions.MaxTimeout.Milliseconds(),
 		Unloaded: r.Unloaded, Full: r.Full, Fill: r.Fill, IDs: r.IDs}
 	for i := range r.Unfinished {
@@ -79,7 +79,7 @@ func unfinished(u *txncoord.Unfinished, now kafka.Timestamp) verdict.Transaction
 	return t
 }
 
-func addOfPartition(t *verdict.Transactions, p *partition.Partition, now kafka.Timestamp, inspector *txncoord.Inspector, keeps keeper) {
+func addOfPartition(t *verdict.Transactions, p *partition.Partition, now kafka.Timestamp, inspector *txncoord.Inspector, keeps openTxnFilter) {
 	topic, index, of := p.Topic(), p.ID().Partition, p.Transactions()
 	if topic == kafka.TransactionsTopic && p.Offsets().Leading && p.Admits() != kafka.ErrNone {
 		t.Unwritable = append(t.Unwritable, index)

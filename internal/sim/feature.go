@@ -131,7 +131,7 @@ func shapeCompaction(_ *World, p *plan) { p.compacted = true }
 func shapeOperator(w *World, p *plan) {
 	p.actions = usualActions
 	if w.chance(3) {
-		p.keeper = kafka.BrokerID(1 + w.r.IntN(3))
+		p.unlimitedBroker = kafka.BrokerID(1 + w.r.IntN(3))
 	} else if w.chance(2) {
 		p.actions = append(slices.Clip(p.actions), flippedLimit)
 	}

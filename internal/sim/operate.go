@@ -28,7 +28,7 @@ func (w *World) drawLimit() []controller.Setting {
 	if w.plan.hasTrials() { // Retention is disabled, because one trial waits for a log to grow.
 		return []controller.Setting{{Key: "retention.ms", Value: new("-1")}, {Key: "retention.bytes", Value: new("-1")}}
 	}
-	if w.plan.keeper != 0 {
+	if w.plan.unlimitedBroker != 0 {
 		return nil
 	}
 	limits := [][]controller.Setting{{{Key: "retention.ms", Value: new("2000")}}, {{Key: "retention.bytes", Value: new("16000")}}}
@@ -144,7 +144,7 @@ func (w *World) changeFile() {
 		return
 	}
 	n.nextFile = w.drawFile(n.limit)
-	if w.chance(2) && w.plan.keeper == 0 {
+	if w.chance(2) && w.plan.unlimitedBroker == 0 {
 		for _, m := range w.nodes {
 			m.nextFile = n.nextFile
 		}

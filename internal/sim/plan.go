@@ -29,7 +29,7 @@ type plan struct {
 	// actions lists what the simulated operator may do. It is empty if there is no operator.
 	actions []string
 	// unlimitedBroker is the only broker whose file sets unlimited retention (see raise.go), or 0.
-	keeper kafka.BrokerID
+	unlimitedBroker kafka.BrokerID
 	// trials lists the long-lasting faults to run. If it is empty, progress is not checked.
 	trials                  []string
 	producers, batchRecords int

@@ -169,7 +169,7 @@ var plants = map[string]plant{
 	"free-unrevoked": {text: "a partition is given to a member before its owner has given it up", shows: "TWO OWNERS",
 		with: []string{consumerGroup}, freeUnrevoked: true},
 	"raise-lowers": {text: "a higher limit in one file lowers a stored default that keeps more", shows: "GONE",
-		with: []string{operating, inRacks}, shape: both(only(raisedLimit), func(p *plan) { p.keeper = 1 }), decide: lowerOnAnyChange},
+		with: []string{operating, inRacks}, shape: both(only(raisedLimit), func(p *plan) { p.unlimitedBroker = 1 }), decide: lowerOnAnyChange},
 	"keep-segments": {text: "a follower keeps the segments below its log start", shows: "KEPT",
 		with: []string{operating}, keepSegments: true},
 	"keep-leftovers": {text: "a broker keeps the replicas that were moved away while it was down", shows: "KEPT",

@@ -101,5 +101,5 @@ func (r halfReserve) Wanted() int64 { return r.Room.Wanted() / 2 }
 
 // frequentExpiry sets the write load so that nearly every retention pass finds an expired segment.
 func muchDue(p *plan) {
-	p.keeper, p.partitions, p.producers, p.batchRecords, p.writeEvery = 0, 2, 2, 30, 100*time.Millisecond
+	p.unlimitedBroker, p.partitions, p.producers, p.batchRecords, p.writeEvery = 0, 2, 2, 30, 100*time.Millisecond
 }

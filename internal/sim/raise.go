@@ -23,7 +23,7 @@ const (
 // firstLimit returns log.retention.ms for the broker's first configuration file, or 0 if the value is random like
 // any other setting.
 func (p *plan) firstLimit(id kafka.BrokerID) int {
-	switch p.keeper {
+	switch p.unlimitedBroker {
 	case 0:
 		return 0
 	case id:

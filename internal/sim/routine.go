@@ -128,8 +128,8 @@ func (w *World) routine() {
 	// An internal topic can be on every broker if a configuration file raised its replication factor.
 	needsAll := func(p meta.Partition) bool { return len(p.Target()) == len(w.nodes) }
 	if len(w.nodes) > 3 && !slices.ContainsFunc(partitionsOf(w.check.newest), needsAll) {
-		w.removeBroker(cmp.Or(w.node(w.plan.keeper), w.someNode()))
-		if w.plan.keeper != 0 {
+		w.removeBroker(cmp.Or(w.node(w.plan.unlimitedBroker), w.someNode()))
+		if w.plan.unlimitedBroker != 0 {
 			raiseLimit(w)
 			w.goOn(sessionTimeout + 2*expireEvery)
 		}

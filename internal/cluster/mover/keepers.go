@@ -16,9 +16,9 @@ import (
 
 // ReaddReplicasCommand returns the CLI command that adds replicas of a partition on the brokers `holders`, which
 // still have the files of removed replicas.
-func MoveBack(t *meta.Topic, index kafka.PartitionIndex, keepers ...kafka.BrokerID) shell.Command {
+func MoveBack(t *meta.Topic, index kafka.PartitionIndex, holders ...kafka.BrokerID) shell.Command {
 	var ids []string
-	for _, id := range slices.Concat(t.Partitions[index].Replicas, keepers) {
+	for _, id := range slices.Concat(t.Partitions[index].Replicas, holders) {
 		ids = append(ids, fmt.Sprint(id))
 	}
 	return shell.Holdfast("topic move", t.Name).With("-p", index).With("--to", strings.Join(ids, ","))
@@ -34,15 +34,15 @@ func (m *Mover) GiveUpRefusal(ctx context.Context, id kafka.TopicIDPartition) st
 		return ""
 	}
 	disks := m.disks(ctx, image, false)
-	keepers := slices.DeleteFunc(slices.Sorted(maps.Keys(disks)), func(b kafka.BrokerID) bool {
+	holders := slices.DeleteFunc(slices.Sorted(maps.Keys(disks)), func(b kafka.BrokerID) bool {
 		return state.HasReplica(b) || !slices.Contains(disks[b].RetainedReplicas, id)
 	})
-	if len(keepers) == 0 {
+	if len(holders) == 0 {
 		return cmp.Or(oldCopyOf(id, state, disks), silenceOf(image, state, disks))
 	}
 	return fmt.Sprintf("nothing was changed: the brokers %v keep the files of removed replicas, which may have the records. "+
-		"Bring them back with `%s`, without --wait, and run `holdfast topic recover` again", keepers,
-		MoveBack(image.TopicByID(id.TopicID), id.Partition, keepers...))
+		"Bring them back with `%s`, without --wait, and run `holdfast topic recover` again", holders,
+		MoveBack(image.TopicByID(id.TopicID), id.Partition, holders...))
 }
 
 // oldCopyRefusal returns a refusal message if a broker has set aside an old copy of the partition, which an

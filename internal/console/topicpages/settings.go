@@ -21,7 +21,7 @@ const showAll = "all"
 
 // importantSettings lists the topic settings that determine durability and retention. They are shown even when they
 // have their default values.
-var keepers = []string{"acks.policy", "cleanup.policy", "durability", "min.insync.replicas", "retention.bytes", "retention.ms"}
+var importantSettings = []string{"acks.policy", "cleanup.policy", "durability", "min.insync.replicas", "retention.bytes", "retention.ms"}
 
 // setting is one configuration entry of a topic or a broker.
 type setting struct {
@@ -110,7 +110,7 @@ type settingsPage struct {
 func newSettingsPage(r *console.Request, all []setting) (page settingsPage) {
 	all = slices.DeleteFunc(all, func(s setting) bool { return !r.Matches(s.Key) })
 	chosen := slices.DeleteFunc(slices.Clone(all), func(s setting) bool {
-		return r.FormValue("q") == "" && s.source == kmsg.ConfigSourceDefaultConfig && !slices.Contains(keepers, s.Key)
+		return r.FormValue("q") == "" && s.source == kmsg.ConfigSourceDefaultConfig && !slices.Contains(importantSettings, s.Key)
 	})
 	page.Segments = []segment{newSegment(r, "Set or important", "", len(chosen)), newSegment(r, "All", showAll, len(all))}
 	if r.FormValue("show") == showAll {

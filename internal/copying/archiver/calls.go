@@ -137,7 +137,7 @@ func (s *Service) askPoint(after kafka.Timestamp) (a archivecall.Answer, _ error
 	if a.After = after; after == 0 || after > s.stamp() {
 		a.After = s.stamp()
 	}
-	a.Point = s.keeper.ask(a.After)
+	a.Point = s.scheduler.ask(a.After)
 	return a, nil
 }
 

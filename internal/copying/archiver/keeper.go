@@ -19,7 +19,7 @@ import (
 
 // pointScheduler creates restore points on the active controller. It never deletes anything, so that no restore
 // point has to wait for a deletion.
-type keeper struct {
+type pointScheduler struct {
 	s    *Service
 	kick chan struct{}
 
@@ -36,15 +36,17 @@ type keeper struct {
 	pointTrouble *objects.Error
 }
 
-func newKeeper(s *Service) *keeper { return &keeper{s: s, kick: make(chan struct{}, 1)} }
+func newPointScheduler(s *Service) *pointScheduler {
+	return &pointScheduler{s: s, kick: make(chan struct{}, 1)}
+}
 
-func (k *keeper) note(change func()) {
+func (k *pointScheduler) note(change func()) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	change()
 }
 
-func (k *keeper) watched() archivecall.Watch {
+func (k *pointScheduler) watched() archivecall.Watch {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	w := k.watch
@@ -57,7 +59,7 @@ func (k *keeper) watched() archivecall.Watch {
 
 // request returns the newest restore point if it began after the time `after`. Otherwise it asks the scheduler to
 // create a new point, and returns nil.
-func (k *keeper) ask(after kafka.Timestamp) *catalog.Head {
+func (k *pointScheduler) ask(after kafka.Timestamp) *catalog.Head {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if newest := k.watch.Newest; newest != nil && newest.Began > after {
@@ -68,7 +70,7 @@ func (k *keeper) ask(after kafka.Timestamp) *catalog.Head {
 	return nil
 }
 
-func (k *keeper) look(ctx context.Context) {
+func (k *pointScheduler) look(ctx context.Context) {
 	image := k.s.o.Quorum.Image()
 	claim := k.s.controllerClaim(image)
 	if claim != k.claim {
@@ -108,7 +110,7 @@ func newestStored(image *meta.Image) *meta.Point {
 
 // makeIfDue creates a restore point if one is due. Otherwise it loads the newest point for the status, unless that
 // point is already loaded.
-func (k *keeper) goOn(ctx context.Context, image *meta.Image) {
+func (k *pointScheduler) goOn(ctx context.Context, image *meta.Image) {
 	newest, now := newestStored(image), k.s.stamp()
 	k.mu.Lock()
 	wanted, known := k.wanted, k.watch.Newest
@@ -132,7 +134,7 @@ func (k *keeper) goOn(ctx context.Context, image *meta.Image) {
 	k.show(ctx, point, err)
 }
 
-func (k *keeper) show(ctx context.Context, point *catalog.Point, err error) {
+func (k *pointScheduler) show(ctx context.Context, point *catalog.Point, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	why := objects.ErrorOf(err)

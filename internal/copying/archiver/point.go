@@ -37,7 +37,7 @@ const (
 
 // pointBuilder holds the state of a restore point while the controller creates it.
 type making struct {
-	k      *keeper
+	k      *pointScheduler
 	s      *Service
 	number int64
 	// open holds the partitions that the restore point still waits for. settled holds the partitions that are
@@ -59,7 +59,7 @@ type judged struct {
 
 var errDeposed = refuse("broker is no longer the active controller")
 
-func (k *keeper) makePoint(ctx context.Context, a archive.Archive) (*catalog.Point, error) {
+func (k *pointScheduler) makePoint(ctx context.Context, a archive.Archive) (*catalog.Point, error) {
 	k.note(func() { k.began = k.s.now() })
 	point := &catalog.Point{Head: catalog.Head{Began: k.s.stamp()}}
 	roll, first, err := k.s.judgedRoll(ctx, k.claim)

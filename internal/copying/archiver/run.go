@@ -46,7 +46,7 @@ func (s *Service) Run(ctx context.Context) {
 	every(s.checkers.ofOld.look, s.checkers.readBackEnded)
 	every(s.expirer.look, nil)
 	every(s.emptier.look, nil)
-	every(s.keeper.look, s.keeper.kick)
+	every(s.scheduler.look, s.scheduler.kick)
 }
 
 // run scans for due uploads periodically and when signalled. It always pauses between scans, because every accepted

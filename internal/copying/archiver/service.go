@@ -56,25 +56,25 @@ type Options struct {
 
 // Service runs one broker's share of the cluster's backups. It is safe for concurrent use.
 type Service struct {
-	o        Options
-	reach    *reach
-	readings *readings
-	uploader *uploader
-	sweeper  *sweeper
-	tidier   *tidier
-	keeper   *keeper
-	checkers *checkers
-	reader   *reader
-	expirer  *expirer
-	emptier  *emptier
-	deleted  atomic.Int64
+	o         Options
+	reach     *reach
+	readings  *readings
+	uploader  *uploader
+	sweeper   *sweeper
+	tidier    *tidier
+	scheduler *pointScheduler
+	checkers  *checkers
+	reader    *reader
+	expirer   *expirer
+	emptier   *emptier
+	deleted   atomic.Int64
 }
 
 // New returns a Service, which does no background work until Run is called.
 func New(o Options) *Service {
 	s := &Service{o: o}
 	s.readings = &readings{s: s, parked: map[uint64]*reading{}}
-	s.reach, s.uploader, s.sweeper, s.keeper = &reach{s: s}, newUploader(s), newSweeper(s), newKeeper(s)
+	s.reach, s.uploader, s.sweeper, s.scheduler = &reach{s: s}, newUploader(s), newSweeper(s), newPointScheduler(s)
 	s.tidier, s.expirer, s.emptier = newTidier(s), newExpirer(s), newEmptier(s)
 	s.checkers, s.reader = newCheckers(s), &reader{s: s}
 	return s

@@ -82,7 +82,7 @@ func (s *Service) watch() (archivecall.Watch, error) {
 	if !s.isController() {
 		return archivecall.Watch{}, s.notController()
 	}
-	w := s.keeper.watched()
+	w := s.scheduler.watched()
 	s.checkers.ofNew.fillStatus(&w)
 	s.checkers.ofOld.fillStatus(&w)
 	w.Stalled = s.o.Restorer.Stalled()

@@ -32,7 +32,7 @@ func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submi
 			a.Work = c.work()
 		}
 	case mirrorcall.TellWatch:
-		if k := s.keeper(call.Link); k != nil {
+		if k := s.controllerOf(call.Link); k != nil {
 			a.Watch = k.watched()
 		} else {
 			err = s.notKeeping()

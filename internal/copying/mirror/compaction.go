@@ -33,7 +33,7 @@ func (c *copier) confirmPolicies() {
 
 // followOnly follows the source's topics for a link that is not a standby. It records the round in the metadata
 // only if the link has a compacted mirror, because only compaction needs the round's start time.
-func (k *keeper) followOnly(ctx context.Context, from Source, l meta.Link) ([]mirrorcall.Note, error) {
+func (k *linkController) followOnly(ctx context.Context, from Source, l meta.Link) ([]mirrorcall.Note, error) {
 	began := k.s.o.Broker.Confirmer().Stamp()
 	f, err := k.follow(ctx, from, l)
 	if err != nil || !slices.ContainsFunc(mirrorsOf(k.s.o.Quorum.Image(), l.Name), isCompacted) {

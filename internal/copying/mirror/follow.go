@@ -90,7 +90,7 @@ type followed struct {
 
 // follow updates the link's mirrors with the partitions and settings of their source topics. For a standby, it also
 // creates mirrors of new topics that match the pattern. Finally it checks the source of promoted topics.
-func (k *keeper) follow(ctx context.Context, from Source, l meta.Link) (f followed, err error) {
+func (k *linkController) follow(ctx context.Context, from Source, l meta.Link) (f followed, err error) {
 	matches := func(string, source.Topic) bool { return false }
 	if l.Pattern != "" {
 		pattern, err := mirrorcall.ParsePattern(l.Pattern)
@@ -138,7 +138,7 @@ func (k *keeper) follow(ctx context.Context, from Source, l meta.Link) (f follow
 // describeUnlisted requests, by name, the mirrored topics that the snapshot lacks, and adds them to the snapshot.
 // The source omits a topic from its list if the link's user may not see it, but returns an authorization error when
 // the topic is named. So only a request by name proves that a topic is missing.
-func (k *keeper) askByName(ctx context.Context, from Source, v survey, mirrors []*meta.Topic) error {
+func (k *linkController) askByName(ctx context.Context, from Source, v survey, mirrors []*meta.Topic) error {
 	var names []string
 	for _, t := range mirrors {
 		if _, isListed := v.Topics[t.Name]; !isListed {
@@ -168,7 +168,7 @@ func topicNote(name string, why *source.Error) mirrorcall.Note {
 
 // create creates mirrors of the source topics that match a standby's pattern, and returns a note for each topic
 // that cannot be mirrored.
-func (k *keeper) create(ctx context.Context, l meta.Link, v survey,
+func (k *linkController) create(ctx context.Context, l meta.Link, v survey,
 	matches func(string, source.Topic) bool) (listed []mirrorcall.Note, _ error) {
 	image := k.s.o.Quorum.Image()
 	command := controller.CreateMirrors{Link: l.Name, Source: v.ID, Pattern: l.Pattern, Replicas: controller.Default}
@@ -239,7 +239,7 @@ func resultOf(t controller.TopicResult, existed bool) mirrorcall.Result {
 // alter applies the source's partition counts and settings to the link's mirrors. It returns notes for the mirrors
 // whose source topics are gone or cannot be followed. `surveyed` is the metadata image from which the snapshot's
 // topics were chosen.
-func (k *keeper) alter(ctx context.Context, l meta.Link, v survey, surveyed *meta.Image) (listed []mirrorcall.Note, _ error) {
+func (k *linkController) alter(ctx context.Context, l meta.Link, v survey, surveyed *meta.Image) (listed []mirrorcall.Note, _ error) {
 	image := k.s.o.Quorum.Image()
 	var changed []controller.FollowedTopic
 	var progress map[kafka.TopicIDPartition]mirrorcall.Progress

@@ -57,7 +57,7 @@ func (s *Service) newSettling(ctx context.Context, from Source, link string, sub
 // followSettings copies group settings as the last part of a standby's sync round, and returns notes for the
 // settings that could not be copied. `all` holds the source's groups, and `copied` names the groups whose committed
 // offsets the round has copied.
-func (k *keeper) followSettings(ctx context.Context, from Source, all []source.Group, copied []string) (notes []mirrorcall.Note) {
+func (k *linkController) followSettings(ctx context.Context, from Source, all []source.Group, copied []string) (notes []mirrorcall.Note) {
 	ctx, cancel := k.s.within(ctx)
 	defer cancel()
 	x := k.s.newSettling(ctx, from, k.name, k.s.submit, all)

@@ -31,7 +31,7 @@ const (
 
 // linkController does the active controller's work for one link: it follows the source's topics and runs a
 // standby's sync rounds. Its state is in memory only, and may be lost at any time.
-type keeper struct {
+type linkController struct {
 	s       *Service
 	name    string
 	stop    context.CancelFunc
@@ -51,13 +51,13 @@ type keeper struct {
 	watchedAt time.Time
 }
 
-func newKeeper(s *Service, name string) *keeper {
-	return &keeper{s: s, name: name, changed: make(chan struct{}, 1), schemas: newSchemaCopier(s, name)}
+func newLinkController(s *Service, name string) *linkController {
+	return &linkController{s: s, name: name, changed: make(chan struct{}, 1), schemas: newSchemaCopier(s, name)}
 }
 
 // updatePattern wakes the polling goroutine if the link's topic pattern has changed, so that the new pattern takes
 // effect at once.
-func (k *keeper) see(l *meta.Link) {
+func (k *linkController) see(l *meta.Link) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.pattern != l.Pattern {
@@ -66,13 +66,13 @@ func (k *keeper) see(l *meta.Link) {
 	}
 }
 
-func (k *keeper) note(change func(*mirrorcall.Watch)) {
+func (k *linkController) note(change func(*mirrorcall.Watch)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	change(&k.watch)
 }
 
-func (k *keeper) watched() mirrorcall.Watch {
+func (k *linkController) watched() mirrorcall.Watch {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	w := k.watch
@@ -95,7 +95,7 @@ func (k *keeper) watched() mirrorcall.Watch {
 // recordWidestLag remembers the largest replication lag (RPO) that a finished sync round has caught up with,
 // because only after the catch-up can an operator verify what the lag may have cost. It applies only at feature
 // levels that store no loss ranges.
-func (k *keeper) noteClosed(window time.Duration) {
+func (k *linkController) noteClosed(window time.Duration) {
 	if !storesRanges(k.s.o.Quorum.Image()) && window >= k.watched().Widest {
 		k.note(func(w *mirrorcall.Watch) { w.Widest, k.widestAt = window, k.s.o.Clock.Now() })
 	}
@@ -107,7 +107,7 @@ func firstNotes(list []mirrorcall.Note) []mirrorcall.Note {
 
 // poll follows the source once, with a full sync round if the link is a standby, and returns how long to wait
 // before the next poll.
-func (k *keeper) look(ctx context.Context) time.Duration {
+func (k *linkController) look(ctx context.Context) time.Duration {
 	began, l := k.s.o.Clock.Now(), k.s.o.Quorum.Image().Link(k.name)
 	from, err := k.s.source(k.name)
 	var listed []mirrorcall.Note
@@ -133,7 +133,7 @@ func (k *keeper) look(ctx context.Context) time.Duration {
 
 // round runs one sync round of a standby, which copies the committed offsets of the source's groups. It returns
 // notes on the topics, partitions and groups that the round left out.
-func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []mirrorcall.Note, err error) {
+func (k *linkController) round(ctx context.Context, from Source, l meta.Link) (listed []mirrorcall.Note, err error) {
 	began := k.s.o.Broker.Confirmer().Stamp()
 	var r rounds.Round
 	var seen *meta.Image
@@ -186,7 +186,7 @@ func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []
 
 // followTopics runs the FollowTopics step of a sync round. It stores the topics that cannot be followed
 // immediately, so that a topic name conflict is visible even while the initial copy takes hours.
-func (k *keeper) followTopics(ctx context.Context, from Source, l meta.Link, r *rounds.Round) (*meta.Image, []mirrorcall.Note, error) {
+func (k *linkController) followTopics(ctx context.Context, from Source, l meta.Link, r *rounds.Round) (*meta.Image, []mirrorcall.Note, error) {
 	f, err := k.follow(ctx, from, l)
 	if err != nil {
 		return nil, nil, err
@@ -196,7 +196,7 @@ func (k *keeper) followTopics(ctx context.Context, from Source, l meta.Link, r *
 	return f.image, f.listed, k.storeOmitted(ctx, l, distinct(slices.Concat(f.listed, returned(f.image, l, f.topics))))
 }
 
-func (k *keeper) readOffsets(ctx context.Context, from Source, r *rounds.Round) error {
+func (k *linkController) readOffsets(ctx context.Context, from Source, r *rounds.Round) error {
 	ctx, cancel := k.s.within(ctx)
 	defer cancel()
 	r.Begin(k.s.o.Clock.Now())
@@ -205,7 +205,7 @@ func (k *keeper) readOffsets(ctx context.Context, from Source, r *rounds.Round) 
 	return err
 }
 
-func (k *keeper) readOffsetsAgain(ctx context.Context, from Source, r *rounds.Round) error {
+func (k *linkController) readOffsetsAgain(ctx context.Context, from Source, r *rounds.Round) error {
 	if !r.WasInterrupted() {
 		return nil
 	}
@@ -218,7 +218,7 @@ func (k *keeper) readOffsetsAgain(ctx context.Context, from Source, r *rounds.Ro
 
 // readEnds reads the source's high watermarks by topic name. The local leaders verify the topic ids, using a fetch
 // response that is newer than these high watermarks.
-func (k *keeper) readEnds(ctx context.Context, from Source, r *rounds.Round) error {
+func (k *linkController) readEnds(ctx context.Context, from Source, r *rounds.Round) error {
 	ctx, cancel := k.s.within(ctx)
 	defer cancel()
 	counts := map[string]int{}
@@ -232,7 +232,7 @@ func (k *keeper) readEnds(ctx context.Context, from Source, r *rounds.Round) err
 
 // await waits for `pause`, then requests the progress of the local leaders once and passes it to the round. It
 // fails the round if the link or its topics have changed in this cluster.
-func (k *keeper) await(ctx context.Context, r *rounds.Round, l meta.Link, pause time.Duration) error {
+func (k *linkController) await(ctx context.Context, r *rounds.Round, l meta.Link, pause time.Duration) error {
 	if !clock.Wait(ctx, k.s.o.Clock, pause, nil) {
 		return ctx.Err()
 	}
@@ -250,7 +250,7 @@ func (k *keeper) await(ctx context.Context, r *rounds.Round, l meta.Link, pause 
 
 // commit copies the group offsets that differ locally, even if that lowers them. It returns the names of the copied
 // groups, and a note for each group that failed.
-func (k *keeper) commit(ctx context.Context, groups []source.Group) (copied []string, listed []mirrorcall.Note) {
+func (k *linkController) commit(ctx context.Context, groups []source.Group) (copied []string, listed []mirrorcall.Note) {
 	now := k.s.o.Clock.Now()
 	call := mirrorcall.Call{Kind: mirrorcall.CopyGroups, Link: k.name, Renew: now.Sub(k.renewedAt) >= renewEvery}
 	if call.Renew {

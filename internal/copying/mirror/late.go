@@ -32,7 +32,7 @@ func (p *promoted) mayBeLate() bool { return isWatched(p.topic) && p.now != noEn
 
 // storeLate stores the results of the searches for late records (written at the source after the promotion) in the
 // metadata, and returns the late offset ranges.
-func (k *keeper) storeLate(ctx context.Context, all []*promoted) (late []mirrorcall.Late, _ error) {
+func (k *linkController) storeLate(ctx context.Context, all []*promoted) (late []mirrorcall.Late, _ error) {
 	var ranges, rewound []controller.PartitionRange
 	for _, p := range all {
 		if from := p.lateFrom(); from != kafka.NoOffset && from < p.now.offset {
@@ -48,7 +48,7 @@ func (k *keeper) storeLate(ctx context.Context, all []*promoted) (late []mirrorc
 	return late, k.s.storeRanges(ctx, ranges)
 }
 
-func (k *keeper) storeRewound(ctx context.Context, ranges []controller.PartitionRange) error {
+func (k *linkController) storeRewound(ctx context.Context, ranges []controller.PartitionRange) error {
 	for some := range slices.Chunk(ranges, controller.RangesAtOnce) {
 		if _, err := k.s.submit(ctx, controller.SettleRanges{Ranges: some, State: meta.RangeRewound}); err != nil {
 			return err
@@ -182,7 +182,7 @@ func (p *promoted) beginSearch() {
 	p.late = lateSearch{compared: p.now, search: convert.NewParting(lower(top, p.now.offset)), isSentinelDue: true}
 }
 
-func (k *keeper) searchOn(ctx context.Context, p *promoted) error {
+func (k *linkController) searchOn(ctx context.Context, p *promoted) error {
 	call := mirrorcall.Call{Kind: mirrorcall.Compare, Link: k.name, Topics: []string{p.topic.Name}, Partition: p.id.Partition}
 	call.From, call.To = p.late.search.Next()
 	a := k.s.Answer(ctx, call, k.s.submit)
@@ -204,7 +204,7 @@ func (p *promoted) ranges() meta.LossRanges {
 // checkSentinel verifies that the source still has the stored sentinel record, and stores any loss that this
 // reveals. It then makes the source's last record the new sentinel. The new sentinel is read first, because a
 // record read afterwards could belong to a log that was rewritten in between.
-func (k *keeper) checkSentinel(ctx context.Context, from Source, p *promoted) error {
+func (k *linkController) checkSentinel(ctx context.Context, from Source, p *promoted) error {
 	o, stored := k.originalOf(from, p), p.ranges().Sentinel
 	if !storesRanges(k.s.o.Quorum.Image()) {
 		p.late.isSentinelDue = false
@@ -272,7 +272,7 @@ func (p *promoted) unproven(sentinelVerdict returns.Verdict) convert.Span {
 }
 
 // storeUnproven stores the span as an uncertain range in the metadata, if the source has a record in the span.
-func (k *keeper) storeUnproven(ctx context.Context, o original, id kafka.TopicIDPartition, span convert.Span) error {
+func (k *linkController) storeUnproven(ctx context.Context, o original, id kafka.TopicIDPartition, span convert.Span) error {
 	last, start, err := o.lastRecord(ctx, span.From, span.To)
 	if err != nil || last.End == 0 {
 		return err

@@ -57,7 +57,7 @@ var noEnd = sourceEnd{offset: kafka.NoOffset}
 
 // watchPromoted checks the source of promoted topics for records that only the source has, and for records of a
 // failback that the source has lost.
-func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link) error {
+func (k *linkController) watchPromoted(ctx context.Context, from Source, l meta.Link) error {
 	began := k.s.o.Clock.Now()
 	all, err := k.promotedAt(ctx, from, l)
 	if err != nil {
@@ -76,7 +76,7 @@ func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link) er
 }
 
 // promotedAt returns the link's promoted partitions, updated with their current state at the source.
-func (k *keeper) promotedAt(ctx context.Context, from Source, l meta.Link) (all []*promoted, _ error) {
+func (k *linkController) promotedAt(ctx context.Context, from Source, l meta.Link) (all []*promoted, _ error) {
 	topics := slices.DeleteFunc(slices.Collect(k.s.o.Quorum.Image().TopicsOf(l.Name)), func(t *meta.Topic) bool {
 		return t.Mirror.IsCopying() || t.Deleted != nil
 	})
@@ -100,7 +100,7 @@ func (k *keeper) promotedAt(ctx context.Context, from Source, l meta.Link) (all 
 
 // endsOf returns the source's metadata and high watermarks for the topics. It requests the topics by name, because
 // only then does the source distinguish a missing topic from one that the link's user may not see.
-func (k *keeper) endsOf(ctx context.Context, from Source, topics []*meta.Topic) (source.Cluster, source.Offsets, error) {
+func (k *linkController) endsOf(ctx context.Context, from Source, topics []*meta.Topic) (source.Cluster, source.Offsets, error) {
 	if len(topics) == 0 {
 		return source.Cluster{}, nil, nil
 	}
@@ -148,7 +148,7 @@ func (p *promoted) see(t *meta.Topic, there source.Topic, absent *source.Error, 
 
 // compareAll continues comparing promoted partitions with the source, starting with the partition that was tried
 // least recently. It returns the partitions whose comparison is unfinished.
-func (k *keeper) compareAll(ctx context.Context, from Source, all []*promoted) []*promoted {
+func (k *linkController) compareAll(ctx context.Context, from Source, all []*promoted) []*promoted {
 	for _, p := range all {
 		if !k.s.o.Faults.Plants(k.s.o.Faults.TrustsOldSite) {
 			p.beginSearch()
@@ -169,7 +169,7 @@ func (p *promoted) isCompared() bool { return p.isJudged() && p.late.isDone() }
 
 // compareStep runs one step of a partition's comparison with the source. The check of failed-back records comes
 // first, because losing them changes the offset from which records count as late.
-func (k *keeper) compareOn(ctx context.Context, from Source, p *promoted) *source.Error {
+func (k *linkController) compareOn(ctx context.Context, from Source, p *promoted) *source.Error {
 	ctx, cancel := k.s.within(ctx)
 	defer cancel()
 	var err error

@@ -89,7 +89,7 @@ func keptFrom(t *meta.Topic, index kafka.PartitionIndex) (_ kafka.Offset, keeps 
 // noteTombstones stores loss ranges for the compacted mirrors that lagged for longer than delete.retention.ms,
 // because the source may have removed tombstones that were never copied. It must run before a round ends, which
 // resets the measured lag.
-func (k *keeper) noteTombstones(ctx context.Context, from Source, l meta.Link) error {
+func (k *linkController) noteTombstones(ctx context.Context, from Source, l meta.Link) error {
 	image, now := k.s.o.Quorum.Image(), k.s.o.Broker.Confirmer().Stamp()
 	exposed := slices.DeleteFunc(mirrorsOf(image, l.Name), func(t *meta.Topic) bool {
 		since := max(l.RoundAt, t.Mirror.Since)
@@ -115,7 +115,7 @@ func (k *keeper) noteTombstones(ctx context.Context, from Source, l meta.Link) e
 // storeTombstones stores, for each partition of the exposed topics, a range in which tombstones may have been
 // missed. It fails if neither the source nor a local leader reports a partition's end offset. The round then does
 // not end, and the next round tries again.
-func (k *keeper) storeTombstones(ctx context.Context, from Source, l meta.Link, exposed []*meta.Topic) error {
+func (k *linkController) storeTombstones(ctx context.Context, from Source, l meta.Link, exposed []*meta.Topic) error {
 	counts := map[string]int{}
 	for _, t := range exposed {
 		counts[t.Name] = len(t.Partitions)

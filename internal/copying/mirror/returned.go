@@ -51,7 +51,7 @@ func (p *promoted) isVerdictOld(now time.Time) bool {
 	return isAny && now.Sub(p.back.at) >= judgeEvery
 }
 
-func (k *keeper) judgeReturned(ctx context.Context, from Source, p *promoted) (err error) {
+func (k *linkController) judgeReturned(ctx context.Context, from Source, p *promoted) (err error) {
 	o, j := k.originalOf(from, p), judgement{verdict: returns.Lost, at: k.s.o.Clock.Now()}
 	j.of, _ = p.evidence()
 	p.back = judgement{}
@@ -78,7 +78,7 @@ func (k *keeper) judgeReturned(ctx context.Context, from Source, p *promoted) (e
 // updateFailbackSentinel maintains a sentinel record, which proves that the source's log is unchanged, once the
 // source has removed the last failed-back record. If that record or the sentinel disappeared during an
 // interruption, the source may have lost the failed-back records first, so their offsets are stored as uncertain.
-func (k *keeper) vouchForReturned(ctx context.Context, o original, p *promoted, j judgement) error {
+func (k *linkController) vouchForReturned(ctx context.Context, o original, p *promoted, j judgement) error {
 	e, w := j.of.stored, p.topic.LossRangesOf(p.id.Partition).Sentinel
 	first, deleted := max(0, p.topic.Mirror.End(p.id.Partition)), meta.SentinelRecord{End: e.There}
 	switch {
@@ -114,7 +114,7 @@ func (k *keeper) vouchForReturned(ctx context.Context, o original, p *promoted, 
 // storeVerdict stores in the metadata whether the source has lost the failed-back records. After a loss, the late
 // records at higher offsets count as new again, because the source may also have lost the records that were saved
 // from those offsets.
-func (k *keeper) storeVerdict(ctx context.Context, p *promoted, j judgement) error {
+func (k *linkController) storeVerdict(ctx context.Context, p *promoted, j judgement) error {
 	isLost := j.verdict == returns.Lost
 	if j.verdict == returns.Untold || isLost == j.of.stored.IsLost {
 		return nil

@@ -44,10 +44,10 @@ func (s *Service) follow(ctx context.Context, group *sync.WaitGroup, image *meta
 			delete(s.copiers, name)
 		}
 	}
-	for name, k := range s.keepers {
+	for name, k := range s.controllers {
 		if image.Link(name) == nil || !keeps {
 			k.stop()
-			delete(s.keepers, name)
+			delete(s.controllers, name)
 		}
 	}
 	for _, name := range links {
@@ -58,10 +58,10 @@ func (s *Service) follow(ctx context.Context, group *sync.WaitGroup, image *meta
 		if copiers = append(copiers, s.copiers[name]); !keeps || meta.IsRestoreLink(name) {
 			continue
 		}
-		if s.keepers[name] == nil {
-			s.keepers[name] = s.startKeeper(ctx, group, name)
+		if s.controllers[name] == nil {
+			s.controllers[name] = s.startLinkController(ctx, group, name)
 		}
-		s.keepers[name].see(image.Link(name))
+		s.controllers[name].see(image.Link(name))
 	}
 	return copiers
 }
@@ -85,8 +85,8 @@ func (s *Service) startCopier(ctx context.Context, group *sync.WaitGroup, name s
 	return c
 }
 
-func (s *Service) startKeeper(ctx context.Context, group *sync.WaitGroup, name string) *keeper {
-	k := newKeeper(s, name)
+func (s *Service) startLinkController(ctx context.Context, group *sync.WaitGroup, name string) *linkController {
+	k := newLinkController(s, name)
 	ctx, k.stop = context.WithCancel(ctx)
 	group.Go(func() {
 		for clock.Wait(ctx, s.o.Clock, k.look(ctx), k.changed) {

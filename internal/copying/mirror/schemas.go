@@ -201,7 +201,7 @@ func (c *schemaCopier) await(ctx context.Context, since time.Time) (mirrorcall.S
 // copySchemas runs the CopySchemas step of a sync round. An unreadable registry fails the round, so that the
 // replication lag of the previous round stays in force if the source is going down. A persistent failure is listed
 // as an omission instead, because committed offsets must keep being copied.
-func (k *keeper) copySchemas(ctx context.Context, r *rounds.Round) error {
+func (k *linkController) copySchemas(ctx context.Context, r *rounds.Round) error {
 	k.note(func(w *mirrorcall.Watch) {
 		w.WaitsFor = []mirrorcall.Note{topicNote(kafka.SchemasTopic, source.Errorf(source.Failed, "the schemas are being copied"))}
 	})
@@ -219,7 +219,7 @@ func (k *keeper) copySchemas(ctx context.Context, r *rounds.Round) error {
 // awaitSchemas waits for a recent schema copy, but returns before the caller's timeout. The copy continues in the
 // background, and a later call gets its result.
 func (s *Service) awaitSchemas(ctx context.Context, call mirrorcall.Call) (mirrorcall.Schemas, error) {
-	k := s.keeper(call.Link)
+	k := s.controllerOf(call.Link)
 	if k == nil {
 		return mirrorcall.Schemas{}, s.notKeeping()
 	}

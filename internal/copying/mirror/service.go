@@ -71,10 +71,10 @@ type Service struct {
 	savings chan *saving
 	copying atomic.Pointer[copyingLinks]
 
-	mu      sync.Mutex
-	sources map[string]Source
-	copiers map[string]*copier
-	keepers map[string]*keeper // empty unless this node is the active controller
+	mu          sync.Mutex
+	sources     map[string]Source
+	copiers     map[string]*copier
+	controllers map[string]*linkController // empty unless this node is the active controller
 }
 
 // New returns a Service. Copying starts when Run is called.
@@ -82,7 +82,7 @@ func New(o Options) *Service {
 	savings := make(chan *saving, 1)
 	savings <- nil
 	return &Service{o: o, savings: savings, changed: make(chan struct{}, 1), digests: make(chan struct{}, 2), sources: map[string]Source{},
-		copiers: map[string]*copier{}, keepers: map[string]*keeper{}}
+		copiers: map[string]*copier{}, controllers: map[string]*linkController{}}
 }
 
 // Reconciled notifies the service that this broker's partitions have been updated to newer metadata. It never
@@ -135,10 +135,10 @@ func (s *Service) copier(name string) *copier {
 	return s.copiers[name]
 }
 
-func (s *Service) keeper(name string) *keeper {
+func (s *Service) controllerOf(name string) *linkController {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.keepers[name]
+	return s.controllers[name]
 }
 
 func (s *Service) within(ctx context.Context) (context.Context, context.CancelFunc) {

@@ -164,7 +164,7 @@ func (s *Service) Work(name string) mirrorcall.Work {
 // ControllerStatus returns what the active controller knows about the named link. It returns false if this node is
 // not the active controller.
 func (s *Service) Watch(name string) (mirrorcall.Watch, bool) {
-	if k := s.keeper(name); k != nil {
+	if k := s.controllerOf(name); k != nil {
 		return k.watched(), true
 	}
 	return mirrorcall.Watch{}, false

@@ -20,7 +20,7 @@ import (
 // subscribe copies all subscriptions of the share groups that read any of a standby's topics, including topics that
 // do not exist yet. It runs first in a sync round, because records are copied immediately but offsets only at the
 // round's end. It returns a note for each group that failed.
-func (k *keeper) subscribe(ctx context.Context, l meta.Link, groups []source.Group) (listed []mirrorcall.Note, _ error) {
+func (k *linkController) subscribe(ctx context.Context, l meta.Link, groups []source.Group) (listed []mirrorcall.Note, _ error) {
 	pattern, err := mirrorcall.ParsePattern(l.Pattern)
 	if err != nil {
 		return nil, err

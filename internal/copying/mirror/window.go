@@ -65,7 +65,7 @@ func distinct(notes []mirrorcall.Note) []mirrorcall.Note {
 
 // storeOmitted stores the notes on what a sync round left out, unless the metadata has them already. It must be
 // called before the round is recorded as ended.
-func (k *keeper) storeOmitted(ctx context.Context, l meta.Link, listed []mirrorcall.Note) error {
+func (k *linkController) storeOmitted(ctx context.Context, l meta.Link, listed []mirrorcall.Note) error {
 	image := k.s.o.Quorum.Image()
 	var news []controller.Omitted
 	for _, n := range listed {
@@ -90,7 +90,7 @@ func (k *keeper) storeOmitted(ctx context.Context, l meta.Link, listed []mirrorc
 
 // storeCovered removes the stored omissions that this sync round has copied completely. `seen` is the metadata
 // image from which the round took its topics.
-func (k *keeper) storeCovered(ctx context.Context, l meta.Link, seen *meta.Image, listed []mirrorcall.Note) error {
+func (k *linkController) storeCovered(ctx context.Context, l meta.Link, seen *meta.Image, listed []mirrorcall.Note) error {
 	stays := map[meta.Subject]bool{}
 	for _, n := range listed {
 		stays[subjectOf(n)] = true

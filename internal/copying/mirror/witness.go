@@ -25,7 +25,7 @@ type original struct {
 	recreated kafka.TopicID
 }
 
-func (k *keeper) originalOf(from Source, p *promoted) original {
+func (k *linkController) originalOf(from Source, p *promoted) original {
 	return original{k.s, from, p.topic, p.id.Partition, p.recreated}
 }
 

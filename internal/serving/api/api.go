@@ -249,7 +249,7 @@ type Options struct {
 	// Notices carries what coordinators need to know of the records that groups have missed.
 	Notices *notice.Courier
 	// Signs hears what becomes of the batches of producers.
-	Signs *bookkeeper.Keeper
+	Signs *bookkeeper.Store
 	// Transactions coordinates them.
 	Transactions *txncoord.Coordinator
 	// Verifier asks the coordinators of transactions.

@@ -11,7 +11,7 @@ import (
 
 // checkRetries asks the partition leaders once whether producers have successfully retried the rejected batches. It
 // reports whether any pending retry remains.
-func (k *Keeper) settle(ctx context.Context, includeTimedOut bool) (left bool) {
+func (k *Store) settle(ctx context.Context, includeTimedOut bool) (left bool) {
 	var answers map[signs.Stream]signs.ProducerState
 	k.with(func(b *signs.Book) { answers = b.PendingStreams(includeTimedOut) })
 	image, byLeader := k.o.Image(), map[kafka.BrokerID][]signs.Stream{}
@@ -46,7 +46,7 @@ func (k *Keeper) settle(ctx context.Context, includeTimedOut bool) (left bool) {
 
 // ProducerStates returns what this broker, as partition leader, knows about each producer's committed sequences. It
 // serves another broker's drop.Call with Streams set.
-func (k *Keeper) ProducerStates(streams []signs.Stream) []signs.ProducerState {
+func (k *Store) ProducerStates(streams []signs.Stream) []signs.ProducerState {
 	list := make([]signs.ProducerState, len(streams))
 	for i, s := range streams {
 		list[i] = k.producerStateOf(s)
@@ -54,7 +54,7 @@ func (k *Keeper) ProducerStates(streams []signs.Stream) []signs.ProducerState {
 	return list
 }
 
-func (k *Keeper) producerStateOf(s signs.Stream) signs.ProducerState {
+func (k *Store) producerStateOf(s signs.Stream) signs.ProducerState {
 	p, _ := k.o.Partition(s.TopicID, s.Partition)
 	if p == nil {
 		return signs.ProducerState{}

@@ -35,7 +35,7 @@ type file struct {
 	failure      atomic.Pointer[string] // The error message of the last write, or nil.
 }
 
-func (k *Keeper) load() *signs.Book {
+func (k *Store) load() *signs.Book {
 	book := k.read()
 	if _, err := k.o.Env.FS.Stat(path.Join(k.o.DataDir, staleName)); !errors.Is(err, fs.ErrNotExist) {
 		book.NoteGap(k.o.Env.Clock.Now())
@@ -43,7 +43,7 @@ func (k *Keeper) load() *signs.Book {
 	return book
 }
 
-func (k *Keeper) read() *signs.Book {
+func (k *Store) read() *signs.Book {
 	bytes, err := vfs.ReadFile(k.o.Env.FS, path.Join(k.o.DataDir, FileName), fileMax)
 	if errors.Is(err, fs.ErrNotExist) {
 		return signs.NewBook()
@@ -63,7 +63,7 @@ func (k *Keeper) read() *signs.Book {
 
 // save writes the tracker's current state durably if it has changed, and returns the size of the encoding. A write
 // error is kept and shown in reports.
-func (k *Keeper) save() (written int) {
+func (k *Store) save() (written int) {
 	k.file.turn.Take()
 	defer k.file.turn.End()
 	var stored signs.Part
@@ -91,7 +91,7 @@ func (k *Keeper) save() (written int) {
 
 // markStale creates the stale marker after a failed write and removes it after a successful write, so that the next
 // startup knows whether the file is current. It returns `failure` if that is set, and otherwise its own error.
-func (k *Keeper) markStale(failure error) error {
+func (k *Store) markStale(failure error) error {
 	name := path.Join(k.o.DataDir, staleName)
 	if failure == nil {
 		if err := k.o.Env.FS.Remove(name); !errors.Is(err, fs.ErrNotExist) {
@@ -105,7 +105,7 @@ func (k *Keeper) markStale(failure error) error {
 	return cmp.Or(failure, vfs.WriteFile(k.o.Env.FS, name, nil))
 }
 
-func (k *Keeper) replace(bytes []byte) error {
+func (k *Store) replace(bytes []byte) error {
 	name := path.Join(k.o.DataDir, FileName)
 	if !k.file.isUnreadable {
 		return vfs.WriteFile(k.o.Env.FS, name, bytes)

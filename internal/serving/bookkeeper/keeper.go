@@ -43,7 +43,7 @@ type Faults struct {
 
 // Store holds and persists one broker's evidence of records that producers have dropped. It is safe for concurrent
 // use.
-type Keeper struct {
+type Store struct {
 	o    Options
 	file file
 	// `changed` wakes the goroutine that saves the file, and retryCheck wakes the goroutine that queries the
@@ -60,15 +60,15 @@ type Keeper struct {
 
 // Open creates a Store and loads the saved evidence. If the file is unreadable, the broker still starts, and
 // reports say that evidence may be missing.
-func Open(o Options) *Keeper {
-	k := &Keeper{o: o, changed: make(chan struct{}, 1), retryCheck: make(chan struct{}, 1)}
+func Open(o Options) *Store {
+	k := &Store{o: o, changed: make(chan struct{}, 1), retryCheck: make(chan struct{}, 1)}
 	k.mu.book = k.load()
 	return k
 }
 
 // with calls `use` on the tracker under the lock. If the tracker changed, it wakes the goroutines that save the
 // file and query the leaders.
-func (k *Keeper) with(use func(*signs.Book)) {
+func (k *Store) with(use func(*signs.Book)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	edition := k.mu.book.Edition()
@@ -80,11 +80,11 @@ func (k *Keeper) with(use func(*signs.Book)) {
 }
 
 // Note records this broker's response to one produced batch.
-func (k *Keeper) Note(x *signs.Batch) { k.with(func(b *signs.Book) { b.Note(x) }) }
+func (k *Store) Note(x *signs.Batch) { k.with(func(b *signs.Book) { b.Note(x) }) }
 
 // HasEvidence reports whether this broker may have something for the health report: evidence of dropped records, a
 // pending retry, or a problem with the evidence file.
-func (k *Keeper) HasNews() (has bool) {
+func (k *Store) HasNews() (has bool) {
 	k.with(func(b *signs.Book) { has = !b.IsEmpty() })
 	return has || k.file.failure.Load() != nil
 }
@@ -93,7 +93,7 @@ func (k *Keeper) HasNews() (has bool) {
 const seriesMax = 1000
 
 // Totals returns this broker's counts of dropped records, summed for metrics.
-func (k *Keeper) Totals() []signs.Entry {
+func (k *Store) Totals() []signs.Entry {
 	var stored signs.Part
 	k.with(func(b *signs.Book) { stored = b.Stored() })
 	topics := k.o.Image().Served()

@@ -17,7 +17,7 @@ type Push struct {
 }
 
 // NotePush counts the records that a client reports as failed in its telemetry.
-func (k *Keeper) NotePush(p Push) {
+func (k *Store) NotePush(p Push) {
 	if len(p.Metrics) == 0 { // Consumers push no producer metrics.
 		return
 	}
@@ -40,7 +40,7 @@ func (k *Keeper) NotePush(p Push) {
 	}
 }
 
-func (k *Keeper) admits(p *Push) bool {
+func (k *Store) admits(p *Push) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.mu.budget.Admits(string(signs.OwnerOf(p.Writer, p.Client)), p.Connection, len(p.Metrics), k.o.Env.Clock.Now())
@@ -48,4 +48,4 @@ func (k *Keeper) admits(p *Push) bool {
 
 // UnreadPushes returns the number of telemetry pushes that were ignored because they were too large, too frequent
 // or malformed.
-func (k *Keeper) UnreadPushes() int64 { return k.unreadPushes.Load() }
+func (k *Store) UnreadPushes() int64 { return k.unreadPushes.Load() }

@@ -17,7 +17,7 @@ var errNoAnswer = errors.New("no answer in time")
 
 // Report executes a List or Accept call on all brokers and merges the results. Brokers that are down are included,
 // because they may hold evidence, and the report then names them as not responding.
-func (k *Keeper) Report(ctx context.Context, call signs.Call) signs.Report {
+func (k *Store) Report(ctx context.Context, call signs.Call) signs.Report {
 	var brokers []kafka.BrokerID
 	for _, b := range k.o.Image().Hosts() {
 		brokers = append(brokers, b.ID)
@@ -46,7 +46,7 @@ func (k *Keeper) Report(ctx context.Context, call signs.Call) signs.Report {
 }
 
 // Part executes a List or Accept call on this broker only.
-func (k *Keeper) Part(call signs.Call) (p signs.Part) {
+func (k *Store) Part(call signs.Call) (p signs.Part) {
 	switch {
 	case call.Accept != nil:
 		k.with(func(b *signs.Book) { p = b.Accept(*call.Accept) })
@@ -61,6 +61,6 @@ func (k *Keeper) Part(call signs.Call) (p signs.Part) {
 	return p.Cut(reportRows / max(1, len(k.o.Image().Hosts())))
 }
 
-func ask[A any](ctx context.Context, k *Keeper, to kafka.BrokerID, call signs.Call) (A, error) {
+func ask[A any](ctx context.Context, k *Store, to kafka.BrokerID, call signs.Call) (A, error) {
 	return peer.Ask[A](ctx, k.o.Send, peer.Question{To: to, Purpose: peer.Report, Tag: wire.DropEvidenceTag, Call: call})
 }

@@ -24,7 +24,7 @@ const (
 )
 
 // Run saves the evidence and checks pending retries until ctx ends, and then saves once more.
-func (k *Keeper) Run(ctx context.Context) {
+func (k *Store) Run(ctx context.Context) {
 	var both sync.WaitGroup
 	both.Go(func() { k.runAsking(ctx) })
 	k.runSaving(ctx)
@@ -32,7 +32,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	k.save()
 }
 
-func (k *Keeper) runSaving(ctx context.Context) {
+func (k *Store) runSaving(ctx context.Context) {
 	c := k.o.Env.Clock
 	for ctx.Err() == nil {
 		k.with(func(b *signs.Book) { b.Expire(c.Now(), k.o.Settings.Retention) })
@@ -44,7 +44,7 @@ func (k *Keeper) runSaving(ctx context.Context) {
 	}
 }
 
-func (k *Keeper) runAsking(ctx context.Context) {
+func (k *Store) runAsking(ctx context.Context) {
 	for round := 0; clock.Wait(ctx, k.o.Env.Clock, askPause, nil); round++ {
 		if k.settle(ctx, round%timedOutCheckRounds == 0) {
 			continue
