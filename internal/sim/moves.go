@@ -44,7 +44,7 @@ func (m *moving) look() {
 	}
 	now := n.w.moment()
 	n.w.undeleter.noteRoom()
-	s := mover.Sight{Input: m.course.Watch(n.quorum.Image(), n.file.Growth, now), Now: now, Time: kafka.Timestamp(now.UnixMilli())}
+	s := mover.View{Input: m.course.Watch(n.quorum.Image(), n.file.Growth, now), Now: now, Time: kafka.Timestamp(now.UnixMilli())}
 	s.Disks = map[kafka.BrokerID]*planner.Disk{}
 	for _, other := range n.w.nodes {
 		if works(other) && other.pausedUntil <= n.w.now && !n.w.isCut(n, other) && !n.w.isCut(other, n) {

@@ -31,7 +31,7 @@ type Course struct {
 }
 
 // View is the state of the cluster as observed by one planning pass.
-type Sight struct {
+type View struct {
 	planner.Input
 	Now time.Time
 	// Time is the cluster time (the median of the brokers' clocks), or 0 if it is unknown.
@@ -60,7 +60,7 @@ func (c *Course) Watch(image *meta.Image, settings config.Growth, now time.Time)
 }
 
 // Commands makes a new plan and returns the commands to submit now, in order.
-func (c *Course) Commands(s Sight) []controller.Command { return c.commands(s, planOf(s.Input)) }
+func (c *Course) Commands(s View) []controller.Command { return c.commands(s, planOf(s.Input)) }
 
 // planOf makes a reassignment plan. It returns nil if there is nothing to reassign, or if the feature level does
 // not allow planned reassignments.
@@ -71,7 +71,7 @@ func planOf(in planner.Input) *planner.Plan {
 	return planner.Make(in)
 }
 
-func (c *Course) commands(s Sight, plan *planner.Plan) (list []controller.Command) {
+func (c *Course) commands(s View, plan *planner.Plan) (list []controller.Command) {
 	c.watch = c.watch.After(plan, s.Now)
 	c.plan, c.planEnds = plan, s.Now.Add(planLife(s.Image))
 	var cramped map[kafka.BrokerID]int64
@@ -91,7 +91,7 @@ func (c *Course) hasPlan(now time.Time) bool { return c.plan != nil && now.Befor
 
 // resume returns the remainder of the last plan and the commands for its next step, or nil if a new plan is needed.
 // The view does not have to include replica sizes.
-func (c *Course) resume(s Sight) (*planner.Plan, []controller.Command) {
+func (c *Course) resume(s View) (*planner.Plan, []controller.Command) {
 	for _, d := range s.Disks {
 		if s.Image.DeletedVolume().Topics > 0 && d.MayPurge(s.Settings) {
 			return nil, nil
@@ -120,7 +120,7 @@ func moves(image *meta.Image, plan *planner.Plan) []controller.Command {
 
 // unregisterCommands returns the commands that complete a decommission, for each leaving broker that has no
 // replicas, is not a voter, and has stopped.
-func removals(s Sight) (list []controller.Command) {
+func removals(s View) (list []controller.Command) {
 	for d := range s.Image.Departures() {
 		b := s.Image.Broker(d.Broker)
 		if d.Stage == meta.Leaving && b != nil && b.Fenced && s.Image.ShareOf(b.ID).Replicas == 0 && !slices.Contains(s.Voters, b.ID) {
@@ -130,7 +130,7 @@ func removals(s Sight) (list []controller.Command) {
 	return list
 }
 
-func (c *Course) purges(s Sight, cramped map[kafka.BrokerID]int64) []controller.Command {
+func (c *Course) purges(s View, cramped map[kafka.BrokerID]int64) []controller.Command {
 	if s.Image.DeletedVolume().Topics == 0 || policy.Pauses(s.Image.Config(meta.ClusterResource())) {
 		return nil
 	}
@@ -155,7 +155,7 @@ func (c *Course) purges(s Sight, cramped map[kafka.BrokerID]int64) []controller.
 // entry.
 const purgesAtOnce = 1000
 
-func endsOfHolds(s Sight) []controller.Command {
+func endsOfHolds(s View) []controller.Command {
 	for t := range s.Image.Held() {
 		if t.Deleted == nil && t.HeldUntil <= s.Time {
 			return []controller.Command{controller.EndHolds{At: s.Time}}
@@ -165,7 +165,7 @@ func endsOfHolds(s Sight) []controller.Command {
 }
 
 // Done records the controller's reply to a command that was returned for the view `s`.
-func (c *Course) Done(s Sight, command controller.Command, reply controller.Reply) {
+func (c *Course) Done(s View, command controller.Command, reply controller.Reply) {
 	switch command := command.(type) {
 	case controller.PurgeTopics:
 		c.purged, c.purgedAt = reply.Offset, s.Now

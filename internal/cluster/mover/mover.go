@@ -147,7 +147,7 @@ func (m *Mover) look(ctx context.Context) {
 	}
 	disks := m.wantedDisks(ctx, in.Image)
 	// Read the metadata again, because collecting the disk reports took time.
-	s := Sight{Input: m.input(), Now: m.o.Clock.Now()}
+	s := View{Input: m.input(), Now: m.o.Clock.Now()}
 	s.Disks = disks
 	// Work appeared in the meantime, and the disk reports may lack replica sizes. Leave the planning to the next
 	// pass.
@@ -181,7 +181,7 @@ func (m *Mover) goOn(ctx context.Context, image *meta.Image) bool {
 		return false
 	}
 	disks := m.disks(ctx, image, false)
-	s := Sight{Input: m.input(), Now: m.o.Clock.Now()}
+	s := View{Input: m.input(), Now: m.o.Clock.Now()}
 	s.Disks = disks
 	m.mu.Lock()
 	plan, commands := m.course.resume(s)
@@ -233,7 +233,7 @@ func (m *Mover) disksOfLeavers(ctx context.Context, image *meta.Image) map[kafka
 
 // submit sends a command to the controller and records the result. A failed command is planned again in the next
 // pass.
-func (m *Mover) submit(ctx context.Context, s Sight, command controller.Command) {
+func (m *Mover) submit(ctx context.Context, s View, command controller.Command) {
 	if !m.Leads() { // The command would be forwarded to the new controller, which has its own plan.
 		return
 	}

@@ -52,12 +52,12 @@ type Inspector struct {
 
 	mu struct {
 		sync.Mutex
-		seen map[place]sighting // the open transactions found by the last scan; only inspect modifies the map
+		seen map[place]observation // the open transactions found by the last scan; only inspect modifies the map
 	}
 }
 
 // observation holds what the inspector remembers about one open transaction.
-type sighting struct {
+type observation struct {
 	// since is when the inspector first saw the transaction. Batch timestamps are not used, because the client sets
 	// them.
 	since time.Time
@@ -79,7 +79,7 @@ func (in *Inspector) vouch(t *open) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	at := place{t.partition.ID(), t.First}
-	in.mu.seen[at] = sighting{since: in.mu.seen[at].since, vouched: in.c.o.Clock.Now()}
+	in.mu.seen[at] = observation{since: in.mu.seen[at].since, vouched: in.c.o.Clock.Now()}
 }
 
 // txnKey identifies an open transaction by its partition and its first offset.
@@ -153,13 +153,13 @@ func (in *Inspector) suspects(after time.Duration) (list []open) {
 		return nil // without __transaction_state, there has never been a transaction
 	}
 	before, now := in.mu.seen, o.Clock.Now()
-	seen := make(map[place]sighting, len(before))
+	seen := make(map[place]observation, len(before))
 	for _, p := range o.Broker.Partitions() {
 		for _, t := range p.Transactions().Open() {
 			at := place{p.ID(), t.First}
 			s, known := before[at]
 			if !known {
-				s = sighting{since: now, vouched: now}
+				s = observation{since: now, vouched: now}
 			}
 			seen[at] = s
 			if t.Doubt != "" || o.Clock.Since(s.since) >= after {

@@ -19,7 +19,7 @@ const surveyLimit = 5 * time.Second
 
 // OtherTopics lists non-empty topics that are absent from one restore point but present in other points.
 type Others struct {
-	Topics []archivecall.Sighting // Topics is sorted by restore point, newest first.
+	Topics []archivecall.FoundTopic // Topics is sorted by restore point, newest first.
 	// Partial is true if more such topics may exist, because some restore points were unreadable or the search
 	// timed out.
 	Unsure bool
@@ -50,13 +50,13 @@ type survey struct {
 	// unseen has the topics that have a directory in the store, but have not been found in any restore point yet.
 	unseen     map[kafka.TopicID]bool
 	known      map[kafka.TopicID]*catalog.Topic
-	found      map[catalog.TopicID]sighted
+	found      map[catalog.TopicID]topicMatch
 	holders    map[int]holders // digests is keyed by the index in `points`.
 	unreadable bool
 }
 
-type sighted struct {
-	archivecall.Sighting
+type topicMatch struct {
+	archivecall.FoundTopic
 	index int
 }
 
@@ -83,7 +83,7 @@ func (s *survey) run(ctx context.Context, now clock.Clock) (Others, error) {
 	if err != nil || len(s.unseen) == 0 || len(s.points) == 0 {
 		return Others{}, err
 	}
-	s.found, s.holders = map[catalog.TopicID]sighted{}, map[int]holders{}
+	s.found, s.holders = map[catalog.TopicID]topicMatch{}, map[int]holders{}
 	began, last := now.Now(), len(s.points)-1
 	err = s.read(ctx, []int{0, last})
 	open := slices.DeleteFunc([]stretch{{0, last}}, s.isSettled)
@@ -99,12 +99,12 @@ func (s *survey) run(ctx context.Context, now clock.Clock) (Others, error) {
 	}
 	others := Others{Unsure: len(s.unseen) > 0 && (len(open) > 0 || s.unreadable)}
 	for _, x := range slices.SortedFunc(maps.Values(s.found), newerFirst) {
-		others.Topics = append(others.Topics, x.Sighting)
+		others.Topics = append(others.Topics, x.FoundTopic)
 	}
 	return others, err
 }
 
-func newerFirst(x, y sighted) int {
+func newerFirst(x, y topicMatch) int {
 	return cmp.Or(cmp.Compare(y.index, x.index), cmp.Compare(x.Name, y.Name), slices.Compare(x.ID[:], y.ID[:]))
 }
 
@@ -157,7 +157,7 @@ func (s *survey) note(index int, p *catalog.Point) {
 		}
 		delete(s.unseen, kafka.TopicID(t.ID))
 		if index >= s.found[t.ID].index {
-			s.found[t.ID] = sighted{SightingOf(t, p.Head), index}
+			s.found[t.ID] = topicMatch{FoundTopicOf(t, p.Head), index}
 		}
 	}
 	s.holders[index] = h
@@ -171,6 +171,6 @@ func (h *holders) add(id catalog.TopicID) {
 }
 
 // FoundTopicOf describes the topic `t` as found in the restore point with the header `in`.
-func SightingOf(t *catalog.Topic, in catalog.Head) archivecall.Sighting {
-	return archivecall.Sighting{Name: t.Name, ID: t.ID, Offsets: t.Offsets(), Point: in.Point, Finished: in.Finished}
+func FoundTopicOf(t *catalog.Topic, in catalog.Head) archivecall.FoundTopic {
+	return archivecall.FoundTopic{Name: t.Name, ID: t.ID, Offsets: t.Offsets(), Point: in.Point, Finished: in.Finished}
 }

@@ -308,7 +308,7 @@ type Plan struct {
 	Left   []Left    `json:"left,omitzero"`
 	// SameName lists other backed-up topics that have had the name of a planned topic, up to ItemsMax. Only a dry
 	// run searches for them.
-	Namesakes []Sighting `json:"namesakes,omitzero"`
+	Namesakes []FoundTopic `json:"namesakes,omitzero"`
 	// Groups counts the groups with committed offsets in the planned topics. Users, ACLs, Quotas and GroupSettings
 	// count only the items that the restore adds; existing items stay unchanged.
 	Groups        int `json:"groups"`
@@ -370,7 +370,7 @@ type Left struct {
 }
 
 // FoundTopic describes a topic as it appears in the newest restore point in which a search found it.
-type Sighting struct {
+type FoundTopic struct {
 	Name     string          `json:"name"`
 	ID       catalog.TopicID `json:"id"`
 	Offsets  int64           `json:"offsets"`

@@ -43,6 +43,6 @@ type Expiring struct {
 	Oldest kafka.Timestamp `json:"oldest,omitzero"`
 	// Topics lists up to ItemsMax topics that exist only in the expiring restore points. Partial is true if there
 	// may be more such topics.
-	Topics []Sighting `json:"topics,omitzero"`
-	Unsure bool       `json:"unsure,omitzero"`
+	Topics []FoundTopic `json:"topics,omitzero"`
+	Unsure bool         `json:"unsure,omitzero"`
 }

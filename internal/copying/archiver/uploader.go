@@ -96,14 +96,14 @@ func (u *uploader) isMaking(a *meta.Archive) bool {
 }
 
 // partitionView is a snapshot of the log and the manifest of a partition that this broker leads.
-type sight struct {
+type partitionView struct {
 	replica  *partition.Partition
 	manifest *meta.Manifest
 	log      catalog.Log
 	damaged  []string
 }
 
-func (s *Service) see(image *meta.Image, state meta.Partition) (x sight, leads bool) {
+func (s *Service) see(image *meta.Image, state meta.Partition) (x partitionView, leads bool) {
 	x.manifest = image.Manifest(idOf(state))
 	// Cluster health reports replicas that fail to open.
 	if x.replica, _ = s.o.Broker.ByID(state.TopicID, state.Index); x.replica != nil {

@@ -25,7 +25,7 @@ type replica struct {
 	identity
 	p     *partition.Partition
 	ended atomic.Bool
-	shown atomic.Pointer[sight]
+	shown atomic.Pointer[replicaView]
 	// lastFetchAt is when the last successful fetch was sent, in nanoseconds after copier.began, or 0 for never.
 	// See mirrorcall.Progress.LastFetchAge.
 	heard   atomic.Int64
@@ -53,7 +53,7 @@ type identity struct {
 }
 
 // replicaView is the immutable snapshot of a replica's state that other goroutines read.
-type sight struct {
+type replicaView struct {
 	state    mirrorcall.State
 	trouble  *source.Error
 	diverged *convert.Difference
@@ -70,7 +70,7 @@ type sight struct {
 func newReplica(who identity, p *partition.Partition, now time.Time) *replica {
 	r := &replica{identity: who, p: p}
 	r.course.Begin(convert.Tail{Last: kafka.NoOffset}, false)
-	r.shown.Store(&sight{state: mirrorcall.Checking, stopped: now, course: r.course})
+	r.shown.Store(&replicaView{state: mirrorcall.Checking, stopped: now, course: r.course})
 	if d := who.stopped; d.Reason != "" {
 		r.halt(now, mirrorcall.Diverged, divergedAt(d.At, d.Reason), nil)
 	}

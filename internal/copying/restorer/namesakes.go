@@ -28,9 +28,9 @@ func (p *planning) warnOfNamesakes(ctx context.Context) {
 		switch t := &p.point.Body.Topics[i]; {
 		case !names[t.Name] || planned[t.ID] || t.Excluded || t.Offsets() == 0:
 		case t.Deleted:
-			p.addNamesake(archive.SightingOf(t, p.Point), "a deleted topic")
+			p.addNamesake(archive.FoundTopicOf(t, p.Point), "a deleted topic")
 		default:
-			p.addNamesake(archive.SightingOf(t, p.Point), "a later topic")
+			p.addNamesake(archive.FoundTopicOf(t, p.Point), "a later topic")
 		}
 	}
 	others, err := p.point.Namesakes(ctx, p.s.o.Clock, names)
@@ -46,7 +46,7 @@ func (p *planning) warnOfNamesakes(ctx context.Context) {
 	}
 }
 
-func (p *planning) addNamesake(t archivecall.Sighting, what string) {
+func (p *planning) addNamesake(t archivecall.FoundTopic, what string) {
 	if len(p.Namesakes) < namesakesSaid {
 		p.warn("the name %s has meant several topics. Point %s of %s has %s of that name with %d offsets; to take that one, use "+
 			"--topic %[1]s --id=%[6]s --point %[2]s", t.Name, t.Point, timeText(t.Finished), what, t.Offsets, kafka.TopicID(t.ID))

@@ -83,7 +83,7 @@ func (s scope) isNamed(group string) bool { return slices.Contains(s.named, grou
 
 // affectedGroups decides, from two snapshots of the source, which groups can be migrated with the promoted topics.
 // The snapshot `before` was complete `ago` before the link's status was requested.
-func (s scope) crossings(before, now sight, ago time.Duration) (list []Crossing) {
+func (s scope) crossings(before, now sourceSnapshot, ago time.Duration) (list []Crossing) {
 	inside, outside := copiesOf(s.topics), copiesOf(s.others())
 	for _, g := range now.groups {
 		x := Crossing{Group: g.Name, Promoted: inside.among(topicsOf(g)), Others: outside.among(topicsOf(g))}
@@ -119,7 +119,7 @@ func (c copies) unrest(was, is source.Group) *source.Error {
 
 // namedGroupObstacles returns what prevents the groups that the operator named from continuing in this cluster, in
 // any topic that they read.
-func (s scope) ofNamed(now sight, crossings []Crossing) (list []Obstacle) {
+func (s scope) ofNamed(now sourceSnapshot, crossings []Crossing) (list []Obstacle) {
 	left := unmirrored(now.cluster, s.status)
 	for _, name := range s.named {
 		g, place := now.group(name), "group "+name
@@ -160,7 +160,7 @@ func (p PromotionPlan) moves() (moves []Move) {
 		if x.Stays != nil {
 			here = inside
 		}
-		m := here.moveOf(p.sight.group(x.Group))
+		m := here.moveOf(p.snapshot.group(x.Group))
 		m.Offsets = slices.DeleteFunc(m.Offsets, func(c source.Commit) bool { return here[c.Topic].Phase == standbyPhase })
 		m.Left = slices.DeleteFunc(m.Left, func(topic string) bool {
 			return all[topic].Name != "" || known[topic].Phase == standbyPhase
@@ -195,14 +195,14 @@ func (p *PromotionPlan) dropBystanders() {
 
 // dropActiveGroups handles unnamed groups that have become active at the source since the plan was made. Their
 // offsets in topics outside this promotion are not migrated.
-func (p *PromotionPlan) dropRestless(now sight) {
+func (p *PromotionPlan) dropRestless(now sourceSnapshot) {
 	inside, outside := copiesOf(p.scope.topics), copiesOf(p.scope.others())
 	for i := range p.Border.Groups {
 		x := &p.Border.Groups[i]
 		if x.Stays != nil || len(x.Others) == 0 || p.scope.isNamed(x.Group) {
 			continue
 		}
-		if x.Stays = outside.unrest(p.sight.group(x.Group), now.group(x.Group)); x.Stays == nil {
+		if x.Stays = outside.unrest(p.snapshot.group(x.Group), now.group(x.Group)); x.Stays == nil {
 			continue
 		}
 		x.Arrived = false

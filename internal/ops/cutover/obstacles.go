@@ -129,7 +129,7 @@ type scope struct {
 
 // obstacles compares the mirrors with a snapshot of the source, and returns what blocks the promotion. The snapshot
 // was complete `ago` before the link's status was requested.
-func (s scope) obstacles(there sight, ago time.Duration) (list []Obstacle) {
+func (s scope) obstacles(there sourceSnapshot, ago time.Duration) (list []Obstacle) {
 	here := copiesOf(s.topics)
 	if s.pattern != nil {
 		for _, name := range s.pattern.atSource(there.cluster) {
@@ -156,7 +156,7 @@ func (s scope) obstacles(there sight, ago time.Duration) (list []Obstacle) {
 	return list
 }
 
-func (s scope) ofTopic(t mirrorcall.Topic, there sight, ago time.Duration) (list []Obstacle) {
+func (s scope) ofTopic(t mirrorcall.Topic, there sourceSnapshot, ago time.Duration) (list []Obstacle) {
 	original, gone := there.cluster.Find(s.status.Source, t.Name, t.SourceID)
 	settings, told := there.settings[t.Name]
 	switch {
@@ -199,7 +199,7 @@ func (s scope) ofTopic(t mirrorcall.Topic, there sight, ago time.Duration) (list
 
 // changes returns an obstacle for each write or offset commit that clients made at the source between two
 // snapshots.
-func (s scope) changes(before, after sight) (list []Obstacle) {
+func (s scope) changes(before, after sourceSnapshot) (list []Obstacle) {
 	for _, t := range s.topics {
 		for i, end := range after.ends[t.Name] {
 			index := kafka.PartitionIndex(i)

@@ -16,11 +16,11 @@ import (
 )
 
 // atRest is a source whose one partition ends at 100, with a group at 40, and a copy that has all of it.
-func atRest() (scope, sight) {
+func atRest() (scope, sourceSnapshot) {
 	settings := map[string]string{"cleanup.policy": "compact", "retention.ms": "1000", "delete.retention.ms": "60000"}
 	topic := mirrorcall.Topic{Name: "t", SourceID: kafka.TopicID{1}, Phase: "mirror", Settings: config.Followed(settings, false),
 		Partitions: []mirrorcall.Progress{{State: mirrorcall.Copying, End: 100, Reached: 100, SourceEnd: 100, Heard: time.Second}}}
-	return scope{status: mirrorcall.Status{Source: "c"}, topics: []mirrorcall.Topic{topic}}, sight{
+	return scope{status: mirrorcall.Status{Source: "c"}, topics: []mirrorcall.Topic{topic}}, sourceSnapshot{
 		cluster: source.Cluster{ID: "c",
 			Topics: map[string]source.Topic{"t": {ID: topic.SourceID, Partitions: make([]source.Partition, 1)}}},
 		settings: map[string]map[string]string{"t": settings}, starts: source.Offsets{"t": {0}}, ends: source.Offsets{"t": {100}},
@@ -37,7 +37,7 @@ func causesOf(list []Obstacle) (causes []source.Cause) {
 func TestObstacles(t *testing.T) {
 	type world struct {
 		*scope
-		*sight
+		*sourceSnapshot
 		p *mirrorcall.Progress
 	}
 	pause := func(cause source.Cause) func(world) {

@@ -13,7 +13,7 @@ import (
 // overdue returns the topics in which a group has unread records that are older than retention.ms. The source has
 // kept those records, perhaps because its deletion is paused, but local retention would delete them right after the
 // promotion. A partition whose leader does not reply counts as overdue.
-func (l Link) overdue(ctx context.Context, topics []mirrorcall.Topic, s sight) map[string]bool {
+func (l Link) overdue(ctx context.Context, topics []mirrorcall.Topic, s sourceSnapshot) map[string]bool {
 	byAge := map[int64][]string{}
 	for _, t := range topics {
 		if age, err := strconv.ParseInt(t.Settings["retention.ms"], 10, 64); err == nil && age >= 0 && hasPolicy(t.Settings, "delete") {

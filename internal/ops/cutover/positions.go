@@ -137,7 +137,7 @@ func (l Link) expectInherited(ctx context.Context, moves []Move) error {
 }
 
 // offsetOf returns the source's committed offset for the group and partition of p, or NoOffset.
-func (s sight) offsetOf(p mirrorcall.Position) kafka.Offset {
+func (s sourceSnapshot) offsetOf(p mirrorcall.Position) kafka.Offset {
 	for _, c := range s.group(p.Group).Commits {
 		if byPlace(c, p.Commit) == 0 {
 			return c.Offset
@@ -148,7 +148,7 @@ func (s sight) offsetOf(p mirrorcall.Position) kafka.Offset {
 
 // inherited computes the offsets that groups inherit from deleted mirrors, capped at the records that the source
 // has too. If that is uncertain, a group reads records again and never skips any.
-func inherited(left []mirrorcall.Position, there sight, known histories) (moves []Move) {
+func inherited(left []mirrorcall.Position, there sourceSnapshot, known histories) (moves []Move) {
 	for _, p := range left {
 		m := moveFor(&moves, p.Group)
 		to, change := min(p.Offset, max(known.safeThere(p), there.offsetOf(p), there.starts.Of(p.Topic, p.Partition))), Parted
@@ -216,7 +216,7 @@ func (l Link) Leads(ctx context.Context, topics Choice) ([]Lead, error) {
 	if len(all) == 0 {
 		return []Lead{}, nil
 	}
-	var there sight
+	var there sourceSnapshot
 	if there.cluster, err = l.cluster(ctx); err != nil {
 		return nil, err
 	}
@@ -232,7 +232,7 @@ func (l Link) Leads(ctx context.Context, topics Choice) ([]Lead, error) {
 	return leadsOf(all, there, active, l.historiesOf(ctx, further))
 }
 
-func leadsOf(positions []mirrorcall.Position, there sight, active map[string]bool, known histories) ([]Lead, error) {
+func leadsOf(positions []mirrorcall.Position, there sourceSnapshot, active map[string]bool, known histories) ([]Lead, error) {
 	leads := []Lead{}
 	for _, p := range positions {
 		g := there.group(p.Group)

@@ -109,7 +109,7 @@ type PromotionPlan struct {
 	Held []string `json:"held,omitzero"`
 
 	scope    scope
-	sight    sight
+	snapshot sourceSnapshot
 	compared map[kafka.TopicID]bool
 	overdue  map[string]bool
 }
@@ -212,7 +212,7 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 	} else {
 		p.Border.Groups = slices.DeleteFunc(p.Border.Groups, func(x Crossing) bool { return len(x.Others) == 0 })
 	}
-	p.Unmirrored = sampleOf(unmirrored(p.sight.cluster, p.scope.status))
+	p.Unmirrored = sampleOf(unmirrored(p.snapshot.cluster, p.scope.status))
 	p.Losses = lossesOf(p.scope.topics)
 	p.Link, p.Topics, p.Window = l.Name, p.openings(r), mirrorcall.Never
 	if p.scope.pattern != nil {
@@ -239,11 +239,11 @@ func (p PromotionPlan) openings(r Promotion) []Opening {
 	list := []Opening{}
 	for _, t := range p.scope.topics {
 		o := Opening{Topic: t.Name, Bytes: bytesOf(t), Compacted: isCompacted(t), Overdue: p.overdue[t.Name],
-			Groups: p.sight.settings[t.Name][config.GroupsKey], Skipped: mirrored.SkippedOf(t), Unused: r.skipOf(t)}
+			Groups: p.snapshot.settings[t.Name][config.GroupsKey], Skipped: mirrored.SkippedOf(t), Unused: r.skipOf(t)}
 		for _, x := range t.Partitions {
 			end := x.End
 			if !r.Force {
-				end = p.sight.ends.Of(t.Name, x.Partition)
+				end = p.snapshot.ends.Of(t.Name, x.Partition)
 			}
 			o.Ends = append(o.Ends, end)
 		}
@@ -285,7 +285,7 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 	if p.Obstacles = l.uninherited(ctx, p.scope.status, p.scope.topics); len(p.Obstacles) > 0 {
 		return nil
 	}
-	p.Groups, p.overdue = p.moves(), l.overdue(ctx, p.scope.topics, p.sight)
+	p.Groups, p.overdue = p.moves(), l.overdue(ctx, p.scope.topics, p.snapshot)
 	l.keepToHistory(ctx, copiesOf(p.scope.status.Topics), p.Groups)
 	if err := l.raise(ctx, p.Groups, true); err != nil {
 		return err
@@ -307,7 +307,7 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 // awaitCaughtUp waits until the source is idle and the mirrors have all of its records. It stores any remaining
 // obstacles in the plan.
 func (l Link) settle(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
-	if p.sight, err = l.see(ctx, namesOf(p.scope.topics), p.scope.inputs()...); err != nil {
+	if p.snapshot, err = l.see(ctx, namesOf(p.scope.topics), p.scope.inputs()...); err != nil {
 		return err
 	}
 	// Read the round count after the snapshot, so that only sync rounds that end from now on count.
@@ -327,7 +327,7 @@ func (l Link) settle(ctx context.Context, r Promotion, p *PromotionPlan) (err er
 		if err != nil {
 			return "", err
 		}
-		ago := l.Conn.Clock.Since(p.sight.at)
+		ago := l.Conn.Clock.Since(p.snapshot.at)
 		s, err := l.scope(ctx, r)
 		if err != nil {
 			return "", err
@@ -337,13 +337,13 @@ func (l Link) settle(ctx context.Context, r Promotion, p *PromotionPlan) (err er
 			p.Obstacles = []Obstacle{obstacle(Unequal, "", "the link has new topics")}
 			return p.Obstacles[0].String(), nil
 		}
-		p.Border.Groups = s.crossings(p.sight, now, ago)
-		p.Obstacles = slices.Concat(s.changes(p.sight, now), s.obstacles(now, ago), s.ofRound(rounds, ago))
+		p.Border.Groups = s.crossings(p.snapshot, now, ago)
+		p.Obstacles = slices.Concat(s.changes(p.snapshot, now), s.obstacles(now, ago), s.ofRound(rounds, ago))
 		// Restart with the newer snapshot, because anything that the first snapshot lacked has not been watched for
 		// changes.
-		if len(p.Obstacles) == 0 && !s.covers(p.sight, now) {
+		if len(p.Obstacles) == 0 && !s.covers(p.snapshot, now) {
 			p.Obstacles = []Obstacle{obstacle(Unequal, "", "the source has only just told all of its ends and offsets")}
-			p.sight, rounds = now, s.status.Rounds
+			p.snapshot, rounds = now, s.status.Rounds
 		}
 		if p.Obstacles = withOthers(p.Obstacles, s.ofNamed(now, p.Border.Groups)); len(p.Obstacles) == 0 {
 			return worthAMoment(p.Border.Groups, ago), nil
@@ -360,7 +360,7 @@ func withOthers(list, more []Obstacle) []Obstacle {
 
 // covers reports whether the first snapshot of the source is still sufficient: the later snapshot has the same end
 // offsets, and the first has all group offsets that must be migrated and are known by now.
-func (s scope) covers(first, later sight) bool {
+func (s scope) covers(first, later sourceSnapshot) bool {
 	for topic, ends := range later.ends {
 		if !slices.Equal(ends, first.ends[topic]) {
 			return false
@@ -388,7 +388,7 @@ func (l Link) compareCompacted(ctx context.Context, r Promotion, p *PromotionPla
 	for _, t := range p.scope.topics {
 		if r.needsComparison(t, l.Conn.Clock.Now()) && !p.compared[t.ID] {
 			for _, x := range t.Partitions {
-				jobs = append(jobs, job{topic: t, partition: x.Partition, end: p.sight.ends.Of(t.Name, x.Partition), byKey: true})
+				jobs = append(jobs, job{topic: t, partition: x.Partition, end: p.snapshot.ends.Of(t.Name, x.Partition), byKey: true})
 			}
 			p.compared[t.ID] = true
 		}
@@ -464,7 +464,7 @@ func (l Link) prepare(ctx context.Context, r Promotion, p *PromotionPlan) (err e
 // little as possible can be written between that reply and the promotion.
 func (l Link) lookAgain(ctx context.Context, r Promotion, p *PromotionPlan) error {
 	_, err := l.await(ctx, func() (waits string, _ error) {
-		ago := l.Conn.Clock.Since(p.sight.at)
+		ago := l.Conn.Clock.Since(p.snapshot.at)
 		s, err := l.scope(ctx, r)
 		if err != nil {
 			return "", err
@@ -476,10 +476,10 @@ func (l Link) lookAgain(ctx context.Context, r Promotion, p *PromotionPlan) erro
 		if err != nil {
 			return "", err
 		}
-		p.Obstacles = slices.Concat(s.changes(p.sight, now), s.obstacles(now, ago), withoutSchemas(s.listed()))
-		p.Obstacles = withOthers(p.Obstacles, s.ofNamed(now, s.crossings(p.sight, now, ago)))
+		p.Obstacles = slices.Concat(s.changes(p.snapshot, now), s.obstacles(now, ago), withoutSchemas(s.listed()))
+		p.Obstacles = withOthers(p.Obstacles, s.ofNamed(now, s.crossings(p.snapshot, now, ago)))
 		p.dropRestless(now)
-		if len(p.Obstacles) == 0 && !s.covers(p.sight, now) {
+		if len(p.Obstacles) == 0 && !s.covers(p.snapshot, now) {
 			return "", failure.WithFix(errors.New("the source has changed since it was checked"), "Run the command again.")
 		}
 		return worthWaiting(p.Obstacles), nil
@@ -501,7 +501,7 @@ func (l Link) enter(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 	order := mirrorcall.Promotion{All: r.Topics.IsAll(), Force: r.Force}
 	for i, t := range p.scope.topics {
 		order.Topics = append(order.Topics, mirrorcall.Ends{ID: t.ID, Ends: p.Topics[i].Ends, Hold: p.Topics[i].Overdue,
-			Groups: p.Topics[i].Groups, GroupsMax: p.sight.settings[t.Name][config.GroupsMaxKey], SourceEnds: sourceEnds(t)})
+			Groups: p.Topics[i].Groups, GroupsMax: p.snapshot.settings[t.Name][config.GroupsMaxKey], SourceEnds: sourceEnds(t)})
 	}
 	order.Skip, order.SkipIn = r.skipping(p.scope.topics)
 	if _, err = l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Promote, Promotion: &order}); err != nil {

@@ -10,7 +10,7 @@ import (
 )
 
 // sourceSnapshot is the source's state of some topics and of all groups, read at about one time.
-type sight struct {
+type sourceSnapshot struct {
 	cluster      source.Cluster
 	settings     map[string]map[string]string
 	groups       []source.Group
@@ -21,7 +21,7 @@ type sight struct {
 
 // snapshotSource reads the source's state by topic name, and reads the topic ids last. The ids then show whether
 // the earlier replies were about the topics that were copied.
-func (l Link) see(ctx context.Context, topics []string, inputs ...string) (s sight, err error) {
+func (l Link) see(ctx context.Context, topics []string, inputs ...string) (s sourceSnapshot, err error) {
 	if s.settings, err = l.settings(ctx, topics); err != nil {
 		return s, err
 	}
@@ -45,7 +45,7 @@ func (l Link) see(ctx context.Context, topics []string, inputs ...string) (s sig
 }
 
 // group returns the named source group, or the zero value if the source has no such group.
-func (s sight) group(name string) source.Group {
+func (s sourceSnapshot) group(name string) source.Group {
 	if i, found := slices.BinarySearchFunc(s.groups, source.Group{Name: name}, byName); found {
 		return s.groups[i]
 	}

@@ -51,7 +51,7 @@ func (w Way) copyRecords(ctx context.Context, p *Plan) (stopped []returns.Obstac
 	c := &copying{Way: w, plan: p, due: p.recordsDue(), checkedAt: w.Link.Conn.Clock.Now()}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	parts := p.sight.parts()
+	parts := p.snapshot.parts()
 	failures := make([]error, len(parts))
 	sideBySide(len(parts), func(i int) { failures[i] = c.copyPart(ctx, parts[i], cancel) })
 	for i, err := range failures {
@@ -65,7 +65,7 @@ func (w Way) copyRecords(ctx context.Context, p *Plan) (stopped []returns.Obstac
 // copyPart copies one partition, and keeps retrying as long as it makes progress within each timeout. After a
 // failure, it first compares what the source has received before it writes again.
 func (c *copying) copyPart(ctx context.Context, x part, end context.CancelCauseFunc) error {
-	s := &c.plan.sight
+	s := &c.plan.snapshot
 	p, at := c.partition(ctx, s, x), s.targetThere(x)
 	write := func(b returns.Batch) error {
 		if err := c.check(ctx); err != nil {
@@ -117,7 +117,7 @@ func (c *copying) check(ctx context.Context) error {
 	}
 	c.tell(fmt.Sprintf("%d of %d records are written", c.written.Load(), c.due))
 	if status, err := c.Link.Status(ctx); err == nil {
-		return checkAttempts(status, c.plan.sight.topics)
+		return checkAttempts(status, c.plan.snapshot.topics)
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 // lostOf returns the failed-back topics among `chosen` whose records the source no longer has. It checks the source
 // directly, because the link may not have noticed the loss yet. Topics that could not be checked are recorded in
 // the snapshot s.
-func (w Way) lostOf(ctx context.Context, s *sight, chosen []mirrorcall.Topic) (lost []string, _ error) {
+func (w Way) lostOf(ctx context.Context, s *failbackSnapshot, chosen []mirrorcall.Topic) (lost []string, _ error) {
 	var parts []part
 	counts := map[string]int{}
 	for _, t := range chosen {

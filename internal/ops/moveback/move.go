@@ -77,7 +77,7 @@ func (w Way) moveOnlyGroups(ctx context.Context, p *Plan) (err error) {
 // stayingTopics returns the topics that are not failed back and whose stored group offset digests change. If a
 // group's digest exceeds the limit and is dropped, a later failback rewinds that group and says so in its plan.
 func (p *Plan) stayingTopics() (list []mirrorcall.StayingTopic) {
-	for _, t := range p.sight.status.Topics {
+	for _, t := range p.snapshot.status.Topics {
 		even, stays := p.even[t.Name]
 		if even = even[:min(len(even), mirrorcall.EvenMax)]; stays && !slices.Equal(even, t.Back.Even) {
 			list = append(list, mirrorcall.StayingTopic{ID: t.ID, Even: even})
@@ -96,7 +96,7 @@ func (w Way) close(ctx context.Context, p *Plan) (closed []mirrorcall.Topic, _ e
 	}); err != nil {
 		return nil, err
 	}
-	for i, t := range p.sight.topics {
+	for i, t := range p.snapshot.topics {
 		isLost := hasReturned(t) || t.Back.HasLoss()
 		step.Topics = append(step.Topics, mirrorcall.ReturnedTopic{ID: t.ID, Attempt: t.Back.Attempt, IsLost: isLost,
 			IsAllLost: isLost && p.Topics[i].Present == 0})
@@ -128,7 +128,7 @@ func (w Way) settle(ctx context.Context, closed []mirrorcall.Topic, p *Plan) err
 		if err != nil {
 			return "", err
 		}
-		if waits, err := next.sight.unsettled(closed, ends); err != nil || waits != "" {
+		if waits, err := next.snapshot.unsettled(closed, ends); err != nil || waits != "" {
 			return waits, err
 		}
 		if *p = next; len(p.Obstacles) == 0 && len(p.undecided) > 0 {
@@ -164,7 +164,7 @@ func (w Way) drainedNow(ctx context.Context, closed []mirrorcall.Topic) (_ sourc
 
 // whyNotDrained returns why the snapshot does not show the topics closed and ending at the offsets `ends`, or "" if
 // it does.
-func (s *sight) unsettled(closed []mirrorcall.Topic, ends source.Offsets) (waits string, _ error) {
+func (s *failbackSnapshot) unsettled(closed []mirrorcall.Topic, ends source.Offsets) (waits string, _ error) {
 	if err := checkAttempts(s.status, closed); err != nil {
 		return "", err
 	}
@@ -235,7 +235,7 @@ func (w Way) finish(ctx context.Context, p *Plan) error {
 	if isSame, err := w.isAsPlanned(ctx, p); err != nil || !isSame {
 		return err
 	}
-	err := w.step(ctx, mirrorcall.ReturnStep{To: mirrorcall.Returned, Staying: p.stayingTopics()}, p.sight.topics, p.ends)
+	err := w.step(ctx, mirrorcall.ReturnStep{To: mirrorcall.Returned, Staying: p.stayingTopics()}, p.snapshot.topics, p.ends)
 	p.Returned = err == nil
 	return err
 }
@@ -243,7 +243,7 @@ func (w Way) finish(ctx context.Context, p *Plan) error {
 // isAsPlanned reports whether the plan is still valid: the topics are still being failed back, both clusters have
 // the same end offsets as planned, and the local groups have not committed new offsets.
 func (w Way) isAsPlanned(ctx context.Context, p *Plan) (isSame bool, _ error) {
-	then := &p.sight
+	then := &p.snapshot
 	err := w.repeat(ctx, func() error {
 		here, err := w.here().groups(ctx)
 		if err != nil {
@@ -274,7 +274,7 @@ func isSameHere(a, b returns.Move) bool {
 }
 
 // keepsAll reports whether the source's log start offsets are unchanged since an earlier snapshot.
-func (s *sight) keepsAll(earlier *sight) bool {
+func (s *failbackSnapshot) keepsAll(earlier *failbackSnapshot) bool {
 	for topic, starts := range earlier.there.starts {
 		for i, start := range starts {
 			if s.there.starts.Of(topic, kafka.PartitionIndex(i)) != start {

@@ -51,7 +51,7 @@ type Plan struct {
 	Closed   bool `json:"closed"`
 	Returned bool `json:"returned"`
 
-	sight sight
+	snapshot failbackSnapshot
 	// ends says where the failed-back records that the source already has end. groupDigests is copied from
 	// failback.GroupPlan.
 	ends returnedEnds
@@ -168,7 +168,7 @@ func (w Way) Plan(ctx context.Context) (p Plan, _ error) {
 // records from the promotion on.
 func (w Way) look(ctx context.Context) (p Plan, err error) {
 	p = Plan{Link: w.Link.Name, Topics: []Topic{}, ends: returnedEnds{}}
-	s := &p.sight
+	s := &p.snapshot
 	*s, err = w.see(ctx, true)
 	p.Before, p.Lost, p.Unchecked, p.Obstacles = s.before, s.lost, s.unchecked, s.obstacles
 	for _, t := range w.Topics.Among(s.status) {
@@ -193,7 +193,7 @@ func (w Way) look(ctx context.Context) (p Plan, err error) {
 }
 
 func (w Way) chooseGroups(ctx context.Context, p *Plan) (err error) {
-	s := &p.sight
+	s := &p.snapshot
 	groups, hidden := s.topicStates()
 	if hidden != nil {
 		return hidden
@@ -308,7 +308,7 @@ type finding struct {
 
 // survey compares one partition in both clusters and checks its records against the source's limits. It also
 // translates the groups' offsets in that partition to source offsets.
-func (w Way) survey(ctx context.Context, s *sight, x part, positions []position) (f finding) {
+func (w Way) survey(ctx context.Context, s *failbackSnapshot, x part, positions []position) (f finding) {
 	p, limits := w.partition(ctx, s, x), s.limits[x.topic.Name]
 	refuse := func(why *source.Error) {
 		f.obstacles = append(f.obstacles, returns.Obstaclef(why.Cause, x.place().String(), "%s", why.Text))
@@ -350,7 +350,7 @@ func (w Way) survey(ctx context.Context, s *sight, x part, positions []position)
 // add adds the result for one partition to the plan. It must be called for each topic's partitions in order.
 func (p *Plan) add(x part, f finding) {
 	name := x.topic.Name
-	here, there := len(p.sight.here.ends[name]), len(p.sight.there.ends[name])
+	here, there := len(p.snapshot.here.ends[name]), len(p.snapshot.there.ends[name])
 	if x.index == 0 {
 		p.Topics = append(p.Topics, Topic{Topic: name, Adds: max(0, here-there), Surplus: max(0, there-here)})
 	}

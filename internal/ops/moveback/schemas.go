@@ -70,7 +70,7 @@ func (w Way) returnSchemas(ctx context.Context, p *Plan, isDry bool) (out Schema
 }
 
 func (w Way) mergeThere(ctx context.Context, p *Plan, here schema.Bundle, isDry bool) (schema.Merged, error) {
-	registry := remote.RegistryOf(w.Source, p.sight.status.Source)
+	registry := remote.RegistryOf(w.Source, p.snapshot.status.Source)
 	there, err := registry.Export(ctx, "")
 	if err != nil {
 		return schema.Merged{}, err

@@ -18,7 +18,7 @@ import (
 )
 
 // failbackSnapshot is the state of the topics to fail back in both clusters, read at about one time.
-type sight struct {
+type failbackSnapshot struct {
 	status mirrorcall.Status
 	// topics holds the selected topics that have passed all checks so far. before names the selected topics that
 	// are already failed back.
@@ -69,7 +69,7 @@ func namesOf(topics []mirrorcall.Topic) (names []string) {
 
 func hasReturned(t mirrorcall.Topic) bool { return t.Back.Phase == mirrorcall.Returned }
 
-func (s *sight) isDone(t mirrorcall.Topic) bool {
+func (s *failbackSnapshot) isDone(t mirrorcall.Topic) bool {
 	return hasReturned(t) && !slices.Contains(s.lost, t.Name)
 }
 
@@ -81,7 +81,7 @@ func hasParted(t mirrorcall.Topic) bool {
 	})
 }
 
-func (s *sight) refuse(cause source.Cause, place, format string, args ...any) {
+func (s *failbackSnapshot) refuse(cause source.Cause, place, format string, args ...any) {
 	s.obstacles = append(s.obstacles, returns.Obstaclef(cause, place, format, args...))
 }
 
@@ -89,7 +89,7 @@ func (s *sight) refuse(cause source.Cause, place, format string, args ...any) {
 // anything that another run has written to the source lies within the local end offsets, and has the producer id in
 // the status. Topics that are already failed back are left out, unless includeLost is true and the source has lost
 // their records.
-func (w Way) see(ctx context.Context, returnsAgain bool) (s sight, err error) {
+func (w Way) see(ctx context.Context, returnsAgain bool) (s failbackSnapshot, err error) {
 	var chosen []mirrorcall.Topic
 	if s.status, chosen, err = w.promoted(ctx); err != nil {
 		return s, err
@@ -135,7 +135,7 @@ func (v *view) readMarks(ctx context.Context, of side, topics []mirrorcall.Topic
 	return err
 }
 
-func (w Way) renewPhases(ctx context.Context, s *sight, chosen []mirrorcall.Topic) error {
+func (w Way) renewPhases(ctx context.Context, s *failbackSnapshot, chosen []mirrorcall.Topic) error {
 	status, now, err := w.promoted(ctx)
 	if err != nil {
 		return err
@@ -151,7 +151,7 @@ func (w Way) renewPhases(ctx context.Context, s *sight, chosen []mirrorcall.Topi
 
 // checkTopics removes the topics that cannot be failed back regardless of their records from the snapshot, and adds
 // an obstacle for each.
-func (w Way) checkTopics(ctx context.Context, s *sight) error {
+func (w Way) checkTopics(ctx context.Context, s *failbackSnapshot) error {
 	names := namesOf(s.topics)
 	if s.limits = map[string]returns.Limits{}; len(names) == 0 {
 		return nil
@@ -185,7 +185,7 @@ func (w Way) checkTopics(ctx context.Context, s *sight) error {
 	return nil
 }
 
-func (w Way) unfit(s *sight, t mirrorcall.Topic, rights int32) *source.Error {
+func (w Way) unfit(s *failbackSnapshot, t mirrorcall.Topic, rights int32) *source.Error {
 	there, gone := s.there.cluster.Find("", t.Name, t.SourceID)
 	if gone != nil {
 		return w.there().reworded(gone)
@@ -211,7 +211,7 @@ func (w Way) unfit(s *sight, t mirrorcall.Topic, rights int32) *source.Error {
 
 // topicStates returns the role of each of the link's topics in the failback. Offsets in a topic that is not failed
 // back count only while that topic has the same offsets as the source's topic.
-func (s *sight) topicStates() (returns.Groups, *source.Error) {
+func (s *failbackSnapshot) topicStates() (returns.Groups, *source.Error) {
 	all, shared, even := map[string]returns.TopicState{}, source.Offsets{}, map[string][]uint64{}
 	for _, t := range s.status.Topics {
 		_, gone := s.there.cluster.Find("", t.Name, t.SourceID)
@@ -248,7 +248,7 @@ func (x part) place() kafka.TopicPartition {
 }
 
 // parts returns every partition that either cluster has, because partitions may have been added in either one.
-func (s *sight) parts() (list []part) {
+func (s *failbackSnapshot) parts() (list []part) {
 	for _, t := range s.topics {
 		for i := range max(len(s.here.ends[t.Name]), len(s.there.ends[t.Name])) {
 			list = append(list, part{t, kafka.PartitionIndex(i)})
@@ -257,13 +257,13 @@ func (s *sight) parts() (list []part) {
 	return list
 }
 
-func (s *sight) targetThere(x part) target {
+func (s *failbackSnapshot) targetThere(x part) target {
 	return target{x.place(), s.there.cluster.Topics[x.topic.Name].ID}
 }
 
 // partition returns the failback.Partition that reads x in both clusters. A partition that one cluster lacks is
 // treated as empty there.
-func (w Way) partition(ctx context.Context, s *sight, x part) returns.Partition {
+func (w Way) partition(ctx context.Context, s *failbackSnapshot, x part) returns.Partition {
 	marksOf := func(v view, fetch returns.Fetch) returns.Side {
 		return returns.Side{Start: max(0, v.starts.Of(x.topic.Name, x.index)), End: max(0, v.ends.Of(x.topic.Name, x.index)), Fetch: fetch}
 	}

@@ -57,14 +57,14 @@ func (b *Book) Settle(answers map[Stream]ProducerState, step, patience time.Dura
 
 func (b *Book) settle(d *PendingRetry, s ProducerState, step, patience time.Duration) {
 	isStored := s.Memory == Remembered && s.Committed != kafka.NoSequence && ahead(s.Committed, d.From) >= 0
-	isOutOfSight := s.Memory == Ended || s.Memory == Forgotten && s.LeaderEpoch != d.led
+	isUntrackable := s.Memory == Ended || s.Memory == Forgotten && s.LeaderEpoch != d.led
 	switch {
 	case isStored && d.reusesSequences(): // The stored sequence numbers may belong to different records.
 		b.credit(d, Counts{Unknown: b.trim(d, s.Committed)})
 	case isStored:
 		b.credit(d, Counts{Retried: b.trim(d, s.Committed)})
-	case isOutOfSight && d.TimedOut:
-	case isOutOfSight:
+	case isUntrackable && d.TimedOut:
+	case isUntrackable:
 		b.close(d)
 		b.credit(d, Counts{Unknown: d.Records})
 	case !s.Open:

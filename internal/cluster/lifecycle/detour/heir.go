@@ -24,29 +24,29 @@ type heir struct {
 	tried time.Time
 	// seen holds the members that were recently observed running while some link was broken. It is nil while no
 	// link is broken.
-	sighted map[kafka.BrokerID]sighting
+	seen map[kafka.BrokerID]seenTimes
 }
 
 // seenTimes holds when a member was first and last observed running. `first` is zero for a member that was already
 // running before any link broke.
-type sighting struct{ first, last time.Time }
+type seenTimes struct{ first, last time.Time }
 
 // stableMembers returns `running` without the members that have only just returned. Brokers that saw such a member
 // down still report their links to it as broken.
 func (h *heir) settled(now time.Time, running []kafka.BrokerID) []kafka.BrokerID {
 	first := now
-	if h.sighted == nil {
-		h.sighted, first = map[kafka.BrokerID]sighting{}, time.Time{}
+	if h.seen == nil {
+		h.seen, first = map[kafka.BrokerID]seenTimes{}, time.Time{}
 	}
-	maps.DeleteFunc(h.sighted, func(_ kafka.BrokerID, s sighting) bool { return now.Sub(s.last) > flapsWithin })
+	maps.DeleteFunc(h.seen, func(_ kafka.BrokerID, s seenTimes) bool { return now.Sub(s.last) > flapsWithin })
 	for _, id := range running {
-		s, known := h.sighted[id]
+		s, known := h.seen[id]
 		if !known {
 			s.first = first
 		}
-		h.sighted[id] = sighting{first: s.first, last: now}
+		h.seen[id] = seenTimes{first: s.first, last: now}
 	}
-	return slices.DeleteFunc(running, func(id kafka.BrokerID) bool { return now.Sub(h.sighted[id].first) < noteAfter })
+	return slices.DeleteFunc(running, func(id kafka.BrokerID) bool { return now.Sub(h.seen[id].first) < noteAfter })
 }
 
 // Successors returns the voters to which this controller should hand over its role now, or nil if it should keep
@@ -84,7 +84,7 @@ func (j *Judge) better(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) [
 	told := j.told(m)
 	broken := reach.BrokenOf(told)
 	if len(broken) == 0 {
-		j.heir.sighted = nil
+		j.heir.seen = nil
 		return nil
 	}
 	running, unproven := j.heir.settled(m.Now, j.running(m, told)), reach.UnprovenOf(told)
