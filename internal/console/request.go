@@ -160,8 +160,8 @@ func (r *Request) Download(filename string, body []byte) error {
 
 // These constants say how long basic cluster information and the brokers' admin endpoints are cached.
 const (
-	pictureEvery = 2 * time.Second
-	endpointsTTL = 15 * time.Second
+	clusterInfoTTL = 2 * time.Second
+	endpointsTTL   = 15 * time.Second
 )
 
 // IsLarge reports whether the cluster has too many partitions to query all of them in one request.
@@ -169,7 +169,7 @@ func (r *Request) IsLarge() bool { return r.entry.Large }
 
 // TopicCount returns the number of topics that the user may describe. The result is cached.
 func (r *Request) TopicCount() (int, error) {
-	return CachedWhileUnchanged(r, "topic count", pictureEvery, func(ctx context.Context) (n int, err error) {
+	return CachedWhileUnchanged(r, "topic count", clusterInfoTTL, func(ctx context.Context) (n int, err error) {
 		err = ops.EachTopic(ctx, r.Conn.Client.SeedBrokers()[0], func(*kmsg.MetadataResponseTopic) { n++ })
 		return n, err
 	})
@@ -185,7 +185,7 @@ func (r *Request) SeesCluster() bool {
 // MaySeeCluster is like SeesCluster but also returns the error, for pages that must distinguish a failed check from
 // a denial.
 func (r *Request) MaySeeCluster() (bool, error) {
-	return cachedSmall(r, "sees the cluster", pictureEvery, func(ctx context.Context) (bool, error) {
+	return cachedSmall(r, "sees the cluster", clusterInfoTTL, func(ctx context.Context) (bool, error) {
 		q := kmsg.NewPtrDescribeClusterRequest()
 		q.IncludeClusterAuthorizedOperations = true
 		answer, err := r.Conn.Client.SeedBrokers()[0].RetriableRequest(ctx, q)
@@ -237,9 +237,9 @@ func (r *Request) retryEndpoints(key string, brokers kadm.BrokerDetails, first [
 		return ops.WithUnlisted(ops.DoorsAgain(ctx, r.Conn, r.Admin, brokers)), ctx.Err()
 	}
 	if !slices.ContainsFunc(first, func(d ops.Door) bool { return d.Broker == int32(r.entry.Broker) && !d.IsShut() }) {
-		return cachedSmall(r, key, pictureEvery, find)
+		return cachedSmall(r, key, clusterInfoTTL, find)
 	}
-	doors, err := CachedIfReady(r, key, pictureEvery, find)
+	doors, err := CachedIfReady(r, key, clusterInfoTTL, find)
 	if errors.Is(err, ErrPending) {
 		return first, nil
 	}
@@ -249,7 +249,7 @@ func (r *Request) retryEndpoints(key string, brokers kadm.BrokerDetails, first [
 // Brokers returns the live brokers, sorted by id. The result is cached briefly. Use it instead of
 // Admin.BrokerMetadata, whose result can be minutes old.
 func (r *Request) Brokers() (kadm.BrokerDetails, error) {
-	return cachedSmall(r, "brokers", pictureEvery/2, func(ctx context.Context) (brokers kadm.BrokerDetails, err error) {
+	return cachedSmall(r, "brokers", clusterInfoTTL/2, func(ctx context.Context) (brokers kadm.BrokerDetails, err error) {
 		q := kmsg.NewPtrMetadataRequest()
 		q.Topics = []kmsg.MetadataRequestTopic{} // An empty list requests no topics; nil would request all.
 		answer, err := r.Conn.Client.SeedBrokers()[0].RetriableRequest(ctx, q)

@@ -115,7 +115,7 @@ func (d defaults) appendRecords(out []Record) []Record {
 	return out
 }
 
-func (d defaults) picture(b *strings.Builder) {
+func (d defaults) describe(b *strings.Builder) {
 	for _, id := range slices.Sorted(maps.Keys(d.stated)) {
 		fmt.Fprintf(b, "broker %d states [%s]\n", id, settings(d.stated[id].Values))
 	}

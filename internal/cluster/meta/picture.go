@@ -35,7 +35,7 @@ func (i *Image) String() string {
 	if i.balancing {
 		b.WriteString("balancing\n")
 	}
-	i.defaults.picture(&b)
+	i.defaults.describe(&b)
 	for _, r := range i.BrokerResources() {
 		fmt.Fprintf(&b, "%s: %s\n", r, settings(i.configs[r.Name]))
 	}

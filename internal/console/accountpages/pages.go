@@ -47,5 +47,5 @@ func showAccount(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	return r.Render(console.Page{Topic: name, Template: "account", Data: pictureOf(found)})
+	return r.Render(console.Page{Topic: name, Template: "account", Data: chartOf(found)})
 }

@@ -37,7 +37,7 @@ type part struct {
 
 // chartOf lays out one bar per stage, all to the same scale. The bars are aligned at the right edge, which
 // represents the newest record.
-func pictureOf(a account.Account) []station {
+func chartOf(a account.Account) []station {
 	stations, longest := make([]station, len(a.Stages)), 1.0
 	for i, s := range a.Stages {
 		stations[i] = stationOf(s)

@@ -60,7 +60,7 @@ type row struct {
 	MoreTopics int
 }
 
-func (x *pictures) list(r *console.Request) error {
+func (x *snapshotLimiter) list(r *console.Request) error {
 	all, pace, err := x.of(r)
 	if err != nil {
 		return err
@@ -107,7 +107,7 @@ const probesPerPage = 400
 
 // rowsOf builds the list rows for `groups`, including the age of each group's oldest unconsumed record. Each age
 // requires a fetch, so ages are computed for only one page of groups.
-func rowsOf(r *console.Request, of picture, groups []*summary) ([]row, error) {
+func rowsOf(r *console.Request, of groupsSnapshot, groups []*summary) ([]row, error) {
 	if len(groups) == 0 {
 		return nil, nil
 	}

@@ -33,7 +33,7 @@ func Pages() console.Family {
 	return console.Family{
 		Templates: templates,
 		Nav:       []console.Link{{Title: "Groups", URL: listURL}},
-		Routes:    map[string]func(*console.Request) error{"GET " + listURL: new(pictures).list, "GET /group": showGroup},
+		Routes:    map[string]func(*console.Request) error{"GET " + listURL: new(snapshotLimiter).list, "GET /group": showGroup},
 		Funcs: template.FuncMap{
 			"ms":        func(ms int64) time.Duration { return time.Duration(min(ms, agesMax)) * time.Millisecond },
 			"label":     func(r lag.Reason) label { return labels[r] },

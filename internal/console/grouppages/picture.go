@@ -26,7 +26,7 @@ const (
 
 // groupsSnapshot holds the lag of all groups that one user may see, sorted by name. It is cached and shared between
 // requests.
-type picture struct {
+type groupsSnapshot struct {
 	made    time.Time
 	groups  []summary
 	isWhole bool // hasDetails is true if the groups still include their offsets and members.
@@ -45,7 +45,7 @@ type summary struct {
 }
 
 // snapshotLimiter throttles how often the group snapshots of all users are reloaded.
-type pictures struct {
+type snapshotLimiter struct {
 	mu sync.Mutex
 	// throttledUntil is the time at which the work done so far is back within the rate countedPerSecond.
 	paidAt time.Time
@@ -53,7 +53,7 @@ type pictures struct {
 
 // charge records that groups of total size `size` were processed. It returns the throttle time that has
 // accumulated, capped at intervalMax.
-func (x *pictures) charge(now time.Time, size int) time.Duration {
+func (x *snapshotLimiter) charge(now time.Time, size int) time.Duration {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	owed := min(max(x.paidAt.Sub(now), 0)+time.Duration(size)*time.Second/countedPerSecond, paceMax)
@@ -62,10 +62,10 @@ func (x *pictures) charge(now time.Time, size int) time.Duration {
 }
 
 // snapshotFor returns the user's cached snapshot of all groups, and the interval at which the snapshot is reloaded.
-func (x *pictures) of(r *console.Request) (picture, time.Duration, error) {
+func (x *snapshotLimiter) of(r *console.Request) (groupsSnapshot, time.Duration, error) {
 	clock := r.Conn.Clock
 	pace := max(paceOf(r), x.charge(clock.Now(), 0)).Round(time.Second)
-	p, err := console.Cached(r, "groups", pace, func(ctx context.Context) (p picture, err error) {
+	p, err := console.Cached(r, "groups", pace, func(ctx context.Context) (p groupsSnapshot, err error) {
 		counting, cancel := context.WithTimeout(ctx, countingMax)
 		defer cancel()
 		listed, silent, err := source(r).Listed(counting, patience)
@@ -88,7 +88,7 @@ func (x *pictures) of(r *console.Request) (picture, time.Duration, error) {
 
 // count computes the lag of the listed groups in batches and stores their summaries in the snapshot. It returns the
 // total size of the groups processed.
-func (p *picture) count(ctx context.Context, s lag.Source, listed []lag.Group) (size int) {
+func (p *groupsSnapshot) count(ctx context.Context, s lag.Source, listed []lag.Group) (size int) {
 	p.groups = make([]summary, min(len(listed), groupsMax))
 	for i := range p.groups {
 		p.groups[i].Group = listed[i]

@@ -15,7 +15,7 @@ func TestPlacesText_JoinsRuns(t *testing.T) {
 }
 
 func TestPictures_ShareOneRate(t *testing.T) {
-	var all pictures
+	var all snapshotLimiter
 	now := time.Unix(1e9, 0)
 	for range 20 {
 		all.charge(now, 200_000)

@@ -14,7 +14,7 @@ const (
 )
 
 // replicaChart shows the replicas of a partition as bars on a common offset scale.
-type picture struct {
+type replicaChart struct {
 	From, To int64 // From and To are the offsets at the left and right edges.
 	Unit     int64 // Unit is the number of offsets per box.
 	// Mark is the position of the high watermark as a percentage, or empty if the high watermark is unknown.
@@ -33,7 +33,7 @@ type lane struct {
 
 // Picture returns the chart of the partition's replicas. It covers only the tail of the log, because the replicas
 // are identical before that.
-func (p *partition) Picture() picture {
+func (p *partition) Picture() replicaChart {
 	low, high := p.HighWatermark, p.End
 	for _, x := range p.Replicas {
 		if low == unknown || x.Durable != unknown && x.Durable < low {
@@ -55,18 +55,18 @@ func (p *partition) Picture() picture {
 
 // scaleChart returns an empty chart whose scale fits the offsets from `low` to `high`. A box holds 1, 10, 100, ...
 // offsets, and some boxes on the right stay free.
-func frame(low, high int64) picture {
+func frame(low, high int64) replicaChart {
 	unit := int64(1)
 	for (high-low)/unit >= boxesApart {
 		unit *= 10
 	}
 	last := (high/unit + 1 + boxesStep) / boxesStep * boxesStep
 	first := max(0, last-boxes)
-	return picture{From: first * unit, To: (first + boxes) * unit, Unit: unit}
+	return replicaChart{From: first * unit, To: (first + boxes) * unit, Unit: unit}
 }
 
 // width returns the width of the offset range [from, to) as a CSS percentage of the chart.
-func (v *picture) width(from, to int64) string {
+func (v *replicaChart) width(from, to int64) string {
 	share := float64(max(0, to-from)) / float64(v.Unit) / boxes
 	return strconv.FormatFloat(100*share, 'f', 2, 64) + "%"
 }

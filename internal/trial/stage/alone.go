@@ -59,7 +59,7 @@ func (t *Transcript) printf(format string, args ...any) {
 	}
 }
 
-func (t *Transcript) step(number int, label, said string, p *testbed.Picture) {
+func (t *Transcript) step(number int, label, said string, p *testbed.Snapshot) {
 	t.printf("%d. %s\n", number, label)
 	line := "  "
 	for word := range strings.FieldsSeq(said) {

@@ -34,7 +34,7 @@ var errReplaced = errors.New("something else was chosen")
 
 // view is the complete state that the lab page displays.
 type view struct {
-	testbed.Picture
+	testbed.Snapshot
 	Begun    bool    `json:"begun"`
 	Setup    setup   `json:"setup"`
 	Unsafe   bool    `json:"unsafe"` // Unsafe is true if the settings can lose acknowledged records.
@@ -190,7 +190,7 @@ func (c *conductor) serve(ctx context.Context, d time.Duration) error {
 
 func (c *conductor) show() {
 	s := c.stage
-	v := &view{Picture: s.now, Begun: s.diary.open, Setup: s.setup, Unsafe: s.setup.risk != noRisk, Speed: c.speed, Trouble: c.trouble,
+	v := &view{Snapshot: s.now, Begun: s.diary.open, Setup: s.setup, Unsafe: s.setup.risk != noRisk, Speed: c.speed, Trouble: c.trouble,
 		Now: nowText(s.setup.risk, &s.now), Stranded: s.now.IsStranded(), Entries: s.diary.entries, Lesson: s.diary.lesson}
 	if c.story != nil {
 		v.Story = new(*c.story)

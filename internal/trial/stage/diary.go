@@ -57,18 +57,18 @@ type diary struct {
 	explained []int
 }
 
-func (d *diary) begin(p *testbed.Picture) {
+func (d *diary) begin(p *testbed.Snapshot) {
 	d.open, d.began, d.led = true, p.At, p.Partition.Epoch
 	d.add(p, plain, "Three brokers have formed a cluster. Broker %d leads the topic %s.", p.Partition.Leader, testbed.Topic)
 }
 
-func (d *diary) add(p *testbed.Picture, t tone, format string, args ...any) {
+func (d *diary) add(p *testbed.Snapshot, t tone, format string, args ...any) {
 	e := entry{Millis: (p.At - d.began).Milliseconds(), Tone: t, Text: fmt.Sprintf(format, args...)}
 	d.entries = append(slices.Clone(d.entries[max(0, len(d.entries)+1-entriesKept):]), e)
 }
 
 // noteAction adds a user action to the event log. p is the cluster snapshot from before the action.
-func (d *diary) did(a testbed.Action, p *testbed.Picture) {
+func (d *diary) did(a testbed.Action, p *testbed.Snapshot) {
 	who := fmt.Sprintf("Broker %d", a.Broker)
 	if a.Broker == p.Partition.Leader {
 		who += ", the leader,"
@@ -112,7 +112,7 @@ func (d *diary) did(a testbed.Action, p *testbed.Picture) {
 }
 
 // compare adds an event for each change between the snapshots `was` and `now`.
-func (d *diary) compare(was, now *testbed.Picture) {
+func (d *diary) compare(was, now *testbed.Snapshot) {
 	if !d.open {
 		return
 	}
@@ -125,7 +125,7 @@ func (d *diary) compare(was, now *testbed.Picture) {
 	d.compareClients(was, now)
 }
 
-func (d *diary) compareBroker(now *testbed.Picture, was, b testbed.Broker) {
+func (d *diary) compareBroker(now *testbed.Snapshot, was, b testbed.Broker) {
 	if b.State == testbed.Exited && was.State != testbed.Exited {
 		d.add(now, bad, "Broker %d has stopped by itself: %s", b.ID, b.Exit)
 	}
@@ -141,7 +141,7 @@ func (d *diary) compareBroker(now *testbed.Picture, was, b testbed.Broker) {
 	}
 }
 
-func (d *diary) compareLinks(was, now *testbed.Picture) {
+func (d *diary) compareLinks(was, now *testbed.Snapshot) {
 	for _, l := range testbed.Links {
 		switch before, after := slices.Contains(was.Partition.Broken, l), slices.Contains(now.Partition.Broken, l); {
 		case after && !before:
@@ -152,7 +152,7 @@ func (d *diary) compareLinks(was, now *testbed.Picture) {
 	}
 }
 
-func (d *diary) compareDemotion(was, now *testbed.Picture) {
+func (d *diary) compareDemotion(was, now *testbed.Snapshot) {
 	switch before, p := was.Partition, now.Partition; {
 	case p.Demoted == before.Demoted:
 	case p.Demoted == kafka.NoBroker && before.CutOff:
@@ -166,7 +166,7 @@ func (d *diary) compareDemotion(was, now *testbed.Picture) {
 	}
 }
 
-func (d *diary) comparePartition(was, now *testbed.Picture) {
+func (d *diary) comparePartition(was, now *testbed.Snapshot) {
 	p := now.Partition
 	for _, b := range now.Brokers {
 		switch before, after := slices.Contains(was.Partition.InSync, b.ID), slices.Contains(p.InSync, b.ID); {
@@ -196,7 +196,7 @@ func (d *diary) comparePartition(was, now *testbed.Picture) {
 		pending: now.Writer.Pending, lostBefore: d.explained}
 }
 
-func (d *diary) compareClients(was, now *testbed.Picture) {
+func (d *diary) compareClients(was, now *testbed.Snapshot) {
 	w := now.Writer
 	if w.Pending == 0 {
 		d.idle = now.At
@@ -216,7 +216,7 @@ func (d *diary) compareClients(was, now *testbed.Picture) {
 }
 
 // lostSince returns the lost records in p that are not in `before`, which must be sorted.
-func lostSince(before []int, p *testbed.Picture) []int {
+func lostSince(before []int, p *testbed.Snapshot) []int {
 	return slices.DeleteFunc(slices.Clone(p.Count.Lost), func(n int) bool {
 		_, known := slices.BinarySearch(before, n)
 		return known

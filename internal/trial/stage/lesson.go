@@ -28,7 +28,7 @@ type lesson struct {
 
 // explain describes the effect of the leader change. It must be called after the consumer has read the new leader's
 // log.
-func (t *takeover) explain(r risk, p *testbed.Picture) *lesson {
+func (t *takeover) explain(r risk, p *testbed.Snapshot) *lesson {
 	rule := map[risk]string{
 		noRisk:       "The leader acknowledges a record only when every broker that is in sync has it on its disk.",
 		loneLeader:   "With these settings the leader acknowledges a record before its followers have it.",
@@ -64,7 +64,7 @@ func (t *takeover) explain(r risk, p *testbed.Picture) *lesson {
 }
 
 // ruleText returns a sentence that says when a record is acknowledged under the current settings.
-func ruleText(r risk, p *testbed.Picture) string {
+func ruleText(r risk, p *testbed.Snapshot) string {
 	where := "on the disk of " + brokersText(p.Partition.InSync)
 	switch r {
 	case loneLeader:
@@ -76,7 +76,7 @@ func ruleText(r risk, p *testbed.Picture) string {
 }
 
 // nowText returns a sentence that says what the producer's latest record is waiting for.
-func nowText(r risk, p *testbed.Picture) string {
+func nowText(r risk, p *testbed.Snapshot) string {
 	w := p.Writer
 	switch {
 	case p.IsStranded():
@@ -122,7 +122,7 @@ func nowText(r risk, p *testbed.Picture) string {
 }
 
 // runningBrokers returns the number of brokers that are running.
-func answering(p *testbed.Picture) (n int) {
+func answering(p *testbed.Snapshot) (n int) {
 	for _, b := range p.Brokers {
 		if b.State == testbed.Running {
 			n++

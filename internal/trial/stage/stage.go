@@ -33,7 +33,7 @@ var errStuck = errors.New("the scenario cannot go on")
 type stage struct {
 	setup setup
 	bed   *testbed.Testbed
-	now   testbed.Picture
+	now   testbed.Snapshot
 	diary diary
 	// wait lets real time pass. If it returns an error, the current scenario or free play ends.
 	wait func(time.Duration) error
@@ -54,7 +54,7 @@ func newStage(ctx context.Context, wall clock.Clock, version string, with setup)
 
 // begin waits until the topic exists and all brokers are in sync, and then starts the event log.
 func (s *stage) begin() error {
-	err := s.await(hurried, "the cluster is complete", func(p *testbed.Picture) bool { return p.Ready && isWhole(p) })
+	err := s.await(hurried, "the cluster is complete", func(p *testbed.Snapshot) bool { return p.Ready && isWhole(p) })
 	if err == nil {
 		s.diary.begin(&s.now)
 	}
@@ -78,7 +78,7 @@ func (s *stage) look() {
 }
 
 // await advances simulated time until `holds` returns true. It fails with errStuck after stepTimeout.
-func (s *stage) await(p pace, what string, holds func(*testbed.Picture) bool) error {
+func (s *stage) await(p pace, what string, holds func(*testbed.Snapshot) bool) error {
 	for began := s.now.At; !holds(&s.now); {
 		if s.now.At-began > patience {
 			return fmt.Errorf("%w: it has waited in vain until %s", errStuck, what)
@@ -111,7 +111,7 @@ func (s *stage) write(records int) error {
 }
 
 // allInSync reports whether all brokers are running, are in the ISR and have the same log end offset.
-func isWhole(p *testbed.Picture) bool {
+func isWhole(p *testbed.Snapshot) bool {
 	leader := p.Broker(p.Partition.Leader)
 	return leader.Role == testbed.Leader && len(p.Partition.InSync) == testbed.Brokers && p.All(func(b testbed.Broker) bool {
 		return b.State == testbed.Running && b.End == leader.End && (b.ID == leader.ID || b.Role == testbed.Follower)
@@ -120,7 +120,7 @@ func isWhole(p *testbed.Picture) bool {
 
 // isRead reports whether every record is acknowledged and the consumer has read the last one from the current
 // leader.
-func isRead(p *testbed.Picture) bool {
+func isRead(p *testbed.Snapshot) bool {
 	return p.Writer.Idle && lastOf(p.Reader.Records) == p.Count.Acknowledged && p.Reader.From == p.Partition.Leader
 }
 

@@ -44,7 +44,7 @@ func writeAlone(s *stage) (string, error) {
 	if err := s.write(1); err != nil {
 		return "", err
 	}
-	err := s.await(slow, "the leader has the record on its disk", func(p *testbed.Picture) bool {
+	err := s.await(slow, "the leader has the record on its disk", func(p *testbed.Snapshot) bool {
 		b := p.Broker(leader)
 		return lastOnDisk(b) == number && (p.Writer.Idle || b.Waiting > 0)
 	})
@@ -61,7 +61,7 @@ func killLeader(s *stage) (string, error) {
 	if err := s.do(testbed.Action{Verb: testbed.Kill, Broker: old}); err != nil {
 		return "", err
 	}
-	err := s.await(normal, "another broker leads", func(p *testbed.Picture) bool {
+	err := s.await(normal, "another broker leads", func(p *testbed.Snapshot) bool {
 		return p.Broker(p.Partition.Leader).Role == testbed.Leader && p.Writer.Idle
 	})
 	next := s.now.Broker(s.now.Partition.Leader)
@@ -127,7 +127,7 @@ func killOtherAndWrite(s *stage) (string, error) {
 	if err := s.write(1); err != nil {
 		return "", err
 	}
-	err := s.await(normal, "the write has an end", func(p *testbed.Picture) bool {
+	err := s.await(normal, "the write has an end", func(p *testbed.Snapshot) bool {
 		return p.Writer.Idle || p.Writer.Attempts > failuresShown
 	})
 	if s.now.Writer.Idle {
@@ -142,7 +142,7 @@ func bringBackForWriter(s *stage) (string, error) {
 	if err := s.do(testbed.Action{Verb: testbed.Repair}); err != nil {
 		return "", err
 	}
-	err := s.await(normal, "the writer has its acknowledgement", func(p *testbed.Picture) bool { return isRead(p) && isWhole(p) })
+	err := s.await(normal, "the writer has its acknowledgement", func(p *testbed.Snapshot) bool { return isRead(p) && isWhole(p) })
 	return fmt.Sprintf("Record %d is acknowledged at attempt %d. The brokers recognise a record that is sent again, "+
 		"and the reader finds %s. The outage has cost time, and no record.",
 		s.now.Count.Acknowledged, s.now.Writer.Attempts, recordsText(numbersOf(s.now.Reader.Records))), err
@@ -152,7 +152,7 @@ func writeAndBlackOut(s *stage) (string, error) {
 	if err := s.write(1); err != nil {
 		return "", err
 	}
-	if err := s.await(slow, "the record is acknowledged", func(p *testbed.Picture) bool { return p.Writer.Idle }); err != nil {
+	if err := s.await(slow, "the record is acknowledged", func(p *testbed.Snapshot) bool { return p.Writer.Idle }); err != nil {
 		return "", err
 	}
 	number := s.now.Count.Acknowledged
@@ -175,7 +175,7 @@ func powerOn(s *stage) (string, error) {
 	if err := s.do(testbed.Action{Verb: testbed.Repair}); err != nil {
 		return "", err
 	}
-	err := s.await(normal, "the brokers are back", func(p *testbed.Picture) bool {
+	err := s.await(normal, "the brokers are back", func(p *testbed.Snapshot) bool {
 		return p.IsStranded() || p.Partition.Epoch > epoch && isWhole(p)
 	})
 	if s.now.IsStranded() {

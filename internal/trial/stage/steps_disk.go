@@ -18,7 +18,7 @@ func timedWrite(s *stage) (time.Duration, error) {
 	if err := s.write(1); err != nil {
 		return 0, err
 	}
-	err := s.await(easy, "the record is acknowledged", func(p *testbed.Picture) bool { return p.Writer.Idle })
+	err := s.await(easy, "the record is acknowledged", func(p *testbed.Snapshot) bool { return p.Writer.Idle })
 	return s.now.At - began, err
 }
 
@@ -33,7 +33,7 @@ func slowDownAndWrite(s *stage) (string, error) {
 
 func awaitDemotion(s *stage) (string, error) {
 	began := s.now.At
-	err := s.await(normal, "the slow broker is demoted", func(p *testbed.Picture) bool {
+	err := s.await(normal, "the slow broker is demoted", func(p *testbed.Snapshot) bool {
 		return p.Partition.Demoted == slowFollower && !slices.Contains(p.Partition.InSync, slowFollower)
 	})
 	return fmt.Sprintf("After %s the cluster has demoted broker %d, and it is no longer in sync. That is allowed because %s stay.",

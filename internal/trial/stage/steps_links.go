@@ -19,7 +19,7 @@ func loseLargeAndWrite(s *stage) (string, error) {
 	if err := s.write(1); err != nil {
 		return "", err
 	}
-	err := s.await(normal, "the writer has waited in vain", func(p *testbed.Picture) bool {
+	err := s.await(normal, "the writer has waited in vain", func(p *testbed.Snapshot) bool {
 		return lastOnDisk(p.Broker(firstLeader)) == number && p.Writer.Failure != ""
 	})
 	return fmt.Sprintf("Small packets from broker %d still arrive, as after a wrong MTU, so the others see that it is alive. "+
@@ -27,14 +27,14 @@ func loseLargeAndWrite(s *stage) (string, error) {
 }
 
 func awaitNewLeader(s *stage) (string, error) {
-	err := s.await(normal, "another broker leads", func(p *testbed.Picture) bool { return p.Partition.Leader != firstLeader && isRead(p) })
+	err := s.await(normal, "another broker leads", func(p *testbed.Snapshot) bool { return p.Partition.Leader != firstLeader && isRead(p) })
 	return fmt.Sprintf("The brokers probe each other with large messages, and have found %s broken. Broker %d has every acknowledged "+
 		"record, and leads now. It has acknowledged record %d, %s after the fault.", linksText(s.now.Partition.Broken),
 		s.now.Partition.Leader, s.now.Count.Acknowledged, web.Duration(s.now.At-s.diary.touched)), err
 }
 
 func awaitCutOff(s *stage) (string, error) {
-	err := s.await(normal, "the old leader is demoted", func(p *testbed.Picture) bool {
+	err := s.await(normal, "the old leader is demoted", func(p *testbed.Snapshot) bool {
 		return p.Partition.Demoted == firstLeader && p.Partition.CutOff && !slices.Contains(p.Partition.InSync, firstLeader)
 	})
 	return fmt.Sprintf("Broker %d is demoted, because its links to most others are broken. It gets no new leadership, "+
@@ -46,7 +46,7 @@ func repairNetwork(s *stage) (string, error) {
 	if err := s.do(testbed.Action{Verb: testbed.PassLarge, Broker: firstLeader}); err != nil {
 		return "", err
 	}
-	err := s.await(hurried, "all brokers are in sync", func(p *testbed.Picture) bool {
+	err := s.await(hurried, "all brokers are in sync", func(p *testbed.Snapshot) bool {
 		return isWhole(p) && p.Partition.Demoted != firstLeader
 	})
 	return fmt.Sprintf("Its links have worked for %s, so broker %d is no longer demoted, and is in sync again. Nobody had to help.",

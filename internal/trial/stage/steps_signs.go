@@ -22,14 +22,14 @@ func killBothAndWrite(s *stage) (string, error) {
 	}
 	// Wait until the leader refuses writes. Before that it would append the record, and the followers would copy it
 	// when they return.
-	err := s.await(normal, "the leader takes no writes", func(p *testbed.Picture) bool { return p.Broker(leader).Role != testbed.Leader })
+	err := s.await(normal, "the leader takes no writes", func(p *testbed.Snapshot) bool { return p.Broker(leader).Role != testbed.Leader })
 	if err != nil {
 		return "", err
 	}
 	if err := s.write(1); err != nil {
 		return "", err
 	}
-	err = s.await(easy, "the write has failed", func(p *testbed.Picture) bool { return p.Writer.Attempts > failuresShown })
+	err = s.await(easy, "the write has failed", func(p *testbed.Snapshot) bool { return p.Writer.Attempts > failuresShown })
 	w := s.now.Writer
 	return fmt.Sprintf("The writer has failed %d times with record %d, last because %s. That error means: try again later.",
 		w.Attempts-1, w.Pending, w.Failure), err
@@ -37,7 +37,7 @@ func killBothAndWrite(s *stage) (string, error) {
 
 func giveUp(s *stage) (string, error) {
 	s.bed.GiveUp()
-	if err := s.await(easy, "the writer has given up", func(p *testbed.Picture) bool { return p.Writer.GivenUp > 0 }); err != nil {
+	if err := s.await(easy, "the writer has given up", func(p *testbed.Snapshot) bool { return p.Writer.GivenUp > 0 }); err != nil {
 		return "", err
 	}
 	s.diary.add(&s.now, bad, "The writer has given record %d up.", s.now.Writer.GivenUp)
@@ -49,7 +49,7 @@ func bringBackForNobody(s *stage) (string, error) {
 	if err := s.do(testbed.Action{Verb: testbed.Repair}); err != nil {
 		return "", err
 	}
-	err := s.await(normal, "all brokers are back", func(p *testbed.Picture) bool { return isWhole(p) && isRead(p) && p.SeenWriter != nil })
+	err := s.await(normal, "all brokers are back", func(p *testbed.Snapshot) bool { return isWhole(p) && isRead(p) && p.SeenWriter != nil })
 	if err != nil {
 		return "", err
 	}
@@ -58,7 +58,7 @@ func bringBackForNobody(s *stage) (string, error) {
 }
 
 func awaitDropReport(s *stage) (string, error) {
-	err := s.await(hurried, "the brokers have a sign", func(p *testbed.Picture) bool {
+	err := s.await(hurried, "the brokers have a sign", func(p *testbed.Snapshot) bool {
 		return p.SeenWriter != nil && p.SeenWriter.Records(signs.GivenUp) > 0
 	})
 	if err != nil {

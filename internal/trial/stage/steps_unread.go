@@ -31,13 +31,13 @@ func leaveAndWrite(s *stage) (string, error) {
 	if err := s.do(testbed.Action{Verb: testbed.StopReader}); err != nil {
 		return "", err
 	}
-	if err := s.await(normal, "the reader has stopped", func(p *testbed.Picture) bool { return p.Reader.Away }); err != nil {
+	if err := s.await(normal, "the reader has stopped", func(p *testbed.Snapshot) bool { return p.Reader.Away }); err != nil {
 		return "", err
 	}
 	if err := s.write(3); err != nil {
 		return "", err
 	}
-	err := s.await(easy, "all brokers have the records", func(p *testbed.Picture) bool { return p.Writer.Idle && isWhole(p) })
+	err := s.await(easy, "all brokers have the records", func(p *testbed.Snapshot) bool { return p.Writer.Idle && isWhole(p) })
 	return fmt.Sprintf("The reader has stopped after record %d. The writer goes on, and %d records are acknowledged.",
 		lastOf(s.now.Reader.Records), s.now.Count.Acknowledged), err
 }
@@ -45,7 +45,7 @@ func leaveAndWrite(s *stage) (string, error) {
 // outwaitRetention ends when no broker has a record, or after the absence.
 func outwaitRetention(s *stage) (took time.Duration, left []int, err error) {
 	began := s.now.At
-	err = s.await(hurried, "the retention is over", func(p *testbed.Picture) bool {
+	err = s.await(hurried, "the retention is over", func(p *testbed.Snapshot) bool {
 		return p.At-began >= absence || p.All(func(b testbed.Broker) bool { return len(b.Records) == 0 })
 	})
 	return s.now.At - began, numbersOf(s.now.Broker(s.now.Partition.Leader).Records), err

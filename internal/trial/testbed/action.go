@@ -145,7 +145,7 @@ const recoverAttempts = 20
 
 // recover requests a forced election of the broker with the longest log. It retries in the background until the
 // election succeeds or is not needed.
-func (t *Testbed) recover(now *Picture) error {
+func (t *Testbed) recover(now *Snapshot) error {
 	if !now.IsStranded() || !t.recovering.CompareAndSwap(false, true) {
 		return errors.New("a forced recovery is only for a partition that gets no leader although all brokers are back")
 	}

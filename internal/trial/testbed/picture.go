@@ -77,7 +77,7 @@ type Partition struct {
 }
 
 // Snapshot is the state of the lab cluster and its clients at one moment. Its slices are never modified.
-type Picture struct {
+type Snapshot struct {
 	At time.Duration `json:"-"` // At is the simulated time since the cluster started.
 	// Ready is true once the topic exists and the producer can begin.
 	Ready     bool      `json:"ready"`
@@ -95,7 +95,7 @@ type Picture struct {
 }
 
 // Broker returns the broker with the given ID, or the zero value if there is none.
-func (p *Picture) Broker(id kafka.BrokerID) Broker {
+func (p *Snapshot) Broker(id kafka.BrokerID) Broker {
 	if id < 1 || int(id) > len(p.Brokers) {
 		return Broker{}
 	}
@@ -103,21 +103,21 @@ func (p *Picture) Broker(id kafka.BrokerID) Broker {
 }
 
 // All reports whether the predicate `is` holds for every broker.
-func (p *Picture) All(is func(Broker) bool) bool {
+func (p *Snapshot) All(is func(Broker) bool) bool {
 	return !slices.ContainsFunc(p.Brokers, func(b Broker) bool { return !is(b) })
 }
 
 // IsStranded reports whether all brokers are running but the partition can get a leader only through a forced
 // recovery.
-func (p *Picture) IsStranded() bool {
+func (p *Snapshot) IsStranded() bool {
 	trusted := Brokers - len(p.Partition.Distrusted)
 	return p.Partition.Leader == kafka.NoBroker && trusted <= Brokers-p.Partition.MinInSync &&
 		p.All(func(b Broker) bool { return b.State == Running })
 }
 
 // Snapshot returns the current state of the cluster and its clients.
-func (t *Testbed) Look() Picture {
-	p := Picture{At: t.time.Since(t.began), Output: t.output.last(), SeenWriter: t.seenWriter.Load()}
+func (t *Testbed) Look() Snapshot {
+	p := Snapshot{At: t.time.Since(t.began), Output: t.output.last(), SeenWriter: t.seenWriter.Load()}
 	// Read the clients' state first, so that no broker is shown without a record that it has acknowledged.
 	t.tally.show(&p)
 	for _, m := range t.machines {

@@ -174,7 +174,7 @@ func (t *tally) found(fromStart bool, cells []Cell) {
 }
 
 // fillSnapshot copies the state of the producer and the consumer into p.
-func (t *tally) show(p *Picture) {
+func (t *tally) show(p *Snapshot) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p.Ready, p.Writer = t.ready, t.writer

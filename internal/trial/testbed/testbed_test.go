@@ -17,7 +17,7 @@ import (
 type driven struct {
 	*Testbed
 	t       *testing.T
-	now     Picture
+	now     Snapshot
 	writing bool
 }
 
@@ -135,7 +135,7 @@ func TestTally_ARecordIsLostOnlyWhenALaterOneIsInItsPlace(t *testing.T) {
 	tally := newTally()
 	want := func(when string, present, doubled int, lost ...int) {
 		t.Helper()
-		var p Picture
+		var p Snapshot
 		if tally.show(&p); p.Count.Present != present || p.Count.Doubled != doubled || !slices.Equal(p.Count.Lost, lost) {
 			t.Errorf("%s: %+v", when, p.Count)
 		}
