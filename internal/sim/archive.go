@@ -68,14 +68,14 @@ func armArchive(w *World) {
 // and creating restore points.
 func (n *node) beginArchiving() {
 	buffers := archive.NewBuffers(1)
-	when := func(f func(*archiving, *errand)) func(*errand) {
-		return func(e *errand) {
+	when := func(f func(*archiving, *coroutine)) func(*coroutine) {
+		return func(e *coroutine) {
 			if x := n.w.archiving; x != nil && !n.hang.blocks() {
 				f(x, e)
 			}
 		}
 	}
-	n.repeatedly(2*uploadEvery, when(func(x *archiving, e *errand) {
+	n.repeatedly(2*uploadEvery, when(func(x *archiving, e *coroutine) {
 		for _, r := range slices.Clone(n.order) {
 			x.upload(e, r, buffers)
 			x.restore(e, r)
@@ -85,7 +85,7 @@ func (n *node) beginArchiving() {
 	n.repeatedly(2*uploadEvery, when((*archiving).keep))
 }
 
-func (x *archiving) of(e *errand) archive.Archive {
+func (x *archiving) of(e *coroutine) archive.Archive {
 	return archive.Archive{Store: remoteShelf{x.shelf, e}, ID: archiveID}
 }
 
@@ -138,7 +138,7 @@ func (r *replica) logOf(image *meta.Image) (l catalog.Log, ok bool) {
 }
 
 // upload runs the next backup upload of a partition leader and submits the resulting manifest to the controller.
-func (x *archiving) upload(e *errand, r *replica, buffers *archive.Buffers) {
+func (x *archiving) upload(e *coroutine, r *replica, buffers *archive.Buffers) {
 	w, image := x.w, e.n.quorum.Image()
 	l, leads := r.logOf(image)
 	if !leads {
@@ -190,7 +190,7 @@ func (w *World) hasLost(id kafka.TopicIDPartition) bool {
 
 // sweeper confirms the settings with the controller and returns a Sweep for deleting backup objects. It returns nil
 // if nothing may be deleted.
-func (x *archiving) sweeper(e *errand) *archive.Sweep {
+func (x *archiving) sweeper(e *coroutine) *archive.Sweep {
 	n := e.n
 	if a := n.quorum.Image().Archive(); !a.IsOwned() || a.Horizon == 0 || e.submit(controller.Confirm()) != nil {
 		return nil
@@ -205,7 +205,7 @@ func (x *archiving) sweeper(e *errand) *archive.Sweep {
 
 // sweep deletes the backup objects that predate the oldest retained restore point, for each partition that this
 // broker leads.
-func (x *archiving) sweep(e *errand) {
+func (x *archiving) sweep(e *coroutine) {
 	w, n := x.w, e.n
 	s := x.sweeper(e)
 	if s == nil {

@@ -50,7 +50,7 @@ func (d *dispatcher) work() {
 	}
 }
 
-func (d *dispatcher) run(e *dispatching.Errand) {
+func (d *dispatcher) run(e *dispatching.Task) {
 	w, prepared := d.n.w, e.Prepare()
 	if prepared == nil {
 		return

@@ -9,7 +9,7 @@ import (
 
 // coroutine runs broker code that blocks partway through, such as a call to the object store. It runs only inside
 // an event of its broker, so the simulation stays deterministic.
-type errand struct {
+type coroutine struct {
 	n      *node
 	life   int
 	resume func() (struct{}, bool)
@@ -20,8 +20,8 @@ type errand struct {
 type worldOver struct{}
 
 // repeatedly runs f again and again in a coroutine until the broker's process ends, with random pauses of up to d.
-func (n *node) repeatedly(d time.Duration, f func(*errand)) {
-	e := &errand{n: n, life: n.life}
+func (n *node) repeatedly(d time.Duration, f func(*coroutine)) {
+	e := &coroutine{n: n, life: n.life}
 	resume, stop := iter.Pull(func(yield func(struct{}) bool) {
 		defer func() {
 			if what := recover(); what != nil && what != (worldOver{}) {
@@ -36,24 +36,24 @@ func (n *node) repeatedly(d time.Duration, f func(*errand)) {
 	e.wakeIn(n.w.upTo(d))
 }
 
-func (e *errand) wakeIn(d time.Duration) {
+func (e *coroutine) wakeIn(d time.Duration) {
 	e.n.w.push(&event{at: e.n.w.now + d, node: e.n, life: e.life, run: func() { e.resume() }})
 }
 
-func (e *errand) park() {
+func (e *coroutine) park() {
 	if !e.yield(struct{}{}) {
 		panic(worldOver{})
 	}
 }
 
-func (e *errand) sleep(d time.Duration) {
+func (e *coroutine) sleep(d time.Duration) {
 	e.wakeIn(d)
 	e.park()
 }
 
 // submit sends a command to the controller and waits for the result. If the command was accepted, submit also
 // waits, for a limited time, until the local metadata includes it.
-func (e *errand) submit(command controller.Command) error {
+func (e *coroutine) submit(command controller.Command) error {
 	var got outcome
 	e.n.submit(command, func(r controller.Reply, err error) {
 		got = outcome{r, err}
@@ -71,7 +71,7 @@ func (e *errand) submit(command controller.Command) error {
 
 // call runs `handle` on the broker `to` over the simulated network and waits for the result. ok is false if no
 // reply arrives in time.
-func call[T any](e *errand, to *node, handle func() T) (answer T, ok bool) {
+func call[T any](e *coroutine, to *node, handle func() T) (answer T, ok bool) {
 	ask(e.n.w, rpc[T]{from: e.n, to: to, limit: commandLimit / 4, handle: func(reply func(T)) { reply(handle()) },
 		done: func(got T, arrived bool) {
 			answer, ok = got, arrived

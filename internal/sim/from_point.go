@@ -19,7 +19,7 @@ const (
 
 // orderRestore restores the topic once, under another name, from a random retained restore point. If the restore
 // has already begun, orderRestore tries to finish it.
-func (x *archiving) orderRestore(e *errand) {
+func (x *archiving) orderRestore(e *coroutine) {
 	w, image := x.w, e.n.quorum.Image()
 	if restores := image.Restores(); len(restores) > 0 {
 		x.endRestore(e, restores[0])
@@ -45,7 +45,7 @@ func (x *archiving) orderRestore(e *errand) {
 }
 
 // endRestore ends the restore, which opens the topic to clients, once all restored records are committed.
-func (x *archiving) endRestore(e *errand, r *meta.Restore) {
+func (x *archiving) endRestore(e *coroutine, r *meta.Restore) {
 	w, t := x.w, e.n.quorum.Image().TopicByName(restoredName)
 	if !r.IsRunning() {
 		return
@@ -64,7 +64,7 @@ func (x *archiving) endRestore(e *errand, r *meta.Restore) {
 }
 
 // restore makes a leader of the restored topic append the next batches from the restore point.
-func (x *archiving) restore(e *errand, r *replica) {
+func (x *archiving) restore(e *coroutine, r *replica) {
 	w, image, epoch := x.w, e.n.quorum.Image(), r.p.Offsets().Epoch
 	t := image.TopicByID(r.id.TopicID)
 	if t == nil || t.Name != restoredName || !t.Mirror.IsCopying() || !r.isOpen() || !r.p.Mirror(epoch).Leads() {

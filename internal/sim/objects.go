@@ -41,7 +41,7 @@ func (s *shelf) does(wrong, name string) bool {
 // storeClient accesses the simulated object store from a coroutine. Other simulation events run during every call.
 type remoteShelf struct {
 	*shelf
-	e *errand
+	e *coroutine
 }
 
 var errStore = objects.Errorf(objects.Unreachable, "the store does not answer")

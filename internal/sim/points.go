@@ -21,7 +21,7 @@ const (
 
 // runController runs one round of the controller's backup work: claiming the archive, or creating and expiring
 // restore points. It also issues the operator's restore commands.
-func (x *archiving) keep(e *errand) {
+func (x *archiving) keep(e *coroutine) {
 	w, n := x.w, e.n
 	switch a := n.quorum.Image().Archive(); {
 	case !n.quorum.Decides() || w.load.topic.IsZero():
@@ -37,7 +37,7 @@ func (x *archiving) keep(e *errand) {
 }
 
 // claim makes this cluster the owner of the archive, as `archive init` or `archive claim` does.
-func (x *archiving) claim(e *errand, had *meta.Archive) {
+func (x *archiving) claim(e *coroutine, had *meta.Archive) {
 	w, store := x.w, x.of(e)
 	take := controller.TakeArchive{Random: catalog.Random(w.r.Uint64()), At: stampOf(w.moment())}
 	if had != nil {
@@ -55,7 +55,7 @@ func (x *archiving) claim(e *errand, had *meta.Archive) {
 // owns lists the restore points and claims in the object store, and reports whether this cluster owns the archive.
 // If the listing shows that it does not, which a failed claim of this cluster can also cause, the cluster gives up
 // the archive.
-func (x *archiving) owns(e *errand) (roll catalog.Roll, ok bool) {
+func (x *archiving) owns(e *coroutine) (roll catalog.Roll, ok bool) {
 	roll, err := x.of(e).Roll(x.w.context)
 	image := e.n.quorum.Image()
 	if err != nil || !image.Archive().IsOwned() || !e.n.quorum.Decides() {
@@ -71,7 +71,7 @@ func (x *archiving) owns(e *errand) (roll catalog.Roll, ok bool) {
 // pointDraft is a restore point under construction.
 type draft struct {
 	x *archiving
-	e *errand
+	e *coroutine
 	// open holds the partitions that the restore point still waits for. settled holds those that are complete or
 	// never will be.
 	open    map[kafka.TopicIDPartition]*catalog.Cover
@@ -171,7 +171,7 @@ func (d *draft) point(first, last *meta.Image) *catalog.Point {
 
 // makePoint creates a restore point. It collects the log start offsets and then the end offsets, waits for the
 // uploads, records the point in the metadata, and writes it to the object store.
-func (x *archiving) makePoint(e *errand) {
+func (x *archiving) makePoint(e *coroutine) {
 	w, first := x.w, e.n.quorum.Image()
 	a, began := first.Archive(), w.now
 	d := &draft{x, e, map[kafka.TopicIDPartition]*catalog.Cover{}, map[kafka.TopicIDPartition]catalog.Partition{}}
@@ -206,7 +206,7 @@ func (x *archiving) makePoint(e *errand) {
 
 // expire advances the expiry horizon, deletes the restore points below it, and deletes the objects of topics that
 // no remaining point contains.
-func (x *archiving) expire(e *errand) {
+func (x *archiving) expire(e *coroutine) {
 	w, n := x.w, e.n
 	roll, ok := x.owns(e)
 	if !ok {
@@ -222,7 +222,7 @@ func (x *archiving) expire(e *errand) {
 	}
 }
 
-func (x *archiving) retire(e *errand, s *archive.Sweep) {
+func (x *archiving) retire(e *coroutine, s *archive.Sweep) {
 	w, command := x.w, controller.RetireTopics{Claim: controller.ClaimOf(s.Of)}
 	found, _ := s.Topics(w.context) // If the listing fails, the next round tries again.
 	command.Found = slices.DeleteFunc(found, func(id kafka.TopicID) bool { return e.n.quorum.Image().TopicByID(id) != nil })

@@ -84,9 +84,9 @@ func (t *term) beginQueue() {
 
 // startOffsetTask returns a task that looks up the first offset of a new share-partition and proposes it to the
 // coordinator.
-func (t *term) proposal() *Errand {
+func (t *term) proposal() *Task {
 	settings, named, arrived := *t.settings(), t.part.Config().Groups.Has(t.of.group.name), *t.arrival
-	return &Errand{Prepare: func() wire.Request {
+	return &Task{Prepare: func() wire.Request {
 		start, err := t.beginning(&settings, named, arrived)
 		t.afterReading(func(now kafka.Timestamp) {
 			if err != nil {

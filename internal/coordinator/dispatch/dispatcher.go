@@ -67,7 +67,7 @@ type Dispatcher struct {
 	solos     []*solo
 	reserved  map[sessionKey][]reservation // reserved holds the reservations of consumers that other brokers have requested.
 	// releaseTasks are the requests that end this broker's reservations of consumers on the other brokers.
-	farewells []*Errand
+	farewells []*Task
 	wakes     []func() // wakes are callbacks that unlock calls after it has released mu.
 }
 

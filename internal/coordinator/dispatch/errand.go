@@ -9,7 +9,7 @@ import (
 )
 
 // Task is work that waits for the disk or for a broker, which may be this broker. Tasks run concurrently.
-type Errand struct {
+type Task struct {
 	To      kafka.BrokerID
 	Purpose peer.Purpose
 	// Prepare builds the request, and may read the disk. It returns nil if the task is complete without a request.
@@ -34,35 +34,35 @@ const idleWake = time.Hour
 
 // Take does the work that is due. It returns the tasks that the caller must run, and the delay until Take must be
 // called again. Any event that shortens this delay wakes Run.
-func (d *Dispatcher) Take() (errands []*Errand, next time.Duration) {
+func (d *Dispatcher) Take() (tasks []*Task, next time.Duration) {
 	d.mu.Lock()
 	defer d.unlock()
 	now := d.now()
 	d.ring(now)
-	errands = d.takeStores(now)
-	errands = d.takeReading(errands, &d.outbox.proposals, (*term).proposal)
-	errands = d.takeReading(errands, &d.outbox.letters, (*term).post)
-	errands, next = d.takeSolos(errands, now)
+	tasks = d.takeStores(now)
+	tasks = d.takeReading(tasks, &d.outbox.proposals, (*term).proposal)
+	tasks = d.takeReading(tasks, &d.outbox.letters, (*term).post)
+	tasks, next = d.takeSolos(tasks, now)
 	next = min(next, d.endReservations(now))
 	if len(d.alarms) > 0 {
 		next = min(next, time.Duration(d.alarms[0].alarm.at-now)*time.Millisecond)
 	}
-	return errands, next
+	return tasks, next
 }
 
-func (d *Dispatcher) takeReading(errands []*Errand, list *[]*term, errandOf func(*term) *Errand) []*Errand {
+func (d *Dispatcher) takeReading(tasks []*Task, list *[]*term, taskOf func(*term) *Task) []*Task {
 	for len(*list) > 0 && d.outbox.reading < readingMax {
 		t := (*list)[0]
 		(*list)[0], *list = nil, (*list)[1:]
 		if !t.isCurrent() {
 			continue
 		}
-		if e := errandOf(t); e != nil {
+		if e := taskOf(t); e != nil {
 			d.outbox.reading++
-			errands = append(errands, e)
+			tasks = append(tasks, e)
 		}
 	}
-	return errands
+	return tasks
 }
 
 // finishDiskTask ends a task that has read the disk. If the leadership has not ended meanwhile, it calls `then`

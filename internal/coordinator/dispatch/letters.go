@@ -98,9 +98,9 @@ type posting struct {
 
 // deadLetterTask returns a task that writes the next batch of dead letters, or that checks whether the previous
 // batch is committed. It returns nil if there is nothing to write, or if the dead letter topic cannot be used.
-func (t *term) post() *Errand {
+func (t *term) post() *Task {
 	if p := t.posting; p != nil {
-		return &Errand{To: p.to, Purpose: peer.Letter, Prepare: func() wire.Request { return &p.request }, Answered: t.posted(p)}
+		return &Task{To: p.to, Purpose: peer.Letter, Prepare: func() wire.Request { return &p.request }, Answered: t.posted(p)}
 	}
 	d, settings := t.of.d, *t.settings()
 	p := &posting{topic: settings.DeadLetterTopic, doomed: t.lease.Queue().Doomed()}
@@ -123,7 +123,7 @@ func (t *term) post() *Errand {
 	if t.letters.code == kafka.ErrRecordListTooLarge {
 		w.most = 1
 	}
-	return &Errand{To: p.to, Purpose: peer.Letter, Answered: t.posted(p), Prepare: func() wire.Request {
+	return &Task{To: p.to, Purpose: peer.Letter, Answered: t.posted(p), Prepare: func() wire.Request {
 		err := w.write(readAsk{part: t.part, epoch: t.lease.Epoch(), from: p.doomed[0].First, bytes: lettersBytesMax})
 		switch {
 		case err != nil:

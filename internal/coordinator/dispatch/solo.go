@@ -136,7 +136,7 @@ func (x *solo) end(d *Dispatcher) {
 	d.solos = slices.DeleteFunc(d.solos, func(other *solo) bool { return other == x })
 	asked, _ := d.otherLeaders()
 	for _, to := range asked {
-		d.farewells = append(d.farewells, x.errand(to, 0, func(wire.Message) {}))
+		d.farewells = append(d.farewells, x.reserveTask(to, 0, func(wire.Message) {}))
 	}
 	x.session.lookAgain()
 	d.poke()
@@ -158,35 +158,35 @@ func (d *Dispatcher) otherLeaders() (list []kafka.BrokerID, areAll bool) {
 	return list, areAll
 }
 
-func (x *solo) errand(to kafka.BrokerID, lasts int32, answered func(wire.Message)) *Errand {
+func (x *solo) reserveTask(to kafka.BrokerID, lasts int32, answered func(wire.Message)) *Task {
 	key := x.session.key
 	q := &wire.ReserveWorkerRequest{Group: key.group, Member: key.member, Principal: string(key.principal), ID: x.id, Millis: lasts}
-	return &Errand{To: to, Purpose: peer.Queue, Prepare: func() wire.Request { return q }, Answered: answered}
+	return &Task{To: to, Purpose: peer.Queue, Prepare: func() wire.Request { return q }, Answered: answered}
 }
 
 // takeReservationTasks appends the reservation requests that are due to `tasks`, and returns the delay until the
 // next round is due.
-func (d *Dispatcher) takeSolos(errands []*Errand, now kafka.Timestamp) (_ []*Errand, next time.Duration) {
+func (d *Dispatcher) takeSolos(tasks []*Task, now kafka.Timestamp) (_ []*Task, next time.Duration) {
 	next = idleWake
 	for _, x := range slices.Clone(d.solos) {
 		if x.round == nil && now >= x.nextRound {
-			errands = x.beginRound(d, errands, now)
+			tasks = x.beginRound(d, tasks, now)
 		}
 		if x.round == nil && x.session.solo == x {
 			next = min(next, time.Duration(x.nextRound-now)*time.Millisecond)
 		}
 	}
-	errands, d.farewells = append(errands, d.farewells...), nil
-	return errands, next
+	tasks, d.farewells = append(tasks, d.farewells...), nil
+	return tasks, next
 }
 
-func (x *solo) beginRound(d *Dispatcher, errands []*Errand, now kafka.Timestamp) []*Errand {
+func (x *solo) beginRound(d *Dispatcher, tasks []*Task, now kafka.Timestamp) []*Task {
 	if held, _ := x.session.holding(); held > 0 || x.elsewhere >= busyElsewhere || now < x.session.debt.until {
 		x.active = now
 	}
 	if !x.isNeeded() || now > x.active+soloIdleMax {
 		x.end(d)
-		return errands
+		return tasks
 	}
 	asked, areAll := d.otherLeaders()
 	x.round = &round{began: now, pending: len(asked)}
@@ -194,12 +194,12 @@ func (x *solo) beginRound(d *Dispatcher, errands []*Errand, now kafka.Timestamp)
 		x.round.worst = unknownElsewhere
 	}
 	for _, to := range asked {
-		errands = append(errands, x.errand(to, reservationLasts, func(response wire.Message) { x.answered(d, response) }))
+		tasks = append(tasks, x.reserveTask(to, reservationLasts, func(response wire.Message) { x.answered(d, response) }))
 	}
 	if len(asked) == 0 {
 		x.endRound(now)
 	}
-	return errands
+	return tasks
 }
 
 func (x *solo) answered(d *Dispatcher, response wire.Message) {

@@ -34,7 +34,7 @@ type storing struct {
 	bytes   int
 }
 
-func (d *Dispatcher) takeStores(now kafka.Timestamp) (errands []*Errand) {
+func (d *Dispatcher) takeStores(now kafka.Timestamp) (tasks []*Task) {
 	open, waiting := map[route]*storing{}, d.outbox.stores
 	var homeless []*term
 	d.outbox.stores = slices.DeleteFunc(waiting, func(t *term) bool {
@@ -54,7 +54,7 @@ func (d *Dispatcher) takeStores(now kafka.Timestamp) (errands []*Errand) {
 			s = &storing{route: r}
 			open[r] = s
 			d.outbox.underWay[r]++
-			errands = append(errands, &Errand{To: r.to, Purpose: r.purpose, Prepare: func() wire.Request { return &s.request },
+			tasks = append(tasks, &Task{To: r.to, Purpose: r.purpose, Prepare: func() wire.Request { return &s.request },
 				Answered: func(response wire.Message) { d.stored(s, response) }})
 		}
 		s.add(t)
@@ -64,7 +64,7 @@ func (d *Dispatcher) takeStores(now kafka.Timestamp) (errands []*Errand) {
 		t.stored(now, wire.StoreQueuesResponseQueue{ErrorCode: int16(kafka.ErrCoordinatorNotAvailable)})
 		t.of.settle()
 	}
-	return errands
+	return tasks
 }
 
 func (t *term) route() route {

@@ -177,7 +177,7 @@ func (s *Service) call(ctx context.Context, to kafka.BrokerID, call archivecall.
 	case archivecall.CheckHere:
 		limit, purpose = askLimit, peer.Mirror
 	case archivecall.ReadHere:
-		limit, purpose = 3*errandWait, peer.ReadBack
+		limit, purpose = 3*readBackWait, peer.ReadBack
 	}
 	ctx, cancel := s.within(ctx, limit)
 	defer cancel()

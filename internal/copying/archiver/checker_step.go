@@ -181,7 +181,7 @@ func (c *checking) spread(ctx context.Context, image *meta.Image, readers []kafk
 		}
 		answer := archivecall.Answer{Error: objects.ErrorOf(err)}
 		if err == nil {
-			answer = c.awaitErrand(ctx, to, call)
+			answer = c.awaitReadBack(ctx, to, call)
 		}
 		for n, i := range share {
 			if outcomes[i].Error = answer.Error; len(answer.Outcomes) == len(share) {
@@ -218,7 +218,7 @@ func withKnownDamage(image *meta.Image, j archivecall.Job) archivecall.Job {
 
 // awaitReadBack sends a read-back call, and repeats it for as long as the broker replies that it is still reading.
 // No overall timeout is needed, because the store's own timeouts limit each read.
-func (c *checking) awaitErrand(ctx context.Context, to kafka.BrokerID, call archivecall.Call) archivecall.Answer {
+func (c *checking) awaitReadBack(ctx context.Context, to kafka.BrokerID, call archivecall.Call) archivecall.Answer {
 	for {
 		answer := c.s.call(ctx, to, call)
 		if call.Ticket = answer.Ticket; call.Ticket == (archivecall.Ticket{}) || !c.s.isController() {

@@ -287,7 +287,7 @@ func (c *checking) noteScrubbed(ctx context.Context, id meta.PointID) {
 	if _, isNoted := slices.BinarySearchFunc(c.scrubbed, id, meta.PointID.Compare); isNoted || id.Generation == c.claim.Generation {
 		return
 	}
-	ctx, cancel := c.s.within(ctx, errandFor)
+	ctx, cancel := c.s.within(ctx, readBackSlice)
 	defer cancel()
 	if err := c.a.NoteScrubbed(ctx, id); err != nil {
 		c.s.o.Log.Warn("an adopted point is listed as unread until the next scrub", "point", id.String(), "error", err)

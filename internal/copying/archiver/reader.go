@@ -15,10 +15,10 @@ import (
 
 const (
 	// readBackSlice is how long a broker keeps starting new reads for one ReadBack call.
-	errandFor = 2 * time.Second
+	readBackSlice = 2 * time.Second
 	// readBackWait is how long a ReadBack call waits for its reads before it replies that the controller must ask
 	// again. The short wait lets the controller notice a dead broker quickly.
-	errandWait = 4 * time.Second
+	readBackWait = 4 * time.Second
 )
 
 var errYielded = errors.New("a restore has begun")
@@ -51,7 +51,7 @@ func (r *reader) run(ctx context.Context, call archivecall.Call) ([]archivecall.
 	ctx, cancel := r.untilRestore(ctx, call.NextRestore)
 	defer cancel()
 	began := r.s.now()
-	outcomes := a.ReadBack(ctx, call.Jobs, func() bool { return r.s.now().Sub(began) < errandFor })
+	outcomes := a.ReadBack(ctx, call.Jobs, func() bool { return r.s.now().Sub(began) < readBackSlice })
 	// Yielding to a restore is not an error. Each task resumes later from where it stopped.
 	if errors.Is(context.Cause(ctx), errYielded) {
 		for i := range outcomes {

@@ -46,7 +46,7 @@ func (all *readings) answer(ctx context.Context, call archivecall.Call) archivec
 	}
 	wait := readFor
 	if call.Kind == archivecall.ReadHere {
-		wait = errandWait
+		wait = readBackWait
 	}
 	isAwaited := all.s.wait(ctx, wait, r.done)
 	select {
