@@ -33,7 +33,7 @@ func (v vault) storedIn(dir string) []string {
 }
 
 // deletion is zero unless the only broker is behind with the chore.
-func (v vault) deletion(of archivecall.Chore) archivecall.Deletion {
+func (v vault) deletion(of archivecall.DeletionKind) archivecall.Deletion {
 	for _, w := range v.state().Brokers {
 		if i := slices.IndexFunc(w.Deletions, func(d archivecall.Deletion) bool { return d.Of == of }); i >= 0 {
 			return w.Deletions[i]
@@ -100,7 +100,7 @@ func TestArchive_AnObjectThatCannotBeDeletedStopsNoOther(t *testing.T) {
 		v.setForAll(config.ArchiveHistoryKey, "0")
 		v.eventually("all others go", func() bool { return len(v.stored(".chunk"))+len(v.stored(".manifest")) == len(locked)-1 })
 		v.awaitTrouble(backups.Undeleted, trouble.Warning)
-		for _, of := range []archivecall.Chore{archivecall.ExpiredPoints, archivecall.PurgedTopics, archivecall.OldObjects} {
+		for _, of := range []archivecall.DeletionKind{archivecall.ExpiredPoints, archivecall.PurgedTopics, archivecall.OldObjects} {
 			if d := v.deletion(of); d.Trouble == nil || d.Left == 0 {
 				t.Errorf("the status says of %s: %+v", of, d)
 			}

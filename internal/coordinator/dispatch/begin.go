@@ -57,7 +57,7 @@ func (t *term) arrive() {
 		return
 	}
 	t.lease.Arrive(*t.arrival)
-	t.store = chore{}
+	t.store = retryState{}
 }
 
 // adoptInitPoint decodes the InitPoint that the coordinator has stored, and goes on to choose the start offset from

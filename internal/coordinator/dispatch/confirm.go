@@ -29,7 +29,7 @@ type Faults struct {
 // received it.
 type decision struct {
 	term  *term
-	chore *chore // retry stays busy while the decision waits, and records why a confirmation failed.
+	retry *retryState // retry stays busy while the decision waits, and records why a confirmation failed.
 	make  func(now kafka.Timestamp)
 }
 
@@ -46,7 +46,7 @@ func (d *Dispatcher) confirms() bool {
 
 // whenConfirmed calls `decide` with Dispatcher.mu held, once every setting that was committed before this call is
 // in effect on this broker.
-func (t *term) whenConfirmed(c *chore, decide func(now kafka.Timestamp)) {
+func (t *term) whenConfirmed(c *retryState, decide func(now kafka.Timestamp)) {
 	d := t.of.d
 	if !d.confirms() {
 		decide(d.now())
@@ -101,8 +101,8 @@ func (d *Dispatcher) postpone(decisions []decision, err error) {
 	d.decisions = append(d.decisions, decisions...)
 	for _, x := range decisions {
 		if x.term.isCurrent() {
-			x.chore.failed(d.now(), codeUnconfirmed, "the group's settings cannot be confirmed: "+err.Error())
-			x.chore.busy = true
+			x.retry.failed(d.now(), codeUnconfirmed, "the group's settings cannot be confirmed: "+err.Error())
+			x.retry.busy = true
 			x.term.of.settle()
 		}
 	}

@@ -81,7 +81,7 @@ func (t *term) afterReading(then func(now kafka.Timestamp)) {
 
 // retryState tracks an operation of a share-partition, such as storing its state, that is retried with one task at
 // a time until it succeeds.
-type chore struct {
+type retryState struct {
 	why   string          // why describes the last failure.
 	since kafka.Timestamp // since is when the operation began to fail, or 0 if it is not failing.
 	again kafka.Timestamp // retryAt is the earliest time for the next attempt.
@@ -91,7 +91,7 @@ type chore struct {
 
 // enqueue adds the share-partition to an outbox list, unless the operation c is already busy. If c must wait for
 // its retry delay, enqueue schedules an alarm instead.
-func (t *term) begin(c *chore, list *[]*term, now kafka.Timestamp) {
+func (t *term) begin(c *retryState, list *[]*term, now kafka.Timestamp) {
 	switch {
 	case c.busy:
 	case now < c.again:
@@ -104,7 +104,7 @@ func (t *term) begin(c *chore, list *[]*term, now kafka.Timestamp) {
 
 // failed records a failure. The next attempt is delayed by half the time for which the operation has been failing,
 // but by at least 20 ms and at most one second.
-func (c *chore) failed(now kafka.Timestamp, code kafka.ErrorCode, why string) {
+func (c *retryState) failed(now kafka.Timestamp, code kafka.ErrorCode, why string) {
 	if c.since == 0 {
 		c.since = now
 	}
@@ -112,7 +112,7 @@ func (c *chore) failed(now kafka.Timestamp, code kafka.ErrorCode, why string) {
 	c.again = now + min(max(20, (now-c.since)/2), 1000)
 }
 
-func (c *chore) failedFor(now kafka.Timestamp) kafka.Timestamp {
+func (c *retryState) failedFor(now kafka.Timestamp) kafka.Timestamp {
 	if c.since == 0 {
 		return 0
 	}
@@ -123,8 +123,8 @@ func (c *chore) failedFor(now kafka.Timestamp) kafka.Timestamp {
 // operation counts as failing.
 const slowMax = 1000
 
-func (c *chore) isFailing(now kafka.Timestamp) bool {
+func (c *retryState) isFailing(now kafka.Timestamp) bool {
 	return c.since != 0 && (c.code != kafka.ErrRequestTimedOut || c.failedFor(now) >= slowMax)
 }
 
-func (c *chore) isIdle() bool { return !c.busy && c.since == 0 }
+func (c *retryState) isIdle() bool { return !c.busy && c.since == 0 }

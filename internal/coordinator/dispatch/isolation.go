@@ -55,6 +55,6 @@ func (t *term) stopBeforeAborted(got *batches) {
 func (t *term) confirmIsolation() {
 	if !t.isolation.busy {
 		t.isolation.busy = true
-		t.whenConfirmed(&t.isolation, func(kafka.Timestamp) { t.isolation = chore{} })
+		t.whenConfirmed(&t.isolation, func(kafka.Timestamp) { t.isolation = retryState{} })
 	}
 }

@@ -21,11 +21,11 @@ func (t *term) buryDoomed(now kafka.Timestamp) {
 	switch doomed := t.lease.Queue().Doomed(); {
 	case t.letters.busy: // Dead letters are being processed and may still be committed.
 	case len(doomed) == 0:
-		t.letters, t.posting, t.bodiless = chore{}, nil, nil
+		t.letters, t.posting, t.bodiless = retryState{}, nil, nil
 	case t.settings().DeadLetterTopic != "" && (t.settings().CopyRecord || len(t.bodiless) > 0 || t.posting != nil):
 		t.begin(&t.letters, &t.of.d.outbox.letters, now)
 	default:
-		t.letters, t.posting = chore{busy: true}, nil
+		t.letters, t.posting = retryState{busy: true}, nil
 		t.whenConfirmed(&t.letters, func(now kafka.Timestamp) { t.decideOn(now, doomed) })
 	}
 	if g := t.givenUp; g != nil && now < g.due && len(g.ranges) < givenUpMax {
@@ -39,7 +39,7 @@ func (t *term) buryDoomed(now kafka.Timestamp) {
 // letter topic, it allows their dead letters to be written without the records' content. Without such a topic it
 // drops the records, except those for which the delivery limit has been raised.
 func (t *term) decideOn(now kafka.Timestamp, doomed []queue.Doomed) {
-	t.letters = chore{}
+	t.letters = retryState{}
 	if t.settings().DeadLetterTopic != "" {
 		t.bodiless = doomed
 		return
@@ -108,7 +108,7 @@ func (t *term) post() *Task {
 		p.doomed = within(p.doomed, t.bodiless)
 	}
 	if len(p.doomed) == 0 || p.topic == "" {
-		t.letters, t.bodiless = chore{}, nil
+		t.letters, t.bodiless = retryState{}, nil
 		t.of.settle()
 		return nil
 	}
@@ -201,7 +201,7 @@ func (t *term) posted(p *posting) func(wire.Message) {
 				t.refuseLetters(now, p, code, answer.ErrorMessage)
 				return
 			}
-			t.letters = chore{}
+			t.letters = retryState{}
 			p.bury(t.lease.Queue())
 		})
 	}

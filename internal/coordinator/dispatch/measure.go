@@ -241,8 +241,8 @@ func (d *Dispatcher) Troubles() (list []Trouble) {
 
 // problem returns why the share-partition cannot make progress, and the failing operation, or nil if none is
 // failing. A load that fails only because a client fetches without being a group member does not count.
-func (t *term) trouble(now kafka.Timestamp) (wire.QueueTrouble, *chore) {
-	for _, c := range []*chore{&t.store, &t.letters, &t.isolation} {
+func (t *term) trouble(now kafka.Timestamp) (wire.QueueTrouble, *retryState) {
+	for _, c := range []*retryState{&t.store, &t.letters, &t.isolation} {
 		if c.code == codeUnconfirmed {
 			return wire.SettingsUnconfirmed, c
 		}

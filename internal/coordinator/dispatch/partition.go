@@ -42,9 +42,9 @@ type term struct {
 
 	arrival   *queue.Arrival // initPoint is nil unless the share-partition had no stored state.
 	pledges   []*Outcome
-	store     chore
-	letters   chore
-	isolation chore
+	store     retryState
+	letters   retryState
+	isolation retryState
 	posting   *posting // uncommitted is the batch of dead letters that is appended but not committed yet, or nil.
 	// mayOmitContent are the records that had already failed when the settings were last confirmed. Their dead
 	// letters may be written without the records' content.
@@ -114,7 +114,7 @@ func (p *sharePartition) lead() bool {
 // state since the last response. It returns the revision that must be stored before a joining session gets records.
 func (t *term) check() queue.Revision {
 	if t.store.code == kafka.ErrGroupIDNotFound {
-		t.store = chore{busy: t.store.busy}
+		t.store = retryState{busy: t.store.busy}
 	}
 	return t.lease.Join()
 }

@@ -122,7 +122,7 @@ func (t *term) stored(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue)
 		}
 	case t.lease.Queue() != nil:
 		t.lease.Written()
-		t.store = chore{}
+		t.store = retryState{}
 	case len(answer.State) == 0:
 		t.arrive()
 	case queue.IsArrival(answer.State):
@@ -174,5 +174,5 @@ func (t *term) loaded(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue)
 	for _, seat := range t.of.seats {
 		seat.ready = max(seat.ready, ready)
 	}
-	t.store = chore{}
+	t.store = retryState{}
 }

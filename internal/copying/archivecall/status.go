@@ -86,19 +86,19 @@ type Work struct {
 }
 
 // DeletionKind says what is being deleted from the archive. The values appear in reports to users.
-type Chore string
+type DeletionKind string
 
 // The kinds of deletion. The active controller runs the first two, and partition leaders run the others.
 const (
-	ExpiredPoints Chore = "expired points"
-	PurgedTopics  Chore = "purged topics"
-	OldObjects    Chore = "old objects"
-	Leftovers     Chore = "leftovers of failed uploads"
+	ExpiredPoints DeletionKind = "expired points"
+	PurgedTopics  DeletionKind = "purged topics"
+	OldObjects    DeletionKind = "old objects"
+	Leftovers     DeletionKind = "leftovers of failed uploads"
 )
 
 // Deletion reports a broker's backlog and errors for one kind of deletion.
 type Deletion struct {
-	Of Chore `json:"of"`
+	Of DeletionKind `json:"of"`
 	// Left counts the remaining items: restore points, partitions or failed uploads, depending on Kind. Behind is
 	// how long the backlog has been non-empty.
 	Left   int           `json:"left"`

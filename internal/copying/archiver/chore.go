@@ -15,8 +15,8 @@ import (
 // The backoff after a failed deletion doubles from deleteBackoffMin up to deleteBackoffMax. The actual delay never
 // exceeds the sweep interval.
 const (
-	choreFirst = 5 * time.Second
-	choreLast  = time.Hour
+	deleteBackoffMin = 5 * time.Second
+	deleteBackoffMax = time.Hour
 )
 
 // errNotNow postpones a deletion without reporting an error, because the reason is temporary or is already shown in
@@ -25,9 +25,9 @@ var errNotNow = errors.New("nothing may be deleted now")
 
 // deletionRetry tracks the backoff, the backlog and the last error of one kind of deletion from the archive. It is
 // safe for concurrent use.
-type chore struct {
+type deletionRetry struct {
 	s  *Service
-	of archivecall.Chore
+	of archivecall.DeletionKind
 
 	mu         sync.Mutex
 	left       int
@@ -39,7 +39,7 @@ type chore struct {
 }
 
 // isDue reports whether the backoff has elapsed. While the store is full, the delay is at most auditRetryDelay.
-func (c *chore) isDue() bool {
+func (c *deletionRetry) isDue() bool {
 	c.mu.Lock()
 	since, pause := c.s.now().Sub(c.triedAt), c.pause
 	c.mu.Unlock()
@@ -47,7 +47,7 @@ func (c *chore) isDue() bool {
 }
 
 // setRemaining records how many items remain to be deleted.
-func (c *chore) noteLeft(n int) {
+func (c *deletionRetry) noteLeft(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.left == 0 {
@@ -58,7 +58,7 @@ func (c *chore) noteLeft(n int) {
 
 // recordAttempt updates the backoff after a deletion attempt. `err` is the attempt's first error, or nil. Repeated
 // failures with the same cause are logged only once.
-func (c *chore) noteTry(ctx context.Context, err error) {
+func (c *deletionRetry) noteTry(ctx context.Context, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.triedAt = c.s.now()
@@ -66,7 +66,7 @@ func (c *chore) noteTry(ctx context.Context, err error) {
 	case err == nil:
 		c.trouble, c.pause = nil, 0
 	case errors.Is(err, errNotNow) || ctx.Err() != nil:
-		c.pause = max(c.pause, choreFirst)
+		c.pause = max(c.pause, deleteBackoffMin)
 	default:
 		if c.trouble == nil {
 			c.failsFrom = c.triedAt
@@ -75,19 +75,19 @@ func (c *chore) noteTry(ctx context.Context, err error) {
 			c.s.o.Log.Warn("objects of the archive cannot be deleted, and stay until the next try", "of", c.of, "cause", why.Cause,
 				"error", why.Text)
 		}
-		c.trouble, c.pause = why, min(max(2*c.pause, choreFirst), choreLast)
+		c.trouble, c.pause = why, min(max(2*c.pause, deleteBackoffMin), deleteBackoffMax)
 	}
 }
 
 // reset clears the backlog, error and backoff. It is called when the deletion is complete or is not this broker's
 // responsibility.
-func (c *chore) forget() {
+func (c *deletionRetry) forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.left, c.trouble, c.pause = 0, nil, 0
 }
 
-func (c *chore) fillStatus(w *archivecall.Work) {
+func (c *deletionRetry) fillStatus(w *archivecall.Work) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	d, now := archivecall.Deletion{Of: c.of, Left: c.left, Trouble: c.trouble}, c.s.now()
@@ -114,7 +114,7 @@ func (e ofAll) Unwrap() error { return e.error }
 // processAll calls `do` for each item, and continues after failures of single items. It returns the first error and
 // the remaining items. Untried items come before failed ones, so that the same failures cannot block the rest
 // twice. Progress is reported to `c`, which may be nil.
-func workOff[T any](todo []T, c *chore, do func(T) error) (left []T, first error) {
+func workOff[T any](todo []T, c *deletionRetry, do func(T) error) (left []T, first error) {
 	var failed []T
 	tell := func() {
 		if c != nil {

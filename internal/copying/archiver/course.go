@@ -32,11 +32,11 @@ type course struct {
 	isBusy   bool
 	draft    *draft // pending is the failed upload to resume, if any. It is set only while isBusy is false.
 	shrinkAt time.Time
-	retry
+	retryState
 }
 
 // retryState is the backoff state of a partition's uploads. It is zero unless the last upload failed.
-type retry struct {
+type retryState struct {
 	failure           *objects.Error
 	since             time.Time // since is the time of the first consecutive failure.
 	failedAt, retryAt time.Time
@@ -46,7 +46,7 @@ type retry struct {
 }
 
 // fail records a failure and doubles the backoff, up to `limit`.
-func (r *retry) fail(why *objects.Error, now time.Time, limit time.Duration) {
+func (r *retryState) fail(why *objects.Error, now time.Time, limit time.Duration) {
 	if r.failure == nil {
 		r.since = now
 	}
@@ -56,7 +56,7 @@ func (r *retry) fail(why *objects.Error, now time.Time, limit time.Duration) {
 
 // noteWaiting records that the controller has not accepted the uploaded manifest yet. If the upload itself ended
 // early with an error, that error is kept instead of `why`.
-func (r *retry) noteWaiting(why *objects.Error, now time.Time) {
+func (r *retryState) noteWaiting(why *objects.Error, now time.Time) {
 	if r.failure == nil {
 		r.since = now
 	}
@@ -67,15 +67,15 @@ func (r *retry) noteWaiting(why *objects.Error, now time.Time) {
 
 // noteAccepted clears the retry state after the controller has accepted the manifest. If the upload ended early
 // with an error, the error and the backoff are kept.
-func (r *retry) noteAccepted() {
+func (r *retryState) noteAccepted() {
 	if r.hasWorked {
-		*r = retry{}
+		*r = retryState{}
 	}
 }
 
 // isReported reports whether the status lists the partition as failing. Damage in the log or the archive is
 // reported at once. Other failures are reported only if they persist, and not while the whole store is failing.
-func (r retry) isTold(now time.Time, storeFails bool) bool {
+func (r retryState) isTold(now time.Time, storeFails bool) bool {
 	if r.failure == nil {
 		return false
 	}
@@ -83,7 +83,7 @@ func (r retry) isTold(now time.Time, storeFails bool) bool {
 	return isDamage || !storeFails && r.failure.Cause != overtaken && now.Sub(r.since) >= archivecall.Patience
 }
 
-func (r retry) hangs() bool { return r.failure != nil && r.failure.Cause == objects.Hangs }
+func (r retryState) hangs() bool { return r.failure != nil && r.failure.Cause == objects.Hangs }
 
 func (c course) mayShrink(isQuiet bool, now time.Time) bool {
 	return isQuiet && !now.Before(c.shrinkAt)
@@ -98,7 +98,7 @@ func (c *course) rest(met catalog.Want, now time.Time) {
 	if !now.Before(c.shrinkAt) {
 		c.shrinkAt = time.Time{}
 	}
-	c.retry = retry{}
+	c.retryState = retryState{}
 }
 
 // logChanged is the error cause for archivestore.ErrLogChanged. The status never shows this cause, because a

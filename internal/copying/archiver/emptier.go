@@ -19,7 +19,7 @@ import (
 // a failover the new controller continues the work, because the store lists only what remains.
 type emptier struct {
 	s     *Service
-	chore *chore
+	retry *deletionRetry
 	emptying
 }
 
@@ -40,17 +40,17 @@ type emptying struct {
 const unknown = -1
 
 func newEmptier(s *Service) *emptier {
-	return &emptier{s: s, chore: &chore{s: s, of: archivecall.PurgedTopics}}
+	return &emptier{s: s, retry: &deletionRetry{s: s, of: archivecall.PurgedTopics}}
 }
 
 func (e *emptier) look(ctx context.Context) {
 	image := e.s.o.Quorum.Image()
 	if claim := e.s.controllerClaim(image); claim != e.claim || claim == (controller.Claim{}) || e.s.keepsObjects(image) {
 		e.emptying = emptying{claim: claim}
-		e.chore.forget()
+		e.retry.forget()
 		return
 	}
-	if !e.s.mayDelete(e.claim) || !e.chore.isDue() {
+	if !e.s.mayDelete(e.claim) || !e.retry.isDue() {
 		return
 	}
 	e.takeUp(image)
@@ -60,13 +60,13 @@ func (e *emptier) look(ctx context.Context) {
 	}
 	a, err := e.s.o.Stores.Archive("", e.claim.Archive)
 	if err != nil {
-		e.chore.noteTry(ctx, err)
+		e.retry.noteTry(ctx, err)
 		return
 	}
 	if mustList {
 		err = e.retire(ctx, a)
 	}
-	e.chore.noteTry(ctx, cmp.Or(err, e.list(ctx, a), e.empty(ctx), e.finish(ctx)))
+	e.retry.noteTry(ctx, cmp.Or(err, e.list(ctx, a), e.empty(ctx), e.finish(ctx)))
 }
 
 // retire records in the metadata the topics that have objects in the store but do not exist in the cluster.
@@ -113,7 +113,7 @@ func (e *emptier) list(ctx context.Context, a archive.Archive) (err error) {
 func (e *emptier) empty(ctx context.Context) (err error) {
 	c := clearing{s: e.s, claim: e.claim, seen: &e.lingering}
 	defer c.end()
-	e.unemptied, err = workOff(e.unemptied, e.chore, func(id kafka.TopicIDPartition) error {
+	e.unemptied, err = workOff(e.unemptied, e.retry, func(id kafka.TopicIDPartition) error {
 		if !e.s.isController() {
 			return errNotNow
 		}

@@ -17,7 +17,7 @@ import (
 // number. Expiry does not depend on writing to the store, which may be full.
 type expirer struct {
 	s                *Service
-	ending, deleting *chore
+	ending, deleting *deletionRetry
 
 	// The following fields are used only by the expirer's goroutine.
 	claim     controller.Claim
@@ -27,7 +27,7 @@ type expirer struct {
 }
 
 func newExpirer(s *Service) *expirer {
-	return &expirer{s: s, ending: &chore{s: s, of: archivecall.ExpiredPoints}, deleting: &chore{s: s, of: archivecall.ExpiredPoints}}
+	return &expirer{s: s, ending: &deletionRetry{s: s, of: archivecall.ExpiredPoints}, deleting: &deletionRetry{s: s, of: archivecall.ExpiredPoints}}
 }
 
 func (e *expirer) look(ctx context.Context) {
@@ -62,7 +62,7 @@ func (e *expirer) look(ctx context.Context) {
 
 // try runs `do` and records the result in `c`. If the deletion was postponed, try checks whether another cluster
 // writes to the archive, and if so gives up ownership.
-func (e *expirer) try(ctx context.Context, c *chore, do func(context.Context) error) {
+func (e *expirer) try(ctx context.Context, c *deletionRetry, do func(context.Context) error) {
 	err := do(ctx)
 	if errors.Is(err, errNotNow) {
 		if failed := e.s.judge(ctx, e.claim); failed != nil && !errors.Is(failed, errNotOwner) {

@@ -71,7 +71,7 @@ func (s *Service) Work() archivecall.Work {
 	s.reach.fillStatus(&w)
 	s.uploader.fillStatus(image, &w)
 	s.sweeper.fillStatus(&w)
-	for _, c := range []*chore{s.expirer.ending, s.expirer.deleting, s.emptier.chore, s.sweeper.chore, s.tidier.chore} {
+	for _, c := range []*deletionRetry{s.expirer.ending, s.expirer.deleting, s.emptier.retry, s.sweeper.retry, s.tidier.retry} {
 		c.fillStatus(&w)
 	}
 	sortNotes(w.Failing)

@@ -30,7 +30,7 @@ const (
 // current objects exist.
 type sweeper struct {
 	s     *Service
-	chore *chore
+	retry *deletionRetry
 	// The fields up to `mu` are used only by the sweeper's goroutine.
 	pass    sweepPass
 	beganAt time.Time
@@ -54,7 +54,7 @@ type sweepPass struct {
 }
 
 func newSweeper(s *Service) *sweeper {
-	return &sweeper{s: s, chore: &chore{s: s, of: archivecall.OldObjects}}
+	return &sweeper{s: s, retry: &deletionRetry{s: s, of: archivecall.OldObjects}}
 }
 
 // sweepEvery returns the interval between two sweeps of expired objects. It is a third of the backup history, but
@@ -80,8 +80,8 @@ func (w *sweeper) look(ctx context.Context) {
 	switch {
 	case image.Archive().Horizon == 0 || w.s.keepsObjects(image):
 		w.unswept, w.horizon = nil, 0
-		w.chore.forget()
-	case len(w.unswept) > 0 && w.chore.isDue():
+		w.retry.forget()
+	case len(w.unswept) > 0 && w.retry.isDue():
 		w.sweep(ctx)
 	}
 }
@@ -91,7 +91,7 @@ func (w *sweeper) startAfresh(image *meta.Image) {
 	if image.Archive().IsOwned() {
 		w.pass.claim = controller.ClaimOf(image.Archive())
 	}
-	w.chore.forget()
+	w.retry.forget()
 	w.show(nil)
 }
 
@@ -155,7 +155,7 @@ func (w *sweeper) sweep(ctx context.Context) {
 	c := clearing{s: w.s, claim: w.pass.claim, seen: &w.lingering}
 	defer c.end()
 	var err error
-	w.unswept, err = workOff(w.unswept, w.chore, func(id kafka.TopicIDPartition) error {
+	w.unswept, err = workOff(w.unswept, w.retry, func(id kafka.TopicIDPartition) error {
 		if !w.leads(id) {
 			return nil
 		}
@@ -172,7 +172,7 @@ func (w *sweeper) sweep(ctx context.Context) {
 		}
 		return nil
 	})
-	w.chore.noteTry(ctx, err)
+	w.retry.noteTry(ctx, err)
 }
 
 func (w *sweeper) fillStatus(work *archivecall.Work) {

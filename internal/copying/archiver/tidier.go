@@ -29,7 +29,7 @@ const (
 // brokers' orphans in each new leader epoch, and then once per sweep interval.
 type tidier struct {
 	s     *Service
-	chore *chore
+	retry *deletionRetry
 	// idleUntil is the earliest time at which due scans are looked for again. Only the cleaner's goroutine uses it.
 	restsUntil time.Time
 
@@ -56,7 +56,7 @@ type found struct {
 }
 
 func newTidier(s *Service) *tidier {
-	return &tidier{s: s, chore: &chore{s: s, of: archivecall.Leftovers}, searches: map[kafka.TopicIDPartition]search{}}
+	return &tidier{s: s, retry: &deletionRetry{s: s, of: archivecall.Leftovers}, searches: map[kafka.TopicIDPartition]search{}}
 }
 
 // noteLeadership schedules a scan for orphaned objects if the leader epoch or the archive's ownership claim is new.
@@ -106,7 +106,7 @@ func (t *tidier) look(ctx context.Context) {
 	image := t.s.o.Quorum.Image()
 	due := t.due(image)
 	if !image.Archive().IsOwned() {
-		t.chore.forget()
+		t.retry.forget()
 		return
 	}
 	claim := controller.ClaimOf(image.Archive())
@@ -126,8 +126,8 @@ func (t *tidier) look(ctx context.Context) {
 		}
 	}
 	if t.s.keepsObjects(image) {
-		t.chore.forget()
-	} else if t.chore.isDue() {
+		t.retry.forget()
+	} else if t.retry.isDue() {
 		t.delete(ctx, claim)
 	}
 }
@@ -244,17 +244,17 @@ func (t *tidier) take() (ready []found) {
 func (t *tidier) delete(ctx context.Context, claim controller.Claim) {
 	ready := t.take()
 	if len(ready) == 0 {
-		t.chore.forget()
+		t.retry.forget()
 		return
 	}
 	l, err := t.s.leaveForObjects(ctx, claim)
 	if err == nil {
-		ready, err = workOff(ready, t.chore, func(f found) error { return l.Leftovers(ctx, f.Leftovers) })
+		ready, err = workOff(ready, t.retry, func(f found) error { return l.Leftovers(ctx, f.Leftovers) })
 		t.s.deleted.Add(l.Deleted)
 	}
 	for _, f := range ready {
 		t.add(f)
 	}
-	t.chore.noteLeft(len(ready))
-	t.chore.noteTry(ctx, err)
+	t.retry.noteLeft(len(ready))
+	t.retry.noteTry(ctx, err)
 }

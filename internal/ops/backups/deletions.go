@@ -21,12 +21,12 @@ const (
 // by then.
 const behindMax = 24 * time.Hour
 
-var units = map[archivecall.Chore]string{archivecall.ExpiredPoints: "points", archivecall.Leftovers: "uploads"}
+var units = map[archivecall.DeletionKind]string{archivecall.ExpiredPoints: "points", archivecall.Leftovers: "uploads"}
 
 // deletionFindings returns one finding for each kind of deletion that is slow or failing, taken from the broker
 // with the highest severity. The severity is at most a warning, because backups continue.
 func ofDeletions(s archivecall.Status) (all []Trouble) {
-	at := map[archivecall.Chore]int{}
+	at := map[archivecall.DeletionKind]int{}
 	for _, w := range s.Brokers {
 		for _, d := range w.Deletions {
 			t := ofDeletion(w, d)

@@ -35,7 +35,7 @@ var Settings = []Action{{"settings of a topic", alterTopic}, {"settings of the c
 	{"settings of a broker", alterBroker}, {"another file on one broker", oneFile}}
 
 // Operations lists the actions, other than those in Settings, for a cluster whose upgrade is finalised.
-var Chores = []Action{ShortFile, TrimAlone, RestoreDrill, RemoveAVoter, {"another file on all brokers", allFiles},
+var Operations = []Action{ShortFile, TrimAlone, RestoreDrill, RemoveAVoter, {"another file on all brokers", allFiles},
 	{"raise retention while the leader hangs", raiseWhileHung}, {"trim", trimSome}, {"move", move}, {"wrong clock", wrongClock},
 	{"start without the volume", startWithoutVolume}, {"lose a disk", loseDisk}}
 

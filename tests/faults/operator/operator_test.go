@@ -46,7 +46,7 @@ func holds(t *testing.T, c operator.Campaign, what string) {
 
 func TestOperatorDeletesNothingByAccident(t *testing.T) {
 	t.Parallel()
-	actions := slices.Concat(operator.Settings, operator.Chores)
+	actions := slices.Concat(operator.Settings, operator.Operations)
 	holds(t, drawn(t, actions, 3, 30*time.Minute), "an operator's actions in a drawn order, under load")
 }
 
