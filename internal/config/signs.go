@@ -4,9 +4,9 @@ import "time"
 
 // DropDetection holds the settings with which a broker collects evidence that producers have dropped records.
 type DropDetection struct {
-	Telemetry bool
-	Patience  time.Duration
-	Retention time.Duration
+	Telemetry    bool
+	RetryTimeout time.Duration
+	Retention    time.Duration
 }
 
 // These are the keys of the settings for detecting records that producers drop.

@@ -15,7 +15,7 @@ import (
 
 const (
 	// refreshWait is how long a page waits for a reload before it uses the older cached value.
-	patience = 200 * time.Millisecond
+	refreshWait = 200 * time.Millisecond
 	// After a load finishes, the next load of the value waits at least reloadFactor times the load's duration,
 	// capped at reloadDelayMax, even if the caller asks for a shorter interval. A large cluster is therefore
 	// queried less often.
@@ -64,7 +64,7 @@ type question struct {
 	key      digest
 	lane     lane
 	every    time.Duration
-	patience time.Duration
+	maxWait  time.Duration
 	revision int64
 	load     func(context.Context) (any, error)
 }
@@ -74,7 +74,7 @@ type question struct {
 func questionOf[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) question {
 	kind := fmt.Sprintf("%T", (*T)(nil))
 	return question{key: sha256.Sum256([]byte(kind + " " + key)), lane: r.seat.cache.budget.laneOf(kind), every: every,
-		patience: patience, revision: unrelated, load: func(ctx context.Context) (any, error) { return load(ctx) }}
+		maxWait: refreshWait, revision: unrelated, load: func(ctx context.Context) (any, error) { return load(ctx) }}
 }
 
 // noRevision is the revision of a cached value that can change without a change of the cluster metadata.
@@ -138,13 +138,13 @@ var ErrPending = errors.New("the answer is not there yet")
 // CachedIfReady is like Cached, for a live page that can be rendered without the value. If no value is available
 // within refreshWait, it returns ErrPending.
 func CachedIfReady[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (value T, err error) {
-	return CachedWithin(r, key, every, patience, load)
+	return CachedWithin(r, key, every, refreshWait, load)
 }
 
 // CachedWithin is like CachedIfReady, but waits up to `wait`, counted from the start of the load.
 func CachedWithin[T any](r *Request, key string, every, wait time.Duration, load func(context.Context) (T, error)) (value T, err error) {
 	q := questionOf(r, key, every, load)
-	q.patience = wait
+	q.maxWait = wait
 	got, _ := r.seat.cache.get(q)
 	if got == nil {
 		return value, ErrPending
@@ -184,7 +184,7 @@ func (c *cache) get(q question) (got, next *loading) {
 		last = nil
 	}
 	// The wait counts from the start of the load, so that a hung broker does not delay every request.
-	t := c.clock.NewTimer(q.patience - now.Sub(next.began))
+	t := c.clock.NewTimer(q.maxWait - now.Sub(next.began))
 	defer t.Stop()
 	select {
 	case <-next.done:

@@ -184,8 +184,8 @@ func TestCached_ShowsAnOldValueWithItsAge(t *testing.T) {
 		expect(2, 0, 0)
 		takes.Store(int64(10 * time.Second)) // a broker is frozen
 		time.Sleep(time.Second)
-		expect(2, 0, patience)
-		time.Sleep(6*time.Second - patience)
+		expect(2, 0, refreshWait)
+		time.Sleep(6*time.Second - refreshWait)
 		expect(2, 7*time.Second, 0)
 		time.Sleep(time.Hour)
 		expect(4, 0, 10*time.Second)

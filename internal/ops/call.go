@@ -24,7 +24,7 @@ func callAt[Answer any](ctx context.Context, to kmsg.Requestor, tag uint32, call
 	}
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(tag, kbin.AppendCompactBytes(nil, text))
-	err = askFor(ctx, patiently{to}, q, &answer)
+	err = askFor(ctx, longTimeout{to}, q, &answer)
 	return answer, err
 }
 
@@ -34,9 +34,9 @@ const CallMax = time.Minute
 
 // longTimeout sends requests with the timeout CallTimeout. The client would otherwise give up after
 // TimeoutOverhead, and never receive the error that explains what is wrong with a mirror's source.
-type patiently struct{ to kmsg.Requestor }
+type longTimeout struct{ to kmsg.Requestor }
 
-func (p patiently) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
+func (p longTimeout) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
 	return p.to.Request(ctx, slowRequest{q})
 }
 

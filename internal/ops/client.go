@@ -13,8 +13,8 @@ const (
 	// RequestTimeout is how long a command that sends a single request waits for the response.
 	AnswerMax = 30 * time.Second
 	// WaitNoticeDelay is how long a command waits for anything before it reports the wait on stderr.
-	Patience = 2 * time.Second
-	DialMax  = 5 * time.Second
+	WaitNoticeDelay = 2 * time.Second
+	DialMax         = 5 * time.Second
 	// TimeoutOverhead is how long the client waits for a response, beyond the request's own timeout, before it
 	// tries another broker. A paused broker never responds.
 	SilenceMax = 3 * time.Second

@@ -75,7 +75,7 @@ func (h *hang) giveUpRoles() {
 	}
 	beat := controller.Heartbeat{Broker: n.id, Epoch: n.epoch, Applied: n.applied, WantFence: true}
 	if to := n.w.someNode(); to != nil && to != n {
-		ask(n.w, rpc[lifecycle.Heard]{from: n, to: to, limit: patience,
+		ask(n.w, rpc[lifecycle.Heard]{from: n, to: to, limit: heartbeatTimeout,
 			handle: func(reply func(lifecycle.Heard)) { to.hear(beat, false, reply) },
 			done:   func(a lifecycle.Heard, ok bool) { h.fenced = h.fenced || ok && a.Err == nil && a.Result.Fenced }})
 	}

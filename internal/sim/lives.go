@@ -33,7 +33,7 @@ func (n *node) newPresence() presence {
 // lastHeardFrom returns when the last metadata quorum message arrived from the given broker.
 func (n *node) heardOf(id kafka.BrokerID) time.Time { return n.members[id] }
 
-var patience = lifecycle.Patience(sessionTimeout, heartbeatEvery)
+var heartbeatTimeout = lifecycle.HeartbeatTimeout(sessionTimeout, heartbeatEvery)
 
 // beat sends a heartbeat to the controller, once the broker is registered and has caught up with the metadata.
 func (n *node) beat(rest func(time.Duration)) {
@@ -63,7 +63,7 @@ func (n *node) beat(rest func(time.Duration)) {
 	case to == kafka.NoBroker:
 		rest(again)
 	case first:
-		ask(n.w, rpc[bool]{from: n, to: n.w.node(to), limit: patience, handle: func(reply func(bool)) { reply(true) }, done: func(_, ok bool) {
+		ask(n.w, rpc[bool]{from: n, to: n.w.node(to), limit: heartbeatTimeout, handle: func(reply func(bool)) { reply(true) }, done: func(_, ok bool) {
 			if ok {
 				send()
 			} else {
@@ -119,7 +119,7 @@ func (n *node) say(r lifecycle.Round, done func(lifecycle.Heard)) {
 	to := n.w.node(r.To)
 	reading, sent := n.time.Read(), n.clock.Now()
 	report, full := n.slowReport(), n.relief != nil && n.dir.Full()
-	ask(n.w, rpc[timed]{from: n, to: to, limit: patience, handle: func(reply func(timed)) {
+	ask(n.w, rpc[timed]{from: n, to: to, limit: heartbeatTimeout, handle: func(reply func(timed)) {
 		to.relief.hear(n.id, report)
 		to.hear(h, full, func(a lifecycle.Heard) { reply(timed{a, to.median(n.id, reading)}) })
 	}, done: func(t timed, ok bool) {
@@ -189,7 +189,7 @@ func (n *node) askTheDead(rest func(time.Duration)) {
 	}
 	for _, q := range questions {
 		to := n.w.node(q.Broker)
-		ask(n.w, rpc[kafka.BrokerEpoch]{from: n, to: to, limit: patience, handle: func(reply func(kafka.BrokerEpoch)) { reply(to.epoch) },
+		ask(n.w, rpc[kafka.BrokerEpoch]{from: n, to: to, limit: heartbeatTimeout, handle: func(reply func(kafka.BrokerEpoch)) { reply(to.epoch) },
 			done: func(epoch kafka.BrokerEpoch, ok bool) {
 				if ok && !n.w.plant.neverForgive {
 					n.deathDetector.Answered(q, epoch)

@@ -204,7 +204,7 @@ func (n *node) copy() {
 			continue
 		}
 		if r.copier == nil || r.copier.epoch != epoch {
-			r.copier = &copier{epoch: epoch, course: convert.Course{Patience: 5 * copyEvery}, connection: -1}
+			r.copier = &copier{epoch: epoch, course: convert.Course{DivergenceDelay: 5 * copyEvery}, connection: -1}
 		}
 		r.copier.fetch(r, n.w.mirroring.sources[r.id.Partition])
 	}

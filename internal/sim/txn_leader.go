@@ -56,7 +56,7 @@ func (l leader) verify(b *txnBatch, claim *table.Claim, done func(kafka.ErrorCod
 		done(kafka.ErrConcurrentTransactions)
 		return
 	}
-	q := txn.VerifyRequest{AddRequest: b.addRequest(), Add: b.of.version == 2, Patience: answerWithin}
+	q := txn.VerifyRequest{AddRequest: b.addRequest(), Add: b.of.version == 2, MaxWait: answerWithin}
 	ask(w, rpc[ruling]{from: l.n, to: to, limit: brokerLimit, handle: func(reply func(ruling)) {
 		to.coordinator.call(b.of.id, txn.Client{}, func(m *txn.Machine, now kafka.Timestamp, call effect.CallID, _ txn.Client) txn.Effects {
 			return m.Verify(now, call, q)

@@ -75,7 +75,7 @@ func (s gapShop) trim(before int64) {
 }
 
 func (s gapShop) source() lag.Source {
-	return lag.Source{Conn: &ops.Conn{Client: s.c, Clock: s.world.Clock}, Patience: 20 * time.Second}
+	return lag.Source{Conn: &ops.Conn{Client: s.c, Clock: s.world.Clock}, Timeout: 20 * time.Second}
 }
 
 // wantMissed compares the gaps of a group, and returns it.

@@ -71,7 +71,7 @@ func (f *following) look(ctx context.Context, c restore.Cluster) (connect.Progre
 	}
 	for _, t := range restore.Troubles(f.seen) {
 		// Every new partition waits briefly for a leader, so a short wait is not reported as a problem.
-		if t.Cause != archivecall.Waits || f.seen.Stopped >= ops.Patience {
+		if t.Cause != archivecall.Waits || f.seen.Stopped >= ops.WaitNoticeDelay {
 			progress.Waits = fmt.Sprintf("%s. %s", t.Text, backups.Fix(t.Cause))
 			break
 		}

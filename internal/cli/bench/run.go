@@ -58,7 +58,7 @@ func (a *app) run(ctx context.Context) (err error) {
 	done()
 	ending, done := a.Interruptible(ctx)
 	defer done()
-	slow := a.Streams.Clock.AfterFunc(ops.Patience, func() { a.Talk("waiting for the last answers, for up to %s", a.plan.Wait) })
+	slow := a.Streams.Clock.AfterFunc(ops.WaitNoticeDelay, func() { a.Talk("waiting for the last answers, for up to %s", a.plan.Wait) })
 	l.Stop(ending)
 	slow.Stop()
 	if err := l.Tally.Refusal(); err != nil {

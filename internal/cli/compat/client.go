@@ -82,9 +82,9 @@ func parseAddresses(list string) (all []string, err error) {
 // session is a tool's Kafka client, together with the timeout for which it retries requests while brokers start.
 type session struct {
 	*tool
-	client   *kgo.Client
-	config   ops.ClientConfig
-	patience time.Duration // timeout limits one request, including all its retries.
+	client  *kgo.Client
+	config  ops.ClientConfig
+	timeout time.Duration // timeout limits one request, including all its retries.
 }
 
 // admin opens the session of an admin tool, configured by --bootstrap-server and --command-config.
@@ -97,17 +97,17 @@ func (t *tool) admin(line options.Line) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	patience := p.millis("default.api.timeout.ms", max(apiTimeout, c.RequestMax))
+	timeout := p.millis("default.api.timeout.ms", max(apiTimeout, c.RequestMax))
 	if err := t.check(p); err != nil {
 		return nil, err
 	}
-	return t.open(c, patience)
+	return t.open(c, timeout)
 }
 
 // open creates a session. It connects on its first request.
-func (t *tool) open(c ops.ClientConfig, patience time.Duration) (*session, error) {
+func (t *tool) open(c ops.ClientConfig, timeout time.Duration) (*session, error) {
 	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(0), kgo.RequestTimeoutOverhead(min(c.RequestMax, apiTimeout)))...)
-	return &session{tool: t, client: cl, config: c, patience: patience}, err
+	return &session{tool: t, client: cl, config: c, timeout: timeout}, err
 }
 
 func (s *session) close() { s.client.Close() }
@@ -122,7 +122,7 @@ func (e *timeoutError) Error() string { return fmt.Sprintf("timed out after %s: 
 
 // retry calls `ask` until it succeeds, fails with a non-retriable error, or the session's timeout expires.
 func (s *session) retry(ctx context.Context, ask func(ctx context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, s.patience)
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	began, told := s.Streams.Clock.Now(), false
 	last := errors.New("no answer")
@@ -135,8 +135,8 @@ func (s *session) retry(ctx context.Context, ask func(ctx context.Context) error
 			break
 		}
 		last = err
-		if !told && s.Streams.Clock.Since(began) >= ops.Patience {
-			s.Talk("waiting for %s, for up to %s: %v", s.config.Target(), s.patience, err)
+		if !told && s.Streams.Clock.Since(began) >= ops.WaitNoticeDelay {
+			s.Talk("waiting for %s, for up to %s: %v", s.config.Target(), s.timeout, err)
 			told = true
 		}
 		pause := s.Streams.Clock.NewTimer(retryPause)
@@ -149,7 +149,7 @@ func (s *session) retry(ctx context.Context, ask func(ctx context.Context) error
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return context.Cause(ctx)
 	}
-	return &timeoutError{after: s.patience, last: last}
+	return &timeoutError{after: s.timeout, last: last}
 }
 
 // isFinal reports whether err is non-retriable, a Kafka error or a TLS rejection, as opposed to an error from a

@@ -34,7 +34,7 @@ func TestMetadata_EndsWithItsContext(t *testing.T) {
 
 func TestRetry_OutlastsAStartAndEndsAtARefusal(t *testing.T) {
 	streams := command.Streams{Err: t.Output(), Clock: clock.Real{}}
-	s := &session{tool: &tool{App: &command.App{Program: command.Program{Streams: streams}}}, patience: apiTimeout}
+	s := &session{tool: &tool{App: &command.App{Program: command.Program{Streams: streams}}}, timeout: apiTimeout}
 	answers := []error{&net.OpError{Op: "dial", Err: &net.DNSError{IsNotFound: true}}, errNoBrokers, kerr.NotController,
 		kerr.TopicAuthorizationFailed, nil}
 	err := s.retry(t.Context(), func(context.Context) (next error) {

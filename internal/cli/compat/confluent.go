@@ -55,7 +55,7 @@ func (t *tool) kafkaReady(ctx context.Context, args []string) error {
 	if err != nil {
 		return failure.Usagef("%q is no number of brokers", line.Words[0])
 	}
-	patience, err := parseSeconds(line.Words[1])
+	timeout, err := parseSeconds(line.Words[1])
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (t *tool) kafkaReady(ctx context.Context, args []string) error {
 		return err
 	}
 	defer s.close()
-	s.patience = patience
+	s.timeout = timeout
 	return s.retry(ctx, func(ctx context.Context) error {
 		m, err := metadata(ctx, s.client, noTopics)
 		if err == nil && len(m.Brokers) < int(expected) {
@@ -91,11 +91,11 @@ func (t *tool) awaitPort(ctx context.Context, list, seconds string) error {
 	if err != nil {
 		return failure.Usagef("%w", err)
 	}
-	patience, err := parseSeconds(seconds)
+	timeout, err := parseSeconds(seconds)
 	if err != nil {
 		return err
 	}
-	s := &session{tool: t, config: ops.ClientConfig{Brokers: addresses}, patience: patience}
+	s := &session{tool: t, config: ops.ClientConfig{Brokers: addresses}, timeout: timeout}
 	return s.retry(ctx, func(ctx context.Context) (failed error) {
 		for _, address := range addresses {
 			conn, err := ops.Secured{}.Dial(ctx, "tcp", address)

@@ -62,11 +62,11 @@ func (c *consuming) run(ctx context.Context) error {
 // awaitBroker waits until a broker responds. It detects a failed authentication, which the consuming client would
 // retry forever.
 func (c *consuming) awaitBroker(ctx context.Context) error {
-	patience := c.plan.idleMax
-	if patience < 0 {
-		patience = apiTimeout
+	timeout := c.plan.idleMax
+	if timeout < 0 {
+		timeout = apiTimeout
 	}
-	s, err := c.open(c.plan.config, patience)
+	s, err := c.open(c.plan.config, timeout)
 	if err != nil {
 		return err
 	}

@@ -59,7 +59,7 @@ func (t *tool) groups(ctx context.Context, args []string) error {
 		return err
 	}
 	defer s.close()
-	s.patience = time.Duration(timeout) * time.Millisecond
+	s.timeout = time.Duration(timeout) * time.Millisecond
 	c := &groupsCall{session: s, line: line, adm: kadm.NewClient(s.client), topics: topics, target: target}
 	if _, err = s.awaitMetadata(ctx, noTopics); err == nil {
 		err = groupsActions[action](c, ctx)

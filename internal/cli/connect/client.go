@@ -124,7 +124,7 @@ func (a *App) AskFor(cmd *cobra.Command, looks time.Duration, f func(ctx context
 	return a.asked(ctx, cmd, func(ctx context.Context, adm *kadm.Client) error {
 		ctx, stop := context.WithTimeout(ctx, looks+ops.AnswerMax)
 		defer stop()
-		a.Silence = a.Streams.Clock.AfterFunc(looks+ops.Patience, func() {
+		a.Silence = a.Streams.Clock.AfterFunc(looks+ops.WaitNoticeDelay, func() {
 			a.explainSilence(ctx, cmd, fmt.Sprintf("no answer yet, waiting for up to %s", ops.AnswerMax))
 		})
 		defer a.Silence.Stop()
@@ -139,7 +139,7 @@ func (a *App) asked(ctx context.Context, cmd *cobra.Command, f func(ctx context.
 	if err != nil {
 		return err
 	}
-	silence := a.Streams.Clock.AfterFunc(ops.Patience, func() {
+	silence := a.Streams.Clock.AfterFunc(ops.WaitNoticeDelay, func() {
 		asked := display.Clean(strings.Join(c.Brokers, ","))
 		a.explainSilence(ctx, cmd, fmt.Sprintf("no answer from %s yet, waiting for up to %s", asked, c.ConnectMax()))
 	})
@@ -220,7 +220,7 @@ func (a *App) AskAfter(cmd *cobra.Command, f func(ctx context.Context, adm *kadm
 	ctx, cancel := a.Interruptible(cmd.Context())
 	defer cancel()
 	return a.asked(ctx, cmd, func(ctx context.Context, adm *kadm.Client) error {
-		a.Silence = a.Streams.Clock.AfterFunc(ops.Patience, func() { a.explainSilence(ctx, cmd, "no answer yet") })
+		a.Silence = a.Streams.Clock.AfterFunc(ops.WaitNoticeDelay, func() { a.explainSilence(ctx, cmd, "no answer yet") })
 		defer a.Silence.Stop()
 		return f(ctx, adm)
 	})

@@ -69,7 +69,7 @@ func TestAsk_SaysThatItWaits(t *testing.T) {
 		if strings.Contains(said.String(), "no answer") {
 			t.Errorf("a person thought, and %q was said", said.String())
 		}
-		time.Advance(ops.Patience)
+		time.Advance(ops.WaitNoticeDelay)
 		return nil
 	})
 	if time.Advance(ops.AnswerMax); err != nil || strings.Count(said.String(), "no answer yet") != 1 {

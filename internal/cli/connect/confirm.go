@@ -32,7 +32,7 @@ func (a *App) Prompt(question string) string {
 	// Suspend the "no answer yet" warning while the command waits for the user rather than for the cluster.
 	if a.Silence != nil {
 		a.Silence.Stop()
-		defer a.Silence.Reset(ops.Patience)
+		defer a.Silence.Reset(ops.WaitNoticeDelay)
 	}
 	fmt.Fprintf(a.Streams.Err, "%s ", question)
 	var answer []byte

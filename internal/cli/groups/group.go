@@ -89,7 +89,7 @@ const coordinatorMax = 5 * time.Second
 const describeMax = ops.AnswerMax / 3
 
 func (a *app) source(patience time.Duration) lag.Source {
-	return lag.Source{Conn: a.Conn, Patience: patience}
+	return lag.Source{Conn: a.Conn, Timeout: patience}
 }
 
 // lags waits for coordinators that are being replaced.

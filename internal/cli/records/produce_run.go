@@ -465,9 +465,9 @@ func (g *progress) beat(ctx context.Context, begun bool) {
 	if at := g.p.links.SilentLongest(leaderPatience); at != "" {
 		where = g.p.links.Name(at)
 	}
-	g.p.waits.closely.Store(oldest > ops.Patience/4)
+	g.p.waits.closely.Store(oldest > ops.WaitNoticeDelay/4)
 	now := g.p.clock.Now()
-	if oldest > ops.Patience && now.Sub(g.told) >= g.pause(oldest) {
+	if oldest > ops.WaitNoticeDelay && now.Sub(g.told) >= g.pause(oldest) {
 		g.told = now
 		g.clear()
 		what := fmt.Sprintf("%d record(s) not acknowledged", pending)
@@ -500,7 +500,7 @@ func (p *producing) tellTroubles(ctx context.Context) {
 
 // pause is the time between two explanations: it grows with the wait.
 func (g *progress) pause(waited time.Duration) time.Duration {
-	return min(max(ops.Patience, waited/2), time.Minute)
+	return min(max(ops.WaitNoticeDelay, waited/2), time.Minute)
 }
 
 func (g *progress) clear() {

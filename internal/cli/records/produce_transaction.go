@@ -212,7 +212,7 @@ func (p *producing) await(ctx context.Context, what string, most time.Duration, 
 		defer t.Stop()
 		late = t.C()
 	}
-	slow := p.clock.NewTimer(ops.Patience)
+	slow := p.clock.NewTimer(ops.WaitNoticeDelay)
 	defer slow.Stop()
 	for {
 		select {

@@ -51,7 +51,7 @@ func (a *app) check(ctx context.Context, topic string, parts []schemainfo.Part) 
 		return err
 	}
 	a.Silence.Stop()
-	slow := a.Streams.Clock.AfterFunc(ops.Patience, func() { a.Say("reading all records of %s; Ctrl-C ends that", topic) })
+	slow := a.Streams.Clock.AfterFunc(ops.WaitNoticeDelay, func() { a.Say("reading all records of %s; Ctrl-C ends that", topic) })
 	c := checkedTopic{topic, a.registry().Check(ctx, t, slices.Sorted(maps.Keys(t.Partitions)), parts)}
 	slow.Stop()
 	switch err := a.Show(c, c.write); {

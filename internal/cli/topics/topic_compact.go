@@ -180,7 +180,7 @@ func (a *App) compactTopic(ctx context.Context, adm *kadm.Client, d kadm.TopicDe
 			return "compacted", sum.String(), nil
 		case !wait:
 			return "compacting", fmt.Sprintf("`%s` shows how far it is", shell.Holdfast("topic describe", d.Topic)), nil
-		case !told && a.Streams.Clock.Since(began) > ops.Patience:
+		case !told && a.Streams.Clock.Since(began) > ops.WaitNoticeDelay:
 			told = true
 			a.Talk("%s: waiting for %d replica(s); they go on after Ctrl-C", d.Topic, len(ask))
 		}

@@ -103,7 +103,7 @@ func (a *App) describeCompaction(ctx context.Context, brokers kadm.BrokerDetails
 	if len(q.Topics) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience(ops.DoorAnswerMax, partitionsOf(list)))
+	ctx, cancel := context.WithTimeout(ctx, scaledTimeout(ops.DoorAnswerMax, partitionsOf(list)))
 	defer cancel()
 	answers := make([]wire.DescribeLogDirsResponse, len(brokers))
 	var all fanout.Group

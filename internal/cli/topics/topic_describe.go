@@ -247,7 +247,7 @@ func (a *App) withOffsets(ctx context.Context, adm *kadm.Client, names []string,
 	for _, d := range details {
 		partitions += len(d.Partitions)
 	}
-	short, cancel := context.WithTimeout(ctx, patience(position.OffsetsMax, partitions))
+	short, cancel := context.WithTimeout(ctx, scaledTimeout(position.OffsetsMax, partitions))
 	defer cancel()
 	var starts, ends, recent kadm.ListedOffsets
 	var failed [2]error

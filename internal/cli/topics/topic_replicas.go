@@ -94,7 +94,7 @@ func answering(brokers kadm.BrokerDetails, silent map[int32]string) (live []int3
 // electable asks for the replicas that could be elected besides those in sync
 // (KIP-966). A broker that does not know the question leaves it unanswered. The error says that the time was up.
 func (a *App) electable(ctx context.Context, list []DescribedTopic) (map[string]map[int32][]int32, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience(ops.DoorAnswerMax, partitionsOf(list)))
+	ctx, cancel := context.WithTimeout(ctx, scaledTimeout(ops.DoorAnswerMax, partitionsOf(list)))
 	defer cancel()
 	all := map[string]map[int32][]int32{}
 	for some := range slices.Chunk(list, topicsAtOnce) { // the request for each page names its topics again

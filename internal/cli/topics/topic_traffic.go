@@ -76,7 +76,7 @@ func Sizes(ctx context.Context, adm *kadm.Client, list []DescribedTopic) error {
 			set.Add(t.Topic, p.Partition)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience(ops.DoorAnswerMax, partitionsOf(list)))
+	ctx, cancel := context.WithTimeout(ctx, scaledTimeout(ops.DoorAnswerMax, partitionsOf(list)))
 	defer cancel()
 	dirs, err := adm.DescribeAllLogDirs(ctx, set)
 	dirs.Each(func(d kadm.DescribedLogDir) {

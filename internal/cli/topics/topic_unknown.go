@@ -114,7 +114,7 @@ func partitionsOf(list []DescribedTopic) (count int) {
 
 // scaledTimeout returns the timeout for a request about many partitions: forOne plus 3 s per 10,000 partitions. The
 // addition is capped, so that one silent broker leaves time for the command's other requests.
-func patience(forOne time.Duration, partitions int) time.Duration {
+func scaledTimeout(forOne time.Duration, partitions int) time.Duration {
 	const each = 300 * time.Microsecond
 	return forOne + min(time.Duration(partitions)*each, position.OffsetsMax)
 }

@@ -27,7 +27,7 @@ import (
 const settle = 5 * time.Second
 
 func (a *app) verifierOptions(c ops.ClientConfig) witness.Options {
-	return witness.Options{Client: c.Options(), Clock: a.Streams.Clock, Patience: a.wait, Settle: settle}
+	return witness.Options{Client: c.Options(), Clock: a.Streams.Clock, Timeout: a.wait, Settle: settle}
 }
 
 // run writes records and then reads them back. Each Ctrl-C ends only the current step.

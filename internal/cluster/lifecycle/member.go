@@ -138,9 +138,9 @@ func (l *Lifecycle) hearsLeader(ctx context.Context, leader kafka.BrokerID) bool
 	return l.o.Peers.Beat(ctx, leader, wire.KeyFoundingProbe, probe, answer) == nil
 }
 
-// patience is Patience by the settings of the moment.
+// patience is HeartbeatTimeout by the settings of the moment.
 func (l *Lifecycle) patience() time.Duration {
-	return Patience(l.o.Settings().SessionTimeout, l.o.Settings().HeartbeatInterval)
+	return HeartbeatTimeout(l.o.Settings().SessionTimeout, l.o.Settings().HeartbeatInterval)
 }
 
 // isolate tells whether the session of this broker may have ended. The timer of the session

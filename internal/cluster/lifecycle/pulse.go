@@ -84,7 +84,7 @@ func (r *Round) Follow(hint kafka.BrokerID) bool {
 
 // HeartbeatTimeout returns how long to wait at a time for a controller that does not reply. It is a fraction of the
 // session timeout, because the next heartbeat may have to go to a new controller.
-func Patience(session, interval time.Duration) time.Duration { return max(session/8, interval) }
+func HeartbeatTimeout(session, interval time.Duration) time.Duration { return max(session/8, interval) }
 
 // LastMajorityContact returns the latest time since which the controller `self` has had contact with a majority of
 // the voters, including itself. A controller without recent contact may have been replaced.

@@ -49,7 +49,7 @@ func (w Watch) After(plan *Plan, now time.Time) Watch {
 		return nil
 	}
 	l, next := plan.layout, Watch{}
-	patience := IdleTimeout + turnBytes*time.Second/time.Duration(max(1, l.in.Settings.MoveRate))
+	timeout := IdleTimeout + turnBytes*time.Second/time.Duration(max(1, l.in.Settings.MoveRate))
 	for i := range l.parts {
 		p := &l.parts[i]
 		if !p.IsReassigning() {
@@ -65,21 +65,21 @@ func (w Watch) After(plan *Plan, now time.Time) Watch {
 		if !slices.Equal(x.target, p.Target()) {
 			x = watched{target: p.Target(), held: held, heldAt: now, left: left, leftAt: now}
 		}
-		next[p.id()] = x.after(held, left, now, patience)
+		next[p.id()] = x.after(held, left, now, timeout)
 	}
 	return next
 }
 
-func (x watched) after(held, left int64, now time.Time, patience time.Duration) watched {
+func (x watched) after(held, left int64, now time.Time, timeout time.Duration) watched {
 	if held != x.held {
 		x.held, x.heldAt = held, now
 	}
-	if now.Sub(x.leftAt) >= max(losingAfter, patience) {
+	if now.Sub(x.leftAt) >= max(losingAfter, timeout) {
 		x.losing = left >= x.left
 		x.left, x.leftAt = left, now
 	}
 	switch {
-	case now.Sub(x.heldAt) >= patience:
+	case now.Sub(x.heldAt) >= timeout:
 		x.stall = StallIdle
 	case x.losing && left >= x.left:
 		x.stall = Losing

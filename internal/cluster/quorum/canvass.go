@@ -67,12 +67,12 @@ func (q *Quorum) askObservers(ctx context.Context, opened kafka.Offset) {
 			}
 		})
 	}
-	patience, cancel := clock.Within(ctx, q.o.Env.Clock, canvassWait)
+	waiting, cancel := clock.Within(ctx, q.o.Env.Clock, canvassWait)
 	defer cancel()
 	for _, asked := range awaited {
 		select {
 		case <-asked:
-		case <-patience.Done():
+		case <-waiting.Done():
 		}
 	}
 	_ = q.call(ctx, func(c *core) { c.canvass.waits = false }) // The call fails only if the quorum has stopped.
@@ -101,7 +101,7 @@ func (q *Quorum) askObserver(ctx context.Context, node kafka.BrokerID, opened ka
 	p, err := q.o.Puller.Pull(ctx, node, from, 0)
 	if err == nil && p.Committed > from {
 		from = min(opened, p.Committed-1)
-		p, err = q.pullWhole(ctx, node, from, pullPatienceMax)
+		p, err = q.pullWhole(ctx, node, from, pullTimeoutMax)
 	}
 	early := q.o.Env.Clock.Since(began) < canvassStops
 	callErr := q.call(ctx, func(c *core) {

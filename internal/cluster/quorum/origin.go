@@ -21,16 +21,16 @@ var errOtherStart = errors.New("the node has started again since its log was com
 // pullFrom pulls metadata from the node once and applies the reply. `trusted` and the returned source identify a
 // process whose log is known to contain all locally committed entries. After an error no source is trusted, because
 // for an older version a broken connection is the only indication of a restart.
-func (q *Quorum) pullFrom(ctx context.Context, node kafka.BrokerID, s sight, trusted origin, patience time.Duration) (
+func (q *Quorum) pullFrom(ctx context.Context, node kafka.BrokerID, s sight, trusted origin, timeout time.Duration) (
 	origin, pullResult, error,
 ) {
 	if !s.empty && (!trusted.known || trusted.node != node) {
 		var err error
-		if trusted, err = q.checkOrigin(ctx, node, patience); err != nil {
+		if trusted, err = q.checkOrigin(ctx, node, timeout); err != nil {
 			return origin{}, pullFailed, err
 		}
 	}
-	p, err := q.pullWhole(ctx, node, s.from, patience)
+	p, err := q.pullWhole(ctx, node, s.from, timeout)
 	if err != nil {
 		return origin{}, pullFailed, err
 	}
@@ -56,7 +56,7 @@ func (q *Quorum) holdings(ctx context.Context) (h holdings, err error) {
 
 // checkPullSource checks that the node's log contains all locally committed entries, and reports the result to the
 // Raft loop.
-func (q *Quorum) checkOrigin(ctx context.Context, node kafka.BrokerID, patience time.Duration) (origin, error) {
+func (q *Quorum) checkOrigin(ctx context.Context, node kafka.BrokerID, timeout time.Duration) (origin, error) {
 	h, err := q.holdings(ctx)
 	if err != nil {
 		return origin{}, err
@@ -64,7 +64,7 @@ func (q *Quorum) checkOrigin(ctx context.Context, node kafka.BrokerID, patience 
 	var s origin
 	byEntries := false
 	for _, from := range h.places() {
-		p, err := q.pullWhole(ctx, node, from, patience)
+		p, err := q.pullWhole(ctx, node, from, timeout)
 		if err != nil {
 			return origin{}, err
 		}

@@ -131,9 +131,9 @@ func (p Pulled) Piece(at int) Pulled {
 
 // pullWhole pulls metadata from a node and, if the reply is a snapshot, fetches all of its pieces. The timeout
 // applies to each request, so a snapshot of any size can be transferred.
-func (q *Quorum) pullWhole(ctx context.Context, node kafka.BrokerID, from kafka.Offset, patience time.Duration) (Pulled, error) {
+func (q *Quorum) pullWhole(ctx context.Context, node kafka.BrokerID, from kafka.Offset, timeout time.Duration) (Pulled, error) {
 	ask := func(at int) (Pulled, error) {
-		ctx, cancel := clock.Within(ctx, q.o.Env.Clock, patience)
+		ctx, cancel := clock.Within(ctx, q.o.Env.Clock, timeout)
 		defer cancel()
 		return q.o.Puller.Pull(ctx, node, from, at)
 	}

@@ -106,7 +106,7 @@ func TestPieces_ReachVotersAndObservers(t *testing.T) {
 		w.agree(1, 2, 3)
 		slow := pullerFunc(func(ctx context.Context, at int) (Pulled, error) {
 			select {
-			case <-time.After(pullPatienceMax / 2):
+			case <-time.After(pullTimeoutMax / 2):
 			case <-ctx.Done():
 				return Pulled{}, ctx.Err()
 			}
@@ -114,7 +114,7 @@ func TestPieces_ReachVotersAndObservers(t *testing.T) {
 			return p.Piece(at), err
 		})
 		w.open(4, func(o *Options) { o.Join, o.Sources, o.Puller = true, []kafka.BrokerID{1}, slow })
-		leader.clock.Sleep(2 * pullPatienceMax)
+		leader.clock.Sleep(2 * pullTimeoutMax)
 		if got, want := w.seats[4].Image().TopicCount(), leader.Image().TopicCount(); got != want {
 			t.Errorf("the observer has %d of %d topics", got, want)
 		}

@@ -47,10 +47,10 @@ func (x *scout) search(ctx context.Context) {
 // (fork_check.go).
 func (x *scout) ask(ctx context.Context, node kafka.BrokerID, s sight) error {
 	// Pull beyond the log end, because a reply with a snapshot would not name the leader.
-	head, err := x.q.pullWhole(ctx, node, math.MaxInt64, pullPatienceMax)
+	head, err := x.q.pullWhole(ctx, node, math.MaxInt64, pullTimeoutMax)
 	if err != nil || head.Leader() == kafka.NoBroker || slices.Contains(s.voters, head.Leader()) || head.Committed <= s.from {
 		return err
 	}
-	_, _, err = x.q.pullFrom(ctx, node, s, origin{}, pullPatienceMax)
+	_, _, err = x.q.pullFrom(ctx, node, s, origin{}, pullTimeoutMax)
 	return err
 }

@@ -13,12 +13,12 @@ const (
 	// pullTimeout is how long an observer waits for a reply before it tries another voter. A healthy voter replies
 	// within pullTicks. If the voter hangs or is unreachable, the others elect a new leader, which allows this
 	// broker one session timeout to get in touch.
-	pullPatience = electionTicks * tickInterval
+	pullTimeout = electionTicks * tickInterval
 	// pullTimeoutMax is the longest pull timeout. It exceeds the Puller's own timeout.
-	pullPatienceMax = 16 * pullPatience
+	pullTimeoutMax = 16 * pullTimeout
 	// pullPenalty is how long a voter is tried last after a failed pull, while other voters reply. It is longer
 	// than an election.
-	setbackCounts = 4 * pullPatience
+	setbackCounts = 4 * pullTimeout
 )
 
 // pullResult is the outcome of a metadata pull. Lower values are better.
@@ -49,20 +49,20 @@ type sources struct {
 
 // next returns the node to pull from and the timeout. It picks the first node in v.nodes without a recent failure,
 // or else the node with the mildest and oldest failure.
-func (s *sources) next(v sight) (node kafka.BrokerID, patience time.Duration) {
+func (s *sources) next(v sight) (node kafka.BrokerID, timeout time.Duration) {
 	node = slices.MinFunc(v.nodes, func(a, b kafka.BrokerID) int {
 		x, y := s.setbacks[a], s.setbacks[b]
 		return cmp.Or(cmp.Compare(x.result, y.result), x.at.Compare(y.at))
 	})
 	if s.failures >= len(v.nodes) {
 		s.failures = 0
-		s.slow = min(2*max(s.slow, pullPatience), pullPatienceMax)
+		s.slow = min(2*max(s.slow, pullTimeout), pullTimeoutMax)
 	}
 	// Use the longest timeout if there is no other node to try, or no broker session to keep alive.
 	if len(v.nodes) == 1 || v.empty {
-		return node, pullPatienceMax
+		return node, pullTimeoutMax
 	}
-	return node, max(s.slow, pullPatience)
+	return node, max(s.slow, pullTimeout)
 }
 
 // noteResult records the outcome of a pull from the node, for the choice of the next node and timeout.
@@ -80,7 +80,7 @@ func (s *sources) told(node kafka.BrokerID, result pullResult, began, now time.T
 	}
 	s.failures = 0
 	maps.DeleteFunc(s.setbacks, func(_ kafka.BrokerID, x setback) bool { return now.Sub(x.at) > setbackCounts })
-	if now.Sub(began) < pullPatience {
+	if now.Sub(began) < pullTimeout {
 		s.slow = 0
 	}
 }

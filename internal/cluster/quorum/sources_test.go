@@ -90,7 +90,7 @@ func TestSources_ASlowAnswerGetsThrough(t *testing.T) {
 	}
 	node, patience := a.next(three)
 	a.takes(node, pullServed, time.Millisecond)
-	if _, then := a.next(three); patience < takes || then != pullPatience {
+	if _, then := a.next(three); patience < takes || then != pullTimeout {
 		t.Errorf("it waits for %v after a slow answer, and for %v after a quick one", patience, then)
 	}
 	for _, v := range []sight{{nodes: three.nodes[:1]}, {nodes: three.nodes, empty: true}} {
@@ -105,8 +105,8 @@ func TestSources_FailuresFarApartDoNotAddUp(t *testing.T) {
 	three := sight{nodes: []kafka.BrokerID{1, 2, 3}}
 	for _, node := range slices.Repeat(three.nodes, 2) {
 		a.takes(node, pullServed, time.Millisecond)
-		a.takes(node, pullFailed, pullPatience)
-		if _, patience := a.next(three); patience != pullPatience {
+		a.takes(node, pullFailed, pullTimeout)
+		if _, patience := a.next(three); patience != pullTimeout {
 			t.Fatalf("after a failure of %d it waits for %v", node, patience)
 		}
 	}

@@ -23,7 +23,7 @@ var (
 
 // queryTimeout limits the wait for brokers, so that there is time left to render the page without the missing
 // responses.
-const patience = 9 * time.Second
+const queryTimeout = 9 * time.Second
 
 // Pages returns the page set for a topic's Account tab.
 func Pages() console.Family {
@@ -40,7 +40,7 @@ func Pages() console.Family {
 func showAccount(r *console.Request) error {
 	name := r.PathValue("topic")
 	here := r.Conn.Client.SeedBrokers()[0] // Use the local broker, because the client might pick one that is hung.
-	found, err := account.Source{Conn: r.Surveyor, Broker: here, Patience: patience}.Of(r.Context(), name)
+	found, err := account.Source{Conn: r.Surveyor, Broker: here, Timeout: queryTimeout}.Of(r.Context(), name)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.InvalidTopicException) {
 		return console.NotFound("there is no topic %q", name)
 	}

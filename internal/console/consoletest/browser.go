@@ -39,7 +39,7 @@ func (a Answer) Text() string {
 func (c *Cluster) Browser() *Browser {
 	jar, err := cookiejar.New(nil)
 	c.must(err)
-	client := &http.Client{Jar: jar, Transport: &http.Transport{}, Timeout: patience}
+	client := &http.Client{Jar: jar, Transport: &http.Transport{}, Timeout: testTimeout}
 	c.t.Cleanup(client.CloseIdleConnections)
 	return &Browser{Base: c.URL(0), Client: client, c: c}
 }

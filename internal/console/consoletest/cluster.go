@@ -33,7 +33,7 @@ import (
 const Password = "a password for tests"
 
 // testTimeout limits every wait in a test. It is long enough for a busy machine.
-const patience = 2 * time.Minute
+const testTimeout = 2 * time.Minute
 
 // Options configures the cluster that Start creates.
 type Options struct {
@@ -180,7 +180,7 @@ func (c *Cluster) start(i int, o Options, families []console.Family) (*node.Node
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	log := slog.New(slog.DiscardHandler)
 	ground := env.NewReal()
@@ -266,7 +266,7 @@ func (c *Cluster) Await(what string, is func() bool) {
 	c.t.Helper()
 	now := clock.Real{}
 	for began, pause := now.Now(), 10*time.Millisecond; !is(); pause = min(2*pause, 250*time.Millisecond) {
-		if now.Since(began) > patience {
+		if now.Since(began) > testTimeout {
 			c.t.Fatalf("waited in vain until %s", what)
 		}
 		clock.Wait(c.t.Context(), now, pause, nil)

@@ -127,7 +127,7 @@ func rowsOf(r *console.Request, of groupsSnapshot, groups []*summary) ([]row, er
 			pieces = source(r).Pieces(ctx, lag.Names(listed))
 		}
 		// All batches of groups share one timeout, so that a hung leader delays the page only once.
-		aging, cancel := context.WithTimeout(ctx, 2*patience)
+		aging, cancel := context.WithTimeout(ctx, 2*queryTimeout)
 		defer cancel()
 		rows := make([]row, 0, len(groups))
 		for piece := range pieces {

@@ -23,7 +23,7 @@ const (
 	every = 5 * time.Second
 	// queryTimeout is how long a page waits for each round of requests. It exceeds the 3 s after which the client
 	// switches from a hung broker to another.
-	patience = 4 * time.Second
+	queryTimeout = 4 * time.Second
 	// ageBytes limits the bytes fetched from each leader to find the ages of unconsumed records for one page.
 	ageBytes = 8 << 20
 )
@@ -51,7 +51,7 @@ func Pages() console.Family {
 // time.Duration.
 const agesMax = 200 * 365 * 24 * int64(time.Hour/time.Millisecond)
 
-func source(r *console.Request) lag.Source { return lag.Source{Conn: r.Conn, Patience: patience} }
+func source(r *console.Request) lag.Source { return lag.Source{Conn: r.Conn, Timeout: queryTimeout} }
 
 // label is the short text and CSS class for a reason for lag. The "cause" template selects its explanation by Name.
 type label struct{ Name, Class string }

@@ -14,7 +14,7 @@ import (
 const (
 	// A snapshot lists at most groupsMax groups. It stops computing their lag when their total size reaches
 	// countedMax or after countTimeout.
-	groupsMax, countedMax, countingMax = 20_000, 500_000, 3 * patience
+	groupsMax, countedMax, countingMax = 20_000, 500_000, 3 * queryTimeout
 	// detailsSizeMax is the largest total size at which a snapshot keeps the offsets and members of its groups.
 	// Above it, each list page fetches those details again for its own groups.
 	wholeMax = 2000
@@ -68,7 +68,7 @@ func (x *snapshotLimiter) of(r *console.Request) (groupsSnapshot, time.Duration,
 	p, err := console.Cached(r, "groups", pace, func(ctx context.Context) (p groupsSnapshot, err error) {
 		counting, cancel := context.WithTimeout(ctx, countingMax)
 		defer cancel()
-		listed, silent, err := source(r).Listed(counting, patience)
+		listed, silent, err := source(r).Listed(counting, queryTimeout)
 		if err != nil {
 			return p, err
 		}
@@ -121,7 +121,7 @@ func paceOf(r *console.Request) time.Duration {
 	const perGroup, slowest, recount = 20 * time.Millisecond, 30 * time.Second, time.Minute
 	// If the groups cannot be counted, the shortest interval applies. Loading the snapshot will report the error.
 	n, _ := console.CachedIfReady(r, "number of groups", recount, func(ctx context.Context) (int, error) {
-		ctx, cancel := context.WithTimeout(ctx, patience)
+		ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 		defer cancel()
 		listed, err := r.Admin.ListGroups(ctx)
 		return len(listed), err

@@ -16,7 +16,7 @@ import (
 
 // resendLimits bounds a resend of dead letters from the console, so that it finishes within the request timeout. It
 // uses about 10 MB of broker memory, plus the batch being read and the records being sent.
-var resendLimits = resend.Limits{Letters: 100_000, Unpacked: scan.UnpackedMax, Patience: 5 * time.Second}
+var resendLimits = resend.Limits{Letters: 100_000, Unpacked: scan.UnpackedMax, Timeout: 5 * time.Second}
 
 type resendForm struct {
 	resend.Words

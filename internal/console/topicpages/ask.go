@@ -185,11 +185,11 @@ func askRoute[T any](ctx context.Context, r *console.Request, brokers []int32, r
 	if brokers != nil {
 		endpoints = slices.DeleteFunc(slices.Clone(endpoints), func(d ops.Door) bool { return !slices.Contains(brokers, d.Broker) })
 	}
-	patience := answerMax
+	timeout := answerMax
 	for _, d := range endpoints {
-		patience = max(patience, d.Patience())
+		timeout = max(timeout, d.Patience())
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	ops.AskDoors(ctx, endpoints, route, func(d ops.Door, body []byte, why string) {
 		if why == verdict.Paused && !d.IsShut() && ctx.Err() != nil {

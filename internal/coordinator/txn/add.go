@@ -19,7 +19,7 @@ func (m *Machine) AddPartitions(now kafka.Timestamp, id effect.CallID, from Clie
 		}
 		return fencedFor(code, from.Version, addKnowsFenced)
 	}
-	return m.serve(now, q.TransactionalID, &call{id: id, until: now + millis(patience), try: try, respond: admission})
+	return m.serve(now, q.TransactionalID, &call{id: id, until: now + millis(markerWaitTimeout), try: try, respond: admission})
 }
 
 // Verify tells a partition leader whether it may append a producer's first batch of a transaction, and which
@@ -38,7 +38,7 @@ func (m *Machine) Verify(now kafka.Timestamp, id effect.CallID, q VerifyRequest)
 		}
 		return code
 	}
-	return m.serve(now, q.TransactionalID, &call{id: id, until: now + millis(q.Patience), try: try, respond: admission})
+	return m.serve(now, q.TransactionalID, &call{id: id, until: now + millis(q.MaxWait), try: try, respond: admission})
 }
 
 // verify checks, for transaction version 1, that the partitions of q belong to the open transaction. It never waits

@@ -11,7 +11,7 @@ import (
 const (
 	// markerWaitTimeout is how long a client's request waits for the markers of the previous transaction. If
 	// clients got CONCURRENT_TRANSACTIONS at once, they would back off for 20 ms or more in every transaction.
-	patience = time.Second
+	markerWaitTimeout = time.Second
 	// maxParked limits the number of calls that wait for the markers of one transactional id. Further calls get
 	// CONCURRENT_TRANSACTIONS.
 	mostParked = 256

@@ -109,8 +109,8 @@ type VerifyRequest struct {
 	AddRequest
 	// Add is true for transaction version 2: the partitions are added to the transaction, which begins if none is
 	// open.
-	Add      bool
-	Patience time.Duration // how long the reply may wait for the previous transaction's markers
+	Add     bool
+	MaxWait time.Duration // how long the reply may wait for the previous transaction's markers
 }
 
 // Admission is the reply to AddPartitions, Verify, Abort and Resolve. The one result applies to all partitions of

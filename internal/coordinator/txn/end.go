@@ -18,7 +18,7 @@ func (m *Machine) EndTxn(now kafka.Timestamp, id effect.CallID, from Client, req
 	if request.Commit {
 		q.step = committed
 	}
-	return m.serve(now, request.TransactionalID, &call{id: id, until: now + millis(patience), try: q.try, respond: q.respond})
+	return m.serve(now, request.TransactionalID, &call{id: id, until: now + millis(markerWaitTimeout), try: q.try, respond: q.respond})
 }
 
 type endRequest struct {

@@ -20,7 +20,7 @@ func (m *Machine) InitProducerID(now kafka.Timestamp, id effect.CallID, from Cli
 	if request.TransactionalID != nil {
 		q.id = *request.TransactionalID
 	}
-	return m.serve(now, q.id, &call{id: id, until: now + millis(patience), try: q.try, respond: q.respond})
+	return m.serve(now, q.id, &call{id: id, until: now + millis(markerWaitTimeout), try: q.try, respond: q.respond})
 }
 
 type initRequest struct {

@@ -51,7 +51,7 @@ func (c *Coordinator) Verify(ctx context.Context, transactionalID string, add bo
 		return verdicts
 	}
 	q.TransactionalID, q.Add = transactionalID, add
-	verdict := c.verifyPatiently(ctx, &q)
+	verdict := c.verifyWithRetries(ctx, &q)
 	for i := range verdicts {
 		if verdicts[i].Code == kafka.ErrNone {
 			verdicts[i] = verdict
@@ -87,7 +87,7 @@ func gather(claims []Claim, topicOf func(kafka.TopicID) *meta.Topic) (q wire.Ver
 
 // verifyWithRetries repeats a verification while the coordinator is unavailable or returns a retriable error, for
 // up to verifyTimeout.
-func (c *Coordinator) verifyPatiently(ctx context.Context, q *wire.VerifyTransactionRequest) Verdict {
+func (c *Coordinator) verifyWithRetries(ctx context.Context, q *wire.VerifyTransactionRequest) Verdict {
 	began := c.o.Clock.Now()
 	for purpose := peer.Verification; ; purpose = peer.Overdue {
 		attempt := c.o.Clock.Now()
@@ -118,7 +118,7 @@ func (c *Coordinator) verifyOnce(ctx context.Context, purpose peer.Purpose, q *w
 
 // verify handles a VerifyTransaction request from a partition leader, on the coordinator.
 func (c *Coordinator) verify(ctx context.Context, q *wire.VerifyTransactionRequest) *wire.VerifyTransactionResponse {
-	request := txn.VerifyRequest{Add: q.Add, Patience: answerWithin, AddRequest: txn.AddRequest{TransactionalID: q.TransactionalID,
+	request := txn.VerifyRequest{Add: q.Add, MaxWait: answerWithin, AddRequest: txn.AddRequest{TransactionalID: q.TransactionalID,
 		Producer: txn.Producer{ID: kafka.ProducerID(q.ProducerID), Epoch: kafka.ProducerEpoch(q.ProducerEpoch)}}}
 	for _, p := range q.Partitions {
 		request.Partitions = append(request.Partitions, txn.Partition{Topic: p.Topic, ID: p.TopicID,

@@ -30,7 +30,7 @@ const (
 	probeLife = time.Hour
 	// deleteTimeout limits the deletion of probe objects, so that a store check has time left to report that only
 	// deletions hang.
-	deletePatience = 5 * time.Second
+	deleteTimeout = 5 * time.Second
 )
 
 // Check reads the archive's marker object, and then tests put, get, list and delete on a temporary probe object. A
@@ -72,7 +72,7 @@ func (a Archive) deleteProbes(ctx context.Context, names ...string) error {
 	for i, name := range names {
 		paths[i] = a.probePath(name)
 	}
-	_, err := a.Store.DeleteAll(objects.Impatient(ctx, deletePatience), permit.Probes(a.ID), paths)
+	_, err := a.Store.DeleteAll(objects.Impatient(ctx, deleteTimeout), permit.Probes(a.ID), paths)
 	return err
 }
 

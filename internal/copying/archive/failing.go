@@ -42,11 +42,11 @@ func (j judging) Get(ctx context.Context, name string, from int64, most int) ([]
 		if ctx.Err() != nil || !mayBeOfOneObject(err) || !j.canReadOthers(ctx, name) {
 			return content, err
 		}
-		patience := failingFor
+		timeout := failingFor
 		if objects.CauseOf(err) == objects.Throttled {
-			patience = throttledFor
+			timeout = throttledFor
 		}
-		if tries > 1 && j.clock.Since(began) >= patience {
+		if tries > 1 && j.clock.Since(began) >= timeout {
 			return nil, objects.Errorf(objects.Failing, "%s keeps failing while other objects can be read: %v", name, err)
 		}
 		if !clock.Wait(ctx, j.clock, failingPause, nil) {

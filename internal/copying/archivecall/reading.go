@@ -99,7 +99,7 @@ type Reading struct {
 
 // ScrubAgeMax returns the highest ScrubAge that is healthy. It allows for two scrub intervals, because a scrub may
 // take as long as its interval.
-func (r *Reading) ProvenAgeMax() time.Duration { return 2*r.ScrubInterval + Patience }
+func (r *Reading) ProvenAgeMax() time.Duration { return 2*r.ScrubInterval + FailureGrace }
 
 // SoundExposure returns the age of the newest verified restore point or, without one, how long the cluster has
 // owned the archive. `o.Reading` must not be nil.

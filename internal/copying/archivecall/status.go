@@ -109,7 +109,7 @@ type Deletion struct {
 }
 
 // FailureGrace is how long the object store may fail before the failure is reported as a warning.
-const Patience = time.Minute
+const FailureGrace = time.Minute
 
 // ControllerStatus is the part of the backup status that only the active controller knows.
 type Watch struct {

@@ -80,7 +80,7 @@ func (r retryState) isTold(now time.Time, storeFails bool) bool {
 		return false
 	}
 	isDamage := r.failure.Cause == archivecall.Unreadable || r.failure.Cause.IsDamage()
-	return isDamage || !storeFails && r.failure.Cause != overtaken && now.Sub(r.since) >= archivecall.Patience
+	return isDamage || !storeFails && r.failure.Cause != overtaken && now.Sub(r.since) >= archivecall.FailureGrace
 }
 
 func (r retryState) hangs() bool { return r.failure != nil && r.failure.Cause == objects.Hangs }

@@ -296,7 +296,7 @@ func (u *uploader) fillStatus(image *meta.Image, w *archivecall.Work) {
 // BeforeTrim uploads the records that a DeleteRecords request is about to delete, if a restore point is being
 // created. Otherwise, when Kafka Streams purges a repartition topic, the point would have neither those records nor
 // their results. BeforeTrim waits for at most half of the client's `timeout`.
-func (s *Service) BeforeTrim(ctx context.Context, patience time.Duration, trims map[*partition.Partition]kafka.Offset) {
+func (s *Service) BeforeTrim(ctx context.Context, timeout time.Duration, trims map[*partition.Partition]kafka.Offset) {
 	of := s.o.Quorum.Image().Archive()
 	if !s.uploader.isMaking(of) {
 		return
@@ -312,7 +312,7 @@ func (s *Service) BeforeTrim(ctx context.Context, patience time.Duration, trims 
 		}
 	}
 	s.uploader.want(wants)
-	ctx, cancel := s.within(ctx, min(trimWait, patience/2))
+	ctx, cancel := s.within(ctx, min(trimWait, timeout/2))
 	defer cancel()
 	for len(wants) > 0 {
 		image := s.o.Quorum.Image()

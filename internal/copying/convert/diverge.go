@@ -11,7 +11,7 @@ import (
 // DivergenceDelay is how long the source must keep reporting a truncated or recreated log before the partition
 // counts as diverged. One response is not enough, because a deposed leader may report once that the mirror's end is
 // beyond its own.
-const Patience = time.Minute
+const DivergenceDelay = time.Minute
 
 // Tail describes the local log of a mirror partition: its start offset, its end offset and its last record.
 type Tail struct {
@@ -25,7 +25,7 @@ type Tail struct {
 type Course struct {
 	// DivergenceDelay overrides the constant of the same name if it is positive. Tests with shortened timeouts set
 	// it.
-	Patience time.Duration
+	DivergenceDelay time.Duration
 	// Expected is a record that the source must still have when copying reaches it. It applies only while the
 	// mirror ends below Expected.End.
 	Expected Expected
@@ -63,19 +63,19 @@ type streak struct {
 
 // observe counts one suspicious response, and reports whether such responses have persisted for `delay`. A pause of
 // more than half the delay restarts the timer.
-func (s *streak) note(now time.Time, patience time.Duration) bool {
-	if s.count == 0 || now.Sub(s.last) > patience/2 {
+func (s *streak) note(now time.Time, delay time.Duration) bool {
+	if s.count == 0 || now.Sub(s.last) > delay/2 {
 		*s = streak{first: now}
 	}
 	s.last, s.count = now, s.count+1
-	return now.Sub(s.first) >= patience
+	return now.Sub(s.first) >= delay
 }
 
-func (c *Course) patience() time.Duration {
-	if c.Patience > 0 {
-		return c.Patience
+func (c *Course) divergenceDelay() time.Duration {
+	if c.DivergenceDelay > 0 {
+		return c.DivergenceDelay
 	}
-	return Patience
+	return DivergenceDelay
 }
 
 // Begin starts the divergence check. The check must follow every new connection, error, pause or leader change,
@@ -191,7 +191,7 @@ func (c *Course) add(f source.Fetched, into *Copy) (o Outcome) {
 // suspectDivergence handles a response that suggests a divergence. It pauses the partition, and reports the
 // divergence only once such responses have persisted for the divergence delay.
 func (c *Course) suspectDivergence(now time.Time, at kafka.Offset, reason string) Outcome {
-	if c.shorter.note(now, c.patience()) {
+	if c.shorter.note(now, c.divergenceDelay()) {
 		return Outcome{Diverged: &Difference{at, reason}}
 	}
 	return Outcome{Pause: source.Errorf(source.Shorter, "%s; if that lasts for a minute, the partition has diverged", reason)}

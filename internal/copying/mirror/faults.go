@@ -30,7 +30,7 @@ type Faults struct {
 
 // falsifyProgress applies the TrustsEmptyFetch fault to the progress that a leader reports for a partition.
 func (f Faults) bend(p mirrorcall.Progress) mirrorcall.Progress {
-	if f.Plants(f.EmptyAnswerCounts) && p.Withheld >= mirrorcall.Patience {
+	if f.Plants(f.EmptyAnswerCounts) && p.Withheld >= mirrorcall.GracePeriod {
 		p.State, p.Heard, p.Withheld = mirrorcall.Copying, 0, 0
 		p.End, p.Reached = p.SourceEnd, p.SourceEnd
 	}

@@ -209,7 +209,7 @@ func (k *linkController) copySchemas(ctx context.Context, r *rounds.Round) error
 	switch gap := found.Gap(); {
 	case err != nil:
 		return err
-	case gap != nil && gap.Cause == mirrorcall.SchemasUnread && found.Failing < mirrorcall.Patience:
+	case gap != nil && gap.Cause == mirrorcall.SchemasUnread && found.Failing < mirrorcall.GracePeriod:
 		return gap
 	}
 	r.TookSchemas(found.Gap())

@@ -63,7 +63,7 @@ func TombstonesKept(settings map[string]string) (millis int64, compacts bool) {
 // OutlastsTombstones reports whether a source whose delete.retention.ms is keptMillis may have removed a tombstone
 // while the mirror lagged by `behind`. A lag below GracePeriod never counts.
 func OutlastsTombstones(behind time.Duration, keptMillis int64) bool {
-	return behind >= Patience && behind.Milliseconds() > keptMillis
+	return behind >= GracePeriod && behind.Milliseconds() > keptMillis
 }
 
 // UncheckedRecords is the cause given for anything that is blocked until an operator accepts a range of records

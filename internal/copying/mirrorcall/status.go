@@ -66,7 +66,7 @@ func (p Progress) Lag() int64 { return max(0, int64(p.SourceEnd-p.End)) }
 
 // GracePeriod is how long a partition may be paused, be in its divergence check, or wait for records or a
 // transaction before a warning is raised. Elections and restarts in either cluster take less time.
-const Patience = time.Minute
+const GracePeriod = time.Minute
 
 // HasReached reports whether the mirror partition has all of the source's records below `offset`. The offset was
 // read from the source readAgo before this progress was requested. The leader's last fetch must be newer than that,

@@ -25,7 +25,7 @@ const (
 	// fetchFor is how long one fetch keeps starting new reads from the store.
 	fetchFor = 2 * time.Second
 	// storeTimeout is how long the whole store may be unresponsive before a restore reports an error.
-	storePatience = 30 * time.Second
+	storeTimeout = 30 * time.Second
 	// cursorsMax limits the partition cursors that one fetcher caches. Each cursor holds up to two chunk lists in
 	// memory.
 	cursorsMax = 128
@@ -174,7 +174,7 @@ func (l *lane) endRests(point *readPoint, wants []source.Want) {
 // partitions with nothing new. The reply is marked as throttled, because a partition without batches is only
 // waiting for its turn.
 func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) {
-	ctx = objects.Impatient(ctx, storePatience)
+	ctx = objects.Impatient(ctx, storeTimeout)
 	point, err := l.point(ctx)
 	if err != nil {
 		return mirror.Reply{}, errorOf(err)

@@ -33,7 +33,7 @@ type Source struct {
 	Operator func(context.Context) (*ops.Conn, error)
 	// Timeout limits all requests except the final one for the partitions' offsets, which is limited by
 	// ops.SilenceMax.
-	Patience time.Duration
+	Timeout time.Duration
 }
 
 // topic identifies the topic of a report.
@@ -63,7 +63,7 @@ func (a *answer[T]) set(value T, err error) {
 // Of builds the Account of the named topic. It fails only if the topic cannot be described or ctx ends. Other
 // failures appear in the Account as unknown figures.
 func (s Source) Of(ctx context.Context, name string) (Account, error) {
-	short, cancel := context.WithTimeout(ctx, s.Patience)
+	short, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	t, err := s.describe(short, name)
 	if err != nil {
@@ -108,7 +108,7 @@ func (s Source) Of(ctx context.Context, name string) (Account, error) {
 	return Account{Topic: name, Stages: append(stages, groups...)}, ctx.Err()
 }
 
-func (s Source) lags() lag.Source { return lag.Source{Conn: s.Conn, Patience: ops.SilenceMax} }
+func (s Source) lags() lag.Source { return lag.Source{Conn: s.Conn, Timeout: ops.SilenceMax} }
 
 func (s Source) describe(ctx context.Context, name string) (topic, error) {
 	q := kmsg.NewPtrMetadataRequest()

@@ -31,7 +31,7 @@ func ofDeletions(s archivecall.Status) (all []Trouble) {
 		for _, d := range w.Deletions {
 			t := ofDeletion(w, d)
 			switch i, isKnown := at[d.Of]; {
-			case d.Trouble == nil && d.Behind < archivecall.Patience:
+			case d.Trouble == nil && d.Behind < archivecall.FailureGrace:
 			case !isKnown:
 				at[d.Of], all = len(all), append(all, t)
 			case t.Severity == trouble.Warning && all[i].Severity != trouble.Warning:
@@ -53,7 +53,7 @@ func ofDeletion(w archivecall.Work, d archivecall.Deletion) Trouble {
 	if d.Trouble.Cause == objects.Denied {
 		cure = "Let the brokers delete there, or remove the lock of the bucket."
 	}
-	return Trouble{Severity: trouble.After(d.Troubled, archivecall.Patience), Cause: Undeleted,
+	return Trouble{Severity: trouble.After(d.Troubled, archivecall.FailureGrace), Cause: Undeleted,
 		Text: fmt.Sprintf("broker %d cannot delete %s, and the store grows (%s): %s", w.Broker, d.Of, d.Trouble.Cause, d.Trouble.Text),
 		Cure: "Backups do not wait for it, and it is tried again. " + cure}
 }

@@ -48,7 +48,7 @@ func ofReading(s archivecall.Status) (all []Trouble) {
 	}
 	if w := s.Watch; w != nil && w.ReadTrouble != nil {
 		why := w.ReadTrouble
-		all = append(all, Trouble{Severity: trouble.After(w.ReadTroubled, archivecall.Patience), Cause: why.Cause, Cure: Fix(why.Cause),
+		all = append(all, Trouble{Severity: trouble.After(w.ReadTroubled, archivecall.FailureGrace), Cause: why.Cause, Cure: Fix(why.Cause),
 			Text: fmt.Sprintf("backups are not read back (%s): %s", why.Cause, why.Text)})
 	}
 	return all

@@ -153,7 +153,7 @@ func ofBrokers(s archivecall.Status) (all []Trouble) {
 	}
 	for _, w := range s.Brokers {
 		if w.Trouble != nil {
-			add(w, Trouble{Severity: trouble.After(w.Troubled, archivecall.Patience), Cause: w.Trouble.Cause,
+			add(w, Trouble{Severity: trouble.After(w.Troubled, archivecall.FailureGrace), Cause: w.Trouble.Cause,
 				Cure: Fix(w.Trouble.Cause), Text: fmt.Sprintf("cannot use the store (%s): %s", w.Trouble.Cause, w.Trouble.Text)})
 		}
 		if w.Silent {

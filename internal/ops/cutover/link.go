@@ -202,7 +202,7 @@ func (l Link) tell(format string, args ...any) {
 func (l Link) await(ctx context.Context, look func() (waits string, _ error)) (string, error) {
 	now := l.Conn.Clock
 	began := now.Now()
-	toldAt := began.Add(ops.Patience - tellEvery)
+	toldAt := began.Add(ops.WaitNoticeDelay - tellEvery)
 	for pause := pauseFirst; ; pause = min(2*pause, pauseLast) {
 		waits, err := look()
 		_, isFinal := errors.AsType[*failure.Failure](err)

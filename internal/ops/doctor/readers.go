@@ -42,7 +42,7 @@ type readers struct {
 func AddReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster) {
 	now := a.Clock.Now()
 	r := &readers{cl: a.Client, cluster: c, topics: byName(c.Topics), all: map[kafka.TopicPartition][]risk.Reader{}}
-	source := lag.Source{Conn: a, Patience: 2 * ops.DoorAnswerMax}
+	source := lag.Source{Conn: a, Timeout: 2 * ops.DoorAnswerMax}
 	r.addCommitted(ctx, source)
 	r.addLimits(ctx)
 	r.list(ctx, func(*risk.Topic) int64 { return atEnd }, func(x *risk.Reader, found kafka.Offset, _ int64) { x.End = found })

@@ -10,7 +10,7 @@ import (
 // without its final period.
 type dialect struct {
 	delivery string // How to enable acks=all and idempotence.
-	patience string // How to retry without a limit.
+	retries  string // How to retry without a limit.
 	errors   string // How the application learns of a failed send.
 	size     string // Which setting limits the size of a batch.
 }
@@ -18,56 +18,56 @@ type dialect struct {
 var (
 	java = dialect{
 		delivery: "Set `acks=all` and `enable.idempotence=true`",
-		patience: "Set `delivery.timeout.ms=2147483647` and a large `max.block.ms`, and leave `retries` unset",
+		retries:  "Set `delivery.timeout.ms=2147483647` and a large `max.block.ms`, and leave `retries` unset",
 		errors:   "Check the exception in the callback of every `send()`, and call `close()` at the end",
 		size:     "The client's own limit is `max.request.size`",
 	}
 	librdkafka = dialect{
 		delivery: "Set `acks=all` and `enable.idempotence=true`",
-		patience: "Set `message.timeout.ms=0`, and leave `retries` unset",
+		retries:  "Set `message.timeout.ms=0`, and leave `retries` unset",
 		errors:   "Check every delivery report, and flush at the end",
 		size:     "The client's own limit is `message.max.bytes`",
 	}
 	franzGo = dialect{
 		delivery: "Use `kgo.RequiredAcks(kgo.AllISRAcks())`, and remove `kgo.DisableIdempotentWrite()`",
-		patience: "Remove `kgo.RecordDeliveryTimeout`, `kgo.RecordRetries` and the context's deadline, and add `kgo.AlwaysRetryEOF()`",
+		retries:  "Remove `kgo.RecordDeliveryTimeout`, `kgo.RecordRetries` and the context's deadline, and add `kgo.AlwaysRetryEOF()`",
 		errors:   "Check the error in every promise of `Produce`, and call `Flush` at the end",
 		size:     "The client's own limit is `kgo.ProducerBatchMaxBytes`",
 	}
 	sarama = dialect{
 		delivery: "Set `Producer.RequiredAcks = sarama.WaitForAll`, `Producer.Idempotent = true` and `Net.MaxOpenRequests = 1`",
-		patience: "Set a large `Producer.Retry.Max`",
+		retries:  "Set a large `Producer.Retry.Max`",
 		errors:   "Read `Errors()`, or check the error of every `SendMessage`",
 		size:     "The client's own limit is `Producer.MaxMessageBytes`",
 	}
 	kafkaPython = dialect{
 		delivery: "Set `acks='all'` and `enable_idempotence=True`",
-		patience: "Set a large `delivery_timeout_ms` and `max_block_ms`, and leave `retries` unset",
+		retries:  "Set a large `delivery_timeout_ms` and `max_block_ms`, and leave `retries` unset",
 		errors:   "Call `get()` on every future or add an errback, and call `flush()` at the end",
 		size:     "The client's own limit is `max_request_size`",
 	}
 	aiokafka = dialect{
 		delivery: "Set `acks='all'` and `enable_idempotence=True`",
-		patience: "Without `enable_idempotence=True` the client gives up after `request_timeout_ms`. With it, make a new producer " +
+		retries: "Without `enable_idempotence=True` the client gives up after `request_timeout_ms`. With it, make a new producer " +
 			"after any error: the old one may fail all later records",
 		errors: "Await the future that `send()` returns, or use `send_and_wait()`",
 		size:   "The client's own limit is `max_request_size`",
 	}
 	kafkaJS = dialect{
 		delivery: "Set `acks: -1`, and give all records of one `send()` the same key or partition: otherwise a retry can skip some",
-		patience: "Set `retry: {retries: Number.MAX_SAFE_INTEGER}`",
+		retries:  "Set `retry: {retries: Number.MAX_SAFE_INTEGER}`",
 		errors:   "Await every `send()`, and send again if it throws",
 		size:     "The `messages` of one `send()` count together for each partition",
 	}
 	ownCommands = dialect{
 		delivery: "Run `holdfast produce` with `--acks all`",
-		patience: "Run `holdfast produce` without `--give-up-after`",
+		retries:  "Run `holdfast produce` without `--give-up-after`",
 		errors:   "Check the command's exit status, and keep what failed with `--unacked-file FILE`",
 		size:     anyClient.size,
 	}
 	anyClient = dialect{
 		delivery: "Set the client's acks to all, and switch idempotence on if it has that",
-		patience: "Let the client retry without a limit on time or attempts",
+		retries:  "Let the client retry without a limit on time or attempts",
 		errors:   "Check the result of every write, and flush at the end",
 		size:     "The limit holds for a whole batch",
 	}

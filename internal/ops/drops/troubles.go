@@ -49,9 +49,9 @@ func (d dialect) explainEvidence(s signs.Evidence) Trouble {
 	case signs.Lost:
 		steps = []string{d.delivery}
 	case signs.GivenUp:
-		steps = []string{d.patience}
+		steps = []string{d.retries}
 	case signs.Reported:
-		steps = []string{"The client does not say why: usually a record timed out or was too large", d.patience, d.size}
+		steps = []string{"The client does not say why: usually a record timed out or was too large", d.retries, d.size}
 	case signs.Refused:
 		if s.Code == kafka.ErrInvalidRequiredAcks {
 			steps = []string{d.delivery}
@@ -100,7 +100,7 @@ func (d dialect) risks(p *signs.Producer) (all []Trouble) {
 	case signs.Idempotent, signs.Transactional:
 	}
 	if p.Unknown > 0 {
-		add(UnknownFate, "brokers have refused "+records(p.Unknown)+" for now, and cannot tell whether a retry came", d.patience, d.errors)
+		add(UnknownFate, "brokers have refused "+records(p.Unknown)+" for now, and cannot tell whether a retry came", d.retries, d.errors)
 	}
 	return all
 }

@@ -62,7 +62,7 @@ func (s Source) FindAges(ctx context.Context, list []Group, e Effort) {
 		Place
 		offset int64
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	var lagging []*Position
 	for i := range list {

@@ -69,7 +69,7 @@ const holdingTag = 100
 // findAssignments adds the state, members and assignments from ConsumerGroupDescribe to the KIP-848 groups in the
 // list. Other groups are left unchanged. It returns the lookups that failed.
 func (s Source) findAssignments(ctx context.Context, list []Group) (gaps []Gap) {
-	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	q := kmsg.NewPtrConsumerGroupDescribeRequest()
 	byName := map[string]*Group{}
@@ -154,7 +154,7 @@ func (s Source) StateOf(ctx context.Context, g kadm.DescribedGroup) (state strin
 // nonClassicTypes returns the type of each KIP-848 group and share group by name, as far as the brokers report it.
 // The types are checked here too, because a broker that is too old for the type filter lists all its groups.
 func (s Source) newerGroups(ctx context.Context) map[string]string {
-	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	q := kmsg.NewPtrListGroupsRequest()
 	q.TypesFilter = []string{Consumer, Share}

@@ -41,7 +41,7 @@ func (s Source) describe(ctx context.Context, names []string) (found map[string]
 	if len(names) == 0 {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	q := kmsg.NewPtrDescribeGroupsRequest()
 	q.Groups, found = names, map[string]described{}
@@ -161,7 +161,7 @@ func (c *topicChoice) exists(ctx context.Context, topic string) bool {
 		return c.existing[topic]
 	}
 	c.existing = map[string]bool{}
-	ctx, cancel := context.WithTimeout(ctx, c.s.Patience)
+	ctx, cancel := context.WithTimeout(ctx, c.s.Timeout)
 	defer cancel()
 	answer, err := c.s.Conn.Client.RequestCachedMetadata(ctx, kmsg.NewPtrMetadataRequest(), time.Nanosecond)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 // retention, so that the next retention pass may delete it. Partitions for which the brokers give no information
 // are left out. For retention.bytes, all records of a partition are assumed to have the same size.
 func (s Source) Due(ctx context.Context, offsets map[string]map[int32]int64) (due []Place) {
-	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	keys := []string{"cleanup.policy", "retention.ms", "retention.bytes"}
 	for _, said := range ops.TopicSettings(ctx, s.Conn.Client, slices.Sorted(maps.Keys(offsets)), keys...) {

@@ -56,7 +56,7 @@ func (s Source) marksOf(ctx context.Context, topics []string) *marks {
 	if len(topics) == 0 {
 		return m
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	q := kmsg.NewPtrMetadataRequest()
 	for _, topic := range topics {

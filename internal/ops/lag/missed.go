@@ -86,7 +86,7 @@ func (g *Group) AcceptCommand() string { return shell.Holdfast("group accept", g
 // WithMissed returns the sorted names of the groups that have missed records, including groups that otherwise do
 // not exist any more.
 func (s Source) WithMissed(ctx context.Context) (names []string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	q := kmsg.NewPtrListGroupsRequest()
 	q.UnknownTags.Set(wire.MissedTag, []byte{1})
@@ -112,7 +112,7 @@ func (s Source) WithMissed(ctx context.Context) (names []string, err error) {
 // FindMissed sets Missed in groups that Lags has returned, and returns the lookups that failed. If a group was not
 // found but has missed ranges, its Err is cleared and its state becomes Dead.
 func (s Source) FindMissed(ctx context.Context, list []Group) (unknown []Gap) {
-	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	byName := map[string]*Group{}
 	for i := range list {

@@ -67,7 +67,7 @@ func (s Source) describeShares(ctx context.Context, list []Group) (found []*Grou
 	if q.GroupIDs = slices.Sorted(maps.Keys(open)); len(open) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	var failed error
 	for _, shard := range s.Conn.Client.RequestSharded(ctx, q) {
@@ -121,7 +121,7 @@ func shareGroupOf(d kmsg.ShareGroupDescribeResponseGroup, coordinator int32) Gro
 // fetchShareOffsets requests the start offsets and record counts of all partitions of the share groups from their
 // coordinators. A group whose request fails gets Err set.
 func (s Source) measure(ctx context.Context, groups []*Group) map[string]wire.DescribeShareGroupOffsetsResponseGroup {
-	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	q, told := kmsg.NewPtrDescribeShareGroupOffsetsRequest(), map[string]wire.DescribeShareGroupOffsetsResponseGroup{}
 	for _, g := range groups {
@@ -229,7 +229,7 @@ func (p *Position) learnQueue(group string, told wire.DescribeShareGroupOffsetsR
 
 // findSettings fetches the settings of the share groups in the list, and returns the lookups that failed.
 func (s Source) findSettings(ctx context.Context, list []Group) (gaps []Gap) {
-	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	names := Names(slices.DeleteFunc(slices.Clone(list), func(g Group) bool { return !g.IsShare() }))
 	all := shares.SettingsOf(ctx, s.Conn.Client, names...)

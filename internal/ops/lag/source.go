@@ -19,7 +19,7 @@ type Source struct {
 	Conn *ops.Conn // Conn must already be connected.
 	// Timeout limits each round of requests, so that an unresponsive broker does not prevent the other results from
 	// being shown.
-	Patience time.Duration
+	Timeout time.Duration
 	// timedOut holds the ids of the leaders that have timed out and are not queried again. If it is nil, every
 	// leader is always queried.
 	silent *sync.Map
@@ -120,7 +120,7 @@ func UncoordinatedOrRefused(ctx context.Context, adm *kadm.Client) (partitions i
 func (s Source) Lags(ctx context.Context, names []string) []Group {
 	// Fetch the offsets first. That call reports authorization failures per group, whereas one such failure would
 	// end the whole description.
-	short, cancel := context.WithTimeout(ctx, s.Patience)
+	short, cancel := context.WithTimeout(ctx, s.Timeout)
 	committed := s.admin().FetchManyOffsets(short, names...)
 	cancel()
 	asOf := s.Conn.Clock.Now()

@@ -44,7 +44,7 @@ func (s Source) findTransactions(ctx context.Context, list []Group) (gaps []Gap)
 	if !isHeld && len(unstable) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, min(2*position.OffsetsMax, 2*s.Patience))
+	ctx, cancel := context.WithTimeout(ctx, min(2*position.OffsetsMax, 2*s.Timeout))
 	defer cancel()
 	found, err := txns.Survey(ctx, s.Conn, s.admin())
 	if err != nil && isHeld {
@@ -70,7 +70,7 @@ func (s Source) findTransactions(ctx context.Context, list []Group) (gaps []Gap)
 
 // unstable returns, for each group, the partitions that have pending transactional offset commits.
 func (s Source) unstable(ctx context.Context, list []Group) map[string][]Place {
-	ctx, cancel := context.WithTimeout(ctx, min(2*position.OffsetsMax, s.Patience))
+	ctx, cancel := context.WithTimeout(ctx, min(2*position.OffsetsMax, s.Timeout))
 	defer cancel()
 	var names []string
 	for i := range list {

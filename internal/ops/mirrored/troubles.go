@@ -85,7 +85,7 @@ func placeOf(n mirrorcall.Note) string { return n.Place() }
 
 func rounded(d time.Duration) time.Duration { return d.Round(time.Second) }
 
-func after(d time.Duration) trouble.Severity { return trouble.After(d, mirrorcall.Patience) }
+func after(d time.Duration) trouble.Severity { return trouble.After(d, mirrorcall.GracePeriod) }
 
 func ofPartitions(s mirrorcall.Status) (found []finding) {
 	for _, t := range s.Topics {
@@ -107,7 +107,7 @@ func ofPartition(p mirrorcall.Progress) finding {
 	// This counts as severe, because the leader that did not reply may have detected anything, even a divergence.
 	case state == Unknown:
 		return finding{severity: trouble.Problem, cause: Unanswered, predicate: "no leader here has said how far the copy is"}
-	case p.Withheld >= mirrorcall.Patience:
+	case p.Withheld >= mirrorcall.GracePeriod:
 		return finding{severity: trouble.Warning, cause: Withheld, predicate: "the source sends no records, although it has more offsets",
 			detail: fmt.Sprintf("for %s; it ends at %d, and the copy at %d", rounded(p.Withheld), p.SourceEnd, p.End)}
 	case state == Checking && p.Trouble == nil:
@@ -116,7 +116,7 @@ func ofPartition(p mirrorcall.Progress) finding {
 	case state == Paused, state == Checking:
 		return finding{severity: after(p.Stopped), cause: why.Cause, predicate: fmt.Sprintf("paused (%s)", why.Cause),
 			detail: fmt.Sprintf("%s; nothing was copied for %s", why.Text, rounded(p.Stopped))}
-	case p.Blocked >= mirrorcall.Patience: // shorter waits for a transaction are normal
+	case p.Blocked >= mirrorcall.GracePeriod: // shorter waits for a transaction are normal
 		return finding{severity: trouble.Warning, cause: OpenTransaction, predicate: "waiting for a transaction at the source",
 			detail: fmt.Sprintf("it has been open at offset %d for %s", p.End, rounded(p.Blocked))}
 	}

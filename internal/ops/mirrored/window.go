@@ -28,7 +28,7 @@ func ofWindow(s mirrorcall.Status) []finding {
 		f = finding{severity: after(s.Exposure()), cause: UnknownWindow, predicate: "the loss window is not known: " + lacking(s)}
 	default:
 		f = finding{severity: trouble.Warning, cause: NoRound, predicate: "the standby has no complete copy yet"}
-		if s.Exposure() >= mirrorcall.Patience {
+		if s.Exposure() >= mirrorcall.GracePeriod {
 			f.predicate += fmt.Sprintf(", after %s", rounded(s.Exposure()))
 		}
 	}

@@ -25,9 +25,9 @@ const (
 // cluster sends requests to partition leaders, and reloads a topic's metadata after a failed attempt.
 type cluster struct {
 	*ops.Conn
-	patience time.Duration
-	mu       sync.Mutex // mu guards topics. No other lock is taken while it is held.
-	topics   map[string]*scan.Topic
+	timeout time.Duration
+	mu      sync.Mutex // mu guards topics. No other lock is taken while it is held.
+	topics  map[string]*scan.Topic
 }
 
 // permanentError marks an error that a retry cannot fix.
@@ -45,7 +45,7 @@ func isFinal(err error) bool {
 
 // retry calls `ask` until it succeeds, fails permanently, or c.timeout has passed.
 func (c *cluster) insist(ctx context.Context, ask func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, c.patience)
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	for {
 		err := ask(ctx)

@@ -33,10 +33,10 @@ type Order struct {
 type Limits struct {
 	Letters  int           // DeadLetters limits how many sent or planned dead letters a run tracks. Each takes about 100 bytes.
 	Unpacked int           // Unpacked limits the decompressed size of one batch of dead letters, in bytes.
-	Patience time.Duration // Timeout limits one request with its retries. It should be longer than a leader election.
+	Timeout  time.Duration // Timeout limits one request with its retries. It should be longer than a leader election.
 }
 
-var commandLimits = Limits{Letters: 10_000_000, Unpacked: 1 << 30, Patience: 20 * time.Second}
+var commandLimits = Limits{Letters: 10_000_000, Unpacked: 1 << 30, Timeout: 20 * time.Second}
 
 // Plan is a prepared resend of the dead letters that existed when the plan was made. Send ignores later dead
 // letters, so that it terminates even if the resent records fail again.
@@ -57,7 +57,7 @@ func Prepare(ctx context.Context, conn *ops.Conn, o Order) (*Plan, error) {
 	p := &Plan{Report: Report{Group: o.Group, DeadLetterTopic: o.From}, conn: conn, filter: o.Filter, limits: o.Limits}
 	p.limits.Letters = cmp.Or(p.limits.Letters, commandLimits.Letters)
 	p.limits.Unpacked = cmp.Or(p.limits.Unpacked, commandLimits.Unpacked)
-	p.limits.Patience = cmp.Or(p.limits.Patience, commandLimits.Patience)
+	p.limits.Timeout = cmp.Or(p.limits.Timeout, commandLimits.Timeout)
 	if err := p.findLetters(ctx); err != nil {
 		return nil, err
 	}
@@ -154,7 +154,7 @@ type run struct {
 }
 
 func (p *Plan) newRun() *run {
-	c := &cluster{Conn: p.conn, patience: p.limits.Patience, topics: map[string]*scan.Topic{}}
+	c := &cluster{Conn: p.conn, timeout: p.limits.Timeout, topics: map[string]*scan.Topic{}}
 	return &run{cluster: c, plan: p, letters: log{p.DeadLetterTopic, p.extent.id},
 		ledger: newLedger(p.extent), targets: map[string]*target{}, foreseen: map[fingerprint]struct{}{},
 		report: Report{Group: p.Group, DeadLetterTopic: p.DeadLetterTopic, Topics: []Topic{}, LeftLetters: []Left{}, Unread: []Unread{}}}

@@ -70,7 +70,7 @@ func (r *run) targetOf(ctx context.Context, name string) *target {
 }
 
 func (r *run) findLimit(ctx context.Context, name string, t *target) {
-	ctx, cancel := context.WithTimeout(ctx, r.patience)
+	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
 	described, err := kadm.NewClient(r.Client).DescribeTopicConfigs(ctx, name)
 	if err != nil || len(described) != 1 {

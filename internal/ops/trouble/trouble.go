@@ -20,8 +20,8 @@ const (
 
 // After returns the severity of an issue that may resolve itself: Passing while it has lasted less than `grace`,
 // and Warning after that.
-func After(lasted, patience time.Duration) Severity {
-	if lasted < patience {
+func After(lasted, grace time.Duration) Severity {
+	if lasted < grace {
 		return Passing
 	}
 	return Warning

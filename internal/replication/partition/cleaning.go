@@ -82,7 +82,7 @@ type Cleanable struct {
 // Cleanable returns the offsets that limit compaction of this replica, or an error if the log must not be compacted
 // now. On a leader it also recomputes how far tombstones may be removed, for the followers to fetch. Out-of-sync
 // replicas that have made no progress for `replicaWait` are not waited for.
-func (p *Partition) Cleanable(patience time.Duration) (Cleanable, error) {
+func (p *Partition) Cleanable(replicaWait time.Duration) (Cleanable, error) {
 	var a after
 	p.mu.Lock()
 	defer p.release(&a)
@@ -97,7 +97,7 @@ func (p *Partition) Cleanable(patience time.Duration) (Cleanable, error) {
 	case p.mu.role == idle:
 		return c, ErrNoRole
 	case p.mu.role == leads:
-		c.Behind = p.countLocked(o.HighWatermark, patience)
+		c.Behind = p.countLocked(o.HighWatermark, replicaWait)
 	case f.rules.Surrenders(history{p.log}):
 		if _, matched := f.rules.Progress(0); !matched {
 			return c, ErrSurrendered
@@ -115,7 +115,7 @@ func (p *Partition) Cleanable(patience time.Duration) (Cleanable, error) {
 
 // updateHorizonLocked computes, on the leader, the offset below which all replicas allow tombstones to be removed.
 // It returns the replica that holds this offset back, or NoBroker.
-func (p *Partition) countLocked(high kafka.Offset, patience time.Duration) kafka.BrokerID {
+func (p *Partition) countLocked(high kafka.Offset, replicaWait time.Duration) kafka.BrokerID {
 	r, now, slowest := p.reapingLocked(), p.clock.Now(), kafka.NoBroker
 	before := r.behind
 	if r.epoch != p.mu.epoch {
@@ -144,7 +144,7 @@ func (p *Partition) countLocked(high kafka.Offset, patience time.Duration) kafka
 			if r.behind == nil {
 				r.behind = make(map[kafka.BrokerID]laggard)
 			}
-			r.behind[x.ID], patient = l, now.Sub(l.since) < patience
+			r.behind[x.ID], patient = l, now.Sub(l.since) < replicaWait
 			if patient && end < r.everywhere {
 				r.everywhere, slowest = max(end, 0), x.ID
 			}

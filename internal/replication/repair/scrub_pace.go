@@ -7,7 +7,7 @@ const (
 	// exceeds the configured rate.
 	passMost = 7 * 24 * time.Hour
 	// passGrace is how much later than expected a scrub pass may end before it counts as overdue.
-	passPatience = 10 * time.Minute
+	passGrace = 10 * time.Minute
 	// minRateDivisor divides scrub.bytes.per.second to give the minimum scrub rate. The minimum ensures that a
 	// broker that is always busy or slow is still scrubbed.
 	leastPart = 16
@@ -43,7 +43,7 @@ func (p scrubPace) passTime() time.Duration {
 // passes, because only the start time of a pass is recorded, and that time applies until the next pass has ended.
 func (p scrubPace) ageMost() time.Duration {
 	const century = 100 * 365 * 24 * time.Hour // This cap keeps the doubled duration from overflowing.
-	return 2*min(p.passTime(), century) + passPatience
+	return 2*min(p.passTime(), century) + passGrace
 }
 
 // minRate returns the bytes per second that the scrub reads while it backs off.

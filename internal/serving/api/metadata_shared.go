@@ -28,7 +28,7 @@ const (
 	sharedKept = 5 * time.Second
 	// sharedHoldTimeout is how long a client may take to read a shared topic list while another request waits for
 	// the memory. A slower client is disconnected.
-	sharedPatience = 5 * time.Second
+	sharedHoldTimeout = 5 * time.Second
 	// sharedWaitMax limits how long a Metadata request waits for shared memory. Clients have timed out by then.
 	sharedWaitMax = 30 * time.Second
 )
@@ -100,7 +100,7 @@ func (s *sharedListings) respond(r *Request, list func() metadataAnswer) *Reply 
 	case <-r.Conn.Gone:
 		return dropReply()
 	}
-	again := s.clock.NewTimer(sharedPatience)
+	again := s.clock.NewTimer(sharedHoldTimeout)
 	defer again.Stop()
 	for {
 		r.waits(false)
@@ -214,11 +214,11 @@ func (s *sharedListings) sweepLaterLocked() {
 // returns the time until the next connection reaches that limit.
 func (s *sharedListings) endSlowHolders() (next time.Duration) {
 	var slow []*hold
-	next = sharedPatience
+	next = sharedHoldTimeout
 	s.mu.Lock()
 	for _, x := range s.all {
 		for h := range x.holds {
-			if left := sharedPatience - s.clock.Since(h.since); left > 0 {
+			if left := sharedHoldTimeout - s.clock.Since(h.since); left > 0 {
 				next = min(next, left)
 				continue
 			}

@@ -92,7 +92,7 @@ func TestSharedListing_WaitsForMemoryAndEndsWhoDoesNotRead(t *testing.T) {
 		deaf := &Conn{End: func(string, ...any) { unread.Release() }}
 		unread = askListing(s, deaf, 12, largeTopic("a"))
 		second := askListing(s, &Conn{End: func(string, ...any) {}}, 12, largeTopic("b"))
-		if second.Dropped() || time.Since(began) != sharedPatience {
+		if second.Dropped() || time.Since(began) != sharedHoldTimeout {
 			t.Fatalf("the second listing came after %v", time.Since(began))
 		}
 		if third := askListing(s, &Conn{}, 12, largeTopic("c")); !third.Dropped() { // the second is never released

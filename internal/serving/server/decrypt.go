@@ -71,7 +71,7 @@ func (d *decrypter) begin(c *conn, size int) {
 
 func (d *decrypter) decrypt(t *tls.Conn, below *handshake) {
 	below.reads = fromSocket
-	defer func() { below.reads = patiently }()
+	defer func() { below.reads = readBlocking }()
 	have := 0
 	for d.err == nil && have < len(d.buffer) && !d.stop.Load() {
 		var n int

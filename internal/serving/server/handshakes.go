@@ -78,9 +78,9 @@ func (all *handshakes) end(h *handshake) {
 type reading uint8
 
 const (
-	patiently  reading = iota
-	fromSocket         // Read only the data that has already arrived on the socket.
-	notAtAll           // Return only the data that the TLS layer has already buffered.
+	readBlocking reading = iota
+	fromSocket           // Read only the data that has already arrived on the socket.
+	notAtAll             // Return only the data that the TLS layer has already buffered.
 )
 
 // errWouldBlock is returned by a read that is not allowed to block. It is a timeout error, so the TLS connection

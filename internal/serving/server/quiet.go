@@ -55,7 +55,7 @@ func (c *conn) isDecrypted(t *tls.Conn) bool {
 	}
 	below.reads = notAtAll
 	n, err := t.Read(c.buf[c.end:])
-	below.reads = patiently
+	below.reads = readBlocking
 	c.end += n
 	return n == 0 && err == errDry
 }

@@ -47,15 +47,15 @@ func (b *Book) HasPendingRetries() bool { return len(b.retries) > 0 }
 // ResolveRetries applies one round of the leaders' responses to the pending retries. A retry times out once its
 // partition has been writable for `timeout`. Each round counts as `step` regardless of the real time, because a
 // broker that was paused could not observe retries.
-func (b *Book) Settle(answers map[Stream]ProducerState, step, patience time.Duration) {
+func (b *Book) Settle(answers map[Stream]ProducerState, step, timeout time.Duration) {
 	for _, d := range b.retries {
 		if s, asked := answers[d.Stream]; asked {
-			b.settle(d, s, step, patience)
+			b.settle(d, s, step, timeout)
 		}
 	}
 }
 
-func (b *Book) settle(d *PendingRetry, s ProducerState, step, patience time.Duration) {
+func (b *Book) settle(d *PendingRetry, s ProducerState, step, timeout time.Duration) {
 	isStored := s.Memory == Remembered && s.Committed != kafka.NoSequence && ahead(s.Committed, d.From) >= 0
 	isUntrackable := s.Memory == Ended || s.Memory == Forgotten && s.LeaderEpoch != d.led
 	switch {
@@ -69,7 +69,7 @@ func (b *Book) settle(d *PendingRetry, s ProducerState, step, patience time.Dura
 		b.credit(d, Counts{Unknown: d.Records})
 	case !s.Open:
 		d.quiet = 0
-	case d.quiet < patience:
+	case d.quiet < timeout:
 		d.quiet += step
 	case !d.TimedOut:
 		d.TimedOut = true

@@ -53,8 +53,8 @@ func (p *progress) silence() time.Duration {
 }
 
 type (
-	progressKey struct{}
-	patienceKey struct{}
+	progressKey    struct{}
+	idleTimeoutKey struct{}
 )
 
 // ReportProgress tells the Guard that the store call with this context has made progress, which restarts the call's
@@ -67,6 +67,6 @@ func Moved(ctx context.Context) {
 
 // WithIdleTimeout returns a context whose store calls fail once the whole store has made no progress for `timeout`.
 // Unlike a deadline, this does not abort a call that is slow, or that is waiting for other slow calls.
-func Impatient(ctx context.Context, patience time.Duration) context.Context {
-	return context.WithValue(ctx, patienceKey{}, patience)
+func Impatient(ctx context.Context, timeout time.Duration) context.Context {
+	return context.WithValue(ctx, idleTimeoutKey{}, timeout)
 }

@@ -90,7 +90,7 @@ func guarded[T any](ctx context.Context, g *Guard, c call, do func(context.Conte
 		}
 	}()
 	left := func() time.Duration {
-		return min(SilenceLimit+Draining(int64(c.bytes))-own.silence(), g.patienceLeft(ctx, began, SilenceLimit+Draining(bufferedMax)))
+		return min(SilenceLimit+Draining(int64(c.bytes))-own.silence(), g.idleTimeLeft(ctx, began, SilenceLimit+Draining(bufferedMax)))
 	}
 	if !g.await(ctx, done, left) {
 		place.abandon()
@@ -111,7 +111,7 @@ func (g *Guard) enter(ctx context.Context, c call, began time.Time) (*place, boo
 			return nil, false
 		}
 	}
-	if !g.await(ctx, g.places.free, func() time.Duration { return g.patienceLeft(ctx, began, SilenceLimit) }) {
+	if !g.await(ctx, g.places.free, func() time.Duration { return g.idleTimeLeft(ctx, began, SilenceLimit) }) {
 		return nil, false
 	}
 	return &place{of: g.places, call: c, ended: make(chan struct{})}, true
@@ -119,12 +119,12 @@ func (g *Guard) enter(ctx context.Context, c call, began time.Time) (*place, boo
 
 // idleTimeLeft returns how much longer the whole store may go without progress before the call fails. The timeout
 // comes from the context, with `otherwise` as the default.
-func (g *Guard) patienceLeft(ctx context.Context, began time.Time, otherwise time.Duration) time.Duration {
-	patience, isSet := ctx.Value(patienceKey{}).(time.Duration)
+func (g *Guard) idleTimeLeft(ctx context.Context, began time.Time, otherwise time.Duration) time.Duration {
+	timeout, isSet := ctx.Value(idleTimeoutKey{}).(time.Duration)
 	if !isSet {
-		patience = otherwise
+		timeout = otherwise
 	}
-	return patience - min(g.progress.silence(), g.clock.Since(began))
+	return timeout - min(g.progress.silence(), g.clock.Since(began))
 }
 
 // await waits for `signal`, and reports whether it arrived before the context ended or the time that `left` returns

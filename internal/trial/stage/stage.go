@@ -23,7 +23,7 @@ const (
 
 	// stepTimeout is how much simulated time a scenario may wait for one condition. It must cover a broker's
 	// demotion, which lasts a minute.
-	patience = 2 * time.Minute
+	stepTimeout = 2 * time.Minute
 )
 
 // errStuck ends a scenario that cannot continue, without a verdict.
@@ -80,7 +80,7 @@ func (s *stage) look() {
 // await advances simulated time until `holds` returns true. It fails with errStuck after stepTimeout.
 func (s *stage) await(p pace, what string, holds func(*testbed.Snapshot) bool) error {
 	for began := s.now.At; !holds(&s.now); {
-		if s.now.At-began > patience {
+		if s.now.At-began > stepTimeout {
 			return fmt.Errorf("%w: it has waited in vain until %s", errStuck, what)
 		}
 		if err := s.tick(p); err != nil {

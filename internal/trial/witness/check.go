@@ -90,7 +90,7 @@ func (r *read) run(ctx context.Context) {
 		if err == nil {
 			continue
 		}
-		if isFinal(err) || clock.Since(moved) > r.w.o.Patience && r.shortSince.IsZero() {
+		if isFinal(err) || clock.Since(moved) > r.w.o.Timeout && r.shortSince.IsZero() {
 			r.failure = err
 			return
 		}

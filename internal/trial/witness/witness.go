@@ -21,7 +21,7 @@ type Options struct {
 	Client []kgo.Opt
 	Clock  clock.Clock
 	// Timeout is how long a partition may make no progress before the verifier gives up on it.
-	Patience time.Duration
+	Timeout time.Duration
 	// Settle is how long a log must end too early, with every replica in sync, before the missing records count as
 	// lost.
 	Settle time.Duration

@@ -68,7 +68,7 @@ func newStage(t *testing.T) *stage {
 	must(t, err)
 	t.Cleanup(c.Close)
 	return &stage{Cluster: c, t: t,
-		o: witness.Options{Client: []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...)}, Clock: clock.Real{}, Patience: forever}}
+		o: witness.Options{Client: []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...)}, Clock: clock.Real{}, Timeout: forever}}
 }
 
 func (s *stage) start(idempotent bool) *witness.Verifier {
@@ -198,7 +198,7 @@ func TestAPartitionThatCannotBeReadIsUndecided(t *testing.T) {
 	s := newStage(t)
 	s.note(true, 0, 1)
 	s.store(0, 1)
-	s.o.Patience = 0
+	s.o.Timeout = 0
 	s.refuse(kmsg.Fetch, kerr.NotLeaderForPartition)
 	s.want(s.checkAgain(), "undecided 2=0+0+2, undecided 0-1", "partition 0 was not read from offset 0 on: NOT_LEADER")
 }
@@ -223,7 +223,7 @@ func TestRecordsAboveTheHighWatermarkAreNotLost(t *testing.T) {
 	s := newStage(t)
 	s.note(true, 0, 1)
 	s.store(0, 1)
-	s.o.Patience = 0
+	s.o.Timeout = 0
 	s.ControlKey(int16(kmsg.ListOffsets), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		s.KeepControl()
 		answer := r.ResponseKind().(*kmsg.ListOffsetsResponse)
@@ -269,7 +269,7 @@ func TestAnotherTopicOfTheSameNameIsUndecided(t *testing.T) {
 	n := w.Progress().Acknowledged
 	want := fmt.Sprintf("undecided %d=0+0+%d, undecided 0-%d", n, n, n-1)
 	must(t, s.DeleteTopic("t"))
-	s.o.Patience = 0
+	s.o.Timeout = 0
 	s.want(s.checkAgain(), want, "does not know the topic")
 	must(t, s.CreateTopic("t", 1, nil))
 	s.want(s.checkAgain(), want, "not the one that was written to")

@@ -94,7 +94,7 @@ func awaitHeader(ctx context.Context, o Options, t *topic, load Load) (ackfile.H
 	for began := o.Clock.Now(); ; {
 		h, err := askHeader(ctx, t, load)
 		h.Began = o.Clock.Now().UTC()
-		if err == nil || isFinal(err) || o.Clock.Since(began) > o.Patience || !sleep(ctx, o.Clock, again) {
+		if err == nil || isFinal(err) || o.Clock.Since(began) > o.Timeout || !sleep(ctx, o.Clock, again) {
 			return h, err
 		}
 	}
@@ -267,7 +267,7 @@ func (w *Verifier) Stop(ctx context.Context) error {
 	s := w.writer
 	s.stopSending(nil)
 	s.sender.Wait()
-	ctx, cancel := context.WithTimeout(ctx, w.o.Patience)
+	ctx, cancel := context.WithTimeout(ctx, w.o.Timeout)
 	defer cancel()
 	_ = s.producer.Flush(ctx) // Records that remain without a response are counted below.
 	s.stopOthers()

@@ -19,7 +19,7 @@ import (
 
 const (
 	// stepTimeout limits each browser action and wait. It is generous, and only guards against hangs.
-	patience = 3 * time.Minute
+	stepTimeout = 3 * time.Minute
 	// pollInterval is the pause between two checks of a condition.
 	lookEvery = 50 * time.Millisecond
 )
@@ -79,7 +79,7 @@ func (p *Page) judge() {
 }
 
 func run[T any](p *Page, action chromedp.Action[T]) (T, error) {
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	ctx, cancel := context.WithTimeout(p.ctx, stepTimeout)
 	defer cancel()
 	return chromedp.Run(ctx, action)
 }
@@ -178,7 +178,7 @@ func (p *Page) URL() string {
 func (p *Page) until(what string, isSo func() bool) {
 	p.tb.Helper()
 	for began := time.Now(); !isSo(); time.Sleep(lookEvery) {
-		if time.Since(began) > patience {
+		if time.Since(began) > stepTimeout {
 			shown, err := run(p, chromedp.Evaluate[string]("location.href + '\\n' + document.body.innerText.slice(0, 4000)"))
 			p.tb.Fatalf("waited in vain for %s; the page shows (%v):\n%s", what, err, shown)
 		}

@@ -50,7 +50,7 @@ func (c *Cluster) Start() {
 		}
 	}
 	for i, p := range c.Places {
-		if err := rig.WaitReady(c.target, p, c.procs[i], patience); err != nil {
+		if err := rig.WaitReady(c.target, p, c.procs[i], waitTimeout); err != nil {
 			c.tb.Fatal(err)
 		}
 	}
@@ -61,7 +61,7 @@ func (c *Cluster) Start() {
 func (c *Cluster) StartOne(i int) {
 	c.tb.Helper()
 	c.procs[i] = rig.StartBroker(c.tb, c.target, c.Places[i])
-	if err := rig.WaitReady(c.target, c.Places[i], c.procs[i], patience); err != nil {
+	if err := rig.WaitReady(c.target, c.Places[i], c.procs[i], waitTimeout); err != nil {
 		c.tb.Fatal(err)
 	}
 }
@@ -77,7 +77,7 @@ func (c *Cluster) KillAll() {
 }
 
 // waitTimeout limits each wait, and only guards against hangs. On a busy machine, Kafka needs a minute to start.
-const patience = 4 * time.Minute
+const waitTimeout = 4 * time.Minute
 
 // Await polls `condition` until it returns nil. It fails the test after waitTimeout.
 func Await(tb testing.TB, what string, condition func() error) {
@@ -87,8 +87,8 @@ func Await(tb testing.TB, what string, condition func() error) {
 		if err == nil {
 			return
 		}
-		if time.Since(began) > patience {
-			tb.Fatalf("waited %v until %s: %v", patience, what, err)
+		if time.Since(began) > waitTimeout {
+			tb.Fatalf("waited %v until %s: %v", waitTimeout, what, err)
 		}
 	}
 }

@@ -60,7 +60,7 @@ func (h Holdfast) Set(set ...string) {
 
 // Try runs a holdfast command as an administrator, and returns the command's output and error.
 func (h Holdfast) Try(args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	cmd := h.Places[0].Tool(ctx, rig.Binary(h.tb), args...)
 	if h.confined != nil {
@@ -106,7 +106,7 @@ func (h Holdfast) AwaitSaid(says string, args ...string) {
 
 // Status returns the status of a mirror link, as reported by the first broker.
 func (h Holdfast) Status(name string) (mirrorcall.Status, error) {
-	resp, err := (&http.Client{Timeout: patience}).Get("http://" + h.Places[0].Admin + admin.MirrorsRoute + "?link=" + name)
+	resp, err := (&http.Client{Timeout: waitTimeout}).Get("http://" + h.Places[0].Admin + admin.MirrorsRoute + "?link=" + name)
 	if err != nil {
 		return mirrorcall.Status{}, err
 	}

@@ -90,7 +90,7 @@ func (k Kafka) Command(tb testing.TB, p rig.Place) rig.Command {
 	jars, config := k.Release.Classpath(tb), WriteProperties(tb, filepath.Dir(p.Log), k.properties(tb, p))
 	if _, err := os.Stat(p.DataDir); err != nil && k.zooKeeper == "" {
 		format := Run(tb, Java(Small, jars, p.Log, "kafka.tools.StorageTool", "format", "-t", "AAAAAAAAQACAAAAAAAAAAA", "-c", config))
-		if code, err := format.WaitExit(patience); err != nil || code != 0 {
+		if code, err := format.WaitExit(waitTimeout); err != nil || code != 0 {
 			tb.Fatalf("format %s: exit status %d, %v\n%s", p.DataDir, code, err, format.Tail(2000))
 		}
 	}

@@ -25,7 +25,7 @@ type Logs map[Partition][]*kgo.Record
 func Read(tb testing.TB, cl *kgo.Client, topics ...string) (all Logs) {
 	tb.Helper()
 	Await(tb, "all is read", func() (err error) {
-		ctx, cancel := context.WithTimeout(tb.Context(), patience)
+		ctx, cancel := context.WithTimeout(tb.Context(), waitTimeout)
 		defer cancel()
 		all, err = tryToRead(ctx, cl, topics)
 		return err

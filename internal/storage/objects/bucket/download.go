@@ -23,13 +23,13 @@ const (
 
 // download holds the state of one Get. Each retry continues where the previous request stopped.
 type download struct {
-	from, most int64
-	content    []byte
-	patience   time.Duration
+	from, most  int64
+	content     []byte
+	idleTimeout time.Duration
 }
 
 func (s *store) get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
-	d := download{from: from, most: int64(most), patience: getSilenceFirst}
+	d := download{from: from, most: int64(most), idleTimeout: getSilenceFirst}
 	err := s.try(ctx, "get", name, func(as login) error {
 		had := len(d.content)
 		err := s.request(ctx, as, name, &d)
@@ -47,7 +47,7 @@ func (s *store) get(ctx context.Context, name string, from int64, most int) ([]b
 func (s *store) request(ctx context.Context, as login, name string, d *download) error {
 	watched, cancel := context.WithCancel(ctx)
 	defer cancel()
-	silence, had := s.env.Clock.AfterFunc(d.patience, cancel), len(d.content)
+	silence, had := s.env.Clock.AfterFunc(d.idleTimeout, cancel), len(d.content)
 	defer silence.Stop()
 	out, err := s.client.GetObject(watched, &s3.GetObjectInput{Bucket: &s.settings.Bucket, Key: new(s.key(name)),
 		Range: new(fmt.Sprintf("bytes=%d-%d", d.from+int64(had), d.from+d.most-1))}, as.apply)
@@ -56,16 +56,16 @@ func (s *store) request(ctx context.Context, as login, name string, d *download)
 	}
 	if err == nil {
 		defer out.Body.Close()
-		err = d.read(out, func() { silence.Reset(d.patience) })
+		err = d.read(out, func() { silence.Reset(d.idleTimeout) })
 	}
 	if err == nil || watched.Err() == nil {
 		return err
 	}
 	v := verdict{objects.Hangs, long, fmt.Sprintf("the store has been silent for %v; check it and the network", silenceLimit)}
-	if d.patience == getSilenceLast && len(d.content) == had {
+	if d.idleTimeout == getSilenceLast && len(d.content) == had {
 		v.retry = never
 	}
-	d.patience = getSilenceLast
+	d.idleTimeout = getSilenceLast
 	return v
 }
 
