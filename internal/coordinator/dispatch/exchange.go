@@ -217,14 +217,14 @@ func (x *Exchange) wake() { x.d.wakes = append(x.d.wakes, x.r.Wake) }
 
 // Poll tries to acquire records, and reports whether the response is ready to be sent. It may read the disk. If
 // noWait is true, the request does not wait for more records.
-func (x *Exchange) Poll(hurry bool) bool {
+func (x *Exchange) Poll(noWait bool) bool {
 	x.d.mu.Lock()
 	defer x.d.unlock()
 	if x.looks != hasLooked {
 		x.look()
 	}
 	waited := x.d.o.Clock.Since(x.began)
-	if x.looks != hasLooked && (hurry || waited >= x.r.Fetch.Wait) {
+	if x.looks != hasLooked && (noWait || waited >= x.r.Fetch.Wait) {
 		x.stopLooking()
 	}
 	return x.looks == hasLooked && (x.pledges == 0 || waited >= ackWait)

@@ -24,7 +24,7 @@ const (
 	inspectAfter = time.Minute
 	// After a data loss, the inspector asks about all open transactions every afterLossInterval, for the duration
 	// afterLossPeriod. The repetition is needed because a coordinator has to load before it can reply.
-	hurryEvery, hurryFor = time.Second, 15 * time.Second
+	afterLossInterval, afterLossPeriod = time.Second, 15 * time.Second
 	// hangingAfter is how long an open transaction may go without a coordinator confirming that it will send a
 	// marker, before the transaction counts as hanging. It is longer than inspectAfter plus a coordinator failover.
 	vouchedFor = 2 * time.Minute

@@ -38,10 +38,10 @@ func (in *Inspector) run(ctx context.Context) {
 	var calmAt time.Time
 	for pause := inspectEvery; clock.Wait(ctx, o.Clock, pause, in.kick); {
 		if count := countRecoveries(o.Image()); in.recoveries.Swap(count) != count {
-			calmAt = o.Clock.Now().Add(hurryFor)
+			calmAt = o.Clock.Now().Add(afterLossPeriod)
 		}
 		if o.Clock.Now().Before(calmAt) {
-			pause = hurryEvery
+			pause = afterLossInterval
 			in.inspect(ctx, 0)
 		} else {
 			pause = inspectEvery

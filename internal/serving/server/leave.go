@@ -39,7 +39,7 @@ func (c *conn) part() {
 	if c.half {
 		_ = c.nc.SetReadDeadline(c.s.o.Clock.Now().Add(leaveMax))
 		if c.s.ctx.Err() != nil {
-			c.hurry()
+			c.stopLinger()
 		}
 		_, _ = io.Copy(io.Discard, c.nc)
 		_ = c.nc.Close()
@@ -49,4 +49,4 @@ func (c *conn) part() {
 
 // stopLinger ends the wait for the client to close its side of the connection, because the server cannot wait any
 // longer.
-func (c *conn) hurry() { _ = c.nc.SetReadDeadline(c.s.o.Clock.Now()) }
+func (c *conn) stopLinger() { _ = c.nc.SetReadDeadline(c.s.o.Clock.Now()) }

@@ -394,7 +394,7 @@ func (s *Server) Stop(ctx context.Context) {
 	s.cancel()
 	for _, c := range s.connections() {
 		c.close()
-		c.hurry()
+		c.stopLinger()
 	}
 	s.group.Wait()
 	s.closings.sumUp(s.o.Log, s.ticks.Now(), 0)

@@ -14,9 +14,9 @@ import (
 type pace time.Duration
 
 const (
-	hurried = pace(testbed.Step / 5)
-	normal  = pace(testbed.Step)
-	easy    = pace(testbed.Step * 6)
+	fastPace = pace(testbed.Step / 5)
+	normal   = pace(testbed.Step)
+	easy     = pace(testbed.Step * 6)
 	// slow is slow enough to show every network hop of a write. It is also used for steps that must finish before
 	// any broker timeout: at this pace the shortest timeout, 2 s, takes half a minute.
 	slow = pace(testbed.Step * 15)
@@ -54,7 +54,7 @@ func newStage(ctx context.Context, wall clock.Clock, version string, with setup)
 
 // begin waits until the topic exists and all brokers are in sync, and then starts the event log.
 func (s *stage) begin() error {
-	err := s.await(hurried, "the cluster is complete", func(p *testbed.Snapshot) bool { return p.Ready && isWhole(p) })
+	err := s.await(fastPace, "the cluster is complete", func(p *testbed.Snapshot) bool { return p.Ready && isWhole(p) })
 	if err == nil {
 		s.diary.begin(&s.now)
 	}

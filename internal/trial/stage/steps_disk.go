@@ -52,7 +52,7 @@ func repairDisk(s *stage) (string, error) {
 	if err := s.do(testbed.Action{Verb: testbed.RepairDisk, Broker: slowFollower}); err != nil {
 		return "", err
 	}
-	err := s.await(hurried, "all brokers are in sync", isWhole)
+	err := s.await(fastPace, "all brokers are in sync", isWhole)
 	return fmt.Sprintf("The disk has been fast for %s, and broker %d is in sync again. Nobody had to help.",
 		web.Duration(s.now.At-began), slowFollower), err
 }

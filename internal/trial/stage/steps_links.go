@@ -46,7 +46,7 @@ func repairNetwork(s *stage) (string, error) {
 	if err := s.do(testbed.Action{Verb: testbed.PassLarge, Broker: firstLeader}); err != nil {
 		return "", err
 	}
-	err := s.await(hurried, "all brokers are in sync", func(p *testbed.Snapshot) bool {
+	err := s.await(fastPace, "all brokers are in sync", func(p *testbed.Snapshot) bool {
 		return isWhole(p) && p.Partition.Demoted != firstLeader
 	})
 	return fmt.Sprintf("Its links have worked for %s, so broker %d is no longer demoted, and is in sync again. Nobody had to help.",

@@ -58,7 +58,7 @@ func bringBackForNobody(s *stage) (string, error) {
 }
 
 func awaitDropReport(s *stage) (string, error) {
-	err := s.await(hurried, "the brokers have a sign", func(p *testbed.Snapshot) bool {
+	err := s.await(fastPace, "the brokers have a sign", func(p *testbed.Snapshot) bool {
 		return p.SeenWriter != nil && p.SeenWriter.Records(signs.GivenUp) > 0
 	})
 	if err != nil {

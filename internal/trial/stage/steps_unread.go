@@ -19,7 +19,7 @@ const (
 func writeAndCommit(s *stage) (string, error) {
 	// Wait for the consumer before writing. The first group in a cluster has to wait for its coordinator, and
 	// records must not expire meanwhile.
-	if err := s.await(hurried, "the reader has found its group", isRead); err != nil {
+	if err := s.await(fastPace, "the reader has found its group", isRead); err != nil {
 		return "", err
 	}
 	err := writeAndRead(s, 3, easy)
@@ -45,7 +45,7 @@ func leaveAndWrite(s *stage) (string, error) {
 // outwaitRetention ends when no broker has a record, or after the absence.
 func outwaitRetention(s *stage) (took time.Duration, left []int, err error) {
 	began := s.now.At
-	err = s.await(hurried, "the retention is over", func(p *testbed.Snapshot) bool {
+	err = s.await(fastPace, "the retention is over", func(p *testbed.Snapshot) bool {
 		return p.At-began >= absence || p.All(func(b testbed.Broker) bool { return len(b.Records) == 0 })
 	})
 	return s.now.At - began, numbersOf(s.now.Broker(s.now.Partition.Leader).Records), err
