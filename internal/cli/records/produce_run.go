@@ -134,7 +134,7 @@ func (p *producing) supervise(connected chan error, ctx context.Context, cancel 
 				end.read = err
 			}
 		case <-p.idle:
-		case <-p.txn.whenDoomed():
+		case <-p.txn.whenFailed():
 			say.clear()
 			return end
 		case <-p.app.Streams.Interrupts():
@@ -282,7 +282,7 @@ func (p *producing) answered(number int64, in input, r *kgo.Record, err error) {
 		}
 	}
 	if f != produce.Acknowledged {
-		p.txn.doom()
+		p.txn.markFailed()
 	}
 	if empty {
 		clock.Signal(p.idle)

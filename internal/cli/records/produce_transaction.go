@@ -48,7 +48,7 @@ type transaction struct {
 	timeout time.Duration
 	// failed has capacity 1. It is signalled when a record was not acknowledged, so that no more input needs to be
 	// read.
-	doomed chan struct{}
+	failed chan struct{}
 	ends   atomic.Int32 // the number of EndTxn requests sent
 }
 
@@ -73,7 +73,7 @@ func newTransaction(cmd *cobra.Command, o produceOptions, acks string) (*transac
 	case changed("transactional-id") && o.transaction.id == "":
 		return nil, failure.Usagef("--transactional-id is empty")
 	}
-	t := &transaction{id: o.transaction.id, timeout: o.transaction.timeout, doomed: make(chan struct{}, 1)}
+	t := &transaction{id: o.transaction.id, timeout: o.transaction.timeout, failed: make(chan struct{}, 1)}
 	if t.id == "" {
 		t.id = fmt.Sprintf("holdfast-produce-%016x", env.NewReal().Rand.Uint64())
 	}
@@ -98,20 +98,20 @@ func (t *transaction) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, _ kgo.BrokerE
 }
 
 // markFailed signals that the transaction cannot commit any more. t may be nil.
-func (t *transaction) doom() {
+func (t *transaction) markFailed() {
 	if t == nil {
 		return
 	}
-	clock.Signal(t.doomed)
+	clock.Signal(t.failed)
 }
 
 // whenFailed returns a channel that receives when the transaction cannot commit any more. Without a transaction,
 // the channel is nil.
-func (t *transaction) whenDoomed() <-chan struct{} {
+func (t *transaction) whenFailed() <-chan struct{} {
 	if t == nil {
 		return nil
 	}
-	return t.doomed
+	return t.failed
 }
 
 // begin starts the transaction. It requests the producer id first, so that a rejection is reported before any input

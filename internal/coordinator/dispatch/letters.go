@@ -17,8 +17,8 @@ import (
 
 // processArchiving schedules the writing of dead letters for the records in the Archiving state. If the group has
 // no dead letter topic, the records are dropped once a controller has confirmed the group's settings.
-func (t *term) buryDoomed(now kafka.Timestamp) {
-	switch doomed := t.lease.Queue().Doomed(); {
+func (t *term) processArchiving(now kafka.Timestamp) {
+	switch doomed := t.lease.Queue().Archiving(); {
 	case t.letters.busy: // Dead letters are being processed and may still be committed.
 	case len(doomed) == 0:
 		t.letters, t.posting, t.bodiless = retryState{}, nil, nil
@@ -38,20 +38,20 @@ func (t *term) buryDoomed(now kafka.Timestamp) {
 // decideArchiving handles records in the Archiving state after the group's settings were confirmed. With a dead
 // letter topic, it allows their dead letters to be written without the records' content. Without such a topic it
 // drops the records, except those for which the delivery limit has been raised.
-func (t *term) decideOn(now kafka.Timestamp, doomed []queue.Doomed) {
+func (t *term) decideOn(now kafka.Timestamp, archiving []queue.ArchivingRange) {
 	t.letters = retryState{}
 	if t.settings().DeadLetterTopic != "" {
-		t.bodiless = doomed
+		t.bodiless = archiving
 		return
 	}
-	for _, x := range doomed {
+	for _, x := range archiving {
 		if t.limits().AllowsRetry(x) {
 			continue
 		}
 		if t.givenUp == nil {
 			t.givenUp = &givenUp{due: now + 1000}
 		}
-		t.lease.Queue().Bury(x.Range, queue.GivenUp)
+		t.lease.Queue().FinishArchiving(x.Range, queue.GivenUp)
 		t.givenUp.ranges = append(t.givenUp.ranges, x.Range)
 	}
 }
@@ -91,9 +91,9 @@ type posting struct {
 	letters []queue.Range // written are the offsets of the source records that have a dead letter in the batch.
 	// read is the source range that was read. An archiving offset in it that is in neither written nor lost was
 	// removed by compaction.
-	read   queue.Range
-	lost   []queue.Range // lost are the offsets in `read` that an operator has recorded as lost.
-	doomed []queue.Doomed
+	read      queue.Range
+	lost      []queue.Range // lost are the offsets in `read` that an operator has recorded as lost.
+	archiving []queue.ArchivingRange
 }
 
 // deadLetterTask returns a task that writes the next batch of dead letters, or that checks whether the previous
@@ -103,11 +103,11 @@ func (t *term) post() *Task {
 		return &Task{To: p.to, Purpose: peer.Letter, Prepare: func() wire.Request { return &p.request }, Answered: t.posted(p)}
 	}
 	d, settings := t.of.d, *t.settings()
-	p := &posting{topic: settings.DeadLetterTopic, doomed: t.lease.Queue().Doomed()}
+	p := &posting{topic: settings.DeadLetterTopic, archiving: t.lease.Queue().Archiving()}
 	if !settings.CopyRecord {
-		p.doomed = within(p.doomed, t.bodiless)
+		p.archiving = within(p.archiving, t.bodiless)
 	}
-	if len(p.doomed) == 0 || p.topic == "" {
+	if len(p.archiving) == 0 || p.topic == "" {
 		t.letters, t.bodiless = retryState{}, nil
 		t.of.settle()
 		return nil
@@ -124,7 +124,7 @@ func (t *term) post() *Task {
 		w.most = 1
 	}
 	return &Task{To: p.to, Purpose: peer.Letter, Answered: t.posted(p), Prepare: func() wire.Request {
-		err := w.write(readAsk{part: t.part, epoch: t.lease.Epoch(), from: p.doomed[0].First, bytes: lettersBytesMax})
+		err := w.write(readAsk{part: t.part, epoch: t.lease.Epoch(), from: p.archiving[0].First, bytes: lettersBytesMax})
 		switch {
 		case err != nil:
 			t.afterReading(func(now kafka.Timestamp) {
@@ -141,15 +141,15 @@ func (t *term) post() *Task {
 
 // intersectArchiving returns the parts of the ranges in `archiving` that overlap a range in `others`. Both lists
 // must be sorted.
-func within(doomed, others []queue.Doomed) (kept []queue.Doomed) {
-	for len(doomed) > 0 && len(others) > 0 {
-		x := doomed[0]
+func within(archiving, others []queue.ArchivingRange) (kept []queue.ArchivingRange) {
+	for len(archiving) > 0 && len(others) > 0 {
+		x := archiving[0]
 		if x.Overlaps(others[0].Range) {
 			x.Range = queue.Range{First: max(x.First, others[0].First), End: min(x.End, others[0].End)}
 			kept = append(kept, x)
 		}
-		if doomed[0].End <= others[0].End {
-			doomed = doomed[1:]
+		if archiving[0].End <= others[0].End {
+			archiving = archiving[1:]
 		} else {
 			others = others[1:]
 		}
@@ -202,22 +202,22 @@ func (t *term) posted(p *posting) func(wire.Message) {
 				return
 			}
 			t.letters = retryState{}
-			p.bury(t.lease.Queue())
+			p.finishRecords(t.lease.Queue())
 		})
 	}
 }
 
 // finishRecords finishes the source records of a committed batch of dead letters. Records that entered the
 // Archiving state after the batch was built are left unchanged.
-func (p *posting) bury(q *queue.Queue) {
+func (p *posting) finishRecords(q *queue.Queue) {
 	for _, r := range p.letters {
-		q.Bury(r, queue.Lettered)
+		q.FinishArchiving(r, queue.Lettered)
 	}
 	for _, r := range p.lost {
-		q.Bury(r, queue.Lost)
+		q.FinishArchiving(r, queue.Lost)
 	}
-	for _, x := range p.doomed {
-		q.Bury(queue.Range{First: x.First, End: min(x.End, p.read.End)}, queue.Compacted)
+	for _, x := range p.archiving {
+		q.FinishArchiving(queue.Range{First: x.First, End: min(x.End, p.read.End)}, queue.Compacted)
 	}
 }
 
@@ -233,7 +233,7 @@ type letterWriter struct {
 	copies  bool
 	most    int // maxBytes is the batch size at which no further dead letter is added.
 	builder *record.Builder
-	rest    []queue.Doomed
+	rest    []queue.ArchivingRange
 }
 
 var errFull = errors.New("the batch is full")
@@ -246,7 +246,7 @@ func (w *letterWriter) write(ask readAsk) error {
 	if len(got.list) == 0 {
 		return kafka.ErrOffsetNotAvailable
 	}
-	w.read, w.lost, w.rest = got.found.Range, got.found.Lost, w.doomed
+	w.read, w.lost, w.rest = got.found.Range, got.found.Lost, w.archiving
 	w.builder = record.NewBuilder(record.Options{Compression: record.Compression{Codec: got.list[0].header.Attributes.Compression()}})
 	for i := range got.list {
 		b := &got.list[i]

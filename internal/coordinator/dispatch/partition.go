@@ -48,7 +48,7 @@ type term struct {
 	posting   *posting // uncommitted is the batch of dead letters that is appended but not committed yet, or nil.
 	// mayOmitContent are the records that had already failed when the settings were last confirmed. Their dead
 	// letters may be written without the records' content.
-	bodiless  []queue.Doomed
+	bodiless  []queue.ArchivingRange
 	givenUp   *givenUp
 	alarm     alarm
 	backoff   queue.Backoff   // backoff is the retry backoff setting that was last applied to the waiting records.
@@ -218,7 +218,7 @@ func (t *term) settle(now kafka.Timestamp) {
 		}
 		t.followSettings(q, now)
 		t.renewPauses(q, now)
-		t.buryDoomed(now)
+		t.processArchiving(now)
 		if t.pledges = slices.DeleteFunc(t.pledges, t.answers); len(t.pledges) == 0 {
 			t.pledges = nil
 		}

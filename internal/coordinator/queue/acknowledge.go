@@ -75,7 +75,7 @@ func verdicts(acks []Ack) iter.Seq2[Range, Verdict] {
 // acknowledge applies all acknowledgements, or none if h does not hold all their locks (ok is false). It returns
 // the records that have entered the Archiving state, and whether the change must be stored. `released` is the kind
 // of failure that a Release counts as.
-func (q *Queue) acknowledge(h Holder, acks []Ack, l Limits, now kafka.Timestamp, released Blame) (doomed []Range, durable, ok bool) {
+func (q *Queue) acknowledge(h Holder, acks []Ack, l Limits, now kafka.Timestamp, released Blame) (archived []Range, durable, ok bool) {
 	for r, v := range verdicts(acks) {
 		if !q.holds(h, r, v == Gap) {
 			return nil, false, false
@@ -98,13 +98,13 @@ func (q *Queue) acknowledge(h Holder, acks []Ack, l Limits, now kafka.Timestamp,
 				r.fate = fate{state: archiving, count: r.count, cause: Rejected}
 			}
 			if r.state == archiving {
-				doomed = append(doomed, r.Range)
+				archived = append(archived, r.Range)
 			}
 			return true
 		})
 	}
 	q.changed = q.changed || durable
-	return doomed, durable, true
+	return archived, durable, true
 }
 
 // CountProcessed returns the number of offsets in well-formed acknowledgements, not counting lock renewals.

@@ -103,8 +103,8 @@ func (l *Lease) Written() { l.stored, l.covers, l.call.State = l.covers, 0, nil 
 
 // PendingAck tracks acknowledgements that are applied in memory but not yet confirmed to the consumer.
 type Pledge struct {
-	revision Revision
-	doomed   []Range // archiving are the records whose dead letters must be committed before the confirmation.
+	revision  Revision
+	archiving []Range // archiving are the records whose dead letters must be committed before the confirmation.
 }
 
 // Acknowledge applies well-formed acknowledgements, and returns a PendingAck to pass to Progress. It changes
@@ -117,7 +117,7 @@ func (l *Lease) Acknowledge(h Holder, acks []Ack, limits Limits, now kafka.Times
 	if !durable {
 		return Pledge{}, ok
 	}
-	return Pledge{revision: l.mark(), doomed: doomed}, true
+	return Pledge{revision: l.mark(), archiving: doomed}, true
 }
 
 // AckProgress says what a PendingAck is still waiting for.
@@ -132,13 +132,13 @@ const (
 
 // Progress returns what the acknowledgements in p are still waiting for. It may be called at any time.
 func (l *Lease) Progress(p *Pledge) Progress {
-	for len(p.doomed) > 0 && !l.queue.isArchiving(p.doomed[0]) {
-		p.doomed, p.revision = p.doomed[1:], l.mark()
+	for len(p.archiving) > 0 && !l.queue.isArchiving(p.archiving[0]) {
+		p.archiving, p.revision = p.archiving[1:], l.mark()
 	}
 	switch {
 	case !l.IsStored(p.revision):
 		return AwaitsState
-	case len(p.doomed) > 0:
+	case len(p.archiving) > 0:
 		return AwaitsLetters
 	}
 	return Kept

@@ -372,8 +372,8 @@ func (m *model) post(l *leader) {
 		return
 	}
 	l.mail = nil
-	for _, d := range q.Doomed() {
-		if q.Bury(d.Range, queue.Lettered); m.mutant == stateFirst {
+	for _, d := range q.Archiving() {
+		if q.FinishArchiving(d.Range, queue.Lettered); m.mutant == stateFirst {
 			l.mail = append(l.mail, d.Range)
 			continue
 		}

@@ -164,20 +164,20 @@ func (q *Queue) Trim(logStart kafka.Offset, hollow int64) int64 {
 
 // ArchivingRange is a range of records in the Archiving state, which wait to be written to the dead letter topic or
 // dropped.
-type Doomed struct {
+type ArchivingRange struct {
 	Range
 	Count int16
 	Cause Cause
 }
 
 // Archiving returns all records in the Archiving state, in offset order.
-func (q *Queue) Doomed() (list []Doomed) {
+func (q *Queue) Archiving() (list []ArchivingRange) {
 	if q.in[archiving] == 0 {
 		return nil
 	}
 	for i := range q.runs {
 		if r := &q.runs[i]; r.state == archiving {
-			list = append(list, Doomed{r.Range, r.count, r.cause})
+			list = append(list, ArchivingRange{r.Range, r.count, r.cause})
 		}
 	}
 	return list
@@ -185,14 +185,14 @@ func (q *Queue) Doomed() (list []Doomed) {
 
 // AllowsRetry reports whether the records in x exhausted a delivery limit that has since been raised, so that they
 // may be delivered again.
-func (l Limits) AllowsRetry(x Doomed) bool {
+func (l Limits) AllowsRetry(x ArchivingRange) bool {
 	return x.Cause == Exhausted && int(x.Count) < l.Deliveries
 }
 
 // RetryArchiving takes records out of the Archiving state and schedules another attempt if their delivery limit has
 // been raised.
 func (q *Queue) Reprieve(l Limits, now kafka.Timestamp) {
-	for _, x := range q.Doomed() {
+	for _, x := range q.Archiving() {
 		if !l.AllowsRetry(x) {
 			continue
 		}
@@ -217,7 +217,7 @@ const (
 
 // FinishArchiving finishes the records in the range that are in the Archiving state, and counts them according to
 // the outcome `how`.
-func (q *Queue) Bury(within Range, how Ending) {
+func (q *Queue) FinishArchiving(within Range, how Ending) {
 	q.edit(within, func(r *run) bool {
 		if r.state != archiving {
 			return true

@@ -116,7 +116,7 @@ func (w *twin) tick(b Blame) {
 }
 
 func (w *twin) compare() {
-	w.q.Bury(w.q.all(), GivenUp)
+	w.q.FinishArchiving(w.q.all(), GivenUp)
 	w.q.Trim(w.start, 0)
 	s := w.q.stored(0, Moment{Clock: 1, Now: w.now})
 	if again, err := Decode(s.Encode()); err != nil || !reflect.DeepEqual(again, s) {

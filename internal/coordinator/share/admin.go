@@ -178,19 +178,19 @@ func (t *Table) remove(s *Step, key stateKey, cause Cause) {
 
 // TopicsGone schedules the removal of the states of purged topics. The following calls of Tick remove them.
 func (t *Table) TopicsGone(now kafka.Timestamp, isGone func(kafka.TopicID) bool) {
-	t.doomed = nil
+	t.orphaned = nil
 	for _, g := range t.sorted() {
 		for _, id := range g.partitions() {
 			if isGone(id.TopicID) {
-				t.doomed, t.due = append(t.doomed, stateKey{g.name, id}), now
+				t.orphaned, t.due = append(t.orphaned, stateKey{g.name, id}), now
 			}
 		}
 	}
 }
 
-func (t *Table) removeDoomed(s *Step) {
-	for len(t.doomed) > 0 && s.Writable && !s.isFull() {
-		t.remove(s, t.doomed[0], TopicDeleted)
-		t.doomed = t.doomed[1:]
+func (t *Table) removeOrphaned(s *Step) {
+	for len(t.orphaned) > 0 && s.Writable && !s.isFull() {
+		t.remove(s, t.orphaned[0], TopicDeleted)
+		t.orphaned = t.orphaned[1:]
 	}
 }

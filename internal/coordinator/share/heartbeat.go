@@ -244,9 +244,9 @@ func (t *Table) Tick(s *Step) {
 			t.write(s, memberEntry{memberKey: memberKey{g.name, id}})
 		}
 	}
-	t.removeDoomed(s)
+	t.removeOrphaned(s)
 	switch {
-	case len(t.doomed) > 0:
+	case len(t.orphaned) > 0:
 		t.due = s.Now + tickGap
 	case next == math.MaxInt64:
 		t.due = 0

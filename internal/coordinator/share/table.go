@@ -13,11 +13,11 @@ import (
 
 // Table holds the share groups of one partition of __consumer_offsets. The zero value is an empty table.
 type Table struct {
-	groups map[string]*group
-	weight Weight
-	due    kafka.Timestamp // due is when Tick next has work, or 0 if it has none.
-	grown  bool            // topicAdded is true if a group has gained a topic since the last call of TakeTopicAdded.
-	doomed []stateKey      // orphaned are the states of purged topics, which Tick will remove.
+	groups   map[string]*group
+	weight   Weight
+	due      kafka.Timestamp // due is when Tick next has work, or 0 if it has none.
+	grown    bool            // topicAdded is true if a group has gained a topic since the last call of TakeTopicAdded.
+	orphaned []stateKey      // orphaned are the states of purged topics, which Tick will remove.
 }
 
 // Weight is the memory used by members and by share-partition states, in bytes.

@@ -52,7 +52,7 @@ func (d dyingFile) isUnrenamed() bool { return !strings.HasSuffix(d.name, logfil
 // markDeleted renames the files of removed segments, in order, and schedules their deletion. After an error the
 // remaining files keep their names but are still scheduled, because a full disk needs the space. The caller must
 // hold the log's turn lock.
-func (l *Log) buryAll(allowed permit.Permit, gone []*Segment, due kafka.Timestamp) (failed error) {
+func (l *Log) markDeleted(allowed permit.Permit, gone []*Segment, due kafka.Timestamp) (failed error) {
 	for _, s := range gone {
 		s.gone.Store(true)
 		if s.holders.Load() > 0 { // open the file before the rename, so that current readers can continue

@@ -129,7 +129,7 @@ func (s *Segment) reopenForWriting() error {
 func (l *Log) goOnBehind(allowed permit.Permit, s *Segment, position int64, end kafka.Offset) error {
 	if position == 0 {
 		// Rename the old files first, because the new segment may have the same file name.
-		if err := l.buryAll(allowed, []*Segment{s}, l.now()); err != nil {
+		if err := l.markDeleted(allowed, []*Segment{s}, l.now()); err != nil {
 			return err
 		}
 	}

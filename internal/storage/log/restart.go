@@ -112,7 +112,7 @@ func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Times
 	l.forgetPlacesLocked()
 	l.hollows.cutLocked(0)
 	l.mu.Unlock()
-	if err := l.buryAll(allowed, gone, now); err != nil {
+	if err := l.markDeleted(allowed, gone, now); err != nil {
 		return err
 	}
 	if err := l.storeManifest(); err != nil {

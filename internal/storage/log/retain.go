@@ -172,7 +172,7 @@ func (l *Log) takeOut(allowed permit.Permit, n int, now kafka.Timestamp) error {
 	gone := l.exchangeLocked(0, n)
 	l.raiseStartLocked(allowed.To)
 	l.mu.Unlock()
-	err := l.buryAll(allowed, gone, now+kafka.Timestamp(l.settings().FileDeleteDelay.Milliseconds()))
+	err := l.markDeleted(allowed, gone, now+kafka.Timestamp(l.settings().FileDeleteDelay.Milliseconds()))
 	if err == nil {
 		err = l.storeManifest()
 	}

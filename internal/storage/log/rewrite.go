@@ -344,7 +344,7 @@ func (r *Rewrite) replace(cause permit.Cause, reaps bool, prepare func() error) 
 	l.mu.Unlock()
 	// Rename the old files immediately and durably, so that they cannot be mistaken for a part of the log after a
 	// later truncation.
-	err = l.buryAll(allowed, gone, atOnce)
+	err = l.markDeleted(allowed, gone, atOnce)
 	if err == nil {
 		err = l.fsys.SyncDir(l.dir)
 	}

@@ -244,7 +244,7 @@ func (s *segmentState) cutLocked(position int64, end kafka.Offset, index indexes
 func (l *Log) removeSuffixFiles(allowed permit.Permit, gone []*Segment, s *Segment, end kafka.Offset) error {
 	gone = slices.Clone(gone)
 	slices.Reverse(gone)
-	if err := l.buryAll(allowed, gone, l.now()); err != nil {
+	if err := l.markDeleted(allowed, gone, l.now()); err != nil {
 		return err
 	}
 	for _, suffix := range [...]string{logfile.SuffixSidecar, logfile.SuffixTransactions} {

@@ -60,7 +60,7 @@ type tally struct {
 	mu      sync.Mutex
 	ready   bool
 	wanted  int
-	doomed  int // toDrop is the number of the record that the producer must drop at its next failure.
+	toDrop  int // toDrop is the number of the record that the producer must drop at its next failure.
 	writer  Writer
 	offsets []kafka.Offset // offsets holds the offset of each acknowledged record.
 	from    kafka.BrokerID
@@ -127,11 +127,11 @@ func (t *tally) failed(why string) { t.with(func() { t.writer.Failure = why }) }
 func (t *tally) giveUpIfTold() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.doomed != t.writer.Pending {
+	if t.toDrop != t.writer.Pending {
 		return false
 	}
-	t.writer.GivenUp, t.writer.Pending = t.doomed, 0
-	t.doomed, t.wanted = 0, len(t.offsets)
+	t.writer.GivenUp, t.writer.Pending = t.toDrop, 0
+	t.toDrop, t.wanted = 0, len(t.offsets)
 	return true
 }
 

@@ -117,7 +117,7 @@ func (t *Testbed) Write() error { return t.tally.want() }
 
 // DropPending makes the producer drop its unacknowledged record at the next failure. A later Write sends that
 // record again.
-func (t *Testbed) GiveUp() { t.tally.with(func() { t.tally.doomed = t.tally.writer.Pending }) }
+func (t *Testbed) GiveUp() { t.tally.with(func() { t.tally.toDrop = t.tally.writer.Pending }) }
 
 // Verify checks the records with the checker of `holdfast verify`, which also detects changed offsets and
 // reordering. Call it after the consumer has read the last record.
