@@ -151,7 +151,7 @@ func rewindsOf(r record.Record) (rewinds int64, isSaved bool) {
 func placeOf(rewinds int64, at kafka.Offset) string { return fmt.Sprintf("%d@%d", rewinds, at) }
 
 // findDuplicate returns the late record that is the same as the local record r, or nil if there is none.
-func (p *Piece) twin(r record.Record) *late {
+func (p *Piece) findDuplicate(r record.Record) *late {
 	if x := p.original(r); x != nil {
 		return x
 	}
@@ -225,20 +225,20 @@ func (p *Piece) supersedes(r record.Record, x late) bool {
 
 // IsAffectedBy reports whether the local record r could change which late records must be saved.
 func (p *Piece) Concerns(r record.Record) bool {
-	x := p.twin(r)
+	x := p.findDuplicate(r)
 	return x != nil && x.isDue || slices.ContainsFunc(p.byKey[string(r.Key)], func(i int) bool { return p.records[i].isDue })
 }
 
 // Observe processes a committed local record. Late records that it duplicates or supersedes are not saved.
 func (p *Piece) See(r record.Record) {
-	twin := p.twin(r)
-	if twin != nil && twin.isDue {
-		twin.isDue = false
+	duplicate := p.findDuplicate(r)
+	if duplicate != nil && duplicate.isDue {
+		duplicate.isDue = false
 		p.Present++
 	}
 	for _, i := range p.byKey[string(r.Key)] {
 		x := &p.records[i]
-		if x.isDue && (twin != nil && x.Offset < twin.Offset || twin == nil && p.supersedes(r, *x)) {
+		if x.isDue && (duplicate != nil && x.Offset < duplicate.Offset || duplicate == nil && p.supersedes(r, *x)) {
 			x.isDue = false
 			p.Superseded = append(p.Superseded, x.Offset)
 		}

@@ -52,7 +52,7 @@ type AppendRequest struct {
 	// registered only when the result says Waiting.
 	Waiter *purgatory.Waiter
 
-	twin twin // the stored batch with the same numbers, once it was compared
+	twin storedDuplicate // the stored batch with the same numbers, once it was compared
 }
 
 // Wait is what an acknowledgement stands for.
@@ -81,7 +81,7 @@ type AppendResult struct {
 	// Waiting: the waiter was registered; ask Outcome when it completes.
 	Waiting bool
 
-	compare *twin // set: nothing is decided, and the batch has to be compared with this one first
+	compare *storedDuplicate // set: nothing is decided, and the batch has to be compared with this one first
 }
 
 // Receipt names an append by leader epoch and offsets [Base, End).

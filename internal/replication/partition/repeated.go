@@ -25,7 +25,7 @@ const (
 // storedDuplicate identifies the stored batch that has the same producer id, epoch and sequence numbers as a
 // produced batch. The comparison result stays valid for one leader epoch, because only a follower truncates its
 // log.
-type twin struct {
+type storedDuplicate struct {
 	epoch      kafka.LeaderEpoch
 	base, last kafka.Offset
 	likeness   likeness
@@ -33,10 +33,10 @@ type twin struct {
 
 // compareDuplicate reads the stored batch t, compares it with the produced batch `sent`, and returns t with the
 // result. It runs without the partition lock, because the disk may be slow and both batches may need decompression.
-func (p *Partition) compare(t twin, sent []byte, rules record.Rules) twin {
+func (p *Partition) compare(t storedDuplicate, sent []byte, rules record.Rules) storedDuplicate {
 	stored, err := p.readBatch(t)
 	equal := false
-	if err == nil && isTwin(stored, sent) {
+	if err == nil && hasSameSequences(stored, sent) {
 		equal, err = record.SameRecords(stored, sent, rules)
 	} else if err == nil {
 		err = log.ErrOffsetOutOfRange
@@ -57,7 +57,7 @@ func (p *Partition) compare(t twin, sent []byte, rules record.Rules) twin {
 
 // readBatch returns the stored batch that contains t.last. It verifies the bytes, so that corruption is not
 // mistaken for a different batch.
-func (p *Partition) readBatch(t twin) ([]byte, error) {
+func (p *Partition) readBatch(t storedDuplicate) ([]byte, error) {
 	rng, err := p.log.ReadVerified(max(t.base, p.log.Start()), t.last+1, 0, true)
 	if err != nil {
 		return nil, err
@@ -75,7 +75,7 @@ func (p *Partition) readBatch(t twin) ([]byte, error) {
 
 // hasSameSequences reports whether the stored batch has the same producer id, epoch, base sequence and record count
 // as the batch `sent`.
-func isTwin(stored, sent []byte) bool {
+func hasSameSequences(stored, sent []byte) bool {
 	a, err := record.ParseHeader(stored)
 	b, err2 := record.ParseHeader(sent)
 	return err == nil && err2 == nil && a.ProducerID == b.ProducerID && a.ProducerEpoch == b.ProducerEpoch &&
@@ -88,7 +88,7 @@ func isTwin(stored, sent []byte) bool {
 func (p *Partition) repeatedLocked(r AppendRequest, c *config.Topic, h record.Header, v producer.Verdict) AppendResult {
 	producers, epoch := p.producersLocked(), p.mu.lead.Epoch()
 	if r.twin.likeness == notCompared || r.twin.epoch != epoch || r.twin.base != v.Base {
-		return AppendResult{compare: &twin{epoch: epoch, base: v.Base, last: v.Last}}
+		return AppendResult{compare: &storedDuplicate{epoch: epoch, base: v.Base, last: v.Last}}
 	}
 	known := ownerKnown(producers, h, r.Owner)
 	switch {
