@@ -16,7 +16,7 @@ func TestSumQueues_AddsPartitionsAndIsBounded(t *testing.T) {
 	measured := []dispatch.Measured{
 		{Group: "a", Topic: "jobs", QueueFigures: wire.QueueFigures{Known: true, Waiting: 1, GivenUp: 2, Oldest: 4000}},
 		{Group: "a", Topic: "jobs", QueueFigures: wire.QueueFigures{Known: true, Waiting: 3, Oldest: -1,
-			Trouble: int8(wire.LettersRefused)}},
+			Trouble: int8(wire.DeadLettersRefused)}},
 		{Group: "b", Topic: "jobs", QueueFigures: wire.QueueFigures{Waiting: 9}},
 	}
 	for i := range queuesShown {
@@ -33,7 +33,7 @@ func TestSumQueues_AddsPartitionsAndIsBounded(t *testing.T) {
 
 func TestQueueChecks_WarnOfWhatLasts(t *testing.T) {
 	stuck := func(group string, since time.Duration) dispatch.Trouble {
-		return dispatch.Trouble{Group: group, Topic: "jobs", Kind: wire.LettersRefused, Why: "it does not exist", For: since}
+		return dispatch.Trouble{Group: group, Topic: "jobs", Kind: wire.DeadLettersRefused, Why: "it does not exist", For: since}
 	}
 	list := queueChecks([]dispatch.Trouble{stuck("a", time.Minute), stuck("a", 30*time.Second), stuck("b", 29*time.Second)})
 	if len(list) != 1 || !list[0].OK || list[0].Damage || list[0].Found() != "" {

@@ -257,7 +257,7 @@ func (c *checker) commit(r *replica, s *shadow, h *history) {
 		}
 		switch {
 		case r.p.Topic() == restoredName: // it is compared with its point when it is whole
-		case r.p.Topic() == lettersTopic:
+		case r.p.Topic() == deadLetterTopic:
 			c.w.load.jobs.book.lettered(c.written[next])
 		case next.isCopy() && !r.isInternal():
 			c.mirrors(r, h, next)

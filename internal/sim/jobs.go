@@ -21,13 +21,13 @@ import (
 const shareGroup = "share group"
 
 // deadLetterTopic is the name of the share group's dead letter topic.
-const lettersTopic = "dlq.jobs"
+const deadLetterTopic = "dlq.jobs"
 
 // These are the names of the share group's event counters.
 const (
-	acceptedJobs   = "jobs accepted"
-	resetJobs      = "share group reset"
-	lettersRefused = "dead letters refused"
+	acceptedJobs       = "jobs accepted"
+	resetJobs          = "share group reset"
+	deadLettersRefused = "dead letters refused"
 )
 
 const (
@@ -60,7 +60,7 @@ func newJobs(w *World) *jobs {
 		x.settings[config.ShareIsolationKey] = "read_committed"
 	}
 	if !w.chance(4) {
-		x.settings[config.DeadLetterTopicKey] = lettersTopic
+		x.settings[config.DeadLetterTopicKey] = deadLetterTopic
 	}
 	x.book = newJobBook(w, groupSettings().ShareGroupInForce(x.settings))
 	x.planted = jobPlant{jobFaults: w.plant.jobs}
@@ -83,8 +83,8 @@ func (x *jobs) setUp(next func()) {
 				controller.ConfigChange{Key: key, Op: controller.ConfigSet, Value: new(x.settings[key])})
 		}
 		w.order("settings of the share group", controller.AlterConfigs{Resources: []controller.ResourceChange{change}})
-	case x.book.settings.DeadLetterTopic != "" && image.TopicByName(lettersTopic) == nil:
-		w.order("dead letter topic", keptTopic(lettersTopic, 2, 3, 2))
+	case x.book.settings.DeadLetterTopic != "" && image.TopicByName(deadLetterTopic) == nil:
+		w.order("dead letter topic", keptTopic(deadLetterTopic, 2, 3, 2))
 	default:
 		next()
 		return
@@ -161,13 +161,13 @@ func (x *jobs) meddle() {
 	w := x.w
 	w.after(w.between(commandLimit, 3*commandLimit), x.meddle)
 	set := func(kind, value string) {
-		w.order(kind, controller.AlterConfigs{Resources: []controller.ResourceChange{{Resource: meta.TopicResource(lettersTopic),
+		w.order(kind, controller.AlterConfigs{Resources: []controller.ResourceChange{{Resource: meta.TopicResource(deadLetterTopic),
 			Changes: []controller.ConfigChange{{Key: config.DeadLettersKey, Op: controller.ConfigSet, Value: &value}}}}})
 	}
-	if w.check.newest.TopicByName(lettersTopic).Configs[config.DeadLettersKey] != "true" {
+	if w.check.newest.TopicByName(deadLetterTopic).Configs[config.DeadLettersKey] != "true" {
 		set("dead letters taken again", "true")
 	} else if !w.healing && w.chance(5) {
-		set(lettersRefused, "false")
+		set(deadLettersRefused, "false")
 	}
 }
 

@@ -449,4 +449,4 @@ func (r *replica) isOpen() bool { return r.n.replicas[r.id] == r }
 func (r *replica) isInternal() bool { return isOfBrokers(r.p.Topic()) }
 
 // isOfBrokers reports whether no producer writes to a topic, and no retention or backup applies to it.
-func isOfBrokers(topic string) bool { return kafka.IsInternalTopic(topic) || topic == lettersTopic }
+func isOfBrokers(topic string) bool { return kafka.IsInternalTopic(topic) || topic == deadLetterTopic }

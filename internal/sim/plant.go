@@ -235,7 +235,7 @@ var plants = map[string]plant{
 	"epoch-of-load": {text: "a share-partition forgets in which leader epoch its offsets were finished", shows: "UNDELIVERED",
 		faults: []string{shareGroup}, jobs: jobFaults{epochOfLoad: true}},
 	"letter-later": {text: "a reject is stored and confirmed before its dead letter is committed", shows: "NO LETTER",
-		faults: []string{shareGroup}, jobs: jobFaults{letterLater: true}},
+		faults: []string{shareGroup}, jobs: jobFaults{deadLetterLate: true}},
 	"elect-first": {text: "the controller elects the first live replica of the list",
 		rare: true, faults: rough, decide: electFirst},
 }

@@ -13,7 +13,7 @@ import (
 // shareFaults selects planted faults (deliberate bugs) for share groups. All are injected into the requests of a
 // partition leader, so the production code needs no branch for them.
 type jobFaults struct {
-	anyToken, keepToken, joinUnchecked, epochOfLoad, letterLater bool
+	anyToken, keepToken, joinUnchecked, epochOfLoad, deadLetterLate bool
 }
 
 // sharePlant holds the state that the planted share group faults need.
@@ -27,7 +27,7 @@ type jobPlant struct {
 // response.
 func (p *jobPlant) carry(from *node, request wire.Request, send func(done func(wire.Message)), answered func(wire.Message)) {
 	switch q, isStore := request.(*wire.StoreQueuesRequest); {
-	case request.Key() == wire.KeyWriteLetters && p.letterLater:
+	case request.Key() == wire.KeyWriteLetters && p.deadLetterLate:
 		answered(&wire.WriteLettersResponse{})
 		from.after(20*time.Millisecond, func() { send(func(wire.Message) {}) })
 	case isStore && p.joinUnchecked && p.changesNothing(q):

@@ -118,7 +118,7 @@ func TestQueue_ARejectWaitsForItsDeadLetter(t *testing.T) {
 		a.accepts(1, 1)
 		wantWhy := func(why string) {
 			y.wantFigures("start 0, in flight 1, archiving 1, accepted 1")
-			if f := y.figures(0); wire.QueueTrouble(f.Trouble) != wire.LettersRefused || !strings.Contains(f.Why, why) {
+			if f := y.figures(0); wire.QueueTrouble(f.Trouble) != wire.DeadLettersRefused || !strings.Contains(f.Why, why) {
 				y.t.Fatalf("the trouble is %d, %q; want %q", f.Trouble, f.Why, why)
 			}
 		}

@@ -225,7 +225,7 @@ func (a *app) warnOfSetting(ctx context.Context, group string, c settingChange) 
 	switch adm, value := kadm.NewClient(a.Client), display.Deref(c.Value); {
 	case value == "":
 	case c.Name == config.DeadLetterTopicKey:
-		a.warnOfLetterTopic(ctx, adm, group, value)
+		a.warnOfDeadLetterTopic(ctx, adm, group, value)
 	case c.Name == config.ShareResetKey:
 		if begun := slices.Sorted(maps.Keys(shares.Committed(shares.Offsets(ctx, adm, group)[group].Offsets))); len(begun) > 0 {
 			a.Talk("warning: that counts only for topics that are new to the group, and it has begun in %s; `%s` shows how to go back",

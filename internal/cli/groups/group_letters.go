@@ -18,7 +18,7 @@ import (
 
 // warnOfDeadLetterTopic prints a warning for every reason why `topic` would refuse the group's dead letters. The
 // required name prefix is not checked here, because the brokers reject a setting without it.
-func (a *app) warnOfLetterTopic(ctx context.Context, adm *kadm.Client, group, topic string) {
+func (a *app) warnOfDeadLetterTopic(ctx context.Context, adm *kadm.Client, group, topic string) {
 	topics, err := adm.ListTopics(ctx, topic)
 	if errors.Is(topics[topic].Err, kerr.UnknownTopicOrPartition) {
 		a.Talk("warning: there is no topic %s, so jobs that fail stay unfinished until you run `%s`", display.Clean(topic),

@@ -72,7 +72,7 @@ func queueText(g lag.Group) string {
 		line("Archiving", figure(g.LeastQueue.Archiving)+", whose dead letters are not written yet")
 	}
 	line("Accepted", figure(g.LeastQueue.Accepted))
-	line("Dead letters", figure(g.LeastQueue.DeadLetters)+lettersText(g))
+	line("Dead letters", figure(g.LeastQueue.DeadLetters)+deadLetterTopicText(g))
 	line("Given up", figure(g.LeastQueue.GivenUp))
 	line("Expired", bound(g.LeastQueue.Expired, g.LeastQueue.ExpiredAtMost, "some of the deleted offsets, or all, may have had no job"))
 	line("Redeliveries", attempts(g.LeastQueue.Redeliveries))
@@ -106,7 +106,7 @@ func sumText(least int64, isWhole bool) string {
 	return "unknown"
 }
 
-func lettersText(g lag.Group) string {
+func deadLetterTopicText(g lag.Group) string {
 	switch {
 	case g.Settings == nil:
 		return ""

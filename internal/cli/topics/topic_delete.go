@@ -66,7 +66,7 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 	keeping, unknown := ops.Keeping(limited, o.Conn)
 	cancel()
 	for i := range deletions {
-		deletions[i].FindLetterGroups(ctx, o.Client)
+		deletions[i].FindDeadLetterGroups(ctx, o.Client)
 	}
 	planned, total := recordsIn(deletions)
 	outlook, note := outlookOf(keeping, unknown, o.now, deletions)
@@ -166,8 +166,8 @@ func recordsIn(deletions []plan.TopicDeletion) (list []topicResult, total int64)
 		if len(d.LettersOf) > 0 {
 			detail += "; it is the dead letter topic of " + groupsText(d.LettersOf) + ", whose failed jobs will stay unfinished"
 		}
-		if d.LettersUnknown != nil {
-			detail += fmt.Sprintf("; not all groups that write dead letters to it are known (%v)", d.LettersUnknown)
+		if d.DeadLetterErr != nil {
+			detail += fmt.Sprintf("; not all groups that write dead letters to it are known (%v)", d.DeadLetterErr)
 		}
 		list = append(list, topicResult{Topic: d.Topic, Result: "would-delete", Detail: detail})
 	}

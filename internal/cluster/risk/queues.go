@@ -43,28 +43,28 @@ func ofQueues(t *Topic) (list []Finding) {
 			list = append(list, q.withMissingTopic())
 		}
 		if q.GivenUp > 0 { // Warn only after records were dropped, because other groups may never have failing records.
-			list = append(list, q.withoutLetters("dlq."+t.Name))
+			list = append(list, q.noDeadLetterFinding("dlq."+t.Name))
 		}
 	}
 	return list
 }
 
-func (q *Queue) withoutLetters(letters string) Finding {
+func (q *Queue) noDeadLetterFinding(topic string) Finding {
 	return Finding{Level: Warning, Cause: NoDeadLetters, What: q.name() + " gives up the records that fail",
 		Why:      fmt.Sprintf("it has no dead letter topic, and %s given up", counted(int(q.GivenUp), "record was", "records were")),
 		Advice:   "the leaders' logs have their offsets; give the group a dead letter topic for the next ones",
-		Commands: []string{createForLetters(letters), q.set(config.DeadLetterTopicKey, letters)}}
+		Commands: []string{createDeadLetterCommand(topic), q.set(config.DeadLetterTopicKey, topic)}}
 }
 
 func (q *Queue) withMissingTopic() Finding {
-	return Finding{Level: Warning, Cause: LettersMissing, What: q.name() + " cannot finish the records that fail",
+	return Finding{Level: Warning, Cause: DeadLetterTopicMissing, What: q.name() + " cannot finish the records that fail",
 		Why: "its dead letter topic " + strconv.QuoteToGraphic(q.MissingTopic) + " does not exist",
 		Advice: fmt.Sprintf("if the topic was deleted and is still kept, `%s` brings it back with its letters; otherwise create it",
 			shell.Holdfast("topic undelete", q.MissingTopic)),
-		Commands: []string{createForLetters(q.MissingTopic)}}
+		Commands: []string{createDeadLetterCommand(q.MissingTopic)}}
 }
 
-func createForLetters(topic string) string {
+func createDeadLetterCommand(topic string) string {
 	return shell.Holdfast("topic create", topic).With("--set", config.DeadLettersKey+"=true").String()
 }
 

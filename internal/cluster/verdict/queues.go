@@ -28,7 +28,7 @@ func StuckBy(kind wire.QueueTrouble, group, why string) Stuck {
 	case wire.StateUnstored:
 		return Stuck{Cause: "state-unstored", What: "nothing is delivered, because the group's state cannot be stored", Why: why,
 			Cure: fmt.Sprintf("`%s` shows what that waits for", shell.Holdfast("topic describe", kafka.OffsetsTopic))}
-	case wire.LettersRefused:
+	case wire.DeadLettersRefused:
 		return Stuck{Cause: "letters-refused", What: "failed records stay unfinished, because their dead letters are refused", Why: why,
 			Cure: fmt.Sprintf("Create or repair the dead letter topic that `%s` names, and keep a worker running",
 				shell.Holdfast("group config get", group))}

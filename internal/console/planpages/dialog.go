@@ -30,7 +30,7 @@ func Pages() console.Family {
 		"/change/undelete-topic": undeleteTopic,
 		"/change/move-group":     moveGroup,
 		"/change/delete-group":   deleteGroup,
-		"/change/resend-letters": resendLetters,
+		"/change/resend-letters": resendDeadLetters,
 	} {
 		serve := func(r *console.Request) error {
 			d, err := open(r)

@@ -16,7 +16,7 @@ import (
 
 // resendLimits bounds a resend of dead letters from the console, so that it finishes within the request timeout. It
 // uses about 10 MB of broker memory, plus the batch being read and the records being sent.
-var resendLimits = resend.Limits{Letters: 100_000, Unpacked: scan.UnpackedMax, Timeout: 5 * time.Second}
+var resendLimits = resend.Limits{DeadLetters: 100_000, Unpacked: scan.UnpackedMax, Timeout: 5 * time.Second}
 
 type resendForm struct {
 	resend.Words
@@ -29,7 +29,7 @@ type resendPlan struct {
 	Pager console.Pager
 }
 
-func resendLetters(r *console.Request) (dialog, error) {
+func resendDeadLetters(r *console.Request) (dialog, error) {
 	s, err := groupStateOf(r)
 	field := func(name string) string { return strings.TrimSpace(r.URL.Query().Get(name)) }
 	f := resendForm{Escaped: url.QueryEscape(s.Group), Topic: field("topic"),

@@ -259,8 +259,8 @@ func deleteTopic(r *console.Request) (dialog, error) {
 			return proposal{}, err
 		}
 		d := list[0]
-		d.FindLetterGroups(r.Context(), r.Conn.Client)
-		d.Unknown = cmp.Or(d.Unknown, d.LettersUnknown)
+		d.FindDeadLetterGroups(r.Context(), r.Conn.Client)
+		d.Unknown = cmp.Or(d.Unknown, d.DeadLetterErr)
 		if d.Records > 0 {
 			d.FindUnread(r.Context(), r.Admin)
 			d.Unknown = cmp.Or(d.Unknown, missingGroups(r))

@@ -21,9 +21,9 @@ type Task struct {
 // outbox holds the share-partitions that wait to store their state, to look up their start offset, or to write dead
 // letters.
 type outbox struct {
-	stores, proposals, letters []*term
-	underWay                   map[route]int // inFlight counts the outstanding state requests on each route.
-	reading                    int           // diskTasks counts the running tasks that read the disk.
+	stores, proposals, deadLetters []*term
+	underWay                       map[route]int // inFlight counts the outstanding state requests on each route.
+	reading                        int           // diskTasks counts the running tasks that read the disk.
 }
 
 // diskTasksMax limits the concurrent tasks that read the disk, and thereby the memory used for dead letters.
@@ -41,7 +41,7 @@ func (d *Dispatcher) Take() (tasks []*Task, next time.Duration) {
 	d.ring(now)
 	tasks = d.takeStores(now)
 	tasks = d.takeReading(tasks, &d.outbox.proposals, (*term).proposal)
-	tasks = d.takeReading(tasks, &d.outbox.letters, (*term).post)
+	tasks = d.takeReading(tasks, &d.outbox.deadLetters, (*term).post)
 	tasks, next = d.takeSolos(tasks, now)
 	next = min(next, d.endReservations(now))
 	if len(d.alarms) > 0 {

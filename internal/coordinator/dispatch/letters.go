@@ -19,14 +19,14 @@ import (
 // no dead letter topic, the records are dropped once a controller has confirmed the group's settings.
 func (t *term) processArchiving(now kafka.Timestamp) {
 	switch doomed := t.lease.Queue().Archiving(); {
-	case t.letters.busy: // Dead letters are being processed and may still be committed.
+	case t.deadLetters.busy: // Dead letters are being processed and may still be committed.
 	case len(doomed) == 0:
-		t.letters, t.posting, t.bodiless = retryState{}, nil, nil
+		t.deadLetters, t.posting, t.bodiless = retryState{}, nil, nil
 	case t.settings().DeadLetterTopic != "" && (t.settings().CopyRecord || len(t.bodiless) > 0 || t.posting != nil):
-		t.begin(&t.letters, &t.of.d.outbox.letters, now)
+		t.begin(&t.deadLetters, &t.of.d.outbox.deadLetters, now)
 	default:
-		t.letters, t.posting = retryState{busy: true}, nil
-		t.whenConfirmed(&t.letters, func(now kafka.Timestamp) { t.decideOn(now, doomed) })
+		t.deadLetters, t.posting = retryState{busy: true}, nil
+		t.whenConfirmed(&t.deadLetters, func(now kafka.Timestamp) { t.decideOn(now, doomed) })
 	}
 	if g := t.givenUp; g != nil && now < g.due && len(g.ranges) < givenUpMax {
 		t.ringBy(g.due)
@@ -39,7 +39,7 @@ func (t *term) processArchiving(now kafka.Timestamp) {
 // letter topic, it allows their dead letters to be written without the records' content. Without such a topic it
 // drops the records, except those for which the delivery limit has been raised.
 func (t *term) decideOn(now kafka.Timestamp, archiving []queue.ArchivingRange) {
-	t.letters = retryState{}
+	t.deadLetters = retryState{}
 	if t.settings().DeadLetterTopic != "" {
 		t.bodiless = archiving
 		return
@@ -88,7 +88,7 @@ type posting struct {
 	topic   string
 	to      kafka.BrokerID
 	request wire.WriteLettersRequest
-	letters []queue.Range // written are the offsets of the source records that have a dead letter in the batch.
+	written []queue.Range // written are the offsets of the source records that have a dead letter in the batch.
 	// read is the source range that was read. An archiving offset in it that is in neither written nor lost was
 	// removed by compaction.
 	read      queue.Range
@@ -108,29 +108,29 @@ func (t *term) post() *Task {
 		p.archiving = within(p.archiving, t.bodiless)
 	}
 	if len(p.archiving) == 0 || p.topic == "" {
-		t.letters, t.bodiless = retryState{}, nil
+		t.deadLetters, t.bodiless = retryState{}, nil
 		t.of.settle()
 		return nil
 	}
 	if code, why := t.address(p); code != kafka.ErrNone {
-		t.refuseLetters(d.now(), p, code, why)
+		t.failDeadLetters(d.now(), p, code, why)
 		t.of.settle()
 		return nil
 	}
 	// A batch of several dead letters may exceed the segment size although each one alone would fit. After that
 	// error, write one dead letter per batch.
-	w := letterWriter{posting: p, of: t.of, source: t.part.Name().Plain, copies: settings.CopyRecord, most: lettersBytesMax}
-	if t.letters.code == kafka.ErrRecordListTooLarge {
+	w := deadLetterWriter{posting: p, of: t.of, source: t.part.Name().Plain, copies: settings.CopyRecord, most: deadLetterBytesMax}
+	if t.deadLetters.code == kafka.ErrRecordListTooLarge {
 		w.most = 1
 	}
 	return &Task{To: p.to, Purpose: peer.Letter, Answered: t.posted(p), Prepare: func() wire.Request {
-		err := w.write(readAsk{part: t.part, epoch: t.lease.Epoch(), from: p.archiving[0].First, bytes: lettersBytesMax})
+		err := w.write(readAsk{part: t.part, epoch: t.lease.Epoch(), from: p.archiving[0].First, bytes: deadLetterBytesMax})
 		switch {
 		case err != nil:
 			t.afterReading(func(now kafka.Timestamp) {
-				t.refuseLetters(now, p, kafka.ErrKafkaStorageError, "the records cannot be read: "+err.Error())
+				t.failDeadLetters(now, p, kafka.ErrKafkaStorageError, "the records cannot be read: "+err.Error())
 			})
-		case len(p.letters) == 0:
+		case len(p.written) == 0:
 			t.posted(p)(&wire.WriteLettersResponse{})
 		default:
 			return &p.request
@@ -178,12 +178,12 @@ func (t *term) address(p *posting) (kafka.ErrorCode, string) {
 	return kafka.ErrNone, ""
 }
 
-func (t *term) refuseLetters(now kafka.Timestamp, p *posting, code kafka.ErrorCode, why string) {
+func (t *term) failDeadLetters(now kafka.Timestamp, p *posting, code kafka.ErrorCode, why string) {
 	why = fmt.Sprintf("dead letters cannot be written to topic %s: %s", p.topic, why)
-	if code == kafka.ErrPolicyViolation && why != t.letters.why {
+	if code == kafka.ErrPolicyViolation && why != t.deadLetters.why {
 		t.warn(why)
 	}
-	t.letters.failed(now, code, why)
+	t.deadLetters.failed(now, code, why)
 }
 
 func (t *term) posted(p *posting) func(wire.Message) {
@@ -198,10 +198,10 @@ func (t *term) posted(p *posting) func(wire.Message) {
 				t.posting, p.request.End, p.request.Records = p, answer.End, nil
 			}
 			if code != kafka.ErrNone {
-				t.refuseLetters(now, p, code, answer.ErrorMessage)
+				t.failDeadLetters(now, p, code, answer.ErrorMessage)
 				return
 			}
-			t.letters = retryState{}
+			t.deadLetters = retryState{}
 			p.finishRecords(t.lease.Queue())
 		})
 	}
@@ -210,7 +210,7 @@ func (t *term) posted(p *posting) func(wire.Message) {
 // finishRecords finishes the source records of a committed batch of dead letters. Records that entered the
 // Archiving state after the batch was built are left unchanged.
 func (p *posting) finishRecords(q *queue.Queue) {
-	for _, r := range p.letters {
+	for _, r := range p.written {
 		q.FinishArchiving(r, queue.Lettered)
 	}
 	for _, r := range p.lost {
@@ -222,11 +222,11 @@ func (p *posting) finishRecords(q *queue.Queue) {
 }
 
 // deadLetterBytesMax limits the size of a batch of dead letters. The last record may exceed the limit.
-const lettersBytesMax = 512 << 10
+const deadLetterBytesMax = 512 << 10
 
 // deadLetterWriter reads failed records from the log and builds the batch of their dead letters. It runs without
 // Dispatcher.mu.
-type letterWriter struct {
+type deadLetterWriter struct {
 	*posting
 	of      *sharePartition
 	source  string
@@ -238,7 +238,7 @@ type letterWriter struct {
 
 var errFull = errors.New("the batch is full")
 
-func (w *letterWriter) write(ask readAsk) error {
+func (w *deadLetterWriter) write(ask readAsk) error {
 	got, code := ask.read(nil)
 	if code != kafka.ErrNone {
 		return code
@@ -269,7 +269,7 @@ func (w *letterWriter) write(ask readAsk) error {
 	return err
 }
 
-func (w *letterWriter) skipTo(offset kafka.Offset) {
+func (w *deadLetterWriter) skipTo(offset kafka.Offset) {
 	for len(w.rest) > 0 && w.rest[0].End <= offset {
 		w.rest = w.rest[1:]
 	}
@@ -282,7 +282,7 @@ var causes = map[queue.Cause]string{
 	queue.Exhausted: "Offset delivery count exceeded the threshold.",
 }
 
-func (w *letterWriter) add(r record.Record) error {
+func (w *deadLetterWriter) add(r record.Record) error {
 	if w.skipTo(r.Offset); len(w.rest) == 0 || r.Offset < w.rest[0].First {
 		return nil
 	}
@@ -300,7 +300,7 @@ func (w *letterWriter) add(r record.Record) error {
 		header("partition", int32(w.of.id.Partition)), header("offset", int64(r.Offset)), header("group", w.of.group.name),
 		header("delivery.count", w.rest[0].Count), header("message", causes[w.rest[0].Cause]),
 		header("topic.id", w.of.id.TopicID))...)
-	if w.letters = extended(w.letters, r.Offset); w.builder.Size() < w.most {
+	if w.written = extended(w.written, r.Offset); w.builder.Size() < w.most {
 		return nil
 	}
 	w.read.End = r.Offset + 1

@@ -242,7 +242,7 @@ func (d *Dispatcher) Troubles() (list []Trouble) {
 // problem returns why the share-partition cannot make progress, and the failing operation, or nil if none is
 // failing. A load that fails only because a client fetches without being a group member does not count.
 func (t *term) trouble(now kafka.Timestamp) (wire.QueueTrouble, *retryState) {
-	for _, c := range []*retryState{&t.store, &t.letters, &t.isolation} {
+	for _, c := range []*retryState{&t.store, &t.deadLetters, &t.isolation} {
 		if c.code == codeUnconfirmed {
 			return wire.SettingsUnconfirmed, c
 		}
@@ -250,8 +250,8 @@ func (t *term) trouble(now kafka.Timestamp) (wire.QueueTrouble, *retryState) {
 	switch {
 	case t.store.isFailing(now) && t.store.code != kafka.ErrGroupIDNotFound:
 		return wire.StateUnstored, &t.store
-	case t.letters.isFailing(now):
-		return wire.LettersRefused, &t.letters
+	case t.deadLetters.isFailing(now):
+		return wire.DeadLettersRefused, &t.deadLetters
 	}
 	return wire.NoTrouble, nil
 }

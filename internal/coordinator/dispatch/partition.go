@@ -40,12 +40,12 @@ type term struct {
 
 	logStart, high, stable kafka.Offset
 
-	arrival   *queue.Arrival // initPoint is nil unless the share-partition had no stored state.
-	pledges   []*Outcome
-	store     retryState
-	letters   retryState
-	isolation retryState
-	posting   *posting // uncommitted is the batch of dead letters that is appended but not committed yet, or nil.
+	arrival     *queue.Arrival // initPoint is nil unless the share-partition had no stored state.
+	pledges     []*Outcome
+	store       retryState
+	deadLetters retryState
+	isolation   retryState
+	posting     *posting // uncommitted is the batch of dead letters that is appended but not committed yet, or nil.
 	// mayOmitContent are the records that had already failed when the settings were last confirmed. Their dead
 	// letters may be written without the records' content.
 	bodiless  []queue.ArchivingRange
@@ -257,7 +257,7 @@ func (t *term) followSettings(q *queue.Queue, now kafka.Timestamp) {
 		t.backoff = limits.Backoff
 		q.Shorten(limits, now)
 	}
-	if !t.letters.busy && t.posting == nil {
+	if !t.deadLetters.busy && t.posting == nil {
 		q.Reprieve(limits, now)
 	}
 }
@@ -284,15 +284,15 @@ func (t *term) answers(o *Outcome) bool {
 	case progress == queue.Kept:
 		o.confirm(kafka.ErrNone, "")
 	// The dead letter topic is misconfigured, so waiting would only slow the consumer down.
-	case progress == queue.AwaitsLetters && t.letters.code == kafka.ErrPolicyViolation:
-		o.confirm(kafka.ErrRequestTimedOut, t.letters.why)
+	case progress == queue.AwaitsDeadLetters && t.deadLetters.code == kafka.ErrPolicyViolation:
+		o.confirm(kafka.ErrRequestTimedOut, t.deadLetters.why)
 	}
 	return !o.pending
 }
 
 // deadLetterLinger is how long, in milliseconds, refused dead letters are retried when no session uses the
 // share-partition. After that, their records are delivered again when a consumer connects.
-const lettersLinger = 60_000
+const deadLetterLinger = 60_000
 
 // isDone reports whether the share-partition has nothing left to write, so that its leader state may be discarded.
 func (t *term) isDone(now kafka.Timestamp) bool {
@@ -301,7 +301,7 @@ func (t *term) isDone(now kafka.Timestamp) bool {
 		hasToBeSeen := t.store.code == codeUnconfirmed || t.store.code == kafka.ErrGroupMaxSizeReached
 		return t.store.isFailing(now) && !hasToBeSeen
 	}
-	return !t.lease.IsDue() && len(t.pledges) == 0 && (t.letters.isIdle() || t.letters.failedFor(now) > lettersLinger)
+	return !t.lease.IsDue() && len(t.pledges) == 0 && (t.deadLetters.isIdle() || t.deadLetters.failedFor(now) > deadLetterLinger)
 }
 
 func (p *sharePartition) callOne(now kafka.Timestamp) {

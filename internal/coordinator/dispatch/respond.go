@@ -32,7 +32,7 @@ func (d *Dispatcher) Respond(request wire.Request, wake func()) *Response {
 		r.finish = d.storeQueues(r.waiter, q)
 	case *wire.WriteLettersRequest:
 		r.waiter = purgatory.New(2, wake)
-		r.finish = d.writeLetters(r.waiter, q)
+		r.finish = d.writeDeadLetters(r.waiter, q)
 	case *wire.ReserveWorkerRequest:
 		answer := &wire.ReserveWorkerResponse{State: int8(d.reserveWorker(q))}
 		r.waiter = purgatory.New(1, wake)
@@ -74,7 +74,7 @@ func (d *Dispatcher) storeQueues(w *purgatory.Waiter, q *wire.StoreQueuesRequest
 	}
 }
 
-func (d *Dispatcher) writeLetters(w *purgatory.Waiter, q *wire.WriteLettersRequest) func() wire.Message {
+func (d *Dispatcher) writeDeadLetters(w *purgatory.Waiter, q *wire.WriteLettersRequest) func() wire.Message {
 	part := d.led(kafka.TopicIDPartition{TopicID: q.TopicID, Partition: kafka.PartitionIndex(q.Partition)})
 	result := partition.AppendResult{Receipt: partition.Receipt{Epoch: kafka.LeaderEpoch(q.LeaderEpoch), End: kafka.Offset(q.End)}}
 	if part == nil {

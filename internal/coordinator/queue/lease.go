@@ -125,8 +125,8 @@ type Progress uint8
 
 // The stages of a PendingAck: it waits for the state to be stored, waits for dead letters, or is committed.
 const (
-	AwaitsState   Progress = iota
-	AwaitsLetters          // AwaitsDeadLetters means that the state is stored, and only dead letters are outstanding.
+	AwaitsState       Progress = iota
+	AwaitsDeadLetters          // AwaitsDeadLetters means that the state is stored, and only dead letters are outstanding.
 	Kept
 )
 
@@ -139,7 +139,7 @@ func (l *Lease) Progress(p *Pledge) Progress {
 	case !l.IsStored(p.revision):
 		return AwaitsState
 	case len(p.archiving) > 0:
-		return AwaitsLetters
+		return AwaitsDeadLetters
 	}
 	return Kept
 }

@@ -213,7 +213,7 @@ func (x *settling) settleGroup(ctx context.Context, settled *mirrorcall.Settled,
 	}
 	x.change(ctx, settled, resource, changes)
 	if topic := there[config.DeadLetterTopicKey]; topic != "" {
-		if why := x.openForLetters(ctx, topic); why != nil {
+		if why := x.enableDeadLetters(ctx, topic); why != nil {
 			settled.Left = append(settled.Left, *why)
 		}
 	}
@@ -254,7 +254,7 @@ func (x *settling) alter(ctx context.Context, of meta.Resource, changes ...contr
 
 // enableDeadLetters lets the link's mirror of a dead letter topic accept dead letters, if the source topic accepts
 // them. It returns an error if the local topic is missing or will not accept dead letters.
-func (x *settling) openForLetters(ctx context.Context, name string) *source.Error {
+func (x *settling) enableDeadLetters(ctx context.Context, name string) *source.Error {
 	t := x.s.o.Quorum.Image().Served().TopicByName(name)
 	if t == nil {
 		return source.Errorf(source.Missing, "its dead letter topic %s is not here: copy it too, or create it with %s=true", name,

@@ -40,7 +40,7 @@ func (r *readers) assesses(topic string) bool { return r.topics[topic] != nil }
 // unknown only if a finding depends on them.
 func (r *readers) addShareProblems(ctx context.Context, groups []lag.Group) {
 	all := shares.SettingsOf(ctx, r.cl, lag.Names(groups)...)
-	missing := r.missingLetterTopics(ctx, groups, all)
+	missing := r.missingDLQTopics(ctx, groups, all)
 	for _, g := range groups {
 		settings := all[g.Group]
 		if settings.Err != nil && g.LeastQueue.GivenUp > 0 {
@@ -58,7 +58,7 @@ func (r *readers) addShareProblems(ctx context.Context, groups []lag.Group) {
 
 // missingDLQTopics returns, by share group, the name of the configured dead letter topic if that topic does not
 // exist. It checks dead letter topics even if they are not being assessed.
-func (r *readers) missingLetterTopics(ctx context.Context, groups []lag.Group, all map[string]shares.Settings) map[string]string {
+func (r *readers) missingDLQTopics(ctx context.Context, groups []lag.Group, all map[string]shares.Settings) map[string]string {
 	var names []string
 	for _, s := range all {
 		if s.DeadLetterTopic != "" {

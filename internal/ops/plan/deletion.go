@@ -33,11 +33,11 @@ type TopicDeletion struct {
 	Unknown error
 	// LettersOf holds the share groups that use the topic as their dead letter topic. DeadLetterErr says why that
 	// list may be incomplete. FindDeadLetterGroups sets both.
-	LettersOf      []string
-	LettersUnknown error
+	LettersOf     []string
+	DeadLetterErr error
 
-	takesLetters bool
-	spans        map[int32]span
+	isDeadLetterTopic bool
+	spans             map[int32]span
 }
 
 // DeleteTopics counts the records that deleting the topics would lose. It deletes nothing.
@@ -61,7 +61,7 @@ func DeleteTopics(ctx context.Context, adm *kadm.Client, topics ...string) (list
 		t := details[topic]
 		d := TopicDeletion{Topic: topic, ID: t.ID, Partitions: len(t.Partitions), AtMost: settings[topic].IsCompacted()}
 		d.Named = settings[topic].Waiting().Groups
-		d.takesLetters = settings[topic].Values[config.DeadLettersKey] == "true"
+		d.isDeadLetterTopic = settings[topic].Values[config.DeadLettersKey] == "true"
 		for _, p := range t.Partitions {
 			d.Brokers = append(d.Brokers, p.Replicas...)
 		}
@@ -90,18 +90,18 @@ func (d *TopicDeletion) FindUnread(ctx context.Context, adm *kadm.Client) {
 
 // FindDeadLetterGroups sets LettersOf to the share groups that write their dead letters to the topic. It finds only
 // groups that the user may describe.
-func (d *TopicDeletion) FindLetterGroups(ctx context.Context, cl *kgo.Client) {
-	if !d.takesLetters {
+func (d *TopicDeletion) FindDeadLetterGroups(ctx context.Context, cl *kgo.Client) {
+	if !d.isDeadLetterTopic {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
 	groups, err := kadm.NewClient(cl).ListGroups(ctx) // A partial result is used even if there is an error.
-	d.LettersUnknown = err
+	d.DeadLetterErr = err
 	maps.DeleteFunc(groups, func(_ string, g kadm.ListedGroup) bool { return g.ProtocolType != shares.Type })
 	for some := range slices.Chunk(groups.Groups(), groupsAtOnce) {
 		for group, s := range shares.SettingsOf(ctx, cl, some...) {
-			if d.LettersUnknown = cmp.Or(d.LettersUnknown, s.Err); s.DeadLetterTopic == d.Topic {
+			if d.DeadLetterErr = cmp.Or(d.DeadLetterErr, s.Err); s.DeadLetterTopic == d.Topic {
 				d.LettersOf = append(d.LettersOf, group)
 			}
 		}

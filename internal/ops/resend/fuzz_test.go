@@ -23,7 +23,7 @@ func FuzzEntry(f *testing.F) {
 				g.settle(e.Outcome)
 			}
 		}
-		return g.covering(&letter{})
+		return g.covering(&deadLetter{})
 	}
 	if p := covering(claim, outcome); p == nil || p.state != sent {
 		f.Fatalf("%+v", p)
@@ -37,8 +37,8 @@ func FuzzLetter(f *testing.F) {
 	f.Add([]byte("ab"), []byte("c"), []byte("a"), []byte("bc"), []byte("0"))
 	f.Fuzz(func(t *testing.T, key, value, otherKey, otherValue, partition []byte) {
 		headers := []record.KeyValue{{Key: headerPrefix + "partition", Value: partition}}
-		one, _ := parseLetter(record.Record{Key: key, Value: value, Headers: headers})
-		other, _ := parseLetter(record.Record{Key: otherKey, Value: otherValue, Headers: headers})
+		one, _ := parseDeadLetter(record.Record{Key: key, Value: value, Headers: headers})
+		other, _ := parseDeadLetter(record.Record{Key: otherKey, Value: otherValue, Headers: headers})
 		if one.home.partition < 0 || one.print == other.print && (!bytes.Equal(key, otherKey) || !bytes.Equal(value, otherValue)) {
 			t.Errorf("%+v, %+v", one, other)
 		}

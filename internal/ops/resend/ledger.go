@@ -99,7 +99,7 @@ type extent struct {
 }
 
 // mayOverlap reports whether the claim l may cover a dead letter that the topic still holds.
-func (x extent) hasLettersOf(l *lot) bool {
+func (x extent) mayOverlap(l *lot) bool {
 	if !slices.Equal(l.TopicID, x.id[:]) {
 		return false
 	}
@@ -135,7 +135,7 @@ func (g *ledger) claim(at int64, l *lot) bool {
 		return false
 	}
 	g.last, l.at = l, at
-	if !g.hasLettersOf(l) {
+	if !g.mayOverlap(l) {
 		return true
 	}
 	g.open[at] = l
@@ -172,7 +172,7 @@ func (g *ledger) settle(o *outcome) {
 // covering returns the open or sent batch that contains the dead letter l or a duplicate of it, or nil if there is
 // none. A dead letter written after that batch's run began is not a duplicate: the group may have been reset, and
 // the record may have failed again.
-func (g *ledger) covering(l *letter) *parcel {
+func (g *ledger) covering(l *deadLetter) *parcel {
 	for _, p := range []*parcel{g.earlier[l.print], g.parcelOf[l.print]} {
 		if p != nil && p.state != returned && int(l.partition) < len(p.lot.Ends) && l.offset < p.lot.Ends[l.partition] {
 			return p
@@ -181,6 +181,6 @@ func (g *ledger) covering(l *letter) *parcel {
 	return nil
 }
 
-func (p *parcel) has(l *letter) bool {
+func (p *parcel) has(l *deadLetter) bool {
 	return p.lot.Partition == l.partition && slices.Contains(p.Offsets, l.offset)
 }

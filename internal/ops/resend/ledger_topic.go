@@ -22,7 +22,7 @@ func LedgerOf(deadLetterTopic string) string { return deadLetterTopic + ".holdfa
 
 // openLedger reads the whole resend ledger topic. A ledger topic that does not exist counts as empty.
 func (r *run) openLedger(ctx context.Context) error {
-	name := LedgerOf(r.letters.name)
+	name := LedgerOf(r.deadLetterTopic.name)
 	x, silent, err := r.extentOf(ctx, name)
 	if isGone(err) && len(silent) == 0 {
 		return nil
@@ -35,7 +35,7 @@ func (r *run) openLedger(ctx context.Context) error {
 }
 
 func (r *run) createLedger(ctx context.Context) error {
-	name := LedgerOf(r.letters.name)
+	name := LedgerOf(r.deadLetterTopic.name)
 	settings := map[string]*string{"cleanup.policy": new("delete"), "retention.ms": new("-1"), "retention.bytes": new("-1")}
 	err := r.insist(ctx, func(ctx context.Context) error {
 		answer, err := kadm.NewClient(r.Client).CreateTopic(ctx, 1, -1, settings, name)

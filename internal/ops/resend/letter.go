@@ -34,7 +34,7 @@ type Filter struct {
 	Topics       []string // Topics limits the original topics of the records.
 }
 
-func (f Filter) picks(l *letter) bool {
+func (f Filter) picks(l *deadLetter) bool {
 	at := time.UnixMilli(int64(l.written))
 	return !at.Before(f.Since) && (f.Until.IsZero() || at.Before(f.Until)) &&
 		(f.Cause == "" || f.Cause == l.cause) && (len(f.Topics) == 0 || slices.Contains(f.Topics, l.home.topic))
@@ -51,7 +51,7 @@ type place struct {
 }
 
 // deadLetter is a parsed record of a dead letter topic.
-type letter struct {
+type deadLetter struct {
 	partition int32 // partition is the partition of the dead letter topic.
 	offset    int64
 	written   kafka.Timestamp
@@ -65,8 +65,8 @@ type letter struct {
 
 // parseDeadLetter parses a record of the dead letter topic. It returns false if the headers do not name the group
 // and the original topic, partition and offset.
-func parseLetter(r record.Record) (l letter, isLetter bool) {
-	l = letter{offset: int64(r.Offset), written: r.Timestamp, job: record.Record{Key: r.Key, Value: r.Value}}
+func parseDeadLetter(r record.Record) (l deadLetter, isLetter bool) {
+	l = deadLetter{offset: int64(r.Offset), written: r.Timestamp, job: record.Record{Key: r.Key, Value: r.Value}}
 	told := map[string]string{}
 	sum := sha256.New()
 	note := func(field []byte) {
@@ -99,12 +99,12 @@ func parseLetter(r record.Record) (l letter, isLetter bool) {
 	return l, err == nil && l.group != "" && l.home.topic != "" && told["offset"] != ""
 }
 
-func (l *letter) hasBody() bool {
+func (l *deadLetter) hasBody() bool {
 	return l.job.Key != nil || l.job.Value != nil || len(l.job.Headers) > 0
 }
 
 // size returns an upper bound of the bytes that the original record takes in an uncompressed batch.
-func (l *letter) size() int {
+func (l *deadLetter) size() int {
 	const recordOverhead, headerOverhead = 32, 10
 	n := recordOverhead + len(l.job.Key) + len(l.job.Value)
 	for _, h := range l.job.Headers {
@@ -114,7 +114,7 @@ func (l *letter) size() int {
 }
 
 // clone returns a copy of the dead letter that does not keep the fetched batch in memory.
-func (l *letter) detached() *letter {
+func (l *deadLetter) detached() *deadLetter {
 	c := *l
 	c.job = record.Record{Key: bytes.Clone(l.job.Key), Value: bytes.Clone(l.job.Value)}
 	for _, h := range l.job.Headers {
@@ -125,7 +125,7 @@ func (l *letter) detached() *letter {
 
 // buildBatch builds a record batch from the original records of the dead letters. It compresses the batch only if
 // it would exceed `limit` bytes, and the result may still exceed the limit.
-func batchOf(letters []*letter, by record.Producer, now time.Time, limit int) (batch []byte, err error) {
+func batchOf(letters []*deadLetter, by record.Producer, now time.Time, limit int) (batch []byte, err error) {
 	for _, codec := range slices.Compact([]record.Codec{record.None, letters[0].codec, record.Zstd, record.Gzip}) {
 		b := record.NewBuilder(record.Options{Producer: &by, Compression: record.Compression{Codec: codec}})
 		for _, l := range letters {

@@ -31,12 +31,12 @@ type Order struct {
 
 // Limits bounds the memory use and the timeouts of a resend run.
 type Limits struct {
-	Letters  int           // DeadLetters limits how many sent or planned dead letters a run tracks. Each takes about 100 bytes.
-	Unpacked int           // Unpacked limits the decompressed size of one batch of dead letters, in bytes.
-	Timeout  time.Duration // Timeout limits one request with its retries. It should be longer than a leader election.
+	DeadLetters int           // DeadLetters limits how many sent or planned dead letters a run tracks. Each takes about 100 bytes.
+	Unpacked    int           // Unpacked limits the decompressed size of one batch of dead letters, in bytes.
+	Timeout     time.Duration // Timeout limits one request with its retries. It should be longer than a leader election.
 }
 
-var commandLimits = Limits{Letters: 10_000_000, Unpacked: 1 << 30, Timeout: 20 * time.Second}
+var commandLimits = Limits{DeadLetters: 10_000_000, Unpacked: 1 << 30, Timeout: 20 * time.Second}
 
 // Plan is a prepared resend of the dead letters that existed when the plan was made. Send ignores later dead
 // letters, so that it terminates even if the resent records fail again.
@@ -55,10 +55,10 @@ type Plan struct {
 // changes nothing.
 func Prepare(ctx context.Context, conn *ops.Conn, o Order) (*Plan, error) {
 	p := &Plan{Report: Report{Group: o.Group, DeadLetterTopic: o.From}, conn: conn, filter: o.Filter, limits: o.Limits}
-	p.limits.Letters = cmp.Or(p.limits.Letters, commandLimits.Letters)
+	p.limits.DeadLetters = cmp.Or(p.limits.DeadLetters, commandLimits.DeadLetters)
 	p.limits.Unpacked = cmp.Or(p.limits.Unpacked, commandLimits.Unpacked)
 	p.limits.Timeout = cmp.Or(p.limits.Timeout, commandLimits.Timeout)
-	if err := p.findLetters(ctx); err != nil {
+	if err := p.findDeadLetterTopic(ctx); err != nil {
 		return nil, err
 	}
 	r := p.newRun()
@@ -75,7 +75,7 @@ func Prepare(ctx context.Context, conn *ops.Conn, o Order) (*Plan, error) {
 	return p, ctx.Err()
 }
 
-func (p *Plan) findLetters(ctx context.Context) (err error) {
+func (p *Plan) findDeadLetterTopic(ctx context.Context) (err error) {
 	c := p.newRun()
 	if p.DeadLetterTopic == "" {
 		err := c.insist(ctx, func(ctx context.Context) error {
@@ -138,13 +138,13 @@ func (p *Plan) Kinds() []plan.Kind {
 // run is one pass over the dead letter topic, either to make a plan or to send.
 type run struct {
 	*cluster
-	plan      *Plan
-	letters   log
-	ledger    *ledger
-	ledgerLog *log // ledgerTopic is nil if the ledger topic does not exist.
-	targets   map[string]*target
-	outset    *outset // groupStart is nil until it has been fetched.
-	report    Report
+	plan            *Plan
+	deadLetterTopic log
+	ledger          *ledger
+	ledgerLog       *log // ledgerTopic is nil if the ledger topic does not exist.
+	targets         map[string]*target
+	outset          *outset // groupStart is nil until it has been fetched.
+	report          Report
 
 	// planned holds the fingerprints of the dead letters that would be sent. Only a planning run uses it.
 	foreseen map[fingerprint]struct{}
@@ -155,7 +155,7 @@ type run struct {
 
 func (p *Plan) newRun() *run {
 	c := &cluster{Conn: p.conn, timeout: p.limits.Timeout, topics: map[string]*scan.Topic{}}
-	return &run{cluster: c, plan: p, letters: log{p.DeadLetterTopic, p.extent.id},
+	return &run{cluster: c, plan: p, deadLetterTopic: log{p.DeadLetterTopic, p.extent.id},
 		ledger: newLedger(p.extent), targets: map[string]*target{}, foreseen: map[fingerprint]struct{}{},
 		report: Report{Group: p.Group, DeadLetterTopic: p.DeadLetterTopic, Topics: []Topic{}, LeftLetters: []Left{}, Unread: []Unread{}}}
 }
@@ -164,20 +164,20 @@ func (p *Plan) newRun() *run {
 var ErrTooMany = errors.New("there are too many letters")
 
 func (r *run) checkMemory() error {
-	if most := r.plan.limits.Letters; len(r.ledger.parcelOf)+len(r.foreseen) > most {
+	if most := r.plan.limits.DeadLetters; len(r.ledger.parcelOf)+len(r.foreseen) > most {
 		return failure.WithFix(fmt.Errorf("%w: more than %d were sent or are to go", ErrTooMany, most),
-			"Pick fewer, or trim topic %s of the letters that were sent.", r.letters.name)
+			"Pick fewer, or trim topic %s of the letters that were sent.", r.deadLetterTopic.name)
 	}
 	return nil
 }
 
 // eachDeadLetter calls `take` for each of the group's dead letters in the span, and calls `unreadable` for each
 // batch that cannot be decoded.
-func (r *run) eachLetter(ctx context.Context, s span, take func(*letter) error, unreadable func(error)) error {
-	return r.eachBatch(ctx, r.letters, s, func(h record.Header, batch []byte) error {
+func (r *run) eachDeadLetter(ctx context.Context, s span, take func(*deadLetter) error, unreadable func(error)) error {
+	return r.eachBatch(ctx, r.deadLetterTopic, s, func(h record.Header, batch []byte) error {
 		var stopped error
 		err := record.Iterate(batch, r.plan.limits.Unpacked, func(x record.Record) error {
-			if l, is := parseLetter(x); is && l.group == r.plan.Group && l.offset >= s.from && l.offset < s.end {
+			if l, is := parseDeadLetter(x); is && l.group == r.plan.Group && l.offset >= s.from && l.offset < s.end {
 				l.partition, l.codec = s.partition, h.Attributes.Compression()
 				stopped = take(&l)
 			}
@@ -192,14 +192,14 @@ func (r *run) eachLetter(ctx context.Context, s span, take func(*letter) error, 
 
 // eachSelected calls `take` for each dead letter in a partition that matches the filter. Parts of the partition
 // that cannot be read are noted in the report.
-func (r *run) eachPicked(ctx context.Context, partition int32, take func(context.Context, *letter) error) error {
+func (r *run) eachPicked(ctx context.Context, partition int32, take func(context.Context, *deadLetter) error) error {
 	unreadable := func(why error) { r.report.noteUnread(partition, why) }
 	if why := r.plan.silent[partition]; why != nil {
 		unreadable(why)
 	}
 	var stopped error
 	all := span{partition, r.plan.extent.starts[partition], r.plan.extent.ends[partition]}
-	err := r.eachLetter(ctx, all, func(l *letter) error {
+	err := r.eachDeadLetter(ctx, all, func(l *deadLetter) error {
 		if !r.plan.filter.picks(l) {
 			r.report.NotPicked++
 			return nil
@@ -214,7 +214,7 @@ func (r *run) eachPicked(ctx context.Context, partition int32, take func(context
 }
 
 // countPlanned counts a dead letter in the report according to what Send would do with it.
-func (r *run) foresee(ctx context.Context, l *letter) error {
+func (r *run) foresee(ctx context.Context, l *deadLetter) error {
 	if p := r.ledger.covering(l); p != nil && p.state == sent {
 		r.report.SentBefore++
 		return nil

@@ -82,7 +82,7 @@ func (r *Report) countJobs(topic string, n int) {
 	r.Jobs += int64(n)
 }
 
-func (r *Report) leave(o obstacle, letters ...*letter) {
+func (r *Report) leave(o obstacle, letters ...*deadLetter) {
 	for _, l := range letters {
 		if r.Left++; len(r.LeftLetters) < namedMax {
 			r.LeftLetters = append(r.LeftLetters, Left{l.partition, l.offset, l.home.topic, o.reason, o.why})

@@ -438,7 +438,7 @@ func parcelOfExpiredLetters(o office) {
 }
 
 func memoryHasABound(o office) {
-	order := resend.Order{Group: group, From: o.dlq, Limits: resend.Limits{Letters: 5, Unpacked: 1 << 20}}
+	order := resend.Order{Group: group, From: o.dlq, Limits: resend.Limits{DeadLetters: 5, Unpacked: 1 << 20}}
 	o.postMany(6)
 	for range 2 { // letters that are to go, then letters that have gone
 		if _, err := resend.Prepare(o.t.Context(), o.connect(dialPlainly), order); !errors.Is(err, resend.ErrTooMany) {

@@ -18,7 +18,7 @@ import (
 
 // These constants limit one claim: its number of dead letters, its bytes (which the last dead letter may exceed),
 // and its number of batches.
-const lotLetters, lotBytes, lotParcels = 500, 4 << 20, 64
+const claimRecordsMax, lotBytes, lotParcels = 500, 4 << 20, 64
 
 // Send resends the planned dead letters. The report counts only acknowledged records, and is valid even if an error
 // is returned. If ctx is cancelled, the claim in progress is finished first.
@@ -62,14 +62,14 @@ func (r *run) sendAll(ctx context.Context) error {
 }
 
 func (r *run) sendPartition(ctx context.Context, partition int32) error {
-	var held []*letter
+	var held []*deadLetter
 	size := 0
-	err := r.eachPicked(ctx, partition, func(ctx context.Context, l *letter) error {
+	err := r.eachPicked(ctx, partition, func(ctx context.Context, l *deadLetter) error {
 		if isDue, err := r.isDue(ctx, l); !isDue {
 			return err
 		}
 		held, size = append(held, l.detached()), size+l.size()
-		if len(held) < lotLetters && size < lotBytes {
+		if len(held) < claimRecordsMax && size < lotBytes {
 			return nil
 		}
 		full := held
@@ -84,7 +84,7 @@ func (r *run) sendPartition(ctx context.Context, partition int32) error {
 
 // needsClaim reports whether a dead letter still has to be claimed and sent. If not, the dead letter is counted in
 // the report. An unfinished batch that covers the dead letter is finished first.
-func (r *run) isDue(ctx context.Context, l *letter) (bool, error) {
+func (r *run) isDue(ctx context.Context, l *deadLetter) (bool, error) {
 	p := r.ledger.covering(l)
 	if p != nil && p.state == sent {
 		r.countCovered(p, l)
@@ -109,7 +109,7 @@ func (r *run) isDue(ctx context.Context, l *letter) (bool, error) {
 	return false, nil
 }
 
-func (r *run) countCovered(p *parcel, l *letter) {
+func (r *run) countCovered(p *parcel, l *deadLetter) {
 	switch {
 	case p.role == foreign:
 		r.report.SentBefore++
@@ -121,7 +121,7 @@ func (r *run) countCovered(p *parcel, l *letter) {
 }
 
 // send claims and resends dead letters from one partition of the dead letter topic, in as many claims as necessary.
-func (r *run) send(ctx context.Context, letters []*letter) error {
+func (r *run) send(ctx context.Context, letters []*deadLetter) error {
 	for len(letters) > 0 {
 		if r.ledgerLog == nil {
 			if err := r.createLedger(ctx); err != nil {
@@ -153,7 +153,7 @@ func (r *run) send(ctx context.Context, letters []*letter) error {
 	return nil
 }
 
-func (r *run) stillDue(ctx context.Context, letters []*letter) (due []*letter, _ error) {
+func (r *run) stillDue(ctx context.Context, letters []*deadLetter) (due []*deadLetter, _ error) {
 	for _, l := range letters {
 		if r.ledger.covering(l) != nil {
 			isDue, err := r.isDue(ctx, l)
@@ -176,8 +176,8 @@ func (r *run) stillDue(ctx context.Context, letters []*letter) (due []*letter, _
 
 // pack builds one claim from the dead letters, and returns it with the dead letters of each batch and those that
 // did not fit. A duplicate of a packed dead letter also goes into `rest`, where this claim will later cover it.
-func (r *run) pack(letters []*letter) (l *lot, loads [][]*letter, rest []*letter) {
-	l = &lot{TopicID: r.letters.id[:], Ends: r.plan.extent.ends, Partition: letters[0].partition}
+func (r *run) pack(letters []*deadLetter) (l *lot, loads [][]*deadLetter, rest []*deadLetter) {
+	l = &lot{TopicID: r.deadLetterTopic.id[:], Ends: r.plan.extent.ends, Partition: letters[0].partition}
 	index, packed, room := map[place]int{}, map[fingerprint]bool{}, []int{}
 	for _, x := range letters {
 		t := r.targets[x.home.topic]
@@ -221,12 +221,12 @@ func (r *run) claim(ctx context.Context, l *lot) (*lot, error) {
 	return r.won, err
 }
 
-func (r *run) deliverOwn(ctx context.Context, l *lot, loads [][]*letter) error {
+func (r *run) deliverOwn(ctx context.Context, l *lot, loads [][]*deadLetter) error {
 	for _, p := range l.Parcels {
 		p.role = own
 	}
 	failures, err := r.deliver(ctx, l, loads)
-	var suspects [][]*letter
+	var suspects [][]*deadLetter
 	for i, why := range failures {
 		switch letters := loads[i]; {
 		case why == nil:
@@ -248,12 +248,12 @@ func (r *run) deliverOwn(ctx context.Context, l *lot, loads [][]*letter) error {
 // finish sends an open batch of another run, which may have crashed. Afterwards the batch has an outcome, or p.err
 // is set.
 func (r *run) finish(ctx context.Context, p *parcel) error {
-	var letters []*letter
+	var letters []*deadLetter
 	var unreadable error
 	where := span{p.lot.Partition, p.Offsets[0], p.Offsets[len(p.Offsets)-1] + 1}
-	err := r.eachLetter(ctx, where, func(l *letter) error {
+	err := r.eachDeadLetter(ctx, where, func(l *deadLetter) error {
 		// Check the topic, so that a forged claim cannot redirect a record to another topic.
-		if p.has(l) && l.home.topic == p.Topic && len(letters) < lotLetters {
+		if p.has(l) && l.home.topic == p.Topic && len(letters) < claimRecordsMax {
 			letters = append(letters, l.detached())
 		}
 		return nil
@@ -264,7 +264,7 @@ func (r *run) finish(ctx context.Context, p *parcel) error {
 	}
 	index := slices.Index(p.lot.Parcels, p)
 	if slices.Equal(prints, p.Prints) {
-		loads := make([][]*letter, len(p.lot.Parcels))
+		loads := make([][]*deadLetter, len(p.lot.Parcels))
 		loads[index] = letters
 		_, err := r.deliver(ctx, p.lot, loads)
 		return err
@@ -279,7 +279,7 @@ func (r *run) finish(ctx context.Context, p *parcel) error {
 
 // deliver produces, in parallel, each batch of the claim that has dead letters in `loads`, and records the outcomes
 // in the ledger. The returned slice holds an error or nil for each batch.
-func (r *run) deliver(ctx context.Context, l *lot, loads [][]*letter) ([]error, error) {
+func (r *run) deliver(ctx context.Context, l *lot, loads [][]*deadLetter) ([]error, error) {
 	ctx = context.WithoutCancel(ctx)
 	failures := make([]error, len(loads))
 	var writers fanout.Group
@@ -310,7 +310,7 @@ func (r *run) deliver(ctx context.Context, l *lot, loads [][]*letter) ([]error, 
 
 // write produces one claimed batch. The broker stores it only once, however many runs send it, because it always
 // has the claim's producer id and starts at sequence 0.
-func (r *run) write(ctx context.Context, l *lot, p *parcel, letters []*letter) error {
+func (r *run) write(ctx context.Context, l *lot, p *parcel, letters []*deadLetter) error {
 	by := record.Producer{ID: kafka.ProducerID(l.Producer), Epoch: kafka.ProducerEpoch(l.Epoch)}
 	batch, err := batchOf(letters, by, r.Clock.Now(), r.targets[p.Topic].limit)
 	if err != nil {

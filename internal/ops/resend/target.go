@@ -58,7 +58,7 @@ func (r *run) targetOf(ctx context.Context, name string) *target {
 		t.obstacle = &obstacle{Refused, "you may not write to its topic"}
 	case err != nil:
 		t.obstacle = &obstacle{Refused, err.Error()}
-	case name == r.letters.name || name == LedgerOf(r.letters.name) || t.partitions == 0:
+	case name == r.deadLetterTopic.name || name == LedgerOf(r.deadLetterTopic.name) || t.partitions == 0:
 		t.obstacle = &obstacle{Refused, "no job can be from that topic"}
 	case r.plan.copies[name] != "":
 		t.obstacle = &obstacle{Mirror, "its topic is a copy: " + r.plan.copies[name]}
@@ -82,7 +82,7 @@ func (r *run) findLimit(ctx context.Context, name string, t *target) {
 }
 
 // obstacleOf returns why a dead letter cannot be resent, or nil if no reason is known before sending it.
-func (r *run) obstacleOf(ctx context.Context, l *letter) *obstacle {
+func (r *run) obstacleOf(ctx context.Context, l *deadLetter) *obstacle {
 	if !l.hasBody() {
 		return &obstacle{NoBody, "it has no key, value or header of the job, as with errors.deadletterqueue.copy.record.enable=false"}
 	}
@@ -96,7 +96,7 @@ func (r *run) obstacleOf(ctx context.Context, l *letter) *obstacle {
 	if !t.isLimitKnown || record.HeaderSize+l.size() <= t.limit {
 		return nil
 	}
-	switch batch, err := batchOf([]*letter{l}, record.Producer{}, r.Clock.Now(), t.limit); {
+	switch batch, err := batchOf([]*deadLetter{l}, record.Producer{}, r.Clock.Now(), t.limit); {
 	case err != nil:
 		return &obstacle{TooLarge, err.Error()}
 	case len(batch) > t.limit:

@@ -14,7 +14,7 @@ const (
 	// delivered.
 	StateUnstored
 	// DeadLettersRefused means that writes to the dead letter topic fail, so the affected records stay unfinished.
-	LettersRefused
+	DeadLettersRefused
 	// SettingsUnconfirmed means that an irreversible step is waiting for a controller to confirm the settings.
 	SettingsUnconfirmed
 )
