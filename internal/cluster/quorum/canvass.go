@@ -18,25 +18,25 @@ import (
 const (
 	// observerCheckWait is the longest time that a sole voter's startup waits for replies from brokers that it has
 	// just reached. Startup does not wait for other brokers.
-	canvassWait = time.Second
+	observerCheckWait = time.Second
 	// staleStopWindow is how long after startup a sole voter stops itself on finding that its directory is an older
 	// copy. Later, each side may have records that the other lacks, so the voter only reports the fork and the
 	// operator decides.
-	canvassStops    = 30 * time.Second
-	canvassPauseMin = 50 * time.Millisecond
-	canvassPauseMax = time.Second
+	staleStopWindow  = 30 * time.Second
+	observerRetryMin = 50 * time.Millisecond
+	observerRetryMax = time.Second
 )
 
 // observerCheck is the state of a sole voter's startup check that no observer has committed metadata that the voter
 // lacks.
-type canvass struct {
+type observerCheck struct {
 	waits bool // blocksStart is true while startup waits for the check; see IsCompared.
 	// ahead holds the operator message for each observer that has metadata that this voter lacks.
 	ahead map[kafka.BrokerID]string
 }
 
 // forkMessage returns the operator message about an observer that is ahead of this voter, or "" if there is none.
-func (v *canvass) fork() string {
+func (v *observerCheck) fork() string {
 	if len(v.ahead) == 0 {
 		return ""
 	}
@@ -61,13 +61,13 @@ func (q *Quorum) askObservers(ctx context.Context, opened kafka.Offset) {
 		all.Go(func() {
 			settled := q.askObserver(ctx, node, opened, began)
 			close(asked)
-			for pause := canvassPauseMin; !settled && ctx.Err() == nil; pause = min(2*pause, canvassPauseMax) {
+			for pause := observerRetryMin; !settled && ctx.Err() == nil; pause = min(2*pause, observerRetryMax) {
 				q.wait(ctx, pause)
 				settled = q.askObserver(ctx, node, opened, began)
 			}
 		})
 	}
-	waiting, cancel := clock.Within(ctx, q.o.Env.Clock, canvassWait)
+	waiting, cancel := clock.Within(ctx, q.o.Env.Clock, observerCheckWait)
 	defer cancel()
 	for _, asked := range awaited {
 		select {
@@ -103,7 +103,7 @@ func (q *Quorum) askObserver(ctx context.Context, node kafka.BrokerID, opened ka
 		from = min(opened, p.Committed-1)
 		p, err = q.pullWhole(ctx, node, from, pullTimeoutMax)
 	}
-	early := q.o.Env.Clock.Since(began) < canvassStops
+	early := q.o.Env.Clock.Since(began) < staleStopWindow
 	callErr := q.call(ctx, func(c *core) {
 		// The observer was removed, or there are other voters now, so it may rightly be ahead.
 		if !slices.Contains(c.observersOfSelf(), node) {

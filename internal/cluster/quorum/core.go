@@ -35,7 +35,7 @@ type core struct {
 	standIn  heartbeatResponder
 	memory   memory
 	lineage  lineage
-	canvass  canvass
+	canvass  observerCheck
 	assembly assembly
 	followUp followUp
 	// beside runs f without waiting for it; nil: it is run at once. For simulations.

@@ -19,7 +19,7 @@ import (
 func (q *Quorum) run() {
 	ctx, cancel := context.WithCancel(context.Background())
 	opened := kafka.Offset(q.core.store.last())
-	q.core.canvass = canvass{waits: q.o.Puller != nil, ahead: map[kafka.BrokerID]string{}}
+	q.core.canvass = observerCheck{waits: q.o.Puller != nil, ahead: map[kafka.BrokerID]string{}}
 	go func() {
 		defer close(q.observed)
 		if q.o.Puller != nil {
