@@ -25,7 +25,7 @@ func (q *Quorum) run() {
 		if q.o.Puller != nil {
 			var group sync.WaitGroup
 			group.Go(func() { q.askObservers(ctx, opened) })
-			scout := &scout{q: q}
+			scout := &voterDiscovery{q: q}
 			group.Go(func() { scout.search(ctx) })
 			q.observe(ctx, scout)
 			group.Wait()
@@ -106,7 +106,7 @@ type sight struct {
 }
 
 // observe pulls what is committed while nobody sends it.
-func (q *Quorum) observe(ctx context.Context, scout *scout) {
+func (q *Quorum) observe(ctx context.Context, scout *voterDiscovery) {
 	pause := observePauseMin
 	var trusted origin
 	var asked sources
