@@ -25,7 +25,7 @@ type Balance struct {
 	changed chan struct{}
 
 	// The timer and the two lists below are used only by the goroutine of LeaderBalancer.run.
-	homecoming Homecoming
+	timer PreferredLeaderTimer
 	// Partitions that await a preferred leader election. `groups` has those of __consumer_offsets, and `others` has
 	// the rest.
 	others, groups []kafka.TopicPartition
@@ -39,7 +39,7 @@ type Balance struct {
 func (b *Balance) run(ctx context.Context) {
 	for b.l.pause(ctx, upkeepEvery, nil) {
 		image, now := b.l.o.Quorum.Image(), b.l.o.Env.Clock.Now()
-		due := b.homecoming.See(image, now, b.l.o.Settings().BalanceInterval)
+		due := b.timer.See(image, now, b.l.o.Settings().BalanceInterval)
 		if !now.Before(due) {
 			b.look(image, now)
 		} else if len(b.others)+len(b.groups) == 0 {
@@ -51,7 +51,7 @@ func (b *Balance) run(ctx context.Context) {
 }
 
 func (b *Balance) look(image *meta.Image, now time.Time) {
-	b.homecoming.Looked(image, now)
+	b.timer.Looked(image, now)
 	b.noteShare(image, now)
 	b.others, b.groups = nil, nil
 	if !b.l.o.Settings().BalanceLeaders {

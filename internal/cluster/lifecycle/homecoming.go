@@ -20,7 +20,7 @@ const (
 // PreferredLeaderTimer decides when to scan for preferred leader elections: once per interval, and also soon after
 // a broker has returned or its demotion has ended. A flapping broker triggers such early scans only once per
 // interval. The timer does no I/O, and its zero value is ready to use.
-type Homecoming struct {
+type PreferredLeaderTimer struct {
 	lookedAt time.Time
 	present  map[kafka.BrokerID]kafka.BrokerEpoch
 	awaited  map[kafka.BrokerID]arrival
@@ -37,7 +37,7 @@ type arrival struct {
 
 // NextScan records which brokers have become available, and returns the time at which the next scan for preferred
 // leader elections is due.
-func (h *Homecoming) See(image *meta.Image, now time.Time, interval time.Duration) time.Time {
+func (h *PreferredLeaderTimer) See(image *meta.Image, now time.Time, interval time.Duration) time.Time {
 	if h.present == nil {
 		h.met = map[kafka.BrokerID]bool{}
 		h.lookedAt, h.awaited, h.welcomed = now, map[kafka.BrokerID]arrival{}, map[kafka.BrokerID]time.Time{}
@@ -69,7 +69,7 @@ func (h *Homecoming) See(image *meta.Image, now time.Time, interval time.Duratio
 
 // RecordScan records that a scan ran at `now`. It ends the early scans for each returned broker that has been back
 // for settleTime and can lead all partitions for which it is the preferred leader.
-func (h *Homecoming) Looked(image *meta.Image, now time.Time) {
+func (h *PreferredLeaderTimer) Looked(image *meta.Image, now time.Time) {
 	h.lookedAt = now
 	behind := map[kafka.BrokerID]bool{}
 	for _, p := range image.Unsettled() {

@@ -15,7 +15,7 @@ func TestHomecoming_ABrokerThatComesAndGoesWaits(t *testing.T) {
 		m := newTeam(t, 1, 2, 3)
 		defer m.close()
 		const interval = 5 * time.Minute
-		var h lifecycle.Homecoming
+		var h lifecycle.PreferredLeaderTimer
 		here, now := view{m, 1}, time.Now()
 		present := here.Image()
 		m.end(3)
@@ -41,7 +41,7 @@ func TestHomecoming_ABrokerThatComesAndGoesWaits(t *testing.T) {
 		look(30 * time.Second)
 		look(interval)
 
-		h = lifecycle.Homecoming{} // one that joins has not come back, and may do so soon
+		h = lifecycle.PreferredLeaderTimer{} // one that joins has not come back, and may do so soon
 		h.See(absent, now, interval)
 		look(30 * time.Second)
 		h.See(absent, now, interval)
