@@ -13,7 +13,7 @@ import (
 // livenessState holds a simulated broker's heartbeat state and its evidence that other brokers have died. Package
 // lifecycle decides which messages are sent to whom.
 type presence struct {
-	pulse         lifecycle.Pulse
+	heartbeater   lifecycle.Heartbeater
 	farewell      *lifecycle.Farewell // shutdown is set only during a controlled shutdown.
 	answered      time.Time           // lastContact is the send time of the last heartbeat that got a response.
 	isolated      bool                // isolated is true if the controller has not responded for a session timeout.
@@ -26,7 +26,7 @@ type presence struct {
 }
 
 func (n *node) newPresence() presence {
-	return presence{pulse: lifecycle.NewPulse(n.id), office: lifecycle.NewSessions(), members: map[kafka.BrokerID]time.Time{}, answered: n.w.moment(),
+	return presence{heartbeater: lifecycle.NewHeartbeater(n.id), office: lifecycle.NewSessions(), members: map[kafka.BrokerID]time.Time{}, answered: n.w.moment(),
 		beats: n.loop(n.beat), tellings: n.loop(n.tellMember), questions: n.loop(n.askTheDead), reports: n.loop(n.reportTheDead)}
 }
 
@@ -52,11 +52,11 @@ func (n *node) beat(rest func(time.Duration)) {
 				n.goOnLeaving(a, rest)
 				return
 			}
-			n.pulse.Told(leader, a.Err)
+			n.heartbeater.Told(leader, a.Err)
 			rest(again)
 		})
 	}
-	to, first := n.pulse.Whom(leader)
+	to, first := n.heartbeater.Whom(leader)
 	switch {
 	case n.farewell != nil:
 		send()

@@ -69,7 +69,7 @@ func (l *Lifecycle) register(ctx context.Context) (controller.Reply, error) {
 func (l *Lifecycle) runHeartbeats(ctx context.Context) {
 	alone := l.o.Env.Clock.AfterFunc(l.o.Settings().SessionTimeout, func() { l.isolate(true) })
 	defer alone.Stop()
-	pulse := NewPulse(l.self)
+	pulse := NewHeartbeater(l.self)
 	last := answered{leader: kafka.NoBroker}
 	for {
 		if left := l.left.Swap(nil); left != nil {

@@ -13,24 +13,26 @@ import (
 
 // Heartbeater decides where a broker sends its next heartbeat, and whether the connection must be tested first. It
 // does no I/O and is not safe for concurrent use.
-type Pulse struct {
+type Heartbeater struct {
 	self    kafka.BrokerID
 	unheard kafka.BrokerID // unresponsive is the controller that did not reply to the last heartbeat, or NoBroker.
 }
 
 // NewHeartbeater returns the Heartbeater of a broker that has not sent a heartbeat yet.
-func NewPulse(self kafka.BrokerID) Pulse { return Pulse{self: self, unheard: kafka.NoBroker} }
+func NewHeartbeater(self kafka.BrokerID) Heartbeater {
+	return Heartbeater{self: self, unheard: kafka.NoBroker}
+}
 
 // Target returns the node to which the next heartbeat goes, or NoBroker for none. `leader` is the active controller
 // as far as this node knows. If `ask` is true, the last heartbeat to that controller failed, and the controller
 // must first reply to a probe. Otherwise, over a link that works in only one direction, heartbeats would keep alive
 // the session of a broker that receives nothing.
-func (p *Pulse) Whom(leader kafka.BrokerID) (to kafka.BrokerID, ask bool) {
+func (p *Heartbeater) Whom(leader kafka.BrokerID) (to kafka.BrokerID, ask bool) {
 	return leader, leader != kafka.NoBroker && leader == p.unheard
 }
 
 // RecordResult records whether the heartbeat to the controller `leader` succeeded.
-func (p *Pulse) Told(leader kafka.BrokerID, err error) {
+func (p *Heartbeater) Told(leader kafka.BrokerID, err error) {
 	p.unheard = kafka.NoBroker
 	if err != nil && leader != p.self {
 		p.unheard = leader

@@ -16,7 +16,7 @@ var errSilent = errors.New("no answer")
 // Who does not answer a heartbeat is asked before the next one, and nobody else is. A broker
 // does not ask itself.
 func TestPulse_AsksWhoWasSilent(t *testing.T) {
-	p := lifecycle.NewPulse(1)
+	p := lifecycle.NewHeartbeater(1)
 	for i, step := range []struct {
 		leader kafka.BrokerID
 		asks   bool
