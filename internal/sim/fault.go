@@ -240,12 +240,12 @@ func (w *World) jump() {
 // leave begins a controlled shutdown.
 func (w *World) leave() {
 	n := w.someNode()
-	if n == nil || n.epoch < 0 || n.farewell != nil || w.plan.has(durabilityChange) && !w.mayEnd(n) {
+	if n == nil || n.epoch < 0 || n.shutdown != nil || w.plan.has(durabilityChange) && !w.mayEnd(n) {
 		return
 	}
 	w.happened("controlled shutdown", "%s", n)
-	f := lifecycle.NewFarewell(w.moment())
-	n.farewell = &f
+	f := lifecycle.NewControlledShutdown(w.moment())
+	n.shutdown = &f
 	n.beats.wake()
 	n.after(2*time.Second, func() { n.stop() })
 }
@@ -283,7 +283,7 @@ func (w *World) allowPageCache() bool {
 	if w.areMostBehind() {
 		return false
 	}
-	if !w.isWhole() || slices.ContainsFunc(w.nodes, func(n *node) bool { return n.full || n.hang != nil || n.farewell != nil }) {
+	if !w.isWhole() || slices.ContainsFunc(w.nodes, func(n *node) bool { return n.full || n.hang != nil || n.shutdown != nil }) {
 		return false
 	}
 	for _, n := range w.nodes {

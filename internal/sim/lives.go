@@ -14,9 +14,9 @@ import (
 // lifecycle decides which messages are sent to whom.
 type presence struct {
 	heartbeater   lifecycle.Heartbeater
-	farewell      *lifecycle.Farewell // shutdown is set only during a controlled shutdown.
-	answered      time.Time           // lastContact is the send time of the last heartbeat that got a response.
-	isolated      bool                // isolated is true if the controller has not responded for a session timeout.
+	shutdown      *lifecycle.ControlledShutdown // shutdown is set only during a controlled shutdown.
+	answered      time.Time                     // lastContact is the send time of the last heartbeat that got a response.
+	isolated      bool                          // isolated is true if the controller has not responded for a session timeout.
 	members       map[kafka.BrokerID]time.Time
 	office        lifecycle.Sessions
 	deathDetector lifecycle.Witness
@@ -48,7 +48,7 @@ func (n *node) beat(rest func(time.Duration)) {
 			if a.Err == nil {
 				n.contact(leader, sent)
 			}
-			if n.farewell != nil {
+			if n.shutdown != nil {
 				n.goOnLeaving(a, rest)
 				return
 			}
@@ -58,7 +58,7 @@ func (n *node) beat(rest func(time.Duration)) {
 	}
 	to, first := n.heartbeater.Whom(leader)
 	switch {
-	case n.farewell != nil:
+	case n.shutdown != nil:
 		send()
 	case to == kafka.NoBroker:
 		rest(again)
@@ -82,7 +82,7 @@ func (n *node) goOnLeaving(a lifecycle.Heard, rest func(time.Duration)) {
 	if n.quorum.Leader() == n.id {
 		majority = lifecycle.MajorityHeard(n.id, n.quorum.Describe().Voters, n.heardOf, now)
 	}
-	again, over, _ := n.farewell.Judge(a.Result, a.Err, now, majority)
+	again, over, _ := n.shutdown.Judge(a.Result, a.Err, now, majority)
 	if over {
 		n.after(0, n.stop)
 		return
@@ -115,7 +115,7 @@ func (n *node) say(r lifecycle.Round, done func(lifecycle.Heard)) {
 		done(none)
 		return
 	}
-	h := controller.Heartbeat{Broker: n.id, Epoch: n.epoch, Applied: n.applied, WantShutdown: n.farewell != nil}
+	h := controller.Heartbeat{Broker: n.id, Epoch: n.epoch, Applied: n.applied, WantShutdown: n.shutdown != nil}
 	to := n.w.node(r.To)
 	reading, sent := n.time.Read(), n.clock.Now()
 	report, full := n.slowReport(), n.relief != nil && n.dir.Full()

@@ -81,7 +81,7 @@ func (n *node) status(b *meta.Broker) verdict.Broker {
 		return s
 	}
 	s.NoController = n.quorum.Leader() == kafka.NoBroker
-	s.Checks = []verdict.Check{{Name: "admitted", OK: n.epoch == b.Epoch && !n.isolated}, {Name: "serving", OK: n.farewell == nil},
+	s.Checks = []verdict.Check{{Name: "admitted", OK: n.epoch == b.Epoch && !n.isolated}, {Name: "serving", OK: n.shutdown == nil},
 		{Name: "logs", OK: len(n.damage) == 0}}
 	if n.dir.Full() {
 		s.Checks = append(s.Checks, verdict.Check{Name: "disk space", Cause: verdict.DiskFull})

@@ -236,7 +236,7 @@ func (l *Lifecycle) Leave(ctx context.Context) error {
 		return nil
 	}
 	l.leaving.Store(true)
-	farewell := NewFarewell(l.o.Env.Clock.Now())
+	farewell := NewControlledShutdown(l.o.Env.Clock.Now())
 	for {
 		last := &beaten{leader: l.o.Quorum.Leader(), sent: l.o.Env.Clock.Now()}
 		result, err := l.beat(ctx, last.leader, true)

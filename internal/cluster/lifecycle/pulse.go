@@ -134,17 +134,17 @@ const (
 
 // ControlledShutdown is the broker's side of a controlled shutdown, during which its heartbeats ask the controller
 // for permission to stop.
-type Farewell struct {
+type ControlledShutdown struct {
 	heard time.Time // lastReply is when the controller last replied to a heartbeat.
 }
 
 // NewControlledShutdown returns the state of a controlled shutdown that begins at `now`.
-func NewFarewell(now time.Time) Farewell { return Farewell{heard: now} }
+func NewControlledShutdown(now time.Time) ControlledShutdown { return ControlledShutdown{heard: now} }
 
 // HandleReply evaluates the reply to a shutdown heartbeat, or its error. `majority` is LastMajorityContact if this
 // broker is the active controller, and `now` otherwise. If `over` is true, the broker stops, and a non-nil `why`
 // explains why it stops without permission. Otherwise the broker sends the next heartbeat after the delay `again`.
-func (f *Farewell) Judge(a controller.HeartbeatResult, err error, now, majority time.Time) (again time.Duration, over bool, why error) {
+func (f *ControlledShutdown) Judge(a controller.HeartbeatResult, err error, now, majority time.Time) (again time.Duration, over bool, why error) {
 	switch {
 	case err == nil && a.MayShutDown:
 		return 0, true, nil

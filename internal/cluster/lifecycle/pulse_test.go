@@ -81,7 +81,7 @@ func TestFarewell(t *testing.T) {
 		"another incarnation":   {[]answer{{err: kafka.ErrStaleBrokerEpoch}}, true, true},
 		"it leads nobody":       {[]answer{{after: time.Second, majority: 2 * time.Second}}, true, true},
 	} {
-		f := lifecycle.NewFarewell(start)
+		f := lifecycle.NewControlledShutdown(start)
 		over, why := false, error(nil)
 		for _, a := range c.answers {
 			if over {
