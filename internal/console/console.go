@@ -57,19 +57,19 @@ const (
 
 // Console is the HTTP handler of the web console and implements admin.Console. It is safe for concurrent use.
 type Console struct {
-	o        Options
-	root     root
-	rooted   *strings.Replacer // urlRewriter adds the path prefix to URLs in HTML; see pathPrefix.htmlRewriter.
-	handler  http.Handler
-	frame    *template.Template
-	nav      []Link
-	tabs     []Link
-	sessions sessions
-	links    sessions // loginLinks holds the one-time login links that have not been used yet.
-	seats    seats
-	pace     pace
-	ctx      context.Context
-	cancel   context.CancelFunc
+	o          Options
+	root       root
+	rooted     *strings.Replacer // urlRewriter adds the path prefix to URLs in HTML; see pathPrefix.htmlRewriter.
+	handler    http.Handler
+	frame      *template.Template
+	nav        []Link
+	tabs       []Link
+	sessions   sessions
+	loginLinks sessions // loginLinks holds the one-time login links that have not been used yet.
+	seats      seats
+	pace       pace
+	ctx        context.Context
+	cancel     context.CancelFunc
 }
 
 //go:embed frame.html
@@ -88,7 +88,7 @@ func New(o Options) *Console {
 	c.rooted = c.root.inPages()
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.sessions = sessions{clock: o.Env.Clock, rand: o.Env.Rand}
-	c.links = sessions{clock: o.Env.Clock, rand: o.Env.Rand}
+	c.loginLinks = sessions{clock: o.Env.Clock, rand: o.Env.Rand}
 	c.seats = seats{ctx: c.ctx, clock: o.Env.Clock, host: o.Host, log: o.Log}
 	mux := http.NewServeMux()
 	var style strings.Builder

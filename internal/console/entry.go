@@ -56,7 +56,7 @@ func closedTo(local bool, setting string, e admin.Entry) string {
 
 // denialReason returns the reason why the console refuses a request, or "" if the request is admitted.
 func (c *Console) shutOut(r *http.Request, e admin.Entry) string {
-	if c.comesByLink(r, e) {
+	if c.usesLoginLink(r, e) {
 		return ""
 	}
 	return closedTo(admin.SeemsLocal(r), c.o.Config.AdminConsole, e)

@@ -12,7 +12,7 @@ import (
 const (
 	linkPath = "/enter"
 	// linkTTL is how long a one-time login link stays valid.
-	linkLife = 10 * time.Minute
+	linkTTL = 10 * time.Minute
 )
 
 // admitsAnonymous reports whether an unauthenticated client has full access on some listener, because ACLs are not
@@ -35,7 +35,7 @@ func (c *Console) Link() (string, error) {
 		return string(c.root) + "/", nil
 	}
 	made := c.o.Env.Clock.Now()
-	key, err := c.links.begin(kafka.Anonymous, func() bool { return c.o.Env.Clock.Since(made) < linkLife })
+	key, err := c.loginLinks.begin(kafka.Anonymous, func() bool { return c.o.Env.Clock.Since(made) < linkTTL })
 	if err != nil {
 		return "", err
 	}
@@ -44,14 +44,14 @@ func (c *Console) Link() (string, error) {
 
 // usesLoginLink reports whether a request is opening a login link, or belongs to a session that a login link
 // created.
-func (c *Console) comesByLink(r *http.Request, e admin.Entry) bool {
+func (c *Console) usesLoginLink(r *http.Request, e admin.Entry) bool {
 	return c.needsLink(e) && (r.URL.Path == linkPath || c.sessions.user(tokenOf(r)) == kafka.Anonymous)
 }
 
 // redeemLink exchanges a one-time login link for a session, so that the URL left in the browser's history cannot be
 // reused.
 func (c *Console) enter(w http.ResponseWriter, r *http.Request) {
-	if !c.links.spend(r.URL.Query().Get("key")) {
+	if !c.loginLinks.spend(r.URL.Query().Get("key")) {
 		http.Error(w, "This link was used already, is too old, or is for another broker. `holdfast console` prints a new one.",
 			http.StatusForbidden)
 		return

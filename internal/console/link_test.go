@@ -43,7 +43,7 @@ func TestLink_LetsOneBrowserInUntilRulesAreEnforced(t *testing.T) {
 		cookie := get("a link", first, "", onwards)
 		get("the same link", first, "", closed)
 		get("another browser", "/", "", closed)
-		time.Sleep(linkLife)
+		time.Sleep(linkTTL)
 		get("an old link", late, "", closed)
 		get("the session", "/", cookie, page)
 		host.entry.Enforced = true

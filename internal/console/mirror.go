@@ -10,7 +10,7 @@ import (
 
 // mirrorLinksTTL is how long the list of mirror links is cached. It is long because loading the list queries every
 // leader of a mirror topic.
-const linksKeptFor = 10 * time.Second
+const mirrorLinksTTL = 10 * time.Second
 
 // LinkOf returns the name of the mirror link that copies records into a topic. It returns "" for an ordinary topic,
 // while the links are not known, and if the user may not describe the cluster.
@@ -18,7 +18,7 @@ func LinkOf(r *Request, topic string) string {
 	if !r.SeesCluster() {
 		return ""
 	}
-	links, _ := CachedIfReady(r, "links", linksKeptFor, func(ctx context.Context) (map[string]string, error) {
+	links, _ := CachedIfReady(r, "links", mirrorLinksTTL, func(ctx context.Context) (map[string]string, error) {
 		all, err := Planned[mirrorcall.Links](ctx, r, admin.MirrorsRoute)
 		links := map[string]string{}
 		for _, l := range all.Links {

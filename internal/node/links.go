@@ -39,7 +39,7 @@ func (n *Node) recheckLinks(ctx context.Context) {
 // as broken. The result `needed` is false if the link works or there is no relay.
 func (n *Node) wayAround(to kafka.BrokerID) (via kafka.BrokerID, needed bool) {
 	image := n.quorum.Image()
-	broken := image.BrokenLinks()
+	broken := image.BrokenPeerLinks()
 	if len(broken) == 0 {
 		return kafka.NoBroker, false
 	}

@@ -34,7 +34,7 @@ func (n *Node) openSource(properties []config.Setting) (mirror.Source, error) {
 
 // logUnusableLinks logs, at startup, the configuration errors of mirror links, which would otherwise show only when
 // a link is first used. The broker serves its own topics regardless.
-func (n *Node) sayUnusableLinks() {
+func (n *Node) logUnusableLinks() {
 	for _, name := range n.o.Config.Links() {
 		source, err := n.openSource(n.o.Config.Link(name))
 		if err != nil {

@@ -36,7 +36,7 @@ func (n *Node) Peek(topic string) (Peeked, bool) {
 		demoted, cutOff = d.Broker, d.Rank == meta.DemotedAsCutOff
 	}
 	return Peeked{State: t.Partitions[0], MetadataOffset: image.Offset(), Replica: p.Describe(),
-		LastEpoch: p.Log().LastEpoch(), log: p.Log(), Demoted: demoted, CutOff: cutOff, BrokenLinks: image.BrokenLinks()}, true
+		LastEpoch: p.Log().LastEpoch(), log: p.Log(), Demoted: demoted, CutOff: cutOff, BrokenLinks: image.BrokenPeerLinks()}, true
 }
 
 // Batches reads up to maxBytes of the replica's batches, starting at the offset `from`. It includes batches above

@@ -425,7 +425,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.group.Go(func() { n.proof.prove(background, n.o.Env.Clock, others, reports) })
 	n.group.Go(func() { n.life.Run(background) })
 	n.group.Go(func() { n.mover.Run(background) })
-	n.sayUnusableLinks()
+	n.logUnusableLinks()
 	n.group.Go(func() { n.mirrors.Run(background) })
 	n.group.Go(func() { n.archiver.Run(background) })
 	n.group.Go(func() { n.restorer.Run(background) })

@@ -96,7 +96,7 @@ func (s *stopWait) run(ctx context.Context, n *Node) {
 func (n *Node) waitBeforeStop(unfit []kafka.BrokerID) verdict.StopWait {
 	image := n.quorum.Image()
 	s := verdict.Stopper{Self: n.dir.Identity().NodeID, Unfit: unfit}
-	s.Broken = image.BrokenLinks().With(reach.BrokenOf(n.life.Links.Broken())...)
+	s.Broken = image.BrokenPeerLinks().With(reach.BrokenOf(n.life.Links.Broken())...)
 	for _, v := range n.quorum.Describe().Voters {
 		s.Voters = append(s.Voters, v.Node)
 	}

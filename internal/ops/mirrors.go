@@ -18,7 +18,7 @@ import (
 // ErrNoSuchReport if the broker does not support mirroring.
 func Mirrors(ctx context.Context, a *Conn, name string) (all mirrorcall.Links, err error) {
 	err = askAnyBroker(ctx, a, admin.MirrorsRoute+"?link="+url.QueryEscape(name), &all)
-	return all, withoutLinks(a, err)
+	return all, explainNoLinks(a, err)
 }
 
 // CallLink sends a call about a mirror link to any broker. A failure reported in the response is also returned as
@@ -26,7 +26,7 @@ func Mirrors(ctx context.Context, a *Conn, name string) (all mirrorcall.Links, e
 func CallLink(ctx context.Context, a *Conn, call mirrorcall.Call) (mirrorcall.Answer, error) {
 	answer, err := callBroker[mirrorcall.Answer](ctx, a, wire.CallTag, call)
 	if err != nil {
-		return answer, withoutLinks(a, err)
+		return answer, explainNoLinks(a, err)
 	}
 	if answer.Error != nil {
 		return answer, answer.Error
@@ -34,7 +34,7 @@ func CallLink(ctx context.Context, a *Conn, call mirrorcall.Call) (mirrorcall.An
 	return answer, nil
 }
 
-func withoutLinks(a *Conn, err error) error {
+func explainNoLinks(a *Conn, err error) error {
 	if !errors.Is(err, ErrNoSuchReport) {
 		return err
 	}

@@ -84,7 +84,7 @@ type readers struct {
 func (g *readers) launch() {
 	x := &g.w.load.groups
 	x.members++
-	m := &member{w: g.w, of: g, name: fmt.Sprint("reader-", x.members), link: link{w: g.w}, epoch: -1,
+	m := &member{w: g.w, of: g, name: fmt.Sprint("reader-", x.members), conn: coordinatorConn{w: g.w}, epoch: -1,
 		claims: make([]*claim, g.w.plan.partitions)}
 	g.members = append(g.members, m)
 	switch g.name {
@@ -142,7 +142,7 @@ func (x *groups) commitIn(p *txnProducer, next func()) bool {
 	}
 	c.batch = &txnBatch{of: p, work: p.work, to: x.shard(), producer: p.producer, written: w.moment()}
 	p.add(c.batch, func() {
-		(&link{w: w}).ask(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commitInTransaction(c, c.batch, reply) },
+		(&coordinatorConn{w: w}).ask(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commitInTransaction(c, c.batch, reply) },
 			func(a groupAnswer) {
 				if g.book.answered(c, a.Outcome) {
 					w.count("commits in transactions")
@@ -158,7 +158,7 @@ func (x *groups) commitIn(p *txnProducer, next func()) bool {
 
 // coordinatorConn is a client's connection to the group coordinator. As with TCP, requests are neither duplicated
 // nor reordered.
-type link struct {
+type coordinatorConn struct {
 	w             *World
 	to            *node
 	sent, arrived int
@@ -172,7 +172,7 @@ type groupAnswer struct {
 	lease time.Duration
 }
 
-func (l *link) ask(limit time.Duration, handle func(*groupHost, func(host.Outcome)), done func(groupAnswer)) {
+func (l *coordinatorConn) ask(limit time.Duration, handle func(*groupHost, func(host.Outcome)), done func(groupAnswer)) {
 	w := l.w
 	failure := groupAnswer{Outcome: host.Outcome{Code: kafka.ErrCoordinatorNotAvailable}}
 	if l.to == nil {

@@ -78,12 +78,12 @@ func (s *seek) try() {
 		w.after(seekEvery, s.try)
 		return
 	}
-	tool := &member{w: w, of: g, name: "group seek", link: link{w: w}, epoch: -1}
+	tool := &member{w: w, of: g, name: "group seek", conn: coordinatorConn{w: w}, epoch: -1}
 	for i, mark := range g.book.partitions {
 		tool.claims = append(tool.claims, &claim{position: w.drawEarlier(w.load.partition(i), mark.processed)})
 	}
 	c := tool.newCommit()
-	tool.link.ask(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commit(c, reply) }, func(a groupAnswer) {
+	tool.conn.ask(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commit(c, reply) }, func(a groupAnswer) {
 		if g.book.answered(c, a.Outcome) {
 			w.happened(soughtBack, "%q, by %s", g.name, c.label)
 			return

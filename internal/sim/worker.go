@@ -19,7 +19,7 @@ type worker struct {
 	w     *World
 	of    *jobs
 	name  string
-	link  link
+	conn  coordinatorConn
 	epoch int32
 
 	topic kafka.TopicID // topic is the ID of the topic that the consumer reads.
@@ -61,7 +61,7 @@ func isPoison(o kafka.Offset) bool { return o%1201 == 299 }
 
 func (x *jobs) hire() {
 	x.hired++
-	k := &worker{w: x.w, of: x, name: fmt.Sprint("worker-", x.hired), link: link{w: x.w}, topic: x.book.topic()}
+	k := &worker{w: x.w, of: x, name: fmt.Sprint("worker-", x.hired), conn: coordinatorConn{w: x.w}, topic: x.book.topic()}
 	x.workers = append(x.workers, k)
 	k.later(workEvery/4, k.beat)
 	k.later(workEvery, k.work)
@@ -90,7 +90,7 @@ func (k *worker) heartbeat(epoch int32, done func(*wire.ShareGroupHeartbeatRespo
 	} else if epoch == 0 {
 		return // The topic has been purged, so there is nothing to subscribe to.
 	}
-	k.link.ask(requestLimit, func(h *groupHost, reply func(host.Outcome)) {
+	k.conn.ask(requestLimit, func(h *groupHost, reply func(host.Outcome)) {
 		h.call(func(w *purgatory.Waiter) *host.Ticket {
 			return h.ShareHeartbeat(w, joining.Caller{ClientID: k.name}, &q)
 		}, reply)

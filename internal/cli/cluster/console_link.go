@@ -30,7 +30,7 @@ Behind a tunnel, a proxy or a port mapping, --url says where the browser reaches
 A path in it has to be the one in the broker's setting admin.console.path.`
 
 // consoleRun holds the flags of one run of `holdfast console`.
-type linkRequest struct {
+type consoleRun struct {
 	*app
 	broker int32
 	base   string // base is the value of --url, which splitURL reduces to scheme and host.
@@ -38,7 +38,7 @@ type linkRequest struct {
 }
 
 func consoleCommand(a *app) *cobra.Command {
-	q := &linkRequest{app: a}
+	q := &consoleRun{app: a}
 	cmd := &cobra.Command{Use: "console", Short: "Print a link that opens the web console", Long: consoleLong,
 		Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast console\n  holdfast console --broker 2 --url http://localhost:9645\n" +
@@ -56,7 +56,7 @@ func consoleCommand(a *app) *cobra.Command {
 }
 
 // splitURL splits --url into its origin (scheme and host) and its path.
-func (q *linkRequest) splitURL() error {
+func (q *consoleRun) splitURL() error {
 	if q.base == "" {
 		return nil
 	}
@@ -68,7 +68,7 @@ func (q *linkRequest) splitURL() error {
 	return nil
 }
 
-func (q *linkRequest) print(ctx context.Context, adm *kadm.Client) error {
+func (q *consoleRun) print(ctx context.Context, adm *kadm.Client) error {
 	link, err := q.ask(ctx)
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (q *linkRequest) print(ctx context.Context, adm *kadm.Client) error {
 }
 
 // fetchLink requests a console link through each bootstrap broker in turn, and returns the first that succeeds.
-func (q *linkRequest) ask(ctx context.Context) (link admin.ConsoleLink, err error) {
+func (q *consoleRun) ask(ctx context.Context) (link admin.ConsoleLink, err error) {
 	for _, via := range q.Client.SeedBrokers() {
 		doors := []ops.Door{{Broker: q.broker, Via: via}}
 		ops.AskDoors(ctx, doors, admin.ConsoleLinkRoute, func(_ ops.Door, body []byte, why string) {

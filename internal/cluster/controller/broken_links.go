@@ -43,11 +43,11 @@ func (c NoteBrokenLinks) decide(d *decision) (Reply, error) {
 	pairs := slices.DeleteFunc(reach.Broken{}.With(c.Pairs...), func(p reach.Pair) bool {
 		return p.Low >= p.High || d.image.Broker(p.Low) == nil || d.image.Broker(p.High) == nil
 	})
-	pairs = pairs[:min(len(pairs), meta.BrokenLinksMax)]
-	if slices.Equal(pairs, d.image.BrokenLinks()) {
+	pairs = pairs[:min(len(pairs), meta.BrokenPeerLinksMax)]
+	if slices.Equal(pairs, d.image.BrokenPeerLinks()) {
 		return Reply{}, nil
 	}
-	d.noted = &meta.BrokenLinks{Pairs: pairs}
+	d.noted = &meta.BrokenPeerLinks{Pairs: pairs}
 	d.emit(d.noted)
 	for t, p := range d.image.Reshaping() {
 		if p.IsReassigning() { // The reassignment may have been waiting for a peer link to recover.
@@ -59,17 +59,17 @@ func (c NoteBrokenLinks) decide(d *decision) (Reply, error) {
 
 // brokenPeerLinks returns the broker pairs that cannot reach each other, including a change that this decision has
 // already emitted.
-func (d *decision) brokenLinks() reach.Broken {
+func (d *decision) brokenPeerLinks() reach.Broken {
 	if d.noted != nil {
 		return d.noted.Pairs
 	}
-	return d.image.BrokenLinks()
+	return d.image.BrokenPeerLinks()
 }
 
 // areDisconnected reports whether broken peer links leave none of the given replicas able to reach enough of the
 // others to accept writes as leader.
 func (x *transition) areApart(replicas []kafka.BrokerID) bool {
-	broken, need := x.d.brokenLinks(), min(x.next.MinISR, len(replicas))
+	broken, need := x.d.brokenPeerLinks(), min(x.next.MinISR, len(replicas))
 	canLead := func(id kafka.BrokerID) bool { return len(broken.Reached(id, replicas)) >= need }
 	return len(broken) > 0 && !slices.ContainsFunc(replicas, canLead)
 }
@@ -101,7 +101,7 @@ func (c MoveLeaders) decide(d *decision) (Reply, error) {
 // replaceStrandedLeader elects other leaders for the partitions in which the broker is a stranded leader (see
 // Stranded), without the broker's consent. Only an operator's command may trigger this.
 func (d *decision) moveStrandedOf(id kafka.BrokerID) {
-	if len(d.image.BrokenLinks()) == 0 {
+	if len(d.image.BrokenPeerLinks()) == 0 {
 		return
 	}
 	d.hosted(id, func(t *meta.Topic, p meta.Partition) {
@@ -114,12 +114,12 @@ func (d *decision) moveStrandedOf(id kafka.BrokerID) {
 // Stranded returns, by leader, the leaderships that should move to another replica because the leader cannot reach
 // enough other brokers.
 func Stranded(image *meta.Image) map[kafka.BrokerID][]Leadership {
-	if demoted := image.Demoted(); len(image.BrokenLinks()) == 0 && (demoted == nil || demoted.Rank != meta.DemotedAsCutOff) {
+	if demoted := image.Demoted(); len(image.BrokenPeerLinks()) == 0 && (demoted == nil || demoted.Rank != meta.DemotedAsCutOff) {
 		return nil
 	}
 	d, all := &decision{image: image}, map[kafka.BrokerID][]Leadership{}
 	for _, b := range image.Hosts() {
-		if len(image.BrokenLinks().Of(b.ID)) == 0 && !image.IsDemoted(b.ID) {
+		if len(image.BrokenPeerLinks().Of(b.ID)) == 0 && !image.IsDemoted(b.ID) {
 			continue
 		}
 		for t, p := range image.Hosted(b.ID) {
@@ -180,7 +180,7 @@ func (x *transition) reachesEnough(id kafka.BrokerID) bool {
 // reachableCount returns the number of live replicas that the given replica can reach, including itself.
 func (x *transition) reached(id kafka.BrokerID) (n int) {
 	for _, other := range x.next.Replicas {
-		if other == id || x.d.isLive(other) && !x.d.brokenLinks().Has(id, other) {
+		if other == id || x.d.isLive(other) && !x.d.brokenPeerLinks().Has(id, other) {
 			n++
 		}
 	}
@@ -190,5 +190,5 @@ func (x *transition) reached(id kafka.BrokerID) (n int) {
 // isCutOff reports whether the replica reaches too few replicas and has a broken peer link to at least one live
 // replica.
 func (x *transition) isCutOff(id kafka.BrokerID) bool {
-	return slices.ContainsFunc(x.d.brokenLinks().Unreached(id, x.next.Replicas), x.d.isLive) && !x.reachesEnough(id)
+	return slices.ContainsFunc(x.d.brokenPeerLinks().Unreached(id, x.next.Replicas), x.d.isLive) && !x.reachesEnough(id)
 }

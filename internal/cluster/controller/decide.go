@@ -91,7 +91,7 @@ type decision struct {
 	// replicas are those of all topics, and of new ones, for checkOpenFiles; 0: not counted.
 	replicas int
 	brokers  map[kafka.BrokerID]*meta.Broker // that records change
-	noted    *meta.BrokenLinks               // likewise; nil: they stay
+	noted    *meta.BrokenPeerLinks           // likewise; nil: they stay
 	// What topics have that set nothing themselves, see topicSettings.
 	defaults    *config.Topic
 	defaultsErr error

@@ -87,7 +87,7 @@ type PromotedTopic struct {
 
 // editableLink returns a copy of the named link, or a new link if none exists. It fails if the existing link points
 // to a source cluster other than `source`.
-func (d *decision) linkTo(name, source string) (*meta.Link, *Error) {
+func (d *decision) editableLink(name, source string) (*meta.Link, *Error) {
 	if err := config.CheckLinkName(name); err != nil {
 		return nil, refuse(kafka.ErrInvalidRequest, "%v", err)
 	}
@@ -115,7 +115,7 @@ func (c SetLink) decide(d *decision) (Reply, error) {
 	if err := d.needLevel(meta.LevelMirrors, "a link"); err != nil {
 		return Reply{}, err
 	}
-	l, err := d.linkTo(c.Link, c.Source)
+	l, err := d.editableLink(c.Link, c.Source)
 	switch {
 	case err != nil:
 		return Reply{}, err

@@ -33,7 +33,7 @@ var linkMoves = slices.Concat(
 	}),
 	once("an operator demotes the leader", func(w *replicaWorld, s *replicas) bool {
 		leader := w.partition(s).Leader
-		if leader == kafka.NoBroker || len(s.image.BrokenLinks()) == 0 {
+		if leader == kafka.NoBroker || len(s.image.BrokenPeerLinks()) == 0 {
 			return false
 		}
 		w.order(s, controller.DemoteBroker{Broker: leader, ByHand: true})
@@ -96,7 +96,7 @@ func movingTo(choose func(p meta.Partition) (leader kafka.BrokerID, isr []kafka.
 		c := &meta.PartitionChange{Fields: meta.SetLeader | meta.SetISR | meta.SetELR | meta.SetLost}
 		c.TopicID, c.PartitionEpoch, c.LeaderEpoch = p.TopicID, p.PartitionEpoch+1, p.LeaderEpoch+1
 		c.Leader, c.ISR = choose(p)
-		if c.Leader == kafka.NoBroker || len(i.BrokenLinks().Reached(p.Leader, p.Replicas)) > 1 ||
+		if c.Leader == kafka.NoBroker || len(i.BrokenPeerLinks().Reached(p.Leader, p.Replicas)) > 1 ||
 			slices.ContainsFunc(c.ISR, func(id kafka.BrokerID) bool { return i.Broker(id).Fenced }) {
 			return controller.Decide(i, in, command)
 		}

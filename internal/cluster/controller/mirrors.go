@@ -67,7 +67,7 @@ func (c CreateMirrors) decide(d *decision) (Reply, error) {
 	if err := d.needLevel(meta.LevelMirrors, "a mirror"); err != nil {
 		return Reply{}, err
 	}
-	l, err := d.linkTo(c.Link, c.Source)
+	l, err := d.editableLink(c.Link, c.Source)
 	switch {
 	case err != nil:
 		return Reply{}, err

@@ -55,7 +55,7 @@ func (d *decision) placement() *load {
 }
 
 func newLoad(image *meta.Image) *load {
-	l, hosts := &load{at: map[kafka.BrokerID]int{}, broken: image.BrokenLinks()}, image.Hosts()
+	l, hosts := &load{at: map[kafka.BrokerID]int{}, broken: image.BrokenPeerLinks()}, image.Hosts()
 	hasRacks := !slices.ContainsFunc(hosts, func(b *meta.Broker) bool { return b.Rack == "" })
 	partners := ring.Of(image)
 	sizes, turn := map[string]int{}, map[kafka.BrokerID]int{}

@@ -335,7 +335,7 @@ func (w *replicaWorld) key(s *replicas) string {
 		b = append(b, 0xff)
 	}
 	log(s.acked)
-	for _, pair := range s.image.BrokenLinks() {
+	for _, pair := range s.image.BrokenPeerLinks() {
 		b = append(b, byte(pair.Low), byte(pair.High))
 	}
 	b = append(b, 0xff)

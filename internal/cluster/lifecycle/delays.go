@@ -44,7 +44,7 @@ func (d *Delays) Stopping() {
 // process, such a broker still replies to requests.
 func (d *Delays) Hangs(id kafka.BrokerID) bool {
 	at, said := d.hanging.Load(id)
-	return said && d.l.o.Env.Clock.Since(at.(time.Time)) < 3*linkEvery
+	return said && d.l.o.Env.Clock.Since(at.(time.Time)) < 3*roundTripInterval
 }
 
 // Findings returns the brokers that are slow but not demoted. The list is empty except on the active controller.

@@ -15,7 +15,7 @@ import (
 
 // maxLinksPerHeartbeat limits the peer links that one heartbeat reports, so that the heartbeat fits into a small
 // packet. Omitted links are reported by the brokers at their other ends.
-const linksTold = 48
+const maxLinksPerHeartbeat = 48
 
 // BrokenLinkHandler sends the state of this broker's links to other brokers to the controller in heartbeats. On the
 // active controller, it also records broken links in the metadata, and moves partition leaders or the controller
@@ -71,7 +71,7 @@ func (d *Detours) voters() (ids []kafka.BrokerID) {
 // heartbeat request.
 func (d *Detours) tell(q *wire.ReportHeartbeatRequest) {
 	links := d.l.Links.All()
-	q.KnowsLinks, q.Links = true, peer.WireLinks(links[:min(len(links), linksTold)])
+	q.KnowsLinks, q.Links = true, peer.WireLinks(links[:min(len(links), maxLinksPerHeartbeat)])
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	q.Answers = d.mu.answers

@@ -70,7 +70,7 @@ func (l hang) askToBeFenced(ctx context.Context, voter kafka.BrokerID) bool {
 // message does not count as a heartbeat, so that this node's vote in the quorum is reassigned like that of a dead
 // broker.
 func (l hang) tell(ctx context.Context, member kafka.BrokerID) bool {
-	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, linkEvery)
+	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, roundTripInterval)
 	defer cancel()
 	q, answer := wire.NewReportHeartbeatRequest(), wire.NewReportHeartbeatResponse()
 	q.BrokerID, q.WantFence, q.OnlyClock = int32(l.self), true, true

@@ -95,7 +95,7 @@ type Options struct {
 // Lifecycle is one broker's part in its cluster.
 type Lifecycle struct {
 	Delays  Delays
-	Links   Links
+	Links   PeerLinks
 	Detours Detours
 	Balance Balance
 

@@ -20,7 +20,7 @@ const (
 )
 
 // PeerLinks probes the network links from this broker to the other brokers, and tracks their state.
-type Links struct {
+type PeerLinks struct {
 	o    *Options
 	kick chan struct{} // kick wakes the probe loop when a probe may be due. Its capacity is one.
 	mu   struct {
@@ -30,21 +30,21 @@ type Links struct {
 }
 
 // with calls f with the link tracker while holding the lock. f must not block.
-func (k *Links) with(f func(t *reach.Tracker, now time.Time)) {
+func (k *PeerLinks) with(f func(t *reach.Tracker, now time.Time)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	f(&k.mu.tracker, k.o.Env.Clock.Now())
 }
 
 // All returns the links that are not known to be healthy, and the links to fenced members. See reach.Tracker.Links.
-func (k *Links) All() (list []reach.Link) {
+func (k *PeerLinks) All() (list []reach.Link) {
 	k.with(func(t *reach.Tracker, now time.Time) { list = t.Links(now) })
 	return list
 }
 
 // Broken returns the broken links to members that are not fenced. A failed probe of a fenced member says nothing
 // about the link, because the member may be down.
-func (k *Links) Broken() []reach.Link {
+func (k *PeerLinks) Broken() []reach.Link {
 	image := k.o.Quorum.Image()
 	return slices.DeleteFunc(k.All(), func(l reach.Link) bool {
 		other := image.Broker(l.Other(k.o.Registration.ID))
@@ -53,13 +53,13 @@ func (k *Links) Broken() []reach.Link {
 }
 
 // Own returns the state of the link to broker `id` according to this broker's own probes.
-func (k *Links) Own(id kafka.BrokerID) (l reach.Link) {
+func (k *PeerLinks) Own(id kafka.BrokerID) (l reach.Link) {
 	k.with(func(t *reach.Tracker, now time.Time) { l = t.Own(id, now) })
 	return l
 }
 
 // Suspect schedules an early probe of the link to broker `id`. It never blocks.
-func (k *Links) Suspect(id kafka.BrokerID) {
+func (k *PeerLinks) Suspect(id kafka.BrokerID) {
 	k.with(func(t *reach.Tracker, now time.Time) {
 		if t.Suspect(id, now) {
 			clock.Signal(k.kick)
@@ -69,7 +69,7 @@ func (k *Links) Suspect(id kafka.BrokerID) {
 
 // Recheck probes every link that has not just passed a probe. It returns when the state of each link is known, or
 // after recheckMax.
-func (k *Links) Recheck(ctx context.Context) {
+func (k *PeerLinks) Recheck(ctx context.Context) {
 	k.with((*reach.Tracker).SuspectAll)
 	clock.Signal(k.kick)
 	for began := k.o.Env.Clock.Now(); k.o.Env.Clock.Since(began) < recheckMax; {
@@ -83,7 +83,7 @@ func (k *Links) Recheck(ctx context.Context) {
 
 // updateMembers gives the tracker the other members in the metadata image. It skips founding members that have not
 // registered yet, because they have no address.
-func (k *Links) meet(image *meta.Image) {
+func (k *PeerLinks) meet(image *meta.Image) {
 	var members []reach.Member
 	for _, b := range image.Brokers() {
 		if b.ID != k.o.Registration.ID && !b.IsExpected() {
@@ -94,7 +94,7 @@ func (k *Links) meet(image *meta.Image) {
 }
 
 // run launches link probes as they become due, until ctx ends. `start` runs one probe in its own goroutine.
-func (k *Links) run(ctx context.Context, start func(func())) {
+func (k *PeerLinks) run(ctx context.Context, start func(func())) {
 	said := map[kafka.BrokerID]bool{}
 	began := k.o.Env.Clock.Now()
 	for {
@@ -111,7 +111,7 @@ func (k *Links) run(ctx context.Context, start func(func())) {
 	}
 }
 
-func (k *Links) probe(ctx context.Context, p reach.Probe) {
+func (k *PeerLinks) probe(ctx context.Context, p reach.Probe) {
 	result, err := k.o.Peers.Probe(ctx, p.ID)
 	if ctx.Err() != nil {
 		return
@@ -128,7 +128,7 @@ func (k *Links) probe(ctx context.Context, p reach.Probe) {
 
 // logChanges logs a link once when it breaks and once when it works again. `logged` holds the brokers whose link
 // was logged as broken and has not recovered yet.
-func (k *Links) say(said map[kafka.BrokerID]bool) {
+func (k *PeerLinks) say(said map[kafka.BrokerID]bool) {
 	for _, l := range k.Broken() {
 		if other := l.Other(k.o.Registration.ID); !said[other] {
 			said[other] = true

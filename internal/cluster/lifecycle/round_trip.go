@@ -11,7 +11,7 @@ import (
 
 // roundTripInterval is how often round trips to other brokers are measured. It is also the timeout of each
 // measurement.
-const linkEvery = time.Second
+const roundTripInterval = time.Second
 
 // roundTripMeter measures the round-trip time to the nearest other broker. If brokers measured only against the
 // controller, a slow link at the controller would make all of them look slow. Each round pings the nearest broker
@@ -22,7 +22,7 @@ type nearest struct {
 
 func (k *nearest) run(ctx context.Context, l *Lifecycle) {
 	closest := kafka.NoBroker
-	for turn := 0; l.pause(ctx, linkEvery, nil); turn++ {
+	for turn := 0; l.pause(ctx, roundTripInterval, nil); turn++ {
 		var others []kafka.BrokerID
 		for _, b := range l.o.Quorum.Image().Brokers() {
 			// While the disk hangs, the local metadata is stale, so fenced brokers are included.
@@ -36,7 +36,7 @@ func (k *nearest) run(ctx context.Context, l *Lifecycle) {
 		}
 		var shortest time.Duration
 		closest, shortest = first(pair(others, closest, turn), l.o.Env.Clock, func(id kafka.BrokerID) bool {
-			return l.hears(ctx, id, linkEvery)
+			return l.hears(ctx, id, roundTripInterval)
 		})
 		k.roundTrip.Store(int64(shortest))
 	}

@@ -118,7 +118,7 @@ func (a *applier) apply(r Record) error {
 		return nil
 	case *Demotion:
 		return a.applyDemotion(r)
-	case *BrokenLinks:
+	case *BrokenPeerLinks:
 		return a.applyBrokenLinks(r)
 	case *TopicFate:
 		return a.applyTopicFate(r)

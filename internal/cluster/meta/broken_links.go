@@ -11,20 +11,20 @@ import (
 )
 
 // BrokenPeerLinksMax is the maximum number of broker pairs in one record, enough for all pairs of 200 brokers.
-const BrokenLinksMax = 20_000
+const BrokenPeerLinksMax = 20_000
 
 // BrokenPeerLinks is the metadata record that lists all pairs of live brokers that cannot reach each other. Each
 // record replaces the previous one.
-type BrokenLinks struct {
+type BrokenPeerLinks struct {
 	Pairs reach.Broken
 }
 
 // Kind implements Record.
-func (*BrokenLinks) Kind() Kind { return KindBrokenLinks }
+func (*BrokenPeerLinks) Kind() Kind { return KindBrokenLinks }
 
-func (*BrokenLinks) version() uint8 { return 1 }
+func (*BrokenPeerLinks) version() uint8 { return 1 }
 
-func (b *BrokenLinks) body(dst []byte) []byte {
+func (b *BrokenPeerLinks) body(dst []byte) []byte {
 	dst = bin.AppendUvarint(dst, uint32(len(b.Pairs)))
 	for _, p := range b.Pairs {
 		dst = bin.AppendUvarint(bin.AppendUvarint(dst, uint32(p.Low)), uint32(p.High))
@@ -32,8 +32,8 @@ func (b *BrokenLinks) body(dst []byte) []byte {
 	return dst
 }
 
-func decodeBrokenLinks(r *bin.Reader) *BrokenLinks {
-	b, n := &BrokenLinks{}, count(r, BrokenLinksMax, 2)
+func decodeBrokenLinks(r *bin.Reader) *BrokenPeerLinks {
+	b, n := &BrokenPeerLinks{}, count(r, BrokenPeerLinksMax, 2)
 	if !r.Charge(n, 8) {
 		return b
 	}
@@ -48,13 +48,13 @@ func decodeBrokenLinks(r *bin.Reader) *BrokenLinks {
 }
 
 // String describes the record on one line.
-func (b *BrokenLinks) String() string { return fmt.Sprintf("broken links %v", b.Pairs) }
+func (b *BrokenPeerLinks) String() string { return fmt.Sprintf("broken links %v", b.Pairs) }
 
 // BrokenPeerLinks returns the pairs of brokers that the controller has recorded as unable to reach each other. A
 // pair may include a broker that has since been fenced or removed.
-func (i *Image) BrokenLinks() reach.Broken { return i.brokenLinks }
+func (i *Image) BrokenPeerLinks() reach.Broken { return i.brokenLinks }
 
-func (a *applier) applyBrokenLinks(r *BrokenLinks) error {
+func (a *applier) applyBrokenLinks(r *BrokenPeerLinks) error {
 	before := a.next.brokenLinks
 	a.next.brokenLinks = r.Pairs
 	for _, b := range a.next.Brokers() {

@@ -9,7 +9,7 @@ import (
 )
 
 func brokenLinksSample() meta.Record {
-	return &meta.BrokenLinks{Pairs: reach.Broken{{Low: 1, High: 2}, {Low: 2, High: 300}}}
+	return &meta.BrokenPeerLinks{Pairs: reach.Broken{{Low: 1, High: 2}, {Low: 2, High: 300}}}
 }
 
 func TestBrokenLinks_InTheImage(t *testing.T) {
@@ -25,10 +25,10 @@ func TestBrokenLinks_InTheImage(t *testing.T) {
 	if len(delta.Brokers()) != 2 || !slices.Equal(meta.Difference(below, i).Brokers(), delta.Brokers()) {
 		t.Errorf("leaders would hear of %v", delta.Brokers())
 	}
-	if restored, _ := mustApply(t, meta.Empty(), 2, i.Records()...); !restored.BrokenLinks().Has(2, 1) {
+	if restored, _ := mustApply(t, meta.Empty(), 2, i.Records()...); !restored.BrokenPeerLinks().Has(2, 1) {
 		t.Error("a snapshot loses them")
 	}
-	unordered := &meta.BrokenLinks{Pairs: reach.Broken{{Low: 2, High: 3}, {Low: 1, High: 2}}}
+	unordered := &meta.BrokenPeerLinks{Pairs: reach.Broken{{Low: 2, High: 3}, {Low: 1, High: 2}}}
 	if _, err := meta.DecodeRecords(meta.AppendRecords(nil, []meta.Record{unordered})); err == nil {
 		t.Error("links out of order are read")
 	}

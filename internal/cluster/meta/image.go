@@ -242,7 +242,7 @@ func (i *Image) appendMembers(out []Record) []Record {
 		out = append(out, d)
 	}
 	if len(i.brokenLinks) > 0 {
-		out = append(out, &BrokenLinks{Pairs: i.brokenLinks})
+		out = append(out, &BrokenPeerLinks{Pairs: i.brokenLinks})
 	}
 	return out
 }

@@ -30,7 +30,7 @@ func (i *Image) String() string {
 		b.WriteString(d.String() + "\n")
 	}
 	if len(i.brokenLinks) > 0 {
-		b.WriteString((&BrokenLinks{Pairs: i.brokenLinks}).String() + "\n")
+		b.WriteString((&BrokenPeerLinks{Pairs: i.brokenLinks}).String() + "\n")
 	}
 	if i.balancing {
 		b.WriteString("balancing\n")

@@ -53,16 +53,16 @@ const RestoresKept = 8
 
 // restoreLinkPrefix starts the names of the links that restores use. Configured link names cannot contain a dot, so
 // they never collide.
-const restoreLink = "restore."
+const restoreLinkPrefix = "restore."
 
 // Link returns the name of the link through which the restore fills its topics.
-func (r *Restore) Link() string { return fmt.Sprint(restoreLink, r.Number) }
+func (r *Restore) Link() string { return fmt.Sprint(restoreLinkPrefix, r.Number) }
 
 // IsRunning reports whether the restore is still in progress.
 func (r *Restore) IsRunning() bool { return r.Phase <= Restoring }
 
 // IsRestoreLink reports whether the named link reads from a restore point and not from another cluster.
-func IsRestoreLink(name string) bool { return strings.HasPrefix(name, restoreLink) }
+func IsRestoreLink(name string) bool { return strings.HasPrefix(name, restoreLinkPrefix) }
 
 // Restores returns the running and recently finished restores, oldest first.
 func (i *Image) Restores() []*Restore { return i.restores }

@@ -133,7 +133,7 @@ func newHosts(in Input) (hosts []*host) {
 	racks := !slices.ContainsFunc(brokers, func(b *meta.Broker) bool { return b.Rack == "" })
 	for _, b := range brokers {
 		h := &host{id: b.ID, disk: in.Disks[b.ID], state: hostStateOf(in, b), demoted: in.Image.IsDemoted(b.ID)}
-		h.unreached = in.Image.BrokenLinks().Of(b.ID)
+		h.unreached = in.Image.BrokenPeerLinks().Of(b.ID)
 		h.silent = h.disk == nil && in.Disks != nil
 		if racks {
 			h.rack = slices.IndexFunc(brokers, func(first *meta.Broker) bool { return first.Rack == b.Rack })

@@ -123,7 +123,7 @@ func (p *Plan) Status() Status {
 	if p.WaitsFor != kafka.NoBroker {
 		s.Waits = fmt.Sprintf("broker %d is down, stopping or does not answer: start it, or decommission it", p.WaitsFor)
 	}
-	if others := l.in.Image.BrokenLinks().Of(p.WaitsFor); len(others) > 0 && l.in.Image.Broker(p.WaitsFor).IsLive() {
+	if others := l.in.Image.BrokenPeerLinks().Of(p.WaitsFor); len(others) > 0 && l.in.Image.Broker(p.WaitsFor).IsLive() {
 		s.Waits = fmt.Sprintf("broker %d does not reach broker %d: repair that link", p.WaitsFor, others[0])
 	}
 	if image := p.layout.in.Image; image.IsDemoted(p.WaitsFor) && image.Broker(p.WaitsFor).IsLive() {

@@ -181,7 +181,7 @@ func (a *assessment) judge(p Partition, how acking) *shape {
 		return s
 	}
 	s.loses, s.stops, s.weaknesses = losses(p, how), []Failure{a.members.tooFewInSync(p)}, a.weaknesses(p)
-	if linked := a.overLinks(s.stops[0], p.MinISR); !linked.equals(s.stops[0]) {
+	if linked := a.withBrokenLinks(s.stops[0], p.MinISR); !linked.equals(s.stops[0]) {
 		s.stops[0] = linked
 		if linked.Count <= 1 {
 			s.weaknesses = append(s.weaknesses, weakness{cause: BrokenLink, exposures: exposures(linked, CanStop, a.places)})
@@ -233,7 +233,7 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 		r.Findings = append(r.Findings, a.finding(t, f))
 	}
 	r.Findings = slices.Concat(r.Findings, ofSettings(t, how), ofWriters(t), forMirror(t, ofReaders(t)), ofMissed(t), ofQueues(t),
-		t.OfLink, a.ofAll, a.members.ofDirectories(t))
+		t.MirrorFindings, a.ofAll, a.members.ofDirectories(t))
 	if slices.ContainsFunc(t.Partitions, needsController) {
 		r.Findings = append(r.Findings, a.ofVoters...)
 	}

@@ -130,7 +130,7 @@ func (a *assessment) finding(t *Topic, x weakPartitions) Finding {
 		f.Why = fmt.Sprintf("min.insync.replicas is %d, and there are only %d replicas", first.MinISR, copies)
 		f.Commands = []string{setMinISR(t.Name, copies)}
 	case BrokenLink:
-		f.Why, f.Advice = a.missingLink(first.Replicas)
+		f.Why, f.Advice = a.explainBrokenLink(first.Replicas)
 		f.Commands = []string{awaitHealth}
 	case OutOfSync:
 		f.Why, f.Advice = a.missing(x.partitions)
@@ -192,7 +192,7 @@ func (a *assessment) missing(partitions []Partition) (why, advice string) {
 	case len(down) > 0:
 		return a.members.whyDown(down)
 	case len(behind) > 0 && len(a.broken.Among(a.members.running(partitions[0].Replicas))) > 0:
-		why, advice = a.missingLink(partitions[0].Replicas)
+		why, advice = a.explainBrokenLink(partitions[0].Replicas)
 		return are(behind, "not in sync") + ", and " + why, advice
 	case len(behind) > 0:
 		return a.members.whyBehind(behind)

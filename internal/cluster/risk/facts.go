@@ -72,7 +72,7 @@ type Topic struct {
 	// the source.
 	IsMirror bool
 	// MirrorFindings holds the findings about the mirror link that copies this topic, or formerly did.
-	OfLink []Finding
+	MirrorFindings []Finding
 	// ProducerFindings holds the findings about the topic's producers. Findings with the level Safe are reported as
 	// advice.
 	OfProducers []Finding

@@ -15,7 +15,7 @@ var settingKeys = [...]string{"durability", "acks.policy", meta.MinISRKey}
 // MembersOf builds a Cluster from a broker's metadata image. The result has no topics, and none of the problems
 // that other brokers detect in themselves. `addressOf` returns the address at which this broker reaches another.
 func MembersOf(image *meta.Image, voters []kafka.BrokerID, addressOf func(*meta.Broker) string) (c Cluster) {
-	c.Broken = image.BrokenLinks()
+	c.Broken = image.BrokenPeerLinks()
 	for _, b := range image.Brokers() {
 		c.Members = append(c.Members, Member{ID: b.ID, Host: HostOf(addressOf(b)), Rack: b.Rack, OnlyController: !b.Role.HoldsPartitions(),
 			Votes: slices.Contains(voters, b.ID), NeverVotes: !b.Role.MayVote(), Down: b.Fenced})

@@ -9,7 +9,7 @@ import (
 
 // withBrokenLinks adjusts the write-stopping failure `f` for broken links. It returns the failure that leaves fewer
 // than `need` of f's brokers that all reach each other.
-func (a *assessment) overLinks(f Failure, need int) Failure {
+func (a *assessment) withBrokenLinks(f Failure, need int) Failure {
 	if len(a.broken.Among(f.Of)) == 0 {
 		return f
 	}
@@ -30,7 +30,7 @@ func (a *assessment) overLinks(f Failure, need int) Failure {
 }
 
 // explainBrokenLink returns a description of a broken link among the members `ids`, and advice on what to do.
-func (a *assessment) missingLink(ids []kafka.BrokerID) (why, advice string) {
+func (a *assessment) explainBrokenLink(ids []kafka.BrokerID) (why, advice string) {
 	links := a.broken.Among(a.members.running(ids))
 	if len(links) == 0 {
 		return "a link between its brokers is broken", "`holdfast cluster health` names it"
@@ -45,6 +45,6 @@ func (a *assessment) votersApart(f Failure, up []kafka.BrokerID) Finding {
 	if f.Count > 0 {
 		found.What, found.Level = effect(exposures(f, CanStop, a.places))
 	}
-	found.Why, found.Advice = a.missingLink(up)
+	found.Why, found.Advice = a.explainBrokenLink(up)
 	return found
 }

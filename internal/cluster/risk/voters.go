@@ -37,7 +37,7 @@ func (a *assessment) judgeVoters(noController bool) {
 			a.unknown = append(a.unknown, fmt.Sprintf("controller %d cannot be counted on: %s", id, m.Unreliable))
 		}
 	}
-	if linked := a.overLinks(*a.majority, need); !linked.equals(*a.majority) {
+	if linked := a.withBrokenLinks(*a.majority, need); !linked.equals(*a.majority) {
 		a.majority = &linked
 		if linked.Count <= 1 {
 			a.ofVoters = []Finding{a.votersApart(linked, up)}

@@ -77,13 +77,13 @@ func (s Stopper) Wait(image *meta.Image) (w StopWait) {
 		w.CountedOn = union(w.CountedOn, later)
 		w.Awaited = union(w.Awaited, those(later, func(id kafka.BrokerID) bool { return !slices.Contains(p.ISR, id) }))
 	}
-	w.Links = s.missedLinks(image, stays)
+	w.Links = s.neededLinks(image, stays)
 	return w
 }
 
 // neededLinks returns the broken links that the other members would need, for a quorum majority or for min ISR,
 // once this broker has stopped.
-func (s Stopper) missedLinks(image *meta.Image, stays func(kafka.BrokerID) bool) (missed reach.Broken) {
+func (s Stopper) neededLinks(image *meta.Image, stays func(kafka.BrokerID) bool) (missed reach.Broken) {
 	if len(s.Broken) == 0 {
 		return nil
 	}

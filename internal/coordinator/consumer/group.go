@@ -80,7 +80,7 @@ func (g *Group) ordered() []*member {
 
 // register adds member m to the group's maps, counters and deadline heap, and unregister removes m from them. To
 // change a member, call unregister, make the change, and call register.
-func (g *Group) link(s *Step, m *member) {
+func (g *Group) register(s *Step, m *member) {
 	g.members[m.id] = m
 	if m.instance != "" {
 		g.static[m.instance] = m

@@ -80,7 +80,7 @@ func (g *Group) store(s *Step, m *member, next member) (*member, *Refusal) {
 	}
 	*m = next
 	m.sessionEnds = s.Now + s.sessionOf(m)
-	g.link(s, m)
+	g.register(s, m)
 	return m, nil
 }
 

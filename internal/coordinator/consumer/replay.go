@@ -168,6 +168,6 @@ func (g *Group) restore(s *Step, m *member) {
 	if len(m.revoking) > 0 {
 		m.revokeBy = s.Now + kafka.Timestamp(m.rebalanceTimeout)
 	}
-	g.link(s, m)
+	g.register(s, m)
 	g.plan.want(s.Now)
 }

@@ -139,7 +139,7 @@ func (g *Group) Adopt(s *Step, r *Result) {
 	for _, move := range moves {
 		g.unlink(move.member)
 		move.member.target = move.target
-		g.link(s, move.member)
+		g.register(s, move.member)
 		g.changedAt = s.Now
 	}
 	g.assignmentEpoch = epoch

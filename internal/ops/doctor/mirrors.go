@@ -56,7 +56,7 @@ func addMirrors(c *risk.Cluster, links []mirrored.Link, err error) {
 			}
 			for _, name := range x.Topics {
 				if t := topics[name]; t != nil {
-					t.OfLink = append(t.OfLink, f)
+					t.MirrorFindings = append(t.MirrorFindings, f)
 				}
 			}
 		}

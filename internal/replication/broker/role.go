@@ -58,7 +58,7 @@ func Leadership(state meta.Partition, image *meta.Image) partition.Leadership {
 	t.Forced = state.Forced.LostAt()
 	// Ignore broken peer links during a reassignment, which completes only when all target replicas are in sync.
 	if !state.IsReassigning() {
-		t.Unreached = image.BrokenLinks().Unreached(state.Leader, state.Replicas)
+		t.Unreached = image.BrokenPeerLinks().Unreached(state.Leader, state.Replicas)
 	}
 	if topic := image.TopicByID(state.TopicID); topic != nil {
 		t.IsMirror, t.FirstOwn = topic.Mirror.IsCopying(), topic.Mirror.FirstOwn(state.Index)

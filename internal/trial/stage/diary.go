@@ -142,7 +142,7 @@ func (d *diary) compareBroker(now *testbed.Snapshot, was, b testbed.Broker) {
 }
 
 func (d *diary) compareLinks(was, now *testbed.Snapshot) {
-	for _, l := range testbed.Links {
+	for _, l := range testbed.PeerLinks {
 		switch before, after := slices.Contains(was.Partition.Broken, l), slices.Contains(now.Partition.Broken, l); {
 		case after && !before:
 			d.add(now, uneasy, "The brokers have found the link between brokers %d and %d broken.", l[0], l[1])

@@ -61,7 +61,7 @@ func renderPage(version string) ([]byte, error) {
 	}
 	var page bytes.Buffer
 	err = t.Execute(&page, map[string]any{"Version": version, "Scenarios": Scenarios, "Setups": setups,
-		"Brokers": []int{1, 2, 3}, "Links": testbed.Links, "Topic": testbed.Topic})
+		"Brokers": []int{1, 2, 3}, "Links": testbed.PeerLinks, "Topic": testbed.Topic})
 	return page.Bytes(), err
 }
 

@@ -54,7 +54,7 @@ func repairNetwork(s *stage) (string, error) {
 }
 
 // linksText formats broker-to-broker links as "link 1-2" or "links 1-2 and 1-3".
-func linksText(links []testbed.Link) string {
+func linksText(links []testbed.PeerLink) string {
 	var parts []string
 	for _, l := range links {
 		parts = append(parts, fmt.Sprintf("%d-%d", l[0], l[1]))

@@ -86,7 +86,7 @@ func (t *Testbed) Do(a Action) error {
 	if a.Verb != Isolate && a.Verb != Join {
 		return t.machines[a.Broker-1].do(a.Verb)
 	}
-	for _, l := range Links {
+	for _, l := range PeerLinks {
 		if slices.Contains(l[:], a.Broker) {
 			t.setCut(l, a.Verb == Isolate)
 		}
@@ -123,7 +123,7 @@ func (m *machine) do(v Verb) error {
 }
 
 func (t *Testbed) repair() {
-	for _, l := range Links {
+	for _, l := range PeerLinks {
 		t.setCut(l, false)
 	}
 	for _, m := range t.machines {

@@ -11,10 +11,10 @@ import (
 const PacketBytesMax = 1400
 
 // PeerLink is the network link between two brokers. The lower broker ID comes first.
-type Link [2]kafka.BrokerID
+type PeerLink [2]kafka.BrokerID
 
 // PeerLinks lists all links between the three brokers.
-var Links = []Link{{1, 2}, {1, 3}, {2, 3}}
+var PeerLinks = []PeerLink{{1, 2}, {1, 3}, {2, 3}}
 
 // Direction is one direction of the link between two brokers.
 type Way struct {
@@ -22,14 +22,14 @@ type Way struct {
 	To   kafka.BrokerID `json:"to"`
 }
 
-func (l Link) ways() (there, back Way) { return Way{l[0], l[1]}, Way{l[1], l[0]} }
+func (l PeerLink) ways() (there, back Way) { return Way{l[0], l[1]}, Way{l[1], l[0]} }
 
 // doToLink cuts or reconnects the link between the action's two brokers, in both directions or only from Broker to
 // Other.
 func (t *Testbed) doToLink(a Action) error {
-	l := Link{min(a.Broker, a.Other), max(a.Broker, a.Other)}
+	l := PeerLink{min(a.Broker, a.Other), max(a.Broker, a.Other)}
 	switch {
-	case !slices.Contains(Links, l):
+	case !slices.Contains(PeerLinks, l):
 		return fmt.Errorf("there is no link between brokers %d and %d", a.Broker, a.Other)
 	case a.Verb == Cut, a.Verb == Connect:
 		t.setCut(l, a.Verb == Cut)
@@ -39,7 +39,7 @@ func (t *Testbed) doToLink(a Action) error {
 	return nil
 }
 
-func (t *Testbed) setCut(l Link, cut bool) {
+func (t *Testbed) setCut(l PeerLink, cut bool) {
 	there, back := l.ways()
 	t.setWayCut(there, cut)
 	t.setWayCut(back, cut)
@@ -52,9 +52,9 @@ func (t *Testbed) setWayCut(w Way, cut bool) {
 
 // cuts returns the links that are cut in both directions, and the cut direction of each link that is cut only one
 // way.
-func (t *Testbed) cuts() (links []Link, ways []Way) {
-	links, ways = []Link{}, []Way{}
-	for _, l := range Links {
+func (t *Testbed) cuts() (links []PeerLink, ways []Way) {
+	links, ways = []PeerLink{}, []Way{}
+	for _, l := range PeerLinks {
 		switch there, back := l.ways(); {
 		case t.cut[there] && t.cut[back]:
 			links = append(links, l)

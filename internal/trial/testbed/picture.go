@@ -73,22 +73,22 @@ type Partition struct {
 	// CutOff is true if the broker is demoted for broken links and not for slowness.
 	CutOff bool `json:"cut_off"`
 	// Broken lists the links between brokers that the controller considers broken.
-	Broken []Link `json:"broken"`
+	Broken []PeerLink `json:"broken"`
 }
 
 // Snapshot is the state of the lab cluster and its clients at one moment. Its slices are never modified.
 type Snapshot struct {
 	At time.Duration `json:"-"` // At is the simulated time since the cluster started.
 	// Ready is true once the topic exists and the producer can begin.
-	Ready     bool      `json:"ready"`
-	Partition Partition `json:"partition"`
-	Brokers   []Broker  `json:"brokers"`
-	Cut       []Link    `json:"cut"` // Cut lists the links that are cut in both directions.
-	CutOneWay []Way     `json:"cut_one_way"`
-	Writer    Writer    `json:"writer"`
-	Reader    Reader    `json:"reader"`
-	Count     Count     `json:"count"`
-	Output    []string  `json:"output"`
+	Ready     bool       `json:"ready"`
+	Partition Partition  `json:"partition"`
+	Brokers   []Broker   `json:"brokers"`
+	Cut       []PeerLink `json:"cut"` // Cut lists the links that are cut in both directions.
+	CutOneWay []Way      `json:"cut_one_way"`
+	Writer    Writer     `json:"writer"`
+	Reader    Reader     `json:"reader"`
+	Count     Count      `json:"count"`
+	Output    []string   `json:"output"`
 	// SeenWriter is the brokers' evidence of records that the producer dropped. It is nil if that is unknown or
 	// Options.TrackDrops is off.
 	SeenWriter *signs.Producer `json:"-"`
@@ -127,7 +127,7 @@ func (t *Testbed) Look() Snapshot {
 			t.partition = Partition{Leader: s.Leader, Epoch: s.LeaderEpoch, InSync: s.ISR, MinInSync: s.MinISR, Distrusted: s.Lost,
 				Demoted: peeked.Demoted, CutOff: peeked.CutOff}
 			for _, l := range peeked.BrokenLinks {
-				t.partition.Broken = append(t.partition.Broken, Link{l.Low, l.High})
+				t.partition.Broken = append(t.partition.Broken, PeerLink{l.Low, l.High})
 			}
 		}
 		p.Brokers = append(p.Brokers, m.seen)

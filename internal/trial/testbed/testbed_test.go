@@ -91,7 +91,7 @@ func TestEachFaultOfTheLeader_MovesIt_AndLosesNothing(t *testing.T) {
 
 func TestACutInOneDirection_IsShownAsSuch_AndBreaksTheLink(t *testing.T) {
 	drive(t, func(d *driven) {
-		wantAfter := func(a Action, links []Link, ways []Way) {
+		wantAfter := func(a Action, links []PeerLink, ways []Way) {
 			d.t.Helper()
 			if err := d.Do(a); err != nil {
 				d.t.Fatal(err)
@@ -101,10 +101,10 @@ func TestACutInOneDirection_IsShownAsSuch_AndBreaksTheLink(t *testing.T) {
 			}
 		}
 		wantAfter(Action{CutOneWay, 1, 3}, nil, []Way{{1, 3}})
-		wantAfter(Action{CutOneWay, 3, 1}, []Link{{1, 3}}, nil)
+		wantAfter(Action{CutOneWay, 3, 1}, []PeerLink{{1, 3}}, nil)
 		wantAfter(Action{ConnectOneWay, 1, 3}, nil, []Way{{3, 1}})
 		d.await("writes that go around the link", func() bool {
-			return slices.Equal(d.now.Partition.Broken, []Link{{1, 3}}) && len(d.now.Partition.InSync) == 2 && d.now.Writer.Idle
+			return slices.Equal(d.now.Partition.Broken, []PeerLink{{1, 3}}) && len(d.now.Partition.InSync) == 2 && d.now.Writer.Idle
 		})
 		d.repairAndJudge()
 	})

@@ -72,7 +72,7 @@ func (c *court) pass(d time.Duration) {
 
 func (c *court) wantNoted(n int) {
 	c.t.Helper()
-	if got := c.Image.BrokenLinks(); len(got) != n {
+	if got := c.Image.BrokenPeerLinks(); len(got) != n {
 		c.t.Fatalf("noted: %v, want %d", got, n)
 	}
 }

@@ -105,7 +105,7 @@ func (j *Judge) reported(m Moment) reach.Broken {
 // MetadataUpdate returns the command that updates the broken links in the metadata to match the reports, or nil if
 // no update is due.
 func (j *Judge) Note(m Moment) controller.Command {
-	noted, reported := m.Image.BrokenLinks(), j.reported(m)
+	noted, reported := m.Image.BrokenPeerLinks(), j.reported(m)
 	maps.DeleteFunc(j.reports, func(id kafka.BrokerID, _ Report) bool { return m.Image.Broker(id) == nil })
 	var next reach.Broken
 	differs := map[reach.Pair]time.Time{}
@@ -132,7 +132,7 @@ func (j *Judge) Note(m Moment) controller.Command {
 // CutOff returns the brokers that most other brokers cannot reach. It counts only broken links that are recorded in
 // the metadata and are still being reported.
 func (j *Judge) CutOff(m Moment) []kafka.BrokerID {
-	noted := m.Image.BrokenLinks()
+	noted := m.Image.BrokenPeerLinks()
 	if len(noted) == 0 {
 		return nil
 	}
