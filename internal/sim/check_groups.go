@@ -89,7 +89,7 @@ func (b *offsetBook) nextTurn(h *groupHost) turn {
 // nil if there is none.
 func (b *offsetBook) rival(m *member, partition int32) *member {
 	for _, other := range b.of.members {
-		if other != m && other.hasLease() && other.claims[partition] != nil {
+		if other != m && other.hasLease() && other.assigned[partition] != nil {
 			return other
 		}
 	}
@@ -98,7 +98,7 @@ func (b *offsetBook) rival(m *member, partition int32) *member {
 
 // checkSoleOwner fails the simulation if another consumer with a live session owns one of m's partitions.
 func (b *offsetBook) owns(m *member) {
-	for i, c := range m.claims {
+	for i, c := range m.assigned {
 		if other := b.rival(m, int32(i)); c != nil && other != nil && m.hasLease() {
 			m.w.find("TWO OWNERS: in %q, %s has partition %d in epoch %d, and %s in epoch %d",
 				b.of.name, m.name, i, m.epoch, other.name, other.epoch)

@@ -38,7 +38,7 @@ type jobQueue struct {
 
 // shareRecord is the delivery history of one record in a share group.
 type job struct {
-	claims     []*acks // accepts lists the requests that acknowledged the record with Accept.
+	accepts    []*acks // accepts lists the requests that acknowledged the record with Accept.
 	accepted   *acks   // accepted is the last accepting request that the broker confirmed.
 	isRejected bool
 	deliveries int
@@ -47,7 +47,7 @@ type job struct {
 
 func (j *job) String() string {
 	return fmt.Sprintf("delivered %d times, accepted in %d requests, rejected: %t, last dead letter at step %d",
-		j.deliveries, len(j.claims), j.isRejected, j.letteredAt)
+		j.deliveries, len(j.accepts), j.isRejected, j.letteredAt)
 }
 
 // partitionAcks holds the acknowledgements that one share consumer request carries for one partition.
@@ -59,12 +59,12 @@ type acks struct {
 }
 
 // requestAcks holds all acknowledgements of one share consumer request, and the broker that received it.
-type claims struct {
+type requestAcks struct {
 	at   *node
 	list []*acks
 }
 
-func (c claims) refused() {
+func (c requestAcks) refused() {
 	for _, x := range c.list {
 		x.isEmpty = true
 	}
@@ -180,22 +180,22 @@ func (n *node) epochOf(id kafka.TopicIDPartition) kafka.LeaderEpoch {
 	return kafka.NoLeaderEpoch
 }
 
-func (b *jobBook) claimed(at *node, list []dispatching.Named) claims {
-	all := claims{at: at}
+func (b *jobBook) claimed(at *node, list []dispatching.Named) requestAcks {
+	all := requestAcks{at: at}
 	for _, named := range list {
 		c, q := &acks{Named: named, at: b.w.steps, epoch: at.epochOf(named.TopicIDPartition)}, b.of(named.TopicIDPartition)
 		all.list = append(all.list, c)
 		c.each(func(o kafka.Offset, v queued.Verdict) {
 			j := q.at(o)
 			if j.isRejected = j.isRejected || v == queued.Reject; v == queued.Accept {
-				j.claims = append(j.claims, c)
+				j.accepts = append(j.accepts, c)
 			}
 		})
 	}
 	return all
 }
 
-func (b *jobBook) replied(all claims, o *dispatching.Outcome) {
+func (b *jobBook) replied(all requestAcks, o *dispatching.Outcome) {
 	for _, c := range all.list {
 		if c.TopicIDPartition != o.TopicIDPartition || len(c.Acks) == 0 {
 			continue
@@ -375,7 +375,7 @@ func (b *jobBook) judge(id kafka.TopicIDPartition, s *queued.Stored) {
 	account := func(r record.Record) {
 		switch j := q.at(r.Offset); {
 		case r.Offset < from, j.letteredAt > since, kept != nil && !kept[r.Offset]:
-		case slices.ContainsFunc(j.claims, func(c *acks) bool { return c.at > since && !c.isEmpty }):
+		case slices.ContainsFunc(j.accepts, func(c *acks) bool { return c.at > since && !c.isEmpty }):
 		case r.Offset < q.logStart:
 			gone++
 		case b.settings.DeadLetterTopic == "" && b.hasFailed(j):

@@ -85,7 +85,7 @@ func (g *readers) launch() {
 	x := &g.w.load.groups
 	x.members++
 	m := &member{w: g.w, of: g, name: fmt.Sprint("reader-", x.members), conn: coordinatorConn{w: g.w}, epoch: -1,
-		claims: make([]*claim, g.w.plan.partitions)}
+		assigned: make([]*ownedPartition, g.w.plan.partitions)}
 	g.members = append(g.members, m)
 	switch g.name {
 	case classicGroup:

@@ -21,9 +21,9 @@ type member struct {
 	protocol protocol
 	conn     coordinatorConn
 
-	id     string
-	epoch  int32    // epoch is the member epoch, or the generation in the classic protocol.
-	claims []*claim // assigned is indexed by partition, with nil for a partition that the consumer does not own.
+	id       string
+	epoch    int32             // epoch is the member epoch, or the generation in the classic protocol.
+	assigned []*ownedPartition // assigned is indexed by partition, with nil for a partition that the consumer does not own.
 	// lease is the time before which the coordinator cannot have expired the session. The consumer keeps reading
 	// and committing after that time, as real consumers do.
 	lease       time.Duration
@@ -36,7 +36,7 @@ type protocol interface {
 }
 
 // ownedPartition is a consumer's state for a partition that it believes it owns.
-type claim struct {
+type ownedPartition struct {
 	position  kafka.Offset // position is NoOffset until the committed offset has been fetched.
 	committed kafka.Offset // committed is the last committed offset that the consumer knows of.
 }
@@ -72,14 +72,14 @@ func (m *member) call(limit time.Duration, begin func(*groupHost, *purgatory.Wai
 
 // own replaces the consumer's assignment with the given partitions.
 func (m *member) own(partitions []int32) {
-	for i := range m.claims {
+	for i := range m.assigned {
 		switch {
 		case !slices.Contains(partitions, int32(i)):
-			m.claims[i] = nil
-		case m.claims[i] == nil:
+			m.assigned[i] = nil
+		case m.assigned[i] == nil:
 			m.w.note("%s of %q takes partition %d in epoch %d", m.name, m.of.name, i, m.epoch)
 			m.w.count("partitions taken")
-			m.claims[i] = &claim{position: kafka.NoOffset}
+			m.assigned[i] = &ownedPartition{position: kafka.NoOffset}
 		}
 	}
 	m.of.book.owns(m)
@@ -93,13 +93,13 @@ func (m *member) renew(a groupAnswer) {
 // work starts the consumer's next action: fetching committed offsets, or reading. It sometimes fetches offsets that
 // it already knows, so that the checker sees them.
 func (m *member) work() {
-	has := func(is func(*claim) bool) bool {
-		return slices.ContainsFunc(m.claims, func(c *claim) bool { return c != nil && is(c) })
+	has := func(is func(*ownedPartition) bool) bool {
+		return slices.ContainsFunc(m.assigned, func(c *ownedPartition) bool { return c != nil && is(c) })
 	}
 	switch {
-	case !has(func(*claim) bool { return true }):
+	case !has(func(*ownedPartition) bool { return true }):
 		m.later(m.work)
-	case has(func(c *claim) bool { return c.position == kafka.NoOffset }), m.w.chance(5), m.w.healing && m.w.chance(3):
+	case has(func(c *ownedPartition) bool { return c.position == kafka.NoOffset }), m.w.chance(5), m.w.healing && m.w.chance(3):
 		m.fetch()
 	default:
 		m.read(0)
@@ -107,7 +107,7 @@ func (m *member) work() {
 }
 
 func (m *member) fetch() {
-	name, claims := m.w.load.plainName(), slices.Clone(m.claims)
+	name, claims := m.w.load.plainName(), slices.Clone(m.assigned)
 	m.conn.ask(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.fetch(m.of, name, reply) }, func(a groupAnswer) {
 		for _, p := range offsetsIn(a.Outcome) {
 			if c := claims[p.Partition]; c != nil {
@@ -123,11 +123,11 @@ func (m *member) fetch() {
 
 // read fetches from the consumer's partitions, starting at `index`, and then commits.
 func (m *member) read(index int) {
-	if index == len(m.claims) {
+	if index == len(m.assigned) {
 		m.commit()
 		return
 	}
-	w, c, id := m.w, m.claims[index], m.w.load.partition(index)
+	w, c, id := m.w, m.assigned[index], m.w.load.partition(index)
 	to, epoch := w.load.believed(id)
 	if c == nil || c.position == kafka.NoOffset || to == nil {
 		m.read(index + 1)
@@ -158,8 +158,8 @@ func (m *member) read(index int) {
 // commit sends the consumer's positions to the coordinator. It sometimes delays the request, so that it carries a
 // stale epoch or a partition that has been revoked.
 func (m *member) commit() {
-	c, claims := m.newCommit(), slices.Clone(m.claims)
-	if c == nil || !slices.ContainsFunc(claims, func(c *claim) bool { return c != nil && c.position != c.committed }) {
+	c, claims := m.newCommit(), slices.Clone(m.assigned)
+	if c == nil || !slices.ContainsFunc(claims, func(c *ownedPartition) bool { return c != nil && c.position != c.committed }) {
 		m.later(m.work)
 		return
 	}
@@ -196,7 +196,7 @@ func (m *member) newCommit() *offsetCommit {
 	x := &m.w.load.groups
 	c := &offsetCommit{by: m, label: fmt.Sprintf(commitLabel, len(x.commits)), request: wire.NewOffsetCommitRequest()}
 	topic := wire.OffsetCommitRequestTopic{TopicID: m.w.load.topic}
-	for i, own := range m.claims {
+	for i, own := range m.assigned {
 		if own != nil && own.position != kafka.NoOffset {
 			topic.Partitions = append(topic.Partitions, wire.OffsetCommitRequestTopicPartition{Partition: int32(i),
 				Offset: int64(own.position), LeaderEpoch: int32(m.epochBefore(i, own.position)), Metadata: &c.label})

@@ -16,8 +16,8 @@ import (
 type alone struct{ *member }
 
 func (m alone) join() {
-	for i := range m.claims {
-		m.claims[i] = &claim{position: kafka.NoOffset}
+	for i := range m.assigned {
+		m.assigned[i] = &ownedPartition{position: kafka.NoOffset}
 	}
 }
 
@@ -72,7 +72,7 @@ func (m classic) sync(members []wire.JoinGroupResponseMember) {
 	q := &wire.SyncGroupRequest{Group: m.of.name, MemberID: m.id, Generation: m.epoch}
 	for turn, i := range m.w.r.Perm(len(members)) {
 		share := wire.SyncGroupRequestGroupAssignment{MemberID: members[i].MemberID}
-		for p := turn; p < len(m.claims); p += len(members) {
+		for p := turn; p < len(m.assigned); p += len(members) {
 			share.MemberAssignment = append(share.MemberAssignment, byte(p))
 		}
 		q.GroupAssignment = append(q.GroupAssignment, share)

@@ -80,7 +80,7 @@ func (s *seek) try() {
 	}
 	tool := &member{w: w, of: g, name: "group seek", conn: coordinatorConn{w: w}, epoch: -1}
 	for i, mark := range g.book.partitions {
-		tool.claims = append(tool.claims, &claim{position: w.drawEarlier(w.load.partition(i), mark.processed)})
+		tool.assigned = append(tool.assigned, &ownedPartition{position: w.drawEarlier(w.load.partition(i), mark.processed)})
 	}
 	c := tool.newCommit()
 	tool.conn.ask(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commit(c, reply) }, func(a groupAnswer) {

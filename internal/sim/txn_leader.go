@@ -49,7 +49,7 @@ func (l leader) produce(b *txnBatch, reply func(produced)) {
 
 // verify asks the transaction coordinator whether the partition is part of the transaction, and stores the
 // transaction's identity in `claim`.
-func (l leader) verify(b *txnBatch, claim *table.Claim, done func(kafka.ErrorCode)) {
+func (l leader) verify(b *txnBatch, claim *table.Verification, done func(kafka.ErrorCode)) {
 	w := l.n.w
 	to := w.load.transactions.coordinatorBy(l.n, b.of.id)
 	if to == nil {
@@ -72,7 +72,7 @@ func (l leader) verify(b *txnBatch, claim *table.Claim, done func(kafka.ErrorCod
 	}})
 }
 
-func (l leader) append(b *txnBatch, claim table.Claim, reply func(produced)) {
+func (l leader) append(b *txnBatch, claim table.Verification, reply func(produced)) {
 	if r := l.n.replicas[b.to]; r != nil && l.n.w.plant.verifyOnce && !b.stored {
 		code := r.p.Transactions().Admit(claim, b.producer.ID, b.producer.Epoch)
 		if code == kafka.ErrInvalidTxnState || code == kafka.ErrInvalidProducerEpoch {
@@ -86,7 +86,7 @@ func (l leader) append(b *txnBatch, claim table.Claim, reply func(produced)) {
 // appendUnchecked is a planted fault: it appends a client's batch as if the broker had written it, which bypasses
 // the partition's checks.
 func (l leader) smuggle(r *replica, b *txnBatch, reply func(produced)) {
-	request := partition.AppendRequest{Records: slices.Clone(b.bytes), Claim: &table.Claim{}, Own: true, Epoch: r.p.Offsets().Epoch}
+	request := partition.AppendRequest{Records: slices.Clone(b.bytes), Claim: &table.Verification{}, Own: true, Epoch: r.p.Offsets().Epoch}
 	l.n.produce(b.to, request, reply)
 }
 

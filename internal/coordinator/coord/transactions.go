@@ -18,7 +18,7 @@ type Joining struct {
 	Partition kafka.TopicIDPartition
 	// Claim identifies the producer's transaction. If Verify is true, the caller must first get Claim.Txn from the
 	// transaction coordinator.
-	Claim  producer.Claim
+	Claim  producer.Verification
 	Verify bool
 }
 

@@ -23,7 +23,7 @@ type desk struct {
 	b    *hosttest.Broker
 	mark func(w *purgatory.Waiter, m producer.Marker) *Ticket
 	// admitted is the claim that a commit is checked with.
-	admitted func(claim producer.Claim) producer.Claim
+	admitted func(claim producer.Verification) producer.Verification
 }
 
 func newDesk(t *testing.T) *desk {
@@ -31,7 +31,7 @@ func newDesk(t *testing.T) *desk {
 	one := []kafka.BrokerID{1}
 	b.Apply(&meta.TopicRecord{ID: kafka.TopicID{1}, Name: "t"}, &meta.PartitionRecord{TopicID: kafka.TopicID{1}, Replicas: one, ISR: one,
 		Directories: make([]kafka.DirectoryID, 1), Leader: 1, MinISR: 1, LowestMinISR: 1, TargetReplicas: 1})
-	return &desk{Coordinator: c, b: b, admitted: func(claim producer.Claim) producer.Claim { return claim },
+	return &desk{Coordinator: c, b: b, admitted: func(claim producer.Verification) producer.Verification { return claim },
 		mark: func(w *purgatory.Waiter, m producer.Marker) *Ticket { return c.Mark(w, 0, m) }}
 }
 
@@ -170,7 +170,7 @@ var deskMutants = map[string]func(d *desk){
 		}
 	},
 	"a commit that was verified once is admitted": func(d *desk) {
-		d.admitted = func(claim producer.Claim) producer.Claim {
+		d.admitted = func(claim producer.Verification) producer.Verification {
 			if d.b.Partitions[0].Transactions().Admit(claim, 7, claim.Txn.Epoch) != kafka.ErrNone {
 				claim.Txn = txnOf(100)
 			}

@@ -39,14 +39,14 @@ func (s *Shard[M, A]) CallWrite(w *purgatory.Waiter, ask Ask[M, A], checks ...Ch
 // `claim` identifies. It checks that the transaction is still open before the state machine sees the request, so a
 // fenced producer cannot cause a failed append. No marker can be written in between, because all markers go through
 // CallAfter. The error codes are those of partition.Transactions.Admit.
-func (s *Shard[M, A]) CallInTransaction(w *purgatory.Waiter, claim producer.Claim, ask Ask[M, A], checks ...Check) *Ticket {
+func (s *Shard[M, A]) CallInTransaction(w *purgatory.Waiter, claim producer.Verification, ask Ask[M, A], checks ...Check) *Ticket {
 	admit := func() kafka.ErrorCode {
 		return s.part.Transactions().Admit(claim, claim.Txn.Producer, claim.Txn.Epoch)
 	}
 	return s.call(w, effect.HasRoom, &claim, ask, append([]Check{admit}, checks...))
 }
 
-func (s *Shard[M, A]) call(w *purgatory.Waiter, least effect.Room, claim *producer.Claim, ask Ask[M, A], checks []Check) *Ticket {
+func (s *Shard[M, A]) call(w *purgatory.Waiter, least effect.Room, claim *producer.Verification, ask Ask[M, A], checks []Check) *Ticket {
 	room, code := s.enter()
 	if code != kafka.ErrNone {
 		return Refused(w, code)

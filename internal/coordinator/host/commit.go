@@ -30,7 +30,7 @@ type batch[A any] struct {
 
 // doLocked executes the effects e: it appends the records, and then queues the replies and actions for release.
 // `claim` is nil unless the call is part of a producer's transaction.
-func (s *Shard[M, A]) doLocked(e effect.Effects[A], claim *producer.Claim) {
+func (s *Shard[M, A]) doLocked(e effect.Effects[A], claim *producer.Verification) {
 	if s.h.o.Used != nil {
 		s.h.o.Used(s.mu.machine, e)
 	}
@@ -57,7 +57,7 @@ func (s *Shard[M, A]) doLocked(e effect.Effects[A], claim *producer.Claim) {
 }
 
 // appendLocked appends the records of e as one batch, stamped with the wall-clock time.
-func (s *Shard[M, A]) appendLocked(e effect.Effects[A], claim *producer.Claim) kafka.ErrorCode {
+func (s *Shard[M, A]) appendLocked(e effect.Effects[A], claim *producer.Verification) kafka.ErrorCode {
 	invariant.Check((e.Transaction != nil) == (claim != nil), "records of transaction %v with the claim %v", e.Transaction, claim)
 	var options record.Options
 	if p := e.Transaction; p != nil {

@@ -28,7 +28,7 @@ const writtenLate = 30 * time.Millisecond
 
 // appendLateLocked implements the CommitEarly fault: it treats the records as committed now, and appends them after
 // the delay writtenLate.
-func (s *Shard[M, A]) appendLateLocked(e effect.Effects[A], claim *producer.Claim) {
+func (s *Shard[M, A]) appendLateLocked(e effect.Effects[A], claim *producer.Verification) {
 	s.mu.committed, s.mu.last = e.Seq, e.Seq
 	s.h.o.Clock.AfterFunc(writtenLate, func() {
 		s.mu.Lock()

@@ -59,13 +59,13 @@ func (h Holdings) HasVersions(s schema.Subject) bool {
 }
 
 // SubjectRole says how a subject relates to a mirror link, which decides whether the link copies the subject.
-type Claim uint8
+type SubjectRole uint8
 
 // These are the roles of a subject. Schema ids are copied whatever the role.
 const (
-	Unclaimed Claim = iota // NotCopied is for a subject that belongs to this cluster or to another link.
-	Shared                 // Shared is for a subject that belongs to no topic here. Records of any mirror may use it.
-	Mirrored               // Mirrored is for the subject of a topic that the link copies.
+	Unclaimed SubjectRole = iota // NotCopied is for a subject that belongs to this cluster or to another link.
+	Shared                       // Shared is for a subject that belongs to no topic here. Records of any mirror may use it.
+	Mirrored                     // Mirrored is for the subject of a topic that the link copies.
 )
 
 // Syncer keeps this cluster's schema registry up to date with the registry of a mirror link's source. It is not
@@ -74,7 +74,7 @@ type Follower struct {
 	Here    Registry
 	Cluster string // the id of this cluster
 	Link    string
-	ClaimOn func(subject string) Claim
+	RoleOf  func(subject string) SubjectRole
 
 	held     Holdings
 	revision string
@@ -127,7 +127,7 @@ func (f *Follower) vanished(there *Reading) (list []schema.Subject) {
 
 func (f *Follower) isDue(s schema.Subject) bool {
 	here := f.held.subjects[s.Name]
-	switch claim := f.ClaimOn(s.Name); {
+	switch claim := f.RoleOf(s.Name); {
 	// With links in both directions, this cluster's own subjects come back from the source, and are skipped.
 	case claim == Unclaimed, s.From == f.Cluster:
 		return false

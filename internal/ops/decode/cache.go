@@ -93,7 +93,7 @@ func (c *cache) put(id cacheKey, v verdict) {
 
 // beginLookup returns nil and reserves the lookup of an id for the caller, who must then call endLookup. If another
 // lookup of the id is running, it returns a channel that is closed when that lookup ends.
-func (c *cache) claim(id cacheKey) (busy <-chan struct{}) {
+func (c *cache) beginLookup(id cacheKey) (busy <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if other := c.asking[id]; other != nil {

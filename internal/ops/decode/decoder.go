@@ -56,7 +56,7 @@ func (d *Decoder) lookUp(ctx context.Context, id registry.ID) (verdict, error) {
 	ctx, cancel := clock.Within(ctx, d.options.Clock, lookupMax)
 	defer cancel()
 	key := cacheKey{d.viewer, id}
-	for busy := d.cache.claim(key); busy != nil; busy = d.cache.claim(key) {
+	for busy := d.cache.beginLookup(key); busy != nil; busy = d.cache.beginLookup(key) {
 		select {
 		case <-busy:
 		case <-ctx.Done():

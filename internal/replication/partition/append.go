@@ -43,7 +43,7 @@ type AppendRequest struct {
 	Owner producer.Owner
 	// Claim is set for a transactional batch, and for no other: see Transactions.Begin. Such a batch has no owner and waits
 	// for the whole ISR. If it is the broker's own, Transactions.Admit has the last word, and its sequence does not count.
-	Claim *producer.Claim
+	Claim *producer.Verification
 	// Reserve says that the batch ends a transaction, and may use half of the disk's reserve.
 	Reserve bool
 	// Wait says what the acknowledgement stands for.

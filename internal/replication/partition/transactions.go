@@ -33,18 +33,18 @@ func (t Transactions) termLocked() (*producer.Term, *producer.Table) {
 
 func (t Transactions) leadsLocked() bool { return t.p.mu.role == leads && !t.p.mu.suspended }
 
-// Begin returns the producer.Claim that a transactional batch needs in order to be appended. The caller must have
+// Begin returns the producer.Verification that a transactional batch needs in order to be appended. The caller must have
 // authorized the transactional id. If `verify` is true, the caller must check the transaction with its coordinator
 // and store the reply in claim.Txn. A marker or a new leader epoch in the meantime invalidates the claim.
 func (t Transactions) Begin(transactionalID string, id kafka.ProducerID, epoch kafka.ProducerEpoch) (
-	claim producer.Claim, verify bool, code kafka.ErrorCode) {
+	claim producer.Verification, verify bool, code kafka.ErrorCode) {
 	t.p.mu.Lock()
 	defer t.p.mu.Unlock()
 	if !t.leadsLocked() {
-		return producer.Claim{}, false, kafka.ErrNotLeaderOrFollower
+		return producer.Verification{}, false, kafka.ErrNotLeaderOrFollower
 	}
 	if t.p.mu.term.IsMirror || t.p.mu.term.IsClosed {
-		return producer.Claim{}, false, kafka.ErrPolicyViolation
+		return producer.Verification{}, false, kafka.ErrPolicyViolation
 	}
 	term, table := t.termLocked()
 	claim, verify = term.Begin(table, transactionalID, id, epoch)
@@ -53,7 +53,7 @@ func (t Transactions) Begin(transactionalID string, id kafka.ProducerID, epoch k
 
 // Admit checks whether the broker itself may append a transactional batch on behalf of a producer, and returns the
 // codes of producer.Term.Admit. The caller must ensure that no marker is written before that batch.
-func (t Transactions) Admit(claim producer.Claim, id kafka.ProducerID, epoch kafka.ProducerEpoch) kafka.ErrorCode {
+func (t Transactions) Admit(claim producer.Verification, id kafka.ProducerID, epoch kafka.ProducerEpoch) kafka.ErrorCode {
 	t.p.mu.Lock()
 	defer t.p.mu.Unlock()
 	if !t.leadsLocked() {

@@ -19,7 +19,7 @@ func txnOf(n int64) producer.Txn { return producer.Txn{Producer: 7, Number: n, V
 func (n *node) txns() partition.Transactions { return n.Partition.Transactions() }
 
 // claim is that of a batch of x, verified where the partition asks for it.
-func (n *node) claim(x producer.Txn) *producer.Claim {
+func (n *node) claim(x producer.Txn) *producer.Verification {
 	n.c.t.Helper()
 	claim, verify, code := n.txns().Begin("id", x.Producer, x.Epoch)
 	if code != kafka.ErrNone {
@@ -32,7 +32,7 @@ func (n *node) claim(x producer.Txn) *producer.Claim {
 }
 
 // request has one transactional record. It asks for no acknowledgement, and waits for the ISR all the same.
-func (n *node) request(claim *producer.Claim, sequence kafka.Sequence, value string) partition.AppendRequest {
+func (n *node) request(claim *producer.Verification, sequence kafka.Sequence, value string) partition.AppendRequest {
 	n.c.t.Helper()
 	b := record.NewBuilder(record.Options{Transactional: true,
 		Producer: &record.Producer{ID: claim.Txn.Producer, Epoch: claim.Txn.Epoch, BaseSequence: sequence}})

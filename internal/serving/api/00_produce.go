@@ -57,7 +57,7 @@ type producing struct {
 	parked   []parkedAppend
 	signer   dropTracker
 	owner    producer.Owner // see Access.Mode
-	claims   *claims        // of a request with a transactional id, until its batches are appended
+	claims   *txnBatches    // of a request with a transactional id, until its batches are appended
 	// later: one flush round begins when everything is appended. A long request does not
 	// wait for that.
 	later bool
@@ -96,7 +96,7 @@ func (a *API) produce(r *Request) (*Reply, Pending) {
 	}
 	if q.TransactionID != nil {
 		r.Conn.inOrder.line.awaitInit(r)
-		p.claims = p.claimAll(&q)
+		p.claims = p.findTxnBatches(&q)
 	}
 	if line := &r.Conn.inOrder.line; p.claims.needsVerifying() || line.isBusy() {
 		if q.TransactionID != nil && q.Acks != 0 && line.hasRoom() {

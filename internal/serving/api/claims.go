@@ -17,7 +17,7 @@ const produceAdds = 12
 
 // txnBatches holds the transactional batches of a produce request, each with the state of its transaction
 // verification.
-type claims struct {
+type txnBatches struct {
 	transactionalID string
 	of              map[*wire.ProduceRequestTopicPartition]*claimed
 	unverified      []*claimed
@@ -28,14 +28,14 @@ type claims struct {
 type claimed struct {
 	part   *partition.Partition
 	origin producer.Origin
-	claim  producer.Claim
+	claim  producer.Verification
 	code   kafka.ErrorCode
 }
 
 // findTxnBatches collects the transactional batches of a produce request, and determines which need verification by
 // the transaction coordinator. The client must already be authorized for the transactional id.
-func (p *producing) claimAll(q *wire.ProduceRequest) *claims {
-	all := &claims{transactionalID: *q.TransactionID, of: map[*wire.ProduceRequestTopicPartition]*claimed{}}
+func (p *producing) findTxnBatches(q *wire.ProduceRequest) *txnBatches {
+	all := &txnBatches{transactionalID: *q.TransactionID, of: map[*wire.ProduceRequestTopicPartition]*claimed{}}
 	for i := range q.Topics {
 		t := &q.Topics[i]
 		for j := range t.Partitions {
@@ -58,11 +58,11 @@ func (p *producing) claimAll(q *wire.ProduceRequest) *claims {
 	return all
 }
 
-func (all *claims) needsVerifying() bool { return all != nil && len(all.unverified) > 0 }
+func (all *txnBatches) needsVerifying() bool { return all != nil && len(all.unverified) > 0 }
 
 // verify asks the transaction coordinator, in one call, to verify all batches that are the first of their
 // transaction in a partition. It takes at most about a second.
-func (all *claims) verify(ctx context.Context, p *producing) {
+func (all *txnBatches) verify(ctx context.Context, p *producing) {
 	if !all.needsVerifying() {
 		return
 	}
@@ -82,7 +82,7 @@ func (all *claims) verify(ctx context.Context, p *producing) {
 // partitionOfBatch returns the partition to which a batch is appended, and the batch's transaction verification.
 // The verification is nil for a non-transactional batch.
 func (p *producing) findClaimed(t *wire.ProduceRequestTopic, in *wire.ProduceRequestTopicPartition) (
-	*partition.Partition, *producer.Claim, kafka.ErrorCode) {
+	*partition.Partition, *producer.Verification, kafka.ErrorCode) {
 	if p.claims != nil {
 		if c := p.claims.of[in]; c != nil {
 			return c.part, &c.claim, c.code

@@ -52,7 +52,7 @@ func (r remains) next(from int64) span {
 // the position at which to continue. A caller that starts at 0 and continues until `done` has erased everything
 // that was released before. The call may be retried after vfs.ErrNoSpace; any other error is permanent.
 func (j *Journal) Erase(from int64) (next int64, done bool, err error) {
-	piece, err := j.claim(from)
+	piece, err := j.reserveErase(from)
 	if err != nil || piece.pos == piece.end {
 		return from, err == nil, err
 	}
@@ -72,7 +72,7 @@ func (j *Journal) Erase(from int64) (next int64, done bool, err error) {
 }
 
 // reserveErase chooses the next piece of the journal to erase, and blocks new rounds from writing there.
-func (j *Journal) claim(from int64) (span, error) {
+func (j *Journal) reserveErase(from int64) (span, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.mu.failed != nil {

@@ -35,7 +35,7 @@ type Guard struct {
 }
 
 // Verification is the evidence that a batch may be appended as part of a transaction.
-type Claim struct {
+type Verification struct {
 	TransactionalID string // a transactional id that the client is authorised to use
 	Guard           Guard
 	Txn             Txn // the coordinator's response, or zero if the coordinator was not asked
@@ -148,8 +148,8 @@ func (m *Term) keep(t *Table, id kafka.ProducerID, k known) {
 
 // Begin returns the Verification for a transactional batch. The result `verify` is true if the caller must first
 // ask the coordinator and fill in Txn, which is the case for a transaction's first batch in this leader epoch.
-func (m *Term) Begin(t *Table, transactionalID string, id kafka.ProducerID, epoch kafka.ProducerEpoch) (c Claim, verify bool) {
-	c = Claim{TransactionalID: transactionalID, Guard: Guard{m.epoch, m.sweeps}}
+func (m *Term) Begin(t *Table, transactionalID string, id kafka.ProducerID, epoch kafka.ProducerEpoch) (c Verification, verify bool) {
+	c = Verification{TransactionalID: transactionalID, Guard: Guard{m.epoch, m.sweeps}}
 	s := m.stateOf(t, id)
 	if s.verified.isSet() && s.verified.Epoch == epoch && (s.transactionalID == transactionalID || m.Plants(mutantAnyTransactionalID)) {
 		c.Txn = s.verified
@@ -164,7 +164,7 @@ func (m *Term) Begin(t *Table, transactionalID string, id kafka.ProducerID, epoc
 //	INVALID_PRODUCER_EPOCH   a newer instance of the producer has written
 //	INVALID_TXN_STATE        the transaction has ended in this partition since it was verified
 //	CONCURRENT_TRANSACTIONS  retry later: the verification must be repeated, or a transaction is in doubt
-func (m *Term) Admit(t *Table, c Claim, id kafka.ProducerID, epoch kafka.ProducerEpoch) kafka.ErrorCode {
+func (m *Term) Admit(t *Table, c Verification, id kafka.ProducerID, epoch kafka.ProducerEpoch) kafka.ErrorCode {
 	s := m.stateOf(t, id)
 	switch {
 	case s.e != nil && epoch < s.e.epoch:
@@ -206,7 +206,7 @@ func (m *Term) order(s producerState, x Txn) int {
 // Check validates the sequence number of a transactional batch that Admit has accepted, like Table.Check. A retry
 // counts as a duplicate only within the open transaction, because a batch of an earlier transaction may have been
 // aborted.
-func (m *Term) Check(t *Table, c Claim, h record.Header, older kafka.ProducerID) (Verdict, error) {
+func (m *Term) Check(t *Table, c Verification, h record.Header, older kafka.ProducerID) (Verdict, error) {
 	s := m.stateOf(t, h.ProducerID)
 	if !s.open && c.Txn.Version >= 2 && h.BaseSequence != 0 && !m.Plants(mutantAnyFirstSequence) {
 		return Verdict{}, kafka.ErrOutOfOrderSequenceNumber
@@ -223,7 +223,7 @@ func (m *Term) Check(t *Table, c Claim, h record.Header, older kafka.ProducerID)
 
 // Joined records that a batch with the Verification c was appended, so that later batches of the transaction need
 // no verification.
-func (m *Term) Joined(t *Table, c Claim) {
+func (m *Term) Joined(t *Table, c Verification) {
 	s := m.stateOf(t, c.Txn.Producer)
 	if s.open && (s.verified != c.Txn || s.transactionalID != c.TransactionalID) {
 		s.verified, s.transactionalID = c.Txn, strings.Clone(c.TransactionalID)

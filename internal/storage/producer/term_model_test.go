@@ -166,10 +166,10 @@ func (s *termStep) produce(sent, b uint8) {
 func (s *termStep) verified() {
 	v := s.verification
 	s.verification = verification{}
-	s.append(Claim{TransactionalID: "id", Guard: Guard{LeaderEpoch: kafka.LeaderEpoch(v.leaderEpoch)}, Txn: s.name(v.into)}, v.sent, v.b)
+	s.append(Verification{TransactionalID: "id", Guard: Guard{LeaderEpoch: kafka.LeaderEpoch(v.leaderEpoch)}, Txn: s.name(v.into)}, v.sent, v.b)
 }
 
-func (s *termStep) append(c Claim, sent, b uint8) {
+func (s *termStep) append(c Verification, sent, b uint8) {
 	x, log := s.batch(sent, b), &s.logs[s.leader]
 	if c.Txn.isSet() {
 		x.txn = uint8(c.Txn.Number - 1)

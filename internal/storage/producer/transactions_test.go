@@ -116,7 +116,7 @@ func TestTerm_ATransactionThatIsOpenAcrossAGapIsInDoubt(t *testing.T) {
 	if open := term.Describe(table); len(open) != 2 || open[0].Doubt != producer.DoubtGap || open[1].Doubt != "" {
 		t.Errorf("open: %+v", open)
 	}
-	next := producer.Claim{Txn: producer.Txn{Producer: 1, Number: 2, Version: 1}}
+	next := producer.Verification{Txn: producer.Txn{Producer: 1, Number: 2, Version: 1}}
 	if code := term.Admit(table, next, 1, 0); code != kafka.ErrConcurrentTransactions {
 		t.Errorf("a batch of the next transaction: %v", code)
 	}
