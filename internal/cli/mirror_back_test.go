@@ -81,13 +81,13 @@ func closeOnly(t *testing.T, p patient, topic string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	step := mirrorcall.ReturnStep{To: mirrorcall.Returning}
+	step := mirrorcall.FailbackStep{To: mirrorcall.Returning}
 	for _, x := range all.Links[0].Topics {
 		if x.Name == topic {
-			step.Topics = append(step.Topics, mirrorcall.ReturnedTopic{ID: x.ID})
+			step.Topics = append(step.Topics, mirrorcall.FailbackTopic{ID: x.ID})
 		}
 	}
-	if _, err := ops.CallLink(t.Context(), conn, mirrorcall.Call{Kind: mirrorcall.StepBack, Link: "old", Step: &step}); err != nil {
+	if _, err := ops.CallLink(t.Context(), conn, mirrorcall.Call{Kind: mirrorcall.StoreFailbackStep, Link: "old", Step: &step}); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -50,12 +50,12 @@ func (n *Node) retainedReplicaChecks() []admin.Check {
 
 func describeNeededReplica(s broker.RetainedReplica, t *meta.Topic, self kafka.BrokerID) string {
 	return fmt.Sprintf("%s-%d (none can read offset %d, so this may be the only good copy: `%s` lets it repair them)",
-		t.Name, s.ID.Partition, s.Next, mover.MoveBack(t, s.ID.Partition, self))
+		t.Name, s.ID.Partition, s.Next, mover.ReaddReplicasCommand(t, s.ID.Partition, self))
 }
 
 func describeLeaderlessReplica(s broker.RetainedReplica, t *meta.Topic, self kafka.BrokerID) string {
 	return fmt.Sprintf("%s-%d (it has no leader: if its replicas are lost, run `%s`, and then `%s`)", t.Name, s.ID.Partition,
-		mover.MoveBack(t, s.ID.Partition, self), shell.Holdfast("topic recover", t.Name).With("-p", s.ID.Partition).With("--from", self))
+		mover.ReaddReplicasCommand(t, s.ID.Partition, self), shell.Holdfast("topic recover", t.Name).With("-p", s.ID.Partition).With("--from", self))
 }
 
 func describeWaitingReplica(s broker.RetainedReplica, t *meta.Topic) string {

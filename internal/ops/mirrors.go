@@ -79,7 +79,7 @@ func UnwritableCopies(ctx context.Context, a *Conn) map[string]string {
 			case t.IsCopying():
 				why[t.Name] = fmt.Sprintf("it is a mirror, and takes no writes until `%s`",
 					shell.Holdfast("mirror promote").With("--link", l.Name))
-			case t.Back.IsClosed():
+			case t.Failback.IsClosed():
 				why[t.Name] = "it has moved back to its source, and takes no writes here"
 			}
 		}

@@ -96,7 +96,7 @@ func (g *growth) act() {
 		g.hasRemoved = true
 		g.mark(decommissioned, meta.Leaving, n.id)
 	case draw < 8:
-		g.takeBack()
+		g.cancelDrain()
 	case draw < 10:
 		g.w.order(balanced, controller.SetBalancing{On: !w.chance(4)})
 	default:
@@ -111,7 +111,7 @@ func (g *growth) marked() []*node {
 	})
 }
 
-func (g *growth) takeBack() {
+func (g *growth) cancelDrain() {
 	if marked := g.marked(); len(marked) > 0 {
 		g.mark(takenBack, meta.Staying, marked[g.w.r.IntN(len(marked))].id)
 	}
@@ -180,11 +180,11 @@ func (g *growth) unfinished() string {
 	w, image := g.w, g.w.check.newest
 	// A drain never removes the last broker of a rack, so it would not finish.
 	if slices.ContainsFunc(g.marked(), g.isLastOfRack) {
-		g.takeBack()
+		g.cancelDrain()
 	}
 	if g.dead != nil {
 		if len(g.marked())+1 > len(w.nodes)-3 { // Internal topics need three brokers for their replicas.
-			g.takeBack()
+			g.cancelDrain()
 		}
 		g.endOwnMoves()
 		return "the dead broker " + g.dead.String() + " is not replaced:\n" + image.String()

@@ -215,7 +215,7 @@ func TestRewind_AClientWithTheProducerIDOfAWayBack(t *testing.T) {
 	}
 	bubble(t, func(t *testing.T) { // its records are not taken for ours
 		s := start(t)
-		s.writeAs(s.mirrorOf("orders").Back.Producer, "orders", numbers(100, 105))
+		s.writeAs(s.mirrorOf("orders").Failback.Producer, "orders", numbers(100, 105))
 		s.wantKept(s.way("orders"), returns.Written, "orders-0")
 		s.giveUp(s.way("orders"), false)
 		if done := s.save(); len(done) != 1 || done[0].Saved != 5 {
@@ -225,7 +225,7 @@ func TestRewind_AClientWithTheProducerIDOfAWayBack(t *testing.T) {
 	bubble(t, func(t *testing.T) { // nor does the source take them for duplicates of ours
 		s := start(t)
 		s.wantBack(s.way("orders"))
-		code := s.tryWriteAs(s.mirrorOf("orders").Back.Producer, "orders", numbers(100, 105))
+		code := s.tryWriteAs(s.mirrorOf("orders").Failback.Producer, "orders", numbers(100, 105))
 		if _, end := s.there.ends("orders"); code != kerr.InvalidProducerEpoch.Code {
 			t.Errorf("the source has answered five more records with code %d, and ends at %d", code, end)
 		}

@@ -65,7 +65,7 @@ func TestMoveBack_SavesAllThatARewoundSourceHasTaken(t *testing.T) {
 	for _, isNoticed := range []bool{true, false} {
 		bubble(t, func(t *testing.T) {
 			s := startRewound(t)
-			s.writeAs(s.mirrorOf("orders").Back.Producer, "orders", numbers(100, 108))
+			s.writeAs(s.mirrorOf("orders").Failback.Producer, "orders", numbers(100, 108))
 			s.wantKept(s.way("orders"), returns.Written, "orders-0")
 			if isNoticed {
 				s.wantLostThere(true)

@@ -42,7 +42,7 @@ func (s sites) way(topics string, opts ...kgo.Opt) moveback.Way {
 func goBack(ctx context.Context, w moveback.Way) (moveback.Plan, error) {
 	p, err := w.Plan(ctx)
 	if err == nil {
-		err = w.MoveBack(ctx, &p)
+		err = w.Execute(ctx, &p)
 	}
 	return p, err
 }
@@ -465,7 +465,7 @@ func TestMoveBack_StopsAtAStrangersWrite(t *testing.T) {
 		}
 		s.giveUp(w, false)
 		s.wantNextOffset("orders", 50)
-		if phase := s.mirrorOf("orders").Back.Phase; phase != mirrorcall.Reopened {
+		if phase := s.mirrorOf("orders").Failback.Phase; phase != mirrorcall.Reopened {
 			t.Errorf("the phase is %q", phase)
 		}
 	})

@@ -48,7 +48,7 @@ func (m *copying) moveBack(dice *rand.Rand) {
 			way := moveback.Way{Link: m.through(here), Source: there.Client}
 			plan, err := way.Plan(ctx)
 			if err == nil {
-				err = way.MoveBack(ctx, &plan)
+				err = way.Execute(ctx, &plan)
 			}
 			if err == nil && !plan.Returned {
 				return fmt.Errorf("%v", plan.Obstacles)

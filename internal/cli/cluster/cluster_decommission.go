@@ -87,7 +87,7 @@ func (o *decommission) run(ctx context.Context, adm *kadm.Client) error {
 		return err
 	}
 	if o.cancel {
-		return o.takeBack(ctx, now.stays)
+		return o.cancelLeave(ctx, now.stays)
 	}
 	o.before = now.status.Retired
 	if begun, err := o.begin(ctx, adm, now); !begun || err != nil {

@@ -59,7 +59,7 @@ func (o *drain) run(ctx context.Context, _ *kadm.Client) error {
 		}
 	}
 	if o.cancel {
-		return o.takeBack(ctx, func(id int32) bool { return isStaying(*brokerIn(now, id)) })
+		return o.cancelLeave(ctx, func(id int32) bool { return isStaying(*brokerIn(now, id)) })
 	}
 	if _, err := o.preview(ctx, "?drain="+topics.IDs(o.ids)); err != nil {
 		return err

@@ -234,7 +234,7 @@ func (o *order) follow(ctx context.Context, look func(context.Context) (connect.
 
 // cancelLeave cancels a drain or a decommission. The request also names brokers for which `stays` is already true,
 // because that information may be stale.
-func (o *order) takeBack(ctx context.Context, stays func(int32) bool) error {
+func (o *order) cancelLeave(ctx context.Context, stays func(int32) bool) error {
 	if !o.dryRun {
 		if err := o.send(ctx, wire.IntentStay); err != nil {
 			return err

@@ -65,7 +65,7 @@ type upgradeState struct {
 	Brings      []string `json:"newest_level_brings"`
 	// CanDowngrade is true while a newer feature level is not finalised, so that brokers can still go back to a
 	// version that supports only the current level.
-	WayBack bool `json:"way_back_open"`
+	CanDowngrade bool `json:"way_back_open"`
 	shrinks
 	// Differences lists the defaults that differ between the brokers' config files, at feature levels where each
 	// broker uses its own.
@@ -133,7 +133,7 @@ func (a *app) upgradeState(ctx context.Context, adm *kadm.Client) (upgradeState,
 
 // fillLevels fills in the fields of s that concern feature levels.
 func (a *app) levelState(ctx context.Context, s *upgradeState, l featureLevels) error {
-	s.Level, s.Newest, s.WayBack = l.inForce, l.newest, l.waits()
+	s.Level, s.Newest, s.CanDowngrade = l.inForce, l.newest, l.waits()
 	if !l.waits() {
 		return nil
 	}

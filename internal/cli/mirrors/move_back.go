@@ -19,7 +19,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-const moveBackLong = `Return promoted topics to the source. First stop their producers and consumers.
+const failbackLong = `Return promoted topics to the source. First stop their producers and consumers.
 
 The command closes the topics here, waits for open transactions, writes the records that were committed
 since the promotion to the source, in order and once, and sets the groups there to the matching records.
@@ -32,7 +32,7 @@ login with the --source flags.
 
 // failbackRun holds the flags of one run of `mirror move-back`, which returns promoted topics to the source
 // cluster.
-type moveBack struct {
+type failbackRun struct {
 	run
 	source connect.Other
 	// config is the client configuration for the source cluster, or nil if the source is not contacted.
@@ -41,10 +41,10 @@ type moveBack struct {
 	giveUp, force bool
 }
 
-func moveBackCommand(a *connect.App) *cobra.Command {
-	o := &moveBack{run: run{App: a}}
+func failbackCommand(a *connect.App) *cobra.Command {
+	o := &failbackRun{run: run{App: a}}
 	cmd := &cobra.Command{Use: "move-back LINK", Short: "Return promoted topics to the source, with their new records and their groups",
-		Long: moveBackLong, Args: command.Words(0, 1),
+		Long: failbackLong, Args: command.Words(0, 1),
 		Example: "  holdfast mirror move-back old --topics orders --source-brokers kafka-1:9092 --dry-run\n" +
 			"  holdfast mirror move-back old --topics orders --source-config writer.properties\n" +
 			"  holdfast mirror move-back old --topics orders --source-brokers kafka-1:9092 --give-up"}
@@ -62,7 +62,7 @@ func moveBackCommand(a *connect.App) *cobra.Command {
 	return cmd
 }
 
-func (o *moveBack) prepare([]string) error {
+func (o *failbackRun) prepare([]string) error {
 	switch {
 	case o.force && !o.giveUp:
 		return failure.Usagef("--force goes only with --give-up: no check of a way back can be skipped")
@@ -76,7 +76,7 @@ func (o *moveBack) prepare([]string) error {
 	return err
 }
 
-func (o *moveBack) work(ctx context.Context, l cutover.Link) (err error) {
+func (o *failbackRun) work(ctx context.Context, l cutover.Link) (err error) {
 	way := moveback.Way{Link: l, Topics: o.topics, Groups: o.groups}
 	if o.config != nil {
 		if way.Source, err = o.source.Connect(ctx, o.App, *o.config); err != nil {
@@ -90,12 +90,12 @@ func (o *moveBack) work(ctx context.Context, l cutover.Link) (err error) {
 	return o.move(ctx, way)
 }
 
-func (o *moveBack) move(ctx context.Context, way moveback.Way) error {
+func (o *failbackRun) move(ctx context.Context, way moveback.Way) error {
 	plan, err := way.Plan(ctx)
 	if err != nil {
 		return err
 	}
-	write := func(p *page, wide bool) { writeWayBack(p, plan, wide) }
+	write := func(p *page, wide bool) { writeFailbackPlan(p, plan, wide) }
 	if len(plan.Obstacles) > 0 {
 		return o.refuse(plan)
 	}
@@ -112,7 +112,7 @@ func (o *moveBack) move(ctx context.Context, way moveback.Way) error {
 		return err
 	}
 	shown := plan
-	if err := way.MoveBack(ctx, &plan); err != nil {
+	if err := way.Execute(ctx, &plan); err != nil {
 		if plan.Closed {
 			o.Say("%s", staysClosed)
 		}
@@ -124,7 +124,7 @@ func (o *moveBack) move(ctx context.Context, way moveback.Way) error {
 	return o.Show(plan, func(p *page, wide bool) {
 		if !slices.EqualFunc(shown.Groups, plan.Groups, isSameMove) {
 			p.Line("The offsets have changed since the plan was shown:")
-			writeReturningGroups(p, plan, wide)
+			writeFailbackGroups(p, plan, wide)
 		}
 		records := int64(0)
 		for _, t := range plan.Topics {
@@ -156,7 +156,7 @@ func isSameMove(a, b returns.Move) bool {
 
 const staysClosed = "The topics stay closed here, with all their records. Run the command again, or with --give-up to open them."
 
-func (o *moveBack) refuse(plan moveback.Plan) error {
+func (o *failbackRun) refuse(plan moveback.Plan) error {
 	var list []cutover.Obstacle
 	for _, x := range plan.Obstacles {
 		list = append(list, cutover.Obstacle{Cause: x.Cause, Place: x.Place, Text: x.Text})
@@ -187,7 +187,7 @@ func writeLost(p *page, plan moveback.Plan) {
 	}
 }
 
-func writeWayBack(p *page, plan moveback.Plan, wide bool) {
+func writeFailbackPlan(p *page, plan moveback.Plan, wide bool) {
 	writeLost(p, plan)
 	if len(plan.Before) > 0 {
 		p.Line("Moved back before: %s", display.SomeNames(plan.Before))
@@ -218,7 +218,7 @@ func writeWayBack(p *page, plan moveback.Plan, wide bool) {
 				count(t.Surplus, "partition"))
 		}
 	}
-	writeReturningGroups(p, plan, wide)
+	writeFailbackGroups(p, plan, wide)
 }
 
 // spansShown is the number of partitions that a failback plan lists without -O wide.
@@ -251,7 +251,7 @@ func offsetsText(from, to kafka.Offset) string {
 	return fmt.Sprintf("%d to %d", from, to-1)
 }
 
-func writeReturningGroups(p *page, plan moveback.Plan, wide bool) {
+func writeFailbackGroups(p *page, plan moveback.Plan, wide bool) {
 	var rows, offsets [][]any
 	for _, m := range plan.Groups {
 		rows = append(rows, []any{m.Group, fmt.Sprint(len(m.Offsets)), fmt.Sprint(len(m.Due()))})
@@ -313,7 +313,7 @@ func positionsText(offsets []returns.Offset) string {
 	return display.SomeNames(list)
 }
 
-func (o *moveBack) open(ctx context.Context, way moveback.Way) error {
+func (o *failbackRun) open(ctx context.Context, way moveback.Way) error {
 	plan, err := way.PlanOpening(ctx, o.force)
 	if err != nil {
 		return err

@@ -129,8 +129,8 @@ func writeLink(p *page, l mirrored.Link, asked time.Time) {
 		if t.State == mirrored.Promoted {
 			row = []any{t.Name, t.Phase, fmt.Sprint(t.Partitions), "-", "-", "-"}
 		}
-		if t.Back == mirrorcall.Returning || t.Back == mirrorcall.Returned {
-			row[1] = string(t.Back)
+		if t.Failback == mirrorcall.Returning || t.Failback == mirrorcall.Returned {
+			row[1] = string(t.Failback)
 		}
 		rows = append(rows, row)
 	}

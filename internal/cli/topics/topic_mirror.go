@@ -25,8 +25,8 @@ func (a *App) mirrorLinks(ctx context.Context) (links, closed map[string]string)
 			if t.IsCopying() {
 				links[t.Name] = l.Name
 			}
-			if t.Back.IsClosed() {
-				closed[t.Name] = string(t.Back.Phase)
+			if t.Failback.IsClosed() {
+				closed[t.Name] = string(t.Failback.Phase)
 			}
 		}
 	}

@@ -80,7 +80,7 @@ func (o topicMove) run(ctx context.Context, a *App, adm *kadm.Client, name strin
 		return err
 	}
 	if o.cancel {
-		return o.takeBack(ctx, a, adm, t)
+		return o.cancelMoves(ctx, a, adm, t)
 	}
 	list, q, err := o.plan(t, largestReplicas(ctx, adm, t))
 	if err != nil {
@@ -199,7 +199,7 @@ func sendMoves(ctx context.Context, adm *kadm.Client, q kadm.AlterPartitionAssig
 	return refused, err
 }
 
-func (o topicMove) takeBack(ctx context.Context, a *App, adm *kadm.Client, t placing) error {
+func (o topicMove) cancelMoves(ctx context.Context, a *App, adm *kadm.Client, t placing) error {
 	var list []topicResult
 	var q kadm.AlterPartitionAssignmentsReq
 	for _, index := range o.partitions {

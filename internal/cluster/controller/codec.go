@@ -68,7 +68,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"GiveUpRecords":       decodeBody[GiveUpRecords],
 	"Heartbeat":           decodeBody[Heartbeat],
 	"LeaveISR":            decodeBody[LeaveISR],
-	"JudgeReturned":       decodeBody[JudgeReturned],
+	"JudgeReturned":       decodeBody[VerifyFailback],
 	"MarkBrokers":         decodeBody[MarkBrokers],
 	"MoveLeaders":         decodeBody[MoveLeaders],
 	"NoteBrokenLinks":     decodeBody[NoteBrokenLinks],
@@ -92,7 +92,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"ReportLost":          decodeBody[ReportLost],
 	"ReportTails":         decodeBody[ReportTails],
 	"RetireTopics":        decodeBody[RetireTopics],
-	"ReturnTopics":        decodeBody[ReturnTopics],
+	"ReturnTopics":        decodeBody[AdvanceFailback],
 	"SetBalancing":        decodeBody[SetBalancing],
 	"SetLink":             decodeBody[SetLink],
 	"SettleFlaws":         decodeBody[SettleDamage],
@@ -130,7 +130,7 @@ func IsRepeatable(command Command) bool {
 	switch command.(type) {
 	case RegisterBroker, Heartbeat, FenceBroker, AlterISR, FinalizeLevel, MarkBrokers, SetBalancing, DemoteBroker, PromoteBroker,
 		CreateMirrors, FollowSource, ReportDiverged, SetLink, RemoveLink, PromoteMirrors, OfferManifests, DistrustManifests, RetireTopics,
-		NoteDamage, NoteOmissions, ReturnTopics, NoteRanges, SettleRanges:
+		NoteDamage, NoteOmissions, AdvanceFailback, NoteRanges, SettleRanges:
 		return true
 	}
 	return false

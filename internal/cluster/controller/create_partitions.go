@@ -44,7 +44,7 @@ func (d *decision) addPartitions(m *MorePartitions, asked int, result *TopicResu
 		return refuseForMirror(t, "its partitions")
 	}
 	if t.Mirror.IsReturning() {
-		return refuseForReturn(t)
+		return refuseForFailback(t)
 	}
 	return d.growTopic(t, m, result)
 }

@@ -73,7 +73,7 @@ func (d *decision) deletable(ref TopicRef, asked map[kafka.TopicID]int) (*meta.T
 	case t.Name == offsetsTopic, d.isReservedNow(t.Name):
 		return nil, refuse(kafka.ErrPolicyViolation, "%s contains %s, and cannot be deleted", t.Name, contentOf(t.Name))
 	case t.Mirror.IsReturning():
-		return nil, refuseForReturn(t)
+		return nil, refuseForFailback(t)
 	case !d.settings().DeleteTopics:
 		return nil, refuse(kafka.ErrTopicDeletionDisabled, "the deletion of topics is disabled (delete.topic.enable)")
 	}

@@ -42,7 +42,7 @@ func (d *decision) countsOn(broker kafka.BrokerID, directory kafka.DirectoryID) 
 
 // isUnverifiedComeback reports whether the broker registers with a data directory other than its current one, and
 // the controller cannot rule out that the directory was restored from a backup.
-func (d *decision) returnsUncompared(broker kafka.BrokerID, directory kafka.DirectoryID) bool {
+func (d *decision) isUnverifiedComeback(broker kafka.BrokerID, directory kafka.DirectoryID) bool {
 	old := d.image.Broker(broker)
 	if old == nil || old.HasDirectory(directory) {
 		return false

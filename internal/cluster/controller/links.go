@@ -146,7 +146,7 @@ func (c RemoveLink) decide(d *decision) (Reply, error) {
 				t.Name)
 		}
 		if t.Mirror.IsReturning() {
-			return Reply{}, refuseForReturn(t)
+			return Reply{}, refuseForFailback(t)
 		}
 		d.detach(t)
 	}

@@ -221,7 +221,7 @@ func (x *transition) restart(b *meta.Broker, how stop, cached bool) {
 	switch {
 	case !known.IsZero() && !b.HasDirectory(known) && b.HadDirectory(known):
 		x.doubt(b.ID)
-	case !known.IsZero() && (!b.HasDirectory(known) || x.d.returnsUncompared(b.ID, known)):
+	case !known.IsZero() && (!b.HasDirectory(known) || x.d.isUnverifiedComeback(b.ID, known)):
 		x.lose(b.ID)
 	case cached && how == stopUnclean && len(x.next.Replicas) > 1:
 		x.lose(b.ID)

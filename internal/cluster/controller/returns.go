@@ -10,10 +10,10 @@ import (
 
 // AdvanceFailback is the command that atomically moves promoted topics to the next phase of their failback to the
 // source cluster.
-type ReturnTopics struct {
-	Link   string           `json:"Link"`
-	To     meta.ReturnPhase `json:"To"`
-	Topics []ReturnedTopic  `json:"Topics"`
+type AdvanceFailback struct {
+	Link   string             `json:"Link"`
+	To     meta.FailbackPhase `json:"To"`
+	Topics []FailbackTopic    `json:"Topics"`
 	// Producer is the producer id, issued by the source cluster, for topics whose first failback attempt begins
 	// with this command.
 	Producer kafka.ProducerID `json:"Producer"`
@@ -31,12 +31,12 @@ type StayingTopic struct {
 
 // VerifyFailback is the command that records whether the source cluster still has the records that a failback wrote
 // to it. Verdicts about another failback attempt are ignored.
-type JudgeReturned struct {
-	Verdicts []ReturnedVerdict `json:"Verdicts"`
+type VerifyFailback struct {
+	Verdicts []FailbackVerdict `json:"Verdicts"`
 }
 
 // FailbackVerdict is the new value of meta.FailbackEnd.IsLost for one partition.
-type ReturnedVerdict struct {
+type FailbackVerdict struct {
 	ID      kafka.TopicIDPartition `json:"ID"`
 	Attempt int64                  `json:"Attempt"`
 	IsLost  bool                   `json:"IsLost"`
@@ -44,10 +44,10 @@ type ReturnedVerdict struct {
 
 // FailbackTopic is one topic of a failback command. Attempt is the attempt number that the sender last saw, or 0 if
 // none. Ends holds the known values for meta.Failback.Ends.
-type ReturnedTopic struct {
+type FailbackTopic struct {
 	ID      kafka.TopicID      `json:"ID"`
 	Attempt int64              `json:"Attempt"`
-	Ends    []meta.ReturnedEnd `json:"Ends"`
+	Ends    []meta.FailbackEnd `json:"Ends"`
 	// IsLost starts another attempt although the failback has completed. With IsAllLost, that attempt uses the
 	// command's new producer id, because a source cluster that lost all failed-back records may also have forgotten
 	// issuing the old id.
@@ -55,7 +55,7 @@ type ReturnedTopic struct {
 	IsAllLost bool `json:"IsAllLost"`
 }
 
-func (c ReturnTopics) decide(d *decision) (Reply, error) {
+func (c AdvanceFailback) decide(d *decision) (Reply, error) {
 	if err := d.needLevel(meta.LevelCutover, "a way back"); err != nil {
 		return Reply{}, err
 	}
@@ -90,16 +90,16 @@ func (c ReturnTopics) decide(d *decision) (Reply, error) {
 	return reply, nil
 }
 
-func (c ReturnTopics) step(d *decision, t *meta.Topic, asked ReturnedTopic) *Error {
-	back := meta.Return{Phase: meta.Reopened, Producer: c.Producer}
-	if t.Mirror.Return != nil {
-		back = *t.Mirror.Return
+func (c AdvanceFailback) step(d *decision, t *meta.Topic, asked FailbackTopic) *Error {
+	back := meta.Failback{Phase: meta.Reopened, Producer: c.Producer}
+	if t.Mirror.Failback != nil {
+		back = *t.Mirror.Failback
 	}
 	isAgain := asked.IsLost && back.Phase == meta.Returned && asked.Attempt == back.Attempt
 	switch {
 	case len(asked.Ends) > len(t.Partitions), slices.ContainsFunc(asked.Ends, isNoEnd):
 		return refuse(kafka.ErrInvalidRequest, "the ends of topic %s do not fit its partitions", t.Name)
-	case c.To == meta.Returning && t.Mirror.IsClosed() && !isAgain, c.To == meta.Reopened && t.Mirror.Return == nil:
+	case c.To == meta.Returning && t.Mirror.IsClosed() && !isAgain, c.To == meta.Reopened && t.Mirror.Failback == nil:
 		return nil
 	case asked.Attempt != back.Attempt, c.To == meta.Returned && back.Phase == meta.Reopened:
 		return refuse(kafka.ErrPolicyViolation, "topic %s was opened or closed by another command meanwhile; see `%s`", t.Name,
@@ -114,7 +114,7 @@ func (c ReturnTopics) step(d *decision, t *meta.Topic, asked ReturnedTopic) *Err
 	}
 	m := *t.Mirror
 	back.Phase, back.Ends = c.To, furthest(back.Ends, asked.Ends)
-	m.Return = &back
+	m.Failback = &back
 	d.emit(&m)
 	// Bump the leader epochs, so that a leader that reports the new epoch is known to have seen this change.
 	if m.IsClosed() != t.Mirror.IsClosed() {
@@ -123,13 +123,13 @@ func (c ReturnTopics) step(d *decision, t *meta.Topic, asked ReturnedTopic) *Err
 	return nil
 }
 
-func isNoEnd(e meta.ReturnedEnd) bool {
+func isNoEnd(e meta.FailbackEnd) bool {
 	return e.There < 0 || e.Here < 0 || e.Last < kafka.NoOffset || e.Last >= e.There
 }
 
 // furthestEnds merges two lists of failback end offsets. For each partition it keeps the entry with the higher
 // local offset, or the newer entry if they are equal.
-func furthest(stored, newer []meta.ReturnedEnd) []meta.ReturnedEnd {
+func furthest(stored, newer []meta.FailbackEnd) []meta.FailbackEnd {
 	all := slices.Clone(stored)
 	for i, e := range newer {
 		switch {
@@ -142,7 +142,7 @@ func furthest(stored, newer []meta.ReturnedEnd) []meta.ReturnedEnd {
 	return all
 }
 
-func (c JudgeReturned) decide(d *decision) (Reply, error) {
+func (c VerifyFailback) decide(d *decision) (Reply, error) {
 	var changed []*meta.Mirror
 	byID := map[kafka.TopicID]*meta.Mirror{}
 	for _, v := range c.Verdicts {
@@ -150,16 +150,16 @@ func (c JudgeReturned) decide(d *decision) (Reply, error) {
 		if t == nil {
 			continue
 		}
-		if e, isKnown := t.Mirror.ReturnedEndOf(v.ID.Partition); !isKnown || e.IsLost == v.IsLost || t.Mirror.Return.Attempt != v.Attempt {
+		if e, isKnown := t.Mirror.FailbackEndOf(v.ID.Partition); !isKnown || e.IsLost == v.IsLost || t.Mirror.Failback.Attempt != v.Attempt {
 			continue
 		}
 		if byID[t.ID] == nil {
 			m := *t.Mirror
-			m.Return = new(*m.Return)
-			m.Return.Ends = slices.Clone(m.Return.Ends)
+			m.Failback = new(*m.Failback)
+			m.Failback.Ends = slices.Clone(m.Failback.Ends)
 			byID[t.ID], changed = &m, append(changed, &m)
 		}
-		byID[t.ID].Return.Ends[v.ID.Partition].IsLost = v.IsLost
+		byID[t.ID].Failback.Ends[v.ID.Partition].IsLost = v.IsLost
 	}
 	for _, m := range changed {
 		d.emit(m)
@@ -168,7 +168,7 @@ func (c JudgeReturned) decide(d *decision) (Reply, error) {
 }
 
 // refuseForFailback returns the error for a change that would disrupt an unfinished failback of the topic.
-func refuseForReturn(t *meta.Topic) *Error {
+func refuseForFailback(t *meta.Topic) *Error {
 	command := shell.Holdfast("mirror move-back", t.Mirror.Link)
 	if t.Mirror.IsLostAtSource() {
 		return refuse(kafka.ErrPolicyViolation, "the source has lost records of topic %s since it went back, so this may be the only "+

@@ -12,13 +12,13 @@ func TestReturnTopics_ALateOrderChangesNothing(t *testing.T) {
 	w := newWorld(t, 3)
 	w.mustDo(mirrorOf("orders", 1, ""))
 	orders := func() *meta.Topic { return w.image.TopicByName("orders") }
-	step := func(to meta.ReturnPhase, attempt int64, offsets ...kafka.Offset) controller.ReturnTopics {
-		var ends []meta.ReturnedEnd
+	step := func(to meta.FailbackPhase, attempt int64, offsets ...kafka.Offset) controller.AdvanceFailback {
+		var ends []meta.FailbackEnd
 		for _, end := range offsets {
-			ends = append(ends, meta.ReturnedEnd{There: end, Here: end, Last: end - 1})
+			ends = append(ends, meta.FailbackEnd{There: end, Here: end, Last: end - 1})
 		}
-		return controller.ReturnTopics{Link: "old", To: to, Producer: kafka.ProducerID(70 + attempt),
-			Topics: []controller.ReturnedTopic{{ID: orders().ID, Attempt: attempt, Ends: ends}}}
+		return controller.AdvanceFailback{Link: "old", To: to, Producer: kafka.ProducerID(70 + attempt),
+			Topics: []controller.FailbackTopic{{ID: orders().ID, Attempt: attempt, Ends: ends}}}
 	}
 	w.wantRefused("a mirror", step(meta.Returning, 0), kafka.ErrUnknownTopicID)
 	w.mustDo(promotion(orders(), 5))
@@ -27,8 +27,8 @@ func TestReturnTopics_ALateOrderChangesNothing(t *testing.T) {
 	epoch := orders().Partitions[0].LeaderEpoch
 	w.mustDo(step(meta.Returning, 0))
 	w.mustDo(step(meta.Returning, 0))
-	if m := orders().Mirror; !m.IsReturning() || m.Return.Attempt != 1 || orders().Partitions[0].LeaderEpoch != epoch+1 {
-		t.Fatalf("closed twice: %+v in epoch %d", m.Return, orders().Partitions[0].LeaderEpoch)
+	if m := orders().Mirror; !m.IsReturning() || m.Failback.Attempt != 1 || orders().Partitions[0].LeaderEpoch != epoch+1 {
+		t.Fatalf("closed twice: %+v in epoch %d", m.Failback, orders().Partitions[0].LeaderEpoch)
 	}
 	w.wantRefused("its deletion", controller.DeleteTopics{Topics: []controller.TopicRef{{Name: "orders"}}}, kafka.ErrPolicyViolation)
 	w.wantRefused("the end of its link", controller.RemoveLink{Link: "old"}, kafka.ErrPolicyViolation)
@@ -39,7 +39,7 @@ func TestReturnTopics_ALateOrderChangesNothing(t *testing.T) {
 	w.wantRefused("a late closing", step(meta.Returning, 0), kafka.ErrPolicyViolation)
 	w.wantRefused("the end of a run that was given up", step(meta.Returned, 1), kafka.ErrPolicyViolation)
 	if m := orders().Mirror; m.IsClosed() || m.SharedEnd(0) != 8 {
-		t.Fatalf("opened again: %+v", m.Return)
+		t.Fatalf("opened again: %+v", m.Failback)
 	}
 
 	w.mustDo(step(meta.Returning, 1))
@@ -48,12 +48,12 @@ func TestReturnTopics_ALateOrderChangesNothing(t *testing.T) {
 	w.wantRefused("opening what has gone back", step(meta.Reopened, 2), kafka.ErrPolicyViolation)
 	w.mustDo(controller.NoteRanges{Ranges: []controller.PartitionRange{{ID: kafka.TopicIDPartition{TopicID: orders().ID},
 		Cause: meta.RangeLate, From: 5, To: 12}}})
-	if m := orders().Mirror; !m.IsClosed() || m.IsReturning() || m.Return.Producer != 70 || len(orders().LossRangesOf(0).List) > 0 {
-		t.Fatalf("returned: %+v, with the ranges %v", m.Return, orders().LossRangesOf(0))
+	if m := orders().Mirror; !m.IsClosed() || m.IsReturning() || m.Failback.Producer != 70 || len(orders().LossRangesOf(0).List) > 0 {
+		t.Fatalf("returned: %+v, with the ranges %v", m.Failback, orders().LossRangesOf(0))
 	}
 
-	loss := func(attempt int64) controller.JudgeReturned {
-		return controller.JudgeReturned{Verdicts: []controller.ReturnedVerdict{{ID: kafka.TopicIDPartition{TopicID: orders().ID},
+	loss := func(attempt int64) controller.VerifyFailback {
+		return controller.VerifyFailback{Verdicts: []controller.FailbackVerdict{{ID: kafka.TopicIDPartition{TopicID: orders().ID},
 			Attempt: attempt, IsLost: true}}}
 	}
 	if w.mustDo(loss(1)); orders().Mirror.IsLostAtSource() {
@@ -66,7 +66,7 @@ func TestReturnTopics_ALateOrderChangesNothing(t *testing.T) {
 	w.mustDo(again)
 	w.mustDo(step(meta.Returned, 3, 12))
 	w.mustDo(again)
-	if m := orders().Mirror; m.IsReturning() || m.Return.Attempt != 3 || m.Return.Producer != 72 || m.SharedEnd(0) != 12 {
-		t.Fatalf("returned again: %+v", m.Return)
+	if m := orders().Mirror; m.IsReturning() || m.Failback.Attempt != 3 || m.Failback.Producer != 72 || m.SharedEnd(0) != 12 {
+		t.Fatalf("returned again: %+v", m.Failback)
 	}
 }

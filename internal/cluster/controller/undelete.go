@@ -103,7 +103,7 @@ func (c UndeleteTopic) decide(d *decision) (Reply, error) {
 		renamed := *t
 		renamed.Mirror = new(*t.Mirror)
 		// No client of the source cluster knows the new name, so the topic need not stay closed for failback.
-		renamed.Mirror.Return = nil
+		renamed.Mirror.Failback = nil
 		d.detach(&renamed)
 	}
 	// Clients ignore metadata with a lower leader epoch than they have seen under this topic name.

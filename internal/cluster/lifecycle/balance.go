@@ -14,7 +14,7 @@ import (
 
 // electionBatchSize is the maximum number of preferred leader elections in one step, so that clients do not have to
 // rediscover all their leaders at once.
-const returnsAtOnce = 400
+const electionBatchSize = 400
 
 // LeaderBalancer moves partition leadership back to the preferred replicas. The active controller does so for all
 // topics except __consumer_offsets. For that topic the current leader, which is the group coordinator, chooses the
@@ -79,7 +79,7 @@ func (b *Balance) moveOthers(ctx context.Context) {
 	}
 	var full []kafka.BrokerID
 	b.l.sessions.with(func(s *Sessions) { full = s.Full(image) })
-	n := min(len(b.others), returnsAtOnce)
+	n := min(len(b.others), electionBatchSize)
 	step := slices.DeleteFunc(slices.Clone(b.others[:n]), func(tp kafka.TopicPartition) bool {
 		p, can := returnable(image, tp)
 		return !can || slices.Contains(full, p.Replicas[0])

@@ -80,7 +80,7 @@ type Mirror struct {
 	// Since is when the mirror was created or, once promoted, when it was promoted. It is 0 if unknown.
 	Since kafka.Timestamp
 	// Failback is the state of the topic's failback to the source cluster, or nil if none was started.
-	Return *Return
+	Failback *Failback
 	// GroupMarks has a hash of the name and local committed offsets of each group that was not ahead at the source
 	// when other topics failed back. While a group's hash still matches, a higher offset at the source means that
 	// the group has continued consuming there.
@@ -198,7 +198,7 @@ func (*Link) version() uint8       { return 1 }
 func (*RemoveLink) version() uint8 { return 1 }
 
 func (m *Mirror) version() uint8 {
-	if m.Since != 0 || m.Return != nil || len(m.Even) > 0 {
+	if m.Since != 0 || m.Failback != nil || len(m.Even) > 0 {
 		return 2
 	}
 	return 1
@@ -238,7 +238,7 @@ func (m *Mirror) body(dst []byte) []byte {
 	if dst = bin.AppendBool(dst, m.WasCompacted); m.version() == 1 {
 		return dst
 	}
-	dst = bin.AppendUvarint(m.Return.appendTo(bin.AppendVarlong(dst, int64(m.Since))), uint32(len(m.Even)))
+	dst = bin.AppendUvarint(m.Failback.appendTo(bin.AppendVarlong(dst, int64(m.Since))), uint32(len(m.Even)))
 	for _, mark := range m.Even {
 		dst = bin.AppendInt64(dst, int64(mark))
 	}
@@ -263,7 +263,7 @@ func decodeMirror(version uint8, r *bin.Reader) *Mirror {
 		return m
 	}
 	m.Since = kafka.Timestamp(r.Varlong())
-	m.Return = decodeReturn(r)
+	m.Failback = decodeFailback(r)
 	for range count(r, EvenMax, 8) {
 		m.Even = append(m.Even, r.Uint64())
 	}
@@ -285,5 +285,5 @@ func (m *Mirror) text() string {
 		return ""
 	}
 	return fmt.Sprintf(" %s of %q %s ends %v+%d diverged %v was compacted %t since %d", m.Phase, m.Link, m.SourceID, m.Ends, m.Skip,
-		m.Diverged, m.WasCompacted, m.Since) + m.Return.text() + m.evenText()
+		m.Diverged, m.WasCompacted, m.Since) + m.Failback.text() + m.evenText()
 }

@@ -11,25 +11,25 @@ import (
 
 // FailbackPhase is the progress of a promoted topic's failback to its source cluster. The numeric values are stored
 // on disk.
-type ReturnPhase uint8
+type FailbackPhase uint8
 
 // These are the phases of a failback.
 const (
 	// FailingBack means that the topic rejects writes, and the source may still lack some of its records.
-	Returning ReturnPhase = 1
+	Returning FailbackPhase = 1
 	// FailedBack means that the topic rejects writes, and the source has its records and group offsets.
-	Returned ReturnPhase = 2
-	Reopened ReturnPhase = 3 // Reopened means that the topic accepts writes again. The source may have some of its records.
+	Returned FailbackPhase = 2
+	Reopened FailbackPhase = 3 // Reopened means that the topic accepts writes again. The source may have some of its records.
 )
 
 // String returns the name of the phase as shown to users.
-func (p ReturnPhase) String() string {
+func (p FailbackPhase) String() string {
 	return [...]string{"", "returning", "returned", "reopened"}[min(p, Reopened)]
 }
 
 // Failback is the state of a promoted topic that is being moved back to its source cluster.
-type Return struct {
-	Phase ReturnPhase
+type Failback struct {
+	Phase FailbackPhase
 	// Attempt counts how often the topic was closed for a failback. Commands carry the attempt number, so that a
 	// delayed command has no effect.
 	Attempt int64
@@ -38,12 +38,12 @@ type Return struct {
 	Producer kafka.ProducerID
 	// Ends holds the progress by partition index. It covers only the partitions that have been compared with the
 	// source.
-	Ends []ReturnedEnd
+	Ends []FailbackEnd
 }
 
 // FailbackEnd is the end of a partition's failed-back records, as an offset in the source cluster (There) and a
 // local offset (Here).
-type ReturnedEnd struct {
+type FailbackEnd struct {
 	There kafka.Offset `json:"There"`
 	Here  kafka.Offset `json:"Here"`
 	// Last is the source offset of the last record that both clusters had, or NoOffset if there was none. Sum is
@@ -60,38 +60,40 @@ const EvenMax = 256
 // IsFailingBack reports whether records still have to be copied back to the source, for the first time or again. No
 // record may be deleted meanwhile. m may be nil.
 func (m *Mirror) IsReturning() bool {
-	return m != nil && m.Return != nil && m.Return.Phase == Returning || m.IsLostAtSource()
+	return m != nil && m.Failback != nil && m.Failback.Phase == Returning || m.IsLostAtSource()
 }
 
 // IsLostAtSource reports whether the failback completed but the source cluster has since lost some of the topic's
 // records. m may be nil.
 func (m *Mirror) IsLostAtSource() bool {
-	return m.IsClosed() && m.Return.Phase == Returned && slices.ContainsFunc(m.Return.Ends, func(e ReturnedEnd) bool { return e.IsLost })
+	return m.IsClosed() && m.Failback.Phase == Returned && slices.ContainsFunc(m.Failback.Ends, func(e FailbackEnd) bool { return e.IsLost })
 }
 
 // FailbackEndOf returns the end of the partition's failed-back records, if it is known. m may be nil.
-func (m *Mirror) ReturnedEndOf(index kafka.PartitionIndex) (_ ReturnedEnd, isKnown bool) {
-	if m == nil || m.Return == nil || index < 0 || int(index) >= len(m.Return.Ends) {
-		return ReturnedEnd{}, false
+func (m *Mirror) FailbackEndOf(index kafka.PartitionIndex) (_ FailbackEnd, isKnown bool) {
+	if m == nil || m.Failback == nil || index < 0 || int(index) >= len(m.Failback.Ends) {
+		return FailbackEnd{}, false
 	}
-	return m.Return.Ends[index], true
+	return m.Failback.Ends[index], true
 }
 
 // IsClosed reports whether the topic rejects writes because a failback is in progress or complete. New records at
 // the source are then expected, and are not reported as RangeLate. m may be nil.
-func (m *Mirror) IsClosed() bool { return m != nil && m.Return != nil && m.Return.Phase != Reopened }
+func (m *Mirror) IsClosed() bool {
+	return m != nil && m.Failback != nil && m.Failback.Phase != Reopened
+}
 
 // SharedEnd returns the source offset up to which this topic also has the source's records: the end at the
 // promotion, or the end of the records that a failback wrote. It returns NoOffset if that is unknown. m may be nil.
 func (m *Mirror) SharedEnd(index kafka.PartitionIndex) kafka.Offset {
-	if e, isKnown := m.ReturnedEndOf(index); isKnown && !e.IsLost {
+	if e, isKnown := m.FailbackEndOf(index); isKnown && !e.IsLost {
 		return max(m.End(index), e.There)
 	}
 	return m.End(index)
 }
 
 // appendTo appends the encoded failback state to dst. r may be nil.
-func (r *Return) appendTo(dst []byte) []byte {
+func (r *Failback) appendTo(dst []byte) []byte {
 	if r == nil {
 		return bin.AppendUvarint(dst, 0)
 	}
@@ -104,21 +106,21 @@ func (r *Return) appendTo(dst []byte) []byte {
 	return dst
 }
 
-func decodeReturn(r *bin.Reader) *Return {
-	phase := ReturnPhase(bounded(r, uint32(Reopened)))
+func decodeFailback(r *bin.Reader) *Failback {
+	phase := FailbackPhase(bounded(r, uint32(Reopened)))
 	if phase == 0 {
 		return nil
 	}
-	back := &Return{Phase: phase, Attempt: natural(r), Producer: kafka.ProducerID(natural(r))}
+	back := &Failback{Phase: phase, Attempt: natural(r), Producer: kafka.ProducerID(natural(r))}
 	for range count(r, math.MaxInt32, 12) {
-		back.Ends = append(back.Ends, ReturnedEnd{There: kafka.Offset(natural(r)), Here: kafka.Offset(natural(r)),
+		back.Ends = append(back.Ends, FailbackEnd{There: kafka.Offset(natural(r)), Here: kafka.Offset(natural(r)),
 			Last: kafka.Offset(r.Varlong()), Sum: r.Uint64(), IsLost: flag(r)})
 	}
 	return back
 }
 
 // text describes the failback state for text dumps of an image. It is empty if r is nil.
-func (r *Return) text() string {
+func (r *Failback) text() string {
 	if r == nil {
 		return ""
 	}

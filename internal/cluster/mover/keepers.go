@@ -16,7 +16,7 @@ import (
 
 // ReaddReplicasCommand returns the CLI command that adds replicas of a partition on the brokers `holders`, which
 // still have the files of removed replicas.
-func MoveBack(t *meta.Topic, index kafka.PartitionIndex, holders ...kafka.BrokerID) shell.Command {
+func ReaddReplicasCommand(t *meta.Topic, index kafka.PartitionIndex, holders ...kafka.BrokerID) shell.Command {
 	var ids []string
 	for _, id := range slices.Concat(t.Partitions[index].Replicas, holders) {
 		ids = append(ids, fmt.Sprint(id))
@@ -42,7 +42,7 @@ func (m *Mover) GiveUpRefusal(ctx context.Context, id kafka.TopicIDPartition) st
 	}
 	return fmt.Sprintf("nothing was changed: the brokers %v keep the files of removed replicas, which may have the records. "+
 		"Bring them back with `%s`, without --wait, and run `holdfast topic recover` again", holders,
-		MoveBack(image.TopicByID(id.TopicID), id.Partition, holders...))
+		ReaddReplicasCommand(image.TopicByID(id.TopicID), id.Partition, holders...))
 }
 
 // oldCopyRefusal returns a refusal message if a broker has set aside an old copy of the partition, which an

@@ -353,7 +353,7 @@ func (p *part) isFree() bool {
 
 // isUnchanged reports whether the planned changes to the partition have canceled each other out, so that neither a
 // reassignment nor a leader change is needed.
-func (p *part) isBack() bool {
+func (p *part) isUnchanged() bool {
 	same := slices.EqualFunc(p.to, p.Replicas, func(h *host, id kafka.BrokerID) bool { return h.id == id })
 	return same && !p.IsReassigning() && (p.Leader == p.Replicas[0] || !p.mayLead(p.to[0]))
 }
@@ -362,7 +362,7 @@ func (p *part) isBack() bool {
 func (l *layout) moves() (list []Move) {
 	for i := range l.parts {
 		p := &l.parts[i]
-		if p.cause == meta.NoMove || p.isBack() {
+		if p.cause == meta.NoMove || p.isUnchanged() {
 			continue
 		}
 		m := Move{Topic: p.topic, Partition: p.Partition, Cause: p.cause, Narrowed: p.narrowed, size: p.size}

@@ -192,7 +192,7 @@ func (j *stopJudge) voters(c *Cluster) {
 		j.connectedVoters(up, need)
 		return
 	case outlook == haltsForNow:
-		k.advice = j.bringBack(missing)
+		k.advice = j.recoveryAdvice(missing)
 	case all-1 < need || len(j.ids) == 1:
 		k.advice = "have three members vote: start more brokers, and see `holdfast cluster controllers`"
 	}
@@ -209,7 +209,7 @@ func (j *stopJudge) tighten(left []kafka.BrokerID, need int, what func() string)
 
 // recoveryAdvice returns advice on how to bring back members that are needed for the stop, but are down,
 // disconnected or out of sync.
-func (j *stopJudge) bringBack(ids []kafka.BrokerID) string {
+func (j *stopJudge) recoveryAdvice(ids []kafka.BrokerID) string {
 	ids = union(ids, nil)
 	for _, id := range ids {
 		if others := j.links.broken.Of(id); len(others) > 0 {
@@ -295,7 +295,7 @@ func (j *stopJudge) adviceFor(p Partition, left, others []kafka.BrokerID) string
 	case outlook == haltsForNow && len(j.links.broken.Among(p.Replicas)) > 0:
 		return j.links.repair(j.links.broken, p.Replicas)
 	case outlook == haltsForNow:
-		return j.bringBack(those(others, func(id kafka.BrokerID) bool { return !slices.Contains(left, id) }))
+		return j.recoveryAdvice(those(others, func(id kafka.BrokerID) bool { return !slices.Contains(left, id) }))
 	case len(p.Replicas) > p.MinISR:
 		return "stop fewer of them at once"
 	}

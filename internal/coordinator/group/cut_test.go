@@ -196,8 +196,8 @@ func TestCut_NoGapLeadsBackToRecordsThatALaterCutHasTaken(t *testing.T) {
 		r.oneLog.log = Log{Epoch: 7, IsLed: true, RecoveredIn: 7, RecoveredAt: r.now, LostBefore: 7}
 		r.answerAll(cut)
 		r.reload()
-		if x := r.m.missed.get(missedKey{"g", cutPartition.TopicID}).gaps[0]; x.back() != 90 || int64(x.skippedTo) != want {
-			t.Errorf("after a cut at %d, [%d, %d) is left to read; want [90, %d)", cut, x.back(), x.skippedTo, want)
+		if x := r.m.missed.get(missedKey{"g", cutPartition.TopicID}).gaps[0]; x.skippedFrom() != 90 || int64(x.skippedTo) != want {
+			t.Errorf("after a cut at %d, [%d, %d) is left to read; want [90, %d)", cut, x.skippedFrom(), x.skippedTo, want)
 		}
 	}
 }

@@ -41,7 +41,7 @@ type gap struct {
 
 // skippedFrom returns the first offset at which the log may still have records that the group has skipped because
 // of this gap.
-func (x *gap) back() kafka.Offset {
+func (x *gap) skippedFrom() kafka.Offset {
 	if x.cause.LeavesRecords() {
 		return x.from
 	}
@@ -55,11 +55,11 @@ func (x *gap) resume(offset kafka.Offset) bool {
 	before := x.skippedTo
 	switch {
 	case !x.isOpen(): // a group that commits a lower offset will read the skipped records after all
-		x.skippedTo = min(x.skippedTo, max(offset, x.back()))
+		x.skippedTo = min(x.skippedTo, max(offset, x.skippedFrom()))
 	// If the gap's records are gone, a commit below the gap's end is ignored: the consumer is processing records
 	// that it had already fetched, and may still jump ahead.
 	case offset >= x.to, x.cause.LeavesRecords():
-		x.skippedTo = max(offset, x.back())
+		x.skippedTo = max(offset, x.skippedFrom())
 	}
 	return x.skippedTo != before
 }
@@ -109,7 +109,7 @@ func (h *gapHistory) add(x gap, committed kafka.Offset) int64 {
 	more := int64(x.to - x.from)
 	if i := slices.IndexFunc(h.gaps, func(old gap) bool { return old.partition == x.partition && old.isOpen() }); i >= 0 && x.isOpen() {
 		old := &h.gaps[i]
-		old.skippedTo = old.back() // close the older gap, because the next commit belongs to the newer one
+		old.skippedTo = old.skippedFrom() // close the older gap, because the next commit belongs to the newer one
 		if old.cause == x.cause && !x.cause.LeavesRecords() && committed <= old.to {
 			more, x.from = int64(x.to-old.to), old.from
 			h.gaps = slices.Delete(h.gaps, i, i+1)
@@ -216,7 +216,7 @@ func (s *missed) endSkippedAt(k missedKey, p kafka.PartitionIndex, cut kafka.Off
 	}
 	for i := range h.gaps {
 		x := &h.gaps[i]
-		if end := max(cut, x.back()); x.partition == p && (x.skippedTo > end || x.isOpen() && x.to > cut) {
+		if end := max(cut, x.skippedFrom()); x.partition == p && (x.skippedTo > end || x.isOpen() && x.to > cut) {
 			x.skippedTo = end
 			s.unsaved[k] = struct{}{}
 		}

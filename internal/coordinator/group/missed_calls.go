@@ -172,7 +172,7 @@ func (m *Machine) Missed(group string) (list []wire.DescribeGroupsResponseGroupM
 		for _, x := range h.gaps {
 			t.Gaps = append(t.Gaps, wire.DescribeGroupsResponseGroupMissedGap{Partition: int32(x.partition),
 				From: int64(x.from), To: int64(x.to), Timestamp: int64(x.at), Cause: int8(x.cause),
-				SkippedFrom: int64(x.back()), SkippedTo: int64(x.skippedTo)})
+				SkippedFrom: int64(x.skippedFrom()), SkippedTo: int64(x.skippedTo)})
 		}
 		list = append(list, t)
 	}

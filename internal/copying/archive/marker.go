@@ -37,7 +37,7 @@ func (a Archive) putMarker(ctx context.Context, m catalog.Marker) error {
 // RestoreMarker rewrites the archive's lost marker object. The caller must have seen the cause NoMarker, and must
 // have confirmed that this is the intended store. The cluster id and creation time come from the oldest restore
 // points, or from `cluster` and `at` if those points are unreadable.
-func (a Archive) PutMarkerBack(ctx context.Context, roll catalog.Roll, cluster kafka.ClusterID, at kafka.Timestamp) error {
+func (a Archive) RestoreMarker(ctx context.Context, roll catalog.Roll, cluster kafka.ClusterID, at kafka.Timestamp) error {
 	m := a.markerByPoints(ctx, roll)
 	return a.putMarker(ctx, catalog.Marker{Cluster: cmp.Or(m.Cluster, cluster.String()), Created: cmp.Or(m.Created, at)})
 }

@@ -119,7 +119,7 @@ func (u *Upload) Run(ctx context.Context) (meta.Manifest, error) {
 
 // fill reads the log and stores chunks until the upload has reached its target offset.
 func (u *Upload) fill(ctx context.Context) error {
-	defer u.giveBack()
+	defer u.releaseBuffer()
 	err := u.begin(ctx)
 	for err == nil && !u.isThrough() {
 		if err = u.readBlock(ctx); err == nil && (u.isThrough() || u.isFull()) {
@@ -225,7 +225,7 @@ func (u *Upload) takeLarge(ctx context.Context) error {
 
 // releaseBuffer returns the large buffer to the pool and drops buffered records, so that an upload holds no record
 // memory while it waits for its next Run.
-func (u *Upload) giveBack() {
+func (u *Upload) releaseBuffer() {
 	switch {
 	case u.large == nil:
 	case len(u.copy.Batches) > 0: // A failed write may still be reading this buffer, so do not reuse it.

@@ -129,7 +129,7 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 		return answer, nil
 	}
 	if _, err := a.Marker(ctx); objects.CauseOf(err) == objects.NoMarker {
-		if err := a.PutMarkerBack(ctx, roll, image.ClusterID(), s.stamp()); err != nil {
+		if err := a.RestoreMarker(ctx, roll, image.ClusterID(), s.stamp()); err != nil {
 			return answer, fmt.Errorf("put the marker back: %w", err)
 		}
 		answer.Repaired = []string{"marker"}

@@ -26,7 +26,7 @@ type pointScheduler struct {
 	// The fields up to `mu` are used only by the scheduler's goroutine.
 	claim    controller.Claim // claim is zero unless this process is the active controller of a cluster that owns its archive.
 	failedAt time.Time        // failedAt is when creating a restore point last failed.
-	found    readBack
+	found    foundManifests
 
 	mu     sync.Mutex
 	watch  archivecall.Watch

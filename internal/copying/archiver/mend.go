@@ -58,7 +58,7 @@ func (s *Service) repairOwnership(ctx context.Context, a archive.Archive) (mende
 			return nil, refuse("the store has archive %s without its marker, and nothing in it proves that this cluster owns it. "+
 				"If it is the right store, `holdfast archive claim` goes on with it", a.ID)
 		}
-		if err := s.putMarkerBack(ctx, a, found, image); err != nil {
+		if err := s.restoreMarker(ctx, a, found, image); err != nil {
 			return nil, err
 		}
 		mended = append(mended, "marker")
@@ -96,11 +96,11 @@ func (s *Service) repairMarker(ctx context.Context, a archive.Archive) error {
 	if !found.newestPoint || !found.claim && !found.anyPoint {
 		return refuse("the store lacks this cluster's newest point")
 	}
-	return s.putMarkerBack(ctx, a, found, image)
+	return s.restoreMarker(ctx, a, found, image)
 }
 
-func (s *Service) putMarkerBack(ctx context.Context, a archive.Archive, found traces, image *meta.Image) error {
-	if err := a.PutMarkerBack(ctx, found.roll, image.ClusterID(), image.Archive().Since); err != nil {
+func (s *Service) restoreMarker(ctx context.Context, a archive.Archive, found traces, image *meta.Image) error {
+	if err := a.RestoreMarker(ctx, found.roll, image.ClusterID(), image.Archive().Since); err != nil {
 		return fmt.Errorf("put the marker back: %w", err)
 	}
 	s.o.Log.Error("the store had lost the marker of the archive, which is back now; look for a lifecycle rule or a clean-up job, and run "+

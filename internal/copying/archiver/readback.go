@@ -15,7 +15,7 @@ import (
 // check is needed because a leader may write to a copy of the store, such as a stale mount, or the store may have
 // been rolled back to a snapshot. Each upload reads the previous manifest, so if a manifest is in the store, its
 // chunks are too.
-type readBack map[kafka.TopicIDPartition]int64
+type foundManifests map[kafka.TopicIDPartition]int64
 
 // hasLostNewest reports whether the store's listing lacks the newest restore point in the metadata, which means
 // that the store is out of date.
@@ -39,7 +39,7 @@ func (m *making) awaitFound(ctx context.Context, a archive.Archive) (last *meta.
 		if last, err = m.await(ctx); err != nil {
 			return nil, err
 		}
-		damaged, err := m.readBack(ctx, a)
+		damaged, err := m.checkManifests(ctx, a)
 		if err != nil || len(damaged) == 0 {
 			return last, err
 		}
@@ -60,8 +60,8 @@ func (m *making) awaitFound(ctx context.Context, a archive.Archive) (last *meta.
 
 // checkManifests returns the settled partitions whose manifests are missing or corrupt. A manifest that was found
 // for the previous restore point is not read again, so idle partitions cost no request.
-func (m *making) readBack(ctx context.Context, a archive.Archive) (map[kafka.TopicIDPartition]error, error) {
-	unread, found := map[kafka.TopicIDPartition]catalog.Object{}, readBack{}
+func (m *making) checkManifests(ctx context.Context, a archive.Archive) (map[kafka.TopicIDPartition]error, error) {
+	unread, found := map[kafka.TopicIDPartition]catalog.Object{}, foundManifests{}
 	for id, p := range m.settled {
 		if found[id] = p.Version; p.Manifest.Name != "" && m.k.found[id] != p.Version {
 			unread[id] = p.Manifest

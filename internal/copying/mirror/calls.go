@@ -47,8 +47,8 @@ func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submi
 		return s.call(ctx, s.o.Quorum.Describe().Leader, call)
 	case mirrorcall.AwaitSchemasHere:
 		a.Schemas, err = s.awaitSchemas(ctx, call)
-	case mirrorcall.StepBack:
-		err = stepBack(ctx, call, submit)
+	case mirrorcall.StoreFailbackStep:
+		err = storeFailbackStep(ctx, call, submit)
 	case mirrorcall.AskPositions:
 		a.Positions, err = s.positions(ctx, call)
 	case mirrorcall.TellPositions:

@@ -19,13 +19,13 @@ import (
 // copier copies the mirror partitions of one link that this broker leads. Its router goroutine hands each partition
 // to the sourceFetcher for the partition's leader at the source.
 type copier struct {
-	s        *Service
-	name     string
-	began    time.Time
-	stop     context.CancelFunc
-	start    func(*lane)
-	returned chan struct{} // signalled when replicas wait to be routed
-	meter    meter
+	s          *Service
+	name       string
+	began      time.Time
+	stop       context.CancelFunc
+	start      func(*lane)
+	wakeRouter chan struct{} // signalled when replicas wait to be routed
+	meter      meter
 	// followed is the metadata offset from which the replicas were built. Only the goroutine that calls follow uses
 	// it.
 	followed kafka.Offset
@@ -40,7 +40,7 @@ type copier struct {
 }
 
 func newCopier(s *Service, name string) *copier {
-	return &copier{s: s, name: name, began: s.o.Clock.Now(), returned: make(chan struct{}, 1), lanes: map[laneKey]*lane{},
+	return &copier{s: s, name: name, began: s.o.Clock.Now(), wakeRouter: make(chan struct{}, 1), lanes: map[laneKey]*lane{},
 		followed: kafka.NoOffset}
 }
 
@@ -97,18 +97,18 @@ func (c *copier) follow(image *meta.Image) {
 	c.mu.Lock()
 	c.replicas = next
 	c.mu.Unlock()
-	c.giveBack(slices.DeleteFunc(made, func(r *replica) bool { return r.shown.Load().state == mirrorcall.Diverged })...)
+	c.enqueue(slices.DeleteFunc(made, func(r *replica) bool { return r.shown.Load().state == mirrorcall.Diverged })...)
 }
 
 // enqueue hands replicas to the router goroutine, which assigns them to fetchers.
-func (c *copier) giveBack(list ...*replica) {
+func (c *copier) enqueue(list ...*replica) {
 	if len(list) == 0 {
 		return
 	}
 	c.mu.Lock()
 	c.waiting = append(c.waiting, list...)
 	c.mu.Unlock()
-	clock.Signal(c.returned)
+	clock.Signal(c.wakeRouter)
 }
 
 // route assigns each waiting replica whose retry time has come to the fetcher for its leader at the source. It

@@ -193,7 +193,7 @@ func (k *linkController) followTopics(ctx context.Context, from Source, l meta.L
 	}
 	r.Followed(f.topics)
 	k.note(func(w *mirrorcall.Watch) { w.Listed = firstNotes(f.listed) })
-	return f.image, f.listed, k.storeOmitted(ctx, l, distinct(slices.Concat(f.listed, returned(f.image, l, f.topics))))
+	return f.image, f.listed, k.storeOmitted(ctx, l, distinct(slices.Concat(f.listed, reappearedTopics(f.image, l, f.topics))))
 }
 
 func (k *linkController) readOffsets(ctx context.Context, from Source, r *rounds.Round) error {

@@ -121,7 +121,7 @@ func (l *lane) admit(ctx context.Context, list []*replica) {
 // pause stops copying a replica and hands it back to the router for a later retry.
 func (l *lane) pause(r *replica, why *source.Error) {
 	r.halt(l.now(), mirrorcall.Paused, why, nil)
-	l.c.giveBack(r)
+	l.c.enqueue(r)
 }
 
 // fetch sends one fetch for all partitions of the fetcher and handles the response. While the fetch is in flight,

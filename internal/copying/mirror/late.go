@@ -258,8 +258,8 @@ func (p *promoted) unproven(sentinelVerdict returns.Verdict) convert.Span {
 	if sentinelVerdict == returns.Kept {
 		span.From = max(span.From, ranges.Sentinel.End)
 	}
-	if p.back.verdict == returns.Kept {
-		span.From = max(span.From, p.back.of.stored.There)
+	if p.failbackCheck.verdict == returns.Kept {
+		span.From = max(span.From, p.failbackCheck.of.stored.There)
 	}
 	for _, r := range ranges.List {
 		// If the source has lost the sentinel record, the saved or accepted offsets count as late again instead.

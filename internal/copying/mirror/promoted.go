@@ -42,10 +42,10 @@ type promoted struct {
 	// have other records at the same offsets.
 	isInterrupted bool
 
-	late    lateSearch
-	back    judgement
-	triedAt time.Time
-	failure *source.Error
+	late          lateSearch
+	failbackCheck judgement
+	triedAt       time.Time
+	failure       *source.Error
 }
 
 type sourceEnd struct {
@@ -142,7 +142,7 @@ func (p *promoted) see(t *meta.Topic, there source.Topic, absent *source.Error, 
 		p.late = lateSearch{compared: noEnd, search: convert.NewParting(0)}
 	}
 	if hasDialled || was == noEnd || was.epoch != p.now.epoch || wasIn != p.recreated {
-		p.isInterrupted, p.late.compared, p.back = true, noEnd, judgement{}
+		p.isInterrupted, p.late.compared, p.failbackCheck = true, noEnd, judgement{}
 	}
 }
 
@@ -175,7 +175,7 @@ func (k *linkController) compareOn(ctx context.Context, from Source, p *promoted
 	var err error
 	switch {
 	case !p.isJudged() || p.late.isDone():
-		err = k.judgeReturned(ctx, from, p)
+		err = k.checkFailback(ctx, from, p)
 	case !p.late.search.IsDone():
 		err = k.searchOn(ctx, p)
 	default:

@@ -26,35 +26,35 @@ type judgement struct {
 type evidence struct {
 	sourceEnd
 	isGone  bool
-	stored  meta.ReturnedEnd
+	stored  meta.FailbackEnd
 	attempt int64
 }
 
 // checkInput returns the current state that a failbackCheck would be based on. isAny is false if there is nothing
 // to check.
 func (p *promoted) evidence() (_ evidence, isAny bool) {
-	stored, _ := p.topic.Mirror.ReturnedEndOf(p.id.Partition)
-	if stored.There == 0 || p.topic.Mirror.Return.Phase == meta.Returning || !p.isGone && p.absent == nil && p.now == noEnd {
+	stored, _ := p.topic.Mirror.FailbackEndOf(p.id.Partition)
+	if stored.There == 0 || p.topic.Mirror.Failback.Phase == meta.Returning || !p.isGone && p.absent == nil && p.now == noEnd {
 		return evidence{}, false
 	}
-	return evidence{p.now, p.isGone, stored, p.topic.Mirror.Return.Attempt}, true
+	return evidence{p.now, p.isGone, stored, p.topic.Mirror.Failback.Attempt}, true
 }
 
 func (p *promoted) isJudged() bool {
 	e, isAny := p.evidence()
-	e.stored.IsLost = p.back.of.stored.IsLost // ignore IsLost, because the check itself changes that field
-	return !isAny || e == p.back.of
+	e.stored.IsLost = p.failbackCheck.of.stored.IsLost // ignore IsLost, because the check itself changes that field
+	return !isAny || e == p.failbackCheck.of
 }
 
 func (p *promoted) isVerdictOld(now time.Time) bool {
 	_, isAny := p.evidence()
-	return isAny && now.Sub(p.back.at) >= judgeEvery
+	return isAny && now.Sub(p.failbackCheck.at) >= judgeEvery
 }
 
-func (k *linkController) judgeReturned(ctx context.Context, from Source, p *promoted) (err error) {
+func (k *linkController) checkFailback(ctx context.Context, from Source, p *promoted) (err error) {
 	o, j := k.originalOf(from, p), judgement{verdict: returns.Lost, at: k.s.o.Clock.Now()}
 	j.of, _ = p.evidence()
-	p.back = judgement{}
+	p.failbackCheck = judgement{}
 	switch e := j.of.stored; {
 	case p.isGone:
 	case p.absent != nil:
@@ -67,10 +67,10 @@ func (k *linkController) judgeReturned(ctx context.Context, from Source, p *prom
 	}
 	// For a topic that still accepts writes, the search for late records maintains the sentinel record.
 	if err == nil && p.topic.Mirror.IsClosed() {
-		err = k.vouchForReturned(ctx, o, p, j)
+		err = k.updateFailbackSentinel(ctx, o, p, j)
 	}
 	if err == nil {
-		p.back = j
+		p.failbackCheck = j
 	}
 	return err
 }
@@ -78,7 +78,7 @@ func (k *linkController) judgeReturned(ctx context.Context, from Source, p *prom
 // updateFailbackSentinel maintains a sentinel record, which proves that the source's log is unchanged, once the
 // source has removed the last failed-back record. If that record or the sentinel disappeared during an
 // interruption, the source may have lost the failed-back records first, so their offsets are stored as uncertain.
-func (k *linkController) vouchForReturned(ctx context.Context, o original, p *promoted, j judgement) error {
+func (k *linkController) updateFailbackSentinel(ctx context.Context, o original, p *promoted, j judgement) error {
 	e, w := j.of.stored, p.topic.LossRangesOf(p.id.Partition).Sentinel
 	first, deleted := max(0, p.topic.Mirror.End(p.id.Partition)), meta.SentinelRecord{End: e.There}
 	switch {
@@ -125,7 +125,7 @@ func (k *linkController) storeVerdict(ctx context.Context, p *promoted, j judgem
 			return err
 		}
 	}
-	_, err := k.s.submit(ctx, controller.JudgeReturned{Verdicts: []controller.ReturnedVerdict{{ID: p.id, Attempt: j.of.attempt,
+	_, err := k.s.submit(ctx, controller.VerifyFailback{Verdicts: []controller.FailbackVerdict{{ID: p.id, Attempt: j.of.attempt,
 		IsLost: isLost}}})
 	return err
 }

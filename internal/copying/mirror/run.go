@@ -71,7 +71,7 @@ func (s *Service) startCopier(ctx context.Context, group *sync.WaitGroup, name s
 	ctx, c.stop = context.WithCancel(ctx)
 	c.start = func(l *lane) { group.Go(func() { l.run(ctx) }) }
 	group.Go(func() {
-		for clock.Wait(ctx, s.o.Clock, c.route(ctx), c.returned) {
+		for clock.Wait(ctx, s.o.Clock, c.route(ctx), c.wakeRouter) {
 		}
 	})
 	group.Go(func() {

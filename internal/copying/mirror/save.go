@@ -104,8 +104,8 @@ func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r
 	target := salvage.Target{Partition: kafka.TopicPartition{Topic: t.Name, Partition: r.ID.Partition},
 		Promoted: max(0, t.Mirror.End(r.ID.Partition)), IsKeyed: p.Config().Compact, Rewinds: ranges.Rewinds,
 		KeepsTimes: !p.Config().LogAppendTime}
-	returned, hasReturned := t.Mirror.ReturnedEndOf(r.ID.Partition)
-	if back := t.Mirror.Return; back != nil {
+	returned, hasReturned := t.Mirror.FailbackEndOf(r.ID.Partition)
+	if back := t.Mirror.Failback; back != nil {
 		target.Returner, target.Returned = &back.Producer, returned.Here
 	}
 	x := &saving{Piece: &salvage.Piece{Target: target}, of: r, p: p, epoch: o.Epoch, first: r.From,
@@ -247,7 +247,7 @@ func (x *saving) advance(ctx context.Context, now clock.Clock) (waits string, _ 
 // Until then it returns nil.
 func (x *saving) batchIfSeen(o partition.Offsets) ([]byte, func(), error) {
 	// Skip ahead: beyond this point only an earlier saveTask, which has ended, can have appended these records.
-	if !x.IsKeyed && x.seen >= x.To && !x.SeeksReturned() {
+	if !x.IsKeyed && x.seen >= x.To && !x.HasFailbackRecords() {
 		x.seen = max(x.seen, x.resume)
 	}
 	if x.seen < o.LogEnd && (x.IsKeyed || x.seen < x.began) {

@@ -135,7 +135,7 @@ func unfollowed(image *meta.Image, l meta.Link, v survey, matches func(string, s
 
 // reappearedTopics returns notes for the round's topics that were missing at the source in the previous round. The
 // mirrors of those topics may be out of date.
-func returned(seen *meta.Image, l meta.Link, topics []rounds.Topic) (notes []mirrorcall.Note) {
+func reappearedTopics(seen *meta.Image, l meta.Link, topics []rounds.Topic) (notes []mirrorcall.Note) {
 	for _, t := range topics {
 		if o := seen.Omission(l.Name, meta.Subject{Topic: t.Name, Partition: -1}); o != nil && o.Gone {
 			notes = append(notes, topicNote(t.Name, source.Errorf(mirrorcall.FirstCopy, "it is back at the source")))

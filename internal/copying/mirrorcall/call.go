@@ -58,11 +58,11 @@ const (
 	MoveGroups Kind = "move-groups"
 	// CopyGroupSettings gives Call.Groups the source's group settings that they lack. It also reads Call.All and
 	// Call.DryRun, and sets Reply.SettingsResults.
-	Settle   Kind = "settle"
-	Promote  Kind = "promote"   // Promote turns the mirrors in Call.Promotion into writable topics, and sets Reply.Results.
-	StepBack Kind = "step-back" // StoreFailbackStep stores Call.Step in the metadata.
-	Remove   Kind = "remove"
-	Accept   Kind = "accept" // Accept marks the loss ranges Call.Losses as accepted by an operator.
+	Settle            Kind = "settle"
+	Promote           Kind = "promote"   // Promote turns the mirrors in Call.Promotion into writable topics, and sets Reply.Results.
+	StoreFailbackStep Kind = "step-back" // StoreFailbackStep stores Call.Step in the metadata.
+	Remove            Kind = "remove"
+	Accept            Kind = "accept" // Accept marks the loss ranges Call.Losses as accepted by an operator.
 	// Save appends late records of the single range in Call.Losses to Call.Partition of the single topic in
 	// Call.Topics. It honors Call.DryRun and sets Reply.Saving.
 	Save Kind = "save"
@@ -108,7 +108,7 @@ type Call struct {
 	Pattern   string         `json:"pattern,omitzero"`
 	Commits   []source.Group `json:"commits,omitzero"`
 	Promotion *Promotion     `json:"promotion,omitzero"`
-	Step      *ReturnStep    `json:"step,omitzero"`
+	Step      *FailbackStep  `json:"step,omitzero"`
 	Schemas   SchemasCall    `json:"schemas,omitzero"`
 	Losses    []Loss         `json:"losses,omitzero"`
 	// Renew also commits the offsets that are unchanged, so that they do not expire.

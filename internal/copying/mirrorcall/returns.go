@@ -8,19 +8,19 @@ import (
 
 // FailbackPhase says how far the failback of a promoted topic to its source has come. It is empty before the first
 // attempt.
-type ReturnPhase string
+type FailbackPhase string
 
 // These are the values of FailbackPhase. They equal the string forms of the phases in package meta.
 const (
-	Returning ReturnPhase = "returning"
-	Returned  ReturnPhase = "returned"
-	Reopened  ReturnPhase = "reopened"
+	Returning FailbackPhase = "returning"
+	Returned  FailbackPhase = "returned"
+	Reopened  FailbackPhase = "reopened"
 )
 
 // FailbackState is what a failback needs to know about a promoted topic. Phase, Attempt and Producer come from the
 // failback state in the metadata.
-type Back struct {
-	Phase    ReturnPhase      `json:"phase,omitzero"`
+type FailbackState struct {
+	Phase    FailbackPhase    `json:"phase,omitzero"`
 	Attempt  int64            `json:"attempt,omitzero"`
 	Producer kafka.ProducerID `json:"producer,omitzero"`
 	// Skip is the number of offsets that the promotion left unused after the end of each partition.
@@ -32,13 +32,13 @@ type Back struct {
 	Epochs []kafka.LeaderEpoch `json:"epochs"`
 	// Ends says where the failed-back records end in each partition. Even holds offset digests of the groups that
 	// were not ahead at the source when other topics were failed back (see meta.Mirror).
-	Ends []ReturnedEnd `json:"ends,omitzero"`
+	Ends []FailbackEnd `json:"ends,omitzero"`
 	Even []uint64      `json:"even,omitzero"`
 }
 
 // FailbackEnd says where the failed-back records of a partition end, at the source (There) and locally (Here). Its
 // fields must match those of the corresponding type in package meta.
-type ReturnedEnd struct {
+type FailbackEnd struct {
 	There  kafka.Offset `json:"there"`
 	Here   kafka.Offset `json:"here"`
 	Last   kafka.Offset `json:"last"`
@@ -51,18 +51,18 @@ type ReturnedEnd struct {
 const EvenMax = 256
 
 // HasLoss reports whether the source was found to have lost records that it had after a failback.
-func (b Back) HasLoss() bool {
-	return slices.ContainsFunc(b.Ends, func(e ReturnedEnd) bool { return e.IsLost })
+func (b FailbackState) HasLoss() bool {
+	return slices.ContainsFunc(b.Ends, func(e FailbackEnd) bool { return e.IsLost })
 }
 
 // IsClosed reports whether a running or finished failback has closed the topic for writes.
-func (b Back) IsClosed() bool { return b.Phase == Returning || b.Phase == Returned }
+func (b FailbackState) IsClosed() bool { return b.Phase == Returning || b.Phase == Returned }
 
 // FailbackStep takes promoted topics to the failback phase To. It is the JSON form of the controller's failback
 // command.
-type ReturnStep struct {
-	To       ReturnPhase      `json:"to"`
-	Topics   []ReturnedTopic  `json:"topics"`
+type FailbackStep struct {
+	To       FailbackPhase    `json:"to"`
+	Topics   []FailbackTopic  `json:"topics"`
 	Producer kafka.ProducerID `json:"producer,omitzero"`
 	Force    bool             `json:"force,omitzero"`
 	Staying  []StayingTopic   `json:"staying,omitzero"`
@@ -76,10 +76,10 @@ type StayingTopic struct {
 }
 
 // FailbackTopic is one topic of a FailbackStep, with the failback attempt that the sender has seen.
-type ReturnedTopic struct {
+type FailbackTopic struct {
 	ID        kafka.TopicID `json:"id"`
 	Attempt   int64         `json:"attempt,omitzero"`
-	Ends      []ReturnedEnd `json:"ends,omitzero"`
+	Ends      []FailbackEnd `json:"ends,omitzero"`
 	IsLost    bool          `json:"lost,omitzero"`
 	IsAllLost bool          `json:"all_lost,omitzero"`
 }

@@ -234,7 +234,7 @@ type Topic struct {
 	Settings   map[string]string `json:"settings,omitzero"`
 	Partitions []Progress        `json:"partitions,omitzero"` // set only while the topic is being copied
 	Ends       []kafka.Offset    `json:"ends,omitzero"`       // end offsets at the promotion; set only after it
-	Back       Back              `json:"back,omitzero"`       // set only after the promotion
+	Failback   FailbackState     `json:"back,omitzero"`       // set only after the promotion
 	// WasCompacted is true if the topic was compacted while it was a mirror, and its cleanup policy has changed
 	// since.
 	WasCompacted bool            `json:"was_compacted,omitzero"`

@@ -79,7 +79,7 @@ type late struct {
 // equals `from` if the response has no batch.
 func NewPiece(t Target, f source.Fetched, from, to kafka.Offset) (*Piece, *source.Error) {
 	p, size := &Piece{Target: t, From: from, byKey: map[string][]int{}, bySum: map[uint64][]int{}}, 0
-	returned := t.returnedIn(f)
+	returned := t.failbackBatches(f)
 	var err *source.Error
 	p.To, err = convert.EachRecord(f, from, to, func(r record.Record) (more bool) {
 		for len(returned) > 0 && returned[0].End() <= r.Offset {
@@ -105,7 +105,7 @@ func NewPiece(t Target, f source.Fetched, from, to kafka.Offset) (*Piece, *sourc
 
 // failbackBatches returns the headers of the fetched batches that a failback may have written. An unreadable batch
 // is ignored here, because NewChunk stops at that batch too.
-func (t Target) returnedIn(f source.Fetched) (list []record.Header) {
+func (t Target) failbackBatches(f source.Fetched) (list []record.Header) {
 	for b, err := range convert.EachBatch(f) {
 		if err == nil && t.Returner != nil && b.ProducerID == *t.Returner {
 			list = append(list, b.Header)
@@ -155,12 +155,12 @@ func (p *Piece) findDuplicate(r record.Record) *late {
 	if x := p.original(r); x != nil {
 		return x
 	}
-	return p.returnedCopy(r)
+	return p.failbackCopy(r)
 }
 
 // failbackCopy returns the first unsaved late record that is a failback's copy of the local record r, or nil. Such
 // a copy never has a higher offset than r.
-func (p *Piece) returnedCopy(r record.Record) *late {
+func (p *Piece) failbackCopy(r record.Record) *late {
 	if len(p.bySum) == 0 {
 		return nil
 	}
@@ -180,7 +180,7 @@ func (p *Piece) returnedCopy(r record.Record) *late {
 
 // HasFailbackRecords reports whether some unsaved records may have been written by a failback. Their local
 // originals can be at any higher offset.
-func (p *Piece) SeeksReturned() bool {
+func (p *Piece) HasFailbackRecords() bool {
 	return slices.ContainsFunc(p.records, func(x late) bool { return x.isDue && x.isOfReturner })
 }
 

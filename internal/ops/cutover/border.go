@@ -72,7 +72,7 @@ const unnamedWait = 10 * time.Second
 func (s scope) others() []mirrorcall.Topic {
 	inside := copiesOf(s.topics)
 	return slices.DeleteFunc(Choice{}.here(s.status), func(t mirrorcall.Topic) bool {
-		return inside[t.Name].Name != "" || t.Phase == standbyPhase || t.Phase == forcedPhase || t.Back.IsClosed()
+		return inside[t.Name].Name != "" || t.Phase == standbyPhase || t.Phase == forcedPhase || t.Failback.IsClosed()
 	})
 }
 

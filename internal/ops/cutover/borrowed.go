@@ -17,17 +17,17 @@ func (l Link) Await(ctx context.Context, look func() (waits string, _ error)) (s
 }
 
 // StoreFailbackStep stores one step of a failback in the cluster's metadata.
-func (l Link) StepBack(ctx context.Context, step mirrorcall.ReturnStep) error {
-	_, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.StepBack, Step: &step})
+func (l Link) StoreFailbackStep(ctx context.Context, step mirrorcall.FailbackStep) error {
+	_, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.StoreFailbackStep, Step: &step})
 	return err
 }
 
-func isClosed(t mirrorcall.Topic) bool { return t.Back.IsClosed() }
+func isClosed(t mirrorcall.Topic) bool { return t.Failback.IsClosed() }
 
 // closedError returns the error for a migration step on a topic that a running or finished failback has closed for
 // writes.
 func closedError(t mirrorcall.Topic) *source.Error {
-	if t.Back.Phase == mirrorcall.Returning {
+	if t.Failback.Phase == mirrorcall.Returning {
 		return source.Errorf(source.Refused, "topic %s is closed here for a way back; finish that, or give it up", t.Name)
 	}
 	return source.Errorf(source.Refused, "topic %s is closed here, and has gone back to the source; delete it, keep it under another "+

@@ -227,7 +227,7 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 		if !t.IsCopying() {
 			p.Before = append(p.Before, t.Name)
 		}
-		if !t.IsCopying() && t.Back.Skip < r.skipOf(t) {
+		if !t.IsCopying() && t.Failback.Skip < r.skipOf(t) {
 			p.Unskipped = append(p.Unskipped, t.Name)
 		}
 	}

@@ -64,7 +64,7 @@ type Topic struct {
 	Totals
 	HeldUntil kafka.Timestamp `json:"held_until,omitzero"`
 	// Failback is the phase of the topic's failback, or empty if none was started.
-	Back mirrorcall.ReturnPhase `json:"back,omitzero"`
+	Failback mirrorcall.FailbackPhase `json:"back,omitzero"`
 }
 
 // Link is the summary of one link's mirrorcall.Status.
@@ -114,7 +114,7 @@ func Summarize(s mirrorcall.Status) Link {
 		late[x.Topic] += int64(x.To - x.From)
 	}
 	for _, t := range s.Topics {
-		topic := Topic{Name: t.Name, Phase: t.Phase, Totals: totalsOf(t), HeldUntil: t.HeldUntil, Back: t.Back.Phase}
+		topic := Topic{Name: t.Name, Phase: t.Phase, Totals: totalsOf(t), HeldUntil: t.HeldUntil, Failback: t.Failback.Phase}
 		topic.LateOffsets, topic.Skipped = late[t.Name], SkippedOf(t)
 		l.Topics = append(l.Topics, topic)
 		l.add(topic.Totals)

@@ -43,7 +43,7 @@ type finding struct {
 }
 
 func troublesOf(s mirrorcall.Status) []Trouble {
-	found := slices.Concat(ofWindow(s), ofPartitions(s), ofTombstones(s), ofLosses(s), ofPromoted(s), ofReturns(s), ofSchemas(s))
+	found := slices.Concat(ofWindow(s), ofPartitions(s), ofTombstones(s), ofLosses(s), ofPromoted(s), failbackFindings(s), ofSchemas(s))
 	return gather(s.Name, append(found, ofWatch(s, found)...))
 }
 

@@ -39,7 +39,7 @@ func (w Way) PlanOpening(ctx context.Context, force bool) (Opening, error) {
 		if hasReturned(t) {
 			o.Returned = append(o.Returned, t.Name)
 		}
-		if t.Back.Phase != "" && (force || !hasReturned(t)) {
+		if t.Failback.Phase != "" && (force || !hasReturned(t)) {
 			o.topics, o.Topics = append(o.topics, t), append(o.Topics, t.Name)
 		}
 	}
@@ -60,7 +60,7 @@ func (w Way) Open(ctx context.Context, o *Opening) error {
 	if len(o.topics) == 0 {
 		return nil
 	}
-	var ends returnedEnds
+	var ends failbackEnds
 	if w.Source != nil {
 		if err := w.repeat(ctx, func() (err error) {
 			ends, o.Present, err = w.presentEnds(ctx)
@@ -69,7 +69,7 @@ func (w Way) Open(ctx context.Context, o *Opening) error {
 			return failure.WithFix(err, "Nothing was changed. Without the source's address, the topics are opened all the same.")
 		}
 	}
-	if err := w.step(ctx, mirrorcall.ReturnStep{To: mirrorcall.Reopened, Force: len(o.Returned) > 0}, o.topics, ends); err != nil {
+	if err := w.step(ctx, mirrorcall.FailbackStep{To: mirrorcall.Reopened, Force: len(o.Returned) > 0}, o.topics, ends); err != nil {
 		return err
 	}
 	waits, err := w.Link.Await(ctx, func() (string, error) { return w.stillClosed(ctx, o.topics) })
@@ -85,7 +85,7 @@ func (w Way) Open(ctx context.Context, o *Opening) error {
 
 // presentEnds returns, for each partition, how far the source's records are verified to be copies of the local
 // records, and the total number of such records.
-func (w Way) presentEnds(ctx context.Context) (ends returnedEnds, present int64, _ error) {
+func (w Way) presentEnds(ctx context.Context) (ends failbackEnds, present int64, _ error) {
 	s, err := w.see(ctx, false)
 	if err != nil {
 		return nil, 0, err
@@ -93,14 +93,14 @@ func (w Way) presentEnds(ctx context.Context) (ends returnedEnds, present int64,
 	if len(s.obstacles) > 0 {
 		return nil, 0, source.Errorf(s.obstacles[0].Cause, "%s", s.obstacles[0])
 	}
-	parts := slices.DeleteFunc(s.parts(), func(x part) bool { return x.topic.Back.Phase == "" || int(x.index) >= len(x.topic.Back.Epochs) })
+	parts := slices.DeleteFunc(s.parts(), func(x part) bool { return x.topic.Failback.Phase == "" || int(x.index) >= len(x.topic.Failback.Epochs) })
 	found, failures, bases := make([]returns.End, len(parts)), make([]error, len(parts)), make([]kafka.Offset, len(parts))
 	sideBySide(len(parts), func(i int) {
 		p := w.partition(ctx, &s, parts[i])
 		bases[i] = p.Base
 		found[i], failures[i] = p.Present()
 	})
-	ends = returnedEnds{}
+	ends = failbackEnds{}
 	for i, x := range parts {
 		if failures[i] != nil && lasting(failures[i]) == nil {
 			return nil, 0, failures[i]
@@ -121,7 +121,7 @@ func (w Way) stillClosed(ctx context.Context, opened []mirrorcall.Topic) (waits 
 	var topics []mirrorcall.Topic
 	for _, t := range opened {
 		now, err := current(status, t)
-		if err != nil || now.Back.IsClosed() {
+		if err != nil || now.Failback.IsClosed() {
 			return fmt.Sprintf("topic %s is still closed for a broker, or was closed again", t.Name), err
 		}
 		topics = append(topics, now)

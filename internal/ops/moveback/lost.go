@@ -21,13 +21,13 @@ func (w Way) lostOf(ctx context.Context, s *failbackSnapshot, chosen []mirrorcal
 		there, gone := s.there.cluster.Find("", t.Name, t.SourceID)
 		switch {
 		case !hasReturned(t):
-		case t.Back.HasLoss(), returns.IsGone(gone):
+		case t.Failback.HasLoss(), returns.IsGone(gone):
 			lost = append(lost, t.Name)
 		case gone != nil:
 			return nil, w.there().reworded(gone)
 		default:
 			counts[t.Name] = len(there.Partitions)
-			for i := range t.Back.Ends {
+			for i := range t.Failback.Ends {
 				parts = append(parts, part{t, kafka.PartitionIndex(i)})
 			}
 		}
@@ -42,7 +42,7 @@ func (w Way) lostOf(ctx context.Context, s *failbackSnapshot, chosen []mirrorcal
 	verdicts, failures := make([]returns.Verdict, len(parts)), make([]error, len(parts))
 	sideBySide(len(parts), func(i int) {
 		x := parts[i]
-		e, fetch := x.topic.Back.Ends[x.index], w.there().fetcher(ctx, s.targetThere(x), readUncommitted)
+		e, fetch := x.topic.Failback.Ends[x.index], w.there().fetcher(ctx, s.targetThere(x), readUncommitted)
 		end := max(0, ends.Of(x.topic.Name, x.index))
 		verdicts[i], failures[i] = returns.End{There: e.There, Last: e.Last, Sum: e.Sum}.Judge(end, fetch)
 	})
@@ -58,8 +58,8 @@ func (w Way) lostOf(ctx context.Context, s *failbackSnapshot, chosen []mirrorcal
 }
 
 // failbackEnds holds, by topic and in partition order, where the failed-back records end.
-type returnedEnds map[string][]mirrorcall.ReturnedEnd
+type failbackEnds map[string][]mirrorcall.FailbackEnd
 
-func (all returnedEnds) add(topic string, e returns.End) {
-	all[topic] = append(all[topic], mirrorcall.ReturnedEnd{There: e.There, Here: e.Here, Last: e.Last, Sum: e.Sum})
+func (all failbackEnds) add(topic string, e returns.End) {
+	all[topic] = append(all[topic], mirrorcall.FailbackEnd{There: e.There, Here: e.Here, Last: e.Last, Sum: e.Sum})
 }

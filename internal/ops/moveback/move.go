@@ -20,7 +20,7 @@ const roundsMax = 8
 
 // Execute carries out a failback plan, or the part that an earlier run left unfinished. Once the topics are closed
 // for writes, it replaces the plan with a new one. If the new plan has obstacles, the topics stay closed.
-func (w Way) MoveBack(ctx context.Context, p *Plan) error {
+func (w Way) Execute(ctx context.Context, p *Plan) error {
 	if len(p.Obstacles) > 0 {
 		return nil
 	}
@@ -68,7 +68,7 @@ func (w Way) moveOnlyGroups(ctx context.Context, p *Plan) (err error) {
 		return nil
 	}
 	if staying := p.stayingTopics(); len(staying) > 0 {
-		err = w.store(ctx, mirrorcall.ReturnStep{To: mirrorcall.Returned, Staying: staying})
+		err = w.store(ctx, mirrorcall.FailbackStep{To: mirrorcall.Returned, Staying: staying})
 	}
 	p.Returned = err == nil
 	return err
@@ -79,7 +79,7 @@ func (w Way) moveOnlyGroups(ctx context.Context, p *Plan) (err error) {
 func (p *Plan) stayingTopics() (list []mirrorcall.StayingTopic) {
 	for _, t := range p.snapshot.status.Topics {
 		even, stays := p.even[t.Name]
-		if even = even[:min(len(even), mirrorcall.EvenMax)]; stays && !slices.Equal(even, t.Back.Even) {
+		if even = even[:min(len(even), mirrorcall.EvenMax)]; stays && !slices.Equal(even, t.Failback.Even) {
 			list = append(list, mirrorcall.StayingTopic{ID: t.ID, Even: even})
 		}
 	}
@@ -89,7 +89,7 @@ func (p *Plan) stayingTopics() (list []mirrorcall.StayingTopic) {
 // close closes the plan's topics for writes. It returns each topic with the failback attempt in which it is closed,
 // whether by this run or by another.
 func (w Way) close(ctx context.Context, p *Plan) (closed []mirrorcall.Topic, _ error) {
-	step := mirrorcall.ReturnStep{To: mirrorcall.Returning}
+	step := mirrorcall.FailbackStep{To: mirrorcall.Returning}
 	if err := w.repeat(ctx, func() (err error) {
 		step.Producer, err = w.there().newProducer(ctx)
 		return err
@@ -97,11 +97,11 @@ func (w Way) close(ctx context.Context, p *Plan) (closed []mirrorcall.Topic, _ e
 		return nil, err
 	}
 	for i, t := range p.snapshot.topics {
-		isLost := hasReturned(t) || t.Back.HasLoss()
-		step.Topics = append(step.Topics, mirrorcall.ReturnedTopic{ID: t.ID, Attempt: t.Back.Attempt, IsLost: isLost,
+		isLost := hasReturned(t) || t.Failback.HasLoss()
+		step.Topics = append(step.Topics, mirrorcall.FailbackTopic{ID: t.ID, Attempt: t.Failback.Attempt, IsLost: isLost,
 			IsAllLost: isLost && p.Topics[i].Present == 0})
-		if t.Back.Phase != mirrorcall.Returning {
-			t.Back.Attempt++
+		if t.Failback.Phase != mirrorcall.Returning {
+			t.Failback.Attempt++
 		}
 		closed = append(closed, t)
 	}
@@ -154,7 +154,7 @@ func (w Way) drainedNow(ctx context.Context, closed []mirrorcall.Topic) (_ sourc
 	var topics []mirrorcall.Topic
 	for _, t := range closed {
 		now, err := current(status, t)
-		if err != nil || now.Back.Attempt < t.Back.Attempt {
+		if err != nil || now.Failback.Attempt < t.Failback.Attempt {
 			return nil, "a broker has not heard that the topics are closed", err
 		}
 		topics = append(topics, now)
@@ -172,7 +172,7 @@ func (s *failbackSnapshot) unsettled(closed []mirrorcall.Topic, ends source.Offs
 		switch {
 		case ends[t.Name] == nil:
 			return "", failure.WithFix(fmt.Errorf("topic %s was promoted meanwhile", t.Name), "Name the topics with --topics.")
-		case !t.Back.IsClosed():
+		case !t.Failback.IsClosed():
 			return "a broker has not heard that the topics are closed", nil
 		case hasReturned(t):
 			return fmt.Sprintf("topic %s counts as returned, and the source lacks records of it", t.Name), nil
@@ -235,7 +235,7 @@ func (w Way) finish(ctx context.Context, p *Plan) error {
 	if isSame, err := w.isAsPlanned(ctx, p); err != nil || !isSame {
 		return err
 	}
-	err := w.step(ctx, mirrorcall.ReturnStep{To: mirrorcall.Returned, Staying: p.stayingTopics()}, p.snapshot.topics, p.ends)
+	err := w.step(ctx, mirrorcall.FailbackStep{To: mirrorcall.Returned, Staying: p.stayingTopics()}, p.snapshot.topics, p.ends)
 	p.Returned = err == nil
 	return err
 }

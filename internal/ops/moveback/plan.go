@@ -54,7 +54,7 @@ type Plan struct {
 	snapshot failbackSnapshot
 	// ends says where the failed-back records that the source already has end. groupDigests is copied from
 	// failback.GroupPlan.
-	ends returnedEnds
+	ends failbackEnds
 	even map[string][]uint64
 	// undecided holds the groups that have offsets pending in open transactions. The failback waits for those
 	// transactions after it has closed the topics.
@@ -167,12 +167,12 @@ func (w Way) Plan(ctx context.Context) (p Plan, _ error) {
 // buildPlan makes one attempt to plan the failback. It reads the groups of both clusters first, and then their
 // records from the promotion on.
 func (w Way) look(ctx context.Context) (p Plan, err error) {
-	p = Plan{Link: w.Link.Name, Topics: []Topic{}, ends: returnedEnds{}}
+	p = Plan{Link: w.Link.Name, Topics: []Topic{}, ends: failbackEnds{}}
 	s := &p.snapshot
 	*s, err = w.see(ctx, true)
 	p.Before, p.Lost, p.Unchecked, p.Obstacles = s.before, s.lost, s.unchecked, s.obstacles
 	for _, t := range w.Topics.Among(s.status) {
-		p.Closed = p.Closed || t.Back.IsClosed() && !hasReturned(t)
+		p.Closed = p.Closed || t.Failback.IsClosed() && !hasReturned(t)
 	}
 	if err != nil || len(s.topics) == 0 && (len(p.Obstacles) > 0 || len(w.Groups) == 0) {
 		return p, err

@@ -53,7 +53,7 @@ func (w Way) promoted(ctx context.Context) (mirrorcall.Status, []mirrorcall.Topi
 	case len(topics) == 0:
 		err = failure.WithFix(fmt.Errorf("link %s has no promoted topic among the chosen ones", status.Name),
 			"`%s` lists its topics. A mirror needs no way back: the source has all of it.", cutover.StatusCommand(status.Name))
-	case len(topics[0].Back.Epochs) == 0:
+	case len(topics[0].Failback.Epochs) == 0:
 		err = failure.WithFix(errors.New("a broker of this cluster is too old for a way back"),
 			"Upgrade all brokers, and run `holdfast cluster upgrade`.")
 	}
@@ -67,7 +67,7 @@ func namesOf(topics []mirrorcall.Topic) (names []string) {
 	return names
 }
 
-func hasReturned(t mirrorcall.Topic) bool { return t.Back.Phase == mirrorcall.Returned }
+func hasReturned(t mirrorcall.Topic) bool { return t.Failback.Phase == mirrorcall.Returned }
 
 func (s *failbackSnapshot) isDone(t mirrorcall.Topic) bool {
 	return hasReturned(t) && !slices.Contains(s.lost, t.Name)
@@ -76,7 +76,7 @@ func (s *failbackSnapshot) isDone(t mirrorcall.Topic) bool {
 // hasDiverged reports whether the source is known to have other records than this cluster below the promotion's end
 // offsets.
 func hasParted(t mirrorcall.Topic) bool {
-	return t.Back.Diverged || slices.ContainsFunc(t.Losses, func(x mirrorcall.Loss) bool {
+	return t.Failback.Diverged || slices.ContainsFunc(t.Losses, func(x mirrorcall.Loss) bool {
 		return x.Cause == mirrorcall.LateWrites && int(x.Partition) < len(t.Ends) && x.From < t.Ends[x.Partition]
 	})
 }
@@ -89,7 +89,7 @@ func (s *failbackSnapshot) refuse(cause source.Cause, place, format string, args
 // anything that another run has written to the source lies within the local end offsets, and has the producer id in
 // the status. Topics that are already failed back are left out, unless includeLost is true and the source has lost
 // their records.
-func (w Way) see(ctx context.Context, returnsAgain bool) (s failbackSnapshot, err error) {
+func (w Way) see(ctx context.Context, includeLost bool) (s failbackSnapshot, err error) {
 	var chosen []mirrorcall.Topic
 	if s.status, chosen, err = w.promoted(ctx); err != nil {
 		return s, err
@@ -105,7 +105,7 @@ func (w Way) see(ctx context.Context, returnsAgain bool) (s failbackSnapshot, er
 			s.status.Source, id)
 		return s, nil
 	}
-	if returnsAgain {
+	if includeLost {
 		if s.lost, err = w.lostOf(ctx, &s, chosen); err != nil {
 			return s, err
 		}
@@ -141,7 +141,7 @@ func (w Way) renewPhases(ctx context.Context, s *failbackSnapshot, chosen []mirr
 		return err
 	}
 	if !slices.EqualFunc(now, chosen, func(a, b mirrorcall.Topic) bool {
-		return a.ID == b.ID && a.Back.Phase == b.Back.Phase && a.Back.Attempt == b.Back.Attempt && len(a.Back.Epochs) == len(b.Back.Epochs)
+		return a.ID == b.ID && a.Failback.Phase == b.Failback.Phase && a.Failback.Attempt == b.Failback.Attempt && len(a.Failback.Epochs) == len(b.Failback.Epochs)
 	}) {
 		return errors.New("the topics have changed while they were looked at")
 	}
@@ -195,7 +195,7 @@ func (w Way) unfit(s *failbackSnapshot, t mirrorcall.Topic, rights int32) *sourc
 	switch {
 	case gone != nil:
 		return w.here().reworded(gone)
-	case len(here.Partitions) != len(t.Back.Epochs):
+	case len(here.Partitions) != len(t.Failback.Epochs):
 		return source.Errorf(source.Failed, "the brokers here do not agree on the partitions of %s", t.Name)
 	case hasParted(t):
 		return source.Errorf(returns.Parted, "the source had lost records that this topic has")
@@ -228,7 +228,7 @@ func (s *failbackSnapshot) topicStates() (returns.Groups, *source.Error) {
 		case t.IsCopying():
 			all[t.Name] = returns.Mirrored
 		default:
-			shared[t.Name], even[t.Name] = t.Ends, t.Back.Even
+			shared[t.Name], even[t.Name] = t.Ends, t.Failback.Even
 		}
 	}
 	for _, t := range s.topics {
@@ -272,10 +272,10 @@ func (w Way) partition(ctx context.Context, s *failbackSnapshot, x part) returns
 		There: marksOf(s.there, w.there().fetcher(ctx, s.targetThere(x), readUncommitted))}
 	if int(x.index) < len(x.topic.Ends) {
 		p.Base = x.topic.Ends[x.index]
-		p.First = p.Base.Add(x.topic.Back.Skip)
+		p.First = p.Base.Add(x.topic.Failback.Skip)
 	}
-	if x.topic.Back.Phase != "" {
-		p.Producer = x.topic.Back.Producer
+	if x.topic.Failback.Phase != "" {
+		p.Producer = x.topic.Failback.Producer
 	}
 	return p
 }

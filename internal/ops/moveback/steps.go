@@ -16,15 +16,15 @@ import (
 
 // step stores a new failback phase for the topics. It names the attempt in which each topic was seen, so that a
 // late step changes nothing.
-func (w Way) step(ctx context.Context, step mirrorcall.ReturnStep, topics []mirrorcall.Topic, ends returnedEnds) error {
+func (w Way) step(ctx context.Context, step mirrorcall.FailbackStep, topics []mirrorcall.Topic, ends failbackEnds) error {
 	for _, t := range topics {
-		step.Topics = append(step.Topics, mirrorcall.ReturnedTopic{ID: t.ID, Attempt: t.Back.Attempt, Ends: ends[t.Name]})
+		step.Topics = append(step.Topics, mirrorcall.FailbackTopic{ID: t.ID, Attempt: t.Failback.Attempt, Ends: ends[t.Name]})
 	}
 	return w.store(ctx, step)
 }
 
-func (w Way) store(ctx context.Context, step mirrorcall.ReturnStep) error {
-	if err := w.Link.StepBack(ctx, step); err != nil {
+func (w Way) store(ctx context.Context, step mirrorcall.FailbackStep) error {
+	if err := w.Link.StoreFailbackStep(ctx, step); err != nil {
 		return failure.WithFix(err, "`%s` shows the state of the topics. The command can be run again.", cutover.StatusCommand(w.Link.Name))
 	}
 	return nil
@@ -47,7 +47,7 @@ func checkAttempts(status mirrorcall.Status, closed []mirrorcall.Topic) error {
 		if err != nil {
 			return err
 		}
-		if now.Back.Attempt > t.Back.Attempt || now.Back.Attempt == t.Back.Attempt && !now.Back.IsClosed() {
+		if now.Failback.Attempt > t.Failback.Attempt || now.Failback.Attempt == t.Failback.Attempt && !now.Failback.IsClosed() {
 			return failure.WithFix(fmt.Errorf("somebody has given up the way back of topic %s meanwhile", t.Name),
 				"Start no client at the source. `%s` shows the state of the topics.", cutover.StatusCommand(status.Name))
 		}
@@ -73,7 +73,7 @@ func (w Way) leaders(ctx context.Context, topics []mirrorcall.Topic) (list []adm
 		}
 	}
 	for _, t := range topics {
-		for i, epoch := range t.Back.Epochs {
+		for i, epoch := range t.Failback.Epochs {
 			at := kafka.TopicPartition{Topic: t.Name, Partition: kafka.PartitionIndex(i)}
 			p, told := found[at]
 			if !told || p.LeaderEpoch < epoch || p.Suspended {

@@ -19,7 +19,7 @@ func TestTouch_EachPartitionByItself(t *testing.T) {
 			r.t.Helper()
 			<-time.After(after)
 			for i, p := range r.follower.partitions {
-				if got := p.SendsBackTo(); got != backTo[i] {
+				if got := p.RedirectTarget(); got != backTo[i] {
 					r.t.Errorf("partition %d sends consumers to %d, want %d", i, got, backTo[i])
 				}
 			}

@@ -301,7 +301,7 @@ type Await struct {
 	DataOnly bool
 	// FromFollower and Committed: as in ReadRequest.
 	FromFollower, Committed bool
-	// SendsBack: the fetch is answered when SendsBackTo names a leader, so it must not wait then.
+	// SendsBack: the fetch is answered when RedirectTarget names a leader, so it must not wait then.
 	SendsBack bool
 }
 

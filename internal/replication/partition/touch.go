@@ -26,7 +26,7 @@ func (p *Partition) SetOutOfTouch(out bool) {
 // RedirectTarget returns the leader to which this follower redirects consumers that have read all of its records.
 // It returns NoBroker if consumers may wait here, because the replica is in the ISR and in contact with its leader,
 // or is not a follower.
-func (p *Partition) SendsBackTo() kafka.BrokerID {
+func (p *Partition) RedirectTarget() kafka.BrokerID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.isStrandedLocked() {

@@ -35,13 +35,13 @@ func (s *scrub) lookForFiles() {
 	var list []*partition.Partition
 	list, s.looked = s.b.host.PartitionsFrom(s.looked, n)
 	for _, p := range list {
-		s.b.putFilesBack(p)
+		s.b.restoreFiles(p)
 	}
 }
 
 // restoreFiles recreates a partition's deleted segment files. A file that is still open is restored from its file
 // descriptor. Any other file is recorded as corrupt, so that it is repaired from another replica.
-func (b *Repairer) putFilesBack(p *partition.Partition) {
+func (b *Repairer) restoreFiles(p *partition.Partition) {
 	gone, err := p.Log().Vanished()
 	if len(gone) == 0 {
 		if err != nil {

@@ -32,7 +32,7 @@ func (a *API) saslHandshake(r *Request) (*Reply, Pending) {
 		x = a.exchange(r.Conn, q.Mechanism)
 	}
 	switch {
-	case again && !s.mayReturn(r), !again && len(offered) == 0 && x == nil:
+	case again && !s.mayReauthenticate(r), !again && len(offered) == 0 && x == nil:
 		a.fail(r)
 		out.ErrorCode = int16(kafka.ErrIllegalSaslState)
 		return respond(r, &out), nil
@@ -56,6 +56,6 @@ func (a *API) saslHandshake(r *Request) (*Reply, Pending) {
 
 // mayReauthenticate reports whether an authenticated client may authenticate again. That requires a session that
 // expires, and at least reauthInterval since the previous re-authentication began.
-func (s *admission) mayReturn(r *Request) bool {
+func (s *admission) mayReauthenticate(r *Request) bool {
 	return !s.until.IsZero() && (s.exchange != nil || s.began.IsZero() || r.Received.Sub(s.began) >= relogEvery)
 }

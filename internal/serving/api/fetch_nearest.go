@@ -69,7 +69,7 @@ func (f *fetching) prefer(part *partition.Partition, w session.Want) kafka.Broke
 // redirectToLeader sends a consumer back to the leader if it would make no progress on this follower. The response
 // names the leader as the preferred read replica and has no error, because after NOT_LEADER_OR_FOLLOWER older
 // clients only refresh their metadata and fetch from the follower again.
-func (f *fetching) sendBack(part *partition.Partition, w session.Want, out *answered) {
+func (f *fetching) redirectToLeader(part *partition.Partition, w session.Want, out *answered) {
 	if !out.Offsets.Following || !f.fromFollower() || f.mends() {
 		return
 	}
@@ -82,7 +82,7 @@ func (f *fetching) sendBack(part *partition.Partition, w session.Want, out *answ
 	default:
 		return
 	}
-	if leader := part.SendsBackTo(); leader != kafka.NoBroker {
+	if leader := part.RedirectTarget(); leader != kafka.NoBroker {
 		out.preferred, out.Code, out.Diverging = leader, kafka.ErrNone, nil
 	}
 }

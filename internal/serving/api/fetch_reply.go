@@ -135,7 +135,7 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 		if out.ReadResult = part.Read(read); out.Pushed {
 			hears.pushed.Store(true)
 		}
-		f.sendBack(part, w, &out)
+		f.redirectToLeader(part, w, &out)
 		if out.Range.Hollow && f.failsWithoutRecord() {
 			out.Range.Source.Release()
 			out.Range = log.Range{Base: out.Range.End, End: out.Range.End}

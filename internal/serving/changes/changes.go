@@ -50,7 +50,7 @@ func By(command controller.Command, reply *controller.Reply, failed kafka.ErrorC
 				add(audit.Settings, "alter", x.Resource.String(), changedSettings(x, c.Replace), code)
 			}
 		}
-	case controller.CreateMirrors, controller.SetLink, controller.RemoveLink, controller.PromoteMirrors, controller.ReturnTopics:
+	case controller.CreateMirrors, controller.SetLink, controller.RemoveLink, controller.PromoteMirrors, controller.AdvanceFailback:
 		changedLinks(c, reply, add)
 	case controller.AlterACLs:
 		changedRules(c, reply, add)

@@ -30,7 +30,7 @@ func changedLinks(command controller.Command, reply *controller.Reply, add func(
 		add(audit.Cluster, "accept", "losses of mirrors", fmt.Sprintf("%d ranges", len(c.Ranges)), kafka.ErrNone)
 	case controller.RemoveLink:
 		add(audit.Cluster, "delete", "link "+c.Link, "", kafka.ErrNone)
-	case controller.ReturnTopics:
+	case controller.AdvanceFailback:
 		detail := fmt.Sprintf("%s force=%t", c.To, c.Force)
 		add(audit.Cluster, "move-back", "link "+c.Link, detail, kafka.ErrNone)
 		for _, t := range reply.Topics {

@@ -54,7 +54,7 @@ func TestFullDiskWhileCleaning(t *testing.T) {
 // TestCleaningCatchesPlantedFaults proves the rig on brokers that clean wrongly.
 func TestCleaningCatchesPlantedFaults(t *testing.T) {
 	t.Parallel()
-	for fault, kind := range map[string]history.Kind{"forget-reaped": compact.KeyIsBack, "clean-drops-latest": history.LostWrite} {
+	for fault, kind := range map[string]history.Kind{"forget-reaped": compact.KeyResurrected, "clean-drops-latest": history.LostWrite} {
 		t.Run(fault, func(t *testing.T) {
 			t.Parallel()
 			began, seed := time.Now(), rig.Seed(t)

@@ -13,7 +13,7 @@ import (
 // The kinds of compaction errors that these tests detect, in addition to the anomalies of package history.
 const (
 	// KeyResurrected means that the last remaining record of a deleted key is a value.
-	KeyIsBack history.Kind = "deleted-key-is-back"
+	KeyResurrected history.Kind = "deleted-key-is-back"
 	// RemovedAboveLimit means that compaction removed a record that Limits protects, or a value that is superseded
 	// only by such a record.
 	Touched history.Kind = "touched-above-the-limit"
@@ -79,7 +79,7 @@ func (l *Ledger) Judge(log []record.Record, limits Limits) (v Verdict) {
 		case w.next == 0 && w.size > 0:
 			v.note(history.LostWrite, "the last value of key %d, at offset %d, is gone", w.key, w.offset)
 		case w.next == 0 && has && l.writes[shown].size > 0:
-			v.note(KeyIsBack, "key %d was deleted at offset %d, and has the value of offset %d", w.key, w.offset, l.writes[shown].offset)
+			v.note(KeyResurrected, "key %d was deleted at offset %d, and has the value of offset %d", w.key, w.offset, l.writes[shown].offset)
 		case kept(w), w.size > 0 && kept(l.writes[w.next]):
 			v.note(Touched, "offset %d of key %d is gone, with the limit at %d", w.offset, w.key, limits.Offset)
 		case w.next == 0 && w.at > limits.Tombstones.UnixMilli():

@@ -42,7 +42,7 @@ func TestJudge(t *testing.T) {
 		"nothing removed":           {left: []int{0, 1, 2, 3, 4, 5}},
 		"all that may go":           {left: []int{2, 5}, limits: none},
 		"an older value for a last": {left: []int{0, 5}, limits: none, want: history.LostWrite},
-		"a deleted value stays":     {left: []int{1, 2, 5}, limits: none, want: KeyIsBack},
+		"a deleted value stays":     {left: []int{1, 2, 5}, limits: none, want: KeyResurrected},
 		"removed above the limit":   {left: []int{2, 5}, limits: Limits{4, late, late}, want: Touched},
 		"superseded from above it":  {left: []int{2, 5}, limits: Limits{5, late, late}, want: Touched},
 		"removed within the lag":    {left: []int{2, 5}, limits: Limits{6, time.Unix(3, 0), late}, want: Touched},

@@ -65,7 +65,7 @@ func (r *Run) judge(w *writer, last int, h holding, leads bool) error {
 	w.Lock()
 	defer w.Unlock()
 	if leads && h.start < w.trimmed {
-		return fmt.Errorf("%w: it starts at offset %d, after a trim to %d", ErrBack, h.start, w.trimmed)
+		return fmt.Errorf("%w: it starts at offset %d, after a trim to %d", ErrTrimUndone, h.start, w.trimmed)
 	}
 	for index, offset := range w.offsets[:last+1] {
 		switch {

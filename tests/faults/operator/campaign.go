@@ -24,7 +24,7 @@ import (
 // The failures that a campaign can detect.
 var (
 	ErrGone        = errors.New("an acknowledged record or offset is gone")
-	ErrBack        = errors.New("a trimmed record is back")
+	ErrTrimUndone  = errors.New("a trimmed record is back")
 	ErrEnded       = errors.New("a broker has ended by itself")
 	ErrNotServing  = errors.New("the cluster was called healthy and does not serve")
 	ErrNeverHealth = errors.New("the cluster does not become healthy")

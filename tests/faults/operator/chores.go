@@ -21,13 +21,13 @@ import (
 
 // The actions that individual tests refer to by name.
 var (
-	ShortFile     = Action{"one file with a short retention", shortFile}
-	TrimAlone     = Action{"trim without the follower", trimAlone}
-	RestoreDrill  = Action{"restore drill", startCopies}
-	RemoveAVoter  = Action{"remove a broker", removeBroker}
-	GoBackAndUp   = Action{"go back to the release before", func(r *Run) error { return r.goBack(r.someBroker()) }}
-	CachedAndBack = Action{"page-cache mode on a follower, which goes back", goBackCached}
-	FinaliseLevel = Action{"finalise", finalise}
+	ShortFile           = Action{"one file with a short retention", shortFile}
+	TrimAlone           = Action{"trim without the follower", trimAlone}
+	RestoreDrill        = Action{"restore drill", startCopies}
+	RemoveAVoter        = Action{"remove a broker", removeBroker}
+	DowngradeAndUpgrade = Action{"go back to the release before", func(r *Run) error { return r.downgrade(r.someBroker()) }}
+	DowngradePageCache  = Action{"page-cache mode on a follower, which goes back", downgradeWithPageCache}
+	FinaliseLevel       = Action{"finalise", finalise}
 )
 
 // Settings lists the actions that change the configuration of topics, brokers or the cluster.
@@ -113,7 +113,7 @@ func trimAlone(r *Run) error {
 		return held.Leading
 	})
 	if held, _ := p.On(follower.ID); err == nil && held.Start < w.trimmed {
-		return fmt.Errorf("%w: broker %d leads from offset %d, after a trim to %d", ErrBack, follower.ID, held.Start, w.trimmed)
+		return fmt.Errorf("%w: broker %d leads from offset %d, after a trim to %d", ErrTrimUndone, follower.ID, held.Start, w.trimmed)
 	}
 	return leader.Launch()
 }
@@ -343,7 +343,7 @@ func (r *Run) upgradeAll() error {
 
 // downgradeWithPageCache sets durability=page-cache on the follower of a topic that needs both of its replicas. It
 // checks that the cluster serves, and then downgrades that follower to the previous release.
-func goBackCached(r *Run) error {
+func downgradeWithPageCache(r *Run) error {
 	_, follower, err := r.roles(r.load.of("pairs"))
 	if err != nil {
 		return err
@@ -354,12 +354,12 @@ func goBackCached(r *Run) error {
 	if err := r.probe(kafka.NoBroker); err != nil {
 		return err
 	}
-	return r.goBack(follower)
+	return r.downgrade(follower)
 }
 
 // downgrade restarts a broker with the previous release and the current settings, lets the broker lead, checks the
 // cluster, and upgrades the broker again.
-func (r *Run) goBack(n *cluster.Node) error {
+func (r *Run) downgrade(n *cluster.Node) error {
 	// Remove the compaction lag settings from the broker's file first. The previous release drops all settings of a
 	// topic whose compaction lag conflicts with that file, and the controller cannot prevent this.
 	isLag := func(key, _ string) bool { return strings.HasSuffix(key, "compaction.lag.ms") }

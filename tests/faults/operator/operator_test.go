@@ -52,9 +52,9 @@ func TestOperatorDeletesNothingByAccident(t *testing.T) {
 
 func TestOperatorGoesBackBeforeFinalising(t *testing.T) {
 	t.Parallel()
-	actions := slices.Concat(operator.Settings, []operator.Action{operator.GoBackAndUp, operator.CachedAndBack})
+	actions := slices.Concat(operator.Settings, []operator.Action{operator.DowngradeAndUpgrade, operator.DowngradePageCache})
 	if !rig.Full() {
-		actions = []operator.Action{operator.CachedAndBack}
+		actions = []operator.Action{operator.DowngradePageCache}
 	}
 	c := drawn(t, actions, len(actions), 5*time.Minute)
 	c.Before = rig.BinaryOf(t, rig.FirstRelease)
@@ -84,7 +84,7 @@ func TestOperatorFindsTheFaultsOfTheReleaseBefore(t *testing.T) {
 		want   error
 	}{
 		{operator.ShortFile, operator.ErrGone},
-		{operator.TrimAlone, operator.ErrBack},
+		{operator.TrimAlone, operator.ErrTrimUndone},
 		{operator.RestoreDrill, operator.ErrEnded},
 		{operator.RemoveAVoter, operator.ErrNotServing},
 	} {
