@@ -97,19 +97,19 @@ func (n *Node) ownDisk(sizes bool) (*planner.Disk, error) {
 
 // showReassignments adds the progress and warnings of planned reassignments to the view, if this broker is the
 // active controller.
-func (n *Node) showMoves(v *admin.View) {
+func (n *Node) showReassignments(v *admin.View) {
 	o := n.mover.Outlook()
 	if o == nil {
 		return
 	}
-	v.Moves = &admin.Moves{Running: o.Running, Planned: o.Planned, Stuck: o.Stuck, BytesLeft: o.BytesLeft, DeletedTopics: o.DeletedTopics}
+	v.Moves = &admin.Reassignments{Running: o.Running, Planned: o.Planned, Stuck: o.Stuck, BytesLeft: o.BytesLeft, DeletedTopics: o.DeletedTopics}
 	for _, text := range o.Warnings {
 		v.Checks = append(v.Checks, admin.Check{Name: "moves", OK: true, Reason: text})
 	}
 }
 
 // serveReassignRoute handles the broker-to-broker report routes for disk usage and for the reassignment plan.
-func (n *Node) movesForBroker(ctx context.Context, route string) ([]byte, error) {
+func (n *Node) serveReassignRoute(ctx context.Context, route string) ([]byte, error) {
 	if route == spaceRoute || route == sizesRoute {
 		return asJSON(n.ownDisk(route == sizesRoute))
 	}

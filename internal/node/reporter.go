@@ -30,7 +30,7 @@ func (r reporter) Report(ctx context.Context, asker kafka.BrokerID, route string
 	case route == admin.ConsoleLinkRoute:
 		return r.console.link()
 	case route == spaceRoute, route == sizesRoute, strings.HasPrefix(route, controllerRoute):
-		return r.node.movesForBroker(ctx, route)
+		return r.node.serveReassignRoute(ctx, route)
 	}
 	return r.own.Get(ctx, route)
 }

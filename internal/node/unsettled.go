@@ -48,7 +48,7 @@ func lackOf(p meta.Partition, absent verdict.Absent) (_ lack, isShort bool) {
 }
 
 func plannedArrivals(p meta.Partition) []kafka.BrokerID {
-	if p.Move == meta.NoMove {
+	if p.Move == meta.NotPlanned {
 		return nil
 	}
 	return verdict.Arriving(p.Adding, p.Removing)

@@ -31,7 +31,7 @@ func (n *Node) summary() admin.View {
 		v.Checks = append(v.Checks, admin.Check{Name: "metadata", OK: true, Damage: true, Reason: d.Fork})
 	}
 	v.Risks = n.risks(image, v.Quorum)
-	n.showMoves(&v)
+	n.showReassignments(&v)
 	n.showDemotion(image, &v)
 	n.showLinks(image, &v)
 	if v.Quorum.IsLeader {
@@ -146,7 +146,7 @@ func (n *Node) partition(p *partition.Partition, state meta.Partition) admin.Par
 		Replicas: len(state.Replicas), InSync: len(state.ISR), Assigned: state.Replicas, ISR: state.ISR, Followers: n.followers(d.Replicas),
 		Waiting: d.Waiting, Fetches: d.Fetches, Fault: fault, Suspended: d.Suspended, RefusesFor: d.RefusesFor, MinISR: state.MinISR,
 		Electable: state.ELR, Refused: d.Refused, Arriving: verdict.Arriving(state.Adding, state.Removing),
-		Planned: state.Move != meta.NoMove, Mirror: d.Mirror,
+		Planned: state.Move != meta.NotPlanned, Mirror: d.Mirror,
 		PageCache: c.Durability == config.DurabilityPageCache, LastStable: min(d.LastStable, d.HighWatermark),
 		LogStart: d.LogStart, HighWatermark: d.HighWatermark, Durable: d.Durable, LogEnd: d.LogEnd,
 		LastEpoch: p.Log().LastEpoch(), Forced: forced, GivenUp: givenUp, Bytes: p.Log().Size(),

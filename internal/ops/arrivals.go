@@ -87,7 +87,7 @@ func (a Arrivals) Factor(t kadm.TopicDetail) (least int) {
 
 // MayBeReassigning reports whether some partition of the topic has a replica outside the ISR. Only such a partition
 // can be under reassignment, because a reassignment completes once its replicas are in sync.
-func MayMove(t kadm.TopicDetail) bool {
+func MayBeReassigning(t kadm.TopicDetail) bool {
 	for _, p := range t.Partitions {
 		if len(p.ISR) < len(p.Replicas) {
 			return true
@@ -99,7 +99,7 @@ func MayMove(t kadm.TopicDetail) bool {
 // ReassignmentsIn calls TryReassignments if any of the topics may be under reassignment, and otherwise returns nil
 // without a request.
 func ArrivalsIn(ctx context.Context, broker kmsg.Requestor, topics ...kadm.TopicDetail) Arrivals {
-	if !slices.ContainsFunc(topics, MayMove) {
+	if !slices.ContainsFunc(topics, MayBeReassigning) {
 		return nil
 	}
 	return AskArrivals(ctx, broker)

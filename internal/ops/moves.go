@@ -21,7 +21,7 @@ import (
 
 // ReassignStatus fetches the cluster's running and planned reassignments. With a query such as "?drain=4", it
 // returns the reassignments that such a change would cause.
-func Moves(ctx context.Context, a *Conn, query string) (s planner.Status, err error) {
+func ReassignStatus(ctx context.Context, a *Conn, query string) (s planner.Status, err error) {
 	if err = askAnyBroker(ctx, a, admin.MovesRoute+query, &s); err == nil && len(s.Brokers) == 0 {
 		err = errors.New("its report of moves names no broker")
 	}

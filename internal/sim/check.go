@@ -207,12 +207,12 @@ func (c *checker) changed(before, image *meta.Image) {
 		switch old, existed := before.Partition(idOf(p)); {
 		case !existed:
 			c.placed(image, p)
-		case p.Move != meta.NoMove && !old.IsReassigning():
+		case p.Move != meta.NotPlanned && !old.IsReassigning():
 			c.planned(old, p)
-		case old.Move != meta.NoMove && !p.IsReassigning() && slices.Equal(p.Replicas, old.Target()):
+		case old.Move != meta.NotPlanned && !p.IsReassigning() && slices.Equal(p.Replicas, old.Target()):
 			w.count("moved: " + old.Move.String())
 			w.count(plannedMoves)
-		case old.Move == meta.NoMove && p.Move == meta.NoMove && !slices.Equal(p.Replicas, old.Replicas):
+		case old.Move == meta.NotPlanned && p.Move == meta.NotPlanned && !slices.Equal(p.Replicas, old.Replicas):
 			w.count(reassigned)
 		}
 	}

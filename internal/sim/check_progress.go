@@ -94,7 +94,7 @@ func (x *progress) look() {
 	}
 	for _, p := range all {
 		if p.IsReassigning() {
-			x.move(p)
+			x.checkReassignment(p)
 		}
 	}
 }
@@ -144,7 +144,7 @@ func (x *progress) client(what string, canEnd bool) {
 	}
 }
 
-func (x *progress) move(p meta.Partition) {
+func (x *progress) checkReassignment(p meta.Partition) {
 	w := x.w
 	what := fmt.Sprintf("the move of %s-%d to %v", w.check.newest.TopicByID(p.TopicID).Name, p.Index, p.Target())
 	isUnfit := func(id kafka.BrokerID) bool { return !hasRoom(w.node(id)) || w.node(id).lag > 0 }

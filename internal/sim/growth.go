@@ -28,7 +28,7 @@ const (
 	// replaceAfter is how long a dead broker may be absent before its replicas are reassigned, in milliseconds. It
 	// is longer than most downtimes.
 	replaceAfter = "1200"
-	moveRate     = 200 << 10
+	reassignRate = 200 << 10
 	tendEvery    = 250 * time.Millisecond
 	// lateMax is longer than any controller command can be in flight.
 	lateMax = 2 * time.Second
@@ -186,7 +186,7 @@ func (g *growth) unfinished() string {
 		if len(g.marked())+1 > len(w.nodes)-3 { // Internal topics need three brokers for their replicas.
 			g.cancelDrain()
 		}
-		g.endOwnMoves()
+		g.endManualReassignments()
 		return "the dead broker " + g.dead.String() + " is not replaced:\n" + image.String()
 	}
 	for _, n := range w.nodes {
@@ -201,10 +201,10 @@ func (g *growth) unfinished() string {
 // endManualReassignments cancels the operator's reassignments, whose targets may include the dead broker. The
 // controller refuses to cancel a reassignment whose new replica is needed for min ISR, so such a partition is
 // reassigned to its in-sync replicas instead.
-func (g *growth) endOwnMoves() {
+func (g *growth) endManualReassignments() {
 	image := g.w.check.newest
 	for _, p := range partitionsOf(image) {
-		if !p.IsReassigning() || p.Move != meta.NoMove {
+		if !p.IsReassigning() || p.Move != meta.NotPlanned {
 			continue
 		}
 		move := controller.Reassignment{Topic: image.TopicByID(p.TopicID).Name, Partition: p.Index}

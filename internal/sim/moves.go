@@ -16,30 +16,30 @@ import (
 )
 
 // reassignEvery is how often the controller plans automatic reassignments.
-const moveEvery = 150 * time.Millisecond
+const reassignEvery = 150 * time.Millisecond
 
 // reassigner runs automatic partition reassignment on a simulated broker, with the growth or progress feature.
 // Package reassignmentsvc makes the decisions.
-type moving struct {
+type reassigner struct {
 	n      *node
 	course mover.Course
 	seen   planner.Input // seen is the input of the last planning round. Its Image is nil unless this broker is the controller.
 }
 
-func (n *node) beginMoving() {
-	rate := int64(moveRate)
+func (n *node) beginReassigning() {
+	rate := int64(reassignRate)
 	if n.w.plan.hasTrials() { // These simulations run longer and have to copy megabytes within moveMax.
 		rate *= 5
 	}
 	n.pace = partition.NewPace(n.w.clock, func() int64 { return rate })
-	n.moving = &moving{n: n}
-	n.every(moveEvery, n.moving.look)
+	n.moving = &reassigner{n: n}
+	n.every(reassignEvery, n.moving.look)
 }
 
-func (m *moving) look() {
+func (m *reassigner) look() {
 	n := m.n
 	if !n.quorum.Decides() {
-		*m = moving{n: n}
+		*m = reassigner{n: n}
 		return
 	}
 	now := n.w.moment()
@@ -68,7 +68,7 @@ func (m *moving) look() {
 }
 
 // listsAsStuck reports whether `cluster moves` would list the partition's reassignment as stuck.
-func (m *moving) listsAsStuck(p meta.Partition) bool {
+func (m *reassigner) listsAsStuck(p meta.Partition) bool {
 	return m.seen.Image != nil && slices.ContainsFunc(planner.Make(m.seen).Stuck, func(s planner.Stuck) bool {
 		return s.Topic.ID == p.TopicID && s.Partition == p.Index
 	})
@@ -138,7 +138,7 @@ func awaitWholeTarget(image *meta.Image, in controller.Inputs, command controlle
 	alter, isAlter := command.(controller.AlterISR)
 	for i, r := range records {
 		c, is := r.(*meta.PartitionChange)
-		if !is || !endsMoveEarly(image, c) {
+		if !is || !endsReassignEarly(image, c) {
 			continue
 		}
 		if !isAlter {
@@ -155,7 +155,7 @@ func awaitWholeTarget(image *meta.Image, in controller.Inputs, command controlle
 	return records, reply, err
 }
 
-func endsMoveEarly(image *meta.Image, c *meta.PartitionChange) bool {
+func endsReassignEarly(image *meta.Image, c *meta.PartitionChange) bool {
 	// A PartitionChange always refers to an existing partition.
 	old, _ := image.Partition(kafka.TopicIDPartition{TopicID: c.TopicID, Partition: c.Index})
 	isr := old.ISR

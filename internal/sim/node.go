@@ -94,7 +94,7 @@ type process struct {
 	lag           time.Duration // that every sync takes at least
 	hang          *hang         // nil: the disk works
 	relief        *relief
-	moving        *moving
+	moving        *reassigner
 }
 
 // The brokers' times, short ones: a world does not last long.
@@ -272,7 +272,7 @@ func (n *node) begin() {
 		n.every(expireEvery, n.expire)
 	}
 	if n.w.plan.growing || n.w.plan.has(undeleted) || n.w.plan.has(mirrored) || n.w.plan.hasTrials() {
-		n.beginMoving()
+		n.beginReassigning()
 	}
 	if n.w.plan.has(mirrored) {
 		n.every(copyEvery, n.copy)

@@ -55,7 +55,7 @@ const (
 )
 
 var actions = map[string]func(*World){newSetting: (*World).alterSetting, otherFile: (*World).changeFile, trimming: (*World).trim,
-	cancelled: (*World).cancelMove, raisedLimit: raiseLimit, flippedLimit: flipLimit}
+	cancelled: (*World).cancelReassignment, raisedLimit: raiseLimit, flippedLimit: flipLimit}
 
 // usualActions lists the operator's actions. An action that appears several times is chosen more often.
 var usualActions = []string{newSetting, newSetting, newSetting, newSetting, otherFile, raisedLimit,
@@ -155,7 +155,7 @@ func (w *World) changeFile() {
 
 // cancelReassignment starts a reassignment, and shortly afterwards cancels that of a random partition, if one is in
 // progress.
-func (w *World) cancelMove() {
+func (w *World) cancelReassignment() {
 	w.reassign()
 	w.after(w.upTo(300*time.Millisecond), func() {
 		p, ok := w.somePartition()

@@ -237,8 +237,8 @@ func (x *resolver) inquire(t unresolvedTxn, action delivery.Action, number int64
 			if ok {
 				in := delivery.NewInquiry(action, []delivery.Question{q}, 1)
 				in.Hear(&wire.FindTransactionsResponse{Asked: []int32{0}, Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
-				x.w.note("%s asks %+v about %s, action %d: %+v, move %d", t.in, q, t.work, action, answer, in.Move(0))
-				t.move(in.Move(0))
+				x.w.note("%s asks %+v about %s, action %d: %+v, move %d", t.in, q, t.work, action, answer, in.Resolution(0))
+				t.apply(in.Resolution(0))
 			}
 		}})
 }
@@ -275,7 +275,7 @@ func (n *node) answerInquiry(each *work, action delivery.Action, q delivery.Ques
 
 // apply carries out on the partition leader what the coordinator's response requires: nothing, marking the
 // transaction as in doubt, or ending it. The next poll sees the result.
-func (t unresolvedTxn) move(move delivery.Move) {
+func (t unresolvedTxn) apply(move delivery.Resolution) {
 	if move == delivery.Leave {
 		return
 	}

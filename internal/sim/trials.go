@@ -79,7 +79,7 @@ func (w *World) runTrials() {
 	t.heal()
 	(&progress{w: w}).look()
 	run := map[string]func(){longHang: t.hang, longSlowness: t.slowDown, markAndDeath: t.markAndKill, fullDisks: t.fillSome,
-		allHang: t.hangAll, fullCluster: t.fillAndRescue, corruptLeader: t.corruptAndMove, deadTarget: t.moveToTheDead}
+		allHang: t.hangAll, fullCluster: t.fillAndRescue, corruptLeader: t.corruptAndReassign, deadTarget: t.reassignToDead}
 	for _, kind := range w.plan.trials {
 		t.current = kind
 		w.happened(kind, "")
@@ -238,7 +238,7 @@ func (t *trials) fillAndRescue() {
 func (t *trials) leadAll(n *node) {
 	for _, p := range t.w.check.newest.TopicByName(topicName).Partitions {
 		others := slices.DeleteFunc(slices.Clone(p.Replicas), func(id kafka.BrokerID) bool { return id == n.id })
-		t.move(p, append([]kafka.BrokerID{n.id}, others...))
+		t.reassign(p, append([]kafka.BrokerID{n.id}, others...))
 		t.w.insist(controller.BalanceLeaders{}, func() bool { return t.now(p).Leader == n.id })
 	}
 }
@@ -248,7 +248,7 @@ func (t *trials) now(p meta.Partition) meta.Partition {
 	return t.w.check.newest.TopicByID(p.TopicID).Partitions[p.Index]
 }
 
-func (t *trials) move(p meta.Partition, to []kafka.BrokerID) {
+func (t *trials) reassign(p meta.Partition, to []kafka.BrokerID) {
 	move := controller.Reassignment{Topic: topicName, Partition: p.Index, Replicas: to}
 	t.w.insist(controller.AlterReassignments{Reassignments: []controller.Reassignment{move}},
 		func() bool { return slices.Equal(t.now(p).Target(), to) })
@@ -256,24 +256,24 @@ func (t *trials) move(p meta.Partition, to []kafka.BrokerID) {
 
 // someReassignment returns a random partition and a target replica list in which a new broker replaces the last
 // replica.
-func (t *trials) someMove() (p meta.Partition, to []kafka.BrokerID) {
+func (t *trials) someReassignment() (p meta.Partition, to []kafka.BrokerID) {
 	p, _ = t.w.somePartition() // A healthy cluster always has the topic.
 	to = slices.Clone(p.Replicas)
 	to[len(to)-1] = t.w.nodes[slices.IndexFunc(t.w.nodes, func(n *node) bool { return !p.HasReplica(n.id) })].id
 	return p, to
 }
 
-func (t *trials) corruptAndMove() {
+func (t *trials) corruptAndReassign() {
 	t.hold(waitMax) // Wait until segments have been closed and preferred leaders are back.
-	p, to := t.someMove()
+	p, to := t.someReassignment()
 	t.w.damageAt(p.Leader, idOf(p), closedSegment{}, "bit rot", (*vfs.Mem).FlipBit)
-	t.move(p, to)
+	t.reassign(p, to)
 	t.w.await("a move", func() string { return unless(!t.now(p).IsReassigning(), "it has not ended") })
 }
 
-func (t *trials) moveToTheDead() {
-	p, to := t.someMove()
+func (t *trials) reassignToDead() {
+	p, to := t.someReassignment()
 	t.kill(t.w.node(to[len(to)-1]))
-	t.move(p, to)
+	t.reassign(p, to)
 	t.hold(unlistedMax + time.Second)
 }

@@ -30,7 +30,7 @@ func startTwenty(t *testing.T) (_ sites, lose func(start int64)) {
 	}
 }
 
-func wantParted(t *testing.T, m cutover.Move, from, to kafka.Offset) {
+func wantParted(t *testing.T, m cutover.GroupMigration, from, to kafka.Offset) {
 	t.Helper()
 	if want := []cutover.Change{{Kind: cutover.Parted, Topic: "orders", From: from, To: to}}; !slices.Equal(m.Changes, want) {
 		t.Errorf("want a line for %d, which becomes %d: %+v, %v", from, to, m, m.Error)

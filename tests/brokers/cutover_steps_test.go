@@ -55,7 +55,7 @@ func createMirrors(ctx context.Context, l cutover.Link) error {
 	return errors.Join(err, errorOf(plan.Groups))
 }
 
-func errorOf(moves []cutover.Move) error {
+func errorOf(moves []cutover.GroupMigration) error {
 	for _, m := range moves {
 		if m.Error != nil {
 			return m.Error
@@ -96,9 +96,9 @@ func TestSteps_EachCommandCutAtEachCall(t *testing.T) {
 		},
 		"move-group": func(sites) (command, int64) {
 			return func(ctx context.Context, l cutover.Link) error {
-				moves, err := l.PlanMoves(ctx, []string{"billing"})
+				moves, err := l.PlanGroups(ctx, []string{"billing"})
 				if err == nil {
-					moves, err = l.MoveGroups(ctx, moves)
+					moves, err = l.MigrateGroups(ctx, moves)
 				}
 				return errors.Join(err, errorOf(moves))
 			}, 4

@@ -81,11 +81,11 @@ func (s sites) verify() []cutover.Comparison {
 	return v.Partitions
 }
 
-func (s sites) moveGroup(name string) cutover.Move {
+func (s sites) moveGroup(name string) cutover.GroupMigration {
 	s.t.Helper()
-	moves, err := s.link().PlanMoves(s.t.Context(), []string{name})
+	moves, err := s.link().PlanGroups(s.t.Context(), []string{name})
 	if err == nil {
-		moves, err = s.link().MoveGroups(s.t.Context(), moves)
+		moves, err = s.link().MigrateGroups(s.t.Context(), moves)
 	}
 	if err != nil {
 		s.t.Fatal(err)
@@ -292,7 +292,7 @@ func TestCutover_RefusesAnotherCluster(t *testing.T) {
 		s.awaitTrouble("orders", source.OtherCluster)
 		_, copied := s.link().PlanCopy(t.Context(), cutover.Creation{})
 		_, verified := s.link().Verify(t.Context(), cutover.Choice{})
-		_, moved := s.link().PlanMoves(t.Context(), []string{"billing"})
+		_, moved := s.link().PlanGroups(t.Context(), []string{"billing"})
 		_, promoted := s.link().PlanPromotion(t.Context(), planned)
 		for i, err := range []error{copied, verified, moved, promoted} {
 			if err == nil || source.ErrorOf(err).Cause != source.OtherCluster {

@@ -211,7 +211,7 @@ func restartBehind(t *testing.T, isPromoted bool) {
 		s.there.produce(s.there.admin, "jobs", 0, 0, 2)
 		s.mirror("jobs")
 		s.wantValues("jobs", numbers(0, 2))
-		s.call(mirrorcall.Call{Kind: mirrorcall.MoveGroups,
+		s.call(mirrorcall.Call{Kind: mirrorcall.MigrateGroups,
 			Commits: []source.Group{{Name: "work", Commits: []source.Commit{{Topic: "jobs", Offset: 60, Share: true}}}}})
 		s.here.seek("g", "jobs", 70)
 		s.here.stopAll()

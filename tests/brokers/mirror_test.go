@@ -262,8 +262,8 @@ func TestMirror_PromotionMovesGroupsAndNamesAForgottenProducer(t *testing.T) {
 		s.mirror("orders")
 		s.awaitEnd("orders", 10)
 		s.here.seek("moved", "orders", 9)
-		moved := s.call(mirrorcall.Call{Kind: mirrorcall.MoveGroups,
-			Commits: s.call(mirrorcall.Call{Kind: mirrorcall.AskGroups}).Groups}).Moved
+		moved := s.call(mirrorcall.Call{Kind: mirrorcall.MigrateGroups,
+			Commits: s.call(mirrorcall.Call{Kind: mirrorcall.AskGroups}).Groups}).CommitResults
 		if s.here.position("billing", "orders") != 6 || s.here.position("moved", "orders") != 9 || len(moved[1].Higher) != 1 {
 			t.Errorf("the groups were moved as %+v", moved)
 		}

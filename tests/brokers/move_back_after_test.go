@@ -158,7 +158,7 @@ func TestMoveBack_KeepsAGroupThatHasGoneOnAtTheSource(t *testing.T) {
 				t.Errorf("group %s is at %d, want %d", g, got, want)
 			}
 		}
-		if !slices.ContainsFunc(plan.Groups, func(m returns.Move) bool { return m.Group == "went-on" && len(m.Further) == 1 }) {
+		if !slices.ContainsFunc(plan.Groups, func(m returns.GroupReset) bool { return m.Group == "went-on" && len(m.Further) == 1 }) {
 			t.Errorf("the plan does not say so: %+v", plan.Groups)
 		}
 	})

@@ -199,7 +199,7 @@ func TestQueue_AfterAMoveANewTopicIsReadWhole(t *testing.T) {
 			s := startSites(t, 1, 1)
 			s.topic("other", 1)
 			s.mirror("other")
-			s.call(mirrorcall.Call{Kind: mirrorcall.MoveGroups,
+			s.call(mirrorcall.Call{Kind: mirrorcall.MigrateGroups,
 				Commits: []source.Group{{Name: "work", Commits: []source.Commit{{Topic: "other", Share: true}}}}})
 			home := map[bool]*txnFlock{false: s.here, true: s.there}[isMirrored]
 			home.createTopic(home.admin, "jobs", 1, 1)

@@ -75,7 +75,7 @@ func oneOfEverything() admin.View {
 		Groups:       []admin.Group{{Name: "billing", Positions: []admin.Position{{Topic: "orders"}}}},
 		Queues:       func() admin.Queues { return admin.Queues{List: []admin.Queue{{}}} },
 		Signs:        admin.DropStats{Totals: []signs.Entry{{}}},
-		Moves:        &admin.Moves{},
+		Moves:        &admin.Reassignments{},
 		Storage:      admin.Storage{Unchecked: new(time.Duration)},
 		Unread:       admin.Unread{Kept: []admin.GroupAmount{{}}, Missed: []admin.GroupAmount{{}}},
 		Links: []admin.Link{{Status: mirrorcall.Status{Pattern: "orders", Watch: &mirrorcall.Watch{}},

@@ -97,7 +97,7 @@ func (o *balance) begin(ctx context.Context) (begun bool, err error) {
 
 // pollLiveBrokers reports progress towards --expect, the number of brokers that must be up before balancing starts.
 func (o *balance) expected(ctx context.Context) (connect.Progress, error) {
-	s, err := ops.Moves(ctx, o.Conn, "")
+	s, err := ops.ReassignStatus(ctx, o.Conn, "")
 	up := 0
 	for _, b := range s.Brokers {
 		if b.State == stateUp {
@@ -111,7 +111,7 @@ func (o *balance) expected(ctx context.Context) (connect.Progress, error) {
 }
 
 func (o *balance) look(ctx context.Context) (connect.Progress, error) {
-	s, err := ops.Moves(ctx, o.Conn, "")
+	s, err := ops.ReassignStatus(ctx, o.Conn, "")
 	switch {
 	case err != nil:
 		return connect.Progress{}, err

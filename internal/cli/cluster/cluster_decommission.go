@@ -160,7 +160,7 @@ func (o *decommission) survey(ctx context.Context, adm *kadm.Client) (l leavers,
 	if l.voters, l.named, err = o.votes(ctx, adm); err != nil {
 		return l, err
 	}
-	l.status, err = ops.Moves(ctx, o.Conn, "")
+	l.status, err = ops.ReassignStatus(ctx, o.Conn, "")
 	return l, err
 }
 

@@ -79,7 +79,7 @@ func (o *drain) run(ctx context.Context, _ *kadm.Client) error {
 }
 
 func (o *drain) look(ctx context.Context) (connect.Progress, error) {
-	s, err := ops.Moves(ctx, o.Conn, "")
+	s, err := ops.ReassignStatus(ctx, o.Conn, "")
 	if err != nil {
 		return connect.Progress{}, err
 	}

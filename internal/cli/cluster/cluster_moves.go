@@ -27,7 +27,7 @@ func movesCommand(a *app) *cobra.Command {
 	show := func(ctx context.Context, _ *kadm.Client) error {
 		var s planner.Status
 		ask := func(ctx context.Context) (err error) {
-			s, err = ops.Moves(ctx, a.Conn, "")
+			s, err = ops.ReassignStatus(ctx, a.Conn, "")
 			return err
 		}
 		limit := electionMax

@@ -140,7 +140,7 @@ func (o *order) needPlanner(ctx context.Context) error {
 // instead.
 func (o *order) status(ctx context.Context, query string) (s planner.Status, err error) {
 	err = o.insist(ctx, func(ctx context.Context) (err error) {
-		s, err = ops.Moves(ctx, o.Conn, query)
+		s, err = ops.ReassignStatus(ctx, o.Conn, query)
 		return err
 	})
 	return s, err

@@ -102,7 +102,7 @@ func TestJavaFloat(t *testing.T) {
 
 func TestDescription_FiltersOfPartitions(t *testing.T) {
 	d := description{name: "t", configs: []kadm.Config{{Key: "min.insync.replicas", Value: new("2")}},
-		moves: map[int32]kadm.ListPartitionReassignmentsResponse{1: {AddingReplicas: []int32{4}, RemovingReplicas: []int32{1}}}}
+		reassignments: map[int32]kadm.ListPartitionReassignmentsResponse{1: {AddingReplicas: []int32{4}, RemovingReplicas: []int32{1}}}}
 	three := []int32{1, 2, 3}
 	moving := partitionState{Partition: 1, LeaderID: 1, Replicas: []int32{1, 2, 3, 4}, ISR: three}
 	for _, c := range []struct {

@@ -19,11 +19,11 @@ type partitionState = kmsg.DescribeTopicPartitionsResponseTopicPartition
 
 // description holds everything that --describe fetches about one topic.
 type description struct {
-	name       string
-	id         [16]byte
-	partitions []partitionState
-	configs    []kadm.Config
-	moves      map[int32]kadm.ListPartitionReassignmentsResponse
+	name          string
+	id            [16]byte
+	partitions    []partitionState
+	configs       []kadm.Config
+	reassignments map[int32]kadm.ListPartitionReassignmentsResponse
 }
 
 func (c *topicsCall) describe(ctx context.Context) error {
@@ -41,7 +41,7 @@ func (c *topicsCall) describe(ctx context.Context) error {
 			if err := c.askPartitions(ctx, &d, max(pageSize, 1)); err != nil {
 				return err
 			}
-			return cmp.Or(c.askConfigs(ctx, &d), c.askMoves(ctx, &d))
+			return cmp.Or(c.askConfigs(ctx, &d), c.fetchReassignments(ctx, &d))
 		})
 		if err != nil {
 			return err
@@ -101,7 +101,7 @@ func (c *topicsCall) askConfigs(ctx context.Context, d *description) error {
 	return err
 }
 
-func (c *topicsCall) askMoves(ctx context.Context, d *description) error {
+func (c *topicsCall) fetchReassignments(ctx context.Context, d *description) error {
 	var asked kadm.TopicsSet
 	for _, p := range d.partitions {
 		asked.Add(d.name, p.Partition)
@@ -112,7 +112,7 @@ func (c *topicsCall) askMoves(ctx context.Context, d *description) error {
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return nil
 	}
-	d.moves = all[d.name]
+	d.reassignments = all[d.name]
 	return err
 }
 
@@ -140,7 +140,7 @@ func (d description) partitionLine(p partitionState) string {
 	}
 	line := fmt.Sprintf("\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s",
 		d.name, p.Partition, leader, joinIDs(p.Replicas, ","), joinIDs(p.ISR, ","))
-	if move, ok := d.moves[p.Partition]; ok {
+	if move, ok := d.reassignments[p.Partition]; ok {
 		line += fmt.Sprintf("\tAdding Replicas: %s\tRemoving Replicas: %s",
 			joinIDs(move.AddingReplicas, ","), joinIDs(move.RemovingReplicas, ","))
 	}
@@ -157,7 +157,7 @@ func joinIDs(ids []int32, separator string) string {
 
 // factor returns a partition's replication factor, without the replicas that a reassignment is still adding.
 func (d description) factor(p partitionState) int {
-	adding := d.moves[p.Partition].AddingReplicas
+	adding := d.reassignments[p.Partition].AddingReplicas
 	return len(slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return slices.Contains(adding, id) }))
 }
 

@@ -123,7 +123,7 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 	if err != nil {
 		return err
 	}
-	move, err := s.Move(ctx, adm, wanted, o.partitions)
+	move, err := s.PlanReset(ctx, adm, wanted, o.partitions)
 	reached := int64(0)
 	for _, step := range move.Steps {
 		reached = max(reached, step.To)

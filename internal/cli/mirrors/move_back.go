@@ -87,10 +87,10 @@ func (o *failbackRun) work(ctx context.Context, l cutover.Link) (err error) {
 	if o.giveUp {
 		return o.open(ctx, way)
 	}
-	return o.move(ctx, way)
+	return o.failBack(ctx, way)
 }
 
-func (o *failbackRun) move(ctx context.Context, way moveback.Way) error {
+func (o *failbackRun) failBack(ctx context.Context, way moveback.Way) error {
 	plan, err := way.Plan(ctx)
 	if err != nil {
 		return err
@@ -150,7 +150,7 @@ func (o *failbackRun) move(ctx context.Context, way moveback.Way) error {
 	})
 }
 
-func isSameMove(a, b returns.Move) bool {
+func isSameMove(a, b returns.GroupReset) bool {
 	return a.Group == b.Group && slices.Equal(a.Offsets, b.Offsets)
 }
 

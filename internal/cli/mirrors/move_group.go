@@ -43,13 +43,13 @@ func moveGroupCommand(a *connect.App) *cobra.Command {
 }
 
 func (r *run) moveGroups(ctx context.Context, l cutover.Link, names []string) error {
-	moves, err := l.PlanMoves(ctx, names)
+	moves, err := l.PlanGroups(ctx, names)
 	if err != nil {
 		return err
 	}
 	write := func(p *page, wide bool) { writeMoves(p, moves, wide) }
 	movable := func() int {
-		return len(slices.DeleteFunc(slices.Clone(moves), func(m cutover.Move) bool { return m.Error != nil }))
+		return len(slices.DeleteFunc(slices.Clone(moves), func(m cutover.GroupMigration) bool { return m.Error != nil }))
 	}
 	if r.dryRun || movable() == 0 {
 		defer r.Talk(nothingChanged)
@@ -58,12 +58,12 @@ func (r *run) moveGroups(ctx context.Context, l cutover.Link, names []string) er
 	if err := r.Preview(r.yes, write); err != nil {
 		return err
 	}
-	isNew := slices.ContainsFunc(moves, func(m cutover.Move) bool { return m.Raised > 0 })
+	isNew := slices.ContainsFunc(moves, func(m cutover.GroupMigration) bool { return m.Raised > 0 })
 	if err := r.Confirm(r.yes || !isNew, fmt.Sprintf("This commits these offsets on %s.", r.Target)); err != nil {
 		return err
 	}
 	planned := moves
-	if moves, err = l.MoveGroups(ctx, planned); err != nil {
+	if moves, err = l.MigrateGroups(ctx, planned); err != nil {
 		return err
 	}
 	return display.CmpOr(r.Show(moves, func(p *page, _ bool) {
@@ -74,7 +74,7 @@ func (r *run) moveGroups(ctx context.Context, l cutover.Link, names []string) er
 	}), r.failedMoves(moves))
 }
 
-func (r *run) failedMoves(moves []cutover.Move) (err error) {
+func (r *run) failedMoves(moves []cutover.GroupMigration) (err error) {
 	for _, m := range moves {
 		if m.Error != nil {
 			r.Say("error: group %s: %s", m.Group, m.Error.Text)
@@ -84,8 +84,8 @@ func (r *run) failedMoves(moves []cutover.Move) (err error) {
 	return err
 }
 
-func writeMoves(p *page, moves []cutover.Move, wide bool) {
-	moves = slices.DeleteFunc(slices.Clone(moves), func(m cutover.Move) bool { return m.Error != nil })
+func writeMoves(p *page, moves []cutover.GroupMigration, wide bool) {
+	moves = slices.DeleteFunc(slices.Clone(moves), func(m cutover.GroupMigration) bool { return m.Error != nil })
 	var rows, offsets [][]any
 	for _, m := range moves {
 		rows = append(rows, []any{m.Group, fmt.Sprint(len(m.Offsets)), fmt.Sprint(m.Raised)})
@@ -121,8 +121,8 @@ func writeMoves(p *page, moves []cutover.Move, wide bool) {
 
 // writeChanges writes a line for every adjusted group offset, without a limit, and for changed group settings. It
 // omits changes that the plan `shown` has already displayed.
-func writeChanges(p *page, moves, shown []cutover.Move) {
-	said := map[string]cutover.Move{}
+func writeChanges(p *page, moves, shown []cutover.GroupMigration) {
+	said := map[string]cutover.GroupMigration{}
 	for _, m := range shown {
 		said[m.Group] = m
 	}

@@ -112,7 +112,7 @@ func (o *promote) promote(ctx context.Context, l cutover.Link) error {
 	if err := o.Preview(o.yes, write); err != nil {
 		return err
 	}
-	if err := o.Confirm(o.yes || !plan.IsDue() && !plan.MovesGroups(), o.question(plan)); err != nil {
+	if err := o.Confirm(o.yes || !plan.IsDue() && !plan.MigratesGroups(), o.question(plan)); err != nil {
 		return err
 	}
 	shown := plan.Raised
@@ -275,7 +275,7 @@ func (o *promote) writeLoss(p *page, plan cutover.PromotionPlan) {
 	}
 }
 
-func (o *promote) writeResult(p *page, plan cutover.PromotionPlan, shown []cutover.Move) {
+func (o *promote) writeResult(p *page, plan cutover.PromotionPlan, shown []cutover.GroupMigration) {
 	writeChanges(p, plan.Raised, shown)
 	// Repeat the warnings about group settings that were not copied, because the consumers are about to start.
 	for _, settled := range plan.Settings {

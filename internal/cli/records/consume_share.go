@@ -118,7 +118,7 @@ func (c *consuming) begin(ctx context.Context, adm *kadm.Client, s plan.GroupOff
 		return failure.WithFix(fmt.Errorf("no partition of topic %s was listed, so the group's start there cannot be set", topics[i]),
 			"Run the command again.")
 	}
-	move, err := s.Move(ctx, adm, wanted, nil)
+	move, err := s.PlanReset(ctx, adm, wanted, nil)
 	if err == nil {
 		err = move.Make(ctx, adm)
 	}

@@ -23,7 +23,7 @@ func intendedTopics(ctx context.Context, a *App, all kadm.TopicDetails, wanted m
 	for name, n := range wanted {
 		t := all[name]
 		differs := func(p kadm.PartitionDetail) bool { return len(p.Replicas) != n }
-		if n > 0 && (ops.MayMove(t) || slices.ContainsFunc(t.Partitions.Sorted(), differs)) {
+		if n > 0 && (ops.MayBeReassigning(t) || slices.ContainsFunc(t.Partitions.Sorted(), differs)) {
 			unresolved.Add(name, t.Partitions.Numbers()...)
 			t.Partitions = maps.Clone(t.Partitions)
 			all[name] = t

@@ -32,7 +32,7 @@ func (l Leadership) Compare(m Leadership) int {
 // ReplaceLeaders is the command that replaces leaders that reach too few replicas (see Stranded) and have agreed to
 // step down. Each such leader has promised that it has acknowledged nothing above its high watermark, and will not
 // do so in that leader epoch.
-type MoveLeaders struct {
+type ReplaceLeaders struct {
 	Yielded []Leadership `json:"Yielded"`
 }
 
@@ -74,7 +74,7 @@ func (x *transition) areApart(replicas []kafka.BrokerID) bool {
 	return len(broken) > 0 && !slices.ContainsFunc(replicas, canLead)
 }
 
-func (c MoveLeaders) decide(d *decision) (Reply, error) {
+func (c ReplaceLeaders) decide(d *decision) (Reply, error) {
 	var reply Reply
 	seen := map[kafka.TopicIDPartition]bool{}
 	for _, l := range c.Yielded {
@@ -88,7 +88,7 @@ func (c MoveLeaders) decide(d *decision) (Reply, error) {
 		// Bump the leader epoch even if the leader stays, because its promise to step down ends only with the
 		// epoch.
 		x.renew = true
-		if x.moveAround() {
+		if x.electSuccessor() {
 			result := resultOf(t, p, nil)
 			result.Message = fmt.Sprintf("broker %d leads instead of broker %d", x.next.Leader, p.Leader)
 			reply.Partitions = append(reply.Partitions, result)
@@ -100,12 +100,12 @@ func (c MoveLeaders) decide(d *decision) (Reply, error) {
 
 // replaceStrandedLeader elects other leaders for the partitions in which the broker is a stranded leader (see
 // Stranded), without the broker's consent. Only an operator's command may trigger this.
-func (d *decision) moveStrandedOf(id kafka.BrokerID) {
+func (d *decision) replaceStrandedLeader(id kafka.BrokerID) {
 	if len(d.image.BrokenPeerLinks()) == 0 {
 		return
 	}
 	d.hosted(id, func(t *meta.Topic, p meta.Partition) {
-		if x := d.transition(t, p); p.Leader == id && x.moveAround() {
+		if x := d.transition(t, p); p.Leader == id && x.electSuccessor() {
 			x.settle()
 		}
 	})
@@ -134,7 +134,7 @@ func Stranded(image *meta.Image) map[kafka.BrokerID][]Leadership {
 
 // electSuccessor makes the replica that `successor` chooses the leader. It returns false if there is no such
 // replica.
-func (x *transition) moveAround() bool {
+func (x *transition) electSuccessor() bool {
 	next := x.successor()
 	if next == kafka.NoBroker {
 		return false

@@ -73,7 +73,7 @@ func (c DemoteBroker) decide(d *decision) (Reply, error) {
 		return Reply{}, err
 	}
 	if c.ByHand {
-		d.moveStrandedOf(c.Broker)
+		d.replaceStrandedLeader(c.Broker)
 	}
 	old, other := d.image.DemotionOf(c.Broker), d.image.Demoted()
 	switch {

@@ -32,11 +32,11 @@ func (w *world) placed(name string, brokers ...kafka.BrokerID) kafka.TopicID {
 }
 
 // plan is the planner's move of a topic's first partition; without brokers a cancel. It returns why it was refused.
-func (w *world) plan(topic string, cause meta.MoveCause, to ...kafka.BrokerID) string {
+func (w *world) plan(topic string, cause meta.ReassignCause, to ...kafka.BrokerID) string {
 	w.t.Helper()
 	p := w.first(topic)
-	m := controller.Move{Of: kafka.TopicIDPartition{TopicID: p.TopicID}, Epoch: p.PartitionEpoch, To: to, Cause: cause}
-	return w.mustDo(controller.StartMoves{Moves: []controller.Move{m}}).Partitions[0].Message
+	m := controller.PlannedReassignment{Of: kafka.TopicIDPartition{TopicID: p.TopicID}, Epoch: p.PartitionEpoch, To: to, Cause: cause}
+	return w.mustDo(controller.StartReassignments{Moves: []controller.PlannedReassignment{m}}).Partitions[0].Message
 }
 
 func TestMarkBrokers_Refusals(t *testing.T) {
@@ -129,17 +129,17 @@ func TestDecommission_RefusesTheDirectory(t *testing.T) {
 func TestStartMoves_SaysWhoseMoveItIs(t *testing.T) {
 	w := newWorld(t, 5)
 	w.placed("a", 1, 2, 3)
-	if why := w.plan("a", meta.MoveDrain, 1, 2, 4); why != "" || w.first("a").Move != meta.MoveDrain {
+	if why := w.plan("a", meta.ReassignDrain, 1, 2, 4); why != "" || w.first("a").Move != meta.ReassignDrain {
 		t.Fatalf("%s: %s", why, w.first("a"))
 	}
 	planned := w.image
-	if w.mustISR("a", 1, 2, 3, 4); w.first("a").Move != meta.NoMove || w.first("a").HasReplica(3) {
+	if w.mustISR("a", 1, 2, 3, 4); w.first("a").Move != meta.NotPlanned || w.first("a").HasReplica(3) {
 		t.Errorf("done: %s", w.first("a"))
 	}
 	w.image = planned
 	w.mustDo(controller.AlterReassignments{Reassignments: []controller.Reassignment{{Topic: "a", Replicas: []kafka.BrokerID{1, 2, 5}}}})
 	for _, to := range [][]kafka.BrokerID{nil, {1, 2, 4}} {
-		if why := w.plan("a", meta.MoveDrain, to...); !strings.Contains(why, "an operator") || w.first("a").Move != meta.NoMove {
+		if why := w.plan("a", meta.ReassignDrain, to...); !strings.Contains(why, "an operator") || w.first("a").Move != meta.NotPlanned {
 			t.Errorf("to %v during an operator's move: %q, %s", to, why, w.first("a"))
 		}
 	}
@@ -153,15 +153,15 @@ func TestStartMoves_Refusals(t *testing.T) {
 	w.fence(2)
 	w.fence(3)
 	before := w.image
-	stale := controller.Move{Of: kafka.TopicIDPartition{TopicID: id}, To: []kafka.BrokerID{1, 4, 5}, Cause: meta.MoveReplace}
+	stale := controller.PlannedReassignment{Of: kafka.TopicIDPartition{TopicID: id}, To: []kafka.BrokerID{1, 4, 5}, Cause: meta.ReassignReplace}
 	for want, why := range map[string]string{
-		"broker 3 is down":    w.plan("a", meta.MoveReplace, 1, 4, 3), // it would never end
-		"broker 6 is down, o": w.plan("a", meta.MoveReplace, 1, 4, 6),
-		"keeps the number":    w.plan("a", meta.MoveReplace, 1, 4),
-		"has a cause":         w.plan("a", meta.NoMove, 1, 4, 5),
-		"not being moved":     w.plan("a", meta.MoveReplace),
-		"no leader":           w.plan("alone", meta.MoveReplace, 4),
-		"has changed":         w.mustDo(controller.StartMoves{Moves: []controller.Move{stale}}).Partitions[0].Message,
+		"broker 3 is down":    w.plan("a", meta.ReassignReplace, 1, 4, 3), // it would never end
+		"broker 6 is down, o": w.plan("a", meta.ReassignReplace, 1, 4, 6),
+		"keeps the number":    w.plan("a", meta.ReassignReplace, 1, 4),
+		"has a cause":         w.plan("a", meta.NotPlanned, 1, 4, 5),
+		"not being moved":     w.plan("a", meta.ReassignReplace),
+		"no leader":           w.plan("alone", meta.ReassignReplace, 4),
+		"has changed":         w.mustDo(controller.StartReassignments{Moves: []controller.PlannedReassignment{stale}}).Partitions[0].Message,
 	} {
 		if !strings.Contains(why, want) {
 			t.Errorf("%q, want %q", why, want)
@@ -178,13 +178,13 @@ func TestStartMoves_KeepsMinISRCopies(t *testing.T) {
 	w.placed("a", 1, 2, 3)
 	w.fence(2)
 	w.fence(3)
-	w.plan("a", meta.MoveReplace, 1, 4, 5)
+	w.plan("a", meta.ReassignReplace, 1, 4, 5)
 	w.mustISR("a", 1, 4)
-	if why := w.plan("a", meta.MoveReplace); !strings.Contains(why, "would remain") {
+	if why := w.plan("a", meta.ReassignReplace); !strings.Contains(why, "would remain") {
 		t.Errorf("a cancel: %q", why)
 	}
 	w.fence(4)
-	if why := w.plan("a", meta.MoveReplace, 1, 6, 5); !strings.Contains(why, "would remain") || !w.first("a").HasReplica(4) {
+	if why := w.plan("a", meta.ReassignReplace, 1, 6, 5); !strings.Contains(why, "would remain") || !w.first("a").HasReplica(4) {
 		t.Errorf("another target: %q", why)
 	}
 }
@@ -195,7 +195,7 @@ func TestStartMoves_KeepsRegrow(t *testing.T) {
 	recovered := &meta.PartitionChange{Fields: meta.SetRegrow}
 	recovered.TopicID, recovered.PartitionEpoch, recovered.Regrow = w.placed("a", 1), 1, 3
 	w.apply([]meta.Record{recovered})
-	w.plan("a", meta.MoveDrain, 2)
+	w.plan("a", meta.ReassignDrain, 2)
 	w.mustDo(w.propose("a", 1, 2))
 	if p := w.first("a"); p.Regrow != 3 || !slices.Equal(p.Replicas, []kafka.BrokerID{2}) {
 		t.Errorf("%s", p)
@@ -226,7 +226,7 @@ func TestUpgrade_SwitchesGrowthOff(t *testing.T) {
 		if x.from < meta.LevelMoves {
 			w.mustRefuse(mark(meta.Draining, 1), "cluster upgrade")
 			w.mustRefuse(controller.SetBalancing{On: true}, "cluster upgrade")
-			w.mustRefuse(controller.StartMoves{}, "cluster upgrade")
+			w.mustRefuse(controller.StartReassignments{}, "cluster upgrade")
 		}
 		for _, level := range x.steps {
 			w.mustDo(controller.FinalizeLevel{Level: level})

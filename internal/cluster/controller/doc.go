@@ -99,8 +99,8 @@
 //	reassign.go          Alter- and CancelReassignments, EnsureReplication
 //	departures.go        MarkBrokers, SetBalancing; what is off after an upgrade
 //	demotion.go          DemoteBroker, PromoteBroker, NoteGoing
-//	broken_links.go      NoteBrokenLinks, MoveLeaders: leaders that reach too few replicas
-//	start_moves.go       StartMoves: what the planner has chosen
+//	broken_links.go      NoteBrokenLinks, ReplaceLeaders: leaders that reach too few replicas
+//	start_moves.go       StartReassignments: what the planner has chosen
 //	few_copies.go        warnings of too few copies; what a reassignment may not drop
 //	recovery.go          RecoverPartitions, ForceRecovery
 //	incidents.go         what the records of a decision put into the loss ledger

@@ -105,7 +105,7 @@ func (c BalanceLeaders) decide(d *decision) (Reply, error) {
 func (c RelieveLeaders) decide(d *decision) (Reply, error) {
 	var reply Reply
 	for _, b := range d.image.Hosts() {
-		// One that is demoted for its links is asked first, see MoveLeaders.
+		// One that is demoted for its links is asked first, see ReplaceLeaders.
 		demoted := d.image.IsDemoted(b.ID) && d.image.Demoted().Rank != meta.DemotedAsCutOff
 		if slices.Contains(c.Full, b.ID) || demoted {
 			reply.Partitions = append(reply.Partitions, c.relieve(d, b.ID)...)

@@ -28,7 +28,7 @@ var linkMoves = slices.Concat(
 		if len(asked) == 0 {
 			return false
 		}
-		w.order(s, controller.MoveLeaders{Yielded: asked})
+		w.order(s, controller.ReplaceLeaders{Yielded: asked})
 		return true
 	}),
 	once("an operator demotes the leader", func(w *replicaWorld, s *replicas) bool {
@@ -88,7 +88,7 @@ func TestLinksModel(t *testing.T) {
 func movingTo(choose func(p meta.Partition) (leader kafka.BrokerID, isr []kafka.BrokerID)) decider {
 	return func(i *meta.Image, in controller.Inputs, command controller.Command) ([]meta.Record, controller.Reply, error) {
 		switch command.(type) {
-		case controller.MoveLeaders, controller.DemoteBroker:
+		case controller.ReplaceLeaders, controller.DemoteBroker:
 		default:
 			return controller.Decide(i, in, command)
 		}
@@ -165,7 +165,7 @@ func TestLinksModel_MovesWhereItHelps(t *testing.T) {
 		w := linkWorlds(t, controller.Decide)[x.world]
 		w.before = append(w.before, x.more...)
 		s := w.begin()
-		w.order(s, controller.MoveLeaders{Yielded: controller.Stranded(s.image)[1]})
+		w.order(s, controller.ReplaceLeaders{Yielded: controller.Stranded(s.image)[1]})
 		if got := w.partition(s).Leader; got != x.leader || len(controller.Stranded(s.image)) > 0 {
 			t.Errorf("%s %v: broker %d leads, want %d\n%s", x.world, x.more, got, x.leader, s.image)
 		}
@@ -176,7 +176,7 @@ func TestLinksModel_MovesWhereItHelps(t *testing.T) {
 func TestLinks_NobodyElectsACutOffReplica(t *testing.T) {
 	w := linkWorlds(t, controller.Decide)["in sync"]
 	s := w.begin()
-	w.order(s, controller.MoveLeaders{Yielded: controller.Stranded(s.image)[1]})
+	w.order(s, controller.ReplaceLeaders{Yielded: controller.Stranded(s.image)[1]})
 	w.order(s, controller.ElectLeaders{Kind: controller.ElectPreferred})
 	w.order(s, controller.BalanceLeaders{})
 	w.order(s, controller.RelieveLeaders{Full: []kafka.BrokerID{2, 3}})
@@ -193,7 +193,7 @@ func TestLinks_NobodyElectsACutOffReplica(t *testing.T) {
 func TestLinks_AYieldIsForOneEpoch(t *testing.T) {
 	w := linkWorlds(t, controller.Decide)["in sync"]
 	s := w.begin()
-	yielded, before := controller.MoveLeaders{Yielded: controller.Stranded(s.image)[1]}, w.partition(s).LeaderEpoch
+	yielded, before := controller.ReplaceLeaders{Yielded: controller.Stranded(s.image)[1]}, w.partition(s).LeaderEpoch
 	noteLinks(w, s)
 	w.order(s, yielded)
 	noteLinks(w, s, pairOf(1, 2), pairOf(1, 3))

@@ -74,7 +74,7 @@ func (d *decision) reassign(t *meta.Topic, p meta.Partition, target []kafka.Brok
 		return refuse(kafka.ErrInvalidReplicaAssignment, "%v", err)
 	}
 	x := d.transition(t, p)
-	x.next.Move, x.next.Narrowed = meta.NoMove, regrow && d.owesRack(target)
+	x.next.Move, x.next.Narrowed = meta.NotPlanned, regrow && d.owesRack(target)
 	if !regrow && p.Regrow > 0 { // an operator decides how many copies there are from now on
 		x.next.Regrow = len(target)
 	}

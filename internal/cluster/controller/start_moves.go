@@ -9,24 +9,24 @@ import (
 
 // StartReassignments is the command that starts the reassignments chosen by the automatic planner. Each
 // reassignment is accepted or rejected independently.
-type StartMoves struct {
-	Moves []Move `json:"Moves"`
+type StartReassignments struct {
+	Moves []PlannedReassignment `json:"Moves"`
 }
 
 // PlannedReassignment gives a partition a new replica set, or reorders its replicas.
-type Move struct {
+type PlannedReassignment struct {
 	Of kafka.TopicIDPartition `json:"Of"`
 	// Epoch is the partition epoch on which the plan was based. The reassignment is rejected if the epoch has
 	// changed.
 	Epoch kafka.PartitionEpoch `json:"Epoch"`
 	// To is the target replica list, with the preferred leader first. Nil cancels the planner's reassignment in
 	// progress.
-	To       []kafka.BrokerID `json:"To"`
-	Cause    meta.MoveCause   `json:"Cause"`
-	Narrowed bool             `json:"Narrowed"` // Narrowed is copied to meta.PartitionRecord.Narrowed.
+	To       []kafka.BrokerID   `json:"To"`
+	Cause    meta.ReassignCause `json:"Cause"`
+	Narrowed bool               `json:"Narrowed"` // Narrowed is copied to meta.PartitionRecord.Narrowed.
 }
 
-func (c StartMoves) decide(d *decision) (Reply, error) {
+func (c StartReassignments) decide(d *decision) (Reply, error) {
 	if err := d.needLevel(meta.LevelMoves, "a planned move"); err != nil {
 		return Reply{}, err
 	}
@@ -45,7 +45,7 @@ func (c StartMoves) decide(d *decision) (Reply, error) {
 	return reply, nil
 }
 
-func (m Move) start(x *transition) *Error {
+func (m PlannedReassignment) start(x *transition) *Error {
 	p := meta.Partition{PartitionRecord: x.old}
 	if err := m.check(x.d, x.topic, p); err != nil {
 		return err
@@ -63,12 +63,12 @@ func (m Move) start(x *transition) *Error {
 
 // check validates a planned reassignment against the current metadata, which may be newer than the metadata that
 // the planner saw.
-func (m Move) check(d *decision, t *meta.Topic, p meta.Partition) *Error {
+func (m PlannedReassignment) check(d *decision, t *meta.Topic, p meta.Partition) *Error {
 	const code = kafka.ErrInvalidReplicaAssignment
 	switch {
 	// The planner may override an operator's reassignment of a deleted topic, because the operator can no longer
 	// cancel it.
-	case p.IsReassigning() && p.Move == meta.NoMove && t.Deleted == nil:
+	case p.IsReassigning() && p.Move == meta.NotPlanned && t.Deleted == nil:
 		return refuse(code, "an operator is moving the partition")
 	case p.Leader == kafka.NoBroker:
 		return refuse(code, "the partition has no leader")
@@ -76,7 +76,7 @@ func (m Move) check(d *decision, t *meta.Topic, p meta.Partition) *Error {
 		return refuse(kafka.ErrNoReassignmentInProgress, "the partition is not being moved")
 	case m.To == nil:
 		return nil
-	case len(m.To) != len(p.Target()), m.Cause == meta.NoMove, m.Cause > meta.MoveBalance:
+	case len(m.To) != len(p.Target()), m.Cause == meta.NotPlanned, m.Cause > meta.ReassignBalance:
 		return refuse(code, "a move keeps the number of replicas, %d, and has a cause", len(p.Target()))
 	}
 	for _, id := range m.To {

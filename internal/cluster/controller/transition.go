@@ -104,7 +104,7 @@ func (x *transition) applySettings(settings config.Topic) {
 func (x *transition) settle() {
 	x.complete()
 	if !x.next.IsReassigning() {
-		x.next.Move = meta.NoMove
+		x.next.Move = meta.NotPlanned
 	}
 	if x.next.MinISR != x.old.MinISR && x.old.Leader != kafka.NoBroker {
 		x.next.ELR = nil

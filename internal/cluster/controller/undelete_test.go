@@ -38,7 +38,7 @@ func TestDeleted_IsLookedAfter(t *testing.T) {
 	wiped := registration(1, 2)
 	wiped.Directories = []kafka.DirectoryID{directory(11)}
 	w.join(wiped)
-	if why := w.plan(hidden, meta.MoveDrain, 1, 2, 4); why != "" {
+	if why := w.plan(hidden, meta.ReassignDrain, 1, 2, 4); why != "" {
 		t.Errorf("it cannot move: %s", why)
 	}
 	for _, c := range []controller.Command{remove(hidden), controller.DeleteTopics{Topics: []controller.TopicRef{{ID: id}}},

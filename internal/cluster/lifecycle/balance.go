@@ -45,8 +45,8 @@ func (b *Balance) run(ctx context.Context) {
 		} else if len(b.others)+len(b.groups) == 0 {
 			b.l.pause(ctx, due.Sub(now)-upkeepEvery, b.changed)
 		}
-		b.moveOthers(ctx)
-		b.moveGroups(ctx)
+		b.electOrdinary(ctx)
+		b.electOffsetsTopic(ctx)
 	}
 }
 
@@ -71,7 +71,7 @@ func (b *Balance) look(image *meta.Image, now time.Time) {
 
 // electOrdinary runs one batch of preferred leader elections for topics other than __consumer_offsets, if this node
 // is the active controller. Partitions whose election is refused are tried again after the next scan.
-func (b *Balance) moveOthers(ctx context.Context) {
+func (b *Balance) electOrdinary(ctx context.Context) {
 	image := b.l.o.Quorum.Image()
 	if len(b.others) == 0 || !b.l.leadsSeveral(image) {
 		b.others = nil
@@ -91,7 +91,7 @@ func (b *Balance) moveOthers(ctx context.Context) {
 
 // electOffsetsTopic requests preferred leader elections for a few of the __consumer_offsets partitions that this
 // broker leads. It skips partitions in which a group is rebalancing.
-func (b *Balance) moveGroups(ctx context.Context) {
+func (b *Balance) electOffsetsTopic(ctx context.Context) {
 	image := b.l.o.Quorum.Image()
 	b.groups = slices.DeleteFunc(b.groups, func(tp kafka.TopicPartition) bool {
 		p, can := returnable(image, tp)

@@ -67,8 +67,8 @@ func (a *answered) or(leader kafka.BrokerID, now time.Time) kafka.BrokerID {
 // HeartbeatRoute tracks the destination of one heartbeat. The heartbeat goes to the presumed controller, and
 // follows at most one redirect to another node.
 type Round struct {
-	To    kafka.BrokerID // To is the node to try next, or NoBroker if no controller was found.
-	moves int
+	To        kafka.BrokerID // To is the node to try next, or NoBroker if no controller was found.
+	redirects int
 }
 
 // Follow handles a reply's redirect to the controller `hint`, which is NoBroker if the reply has no redirect. It
@@ -78,7 +78,7 @@ func (r *Round) Follow(hint kafka.BrokerID) bool {
 		return false
 	}
 	r.To = hint
-	if r.moves++; r.moves > 1 {
+	if r.redirects++; r.redirects > 1 {
 		r.To = kafka.NoBroker
 	}
 	return true

@@ -560,6 +560,6 @@ func (a *applier) delta() Delta {
 	}
 	slices.Sort(a.brokers)
 	d.brokers = slices.Compact(a.brokers)
-	d.configs = d.configs || d.movesDefaults()
+	d.configs = d.configs || d.changesDefaults()
 	return d
 }

@@ -12,7 +12,7 @@ func (p *PartitionRecord) version() uint8 {
 	switch {
 	case p.Forced.leastVersion() > 4:
 		return p.Forced.leastVersion()
-	case p.Move != NoMove || p.Narrowed:
+	case p.Move != NotPlanned || p.Narrowed:
 		return 4
 	case p.Regrow != 0:
 		return 3
@@ -228,7 +228,7 @@ func (p *PartitionRecord) decodeFields(r *bin.Reader, set PartitionFields) {
 		p.Regrow = int(bounded(r, math.MaxInt16))
 	}
 	if set&SetMove != 0 {
-		p.Move, p.Narrowed = MoveCause(bounded(r, uint32(MoveBalance))), flag(r)
+		p.Move, p.Narrowed = ReassignCause(bounded(r, uint32(ReassignBalance))), flag(r)
 	}
 }
 

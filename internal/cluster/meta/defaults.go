@@ -147,6 +147,6 @@ func isSameHosts(from, to *Image, changed []kafka.BrokerID) bool {
 }
 
 // changesDefaults reports whether the delta may change the effective topic policy defaults.
-func (d Delta) movesDefaults() bool {
+func (d Delta) changesDefaults() bool {
 	return !isSameDefaults(d.from, d.to) || d.to.FeatureLevel() >= LevelDeletion && !isSameHosts(d.from, d.to, d.brokers)
 }

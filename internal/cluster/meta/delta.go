@@ -112,7 +112,7 @@ func Difference(from, to *Image) Delta {
 		}
 	}
 	slices.Sort(d.brokers)
-	d.configs = d.configs || d.movesDefaults()
+	d.configs = d.configs || d.changesDefaults()
 	return d
 }
 

@@ -9,7 +9,7 @@ import (
 // InSyncToFinish returns how many target replicas must be in sync before a reassignment that keeps the replication
 // factor may remove the replicas in `going`. Min ISR applies only if one of those is in sync; otherwise removing
 // them cannot block writes.
-func (p *PartitionRecord) CopiesToEndMove(going ...kafka.BrokerID) int {
+func (p *PartitionRecord) InSyncToFinish(going ...kafka.BrokerID) int {
 	if !slices.ContainsFunc(going, p.InSync) {
 		return min(2, p.TargetReplicas)
 	}
@@ -25,5 +25,5 @@ func (p *PartitionRecord) IsExchanged() bool {
 	}
 	isBehind := func(id kafka.BrokerID) bool { return !p.InSync(id) }
 	inSync := slices.DeleteFunc(slices.Clone(p.Target()), isBehind)
-	return !slices.ContainsFunc(p.Adding, isBehind) && len(inSync) >= p.CopiesToEndMove(p.Removing...)
+	return !slices.ContainsFunc(p.Adding, isBehind) && len(inSync) >= p.InSyncToFinish(p.Removing...)
 }

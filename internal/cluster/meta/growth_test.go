@@ -15,7 +15,7 @@ import (
 // growthSamples are the records of meta.LevelMoves and meta.LevelUndelete.
 func growthSamples() map[string]meta.Record {
 	p := *samplesV3()["partition"].(*meta.PartitionRecord)
-	p.Move, p.Narrowed = meta.MoveSpread, true
+	p.Move, p.Narrowed = meta.ReassignSpread, true
 	hidden := meta.WithID("orders", topicID(3))
 	return map[string]meta.Record{
 		"partition":            &p,

@@ -13,20 +13,20 @@ import (
 
 // ReassignCause says why the automatic planner started a partition's reassignment. The numeric values are stored on
 // disk.
-type MoveCause uint8
+type ReassignCause uint8
 
 // These are the causes of a planned reassignment, the most urgent first.
 const (
-	NoMove      MoveCause = 0 // NotPlanned means that no reassignment is in progress, or that an operator started it.
-	MoveReplace MoveCause = 1 // ReassignReplace replaces a replica on a dead broker.
-	MoveDrain   MoveCause = 2
-	MoveSpread  MoveCause = 3 // ReassignSpread restores the rack diversity that an earlier replacement could not keep.
-	MoveBalance MoveCause = 4
+	NotPlanned      ReassignCause = 0 // NotPlanned means that no reassignment is in progress, or that an operator started it.
+	ReassignReplace ReassignCause = 1 // ReassignReplace replaces a replica on a dead broker.
+	ReassignDrain   ReassignCause = 2
+	ReassignSpread  ReassignCause = 3 // ReassignSpread restores the rack diversity that an earlier replacement could not keep.
+	ReassignBalance ReassignCause = 4
 )
 
 // String returns the name of the cause as shown to users.
-func (c MoveCause) String() string {
-	return [...]string{"operator", "replace", "drain", "racks", "balance"}[min(c, MoveBalance)]
+func (c ReassignCause) String() string {
+	return [...]string{"operator", "replace", "drain", "racks", "balance"}[min(c, ReassignBalance)]
 }
 
 // Stage says whether an operator wants a broker to stay, be drained or be decommissioned. The numeric values are

@@ -157,7 +157,7 @@ func (p *PartitionRecord) String() string {
 	if p.Regrow > 0 {
 		s += fmt.Sprintf(" regrows to %d", p.Regrow)
 	}
-	if p.Move != NoMove {
+	if p.Move != NotPlanned {
 		s += " moves to " + p.Move.String()
 	}
 	if p.Narrowed {

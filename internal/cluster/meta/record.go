@@ -333,7 +333,7 @@ type PartitionRecord struct {
 	// writes go on with whoever is in sync.
 	Regrow int
 	// Move says that the reassignment is the planner's, and why.
-	Move MoveCause
+	Move ReassignCause
 	// Narrowed: a rack was down when the replicas were placed or replaced. The planner spreads them when it can.
 	Narrowed bool
 }

@@ -107,10 +107,10 @@ func moves(image *meta.Image, plan *planner.Plan) []controller.Command {
 	if image.IsBalancing() && plan.IsBalanced() {
 		return []controller.Command{controller.SetBalancing{}}
 	}
-	var start controller.StartMoves
+	var start controller.StartReassignments
 	for _, m := range plan.Next() {
 		start.Moves = append(start.Moves,
-			controller.Move{Of: m.ID(), Epoch: m.Partition.PartitionEpoch, To: m.To, Cause: m.Cause, Narrowed: m.Narrowed})
+			controller.PlannedReassignment{Of: m.ID(), Epoch: m.Partition.PartitionEpoch, To: m.To, Cause: m.Cause, Narrowed: m.Narrowed})
 	}
 	if len(start.Moves) == 0 {
 		return nil
@@ -169,16 +169,16 @@ func (c *Course) Done(s View, command controller.Command, reply controller.Reply
 	switch command := command.(type) {
 	case controller.PurgeTopics:
 		c.purged, c.purgedAt = reply.Offset, s.Now
-	case controller.StartMoves:
+	case controller.StartReassignments:
 		for i, m := range command.Moves {
-			if m.Cause == meta.MoveBalance && reply.Partitions[i].Code == kafka.ErrNone {
+			if m.Cause == meta.ReassignBalance && reply.Partitions[i].Code == kafka.ErrNone {
 				c.noteArrivals(s.Image, m)
 			}
 		}
 	}
 }
 
-func (c *Course) noteArrivals(image *meta.Image, m controller.Move) {
+func (c *Course) noteArrivals(image *meta.Image, m controller.PlannedReassignment) {
 	if c.arrived == nil {
 		c.arrived = map[planner.Replica]bool{}
 	}

@@ -252,7 +252,7 @@ func (m *Mover) submit(ctx context.Context, s View, command controller.Command) 
 
 func (m *Mover) say(command controller.Command, reply controller.Reply) {
 	switch c := command.(type) {
-	case controller.StartMoves:
+	case controller.StartReassignments:
 		for i, r := range reply.Partitions {
 			switch move := c.Moves[i]; {
 			case r.Code != kafka.ErrNone:

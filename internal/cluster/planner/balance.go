@@ -120,7 +120,7 @@ func (l *layout) offers(c class, racks int) map[*host][]offer {
 // mayMoveFrom reports whether the broker already had its replica of `p` before the balance began. Only such
 // replicas may move, so that no replica moves twice.
 func (l *layout) mayGive(p *part, h *host) bool {
-	return (p.cause == meta.NoMove || p.HasReplica(h.id)) && (len(l.in.Arrived) == 0 || !l.in.Arrived[Replica{p.id(), h.id}])
+	return (p.cause == meta.NotPlanned || p.HasReplica(h.id)) && (len(l.in.Arrived) == 0 || !l.in.Arrived[Replica{p.id(), h.id}])
 }
 
 // balancer evens out the load of one class of partitions among a set of brokers.
@@ -248,7 +248,7 @@ func (s *scale) shift(p *part, from *host, wants func(*host) bool) bool {
 			}
 			continue
 		}
-		s.exchange(p, n, to, meta.MoveBalance)
+		s.exchange(p, n, to, meta.ReassignBalance)
 		s.resort()
 		return true
 	}

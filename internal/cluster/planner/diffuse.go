@@ -82,7 +82,7 @@ func (s *scale) giveOne(from *host, partners []*host, turn int) (tries int, gave
 			return o.weight < gapTo(to)-gapTo(to)/10 && to.beyond(o.of.to, from) == 0 && s.mayReplace(o.of, from, to)
 		}
 		if i := slices.IndexFunc(lighter, suits); i >= 0 {
-			s.exchange(o.of, n, lighter[i], meta.MoveBalance)
+			s.exchange(o.of, n, lighter[i], meta.ReassignBalance)
 			return tries + 1, true
 		}
 	}

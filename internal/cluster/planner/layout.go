@@ -95,9 +95,9 @@ type part struct {
 	calm  bool // stable is true if all replicas are in sync and no reassignment is running.
 	// blocker says why the running reassignment makes no progress. It is nil otherwise.
 	holdUp *Stuck
-	// cause is why the plan changes this partition, or NoMove if it does not. If `cancelled` is true, the change
+	// cause is why the plan changes this partition, or NotPlanned if it does not. If `cancelled` is true, the change
 	// cancels the running reassignment.
-	cause               meta.MoveCause
+	cause               meta.ReassignCause
 	cancelled, narrowed bool
 }
 
@@ -301,7 +301,7 @@ func (l *layout) settle(p *part, id kafka.BrokerID, behind map[Replica]int64) *h
 
 // replaceReplica plans to move the partition's replica at index `n` to the broker `to`, and updates the totals of
 // both brokers.
-func (l *layout) exchange(p *part, n int, to *host, cause meta.MoveCause) {
+func (l *layout) exchange(p *part, n int, to *host, cause meta.ReassignCause) {
 	from := p.to[n]
 	from.load[p.class] -= p.weight()
 	from.replicas--
@@ -345,7 +345,7 @@ func neighbours(hosts []*host, of *host) (n int) {
 // no running reassignment, no planned move other than for a balance, and only live brokers that are not being
 // emptied.
 func (p *part) isFree() bool {
-	if p.IsReassigning() || p.Leader == kafka.NoBroker || p.cause != meta.NoMove && p.cause != meta.MoveBalance {
+	if p.IsReassigning() || p.Leader == kafka.NoBroker || p.cause != meta.NotPlanned && p.cause != meta.ReassignBalance {
 		return false
 	}
 	return !slices.ContainsFunc(p.to, func(h *host) bool { return h.state != open })
@@ -362,7 +362,7 @@ func (p *part) isUnchanged() bool {
 func (l *layout) moves() (list []Move) {
 	for i := range l.parts {
 		p := &l.parts[i]
-		if p.cause == meta.NoMove || p.isUnchanged() {
+		if p.cause == meta.NotPlanned || p.isUnchanged() {
 			continue
 		}
 		m := Move{Topic: p.topic, Partition: p.Partition, Cause: p.cause, Narrowed: p.narrowed, size: p.size}

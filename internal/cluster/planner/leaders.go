@@ -138,7 +138,7 @@ func (p *part) prefer(h *host) {
 	p.to[0].leaders[p.class]--
 	h.leaders[p.class]++
 	p.to[slices.Index(p.to, h)], p.to[0] = p.to[0], h
-	p.cause = meta.MoveBalance
+	p.cause = meta.ReassignBalance
 }
 
 // electPreferred plans a leader change for partitions that are not led by their preferred replica, so that a
@@ -147,7 +147,7 @@ func (l *layout) electPreferred() {
 	for i := range l.parts {
 		p := &l.parts[i]
 		if p.Leader != p.to[0].id && p.class != deleted && p.isFree() && p.mayLead(p.to[0]) {
-			p.cause = meta.MoveBalance
+			p.cause = meta.ReassignBalance
 		}
 	}
 }

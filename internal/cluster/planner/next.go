@@ -39,8 +39,8 @@ func (p *Plan) chooseNext() (next []Move) {
 		if m.holdUp != nil && m.holdUp.Why != TooSlow {
 			continue
 		}
-		copying = copying || m.Cause != meta.NoMove
-		if m.Cause != meta.NoMove && !slices.ContainsFunc(m.To, isDown) && m.Partition.Leader != kafka.NoBroker {
+		copying = copying || m.Cause != meta.NotPlanned
+		if m.Cause != meta.NotPlanned && !slices.ContainsFunc(m.To, isDown) && m.Partition.Leader != kafka.NoBroker {
 			count(busy, m.busies(), p.weightOf(m))
 			if m.endsHalt() {
 				count(halted, m.busies(), p.weightOf(m))
@@ -75,7 +75,7 @@ func (p *Plan) chooseNext() (next []Move) {
 // up on the new brokers.
 func (p *Plan) inTurn(yield func(Move) bool) {
 	urgent := len(p.Moves)
-	for urgent > 0 && p.Moves[urgent-1].rank() == 2*int(meta.MoveBalance) {
+	for urgent > 0 && p.Moves[urgent-1].rank() == 2*int(meta.ReassignBalance) {
 		urgent--
 	}
 	rest, start := int64(len(p.Moves)-urgent), int64(p.image.Offset())%jump*7919

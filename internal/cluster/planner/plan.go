@@ -81,7 +81,7 @@ type Move struct {
 	Partition meta.Partition // Partition is the partition's current state.
 	// To is the target replica list, with the preferred leader first. Nil cancels the running reassignment.
 	To       []kafka.BrokerID
-	Cause    meta.MoveCause
+	Cause    meta.ReassignCause
 	Narrowed bool
 	Bytes    int64 // Bytes is the amount of data left to copy.
 
@@ -182,7 +182,7 @@ func Make(in Input) *Plan {
 // IsBalanced reports whether a balance is complete: it waits for no broker, and the planner has no pending or
 // running moves.
 func (p *Plan) IsBalanced() bool {
-	isPlanned := func(m Move) bool { return m.Cause != meta.NoMove }
+	isPlanned := func(m Move) bool { return m.Cause != meta.NotPlanned }
 	return p.WaitsFor == kafka.NoBroker && len(p.Moves) == 0 && !slices.ContainsFunc(p.Running, isPlanned)
 }
 

@@ -213,7 +213,7 @@ func TestNext_HaltedWritesDoNotWaitForADrain(t *testing.T) {
 		c.mark(meta.Draining, 2)
 		c.look() // four copies from broker 1, which never end
 		c.stop(time.Hour, 5)
-		if next := c.plan().Next(); len(next) != 1 || next[0].Cause != meta.MoveReplace {
+		if next := c.plan().Next(); len(next) != 1 || next[0].Cause != meta.ReassignReplace {
 			failf("want the replacement alone: %v", next)
 		}
 	})

@@ -156,7 +156,7 @@ func TestProperty_EveryStepKeepsTheRulesAndPlansEnd(t *testing.T) {
 		t.Fatal(found)
 	}
 	t.Log(seen)
-	if want := int(planner.TooFewCopies) + int(meta.MoveBalance) + 2; len(seen) < want {
+	if want := int(planner.TooFewCopies) + int(meta.ReassignBalance) + 2; len(seen) < want {
 		t.Errorf("not every obstacle, cause, cancel and resumption has occurred: %v", seen)
 	}
 }
@@ -235,7 +235,7 @@ var mutants = map[string]mutant{
 	"all moves at once": {next: func(plan *planner.Plan, _ []planner.Move) []planner.Move { return plan.Moves }},
 	"a dead broker stays": {next: func(_ *planner.Plan, next []planner.Move) []planner.Move {
 		for _, m := range next {
-			if m.Cause == meta.MoveReplace && m.To != nil {
+			if m.Cause == meta.ReassignReplace && m.To != nil {
 				copy(m.To, m.Partition.Target())
 			}
 		}

@@ -17,9 +17,9 @@ func (l *layout) spread(all bool) {
 		if !all && !p.Narrowed || p.class == deleted || racksOf(p.to) >= min(len(p.to), reach) || !p.isFree() {
 			continue
 		}
-		cause := meta.MoveBalance
+		cause := meta.ReassignBalance
 		if p.Narrowed {
-			cause = meta.MoveSpread
+			cause = meta.ReassignSpread
 		}
 		for n := len(p.to) - 1; n >= 0; n-- { // Start with the last replica, so that the preferred leader stays in place.
 			if neighbours(p.to, p.to[n]) == 0 || !p.Narrowed && !l.mayGive(p, p.to[n]) {

@@ -61,7 +61,7 @@ func (p *part) canEndWithout(leaving *host) bool {
 		}
 	}
 	if leaving == nil {
-		return copies >= p.CopiesToEndMove(p.Removing...)
+		return copies >= p.InSyncToFinish(p.Removing...)
 	}
-	return copies >= p.CopiesToEndMove(leaving.id)
+	return copies >= p.InSyncToFinish(leaving.id)
 }

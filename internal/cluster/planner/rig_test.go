@@ -239,10 +239,10 @@ func (c *cluster) begin(moves []planner.Move) {
 	if len(moves) == 0 {
 		return
 	}
-	var start controller.StartMoves
+	var start controller.StartReassignments
 	for _, m := range moves {
 		c.checkMove(m)
-		start.Moves = append(start.Moves, controller.Move{Of: m.ID(), Epoch: m.Partition.PartitionEpoch, To: m.To, Cause: m.Cause,
+		start.Moves = append(start.Moves, controller.PlannedReassignment{Of: m.ID(), Epoch: m.Partition.PartitionEpoch, To: m.To, Cause: m.Cause,
 			Narrowed: m.Narrowed})
 	}
 	c.checkBusy(moves)

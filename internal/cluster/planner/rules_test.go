@@ -46,7 +46,7 @@ func (c *cluster) mustGo(id kafka.BrokerID) bool { return !c.stays(id) || c.isDe
 
 func (c *cluster) checkMove(m planner.Move) {
 	p, was := m.Partition, m.Partition.Target()
-	if p.Leader == kafka.NoBroker || p.IsReassigning() && p.Move == meta.NoMove && m.Topic.Deleted == nil {
+	if p.Leader == kafka.NoBroker || p.IsReassigning() && p.Move == meta.NotPlanned && m.Topic.Deleted == nil {
 		failf("it has no leader, or an operator moves it: %s", p)
 	}
 	if m.To == nil {
@@ -60,11 +60,11 @@ func (c *cluster) checkMove(m planner.Move) {
 		failf("the target %v is not as many live brokers, of which the new ones stay: %s", m.To, p)
 	case c.racks(m.To) < c.racks(was) && !(replaces && m.Narrowed):
 		failf("the target %v has fewer racks: %s", m.To, p)
-	case replaces != (m.Cause == meta.MoveReplace), m.Cause <= meta.MoveDrain && len(having(goes, c.mustGo)) < max(1, len(goes)):
+	case replaces != (m.Cause == meta.ReassignReplace), m.Cause <= meta.ReassignDrain && len(having(goes, c.mustGo)) < max(1, len(goes)):
 		failf("%s takes it from %v, and nobody has asked for that: %s", m.Cause, goes, p)
-	case m.Cause == meta.MoveSpread && (!p.Narrowed || c.racks(m.To) <= c.racks(was)):
+	case m.Cause == meta.ReassignSpread && (!p.Narrowed || c.racks(m.To) <= c.racks(was)):
 		failf("the target %v restores no rack: %s", m.To, p)
-	case m.Cause == meta.MoveBalance:
+	case m.Cause == meta.ReassignBalance:
 		c.checkBalancing(m, goes)
 	}
 }
@@ -111,7 +111,7 @@ func (c *cluster) checkBusy(moves []planner.Move) {
 		return brokers
 	}
 	for _, p := range c.partitions() {
-		if p.Move != meta.NoMove && p.Leader != kafka.NoBroker && len(having(p.Target(), c.isLive)) == len(p.Target()) {
+		if p.Move != meta.NotPlanned && p.Leader != kafka.NoBroker && len(having(p.Target(), c.isLive)) == len(p.Target()) {
 			count(p, p.Target())
 		}
 	}
@@ -151,7 +151,7 @@ func (c *cluster) checkRoom(moves []planner.Move) {
 	for _, m := range moves {
 		for _, id := range outside(m.To, m.Partition.Replicas) {
 			limits[id] = max(limits[id], 80)
-			if m.Cause == meta.MoveReplace || len(m.Partition.ISR) < m.Partition.MinISR {
+			if m.Cause == meta.ReassignReplace || len(m.Partition.ISR) < m.Partition.MinISR {
 				limits[id] = 90
 			}
 		}
@@ -166,7 +166,7 @@ func (c *cluster) checkRoom(moves []planner.Move) {
 // checkRest: nothing is left to plan, and what has not moved has a true reason.
 func (c *cluster) checkRest() {
 	plan := c.plan()
-	waits := slices.ContainsFunc(plan.Running, func(m planner.Move) bool { return m.Cause != meta.NoMove })
+	waits := slices.ContainsFunc(plan.Running, func(m planner.Move) bool { return m.Cause != meta.NotPlanned })
 	if !waits && (len(plan.Moves) > 0 || c.image.IsBalancing() && len(c.missed()) == 0) {
 		failf("nothing happens, and the plan is %+v", plan.Status())
 	}
@@ -197,7 +197,7 @@ func (c *cluster) isTrue(s planner.Stuck, p meta.Partition) bool {
 	case planner.BrokerAway:
 		return !c.isLive(s.Broker)
 	case planner.OperatorMoves:
-		return p.IsReassigning() && p.Move == meta.NoMove && s.Topic.Deleted == nil
+		return p.IsReassigning() && p.Move == meta.NotPlanned && s.Topic.Deleted == nil
 	}
 	return len(outside(p.Adding, slices.Concat(p.ISR, p.ELR))) < len(p.Adding)
 }

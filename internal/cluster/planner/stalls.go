@@ -143,7 +143,7 @@ func (l *layout) whyStalled(p *part) *Stuck {
 // listed.
 func (l *layout) listStalled(plan *Plan) {
 	for i := range l.parts {
-		if p := &l.parts[i]; p.holdUp != nil && p.cause == meta.NoMove && p.urgency() == urgencies {
+		if p := &l.parts[i]; p.holdUp != nil && p.cause == meta.NotPlanned && p.urgency() == urgencies {
 			plan.Stuck = append(plan.Stuck, *p.holdUp)
 		}
 	}

@@ -41,7 +41,7 @@ func (p *part) hasDead() bool {
 // cancelIfObsolete plans to cancel a running reassignment that the planner started, if its drain or balance was
 // called off or a target disk is too full.
 func (l *layout) reconsider(p *part) {
-	if p.Move == meta.NoMove || p.Leader == kafka.NoBroker {
+	if p.Move == meta.NotPlanned || p.Leader == kafka.NoBroker {
 		return
 	}
 	mustGo := func(id kafka.BrokerID) bool { return l.host(id).mustGo() }
@@ -49,13 +49,13 @@ func (l *layout) reconsider(p *part) {
 		d := l.in.Disks[id]
 		return d != nil && !p.InSync(id) && (d.Full || d.Total > 0 && d.Used() > d.share(max(repairFill, l.in.Settings.MoveFill)))
 	}
-	unwanted := p.Move == meta.MoveDrain && !slices.ContainsFunc(p.Removing, mustGo) ||
-		p.Move == meta.MoveBalance && !l.in.Image.IsBalancing()
+	unwanted := p.Move == meta.ReassignDrain && !slices.ContainsFunc(p.Removing, mustGo) ||
+		p.Move == meta.ReassignBalance && !l.in.Image.IsBalancing()
 	isOriginal := func(id kafka.BrokerID) bool { return !slices.Contains(p.Adding, id) }
 	if (unwanted || slices.ContainsFunc(p.Adding, overflows)) && l.mayKeepOnly(p, isOriginal) {
 		before := slices.DeleteFunc(l.hostsOf(p.Replicas), func(h *host) bool { return !isOriginal(h.id) })
 		p.cause, p.cancelled = p.Move, true
-		p.narrowed = (p.Narrowed || p.Move == meta.MoveSpread) && racksOf(before) < len(before)
+		p.narrowed = (p.Narrowed || p.Move == meta.ReassignSpread) && racksOf(before) < len(before)
 	}
 }
 
@@ -73,15 +73,15 @@ func (l *layout) mayKeepOnly(p *part, stays func(kafka.BrokerID) bool) bool {
 // cover them all, because a move completes only when its whole target is live. If a replica is on a dead broker, a
 // replica on a live draining broker stays for now, so that the repair does not depend on finding room for both.
 func (l *layout) vacate(p *part, plan *Plan) {
-	cause, fill := meta.MoveDrain, l.in.Settings.MoveFill
+	cause, fill := meta.ReassignDrain, l.in.Settings.MoveFill
 	if p.hasDead() {
-		cause = meta.MoveReplace
+		cause = meta.ReassignReplace
 	}
-	if cause == meta.MoveReplace || p.urgency() == belowMinISR {
+	if cause == meta.ReassignReplace || p.urgency() == belowMinISR {
 		fill = max(repairFill, fill)
 	}
 	goes := func(h *host) bool {
-		return h.mustGo() && (cause == meta.MoveDrain || !l.in.Image.Broker(h.id).IsLive())
+		return h.mustGo() && (cause == meta.ReassignDrain || !l.in.Image.Broker(h.id).IsLive())
 	}
 	to, chosen := slices.Clone(p.to), slices.DeleteFunc(slices.Clone(p.to), goes)
 	stuck := Stuck{Topic: p.topic, Partition: p.Index}
@@ -97,7 +97,7 @@ func (l *layout) vacate(p *part, plan *Plan) {
 		chosen = append(chosen, to[n])
 	}
 	narrows := racksOf(to) < racksOf(p.to)
-	if narrows && cause != meta.MoveReplace {
+	if narrows && cause != meta.ReassignReplace {
 		plan.Stuck = append(plan.Stuck, l.whyNarrow(to, stuck))
 		return
 	}
@@ -215,7 +215,7 @@ func (l *layout) whyNarrow(to []*host, s Stuck) Stuck {
 func (l *layout) whyNotYet(p *part, to []*host, s Stuck) Stuck {
 	stays := func(id kafka.BrokerID) bool { return !slices.Contains(p.Adding, id) || slices.Contains(to, l.byID[id]) }
 	switch at := slices.IndexFunc(to, func(h *host) bool { return h.state == away }); {
-	case p.IsReassigning() && p.Move == meta.NoMove && p.class != deleted:
+	case p.IsReassigning() && p.Move == meta.NotPlanned && p.class != deleted:
 		s.Why = OperatorMoves
 	case p.Leader == kafka.NoBroker:
 		s.Why = NoLeader

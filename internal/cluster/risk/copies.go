@@ -137,7 +137,7 @@ func (a *assessment) finding(t *Topic, x weakPartitions) Finding {
 		f.Commands = []string{awaitHealth}
 	default:
 		f.Why = fmt.Sprintf("several of the %d replicas share a %s, and min.insync.replicas is %d", copies, noun(x.cause), first.MinISR)
-		if f.Commands = moves(t.Name, x); f.Commands == nil {
+		if f.Commands = reassignCommands(t.Name, x); f.Commands == nil {
 			f.Advice = fmt.Sprintf("start a broker in another %s; the doctor then names the replicas to move", noun(x.cause))
 		}
 	}
@@ -158,7 +158,7 @@ func (a *assessment) moreCopies(t *Topic, x weakPartitions) (advice string, comm
 	// hosts.
 	commands = []string{shell.Holdfast("topic alter", t.Name).With("-r", enoughCopies).String()}
 	sharesHosts := slices.ContainsFunc(a.places, func(p place) bool { return p.cause == SameHost })
-	if exact := moves(t.Name, x); exact != nil && (sharesHosts || len(x.partitions) < len(t.Partitions)) {
+	if exact := reassignCommands(t.Name, x); exact != nil && (sharesHosts || len(x.partitions) < len(t.Partitions)) {
 		commands = exact
 	}
 	if lacking := enoughCopies - len(a.members.where(holdsPartitions)); lacking > 0 {

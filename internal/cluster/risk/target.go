@@ -50,7 +50,7 @@ func (m members) spread(wanted []kafka.BrokerID, count int) (chosen []kafka.Brok
 
 // reassignCommands returns the CLI commands that reassign each partition to its suggested replicas. It returns nil
 // if any partition has no suggestion.
-func moves(topic string, x weakPartitions) (commands []string) {
+func reassignCommands(topic string, x weakPartitions) (commands []string) {
 	var order []string
 	byTarget := map[string][]kafka.PartitionIndex{}
 	for i, p := range x.partitions {

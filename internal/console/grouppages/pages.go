@@ -57,22 +57,22 @@ func source(r *console.Request) lag.Source { return lag.Source{Conn: r.Conn, Tim
 type label struct{ Name, Class string }
 
 var labels = map[lag.Reason]label{
-	lag.StuckQueue:      {"stuck", "bad"},
-	lag.GivenUp:         {"given up", "bad"},
-	lag.OldJobs:         {"old jobs", "warn"},
-	lag.NotBegun:        {"not begun", "info"},
-	lag.NoMembers:       {"no members", "warn"},
-	lag.OpenTransaction: {"open transaction", "warn"},
-	lag.PendingOffsets:  {"pending offsets", "warn"},
-	lag.HeldUpMove:      {"move held up", "warn"},
-	lag.Rebalancing:     {"rebalancing", "info"},
-	lag.Unassigned:      {"not assigned", "warn"},
-	lag.SlowMember:      {"slow member", "warn"},
-	lag.ExpiredUnread:   {"expired unread", "bad"},
-	lag.MayHaveExpired:  {"may have expired", "bad"},
-	lag.BeyondEnd:       {"beyond the end", "bad"},
-	lag.NoCommit:        {"nothing committed", "info"},
-	lag.NoAnswer:        {"no answer", "bad"},
+	lag.StuckQueue:        {"stuck", "bad"},
+	lag.GivenUp:           {"given up", "bad"},
+	lag.OldJobs:           {"old jobs", "warn"},
+	lag.NotBegun:          {"not begun", "info"},
+	lag.NoMembers:         {"no members", "warn"},
+	lag.OpenTransaction:   {"open transaction", "warn"},
+	lag.PendingOffsets:    {"pending offsets", "warn"},
+	lag.PendingRevocation: {"move held up", "warn"},
+	lag.Rebalancing:       {"rebalancing", "info"},
+	lag.Unassigned:        {"not assigned", "warn"},
+	lag.SlowMember:        {"slow member", "warn"},
+	lag.ExpiredUnread:     {"expired unread", "bad"},
+	lag.MayHaveExpired:    {"may have expired", "bad"},
+	lag.BeyondEnd:         {"beyond the end", "bad"},
+	lag.NoCommit:          {"nothing committed", "info"},
+	lag.NoAnswer:          {"no answer", "bad"},
 }
 
 // placesText formats sorted partitions as ranges, such as "orders/0–3, orders/7". Only the first few ranges are

@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	movesEvery = 2 * time.Second
+	reassignmentsEvery = 2 * time.Second
 	// stuckShown limits how many partitions that cannot be reassigned are listed. Most are stuck for the same
 	// reason.
 	stuckShown = 20
 )
 
-type movesPage struct {
+type reassignmentsPage struct {
 	report[planner.Status]
-	Moves []move
+	Moves []reassignment
 	Pager console.Pager
 	Stuck []planner.StuckStatus
 	// MoreMoves and MoreStuck count the reassignments and stuck partitions that the lists omit.
@@ -28,27 +28,27 @@ type movesPage struct {
 	IsMoving bool
 }
 
-type move struct {
+type reassignment struct {
 	planner.MoveStatus
 	IsRunning bool
 }
 
 // Leaves reports whether the reassignment removes the given broker from the replica set. Joins, below, reports
 // whether it adds the broker.
-func (m move) Leaves(id kafka.BrokerID) bool { return !slices.Contains(m.To, id) }
-func (m move) Joins(id kafka.BrokerID) bool  { return !slices.Contains(m.From, id) }
+func (m reassignment) Leaves(id kafka.BrokerID) bool { return !slices.Contains(m.To, id) }
+func (m reassignment) Joins(id kafka.BrokerID) bool  { return !slices.Contains(m.From, id) }
 
-func showMoves(r *console.Request) error {
-	got, err := reportOf[planner.Status](r, admin.MovesRoute, movesEvery)
+func showReassignments(r *console.Request) error {
+	got, err := reportOf[planner.Status](r, admin.MovesRoute, reassignmentsEvery)
 	if err != nil {
 		return err
 	}
-	page := movesPage{report: got}
+	page := reassignmentsPage{report: got}
 	if s := got.Value; s != nil {
-		var all []move
+		var all []reassignment
 		for i, m := range slices.Concat(s.Running, s.Planned) {
 			if r.Matches(m.Topic) {
-				all = append(all, move{m, i < len(s.Running)})
+				all = append(all, reassignment{m, i < len(s.Running)})
 			}
 		}
 		page.Moves, page.Pager = console.Paginate(r, all)
@@ -56,6 +56,6 @@ func showMoves(r *console.Request) error {
 		page.Stuck = s.Stuck[:min(len(s.Stuck), stuckShown)]
 		page.MoreStuck, page.IsMoving = s.StuckCount-len(page.Stuck), s.RunningCount+s.PlannedCount > 0
 	}
-	return r.Render(console.Page{Title: "Moves", Template: "moves", Data: page, Live: movesEvery,
+	return r.Render(console.Page{Title: "Moves", Template: "moves", Data: page, Live: reassignmentsEvery,
 		Lead: "Replicas that are copied to other brokers. An old copy goes once the new one is in sync."})
 }

@@ -28,7 +28,7 @@ func Pages() console.Family {
 			"severityTone": func(s trouble.Severity) string { return severityTones[s] },
 			"moment":       func(at kafka.Timestamp) time.Time { return time.UnixMilli(int64(at)) }},
 		Nav: []console.Link{{Title: "Moves", URL: "/moves"}, {Title: "Mirrors", URL: "/mirrors"}, {Title: "Backups", URL: "/backups"}},
-		Routes: map[string]func(*console.Request) error{"GET /moves": showMoves, "GET /mirrors": showMirrors, "GET /backups": showBackups,
+		Routes: map[string]func(*console.Request) error{"GET /moves": showReassignments, "GET /mirrors": showMirrors, "GET /backups": showBackups,
 			"GET /backups/points": showPoints, "GET /deleted": showDeleted},
 	}
 }

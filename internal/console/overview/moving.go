@@ -12,10 +12,10 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-const movingEvery = 4 * time.Second
+const reassignmentsEvery = 4 * time.Second
 
 // reassignSummary is the overview's summary line for partition reassignments.
-type moving struct {
+type reassignSummary struct {
 	Running, Planned, Stuck int
 	BytesLeft               int64
 	Estimate                string
@@ -23,8 +23,8 @@ type moving struct {
 
 // currentReassignments summarises the partition reassignments in progress. It returns nil if there are none or if
 // their state is unknown; the Moves page shows the reason.
-func movingNow(r *console.Request) *moving {
-	m, err := console.CachedIfReady(r, "", movingEvery, func(ctx context.Context) (*moving, error) {
+func currentReassignments(r *console.Request) *reassignSummary {
+	m, err := console.CachedIfReady(r, "", reassignmentsEvery, func(ctx context.Context) (*reassignSummary, error) {
 		// The controller's status makes every broker report on every replica, so first check on the local broker
 		// whether any reassignment exists.
 		list, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, r.Conn.Client.SeedBrokers()[0])
@@ -35,7 +35,7 @@ func movingNow(r *console.Request) *moving {
 		if err != nil || s.RunningCount+s.PlannedCount == 0 {
 			return nil, err
 		}
-		return &moving{s.RunningCount, s.PlannedCount, s.StuckCount, s.BytesLeft, ops.TimeLeft(s)}, nil
+		return &reassignSummary{s.RunningCount, s.PlannedCount, s.StuckCount, s.BytesLeft, ops.TimeLeft(s)}, nil
 	})
 	if err != nil {
 		return nil

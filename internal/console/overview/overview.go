@@ -55,7 +55,7 @@ type overview struct {
 	Age     time.Duration // Age is the age of the health summary.
 	Traffic traffic
 	Ledger  part[ledger]
-	Moving  *moving
+	Moving  *reassignSummary
 	Links   []linkLine
 }
 
@@ -72,7 +72,7 @@ func (p *pages) overview(r *console.Request) error {
 	all.Go(func() { o.Verdict = partOf(p.verdict(r)) })
 	all.Go(func() { o.Traffic = p.traffic(r) })
 	all.Go(func() { o.Ledger = partOf(newestEntries(r)) })
-	all.Go(func() { o.Moving = movingNow(r) })
+	all.Go(func() { o.Moving = currentReassignments(r) })
 	all.Go(func() { o.Links = linksNow(r) })
 	all.Wait()
 	if v := o.Verdict.Value; v != nil {

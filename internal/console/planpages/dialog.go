@@ -28,7 +28,7 @@ func Pages() console.Family {
 		"/change/topic-settings": changeSetting,
 		"/change/delete-topic":   deleteTopic,
 		"/change/undelete-topic": undeleteTopic,
-		"/change/move-group":     moveGroup,
+		"/change/move-group":     resetOffsets,
 		"/change/delete-group":   deleteGroup,
 		"/change/resend-letters": resendDeadLetters,
 	} {

@@ -71,13 +71,13 @@ func refuseBusy(d dialog, g *kadm.DescribedGroup) dialog {
 	return d
 }
 
-type moveForm struct {
+type resetForm struct {
 	Escaped                                           string
 	Topics                                            []string
 	To, Time, Offset, Shift, Other, Topic, Partitions string
 }
 
-type movePlan struct {
+type resetPlan struct {
 	Group          string
 	Steps          []plan.Step
 	Pager          console.Pager
@@ -92,17 +92,17 @@ func exportCommand(group string) string {
 	return shell.Holdfast("group seek", group).With("--shift", 0, "--export").String() + " > offsets.csv"
 }
 
-func moveGroup(r *console.Request) (dialog, error) {
+func resetOffsets(r *console.Request) (dialog, error) {
 	return groupDialog(r, "Move", "move", func(d *dialog, s plan.GroupOffsetState) {
 		q := r.URL.Query()
 		field := func(name string) string { return strings.TrimSpace(q.Get(name)) }
-		f := moveForm{Escaped: url.QueryEscape(s.Group), Topics: s.Topics(), To: field("to"), Time: field("time"), Offset: field("offset"),
+		f := resetForm{Escaped: url.QueryEscape(s.Group), Topics: s.Topics(), To: field("to"), Time: field("time"), Offset: field("offset"),
 			Shift: field("shift"), Other: q.Get("other"), Topic: field("topic"), Partitions: field("partitions")}
-		d.form, d.propose = f, func() (proposal, error) { return proposeMove(r, s, f) }
+		d.form, d.propose = f, func() (proposal, error) { return proposeReset(r, s, f) }
 	})
 }
 
-func proposeMove(r *console.Request, s plan.GroupOffsetState, f moveForm) (proposal, error) {
+func proposeReset(r *console.Request, s plan.GroupOffsetState, f resetForm) (proposal, error) {
 	only, err := parsePartitions(f.Partitions)
 	if err != nil {
 		return proposal{}, err
@@ -118,14 +118,14 @@ func proposeMove(r *console.Request, s plan.GroupOffsetState, f moveForm) (propo
 	if len(only) > 0 {
 		line = line.With("-p", display.Joined(only, ","))
 	}
-	m, err := s.Move(r.Context(), r.Admin, wanted, only)
+	m, err := s.PlanReset(r.Context(), r.Admin, wanted, only)
 	if err != nil {
 		return proposal{}, err
 	}
 	if len(m.Steps) == 0 {
 		return proposal{}, failure.Usagef("there is nothing to move: no partition with such an offset matches the topic and partitions")
 	}
-	shown := movePlan{Group: s.Group, IsShare: s.IsShare, Export: exportCommand(s.Group)}
+	shown := resetPlan{Group: s.Group, IsShare: s.IsShare, Export: exportCommand(s.Group)}
 	if at, err := position.ParseTarget("@"+f.Time, r.Conn.Clock.Now()); err == nil && f.To == "time" {
 		shown.Date = at.Date()
 	}
@@ -138,11 +138,11 @@ func proposeMove(r *console.Request, s plan.GroupOffsetState, f moveForm) (propo
 	}
 	return proposal{plan: shown, kinds: m.Kinds(), unknown: m.Unknown, command: line, button: "Move the group",
 		loses: shown.Skipped > 0, next: console.GroupURL(s.Group), done: "The group was moved.",
-		make: func() error { return makeMove(r, m) }}, nil
+		make: func() error { return applyReset(r, m) }}, nil
 }
 
 // target returns the offsets that the form asks for, and the equivalent CLI command.
-func (f moveForm) target(r *console.Request, s plan.GroupOffsetState) (plan.Offsets, shell.Command, error) {
+func (f resetForm) target(r *console.Request, s plan.GroupOffsetState) (plan.Offsets, shell.Command, error) {
 	ctx, line := r.Context(), shell.Holdfast("group seek", s.Group)
 	switch f.To {
 	case "shift":
@@ -179,7 +179,7 @@ func (f moveForm) target(r *console.Request, s plan.GroupOffsetState) (plan.Offs
 }
 
 // applyReset commits the group's new offsets, and returns an error if that failed for any partition.
-func makeMove(r *console.Request, m plan.Move) error {
+func applyReset(r *console.Request, m plan.OffsetReset) error {
 	if err := m.Make(r.Context(), r.Admin); err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ func (t *table) deal(p *pool) {
 	room := map[*seat]int{}
 	for _, s := range seats {
 		s.has = slices.DeleteFunc(s.has, func(p Partition) bool {
-			if !t.moves(s, p) {
+			if !t.isNewOwner(s, p) {
 				return false
 			}
 			moving[p] = true

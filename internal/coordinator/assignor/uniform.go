@@ -217,7 +217,7 @@ func (t *table) shed(s *seat) bool {
 // pickByRack returns the index in s.assigned of the partition that s should give to `taker`. The result is `at`,
 // unless another partition that `taker` may read gives better rack locality.
 func (t *table) nearer(s *seat, at int, taker *seat) int {
-	if taker.Rack == "" || t.moves(s, s.has[at]) {
+	if taker.Rack == "" || t.isNewOwner(s, s.has[at]) {
 		return at
 	}
 	gain := func(p Partition) int { return t.near(taker, p) - t.near(s, p) }
@@ -232,7 +232,7 @@ func (t *table) nearer(s *seat, at int, taker *seat) int {
 }
 
 // isNewOwner reports whether member s did not own partition p before this run.
-func (t *table) moves(s *seat, p Partition) bool { return t.holder[p.Topic][p.Index] != s }
+func (t *table) isNewOwner(s *seat, p Partition) bool { return t.holder[p.Topic][p.Index] != s }
 
 func (t *table) racks(p Partition) []string {
 	if racks := t.topics[p.Topic].Racks; int(p.Index) < len(racks) {

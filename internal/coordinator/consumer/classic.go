@@ -63,7 +63,7 @@ func (g *Group) Join(s *Step, c ClassicMember, fresh bool) (generation int32, co
 		m, no = g.admit(s, old, c.ID, p, true)
 	} else {
 		p.instance = m.instance
-		no = g.move(s, m, p, report{given: true, holds: owned, final: true}, m.epoch)
+		no = g.reconcile(s, m, p, report{given: true, holds: owned, final: true}, m.epoch)
 	}
 	if no != nil {
 		return 0, no.Code

@@ -121,7 +121,7 @@ func (g *Group) beat(s *Step, m *member, r *Request) *Refusal {
 		// an error.
 		return Unwritable()
 	case s.Writable && (said || m.behind || m.epoch != g.assignmentEpoch && !g.isPending()):
-		if no := g.move(s, m, p, heard, r.q.MemberEpoch); no != nil {
+		if no := g.reconcile(s, m, p, heard, r.q.MemberEpoch); no != nil {
 			return no
 		}
 	}

@@ -105,7 +105,7 @@ func (g *Group) changes(m, next *member) (records []effect.Record) {
 
 // reconcile gives the existing member m the profile p, and moves the member one step towards its target assignment.
 // r is the member's report of owned partitions, and cameWith is the member epoch in the request.
-func (g *Group) move(s *Step, m *member, p profile, r report, cameWith int32) *Refusal {
+func (g *Group) reconcile(s *Step, m *member, p profile, r report, cameWith int32) *Refusal {
 	next := *m
 	next.profile = p
 	asks := !m.asksLike(&p)

@@ -125,7 +125,7 @@ func (g *Group) Adopt(s *Step, r *Result) {
 	if len(g.members) == 0 {
 		return
 	}
-	moves, more := g.movesOf(r)
+	moves, more := g.targetChanges(r)
 	if !s.Writable || s.crowds(more) {
 		g.plan.rested = s.Now + retryAfter
 		g.plan.wanted, g.plan.outdated, g.plan.at = true, true, g.plan.rested
@@ -161,7 +161,7 @@ type retarget struct {
 
 // targetChanges returns the members whose target assignment the result r changes, and the additional bytes of
 // memory that the new targets need.
-func (g *Group) movesOf(r *Result) (moves []retarget, more int64) {
+func (g *Group) targetChanges(r *Result) (moves []retarget, more int64) {
 	for i, c := range r.job.members {
 		m, target := c.member, r.targets[i]
 		if g.members[m.id] != m {

@@ -78,19 +78,19 @@ func (in *Inquiry) Answer(i int) Answer {
 }
 
 // Resolution is what a leader does with a transaction that is open in its partition, after asking the coordinators.
-type Move int8
+type Resolution int8
 
 // A leader can leave the transaction open, mark it as in doubt, or commit or abort it in the leader's own
 // partition.
 const (
-	Leave Move = iota
+	Leave Resolution = iota
 	Doubt
 	CommitHere
 	AbortHere
 )
 
 // Resolution returns what the leader should do with the transaction of the question with index i.
-func (in *Inquiry) Move(i int) Move {
+func (in *Inquiry) Resolution(i int) Resolution {
 	answer := in.Answer(i)
 	// open is true if an operator's commit or abort may end the transaction directly in this partition.
 	open := answer.Finding == Unknown || in.questions[i].InDoubt

@@ -41,7 +41,7 @@ func situations() (list []situation) {
 }
 
 // play asks two coordinators, of which the first may know the transaction.
-func (s situation) play(fault string) (Answer, Step, Move) {
+func (s situation) play(fault string) (Answer, Step, Resolution) {
 	q := Question{Partition: kafka.TopicIDPartition{TopicID: kafka.TopicID{1}}, InDoubt: s.inDoubt}
 	f := txn.Finding{Outcome: s.outcome, TransactionalID: "id", Transaction: txn.Transaction{Number: 2}, Sole: s.sole}
 	f.Decision = map[txn.Outcome]txn.Outcome{txn.Committing: txn.Committed, txn.Committed: txn.Committed,
@@ -70,7 +70,7 @@ func (s situation) play(fault string) (Answer, Step, Move) {
 		answer, step = Judge(Action(request.Action), QuestionOf(&request.Transactions[0]), f)
 		in.Hear(&wire.FindTransactionsResponse{Asked: []int32{0}, Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
 	}
-	move := in.Move(0)
+	move := in.Resolution(0)
 	if fault == "what nobody knows is aborted" && move == Doubt {
 		move = AbortHere
 	}
@@ -78,7 +78,7 @@ func (s situation) play(fault string) (Answer, Step, Move) {
 }
 
 // check says which rule is broken.
-func (s situation) check(answer Answer, step Step, move Move) string {
+func (s situation) check(answer Answer, step Step, move Resolution) string {
 	ends := move == CommitHere || move == AbortHere
 	commits := s.outcome == txn.Committing || s.outcome == txn.Committed
 	decided := commits || s.outcome == txn.Aborting || s.outcome == txn.Aborted
@@ -137,11 +137,11 @@ func TestInquiry_RefutesMutants(t *testing.T) {
 // TestInquiry_WhatNobodyRemembers: what a loss has reopened, and no coordinator remembers, may have been committed.
 func TestInquiry_WhatNobodyRemembers(t *testing.T) {
 	in := NewInquiry(Ask, []Question{{InDoubt: true}}, 1)
-	if move := in.Move(0); move != Leave {
+	if move := in.Resolution(0); move != Leave {
 		t.Errorf("before the coordinator has answered: %v", move)
 	}
 	in.Hear(&wire.FindTransactionsResponse{Asked: []int32{0, 7, -1}, Results: make([]wire.FindTransactionsResponseResult, 1)})
-	if move := in.Move(0); move != Doubt {
+	if move := in.Resolution(0); move != Doubt {
 		t.Errorf("move %v", move)
 	}
 }
@@ -152,7 +152,7 @@ func TestJudge_KeepsAStoredDecision(t *testing.T) {
 		for name, c := range map[string]struct {
 			action Action
 			number int64
-			want   Move
+			want   Resolution
 		}{
 			"the number proves it":       {Ask, 2, CommitHere},
 			"an abort of that one":       {Abort, 2, Leave},
@@ -166,7 +166,7 @@ func TestJudge_KeepsAStoredDecision(t *testing.T) {
 			answer, _ := Judge(c.action, q, txn.Finding{Outcome: outcome, Decision: txn.Committed, Transaction: txn.Transaction{Number: 2}})
 			in := NewInquiry(c.action, []Question{q}, 1)
 			in.Hear(&wire.FindTransactionsResponse{Asked: []int32{0}, Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
-			if got := in.Move(0); got != c.want {
+			if got := in.Resolution(0); got != c.want {
 				t.Errorf("outcome %d, %s: move %d, want %d", outcome, name, got, c.want)
 			}
 		}

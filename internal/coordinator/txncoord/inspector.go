@@ -142,7 +142,7 @@ func (in *Inspector) inspect(ctx context.Context, after time.Duration) {
 				in.vouch(&some[i])
 			}
 			// on an error the transaction stays open, and the next scan retries
-			_ = in.move(ctx, &some[i], inquiry.Move(i), inquiry.Answer(i))
+			_ = in.applyResolution(ctx, &some[i], inquiry.Resolution(i), inquiry.Answer(i))
 		}
 	}
 }
@@ -203,7 +203,7 @@ func (in *Inspector) inquire(ctx context.Context, action delivery.Action, questi
 // applyResolution acts on the result of an inquiry: it leaves the transaction open, marks it as in doubt, or
 // commits or aborts it in the partition. The partition ignores the action if the transaction has ended in the
 // meantime.
-func (in *Inspector) move(ctx context.Context, t *open, move delivery.Move, answer delivery.Answer) kafka.ErrorCode {
+func (in *Inspector) applyResolution(ctx context.Context, t *open, move delivery.Resolution, answer delivery.Answer) kafka.ErrorCode {
 	if move == delivery.Leave {
 		return kafka.ErrNone
 	}
@@ -260,7 +260,7 @@ func (in *Inspector) end(ctx context.Context, at kafka.TopicPartition, by txn.Pr
 		result.Code = kafka.ErrInvalidTxnState
 		result.Message = fmt.Sprintf("the transaction is not ended in %s-%d: %s", at.Topic, at.Partition, partition.HiddenMarker)
 	case here != nil:
-		if result.Code = in.move(ctx, here, move, answer); result.Code != kafka.ErrNone {
+		if result.Code = in.applyResolution(ctx, here, move, answer); result.Code != kafka.ErrNone {
 			result.Message = fmt.Sprintf("the marker in %s-%d is not committed (%v); look again whether the transaction is open",
 				at.Topic, at.Partition, result.Code)
 		}
@@ -288,7 +288,7 @@ func (in *Inspector) EndAtCoordinator(ctx context.Context, at kafka.TopicPartiti
 
 // sendOperatorAction sends an operator's commit or abort to the coordinators, and retries retriable errors for up
 // to operatorRetryFor. It returns the coordinators' reply and what the partition's leader should do.
-func (in *Inspector) order(ctx context.Context, q delivery.Question, commit bool) (delivery.Answer, delivery.Move) {
+func (in *Inspector) order(ctx context.Context, q delivery.Question, commit bool) (delivery.Answer, delivery.Resolution) {
 	action := delivery.Abort
 	if commit {
 		action = delivery.Commit
@@ -302,7 +302,7 @@ func (in *Inspector) order(ctx context.Context, q delivery.Question, commit bool
 		}
 		answer := inquiry.Answer(0)
 		if !answer.Code.Retriable() || now.Since(began) >= orderFor || !clock.Wait(ctx, now, orderPause, nil) {
-			return answer, inquiry.Move(0)
+			return answer, inquiry.Resolution(0)
 		}
 	}
 }

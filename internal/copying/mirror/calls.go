@@ -38,10 +38,10 @@ func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submi
 			err = s.notKeeping()
 		}
 	case mirrorcall.CopyGroups, mirrorcall.RaiseHere:
-		a.Moved = s.commitHere(ctx, call)
-	case mirrorcall.MoveGroups:
+		a.CommitResults = s.commitHere(ctx, call)
+	case mirrorcall.MigrateGroups:
 		call.Kind, call.Renew = mirrorcall.RaiseHere, false
-		a.Moved = s.commit(ctx, call)
+		a.CommitResults = s.commit(ctx, call)
 	case mirrorcall.AwaitSchemas:
 		call.Kind = mirrorcall.AwaitSchemasHere
 		return s.call(ctx, s.o.Quorum.Describe().Leader, call)
@@ -151,7 +151,7 @@ func (s *Service) askSource(ctx context.Context, call mirrorcall.Call, submit Su
 	case mirrorcall.AskAccess:
 		a.Access, err = from.Access(ctx)
 	case mirrorcall.Settle:
-		a.Settled, err = s.settleMoved(ctx, from, call, submit)
+		a.Settled, err = s.copyMigratedSettings(ctx, from, call, submit)
 	case mirrorcall.Create:
 		a.Results, err = s.create(ctx, from, call, submit)
 	case mirrorcall.SetStandby:

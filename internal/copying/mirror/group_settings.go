@@ -81,7 +81,7 @@ func (k *linkController) followSettings(ctx context.Context, from Source, all []
 
 // copyMigratedSettings handles the CopyGroupSettings call. It gives migrated groups the source's settings, share
 // group subscriptions and retention.groups entries.
-func (s *Service) settleMoved(ctx context.Context, from Source, call mirrorcall.Call, submit Submit) ([]mirrorcall.Settled, error) {
+func (s *Service) copyMigratedSettings(ctx context.Context, from Source, call mirrorcall.Call, submit Submit) ([]mirrorcall.Settled, error) {
 	all, err := from.Groups(ctx, nil, false)
 	if err != nil {
 		return nil, err
@@ -96,7 +96,7 @@ func (s *Service) settleMoved(ctx context.Context, from Source, call mirrorcall.
 		names = x.choose(all)
 	}
 	list := x.subscribe(ctx, x.settle(ctx, names), all, call.Groups, call.All)
-	return x.nameMoved(ctx, list, all, call.Groups)
+	return x.copyRetentionGroups(ctx, list, all, call.Groups)
 }
 
 // resultFor returns the list and the list's entry for the group. It appends an entry if there is none.
@@ -111,7 +111,7 @@ func settledIn(list []mirrorcall.Settled, group string) ([]mirrorcall.Settled, *
 // copyRetentionGroups adds each migrated group to a mirror's retention.groups if the source topic lists the group
 // there, so that local retention also waits for the group. A normal promotion copies the whole list, but a forced
 // promotion or a restore does not.
-func (x *settling) nameMoved(ctx context.Context, list []mirrorcall.Settled, all []source.Group, moved []string) (
+func (x *settling) copyRetentionGroups(ctx context.Context, list []mirrorcall.Settled, all []source.Group, moved []string) (
 	[]mirrorcall.Settled, error) {
 	readers, image := map[string][]string{}, x.s.o.Quorum.Image()
 	for i := range all {

@@ -34,11 +34,11 @@ const (
 
 // commit sends the offsets in call.Commits to the groups' coordinators in this cluster, and returns one result per
 // group, in the same order.
-func (s *Service) commit(ctx context.Context, call mirrorcall.Call) []mirrorcall.Moved {
-	moved := make([]mirrorcall.Moved, len(call.Commits))
+func (s *Service) commit(ctx context.Context, call mirrorcall.Call) []mirrorcall.CommitResult {
+	moved := make([]mirrorcall.CommitResult, len(call.Commits))
 	fail := func(at []int, why *source.Error) {
 		for _, i := range at {
-			moved[i] = mirrorcall.Moved{Group: call.Commits[i].Name, Error: why}
+			moved[i] = mirrorcall.CommitResult{Group: call.Commits[i].Name, Error: why}
 		}
 	}
 	offsets, err := s.offsetsTopic(ctx, len(call.Commits) > 0)
@@ -65,12 +65,12 @@ func (s *Service) commit(ctx context.Context, call mirrorcall.Call) []mirrorcall
 				part.Commits = append(part.Commits, call.Commits[i])
 			}
 			answer := s.call(ctx, to, part)
-			if answer.Error != nil || len(answer.Moved) != len(at) {
+			if answer.Error != nil || len(answer.CommitResults) != len(at) {
 				fail(at, source.Errorf(source.Failed, "its coordinator here has not answered: %v", answer.Error))
 				continue
 			}
 			for n, i := range at {
-				moved[i] = answer.Moved[n]
+				moved[i] = answer.CommitResults[n]
 			}
 		}
 	})
@@ -91,8 +91,8 @@ func (s *Service) offsetsTopic(ctx context.Context, needed bool) (*meta.Topic, e
 }
 
 // commitHere commits the offsets in call.Commits on this broker, which is the coordinator of those groups.
-func (s *Service) commitHere(ctx context.Context, call mirrorcall.Call) []mirrorcall.Moved {
-	moved, groups := make([]mirrorcall.Moved, len(call.Commits)), map[int]source.Group{}
+func (s *Service) commitHere(ctx context.Context, call mirrorcall.Call) []mirrorcall.CommitResult {
+	moved, groups := make([]mirrorcall.CommitResult, len(call.Commits)), map[int]source.Group{}
 	for i, g := range call.Commits {
 		groups[i] = g
 	}
@@ -114,7 +114,7 @@ func (s *Service) commitHere(ctx context.Context, call mirrorcall.Call) []mirror
 	return moved
 }
 
-func (s *Service) commitSome(ctx context.Context, call mirrorcall.Call, commits []source.Commit, into *mirrorcall.Moved) *source.Error {
+func (s *Service) commitSome(ctx context.Context, call mirrorcall.Call, commits []source.Commit, into *mirrorcall.CommitResult) *source.Error {
 	code := kafka.ErrNone
 	for range loadTries {
 		// Check just before the commit: a sync round that has outlasted a promotion would otherwise reset a group

@@ -55,7 +55,7 @@ const (
 	Throttle   Kind = "throttle" // Throttle sets the link's throttle to Call.Throttle.
 	// MigrateGroups commits Call.Commits locally, unless Call.DryRun is set, and sets Reply.CommitResults. It never
 	// lowers an offset.
-	MoveGroups Kind = "move-groups"
+	MigrateGroups Kind = "move-groups"
 	// CopyGroupSettings gives Call.Groups the source's group settings that they lack. It also reads Call.All and
 	// Call.DryRun, and sets Reply.SettingsResults.
 	Settle            Kind = "settle"
@@ -145,22 +145,22 @@ type Answer struct {
 	Cluster source.Cluster `json:"cluster,omitzero"`
 	// Settings holds the effective configs at the source, by topic. A topic whose configs the link's user may not
 	// read has no entry.
-	Settings  map[string]map[string]string `json:"settings,omitzero"`
-	Offsets   source.Offsets               `json:"offsets,omitzero"`
-	Groups    []source.Group               `json:"groups,omitzero"`
-	Sizes     map[string]int64             `json:"sizes,omitzero"` // size of one replica in bytes, by topic
-	Writers   map[string]source.Writers    `json:"writers,omitzero"`
-	Access    source.Access                `json:"access,omitzero"`
-	Here      convert.Side                 `json:"here,omitzero"`
-	There     convert.Side                 `json:"there,omitzero"`
-	Results   []Result                     `json:"results,omitzero"`
-	Positions []Position                   `json:"positions,omitzero"`
-	Moved     []Moved                      `json:"moved,omitzero"`
-	Settled   []Settled                    `json:"settled,omitzero"`
-	Saving    Saving                       `json:"saving,omitzero"`
-	Schemas   Schemas                      `json:"schemas,omitzero"`
-	Work      Work                         `json:"work,omitzero"`
-	Watch     Watch                        `json:"watch,omitzero"`
+	Settings      map[string]map[string]string `json:"settings,omitzero"`
+	Offsets       source.Offsets               `json:"offsets,omitzero"`
+	Groups        []source.Group               `json:"groups,omitzero"`
+	Sizes         map[string]int64             `json:"sizes,omitzero"` // size of one replica in bytes, by topic
+	Writers       map[string]source.Writers    `json:"writers,omitzero"`
+	Access        source.Access                `json:"access,omitzero"`
+	Here          convert.Side                 `json:"here,omitzero"`
+	There         convert.Side                 `json:"there,omitzero"`
+	Results       []Result                     `json:"results,omitzero"`
+	Positions     []Position                   `json:"positions,omitzero"`
+	CommitResults []CommitResult               `json:"moved,omitzero"`
+	Settled       []Settled                    `json:"settled,omitzero"`
+	Saving        Saving                       `json:"saving,omitzero"`
+	Schemas       Schemas                      `json:"schemas,omitzero"`
+	Work          Work                         `json:"work,omitzero"`
+	Watch         Watch                        `json:"watch,omitzero"`
 }
 
 // Result is the outcome of creating or promoting one mirror topic, or the expected outcome in a dry run.
@@ -175,7 +175,7 @@ type Result struct {
 
 // CommitResult is the outcome of committing one group's offsets in this cluster, or the expected outcome in a dry
 // run.
-type Moved struct {
+type CommitResult struct {
 	Group     string `json:"group"`
 	Committed int    `json:"committed,omitzero"`
 	// Higher holds the local offsets that were already higher than the source's, and are kept.

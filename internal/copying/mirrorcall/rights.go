@@ -17,7 +17,7 @@ var rights = map[Kind]Right{
 	AskTopics: Administrators, AskSettings: Administrators, AskOffsets: Administrators, AskGroups: Administrators,
 	AskSizes: Administrators, AskWriters: Administrators, AskAccess: Administrators, Compare: Administrators,
 	Create: Administrators, SetStandby: Administrators, Throttle: Administrators, Remove: Administrators, Settle: Administrators,
-	MoveGroups: Operators, Promote: Operators, StoreFailbackStep: Operators,
+	MigrateGroups: Operators, Promote: Operators, StoreFailbackStep: Operators,
 	AskPositions: Operators, TellPositions: Brokers,
 	TellWork: Brokers, TellWatch: Brokers, CopyGroups: Brokers, RaiseHere: Brokers, DigestHere: Brokers,
 	Accept: Operators, Save: Administrators, SaveHere: Brokers,

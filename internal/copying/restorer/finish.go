@@ -241,7 +241,7 @@ func queuesHere(point *archive.Chosen, x restoreProgress, isElsewhere bool) func
 // in `command`. If a group may accept them later, commitOffsets returns a retriable error, unless the restore is
 // ended by force.
 func (s *Service) commit(ctx context.Context, r *meta.Restore, groups []source.Group, command *controller.EndRestore) error {
-	for i, m := range s.o.Mirrors.Answer(ctx, mirrorcall.Call{Kind: mirrorcall.MoveGroups, Link: r.Link(), Commits: groups}, nil).Moved {
+	for i, m := range s.o.Mirrors.Answer(ctx, mirrorcall.Call{Kind: mirrorcall.MigrateGroups, Link: r.Link(), Commits: groups}, nil).CommitResults {
 		switch {
 		case m.Error == nil && len(m.Higher) > 0:
 			h := m.Higher[0]

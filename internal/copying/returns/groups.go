@@ -44,7 +44,7 @@ type Groups struct {
 }
 
 // GroupReset holds the offsets that a failback commits for one group at the source.
-type Move struct {
+type GroupReset struct {
 	Group   string   `json:"group"`
 	Share   bool     `json:"share,omitzero"`
 	Offsets []Offset `json:"offsets"`
@@ -81,14 +81,14 @@ type Offset struct {
 }
 
 // Due returns the offsets that still have to be committed at the source.
-func (m Move) Due() []Offset {
+func (m GroupReset) Due() []Offset {
 	return slices.DeleteFunc(slices.Clone(m.Offsets), func(x Offset) bool { return x.There == x.Was })
 }
 
 // GroupPlan says what a failback does with each group. Offsets in the topics that fail back are still local
 // offsets, which the caller translates.
 type Choice struct {
-	Moves []Move
+	Resets []GroupReset
 	// Staying names the groups that are further in mirrors than at the source, but are assumed to be applications
 	// that stay in this cluster.
 	Staying   []string
@@ -109,7 +109,7 @@ func (g Groups) Choose() (c Choice) {
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		h, t, isNamed := here[name], there[name], slices.Contains(g.Named, name)
 		isBound := isNamed || g.readsWhatGoes(h) || g.readsWhatGoes(t)
-		m := g.moveOf(name, h, t, isBound)
+		m := g.resetOf(name, h, t, isBound)
 		if isBound {
 			g.markEven(ofMoves, h, source.Group{})
 		} else if h.Members == 0 && t.Error == nil {
@@ -139,7 +139,7 @@ func (g Groups) Choose() (c Choice) {
 		case len(m.Offsets)+len(m.Awaited) > 0 && len(t.Commits) > 0 && h.IsShare() != t.IsShare():
 			refuse(GroupUnfit, "a group of another kind has that name at the source; delete that one")
 		case len(m.Offsets)+len(m.Further)+len(m.Unverified)+len(m.Unmatched)+len(m.Awaited) > 0, isNamed:
-			c.Moves = append(c.Moves, m)
+			c.Resets = append(c.Resets, m)
 		}
 	}
 	c.Even = map[string][]uint64{}
@@ -218,8 +218,8 @@ func unknown(x source.Group) *source.Error {
 // are only raised. In promoted topics they are set, unless the group is known to have continued at the source. If
 // isBound is true, the group must fail back, and also gets its offsets in topics that stay, as far as the source
 // has the records.
-func (g Groups) moveOf(name string, here, there source.Group, isBound bool) Move {
-	m, was, marks := Move{Group: name, Share: here.IsShare(), Offsets: []Offset{}}, offsetsOf(there), marksOf(here)
+func (g Groups) resetOf(name string, here, there source.Group, isBound bool) GroupReset {
+	m, was, marks := GroupReset{Group: name, Share: here.IsShare(), Offsets: []Offset{}}, offsetsOf(there), marksOf(here)
 	for _, c := range slices.SortedFunc(slices.Values(here.Commits), byPlace) {
 		x := Offset{Topic: c.Topic, Partition: c.Partition, Here: c.Offset, There: c.Offset, Was: kafka.NoOffset, Metadata: c.Metadata}
 		if offset, has := was[kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}]; has {
@@ -253,7 +253,7 @@ func (g Groups) moveOf(name string, here, there source.Group, isBound bool) Move
 	return m
 }
 
-func (g Groups) raise(m *Move, x Offset) {
+func (g Groups) raise(m *GroupReset, x Offset) {
 	if safe, has := g.Safe[kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}]; has && x.There > safe {
 		x.There = max(safe, x.Was)
 		m.Unverified = append(m.Unverified, x)
@@ -265,7 +265,7 @@ func (g Groups) raise(m *Move, x Offset) {
 
 // OutsidePartitions returns the distinct partitions in which the resets change offsets although their topics do not
 // fail back.
-func (g Groups) Borrowed(moves []Move) (places []kafka.TopicPartition) {
+func (g Groups) Borrowed(moves []GroupReset) (places []kafka.TopicPartition) {
 	seen := map[kafka.TopicPartition]bool{}
 	for _, m := range moves {
 		for _, x := range m.Offsets {

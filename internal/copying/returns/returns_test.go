@@ -271,7 +271,7 @@ func TestGroups_Choose(t *testing.T) {
 		for _, x := range chosen.Obstacles {
 			got = append(got, x.Cause)
 		}
-		for _, m := range chosen.Moves {
+		for _, m := range chosen.Resets {
 			for _, x := range m.Offsets {
 				got = append(got, fmt.Sprintf("%s=%d", x.Topic, x.There))
 			}

@@ -23,7 +23,7 @@ func awaited(here, there source.Group, given []Offset) (topics []string) {
 }
 
 // ShareTopics returns the sorted, distinct topics that the share groups among the given resets read.
-func (g Groups) Queues(moves []Move) (topics []string) {
+func (g Groups) Queues(moves []GroupReset) (topics []string) {
 	here := byName(g.Here)
 	for _, m := range moves {
 		topics = append(topics, here[m.Group].Queues...)
@@ -35,7 +35,7 @@ func (g Groups) Queues(moves []Move) (topics []string) {
 // offset there. In this cluster a share group reads a newly added partition from its start, but the source would
 // treat the partition as older than the group and start at "latest". `starts` holds the source's log start offsets
 // for the topics from ShareTopics.
-func (g Groups) AddStarts(moves []Move, starts source.Offsets) {
+func (g Groups) AddStarts(moves []GroupReset, starts source.Offsets) {
 	here, there := byName(g.Here), byName(g.There)
 	for i := range moves {
 		m := &moves[i]

@@ -152,7 +152,7 @@ func worthAMoment(crossings []Crossing, ago time.Duration) string {
 
 // groupMigrations returns the offset migration of each affected group, based on the plan's snapshot of the source.
 // For a standby's topics it reports only the adjusted offsets, because sync rounds copy those offsets.
-func (p PromotionPlan) moves() (moves []Move) {
+func (p PromotionPlan) groupMigrations() (moves []GroupMigration) {
 	inside, known := copiesOf(p.scope.topics), copiesOf(p.scope.status.Topics)
 	all := copiesOf(slices.Concat(p.scope.topics, p.scope.others()))
 	for _, x := range p.Border.Groups {
@@ -160,7 +160,7 @@ func (p PromotionPlan) moves() (moves []Move) {
 		if x.Stays != nil {
 			here = inside
 		}
-		m := here.moveOf(p.snapshot.group(x.Group))
+		m := here.migrationOf(p.snapshot.group(x.Group))
 		m.Offsets = slices.DeleteFunc(m.Offsets, func(c source.Commit) bool { return here[c.Topic].Phase == standbyPhase })
 		m.Left = slices.DeleteFunc(m.Left, func(topic string) bool {
 			return all[topic].Name != "" || known[topic].Phase == standbyPhase
@@ -177,7 +177,7 @@ func (p PromotionPlan) moves() (moves []Move) {
 func (p *PromotionPlan) dropBystanders() {
 	for i := range p.Border.Groups {
 		x := &p.Border.Groups[i]
-		at := slices.IndexFunc(p.Groups, func(m Move) bool { return m.Group == x.Group })
+		at := slices.IndexFunc(p.Groups, func(m GroupMigration) bool { return m.Group == x.Group })
 		if at < 0 {
 			continue
 		}
@@ -211,7 +211,7 @@ func (p *PromotionPlan) dropRestless(now sourceSnapshot) {
 				m.Offsets = inside.of(source.Group{Commits: m.Offsets})
 			}
 		}
-		p.Groups = slices.DeleteFunc(p.Groups, func(m Move) bool { return m.Group == x.Group && len(m.Offsets) == 0 })
+		p.Groups = slices.DeleteFunc(p.Groups, func(m GroupMigration) bool { return m.Group == x.Group && len(m.Offsets) == 0 })
 	}
 }
 

@@ -62,7 +62,7 @@ type CopyPlan struct {
 	Unmatched       Sample   `json:"unmatched,omitzero"`
 	PatternWarnings []string `json:"pattern_warnings,omitzero"`
 	// Groups holds the committed offsets that groups inherit from deleted mirrors of these topics.
-	Groups []Move `json:"groups,omitzero"`
+	Groups []GroupMigration `json:"groups,omitzero"`
 
 	cluster source.Cluster
 	status  mirrorcall.Status
@@ -205,7 +205,7 @@ func (l Link) Create(ctx context.Context, c Creation, plan *CopyPlan) error {
 	if err := l.checkInheritance(ctx, plan, "The mirrors exist, and their groups have no offsets yet"); err != nil {
 		return err
 	}
-	var outcome []Move
+	var outcome []GroupMigration
 	_, err := l.await(ctx, func() (waits string, _ error) {
 		moves := slices.Clone(plan.Groups)
 		err := l.raise(ctx, moves, false)

@@ -10,8 +10,8 @@ import (
 
 // copyGroupSettings gives the migrated groups the source's settings that they lack locally. If the call fails, the
 // migration continues, and the failure is reported for each share group.
-func (l Link) settleGroups(ctx context.Context, moves []Move, call mirrorcall.Call) (settled []mirrorcall.Settled) {
-	moves = slices.DeleteFunc(slices.Clone(moves), func(m Move) bool { return m.Error != nil })
+func (l Link) settleGroups(ctx context.Context, moves []GroupMigration, call mirrorcall.Call) (settled []mirrorcall.Settled) {
+	moves = slices.DeleteFunc(slices.Clone(moves), func(m GroupMigration) bool { return m.Error != nil })
 	for _, m := range moves {
 		call.Groups = append(call.Groups, m.Group)
 	}
@@ -32,9 +32,9 @@ func (l Link) settleGroups(ctx context.Context, moves []Move, call mirrorcall.Ca
 }
 
 // attachGroupSettings copies the settings of the migrated groups, and stores each result in the group's migration.
-func (l Link) settleMoves(ctx context.Context, moves []Move, dryRun bool) {
+func (l Link) attachGroupSettings(ctx context.Context, moves []GroupMigration, dryRun bool) {
 	for _, settled := range l.settleGroups(ctx, moves, mirrorcall.Call{DryRun: dryRun}) {
-		if i := slices.IndexFunc(moves, func(m Move) bool { return m.Group == settled.Group }); i >= 0 {
+		if i := slices.IndexFunc(moves, func(m GroupMigration) bool { return m.Group == settled.Group }); i >= 0 {
 			moves[i].Settings = &settled
 		}
 	}

@@ -19,7 +19,7 @@ import (
 )
 
 // GroupMigration is the plan or the result of copying one group's committed offsets to this cluster.
-type Move struct {
+type GroupMigration struct {
 	Group string `json:"group"`
 	// Offsets holds the offsets to commit. An offset is skipped if the group already has the same or a higher one
 	// locally. Raised counts the offsets that are not skipped.
@@ -164,8 +164,8 @@ func (c copies) end(x source.Commit) kafka.Offset {
 
 // migrationOf plans a group's migration. It caps each offset at the end of the copied records, because a higher
 // offset would be out of range and reset the consumer.
-func (c copies) moveOf(g source.Group) Move {
-	m := Move{Group: g.Name, Offsets: []source.Commit{}, Streams: g.Streams, Share: g.IsShare()}
+func (c copies) migrationOf(g source.Group) GroupMigration {
+	m := GroupMigration{Group: g.Name, Offsets: []source.Commit{}, Streams: g.Streams, Share: g.IsShare()}
 	for _, x := range c.of(g) {
 		switch end := c.end(x); {
 		case end == kafka.NoOffset:
@@ -239,7 +239,7 @@ const (
 
 // PlanGroups plans the migration of the named groups, and waits until the mirrors have all records that those
 // groups have consumed. It changes nothing.
-func (l Link) PlanMoves(ctx context.Context, names []string) ([]Move, error) {
+func (l Link) PlanGroups(ctx context.Context, names []string) ([]GroupMigration, error) {
 	status, err := l.Status(ctx)
 	if err != nil {
 		return nil, err
@@ -257,14 +257,14 @@ func (l Link) PlanMoves(ctx context.Context, names []string) ([]Move, error) {
 		return nil, err
 	}
 	earlier := l.uninherited(ctx, status, copying(status.Topics))
-	readAt, moves := l.Conn.Clock.Now(), make([]Move, len(groups))
+	readAt, moves := l.Conn.Clock.Now(), make([]GroupMigration, len(groups))
 	var here copies
 	_, err = l.await(ctx, func() (waits string, _ error) {
 		ago := l.Conn.Clock.Since(readAt)
 		status, err := l.Status(ctx)
 		here = copiesOf(status.Topics)
 		for i, g := range groups {
-			moves[i] = here.moveOf(g)
+			moves[i] = here.migrationOf(g)
 			if moves[i].Error = here.unmovable(g, active[g.Name]); moves[i].Error != nil {
 				continue
 			}
@@ -283,14 +283,14 @@ func (l Link) PlanMoves(ctx context.Context, names []string) ([]Move, error) {
 		return nil, err
 	}
 	l.keepToHistory(ctx, here, moves)
-	l.settleMoves(ctx, moves, true)
+	l.attachGroupSettings(ctx, moves, true)
 	return moves, l.raise(ctx, moves, true)
 }
 
 // MigrateGroups commits the offsets of the groups that PlanGroups found no error for. It plans those groups again
 // first, so it migrates only the groups that still pass the checks.
-func (l Link) MoveGroups(ctx context.Context, planned []Move) ([]Move, error) {
-	moves := slices.DeleteFunc(slices.Clone(planned), func(m Move) bool { return m.Error != nil })
+func (l Link) MigrateGroups(ctx context.Context, planned []GroupMigration) ([]GroupMigration, error) {
+	moves := slices.DeleteFunc(slices.Clone(planned), func(m GroupMigration) bool { return m.Error != nil })
 	if len(moves) > 0 {
 		var names []string
 		for _, m := range moves {
@@ -298,15 +298,15 @@ func (l Link) MoveGroups(ctx context.Context, planned []Move) ([]Move, error) {
 		}
 		var err error
 		// Plan again, because the operator may have taken minutes to confirm.
-		if moves, err = l.PlanMoves(ctx, names); err != nil {
+		if moves, err = l.PlanGroups(ctx, names); err != nil {
 			return nil, err
 		}
 	}
 	err := l.raise(ctx, moves, false)
 	if err == nil {
-		l.settleMoves(ctx, moves, false)
+		l.attachGroupSettings(ctx, moves, false)
 	}
-	return append(moves, slices.DeleteFunc(slices.Clone(planned), func(m Move) bool { return m.Error == nil })...), err
+	return append(moves, slices.DeleteFunc(slices.Clone(planned), func(m GroupMigration) bool { return m.Error == nil })...), err
 }
 
 // activeHere maps the name of every group in this cluster to whether the group has members.
@@ -330,24 +330,24 @@ const commitsAtOnce = 300
 
 // raiseOffsets commits the offsets of the migrations that have no error, and records the result in each migration.
 // It never lowers an offset.
-func (l Link) raise(ctx context.Context, moves []Move, dryRun bool) error {
+func (l Link) raise(ctx context.Context, moves []GroupMigration, dryRun bool) error {
 	var batch []source.Group
-	var into []*Move
+	var into []*GroupMigration
 	size := 0
 	send := func() error {
-		a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.MoveGroups, Commits: batch, DryRun: dryRun})
-		if err == nil && len(a.Moved) != len(batch) {
-			err = fmt.Errorf("the broker has answered for %d of %d groups", len(a.Moved), len(batch))
+		a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.MigrateGroups, Commits: batch, DryRun: dryRun})
+		if err == nil && len(a.CommitResults) != len(batch) {
+			err = fmt.Errorf("the broker has answered for %d of %d groups", len(a.CommitResults), len(batch))
 		}
 		if err != nil {
 			return err
 		}
 		for i, m := range into {
-			m.Raised += a.Moved[i].Committed
-			for _, x := range a.Moved[i].OtherMetadata {
+			m.Raised += a.CommitResults[i].Committed
+			for _, x := range a.CommitResults[i].OtherMetadata {
 				m.Changes = append(m.Changes, changeOf(NoMetadata, x, x.Offset))
 			}
-			m.Higher, m.Error = append(m.Higher, a.Moved[i].Higher...), cmp.Or(m.Error, a.Moved[i].Error)
+			m.Higher, m.Error = append(m.Higher, a.CommitResults[i].Higher...), cmp.Or(m.Error, a.CommitResults[i].Error)
 		}
 		batch, into, size = nil, nil, 0
 		return nil

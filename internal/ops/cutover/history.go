@@ -133,7 +133,7 @@ func partedAt(t mirrorcall.Topic, index kafka.PartitionIndex) kafka.Offset {
 // capToSharedHistory lowers the migrations' offsets to the point up to which both clusters are known to have the
 // same records. Only promoted topics are compared again. A mirror has passed its own divergence check, but a
 // promoted topic's late records may not have been detected yet.
-func (l Link) keepToHistory(ctx context.Context, here copies, moves []Move) {
+func (l Link) keepToHistory(ctx context.Context, here copies, moves []GroupMigration) {
 	byPlace := map[kafka.TopicPartition]*history{}
 	var all []*history
 	for _, m := range moves {
@@ -146,7 +146,7 @@ func (l Link) keepToHistory(ctx context.Context, here copies, moves []Move) {
 	}
 	l.trace(ctx, all)
 	type cappedOffset struct {
-		move   *Move
+		move   *GroupMigration
 		offset *source.Commit
 		limit  kafka.Offset
 	}
@@ -187,7 +187,7 @@ func (h *history) uncompared() *source.Error {
 
 // lower lowers the offset x to `to` and records the change. It never goes below the local log start offset, where
 // auto.offset.reset could make the consumer skip to the end.
-func (m *Move) lower(x *source.Commit, to kafka.Offset, starts leaders) {
+func (m *GroupMigration) lower(x *source.Commit, to kafka.Offset, starts leaders) {
 	place := at(x.Topic, x.Partition)
 	leader, told := starts[place]
 	if !told {

@@ -127,7 +127,7 @@ func TestPromotion_BelievesAComparisonForAsLongAsTombstonesStay(t *testing.T) {
 func TestMove_StaysWithinTheCopy(t *testing.T) {
 	here := copiesOf([]mirrorcall.Topic{{Name: "copying", Partitions: []mirrorcall.Progress{{End: 95, Reached: 100}}},
 		{Name: "promoted", Ends: []kafka.Offset{10, kafka.NoOffset}}})
-	m := here.moveOf(source.Group{Commits: []source.Commit{{Topic: "copying", Offset: 100, Metadata: "m"}, {Topic: "other", Offset: 1},
+	m := here.migrationOf(source.Group{Commits: []source.Commit{{Topic: "copying", Offset: 100, Metadata: "m"}, {Topic: "other", Offset: 1},
 		{Topic: "promoted", Offset: 12}, {Topic: "promoted", Partition: 1, Offset: 3}}})
 	want := []source.Commit{{Topic: "copying", Offset: 95, Metadata: "m"}, {Topic: "promoted", Offset: 10}}
 	changes := []Change{{Limited, "copying", 0, 100, 95}, {Limited, "promoted", 0, 12, 10}, {NoPartition, "promoted", 1, 3, kafka.NoOffset}}

@@ -27,9 +27,9 @@ func (l Link) positions(ctx context.Context, topics []string) ([]mirrorcall.Posi
 
 // migrationFor returns the last migration in the list if it belongs to the group. Otherwise it appends a new
 // migration for the group and returns that.
-func moveFor(moves *[]Move, group string) *Move {
+func migrationFor(moves *[]GroupMigration, group string) *GroupMigration {
 	if n := len(*moves); n == 0 || (*moves)[n-1].Group != group {
-		*moves = append(*moves, Move{Group: group, Offsets: []source.Commit{}})
+		*moves = append(*moves, GroupMigration{Group: group, Offsets: []source.Commit{}})
 	}
 	return &(*moves)[len(*moves)-1]
 }
@@ -100,7 +100,7 @@ func (l Link) checkInheritance(ctx context.Context, plan *CopyPlan, done string)
 	if err != nil {
 		return err
 	}
-	if !slices.EqualFunc(plan.Groups, inherited(plan.left, there, l.historiesOf(ctx, plan.left)), func(planned, now Move) bool {
+	if !slices.EqualFunc(plan.Groups, inherited(plan.left, there, l.historiesOf(ctx, plan.left)), func(planned, now GroupMigration) bool {
 		return slices.EqualFunc(planned.Offsets, now.Offsets, func(a, b source.Commit) bool { return a.Offset <= b.Offset })
 	}) {
 		return failure.WithFix(errors.New("the source has changed since it was compared with the deleted copies"),
@@ -111,7 +111,7 @@ func (l Link) checkInheritance(ctx context.Context, plan *CopyPlan, done string)
 
 // expectInherited makes each new mirror verify, when it reaches the inherited offsets, that the source still has
 // the same records below them.
-func (l Link) expectInherited(ctx context.Context, moves []Move) error {
+func (l Link) expectInherited(ctx context.Context, moves []GroupMigration) error {
 	highest := map[kafka.TopicPartition]kafka.Offset{}
 	for _, m := range moves {
 		for _, x := range m.Offsets {
@@ -148,9 +148,9 @@ func (s sourceSnapshot) offsetOf(p mirrorcall.Position) kafka.Offset {
 
 // inherited computes the offsets that groups inherit from deleted mirrors, capped at the records that the source
 // has too. If that is uncertain, a group reads records again and never skips any.
-func inherited(left []mirrorcall.Position, there sourceSnapshot, known histories) (moves []Move) {
+func inherited(left []mirrorcall.Position, there sourceSnapshot, known histories) (moves []GroupMigration) {
 	for _, p := range left {
-		m := moveFor(&moves, p.Group)
+		m := migrationFor(&moves, p.Group)
 		to, change := min(p.Offset, max(known.safeThere(p), there.offsetOf(p), there.starts.Of(p.Topic, p.Partition))), Parted
 		if end := there.ends.Of(p.Topic, p.Partition); end <= to {
 			to, change = end, Limited

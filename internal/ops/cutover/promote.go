@@ -66,9 +66,9 @@ type PromotionPlan struct {
 	Closed []string `json:"closed,omitzero"`
 	// Unskipped names the topics in Before whose promotion skipped fewer offsets than this run asks for. That
 	// cannot be corrected afterwards.
-	Unskipped []string   `json:"unskipped,omitzero"`
-	Obstacles []Obstacle `json:"obstacles,omitzero"`
-	Groups    []Move     `json:"groups,omitzero"`
+	Unskipped []string         `json:"unskipped,omitzero"`
+	Obstacles []Obstacle       `json:"obstacles,omitzero"`
+	Groups    []GroupMigration `json:"groups,omitzero"`
 	// Partial describes the effects of promoting only some topics. It is empty unless topics stay mirrors, or
 	// groups read topics that were promoted earlier.
 	Border Border `json:"border,omitzero"`
@@ -104,7 +104,7 @@ type PromotionPlan struct {
 	Open    bool `json:"open"`
 	// Raised holds the groups whose offsets a forced promotion raises, because they are below the log start
 	// offsets.
-	Raised []Move `json:"raised,omitzero"`
+	Raised []GroupMigration `json:"raised,omitzero"`
 	// Held names the topics whose retention is suspended for a day.
 	Held []string `json:"held,omitzero"`
 
@@ -119,8 +119,8 @@ func (p PromotionPlan) IsDue() bool { return len(p.Topics) > 0 || p.Standby != "
 
 // MigratesGroups reports whether any group offsets are left to commit. A repeated command migrates the groups that
 // have stopped at the source since the last run.
-func (p PromotionPlan) MovesGroups() bool {
-	return slices.ContainsFunc(p.Groups, func(m Move) bool { return m.Raised > 0 })
+func (p PromotionPlan) MigratesGroups() bool {
+	return slices.ContainsFunc(p.Groups, func(m GroupMigration) bool { return m.Raised > 0 })
 }
 
 // needsSource reports whether topics or groups are left to migrate. If not, the source is not contacted, because it
@@ -285,7 +285,7 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 	if p.Obstacles = l.uninherited(ctx, p.scope.status, p.scope.topics); len(p.Obstacles) > 0 {
 		return nil
 	}
-	p.Groups, p.overdue = p.moves(), l.overdue(ctx, p.scope.topics, p.snapshot)
+	p.Groups, p.overdue = p.groupMigrations(), l.overdue(ctx, p.scope.topics, p.snapshot)
 	l.keepToHistory(ctx, copiesOf(p.scope.status.Topics), p.Groups)
 	if err := l.raise(ctx, p.Groups, true); err != nil {
 		return err
@@ -408,7 +408,7 @@ func (l Link) compareCompacted(ctx context.Context, r Promotion, p *PromotionPla
 	return list, err
 }
 
-func unmoved(moves []Move) (list []Obstacle) {
+func unmoved(moves []GroupMigration) (list []Obstacle) {
 	for _, m := range moves {
 		if m.Error != nil {
 			list = append(list, obstacle(Unmoved, "group "+m.Group, "%s", m.Error.Text))

@@ -30,7 +30,7 @@ func (r Promotion) raising(status mirrorcall.Status) []mirrorcall.Topic {
 // planRaiseToStarts plans which committed offsets a forced promotion raises to the log start offsets. It fails only
 // if the user may not read the offsets. A broker that is down must not block a failover, and belowStarts tries
 // again and reports it.
-func (l Link) planRaising(ctx context.Context, topics []mirrorcall.Topic) ([]Move, error) {
+func (l Link) planRaising(ctx context.Context, topics []mirrorcall.Topic) ([]GroupMigration, error) {
 	positions, err := l.positions(ctx, namesOf(topics))
 	if err != nil {
 		if err := l.mayReadOffsets(ctx); err != nil {
@@ -45,8 +45,8 @@ func (l Link) planRaising(ctx context.Context, topics []mirrorcall.Topic) ([]Mov
 
 // belowStarts returns the migrations that raise local committed offsets to the log start offsets of the topics. The
 // consumers would otherwise apply auto.offset.reset, which usually skips to the end.
-func (l Link) belowStarts(ctx context.Context, topics []mirrorcall.Topic, all leaders) ([]Move, error) {
-	var unread []Move
+func (l Link) belowStarts(ctx context.Context, topics []mirrorcall.Topic, all leaders) ([]GroupMigration, error) {
+	var unread []GroupMigration
 	positions, err := l.positions(ctx, namesOf(topics))
 	// Fall back to OffsetFetch for an older broker. This needs a user login, because a connection that uses the
 	// broker secret would see no groups.
@@ -58,7 +58,7 @@ func (l Link) belowStarts(ctx context.Context, topics []mirrorcall.Topic, all le
 
 // toStarts returns the migrations that raise committed offsets to the log start offsets. The offsets must be sorted
 // by group. Share groups are not raised, because they move to the log start by themselves.
-func toStarts(positions []mirrorcall.Position, topics []mirrorcall.Topic, all leaders) (moves []Move) {
+func toStarts(positions []mirrorcall.Position, topics []mirrorcall.Topic, all leaders) (moves []GroupMigration) {
 	here := copiesOf(topics)
 	// A new mirror verifies inherited offsets only when it reaches the highest one, so they are unproven while any
 	// lies beyond its end.
@@ -72,13 +72,13 @@ func toStarts(positions []mirrorcall.Position, topics []mirrorcall.Topic, all le
 		start := all[at(p.Topic, p.Partition)].LogStart
 		// Only report the change. The group's coordinator lowers the offset itself.
 		if !p.Deleted && isUnproven[at(p.Topic, p.Partition)] && p.Offset > start {
-			m := moveFor(&moves, p.Group)
+			m := migrationFor(&moves, p.Group)
 			m.Changes = append(m.Changes, changeOf(Unproven, p.Commit, min(p.Offset, here.end(p.Commit))))
 		}
 		if p.Deleted || p.Share || here[p.Topic].Name == "" || p.Offset < 0 || p.Offset >= start {
 			continue
 		}
-		m := moveFor(&moves, p.Group)
+		m := migrationFor(&moves, p.Group)
 		m.Changes = append(m.Changes, changeOf(ToStart, p.Commit, start))
 		p.Offset = start
 		m.Offsets, m.Raised = append(m.Offsets, p.Commit), m.Raised+1
@@ -88,12 +88,12 @@ func toStarts(positions []mirrorcall.Position, topics []mirrorcall.Topic, all le
 
 // fetchGroupOffsets reads the local committed offsets with OffsetFetch, like any Kafka client. unread holds the
 // groups whose offsets could not be read.
-func (l Link) fetchPositions(ctx context.Context) (list []mirrorcall.Position, unread []Move, _ error) {
+func (l Link) fetchPositions(ctx context.Context) (list []mirrorcall.Position, unread []GroupMigration, _ error) {
 	fetched, err := l.offsetsHere(ctx)
 	for _, name := range slices.Sorted(maps.Keys(fetched)) {
 		if err := cmp.Or(fetched[name].Err, fetched[name].Fetched.Error()); err != nil {
 			why := source.Errorf(source.Failed, "read its offsets: %s", display.Clean(err.Error()))
-			unread = append(unread, Move{Group: name, Error: why})
+			unread = append(unread, GroupMigration{Group: name, Error: why})
 			continue
 		}
 		for _, o := range fetched[name].Fetched.Sorted() {

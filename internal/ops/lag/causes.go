@@ -20,8 +20,8 @@ const (
 	// PendingOffsets means that members that take over the partitions wait for a transactional offset commit. It
 	// sets By.
 	PendingOffsets
-	HeldUpMove  // PendingRevocation means that a member has not revoked the partitions yet. It sets Member.
-	Rebalancing // Rebalancing means that the members are waiting for their assignments. It sets Records.
+	PendingRevocation // PendingRevocation means that a member has not revoked the partitions yet. It sets Member.
+	Rebalancing       // Rebalancing means that the members are waiting for their assignments. It sets Records.
 	// Unassigned means that the group has members, but the partitions are assigned to none of them. It sets
 	// Records.
 	Unassigned
@@ -77,7 +77,7 @@ func (g *Group) Causes() []Cause {
 	}
 	for i := range g.Members {
 		if m := &g.Members[i]; m.Reconciling != nil && len(m.Releasing) > 0 {
-			c.list = append(c.list, Cause{Reason: HeldUpMove, Places: m.Releasing.Places(), Member: m})
+			c.list = append(c.list, Cause{Reason: PendingRevocation, Places: m.Releasing.Places(), Member: m})
 		}
 	}
 	slices.SortStableFunc(c.list, func(x, y Cause) int {

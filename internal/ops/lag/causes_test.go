@@ -77,7 +77,7 @@ func TestGroup_Causes(t *testing.T) {
 func TestGroup_CausesOfTheWholeGroup(t *testing.T) {
 	g := Group{Members: []Member{{Member: "m", Reconciling: &Reconciling{Releasing: Assignment{"t": {1, 2}}}}},
 		Pending: []Pending{{By: Holder{AgeMs: 100}}}}
-	if got := g.Causes(); len(got) != 1 || got[0].Reason != HeldUpMove || len(got[0].Places) != 2 {
+	if got := g.Causes(); len(got) != 1 || got[0].Reason != PendingRevocation || len(got[0].Places) != 2 {
 		t.Errorf("with young pending offsets: %+v", got)
 	}
 	g.Pending[0].By.AgeMs = Usual.Milliseconds()

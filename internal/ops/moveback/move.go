@@ -25,7 +25,7 @@ func (w Way) Execute(ctx context.Context, p *Plan) error {
 		return nil
 	}
 	if len(p.Topics) == 0 {
-		return w.moveOnlyGroups(ctx, p)
+		return w.failBackOnlyGroups(ctx, p)
 	}
 	closed, err := w.close(ctx, p)
 	var schemas Schemas
@@ -63,7 +63,7 @@ func (w Way) Execute(ctx context.Context, p *Plan) error {
 	return err
 }
 
-func (w Way) moveOnlyGroups(ctx context.Context, p *Plan) (err error) {
+func (w Way) failBackOnlyGroups(ctx context.Context, p *Plan) (err error) {
 	if p.Obstacles = p.undecided; len(p.Obstacles) > 0 || !w.commitGroups(ctx, p) {
 		return nil
 	}
@@ -260,14 +260,14 @@ func (w Way) isAsPlanned(ctx context.Context, p *Plan) (isSame bool, _ error) {
 		groups, hidden := now.topicStates()
 		groups.Here, groups.There, groups.Named, groups.Safe = here, then.there.groups, w.Groups, then.safe
 		c := groups.Choose()
-		isSame = waits == "" && hidden == nil && len(c.Obstacles) == 0 && slices.EqualFunc(c.Moves, p.Groups, isSameHere) &&
+		isSame = waits == "" && hidden == nil && len(c.Obstacles) == 0 && slices.EqualFunc(c.Resets, p.Groups, isSameHere) &&
 			reflect.DeepEqual(ends, then.here.ends) && reflect.DeepEqual(now.there.ends, then.there.ends) && now.keepsAll(then)
 		return nil
 	})
 	return isSame, err
 }
 
-func isSameHere(a, b returns.Move) bool {
+func isSameHere(a, b returns.GroupReset) bool {
 	return a.Group == b.Group && slices.EqualFunc(a.Offsets, b.Offsets, func(a, b returns.Offset) bool {
 		return a.Topic == b.Topic && a.Partition == b.Partition && a.Here == b.Here
 	})

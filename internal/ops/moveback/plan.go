@@ -39,8 +39,8 @@ type Plan struct {
 	Lost []string `json:"lost_at_source,omitzero"`
 	// Unchecked names the topics that were failed back earlier and cannot be checked for losses, because the source
 	// has deleted or compacted the last failed-back record.
-	Unchecked []string       `json:"unchecked,omitzero"`
-	Groups    []returns.Move `json:"groups,omitzero"`
+	Unchecked []string             `json:"unchecked,omitzero"`
+	Groups    []returns.GroupReset `json:"groups,omitzero"`
 	// Staying names the groups whose offsets in mirrors are not copied to the source, because they have members or
 	// the operator named other groups.
 	Staying   []string           `json:"staying,omitzero"`
@@ -205,10 +205,10 @@ func (w Way) chooseGroups(ctx context.Context, p *Plan) (err error) {
 		return err
 	}
 	groups.Here, groups.There, groups.Named = s.here.groups, s.there.groups, w.Groups
-	s.safe = w.Link.SafeAtSource(ctx, s.status, groups.Borrowed(groups.Choose().Moves))
+	s.safe = w.Link.SafeAtSource(ctx, s.status, groups.Borrowed(groups.Choose().Resets))
 	groups.Safe = s.safe
 	c := groups.Choose()
-	p.Groups, p.Staying, p.even = c.Moves, c.Staying, c.Even
+	p.Groups, p.Staying, p.even = c.Resets, c.Staying, c.Even
 	for _, x := range c.Obstacles {
 		switch {
 		case x.Cause == returns.Undecided:
@@ -228,7 +228,7 @@ func (w Way) chooseGroups(ctx context.Context, p *Plan) (err error) {
 	return w.checkShares(ctx, p)
 }
 
-func (w Way) addStarts(ctx context.Context, groups returns.Groups, moves []returns.Move) error {
+func (w Way) addStarts(ctx context.Context, groups returns.Groups, moves []returns.GroupReset) error {
 	topics := groups.Queues(moves)
 	if len(topics) == 0 {
 		return nil
@@ -267,7 +267,7 @@ func (w Way) checkGroupRights(ctx context.Context, p *Plan) error {
 }
 
 func (w Way) checkShares(ctx context.Context, p *Plan) error {
-	if !slices.ContainsFunc(p.Groups, func(m returns.Move) bool { return m.Share }) {
+	if !slices.ContainsFunc(p.Groups, func(m returns.GroupReset) bool { return m.Share }) {
 		return nil
 	}
 	takes, err := w.there().takesStarts(ctx)

@@ -91,7 +91,7 @@ func (s side) produce(ctx context.Context, at target, b returns.Batch) error {
 
 // commit gives a group the offsets and share group subscriptions that it lacks at the source. The group must have
 // no members there.
-func (s side) commit(ctx context.Context, m returns.Move) error {
+func (s side) commit(ctx context.Context, m returns.GroupReset) error {
 	const what = "commit its offsets"
 	due := append(m.Due(), m.Starts...)
 	// sort by topic, because a request must list each topic only once

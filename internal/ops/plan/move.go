@@ -100,7 +100,7 @@ func (s GroupOffsetState) At(ctx context.Context, adm *kadm.Client, p position.P
 }
 
 // OffsetReset is a plan that sets a group's offset in each of some partitions.
-type Move struct {
+type OffsetReset struct {
 	Group   string
 	IsShare bool
 	Steps   []Step // Steps is sorted by topic and partition.
@@ -121,8 +121,8 @@ type Step struct {
 
 // PlanReset plans a reset to the `wanted` offsets, each clamped between its partition's log start and end offsets.
 // If `only` is not empty, just those partition numbers are included.
-func (s GroupOffsetState) Move(ctx context.Context, adm *kadm.Client, wanted Offsets, only []int32) (Move, error) {
-	m, topics := Move{Group: s.Group, IsShare: s.IsShare}, slices.Sorted(maps.Keys(wanted))
+func (s GroupOffsetState) PlanReset(ctx context.Context, adm *kadm.Client, wanted Offsets, only []int32) (OffsetReset, error) {
+	m, topics := OffsetReset{Group: s.Group, IsShare: s.IsShare}, slices.Sorted(maps.Keys(wanted))
 	if len(topics) == 0 {
 		return m, nil
 	}
@@ -192,7 +192,7 @@ func (s *Step) forget(q kadm.ShareOffset, held span) (unknown error) {
 
 // Kinds returns the kinds of loss that the reset causes. The Basis kind holds the group's current offsets, so that
 // a relative shift is not applied twice.
-func (m Move) Kinds() (kinds []Kind) {
+func (m OffsetReset) Kinds() (kinds []Kind) {
 	var basis []byte
 	found := map[Kind]bool{}
 	note := func(is bool, k Kind) {
@@ -210,7 +210,7 @@ func (m Move) Kinds() (kinds []Kind) {
 }
 
 // Apply commits the new offsets. If a single partition fails, the Err of its Step is set.
-func (m Move) Make(ctx context.Context, adm *kadm.Client) error {
+func (m OffsetReset) Make(ctx context.Context, adm *kadm.Client) error {
 	offsets := kadm.Offsets{}
 	for _, s := range m.Steps {
 		offsets.AddOffset(s.Topic, s.Partition, s.To, -1)
@@ -228,7 +228,7 @@ func (m Move) Make(ctx context.Context, adm *kadm.Client) error {
 	return nil
 }
 
-func (m Move) store(ctx context.Context, adm *kadm.Client, offsets kadm.Offsets) (kadm.OffsetResponses, error) {
+func (m OffsetReset) store(ctx context.Context, adm *kadm.Client, offsets kadm.Offsets) (kadm.OffsetResponses, error) {
 	if !m.IsShare {
 		return adm.CommitOffsets(ctx, m.Group, offsets)
 	}

@@ -27,7 +27,7 @@ func (b *Broker) noteChangedLocked(delta meta.Delta, image *meta.Image) {
 // applyChangedRoles applies the leader or follower role to each partition in `moved`. If a partition needs more
 // than a role change, its topic is added to `changed` and is reconciled as a whole. That happens when a replica is
 // added or removed, or when opening a log of the topic must be retried.
-func (b *Broker) assumeMoved(image *meta.Image, moved map[kafka.TopicIDPartition]struct{}, changed map[kafka.TopicID]struct{}) {
+func (b *Broker) applyChangedRoles(image *meta.Image, moved map[kafka.TopicIDPartition]struct{}, changed map[kafka.TopicID]struct{}) {
 	topics, lacking := b.table.Load(), map[kafka.TopicID]bool{}
 	if len(moved) > 0 {
 		for id := range b.Failed() {

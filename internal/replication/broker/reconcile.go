@@ -133,7 +133,7 @@ func (b *Broker) reconcile(ctx context.Context) {
 			changed[t.ID] = struct{}{}
 		}
 	}
-	b.assumeMoved(image, moved, changed)
+	b.applyChangedRoles(image, moved, changed)
 	ids := slices.SortedFunc(maps.Keys(changed), compareTopicIDs)
 	removed := b.removeTopics(next, image, ids)
 	next.rename(image, ids)

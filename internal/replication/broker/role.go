@@ -74,7 +74,7 @@ func Leadership(state meta.Partition, image *meta.Image) partition.Leadership {
 // is not in sync yet. There is no throttle while the ISR is below min.insync.replicas, because writes then wait for
 // this replica.
 func isPaced(state meta.Partition, self kafka.BrokerID) bool {
-	return state.Move != meta.NoMove && slices.Contains(state.Adding, self) && !state.InSync(self) && len(state.ISR) >= state.MinISR
+	return state.Move != meta.NotPlanned && slices.Contains(state.Adding, self) && !state.InSync(self) && len(state.ISR) >= state.MinISR
 }
 
 func isElectable(state meta.Partition, self kafka.BrokerID) bool {

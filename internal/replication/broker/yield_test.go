@@ -47,7 +47,7 @@ func TestYield_IsAPromiseForOneEpoch(t *testing.T) {
 		if !r.Yield(now) || r.ackedAlone(id) || !r.Yield(now) {
 			t.Fatal("it does not yield with everything committed, or acknowledges alone afterwards")
 		}
-		r.must(controller.MoveLeaders{Yielded: []controller.Leadership{now}})
+		r.must(controller.ReplaceLeaders{Yielded: []controller.Leadership{now}})
 		if !r.ackedAlone(id) {
 			t.Error("the promise outlasts its epoch")
 		}

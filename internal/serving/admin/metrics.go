@@ -23,7 +23,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	e.network(v)
 	e.quorum(v)
 	e.losses(v)
-	e.moves(v.Moves)
+	e.reassignments(v.Moves)
 	e.risks(v)
 	e.transactions(v)
 	e.omissions(v)

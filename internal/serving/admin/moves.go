@@ -52,13 +52,13 @@ func planned(ask func(ctx context.Context, route string, query url.Values) ([]by
 }
 
 // Reassignments counts the work that the reassignment planner has left to do.
-type Moves struct {
+type Reassignments struct {
 	Running, Planned, Stuck int
 	BytesLeft               int64
 	DeletedTopics           int
 }
 
-func (e emitter) moves(m *Moves) {
+func (e emitter) reassignments(m *Reassignments) {
 	if m == nil {
 		return
 	}

@@ -75,7 +75,7 @@ type View struct {
 	// Losses tells the loss ledger; nil while the broker starts.
 	Losses func() LossLedger
 	// Moves is nil except on the active controller.
-	Moves *Moves
+	Moves *Reassignments
 	// Large: the cluster has too many partitions to ask for all at once. Unsettled is nil while the broker starts.
 	Large     bool
 	Unsettled func(verdict.Absent) Unsettled

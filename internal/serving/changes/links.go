@@ -52,10 +52,10 @@ func ByCall(call mirrorcall.Call, answer mirrorcall.Answer) (list []audit.Change
 		return []audit.Change{{Kind: audit.Topics, Action: "save", Name: call.Topics[0],
 			Detail: fmt.Sprintf("%d late records of partition %d from link %s", answer.Saving.Saved, call.Partition, call.Link)}}
 	}
-	if call.Kind != mirrorcall.MoveGroups || call.DryRun {
+	if call.Kind != mirrorcall.MigrateGroups || call.DryRun {
 		return nil
 	}
-	for _, m := range answer.Moved {
+	for _, m := range answer.CommitResults {
 		change := audit.Change{Kind: audit.Cluster, Action: "move", Name: "group " + m.Group,
 			Detail: fmt.Sprintf("%d offsets from link %s", m.Committed, call.Link)}
 		if m.Error != nil {

@@ -48,13 +48,13 @@ type httpHandler struct {
 	logIn LogIn
 	// bodyBytes limits the memory of large request and response bodies that are being transferred, which slow
 	// clients can hold for long.
-	moving      *semaphore.Weighted
+	bodyBytes   *semaphore.Weighted
 	connections atomic.Int64
 }
 
 // NewServer creates the HTTP server for the schema registry. Running requests are cancelled when ctx ends.
 func NewServer(ctx context.Context, s *Service, logIn LogIn, log *slog.Logger) *http.Server {
-	d := &httpHandler{s: s, logIn: logIn, moving: semaphore.NewWeighted(heldBytesMax)}
+	d := &httpHandler{s: s, logIn: logIn, bodyBytes: semaphore.NewWeighted(heldBytesMax)}
 	return &http.Server{Handler: d, ConnState: d.count, BaseContext: func(net.Listener) context.Context { return ctx },
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: bodyTimeout, WriteTimeout: 2 * bodyTimeout, IdleTimeout: idleTimeout,
 		MaxHeaderBytes: headerBytesMax, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug)}
@@ -74,8 +74,8 @@ func (d *httpHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a := d.answer(r)
 	switch size := int64(len(a.Body)); {
 	case size <= requestBytes: // Small bodies are bounded by the connection limit.
-	case d.moving.TryAcquire(size):
-		defer d.moving.Release(size)
+	case d.bodyBytes.TryAcquire(size):
+		defer d.bodyBytes.Release(size)
 	default:
 		a = refusal(errBusy)
 	}
@@ -118,14 +118,14 @@ func (d *httpHandler) answer(r *http.Request) schema.Answer {
 func (d *httpHandler) read(r *http.Request) ([]byte, error) {
 	var body bytes.Buffer
 	var held int64
-	defer func() { d.moving.Release(held) }()
+	defer func() { d.bodyBytes.Release(held) }()
 	for max(r.ContentLength, int64(body.Len())) <= schema.BodyBytesMax {
 		switch _, err := io.CopyN(&body, r.Body, requestBytes); {
 		case errors.Is(err, io.EOF):
 			return body.Bytes(), nil
 		case err != nil:
 			return nil, schema.Errorf(schema.BadRequest, "the body has not arrived: %v", err)
-		case !d.moving.TryAcquire(requestBytes):
+		case !d.bodyBytes.TryAcquire(requestBytes):
 			return nil, errBusy
 		}
 		held += requestBytes

@@ -109,11 +109,11 @@ func (l *Log) putBack(s *Segment) (whole bool, err error) {
 		return false, err
 	}
 	defer s.revokeAll() // earlier verification applied to the old file
-	return whole, s.moveOver()
+	return whole, s.switchFile()
 }
 
 // switchFile makes the segment use the new file that now has its name. Current readers keep the old descriptor.
-func (s *Segment) moveOver() error {
+func (s *Segment) switchFile() error {
 	h := &s.handle
 	h.Lock()
 	if h.writable {

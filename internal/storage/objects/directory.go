@@ -172,7 +172,7 @@ func (d Directory) List(ctx context.Context, dir string) ([]Entry, error) {
 		entry, isThere := Entry{Name: e.Name, IsDir: e.IsDir}, true
 		if !e.IsDir {
 			entry.Size, isThere = d.sizeOf(path.Join(dir, e.Name))
-			Moved(ctx)
+			ReportProgress(ctx)
 		}
 		if isThere {
 			list = append(list, entry)
@@ -225,7 +225,7 @@ func (d Directory) deleteIn(ctx context.Context, dir string, names []string) (go
 			return 0, Errorf(Hangs, "delete %s: the store has not answered in time", path.Join(d.Root, name))
 		}
 		err := d.FS.Remove(path.Join(d.Root, name))
-		Moved(ctx)
+		ReportProgress(ctx)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			first = cmp.Or(first, d.failure("delete", name, err))
 			continue

@@ -25,7 +25,7 @@ func (p inPieces) OpenFile(name string, flag vfs.Flag) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	Moved(p.ctx)
+	ReportProgress(p.ctx)
 	return fileInPieces{f, p.ctx}, nil
 }
 
@@ -44,7 +44,7 @@ func (f fileInPieces) WriteAt(content []byte, at int64) (done int, _ error) {
 		if err := f.Writeback(at+int64(done), writePiece); err != nil && !errors.Is(err, errors.ErrUnsupported) {
 			return done, err
 		}
-		if err := f.moved(); err != nil {
+		if err := f.reportProgress(); err != nil {
 			return done, err
 		}
 	}
@@ -57,7 +57,7 @@ func (f fileInPieces) ReadAt(content []byte, at int64) (done int, _ error) {
 		if n, err := f.File.ReadAt(content[done:done+readPiece], at+int64(done)); err != nil {
 			return done + n, err
 		}
-		if err := f.moved(); err != nil {
+		if err := f.reportProgress(); err != nil {
 			return done, err
 		}
 	}
@@ -65,7 +65,7 @@ func (f fileInPieces) ReadAt(content []byte, at int64) (done int, _ error) {
 	return done + n, err
 }
 
-func (f fileInPieces) moved() error {
-	Moved(f.ctx)
+func (f fileInPieces) reportProgress() error {
+	ReportProgress(f.ctx)
 	return f.ctx.Err()
 }

@@ -59,7 +59,7 @@ type (
 
 // ReportProgress tells the Guard that the store call with this context has made progress, which restarts the call's
 // idle timeout.
-func Moved(ctx context.Context) {
+func ReportProgress(ctx context.Context) {
 	if p, is := ctx.Value(progressKey{}).(*progress); is {
 		p.note()
 	}

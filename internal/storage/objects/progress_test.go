@@ -46,7 +46,7 @@ type patchy struct {
 func (*patchy) Put(ctx context.Context, _ string, _ []byte) error {
 	for range 360 {
 		time.Sleep(10 * time.Second)
-		objects.Moved(ctx)
+		objects.ReportProgress(ctx)
 	}
 	return nil
 }

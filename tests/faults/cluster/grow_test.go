@@ -228,7 +228,7 @@ func (g *growth) judge() history.Report {
 	if !report.OK() {
 		g.t.Error(report)
 	}
-	moves, err := g.chronicle().JudgeMoves()
+	moves, err := g.chronicle().CheckReassignments()
 	if g.must(err); moves < 48 {
 		g.t.Errorf("the metadata log shows only %d moves", moves)
 	}

@@ -18,7 +18,7 @@ import (
 // CheckReassignments replays the whole metadata log, and returns the number of completed reassignments. It returns
 // an error if a partition's ISR ever shrinks, unless a broker went down in the same log entry, or a reassignment
 // completed and replaced each removed replica with an in-sync replica.
-func (h *Chronicle) JudgeMoves() (moves int, err error) {
+func (h *Chronicle) CheckReassignments() (moves int, err error) {
 	entries, err := h.entries()
 	if err != nil {
 		return 0, err

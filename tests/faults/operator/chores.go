@@ -36,7 +36,7 @@ var Settings = []Action{{"settings of a topic", alterTopic}, {"settings of the c
 
 // Operations lists the actions, other than those in Settings, for a cluster whose upgrade is finalised.
 var Operations = []Action{ShortFile, TrimAlone, RestoreDrill, RemoveAVoter, {"another file on all brokers", allFiles},
-	{"raise retention while the leader hangs", raiseWhileHung}, {"trim", trimSome}, {"move", move}, {"wrong clock", wrongClock},
+	{"raise retention while the leader hangs", raiseWhileHung}, {"trim", trimSome}, {"move", reassignRandomly}, {"wrong clock", wrongClock},
 	{"start without the volume", startWithoutVolume}, {"lose a disk", loseDisk}}
 
 // restart shuts a broker down cleanly, calls `whileDown`, starts the broker again, and waits for a healthy cluster.
@@ -131,7 +131,7 @@ func (r *Run) reassign(tp kafka.TopicPartition, to []int32) error {
 }
 
 // reassignRandomly reassigns a random partition to random brokers, and cancels the reassignment half of the time.
-func move(r *Run) error {
+func reassignRandomly(r *Run) error {
 	w := oneOf(r.rng, r.load.writers)
 	count := topics[slices.IndexFunc(topics, func(t rig.Topic) bool { return t.Name == w.Topic })].Replicas
 	var to []int32

@@ -18,11 +18,11 @@ import (
 // fourth, which takes about ten seconds with the default throttle. The load runs slightly longer, so that it covers
 // every leader change.
 const (
-	moveRecords = 1_200_000
-	moveLoad    = 12 * time.Second
+	reassignRecords = 1_200_000
+	reassignLoad    = 12 * time.Second
 )
 
-func moveRow() row {
+func reassignRow() row {
 	return row{name: "move", title: "2,000/s of 1 KiB while a fourth broker is drained", brokers: []int{3}, moves: true, partitions: 12,
 		systems: []string{"holdfast"}, args: []string{"lat", "-rate", "2000", "-size", "1024", "-warm", "1s"},
 		figures: []figure{
@@ -34,7 +34,7 @@ func moveRow() row {
 
 // duringReassign measures produce latency twice: on a quiet cluster, and while a broker is drained with the default
 // reassignment throttle.
-func (r row) besideMove(ctx context.Context, f *field, s *system) (m measurement, err error) {
+func (r row) duringReassign(ctx context.Context, f *field, s *system) (m measurement, err error) {
 	ctx, cancel := context.WithTimeout(ctx, clientMax)
 	defer cancel()
 	four, own := *f, *s
@@ -46,12 +46,12 @@ func (r row) besideMove(ctx context.Context, f *field, s *system) (m measurement
 	if _, err := own.makeTopic(ctx, rig.Topic{Name: r.name, Partitions: int32(r.partitions), Replicas: int16(f.brokers)}); err != nil {
 		return m, err
 	}
-	fill := []string{"prod", "-size", "1024", "-linger", "5ms", "-warm", "0s", "-total", strconv.Itoa(moveRecords)}
+	fill := []string{"prod", "-size", "1024", "-linger", "5ms", "-warm", "0s", "-total", strconv.Itoa(reassignRecords)}
 	if _, err := f.kbenchOn(ctx, &own, r.name, r.partitions, fill); err != nil {
 		return m, err
 	}
 	pause(ctx, 5*time.Second) // Wait until the disk is idle.
-	args := slices.Concat(r.args, []string{"-dur", moveLoad.String()})
+	args := slices.Concat(r.args, []string{"-dur", reassignLoad.String()})
 	alone, err := f.kbenchOn(ctx, &own, r.name, r.partitions, args)
 	if err != nil {
 		return m, err

@@ -226,7 +226,7 @@ func table() []row {
 				{"read", "MB/s", "MB/s", nil},
 				{"of that, left in the page cache", "cached", "%", nil},
 			}},
-		moveRow(),
+		reassignRow(),
 		{name: "compact", title: "compact 1 GB of 100 B with 200,000 keys", brokers: []int{1}, compacts: true, partitions: 6,
 			systems: defaults, args: []string{"lat", "-rate", "2000", "-size", "1024", "-warm", "1s"},
 			figures: []figure{
@@ -326,7 +326,7 @@ func (r row) timed(o options) []string {
 	case r.young:
 		dur = []string{"-warm", "0s", "-dur", fmt.Sprint(youngAll, "s")}
 	case r.moves:
-		dur[1] = moveLoad.String()
+		dur[1] = reassignLoad.String()
 	case r.cold:
 		dur[1] = (o.last / 3).String()
 	case r.lasting:
@@ -388,7 +388,7 @@ func (r row) measure(ctx context.Context, f *field, s *system, topic string) (me
 		return r.firstSeconds(ctx, f, s)
 	}
 	if r.moves {
-		return r.besideMove(ctx, f, s)
+		return r.duringReassign(ctx, f, s)
 	}
 	if r.idle {
 		return r.idlePartitions(ctx, f, s)

@@ -117,7 +117,7 @@ func (y *Yields) Move(image *meta.Image) controller.Command {
 		return nil
 	}
 	list := slices.SortedFunc(maps.Keys(y.yielded), controller.Leadership.Compare)
-	return controller.MoveLeaders{Yielded: list[:min(len(list), movesAtOnce)]}
+	return controller.ReplaceLeaders{Yielded: list[:min(len(list), movesAtOnce)]}
 }
 
 // Refusals returns the leaders that reach too few replicas but refuse to give up leadership, sorted by broker id.

@@ -14,7 +14,7 @@ func TestDecide_DeletedTopicsStayAndMovesEnd(t *testing.T) {
 	old, again := kafka.TopicID{9}, kafka.TopicID{10}
 	image := cluster(t, 4, meta.PartitionRecord{Replicas: ids(1, 2, 4, 3), ISR: ids(1, 2, 3), Adding: ids(4), Removing: ids(3)})
 	moving := &meta.PartitionChange{Fields: meta.SetMove}
-	moving.TopicID, moving.PartitionEpoch, moving.Move, moving.Narrowed = old, 1, meta.MoveReplace, true
+	moving.TopicID, moving.PartitionEpoch, moving.Move, moving.Narrowed = old, 1, meta.ReassignReplace, true
 	partition, deletion := *image.TopicByID(old).Partitions[0].PartitionRecord, meta.Deletion{At: 5, Until: 9, Reused: true}
 	partition.TopicID = again
 	image, _, err := image.Apply(101, []meta.Record{&meta.FeatureLevelRecord{Level: meta.LevelUndelete}, moving,
@@ -35,7 +35,7 @@ func TestDecide_DeletedTopicsStayAndMovesEnd(t *testing.T) {
 		if *hidden.Deleted != deletion || hidden.Dir() != "orders" || i.TopicByName("orders").Dir() != meta.WithID("orders", again) {
 			t.Errorf("the topics are not what and where they were:\n%s", i)
 		}
-		if p := hidden.Partitions[0]; p.Leader != 1 || p.Regrow == 0 || p.Move != meta.NoMove || p.Narrowed {
+		if p := hidden.Partitions[0]; p.Leader != 1 || p.Regrow == 0 || p.Move != meta.NotPlanned || p.Narrowed {
 			t.Errorf("the deleted topic goes on as %s", p)
 		}
 		if i.IsBalancing() || i.DepartureOf(1).Stage != meta.Staying || i.Config(meta.ClusterResource())[config.ReplaceAfterKey] != "-1" {

@@ -216,8 +216,8 @@ func (d *decision) partition(t *meta.Topic, p meta.Partition) []kafka.BrokerID {
 func changeTo(next meta.PartitionRecord) *meta.PartitionChange {
 	c := &meta.PartitionChange{PartitionRecord: next, Fields: meta.SetReplicas | meta.SetDirectories | meta.SetISR | meta.SetELR |
 		meta.SetLost | meta.SetLeader | meta.SetMinISR | meta.SetTargetReplicas | meta.SetReassignment | meta.SetForced | meta.SetRegrow}
-	if !next.IsReassigning() && (next.Move != meta.NoMove || next.Narrowed) {
-		c.Fields, c.Move, c.Narrowed = c.Fields|meta.SetMove, meta.NoMove, false
+	if !next.IsReassigning() && (next.Move != meta.NotPlanned || next.Narrowed) {
+		c.Fields, c.Move, c.Narrowed = c.Fields|meta.SetMove, meta.NotPlanned, false
 	}
 	return c
 }

@@ -88,7 +88,7 @@ func (d *download) read(out *s3.GetObjectOutput, moved func()) error {
 	if size <= from {
 		return nil
 	}
-	body := moving{out.Body, moved}
+	body := progressBody{out.Body, moved}
 	if _, err := io.CopyN(io.Discard, body, from-first); err != nil {
 		return broken{err}
 	}

@@ -37,7 +37,7 @@ func (s *store) try(ctx context.Context, verb, name string, request func(login) 
 			err = request(as)
 		}
 		if err == nil {
-			objects.Moved(ctx)
+			objects.ReportProgress(ctx)
 			return nil
 		}
 		if _, hasMoved := errors.AsType[interrupted](err); hasMoved {

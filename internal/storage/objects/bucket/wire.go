@@ -111,12 +111,12 @@ func withSize(q *http.Request) *http.Request {
 }
 
 // progressBody wraps an HTTP body, and calls `moved` whenever bytes are read.
-type moving struct {
+type progressBody struct {
 	io.ReadCloser
 	moved func()
 }
 
-func (m moving) Read(p []byte) (int, error) {
+func (m progressBody) Read(p []byte) (int, error) {
 	n, err := m.ReadCloser.Read(p)
 	if n > 0 {
 		m.moved()
@@ -130,16 +130,16 @@ type wire struct{ transport http.RoundTripper }
 
 func (w wire) Do(q *http.Request) (*http.Response, error) {
 	q.Header.Set("Accept-Encoding", "identity")
-	moved := func() { objects.Moved(q.Context()) }
+	moved := func() { objects.ReportProgress(q.Context()) }
 	if q.ContentLength > 0 {
-		q.Body = moving{q.Body, moved}
+		q.Body = progressBody{q.Body, moved}
 	}
 	p, err := w.transport.RoundTrip(withSize(q))
 	if err != nil {
 		return nil, broken{err}
 	}
 	if p.StatusCode/100 == 2 {
-		p.Body = moving{p.Body, moved}
+		p.Body = progressBody{p.Body, moved}
 	}
 	if p.StatusCode/100 == 2 && q.Header.Get("Range") != "" {
 		return p, nil
