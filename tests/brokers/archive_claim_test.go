@@ -95,7 +95,7 @@ func TestClaim_APointThatWasHiddenStaysUntilItIsJudged(t *testing.T) {
 			bubble(t, func(t *testing.T) {
 				v := startVault(t, 1)
 				v.threeLots()
-				hidden := v.reading().Sound
+				hidden := v.reading().Verified
 				v.stopAll()
 				show := v.takeAway(hidden + ".point")
 				w := v.another(1)

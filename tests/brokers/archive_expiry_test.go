@@ -38,7 +38,7 @@ func TestExpiry_APointThatLandsAfterItsObjectsWereDeleted(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 1)
 		v.threeLots()
-		late := v.reading().Sound
+		late := v.reading().Verified
 		land := v.takeAway(late + ".point")
 		land()
 		v.expireOrders()

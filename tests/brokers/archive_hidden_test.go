@@ -25,7 +25,7 @@ type heir struct {
 func newHeir(t *testing.T) (h heir) {
 	v := startVault(t, 1)
 	v.threeLots()
-	h.hidden, h.want = v.reading().Sound, v.records("orders")
+	h.hidden, h.want = v.reading().Verified, v.records("orders")
 	v.stopAll()
 	h.show = v.takeAway(h.hidden + ".point")
 	h.vault = v.another(1)
@@ -160,13 +160,13 @@ func TestHidden_APointIsSoundOnlyIfAScrubHasSeenIt(t *testing.T) {
 		oldest := h.listed()[0].Point
 		h.setForAll(config.ArchiveScrubKey, "60000")
 		<-time.After(time.Minute)
-		h.eventually("the adopted points are sound", func() bool { return verdictOf(oldest) == archivecall.Sound })
+		h.eventually("the adopted points are sound", func() bool { return verdictOf(oldest) == archivecall.VerdictVerified })
 		h.show()
 		if verdict := verdictOf(h.hidden); verdict != archivecall.Unread {
 			t.Errorf("nobody has read it, and it is %s", verdict)
 		}
 		<-time.After(time.Minute)
-		h.eventually("the next scrub reads it", func() bool { return verdictOf(h.hidden) == archivecall.Sound })
+		h.eventually("the next scrub reads it", func() bool { return verdictOf(h.hidden) == archivecall.VerdictVerified })
 		h.call(forcedClaim)
 		h.expireAdopted()
 		h.eventually("the notes go with the points", func() bool { return len(h.stored(".scrubbed")) == 0 })

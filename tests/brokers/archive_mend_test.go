@@ -57,7 +57,7 @@ func TestMend_KeepsWhatTheLogStillHasOfADamagedChunk(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 1)
 		v.threeLots()
-		point := v.reading().Sound
+		point := v.reading().Verified
 		v.mustTrim("orders", 4)
 		spoilers["lost"](v, v.stored(".chunk")[1])
 		v.damage(point)
@@ -102,7 +102,7 @@ func TestSound_ReadingKeepsToItsBudgetAndOutlastsTheController(t *testing.T) {
 		}
 		v.boxes[0].kill(1)
 		v.startAll()
-		v.eventually("it is sound", func() bool { return v.reading().Sound == point })
+		v.eventually("it is sound", func() bool { return v.reading().Verified == point })
 		if read := v.state().Brokers[0].ReadBytes; read == 0 || read > records*size/2 {
 			t.Errorf("the next controller has read %d bytes", read)
 		}

@@ -64,7 +64,7 @@ func (v vault) patientPoint() {
 		call.After = answer.After
 		return answer.Point != nil
 	})
-	v.patiently("it is read back", time.Second, func() bool { return v.state().Reading.Sound == answer.Point.Point })
+	v.patiently("it is read back", time.Second, func() bool { return v.state().Reading.Verified == answer.Point.Point })
 }
 
 var archiveWork = []string{"point", "verify", "restore", "sweep"}
@@ -88,7 +88,7 @@ func archiveCosts(t *testing.T, partitions, points int) (costs []cost) {
 	<-time.After(2*time.Minute + time.Duration(partitions)*10*time.Millisecond) // a new leader searches for leftovers
 	write()
 	costs = append(costs, v.costOf(v.patientPoint))
-	newest := v.state().Reading.Sound
+	newest := v.state().Reading.Verified
 	costs = append(costs, v.costOf(func() { v.wantWhole(newest) }))
 	v.stopAll()
 

@@ -44,14 +44,14 @@ func (v vault) reading() archivecall.Reading {
 func (v vault) soundPoint() string {
 	v.t.Helper()
 	point := v.point().Point
-	v.eventually("point "+point+" is sound", func() bool { return v.reading().Sound == point })
+	v.eventually("point "+point+" is sound", func() bool { return v.reading().Verified == point })
 	return point
 }
 
 // verdicts has the first letter of each listed point's.
 func (v vault) verdicts() (letters string) {
 	for _, p := range v.listed() {
-		letters += map[archivecall.Verdict]string{archivecall.Sound: "s", archivecall.Damaged: "d", archivecall.Unread: "u",
+		letters += map[archivecall.Verdict]string{archivecall.VerdictVerified: "s", archivecall.Damaged: "d", archivecall.Unread: "u",
 			archivecall.VerdictSuspect: "?"}[p.Proof.Verdict]
 	}
 	return letters
@@ -70,7 +70,7 @@ func (v vault) awaitVerdicts(want string) {
 
 // threeLots leaves the points 1 to 4, which have 0 to 3 chunks of orders.
 func (v vault) threeLots() {
-	v.eventually("the first point is sound", func() bool { return v.reading().Sound != "" })
+	v.eventually("the first point is sound", func() bool { return v.reading().Verified != "" })
 	v.topic("orders", 1)
 	for lot := range 3 {
 		v.produce(v.admin, "orders", 0, 3*lot, 3*lot+3)
@@ -133,7 +133,7 @@ func TestSound_WhatVerifyFindsCountsAtOnceAndEndsWhenTheObjectIsBack(t *testing.
 		bubble(t, func(t *testing.T) {
 			v := startVault(t, 3)
 			v.threeLots()
-			name, newest := v.stored(kind)[2], v.reading().Sound
+			name, newest := v.stored(kind)[2], v.reading().Verified
 			v.must(v.store.Rename(name, "/away"))
 			if notes := v.damage(newest); len(notes) != 1 || !strings.HasSuffix(v.verdicts(), "d") {
 				t.Fatalf("found %v, and the points are %s", notes, v.verdicts())
@@ -198,7 +198,7 @@ func TestSound_AfterAnUpgradeTheNewestPointIsReadFirst(t *testing.T) {
 		v.boxes[0].level, v.boxes[0].extra = meta.FeatureLevelMax, []config.Setting{setting(config.ArchiveReadRequestsKey, "1")}
 		v.startAll()
 		v.eventually("the upgrade is finalised", func() bool { return v.finalize(v.admin) == "" })
-		v.eventually("a point is sound", func() bool { return v.reading().Sound != "" })
+		v.eventually("a point is sound", func() bool { return v.reading().Verified != "" })
 		if got := v.verdicts(); !strings.HasPrefix(got, "uuu") || !strings.HasSuffix(got, "s") {
 			t.Errorf("the points are %s", got)
 		}
@@ -245,7 +245,7 @@ func TestSound_AnExpiredPointThatTheStoreKeepsCanBeRestored(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 1)
 		v.threeLots()
-		point, had := v.reading().Sound, v.records("orders")
+		point, had := v.reading().Verified, v.records("orders")
 		heal := v.store.Inject(vfs.Fault{Op: vfs.OpRemove, Err: fs.ErrPermission})
 		v.mustTrim("orders", 9)
 		v.soundPoint()
@@ -288,7 +288,7 @@ func TestSound_TheNewestSoundPointNeverExpires(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 1)
 		v.threeLots()
-		good, had := v.reading().Sound, v.records("orders")
+		good, had := v.reading().Verified, v.records("orders")
 		for _, versions := range []string{"*[4-9]", "*[1-9]?"} { // the store loses all records that it takes from now on
 			v.store.Inject(vfs.Fault{Op: vfs.OpRead, Path: versions + "-*.chunk"})
 		}
@@ -297,10 +297,10 @@ func TestSound_TheNewestSoundPointNeverExpires(t *testing.T) {
 		v.setForAll(config.ArchiveHistoryKey, "1000")
 		<-time.After(2 * time.Minute)
 		v.awaitTrouble(backups.Kept, trouble.Warning)
-		if oldest := v.listed()[0]; v.reading().Sound != oldest.Point || oldest.Proof.Verdict != archivecall.Sound {
+		if oldest := v.listed()[0]; v.reading().Verified != oldest.Point || oldest.Proof.Verdict != archivecall.VerdictVerified {
 			t.Fatalf("%s was sound, and the oldest is now %+v", good, oldest)
 		}
-		v.wantRestored("orders", v.reading().Sound, had)
+		v.wantRestored("orders", v.reading().Verified, had)
 		v.store.Heal()
 		v.awaitNoTrouble()
 	})

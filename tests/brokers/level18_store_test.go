@@ -26,7 +26,7 @@ func TestLevel18_ItsStoreRestoresWholeAndBackupsGoOn(t *testing.T) {
 		adopted := v.call(archivecall.Call{Kind: archivecall.Claim}).Points
 		v.produce(v.admin, "orders", 0, 70, 71)
 		next := v.point().Point
-		v.eventually("the next point is sound", func() bool { return v.state().Reading.Sound == next })
+		v.eventually("the next point is sound", func() bool { return v.state().Reading.Verified == next })
 		v.wantRestored("orders", next, v.records("orders"))
 		for _, p := range adopted {
 			if notes := v.damage(p.Point); len(notes) > 0 || len(adopted) < 70 {

@@ -231,7 +231,7 @@ func TestRestore_ThePlanWarnsOfKnownDamage(t *testing.T) {
 		v.eventually("a later point is sound", func() bool {
 			sound = v.point().Point
 			<-time.After(time.Minute)
-			return v.state().Reading.Sound == sound
+			return v.state().Reading.Verified == sound
 		})
 		for topic, isDamaged := range map[string]bool{"orders": true, "other": false} {
 			call := restoreAs(topic, "copy", h.point)

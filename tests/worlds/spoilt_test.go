@@ -176,7 +176,7 @@ func (w *world) awaitSoundPoint(after time.Time, dice *rand.Rand) {
 	w.awaitArchive("a sound point follows", after, dice, func(ctx context.Context, c *ops.Conn) error {
 		answer, err := w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.List})
 		for _, p := range slices.Backward(answer.Points) {
-			if p.Proof != nil && p.Proof.Verdict == archivecall.Sound && timeOf(p.Began).After(after) {
+			if p.Proof != nil && p.Proof.Verdict == archivecall.VerdictVerified && timeOf(p.Began).After(after) {
 				return w.trySound(ctx, c, p.Point)
 			}
 		}

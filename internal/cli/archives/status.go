@@ -106,10 +106,10 @@ func writeReading(p *page, r *archivecall.Reading, wide bool) {
 	case r == nil:
 		p.Line("No point is read back until the upgrade is finalised: `holdfast cluster upgrade`.")
 		return
-	case r.Sound == "":
+	case r.Verified == "":
 		p.Line("Newest sound point: none.")
 	default:
-		p.Line("Newest sound point: %s, %s; it was read back %s.", r.Sound, ageText(r.SoundAge), ageText(r.ReadAge))
+		p.Line("Newest sound point: %s, %s; it was read back %s.", r.Verified, ageText(r.SoundAge), ageText(r.ReadAge))
 	}
 	if r.Unread > 0 {
 		p.Line("To be read back: %s; %d%% of %s are read.", count(r.Unread, "point"), r.NextPercent, r.Next)

@@ -14,9 +14,9 @@ import (
 // that lost all replicas exist only in the earlier points.
 func Horizon(image *meta.Image, settings *config.Broker, now kafka.Timestamp) int64 {
 	if image.FeatureLevel() < meta.LevelSound { // Below this feature level, restore points are never marked as verified.
-		return HorizonIfSound(image, settings, now)
+		return HorizonIfVerified(image, settings, now)
 	}
-	horizon := horizonBy(image, settings, now, image.Soundness().IsSound)
+	horizon := horizonBy(image, settings, now, image.Verification().IsVerified)
 	// An unreadable restore point would be kept, and the objects that it needs are unknown.
 	if horizon <= image.UnreadablePoint() {
 		return image.Archive().Horizon
@@ -25,11 +25,11 @@ func Horizon(image *meta.Image, settings *config.Broker, now kafka.Timestamp) in
 }
 
 // HorizonIfVerified returns what Horizon would return if every restore point were verified.
-func HorizonIfSound(image *meta.Image, settings *config.Broker, now kafka.Timestamp) int64 {
+func HorizonIfVerified(image *meta.Image, settings *config.Broker, now kafka.Timestamp) int64 {
 	return horizonBy(image, settings, now, func(*meta.Point) bool { return true })
 }
 
-func horizonBy(image *meta.Image, settings *config.Broker, now kafka.Timestamp, isSound func(*meta.Point) bool) int64 {
+func horizonBy(image *meta.Image, settings *config.Broker, now kafka.Timestamp, isVerified func(*meta.Point) bool) int64 {
 	a := image.Archive()
 	horizon := a.Horizon
 	for p := range image.PointsFrom(0) {
@@ -38,7 +38,7 @@ func horizonBy(image *meta.Image, settings *config.Broker, now kafka.Timestamp, 
 		if slices.ContainsFunc(image.Restores(), isPassed) {
 			break
 		}
-		if p.Stored != 0 && p.Lacking == 0 && !isYoung && isSound(p) {
+		if p.Stored != 0 && p.Lacking == 0 && !isYoung && isVerified(p) {
 			horizon = p.ID.Number
 		}
 	}

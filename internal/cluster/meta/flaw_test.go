@@ -65,13 +65,13 @@ func TestSoundness(t *testing.T) {
 	} {
 		i, _ := archived(t)
 		i, _ = mustApply(t, i, 2, append([]meta.Record{&meta.FeatureLevelRecord{Level: meta.LevelSound}}, flaws...)...)
-		got, s := []byte("????????"), i.Soundness()
+		got, s := []byte("????????"), i.Verification()
 		for n := range got {
 			p := &meta.Point{ID: meta.PointID{Generation: 2, Number: int64(n + 1)}}
-			if s.IsSound(p) {
+			if s.IsVerified(p) {
 				t.Errorf("point %d is sound unread", n+1)
 			}
-			if p.Read = 1; s.IsSound(p) {
+			if p.Read = 1; s.IsVerified(p) {
 				got[n] = 's'
 			} else if s.IsDamaged(p) {
 				got[n] = 'd'

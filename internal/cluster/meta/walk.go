@@ -71,11 +71,11 @@ func (i *Image) Walk(kind WalkKind) Walk {
 
 // Verification tells which restore points of the current archive generation are verified or damaged, based on the
 // known damaged objects.
-type Soundness struct{ damaged, suspect spans }
+type Verification struct{ damaged, suspect spans }
 
 // Verification computes which restore points are affected by damaged objects. Its cost grows with the number of
 // damaged objects.
-func (i *Image) Soundness() (s Soundness) {
+func (i *Image) Verification() (s Verification) {
 	for f := range i.DamagedObjects() {
 		if f.In.Generation != i.Archive().Generation {
 			continue
@@ -86,15 +86,15 @@ func (i *Image) Soundness() (s Soundness) {
 			s.damaged = append(s.damaged, span{f.First, f.Until})
 		}
 	}
-	return Soundness{s.damaged.joined(), s.suspect.joined()}
+	return Verification{s.damaged.joined(), s.suspect.joined()}
 }
 
 // IsVerified reports whether all objects of the restore point were read back, and no object that the point might
 // list has been found damaged.
-func (s Soundness) IsSound(p *Point) bool { return p.Read != 0 && !s.suspect.has(p.ID.Number) }
+func (s Verification) IsVerified(p *Point) bool { return p.Read != 0 && !s.suspect.has(p.ID.Number) }
 
 // IsDamaged reports whether the restore point is known to list a damaged object.
-func (s Soundness) IsDamaged(p *Point) bool { return s.damaged.has(p.ID.Number) }
+func (s Verification) IsDamaged(p *Point) bool { return s.damaged.has(p.ID.Number) }
 
 type span struct{ first, until int64 }
 

@@ -38,7 +38,9 @@ func (b Broken) With(more ...Pair) Broken {
 func BrokenOf(links []Link) Broken { return pairsOf(links, State.IsBroken) }
 
 // UnprovenOf returns the set of those `links` that are broken or unverified.
-func UnprovenOf(links []Link) Broken { return pairsOf(links, func(s State) bool { return s != Sound }) }
+func UnprovenOf(links []Link) Broken {
+	return pairsOf(links, func(s State) bool { return s != Healthy })
+}
 
 func pairsOf(links []Link, counts func(State) bool) (b Broken) {
 	for _, l := range links {

@@ -13,7 +13,7 @@ type State int8
 
 // These are the values of State.
 const (
-	Sound State = 0
+	Healthy State = 0
 	// Unverified means that the link has not been probed yet, or that its last probe failed or is overdue.
 	Unverified State = 1
 	// NoConnection means that the broker Link.From cannot open a new connection to Link.To.
@@ -30,11 +30,11 @@ var stateNames = [...]string{"sound", "doubtful", "no-connection", "loses-large-
 
 // IsBroken reports whether the state is neither Healthy nor Unverified. That includes states that this version does
 // not know.
-func (s State) IsBroken() bool { return s != Sound && s != Unverified }
+func (s State) IsBroken() bool { return s != Healthy && s != Unverified }
 
 // String returns the state's name, as used in JSON and in metrics.
 func (s State) String() string {
-	if s < Sound || s > otherFault {
+	if s < Healthy || s > otherFault {
 		s = otherFault
 	}
 	return stateNames[s]
@@ -65,7 +65,7 @@ func (l Link) Pair() Pair { return PairOf(l.From, l.To) }
 
 // BothEndsAlive reports whether the link's last probe shows that both brokers are running, because at least small
 // messages got through.
-func (l Link) ShowsLife() bool { return l.State == Sound || l.State == LosesLargePackets }
+func (l Link) ShowsLife() bool { return l.State == Healthy || l.State == LosesLargePackets }
 
 // Other returns the broker at the opposite end of the link from `end`.
 func (l Link) Other(end kafka.BrokerID) kafka.BrokerID {

@@ -123,7 +123,7 @@ func TestTracker_TheOtherEndIsBelievedAndNotEchoed(t *testing.T) {
 	w.theirs[2] = reach.NoConnection
 	w.pass(1)
 	w.want(t, reach.Link{From: 2, To: 1, State: reach.NoConnection})
-	if own := w.Own(2, w.now); own.State != reach.Sound {
+	if own := w.Own(2, w.now); own.State != reach.Healthy {
 		t.Errorf("it says of its own probes: %v", own)
 	}
 }

@@ -133,7 +133,7 @@ func (t *Tracker) Due(now time.Time) (probes []Probe) {
 		t.watches[t.turn].suspected = true
 	}
 	for _, w := range t.watches {
-		unsettled := (w.link(t.self, now).State != Sound || w.losses != 0) && !w.isGone(now)
+		unsettled := (w.link(t.self, now).State != Healthy || w.losses != 0) && !w.isGone(now)
 		if !w.suspected && !unsettled || now.Sub(w.began) < ProbeEvery-jitter {
 			continue
 		}
@@ -155,7 +155,7 @@ func (t *Tracker) Told(p Probe, r Result, now time.Time) {
 	w.count(r.Link)
 	switch {
 	case p.Began.Before(w.passed):
-	case r.Link.State == Sound:
+	case r.Link.State == Healthy:
 		w.pass(p, r.Theirs, now)
 	default:
 		w.failures, w.fault = w.failures+1, r.Link
@@ -189,7 +189,7 @@ func (t *Tracker) Own(id kafka.BrokerID, now time.Time) Link {
 // member. A Healthy link in the list therefore shows that a fenced member is running.
 func (t *Tracker) Links(now time.Time) (list []Link) {
 	for _, w := range t.watches {
-		if l := w.link(t.self, now); l.State != Sound || w.Fenced {
+		if l := w.link(t.self, now); l.State != Healthy || w.Fenced {
 			list = append(list, l)
 		}
 	}

@@ -14,7 +14,7 @@ type Sickness uint8
 
 // These are the values of Impairment.
 const (
-	Sound Sickness = iota
+	Unimpaired Sickness = iota
 	Demoted
 	DiskHangs
 )

@@ -110,10 +110,10 @@ func (j *stopJudge) isStranded(p Partition) bool {
 	if len(j.links.broken.Reached(p.Leader, p.Replicas)) >= p.MinISR {
 		return false
 	}
-	sound := those(p.Replicas, func(id kafka.BrokerID) bool {
+	healthy := those(p.Replicas, func(id kafka.BrokerID) bool {
 		return j.stays(id) && !slices.ContainsFunc(p.States, func(r Replica) bool { return r.Broker == id && r.isAbsent() })
 	})
-	others := j.together(j.links.unproven, p.Leader, sound)
+	others := j.together(j.links.unproven, p.Leader, healthy)
 	isElectable := func(id kafka.BrokerID) bool { return slices.Contains(p.ISR, id) || slices.Contains(p.Electable, id) }
 	return len(others) >= p.MinISR && slices.ContainsFunc(others, isElectable)
 }

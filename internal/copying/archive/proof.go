@@ -29,10 +29,10 @@ func ProofOf(image *meta.Image, archive string, id meta.PointID, notes int, wasS
 		p.At, p.Percent = 0, 0
 	}
 	if p.At != 0 {
-		p.Verdict = archivecall.Sound
+		p.Verdict = archivecall.VerdictVerified
 	}
 	for f := range image.DamagedObjects() {
-		if p.Verdict == archivecall.Sound && (f.MaySpoil(id) || isAdopted && f.DamageKey == meta.DamageOverflow) {
+		if p.Verdict == archivecall.VerdictVerified && (f.MaySpoil(id) || isAdopted && f.DamageKey == meta.DamageOverflow) {
 			p.Verdict = archivecall.VerdictSuspect
 		}
 		if !f.Spoils(id) {

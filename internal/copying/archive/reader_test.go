@@ -154,7 +154,7 @@ func TestNamesakes_AreFoundInTheirLastPointsWithFewReads(t *testing.T) {
 	}
 }
 
-func (s shelved) verify(t *testing.T) (all archivecall.Verified) {
+func (s shelved) verify(t *testing.T) (all archivecall.VerifyResult) {
 	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: pointID(1).String()}}); !all.Done; {
 		a := s.reader.Answer(ctx, call, archiveID)
 		if a.Error != nil {

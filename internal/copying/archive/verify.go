@@ -24,7 +24,7 @@ const (
 
 // Verify reads and checks the topics in `names` (all topics if empty), starting at the position `at`, for about two
 // seconds. Damaged objects are listed in the result. An error means that the store itself fails.
-func (c *Chosen) Verify(ctx context.Context, now clock.Clock, names []string, at archivecall.Place) (v archivecall.Verified, _ error) {
+func (c *Chosen) Verify(ctx context.Context, now clock.Clock, names []string, at archivecall.Place) (v archivecall.VerifyResult, _ error) {
 	at.Topic, at.Partition = max(at.Topic, 0), max(at.Partition, 0)
 	w := &walk{a: c.Archive, topics: c.Named(names), unopened: at}
 	for began := now.Now(); now.Since(began) < verifyFor && len(v.Damaged) < archivecall.NotesMax && !w.isDone(); {
@@ -190,7 +190,7 @@ func (s *span) read(ctx context.Context) error {
 	return nil
 }
 
-func (s *span) addTo(v *archivecall.Verified) {
+func (s *span) addTo(v *archivecall.VerifyResult) {
 	p := s.cursor.part
 	v.Records, v.Bytes = v.Records+s.records, v.Bytes+s.bytes
 	if s.to == p.To {

@@ -216,7 +216,7 @@ type Answer struct {
 	Conflict bool            `json:"conflict,omitzero"`
 	Point    *catalog.Head   `json:"point,omitzero"`
 	Topics   []catalog.Topic `json:"topics,omitzero"`
-	Verified Verified        `json:"verified,omitzero"`
+	Verified VerifyResult    `json:"verified,omitzero"`
 	// Repaired names the lost objects that Init or Claim has rewritten: "marker" or "claim".
 	Repaired []string `json:"mended,omitzero"`
 	// Judged lists restore points of an earlier owner that the current owner's first claim had not seen, and that
@@ -267,7 +267,7 @@ const NotesMax = 100
 
 // VerifyResult is the result of one step of a verification. Verification continues after a damaged object, so one
 // partition may have several errors.
-type Verified struct {
+type VerifyResult struct {
 	Next       Place     `json:"next"`
 	Done       bool      `json:"done,omitzero"`
 	Partitions int       `json:"partitions"` // Partitions counts the partitions that this step finished.

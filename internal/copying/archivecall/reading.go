@@ -43,10 +43,10 @@ type Verdict string
 
 // The possible verdicts on a restore point.
 const (
-	Sound          Verdict = "sound"   // VerdictVerified means that all objects were read back, and none has been found damaged since.
-	Unread         Verdict = "unread"  // VerdictUnread means that some objects have not been read back yet.
-	VerdictSuspect Verdict = "doubted" // VerdictSuspect means that an object is damaged, and the restore point may list that object.
-	Damaged        Verdict = "damaged"
+	VerdictVerified Verdict = "sound"   // VerdictVerified means that all objects were read back, and none has been found damaged since.
+	Unread          Verdict = "unread"  // VerdictUnread means that some objects have not been read back yet.
+	VerdictSuspect  Verdict = "doubted" // VerdictSuspect means that an object is damaged, and the restore point may list that object.
+	Damaged         Verdict = "damaged"
 	// VerdictExpired means that the restore point has expired. The store still lists the point, but its objects may
 	// be deleted.
 	Outlived Verdict = "expired"
@@ -69,7 +69,7 @@ type Proof struct {
 type Reading struct {
 	// Verified is the id of the newest restore point that is complete and verified. SoundAge is the time since that
 	// point began, and ReadAge is the time since it was read back. Both ages are Never if no such point exists.
-	Sound    string        `json:"sound,omitzero"`
+	Verified string        `json:"sound,omitzero"`
 	SoundAge time.Duration `json:"sound_age_ns"`
 	ReadAge  time.Duration `json:"read_age_ns"`
 	// Unread counts the restore points that wait to be read back. Percent is how much of the newest point has been

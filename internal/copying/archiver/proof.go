@@ -23,7 +23,7 @@ func readingOf(image *meta.Image, settings *config.Broker, now kafka.Timestamp) 
 		}
 		return time.Duration(max(0, now-at)) * time.Millisecond
 	}
-	scrub, soundness, sound := image.Walk(meta.Scrub), image.Soundness(), &meta.Point{}
+	scrub, soundness, sound := image.Walk(meta.Scrub), image.Verification(), &meta.Point{}
 	r := &archivecall.Reading{ScrubInterval: settings.Archive.ScrubInterval}
 	r.ProvenAge = age(cmp.Or(scrub.Proven, image.Walk(meta.ReadBack).Began))
 	for p := range image.PointsFrom(0) {
@@ -35,12 +35,12 @@ func readingOf(image *meta.Image, settings *config.Broker, now kafka.Timestamp) 
 			if r.Unread++; r.NextPercent == 0 {
 				r.Next, r.NextPercent = p.ID.String(), archive.PercentRead(image, p.ID)
 			}
-		case p.Lacking == 0 && soundness.IsSound(p):
+		case p.Lacking == 0 && soundness.IsVerified(p):
 			sound = p
 		}
 	}
 	if r.SoundAge, r.ReadAge = age(sound.Began), age(sound.Read); sound.Read != 0 {
-		r.Sound = sound.ID.String()
+		r.Verified = sound.ID.String()
 	}
 	if newest := newestStored(image); newest != nil {
 		r.Percent = archive.PercentRead(image, newest.ID)
@@ -62,7 +62,7 @@ func readingOf(image *meta.Image, settings *config.Broker, now kafka.Timestamp) 
 // newer verified point. It returns "" if no points are retained for that reason.
 func whyUnsoundPointsKeep(image *meta.Image, settings *config.Broker, by kafka.Timestamp) string {
 	switch {
-	case controller.HorizonIfSound(image, settings, by) <= controller.Horizon(image, settings, by):
+	case controller.HorizonIfVerified(image, settings, by) <= controller.Horizon(image, settings, by):
 		return ""
 	case image.UnreadablePoint() != 0:
 		return "a kept point cannot be read, so records stay beyond the history until a sound point after it is as old as that"

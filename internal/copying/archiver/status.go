@@ -41,7 +41,7 @@ func (s *Service) Outline(image *meta.Image) *archivecall.Outline {
 	o.Archive, o.Ownership, o.Owned = of.ID, of.Ownership.String(), age(of.Since)
 	o.Adopted = of.Generation > 1 && of.Horizon == 0
 	o.Interval, o.History, o.Kept = settings.Archive.Interval, settings.Archive.History, controller.WhyNothingExpires(image, settings)
-	soundness := image.Soundness()
+	soundness := image.Verification()
 	for p := range image.PointsFrom(0) {
 		if p.Stored == 0 {
 			continue

@@ -242,8 +242,8 @@ func ParseBody(h Head, packed []byte) (*Point, error) {
 	for _, t := range p.Body.Topics {
 		for i, x := range t.Partitions {
 			_, named := VersionOf(x.Manifest.Name)
-			isSound := named && x.Manifest.Size > 0 && x.Manifest.Size <= ListingBytesMax || x.Manifest == Object{} && x.From == x.To
-			if !isSound || x.From < 0 || x.From > x.To {
+			isValid := named && x.Manifest.Size > 0 && x.Manifest.Size <= ListingBytesMax || x.Manifest == Object{} && x.From == x.To
+			if !isValid || x.From < 0 || x.From > x.To {
 				return nil, fmt.Errorf("it has no manifest for the offsets of %.300q, partition %d", t.Name, i)
 			}
 		}

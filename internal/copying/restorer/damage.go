@@ -62,7 +62,7 @@ func (p *planning) warnOfDamage() {
 		}
 	}
 	if count > 0 {
-		p.warn("with %d damaged object(s), the restore cannot end by itself. %s", count, p.soundPointText())
+		p.warn("with %d damaged object(s), the restore cannot end by itself. %s", count, p.verifiedPointHint())
 	}
 }
 
@@ -75,22 +75,22 @@ func stopsText(isSure bool) string {
 
 // verifiedPointHint returns advice that names the newest verified restore point. It also names the newest verified
 // point before the chosen one, because a later point may contain the mistake that the restore is meant to undo.
-func (p *planning) soundPointText() string {
-	newest := p.soundBefore(math.MaxInt64)
+func (p *planning) verifiedPointHint() string {
+	newest := p.verifiedBefore(math.MaxInt64)
 	if newest == nil {
 		return "No point is known to be sound; `holdfast archive verify --point POINT` tries one"
 	}
 	text := "The newest sound point is " + pointText(newest)
-	if earlier := p.soundBefore(p.point.ID.Number); earlier != nil && earlier != newest && earlier.ID.Generation == p.point.ID.Generation {
+	if earlier := p.verifiedBefore(p.point.ID.Number); earlier != nil && earlier != newest && earlier.ID.Generation == p.point.ID.Generation {
 		text += ", and the newest before this one is " + pointText(earlier)
 	}
 	return text + "; choose with --point, if it has the topics. The next point will have what the cluster still has"
 }
 
-func (p *planning) soundBefore(number int64) *meta.Point {
-	soundness := p.image.Soundness()
+func (p *planning) verifiedBefore(number int64) *meta.Point {
+	soundness := p.image.Verification()
 	for x := p.image.PointBefore(number); x != nil; x = p.image.PointBefore(x.ID.Number) {
-		if x.Lacking == 0 && soundness.IsSound(x) {
+		if x.Lacking == 0 && soundness.IsVerified(x) {
 			return x
 		}
 	}

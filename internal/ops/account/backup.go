@@ -83,7 +83,7 @@ func backupStage(log []lag.Position, archive answer[backup]) Stage {
 		return s
 	case b.proof == nil || b.proof.Verdict == archivecall.Unread:
 		s.note("it has not been read back in full")
-	case b.proof.Verdict == archivecall.Sound:
+	case b.proof.Verdict == archivecall.VerdictVerified:
 		s.note("it was read back, and is sound")
 	default:
 		s.noteUnknown("the point is %s; `holdfast archive verify` says what can be read", b.proof.Verdict)

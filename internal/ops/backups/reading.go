@@ -35,7 +35,7 @@ func ofReading(s archivecall.Status) (all []Trouble) {
 	}
 	if age := s.SoundExposure(); age > s.SoundAgeMax() && r.Unread > 0 {
 		text := fmt.Sprintf("the newest sound restore point began %s ago", ageText(age))
-		if r.Sound == "" {
+		if r.Verified == "" {
 			text = "no restore point is sound"
 		}
 		all = append(all, Trouble{Severity: trouble.Warning, Cause: Unread, Cure: cure,
@@ -117,7 +117,7 @@ func ReadText(proof *archivecall.Proof, ago func(kafka.Timestamp) string) string
 		return "unknown"
 	case proof.At == 0:
 		return fmt.Sprintf("%d%%", proof.Percent)
-	case proof.Verdict == archivecall.Sound:
+	case proof.Verdict == archivecall.VerdictVerified:
 		return fmt.Sprintf("100%% %s ago, sound", ago(proof.At))
 	}
 	return fmt.Sprintf("100%% %s ago", ago(proof.At))

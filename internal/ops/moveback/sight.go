@@ -166,7 +166,7 @@ func (w Way) checkTopics(ctx context.Context, s *failbackSnapshot) error {
 	if err != nil {
 		return err
 	}
-	var sound []mirrorcall.Topic
+	var usable []mirrorcall.Topic
 	for _, t := range s.topics {
 		why := w.unfit(s, t, rights[t.Name])
 		if why == nil {
@@ -174,14 +174,14 @@ func (w Way) checkTopics(ctx context.Context, s *failbackSnapshot) error {
 		}
 		switch {
 		case why == nil:
-			sound = append(sound, t)
+			usable = append(usable, t)
 		case isLasting(why.Cause):
 			s.refuse(why.Cause, t.Name, "%s", why.Text)
 		default:
 			return why
 		}
 	}
-	s.topics = sound
+	s.topics = usable
 	return nil
 }
 

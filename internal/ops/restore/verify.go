@@ -108,7 +108,7 @@ func Verify(ctx context.Context, from Source, choice archivecall.Choice, topics 
 	}
 }
 
-func (v *Verification) add(part archivecall.Verified) {
+func (v *Verification) add(part archivecall.VerifyResult) {
 	v.Read += part.Partitions
 	v.Records += part.Records
 	v.Bytes += part.Bytes

@@ -303,12 +303,12 @@ func (b *Broker) readOthers(ctx context.Context, s *RetainedReplica) (read int, 
 	var failed []error
 	for _, from := range b.repairer.Donors(s.ID) {
 		batches, _, err := b.o.Followers.Copy(ctx, from, s.ID, s.Next, repair.MendBytes)
-		if end := repair.SoundEnd(batches); err == nil && end > s.Next {
+		if end := repair.ValidEnd(batches); err == nil && end > s.Next {
 			s.Next = end
 			return len(batches), nil
 		}
 		if err == nil {
-			err = fmt.Errorf("broker %d: %w", from, repair.ErrNothingSound)
+			err = fmt.Errorf("broker %d: %w", from, repair.ErrNoValidBatch)
 		}
 		failed = append(failed, err)
 	}

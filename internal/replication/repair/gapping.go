@@ -109,7 +109,7 @@ func (x *gapping) fillInPlace(corrupt []log.Wound) error {
 		return err
 	}
 	x.p.Log().NoteGap(gap, x.kept)
-	x.given = append(x.given, log.Wound{From: w.From, To: SoundEnd(gap)})
+	x.given = append(x.given, log.Wound{From: w.From, To: ValidEnd(gap)})
 	return nil
 }
 

@@ -192,7 +192,7 @@ func (b *Repairer) fill(ctx context.Context, p *partition.Partition, w *log.Woun
 	for _, from := range b.Donors(p.ID()) {
 		batches, told, err := b.o.Followers.Copy(ctx, from, p.ID(), w.From, int(min(w.Size, MendBytes)))
 		if err == nil && len(batches) == 0 { // as a replica does that ends before them
-			err = fmt.Errorf("broker %d: %w", from, ErrNothingSound)
+			err = fmt.Errorf("broker %d: %w", from, ErrNoValidBatch)
 		}
 		if err == nil {
 			err = p.Log().Admit(w, batches, told)

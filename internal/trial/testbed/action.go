@@ -115,7 +115,7 @@ func (m *machine) do(v Verb) error {
 	case v == HangDisk:
 		m.setDisk(Hanging)
 	case v == RepairDisk:
-		m.setDisk(Sound)
+		m.setDisk(Healthy)
 	default:
 		return fmt.Errorf("%q cannot be done to broker %d, which is %s", v, m.id, m.seen.State)
 	}
@@ -129,7 +129,7 @@ func (t *Testbed) repair() {
 	for _, m := range t.machines {
 		m.loseLargePackets(false)
 		m.fill(false)
-		m.setDisk(Sound)
+		m.setDisk(Healthy)
 		switch {
 		case m.process == nil:
 			m.start()

@@ -12,7 +12,7 @@ type Disk string
 
 // These are the conditions that a simulated disk can be in.
 const (
-	Sound   Disk = ""
+	Healthy Disk = ""
 	Slow    Disk = "slow"
 	Hanging Disk = "hanging"
 )

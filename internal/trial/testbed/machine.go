@@ -53,7 +53,7 @@ func newMachine(bed *Testbed, id kafka.BrokerID, secret auth.Secret) *machine {
 	m := &machine{bed: bed, id: id, secret: secret, time: steppedClock{clock.NewSim(bed.began)}, disk: vfs.NewMem(uint64(id))}
 	m.seen = Broker{ID: id}
 	m.disk.SetCapacity(diskBytes)
-	m.setDisk(Sound)
+	m.setDisk(Healthy)
 	return m
 }
 

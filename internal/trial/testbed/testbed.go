@@ -128,7 +128,7 @@ func (t *Testbed) Close() {
 	t.cancel()
 	for _, m := range t.machines {
 		m.kill()
-		m.setDisk(Sound)
+		m.setDisk(Healthy)
 	}
 	ended := make(chan struct{})
 	go func() {

@@ -127,11 +127,11 @@ func (s *spoiling) awaitSound() string {
 	began := time.Now()
 	return s.brokers.AwaitBackups("a new point is sound", func(status archivecall.Status) error {
 		// The age may be as old as the question.
-		if r := status.Reading; r == nil || r.Sound == "" || r.SoundAge+500*time.Millisecond > time.Since(began) {
+		if r := status.Reading; r == nil || r.Verified == "" || r.SoundAge+500*time.Millisecond > time.Since(began) {
 			return fmt.Errorf("%+v, %+v, %+v", r, status.Watch, status.Brokers)
 		}
 		return nil
-	}).Reading.Sound
+	}).Reading.Verified
 }
 
 func (s *spoiling) read(point string) *archive.Chosen {

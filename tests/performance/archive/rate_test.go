@@ -90,7 +90,7 @@ func timePoint(b *testing.B, h sites.Holdfast) (stored, read float64) {
 	storedAt, pause := time.Now(), 200*time.Millisecond
 	for wanted := status(b, h).Watch.Newest.Point; ; pause = min(pause*5/4, 5*time.Second) {
 		s := status(b, h)
-		sound, _ := catalog.ParsePointID(s.Reading.Sound) // zero without one
+		sound, _ := catalog.ParsePointID(s.Reading.Verified) // zero without one
 		if id, _ := catalog.ParsePointID(wanted); sound.Compare(id) >= 0 {
 			return storedAt.Sub(began).Seconds(), time.Since(storedAt).Seconds()
 		}

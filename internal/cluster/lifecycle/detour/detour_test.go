@@ -154,10 +154,10 @@ func TestJudge_Heirs(t *testing.T) {
 		links reports
 		want  []kafka.BrokerID
 	}{
-		"one reaches it": {reports{1: lost, 2: links(2, reach.Unverified, 4), 3: links(3, reach.Sound, 4)}, []kafka.BrokerID{3}},
+		"one reaches it": {reports{1: lost, 2: links(2, reach.Unverified, 4), 3: links(3, reach.Healthy, 4)}, []kafka.BrokerID{3}},
 		"nobody does":    {reports{1: lost, 2: links(2, reach.Unverified, 4), 3: links(3, reach.NoConnection, 4)}, nil},
-		"it misses another instead": {reports{1: lost, 2: links(2, reach.Sound, 4),
-			3: slices.Concat(links(3, reach.Sound, 4), links(3, reach.NoConnection, 2))}, nil},
+		"it misses another instead": {reports{1: lost, 2: links(2, reach.Healthy, 4),
+			3: slices.Concat(links(3, reach.Healthy, 4), links(3, reach.NoConnection, 2))}, nil},
 	} {
 		c := newCourt(t)
 		c.fence(4)
