@@ -37,7 +37,7 @@ func (n *Node) buildSchemas(background context.Context) {
 	n.schemas.registrar = registrar.New(background, registrar.Options{Self: self, Broker: n.broker, Image: n.quorum.Image,
 		Submit: n.quorum.Submit, IsFollowed: n.followsSubject, Clock: n.o.Env.Clock, Log: n.o.Log, Memory: n.o.Memory,
 		Faults: n.plant.coord().Faults})
-	n.schemas.service = schemas.New(schemas.Options{Self: self, Registrar: n.schemas.registrar, Send: n.send, Rights: schemaGate{n},
+	n.schemas.service = schemas.New(schemas.Options{Self: self, Registrar: n.schemas.registrar, Send: n.send, Authorizer: schemaGate{n},
 		Audit: n.auditLog(), Clock: n.o.Env.Clock})
 }
 

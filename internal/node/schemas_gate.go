@@ -17,13 +17,13 @@ import (
 type schemaGate struct{ n *Node }
 
 // Refusal implements schemaapi.Authorizer.
-func (g schemaGate) Refusal(by schema.Caller, right schemas.Right, topic string) string {
+func (g schemaGate) Refusal(by schema.Caller, right schemas.Permission, topic string) string {
 	return g.n.api.SchemaRefusal(by, right, topic)
 }
 
 // Has implements schemaapi.Authorizer.
-func (g schemaGate) Has(by schema.Caller, right schemas.Right, topic string) bool {
-	return g.n.api.HasSchemaRight(by, right, topic)
+func (g schemaGate) Has(by schema.Caller, right schemas.Permission, topic string) bool {
+	return g.n.api.HasSchemaPermission(by, right, topic)
 }
 
 func (g schemaGate) logIn(ctx context.Context, v schemas.Visitor) (schema.Caller, error) {

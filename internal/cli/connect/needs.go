@@ -18,9 +18,9 @@ import (
 
 // requirement is the set of ACL operations that a command needs on one type of resource.
 type need struct {
-	resource string // resource is the resource type, spelled like its flag in `acl create`.
-	rights   string // operations is spelled like the value of --allow in `acl create`.
-	named    string // namedBy lists the flags that may name the resources, or is byArguments or unnamed.
+	resource   string // resource is the resource type, spelled like its flag in `acl create`.
+	operations string // operations is spelled like the value of --allow in `acl create`.
+	named      string // namedBy lists the flags that may name the resources, or is byArguments or unnamed.
 }
 
 const (
@@ -85,7 +85,7 @@ func (n Needs) Advice(text string) string {
 // authorization error also counts: a user who may write to no topic is denied a producer id with that error.
 func (x need) isRefusedIn(text string) bool {
 	return strings.Contains(text, refusalOf[x.resource].Error()) ||
-		x.rights == "write" && strings.Contains(text, kerr.ClusterAuthorizationFailed.Error())
+		x.operations == "write" && strings.Contains(text, kerr.ClusterAuthorizationFailed.Error())
 }
 
 // Explain adds advice on the missing ACL permissions to an authorization error, and leaves other errors as they
@@ -133,7 +133,7 @@ func (x need) names(cmd *cobra.Command) (list []string) {
 const namesShown = 5
 
 func (x need) advice(path, user string, names []string) string {
-	allow := shell.Holdfast("acl create", cmp.Or(user, "USER")).With("--allow", x.rights)
+	allow := shell.Holdfast("acl create", cmp.Or(user, "USER")).With("--allow", x.operations)
 	var on string
 	switch {
 	case x.resource == "cluster":
@@ -146,7 +146,7 @@ func (x need) advice(path, user string, names []string) string {
 			allow = allow.With("--"+x.resource, name)
 		}
 	}
-	rights := strings.NewReplacer(",", " and ", "-", "_").Replace(strings.ToUpper(x.rights))
+	rights := strings.NewReplacer(",", " and ", "-", "_").Replace(strings.ToUpper(x.operations))
 	text := fmt.Sprintf("`%s` needs %s on %s. An administrator allows that with\n`%s`.\n", path, rights, on, allow) +
 		"A rule that denies outranks that; `holdfast acl list` shows the rules."
 	if user == "" {

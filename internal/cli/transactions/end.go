@@ -166,11 +166,11 @@ func (a *app) target(ctx context.Context, adm *kadm.Client, o ending) (*txns.Tra
 	case !f.Ours && len(f.Missing) == 0:
 		return nil, fmt.Errorf("the brokers at %s are not Holdfast's: use their own tool to end a transaction", a.Target)
 	case f.Denied:
-		return nil, failure.WithFix(fmt.Errorf("nothing was changed, because %s", strings.Join(f.Missing, "; ")), rightsNeeded)
+		return nil, failure.WithFix(fmt.Errorf("nothing was changed, because %s", strings.Join(f.Missing, "; ")), permissionsHint)
 	// If a broker has not replied, the transaction may be in doubt in more partitions than are known.
 	case !f.Ours, o.resolve && len(f.Missing) > 0:
 		return nil, failure.WithFix(fmt.Errorf("nothing was changed, because %s", strings.Join(f.Missing, "; ")),
-			"`holdfast cluster health` says what is wrong. "+rightsNeeded)
+			"`holdfast cluster health` says what is wrong. "+permissionsHint)
 	case len(fits) > 1:
 		return nil, failure.WithFix(fmt.Errorf("%d transactions fit", len(fits)), "`%s` shows each, with the command that ends it.",
 			fits[0].Named("txn describe", false))

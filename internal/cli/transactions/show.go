@@ -126,7 +126,7 @@ func (a *app) describeCommand() *cobra.Command {
 	return cmd
 }
 
-const rightsNeeded = "To see a transaction, a login needs Describe on its id; to end one, also Describe and Alter on the cluster."
+const permissionsHint = "To see a transaction, a login needs Describe on its id; to end one, also Describe and Alter on the cluster."
 
 // find returns the transactions that c selects. It returns an error if there are none.
 func (a *app) find(ctx context.Context, adm *kadm.Client, c txns.Choice) (*txns.Findings, error) {
@@ -137,7 +137,7 @@ func (a *app) find(ctx context.Context, adm *kadm.Client, c txns.Choice) (*txns.
 	case len(f.List) > 0:
 		return f, nil
 	case f.Denied:
-		return nil, failure.WithFix(fmt.Errorf("%s cannot be looked for: %s", c, strings.Join(f.Missing, "; ")), rightsNeeded)
+		return nil, failure.WithFix(fmt.Errorf("%s cannot be looked for: %s", c, strings.Join(f.Missing, "; ")), permissionsHint)
 	case len(f.Missing) > 0:
 		return nil, &failure.Failure{Code: command.ExitUnknown, Fix: "`holdfast cluster health` says what is wrong.",
 			Err: fmt.Errorf("no %s was found, but %s", c, strings.Join(f.Missing, "; "))}

@@ -26,8 +26,8 @@ type assigner struct {
 		jobs       []assignment
 		// topics holds the topics that were created, deleted or given more partitions since the groups were last
 		// notified.
-		topics map[string]struct{}
-		rights bool // true if ACLs or broker settings changed since the groups were last notified
+		topics             map[string]struct{}
+		permissionsChanged bool // true if ACLs or broker settings changed since the groups were last notified
 	}
 }
 
@@ -81,8 +81,8 @@ func (a *assigner) changed(delta meta.Delta, image *meta.Image) {
 			a.mu.topics[after.Name] = struct{}{}
 		}
 	}
-	a.mu.rights = a.mu.rights || delta.Security() || delta.ConfigsOfBrokers()
-	if a.mu.rights || len(a.mu.topics) > 0 {
+	a.mu.permissionsChanged = a.mu.permissionsChanged || delta.Security() || delta.ConfigsOfBrokers()
+	if a.mu.permissionsChanged || len(a.mu.topics) > 0 {
 		a.poke()
 	}
 }
@@ -90,8 +90,8 @@ func (a *assigner) changed(delta meta.Delta, image *meta.Image) {
 // take notifies the groups in `shards` of the collected metadata changes, and removes and returns the queued jobs.
 func (a *assigner) take(shards []*shard) []assignment {
 	a.mu.Lock()
-	jobs, topics, rights := a.mu.jobs, slices.Sorted(maps.Keys(a.mu.topics)), a.mu.rights
-	a.mu.jobs, a.mu.topics, a.mu.rights = nil, map[string]struct{}{}, false
+	jobs, topics, rights := a.mu.jobs, slices.Sorted(maps.Keys(a.mu.topics)), a.mu.permissionsChanged
+	a.mu.jobs, a.mu.topics, a.mu.permissionsChanged = nil, map[string]struct{}{}, false
 	a.mu.Unlock()
 	for _, s := range shards {
 		if len(topics) > 0 {

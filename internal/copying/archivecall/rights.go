@@ -1,17 +1,17 @@
 package archivecall
 
 // Permission says who may send a call. The zero value belongs to calls that this version does not know.
-type Right uint8
+type Permission uint8
 
 // The classes of senders that a call can require.
 const (
 	// Administrators is required for most calls, because a restore can read any topic and adds users and ACLs.
-	Administrators Right = iota + 1
+	Administrators Permission = iota + 1
 	Brokers
 	Configurers // Configurers are principals that may shorten the backup history, and so may preview what that deletes.
 )
 
-var rights = map[Kind]Right{
+var permissions = map[Kind]Permission{
 	List: Administrators, Show: Administrators, Verify: Administrators,
 	Init: Administrators, Claim: Administrators, Check: Administrators, Point: Administrators,
 	Restore: Administrators, Finish: Administrators, Throttle: Administrators, Foresee: Configurers,
@@ -21,4 +21,4 @@ var rights = map[Kind]Right{
 
 // Permission returns who may send this kind of call. The result is zero for an unknown kind, and such calls are
 // rejected.
-func (k Kind) Right() Right { return rights[k] }
+func (k Kind) Permission() Permission { return permissions[k] }

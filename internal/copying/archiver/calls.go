@@ -25,7 +25,7 @@ const answerLimit = 2*askLimit + askLimit/2
 // Handle serves an archive call. The caller must already have authorized the sender. `submit` sends commands to the
 // controller on behalf of the sender.
 func (s *Service) Answer(ctx context.Context, call archivecall.Call, submit mirror.Submit) (a archivecall.Answer) {
-	if call.Kind.Right() == 0 {
+	if call.Kind.Permission() == 0 {
 		return archivecall.Answer{Error: objects.ErrorOf(s.unknownCall(call))}
 	}
 	ctx, cancel := s.within(ctx, answerLimit)

@@ -22,7 +22,7 @@ var atLeader = map[mirrorcall.Kind]mirrorcall.Kind{mirrorcall.Compare: mirrorcal
 // HandleCall executes a call about a link and returns the reply. The caller has already authorized the sender.
 // submit sends commands to the controller under the sender's principal.
 func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submit) (a mirrorcall.Answer) {
-	if call.Kind.Right() == 0 {
+	if call.Kind.Permission() == 0 {
 		return mirrorcall.Answer{Error: source.ErrorOf(s.unknownCall(call))}
 	}
 	var err error

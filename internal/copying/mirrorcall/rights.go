@@ -1,19 +1,19 @@
 package mirrorcall
 
 // Permission says who may send a call. The zero value belongs to calls that this version does not know.
-type Right uint8
+type Permission uint8
 
 // These are the values of Permission.
 const (
 	// Only administrators may send these calls, because anyone else could use them to read the source with the
 	// link's credentials.
-	Administrators Right = iota + 1
+	Administrators Permission = iota + 1
 	// Operators may send the calls that a forced promotion needs. Those calls do not query the source.
 	Operators
 	Brokers
 )
 
-var rights = map[Kind]Right{
+var permissions = map[Kind]Permission{
 	AskTopics: Administrators, AskSettings: Administrators, AskOffsets: Administrators, AskGroups: Administrators,
 	AskSizes: Administrators, AskWriters: Administrators, AskAccess: Administrators, Compare: Administrators,
 	Create: Administrators, SetStandby: Administrators, Throttle: Administrators, Remove: Administrators, Settle: Administrators,
@@ -28,4 +28,4 @@ var rights = map[Kind]Right{
 
 // Permission returns who may send a call of this kind. It returns 0 for an unknown kind, and such a call is
 // refused.
-func (k Kind) Right() Right { return rights[k] }
+func (k Kind) Permission() Permission { return permissions[k] }

@@ -19,7 +19,7 @@ const groupsMax = 1000
 func (s Source) askGroups(ctx context.Context, t topic) (stages []Stage) {
 	rest := Stage{Kind: Groups}
 	if !t.seesCluster {
-		rest.noteUnknown("whether there are groups that this user may not see: %v", errNoRight)
+		rest.noteUnknown("whether there are groups that this user may not see: %v", errNoPermission)
 	}
 	for piece := range s.lags().Pieces(ctx, s.listGroups(ctx, t, &rest)) {
 		gapErrs := map[string]error{}

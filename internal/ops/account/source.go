@@ -46,7 +46,7 @@ type topic struct {
 	seesCluster bool
 }
 
-var errNoRight = errors.New("that needs the right DESCRIBE on the cluster")
+var errNoPermission = errors.New("that needs the right DESCRIBE on the cluster")
 
 // queryResult holds the value or the error of one request.
 type answer[T any] struct {
@@ -70,10 +70,10 @@ func (s Source) Of(ctx context.Context, name string) (Account, error) {
 		return Account{}, fmt.Errorf("describe topic %q: %w", name, err)
 	}
 	var (
-		report  = answer[signs.Report]{err: errNoRight}
-		ledger  = answer[[]admin.Incident]{err: errNoRight}
-		archive = answer[backup]{err: errNoRight}
-		own     = answer[mirrorcall.Links]{err: errNoRight}
+		report  = answer[signs.Report]{err: errNoPermission}
+		ledger  = answer[[]admin.Incident]{err: errNoPermission}
+		archive = answer[backup]{err: errNoPermission}
+		own     = answer[mirrorcall.Links]{err: errNoPermission}
 		standby answer[mirrorcall.Links]
 		groups  []Stage
 		all     fanout.Group
@@ -123,9 +123,9 @@ func (s Source) describe(ctx context.Context, name string) (topic, error) {
 	if err := kerr.ErrorForCode(m.Topics[0].ErrorCode); err != nil {
 		return topic{}, err
 	}
-	rights := kmsg.NewPtrDescribeClusterRequest()
-	rights.IncludeClusterAuthorizedOperations = true
-	cluster, err := rights.RequestWith(ctx, s.Broker)
+	request := kmsg.NewPtrDescribeClusterRequest()
+	request.IncludeClusterAuthorizedOperations = true
+	cluster, err := request.RequestWith(ctx, s.Broker)
 	if err != nil {
 		return topic{}, err
 	}

@@ -197,7 +197,7 @@ func (l Link) ExportAccess(ctx context.Context) (Export, error) {
 		return Export{}, err
 	}
 	if why := a.Access.ACLsError; why != nil {
-		return Export{}, failure.WithFix(why, "%s.", accessRights)
+		return Export{}, failure.WithFix(why, "%s.", accessFix)
 	}
 	g := grantsOf(a.Access)
 	x := Export{File: g.file(), Passwords: g.users, Left: g.foreign, Opens: g.denies}
@@ -209,7 +209,7 @@ func (l Link) ExportAccess(ctx context.Context) (Export, error) {
 	return x, nil
 }
 
-const accessRights = "Give the link's user DESCRIBE and DESCRIBE_CONFIGS on the cluster at the source"
+const accessFix = "Give the link's user DESCRIBE and DESCRIBE_CONFIGS on the cluster at the source"
 
 func (g grants) file() (f AccessFile) {
 	users := map[string]*FileUser{}

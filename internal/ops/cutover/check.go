@@ -224,7 +224,7 @@ func (r *Report) ofRoom(room ops.Room) {
 	case room.IsShort():
 		f.Level, f.Fix = Problem, "Add disks or brokers, choose fewer topics, or lower the retention at the source"
 	case room.Needed == NotKnown:
-		f.Level, f.Fix = Warning, accessRights
+		f.Level, f.Fix = Warning, accessFix
 	case room.Free == NotKnown:
 		f.Level = Warning
 	}
@@ -315,7 +315,7 @@ func (r *Report) ofAccess(told source.Access, here grants) {
 		{"quotas", file, told.QuotasError, quotas, Warning},
 	} {
 		if part.untold != nil {
-			r.add(Finding{Level: Warning, About: part.about, Text: "they are not known: " + part.untold.Text, Fix: accessRights})
+			r.add(Finding{Level: Warning, About: part.about, Text: "they are not known: " + part.untold.Text, Fix: accessFix})
 		}
 		r.addIfAny(Finding{Level: part.level, About: part.about, Text: "missing here", Names: part.missing, Fix: part.cure})
 		r.conclude(part.about, "none is missing here")

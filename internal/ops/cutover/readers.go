@@ -137,7 +137,7 @@ func (r *Report) ofReaders(told source.Access, here grants, settings map[string]
 		r.add(Finding{Level: Problem, About: about, Text: "the source goes by its ACLs, and here everybody may read the copies",
 			Fix: "Apply the users and ACLs, and run `holdfast cluster config set security.mode=enforce`, before you copy"})
 	case !isGuarded || told.ACLsError != nil || told.Broker == nil:
-		r.add(Finding{Level: Warning, About: about, Text: "it is not known who may read at the source", Fix: accessRights})
+		r.add(Finding{Level: Warning, About: about, Text: "it is not known who may read at the source", Fix: accessFix})
 	default:
 		r.ofGates(gateOf(grantsOf(told), told.Broker), gateOf(here, settings), topics)
 		hidden := slices.DeleteFunc([]string{everyoneKey, supersKey}, func(key string) bool { return told.Broker[key] != source.Hidden })
@@ -212,7 +212,7 @@ func limitOf(settings map[string]string, key string) (_ int64, told bool) {
 // own configs, but topics created later use the defaults.
 func (r *Report) ofDefaults(there, here map[string]string) {
 	if there == nil {
-		r.add(Finding{Level: Warning, About: "defaults", Text: "those of the source's brokers are not known", Fix: accessRights})
+		r.add(Finding{Level: Warning, About: "defaults", Text: "those of the source's brokers are not known", Fix: accessFix})
 		return
 	}
 	for _, x := range keeping {

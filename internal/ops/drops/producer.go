@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-const withoutRight = "; its user had no right to write there"
+const unauthorizedSuffix = "; its user had no right to write there"
 
 // Producer describes the writes of one client id and user to one topic, with explanations of any problems.
 type Producer struct {
@@ -90,7 +90,7 @@ func (p Producer) Dropped() string {
 func (p Producer) Summary() string {
 	text := p.Who() + ", topic " + p.TopicName() + ": " + p.Dropped()
 	if !p.HasAuthorizedSign() {
-		text += withoutRight
+		text += unauthorizedSuffix
 	}
 	return text
 }

@@ -42,7 +42,7 @@ func (d dialect) explainEvidence(s signs.Evidence) Trouble {
 		text += ": " + meaning
 	}
 	if !s.Authorized {
-		text += withoutRight
+		text += unauthorizedSuffix
 	}
 	var steps []string
 	switch s.Kind {

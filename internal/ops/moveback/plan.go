@@ -219,7 +219,7 @@ func (w Way) chooseGroups(ctx context.Context, p *Plan) (err error) {
 			return errors.New(x.String())
 		}
 	}
-	if err := w.checkGroupRights(ctx, p); err != nil {
+	if err := w.checkGroupPermissions(ctx, p); err != nil {
 		return err
 	}
 	if err := w.addStarts(ctx, groups, p.Groups); err != nil {
@@ -251,7 +251,7 @@ func (w Way) addStarts(ctx context.Context, groups returns.Groups, moves []retur
 
 // checkGroupPermissions adds an obstacle for each group that the user may not commit for at the source. Otherwise
 // this would surface only after the topics are closed and all records are written.
-func (w Way) checkGroupRights(ctx context.Context, p *Plan) error {
+func (w Way) checkGroupPermissions(ctx context.Context, p *Plan) error {
 	var due []string
 	for _, m := range p.Groups {
 		due = append(due, m.Group)

@@ -106,7 +106,7 @@ func (s side) groups(ctx context.Context) ([]source.Group, error) {
 
 // topicPermissions returns the user's authorized operations on each topic, as a bit set. If the cluster does not
 // report them, all operations count as allowed.
-func (s side) rights(ctx context.Context, topics []string) (map[string]int32, error) {
+func (s side) topicPermissions(ctx context.Context, topics []string) (map[string]int32, error) {
 	q := metadataOf(topics...)
 	q.IncludeTopicAuthorizedOperations = true
 	answer, err := s.request(ctx, s.client, q)

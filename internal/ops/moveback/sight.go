@@ -162,13 +162,13 @@ func (w Way) checkTopics(ctx context.Context, s *failbackSnapshot) error {
 	if err != nil {
 		return err
 	}
-	rights, err := w.there().rights(ctx, names)
+	permissions, err := w.there().topicPermissions(ctx, names)
 	if err != nil {
 		return err
 	}
 	var usable []mirrorcall.Topic
 	for _, t := range s.topics {
-		why := w.unfit(s, t, rights[t.Name])
+		why := w.unfit(s, t, permissions[t.Name])
 		if why == nil {
 			s.limits[t.Name], why = returns.LimitsOf(settings[t.Name])
 		}
@@ -185,13 +185,13 @@ func (w Way) checkTopics(ctx context.Context, s *failbackSnapshot) error {
 	return nil
 }
 
-func (w Way) unfit(s *failbackSnapshot, t mirrorcall.Topic, rights int32) *source.Error {
+func (w Way) unfit(s *failbackSnapshot, t mirrorcall.Topic, permissions int32) *source.Error {
 	there, gone := s.there.cluster.Find("", t.Name, t.SourceID)
 	if gone != nil {
 		return w.there().reworded(gone)
 	}
 	here, gone := s.here.cluster.Find("", t.Name, t.ID)
-	may := func(operation kmsg.ACLOperation) bool { return rights&(1<<operation) != 0 }
+	may := func(operation kmsg.ACLOperation) bool { return permissions&(1<<operation) != 0 }
 	switch {
 	case gone != nil:
 		return w.here().reworded(gone)

@@ -50,7 +50,7 @@ func (p *PlainLogin) Step(message []byte) (reply []byte, done bool, err error) {
 		return nil, false, &RefusedError{User: name, Say: "Authentication failed: password not specified",
 			Why: "the client sent no password"}
 	}
-	if err := p.users.compare(name, func() bool { return p.isRight(name, password) }); err != nil {
+	if err := p.users.compare(name, func() bool { return p.verifyPassword(name, password) }); err != nil {
 		if refused, ok := errors.AsType[*RefusedError](err); ok {
 			refused.Say = wrongPassword
 		}
@@ -64,7 +64,7 @@ func (p *PlainLogin) Step(message []byte) (reply []byte, done bool, err error) {
 
 // verifyPassword reports whether the password is correct for the user. A wrong password and an unknown user take
 // the same time, so timing does not reveal which users exist.
-func (p *PlainLogin) isRight(name string, password []byte) bool {
+func (p *PlainLogin) verifyPassword(name string, password []byte) bool {
 	written, isWritten := p.users.Passwords[name]
 	if isWritten {
 		given, want := sha256.Sum256(password), sha256.Sum256([]byte(written))

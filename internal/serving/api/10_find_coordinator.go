@@ -123,7 +123,7 @@ func (a *API) coordinator(r *Request, key string, keyType int8) wire.FindCoordin
 	case kind == nil:
 		return refuse(kafka.ErrInvalidRequest, "unknown coordinator type")
 	case !a.may(r.Conn, wire.KeyFindCoordinator, kind.field, key):
-		return refuse(rightFor(wire.KeyFindCoordinator, kind.field).refusal(), needs(r.Conn, wire.KeyFindCoordinator, kind.field, key))
+		return refuse(permissionFor(wire.KeyFindCoordinator, kind.field).refusal(), needs(r.Conn, wire.KeyFindCoordinator, kind.field, key))
 	case kind == &transactionCoordinators && !a.hasTransactions():
 		return refuse(a.refuseTransaction(r), noTransactions)
 	}

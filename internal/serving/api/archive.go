@@ -28,12 +28,12 @@ type Archiver interface {
 func (a *API) callArchive(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pending) {
 	refuse := func(code kafka.ErrorCode, why string) (*Reply, Pending) { return respond(r, noReport(code, why)), nil }
 	var call archivecall.Call
-	switch key, part := archiveRight(q.Backup); {
+	switch key, part := archivePermission(q.Backup); {
 	case !a.may(r.Conn, key, part, ""):
 		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, key, part, ""))
 	case len(q.Backup) > callBytesMax || json.Unmarshal(q.Backup, &call) != nil:
 		return refuse(kafka.ErrInvalidRequest, fmt.Sprintf("a call is JSON of at most %d bytes", callBytesMax))
-	case call.Kind.Right() == archivecall.Brokers && !isBroker(r.Conn):
+	case call.Kind.Permission() == archivecall.Brokers && !isBroker(r.Conn):
 		return refuse(kafka.ErrInvalidRequest, "only brokers may send this call")
 	}
 	conn := r.Conn
@@ -48,10 +48,10 @@ func (a *API) callArchive(r *Request, q *wire.DescribeClusterRequest) (*Reply, P
 
 // archivePermission returns the key and field of the row in the permission table that the call requires. It parses
 // only small calls, because the sender has not been authorized yet.
-func archiveRight(text []byte) (_ kafka.APIKey, part string) {
+func archivePermission(text []byte) (_ kafka.APIKey, part string) {
 	const smallMax = 256
 	var call archivecall.Call
-	if len(text) <= smallMax && json.Unmarshal(text, &call) == nil && call.Kind.Right() == archivecall.Configurers {
+	if len(text) <= smallMax && json.Unmarshal(text, &call) == nil && call.Kind.Permission() == archivecall.Configurers {
 		return wire.KeyIncrementalAlterConfigs, ""
 	}
 	return wire.KeyDescribeCluster, "Archive"

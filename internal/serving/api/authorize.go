@@ -14,7 +14,7 @@ import (
 // request. name is what the field says; it counts for nothing where the right is about the
 // cluster.
 func (a *API) may(c *Conn, key kafka.APIKey, field, name string) bool {
-	x := rightFor(key, field)
+	x := permissionFor(key, field)
 	if a.has(c, x, name) {
 		return true
 	}
@@ -30,7 +30,7 @@ func (a *API) may(c *Conn, key kafka.APIKey, field, name string) bool {
 
 // sees is may for what is left out of an answer without a word. Nobody is refused anything.
 func (a *API) sees(c *Conn, key kafka.APIKey, field, name string) bool {
-	return a.settings().Access.Mode == config.SecurityObserve && c.Principal != kafka.Operator || a.has(c, rightFor(key, field), name)
+	return a.settings().Access.Mode == config.SecurityObserve && c.Principal != kafka.Operator || a.has(c, permissionFor(key, field), name)
 }
 
 // refusal is the code for a client that may not, ErrNone for one that may.
@@ -38,16 +38,16 @@ func (a *API) refusal(c *Conn, key kafka.APIKey, field, name string) kafka.Error
 	if a.may(c, key, field, name) {
 		return kafka.ErrNone
 	}
-	return rightFor(key, field).refusal()
+	return permissionFor(key, field).refusal()
 }
 
 // administers: only administrators may do it, in every mode. Users and rules that anybody could
 // create while access is open would count once it is closed.
-func (x *right) administers() bool { return x.extra == security && x.op == access.Alter }
+func (x *permission) administers() bool { return x.extra == security && x.op == access.Alter }
 
 // needs says what a client lacks.
 func needs(c *Conn, key kafka.APIKey, field, name string) string {
-	x := rightFor(key, field)
+	x := permissionFor(key, field)
 	if x.administers() && c.Principal == kafka.Anonymous {
 		return fmt.Sprintf("%s needs the right %s on the cluster, whatever security.mode is: log in, or run the holdfast command on a "+
 			"broker's machine or in its container. super.users=%[1]s would give every right to everybody", c.Principal, x.op)
@@ -59,7 +59,7 @@ func needs(c *Conn, key kafka.APIKey, field, name string) string {
 }
 
 // has reports whether the client has a right, or needs none.
-func (a *API) has(c *Conn, x *right, name string) bool {
+func (a *API) has(c *Conn, x *permission, name string) bool {
 	if isBroker(c) || x.op == nothing {
 		return true
 	}
@@ -75,7 +75,7 @@ func (a *API) has(c *Conn, x *right, name string) bool {
 
 // operates reports whether an operator has a right: to manage users, rules and quotas, and to see
 // how the cluster and its topics are. Nobody reads or changes data by it.
-func operates(x *right) bool {
+func operates(x *permission) bool {
 	sees := x.op == access.Describe || x.op == access.DescribeConfigs
 	return x.extra == security || x.extra == guarded || sees && (x.resource == access.Cluster || x.resource == access.Topic)
 }

@@ -29,8 +29,8 @@ type clearances struct {
 }
 
 type clearance struct {
-	right *right
-	topic string
+	permission *permission
+	topic      string
 }
 
 // aclCacheMax limits the total number of entries in the ACL caches of all connections.
@@ -38,7 +38,7 @@ const clearancesMax = 200_000
 
 // allowedByACLs reports whether the ACLs grant the client the permission x on the named resource. It caches
 // positive results for topics.
-func (a *API) cleared(c *Conn, x *right, name string) bool {
+func (a *API) cleared(c *Conn, x *permission, name string) bool {
 	if x.resource != access.Topic {
 		return a.satisfied(question(c, x.op, x.resource, name), x.extra)
 	}

@@ -41,9 +41,9 @@ func (a *API) callLink(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pend
 		return refuse(kafka.ErrInvalidRequest, fmt.Sprintf("a call is JSON of at most %d bytes", callBytesMax))
 	}
 	switch {
-	case call.Kind.Right() == mirrorcall.Brokers && !isBroker(r.Conn):
+	case call.Kind.Permission() == mirrorcall.Brokers && !isBroker(r.Conn):
 		return refuse(kafka.ErrInvalidRequest, "only brokers may send this call")
-	case call.Kind.Right() == mirrorcall.Operators:
+	case call.Kind.Permission() == mirrorcall.Operators:
 	case !a.may(r.Conn, wire.KeyDescribeCluster, "Link", ""):
 		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyDescribeCluster, "Link", ""))
 	}

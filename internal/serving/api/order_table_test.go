@@ -15,7 +15,7 @@ func TestOrder_EveryAPIStatesIt(t *testing.T) {
 		if h.order == unstated {
 			t.Errorf("%s has no order in the table of APIs: see order.go", wire.Name(h.key))
 		}
-		for _, x := range rightsByAPI[h.key] {
+		for _, x := range permissionsByAPI[h.key] {
 			// A topic that is created in passing takes nothing away, and producers ask on the connection that they write on.
 			// Only our own commands call about links. They wait for each answer before a change, and compare side by side.
 			if slices.Contains(changing, x.op) && x.field != "AllowAutoTopicCreation" && h.key != wire.KeyDescribeCluster &&

@@ -8,7 +8,7 @@ import (
 )
 
 // permission is the ACL operation and resource type that one field of a request requires.
-type right struct {
+type permission struct {
 	api kafka.APIKey
 	// The request field that names the resource. It is empty if the permission is for the cluster or for the
 	// request as a whole.
@@ -39,7 +39,7 @@ const nothing access.Operation = 0
 // StandardAuthorizer.
 //
 //lint:table
-var rights = []right{
+var permissions = []permission{
 	{wire.KeyProduce, "Topics", access.Write, access.Topic, 0},
 	{wire.KeyProduce, "TransactionID", access.Write, access.TransactionalID, 0},
 	{wire.KeyFetch, "Topics", access.Read, access.Topic, 0},
@@ -160,17 +160,17 @@ var rights = []right{
 }
 
 // permissionsByAPI holds the rows of the permission table, indexed by API key.
-var rightsByAPI = func() (by [apiKeys][]right) {
-	for _, x := range rights {
+var permissionsByAPI = func() (by [apiKeys][]permission) {
+	for _, x := range permissions {
 		by[x.api] = append(by[x.api], x)
 	}
 	return by
 }()
 
 // permissionFor returns the row of the permission table for a field of a request. The row must exist.
-func rightFor(key kafka.APIKey, field string) *right {
-	for i := range rightsByAPI[key] {
-		if x := &rightsByAPI[key][i]; x.field == field {
+func permissionFor(key kafka.APIKey, field string) *permission {
+	for i := range permissionsByAPI[key] {
+		if x := &permissionsByAPI[key][i]; x.field == field {
 			return x
 		}
 	}
@@ -179,7 +179,7 @@ func rightFor(key kafka.APIKey, field string) *right {
 }
 
 // refusal returns the error code for a client that lacks this permission.
-func (x *right) refusal() kafka.ErrorCode {
+func (x *permission) refusal() kafka.ErrorCode {
 	switch x.resource {
 	case access.Topic:
 		return kafka.ErrTopicAuthorizationFailed

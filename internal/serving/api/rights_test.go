@@ -19,7 +19,7 @@ type Need struct {
 
 // Needs are the rows of requests that not everybody may send.
 func Needs() (list []Need) {
-	for _, x := range rights {
+	for _, x := range permissions {
 		n := Need{API: x.api, Field: x.field, Operation: x.op, Resource: x.resource}
 		switch x.extra {
 		case clusterwide:
@@ -37,15 +37,15 @@ func Needs() (list []Need) {
 // Every API that is served has its row, if only to say that everybody may use it.
 func TestRights_EveryAPIHasARow(t *testing.T) {
 	for _, h := range served() {
-		if len(rightsByAPI[h.key]) == 0 {
+		if len(permissionsByAPI[h.key]) == 0 {
 			t.Errorf("%s has no row in the table of rights", wire.Name(h.key))
 		}
 	}
-	for i, x := range rights {
+	for i, x := range permissions {
 		if x.op != nothing && operationsOf[x.resource] == nil && x.resource != access.TransactionalID {
 			t.Errorf("row %d: %+v has an unknown resource", i, x)
 		}
-		if rightFor(x.api, x.field) != &rightsByAPI[x.api][0] && rightFor(x.api, x.field).op != x.op {
+		if permissionFor(x.api, x.field) != &permissionsByAPI[x.api][0] && permissionFor(x.api, x.field).op != x.op {
 			t.Errorf("row %d: %s has the field %q twice", i, wire.Name(x.api), x.field)
 		}
 	}
@@ -70,8 +70,8 @@ func TestOperator_HasNoDataAndNoBrokersRights(t *testing.T) {
 		"CreateTopics Configs": true, "DeleteTopics Names": true, // of answers that are refused anyway
 	}
 	operator := &Conn{Principal: kafka.Operator}
-	for i := range rights {
-		x := &rights[i]
+	for i := range permissions {
+		x := &permissions[i]
 		name := wire.Name(x.api)
 		if x.field != "" {
 			name += " " + x.field

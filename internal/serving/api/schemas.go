@@ -54,7 +54,7 @@ func connOf(by schema.Caller) *Conn {
 
 // SchemaRefusal returns why the caller is denied the permission on the topic, or "" if the caller has it. It backs
 // schemaapi.Authorizer.Refusal.
-func (a *API) SchemaRefusal(by schema.Caller, right schemas.Right, topic string) string {
+func (a *API) SchemaRefusal(by schema.Caller, right schemas.Permission, topic string) string {
 	if c, row := connOf(by), schemaRows[right]; !a.may(c, row.key, row.field, topic) {
 		return needs(c, row.key, row.field, topic)
 	}
@@ -63,7 +63,7 @@ func (a *API) SchemaRefusal(by schema.Caller, right schemas.Right, topic string)
 
 // HasSchemaPermission reports whether the caller has the permission on the topic, without auditing a denial. It
 // backs schemaapi.Authorizer.Has.
-func (a *API) HasSchemaRight(by schema.Caller, right schemas.Right, topic string) bool {
+func (a *API) HasSchemaPermission(by schema.Caller, right schemas.Permission, topic string) bool {
 	return a.sees(connOf(by), schemaRows[right].key, schemaRows[right].field, topic)
 }
 

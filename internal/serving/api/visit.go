@@ -30,7 +30,7 @@ type Visitor struct {
 }
 
 // readCluster is the permission that a client of the admin listener needs: DESCRIBE on the cluster.
-var readCluster = right{op: access.Describe, resource: access.Cluster}
+var readCluster = permission{op: access.Describe, resource: access.Cluster}
 
 // AuthorizeAdmin returns ErrNone if an HTTP client may read metrics, health and status, and otherwise an error code
 // and a reason. When ACLs are enforced, the client needs DESCRIBE on the cluster. The call may block until ctx

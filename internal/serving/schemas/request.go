@@ -30,17 +30,17 @@ type request struct {
 	grantingSubject string
 }
 
-func (s *Service) has(by schema.Caller, right Right, subject string) bool {
-	return by.IsBroker || s.o.Rights.Has(by, right, schema.TopicOf(subject))
+func (s *Service) has(by schema.Caller, right Permission, subject string) bool {
+	return by.IsBroker || s.o.Authorizer.Has(by, right, schema.TopicOf(subject))
 }
 
 func (r *request) sees(subject string) bool { return r.s.has(r.By, Describe, subject) }
 
-func (r *request) need(right Right, subject string) error {
+func (r *request) need(right Permission, subject string) error {
 	if r.By.IsBroker {
 		return nil
 	}
-	if why := r.s.o.Rights.Refusal(r.By, right, schema.TopicOf(subject)); why != "" {
+	if why := r.s.o.Authorizer.Refusal(r.By, right, schema.TopicOf(subject)); why != "" {
 		return schema.Errorf(schema.Forbidden, "%s", why)
 	}
 	return nil
@@ -60,7 +60,7 @@ func (r *request) name() (string, error) {
 
 // subject returns the subject in the URL path, and an error if the caller lacks the given permission on it. Anyone
 // may read the global settings, and changing them needs ALTER on the cluster.
-func (r *request) subject(right Right) (string, error) {
+func (r *request) subject(right Permission) (string, error) {
 	name, err := r.name()
 	switch {
 	case err != nil, name == schema.Global && right == Describe:
@@ -73,7 +73,7 @@ func (r *request) subject(right Right) (string, error) {
 
 // subjectVersion returns the subject and the version number in the URL path, after checking the caller's permission
 // on the subject.
-func (r *request) place(right Right) (subject string, number int32, _ error) {
+func (r *request) place(right Permission) (subject string, number int32, _ error) {
 	subject, err := r.subject(right)
 	if err != nil || strings.EqualFold(r.args[1], "latest") || r.args[1] == "-1" {
 		return subject, schema.Latest, err

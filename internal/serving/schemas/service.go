@@ -31,12 +31,12 @@ const (
 )
 
 // Permission is the ACL operation that a request needs, either on the topic of its subject or on the cluster.
-type Right uint8
+type Permission uint8
 
 // These are the permissions that schema registry requests need. All except AlterCluster apply to the subject's
 // topic.
 const (
-	Describe Right = iota
+	Describe Permission = iota
 	Write
 	AlterConfigs
 	Delete
@@ -44,22 +44,22 @@ const (
 )
 
 // Authorizer checks permissions against the broker's ACLs and security.mode.
-type Rights interface {
+type Authorizer interface {
 	// Refusal returns a message that names the permission that the caller lacks, and records the denial in the
 	// audit log. It returns "" if the caller is authorized.
-	Refusal(by schema.Caller, right Right, topic string) string
+	Refusal(by schema.Caller, right Permission, topic string) string
 	// Has reports whether the caller has the permission, without auditing a denial. It is used to filter responses.
-	Has(by schema.Caller, right Right, topic string) bool
+	Has(by schema.Caller, right Permission, topic string) bool
 }
 
 // Options holds the dependencies of a Service. All fields are required.
 type Options struct {
-	Self      kafka.BrokerID
-	Registrar *registrar.Registrar
-	Send      peer.Send
-	Rights    Rights
-	Audit     audit.Log
-	Clock     clock.Clock
+	Self       kafka.BrokerID
+	Registrar  *registrar.Registrar
+	Send       peer.Send
+	Authorizer Authorizer
+	Audit      audit.Log
+	Clock      clock.Clock
 }
 
 // Service is the schema registry API of one broker. It is safe for concurrent use.

@@ -38,11 +38,11 @@ type broken struct{ error }
 func (b broken) Unwrap() error { return b.error }
 
 var (
-	noBucket = verdict{objects.NoStore, never, "the bucket does not exist; create it, or correct archive.url"}
-	noRegion = verdict{objects.NoSettings, never, "the bucket is in another region; correct archive.s3.region"}
-	wrongKey = verdict{objects.Denied, never, "the store does not know the access key; correct it"}
-	noToken  = verdict{objects.Denied, never, "the session token is wrong or has expired; renew the keys"}
-	noRights = verdict{objects.Denied, never, "access is denied; check the keys, and allow them s3:PutObject, s3:GetObject, " +
+	noBucket     = verdict{objects.NoStore, never, "the bucket does not exist; create it, or correct archive.url"}
+	noRegion     = verdict{objects.NoSettings, never, "the bucket is in another region; correct archive.s3.region"}
+	wrongKey     = verdict{objects.Denied, never, "the store does not know the access key; correct it"}
+	noToken      = verdict{objects.Denied, never, "the session token is wrong or has expired; renew the keys"}
+	accessDenied = verdict{objects.Denied, never, "access is denied; check the keys, and allow them s3:PutObject, s3:GetObject, " +
 		"s3:DeleteObject and s3:ListBucket"}
 	wrongSecret = verdict{objects.Denied, never, "the secret is not that of the access key, or a proxy alters requests; correct it"}
 	skewed      = verdict{objects.Denied, never, "the clocks of this machine and of the store differ too much; set them right"}
@@ -142,7 +142,7 @@ func (r *refusal) meaning() verdict {
 	}
 	switch r.status {
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return noRights
+		return accessDenied
 	// a 404 without NoSuchKey may come from any web server, and does not prove that an object is missing
 	case http.StatusNotFound:
 		return verdict{objects.NoStore, never, "the address has no such bucket; check archive.s3.endpoint and archive.s3.addressing"}

@@ -56,7 +56,7 @@ func (s *store) deleteBatch(ctx context.Context, names []string) (gone int, refu
 		case isAnswered && (code == deleted || code == "NoSuchKey"):
 			gone++
 		case code == "AccessDenied":
-			refused = cmp.Or[error](refused, objects.Errorf(objects.Denied, "delete %s: %s (%s)", s.url(name), noRights.text, code))
+			refused = cmp.Or[error](refused, objects.Errorf(objects.Denied, "delete %s: %s (%s)", s.url(name), accessDenied.text, code))
 		default:
 			open = append(open, name)
 		}

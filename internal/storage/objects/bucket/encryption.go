@@ -39,9 +39,9 @@ func (s *store) explainPut(err error) error {
 	}
 	v, asked := r.meaning(), s.settings.Encryption
 	switch {
-	case v == noRights && asked == "":
+	case v == accessDenied && asked == "":
 		v.text += ". If the bucket's policy demands encryption, set archive.s3.encryption, and for its key archive.s3.kms.key.id"
-	case v == noRights:
+	case v == accessDenied:
 		v.text += ". The bucket's policy may demand other values of archive.s3.encryption and archive.s3.kms.key.id, " +
 			"and a KMS key needs kms:GenerateDataKey"
 	case v == declined && asked != "" && (r.status == http.StatusBadRequest || r.status == http.StatusNotImplemented):
