@@ -67,7 +67,7 @@ func (n *Node) transactionsIn(r *txncoord.Report, now kafka.Timestamp, keeps ope
 
 func unfinished(u *txncoord.Unfinished, now kafka.Timestamp) verdict.Transaction {
 	t := verdict.Transaction{ID: u.TransactionalID, Producer: u.Producer.ID, Epoch: u.Producer.Epoch, Version: int8(u.Transaction.Version),
-		State: u.State.String(), AgeMs: max(0, int64(now-u.Began)), InDoubt: u.InDoubt, Number: u.Transaction.Number, Cut: u.Cut}
+		State: u.State.String(), AgeMs: max(0, int64(now-u.Began)), InDoubt: u.InDoubt, Number: u.Transaction.Number, Truncated: u.Truncated}
 	if u.State == txn.Ongoing {
 		return t
 	}

@@ -26,7 +26,7 @@ type plannedTransactions struct {
 
 	// These count the partitions whose local log is taken as complete, and the __transaction_state partitions that
 	// may lack records.
-	believed, coordinatorsCut int
+	believed, coordinatorsTruncated int
 }
 
 type plannedTransaction struct {
@@ -49,7 +49,7 @@ func planTransactions(d *rescue.Directory, plan *survivor.Plan) *plannedTransact
 		case p.Forced != nil && p.Forced.Whole:
 			v.believed++
 		case p.Topic == kafka.TransactionsTopic:
-			v.coordinatorsCut++
+			v.coordinatorsTruncated++
 		default:
 			v.Doubted = append(v.Doubted, fmt.Sprintf("%s-%d", p.Topic, p.Index))
 		}
@@ -101,7 +101,7 @@ func (v *plannedTransactions) text() string {
 	if len(v.Doubted) > 0 {
 		fmt.Fprintf(&b, "\n%s\nThis goes for %s.\n", verdict.PartitionLoses, display.Clean(verdict.Some(v.Doubted)))
 	}
-	if v.coordinatorsCut > 0 {
+	if v.coordinatorsTruncated > 0 {
 		fmt.Fprintf(&b, "\n%s\n", verdict.CoordinatorLoses)
 	}
 	if v.believed > 0 {

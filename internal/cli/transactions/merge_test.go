@@ -88,7 +88,7 @@ func TestMerge_BehindAStaleCoordinator(t *testing.T) {
 
 func TestMerge_SaysWhyItCannotCommit(t *testing.T) {
 	described := []kadm.DescribedTransaction{{TxnID: "a", State: txns.StateOngoing, Topics: kadm.TopicsSet{"t": {1: {}}}}}
-	report := verdict.Transactions{Unfinished: []verdict.Transaction{{ID: "a", Cut: []kafka.TopicPartition{{Topic: "t", Partition: 1}}}}}
+	report := verdict.Transactions{Unfinished: []verdict.Transaction{{ID: "a", Truncated: []kafka.TopicPartition{{Topic: "t", Partition: 1}}}}}
 	list := txns.Merge(described, []admin.TransactionStatus{{Transactions: report}}, time.UnixMilli(9000))
 	if text := tableOf(list[0]); !strings.Contains(text, "cannot commit") {
 		t.Error(text)

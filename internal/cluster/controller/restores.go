@@ -202,7 +202,7 @@ func (c EndRestore) decide(d *decision) (Reply, error) {
 	case r.Topics == 0:
 		r.Phase = meta.Cancelled
 	case c.Force:
-		r.Phase = meta.CutShort
+		r.Phase = meta.EndedEarly
 		d.emit(c.incident(r, d.in.Now))
 	case r.Phase == meta.Creating:
 		return Reply{}, refuse(kafka.ErrPolicyViolation, "restore %d has not created all of its topics; run its command again", r.Number)

@@ -81,7 +81,7 @@ func TestEndRestore_CutShortIsInTheLedger(t *testing.T) {
 	w.mustDo(restoring("a"))
 	end := w.endingAt("a", 5, 7)
 	end.Force, end.Lacking = true, []meta.Range{{Topic: "a", Partition: 1, From: 3, To: 7}}
-	if w.mustDo(end); w.image.Restores()[0].Phase != meta.CutShort || len(w.image.Losses()) != 1 {
+	if w.mustDo(end); w.image.Restores()[0].Phase != meta.EndedEarly || len(w.image.Losses()) != 1 {
 		t.Errorf("got\n%s", w.image)
 	}
 }

@@ -21,7 +21,7 @@ func archiveSamples() map[string]meta.Record {
 		"remove-point": &meta.RemovePoint{Number: 300},
 		"retired":      &meta.Retired{ID: topicID(9), Since: 302},
 		"restore": &meta.Restore{Number: 4, Origin: meta.Origin{Store: "old", Archive: "00000000000000a2", Point: point},
-			Phase: meta.CutShort,
+			Phase: meta.EndedEarly,
 			All:   true, Began: 1234567890127, Ended: 1234567890128, Topics: 5, Groups: 6, NoteCount: 30, Notes: []string{"one", "two"}},
 	}
 }

@@ -28,7 +28,7 @@ func (i *Image) hasOnlyLostItsTail(p *PartitionRecord) bool {
 // TruncatedSince returns the lowest offset from which the partition may hold different records than consumer groups
 // have read, because of a forced recovery or forced promotion at or after `since`. The second result is false if
 // there was no such event.
-func (i *Image) CutSince(id kafka.TopicIDPartition, since kafka.Timestamp) (cut kafka.Offset, isCut bool) {
+func (i *Image) TruncatedSince(id kafka.TopicIDPartition, since kafka.Timestamp) (cut kafka.Offset, isCut bool) {
 	p, exists := i.Partition(id)
 	if !exists {
 		return 0, false

@@ -180,11 +180,11 @@ func (x Incident) Fitted() *Incident {
 }
 
 func (s Statement) fitted(most int) Statement {
-	return Statement{At: s.At, By: kafka.Principal(cutText(string(s.By), principalMax)), Reason: cutText(s.Reason, most)}
+	return Statement{At: s.At, By: kafka.Principal(clipText(string(s.By), principalMax)), Reason: clipText(s.Reason, most)}
 }
 
 // clipText returns s as valid UTF-8 of at most `most` bytes. Shortened text ends with "...".
-func cutText(s string, most int) string {
+func clipText(s string, most int) string {
 	const more = "..."
 	if s = strings.ToValidUTF8(s, "?"); len(s) <= most {
 		return s

@@ -14,11 +14,11 @@ type RestorePhase uint8
 
 // These are the phases of a restore, in order. The last three are final.
 const (
-	Creating  RestorePhase = 1 // Creating means that some of the topics do not exist yet.
-	Restoring RestorePhase = 2
-	Restored  RestorePhase = 3
-	CutShort  RestorePhase = 4 // EndedEarly means that an operator made the topics writable before they were complete.
-	Cancelled RestorePhase = 5 // Cancelled means that the restore's topics were deleted.
+	Creating   RestorePhase = 1 // Creating means that some of the topics do not exist yet.
+	Restoring  RestorePhase = 2
+	Restored   RestorePhase = 3
+	EndedEarly RestorePhase = 4 // EndedEarly means that an operator made the topics writable before they were complete.
+	Cancelled  RestorePhase = 5 // Cancelled means that the restore's topics were deleted.
 )
 
 // String returns the name of the phase as shown to users.

@@ -81,7 +81,7 @@ type Transaction struct {
 	InDoubt bool   `json:"in_doubt,omitempty"`
 	// Truncated lists the partitions that have lost records since they were added to the transaction, which can
 	// therefore only abort.
-	Cut []kafka.TopicPartition `json:"cut_partitions,omitempty"`
+	Truncated []kafka.TopicPartition `json:"cut_partitions,omitempty"`
 	// Outstanding lists the transaction markers that have not been written yet. EndingMs is how long the oldest of
 	// them has been pending.
 	Outstanding []Marker `json:"outstanding_markers,omitempty"`

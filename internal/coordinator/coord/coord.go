@@ -72,7 +72,7 @@ type Coordinator struct {
 	members, offsets, warned atomic.Int64
 	stop                     context.CancelFunc
 	missed                   atomic.Int64 // see MissedCount
-	cuts                     cuts
+	cuts                     truncationCache
 }
 
 // New makes a coordinator without groups. Start begins its work.

@@ -30,7 +30,7 @@ type logs struct {
 }
 
 // truncationCache caches the logsView and the fingerprint that were computed from the newest metadata image.
-type cuts struct {
+type truncationCache struct {
 	logs atomic.Pointer[logs]
 	// fingerprint is the value of logsView.fingerprint for the view `fingerprinted`. Only the goroutine that calls
 	// AllTruncationChecks uses these two fields.
@@ -120,7 +120,7 @@ func (l *logs) fingerprint(topics []*meta.Topic) (sum uint64) {
 	for _, t := range topics {
 		var own uint64
 		for _, p := range t.Partitions {
-			if x := l.logOf(t, p); x.MayBeCut() && !kafka.IsInternalTopic(t.Name) {
+			if x := l.logOf(t, p); x.MayBeTruncated() && !kafka.IsInternalTopic(t.Name) {
 				own = (own*prime+uint64(p.Index)+1)*prime + uint64(x.Epoch)
 			}
 		}
@@ -131,7 +131,7 @@ func (l *logs) fingerprint(topics []*meta.Topic) (sum uint64) {
 
 // updateFingerprint brings the cached fingerprint up to date with the view l. Only changed topics are examined,
 // unless the default durability or the open losses have changed.
-func (c *cuts) follow(l *logs) {
+func (c *truncationCache) follow(l *logs) {
 	if old := c.fingerprinted; old != nil && old.cachedByDefault == l.cachedByDefault && slices.Equal(old.openLosses, l.openLosses) {
 		c.fingerprint -= old.fingerprint(old.image.TopicsNotIn(l.image))
 		c.fingerprint += l.fingerprint(l.image.TopicsNotIn(old.image))
@@ -152,7 +152,7 @@ func (c *Coordinator) TruncationChecks(name string, partitions iter.Seq[kafka.To
 	// offset commit need not take the shard's lock here.
 	var suspects []kafka.TopicIDPartition
 	for id := range partitions {
-		if x, _ := l.Log(id); x.MayBeCut() {
+		if x, _ := l.Log(id); x.MayBeTruncated() {
 			suspects = append(suspects, id)
 		}
 	}
@@ -197,9 +197,9 @@ func (c *Coordinator) AllTruncationChecks() (doubts []group.TruncationCheck) {
 
 // ApplyTruncations passes the leaders' replies to truncation checks to the groups, and logs every committed offset
 // that is rewound.
-func (c *Coordinator) Settle(answers []group.Cut) {
+func (c *Coordinator) Settle(answers []group.TruncationResult) {
 	c.logUncheckedPositions(answers)
-	byGroup := map[string][]group.Cut{}
+	byGroup := map[string][]group.TruncationResult{}
 	for _, x := range answers {
 		byGroup[x.Group] = append(byGroup[x.Group], x)
 	}
@@ -219,7 +219,7 @@ func (c *Coordinator) Settle(answers []group.Cut) {
 // logUncheckedPositions logs that running consumers may skip records after a truncation, which the coordinator
 // cannot verify. The level is Info rather than Warn, because in page-cache mode most leader elections lose no
 // records.
-func (c *Coordinator) logUncheckedPositions(answers []group.Cut) {
+func (c *Coordinator) logUncheckedPositions(answers []group.TruncationResult) {
 	if len(answers) == 0 {
 		return
 	}

@@ -51,7 +51,7 @@ type Log struct {
 
 // MayBeTruncated reports whether the log may have been truncated, so that committed offsets may need a truncation
 // check.
-func (l Log) MayBeCut() bool {
+func (l Log) MayBeTruncated() bool {
 	return l.RecoveredIn > 0 || (l.IsVolatile || l.OpenedAt > 0) && l.Epoch > 0
 }
 
@@ -116,7 +116,7 @@ type TruncationCheck struct {
 
 // TruncationResult is the leader's reply to a TruncationCheck. End is the offset at which the committed offset's
 // leader epoch ends in the leader's log.
-type Cut struct {
+type TruncationResult struct {
 	TruncationCheck
 	End kafka.Offset
 	// Start is the log start offset, read no earlier than End. Start is needed because a log forgets the ends of
@@ -156,7 +156,7 @@ func (g *group) stored(id kafka.TopicIDPartition) (c committed, there bool) {
 // needsCheckIn applies Log.needsCheck to the group's committed offset for the partition `id`. It returns false if
 // the group has no offset there.
 func (g *group) needsCheckIn(log Log, id kafka.TopicIDPartition) (meant kafka.LeaderEpoch, doubted bool) {
-	if !log.MayBeCut() {
+	if !log.MayBeTruncated() {
 		return 0, false
 	}
 	if c, there := g.stored(id); there {
@@ -280,7 +280,7 @@ func (m *Machine) appendChecks(doubts []TruncationCheck, g *group, key kafka.Top
 // ApplyTruncations applies the leaders' replies to one group's truncation checks, and returns the offsets that were
 // rewound. If the members may have read records that are lost, they are forced to rejoin. Consumers fetch committed
 // offsets only after joining, and not every client detects a truncation by itself.
-func (m *Machine) Settle(now kafka.Timestamp, name string, cuts []Cut) (Effects, []Rewind) {
+func (m *Machine) Settle(now kafka.Timestamp, name string, cuts []TruncationResult) (Effects, []Rewind) {
 	o := m.begin(now)
 	g := m.groups[name]
 	if g == nil {
@@ -306,7 +306,7 @@ type settling struct {
 	isOvertaken bool // true if a member's position may be beyond a truncation point
 }
 
-func (s *settling) settlePartition(cut Cut) {
+func (s *settling) settlePartition(cut TruncationResult) {
 	key, found := s.g.find(cut.ID.TopicID, cut.ID.Partition)
 	if !found {
 		return
@@ -325,7 +325,7 @@ func (s *settling) settlePartition(cut Cut) {
 
 // applyToOffset applies a truncation result to the offset c: it marks the offset as verified, and rewinds the
 // offset if necessary. It returns false and changes nothing if the result does not answer the check that c needs.
-func (s *settling) settleOffset(key kafka.TopicPartition, c *committed, cut Cut) bool {
+func (s *settling) settleOffset(key kafka.TopicPartition, c *committed, cut TruncationResult) bool {
 	log, _ := s.o.logOf(cut.ID)
 	if meant, doubted := log.needsCheck(*c); !doubted || meant != cut.Meant || c.topicID != cut.ID.TopicID {
 		return false

@@ -41,9 +41,9 @@ func (r cutRig) recover() {
 
 // answerAll is a leader whose older epochs all end at one offset.
 func (r cutRig) answerAll(end kafka.Offset) {
-	var cuts []Cut
+	var cuts []TruncationResult
 	for _, d := range r.m.AllTruncationChecks(10) {
-		cuts = append(cuts, Cut{TruncationCheck: d, End: end})
+		cuts = append(cuts, TruncationResult{TruncationCheck: d, End: end})
 	}
 	e, _ := r.m.Settle(r.now, "g", cuts)
 	r.take(e)
@@ -225,7 +225,7 @@ func TestCut_ATrimThatHidesTheCutLeavesAGap(t *testing.T) {
 	r.store(100)
 	r.recover()
 	r.oneLog.log.KeptTo = 20
-	e, _ := r.m.Settle(r.now, "g", []Cut{{TruncationCheck: r.m.AllTruncationChecks(1)[0], End: 50, Start: 50}})
+	e, _ := r.m.Settle(r.now, "g", []TruncationResult{{TruncationCheck: r.m.AllTruncationChecks(1)[0], End: 50, Start: 50}})
 	r.take(e)
 	if got := r.m.TakeMissedCount(); got != 30 {
 		t.Errorf("%d offsets count as missed, want 30", got)

@@ -215,7 +215,7 @@ func (c *Shares) Unverified() (list []share.State) {
 		return nil
 	}
 	for name, id := range c.table.Partitions() {
-		if log, _ := logs.Log(id); log.MayBeCut() && log.IsLed {
+		if log, _ := logs.Log(id); log.MayBeTruncated() && log.IsLed {
 			if x, found := c.table.State(name, id); found && log.shareNeedsCheck(x.Epoch) {
 				list = append(list, share.State{Group: name, Position: share.Position{TopicIDPartition: id}})
 			}

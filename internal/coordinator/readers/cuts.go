@@ -20,7 +20,7 @@ func byLeader(image *meta.Image, doubts []group.TruncationCheck) map[kafka.Broke
 	return led
 }
 
-func cutsRequest(doubts []group.TruncationCheck) *wire.FindCutsRequest {
+func truncationRequest(doubts []group.TruncationCheck) *wire.FindCutsRequest {
 	q := &wire.FindCutsRequest{}
 	for _, d := range doubts {
 		q.Partitions = append(q.Partitions, wire.FindCutsRequestPartition{TopicID: d.ID.TopicID, Partition: int32(d.ID.Partition),
@@ -31,13 +31,13 @@ func cutsRequest(doubts []group.TruncationCheck) *wire.FindCutsRequest {
 
 // truncationResults pairs each truncation check with the epoch end offset from the leader's response. Checks that
 // the leader could not answer are omitted.
-func cutsOf(doubts []group.TruncationCheck, response *wire.FindCutsResponse) (cuts []group.Cut) {
+func truncationResults(doubts []group.TruncationCheck, response *wire.FindCutsResponse) (cuts []group.TruncationResult) {
 	if len(response.Ends) != len(doubts) {
 		return nil
 	}
 	for i, end := range response.Ends {
 		if end >= 0 {
-			cuts = append(cuts, group.Cut{TruncationCheck: doubts[i], End: kafka.Offset(end)})
+			cuts = append(cuts, group.TruncationResult{TruncationCheck: doubts[i], End: kafka.Offset(end)})
 		}
 	}
 	return cuts
@@ -45,7 +45,7 @@ func cutsOf(doubts []group.TruncationCheck, response *wire.FindCutsResponse) (cu
 
 // withStarts asks the leaders for the log start offsets and adds them to the truncation results. A result is
 // omitted if its log start offset could not be obtained.
-func (a *Asker) withStarts(ctx context.Context, cuts []group.Cut) (complete []group.Cut) {
+func (a *Asker) withStarts(ctx context.Context, cuts []group.TruncationResult) (complete []group.TruncationResult) {
 	ids := make([]kafka.TopicIDPartition, len(cuts))
 	for i := range cuts {
 		ids[i] = cuts[i].ID
@@ -60,7 +60,7 @@ func (a *Asker) withStarts(ctx context.Context, cuts []group.Cut) (complete []gr
 	return complete
 }
 
-func (a *Asker) cuts(q *wire.FindCutsRequest) *wire.FindCutsResponse {
+func (a *Asker) handleTruncations(q *wire.FindCutsRequest) *wire.FindCutsResponse {
 	response := &wire.FindCutsResponse{Ends: make([]int64, len(q.Partitions))}
 	for i, x := range q.Partitions {
 		response.Ends[i] = int64(kafka.NoOffset)

@@ -120,7 +120,7 @@ func (a *Asker) Answer(ctx context.Context, request wire.Request) wire.Message {
 	case *wire.FindPositionsRequest:
 		return a.positions(ctx, q)
 	case *wire.FindCutsRequest:
-		return a.cuts(q)
+		return a.handleTruncations(q)
 	}
 	return a.starts(request.(*wire.FindStartsRequest))
 }
@@ -168,8 +168,8 @@ func (a *Asker) Check(ctx context.Context, doubts []group.TruncationCheck) {
 	var all sync.WaitGroup
 	for to, list := range byLeader(a.Image(), doubts) {
 		all.Go(func() {
-			if response, ok := a.ask(ctx, to, peer.Control, cutsRequest(list)).(*wire.FindCutsResponse); ok {
-				a.Groups.Settle(a.withStarts(ctx, cutsOf(list, response)))
+			if response, ok := a.ask(ctx, to, peer.Control, truncationRequest(list)).(*wire.FindCutsResponse); ok {
+				a.Groups.Settle(a.withStarts(ctx, truncationResults(list, response)))
 			}
 		})
 	}

@@ -38,7 +38,7 @@ type Unfinished struct {
 	Refusals map[kafka.TopicPartition]kafka.ErrorCode
 	// Truncated lists the partitions of an open transaction that may have lost records since they were added to the
 	// transaction.
-	Cut []kafka.TopicPartition
+	Truncated []kafka.TopicPartition
 }
 
 // Report returns the coordinator's counts and all open or ending transactions. The cost does not grow with the
@@ -67,7 +67,7 @@ func (c *Coordinator) report(of func(*txn.Machine) txn.Summary) Report {
 		u := &r.Unfinished[i]
 		for _, p := range u.Partitions {
 			if u.State == txn.Ongoing && !u.InDoubt && c.truncated(p) {
-				u.Cut = append(u.Cut, kafka.TopicPartition{Topic: p.Topic, Partition: p.Index})
+				u.Truncated = append(u.Truncated, kafka.TopicPartition{Topic: p.Topic, Partition: p.Index})
 			}
 		}
 	}

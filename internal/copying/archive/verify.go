@@ -83,7 +83,7 @@ func (w *walk) nextRound(ctx context.Context, room int) (round []span, _ error) 
 			continue
 		}
 		rest := &w.opened[0]
-		s, err := rest.cut(ctx)
+		s, err := rest.splitFirst(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -131,7 +131,7 @@ func (s *span) unlessDamage(err error) error {
 }
 
 // splitFirst removes and returns the range of the first read from `s`, which covers the rest of a partition.
-func (s *span) cut(ctx context.Context) (first span, err error) {
+func (s *span) splitFirst(ctx context.Context) (first span, err error) {
 	first = *s
 	switch {
 	case s.at.Offset == s.to:

@@ -67,7 +67,7 @@ const queuesSettle = 5000
 // clampToTruncations lowers committed offsets in partitions that were truncated after the offsets were read,
 // because the restore point has different records after the truncation offset. Offsets count as read when the point
 // began, unless `since` has a time for the group.
-func keepBelowCuts(point *catalog.Point, since map[string]kafka.Timestamp, image *meta.Image) {
+func clampToTruncations(point *catalog.Point, since map[string]kafka.Timestamp, image *meta.Image) {
 	for _, g := range point.Body.Groups {
 		for i := range g.Commits {
 			c := &g.Commits[i]
@@ -76,7 +76,7 @@ func keepBelowCuts(point *catalog.Point, since map[string]kafka.Timestamp, image
 			if c.Share {
 				readAt -= queuesSettle
 			}
-			if cut, isCut := image.CutSince(id, readAt); isCut {
+			if cut, isCut := image.TruncatedSince(id, readAt); isCut {
 				c.Offset = min(c.Offset, cut)
 			}
 		}

@@ -96,7 +96,7 @@ func (k *pointScheduler) makePoint(ctx context.Context, a archive.Archive) (*cat
 		return nil, err
 	}
 	point.Cluster, point.Finished = last.ClusterID().String(), k.s.stamp()
-	keepBelowCuts(point, carried, last)
+	clampToTruncations(point, carried, last)
 	k.s.fillBody(&point.Body, listed, last, m.settled)
 	return point, m.store(ctx, a, point)
 }

@@ -24,7 +24,7 @@ const (
 	SkippedRecords  // SkippedRecords means that a group will never read some records. Of is their topic.
 	RepeatedRecords // RepeatedRecords means that a group will read some records again. Of is their topic.
 	// PartialTransaction means that a group will miss the first records of an open transaction. Of is the topic.
-	CutTransaction
+	PartialTransaction
 	NoUndelete // NoUndelete means that a deleted topic is not, or may not be, kept for undeletion.
 )
 

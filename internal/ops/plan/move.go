@@ -204,7 +204,7 @@ func (m OffsetReset) Kinds() (kinds []Kind) {
 		basis = fmt.Appendf(basis, "%s %d %d\n", s.Topic, s.Partition, s.From)
 		note(s.Skipped > 0, Kind{SkippedRecords, s.Topic})
 		note(s.Again > 0, Kind{RepeatedRecords, s.Topic})
-		note(s.Open >= 0, Kind{CutTransaction, s.Topic})
+		note(s.Open >= 0, Kind{PartialTransaction, s.Topic})
 	}
 	return append(kinds, Kind{Basis, string(basis)})
 }

@@ -54,7 +54,7 @@ func (w *Watcher) See(s archivecall.Status) (archivecall.Restoration, Stage, err
 		return r, w.running(r), nil
 	case r.Phase == meta.Restored.String():
 		return r, Restored, nil
-	case r.Phase == meta.CutShort.String():
+	case r.Phase == meta.EndedEarly.String():
 		return r, CutShort, nil
 	}
 	return r, Cancelled, nil

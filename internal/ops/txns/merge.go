@@ -64,7 +64,7 @@ type Partition struct {
 	Weak   bool   `json:"weak"`
 	// Truncated is true if the partition has lost records since it was added to the transaction, so that the
 	// transaction cannot commit.
-	Cut bool `json:"cut,omitempty"`
+	Truncated bool `json:"cut,omitempty"`
 	// Ambiguous is true if the transaction is in doubt, and the open records in this partition may belong to
 	// another transaction of the same producer epoch.
 	Ambiguous bool `json:"ambiguous,omitempty"`
@@ -228,9 +228,9 @@ func (t *Transaction) learn(x *verdict.Transaction) {
 			t.Doubt = "its coordinator has lost records, and a later transaction of its producer may be among them"
 		}
 	}
-	for _, cut := range x.Cut {
+	for _, cut := range x.Truncated {
 		if p := t.places[place{cut.Topic, int32(cut.Partition)}]; p != nil {
-			p.Cut = true
+			p.Truncated = true
 		}
 	}
 	for _, m := range x.Outstanding {

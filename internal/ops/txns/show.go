@@ -64,7 +64,7 @@ func (t *Transaction) Note(p *Partition) string {
 	if p.Ended != nil {
 		notes = append(notes, display.Clean(p.Ended.note()))
 	}
-	if p.Cut {
+	if p.Truncated {
 		notes = append(notes, "lost records since it joined: the transaction cannot commit")
 	}
 	if p.Weak {

@@ -289,7 +289,7 @@ func TestTransaction_ThatACutLogShowsAsOpenIsInDoubt(t *testing.T) {
 	b.start()
 	c.elect(b)
 	open := b.txns().Open()
-	if len(open) != 2 || open[0].First != 1 || open[0].Doubt != producer.DoubtCut || open[1].Doubt != "" {
+	if len(open) != 2 || open[0].First != 1 || open[0].Doubt != producer.DoubtTruncated || open[1].Doubt != "" {
 		t.Fatalf("the next leader, after a restart, has %+v", open)
 	}
 	b.txns().Doubt(7, 1, "")

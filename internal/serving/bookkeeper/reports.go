@@ -58,7 +58,7 @@ func (k *Store) Part(call signs.Call) (p signs.Part) {
 		p.Unsaved = *failure
 	}
 	p.TelemetryOff = !k.o.Settings.Telemetry
-	return p.Cut(reportRows / max(1, len(k.o.Image().Hosts())))
+	return p.Limit(reportRows / max(1, len(k.o.Image().Hosts())))
 }
 
 func ask[A any](ctx context.Context, k *Store, to kafka.BrokerID, call signs.Call) (A, error) {

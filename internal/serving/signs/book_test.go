@@ -210,7 +210,7 @@ func TestBook_ACrowdLosesNoCountAndHidesNobody(t *testing.T) {
 		if sum != 10*crowd+2 || len(totals) > 108 {
 			t.Errorf("%d users: %d records in %d series", users, sum, len(totals))
 		}
-		cut := p.Cut(100)
+		cut := p.Limit(100)
 		shops := slices.DeleteFunc(cut.Entries, func(e Entry) bool { return e.ClientID != "shop" })
 		if users < 100 && len(shops) != 2 || cut.Omitted == 0 || !cut.Crowded {
 			t.Errorf("%d users: %d are left out, and the shops are %v", users, cut.Omitted, shops)

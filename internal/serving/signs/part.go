@@ -21,7 +21,7 @@ type Part struct {
 
 // Limit shortens each list to at most `rows` rows. It selects round-robin by user, and takes each user's most
 // important rows first.
-func (p Part) Cut(rows int) Part {
+func (p Part) Limit(rows int) Part {
 	p.Omitted += max(0, len(p.Entries)-rows) + max(0, len(p.PendingRetries)-rows)
 	p.Crowded = p.Crowded || len(p.Activities) > rows
 	p.Entries = inTurns(p.Entries, rows, Entry.owner, func(x, y Entry) int { return worstFirst(x.Evidence, y.Evidence) })

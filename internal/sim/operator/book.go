@@ -8,8 +8,8 @@ type Book struct {
 	bytes   int64
 	// Entries with an index below deletable may have been deleted. So may an entry whose key has a newer entry with
 	// an index below compacted.
-	cut, compacted int
-	expired        int64 // Entries written at or before this time, in milliseconds, have exceeded the retention time.
+	deletable, compacted int
+	expired              int64 // Entries written at or before this time, in milliseconds, have exceeded the retention time.
 }
 
 type entry struct {
@@ -40,8 +40,8 @@ func (b *Book) Add(key string, at, bytes int64) int {
 // Advance marks the entries that may have been deleted or compacted, given that the limits `a` were in force until
 // the time `now`.
 func (b *Book) Pass(now int64, a Allowance) {
-	for b.cut < len(b.entries) && (now-b.entries[b.cut].at >= a.Age || b.bytes-b.entries[b.cut].before >= a.Bytes) {
-		b.cut++
+	for b.deletable < len(b.entries) && (now-b.entries[b.deletable].at >= a.Age || b.bytes-b.entries[b.deletable].before >= a.Bytes) {
+		b.deletable++
 	}
 	b.expired = max(b.expired, now-a.Age)
 	if a.Compacts {
@@ -50,12 +50,12 @@ func (b *Book) Pass(now int64, a Allowance) {
 }
 
 // Trim records that an operator has asked to delete the entries with an index less than `below`.
-func (b *Book) Trim(below int) { b.cut = max(b.cut, below) }
+func (b *Book) Trim(below int) { b.deletable = max(b.deletable, below) }
 
 // MayBeGone reports whether retention, compaction or DeleteRecords has allowed the entry to be deleted.
 func (b *Book) MayBeGone(index int) bool {
 	next := b.entries[index].next
-	return index < b.cut || next > 0 && next < b.compacted
+	return index < b.deletable || next > 0 && next < b.compacted
 }
 
 // WrittenAt returns the write time that was passed to Add for the entry.

@@ -104,7 +104,7 @@ func (s sweeper) shrink(ctx context.Context, allowed permit.Permit, name string)
 			return ctx.Err()
 		case <-t.C():
 		}
-		if err := allowed.Cut(f, size); err != nil {
+		if err := allowed.Truncate(f, size); err != nil {
 			return err
 		}
 		t.Reset(pause)

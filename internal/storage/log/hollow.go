@@ -65,7 +65,7 @@ func (h *Hollows) decided(from kafka.Offset, r Reader, b *Budget) (n int64, isEx
 	}
 	h.reading.Lock()
 	defer h.reading.Unlock()
-	c, cuts := &h.ahead, h.l.cutsSoFar()
+	c, cuts := &h.ahead, h.l.truncationCount()
 	if c.cuts != cuts || from < c.first || from > c.end {
 		*c = census{first: from, end: from, cuts: cuts}
 	}
@@ -110,7 +110,7 @@ func (h *Hollows) Pass(from kafka.Offset, r Reader, b *Budget) kafka.Offset {
 // `start`. It reads the highest offsets first, because they decide whether a nearly caught-up consumer has missed
 // any record. The call blocks on disk I/O.
 func (h *Hollows) BeforeRemoval(start kafka.Offset) {
-	cuts, first := h.l.cutsSoFar(), h.l.Start()
+	cuts, first := h.l.truncationCount(), h.l.Start()
 	from := h.l.nextHollow(first, start)
 	if from >= start {
 		h.note(cuts, func() {
@@ -154,7 +154,7 @@ func (h *Hollows) note(cuts int, keep func()) {
 
 // truncateLocked discards the saved counts if they reach past the offset `end`, because other records may reuse the
 // truncated offsets.
-func (h *Hollows) cutLocked(end kafka.Offset) {
+func (h *Hollows) truncateLocked(end kafka.Offset) {
 	if h.solid = min(h.solid, end); end < h.gone.end {
 		h.gone = census{}
 	}
@@ -231,7 +231,7 @@ func (l *Log) nextHollow(from, to kafka.Offset) kafka.Offset {
 	return to
 }
 
-func (l *Log) cutsSoFar() int {
+func (l *Log) truncationCount() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.mu.cuts

@@ -12,12 +12,12 @@ import (
 )
 
 // truncateFile durably truncates the .log file of the segment s to `size` bytes, and opens the file for writing.
-func (l *Log) cutFile(allowed permit.Permit, s *Segment, size int64) error {
+func (l *Log) truncateFile(allowed permit.Permit, s *Segment, size int64) error {
 	if err := s.reopenForWriting(); err != nil {
 		return err
 	}
 	f := s.writer()
-	if err := allowed.Cut(f, size); err != nil {
+	if err := allowed.Truncate(f, size); err != nil {
 		return fmt.Errorf("cut segment %s: %w", s.name, err)
 	}
 	if err := s.SyncData(); err != nil {

@@ -110,7 +110,7 @@ func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Times
 	l.mu.epochs, l.mu.windows = nil, nil
 	l.transactions.installLocked(producer.NewAt(to), nil)
 	l.forgetPlacesLocked()
-	l.hollows.cutLocked(0)
+	l.hollows.truncateLocked(0)
 	l.mu.Unlock()
 	if err := l.markDeleted(allowed, gone, now); err != nil {
 		return err

@@ -107,7 +107,7 @@ func (l *Log) finishSuffix(allowed permit.Permit, s *Segment, position int64, en
 	if err := l.removeSuffixFiles(allowed, gone, s, end); err != nil {
 		return err
 	}
-	if err := l.cutFile(allowed, s, position); err != nil {
+	if err := l.truncateFile(allowed, s, position); err != nil {
 		return err
 	}
 	if ends {
@@ -118,7 +118,7 @@ func (l *Log) finishSuffix(allowed permit.Permit, s *Segment, position int64, en
 	if err := l.reloadTable(end); err != nil {
 		return err
 	}
-	if err := l.transactions.cut(s); err != nil {
+	if err := l.transactions.truncateIndex(s); err != nil {
 		return err
 	}
 	// A checkpoint whose note is synced: an older note speaks of a recovery point
@@ -209,7 +209,7 @@ func (l *Log) publishCut(allowed permit.Permit, s *Segment, position int64, kept
 	l.mu.epochs = l.mu.epochs.CutSuffix(end)
 	l.mu.given = l.mu.given.CutSuffix(end)
 	l.forgetPlacesLocked()
-	l.hollows.cutLocked(end)
+	l.hollows.truncateLocked(end)
 	l.mu.windows = nil
 	s.cutLocked(position, end, l.unstored(kept))
 	s.cutWoundsLocked(position)

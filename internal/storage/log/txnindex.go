@@ -273,7 +273,7 @@ func (t *Transactions) remove(s *Segment) error {
 // truncateIndex truncates the transaction index of s to the segment's new end offset. The producer table shows
 // which transactions are open again, so the segment is read only if table and segment may disagree. The caller must
 // hold the log's turn lock, and must have reloaded the producer table.
-func (t *Transactions) cut(s *Segment) error {
+func (t *Transactions) truncateIndex(s *Segment) error {
 	t.l.mu.Lock()
 	if s.transactions != nil {
 		s.transactions.former = nil

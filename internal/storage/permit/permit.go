@@ -76,7 +76,7 @@ func (p Permit) DeleteAll(dir string) error {
 }
 
 // Truncate shortens a file to `size` bytes.
-func (p Permit) Cut(f vfs.File, size int64) error {
+func (p Permit) Truncate(f vfs.File, size int64) error {
 	return p.do(func(vfs.FS) error { return f.Truncate(size) })
 }
 

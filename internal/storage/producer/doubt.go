@@ -5,7 +5,7 @@ import "holdfast/internal/protocol/kafka"
 // These are the reasons for which a partition leader itself marks a transaction as in doubt, meaning that its
 // marker may have been lost.
 const (
-	DoubtCut       = "the log lost its end while it was open, and its marker may be lost too"
+	DoubtTruncated = "the log lost its end while it was open, and its marker may be lost too"
 	DoubtGap       = "records were given up while it was open, and its marker may be among them"
 	DoubtOvertaken = "its coordinator has gone on to a later transaction"
 )

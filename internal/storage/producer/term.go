@@ -48,8 +48,8 @@ type Term struct {
 	planted
 	epoch kafka.LeaderEpoch
 	// recoveryEnd is the log end offset after the partition's last forced recovery, or 0 if there was none.
-	cutBelow kafka.Offset
-	known    map[kafka.ProducerID]known
+	recoveryEnd kafka.Offset
+	known       map[kafka.ProducerID]known
 	// sweeps counts how often evicted producers were dropped from the map `known`.
 	sweeps int64
 }
@@ -96,8 +96,8 @@ type known struct {
 
 // NewLeaderTxns returns the transaction state for a new leader epoch. Any open transaction that began below the
 // offset recoveryEnd is in doubt.
-func NewTerm(epoch kafka.LeaderEpoch, cutBelow kafka.Offset) *Term {
-	return &Term{epoch: epoch, cutBelow: cutBelow, known: map[kafka.ProducerID]known{}}
+func NewTerm(epoch kafka.LeaderEpoch, recoveryEnd kafka.Offset) *Term {
+	return &Term{epoch: epoch, recoveryEnd: recoveryEnd, known: map[kafka.ProducerID]known{}}
 }
 
 // Clone returns an independent copy of the leader's transaction state.
@@ -128,8 +128,8 @@ func (m *Term) stateOf(t *Table, id kafka.ProducerID) producerState {
 		s.first = s.e.txnFirst
 	}
 	switch {
-	case s.open && s.first < m.cutBelow:
-		s.doubt = DoubtCut
+	case s.open && s.first < m.recoveryEnd:
+		s.doubt = DoubtTruncated
 	case s.open && s.first < t.txns.gapEnd:
 		s.doubt = DoubtGap
 	}
