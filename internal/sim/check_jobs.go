@@ -19,17 +19,17 @@ import (
 
 // shareCheck verifies the delivery guarantees of the share group. It sees requests as they arrive at a broker and
 // responses as they leave. Its times are simulation step numbers.
-type jobBook struct {
+type shareCheck struct {
 	w        *World
 	settings config.ShareGroup
-	queues   map[kafka.TopicIDPartition]*jobQueue
+	queues   map[kafka.TopicIDPartition]*sharePartition
 	resets   []*resetting
-	lost     *lostJobs // lost is nil until the final forced-recovery scenario begins.
+	lost     *lostRecords // lost is nil until the final forced-recovery scenario begins.
 }
 
 // sharePartition is what the checker knows about one share-partition.
-type jobQueue struct {
-	jobs map[kafka.Offset]*job
+type sharePartition struct {
+	records map[kafka.Offset]*shareRecord
 	// first is the start offset of the share-partition's first state, or NoOffset until a coordinator has returned
 	// a state.
 	first    kafka.Offset
@@ -37,7 +37,7 @@ type jobQueue struct {
 }
 
 // shareRecord is the delivery history of one record in a share group.
-type job struct {
+type shareRecord struct {
 	accepts    []*acks // accepts lists the requests that acknowledged the record with Accept.
 	accepted   *acks   // accepted is the last accepting request that the broker confirmed.
 	isRejected bool
@@ -45,7 +45,7 @@ type job struct {
 	letteredAt int
 }
 
-func (j *job) String() string {
+func (j *shareRecord) String() string {
 	return fmt.Sprintf("delivered %d times, accepted in %d requests, rejected: %t, last dead letter at step %d",
 		j.deliveries, len(j.accepts), j.isRejected, j.letteredAt)
 }
@@ -86,41 +86,41 @@ type resetting struct {
 	isRefused, isConfirmed bool
 }
 
-func newJobBook(w *World, settings config.ShareGroup) jobBook {
-	return jobBook{w: w, settings: settings, queues: map[kafka.TopicIDPartition]*jobQueue{}}
+func newJobBook(w *World, settings config.ShareGroup) shareCheck {
+	return shareCheck{w: w, settings: settings, queues: map[kafka.TopicIDPartition]*sharePartition{}}
 }
 
 // topic returns the ID of the topic that newly started share consumers read.
-func (b *jobBook) topic() kafka.TopicID {
+func (b *shareCheck) topic() kafka.TopicID {
 	if b.lost != nil {
 		return b.lost.id.TopicID
 	}
 	return b.w.load.topic
 }
 
-func (b *jobBook) of(id kafka.TopicIDPartition) *jobQueue {
+func (b *shareCheck) of(id kafka.TopicIDPartition) *sharePartition {
 	if b.queues[id] == nil {
-		b.queues[id] = &jobQueue{jobs: map[kafka.Offset]*job{}, first: kafka.NoOffset}
+		b.queues[id] = &sharePartition{records: map[kafka.Offset]*shareRecord{}, first: kafka.NoOffset}
 	}
 	return b.queues[id]
 }
 
-func (q *jobQueue) at(o kafka.Offset) *job {
-	if q.jobs[o] == nil {
-		q.jobs[o] = &job{}
+func (q *sharePartition) at(o kafka.Offset) *shareRecord {
+	if q.records[o] == nil {
+		q.records[o] = &shareRecord{}
 	}
-	return q.jobs[o]
+	return q.records[o]
 }
 
 // noteLogStart records a replica's log start offset for the share group checker. The receiver may be nil.
-func (x *jobs) looked(r *replica, start kafka.Offset) {
+func (x *shareFeature) looked(r *replica, start kafka.Offset) {
 	if x != nil {
 		q := x.book.of(r.id)
 		q.logStart = max(q.logStart, start)
 	}
 }
 
-func (b *jobBook) resetting(to []share.Target) *resetting {
+func (b *shareCheck) resetting(to []share.Target) *resetting {
 	b.resets = append(b.resets, &resetting{to: to, at: b.w.steps})
 	return b.resets[len(b.resets)-1]
 }
@@ -129,13 +129,13 @@ func (r *resetting) answered(o host.Outcome) {
 	r.isConfirmed, r.isRefused = o.Value == kafka.ErrNone, o.Value == kafka.ErrNonEmptyGroup
 }
 
-func (b *jobBook) mayBeResetSince(step int) bool {
+func (b *shareCheck) mayBeResetSince(step int) bool {
 	return slices.ContainsFunc(b.resets, func(r *resetting) bool { return r.at >= step && !r.isRefused })
 }
 
 // responded records each share-partition's initial start offset from a coordinator's response. With the reset
 // strategy "earliest", that offset must not be above the log start offset.
-func (b *jobBook) responded(by *node, request wire.Request, response wire.Message) {
+func (b *shareCheck) responded(by *node, request wire.Request, response wire.Message) {
 	if b.w.o.Trace != nil {
 		b.w.note("%s answers %s with %+v", by, describe(request), response)
 	}
@@ -180,7 +180,7 @@ func (n *node) epochOf(id kafka.TopicIDPartition) kafka.LeaderEpoch {
 	return kafka.NoLeaderEpoch
 }
 
-func (b *jobBook) claimed(at *node, list []dispatching.Named) requestAcks {
+func (b *shareCheck) claimed(at *node, list []dispatching.Named) requestAcks {
 	all := requestAcks{at: at}
 	for _, named := range list {
 		c, q := &acks{Named: named, at: b.w.steps, epoch: at.epochOf(named.TopicIDPartition)}, b.of(named.TopicIDPartition)
@@ -195,7 +195,7 @@ func (b *jobBook) claimed(at *node, list []dispatching.Named) requestAcks {
 	return all
 }
 
-func (b *jobBook) replied(all requestAcks, o *dispatching.Outcome) {
+func (b *shareCheck) replied(all requestAcks, o *dispatching.Outcome) {
 	for _, c := range all.list {
 		if c.TopicIDPartition != o.TopicIDPartition || len(c.Acks) == 0 {
 			continue
@@ -229,7 +229,7 @@ func (b *jobBook) replied(all requestAcks, o *dispatching.Outcome) {
 
 // confirmed checks an acknowledgement that the broker has confirmed. A record may be accepted only once, and a
 // rejected record's dead letter must be committed before the confirmation.
-func (b *jobBook) confirmed(c *acks, o kafka.Offset, v queued.Verdict) {
+func (b *shareCheck) confirmed(c *acks, o kafka.Offset, v queued.Verdict) {
 	q := b.of(c.TopicIDPartition)
 	switch j := q.at(o); v {
 	case queued.Renew:
@@ -242,7 +242,7 @@ func (b *jobBook) confirmed(c *acks, o kafka.Offset, v queued.Verdict) {
 				o, c.Partition, j.accepted.epoch, c.epoch)
 		}
 		j.accepted = c
-		b.w.count(acceptedJobs)
+		b.w.count(shareAccepted)
 	case queued.Reject:
 		if b.settings.DeadLetterTopic != "" && j.letteredAt == 0 && o >= q.logStart && !b.mayBeCompacted(c.TopicIDPartition, o) {
 			b.w.find("NO LETTER: the reject of job %d of partition %d is confirmed, and no dead letter is committed", o, c.Partition)
@@ -253,7 +253,7 @@ func (b *jobBook) confirmed(c *acks, o kafka.Offset, v queued.Verdict) {
 
 // recordsIn checks that a ShareFetch response holds only committed, uncorrupted batches, and returns the offsets of
 // their records.
-func (b *jobBook) recordsIn(by *node, o *dispatching.Outcome) map[kafka.Offset]bool {
+func (b *shareCheck) recordsIn(by *node, o *dispatching.Outcome) map[kafka.Offset]bool {
 	offsets := map[kafka.Offset]bool{}
 	for rest := o.Records; len(rest) > 0; {
 		h, err := record.ParseHeader(rest)
@@ -278,7 +278,7 @@ func (b *jobBook) recordsIn(by *node, o *dispatching.Outcome) map[kafka.Offset]b
 // delivered checks that a delivered record is one that the group may read and has not already accepted.
 // Acquisitions are not persisted, so a deposed leader may still deliver a record whose acceptance its successor has
 // confirmed. A deposed leader cannot confirm anything.
-func (b *jobBook) delivered(by *node, id kafka.TopicIDPartition, o kafka.Offset, isSent bool) {
+func (b *shareCheck) delivered(by *node, id kafka.TopicIDPartition, o kafka.Offset, isSent bool) {
 	w, j := b.w, b.of(id).at(o)
 	x, _ := w.check.historyOf(id).at(o) // recordsIn has already found the batch.
 	switch j.deliveries++; {
@@ -297,7 +297,7 @@ func (b *jobBook) delivered(by *node, id kafka.TopicIDPartition, o kafka.Offset,
 
 // checkDeadLetters checks a committed batch of the dead letter topic. Each record must be a copy of a record that
 // was rejected or reached the delivery limit.
-func (b *jobBook) lettered(batch []byte) {
+func (b *shareCheck) lettered(batch []byte) {
 	if b.lost != nil {
 		return
 	}
@@ -330,17 +330,17 @@ func numberIn(letter record.Record, name string) int {
 	return math.MaxInt32
 }
 
-func (b *jobBook) hasFailed(j *job) bool {
+func (b *shareCheck) hasFailed(j *shareRecord) bool {
 	return j.isRejected || j.deliveries >= b.settings.DeliveryLimit
 }
 
 // mayBeCompacted reports whether compaction may remove the record, because it is a tombstone or not the newest
 // value of its key.
-func (b *jobBook) mayBeCompacted(id kafka.TopicIDPartition, o kafka.Offset) bool {
+func (b *shareCheck) mayBeCompacted(id kafka.TopicIDPartition, o kafka.Offset) bool {
 	return b.w.plan.compacted && !b.newestValues(id)[o]
 }
 
-func (b *jobBook) newestValues(id kafka.TopicIDPartition) map[kafka.Offset]bool {
+func (b *shareCheck) newestValues(id kafka.TopicIDPartition) map[kafka.Offset]bool {
 	c, offsets := b.w.check, map[kafka.Offset]bool{}
 	for _, last := range new(keyTable).upTo(c, id, c.ledger.decidedBelow(id, c.historyOf(id).end())) {
 		offsets[last.At] = !last.Deleted
@@ -350,7 +350,7 @@ func (b *jobBook) newestValues(id kafka.TopicIDPartition) map[kafka.Offset]bool 
 
 // accountingStart returns the offset from which the share group must account for every record, and the simulation
 // step after which acknowledgements count. Offset resets move both.
-func (b *jobBook) owed(id kafka.TopicIDPartition) (from kafka.Offset, since int) {
+func (b *shareCheck) owed(id kafka.TopicIDPartition) (from kafka.Offset, since int) {
 	from = b.of(id).first
 	for _, r := range b.resets {
 		if r.isConfirmed {
@@ -364,7 +364,7 @@ func (b *jobBook) owed(id kafka.TopicIDPartition) (from kafka.Offset, since int)
 
 // checkAccounted verifies that every record of a finished share-partition was accepted, has a dead letter, or is
 // counted as dropped or expired.
-func (b *jobBook) judge(id kafka.TopicIDPartition, s *queued.Stored) {
+func (b *shareCheck) judge(id kafka.TopicIDPartition, s *queued.Stored) {
 	c, q := b.w.check, b.of(id)
 	from, since := b.owed(id)
 	var kept map[kafka.Offset]bool

@@ -86,7 +86,7 @@ func features() []feature {
 		{name: soughtBack, oneIn: 2, arm: armSeeks},
 		{name: mirrored, oneIn: 5, arm: armMirror, effectCounter: copiedBatches},
 		{name: archived, oneIn: 5, arm: armArchive, effectCounter: completeParts},
-		{name: shareGroup, oneIn: 4, shape: shapeGroups, effectCounter: acceptedJobs},
+		{name: shareGroup, oneIn: 4, shape: shapeGroups, effectCounter: shareAccepted},
 		{name: progressing, oneIn: onRequest, shape: shapeProgress},
 	}
 }

@@ -29,7 +29,7 @@ var groupSettings = sync.OnceValue(func() *config.Broker {
 	s.MinSession, s.InitialRebalanceDelay = memberSession, 0
 	s.ConsumerGroups.Session, s.ConsumerGroups.Heartbeat = memberSession, memberBeat
 	s.ShareGroups.SessionMs.Default, s.ShareGroups.HeartbeatMs.Default = memberSession.Milliseconds(), memberBeat.Milliseconds()
-	s.ShareGroups.LockMs.Default, s.ShareGroups.InFlightLimit.Default = jobLock.Milliseconds(), jobsAtOnce
+	s.ShareGroups.LockMs.Default, s.ShareGroups.InFlightLimit.Default = acquisitionLock.Milliseconds(), shareInFlight
 	return &s
 })
 

@@ -25,36 +25,36 @@ const deadLetterTopic = "dlq.jobs"
 
 // These are the names of the share group's event counters.
 const (
-	acceptedJobs       = "jobs accepted"
-	resetJobs          = "share group reset"
+	shareAccepted      = "jobs accepted"
+	shareResets        = "share group reset"
 	deadLettersRefused = "dead letters refused"
 )
 
 const (
-	jobLock     = 600 * time.Millisecond
-	jobsAtOnce  = 120 // shareInFlight is the limit on in-flight records per share-partition.
-	resetsEvery = 3 * time.Second
+	acquisitionLock = 600 * time.Millisecond
+	shareInFlight   = 120 // shareInFlight is the limit on in-flight records per share-partition.
+	resetsEvery     = 3 * time.Second
 )
 
 // shareFeature simulates the share group and the operator who manages it. The pointer is nil in a simulation
 // without a share group.
-type jobs struct {
+type shareFeature struct {
 	w        *World
 	settings map[string]string
 	workers  []*worker // consumers lists the share consumers that are running.
 	hired    int       // started counts the share consumers started so far.
 	idle     []*line   // idle lists the share sessions that stopped consumers have left open.
-	book     jobBook
-	planted  jobPlant
+	book     shareCheck
+	planted  sharePlant
 	// isOver is true once the final checks are done and the share consumers have stopped for good.
 	isOver bool
 }
 
-func newJobs(w *World) *jobs {
+func newShareFeature(w *World) *shareFeature {
 	if !w.plan.has(shareGroup) {
 		return nil
 	}
-	x := &jobs{w: w, settings: map[string]string{config.ShareDeliveryLimitKey: []string{"2", "3", "4", "5", "5"}[w.r.IntN(5)],
+	x := &shareFeature{w: w, settings: map[string]string{config.ShareDeliveryLimitKey: []string{"2", "3", "4", "5", "5"}[w.r.IntN(5)],
 		config.ShareResetKey: []string{"earliest", "earliest", "latest", "by_duration:PT0.2S"}[w.r.IntN(4)]}}
 	if !w.chance(4) {
 		x.settings[config.ShareIsolationKey] = "read_committed"
@@ -63,13 +63,13 @@ func newJobs(w *World) *jobs {
 		x.settings[config.DeadLetterTopicKey] = deadLetterTopic
 	}
 	x.book = newJobBook(w, groupSettings().ShareGroupInForce(x.settings))
-	x.planted = jobPlant{jobFaults: w.plant.jobs}
+	x.planted = sharePlant{shareFaults: w.plant.jobs}
 	return x
 }
 
 // setUp creates the share group's settings and dead letter topic, and then calls `next`. This order ensures that
 // any broker that knows the group coordinator also knows the settings and the topic.
-func (x *jobs) setUp(next func()) {
+func (x *shareFeature) setUp(next func()) {
 	if x == nil {
 		next()
 		return
@@ -103,7 +103,7 @@ func keptTopic(name string, partitions, replicas, minISR int) controller.CreateT
 	return controller.CreateTopics{Topics: []controller.NewTopic{topic}}
 }
 
-func (x *jobs) begin() {
+func (x *shareFeature) begin() {
 	if x == nil {
 		return
 	}
@@ -120,7 +120,7 @@ func (x *jobs) begin() {
 }
 
 // churn periodically makes a share consumer join, leave, crash, or pause for longer than the acquisition lock.
-func (x *jobs) churn() {
+func (x *shareFeature) churn() {
 	w := x.w
 	if w.healing {
 		return
@@ -142,11 +142,11 @@ func (x *jobs) churn() {
 		k.die()
 	default:
 		w.happened("workers stalled", "%s", k.name)
-		k.pausedUntil = w.now + w.between(jobLock, 2*memberSession)
+		k.pausedUntil = w.now + w.between(acquisitionLock, 2*memberSession)
 	}
 }
 
-func (x *jobs) replace() {
+func (x *shareFeature) replace() {
 	if len(x.workers) == 0 {
 		x.hire()
 	}
@@ -154,7 +154,7 @@ func (x *jobs) replace() {
 
 // toggleDeadLetters repeatedly makes the dead letter topic refuse dead letters for a while. A settings change may
 // be applied late, so the function keeps running after faults have stopped.
-func (x *jobs) meddle() {
+func (x *shareFeature) meddle() {
 	if x.isOver {
 		return
 	}
@@ -173,7 +173,7 @@ func (x *jobs) meddle() {
 
 // stop makes all share consumers leave the group. Their share sessions stay open, so the partition leaders keep the
 // group's state in memory.
-func (x *jobs) stop() {
+func (x *shareFeature) stop() {
 	for len(x.workers) > 0 {
 		k := x.workers[0]
 		k.leave()
@@ -181,14 +181,14 @@ func (x *jobs) stop() {
 	}
 }
 
-func (x *jobs) closeIdle() {
+func (x *shareFeature) closeIdle() {
 	for _, l := range x.idle {
 		l.close(0)
 	}
 	x.idle = nil
 }
 
-func (x *jobs) stopAndReset() {
+func (x *shareFeature) stopAndReset() {
 	w := x.w
 	if w.healing {
 		return
@@ -209,7 +209,7 @@ func (x *jobs) stopAndReset() {
 
 // reset moves the share group's offsets to shortly before the log end, as `group seek` does. It retries until the
 // reset is stored, and then calls `done`, or until the time `until`.
-func (x *jobs) reset(until time.Duration, done func()) {
+func (x *shareFeature) reset(until time.Duration, done func()) {
 	w := x.w
 	if w.now >= until {
 		return
@@ -231,13 +231,13 @@ func (x *jobs) reset(until time.Duration, done func()) {
 			w.after(4*seekEvery, func() { x.reset(until, done) })
 			return
 		}
-		w.happened(resetJobs, "to %v", to)
+		w.happened(shareResets, "to %v", to)
 		done()
 	})
 }
 
 // coordinator returns the group coordinator according to the newest metadata, or nil if that broker is not running.
-func (x *jobs) coordinator() *groupHost {
+func (x *shareFeature) coordinator() *groupHost {
 	// If the partition does not exist, the zero value names no leader.
 	p, _ := x.w.check.newest.Partition(x.w.load.groups.shard())
 	if n := x.w.node(p.Leader); n != nil {
@@ -248,7 +248,7 @@ func (x *jobs) coordinator() *groupHost {
 
 // stored returns the coordinator's state of a share-partition, or nil if there is no state or no running
 // coordinator.
-func (x *jobs) stored(id kafka.TopicIDPartition) *queued.Stored {
+func (x *shareFeature) stored(id kafka.TopicIDPartition) *queued.Stored {
 	state, ok := x.coordinator().stateOf(id)
 	if !ok {
 		return nil
@@ -261,7 +261,7 @@ func (x *jobs) stored(id kafka.TopicIDPartition) *queued.Stored {
 }
 
 // pending describes a share-partition that still has unfinished records, or returns "" if there is none.
-func (x *jobs) unrest() string {
+func (x *shareFeature) unrest() string {
 	if x == nil || x.isOver || x.w.load.isPurged() {
 		return ""
 	}
@@ -276,7 +276,7 @@ func (x *jobs) unrest() string {
 
 // finalCheck verifies that every record is accounted for, and then stops the share consumers, because the later
 // phases of the simulation need logs that nothing writes to.
-func (x *jobs) rest() {
+func (x *shareFeature) rest() {
 	if x == nil {
 		return
 	}
@@ -295,7 +295,7 @@ func (x *jobs) rest() {
 	x.dismiss()
 }
 
-func (x *jobs) judge() {
+func (x *shareFeature) judge() {
 	for i := range x.w.plan.partitions {
 		if id := x.w.load.partition(i); !x.w.load.isPurged() {
 			x.book.judge(id, x.stored(id))
@@ -303,7 +303,7 @@ func (x *jobs) judge() {
 	}
 }
 
-func (x *jobs) dismiss() {
+func (x *shareFeature) dismiss() {
 	x.isOver = true
 	x.stop()
 	x.closeIdle()

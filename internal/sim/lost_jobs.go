@@ -13,18 +13,18 @@ import (
 // shareRewound names a final scenario for share groups: `topic recover` discards accepted records, and new records
 // take their offsets. The scenario uses its own topic with two replicas, so that the coordinator survives the loss.
 // The log checkers ignore that topic.
-const jobsRewound = "accepted jobs given up"
+const shareRewound = "accepted jobs given up"
 
 const lostTopic = "lost_jobs"
 
 // lostRecords tracks deliveries from the partition that loses records in the share group's forced-recovery
 // scenario.
-type lostJobs struct {
+type lostRecords struct {
 	id   kafka.TopicIDPartition
 	seen map[kafka.Offset]bool // seen holds the offsets delivered since the share consumers were last stopped.
 }
 
-func (l *lostJobs) delivered(o *dispatching.Outcome) {
+func (l *lostRecords) delivered(o *dispatching.Outcome) {
 	for _, d := range o.Deliveries {
 		for offset := d.First; offset < d.End; offset++ {
 			l.seen[offset] = true
@@ -34,7 +34,7 @@ func (l *lostJobs) delivered(o *dispatching.Outcome) {
 
 // rewind runs the share group's forced-recovery scenario on an idle cluster. It is skipped with automatic
 // reassignment, which would give the partition other replicas, and with backups, which have their own scenario.
-func (x *jobs) rewind() {
+func (x *shareFeature) rewind() {
 	if x == nil || x.w.plan.growing || x.w.archiving != nil || x.w.load.isPurged() || slices.ContainsFunc(x.w.nodes, (*node).isDown) {
 		return
 	}
@@ -47,7 +47,7 @@ func (x *jobs) rewind() {
 	id := kafka.TopicIDPartition{TopicID: w.check.newest.TopicByName(lostTopic).ID}
 	state := func() meta.Partition { now, _ := w.check.newest.Partition(id); return now }
 	w.await("the topic for a forced recovery", w.unrest)
-	w.check.unseen, x.book.lost = id, &lostJobs{id: id}
+	w.check.unseen, x.book.lost = id, &lostRecords{id: id}
 	x.workOff(state, math.MaxInt64) // Require no deliveries yet, because the group may start at the log end.
 
 	ahead := w.node(state().Leader)
@@ -61,13 +61,13 @@ func (x *jobs) rewind() {
 
 	ahead.die(death{kind: processEnd, back: -1})
 	behind.boot()
-	w.force(jobsRewound, behind, id, state)
+	w.force(shareRewound, behind, id, state)
 	x.workOff(state, kept)
 }
 
 // appendAndConsume appends records while no share consumer runs. It then starts a consumer and requires every
 // record from the offset `from` on to be delivered and finished.
-func (x *jobs) workOff(state func() meta.Partition, from kafka.Offset) {
+func (x *shareFeature) workOff(state func() meta.Partition, from kafka.Offset) {
 	w, lost := x.w, x.book.lost
 	var r *replica
 	w.await("the jobs have no leader", func() string {

@@ -39,7 +39,7 @@ type plant struct {
 	rememberOffset, askDeposed, doubtReleases, noRoomForCommits       bool
 	archiveAnyHistory, sweepByNewest, markUnsure, endRestoreEarly     bool
 	upload                                                            uploadFaults
-	jobs                                                              jobFaults
+	jobs                                                              shareFaults
 	copyUnchecked                                                     bool
 	partition                                                         partition.Faults
 	cleaner                                                           cleaner.Faults
@@ -227,15 +227,15 @@ var plants = map[string]plant{
 	"no-room-for-commits": {text: "a topic that names groups takes writes until a disk is full", shows: "NO ROOM",
 		faults: []string{namedGroups, "full disk"}, noRoomForCommits: true},
 	"any-token": {text: "the state of a share-partition is taken from a leader that has been replaced", shows: "AGAIN",
-		rare: true, faults: []string{shareGroup, "reassignment", demotion}, shape: slowToFollow, jobs: jobFaults{anyToken: true}},
+		rare: true, faults: []string{shareGroup, "reassignment", demotion}, shape: slowToFollow, jobs: shareFaults{anyToken: true}},
 	"keep-token": {text: "the reset of a share group leaves its leaders the right to write", shows: "UNACCOUNTED",
-		faults: []string{shareGroup, soughtBack}, jobs: jobFaults{keepToken: true}},
+		faults: []string{shareGroup, soughtBack}, jobs: shareFaults{keepToken: true}},
 	"join-unchecked": {text: "a leader that has nothing to write does not ask whether its share group was reset", shows: "UNDELIVERED",
-		faults: []string{shareGroup, soughtBack}, jobs: jobFaults{joinUnchecked: true}},
+		faults: []string{shareGroup, soughtBack}, jobs: shareFaults{joinUnchecked: true}},
 	"epoch-of-load": {text: "a share-partition forgets in which leader epoch its offsets were finished", shows: "UNDELIVERED",
-		faults: []string{shareGroup}, jobs: jobFaults{epochOfLoad: true}},
+		faults: []string{shareGroup}, jobs: shareFaults{epochOfLoad: true}},
 	"letter-later": {text: "a reject is stored and confirmed before its dead letter is committed", shows: "NO LETTER",
-		faults: []string{shareGroup}, jobs: jobFaults{deadLetterLate: true}},
+		faults: []string{shareGroup}, jobs: shareFaults{deadLetterLate: true}},
 	"elect-first": {text: "the controller elects the first live replica of the list",
 		rare: true, faults: rough, decide: electFirst},
 }

@@ -12,20 +12,20 @@ import (
 
 // shareFaults selects planted faults (deliberate bugs) for share groups. All are injected into the requests of a
 // partition leader, so the production code needs no branch for them.
-type jobFaults struct {
+type shareFaults struct {
 	anyToken, keepToken, joinUnchecked, epochOfLoad, deadLetterLate bool
 }
 
 // sharePlant holds the state that the planted share group faults need.
-type jobPlant struct {
-	jobFaults
+type sharePlant struct {
+	shareFaults
 	writes int64
 	stored map[int64][]byte // stored holds the last share-partition state that was written, by token.
 }
 
 // intercept sends a share-partition leader's request, and applies the planted faults to the request or its
 // response.
-func (p *jobPlant) carry(from *node, request wire.Request, send func(done func(wire.Message)), answered func(wire.Message)) {
+func (p *sharePlant) carry(from *node, request wire.Request, send func(done func(wire.Message)), answered func(wire.Message)) {
 	switch q, isStore := request.(*wire.StoreQueuesRequest); {
 	case request.Key() == wire.KeyWriteLetters && p.deadLetterLate:
 		answered(&wire.WriteLettersResponse{})
@@ -44,7 +44,7 @@ func (p *jobPlant) carry(from *node, request wire.Request, send func(done func(w
 	}
 }
 
-func (p *jobPlant) changesNothing(request *wire.StoreQueuesRequest) bool {
+func (p *sharePlant) changesNothing(request *wire.StoreQueuesRequest) bool {
 	for _, q := range request.Queues {
 		if q.Number == 0 || !bytes.Equal(q.State, p.stored[q.Token]) {
 			return false
@@ -53,7 +53,7 @@ func (p *jobPlant) changesNothing(request *wire.StoreQueuesRequest) bool {
 	return true
 }
 
-func (p *jobPlant) hear(request *wire.StoreQueuesRequest, response *wire.StoreQueuesResponse) {
+func (p *sharePlant) hear(request *wire.StoreQueuesRequest, response *wire.StoreQueuesResponse) {
 	if p.stored == nil {
 		p.stored = map[int64][]byte{}
 	}
@@ -71,7 +71,7 @@ func (p *jobPlant) hear(request *wire.StoreQueuesRequest, response *wire.StoreQu
 
 // arrive applies the planted token faults. A state write whose token was invalidated by a load or an offset reset
 // gets the token that the coordinator expects.
-func (p *jobPlant) arrive(h *groupHost, request wire.Request) {
+func (p *sharePlant) arrive(h *groupHost, request wire.Request) {
 	writes, ok := request.(*wire.StoreQueuesRequest)
 	if !ok || !p.anyToken && !p.keepToken {
 		return

@@ -28,11 +28,11 @@ type workload struct {
 
 	transactions transactions
 	groups       groups
-	jobs         *jobs
+	jobs         *shareFeature
 }
 
 func newWorkload(w *World) *workload {
-	l := &workload{w: w, groups: groups{w: w}, jobs: newJobs(w)}
+	l := &workload{w: w, groups: groups{w: w}, jobs: newShareFeature(w)}
 	l.transactions.l = l
 	w.after(300*time.Millisecond, l.makeTopic)
 	return l

@@ -17,7 +17,7 @@ import (
 // shareConsumer is a simulated member of the share group.
 type worker struct {
 	w     *World
-	of    *jobs
+	of    *shareFeature
 	name  string
 	conn  coordinatorConn
 	epoch int32
@@ -56,10 +56,10 @@ const (
 )
 
 // isBadRecord reports whether the record at the offset always fails processing, so that consumers reject it.
-func isBadJob(o kafka.Offset) bool { return o%53 == 17 }
-func isPoison(o kafka.Offset) bool { return o%1201 == 299 }
+func isBadRecord(o kafka.Offset) bool { return o%53 == 17 }
+func isPoison(o kafka.Offset) bool    { return o%1201 == 299 }
 
-func (x *jobs) hire() {
+func (x *shareFeature) hire() {
 	x.hired++
 	k := &worker{w: x.w, of: x, name: fmt.Sprint("worker-", x.hired), conn: coordinatorConn{w: x.w}, topic: x.book.topic()}
 	x.workers = append(x.workers, k)
@@ -148,7 +148,7 @@ func (k *worker) die() {
 	k.w.happened("workers died", "%s", k.name)
 	k.end()
 	for _, l := range k.lines {
-		l.close(time.Duration(k.w.r.IntN(2)) * 2 * jobLock)
+		l.close(time.Duration(k.w.r.IntN(2)) * 2 * acquisitionLock)
 	}
 	k.of.replace()
 }
@@ -210,7 +210,7 @@ func (k *worker) request(l *line) dispatching.Request {
 	r := dispatching.Request{Group: shareGroup, Member: k.name, Connection: &l.conn, Epoch: l.epoch,
 		Renews: len(l.held) > 0 && !w.healing && w.chance(6)}
 	if !r.Renews && (len(l.held) == 0 || !w.chance(5)) {
-		r.Fetch = &dispatching.Fetch{Records: 20 + w.r.IntN(jobsAtOnce), Bytes: 64 << 10, Exact: w.chance(2), Wait: shareWait}
+		r.Fetch = &dispatching.Fetch{Records: 20 + w.r.IntN(shareInFlight), Bytes: 64 << 10, Exact: w.chance(2), Wait: shareWait}
 	}
 	for i := range max(len(k.leaders), w.plan.partitions) {
 		named := dispatching.Named{TopicIDPartition: kafka.TopicIDPartition{TopicID: k.topic, Partition: kafka.PartitionIndex(i)}}
@@ -242,7 +242,7 @@ func (k *worker) acknowledge(r queued.Range, renews bool) queued.Ack {
 	releases := !k.w.healing && k.w.chance(4)
 	for o := r.First; o < r.End; o++ {
 		switch {
-		case isBadJob(o), isPoison(o):
+		case isBadRecord(o), isPoison(o):
 			a.Verdicts = append(a.Verdicts, queued.Reject)
 		case releases && k.w.chance(25):
 			a.Verdicts = append(a.Verdicts, queued.Release)

@@ -32,7 +32,7 @@ const (
 	// to start any command.
 	keyInEnvMax = 32 << 10
 	// longRunReminder is the interval between warnings that a command of --exec is still running.
-	longJob = time.Minute
+	longRunReminder = time.Minute
 )
 
 // executor runs the shell command of --exec, once for each record.
@@ -130,7 +130,7 @@ func (w *worker) execute(ctx context.Context, r *kgo.Record) error {
 	}
 	r.Ack(kgo.AckRelease)
 	w.app.Talk("%s is released after attempt %d, and comes again unless that was its last: %v",
-		jobName(r), r.DeliveryCount(), cmd.ProcessState)
+		recordName(r), r.DeliveryCount(), cmd.ProcessState)
 	const spared = "The worker has stopped, so that the other jobs keep their attempts."
 	switch {
 	case isStopped: // The command was stopped by a signal from awaitCommand, so its exit status means nothing.
@@ -155,7 +155,7 @@ func (w *worker) await(ctx context.Context, cmd *exec.Cmd, r *kgo.Record) (statu
 	now, every := w.app.Streams.Clock, w.renewalPause(r)
 	renewal := now.NewTimer(every)
 	defer renewal.Stop()
-	reminder, ran := now.NewTimer(longJob), time.Duration(0)
+	reminder, ran := now.NewTimer(longRunReminder), time.Duration(0)
 	defer reminder.Stop()
 	interrupted := ctx.Done()
 	var again <-chan os.Signal
@@ -185,19 +185,19 @@ func (w *worker) await(ctx context.Context, cmd *exec.Cmd, r *kgo.Record) (statu
 		case <-again:
 			stop()
 		case <-timeUp:
-			w.app.Talk("%s has reached --exec-timeout %v, so its command is stopped", jobName(r), w.exec.limit)
+			w.app.Talk("%s has reached --exec-timeout %v, so its command is stopped", recordName(r), w.exec.limit)
 			stop()
 		case <-reminder.C():
-			ran += longJob
-			w.app.Talk("warning: %s has been running for %v, as process group %d; %s", jobName(r), ran, cmd.Process.Pid, w.exec.limitText())
-			reminder.Reset(longJob)
+			ran += longRunReminder
+			w.app.Talk("warning: %s has been running for %v, as process group %d; %s", recordName(r), ran, cmd.Process.Pid, w.exec.limitText())
+			reminder.Reset(longRunReminder)
 		case <-tooLate:
 			signalAll(syscall.SIGKILL)
 		}
 	}
 }
 
-func jobName(r *kgo.Record) string {
+func recordName(r *kgo.Record) string {
 	return fmt.Sprintf("job %s/%d at offset %d", r.Topic, r.Partition, r.Offset)
 }
 

@@ -15,14 +15,14 @@ import (
 // the buffer, and leaves it buffered until it is acknowledged.
 type intake struct {
 	mu      sync.Mutex
-	jobs    []*kgo.Record
+	records []*kgo.Record
 	endPoll func() // endPoll cancels the current poll and waits until it has returned.
 }
 
 // OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered.
 func (in *intake) OnFetchRecordBuffered(r *kgo.Record) {
 	in.mu.Lock()
-	in.jobs = append(in.jobs, r)
+	in.records = append(in.records, r)
 	endPoll := in.endPoll
 	in.mu.Unlock()
 	if endPoll != nil {
@@ -48,8 +48,8 @@ func (in *intake) next(ctx context.Context, cl *kgo.Client, most int) ([]*kgo.Re
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	taken := in.jobs[:min(most, len(in.jobs))]
-	in.jobs = in.jobs[len(taken):]
+	taken := in.records[:min(most, len(in.records))]
+	in.records = in.records[len(taken):]
 	return taken, nil
 }
 
@@ -58,7 +58,7 @@ func (in *intake) next(ctx context.Context, cl *kgo.Client, most int) ([]*kgo.Re
 func (in *intake) mayPoll(end func()) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if len(in.jobs) > 0 {
+	if len(in.records) > 0 {
 		return false
 	}
 	in.endPoll = end

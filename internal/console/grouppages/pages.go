@@ -59,7 +59,7 @@ type label struct{ Name, Class string }
 var labels = map[lag.Reason]label{
 	lag.StuckQueue:        {"stuck", "bad"},
 	lag.GivenUp:           {"given up", "bad"},
-	lag.OldJobs:           {"old jobs", "warn"},
+	lag.SlowShareGroup:    {"old jobs", "warn"},
 	lag.NotBegun:          {"not begun", "info"},
 	lag.NoMembers:         {"no members", "warn"},
 	lag.OpenTransaction:   {"open transaction", "warn"},

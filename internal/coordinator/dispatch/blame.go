@@ -80,7 +80,7 @@ func (p *sharePartition) sessionOf(h queue.Holder) *session {
 }
 
 // recordID identifies a record by partition and offset.
-type job struct {
+type recordID struct {
 	id     kafka.TopicIDPartition
 	offset kafka.Offset
 }
@@ -90,13 +90,13 @@ type job struct {
 // progress, and resets this value.
 type debt struct {
 	until kafka.Timestamp // until is the time up to which the records count as overdue, or 0 if there are none.
-	only  job             // only is the overdue record if there is exactly one, and zero if there are several.
+	only  recordID        // only is the overdue record if there is exactly one, and zero if there are several.
 }
 
 func (d *debt) add(id kafka.TopicIDPartition, r queue.Range) {
-	only := job{id, r.First}
+	only := recordID{id, r.First}
 	if r.Len() > 1 || d.until != 0 && d.only != only {
-		only = job{}
+		only = recordID{}
 	}
 	*d = debt{until: math.MaxInt64, only: only}
 }
@@ -111,6 +111,6 @@ func (d *debt) addUnknown(q *queue.Queue, h queue.Holder, l queue.Limits, now ka
 
 // hasOtherThan reports whether the consumer has an overdue acknowledgement for any record other than j. With a zero
 // j, every overdue record counts.
-func (d *debt) hasBeside(j job, now kafka.Timestamp) bool {
-	return now < d.until && (d.only != j || j == job{})
+func (d *debt) hasBeside(j recordID, now kafka.Timestamp) bool {
+	return now < d.until && (d.only != j || j == recordID{})
 }

@@ -137,7 +137,7 @@ func (l *looking) take(s *seat) kafka.ErrorCode {
 		if a.Most <= 0 || wanted.Len() == 0 || wanted.First < after { // The offsets of the batches in a response must ascend.
 			break
 		}
-		if !l.mayGet(a.Diet, job{p.id, wanted.First}) {
+		if !l.mayGet(a.Diet, recordID{p.id, wanted.First}) {
 			break
 		}
 		if code := l.r.Refusal(p.id); code != kafka.ErrNone {
@@ -157,7 +157,7 @@ func (l *looking) take(s *seat) kafka.ErrorCode {
 
 // mayGet reports whether the consumer may acquire records in the given mode, beginning with the record `first`. It
 // is called again after a log read, because a reservation of the consumer may have begun or ended during the read.
-func (l *looking) mayGet(diet queue.Diet, first job) bool {
+func (l *looking) mayGet(diet queue.Diet, first recordID) bool {
 	switch solo := l.session.solo; {
 	case l.d.isReserved(l.session), (solo != nil) != (diet == queue.Solo):
 		return false
@@ -233,14 +233,14 @@ func (l *looking) acquire(s *seat, a queue.Appetite, wanted queue.Range) (kafka.
 // acquireRead acquires as many of the records in `got` as the consumer may have. It returns false, and acquires
 // nothing, if the consumer became ineligible for them during the read.
 func (l *looking) offer(s *seat, a queue.Appetite, got *batches) bool {
-	t, solo, first := s.p.term, l.session.solo, job{s.p.id, got.found.First}
+	t, solo, first := s.p.term, l.session.solo, recordID{s.p.id, got.found.First}
 	if !l.mayGet(a.Diet, first) {
 		return false
 	}
 	wasFree := solo != nil && l.session.isFreeFor(first, l.d.now())
 	taken := t.lease.Queue().Acquire(l.session.holder, a, t.limits(), got.found)
 	if solo != nil && taken.Records > 0 {
-		suspect := job{s.p.id, taken.Deliveries[0].First}
+		suspect := recordID{s.p.id, taken.Deliveries[0].First}
 		solo.gets(t, suspect, wasFree && !l.session.debt.hasBeside(suspect, l.d.now()), l.d.now())
 	}
 	l.keep(s, got, taken)

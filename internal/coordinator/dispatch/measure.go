@@ -146,7 +146,7 @@ func (d *Dispatcher) measureQueue(key partitionKey, part *partition.Partition, x
 	out.Known, out.Start, out.End = o.Leading && o.HighWatermark >= o.EpochStart, int64(q.Start()), int64(o.HighWatermark)
 	out.Waiting, out.InFlight, out.Archiving = f.Waiting, f.InFlight, f.Archiving
 	out.Accepted, out.DeadLetters, out.GivenUp, out.Expired = f.Accepted, f.DeadLetters, f.GivenUp, f.Expired
-	out.IsExpiredExact = f.Expired == 0 || d.hadOnlyJobs(part)
+	out.IsExpiredExact = f.Expired == 0 || d.hadOnlyRecords(part)
 	// Below feature level LevelPauses these counters are not stored, and restart at every load.
 	if out.HasAttempts = d.moment().Clock != 0; out.HasAttempts {
 		out.ExpiredLocks, out.Redeliveries, out.Paused = f.ExpiredLocks, f.Redeliveries, f.Paused
@@ -157,7 +157,7 @@ func (d *Dispatcher) measureQueue(key partitionKey, part *partition.Partition, x
 // hadOnlyRecords reports whether every offset that the partition ever had is known to have held a deliverable
 // record. Only then is the count of expired records exact, because a stored count does not say whether the leader
 // that raised it could distinguish records from other offsets.
-func (d *Dispatcher) hadOnlyJobs(part *partition.Partition) bool {
+func (d *Dispatcher) hadOnlyRecords(part *partition.Partition) bool {
 	if part.Config().Mirrored || part.Log().Told().Used > 0 {
 		return false
 	}

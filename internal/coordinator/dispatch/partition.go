@@ -232,7 +232,7 @@ func (t *term) settle(now kafka.Timestamp) {
 }
 
 func (t *term) warnOfExpired(from kafka.Offset, n int64) {
-	if t.of.d.hadOnlyJobs(t.part) {
+	if t.of.d.hadOnlyRecords(t.part) {
 		t.warn("records were deleted before a share group had finished them", "expired", n, "from", from, "below", t.logStart)
 		return
 	}

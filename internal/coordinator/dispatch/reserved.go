@@ -31,7 +31,7 @@ func (d *Dispatcher) reserveWorker(q *wire.ReserveWorkerRequest) wire.Reservatio
 	others := slices.DeleteFunc(d.reserved[key], func(r reservation) bool { return r.id == q.ID })
 	d.reserved[key] = append(others, reservation{q.ID, now + kafka.Timestamp(min(q.Millis, reservationLasts))})
 	d.poke()
-	if s != nil && !s.isFreeFor(job{}, now) || d.leavers.mayHave(key, now) {
+	if s != nil && !s.isFreeFor(recordID{}, now) || d.leavers.mayHave(key, now) {
 		return wire.WorkerBusy
 	}
 	return wire.WorkerIdle

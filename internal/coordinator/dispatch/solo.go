@@ -45,7 +45,7 @@ type solo struct {
 	nextRound kafka.Timestamp
 
 	term     *term // leader is the leader state of the share-partition from which the consumer got its latest suspect record.
-	job      job
+	suspect  recordID
 	isProven bool // isProven is true if the consumer has held no other record, on any broker, since it got the suspect record.
 }
 
@@ -91,7 +91,7 @@ func (t *term) hasSuspect() bool {
 
 // isRunning reports whether the reserved consumer still holds the suspected poison record that it was given.
 func (x *solo) isRunning() bool {
-	return x.term != nil && x.term.isCurrent() && x.term.lease.Queue().Has(x.session.holder, x.job.offset)
+	return x.term != nil && x.term.isCurrent() && x.term.lease.Queue().Has(x.session.holder, x.suspect.offset)
 }
 
 // isNeeded reports whether the reserved consumer holds a suspected poison record, or could get one.
@@ -103,21 +103,21 @@ func (x *solo) isNeeded() bool {
 
 // isFreeFor reports whether the consumer holds no locks on this broker, and has no overdue acknowledgement for any
 // record other than j.
-func (s *session) isFreeFor(j job, now kafka.Timestamp) bool {
+func (s *session) isFreeFor(j recordID, now kafka.Timestamp) bool {
 	held, _ := s.holding()
 	return held == 0 && !s.debt.hasBeside(j, now)
 }
 
 // mayGet reports whether the reserved consumer may get the suspected poison record j now. A broker that does not
 // respond does not block the delivery, but a failure then proves nothing about the record.
-func (x *solo) mayGet(j job, now kafka.Timestamp) bool {
+func (x *solo) mayGet(j recordID, now kafka.Timestamp) bool {
 	return !x.isRunning() && (x.elsewhere <= unknownElsewhere && x.session.isFreeFor(j, now) || now >= x.impatient)
 }
 
 // noteDelivery records that the reserved consumer gets the suspected poison record j. isAll is true if j is the
 // consumer's only record on this broker.
-func (x *solo) gets(t *term, j job, isAll bool, now kafka.Timestamp) {
-	x.term, x.job, x.active = t, j, now
+func (x *solo) gets(t *term, j recordID, isAll bool, now kafka.Timestamp) {
+	x.term, x.suspect, x.active = t, j, now
 	x.isProven = x.elsewhere == freeElsewhere && now < x.until && isAll
 }
 

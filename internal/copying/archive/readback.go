@@ -17,10 +17,10 @@ const pieceBytes = 4 << 20
 
 // ReadBack reads the objects of each task and verifies every checksum, for as long as `mayContinue` returns true. A
 // task that is started always makes some progress before it pauses.
-func (a Archive) ReadBack(ctx context.Context, jobs []archivecall.Job, goOn func() bool) []archivecall.Outcome {
-	outcomes := make([]archivecall.Outcome, len(jobs))
-	_ = each(len(jobs), func(i int) error { // Errors are returned per task, in its result.
-		job := jobs[i]
+func (a Archive) ReadBack(ctx context.Context, tasks []archivecall.ReadTask, goOn func() bool) []archivecall.Outcome {
+	outcomes := make([]archivecall.Outcome, len(tasks))
+	_ = each(len(tasks), func(i int) error { // Errors are returned per task, in its result.
+		job := tasks[i]
 		r := reading{a: a, dir: catalog.Dir(job.ID), knownDamaged: slices.Clone(job.KnownDamaged), goOn: goOn}
 		r.Next = job.From
 		if job.Beside.Name != "" && !slices.Contains(job.KnownDamaged, job.Beside.Name) {

@@ -218,9 +218,9 @@ func TestReadBack_ReadsEachChunkOnceInEitherDirection(t *testing.T) {
 			clear(l.store.reads)
 			var beside catalog.Object
 			for _, part := range l.parts {
-				job := archivecall.Job{ID: l.id, Manifest: part.Manifest, Beside: beside}
+				job := archivecall.ReadTask{ID: l.id, Manifest: part.Manifest, Beside: beside}
 				for o := (archivecall.Outcome{}); !o.Done; job.From = o.Next {
-					if o = l.ReadBack(ctx, []archivecall.Job{job}, func() bool { return l.dice.IntN(2) == 0 })[0]; o.Error != nil {
+					if o = l.ReadBack(ctx, []archivecall.ReadTask{job}, func() bool { return l.dice.IntN(2) == 0 })[0]; o.Error != nil {
 						t.Fatal(o.Error)
 					}
 				}

@@ -112,10 +112,10 @@ func (s *madeUp) putPoint(t *testing.T, n int) {
 
 // point is what the controller and the readers do for the newest one. The uploads are left out: each reads and writes one manifest.
 func (s *madeUp) point(t *testing.T) {
-	newest, manifests, jobs := len(s.points)-1, map[kafka.TopicIDPartition]catalog.Object{}, []archivecall.Job{}
+	newest, manifests, jobs := len(s.points)-1, map[kafka.TopicIDPartition]catalog.Object{}, []archivecall.ReadTask{}
 	s.each(func(id kafka.TopicIDPartition) {
 		manifests[id] = s.manifests[newest].Manifest
-		jobs = append(jobs, archivecall.Job{ID: id, Manifest: manifests[id], Beside: s.manifests[newest-1].Manifest})
+		jobs = append(jobs, archivecall.ReadTask{ID: id, Manifest: manifests[id], Beside: s.manifests[newest-1].Manifest})
 	})
 	_, err := s.Roll(ctx)
 	must(t, err)

@@ -110,11 +110,11 @@ type Call struct {
 	Metadata kafka.Offset    `json:"metadata,omitzero"`
 	// Sentinel names an object that the sender has just stored. A receiver that finds the object uses the same
 	// store.
-	Sentinel string   `json:"witness,omitzero"`
-	Wants    []Want   `json:"wants,omitzero"`
-	Jobs     []Job    `json:"jobs,omitzero"`
-	Samples  []Sample `json:"samples,omitzero"`
-	Ticket   Ticket   `json:"ticket,omitzero"`
+	Sentinel string     `json:"witness,omitzero"`
+	Wants    []Want     `json:"wants,omitzero"`
+	Tasks    []ReadTask `json:"jobs,omitzero"`
+	Samples  []Sample   `json:"samples,omitzero"`
+	Ticket   Ticket     `json:"ticket,omitzero"`
 	// NextRestore is the number of the first restore that the sender does not know of. The read-back tasks pause
 	// when that restore begins. With 0 they never pause.
 	NextRestore int64 `json:"next_restore,omitzero"`

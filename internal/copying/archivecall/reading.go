@@ -9,7 +9,7 @@ import (
 )
 
 // ReadTask asks a broker to read back and verify the objects of one partition's manifest, from the offset From on.
-type Job struct {
+type ReadTask struct {
 	ID       kafka.TopicIDPartition `json:"id"`
 	Manifest catalog.Object         `json:"manifest"`
 	From     kafka.Offset           `json:"from,omitzero"`

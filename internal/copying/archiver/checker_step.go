@@ -17,26 +17,26 @@ import (
 
 // tasksPerBroker is how many partitions a broker gets to read back in one round. At three requests per partition,
 // this matches the default request rate limit over one call.
-const jobsEach = 64
+const tasksPerBroker = 64
 
 // pointReadPlan lists the partitions that a read-back or scrub still has to read in one restore point.
 type step struct {
 	beside meta.PointID
 	// open holds the tasks that have been started, and waiting holds the rest. Both are sorted by partition.
-	open, waiting []job
+	open, waiting []partitionTask
 	// total is the size of the restore point in bytes, and waitingBytes is the size of the tasks that have not
 	// started.
 	total, unbegun int64
 }
 
-type job struct {
-	archivecall.Job
+type partitionTask struct {
+	archivecall.ReadTask
 	topic string
 	part  catalog.Partition
 }
 
 // bytesLeft estimates how many bytes of the partition have not been read back yet.
-func (j job) left() int64 {
+func (j partitionTask) left() int64 {
 	from := min(max(j.From, j.part.From), j.part.To)
 	return int64(float64(j.part.Bytes) * float64(j.part.To-from) / float64(j.part.To-j.part.From))
 }
@@ -64,7 +64,7 @@ func newStep(point, beside *catalog.Point, besideID meta.PointID, w meta.Walk) *
 	for id, t := range point.ByID() {
 		for i, p := range t.Partitions {
 			index := kafka.PartitionIndex(i)
-			j := job{topic: t.Name, part: p, Job: archivecall.Job{ID: kafka.TopicIDPartition{TopicID: id, Partition: index},
+			j := partitionTask{topic: t.Name, part: p, ReadTask: archivecall.ReadTask{ID: kafka.TopicIDPartition{TopicID: id, Partition: index},
 				Manifest: manifestOf(t, index), Beside: manifestOf(others[id], index)}}
 			from, isOpen := places[j.ID]
 			switch j.From = from; {
@@ -76,8 +76,8 @@ func newStep(point, beside *catalog.Point, besideID meta.PointID, w meta.Walk) *
 			}
 		}
 	}
-	for _, jobs := range [][]job{s.open, s.waiting} {
-		slices.SortFunc(jobs, func(x, y job) int { return comparePartitions(x.ID, y.ID) })
+	for _, jobs := range [][]partitionTask{s.open, s.waiting} {
+		slices.SortFunc(jobs, func(x, y partitionTask) int { return comparePartitions(x.ID, y.ID) })
 	}
 	return s
 }
@@ -118,7 +118,7 @@ func (c *checking) readers(image *meta.Image) (ids []kafka.BrokerID) {
 // returned only if no task made progress. A task that fails on one broker goes to another broker in the next round.
 func (c *checking) round(ctx context.Context, image *meta.Image, w *walker) error {
 	readers := c.readers(image)
-	w.handOut(min(jobsEach*len(readers), meta.PlacesMax))
+	w.handOut(min(tasksPerBroker*len(readers), meta.PlacesMax))
 	outcomes := c.spread(ctx, image, readers, w)
 	var flaws []controller.FoundDamage
 	for i, o := range outcomes {
@@ -144,7 +144,7 @@ func (c *checking) round(ctx context.Context, image *meta.Image, w *walker) erro
 // applyResults updates the open tasks from `outcomes`, which has one result for each. It returns an error only if
 // no task made progress.
 func (w *walker) take(outcomes []archivecall.Outcome) (failed error) {
-	var open []job
+	var open []partitionTask
 	hasGotOn := false
 	for i, o := range outcomes {
 		j := w.step.open[i]
@@ -177,7 +177,7 @@ func (c *checking) spread(ctx context.Context, image *meta.Image, readers []kafk
 		call := archivecall.Call{Kind: archivecall.ReadHere, Choice: archivecall.Choice{Archive: c.a.ID, Point: witness.String()},
 			NextRestore: nextRestore(image)}
 		for _, i := range share {
-			call.Jobs = append(call.Jobs, withKnownDamage(image, w.step.open[i].Job))
+			call.Tasks = append(call.Tasks, withKnownDamage(image, w.step.open[i].ReadTask))
 		}
 		answer := archivecall.Answer{Error: objects.ErrorOf(err)}
 		if err == nil {
@@ -209,7 +209,7 @@ func (c *checking) sentinelPoint(ctx context.Context, image *meta.Image, otherwi
 	return id, err
 }
 
-func withKnownDamage(image *meta.Image, j archivecall.Job) archivecall.Job {
+func withKnownDamage(image *meta.Image, j archivecall.ReadTask) archivecall.ReadTask {
 	for _, f := range image.DamagedObjectsOf(j.ID) {
 		j.KnownDamaged = append(j.KnownDamaged, f.Name)
 	}

@@ -51,7 +51,7 @@ func (r *reader) run(ctx context.Context, call archivecall.Call) ([]archivecall.
 	ctx, cancel := r.untilRestore(ctx, call.NextRestore)
 	defer cancel()
 	began := r.s.now()
-	outcomes := a.ReadBack(ctx, call.Jobs, func() bool { return r.s.now().Sub(began) < readBackSlice })
+	outcomes := a.ReadBack(ctx, call.Tasks, func() bool { return r.s.now().Sub(began) < readBackSlice })
 	// Yielding to a restore is not an error. Each task resumes later from where it stopped.
 	if errors.Is(context.Cause(ctx), errYielded) {
 		for i := range outcomes {

@@ -34,7 +34,7 @@ const (
 	// DroppedRecords means that records failed in a share group and got no dead letter. It sets Records.
 	GivenUp
 	// SlowShareGroup means that the members of a share group do not keep up. It sets Records and BehindMs.
-	OldJobs
+	SlowShareGroup
 	// NoShareState means that the partitions hold records, but the share group has no state for them yet.
 	NotBegun
 	// BeyondEnd means that the group's committed offsets are greater than the end offsets of the partitions.

@@ -218,7 +218,7 @@ func (c *causes) ofQueue(g *Group, p Position) {
 	case g.WaitsForTransactions() && p.IsHeld() && p.BehindMs >= Usual.Milliseconds() && p.StableLag < p.Lag:
 		c.add(p, Cause{Reason: OpenTransaction, Records: p.Lag - p.StableLag, By: p.HeldBy})
 	case p.Stuck == nil && p.BehindMs >= Usual.Milliseconds():
-		c.add(p, Cause{Reason: OldJobs, Records: p.Lag})
+		c.add(p, Cause{Reason: SlowShareGroup, Records: p.Lag})
 	}
 }
 

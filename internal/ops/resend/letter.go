@@ -60,13 +60,13 @@ type deadLetter struct {
 	cause     Cause
 	home      place // origin is the partition of the original record.
 	print     fingerprint
-	job       record.Record // original holds the key, value and headers of the original record.
+	original  record.Record // original holds the key, value and headers of the original record.
 }
 
 // parseDeadLetter parses a record of the dead letter topic. It returns false if the headers do not name the group
 // and the original topic, partition and offset.
 func parseDeadLetter(r record.Record) (l deadLetter, isLetter bool) {
-	l = deadLetter{offset: int64(r.Offset), written: r.Timestamp, job: record.Record{Key: r.Key, Value: r.Value}}
+	l = deadLetter{offset: int64(r.Offset), written: r.Timestamp, original: record.Record{Key: r.Key, Value: r.Value}}
 	told := map[string]string{}
 	sum := sha256.New()
 	note := func(field []byte) {
@@ -84,7 +84,7 @@ func parseDeadLetter(r record.Record) (l deadLetter, isLetter bool) {
 		if isTold {
 			told[name] = string(h.Value)
 		} else {
-			l.job.Headers = append(l.job.Headers, h)
+			l.original.Headers = append(l.original.Headers, h)
 		}
 		// The fingerprint omits the delivery count and the cause. After a broker crash, the same record may get a
 		// second dead letter in which they differ.
@@ -100,14 +100,14 @@ func parseDeadLetter(r record.Record) (l deadLetter, isLetter bool) {
 }
 
 func (l *deadLetter) hasBody() bool {
-	return l.job.Key != nil || l.job.Value != nil || len(l.job.Headers) > 0
+	return l.original.Key != nil || l.original.Value != nil || len(l.original.Headers) > 0
 }
 
 // size returns an upper bound of the bytes that the original record takes in an uncompressed batch.
 func (l *deadLetter) size() int {
 	const recordOverhead, headerOverhead = 32, 10
-	n := recordOverhead + len(l.job.Key) + len(l.job.Value)
-	for _, h := range l.job.Headers {
+	n := recordOverhead + len(l.original.Key) + len(l.original.Value)
+	for _, h := range l.original.Headers {
 		n += headerOverhead + len(h.Key) + len(h.Value)
 	}
 	return n
@@ -116,9 +116,9 @@ func (l *deadLetter) size() int {
 // clone returns a copy of the dead letter that does not keep the fetched batch in memory.
 func (l *deadLetter) detached() *deadLetter {
 	c := *l
-	c.job = record.Record{Key: bytes.Clone(l.job.Key), Value: bytes.Clone(l.job.Value)}
-	for _, h := range l.job.Headers {
-		c.job.Headers = append(c.job.Headers, record.KeyValue{Key: h.Key, Value: bytes.Clone(h.Value)})
+	c.original = record.Record{Key: bytes.Clone(l.original.Key), Value: bytes.Clone(l.original.Value)}
+	for _, h := range l.original.Headers {
+		c.original.Headers = append(c.original.Headers, record.KeyValue{Key: h.Key, Value: bytes.Clone(h.Value)})
 	}
 	return &c
 }
@@ -129,7 +129,7 @@ func batchOf(letters []*deadLetter, by record.Producer, now time.Time, limit int
 	for _, codec := range slices.Compact([]record.Codec{record.None, letters[0].codec, record.Zstd, record.Gzip}) {
 		b := record.NewBuilder(record.Options{Producer: &by, Compression: record.Compression{Codec: codec}})
 		for _, l := range letters {
-			b.Append(kafka.Timestamp(now.UnixMilli()), l.job.Key, l.job.Value, l.job.Headers...)
+			b.Append(kafka.Timestamp(now.UnixMilli()), l.original.Key, l.original.Value, l.original.Headers...)
 		}
 		if batch, err = b.Build(nil); err != nil || len(batch) <= limit {
 			break

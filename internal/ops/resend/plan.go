@@ -228,6 +228,6 @@ func (r *run) foresee(ctx context.Context, l *deadLetter) error {
 		return nil
 	}
 	r.foreseen[l.print] = struct{}{}
-	r.report.countJobs(l.home.topic, 1)
+	r.report.countRecords(l.home.topic, 1)
 	return r.checkMemory()
 }

@@ -73,7 +73,7 @@ type obstacle struct {
 	why    string
 }
 
-func (r *Report) countJobs(topic string, n int) {
+func (r *Report) countRecords(topic string, n int) {
 	i, found := slices.BinarySearchFunc(r.Topics, topic, func(t Topic, name string) int { return strings.Compare(t.Topic, name) })
 	if !found {
 		r.Topics = slices.Insert(r.Topics, i, Topic{Topic: topic, OtherGroups: []string{}})

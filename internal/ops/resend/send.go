@@ -114,7 +114,7 @@ func (r *run) countCovered(p *parcel, l *deadLetter) {
 	case p.role == foreign:
 		r.report.SentBefore++
 	case p.role == inherited && p.has(l):
-		r.report.countJobs(p.Topic, 1)
+		r.report.countRecords(p.Topic, 1)
 	default:
 		r.report.Duplicates++
 	}
@@ -230,7 +230,7 @@ func (r *run) deliverOwn(ctx context.Context, l *lot, loads [][]*deadLetter) err
 	for i, why := range failures {
 		switch letters := loads[i]; {
 		case why == nil:
-			r.report.countJobs(l.Parcels[i].Topic, len(letters))
+			r.report.countRecords(l.Parcels[i].Topic, len(letters))
 		case len(letters) > 1 && isAboutRecords(why):
 			suspects = append(suspects, letters[:len(letters)/2], letters[len(letters)/2:])
 		default:
