@@ -54,7 +54,7 @@ func (b *budget) keepLocked(e *entry, l *loading) {
 	for b.kept.Len() > 0 && b.bytes+l.bytes > keptBytesMax {
 		b.dropLocked(b.kept.Back().Value.(*entry))
 	}
-	e.last, e.place = l, b.kept.PushFront(e)
+	e.last, e.lruElement = l, b.kept.PushFront(e)
 	b.bytes += l.bytes
 }
 
@@ -62,9 +62,9 @@ func (b *budget) dropLocked(e *entry) {
 	if e.last == nil {
 		return
 	}
-	b.kept.Remove(e.place)
+	b.kept.Remove(e.lruElement)
 	b.bytes -= e.last.bytes
-	e.last, e.place = nil, nil
+	e.last, e.lruElement = nil, nil
 }
 
 // semaphore limits concurrency to the capacity of the channel. Waiters are admitted in order of arrival.

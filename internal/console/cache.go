@@ -42,7 +42,7 @@ type cache struct {
 type entry struct {
 	last, next *loading // last is the newest finished load, and next is the load in progress. Either may be nil.
 	used       time.Time
-	place      *list.Element // lruElement is the entry's element in budget.lru. It is set while last is not nil.
+	lruElement *list.Element // lruElement is the entry's element in budget.lru. It is set while last is not nil.
 }
 
 // cacheLoad is one call of a load function. Its result fields are valid once done is closed.
@@ -168,7 +168,7 @@ func (c *cache) get(q question) (got, next *loading) {
 	e := c.entryLocked(q.key, now)
 	last := e.last
 	if last != nil {
-		c.budget.kept.MoveToFront(e.place)
+		c.budget.kept.MoveToFront(e.lruElement)
 	}
 	if last != nil && (now.Before(last.due) || last.holdsAt(q.revision)) {
 		c.budget.mu.Unlock()

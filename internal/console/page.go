@@ -36,7 +36,7 @@ type Page struct {
 type layout struct {
 	Page
 	Body        template.HTML
-	Nav, Tabs   []place
+	Nav, Tabs   []navItem
 	Crumbs      []Link
 	Notice      string
 	Late        time.Duration
@@ -49,7 +49,7 @@ type layout struct {
 }
 
 // navItem is a sidebar entry or a tab. Current is true if the item represents the page being shown.
-type place struct {
+type navItem struct {
 	Link
 	Icon    string
 	Current bool
@@ -93,14 +93,14 @@ func (r *Request) draw(name string, data any) (template.HTML, error) {
 }
 
 // navigation returns the sidebar entries and the breadcrumbs for a page.
-func (r *Request) whereabouts(p Page) (nav []place, crumbs []Link) {
+func (r *Request) whereabouts(p Page) (nav []navItem, crumbs []Link) {
 	first, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	section := cmp.Or(p.Section, "/"+first)
 	if p.Topic != "" {
 		section = "/topics"
 	}
 	for _, l := range r.console.nav {
-		nav = append(nav, place{Link: l, Icon: cmp.Or(l.URL[strings.LastIndex(l.URL, "/")+1:], "overview"), Current: l.URL == section})
+		nav = append(nav, navItem{Link: l, Icon: cmp.Or(l.URL[strings.LastIndex(l.URL, "/")+1:], "overview"), Current: l.URL == section})
 		if l.URL == section && r.URL.Path != section {
 			crumbs = append(crumbs, l)
 		}
@@ -112,14 +112,14 @@ func (r *Request) whereabouts(p Page) (nav []place, crumbs []Link) {
 }
 
 // tabs returns the tabs of a page. The tab whose URL is the longest prefix of the request URL is marked as current.
-func (r *Request) tabs(p Page) (tabs []place) {
+func (r *Request) tabs(p Page) (tabs []navItem) {
 	if p.Topic != "" {
 		for _, l := range r.console.tabs {
-			tabs = append(tabs, place{Link: Link{Title: l.Title, URL: TopicURL(p.Topic) + l.URL}})
+			tabs = append(tabs, navItem{Link: Link{Title: l.Title, URL: TopicURL(p.Topic) + l.URL}})
 		}
 	}
 	for _, l := range p.Tabs {
-		tabs = append(tabs, place{Link: l})
+		tabs = append(tabs, navItem{Link: l})
 	}
 	best, here := -1, r.URL.RequestURI()
 	for i, t := range tabs {

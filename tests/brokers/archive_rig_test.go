@@ -222,7 +222,7 @@ func (v vault) damage(point string) (notes []archivecall.Note) {
 	v.t.Helper()
 	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: point}}); ; {
 		x := v.call(call).Verified
-		if notes, call.Place = append(notes, x.Damaged...), x.Next; x.Done {
+		if notes, call.Position = append(notes, x.Damaged...), x.Next; x.Done {
 			return notes
 		}
 	}

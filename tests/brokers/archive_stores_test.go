@@ -48,7 +48,7 @@ func TestArchive_ASlowStoreIsVerifiedAndRestored(t *testing.T) {
 		for call, isDone := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: point}}), false; !isDone; {
 			a, err := cluster.Call(t.Context(), call)
 			v.must(err)
-			call.Place, isDone, records = a.Verified.Next, a.Verified.Done, records+a.Verified.Records
+			call.Position, isDone, records = a.Verified.Next, a.Verified.Done, records+a.Verified.Records
 		}
 		if records != 25 {
 			t.Errorf("it has verified %d records", records)

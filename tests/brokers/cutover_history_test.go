@@ -119,7 +119,7 @@ func TestHistory_NoGroupPassesUncheckedRecordsUntilTheyAreAccepted(t *testing.T)
 			if isStandby {
 				s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 				s.here.within(time.Minute, "a round ends", func() bool { return s.status().Rounds > 0 })
-				if p := s.plan(forced); len(p.Missing) != 1 || p.Missing[0].Place != "group billing" || p.Window != mirrorcall.Never {
+				if p := s.plan(forced); len(p.Missing) != 1 || p.Missing[0].Resource != "group billing" || p.Window != mirrorcall.Never {
 					t.Errorf("want a line for billing, and no window: %v, %s", p.Missing, p.Window)
 				}
 			} else {

@@ -28,7 +28,7 @@ func (s sites) losses() []mirrorcall.Loss {
 
 func lossTexts(list []mirrorcall.Loss) (texts []string) {
 	for _, x := range list {
-		texts = append(texts, fmt.Sprintf("%s %s %s %s", mirrored.PlaceOf(x), x.Cause, mirrored.Offsets(x), x.State))
+		texts = append(texts, fmt.Sprintf("%s %s %s %s", mirrored.PartitionOf(x), x.Cause, mirrored.Offsets(x), x.State))
 	}
 	return texts
 }

@@ -60,7 +60,7 @@ func (s sites) wantBack(w moveback.Way) moveback.Plan {
 func (s sites) wantKept(w moveback.Way, cause source.Cause, place string) moveback.Plan {
 	s.t.Helper()
 	p, err := goBack(s.t.Context(), w)
-	isWanted := func(o returns.Obstacle) bool { return o.Cause == cause && o.Place == place }
+	isWanted := func(o returns.Obstacle) bool { return o.Cause == cause && o.Resource == place }
 	if err != nil || p.Returned || !slices.ContainsFunc(p.Obstacles, isWanted) {
 		s.t.Fatalf("want a refusal for %q of %q: %v, %v", cause, place, p.Obstacles, err)
 	}

@@ -57,10 +57,10 @@ func (s sites) wantNoWindow(place string, cause source.Cause) {
 	if status.Window != mirrorcall.Never || plan.Window != mirrorcall.Never {
 		s.t.Errorf("the loss window is %v, and %v in the plan", status.Window, plan.Window)
 	}
-	if !slices.ContainsFunc(status.Omitted, func(o mirrorcall.Omitted) bool { return o.Place() == place && o.Cause == cause }) {
+	if !slices.ContainsFunc(status.Omitted, func(o mirrorcall.Omitted) bool { return o.Resource() == place && o.Cause == cause }) {
 		s.t.Errorf("want %s (%s) among %+v", place, cause, status.Omitted)
 	}
-	if !slices.ContainsFunc(plan.Missing, func(o cutover.Obstacle) bool { return o.Place == place && o.Cause == cause }) {
+	if !slices.ContainsFunc(plan.Missing, func(o cutover.Obstacle) bool { return o.Resource == place && o.Cause == cause }) {
 		s.t.Errorf("want %s (%s) in the plan: %v", place, cause, plan.Missing)
 	}
 	const known = "holdfast_mirror_loss_window_known"

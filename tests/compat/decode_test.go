@@ -50,7 +50,7 @@ func TestDecodeThroughApicurio(t *testing.T) {
 			schemas.ApicurioVersion})
 }
 
-func decodesAsWritten(t *testing.T, addr, registry string, id schemas.Place) (records int) {
+func decodesAsWritten(t *testing.T, addr, registry string, id schemas.IDLocation) (records int) {
 	t.Helper()
 	topic := topicName("orders")
 	rig.CreateTopics(t, rig.NewClient(t, addr), rig.Topic{Name: topic, Partitions: 1})

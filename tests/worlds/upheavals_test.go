@@ -200,7 +200,7 @@ func (u *upheavals) tryWindow(ctx context.Context, l cutover.Link) error {
 	u.w.note("operator: link %s has the window %v, or %v but for %+v", fickleLink, status.Window, status.Rest, status.Omitted)
 	var named []string
 	for _, o := range status.Omitted {
-		named = append(named, o.Place())
+		named = append(named, o.Resource())
 	}
 	if v := windowOf("a standby", asked, status.Window, status.Rest, named); v != nil {
 		u.demand(*v)
@@ -357,7 +357,7 @@ func (u *upheavals) failOver() {
 		if plan.Standby != "" { // a second run finds none
 			var named []string
 			for _, o := range plan.Missing {
-				named = append(named, o.Place)
+				named = append(named, o.Resource)
 			}
 			stated = windowOf("a fail-over", asked, plan.Window, plan.Rest, named)
 		}

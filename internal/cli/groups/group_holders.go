@@ -28,7 +28,7 @@ func heldText(g lag.Group) string {
 		if places[who] == nil {
 			order = append(order, who)
 		}
-		places[who] = append(places[who], placeText(p.Place))
+		places[who] = append(places[who], partitionText(p.TopicPartition))
 	}
 	if len(order) == 0 {
 		return ""
@@ -48,7 +48,7 @@ func pendingText(g lag.Group) string {
 	if oldest == nil {
 		return ""
 	}
-	return fmt.Sprintf("Pending offsets: %s: members that begin with %s wait for its end\n", holderText(oldest), placesText(places))
+	return fmt.Sprintf("Pending offsets: %s: members that begin with %s wait for its end\n", holderText(oldest), partitionsText(places))
 }
 
 func holderText(h *lag.Holder) string {
@@ -56,12 +56,14 @@ func holderText(h *lag.Holder) string {
 		time.UnixMilli(h.Began).UTC().Format("2006-01-02 15:04:05 UTC"))
 }
 
-func placeText(p lag.Place) string { return fmt.Sprintf("%s-%d", display.Clean(p.Topic), p.Partition) }
+func partitionText(p lag.TopicPartition) string {
+	return fmt.Sprintf("%s-%d", display.Clean(p.Topic), p.Partition)
+}
 
-func placesText(places []lag.Place) string {
+func partitionsText(places []lag.TopicPartition) string {
 	var names []string
 	for _, p := range places {
-		names = append(names, placeText(p))
+		names = append(names, partitionText(p))
 	}
 	slices.Sort(names)
 	return display.SomeNames(names)
@@ -89,7 +91,7 @@ func (a *app) tellGaps(gaps []lag.Gap) (isPartial bool) {
 			a.Talk("warning: an open transaction has pending offsets, and it is unknown which: %v", g.Err)
 		case lag.WhosePending:
 			a.Talk("group %s has pending offsets for %s, of a transaction that has just ended or that no broker names to this user, "+
-				"who may lack the right Describe on the cluster", display.Clean(g.Group), placesText(g.Places))
+				"who may lack the right Describe on the cluster", display.Clean(g.Group), partitionsText(g.Partitions))
 		}
 	}
 	return isPartial

@@ -233,6 +233,6 @@ func (a *app) warnOfDue(ctx context.Context, steps []plan.Step) {
 	}
 	if due := a.source(describeMax).Due(ctx, back); len(due) > 0 {
 		a.Talk("warning: the first records to be read in %s are due for deletion, and may go before the group comes to them; "+
-			"to be sure, raise the topic's retention first", placesText(due))
+			"to be sure, raise the topic's retention first", partitionsText(due))
 	}
 }

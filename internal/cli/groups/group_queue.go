@@ -81,15 +81,15 @@ func queueText(g lag.Group) string {
 		line("  What to do", g.LocksCure())
 	}
 	if places := g.AtLimit(); len(places) > 0 {
-		line("At the limit", fmt.Sprintf("%s: new jobs wait behind %d unfinished ones", placesText(places), g.Settings.LocksMax))
+		line("At the limit", fmt.Sprintf("%s: new jobs wait behind %d unfinished ones", partitionsText(places), g.Settings.LocksMax))
 		line("  What to do", lag.LimitAdvice)
 	}
 	if places := g.Unbegun(); len(places) > 0 {
-		line("Not begun", placesText(places)+": the jobs there are in no figure")
+		line("Not begun", partitionsText(places)+": the jobs there are in no figure")
 	}
 	b.WriteString(heldText(g))
 	for _, j := range g.Jams() {
-		line("Stuck", placesText(j.Places)+": "+j.What)
+		line("Stuck", partitionsText(j.Places)+": "+j.What)
 		line("  Why", display.Clean(j.Why))
 		line("  What to do", display.Clean(j.Cure))
 	}

@@ -159,7 +159,7 @@ const staysClosed = "The topics stay closed here, with all their records. Run th
 func (o *failbackRun) refuse(plan moveback.Plan) error {
 	var list []cutover.Obstacle
 	for _, x := range plan.Obstacles {
-		list = append(list, cutover.Obstacle{Cause: x.Cause, Place: x.Place, Text: x.Text})
+		list = append(list, cutover.Obstacle{Cause: x.Cause, Resource: x.Resource, Text: x.Text})
 	}
 	err := o.Show(plan, func(p *page, wide bool) {
 		writeLost(p, plan)

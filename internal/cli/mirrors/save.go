@@ -89,7 +89,7 @@ func writeSalvagePlan(p *page, plan []cutover.Salvage) {
 func writeSalvages(p *page, done []cutover.Salvage, wide bool) {
 	saved := 0
 	for _, s := range done {
-		place := mirrored.PlaceOf(s.Loss)
+		place := mirrored.PartitionOf(s.Loss)
 		if saved += s.Saved; s.Present > 0 {
 			p.Line("%s: %s here already", place, count(s.Present, "record"))
 		}
@@ -121,13 +121,13 @@ func unsaved(link string, list []cutover.Salvage) error {
 	case i < 0:
 		return nil
 	case list[i].Error == nil && list[i].Gone == 0:
-		return failure.WithFix(fmt.Errorf("%s: some late records may be new, and were not saved", mirrored.PlaceOf(list[i].Loss)),
+		return failure.WithFix(fmt.Errorf("%s: some late records may be new, and were not saved", mirrored.PartitionOf(list[i].Loss)),
 			"`%s` lists them as uncertain. Read them at the source, and copy what is new.", shell.Holdfast("mirror losses", link))
 	case list[i].Error == nil:
-		return failure.WithFix(fmt.Errorf("%s: the source has deleted or lost late records", mirrored.PlaceOf(list[i].Loss)),
+		return failure.WithFix(fmt.Errorf("%s: the source has deleted or lost late records", mirrored.PartitionOf(list[i].Loss)),
 			"Tell their producers. `%s` then ends the warning.", shell.Holdfast("mirror accept", link).With("--cause",
 				string(list[i].Cause)))
 	}
-	return failure.WithFix(fmt.Errorf("%s: %s", mirrored.PlaceOf(list[i].Loss), display.Clean(list[i].Error.Text)),
+	return failure.WithFix(fmt.Errorf("%s: %s", mirrored.PartitionOf(list[i].Loss), display.Clean(list[i].Error.Text)),
 		"%s. The command can be run again.", cutover.Fix(link, list[i].Error.Cause))
 }

@@ -166,7 +166,7 @@ func writeOmitted(p *page, l mirrored.Link, wide bool) {
 	}
 	var rows [][]any
 	for _, o := range l.Omitted {
-		place := o.Place()
+		place := o.Resource()
 		if o.Partition >= 0 { // Add a prefix, because only rows of the mirror table may begin with a topic's name.
 			place = "partition " + place
 		} else if o.Group == "" {

@@ -99,7 +99,7 @@ func (a *App) aclListCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			places, err := n.Places()
+			places, err := n.Resources()
 			if err != nil {
 				return err
 			}

@@ -111,7 +111,7 @@ func (o aclRules) rules(users []string) (rules []access.Rule, err error) {
 	if err != nil {
 		return nil, err
 	}
-	places, err := o.names.Places()
+	places, err := o.names.Resources()
 	if err != nil {
 		return nil, err
 	}
@@ -255,7 +255,7 @@ func rulesOf(who []kafka.Principal) []access.Filter {
 // matcher returns a function that reports whether an ACL matches the flags and principals. It returns nil if no
 // criterion was given.
 func (o aclRules) chooser(who []kafka.Principal) (func(access.Rule) bool, error) {
-	places, err := o.names.Places()
+	places, err := o.names.Resources()
 	if err != nil {
 		return nil, err
 	}

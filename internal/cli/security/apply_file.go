@@ -143,7 +143,7 @@ func (s *subject) roleRules(n *command.Node, names rights.ACLNames) ([]access.Ru
 func (s *subject) saidRules(n *command.Node, names rights.ACLNames) (rules []access.Rule, err error) {
 	allowed, err1 := operationsAt(n, "allow")
 	denied, err2 := operationsAt(n, "deny")
-	places, err3 := names.Places()
+	places, err3 := names.Resources()
 	switch err := cmp.Or(err1, err2, err3); {
 	case err != nil:
 		return nil, err

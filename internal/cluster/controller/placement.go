@@ -24,7 +24,7 @@ type load struct {
 type brokerLoad struct {
 	id         kafka.BrokerID
 	rack       string
-	place      ring.Place
+	place      ring.Position
 	live       bool
 	draining   bool
 	demoted    bool
@@ -62,7 +62,7 @@ func newLoad(image *meta.Image) *load {
 	for _, b := range hosts {
 		has := image.ShareOf(b.ID)
 		x := brokerLoad{id: b.ID, live: b.IsLive(), draining: image.DepartureOf(b.ID).Stage != meta.Staying,
-			demoted: image.IsDemoted(b.ID), place: partners.PlaceOf(b.ID), all: share{leaders: has.Preferred, replicas: has.Replicas}}
+			demoted: image.IsDemoted(b.ID), place: partners.PositionOf(b.ID), all: share{leaders: has.Preferred, replicas: has.Replicas}}
 		if hasRacks {
 			x.rack = b.Rack
 		}
@@ -233,7 +233,7 @@ func (l *load) candidates(taken []kafka.BrokerID) []*brokerLoad {
 	if len(taken) > 0 {
 		from = l.at[taken[0]]
 	}
-	places := make([]ring.Place, len(taken))
+	places := make([]ring.Position, len(taken))
 	for n, id := range taken {
 		places[n] = l.broker(id).place
 	}

@@ -43,8 +43,8 @@ func (w *Walk) body(dst []byte) []byte {
 func decodeWalk(r *bin.Reader) *Walk {
 	w := &Walk{Of: numbered(r, Scrub), Stage: numbered(r, ReadsChanges), Began: timestamp(r), Proven: timestamp(r), Ended: timestamp(r),
 		Point: decodePointID(r), Next: decodePartitionID(r), Bytes: natural(r), Total: natural(r)}
-	for range count(r, PlacesMax, 18) {
-		w.Open = append(w.Open, Place{ID: decodePartitionID(r), Offset: kafka.Offset(natural(r))})
+	for range count(r, WalkCursorsMax, 18) {
+		w.Open = append(w.Open, WalkCursor{ID: decodePartitionID(r), Offset: kafka.Offset(natural(r))})
 	}
 	return w
 }

@@ -45,20 +45,20 @@ type Walk struct {
 	// Next marks the progress within the restore point: all partitions below Next have been read, except those in
 	// Open.
 	Next kafka.TopicIDPartition `json:"Next"`
-	Open []Place                `json:"Open"`
+	Open []WalkCursor           `json:"Open"`
 	// Bytes is how much of the restore point has been read, out of Total bytes.
 	Bytes int64 `json:"Bytes"`
 	Total int64 `json:"Total"`
 }
 
 // WalkCursor is the offset at which the verification of a partly read partition resumes.
-type Place struct {
+type WalkCursor struct {
 	ID     kafka.TopicIDPartition `json:"ID"`
 	Offset kafka.Offset           `json:"Offset"`
 }
 
 // WalkCursorsMax is the maximum length of Walk.Open.
-const PlacesMax = 512
+const WalkCursorsMax = 512
 
 // Walk returns the progress of the archive verification pass of this kind. The stage is WalkIdle if no pass has
 // begun.

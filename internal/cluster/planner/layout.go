@@ -39,7 +39,7 @@ type host struct {
 	id    kafka.BrokerID
 	rack  int // rack identifies the broker's rack. It is the same for all brokers unless every broker has a rack configured.
 	state hostState
-	place ring.Place
+	place ring.Position
 	disk  *Disk // disk is the broker's disk report, or nil if there is none.
 	// noReport is true if the broker did not reply to the request for its disk report, so that its free space is
 	// unknown.
@@ -210,7 +210,7 @@ func newLayout(in Input) *layout {
 	l := emptyLayout(in)
 	l.ring = ring.Of(in.Image)
 	for _, h := range l.hosts {
-		h.place = l.ring.PlaceOf(h.id)
+		h.place = l.ring.PositionOf(h.id)
 	}
 	l.parts = make([]part, 0, in.Image.PartitionCount())
 	topics := make(map[kafka.TopicID][]part, in.Image.TopicCount())

@@ -63,7 +63,7 @@ func (c *core) holdings() (holdings, error) {
 }
 
 // probeOffsets returns the offsets at which an observer compares the voter's log with its own, highest first.
-func (h holdings) places() []kafka.Offset {
+func (h holdings) probeOffsets() []kafka.Offset {
 	if b := h.image.Broker(h.voter); b != nil && !b.IsExpected() && kafka.Offset(b.Epoch) < h.image.Offset() {
 		return []kafka.Offset{h.image.Offset(), kafka.Offset(b.Epoch)}
 	}

@@ -70,7 +70,7 @@ func TestLineage_TellsAnotherHistoryFromALongerOne(t *testing.T) {
 		must(t, err)
 		h.voter = 1
 		voter := lived(t, x.voter)
-		for _, from := range h.places() {
+		for _, from := range h.probeOffsets() {
 			if err == nil {
 				err = h.within(1, from, voter.pulled(t, from, PullBytesMax))
 			}

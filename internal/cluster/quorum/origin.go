@@ -63,7 +63,7 @@ func (q *Quorum) checkOrigin(ctx context.Context, node kafka.BrokerID, timeout t
 	}
 	var s origin
 	byEntries := false
-	for _, from := range h.places() {
+	for _, from := range h.probeOffsets() {
 		p, err := q.pullWhole(ctx, node, from, timeout)
 		if err != nil {
 			return origin{}, err

@@ -21,11 +21,11 @@ const reach = 10
 
 // Ring is the circular order of the brokers that hold partitions.
 type Ring struct {
-	places map[kafka.BrokerID]Place
+	positions map[kafka.BrokerID]Position
 }
 
 // Position is a broker's position in the ring. A broker with the zero Position is a partner of every broker.
-type Place struct{ at, of int }
+type Position struct{ at, of int }
 
 // scatter maps consecutive or evenly spaced integers to evenly distributed values in [0, 1), by multiplying with
 // the golden ratio.
@@ -51,22 +51,22 @@ func Of(image *meta.Image) Ring {
 		ranks[b.Rack]++
 	}
 	slices.SortStableFunc(hosts, func(a, b *meta.Broker) int { return cmp.Compare(angles[a.ID], angles[b.ID]) })
-	r := Ring{places: make(map[kafka.BrokerID]Place, len(hosts))}
+	r := Ring{positions: make(map[kafka.BrokerID]Position, len(hosts))}
 	for at, b := range hosts {
-		r.places[b.ID] = Place{at: at, of: len(hosts)}
+		r.positions[b.ID] = Position{at: at, of: len(hosts)}
 	}
 	return r
 }
 
 // LimitsPlacement reports whether the cluster is so large that not all brokers are partners of each other.
-func (r Ring) HasStrangers() bool { return len(r.places) > 0 }
+func (r Ring) HasStrangers() bool { return len(r.positions) > 0 }
 
 // PositionOf returns a broker's position, or the zero Position if the broker is not in the ring.
-func (r Ring) PlaceOf(id kafka.BrokerID) Place { return r.places[id] }
+func (r Ring) PositionOf(id kafka.BrokerID) Position { return r.positions[id] }
 
 // ExcessDistance returns by how many ring positions `other` is too far away to be a partner, or 0 if it is a
 // partner.
-func (p Place) Beyond(other Place) int {
+func (p Position) Beyond(other Position) int {
 	if p.of == 0 || other.of == 0 {
 		return 0
 	}

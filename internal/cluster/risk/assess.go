@@ -80,7 +80,7 @@ func levelOf(findings []Finding, unknown []string) (level Level) {
 type assessment struct {
 	members members
 	broken  reach.Broken
-	places  []place // domains lists the hosts and racks with several members, except those that contain the whole cluster.
+	domains []failureDomain // domains lists the hosts and racks with several members, except those that contain the whole cluster.
 	load    map[kafka.BrokerID]int
 	// majority is the smallest failure that leaves the cluster without an active controller, or nil if it is
 	// unknown.
@@ -107,12 +107,12 @@ func newAssessment(c Cluster) *assessment {
 			}
 		}
 	}
-	for _, p := range a.members.places() {
+	for _, p := range a.members.failureDomains() {
 		if len(p.members) == len(a.members) {
 			a.ofAll = append(a.ofAll, allTogether(p))
 			continue
 		}
-		a.places = append(a.places, p)
+		a.domains = append(a.domains, p)
 	}
 	a.ofAll = append(a.ofAll, c.OfBackups...)
 	a.noteUnknownDomains()
@@ -184,7 +184,7 @@ func (a *assessment) judge(p Partition, how acking) *shape {
 	if linked := a.withBrokenLinks(s.stops[0], p.MinISR); !linked.equals(s.stops[0]) {
 		s.stops[0] = linked
 		if linked.Count <= 1 {
-			s.weaknesses = append(s.weaknesses, weakness{cause: BrokenLink, exposures: exposures(linked, CanStop, a.places)})
+			s.weaknesses = append(s.weaknesses, weakness{cause: BrokenLink, exposures: exposures(linked, CanStop, a.domains)})
 		}
 	}
 	if needsController(p) && a.majority != nil {
@@ -288,7 +288,7 @@ const failuresSearched = 16
 // add merges the failures of one partition into the set.
 func (all *failures) add(more []Failure, partition kafka.PartitionIndex) {
 	for _, f := range more {
-		at := all.placeOf(f)
+		at := all.findOrAdd(f)
 		if known := all.list[at].Partitions; len(known) == 0 || known[len(known)-1] != partition {
 			all.list[at].Partitions = append(known, partition)
 		}
@@ -296,7 +296,7 @@ func (all *failures) add(more []Failure, partition kafka.PartitionIndex) {
 }
 
 // findOrAdd returns the index of `f` in the list, appending it first if it is missing.
-func (all *failures) placeOf(f Failure) int {
+func (all *failures) findOrAdd(f Failure) int {
 	if at := slices.IndexFunc(all.list[:min(len(all.list), failuresSearched)], f.equals); at >= 0 {
 		return at
 	}

@@ -29,9 +29,9 @@ type weakness struct {
 // default durability and acks settings. Other settings get their own findings.
 func (a *assessment) exposuresOf(p Partition, among members) (list []exposure) {
 	for _, f := range losses(p, strict) {
-		list = append(list, exposures(f, CanLose, a.places)...)
+		list = append(list, exposures(f, CanLose, a.domains)...)
 	}
-	return append(list, exposures(among.tooFewInSync(p), CanStop, a.places)...)
+	return append(list, exposures(among.tooFewInSync(p), CanStop, a.domains)...)
 }
 
 // exposuresWhenHealthy returns the single failures that would harm a partition with these replicas even if all of
@@ -157,7 +157,7 @@ func (a *assessment) moreCopies(t *Topic, x weakPartitions) (advice string, comm
 	// The short `topic alter` command gives every partition three replicas. It is rack-aware, but ignores shared
 	// hosts.
 	commands = []string{shell.Holdfast("topic alter", t.Name).With("-r", enoughCopies).String()}
-	sharesHosts := slices.ContainsFunc(a.places, func(p place) bool { return p.cause == SameHost })
+	sharesHosts := slices.ContainsFunc(a.domains, func(p failureDomain) bool { return p.cause == SameHost })
 	if exact := reassignCommands(t.Name, x); exact != nil && (sharesHosts || len(x.partitions) < len(t.Partitions)) {
 		commands = exact
 	}
@@ -217,7 +217,7 @@ func (m members) ofDirectories(t *Topic) []Finding {
 }
 
 // singleDomainFinding returns the finding for a host or rack that contains the whole cluster.
-func allTogether(p place) Finding {
+func allTogether(p failureDomain) Finding {
 	what, level := effect([]exposure{{level: CanLose, cause: p.cause, name: p.name}})
 	return Finding{Level: level, Cause: p.cause, What: what, isLocal: p.cause == SameHost && p.name == Localhost,
 		Why:    fmt.Sprintf("all %d brokers share this %s", len(p.members), noun(p.cause)),

@@ -43,7 +43,7 @@ func (a *assessment) explainBrokenLink(ids []kafka.BrokerID) (why, advice string
 func (a *assessment) votersApart(f Failure, up []kafka.BrokerID) Finding {
 	found := Finding{Level: Stopped, Cause: BrokenLink, What: "writes are stopped", Commands: []string{awaitHealth}}
 	if f.Count > 0 {
-		found.What, found.Level = effect(exposures(f, CanStop, a.places))
+		found.What, found.Level = effect(exposures(f, CanStop, a.domains))
 	}
 	found.Why, found.Advice = a.explainBrokenLink(up)
 	return found

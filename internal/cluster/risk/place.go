@@ -32,7 +32,7 @@ func (m members) where(is func(Member) bool) (ids []kafka.BrokerID) {
 }
 
 // failureDomain is a host or a rack with several members, which can fail together.
-type place struct {
+type failureDomain struct {
 	cause   Cause // cause is SameHost or SameRack.
 	name    string
 	members []kafka.BrokerID
@@ -48,7 +48,7 @@ func noun(cause Cause) string {
 
 // failureDomains returns all hosts and racks with more than one member, hosts first. A rack with exactly the
 // members of one host is omitted.
-func (m members) places() (list []place) {
+func (m members) failureDomains() (list []failureDomain) {
 	add := func(cause Cause, nameOf func(Member) string) {
 		byName := map[string][]kafka.BrokerID{}
 		for id, x := range m {
@@ -56,9 +56,9 @@ func (m members) places() (list []place) {
 		}
 		for _, name := range slices.Sorted(maps.Keys(byName)) {
 			ids := sorted(byName[name])
-			isListed := slices.ContainsFunc(list, func(p place) bool { return slices.Equal(p.members, ids) })
+			isListed := slices.ContainsFunc(list, func(p failureDomain) bool { return slices.Equal(p.members, ids) })
 			if name != "" && len(ids) > 1 && !isListed {
-				list = append(list, place{cause, name, ids})
+				list = append(list, failureDomain{cause, name, ids})
 			}
 		}
 	}
@@ -77,7 +77,7 @@ type exposure struct {
 }
 
 // exposures returns the single brokers, hosts or racks whose failure amounts to the failure `f`.
-func exposures(f Failure, level Level, places []place) (list []exposure) {
+func exposures(f Failure, level Level, places []failureDomain) (list []exposure) {
 	switch f.Count {
 	case 0:
 	case 1:

@@ -48,7 +48,7 @@ func (a *assessment) kindsOfBrokers() map[kafka.BrokerID]int {
 	for id, m := range a.members {
 		traits[id] = fmt.Sprint(m.Down, m.Temporary, m.Unreliable != "")
 	}
-	for i, p := range a.places {
+	for i, p := range a.domains {
 		for _, id := range p.members {
 			traits[id] += fmt.Sprint(" place ", i)
 		}

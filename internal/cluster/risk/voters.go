@@ -44,7 +44,7 @@ func (a *assessment) judgeVoters(noController bool) {
 			return
 		}
 	}
-	exposed := exposures(*a.majority, CanStop, a.places)
+	exposed := exposures(*a.majority, CanStop, a.domains)
 	if len(exposed) == 0 || len(a.members) == 1 { // A single-broker cluster already gets a finding for having only one replica.
 		return
 	}
@@ -71,7 +71,7 @@ func (a *assessment) otherVoters(voters []kafka.BrokerID) (advice string, comman
 	wanted := slices.Concat(voters, a.members.where(func(m Member) bool { return !m.Down && !m.NeverVotes }))
 	count := max(enoughVoters, len(voters))
 	chosen := sorted(a.members.spread(wanted, count))
-	if len(chosen) == 0 || len(exposures(Failure{Count: count - count/2, Of: chosen}, CanStop, a.places)) > 0 {
+	if len(chosen) == 0 || len(exposures(Failure{Count: count - count/2, Of: chosen}, CanStop, a.domains)) > 0 {
 		return "start brokers or controllers until three hosts, in different racks, have one that may vote", nil
 	}
 	return "", []string{shell.Holdfast("cluster controllers").With("--set", commas(chosen)).String()}

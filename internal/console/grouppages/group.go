@@ -31,7 +31,7 @@ type groupView struct {
 	MoreCauses int
 	Gaps       []console.Problem
 	// Unnamed lists partitions with pending offset commits from a transaction that could not be identified.
-	Unnamed     []lag.Place
+	Unnamed     []lag.TopicPartition
 	Positions   []lag.Position
 	LargestLag  int64
 	Pager       console.Pager
@@ -53,7 +53,7 @@ type cause struct {
 
 type member struct {
 	lag.Member
-	Places []lag.Place
+	Places []lag.TopicPartition
 	Share  lag.Group // Share is the lag summed over this member's partitions.
 }
 
@@ -70,7 +70,7 @@ func showGroup(r *console.Request) error {
 	v.Causes, v.MoreCauses = causesOf(&e.Group)
 	v.Members, v.MoreMembers = membersOf(&e.Group)
 	for _, gap := range e.gaps {
-		if v.Unnamed = append(v.Unnamed, gap.Places...); gap.Err != nil {
+		if v.Unnamed = append(v.Unnamed, gap.Partitions...); gap.Err != nil {
 			v.Gaps = append(v.Gaps, console.Explain(gap.Err))
 		}
 	}
@@ -114,9 +114,9 @@ func causesOf(g *lag.Group) (list []cause, more int) {
 	for _, c := range all {
 		counts[c.Reason]++
 	}
-	positions := make(map[lag.Place]*lag.Position, len(g.Offsets))
+	positions := make(map[lag.TopicPartition]*lag.Position, len(g.Offsets))
 	for i := range g.Offsets {
-		positions[g.Offsets[i].Place] = &g.Offsets[i]
+		positions[g.Offsets[i].TopicPartition] = &g.Offsets[i]
 	}
 	for i, c := range all {
 		if len(list) >= causesShown && c.Reason == all[i-1].Reason {
@@ -144,7 +144,7 @@ func membersOf(g *lag.Group) (list []member, more int) {
 	for _, m := range g.Members {
 		row := member{Member: m, Share: lag.Sum(owned[m.Member])}
 		for _, p := range row.Share.Offsets {
-			row.Places = append(row.Places, p.Place)
+			row.Places = append(row.Places, p.TopicPartition)
 		}
 		list = append(list, row)
 	}

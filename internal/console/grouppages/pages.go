@@ -77,11 +77,11 @@ var labels = map[lag.Reason]label{
 
 // placesText formats sorted partitions as ranges, such as "orders/0–3, orders/7". Only the first few ranges are
 // listed.
-func placesText(places []lag.Place) string {
+func placesText(places []lag.TopicPartition) string {
 	var runs []string
 	for len(places) > 0 {
 		first, n := places[0], 1
-		for n < len(places) && places[n] == (lag.Place{Topic: first.Topic, Partition: first.Partition + int32(n)}) {
+		for n < len(places) && places[n] == (lag.TopicPartition{Topic: first.Topic, Partition: first.Partition + int32(n)}) {
 			n++
 		}
 		run := fmt.Sprintf("%s/%d", display.Clean(first.Topic), first.Partition)

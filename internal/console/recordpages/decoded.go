@@ -155,10 +155,10 @@ func undecodedNotice(rows []row) *scan.Field {
 
 // unsearched holds the position of the first record whose content a search could not examine. It is carried along
 // in the URLs that continue the search.
-type unsearched struct{ place *scan.Place }
+type unsearched struct{ place *scan.Position }
 
 func parseUnsearched(text string) unsearched {
-	var at scan.Place
+	var at scan.Position
 	if _, err := fmt.Sscanf(text, "%d-%d", &at.Partition, &at.Offset); err != nil {
 		return unsearched{}
 	}
@@ -180,4 +180,4 @@ func (u *unsearched) note(page scan.Page) {
 
 // Unsearched returns the position of the first record that the search could not examine, or nil if it examined
 // every record.
-func (u unsearched) Unsearched() *scan.Place { return u.place }
+func (u unsearched) Unsearched() *scan.Position { return u.place }

@@ -41,7 +41,7 @@ func (p *pages) entryOf(r *console.Request, clip scan.Clip, d scan.Decoders) (ro
 	if err != nil {
 		return row{}, err
 	}
-	e, err := p.scanner.One(r.Context(), topic, scan.Place{Partition: int32(partition), Offset: offset}, clip, d)
+	e, err := p.scanner.One(r.Context(), topic, scan.Position{Partition: int32(partition), Offset: offset}, clip, d)
 	if errors.Is(err, scan.ErrNoRecord) {
 		return row{}, console.NotFound("partition %d of topic %s has %v", partition, topic.Topic, err)
 	}

@@ -143,7 +143,7 @@ func (s search) URL(path string, pairs ...string) string {
 func (s search) Plain() string { return recordsURL(s.topic) }
 
 // RecordURL returns the URL of a record's page, keeping this search's key type.
-func (s search) RecordURL(at *scan.Place) string {
+func (s search) RecordURL(at *scan.Position) string {
 	return s.keys.in(recordURL(s.topic, at.Partition, at.Offset))
 }
 

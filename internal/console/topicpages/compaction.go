@@ -64,7 +64,7 @@ func compactionOf(ctx context.Context, r *console.Request, t topic) (rows []comp
 	for _, p := range t.partitions {
 		for _, id := range p.Replicas {
 			row := compacted{Partition: p.Partition, Broker: id, Leads: id == p.Leader}
-			if json.Unmarshal([]byte(told.of[id][place{t.name, p.Partition}].Compaction), &row.Report) == nil {
+			if json.Unmarshal([]byte(told.of[id][topicPartition{t.name, p.Partition}].Compaction), &row.Report) == nil {
 				rows = append(rows, row)
 			}
 		}

@@ -13,7 +13,7 @@ import (
 )
 
 // topicPartition identifies one partition of a topic.
-type place struct {
+type topicPartition struct {
 	topic     string
 	partition int32
 }
@@ -29,23 +29,23 @@ const (
 
 // offsetRangesOf fetches the start and end offsets of the topics' partitions from their leaders. It needs only
 // DESCRIBE permission on the topics. Partitions without a response are omitted.
-func spansOf(ctx context.Context, r *console.Request, topics []topic) map[place]span {
-	led := map[int32][]place{}
+func spansOf(ctx context.Context, r *console.Request, topics []topic) map[topicPartition]span {
+	led := map[int32][]topicPartition{}
 	for _, t := range topics {
 		for _, p := range t.partitions {
 			if p.Leader >= 0 {
-				led[p.Leader] = append(led[p.Leader], place{t.name, p.Partition})
+				led[p.Leader] = append(led[p.Leader], topicPartition{t.name, p.Partition})
 			}
 		}
 	}
-	told := askEach(ctx, slices.Collect(maps.Keys(led)), func(ctx context.Context, id int32) (map[place]span, error) {
+	told := askEach(ctx, slices.Collect(maps.Keys(led)), func(ctx context.Context, id int32) (map[topicPartition]span, error) {
 		leader := broker(r, id)
 		starts, err := listOffsets(ctx, leader, led[id], earliest)
 		if err != nil {
 			return nil, err
 		}
 		ends, err := listOffsets(ctx, leader, led[id], latest)
-		spans := map[place]span{}
+		spans := map[topicPartition]span{}
 		for at, end := range ends {
 			if start, ok := starts[at]; ok {
 				spans[at] = span{start, end}
@@ -53,7 +53,7 @@ func spansOf(ctx context.Context, r *console.Request, topics []topic) map[place]
 		}
 		return spans, err
 	})
-	all := map[place]span{}
+	all := map[topicPartition]span{}
 	for _, spans := range told.of {
 		maps.Copy(all, spans)
 	}
@@ -62,7 +62,7 @@ func spansOf(ctx context.Context, r *console.Request, topics []topic) map[place]
 
 // listOffsets sends one ListOffsets request to a leader, and omits partitions with errors from the result.
 // Partitions of the same topic must be adjacent in `places`.
-func listOffsets(ctx context.Context, leader kmsg.Requestor, places []place, timestamp int64) (map[place]int64, error) {
+func listOffsets(ctx context.Context, leader kmsg.Requestor, places []topicPartition, timestamp int64) (map[topicPartition]int64, error) {
 	q := kmsg.NewPtrListOffsetsRequest()
 	for i, at := range places {
 		if i == 0 || places[i-1].topic != at.topic {
@@ -77,11 +77,11 @@ func listOffsets(ctx context.Context, leader kmsg.Requestor, places []place, tim
 	if err != nil {
 		return nil, err
 	}
-	offsets := map[place]int64{}
+	offsets := map[topicPartition]int64{}
 	for _, t := range answer.Topics {
 		for _, p := range t.Partitions {
 			if p.ErrorCode == 0 {
-				offsets[place{t.Topic, p.Partition}] = p.Offset
+				offsets[topicPartition{t.Topic, p.Partition}] = p.Offset
 			}
 		}
 	}
@@ -109,10 +109,10 @@ func logDirsOf(topics ...topic) *wire.DescribeLogDirsRequest {
 // describeLogDirs sends a DescribeLogDirs request to each broker. The user needs DESCRIBE permission on the
 // cluster. The messages are converted to and from franz-go's types, which carry Holdfast's extra fields as unknown
 // tags.
-func askLogDirs(ctx context.Context, r *console.Request, brokers []int32, q *wire.DescribeLogDirsRequest) answers[map[place]stored] {
+func askLogDirs(ctx context.Context, r *console.Request, brokers []int32, q *wire.DescribeLogDirsRequest) answers[map[topicPartition]stored] {
 	const firstWithTags = 2
 	question := q.Append(nil, firstWithTags)
-	return askEach(ctx, brokers, func(ctx context.Context, id int32) (map[place]stored, error) {
+	return askEach(ctx, brokers, func(ctx context.Context, id int32) (map[topicPartition]stored, error) {
 		carrier := &kmsg.DescribeLogDirsRequest{Version: firstWithTags}
 		if err := carrier.ReadFrom(question); err != nil {
 			return nil, err
@@ -125,14 +125,14 @@ func askLogDirs(ctx context.Context, r *console.Request, brokers []int32, q *wir
 		if err := answer.Decode(reply.AppendTo(nil), reply.Version); err != nil {
 			return nil, err
 		}
-		replicas := map[place]stored{}
+		replicas := map[topicPartition]stored{}
 		for _, dir := range answer.Dirs {
 			if err := kerr.ErrorForCode(dir.ErrorCode); err != nil {
 				return nil, err
 			}
 			for _, t := range dir.Topics {
 				for _, p := range t.Partitions {
-					replicas[place{t.Topic, p.Partition}] = p
+					replicas[topicPartition{t.Topic, p.Partition}] = p
 				}
 			}
 		}

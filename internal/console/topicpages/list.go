@@ -102,7 +102,7 @@ func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []km
 	for i, t := range shown {
 		topics[i] = topic{name: *t.Topic, partitions: t.Partitions, arrivals: arrivals, presence: now}
 	}
-	var sizes answers[map[place]stored]
+	var sizes answers[map[topicPartition]stored]
 	var asking fanout.Group
 	if len(topics) > 0 && r.SeesCluster() {
 		var brokers []int32
@@ -117,7 +117,7 @@ func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []km
 	for i, t := range topics {
 		row := listRow{Name: t.name, Internal: shown[i].IsInternal, Partitions: len(t.partitions), Replicas: t.factor(), State: t.state()}
 		for _, p := range t.partitions {
-			at := place{t.name, p.Partition}
+			at := topicPartition{t.name, p.Partition}
 			s, known := spans[at]
 			row.Records.add(s.end-s.start, known)
 			for _, id := range p.Replicas {

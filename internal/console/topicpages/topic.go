@@ -84,7 +84,7 @@ func partitionsOf(ctx context.Context, r *console.Request, t topic) []partition 
 		return nil
 	}
 	var told reports
-	var spans map[place]span
+	var spans map[topicPartition]span
 	if r.SeesCluster() {
 		first, last := t.partitions[0].Partition, t.partitions[len(t.partitions)-1].Partition
 		s := admin.Selection{Topic: t.name, From: kafka.PartitionIndex(first), Count: int(last-first) + 1}
@@ -97,7 +97,7 @@ func partitionsOf(ctx context.Context, r *console.Request, t topic) []partition 
 	for i, m := range t.partitions {
 		list[i] = newPartition(m, told)
 		list[i].PageCache = list[i].PageCache || set.Durability == "page-cache"
-		if s, ok := spans[place{t.name, m.Partition}]; ok {
+		if s, ok := spans[topicPartition{t.name, m.Partition}]; ok {
 			list[i].Start, list[i].HighWatermark = s.start, s.end
 		}
 	}

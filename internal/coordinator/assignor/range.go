@@ -13,7 +13,7 @@ func assignRange(g Group) [][]Partition {
 	for i := range order {
 		order[i] = i
 	}
-	slices.SortFunc(order, func(a, b int) int { return comparePlaces(&g.Members[a], &g.Members[b]) })
+	slices.SortFunc(order, func(a, b int) int { return compareMembers(&g.Members[a], &g.Members[b]) })
 	// passed counts, for each member, how many of the member's subscribed topics have been assigned so far.
 	passed := make([]int, len(g.Members))
 	result := make([][]Partition, len(g.Members))
@@ -41,7 +41,7 @@ func assignRange(g Group) [][]Partition {
 	return result
 }
 
-func comparePlaces(a, b *Member) int {
+func compareMembers(a, b *Member) int {
 	switch {
 	case a.Instance != "" && b.Instance == "":
 		return -1

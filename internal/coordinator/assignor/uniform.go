@@ -10,10 +10,10 @@ import (
 // memberState is the working state of one member during a run of the uniform assignor.
 type seat struct {
 	*Member
-	order int
-	has   []Partition // assigned lists the member's partitions. Balancing takes partitions away from the end first.
-	pool  *pool
-	place int // the member's index in pool.members
+	order     int
+	has       []Partition // assigned lists the member's partitions. Balancing takes partitions away from the end first.
+	pool      *pool
+	heapIndex int // the member's index in pool.members
 }
 
 // lessLoaded reports whether member a should get the next partition before member b. The member with fewer
@@ -36,13 +36,13 @@ func (p *pool) Less(i, j int) bool { return lighter(p.seats[i], p.seats[j]) }
 // Swap implements heap.Interface.
 func (p *pool) Swap(i, j int) {
 	p.seats[i], p.seats[j] = p.seats[j], p.seats[i]
-	p.seats[i].place, p.seats[j].place = i, j
+	p.seats[i].heapIndex, p.seats[j].heapIndex = i, j
 }
 
 // Push implements heap.Interface.
 func (p *pool) Push(x any) {
 	s := x.(*seat)
-	s.pool, s.place = p, len(p.seats)
+	s.pool, s.heapIndex = p, len(p.seats)
 	p.seats = append(p.seats, s)
 }
 
@@ -139,7 +139,7 @@ func (t *table) lightest(topic int32) *seat {
 
 func (s *seat) take(p Partition) {
 	s.has = append(s.has, p)
-	heap.Fix(s.pool, s.place)
+	heap.Fix(s.pool, s.heapIndex)
 }
 
 // assignUnowned assigns the partitions that no member owns, starting with the topics that have the fewest
@@ -208,7 +208,7 @@ func (t *table) shed(s *seat) bool {
 	at = t.nearer(s, at, taker)
 	p := s.has[at]
 	s.has = slices.Delete(s.has, at, at+1)
-	heap.Fix(s.pool, s.place)
+	heap.Fix(s.pool, s.heapIndex)
 	taker.take(p)
 	clear(t.light)
 	return true

@@ -105,7 +105,7 @@ func (g *Group) unlink(m *member) {
 	for _, held := range slices.Concat(m.assigned, m.revoking) {
 		delete(g.holders, held.partition)
 	}
-	heap.Remove(&g.deadlines, m.place)
+	heap.Remove(&g.deadlines, m.heapIndex)
 	g.count(m, -1)
 }
 
@@ -170,7 +170,7 @@ func (g *Group) isPending() bool { return !g.plan.known || g.epoch > g.assignmen
 // renew restarts the session timeout of member m.
 func (g *Group) renew(s *Step, m *member) {
 	m.sessionEnds = s.Now + s.sessionOf(m)
-	heap.Fix(&g.deadlines, m.place)
+	heap.Fix(&g.deadlines, m.heapIndex)
 }
 
 func (s *Step) sessionOf(m *member) kafka.Timestamp {
@@ -182,7 +182,7 @@ func (s *Step) sessionOf(m *member) kafka.Timestamp {
 
 func (d *deadlines) setRevokeBy(m *member, at kafka.Timestamp) {
 	m.revokeBy = at
-	heap.Fix(d, m.place)
+	heap.Fix(d, m.heapIndex)
 }
 
 // remove deletes member m from the group and frees the member's partitions. If the tombstones do not fit into the
@@ -250,5 +250,5 @@ func (d *deadlines) postpone(m *member, until kafka.Timestamp) {
 	if m.revokeBy != 0 {
 		m.revokeBy = max(m.revokeBy, until)
 	}
-	heap.Fix(d, m.place)
+	heap.Fix(d, m.heapIndex)
 }

@@ -38,12 +38,12 @@ func (j *Job) Run(metadata Metadata) *Result {
 // assignorInput builds the groupassignor.Group for one job from the members' subscriptions and the cluster
 // metadata.
 type view struct {
-	metadata Metadata
-	racks    bool // true if any member has a rack
-	group    assignor.Group
-	ids      []kafka.TopicID         // the topic id of each entry of group.Topics
-	places   map[kafka.TopicID]int32 // each topic's index in group.Topics
-	wishes   []*wish
+	metadata     Metadata
+	racks        bool // true if any member has a rack
+	group        assignor.Group
+	ids          []kafka.TopicID         // the topic id of each entry of group.Topics
+	topicIndexes map[kafka.TopicID]int32 // each topic's index in group.Topics
+	wishes       []*wish
 	// The following fields cache the results of pattern matching. Members with the same result share one topicSet,
 	// because each of 1,000 members may match 10,000 topics.
 	matches map[string][]string // the matching topic names for each pattern
@@ -56,15 +56,15 @@ type view struct {
 
 func newView(metadata Metadata) *view {
 	return &view{
-		metadata: metadata, places: map[kafka.TopicID]int32{},
+		metadata: metadata, topicIndexes: map[kafka.TopicID]int32{},
 		matches: map[string][]string{}, matched: map[string]struct{}{}, byAsker: map[asker]*wish{}, variants: map[string][]*wish{},
 	}
 }
 
 // topicSet is the resolved list of subscribed topics of one or more members.
 type wish struct {
-	names  []string // sorted
-	places []int32  // indexes into group.Topics of the topics that exist
+	names   []string // sorted
+	indexes []int32  // indexes into group.Topics of the topics that exist
 }
 
 // patternSubscriber holds everything that determines the topics of a member with a regex subscription: the pattern
@@ -142,7 +142,7 @@ func (v *view) addTopics() {
 	for _, w := range v.wishes {
 		for _, name := range w.names {
 			if place := all[name]; place >= 0 {
-				w.places = append(w.places, place)
+				w.indexes = append(w.indexes, place)
 			}
 		}
 	}
@@ -159,21 +159,21 @@ func (v *view) add(name string) int32 {
 	if v.racks {
 		topic.Racks = v.metadata.Racks(name)
 	}
-	v.places[id] = int32(len(v.ids))
+	v.topicIndexes[id] = int32(len(v.ids))
 	v.ids = append(v.ids, id)
 	v.group.Topics = append(v.group.Topics, topic)
-	return v.places[id]
+	return v.topicIndexes[id]
 }
 
 func (v *view) addMember(c *candidate, w *wish) {
-	m := assignor.Member{ID: c.id, Instance: c.instance, Rack: c.rack, Topics: w.places}
+	m := assignor.Member{ID: c.id, Instance: c.instance, Rack: c.rack, Topics: w.indexes}
 	for _, held := range c.assigned {
-		if place, exists := v.places[held.TopicID]; exists {
+		if place, exists := v.topicIndexes[held.TopicID]; exists {
 			m.Holds = append(m.Holds, assignor.Partition{Topic: place, Index: int32(held.Partition)})
 		}
 	}
 	for _, p := range c.target {
-		place, exists := v.places[p.TopicID]
+		place, exists := v.topicIndexes[p.TopicID]
 		if _, held := find(c.assigned, p); exists && !held {
 			m.Promised = append(m.Promised, assignor.Partition{Topic: place, Index: int32(p.Partition)})
 		}

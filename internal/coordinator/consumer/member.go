@@ -92,8 +92,8 @@ type member struct {
 	sessionEnds kafka.Timestamp
 	// revokeBy is the deadline by which the member must revoke partitions or, for a classic member, rejoin. It is 0
 	// if there is no deadline.
-	revokeBy kafka.Timestamp
-	place    int // the member's index in Group.deadlines
+	revokeBy  kafka.Timestamp
+	heapIndex int // the member's index in Group.deadlines
 }
 
 func (m *member) due() kafka.Timestamp {
@@ -143,13 +143,13 @@ func (d deadlines) Less(i, j int) bool { return d[i].due() < d[j].due() }
 // Swap implements heap.Interface.
 func (d deadlines) Swap(i, j int) {
 	d[i], d[j] = d[j], d[i]
-	d[i].place, d[j].place = i, j
+	d[i].heapIndex, d[j].heapIndex = i, j
 }
 
 // Push implements heap.Interface.
 func (d *deadlines) Push(x any) {
 	m := x.(*member)
-	m.place = len(*d)
+	m.heapIndex = len(*d)
 	*d = append(*d, m)
 }
 

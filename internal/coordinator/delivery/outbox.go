@@ -120,7 +120,7 @@ func (o *Outbox) Take(now kafka.Timestamp, view View) (requests []*Request, conf
 	due := o.due
 	o.due = nil
 	for _, e := range due {
-		leader, known := view.Leader(e.place())
+		leader, known := view.Leader(e.partitionID())
 		switch {
 		case !view.Coordinates(e.Shard, e.CoordinatorEpoch), e.Load < o.loads[e.Shard]:
 			// Drop the marker. The next coordinator finds the decision in the log and sends the marker itself.
@@ -144,7 +144,7 @@ func (o *Outbox) Take(now kafka.Timestamp, view View) (requests []*Request, conf
 	return requests, confirm
 }
 
-func (m *Marker) place() kafka.TopicIDPartition {
+func (m *Marker) partitionID() kafka.TopicIDPartition {
 	return kafka.TopicIDPartition{TopicID: m.Partition.ID, Partition: m.Partition.Index}
 }
 
@@ -209,7 +209,7 @@ func (o *Outbox) Confirmed(now kafka.Timestamp, c *Confirmation, current View) (
 	for _, e := range c.entries {
 		if current == nil {
 			o.refused(now, e, kafka.ErrUnknownTopicID)
-		} else if _, known := current.Leader(e.place()); known {
+		} else if _, known := current.Leader(e.partitionID()); known {
 			o.due = append(o.due, e)
 		} else {
 			delete(o.all, e.Marker)

@@ -13,7 +13,7 @@ type alarms []*term
 // alarm is the due time of a share-partition and its index in the alarms heap.
 type alarm struct {
 	at    kafka.Timestamp // at is 0 if the share-partition is not in the heap.
-	place int
+	index int
 }
 
 func (a alarms) Len() int           { return len(a) }
@@ -21,12 +21,12 @@ func (a alarms) Less(i, j int) bool { return a[i].alarm.at < a[j].alarm.at }
 
 func (a alarms) Swap(i, j int) {
 	a[i], a[j] = a[j], a[i]
-	a[i].alarm.place, a[j].alarm.place = i, j
+	a[i].alarm.index, a[j].alarm.index = i, j
 }
 
 func (a *alarms) Push(x any) {
 	t := x.(*term)
-	t.alarm.place = len(*a)
+	t.alarm.index = len(*a)
 	*a = append(*a, t)
 }
 
@@ -47,18 +47,18 @@ func (t *term) ringBy(at kafka.Timestamp) {
 		heap.Push(&d.alarms, t)
 	case at < t.alarm.at:
 		t.alarm.at = at
-		heap.Fix(&d.alarms, t.alarm.place)
+		heap.Fix(&d.alarms, t.alarm.index)
 	default:
 		return
 	}
-	if t.alarm.place == 0 {
+	if t.alarm.index == 0 {
 		d.poke()
 	}
 }
 
 func (a *alarms) cancel(t *term) {
 	if t.alarm.at != 0 {
-		heap.Remove(a, t.alarm.place)
+		heap.Remove(a, t.alarm.index)
 	}
 }
 

@@ -37,7 +37,7 @@ func (d *Dispatcher) Survey(ctx context.Context) (list []Measured) {
 // measureRequest is one request for share-partition statistics, with a pointer to the destination of each result.
 type measuring struct {
 	request wire.MeasureQueuesRequest
-	places  []*wire.QueueFigures
+	results []*wire.QueueFigures
 	bytes   int
 }
 
@@ -52,12 +52,12 @@ func (d *Dispatcher) byLeader(states []share.State, figures []wire.QueueFigures)
 			continue
 		}
 		list := requests[p.Leader]
-		if n := len(list); n == 0 || len(list[n-1].places) >= requestQueuesMax || list[n-1].bytes >= requestBytesMax {
+		if n := len(list); n == 0 || len(list[n-1].results) >= requestQueuesMax || list[n-1].bytes >= requestBytesMax {
 			list = append(list, &measuring{})
 			requests[p.Leader] = list
 		}
 		m := list[len(list)-1]
-		m.places, m.bytes = append(m.places, &figures[i]), m.bytes+len(x.Group)+len(x.Stored)
+		m.results, m.bytes = append(m.results, &figures[i]), m.bytes+len(x.Group)+len(x.Stored)
 		m.request.Queues = append(m.request.Queues, wire.MeasureQueuesRequestQueue{Group: x.Group, TopicID: x.TopicID,
 			Partition: int32(x.Partition), Token: x.Token, State: x.Stored})
 	}
@@ -65,8 +65,8 @@ func (d *Dispatcher) byLeader(states []share.State, figures []wire.QueueFigures)
 }
 
 func (m *measuring) take(response wire.Message) {
-	if answer, ok := response.(*wire.MeasureQueuesResponse); ok && len(answer.Queues) == len(m.places) {
-		for i, place := range m.places {
+	if answer, ok := response.(*wire.MeasureQueuesResponse); ok && len(answer.Queues) == len(m.results) {
+		for i, place := range m.results {
 			*place = answer.Queues[i]
 		}
 	}

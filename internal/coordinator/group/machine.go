@@ -45,7 +45,7 @@ const LeastBatchBytes = 256 << 10
 type Machine struct {
 	settings  Settings
 	groups    map[string]*group
-	places    places
+	places    keyNames
 	consumers Consumers
 	shares    Shares
 	timers    timers
@@ -78,7 +78,7 @@ func New(settings Settings) *Machine {
 	if settings.NewMemberTimeout <= 0 {
 		settings.NewMemberTimeout = 5 * time.Minute
 	}
-	m := &Machine{settings: settings, groups: map[string]*group{}, places: places{}, limit: NoLimit, newLimit: NoLimit,
+	m := &Machine{settings: settings, groups: map[string]*group{}, places: keyNames{}, limit: NoLimit, newLimit: NoLimit,
 		transactions: transactions{}, senders: map[kafka.ProducerID]sender{}, missed: newMissed(), amended: newAmended()}
 	m.consumers.m, m.shares.m = m, m
 	return m

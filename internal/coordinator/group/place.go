@@ -69,21 +69,21 @@ func keyOfID(id kafka.TopicID, p kafka.PartitionIndex) kafka.TopicPartition {
 
 // keyNames maps a topic id to the topic names in the keys under which any group of the machine stores offsets of
 // that topic. Nearly always there is exactly one name.
-type places map[kafka.TopicID][]place
+type keyNames map[kafka.TopicID][]keyName
 
-type place struct {
+type keyName struct {
 	name    string
 	offsets int
 }
 
 // count adds `by` to the number of offsets of the topic `id` that are stored under `name`, and removes the name
 // when the number reaches zero.
-func (x places) count(id kafka.TopicID, name string, by int) {
+func (x keyNames) count(id kafka.TopicID, name string, by int) {
 	list := x[id]
-	i := slices.IndexFunc(list, func(p place) bool { return p.name == name })
+	i := slices.IndexFunc(list, func(p keyName) bool { return p.name == name })
 	switch {
 	case i < 0:
-		x[id] = append(list, place{name, by})
+		x[id] = append(list, keyName{name, by})
 	case list[i].offsets+by > 0:
 		list[i].offsets += by
 	case len(list) > 1:

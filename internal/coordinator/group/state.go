@@ -74,7 +74,7 @@ type group struct {
 	deadline    timer               // of the phase
 
 	offsets map[string]*topicOffsets // by the name in their key, see place.go
-	places  places                   // of the machine; nil while the group is in none
+	places  keyNames                 // of the machine; nil while the group is in none
 
 	held   int     // bytes that its members hold
 	weight *Weight // of the machine; of nobody while the group is in none

@@ -17,21 +17,21 @@ type Inquiry struct {
 	Answers [][]unread.Position
 	// slots holds, for each group, pointers to the group's positions in Answers, in the order of the group's
 	// partitions in the request.
-	places map[string][]*unread.Position
+	slots map[string][]*unread.Position
 }
 
 // NewInquiry looks up each group's coordinator in the metadata image, and builds the requests for the questions.
 func NewInquiry(image *meta.Image, questions []unread.Question) *Inquiry {
 	x := &Inquiry{Requests: map[kafka.BrokerID]*wire.FindPositionsRequest{}, Answers: unread.Unanswered(questions),
-		places: map[string][]*unread.Position{}}
+		slots: map[string][]*unread.Position{}}
 	var groups []string
 	partitions := map[string][]wire.FindPositionsRequestGroupPartition{}
 	for i, q := range questions {
 		for k, group := range q.Groups {
-			if x.places[group] == nil {
+			if x.slots[group] == nil {
 				groups = append(groups, group)
 			}
-			x.places[group] = append(x.places[group], &x.Answers[i][k])
+			x.slots[group] = append(x.slots[group], &x.Answers[i][k])
 			partitions[group] = append(partitions[group],
 				wire.FindPositionsRequestGroupPartition{TopicID: q.ID.TopicID, Partition: int32(q.ID.Partition)})
 		}
@@ -69,7 +69,7 @@ func (x *Inquiry) Take(from kafka.BrokerID, response *wire.FindPositionsResponse
 }
 
 func (x *Inquiry) take(group string, answer wire.FindPositionsResponseGroup) {
-	places := x.places[group]
+	places := x.slots[group]
 	if answer.ErrorCode != 0 || answer.Exists && len(answer.Positions) != len(places) {
 		return
 	}

@@ -78,7 +78,7 @@ func (c *Change) delete(subject string, going []schema.Version, how Deletion) er
 	// Check for references only after all deletions, because the deleted versions may reference each other.
 	for _, v := range going {
 		for _, id := range c.Referrers(subject, v.Number) {
-			for other, by := range c.Places(id, Live) {
+			for other, by := range c.VersionsWithID(id, Live) {
 				return schema.Errorf(schema.Referenced, "version %d of subject %q is referred to by version %d of subject %q: "+
 					"delete that first", v.Number, subject, by.Number, other)
 			}
@@ -94,7 +94,7 @@ func (c *Change) Erase(id schema.ID) error {
 	if x == nil {
 		return NoSchema(id)
 	}
-	for subject, v := range c.Places(id, WithDeleted) {
+	for subject, v := range c.VersionsWithID(id, WithDeleted) {
 		return schema.Errorf(schema.NotPermitted, "id %d is version %d of subject %q: delete that permanently first", id, v.Number, subject)
 	}
 	for p, v := range ordered.All(c.pins) {

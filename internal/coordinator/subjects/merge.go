@@ -89,8 +89,8 @@ func (m *merging) addSchema(x schema.Schema) (schema.Cause, error) {
 		if m.lacks(r.ID, r.Sum) {
 			return schema.Incomplete, fmt.Errorf("id %d refers to id %d, which was not taken", x.ID, r.ID)
 		}
-		if r.Version <= 0 || r.Version >= asideFrom || !m.isFreeFor(place{r.Subject, r.Version}, r.Sum) {
-			x.References[i].Version = m.freeNumber(place{r.Subject, aside}, r.Sum)
+		if r.Version <= 0 || r.Version >= asideFrom || !m.isFreeFor(subjectVersion{r.Subject, r.Version}, r.Sum) {
+			x.References[i].Version = m.freeNumber(subjectVersion{r.Subject, aside}, r.Sum)
 			aside = x.References[i].Version + 1
 		}
 	}
@@ -160,7 +160,7 @@ func checkShape(s schema.Subject) error {
 // version. A mirror link may replace an unreferenced version that the link imported itself, because the source may
 // have deleted and recreated the subject.
 func (m *merging) checkVersion(subject string, v schema.Version, isOfLink bool) (schema.Cause, error) {
-	old, isTaken := m.meaning(place{subject, v.Number})
+	old, isTaken := m.meaning(subjectVersion{subject, v.Number})
 	_, isPinned := m.Pinned(subject, v.Number)
 	switch {
 	case m.lacks(v.ID, v.Sum):

@@ -124,7 +124,7 @@ func (s *site) check() error {
 	for id, x := range s.head.SchemasFrom(0) {
 		s.meant[id] = x.Sum
 		for _, r := range x.References {
-			if v, _ := s.head.meaning(place{r.Subject, r.Version}); s.head.Schema(v.ID) == nil || s.head.Schema(v.ID).Sum != r.Sum {
+			if v, _ := s.head.meaning(subjectVersion{r.Subject, r.Version}); s.head.Schema(v.ID) == nil || s.head.Schema(v.ID).Sum != r.Sum {
 				return fmt.Errorf("the reference of id %d to %s %d leads to id %d", id, r.Subject, r.Version, v.ID)
 			}
 		}

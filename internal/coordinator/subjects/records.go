@@ -58,7 +58,7 @@ func (s *State) apply(r effect.Record) error {
 	case schemaKind:
 		return s.applySchema(schema.ID(number), r.Value)
 	case versionKind:
-		grown, err = applyTo(&s.versions, place{subject, int32(number)}, r.Value)
+		grown, err = applyTo(&s.versions, subjectVersion{subject, int32(number)}, r.Value)
 	case useKind:
 		grown, err = applyTo(&s.uses, use{schema.ID(number), subject}, r.Value)
 	case settingsKind:
@@ -100,7 +100,7 @@ func (s *State) applySchema(id schema.ID, value []byte) error {
 			return fmt.Errorf("it gives id %d a second meaning", id)
 		}
 		for _, r := range old.References {
-			s.pins = ordered.Delete(s.pins, pin{place{r.Subject, r.Version}, id})
+			s.pins = ordered.Delete(s.pins, pin{subjectVersion{r.Subject, r.Version}, id})
 		}
 		s.count--
 		s.bytes -= weightOf(old)
@@ -111,7 +111,7 @@ func (s *State) applySchema(id schema.ID, value []byte) error {
 		s.guids = ordered.Set(s.guids, named{own, id}, struct{}{})
 	}
 	for _, r := range x.References {
-		s.pins = ordered.Set(s.pins, pin{place{r.Subject, r.Version}, id}, schema.Version{Number: r.Version, ID: r.ID, Sum: r.Sum})
+		s.pins = ordered.Set(s.pins, pin{subjectVersion{r.Subject, r.Version}, id}, schema.Version{Number: r.Version, ID: r.ID, Sum: r.Sum})
 	}
 	s.count++
 	s.bytes += weightOf(x)

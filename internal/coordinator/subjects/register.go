@@ -77,7 +77,7 @@ func (c *Change) Register(r Registration) (schema.Version, error) {
 		return v, err
 	}
 	v = schema.Version{Number: c.nextNumber(r.Subject, x.Sum), ID: x.ID, Sum: x.Sum}
-	switch old, isTaken := c.meaning(place{r.Subject, r.Number}); {
+	switch old, isTaken := c.meaning(subjectVersion{r.Subject, r.Number}); {
 	case x.ID == 0 && r.Number != 0 && r.Number != v.Number:
 		return v, schema.Errorf(schema.InvalidSchema, "Invalid schema: it asks for version %d, but the next one is %d", r.Number, v.Number)
 	case x.ID == 0:
@@ -93,7 +93,7 @@ func (c *Change) Register(r Registration) (schema.Version, error) {
 }
 
 func (c *Change) isStale(r schema.Reference) bool {
-	v, exists := c.meaning(place{r.Subject, r.Version})
+	v, exists := c.meaning(subjectVersion{r.Subject, r.Version})
 	return !exists || v.Sum != r.Sum || c.Schema(r.ID) == nil
 }
 
@@ -123,12 +123,12 @@ func (c *Change) checkRegistration(r Registration) error {
 const numberEnd = 2_000_000_000
 
 func (s *State) nextNumber(subject string, sum schema.Sum) int32 {
-	return s.freeNumber(place{subject, s.lastNumber(subject) + 1}, sum)
+	return s.freeNumber(subjectVersion{subject, s.lastNumber(subject) + 1}, sum)
 }
 
 // freeNumber returns the first version number, starting at from.version, that is unused or already means the schema
 // with the checksum `sum`.
-func (s *State) freeNumber(from place, sum schema.Sum) int32 {
+func (s *State) freeNumber(from subjectVersion, sum schema.Sum) int32 {
 	for !s.isFreeFor(from, sum) {
 		from.version++
 	}
@@ -199,7 +199,7 @@ func (c *Change) putUse(id schema.ID, subject string) {
 }
 
 func (c *Change) putVersion(subject string, v schema.Version) {
-	if old, _ := ordered.Get(c.versions, place{subject, v.Number}); old != v {
+	if old, _ := ordered.Get(c.versions, subjectVersion{subject, v.Number}); old != v {
 		c.write(effect.Record{Key: keyOf(versionKind, v.Number, subject), Value: encode(v)})
 	}
 }

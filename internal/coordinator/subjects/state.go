@@ -10,19 +10,19 @@ import (
 )
 
 // subjectVersion identifies one version of a subject.
-type place struct {
+type subjectVersion struct {
 	subject string
 	version int32
 }
 
-func comparePlaces(a, b place) int {
+func compareSubjectVersions(a, b subjectVersion) int {
 	return cmp.Or(cmp.Compare(a.subject, b.subject), cmp.Compare(a.version, b.version))
 }
 
 // pin records that the schema with the id `by` references a subject version. The pin keeps that version readable
 // after its deletion.
 type pin struct {
-	place
+	subjectVersion
 	by schema.ID
 }
 
@@ -36,7 +36,7 @@ type use struct {
 type State struct {
 	// Each entry of the following four maps corresponds to one record in __schemas.
 	schemas  ordered.Map[schema.ID, *schema.Schema]
-	versions ordered.Map[place, schema.Version]
+	versions ordered.Map[subjectVersion, schema.Version]
 	uses     ordered.Map[use, struct{}]
 	settings ordered.Map[string, schema.Settings]
 
@@ -60,8 +60,10 @@ type named struct {
 func Empty() *State {
 	byID := func(a, b use) int { return cmp.Or(cmp.Compare(a.id, b.id), cmp.Compare(a.subject, b.subject)) }
 	byGUID := func(a, b named) int { return cmp.Or(cmp.Compare(a.guid, b.guid), cmp.Compare(a.id, b.id)) }
-	byPlace := func(a, b pin) int { return cmp.Or(comparePlaces(a.place, b.place), cmp.Compare(a.by, b.by)) }
-	return &State{schemas: ordered.New[schema.ID, *schema.Schema](cmp.Compare), versions: ordered.New[place, schema.Version](comparePlaces),
+	byPlace := func(a, b pin) int {
+		return cmp.Or(compareSubjectVersions(a.subjectVersion, b.subjectVersion), cmp.Compare(a.by, b.by))
+	}
+	return &State{schemas: ordered.New[schema.ID, *schema.Schema](cmp.Compare), versions: ordered.New[subjectVersion, schema.Version](compareSubjectVersions),
 		uses: ordered.New[use, struct{}](byID), settings: ordered.New[string, schema.Settings](cmp.Compare),
 		guids: ordered.New[named, struct{}](byGUID), pins: ordered.New[pin, schema.Version](byPlace)}
 }
@@ -134,7 +136,7 @@ func (s *State) NamesFrom(first string) iter.Seq[string] {
 }
 
 func (s *State) firstName(from string) (name string, ok bool) {
-	for p := range ordered.From(s.versions, place{subject: from}) {
+	for p := range ordered.From(s.versions, subjectVersion{subject: from}) {
 		name, ok = p.subject, true
 		break
 	}
@@ -163,7 +165,7 @@ func (c Scope) has(v schema.Version) bool {
 
 // Versions returns the versions of a subject that are in the given scope, oldest first.
 func (s *State) Versions(subject string, scope Scope) (list []schema.Version) {
-	for p, v := range ordered.From(s.versions, place{subject: subject}) {
+	for p, v := range ordered.From(s.versions, subjectVersion{subject: subject}) {
 		if p.subject != subject {
 			break
 		}
@@ -176,7 +178,7 @@ func (s *State) Versions(subject string, scope Scope) (list []schema.Version) {
 
 // Version returns the version of a subject with the given number. `number` may be schema.Latest.
 func (s *State) Version(subject string, number int32, scope Scope) (schema.Version, error) {
-	if v, ok := ordered.Get(s.versions, place{subject, number}); ok && scope.has(v) {
+	if v, ok := ordered.Get(s.versions, subjectVersion{subject, number}); ok && scope.has(v) {
 		return v, nil
 	}
 	switch list := s.Versions(subject, scope); {
@@ -201,16 +203,16 @@ func NoSubject(name string) error {
 // Pinned returns a subject version as the schemas that reference it have recorded it, even if the version has been
 // deleted since. The boolean is false if no schema references the version.
 func (s *State) Pinned(subject string, number int32) (schema.Version, bool) {
-	at := place{subject, number}
-	for p, v := range ordered.From(s.pins, pin{place: at}) {
-		return v, p.place == at
+	at := subjectVersion{subject, number}
+	for p, v := range ordered.From(s.pins, pin{subjectVersion: at}) {
+		return v, p.subjectVersion == at
 	}
 	return schema.Version{}, false
 }
 
 // resolveVersion returns the version that is stored for the subject and number `at`, or else the version that a
 // reference has pinned there.
-func (s *State) meaning(at place) (schema.Version, bool) {
+func (s *State) meaning(at subjectVersion) (schema.Version, bool) {
 	if v, ok := ordered.Get(s.versions, at); ok {
 		return v, true
 	}
@@ -218,7 +220,7 @@ func (s *State) meaning(at place) (schema.Version, bool) {
 }
 
 // isFreeFor reports whether the subject version `at` is unused or already means the schema with the checksum `sum`.
-func (s *State) isFreeFor(at place, sum schema.Sum) bool {
+func (s *State) isFreeFor(at subjectVersion, sum schema.Sum) bool {
 	v, isTaken := s.meaning(at)
 	return !isTaken || v.Sum == sum
 }
@@ -226,12 +228,12 @@ func (s *State) isFreeFor(at place, sum schema.Sum) bool {
 // Referrers returns the ids of the schemas that reference the given subject version and that have a live version
 // themselves.
 func (s *State) Referrers(subject string, number int32) (ids []schema.ID) {
-	at := place{subject, number}
-	for p := range ordered.From(s.pins, pin{place: at}) {
-		if p.place != at {
+	at := subjectVersion{subject, number}
+	for p := range ordered.From(s.pins, pin{subjectVersion: at}) {
+		if p.subjectVersion != at {
 			break
 		}
-		for range s.Places(p.by, Live) {
+		for range s.VersionsWithID(p.by, Live) {
 			ids = append(ids, p.by)
 			break
 		}
@@ -240,7 +242,7 @@ func (s *State) Referrers(subject string, number int32) (ids []schema.ID) {
 }
 
 // VersionsWithID iterates over all subjects and versions in the given scope that have the schema id `id`.
-func (s *State) Places(id schema.ID, scope Scope) iter.Seq2[string, schema.Version] {
+func (s *State) VersionsWithID(id schema.ID, scope Scope) iter.Seq2[string, schema.Version] {
 	return func(yield func(string, schema.Version) bool) {
 		for subject := range s.Users(id) {
 			for _, v := range s.Versions(subject, scope) {
@@ -254,7 +256,7 @@ func (s *State) Places(id schema.ID, scope Scope) iter.Seq2[string, schema.Versi
 
 // lastNumber returns the highest version number of a subject, or 0 if the subject has no versions.
 func (s *State) lastNumber(subject string) int32 {
-	if p, ok := ordered.Below(s.versions, place{subject, math.MaxInt32}); ok && p.subject == subject {
+	if p, ok := ordered.Below(s.versions, subjectVersion{subject, math.MaxInt32}); ok && p.subject == subject {
 		return p.version
 	}
 	return 0

@@ -107,8 +107,8 @@ type entry struct {
 	parked     []*call
 	weight     int
 
-	due   kafka.Timestamp // when Tick next handles the id: at deadline, or when a parked call times out
-	place int             // the index in Machine.queue plus one, or 0 if the entry is not queued
+	due       kafka.Timestamp // when Tick next handles the id: at deadline, or when a parked call times out
+	heapIndex int             // the index in Machine.queue plus one, or 0 if the entry is not queued
 }
 
 // check returns ErrNone if the producer p may add partitions to a transaction or end it, and otherwise the error

@@ -134,16 +134,16 @@ type queue []*entry
 
 func (q *queue) set(e *entry, due kafka.Timestamp) {
 	e.due = due
-	if e.place == 0 {
+	if e.heapIndex == 0 {
 		heap.Push(q, e)
 		return
 	}
-	heap.Fix(q, e.place-1)
+	heap.Fix(q, e.heapIndex-1)
 }
 
 func (q *queue) cancel(e *entry) {
-	if e.place != 0 {
-		heap.Remove(q, e.place-1)
+	if e.heapIndex != 0 {
+		heap.Remove(q, e.heapIndex-1)
 	}
 }
 
@@ -157,13 +157,13 @@ func (q *queue) Less(i, j int) bool {
 func (q *queue) Swap(i, j int) {
 	h := *q
 	h[i], h[j] = h[j], h[i]
-	h[i].place, h[j].place = i+1, j+1
+	h[i].heapIndex, h[j].heapIndex = i+1, j+1
 }
 
 func (q *queue) Push(x any) {
 	e, _ := x.(*entry) // the assertion cannot fail, because only the method set pushes entries
 	*q = append(*q, e)
-	e.place = len(*q)
+	e.heapIndex = len(*q)
 }
 
 func (q *queue) Pop() any {
@@ -171,6 +171,6 @@ func (q *queue) Pop() any {
 	e := (*q)[last]
 	(*q)[last] = nil
 	*q = (*q)[:last]
-	e.place = 0
+	e.heapIndex = 0
 	return e
 }

@@ -52,7 +52,7 @@ type Inspector struct {
 
 	mu struct {
 		sync.Mutex
-		seen map[place]observation // the open transactions found by the last scan; only inspect modifies the map
+		seen map[txnKey]observation // the open transactions found by the last scan; only inspect modifies the map
 	}
 }
 
@@ -71,19 +71,19 @@ type observation struct {
 func (in *Inspector) Disowned(id kafka.TopicIDPartition, first kafka.Offset) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	s, known := in.mu.seen[place{id, first}]
+	s, known := in.mu.seen[txnKey{id, first}]
 	return known && in.c.o.Clock.Since(s.vouched) > vouchedFor
 }
 
 func (in *Inspector) vouch(t *open) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	at := place{t.partition.ID(), t.First}
+	at := txnKey{t.partition.ID(), t.First}
 	in.mu.seen[at] = observation{since: in.mu.seen[at].since, vouched: in.c.o.Clock.Now()}
 }
 
 // txnKey identifies an open transaction by its partition and its first offset.
-type place struct {
+type txnKey struct {
 	partition kafka.TopicIDPartition
 	first     kafka.Offset
 }
@@ -153,10 +153,10 @@ func (in *Inspector) suspects(after time.Duration) (list []open) {
 		return nil // without __transaction_state, there has never been a transaction
 	}
 	before, now := in.mu.seen, o.Clock.Now()
-	seen := make(map[place]observation, len(before))
+	seen := make(map[txnKey]observation, len(before))
 	for _, p := range o.Broker.Partitions() {
 		for _, t := range p.Transactions().Open() {
-			at := place{p.ID(), t.First}
+			at := txnKey{p.ID(), t.First}
 			s, known := before[at]
 			if !known {
 				s = observation{since: now, vouched: now}

@@ -44,7 +44,7 @@ func (r *Reader) Answer(ctx context.Context, call archivecall.Call, own string) 
 		return a
 	}
 	// A new verification drops the cache, so that the restore point's own object is verified too.
-	if call.Kind == archivecall.Verify && call.Place == (archivecall.Place{}) {
+	if call.Kind == archivecall.Verify && call.Position == (archivecall.VerifyPosition{}) {
 		r.last.Store(nil)
 	}
 	if c := r.last.Load(); call.Kind == archivecall.Verify && c != nil && c.isNamed(call.Choice, own) {
@@ -79,7 +79,7 @@ func (c *Chosen) isNamed(choice archivecall.Choice, own string) bool {
 // tell damage from expiry. Slow partitions need as many calls as they have restore points, so a listing in every
 // call would have quadratic cost.
 func (r *Reader) verifyOn(ctx context.Context, c *Chosen, call archivecall.Call, own string) archivecall.Answer {
-	verified, err := c.Verify(ctx, r.Clock, call.Topics, call.Place)
+	verified, err := c.Verify(ctx, r.Clock, call.Topics, call.Position)
 	if len(verified.Damaged) > 0 {
 		call.Choice.Point, call.Choice.Time = c.ID.String(), 0
 		if _, err := r.Choose(ctx, call.Choice, own, call.Topics); err != nil {

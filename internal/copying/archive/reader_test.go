@@ -161,7 +161,7 @@ func (s shelved) verify(t *testing.T) (all archivecall.VerifyResult) {
 			t.Fatal(a.Error)
 		}
 		v := a.Verified
-		all.Partitions, all.Records, all.Done, call.Place = all.Partitions+v.Partitions, all.Records+v.Records, v.Done, v.Next
+		all.Partitions, all.Records, all.Done, call.Position = all.Partitions+v.Partitions, all.Records+v.Records, v.Done, v.Next
 		all.Damaged, all.Spoiled = append(all.Damaged, v.Damaged...), append(all.Spoiled, v.Spoiled...)
 	}
 	return all

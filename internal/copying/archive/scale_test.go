@@ -161,7 +161,7 @@ func (s *madeUp) verify(t *testing.T) {
 		if a.Error != nil || len(a.Verified.Damaged) > 0 {
 			t.Fatal(a.Error, a.Verified.Damaged)
 		}
-		records, call.Place, done = records+a.Verified.Records, a.Verified.Next, a.Verified.Done
+		records, call.Position, done = records+a.Verified.Records, a.Verified.Next, a.Verified.Done
 	}
 	s.wantAll(t, records)
 }

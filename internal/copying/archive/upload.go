@@ -79,14 +79,14 @@ type Upload struct {
 	// exist in the store, but no manifest lists them.
 	Names, Failed []string
 
-	listing catalog.Listing
-	chunks  int
-	place         // The progress of reading the log.
-	kept    place // saved is the progress as of the last stored chunk.
-	copy    convert.Copy
-	blocks  []catalog.Block
-	scratch []byte
-	large   *buffer
+	listing        catalog.Listing
+	chunks         int
+	uploadProgress                // The progress of reading the log.
+	kept           uploadProgress // saved is the progress as of the last stored chunk.
+	copy           convert.Copy
+	blocks         []catalog.Block
+	scratch        []byte
+	large          *buffer
 	// parts holds the nested uploads that replace damaged objects, keyed by the damaged object's name. Each nested
 	// upload must end exactly at its offset `limit`. For a normal upload, `limit` is 0.
 	parts map[string]*Upload
@@ -95,7 +95,7 @@ type Upload struct {
 
 // uploadProgress tracks an upload by offsets. The upload has reached `end` and continues to `goal`. A manifest is
 // valid only once `end` has reached `floor`.
-type place struct{ end, goal, floor kafka.Offset }
+type uploadProgress struct{ end, goal, floor kafka.Offset }
 
 // ErrLogChanged means that the log changed during an upload in a way that keeps the upload from continuing. The
 // next upload is planned from the log's new state.
@@ -177,7 +177,7 @@ func (u *Upload) name(kind string) string {
 // chunks that an earlier Run has stored.
 func (u *Upload) begin(ctx context.Context) error {
 	if u.chunks > 0 {
-		u.place = u.kept
+		u.uploadProgress = u.kept
 		return u.putFullPage(ctx)
 	}
 	t := u.Task
@@ -309,7 +309,7 @@ func (u *Upload) putChunk(ctx context.Context) error {
 		return err
 	}
 	u.copy.Reset()
-	u.blocks, u.chunks, u.kept = u.blocks[:0], u.chunks+1, u.place
+	u.blocks, u.chunks, u.kept = u.blocks[:0], u.chunks+1, u.uploadProgress
 	u.listing.Chunks = append(u.listing.Chunks, e)
 	return u.putFullPage(ctx)
 }

@@ -24,7 +24,7 @@ const (
 
 // Verify reads and checks the topics in `names` (all topics if empty), starting at the position `at`, for about two
 // seconds. Damaged objects are listed in the result. An error means that the store itself fails.
-func (c *Chosen) Verify(ctx context.Context, now clock.Clock, names []string, at archivecall.Place) (v archivecall.VerifyResult, _ error) {
+func (c *Chosen) Verify(ctx context.Context, now clock.Clock, names []string, at archivecall.VerifyPosition) (v archivecall.VerifyResult, _ error) {
 	at.Topic, at.Partition = max(at.Topic, 0), max(at.Partition, 0)
 	w := &walk{a: c.Archive, topics: c.Named(names), unopened: at}
 	for began := now.Now(); now.Since(began) < verifyFor && len(v.Damaged) < archivecall.NotesMax && !w.isDone(); {
@@ -41,7 +41,7 @@ func (c *Chosen) Verify(ctx context.Context, now clock.Clock, names []string, at
 			round[i].addTo(&v)
 		}
 	}
-	v.Next, v.Done = w.place(), w.isDone()
+	v.Next, v.Done = w.position(), w.isDone()
 	return v, nil
 }
 
@@ -49,14 +49,14 @@ func (c *Chosen) Verify(ctx context.Context, now clock.Clock, names []string, at
 type walk struct {
 	a        Archive
 	topics   []catalog.Topic
-	opened   []span            // opened holds the remaining offset range of each partition whose manifest has been read.
-	unopened archivecall.Place // unopened is the position of the first partition after those in `opened`.
+	opened   []span                     // opened holds the remaining offset range of each partition whose manifest has been read.
+	unopened archivecall.VerifyPosition // unopened is the position of the first partition after those in `opened`.
 }
 
 // readSpan is an offset range of a partition that one read covers, or that a damaged object makes unreadable.
 type span struct {
 	topic  *catalog.Topic
-	at     archivecall.Place
+	at     archivecall.VerifyPosition
 	to     kafka.Offset
 	cursor Cursor
 	size   int // size is in bytes, as stored.
@@ -67,7 +67,7 @@ type span struct {
 
 func (w *walk) isDone() bool { return len(w.opened) == 0 && w.unopened.Topic >= len(w.topics) }
 
-func (w *walk) place() archivecall.Place {
+func (w *walk) position() archivecall.VerifyPosition {
 	if len(w.opened) > 0 {
 		return w.opened[0].at
 	}
@@ -101,14 +101,14 @@ func (w *walk) open(ctx context.Context) error {
 	for isAlone := false; !isAlone && len(w.opened) < readsAtOnce && w.unopened.Topic < len(w.topics); {
 		at, t := w.unopened, &w.topics[w.unopened.Topic]
 		if t.Excluded || int(at.Partition) >= len(t.Partitions) {
-			w.unopened = archivecall.Place{Topic: at.Topic + 1}
+			w.unopened = archivecall.VerifyPosition{Topic: at.Topic + 1}
 			continue
 		}
 		p := t.Partitions[at.Partition]
 		at.Offset = min(max(at.Offset, p.From), p.To)
 		isAlone = at.Offset > p.From
 		w.opened = append(w.opened, span{topic: t, at: at, to: p.To, cursor: *w.a.Cursor(t, at.Partition)})
-		w.unopened = archivecall.Place{Topic: at.Topic, Partition: at.Partition + 1}
+		w.unopened = archivecall.VerifyPosition{Topic: at.Topic, Partition: at.Partition + 1}
 	}
 	return each(len(w.opened), func(i int) error {
 		s := &w.opened[i]

@@ -103,7 +103,7 @@ type Call struct {
 	// Force allows claiming an archive even if the cluster lacks some of the archive's records.
 	Force    bool            `json:"force,omitzero"`
 	After    kafka.Timestamp `json:"after,omitzero"`
-	Place    Place           `json:"place,omitzero"`
+	Position VerifyPosition  `json:"place,omitzero"`
 	Page     Page            `json:"page,omitzero"`
 	Restore  Wish            `json:"restore,omitzero"`
 	Number   int64           `json:"number,omitzero"`
@@ -155,7 +155,7 @@ type Wish struct {
 }
 
 // VerifyPosition is where the verification of a restore point continues. The zero value is the beginning.
-type Place struct {
+type VerifyPosition struct {
 	Topic     int                  `json:"topic"` // Topic is an index into the topics being verified.
 	Partition kafka.PartitionIndex `json:"partition"`
 	Offset    kafka.Offset         `json:"offset"`
@@ -268,13 +268,13 @@ const NotesMax = 100
 // VerifyResult is the result of one step of a verification. Verification continues after a damaged object, so one
 // partition may have several errors.
 type VerifyResult struct {
-	Next       Place     `json:"next"`
-	Done       bool      `json:"done,omitzero"`
-	Partitions int       `json:"partitions"` // Partitions counts the partitions that this step finished.
-	Records    int64     `json:"records"`
-	Bytes      int64     `json:"bytes"`
-	Damaged    []Note    `json:"damaged,omitzero"`
-	Spoiled    []Spoiled `json:"-"` // FailedReads has one element for each element of Damaged.
+	Next       VerifyPosition `json:"next"`
+	Done       bool           `json:"done,omitzero"`
+	Partitions int            `json:"partitions"` // Partitions counts the partitions that this step finished.
+	Records    int64          `json:"records"`
+	Bytes      int64          `json:"bytes"`
+	Damaged    []Note         `json:"damaged,omitzero"`
+	Spoiled    []Spoiled      `json:"-"` // FailedReads has one element for each element of Damaged.
 }
 
 // FailedRead identifies the partition, manifest version and offset at which a verification could not read records.

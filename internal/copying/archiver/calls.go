@@ -113,7 +113,7 @@ func (s *Service) read(ctx context.Context, call archivecall.Call) archivecall.A
 		a.Error = cmp.Or(a.Error, objects.Errorf(archivecall.Waits, "%v", err))
 	}
 	owned := archive.Archive{Store: r.Store, ID: own}
-	if of := image.Archive(); of.Generation > 1 && call.Place == (archivecall.Place{}) {
+	if of := image.Archive(); of.Generation > 1 && call.Position == (archivecall.VerifyPosition{}) {
 		// Listing marks as held any unchecked restore points of an earlier owner, which the reply may have shown to
 		// the user.
 		_, _ = s.rollOf(ctx, owned, controller.ClaimOf(of))

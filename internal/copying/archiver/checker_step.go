@@ -89,14 +89,14 @@ func (w *walker) handOut(most int) {
 		s.open, s.unbegun = append(s.open, j), s.unbegun-j.part.Bytes
 		w.Next = kafka.TopicIDPartition{TopicID: j.ID.TopicID, Partition: j.ID.Partition + 1}
 	}
-	w.markPlace()
+	w.saveProgress()
 }
 
 // saveProgress copies the progress of the read plan into the walk record, which is what the metadata stores.
-func (w *walker) markPlace() {
+func (w *walker) saveProgress() {
 	w.Open, w.Total, w.Bytes = nil, w.step.total, w.step.total-w.step.unbegun
 	for _, j := range w.step.open {
-		w.Open, w.Bytes = append(w.Open, meta.Place{ID: j.ID, Offset: j.From}), w.Bytes-j.left()
+		w.Open, w.Bytes = append(w.Open, meta.WalkCursor{ID: j.ID, Offset: j.From}), w.Bytes-j.left()
 	}
 	w.Total, w.Bytes = max(w.Total, 0), max(w.Bytes, 0)
 }
@@ -118,7 +118,7 @@ func (c *checking) readers(image *meta.Image) (ids []kafka.BrokerID) {
 // returned only if no task made progress. A task that fails on one broker goes to another broker in the next round.
 func (c *checking) round(ctx context.Context, image *meta.Image, w *walker) error {
 	readers := c.readers(image)
-	w.handOut(min(tasksPerBroker*len(readers), meta.PlacesMax))
+	w.handOut(min(tasksPerBroker*len(readers), meta.WalkCursorsMax))
 	outcomes := c.spread(ctx, image, readers, w)
 	var flaws []controller.FoundDamage
 	for i, o := range outcomes {
@@ -157,7 +157,7 @@ func (w *walker) take(outcomes []archivecall.Outcome) (failed error) {
 		}
 	}
 	w.step.open = open
-	if w.markPlace(); hasGotOn {
+	if w.saveProgress(); hasGotOn {
 		return nil
 	}
 	return failed

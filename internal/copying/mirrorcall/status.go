@@ -98,7 +98,7 @@ const (
 )
 
 // Resource returns the display name of the topic, partition or group that the note is about.
-func (n Note) Place() string {
+func (n Note) Resource() string {
 	switch {
 	case n.Group != "":
 		return "group " + n.Group

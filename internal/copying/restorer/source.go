@@ -105,13 +105,13 @@ type lane struct {
 	resting map[kafka.TopicIDPartition]rest
 	// cached holds the batches of the last fetch, if that was a full (non-incremental) fetch. The mirror uses a
 	// full fetch only to check its log end, and then requests the same batches again.
-	cached map[place]archive.Piece
+	cached map[pieceKey]archive.Piece
 
 	hasExpired bool // hasExpired is true if the restore point had expired at the last check.
 	lookedAt   time.Time
 }
 
-type place struct {
+type pieceKey struct {
 	id   kafka.TopicIDPartition
 	from kafka.Offset
 }
@@ -186,7 +186,7 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 		l.endRests(point, f.Wants)
 	}
 	spare := l.cached
-	l.cached = map[place]archive.Piece{}
+	l.cached = map[pieceKey]archive.Piece{}
 	room, began, first, isIdle := f.MaxBytes, now.Now(), l.turn, f.Scope == mirror.Changes
 	for n := range f.Wants {
 		i := (first + n) % len(f.Wants)
@@ -198,7 +198,7 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 		for from := w.From; answer.Error == nil && !answer.OutOfRange && from < part.To && room > 0 && now.Since(began) < fetchFor; {
 			asked := now.Now()
 			var err error
-			piece, isRead := spare[place{idOf(w), from}]
+			piece, isRead := spare[pieceKey{idOf(w), from}]
 			if !isRead {
 				piece, err = l.readPiece(ctx, l.cursor(point, w), from, room)
 			}
@@ -216,7 +216,7 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 				return mirror.Reply{}, errorOf(err)
 			}
 			if f.Scope == mirror.Whole {
-				l.cached[place{idOf(w), from}] = piece
+				l.cached[pieceKey{idOf(w), from}] = piece
 			}
 			answer.Batches = join(answer.Batches, piece.Batches)
 			from, room, l.turn = piece.End, room-max(len(piece.Batches), catalog.BlockBytes/16), i+1

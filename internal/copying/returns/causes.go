@@ -23,15 +23,15 @@ const (
 
 // Obstacle is a reason why a failback cannot proceed.
 type Obstacle struct {
-	Cause source.Cause `json:"cause"`
-	Place string       `json:"place,omitzero"` // a topic, partition or group; empty for the whole link
-	Text  string       `json:"text"`
+	Cause    source.Cause `json:"cause"`
+	Resource string       `json:"place,omitzero"` // a topic, partition or group; empty for the whole link
+	Text     string       `json:"text"`
 }
 
 // String formats the obstacle as one line.
-func (o Obstacle) String() string { return strings.TrimPrefix(o.Place+": "+o.Text, ": ") }
+func (o Obstacle) String() string { return strings.TrimPrefix(o.Resource+": "+o.Text, ": ") }
 
 // Obstaclef returns an Obstacle with a formatted text.
 func Obstaclef(cause source.Cause, place, format string, args ...any) Obstacle {
-	return Obstacle{Cause: cause, Place: place, Text: fmt.Sprintf(format, args...)}
+	return Obstacle{Cause: cause, Resource: place, Text: fmt.Sprintf(format, args...)}
 }

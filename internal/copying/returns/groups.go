@@ -157,7 +157,7 @@ func (g Groups) isMatched(c source.Commit) bool { return g.Topics[c.Topic] != Di
 // hashes are stored in the metadata, so their format must never change.
 func marksOf(x source.Group) map[string]uint64 {
 	texts, marks := map[string][]byte{}, map[string]uint64{}
-	for _, c := range slices.SortedFunc(slices.Values(x.Commits), byPlace) {
+	for _, c := range slices.SortedFunc(slices.Values(x.Commits), byPartition) {
 		texts[c.Topic] = binary.AppendVarint(binary.AppendVarint(texts[c.Topic], int64(c.Partition)), int64(c.Offset))
 	}
 	for topic, text := range texts {
@@ -220,7 +220,7 @@ func unknown(x source.Group) *source.Error {
 // has the records.
 func (g Groups) resetOf(name string, here, there source.Group, isBound bool) GroupReset {
 	m, was, marks := GroupReset{Group: name, Share: here.IsShare(), Offsets: []Offset{}}, offsetsOf(there), marksOf(here)
-	for _, c := range slices.SortedFunc(slices.Values(here.Commits), byPlace) {
+	for _, c := range slices.SortedFunc(slices.Values(here.Commits), byPartition) {
 		x := Offset{Topic: c.Topic, Partition: c.Partition, Here: c.Offset, There: c.Offset, Was: kafka.NoOffset, Metadata: c.Metadata}
 		if offset, has := was[kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}]; has {
 			x.Was = offset
@@ -277,6 +277,6 @@ func (g Groups) Borrowed(moves []GroupReset) (places []kafka.TopicPartition) {
 	return places
 }
 
-func byPlace(a, b source.Commit) int {
+func byPartition(a, b source.Commit) int {
 	return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }

@@ -55,7 +55,7 @@ func (l Limits) sizeAlone(x Record) (int64, error) {
 
 // Send packs the records that the source lacks, starting at the cursor `from`, into batches and passes each batch
 // to `write`. It returns the cursor up to which the source is known to have the records, also after an error.
-func (p Partition) Send(from Place, l Limits, write func(Batch) error) (Place, error) {
+func (p Partition) Send(from Cursor, l Limits, write func(Batch) error) (Cursor, error) {
 	b, reached, packed := record.NewBuilder(record.Options{}), from, from
 	flush := func() error {
 		if b.Count() == 0 {
@@ -73,7 +73,7 @@ func (p Partition) Send(from Place, l Limits, write func(Batch) error) (Place, e
 		return nil
 	}
 	err := p.Walk(from, func(x Record) error {
-		behind := Place{Here: x.Offset + 1, There: x.There + 1, Epoch: reached.Epoch}
+		behind := Cursor{Here: x.Offset + 1, There: x.There + 1, Epoch: reached.Epoch}
 		if x.IsPresent {
 			// Continue in the producer epoch of the source's batch, because an older version wrote with epoch 0.
 			behind.Epoch = x.Epoch

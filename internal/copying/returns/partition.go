@@ -32,7 +32,7 @@ type Partition struct {
 
 // Cursor is a position in a failback: a local offset (Here), and the source offset (There) that the first committed
 // record from Here on gets.
-type Place struct {
+type Cursor struct {
 	Here, There kafka.Offset
 	// Epoch is the producer epoch of the source's batch that ends at There. Sequence numbers continue only within
 	// one epoch.
@@ -46,7 +46,7 @@ type Place struct {
 const firstEpoch kafka.ProducerEpoch = 30_000
 
 // Beginning returns the cursor at the promotion, where a failback starts.
-func (p Partition) Beginning() Place { return Place{p.First, p.Base, firstEpoch} }
+func (p Partition) Beginning() Cursor { return Cursor{p.First, p.Base, firstEpoch} }
 
 // Record is a committed local record that was written after the promotion. There is the offset that it gets at the
 // source.
@@ -77,7 +77,7 @@ func written(at kafka.Offset) error {
 
 // checkEnds returns an error if the start and end offsets of the two logs alone rule out a failback from the cursor
 // `from`.
-func (p Partition) checkEnds(from Place) error {
+func (p Partition) checkEnds(from Cursor) error {
 	switch {
 	case p.There.End < p.Base:
 		return source.Errorf(Parted, "the source ends at offset %d, and ended at %d at the promotion", p.There.End, p.Base)
@@ -95,7 +95,7 @@ func (p Partition) checkEnds(from Place) error {
 
 // Walk calls `visit` for each committed local record from the cursor `from` on, in order. Records that the source
 // already has are compared with the source's records first.
-func (p Partition) Walk(from Place, visit func(Record) error) error {
+func (p Partition) Walk(from Cursor, visit func(Record) error) error {
 	if err := p.checkEnds(from); err != nil {
 		return err
 	}

@@ -101,7 +101,7 @@ func partitionOf(here, there *memory) returns.Partition {
 func TestSend_LateWritesChangeNothing(t *testing.T) {
 	here := copied(t).write(nil, "abc").write(nil, "defg")
 	var late []returns.Batch
-	if _, err := partitionOf(here, copied(t)).Send(returns.Place{Here: 2, There: 2}, returns.Limits{BatchBytes: 230},
+	if _, err := partitionOf(here, copied(t)).Send(returns.Cursor{Here: 2, There: 2}, returns.Limits{BatchBytes: 230},
 		func(b returns.Batch) error { late = append(late, b); return nil }); err != nil || len(late) < 3 {
 		t.Fatal(len(late), err)
 	}
@@ -114,7 +114,7 @@ func TestSend_LateWritesChangeNothing(t *testing.T) {
 			}
 			left /= len(late) + 1
 		}
-		place, err := returns.Place{Here: 2, There: 2}, errors.New("not begun")
+		place, err := returns.Cursor{Here: 2, There: 2}, errors.New("not begun")
 		for try := 0; err != nil && try <= moments; try++ {
 			arrive()
 			place, err = partitionOf(here, there).Send(place, returns.Limits{BatchBytes: 212}, func(b returns.Batch) error {

@@ -30,7 +30,7 @@ const Header = "__mirror.saved.from"
 // localOffsetHeader is the key of a second header that saved records get in a compacted topic, just before Header.
 // Its value is Target.Rewinds and the record's local offset, such as 0@2417. This exposes a copy that a client
 // writes back with the same headers, because the copy has another offset.
-const placeHeader = "__mirror.saved.as"
+const localOffsetHeader = "__mirror.saved.as"
 
 const (
 	// chunkBytes limits the memory for the records of a Chunk. The limit may be exceeded by one batch.
@@ -139,16 +139,18 @@ func (p *Piece) savedFrom(r record.Record) kafka.Offset {
 // rewindsOf returns the value of Target.Rewinds with which a local record was saved into a compacted topic. isSaved
 // is false if the record is not such a record.
 func rewindsOf(r record.Record) (rewinds int64, isSaved bool) {
-	if len(r.Headers) < 2 || r.Headers[len(r.Headers)-2].Key != placeHeader {
+	if len(r.Headers) < 2 || r.Headers[len(r.Headers)-2].Key != localOffsetHeader {
 		return 0, false
 	}
 	place := string(r.Headers[len(r.Headers)-2].Value)
 	digits, _, _ := strings.Cut(place, "@")
 	rewinds, err := strconv.ParseInt(digits, 10, 64)
-	return rewinds, err == nil && place == placeOf(rewinds, r.Offset)
+	return rewinds, err == nil && place == localOffsetValue(rewinds, r.Offset)
 }
 
-func placeOf(rewinds int64, at kafka.Offset) string { return fmt.Sprintf("%d@%d", rewinds, at) }
+func localOffsetValue(rewinds int64, at kafka.Offset) string {
+	return fmt.Sprintf("%d@%d", rewinds, at)
+}
 
 // findDuplicate returns the late record that is the same as the local record r, or nil if there is none.
 func (p *Piece) findDuplicate(r record.Record) *late {
@@ -270,7 +272,7 @@ func (p *Piece) Batch(at kafka.Offset) (batch []byte, appended func(), _ error) 
 			continue
 		}
 		if p.IsKeyed {
-			x.Headers = append(x.Headers, record.KeyValue{Key: placeHeader, Value: []byte(placeOf(p.Rewinds, at.Add(int64(b.Count()))))})
+			x.Headers = append(x.Headers, record.KeyValue{Key: localOffsetHeader, Value: []byte(localOffsetValue(p.Rewinds, at.Add(int64(b.Count()))))})
 		}
 		b.Append(x.Timestamp, x.Key, x.Value, append(x.Headers, record.KeyValue{Key: Header, Value: []byte(p.mark(x.Offset))})...)
 	}

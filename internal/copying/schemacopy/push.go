@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-type place struct {
+type versionKey struct {
 	subject string
 	number  int32
 }
@@ -30,10 +30,10 @@ type Push struct {
 	to       Registry
 	held     Holdings
 	schemas  map[schema.ID]schema.Schema
-	there    map[place]schema.Version
-	versions map[place]schema.Version // all versions of Subjects
-	sent     map[place]error
-	deleting []place // deleting lists the versions to soft-delete at the end, each after the versions that it references.
+	there    map[versionKey]schema.Version
+	versions map[versionKey]schema.Version // all versions of Subjects
+	sent     map[versionKey]error
+	deleting []versionKey // deleting lists the versions to soft-delete at the end, each after the versions that it references.
 }
 
 // PlanPush reads the target registry and returns what it lacks of the bundle. It changes nothing.
@@ -42,7 +42,7 @@ func (ask Registry) PlanPush(ctx context.Context, b schema.Bundle) (*Push, error
 	if err != nil {
 		return nil, err
 	}
-	p := &Push{to: ask, held: HoldingsOf(there.Bundle), schemas: map[schema.ID]schema.Schema{}, there: placesOf(there.Subjects)}
+	p := &Push{to: ask, held: HoldingsOf(there.Bundle), schemas: map[schema.ID]schema.Schema{}, there: indexVersions(there.Subjects)}
 	p.planIDs(b.Schemas)
 	placed, global := map[schema.ID]bool{}, HoldingsOf(b).subjects[schema.Global].Settings.Config
 	for _, s := range withTargets(b) {
@@ -65,15 +65,15 @@ func (ask Registry) PlanPush(ctx context.Context, b schema.Bundle) (*Push, error
 			p.planSubject(schema.Subject{Name: name, Versions: only}, global)
 		}
 	}
-	p.versions = placesOf(p.Subjects)
+	p.versions = indexVersions(p.Subjects)
 	return p, nil
 }
 
-func placesOf(subjects []schema.Subject) map[place]schema.Version {
-	all := map[place]schema.Version{}
+func indexVersions(subjects []schema.Subject) map[versionKey]schema.Version {
+	all := map[versionKey]schema.Version{}
 	for _, s := range subjects {
 		for _, v := range s.Versions {
-			all[place{s.Name, v.Number}] = v
+			all[versionKey{s.Name, v.Number}] = v
 		}
 	}
 	return all
@@ -105,10 +105,10 @@ func (p *Push) planIDs(all []schema.Schema) {
 // subjectsToPush returns the bundle's subjects that have versions, sorted by name. It adds a soft-deleted version
 // for each reference whose target version is not in the bundle.
 func withTargets(b schema.Bundle) (list []schema.Subject) {
-	subjects, places := HoldingsOf(b).subjects, placesOf(b.Subjects)
+	subjects, places := HoldingsOf(b).subjects, indexVersions(b.Subjects)
 	for _, x := range b.Schemas {
 		for _, r := range x.References {
-			if at, s := (place{r.Subject, r.Version}), subjects[r.Subject]; places[at].ID == 0 {
+			if at, s := (versionKey{r.Subject, r.Version}), subjects[r.Subject]; places[at].ID == 0 {
 				places[at] = schema.Version{Number: r.Version, ID: r.ID, Sum: r.Sum, IsDeleted: true}
 				s.Name, s.Versions = r.Subject, append(slices.Clip(s.Versions), places[at])
 				slices.SortFunc(s.Versions, func(a, b schema.Version) int { return cmp.Compare(a.Number, b.Number) })
@@ -129,7 +129,7 @@ func (p *Push) checkSubject(s schema.Subject, unread []schema.Obstacle) error {
 		return fmt.Errorf("it cannot be compared: %s", unread[i].Text)
 	}
 	for _, v := range s.Versions {
-		switch old := p.there[place{s.Name, v.Number}]; {
+		switch old := p.there[versionKey{s.Name, v.Number}]; {
 		case p.schemas[v.ID].ID == 0:
 			return fmt.Errorf("its version %d is id %d, which cannot", v.Number, v.ID)
 		case old.ID != 0 && old.ID != v.ID:
@@ -181,7 +181,7 @@ func (p *Push) Send(ctx context.Context) (refusals []string, failure error) {
 		}
 		return err == nil
 	}
-	p.sent = map[place]error{}
+	p.sent = map[versionKey]error{}
 	var opened []schema.Subject
 	for _, s := range p.Subjects {
 		if try(s.Name, func() error { return p.setMode(ctx, s.Name, schema.Importing) }) {
@@ -190,12 +190,12 @@ func (p *Push) Send(ctx context.Context) (refusals []string, failure error) {
 		}
 		// Skip the subject's versions, because outside IMPORT mode the registry might assign other ids.
 		for _, v := range s.Versions {
-			delete(p.versions, place{s.Name, v.Number})
+			delete(p.versions, versionKey{s.Name, v.Number})
 		}
 	}
 	for _, s := range opened {
 		for _, v := range s.Versions {
-			try(s.Name, func() error { return p.put(ctx, place{s.Name, v.Number}) })
+			try(s.Name, func() error { return p.put(ctx, versionKey{s.Name, v.Number}) })
 		}
 	}
 	for _, at := range slices.Backward(p.deleting) {
@@ -240,7 +240,7 @@ func (p *Push) setConfig(ctx context.Context, s schema.Subject) error {
 var errUnsent = schema.Errorf(schema.InvalidSchema, "it refers to a version that is not there")
 
 // put registers a version at most once, after the versions that it references.
-func (p *Push) put(ctx context.Context, at place) error {
+func (p *Push) put(ctx context.Context, at versionKey) error {
 	v, isDue := p.versions[at]
 	if err, isTried := p.sent[at]; isTried || !isDue {
 		return err
@@ -252,14 +252,14 @@ func (p *Push) put(ctx context.Context, at place) error {
 	return p.sent[at]
 }
 
-func (p *Push) register(ctx context.Context, at place, v schema.Version) error {
+func (p *Push) register(ctx context.Context, at versionKey, v schema.Version) error {
 	x := p.schemas[v.ID]
 	body := struct {
 		told
 		Version int32 `json:"version"`
 	}{told{ID: x.ID, Type: x.Type, Text: x.Text, Metadata: x.Metadata}, v.Number}
 	for _, r := range x.References {
-		target := place{r.Subject, r.Version}
+		target := versionKey{r.Subject, r.Version}
 		// Without exactly the referenced schema in the target, the id would stand for a different schema there.
 		if err := p.put(ctx, target); err != nil || p.there[target].Sum != r.Sum {
 			return cmp.Or(err, errUnsent)

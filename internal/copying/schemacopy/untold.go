@@ -12,11 +12,11 @@ import (
 // findWithheld finds the schemas of soft-deleted versions that a registry, such as Apicurio, lists but does not
 // return. It asks which versions use each known id. Each such version is searched for only once.
 func (w *walker) findUntold(ctx context.Context, known map[schema.ID]told) (hasFound bool, _ error) {
-	wanted, untold := map[place]bool{}, map[place]bool{}
+	wanted, untold := map[versionKey]bool{}, map[versionKey]bool{}
 	for name, l := range w.subjects {
 		for _, n := range l.untold {
-			if untold[place{name, n}] = true; !w.sought[place{name, n}] {
-				wanted[place{name, n}] = true
+			if untold[versionKey{name, n}] = true; !w.sought[versionKey{name, n}] {
+				wanted[versionKey{name, n}] = true
 			}
 		}
 	}
@@ -29,7 +29,7 @@ func (w *walker) findUntold(ctx context.Context, known map[schema.ID]told) (hasF
 			return hasFound, fmt.Errorf("the soft-deleted versions of id %d cannot be read: %w", id, err)
 		}
 		for _, p := range places {
-			if at := (place{p.Subject, p.Version}); wanted[at] {
+			if at := (versionKey{p.Subject, p.Version}); wanted[at] {
 				w.subjects[at.subject].versions[at.number], hasFound = known[id], true
 				delete(wanted, at)
 			}

@@ -38,7 +38,7 @@ type walker struct {
 	// absent marks missing ids below the highest known id. They will never be assigned, so they are not probed
 	// again.
 	absent  map[schema.ID]bool
-	sought  map[place]bool // searched holds the versions that findWithheld has already searched for.
+	sought  map[versionKey]bool // searched holds the versions that findWithheld has already searched for.
 	highest schema.ID
 	bytes   atomic.Int64 // bytes is the size of the schemas fetched by the current read.
 

@@ -125,7 +125,7 @@ func ofPoints(s archivecall.Status) (all []Trouble) {
 	if s.Lacking > 0 {
 		text := fmt.Sprintf("the newest restore point lacks the offsets of some groups, or records of %d partitions", s.Lacking)
 		if len(w.Incomplete) > 0 && w.Newest != nil {
-			text = "the newest restore point is incomplete in " + places(w.Incomplete, w.Newest.Incomplete)
+			text = "the newest restore point is incomplete in " + partitionsText(w.Incomplete, w.Newest.Incomplete)
 		}
 		all = append(all, Trouble{Severity: trouble.Warning, Cause: archivecall.Incomplete, Text: text, Cure: Fix(archivecall.Incomplete)})
 	}
@@ -136,7 +136,7 @@ func ofPoints(s archivecall.Status) (all []Trouble) {
 	}
 	if w.Waiting > 0 && len(w.WaitsFor) > 0 {
 		t := Trouble{Severity: trouble.Passing, Cause: archivecall.Waits,
-			Text: fmt.Sprintf("the next point has waited %s for %s", ageText(w.Making), places(w.WaitsFor, w.Waiting))}
+			Text: fmt.Sprintf("the next point has waited %s for %s", ageText(w.Making), partitionsText(w.WaitsFor, w.Waiting))}
 		all = append(all, t)
 	}
 	return all
@@ -166,7 +166,7 @@ func ofBrokers(s archivecall.Status) (all []Trouble) {
 		}
 		if len(w.Failing) > 0 {
 			all = append(all, Trouble{Severity: trouble.Warning, Cause: w.Failing[0].Cause, Cure: Fix(w.Failing[0].Cause),
-				Text: fmt.Sprintf("broker %d: the backup has a fault in %s", w.Broker, places(w.Failing, len(w.Failing)))})
+				Text: fmt.Sprintf("broker %d: the backup has a fault in %s", w.Broker, partitionsText(w.Failing, len(w.Failing)))})
 		}
 	}
 	for cause, ids := range byCause {
@@ -189,7 +189,7 @@ func ofRestore(r archivecall.Restoration) Trouble {
 	}
 	if i := slices.IndexFunc(r.Troubles, func(n archivecall.Note) bool { return n.Cause.IsDamage() }); i >= 0 {
 		return Trouble{Severity: trouble.Problem, Cause: r.Troubles[i].Cause, Cure: "Put the object back, and it goes on. " + giveUp,
-			Text: name + " has stopped in " + places(r.Troubles[i:i+1], 1)}
+			Text: name + " has stopped in " + partitionsText(r.Troubles[i:i+1], 1)}
 	}
 	switch {
 	case r.Phase == "creating":
@@ -203,7 +203,7 @@ func ofRestore(r archivecall.Restoration) Trouble {
 			Cure: Fix(r.Stalled.Cause)}
 	case len(r.Troubles) > 0:
 		return Trouble{Severity: trouble.Warning, Cause: r.Troubles[0].Cause, Cure: Fix(r.Troubles[0].Cause),
-			Text: name + " waits in " + places(r.Troubles, len(r.Troubles))}
+			Text: name + " waits in " + partitionsText(r.Troubles, len(r.Troubles))}
 	}
 	return Trouble{Severity: trouble.Warning, Cause: Restoring, Cure: "`holdfast archive status` shows how far it has come.",
 		Text: fmt.Sprintf("%s has copied %d of %d partitions, and its topics take no writes yet", name, r.Copied, r.Partitions)}
@@ -229,7 +229,7 @@ func ExpiryFix(restore int64) string {
 
 // partitionsText formats the first partition in `notes` with its error, and says how many more of the `count`
 // partitions are affected.
-func places(notes []archivecall.Note, count int) string {
+func partitionsText(notes []archivecall.Note, count int) string {
 	n, more := notes[0], ""
 	if count > 1 {
 		more = fmt.Sprintf(" and %d more", count-1)

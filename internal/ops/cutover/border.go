@@ -226,7 +226,7 @@ func (b Border) Staying() []Crossing {
 func (p PromotionPlan) WouldStarve() bool {
 	return p.Border.Mirrors.Count > 0 && slices.ContainsFunc(p.Border.Groups, func(x Crossing) bool {
 		return len(x.Promoted) > 0 && slices.ContainsFunc(p.Obstacles, func(o Obstacle) bool {
-			return o.Cause == Consumed && strings.TrimPrefix(o.Place, "share ") == "group "+x.Group
+			return o.Cause == Consumed && strings.TrimPrefix(o.Resource, "share ") == "group "+x.Group
 		})
 	})
 }

@@ -92,7 +92,7 @@ const StreamsFix = "Holdfast has none: start the application with group.protocol
 
 func byName(a, b source.Group) int { return strings.Compare(a.Name, b.Name) }
 
-func byPlace(a, b source.Commit) int {
+func byPartition(a, b source.Commit) int {
 	return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
@@ -110,7 +110,7 @@ func copiesOf(topics []mirrorcall.Topic) copies {
 // commitsOf returns the group's committed offsets in the set's topics, sorted by topic and partition.
 func (c copies) of(g source.Group) []source.Commit {
 	commits := slices.DeleteFunc(slices.Clone(g.Commits), func(x source.Commit) bool { return c[x.Topic].Name == "" })
-	slices.SortFunc(commits, byPlace)
+	slices.SortFunc(commits, byPartition)
 	return commits
 }
 
@@ -268,7 +268,7 @@ func (l Link) PlanGroups(ctx context.Context, names []string) ([]GroupMigration,
 			if moves[i].Error = here.unmovable(g, active[g.Name]); moves[i].Error != nil {
 				continue
 			}
-			if k := slices.IndexFunc(earlier, func(o Obstacle) bool { return o.Place == "" || o.Place == "group "+g.Name }); k >= 0 {
+			if k := slices.IndexFunc(earlier, func(o Obstacle) bool { return o.Resource == "" || o.Resource == "group "+g.Name }); k >= 0 {
 				moves[i].Error = source.Errorf(earlier[k].Cause, "%s. %s", earlier[k].Text, Fix(l.Name, earlier[k].Cause))
 				continue
 			}

@@ -17,16 +17,16 @@ func (s scope) listed() (list []Obstacle) {
 	}
 	stored := map[string]bool{}
 	for _, o := range s.status.Omitted {
-		stored[o.Place()] = true
-		list = append(list, obstacle(o.Cause, o.Place(), "no complete copy for %s: %s", o.For.Round(time.Second), o.Text))
+		stored[o.Resource()] = true
+		list = append(list, obstacle(o.Cause, o.Resource(), "no complete copy for %s: %s", o.For.Round(time.Second), o.Text))
 	}
 	var watched []mirrorcall.Note
 	if s.status.Watch != nil && s.status.Listed > 0 {
 		watched = s.status.Watch.Listed
 	}
 	for _, n := range watched {
-		if !stored[n.Place()] {
-			list = append(list, obstacle(n.Cause, n.Place(), "%s", n.Text))
+		if !stored[n.Resource()] {
+			list = append(list, obstacle(n.Cause, n.Resource(), "%s", n.Text))
 		}
 	}
 	return list

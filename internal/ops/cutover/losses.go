@@ -105,7 +105,7 @@ func (l Link) PlanSalvage(ctx context.Context, topics Choice) ([]Salvage, error)
 			}
 			if x.IsOpen() && x.Cause == mirrorcall.Uncertain && !t.IsCopying() && !isClosed(t) {
 				l.tell("warning: %s: it is not known whether offsets %s have late records, and they are not saved: %s",
-					mirrored.PlaceOf(x), mirrored.Offsets(x), mirrored.Meaning(x.Cause))
+					mirrored.PartitionOf(x), mirrored.Offsets(x), mirrored.Meaning(x.Cause))
 			}
 		}
 	}
@@ -166,7 +166,7 @@ func (l Link) saveStep(ctx context.Context, x mirrorcall.Loss, dryRun bool) (mir
 func (l Link) Save(ctx context.Context, plan []Salvage) error {
 	stopped := map[string]*source.Error{}
 	for i := range plan {
-		s, place := &plan[i], mirrored.PlaceOf(plan[i].Loss)
+		s, place := &plan[i], mirrored.PartitionOf(plan[i].Loss)
 		if s.Error = stopped[place]; s.Error == nil {
 			s.Error = l.saveRange(ctx, s)
 			stopped[place] = s.Error

@@ -71,16 +71,16 @@ func Fix(link string, cause source.Cause) string {
 // Obstacle is a reason why a promotion cannot proceed. In a forced promotion, it describes data that is known to be
 // missing.
 type Obstacle struct {
-	Cause source.Cause `json:"cause"`
-	Place string       `json:"place,omitzero"` // a topic, partition or group; empty for the whole link
-	Text  string       `json:"text"`
+	Cause    source.Cause `json:"cause"`
+	Resource string       `json:"place,omitzero"` // a topic, partition or group; empty for the whole link
+	Text     string       `json:"text"`
 }
 
 // String formats the obstacle as one line.
-func (o Obstacle) String() string { return strings.TrimPrefix(o.Place+": "+o.Text, ": ") }
+func (o Obstacle) String() string { return strings.TrimPrefix(o.Resource+": "+o.Text, ": ") }
 
 func obstacle(cause source.Cause, place, format string, args ...any) Obstacle {
-	return Obstacle{Cause: cause, Place: place, Text: fmt.Sprintf(format, args...)}
+	return Obstacle{Cause: cause, Resource: place, Text: fmt.Sprintf(format, args...)}
 }
 
 // isPermanent reports whether waiting cannot resolve an obstacle with this cause.
@@ -272,7 +272,7 @@ func (s scope) missing() (list []Obstacle) {
 	// The sync round also lists diverged partitions, so avoid reporting them twice.
 	said := map[string]bool{}
 	for _, o := range list {
-		said[o.Place] = o.Cause == source.Diverged
+		said[o.Resource] = o.Cause == source.Diverged
 	}
-	return slices.Concat(list, slices.DeleteFunc(s.listed(), func(o Obstacle) bool { return said[o.Place] }), s.outside())
+	return slices.Concat(list, slices.DeleteFunc(s.listed(), func(o Obstacle) bool { return said[o.Resource] }), s.outside())
 }

@@ -139,7 +139,7 @@ func (l Link) expectInherited(ctx context.Context, moves []GroupMigration) error
 // offsetOf returns the source's committed offset for the group and partition of p, or NoOffset.
 func (s sourceSnapshot) offsetOf(p mirrorcall.Position) kafka.Offset {
 	for _, c := range s.group(p.Group).Commits {
-		if byPlace(c, p.Commit) == 0 {
+		if byPartition(c, p.Commit) == 0 {
 			return c.Offset
 		}
 	}

@@ -25,7 +25,7 @@ func (r *readers) addQueues(ctx context.Context, source lag.Source, names []stri
 			}
 			for _, p := range g.Offsets {
 				if p.Lag > 0 {
-					r.add(g.Group, p.Place, p.Committed)
+					r.add(g.Group, p.TopicPartition, p.Committed)
 				}
 			}
 		}

@@ -122,7 +122,7 @@ func (r *readers) addCommitted(ctx context.Context, source lag.Source) {
 		}
 		g.Fetched.Each(func(o kadm.OffsetResponse) {
 			if o.Err == nil {
-				r.add(name, lag.Place{Topic: o.Topic, Partition: o.Partition}, o.At)
+				r.add(name, lag.TopicPartition{Topic: o.Topic, Partition: o.Partition}, o.At)
 			}
 		})
 	}
@@ -132,7 +132,7 @@ func (r *readers) addCommitted(ctx context.Context, source lag.Source) {
 }
 
 // add records a group's committed offset in a partition, if the topic is being assessed.
-func (r *readers) add(group string, p lag.Place, offset int64) {
+func (r *readers) add(group string, p lag.TopicPartition, offset int64) {
 	if t := r.topics[p.Topic]; t != nil && offset >= 0 && int(p.Partition) < len(t.Partitions) {
 		at := kafka.TopicPartition{Topic: p.Topic, Partition: kafka.PartitionIndex(p.Partition)}
 		r.all[at] = append(r.all[at], risk.Reader{Group: group, Partition: at.Partition, Committed: kafka.Offset(offset)})
@@ -201,11 +201,11 @@ const markersMost = 100
 // commit before a partition's last marker, and would appear to lag forever. An offset is kept if the partition
 // cannot be read.
 func (r *readers) dropMarkers(ctx context.Context, source lag.Source) {
-	suspects := map[string][]lag.Place{}
+	suspects := map[string][]lag.TopicPartition{}
 	for at, list := range r.all {
 		for _, x := range list {
 			if x.Start <= x.Committed && x.Committed < x.Young && x.End-x.Committed <= markersMost {
-				suspects[x.Group] = append(suspects[x.Group], lag.Place{Topic: at.Topic, Partition: int32(at.Partition)})
+				suspects[x.Group] = append(suspects[x.Group], lag.TopicPartition{Topic: at.Topic, Partition: int32(at.Partition)})
 			}
 		}
 	}
@@ -214,7 +214,7 @@ func (r *readers) dropMarkers(ctx context.Context, source lag.Source) {
 	}
 	groups := source.Lags(ctx, slices.Collect(maps.Keys(suspects)))
 	for i, g := range groups {
-		groups[i].Offsets = slices.DeleteFunc(g.Offsets, func(p lag.Position) bool { return !slices.Contains(suspects[g.Group], p.Place) })
+		groups[i].Offsets = slices.DeleteFunc(g.Offsets, func(p lag.Position) bool { return !slices.Contains(suspects[g.Group], p.TopicPartition) })
 	}
 	source.FindAges(ctx, groups, lag.Effort{})
 	for _, g := range groups {

@@ -35,7 +35,7 @@ const (
 // probe is a search for the first record at or after an offset, in order to learn its timestamp. Groups with the
 // same committed offset share one probe.
 type probe struct {
-	Place
+	TopicPartition
 	route     route
 	next, end int64
 	outcome   outcome
@@ -59,7 +59,7 @@ const (
 // the topic.
 func (s Source) FindAges(ctx context.Context, list []Group, e Effort) {
 	type start struct {
-		Place
+		TopicPartition
 		offset int64
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
@@ -70,9 +70,9 @@ func (s Source) FindAges(ctx context.Context, list []Group, e Effort) {
 	}
 	probes, of, byLeader := map[start]*probe{}, map[*Position]*probe{}, map[int32][]*probe{}
 	for _, p := range s.readable(ctx, lagging) {
-		at := start{p.Place, max(p.Committed, p.Start)}
+		at := start{p.TopicPartition, max(p.Committed, p.Start)}
 		if probes[at] == nil {
-			probes[at] = &probe{Place: p.Place, route: p.route, next: at.offset, end: p.End}
+			probes[at] = &probe{TopicPartition: p.TopicPartition, route: p.route, next: at.offset, end: p.End}
 			byLeader[p.route.leader] = append(byLeader[p.route.leader], probes[at])
 		}
 		of[p] = probes[at]
@@ -147,13 +147,13 @@ type queue []*probe
 
 // queuesOf groups the probes by partition, in the order in which the partitions first appear.
 func queuesOf(probes []*probe) (list []*queue) {
-	of := map[Place]*queue{}
+	of := map[TopicPartition]*queue{}
 	for _, p := range probes {
-		if of[p.Place] == nil {
-			of[p.Place] = &queue{}
-			list = append(list, of[p.Place])
+		if of[p.TopicPartition] == nil {
+			of[p.TopicPartition] = &queue{}
+			list = append(list, of[p.TopicPartition])
 		}
-		*of[p.Place] = append(*of[p.Place], p)
+		*of[p.TopicPartition] = append(*of[p.TopicPartition], p)
 	}
 	for _, q := range list {
 		slices.SortFunc(*q, func(x, y *probe) int { return cmp.Compare(x.next, y.next) })
@@ -176,15 +176,15 @@ func (s Source) read(ctx context.Context, leader int32, probes []*probe, bytesMa
 		if err != nil {
 			return
 		}
-		asked, names := map[Place]*queue{}, map[[16]byte]string{}
+		asked, names := map[TopicPartition]*queue{}, map[[16]byte]string{}
 		for _, q := range open {
 			p := (*q)[0]
-			asked[p.Place], names[p.route.topic] = q, p.Topic
+			asked[p.TopicPartition], names[p.route.topic] = q, p.Topic
 		}
 		moved = false
 		for _, t := range answer.Topics {
 			for _, part := range t.Partitions {
-				if q := asked[Place{cmp.Or(t.Topic, names[t.TopicID]), part.Partition}]; q != nil && len(*q) > 0 {
+				if q := asked[TopicPartition{cmp.Or(t.Topic, names[t.TopicID]), part.Partition}]; q != nil && len(*q) > 0 {
 					moved = q.take(part, decompressor) || moved
 					bytes += len(part.RecordBatches)
 				}

@@ -41,10 +41,10 @@ func (a Assignment) without(other Assignment) Assignment {
 }
 
 // Partitions returns the assigned partitions, sorted by topic and number.
-func (a Assignment) Places() (list []Place) {
+func (a Assignment) Partitions() (list []TopicPartition) {
 	for _, topic := range slices.Sorted(maps.Keys(a)) {
 		for _, p := range a[topic] {
-			list = append(list, Place{topic, p})
+			list = append(list, TopicPartition{topic, p})
 		}
 	}
 	return list

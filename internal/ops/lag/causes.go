@@ -48,7 +48,7 @@ const (
 // Cause is one reason for a group's lag, with the partitions and records that it affects.
 type Cause struct {
 	Reason   Reason
-	Places   []Place
+	Places   []TopicPartition
 	Records  int64
 	BehindMs int64 // BehindMs is the age of the oldest affected record, or Unknown.
 	Member   *Member
@@ -77,7 +77,7 @@ func (g *Group) Causes() []Cause {
 	}
 	for i := range g.Members {
 		if m := &g.Members[i]; m.Reconciling != nil && len(m.Releasing) > 0 {
-			c.list = append(c.list, Cause{Reason: PendingRevocation, Places: m.Releasing.Places(), Member: m})
+			c.list = append(c.list, Cause{Reason: PendingRevocation, Places: m.Releasing.Partitions(), Member: m})
 		}
 	}
 	slices.SortStableFunc(c.list, func(x, y Cause) int {
@@ -151,7 +151,7 @@ func (c *causes) add(p Position, part Cause) {
 		c.list = append(c.list, Cause{Reason: part.Reason, Member: part.Member, By: part.By, BehindMs: Unknown})
 	}
 	sum := &c.list[at]
-	sum.Places = append(sum.Places, p.Place)
+	sum.Places = append(sum.Places, p.TopicPartition)
 	sum.Records += part.Records
 	sum.BehindMs = max(sum.BehindMs, p.BehindMs)
 }

@@ -91,14 +91,14 @@ func subscribed(subscription []byte) iter.Seq[string] {
 
 // assigned iterates over the partitions in an encoded consumer assignment, and stops at malformed data. The topic
 // names point into `assignment`.
-func assigned(assignment []byte) iter.Seq[Place] {
-	return func(yield func(Place) bool) {
+func assigned(assignment []byte) iter.Seq[TopicPartition] {
+	return func(yield func(TopicPartition) bool) {
 		r := kbin.Reader{Src: assignment}
 		r.Int16()
 		for range r.ArrayLen() {
 			topic := r.UnsafeString()
 			for numbers := r.Span(4 * int(max(0, r.ArrayLen()))); len(numbers) > 0; numbers = numbers[4:] {
-				if !yield(Place{topic, int32(binary.BigEndian.Uint32(numbers))}) {
+				if !yield(TopicPartition{topic, int32(binary.BigEndian.Uint32(numbers))}) {
 					return
 				}
 			}

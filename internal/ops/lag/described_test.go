@@ -29,10 +29,10 @@ func FuzzDescribed(f *testing.F) {
 		if assignment.ReadFrom(b) != nil {
 			return
 		}
-		var want []Place
+		var want []TopicPartition
 		for _, x := range assignment.Topics {
 			for _, number := range x.Partitions {
-				want = append(want, Place{x.Topic, number})
+				want = append(want, TopicPartition{x.Topic, number})
 			}
 		}
 		if !slices.Equal(places, want) {

@@ -15,7 +15,7 @@ import (
 // PastRetention returns the partitions in which the record at the given offset is already past the topic's
 // retention, so that the next retention pass may delete it. Partitions for which the brokers give no information
 // are left out. For retention.bytes, all records of a partition are assumed to have the same size.
-func (s Source) Due(ctx context.Context, offsets map[string]map[int32]int64) (due []Place) {
+func (s Source) Due(ctx context.Context, offsets map[string]map[int32]int64) (due []TopicPartition) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	keys := []string{"cleanup.policy", "retention.ms", "retention.bytes"}
@@ -29,7 +29,7 @@ func (s Source) Due(ctx context.Context, offsets map[string]map[int32]int64) (du
 		kept := s.keptFrom(ctx, said)
 		for _, p := range slices.Sorted(maps.Keys(offsets[said.Name])) {
 			if offsets[said.Name][p] < kept[p] {
-				due = append(due, Place{said.Name, p})
+				due = append(due, TopicPartition{said.Name, p})
 			}
 		}
 	}

@@ -84,7 +84,7 @@ type Member struct {
 }
 
 // TopicPartition identifies a partition by topic name and number.
-type Place struct {
+type TopicPartition struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 }
@@ -92,7 +92,7 @@ type Place struct {
 // PartitionLag holds a group's committed offset and lag in one partition. Every offset, lag and age in it may be
 // Unknown.
 type Position struct {
-	Place
+	TopicPartition
 	// Committed is the committed offset, or -1 if there is none. For a share group it is the first unfinished
 	// offset.
 	Committed int64   `json:"committed"`
@@ -154,7 +154,7 @@ func (p Position) isUnstarted() bool { return p.Lag == Unknown && p.Error == "" 
 func groupOf(d described, committed kadm.OffsetResponses, m *marks, asOf time.Time, unverified int) Group {
 	g := Group{Group: d.Group, State: d.State, Protocol: d.ProtocolType, Assignor: d.Protocol, Coordinator: d.coordinator,
 		Type: Classic, Members: make([]Member, len(d.Members))}
-	owners := m.placesOf(d, committed)
+	owners := m.partitionsOf(d, committed)
 	for i, member := range d.Members {
 		row := &g.Members[i]
 		*row = Member{Member: member.MemberID, Instance: display.Deref(member.InstanceID), Client: member.ClientID, Host: member.ClientHost}
@@ -180,34 +180,34 @@ func groupOf(d described, committed kadm.OffsetResponses, m *marks, asOf time.Ti
 		if _, has := names[at.Topic]; !has {
 			names[at.Topic] = strings.Clone(at.Topic)
 		}
-		g.Offsets = append(g.Offsets, positionOf(Place{names[at.Topic], at.Partition}, owner, committed, m, asOf))
+		g.Offsets = append(g.Offsets, positionOf(TopicPartition{names[at.Topic], at.Partition}, owner, committed, m, asOf))
 	}
-	slices.SortFunc(g.Offsets, byPlace)
+	slices.SortFunc(g.Offsets, byPartition)
 	g.sumUp()
 	return g
 }
 
-func byPlace(x, y Position) int {
+func byPartition(x, y Position) int {
 	return cmp.Or(strings.Compare(x.Topic, y.Topic), cmp.Compare(x.Partition, y.Partition))
 }
 
 // partitionsOf returns the partitions that have a committed offset, and all existing partitions of the group's
 // topics. The map's values, which are for the owning members, are still nil.
-func (m *marks) placesOf(d described, committed kadm.OffsetResponses) map[Place]*Member {
-	places, seen := map[Place]*Member{}, map[string]bool{}
+func (m *marks) partitionsOf(d described, committed kadm.OffsetResponses) map[TopicPartition]*Member {
+	places, seen := map[TopicPartition]*Member{}, map[string]bool{}
 	addExisting := func(topic string) {
 		if len(m.ends[topic]) == 0 || seen[topic] {
 			return
 		}
 		seen[topic] = true
 		for number := range m.ends[topic] {
-			places[Place{topic, number}] = nil
+			places[TopicPartition{topic, number}] = nil
 		}
 	}
 	for topic, partitions := range committed {
 		addExisting(topic)
 		for number := range partitions {
-			places[Place{topic, number}] = nil
+			places[TopicPartition{topic, number}] = nil
 		}
 	}
 	for topic := range d.topics {
@@ -216,7 +216,7 @@ func (m *marks) placesOf(d described, committed kadm.OffsetResponses) map[Place]
 	return places
 }
 
-func positionOf(at Place, owner *Member, committed kadm.OffsetResponses, m *marks, asOf time.Time) Position {
+func positionOf(at TopicPartition, owner *Member, committed kadm.OffsetResponses, m *marks, asOf time.Time) Position {
 	p := m.unbegun(at)
 	p.route, p.asOf = m.routes[at], asOf
 	commit, has := committed.Lookup(at.Topic, at.Partition)

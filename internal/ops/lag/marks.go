@@ -28,7 +28,7 @@ type route struct {
 type marks struct {
 	mu                    sync.Mutex // mu guards the offsets while the leaders are queried concurrently.
 	starts, ends, stables kadm.ListedOffsets
-	routes                map[Place]route
+	routes                map[TopicPartition]route
 	// topics maps each topic to its metadata error, which is nil if its partitions are known.
 	topics map[string]error
 	err    error // err is the error of the whole metadata request.
@@ -36,7 +36,7 @@ type marks struct {
 
 // endOffsetError returns why the end offset of a partition is unknown, or nil if it is known. It returns errGone
 // only if the metadata shows that the partition does not exist, never because a leader did not respond.
-func (m *marks) whyNot(p Place) error {
+func (m *marks) whyNot(p TopicPartition) error {
 	err, told := m.topics[p.Topic]
 	end, exists := m.ends.Lookup(p.Topic, p.Partition)
 	switch {
@@ -52,7 +52,7 @@ func (m *marks) whyNot(p Place) error {
 // is queried separately, so that an unresponsive leader does not delay the others.
 func (s Source) marksOf(ctx context.Context, topics []string) *marks {
 	m := &marks{starts: kadm.ListedOffsets{}, ends: kadm.ListedOffsets{}, stables: kadm.ListedOffsets{},
-		routes: map[Place]route{}, topics: map[string]error{}}
+		routes: map[TopicPartition]route{}, topics: map[string]error{}}
 	if len(topics) == 0 {
 		return m
 	}
@@ -94,7 +94,7 @@ func (m *marks) learn(answer *kmsg.MetadataResponse) map[int32]map[string][]int3
 					led[p.Leader] = map[string][]int32{}
 				}
 				led[p.Leader][topic] = append(led[p.Leader][topic], p.Partition)
-				m.routes[Place{topic, p.Partition}] = route{p.Leader, t.TopicID}
+				m.routes[TopicPartition{topic, p.Partition}] = route{p.Leader, t.TopicID}
 				end.Err = errNoAnswer
 			}
 			display.Put(m.ends, topic, p.Partition, end)
@@ -143,9 +143,9 @@ func (s Source) listOffsets(ctx context.Context, m *marks, into kadm.ListedOffse
 func (s Source) Extents(ctx context.Context, topic string, partitions int) []Position {
 	m, list := s.marksOf(ctx, []string{topic}), make([]Position, partitions)
 	for i := range list {
-		p := m.unbegun(Place{topic, int32(i)})
+		p := m.unbegun(TopicPartition{topic, int32(i)})
 		if p.Start == Unknown || p.End == Unknown {
-			p.Error = cmp.Or(m.whyNot(p.Place), errNoAnswer).Error()
+			p.Error = cmp.Or(m.whyNot(p.TopicPartition), errNoAnswer).Error()
 		}
 		list[i] = p
 	}

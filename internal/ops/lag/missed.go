@@ -206,7 +206,7 @@ func (g *Group) seekBack(topic string, x wire.DescribeGroupsResponseGroupMissedG
 	if end < 0 && wire.MissedCause(x.Cause).LeavesRecords() {
 		end = x.To
 	}
-	if i := slices.IndexFunc(g.Offsets, func(p Position) bool { return p.Place == Place{topic, x.Partition} }); i >= 0 {
+	if i := slices.IndexFunc(g.Offsets, func(p Position) bool { return p.TopicPartition == TopicPartition{topic, x.Partition} }); i >= 0 {
 		to = max(to, g.Offsets[i].Start)
 	}
 	if to >= end {

@@ -57,14 +57,14 @@ func (g Group) LocksCure() string {
 
 // AtLimit returns the partitions in which new records wait because the unfinished records have reached the group's
 // share.partition.max.record.locks.
-func (g Group) AtLimit() (list []Place) {
+func (g Group) AtLimit() (list []TopicPartition) {
 	if g.Settings == nil || g.Settings.LocksMax == 0 {
 		return nil
 	}
 	for _, p := range g.Offsets {
 		if q := p.Queue; q.IsKnown() {
 			if paused := max(0, q.Paused); q.InFlight+q.Archiving+paused >= g.Settings.LocksMax && q.Waiting > paused {
-				list = append(list, p.Place)
+				list = append(list, p.TopicPartition)
 			}
 		}
 	}
@@ -143,10 +143,10 @@ func (g *Group) sumQueues() {
 }
 
 // Uninitialized returns the partitions that may hold records, but for which the share group has no state yet.
-func (g *Group) Unbegun() (list []Place) {
+func (g *Group) Unbegun() (list []TopicPartition) {
 	for _, p := range g.Offsets {
 		if p.Queue == nil && p.isUncounted() {
-			list = append(list, p.Place)
+			list = append(list, p.TopicPartition)
 		}
 	}
 	return list
@@ -172,7 +172,7 @@ func (g *Group) ByTopic(yield func(topic string, part Group) bool) {
 // StuckPartitions lists the share-partitions that cannot make progress for the same reason.
 type Jam struct {
 	verdict.Stuck
-	Places []Place
+	Places []TopicPartition
 }
 
 // Jams returns the share-partitions that cannot make progress, grouped by cause. Each entry has the leader's
@@ -186,7 +186,7 @@ func (g *Group) Jams() (list []Jam) {
 		if at < 0 {
 			at, list = len(list), append(list, Jam{Stuck: *p.Stuck})
 		}
-		list[at].Places = append(list[at].Places, p.Place)
+		list[at].Places = append(list[at].Places, p.TopicPartition)
 	}
 	return list
 }

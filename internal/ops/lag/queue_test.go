@@ -24,7 +24,7 @@ func TestQueue_ASumThatLacksAPartitionIsUnknown(t *testing.T) {
 		"of an older leader": {answer{Queue: wire.QueueFigures{Known: true, Waiting: 1}}, 1,
 			Queue{Waiting: 3, Attempts: unknownAttempts, Bounds: Bounds{WaitingAtMost: true}}, 3},
 	} {
-		g := Group{Type: Share, Offsets: []Position{{}, {Place: Place{Partition: 1}, Lag: Unknown, End: c.end}}}
+		g := Group{Type: Share, Offsets: []Position{{}, {TopicPartition: TopicPartition{Partition: 1}, Lag: Unknown, End: c.end}}}
 		g.Offsets[0].learnQueue("g", answer{Queue: counted}, time.Time{})
 		g.Offsets[1].learnQueue("g", c.second, time.Time{})
 		if g.sumUp(); *g.Queue != c.want || g.Lag != c.lag || (g.Unread == Unknown) == g.Queue.IsKnown() || g.LeastQueue.ExpiredLocks != 3 {

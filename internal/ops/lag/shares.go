@@ -160,32 +160,32 @@ func (s Source) measure(ctx context.Context, groups []*Group) map[string]wire.De
 // applyShareOffsets fills g.Offsets with every partition that the share group's coordinator reports or that a
 // member subscribes to, and computes the totals.
 func (g *Group) learnQueues(topics []wire.DescribeShareGroupOffsetsResponseGroupTopic, m *marks, asOf time.Time) {
-	all := map[Place]Position{}
+	all := map[TopicPartition]Position{}
 	for _, member := range g.Members {
 		for _, topic := range member.Topics {
 			for number := range m.ends[topic] {
-				if _, has := all[Place{topic, number}]; !has {
-					all[Place{topic, number}] = m.unbegun(Place{topic, number})
+				if _, has := all[TopicPartition{topic, number}]; !has {
+					all[TopicPartition{topic, number}] = m.unbegun(TopicPartition{topic, number})
 				}
 			}
 		}
 	}
 	for _, t := range topics {
 		for _, told := range t.Partitions {
-			p := m.unbegun(Place{t.Topic, told.Partition})
+			p := m.unbegun(TopicPartition{t.Topic, told.Partition})
 			p.learnQueue(g.Group, told, asOf)
-			all[p.Place] = p
+			all[p.TopicPartition] = p
 		}
 	}
 	g.Offsets = slices.AppendSeq(g.Offsets, maps.Values(all))
-	slices.SortFunc(g.Offsets, byPlace)
+	slices.SortFunc(g.Offsets, byPartition)
 	g.sumUp()
 }
 
 // withoutCommit returns a PartitionLag that has only the partition's log offsets, as for a group without a
 // committed offset or share state.
-func (m *marks) unbegun(at Place) Position {
-	p := Position{Place: at, Committed: -1, Lag: Unknown, StableLag: Unknown, BehindMs: Unknown, Start: Unknown, End: Unknown,
+func (m *marks) unbegun(at TopicPartition) Position {
+	p := Position{TopicPartition: at, Committed: -1, Lag: Unknown, StableLag: Unknown, BehindMs: Unknown, Start: Unknown, End: Unknown,
 		Stable: Unknown}
 	if o, ok := m.starts.Lookup(at.Topic, at.Partition); ok && o.Err == nil {
 		p.Start = o.Offset

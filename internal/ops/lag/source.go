@@ -155,11 +155,11 @@ func (s Source) Lags(ctx context.Context, names []string) []Group {
 
 // FailedLookup describes a detail of a group that Explain or FindMissed could not fetch.
 type Gap struct {
-	What    Question
-	Group   string  // Group is empty if the lookup concerned all groups.
-	Err     error   // Err is nil for LookupPendingOwner.
-	Message string  // Message is the error message that the broker sent with Err.
-	Places  []Place // Partitions are the partitions with pending offsets. They are set only for LookupPendingOwner.
+	What       Question
+	Group      string           // Group is empty if the lookup concerned all groups.
+	Err        error            // Err is nil for LookupPendingOwner.
+	Message    string           // Message is the error message that the broker sent with Err.
+	Partitions []TopicPartition // Partitions are the partitions with pending offsets. They are set only for LookupPendingOwner.
 }
 
 // LookupKind says which information a FailedLookup was meant to fetch.

@@ -30,7 +30,7 @@ func holderOf(t *txns.Transaction) Holder {
 // Pending is an offset that an open transaction has committed for a group. A member that is assigned the partition
 // waits until the transaction has ended.
 type Pending struct {
-	Place
+	TopicPartition
 	Offset int64 `json:"offset"`
 	// By is the transaction. Its Began and AgeMs refer to the offset commit, not to the transaction's start.
 	By Holder `json:"transaction"`
@@ -61,7 +61,7 @@ func (s Source) findTransactions(ctx context.Context, list []Group) (gaps []Gap)
 		g.learnHolders(found)
 		if places := unstable[g.Group]; len(places) > 0 {
 			if g.learnPending(found, s.Conn.Clock.Now().UnixMilli()); len(g.Pending) == 0 {
-				gaps = append(gaps, Gap{What: WhosePending, Group: g.Group, Places: places})
+				gaps = append(gaps, Gap{What: WhosePending, Group: g.Group, Partitions: places})
 			}
 		}
 	}
@@ -69,18 +69,18 @@ func (s Source) findTransactions(ctx context.Context, list []Group) (gaps []Gap)
 }
 
 // unstable returns, for each group, the partitions that have pending transactional offset commits.
-func (s Source) unstable(ctx context.Context, list []Group) map[string][]Place {
+func (s Source) unstable(ctx context.Context, list []Group) map[string][]TopicPartition {
 	ctx, cancel := context.WithTimeout(ctx, min(2*position.OffsetsMax, s.Timeout))
 	defer cancel()
 	var names []string
 	for i := range list {
 		names = append(names, list[i].Group)
 	}
-	found := map[string][]Place{}
+	found := map[string][]TopicPartition{}
 	for _, g := range s.admin().FetchManyOffsets(kadm.RequireStable(ctx), names...) {
 		for _, o := range g.Fetched.Sorted() {
 			if errors.Is(o.Err, kerr.UnstableOffsetCommit) {
-				found[g.Group] = append(found[g.Group], Place{o.Topic, o.Partition})
+				found[g.Group] = append(found[g.Group], TopicPartition{o.Topic, o.Partition})
 			}
 		}
 	}
@@ -110,19 +110,19 @@ func (g *Group) learnPending(found *txns.Findings, nowMs int64) {
 		}
 		by := holderOf(found.List[at])
 		by.Began, by.AgeMs = nowMs-p.AgeMs, p.AgeMs
-		g.Pending = append(g.Pending, Pending{Place: Place{p.Topic, int32(p.Partition)}, Offset: int64(p.Offset), By: by})
+		g.Pending = append(g.Pending, Pending{TopicPartition: TopicPartition{p.Topic, int32(p.Partition)}, Offset: int64(p.Offset), By: by})
 	}
 }
 
 // OldestPending returns the transaction with the group's oldest pending offset, and the partitions for which that
 // transaction has pending offsets. Only the oldest matters, because a busy group always has some recent ones.
-func (g *Group) OldestPending() (oldest *Holder, places []Place) {
+func (g *Group) OldestPending() (oldest *Holder, places []TopicPartition) {
 	if len(g.Pending) == 0 {
 		return nil, nil
 	}
 	for _, p := range g.Pending {
 		if p.By.Producer == g.Pending[0].By.Producer {
-			places = append(places, p.Place)
+			places = append(places, p.TopicPartition)
 		}
 	}
 	return &g.Pending[0].By, places

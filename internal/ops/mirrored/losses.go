@@ -54,7 +54,7 @@ func Meaning(cause mirrorcall.LossCause) string {
 func Offsets(x mirrorcall.Loss) string { return fmt.Sprintf("%d to %d", x.From, x.To-1) }
 
 // PartitionOf returns the name of a loss range's partition, such as orders-2.
-func PlaceOf(x mirrorcall.Loss) string {
+func PartitionOf(x mirrorcall.Loss) string {
 	return kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}.String()
 }
 
@@ -83,7 +83,7 @@ func isCompacted(t mirrorcall.Topic) bool {
 func ofLosses(s mirrorcall.Status) (found []finding) {
 	for _, t := range s.Topics {
 		for _, x := range t.Losses {
-			f := finding{severity: trouble.Warning, topic: t.Name, place: PlaceOf(x) + " offsets " + Offsets(x),
+			f := finding{severity: trouble.Warning, topic: t.Name, resource: PartitionOf(x) + " offsets " + Offsets(x),
 				predicate: Meaning(x.Cause)}
 			switch {
 			case !x.IsOpen():
@@ -132,7 +132,7 @@ func ofTombstones(s mirrorcall.Status) (found []finding) {
 	for _, t := range s.Topics {
 		kept, compacts := mirrorcall.TombstonesKept(t.Settings)
 		if s.Pattern != "" && t.IsCopying() && compacts && mirrorcall.OutlastsTombstones(window, kept) {
-			found = append(found, finding{severity: trouble.Warning, cause: Tombstones, topic: t.Name, place: t.Name,
+			found = append(found, finding{severity: trouble.Warning, cause: Tombstones, topic: t.Name, resource: t.Name,
 				predicate: "deleted keys may still be here",
 				detail:    fmt.Sprintf("the loss window has reached %s, and delete.retention.ms is less or unknown", rounded(window))})
 		}
@@ -145,7 +145,7 @@ func ofPromoted(s mirrorcall.Status) (found []finding) {
 	for _, t := range s.Topics {
 		if compacted[t.Name] = isCompacted(t); s.Crowded && t.HeldUntil != 0 && !t.IsCopying() {
 			until := time.UnixMilli(int64(t.HeldUntil)).UTC().Format(time.RFC3339)
-			found = append(found, finding{severity: trouble.Warning, cause: Held, topic: t.Name, place: t.Name,
+			found = append(found, finding{severity: trouble.Warning, cause: Held, topic: t.Name, resource: t.Name,
 				predicate: "retention waits after the forced promotion, and a disk has little room",
 				detail: "its free space is down to what retention.groups.disk.max.percent leaves, by default 10% of its size; " +
 					"retention goes on at " + until})
@@ -162,7 +162,7 @@ func ofPromoted(s mirrorcall.Status) (found []finding) {
 	}
 	for _, x := range s.Watch.Late {
 		found = append(found, finding{severity: trouble.Warning, cause: LateWrites, topic: x.Topic, fix: cure,
-			place:     fmt.Sprintf("%s from offset %d", placeOf(mirrorcall.Note{Topic: x.Topic, Partition: x.Partition}), x.From),
+			resource:  fmt.Sprintf("%s from offset %d", resourceOf(mirrorcall.Note{Topic: x.Topic, Partition: x.Partition}), x.From),
 			predicate: fmt.Sprintf("the source has %d offsets beyond the promotion, which this cluster lacks", s.Watch.LateOffsets)})
 	}
 	return append(found, ofUncompared(s.Watch)...)

@@ -37,7 +37,7 @@ type finding struct {
 	cause     source.Cause
 	predicate string
 	topic     string
-	place     string // empty if the finding is about the whole link
+	resource  string // empty if the finding is about the whole link
 	detail    string
 	fix       string // empty to use the default advice for the cause
 }
@@ -56,7 +56,7 @@ func gather(name string, found []finding) []Trouble {
 		if places[kind] == nil {
 			firsts = append(firsts, f)
 		}
-		places[kind] = append(places[kind], f.place)
+		places[kind] = append(places[kind], f.resource)
 		if f.topic != "" {
 			topics[kind] = append(topics[kind], f.topic)
 		}
@@ -72,16 +72,16 @@ func gather(name string, found []finding) []Trouble {
 	return troubles
 }
 
-const placesShown = 4
+const resourcesShown = 4
 
 func some(places []string) string {
-	if len(places) <= placesShown {
+	if len(places) <= resourcesShown {
 		return strings.Join(places, ", ")
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(places[:placesShown], ", "), len(places)-placesShown)
+	return fmt.Sprintf("%s and %d more", strings.Join(places[:resourcesShown], ", "), len(places)-resourcesShown)
 }
 
-func placeOf(n mirrorcall.Note) string { return n.Place() }
+func resourceOf(n mirrorcall.Note) string { return n.Resource() }
 
 func rounded(d time.Duration) time.Duration { return d.Round(time.Second) }
 
@@ -91,7 +91,7 @@ func ofPartitions(s mirrorcall.Status) (found []finding) {
 	for _, t := range s.Topics {
 		for _, p := range t.Partitions {
 			if f := ofPartition(p); f.cause != "" {
-				f.topic, f.place = t.Name, placeOf(mirrorcall.Note{Topic: t.Name, Partition: p.Partition})
+				f.topic, f.resource = t.Name, resourceOf(mirrorcall.Note{Topic: t.Name, Partition: p.Partition})
 				found = append(found, f)
 			}
 		}
@@ -150,7 +150,7 @@ func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
 	}
 	notes := leftOut(s)
 	for _, n := range notes {
-		f := finding{severity: trouble.Warning, cause: n.Cause, topic: n.Topic, place: placeOf(n), detail: n.Text,
+		f := finding{severity: trouble.Warning, cause: n.Cause, topic: n.Topic, resource: resourceOf(n), detail: n.Text,
 			predicate: fmt.Sprintf("left out (%s)", n.Cause)}
 		if n.Cause == source.NameTaken {
 			f.severity = trouble.Problem

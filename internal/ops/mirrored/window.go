@@ -38,7 +38,7 @@ func ofWindow(s mirrorcall.Status) []finding {
 	if s.Watch != nil && len(s.Watch.WaitsFor) > 0 {
 		var places []string
 		for _, n := range s.Watch.WaitsFor {
-			places = append(places, n.Place())
+			places = append(places, n.Resource())
 		}
 		f.detail = fmt.Sprintf("the round waits for %s (%s)", some(places), s.Watch.WaitsFor[0].Text)
 	}
@@ -54,7 +54,7 @@ func lacking(s mirrorcall.Status) string {
 	var places []string
 	oldestFirst := func(a, b mirrorcall.Omitted) int { return cmp.Compare(b.For, a.For) }
 	for _, o := range slices.SortedStableFunc(slices.Values(s.Omitted), oldestFirst) {
-		places = append(places, fmt.Sprintf("%s (%s)", o.Place(), o.Cause))
+		places = append(places, fmt.Sprintf("%s (%s)", o.Resource(), o.Cause))
 	}
 	return fmt.Sprintf("no complete copy of %s for %s, and mirror.window.max.ms allows %s", some(places), rounded(s.Exposure()),
 		s.WindowMax)
@@ -66,11 +66,11 @@ func leftOut(s mirrorcall.Status) (notes []mirrorcall.Note) {
 	stored := map[string]bool{}
 	for _, o := range s.Omitted {
 		if s.Pattern != "" {
-			notes, stored[o.Place()] = append(notes, o.Note), true
+			notes, stored[o.Resource()] = append(notes, o.Note), true
 		}
 	}
 	if s.Watch != nil {
-		notes = append(notes, slices.DeleteFunc(slices.Clone(s.Watch.Listed), func(n mirrorcall.Note) bool { return stored[n.Place()] })...)
+		notes = append(notes, slices.DeleteFunc(slices.Clone(s.Watch.Listed), func(n mirrorcall.Note) bool { return stored[n.Resource()] })...)
 	}
 	return slices.DeleteFunc(notes, func(n mirrorcall.Note) bool { return endsByItself(n.Cause) })
 }

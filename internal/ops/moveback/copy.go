@@ -56,7 +56,7 @@ func (w Way) copyRecords(ctx context.Context, p *Plan) (stopped []returns.Obstac
 	sideBySide(len(parts), func(i int) { failures[i] = c.copyPart(ctx, parts[i], cancel) })
 	for i, err := range failures {
 		if why := source.ErrorOf(err); why != nil {
-			stopped = append(stopped, returns.Obstaclef(why.Cause, parts[i].place().String(), "%s", why.Text))
+			stopped = append(stopped, returns.Obstaclef(why.Cause, parts[i].topicPartition().String(), "%s", why.Text))
 		}
 	}
 	return stopped, context.Cause(ctx)

@@ -181,11 +181,11 @@ func (w Way) look(ctx context.Context) (p Plan, err error) {
 		return p, err
 	}
 	parts := s.parts()
-	found, wanted := make([]finding, len(parts)), p.offsetsByPlace()
-	sideBySide(len(parts), func(i int) { found[i] = w.survey(ctx, s, parts[i], wanted[parts[i].place()]) })
+	found, wanted := make([]finding, len(parts)), p.offsetsByPartition()
+	sideBySide(len(parts), func(i int) { found[i] = w.survey(ctx, s, parts[i], wanted[parts[i].topicPartition()]) })
 	for i, x := range parts {
 		if found[i].err != nil {
-			return p, fmt.Errorf("%s: %w", x.place(), found[i].err)
+			return p, fmt.Errorf("%s: %w", x.topicPartition(), found[i].err)
 		}
 		p.add(x, found[i])
 	}
@@ -286,7 +286,7 @@ type position struct {
 	*returns.Offset
 }
 
-func (p *Plan) offsetsByPlace() map[kafka.TopicPartition][]position {
+func (p *Plan) offsetsByPartition() map[kafka.TopicPartition][]position {
 	all := map[kafka.TopicPartition][]position{}
 	for _, m := range p.Groups {
 		for i, x := range m.Offsets {
@@ -311,7 +311,7 @@ type finding struct {
 func (w Way) survey(ctx context.Context, s *failbackSnapshot, x part, positions []position) (f finding) {
 	p, limits := w.partition(ctx, s, x), s.limits[x.topic.Name]
 	refuse := func(why *source.Error) {
-		f.obstacles = append(f.obstacles, returns.Obstaclef(why.Cause, x.place().String(), "%s", why.Text))
+		f.obstacles = append(f.obstacles, returns.Obstaclef(why.Cause, x.topicPartition().String(), "%s", why.Text))
 	}
 	var offsets []kafka.Offset
 	for _, g := range positions {
@@ -341,7 +341,7 @@ func (w Way) survey(ctx context.Context, s *failbackSnapshot, x part, positions 
 		first, err := p.FirstOnlyHere(g.Here)
 		if f.err = cmp.Or(f.err, err); first != kafka.NoOffset {
 			f.obstacles = append(f.obstacles, returns.Obstaclef(returns.Unread, "group "+g.group,
-				"it has not read offset %d of %s, and the source has deleted everything below %d", first, x.place(), p.There.Start))
+				"it has not read offset %d of %s, and the source has deleted everything below %d", first, x.topicPartition(), p.There.Start))
 		}
 	}
 	return f

@@ -243,7 +243,7 @@ type part struct {
 	index kafka.PartitionIndex
 }
 
-func (x part) place() kafka.TopicPartition {
+func (x part) topicPartition() kafka.TopicPartition {
 	return kafka.TopicPartition{Topic: x.topic.Name, Partition: x.index}
 }
 
@@ -258,7 +258,7 @@ func (s *failbackSnapshot) parts() (list []part) {
 }
 
 func (s *failbackSnapshot) targetThere(x part) target {
-	return target{x.place(), s.there.cluster.Topics[x.topic.Name].ID}
+	return target{x.topicPartition(), s.there.cluster.Topics[x.topic.Name].ID}
 }
 
 // partition returns the failback.Partition that reads x in both clusters. A partition that one cluster lacks is
@@ -268,7 +268,7 @@ func (w Way) partition(ctx context.Context, s *failbackSnapshot, x part) returns
 		return returns.Side{Start: max(0, v.starts.Of(x.topic.Name, x.index)), End: max(0, v.ends.Of(x.topic.Name, x.index)), Fetch: fetch}
 	}
 	p := returns.Partition{Producer: kafka.NoProducerID,
-		Here:  marksOf(s.here, w.here().fetcher(ctx, target{x.place(), x.topic.ID}, readCommitted)),
+		Here:  marksOf(s.here, w.here().fetcher(ctx, target{x.topicPartition(), x.topic.ID}, readCommitted)),
 		There: marksOf(s.there, w.there().fetcher(ctx, s.targetThere(x), readUncommitted))}
 	if int(x.index) < len(x.topic.Ends) {
 		p.Base = x.topic.Ends[x.index]

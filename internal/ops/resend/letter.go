@@ -45,7 +45,7 @@ func (f Filter) picks(l *deadLetter) bool {
 type fingerprint [16]byte
 
 // topicPartition identifies a partition by topic name and number.
-type place struct {
+type topicPartition struct {
 	topic     string
 	partition int32
 }
@@ -58,7 +58,7 @@ type deadLetter struct {
 	codec     record.Codec
 	group     string
 	cause     Cause
-	home      place // origin is the partition of the original record.
+	home      topicPartition // origin is the partition of the original record.
 	print     fingerprint
 	original  record.Record // original holds the key, value and headers of the original record.
 }
@@ -94,7 +94,7 @@ func parseDeadLetter(r record.Record) (l deadLetter, isLetter bool) {
 		}
 	}
 	partition, err := strconv.ParseUint(told["partition"], 10, 31)
-	l.group, l.cause, l.home = told["group"], causeOf[told["message"]], place{told["topic"], int32(partition)}
+	l.group, l.cause, l.home = told["group"], causeOf[told["message"]], topicPartition{told["topic"], int32(partition)}
 	l.print = fingerprint(sum.Sum(nil))
 	return l, err == nil && l.group != "" && l.home.topic != "" && told["offset"] != ""
 }

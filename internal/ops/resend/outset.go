@@ -58,14 +58,14 @@ func (r *run) findSkipped(ctx context.Context, topic string, partitions int32) (
 	ends := r.endsOf(ctx, topic)
 	skipped := map[int32]*obstacle{}
 	for p := range partitions {
-		skipped[p] = r.outset.obstacleAt(place{topic, p}, ends)
+		skipped[p] = r.outset.obstacleAt(topicPartition{topic, p}, ends)
 	}
 	return skipped, nil
 }
 
 // obstacleAt returns why the group might not receive a record that is resent to the partition `at`, or nil if it
 // will receive the record.
-func (o *outset) obstacleAt(at place, ends kadm.ListedOffsets) *obstacle {
+func (o *outset) obstacleAt(at topicPartition, ends kadm.ListedOffsets) *obstacle {
 	start, isTold := o.starts.Lookup(at.topic, at.partition)
 	end, hasEnd := ends.Lookup(at.topic, at.partition)
 	switch hasBegun := isTold && start.StartOffset >= 0; {

@@ -178,10 +178,10 @@ func (r *run) stillDue(ctx context.Context, letters []*deadLetter) (due []*deadL
 // did not fit. A duplicate of a packed dead letter also goes into `rest`, where this claim will later cover it.
 func (r *run) pack(letters []*deadLetter) (l *lot, loads [][]*deadLetter, rest []*deadLetter) {
 	l = &lot{TopicID: r.deadLetterTopic.id[:], Ends: r.plan.extent.ends, Partition: letters[0].partition}
-	index, packed, room := map[place]int{}, map[fingerprint]bool{}, []int{}
+	index, packed, room := map[topicPartition]int{}, map[fingerprint]bool{}, []int{}
 	for _, x := range letters {
 		t := r.targets[x.home.topic]
-		to := place{x.home.topic, x.home.partition % t.partitions}
+		to := topicPartition{x.home.topic, x.home.partition % t.partitions}
 		i, exists := index[to]
 		if packed[x.print] || exists && x.size() > room[i] || !exists && len(l.Parcels) == lotParcels {
 			rest = append(rest, x)

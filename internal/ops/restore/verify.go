@@ -102,7 +102,7 @@ func Verify(ctx context.Context, from Source, choice archivecall.Choice, topics 
 			return v, err
 		}
 		v.add(a.Verified)
-		if call.Place = a.Verified.Next; a.Verified.Done {
+		if call.Position = a.Verified.Next; a.Verified.Done {
 			return v, nil
 		}
 	}

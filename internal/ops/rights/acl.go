@@ -30,7 +30,7 @@ type ACLPlace struct {
 	Name     access.Name
 }
 
-func (n ACLNames) Places() (list []ACLPlace, err error) {
+func (n ACLNames) Resources() (list []ACLPlace, err error) {
 	for _, kind := range []struct {
 		flag     string
 		resource access.Resource

@@ -28,7 +28,7 @@ func RuleLines(ctx context.Context, cl *kgo.Client, c RuleChoice) (lines []RuleL
 	if err != nil {
 		return nil, err
 	}
-	places, err := ACLNames{Topics: c.Topics, Groups: c.Groups, Ids: c.TransactionalIDs}.Places()
+	places, err := ACLNames{Topics: c.Topics, Groups: c.Groups, Ids: c.TransactionalIDs}.Resources()
 	if err != nil {
 		return nil, err
 	}

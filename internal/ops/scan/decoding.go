@@ -50,7 +50,7 @@ func decodedOf(r decode.Result, most int) *Decoded {
 }
 
 // Position identifies a record by partition and offset.
-type Place struct {
+type Position struct {
 	Partition int32
 	Offset    int64
 }

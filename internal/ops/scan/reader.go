@@ -179,7 +179,7 @@ func (r *reader) matches(u *unpacker, d *spell, b *batch, most int) (list []Entr
 func (r *reader) takes(d *spell, s *stored) bool {
 	answer := r.Filter.judge(d, s)
 	if answer == maybe && r.page.Unsearched == nil {
-		r.page.Unsearched = &Place{r.unread.Partition, int64(s.Offset)}
+		r.page.Unsearched = &Position{r.unread.Partition, int64(s.Offset)}
 	}
 	return answer == yes
 }

@@ -73,7 +73,7 @@ type Page struct {
 	Deleted int64
 	// Unsearched is the first record that may match but could not be decoded with its schema id, or nil if there
 	// was none.
-	Unsearched *Place
+	Unsearched *Position
 	// Stuck is true if every partition in Left has an error, so another round would not help.
 	Stuck bool
 }
@@ -103,7 +103,7 @@ func (s *Scanner) Run(ctx context.Context, l Leaders, q Query) (Page, error) {
 var ErrNoRecord = errors.New("no record")
 
 // One returns the entry at one offset of a partition. If there is none, the error wraps ErrNoRecord and says why.
-func (s *Scanner) One(ctx context.Context, l Leaders, at Place, clip Clip, d Decoders) (Entry, error) {
+func (s *Scanner) One(ctx context.Context, l Leaders, at Position, clip Clip, d Decoders) (Entry, error) {
 	partition, offset := at.Partition, at.Offset
 	end := l.List(ctx, []int32{partition}, timeEnd)[partition]
 	if end.Err != nil {

@@ -224,7 +224,7 @@ func TestOne_SaysWhatIsThereOrWhyNothingIs(t *testing.T) {
 	l.add(t, record.Options{}, 7, 0, "open")
 	for offset, want := range []string{"deleted", fmt.Sprint(Data, Aborted), fmt.Sprint(Marker, Aborted), "compaction",
 		fmt.Sprint(Data, Open), "yet"} {
-		e, err := NewScanner(clock.Real{}).One(t.Context(), m, Place{0, int64(offset)}, wholeClip, Decoders{})
+		e, err := NewScanner(clock.Real{}).One(t.Context(), m, Position{0, int64(offset)}, wholeClip, Decoders{})
 		got := fmt.Sprint(e.Kind, e.Outcome)
 		if errors.Is(err, ErrNoRecord) {
 			got = err.Error()

@@ -100,9 +100,9 @@ func (r Registry) resolve(ctx context.Context, id string) error {
 	if v.IsDisputed {
 		return schema.ErrDisputed
 	}
-	seen := map[place]bool{}
+	seen := map[versionKey]bool{}
 	for todo := v.References; len(todo) > 0; todo = todo[1:] {
-		p := place{todo[0].Subject, todo[0].Version}
+		p := versionKey{todo[0].Subject, todo[0].Version}
 		if seen[p] {
 			continue
 		}

@@ -144,9 +144,9 @@ func (r Registry) Settings(ctx context.Context, subject string) (s schema.Settin
 // Latest returns the newest version of each named subject, without the schema texts. It needs only a few calls if
 // `names` is a contiguous part of the result of Subjects that starts at index `offset`.
 func (r Registry) Latest(ctx context.Context, names []string, offset int, s Scope) ([]Version, error) {
-	places := make([]place, len(names))
+	places := make([]versionKey, len(names))
 	for i, name := range names {
-		places[i] = place{name, schema.Latest}
+		places[i] = versionKey{name, schema.Latest}
 	}
 	return r.list(ctx, places, "&latestOnly=true", offset, s)
 }
@@ -154,21 +154,21 @@ func (r Registry) Latest(ctx context.Context, names []string, offset int, s Scop
 // History is like Latest, for the given versions of one subject. `numbers` should be a contiguous part of the
 // result of Numbers that starts at index `offset`.
 func (r Registry) History(ctx context.Context, subject string, numbers []int32, offset int, s Scope) ([]Version, error) {
-	places := make([]place, len(numbers))
+	places := make([]versionKey, len(numbers))
 	for i, n := range numbers {
-		places[i] = place{subject, n}
+		places[i] = versionKey{subject, n}
 	}
 	return r.list(ctx, places, "&subjectPrefix="+url.QueryEscape(subject), offset, s)
 }
 
-type place struct {
+type versionKey struct {
 	subject string
 	number  int32
 }
 
 // list fetches many versions per call. If such a call fails because a schema is lost or the response is too large,
 // it fetches those versions one by one.
-func (r Registry) list(ctx context.Context, places []place, filter string, offset int, s Scope) ([]Version, error) {
+func (r Registry) list(ctx context.Context, places []versionKey, filter string, offset int, s Scope) ([]Version, error) {
 	const atOnce = 200
 	list := []Version{}
 	for some := range slices.Chunk(places, atOnce) {
@@ -193,7 +193,7 @@ func (r Registry) list(ctx context.Context, places []place, filter string, offse
 	return list, nil
 }
 
-func (r Registry) pick(ctx context.Context, got []Version, p place, s Scope) (Version, error) {
+func (r Registry) pick(ctx context.Context, got []Version, p versionKey, s Scope) (Version, error) {
 	for _, v := range got {
 		if v.Subject == p.subject && (v.Number == p.number || p.number == schema.Latest) {
 			return v, nil

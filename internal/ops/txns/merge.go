@@ -43,8 +43,8 @@ type Transaction struct {
 	// Partitions are the transaction's partitions that have no marker yet.
 	Partitions []*Partition `json:"partitions"`
 
-	places map[place]*Partition
-	number int64 // number is the coordinator's sequence number for the transaction, or 0 if it is unknown.
+	byPartition map[topicPartition]*Partition
+	number      int64 // number is the coordinator's sequence number for the transaction, or 0 if it is unknown.
 	// Behind is true if the coordinator has a different transaction of the same producer epoch in doubt, which must
 	// be resolved first.
 	Behind bool `json:"Behind"`
@@ -75,7 +75,7 @@ type Partition struct {
 	Joined bool `json:"Joined"` // Joined is true if the coordinator lists the partition as part of the transaction.
 }
 
-type place struct {
+type topicPartition struct {
 	topic     string
 	partition int32
 }
@@ -108,12 +108,12 @@ func (t *Transaction) HasJoined(topics ...string) bool {
 
 // partitionFor returns the transaction's entry for a partition, and adds the entry if it is missing.
 func (t *Transaction) in(topic string, partition int32) *Partition {
-	at := place{topic, partition}
-	if t.places[at] == nil {
-		t.places[at] = &Partition{Topic: topic, Partition: partition, Leader: -1, First: -1}
-		t.Partitions = append(t.Partitions, t.places[at])
+	at := topicPartition{topic, partition}
+	if t.byPartition[at] == nil {
+		t.byPartition[at] = &Partition{Topic: topic, Partition: partition, Leader: -1, First: -1}
+		t.Partitions = append(t.Partitions, t.byPartition[at])
 	}
-	return t.places[at]
+	return t.byPartition[at]
 }
 
 // Blocking returns the transaction whose first offset in a partition equals the last stable offset `stable`, or nil
@@ -121,7 +121,7 @@ func (t *Transaction) in(topic string, partition int32) *Partition {
 // that includes the partition.
 func (f *Findings) Holder(topic string, partition int32, stable int64) (holder *Transaction) {
 	for _, t := range f.List {
-		switch p := t.places[place{topic, partition}]; {
+		switch p := t.byPartition[topicPartition{topic, partition}]; {
 		case p == nil:
 		case p.First == stable:
 			return t
@@ -165,7 +165,7 @@ func Merge(described []kadm.DescribedTransaction, reports []admin.TransactionSta
 			if t == nil || !t.includes(o) {
 				if strays[by] == nil {
 					strays[by] = &Transaction{State: stateUnknown, Producer: by.id, Epoch: by.epoch, Coordinator: -1, TimeoutMs: -1,
-						places: map[place]*Partition{}, Behind: t != nil && t.IsInDoubt()}
+						byPartition: map[topicPartition]*Partition{}, Behind: t != nil && t.IsInDoubt()}
 					list = append(list, strays[by])
 				}
 				t = strays[by]
@@ -210,7 +210,7 @@ func noteDecisions(list []*Transaction, described []kadm.DescribedTransaction) {
 
 func ofCoordinator(d *kadm.DescribedTransaction, now time.Time) *Transaction {
 	t := &Transaction{ID: d.TxnID, State: d.State, Producer: d.ProducerID, Epoch: d.ProducerEpoch, Coordinator: d.Coordinator,
-		Began: d.StartTimestamp, AgeMs: -1, TimeoutMs: d.TimeoutMillis, Partitions: []*Partition{}, places: map[place]*Partition{}}
+		Began: d.StartTimestamp, AgeMs: -1, TimeoutMs: d.TimeoutMillis, Partitions: []*Partition{}, byPartition: map[topicPartition]*Partition{}}
 	if slices.Contains(Unfinished, d.State) {
 		t.AgeMs = max(0, now.UnixMilli()-d.StartTimestamp)
 	}
@@ -229,12 +229,12 @@ func (t *Transaction) learn(x *verdict.Transaction) {
 		}
 	}
 	for _, cut := range x.Truncated {
-		if p := t.places[place{cut.Topic, int32(cut.Partition)}]; p != nil {
+		if p := t.byPartition[topicPartition{cut.Topic, int32(cut.Partition)}]; p != nil {
 			p.Truncated = true
 		}
 	}
 	for _, m := range x.Outstanding {
-		if p := t.places[place{m.Topic, int32(m.Partition)}]; p != nil {
+		if p := t.byPartition[topicPartition{m.Topic, int32(m.Partition)}]; p != nil {
 			p.Marker = m.Why
 		}
 	}
@@ -243,7 +243,7 @@ func (t *Transaction) learn(x *verdict.Transaction) {
 // includes reports whether the transaction o, which a leader has open with the same producer id and epoch, is
 // treated as part of the coordinator's transaction t.
 func (t *Transaction) includes(o *verdict.OpenTransaction) bool {
-	switch p := t.places[place{o.Topic, int32(o.Partition)}]; {
+	switch p := t.byPartition[topicPartition{o.Topic, int32(o.Partition)}]; {
 	case !t.IsInDoubt():
 		return o.Doubt == "" // If only the leader is in doubt, the coordinator may already be at a later transaction.
 	case t.Version >= 2:

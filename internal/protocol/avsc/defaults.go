@@ -33,7 +33,7 @@ func (p *parser) checkDefaults() error {
 			if !f.hasDefault || p.defaults.fitField(f) != wrong || p.isLax {
 				continue
 			}
-			at := place{t.name, f.Name}
+			at := location{t.name, f.Name}
 			switch {
 			case p.defaults.steps > defaultStepsMax:
 				return fmt.Errorf("in %q: the defaults cannot be checked in %d steps: make them simpler", at, defaultStepsMax)

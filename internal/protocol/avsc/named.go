@@ -20,7 +20,7 @@ func (p *parser) define(t *Type, o object, parseBody func(*Type, object) error) 
 		return nil, err
 	}
 	outer := p.at
-	p.at = place{owner: t.name}
+	p.at = location{owner: t.name}
 	aliases, err := p.parseAliases(o)
 	if err != nil {
 		return nil, err

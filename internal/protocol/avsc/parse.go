@@ -22,17 +22,17 @@ type parser struct {
 	added   []*Type // added lists the types that this text has added to `named`.
 	repeats []*Type // repeats lists the definitions of names that were already defined.
 	depth   int
-	at      place // at is the location being parsed. After an error, it is the location of the error.
+	at      location // at is the location being parsed. After an error, it is the location of the error.
 }
 
 // location identifies a named type, or a field of a named type, in error messages. The zero value is the top level
 // of the schema.
-type place struct {
+type location struct {
 	owner name
 	field string
 }
 
-func (p place) String() string {
+func (p location) String() string {
 	if p.field == "" {
 		return p.owner.String()
 	}
@@ -45,7 +45,7 @@ func (p *parser) parseText(text string) (*Type, error) {
 		return nil, err
 	}
 	root, err := p.parseType(tree)
-	if err != nil && p.at != (place{}) {
+	if err != nil && p.at != (location{}) {
 		return nil, fmt.Errorf("in %q: %w", p.at, err)
 	}
 	if err != nil {

@@ -31,8 +31,8 @@ type resolver struct {
 	comparison *schema.Comparison
 	queue      []pair
 	isQueued   map[pair]bool
-	at         place // at is the location in the reader schema that is being compared.
-	isOver     bool  // isStopped is true once the step limit or the maximum number of findings is reached.
+	at         location // at is the location in the reader schema that is being compared.
+	isOver     bool     // isStopped is true once the step limit or the maximum number of findings is reached.
 }
 
 // Reads applies Avro's schema resolution rules, and records in c each reason why this schema cannot read data
@@ -142,7 +142,7 @@ func (r *resolver) pickBranch(union, writer *Type) (picked *Type) {
 }
 
 func (r *resolver) compareDefinitions(reader, writer *Type) {
-	r.at = place{owner: reader.name}
+	r.at = location{owner: reader.name}
 	switch {
 	case reader.Kind == Record:
 		for i := 0; i < len(reader.Fields) && !r.isOver; i++ {

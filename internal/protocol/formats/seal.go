@@ -17,14 +17,14 @@ func Seal(b schema.Bundle) (schema.Bundle, []schema.Obstacle) { return SealBesid
 // SealIncremental is like Seal, but does not parse the schemas in `sealed` again, which an earlier call has
 // returned. It is for a bundle that has grown since that call.
 func SealBeside(b schema.Bundle, sealed []schema.Schema) (schema.Bundle, []schema.Obstacle) {
-	s := sealing{given: map[schema.ID]*schema.Schema{}, sealed: map[schema.ID]*schema.Schema{}, ids: map[place]schema.ID{}}
+	s := sealing{given: map[schema.ID]*schema.Schema{}, sealed: map[schema.ID]*schema.Schema{}, ids: map[subjectVersion]schema.ID{}}
 	s.out.Schemas = slices.Clone(sealed)
 	for i, x := range sealed {
 		s.sealed[x.ID] = &sealed[i]
 	}
 	for _, subject := range b.Subjects {
 		for _, v := range subject.Versions {
-			s.ids[place{subject.Name, v.Number}] = v.ID
+			s.ids[subjectVersion{subject.Name, v.Number}] = v.ID
 		}
 	}
 	for i, x := range b.Schemas {
@@ -48,14 +48,14 @@ func SealBeside(b schema.Bundle, sealed []schema.Schema) (schema.Bundle, []schem
 	return s.out, s.obstacles
 }
 
-type place struct {
+type subjectVersion struct {
 	subject string
 	version int32
 }
 
 type sealing struct {
 	given map[schema.ID]*schema.Schema
-	ids   map[place]schema.ID
+	ids   map[subjectVersion]schema.ID
 	// sealed holds the processed schemas. A nil entry marks a schema that is still in progress or was rejected.
 	sealed    map[schema.ID]*schema.Schema
 	out       schema.Bundle
@@ -93,7 +93,7 @@ func (s *sealing) read(given *schema.Schema, depth int) (*schema.Schema, error) 
 	x.Type, x.References = cmp.Or(x.Type, schema.Avro), slices.Clone(x.References)
 	for i := range x.References {
 		r := &x.References[i]
-		if r.ID = cmp.Or(r.ID, s.ids[place{r.Subject, r.Version}]); r.ID == 0 {
+		if r.ID = cmp.Or(r.ID, s.ids[subjectVersion{r.Subject, r.Version}]); r.ID == 0 {
 			continue // Read reports the missing reference.
 		}
 		if target := s.seal(r.ID, depth+1); target != nil {

@@ -58,7 +58,7 @@ func (b *Broker) lookForStrays() {
 	}
 	before, found := b.strays.Load(), &strays{at: b.o.Env.Clock.Now(), dirs: map[string]bool{}, oldCopies: oldCopies}
 	for _, x := range dirs {
-		id, isInPlace := placeOf(x, byDir[x.Name.Topic])
+		id, isInPlace := partitionOfDir(x, byDir[x.Name.Topic])
 		if x.Dir == quorum.LogDirectory || isInPlace && b.hasUseFor(id, image) {
 			continue
 		}
@@ -98,7 +98,7 @@ func isOldMetadata(x datadir.Stray) bool { return x.Aside && x.Name.Topic == kaf
 
 // partitionOfDir returns the partition of topic t that a directory is named after. The result `exists` is false if
 // the directory was set aside, if t is nil, or if t has no such partition.
-func placeOf(x datadir.Stray, t *meta.Topic) (id kafka.TopicIDPartition, exists bool) {
+func partitionOfDir(x datadir.Stray, t *meta.Topic) (id kafka.TopicIDPartition, exists bool) {
 	if x.Aside || t == nil || int(x.Name.Partition) >= len(t.Partitions) {
 		return id, false
 	}

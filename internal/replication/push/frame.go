@@ -41,18 +41,18 @@ type report struct {
 	durable kafka.Offset // durable is NoOffset if the follower rejected a piece.
 }
 
-func appendPlace(dst []byte, id kafka.TopicIDPartition, epoch kafka.LeaderEpoch) []byte {
+func appendPartitionEpoch(dst []byte, id kafka.TopicIDPartition, epoch kafka.LeaderEpoch) []byte {
 	dst = bin.AppendUUID(dst, id.TopicID)
 	dst = bin.AppendInt32(dst, int32(id.Partition))
 	return bin.AppendInt32(dst, int32(epoch))
 }
 
-func readPlace(r *bin.Reader) (kafka.TopicIDPartition, kafka.LeaderEpoch) {
+func readPartitionEpoch(r *bin.Reader) (kafka.TopicIDPartition, kafka.LeaderEpoch) {
 	return kafka.TopicIDPartition{TopicID: r.UUID(), Partition: kafka.PartitionIndex(r.Int32())}, kafka.LeaderEpoch(r.Int32())
 }
 
 func (p piece) append(dst []byte) []byte {
-	dst = appendPlace(dst, p.id, p.Epoch)
+	dst = appendPartitionEpoch(dst, p.id, p.Epoch)
 	dst = bin.AppendInt64(dst, int64(p.From))
 	dst = bin.AppendInt64(dst, int64(p.HighWatermark))
 	dst = bin.AppendInt32(dst, int32(len(p.Records)))
@@ -75,7 +75,7 @@ func readPiece(b []byte) (p piece, size int, err error) {
 		return piece{}, 0, nil
 	}
 	r := bin.NewReader(b)
-	p.id, p.Epoch = readPlace(&r)
+	p.id, p.Epoch = readPartitionEpoch(&r)
 	p.From, p.HighWatermark = kafka.Offset(r.Int64()), kafka.Offset(r.Int64())
 	length := r.Uint32()
 	if length > recordsMax {
@@ -89,7 +89,7 @@ func readPiece(b []byte) (p piece, size int, err error) {
 }
 
 func (r report) append(dst []byte) []byte {
-	dst = appendPlace(dst, r.id, r.epoch)
+	dst = appendPartitionEpoch(dst, r.id, r.epoch)
 	dst = bin.AppendInt64(dst, int64(r.broker))
 	return bin.AppendInt64(dst, int64(r.durable))
 }
@@ -97,7 +97,7 @@ func (r report) append(dst []byte) []byte {
 // readReport decodes the report frame at the start of b, which must hold at least reportSize bytes.
 func readReport(b []byte) (x report) {
 	r := bin.NewReader(b)
-	x.id, x.epoch = readPlace(&r)
+	x.id, x.epoch = readPartitionEpoch(&r)
 	x.broker, x.durable = kafka.BrokerEpoch(r.Int64()), kafka.Offset(r.Int64())
 	return x
 }

@@ -31,8 +31,8 @@ const (
 // Decide evaluates the ACLs for the authorization request q.
 func (r *Rules) Decide(q Question) Answer {
 	c := r.collector(q)
-	c.add(place{q.Resource, Literal, q.Name})
-	c.add(place{q.Resource, Literal, Wildcard})
+	c.add(resourcePattern{q.Resource, Literal, q.Name})
+	c.add(resourcePattern{q.Resource, Literal, Wildcard})
 	c.addPrefixes(q.Resource, q.Name)
 	return c.answer(q.Operation)
 }
@@ -47,12 +47,12 @@ func (r *Rules) DecideAnywhere(q Question) Answer {
 	}
 	from := r.originOf(q)
 	for _, principal := range []kafka.Principal{q.Principal, Everybody} {
-		first := subject{place: place{resource: q.Resource}, principal: principal}
+		first := subject{resourcePattern: resourcePattern{resource: q.Resource}, principal: principal}
 		for about, s := range ordered.From(r.byPrincipal, first) {
 			if about.principal != principal || about.resource != q.Resource {
 				break
 			}
-			if s.allowed&(q.Operation.bit()|All.bit()) != 0 && from.has(about.host) && !r.deniesAll(q, about.place) {
+			if s.allowed&(q.Operation.bit()|All.bit()) != 0 && from.has(about.host) && !r.deniesAll(q, about.resourcePattern) {
 				return Allowed
 			}
 		}
@@ -65,9 +65,9 @@ func (r *Rules) DecideAnywhere(q Question) Answer {
 const someName = "hardcode"
 
 // deniesAll reports whether DENY ACLs forbid the request's operation on every resource that the pattern p matches.
-func (r *Rules) deniesAll(q Question, p place) bool {
+func (r *Rules) deniesAll(q Question, p resourcePattern) bool {
 	c := r.collector(q)
-	c.add(place{q.Resource, Literal, Wildcard})
+	c.add(resourcePattern{q.Resource, Literal, Wildcard})
 	if p.pattern == Literal {
 		c.add(p)
 	}
@@ -96,11 +96,11 @@ func (r *Rules) collector(q Question) collector {
 const few = 8
 
 // add accumulates the ACLs of the resource pattern p that apply to the request's principal and address.
-func (c *collector) add(p place) {
-	at := ordered.Seek(c.rules.byResource, subject{place: p})
+func (c *collector) add(p resourcePattern) {
+	at := ordered.Seek(c.rules.byResource, subject{resourcePattern: p})
 	for range few {
 		about, s, ok := at.Next()
-		if !ok || about.place != p {
+		if !ok || about.resourcePattern != p {
 			return
 		}
 		c.ruled = true
@@ -109,7 +109,7 @@ func (c *collector) add(p place) {
 			c.said.denied |= s.denied
 		}
 	}
-	about := subject{place: p}
+	about := subject{resourcePattern: p}
 	for _, about.principal = range c.who {
 		for _, about.host = range c.from.spellings {
 			if about.host == "" {
@@ -127,11 +127,11 @@ func (c *collector) add(p place) {
 
 // addNetworks accumulates the principal's ACLs on the resource pattern p whose host is a CIDR network that contains
 // the client's address.
-func (c *collector) addNetworks(p place, principal kafka.Principal) {
-	at := ordered.Seek(c.rules.byResource, subject{place: p, principal: principal})
+func (c *collector) addNetworks(p resourcePattern, principal kafka.Principal) {
+	at := ordered.Seek(c.rules.byResource, subject{resourcePattern: p, principal: principal})
 	for {
 		about, s, ok := at.Next()
-		if !ok || about.place != p || about.principal != principal {
+		if !ok || about.resourcePattern != p || about.principal != principal {
 			return
 		}
 		if c.from.isIn(about.host) {
@@ -146,7 +146,7 @@ func (c *collector) addNetworks(p place, principal kafka.Principal) {
 // common, because no longer prefix can have an ACL.
 func (c *collector) addPrefixes(resource Resource, name string) {
 	for name != "" {
-		found, ok := ordered.Below(c.rules.byResource, subject{place: place{resource, Prefixed, name}, after: true})
+		found, ok := ordered.Below(c.rules.byResource, subject{resourcePattern: resourcePattern{resource, Prefixed, name}, after: true})
 		if !ok || found.resource != resource || found.pattern != Prefixed {
 			return
 		}
@@ -155,7 +155,7 @@ func (c *collector) addPrefixes(resource Resource, name string) {
 			shared++
 		}
 		if shared == len(found.name) {
-			c.add(found.place)
+			c.add(found.resourcePattern)
 			shared--
 		}
 		name = name[:shared]

@@ -91,7 +91,7 @@ func (r *Rules) candidates(f Filter) iter.Seq2[subject, said] {
 // the filter has one.
 func (r *Rules) named(f Filter) iter.Seq2[subject, said] {
 	return func(yield func(subject, said) bool) {
-		first := subject{place: place{name: *f.Name}}
+		first := subject{resourcePattern: resourcePattern{name: *f.Name}}
 		if f.Principal != nil {
 			first.principal = *f.Principal
 		}
@@ -101,7 +101,7 @@ func (r *Rules) named(f Filter) iter.Seq2[subject, said] {
 					continue
 				}
 				for about, s := range ordered.From(r.byResource, first) {
-					if about.place != first.place || f.Principal != nil && about.principal != first.principal {
+					if about.resourcePattern != first.resourcePattern || f.Principal != nil && about.principal != first.principal {
 						break
 					}
 					if !yield(about, s) {

@@ -22,7 +22,7 @@ type Rules struct {
 
 // aclKey is the index key shared by ACLs that differ only in operation and permission type.
 type subject struct {
-	place
+	resourcePattern
 	// after makes a search key sort after all other keys with the same resource pattern. It is false in stored
 	// keys.
 	after     bool
@@ -31,7 +31,7 @@ type subject struct {
 }
 
 // resourcePattern identifies the resources that an ACL applies to, like Kafka's ResourcePattern.
-type place struct {
+type resourcePattern struct {
 	resource Resource
 	pattern  Pattern
 	name     string
@@ -41,7 +41,7 @@ type place struct {
 type said struct{ allowed, denied uint16 }
 
 func compareByResource(a, b subject) int {
-	if a.place != b.place {
+	if a.resourcePattern != b.resourcePattern {
 		return cmp.Or(cmp.Compare(a.resource, b.resource), cmp.Compare(a.pattern, b.pattern), strings.Compare(a.name, b.name))
 	}
 	if a.after != b.after {
@@ -152,7 +152,7 @@ func (e *Edit) Rules() *Rules {
 }
 
 func (r Rule) subject() subject {
-	return subject{place: place{r.Resource, r.Pattern, r.Name}, principal: r.Principal, host: r.Host}
+	return subject{resourcePattern: resourcePattern{r.Resource, r.Pattern, r.Name}, principal: r.Principal, host: r.Host}
 }
 
 func (o Operation) bit() uint16 { return 1 << o }

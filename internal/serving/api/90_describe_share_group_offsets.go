@@ -57,7 +57,7 @@ func describeShareOffsets(a *API, r *Request) (*Reply, Pending) {
 			one.Subscriptions = a.unlisted(r.Conn, subscriptions, one.Topics)
 		}
 		for i, f := range a.o.Dispatcher.Measure(ctx, d.states) {
-			switch p := d.places[i]; {
+			switch p := d.entries[i]; {
 			case f.Known:
 				p.StartOffset, p.Lag, p.Queue = f.Start, f.Lag(), f
 			case wire.QueueTrouble(f.Trouble) != wire.NoTrouble:
@@ -107,8 +107,8 @@ func (a *API) unlisted(c *Conn, subscriptions []string, topics []shareOffsetsTop
 // shareOffsets pairs the share-partition states with their entries in the response, so that the entries can be
 // updated with the leaders' figures.
 type shareOffsets struct {
-	states []share.State
-	places []*shareOffsetsPartition
+	states  []share.State
+	entries []*shareOffsetsPartition
 }
 
 // describe builds the response entries for the requested topics. If `asked` is nil, it covers all of the group's
@@ -146,7 +146,7 @@ func (d *shareOffsets) describe(a *API, c *Conn, asked []wire.DescribeShareGroup
 				if x.HasBegun() {
 					p.StartOffset, p.LeaderEpoch = int64(x.Start), int32(x.Epoch)
 				}
-				d.states, d.places = append(d.states, x), append(d.places, p)
+				d.states, d.entries = append(d.states, x), append(d.entries, p)
 			}
 		}
 		topics = append(topics, out)

@@ -123,11 +123,11 @@ func (r *request) showFirst(ctx context.Context, ids ...schema.ID) (any, error) 
 	return r.show(ctx, x)
 }
 
-func (r *request) placesOfID() (list []shown, _ error) {
+func (r *request) usesOfID() (list []shown, _ error) {
 	if _, _, err := r.readable(r.id()); err != nil {
 		return nil, err
 	}
-	for subject, v := range r.Places(r.id(), r.scope()) {
+	for subject, v := range r.VersionsWithID(r.id(), r.scope()) {
 		if r.sees(subject) {
 			list = append(list, shown{Subject: subject, Version: v.Number})
 		}
@@ -136,12 +136,12 @@ func (r *request) placesOfID() (list []shown, _ error) {
 }
 
 func versionsOfID(_ context.Context, r *request) (any, error) {
-	list, err := r.placesOfID()
+	list, err := r.usesOfID()
 	return paged(r, list), err
 }
 
 func subjectsOfID(_ context.Context, r *request) (any, error) {
-	list, err := r.placesOfID()
+	list, err := r.usesOfID()
 	var names []string
 	for _, x := range list {
 		names = append(names, x.Subject)

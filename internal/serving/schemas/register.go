@@ -250,7 +250,7 @@ func testCompatibility(ctx context.Context, r *request) (any, error) {
 // namedVersion returns the version that the URL path names, as a list with one element. The list is empty for
 // "latest" of a subject without versions, with which any schema is compatible.
 func (r *request) namedVersion() ([]schema.Version, error) {
-	subject, number, err := r.place(Describe)
+	subject, number, err := r.subjectVersion(Describe)
 	if err != nil {
 		return nil, err
 	}

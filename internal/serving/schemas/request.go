@@ -73,7 +73,7 @@ func (r *request) subject(right Permission) (string, error) {
 
 // subjectVersion returns the subject and the version number in the URL path, after checking the caller's permission
 // on the subject.
-func (r *request) place(right Permission) (subject string, number int32, _ error) {
+func (r *request) subjectVersion(right Permission) (subject string, number int32, _ error) {
 	subject, err := r.subject(right)
 	if err != nil || strings.EqualFold(r.args[1], "latest") || r.args[1] == "-1" {
 		return subject, schema.Latest, err

@@ -60,7 +60,7 @@ func (r *request) version(subject string, number int32, scope subjects.Scope) (s
 }
 
 func getVersion(ctx context.Context, r *request) (any, error) {
-	subject, number, err := r.place(Describe)
+	subject, number, err := r.subjectVersion(Describe)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func getVersion(ctx context.Context, r *request) (any, error) {
 }
 
 func referencedBy(_ context.Context, r *request) (any, error) {
-	subject, number, err := r.place(Describe)
+	subject, number, err := r.subjectVersion(Describe)
 	if err != nil {
 		return nil, err
 	}
@@ -134,7 +134,7 @@ func deleteSubject(ctx context.Context, r *request) (any, error) {
 }
 
 func deleteVersion(ctx context.Context, r *request) (any, error) {
-	subject, number, err := r.place(Delete)
+	subject, number, err := r.subjectVersion(Delete)
 	if err != nil {
 		return nil, err
 	}

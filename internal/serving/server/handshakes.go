@@ -31,14 +31,14 @@ func newHandshakes() *handshakes {
 // while it waits for data from the client.
 type handshake struct {
 	net.Conn
-	c     *conn
-	place *list.Element
-	first []byte // Bytes that were read before the handshake began.
-	most  int    // The most bytes that the client may send during the handshake.
-	got   int    // The bytes received so far, excluding `first`.
-	over  bool
-	reads reading
-	holds bool // True while the handshake holds a CPU slot.
+	c       *conn
+	element *list.Element
+	first   []byte // Bytes that were read before the handshake began.
+	most    int    // The most bytes that the client may send during the handshake.
+	got     int    // The bytes received so far, excluding `first`.
+	over    bool
+	reads   reading
+	holds   bool // True while the handshake holds a CPU slot.
 	// answered is true once the broker has sent data to the client, so that any further data from the client
 	// continues the handshake.
 	answered bool
@@ -59,7 +59,7 @@ const (
 func (all *handshakes) begin(c *conn) *handshake {
 	h := &handshake{Conn: c.nc, c: c}
 	all.mu.Lock()
-	h.place = all.all.PushBack(h)
+	h.element = all.all.PushBack(h)
 	all.mu.Unlock()
 	c.shaking.Store(h)
 	return h
@@ -70,7 +70,7 @@ func (all *handshakes) end(h *handshake) {
 	h.leave()
 	h.c.shaking.Store(nil)
 	all.mu.Lock()
-	all.all.Remove(h.place)
+	all.all.Remove(h.element)
 	all.mu.Unlock()
 }
 

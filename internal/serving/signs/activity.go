@@ -45,9 +45,9 @@ type activities struct {
 
 type active struct {
 	Activity
-	owner Owner
-	line  *list.List
-	place *list.Element
+	owner   Owner
+	line    *list.List
+	element *list.Element
 }
 
 func (all *activities) note(w Writer, c Client, at time.Time, more Counts) {
@@ -61,7 +61,7 @@ func (all *activities) note(w Writer, c Client, at time.Time, more Counts) {
 	a.add(more)
 	if !at.Before(a.LastSeen) {
 		a.Client, a.LastSeen = c, at
-		a.line.MoveToBack(a.place)
+		a.line.MoveToBack(a.element)
 	}
 }
 
@@ -80,7 +80,7 @@ func (all *activities) add(w Writer, o Owner, at time.Time) *active {
 	}
 	w.Topic = strings.Clone(w.Topic)
 	a := &active{Activity: Activity{Writer: w}, owner: o, line: all.byOwner[o]}
-	a.place = a.line.PushBack(a)
+	a.element = a.line.PushBack(a)
 	all.byWriter[w] = a
 	all.room.take(o)
 	return a
@@ -89,7 +89,7 @@ func (all *activities) add(w Writer, o Owner, at time.Time) *active {
 func (all *activities) remove(a *active) {
 	delete(all.byWriter, a.Writer)
 	all.room.release(a.owner)
-	a.line.Remove(a.place)
+	a.line.Remove(a.element)
 	if a.line.Len() == 0 {
 		delete(all.byOwner, a.owner)
 	}

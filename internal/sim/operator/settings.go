@@ -76,9 +76,9 @@ func without(word string) func(string, int64) int64 {
 
 // readFrom returns the limit from the first of the given broker-level scopes that sets it. If none does, it returns
 // the built-in default and false.
-func (l limit) in(places ...Values) (keeps int64, ok bool) {
+func (l limit) in(scopes ...Values) (keeps int64, ok bool) {
 	k, _ := config.TopicKey(l.key)
-	for _, place := range places {
+	for _, place := range scopes {
 		for _, name := range k.Broker {
 			if value, ok := place[name.Name]; ok {
 				return l.keeps(value, name.Unit), true
@@ -90,11 +90,11 @@ func (l limit) in(places ...Values) (keeps int64, ok bool) {
 
 // Clone returns a deep copy of the settings.
 func (s Settings) Clone() Settings {
-	return Settings{Topics: clonePlaces(s.Topics), Cluster: maps.Clone(s.Cluster), Brokers: clonePlaces(s.Brokers),
-		Files: clonePlaces(s.Files), stored: slices.Clone(s.stored), alone: s.alone, brokers: s.brokers}
+	return Settings{Topics: cloneScopes(s.Topics), Cluster: maps.Clone(s.Cluster), Brokers: cloneScopes(s.Brokers),
+		Files: cloneScopes(s.Files), stored: slices.Clone(s.stored), alone: s.alone, brokers: s.brokers}
 }
 
-func clonePlaces[K comparable](places map[K]Values) map[K]Values {
+func cloneScopes[K comparable](places map[K]Values) map[K]Values {
 	out := make(map[K]Values, len(places))
 	for name, values := range places {
 		out[name] = maps.Clone(values)

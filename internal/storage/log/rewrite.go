@@ -297,7 +297,7 @@ func (r *Rewrite) replace(cause permit.Cause, reaps bool, prepare func() error) 
 		return err
 	}
 	l.mu.Lock()
-	at := r.placeLocked()
+	at := r.oldIndexLocked()
 	segments := l.mu.segments
 	transactional := slices.ContainsFunc(r.old, func(s *Segment) bool { return s.transactions != nil })
 	l.mu.Unlock()
@@ -356,7 +356,7 @@ func (r *Rewrite) replace(cause permit.Cause, reaps bool, prepare func() error) 
 
 // oldIndexLocked returns the index of the first old segment in the log's segment list, or -1 if any old segment has
 // changed.
-func (r *Rewrite) placeLocked() int {
+func (r *Rewrite) oldIndexLocked() int {
 	segments := r.l.mu.segments
 	at := slices.Index(segments, r.old[0])
 	if at < 0 || at+len(r.old) >= len(segments) {

@@ -22,17 +22,17 @@ const (
 // callSlots limits the concurrent calls to a store. A hung write keeps its slot, because it holds its bytes in
 // memory. A hung read gives up its slot, because a file system that has lost one file may let every read of that
 // file hang forever.
-type places struct {
+type callSlots struct {
 	clock clock.Clock
 	free  chan struct{}
 
 	mu         sync.Mutex
 	stuckCount int
-	lastStuck  map[call]*place
+	lastStuck  map[call]*callSlot
 }
 
-func newPlaces(c clock.Clock) *places {
-	p := &places{clock: c, free: make(chan struct{}, CallsMax), lastStuck: map[call]*place{}}
+func newCallSlots(c clock.Clock) *callSlots {
+	p := &callSlots{clock: c, free: make(chan struct{}, CallsMax), lastStuck: map[call]*callSlot{}}
 	for range CallsMax {
 		p.free <- struct{}{}
 	}
@@ -41,7 +41,7 @@ func newPlaces(c clock.Clock) *places {
 
 // stuck returns nil unless an identical call was recently abandoned and is still running. In that case it returns a
 // channel that is closed when the abandoned call ends.
-func (p *places) stuck(c call) <-chan struct{} {
+func (p *callSlots) stuck(c call) <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if last := p.lastStuck[c]; last != nil && p.clock.Since(last.stuckAt) < stuckFor {
@@ -51,8 +51,8 @@ func (p *places) stuck(c call) <-chan struct{} {
 }
 
 // callSlot is the slot of one call to the store. The mutex of callSlots guards its state.
-type place struct {
-	of       *places
+type callSlot struct {
+	of       *callSlots
 	call     call
 	ended    chan struct{}
 	hasEnded bool
@@ -60,7 +60,7 @@ type place struct {
 }
 
 // abandon records that the caller has stopped waiting for the call. A read gives up its slot at this point.
-func (p *place) abandon() {
+func (p *callSlot) abandon() {
 	all := p.of
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -74,7 +74,7 @@ func (p *place) abandon() {
 }
 
 // release records that the call has returned from the store, and frees the slot if the call still holds it.
-func (p *place) leave() {
+func (p *callSlot) leave() {
 	all := p.of
 	all.mu.Lock()
 	defer all.mu.Unlock()

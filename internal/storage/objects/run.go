@@ -14,13 +14,13 @@ import (
 type Guard struct {
 	store    Store
 	clock    clock.Clock
-	places   *places
+	slots    *callSlots
 	progress *progress
 }
 
 // NewGuard wraps a store with timeouts and a limit on concurrent calls.
 func NewGuard(store Store, c clock.Clock) *Guard {
-	return &Guard{store: store, clock: c, places: newPlaces(c), progress: newProgress(c, nil)}
+	return &Guard{store: store, clock: c, slots: newCallSlots(c), progress: newProgress(c, nil)}
 }
 
 // call describes one call that a Guard makes to its store.
@@ -105,16 +105,16 @@ func hangs(c call, silence time.Duration) error {
 
 // acquireSlot waits for a free call slot for as long as the store's other calls make progress. It returns false on
 // a timeout, or if the context ends.
-func (g *Guard) enter(ctx context.Context, c call, began time.Time) (*place, bool) {
-	if ended := g.places.stuck(c); ended != nil {
+func (g *Guard) enter(ctx context.Context, c call, began time.Time) (*callSlot, bool) {
+	if ended := g.slots.stuck(c); ended != nil {
 		if !g.await(ctx, ended, func() time.Duration { return stuckWait - g.clock.Since(began) }) {
 			return nil, false
 		}
 	}
-	if !g.await(ctx, g.places.free, func() time.Duration { return g.idleTimeLeft(ctx, began, SilenceLimit) }) {
+	if !g.await(ctx, g.slots.free, func() time.Duration { return g.idleTimeLeft(ctx, began, SilenceLimit) }) {
 		return nil, false
 	}
-	return &place{of: g.places, call: c, ended: make(chan struct{})}, true
+	return &callSlot{of: g.slots, call: c, ended: make(chan struct{})}, true
 }
 
 // idleTimeLeft returns how much longer the whole store may go without progress before the call fails. The timeout

@@ -31,13 +31,13 @@ type ended struct{ first, marker kafka.Offset }
 // the two oldest entries are merged, which can only hold back the LSO for longer.
 const endedMax = 1024
 
-func (x *transactions) place(first kafka.Offset) (int, bool) {
+func (x *transactions) search(first kafka.Offset) (int, bool) {
 	return slices.BinarySearchFunc(x.open, first, func(o opened, first kafka.Offset) int { return cmp.Compare(o.first, first) })
 }
 
 // begin adds an open transaction. It returns false if another transaction already begins at that offset.
 func (x *transactions) begin(o opened) bool {
-	i, taken := x.place(o.first)
+	i, taken := x.search(o.first)
 	if !taken {
 		x.open = slices.Insert(x.open, i, o)
 	}
@@ -45,7 +45,7 @@ func (x *transactions) begin(o opened) bool {
 }
 
 func (x *transactions) end(first, marker kafka.Offset) {
-	if i, found := x.place(first); found {
+	if i, found := x.search(first); found {
 		x.open = slices.Delete(x.open, i, i+1)
 	}
 	for n := len(x.ended); n > 0 && x.ended[n-1].first >= first; n-- {

@@ -211,7 +211,7 @@ func (c *Checker) step(r Reader, k int32, offset kafka.Offset) {
 // place notes that v stands at the offset and complains when another value does.
 func (c *Checker) place(k int32, offset kafka.Offset, v Value, how string) {
 	p := c.partitions[k]
-	if offset < 0 || offset >= placesMax {
+	if offset < 0 || offset >= indexMax {
 		c.find(InconsistentOffsets, k, offset, "%s of %s %s at offset %d", v, p.name, how, offset)
 		return
 	}

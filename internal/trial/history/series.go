@@ -109,12 +109,12 @@ func (s *series) fold() {
 		}
 		done = from + pageSize
 	}
-	s.runs = s.copyRuns(folded, done, placesMax)
+	s.runs = s.copyRuns(folded, done, indexMax)
 	s.pages, s.last = nil, nil
 }
 
 // indexMax is larger than any index of a series, and small enough that adding to it cannot overflow.
-const placesMax = 1 << 62
+const indexMax = 1 << 62
 
 // copyRuns appends to `list` the parts of the series' runs that lie at the indexes [from, to).
 func (s *series) copyRuns(list []run, from, to int64) []run {

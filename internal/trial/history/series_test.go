@@ -10,7 +10,7 @@ func TestSeriesIsAnArray(t *testing.T) {
 	for seed := range uint64(8) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		s, want := series{folds: true}, map[int64]int64{}
-		base := []int64{0, placesMax - 40*pageSize}[seed%2]
+		base := []int64{0, indexMax - 40*pageSize}[seed%2]
 		for range 60 {
 			from, first, step := base+rng.Int64N(30*pageSize), rng.Int64N(5), rng.Int64N(4)-1
 			for i := range rng.Int64N([]int64{3, 3 * pageSize}[rng.IntN(2)]) {

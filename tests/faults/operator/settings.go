@@ -48,7 +48,7 @@ func shreds(key, value string) bool {
 // resetTinySegments removes every setting that causes tiny segments, from the dynamic configuration and from the
 // brokers' files.
 func (r *Run) endShredding() error {
-	places := []place{r.wholeCluster()}
+	places := []configResource{r.wholeCluster()}
 	for _, t := range topics {
 		places = append(places, r.topic(t.Name))
 	}
@@ -95,35 +95,35 @@ func (r *Run) change(edit func(*model.Settings), do func() error) error {
 }
 
 // configResource is a target of dynamic configuration changes: a topic, a broker or the whole cluster.
-type place struct {
+type configResource struct {
 	name   string
 	level  model.Level
 	values func(*model.Settings) model.Values
 	alter  func(context.Context, *kadm.Client, []kadm.AlterConfig) (kadm.AlterConfigsResponses, error)
 }
 
-func (r *Run) topic(name string) place {
-	return place{"topic " + name, model.Topic, func(s *model.Settings) model.Values { return s.Topics[name] },
+func (r *Run) topic(name string) configResource {
+	return configResource{"topic " + name, model.Topic, func(s *model.Settings) model.Values { return s.Topics[name] },
 		func(ctx context.Context, admin *kadm.Client, c []kadm.AlterConfig) (kadm.AlterConfigsResponses, error) {
 			return admin.AlterTopicConfigs(ctx, c, name)
 		}}
 }
 
-func (r *Run) wholeCluster() place {
-	return place{"the cluster", model.Dynamic, func(s *model.Settings) model.Values { return s.Cluster },
+func (r *Run) wholeCluster() configResource {
+	return configResource{"the cluster", model.Dynamic, func(s *model.Settings) model.Values { return s.Cluster },
 		func(ctx context.Context, admin *kadm.Client, c []kadm.AlterConfig) (kadm.AlterConfigsResponses, error) {
 			return admin.AlterBrokerConfigs(ctx, c)
 		}}
 }
 
-func (r *Run) broker(n *cluster.Node) place {
+func (r *Run) broker(n *cluster.Node) configResource {
 	values := func(s *model.Settings) model.Values {
 		if s.Brokers[n.ID] == nil {
 			s.Brokers[n.ID] = model.Values{}
 		}
 		return s.Brokers[n.ID]
 	}
-	return place{fmt.Sprint("broker ", n.ID), model.Dynamic, values,
+	return configResource{fmt.Sprint("broker ", n.ID), model.Dynamic, values,
 		func(ctx context.Context, admin *kadm.Client, c []kadm.AlterConfig) (kadm.AlterConfigsResponses, error) {
 			return admin.AlterBrokerConfigs(ctx, c, int32(n.ID))
 		}}
@@ -131,7 +131,7 @@ func (r *Run) broker(n *cluster.Node) place {
 
 // set changes one setting, or removes the setting if `value` is nil. It retries until the cluster accepts or
 // rejects the change.
-func (r *Run) set(p place, key string, value *string) error {
+func (r *Run) set(p configResource, key string, value *string) error {
 	change := kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key}
 	edit := func(s *model.Settings) { delete(p.values(s), key) }
 	if value == nil {
@@ -159,7 +159,7 @@ func (r *Run) set(p place, key string, value *string) error {
 
 // alter makes three random changes to a resource's configuration. Each change sets a value or removes an earlier
 // value.
-func (r *Run) alter(p place) error {
+func (r *Run) alter(p configResource) error {
 	for range 3 {
 		if keys := slices.Sorted(maps.Keys(p.values(&r.settings))); r.rng.IntN(6) < len(keys) {
 			if err := r.set(p, oneOf(r.rng, keys), nil); err != nil {

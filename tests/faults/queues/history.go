@@ -7,7 +7,7 @@ import (
 )
 
 // RecordID identifies a record of the topic by partition and offset.
-type Place struct {
+type RecordID struct {
 	Partition int32
 	Offset    int64
 }
@@ -36,10 +36,10 @@ type Counts struct{ Unfinished, Accepted, DeadLetters, GivenUp, Expired int64 }
 
 // History holds everything that was produced, delivered and acknowledged in one test run.
 type History struct {
-	Jobs      map[Place]string // Jobs holds the values of the produced records, by their acknowledged partition and offset.
+	Jobs      map[RecordID]string // Jobs holds the values of the produced records, by their acknowledged partition and offset.
 	Exchanges []*Exchange
 	// Letters holds the values of the dead letters, by the original partition and offset in their headers.
-	Letters map[Place]string
+	Letters map[RecordID]string
 	Counts  Counts
 }
 
@@ -63,7 +63,7 @@ type fate struct {
 // Judge checks the history against the share group guarantees that the package comment lists.
 func (h *History) Judge() (v Verdict) {
 	exchanges := slices.SortedFunc(slices.Values(h.Exchanges), func(a, b *Exchange) int { return cmp.Compare(a.Answered, b.Answered) })
-	fates := make(map[Place]fate, len(h.Jobs))
+	fates := make(map[RecordID]fate, len(h.Jobs))
 	for i, x := range exchanges {
 		v.delivered(x, exchanges[i+1:], fates)
 		v.acknowledged(x, fates)
@@ -93,9 +93,9 @@ func (h *History) Judge() (v Verdict) {
 	return v
 }
 
-func (v *Verdict) delivered(x *Exchange, later []*Exchange, fates map[Place]fate) {
+func (v *Verdict) delivered(x *Exchange, later []*Exchange, fates map[RecordID]fate) {
 	for _, offset := range x.Delivered {
-		at := Place{x.Partition, offset}
+		at := RecordID{x.Partition, offset}
 		v.Deliveries++
 		switch accepted := fates[at].accepted; {
 		case accepted == nil || x.Sent < accepted.Answered:
@@ -114,9 +114,9 @@ func (x *Exchange) isDeposed(later []*Exchange) bool {
 	return next >= 0 && later[next].Broker != x.Broker
 }
 
-func (v *Verdict) acknowledged(x *Exchange, fates map[Place]fate) {
+func (v *Verdict) acknowledged(x *Exchange, fates map[RecordID]fate) {
 	for _, offset := range x.Accepts {
-		at := Place{x.Partition, offset}
+		at := RecordID{x.Partition, offset}
 		f := fates[at]
 		if x.Confirmed && f.accepted != nil {
 			v.Again = append(v.Again, fmt.Sprintf("%+v is confirmed as accepted by %s, and again by %s", at, f.accepted.Broker, x.Broker))
@@ -127,7 +127,7 @@ func (v *Verdict) acknowledged(x *Exchange, fates map[Place]fate) {
 		fates[at] = f
 	}
 	for _, offset := range x.Rejects {
-		at := Place{x.Partition, offset}
+		at := RecordID{x.Partition, offset}
 		f := fates[at]
 		f.isRejected = f.isRejected || x.Confirmed
 		fates[at] = f

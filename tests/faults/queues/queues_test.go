@@ -92,11 +92,11 @@ type stage struct {
 	made   int // jobs
 
 	mu   sync.Mutex
-	jobs map[queues.Place]string
+	jobs map[queues.RecordID]string
 }
 
 func newStage(t *testing.T, seed uint64) *stage {
-	s := &stage{t: t, dice: rand.New(rand.NewPCG(seed, 1)), jobs: map[queues.Place]string{}}
+	s := &stage{t: t, dice: rand.New(rand.NewPCG(seed, 1)), jobs: map[queues.RecordID]string{}}
 	var roots []string
 	for range 3 {
 		v := newDisk(t)
@@ -185,7 +185,7 @@ func (s *stage) produce(jobs int, withPoison bool) (failed error) {
 			defer answers.Done()
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			if s.jobs[queues.Place{Partition: r.Partition, Offset: r.Offset}] = string(r.Value); err != nil {
+			if s.jobs[queues.RecordID{Partition: r.Partition, Offset: r.Offset}] = string(r.Value); err != nil {
 				failed = fmt.Errorf("%s is not written: %w", r.Value, err)
 			}
 		})
@@ -277,7 +277,7 @@ func (s *stage) counts(ctx context.Context) (c queues.Counts, err error) {
 	return c, nil
 }
 
-func (s *stage) readLetters(ctx context.Context) (map[queues.Place]string, error) {
+func (s *stage) readLetters(ctx context.Context) (map[queues.RecordID]string, error) {
 	ends, err := kadm.NewClient(s.client).ListEndOffsets(ctx, letters)
 	if err = errors.Join(err, ends.Error()); err != nil {
 		return nil, err
@@ -289,10 +289,10 @@ func (s *stage) readLetters(ctx context.Context) (map[queues.Place]string, error
 		return nil, err
 	}
 	defer reader.Close()
-	found := map[queues.Place]string{}
+	found := map[queues.RecordID]string{}
 	for left > 0 && ctx.Err() == nil {
 		for _, r := range reader.PollFetches(ctx).Records() {
-			found[queues.Place{Partition: int32(numberIn(r, "partition")), Offset: numberIn(r, "offset")}] = string(r.Value)
+			found[queues.RecordID{Partition: int32(numberIn(r, "partition")), Offset: numberIn(r, "offset")}] = string(r.Value)
 			left--
 		}
 	}

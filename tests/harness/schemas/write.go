@@ -31,11 +31,11 @@ func Python(ctx context.Context, tb testing.TB, args ...string) *exec.Cmd {
 }
 
 // IDLocation selects where a serializer puts the schema id: in front of the payload, or in a record header.
-type Place string
+type IDLocation string
 
 const (
-	InFront  Place = "prefix"
-	InHeader Place = "header" // In a header, the schema is identified by its GUID.
+	InFront  IDLocation = "prefix"
+	InHeader IDLocation = "header" // In a header, the schema is identified by its GUID.
 )
 
 // Written describes a produced record by the JSON that its key and value must decode to. White space in the JSON
@@ -48,7 +48,7 @@ type Written struct {
 
 // Write registers schemas with references, and produces sample records in Avro, Protobuf and JSON to partition 0 of
 // an existing topic. It returns the records in offset order.
-func Write(tb testing.TB, broker, registry, topic string, id Place) []Written {
+func Write(tb testing.TB, broker, registry, topic string, id IDLocation) []Written {
 	tb.Helper()
 	ctx, cancel := context.WithTimeout(tb.Context(), rig.Limit(5*time.Minute))
 	defer cancel()
