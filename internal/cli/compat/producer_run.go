@@ -46,10 +46,10 @@ type tally struct {
 func (t *tally) add(_ *kgo.Record, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	switch produce.FateOf(err) {
+	switch produce.OutcomeOf(err) {
 	case produce.Acknowledged:
 		t.acknowledged++
-	case produce.UnknownFate:
+	case produce.UnknownOutcome:
 		t.unanswered = true
 	}
 	t.first = cmp.Or(t.first, err)

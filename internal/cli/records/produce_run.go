@@ -251,9 +251,9 @@ func (p *producing) begin() (int64, bool) {
 
 // answered is the client's promise: it is called once for each record.
 func (p *producing) answered(number int64, in input, r *kgo.Record, err error) {
-	f := produce.FateOf(err)
+	f := produce.OutcomeOf(err)
 	if f == produce.Acknowledged && p.acksNone {
-		f = produce.UnknownFate
+		f = produce.UnknownOutcome
 	}
 	if f == produce.Acknowledged && p.keep != nil {
 		p.keep.acknowledge(in.start, in.end)
@@ -264,7 +264,7 @@ func (p *producing) answered(number int64, in input, r *kgo.Record, err error) {
 	switch {
 	case f == produce.Refused && len(p.faults) < faultsShown:
 		p.faults = append(p.faults, in.where+": "+refusal(r, err))
-	case f == produce.UnknownFate && err != nil && p.doubt == "":
+	case f == produce.UnknownOutcome && err != nil && p.doubt == "":
 		p.doubt = in.where + ": " + err.Error()
 	case err == nil && in.from >= 0 && in.from != r.Partition && p.o.input.Partition < 0 && !p.moved && !p.finished:
 		p.moved = true
@@ -346,13 +346,13 @@ func (p *producing) snapshot() (counts [3]int64, pending int, oldest time.Durati
 func (p *producing) finish(end ending) error {
 	p.stop()
 	counts, pending, _ := p.snapshot()
-	counts[produce.UnknownFate] += int64(pending)
+	counts[produce.UnknownOutcome] += int64(pending)
 	if end.gaveUp {
 		go p.cl.Close() // it waits for requests under way, and nobody waits for it
 	} else {
 		p.cl.Close()
 	}
-	complete := end.read == nil && !end.interrupted && !end.gaveUp && counts[produce.Refused] == 0 && counts[produce.UnknownFate] == 0
+	complete := end.read == nil && !end.interrupted && !end.gaveUp && counts[produce.Refused] == 0 && counts[produce.UnknownOutcome] == 0
 	p.mu.Lock()
 	p.finished = true
 	faults, doubt, outErr := p.faults, p.doubt, p.outErr
@@ -384,7 +384,7 @@ func (p *producing) finish(end ending) error {
 		p.app.Talk("sending it again will not help: %s starts with a record that cannot be sent as it is; fix or remove it there", p.keep.path)
 	}
 	p.sayWhy(end, counts, doubt)
-	p.app.Talk("acknowledged=%d failed=%d unknown=%d", counts[produce.Acknowledged], counts[produce.Refused], counts[produce.UnknownFate])
+	p.app.Talk("acknowledged=%d failed=%d unknown=%d", counts[produce.Acknowledged], counts[produce.Refused], counts[produce.UnknownOutcome])
 	switch {
 	case keepErr != nil:
 		return keepErr
@@ -392,7 +392,7 @@ func (p *producing) finish(end ending) error {
 		return fmt.Errorf("write the acknowledged records: %w", outErr)
 	case complete:
 		return nil
-	case end.read == nil && counts[produce.Refused] == 0 && counts[produce.UnknownFate] > 0:
+	case end.read == nil && counts[produce.Refused] == 0 && counts[produce.UnknownOutcome] > 0:
 		return command.Exit(command.ExitUnknown)
 	}
 	return command.Exit(code)
@@ -406,16 +406,16 @@ func (p *producing) sayWhy(end ending, counts [3]int64, doubt string) {
 		p.app.Talk("gave up after %s (--give-up-after) and sent nothing: %s: %s", p.o.giveUpAfter, p.waits.where(), p.waits.why())
 	default:
 		p.app.Talk("gave up after %s (--give-up-after): %d record(s) were acknowledged, %d were refused, and %d got no answer in time and may or may not be stored",
-			p.o.giveUpAfter, counts[produce.Acknowledged], counts[produce.Refused], counts[produce.UnknownFate])
+			p.o.giveUpAfter, counts[produce.Acknowledged], counts[produce.Refused], counts[produce.UnknownOutcome])
 	}
 	switch {
-	case counts[produce.UnknownFate] == 0:
+	case counts[produce.UnknownOutcome] == 0:
 	case p.acksNone:
 		p.app.Talk("with acks=0 nothing is acknowledged")
 	case doubt != "":
 		p.app.Talk("may or may not be stored: %s", doubt)
 	case p.o.giveUpAfter <= 0 || end.interrupted:
-		p.app.Talk("%d record(s) got no answer and may or may not be stored; %s: %s", counts[produce.UnknownFate], p.waits.where(), p.waits.why())
+		p.app.Talk("%d record(s) got no answer and may or may not be stored; %s: %s", counts[produce.UnknownOutcome], p.waits.where(), p.waits.why())
 	}
 	if end.interrupted && end.unread {
 		p.app.Talk("interrupted, and nothing was sent: %s: %s", p.waits.where(), p.waits.why())
@@ -426,7 +426,7 @@ func (p *producing) sayWhy(end ending, counts [3]int64, doubt string) {
 // never be taken: a script that resumes until it succeeds would do so for ever.
 func (p *producing) stuck(end ending, counts [3]int64) bool {
 	hopeless := counts[produce.Refused] > 0 || end.read != nil && !end.unread && p.source.keepFault == nil
-	return p.keep != nil && p.keep.resumed && hopeless && !end.interrupted && !end.gaveUp && counts[produce.Acknowledged] == 0 && counts[produce.UnknownFate] == 0
+	return p.keep != nil && p.keep.resumed && hopeless && !end.interrupted && !end.gaveUp && counts[produce.Acknowledged] == 0 && counts[produce.UnknownOutcome] == 0
 }
 
 // settle leaves the unacked file as its reader expects it.

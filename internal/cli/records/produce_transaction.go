@@ -153,7 +153,7 @@ func (p *producing) finishTransaction(ctx context.Context, end ending, began tim
 	p.stop()
 	defer func() { go p.cl.Close() }() // Close in the background, because Close waits for requests in flight.
 	counts, pending, _ := p.snapshot()
-	sent := counts[produce.Acknowledged] + counts[produce.Refused] + counts[produce.UnknownFate] + int64(pending)
+	sent := counts[produce.Acknowledged] + counts[produce.Refused] + counts[produce.UnknownOutcome] + int64(pending)
 	p.mu.Lock()
 	p.finished = true
 	faults, unacknowledged := p.faults, p.doubt

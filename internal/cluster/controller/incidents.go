@@ -79,7 +79,7 @@ func incidentsOf(image *meta.Image, records []meta.Record) []meta.Incident {
 			if t := image.TopicByID(r.ID); t.Deleted == nil {
 				addTopic(&deleted, t)
 			}
-		case *meta.TopicFate:
+		case *meta.TopicLifecycle:
 			if t := image.TopicByID(r.ID); t.Deleted == nil && r.Deleted != nil {
 				addTopic(&deleted, t)
 			}

@@ -113,7 +113,7 @@ func (d *decision) omitChanged() {
 			d.omitMirror(r, made[r.ID])
 		case *meta.RemoveTopic:
 			d.omitDeleted(d.image.TopicByID(r.ID))
-		case *meta.TopicFate:
+		case *meta.TopicLifecycle:
 			if t := d.image.TopicByID(r.ID); r.Deleted != nil {
 				d.omitDeleted(t)
 			} else if t != nil && t.Deleted != nil && r.Name == t.PlainName() {

@@ -49,9 +49,9 @@ type EndHolds struct {
 func (d *decision) hide(t *meta.Topic, c DeleteTopics) {
 	at := cmp.Or(c.At, d.in.Now)
 	until := at + kafka.Timestamp(d.settings().Growth.DeletedKeptFor.Milliseconds())
-	fate := t.Fate
+	fate := t.Lifecycle
 	fate.Deleted = &meta.Deletion{At: at, Until: until, By: kafka.Principal(clip(string(c.By)))}
-	d.emit(&meta.TopicFate{ID: t.ID, Name: meta.WithID(t.Name, t.ID), Fate: fate})
+	d.emit(&meta.TopicLifecycle{ID: t.ID, Name: meta.WithID(t.Name, t.ID), Lifecycle: fate})
 }
 
 // keepsDeleted reports whether deleted topics are kept so that they can be undeleted.
@@ -74,9 +74,9 @@ func (d *decision) noteReused(name string, by kafka.TopicID) {
 		if t.ID == by || t.Deleted.Reused {
 			continue
 		}
-		fate, deletion := t.Fate, *t.Deleted
+		fate, deletion := t.Lifecycle, *t.Deleted
 		deletion.Reused, fate.Deleted = true, &deletion
-		d.emit(&meta.TopicFate{ID: t.ID, Name: t.Name, Fate: fate})
+		d.emit(&meta.TopicLifecycle{ID: t.ID, Name: t.Name, Lifecycle: fate})
 	}
 }
 
@@ -96,7 +96,7 @@ func (c UndeleteTopic) decide(d *decision) (Reply, error) {
 	at := max(cmp.Or(c.At, d.in.Now), t.Deleted.At)
 	held := at + (at - t.Deleted.At) + max(0, t.HeldUntil-t.Deleted.At)
 	d.noteReused(c.Name, t.ID)
-	d.emit(&meta.TopicFate{ID: t.ID, Name: c.Name, Fate: meta.Fate{HeldUntil: held, Restored: true}})
+	d.emit(&meta.TopicLifecycle{ID: t.ID, Name: c.Name, Lifecycle: meta.Lifecycle{HeldUntil: held, Restored: true}})
 	// A mirror that is undeleted under a new name no longer matches a source topic, so it is detached from its
 	// link. A restore matches topics by id and is not affected.
 	if t.Mirror != nil && c.Name != t.PlainName() && !meta.IsRestoreLink(t.Mirror.Link) {
@@ -210,7 +210,7 @@ func (c EndHolds) decide(d *decision) (Reply, error) {
 }
 
 func (d *decision) endHold(t *meta.Topic) {
-	d.emit(&meta.TopicFate{ID: t.ID, Name: t.Name, Fate: meta.Fate{Restored: true}})
+	d.emit(&meta.TopicLifecycle{ID: t.ID, Name: t.Name, Lifecycle: meta.Lifecycle{Restored: true}})
 }
 
 // keepPoliciesOfDeleted copies each topic default that this decision lowers, such as retention, into the settings

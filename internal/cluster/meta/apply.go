@@ -120,8 +120,8 @@ func (a *applier) apply(r Record) error {
 		return a.applyDemotion(r)
 	case *BrokenPeerLinks:
 		return a.applyBrokenLinks(r)
-	case *TopicFate:
-		return a.applyTopicFate(r)
+	case *TopicLifecycle:
+		return a.applyTopicLifecycle(r)
 	}
 	return a.applyCopying(r)
 }

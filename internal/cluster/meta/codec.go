@@ -175,7 +175,7 @@ func decodeBody(kind Kind, version uint8, r *bin.Reader) Record {
 	case KindDemotion:
 		return decodeDemotion(r)
 	case KindTopicFate:
-		return decodeTopicFate(r)
+		return decodeTopicLifecycle(r)
 	case KindLink:
 		return decodeLink(r)
 	case KindRemoveLink:

@@ -32,7 +32,7 @@ type Deletion struct {
 }
 
 // Lifecycle is a topic's state from deletion and undeletion. It is the zero value for most topics.
-type Fate struct {
+type Lifecycle struct {
 	Deleted *Deletion // Deleted is nil unless the topic is deleted.
 	// HeldUntil is the time until which retention.ms and compaction are suspended, for example after an undelete,
 	// or 0 if they are not. The suspension ends only when a metadata record clears this field, not when the time
@@ -44,27 +44,27 @@ type Fate struct {
 }
 
 // IsHeld reports whether time-based retention and compaction are suspended for the topic.
-func (f Fate) IsHeld() bool { return f.Deleted != nil || f.HeldUntil != 0 }
+func (f Lifecycle) IsHeld() bool { return f.Deleted != nil || f.HeldUntil != 0 }
 
-func (f Fate) equal(g Fate) bool {
+func (f Lifecycle) equal(g Lifecycle) bool {
 	sameDeletion := f.Deleted == g.Deleted || f.Deleted != nil && g.Deleted != nil && *f.Deleted == *g.Deleted
 	return sameDeletion && f.HeldUntil == g.HeldUntil && f.Restored == g.Restored
 }
 
 // TopicLifecycle is the metadata record that changes a topic's name and deletion state. The topic's directories are
 // not renamed.
-type TopicFate struct {
+type TopicLifecycle struct {
 	ID   kafka.TopicID
 	Name string
-	Fate
+	Lifecycle
 }
 
 // Kind implements Record.
-func (*TopicFate) Kind() Kind { return KindTopicFate }
+func (*TopicLifecycle) Kind() Kind { return KindTopicFate }
 
-func (*TopicFate) version() uint8 { return 1 }
+func (*TopicLifecycle) version() uint8 { return 1 }
 
-func (t *TopicFate) body(dst []byte) []byte {
+func (t *TopicLifecycle) body(dst []byte) []byte {
 	dst = bin.AppendString(bin.AppendUUID(dst, t.ID), t.Name, true)
 	dst = bin.AppendVarlong(dst, int64(t.HeldUntil))
 	dst = bin.AppendBool(dst, t.Restored)
@@ -78,8 +78,8 @@ func (t *TopicFate) body(dst []byte) []byte {
 	return dst
 }
 
-func decodeTopicFate(r *bin.Reader) *TopicFate {
-	t := &TopicFate{ID: kafka.TopicID(r.UUID()), Name: text(r, textMax)}
+func decodeTopicLifecycle(r *bin.Reader) *TopicLifecycle {
+	t := &TopicLifecycle{ID: kafka.TopicID(r.UUID()), Name: text(r, textMax)}
 	t.HeldUntil, t.Restored = kafka.Timestamp(r.Varlong()), flag(r)
 	if flag(r) {
 		t.Deleted = &Deletion{At: kafka.Timestamp(r.Varlong()), Until: kafka.Timestamp(r.Varlong()),
@@ -99,7 +99,7 @@ func (t *Topic) PlainName() string {
 
 // lifecycleText describes the topic's directory name and deletion state for text dumps of an image. It is empty for
 // most topics.
-func (t *Topic) fateText() (s string) {
+func (t *Topic) lifecycleText() (s string) {
 	if t.Directory != "" {
 		s += " in " + t.Directory
 	}
@@ -112,7 +112,7 @@ func (t *Topic) fateText() (s string) {
 	return s
 }
 
-func (a *applier) applyTopicFate(r *TopicFate) error {
+func (a *applier) applyTopicLifecycle(r *TopicLifecycle) error {
 	t := a.edit(r.ID)
 	if t == nil {
 		return fmt.Errorf("topic %s: %w", r.ID, errUnknown)
@@ -120,7 +120,7 @@ func (a *applier) applyTopicFate(r *TopicFate) error {
 	if r.Name == "" || (r.Deleted != nil) != strings.Contains(r.Name, idMark) {
 		return fmt.Errorf("topic %s as %q: %w", r.ID, r.Name, errValue)
 	}
-	t.Fate = r.Fate
+	t.Lifecycle = r.Lifecycle
 	if r.Name == t.Name {
 		return nil
 	}
@@ -157,7 +157,7 @@ func oddKey(t *Topic) string {
 }
 
 // indexLifecycles updates the index Image.odd and the count of deleted topics for the changed topics.
-func (a *applier) indexFates() {
+func (a *applier) indexLifecycles() {
 	var changes []ordered.Change[string, kafka.TopicID]
 	for id, t := range a.topics {
 		old := a.old.TopicByID(id)

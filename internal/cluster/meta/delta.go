@@ -137,7 +137,7 @@ func (d *Delta) addTopic(from, to *Topic) {
 
 // IsSetLike reports whether two states of a topic have the same name, settings, fate and mirror.
 func (t *Topic) IsSetLike(other *Topic) bool {
-	return t.Name == other.Name && t.equal(other.Fate) && maps.Equal(t.Configs, other.Configs) && t.Mirror.equal(other.Mirror)
+	return t.Name == other.Name && t.equal(other.Lifecycle) && maps.Equal(t.Configs, other.Configs) && t.Mirror.equal(other.Mirror)
 }
 
 func partitionsOf(t *Topic) int {

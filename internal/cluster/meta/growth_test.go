@@ -25,14 +25,14 @@ func growthSamples() map[string]meta.Record {
 		"departure": &meta.Departure{Broker: 300, Stage: meta.Leaving, Retired: []kafka.DirectoryID{{4}, {5}}},
 		"balancing": &meta.Balancing{On: true},
 		"topic":     &meta.TopicRecord{ID: topicID(3), Name: "orders", OldProducers: 123456789000, Directory: hidden},
-		"topic-deleted": &meta.TopicFate{ID: topicID(3), Name: hidden,
-			Fate: meta.Fate{Deleted: &meta.Deletion{At: 1234567890123, Until: 1234567899999, By: "User:ann", Reused: true}}},
-		"topic-restored": &meta.TopicFate{ID: topicID(3), Name: "orders", Fate: meta.Fate{HeldUntil: 1234567890123, Restored: true}},
+		"topic-deleted": &meta.TopicLifecycle{ID: topicID(3), Name: hidden,
+			Lifecycle: meta.Lifecycle{Deleted: &meta.Deletion{At: 1234567890123, Until: 1234567899999, By: "User:ann", Reused: true}}},
+		"topic-restored": &meta.TopicLifecycle{ID: topicID(3), Name: "orders", Lifecycle: meta.Lifecycle{HeldUntil: 1234567890123, Restored: true}},
 	}
 }
 
-func deletion(n int, name string) *meta.TopicFate {
-	return &meta.TopicFate{ID: topicID(n), Name: meta.WithID(name, topicID(n)), Fate: meta.Fate{Deleted: &meta.Deletion{At: 5, Until: 9}}}
+func deletion(n int, name string) *meta.TopicLifecycle {
+	return &meta.TopicLifecycle{ID: topicID(n), Name: meta.WithID(name, topicID(n)), Lifecycle: meta.Lifecycle{Deleted: &meta.Deletion{At: 5, Until: 9}}}
 }
 
 // checkFates compares what the image keeps ready of deleted topics with a look at all.
@@ -89,10 +89,10 @@ func TestGrowth_Refusals(t *testing.T) {
 		&meta.TopicRecord{ID: topicID(2), Name: "b"}, newPartition(topicID(2), 0))
 	for name, r := range map[string]meta.Record{
 		"fate of no topic":       deletion(3, "c"),
-		"deleted under its name": &meta.TopicFate{ID: topicID(1), Name: "a", Fate: deletion(1, "a").Fate},
-		"hidden and not deleted": &meta.TopicFate{ID: topicID(1), Name: deletion(1, "a").Name},
-		"the name of another":    &meta.TopicFate{ID: topicID(1), Name: "b"},
-		"no name":                &meta.TopicFate{ID: topicID(1)},
+		"deleted under its name": &meta.TopicLifecycle{ID: topicID(1), Name: "a", Lifecycle: deletion(1, "a").Lifecycle},
+		"hidden and not deleted": &meta.TopicLifecycle{ID: topicID(1), Name: deletion(1, "a").Name},
+		"the name of another":    &meta.TopicLifecycle{ID: topicID(1), Name: "b"},
+		"no name":                &meta.TopicLifecycle{ID: topicID(1)},
 		"drain of no broker":     &meta.Departure{Broker: 9, Stage: meta.Draining},
 	} {
 		_, _, err := i.Apply(2, []meta.Record{r})

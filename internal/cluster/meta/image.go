@@ -68,7 +68,7 @@ type Topic struct {
 	// OldProducers and Directory are what TopicRecord says.
 	OldProducers kafka.ProducerID
 	Directory    string
-	Fate
+	Lifecycle
 	Mirror *Mirror // nil: it was not created as one
 	losses ordered.Map[kafka.PartitionIndex, *LossRanges]
 }
@@ -274,8 +274,8 @@ func (i *Image) Records() []Record {
 	}
 	for t := range ordered.Values(i.topics) {
 		out = append(out, &TopicRecord{ID: t.ID, Name: t.Name, OldProducers: t.OldProducers, Directory: t.Directory})
-		if t.Fate != (Fate{}) {
-			out = append(out, &TopicFate{ID: t.ID, Name: t.Name, Fate: t.Fate})
+		if t.Lifecycle != (Lifecycle{}) {
+			out = append(out, &TopicLifecycle{ID: t.ID, Name: t.Name, Lifecycle: t.Lifecycle})
 		}
 		if t.Mirror != nil {
 			out = append(out, t.Mirror)

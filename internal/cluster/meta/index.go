@@ -77,7 +77,7 @@ func (a *applier) index() {
 	}
 	a.indexNames()
 	a.indexTight()
-	a.indexFates()
+	a.indexLifecycles()
 }
 
 // indexNames updates the index of folded topic names that TopicLike uses. One metadata entry may remove a topic and

@@ -46,7 +46,7 @@ func (i *Image) String() string {
 		i.pictureLink(&b, l)
 	}
 	for _, t := range i.Topics() {
-		fmt.Fprintf(&b, "topic %s %s%s%s", t.Name, t.ID, t.fateText(), t.Mirror.text())
+		fmt.Fprintf(&b, "topic %s %s%s%s", t.Name, t.ID, t.lifecycleText(), t.Mirror.text())
 		if len(t.Configs) > 0 {
 			fmt.Fprintf(&b, ": %s", settings(t.Configs))
 		}

@@ -142,14 +142,14 @@ func (h *history) wish() []meta.Record {
 // fate deletes a topic, brings it back under its name or another, or ends its hold.
 func (h *history) fate(t *meta.Topic) []meta.Record {
 	now, other := kafka.Timestamp(h.image.Offset()), rapid.Bool().Draw(h.t, "otherwise")
-	r := &meta.TopicFate{ID: t.ID, Name: t.PlainName(), Fate: meta.Fate{Restored: true}}
+	r := &meta.TopicLifecycle{ID: t.ID, Name: t.PlainName(), Lifecycle: meta.Lifecycle{Restored: true}}
 	switch {
 	case t.Deleted != nil && other:
 		r.Name, r.HeldUntil = fmt.Sprintf("as.%d", now), now
 	case t.Deleted != nil:
 		r.HeldUntil = now
 	case t.HeldUntil == 0 || other:
-		r.Name, r.Fate = meta.WithID(t.Name, t.ID), t.Fate
+		r.Name, r.Lifecycle = meta.WithID(t.Name, t.ID), t.Lifecycle
 		r.Deleted = &meta.Deletion{At: now, Until: now + 100, By: "User:ann"}
 	}
 	return []meta.Record{r}

@@ -10,9 +10,9 @@ import (
 )
 
 func TestInForce_HoldsWhatIsOrWasDeleted(t *testing.T) {
-	for _, fate := range []meta.Fate{{}, {Restored: true}, {Deleted: &meta.Deletion{}}, {Restored: true, HeldUntil: 1}} {
+	for _, fate := range []meta.Lifecycle{{}, {Restored: true}, {Deleted: &meta.Deletion{}}, {Restored: true, HeldUntil: 1}} {
 		topic := &meta.Topic{Configs: map[string]string{"retention.ms": "5", "retention.bytes": "5", "delete.retention.ms": "5"},
-			Fate: fate}
+			Lifecycle: fate}
 		s, doubts := policy.InForce(config.Default(), topic)
 		removes := s.RetentionMs == 5 || s.DeleteRetentionMs == 5 || s.MinCompactionLagMs == 0
 		if (s.RetentionBytes == 5) != (fate.Deleted == nil) {

@@ -185,7 +185,7 @@ func TestWaitBeforeStop(t *testing.T) {
 			Leader: digits(x.isr)[0], Adding: digits(x.adding), Removing: digits(x.removing), MinISR: 2, LowestMinISR: 2,
 			TargetReplicas: len(x.replicas) - len(x.adding)})
 		if x.deleted {
-			records = append(records, &meta.TopicFate{ID: topic, Name: meta.WithID("t", topic), Fate: meta.Fate{Deleted: &meta.Deletion{}}})
+			records = append(records, &meta.TopicLifecycle{ID: topic, Name: meta.WithID("t", topic), Lifecycle: meta.Lifecycle{Deleted: &meta.Deletion{}}})
 		}
 		image, _, err := meta.Empty().Apply(100, records)
 		if err != nil {

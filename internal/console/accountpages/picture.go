@@ -9,7 +9,7 @@ import (
 
 // fills maps each record outcome that is drawn as part of a bar to its CSS fill class. The kinds of dropped records
 // overlap, so they are not drawn.
-var fills = map[account.Fate]string{
+var fills = map[account.Outcome]string{
 	account.Deleted: "gone", account.Kept: "info", account.Copied: "ok", account.NotCopied: "warn",
 	account.Read: "ok", account.Missed: "bad", account.Failed: "bad", account.DeadLetters: "gone", account.Waiting: "warn",
 }

@@ -53,7 +53,7 @@ func write(r *console.Request) error {
 	}
 	if err != nil {
 		problem := console.Explain(err)
-		return showForm(r, writePage{Values: r.PostForm, Problem: &problem, Unknown: errors.Is(err, produce.ErrUnknownFate)},
+		return showForm(r, writePage{Values: r.PostForm, Problem: &problem, Unknown: errors.Is(err, produce.ErrUnknownOutcome)},
 			http.StatusUnprocessableEntity)
 	}
 	// A user without read permission is sent back to the form. The record's page would deny access, which would

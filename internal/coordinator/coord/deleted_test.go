@@ -19,8 +19,8 @@ func (d *desk) change(r meta.Record) {
 	d.steps()
 }
 
-func hidingT() *meta.TopicFate {
-	return &meta.TopicFate{ID: idOfT, Name: meta.WithID("t", idOfT), Fate: meta.Fate{Deleted: &meta.Deletion{At: 1, Until: 2}}}
+func hidingT() *meta.TopicLifecycle {
+	return &meta.TopicLifecycle{ID: idOfT, Name: meta.WithID("t", idOfT), Lifecycle: meta.Lifecycle{Deleted: &meta.Deletion{At: 1, Until: 2}}}
 }
 
 func TestDeleted_OffsetsStayUntilThePurge(t *testing.T) {
@@ -43,7 +43,7 @@ func TestDeleted_OffsetsStayUntilThePurge(t *testing.T) {
 		}
 		want("on metadata that may lack an undelete", "t", kafka.TopicID{}, false, kafka.ErrCoordinatorLoadInProgress, 0)
 		want("on current metadata", "t", kafka.TopicID{}, true, kafka.ErrNone, 7)
-		d.change(&meta.TopicFate{ID: idOfT, Name: "u", Fate: meta.Fate{Restored: true}})
+		d.change(&meta.TopicLifecycle{ID: idOfT, Name: "u", Lifecycle: meta.Lifecycle{Restored: true}})
 		want("undeleted", "u", idOfT, false, kafka.ErrNone, 7)
 		want("under the name that it had", "t", kafka.TopicID{}, true, kafka.ErrNone, -1)
 		d.change(hidingT())
@@ -72,7 +72,7 @@ func TestDeleted_SubscriptionsDoNotSeeIt(t *testing.T) {
 		if !told("t") {
 			t.Error("the groups of t are not told of its deletion")
 		}
-		d.change(&meta.TopicFate{ID: idOfT, Name: "u"})
+		d.change(&meta.TopicLifecycle{ID: idOfT, Name: "u"})
 		if !told("u") {
 			t.Error("the groups of u are not told of the undelete")
 		}

@@ -95,7 +95,7 @@ func (q *Queue) acknowledge(h Holder, acks []Ack, l Limits, now kafka.Timestamp,
 			// Reject, or Gap. Only offsets with records are delivered, so a Gap means that the consumer failed to
 			// read the record.
 			default:
-				r.fate = fate{state: archiving, count: r.count, cause: Rejected}
+				r.runStatus = runStatus{state: archiving, count: r.count, cause: Rejected}
 			}
 			if r.state == archiving {
 				archived = append(archived, r.Range)

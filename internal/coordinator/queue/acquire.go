@@ -217,7 +217,7 @@ func (x *acquiring) share(r *run) int {
 
 func (x *acquiring) offer(part Range, count int16) {
 	x.q.edit(part, func(r *run) bool {
-		r.fate = fate{state: offered, holder: x.holder, count: count, isSuspect: r.isSuspect}
+		r.runStatus = runStatus{state: offered, holder: x.holder, count: count, isSuspect: r.isSuspect}
 		return true
 	})
 	x.Deliveries = Append(x.Deliveries, Delivery{part, count})

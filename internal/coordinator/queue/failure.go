@@ -64,20 +64,20 @@ func (r *run) fail(b Blame, l Limits, now kafka.Timestamp) {
 		r.count--
 		r.retry(l, now)
 	default:
-		r.fate = fate{state: archiving, count: r.count, cause: Exhausted, isSuspect: r.isSuspect}
+		r.runStatus = runStatus{state: archiving, count: r.count, cause: Exhausted, isSuspect: r.isSuspect}
 	}
 }
 
 // retry makes the records wait for their retry backoff, or makes them available at once if there is no backoff.
 func (r *run) retry(l Limits, now kafka.Timestamp) {
-	r.fate = fate{count: r.count, isSuspect: r.isSuspect, until: l.Backoff.end(r.count, now)}
+	r.runStatus = runStatus{count: r.count, isSuspect: r.isSuspect, until: l.Backoff.end(r.count, now)}
 	if r.until != 0 {
 		r.state = paused
 	}
 }
 
 // undoDelivery makes the records available again, without counting the current delivery.
-func (r *run) forgive() { r.fate = fate{count: r.count - 1, isSuspect: r.isSuspect} }
+func (r *run) forgive() { r.runStatus = runStatus{count: r.count - 1, isSuspect: r.isSuspect} }
 
 // ShortenBackoffs shortens every running retry backoff that would end later than one that begins now under the
 // limits l.

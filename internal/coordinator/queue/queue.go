@@ -56,10 +56,10 @@ const (
 // run is a range of consecutive unfinished records that have the same state, holder and delivery count.
 type run struct {
 	Range
-	fate
+	runStatus
 }
 
-type fate struct {
+type runStatus struct {
 	until  kafka.Timestamp // until is when the acquisition lock or the retry backoff ends.
 	holder Holder
 	count  int16 // count is the delivery count, including a delivery in progress.
@@ -70,7 +70,7 @@ type fate struct {
 	isSuspect bool
 }
 
-func (f *fate) isLocked() bool { return f.state == acquired || f.state == renewed }
+func (f *runStatus) isLocked() bool { return f.state == acquired || f.state == renewed }
 
 // Counters are the totals of a share-partition since it was created.
 type Counters struct {
@@ -266,7 +266,7 @@ func (q *Queue) edit(within Range, change func(*run) (stays bool)) {
 		r := &q.runs[i]
 		switch {
 		case i < end && !q.change(r, change):
-		case kept > 0 && q.runs[kept-1].End == r.First && q.runs[kept-1].fate == r.fate:
+		case kept > 0 && q.runs[kept-1].End == r.First && q.runs[kept-1].runStatus == r.runStatus:
 			q.runs[kept-1].End = r.End
 		default:
 			q.runs[kept] = *r

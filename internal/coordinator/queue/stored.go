@@ -52,7 +52,7 @@ func Restore(s Stored, epochEnd kafka.Offset, m Moment) *Queue {
 	for _, u := range s.Unfinished {
 		// The older format has no suspect flag, so every record that has failed is treated as a suspect.
 		isSuspect := u.IsSuspect || m.Clock == 0 && u.Count > 0
-		r := run{Range{u.First, min(u.End, q.next)}, fate{count: u.Count, isSuspect: isSuspect}}
+		r := run{Range{u.First, min(u.End, q.next)}, runStatus{count: u.Count, isSuspect: isSuspect}}
 		if r.Len() <= 0 {
 			continue
 		}

@@ -42,7 +42,7 @@ func producerStages(topic string, report answer[signs.Report]) []Stage {
 		for _, kind := range signs.Kinds() {
 			if s.Kind == Producers || totals[kind] > 0 {
 				n := sum{known: totals[kind], isPartial: isPartial || kind == signs.Reported && len(off) > 0}
-				s.add(Fate(kind), n, Records, evidenceBasis[kind])
+				s.add(Outcome(kind), n, Records, evidenceBasis[kind])
 			}
 		}
 	}

@@ -72,8 +72,8 @@ func (s Stage) Title() string {
 // IsGroup reports whether the stage describes one consumer group or share group.
 func (s Stage) IsGroup() bool { return s.Kind == ConsumerGroup || s.Kind == ShareGroup }
 
-func (s *Stage) add(fate Fate, n sum, unit Unit, restsOn string) {
-	f := Figure{Fate: fate, Count: &n.known, Unit: unit, RestsOn: restsOn}
+func (s *Stage) add(outcome Outcome, n sum, unit Unit, restsOn string) {
+	f := Figure{Fate: outcome, Count: &n.known, Unit: unit, RestsOn: restsOn}
 	switch {
 	case n.isPartial && (n.known == 0 || n.mayBeLess):
 		f.Count = nil
@@ -85,9 +85,9 @@ func (s *Stage) add(fate Fate, n sum, unit Unit, restsOn string) {
 	s.Figures = append(s.Figures, f)
 }
 
-func (s *Stage) addIfAny(fate Fate, n sum, unit Unit, restsOn string) {
+func (s *Stage) addIfAny(outcome Outcome, n sum, unit Unit, restsOn string) {
 	if n.known > 0 {
-		s.add(fate, n, unit, restsOn)
+		s.add(outcome, n, unit, restsOn)
 	}
 }
 
@@ -121,37 +121,37 @@ var unanswered = sum{isPartial: true}
 
 // Figure is the count of records, offsets or ledger entries with one outcome.
 type Figure struct {
-	Fate    Fate   `json:"fate"`
-	Count   *int64 `json:"count"` // Nil if the count is unknown.
-	Bound   Bound  `json:"bound,omitzero"`
-	Unit    Unit   `json:"unit"`
-	RestsOn string `json:"rests_on"`
+	Fate    Outcome `json:"fate"`
+	Count   *int64  `json:"count"` // Nil if the count is unknown.
+	Bound   Bound   `json:"bound,omitzero"`
+	Unit    Unit    `json:"unit"`
+	RestsOn string  `json:"rests_on"`
 }
 
 // Outcome names what happened to the records that a Figure counts. For dropped records, the values are those of
 // drop.Kind.
-type Fate string
+type Outcome string
 
 // These are the outcomes other than those of drop.Kind.
 const (
-	AwaitingRetry   Fate = "awaiting-retry"
-	NotFollowed     Fate = "not-followed"
-	Acknowledged    Fate = "acknowledged"
-	Deleted         Fate = "deleted"
-	Kept            Fate = "kept"
-	Losses          Fate = "losses"
-	Copied          Fate = "copied"
-	NotCopied       Fate = "not-copied"
-	Read            Fate = "read"
-	Missed          Fate = "missed"
-	PossiblySkipped Fate = "possibly-skipped"
-	DeadLetters     Fate = "dead-letters"
-	Failed          Fate = "failed"
-	Waiting         Fate = "waiting"
+	AwaitingRetry   Outcome = "awaiting-retry"
+	NotFollowed     Outcome = "not-followed"
+	Acknowledged    Outcome = "acknowledged"
+	Deleted         Outcome = "deleted"
+	Kept            Outcome = "kept"
+	Losses          Outcome = "losses"
+	Copied          Outcome = "copied"
+	NotCopied       Outcome = "not-copied"
+	Read            Outcome = "read"
+	Missed          Outcome = "missed"
+	PossiblySkipped Outcome = "possibly-skipped"
+	DeadLetters     Outcome = "dead-letters"
+	Failed          Outcome = "failed"
+	Waiting         Outcome = "waiting"
 )
 
 // Words returns the outcome as text for display.
-func (f Fate) Words() string { return strings.ReplaceAll(signs.Kind(f).Words(), "-", " ") }
+func (f Outcome) Words() string { return strings.ReplaceAll(signs.Kind(f).Words(), "-", " ") }
 
 // Bound marks a count as a lower or an upper bound. It is empty for an exact count.
 type Bound string

@@ -15,10 +15,10 @@ type Cause string
 
 // These causes are risks of a producer's settings. They do not mean that a record was dropped.
 const (
-	NoAcks        Cause = "no-acks"
-	WeakAcks      Cause = "weak-acks"
-	NoIdempotence Cause = "no-idempotence"
-	UnknownFate   Cause = "unknown-fate"
+	NoAcks         Cause = "no-acks"
+	WeakAcks       Cause = "weak-acks"
+	NoIdempotence  Cause = "no-idempotence"
+	UnknownOutcome Cause = "unknown-fate"
 )
 
 // Finding explains either evidence of dropped records, which has the severity Warning, or a risk of a producer's
@@ -100,7 +100,7 @@ func (d dialect) risks(p *signs.Producer) (all []Trouble) {
 	case signs.Idempotent, signs.Transactional:
 	}
 	if p.Unknown > 0 {
-		add(UnknownFate, "brokers have refused "+records(p.Unknown)+" for now, and cannot tell whether a retry came", d.retries, d.errors)
+		add(UnknownOutcome, "brokers have refused "+records(p.Unknown)+" for now, and cannot tell whether a retry came", d.retries, d.errors)
 	}
 	return all
 }

@@ -9,19 +9,19 @@ import (
 )
 
 // outcome says whether a produced record was stored.
-type fate uint8
+type outcome uint8
 
 const (
-	Acknowledged fate = iota
-	Refused           // Refused means that the broker, or the client before sending, rejected the record.
-	UnknownFate       // UnknownOutcome means that the record may have been sent and stored, but was not acknowledged.
+	Acknowledged   outcome = iota
+	Refused                // Refused means that the broker, or the client before sending, rejected the record.
+	UnknownOutcome         // UnknownOutcome means that the record may have been sent and stored, but was not acknowledged.
 )
 
 // ambiguousErrors lists the non-retriable errors that fail a record without proving that it was not stored.
 var ambiguous = []*kerr.Error{kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState,
 	kerr.UnknownServerError, kerr.OutOfOrderSequenceNumber, kerr.UnknownProducerID, kerr.InvalidProducerEpoch, kerr.ProducerFenced}
 
-func FateOf(err error) fate {
+func OutcomeOf(err error) outcome {
 	if err == nil {
 		return Acknowledged
 	}
@@ -32,7 +32,7 @@ func FateOf(err error) fate {
 	if code == nil && LacksPartition(err) {
 		return Refused
 	}
-	return UnknownFate
+	return UnknownOutcome
 }
 
 // LacksPartition reports whether the client rejected a record before sending it because its partition does not

@@ -18,7 +18,7 @@ import (
 )
 
 // ErrUnknownOutcome means that a record was neither acknowledged nor refused, so it may or may not be stored.
-var ErrUnknownFate = errors.New("the record may or may not be stored")
+var ErrUnknownOutcome = errors.New("the record may or may not be stored")
 
 // produceTimeout is the produce request's timeout, for which the leader waits for its followers.
 const oneAnswerMax = 10 * time.Second
@@ -55,7 +55,7 @@ func ProduceBatch(ctx context.Context, cl *kgo.Client, topic *scan.Topic, partit
 	q.Topics = []kmsg.ProduceRequestTopic{{Topic: topic.Topic, TopicID: topic.ID, Partitions: []kmsg.ProduceRequestTopicPartition{p}}}
 	answer, err := q.RequestWith(ctx, cl.Broker(leader))
 	if err != nil {
-		return -1, fmt.Errorf("%w: broker %d has not answered: %w", ErrUnknownFate, leader, err)
+		return -1, fmt.Errorf("%w: broker %d has not answered: %w", ErrUnknownOutcome, leader, err)
 	}
 	return offsetOf(answer)
 }
@@ -73,7 +73,7 @@ func batchOf(r *kgo.Record) ([]byte, error) {
 // offsetOf returns the base offset or the error from the produce response for a single batch.
 func offsetOf(answer *kmsg.ProduceResponse) (int64, error) {
 	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
-		return -1, fmt.Errorf("%w: the answer lacks the partition", ErrUnknownFate)
+		return -1, fmt.Errorf("%w: the answer lacks the partition", ErrUnknownOutcome)
 	}
 	got := &answer.Topics[0].Partitions[0]
 	code := kerr.ErrorForCode(got.ErrorCode)
@@ -82,8 +82,8 @@ func offsetOf(answer *kmsg.ProduceResponse) (int64, error) {
 	}
 	err := &ops.Answered{Err: code, Message: display.Deref(got.ErrorMessage)}
 	// NOT_ENOUGH_REPLICAS is retriable, but is returned before the append.
-	if FateOf(code) == Refused || errors.Is(code, kerr.NotEnoughReplicas) {
+	if OutcomeOf(code) == Refused || errors.Is(code, kerr.NotEnoughReplicas) {
 		return -1, err
 	}
-	return -1, fmt.Errorf("%w: %w", ErrUnknownFate, err)
+	return -1, fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 }

@@ -16,11 +16,11 @@ func TestOffsetOf_CallsRefusedOnlyWhatCannotBeStored(t *testing.T) {
 	} {
 		partitions := []kmsg.ProduceResponseTopicPartition{{ErrorCode: code.Code}}
 		_, err := offsetOf(&kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Partitions: partitions}}})
-		if !errors.Is(err, code) || errors.Is(err, ErrUnknownFate) != mayBeStored {
+		if !errors.Is(err, code) || errors.Is(err, ErrUnknownOutcome) != mayBeStored {
 			t.Errorf("%s: %v", code.Message, err)
 		}
 	}
-	if _, err := offsetOf(&kmsg.ProduceResponse{}); !errors.Is(err, ErrUnknownFate) {
+	if _, err := offsetOf(&kmsg.ProduceResponse{}); !errors.Is(err, ErrUnknownOutcome) {
 		t.Errorf("an empty answer: %v", err)
 	}
 }

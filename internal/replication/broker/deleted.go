@@ -132,7 +132,7 @@ func (b *Broker) dropAll(ctx context.Context, next *table, image *meta.Image, dr
 		if !known || state.HasReplica(b.o.Self) {
 			b.mu.Lock()
 			delete(b.mu.witnesses.lacking, id)
-			if s := b.mu.spares[id]; s != nil && s.fate != stays {
+			if s := b.mu.spares[id]; s != nil && s.disposition != stays {
 				delete(b.mu.spares, id)
 			}
 			b.mu.Unlock()
@@ -163,7 +163,7 @@ func (b *Broker) dropAll(ctx context.Context, next *table, image *meta.Image, dr
 	b.mu.Lock()
 	for _, r := range list {
 		delete(b.mu.witnesses.lacking, r.ID)
-		if s := b.mu.spares[r.ID]; s != nil && (s.fate != stays || r.Stray) {
+		if s := b.mu.spares[r.ID]; s != nil && (s.disposition != stays || r.Stray) {
 			delete(b.mu.spares, r.ID)
 		}
 	}
@@ -190,11 +190,11 @@ func (b *Broker) takeOut(next *table, id kafka.TopicIDPartition, dir string) (r 
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := b.mu.spares[id]
-	r.Stray = r.Log == nil && b.mu.witnesses.lacking[id] || s != nil && s.fate == isSetAside
-	if s != nil && s.fate == stays && isEmpty {
-		s.fate = isDeleted
+	r.Stray = r.Log == nil && b.mu.witnesses.lacking[id] || s != nil && s.disposition == isSetAside
+	if s != nil && s.disposition == stays && isEmpty {
+		s.disposition = isDeleted
 	}
-	if s != nil && s.fate == stays && !r.Stray {
+	if s != nil && s.disposition == stays && !r.Stray {
 		s.isUnreadable = s.isUnreadable || isUnreadable
 		if r.Log != nil && s.removed > b.mu.done { // runRetained has not begun with it
 			s.ownEnd = r.Log.End()

@@ -44,10 +44,10 @@ func (s RetainedReplica) IsNeeded() bool { return errors.Is(s.Err, kafka.ErrKafk
 func (s RetainedReplica) isRead() bool { return s.End != kafka.NoOffset && s.Next >= s.End }
 
 // disposition says what happens to the directory of a retained replica.
-type fate int
+type disposition int
 
 const (
-	stays fate = iota
+	stays disposition = iota
 	isDeleted
 	// setDirAside keeps the directory under another name. The partition has continued without some records, so
 	// reading the other replicas proves nothing.
@@ -61,11 +61,11 @@ type retainedState struct {
 	dir     string
 	removed kafka.Offset // metadata offset of the removal
 	// incident and epoch are the newest loss ledger entry and the leader epoch before the replica was removed.
-	incident int64
-	epoch    kafka.LeaderEpoch
-	ownEnd   kafka.Offset // local log end offset, if the log is open
-	due      time.Time
-	fate     fate
+	incident    int64
+	epoch       kafka.LeaderEpoch
+	ownEnd      kafka.Offset // local log end offset, if the log is open
+	due         time.Time
+	disposition disposition
 	// isUnreadable is true if the local log failed to open, so it cannot be used to repair other replicas.
 	isUnreadable bool
 }
@@ -158,7 +158,7 @@ func (b *Broker) Kept() []kafka.TopicIDPartition {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for id, s := range b.mu.spares {
-		if s.fate == stays && !s.isUnreadable {
+		if s.disposition == stays && !s.isUnreadable {
 			ids = append(ids, id)
 		}
 	}
@@ -185,7 +185,7 @@ func (b *Broker) dueRetained() (due []*retainedState, waiting int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, id := range slices.SortedFunc(maps.Keys(b.mu.spares), compareIDs) {
-		if s := b.mu.spares[id]; s.fate == stays && s.removed <= b.mu.done && !s.due.After(now) {
+		if s := b.mu.spares[id]; s.disposition == stays && s.removed <= b.mu.done && !s.due.After(now) {
 			due = append(due, s)
 		}
 	}
@@ -207,32 +207,32 @@ func (b *Broker) throttleReads(ctx context.Context, read int) {
 // directory stays. It returns the number of bytes read.
 func (b *Broker) advanceRetained(ctx context.Context, s *retainedState) (read int) {
 	progress := s.RetainedReplica
-	fate := b.fateOf(s, stays)
-	if fate == stays {
+	outcome := b.dispositionOf(s, stays)
+	if outcome == stays {
 		read = b.readStep(ctx, &progress)
 		progress.End = min(progress.End, s.ownEnd)
 	}
-	if fate == stays && progress.isRead() {
+	if outcome == stays && progress.isRead() {
 		// Wait for current metadata, because the batches just read may be gaps that replace records declared lost a
 		// moment ago.
 		if progress.Err = b.Confirmer().AwaitCommitted(ctx); progress.Err == nil {
-			fate = b.fateOf(s, isDeleted)
+			outcome = b.dispositionOf(s, isDeleted)
 		}
 	}
 	// Checkpoint before the directory is set aside, because some of its records may exist only in the journal.
-	if fate == isSetAside {
+	if outcome == isSetAside {
 		if progress.Err = b.o.Dir.Checkpoint(ctx); progress.Err != nil {
-			fate = stays
+			outcome = stays
 		}
 	}
-	b.updateRetained(s, progress, fate)
+	b.updateRetained(s, progress, outcome)
 	return read
 }
 
 // dispositionOf returns the disposition that the metadata dictates for a retained replica, or `otherwise` if the
 // metadata dictates none. A replica that is assigned here again gets deleteDir, which only ends the retention:
 // dropAll keeps its files.
-func (b *Broker) fateOf(s *retainedState, otherwise fate) fate {
+func (b *Broker) dispositionOf(s *retainedState, otherwise disposition) disposition {
 	switch image, state, exists := b.stateOf(s.ID); {
 	case !exists || state.HasReplica(b.o.Self):
 		return isDeleted
@@ -242,15 +242,15 @@ func (b *Broker) fateOf(s *retainedState, otherwise fate) fate {
 	return otherwise
 }
 
-func (b *Broker) updateRetained(s *retainedState, progress RetainedReplica, fate fate) {
+func (b *Broker) updateRetained(s *retainedState, progress RetainedReplica, outcome disposition) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	s.RetainedReplica, s.fate = progress, fate
+	s.RetainedReplica, s.disposition = progress, outcome
 	if s.Err != nil {
 		s.due = b.o.Env.Clock.Now().Add(retainedRetry)
 	}
 	// A different entry in the map means that the replica has been removed a second time.
-	if fate != stays && b.mu.spares[s.ID] == s {
+	if outcome != stays && b.mu.spares[s.ID] == s {
 		b.mu.dropped[s.ID] = s.dir
 		b.onceMoreLocked()
 		b.poke()

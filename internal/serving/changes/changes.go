@@ -33,7 +33,7 @@ func By(command controller.Command, reply *controller.Reply, failed kafka.ErrorC
 			}
 		}
 	case controller.DeleteTopics, controller.PurgeTopics, controller.UndeleteTopic:
-		changedFates(c, reply, add)
+		deletionEvents(c, reply, add)
 	case controller.CreatePartitions:
 		for i, t := range c.Topics {
 			if !c.ValidateOnly {
@@ -108,7 +108,7 @@ func orderIn(command controller.Command) (what, whom, detail string) {
 }
 
 // deletionEvents adds the audit events for deleting, purging and undeleting topics.
-func changedFates(command controller.Command, reply *controller.Reply, add func(audit.Kind, string, string, string, kafka.ErrorCode)) {
+func deletionEvents(command controller.Command, reply *controller.Reply, add func(audit.Kind, string, string, string, kafka.ErrorCode)) {
 	switch c := command.(type) {
 	case controller.DeleteTopics:
 		detail := ""

@@ -33,17 +33,17 @@ type Stream struct {
 }
 
 // batchOutcome classifies what a produce response means for the records of a batch.
-type fate int
+type batchOutcome int
 
 const (
-	isTaken fate = iota
+	isTaken batchOutcome = iota
 	isLost
 	isRefused
 	isRetryPending
 	isUnknown
 )
 
-func (b *Batch) fate() fate {
+func (b *Batch) outcome() batchOutcome {
 	switch {
 	case b.Code == kafka.ErrNone:
 		return isTaken

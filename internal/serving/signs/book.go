@@ -53,16 +53,16 @@ func (b *Book) NoteGap(now time.Time) {
 // Note records the broker's response to a produced batch. The topic name may alias a request buffer, and is copied
 // if it is stored.
 func (b *Book) Note(x *Batch) {
-	records, fate := int64(x.Records), x.fate()
+	records, result := int64(x.Records), x.outcome()
 	var counts Counts
 	if x.WasTaken {
 		counts.Written = -records
 	}
-	if fate == isRefused || fate == isRetryPending {
+	if result == isRefused || result == isRetryPending {
 		b.endEarlierEpoch(x)
 	}
-	merged := b.follow(x, fate)
-	switch fate {
+	merged := b.follow(x, result)
+	switch result {
 	case isTaken:
 		counts.Written = records
 	case isLost:

@@ -84,7 +84,7 @@ func (b *Book) close(d *PendingRetry) {
 
 // updateRetry applies a new batch to the PendingRetry of the same producer and partition, if there is one. It
 // reports whether the batch was merged into that entry.
-func (b *Book) follow(x *Batch, f fate) (merged bool) {
+func (b *Book) follow(x *Batch, f batchOutcome) (merged bool) {
 	d := b.retries[retryKey{x.Writer, x.Stream}]
 	switch {
 	case d == nil:

@@ -6,23 +6,23 @@ import (
 )
 
 // Decision says whether compaction keeps or removes a record, and why.
-type Fate uint8
+type Decision uint8
 
 // The possible decisions. Records with a decision up to and including Unreaped are kept.
 const (
-	Latest     Fate = iota + 1 // no newer committed record with the same key is known
-	Keyless                    // the record has no key, so no record can supersede it
-	Unreaped                   // a tombstone or marker that is too recent, or that a replica may lack
-	Superseded                 // a later committed record has the same key
-	Aborted                    // the record belongs to an aborted transaction
-	Reaped                     // a tombstone or marker that every replica has and that has expired
+	Latest     Decision = iota + 1 // no newer committed record with the same key is known
+	Keyless                        // the record has no key, so no record can supersede it
+	Unreaped                       // a tombstone or marker that is too recent, or that a replica may lack
+	Superseded                     // a later committed record has the same key
+	Aborted                        // the record belongs to an aborted transaction
+	Reaped                         // a tombstone or marker that every replica has and that has expired
 )
 
 // Stays reports whether the record is kept in the compacted log.
-func (f Fate) Stays() bool { return f <= Unreaped }
+func (f Decision) Stays() bool { return f <= Unreaped }
 
 // String returns the reason for the decision as a short text for reports.
-func (f Fate) String() string {
+func (f Decision) String() string {
 	return [...]string{"", "latest", "no key", "tombstone kept", "superseded", "aborted", "tombstone removed", ""}[f%8]
 }
 
@@ -134,7 +134,7 @@ func (r *Round) ReapOnlyBelow(offset kafka.Offset) {
 
 // Decide returns whether the record x is kept or removed, and why. The header h belongs to the record's batch,
 // which must not be a control batch.
-func (r *Round) Fate(h *record.Header, x *record.Record) Fate {
+func (r *Round) Decide(h *record.Header, x *record.Record) Decision {
 	switch {
 	case r.terms.Transactions.isAborted(h):
 		return Aborted
@@ -170,7 +170,7 @@ func (r *Round) Filter(batch []byte, h *record.Header) (left []byte, changed boo
 	r.thin.Reset()
 	r.cursor.Open(batch, h)
 	for x := (record.Record{}); r.cursor.Next(&x); {
-		if r.Fate(h, &x).Stays() {
+		if r.Decide(h, &x).Stays() {
 			r.thin.Keep(r.cursor.Bytes(), x.Timestamp)
 		}
 	}

@@ -92,7 +92,7 @@ func TestRound_Fates(t *testing.T) {
 			got = append(got, fmt.Sprint("no room at ", x.Offset))
 		}
 	})
-	log[:2].each(func(h *record.Header, x *record.Record) { got = append(got, r.Fate(h, x).String()) })
+	log[:2].each(func(h *record.Header, x *record.Record) { got = append(got, r.Decide(h, x).String()) })
 	const want = "no room at 6, latest, superseded, latest, no key, tombstone removed, tombstone kept, latest, aborted"
 	if strings.Join(got, ", ") != want {
 		t.Errorf("got      %s\nexpected %s", strings.Join(got, ", "), want)
@@ -111,7 +111,7 @@ func TestRound_KeysUpToTheLimit(t *testing.T) {
 			}
 		}
 		for i := range most + 3 {
-			if got := r.Fate(h, &record.Record{Key: fmt.Append(nil, i), Value: []byte{}}); got.Stays() != (i >= most) {
+			if got := r.Decide(h, &record.Record{Key: fmt.Append(nil, i), Value: []byte{}}); got.Stays() != (i >= most) {
 				t.Fatalf("key %d of at most %d: %v", i, most, got)
 			}
 		}

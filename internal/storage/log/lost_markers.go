@@ -163,7 +163,7 @@ func (m *markerSearch) run(parts []segmentPart) error {
 			return err
 		}
 		if m.isBehindLosses() { // past the last loss, no later batch can change an outcome that an index knows
-			m.endAll(func(u unended) bool { return m.fateOf(u.producer, u.upTo).outcome != 0 })
+			m.endAll(func(u unended) bool { return m.lookUpMarker(u.producer, u.upTo).outcome != 0 })
 		}
 		if m.isDone() {
 			break
@@ -263,15 +263,15 @@ func outcomeOf(commit bool) Outcome {
 
 // markerInfo is what the transaction indexes know about a transaction's marker. If the marker exists, its offset is
 // in [from, to).
-type fate struct {
+type markerInfo struct {
 	outcome  Outcome // 0 if the indexes do not know the outcome
 	from, to kafka.Offset
 }
 
 // lookUpMarker searches the transaction indexes for the marker of the transaction that a producer has open just
 // below the offset `before`.
-func (m *markerSearch) fateOf(id kafka.ProducerID, before kafka.Offset) fate {
-	f := fate{from: before, to: math.MaxInt64}
+func (m *markerSearch) lookUpMarker(id kafka.ProducerID, before kafka.Offset) markerInfo {
+	f := markerInfo{from: before, to: math.MaxInt64}
 	spans := func(t logfile.Transaction) bool {
 		return t.Producer == id && t.First != kafka.NoOffset && t.First < before && (t.Marker >= before || t.Marker == kafka.NoOffset)
 	}
@@ -292,9 +292,9 @@ func (m *markerSearch) fateOf(id kafka.ProducerID, before kafka.Offset) fate {
 			i = slices.IndexFunc(list.Ended, spans)
 		}
 		if i < 0 { // an index omits only transactions that were committed within its segment
-			return fate{Commit, before, w.end}
+			return markerInfo{Commit, before, w.end}
 		}
-		return fate{outcomeOf(list.Ended[i].Commit), list.Ended[i].Marker, list.Ended[i].Marker + 1}
+		return markerInfo{outcomeOf(list.Ended[i].Commit), list.Ended[i].Marker, list.Ended[i].Marker + 1}
 	}
 	return f
 }
@@ -311,9 +311,9 @@ func (m *markerSearch) judge(u unended, next *record.Header, outcome Outcome) {
 	if first == len(m.losses) || m.losses[first].From >= before {
 		return
 	}
-	f := m.fateOf(u.producer, u.upTo)
+	f := m.lookUpMarker(u.producer, u.upTo)
 	if next != nil && outcome == 0 {
-		outcome = m.fateOf(u.producer, next.End()).outcome
+		outcome = m.lookUpMarker(u.producer, next.End()).outcome
 	}
 	// the later commit marker may be this transaction's own, and has the same effect
 	if f.outcome == Commit && outcome == Commit && f.to > before {
@@ -326,7 +326,7 @@ func (m *markerSearch) judge(u unended, next *record.Header, outcome Outcome) {
 // markerCandidate is a transaction whose marker is lost if the marker's possible offsets overlap a lost range.
 type wanted struct {
 	unended
-	fate
+	markerInfo
 	isLast bool // true if no later batch of the producer was found
 }
 
@@ -365,12 +365,12 @@ func (m *markerSearch) place() error {
 // exact offset, free space is not required, because without the marker the producer's next marker would decide the
 // transaction.
 func (m *markerSearch) mayBeLost(w wanted) bool {
-	return m.room(w, record.HeaderSize) != nil || m.namedBy(w.fate) != nil
+	return m.room(w, record.HeaderSize) != nil || m.namedBy(w.markerInfo) != nil
 }
 
 // lossAtMarker returns the lost range that contains the marker's exact offset, or nil if that offset is unknown or
 // not lost.
-func (m *markerSearch) namedBy(f fate) *loss {
+func (m *markerSearch) namedBy(f markerInfo) *loss {
 	i := slices.IndexFunc(m.losses, func(x loss) bool { return x.From <= f.from && f.to <= x.To })
 	if i < 0 || f.outcome == 0 || f.to != f.from+1 {
 		return nil
@@ -383,7 +383,7 @@ func (m *markerSearch) placeAll(which func(wanted) bool) error {
 	for _, w := range lost {
 		x := m.room(w, record.GapMin)
 		if m.mayGrow {
-			x = cmp.Or(m.room(w, record.HeaderSize), m.namedBy(w.fate))
+			x = cmp.Or(m.room(w, record.HeaderSize), m.namedBy(w.markerInfo))
 		}
 		if x == nil {
 			return fmt.Errorf("the lost records have no room for the marker of %s; delete the records up to the end of the damage: %w",

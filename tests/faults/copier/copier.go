@@ -145,7 +145,7 @@ func (c *Copier) start(ctx context.Context) (*Transactor, error) {
 }
 
 // transact copies the records in one transaction, and returns the transaction's outcome.
-func (c *Copier) transact(ctx context.Context, t *Transactor, records []*kgo.Record) (Fate, error) {
+func (c *Copier) transact(ctx context.Context, t *Transactor, records []*kgo.Record) (Outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, stepLimit)
 	defer cancel()
 	number := c.Ledger.Begin(Source{c.Partition, records[0].Offset}, len(records))

@@ -9,11 +9,11 @@ import (
 var Outputs = []string{"left", "right"}
 
 // Outcome is the result of a transaction, as far as the copier knows it.
-type Fate int
+type Outcome int
 
 // The outcomes of a transaction. A transaction is Unknown from the commit request until the commit is acknowledged.
 const (
-	Aborted Fate = iota // Aborted also covers a transaction whose commit was never requested.
+	Aborted Outcome = iota // Aborted also covers a transaction whose commit was never requested.
 	Unknown
 	Committed
 )
@@ -43,9 +43,9 @@ func ParseCopy(topic string, value []byte) (Copy, error) {
 }
 
 type transaction struct {
-	first Source
-	count int
-	fate  Fate
+	first   Source
+	count   int
+	outcome Outcome
 }
 
 // Ledger records every transaction that the copiers have begun. It is safe for concurrent use.
@@ -64,18 +64,18 @@ func (l *Ledger) Begin(first Source, count int) int {
 }
 
 // SetOutcome records the outcome of the transaction with the given number.
-func (l *Ledger) Note(number int, fate Fate) {
+func (l *Ledger) Note(number int, fate Outcome) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.transactions[number].fate = fate
+	l.transactions[number].outcome = fate
 }
 
 // Count returns the number of transactions with the given outcome.
-func (l *Ledger) Count(fate Fate) (n int) {
+func (l *Ledger) Count(fate Outcome) (n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, t := range l.transactions {
-		if t.fate == fate {
+		if t.outcome == fate {
 			n++
 		}
 	}
@@ -120,9 +120,9 @@ func (l *Ledger) Judge(seen []Copy, partitions int32, records int64) Verdict {
 	}
 	for number, t := range l.transactions {
 		switch n := read[number]; {
-		case n > 0 && t.fate == Aborted:
+		case n > 0 && t.outcome == Aborted:
 			v.add(ReadAborted, "transaction %d of %v", number, t.first)
-		case n == 0 && t.fate == Committed:
+		case n == 0 && t.outcome == Committed:
 			v.add(Lost, "transaction %d of %v", number, t.first)
 		case n > 0 && n < t.count*len(Outputs):
 			v.add(Torn, "transaction %d of %v: %d records", number, t.first, n)

@@ -11,7 +11,7 @@ import (
 // TestJudge: two records were copied by the second of three transactions, whose neighbours were aborted and unanswered.
 func TestJudge(t *testing.T) {
 	var ledger copier.Ledger
-	for _, fate := range []copier.Fate{copier.Aborted, copier.Committed, copier.Unknown} {
+	for _, fate := range []copier.Outcome{copier.Aborted, copier.Committed, copier.Unknown} {
 		ledger.Note(ledger.Begin(copier.Source{}, 2), fate)
 	}
 	of := func(transaction int) (copies []copier.Copy) {

@@ -55,7 +55,7 @@ type Verdict struct {
 }
 
 // recordOutcome tracks the acknowledgements of one record.
-type fate struct {
+type recordOutcome struct {
 	accepted              *Exchange // accepted is the first exchange that confirmed the record's acceptance.
 	isClaimed, isRejected bool
 }
@@ -63,7 +63,7 @@ type fate struct {
 // Judge checks the history against the share group guarantees that the package comment lists.
 func (h *History) Judge() (v Verdict) {
 	exchanges := slices.SortedFunc(slices.Values(h.Exchanges), func(a, b *Exchange) int { return cmp.Compare(a.Answered, b.Answered) })
-	fates := make(map[RecordID]fate, len(h.Jobs))
+	fates := make(map[RecordID]recordOutcome, len(h.Jobs))
 	for i, x := range exchanges {
 		v.delivered(x, exchanges[i+1:], fates)
 		v.acknowledged(x, fates)
@@ -93,7 +93,7 @@ func (h *History) Judge() (v Verdict) {
 	return v
 }
 
-func (v *Verdict) delivered(x *Exchange, later []*Exchange, fates map[RecordID]fate) {
+func (v *Verdict) delivered(x *Exchange, later []*Exchange, fates map[RecordID]recordOutcome) {
 	for _, offset := range x.Delivered {
 		at := RecordID{x.Partition, offset}
 		v.Deliveries++
@@ -114,7 +114,7 @@ func (x *Exchange) isDeposed(later []*Exchange) bool {
 	return next >= 0 && later[next].Broker != x.Broker
 }
 
-func (v *Verdict) acknowledged(x *Exchange, fates map[RecordID]fate) {
+func (v *Verdict) acknowledged(x *Exchange, fates map[RecordID]recordOutcome) {
 	for _, offset := range x.Accepts {
 		at := RecordID{x.Partition, offset}
 		f := fates[at]

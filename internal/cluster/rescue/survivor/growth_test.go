@@ -18,7 +18,7 @@ func TestDecide_DeletedTopicsStayAndMovesEnd(t *testing.T) {
 	partition, deletion := *image.TopicByID(old).Partitions[0].PartitionRecord, meta.Deletion{At: 5, Until: 9, Reused: true}
 	partition.TopicID = again
 	image, _, err := image.Apply(101, []meta.Record{&meta.FeatureLevelRecord{Level: meta.LevelUndelete}, moving,
-		&meta.TopicFate{ID: old, Name: meta.WithID("orders", old), Fate: meta.Fate{Deleted: &deletion}},
+		&meta.TopicLifecycle{ID: old, Name: meta.WithID("orders", old), Lifecycle: meta.Lifecycle{Deleted: &deletion}},
 		&meta.TopicRecord{ID: again, Name: "orders", Directory: meta.WithID("orders", again)}, &partition,
 		&meta.Config{Resource: meta.ClusterResource(), Key: config.ReplaceAfterKey, Value: new("-1")},
 		&meta.Balancing{On: true}, &meta.Departure{Broker: 1, Stage: meta.Leaving}, &meta.Departure{Broker: 3, Stage: meta.Draining}})
