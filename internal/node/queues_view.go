@@ -55,7 +55,7 @@ func sumQueues(measured []dispatch.Measured, now time.Time) (all admin.Queues) {
 }
 
 func addFigures(q *admin.Queue, f *wire.QueueFigures, now time.Time) {
-	if wire.QueueTrouble(f.Trouble) != wire.NoTrouble {
+	if wire.QueueProblem(f.Trouble) != wire.NoProblem {
 		q.Stuck++
 	}
 	if !f.Known {
@@ -86,16 +86,16 @@ const stuckShown = 10
 
 // shareGroupChecks returns one health check for each combination of share group, topic and kind of persistent
 // problem. The oldest problem comes first.
-func queueChecks(troubles []dispatch.Trouble) (list []verdict.Check) {
+func queueChecks(troubles []dispatch.Problem) (list []verdict.Check) {
 	type subject struct {
 		queueName
-		kind wire.QueueTrouble
+		kind wire.QueueProblem
 	}
-	troubles = slices.DeleteFunc(troubles, func(t dispatch.Trouble) bool { return t.For < verdict.StuckAfter })
-	slices.SortStableFunc(troubles, func(x, y dispatch.Trouble) int { return cmp.Compare(y.For, x.For) })
-	of := func(t dispatch.Trouble) subject { return subject{queueName{t.Group, t.Topic}, t.Kind} }
+	troubles = slices.DeleteFunc(troubles, func(t dispatch.Problem) bool { return t.For < verdict.StuckAfter })
+	slices.SortStableFunc(troubles, func(x, y dispatch.Problem) int { return cmp.Compare(y.For, x.For) })
+	of := func(t dispatch.Problem) subject { return subject{queueName{t.Group, t.Topic}, t.Kind} }
 	partitions := map[subject]int{}
-	var firsts []dispatch.Trouble
+	var firsts []dispatch.Problem
 	for _, t := range troubles {
 		if partitions[of(t)]++; partitions[of(t)] == 1 {
 			firsts = append(firsts, t)

@@ -32,10 +32,10 @@ func TestSumQueues_AddsPartitionsAndIsBounded(t *testing.T) {
 }
 
 func TestQueueChecks_WarnOfWhatLasts(t *testing.T) {
-	stuck := func(group string, since time.Duration) dispatch.Trouble {
-		return dispatch.Trouble{Group: group, Topic: "jobs", Kind: wire.DeadLettersRefused, Why: "it does not exist", For: since}
+	stuck := func(group string, since time.Duration) dispatch.Problem {
+		return dispatch.Problem{Group: group, Topic: "jobs", Kind: wire.DeadLettersRefused, Why: "it does not exist", For: since}
 	}
-	list := queueChecks([]dispatch.Trouble{stuck("a", time.Minute), stuck("a", 30*time.Second), stuck("b", 29*time.Second)})
+	list := queueChecks([]dispatch.Problem{stuck("a", time.Minute), stuck("a", 30*time.Second), stuck("b", 29*time.Second)})
 	if len(list) != 1 || !list[0].OK || list[0].Damage || list[0].Found() != "" {
 		t.Fatalf("%+v", list)
 	}
@@ -44,7 +44,7 @@ func TestQueueChecks_WarnOfWhatLasts(t *testing.T) {
 			t.Errorf("%q is missing: %s", want, list[0].Reason)
 		}
 	}
-	var many []dispatch.Trouble
+	var many []dispatch.Problem
 	for i := range stuckShown + 3 {
 		many = append(many, stuck(fmt.Sprint(i), time.Hour))
 	}

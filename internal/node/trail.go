@@ -60,8 +60,8 @@ func (n *Node) fillTrail(v *admin.View) {
 
 // auditWarning returns why the audit log cannot be written, or "" if there is no error.
 func (n *Node) unaudited() string {
-	if n.trail == nil || n.trail.Stats().Trouble == nil {
+	if n.trail == nil || n.trail.Stats().LastError == nil {
 		return ""
 	}
-	return fmt.Sprintf("it cannot be written, and later events will be lost: %v", n.trail.Stats().Trouble)
+	return fmt.Sprintf("it cannot be written, and later events will be lost: %v", n.trail.Stats().LastError)
 }

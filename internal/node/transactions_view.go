@@ -26,8 +26,8 @@ func (n *Node) checkTransactions(image *meta.Image) []admin.Check {
 		return nil
 	}
 	now := n.broker.Confirmer().Stamp()
-	r := n.transactions.Troubled(txn.Trouble{DecidedBefore: now - kafka.Timestamp(verdict.EndsLate.Milliseconds()),
-		InDoubt: verdict.TroubleMax, Late: verdict.TroubleMax})
+	r := n.transactions.ProblemReport(txn.ProblemFilter{DecidedBefore: now - kafka.Timestamp(verdict.EndsLate.Milliseconds()),
+		InDoubt: verdict.MaxReportedTxns, Late: verdict.MaxReportedTxns})
 	return n.transactionsIn(&r, now, new(verdict.Sieve).Keeps).Checks()
 }
 

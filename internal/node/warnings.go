@@ -74,7 +74,7 @@ func (n *Node) warnings() (list []admin.Check) {
 	say("compaction", n.lateCompaction(), false)
 	say("clock", n.time.Warning(), false)
 	say("last run", n.runs.warning(), false)
-	for _, c := range slices.Concat(n.unreadChecks(), n.missedChecks(), queueChecks(n.dispatcher.Troubles())) {
+	for _, c := range slices.Concat(n.unreadChecks(), n.missedChecks(), queueChecks(n.dispatcher.Problems())) {
 		take(c)
 	}
 	say("audit log", n.unaudited(), false)

@@ -48,7 +48,7 @@ func withoutArchive(a *Conn, err error) error {
 
 // Backups returns the problems with the cluster's backups and restores. It sends no request if no broker's status
 // mentions an archive.
-func (s *survey) Backups(ctx context.Context, a *Conn) ([]backups.Trouble, error) {
+func (s *survey) Backups(ctx context.Context, a *Conn) ([]backups.Finding, error) {
 	has := false
 	for _, status := range s.Statuses {
 		has = has || status.Archive
@@ -62,5 +62,5 @@ func (s *survey) Backups(ctx context.Context, a *Conn) ([]backups.Trouble, error
 	if err != nil {
 		return nil, fmt.Errorf("the cluster has not said how its backups are: %w", err)
 	}
-	return backups.Troubles(status), nil
+	return backups.Findings(status), nil
 }

@@ -101,7 +101,7 @@ func TestArchive_AnObjectThatCannotBeDeletedStopsNoOther(t *testing.T) {
 		v.eventually("all others go", func() bool { return len(v.stored(".chunk"))+len(v.stored(".manifest")) == len(locked)-1 })
 		v.awaitTrouble(backups.Undeleted, trouble.Warning)
 		for _, of := range []archivecall.DeletionKind{archivecall.ExpiredPoints, archivecall.PurgedTopics, archivecall.OldObjects} {
-			if d := v.deletion(of); d.Trouble == nil || d.Left == 0 {
+			if d := v.deletion(of); d.Error == nil || d.Left == 0 {
 				t.Errorf("the status says of %s: %+v", of, d)
 			}
 		}
@@ -151,8 +151,8 @@ func TestArchive_AStoreThatDeletesNothingGetsPoints(t *testing.T) {
 		})
 		<-time.After(5 * time.Minute)
 		s, listed := v.state(), len(v.stored(".point"))
-		if s.Age > 10*time.Second || s.Points > 30 || listed < 100 || trouble.HasProblem(backups.Troubles(s)) {
-			t.Errorf("the metadata has %d of %d points, the newest began %v ago: %v", s.Points, listed, s.Age, backups.Troubles(s))
+		if s.Age > 10*time.Second || s.Points > 30 || listed < 100 || trouble.HasProblem(backups.Findings(s)) {
+			t.Errorf("the metadata has %d of %d points, the newest began %v ago: %v", s.Points, listed, s.Age, backups.Findings(s))
 		}
 		if perPoint := listings.Load() / 60; perPoint > 4 {
 			t.Errorf("the points are listed %d times for each", perPoint)
@@ -178,10 +178,10 @@ func TestArchive_NothingIsDeletedWithoutTheClaimOrTheOldestPoint(t *testing.T) {
 					heal := spoil(v, names[len(names)-1])
 					v.setForAll(config.ArchiveHistoryKey, "0")
 					<-time.After(12 * time.Minute)
-					if !slices.ContainsFunc(backups.Troubles(v.state()), func(t backups.Trouble) bool {
+					if !slices.ContainsFunc(backups.Findings(v.state()), func(t backups.Finding) bool {
 						return t.Cause == backups.Undeleted || t.Cause == backups.Kept
 					}) {
-						t.Errorf("health does not say that nothing is deleted: %v", backups.Troubles(v.state()))
+						t.Errorf("health does not say that nothing is deleted: %v", backups.Findings(v.state()))
 					}
 					heal()
 					if left := v.stored(""); slices.ContainsFunc(before, func(name string) bool { return !slices.Contains(left, name) }) {

@@ -76,7 +76,7 @@ func TestExpiry_UnderTheRestoreOfADrill(t *testing.T) {
 				drill.startAll()
 			}
 			drill.awaitCause("expired")
-			said := fmt.Sprint(backups.Troubles(drill.state()))
+			said := fmt.Sprint(backups.Findings(drill.state()))
 			if !strings.Contains(said, "has expired") || !strings.Contains(said, "a later point") || strings.Contains(said, "Put the") {
 				t.Errorf("health says %s", said)
 			}

@@ -76,7 +76,7 @@ func nothingGoesByAnEmptyListing(t *testing.T, faults string) error {
 	if made := v.stored(".point"); len(made) > 0 {
 		return fmt.Errorf("it has gone on with %q", made)
 	}
-	if why := v.state().Watch.Trouble; why == nil || why.Cause != objects.NoStore {
+	if why := v.state().Watch.PointError; why == nil || why.Cause != objects.NoStore {
 		t.Errorf("the controller's trouble is %v", why)
 	}
 	v.setForAll(config.ArchiveHistoryKey, "3600000")

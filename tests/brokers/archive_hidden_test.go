@@ -44,7 +44,7 @@ func (h heir) expireAdopted() {
 func (v vault) awaitSaid(texts ...string) {
 	v.t.Helper()
 	v.eventually(fmt.Sprintf("health says %q", texts), func() bool {
-		return slices.ContainsFunc(backups.Troubles(v.state()), func(t backups.Trouble) bool {
+		return slices.ContainsFunc(backups.Findings(v.state()), func(t backups.Finding) bool {
 			return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(t.Text+t.Cure, text) })
 		})
 	})

@@ -132,7 +132,7 @@ func TestArchive_ALostClaimHasACure(t *testing.T) {
 		v.removeAll(".point")
 		v.call(archivecall.Call{Kind: archivecall.Point})
 		v.eventually("the controller names the cure", func() bool {
-			why := v.state().Watch.Trouble
+			why := v.state().Watch.PointError
 			return why != nil && strings.Contains(why.Text, "`holdfast archive claim`")
 		})
 		v.wantFailure(initCall, objects.NoStore, "`holdfast archive claim`")

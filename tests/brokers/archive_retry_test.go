@@ -273,8 +273,8 @@ func TestArchive_PartitionsWhosePutsFailStopNoOther(t *testing.T) {
 		if n := puts() - before; n < partitions || n > 3*partitions {
 			t.Errorf("%d partitions have tried %d times in a minute", partitions, n)
 		}
-		if w := v.state().Brokers[0]; w.Trouble != nil || len(w.Failing) != partitions || w.Failing[0].Topic != "locked" {
-			t.Errorf("the store's trouble is %v, and these fail: %v", w.Trouble, w.Failing)
+		if w := v.state().Brokers[0]; w.StoreError != nil || len(w.Failing) != partitions || w.Failing[0].Topic != "locked" {
+			t.Errorf("the store's trouble is %v, and these fail: %v", w.StoreError, w.Failing)
 		}
 		heal()
 		v.awaitNoTrouble()

@@ -108,7 +108,7 @@ func (v vault) eventually(what string, done func() bool) {
 		}
 		<-time.After(250 * time.Millisecond)
 	}
-	v.t.Fatalf("not within five minutes: %s; troubles: %v", what, backups.Troubles(v.state()))
+	v.t.Fatalf("not within five minutes: %s; troubles: %v", what, backups.Findings(v.state()))
 }
 
 // anyPoint returns one that begins after now.
@@ -173,7 +173,7 @@ func (v vault) wantRestored(topic, point string, want []string) {
 func (v vault) awaitTrouble(cause objects.Cause, severity trouble.Severity) {
 	v.t.Helper()
 	v.eventually(fmt.Sprintf("there is the %s %s", severity, cause), func() bool {
-		return slices.ContainsFunc(backups.Troubles(v.state()), func(t backups.Trouble) bool {
+		return slices.ContainsFunc(backups.Findings(v.state()), func(t backups.Finding) bool {
 			return t.Cause == cause && t.Severity == severity
 		})
 	})
@@ -183,7 +183,7 @@ func (v vault) awaitNoTrouble() {
 	v.t.Helper()
 	v.eventually("all troubles end", func() bool {
 		s := v.state()
-		return s.Watch != nil && len(backups.Troubles(s)) == 0
+		return s.Watch != nil && len(backups.Findings(s)) == 0
 	})
 }
 

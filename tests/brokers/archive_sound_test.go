@@ -65,7 +65,7 @@ func (v vault) awaitVerdicts(want string) {
 		}
 		<-time.After(250 * time.Millisecond)
 	}
-	v.t.Fatalf("the points are %s, want %s; troubles: %v", v.verdicts(), want, backups.Troubles(v.state()))
+	v.t.Fatalf("the points are %s, want %s; troubles: %v", v.verdicts(), want, backups.Findings(v.state()))
 }
 
 // threeLots leaves the points 1 to 4, which have 0 to 3 chunks of orders.

@@ -84,8 +84,8 @@ func TestYield_ARestoreEndsTheReadsThatAreUnderWay(t *testing.T) {
 		v.eventually("its chunk is being read", isReading.Load)
 		number := v.beginLongRestore()
 		for range 20 {
-			if <-time.After(time.Second); v.reading().Verified == point || v.reading().DamageCount > 0 || v.state().Watch.ReadTrouble != nil {
-				t.Fatalf("the read has gone on, or has failed: %+v, %v", v.reading(), v.state().Watch.ReadTrouble)
+			if <-time.After(time.Second); v.reading().Verified == point || v.reading().DamageCount > 0 || v.state().Watch.ReadError != nil {
+				t.Fatalf("the read has gone on, or has failed: %+v, %v", v.reading(), v.state().Watch.ReadError)
 			}
 		}
 		v.call(archivecall.Call{Kind: archivecall.Finish, Number: number})

@@ -90,7 +90,7 @@ func (f *txnFlock) wantScanned(want ...int64) {
 		for len(q.Cursor) > 0 {
 			page, err := scan.NewScanner(f.world.Clock).Run(f.t.Context(), topic, q)
 			if err != nil || page.Stuck {
-				f.t.Fatalf("scan: %v, %+v", err, page.Troubles)
+				f.t.Fatalf("scan: %v, %+v", err, page.Errors)
 			}
 			for _, e := range page.Entries {
 				got = append(got, e.Offset)

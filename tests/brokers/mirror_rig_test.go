@@ -115,7 +115,7 @@ func (s sites) await(topic, what string, is func(mirrorcall.Progress) bool) (p m
 		}
 		<-time.After(250 * time.Millisecond)
 	}
-	s.t.Fatalf("not within three minutes: the mirror of %s %s; it is %+v, trouble: %v", topic, what, p, p.Trouble)
+	s.t.Fatalf("not within three minutes: the mirror of %s %s; it is %+v, trouble: %v", topic, what, p, p.Problem)
 	return p
 }
 
@@ -129,7 +129,7 @@ func (s sites) awaitEnd(topic string, end kafka.Offset) mirrorcall.Progress {
 func (s sites) awaitTrouble(topic string, cause source.Cause) mirrorcall.Progress {
 	s.t.Helper()
 	return s.await(topic, "has the trouble "+string(cause), func(p mirrorcall.Progress) bool {
-		return p.Trouble != nil && p.Trouble.Cause == cause
+		return p.Problem != nil && p.Problem.Cause == cause
 	})
 }
 

@@ -54,7 +54,7 @@ func (s schemaSites) standBy() mirrorcall.Status {
 func (s schemaSites) wantSchemaTrouble(cause source.Cause) {
 	s.t.Helper()
 	all := mirrored.Summarize(s.status()).Troubles
-	if !slices.ContainsFunc(all, func(x mirrored.Trouble) bool { return x.Cause == cause }) && len(all)+len(cause) > 0 {
+	if !slices.ContainsFunc(all, func(x mirrored.Problem) bool { return x.Cause == cause }) && len(all)+len(cause) > 0 {
 		s.t.Errorf("want the trouble %q: %+v", cause, all)
 	}
 }

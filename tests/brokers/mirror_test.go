@@ -116,7 +116,7 @@ func TestMirror_ASourceThatLosesRecords(t *testing.T) {
 				s.there.startAll()
 				test.writes(s)
 				s.here.startAll()
-				trouble := s.awaitTrouble("orders", source.Diverged).Trouble
+				trouble := s.awaitTrouble("orders", source.Diverged).Problem
 				if want := fmt.Sprintf("at offset %d:", test.at); trouble.Text[:len(want)] != want {
 					t.Errorf("%v, want it %s", trouble, want)
 				}

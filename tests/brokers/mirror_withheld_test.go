@@ -80,7 +80,7 @@ func withheldVerdicts(t *testing.T, faults string) error {
 	var wrong []error
 	summary := mirrored.Summarize(s.status())
 	if summary.State != mirrored.Copying || summary.Lag != 5 ||
-		!slices.ContainsFunc(summary.Troubles, func(x mirrored.Trouble) bool { return x.Cause == mirrored.Withheld }) {
+		!slices.ContainsFunc(summary.Troubles, func(x mirrored.Problem) bool { return x.Cause == mirrored.Withheld }) {
 		wrong = append(wrong, fmt.Errorf("status: %s with the lag %d, and %v", summary.State, summary.Lag, summary.Troubles))
 	}
 	if summary.Window < 90*time.Second {

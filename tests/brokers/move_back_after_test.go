@@ -31,7 +31,7 @@ func (s sites) wantLostThere(want bool) {
 	s.t.Helper()
 	<-time.After(90 * time.Second)
 	troubles := mirrored.Summarize(s.status()).Troubles
-	if got := slices.ContainsFunc(troubles, func(x mirrored.Trouble) bool { return x.Cause == "lost-at-source" }); got != want {
+	if got := slices.ContainsFunc(troubles, func(x mirrored.Problem) bool { return x.Cause == "lost-at-source" }); got != want {
 		s.t.Errorf("want a loss at the source: %t; the troubles are %v", want, troubles)
 	}
 }

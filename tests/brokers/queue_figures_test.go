@@ -251,7 +251,7 @@ func TestFigures_APartitionThatHasNotBegunIsNamedWithItsCause(t *testing.T) {
 			y.t.Fatalf("%+v: %v", ours, err)
 		}
 		p := ours.Groups[0].Topics[0].Partitions[0]
-		if p.StartOffset != -1 || p.Lag != -1 || p.Queue.Known || wire.QueueTrouble(p.Queue.Trouble) != wire.SettingsUnconfirmed {
+		if p.StartOffset != -1 || p.Lag != -1 || p.Queue.Known || wire.QueueProblem(p.Queue.Trouble) != wire.SettingsUnconfirmed {
 			y.t.Errorf("%+v", p)
 		}
 		y.wantMetrics(y.late, map[string]float64{"unknown_partitions": 1, "stuck_partitions": 1, "waiting_records": -1})

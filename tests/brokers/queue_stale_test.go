@@ -210,7 +210,7 @@ func TestQueue_ARejectWaitsForAControllerAndSaysSo(t *testing.T) {
 		a.says(queue.Reject, 0, 0, kafka.ErrRequestTimedOut)
 		a.accepts(1, 1)
 		<-time.After(10 * time.Second)
-		if f := y.figures(0); f.Archiving != 1 || wire.QueueTrouble(f.Trouble) == wire.NoTrouble || !strings.Contains(f.Why, "controller") {
+		if f := y.figures(0); f.Archiving != 1 || wire.QueueProblem(f.Trouble) == wire.NoProblem || !strings.Contains(f.Why, "controller") {
 			y.t.Errorf("without a controller the queue has %+v", f)
 		}
 		heal()

@@ -118,7 +118,7 @@ func TestQueue_ARejectWaitsForItsDeadLetter(t *testing.T) {
 		a.accepts(1, 1)
 		wantWhy := func(why string) {
 			y.wantFigures("start 0, in flight 1, archiving 1, accepted 1")
-			if f := y.figures(0); wire.QueueTrouble(f.Trouble) != wire.DeadLettersRefused || !strings.Contains(f.Why, why) {
+			if f := y.figures(0); wire.QueueProblem(f.Trouble) != wire.DeadLettersRefused || !strings.Contains(f.Why, why) {
 				y.t.Fatalf("the trouble is %d, %q; want %q", f.Trouble, f.Why, why)
 			}
 		}
@@ -329,7 +329,7 @@ func TestQueue_AnOutageUsesUpNoAttempt(t *testing.T) {
 		a.says(queue.Accept, 0, 0, kafka.ErrRequestTimedOut)
 		a.gets(2, "")
 		<-time.After(40 * time.Second)
-		if f := y.figures(0); wire.QueueTrouble(f.Trouble) != wire.StateUnstored {
+		if f := y.figures(0); wire.QueueProblem(f.Trouble) != wire.StateUnstored {
 			y.t.Errorf("%+v", f)
 		}
 		y.boxes[0].ground.Disk.SetCapacity(4 << 30)

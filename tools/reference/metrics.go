@@ -80,7 +80,7 @@ func oneOfEverything() admin.View {
 		Unread:       admin.Unread{Kept: []admin.GroupAmount{{}}, Missed: []admin.GroupAmount{{}}},
 		Links: []admin.Link{{Status: mirrorcall.Status{Pattern: "orders", Watch: &mirrorcall.Watch{}},
 			Names: map[kafka.TopicID]string{{}: "orders"},
-			Work:  mirrorcall.Work{Partitions: []mirrorcall.Progress{{Trouble: &source.Error{}}}}}},
+			Work:  mirrorcall.Work{Partitions: []mirrorcall.Progress{{Problem: &source.Error{}}}}}},
 		Archive:      &archivecall.Outline{Archive: "0123456789abcdef", Reading: &archivecall.Reading{}},
 		Risks:        func() risk.Tally { return risk.Tally{} },
 		Transactions: &verdict.Transactions{},

@@ -69,7 +69,7 @@ func (f *following) look(ctx context.Context, c restore.Cluster) (connect.Progre
 	if left := f.plan.SecondsLeft(f.seen); left > 0 {
 		progress.Figures += ", " + ops.TimeText(left) + " left"
 	}
-	for _, t := range restore.Troubles(f.seen) {
+	for _, t := range restore.Errors(f.seen) {
 		// Every new partition waits briefly for a leader, so a short wait is not reported as a problem.
 		if t.Cause != archivecall.Waits || f.seen.Stopped >= ops.WaitNoticeDelay {
 			progress.Waits = fmt.Sprintf("%s. %s", t.Text, backups.Fix(t.Cause))

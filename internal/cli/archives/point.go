@@ -92,16 +92,16 @@ func (o *point) look(ctx context.Context, c restore.Cluster) (connect.Progress, 
 func makingOf(s archivecall.Status) connect.Progress {
 	progress, backlog := connect.Progress{Waits: "the point is being made"}, int64(0)
 	for _, w := range s.Brokers {
-		if backlog += w.Backlog; w.Trouble != nil {
-			progress.Waits = fmt.Sprintf("broker %d: %s. %s", w.Broker, w.Trouble, backups.Fix(w.Trouble.Cause))
+		if backlog += w.Backlog; w.StoreError != nil {
+			progress.Waits = fmt.Sprintf("broker %d: %s. %s", w.Broker, w.StoreError, backups.Fix(w.StoreError.Cause))
 		}
 	}
 	w := s.Watch
 	if w == nil {
 		return progress
 	}
-	if w.Trouble != nil {
-		progress.Waits = fmt.Sprintf("%s. %s", w.Trouble, backups.Fix(w.Trouble.Cause))
+	if w.PointError != nil {
+		progress.Waits = fmt.Sprintf("%s. %s", w.PointError, backups.Fix(w.PointError.Cause))
 	}
 	if len(w.WaitsFor) > 0 {
 		progress.Figures = fmt.Sprintf("about %s to upload; it waits for %s, first %s", display.BytesText(backlog),

@@ -43,15 +43,15 @@ func (r *run) status(ctx context.Context, _ *kadm.Client) error {
 	if err != nil {
 		return err
 	}
-	troubles := append([]backups.Trouble{}, backups.Troubles(s)...)
+	troubles := append([]backups.Finding{}, backups.Findings(s)...)
 	err = r.Show(struct {
 		archivecall.Status
-		Troubles []backups.Trouble `json:"troubles"`
+		Troubles []backups.Finding `json:"troubles"`
 	}{s, troubles}, func(p *page, wide bool) {
 		r.writeBackup(p, s, wide)
 		r.writeRestores(p, s.Restores, wide)
 		for _, t := range troubles {
-			writeTrouble(p, t)
+			writeProblem(p, t)
 		}
 	})
 	if trouble.HasProblem(troubles) {
@@ -60,7 +60,7 @@ func (r *run) status(ctx context.Context, _ *kadm.Client) error {
 	return err
 }
 
-func writeTrouble(p *page, t backups.Trouble) {
+func writeProblem(p *page, t backups.Finding) {
 	label := string(t.Severity)
 	if t.Severity == trouble.Passing {
 		label = "note"
@@ -140,8 +140,8 @@ func writeWork(p *page, brokers []archivecall.Work) {
 		switch {
 		case w.Silent:
 			row = []any{row[0], "no answer", "?", "?"}
-		case w.Trouble != nil:
-			row[1] = fmt.Sprintf("%s for %s", w.Trouble.Cause, spanText(w.Troubled))
+		case w.StoreError != nil:
+			row[1] = fmt.Sprintf("%s for %s", w.StoreError.Cause, spanText(w.FailingFor))
 		}
 		rows = append(rows, row)
 	}

@@ -71,13 +71,13 @@ func (d *diagnosis) good(check, format string, args ...any) bool {
 	return true
 }
 
-func (d *diagnosis) bad(check string, t trouble) bool {
+func (d *diagnosis) bad(check string, t problem) bool {
 	d.Found = append(d.Found, Finding{Address: d.address, Check: check, Detail: display.Clean(t.what), Side: t.side, Fix: t.fix})
 	return false
 }
 
 // problem describes a connection failure, the side that has to fix it, and the fix.
-type trouble struct{ what, side, fix string }
+type problem struct{ what, side, fix string }
 
 // Diagnose runs the connection checks against one address, and stops at the first that fails.
 func Diagnose(ctx context.Context, c ops.ClientConfig, address string) *diagnosis {
@@ -92,7 +92,7 @@ func Diagnose(ctx context.Context, c ops.ClientConfig, address string) *diagnosi
 func (d *diagnosis) name(ctx context.Context) bool {
 	host, _, err := net.SplitHostPort(d.address)
 	if err != nil {
-		return d.bad(CheckName, trouble{"the address has no port", sideClient, "Write it as HOST:PORT."})
+		return d.bad(CheckName, problem{"the address has no port", sideClient, "Write it as HOST:PORT."})
 	}
 	if net.ParseIP(host) != nil {
 		return d.good(CheckName, "%s is an IP address", host)
@@ -101,7 +101,7 @@ func (d *diagnosis) name(ctx context.Context) bool {
 	defer cancel()
 	all := ops.Lookup(ctx, host)
 	if len(all) == 0 {
-		return d.bad(CheckName, trouble{fmt.Sprintf("the name %q cannot be resolved here", host), sideNetwork,
+		return d.bad(CheckName, problem{fmt.Sprintf("the name %q cannot be resolved here", host), sideNetwork,
 			"Check its spelling, and the DNS server or the hosts file of this machine."})
 	}
 	return d.good(CheckName, "%s is %s", host, display.SomeNames(all))
@@ -115,10 +115,10 @@ func (d *diagnosis) port(ctx context.Context) bool {
 		_ = conn.Close()
 		return d.good(CheckPort, "connected in %s", clock.Real{}.Since(began).Round(100*time.Microsecond))
 	case isSilence(err) || isTimeout(err):
-		return d.bad(CheckPort, trouble{"the connection is not answered", sideNetwork,
+		return d.bad(CheckPort, problem{"the connection is not answered", sideNetwork,
 			"A firewall may drop it, or the machine is down. Check the address, and whether the port is open from here."})
 	}
-	return d.bad(CheckPort, trouble{"nothing listens there: " + lastOf(err), SideBroker,
+	return d.bad(CheckPort, problem{"nothing listens there: " + lastOf(err), SideBroker,
 		"Start the broker, or use the HOST:PORT of one of its listeners."})
 }
 
@@ -141,18 +141,18 @@ func (d *diagnosis) encryption(ctx context.Context) bool {
 	d.seen = seen
 	switch {
 	case seen.speaks == ops.SpokenHTTP:
-		return d.bad(checkProtocol, trouble{d.address + " speaks HTTP, not Kafka's protocol", sideClient,
+		return d.bad(checkProtocol, problem{d.address + " speaks HTTP, not Kafka's protocol", sideClient,
 			"Is that the broker's admin listener? Use an address from its listeners."})
 	case seen.state == nil && seen.speaks == ops.SpokenNothing:
-		return d.bad(checkProtocol, trouble{d.address + " takes connections, but speaks neither Kafka's protocol nor TLS", SideBroker,
+		return d.bad(checkProtocol, problem{d.address + " takes connections, but speaks neither Kafka's protocol nor TLS", SideBroker,
 			"A broker does this while it waits for the rest of its cluster, and while it is frozen; its log says more. Otherwise " +
 				"another program " +
 				"listens there."})
 	case s.Encrypts() && seen.state == nil:
-		return d.bad(checkTLS, trouble{fmt.Sprintf("%s does not use TLS, but security.protocol is %s", d.address, s.Protocol()), sideClient,
+		return d.bad(checkTLS, problem{fmt.Sprintf("%s does not use TLS, but security.protocol is %s", d.address, s.Protocol()), sideClient,
 			fmt.Sprintf("Set security.protocol=%s, or use the address of a listener with TLS.", withoutTLS(s.Protocol()))})
 	case !s.Encrypts() && seen.state != nil:
-		return d.bad(checkTLS, trouble{fmt.Sprintf("%s expects TLS, but security.protocol is %s", d.address, s.Protocol()), sideClient,
+		return d.bad(checkTLS, problem{fmt.Sprintf("%s expects TLS, but security.protocol is %s", d.address, s.Protocol()), sideClient,
 			fmt.Sprintf("Set security.protocol=%s, and ssl.truststore.location (or ssl.ca.location) to the authority of its certificate.",
 				seen.protocol())})
 	case !s.Encrypts():
@@ -160,10 +160,10 @@ func (d *diagnosis) encryption(ctx context.Context) bool {
 	}
 	conn, err := d.client.Secured.Dial(ctx, "tcp", d.address)
 	if err != nil {
-		if t, ok := tlsTrouble(d.address, err); ok {
+		if t, ok := tlsProblem(d.address, err); ok {
 			return d.bad(checkTLS, t)
 		}
-		return d.bad(checkTLS, trouble{"the TLS handshake failed: " + lastOf(err), SideBroker, "The broker's log says more."})
+		return d.bad(checkTLS, problem{"the TLS handshake failed: " + lastOf(err), SideBroker, "The broker's log says more."})
 	}
 	_ = conn.Close()
 	leaf, chain := seen.state.PeerCertificates[0], seen.state.PeerCertificates
@@ -227,13 +227,13 @@ func (d *diagnosis) login(ctx context.Context) bool {
 		}
 		return d.good(checkLogin, "logged in %s by %s", who, s.Mechanism())
 	}
-	if t, ok := tlsTrouble(d.address, err); ok { // In TLS 1.3 the server rejects a client certificate only after the handshake.
+	if t, ok := tlsProblem(d.address, err); ok { // In TLS 1.3 the server rejects a client certificate only after the handshake.
 		return d.bad(checkTLS, t)
 	}
-	if t, ok := loginTrouble(d.client, d.address, d.seen, err); ok {
+	if t, ok := loginProblem(d.client, d.address, d.seen, err); ok {
 		return d.bad(checkLogin, t)
 	}
-	return d.bad(checkProtocol, trouble{"it does not answer a request for metadata: " + err.Error(), SideBroker,
+	return d.bad(checkProtocol, problem{"it does not answer a request for metadata: " + err.Error(), SideBroker,
 		"The broker's log says more."})
 }
 
@@ -248,49 +248,49 @@ func (d *diagnosis) protocol(ctx context.Context) bool {
 
 // loginProblem explains why SASL authentication failed, or that it is required but not configured. It returns false
 // if err does not look like an authentication problem.
-func loginTrouble(c ops.ClientConfig, address string, seen listener, err error) (trouble, bool) {
+func loginProblem(c ops.ClientConfig, address string, seen listener, err error) (problem, bool) {
 	s := c.Security
 	var token *client.TokenError
 	var unsigned *client.SigningError
 	switch {
 	case errors.As(err, &unsigned):
-		return trouble{unsigned.Error(), sideClient, "Check where the keys come from: aws.credentials, or sasl.jaas.config."}, true
+		return problem{unsigned.Error(), sideClient, "Check where the keys come from: aws.credentials, or sasl.jaas.config."}, true
 	case errors.As(err, &token):
-		return trouble{token.Error(), sideClient, "Check sasl.oauthbearer.token.endpoint.url, the client id and the client secret."}, true
+		return problem{token.Error(), sideClient, "Check sasl.oauthbearer.token.endpoint.url, the client id and the client secret."}, true
 	case !s.LogsIn() && len(seen.mechanisms) > 0:
-		return trouble{fmt.Sprintf("%s asks for a login, but security.protocol is %s", address, s.Protocol()), sideClient,
+		return problem{fmt.Sprintf("%s asks for a login, but security.protocol is %s", address, s.Protocol()), sideClient,
 			fmt.Sprintf("Set security.protocol=%s, sasl.mechanism=%s, sasl.username and sasl.password.", seen.protocol(),
 				bestOf(seen.mechanisms))}, true
 	case !s.LogsIn():
-		return trouble{}, false
+		return problem{}, false
 	case errors.Is(err, kerr.UnsupportedSaslMechanism), len(seen.mechanisms) > 0 && !slices.Contains(seen.mechanisms, s.Mechanism()):
-		return trouble{fmt.Sprintf("%s does not take %s; it takes %s", address, s.Mechanism(), strings.Join(seen.mechanisms, ", ")),
+		return problem{fmt.Sprintf("%s does not take %s; it takes %s", address, s.Mechanism(), strings.Join(seen.mechanisms, ", ")),
 			sideClient,
 			fmt.Sprintf("Set sasl.mechanism=%s, or add %s to the broker's sasl.enabled.mechanisms.", bestOf(seen.mechanisms),
 				s.Mechanism())}, true
 	case len(seen.mechanisms) == 0 && seen.speaks == ops.SpokenKafka:
-		return trouble{fmt.Sprintf("%s takes no login, but security.protocol is %s", address, s.Protocol()), sideClient,
+		return problem{fmt.Sprintf("%s takes no login, but security.protocol is %s", address, s.Protocol()), sideClient,
 			fmt.Sprintf("Set security.protocol=%s, or use the address of a listener with a login.",
 				strings.TrimPrefix(s.Protocol(), "SASL_"))}, true
 	// This is probably not an authentication problem: a broker that is starting closes every connection.
 	case len(seen.mechanisms) == 0 && !IsSecurityError(err):
-		return trouble{}, false
+		return problem{}, false
 	// The broker accepts the mechanism, so the credentials were rejected. Some brokers just close the connection in
 	// that case.
 	case !isSilence(err):
 		if s.Mechanism() == client.MSKIAM {
-			return trouble{fmt.Sprintf("%s refuses the login by %s: %s", address, s.Mechanism(), reasonOf(err)), sideClient,
+			return problem{fmt.Sprintf("%s refuses the login by %s: %s", address, s.Mechanism(), reasonOf(err)), sideClient,
 				"Check the keys, the clock of this machine, and that an IAM policy allows kafka-cluster:Connect."}, true
 		}
 		if s.User() == "" {
 			// Brokers write the reason for rejecting a token only to their own logs.
-			return trouble{fmt.Sprintf("%s refuses the token", address), sideClient,
+			return problem{fmt.Sprintf("%s refuses the token", address), sideClient,
 				"It may have expired, or be for others: compare it with the broker's sasl.oauthbearer.expected.audience and .issuer."}, true
 		}
-		return trouble{fmt.Sprintf("%s refuses the login of %s by %s: %s", address, s.User(), s.Mechanism(), reasonOf(err)), sideClient,
+		return problem{fmt.Sprintf("%s refuses the login of %s by %s: %s", address, s.User(), s.Mechanism(), reasonOf(err)), sideClient,
 			"Check sasl.username and sasl.password. The user must have a password for this sasl.mechanism."}, true
 	}
-	return trouble{}, false
+	return problem{}, false
 }
 
 // reasonOf returns the broker's message from an authentication error, without the name of the error code.
@@ -318,7 +318,7 @@ func bestOf(mechanisms []string) string {
 
 // tlsProblem explains a certificate or handshake error between a client and a broker that both use TLS. It returns
 // false for other errors.
-func tlsTrouble(address string, err error) (trouble, bool) {
+func tlsProblem(address string, err error) (problem, bool) {
 	var (
 		unknown x509.UnknownAuthorityError
 		name    x509.HostnameError
@@ -331,10 +331,10 @@ func tlsTrouble(address string, err error) (trouble, bool) {
 		if unknown.Cert != nil {
 			by = fmt.Sprintf("%q", unknown.Cert.Issuer.String())
 		}
-		return trouble{fmt.Sprintf("the certificate of %s is signed by %s, whom this client does not trust", address, by), sideClient,
+		return problem{fmt.Sprintf("the certificate of %s is signed by %s, whom this client does not trust", address, by), sideClient,
 			"Set ssl.truststore.location (or ssl.ca.location) to a file with the certificate of that authority."}, true
 	case errors.As(err, &name):
-		return trouble{fmt.Sprintf("the certificate of %s is for %s, not for %s", address, display.SomeNames(namesIn(name.Certificate)), name.Host),
+		return problem{fmt.Sprintf("the certificate of %s is for %s, not for %s", address, display.SomeNames(namesIn(name.Certificate)), name.Host),
 			SideBroker,
 			"Connect by a name that is in it, or give the broker a certificate with this name " +
 				"(ssl.keystore.location).\nssl.endpoint.identification.algorithm=none accepts any name, and with it any holder of a " +
@@ -342,7 +342,7 @@ func tlsTrouble(address string, err error) (trouble, bool) {
 				"that authority."}, true
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		if now := (clock.Real{}).Now(); invalid.Cert != nil && now.Before(invalid.Cert.NotBefore) {
-			return trouble{fmt.Sprintf("the certificate of %s is valid only from %s on", address,
+			return problem{fmt.Sprintf("the certificate of %s is valid only from %s on", address,
 				invalid.Cert.NotBefore.UTC().Format(time.RFC3339)), sideClient, "Check the clock of this machine."}, true
 		}
 		when := ""
@@ -350,25 +350,25 @@ func tlsTrouble(address string, err error) (trouble, bool) {
 			when = " on " + day(invalid.Cert.NotAfter)
 		}
 		if invalid.Cert != nil && invalid.Cert.IsCA {
-			return trouble{fmt.Sprintf("the authority %q in the chain of %s expired%s", invalid.Cert.Subject.String(), address, when),
+			return problem{fmt.Sprintf("the authority %q in the chain of %s expired%s", invalid.Cert.Subject.String(), address, when),
 				SideBroker, "Renew it where it is: in the broker's ssl.keystore.location, or in this client's truststore."}, true
 		}
-		return trouble{fmt.Sprintf("the certificate of %s expired%s", address, when), SideBroker,
+		return problem{fmt.Sprintf("the certificate of %s expired%s", address, when), SideBroker,
 			"Renew the broker's certificate (ssl.keystore.location)."}, true
 	case errors.As(err, &remote) && remote.Op == "remote error":
 		what := strings.TrimPrefix(remote.Err.Error(), "tls: ")
 		if what == "certificate required" {
-			return trouble{address + " asks for a client certificate (mTLS), and this client has sent none", sideClient,
+			return problem{address + " asks for a client certificate (mTLS), and this client has sent none", sideClient,
 				"Set ssl.keystore.location (or ssl.certificate.location and ssl.key.location) to one that the broker trusts."}, true
 		}
 		if strings.Contains(what, "certificate") {
-			return trouble{fmt.Sprintf("%s refuses the certificate of this client: %s", address, what), sideClient,
+			return problem{fmt.Sprintf("%s refuses the certificate of this client: %s", address, what), sideClient,
 				"Set ssl.keystore.location (or ssl.certificate.location and ssl.key.location) to one that the broker trusts."}, true
 		}
-		return trouble{fmt.Sprintf("%s refuses the TLS handshake: %s", address, what), SideBroker,
+		return problem{fmt.Sprintf("%s refuses the TLS handshake: %s", address, what), SideBroker,
 			"Both sides need a TLS version in common: see ssl.enabled.protocols."}, true
 	}
-	return trouble{}, false
+	return problem{}, false
 }
 
 // diagnoseTimeout is how long a command that failed to connect spends on finding the cause.
@@ -427,7 +427,7 @@ func explainHeldLogin(ctx context.Context, c ops.ClientConfig) error {
 
 // IsSecurityError reports whether err is definitely a TLS or authentication error.
 func IsSecurityError(err error) bool {
-	_, ok := tlsTrouble("", err)
+	_, ok := tlsProblem("", err)
 	_, token := errors.AsType[*client.TokenError](err)
 	_, unsigned := errors.AsType[*client.SigningError](err)
 	return ok || token || unsigned || errors.Is(err, kerr.SaslAuthenticationFailed) || errors.Is(err, kerr.UnsupportedSaslMechanism) ||

@@ -83,7 +83,7 @@ func (r *run) remove(ctx context.Context, l cutover.Link) error {
 	case status.Watch != nil && status.Watch.LateOffsets > 0:
 		r.Say("warning: the source has %s that this cluster lacks; `%s` needs the link to copy them",
 			count(status.Watch.LateOffsets, "offset"), shell.Holdfast("mirror save", l.Name))
-	case len(status.Topics) > 0 && (status.Watch == nil || status.Watch.Trouble != nil || status.Watch.Uncompared > 0):
+	case len(status.Topics) > 0 && (status.Watch == nil || status.Watch.Problem != nil || status.Watch.Uncompared > 0):
 		r.Say("warning: it is not known whether the source has taken records since the promotion; `%s` says why",
 			cutover.StatusCommand(l.Name))
 	}

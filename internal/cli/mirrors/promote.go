@@ -238,7 +238,7 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 		o.writeLoss(p, plan)
 	}
 	writeSchemas(p, plan.Schemas)
-	writeSchemaTroubles(p, plan.Schemas)
+	writeSchemaProblems(p, plan.Schemas)
 	o.warnOfMissingSchemas(p, plan)
 	p.Line("Disks, until retention has caught up: %s.", plan.Room)
 	if plan.Room.IsShort() {

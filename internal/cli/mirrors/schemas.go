@@ -22,11 +22,11 @@ func writeSchemas(p *page, s *mirrorcall.Schemas) {
 	}
 }
 
-func writeSchemaTroubles(p *page, s *mirrorcall.Schemas) {
+func writeSchemaProblems(p *page, s *mirrorcall.Schemas) {
 	if s == nil {
 		return
 	}
-	for _, t := range s.Troubles {
+	for _, t := range s.Problems {
 		p.Line("warning: %s (%s)", t.Text, t.Cause)
 	}
 }

@@ -87,7 +87,7 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 				p.Line("warning: group %s: %s", n.Group, n.Text)
 			}
 			if wide {
-				writeSchemaTroubles(p, l.Schemas)
+				writeSchemaProblems(p, l.Schemas)
 				writePartitions(p, told.Links[i])
 			}
 		}
@@ -228,8 +228,8 @@ func writePartitions(p *page, s mirrorcall.Status) {
 	for _, t := range s.Topics {
 		for _, x := range t.Partitions {
 			cause := "-"
-			if x.Trouble != nil {
-				cause = string(x.Trouble.Cause)
+			if x.Problem != nil {
+				cause = string(x.Problem.Cause)
 			}
 			rows = append(rows, []any{t.Name, fmt.Sprint(x.Partition), command.Offset(int64(x.Leader)), string(x.State),
 				command.Offset(int64(x.Start)), command.Offset(int64(x.End)), command.Offset(int64(x.SourceEnd)), cause})

@@ -114,7 +114,7 @@ func stopAt(ctx context.Context, r *kgo.Record, part string, got decode.Result) 
 	}
 	fix := "Run the command again when the registry answers."
 	if e, ok := errors.AsType[*registry.UnavailableError](got.Err); ok {
-		switch e.Trouble {
+		switch e.Kind {
 		case registry.Refused:
 			fix = "Set the login with -X " + registry.LoginProperty + "=USER:PASSWORD, or -X " + registry.TokenProperty + "=TOKEN."
 		case registry.Untrusted:

@@ -34,7 +34,7 @@ func (a *App) printShort(t DescribedTopic) error {
 	}
 	var trouble []string
 	for _, p := range t.Partitions {
-		if text := p.judged().Trouble(p.Error); text != "" {
+		if text := p.judged().DescribeProblem(p.Error); text != "" {
 			trouble = append(trouble, fmt.Sprintf("partition %d: %s", p.Partition, text))
 		}
 	}

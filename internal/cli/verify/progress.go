@@ -47,8 +47,8 @@ func (a *app) showProgress(w *witness.Verifier, line func(witness.Progress) stri
 			}
 			p := w.Progress()
 			text := fmt.Sprintf("%s: %s", a.Streams.Clock.Since(began).Truncate(time.Second), line(p))
-			if p.Trouble != "" {
-				text += "; " + display.Clean(p.Trouble)
+			if p.Problem != "" {
+				text += "; " + display.Clean(p.Problem)
 			}
 			show(text)
 		}

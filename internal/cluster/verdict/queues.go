@@ -23,7 +23,7 @@ type Stuck struct {
 }
 
 // DescribeStuck turns the problem that a share-partition's leader reports into an explanation and a suggested fix.
-func StuckBy(kind wire.QueueTrouble, group, why string) Stuck {
+func StuckBy(kind wire.QueueProblem, group, why string) Stuck {
 	switch kind {
 	case wire.StateUnstored:
 		return Stuck{Cause: "state-unstored", What: "nothing is delivered, because the group's state cannot be stored", Why: why,

@@ -160,7 +160,7 @@ const (
 	timeoutSlack = time.Minute
 	// MaxReportedTxns is the maximum number of transactions with each kind of problem that are collected for
 	// Transactions.Checks.
-	TroubleMax = 1000
+	MaxReportedTxns = 1000
 )
 
 // IsStuck reports whether the transaction's outcome is decided, but its markers have been pending for longer than
@@ -193,7 +193,7 @@ func (s *Sieve) Keeps(t *Transactions, o *OpenTransaction) bool {
 		return false
 	}
 	*count++
-	return *count <= TroubleMax
+	return *count <= MaxReportedTxns
 }
 
 // TransactionCounts summarizes the transactions that need, or may need, an operator's attention.
@@ -344,7 +344,7 @@ func oldest[T any](list []T, age func(*T) int64, is func(*T) bool) (first *T, mo
 		}
 	}
 	switch {
-	case count >= TroubleMax:
+	case count >= MaxReportedTxns:
 		more = fmt.Sprintf(" (and at least %d more: `holdfast txn list`)", count-1)
 	case count > 1:
 		more = fmt.Sprintf(" (and %d more: `holdfast txn list`)", count-1)

@@ -55,7 +55,7 @@ func TestTransactions_SayWhatHelps(t *testing.T) {
 func TestSieve_BoundsEachKind(t *testing.T) {
 	all, sieve := verdict.Transactions{MaxTimeoutMs: 900_000}, verdict.Sieve{}
 	for _, o := range []verdict.OpenTransaction{{AgeMs: 1000}, {AgeMs: 120_000}, {AgeMs: 9_000_000}, {Doubt: "lost"}} {
-		for id := range kafka.ProducerID(verdict.TroubleMax + 1) {
+		for id := range kafka.ProducerID(verdict.MaxReportedTxns + 1) {
 			o.Producer = id
 			if sieve.Keeps(&all, &o) {
 				all.Open = append(all.Open, o)
@@ -63,7 +63,7 @@ func TestSieve_BoundsEachKind(t *testing.T) {
 		}
 	}
 	checks := all.Checks()
-	if len(all.Open) != 3*verdict.TroubleMax || len(checks) != 3 || !strings.Contains(checks[0].Reason, "and at least 999 more") {
+	if len(all.Open) != 3*verdict.MaxReportedTxns || len(checks) != 3 || !strings.Contains(checks[0].Reason, "and at least 999 more") {
 		t.Errorf("%d are kept: %+v", len(all.Open), checks)
 	}
 }

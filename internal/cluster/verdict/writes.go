@@ -58,7 +58,7 @@ func (p *Partition) Writes() string {
 // DescribeProblem returns the partition's most important problem, or "". In addition to the problems that Writes
 // reports, it covers out-of-sync replicas that do not delay writes. `failed` is the error that the cluster returned
 // when asked for the partition's offsets.
-func (p *Partition) Trouble(failed string) string {
+func (p *Partition) DescribeProblem(failed string) string {
 	headless, behind := "", ""
 	if p.Leader == kafka.NoBroker {
 		headless = "no leader"

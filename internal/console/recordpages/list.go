@@ -41,7 +41,7 @@ type progress struct {
 	// Total is the number of offsets to search when the search began. Shown is the number of entries on this page.
 	Total, Shown int64
 	Deleted      int64
-	Troubles     []scan.Trouble
+	Troubles     []scan.PartitionError
 	Stuck        bool
 	// IsLater is true if this is not the first page of the search.
 	IsLater bool
@@ -102,7 +102,7 @@ func (p *pages) advance(ctx context.Context, topic *scan.Topic, g *progress, lim
 	if err != nil {
 		return nil, fmt.Errorf("topic %s: %w", topic.Topic, err)
 	}
-	g.Left, g.Troubles, g.Stuck = page.Left, page.Troubles, page.Stuck
+	g.Left, g.Troubles, g.Stuck = page.Left, page.Errors, page.Stuck
 	g.Shown += int64(len(page.Entries))
 	g.Deleted += page.Deleted
 	g.note(page)
@@ -149,7 +149,7 @@ func (p *pages) list(r *console.Request) error {
 		return r.Render(page)
 	}
 	g := &progress{Search: data.Search, IsLater: r.URL.Query().Has("cursor"), decoders: p.decoders(r, data.Search.keys)}
-	var unasked []scan.Trouble
+	var unasked []scan.PartitionError
 	if !g.IsLater {
 		g.Left, unasked = scan.Begin(r.Context(), topic, g.Search.start)
 		g.Total = g.Left.Offsets()

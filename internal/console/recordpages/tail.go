@@ -18,7 +18,7 @@ type tailing struct {
 	Seen     scan.Cursor
 	Written  int64 // Written counts the offsets appended since the page was opened.
 	Shown    int64
-	Troubles []scan.Trouble
+	Troubles []scan.PartitionError
 	unsearched
 }
 
@@ -52,7 +52,7 @@ func beginTail(r *console.Request, topic *scan.Topic, s search) (*tailing, error
 		return &tailing{Search: s, Seen: seen, unsearched: parseUnsearched(r.FormValue("unsearched"))}, nil
 	}
 	look := scan.Follow(r.Context(), topic, scan.Ends{Partitions: s.start.Partitions, Stable: s.filter.Committed}, nil)
-	return &tailing{Search: s, Seen: look.Seen, Troubles: look.Troubles}, nil
+	return &tailing{Search: s, Seen: look.Seen, Troubles: look.Errors}, nil
 }
 
 // tail streams new records until the browser disconnects or Timing.TailMax has passed. It polls the end offsets,
@@ -102,7 +102,7 @@ func (p *pages) look(r *console.Request, out *console.Stream, t *tailing) error 
 	}
 	look := scan.Follow(ctx, topic, scan.Ends{Partitions: partitions, Stable: t.Search.filter.Committed}, t.Seen)
 	wasCalm := len(t.Troubles) == 0
-	t.Seen, t.Troubles = look.Seen, look.Troubles
+	t.Seen, t.Troubles = look.Seen, look.Errors
 	if len(look.New) == 0 && wasCalm && len(t.Troubles) == 0 {
 		return nil
 	}
@@ -114,7 +114,7 @@ func (p *pages) look(r *console.Request, out *console.Stream, t *tailing) error 
 	t.note(page)
 	t.Written += look.New.Offsets()
 	t.Shown += int64(len(page.Entries))
-	t.Troubles = append(t.Troubles, page.Troubles...)
+	t.Troubles = append(t.Troubles, page.Errors...)
 	if len(page.Left) > 0 {
 		rest := skipped{Offsets: page.Left.Offsets(), URL: t.Search.URL("", "cursor", page.Left.String())}
 		if err := out.Prepend("rows", "skipped", rest); err != nil {

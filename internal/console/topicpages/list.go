@@ -21,8 +21,8 @@ const listEvery = 10 * time.Second
 // These are the values of the query parameter "show". Without the parameter, the list shows all non-internal
 // topics.
 const (
-	showTrouble  = "trouble"
-	showInternal = "internal"
+	showUnhealthy = "trouble"
+	showInternal  = "internal"
 )
 
 type listPage struct {
@@ -44,8 +44,8 @@ type listRow struct {
 // topicSummary is the little that the topic list keeps for every topic, including topics on other pages of the
 // list.
 type entry struct {
-	name               string
-	internal, troubled bool
+	name                string
+	internal, unhealthy bool
 }
 
 func showList(r *console.Request) error {
@@ -55,7 +55,7 @@ func showList(r *console.Request) error {
 	}
 	now := presenceOf(members)
 	all, err := foldTopics(r, "", now, func(all *[]entry, t topic) {
-		*all = append(*all, entry{t.name, t.internal, slices.ContainsFunc(t.partitions, t.isTroubled)})
+		*all = append(*all, entry{t.name, t.internal, slices.ContainsFunc(t.partitions, t.isUnhealthy)})
 	})
 	if err != nil {
 		return err
@@ -70,8 +70,8 @@ func showList(r *console.Request) error {
 			kind = showInternal
 		}
 		kinds[kind] = append(kinds[kind], t.name)
-		if t.troubled {
-			kinds[showTrouble] = append(kinds[showTrouble], t.name)
+		if t.unhealthy {
+			kinds[showUnhealthy] = append(kinds[showUnhealthy], t.name)
 		}
 	}
 	names, pager := console.Paginate(r, kinds[r.FormValue("show")])
@@ -82,7 +82,7 @@ func showList(r *console.Request) error {
 	page := listPage{Pager: pager, Filtered: r.FormValue("q") != "" || r.FormValue("show") != "", Sizes: r.SeesCluster(),
 		Segments: []segment{
 			newSegment(r, "Topics", "", len(kinds[""])),
-			newSegment(r, "Not in sync", showTrouble, len(kinds[showTrouble])),
+			newSegment(r, "Not in sync", showUnhealthy, len(kinds[showUnhealthy])),
 			newSegment(r, "Internal", showInternal, len(kinds[showInternal])),
 		}}
 	page.Rows = listRows(r, shown, live, arrivalsFor(r), now)
@@ -130,7 +130,7 @@ func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []km
 	return rows
 }
 
-func (t topic) isTroubled(p kmsg.MetadataResponseTopicPartition) bool {
+func (t topic) isUnhealthy(p kmsg.MetadataResponseTopicPartition) bool {
 	return p.Leader < 0 || verdict.IsUnderReplicated(p.Replicas, t.presence.inSync(p), t.arriving(p))
 }
 
@@ -175,7 +175,7 @@ func (t topic) state() remark {
 		switch {
 		case p.Leader < 0:
 			leaderless++
-		case t.isTroubled(p):
+		case t.isUnhealthy(p):
 			behind++
 		}
 	}

@@ -46,10 +46,10 @@ func showTopic(r *console.Request) error {
 		return err
 	}
 	t.presence = presenceOf(members)
-	chosen := slices.DeleteFunc(slices.Clone(t.partitions), func(p kmsg.MetadataResponseTopicPartition) bool { return !t.isTroubled(p) })
+	chosen := slices.DeleteFunc(slices.Clone(t.partitions), func(p kmsg.MetadataResponseTopicPartition) bool { return !t.isUnhealthy(p) })
 	page := topicPage{Name: t.name, Partitions: len(t.partitions), Replicas: t.factor(), Ends: r.SeesCluster(),
-		Segments: []segment{newSegment(r, "All", "", len(t.partitions)), newSegment(r, "Not in sync", showTrouble, len(chosen))}}
-	if r.FormValue("show") != showTrouble {
+		Segments: []segment{newSegment(r, "All", "", len(t.partitions)), newSegment(r, "Not in sync", showUnhealthy, len(chosen))}}
+	if r.FormValue("show") != showUnhealthy {
 		chosen = t.partitions
 	}
 	chosen, page.Pager = console.Paginate(r, chosen)

@@ -124,7 +124,7 @@ func (d *Dispatcher) measureQueue(key partitionKey, part *partition.Partition, x
 		if p.term.lease.Has(x.Token) {
 			q = p.term.lease.Queue()
 		}
-		if trouble, c := p.term.trouble(d.now()); c != nil {
+		if trouble, c := p.term.problem(d.now()); c != nil {
 			out.Trouble, out.Why = int8(trouble), c.why
 		}
 	}
@@ -210,17 +210,17 @@ func oldest(part *partition.Partition, from kafka.Offset) kafka.Timestamp {
 }
 
 // Problem describes a share-partition that this broker leads and that cannot make progress.
-type Trouble struct {
+type Problem struct {
 	Group, Topic string
 	Partition    kafka.PartitionIndex
-	Kind         wire.QueueTrouble
+	Kind         wire.QueueProblem
 	Why          string
 	For          time.Duration
 }
 
 // Problems returns the share-partitions led by this broker that cannot make progress, with the longest-lasting
 // problem first.
-func (d *Dispatcher) Troubles() (list []Trouble) {
+func (d *Dispatcher) Problems() (list []Problem) {
 	d.mu.Lock()
 	defer d.unlock()
 	now := d.now()
@@ -228,12 +228,12 @@ func (d *Dispatcher) Troubles() (list []Trouble) {
 		if p.term == nil {
 			continue
 		}
-		if kind, c := p.term.trouble(now); c != nil {
-			list = append(list, Trouble{Group: p.group.name, Topic: p.term.part.Name().Plain, Partition: p.id.Partition, Kind: kind,
+		if kind, c := p.term.problem(now); c != nil {
+			list = append(list, Problem{Group: p.group.name, Topic: p.term.part.Name().Plain, Partition: p.id.Partition, Kind: kind,
 				Why: c.why, For: time.Duration(c.failedFor(now)) * time.Millisecond})
 		}
 	}
-	slices.SortFunc(list, func(a, b Trouble) int {
+	slices.SortFunc(list, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(b.For, a.For), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Topic, b.Topic), int(a.Partition-b.Partition))
 	})
 	return list
@@ -241,7 +241,7 @@ func (d *Dispatcher) Troubles() (list []Trouble) {
 
 // problem returns why the share-partition cannot make progress, and the failing operation, or nil if none is
 // failing. A load that fails only because a client fetches without being a group member does not count.
-func (t *term) trouble(now kafka.Timestamp) (wire.QueueTrouble, *retryState) {
+func (t *term) problem(now kafka.Timestamp) (wire.QueueProblem, *retryState) {
 	for _, c := range []*retryState{&t.store, &t.deadLetters, &t.isolation} {
 		if c.code == codeUnconfirmed {
 			return wire.SettingsUnconfirmed, c
@@ -253,5 +253,5 @@ func (t *term) trouble(now kafka.Timestamp) (wire.QueueTrouble, *retryState) {
 	case t.deadLetters.isFailing(now):
 		return wire.DeadLettersRefused, &t.deadLetters
 	}
-	return wire.NoTrouble, nil
+	return wire.NoProblem, nil
 }

@@ -425,7 +425,7 @@ func TestTroubled_IsBounded(t *testing.T) {
 		before             kafka.Timestamp
 		most, doubts, late int
 	}{{decided, 9, 3, 0}, {decided + 1, 9, 3, 3}, {decided + 1, 2, 2, 2}} {
-		s, doubts := d.m.Troubled(&Trouble{DecidedBefore: c.before, InDoubt: c.most, Late: c.most}), 0
+		s, doubts := d.m.ProblemSummary(&ProblemFilter{DecidedBefore: c.before, InDoubt: c.most, Late: c.most}), 0
 		for _, x := range s.Unfinished {
 			if x.InDoubt {
 				doubts++
@@ -435,7 +435,7 @@ func TestTroubled_IsBounded(t *testing.T) {
 			t.Errorf("%+v: %+v", c, s)
 		}
 	}
-	if n := testing.AllocsPerRun(1, func() { d.m.Troubled(&Trouble{}) }); n > 1 {
+	if n := testing.AllocsPerRun(1, func() { d.m.ProblemSummary(&ProblemFilter{}) }); n > 1 {
 		t.Errorf("%v allocations to list nothing", n)
 	}
 }

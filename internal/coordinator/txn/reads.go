@@ -172,14 +172,14 @@ type Summary struct {
 func (m *Machine) Summary() Summary { return m.summarize(func(*entry) bool { return true }) }
 
 // ProblemFilter selects transactions that are in doubt or whose markers are late.
-type Trouble struct {
+type ProblemFilter struct {
 	DecidedBefore kafka.Timestamp // markers are late if the decision is older than this wall-clock time
 	InDoubt, Late int             // how many more in-doubt and late transactions may be listed
 }
 
 // ProblemSummary works like Summary, but lists only the transactions that the filter t selects. It decrements
 // t.InDoubt or t.Late for each match, so that one filter can limit the total over several machines.
-func (m *Machine) Troubled(t *Trouble) Summary {
+func (m *Machine) ProblemSummary(t *ProblemFilter) Summary {
 	return m.summarize(func(e *entry) bool {
 		switch {
 		case e.trust == inDoubt:

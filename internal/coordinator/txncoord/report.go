@@ -47,8 +47,8 @@ func (c *Coordinator) Report() Report { return c.report((*txn.Machine).Summary) 
 
 // ProblemReport works like Report, but lists only the transactions that the filter t selects. Report.InDoubt counts
 // only the listed transactions.
-func (c *Coordinator) Troubled(t txn.Trouble) Report {
-	return c.report(func(m *txn.Machine) txn.Summary { return m.Troubled(&t) })
+func (c *Coordinator) ProblemReport(t txn.ProblemFilter) Report {
+	return c.report(func(m *txn.Machine) txn.Summary { return m.ProblemSummary(&t) })
 }
 
 func (c *Coordinator) report(of func(*txn.Machine) txn.Summary) Report {

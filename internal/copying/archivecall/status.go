@@ -63,9 +63,9 @@ type Work struct {
 	Broker kafka.BrokerID `json:"broker"`
 	// StoreError is the broker's latest failure to use the object store, and FailingFor is how long the failures
 	// have lasted. Silent is true if the broker did not reply to the status request.
-	Trouble  *objects.Error `json:"trouble,omitzero"`
-	Troubled time.Duration  `json:"troubled_ns,omitzero"`
-	Silent   bool           `json:"silent,omitzero"`
+	StoreError *objects.Error `json:"trouble,omitzero"`
+	FailingFor time.Duration  `json:"troubled_ns,omitzero"`
+	Silent     bool           `json:"silent,omitzero"`
 	// Failing lists up to ItemsMax partitions whose last upload or audit failed for a reason specific to the
 	// partition.
 	Failing []Note `json:"failing,omitzero"`
@@ -104,8 +104,8 @@ type Deletion struct {
 	Left   int           `json:"left"`
 	Behind time.Duration `json:"behind_ns"`
 	// Error is the first failure in the last attempt, and FailingFor is how long the attempts have been failing.
-	Trouble  *objects.Error `json:"trouble,omitzero"`
-	Troubled time.Duration  `json:"troubled_ns,omitzero"`
+	Error      *objects.Error `json:"trouble,omitzero"`
+	FailingFor time.Duration  `json:"troubled_ns,omitzero"`
 }
 
 // FailureGrace is how long the object store may fail before the failure is reported as a warning.
@@ -114,8 +114,8 @@ const FailureGrace = time.Minute
 // ControllerStatus is the part of the backup status that only the active controller knows.
 type Watch struct {
 	// PointError says why the last attempt to create a restore point failed.
-	Trouble *objects.Error `json:"trouble,omitzero"`
-	Newest  *catalog.Head  `json:"newest,omitzero"`
+	PointError *objects.Error `json:"trouble,omitzero"`
+	Newest     *catalog.Head  `json:"newest,omitzero"`
 	// Incomplete lists up to ItemsMax partitions for which the newest restore point lacks records.
 	Incomplete []Note `json:"incomplete,omitzero"`
 	// BuildingFor is how long the controller has been working on the next restore point, or 0 if none is in
@@ -124,8 +124,8 @@ type Watch struct {
 	Waiting  int           `json:"waiting,omitzero"`
 	WaitsFor []Note        `json:"waits_for,omitzero"`
 	// ReadError says why backups are not being read back, and ReadFailingFor is how long that has lasted.
-	ReadTrouble  *objects.Error `json:"read_trouble,omitzero"`
-	ReadTroubled time.Duration  `json:"read_troubled_ns,omitzero"`
+	ReadError      *objects.Error `json:"read_trouble,omitzero"`
+	ReadFailingFor time.Duration  `json:"read_troubled_ns,omitzero"`
 	// Stalled maps the number of a restore to the reason why the restore cannot finish.
 	Stalled map[int64]*objects.Error `json:"stalled,omitzero"`
 }

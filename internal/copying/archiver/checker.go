@@ -46,9 +46,9 @@ type checker struct {
 	// that owns its archive.
 	checking *checking
 
-	mu      sync.Mutex
-	trouble *objects.Error
-	since   time.Time // since is when the current run of errors began.
+	mu        sync.Mutex
+	lastError *objects.Error
+	since     time.Time // since is when the current run of errors began.
 }
 
 // checkerState is a checker's in-memory state for one ownership claim of the archive. Each of the two checkers uses
@@ -149,20 +149,20 @@ func (c *checker) show(ctx context.Context, err error) time.Duration {
 	why := objects.ErrorOf(err)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.trouble == nil {
+	if c.lastError == nil {
 		c.since = c.s.now()
 	}
-	if why != nil && ctx.Err() == nil && (c.trouble == nil || c.trouble.Cause != why.Cause) {
+	if why != nil && ctx.Err() == nil && (c.lastError == nil || c.lastError.Cause != why.Cause) {
 		c.s.o.Log.Warn("backups are not read back, and it is tried again", "cause", why.Cause, "error", why.Text)
 	}
-	c.trouble = why
+	c.lastError = why
 	return min(c.s.now().Sub(c.since)/4, retryLast)
 }
 
 func (c *checker) fillStatus(w *archivecall.Watch) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if w.ReadTrouble == nil && c.trouble != nil {
-		w.ReadTrouble, w.ReadTroubled = c.trouble, c.s.now().Sub(c.since)
+	if w.ReadError == nil && c.lastError != nil {
+		w.ReadError, w.ReadFailingFor = c.lastError, c.s.now().Sub(c.since)
 	}
 }

@@ -32,7 +32,7 @@ type deletionRetry struct {
 	mu         sync.Mutex
 	left       int
 	behindFrom time.Time
-	trouble    *objects.Error
+	lastError  *objects.Error
 	failsFrom  time.Time
 	triedAt    time.Time
 	pause      time.Duration
@@ -64,18 +64,18 @@ func (c *deletionRetry) noteTry(ctx context.Context, err error) {
 	c.triedAt = c.s.now()
 	switch why := objects.ErrorOf(err); {
 	case err == nil:
-		c.trouble, c.pause = nil, 0
+		c.lastError, c.pause = nil, 0
 	case errors.Is(err, errNotNow) || ctx.Err() != nil:
 		c.pause = max(c.pause, deleteBackoffMin)
 	default:
-		if c.trouble == nil {
+		if c.lastError == nil {
 			c.failsFrom = c.triedAt
 		}
-		if c.trouble == nil || c.trouble.Cause != why.Cause {
+		if c.lastError == nil || c.lastError.Cause != why.Cause {
 			c.s.o.Log.Warn("objects of the archive cannot be deleted, and stay until the next try", "of", c.of, "cause", why.Cause,
 				"error", why.Text)
 		}
-		c.trouble, c.pause = why, min(max(2*c.pause, deleteBackoffMin), deleteBackoffMax)
+		c.lastError, c.pause = why, min(max(2*c.pause, deleteBackoffMin), deleteBackoffMax)
 	}
 }
 
@@ -84,20 +84,20 @@ func (c *deletionRetry) noteTry(ctx context.Context, err error) {
 func (c *deletionRetry) forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.left, c.trouble, c.pause = 0, nil, 0
+	c.left, c.lastError, c.pause = 0, nil, 0
 }
 
 func (c *deletionRetry) fillStatus(w *archivecall.Work) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	d, now := archivecall.Deletion{Of: c.of, Left: c.left, Trouble: c.trouble}, c.s.now()
+	d, now := archivecall.Deletion{Of: c.of, Left: c.left, Error: c.lastError}, c.s.now()
 	if c.left > 0 {
 		d.Behind = now.Sub(c.behindFrom)
 	}
-	if c.trouble != nil {
-		d.Troubled = now.Sub(c.failsFrom)
+	if c.lastError != nil {
+		d.FailingFor = now.Sub(c.failsFrom)
 	}
-	if c.left > 0 || c.trouble != nil {
+	if c.left > 0 || c.lastError != nil {
 		w.Deletions = append(w.Deletions, d)
 	}
 }

@@ -33,7 +33,7 @@ type pointScheduler struct {
 	began  time.Time       // began is the start time of the restore point in progress, or zero if there is none.
 	wanted kafka.Timestamp // wanted is set when a user requests a restore point: the point must begin after this time.
 	// pointError is the error of the last attempt to create a restore point, or nil.
-	pointTrouble *objects.Error
+	pointError *objects.Error
 }
 
 func newPointScheduler(s *Service) *pointScheduler {
@@ -50,7 +50,7 @@ func (k *pointScheduler) watched() archivecall.Watch {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	w := k.watch
-	w.Trouble = k.pointTrouble
+	w.PointError = k.pointError
 	if !k.began.IsZero() {
 		w.Making = max(k.s.now().Sub(k.began), 1)
 	}
@@ -75,7 +75,7 @@ func (k *pointScheduler) look(ctx context.Context) {
 	claim := k.s.controllerClaim(image)
 	if claim != k.claim {
 		k.claim, k.failedAt, k.found = claim, time.Time{}, nil
-		k.note(func() { k.watch, k.pointTrouble = archivecall.Watch{}, nil })
+		k.note(func() { k.watch, k.pointError = archivecall.Watch{}, nil })
 	}
 	if claim == (controller.Claim{}) {
 		return
@@ -138,10 +138,10 @@ func (k *pointScheduler) show(ctx context.Context, point *catalog.Point, err err
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	why := objects.ErrorOf(err)
-	if why != nil && ctx.Err() == nil && (k.pointTrouble == nil || k.pointTrouble.Cause != why.Cause) {
+	if why != nil && ctx.Err() == nil && (k.pointError == nil || k.pointError.Cause != why.Cause) {
 		k.s.o.Log.Warn("no restore point was made, and it is tried again", "cause", why.Cause, "error", why.Text)
 	}
-	k.pointTrouble, k.began, k.watch.Waiting, k.watch.WaitsFor = why, time.Time{}, 0, nil
+	k.pointError, k.began, k.watch.Waiting, k.watch.WaitsFor = why, time.Time{}, 0, nil
 	if why != nil {
 		k.failedAt = k.s.now()
 		return

@@ -28,10 +28,10 @@ const (
 type reach struct {
 	s *Service
 
-	mu      sync.Mutex
-	found   string // found is the id of the archive whose marker was read last. It is empty after a failure.
-	trouble *objects.Error
-	since   time.Time // since is when the current run of errors began.
+	mu        sync.Mutex
+	found     string // found is the id of the archive whose marker was read last. It is empty after a failure.
+	lastError *objects.Error
+	since     time.Time // since is when the current run of errors began.
 	// uploadFailed is true from a failed upload until an upload succeeds. A passed check does not clear it, because
 	// a full store still accepts the few bytes of a check.
 	uploadFailed bool
@@ -54,7 +54,7 @@ func (r *reach) archive(id string) (archive.Archive, bool) {
 func (r *reach) probe(ctx context.Context) {
 	of := r.s.o.Quorum.Image().Archive()
 	r.mu.Lock()
-	isTroubled := r.trouble != nil
+	isTroubled := r.lastError != nil
 	isDue := of != nil && (!r.s.now().Before(r.next) || r.found != "" && r.found != of.ID)
 	r.mu.Unlock()
 	if !isDue {
@@ -108,10 +108,10 @@ func (r *reach) markHealthy() {
 	if r.found == "" { // Another upload has just failed.
 		return
 	}
-	if r.trouble != nil {
+	if r.lastError != nil {
 		r.s.o.Log.Info("the store of the archive works again")
 	}
-	r.trouble, r.uploadFailed, r.pause = nil, false, 0
+	r.lastError, r.uploadFailed, r.pause = nil, false, 0
 }
 
 // fail marks the store as unusable, and schedules the next check. Repeated failures with the same cause are logged
@@ -123,30 +123,30 @@ func (r *reach) fail(ctx context.Context, err error, ofUpload bool) {
 	why, now := objects.ErrorOf(err), r.s.now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.trouble == nil {
+	if r.lastError == nil {
 		r.since = now
 	}
-	if r.trouble == nil || r.trouble.Cause != why.Cause {
+	if r.lastError == nil || r.lastError.Cause != why.Cause {
 		r.s.o.Log.Warn("the store of the archive fails, and backups wait", "cause", why.Cause, "error", why.Text)
 	}
 	if r.found != "" || !ofUpload { // Double the backoff only once if several upload workers fail at the same moment.
 		r.pause = min(max(2*r.pause, retryFirst), retryLast)
 	}
-	r.found, r.trouble, r.uploadFailed, r.next = "", why, r.uploadFailed || ofUpload, now.Add(r.pause)
+	r.found, r.lastError, r.uploadFailed, r.next = "", why, r.uploadFailed || ofUpload, now.Add(r.pause)
 	r.failures++
 }
 
 func (r *reach) isFull() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.trouble != nil && r.trouble.Cause == objects.Full
+	return r.lastError != nil && r.lastError.Cause == objects.Full
 }
 
 func (r *reach) fillStatus(w *archivecall.Work) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	w.Trouble, w.Failures, w.SharesDisk = r.trouble, r.failures, r.sharesDisk
-	if r.trouble != nil {
-		w.Troubled = r.s.now().Sub(r.since)
+	w.StoreError, w.Failures, w.SharesDisk = r.lastError, r.failures, r.sharesDisk
+	if r.lastError != nil {
+		w.FailingFor = r.s.now().Sub(r.since)
 	}
 }

@@ -283,7 +283,7 @@ func (s *Service) distrust(ctx context.Context, claim controller.Claim, m *meta.
 
 func (u *uploader) fillStatus(image *meta.Image, w *archivecall.Work) {
 	w.Backlog, w.Uploaded = u.backlog.Load(), u.uploaded.Load()
-	now, isOfStore := u.s.now(), w.Trouble != nil
+	now, isOfStore := u.s.now(), w.StoreError != nil
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for id, c := range u.courses {

@@ -193,7 +193,7 @@ func (c *copier) say(paused []*replica) {
 		c.said = ""
 		return
 	}
-	if why := paused[0].shown.Load().trouble; why.Cause != c.said {
+	if why := paused[0].shown.Load().problem; why.Cause != c.said {
 		c.said = why.Cause
 		c.s.o.Log.Warn("mirror is paused", "link", c.name, "topic", paused[0].topic, "partitions", len(paused), "cause", why.Cause,
 			"error", why.Text)

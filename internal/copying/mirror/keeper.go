@@ -121,7 +121,7 @@ func (k *linkController) look(ctx context.Context) time.Duration {
 		listed, err = k.round(ctx, from, *l)
 	}
 	k.note(func(w *mirrorcall.Watch) {
-		if w.Trouble, w.WaitsFor = source.ErrorOf(err), nil; err == nil {
+		if w.Problem, w.WaitsFor = source.ErrorOf(err), nil; err == nil {
 			w.Listed = firstNotes(listed)
 		}
 	})
@@ -244,7 +244,7 @@ func (k *linkController) await(ctx context.Context, r *rounds.Round, l meta.Link
 	asked := k.s.o.Clock.Now()
 	progress, _ := k.s.Progress(ctx, image, k.name)
 	waitsFor := r.Look(progress, asked)
-	k.note(func(w *mirrorcall.Watch) { w.WaitsFor, w.Trouble = firstNotes(waitsFor), nil })
+	k.note(func(w *mirrorcall.Watch) { w.WaitsFor, w.Problem = firstNotes(waitsFor), nil })
 	return nil
 }
 

@@ -179,7 +179,7 @@ func (l *lane) ask(ctx context.Context, f Fetch) (Reply, bool) {
 	l.replicas = nil
 	if errors.Is(err, ErrNewConnection) {
 		for _, r := range list {
-			r.halt(l.now(), mirrorcall.Checking, r.shown.Load().trouble, nil)
+			r.halt(l.now(), mirrorcall.Checking, r.shown.Load().problem, nil)
 		}
 		l.admit(ctx, list)
 		return reply, false

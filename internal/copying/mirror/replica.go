@@ -55,7 +55,7 @@ type identity struct {
 // replicaView is the immutable snapshot of a replica's state that other goroutines read.
 type replicaView struct {
 	state    mirrorcall.State
-	trouble  *source.Error
+	problem  *source.Error
 	diverged *convert.Difference
 	stopped  time.Time // when copying last stopped
 	resumed  time.Time // when copying last resumed
@@ -185,7 +185,7 @@ func (r *replica) show(now time.Time) {
 	marks, wasAt := r.course.Marks(), s.course.From()
 	s.course = r.course
 	if !r.course.IsChecking() && s.state != mirrorcall.Copying {
-		s.state, s.trouble, s.resumed = mirrorcall.Copying, nil, now
+		s.state, s.problem, s.resumed = mirrorcall.Copying, nil, now
 	}
 	if !r.course.IsStarved() || wasAt != r.course.From() {
 		s.withheld = time.Time{}
@@ -214,7 +214,7 @@ func (r *replica) halt(now time.Time, state mirrorcall.State, why *source.Error,
 	if s.state == mirrorcall.Copying {
 		s.stopped = now
 	}
-	s.state, s.trouble, s.diverged, s.blocked, s.withheld = state, why, diverged, time.Time{}, time.Time{}
+	s.state, s.problem, s.diverged, s.blocked, s.withheld = state, why, diverged, time.Time{}, time.Time{}
 	r.shown.Store(&s)
 	r.pause = min(max(2*r.pause, retryFirst), retryLast)
 	r.retryAt = now.Add(r.pause)
@@ -223,7 +223,7 @@ func (r *replica) halt(now time.Time, state mirrorcall.State, why *source.Error,
 func (r *replica) progress(self kafka.BrokerID, began, now time.Time) mirrorcall.Progress {
 	// Load lastFetchAt before the view, so that the reported fetch is never newer than the reported state.
 	heard, s, o := r.heard.Load(), r.shown.Load(), r.p.Offsets()
-	p := mirrorcall.Progress{ID: r.id.TopicID, Partition: r.id.Partition, Leader: self, Epoch: r.epoch, State: s.state, Trouble: s.trouble,
+	p := mirrorcall.Progress{ID: r.id.TopicID, Partition: r.id.Partition, Leader: self, Epoch: r.epoch, State: s.state, Problem: s.problem,
 		Heard: mirrorcall.Never, Start: o.LogStart, End: o.HighWatermark, Reached: o.HighWatermark,
 		SourceEnd: s.course.Marks().End, Skipped: s.course.Skipped(), Bytes: r.p.Log().Size(), Crowded: r.crowded.Load()}
 	if heard > 0 {

@@ -26,7 +26,7 @@ const (
 	// that a large registry is not read constantly.
 	restFactor = 4
 	// problemsShown is the maximum number of schema problems per cause that a status lists.
-	troublesShown = 10
+	problemsShown = 10
 )
 
 // schemaCopier runs on the active controller and copies the schemas of one link. It keeps copying schema ids after
@@ -78,7 +78,7 @@ func (c *schemaCopier) work(ctx context.Context) time.Duration {
 	}
 	err := c.copyAll(ctx, &found)
 	if err != nil {
-		c.taken, found.Troubles = nil, []source.Error{*source.Errorf(mirrorcall.SchemasUnread, "%.500v", err)}
+		c.taken, found.Problems = nil, []source.Error{*source.Errorf(mirrorcall.SchemasUnread, "%.500v", err)}
 	}
 	c.publish(found, began)
 	rest := max(RoundEvery, restFactor*c.s.o.Clock.Since(began))
@@ -112,7 +112,7 @@ func (c *schemaCopier) copyAll(ctx context.Context, found *mirrorcall.Schemas) e
 		return fmt.Errorf("read the source's registry: %w", err)
 	}
 	found.State, found.IDs = mirrorcall.RegistryFollowed, len(there.Schemas)
-	found.Troubles, err = c.take(ctx, there)
+	found.Problems, err = c.take(ctx, there)
 	return err
 }
 
@@ -132,8 +132,8 @@ func (c *schemaCopier) take(ctx context.Context, there *schemacopy.Reading) (tro
 	for _, cause := range []source.Cause{mirrorcall.SchemasUnread, mirrorcall.SchemasHidden, mirrorcall.SchemasRefused,
 		mirrorcall.SubjectsDiffer} {
 		list := texts[cause]
-		if len(list) > troublesShown {
-			list = append(list[:troublesShown], fmt.Sprintf("%d more are not taken", len(list)-troublesShown))
+		if len(list) > problemsShown {
+			list = append(list[:problemsShown], fmt.Sprintf("%d more are not taken", len(list)-problemsShown))
 		}
 		for _, text := range list {
 			troubles = append(troubles, source.Error{Cause: cause, Text: fitted(text)})

@@ -33,7 +33,7 @@ func (s *Service) Progress(ctx context.Context, image *meta.Image,
 		}
 		for _, d := range t.Mirror.Diverged {
 			p := unknown(t, t.Partitions[d.Partition])
-			p.State, p.Trouble = mirrorcall.Diverged, divergedAt(d.At, d.Reason)
+			p.State, p.Problem = mirrorcall.Diverged, divergedAt(d.At, d.Reason)
 			all[kafka.TopicIDPartition{TopicID: t.ID, Partition: d.Partition}] = p
 		}
 	}
@@ -53,7 +53,7 @@ func (s *Service) Progress(ctx context.Context, image *meta.Image,
 			}
 			// Take the diverged state from the metadata, but keep the offsets that the leader reported.
 			if diverged, is := all[id]; is {
-				p.State, p.Trouble = diverged.State, diverged.Trouble
+				p.State, p.Problem = diverged.State, diverged.Problem
 			}
 			all[id] = p
 		}
@@ -64,7 +64,7 @@ func (s *Service) Progress(ctx context.Context, image *meta.Image,
 func unknown(t *meta.Topic, p meta.Partition) mirrorcall.Progress {
 	return mirrorcall.Progress{ID: t.ID, Partition: p.Index, Leader: p.Leader, Epoch: p.LeaderEpoch, State: mirrorcall.Unknown,
 		Heard:   mirrorcall.Never,
-		Trouble: source.Errorf(source.NoLeader, "it has no leader here, or that has not answered"),
+		Problem: source.Errorf(source.NoLeader, "it has no leader here, or that has not answered"),
 		Start:   kafka.NoOffset, End: kafka.NoOffset, Reached: kafka.NoOffset, SourceEnd: kafka.NoOffset}
 }
 

@@ -46,15 +46,15 @@ type Schemas struct {
 	// Failing is how long schema copies have been failing with SchemasUnread.
 	Failing time.Duration `json:"failing_ns,omitzero"`
 	// Problems holds the first few problems of each cause, in the order in which the causes are declared.
-	Troubles []source.Error `json:"troubles,omitzero"`
+	Problems []source.Error `json:"troubles,omitzero"`
 }
 
 // Gap returns the first problem because of which a schema id may be missing locally, or nil.
 func (s Schemas) Gap() *source.Error {
-	if len(s.Troubles) == 0 || !IsSchemaGap(s.Troubles[0].Cause) {
+	if len(s.Problems) == 0 || !IsSchemaGap(s.Problems[0].Cause) {
 		return nil
 	}
-	return &s.Troubles[0]
+	return &s.Problems[0]
 }
 
 // IsSchemaGap reports whether a problem with the cause c may leave a schema id missing locally.

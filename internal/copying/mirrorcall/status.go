@@ -34,7 +34,7 @@ type Progress struct {
 	Leader    kafka.BrokerID       `json:"leader"`
 	Epoch     kafka.LeaderEpoch    `json:"epoch"`
 	State     State                `json:"state"`
-	Trouble   *source.Error        `json:"trouble,omitzero"`
+	Problem   *source.Error        `json:"trouble,omitzero"`
 	// Stopped is how long the partition has not been copying. It is 0 while the partition is copying.
 	Stopped time.Duration `json:"stopped_ns,omitzero"`
 	// Resumed is how long the partition has been copying without interruption. An older broker reports 0.
@@ -144,7 +144,7 @@ const WidestKept = 24 * time.Hour
 type Watch struct {
 	// PollAge is how long ago the controller last read the source's topics successfully, or Never.
 	Looked  time.Duration `json:"looked_ns"`
-	Trouble *source.Error `json:"trouble,omitzero"` // error of the controller's last poll of the source
+	Problem *source.Error `json:"trouble,omitzero"` // error of the controller's last poll of the source
 	// Listed holds the topics that the controller cannot follow, and whatever the last sync round of a standby left
 	// out.
 	Listed []Note `json:"listed,omitzero"`

@@ -46,7 +46,7 @@ type restoreProgress struct {
 	topics    []controller.PromotedTopic
 	here      map[kafka.TopicID]string // localNames maps a topic's id in the restore point to its name in this cluster.
 	lacking   []meta.Range
-	troubles  map[kafka.TopicPartition]*source.Error // causes says why a partition lacks records, if known.
+	causes    map[kafka.TopicPartition]*source.Error // causes says why a partition lacks records, if known.
 	untrimmed int
 }
 
@@ -55,7 +55,7 @@ type restoreProgress struct {
 func (s *Service) progressOf(ctx context.Context, r *meta.Restore, point map[kafka.TopicID]*catalog.Topic) restoreProgress {
 	image := s.o.Quorum.Image()
 	progress, _ := s.o.Mirrors.Progress(ctx, image, r.Link())
-	x := restoreProgress{restore: r, here: map[kafka.TopicID]string{}, troubles: map[kafka.TopicPartition]*source.Error{}}
+	x := restoreProgress{restore: r, here: map[kafka.TopicID]string{}, causes: map[kafka.TopicPartition]*source.Error{}}
 	for _, t := range topicsOf(image, r) {
 		then, promoted := point[t.Mirror.SourceID], controller.PromotedTopic{ID: t.ID}
 		if x.here[t.Mirror.SourceID] = t.Name; then != nil && !r.NoGroups {
@@ -64,7 +64,7 @@ func (s *Service) progressOf(ctx context.Context, r *meta.Restore, point map[kaf
 		for _, state := range t.Partitions {
 			p, told := progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: state.Index}]
 			if !told {
-				p.Trouble = errUntold
+				p.Problem = errUntold
 			}
 			want := then.Partition(state.Index)
 			lacks := meta.Range{Topic: t.Name, Partition: state.Index, From: max(p.End, want.From), To: want.To}
@@ -74,7 +74,7 @@ func (s *Service) progressOf(ctx context.Context, r *meta.Restore, point map[kaf
 				fallthrough
 			case !told || p.End < want.To || p.State == mirrorcall.Diverged:
 				x.lacking = append(x.lacking, lacks)
-				x.troubles[kafka.TopicPartition{Topic: t.Name, Partition: state.Index}] = p.Trouble
+				x.causes[kafka.TopicPartition{Topic: t.Name, Partition: state.Index}] = p.Problem
 			case p.Start < want.From:
 				x.untrimmed++
 			}
@@ -153,7 +153,7 @@ func (x restoreProgress) noteOf(r meta.Range) archivecall.Note {
 	if r.To <= r.From {
 		text = fmt.Sprintf("what follows offset %d is not known to be copied", r.From-1)
 	}
-	if why := x.troubles[kafka.TopicPartition{Topic: r.Topic, Partition: r.Partition}]; why != nil {
+	if why := x.causes[kafka.TopicPartition{Topic: r.Topic, Partition: r.Partition}]; why != nil {
 		text += ": " + why.Text
 	} else if r.From < r.To {
 		text += " yet, and nothing is known to stop them"

@@ -122,14 +122,14 @@ func (s *Service) addProgress(ctx context.Context, image *meta.Image, r *meta.Re
 		for _, state := range t.Partitions {
 			p, told := progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: state.Index}]
 			if !told {
-				p.Trouble = errUntold
+				p.Problem = errUntold
 			}
 			x.Partitions, x.Bytes, x.Left, x.Stopped = x.Partitions+1, x.Bytes+p.Bytes, x.Left+p.Lag(), max(x.Stopped, stoppedFor(p))
 			if p.State == mirrorcall.Copying && p.SourceEnd != kafka.NoOffset && p.End >= p.SourceEnd {
 				x.Copied++
 			}
-			if p.Trouble != nil && len(x.Troubles) < archivecall.NotesMax {
-				x.Troubles = append(x.Troubles, archivecall.Note{Topic: t.Name, Partition: state.Index, Error: troubleOf(p.Trouble)})
+			if p.Problem != nil && len(x.Troubles) < archivecall.NotesMax {
+				x.Troubles = append(x.Troubles, archivecall.Note{Topic: t.Name, Partition: state.Index, Error: storeErrorOf(p.Problem)})
 			}
 		}
 	}
@@ -138,14 +138,14 @@ func (s *Service) addProgress(ctx context.Context, image *meta.Image, r *meta.Re
 // stoppedFor returns how long an error has stopped the copying of a partition. It returns 0 for a partition that is
 // only waiting for its turn.
 func stoppedFor(p mirrorcall.Progress) time.Duration {
-	if p.Trouble == nil {
+	if p.Problem == nil {
 		return 0
 	}
 	return p.Stopped
 }
 
 // storeErrorOf converts an error of the mirror fetcher back into an archive error. It is the inverse of errorOf.
-func troubleOf(e *source.Error) objects.Error {
+func storeErrorOf(e *source.Error) objects.Error {
 	switch e.Cause {
 	case source.NoLeader, source.Refused:
 		return objects.Error{Cause: archivecall.Waits, Text: e.Text}

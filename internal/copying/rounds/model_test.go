@@ -139,7 +139,7 @@ func TestRound_WhatItWaitsFor(t *testing.T) {
 		"it has skipped offsets":         {func(p *mirrorcall.Progress) { p.Skipped = 3 }, rounds.ReadEnds, 0},
 		"it has a new leader":            {func(p *mirrorcall.Progress) { p.Epoch = 1 }, rounds.ReadEnds, 0},
 		"it has trimmed for a full disk": {func(p *mirrorcall.Progress) { p.Crowded = true }, rounds.CopySchemas, 1},
-		"it has diverged": {func(p *mirrorcall.Progress) { p.Trouble = &source.Error{Cause: source.Diverged} },
+		"it has diverged": {func(p *mirrorcall.Progress) { p.Problem = &source.Error{Cause: source.Diverged} },
 			rounds.CopySchemas, 1},
 	} {
 		var r rounds.Round

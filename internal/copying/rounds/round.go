@@ -174,9 +174,9 @@ func (r *Round) judge(topic string, id kafka.TopicIDPartition, p mirrorcall.Prog
 		return nil, false
 	case p.State == mirrorcall.Unknown:
 		return source.Errorf(source.NoLeader, "it has no leader here, or that does not answer"), false
-	case p.Trouble != nil && IsLasting(p.Trouble.Cause):
+	case p.Problem != nil && IsLasting(p.Problem.Cause):
 		s.state = leftOut
-		r.listed = append(r.listed, mirrorcall.Note{Topic: topic, Partition: id.Partition, Error: *p.Trouble})
+		r.listed = append(r.listed, mirrorcall.Note{Topic: topic, Partition: id.Partition, Error: *p.Problem})
 		return nil, false
 	case end == kafka.NoOffset:
 		return source.Errorf(source.NoLeader, "the source does not tell its end"), true
@@ -193,8 +193,8 @@ func (r *Round) judge(topic string, id kafka.TopicIDPartition, p mirrorcall.Prog
 					"a disk here is crowded, so it has followed the source's start before the groups")})
 		}
 		return nil, false
-	case p.Trouble != nil:
-		return p.Trouble, true // the source may have a new leader with a lower high watermark
+	case p.Problem != nil:
+		return p.Problem, true // the source may have a new leader with a lower high watermark
 	case p.Withheld > 0 && p.SourceEnd >= end:
 		return source.Errorf(source.Failed, "the source sends no records from offset %d on", p.End), false
 	case p.Blocked > 0:

@@ -25,13 +25,13 @@ var units = map[archivecall.DeletionKind]string{archivecall.ExpiredPoints: "poin
 
 // deletionFindings returns one finding for each kind of deletion that is slow or failing, taken from the broker
 // with the highest severity. The severity is at most a warning, because backups continue.
-func ofDeletions(s archivecall.Status) (all []Trouble) {
+func ofDeletions(s archivecall.Status) (all []Finding) {
 	at := map[archivecall.DeletionKind]int{}
 	for _, w := range s.Brokers {
 		for _, d := range w.Deletions {
 			t := ofDeletion(w, d)
 			switch i, isKnown := at[d.Of]; {
-			case d.Trouble == nil && d.Behind < archivecall.FailureGrace:
+			case d.Error == nil && d.Behind < archivecall.FailureGrace:
 			case !isKnown:
 				at[d.Of], all = len(all), append(all, t)
 			case t.Severity == trouble.Warning && all[i].Severity != trouble.Warning:
@@ -42,18 +42,18 @@ func ofDeletions(s archivecall.Status) (all []Trouble) {
 	return all
 }
 
-func ofDeletion(w archivecall.Work, d archivecall.Deletion) Trouble {
-	if d.Trouble == nil {
+func ofDeletion(w archivecall.Work, d archivecall.Deletion) Finding {
+	if d.Error == nil {
 		unit := cmp.Or(units[d.Of], "partitions")
-		return Trouble{Severity: trouble.After(d.Behind, behindMax), Cause: Deleting,
+		return Finding{Severity: trouble.After(d.Behind, behindMax), Cause: Deleting,
 			Text: fmt.Sprintf("broker %d has been deleting %s for %s; %s left: %d", w.Broker, d.Of, ageText(d.Behind), unit, d.Left),
 			Cure: "It goes on by itself, and points are made meanwhile."}
 	}
-	cure := Fix(d.Trouble.Cause)
-	if d.Trouble.Cause == objects.Denied {
+	cure := Fix(d.Error.Cause)
+	if d.Error.Cause == objects.Denied {
 		cure = "Let the brokers delete there, or remove the lock of the bucket."
 	}
-	return Trouble{Severity: trouble.After(d.Troubled, archivecall.FailureGrace), Cause: Undeleted,
-		Text: fmt.Sprintf("broker %d cannot delete %s, and the store grows (%s): %s", w.Broker, d.Of, d.Trouble.Cause, d.Trouble.Text),
+	return Finding{Severity: trouble.After(d.FailingFor, archivecall.FailureGrace), Cause: Undeleted,
+		Text: fmt.Sprintf("broker %d cannot delete %s, and the store grows (%s): %s", w.Broker, d.Of, d.Error.Cause, d.Error.Text),
 		Cure: "Backups do not wait for it, and it is tried again. " + cure}
 }

@@ -17,7 +17,7 @@ const endRestore = "While a restore runs, backups are read for only a fifth of t
 
 // readBackFindings reports the damage that reading back and scrubbing the backups have found, and whether those
 // reads are falling behind.
-func ofReading(s archivecall.Status) (all []Trouble) {
+func ofReading(s archivecall.Status) (all []Finding) {
 	r := s.Reading
 	if r == nil {
 		return nil
@@ -30,7 +30,7 @@ func ofReading(s archivecall.Status) (all []Trouble) {
 	// metadata yet.
 	if s.Restoring > 0 && (r.Unread > 0 || r.Scrubs != "" || isOverdue) {
 		cure = endRestore
-		all = append(all, Trouble{Severity: trouble.Passing, Cause: Yielding, Cure: "They go on in full when it has ended.",
+		all = append(all, Finding{Severity: trouble.Passing, Cause: Yielding, Cure: "They go on in full when it has ended.",
 			Text: "reading back and scrubbing take turns with a restore"})
 	}
 	if age := s.SoundExposure(); age > s.SoundAgeMax() && r.Unread > 0 {
@@ -38,23 +38,23 @@ func ofReading(s archivecall.Status) (all []Trouble) {
 		if r.Verified == "" {
 			text = "no restore point is sound"
 		}
-		all = append(all, Trouble{Severity: trouble.Warning, Cause: Unread, Cure: cure,
+		all = append(all, Finding{Severity: trouble.Warning, Cause: Unread, Cure: cure,
 			Text: fmt.Sprintf("%s: %s not read back, and %d%% of %s are", text, plural(r.Unread, "point is", "points are"),
 				r.NextPercent, r.Next)})
 	}
 	if isOverdue {
-		all = append(all, Trouble{Severity: trouble.Warning, Cause: Unscrubbed, Cure: cure,
+		all = append(all, Finding{Severity: trouble.Warning, Cause: Unscrubbed, Cure: cure,
 			Text: fmt.Sprintf("some objects of the archive have not been read for %s", ageText(r.ProvenAge))})
 	}
-	if w := s.Watch; w != nil && w.ReadTrouble != nil {
-		why := w.ReadTrouble
-		all = append(all, Trouble{Severity: trouble.After(w.ReadTroubled, archivecall.FailureGrace), Cause: why.Cause, Cure: Fix(why.Cause),
+	if w := s.Watch; w != nil && w.ReadError != nil {
+		why := w.ReadError
+		all = append(all, Finding{Severity: trouble.After(w.ReadFailingFor, archivecall.FailureGrace), Cause: why.Cause, Cure: Fix(why.Cause),
 			Text: fmt.Sprintf("backups are not read back (%s): %s", why.Cause, why.Text)})
 	}
 	return all
 }
 
-func ofDamage(r *archivecall.Reading) Trouble {
+func ofDamage(r *archivecall.Reading) Finding {
 	text := "more objects of the archive were damaged than can be named, so no point counts as sound until the next scrub"
 	switch {
 	case r.DamagedPoints > 0:
@@ -66,7 +66,7 @@ func ofDamage(r *archivecall.Reading) Trouble {
 	if r.Uncounted && r.DamageCount > 0 {
 		text += "; there are more than can be named"
 	}
-	return Trouble{Severity: trouble.Warning, Cause: Damaged, Text: text,
+	return Finding{Severity: trouble.Warning, Cause: Damaged, Text: text,
 		Cure: "What the logs still have is uploaded again by itself, and `holdfast archive list` shows the sound points. The others are " +
 			"whole again if you put the objects back. Find what has damaged them, such as a lifecycle rule or the store's disks."}
 }

@@ -15,12 +15,12 @@ const TooManyPoints objects.Cause = "too-many-points"
 
 // SettingsFinding returns a warning, and true, if the backup interval and history need more restore points than can
 // be retained.
-func OfSettings(interval, history time.Duration) (_ Trouble, is bool) {
+func OfSettings(interval, history time.Duration) (_ Finding, is bool) {
 	needed := archivecall.PointsNeeded(interval, history)
 	if needed <= archivecall.PointsKept {
-		return Trouble{}, false
+		return Finding{}, false
 	}
-	return Trouble{Severity: trouble.Warning, Cause: TooManyPoints,
+	return Finding{Severity: trouble.Warning, Cause: TooManyPoints,
 		Text: fmt.Sprintf("archive.history.ms and archive.interval.ms need %d restore points, and %d can be kept: beyond those, one is "+
 			"made only every %s", needed, archivecall.PointsKept, ageText(archivecall.Pace(needed, interval, history))),
 		Cure: fmt.Sprintf("Raise archive.interval.ms to %d, or lower archive.history.ms to %d.",

@@ -31,7 +31,7 @@ const (
 )
 
 // Finding is one problem with backups or restores, with its severity, cause and suggested fix.
-type Trouble = trouble.Trouble[objects.Cause]
+type Finding = trouble.Issue[objects.Cause]
 
 const repairs = "The cluster that owns the archive uploads the records again if it still has them, so that its next point is whole."
 
@@ -63,7 +63,7 @@ var fixes = map[objects.Cause]string{
 func Fix(cause objects.Cause) string { return fixes[cause] }
 
 // Findings returns all problems with the backups and the running restores, most severe first.
-func Troubles(s archivecall.Status) []Trouble {
+func Findings(s archivecall.Status) []Finding {
 	all := ofBackups(s)
 	for _, r := range s.Restores {
 		if r.Running {
@@ -82,44 +82,44 @@ var whyNotOwner = map[string]string{
 	"displaced": "another cluster has claimed it",
 }
 
-func ofBackups(s archivecall.Status) []Trouble {
+func ofBackups(s archivecall.Status) []Finding {
 	why, isReader := whyNotOwner[s.Ownership]
 	switch {
 	case s.Archive == "" && (s.URL == "" || s.Restoring > 0):
 		return nil
 	case s.Archive == "":
-		return []Trouble{{Severity: trouble.Warning, Cause: NotBegun, Text: "archive.url is set, and no backups are made yet",
+		return []Finding{{Severity: trouble.Warning, Cause: NotBegun, Text: "archive.url is set, and no backups are made yet",
 			Cure: "`holdfast archive init` begins them, and `holdfast archive claim` goes on with an archive that " +
 				"this cluster was restored from."}}
 	case isReader && s.URL == "": // Without archive.url, this cluster is probably a disaster recovery drill, so only warn.
-		return []Trouble{{Severity: trouble.Warning, Cause: NotOwner, Text: "no backups are made, because " + why,
+		return []Finding{{Severity: trouble.Warning, Cause: NotOwner, Text: "no backups are made, because " + why,
 			Cure: "For backups of its own, set archive.url and run `holdfast archive init --beside`."}}
 	case isReader:
-		return []Trouble{{Severity: trouble.Problem, Cause: NotOwner,
+		return []Finding{{Severity: trouble.Problem, Cause: NotOwner,
 			Text: fmt.Sprintf("no backups go to archive %s, because %s", s.Archive, why),
 			Cure: "Run `holdfast archive claim` on the cluster that is in production, and `holdfast archive init --beside` on a copy."}}
 	}
 	return slices.Concat(ofPoints(s), ofReading(s), ofBrokers(s), ofDeletions(s))
 }
 
-func ofPoints(s archivecall.Status) (all []Trouble) {
+func ofPoints(s archivecall.Status) (all []Finding) {
 	if age := s.Exposure(); age > s.AgeMax() {
 		text := fmt.Sprintf("the newest complete restore point without known damage began %s ago", ageText(age))
 		if s.CompleteAge == archivecall.Never {
 			text = fmt.Sprintf("there is no complete restore point without known damage, after %s", ageText(age))
 		}
-		all = append(all, Trouble{Severity: trouble.Problem, Cause: Stale, Text: text,
+		all = append(all, Finding{Severity: trouble.Problem, Cause: Stale, Text: text,
 			Cure: "`holdfast archive status` shows what the next one waits for."})
 	}
 	if t, is := OfSettings(s.Interval, s.History); is {
 		all = append(all, t)
 	}
 	if s.Kept != "" {
-		all = append(all, Trouble{Severity: trouble.Warning, Cause: Kept, Text: "no restore point expires, and the store grows: " + s.Kept})
+		all = append(all, Finding{Severity: trouble.Warning, Cause: Kept, Text: "no restore point expires, and the store grows: " + s.Kept})
 	}
 	w := s.Watch
 	if w == nil {
-		return append(all, Trouble{Severity: trouble.Warning, Cause: Unanswered, Text: "the controller has not said how the points are",
+		return append(all, Finding{Severity: trouble.Warning, Cause: Unanswered, Text: "the controller has not said how the points are",
 			Cure: "Ask again."})
 	}
 	if s.Lacking > 0 {
@@ -127,15 +127,15 @@ func ofPoints(s archivecall.Status) (all []Trouble) {
 		if len(w.Incomplete) > 0 && w.Newest != nil {
 			text = "the newest restore point is incomplete in " + partitionsText(w.Incomplete, w.Newest.Incomplete)
 		}
-		all = append(all, Trouble{Severity: trouble.Warning, Cause: archivecall.Incomplete, Text: text, Cure: Fix(archivecall.Incomplete)})
+		all = append(all, Finding{Severity: trouble.Warning, Cause: archivecall.Incomplete, Text: text, Cure: Fix(archivecall.Incomplete)})
 	}
-	if w.Trouble != nil {
-		t := Trouble{Severity: trouble.Warning, Cause: w.Trouble.Cause, Cure: Fix(w.Trouble.Cause),
-			Text: fmt.Sprintf("the controller cannot make restore points (%s): %s", w.Trouble.Cause, w.Trouble.Text)}
+	if w.PointError != nil {
+		t := Finding{Severity: trouble.Warning, Cause: w.PointError.Cause, Cure: Fix(w.PointError.Cause),
+			Text: fmt.Sprintf("the controller cannot make restore points (%s): %s", w.PointError.Cause, w.PointError.Text)}
 		all = append(all, t)
 	}
 	if w.Waiting > 0 && len(w.WaitsFor) > 0 {
-		t := Trouble{Severity: trouble.Passing, Cause: archivecall.Waits,
+		t := Finding{Severity: trouble.Passing, Cause: archivecall.Waits,
 			Text: fmt.Sprintf("the next point has waited %s for %s", ageText(w.Making), partitionsText(w.WaitsFor, w.Waiting))}
 		all = append(all, t)
 	}
@@ -144,28 +144,28 @@ func ofPoints(s archivecall.Status) (all []Trouble) {
 
 // brokerFindings returns one finding for each cause that brokers report, with the affected broker ids and the text
 // of one of those brokers. Each broker with failing partitions gets a further finding.
-func ofBrokers(s archivecall.Status) (all []Trouble) {
-	byCause, first := map[objects.Cause][]string{}, map[objects.Cause]Trouble{}
-	add := func(w archivecall.Work, t Trouble) {
+func ofBrokers(s archivecall.Status) (all []Finding) {
+	byCause, first := map[objects.Cause][]string{}, map[objects.Cause]Finding{}
+	add := func(w archivecall.Work, t Finding) {
 		if byCause[t.Cause] = append(byCause[t.Cause], fmt.Sprint(w.Broker)); first[t.Cause].Severity != trouble.Warning {
 			first[t.Cause] = t
 		}
 	}
 	for _, w := range s.Brokers {
-		if w.Trouble != nil {
-			add(w, Trouble{Severity: trouble.After(w.Troubled, archivecall.FailureGrace), Cause: w.Trouble.Cause,
-				Cure: Fix(w.Trouble.Cause), Text: fmt.Sprintf("cannot use the store (%s): %s", w.Trouble.Cause, w.Trouble.Text)})
+		if w.StoreError != nil {
+			add(w, Finding{Severity: trouble.After(w.FailingFor, archivecall.FailureGrace), Cause: w.StoreError.Cause,
+				Cure: Fix(w.StoreError.Cause), Text: fmt.Sprintf("cannot use the store (%s): %s", w.StoreError.Cause, w.StoreError.Text)})
 		}
 		if w.Silent {
-			add(w, Trouble{Severity: trouble.Warning, Cause: Unanswered, Text: "no answer on the backups", Cure: "Ask again."})
+			add(w, Finding{Severity: trouble.Warning, Cause: Unanswered, Text: "no answer on the backups", Cure: "Ask again."})
 		}
 		// Use the lowest severity, because this setup is common in a first trial. The doctor command reports it.
 		if w.SharesDisk {
-			add(w, Trouble{Severity: trouble.Passing, Cause: SharesDisk, Cure: "Mount another disk there, or use S3.",
+			add(w, Finding{Severity: trouble.Passing, Cause: SharesDisk, Cure: "Mount another disk there, or use S3.",
 				Text: "the store is on the disk of the data directory, and is lost with it"})
 		}
 		if len(w.Failing) > 0 {
-			all = append(all, Trouble{Severity: trouble.Warning, Cause: w.Failing[0].Cause, Cure: Fix(w.Failing[0].Cause),
+			all = append(all, Finding{Severity: trouble.Warning, Cause: w.Failing[0].Cause, Cure: Fix(w.Failing[0].Cause),
 				Text: fmt.Sprintf("broker %d: the backup has a fault in %s", w.Broker, partitionsText(w.Failing, len(w.Failing)))})
 		}
 	}
@@ -174,38 +174,38 @@ func ofBrokers(s archivecall.Status) (all []Trouble) {
 		t.Text = fmt.Sprintf("broker %s: %s", strings.Join(ids, ", "), t.Text)
 		all = append(all, t)
 	}
-	slices.SortFunc(all, func(x, y Trouble) int { return strings.Compare(x.Text, y.Text) })
+	slices.SortFunc(all, func(x, y Finding) int { return strings.Compare(x.Text, y.Text) })
 	return all
 }
 
 // restoreFinding describes a running restore. The severity is at least a warning, because the restore's topics
 // reject writes and have only some of their records.
-func ofRestore(r archivecall.Restoration) Trouble {
+func ofRestore(r archivecall.Restoration) Finding {
 	name := fmt.Sprintf("restore %d", r.Number)
 	giveUp := fmt.Sprintf("Or delete its topics and restore another point, or open them as they are with `holdfast archive finish %d`.",
 		r.Number)
 	if why := ExpiryOf(r); why != nil {
-		return Trouble{Severity: trouble.Problem, Cause: why.Cause, Text: name + " cannot end: " + why.Text, Cure: ExpiryFix(r.Number)}
+		return Finding{Severity: trouble.Problem, Cause: why.Cause, Text: name + " cannot end: " + why.Text, Cure: ExpiryFix(r.Number)}
 	}
 	if i := slices.IndexFunc(r.Troubles, func(n archivecall.Note) bool { return n.Cause.IsDamage() }); i >= 0 {
-		return Trouble{Severity: trouble.Problem, Cause: r.Troubles[i].Cause, Cure: "Put the object back, and it goes on. " + giveUp,
+		return Finding{Severity: trouble.Problem, Cause: r.Troubles[i].Cause, Cure: "Put the object back, and it goes on. " + giveUp,
 			Text: name + " has stopped in " + partitionsText(r.Troubles[i:i+1], 1)}
 	}
 	switch {
 	case r.Phase == "creating":
-		return Trouble{Severity: trouble.Warning, Cause: Interrupted, Text: name + " has not created all of its topics",
+		return Finding{Severity: trouble.Warning, Cause: Interrupted, Text: name + " has not created all of its topics",
 			Cure: "If its command has ended, run that again."}
 	case r.Stalled != nil && r.Stalled.Cause.IsDamage():
-		return Trouble{Severity: trouble.Problem, Cause: r.Stalled.Cause, Text: name + " cannot read its point: " + r.Stalled.Text,
+		return Finding{Severity: trouble.Problem, Cause: r.Stalled.Cause, Text: name + " cannot read its point: " + r.Stalled.Text,
 			Cure: "Put the object back, and it goes on. " + giveUp}
 	case r.Stalled != nil:
-		return Trouble{Severity: trouble.Warning, Cause: r.Stalled.Cause, Text: name + " cannot end: " + r.Stalled.Text,
+		return Finding{Severity: trouble.Warning, Cause: r.Stalled.Cause, Text: name + " cannot end: " + r.Stalled.Text,
 			Cure: Fix(r.Stalled.Cause)}
 	case len(r.Troubles) > 0:
-		return Trouble{Severity: trouble.Warning, Cause: r.Troubles[0].Cause, Cure: Fix(r.Troubles[0].Cause),
+		return Finding{Severity: trouble.Warning, Cause: r.Troubles[0].Cause, Cure: Fix(r.Troubles[0].Cause),
 			Text: name + " waits in " + partitionsText(r.Troubles, len(r.Troubles))}
 	}
-	return Trouble{Severity: trouble.Warning, Cause: Restoring, Cure: "`holdfast archive status` shows how far it has come.",
+	return Finding{Severity: trouble.Warning, Cause: Restoring, Cure: "`holdfast archive status` shows how far it has come.",
 		Text: fmt.Sprintf("%s has copied %d of %d partitions, and its topics take no writes yet", name, r.Copied, r.Partitions)}
 }
 

@@ -105,8 +105,8 @@ func lagOf(p mirrorcall.Progress, offset kafka.Offset) *source.Error {
 	case p.Withheld > 0:
 		return source.Errorf(mirrored.Withheld, "the source sends no records, although it ends at %d; the copy ends at %d",
 			p.SourceEnd, p.End)
-	case p.State != mirrorcall.Copying && p.Trouble != nil:
-		return p.Trouble
+	case p.State != mirrorcall.Copying && p.Problem != nil:
+		return p.Problem
 	case p.State != mirrorcall.Copying:
 		return source.Errorf(mirrored.Unchecked, "its leader compares the end of the copy with the source")
 	case p.Blocked > 0 && p.End < offset:

@@ -41,7 +41,7 @@ func TestObstacles(t *testing.T) {
 		p *mirrorcall.Progress
 	}
 	pause := func(cause source.Cause) func(world) {
-		return func(w world) { w.p.State, w.p.Trouble = mirrorcall.Paused, &source.Error{Cause: cause} }
+		return func(w world) { w.p.State, w.p.Problem = mirrorcall.Paused, &source.Error{Cause: cause} }
 	}
 	topic := func(id byte, partitions int) source.Topic {
 		return source.Topic{ID: kafka.TopicID{id}, Partitions: make([]source.Partition, partitions)}
@@ -55,7 +55,7 @@ func TestObstacles(t *testing.T) {
 				Shares: []string{w.topics[0].Name}}}
 		}, Consumed},
 		"diverged, and no leader there": {func(w world) {
-			w.p.State, w.p.Trouble, w.ends["t"][0] = mirrorcall.Diverged, &source.Error{Cause: source.Diverged}, kafka.NoOffset
+			w.p.State, w.p.Problem, w.ends["t"][0] = mirrorcall.Diverged, &source.Error{Cause: source.Diverged}, kafka.NoOffset
 		}, source.Diverged},
 		"retention will remove the keys below the source's start": {func(w world) {
 			w.starts["t"][0], w.settings["t"]["cleanup.policy"] = 5, "compact,delete"

@@ -45,14 +45,14 @@ func (l Link) askSchemas(ctx context.Context, since time.Time) (*mirrorcall.Sche
 		Schemas: mirrorcall.SchemasCall{Within: l.Conn.Clock.Since(since)}})
 	if a.Error != nil && a.Error.Cause == mirrorcall.SchemasUnread {
 		last := status.Watch.Schemas
-		last.Troubles = append([]source.Error{*a.Error}, last.Troubles...)
+		last.Problems = append([]source.Error{*a.Error}, last.Problems...)
 		return last, nil
 	}
 	return &a.Schemas, err
 }
 
 func gapsOf(s *mirrorcall.Schemas) (list []Obstacle) {
-	for _, t := range s.Troubles {
+	for _, t := range s.Problems {
 		if mirrorcall.IsSchemaGap(t.Cause) {
 			list = append(list, Obstacle{Cause: t.Cause, Text: t.Text})
 		}

@@ -118,7 +118,7 @@ func jobsOf(t mirrorcall.Topic, stable []kafka.Offset, ago time.Duration) (jobs 
 		}
 		switch {
 		case i < len(t.Partitions) && t.Partitions[i].State == mirrorcall.Diverged:
-			j.end, j.unfinished = min(j.end, t.Partitions[i].End), t.Partitions[i].Trouble
+			j.end, j.unfinished = min(j.end, t.Partitions[i].End), t.Partitions[i].Problem
 		case i >= len(stable):
 			j.unfinished = source.Errorf(source.Missing, "the source does not have this partition")
 		case j.end == kafka.NoOffset:

@@ -110,5 +110,5 @@ func badSchema(id registry.ID, err error) verdict {
 }
 
 func (d *Decoder) late(ctx context.Context) error {
-	return &registry.UnavailableError{Registry: d.options.Registry.String(), Trouble: registry.Silent, Err: context.Cause(ctx)}
+	return &registry.UnavailableError{Registry: d.options.Registry.String(), Kind: registry.Silent, Err: context.Cause(ctx)}
 }

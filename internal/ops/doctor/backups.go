@@ -9,7 +9,7 @@ import (
 
 // addBackups adds a finding, which applies to all topics, for each problem that makes the backups lag or could
 // destroy them together with a replica.
-func addBackups(c *risk.Cluster, troubles []backups.Trouble, err error) {
+func addBackups(c *risk.Cluster, troubles []backups.Finding, err error) {
 	if err != nil {
 		c.UnknownOfClients = append(c.UnknownOfClients, display.Clean(err.Error()))
 	}

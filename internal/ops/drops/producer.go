@@ -17,7 +17,7 @@ type Producer struct {
 	signs.Producer
 	// Troubles has one finding for each element of Signs (the evidence of dropped records), in the same order,
 	// followed by the risks of the producer's settings.
-	Troubles []Trouble `json:"troubles,omitempty"`
+	Troubles []Finding `json:"troubles,omitempty"`
 }
 
 // Explain returns the producers with an explanation and a fix for each of their problems.

@@ -23,7 +23,7 @@ const (
 
 // Finding explains either evidence of dropped records, which has the severity Warning, or a risk of a producer's
 // settings.
-type Trouble = trouble.Trouble[Cause]
+type Finding = trouble.Issue[Cause]
 
 var meanings = map[signs.Kind]string{
 	signs.Lost:     "with acks=0 the program was not told",
@@ -32,7 +32,7 @@ var meanings = map[signs.Kind]string{
 	signs.Reported: "the client counts them itself, and one that timed out may be stored",
 }
 
-func (d dialect) explainEvidence(s signs.Evidence) Trouble {
+func (d dialect) explainEvidence(s signs.Evidence) Finding {
 	text := records(s.Records) + " " + s.Kind.Words()
 	if s.Code != kafka.ErrNone {
 		text += " (" + s.Code.String() + ")"
@@ -58,7 +58,7 @@ func (d dialect) explainEvidence(s signs.Evidence) Trouble {
 		}
 	}
 	steps = append(steps, d.againstRefusal(s.Code)...)
-	return Trouble{Severity: trouble.Warning, Cause: Cause(s.Kind), Text: text, Cure: sentences(append(steps, d.errors)...)}
+	return Finding{Severity: trouble.Warning, Cause: Cause(s.Kind), Text: text, Cure: sentences(append(steps, d.errors)...)}
 }
 
 // fixForError returns the steps that fix the cause of a produce error. It returns nil for errors without specific
@@ -84,9 +84,9 @@ func (d dialect) againstRefusal(code kafka.ErrorCode) []string {
 	}
 }
 
-func (d dialect) risks(p *signs.Producer) (all []Trouble) {
+func (d dialect) risks(p *signs.Producer) (all []Finding) {
 	add := func(cause Cause, text string, steps ...string) {
-		all = append(all, Trouble{Severity: trouble.Passing, Cause: cause, Text: text, Cure: sentences(steps...)})
+		all = append(all, Finding{Severity: trouble.Passing, Cause: cause, Text: text, Cure: sentences(steps...)})
 	}
 	switch p.Delivery {
 	case signs.AcksZero:

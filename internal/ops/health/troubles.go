@@ -12,7 +12,7 @@ import (
 
 // reasonsOf converts a feature's problems into health messages, skipping transient ones. They are not broker health
 // checks, so a mirror source or an object store can never make a broker unready or block its stop.
-func reasonsOf[C ~string](prefix string, troubles []trouble.Trouble[C]) (reasons []verdict.Reason) {
+func reasonsOf[C ~string](prefix string, troubles []trouble.Issue[C]) (reasons []verdict.Reason) {
 	for _, t := range troubles {
 		r := verdict.Reason{Severity: verdict.Warning, Text: display.Clean(prefix + t.String())}
 		if t.Severity == trouble.Problem {
@@ -37,14 +37,14 @@ func ofMirrors(links []mirrored.Link, err error) (reasons []verdict.Reason, mayP
 	}
 	for _, l := range links {
 		reasons = append(reasons, reasonsOf("mirror: link "+l.Name+": ", l.Troubles)...)
-		mayPass = mayPass || slices.ContainsFunc(l.Troubles, func(t mirrored.Trouble) bool { return t.Cause == mirrored.Unanswered })
+		mayPass = mayPass || slices.ContainsFunc(l.Troubles, func(t mirrored.Problem) bool { return t.Cause == mirrored.Unanswered })
 	}
 	return reasons, mayPass
 }
 
 // backupReasons returns the health messages about backups. `transient` is true if the backup status could not be
 // fetched.
-func ofBackups(troubles []backups.Trouble, err error) (reasons []verdict.Reason, mayPass bool) {
+func ofBackups(troubles []backups.Finding, err error) (reasons []verdict.Reason, mayPass bool) {
 	if err != nil {
 		return unanswered(err), true
 	}

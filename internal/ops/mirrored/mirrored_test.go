@@ -55,7 +55,7 @@ func TestTroublesHaveTheirSeverity(t *testing.T) {
 		return func(s *mirrorcall.Status) {
 			p := &s.Topics[0].Partitions[0]
 			if p.State, p.Stopped = state, d; cause != "" {
-				p.Trouble = source.Errorf(cause, "because")
+				p.Problem = source.Errorf(cause, "because")
 			}
 		}
 	}
@@ -108,7 +108,7 @@ func TestTroublesHaveTheirSeverity(t *testing.T) {
 		{"warning held", changes{forced, func(s *mirrorcall.Status) { s.Crowded = true }}},
 		{"warning late-writes", changes{forced, func(s *mirrorcall.Status) { s.Watch.Late = []mirrorcall.Late{{Topic: "t0", To: 1}} }}},
 		{"warning login-refused", changes{forced, func(s *mirrorcall.Status) {
-			s.Watch.Looked, s.Watch.Trouble = mirrorcall.Never, source.Errorf(source.LoginRefused, "no")
+			s.Watch.Looked, s.Watch.Problem = mirrorcall.Never, source.Errorf(source.LoginRefused, "no")
 		}}},
 	} {
 		s := statusOf([]mirrorcall.Progress{copying(1, 1, 1)})
@@ -129,7 +129,7 @@ func TestTroublesHaveTheirSeverity(t *testing.T) {
 }
 
 func TestThousandPartitionsOfOneCauseAreOneShortTrouble(t *testing.T) {
-	p := mirrorcall.Progress{State: mirrorcall.Paused, Stopped: time.Hour, Trouble: source.Errorf(source.Unreachable, "nobody answers")}
+	p := mirrorcall.Progress{State: mirrorcall.Paused, Stopped: time.Hour, Problem: source.Errorf(source.Unreachable, "nobody answers")}
 	partitions := slices.Repeat([]mirrorcall.Progress{p}, 500)
 	for i := range partitions {
 		partitions[i].Partition = kafka.PartitionIndex(i)
@@ -144,7 +144,7 @@ func TestThousandPartitionsOfOneCauseAreOneShortTrouble(t *testing.T) {
 func TestADeadSourceIsExpectedOnlyAfterAForcedPromotion(t *testing.T) {
 	for phase, want := range map[string]string{"forced": "as expected after a forced promotion", "promoted": "Check the source"} {
 		s := statusOf()
-		s.Topics, s.Watch.Trouble = []mirrorcall.Topic{{Name: "t0", Phase: phase}}, source.Errorf(source.Unreachable, "nobody answers")
+		s.Topics, s.Watch.Problem = []mirrorcall.Topic{{Name: "t0", Phase: phase}}, source.Errorf(source.Unreachable, "nobody answers")
 		if troubles := Summarize(s).Troubles; len(troubles) != 1 || !strings.Contains(troubles[0].String(), want) {
 			t.Errorf("%s: %v", phase, troubles)
 		}

@@ -23,13 +23,13 @@ func ofSchemas(s mirrorcall.Status) (found []finding) {
 	if x == nil {
 		return nil
 	}
-	isSourceSilent := s.Watch.Trouble != nil && s.Watch.Trouble.Cause != mirrorcall.SchemasUnread
-	for i, t := range x.Troubles {
+	isSourceSilent := s.Watch.Problem != nil && s.Watch.Problem.Cause != mirrorcall.SchemasUnread
+	for i, t := range x.Problems {
 		f := finding{severity: trouble.Warning, cause: t.Cause, topic: kafka.SchemasTopic, detail: t.Text,
 			predicate: fmt.Sprintf("not all schemas are copied (%s)", t.Cause)}
 		switch {
 		// another finding already reports this
-		case i > 0 && x.Troubles[i-1].Cause == t.Cause, t.Cause == mirrorcall.SchemasUnread && isSourceSilent:
+		case i > 0 && x.Problems[i-1].Cause == t.Cause, t.Cause == mirrorcall.SchemasUnread && isSourceSilent:
 			continue
 		case t.Cause == mirrorcall.SchemasUnread:
 			f.severity = after(x.Failing)

@@ -90,7 +90,7 @@ type Link struct {
 	Topics   []Topic              `json:"topics"`
 	Late     []mirrorcall.Late    `json:"late,omitzero"`
 	Schemas  *mirrorcall.Schemas  `json:"schemas,omitzero"`
-	Troubles []Trouble            `json:"troubles"` // the link's problems, most severe first
+	Troubles []Problem            `json:"troubles"` // the link's problems, most severe first
 }
 
 // All returns the summary of each link.
@@ -104,7 +104,7 @@ func All(all mirrorcall.Links) (list []Link) {
 // Summarize returns the summary of one link's status.
 func Summarize(s mirrorcall.Status) Link {
 	l := Link{Name: s.Name, Source: s.Source, Pattern: s.Pattern, Throttle: s.Throttle, Rate: s.Rate, Window: s.Window,
-		WindowMax: s.WindowMax, Omitted: s.Omitted, Rest: s.Rest, Outside: Outside(s), Topics: []Topic{}, Troubles: troublesOf(s)}
+		WindowMax: s.WindowMax, Omitted: s.Omitted, Rest: s.Rest, Outside: Outside(s), Topics: []Topic{}, Troubles: problemsOf(s)}
 	l.Schemas = SchemasOf(s)
 	late := map[string]int64{}
 	if s.Watch != nil {

@@ -28,7 +28,7 @@ const (
 )
 
 // Problem describes everything that is wrong with a link for one cause. Its text does not include the link's name.
-type Trouble = trouble.Trouble[source.Cause]
+type Problem = trouble.Issue[source.Cause]
 
 // finding is a problem with one topic, partition or group. Findings with the same severity, cause and predicate are
 // merged into one Problem, which uses the detail of the first.
@@ -42,12 +42,12 @@ type finding struct {
 	fix       string // empty to use the default advice for the cause
 }
 
-func troublesOf(s mirrorcall.Status) []Trouble {
+func problemsOf(s mirrorcall.Status) []Problem {
 	found := slices.Concat(ofWindow(s), ofPartitions(s), ofTombstones(s), ofLosses(s), ofPromoted(s), failbackFindings(s), ofSchemas(s))
 	return gather(s.Name, append(found, ofWatch(s, found)...))
 }
 
-func gather(name string, found []finding) []Trouble {
+func gather(name string, found []finding) []Problem {
 	kindOf := func(f finding) finding { return finding{severity: f.severity, cause: f.cause, predicate: f.predicate} }
 	var firsts []finding
 	places, topics := map[finding][]string{}, map[finding][]string{}
@@ -61,10 +61,10 @@ func gather(name string, found []finding) []Trouble {
 			topics[kind] = append(topics[kind], f.topic)
 		}
 	}
-	troubles := []Trouble{}
+	troubles := []Problem{}
 	for _, f := range firsts {
 		parts := slices.DeleteFunc([]string{some(places[kindOf(f)]), f.predicate, f.detail}, func(s string) bool { return s == "" })
-		troubles = append(troubles, Trouble{Severity: f.severity, Cause: f.cause, Text: strings.Join(parts, ": "),
+		troubles = append(troubles, Problem{Severity: f.severity, Cause: f.cause, Text: strings.Join(parts, ": "),
 			Topics: slices.Compact(slices.Sorted(slices.Values(topics[kindOf(f)]))),
 			Cure:   cmp.Or(named(f.fix, name), Fix(name, f.cause))})
 	}
@@ -100,7 +100,7 @@ func ofPartitions(s mirrorcall.Status) (found []finding) {
 }
 
 func ofPartition(p mirrorcall.Progress) finding {
-	why := cmp.Or(p.Trouble, &source.Error{Cause: source.Failed})
+	why := cmp.Or(p.Problem, &source.Error{Cause: source.Failed})
 	switch state := stateOf(p); {
 	case state == Diverged:
 		return finding{severity: trouble.Problem, cause: source.Diverged, predicate: "diverged from the source", detail: why.Text}
@@ -110,7 +110,7 @@ func ofPartition(p mirrorcall.Progress) finding {
 	case p.Withheld >= mirrorcall.GracePeriod:
 		return finding{severity: trouble.Warning, cause: Withheld, predicate: "the source sends no records, although it has more offsets",
 			detail: fmt.Sprintf("for %s; it ends at %d, and the copy at %d", rounded(p.Withheld), p.SourceEnd, p.End)}
-	case state == Checking && p.Trouble == nil:
+	case state == Checking && p.Problem == nil:
 		return finding{severity: after(p.Stopped), cause: Unchecked, predicate: "waiting for the check against the source",
 			detail: fmt.Sprintf("nothing was copied for %s", rounded(p.Stopped))}
 	case state == Paused, state == Checking:
@@ -137,9 +137,9 @@ func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
 			said[finding{cause: f.cause}], said[finding{cause: f.cause, topic: f.topic}] = true, true
 		}
 	}
-	if w.Trouble != nil && w.Trouble.Cause != mirrorcall.SchemasUnread && !said[finding{cause: w.Trouble.Cause}] {
-		f := finding{severity: after(w.Looked), cause: w.Trouble.Cause, detail: w.Trouble.Text,
-			predicate: fmt.Sprintf("the controller cannot follow the source (%s)", w.Trouble.Cause)}
+	if w.Problem != nil && w.Problem.Cause != mirrorcall.SchemasUnread && !said[finding{cause: w.Problem.Cause}] {
+		f := finding{severity: after(w.Looked), cause: w.Problem.Cause, detail: w.Problem.Text,
+			predicate: fmt.Sprintf("the controller cannot follow the source (%s)", w.Problem.Cause)}
 		if w.Looked == mirrorcall.Never {
 			f.severity = trouble.Warning
 		}

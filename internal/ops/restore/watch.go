@@ -74,7 +74,7 @@ func (w *Watcher) running(r archivecall.Restoration) Stage {
 
 // Errors returns the errors that keep a restore from progressing. The text of each error includes the partition, if
 // there is one.
-func Troubles(r archivecall.Restoration) (list []objects.Error) {
+func Errors(r archivecall.Restoration) (list []objects.Error) {
 	for _, n := range r.Troubles {
 		list = append(list, objects.Error{Cause: n.Cause, Text: NoteText(n)})
 	}
@@ -87,7 +87,7 @@ func Troubles(r archivecall.Restoration) (list []objects.Error) {
 // Damage returns the errors of a restore that are due to a missing or corrupt object, including objects deleted
 // because the restore point expired.
 func Damage(r archivecall.Restoration) []objects.Error {
-	return slices.DeleteFunc(Troubles(r), func(e objects.Error) bool { return !e.Cause.IsDamage() && e.Cause != archivecall.Expired })
+	return slices.DeleteFunc(Errors(r), func(e objects.Error) bool { return !e.Cause.IsDamage() && e.Cause != archivecall.Expired })
 }
 
 // PartitionErrorText formats an error as one line, in the form "topic-partition: text".

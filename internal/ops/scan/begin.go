@@ -15,14 +15,14 @@ type Start struct {
 }
 
 // PartitionError is the reason why a partition cannot currently be read.
-type Trouble struct {
+type PartitionError struct {
 	Partition int32
 	Err       error
 }
 
 // Begin returns the cursor for a new scan. A partition whose leader does not respond stays in the cursor with
 // unknown offsets, so that the scan never appears complete.
-func Begin(ctx context.Context, l Leaders, s Start) (c Cursor, troubles []Trouble) {
+func Begin(ctx context.Context, l Leaders, s Start) (c Cursor, troubles []PartitionError) {
 	partitions := s.Partitions
 	first := int64(timeStart)
 	if !s.Time.IsZero() {
@@ -38,7 +38,7 @@ func Begin(ctx context.Context, l Leaders, s Start) (c Cursor, troubles []Troubl
 	ends := l.List(ctx, answering, timeEnd)
 	for _, p := range partitions {
 		if err := cmp.Or(starts[p].Err, ends[p].Err); err != nil {
-			c, troubles = append(c, Span{p, unknown, unknown}), append(troubles, Trouble{p, err})
+			c, troubles = append(c, Span{p, unknown, unknown}), append(troubles, PartitionError{p, err})
 			continue
 		}
 		if span := (Span{p, max(starts[p].Offset, s.Offset), ends[p].Offset}); starts[p].Offset >= 0 && !span.isEmpty() {
@@ -50,9 +50,9 @@ func Begin(ctx context.Context, l Leaders, s Start) (c Cursor, troubles []Troubl
 
 // Tail is the result of one poll for new records.
 type Tail struct {
-	New      Cursor // New holds the offsets appended since the previous poll.
-	Seen     Cursor // Seen is the input for the next poll: an empty span at the end of each partition.
-	Troubles []Trouble
+	New    Cursor // New holds the offsets appended since the previous poll.
+	Seen   Cursor // Seen is the input for the next poll: an empty span at the end of each partition.
+	Errors []PartitionError
 }
 
 // Ends selects the partitions that Follow polls, and which end offset it uses.
@@ -81,7 +81,7 @@ func Follow(ctx context.Context, l Leaders, e Ends, seen Cursor) (t Tail) {
 			from = unknown
 		}
 		if end.Err != nil {
-			t.Seen, t.Troubles = append(t.Seen, Span{p, from, from}), append(t.Troubles, Trouble{p, end.Err})
+			t.Seen, t.Errors = append(t.Seen, Span{p, from, from}), append(t.Errors, PartitionError{p, end.Err})
 			continue
 		}
 		t.Seen = append(t.Seen, Span{p, end.Offset, end.Offset})

@@ -112,7 +112,7 @@ func (s *spell) read(with *decode.Reader, part readPart, r decode.Record, data, 
 	got := part(with, s.waiting, r)
 	if down, is := errors.AsType[*registry.UnavailableError](got.Err); is && errors.Is(down.Err, context.Canceled) {
 		// Restore the cause of the cancellation, which the registry's HTTP client discards.
-		got.Err = &registry.UnavailableError{Registry: down.Registry, Trouble: down.Trouble, Err: errSilent}
+		got.Err = &registry.UnavailableError{Registry: down.Registry, Kind: down.Kind, Err: errSilent}
 	}
 	if got.Outcome == decode.Unavailable && s.isTrusting {
 		s.isTrusting = false

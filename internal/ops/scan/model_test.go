@@ -192,7 +192,7 @@ func toTheEnd(t *testing.T, m *model, q Query) (entries []Entry) {
 	s := NewScanner(clock.Real{})
 	for rounds := 0; len(q.Cursor) > 0; rounds++ {
 		page, err := s.Run(t.Context(), m, q)
-		if err != nil || len(page.Troubles) > 0 || len(page.Entries) > q.Limit || page.Left.Offsets() >= q.Cursor.Offsets() {
+		if err != nil || len(page.Errors) > 0 || len(page.Entries) > q.Limit || page.Left.Offsets() >= q.Cursor.Offsets() {
 			t.Fatalf("round %d from %v: %v, %+v", rounds, q.Cursor, err, page)
 		}
 		entries = append(entries, page.Entries...)

@@ -68,7 +68,7 @@ type Page struct {
 	Entries []Entry
 	Left    Cursor // Left is the cursor for the next round. It is empty if the scan is complete.
 	// Errors lists the partitions that could not be read. They remain in Left.
-	Troubles []Trouble
+	Errors []PartitionError
 	// Deleted counts the offsets that were deleted before the scan reached them.
 	Deleted int64
 	// Unsearched is the first record that may match but could not be decoded with its schema id, or nil if there
@@ -119,8 +119,8 @@ func (s *Scanner) One(ctx context.Context, l Leaders, at Position, clip Clip, d 
 		return Entry{}, err
 	case len(page.Entries) > 0:
 		return page.Entries[0], nil
-	case len(page.Troubles) > 0:
-		return Entry{}, fmt.Errorf("partition %d: %w", partition, page.Troubles[0].Err)
+	case len(page.Errors) > 0:
+		return Entry{}, fmt.Errorf("partition %d: %w", partition, page.Errors[0].Err)
 	case page.Deleted > 0:
 		return Entry{}, fmt.Errorf("%w at offset %d any more: it lies before the log start, and was deleted", ErrNoRecord, offset)
 	}
@@ -230,9 +230,9 @@ func (r *round) finish() Page {
 			r.page.Left = append(r.page.Left, left)
 		}
 		if p.err != nil {
-			r.page.Troubles = append(r.page.Troubles, Trouble{p.unread.Partition, p.err})
+			r.page.Errors = append(r.page.Errors, PartitionError{p.unread.Partition, p.err})
 		}
 	}
-	r.page.Stuck = len(r.page.Left) > 0 && len(r.page.Troubles) == len(r.page.Left)
+	r.page.Stuck = len(r.page.Left) > 0 && len(r.page.Errors) == len(r.page.Left)
 	return r.page
 }

@@ -47,11 +47,11 @@ func TestRun_APartitionThatIsDownStaysInTheCursor(t *testing.T) {
 	q := query(t, m)
 	m.logs[0].down, m.logs[1].down = nil, kerr.NotLeaderForPartition
 	page := run(t, m, q)
-	if keysOf(page.Entries) != "2" || len(page.Troubles) != 2 || !page.Stuck {
+	if keysOf(page.Entries) != "2" || len(page.Errors) != 2 || !page.Stuck {
 		t.Fatalf("%+v", page)
 	}
 	m.logs[1].down, q.Cursor = nil, page.Left
-	if page = run(t, m, q); keysOf(page.Entries) != "1" || !page.Stuck || !errors.Is(page.Troubles[0].Err, ErrNotAsked) {
+	if page = run(t, m, q); keysOf(page.Entries) != "1" || !page.Stuck || !errors.Is(page.Errors[0].Err, ErrNotAsked) {
 		t.Errorf("a scan that has never seen partition 0 ends with %+v", page)
 	}
 	m.logs[1].down = kerr.TopicAuthorizationFailed
@@ -81,7 +81,7 @@ func TestRun_NeverReturnsABatchWithAWrongChecksum(t *testing.T) {
 	for backward, want := range map[bool]string{false: "a", true: "c"} {
 		q := query(t, m)
 		q.Backward = backward
-		if page := run(t, m, q); keysOf(page.Entries) != want || !page.Stuck || !errors.Is(page.Troubles[0].Err, record.ErrChecksum) {
+		if page := run(t, m, q); keysOf(page.Entries) != want || !page.Stuck || !errors.Is(page.Errors[0].Err, record.ErrChecksum) {
 			t.Errorf("backward %t: %+v", backward, page)
 		}
 	}
@@ -244,7 +244,7 @@ func TestFollow_MissesNothingWhileALeaderIsAway(t *testing.T) {
 	look := func(e Ends, want string) {
 		t.Helper()
 		got := Follow(t.Context(), m, e, seen)
-		if seen = got.Seen; fmt.Sprint([]Span(got.New), len(got.Troubles)) != want {
+		if seen = got.Seen; fmt.Sprint([]Span(got.New), len(got.Errors)) != want {
 			t.Errorf("%+v, want %s", got, want)
 		}
 	}

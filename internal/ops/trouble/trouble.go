@@ -28,7 +28,7 @@ func After(lasted, grace time.Duration) Severity {
 }
 
 // Issue is one problem that a feature reports. C is the feature's type for causes.
-type Trouble[C ~string] struct {
+type Issue[C ~string] struct {
 	Severity Severity `json:"severity"`
 	Cause    C        `json:"cause"`
 	// Topics and Restore (a restore's number) identify what is affected. If both are empty, the issue concerns the
@@ -40,15 +40,15 @@ type Trouble[C ~string] struct {
 }
 
 // String returns the description followed by the suggested fix.
-func (t Trouble[C]) String() string { return strings.TrimSuffix(t.Text+". "+t.Cure, " ") }
+func (t Issue[C]) String() string { return strings.TrimSuffix(t.Text+". "+t.Cure, " ") }
 
 // Sort sorts issues by severity, worst first, keeping the order of equally severe issues.
-func Sort[C ~string](all []Trouble[C]) {
+func Sort[C ~string](all []Issue[C]) {
 	order := []Severity{Problem, Warning, Passing}
-	slices.SortStableFunc(all, func(x, y Trouble[C]) int { return slices.Index(order, x.Severity) - slices.Index(order, y.Severity) })
+	slices.SortStableFunc(all, func(x, y Issue[C]) int { return slices.Index(order, x.Severity) - slices.Index(order, y.Severity) })
 }
 
 // HasProblem reports whether any of the issues has the severity Problem.
-func HasProblem[C ~string](all []Trouble[C]) bool {
-	return slices.ContainsFunc(all, func(t Trouble[C]) bool { return t.Severity == Problem })
+func HasProblem[C ~string](all []Issue[C]) bool {
+	return slices.ContainsFunc(all, func(t Issue[C]) bool { return t.Severity == Problem })
 }

@@ -5,11 +5,11 @@ package wire
 const QueueTag = 100
 
 // QueueProblem is the reason why a share-partition makes no progress. It is sent in QueueFigures.Trouble.
-type QueueTrouble int8
+type QueueProblem int8
 
 // The reasons why a share-partition can be stalled.
 const (
-	NoTrouble QueueTrouble = iota
+	NoProblem QueueProblem = iota
 	// StateUnavailable means that the share-partition's state cannot be loaded or written, so no records are
 	// delivered.
 	StateUnstored

@@ -20,7 +20,7 @@ func (e emitter) archive(o *archivecall.Outline, w *archivecall.Work) {
 	e.gauge("holdfast_archive_ownership", "1 for how the cluster stands to its archive: owner, recovered, conflict or displaced. Only "+
 		"an owner makes backups.", 1, "state", o.Ownership)
 	e.gauge("holdfast_archive_backlog_bytes", "About so many bytes of the partitions led here are not uploaded yet.", float64(w.Backlog))
-	e.gauge("holdfast_archive_store_failing_seconds", "How long this broker has been unable to use the store.", w.Troubled.Seconds())
+	e.gauge("holdfast_archive_store_failing_seconds", "How long this broker has been unable to use the store.", w.FailingFor.Seconds())
 	e.gauge("holdfast_archive_faulty_partitions", "Partitions led here whose log cannot be read, or whose backup was found damaged; at "+
 		"most 100.", float64(len(w.Failing)))
 	e.counter("holdfast_archive_uploaded_bytes_total", "Bytes that this broker has put into the store.", float64(w.Uploaded))

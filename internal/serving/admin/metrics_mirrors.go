@@ -49,8 +49,8 @@ func (e emitter) linkWork(l *Link) {
 	skipped, blocked := int64(0), time.Duration(0)
 	for _, p := range l.Work.Partitions {
 		states[p.State]++
-		if p.Trouble != nil {
-			causes[p.Trouble.Cause]++
+		if p.Problem != nil {
+			causes[p.Problem.Cause]++
 		}
 		if name := l.Names[p.ID]; name != "" && p.SourceEnd != kafka.NoOffset {
 			lags[name] += p.Lag()

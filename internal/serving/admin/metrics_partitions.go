@@ -114,7 +114,7 @@ func (v *View) isCondensed() bool {
 	return v.PartitionSeriesMax > 0 && len(v.Partitions) > v.PartitionSeriesMax
 }
 
-func (p *Partition) isTroubled() bool {
+func (p *Partition) isUnhealthy() bool {
 	return p.Leader == kafka.NoBroker || p.InSync < p.MinISR || p.isUnderReplicated() || p.Fault != ""
 }
 
@@ -152,7 +152,7 @@ func (m partitionMetric) put(e *exposition, list []labelled, condensed bool, fir
 	}
 	labels := append(make([]string, 0, 2*labelsMax), first...)
 	for _, p := range list {
-		if !condensed || p.isTroubled() {
+		if !condensed || p.isUnhealthy() {
 			e.put(m.value(p.Partition), append(labels, "partition", p.index, "topic", p.Topic)...)
 		}
 	}

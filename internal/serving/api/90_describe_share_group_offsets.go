@@ -60,7 +60,7 @@ func describeShareOffsets(a *API, r *Request) (*Reply, Pending) {
 			switch p := d.entries[i]; {
 			case f.Known:
 				p.StartOffset, p.Lag, p.Queue = f.Start, f.Lag(), f
-			case wire.QueueTrouble(f.Trouble) != wire.NoTrouble:
+			case wire.QueueProblem(f.Trouble) != wire.NoProblem:
 				p.Queue = wire.QueueFigures{Trouble: f.Trouble, Why: f.Why}
 			}
 		}

@@ -45,7 +45,7 @@ type view struct {
 	Lesson   *lesson `json:"lesson"`
 	Story    *story  `json:"story"` // Story is nil when no scenario is running.
 	// Problem is the error that has stopped the lab, or empty.
-	Trouble string `json:"trouble"`
+	Problem string `json:"trouble"`
 }
 
 // scenarioProgress describes how far a scenario has run.
@@ -85,7 +85,7 @@ type conductor struct {
 	stage    *stage
 	speed    speed
 	story    *story
-	trouble  string
+	problem  string
 }
 
 func NewConductor(c clock.Clock, version string) *conductor {
@@ -100,7 +100,7 @@ func (c *conductor) Run(ctx context.Context) {
 }
 
 func (c *conductor) play(ctx context.Context) {
-	c.replaced, c.speed, c.story, c.trouble = false, atNormal, nil, ""
+	c.replaced, c.speed, c.story, c.problem = false, atNormal, nil, ""
 	c.stage = newStage(ctx, c.clock, c.version, c.chosen.setup)
 	c.stage.wait = func(d time.Duration) error { return c.serve(ctx, d) }
 	defer c.stage.bed.Close()
@@ -111,7 +111,7 @@ func (c *conductor) play(ctx context.Context) {
 		err = c.playFreely()
 	}
 	if err != nil {
-		c.trouble = err.Error()
+		c.problem = err.Error()
 	}
 	for ctx.Err() == nil && !c.replaced {
 		// serve fails only if ctx has ended or the selection was replaced, and the loop checks both.
@@ -190,7 +190,7 @@ func (c *conductor) serve(ctx context.Context, d time.Duration) error {
 
 func (c *conductor) show() {
 	s := c.stage
-	v := &view{Snapshot: s.now, Begun: s.diary.open, Setup: s.setup, Unsafe: s.setup.risk != noRisk, Speed: c.speed, Trouble: c.trouble,
+	v := &view{Snapshot: s.now, Begun: s.diary.open, Setup: s.setup, Unsafe: s.setup.risk != noRisk, Speed: c.speed, Problem: c.problem,
 		Now: nowText(s.setup.risk, &s.now), Stranded: s.now.IsStranded(), Entries: s.diary.entries, Lesson: s.diary.lesson}
 	if c.story != nil {
 		v.Story = new(*c.story)
@@ -247,8 +247,8 @@ func (c *conductor) isFree() error {
 	switch {
 	case c.story != nil:
 		return errors.New("a scenario has the brokers: go back to free play first")
-	case c.trouble != "":
-		return errors.New(c.trouble + ": start again")
+	case c.problem != "":
+		return errors.New(c.problem + ": start again")
 	case !c.stage.diary.open:
 		return errors.New("the brokers are still starting")
 	}

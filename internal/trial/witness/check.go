@@ -80,7 +80,7 @@ func (r *read) run(ctx context.Context) {
 			r.failure = errInterrupted
 			return
 		}
-		r.w.setTrouble(r.lane, err)
+		r.w.setReadError(r.lane, err)
 		if r.reach.End > before {
 			moved = clock.Now()
 		}

@@ -27,7 +27,7 @@ func (w *Verifier) tail(ctx context.Context, l *lane) {
 			at = nil
 		}
 		if ctx.Err() == nil {
-			w.setTrouble(l, err)
+			w.setReadError(l, err)
 		}
 		if !more {
 			sleep(ctx, w.o.Clock, again)
@@ -35,10 +35,10 @@ func (w *Verifier) tail(ctx context.Context, l *lane) {
 	}
 }
 
-func (w *Verifier) setTrouble(l *lane, err error) {
+func (w *Verifier) setReadError(l *lane, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	l.trouble = err
+	l.readErr = err
 }
 
 // follow fetches once from the partition, passes the records to the checker, and reports whether more are

@@ -71,7 +71,7 @@ type lane struct {
 
 	reader  history.Reader
 	next    int64 // next is the offset that the tail reader fetches next.
-	trouble error // readErr is the error of the last read, or nil.
+	readErr error // readErr is the error of the last read, or nil.
 }
 
 func newVerifier(o Options, t *topic, h ackfile.Header) *Verifier {
@@ -120,7 +120,7 @@ type Progress struct {
 	history.Live
 	Checked      int64 // Checked counts the run's records that the final read has fetched.
 	LongestPause time.Duration
-	Trouble      string // Problem describes a current problem of one partition, or is empty.
+	Problem      string // Problem describes a current problem of one partition, or is empty.
 }
 
 // slowAckThreshold is how long an acknowledgement may take before Progress reports a problem.
@@ -138,10 +138,10 @@ func (w *Verifier) Progress() Progress {
 		}
 		p.LongestPause = max(p.LongestPause, pause)
 		switch {
-		case l.trouble != nil:
-			p.Trouble = fmt.Sprintf("partition %d: %v", l.partition(), l.trouble)
+		case l.readErr != nil:
+			p.Problem = fmt.Sprintf("partition %d: %v", l.partition(), l.readErr)
 		case pause > slow:
-			p.Trouble = fmt.Sprintf("partition %d: no acknowledgement for %s", l.partition(), pause.Round(time.Second))
+			p.Problem = fmt.Sprintf("partition %d: no acknowledgement for %s", l.partition(), pause.Round(time.Second))
 		}
 	}
 	return p

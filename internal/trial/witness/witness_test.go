@@ -213,7 +213,7 @@ func TestAShortLogIsUndecidedWhileAReplicaIsSilent(t *testing.T) {
 	defer cancel()
 	verdict := make(chan witness.Verdict, 1)
 	go func() { verdict <- w.Check(ctx) }()
-	await(t, "the replica is missed", func() bool { return len(verdict) > 0 || strings.Contains(w.Progress().Trouble, "may have more") })
+	await(t, "the replica is missed", func() bool { return len(verdict) > 0 || strings.Contains(w.Progress().Problem, "may have more") })
 	cancel()
 	s.want(<-verdict, "undecided 2=1+0+1, undecided 1-1", "interrupted")
 }
@@ -241,7 +241,7 @@ func TestAShortLogMayCatchUp(t *testing.T) {
 	w := s.recall()
 	verdict := make(chan witness.Verdict, 1)
 	go func() { verdict <- w.Check(t.Context()) }()
-	await(t, "the end is seen", func() bool { return len(verdict) > 0 || strings.Contains(w.Progress().Trouble, "too early") })
+	await(t, "the end is seen", func() bool { return len(verdict) > 0 || strings.Contains(w.Progress().Problem, "too early") })
 	s.store(1)
 	s.want(<-verdict, "ok 2=2+0+0", "")
 }

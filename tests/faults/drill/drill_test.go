@@ -196,8 +196,8 @@ func missesStore(status archivecall.Status) error {
 	isGone := func(e *objects.Error) bool {
 		return e != nil && (e.Cause == objects.NoStore || e.Cause == objects.Unreachable)
 	}
-	if status.Watch != nil && isGone(status.Watch.Trouble) ||
-		slices.ContainsFunc(status.Brokers, func(w archivecall.Work) bool { return isGone(w.Trouble) }) {
+	if status.Watch != nil && isGone(status.Watch.PointError) ||
+		slices.ContainsFunc(status.Brokers, func(w archivecall.Work) bool { return isGone(w.StoreError) }) {
 		return nil
 	}
 	return fmt.Errorf("the brokers say %+v, and the controller %+v", status.Brokers, status.Watch)

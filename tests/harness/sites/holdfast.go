@@ -139,7 +139,7 @@ func (h Holdfast) AwaitPartitions(name, what string, holds func(topic string, p 
 		for _, t := range s.Topics {
 			for _, p := range t.Partitions {
 				if none = nil; !holds(t.Name, p) {
-					return fmt.Errorf("%s-%d is %s at %d of %d: %v", t.Name, p.Partition, p.State, p.Reached, p.SourceEnd, p.Trouble)
+					return fmt.Errorf("%s-%d is %s at %d of %d: %v", t.Name, p.Partition, p.State, p.Reached, p.SourceEnd, p.Problem)
 				}
 			}
 		}

@@ -73,26 +73,26 @@ func (b bounded) RoundTrip(q *http.Request) (*http.Response, error) {
 }
 
 // FailureKind says why a registry gave no usable response.
-type Trouble uint8
+type FailureKind uint8
 
 const (
-	Silent    Trouble = iota + 1 // NoResponse means that the connection or TLS handshake failed, or the request timed out.
-	Refused                      // Refused means HTTP status 401 or 403.
-	Failed                       // Failed means another error status, or a response that is not from a registry.
-	Untrusted                    // Untrusted means that the registry's certificate failed verification.
+	Silent    FailureKind = iota + 1 // NoResponse means that the connection or TLS handshake failed, or the request timed out.
+	Refused                          // Refused means HTTP status 401 or 403.
+	Failed                           // Failed means another error status, or a response that is not from a registry.
+	Untrusted                        // Untrusted means that the registry's certificate failed verification.
 )
 
 // UnavailableError means that the registry gave no usable response, so the schema may exist and a retry may find
 // it.
 type UnavailableError struct {
 	Registry string
-	Trouble  Trouble
+	Kind     FailureKind
 	Err      error
 }
 
 func (e *UnavailableError) Error() string {
-	what := map[Trouble]string{Silent: "does not answer", Refused: "refuses the login", Failed: "fails", Untrusted: "is not trusted"}
-	return fmt.Sprintf("the schema registry at %s %s: %v", e.Registry, what[e.Trouble], e.Err)
+	what := map[FailureKind]string{Silent: "does not answer", Refused: "refuses the login", Failed: "fails", Untrusted: "is not trusted"}
+	return fmt.Sprintf("the schema registry at %s %s: %v", e.Registry, what[e.Kind], e.Err)
 }
 
 func (e *UnavailableError) Unwrap() error { return e.Err }
@@ -139,6 +139,6 @@ func (c *Client) judgeStatus(status, code int) error {
 	return c.unavailable(Failed, said)
 }
 
-func (c *Client) unavailable(t Trouble, err error) error {
-	return &UnavailableError{Registry: c.shown, Trouble: t, Err: err}
+func (c *Client) unavailable(t FailureKind, err error) error {
+	return &UnavailableError{Registry: c.shown, Kind: t, Err: err}
 }

@@ -34,9 +34,9 @@ func fetch(ctx context.Context, t *testing.T, url string) (registry.Schema, erro
 	return c.Fetch(ctx, registry.ID{Number: 1})
 }
 
-func troubleOf(err error) registry.Trouble {
+func troubleOf(err error) registry.FailureKind {
 	if e, ok := errors.AsType[*registry.UnavailableError](err); ok {
-		return e.Trouble
+		return e.Kind
 	}
 	return 0
 }
@@ -45,7 +45,7 @@ func TestFetch_OnlyTheRegistrysOwnWordMeansNotFound(t *testing.T) {
 	for _, c := range []struct {
 		status int
 		body   string
-		want   registry.Trouble
+		want   registry.FailureKind
 	}{
 		{404, `{"error_code":40403}`, 0}, {404, `{"error_code":404}`, registry.Failed}, {404, `<html>`, registry.Failed},
 		{500, `{"error_code":40403}`, registry.Failed}, {429, ``, registry.Failed},

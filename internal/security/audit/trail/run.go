@@ -87,8 +87,8 @@ func (t *Trail) write(next *[]byte) bool {
 		err = t.file.append(*next)
 	}
 	t.mu.Lock()
-	before := t.mu.stats.Trouble
-	t.mu.stats.Trouble = err
+	before := t.mu.stats.LastError
+	t.mu.stats.LastError = err
 	if err == nil {
 		t.mu.stats.Written += int64(bytes.Count(*next, []byte("\n")))
 	}

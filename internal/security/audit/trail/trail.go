@@ -50,9 +50,9 @@ type Trail struct {
 
 // Stats holds the counters and the last write error of the audit log.
 type Stats struct {
-	Written int64 // lines written to stable storage
-	Lost    int64 // events dropped because the buffer was full
-	Trouble error // the error of the last write, or nil if it succeeded
+	Written   int64 // lines written to stable storage
+	Lost      int64 // events dropped because the buffer was full
+	LastError error // the error of the last write, or nil if it succeeded
 }
 
 // New returns a disabled Trail. The caller must run Run to have lines written to the file.

@@ -252,13 +252,13 @@ func TestTrail_FullDisk(t *testing.T) {
 				}
 				<-time.After(time.Minute)
 				lost := r.Stats().Lost
-				if r.Stats().Trouble == nil || lost == 0 || strings.Count(r.said.String(), "level=ERROR") != 1 {
+				if r.Stats().LastError == nil || lost == 0 || strings.Count(r.said.String(), "level=ERROR") != 1 {
 					t.Errorf("%+v %s", r.Stats(), &r.said)
 				}
 				heal()
 				<-time.After(time.Minute)
 				got := names(t, r.ground.Disk)
-				if s := r.Stats(); s.Trouble != nil || int64(len(got)) != 1+events-lost+1 || s.Written != int64(len(got)) {
+				if s := r.Stats(); s.LastError != nil || int64(len(got)) != 1+events-lost+1 || s.Written != int64(len(got)) {
 					t.Errorf("%+v, and the log has %d lines", s, len(got))
 				}
 				if got[0] != "before" || got[1] != "0" || got[len(got)-1] != fmt.Sprint("lost ", lost) {
@@ -317,7 +317,7 @@ func TestTrail_LeavesOtherFilesAlone(t *testing.T) {
 		if got, err := vfs.ReadFile(ground.Disk, name, 1<<20); string(got) != before {
 			t.Errorf("%v: %q", err, got)
 		}
-		if err := r.Stats().Trouble; err == nil || !strings.Contains(err.Error(), "audit.log.file") {
+		if err := r.Stats().LastError; err == nil || !strings.Contains(err.Error(), "audit.log.file") {
 			t.Error(err)
 		}
 	})
