@@ -27,23 +27,23 @@ const (
 // budget enforces the memory and concurrency limits that the caches of all users share. The zero value is ready to
 // use.
 type budget struct {
-	mu    sync.Mutex // mu also guards the entries of every cache that uses this budget.
-	lanes map[string]lane
-	kept  list.List // lru lists each *entry that holds a value, most recently used first.
-	bytes int
+	mu        sync.Mutex // mu also guards the entries of every cache that uses this budget.
+	loadSlots map[string]semaphore
+	kept      list.List // lru lists each *entry that holds a value, most recently used first.
+	bytes     int
 }
 
 // slotsFor returns the semaphore that limits concurrent cache loads of the value type `kind`.
-func (b *budget) laneOf(kind string) lane {
+func (b *budget) slotsFor(kind string) semaphore {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.lanes == nil {
-		b.lanes = map[string]lane{}
+	if b.loadSlots == nil {
+		b.loadSlots = map[string]semaphore{}
 	}
-	if b.lanes[kind] == nil {
-		b.lanes[kind] = make(lane, loadsAtOnce)
+	if b.loadSlots[kind] == nil {
+		b.loadSlots[kind] = make(semaphore, loadsAtOnce)
 	}
-	return b.lanes[kind]
+	return b.loadSlots[kind]
 }
 
 // storeLocked stores a load's result in a cache entry, and evicts the least recently used values to stay within
@@ -68,11 +68,11 @@ func (b *budget) dropLocked(e *entry) {
 }
 
 // semaphore limits concurrency to the capacity of the channel. Waiters are admitted in order of arrival.
-type lane chan struct{}
+type semaphore chan struct{}
 
 // acquire waits up to `wait` for a free slot and returns errBusy on timeout. The returned function releases the
 // slot and may be called more than once.
-func (l lane) enter(ctx context.Context, c clock.Clock, wait time.Duration) (leave func(), err error) {
+func (l semaphore) enter(ctx context.Context, c clock.Clock, wait time.Duration) (leave func(), err error) {
 	t := c.NewTimer(wait)
 	defer t.Stop()
 	select {

@@ -62,7 +62,7 @@ type loading struct {
 // cacheQuery describes a value that a page requests from the cache, and how to load the value.
 type question struct {
 	key      digest
-	lane     lane
+	slots    semaphore
 	every    time.Duration
 	maxWait  time.Duration
 	revision int64
@@ -73,7 +73,7 @@ type question struct {
 // slots.
 func questionOf[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) question {
 	kind := fmt.Sprintf("%T", (*T)(nil))
-	return question{key: sha256.Sum256([]byte(kind + " " + key)), lane: r.seat.cache.budget.laneOf(kind), every: every,
+	return question{key: sha256.Sum256([]byte(kind + " " + key)), slots: r.seat.cache.budget.slotsFor(kind), every: every,
 		maxWait: refreshWait, revision: unrelated, load: func(ctx context.Context) (any, error) { return load(ctx) }}
 }
 
@@ -108,7 +108,7 @@ func CachedWhileUnchanged[T any](r *Request, key string, every time.Duration, lo
 // limit, so they never wait for another user's loads.
 func cachedSmall[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (T, error) {
 	q := questionOf(r, key, every, load)
-	q.lane = make(lane, 1)
+	q.slots = make(semaphore, 1)
 	return awaited[T](r, q)
 }
 
@@ -234,7 +234,7 @@ func (c *cache) run(e *entry, l *loading, q question) {
 }
 
 func (c *cache) load(l *loading, q question) error {
-	leave, err := q.lane.enter(c.ctx, c.clock, loadTurnWait)
+	leave, err := q.slots.enter(c.ctx, c.clock, loadTurnWait)
 	close(l.started)
 	if err != nil {
 		return err

@@ -65,7 +65,7 @@ func isRefresh(r *http.Request) bool { return r.Header.Get("X-Refresh") != "" }
 
 // page returns the HTTP handler for one route. It authenticates the visitor, builds a Request and calls `answer`.
 func (c *Console) page(templates *template.Template, answer func(*Request) error) http.Handler {
-	turns := make(lane, pagesAtOnce)
+	turns := make(semaphore, pagesAtOnce)
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		e := c.o.Host.Entry()
 		if e.Starting != "" {
@@ -88,7 +88,7 @@ func (c *Console) page(templates *template.Template, answer func(*Request) error
 	})
 }
 
-func (r *Request) serve(turns lane, answer func(*Request) error) (err error) {
+func (r *Request) serve(turns semaphore, answer func(*Request) error) (err error) {
 	if r.entry.Hangs != "" {
 		return &refusal{http.StatusServiceUnavailable, r.entry.Hangs + ". Meanwhile, use the console of another broker"}
 	}

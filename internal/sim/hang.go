@@ -56,7 +56,7 @@ func (h *hang) tick() {
 		h.probes++
 	}
 	if !n.w.plant.ignoreHang {
-		h.watch.Observe(stall.Sample{Probed: true, Probe: stall.Lane{Busy: h.blocks(), Count: h.probes}})
+		h.watch.Observe(stall.Sample{Probed: true, Probe: stall.WriteQueue{Busy: h.blocks(), Count: h.probes}})
 	}
 	if !h.blocks() && !h.isNoticed() {
 		n.hang = nil

@@ -141,11 +141,11 @@ func nextTurn(waiting, running []*turn) int {
 
 // takeTurns runs the turns in order until ctx ends. It runs up to `parallelism` turns at a time, each for at most
 // `limit`.
-func takeTurns(ctx context.Context, turns []*turn, lanes int, limit time.Duration, run func(context.Context, *outcome)) {
+func takeTurns(ctx context.Context, turns []*turn, parallelism int, limit time.Duration, run func(context.Context, *outcome)) {
 	waiting, ended := slices.Clone(turns), make(chan *turn)
 	var running []*turn
 	for {
-		if i := nextTurn(waiting, running); i >= 0 && len(running) < max(lanes, 1) && ctx.Err() == nil {
+		if i := nextTurn(waiting, running); i >= 0 && len(running) < max(parallelism, 1) && ctx.Err() == nil {
 			t := waiting[i]
 			waiting, running = slices.Delete(waiting, i, i+1), append(running, t)
 			go func() {

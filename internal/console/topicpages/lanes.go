@@ -19,12 +19,12 @@ type replicaChart struct {
 	Unit     int64 // Unit is the number of offsets per box.
 	// Mark is the position of the high watermark as a percentage, or empty if the high watermark is unknown.
 	Mark  string
-	Lanes []lane
+	Lanes []replicaBar
 }
 
 // replicaBar is one replica's bar in the chart. Left and the three widths are percentages of the chart's width.
 // Each part starts at Left and is drawn over the previous part.
-type lane struct {
+type replicaBar struct {
 	replica
 	Left                        string
 	InMemory, OnDisk, Committed string
@@ -47,7 +47,7 @@ func (p *partition) Picture() replicaChart {
 	}
 	left := max(v.From, p.kept.start)
 	for _, x := range p.Replicas {
-		v.Lanes = append(v.Lanes, lane{replica: x, Lacks: p.lacks(x), Left: v.width(v.From, left), InMemory: v.width(left, x.Received),
+		v.Lanes = append(v.Lanes, replicaBar{replica: x, Lacks: p.lacks(x), Left: v.width(v.From, left), InMemory: v.width(left, x.Received),
 			OnDisk: v.width(left, x.Durable), Committed: v.width(left, min(x.Durable, p.kept.end))})
 	}
 	return v

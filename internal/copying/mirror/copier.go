@@ -23,7 +23,7 @@ type copier struct {
 	name       string
 	began      time.Time
 	stop       context.CancelFunc
-	start      func(*lane)
+	start      func(*sourceFetcher)
 	wakeRouter chan struct{} // signalled when replicas wait to be routed
 	meter      meter
 	// followed is the metadata offset from which the replicas were built. Only the goroutine that calls follow uses
@@ -35,12 +35,12 @@ type copier struct {
 	mu       sync.Mutex
 	replicas map[kafka.TopicIDPartition]*replica // the map is replaced, never modified in place
 	waiting  []*replica                          // replicas that wait to be assigned to a fetcher
-	lanes    map[laneKey]*lane
+	fetchers map[fetcherKey]*sourceFetcher
 	freeAt   time.Time // when the throttle allows the next fetch
 }
 
 func newCopier(s *Service, name string) *copier {
-	return &copier{s: s, name: name, began: s.o.Clock.Now(), wakeRouter: make(chan struct{}, 1), lanes: map[laneKey]*lane{},
+	return &copier{s: s, name: name, began: s.o.Clock.Now(), wakeRouter: make(chan struct{}, 1), fetchers: map[fetcherKey]*sourceFetcher{},
 		followed: kafka.NoOffset}
 }
 
@@ -163,7 +163,7 @@ func (c *copier) assign(ctx context.Context, list []*replica) (left []*replica) 
 			why = failed
 		}
 		if why == nil {
-			why = c.enter(from, laneKey{t.Partitions[r.id.Partition].Leader, !t.ID.IsZero()}, r)
+			why = c.enter(from, fetcherKey{t.Partitions[r.id.Partition].Leader, !t.ID.IsZero()}, r)
 		}
 		if why != nil {
 			r.halt(now, mirrorcall.Paused, why, nil)
@@ -208,17 +208,17 @@ func topicsOf(list []*replica) []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-func (c *copier) enter(from Records, key laneKey, r *replica) *source.Error {
+func (c *copier) enter(from Records, key fetcherKey, r *replica) *source.Error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	l := c.lanes[key]
+	l := c.fetchers[key]
 	if l == nil {
 		reader, err := from.Reader(key.address, key.byID)
 		if err != nil {
 			return source.ErrorOf(err)
 		}
-		l = &lane{c: c, key: key, reader: reader, entered: make(chan struct{}, 1)}
-		c.lanes[key] = l
+		l = &sourceFetcher{c: c, key: key, reader: reader, entered: make(chan struct{}, 1)}
+		c.fetchers[key] = l
 		c.start(l)
 	}
 	l.entering = append(l.entering, r)
@@ -239,7 +239,7 @@ func (c *copier) allowance(now time.Time) (wait time.Duration, maxBytes int) {
 	throttle := c.link().Throttle
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	lanes := max(1, len(c.lanes))
+	lanes := max(1, len(c.fetchers))
 	maxBytes = min(max(repliesMax/lanes, replyMin), replyMax)
 	if throttle == 0 {
 		return 0, maxBytes

@@ -25,7 +25,7 @@ const (
 	// records.
 	probeEvery = time.Second
 	// fetcherIdle is how long a fetcher without partitions keeps its connection.
-	laneIdle = 30 * time.Second
+	fetcherIdle = 30 * time.Second
 	// After a response smaller than smallReply bytes, a fetcher pauses for pauseMin plus pausePerPartition for each
 	// partition, because every fetch costs work for all partitions.
 	smallReply = 256 << 10
@@ -33,16 +33,16 @@ const (
 	restMin    = 5 * time.Millisecond
 )
 
-type laneKey struct {
+type fetcherKey struct {
 	address string
 	byID    bool
 }
 
 // sourceFetcher copies the partitions that one broker of the source leads, much like a replica fetcher thread in
 // Kafka.
-type lane struct {
+type sourceFetcher struct {
 	c        *copier
-	key      laneKey
+	key      fetcherKey
 	reader   Reader
 	entering []*replica // newly assigned replicas; guarded by copier.mu
 	entered  chan struct{}
@@ -55,9 +55,9 @@ type lane struct {
 	probed   int // counts probes, to rotate among the starved partitions
 }
 
-func (l *lane) now() time.Time { return l.c.s.o.Clock.Now() }
+func (l *sourceFetcher) now() time.Time { return l.c.s.o.Clock.Now() }
 
-func (l *lane) run(ctx context.Context) {
+func (l *sourceFetcher) run(ctx context.Context) {
 	defer l.reader.Close()
 	for idle := false; ctx.Err() == nil; {
 		entering, open := l.take(idle)
@@ -69,7 +69,7 @@ func (l *lane) run(ctx context.Context) {
 		wait, maxBytes := l.c.allowance(l.now())
 		switch idle = len(l.replicas) == 0; {
 		case idle:
-			clock.Wait(ctx, l.c.s.o.Clock, laneIdle, l.entered)
+			clock.Wait(ctx, l.c.s.o.Clock, fetcherIdle, l.entered)
 		case wait > 0:
 			clock.Wait(ctx, l.c.s.o.Clock, min(wait, lookEvery), nil) // wake up early, because the throttle may be lifted
 		default:
@@ -80,12 +80,12 @@ func (l *lane) run(ctx context.Context) {
 
 // takeEntering returns the replicas that the router has newly assigned to this fetcher. If the fetcher was idle and
 // got none, takeEntering unregisters the fetcher and returns open = false.
-func (l *lane) take(idle bool) (entering []*replica, open bool) {
+func (l *sourceFetcher) take(idle bool) (entering []*replica, open bool) {
 	l.c.mu.Lock()
 	defer l.c.mu.Unlock()
 	entering, l.entering = l.entering, nil
 	if idle && len(entering) == 0 {
-		delete(l.c.lanes, l.key)
+		delete(l.c.fetchers, l.key)
 		return nil, false
 	}
 	return entering, true
@@ -93,7 +93,7 @@ func (l *lane) take(idle bool) (entering []*replica, open bool) {
 
 // admit starts the divergence check for newly assigned replicas. First it has the source broker that this fetcher
 // is connected to confirm the cluster id, the topic id and its leadership.
-func (l *lane) admit(ctx context.Context, list []*replica) {
+func (l *sourceFetcher) admit(ctx context.Context, list []*replica) {
 	if len(list) == 0 {
 		return
 	}
@@ -106,7 +106,7 @@ func (l *lane) admit(ctx context.Context, list []*replica) {
 		switch {
 		case failed != nil:
 			why = failed
-		case why == nil && (laneKey{t.Partitions[r.id.Partition].Leader, !t.ID.IsZero()}) != l.key:
+		case why == nil && (fetcherKey{t.Partitions[r.id.Partition].Leader, !t.ID.IsZero()}) != l.key:
 			why = source.Errorf(source.NoLeader, "the partition has another leader at the source")
 		}
 		if why != nil {
@@ -119,14 +119,14 @@ func (l *lane) admit(ctx context.Context, list []*replica) {
 }
 
 // pause stops copying a replica and hands it back to the router for a later retry.
-func (l *lane) pause(r *replica, why *source.Error) {
+func (l *sourceFetcher) pause(r *replica, why *source.Error) {
 	r.halt(l.now(), mirrorcall.Paused, why, nil)
 	l.c.enqueue(r)
 }
 
 // fetch sends one fetch for all partitions of the fetcher and handles the response. While the fetch is in flight,
 // the local followers replicate the previous response.
-func (l *lane) fetch(ctx context.Context, maxBytes int) {
+func (l *sourceFetcher) fetch(ctx context.Context, maxBytes int) {
 	l.wants = l.wants[:0]
 	for _, r := range l.replicas {
 		r.want.From = r.course.From()
@@ -166,7 +166,7 @@ func (l *lane) fetch(ctx context.Context, maxBytes int) {
 
 // sendFetch sends a fetch and reports whether it succeeded. After a new connection, all replicas restart their
 // divergence check. After any other failure, all replicas are paused and leave the fetcher.
-func (l *lane) ask(ctx context.Context, f Fetch) (Reply, bool) {
+func (l *sourceFetcher) ask(ctx context.Context, f Fetch) (Reply, bool) {
 	reply, err := l.fetchInTime(ctx, f)
 	if err == nil {
 		return reply, true
@@ -192,7 +192,7 @@ func (l *lane) ask(ctx context.Context, f Fetch) (Reply, bool) {
 
 // fetchInTime sends a fetch with a timeout, except during a restore. The object store aborts a stalled read by
 // itself, and a slow read would never finish under a timeout.
-func (l *lane) fetchInTime(ctx context.Context, f Fetch) (Reply, error) {
+func (l *sourceFetcher) fetchInTime(ctx context.Context, f Fetch) (Reply, error) {
 	if meta.IsRestoreLink(l.c.name) {
 		return l.reader.Fetch(ctx, f)
 	}
@@ -203,7 +203,7 @@ func (l *lane) fetchInTime(ctx context.Context, f Fetch) (Reply, error) {
 
 // probe fetches one partition alone that got no records although the source has more. The result shows whether
 // other partitions used up the response, or the source is withholding the records.
-func (l *lane) probe(ctx context.Context, last Reply, maxBytes int) {
+func (l *sourceFetcher) probe(ctx context.Context, last Reply, maxBytes int) {
 	var starved []int
 	for i, r := range l.replicas {
 		if r != nil && r.course.IsStarved() && len(last.Answers[i].Batches) == 0 {
@@ -230,7 +230,7 @@ func (l *lane) probe(ctx context.Context, last Reply, maxBytes int) {
 
 // handleResponses handles the partition responses of one fetch. Responses that reveal lost offsets wait until the
 // loss is stored in the metadata, which is done for all of them together.
-func (l *lane) answerAll(ctx context.Context, answers map[int]source.Fetched) {
+func (l *sourceFetcher) answerAll(ctx context.Context, answers map[int]source.Fetched) {
 	var losses []controller.PartitionRange
 	var waiting []int
 	until := l.now().Add(commitWait)
@@ -255,7 +255,7 @@ func (l *lane) answerAll(ctx context.Context, answers map[int]source.Fetched) {
 // handleResponse handles the source's response for the replica at index i. A replica that cannot continue leaves
 // the fetcher. If the result has loss ranges, nothing was changed, and the caller must store the ranges and call
 // again.
-func (l *lane) answer(ctx context.Context, i int, f source.Fetched, until time.Time) []controller.PartitionRange {
+func (l *sourceFetcher) answer(ctx context.Context, i int, f source.Fetched, until time.Time) []controller.PartitionRange {
 	r := l.replicas[i]
 	if r.ended.Load() {
 		return nil
@@ -295,7 +295,7 @@ func (l *lane) answer(ctx context.Context, i int, f source.Fetched, until time.T
 
 // append appends the buffered batches to the replica's log. It first waits until the previous append is committed,
 // because an initial copy would otherwise outrun the followers and shrink the ISR.
-func (l *lane) append(ctx context.Context, r *replica, until time.Time) *source.Error {
+func (l *sourceFetcher) append(ctx context.Context, r *replica, until time.Time) *source.Error {
 	if !r.isCommitted() {
 		clock.Wait(ctx, l.c.s.o.Clock, until.Sub(l.now()), r.committed)
 	}

@@ -69,7 +69,7 @@ func (s *Service) follow(ctx context.Context, group *sync.WaitGroup, image *meta
 func (s *Service) startCopier(ctx context.Context, group *sync.WaitGroup, name string) *copier {
 	c := newCopier(s, name)
 	ctx, c.stop = context.WithCancel(ctx)
-	c.start = func(l *lane) { group.Go(func() { l.run(ctx) }) }
+	c.start = func(l *sourceFetcher) { group.Go(func() { l.run(ctx) }) }
 	group.Go(func() {
 		for clock.Wait(ctx, s.o.Clock, c.route(ctx), c.wakeRouter) {
 		}

@@ -21,7 +21,7 @@ import (
 
 const (
 	// fetcherCount is how many partitions a broker reads from the store in parallel during a restore.
-	lanes = 8
+	fetcherCount = 8
 	// fetchFor is how long one fetch keeps starting new reads from the store.
 	fetchFor = 2 * time.Second
 	// storeTimeout is how long the whole store may be unresponsive before a restore reports an error.
@@ -71,7 +71,7 @@ func (p *pointSource) Describe(_ context.Context, names []string) (source.Cluste
 		for _, x := range t.Partitions {
 			// Add Index/fetcherCount to the sum. With the remainder alone, a broker that leads every fourth
 			// partition would use only two fetchers.
-			lane := (int(t.ID[0]) + int(x.Index) + int(x.Index)/lanes) % lanes
+			lane := (int(t.ID[0]) + int(x.Index) + int(x.Index)/fetcherCount) % fetcherCount
 			described.Partitions = append(described.Partitions, source.Partition{Leader: fmt.Sprint("lane ", lane)})
 		}
 		c.Topics[name] = described
@@ -79,7 +79,9 @@ func (p *pointSource) Describe(_ context.Context, names []string) (source.Cluste
 	return c, nil
 }
 
-func (p *pointSource) Reader(string, bool) (mirror.Reader, error) { return &lane{pointSource: p}, nil }
+func (p *pointSource) Reader(string, bool) (mirror.Reader, error) {
+	return &pointFetcher{pointSource: p}, nil
+}
 
 func (*pointSource) Close() {}
 
@@ -97,7 +99,7 @@ func (p *pointSource) point(ctx context.Context) (*readPoint, error) {
 
 // pointFetcher serves mirror fetches from a restore point, and reads its partitions round-robin. It is not safe for
 // concurrent use.
-type lane struct {
+type pointFetcher struct {
 	*pointSource
 	turn    int
 	step    int // step is how many bytes one read may request beyond one block. It adapts to the store's speed.
@@ -118,7 +120,7 @@ type pieceKey struct {
 
 // orExpired replaces a missing-object error with an "expired" error if the restore point has expired. It checks the
 // store at most once in fetchFor, however many partitions have missing objects.
-func (l *lane) orExpired(ctx context.Context, point *readPoint, err error) error {
+func (l *pointFetcher) orExpired(ctx context.Context, point *readPoint, err error) error {
 	if objects.CauseOf(err) != objects.Missing {
 		return err
 	}
@@ -147,7 +149,7 @@ func idOf(w source.Want) kafka.TopicIDPartition {
 	return kafka.TopicIDPartition{TopicID: w.ID, Partition: w.Partition}
 }
 
-func (l *lane) noteDamage(w source.Want, err error, took time.Duration) {
+func (l *pointFetcher) noteDamage(w source.Want, err error, took time.Duration) {
 	if took <= fetchFor {
 		return
 	}
@@ -159,7 +161,7 @@ func (l *lane) noteDamage(w source.Want, err error, took time.Duration) {
 
 // expireBackoffs ends the backoffs that have elapsed. It ends all backoffs if no other partition has records left
 // to read.
-func (l *lane) endRests(point *readPoint, wants []source.Want) {
+func (l *pointFetcher) endRests(point *readPoint, wants []source.Want) {
 	now := l.s.o.Clock.Now()
 	maps.DeleteFunc(l.resting, func(_ kafka.TopicIDPartition, r rest) bool { return !now.Before(r.until) })
 	hasWork := func(w source.Want) bool {
@@ -173,7 +175,7 @@ func (l *lane) endRests(point *readPoint, wants []source.Want) {
 // Fetch reads batches for the requested partitions from the store. Like an incremental fetch session, it can omit
 // partitions with nothing new. The reply is marked as throttled, because a partition without batches is only
 // waiting for its turn.
-func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) {
+func (l *pointFetcher) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) {
 	ctx = objects.Impatient(ctx, storeTimeout)
 	point, err := l.point(ctx)
 	if err != nil {
@@ -236,7 +238,7 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 
 // readPiece reads from the cursor, and adapts the read size to about what the network transfers in fetchFor. Larger
 // reads are avoided because records arrive only when a read ends, and are all lost if the read fails.
-func (l *lane) readPiece(ctx context.Context, cursor *archive.Cursor, from kafka.Offset, room int) (archive.Piece, error) {
+func (l *pointFetcher) readPiece(ctx context.Context, cursor *archive.Cursor, from kafka.Offset, room int) (archive.Piece, error) {
 	began := l.s.o.Clock.Now()
 	piece, err := cursor.Read(ctx, from, min(room, catalog.BlockBytes+l.step))
 	switch took := l.s.o.Clock.Since(began); {
@@ -255,7 +257,7 @@ func join(first, second []byte) []byte {
 	return append(first, second...)
 }
 
-func (l *lane) cursor(point *readPoint, w source.Want) *archive.Cursor {
+func (l *pointFetcher) cursor(point *readPoint, w source.Want) *archive.Cursor {
 	id := idOf(w)
 	if l.cursors[id] == nil {
 		if l.cursors == nil || len(l.cursors) >= cursorsMax {

@@ -52,7 +52,7 @@ type Probe struct {
 
 	mu struct {
 		sync.Mutex
-		lane    stall.Lane
+		lane    stall.WriteQueue
 		took    time.Duration
 		err     error
 		reading Reading
@@ -98,7 +98,7 @@ func (p *Probe) measure(f *file) time.Duration {
 	took := p.o.Env.Clock.Since(began)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.mu.lane = stall.Lane{Count: p.mu.lane.Count + 1}
+	p.mu.lane = stall.WriteQueue{Count: p.mu.lane.Count + 1}
 	p.mu.took, p.mu.err = took, err
 	return took
 }

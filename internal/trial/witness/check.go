@@ -24,7 +24,7 @@ func (w *Verifier) Check(ctx context.Context) Verdict {
 	defer w.mu.Unlock()
 	findings := make([]finding, len(reads))
 	for i, r := range reads {
-		findings[i] = finding{partition: r.lane.partition(), Tally: r.final.EndWithin(r.reach), reach: r.reach, failure: r.failure}
+		findings[i] = finding{partition: r.part.partition(), Tally: r.final.EndWithin(r.reach), reach: r.reach, failure: r.failure}
 	}
 	return w.verdictLocked(findings)
 }
@@ -32,7 +32,7 @@ func (w *Verifier) Check(ctx context.Context) Verdict {
 // partitionRead is the final, complete read of one partition.
 type read struct {
 	w     *Verifier
-	lane  *lane
+	part  *partitionState
 	final *history.FinalRead
 	// floor is the offset after the latest record that was acknowledged or read. A log preserves order, so a read
 	// that reaches floor has passed every offset where an earlier record can be.
@@ -50,8 +50,8 @@ func (w *Verifier) beginReads() (reads []*read) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.checked = 0
-	for _, l := range w.lanes {
-		reads = append(reads, &read{w: w, lane: l, final: w.checker.BeginFinalRead(w.newReaderLocked(), l.tp),
+	for _, l := range w.partitions {
+		reads = append(reads, &read{w: w, part: l, final: w.checker.BeginFinalRead(w.newReaderLocked(), l.tp),
 			floor: kafka.Offset(l.floor(w.writer != nil)), reach: history.Reach{End: kafka.Offset(l.first)}})
 	}
 	return reads
@@ -59,7 +59,7 @@ func (w *Verifier) beginReads() (reads []*read) {
 
 // floor returns the offset that the final read has to reach. `tailed` is true if this run wrote records, and
 // therefore also read the partition while writing.
-func (l *lane) floor(tailed bool) int64 {
+func (l *partitionState) floor(tailed bool) int64 {
 	if tailed {
 		return max(l.behindAck, l.next)
 	}
@@ -80,7 +80,7 @@ func (r *read) run(ctx context.Context) {
 			r.failure = errInterrupted
 			return
 		}
-		r.w.setReadError(r.lane, err)
+		r.w.setReadError(r.part, err)
 		if r.reach.End > before {
 			moved = clock.Now()
 		}
@@ -120,7 +120,7 @@ func (r *read) step(ctx context.Context) error {
 
 func (r *read) askEnds(ctx context.Context) error {
 	t := r.w.topic
-	at, err := t.locate(ctx, t.client, r.lane.partition())
+	at, err := t.locate(ctx, t.client, r.part.partition())
 	if err != nil {
 		return err
 	}
@@ -187,8 +187,8 @@ func (r *read) fetch(ctx context.Context) error {
 			r.final.PollCorrupt(offset, err)
 			continue
 		}
-		if w.writer == nil && v.Writer == r.lane.writer {
-			if err := w.assumeSentLocked(ctx, r.lane, v.Counter); err != nil {
+		if w.writer == nil && v.Writer == r.part.writer {
+			if err := w.assumeSentLocked(ctx, r.part, v.Counter); err != nil {
 				return err
 			}
 		}

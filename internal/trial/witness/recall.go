@@ -45,7 +45,7 @@ func (w *Verifier) recallLocked(ctx context.Context, file *ackfile.Reader) error
 		if err != nil {
 			return err
 		}
-		l := w.lanes[acks.Partition]
+		l := w.partitions[acks.Partition]
 		if err := w.assumeSentLocked(ctx, l, acks.Counter+acks.Count-1); err != nil {
 			return err
 		}
@@ -60,7 +60,7 @@ func (w *Verifier) recallLocked(ctx context.Context, file *ackfile.Reader) error
 
 // assumeSentLocked registers every record up to `counter` as sent. This is needed because the file lists only
 // acknowledged records.
-func (w *Verifier) assumeSentLocked(ctx context.Context, l *lane, counter uint32) error {
+func (w *Verifier) assumeSentLocked(ctx context.Context, l *partitionState, counter uint32) error {
 	for l.sent <= int64(counter) && ctx.Err() == nil {
 		w.invokeLocked(l)
 	}

@@ -12,7 +12,7 @@ import (
 
 // tail reads a partition while it is being written. Every record that a consumer could read must still be there in
 // the final check.
-func (w *Verifier) tail(ctx context.Context, l *lane) {
+func (w *Verifier) tail(ctx context.Context, l *partitionState) {
 	var at *seat
 	for ctx.Err() == nil {
 		var more bool
@@ -35,7 +35,7 @@ func (w *Verifier) tail(ctx context.Context, l *lane) {
 	}
 }
 
-func (w *Verifier) setReadError(l *lane, err error) {
+func (w *Verifier) setReadError(l *partitionState, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	l.readErr = err
@@ -43,7 +43,7 @@ func (w *Verifier) setReadError(l *lane, err error) {
 
 // follow fetches once from the partition, passes the records to the checker, and reports whether more are
 // available.
-func (w *Verifier) follow(ctx context.Context, l *lane, at *seat) (bool, error) {
+func (w *Verifier) follow(ctx context.Context, l *partitionState, at *seat) (bool, error) {
 	w.mu.Lock()
 	reader, offset := l.reader, l.next
 	w.mu.Unlock()
@@ -75,7 +75,7 @@ func (w *Verifier) follow(ctx context.Context, l *lane, at *seat) (bool, error) 
 
 // skipDeleted handles OFFSET_OUT_OF_RANGE by advancing the reader to the log start offset. A reader that is past
 // the log end stays where it is, because the next acknowledgement shows where the log continues.
-func (w *Verifier) passDeleted(ctx context.Context, l *lane, at *seat) error {
+func (w *Verifier) passDeleted(ctx context.Context, l *partitionState, at *seat) error {
 	start, err := w.topic.offset(ctx, at, logStart)
 	if err != nil {
 		return err

@@ -47,7 +47,7 @@ type Verifier struct {
 
 	mu         sync.Mutex
 	checker    *history.Checker
-	lanes      []*lane // partitions is indexed by partition number.
+	partitions []*partitionState // partitions is indexed by partition number.
 	readers    history.Reader
 	longest    ackfile.Pause
 	checked    int64    // checked counts the run's records that the final read has fetched.
@@ -56,7 +56,7 @@ type Verifier struct {
 }
 
 // partitionState tracks the writes to one partition and the reader that follows them.
-type lane struct {
+type partitionState struct {
 	tp     kafka.TopicPartition
 	writer history.Writer
 	first  int64 // first is a lower bound on the offsets of the run's acknowledged records.
@@ -77,7 +77,7 @@ type lane struct {
 func newVerifier(o Options, t *topic, h ackfile.Header) *Verifier {
 	w := &Verifier{o: o, header: h, topic: t, prefix: []byte("holdfast-verify-" + h.Run + "-"), checker: history.NewFolding()}
 	for partition, start := range h.Starts {
-		w.lanes = append(w.lanes, &lane{
+		w.partitions = append(w.partitions, &partitionState{
 			tp:     kafka.TopicPartition{Topic: h.Topic, Partition: kafka.PartitionIndex(partition)},
 			writer: w.checker.AddWriter(h.Idempotent), reader: w.newReaderLocked(), first: start, next: start,
 		})
@@ -88,19 +88,19 @@ func newVerifier(o Options, t *topic, h ackfile.Header) *Verifier {
 // Close closes the connections used for reading. Stop closes the producer.
 func (w *Verifier) Close() { w.topic.client.Close() }
 
-func (l *lane) partition() int32 { return int32(l.tp.Partition) }
+func (l *partitionState) partition() int32 { return int32(l.tp.Partition) }
 
 func (w *Verifier) newReaderLocked() history.Reader {
 	w.readers++
 	return w.readers
 }
 
-func (w *Verifier) invokeLocked(l *lane) history.Value {
+func (w *Verifier) invokeLocked(l *partitionState) history.Value {
 	l.sent++
 	return w.checker.Invoke(l.writer, l.tp)
 }
 
-func (w *Verifier) ackLocked(l *lane, v history.Value, offset int64) {
+func (w *Verifier) ackLocked(l *partitionState, v history.Value, offset int64) {
 	l.acknowledged++
 	if offset == ackfile.NoOffset {
 		l.behindAck = max(l.behindAck, l.first) + 1 // The offset is unknown, so this is a lower bound.
@@ -131,7 +131,7 @@ func (w *Verifier) Progress() Progress {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p := Progress{Live: w.checker.Live(), Checked: w.checked, LongestPause: w.longest.Length}
-	for _, l := range slices.Backward(w.lanes) {
+	for _, l := range slices.Backward(w.partitions) {
 		var pause time.Duration
 		if !l.owing.IsZero() {
 			pause = w.o.Clock.Since(l.owing)

@@ -155,7 +155,7 @@ func (w *Verifier) begin(ctx context.Context) {
 	others, stop := context.WithCancel(ctx)
 	s.stopOthers = stop
 	s.others.Go(func() { w.keepFile(others) })
-	for _, l := range w.lanes {
+	for _, l := range w.partitions {
 		s.others.Go(func() { w.tail(others, l) })
 	}
 }
@@ -171,14 +171,14 @@ func (w *Verifier) pace(ctx context.Context) {
 		due := int64(w.o.Clock.Since(began).Seconds() * float64(s.Rate))
 		turn = max(turn, due-int64(s.Rate)) // After the process was suspended, catch up on at most one second of records.
 		for ; turn < due; turn++ {
-			w.send(ctx, w.lanes[turn%int64(len(w.lanes))])
+			w.send(ctx, w.partitions[turn%int64(len(w.partitions))])
 		}
 	}
 }
 
 // send produces the partition's next record, unless too many of its records are unacknowledged. It never blocks, so
 // the other partitions keep going.
-func (w *Verifier) send(ctx context.Context, l *lane) {
+func (w *Verifier) send(ctx context.Context, l *partitionState) {
 	v, ok := w.admit(l)
 	if !ok {
 		return
@@ -190,7 +190,7 @@ func (w *Verifier) send(ctx context.Context, l *lane) {
 	w.writer.producer.Produce(ctx, r, func(r *kgo.Record, err error) { w.answered(l, v, r.Offset, err) })
 }
 
-func (w *Verifier) admit(l *lane) (history.Value, bool) {
+func (w *Verifier) admit(l *partitionState) (history.Value, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if l.sent == math.MaxUint32 {
@@ -207,7 +207,7 @@ func (w *Verifier) admit(l *lane) (history.Value, bool) {
 	return w.invokeLocked(l), true
 }
 
-func (w *Verifier) answered(l *lane, v history.Value, offset int64, err error) {
+func (w *Verifier) answered(l *partitionState, v history.Value, offset int64, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s, now := w.writer, w.o.Clock.Now()
@@ -236,7 +236,7 @@ func (w *Verifier) answered(l *lane, v history.Value, offset int64, err error) {
 	}
 }
 
-func (w *Verifier) endPauseLocked(l *lane, now time.Time) {
+func (w *Verifier) endPauseLocked(l *partitionState, now time.Time) {
 	if pause := now.Sub(l.owing).Truncate(time.Millisecond); !l.owing.IsZero() && pause > w.longest.Length {
 		w.longest = ackfile.Pause{Partition: l.partition(), Length: pause, Ended: now}
 		w.writer.file.Paused(w.longest)
@@ -272,7 +272,7 @@ func (w *Verifier) Stop(ctx context.Context) error {
 	_ = s.producer.Flush(ctx) // Records that remain without a response are counted below.
 	s.stopOthers()
 	s.others.Wait()
-	w.closeLanes()
+	w.stopCounting()
 	s.producer.Close()
 	err := s.file.End(w.o.Clock.Now())
 	if halt := context.Cause(s.sending); !errors.Is(halt, context.Canceled) && !errors.Is(halt, err) {
@@ -287,13 +287,13 @@ func (w *Verifier) Stop(ctx context.Context) error {
 }
 
 // stopCounting makes the run ignore further produce responses, and adds notes about unanswered and refused records.
-func (w *Verifier) closeLanes() {
+func (w *Verifier) stopCounting() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := w.writer
 	s.stopped = true
 	unanswered := 0
-	for _, l := range w.lanes {
+	for _, l := range w.partitions {
 		unanswered += l.waiting
 		w.endPauseLocked(l, w.o.Clock.Now())
 	}

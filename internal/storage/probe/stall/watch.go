@@ -17,7 +17,7 @@ const (
 )
 
 // WriteQueue is the state of a series of writes that run one at a time.
-type Lane struct {
+type WriteQueue struct {
 	Busy  bool  // true while a write is in progress
 	Count int64 // changes from one write to the next
 }
@@ -26,7 +26,7 @@ type Lane struct {
 type Sample struct {
 	// Probed is true if probe writes are being made. Otherwise the journal's flush rounds are used in their place.
 	Probed             bool
-	Probe, Round, Bulk Lane
+	Probe, Round, Bulk WriteQueue
 	// Progress increases whenever a write of the broker, other than a probe write, completes.
 	Progress int64
 	// Written is the number of bytes that the device has written for all programs.
@@ -35,16 +35,16 @@ type Sample struct {
 
 // agedQueue is a WriteQueue together with the age of its current write.
 type aging struct {
-	Lane
+	WriteQueue
 	age time.Duration
 }
 
-func (a *aging) tick(now Lane) {
+func (a *aging) tick(now WriteQueue) {
 	a.age += Tick
-	if !now.Busy || now != a.Lane {
+	if !now.Busy || now != a.WriteQueue {
 		a.age = 0
 	}
-	a.Lane = now
+	a.WriteQueue = now
 }
 
 // Detector decides from successive samples whether one disk is hung. The zero value reports a healthy disk.

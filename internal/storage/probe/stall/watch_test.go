@@ -15,7 +15,7 @@ type phase struct {
 }
 
 func probeWaits(s *stall.Sample) { s.Probe.Busy = true }
-func probeEnds(s *stall.Sample)  { s.Probe = stall.Lane{Count: s.Probe.Count + 1} }
+func probeEnds(s *stall.Sample)  { s.Probe = stall.WriteQueue{Count: s.Probe.Count + 1} }
 func othersEnd(s *stall.Sample)  { s.Probe.Busy, s.Progress = true, s.Progress+1 }
 
 func TestWatch(t *testing.T) {
