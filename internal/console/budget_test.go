@@ -13,17 +13,17 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-func seatIn(t *testing.T, b *budget) *seat {
-	return &seat{cache: &cache{ctx: t.Context(), clock: clock.Real{}, budget: b, log: slog.New(slog.DiscardHandler)}}
+func seatIn(t *testing.T, b *budget) *userState {
+	return &userState{cache: &cache{ctx: t.Context(), clock: clock.Real{}, budget: b, log: slog.New(slog.DiscardHandler)}}
 }
 
 func TestBudget_BoundsWhatAllSeatsKeep(t *testing.T) {
 	var shared budget
 	type value struct{ rows map[int][]*string }
 	text, loads := strings.Repeat("x", keptBytesMax/4), 0
-	all := []*seat{seatIn(t, &shared), seatIn(t, &shared), seatIn(t, &shared), seatIn(t, &shared)}
+	all := []*userState{seatIn(t, &shared), seatIn(t, &shared), seatIn(t, &shared), seatIn(t, &shared)}
 	for _, step := range []struct{ seat, loads int }{{0, 1}, {1, 2}, {2, 3}, {0, 3}, {3, 4}, {0, 4}, {1, 5}} {
-		_, err := Cached(&Request{seat: all[step.seat]}, "", time.Hour, func(context.Context) (*value, error) {
+		_, err := Cached(&Request{state: all[step.seat]}, "", time.Hour, func(context.Context) (*value, error) {
 			loads++
 			return &value{map[int][]*string{0: {&text, &text}}}, nil
 		})
@@ -46,7 +46,7 @@ func TestBudget_LoadsTakeTurns(t *testing.T) {
 		var all sync.WaitGroup
 		for range 20 {
 			all.Go(func() {
-				_, err := Cached(&Request{seat: seatIn(t, &shared)}, "", time.Hour, func(context.Context) (int, error) {
+				_, err := Cached(&Request{state: seatIn(t, &shared)}, "", time.Hour, func(context.Context) (int, error) {
 					begun.Add(1)
 					time.Sleep(4 * time.Second)
 					return 0, nil
@@ -57,7 +57,7 @@ func TestBudget_LoadsTakeTurns(t *testing.T) {
 			})
 		}
 		synctest.Wait()
-		_, err := CachedIfReady(&Request{seat: seatIn(t, &shared)}, "", 0, func(context.Context) (string, error) { return "", nil })
+		_, err := CachedIfReady(&Request{state: seatIn(t, &shared)}, "", 0, func(context.Context) (string, error) { return "", nil })
 		if begun.Load() != loadsAtOnce || err != nil {
 			t.Errorf("%d loads at once; one of another type: %v", begun.Load(), err)
 		}

@@ -73,7 +73,7 @@ type question struct {
 // slots.
 func questionOf[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) question {
 	kind := fmt.Sprintf("%T", (*T)(nil))
-	return question{key: sha256.Sum256([]byte(kind + " " + key)), slots: r.seat.cache.budget.slotsFor(kind), every: every,
+	return question{key: sha256.Sum256([]byte(kind + " " + key)), slots: r.state.cache.budget.slotsFor(kind), every: every,
 		maxWait: refreshWait, revision: unrelated, load: func(ctx context.Context) (any, error) { return load(ctx) }}
 }
 
@@ -113,9 +113,9 @@ func cachedSmall[T any](r *Request, key string, every time.Duration, load func(c
 }
 
 func awaited[T any](r *Request, q question) (none T, err error) {
-	got, next := r.seat.cache.get(q)
+	got, next := r.state.cache.get(q)
 	if next != nil && (got == nil || got.err != nil) {
-		t := r.seat.cache.clock.NewTimer(turnWait)
+		t := r.state.cache.clock.NewTimer(turnWait)
 		defer t.Stop()
 		select {
 		case <-next.started:
@@ -145,7 +145,7 @@ func CachedIfReady[T any](r *Request, key string, every time.Duration, load func
 func CachedWithin[T any](r *Request, key string, every, wait time.Duration, load func(context.Context) (T, error)) (value T, err error) {
 	q := questionOf(r, key, every, load)
 	q.maxWait = wait
-	got, _ := r.seat.cache.get(q)
+	got, _ := r.state.cache.get(q)
 	if got == nil {
 		return value, ErrPending
 	}
@@ -153,7 +153,7 @@ func CachedWithin[T any](r *Request, key string, every, wait time.Duration, load
 }
 
 func valueOf[T any](r *Request, got *loading) (T, error) {
-	if now := r.seat.cache.clock.Now(); now.Sub(got.due) >= lateAfter {
+	if now := r.state.cache.clock.Now(); now.Sub(got.due) >= lateAfter {
 		r.late.Store(int64(now.Sub(got.began)))
 	}
 	value, _ := got.value.(T) // got.value is nil if the load panicked.
@@ -207,7 +207,7 @@ func (c *cache) entryLocked(key digest, now time.Time) *entry {
 				oldest = k
 			}
 		}
-		if len(c.entries) >= entriesMax || len(c.entries) > 0 && now.Sub(c.entries[oldest].used) >= seatIdle {
+		if len(c.entries) >= entriesMax || len(c.entries) > 0 && now.Sub(c.entries[oldest].used) >= userIdleTimeout {
 			c.budget.dropLocked(c.entries[oldest])
 			delete(c.entries, oldest)
 		}

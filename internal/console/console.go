@@ -66,7 +66,7 @@ type Console struct {
 	tabs       []Link
 	sessions   sessions
 	loginLinks sessions // loginLinks holds the one-time login links that have not been used yet.
-	seats      seats
+	users      userPool
 	pace       pace
 	ctx        context.Context
 	cancel     context.CancelFunc
@@ -89,7 +89,7 @@ func New(o Options) *Console {
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.sessions = sessions{clock: o.Env.Clock, rand: o.Env.Rand}
 	c.loginLinks = sessions{clock: o.Env.Clock, rand: o.Env.Rand}
-	c.seats = seats{ctx: c.ctx, clock: o.Env.Clock, host: o.Host, log: o.Log}
+	c.users = userPool{ctx: c.ctx, clock: o.Env.Clock, host: o.Host, log: o.Log}
 	mux := http.NewServeMux()
 	var style strings.Builder
 	for _, f := range o.Families {
@@ -148,7 +148,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // Close implements admin.Console.
 func (c *Console) Close() {
 	c.cancel()
-	c.seats.close()
+	c.users.close()
 }
 
 // TopicURL returns the URL of a topic's page.

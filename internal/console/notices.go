@@ -9,7 +9,7 @@ import (
 
 const (
 	// noticesMax limits the undelivered notices per user and IP address. Adding another notice drops the oldest.
-	noticesMax = requestsPerSeat
+	noticesMax = requestsPerUser
 	// noticeSeconds is the lifetime of the cookie with which a browser retrieves its notice.
 	noticeSeconds = 60
 )
@@ -60,7 +60,7 @@ func (r *Request) leaveNotice(text string) {
 	var random [16]byte
 	r.console.o.Env.Rand.Read(random[:])
 	id := hex.EncodeToString(random[:])
-	r.seat.notices.leave(id, text)
+	r.state.notices.leave(id, text)
 	r.setNoticeCookie(id, noticeSeconds)
 }
 
@@ -71,5 +71,5 @@ func (r *Request) takeNotice() string {
 		return ""
 	}
 	r.setNoticeCookie("", -1)
-	return r.seat.notices.take(cookie.Value)
+	return r.state.notices.take(cookie.Value)
 }

@@ -67,7 +67,7 @@ func (r *Request) Render(p Page) error {
 	if r.User != kafka.Anonymous {
 		l.User = strings.TrimPrefix(string(r.User), "User:")
 	}
-	if r.seat != nil && r.Method == http.MethodGet && !isRefresh(r.Request) {
+	if r.state != nil && r.Method == http.MethodGet && !isRefresh(r.Request) {
 		l.Notice = r.takeNotice()
 	}
 	if r.Method != http.MethodGet { // Refreshing would send a GET to the same URL, which returns a different page.

@@ -118,19 +118,19 @@ func TestSessions_End(t *testing.T) {
 
 func TestSeats_AreBoundedAndEndWhenNobodyLooks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := seats{ctx: t.Context(), clock: clock.Real{}, host: loneHost{}}
-		take := func(i int) (*seat, error) {
+		s := userPool{ctx: t.Context(), clock: clock.Real{}, host: loneHost{}}
+		take := func(i int) (*userState, error) {
 			return s.take(kafka.Principal(fmt.Sprint("User:", i)), netip.MustParseAddrPort("127.0.0.1:1"), "a:1")
 		}
-		var taken []*seat
-		for i := range seatsMax {
+		var taken []*userState
+		for i := range userStatesMax {
 			x, err := take(i)
 			if err != nil {
 				t.Fatal(err)
 			}
 			taken = append(taken, x)
 		}
-		if _, err := take(seatsMax); err != errBusy {
+		if _, err := take(userStatesMax); err != errBusy {
 			t.Fatalf("one too many: %v", err)
 		}
 		streams := 0
@@ -140,22 +140,22 @@ func TestSeats_AreBoundedAndEndWhenNobodyLooks(t *testing.T) {
 			}
 		}
 		s.endStream(taken[0])
-		if streams != streamsMax || taken[1].streams != streamsPerSeat || !s.beginStream(taken[9]) {
+		if streams != streamsMax || taken[1].streams != streamsPerUser || !s.beginStream(taken[9]) {
 			t.Errorf("%d streams, %d of one seat, or none after one has ended", streams, taken[1].streams)
 		}
 		s.leave(taken[0])
 		var err error
-		if taken[0], err = take(seatsMax); err != nil {
+		if taken[0], err = take(userStatesMax); err != nil {
 			t.Fatalf("after one was left: %v", err)
 		}
-		time.Sleep(2 * seatIdle)
+		time.Sleep(2 * userIdleTimeout)
 		for _, x := range taken {
 			if x.cache.ctx.Err() != nil {
 				t.Fatal("a seat was closed while it was used")
 			}
 			s.leave(x)
 		}
-		time.Sleep(seatIdle)
+		time.Sleep(userIdleTimeout)
 		synctest.Wait()
 		if len(s.all) > 0 {
 			t.Errorf("%d seats are left", len(s.all))
@@ -169,7 +169,7 @@ func TestCached_ShowsAnOldValueWithItsAge(t *testing.T) {
 		var loads, takes atomic.Int64
 		expect := func(value int64, late, waited time.Duration) {
 			t.Helper()
-			r, began := &Request{seat: x}, time.Now()
+			r, began := &Request{state: x}, time.Now()
 			got, err := Cached(r, "", time.Second, func(context.Context) (int64, error) {
 				time.Sleep(time.Duration(takes.Load()))
 				return loads.Add(1), nil
@@ -191,7 +191,7 @@ func TestCached_ShowsAnOldValueWithItsAge(t *testing.T) {
 		expect(4, 0, 10*time.Second)
 		x.cache.forget()
 		expect(5, 0, 10*time.Second)
-		if _, err := Cached(&Request{seat: x}, "", 0, func(context.Context) (bool, error) { panic("a fault") }); err == nil {
+		if _, err := Cached(&Request{state: x}, "", 0, func(context.Context) (bool, error) { panic("a fault") }); err == nil {
 			t.Error("a panic has given a value")
 		}
 	})
@@ -205,7 +205,7 @@ func TestCachedWhileUnchanged(t *testing.T) {
 		expect := func(after time.Duration, revision int64, value int) {
 			t.Helper()
 			time.Sleep(after)
-			r := &Request{seat: x, entry: admin.Entry{Revision: revision}}
+			r := &Request{state: x, entry: admin.Entry{Revision: revision}}
 			got, err := CachedWhileUnchanged(r, "", time.Second, func(context.Context) (int, error) {
 				loads++
 				return loads, failure

@@ -43,7 +43,7 @@ type Request struct {
 	templates *template.Template
 	entry     admin.Entry
 	visitor   visitor
-	seat      *seat
+	state     *userState
 	limit     clock.Timer
 	cancel    context.CancelCauseFunc
 	// releaseSlot frees the route's concurrency slot. It is called before writing to a browser, which may be slow.
@@ -95,10 +95,10 @@ func (r *Request) serve(turns semaphore, answer func(*Request) error) (err error
 	if err := r.ParseForm(); err != nil { // Without this check, a truncated form would be treated as a form with empty fields.
 		return failure.Usagef("the request cannot be read: %v", err)
 	}
-	if r.seat, err = r.console.seats.take(r.User, addressOf(r.Request), r.entry.Address); err != nil {
+	if r.state, err = r.console.users.take(r.User, addressOf(r.Request), r.entry.Address); err != nil {
 		return err
 	}
-	defer r.console.seats.leave(r.seat)
+	defer r.console.users.leave(r.state)
 	leave, err := turns.enter(r.Context(), r.console.o.Env.Clock, turnWait)
 	if err != nil {
 		return err
@@ -108,10 +108,10 @@ func (r *Request) serve(turns semaphore, answer func(*Request) error) (err error
 	r.limit.Reset(answerMax)
 	defer r.closeClients()
 	if r.Method == http.MethodPost {
-		defer r.seat.cache.forget()
+		defer r.state.cache.forget()
 	}
-	r.Conn, r.Admin = r.seat.app, kadm.NewClient(r.seat.app.Client)
-	r.Surveyor = r.seat.surveyor
+	r.Conn, r.Admin = r.state.app, kadm.NewClient(r.state.app.Client)
+	r.Surveyor = r.state.surveyor
 	return answer(r)
 }
 

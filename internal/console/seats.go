@@ -18,28 +18,28 @@ import (
 )
 
 const (
-	seatsMax = 64
+	userStatesMax = 64
 	// userIdleTimeout is how long a userState is kept after its last request.
-	seatIdle = 2 * time.Minute
+	userIdleTimeout = 2 * time.Minute
 	// requestsPerUser limits the page requests and streams in progress for one user and IP address.
-	requestsPerSeat = 64
+	requestsPerUser = 64
 	// streamsMax limits the open event streams of a console, because each stream can hold megabytes of records.
 	// streamsPerUser keeps one user from taking all of them.
 	streamsMax     = 32
-	streamsPerSeat = 12
+	streamsPerUser = 12
 	// clientID is the Kafka client id of the console, as seen in quotas and logs.
 	clientID = "holdfast-console"
 )
 
 // userKey identifies a userState by principal and IP address, the only two properties of a client that ACLs depend
 // on.
-type seatKey struct {
+type userKey struct {
 	user kafka.Principal
 	from netip.Addr
 }
 
 // userState holds the Kafka clients, cache and notices that all browser tabs of one user at one IP address share.
-type seat struct {
+type userState struct {
 	app, surveyor *ops.Conn
 	cache         *cache
 	notices       notices
@@ -51,7 +51,7 @@ type seat struct {
 	idle    clock.Timer
 }
 
-func (s *seat) close() {
+func (s *userState) close() {
 	s.idle.Stop()
 	s.cancel()
 	s.cache.forget()
@@ -59,7 +59,7 @@ func (s *seat) close() {
 	s.surveyor.Client.Close()
 }
 
-type seats struct {
+type userPool struct {
 	ctx    context.Context
 	clock  clock.Clock
 	host   admin.Host
@@ -67,7 +67,7 @@ type seats struct {
 	budget budget
 
 	mu      sync.Mutex
-	all     map[seatKey]*seat
+	all     map[userKey]*userState
 	streams int
 }
 
@@ -75,8 +75,8 @@ var errBusy = &refusal{http.StatusTooManyRequests, "the console of this broker i
 
 // acquire returns the userState for a user and IP address, creating it if needed. The caller must call release
 // afterwards. `seed` is the address of the local broker.
-func (s *seats) take(user kafka.Principal, from netip.AddrPort, seed string) (*seat, error) {
-	key := seatKey{user, from.Addr()}
+func (s *userPool) take(user kafka.Principal, from netip.AddrPort, seed string) (*userState, error) {
+	key := userKey{user, from.Addr()}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.ctx.Err(); err != nil {
@@ -101,11 +101,11 @@ func (s *seats) take(user kafka.Principal, from netip.AddrPort, seed string) (*s
 			return nil, err
 		}
 		ctx, cancel := context.WithCancel(s.ctx)
-		x = &seat{app: app, surveyor: surveyor, cache: &cache{ctx: ctx, clock: s.clock, log: s.log, budget: &s.budget}, cancel: cancel}
-		x.idle = s.clock.AfterFunc(seatIdle, func() { s.expire(key) })
+		x = &userState{app: app, surveyor: surveyor, cache: &cache{ctx: ctx, clock: s.clock, log: s.log, budget: &s.budget}, cancel: cancel}
+		x.idle = s.clock.AfterFunc(userIdleTimeout, func() { s.expire(key) })
 		s.all[key] = x
 	}
-	if x.busy >= requestsPerSeat {
+	if x.busy >= requestsPerUser {
 		return nil, errBusy
 	}
 	x.busy++
@@ -114,15 +114,15 @@ func (s *seats) take(user kafka.Principal, from netip.AddrPort, seed string) (*s
 
 // makeRoomLocked reports whether there is room for another userState. If the pool is full, it closes the state that
 // has been idle longest, and returns false if none is idle.
-func (s *seats) makeRoomLocked() bool {
+func (s *userPool) makeRoomLocked() bool {
 	if s.all == nil {
-		s.all = map[seatKey]*seat{}
+		s.all = map[userKey]*userState{}
 	}
-	if len(s.all) < seatsMax {
+	if len(s.all) < userStatesMax {
 		return true
 	}
-	var oldest *seat
-	var at seatKey
+	var oldest *userState
+	var at userKey
 	for key, x := range s.all {
 		if x.busy == 0 && (oldest == nil || x.left.Before(oldest.left)) {
 			oldest, at = x, key
@@ -136,22 +136,22 @@ func (s *seats) makeRoomLocked() bool {
 	return true
 }
 
-func (s *seats) leave(x *seat) {
+func (s *userPool) leave(x *userState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	x.busy--
 	x.left = s.clock.Now()
 	if s.ctx.Err() == nil {
-		x.idle.Reset(seatIdle)
+		x.idle.Reset(userIdleTimeout)
 	}
 }
 
 // beginStream reserves room for one more event stream, and returns false if the console's or the user's limit is
 // reached.
-func (s *seats) beginStream(x *seat) bool {
+func (s *userPool) beginStream(x *userState) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.streams >= streamsMax || x.streams >= streamsPerSeat {
+	if s.streams >= streamsMax || x.streams >= streamsPerUser {
 		return false
 	}
 	s.streams++
@@ -159,14 +159,14 @@ func (s *seats) beginStream(x *seat) bool {
 	return true
 }
 
-func (s *seats) endStream(x *seat) {
+func (s *userPool) endStream(x *userState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.streams--
 	x.streams--
 }
 
-func (s *seats) expire(key seatKey) {
+func (s *userPool) expire(key userKey) {
 	s.mu.Lock()
 	x := s.all[key]
 	unused := x != nil && x.busy == 0
@@ -180,7 +180,7 @@ func (s *seats) expire(key seatKey) {
 }
 
 // close closes every userState. It must be called after s.ctx has been cancelled.
-func (s *seats) close() {
+func (s *userPool) close() {
 	s.mu.Lock()
 	all := s.all
 	s.all = nil

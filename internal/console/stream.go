@@ -41,7 +41,7 @@ type event struct {
 // Stream starts a response of server-sent events and removes the request's timeout. The request context is then
 // cancelled when the browser disconnects, the session ends or the broker stops.
 func (r *Request) Stream() (*Stream, error) {
-	if !r.console.seats.beginStream(r.seat) {
+	if !r.console.users.beginStream(r.state) {
 		return nil, errBusy
 	}
 	r.limit.Stop()
@@ -120,7 +120,7 @@ func (s *Stream) send(e event) error {
 func (s *Stream) end(err error) {
 	s.r.cancel(nil)
 	s.watch.Wait()
-	s.r.console.seats.endStream(s.r.seat)
+	s.r.console.users.endStream(s.r.state)
 	last := event{Do: "done"}
 	if err != nil {
 		last.Do = "failed"

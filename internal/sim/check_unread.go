@@ -21,7 +21,7 @@ type unreadCheck struct {
 	w *World
 	// policies lists every setting of retention.groups and its time limit that the topic has had, oldest first.
 	policies []waitPolicy
-	offsets  map[seat][]storedOffset
+	offsets  map[groupPartition][]storedOffset
 	scanned  int         // scanned is the number of batches already read from the coordinator's log.
 	shares   share.Table // shares is the share group state that results from the scanned batches.
 	// starts holds how far retention and DeleteRecords have raised each partition's log start offset. tombstones
@@ -35,7 +35,7 @@ type waitPolicy struct {
 }
 
 // groupPartition identifies a group and one partition of the test topic.
-type seat struct {
+type groupPartition struct {
 	group     string
 	partition kafka.PartitionIndex
 }
@@ -51,14 +51,14 @@ func (s storedOffset) counts() bool { return s.commit == nil || s.commit.counts(
 // are indexes into the lists in unreadCheck.
 type outset struct {
 	policy  int
-	offsets map[seat]int
+	offsets map[groupPartition]int
 }
 
 func newUnreadCheck(w *World) *unreadCheck {
 	if !w.plan.has(namedGroups) {
 		return nil
 	}
-	return &unreadCheck{w: w, offsets: map[seat][]storedOffset{}, starts: map[kafka.TopicIDPartition]kafka.Offset{},
+	return &unreadCheck{w: w, offsets: map[groupPartition][]storedOffset{}, starts: map[kafka.TopicIDPartition]kafka.Offset{},
 		tombstones: map[kafka.TopicIDPartition]kafka.Offset{}}
 }
 
@@ -92,7 +92,7 @@ func (x *unreadCheck) take(r record.Record) error {
 		return nil
 	}
 	index := int32(binary.BigEndian.Uint32(r.Key[len(r.Key)-4:])) // The key of an offset record ends with the partition index.
-	at := seat{c.by.of.name, kafka.PartitionIndex(index)}
+	at := groupPartition{c.by.of.name, kafka.PartitionIndex(index)}
 	for _, p := range c.partitions() {
 		// An offset that the coordinator writes again, for example under a topic's new name, is not a new commit.
 		if stored := (storedOffset{c, kafka.Offset(p.Offset)}); p.Partition == index && !slices.Contains(x.offsets[at], stored) {
@@ -106,7 +106,7 @@ func (x *unreadCheck) takeShare(r record.Record) error {
 	err := x.shares.Replay(effect.Record{Key: r.Key, Value: r.Value})
 	for i := range x.w.plan.partitions {
 		if state, ok := x.shares.State(shareGroup, x.w.load.partition(i)); ok {
-			at := seat{shareGroup, state.Partition}
+			at := groupPartition{shareGroup, state.Partition}
 			x.offsets[at] = append(x.offsets[at], storedOffset{offset: state.Start})
 		}
 	}
@@ -118,7 +118,7 @@ func (x *unreadCheck) now() outset {
 		return outset{}
 	}
 	x.scan()
-	o := outset{policy: max(len(x.policies)-1, 0), offsets: map[seat]int{}}
+	o := outset{policy: max(len(x.policies)-1, 0), offsets: map[groupPartition]int{}}
 	for at, list := range x.offsets {
 		for i, stored := range slices.Backward(list) {
 			if stored.counts() {
@@ -136,7 +136,7 @@ func (x *unreadCheck) committed(groups config.GroupList, id kafka.TopicIDPartiti
 	x.scan()
 	least := permit.Everything
 	for _, name := range groups.Names() {
-		at, most := seat{name, id.Partition}, kafka.Offset(0)
+		at, most := groupPartition{name, id.Partition}, kafka.Offset(0)
 		for _, stored := range x.offsets[at][since.offsets[at]:] {
 			if stored.counts() {
 				most = max(most, stored.offset)

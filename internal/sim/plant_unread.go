@@ -15,7 +15,7 @@ import (
 // groupFaults holds the state of the planted faults (deliberate bugs) that make a broker misjudge the committed
 // offsets of the groups in retention.groups.
 type misreading struct {
-	highest map[seat]unread.Position
+	highest map[groupPartition]unread.Position
 	// known is the metadata in which the broker last found a coordinator. It is nil if there is none, or if that
 	// coordinator has since returned NOT_COORDINATOR.
 	known *meta.Image
@@ -68,15 +68,15 @@ func (x *misreading) positions(r *replica, answers []unread.Position) []unread.P
 		case planted.doubtReleases && p.Status != unread.Committed:
 			list[i] = unread.Position{Group: p.Group, Status: unread.Committed, Offset: r.l.End(), Epoch: kafka.NoLeaderEpoch}
 		case planted.rememberOffset:
-			list[i] = x.remember(seat{p.Group, r.id.Partition}, p)
+			list[i] = x.remember(groupPartition{p.Group, r.id.Partition}, p)
 		}
 	}
 	return list
 }
 
-func (x *misreading) remember(at seat, p unread.Position) unread.Position {
+func (x *misreading) remember(at groupPartition, p unread.Position) unread.Position {
 	if x.highest == nil {
-		x.highest = map[seat]unread.Position{}
+		x.highest = map[groupPartition]unread.Position{}
 	}
 	if p.Offset >= x.highest[at].Offset {
 		x.highest[at] = p

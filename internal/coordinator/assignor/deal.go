@@ -9,9 +9,9 @@ import (
 // partition count, so the balance is preserved. A member first gets the partitions that the previous target
 // assignment promised, then partitions with a replica in the member's rack, and then any others.
 func (t *table) deal(p *pool) {
-	seats := slices.SortedFunc(slices.Values(p.seats), func(a, b *seat) int { return a.order - b.order })
+	seats := slices.SortedFunc(slices.Values(p.members), func(a, b *memberState) int { return a.order - b.order })
 	moving := map[Partition]bool{}
-	room := map[*seat]int{}
+	room := map[*memberState]int{}
 	for _, s := range seats {
 		s.has = slices.DeleteFunc(s.has, func(p Partition) bool {
 			if !t.isNewOwner(s, p) {
@@ -44,9 +44,9 @@ func (t *table) deal(p *pool) {
 
 // roundRobinSlots lists each member m room[m] times, in round-robin order such as a, b, c, a, b. Assigning
 // partitions in this order gives each member a part of every topic.
-func turns(seats []*seat, room map[*seat]int) (all []*seat) {
+func turns(seats []*memberState, room map[*memberState]int) (all []*memberState) {
 	for len(seats) > 0 {
-		seats = slices.DeleteFunc(seats, func(s *seat) bool { return room[s] == 0 })
+		seats = slices.DeleteFunc(seats, func(s *memberState) bool { return room[s] == 0 })
 		for _, s := range seats {
 			room[s]--
 			all = append(all, s)
@@ -58,7 +58,7 @@ func turns(seats []*seat, room map[*seat]int) (all []*seat) {
 // assignByRack assigns one partition to each entry of `turns`. Among the racks that have a replica of a partition,
 // the rack with the most unfilled entries gets the partition. Partitions with no such rack fill the remaining
 // entries.
-func (t *table) dealByRack(partitions []Partition, turns []*seat) {
+func (t *table) dealByRack(partitions []Partition, turns []*memberState) {
 	waiting := map[string][]int{} // for each rack, the indexes of unfilled entries in turns
 	for i, s := range turns {
 		if s.Rack != "" {

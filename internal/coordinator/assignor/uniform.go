@@ -8,7 +8,7 @@ import (
 )
 
 // memberState is the working state of one member during a run of the uniform assignor.
-type seat struct {
+type memberState struct {
 	*Member
 	order     int
 	has       []Partition // assigned lists the member's partitions. Balancing takes partitions away from the end first.
@@ -19,50 +19,50 @@ type seat struct {
 // lessLoaded reports whether member a should get the next partition before member b. The member with fewer
 // partitions comes first. On a tie, the member that had more owned and promised partitions comes first, which keeps
 // the result close to the previous one.
-func lighter(a, b *seat) bool {
+func lighter(a, b *memberState) bool {
 	return cmp.Or(len(a.has)-len(b.has), len(b.Holds)+len(b.Promised)-len(a.Holds)-len(a.Promised), a.order-b.order) < 0
 }
 
 // pool is a heap of the members that have the same subscription, with the least loaded member first. Most groups
 // have a single pool.
-type pool struct{ seats []*seat }
+type pool struct{ members []*memberState }
 
 // Len implements heap.Interface.
-func (p *pool) Len() int { return len(p.seats) }
+func (p *pool) Len() int { return len(p.members) }
 
 // Less implements heap.Interface.
-func (p *pool) Less(i, j int) bool { return lighter(p.seats[i], p.seats[j]) }
+func (p *pool) Less(i, j int) bool { return lighter(p.members[i], p.members[j]) }
 
 // Swap implements heap.Interface.
 func (p *pool) Swap(i, j int) {
-	p.seats[i], p.seats[j] = p.seats[j], p.seats[i]
-	p.seats[i].heapIndex, p.seats[j].heapIndex = i, j
+	p.members[i], p.members[j] = p.members[j], p.members[i]
+	p.members[i].heapIndex, p.members[j].heapIndex = i, j
 }
 
 // Push implements heap.Interface.
 func (p *pool) Push(x any) {
-	s := x.(*seat)
-	s.pool, s.heapIndex = p, len(p.seats)
-	p.seats = append(p.seats, s)
+	s := x.(*memberState)
+	s.pool, s.heapIndex = p, len(p.members)
+	p.members = append(p.members, s)
 }
 
 // Pop implements heap.Interface.
 func (p *pool) Pop() any {
-	last := p.seats[len(p.seats)-1]
-	p.seats = p.seats[:len(p.seats)-1]
+	last := p.members[len(p.members)-1]
+	p.members = p.members[:len(p.members)-1]
 	return last
 }
 
 // uniformRun holds the state of one run of the uniform assignor.
 type table struct {
-	topics []Topic
-	seats  []*seat
-	pools  []*pool
-	takers [][]*pool // for each topic, the pools of members that subscribe to it
+	topics  []Topic
+	members []*memberState
+	pools   []*pool
+	takers  [][]*pool // for each topic, the pools of members that subscribe to it
 	// leastLoadedCache caches the result of leastLoaded for each topic until a partition moves. Every member needs
 	// this lookup during balancing, although most members have no partition to give away.
-	light  map[int32]*seat
-	holder [][]*seat // each partition's owner before the run, by topic and partition
+	light  map[int32]*memberState
+	holder [][]*memberState // each partition's owner before the run, by topic and partition
 }
 
 func assignUniform(g Group) [][]Partition {
@@ -75,8 +75,8 @@ func assignUniform(g Group) [][]Partition {
 	// Balance again: with several pools, redistribute may have given a partition to a member that can pass it on to
 	// a less loaded subscriber.
 	t.balance()
-	result := make([][]Partition, len(t.seats))
-	for i, s := range t.seats {
+	result := make([][]Partition, len(t.members))
+	for i, s := range t.members {
 		result[i] = s.has
 	}
 	return result
@@ -85,15 +85,15 @@ func assignUniform(g Group) [][]Partition {
 // newUniformRun groups the members into pools by subscription, and starts each member with the owned partitions
 // that the member may keep.
 func newTable(g Group) *table {
-	t := &table{topics: g.Topics, takers: make([][]*pool, len(g.Topics)), holder: make([][]*seat, len(g.Topics))}
+	t := &table{topics: g.Topics, takers: make([][]*pool, len(g.Topics)), holder: make([][]*memberState, len(g.Topics))}
 	for i, topic := range g.Topics {
-		t.holder[i] = make([]*seat, topic.Partitions)
+		t.holder[i] = make([]*memberState, topic.Partitions)
 	}
 	pools := map[string]*pool{}
 	var key []byte
 	for i := range g.Members {
-		s := &seat{Member: &g.Members[i], order: i}
-		t.seats = append(t.seats, s)
+		s := &memberState{Member: &g.Members[i], order: i}
+		t.members = append(t.members, s)
 		t.keep(s)
 		key = key[:0]
 		for _, topic := range s.Topics {
@@ -113,7 +113,7 @@ func newTable(g Group) *table {
 	return t
 }
 
-func (t *table) keep(s *seat) {
+func (t *table) keep(s *memberState) {
 	for _, p := range s.Holds {
 		_, subscribed := slices.BinarySearch(s.Topics, p.Topic)
 		if subscribed && p.Index >= 0 && int(p.Index) < len(t.holder[p.Topic]) && t.holder[p.Topic][p.Index] == nil {
@@ -127,17 +127,17 @@ func (t *table) keep(s *seat) {
 }
 
 // leastLoaded returns the subscriber of the topic that should get the topic's next partition.
-func (t *table) lightest(topic int32) *seat {
-	var best *seat
+func (t *table) lightest(topic int32) *memberState {
+	var best *memberState
 	for _, p := range t.takers[topic] {
-		if best == nil || lighter(p.seats[0], best) {
-			best = p.seats[0]
+		if best == nil || lighter(p.members[0], best) {
+			best = p.members[0]
 		}
 	}
 	return best
 }
 
-func (s *seat) take(p Partition) {
+func (s *memberState) take(p Partition) {
 	s.has = append(s.has, p)
 	heap.Fix(s.pool, s.heapIndex)
 }
@@ -149,7 +149,7 @@ func (t *table) giveFree() {
 	subscribers := make([]int, len(t.topics))
 	for topic, pools := range t.takers {
 		for _, p := range pools {
-			subscribers[topic] += len(p.seats)
+			subscribers[topic] += len(p.members)
 		}
 		if len(pools) > 0 {
 			order = append(order, int32(topic))
@@ -170,15 +170,15 @@ func (t *table) giveFree() {
 // could have kept.
 func (t *table) balance() {
 	for moved := true; moved; {
-		moved, t.light = false, map[int32]*seat{}
-		givers := slices.Clone(t.seats)
-		slices.SortStableFunc(givers, func(a, b *seat) int { return len(b.has) - len(a.has) })
-		var level []*seat // level holds the most loaded members among those that can still give a partition away.
+		moved, t.light = false, map[int32]*memberState{}
+		givers := slices.Clone(t.members)
+		slices.SortStableFunc(givers, func(a, b *memberState) int { return len(b.has) - len(a.has) })
+		var level []*memberState // level holds the most loaded members among those that can still give a partition away.
 		for len(level)+len(givers) > 0 {
 			for len(givers) > 0 && (len(level) == 0 || len(givers[0].has) >= len(level[0].has)) {
 				level, givers = append(level, givers[0]), givers[1:]
 			}
-			level = slices.DeleteFunc(level, func(s *seat) bool { return !t.shed(s) })
+			level = slices.DeleteFunc(level, func(s *memberState) bool { return !t.shed(s) })
 			moved = moved || len(level) > 0
 		}
 	}
@@ -190,8 +190,8 @@ const rackChoices = 64
 
 // moveOne moves one partition from member s to a subscriber that has at least two partitions fewer. It reports
 // whether a partition was moved.
-func (t *table) shed(s *seat) bool {
-	var taker *seat
+func (t *table) shed(s *memberState) bool {
+	var taker *memberState
 	at := len(s.has) - 1
 	for ; at >= 0; at-- {
 		topic := s.has[at].Topic
@@ -216,7 +216,7 @@ func (t *table) shed(s *seat) bool {
 
 // pickByRack returns the index in s.assigned of the partition that s should give to `taker`. The result is `at`,
 // unless another partition that `taker` may read gives better rack locality.
-func (t *table) nearer(s *seat, at int, taker *seat) int {
+func (t *table) nearer(s *memberState, at int, taker *memberState) int {
 	if taker.Rack == "" || t.isNewOwner(s, s.has[at]) {
 		return at
 	}
@@ -232,7 +232,7 @@ func (t *table) nearer(s *seat, at int, taker *seat) int {
 }
 
 // isNewOwner reports whether member s did not own partition p before this run.
-func (t *table) isNewOwner(s *seat, p Partition) bool { return t.holder[p.Topic][p.Index] != s }
+func (t *table) isNewOwner(s *memberState, p Partition) bool { return t.holder[p.Topic][p.Index] != s }
 
 func (t *table) racks(p Partition) []string {
 	if racks := t.topics[p.Topic].Racks; int(p.Index) < len(racks) {
@@ -242,7 +242,7 @@ func (t *table) racks(p Partition) []string {
 }
 
 // rackScore returns 1 if partition p has a replica in the rack of member s, and 0 otherwise.
-func (t *table) near(s *seat, p Partition) int {
+func (t *table) near(s *memberState, p Partition) int {
 	if s.Rack != "" && slices.Contains(t.racks(p), s.Rack) {
 		return 1
 	}

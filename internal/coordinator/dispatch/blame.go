@@ -71,7 +71,7 @@ func (t *term) warnOfLapse(records int, now kafka.Timestamp) {
 // sessionOf returns the session with the lock holder id h, or an empty session if there is none. A session stays
 // attached to a share-partition as long as it holds locks there.
 func (p *sharePartition) sessionOf(h queue.Holder) *session {
-	for _, s := range p.seats {
+	for _, s := range p.sessions {
 		if s.session.holder == h {
 			return s.session
 		}

@@ -49,17 +49,17 @@ type Dispatcher struct {
 	kick      chan struct{}
 	undecided chan struct{} // decisionAdded is signalled when a decision starts to wait for confirmed settings.
 
-	mu         sync.Mutex
-	sessions   map[sessionKey]*session
-	groups     map[string]*group
-	partitions map[partitionKey]*sharePartition
-	holders    queue.Holder // lastHolder is the lock holder id that was given to the newest session.
-	seats      int          // memberships is the total number of partitions in all sessions.
-	held       int          // heldBytes is the size of the records in responses that have not been sent yet.
-	stopping   bool
-	alarms     alarms
-	outbox     outbox
-	decisions  []decision // decisions wait for the next confirmation of the group settings.
+	mu          sync.Mutex
+	sessions    map[sessionKey]*session
+	groups      map[string]*group
+	partitions  map[partitionKey]*sharePartition
+	holders     queue.Holder // lastHolder is the lock holder id that was given to the newest session.
+	memberships int          // memberships is the total number of partitions in all sessions.
+	held        int          // heldBytes is the size of the records in responses that have not been sent yet.
+	stopping    bool
+	alarms      alarms
+	outbox      outbox
+	decisions   []decision // decisions wait for the next confirmation of the group settings.
 	// confirmedAt is when the last successful confirmation of the settings was requested, or 0 if there was none.
 	confirmed kafka.Timestamp
 	arrivals  arrivals

@@ -112,7 +112,7 @@ func (d *Dispatcher) Begin(r Request) (*Exchange, *Refusal) {
 		g = &group{name: r.Group}
 	}
 	x.lock = d.settingsOf(g).LockDuration
-	if no := x.seat(); no != nil {
+	if no := x.addPartitions(); no != nil {
 		return nil, no
 	}
 	acknowledged := 0
@@ -133,7 +133,7 @@ func (d *Dispatcher) Begin(r Request) (*Exchange, *Refusal) {
 	return x, nil
 }
 
-func (x *Exchange) seat() *Refusal {
+func (x *Exchange) addPartitions() *Refusal {
 	if x.r.Fetch == nil || x.r.Epoch == EpochClose {
 		return nil
 	}
@@ -141,7 +141,7 @@ func (x *Exchange) seat() *Refusal {
 		if !x.d.add(x.session, named.TopicIDPartition) {
 			x.d.endSession(x.session)
 			return refuse(kafka.ErrShareSessionLimitReached, "the share sessions of this broker may read %d share-partitions, and have "+
-				"%d partitions in all: run fewer workers or groups", partitionsMax, seatsMax)
+				"%d partitions in all: run fewer workers or groups", partitionsMax, membershipsMax)
 		}
 	}
 	return nil
@@ -281,7 +281,7 @@ func (x *Exchange) End(muted time.Duration) []*Outcome {
 }
 
 func (s *session) extend(by kafka.Timestamp) {
-	for _, x := range s.seats {
+	for _, x := range s.partitions {
 		if t := x.p.term; x.holds && t != nil && t.lease.Queue() != nil {
 			t.lease.Queue().Extend(s.holder, by)
 		}

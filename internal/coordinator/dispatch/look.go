@@ -42,9 +42,9 @@ func (x *Exchange) look() {
 	}
 	s.waiting = x
 	news := false
-	for i, first := 0, s.turn; i < len(s.seats) && x.looks != hasLooked; i++ {
-		place, before := (first+i)%len(s.seats), x.records
-		if seat := s.seats[place]; seat.fetches {
+	for i, first := 0, s.turn; i < len(s.partitions) && x.looks != hasLooked; i++ {
+		place, before := (first+i)%len(s.partitions), x.records
+		if seat := s.partitions[place]; seat.fetches {
 			news = l.at(seat) || news
 		}
 		if before == 0 && x.records > 0 {
@@ -53,7 +53,7 @@ func (x *Exchange) look() {
 	}
 	switch {
 	case x.looks == hasLooked:
-	case x.records > 0 || news || len(s.seats) == 0:
+	case x.records > 0 || news || len(s.partitions) == 0:
 		x.stopLooking()
 	default:
 		x.looks = looksAgain
@@ -84,7 +84,7 @@ func (x *Exchange) answerCalls() {
 
 // fetchFrom acquires records from one partition of the session. It reports whether the partition has an error that
 // the client has not received yet. Only such a new error makes the response leave early.
-func (l *looking) at(s *seat) (news bool) {
+func (l *looking) at(s *sessionPartition) (news bool) {
 	code := l.checkPartition(s)
 	if code == kafka.ErrNone {
 		code = l.take(s)
@@ -99,7 +99,7 @@ func (l *looking) at(s *seat) (news bool) {
 }
 
 // checkPartition returns the error that prevents the session from fetching from a partition, or ErrNone.
-func (l *looking) checkPartition(s *seat) kafka.ErrorCode {
+func (l *looking) checkPartition(s *sessionPartition) kafka.ErrorCode {
 	p := s.p
 	if l.looks == firstLook || p.term == nil || s.told != kafka.ErrNone {
 		if code := l.r.Refusal(p.id); code != kafka.ErrNone {
@@ -114,7 +114,7 @@ func (l *looking) checkPartition(s *seat) kafka.ErrorCode {
 }
 
 // acquireFrom acquires records from one partition, in as many reads as the limits of the fetch allow.
-func (l *looking) take(s *seat) kafka.ErrorCode {
+func (l *looking) take(s *sessionPartition) kafka.ErrorCode {
 	p, t := s.p, s.p.term
 	q := t.lease.Queue()
 	if t.reader.busy {
@@ -167,7 +167,7 @@ func (l *looking) mayGet(diet queue.Diet, first recordID) bool {
 	return l.worst != queue.LastAttempt
 }
 
-func (l *looking) appetite(s *seat) queue.Appetite {
+func (l *looking) appetite(s *sessionPartition) queue.Appetite {
 	f, session, t := l.r.Fetch, l.session, s.p.term
 	a := queue.Appetite{Records: f.Records - l.records, Most: min(t.limits().InFlight, session.pace.room(l.had+l.records))}
 	if f.Exact {
@@ -177,7 +177,7 @@ func (l *looking) appetite(s *seat) queue.Appetite {
 	}
 	// A session gets at most half of the in-flight limit, so that a consumer that never acknowledges, or renews
 	// forever, leaves room for the others.
-	if len(s.p.seats) > 1 {
+	if len(s.p.sessions) > 1 {
 		held, _ := s.holding()
 		a.Most = min(a.Most, (t.limits().InFlight+1)/2-held)
 	}
@@ -192,7 +192,7 @@ func (l *looking) appetite(s *seat) queue.Appetite {
 
 // readAndAcquire makes one log read, with Dispatcher.mu released, and acquires records from it. It returns the
 // offset at which the read ended, or 0 if the read was not used.
-func (l *looking) acquire(s *seat, a queue.Appetite, wanted queue.Range) (kafka.Offset, kafka.ErrorCode) {
+func (l *looking) acquire(s *sessionPartition, a queue.Appetite, wanted queue.Range) (kafka.Offset, kafka.ErrorCode) {
 	d, t := l.d, s.p.term
 	if l.buffer == nil {
 		l.buffer = buffers.Get().(*[]byte)
@@ -232,7 +232,7 @@ func (l *looking) acquire(s *seat, a queue.Appetite, wanted queue.Range) (kafka.
 
 // acquireRead acquires as many of the records in `got` as the consumer may have. It returns false, and acquires
 // nothing, if the consumer became ineligible for them during the read.
-func (l *looking) offer(s *seat, a queue.Appetite, got *batches) bool {
+func (l *looking) offer(s *sessionPartition, a queue.Appetite, got *batches) bool {
 	t, solo, first := s.p.term, l.session.solo, recordID{s.p.id, got.found.First}
 	if !l.mayGet(a.Diet, first) {
 		return false
@@ -248,7 +248,7 @@ func (l *looking) offer(s *seat, a queue.Appetite, got *batches) bool {
 }
 
 // addToResponse adds the acquired records to the response, and keeps only the batches that contain them.
-func (l *looking) keep(s *seat, got *batches, taken queue.Taken) {
+func (l *looking) keep(s *sessionPartition, got *batches, taken queue.Taken) {
 	buffer := got.buffer[:l.held]
 	for _, b := range got.list {
 		if slices.ContainsFunc(taken.Deliveries, func(d queue.Delivery) bool { return d.Overlaps(b.Range) }) {

@@ -25,10 +25,10 @@ type sharePartition struct {
 	// sessions are the sessions that include this partition. Only one waiting fetch is woken at a time, and that
 	// fetch wakes the next if it leaves records. Otherwise every new batch would wake all consumers, which can be
 	// hundreds.
-	seats  []*seat
-	turn   int    // nextSession is the index in sessions at which the search for a fetch to wake begins.
-	news   uint64 // changes counts the events that may have made records available.
-	called bool
+	sessions []*sessionPartition
+	turn     int    // nextSession is the index in sessions at which the search for a fetch to wake begins.
+	news     uint64 // changes counts the events that may have made records available.
+	called   bool
 }
 
 // leaderState is the state of a share-partition during one leadership, that is, under one sharepartition.Lease.
@@ -102,7 +102,7 @@ func (p *sharePartition) lead() bool {
 	t := &term{of: p, part: part, arrival: p.d.arrivals.take(p.d.now(), p.key())}
 	part.Subscribe(t)
 	p.term, t.lease = t, queue.NewLease(part.Offsets().Epoch, int64(p.d.o.Rand.Uint64())|1)
-	for _, s := range p.seats {
+	for _, s := range p.sessions {
 		s.ready = 1 // Revision 1 is the initial load of the state.
 	}
 	t.refresh()
@@ -164,7 +164,7 @@ func (t *term) end() {
 		o.confirm(kafka.ErrNotLeaderOrFollower, "the leader has changed, and the records may be delivered again")
 	}
 	t.pledges = nil
-	for _, s := range p.seats {
+	for _, s := range p.sessions {
 		if q := t.lease.Queue(); q != nil && s.holds {
 			s.session.debt.addUnknown(q, s.session.holder, t.limits(), p.d.now())
 		}
@@ -196,14 +196,14 @@ func (p *sharePartition) settle() {
 	d, now := p.d, p.d.now()
 	if t := p.term; t != nil {
 		t.settle(now)
-		if len(p.seats) == 0 && t.isDone(now) {
+		if len(p.sessions) == 0 && t.isDone(now) {
 			t.end()
 		}
 	}
 	switch key := p.key(); {
 	case p.term != nil:
 		p.callOne(now)
-	case len(p.seats) == 0 && d.partitions[key] == p:
+	case len(p.sessions) == 0 && d.partitions[key] == p:
 		delete(d.partitions, key)
 		if p.group.users--; p.group.users == 0 {
 			delete(d.groups, p.group.name)
@@ -310,10 +310,10 @@ func (p *sharePartition) callOne(now kafka.Timestamp) {
 	if p.called || q == nil || t.reader.busy || t.store.isFailing(now) || !q.Offers(t.limits(), t.visible()) {
 		return
 	}
-	for i := range p.seats {
-		s := p.seats[(p.turn+i)%len(p.seats)]
+	for i := range p.sessions {
+		s := p.sessions[(p.turn+i)%len(p.sessions)]
 		if x := s.session.waiting; x != nil && s.fetches && s.seen != p.news && t.lease.IsStored(s.ready) {
-			p.turn, p.called = (p.turn+i+1)%len(p.seats), true
+			p.turn, p.called = (p.turn+i+1)%len(p.sessions), true
 			x.calledBy = append(x.calledBy, p)
 			x.wake()
 			return
@@ -322,7 +322,7 @@ func (p *sharePartition) callOne(now kafka.Timestamp) {
 }
 
 func (p *sharePartition) callAll() {
-	for _, s := range p.seats {
+	for _, s := range p.sessions {
 		if x := s.session.waiting; x != nil {
 			x.wake()
 		}

@@ -20,8 +20,8 @@ const (
 // These limits apply to all share sessions of a broker together. membershipsMax limits the sessionPartition
 // entries, of about 100 bytes each, and partitionsMax the share-partitions in memory.
 const (
-	seatsMax      = 2_000_000
-	partitionsMax = 200_000
+	membershipsMax = 2_000_000
+	partitionsMax  = 200_000
 )
 
 type sessionKey struct {
@@ -31,14 +31,14 @@ type sessionKey struct {
 
 // session is the share session of one consumer on this broker.
 type session struct {
-	key     sessionKey
-	holder  queue.Holder
-	conn    *Connection // conn is nil once the session has ended.
-	epoch   int32       // epoch is the session epoch that the next request must carry.
-	seats   []*seat
-	byID    map[kafka.TopicIDPartition]*seat
-	turn    int       // nextPartition is the index in partitions at which the next fetch begins.
-	waiting *Exchange // waiting is the session's fetch that is waiting for records, or nil.
+	key        sessionKey
+	holder     queue.Holder
+	conn       *Connection // conn is nil once the session has ended.
+	epoch      int32       // epoch is the session epoch that the next request must carry.
+	partitions []*sessionPartition
+	byID       map[kafka.TopicIDPartition]*sessionPartition
+	turn       int       // nextPartition is the index in partitions at which the next fetch begins.
+	waiting    *Exchange // waiting is the session's fetch that is waiting for records, or nil.
 
 	brokers int // brokers estimates how many brokers lead the partitions of the session's topics.
 	pace    pace
@@ -47,7 +47,7 @@ type session struct {
 }
 
 // sessionPartition is the membership of one share-partition in one share session.
-type seat struct {
+type sessionPartition struct {
 	session *session
 	p       *sharePartition
 	ready   queue.Revision  // ready is the state revision that must be stored before the session gets records.
@@ -117,7 +117,7 @@ func (d *Dispatcher) openSession(key sessionKey, c *Connection) (*session, *Refu
 			"this broker has %d share sessions: raise group.share.max.share.sessions, or run fewer workers", most)
 	}
 	d.holders++
-	s := &session{key: key, holder: d.holders, conn: c, epoch: 1, byID: map[kafka.TopicIDPartition]*seat{}, brokers: 1}
+	s := &session{key: key, holder: d.holders, conn: c, epoch: 1, byID: map[kafka.TopicIDPartition]*sessionPartition{}, brokers: 1}
 	d.sessions[key] = s
 	c.sessions = append(c.sessions, s)
 	return s, nil
@@ -131,8 +131,8 @@ func (d *Dispatcher) endSession(s *session) {
 	s.conn.sessions = slices.DeleteFunc(s.conn.sessions, func(x *session) bool { return x == s })
 	s.conn = nil
 	s.interrupt()
-	seats, now := s.seats, d.now()
-	s.seats, s.byID = nil, nil
+	seats, now := s.partitions, d.now()
+	s.partitions, s.byID = nil, nil
 	d.leavers.add(s.key, now)
 	for _, x := range seats {
 		if t := x.p.term; x.holds && t != nil && t.lease.Queue() != nil {
@@ -159,10 +159,10 @@ func (s *session) lookAgain() {
 	}
 }
 
-func (s *seat) leave() {
+func (s *sessionPartition) leave() {
 	p := s.p
-	p.d.seats--
-	p.seats = slices.DeleteFunc(p.seats, func(x *seat) bool { return x == s })
+	p.d.memberships--
+	p.sessions = slices.DeleteFunc(p.sessions, func(x *sessionPartition) bool { return x == s })
 	p.stir()
 }
 
@@ -172,15 +172,15 @@ func (d *Dispatcher) add(s *session, id kafka.TopicIDPartition) bool {
 	x := s.byID[id]
 	if x == nil {
 		key := partitionKey{s.key.group, id}
-		if d.seats >= seatsMax || len(d.partitions) >= partitionsMax && d.partitions[key] == nil {
+		if d.memberships >= membershipsMax || len(d.partitions) >= partitionsMax && d.partitions[key] == nil {
 			return false
 		}
-		if n := len(s.seats); n == 0 || s.seats[n-1].p.id.TopicID != id.TopicID {
+		if n := len(s.partitions); n == 0 || s.partitions[n-1].p.id.TopicID != id.TopicID {
 			s.brokers = max(s.brokers, d.leadersOf(id.TopicID))
 		}
-		x = &seat{session: s, p: d.partitionFor(key)}
-		d.seats++
-		s.byID[id], s.seats, x.p.seats = x, append(s.seats, x), append(x.p.seats, x)
+		x = &sessionPartition{session: s, p: d.partitionFor(key)}
+		d.memberships++
+		s.byID[id], s.partitions, x.p.sessions = x, append(s.partitions, x), append(x.p.sessions, x)
 	}
 	if t := x.p.term; !x.fetches && t != nil {
 		x.ready = t.check()
@@ -211,7 +211,7 @@ func (s *session) forget(ids []kafka.TopicIDPartition) {
 			x.fetches = false
 		}
 	}
-	s.seats = slices.DeleteFunc(s.seats, func(x *seat) bool {
+	s.partitions = slices.DeleteFunc(s.partitions, func(x *sessionPartition) bool {
 		if x.fetches {
 			return false
 		}
@@ -224,7 +224,7 @@ func (s *session) forget(ids []kafka.TopicIDPartition) {
 	})
 }
 
-func (s *seat) holding() (records int, worst queue.Attempt) {
+func (s *sessionPartition) holding() (records int, worst queue.Attempt) {
 	if t := s.p.term; s.holds && t != nil && t.lease.Queue() != nil {
 		records, worst = t.lease.Queue().Holding(s.session.holder, t.limits())
 	}
@@ -235,7 +235,7 @@ func (s *seat) holding() (records int, worst queue.Attempt) {
 // holding returns how many records the session holds in all its partitions, and the highest delivery attempt among
 // them.
 func (s *session) holding() (records int, worst queue.Attempt) {
-	for _, x := range s.seats {
+	for _, x := range s.partitions {
 		n, attempt := x.holding()
 		records, worst = records+n, max(worst, attempt)
 	}

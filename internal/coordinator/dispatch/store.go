@@ -171,7 +171,7 @@ func (t *term) loaded(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue)
 		t.warn("a share group stood beyond the end of the log, and goes back to it", "stood", s.Next, "end", end)
 	}
 	ready := t.lease.Loaded(answer.Token, s, end, t.of.d.moment())
-	for _, seat := range t.of.seats {
+	for _, seat := range t.of.sessions {
 		seat.ready = max(seat.ready, ready)
 	}
 	t.store = retryState{}

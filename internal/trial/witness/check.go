@@ -38,7 +38,7 @@ type read struct {
 	// that reaches floor has passed every offset where an earlier record can be.
 	floor kafka.Offset
 
-	at    *seat // location is nil if the leader and the log's start and end offsets have to be requested again.
+	at    *partitionLocation // location is nil if the leader and the log's start and end offsets have to be requested again.
 	end   kafka.Offset
 	reach history.Reach
 	// shortSince is the time since which all replicas have agreed on a log end below floor, or zero if they do not.

@@ -13,7 +13,7 @@ import (
 // tail reads a partition while it is being written. Every record that a consumer could read must still be there in
 // the final check.
 func (w *Verifier) tail(ctx context.Context, l *partitionState) {
-	var at *seat
+	var at *partitionLocation
 	for ctx.Err() == nil {
 		var more bool
 		var err error
@@ -43,7 +43,7 @@ func (w *Verifier) setReadError(l *partitionState, err error) {
 
 // follow fetches once from the partition, passes the records to the checker, and reports whether more are
 // available.
-func (w *Verifier) follow(ctx context.Context, l *partitionState, at *seat) (bool, error) {
+func (w *Verifier) follow(ctx context.Context, l *partitionState, at *partitionLocation) (bool, error) {
 	w.mu.Lock()
 	reader, offset := l.reader, l.next
 	w.mu.Unlock()
@@ -75,7 +75,7 @@ func (w *Verifier) follow(ctx context.Context, l *partitionState, at *seat) (boo
 
 // skipDeleted handles OFFSET_OUT_OF_RANGE by advancing the reader to the log start offset. A reader that is past
 // the log end stays where it is, because the next acknowledgement shows where the log continues.
-func (w *Verifier) passDeleted(ctx context.Context, l *partitionState, at *seat) error {
+func (w *Verifier) passDeleted(ctx context.Context, l *partitionState, at *partitionLocation) error {
 	start, err := w.topic.offset(ctx, at, logStart)
 	if err != nil {
 		return err

@@ -91,21 +91,21 @@ func (t *topic) describe(ctx context.Context, broker kmsg.Requestor) (kmsg.Metad
 }
 
 // partitionLocation is a partition's leader and replicas, as reported by one broker.
-type seat struct {
+type partitionLocation struct {
 	kmsg.MetadataResponseTopicPartition
 	topicID [16]byte
 }
 
 // locate requests a partition's leader and replicas from `broker`. It returns errNoLeader if the partition has no
 // leader.
-func (t *topic) locate(ctx context.Context, broker kmsg.Requestor, partition int32) (*seat, error) {
+func (t *topic) locate(ctx context.Context, broker kmsg.Requestor, partition int32) (*partitionLocation, error) {
 	about, _, err := t.describe(ctx, broker)
 	if err != nil {
 		return nil, err
 	}
 	for _, p := range about.Partitions {
 		if p.Partition == partition && p.Leader >= 0 {
-			return &seat{MetadataResponseTopicPartition: p, topicID: about.TopicID}, nil
+			return &partitionLocation{MetadataResponseTopicPartition: p, topicID: about.TopicID}, nil
 		}
 	}
 	return nil, errNoLeader
@@ -114,7 +114,7 @@ func (t *topic) locate(ctx context.Context, broker kmsg.Requestor, partition int
 // checkReplicasAgree returns nil if every replica responds, names the same leader, and reports a full ISR. Asking
 // only the leader is not enough: a deposed leader that does not know it yet would pass, with a log that ends too
 // early.
-func (t *topic) unanimous(ctx context.Context, s *seat) error {
+func (t *topic) unanimous(ctx context.Context, s *partitionLocation) error {
 	for _, id := range s.Replicas {
 		theirs, err := t.locate(ctx, t.client.Broker(int(id)), s.Partition)
 		switch {
@@ -130,7 +130,7 @@ func (t *topic) unanimous(ctx context.Context, s *seat) error {
 }
 
 // offset sends ListOffsets to the leader. `which` is logStart or logEnd.
-func (t *topic) offset(ctx context.Context, s *seat, which int64) (int64, error) {
+func (t *topic) offset(ctx context.Context, s *partitionLocation, which int64) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestMax)
 	defer cancel()
 	p := kmsg.NewListOffsetsRequestTopicPartition()
@@ -151,7 +151,7 @@ func (t *topic) offset(ctx context.Context, s *seat, which int64) (int64, error)
 // storedEnd returns the leader's log end offset, including uncommitted records, by sending OffsetForLeaderEpoch for
 // the current epoch. ListOffsets returns only the high watermark, which an in-sync replica with a hung disk holds
 // back.
-func (t *topic) storedEnd(ctx context.Context, s *seat) (int64, error) {
+func (t *topic) storedEnd(ctx context.Context, s *partitionLocation) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestMax)
 	defer cancel()
 	p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
@@ -193,7 +193,7 @@ var decompressor = kgo.DefaultDecompressor()
 
 // fetch sends one Fetch request that does not wait for new records. The partitions on a broker share a connection,
 // so a long poll would delay the others.
-func (t *topic) fetch(ctx context.Context, s *seat, offset int64) (fetched, error) {
+func (t *topic) fetch(ctx context.Context, s *partitionLocation, offset int64) (fetched, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestMax)
 	defer cancel()
 	p := kmsg.NewFetchRequestTopicPartition()

@@ -117,7 +117,7 @@ func askHeader(ctx context.Context, t *topic, load Load) (ackfile.Header, error)
 		if p.Leader < 0 || p.Partition < 0 || int(p.Partition) >= len(h.Starts) {
 			return h, fmt.Errorf("partition %d: %w", p.Partition, errNoLeader)
 		}
-		if h.Starts[p.Partition], err = t.offset(ctx, &seat{MetadataResponseTopicPartition: p}, logEnd); err != nil {
+		if h.Starts[p.Partition], err = t.offset(ctx, &partitionLocation{MetadataResponseTopicPartition: p}, logEnd); err != nil {
 			return h, fmt.Errorf("partition %d: %w", p.Partition, err)
 		}
 	}
