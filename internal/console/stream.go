@@ -15,7 +15,7 @@ import (
 const (
 	eventStream = "text/event-stream"
 	// keepAliveInterval is how often a stream checks that its user still has access and sends a keep-alive event.
-	streamLook = 2 * time.Second
+	keepAliveInterval = 2 * time.Second
 )
 
 var (
@@ -49,13 +49,13 @@ func (r *Request) Stream() (*Stream, error) {
 	r.w.Header().Set("Content-Type", eventStream)
 	r.w.Header().Set("X-Accel-Buffering", "no") // This header tells proxies to forward each event without buffering.
 	r.stream = &Stream{r: r}
-	r.stream.watch.Go(func() { r.cancel(contained(r.console.o.Log, r.stream.look)) })
+	r.stream.watch.Go(func() { r.cancel(contained(r.console.o.Log, r.stream.keepAlive)) })
 	return r.stream, r.stream.send(event{Do: "alive"})
 }
 
-func (s *Stream) look() error {
+func (s *Stream) keepAlive() error {
 	r, c := s.r, s.r.console
-	for clock.Wait(r.Context(), c.o.Env.Clock, streamLook, nil) {
+	for clock.Wait(r.Context(), c.o.Env.Clock, keepAliveInterval, nil) {
 		e := c.o.Host.Entry()
 		switch {
 		case e.Starting != "":

@@ -49,7 +49,7 @@ func unlessHung[T any](hung <-chan struct{}, f, otherwise func() T) T {
 }
 
 // guardView wraps a function that collects the broker's status, so that the caller never blocks on a hung disk.
-func (n *Node) guardLook(look func() admin.View) func() admin.View {
+func (n *Node) guardView(look func() admin.View) func() admin.View {
 	return func() admin.View {
 		switch {
 		case !n.built.Load():

@@ -44,7 +44,7 @@ func (n *Node) openRunNotes() (*runNotes, error) {
 
 // clusterTimePoll is how often a newly started broker checks whether it knows the cluster's time, which is the
 // median of the brokers' clocks.
-const medianLook = 100 * time.Millisecond
+const clusterTimePoll = 100 * time.Millisecond
 
 func (r *runNotes) run(ctx context.Context) {
 	timer := r.n.o.Env.Clock.NewTimer(0)
@@ -75,7 +75,7 @@ func (r *runNotes) metadataChanged(delta meta.Delta) {
 func (r *runNotes) keepTime() time.Duration {
 	reached, err := r.n.time.Keep()
 	if err != nil {
-		return medianLook
+		return clusterTimePoll
 	}
 	r.reached = reached
 	r.note(false)

@@ -203,7 +203,7 @@ func (n *Node) Failed() error { return n.dir.Err() }
 
 // Ready reports whether /readyz passes.
 func (n *Node) Ready() bool {
-	view := n.guardLook(n.summary)()
+	view := n.guardView(n.summary)()
 	return view.Ready()
 }
 

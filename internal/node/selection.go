@@ -10,7 +10,7 @@ import (
 
 // reportOptions returns the data sources for the admin routes under /v1.
 func (n *Node) reportOptions() admin.Options {
-	guard := n.guardLook
+	guard := n.guardView
 	some := func(s admin.Selection) admin.View { return guard(func() admin.View { return n.selectedView(s) })() }
 	return admin.Options{Look: guard(n.view), Summary: guard(n.summary), Select: some, Brief: n.briefView,
 		Transactions: guard(n.transactionsView), Traffic: n.traffic, TrafficLog: &n.trafficLog, Planned: n.planned,

@@ -17,7 +17,7 @@ import (
 
 const (
 	// stopWaitPoll is how often a broker that delays its shutdown checks whether waiting still helps.
-	stopWaitLook = 200 * time.Millisecond
+	stopWaitPoll = 200 * time.Millisecond
 	// peerStatusTimeout is how long a broker waits for another broker's status.
 	stopWaitAnswer = 2 * time.Second
 )
@@ -85,7 +85,7 @@ func (s *stopWait) run(ctx context.Context, n *Node) {
 			n.o.Log.Warn("waiting before the stop: "+w.String()+"; a second signal ends the wait", "at_most", most)
 		}
 		said = true
-		if n.wait(ctx, stopWaitLook) != nil && ctx.Err() == nil { // The metadata quorum has stopped.
+		if n.wait(ctx, stopWaitPoll) != nil && ctx.Err() == nil { // The metadata quorum has stopped.
 			return
 		}
 	}

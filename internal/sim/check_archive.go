@@ -65,7 +65,7 @@ func newArchiveCheck(w *World, store objects.Store) *archiveCheck {
 
 // noteLogStart records a replica's log start offset for the backup checker. Like applied, it accepts a nil
 // receiver.
-func (x *archiving) looked(r *replica, start kafka.Offset) {
+func (x *archiving) noteLogStart(r *replica, start kafka.Offset) {
 	if x != nil {
 		x.check.starts[r.id] = max(x.check.starts[r.id], start)
 	}

@@ -113,7 +113,7 @@ func (q *sharePartition) at(o kafka.Offset) *shareRecord {
 }
 
 // noteLogStart records a replica's log start offset for the share group checker. The receiver may be nil.
-func (x *shareFeature) looked(r *replica, start kafka.Offset) {
+func (x *shareFeature) noteLogStart(r *replica, start kafka.Offset) {
 	if x != nil {
 		q := x.book.of(r.id)
 		q.logStart = max(q.logStart, start)

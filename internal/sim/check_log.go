@@ -179,10 +179,10 @@ func (c *checker) opened(r *replica) {
 // look follows what became of a log since the last look.
 func (c *checker) look(r *replica) {
 	s, h, o := c.shadowOf(r), c.historyOf(r.id), r.p.Offsets()
-	c.retention.look(r, s, h)
-	c.w.archiving.looked(r, o.LogStart)
+	c.retention.checkLogStart(r, s, h)
+	c.w.archiving.noteLogStart(r, o.LogStart)
 	if c.w.load != nil {
-		c.w.load.jobs.looked(r, o.LogStart)
+		c.w.load.jobs.noteLogStart(r, o.LogStart)
 	}
 	switch end := s.end(); {
 	case o.LogEnd < end:

@@ -72,12 +72,12 @@ func idOf(p meta.Partition) kafka.TopicIDPartition {
 	return kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Index}
 }
 
-func (x *progress) look() {
+func (x *progress) check() {
 	w := x.w
 	if w.healing {
 		return
 	}
-	w.after(progressEvery, x.look)
+	w.after(progressEvery, x.check)
 	if w.unhealthy() != "" {
 		x.unwell = w.now
 	}

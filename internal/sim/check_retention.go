@@ -150,7 +150,7 @@ func (x *retention) leeway() time.Duration {
 
 // checkLogStart verifies that the settings allow the replica's log start offset, and that a leader has not undone
 // an acknowledged DeleteRecords.
-func (x *retention) look(r *replica, s *shadow, h *history) {
+func (x *retention) checkLogStart(r *replica, s *shadow, h *history) {
 	o := r.p.Offsets()
 	if r.isInternal() {
 		if o.LogStart > 0 {
@@ -168,7 +168,7 @@ func (x *retention) look(r *replica, s *shadow, h *history) {
 		}
 	}
 	s.start = o.LogStart
-	x.w.check.unread.look(r, o.LogStart)
+	x.w.check.unread.checkLogStart(r, o.LogStart)
 	for _, t := range k.trims {
 		if o.Leading && o.Epoch >= t.Epoch && o.LogStart < t.Start {
 			x.w.find("BACK: %s leads in epoch %d from offset %d, after a trim to %d in epoch %d", r, o.Epoch, o.LogStart, t.Start, t.Epoch)

@@ -183,7 +183,7 @@ func (x *unreadCheck) allow(id kafka.TopicIDPartition, start kafka.Offset) {
 
 // checkLogStart fails the simulation if the log start offset is higher than any retention pass or DeleteRecords has
 // set it.
-func (x *unreadCheck) look(r *replica, start kafka.Offset) {
+func (x *unreadCheck) checkLogStart(r *replica, start kafka.Offset) {
 	if x != nil && start > x.starts[r.id] {
 		x.w.find("UNREAD: %s starts at %d, and no pass or trim has gone beyond %d", r, start, x.starts[r.id])
 	}

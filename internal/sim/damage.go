@@ -59,7 +59,7 @@ func (n *node) serves(id kafka.TopicIDPartition) bool { return !n.isDown() && n.
 
 // repair sets the logs aside whose replicas can be made anew.
 func (n *node) repair(image *meta.Image) {
-	ready, _ := n.damage.Look(n.id, image)
+	ready, _ := n.damage.Reconcile(n.id, image)
 	for _, id := range ready {
 		if err := n.dir.Remove(n.w.context, []datadir.Removal{{Topic: image.TopicByID(id.TopicID).Dir(), ID: id, Keep: true}}); err != nil {
 			n.w.note("%s-%d cannot be set aside: %v", n, id.Partition, err)

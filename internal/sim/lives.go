@@ -96,10 +96,10 @@ func (n *node) contact(leader kafka.BrokerID, sent time.Time) {
 		sent = lifecycle.MajorityHeard(n.id, n.quorum.Describe().Voters, n.heardOf, sent)
 	}
 	n.answered = sent
-	n.lookWhetherIsolated()
+	n.updateIsolation()
 }
 
-func (n *node) lookWhetherIsolated() {
+func (n *node) updateIsolation() {
 	is := n.w.moment().Sub(n.answered) >= sessionTimeout
 	if is != n.isolated && !(is && lifecycle.IsAlone(n.quorum.Image(), n.id)) {
 		n.isolated = is

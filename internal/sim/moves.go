@@ -33,10 +33,10 @@ func (n *node) beginReassigning() {
 	}
 	n.pace = partition.NewPace(n.w.clock, func() int64 { return rate })
 	n.moving = &reassigner{n: n}
-	n.every(reassignEvery, n.moving.look)
+	n.every(reassignEvery, n.moving.plan)
 }
 
-func (m *reassigner) look() {
+func (m *reassigner) plan() {
 	n := m.n
 	if !n.quorum.Decides() {
 		*m = reassigner{n: n}

@@ -308,7 +308,7 @@ func (n *node) tick() {
 	n.tellDamage()
 	n.state()
 	n.endSessions()
-	n.lookWhetherIsolated()
+	n.updateIsolation()
 }
 
 // keepUp does the upkeep of the data directory.

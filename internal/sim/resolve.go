@@ -28,7 +28,7 @@ const resolveEvery = 100 * time.Millisecond
 
 func (w *World) beginResolving(isWhole bool) {
 	x := &resolver{w: w, isWhole: isWhole, works: w.check.ledger.works}
-	w.after(resolveEvery, x.look)
+	w.after(resolveEvery, x.poll)
 	repeated := map[string]bool{}
 	for _, each := range slices.Backward(x.works) {
 		if each.wanted && !repeated[each.id] {
@@ -104,16 +104,16 @@ func (x *resolver) isSettled() bool {
 	return true
 }
 
-func (x *resolver) look() {
-	x.w.after(x.w.about(resolveEvery), x.look)
+func (x *resolver) poll() {
+	x.w.after(x.w.about(resolveEvery), x.poll)
 	if !x.isSettled() {
 		return
 	}
 	for i := range transactionalIDs {
 		var d txn.Description
 		id := transactionalID(i)
-		if x.coordinatorOf(id).n.coordinator.host.ShardOf(id).Look(func(m *txn.Machine) { d = m.Describe(id).Value }) {
-			x.lookAt(d)
+		if x.coordinatorOf(id).n.coordinator.host.ShardOf(id).Inspect(func(m *txn.Machine) { d = m.Describe(id).Value }) {
+			x.resolveID(d)
 		}
 	}
 }
@@ -146,7 +146,7 @@ func (x *resolver) openOf(id string) (list []unresolvedTxn, isMarking bool) {
 
 // resolveID works on the open transactions of one transactional ID. As the operator's guide prescribes, it ends the
 // ID's other transactions before the one that the coordinator holds in doubt.
-func (x *resolver) lookAt(d txn.Description) {
+func (x *resolver) resolveID(d txn.Description) {
 	w := x.w
 	open, isMarking := x.openOf(d.TransactionalID)
 	if x.isWhole && (d.InDoubt || slices.ContainsFunc(open, func(t unresolvedTxn) bool { return t.Doubt != "" })) {

@@ -130,7 +130,7 @@ func (f *serving) look(expired bool) {
 	f.looks++
 	out, seen, found := f.read()
 	answered := f.wait.Enough(&found, int(f.q.MinBytes)) || f.session.Len() == 0 || expired
-	if f.session.Looked(seen, answered); answered {
+	if f.session.EndScan(seen, answered); answered {
 		f.reply(out.Append(nil, f.version))
 		return
 	}
@@ -154,7 +154,7 @@ func (f *serving) look(expired bool) {
 }
 
 // read looks once at every partition of which there may be something to say.
-func (f *serving) read() (out wire.FetchResponse, seen []session.Seen, found session.Look) {
+func (f *serving) read() (out wire.FetchResponse, seen []session.Seen, found session.ScanResult) {
 	out = wire.NewFetchResponse()
 	out.SessionID = f.id
 	for _, p := range f.session.Begin(f.mail.Empty(nil)) {

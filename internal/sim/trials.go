@@ -77,7 +77,7 @@ func (w *World) runTrials() {
 	w.trap, w.load.transactions.trap = false, false
 	t.hold(3 * time.Second) // Wait for the short faults to end.
 	t.heal()
-	(&progress{w: w}).look()
+	(&progress{w: w}).check()
 	run := map[string]func(){longHang: t.hang, longSlowness: t.slowDown, markAndDeath: t.markAndKill, fullDisks: t.fillSome,
 		allHang: t.hangAll, fullCluster: t.fillAndRescue, corruptLeader: t.corruptAndReassign, deadTarget: t.reassignToDead}
 	for _, kind := range w.plan.trials {

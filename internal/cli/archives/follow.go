@@ -40,7 +40,7 @@ type following struct {
 
 func (o *restoring) follow(ctx context.Context, c restore.Cluster, plan restore.Plan) error {
 	f := &following{plan: plan, watcher: restore.Watcher{Clock: o.Clock, Number: plan.Number}}
-	err := connect.Follow(ctx, o.App, connect.Endless, func(ctx context.Context) (connect.Progress, error) { return f.look(ctx, c) })
+	err := connect.Follow(ctx, o.App, connect.Endless, func(ctx context.Context) (connect.Progress, error) { return f.poll(ctx, c) })
 	if err != nil {
 		again := "run the command again"
 		if o.time != "" { // A relative --time may select a different restore point when the command is run again.
@@ -52,7 +52,7 @@ func (o *restoring) follow(ctx context.Context, c restore.Cluster, plan restore.
 	return display.CmpOr(o.Show(outcome{plan, &f.seen}, func(p *page, _ bool) { f.write(p, o.request) }), f.failure())
 }
 
-func (f *following) look(ctx context.Context, c restore.Cluster) (connect.Progress, error) {
+func (f *following) poll(ctx context.Context, c restore.Cluster) (connect.Progress, error) {
 	s, err := c.Status(ctx)
 	if err != nil {
 		return connect.Progress{}, err

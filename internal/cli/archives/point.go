@@ -51,7 +51,7 @@ func pointCommand(a *connect.App) *cobra.Command {
 }
 
 func (o *point) make(ctx context.Context, c restore.Cluster) error {
-	err := connect.Follow(ctx, o.App, o.timeout, func(ctx context.Context) (connect.Progress, error) { return o.look(ctx, c) })
+	err := connect.Follow(ctx, o.App, o.timeout, func(ctx context.Context) (connect.Progress, error) { return o.poll(ctx, c) })
 	if err != nil {
 		return connect.IfUnfinished(err, "The cluster goes on with the point. `holdfast archive status` shows what it waits for.")
 	}
@@ -73,7 +73,7 @@ func (o *point) make(ctx context.Context, c restore.Cluster) error {
 	return err
 }
 
-func (o *point) look(ctx context.Context, c restore.Cluster) (connect.Progress, error) {
+func (o *point) poll(ctx context.Context, c restore.Cluster) (connect.Progress, error) {
 	a, err := c.Try(ctx, archivecall.Call{Kind: archivecall.Point, After: o.after})
 	if err != nil {
 		return connect.Progress{}, err

@@ -204,7 +204,7 @@ func TestASecondCtrlCBlamesNobody(t *testing.T) {
 	s.ControlKey(int16(kmsg.InitProducerID), func(kmsg.Request) (kmsg.Response, error, bool) {
 		s.DropControl()
 		go func() {
-			for ; s.t.Context().Err() == nil; (clock.Real{}).Sleep(load.LookEvery) {
+			for ; s.t.Context().Err() == nil; (clock.Real{}).Sleep(load.PollInterval) {
 				select {
 				case s.interrupts <- os.Interrupt:
 				default:

@@ -79,7 +79,7 @@ func (t *topic) await(ctx context.Context) error {
 	waiting, cancel := clock.Within(ctx, t.app.Streams.Clock, t.app.plan.Wait)
 	defer cancel()
 	for {
-		err := t.look(waiting)
+		err := t.fetchEndOffsets(waiting)
 		_, refused := errors.AsType[*kadm.AuthError](err)
 		switch {
 		case ctx.Err() != nil:
@@ -96,7 +96,7 @@ func (t *topic) await(ctx context.Context) error {
 	}
 }
 
-func (t *topic) look(ctx context.Context) error {
+func (t *topic) fetchEndOffsets(ctx context.Context) error {
 	m, err := t.adm.Metadata(ctx, t.name)
 	about := m.Topics[t.name]
 	if err := cmp.Or(err, about.Err); err != nil {

@@ -57,7 +57,7 @@ func (o *balance) run(ctx context.Context, _ *kadm.Client) error {
 	if !begun || err != nil {
 		return err
 	}
-	return o.follow(ctx, o.look)
+	return o.follow(ctx, o.poll)
 }
 
 // begin shows the plan, asks for confirmation and tells the controller to start balancing. If err is nil and
@@ -110,7 +110,7 @@ func (o *balance) expected(ctx context.Context) (connect.Progress, error) {
 	return connect.Progress{Waits: fmt.Sprintf("%d of %d brokers are up", up, o.expect)}, nil
 }
 
-func (o *balance) look(ctx context.Context) (connect.Progress, error) {
+func (o *balance) poll(ctx context.Context) (connect.Progress, error) {
 	s, err := ops.ReassignStatus(ctx, o.Conn, "")
 	switch {
 	case err != nil:

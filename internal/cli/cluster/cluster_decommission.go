@@ -93,7 +93,7 @@ func (o *decommission) run(ctx context.Context, adm *kadm.Client) error {
 	if begun, err := o.begin(ctx, adm, now); !begun || err != nil {
 		return err
 	}
-	return o.follow(ctx, func(ctx context.Context) (connect.Progress, error) { return o.look(ctx, adm) })
+	return o.follow(ctx, func(ctx context.Context) (connect.Progress, error) { return o.poll(ctx, adm) })
 }
 
 // keepKnown fails if the cluster does not know one of the broker ids. With --ignore-unknown it warns and drops
@@ -164,7 +164,7 @@ func (o *decommission) survey(ctx context.Context, adm *kadm.Client) (l leavers,
 	return l, err
 }
 
-func (o *decommission) look(ctx context.Context, adm *kadm.Client) (connect.Progress, error) {
+func (o *decommission) poll(ctx context.Context, adm *kadm.Client) (connect.Progress, error) {
 	l, err := o.survey(ctx, adm)
 	if err != nil {
 		return connect.Progress{}, err
@@ -205,7 +205,7 @@ func (o *decommission) runOlder(ctx context.Context, adm *kadm.Client) error {
 	}
 	older, d := &olderDecommission{app: o.app, leaving: o.ids, remove: o.remove}, departure{}
 	if err := o.insist(ctx, func(ctx context.Context) (err error) {
-		d, err = older.look(ctx, adm)
+		d, err = older.fetchState(ctx, adm)
 		return err
 	}); err != nil {
 		return err

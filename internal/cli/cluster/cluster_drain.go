@@ -75,10 +75,10 @@ func (o *drain) run(ctx context.Context, _ *kadm.Client) error {
 	if err := o.send(ctx, wire.IntentDrain); err != nil {
 		return err
 	}
-	return o.follow(ctx, o.look)
+	return o.follow(ctx, o.poll)
 }
 
-func (o *drain) look(ctx context.Context) (connect.Progress, error) {
+func (o *drain) poll(ctx context.Context) (connect.Progress, error) {
 	s, err := ops.ReassignStatus(ctx, o.Conn, "")
 	if err != nil {
 		return connect.Progress{}, err

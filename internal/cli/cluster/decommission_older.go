@@ -55,7 +55,7 @@ func (o *olderDecommission) plan(d departure) (work bool, err error) {
 // advance fetches the cluster's state and takes the next step. A failed fetch is retried by the caller, but a
 // failed step ends the command.
 func (o *olderDecommission) advance(looking, stepping context.Context, adm *kadm.Client) (connect.Progress, error) {
-	d, err := o.look(looking, adm)
+	d, err := o.fetchState(looking, adm)
 	if err != nil {
 		return connect.Progress{}, err
 	}
@@ -167,7 +167,7 @@ func (o *olderDecommission) unregisterStopped(ctx context.Context, d departure) 
 
 // fetchState fetches the cluster's brokers, voters and replica assignments. It fails rather than return a partial
 // view.
-func (o *olderDecommission) look(ctx context.Context, adm *kadm.Client) (d departure, err error) {
+func (o *olderDecommission) fetchState(ctx context.Context, adm *kadm.Client) (d departure, err error) {
 	d.leaving = o.leaving
 	for _, b := range o.Registered(ctx) {
 		d.brokers = append(d.brokers, clusterBroker{ID: b.NodeID, Rack: display.Deref(b.Rack), Fenced: b.IsFenced})

@@ -137,7 +137,7 @@ func lastOf(err error) string {
 
 func (d *diagnosis) encryption(ctx context.Context) bool {
 	s := d.client.Security
-	seen := lookAt(ctx, d.client, d.address)
+	seen := probeListener(ctx, d.client, d.address)
 	d.seen = seen
 	switch {
 	case seen.speaks == ops.SpokenHTTP:
@@ -238,7 +238,7 @@ func (d *diagnosis) login(ctx context.Context) bool {
 }
 
 func (d *diagnosis) protocol(ctx context.Context) bool {
-	seen := lookAt(ctx, d.client, d.address)
+	seen := probeListener(ctx, d.client, d.address)
 	if seen.versions == nil {
 		return d.good(checkProtocol, "answers requests of Kafka's protocol")
 	}
@@ -372,7 +372,7 @@ func tlsProblem(address string, err error) (problem, bool) {
 }
 
 // diagnoseTimeout is how long a command that failed to connect spends on finding the cause.
-const lookMax = 4 * time.Second
+const diagnoseTimeout = 4 * time.Second
 
 // accessError is a TLS or authentication error: the broker is reachable but does not admit this client.
 type notLetIn string
@@ -386,7 +386,7 @@ func ExplainSecured(ctx context.Context, c ops.ClientConfig, err error) error {
 	if _, dns := errors.AsType[*net.DNSError](err); dns || vnet.IsRefused(err) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookMax)
+	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
 	defer cancel()
 	if isSilence(err) {
 		if why := explainHeldLogin(ctx, c); why != nil || !c.Security.Encrypts() {
@@ -416,7 +416,7 @@ func explainHeldLogin(ctx context.Context, c ops.ClientConfig) error {
 		return nil
 	}
 	at := firstOf(c.Brokers, func(b string) bool {
-		return ops.Probe(b, c.Secured) == ops.SpokenKafka && slices.Contains(lookAt(ctx, c, b).mechanisms, c.Security.Mechanism())
+		return ops.Probe(b, c.Secured) == ops.SpokenKafka && slices.Contains(probeListener(ctx, c, b).mechanisms, c.Security.Mechanism())
 	})
 	if at == "" {
 		return nil
@@ -458,7 +458,7 @@ func (l listener) protocol() string {
 
 // probeListener finds out which protocol, TLS and SASL mechanisms the listener at `address` uses. It trusts any
 // certificate, and so sends only requests that need no credentials.
-func lookAt(ctx context.Context, c ops.ClientConfig, address string) (l listener) {
+func probeListener(ctx context.Context, c ops.ClientConfig, address string) (l listener) {
 	ctx, cancel := context.WithTimeout(ctx, ops.DialMax)
 	defer cancel()
 	l.asked = cmp.Or(c.Security.Mechanism(), kafka.ScramSHA512)

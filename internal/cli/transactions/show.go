@@ -51,7 +51,7 @@ func (a *app) listCommand() *cobra.Command {
 }
 
 func (a *app) list(ctx context.Context, adm *kadm.Client, all bool, topics []string) error {
-	f, err := txns.Look(ctx, a.Conn, adm, txns.Question{Idle: all})
+	f, err := txns.List(ctx, a.Conn, adm, txns.Question{Idle: all})
 	if err != nil {
 		return err
 	}

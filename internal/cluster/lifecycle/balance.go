@@ -41,7 +41,7 @@ func (b *Balance) run(ctx context.Context) {
 		image, now := b.l.o.Quorum.Image(), b.l.o.Env.Clock.Now()
 		due := b.timer.See(image, now, b.l.o.Settings().BalanceInterval)
 		if !now.Before(due) {
-			b.look(image, now)
+			b.scan(image, now)
 		} else if len(b.others)+len(b.groups) == 0 {
 			b.l.pause(ctx, due.Sub(now)-upkeepEvery, b.changed)
 		}
@@ -50,8 +50,8 @@ func (b *Balance) run(ctx context.Context) {
 	}
 }
 
-func (b *Balance) look(image *meta.Image, now time.Time) {
-	b.timer.Looked(image, now)
+func (b *Balance) scan(image *meta.Image, now time.Time) {
+	b.timer.RecordScan(image, now)
 	b.noteShare(image, now)
 	b.others, b.groups = nil, nil
 	if !b.l.o.Settings().BalanceLeaders {

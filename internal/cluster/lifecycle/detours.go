@@ -134,7 +134,7 @@ func (d *Detours) act(ctx context.Context) {
 	voters := d.voters()
 	var note, move controller.Command
 	d.with(func(j *detour.Judge, m detour.Moment) {
-		j.Yields.Look(m)
+		j.Yields.Refresh(m)
 		note, move, heirs = j.Note(m), j.Yields.Move(m.Image), j.Heirs(m, d.l.self, voters)
 	})
 	if len(heirs) > 0 {

@@ -14,18 +14,18 @@ const (
 	settleTime = 30 * time.Second
 	// catchUpScanInterval is the interval between scans for preferred leader elections while a returned broker is
 	// still catching up on some partitions.
-	catchUpLook = 10 * time.Second
+	catchUpScanInterval = 10 * time.Second
 )
 
 // PreferredLeaderTimer decides when to scan for preferred leader elections: once per interval, and also soon after
 // a broker has returned or its demotion has ended. A flapping broker triggers such early scans only once per
 // interval. The timer does no I/O, and its zero value is ready to use.
 type PreferredLeaderTimer struct {
-	lookedAt time.Time
-	present  map[kafka.BrokerID]kafka.BrokerEpoch
-	awaited  map[kafka.BrokerID]arrival
-	welcomed map[kafka.BrokerID]time.Time
-	met      map[kafka.BrokerID]bool
+	scannedAt time.Time
+	present   map[kafka.BrokerID]kafka.BrokerEpoch
+	awaited   map[kafka.BrokerID]arrival
+	welcomed  map[kafka.BrokerID]time.Time
+	met       map[kafka.BrokerID]bool
 }
 
 type arrival struct {
@@ -40,7 +40,7 @@ type arrival struct {
 func (h *PreferredLeaderTimer) See(image *meta.Image, now time.Time, interval time.Duration) time.Time {
 	if h.present == nil {
 		h.met = map[kafka.BrokerID]bool{}
-		h.lookedAt, h.awaited, h.welcomed = now, map[kafka.BrokerID]arrival{}, map[kafka.BrokerID]time.Time{}
+		h.scannedAt, h.awaited, h.welcomed = now, map[kafka.BrokerID]arrival{}, map[kafka.BrokerID]time.Time{}
 	}
 	maps.DeleteFunc(h.welcomed, func(_ kafka.BrokerID, at time.Time) bool { return now.Sub(at) >= interval })
 	maps.DeleteFunc(h.met, func(id kafka.BrokerID, _ bool) bool { return image.Broker(id) == nil })
@@ -56,11 +56,11 @@ func (h *PreferredLeaderTimer) See(image *meta.Image, now time.Time, interval ti
 		}
 		h.met[b.ID] = true
 	}
-	due := h.lookedAt.Add(interval)
+	due := h.scannedAt.Add(interval)
 	for id, a := range h.awaited {
 		if _, is := h.present[id]; !is {
 			delete(h.awaited, id)
-		} else if soon := later(a.at.Add(settleTime), h.lookedAt.Add(catchUpLook)); soon.Before(due) {
+		} else if soon := later(a.at.Add(settleTime), h.scannedAt.Add(catchUpScanInterval)); soon.Before(due) {
 			due = soon
 		}
 	}
@@ -69,8 +69,8 @@ func (h *PreferredLeaderTimer) See(image *meta.Image, now time.Time, interval ti
 
 // RecordScan records that a scan ran at `now`. It ends the early scans for each returned broker that has been back
 // for settleTime and can lead all partitions for which it is the preferred leader.
-func (h *PreferredLeaderTimer) Looked(image *meta.Image, now time.Time) {
-	h.lookedAt = now
+func (h *PreferredLeaderTimer) RecordScan(image *meta.Image, now time.Time) {
+	h.scannedAt = now
 	behind := map[kafka.BrokerID]bool{}
 	for _, p := range image.Unsettled() {
 		behind[p.Replicas[0]] = behind[p.Replicas[0]] || p.Leader != p.Replicas[0] && len(p.ISR) < len(p.Replicas)

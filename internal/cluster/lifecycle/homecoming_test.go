@@ -30,7 +30,7 @@ func TestHomecoming_ABrokerThatComesAndGoesWaits(t *testing.T) {
 				t.Fatalf("the next look is due after %v, want %v", due.Sub(now), want)
 			}
 			now = due
-			h.Looked(present, now)
+			h.RecordScan(present, now)
 		}
 		look(30 * time.Second) // any of them may have come back just before
 		h.See(absent, now, interval)

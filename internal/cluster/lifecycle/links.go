@@ -15,8 +15,8 @@ import (
 const (
 	// recheckMax is the longest that Recheck waits. It is slightly longer than the time after which a probe counts
 	// as overdue.
-	recheckMax  = reach.ProbeEvery + 100*time.Millisecond
-	recheckLook = 10 * time.Millisecond
+	recheckMax          = reach.ProbeEvery + 100*time.Millisecond
+	recheckPollInterval = 10 * time.Millisecond
 )
 
 // PeerLinks probes the network links from this broker to the other brokers, and tracks their state.
@@ -75,7 +75,7 @@ func (k *PeerLinks) Recheck(ctx context.Context) {
 	for began := k.o.Env.Clock.Now(); k.o.Env.Clock.Since(began) < recheckMax; {
 		settled := false
 		k.with(func(t *reach.Tracker, now time.Time) { settled = t.IsSettled(now) })
-		if settled || !clock.Wait(ctx, k.o.Env.Clock, recheckLook, nil) {
+		if settled || !clock.Wait(ctx, k.o.Env.Clock, recheckPollInterval, nil) {
 			return
 		}
 	}

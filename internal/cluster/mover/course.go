@@ -84,7 +84,7 @@ func (c *Course) commands(s View, plan *planner.Plan) (list []controller.Command
 // planTTL returns how long a plan is reused. It grows with the partition count, as the cost of planning does.
 // Changed partition sizes and stalled reassignments are noticed up to this late.
 func planLife(image *meta.Image) time.Duration {
-	return min(max(time.Duration(image.PartitionCount())*time.Millisecond, lookEvery), time.Minute)
+	return min(max(time.Duration(image.PartitionCount())*time.Millisecond, planInterval), time.Minute)
 }
 
 func (c *Course) hasPlan(now time.Time) bool { return c.plan != nil && now.Before(c.planEnds) }

@@ -22,8 +22,8 @@ import (
 const (
 	// planInterval is the time between two planning passes. While partitions are being reassigned, a metadata
 	// change starts the next pass earlier, but not before minPlanPause.
-	lookEvery = time.Second
-	restMin   = 50 * time.Millisecond
+	planInterval = time.Second
+	restMin      = 50 * time.Millisecond
 	// commandTimeout is the timeout of one controller command.
 	commandWait = 5 * time.Second
 )
@@ -86,13 +86,13 @@ func (m *Mover) Changed(delta meta.Delta) {
 
 // Run performs planning passes until ctx ends, whenever this node is the active controller.
 func (m *Mover) Run(ctx context.Context) {
-	for clock.Wait(ctx, m.o.Clock, clock.ToNext(m.o.Clock, lookEvery), m.changed) {
+	for clock.Wait(ctx, m.o.Clock, clock.ToNext(m.o.Clock, planInterval), m.changed) {
 		if !m.Leads() {
 			m.forget()
 			continue
 		}
 		began := m.o.Clock.Now()
-		m.look(ctx)
+		m.runPass(ctx)
 		// Pause for twice as long as the pass took, so that the controller of a large cluster spends at most a
 		// third of its time planning.
 		if m.moving.Load() {
@@ -137,7 +137,7 @@ func (m *Mover) settings(image *meta.Image) config.Growth {
 	return r.growth
 }
 
-func (m *Mover) look(ctx context.Context) {
+func (m *Mover) runPass(ctx context.Context) {
 	in := m.input()
 	if in.Image.FeatureLevel() < meta.LevelMoves {
 		return

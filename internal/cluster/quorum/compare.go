@@ -36,7 +36,7 @@ const (
 	comparePause = 20 * time.Millisecond
 	// comparePoll is how often sendRecalls checks whether the comparison has already finished through other
 	// replies.
-	compareLook = 2 * time.Millisecond
+	comparePoll = 2 * time.Millisecond
 )
 
 // Compare blocks until this data directory may register: every voter was asked, a majority replied, and no voter
@@ -77,7 +77,7 @@ func (q *Quorum) askAll(ctx context.Context, ask Asker, questions []Message) {
 	}
 	go func() {
 		for !q.IsCompared() && asking.Err() == nil {
-			q.wait(asking, compareLook)
+			q.wait(asking, comparePoll)
 		}
 		cancel()
 	}()

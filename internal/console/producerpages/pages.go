@@ -57,7 +57,7 @@ type page struct {
 	Topic   string
 }
 
-func look(r *console.Request) (seen, error) {
+func loadReport(r *console.Request) (seen, error) {
 	route := admin.ProducersRoute + "?" + signs.FilterOf(r.URL.Query()).Query().Encode()
 	return console.Cached(r, route, every, func(ctx context.Context) (seen, error) {
 		report, err := console.Planned[signs.Report](ctx, r, route)
@@ -74,7 +74,7 @@ func show(r *console.Request, title, name string) error {
 	if err := r.MustSeeCluster(); err != nil {
 		return err
 	}
-	got, err := look(r)
+	got, err := loadReport(r)
 	data := page{seen: got, Older: errors.Is(err, ops.ErrNoSuchReport), Topic: r.FormValue("topic")}
 	if err != nil { // Show the error within the page, so that the page keeps refreshing.
 		data.Problem = new(console.Explain(err))

@@ -20,15 +20,15 @@ var listClip = scan.Clip{Key: 512, Value: 4 << 10, Header: 256, Headers: 16}
 // Timing holds the time limits of record searches and live tails. A search runs in rounds, and a round with a limit
 // of 0 makes a single fetch.
 type Pace struct {
-	First   time.Duration // First limits the search round that runs before the page is sent.
-	Round   time.Duration // Round limits each later round, whose results are streamed.
-	Stream  time.Duration // Stream limits all streamed rounds together. The user must then continue the search.
-	Look    time.Duration // PollInterval is the pause between two polls of a live tail.
-	Tailing time.Duration // TailMax limits the total duration of a live tail.
+	First        time.Duration // First limits the search round that runs before the page is sent.
+	Round        time.Duration // Round limits each later round, whose results are streamed.
+	Stream       time.Duration // Stream limits all streamed rounds together. The user must then continue the search.
+	PollInterval time.Duration // PollInterval is the pause between two polls of a live tail.
+	Tailing      time.Duration // TailMax limits the total duration of a live tail.
 }
 
 var usualPace = Pace{First: 120 * time.Millisecond, Round: 300 * time.Millisecond, Stream: 2 * time.Minute,
-	Look: time.Second, Tailing: time.Hour}
+	PollInterval: time.Second, Tailing: time.Hour}
 
 // roundTimeout is the hard limit for one streamed search round or tail poll, in case partition leaders do not
 // respond.

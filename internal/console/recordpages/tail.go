@@ -76,10 +76,10 @@ func (p *pages) tail(r *console.Request) error {
 	}
 	now := r.Conn.Clock
 	for began := now.Now(); now.Since(began) < p.pace.Tailing; {
-		if err := p.look(r, out, t); err != nil {
+		if err := p.pollTail(r, out, t); err != nil {
 			return err
 		}
-		if !clock.Wait(r.Context(), now, p.pace.Look, nil) {
+		if !clock.Wait(r.Context(), now, p.pace.PollInterval, nil) {
 			break
 		}
 	}
@@ -88,7 +88,7 @@ func (p *pages) tail(r *console.Request) error {
 
 // pollTail sends the records appended since the previous poll. If there are more than one page holds, only the
 // newest are sent.
-func (p *pages) look(r *console.Request, out *console.Stream, t *tailing) error {
+func (p *pages) pollTail(r *console.Request, out *console.Stream, t *tailing) error {
 	ctx, cancel := context.WithTimeout(r.Context(), roundMax)
 	defer cancel()
 	// Reload the metadata, because leaders can change and partitions can be added.

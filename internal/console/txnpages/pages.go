@@ -65,14 +65,14 @@ type seen struct {
 }
 
 // loadTransactions returns the transactions that match q. The result is cached and shared with other requests.
-func look(r *console.Request, q txns.Question) (*txns.Findings, seen, error) {
+func loadTransactions(r *console.Request, q txns.Question) (*txns.Findings, seen, error) {
 	sees, err := r.MaySeeCluster()
 	if err != nil {
 		return nil, seen{}, err
 	}
 	q.NoReports = !sees
 	load := func(ctx context.Context) (*txns.Findings, error) {
-		return txns.Look(ctx, r.Conn, r.Admin, q)
+		return txns.List(ctx, r.Conn, r.Admin, q)
 	}
 	f, err := console.Cached(r, fmt.Sprintf("transactions %t %t %q", q.Idle, q.NoReports, q.ID), every, load)
 	if err != nil {
@@ -98,7 +98,7 @@ func list(r *console.Request) error {
 	data := listPage{Idle: r.FormValue("all") != "", Topic: r.FormValue("topic"), OldestMs: -1,
 		UnfinishedURL: r.With("all", ""), AllURL: r.With("all", "1"), TopicsURL: r.With("topic", "")}
 	data.IsFiltered = data.Topic != "" || r.FormValue("q") != ""
-	f, what, err := look(r, txns.Question{Idle: data.Idle})
+	f, what, err := loadTransactions(r, txns.Question{Idle: data.Idle})
 	if err != nil {
 		return err
 	}
@@ -153,7 +153,7 @@ func one(r *console.Request) error {
 		}
 		title, takes = fmt.Sprintf("Producer %d", producer), func(t *txns.Transaction) bool { return t.Producer == producer }
 	}
-	f, what, err := look(r, txns.Question{ID: id, Idle: id != ""})
+	f, what, err := loadTransactions(r, txns.Question{ID: id, Idle: id != ""})
 	if err != nil {
 		return err
 	}

@@ -108,7 +108,7 @@ func (c *Coordinator) Fetch(w *purgatory.Waiter, from string, q wire.OffsetFetch
 
 // IsInDoubt reports whether Fetch needs current metadata, because a topic of the group may have been undeleted.
 func (c *Coordinator) IsInDoubt(q wire.OffsetFetchRequestGroup) (doubt bool) {
-	c.shardOf(q.Group).Look(func(m *groups) { doubt = m.NeedsCurrentMetadata(q) })
+	c.shardOf(q.Group).Inspect(func(m *groups) { doubt = m.NeedsCurrentMetadata(q) })
 	return doubt
 }
 

@@ -69,7 +69,7 @@ func (c cleaning) clean(ctx context.Context) error {
 	if len(closed) == 0 || !c.begin(closed[len(closed)-1].End) {
 		return nil
 	}
-	defer c.s.Look(func(m *groups) { m.touched = nil })
+	defer c.s.Inspect(func(m *groups) { m.touched = nil })
 	end := c.part.Log().End() // what comes later is noted in touched
 	if err := c.s.AwaitCommitted(ctx, end); err != nil {
 		return err
@@ -80,7 +80,7 @@ func (c cleaning) clean(ctx context.Context) error {
 	}
 	n, live := worthMoving(closed, keys)
 	if n == 0 {
-		c.s.Look(func(m *groups) { m.looked = closed[len(closed)-1].End })
+		c.s.Inspect(func(m *groups) { m.cleanCheckedEnd = closed[len(closed)-1].End })
 		return nil
 	}
 	upTo := closed[n-1].End
@@ -106,8 +106,8 @@ func (c cleaning) clean(ctx context.Context) error {
 
 // begin reports whether a look is due. It reads everything, so there is one for each segment that is closed.
 func (c cleaning) begin(closedEnd kafka.Offset) (due bool) {
-	c.s.Look(func(m *groups) {
-		if due = closedEnd != m.looked; due {
+	c.s.Inspect(func(m *groups) {
+		if due = closedEnd != m.cleanCheckedEnd; due {
 			m.touched = map[string]struct{}{}
 		}
 	})

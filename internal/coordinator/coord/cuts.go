@@ -157,7 +157,7 @@ func (c *Coordinator) TruncationChecks(name string, partitions iter.Seq[kafka.To
 		}
 	}
 	if len(suspects) > 0 {
-		c.shardOf(name).Look(func(m *groups) { doubts = m.TruncationChecks(name, suspects) })
+		c.shardOf(name).Inspect(func(m *groups) { doubts = m.TruncationChecks(name, suspects) })
 	}
 	return doubts
 }
@@ -165,7 +165,7 @@ func (c *Coordinator) TruncationChecks(name string, partitions iter.Seq[kafka.To
 // GroupTruncationChecks returns the truncation checks that the named group's committed offsets need in any
 // partition.
 func (c *Coordinator) GroupTruncationChecks(name string) (doubts []group.TruncationCheck) {
-	c.shardOf(name).Look(func(m *groups) { doubts = m.GroupTruncationChecks(name) })
+	c.shardOf(name).Inspect(func(m *groups) { doubts = m.GroupTruncationChecks(name) })
 	return doubts
 }
 
@@ -181,7 +181,7 @@ func (c *Coordinator) AllTruncationChecks() (doubts []group.TruncationCheck) {
 		c.cuts.follow(l)
 	}
 	for _, s := range shards {
-		s.Look(func(m *groups) {
+		s.Inspect(func(m *groups) {
 			if m.checked == c.cuts.fingerprint {
 				return
 			}
@@ -235,7 +235,7 @@ func (c *Coordinator) logUncheckedPositions(answers []group.TruncationResult) {
 // because the topic was deleted and recreated.
 func (c *Coordinator) Beginnings(q wire.OffsetFetchRequestGroup) (ids []kafka.TopicIDPartition) {
 	if len(q.Topics) > 0 && c.currentLogs() != nil {
-		c.shardOf(q.Group).Look(func(m *groups) { ids = m.Beginnings(q) })
+		c.shardOf(q.Group).Inspect(func(m *groups) { ids = m.Beginnings(q) })
 	}
 	return ids
 }

@@ -48,7 +48,7 @@ func TestDeleted_OffsetsStayUntilThePurge(t *testing.T) {
 		want("under the name that it had", "t", kafka.TopicID{}, true, kafka.ErrNone, -1)
 		d.change(hidingT())
 		d.change(&meta.RemoveTopic{ID: idOfT})
-		d.shardOf("g").Look(func(m *groups) {
+		d.shardOf("g").Inspect(func(m *groups) {
 			if left := m.Topics(); len(left) > 0 {
 				t.Errorf("after the purge: offsets of %v", left)
 			}

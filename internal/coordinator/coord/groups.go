@@ -26,9 +26,9 @@ type groups struct {
 	touched map[string]struct{}
 	// cleanCheckedEnd is the end offset of the closed segments at the last time that the cleaner found too little
 	// to reclaim.
-	looked  kafka.Offset
-	weight  group.Weight // the machine's memory use as last added to the coordinator's totals
-	crowded int          // number of calls rejected at the memory limit, as last logged
+	cleanCheckedEnd kafka.Offset
+	weight          group.Weight // the machine's memory use as last added to the coordinator's totals
+	crowded         int          // number of calls rejected at the memory limit, as last logged
 	// checkedFingerprint is the truncation fingerprint for which no committed offset of this shard needed a check.
 	// See AllTruncationChecks.
 	checked uint64

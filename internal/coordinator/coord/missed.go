@@ -73,7 +73,7 @@ func (c *Coordinator) DescribeMissed(w *purgatory.Waiter, version int16, name st
 // this broker.
 func (c *Coordinator) Missed() (all []group.MissedTotal) {
 	for _, s := range c.host.Shards() {
-		s.Look(func(m *groups) { all = m.AppendMissed(all) })
+		s.Inspect(func(m *groups) { all = m.AppendMissed(all) })
 	}
 	slices.SortFunc(all, func(a, b group.MissedTotal) int {
 		return cmp.Or(cmp.Compare(b.Offsets, a.Offsets), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Topic, b.Topic))

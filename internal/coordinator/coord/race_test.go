@@ -43,7 +43,7 @@ func TestCommit_OfATopicThatHasJustGone(t *testing.T) {
 			t.Errorf("outcome %+v (%v), want COORDINATOR_LOAD_IN_PROGRESS", o, ok)
 		}
 		topics := -1
-		c.shardOf("g").Look(func(m *groups) { topics = len(m.Topics()) })
+		c.shardOf("g").Inspect(func(m *groups) { topics = len(m.Topics()) })
 		if topics != 0 {
 			t.Errorf("%d topics have offsets", topics)
 		}

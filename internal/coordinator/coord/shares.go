@@ -103,7 +103,7 @@ func (c *Coordinator) ShareSubscriptions(w *purgatory.Waiter, name string) *Tick
 // may include changes that are not committed yet.
 func (c *Coordinator) AllShareStates() (all []share.State) {
 	for _, s := range c.host.Shards() {
-		s.Look(func(m *groups) { all = append(all, m.Shares().AllStates().Value...) })
+		s.Inspect(func(m *groups) { all = append(all, m.Shares().AllStates().Value...) })
 	}
 	return all
 }
@@ -112,7 +112,7 @@ func (c *Coordinator) AllShareStates() (all []share.State) {
 // read under one lock, so that a share-partition that is just being initialized is not missed.
 func (c *Coordinator) AllQueues() (all []share.State) {
 	for _, s := range c.host.Shards() {
-		s.Look(func(m *groups) { all = append(append(all, m.Shares().AllStates().Value...), m.Shares().Unbegun()...) })
+		s.Inspect(func(m *groups) { all = append(append(all, m.Shares().AllStates().Value...), m.Shares().Unbegun()...) })
 	}
 	return all
 }
@@ -121,7 +121,7 @@ func (c *Coordinator) AllQueues() (all []share.State) {
 // share-partition state yet.
 func (c *Coordinator) Unbegun() (all []share.State) {
 	for _, s := range c.host.Shards() {
-		s.Look(func(m *groups) { all = append(all, m.Shares().Unbegun()...) })
+		s.Inspect(func(m *groups) { all = append(all, m.Shares().Unbegun()...) })
 	}
 	return all
 }
@@ -130,7 +130,7 @@ func (c *Coordinator) Unbegun() (all []share.State) {
 // entries only identify the group and the partition.
 func (c *Coordinator) UnverifiedShares() (all []share.State) {
 	for _, s := range c.host.Shards() {
-		s.Look(func(m *groups) { all = append(all, m.Shares().Unverified()...) })
+		s.Inspect(func(m *groups) { all = append(all, m.Shares().Unverified()...) })
 	}
 	return all
 }

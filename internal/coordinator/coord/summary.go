@@ -9,7 +9,7 @@ import (
 // so many positions in all; hidden is how many more there are.
 func (c *Coordinator) Summaries(most int) (all []group.Summary, hidden int) {
 	for _, s := range c.host.Shards() {
-		s.Look(func(m *groups) {
+		s.Inspect(func(m *groups) {
 			part, more := m.Summaries(most)
 			for i := range part {
 				most -= len(part[i].Offsets)
@@ -23,7 +23,7 @@ func (c *Coordinator) Summaries(most int) (all []group.Summary, hidden int) {
 // Pending lists the offsets of open transactions in the groups that are coordinated here and loaded, in no order.
 func (c *Coordinator) Pending() (all []group.PendingOffset) {
 	for _, s := range c.host.Shards() {
-		s.Look(func(m *groups) { all = m.AppendPending(all) })
+		s.Inspect(func(m *groups) { all = m.AppendPending(all) })
 	}
 	return all
 }
@@ -32,7 +32,7 @@ func (c *Coordinator) Pending() (all []group.PendingOffset) {
 // rebalancing.
 func (c *Coordinator) Quiet() (list []kafka.TopicPartition) {
 	for _, s := range c.host.Shards() {
-		s.Look(func(m *groups) {
+		s.Inspect(func(m *groups) {
 			if m.IsQuiet() {
 				list = append(list, kafka.TopicPartition{Topic: OffsetsTopic, Partition: s.Index()})
 			}

@@ -81,7 +81,7 @@ type Exchange struct {
 	byID     map[kafka.TopicIDPartition]*Outcome
 	pledges  int // pendingAcks counts the partitions whose acknowledgements wait to be committed.
 
-	looks    looks
+	phase    fetchPhase
 	calledBy []*sharePartition
 	records  int
 	buffer   *[]byte // buffer holds the batches of the acquired records.
@@ -89,12 +89,12 @@ type Exchange struct {
 }
 
 // fetchPhase says whether a request is still trying to acquire records.
-type looks uint8
+type fetchPhase uint8
 
 const (
-	hasLooked looks = iota // fetchDone means that the fetch has its result, or that the request does not fetch.
-	firstLook
-	looksAgain
+	fetchDone fetchPhase = iota // fetchDone means that the fetch has its result, or that the request does not fetch.
+	fetchFirstPass
+	fetchWaiting
 )
 
 // Begin starts a request: it finds or opens the share session and applies the acknowledgements. It never blocks.
@@ -127,7 +127,7 @@ func (d *Dispatcher) Begin(r Request) (*Exchange, *Refusal) {
 		d.endSession(s)
 	case r.Fetch != nil:
 		s.forget(r.Fetch.Forget)
-		x.looks = firstLook
+		x.phase = fetchFirstPass
 	}
 	x.r.Partitions = nil
 	return x, nil
@@ -220,21 +220,21 @@ func (x *Exchange) wake() { x.d.wakes = append(x.d.wakes, x.r.Wake) }
 func (x *Exchange) Poll(noWait bool) bool {
 	x.d.mu.Lock()
 	defer x.d.unlock()
-	if x.looks != hasLooked {
-		x.look()
+	if x.phase != fetchDone {
+		x.tryFetch()
 	}
 	waited := x.d.o.Clock.Since(x.began)
-	if x.looks != hasLooked && (noWait || waited >= x.r.Fetch.Wait) {
-		x.stopLooking()
+	if x.phase != fetchDone && (noWait || waited >= x.r.Fetch.Wait) {
+		x.stopFetching()
 	}
-	return x.looks == hasLooked && (x.pledges == 0 || waited >= ackWait)
+	return x.phase == fetchDone && (x.pledges == 0 || waited >= ackWait)
 }
 
 // Deadline returns the latest time at which Poll must be called again.
 func (x *Exchange) Deadline() time.Time {
 	x.d.mu.Lock()
 	defer x.d.unlock()
-	if x.looks != hasLooked {
+	if x.phase != fetchDone {
 		return x.began.Add(x.r.Fetch.Wait)
 	}
 	return x.began.Add(ackWait)
@@ -289,7 +289,7 @@ func (s *session) extend(by kafka.Timestamp) {
 }
 
 func (x *Exchange) finish() {
-	x.stopLooking()
+	x.stopFetching()
 	x.d.held -= x.held
 	x.held = 0
 	for _, o := range x.outcomes {

@@ -18,7 +18,7 @@ const (
 )
 
 // fetchPass is one attempt of a ShareFetch to acquire records from the partitions of its session.
-type looking struct {
+type fetchPass struct {
 	*Exchange
 	now   kafka.Timestamp
 	worst queue.Attempt // worst is the highest delivery attempt among the records that the session holds.
@@ -29,20 +29,20 @@ type looking struct {
 
 // tryFetch makes one pass over the session's partitions and acquires records. The caller holds Dispatcher.mu, which
 // tryFetch releases during each log read.
-func (x *Exchange) look() {
+func (x *Exchange) tryFetch() {
 	s := x.session
 	if s.conn == nil || s.waiting != nil && s.waiting != x { // The session has ended, or a newer request has replaced this one.
-		x.stopLooking()
+		x.stopFetching()
 		return
 	}
-	l := looking{Exchange: x, now: x.d.now(), full: x.r.Fetch.Records <= 0 || x.pledges > 0 && x.d.held >= heldMax}
+	l := fetchPass{Exchange: x, now: x.d.now(), full: x.r.Fetch.Records <= 0 || x.pledges > 0 && x.d.held >= heldMax}
 	l.had, l.worst = s.holding()
 	if s.solo != nil && !s.solo.isNeeded() {
 		s.solo.end(x.d)
 	}
 	s.waiting = x
 	news := false
-	for i, first := 0, s.turn; i < len(s.partitions) && x.looks != hasLooked; i++ {
+	for i, first := 0, s.turn; i < len(s.partitions) && x.phase != fetchDone; i++ {
 		place, before := (first+i)%len(s.partitions), x.records
 		if seat := s.partitions[place]; seat.fetches {
 			news = l.at(seat) || news
@@ -52,11 +52,11 @@ func (x *Exchange) look() {
 		}
 	}
 	switch {
-	case x.looks == hasLooked:
+	case x.phase == fetchDone:
 	case x.records > 0 || news || len(s.partitions) == 0:
-		x.stopLooking()
+		x.stopFetching()
 	default:
-		x.looks = looksAgain
+		x.phase = fetchWaiting
 		x.answerCalls()
 		// The read limit was reached on aborted records alone, and more may follow, so try again at once.
 		if l.reads >= readsMax {
@@ -65,8 +65,8 @@ func (x *Exchange) look() {
 	}
 }
 
-func (x *Exchange) stopLooking() {
-	if x.looks = hasLooked; x.session.waiting == x {
+func (x *Exchange) stopFetching() {
+	if x.phase = fetchDone; x.session.waiting == x {
 		x.session.waiting = nil
 	}
 	x.answerCalls()
@@ -84,7 +84,7 @@ func (x *Exchange) answerCalls() {
 
 // fetchFrom acquires records from one partition of the session. It reports whether the partition has an error that
 // the client has not received yet. Only such a new error makes the response leave early.
-func (l *looking) at(s *sessionPartition) (news bool) {
+func (l *fetchPass) at(s *sessionPartition) (news bool) {
 	code := l.checkPartition(s)
 	if code == kafka.ErrNone {
 		code = l.take(s)
@@ -99,9 +99,9 @@ func (l *looking) at(s *sessionPartition) (news bool) {
 }
 
 // checkPartition returns the error that prevents the session from fetching from a partition, or ErrNone.
-func (l *looking) checkPartition(s *sessionPartition) kafka.ErrorCode {
+func (l *fetchPass) checkPartition(s *sessionPartition) kafka.ErrorCode {
 	p := s.p
-	if l.looks == firstLook || p.term == nil || s.told != kafka.ErrNone {
+	if l.phase == fetchFirstPass || p.term == nil || s.told != kafka.ErrNone {
 		if code := l.r.Refusal(p.id); code != kafka.ErrNone {
 			s.seen = p.news
 			return code
@@ -114,7 +114,7 @@ func (l *looking) checkPartition(s *sessionPartition) kafka.ErrorCode {
 }
 
 // acquireFrom acquires records from one partition, in as many reads as the limits of the fetch allow.
-func (l *looking) take(s *sessionPartition) kafka.ErrorCode {
+func (l *fetchPass) take(s *sessionPartition) kafka.ErrorCode {
 	p, t := s.p, s.p.term
 	q := t.lease.Queue()
 	if t.reader.busy {
@@ -147,7 +147,7 @@ func (l *looking) take(s *sessionPartition) kafka.ErrorCode {
 			return kafka.ErrNotLeaderOrFollower
 		}
 		end, code := l.acquire(s, a, wanted)
-		if code != kafka.ErrNone || end <= wanted.First || l.looks == hasLooked || !t.isCurrent() {
+		if code != kafka.ErrNone || end <= wanted.First || l.phase == fetchDone || !t.isCurrent() {
 			return code
 		}
 		after = end
@@ -157,7 +157,7 @@ func (l *looking) take(s *sessionPartition) kafka.ErrorCode {
 
 // mayGet reports whether the consumer may acquire records in the given mode, beginning with the record `first`. It
 // is called again after a log read, because a reservation of the consumer may have begun or ended during the read.
-func (l *looking) mayGet(diet queue.Diet, first recordID) bool {
+func (l *fetchPass) mayGet(diet queue.Diet, first recordID) bool {
 	switch solo := l.session.solo; {
 	case l.d.isReserved(l.session), (solo != nil) != (diet == queue.Solo):
 		return false
@@ -167,7 +167,7 @@ func (l *looking) mayGet(diet queue.Diet, first recordID) bool {
 	return l.worst != queue.LastAttempt
 }
 
-func (l *looking) appetite(s *sessionPartition) queue.Appetite {
+func (l *fetchPass) appetite(s *sessionPartition) queue.Appetite {
 	f, session, t := l.r.Fetch, l.session, s.p.term
 	a := queue.Appetite{Records: f.Records - l.records, Most: min(t.limits().InFlight, session.pace.room(l.had+l.records))}
 	if f.Exact {
@@ -192,7 +192,7 @@ func (l *looking) appetite(s *sessionPartition) queue.Appetite {
 
 // readAndAcquire makes one log read, with Dispatcher.mu released, and acquires records from it. It returns the
 // offset at which the read ended, or 0 if the read was not used.
-func (l *looking) acquire(s *sessionPartition, a queue.Appetite, wanted queue.Range) (kafka.Offset, kafka.ErrorCode) {
+func (l *fetchPass) acquire(s *sessionPartition, a queue.Appetite, wanted queue.Range) (kafka.Offset, kafka.ErrorCode) {
 	d, t := l.d, s.p.term
 	if l.buffer == nil {
 		l.buffer = buffers.Get().(*[]byte)
@@ -215,7 +215,7 @@ func (l *looking) acquire(s *sessionPartition, a queue.Appetite, wanted queue.Ra
 	case code == kafka.ErrOffsetOutOfRange, code == kafka.ErrFencedLeaderEpoch, !t.isCurrent():
 		l.wake()
 		return 0, kafka.ErrNone
-	case code != kafka.ErrNone, l.looks == hasLooked:
+	case code != kafka.ErrNone, l.phase == fetchDone:
 		return 0, code
 	case l.held > 0 && len(got.buffer)-l.held > room: // Only the first batch of a response may exceed the byte limit.
 		l.full = true
@@ -232,7 +232,7 @@ func (l *looking) acquire(s *sessionPartition, a queue.Appetite, wanted queue.Ra
 
 // acquireRead acquires as many of the records in `got` as the consumer may have. It returns false, and acquires
 // nothing, if the consumer became ineligible for them during the read.
-func (l *looking) offer(s *sessionPartition, a queue.Appetite, got *batches) bool {
+func (l *fetchPass) offer(s *sessionPartition, a queue.Appetite, got *batches) bool {
 	t, solo, first := s.p.term, l.session.solo, recordID{s.p.id, got.found.First}
 	if !l.mayGet(a.Diet, first) {
 		return false
@@ -248,7 +248,7 @@ func (l *looking) offer(s *sessionPartition, a queue.Appetite, got *batches) boo
 }
 
 // addToResponse adds the acquired records to the response, and keeps only the batches that contain them.
-func (l *looking) keep(s *sessionPartition, got *batches, taken queue.Taken) {
+func (l *fetchPass) keep(s *sessionPartition, got *batches, taken queue.Taken) {
 	buffer := got.buffer[:l.held]
 	for _, b := range got.list {
 		if slices.ContainsFunc(taken.Deliveries, func(d queue.Delivery) bool { return d.Overlaps(b.Range) }) {

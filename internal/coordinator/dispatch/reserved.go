@@ -53,7 +53,7 @@ func (d *Dispatcher) endReservations(now kafka.Timestamp) (next time.Duration) {
 		}
 		delete(d.reserved, key)
 		if s := d.sessions[key]; s != nil {
-			s.lookAgain()
+			s.wakeFetch()
 		}
 	}
 	return next

@@ -147,13 +147,13 @@ func (d *Dispatcher) endSession(s *session) {
 // interrupt makes the session's waiting fetch, if any, respond without waiting for more records.
 func (s *session) interrupt() {
 	if x := s.waiting; x != nil {
-		x.stopLooking()
+		x.stopFetching()
 		x.wake()
 	}
 }
 
 // wakeFetch wakes the session's waiting fetch, if any, so that it tries to acquire records again.
-func (s *session) lookAgain() {
+func (s *session) wakeFetch() {
 	if x := s.waiting; x != nil {
 		x.wake()
 	}

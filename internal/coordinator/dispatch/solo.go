@@ -138,7 +138,7 @@ func (x *solo) end(d *Dispatcher) {
 	for _, to := range asked {
 		d.farewells = append(d.farewells, x.reserveTask(to, 0, func(wire.Message) {}))
 	}
-	x.session.lookAgain()
+	x.session.wakeFetch()
 	d.poke()
 }
 
@@ -238,5 +238,5 @@ func (x *solo) endRound(now kafka.Timestamp) {
 	if r.worst == busyElsewhere {
 		x.nextRound = now + min(max(10, (now-x.began)/4), roundsApartMax)
 	}
-	x.session.lookAgain()
+	x.session.wakeFetch()
 }

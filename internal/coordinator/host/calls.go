@@ -125,7 +125,7 @@ func (s *Shard[M, A]) Tell(command func(m M, now kafka.Timestamp) effect.Effects
 
 // Inspect calls `see` with the state machine, under the shard's lock. The state may include uncommitted changes, so
 // it must not be returned to clients. Inspect returns false if the shard is nil or not active.
-func (s *Shard[M, A]) Look(see func(m M)) bool {
+func (s *Shard[M, A]) Inspect(see func(m M)) bool {
 	if s == nil {
 		return false
 	}

@@ -137,7 +137,7 @@ func TestShard_ANewEpochDropsWhatWaitsAndLoadsWhatIsCommitted(t *testing.T) {
 		b.Commit(0)
 		b.steps()
 		var replayed []effect.Stored
-		b.Shard(0).Look(func(m *notes) { replayed = m.replayed })
+		b.Shard(0).Inspect(func(m *notes) { replayed = m.replayed })
 		if len(replayed) != 1 || string(replayed[0].Key) != "a" || replayed[0].LeaderEpoch != 1 || len(b.acted) > 0 {
 			t.Errorf("replayed %+v, actions %v", replayed, b.acted)
 		}
@@ -156,7 +156,7 @@ func TestShard_AWriteWithoutRoomIsRefusedBeforeTheMachineSeesIt(t *testing.T) {
 		if n := len(s.mu.calls); n != 0 {
 			t.Errorf("%d calls are owed", n)
 		}
-		if !s.Look(func(m *notes) {
+		if !s.Inspect(func(m *notes) {
 			if m.seq != 0 || m.moment.Room != effect.NoRoom {
 				t.Errorf("%+v", m)
 			}
@@ -208,7 +208,7 @@ func TestLoad_GoesInStepsAndKnowsAForcedRecovery(t *testing.T) {
 		b.Apply(&meta.PartitionChange{Fields: meta.SetForced, PartitionRecord: state})
 		b.lead(0, 2, 2)
 		steps, records := b.steps(), 0
-		b.Shard(0).Look(func(m *notes) { records = len(m.replayed) })
+		b.Shard(0).Inspect(func(m *notes) { records = len(m.replayed) })
 		if forced := b.Shard(0).Forced().LostAt(); steps <= 4 || records != 4 || forced != 2 {
 			t.Errorf("%d records in %d steps, forced in epoch %d", records, steps, forced)
 		}

@@ -102,7 +102,7 @@ func (s *Shard[M, A]) Forced() *meta.ForcedRecovery { return s.forced }
 func (s *Shard[M, A]) Done() <-chan struct{} { return s.done }
 
 // Active reports whether the shard is loaded and serves requests. It returns false for a nil shard.
-func (s *Shard[M, A]) Active() bool { return s.Look(func(M) {}) }
+func (s *Shard[M, A]) Active() bool { return s.Inspect(func(M) {}) }
 
 // unlock releases s.mu, and then runs the actions and sends the replies that became ready while the lock was held.
 // It also updates the shard's next deadline.

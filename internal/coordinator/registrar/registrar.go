@@ -95,7 +95,7 @@ func newMachine(s *shard) *machine {
 // publish makes a committed snapshot visible to new sessions. Calls may arrive out of order, so an older snapshot
 // never replaces a newer one.
 func publish(s *shard, committed subjects.Snapshot) {
-	s.Look(func(m *machine) {
+	s.Inspect(func(m *machine) {
 		if committed.Seq >= m.committed.Seq {
 			m.committed = committed
 		}
@@ -153,7 +153,7 @@ type Status struct {
 // Status returns the load state and the size of the registry on this broker. It does not wait for I/O.
 func (r *Registrar) Status() Status {
 	s := Status{IsUnloaded: len(r.host.Unloaded(r.o.Self)) > 0}
-	r.host.Shard(0).Look(func(m *machine) {
+	r.host.Shard(0).Inspect(func(m *machine) {
 		if m.committed.State != nil {
 			s.IDs, s.Bytes = m.committed.Size()
 			s.BytesMax = r.bytesMax()

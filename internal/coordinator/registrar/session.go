@@ -31,7 +31,7 @@ func (r *Registrar) Open() (*Session, error) {
 	if s.shard == nil && r.topic() == nil {
 		s.State = subjects.Empty()
 	}
-	s.shard.Look(func(m *machine) { s.Snapshot, s.life = m.committed, m.life })
+	s.shard.Inspect(func(m *machine) { s.Snapshot, s.life = m.committed, m.life })
 	if s.State == nil {
 		return nil, r.notLeading()
 	}

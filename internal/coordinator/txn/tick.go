@@ -15,7 +15,7 @@ const (
 	// transaction is written to the log.
 	writeLater = time.Second
 	// roomRetryDelay is how often Tick checks whether a log that rejected records accepts them again.
-	lookAgain = 100 * time.Millisecond
+	roomRetryDelay = 100 * time.Millisecond
 	// minKeepAfterLoad is how long a transactional id is kept after a coordinator load regardless of its age,
 	// unless Settings.IDExpiration is shorter. A producer that returns after a long outage can then still learn
 	// that its commit succeeded.
@@ -49,7 +49,7 @@ func (m *Machine) Tick(now kafka.Timestamp) Effects {
 // pause replaces the work of Tick while the log accepts no records. It only replies to parked calls that have timed
 // out, and schedules another attempt.
 func (o *operation) pause() {
-	o.paused = o.now + millis(lookAgain)
+	o.paused = o.now + millis(roomRetryDelay)
 	var waiting []*entry
 	for e := range o.busy {
 		if len(e.parked) > 0 {

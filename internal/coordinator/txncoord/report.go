@@ -56,7 +56,7 @@ func (c *Coordinator) report(of func(*txn.Machine) txn.Summary) Report {
 		Committed: c.ended.committed.Load(), Aborted: c.ended.aborted.Load(), TimedOut: c.ended.timedOut.Load()}
 	for _, s := range c.host.Shards() {
 		var summary txn.Summary
-		if s.Look(func(m *txn.Machine) { summary = of(m) }) {
+		if s.Inspect(func(m *txn.Machine) { summary = of(m) }) {
 			r.add(s.Index(), &summary)
 		}
 	}

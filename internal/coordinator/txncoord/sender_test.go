@@ -87,7 +87,7 @@ func (o *office) deliver() (done []delivery.Marker) {
 }
 
 func (o *office) state() (state txn.State) {
-	o.host.Shard(0).Look(func(m *txn.Machine) { state = m.Describe("a").Value.State })
+	o.host.Shard(0).Inspect(func(m *txn.Machine) { state = m.Describe("a").Value.State })
 	return state
 }
 

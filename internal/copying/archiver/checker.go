@@ -62,7 +62,7 @@ type checking struct {
 	adopted, scrubbed []meta.PointID
 
 	readBack, scrub walker
-	looked          looked // scanned is zero until the first search for unread restore points.
+	scanned         scannedRange // scanned is zero until the first search for unread restore points.
 	// unconfirmed has the numbers of restore points whose read-back was tried before the metadata showed them as
 	// stored.
 	unanswered []int64
@@ -78,7 +78,7 @@ type checking struct {
 	calledAt time.Time
 }
 
-func (c *checker) look(ctx context.Context) {
+func (c *checker) poll(ctx context.Context) {
 	for isBusy := true; isBusy && ctx.Err() == nil; {
 		image := c.s.o.Quorum.Image()
 		if !archive.ReadsBack(image, ownID(image)) || !c.s.isController() {

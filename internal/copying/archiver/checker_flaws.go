@@ -152,7 +152,7 @@ func (c *checking) takeHealed(ctx context.Context) (bool, error) {
 	if len(healed) == 0 {
 		return false, nil
 	}
-	c.looked = looked{}
+	c.scanned = scannedRange{}
 	return true, c.heal(ctx, healed)
 }
 

@@ -113,8 +113,8 @@ func (c *checking) nextUnread(image *meta.Image) *meta.Point {
 	if newest == nil {
 		return nil
 	}
-	if c.looked == (looked{}) {
-		c.looked = lookFrom(image, newest)
+	if c.scanned == (scannedRange{}) {
+		c.scanned = initialRange(image, newest)
 	}
 	c.unanswered = slices.DeleteFunc(c.unanswered, func(number int64) bool {
 		p := image.Point(number)
@@ -125,36 +125,36 @@ func (c *checking) nextUnread(image *meta.Image) *meta.Point {
 			return p
 		}
 	}
-	for ; c.looked.until <= newest.ID.Number; c.looked.until++ {
-		if p := image.Point(c.looked.until); waitsForReading(image, p) {
+	for ; c.scanned.until <= newest.ID.Number; c.scanned.until++ {
+		if p := image.Point(c.scanned.until); waitsForReading(image, p) {
 			return p
 		}
 	}
-	for p := image.PointBefore(c.looked.first); p != nil; p = image.PointBefore(p.ID.Number) {
+	for p := image.PointBefore(c.scanned.first); p != nil; p = image.PointBefore(p.ID.Number) {
 		if waitsForReading(image, p) {
 			return p
 		}
-		c.looked.first = p.ID.Number
+		c.scanned.first = p.ID.Number
 	}
 	return nil
 }
 
 // scannedRange is the range [first, until) of restore point numbers that are known not to need a read-back.
-type looked struct{ first, until int64 }
+type scannedRange struct{ first, until int64 }
 
 // initialRange returns an empty range at the newest restore point that was read back, or at `newest` if none was.
-func lookFrom(image *meta.Image, newest *meta.Point) looked {
+func initialRange(image *meta.Image, newest *meta.Point) scannedRange {
 	for p := newest; p != nil; p = image.PointBefore(p.ID.Number) {
 		if p.Read != 0 {
-			return looked{p.ID.Number, p.ID.Number}
+			return scannedRange{p.ID.Number, p.ID.Number}
 		}
 	}
-	return looked{newest.ID.Number, newest.ID.Number}
+	return scannedRange{newest.ID.Number, newest.ID.Number}
 }
 
 // include extends the range to cover the adjacent restore point `number`. A zero range stays zero.
-func (l *looked) pass(number int64) {
-	if *l != (looked{}) {
+func (l *scannedRange) pass(number int64) {
+	if *l != (scannedRange{}) {
 		l.first, l.until = min(l.first, number), max(l.until, number+1)
 	}
 }
@@ -330,7 +330,7 @@ func (c *checking) point(ctx context.Context, id meta.PointID) (*catalog.Point, 
 		return point, err
 	}
 	if p := c.image().Point(id.Number); p != nil && p.ID == id && p.Stored == 0 && p.Read == 0 && objects.CauseOf(err) == objects.Missing {
-		c.looked.pass(id.Number) // The point never reached the store, so skip it.
+		c.scanned.pass(id.Number) // The point never reached the store, so skip it.
 		c.readBack.moveTo(meta.Rests, meta.PointID{})
 		return nil, nil
 	}

@@ -43,7 +43,7 @@ func newEmptier(s *Service) *emptier {
 	return &emptier{s: s, retry: &deletionRetry{s: s, of: archivecall.PurgedTopics}}
 }
 
-func (e *emptier) look(ctx context.Context) {
+func (e *emptier) poll(ctx context.Context) {
 	image := e.s.o.Quorum.Image()
 	if claim := e.s.controllerClaim(image); claim != e.claim || claim == (controller.Claim{}) || e.s.keepsObjects(image) {
 		e.emptying = emptying{claim: claim}

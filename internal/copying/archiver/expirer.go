@@ -21,7 +21,7 @@ type expirer struct {
 
 	// The following fields are used only by the expirer's goroutine.
 	claim     controller.Claim
-	lookedAt  time.Time
+	polledAt  time.Time
 	clearedTo int64 // clearedTo is the restore point number below which all points have been deleted from the store.
 	clearedAt time.Time
 }
@@ -30,7 +30,7 @@ func newExpirer(s *Service) *expirer {
 	return &expirer{s: s, ending: &deletionRetry{s: s, of: archivecall.ExpiredPoints}, deleting: &deletionRetry{s: s, of: archivecall.ExpiredPoints}}
 }
 
-func (e *expirer) look(ctx context.Context) {
+func (e *expirer) poll(ctx context.Context) {
 	image := e.s.o.Quorum.Image()
 	if claim := e.s.controllerClaim(image); claim != e.claim || claim == (controller.Claim{}) || e.s.isHeld(image) {
 		e.claim, e.clearedTo = claim, 0
@@ -40,10 +40,10 @@ func (e *expirer) look(ctx context.Context) {
 	}
 	// Poll less often with many restore points, because each poll visits them all.
 	rest := max(e.s.retryAfter(), time.Duration(image.PointCount())*time.Millisecond)
-	if e.s.now().Sub(e.lookedAt) < rest || !e.s.mayDelete(e.claim) {
+	if e.s.now().Sub(e.polledAt) < rest || !e.s.mayDelete(e.claim) {
 		return
 	}
-	e.lookedAt = e.s.now()
+	e.polledAt = e.s.now()
 	switch {
 	case controller.Horizon(image, e.s.o.Broker.Settings(), e.s.stamp()) == image.Archive().Horizon:
 		e.ending.forget()

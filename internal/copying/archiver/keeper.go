@@ -70,7 +70,7 @@ func (k *pointScheduler) ask(after kafka.Timestamp) *catalog.Head {
 	return nil
 }
 
-func (k *pointScheduler) look(ctx context.Context) {
+func (k *pointScheduler) poll(ctx context.Context) {
 	image := k.s.o.Quorum.Image()
 	claim := k.s.controllerClaim(image)
 	if claim != k.claim {

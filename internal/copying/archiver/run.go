@@ -24,7 +24,7 @@ func (s *Service) Run(ctx context.Context) {
 	defer s.readings.cancelParked()
 	// Until the cluster has an archive, run only this one poll per second, and start none of the loops.
 	for s.o.Quorum.Image().Archive() == nil {
-		if !s.wait(ctx, clock.ToNext(s.o.Env.Clock, lookEvery), nil) {
+		if !s.wait(ctx, clock.ToNext(s.o.Env.Clock, pollInterval), nil) {
 			return
 		}
 	}
@@ -32,7 +32,7 @@ func (s *Service) Run(ctx context.Context) {
 	defer group.Wait()
 	every := func(look func(context.Context), signal chan struct{}) {
 		group.Go(func() {
-			for ok := true; ok; ok = s.wait(ctx, lookEvery, signal) {
+			for ok := true; ok; ok = s.wait(ctx, pollInterval, signal) {
 				look(ctx)
 			}
 		})
@@ -40,21 +40,21 @@ func (s *Service) Run(ctx context.Context) {
 	every(s.reach.probe, nil)
 	group.Go(func() { s.uploader.run(ctx, &group) })
 	every(s.uploader.offers.send, s.uploader.offers.kick)
-	every(s.sweeper.look, nil)
-	every(s.tidier.look, nil)
-	every(s.checkers.ofNew.look, nil)
-	every(s.checkers.ofOld.look, s.checkers.readBackEnded)
-	every(s.expirer.look, nil)
-	every(s.emptier.look, nil)
-	every(s.scheduler.look, s.scheduler.kick)
+	every(s.sweeper.poll, nil)
+	every(s.tidier.poll, nil)
+	every(s.checkers.ofNew.poll, nil)
+	every(s.checkers.ofOld.poll, s.checkers.readBackEnded)
+	every(s.expirer.poll, nil)
+	every(s.emptier.poll, nil)
+	every(s.scheduler.poll, s.scheduler.kick)
 }
 
 // run scans for due uploads periodically and when signalled. It always pauses between scans, because every accepted
 // manifest sends a signal and each scan visits all partitions.
 func (u *uploader) run(ctx context.Context, group *sync.WaitGroup) {
 	for ok := true; ok; {
-		led := u.look(ctx, group)
-		ok = u.s.wait(ctx, time.Duration(led)*restEach, nil) && u.s.wait(ctx, min(paced(lookEvery, led), pauseLast), u.kick)
+		led := u.poll(ctx, group)
+		ok = u.s.wait(ctx, time.Duration(led)*restEach, nil) && u.s.wait(ctx, min(paced(pollInterval, led), pauseLast), u.kick)
 	}
 }
 

@@ -26,7 +26,7 @@ const (
 	// requestTimeout limits one request to another broker, and one command to the controller.
 	askLimit = 20 * time.Second
 	// pollInterval is how often each background loop checks for work.
-	lookEvery = time.Second
+	pollInterval = time.Second
 )
 
 // scaledPause returns the pause between two scans of `partitions` partitions. Above 1,000 partitions, the pause

@@ -64,7 +64,7 @@ func (s *Service) sweepEvery() time.Duration {
 	return min(max(settings.History/3, settings.Interval), 24*time.Hour)
 }
 
-func (w *sweeper) look(ctx context.Context) {
+func (w *sweeper) poll(ctx context.Context) {
 	image := w.s.o.Quorum.Image()
 	if !isOf(image, w.pass.claim) {
 		w.startAfresh(image)

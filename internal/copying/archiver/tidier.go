@@ -102,7 +102,7 @@ func (t *tidier) add(f found) {
 	}
 }
 
-func (t *tidier) look(ctx context.Context) {
+func (t *tidier) poll(ctx context.Context) {
 	image := t.s.o.Quorum.Image()
 	due := t.due(image)
 	if !image.Archive().IsOwned() {
@@ -153,7 +153,7 @@ func (t *tidier) due(image *meta.Image) (ids []kafka.TopicIDPartition) {
 		}
 	}
 	if len(ids) < sweepAtOnce {
-		t.restsUntil = now.Add(paced(lookEvery, len(t.searches)) - lookEvery)
+		t.restsUntil = now.Add(paced(pollInterval, len(t.searches)) - pollInterval)
 	}
 	return ids
 }

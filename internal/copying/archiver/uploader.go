@@ -117,7 +117,7 @@ func (s *Service) see(image *meta.Image, state meta.Partition) (x partitionView,
 
 // poll starts the uploads that are due. Partitions that a restore point waits for go first, and partitions that
 // failed before go last. It returns the number of led partitions that it examined.
-func (u *uploader) look(ctx context.Context, group *sync.WaitGroup) int {
+func (u *uploader) poll(ctx context.Context, group *sync.WaitGroup) int {
 	image := u.s.o.Quorum.Image()
 	due, led := u.due(image)
 	// Clear any store error: the partition whose upload failed may have moved to another leader.

@@ -32,11 +32,11 @@ type firsts struct{ here, there kafka.Offset }
 // NewDivergenceSearch starts a search that goes backwards from the offset `top`, exclusive.
 func NewParting(top kafka.Offset) Parting {
 	p := Parting{at: kafka.NoOffset, first: kafka.NoOffset, isDone: top <= 0, above: firsts{top, top}}
-	p.look(top, spanFirst)
+	p.setWindow(top, spanFirst)
 	return p
 }
 
-func (p *Parting) look(below, span kafka.Offset) {
+func (p *Parting) setWindow(below, span kafka.Offset) {
 	p.from, p.to = max(0, below-span), below
 	p.next, p.match, p.differs, p.inWindow = p.from, kafka.NoOffset, false, p.above
 }
@@ -122,7 +122,7 @@ func (p *Parting) endWindow() {
 	p.isDone = p.match != kafka.NoOffset || p.isAtFloor || p.from == 0
 	switch {
 	case !p.isDone:
-		p.look(p.from, min(2*(p.to-p.from), spanLast))
+		p.setWindow(p.from, min(2*(p.to-p.from), spanLast))
 	case p.at != kafka.NoOffset:
 		p.at = max(p.match+1, p.start)
 	}

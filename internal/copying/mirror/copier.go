@@ -61,7 +61,7 @@ func (c *copier) all() map[kafka.TopicIDPartition]*replica {
 // maintenanceInterval returns the pause between two maintenance passes over all replicas. It grows with the number
 // of replicas, up to RoundEvery.
 func (c *copier) rest() time.Duration {
-	return min(max(lookEvery, time.Duration(len(c.all()))*time.Millisecond), RoundEvery)
+	return min(max(maintenanceEvery, time.Duration(len(c.all()))*time.Millisecond), RoundEvery)
 }
 
 // follow updates the copier's replicas to the link's mirror partitions that this broker leads according to the

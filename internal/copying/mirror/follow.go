@@ -114,7 +114,7 @@ func (k *linkController) follow(ctx context.Context, from Source, l meta.Link) (
 		return f, err
 	}
 	k.mu.Lock()
-	k.lookedAt = k.s.o.Clock.Now()
+	k.polledAt = k.s.o.Clock.Now()
 	k.mu.Unlock()
 	if f.listed, err = k.create(ctx, l, v, matches); err != nil {
 		return f, err

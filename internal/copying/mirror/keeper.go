@@ -46,7 +46,7 @@ type linkController struct {
 	mu        sync.Mutex
 	pattern   string
 	watch     mirrorcall.Watch
-	lookedAt  time.Time
+	polledAt  time.Time
 	widestAt  time.Time
 	watchedAt time.Time
 }
@@ -77,8 +77,8 @@ func (k *linkController) watched() mirrorcall.Watch {
 	defer k.mu.Unlock()
 	w := k.watch
 	w.Schemas = new(k.schemas.status())
-	if w.Looked = mirrorcall.Never; !k.lookedAt.IsZero() {
-		w.Looked = k.s.o.Clock.Since(k.lookedAt)
+	if w.PollAge = mirrorcall.Never; !k.polledAt.IsZero() {
+		w.PollAge = k.s.o.Clock.Since(k.polledAt)
 	}
 	if k.s.o.Clock.Since(k.widestAt) > mirrorcall.WidestKept {
 		w.Widest = 0
@@ -107,7 +107,7 @@ func firstNotes(list []mirrorcall.Note) []mirrorcall.Note {
 
 // poll follows the source once, with a full sync round if the link is a standby, and returns how long to wait
 // before the next poll.
-func (k *linkController) look(ctx context.Context) time.Duration {
+func (k *linkController) poll(ctx context.Context) time.Duration {
 	began, l := k.s.o.Clock.Now(), k.s.o.Quorum.Image().Link(k.name)
 	from, err := k.s.source(k.name)
 	var listed []mirrorcall.Note
@@ -243,7 +243,7 @@ func (k *linkController) await(ctx context.Context, r *rounds.Round, l meta.Link
 	}
 	asked := k.s.o.Clock.Now()
 	progress, _ := k.s.Progress(ctx, image, k.name)
-	waitsFor := r.Look(progress, asked)
+	waitsFor := r.CheckProgress(progress, asked)
 	k.note(func(w *mirrorcall.Watch) { w.WaitsFor, w.Problem = firstNotes(waitsFor), nil })
 	return nil
 }

@@ -71,7 +71,7 @@ func (l *sourceFetcher) run(ctx context.Context) {
 		case idle:
 			clock.Wait(ctx, l.c.s.o.Clock, fetcherIdle, l.entered)
 		case wait > 0:
-			clock.Wait(ctx, l.c.s.o.Clock, min(wait, lookEvery), nil) // wake up early, because the throttle may be lifted
+			clock.Wait(ctx, l.c.s.o.Clock, min(wait, maintenanceEvery), nil) // wake up early, because the throttle may be lifted
 		default:
 			l.fetch(ctx, maxBytes)
 		}

@@ -23,7 +23,7 @@ func (s *Service) Run(ctx context.Context) {
 		pause = unlinkedPause
 		for _, c := range s.follow(ctx, &group, image) {
 			c.follow(image)
-			pause = lookEvery
+			pause = maintenanceEvery
 		}
 	}
 }
@@ -89,7 +89,7 @@ func (s *Service) startLinkController(ctx context.Context, group *sync.WaitGroup
 	k := newLinkController(s, name)
 	ctx, k.stop = context.WithCancel(ctx)
 	group.Go(func() {
-		for clock.Wait(ctx, s.o.Clock, k.look(ctx), k.changed) {
+		for clock.Wait(ctx, s.o.Clock, k.poll(ctx), k.changed) {
 		}
 	})
 	group.Go(func() {

@@ -29,7 +29,7 @@ const (
 	askLimit = 20 * time.Second
 	// maintenanceEvery is how often the service checks which node is the active controller, and which partitions
 	// must be trimmed or reported as diverged.
-	lookEvery = time.Second
+	maintenanceEvery = time.Second
 )
 
 // Quorum gives access to the cluster metadata and the controller. *quorum.Quorum is the production implementation.

@@ -143,7 +143,7 @@ const WidestKept = 24 * time.Hour
 // ControllerStatus is what the active controller knows about a link.
 type Watch struct {
 	// PollAge is how long ago the controller last read the source's topics successfully, or Never.
-	Looked  time.Duration `json:"looked_ns"`
+	PollAge time.Duration `json:"looked_ns"`
 	Problem *source.Error `json:"trouble,omitzero"` // error of the controller's last poll of the source
 	// Listed holds the topics that the controller cannot follow, and whatever the last sync round of a standby left
 	// out.

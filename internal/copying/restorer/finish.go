@@ -86,7 +86,7 @@ func (s *Service) progressOf(ctx context.Context, r *meta.Restore, point map[kaf
 }
 
 // poll ends the restore if all its records are copied, or if all its topics were deleted.
-func (e *ending) look(ctx context.Context, r *meta.Restore) (err error) {
+func (e *ending) poll(ctx context.Context, r *meta.Restore) (err error) {
 	s := e.s
 	ctx, cancel := clock.Within(ctx, s.o.Clock, endLimit)
 	defer cancel()

@@ -11,8 +11,8 @@ import (
 // The controller checks every pollInterval whether a restore is complete. Each check visits all partitions being
 // restored, so the interval is at least pollPerPartition times their number.
 const (
-	lookEvery = 250 * time.Millisecond
-	lookEach  = time.Millisecond
+	pollInterval     = 250 * time.Millisecond
+	pollPerPartition = time.Millisecond
 )
 
 // Run finishes completed restores whenever this process is the active controller. It returns when ctx ends.
@@ -27,7 +27,7 @@ func (s *Service) Run(ctx context.Context) {
 			if endings[r.Number] = s.endings[r.Number]; endings[r.Number] == nil {
 				endings[r.Number] = &ending{s: s}
 			}
-			if err := endings[r.Number].look(ctx, r); err != nil {
+			if err := endings[r.Number].poll(ctx, r); err != nil {
 				stalled[r.Number] = objects.ErrorOf(err)
 			}
 			for _, t := range topicsOf(s.o.Quorum.Image(), r) {
@@ -38,7 +38,7 @@ func (s *Service) Run(ctx context.Context) {
 		s.endings, s.stalled = endings, stalled
 		s.mu.Unlock()
 		if rest = time.Second; len(endings) > 0 && len(stalled) == 0 {
-			rest = max(lookEvery, time.Duration(partitions)*lookEach)
+			rest = max(pollInterval, time.Duration(partitions)*pollPerPartition)
 		}
 	}
 }

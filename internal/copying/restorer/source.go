@@ -110,7 +110,7 @@ type pointFetcher struct {
 	cached map[pieceKey]archive.Piece
 
 	hasExpired bool // hasExpired is true if the restore point had expired at the last check.
-	lookedAt   time.Time
+	checkedAt  time.Time
 }
 
 type pieceKey struct {
@@ -124,9 +124,9 @@ func (l *pointFetcher) orExpired(ctx context.Context, point *readPoint, err erro
 	if objects.CauseOf(err) != objects.Missing {
 		return err
 	}
-	if !l.hasExpired && l.s.o.Clock.Since(l.lookedAt) >= fetchFor {
+	if !l.hasExpired && l.s.o.Clock.Since(l.checkedAt) >= fetchFor {
 		l.hasExpired = objects.CauseOf(l.s.orExpired(ctx, point.archive, l.restore.Origin, err)) == archivecall.Expired
-		l.lookedAt = l.s.o.Clock.Now()
+		l.checkedAt = l.s.o.Clock.Now()
 	}
 	if l.hasExpired {
 		return archive.ExpiredError(l.restore.Point)

@@ -66,7 +66,7 @@ func (m *model) control() {
 	case rounds.ReadEnds:
 		r.TookEnds(source.Offsets{"input": {m.input}, "results": {m.results}}, m.now)
 	case rounds.AwaitEnds:
-		r.Look(m.progress(), m.now)
+		r.CheckProgress(m.progress(), m.now)
 	case rounds.CopySchemas:
 		r.TookSchemas(nil)
 	case rounds.CommitOffsets:
@@ -146,9 +146,9 @@ func TestRound_WhatItWaitsFor(t *testing.T) {
 		now, id, p := time.Unix(1000, 0), kafka.TopicIDPartition{TopicID: topics[0].ID}, reached
 		r.Followed(topics[:1])
 		r.TookEnds(source.Offsets{"input": {10}}, now)
-		r.Look(map[kafka.TopicIDPartition]mirrorcall.Progress{id: {State: mirrorcall.Copying, SourceEnd: 10}}, now)
+		r.CheckProgress(map[kafka.TopicIDPartition]mirrorcall.Progress{id: {State: mirrorcall.Copying, SourceEnd: 10}}, now)
 		test.change(&p)
-		if r.Look(map[kafka.TopicIDPartition]mirrorcall.Progress{id: p}, now.Add(time.Second)); r.Step() != test.next ||
+		if r.CheckProgress(map[kafka.TopicIDPartition]mirrorcall.Progress{id: p}, now.Add(time.Second)); r.Step() != test.next ||
 			len(r.Listed()) != test.listed {
 			t.Errorf("%s: the next step is %d, and it lists %v", name, r.Step(), r.Listed())
 		}

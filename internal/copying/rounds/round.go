@@ -137,7 +137,7 @@ func (r *Round) TookEnds(ends source.Offsets, now time.Time) {
 // CheckProgress performs the AwaitEnds step with the progress that was requested from the leaders at askedAt. It
 // returns the partitions that the round still waits for. The round advances if there are none, and returns to
 // ReadEnds if the high watermarks must be read again.
-func (r *Round) Look(progress map[kafka.TopicIDPartition]mirrorcall.Progress, askedAt time.Time) (waitsFor []mirrorcall.Note) {
+func (r *Round) CheckProgress(progress map[kafka.TopicIDPartition]mirrorcall.Progress, askedAt time.Time) (waitsFor []mirrorcall.Note) {
 	next := CopySchemas
 	for _, t := range r.topics {
 		for index := range kafka.PartitionIndex(t.Partitions) {

@@ -446,7 +446,7 @@ func (l Link) prepare(ctx context.Context, r Promotion, p *PromotionPlan) (err e
 	if p.Obstacles, err = l.copySchemas(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
 		return err
 	}
-	if err = l.lookAgain(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
+	if err = l.recheck(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
 		return err
 	}
 	if err = l.raise(ctx, p.Groups, false); err != nil {
@@ -457,12 +457,12 @@ func (l Link) prepare(ctx context.Context, r Promotion, p *PromotionPlan) (err e
 		return nil
 	}
 	p.Settings = l.settleGroups(ctx, p.Groups, mirrorcall.Call{All: len(p.scope.topics) > 0})
-	return l.lookAgain(ctx, r, p)
+	return l.recheck(ctx, r, p)
 }
 
 // recheck verifies that the source has not changed since the plan was made. It queries the source last, so that as
 // little as possible can be written between that reply and the promotion.
-func (l Link) lookAgain(ctx context.Context, r Promotion, p *PromotionPlan) error {
+func (l Link) recheck(ctx context.Context, r Promotion, p *PromotionPlan) error {
 	_, err := l.await(ctx, func() (waits string, _ error) {
 		ago := l.Conn.Clock.Since(p.snapshot.at)
 		s, err := l.scope(ctx, r)

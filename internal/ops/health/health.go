@@ -41,7 +41,7 @@ type Health struct {
 }
 
 // rechecksMax is how many times a health check is repeated while its findings may be transient.
-const refusalLooks = 3
+const rechecksMax = 3
 
 // Check runs the checks of `cluster health`, except for its warning about feature levels.
 func Judge(ctx context.Context, a *ops.Conn, adm *kadm.Client) (Health, error) {
@@ -51,7 +51,7 @@ func Judge(ctx context.Context, a *ops.Conn, adm *kadm.Client) (Health, error) {
 // CheckBySize is like Check, for a caller that already knows whether the cluster is large.
 func JudgeBySize(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (Health, error) {
 	h, err := JudgeOnce(ctx, a, adm, large)
-	for look := 0; look < refusalLooks && err == nil && h.mayPass && clock.Wait(ctx, a.Clock, ops.HealthEvery, nil); look++ {
+	for look := 0; look < rechecksMax && err == nil && h.mayPass && clock.Wait(ctx, a.Clock, ops.HealthEvery, nil); look++ {
 		// Check again: the ISRs may predate the settings or come from a lagging broker, or a topic may just have
 		// been deleted.
 		h, err = JudgeOnce(ctx, a, adm, large)

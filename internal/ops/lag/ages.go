@@ -45,7 +45,7 @@ type probe struct {
 type outcome uint8
 
 const (
-	looking outcome = iota
+	searching outcome = iota
 	hasRecord
 	// onlyMarkers means that only transaction markers follow, so the group has nothing left to read. This is
 	// common, because most consumers commit the offset before a marker.
@@ -88,7 +88,7 @@ func (s Source) FindAges(ctx context.Context, list []Group, e Effort) {
 			p.BehindMs = probe.age(p.asOf)
 		case onlyMarkers:
 			p.Lag = 0
-		case looking, refused:
+		case searching, refused:
 			p.lacksAge = true
 		}
 	}
@@ -252,7 +252,7 @@ func (q *queue) take(part kmsg.FetchResponseTopicPartition, d kgo.Decompressor) 
 			return true
 		}
 	}
-	return first.outcome != looking || first.next > began
+	return first.outcome != searching || first.next > began
 }
 
 // takeBatch completes the probes that one batch covers. It returns false if the batch cannot be decoded.

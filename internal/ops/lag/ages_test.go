@@ -24,7 +24,7 @@ func FuzzProbe_Take(f *testing.F) {
 	f.Fuzz(func(t *testing.T, batches []byte) {
 		p := probe{next: 5, end: 10}
 		moved := (&queue{&p}).take(kmsg.FetchResponseTopicPartition{RecordBatches: batches}, kgo.DefaultDecompressor())
-		if p.next < 5 || moved != (p.outcome != looking || p.next > 5) || p.outcome == onlyMarkers && p.next < p.end {
+		if p.next < 5 || moved != (p.outcome != searching || p.next > 5) || p.outcome == onlyMarkers && p.next < p.end {
 			t.Errorf("moved: %v, %+v", moved, p)
 		}
 	})

@@ -51,7 +51,7 @@ func TestQueue_EachProbeGetsItsOwnRecord(t *testing.T) {
 	for q.take(kmsg.FetchResponseTopicPartition{RecordBatches: slices.Concat(batches[min(q[0].next, 2):]...)}, kgo.DefaultDecompressor()) {
 		t.Log(len(q), "probes are left")
 	}
-	for i, want := range []outcome{hasRecord, refused, refused, hasRecord, looking} {
+	for i, want := range []outcome{hasRecord, refused, refused, hasRecord, searching} {
 		if p := probes[i]; p.outcome != want || want == hasRecord && p.at.UnixMilli() != 1000+p.next {
 			t.Errorf("probe %d: %+v, want the outcome %d", i, p, want)
 		}

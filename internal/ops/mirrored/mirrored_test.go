@@ -108,7 +108,7 @@ func TestTroublesHaveTheirSeverity(t *testing.T) {
 		{"warning held", changes{forced, func(s *mirrorcall.Status) { s.Crowded = true }}},
 		{"warning late-writes", changes{forced, func(s *mirrorcall.Status) { s.Watch.Late = []mirrorcall.Late{{Topic: "t0", To: 1}} }}},
 		{"warning login-refused", changes{forced, func(s *mirrorcall.Status) {
-			s.Watch.Looked, s.Watch.Problem = mirrorcall.Never, source.Errorf(source.LoginRefused, "no")
+			s.Watch.PollAge, s.Watch.Problem = mirrorcall.Never, source.Errorf(source.LoginRefused, "no")
 		}}},
 	} {
 		s := statusOf([]mirrorcall.Progress{copying(1, 1, 1)})

@@ -138,9 +138,9 @@ func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
 		}
 	}
 	if w.Problem != nil && w.Problem.Cause != mirrorcall.SchemasUnread && !said[finding{cause: w.Problem.Cause}] {
-		f := finding{severity: after(w.Looked), cause: w.Problem.Cause, detail: w.Problem.Text,
+		f := finding{severity: after(w.PollAge), cause: w.Problem.Cause, detail: w.Problem.Text,
 			predicate: fmt.Sprintf("the controller cannot follow the source (%s)", w.Problem.Cause)}
-		if w.Looked == mirrorcall.Never {
+		if w.PollAge == mirrorcall.Never {
 			f.severity = trouble.Warning
 		}
 		if f.cause == source.Unreachable && hasFailedOver(s) {

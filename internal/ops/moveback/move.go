@@ -120,7 +120,7 @@ func (w Way) settle(ctx context.Context, closed []mirrorcall.Topic, p *Plan) err
 		if err != nil || waits != "" {
 			return waits, err
 		}
-		next, err := w.look(ctx)
+		next, err := w.buildPlan(ctx)
 		if why := lasting(err); why != nil {
 			p.Obstacles = []returns.Obstacle{returns.Obstaclef(why.Cause, "", "%s", why.Text)}
 			return "", nil

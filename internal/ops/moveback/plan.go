@@ -153,7 +153,7 @@ func (w Way) Plan(ctx context.Context) (p Plan, _ error) {
 				"all groups and topics.")
 	}
 	err := w.repeat(ctx, func() (err error) {
-		if p, err = w.look(ctx); err == nil && len(p.Obstacles) == 0 {
+		if p, err = w.buildPlan(ctx); err == nil && len(p.Obstacles) == 0 {
 			p.Schemas, err = w.returnSchemas(ctx, &p, true)
 		}
 		return err
@@ -166,7 +166,7 @@ func (w Way) Plan(ctx context.Context) (p Plan, _ error) {
 
 // buildPlan makes one attempt to plan the failback. It reads the groups of both clusters first, and then their
 // records from the promotion on.
-func (w Way) look(ctx context.Context) (p Plan, err error) {
+func (w Way) buildPlan(ctx context.Context) (p Plan, err error) {
 	p = Plan{Link: w.Link.Name, Topics: []Topic{}, ends: failbackEnds{}}
 	s := &p.snapshot
 	*s, err = w.see(ctx, true)

@@ -72,7 +72,7 @@ func (r *reader) step(ctx context.Context) error {
 	u, spell, began := unpacker{}, r.beginSpell(ctx), r.scanner.clock.Now()
 	defer spell.end()
 	for i := range batches {
-		r.look(&u, spell, &batches[i])
+		r.scanBatch(&u, spell, &batches[i])
 		if len(r.found) == r.each || u.work >= stepWork || r.scanner.clock.Since(began) >= stepTime {
 			return nil
 		}
@@ -119,7 +119,7 @@ func (r *reader) passDeleted(ctx context.Context, cause error) error {
 
 // scanBatch collects a batch's matches, up to the partition's limit, and removes the searched offsets from the
 // unread range.
-func (r *reader) look(u *unpacker, d *spell, b *batch) {
+func (r *reader) scanBatch(u *unpacker, d *spell, b *batch) {
 	room := r.each - len(r.found)
 	matches := r.matches(u, d, b, room)
 	r.found = append(r.found, matches...)

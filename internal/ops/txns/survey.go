@@ -74,7 +74,7 @@ type Question struct {
 
 // List returns the transactions that q selects. It describes only ids that a coordinator has listed, so that it
 // never causes __transaction_state to be created.
-func Look(ctx context.Context, a *ops.Conn, adm *kadm.Client, q Question) (*Findings, error) {
+func List(ctx context.Context, a *ops.Conn, adm *kadm.Client, q Question) (*Findings, error) {
 	states := Unfinished
 	if q.Idle {
 		states = nil

@@ -156,7 +156,7 @@ func (b *Broker) tellDamage(ctx context.Context) (again bool) {
 // are well.
 func (b *Broker) repairAll(ctx context.Context, image *meta.Image, changed map[kafka.TopicID]struct{}) {
 	b.mu.Lock()
-	ready, news := b.mu.damaged.Look(b.o.Self, image)
+	ready, news := b.mu.damaged.Reconcile(b.o.Self, image)
 	b.mu.Unlock()
 	if news {
 		b.proposals.poke()

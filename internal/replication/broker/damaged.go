@@ -207,7 +207,7 @@ func (s Damages) Told(report controller.ReportLost, at kafka.Offset) []kafka.Top
 // The result `ready` lists the corrupt logs to set aside and replace with empty logs: each is marked as lost, and
 // its leader is confirmed to have a log. The result `news` is true if there may be something to report to the
 // controller.
-func (s Damages) Look(self kafka.BrokerID, image *meta.Image) (ready []kafka.TopicIDPartition, news bool) {
+func (s Damages) Reconcile(self kafka.BrokerID, image *meta.Image) (ready []kafka.TopicIDPartition, news bool) {
 	for id, d := range s {
 		state, ok := image.Partition(id)
 		switch {

@@ -81,7 +81,7 @@ func (b *Broker) Start(ctx context.Context, image *meta.Image) {
 	b.mu.all = true
 	b.mu.Unlock()
 	b.reconcile(ctx)
-	b.lookForStrays()
+	b.scanStrays()
 }
 
 // AwaitApplied waits until the partitions here are what the metadata at offset
@@ -171,7 +171,7 @@ func (b *Broker) resettle(image *meta.Image) {
 		b.o.Log.Error("a dynamic broker setting is invalid", "error", d.String())
 	}
 	b.settings.Store(next)
-	b.stater.look(image)
+	b.stater.setImage(image)
 }
 
 // removeTopics takes topics that no longer exist out of the table.
@@ -234,7 +234,7 @@ func (b *Broker) retryOpens(ctx context.Context) {
 	b.mu.Unlock()
 	b.reconcile(ctx)
 	b.forgetCached()
-	b.lookForStraysAgain()
+	b.rescanStrays()
 }
 
 // opening is a topic whose partitions here are being opened.

@@ -23,7 +23,7 @@ type stater struct {
 }
 
 // setImage passes a new metadata image to the reporter and wakes it. setImage never blocks.
-func (s *stater) look(image *meta.Image) {
+func (s *stater) setImage(image *meta.Image) {
 	s.image.Store(image)
 	clock.Signal(s.kick)
 }

@@ -36,7 +36,7 @@ var errNotListed = errors.New("the broker is starting, and has not listed its di
 
 // scanStrays scans the data directory for stray partition directories and logs the new ones. Only the reconciling
 // goroutine may call it.
-func (b *Broker) lookForStrays() {
+func (b *Broker) scanStrays() {
 	b.mu.Lock()
 	image := b.mu.last
 	b.mu.Unlock()
@@ -86,11 +86,11 @@ func (b *Broker) lookForStrays() {
 
 // rescanStrays repeats the scan for stray directories if a directory was just set aside. It also rescans
 // periodically while strays exist or the last scan failed, and otherwise does no I/O.
-func (b *Broker) lookForStraysAgain() {
+func (b *Broker) rescanStrays() {
 	last := b.strays.Load()
 	mayHaveSome := last.count+len(last.oldCopies) > 0 || last.err != nil
 	if b.setAsideSince.Load() || mayHaveSome && b.o.Env.Clock.Since(last.at) >= straysEvery {
-		b.lookForStrays()
+		b.scanStrays()
 	}
 }
 

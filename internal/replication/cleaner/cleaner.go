@@ -245,7 +245,7 @@ func (c *Cleaner) consider(e *entry) (awaited bool) {
 	if (errors.Is(err, ErrNotCompacted) || errors.Is(err, log.ErrClosed)) && c.forget(e) {
 		return false
 	}
-	c.counts.looks.Add(1)
+	c.counts.plans.Add(1)
 	next := x.plan.Next
 	if err != nil {
 		next = compaction.Never

@@ -87,7 +87,7 @@ func (w written) Next() ([]byte, *record.Header, error) {
 // replace swaps the rewritten segments into the log. It fails if, since the round began, the settings have changed
 // to keep more or a replica has fallen behind the removed tombstones.
 func (r *Round) replace(rewrite *log.Rewrite) error {
-	now, err := r.lookAgain()
+	now, err := r.reassess()
 	if err != nil {
 		return err
 	}

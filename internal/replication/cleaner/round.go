@@ -59,7 +59,7 @@ var (
 )
 
 // assessment is a snapshot of a replica's state together with the compaction plan derived from it.
-type look struct {
+type assessment struct {
 	compaction.View
 	settings compaction.Settings
 	plan     compaction.Plan
@@ -69,7 +69,7 @@ type look struct {
 }
 
 // assess computes the compaction plan for the replica's segments whose base offset is at most `sealed`.
-func (j *Job) look(p Replica, sealed kafka.Offset) (x look, err error) {
+func (j *Job) assess(p Replica, sealed kafka.Offset) (x assessment, err error) {
 	c := p.Config()
 	if !c.Compact {
 		return x, ErrNotCompacted
@@ -95,9 +95,9 @@ func (j *Job) look(p Replica, sealed kafka.Offset) (x look, err error) {
 const everything kafka.Offset = 1<<63 - 1
 
 // prepare computes the replica's compaction plan, after rolling the active segment if that is due.
-func (j *Job) prepare(p Replica) (look, error) {
+func (j *Job) prepare(p Replica) (assessment, error) {
 	writes := p.Log().Writes()
-	x, err := j.look(p, everything)
+	x, err := j.assess(p, everything)
 	if err != nil || !x.plan.Roll {
 		return x, err
 	}
@@ -108,7 +108,7 @@ func (j *Job) prepare(p Replica) (look, error) {
 	if err := p.CloseSegment(writes); err != nil && x.plan.Run == "" {
 		return x, fmt.Errorf("%w: %w", errNotClosed, err)
 	}
-	return j.look(p, everything)
+	return j.assess(p, everything)
 }
 
 var errNotClosed = errors.New("cannot close the segment that is being written")
@@ -126,7 +126,7 @@ type Round struct {
 	job      Job
 	p        Replica
 	cleaning log.Cleaning
-	began    look
+	began    assessment
 	todo     []compaction.Segment
 	// confirmed is the controller's permission to remove records. It is invalid until Job.Confirm has succeeded.
 	confirmed permit.Confirmed
@@ -153,7 +153,7 @@ func Begin(p Replica, j Job) (*Round, error) {
 	if r.cleaning, err = p.Log().BeginCleaning(); err != nil {
 		return nil, err
 	}
-	if r.began, err = j.look(p, r.cleaning.Sealed); err != nil || r.began.plan.Run == "" {
+	if r.began, err = j.assess(p, r.cleaning.Sealed); err != nil || r.began.plan.Run == "" {
 		return nil, err
 	}
 	r.in, r.out = j.batches(), j.batches()
@@ -327,14 +327,14 @@ func (r *Round) confirm() error {
 		return err
 	}
 	r.confirmed = confirmed
-	_, err = r.lookAgain()
+	_, err = r.reassess()
 	return err
 }
 
 // reassess recomputes the replica's compaction plan. It fails if min.compaction.lag.ms or delete.retention.ms was
 // raised since the round began.
-func (r *Round) lookAgain() (look, error) {
-	now, err := r.job.look(r.p, everything)
+func (r *Round) reassess() (assessment, error) {
+	now, err := r.job.assess(r.p, everything)
 	was := r.began.settings
 	if err == nil && (now.settings.MinLag > was.MinLag || now.settings.DeleteRetention > was.DeleteRetention) {
 		err = fmt.Errorf("min.compaction.lag.ms or delete.retention.ms was raised: %w", log.ErrChanged)

@@ -22,7 +22,7 @@ func (c *Cleaner) Report(p *partition.Partition) (compaction.Report, bool) {
 	}
 	job := c.job(e.asked)
 	c.mu.Unlock()
-	x, held := job.look(p, everything)
+	x, held := job.assess(p, everything)
 	if !p.Config().Compact {
 		return compaction.Report{}, false
 	}
@@ -53,7 +53,7 @@ func (c *Cleaner) Report(p *partition.Partition) (compaction.Report, bool) {
 }
 
 // idleReason explains to the operator why no compaction is due.
-func (x *look) waitsFor(ratio float64) string {
+func (x *assessment) waitsFor(ratio float64) string {
 	switch p := &x.plan; {
 	case p.Unreaped && x.behind != kafka.NoBroker:
 		return fmt.Sprintf("tombstones stay until broker %d has compacted up to them, and delete.retention.ms more", x.behind)
@@ -87,7 +87,7 @@ func (c *Cleaner) Late() (list []*partition.Partition) {
 type counts struct {
 	rounds, failedRounds, failedReceipts          atomic.Int64
 	cleaned, bytes, kept, removed, reaped, millis atomic.Int64
-	looks                                         atomic.Int64
+	plans                                         atomic.Int64
 }
 
 func (n *counts) add(s compaction.Summary) {
@@ -109,7 +109,7 @@ type Counts struct {
 	Bytes, Kept, Removed, Reaped int64
 	Took                         time.Duration
 	Moved                        int64 // Moved is the number of bytes read and written.
-	Looks                        int64 // Plans counts the compaction plans computed in the background.
+	Plans                        int64 // Plans counts the compaction plans computed in the background.
 	Due, Late                    int   // Due and Late are the current numbers of due and late replicas.
 }
 
@@ -120,6 +120,6 @@ func (c *Cleaner) Counts() Counts {
 	defer c.mu.Unlock()
 	return Counts{Rounds: n.rounds.Load(), FailedRounds: n.failedRounds.Load(), FailedReceipts: n.failedReceipts.Load(),
 		Bytes: n.cleaned.Load(), Kept: n.kept.Load(), Removed: n.removed.Load(), Reaped: n.reaped.Load(),
-		Took: time.Duration(n.millis.Load()) * time.Millisecond, Moved: n.bytes.Load(), Looks: n.looks.Load(), Due: len(c.mu.due),
+		Took: time.Duration(n.millis.Load()) * time.Millisecond, Moved: n.bytes.Load(), Plans: n.plans.Load(), Due: len(c.mu.due),
 		Late: late}
 }

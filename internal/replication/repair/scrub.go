@@ -66,7 +66,7 @@ func newScrub(b *Repairer) *scrub {
 
 // tick reads what one tick is worth.
 func (s *scrub) tick(ctx context.Context) {
-	s.lookForFiles()
+	s.checkFiles()
 	s.mendAll(ctx)
 	s.b.host.FindLeaders(ctx)
 	now, load, mark := s.b.o.Env.Clock.Now(), s.load(), &s.stock.mark

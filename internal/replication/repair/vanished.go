@@ -22,7 +22,7 @@ const (
 
 // checkFiles checks the next few partitions for deleted segment files. It checks all partitions at once if a read
 // has failed on a missing file.
-func (s *scrub) lookForFiles() {
+func (s *scrub) checkFiles() {
 	n, now := vanishedAtOnce, s.b.o.Env.Clock.Now()
 	if s.b.missed.Swap(false) {
 		s.looked, n = kafka.TopicPartition{}, math.MaxInt

@@ -137,11 +137,11 @@ func TestSource_ReadsADirectory(t *testing.T) {
 	write(t, fs, "/tls.crt", []byte(first.PEM()))
 	s := must(certs.Open(o))
 	write(t, fs, "/tls.key", []byte(second.KeyPEM(t)))
-	if s.Look(); !s.Expires().Equal(first.Cert.NotAfter) {
+	if s.Refresh(); !s.Expires().Equal(first.Cert.NotAfter) {
 		t.Error("half a renewal is in use")
 	}
 	write(t, fs, "/tls.crt", []byte(second.PEM()))
-	if s.Look(); !s.Expires().Equal(second.Cert.NotAfter) {
+	if s.Refresh(); !s.Expires().Equal(second.Cert.NotAfter) {
 		t.Error("the renewed certificate is not in use")
 	}
 }
@@ -332,7 +332,7 @@ func TestSource_AuthoritiesAreReplaced(t *testing.T) {
 			first, other bool
 		}{{both[:len(both)-50], true, false}, {"", true, false}, {both, true, true}, {second.PEM(), false, true}} {
 			write(t, fs, "/ca.pem", []byte(c.text))
-			s.Look()
+			s.Refresh()
 			if one, two := letsIn(first), letsIn(second); one != c.first || two != c.other {
 				t.Errorf("after %d bytes: the first authority %v, the second %v; want %v, %v", len(c.text), one, two, c.first, c.other)
 			}
@@ -415,7 +415,7 @@ func TestSource_KeepsItsNameAndPurpose(t *testing.T) {
 			TLS: config.TLS{Keystore: config.Keystore{Location: "/broker.pem"}, ClientAuth: config.ClientAuthNone}}))
 		before := s.Expires()
 		write(t, fs, "/broker.pem", issue(48*time.Hour, tc.next))
-		if s.Look(); s.Expires().After(before) != tc.taken {
+		if s.Refresh(); s.Expires().After(before) != tc.taken {
 			t.Errorf("%s: taken is %v", name, !tc.taken)
 		}
 	}

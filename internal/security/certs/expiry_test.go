@@ -90,7 +90,7 @@ func TestSource_KeepsAGoodChainAgainstAnExpiredIssuer(t *testing.T) {
 				t.Errorf("%s: %v", step, err)
 			}
 			write(t, fs, "/broker.pem", []byte(bad.KeyPEM(t)+bad.PEM()+old.PEM()))
-			s.Look()
+			s.Refresh()
 		}
 	})
 }

@@ -12,12 +12,12 @@ import (
 
 // pollInterval is how often the keystore and truststore files are checked for changes. Contents are compared rather
 // than modification times, because orchestrators replace the parent directory.
-const lookEvery = 5 * time.Second
+const pollInterval = 5 * time.Second
 
 // Run polls the keystore and truststore files for changes until ctx is cancelled.
 func (s *Source) Run(ctx context.Context) {
-	for clock.Wait(ctx, s.o.Clock, lookEvery, s.asked) {
-		s.Look()
+	for clock.Wait(ctx, s.o.Clock, pollInterval, s.asked) {
+		s.Refresh()
 	}
 }
 
@@ -45,7 +45,7 @@ func (s *Source) rehearse(c *tls.Config) error {
 		}
 		served <- err
 	}()
-	here, err := inside.Dial(address, lookEvery)
+	here, err := inside.Dial(address, pollInterval)
 	if err != nil {
 		return err
 	}

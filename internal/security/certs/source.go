@@ -100,7 +100,7 @@ func (s *Source) Name() string { return s.o.Name }
 
 // Refresh reloads the keystore and truststore if their contents have changed. If the new files fail validation or a
 // test handshake, the current configuration stays in use.
-func (s *Source) Look() {
+func (s *Source) Refresh() {
 	old := s.current.Load()
 	files, err := s.files()
 	if err == nil && files == old.files {

@@ -7,7 +7,7 @@ type Cleaner struct {
 	Rounds, FailedRounds, FailedReceipts int64
 	Bytes, Kept, Removed, Reaped         int64
 	Took                                 time.Duration
-	Moved, Looks                         int64
+	Moved, Plans                         int64
 	Due, Late                            int
 }
 
@@ -23,7 +23,7 @@ func (e emitter) cleaner(c *Cleaner) {
 	e.counter("holdfast_cleaner_removed_records_total", "Records that receipts found removed, each for a reason.", float64(c.Removed))
 	e.counter("holdfast_cleaner_removed_tombstones_total", "Tombstones among those, whose time was over.", float64(c.Reaped))
 	e.counter("holdfast_cleaner_seconds_total", "How long those rounds took.", c.Took.Seconds())
-	e.counter("holdfast_cleaner_looks_total", "Times that a replica was looked at to see whether a round is due.", float64(c.Looks))
+	e.counter("holdfast_cleaner_looks_total", "Times that a replica was looked at to see whether a round is due.", float64(c.Plans))
 	e.gauge("holdfast_cleaner_due_partitions", "Replicas that wait for a round, or are in one.", float64(c.Due))
 	e.gauge("holdfast_cleaner_late_partitions", "Replicas whose last round failed, or that have waited for 15 minutes.", float64(c.Late))
 }

@@ -182,7 +182,7 @@ func (f *fetching) Finish(expired bool) (*Reply, bool) {
 		b := f.build()
 		answered := b.enough(f) || expired
 		if f.session != nil {
-			f.session.of.Looked(b.seen, answered)
+			f.session.of.EndScan(b.seen, answered)
 		}
 		if answered {
 			f.Abandon() // what has its answer waits at no partition any more

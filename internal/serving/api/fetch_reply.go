@@ -16,7 +16,7 @@ import (
 type building struct {
 	reply   *Reply
 	version int16
-	found   session.Look
+	found   session.ScanResult
 	left    int // of the reply's limit
 	sent    int // bytes of batches
 	copied  int // of bytes, the part that is in the buffer

@@ -18,7 +18,7 @@ import (
 // earlier ones does so before memory is reserved for it, and nothing more is read from the connection meanwhile.
 
 // disconnectPoll is how often a reader that waits for earlier requests checks whether the client has disconnected.
-const lookEvery = 50 * time.Millisecond
+const disconnectPoll = 50 * time.Millisecond
 
 // errClientLeft closes a connection whose client disconnected while requests were queued behind, or as, an
 // administrative change. The client may have retried on another broker and made further changes, which executing
@@ -87,7 +87,7 @@ func (c *conn) awaitEarlier(order api.Order) error {
 	q.waits.Store(true)
 	defer q.waits.Store(false)
 	c.frameSince.Store(0) // Suspend the read timeout, because the client is not causing this wait.
-	look := c.s.o.Clock.NewTimer(lookEvery)
+	look := c.s.o.Clock.NewTimer(disconnectPoll)
 	defer look.Stop()
 	for {
 		held := c.isHeldUp(order)
@@ -104,7 +104,7 @@ func (c *conn) awaitEarlier(order api.Order) error {
 		case <-q.wake:
 		case <-c.room:
 		case <-look.C():
-			look.Reset(lookEvery)
+			look.Reset(disconnectPoll)
 		case <-c.gone:
 			return net.ErrClosed
 		}

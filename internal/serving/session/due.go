@@ -85,7 +85,7 @@ type Seen struct {
 // EndScan finishes the scan that BeginScan started. If `answered` is true, it advances the session epoch and
 // records what the response told the client. A partition stays due for the next scan while it has more to report.
 // Partitions that returned records move to the end, so that a full response does not starve the others.
-func (s *Session) Looked(seen []Seen, answered bool) {
+func (s *Session) EndScan(seen []Seen, answered bool) {
 	for _, p := range s.looking {
 		p.due = false
 	}

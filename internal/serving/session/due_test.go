@@ -166,7 +166,7 @@ func (w *dueWorld) look() {
 	if w.broken == readFirst {
 		w.mail.Empty(nil)
 	}
-	w.s.Looked(seen, answered)
+	w.s.EndScan(seen, answered)
 	w.leave(func(p *Partition) bool {
 		at := slices.IndexFunc(seen, func(x Seen) bool { return x.Partition == p })
 		a := seen[at].Answer
@@ -298,7 +298,7 @@ func TestDue_EverybodyHasATurn(t *testing.T) {
 			}
 			seen = append(seen, Seen{Partition: p, Answer: a, Told: true})
 		}
-		w.s.Looked(seen, true)
+		w.s.EndScan(seen, true)
 	}
 	for i := range w.shelves {
 		if served[kafka.PartitionIndex(i)] != 10 {
@@ -344,7 +344,7 @@ func TestDue_CostsWhatHasChanged(t *testing.T) {
 				p.Want.From = w.shelves[p.Want.Key.ID.Partition].end // it has everything
 				seen = append(seen, Seen{Partition: p, Answer: w.answer(p, 0), Told: true})
 			}
-			if w.s.Looked(seen, true); step > 0 {
+			if w.s.EndScan(seen, true); step > 0 {
 				looks[i] = append(looks[i], len(seen))
 			}
 		}

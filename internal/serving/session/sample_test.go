@@ -20,7 +20,7 @@ func TestSample_EveryPartitionHasItsTurn(t *testing.T) {
 				seen = append(seen, Seen{Partition: p, Told: true})
 			}
 			list, _ := w.s.Sample(at)
-			w.s.Looked(seen, true)
+			w.s.EndScan(seen, true)
 			return list
 		}
 		if n := len(look()); n != 0 {
@@ -49,14 +49,14 @@ func TestSample_Unheard(t *testing.T) {
 		w := newDueWorld(1, 3)
 		w.begin()
 		w.s.Begin(nil)
-		w.s.Looked(nil, true)
+		w.s.EndScan(nil, true)
 		at := time.Unix(1000, 0)
 		list, _ := w.s.Sample(at)
 		w.s.Suspect(list[0])
 		if told {
 			w.mail.Put(list[0], Mark)
 			w.s.Begin(w.mail.Empty(nil))
-			w.s.Looked(nil, true)
+			w.s.EndScan(nil, true)
 		}
 		if _, unheard := w.s.Sample(at.Add(sampleEvery)); (unheard == list[0]) == told {
 			t.Errorf("told %v: unheard is %v", told, unheard)

@@ -41,7 +41,7 @@ func TestPartition_Knows(t *testing.T) {
 			if all, rest := p.Knows(moved); all || rest != want {
 				t.Errorf("a high watermark that has moved: %v %v", all, rest)
 			}
-			s.Looked([]session.Seen{{Partition: p, Answer: answer, Told: true}}, true)
+			s.EndScan([]session.Seen{{Partition: p, Answer: answer, Told: true}}, true)
 		}
 	}
 	knows(false)
@@ -67,7 +67,7 @@ func TestSession_Continue(t *testing.T) {
 			a := session.Answer{Bytes: append(bytes, 0, 0, 0)[i], More: true}
 			seen = append(seen, session.Seen{Partition: p, Answer: a, Told: true})
 		}
-		s.Looked(seen, answered)
+		s.EndScan(seen, answered)
 		return list
 	}
 	order := func() []kafka.PartitionIndex { return look(false) }

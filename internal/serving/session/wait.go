@@ -52,7 +52,7 @@ func (w *Wait) Over(now time.Time) bool {
 }
 
 // ScanResult summarizes one pass over the partitions of a fetch.
-type Look struct {
+type ScanResult struct {
 	Bytes  int  // The total size of the records found.
 	Failed bool // True if some partition has an error to report.
 	Open   bool // True if there are records above the high watermark.
@@ -63,7 +63,7 @@ type Look struct {
 
 // Found adds one partition's result to the scan result. It reports whether the client already knows everything in
 // that result.
-func (w *Wait) Found(l *Look, p *Partition, a Answer) (known bool) {
+func (w *Wait) Found(l *ScanResult, p *Partition, a Answer) (known bool) {
 	known, butHighWatermark := p.Knows(a)
 	if w.follower && !known {
 		later := butHighWatermark && w.RecordsOnly()
@@ -74,7 +74,7 @@ func (w *Wait) Found(l *Look, p *Partition, a Answer) (known bool) {
 
 // Enough reports whether the fetch should be answered after a scan: it has at least `least` bytes of records, or
 // something to report that cannot wait.
-func (w *Wait) Enough(l *Look, least int) bool {
+func (w *Wait) Enough(l *ScanResult, least int) bool {
 	if l.Bytes >= least || l.Short && l.Bytes > 0 || l.Failed || l.news || w.deadline.Equal(w.received) {
 		return true
 	}

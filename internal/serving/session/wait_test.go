@@ -33,9 +33,9 @@ func TestWait(t *testing.T) {
 			{Partitions: []wire.FetchRequestTopicPartition{{}}},
 		}}, 13))
 		p := s.Begin(nil)[0]
-		s.Looked([]session.Seen{{Partition: p, Answer: session.Answer{HighWatermark: 5}, Told: true}}, true)
+		s.EndScan([]session.Seen{{Partition: p, Answer: session.Answer{HighWatermark: 5}, Told: true}}, true)
 		w := session.NewWait(began, time.Second, c.follower)
-		found := session.Look{Bytes: c.bytes, Open: c.open}
+		found := session.ScanResult{Bytes: c.bytes, Open: c.open}
 		w.Found(&found, p, session.Answer{HighWatermark: c.high, Bytes: c.bytes})
 		if got := w.Enough(&found, 1); got != c.enough {
 			t.Errorf("%s: enough is %v", c.name, got)
@@ -49,13 +49,13 @@ func TestWait(t *testing.T) {
 		if over := w.Over(began.Add(c.until)); over != (c.until == time.Second) {
 			t.Errorf("%s: over is %v after %v", c.name, over, c.until)
 		}
-		again := session.Look{Open: c.open}
+		again := session.ScanResult{Open: c.open}
 		w.Found(&again, p, session.Answer{HighWatermark: c.high})
 		if news := c.follower && c.high != 5; w.Enough(&again, 1) != news {
 			t.Errorf("%s: after the wait for records, enough is %v", c.name, !news)
 		}
 	}
-	if w := session.NewWait(began, 0, false); !w.Enough(&session.Look{}, 1) {
+	if w := session.NewWait(began, 0, false); !w.Enough(&session.ScanResult{}, 1) {
 		t.Error("a request that does not want to wait waits")
 	}
 }

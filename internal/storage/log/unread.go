@@ -57,15 +57,15 @@ func (l *Log) Backlog(now kafka.Timestamp, highWatermark kafka.Offset) (b Backlo
 // HasRecords reads at most scanPiecesMax pieces of scanPieceBytes each. After 64 MiB of markers and aborted
 // batches, it assumes that the range has records.
 const (
-	lookBytes  = 64 << 10
-	lookPieces = 1024
+	scanPieceBytes = 64 << 10
+	scanPiecesMax  = 1024
 )
 
 // HasRecords reports whether a read_committed consumer would receive any record from the offsets [from, to).
 // Markers, aborted batches and batches emptied by compaction do not count. The result is true if the range cannot
 // be read. The call blocks on disk I/O.
 func (l *Log) HasRecords(from, to kafka.Offset) bool {
-	for range lookPieces {
+	for range scanPiecesMax {
 		if from >= to {
 			return false
 		}
@@ -88,7 +88,7 @@ func (l *Log) HasRecords(from, to kafka.Offset) bool {
 
 // readPiece reads the first batches of the offsets [from, to), and always at least one batch.
 func (l *Log) readPiece(from, to kafka.Offset) (_ Range, ok bool) {
-	rng, err := l.Read(from, to, lookBytes, true)
+	rng, err := l.Read(from, to, scanPieceBytes, true)
 	if err == nil && rng.Source == nil { // the offset `to` lies inside the first batch
 		rng, err = l.Read(from, l.End(), 0, true)
 	}

@@ -38,7 +38,7 @@ const (
 	// before the end.
 	grace = time.Second
 	// PollInterval is how often a finishing run checks whether the last responses have arrived.
-	LookEvery = 5 * time.Millisecond
+	PollInterval = 5 * time.Millisecond
 )
 
 // Window returns how many unacknowledged records one producer may have.
@@ -118,7 +118,7 @@ func (l *load) Stop(ctx context.Context) {
 	l.stopSending()
 	ctx, cancel := clock.Within(ctx, l.clock, l.Wait)
 	defer cancel()
-	for !l.Tally.isSettled() && clock.Wait(ctx, l.clock, LookEvery, nil) {
+	for !l.Tally.isSettled() && clock.Wait(ctx, l.clock, PollInterval, nil) {
 	}
 	l.Tally.close()
 	l.close()

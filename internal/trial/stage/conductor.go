@@ -26,7 +26,7 @@ const (
 	// faster write would change too quickly to read.
 	readable = 250 * time.Millisecond
 	// idlePoll is how often the runner checks whether to resume while simulated time is stopped.
-	idleLook = 100 * time.Millisecond
+	idlePoll = 100 * time.Millisecond
 )
 
 // errReplaced ends the current scenario or free play because the user has selected another.
@@ -124,7 +124,7 @@ func (c *conductor) playFreely() error {
 	err := s.begin()
 	for idle := writePause; err == nil; {
 		if c.speed == paused || c.watchers.Load() == 0 {
-			err = s.wait(idleLook)
+			err = s.wait(idlePoll)
 			continue
 		}
 		p := normal

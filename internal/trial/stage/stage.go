@@ -48,7 +48,7 @@ func newStage(ctx context.Context, wall clock.Clock, version string, with setup)
 		clock.Wait(ctx, wall, d, nil)
 		return ctx.Err()
 	}
-	s.now = s.bed.Look()
+	s.now = s.bed.Snapshot()
 	return s
 }
 
@@ -67,13 +67,13 @@ func (s *stage) tick(p pace) error {
 	if err := s.wait(time.Duration(p)); err != nil {
 		return err
 	}
-	s.look()
+	s.refresh()
 	return nil
 }
 
-func (s *stage) look() {
+func (s *stage) refresh() {
 	before := s.now
-	s.now = s.bed.Look()
+	s.now = s.bed.Snapshot()
 	s.diary.compare(&before, &s.now)
 }
 
@@ -95,7 +95,7 @@ func (s *stage) do(a testbed.Action) error {
 		return err
 	}
 	s.diary.did(a, &s.now)
-	s.look()
+	s.refresh()
 	return nil
 }
 
@@ -106,7 +106,7 @@ func (s *stage) write(records int) error {
 			return err
 		}
 	}
-	s.look()
+	s.refresh()
 	return nil
 }
 

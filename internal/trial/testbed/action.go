@@ -59,7 +59,7 @@ type Action struct {
 // Do applies the action without advancing simulated time. It returns an error if the action is not possible in the
 // current state.
 func (t *Testbed) Do(a Action) error {
-	now := t.Look() // Take a snapshot first, to capture the last state of a process that the action ends.
+	now := t.Snapshot() // Take a snapshot first, to capture the last state of a process that the action ends.
 	switch a.Verb {
 	case Blackout:
 		for _, m := range t.machines {

@@ -116,12 +116,12 @@ func (p *Snapshot) IsStranded() bool {
 }
 
 // Snapshot returns the current state of the cluster and its clients.
-func (t *Testbed) Look() Snapshot {
+func (t *Testbed) Snapshot() Snapshot {
 	p := Snapshot{At: t.time.Since(t.began), Output: t.output.last(), SeenWriter: t.seenWriter.Load()}
 	// Read the clients' state first, so that no broker is shown without a record that it has acknowledged.
 	t.tally.show(&p)
 	for _, m := range t.machines {
-		if peeked, ok := m.look(); ok && peeked.MetadataOffset >= t.metadataOffset {
+		if peeked, ok := m.refresh(); ok && peeked.MetadataOffset >= t.metadataOffset {
 			s := peeked.State
 			t.metadataOffset = peeked.MetadataOffset
 			t.partition = Partition{Leader: s.Leader, Epoch: s.LeaderEpoch, InSync: s.ISR, MinInSync: s.MinISR, Distrusted: s.Lost,
@@ -147,7 +147,7 @@ type logEnd struct {
 
 // refresh updates m.seen from the broker, and returns the broker's view of the partition. It returns false if the
 // broker is not running or has no such view yet.
-func (m *machine) look() (node.Peeked, bool) {
+func (m *machine) refresh() (node.Peeked, bool) {
 	if m.process == nil || m.seen.State == Frozen {
 		return node.Peeked{}, false
 	}

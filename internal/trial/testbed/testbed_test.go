@@ -40,7 +40,7 @@ func (d *driven) tick() {
 	d.Tick()
 	synctest.Wait()
 	time.Sleep(Step)
-	d.now = d.Look()
+	d.now = d.Snapshot()
 	if c := d.now.Count; len(c.Lost) > 0 || c.Doubled > 0 || c.Present > c.Acknowledged {
 		d.t.Fatalf("%+v", d.now)
 	}
@@ -61,7 +61,7 @@ func (d *driven) repairAndJudge() {
 	if err := d.Do(Action{Verb: Repair}); err != nil {
 		d.t.Fatal(err)
 	}
-	from := d.Look().Count.Acknowledged
+	from := d.Snapshot().Count.Acknowledged
 	d.await("writes to three brokers", func() bool {
 		return d.now.Count.Acknowledged > from+1 && len(d.now.Partition.InSync) == Brokers
 	})
@@ -96,7 +96,7 @@ func TestACutInOneDirection_IsShownAsSuch_AndBreaksTheLink(t *testing.T) {
 			if err := d.Do(a); err != nil {
 				d.t.Fatal(err)
 			}
-			if p := d.Look(); !slices.Equal(p.Cut, links) || !slices.Equal(p.CutOneWay, ways) {
+			if p := d.Snapshot(); !slices.Equal(p.Cut, links) || !slices.Equal(p.CutOneWay, ways) {
 				d.t.Errorf("after %v, the links %v and the ways %v are cut", a, p.Cut, p.CutOneWay)
 			}
 		}

@@ -87,7 +87,7 @@ func watchMetadata(t *testing.T, nodes []*cluster.Node) (end func() *cluster.Chr
 	go func() {
 		h := &cluster.Chronicle{}
 		for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
-			h.Look(nodes)
+			h.OpenNewFiles(nodes)
 		}
 		done <- h
 	}()

@@ -81,7 +81,7 @@ func judgeChange(p *meta.PartitionRecord, c *meta.PartitionChange, down map[kafk
 type Chronicle struct{ files map[string]*os.File }
 
 // OpenNewFiles opens the nodes' metadata log files that are not open yet.
-func (h *Chronicle) Look(nodes []*Node) {
+func (h *Chronicle) OpenNewFiles(nodes []*Node) {
 	if h.files == nil {
 		h.files = map[string]*os.File{}
 	}

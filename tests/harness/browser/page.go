@@ -21,7 +21,7 @@ const (
 	// stepTimeout limits each browser action and wait. It is generous, and only guards against hangs.
 	stepTimeout = 3 * time.Minute
 	// pollInterval is the pause between two checks of a condition.
-	lookEvery = 50 * time.Millisecond
+	pollInterval = 50 * time.Millisecond
 )
 
 // Special keys that can be passed to Page.Press.
@@ -177,7 +177,7 @@ func (p *Page) URL() string {
 
 func (p *Page) until(what string, isSo func() bool) {
 	p.tb.Helper()
-	for began := time.Now(); !isSo(); time.Sleep(lookEvery) {
+	for began := time.Now(); !isSo(); time.Sleep(pollInterval) {
 		if time.Since(began) > stepTimeout {
 			shown, err := run(p, chromedp.Evaluate[string]("location.href + '\\n' + document.body.innerText.slice(0, 4000)"))
 			p.tb.Fatalf("waited in vain for %s; the page shows (%v):\n%s", what, err, shown)

@@ -104,7 +104,7 @@ func consoleCost(ctx context.Context, f *field, s *system) (m measurement, err e
 	}
 	for key, distinct := range map[string]int{"one": 1, "twenty": openConsoles} {
 		looking, stop := context.WithCancel(ctx)
-		ended := users.look(looking, live, distinct)
+		ended := users.keepOpen(looking, live, distinct)
 		pause(ctx, f.o.rest/6) // Wait until every console has loaded its page.
 		m.values[key] = watched() - atRest
 		stop()
@@ -223,7 +223,7 @@ func (v *visitors) firstVisits(ctx context.Context, path string, visits int) (mi
 
 // keepOpen simulates openConsoles browser tabs of `distinct` users until ctx ends. The tabs are spread over
 // `pages`, and each tab fetches its page again at the page's refresh interval.
-func (v *visitors) look(ctx context.Context, pages []string, distinct int) (ended func() error) {
+func (v *visitors) keepOpen(ctx context.Context, pages []string, distinct int) (ended func() error) {
 	if len(pages) == 0 {
 		return func() error { return errors.New("no page says that it refreshes itself") }
 	}

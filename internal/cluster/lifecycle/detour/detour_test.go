@@ -66,7 +66,7 @@ func (c *court) pass(d time.Duration) {
 			c.do(note)
 		}
 		c.heirs = append(c.heirs, c.Heirs(c.Moment, 1, []kafka.BrokerID{1, 2, 3})...)
-		c.Yields.Look(c.Moment)
+		c.Yields.Refresh(c.Moment)
 	}
 }
 

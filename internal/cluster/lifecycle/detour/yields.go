@@ -53,7 +53,7 @@ type round struct {
 
 // Refresh finds the leaders that reach too few replicas. For each, it starts a new round of requests to give up
 // leadership if the previous round has ended and yieldRetryDelay has passed.
-func (y *Yields) Look(m Moment) {
+func (y *Yields) Refresh(m Moment) {
 	if y.offset != m.Image.Offset() {
 		y.offset, y.stranded = m.Image.Offset(), controller.Stranded(m.Image)
 	}

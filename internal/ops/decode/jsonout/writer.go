@@ -43,7 +43,7 @@ type Writer struct {
 }
 
 // itemsPerTimeCheck is the number of items between two checks of the time limit.
-const itemsPerLook = 1024
+const itemsPerTimeCheck = 1024
 
 // New returns an empty Writer with the given limits.
 func New(c clock.Clock, l Limits) *Writer {
@@ -88,9 +88,9 @@ func (w *Writer) Item() bool {
 	switch {
 	case w.items > w.limits.Items:
 		w.Fail(fmt.Errorf("%w of %d items", ErrLimit, w.limits.Items))
-	case w.items == itemsPerLook:
+	case w.items == itemsPerTimeCheck:
 		w.began = w.clock.Now()
-	case w.items%itemsPerLook == 0 && w.clock.Since(w.began) > w.limits.Time:
+	case w.items%itemsPerTimeCheck == 0 && w.clock.Since(w.began) > w.limits.Time:
 		w.Fail(fmt.Errorf("%w of %v for decoding", ErrLimit, w.limits.Time))
 	}
 	return w.Fits(0)

@@ -116,7 +116,7 @@ func pause(failed int) time.Duration {
 }
 
 // refresh fetches the key set once, updates the cache on success, and wakes the callers that wait in Refetch.
-func (k *Keys) look(ctx context.Context) {
+func (k *Keys) refresh(ctx context.Context) {
 	set, err := k.read(ctx)
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -5,7 +5,7 @@ import "context"
 // Run fetches the key set at once, and then periodically or on request, until ctx is cancelled.
 func (k *Keys) Run(ctx context.Context) {
 	for ctx.Err() == nil {
-		k.look(ctx)
+		k.refresh(ctx)
 		t := k.o.Clock.NewTimer(k.wait())
 		select {
 		case <-t.C():

@@ -29,8 +29,8 @@ func idOf(k quota.Kind, shared quota.Entity) (id ID) {
 
 // accountsMax is the maximum number of accounts. evictionSample is how many accounts one eviction examines.
 const (
-	accountsMax = 50_000
-	looked      = 20
+	accountsMax    = 50_000
+	evictionSample = 20
 )
 
 // Tracker holds all quota accounts of a broker. It is safe for concurrent use.
@@ -74,7 +74,7 @@ func (b *Book) makeRoom(now time.Time) {
 		if a.isFull(now) {
 			delete(b.accounts, id)
 		}
-		if n++; n == looked {
+		if n++; n == evictionSample {
 			break
 		}
 	}
