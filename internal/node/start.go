@@ -433,7 +433,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.group.Go(func() { n.readers.Run(background) })
 	n.group.Go(func() { n.dispatcher.Run(background) })
 	n.group.Go(func() { n.signs.Run(background) })
-	n.group.Go(func() { n.tellUsage(background) })
+	n.group.Go(func() { n.broadcastQuotaUsage(background) })
 	n.group.Go(func() { n.trimMemory(background) })
 	n.trafficLog.Add(n.traffic())
 	n.group.Go(func() { n.keepTraffic(background) })

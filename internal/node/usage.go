@@ -17,7 +17,7 @@ const usageEvery = time.Second
 // broadcastQuotaUsage periodically sends this broker's quota usage to the other live brokers, so that quotas apply
 // to the whole cluster. Nothing is sent while no quota is in use. A lost report is not retried, because the next
 // report replaces it.
-func (n *Node) tellUsage(ctx context.Context) {
+func (n *Node) broadcastQuotaUsage(ctx context.Context) {
 	for n.wait(ctx, clock.ToNext(n.o.Env.Clock, usageEvery)) == nil {
 		live := slices.DeleteFunc(n.quorum.Image().Hosts(), func(b *meta.Broker) bool { return !b.IsLive() })
 		report := n.api.Usage(len(live))

@@ -132,7 +132,7 @@ func (r *replica) logOf(image *meta.Image) (l catalog.Log, ok bool) {
 		l.Stable = max(l.Stable, l.High)
 	}
 	if !planted.upload.meanwhile {
-		l.Told = planted.upload.bend(l.Told)
+		l.Compaction = planted.upload.bend(l.Compaction)
 	}
 	return l, ok
 }
@@ -160,7 +160,7 @@ func (x *archiving) upload(e *coroutine, r *replica, buffers *archive.Buffers) {
 	if task.Chunks = 1 + w.r.IntN(16); !w.chance(4) {
 		defer r.p.PinTombstones()()
 	}
-	u := archive.Upload{Archive: x.of(e), Replica: bentReplica{r.p, w.plant.upload, l.Told}, Task: task, Previous: m,
+	u := archive.Upload{Archive: x.of(e), Replica: bentReplica{r.p, w.plant.upload, l.Compaction}, Task: task, Previous: m,
 		Next: task.Manifest(r.id, a.NextVersion(m), m, now),
 		Rand: e.n.rand, Buffers: buffers, ChunkBytes: x.chunkBytes, PageChunks: x.pageChunks}
 	next, err := u.Run(w.context)

@@ -75,9 +75,9 @@ type offsetBook struct {
 
 // partitionOffsets is what the checker knows about one group's progress in one partition.
 type bookmark struct {
-	acked     []*offsetCommit
-	processed kafka.Offset // Every record below this offset was processed by some consumer.
-	told      kafka.Offset // lastFetched is the offset in the latest OffsetFetch response.
+	acked       []*offsetCommit
+	processed   kafka.Offset // Every record below this offset was processed by some consumer.
+	lastFetched kafka.Offset // lastFetched is the offset in the latest OffsetFetch response.
 }
 
 func (b *offsetBook) nextTurn(h *groupHost) turn {
@@ -160,7 +160,7 @@ func (b *offsetBook) fetched(p wire.OffsetFetchResponseGroupTopicPartition, at t
 				b.of.name, p.Offset, *p.Metadata, p.Partition, c.label)
 		}
 	}
-	mark.told = max(kafka.Offset(p.Offset), 0)
+	mark.lastFetched = max(kafka.Offset(p.Offset), 0)
 }
 
 // processed notes that the group has consumed [from, to), and fails the simulation if records were skipped. Reading

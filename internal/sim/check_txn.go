@@ -138,14 +138,14 @@ func (x *ledger) mark(id kafka.TopicIDPartition, s span) {
 			continue
 		}
 		b.result = s.marker
-		x.told(b.work, s.marker)
+		x.noteResult(b.work, s.marker)
 	}
 	x.open[id] = left
 }
 
 // noteResult records an observed outcome of a transaction. The producer and all partitions must see the same
 // outcome, and a transaction may commit only if its producer asked to.
-func (x *ledger) told(each *work, r result) {
+func (x *ledger) noteResult(each *work, r result) {
 	switch {
 	case r == committed && !each.wanted:
 		x.w.find("TORN: some of %s is committed, and its producer has not asked for that", each)

@@ -104,7 +104,7 @@ func (x *runNotes) keep(n *node) {
 func (c *checker) copied(r *replica, from kafka.Offset) {
 	o := r.p.Offsets()
 	leader := c.w.node(c.leaders[term{r.id, o.Epoch}])
-	if !c.w.plan.has(backFill) || !o.Following || leader == nil || leader.replicas[r.id] == nil || from < r.l.Told().Used {
+	if !c.w.plan.has(backFill) || !o.Following || leader == nil || leader.replicas[r.id] == nil || from < r.l.CompactionState().Used {
 		return
 	}
 	own, begins := segmentAt(r, from)

@@ -201,7 +201,7 @@ func (c *checker) original(id kafka.TopicIDPartition, from kafka.Offset, h recor
 func (c *checker) keys(r *replica) {
 	s := c.shadowOf(r)
 	end := s.verifiedEnd()
-	if s.rotten || end < r.l.Told().Used || s.checked == [2]int64{int64(end), r.l.Size()} {
+	if s.rotten || end < r.l.CompactionState().Used || s.checked == [2]int64{int64(end), r.l.Size()} {
 		return
 	}
 	end = c.ledger.decidedBelow(r.id, end)
@@ -219,7 +219,7 @@ func (c *checker) keys(r *replica) {
 		return
 	}
 	s.checked = [2]int64{int64(end), r.l.Size()}
-	reaped, start := r.l.Told().Reaped, r.l.Start()
+	reaped, start := r.l.CompactionState().Reaped, r.l.Start()
 	for _, key := range s.newest.keys {
 		switch has, ok := got[key]; {
 		case ok && has == want[key], !ok && want[key].At < start:

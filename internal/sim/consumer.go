@@ -33,7 +33,7 @@ type consumed struct {
 	records []byte
 	offsets partition.Offsets
 	aborted []log.Aborted
-	told    compaction.Told
+	told    compaction.PeerState
 }
 
 func (c *consumer) poll() {

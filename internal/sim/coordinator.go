@@ -163,16 +163,16 @@ func (c *coordinator) confirm(asked *delivery.Confirmation) {
 
 // checkMetadataCurrent asks the controller whether the local metadata includes everything that was committed before
 // the call, and passes the result to `done`.
-func (n *node) askWhetherCurrent(tell func(isCurrent bool)) {
+func (n *node) askWhetherCurrent(done func(isCurrent bool)) {
 	n.submit(controller.Confirm(), func(reply controller.Reply, err error) {
-		n.after(0, func() { tell(err == nil && n.quorum.Image().Offset() >= reply.Offset) })
+		n.after(0, func() { done(err == nil && n.quorum.Image().Offset() >= reply.Offset) })
 	})
 }
 
 func (c *coordinator) report(done []delivery.Marker) {
 	for _, k := range done {
 		if c.Coordinates(k.Shard, k.CoordinatorEpoch) {
-			c.host.Shard(k.Shard).Tell(func(m *txn.Machine, now kafka.Timestamp) txn.Effects {
+			c.host.Shard(k.Shard).Command(func(m *txn.Machine, now kafka.Timestamp) txn.Effects {
 				return m.MarkerDone(now, k.TransactionalID, k.Transaction, []txn.Partition{k.Partition})
 			})
 		}

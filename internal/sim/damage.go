@@ -21,7 +21,7 @@ func (n *node) tellDamage() {
 	n.submit(report, func(reply controller.Reply, err error) {
 		n.telling = false
 		if err == nil {
-			n.damage.Told(report, reply.Offset)
+			n.damage.NoteReported(report, reply.Offset)
 		}
 		n.heard()
 	})

@@ -18,7 +18,7 @@ const expireEvery = 250 * time.Millisecond
 
 // reportDefaults sends the defaults in the broker's configuration file to the controller, unless the metadata
 // already has them.
-func (n *node) state() {
+func (n *node) reportDefaults() {
 	image := n.quorum.Image()
 	if n.epoch < 0 || n.stating || image == n.stated {
 		return

@@ -65,8 +65,8 @@ func (x *groups) begin(topic kafka.TopicID) {
 func (x *groups) unrest() string {
 	for _, g := range x.all {
 		for i, p := range g.book.partitions {
-			if end := x.w.check.historyOf(x.w.load.partition(i)).end(); p.told != end && !x.w.load.isPurged() {
-				return fmt.Sprintf("the group %q is at %d of partition %d, which ends at %d", g.name, p.told, i, end)
+			if end := x.w.check.historyOf(x.w.load.partition(i)).end(); p.lastFetched != end && !x.w.load.isPurged() {
+				return fmt.Sprintf("the group %q is at %d of partition %d, which ends at %d", g.name, p.lastFetched, i, end)
 			}
 		}
 	}

@@ -11,13 +11,13 @@ import (
 
 // leftovers tracks the replicas that metadata records have removed from a broker. As in package broker, only such a
 // record allows the broker to delete the directory of a log that is not open.
-type leftovers struct{ told, due []datadir.Removal }
+type leftovers struct{ noted, due []datadir.Removal }
 
 func (x *leftovers) note(n *node, before, image *meta.Image) {
 	for _, old := range partitionsOf(before) {
 		if p, stays := image.Partition(idOf(old)); !stays || old.HasReplica(n.id) && !p.HasReplica(n.id) {
 			r := datadir.Removal{Topic: n.dirOf(before.TopicByID(old.TopicID)), ID: idOf(old), Deleted: !stays}
-			x.told, x.due = append(x.told, r), append(x.due, r)
+			x.noted, x.due = append(x.noted, r), append(x.due, r)
 		}
 	}
 }
@@ -41,5 +41,5 @@ func (x *leftovers) remove(n *node, image *meta.Image) {
 // includes reports whether this process has learned that the directory may be deleted. Loading a metadata snapshot
 // can hide a removal.
 func (x *leftovers) names(dir kafka.TopicPartition) bool {
-	return slices.ContainsFunc(x.told, func(r datadir.Removal) bool { return r.Topic == dir.Topic && r.ID.Partition == dir.Partition })
+	return slices.ContainsFunc(x.noted, func(r datadir.Removal) bool { return r.Topic == dir.Topic && r.ID.Partition == dir.Partition })
 }

@@ -27,7 +27,7 @@ type presence struct {
 
 func (n *node) newPresence() presence {
 	return presence{heartbeater: lifecycle.NewHeartbeater(n.id), office: lifecycle.NewSessions(), members: map[kafka.BrokerID]time.Time{}, answered: n.w.moment(),
-		beats: n.loop(n.beat), tellings: n.loop(n.tellMember), questions: n.loop(n.askTheDead), reports: n.loop(n.reportTheDead)}
+		beats: n.loop(n.beat), tellings: n.loop(n.notifyQuorum), questions: n.loop(n.askTheDead), reports: n.loop(n.reportTheDead)}
 }
 
 // lastHeardFrom returns when the last metadata quorum message arrived from the given broker.
@@ -52,7 +52,7 @@ func (n *node) beat(rest func(time.Duration)) {
 				n.goOnLeaving(a, rest)
 				return
 			}
-			n.heartbeater.Told(leader, a.Err)
+			n.heartbeater.RecordResult(leader, a.Err)
 			rest(again)
 		})
 	}
@@ -169,7 +169,7 @@ func (n *node) saw(other kafka.BrokerID, epoch kafka.BrokerEpoch) {
 }
 
 // notifyQuorum tells the local metadata quorum member which brokers appear dead and which are alive again.
-func (n *node) tellMember(rest func(time.Duration)) {
+func (n *node) notifyQuorum(rest func(time.Duration)) {
 	gone, back := n.deathDetector.Tell(n.quorum.Leader())
 	for _, id := range gone {
 		n.note(n.quorum.LeaderDead(id))

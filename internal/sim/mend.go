@@ -43,7 +43,7 @@ func (r *replica) repair() {
 
 // copy fetches batches from the other replica, starting at the offset `at`, and passes them to `take`. If the fetch
 // fails, `take` gets no batches.
-func (m repairAttempt) copy(at kafka.Offset, size int, take func([]byte, compaction.Told)) {
+func (m repairAttempt) copy(at kafka.Offset, size int, take func([]byte, compaction.PeerState)) {
 	r := m.r
 	r.mending = true
 	q := partition.ReadRequest{From: at, MaxBytes: size, CurrentEpoch: kafka.NoLeaderEpoch, FromFollower: true, Mends: true}
@@ -58,7 +58,7 @@ func (m repairAttempt) copy(at kafka.Offset, size int, take func([]byte, compact
 		}})
 }
 
-func (m repairAttempt) fill(batches []byte, donor compaction.Told) {
+func (m repairAttempt) fill(batches []byte, donor compaction.PeerState) {
 	r, w := m.r, m.r.n.w
 	if len(batches) == 0 {
 		return
@@ -80,9 +80,9 @@ func (m repairAttempt) fill(batches []byte, donor compaction.Told) {
 
 // remake rebuilds whole segments from the other replica. Replicas compact independently, so one replica's batches
 // may not fit into another's corrupt range.
-func (m repairAttempt) remake(donor compaction.Told) error {
+func (m repairAttempt) remake(donor compaction.PeerState) error {
 	r := m.r
-	if closed := r.l.Closed(); len(closed) == 0 || closed[len(closed)-1].End < max(m.corrupt.To, r.l.Told().Reaped) {
+	if closed := r.l.Closed(); len(closed) == 0 || closed[len(closed)-1].End < max(m.corrupt.To, r.l.CompactionState().Reaped) {
 		if err := r.p.CloseSegment(r.l.Writes()); err != nil {
 			return err
 		}
@@ -109,7 +109,7 @@ func (m repairAttempt) refill(rewrite *log.Rewrite) {
 		}
 		return
 	}
-	m.copy(left.From, pollBytes, func(batches []byte, donor compaction.Told) {
+	m.copy(left.From, pollBytes, func(batches []byte, donor compaction.PeerState) {
 		if err := rewrite.AddCopy(batches, donor); err != nil || rewrite.Left().From <= left.From {
 			w.note("%s gets no copy of offset %d from %s: %v", m.r, left.From, m.from, err)
 			rewrite.Abandon()

@@ -306,7 +306,7 @@ func (n *node) tick() {
 		r.p.Tick(now)
 	}
 	n.tellDamage()
-	n.state()
+	n.reportDefaults()
 	n.endSessions()
 	n.updateIsolation()
 }

@@ -12,21 +12,21 @@ type uploadFaults struct {
 	meanwhile bool
 }
 
-func (f uploadFaults) bend(told compaction.Told) compaction.Told {
+func (f uploadFaults) bend(state compaction.PeerState) compaction.PeerState {
 	if f.ignoreUsed {
-		told.Used = 0
+		state.Used = 0
 	}
 	if f.ignoreReaped {
-		told.Reaped = 0
+		state.Reaped = 0
 	}
-	return told
+	return state
 }
 
 // faultyReplica wraps a partition leader and applies the planted upload faults to its reads.
 type bentReplica struct {
 	p *partition.Partition
 	uploadFaults
-	began compaction.Told
+	began compaction.PeerState
 }
 
 // Read implements archivestore.Replica.

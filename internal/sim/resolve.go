@@ -52,9 +52,9 @@ func (x *resolver) repeatCommit(each *work, times int) {
 			times++
 		case v.code == kafka.ErrNone:
 			w.count("commits repeated")
-			w.check.ledger.told(each, committed)
+			w.check.ledger.noteResult(each, committed)
 		case v.code == kafka.ErrInvalidTxnState && each.named.Version == 2:
-			w.check.ledger.told(each, aborted)
+			w.check.ledger.noteResult(each, aborted)
 		case v.code == kafka.ErrInvalidProducerIDMapping:
 			w.find("RESTART: the repeated commit of %s is told %v", each, v.code)
 		}

@@ -189,7 +189,7 @@ func (f *serving) read() (out wire.FetchResponse, seen []session.Seen, found ses
 		found.Failed = found.Failed || x.Code != kafka.ErrNone || answer.Special
 		found.Open = found.Open || x.Offsets.HighWatermark < x.Offsets.LogEnd
 		told := !f.wait.Found(&found, p, answer)
-		if seen = append(seen, session.Seen{Partition: p, Answer: answer, Told: told}); told {
+		if seen = append(seen, session.Seen{Partition: p, Answer: answer, Included: told}); told {
 			out.Topics = append(out.Topics, wire.FetchResponseTopic{TopicID: w.Key.ID.TopicID,
 				Partitions: []wire.FetchResponseTopicPartition{row}})
 		}

@@ -350,7 +350,7 @@ func (p *txnProducer) end(commit bool) {
 			p.recover(v.code)
 			return
 		}
-		w.check.ledger.told(each, resultOf(commit))
+		w.check.ledger.noteResult(each, resultOf(commit))
 		switch {
 		case p.version == 2:
 			p.become(v.producer)

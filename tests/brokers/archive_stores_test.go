@@ -44,7 +44,7 @@ func TestArchive_ASlowStoreIsVerifiedAndRestored(t *testing.T) {
 			}
 			return time.Duration(n) * time.Second / 15_625 // an eighth of 1 Mbit/s: a block takes longer than a request may
 		})
-		cluster, records := restore.Cluster{Conn: &ops.Conn{Client: v.admin, Clock: v.world.Clock}, Tell: func(string) {}}, int64(0)
+		cluster, records := restore.Cluster{Conn: &ops.Conn{Client: v.admin, Clock: v.world.Clock}, OnRetry: func(string) {}}, int64(0)
 		for call, isDone := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: point}}), false; !isDone; {
 			a, err := cluster.Call(t.Context(), call)
 			v.must(err)

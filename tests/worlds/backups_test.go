@@ -20,7 +20,7 @@ import (
 func timeOf(t kafka.Timestamp) time.Time { return time.UnixMilli(int64(t)) }
 
 func (w *world) archiveAt(c *ops.Conn) restore.Cluster {
-	return restore.Cluster{Conn: c, Tell: func(text string) { w.note("operator is told: %s", text) }}
+	return restore.Cluster{Conn: c, OnRetry: func(text string) { w.note("operator is told: %s", text) }}
 }
 
 // beginBackups restores a topic from some kept point now and then. In the end every kept point is read whole.

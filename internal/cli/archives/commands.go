@@ -55,7 +55,7 @@ func (r *run) ask(cmd *cobra.Command, f func(context.Context, restore.Cluster) e
 	return r.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
 		// Stop the "no answer yet" warning: a delay here is usually caused by the object store, not by the brokers.
 		r.Silence.Stop()
-		return f(ctx, restore.Cluster{Conn: r.Conn, Tell: func(text string) { r.Say("%s", text) }})
+		return f(ctx, restore.Cluster{Conn: r.Conn, OnRetry: func(text string) { r.Say("%s", text) }})
 	})
 }
 

@@ -151,7 +151,7 @@ func (o *restoring) restore(ctx context.Context, c restore.Cluster) (err error) 
 	}
 	write := func(p *page, wide bool) { o.writePlan(p, plan, wide) }
 	if len(plan.Obstacles) > 0 {
-		o.tellOfEnded(ctx, c, plan)
+		o.noteEndedRestore(ctx, c, plan)
 		return display.CmpOr(o.Show(plan, write), refusal(plan))
 	}
 	o.yes = o.yes || plan.Resumed // A resumed restore was already confirmed when it began.
@@ -216,7 +216,7 @@ func suggestCheck(p *page, plan restore.Plan) {
 
 // noteEndedRestore prints a note if the requested restore seems to have finished already. Without the note, a user
 // who reruns the command would only be told to delete the restored topics.
-func (o *restoring) tellOfEnded(ctx context.Context, c restore.Cluster, plan restore.Plan) {
+func (o *restoring) noteEndedRestore(ctx context.Context, c restore.Cluster, plan restore.Plan) {
 	s, err := c.Status(ctx)
 	if err != nil || len(plan.Topics) > 0 || len(s.Restores) == 0 || o.request.Wish.OnlySchemas {
 		return

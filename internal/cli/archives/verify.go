@@ -28,7 +28,7 @@ or --time, that is the newest point. Partitions that the point lists as incomple
 Exit status: 0 all of it can be read, 10 an object is missing or corrupt, 1 the store fails.`
 
 // progressInterval is the minimum time between two progress lines of `archive verify`.
-const tellEvery = 5 * time.Second
+const progressInterval = 5 * time.Second
 
 func verifyCommand(a *connect.App) *cobra.Command {
 	o := &reading{run: run{App: a}}
@@ -69,7 +69,7 @@ func (r *run) progress() func(restore.Verification) {
 	now := r.Streams.Clock
 	began, toldAt := now.Now(), now.Now()
 	return func(v restore.Verification) {
-		if now.Since(toldAt) < tellEvery {
+		if now.Since(toldAt) < progressInterval {
 			return
 		}
 		toldAt = now.Now()

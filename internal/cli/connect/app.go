@@ -22,8 +22,8 @@ type App struct {
 	SchemaRegistry string
 	// operatorErr is the reason why authentication with the broker secret failed. It is nil if that succeeded or
 	// was not needed.
-	notOperator error
-	told        atomic.Bool // problemsShown is true once the brokers' health problems have been printed.
+	notOperator   error
+	problemsShown atomic.Bool // problemsShown is true once the brokers' health problems have been printed.
 	// NoAnswerTimer prints a "no answer yet" message when it fires. It is nil until the command has connected.
 	Silence clock.Timer
 }

@@ -165,7 +165,7 @@ func (a *App) explainSilence(ctx context.Context, cmd *cobra.Command, text strin
 	}
 	for _, t := range a.Troubles(ctx) {
 		if ctx.Err() == nil {
-			a.told.Store(true)
+			a.problemsShown.Store(true)
 			a.Talk("  - %s", t)
 		}
 	}

@@ -76,14 +76,14 @@ func AskCondition(ctx context.Context, a *App) Condition {
 // TellTroubles ends a listing with what is wrong with the brokers. Where a program reads
 // the listing, people are told beside it.
 func (a *App) TellTroubles(ctx context.Context) {
-	if !a.told.Load() {
+	if !a.problemsShown.Load() {
 		AskCondition(ctx, a).Tell(a)
 	}
 }
 
 // Tell is TellTroubles for a command that has asked already.
 func (c Condition) Tell(a *App) {
-	if a.told.Load() {
+	if a.problemsShown.Load() {
 		return
 	}
 	if a.Format != command.FormatText && a.Format != command.FormatWide {
@@ -109,7 +109,7 @@ var ofBrokers = []*kerr.Error{kerr.CoordinatorNotAvailable, kerr.NotCoordinator,
 func (a *App) brokersFault(ctx context.Context, err error) bool {
 	var code *kerr.Error
 	may := ops.IsAway(err) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) || errors.As(err, &code) && slices.Contains(ofBrokers, code)
-	return may && !errors.Is(ctx.Err(), context.Canceled) && !a.told.Load()
+	return may && !errors.Is(ctx.Err(), context.Canceled) && !a.problemsShown.Load()
 }
 
 // withTroubles puts what is wrong before what can be done.

@@ -151,7 +151,7 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 	if err != nil {
 		return err
 	}
-	if hasGaps, hasUnanswered := a.tellGaps(gaps), a.tellUnanswered(list); hasGaps || hasUnanswered {
+	if hasGaps, hasUnanswered := a.warnOfFailedLookups(gaps), a.warnOfUnknownLag(list); hasGaps || hasUnanswered {
 		return command.Exit(command.ExitUnknown)
 	}
 	return nil

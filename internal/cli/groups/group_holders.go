@@ -71,7 +71,7 @@ func partitionsText(places []lag.TopicPartition) string {
 
 // warnOfFailedLookups prints a warning for each detail of a group that could not be fetched. It reports whether any
 // lookup failed for a reason other than missing permissions.
-func (a *app) tellGaps(gaps []lag.Gap) (isPartial bool) {
+func (a *app) warnOfFailedLookups(gaps []lag.Gap) (isPartial bool) {
 	for _, g := range gaps {
 		isPartial = isPartial || g.Err != nil && !lag.IsDenied(g.Err)
 		switch g.What {
@@ -99,7 +99,7 @@ func (a *app) tellGaps(gaps []lag.Gap) (isPartial bool) {
 
 // warnOfUnknownLag prints warnings that name the groups whose lag, in records or in time, is unknown because
 // partition leaders did not reply. It reports whether there are such groups.
-func (a *app) tellUnanswered(list []lag.Group) (isPartial bool) {
+func (a *app) warnOfUnknownLag(list []lag.Group) (isPartial bool) {
 	var noLag, noAge []string
 	for i := range list {
 		switch lags, ages := list[i].Unanswered(); {

@@ -28,7 +28,7 @@ func assignmentText(a lag.Assignment) string {
 // lookup fails.
 func (a *app) stateOf(ctx context.Context, g kadm.DescribedGroup) string {
 	state, gaps := a.source(ops.AnswerMax).StateOf(ctx, g)
-	a.tellGaps(gaps)
+	a.warnOfFailedLookups(gaps)
 	return state
 }
 

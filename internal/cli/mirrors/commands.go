@@ -80,7 +80,7 @@ func (r *run) does(cmd *cobra.Command, prepare func(args []string) error, f func
 			// Stop the "no answer yet" warning: delays here usually come from the source cluster, and the steps
 			// report their own progress.
 			r.Silence.Stop()
-			return f(ctx, cutover.Link{Conn: r.Conn, Name: r.name, Wait: r.wait, Tell: func(text string) { r.Say("%s", text) }})
+			return f(ctx, cutover.Link{Conn: r.Conn, Name: r.name, Wait: r.wait, OnProgress: func(text string) { r.Say("%s", text) }})
 		}))
 	})
 	r.linkFlag(cmd)

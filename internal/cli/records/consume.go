@@ -381,7 +381,7 @@ func (c *consuming) planPartitions(ctx context.Context, adm *kadm.Client, topics
 			stop := min(to[topic][number], end.Offset)
 			held := all.Held(topic, number)
 			if bounded && held > 0 && stop == end.Offset {
-				c.tellOpenAt(topic, number, stop)
+				c.reportOpenTxn(topic, number, stop)
 			}
 			if bounded && start >= stop {
 				continue

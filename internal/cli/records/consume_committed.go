@@ -143,7 +143,7 @@ func (c *consuming) isThrough(ctx context.Context, cl *kgo.Client, topic string,
 		}
 		if c.o.committed && got.LastStableOffset <= from && got.HighWatermark >= c.written[topic][number].Offset {
 			// Corrupt records had hidden this open transaction when the end offset was chosen.
-			c.tellOpenAt(topic, number, got.LastStableOffset)
+			c.reportOpenTxn(topic, number, got.LastStableOffset)
 			return true
 		}
 		opts := kgo.ProcessFetchPartitionOpts{Offset: from, IsolationLevel: level, Topic: topic, Partition: number}
@@ -156,7 +156,7 @@ func (c *consuming) isThrough(ctx context.Context, cl *kgo.Client, topic string,
 	return true
 }
 
-func (c *consuming) tellOpenAt(topic string, number int32, offset int64) {
+func (c *consuming) reportOpenTxn(topic string, number int32, offset int64) {
 	c.app.Talk("topic %s partition %d is read up to offset %d, where an open transaction begins (`holdfast txn list`)",
 		topic, number, offset)
 }

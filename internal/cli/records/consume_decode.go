@@ -26,7 +26,7 @@ type decoding struct {
 	// keys and values are true if the output format prints that part. Only printed parts are decoded.
 	keys, values bool
 	undecoded    int
-	told         map[complaint]bool
+	warned       map[complaint]bool
 }
 
 // warningKey identifies a decoding warning, so that it is printed only once for each topic, record part and cause.
@@ -51,7 +51,7 @@ func (a *app) newDecoding(o decodeOptions, format string) (_ *decoding, err erro
 func (a *app) decodingWith(options decode.Options, format string) *decoding {
 	some, decoder := []byte("12345678"), decode.New(options)
 	return &decoding{app: a, registry: options.Registry, decoder: decoder, reader: decoder.Stream(decode.Limits{}),
-		told: map[complaint]bool{}, keys: shows(format, &kgo.Record{Key: some}), values: shows(format, &kgo.Record{Value: some})}
+		warned: map[complaint]bool{}, keys: shows(format, &kgo.Record{Key: some}), values: shows(format, &kgo.Record{Value: some})}
 }
 
 // useCluster makes the decoder use the cluster's built-in schema registry, unless another registry is configured.
@@ -80,7 +80,7 @@ func (d *decoding) close() {
 	if d.registry != nil {
 		d.registry.Close()
 	}
-	if d.undecoded > len(d.told) {
+	if d.undecoded > len(d.warned) {
 		d.app.Talk("warning: %d keys and values did not decode, and were printed as bytes; -f jsonl has the reason of each", d.undecoded)
 	}
 }
@@ -101,8 +101,8 @@ func (d *decoding) record(ctx context.Context, r *kgo.Record) (got decode.Result
 	if got.Key.Outcome == decode.Unavailable {
 		return got, stopAt(ctx, r, "key", got.Key)
 	}
-	d.tell(r, "key", got.Key)
-	d.tell(r, "value", got.Value)
+	d.warnUndecoded(r, "key", got.Key)
+	d.warnUndecoded(r, "value", got.Value)
 	return got, nil
 }
 
@@ -126,16 +126,16 @@ func stopAt(ctx context.Context, r *kgo.Record, part string, got decode.Result) 
 		"%s This record and those behind it were neither printed nor committed.", fix)
 }
 
-func (d *decoding) tell(r *kgo.Record, part string, got decode.Result) {
+func (d *decoding) warnUndecoded(r *kgo.Record, part string, got decode.Result) {
 	if got.Outcome != decode.Undecoded {
 		return
 	}
 	d.undecoded++
 	c := complaint{r.Topic, part, got.Cause}
-	if d.told[c] {
+	if d.warned[c] {
 		return
 	}
-	d.told[c] = true
+	d.warned[c] = true
 	hint := ""
 	switch {
 	case part == "key" && len(r.Key) == 8:

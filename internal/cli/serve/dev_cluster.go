@@ -578,14 +578,14 @@ func (d *devCluster) welcome(e devEvent) error {
 	if e.Clients != nil {
 		flag = " --profile " + e.Clients.Profile
 		anyOf = flag
-		if err := e.Clients.tell(a); err != nil {
+		if err := e.Clients.print(a); err != nil {
 			return err
 		}
 	} else if d.brokers[0].Listener != ops.DefaultBroker {
 		flag = " -b " + shell.Word(d.brokers[0].Listener)
 		anyOf = " -b " + shell.Word(d.brokers[0].Listener+","+d.brokers[n-1].Listener)
 	}
-	d.tellRetired(flag)
+	d.printRetired(flag)
 	if len(e.Single) > 0 {
 		fmt.Fprintf(a.Streams.Out, "\nThese topics still have a single copy, from the time with one broker: %s\n"+
 			"To copy them to the other brokers: %s topic alter NAME --replicas %d%s\n",

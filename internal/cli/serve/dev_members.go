@@ -70,7 +70,7 @@ func (d *devCluster) goOnWithout(b *devBroker) bool {
 
 // printRetired names the decommissioned brokers that dev left out, and the command that brings each back. `flag` is
 // appended so that the command reaches this cluster.
-func (d *devCluster) tellRetired(flag string) {
+func (d *devCluster) printRetired(flag string) {
 	for _, b := range d.retired {
 		fmt.Fprintf(d.a.Streams.Out, "\nBroker %d (%s) was decommissioned, so the cluster runs without it.\n"+
 			"To bring it back, run this in another terminal, and then start dev again:\n\n  %s%s\n",

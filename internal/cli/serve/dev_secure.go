@@ -55,7 +55,7 @@ func (s *devSecurity) clients() *devClients {
 }
 
 // print tells the user which users exist and which files log in as them.
-func (c *devClients) tell(a *app) error {
+func (c *devClients) print(a *app) error {
 	_, err := fmt.Fprintf(a.Streams.Out, `
 Clients need TLS and a login:
 

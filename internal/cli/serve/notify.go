@@ -14,7 +14,7 @@ func (a *app) notify(logger *slog.Logger, state string) {
 	if address == "" {
 		return
 	}
-	if err := tell(address, state); err != nil {
+	if err := sendNotification(address, state); err != nil {
 		logger.Warn("systemd does not learn how this broker is doing, and may stop it: check NOTIFY_SOCKET",
 			"address", address, "state", state, "error", err)
 	}
@@ -22,7 +22,7 @@ func (a *app) notify(logger *slog.Logger, state string) {
 
 // sendNotification sends `state` as a datagram to a Unix socket. Package net treats an address that starts with @
 // as an abstract socket.
-func tell(address, state string) error {
+func sendNotification(address, state string) error {
 	c, err := net.Dial("unixgram", address)
 	if err != nil {
 		return err

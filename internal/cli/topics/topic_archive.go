@@ -61,7 +61,7 @@ func (a *App) orFromArchive(ctx context.Context, err error, topic string) error 
 
 // noteArchivedCopy points out that backups keep a purged topic's records, for users who purge in order to erase
 // data.
-func (a *App) tellOfArchive(ctx context.Context) {
+func (a *App) noteArchivedCopy(ctx context.Context) {
 	if a.archiveOutline(ctx).Archive != "" {
 		a.Talk("What was backed up stays in the archive until its restore points expire; `%s` shows them.", commandHere(a, "archive list"))
 	}

@@ -99,7 +99,7 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 		after, _ := ops.Deletions(limited, o.Conn)
 		kept = lasting(after, deletions)
 	}
-	return o.tell(names, answers, kept)
+	return o.printResults(names, answers, kept)
 }
 
 // stillKept returns the deleted topics that the cluster keeps, without those of `topics` that have a replica on a
@@ -202,7 +202,7 @@ const groupsAfterPurge = "After the purge its groups may be forgotten, stopped o
 var errUnanswered = errors.New("the broker's answer leaves it out")
 
 // printResults prints the result for each topic, and the commands that undelete the topics which the cluster keeps.
-func (o *topicDelete) tell(names []string, answers map[string]kmsg.DeleteTopicsResponseTopic, kept []planner.DeletedTopic) error {
+func (o *topicDelete) printResults(names []string, answers map[string]kmsg.DeleteTopicsResponseTopic, kept []planner.DeletedTopic) error {
 	var list []topicResult
 	var firstErr error
 	var back []shell.Command

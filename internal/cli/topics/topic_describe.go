@@ -161,7 +161,7 @@ func (a *App) describeTopics(ctx context.Context, adm *kadm.Client, names []stri
 	if err := a.Print(command.Listing{Value: list, Rows: rows, Text: text}); err != nil {
 		return err
 	}
-	return unknown.tell(a.App.App)
+	return unknown.warn(a.App.App)
 }
 
 // adminListeners are the one that the user has named, and those of brokers that answer nowhere else.

@@ -66,7 +66,7 @@ func (o *topicPurge) run(ctx context.Context, names []string) error {
 	for _, r := range list {
 		o.Talk("%s: %s", display.Clean(r.Topic), r.Detail)
 	}
-	o.tellOfArchive(ctx)
+	o.noteArchivedCopy(ctx)
 	question := fmt.Sprintf("Purging %d deleted topic(s) with %s on %s cannot be undone.", len(list), display.BytesText(bytes), o.Target)
 	if err := o.Confirm(o.yes, question); err != nil {
 		return err

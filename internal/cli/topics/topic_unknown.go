@@ -95,7 +95,7 @@ func (u *unknowns) addReplicas(list []DescribedTopic, doors []ops.Door) {
 }
 
 // warn prints the collected warnings. It returns exit status ExitUnknown if there are any, and nil otherwise.
-func (u *unknowns) tell(a *command.App) error {
+func (u *unknowns) warn(a *command.App) error {
 	for _, line := range *u {
 		a.Talk("warning: %s", line)
 	}

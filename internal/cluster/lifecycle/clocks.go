@@ -23,7 +23,7 @@ type clocks struct {
 }
 
 // fillRequest adds this broker's clock reading to a heartbeat request, and returns the time of the reading.
-func (c *clocks) tell(q *wire.ReportHeartbeatRequest) (sent time.Time) {
+func (c *clocks) fillRequest(q *wire.ReportHeartbeatRequest) (sent time.Time) {
 	if c.o.Time != nil {
 		reading := c.o.Time.Read()
 		q.ClockShown, q.ClockBelieved = int64(reading.Shown), int64(reading.Believed)
@@ -84,7 +84,7 @@ func (c *clocks) take(r *wire.ReportHeartbeatResponse, sent time.Time) {
 // itself.
 func (c *clocks) here(q wire.ReportHeartbeatRequest) wire.ReportHeartbeatResponse {
 	out := wire.NewReportHeartbeatResponse()
-	sent := c.tell(&q)
+	sent := c.fillRequest(&q)
 	c.answer(c.o.Registration.ID, &q, &out)
 	c.take(&out, sent)
 	return out
@@ -121,7 +121,7 @@ func (l *Lifecycle) askTime(ctx context.Context) (told bool) {
 	default:
 		ctx, cancel := clock.Within(ctx, l.o.Env.Clock, l.patience())
 		defer cancel()
-		sent := l.clocks.tell(&q)
+		sent := l.clocks.fillRequest(&q)
 		if l.o.Peers.Do(ctx, leader, wire.KeyReportHeartbeat, &q, &out) != nil {
 			return false
 		}

@@ -65,7 +65,7 @@ func (d *Delays) with(f func(*slow.Judge, slow.Moment)) {
 
 // fillRequest adds this broker's disk latency, disk throughput, round-trip time and shutdown flag to a heartbeat
 // request.
-func (d *Delays) tell(q *wire.ReportHeartbeatRequest) {
+func (d *Delays) fillRequest(q *wire.ReportHeartbeatRequest) {
 	disk := d.l.o.Disk()
 	q.DiskMicros, q.LinkMicros = disk.Delay.Microseconds(), d.RoundTrip().Microseconds()
 	q.DiskRate, q.Stopping = disk.Rate, d.stopping.Load()

@@ -69,7 +69,7 @@ func (d *Detours) voters() (ids []kafka.BrokerID) {
 
 // fillRequest adds the state of this broker's peer links, and its replies to requests to give up leadership, to a
 // heartbeat request.
-func (d *Detours) tell(q *wire.ReportHeartbeatRequest) {
+func (d *Detours) fillRequest(q *wire.ReportHeartbeatRequest) {
 	links := d.l.Links.All()
 	q.KnowsLinks, q.Links = true, peer.WireLinks(links[:min(len(links), maxLinksPerHeartbeat)])
 	d.mu.Lock()

@@ -69,7 +69,7 @@ func (l hang) askToBeFenced(ctx context.Context, voter kafka.BrokerID) bool {
 // notifyPeer informs another member that this broker's disk hangs, and reports whether the member replied. The
 // message does not count as a heartbeat, so that this node's vote in the quorum is reassigned like that of a dead
 // broker.
-func (l hang) tell(ctx context.Context, member kafka.BrokerID) bool {
+func (l hang) notifyPeer(ctx context.Context, member kafka.BrokerID) bool {
 	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, roundTripInterval)
 	defer cancel()
 	q, answer := wire.NewReportHeartbeatRequest(), wire.NewReportHeartbeatResponse()

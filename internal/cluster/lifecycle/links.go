@@ -120,7 +120,7 @@ func (k *PeerLinks) probe(ctx context.Context, p reach.Probe) {
 		k.o.Log.Debug("a probe of a link has failed", "broker", p.ID, "error", err)
 	}
 	wasBroken := k.Own(p.ID).State.IsBroken()
-	k.with(func(t *reach.Tracker, now time.Time) { t.Told(p, result, now) })
+	k.with(func(t *reach.Tracker, now time.Time) { t.RecordResult(p, result, now) })
 	if wasBroken && err == nil {
 		k.o.Peers.Reached(p.ID)
 	}

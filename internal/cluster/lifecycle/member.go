@@ -80,7 +80,7 @@ func (l *Lifecycle) runHeartbeats(ctx context.Context) {
 			leader := last.or(l.o.Quorum.Leader(), sent)
 			if to, ask := pulse.Whom(leader); to != kafka.NoBroker && (!ask || l.hearsLeader(ctx, to)) {
 				_, err := l.beat(ctx, to, false)
-				if pulse.Told(leader, err); err == nil {
+				if pulse.RecordResult(leader, err); err == nil {
 					l.contact(alone, leader, sent)
 				}
 				if err != nil || leader == l.self {
@@ -188,15 +188,15 @@ func (l *Lifecycle) beatTo(ctx context.Context, leader kafka.BrokerID, h control
 	request := wire.NewReportHeartbeatRequest()
 	request.BrokerID, request.BrokerEpoch, request.MetadataOffset = int32(h.Broker), int64(h.Epoch), int64(h.Applied)
 	request.WantFence, request.WantShutdown, request.DiskFull = h.WantFence, h.WantShutdown, l.o.DiskFull()
-	l.Delays.tell(&request)
-	l.Detours.tell(&request)
+	l.Delays.fillRequest(&request)
+	l.Detours.fillRequest(&request)
 	if leader == l.self {
 		l.clocks.here(request)
 		l.Delays.hear(&request)
 		l.Detours.answer(l.Detours.hear(&request))
 		return l.hear(ctx, h, request.DiskFull)
 	}
-	response, sent := wire.NewReportHeartbeatResponse(), l.clocks.tell(&request)
+	response, sent := wire.NewReportHeartbeatResponse(), l.clocks.fillRequest(&request)
 	if err := l.o.Peers.Beat(ctx, leader, wire.KeyReportHeartbeat, &request, &response); err != nil {
 		return notHeard(kafka.NoBroker, err)
 	}

@@ -32,7 +32,7 @@ func (p *Heartbeater) Whom(leader kafka.BrokerID) (to kafka.BrokerID, ask bool) 
 }
 
 // RecordResult records whether the heartbeat to the controller `leader` succeeded.
-func (p *Heartbeater) Told(leader kafka.BrokerID, err error) {
+func (p *Heartbeater) RecordResult(leader kafka.BrokerID, err error) {
 	p.unheard = kafka.NoBroker
 	if err != nil && leader != p.self {
 		p.unheard = leader

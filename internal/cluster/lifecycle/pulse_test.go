@@ -26,7 +26,7 @@ func TestPulse_AsksWhoWasSilent(t *testing.T) {
 		if to, asks := p.Whom(step.leader); to != step.leader || asks != step.asks {
 			t.Errorf("step %d: to %d, asks first: %v", i, to, asks)
 		}
-		p.Told(step.leader, step.err)
+		p.RecordResult(step.leader, step.err)
 	}
 }
 

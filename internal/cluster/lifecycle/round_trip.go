@@ -31,7 +31,7 @@ func (k *nearest) run(ctx context.Context, l *Lifecycle) {
 			}
 		}
 		if l.hangs() {
-			first(others, l.o.Env.Clock, func(id kafka.BrokerID) bool { return hang{l}.tell(ctx, id) })
+			first(others, l.o.Env.Clock, func(id kafka.BrokerID) bool { return hang{l}.notifyPeer(ctx, id) })
 			continue
 		}
 		var shortest time.Duration

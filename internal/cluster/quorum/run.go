@@ -124,7 +124,7 @@ func (q *Quorum) observe(ctx context.Context, scout *voterDiscovery) {
 		began := q.o.Env.Clock.Now()
 		proven, result, err := q.pullFrom(ctx, node, s, trusted, patience)
 		trusted = proven
-		asked.told(node, result, began, q.o.Env.Clock.Now())
+		asked.noteResult(node, result, began, q.o.Env.Clock.Now())
 		scout.unserved.Store(result != pullServed)
 		if err == nil {
 			pause = observePauseMin

@@ -66,7 +66,7 @@ func (s *sources) next(v sight) (node kafka.BrokerID, timeout time.Duration) {
 }
 
 // noteResult records the outcome of a pull from the node, for the choice of the next node and timeout.
-func (s *sources) told(node kafka.BrokerID, result pullResult, began, now time.Time) {
+func (s *sources) noteResult(node kafka.BrokerID, result pullResult, began, now time.Time) {
 	if s.setbacks == nil {
 		s.setbacks = map[kafka.BrokerID]setback{}
 	}

@@ -30,7 +30,7 @@ func (a *asker) ask(times int, nodes []kafka.BrokerID, results map[kafka.BrokerI
 
 func (a *asker) takes(node kafka.BrokerID, result pullResult, took time.Duration) {
 	a.now = a.now.Add(took)
-	a.told(node, result, a.now.Add(-took), a.now)
+	a.noteResult(node, result, a.now.Add(-took), a.now)
 }
 
 func TestSources_WhoIsAsked(t *testing.T) {

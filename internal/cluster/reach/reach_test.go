@@ -41,7 +41,7 @@ func (w *watcher) pass(seconds int) {
 		w.now = w.now.Add(time.Second)
 		for _, p := range w.Due(w.now) {
 			w.probes[p.ID]++
-			w.Told(p, reach.Result{Link: reach.Link{From: 1, To: p.ID, State: w.faults[p.ID]},
+			w.RecordResult(p, reach.Result{Link: reach.Link{From: 1, To: p.ID, State: w.faults[p.ID]},
 				Theirs: reach.Link{From: p.ID, To: 1, State: w.theirs[p.ID]}}, w.now)
 		}
 	}
@@ -113,7 +113,7 @@ func TestTracker_OneFailureBreaksNothing(t *testing.T) {
 	w.now = w.now.Add(time.Second)
 	p := w.Due(w.now)[0]
 	w.now = w.now.Add(time.Hour)
-	w.Told(p, reach.Result{Link: reach.Link{From: 1, To: 2, State: reach.NoConnection}}, w.now)
+	w.RecordResult(p, reach.Result{Link: reach.Link{From: 1, To: 2, State: reach.NoConnection}}, w.now)
 	w.want(t, reach.Link{From: 1, To: 2, State: reach.Unverified})
 }
 
@@ -150,7 +150,7 @@ func TestTracker_ANewIncarnationIsNotKnown(t *testing.T) {
 	w.now = w.now.Add(time.Second)
 	old := w.Due(w.now)[0]
 	w.Meet([]reach.Member{{ID: 2, Epoch: 7}})
-	w.Told(old, reach.Result{}, w.now)
+	w.RecordResult(old, reach.Result{}, w.now)
 	w.want(t, reach.Link{From: 1, To: 2, State: reach.Unverified})
 }
 

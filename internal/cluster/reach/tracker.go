@@ -147,7 +147,7 @@ func (t *Tracker) Due(now time.Time) (probes []Probe) {
 }
 
 // RecordResult updates a link's state with the result of the probe `p`.
-func (t *Tracker) Told(p Probe, r Result, now time.Time) {
+func (t *Tracker) RecordResult(p Probe, r Result, now time.Time) {
 	w := t.find(p.ID)
 	if w == nil || w.Epoch != p.Epoch {
 		return

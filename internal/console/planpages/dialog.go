@@ -57,17 +57,17 @@ type dialog struct {
 
 // proposal is a planned change, with the data to display and the function that applies the change.
 type proposal struct {
-	plan    any // plan is the data of the plan template.
-	kinds   []plan.Kind
-	unknown error
-	command shell.Command // command is the CLI command that makes the same change.
-	button  string
-	loses   bool   // destructive makes the confirmation button red.
-	retype  string // retype is the text that the user must type to confirm, or empty if none is required.
-	make    func() error
-	next    string  // next is the URL to redirect to after the change.
-	done    string  // notice is the success message shown after the change.
-	told    *string // resultNotice, if set, replaces notice with a message that apply fills in.
+	plan         any // plan is the data of the plan template.
+	kinds        []plan.Kind
+	unknown      error
+	command      shell.Command // command is the CLI command that makes the same change.
+	button       string
+	loses        bool   // destructive makes the confirmation button red.
+	retype       string // retype is the text that the user must type to confirm, or empty if none is required.
+	make         func() error
+	next         string  // next is the URL to redirect to after the change.
+	done         string  // notice is the success message shown after the change.
+	resultNotice *string // resultNotice, if set, replaces notice with a message that apply fills in.
 }
 
 // view is the data of a dialog's form and plan templates.
@@ -133,7 +133,7 @@ func (d dialog) serve(r *console.Request) error {
 	if err := p.make(); err != nil {
 		return err
 	}
-	return r.Redirect(p.next, cmp.Or(display.Deref(p.told), p.done))
+	return r.Redirect(p.next, cmp.Or(display.Deref(p.resultNotice), p.done))
 }
 
 func (p proposal) refuses(grown []plan.Kind, typed string) refusal {

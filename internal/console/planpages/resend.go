@@ -57,14 +57,14 @@ func proposeResend(r *console.Request, group string, words resend.Words) (propos
 	}
 	shown := resendPlan{Report: p.Report}
 	shown.Named, shown.Pager = console.Paginate(r, p.LeftLetters)
-	told := new(string)
-	return proposal{plan: shown, kinds: p.Kinds(), command: line, button: "Send the jobs", next: console.GroupURL(group), told: told,
+	notice := new(string)
+	return proposal{plan: shown, kinds: p.Kinds(), command: line, button: "Send the jobs", next: console.GroupURL(group), resultNotice: notice,
 		make: func() error {
 			done, err := p.Send(r.Context())
-			*told = fmt.Sprintf("%d job(s) were sent, and %d letter(s) cannot go.", done.Jobs, done.Left)
+			*notice = fmt.Sprintf("%d job(s) were sent, and %d letter(s) cannot go.", done.Jobs, done.Left)
 			if err == nil && (done.Left > p.Left || len(done.Unread) > len(p.Unread)) {
 				err = errors.New("some letters of the plan could not be sent")
 			}
-			return failure.WithFix(err, "%s Repeat it to go on, or use `%s`, which has no time limit and names each cause.", *told, line)
+			return failure.WithFix(err, "%s Repeat it to go on, or use `%s`, which has no time limit and names each cause.", *notice, line)
 		}}, nil
 }

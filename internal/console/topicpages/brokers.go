@@ -64,7 +64,7 @@ func membersOf(r *console.Request) ([]member, error) {
 
 // newMembers merges the brokers from a DescribeCluster response with the nodes' status reports, which also name
 // nodes that clients cannot see. The result is sorted by id.
-func newMembers(listed []kmsg.DescribeClusterResponseBroker, told answers[admin.BrokerStatus]) (list []member) {
+func newMembers(listed []kmsg.DescribeClusterResponseBroker, statuses answers[admin.BrokerStatus]) (list []member) {
 	for _, b := range listed {
 		m := member{ID: b.NodeID, Fenced: b.IsFenced}
 		if b.Host != "" {
@@ -76,7 +76,7 @@ func newMembers(listed []kmsg.DescribeClusterResponseBroker, told answers[admin.
 		list = append(list, m)
 	}
 	newest := admin.QuorumStatus{Leader: kafka.NoBroker}
-	for _, s := range told.of {
+	for _, s := range statuses.of {
 		if q := s.Quorum; q.Term > newest.Term || q.Term == newest.Term && q.Leader > newest.Leader {
 			newest = q
 		}
@@ -88,10 +88,10 @@ func newMembers(listed []kmsg.DescribeClusterResponseBroker, told answers[admin.
 	}
 	for i := range list {
 		m := &list[i]
-		if s, ok := told.of[m.ID]; ok {
+		if s, ok := statuses.of[m.ID]; ok {
 			m.Status = &s
 		}
-		m.Silent, m.Stage = told.silent[m.ID], stageOf(m.ID, told)
+		m.Silent, m.Stage = statuses.silent[m.ID], stageOf(m.ID, statuses)
 		switch id := kafka.BrokerID(m.ID); {
 		case id == newest.Leader && m.Status != nil:
 			m.Vote = "active"
@@ -105,9 +105,9 @@ func newMembers(listed []kmsg.DescribeClusterResponseBroker, told answers[admin.
 
 // stageOf returns the removal stage of a node according to the broker with the newest metadata, or "" if the node
 // is not being removed.
-func stageOf(id int32, told answers[admin.BrokerStatus]) string {
+func stageOf(id int32, statuses answers[admin.BrokerStatus]) string {
 	var newest admin.BrokerStatus
-	for _, s := range told.of {
+	for _, s := range statuses.of {
 		if s.Quorum.Applied > newest.Quorum.Applied {
 			newest = s
 		}

@@ -61,8 +61,8 @@ type replica struct {
 type reports = answers[admin.PartitionStatuses]
 
 // reportOf returns a broker's report for its replica of partition `index`, or nil if there is none.
-func reportOf(told reports, broker, index int32) *admin.PartitionStatus {
-	list := told.of[broker].Partitions
+func reportOf(results reports, broker, index int32) *admin.PartitionStatus {
+	list := results.of[broker].Partitions
 	at := slices.IndexFunc(list, func(s admin.PartitionStatus) bool { return int32(s.Index) == index })
 	if at < 0 {
 		return nil
@@ -73,10 +73,10 @@ func reportOf(told reports, broker, index int32) *admin.PartitionStatus {
 // newPartition merges a partition's metadata with the brokers' reports. The leader's figures take precedence,
 // because the brokers respond at different times. A follower that responded a millisecond earlier would otherwise
 // appear to lack committed records.
-func newPartition(m kmsg.MetadataResponseTopicPartition, told reports) partition {
+func newPartition(m kmsg.MetadataResponseTopicPartition, results reports) partition {
 	p := partition{Index: m.Partition, Leader: m.Leader, Epoch: m.LeaderEpoch, Start: unknown, HighWatermark: unknown, End: unknown}
 	for _, id := range m.Replicas {
-		own := reportOf(told, id, m.Partition)
+		own := reportOf(results, id, m.Partition)
 		if own == nil {
 			continue
 		}
@@ -92,10 +92,10 @@ func newPartition(m kmsg.MetadataResponseTopicPartition, told reports) partition
 	}
 	for _, id := range m.Replicas {
 		x := replica{Broker: id, Role: outOfSync, Durable: unknown, Received: unknown, Bytes: unknown,
-			Down: slices.Contains(m.OfflineReplicas, id), Silent: told.silent[id], diskFull: told.of[id].DiskFull,
-			demoted: told.of[id].Demoted}
-		if _, answered := told.of[id]; answered {
-			x.hear(reportOf(told, id, m.Partition))
+			Down: slices.Contains(m.OfflineReplicas, id), Silent: results.silent[id], diskFull: results.of[id].DiskFull,
+			demoted: results.of[id].Demoted}
+		if _, answered := results.of[id]; answered {
+			x.hear(reportOf(results, id, m.Partition))
 		}
 		switch {
 		case id == p.Leader:

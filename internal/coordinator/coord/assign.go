@@ -95,10 +95,10 @@ func (a *assigner) take(shards []*shard) []assignment {
 	a.mu.Unlock()
 	for _, s := range shards {
 		if len(topics) > 0 {
-			s.Tell(func(m *groups, now kafka.Timestamp) group.Effects { return m.Consumers().Reconsider(now, topics) })
+			s.Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.Consumers().Reconsider(now, topics) })
 		}
 		if rights {
-			s.Tell(func(m *groups, now kafka.Timestamp) group.Effects { return m.Consumers().Reconsider(now, nil) })
+			s.Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.Consumers().Reconsider(now, nil) })
 		}
 	}
 	return jobs
@@ -116,6 +116,6 @@ func (c *Coordinator) assign(ctx context.Context, a assignment) {
 	}
 	result := a.job.Run(c.metadata(ctx.Done()))
 	if ctx.Err() == nil {
-		a.shard.Tell(func(m *groups, now kafka.Timestamp) group.Effects { return m.Consumers().Adopt(now, result) })
+		a.shard.Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.Consumers().Adopt(now, result) })
 	}
 }

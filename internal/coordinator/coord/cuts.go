@@ -205,7 +205,7 @@ func (c *Coordinator) Settle(answers []group.TruncationResult) {
 	}
 	for name, list := range byGroup {
 		var moved []group.Rewind
-		c.shardOf(name).Tell(func(m *groups, now kafka.Timestamp) (e group.Effects) {
+		c.shardOf(name).Command(func(m *groups, now kafka.Timestamp) (e group.Effects) {
 			e, moved = m.Settle(now, name, list)
 			return e
 		})
@@ -243,5 +243,5 @@ func (c *Coordinator) Beginnings(q wire.OffsetFetchRequestGroup) (ids []kafka.To
 // NoteLogStarts gives a group the log start offsets of the partitions from RecreatedPartitions, so that records
 // already deleted there are recorded as missed.
 func (c *Coordinator) NoteStarts(name string, ids []kafka.TopicIDPartition, starts map[kafka.TopicIDPartition]kafka.Offset) {
-	c.shardOf(name).Tell(func(m *groups, now kafka.Timestamp) group.Effects { return m.NoteStarts(now, name, ids, starts) })
+	c.shardOf(name).Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.NoteStarts(now, name, ids, starts) })
 }

@@ -27,7 +27,7 @@ func (c *Coordinator) expire(ctx context.Context) {
 		return
 	}
 	for _, s := range c.host.Shards() {
-		s.Tell(func(m *groups, now kafka.Timestamp) group.Effects { return m.expire(now, confirmed) })
+		s.Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.expire(now, confirmed) })
 	}
 }
 

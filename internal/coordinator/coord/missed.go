@@ -38,7 +38,7 @@ func (c *Coordinator) NoteRemovals(w *purgatory.Waiter, q *wire.TellRemovalsRequ
 // nothing if this broker does not coordinate the group any more.
 func (c *Coordinator) NoteRest(r group.Rest) {
 	if c.KeepsMissed() {
-		c.shardOf(r.Group).Tell(func(m *groups, now kafka.Timestamp) group.Effects { return m.NoteRest(now, r) })
+		c.shardOf(r.Group).Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.NoteRest(now, r) })
 	}
 }
 
@@ -50,7 +50,7 @@ func (c *Coordinator) EndExpiry(rests []group.Rest) {
 		byGroup[r.Group] = append(byGroup[r.Group], r)
 	}
 	for _, name := range slices.Sorted(maps.Keys(byGroup)) {
-		c.shardOf(name).Tell(func(m *groups, now kafka.Timestamp) group.Effects { return m.EndExpiry(now, name, byGroup[name]) })
+		c.shardOf(name).Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.EndExpiry(now, name, byGroup[name]) })
 	}
 }
 

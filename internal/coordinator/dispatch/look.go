@@ -94,14 +94,14 @@ func (l *fetchPass) at(s *sessionPartition) (news bool) {
 	} else if o != nil {
 		o.Code, code = kafka.ErrNone, kafka.ErrNone
 	}
-	news, s.told = code != kafka.ErrNone && code != s.told, code
+	news, s.lastError = code != kafka.ErrNone && code != s.lastError, code
 	return news
 }
 
 // checkPartition returns the error that prevents the session from fetching from a partition, or ErrNone.
 func (l *fetchPass) checkPartition(s *sessionPartition) kafka.ErrorCode {
 	p := s.p
-	if l.phase == fetchFirstPass || p.term == nil || s.told != kafka.ErrNone {
+	if l.phase == fetchFirstPass || p.term == nil || s.lastError != kafka.ErrNone {
 		if code := l.r.Refusal(p.id); code != kafka.ErrNone {
 			s.seen = p.news
 			return code
@@ -128,7 +128,7 @@ func (l *fetchPass) take(s *sessionPartition) kafka.ErrorCode {
 	if t.limits().Backoff != t.backoff {
 		p.stir()
 	}
-	if s.told == kafka.ErrNone {
+	if s.lastError == kafka.ErrNone {
 		t.reserve(l.session, l.now)
 	}
 	for after := kafka.Offset(0); !l.full && l.reads < readsMax; {

@@ -158,7 +158,7 @@ func (d *Dispatcher) measureQueue(key partitionKey, part *partition.Partition, x
 // record. Only then is the count of expired records exact, because a stored count does not say whether the leader
 // that raised it could distinguish records from other offsets.
 func (d *Dispatcher) hadOnlyRecords(part *partition.Partition) bool {
-	if part.Config().Mirrored || part.Log().Told().Used > 0 {
+	if part.Config().Mirrored || part.Log().CompactionState().Used > 0 {
 		return false
 	}
 	return d.o.Image().TopicByName(kafka.TransactionsTopic) == nil || part.Log().Hollows().HadNoTransactions()
@@ -175,7 +175,7 @@ func (m *measurement) readLog(f *wire.QueueFigures, part *partition.Partition, b
 	hollow, isExact := hollows.Ahead(max(first, m.next), m.reader, budget)
 	f.Waiting -= hollow
 	// Compaction may have removed an unfinished record that was delivered before.
-	mayBeCompacted := first < min(m.next, part.Log().Told().Used)
+	mayBeCompacted := first < min(m.next, part.Log().CompactionState().Used)
 	f.IsWaitingExact = f.Waiting == 0 || isExact && !mayBeCompacted
 	if f.Oldest = int64(kafka.NoTimestamp); f.Lag() > 0 {
 		f.Oldest = int64(oldest(part, first))

@@ -48,11 +48,11 @@ type session struct {
 
 // sessionPartition is the membership of one share-partition in one share session.
 type sessionPartition struct {
-	session *session
-	p       *sharePartition
-	ready   queue.Revision  // ready is the state revision that must be stored before the session gets records.
-	seen    uint64          // seenChanges is the value of sharePartition.changes when the session last tried to fetch.
-	told    kafka.ErrorCode // lastError is the partition's error code in the session's last response.
+	session   *session
+	p         *sharePartition
+	ready     queue.Revision  // ready is the state revision that must be stored before the session gets records.
+	seen      uint64          // seenChanges is the value of sharePartition.changes when the session last tried to fetch.
+	lastError kafka.ErrorCode // lastError is the partition's error code in the session's last response.
 	// fetches is false if the client has removed the partition from the session, and the entry remains only for its
 	// locks.
 	fetches bool

@@ -97,7 +97,7 @@ func (x *solo) isRunning() bool {
 // isNeeded reports whether the reserved consumer holds a suspected poison record, or could get one.
 func (x *solo) isNeeded() bool {
 	return x.isRunning() || slices.ContainsFunc(x.session.partitions, func(s *sessionPartition) bool {
-		return s.fetches && s.told == kafka.ErrNone && s.p.term != nil && s.p.term.hasSuspect()
+		return s.fetches && s.lastError == kafka.ErrNone && s.p.term != nil && s.p.term.hasSuspect()
 	})
 }
 

@@ -23,7 +23,7 @@ const (
 	missedRoom = 4 << 20
 	// historyWeight is the memory of one gapHistory with all its gaps, and countedWeight that of one entry of
 	// gapHistory.countedTo. Both are in bytes.
-	historyWeight, toldWeight = 1536, 32
+	historyWeight, countedWeight = 1536, 32
 )
 
 // gap is a range of offsets [from, to) in a partition that a group has missed: the group had not committed the
@@ -70,7 +70,7 @@ type gapHistory struct {
 	gaps  []gap // oldest first; never empty
 	// countedTo holds, for each partition, the offset up to which deleted records have been counted, because a
 	// leader may report a deletion more than once. The map is not written to the log.
-	told map[kafka.PartitionIndex]kafka.Offset
+	countedTo map[kafka.PartitionIndex]kafka.Offset
 }
 
 // counted returns the offset up to which deleted records of partition p have been counted as missed. h may be nil.
@@ -78,7 +78,7 @@ func (h *gapHistory) counted(p kafka.PartitionIndex) (end kafka.Offset) {
 	if h == nil {
 		return 0
 	}
-	if told, known := h.told[p]; known {
+	if told, known := h.countedTo[p]; known {
 		return told
 	}
 	for _, x := range h.gaps {
@@ -97,10 +97,10 @@ func (h *gapHistory) hasLoss(x gap) bool {
 }
 
 func (h *gapHistory) setCounted(p kafka.PartitionIndex, end kafka.Offset) {
-	if h.told == nil {
-		h.told = map[kafka.PartitionIndex]kafka.Offset{}
+	if h.countedTo == nil {
+		h.countedTo = map[kafka.PartitionIndex]kafka.Offset{}
 	}
-	h.told[p] = end
+	h.countedTo[p] = end
 }
 
 // add appends x as the newest gap, and returns by how many offsets the total has grown. If the partition has an
@@ -133,7 +133,7 @@ func (k missedKey) compare(other missedKey) int {
 }
 
 func (k missedKey) weight(h *gapHistory) int64 {
-	return int64(historyWeight + len(k.group) + toldWeight*len(h.told))
+	return int64(historyWeight + len(k.group) + countedWeight*len(h.countedTo))
 }
 
 // missed holds the gap histories of all groups in one state machine.

@@ -218,7 +218,7 @@ func TestMissed_ModelHoldsAndRefutesMutants(t *testing.T) {
 		"a gap ends behind the last record":                func(_ *Machine, x *wire.TellRemovalsRequestRemoval) { x.To++ },
 		"a repetition counts": func(m *Machine, _ *wire.TellRemovalsRequestRemoval) {
 			if h := m.missed.get(missedKey{"g", missedTopic}); h != nil {
-				h.told, h.gaps[len(h.gaps)-1].partition = nil, 1
+				h.countedTo, h.gaps[len(h.gaps)-1].partition = nil, 1
 			}
 		},
 	} {

@@ -65,7 +65,7 @@ func (g *group) hasMembersIn(topic string) bool { return g.phase != empty && g.s
 
 // mayHaveStartedAtEnd reports whether e is the group's first commit in a recreated topic and comes from a consumer
 // outside the group's membership. Such a consumer got "no offset", and may have started at the end of the topic.
-func (m *Machine) wasToldNoOffset(g *group, e *offsetEntry) bool {
+func (m *Machine) mayHaveStartedAtEnd(g *group, e *offsetEntry) bool {
 	if _, own := g.find(e.value.topicID, e.tp.Partition); own || g.hasMembersIn(e.topic) {
 		return false
 	}

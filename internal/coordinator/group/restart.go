@@ -256,7 +256,7 @@ func (o *operation) noteIfCarriedOver(g *group, r *CommitRequest, e offsetEntry)
 	if old, there := g.stored(e.id()); there && old.reusedFrom.isSet() && conn != "" && !o.beganAtOffset(g, r, e.id()) {
 		from = kafka.Offset(old.reusedFrom.value())
 	}
-	if o.comesFromPredecessor(g, conn, &e) || conn != "" && o.wasToldNoOffset(g, &e) {
+	if o.comesFromPredecessor(g, conn, &e) || conn != "" && o.mayHaveStartedAtEnd(g, &e) {
 		from = g.beginning(e.id())
 	}
 	if from < e.value.offset {

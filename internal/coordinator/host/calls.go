@@ -110,7 +110,7 @@ func Read[M Machine[A], A, T any](s *Shard[M, A], w *purgatory.Waiter, ask func(
 
 // Command runs a function that has no reply on the state machine, and executes the resulting effects. It returns
 // false if the shard is nil or not active.
-func (s *Shard[M, A]) Tell(command func(m M, now kafka.Timestamp) effect.Effects[A]) bool {
+func (s *Shard[M, A]) Command(command func(m M, now kafka.Timestamp) effect.Effects[A]) bool {
 	if s == nil {
 		return false
 	}

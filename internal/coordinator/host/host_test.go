@@ -177,7 +177,7 @@ func TestStep_TicksWhenTheMachineSays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBench(t, 1)
 		b.steps()
-		b.Shard(0).Tell(func(m *notes, now kafka.Timestamp) effect.Effects[string] {
+		b.Shard(0).Command(func(m *notes, now kafka.Timestamp) effect.Effects[string] {
 			m.due = now + 700
 			return effect.Effects[string]{}
 		})

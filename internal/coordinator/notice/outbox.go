@@ -38,7 +38,7 @@ type outbox struct {
 }
 
 // removalsRequest is one TellRemovals request to one broker.
-type telling struct {
+type removalsRequest struct {
 	to      kafka.BrokerID
 	request wire.TellRemovalsRequest
 	end     int // the sequence number that follows the request's last removal
@@ -56,7 +56,7 @@ func (o *outbox) add(x wire.TellRemovalsRequestRemoval) {
 // begin returns a request for each broker that coordinates a partition with unconfirmed removals and has no request
 // in flight. `homes` lists the partitions of __consumer_offsets. isEmpty is true if all partitions have confirmed
 // all removals.
-func (o *outbox) begin(homes []meta.Partition) (all []*telling, isEmpty bool) {
+func (o *outbox) begin(homes []meta.Partition) (all []*removalsRequest, isEmpty bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.heard == nil {
@@ -74,13 +74,13 @@ func (o *outbox) begin(homes []meta.Partition) (all []*telling, isEmpty bool) {
 	o.first, o.list = least, o.list[least-o.first:]
 	for to, partitions := range behind {
 		o.busy[to] = true
-		all = append(all, o.tellingLocked(to, partitions))
+		all = append(all, o.requestLocked(to, partitions))
 	}
 	return all, least == end
 }
 
-func (o *outbox) tellingLocked(to kafka.BrokerID, partitions []kafka.PartitionIndex) *telling {
-	t := &telling{to: to, end: o.first + len(o.list)}
+func (o *outbox) requestLocked(to kafka.BrokerID, partitions []kafka.PartitionIndex) *removalsRequest {
+	t := &removalsRequest{to: to, end: o.first + len(o.list)}
 	from := t.end
 	for _, p := range partitions {
 		from = min(from, o.heard[p])
@@ -95,7 +95,7 @@ func (o *outbox) tellingLocked(to kafka.BrokerID, partitions []kafka.PartitionIn
 
 // applyResponse records the response to the request t, and reports whether all addressed coordinators have
 // confirmed the removals. `response` is nil if none arrived.
-func (o *outbox) take(t *telling, response *wire.TellRemovalsResponse) bool {
+func (o *outbox) take(t *removalsRequest, response *wire.TellRemovalsResponse) bool {
 	if response == nil || response.ErrorCode != 0 || len(response.Codes) != len(t.request.Coordinators) {
 		return false
 	}
@@ -113,7 +113,7 @@ func (o *outbox) take(t *telling, response *wire.TellRemovalsResponse) bool {
 }
 
 // end marks the request t as finished, so that the next request can be sent to the same broker.
-func (o *outbox) end(t *telling) {
+func (o *outbox) end(t *removalsRequest) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	delete(o.busy, t.to)

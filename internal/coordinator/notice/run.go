@@ -19,7 +19,7 @@ import (
 const (
 	// sendInterval is the delay between rounds of TellRemovals requests. It batches the removals of one retention
 	// pass into a few requests.
-	tellEvery = 200 * time.Millisecond
+	sendInterval = 200 * time.Millisecond
 	// retryDelay is the pause after a failed request.
 	againAfter = 500 * time.Millisecond
 	// handlerTimeout is how long a broker works on a request, and requestTimeout is how long the sender waits for
@@ -96,7 +96,7 @@ func (c *Courier) OffsetsGone(list []group.Removed) {
 func (c *Courier) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	all.Go(func() { whenKicked(ctx, c.expired, c.findRests) })
-	whenKicked(ctx, c.removed, c.tellAll)
+	whenKicked(ctx, c.removed, c.sendRemovals)
 	all.Wait()
 }
 
@@ -113,7 +113,7 @@ func whenKicked(ctx context.Context, kicked <-chan struct{}, work func(context.C
 
 // sendRemovals sends TellRemovals requests until the outbox is empty. Each request runs on its own goroutine, so
 // that an unresponsive broker does not delay the others.
-func (c *Courier) tellAll(ctx context.Context) {
+func (c *Courier) sendRemovals(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	// Cancel leftover requests on return: after a coordinator has moved, the new broker may confirm while the
@@ -127,15 +127,15 @@ func (c *Courier) tellAll(ctx context.Context) {
 		}
 		tellings, isEmpty := c.outbox.begin(homes)
 		for _, t := range tellings {
-			all.Go(func() { c.tell(ctx, t) })
+			all.Go(func() { c.sendRemovalsTo(ctx, t) })
 		}
-		if isEmpty || !clock.Wait(ctx, c.Clock, tellEvery, nil) {
+		if isEmpty || !clock.Wait(ctx, c.Clock, sendInterval, nil) {
 			return
 		}
 	}
 }
 
-func (c *Courier) tell(ctx context.Context, t *telling) {
+func (c *Courier) sendRemovalsTo(ctx context.Context, t *removalsRequest) {
 	defer c.outbox.end(t)
 	response, _ := c.ask(ctx, t.to, &t.request).(*wire.TellRemovalsResponse)
 	if !c.outbox.take(t, response) {

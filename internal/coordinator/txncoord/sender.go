@@ -100,7 +100,7 @@ func (s *sender) report(done []delivery.Marker) {
 			partitions, done = append(partitions, done[0].Partition), done[1:]
 		}
 		if shard := s.c.host.Shard(first.Shard); shard != nil && shard.Load() == first.Load {
-			shard.Tell(func(m *txn.Machine, now kafka.Timestamp) txn.Effects {
+			shard.Command(func(m *txn.Machine, now kafka.Timestamp) txn.Effects {
 				return m.MarkerDone(now, first.TransactionalID, first.Transaction, partitions)
 			})
 		}

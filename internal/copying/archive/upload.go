@@ -28,7 +28,7 @@ func LogOf(p *partition.Partition, state meta.Partition, m *meta.Manifest) (l ca
 		return end
 	})
 	l = catalog.Log{Epoch: o.Epoch, Start: o.LogStart, Stable: o.LastStable, High: o.HighWatermark, End: o.LogEnd, Bytes: p.Log().Size(),
-		Told: p.Log().Told(), Excluded: p.Config().Unarchived, Fits: fits}
+		Compaction: p.Log().CompactionState(), Excluded: p.Config().Unarchived, Fits: fits}
 	if o.HighWatermark < o.EpochStart {
 		l.High = kafka.NoOffset
 	}
@@ -181,7 +181,7 @@ func (u *Upload) begin(ctx context.Context) error {
 		return u.putFullPage(ctx)
 	}
 	t := u.Task
-	u.end, u.goal, u.listing = t.From, t.Goal(0, t.Log.Told, t.Log.End), catalog.Listing{Start: t.Start}
+	u.end, u.goal, u.listing = t.From, t.Goal(0, t.Log.Compaction, t.Log.End), catalog.Listing{Start: t.Start}
 	if t.Action != catalog.Extend || t.Start == t.From {
 		return nil
 	}

@@ -50,13 +50,13 @@ const (
 
 // Only brokers send these calls, to other brokers or to the controller.
 const (
-	TellWork  Kind = "work"  // GetBrokerStatus requests a broker's backup status, in Reply.Broker.
-	TellWatch Kind = "watch" // GetControllerStatus requests the active controller's backup status, in Reply.Controller.
+	GetBrokerStatus     Kind = "work"  // GetBrokerStatus requests a broker's backup status, in Reply.Broker.
+	GetControllerStatus Kind = "watch" // GetControllerStatus requests the active controller's backup status, in Reply.Controller.
 	// GetOffsets requests the offsets of all partitions that the broker leads, in Reply.Offsets. Number is the
 	// restore point being created, and Metadata is the metadata offset that the broker must apply first.
-	TellMarks Kind = "marks"
+	GetOffsets Kind = "marks"
 	// GetGroups requests the committed offsets in the __consumer_offsets partition Number, in Reply.Groups.
-	TellGroups Kind = "groups"
+	GetGroups Kind = "groups"
 	// UploadTo asks a leader to upload partitions as far as Targets says, for the restore point Number.
 	Reach Kind = "reach"
 	// CheckLocal makes the receiver test its own access to the store. It uses Choice.Archive and Sentinel. The

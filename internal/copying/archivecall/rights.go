@@ -15,7 +15,7 @@ var permissions = map[Kind]Permission{
 	List: Administrators, Show: Administrators, Verify: Administrators,
 	Init: Administrators, Claim: Administrators, Check: Administrators, Point: Administrators,
 	Restore: Administrators, Finish: Administrators, Throttle: Administrators, Foresee: Configurers,
-	TellWork: Brokers, TellWatch: Brokers, TellMarks: Brokers, TellGroups: Brokers,
+	GetBrokerStatus: Brokers, GetControllerStatus: Brokers, GetOffsets: Brokers, GetGroups: Brokers,
 	Reach: Brokers, CheckHere: Brokers, PointHere: Brokers, ReadHere: Brokers, Compare: Brokers,
 }
 

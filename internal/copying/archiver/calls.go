@@ -66,15 +66,15 @@ func (s *Service) unknownCall(call archivecall.Call) error {
 
 func (s *Service) answerBroker(ctx context.Context, call archivecall.Call) (a archivecall.Answer, err error) {
 	switch call.Kind {
-	case archivecall.TellWork:
+	case archivecall.GetBrokerStatus:
 		a.Work = s.Work()
-	case archivecall.TellWatch:
+	case archivecall.GetControllerStatus:
 		a.Watch, err = s.watch()
-	case archivecall.TellMarks:
+	case archivecall.GetOffsets:
 		a.Marks, err = s.marks(ctx, call)
 	case archivecall.Compare:
 		a.Compared = s.compareHere(call.Samples)
-	case archivecall.TellGroups:
+	case archivecall.GetGroups:
 		a.Groups, err = s.groupsHere(ctx, call)
 	case archivecall.Reach:
 		s.uploader.noteMaking(call.Number)
@@ -172,7 +172,7 @@ func (s *Service) marks(ctx context.Context, call archivecall.Call) (marks []arc
 func (s *Service) call(ctx context.Context, to kafka.BrokerID, call archivecall.Call) archivecall.Answer {
 	limit, purpose := startsWait, peer.Archive
 	switch call.Kind { // Use separate connections for slow and fast calls, because a connection replies in order.
-	case archivecall.TellWork, archivecall.TellWatch, archivecall.PointHere:
+	case archivecall.GetBrokerStatus, archivecall.GetControllerStatus, archivecall.PointHere:
 		purpose = peer.Report
 	case archivecall.CheckHere:
 		limit, purpose = askLimit, peer.Mirror

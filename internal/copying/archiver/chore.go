@@ -116,13 +116,13 @@ func (e ofAll) Unwrap() error { return e.error }
 // twice. Progress is reported to `c`, which may be nil.
 func workOff[T any](todo []T, c *deletionRetry, do func(T) error) (left []T, first error) {
 	var failed []T
-	tell := func() {
+	reportLeft := func() {
 		if c != nil {
 			c.noteLeft(len(todo) + len(failed))
 		}
 	}
 	for inARow := 0; len(todo) > 0 && inARow < failuresInARow; todo = todo[1:] {
-		tell()
+		reportLeft()
 		err := do(todo[0])
 		if _, isOfAll := errors.AsType[ofAll](err); isOfAll || errors.Is(err, errNotNow) {
 			first = cmp.Or(first, err)
@@ -135,7 +135,7 @@ func workOff[T any](todo []T, c *deletionRetry, do func(T) error) (left []T, fir
 			first, failed = cmp.Or(first, err), append(failed, todo[0])
 		}
 	}
-	tell()
+	reportLeft()
 	return slices.Concat(todo, failed), first
 }
 

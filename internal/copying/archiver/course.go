@@ -75,7 +75,7 @@ func (r *retryState) noteAccepted() {
 
 // isReported reports whether the status lists the partition as failing. Damage in the log or the archive is
 // reported at once. Other failures are reported only if they persist, and not while the whole store is failing.
-func (r retryState) isTold(now time.Time, storeFails bool) bool {
+func (r retryState) isReported(now time.Time, storeFails bool) bool {
 	if r.failure == nil {
 		return false
 	}

@@ -97,7 +97,7 @@ func (s *Service) askCoordinators(ctx context.Context, untold map[kafka.Partitio
 	defer cancel()
 	sideBySide(byLeader, func(to kafka.BrokerID, shards []meta.Partition) {
 		for _, p := range shards {
-			answer := s.call(ctx, to, archivecall.Call{Kind: archivecall.TellGroups, Number: int64(p.Index), Metadata: image.Offset()})
+			answer := s.call(ctx, to, archivecall.Call{Kind: archivecall.GetGroups, Number: int64(p.Index), Metadata: image.Offset()})
 			mu.Lock()
 			if answer.Error == nil {
 				all = append(all, answer.Groups...)

@@ -116,16 +116,16 @@ func (m *making) marks(ctx context.Context, ids func(yield func(kafka.TopicIDPar
 		}
 	}
 	var mu sync.Mutex
-	var told []archivecall.Mark
+	var reported []archivecall.Mark
 	sideBySide(leaders, func(to kafka.BrokerID, _ bool) {
-		marks := m.s.call(ctx, to, archivecall.Call{Kind: archivecall.TellMarks, Number: m.number, Metadata: image.Offset()}).Marks
+		marks := m.s.call(ctx, to, archivecall.Call{Kind: archivecall.GetOffsets, Number: m.number, Metadata: image.Offset()}).Marks
 		mu.Lock()
 		defer mu.Unlock()
-		told = append(told, marks...)
+		reported = append(reported, marks...)
 	})
 	marks := map[kafka.TopicIDPartition]catalog.Mark{}
 	image, err := m.s.current(ctx)
-	for _, x := range told {
+	for _, x := range reported {
 		if err != nil { // Discard the replies; the leaders are asked again later.
 			break
 		}

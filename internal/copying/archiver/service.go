@@ -124,7 +124,7 @@ func (s *Service) Image() *meta.Image { return s.o.Quorum.Image() }
 // Current returns metadata that includes everything committed before the call. It implements
 // archivestore.MetadataSource.
 func (s *Service) Current(ctx context.Context) (*meta.Image, error) {
-	ctx, cancel := s.within(ctx, tellWait)
+	ctx, cancel := s.within(ctx, statusTimeout)
 	defer cancel()
 	return s.current(ctx)
 }

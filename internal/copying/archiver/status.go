@@ -16,7 +16,7 @@ import (
 
 // statusTimeout limits the wait for other brokers' status. A status report has 2.5 s in total, so this leaves time
 // to report which brokers did not reply.
-const tellWait = 1500 * time.Millisecond
+const statusTimeout = 1500 * time.Millisecond
 
 // Summary returns the backup status that follows from `image` and the local settings, without contacting other
 // brokers. It returns nil if the broker has no archive.url, and the cluster has neither an archive nor a running
@@ -97,13 +97,13 @@ func (s *Service) Status(ctx context.Context) archivecall.Status {
 	if o := s.Outline(image); o != nil {
 		status.Outline = *o
 	}
-	ctx, cancel := s.within(ctx, tellWait)
+	ctx, cancel := s.within(ctx, statusTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	asks := map[int]func(){
 		-1: func() { status.Restores = s.o.Restorer.Status(ctx, image) },
 		-2: func() {
-			if a := s.call(ctx, s.o.Quorum.Describe().Leader, archivecall.Call{Kind: archivecall.TellWatch}); a.Error == nil {
+			if a := s.call(ctx, s.o.Quorum.Describe().Leader, archivecall.Call{Kind: archivecall.GetControllerStatus}); a.Error == nil {
 				status.Watch = &a.Watch
 			}
 		}}
@@ -112,7 +112,7 @@ func (s *Service) Status(ctx context.Context) archivecall.Status {
 			continue
 		}
 		asks[int(b.ID)] = func() {
-			a := s.call(ctx, b.ID, archivecall.Call{Kind: archivecall.TellWork})
+			a := s.call(ctx, b.ID, archivecall.Call{Kind: archivecall.GetBrokerStatus})
 			a.Work.Broker, a.Work.Silent = b.ID, a.Error != nil
 			mu.Lock()
 			defer mu.Unlock()

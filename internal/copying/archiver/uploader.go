@@ -287,7 +287,7 @@ func (u *uploader) fillStatus(image *meta.Image, w *archivecall.Work) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for id, c := range u.courses {
-		if c.isTold(now, isOfStore) && len(w.Failing) < archivecall.NotesMax {
+		if c.isReported(now, isOfStore) && len(w.Failing) < archivecall.NotesMax {
 			w.Failing = append(w.Failing, noteOf(image, id, c.failure))
 		}
 	}

@@ -11,7 +11,7 @@ type Log struct {
 	Epoch                    kafka.LeaderEpoch
 	Start, Stable, High, End kafka.Offset
 	Bytes                    int64
-	Told                     compaction.Told
+	Compaction               compaction.PeerState
 	Excluded                 bool   // Excluded is true if the topic has archive.enable=false.
 	Fits                     bool   // Matches is true if the log has not diverged from the manifest; see MatchesLog.
 	Repair                   Repair // Repair is set if the manifest may list damaged chunks or pages.
@@ -27,8 +27,8 @@ func Fits(m *meta.Manifest, lostAt kafka.LeaderEpoch, epochEnd func(kafka.Leader
 
 // used and reaped return how far compaction has used newer records and removed tombstones. Both are capped at the
 // log end offset, which they can exceed after a forced recovery.
-func (l Log) used() kafka.Offset   { return min(l.Told.Used, l.End) }
-func (l Log) reaped() kafka.Offset { return min(l.Told.Reaped, l.End) }
+func (l Log) used() kafka.Offset   { return min(l.Compaction.Used, l.End) }
+func (l Log) reaped() kafka.Offset { return min(l.Compaction.Reaped, l.End) }
 
 // Backlog estimates how many bytes of the log are not yet in the manifest `m`, up to the last stable offset.
 func (l Log) Backlog(m *meta.Manifest) int64 {
@@ -130,16 +130,16 @@ func Next(m *meta.Manifest, l Log, w Want, isQuiet bool, now kafka.Timestamp) Ta
 
 // MayMissTombstone reports whether a read from the offset `from` may lack a tombstone for a value that is already
 // in the manifest. `state` is the compaction state that was returned with the read.
-func (t Task) Misses(from kafka.Offset, told compaction.Told, logEnd kafka.Offset) bool {
-	isOneLog := t.Action == Renew && told.Reapings == t.Log.Told.Reapings
-	return min(told.Reaped, logEnd) > from && !isOneLog
+func (t Task) Misses(from kafka.Offset, state compaction.PeerState, logEnd kafka.Offset) bool {
+	isOneLog := t.Action == Renew && state.Reapings == t.Log.Compaction.Reapings
+	return min(state.Reaped, logEnd) > from && !isOneLog
 }
 
 // MinEnd returns the lowest end offset at which the task's manifest is valid. The manifest must reach the offset up
 // to which compaction has used records: K=v1 may have been removed in favour of a later K=v2, and a manifest that
 // ended between them would lack the key K.
-func (t Task) Least(told compaction.Told, logEnd kafka.Offset) kafka.Offset {
-	return max(t.Floor, min(told.Used, logEnd))
+func (t Task) Least(state compaction.PeerState, logEnd kafka.Offset) kafka.Offset {
+	return max(t.Floor, min(state.Used, logEnd))
 }
 
 // OnlyShrinks reports whether the task replaces a valid manifest only to drop compacted records, so that the task
@@ -147,8 +147,8 @@ func (t Task) Least(told compaction.Told, logEnd kafka.Offset) kafka.Offset {
 func (t Task) OnlyShrinks() bool { return t.Action == Renew && t.Floor > 0 }
 
 // TargetEnd returns the offset that the upload has to reach, given that it has already produced `chunks` chunks.
-func (t Task) Goal(chunks int, told compaction.Told, logEnd kafka.Offset) kafka.Offset {
-	goal := t.Least(told, logEnd)
+func (t Task) Goal(chunks int, state compaction.PeerState, logEnd kafka.Offset) kafka.Offset {
+	goal := t.Least(state, logEnd)
 	if chunks < t.Chunks {
 		goal = max(goal, t.Until)
 	}

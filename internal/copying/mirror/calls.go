@@ -27,11 +27,11 @@ func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submi
 	}
 	var err error
 	switch call.Kind {
-	case mirrorcall.TellWork:
+	case mirrorcall.GetBrokerStatus:
 		if c := s.copier(call.Link); c != nil {
 			a.Work = c.work()
 		}
-	case mirrorcall.TellWatch:
+	case mirrorcall.GetControllerStatus:
 		if k := s.controllerOf(call.Link); k != nil {
 			a.Watch = k.watched()
 		} else {
@@ -51,7 +51,7 @@ func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submi
 		err = storeFailbackStep(ctx, call, submit)
 	case mirrorcall.AskPositions:
 		a.Positions, err = s.positions(ctx, call)
-	case mirrorcall.TellPositions:
+	case mirrorcall.GetGroupOffsetsHere:
 		a.Positions, err = s.positionsHere(ctx, call)
 	case mirrorcall.Accept:
 		_, err = submit(ctx, acceptance(call.Losses))
@@ -233,7 +233,7 @@ func (s *Service) call(ctx context.Context, to kafka.BrokerID, call mirrorcall.C
 	purpose := peer.Mirror
 	// Replies on a connection arrive in order, so status calls use another connection, where they do not queue
 	// behind slow calls.
-	if call.Kind == mirrorcall.TellWork || call.Kind == mirrorcall.TellWatch {
+	if call.Kind == mirrorcall.GetBrokerStatus || call.Kind == mirrorcall.GetControllerStatus {
 		purpose = peer.Report
 	}
 	a, err := peer.Ask[mirrorcall.Answer](ctx, s.o.Send, peer.Question{To: to, Purpose: purpose, Tag: wire.CallTag, Call: call})

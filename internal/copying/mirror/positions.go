@@ -58,7 +58,7 @@ func (s *Service) positions(ctx context.Context, call mirrorcall.Call) (all []mi
 	}
 	var mu sync.Mutex
 	sideBySide(shards, func(to kafka.BrokerID, led []kafka.PartitionIndex) {
-		a := s.call(ctx, to, mirrorcall.Call{Kind: mirrorcall.TellPositions, Link: call.Link, Topics: call.Topics, Shards: led})
+		a := s.call(ctx, to, mirrorcall.Call{Kind: mirrorcall.GetGroupOffsetsHere, Link: call.Link, Topics: call.Topics, Shards: led})
 		mu.Lock()
 		defer mu.Unlock()
 		if all = append(all, a.Positions...); a.Error != nil {

@@ -155,7 +155,7 @@ func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r
 // local log, so that saving could duplicate them.
 func (x *saving) mayRepeat() bool {
 	l := x.p.Log()
-	return x.of.From < x.maybeSavedBelow && (!x.KeepsTimes || l.Start() > x.Promoted || l.Told().Used > x.Promoted)
+	return x.of.From < x.maybeSavedBelow && (!x.KeepsTimes || l.Start() > x.Promoted || l.CompactionState().Used > x.Promoted)
 }
 
 // leaveUncertain closes the part of a late range below the offset `below` without saving it, and stores that part
@@ -203,7 +203,7 @@ func (x *saving) checkWhole() error {
 	switch l := x.p.Log(); {
 	case !x.IsKeyed:
 		return nil
-	case l.Told().Reaped > x.first:
+	case l.CompactionState().Reaped > x.first:
 		return source.Errorf(mirrorcall.KeysUnknown,
 			"compaction may have removed tombstones here since the promotion, so deleted keys could return")
 	case l.Start() > max(x.first, x.Promoted):

@@ -15,7 +15,7 @@ import (
 
 // progressTimeout is how long to wait for the leaders' progress. A status report has 2.5 s in total, and needs the
 // remaining time to name the brokers that did not reply.
-const tellWait = 1500 * time.Millisecond
+const progressTimeout = 1500 * time.Millisecond
 
 // Progress requests the progress of a link's partitions from their leaders, and adds the divergences that the
 // metadata records. Any other partition has no entry unless the leader of its current epoch replied. rate is the
@@ -37,12 +37,12 @@ func (s *Service) Progress(ctx context.Context, image *meta.Image,
 			all[kafka.TopicIDPartition{TopicID: t.ID, Partition: d.Partition}] = p
 		}
 	}
-	ctx, cancel := clock.Within(ctx, s.o.Clock, tellWait)
+	ctx, cancel := clock.Within(ctx, s.o.Clock, progressTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	sideBySide(leaders, func(to kafka.BrokerID, _ bool) {
 		// a broker that does not reply contributes no partitions
-		work := s.call(ctx, to, mirrorcall.Call{Kind: mirrorcall.TellWork, Link: name}).Work
+		work := s.call(ctx, to, mirrorcall.Call{Kind: mirrorcall.GetBrokerStatus, Link: name}).Work
 		mu.Lock()
 		defer mu.Unlock()
 		rate += work.Rate
@@ -79,7 +79,7 @@ func Window(l *meta.Link, now kafka.Timestamp) time.Duration {
 
 // Status collects the progress of the named link from the whole cluster, or of all links if name is empty.
 func (s *Service) Status(ctx context.Context, name string) mirrorcall.Links {
-	ctx, cancel := clock.Within(ctx, s.o.Clock, tellWait*3/2)
+	ctx, cancel := clock.Within(ctx, s.o.Clock, progressTimeout*3/2)
 	defer cancel()
 	isStale := s.HasStandby() && !s.isCurrent(ctx)
 	image := s.o.Quorum.Image()
@@ -105,7 +105,7 @@ func (s *Service) Status(ctx context.Context, name string) mirrorcall.Links {
 // isCurrent reports whether this broker's metadata includes every change that was committed before the call, such
 // as the deletion of a mirror.
 func (s *Service) isCurrent(ctx context.Context) bool {
-	ctx, cancel := clock.Within(ctx, s.o.Clock, tellWait*2/3)
+	ctx, cancel := clock.Within(ctx, s.o.Clock, progressTimeout*2/3)
 	defer cancel()
 	return s.o.Groups.AwaitCurrent(ctx) == nil
 }
@@ -127,9 +127,9 @@ func (s *Service) statusOf(ctx context.Context, image *meta.Image, l *meta.Link)
 	status := s.Outline(image, l)
 	progress, rate := s.Progress(ctx, image, l.Name)
 	status.Rate, status.Deleted = rate, deletedMirrors(image, l.Name)
-	ctx, cancel := clock.Within(ctx, s.o.Clock, tellWait/2)
+	ctx, cancel := clock.Within(ctx, s.o.Clock, progressTimeout/2)
 	defer cancel()
-	if a := s.call(ctx, s.o.Quorum.Describe().Leader, mirrorcall.Call{Kind: mirrorcall.TellWatch, Link: l.Name}); a.Error == nil {
+	if a := s.call(ctx, s.o.Quorum.Describe().Leader, mirrorcall.Call{Kind: mirrorcall.GetControllerStatus, Link: l.Name}); a.Error == nil {
 		status.Watch = &a.Watch
 	}
 	for t := range image.TopicsOf(l.Name) {

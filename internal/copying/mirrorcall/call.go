@@ -73,20 +73,20 @@ const (
 
 // Only brokers send these calls.
 const (
-	TellWork Kind = "work" // GetBrokerStatus returns the receiving broker's copy progress in Reply.BrokerStatus.
+	GetBrokerStatus Kind = "work" // GetBrokerStatus returns the receiving broker's copy progress in Reply.BrokerStatus.
 	// GetControllerStatus returns the active controller's view of the link in Reply.ControllerStatus.
-	TellWatch Kind = "watch"
+	GetControllerStatus Kind = "watch"
 	// CopyGroups commits Call.Commits for a standby's sync round, and may lower offsets. It reads Call.Renew and
 	// sets Reply.CommitResults.
 	CopyGroups Kind = "copy"
 	RaiseHere  Kind = "raise" // RaiseHere is MigrateGroups, forwarded to the groups' coordinator.
 	// GetGroupOffsetsHere is GetGroupOffsets, forwarded to the coordinator of Call.Shards. It returns the offsets
 	// in every mirror of a topic, deleted or current.
-	TellPositions Kind = "positions-here"
-	DigestHere    Kind = "digest"      // Compare, forwarded to the partition's leader
-	DigestCopy    Kind = "digest-copy" // CompareCopy, forwarded to the partition's leader
-	SaveHere      Kind = "save-here"   // Save, forwarded to the partition's leader
-	ExpectHere    Kind = "expect-here" // Expect, forwarded to the partition's leader
+	GetGroupOffsetsHere Kind = "positions-here"
+	DigestHere          Kind = "digest"      // Compare, forwarded to the partition's leader
+	DigestCopy          Kind = "digest-copy" // CompareCopy, forwarded to the partition's leader
+	SaveHere            Kind = "save-here"   // Save, forwarded to the partition's leader
+	ExpectHere          Kind = "expect-here" // Expect, forwarded to the partition's leader
 )
 
 // Call is a query or a command about one link. It is sent in the tagged field Call of a DescribeCluster request.

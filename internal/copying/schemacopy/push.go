@@ -255,9 +255,9 @@ func (p *Push) put(ctx context.Context, at versionKey) error {
 func (p *Push) register(ctx context.Context, at versionKey, v schema.Version) error {
 	x := p.schemas[v.ID]
 	body := struct {
-		told
+		apiSchema
 		Version int32 `json:"version"`
-	}{told{ID: x.ID, Type: x.Type, Text: x.Text, Metadata: x.Metadata}, v.Number}
+	}{apiSchema{ID: x.ID, Type: x.Type, Text: x.Text, Metadata: x.Metadata}, v.Number}
 	for _, r := range x.References {
 		target := versionKey{r.Subject, r.Version}
 		// Without exactly the referenced schema in the target, the id would stand for a different schema there.

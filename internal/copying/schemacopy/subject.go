@@ -16,7 +16,7 @@ import (
 )
 
 // apiSchema is a schema as Confluent's API represents it.
-type told struct {
+type apiSchema struct {
 	ID         schema.ID          `json:"id"`
 	GUID       string             `json:"guid,omitzero"`
 	Type       schema.Type        `json:"schemaType,omitzero"`
@@ -26,7 +26,7 @@ type told struct {
 	RuleSet    any                `json:"ruleSet,omitzero"`
 }
 
-func (t told) schema() schema.Schema {
+func (t apiSchema) schema() schema.Schema {
 	x := schema.Schema{ID: t.ID, GUID: t.GUID, Type: t.Type, Text: t.Text, Metadata: t.Metadata}
 	for _, r := range t.References {
 		x.References = append(x.References,
@@ -35,7 +35,7 @@ func (t told) schema() schema.Schema {
 	return x
 }
 
-func (t told) size() int64 {
+func (t apiSchema) size() int64 {
 	x := t.schema()
 	return int64(x.Size() + len(x.GUID) + itemBytes*(1+len(x.References)))
 }
@@ -66,7 +66,7 @@ func routeOf(route, subject string) string {
 	return strings.TrimSuffix(route+"/"+url.PathEscape(subject), "/")
 }
 
-func (ask Registry) byID(ctx context.Context, id schema.ID) (t told, _ error) {
+func (ask Registry) byID(ctx context.Context, id schema.ID) (t apiSchema, _ error) {
 	err := ask.get(ctx, fmt.Sprint("/schemas/ids/", id), &t)
 	if t.ID = id; err == nil && t.Text == "" {
 		err = errors.New("the answer holds no schema")
@@ -77,7 +77,7 @@ func (ask Registry) byID(ctx context.Context, id schema.ID) (t told, _ error) {
 // subjectListing holds what has been read of one subject in a registry with Confluent's API.
 type listing struct {
 	name     string
-	versions map[int32]told
+	versions map[int32]apiSchema
 	live     []int32 // the versions that are not deleted, sorted
 	untold   []int32 // withheld lists the soft-deleted versions that the registry lists but does not return.
 	settings schema.Settings
@@ -99,7 +99,7 @@ func (w *walker) readSubject(ctx context.Context, l *listing) error {
 	if len(all) > schema.VersionsMax {
 		return fmt.Errorf("it has more than %d versions", schema.VersionsMax)
 	}
-	maps.DeleteFunc(l.versions, func(n int32, _ told) bool { return !has(all, n) })
+	maps.DeleteFunc(l.versions, func(n int32, _ apiSchema) bool { return !has(all, n) })
 	if err := w.readVersions(ctx, l, all); err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func has(sorted []int32, n int32) bool {
 func (w *walker) readVersions(ctx context.Context, l *listing, numbers []int32) (refusal error) {
 	l.untold = nil
 	for _, n := range slices.Backward(numbers) {
-		var t told
+		var t apiSchema
 		switch err := w.ask.get(ctx, fmt.Sprintf("%s/versions/%d?deleted=true", routeOf("/subjects", l.name), n), &t); {
 		case isAbsent(err) && !has(l.live, n):
 			if _, isKnown := l.versions[n]; !isKnown {

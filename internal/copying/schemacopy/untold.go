@@ -11,7 +11,7 @@ import (
 
 // findWithheld finds the schemas of soft-deleted versions that a registry, such as Apicurio, lists but does not
 // return. It asks which versions use each known id. Each such version is searched for only once.
-func (w *walker) findUntold(ctx context.Context, known map[schema.ID]told) (hasFound bool, _ error) {
+func (w *walker) findUntold(ctx context.Context, known map[schema.ID]apiSchema) (hasFound bool, _ error) {
 	wanted, untold := map[versionKey]bool{}, map[versionKey]bool{}
 	for name, l := range w.subjects {
 		for _, n := range l.untold {

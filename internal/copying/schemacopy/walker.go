@@ -34,7 +34,7 @@ var errTooLarge = fmt.Errorf("the registry has more than %d MiB of schemas, or %
 type walker struct {
 	ask      Registry
 	subjects map[string]*listing
-	unlisted map[schema.ID]told // unlisted holds the schemas whose ids no listed version uses.
+	unlisted map[schema.ID]apiSchema // unlisted holds the schemas whose ids no listed version uses.
 	// absent marks missing ids below the highest known id. They will never be assigned, so they are not probed
 	// again.
 	absent  map[schema.ID]bool
@@ -84,7 +84,7 @@ func (w *walker) read(ctx context.Context) (*Reading, error) {
 // gather combines the subject listings into one snapshot, and adds the schemas whose ids no listing has.
 func (w *walker) gather(ctx context.Context, list []*listing, obstacles []schema.Obstacle, globalMode schema.Mode) (*Reading, error) {
 	for {
-		raw, known := &Reading{Obstacles: slices.Clone(obstacles)}, map[schema.ID]told{}
+		raw, known := &Reading{Obstacles: slices.Clone(obstacles)}, map[schema.ID]apiSchema{}
 		for _, l := range list {
 			raw.addSubject(l, known, globalMode)
 		}
@@ -126,7 +126,7 @@ func (w *walker) list(ctx context.Context, raw *Reading) (list []*listing, _ err
 			raw.refuse(schema.Unsupported, name, "subject %.200q is not taken: %v", name, err)
 			continue
 		}
-		next[name] = cmp.Or(w.subjects[name], &listing{name: name, versions: map[int32]told{}})
+		next[name] = cmp.Or(w.subjects[name], &listing{name: name, versions: map[int32]apiSchema{}})
 		list = append(list, next[name])
 	}
 	w.subjects = next
@@ -166,7 +166,7 @@ func (w *walker) readAll(ctx context.Context, list []*listing) error {
 	return context.Cause(ctx)
 }
 
-func (r *Reading) addSubject(l *listing, known map[schema.ID]told, globalMode schema.Mode) {
+func (r *Reading) addSubject(l *listing, known map[schema.ID]apiSchema, globalMode schema.Mode) {
 	s, what := schema.Subject{Name: l.name, Settings: l.settings}, fmt.Sprintf("subject %q", l.name)
 	if l.name == schema.Global {
 		what = "the global configuration"
@@ -193,7 +193,7 @@ func (r *Reading) addSubject(l *listing, known map[schema.ID]told, globalMode sc
 
 // addSchema adds a schema to the snapshot and reports whether it can be copied, which a schema with a rule set
 // cannot. A second, different schema for the same id is added too, so that seal rejects both.
-func (r *Reading) addSchema(t told, subject string, known map[schema.ID]told) bool {
+func (r *Reading) addSchema(t apiSchema, subject string, known map[schema.ID]apiSchema) bool {
 	first, isKnown := known[t.ID]
 	if known[t.ID] = t; !formats.IsEmpty(t.RuleSet) {
 		r.Obstacles = append(r.Obstacles, schema.Obstacle{Cause: schema.Unsupported, ID: t.ID, Subject: subject,
@@ -208,9 +208,9 @@ func (r *Reading) addSchema(t told, subject string, known map[schema.ID]told) bo
 
 // findUnlisted probes the ids after each known id. No route lists the ids whose versions are deleted or hidden, but
 // records may still refer to them.
-func (w *walker) findUnlisted(ctx context.Context, raw *Reading, known map[schema.ID]told) error {
+func (w *walker) findUnlisted(ctx context.Context, raw *Reading, known map[schema.ID]apiSchema) error {
 	if w.unlisted == nil {
-		w.unlisted, w.absent = map[schema.ID]told{}, map[schema.ID]bool{}
+		w.unlisted, w.absent = map[schema.ID]apiSchema{}, map[schema.ID]bool{}
 	}
 	listed := append([]schema.ID{0}, slices.Sorted(maps.Keys(known))...)
 	w.highest = listed[len(listed)-1]

@@ -48,7 +48,7 @@ func (s Source) askBackup(ctx context.Context, t topic) (backup, error) {
 }
 
 func (s Source) callArchive(ctx context.Context, call archivecall.Call) (archivecall.Answer, error) {
-	cluster := restore.Cluster{Conn: s.Conn, Tell: func(string) {}}
+	cluster := restore.Cluster{Conn: s.Conn, OnRetry: func(string) {}}
 	shown, err := cluster.Call(ctx, call)
 	if !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return shown, err

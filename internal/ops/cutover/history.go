@@ -50,7 +50,7 @@ func (l Link) trace(ctx context.Context, all []*history) {
 	stable, noEnds := l.offsets(ctx, names, source.Stable)
 	var group fanout.Group
 	var next atomic.Int64
-	m := meter{link: l, partitions: len(all), toldAt: l.Conn.Clock.Now()}
+	m := meter{link: l, partitions: len(all), reportedAt: l.Conn.Clock.Now()}
 	for range partitionsAtOnce {
 		group.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(all)); i = next.Add(1) - 1 {
@@ -236,7 +236,7 @@ func (l Link) historiesOf(ctx context.Context, positions []mirrorcall.Position) 
 	l.trace(ctx, list)
 	for _, h := range list {
 		if why := h.uncompared(); why != nil {
-			l.tell("warning: %s", why.Text)
+			l.progressf("warning: %s", why.Text)
 		}
 	}
 	return all
@@ -266,7 +266,7 @@ func (l Link) SafeAtSource(ctx context.Context, status mirrorcall.Status,
 				limit = here.end(source.Commit{Topic: t.Name, Partition: index})
 			}
 		} else if why := h.uncompared(); why != nil {
-			l.tell("warning: %s", why.Text)
+			l.progressf("warning: %s", why.Text)
 		}
 		safe[places[i]] = max(0, h.start, min(limit, partedAt(t, index)))
 	}

@@ -26,7 +26,7 @@ const (
 	pauseFirst = 50 * time.Millisecond
 	pauseLast  = time.Second
 	// progressEvery is how often a long step reports its progress.
-	tellEvery = 5 * time.Second
+	progressEvery = 5 * time.Second
 )
 
 // Link is a client for one mirror link of the cluster that Conn is connected to.
@@ -36,7 +36,7 @@ type Link struct {
 	// Wait is the timeout for each wait for the cluster.
 	Wait time.Duration
 	// OnProgress receives progress messages and warnings during long steps. It may be nil.
-	Tell func(text string)
+	OnProgress func(text string)
 }
 
 // TopicSelector selects topics by a pattern. The zero value selects all topics except internal ones.
@@ -190,9 +190,9 @@ func (l Link) Status(ctx context.Context) (mirrorcall.Status, error) {
 // StatusCommand returns the command that shows the status of a link.
 func StatusCommand(link string) shell.Command { return shell.Holdfast("mirror status", link) }
 
-func (l Link) tell(format string, args ...any) {
-	if l.Tell != nil {
-		l.Tell(fmt.Sprintf(format, args...))
+func (l Link) progressf(format string, args ...any) {
+	if l.OnProgress != nil {
+		l.OnProgress(fmt.Sprintf(format, args...))
 	}
 }
 
@@ -202,7 +202,7 @@ func (l Link) tell(format string, args ...any) {
 func (l Link) await(ctx context.Context, look func() (waits string, _ error)) (string, error) {
 	now := l.Conn.Clock
 	began := now.Now()
-	toldAt := began.Add(ops.WaitNoticeDelay - tellEvery)
+	toldAt := began.Add(ops.WaitNoticeDelay - progressEvery)
 	for pause := pauseFirst; ; pause = min(2*pause, pauseLast) {
 		waits, err := look()
 		_, isFinal := errors.AsType[*failure.Failure](err)
@@ -212,8 +212,8 @@ func (l Link) await(ctx context.Context, look func() (waits string, _ error)) (s
 		case err != nil:
 			waits = err.Error()
 		}
-		if now.Since(toldAt) >= tellEvery {
-			l.tell("waiting: %s", waits)
+		if now.Since(toldAt) >= progressEvery {
+			l.progressf("waiting: %s", waits)
 			toldAt = now.Now()
 		}
 		if !clock.Wait(ctx, now, pause, nil) {

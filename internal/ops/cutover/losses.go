@@ -38,7 +38,7 @@ func (l Link) Losses(ctx context.Context, topics Choice) ([]mirrorcall.Loss, err
 	case len(all.Unlinked) == 0:
 		return []mirrorcall.Loss{}, l.Unknown(ctx)
 	}
-	l.tell("there is no link %s; these are the ranges of all topics whose links were removed", l.Name)
+	l.progressf("there is no link %s; these are the ranges of all topics whose links were removed", l.Name)
 	return slices.DeleteFunc(all.Unlinked, func(x mirrorcall.Loss) bool { return !topics.has(x.Topic, source.Topic{}) }), nil
 }
 
@@ -104,7 +104,7 @@ func (l Link) PlanSalvage(ctx context.Context, topics Choice) ([]Salvage, error)
 				plan = append(plan, Salvage{Loss: x, Compacted: isCompacted(t)})
 			}
 			if x.IsOpen() && x.Cause == mirrorcall.Uncertain && !t.IsCopying() && !isClosed(t) {
-				l.tell("warning: %s: it is not known whether offsets %s have late records, and they are not saved: %s",
+				l.progressf("warning: %s: it is not known whether offsets %s have late records, and they are not saved: %s",
 					mirrored.PartitionOf(x), mirrored.Offsets(x), mirrored.Meaning(x.Cause))
 			}
 		}
@@ -142,7 +142,7 @@ func (l Link) watched(ctx context.Context) (status mirrorcall.Status, _ error) {
 			StatusCommand(l.Name))
 	}
 	if err == nil && status.Watch.Uncompared > 0 {
-		l.tell("warning: %d partition(s) could not be compared with the source, and may have more: %s", status.Watch.Uncompared,
+		l.progressf("warning: %d partition(s) could not be compared with the source, and may have more: %s", status.Watch.Uncompared,
 			status.Watch.UncomparedFor.Text)
 	}
 	return status, err

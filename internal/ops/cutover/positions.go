@@ -130,7 +130,7 @@ func (l Link) expectInherited(ctx context.Context, moves []GroupMigration) error
 		return waits, nil
 	})
 	if waits != "" {
-		l.tell("warning: if the source loses records during the copy, groups may skip others unnoticed in %d partition(s): %s",
+		l.progressf("warning: if the source loses records during the copy, groups may skip others unnoticed in %d partition(s): %s",
 			len(highest), waits)
 	}
 	return err

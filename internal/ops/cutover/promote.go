@@ -316,7 +316,7 @@ func (l Link) settle(ctx context.Context, r Promotion, p *PromotionPlan) (err er
 	}
 	rounds := p.scope.status.Rounds
 	if r.Idle > 0 {
-		l.tell("watching the source for %s", r.Idle)
+		l.progressf("watching the source for %s", r.Idle)
 	}
 	if !clock.Wait(ctx, l.Conn.Clock, r.Idle, nil) {
 		return ctx.Err()
@@ -394,7 +394,7 @@ func (l Link) compareCompacted(ctx context.Context, r Promotion, p *PromotionPla
 		}
 	}
 	if len(jobs) > 0 {
-		l.tell("comparing %d compacted partition(s) with the source", len(jobs))
+		l.progressf("comparing %d compacted partition(s) with the source", len(jobs))
 	}
 	all, err := l.compareAll(ctx, jobs)
 	for _, c := range all {

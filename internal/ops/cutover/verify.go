@@ -141,7 +141,7 @@ func (l Link) compareAll(ctx context.Context, jobs []job) ([]Comparison, error) 
 	all := make([]Comparison, len(jobs))
 	var group fanout.Group
 	var next atomic.Int64
-	m := meter{link: l, partitions: len(jobs), toldAt: l.Conn.Clock.Now()}
+	m := meter{link: l, partitions: len(jobs), reportedAt: l.Conn.Clock.Now()}
 	for range partitionsAtOnce {
 		group.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(jobs)) && ctx.Err() == nil; i = next.Add(1) - 1 {
@@ -164,16 +164,16 @@ type meter struct {
 
 	mu            sync.Mutex
 	done, records int
-	toldAt        time.Time
+	reportedAt    time.Time
 }
 
 func (m *meter) add(partitions, records int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.done, m.records = m.done+partitions, m.records+records
-	if now := m.link.Conn.Clock.Now(); now.Sub(m.toldAt) >= tellEvery {
-		m.link.tell("comparing: %d of %d partitions are done, %d records were read", m.done, m.partitions, m.records)
-		m.toldAt = now
+	if now := m.link.Conn.Clock.Now(); now.Sub(m.reportedAt) >= progressEvery {
+		m.link.progressf("comparing: %d of %d partitions are done, %d records were read", m.done, m.partitions, m.records)
+		m.reportedAt = now
 	}
 }
 

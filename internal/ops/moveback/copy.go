@@ -115,16 +115,16 @@ func (c *copying) check(ctx context.Context) error {
 	if !isDue {
 		return nil
 	}
-	c.tell(fmt.Sprintf("%d of %d records are written", c.written.Load(), c.due))
+	c.progress(fmt.Sprintf("%d of %d records are written", c.written.Load(), c.due))
 	if status, err := c.Link.Status(ctx); err == nil {
 		return checkAttempts(status, c.plan.snapshot.topics)
 	}
 	return nil
 }
 
-func (w Way) tell(text string) {
-	if w.Link.Tell != nil {
-		w.Link.Tell(text)
+func (w Way) progress(text string) {
+	if w.Link.OnProgress != nil {
+		w.Link.OnProgress(text)
 	}
 }
 

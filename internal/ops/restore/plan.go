@@ -64,7 +64,7 @@ func (c Cluster) Plan(ctx context.Context, r Request) (Plan, error) {
 			return Plan{planned, ops.RoomFor(ctx, c.Conn, neededBy(planned))}, nil
 		}
 		if tries == 0 {
-			c.Tell("waiting: not all brokers of the new cluster have started")
+			c.OnRetry("waiting: not all brokers of the new cluster have started")
 		}
 		if !clock.Wait(ctx, c.Conn.Clock, time.Second, nil) {
 			return Plan{}, ctx.Err()

@@ -67,7 +67,7 @@ const (
 type Cluster struct {
 	Conn *ops.Conn
 	// OnRetry is called with a message for the user that says why a call is being retried.
-	Tell func(text string)
+	OnRetry func(text string)
 }
 
 // Call sends a call to the cluster, and retries temporary errors. It implements Source. Every call is safe to
@@ -85,7 +85,7 @@ func (c Cluster) Call(ctx context.Context, call archivecall.Call) (archivecall.A
 		}
 		if pause > pauseFirst && err.Error() != told {
 			told = err.Error()
-			c.Tell("waiting: " + told)
+			c.OnRetry("waiting: " + told)
 		}
 		if !clock.Wait(ctx, c.Conn.Clock, pause, nil) {
 			return a, ctx.Err()

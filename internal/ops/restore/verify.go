@@ -81,7 +81,7 @@ const damagedMax = 100_000
 
 // Verify reads every byte that a restore of `topics` would read, and calls `onProgress` between two requests.
 // Damaged objects are listed in the result and do not cause an error.
-func Verify(ctx context.Context, from Source, choice archivecall.Choice, topics []string, tell func(Verification)) (Verification, error) {
+func Verify(ctx context.Context, from Source, choice archivecall.Choice, topics []string, onProgress func(Verification)) (Verification, error) {
 	c, err := Show(ctx, from, choice, topics)
 	if err != nil {
 		return Verification{}, err
@@ -96,7 +96,7 @@ func Verify(ctx context.Context, from Source, choice archivecall.Choice, topics 
 		}
 	}
 	choice = archivecall.Choice{Store: choice.Store, Archive: c.Archive, Point: c.Point.Point}
-	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: choice, Topics: topics}); ; tell(v) {
+	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: choice, Topics: topics}); ; onProgress(v) {
 		a, err := from.Call(ctx, call)
 		if err != nil {
 			return v, err

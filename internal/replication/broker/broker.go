@@ -74,7 +74,7 @@ type Followers interface {
 	// LacksUpTo asks a replica for the first offset, from one on, whose record it may have. It waits.
 	LacksUpTo(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset) (kafka.Offset, error)
 	// Copy reads committed batches of a partition from any replica. It waits, too.
-	Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) ([]byte, compaction.Told,
+	Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) ([]byte, compaction.PeerState,
 		error)
 }
 
@@ -84,8 +84,8 @@ type nobody struct{}
 func (nobody) Follow(*partition.Partition, kafka.BrokerID) {}
 func (nobody) Forget(*partition.Partition)                 {}
 func (nobody) Progressed(*partition.Partition)             {}
-func (nobody) Copy(context.Context, kafka.BrokerID, kafka.TopicIDPartition, kafka.Offset, int) ([]byte, compaction.Told, error) {
-	return nil, compaction.Told{}, repair.ErrNoReplica
+func (nobody) Copy(context.Context, kafka.BrokerID, kafka.TopicIDPartition, kafka.Offset, int) ([]byte, compaction.PeerState, error) {
+	return nil, compaction.PeerState{}, repair.ErrNoReplica
 }
 
 func (nobody) LacksUpTo(_ context.Context, _ kafka.BrokerID, _ kafka.TopicIDPartition, at kafka.Offset) (kafka.Offset, error) {

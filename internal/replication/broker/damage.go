@@ -146,7 +146,7 @@ func (b *Broker) tellDamage(ctx context.Context) (again bool) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.againLocked(b.mu.damaged.Told(report, reply.Offset))
+	b.againLocked(b.mu.damaged.NoteReported(report, reply.Offset))
 	b.poke()
 	return false
 }

@@ -31,13 +31,13 @@ type damage struct {
 	closed bool
 	// mustReport is true if the damage has to be reported to the controller. For a log that fails to open, it stays
 	// false while no other replica could become leader.
-	tell bool
+	mustReport bool
 	// reported is true if the controller has accepted the report of lost records. It stays false for a log that
 	// fails to open.
-	told bool
+	reported bool
 	// reportedAt is the metadata offset at which the controller decided on the report. With later metadata, the
 	// controller may decide differently.
-	toldAt kafka.Offset
+	reportedAt kafka.Offset
 	// epoch is the last leader epoch in which this replica may have reported its log end offset to the leader.
 	epoch kafka.LeaderEpoch
 	// leaderReadyEpoch is the last leader epoch in which the leader was confirmed to have its own log open.
@@ -52,7 +52,9 @@ func (d *damage) replica(id kafka.TopicIDPartition) controller.DamagedReplica {
 }
 
 // isReflectedIn reports whether the metadata image includes the controller's decision on the reported loss.
-func (d *damage) isKnownTo(image *meta.Image) bool { return d.told && image.Offset() >= d.toldAt }
+func (d *damage) isKnownTo(image *meta.Image) bool {
+	return d.reported && image.Offset() >= d.reportedAt
+}
 
 // LostError reports that a replica's log lacks, or may lack, committed records.
 type LostError struct {
@@ -107,7 +109,7 @@ func (s Damages) Opened(id kafka.TopicIDPartition, state meta.Partition, lacks *
 		delete(s, id)
 	}
 	if lacks != nil && s[id] == nil {
-		s[id] = &damage{err: lacks, tell: true, epoch: state.LeaderEpoch}
+		s[id] = &damage{err: lacks, mustReport: true, epoch: state.LeaderEpoch}
 	}
 }
 
@@ -131,7 +133,7 @@ func (s Damages) Closed(self kafka.BrokerID, id kafka.TopicIDPartition, state me
 	}
 	if !s.IsClosed(id) {
 		d := &damage{err: err, closed: true, epoch: state.LeaderEpoch, served: kafka.NoLeaderEpoch}
-		d.tell = d.replica(id).IsNews(self, image)
+		d.mustReport = d.replica(id).IsNews(self, image)
 		s[id] = d
 	}
 	return true
@@ -166,7 +168,7 @@ func (s Damages) Report(image *meta.Image) (report controller.ReportLost) {
 	known := image != nil && image.FeatureLevel() >= meta.LevelRoles
 	for id, d := range s {
 		switch {
-		case !d.tell, d.told, d.closed && !known:
+		case !d.mustReport, d.reported, d.closed && !known:
 		case d.closed:
 			report.Damaged = append(report.Damaged, d.replica(id))
 		case d.short != nil:
@@ -183,7 +185,7 @@ func (s Damages) Report(image *meta.Image) (report controller.ReportLost) {
 
 // NoteReported records that the controller has decided on the report at the metadata offset `at`. It returns the
 // replicas to reconcile again, because that metadata may have arrived before the controller's reply.
-func (s Damages) Told(report controller.ReportLost, at kafka.Offset) []kafka.TopicIDPartition {
+func (s Damages) NoteReported(report controller.ReportLost, at kafka.Offset) []kafka.TopicIDPartition {
 	list := slices.Clone(report.Replicas)
 	for _, c := range report.Short {
 		list = append(list, c.ID)
@@ -195,7 +197,7 @@ func (s Damages) Told(report controller.ReportLost, at kafka.Offset) []kafka.Top
 	for i, id := range list {
 		// Skip a replica whose log was opened or set aside while the report was in flight.
 		if d := s[id]; d != nil && d.closed == (i >= open) {
-			d.tell, d.told, d.toldAt = !d.closed, !d.closed, at
+			d.mustReport, d.reported, d.reportedAt = !d.closed, !d.closed, at
 		}
 	}
 	return list
@@ -215,8 +217,8 @@ func (s Damages) Reconcile(self kafka.BrokerID, image *meta.Image) (ready []kafk
 			delete(s, id)
 		case !d.closed:
 		case !d.replica(id).CanBeMadeAnew(self, state):
-			d.tell = image.Offset() > d.toldAt && d.replica(id).IsNews(self, image)
-			news = news || d.tell
+			d.mustReport = image.Offset() > d.reportedAt && d.replica(id).IsNews(self, image)
+			news = news || d.mustReport
 		case d.served == state.LeaderEpoch: // Until the leader is confirmed to have its log, AwaitingLeader lists the replica.
 			ready = append(ready, id)
 		}
@@ -254,5 +256,5 @@ func (s Damages) isReady(id kafka.TopicIDPartition) bool {
 // damaged until it rejoins the ISR.
 func (s Damages) Emptied(id kafka.TopicIDPartition) {
 	d := s[id]
-	s[id] = &damage{err: d.err, tell: true, told: true, epoch: d.epoch}
+	s[id] = &damage{err: d.err, mustReport: true, reported: true, epoch: d.epoch}
 }

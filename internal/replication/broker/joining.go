@@ -152,8 +152,8 @@ func (b *Broker) firstNeeded(ctx context.Context, p *partition.Partition, from k
 	if _, _, err := b.o.Followers.Copy(ctx, state.Leader, p.ID(), from, 1); !errors.Is(err, kafka.ErrOffsetOutOfRange) {
 		return from
 	}
-	switch held, isTold := b.logOf(ctx, state.Leader, p.ID()); {
-	case !isTold:
+	switch held, ok := b.logOf(ctx, state.Leader, p.ID()); {
+	case !ok:
 		return from
 	case held.End < from:
 		return p.Log().End()

@@ -32,7 +32,7 @@ func shortCopy(p *partition.Partition, state meta.Partition, image *meta.Image, 
 func (s Damages) OpenedShort(c *controller.ShortCopy) {
 	err := fmt.Errorf("the only copy ends at offset %d, and later records may have been acknowledged: "+
 		"it continues when the loss ledger says so", c.Missing.From)
-	s[c.ID] = &damage{err: err, tell: true, epoch: kafka.NoLeaderEpoch, short: c}
+	s[c.ID] = &damage{err: err, mustReport: true, epoch: kafka.NoLeaderEpoch, short: c}
 }
 
 // noteShort checks whether a newly opened log is the partition's only replica and has lost records. If so,

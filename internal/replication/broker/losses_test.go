@@ -72,7 +72,7 @@ func TestLosses_AShortCopyIsNotLedBeforeTheLedgerHasIt(t *testing.T) {
 		untold := damages.MayNotLead(id, state, before)
 		report := damages.Report(before)
 		report.Broker, report.Epoch = self, r.controller.epochOf(self)
-		damages.Told(report, r.must(report).Offset)
+		damages.NoteReported(report, r.must(report).Offset)
 		unapplied, applied := damages.MayNotLead(id, state, before), damages.MayNotLead(id, state, r.controller.Image())
 		if !untold || !unapplied || applied {
 			t.Errorf("it may not lead: untold %v, told %v, applied %v", untold, unapplied, applied)

@@ -36,7 +36,7 @@ func missing(r *rig) (id kafka.TopicIDPartition, decides, answers func()) {
 		defer await()
 		return decide()
 	})
-	reply := partition.Replicated{Epoch: r.state(id).LeaderEpoch, From: 1, HighWatermark: 5, Told: compaction.Told{Used: 5, Reaped: 4}}
+	reply := partition.Replicated{Epoch: r.state(id).LeaderEpoch, From: 1, HighWatermark: 5, Told: compaction.PeerState{Used: 5, Reaped: 4}}
 	if err := r.partition(id).Replicate(reply); !errors.Is(err, partition.ErrStillElectable) {
 		r.t.Fatal(err)
 	}
@@ -97,7 +97,7 @@ func TestTold_OnlyOfWhatWasReported(t *testing.T) {
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID{1}}
 	damages := broker.Damages{}
 	damages.Opened(id, meta.Partition{PartitionRecord: &meta.PartitionRecord{}}, &broker.LostError{HighWatermark: 5, End: 1})
-	damages.Told(controller.ReportLost{Damaged: []controller.DamagedReplica{{ID: id}}}, 7)
+	damages.NoteReported(controller.ReportLost{Damaged: []controller.DamagedReplica{{ID: id}}}, 7)
 	if report := damages.Report(nil); len(report.Replicas) != 1 {
 		t.Errorf("expected that the loss is still to be reported, got %+v", report)
 	}

@@ -272,7 +272,7 @@ type followers struct {
 
 // Copy implements broker.Followers.
 func (f *followers) Copy(_ context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) (
-	batches []byte, told compaction.Told, err error) {
+	batches []byte, told compaction.PeerState, err error) {
 	f.mu.Lock()
 	answer := f.copy
 	f.mu.Unlock()

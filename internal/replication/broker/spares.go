@@ -24,7 +24,7 @@ import (
 // retainedRetry is the delay before a failed read from the other replicas is retried.
 const retainedRetry = 5 * time.Second
 
-var errNoLeaderTells = errors.New("no leader tells what the partition holds")
+var errNoLeaderOffsets = errors.New("no leader tells what the partition holds")
 
 // RetainedReplica describes a replica that was removed from this broker, and whose files are kept until every
 // record has been read from the remaining replicas.
@@ -271,9 +271,9 @@ func (b *Broker) readStep(ctx context.Context, s *RetainedReplica) (read int) {
 // refreshReadRange updates the range that is left to read from the leader's offsets. Retention and DeleteRecords
 // may have raised the log start offset, and truncation may have lowered the end.
 func (b *Broker) refreshReadRange(ctx context.Context, s *RetainedReplica, leader kafka.BrokerID) {
-	switch held, isTold := b.logOf(ctx, leader, s.ID); {
-	case !isTold:
-		s.Err = errors.Join(errNoLeaderTells, s.Err)
+	switch held, ok := b.logOf(ctx, leader, s.ID); {
+	case !ok:
+		s.Err = errors.Join(errNoLeaderOffsets, s.Err)
 	case s.End == kafka.NoOffset:
 		s.Next, s.End, s.Err = held.Start, held.End, nil
 	case held.Start > s.Next:
@@ -285,7 +285,7 @@ func (b *Broker) refreshReadRange(ctx context.Context, s *RetainedReplica, leade
 
 // replicaOffsets requests the offset range of another broker's replica. The second result is false if that broker
 // did not reply.
-func (b *Broker) logOf(ctx context.Context, replica kafka.BrokerID, id kafka.TopicIDPartition) (held controller.StartedLog, isTold bool) {
+func (b *Broker) logOf(ctx context.Context, replica kafka.BrokerID, id kafka.TopicIDPartition) (held controller.StartedLog, ok bool) {
 	if b.o.Logs == nil {
 		return held, false
 	}

@@ -83,9 +83,9 @@ func (l *leader) apply(q *wire.FetchRequest, a *answer, flushes bool) {
 }
 
 // toldIn is what an answer says about compaction.
-func toldIn(p *wire.FetchResponseTopicPartition) compaction.Told {
+func toldIn(p *wire.FetchResponseTopicPartition) compaction.PeerState {
 	c := &p.Compaction
-	return compaction.Told{Everywhere: kafka.Offset(c.Everywhere), Used: kafka.Offset(c.Used), Reaped: kafka.Offset(c.Reaped),
+	return compaction.PeerState{Everywhere: kafka.Offset(c.Everywhere), Used: kafka.Offset(c.Used), Reaped: kafka.Offset(c.Reaped),
 		Reapings: c.Reapings, Wanted: kafka.Offset(c.Wanted)}
 }
 

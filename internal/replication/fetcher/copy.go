@@ -21,7 +21,7 @@ const anyRack = "-"
 // nothing is committed from there on, as far as the replica knows. An error may be a
 // kafka.ErrorCode.
 func (f *Fetcher) Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) (
-	batches []byte, told compaction.Told, err error) {
+	batches []byte, told compaction.PeerState, err error) {
 	p, err := f.ask(ctx, from, id, at, maxBytes)
 	if err == nil && p.ErrorCode != 0 {
 		err = kafka.ErrorCode(p.ErrorCode)

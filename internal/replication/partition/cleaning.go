@@ -16,7 +16,7 @@ import (
 // allocated on demand, because most partitions do not need it.
 type reaping struct {
 	// everywhere is the offset below which all replicas allow tombstones to be removed, and wanted is how far the
-	// leader wants followers to compact. The leader computes both and sends them to followers in compaction.Told.
+	// leader wants followers to compact. The leader computes both and sends them to followers in compaction.PeerState.
 	everywhere, wanted kafka.Offset
 	epoch              kafka.LeaderEpoch // epoch is the leader epoch in which the leader computed these offsets.
 	// expiredBelow is the offset below which this replica's tombstones have outlived delete.retention.ms, or
@@ -177,12 +177,12 @@ func (p *Partition) Unreadable(err error) { p.tellUnreadable(err) }
 
 // readWithCompaction serves a follower's fetch and adds the leader's compaction state, which the follower needs in
 // order to detect missed tombstones.
-func (p *Partition) readTold(r ReadRequest) ReadResult {
+func (p *Partition) readWithCompaction(r ReadRequest) ReadResult {
 	for {
-		told := p.log.Told()
+		told := p.log.CompactionState()
 		result := p.read(r)
 		// Compaction changed the log during the read, so retry. This happens once or twice per compaction.
-		if told != p.log.Told() {
+		if told != p.log.CompactionState() {
 			if result.Range.Source != nil {
 				result.Range.Source.Release()
 			}
@@ -241,7 +241,7 @@ func (p *Partition) hearFollowerLocked(r ReadRequest, result *ReadResult) {
 // The caller holds the partition's turn lock.
 func (p *Partition) ownLedger() {
 	end := p.log.End()
-	if p.log.Told().Used <= end {
+	if p.log.CompactionState().Used <= end {
 		return
 	}
 	if err := p.log.ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.Orphaned(end) }); err != nil {
@@ -255,7 +255,7 @@ func (p *Partition) ownLedger() {
 // isCompacted reports whether compaction on the leader or on this replica affects how the fetch response r must be
 // applied.
 func (p *Partition) isCompacted(r Replicated) bool {
-	return r.Told.Used > 0 || r.From < p.log.Told().Used
+	return r.Told.Used > 0 || r.From < p.log.CompactionState().Used
 }
 
 func (p *Partition) copyLocked() compaction.Copy {
@@ -344,7 +344,7 @@ func (p *Partition) beginAnew(r Replicated, a *after) error {
 
 // noteHorizonLocked stores the limits for compaction and tombstone removal that the leader sent in a fetch
 // response.
-func (p *Partition) hearLocked(told compaction.Told) {
+func (p *Partition) hearLocked(told compaction.PeerState) {
 	if told.Everywhere == 0 && told.Wanted == 0 && p.mu.reaping == nil {
 		return
 	}

@@ -24,7 +24,7 @@ type Pusher interface {
 	// room.
 	Push(p *Partition, batch Piece, end kafka.Offset) bool
 	// SendHighWatermark arranges for the new high watermark to reach the follower soon.
-	Tell(p *Partition, highWatermark kafka.Offset)
+	SendHighWatermark(p *Partition, highWatermark kafka.Offset)
 }
 
 // Piece is the unit that a leader pushes to a follower: zero or more whole batches starting at offset From, and the
@@ -139,7 +139,7 @@ func (x Pushes) changedLocked(a *after) {
 		case a.change&Altered != 0, to.next != x.p.log.End():
 			to.end(a)
 		case a.change&Committed != 0:
-			to.by.Tell(x.p, x.p.highLocked())
+			to.by.SendHighWatermark(x.p, x.p.highLocked())
 		}
 	}
 }
@@ -195,7 +195,7 @@ func (x Pushes) beginLocked(r ReadRequest, now time.Time) bool {
 	}
 	lacks := r.From != p.log.End() || r.LogStart < p.log.Start()
 	counts := p.mu.lead.InSync(r.Replica) && slices.Contains(p.mu.term.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch})
-	if lacks || !counts || p.mu.failed != nil || p.mu.lead.Defers(now) || !x.suits() || p.log.Told().Used > 0 {
+	if lacks || !counts || p.mu.failed != nil || p.mu.lead.Defers(now) || !x.suits() || p.log.CompactionState().Used > 0 {
 		return false
 	}
 	if !r.Pusher.Begin(p, Piece{Epoch: p.mu.epoch, From: r.From, HighWatermark: p.highLocked()}) {

@@ -72,7 +72,7 @@ type ReadResult struct {
 	// LacksUpTo is for who mends, and gets no records: the next offset that this replica may have.
 	LacksUpTo kafka.Offset
 	// Told is for followers, and for who mends.
-	Told     compaction.Told
+	Told     compaction.PeerState
 	standing electability
 	orphaned kafka.Offset // see reaping
 }
@@ -111,7 +111,7 @@ func (p *Partition) Read(r ReadRequest) ReadResult {
 	p.flow.reads.Add(1)
 	var result ReadResult
 	if r.Replica != kafka.NoBroker || r.Mends {
-		result = p.readTold(r)
+		result = p.readWithCompaction(r)
 		result.Dates = p.log.Ages().Of(result.Range)
 	} else {
 		result = p.read(r)

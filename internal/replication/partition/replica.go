@@ -95,7 +95,7 @@ type Replicated struct {
 	// OFFSET_OUT_OF_RANGE.
 	HighWatermark, LogStart kafka.Offset
 	Code                    kafka.ErrorCode
-	Told                    compaction.Told
+	Told                    compaction.PeerState
 	Dates                   log.Dates
 	Blind                   isr.BlindSpot
 	// KeepReserve says that the leader may be taking plain records: a full disk takes none of these.

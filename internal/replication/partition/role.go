@@ -393,7 +393,7 @@ func (p *Partition) ISRAnswered(answer isr.Answer) {
 	now := p.clock.Now()
 	p.step(func(l *isr.Leader) isr.Effects { return l.Answered(answer, now) })
 	if answer.Refused {
-		p.tell(Altered) // a follower's next fetch makes the leader ask again
+		p.notify(Altered) // a follower's next fetch makes the leader ask again
 	}
 }
 

@@ -83,7 +83,7 @@ func (p *Partition) release(a *after) {
 }
 
 // notify sends change c to the subscribers even if no offset has moved, together with any change that it detects.
-func (p *Partition) tell(c Change) {
+func (p *Partition) notify(c Change) {
 	a := after{change: c}
 	p.mu.Lock()
 	// Wake consumers, because a repair can move the LSO without moving the high watermark.

@@ -115,7 +115,7 @@ func (t Transactions) checkSequenceLocked(h record.Header, r *AppendRequest) (pr
 	}
 	verdict, err := term.Check(table, *r.Claim, h, t.p.oldProducers)
 	if errors.Is(err, kafka.ErrOutOfOrderSequenceNumber) &&
-		(table.MayHaveMissed(h, t.p.log.Told().Used) || table.HasOnlyMarkers(h, t.p.oldProducers)) {
+		(table.MayHaveMissed(h, t.p.log.CompactionState().Used) || table.HasOnlyMarkers(h, t.p.oldProducers)) {
 		return verdict, nil
 	}
 	return verdict, err

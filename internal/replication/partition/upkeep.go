@@ -52,7 +52,7 @@ func (p *Partition) ResumeStable() error {
 		p.tellUnreadable(rot)
 	}
 	if rebuilt {
-		p.tell(0)
+		p.notify(0)
 	}
 	return err
 }
@@ -82,7 +82,7 @@ func (p *Partition) Expire(confirmed permit.Confirmed, below kafka.Offset, relea
 // sweep follows the deletion of segments.
 func (p *Partition) sweep(now kafka.Timestamp, deleted []log.Deleted) (done Upkeep, err error) {
 	if len(deleted) > 0 {
-		p.tell(0) // the log starts later
+		p.notify(0) // the log starts later
 	}
 	done.Deleted = deleted
 	if p.log.SweepIsDue(now) {

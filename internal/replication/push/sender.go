@@ -67,12 +67,12 @@ type Sender struct {
 
 // slot is the Sender's state for a partition that is being pushed or was pushed recently.
 type slot struct {
-	p          *partition.Partition
-	epoch      kafka.LeaderEpoch
-	end        kafka.Offset // end is the offset after the last pushed batch.
-	swept      kafka.Offset // swept is the value of `end` at the last Sweep, or NoOffset before the first.
-	high, told kafka.Offset // high is the current high watermark, and sentHigh the last value sent to the follower.
-	listed     bool         // listed is true if the slot is in Sender.mu.news.
+	p              *partition.Partition
+	epoch          kafka.LeaderEpoch
+	end            kafka.Offset // end is the offset after the last pushed batch.
+	swept          kafka.Offset // swept is the value of `end` at the last Sweep, or NoOffset before the first.
+	high, sentHigh kafka.Offset // high is the current high watermark, and sentHigh the last value sent to the follower.
+	listed         bool         // listed is true if the slot is in Sender.mu.news.
 }
 
 // NewSender returns a Sender without a connection. The Sender asks the driver to connect when a partition first
@@ -101,9 +101,9 @@ func (s *Sender) Begin(p *partition.Partition, at partition.Piece) bool {
 	if x.p != p || x.epoch != at.Epoch {
 		x.swept = kafka.NoOffset
 	}
-	x.p, x.epoch, x.end, x.told = p, at.Epoch, at.From, kafka.NoOffset
+	x.p, x.epoch, x.end, x.sentHigh = p, at.Epoch, at.From, kafka.NoOffset
 	s.mu.last = nil // Do not extend the last queued frame, because the follower may have fetched records in between.
-	s.tellLocked(x, at.HighWatermark)
+	s.queueHighLocked(x, at.HighWatermark)
 	return true
 }
 
@@ -121,7 +121,7 @@ func (s *Sender) Push(p *partition.Partition, batch partition.Piece, end kafka.O
 		s.mu.queued = piece{p.ID(), batch}.append(s.mu.queued)
 		s.mu.last, s.mu.lastAt = x, before
 	}
-	x.end, x.high, x.told = end, batch.HighWatermark, batch.HighWatermark
+	x.end, x.high, x.sentHigh = end, batch.HighWatermark, batch.HighWatermark
 	if before == 0 {
 		s.driver.Send()
 	}
@@ -129,15 +129,15 @@ func (s *Sender) Push(p *partition.Partition, batch partition.Piece, end kafka.O
 }
 
 // SendHighWatermark implements partition.Pusher.
-func (s *Sender) Tell(p *partition.Partition, highWatermark kafka.Offset) {
+func (s *Sender) SendHighWatermark(p *partition.Partition, highWatermark kafka.Offset) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if x := s.mu.slots[p.ID()]; x != nil {
-		s.tellLocked(x, highWatermark)
+		s.queueHighLocked(x, highWatermark)
 	}
 }
 
-func (s *Sender) tellLocked(x *slot, highWatermark kafka.Offset) {
+func (s *Sender) queueHighLocked(x *slot, highWatermark kafka.Offset) {
 	x.high = highWatermark
 	if x.listed {
 		return
@@ -163,10 +163,10 @@ func (s *Sender) Next(spare []byte) []byte {
 	defer s.mu.Unlock()
 	out := s.mu.queued
 	for _, x := range s.mu.news {
-		if x.high > x.told {
+		if x.high > x.sentHigh {
 			out = piece{x.p.ID(), partition.Piece{Epoch: x.epoch, From: x.end, HighWatermark: x.high}}.append(out)
 		}
-		x.told, x.listed = x.high, false
+		x.sentHigh, x.listed = x.high, false
 	}
 	clear(s.mu.news)
 	s.mu.queued, s.mu.last, s.mu.news = spare[:0], nil, s.mu.news[:0]

@@ -135,7 +135,7 @@ func (x *gapping) remakeFirst(ctx context.Context, corrupt []log.Wound) error {
 	if err := x.countAsReaped(&corrupt[len(corrupt)-1]); err != nil {
 		return err
 	}
-	own := l.Told()
+	own := l.CompactionState()
 	r, err := beginRemake(x.p, &corrupt[0], own)
 	if err != nil {
 		return err

@@ -75,7 +75,7 @@ func (b *Repairer) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision
 	if do {
 		b.o.Log.Warn("an operator continued a partition without the records that its log is missing", "topic", topic.Name,
 			"partition", id.Partition, "lacks", lost.String(), "reason", reason)
-		g.tellNewStart(topic.Dir(), lost[0])
+		g.notifyNewStart(topic.Dir(), lost[0])
 		b.host.Reopen(id)
 	}
 	return lost.String(), nil

@@ -51,14 +51,14 @@ func (g *givingUp) note(ctx context.Context, lost log.Losses) error {
 		return fmt.Errorf("%s were not given up, because the loss ledger could not be written: %w", news, err)
 	}
 	g.noted = append(g.noted, news...)
-	g.tellGroups(news)
+	g.notifyGroups(news)
 	return nil
 }
 
 // notifyGroups reports lost offsets to the group coordinators, and must run before a consumer can read past those
 // offsets. Nothing is sent below meta.LevelReach, because an older coordinator would mistake the report for a new
 // log start offset.
-func (g *givingUp) tellGroups(lost log.Losses) {
+func (g *givingUp) notifyGroups(lost log.Losses) {
 	l := g.b.o.Listener
 	if l == nil || g.level < meta.LevelReach || !l.Listens() {
 		return
@@ -71,8 +71,8 @@ func (g *givingUp) tellGroups(lost log.Losses) {
 // notifyNewStart notifies the group coordinators if salvaging a log has raised its start offset past the first lost
 // range. Consumers then cannot read across that range. If the stored log start offset cannot be read, it is assumed
 // to have been raised.
-func (g *givingUp) tellNewStart(dir string, first log.Lost) {
+func (g *givingUp) notifyNewStart(dir string, first log.Lost) {
 	if start, err := g.b.o.Dir.StoredStart(dir, g.id.Partition); err != nil || start >= first.To {
-		g.tellGroups(log.Losses{{From: first.To, To: first.To}})
+		g.notifyGroups(log.Losses{{From: first.To, To: first.To}})
 	}
 }

@@ -14,7 +14,7 @@ import (
 // remake rewrites the segment that holds the corrupt range w with batches from the replica on broker `from`. If
 // either replica has removed tombstones, further segments are rewritten too. The argument `donor` is the compaction
 // state that the other replica reported last.
-func (b *Repairer) remake(ctx context.Context, p *partition.Partition, w *log.Wound, from kafka.BrokerID, donor compaction.Told) error {
+func (b *Repairer) remake(ctx context.Context, p *partition.Partition, w *log.Wound, from kafka.BrokerID, donor compaction.PeerState) error {
 	r, err := beginRemake(p, w, donor)
 	if err != nil {
 		return err
@@ -22,16 +22,16 @@ func (b *Repairer) remake(ctx context.Context, p *partition.Partition, w *log.Wo
 	defer r.Abandon()
 	// Batches that the other replica cannot read may be taken from the local log. That is unsafe if one replica may
 	// still have values whose tombstones the other has removed.
-	mayMix := max(donor.Reaped, p.Log().Told().Reaped) <= r.Left().From
+	mayMix := max(donor.Reaped, p.Log().CompactionState().Reaped) <= r.Left().From
 	for left := r.Left(); left.From < left.To; {
-		batches, told, err := b.o.Followers.Copy(ctx, from, p.ID(), left.From, MendBytes)
+		batches, donorState, err := b.o.Followers.Copy(ctx, from, p.ID(), left.From, MendBytes)
 		if errors.Is(err, kafka.ErrKafkaStorageError) && mayMix {
 			batches, err = ownBatches(p.Log(), left, 1)
-			told = donor
+			donorState = donor
 		}
 		if err == nil {
-			donor = told
-			err = r.AddCopy(batches, told)
+			donor = donorState
+			err = r.AddCopy(batches, donorState)
 		}
 		if err != nil {
 			return err
@@ -45,8 +45,8 @@ func (b *Repairer) remake(ctx context.Context, p *partition.Partition, w *log.Wo
 	return r.Replace()
 }
 
-func beginRemake(p *partition.Partition, w *log.Wound, donor compaction.Told) (*log.Rewrite, error) {
-	if closed := p.Log().Closed(); len(closed) == 0 || closed[len(closed)-1].End < max(w.To, p.Log().Told().Reaped) {
+func beginRemake(p *partition.Partition, w *log.Wound, donor compaction.PeerState) (*log.Rewrite, error) {
+	if closed := p.Log().Closed(); len(closed) == 0 || closed[len(closed)-1].End < max(w.To, p.Log().CompactionState().Reaped) {
 		if err := p.CloseSegment(p.Log().Writes()); err != nil {
 			return nil, err
 		}

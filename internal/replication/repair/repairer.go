@@ -57,7 +57,7 @@ type Host interface {
 // Replicas reads from the replicas on other brokers. Both methods wait for the network. *fetcher.Fetcher is the implementation.
 type Replicas interface {
 	// Copy returns committed batches from the replica on a broker, starting at an offset, and that replica's compaction state.
-	Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) ([]byte, compaction.Told,
+	Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) ([]byte, compaction.PeerState,
 		error)
 	// LacksUpTo returns the first offset at or after the given one for which the replica on a broker may have a record.
 	LacksUpTo(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset) (kafka.Offset, error)

@@ -97,7 +97,7 @@ func (c txnCall) initProducer(q *wire.InitProducerIDRequest, done chan<- struct{
 			return value.(*wire.InitProducerIDResponse)
 		}
 		out := wire.NewInitProducerIDResponse()
-		out.ErrorCode, out.ProducerEpoch = c.told(*q.TransactionalID, code), -1
+		out.ErrorCode, out.ProducerEpoch = c.reportCode(*q.TransactionalID, code), -1
 		return &out
 	}
 	if code := c.refusal(*q.TransactionalID); code != kafka.ErrNone {

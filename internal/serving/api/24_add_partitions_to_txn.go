@@ -36,7 +36,7 @@ func (c txnCall) addPartitions(q *wire.AddPartitionsToTxnRequest) (*Reply, Pendi
 			out.Topics = append(out.Topics, topic)
 		}
 		if len(refused) == 0 {
-			c.told(q.TransactionalID, others)
+			c.reportCode(q.TransactionalID, others)
 		}
 		return &out
 	}

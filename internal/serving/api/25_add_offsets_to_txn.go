@@ -19,7 +19,7 @@ import (
 
 func (c txnCall) addOffsets(q *wire.AddOffsetsToTxnRequest) (*Reply, Pending) {
 	answer := func(_ any, code kafka.ErrorCode) wire.Message {
-		return &wire.AddOffsetsToTxnResponse{ErrorCode: c.told(q.TransactionalID, code)}
+		return &wire.AddOffsetsToTxnResponse{ErrorCode: c.reportCode(q.TransactionalID, code)}
 	}
 	code := c.refusal(q.TransactionalID)
 	if code == kafka.ErrNone {

@@ -24,7 +24,7 @@ func (c txnCall) endTxn(q *wire.EndTxnRequest) (*Reply, Pending) {
 		if code == kafka.ErrNone {
 			out = *value.(*wire.EndTxnResponse)
 		}
-		out.ErrorCode = c.told(q.TransactionalID, code)
+		out.ErrorCode = c.reportCode(q.TransactionalID, code)
 		return &out
 	}
 	if code := c.refusal(q.TransactionalID); code != kafka.ErrNone {

@@ -91,7 +91,7 @@ func (c txnCall) offsetsAnswer(q *wire.TxnOffsetCommitRequest, parts *committing
 	case kafka.ErrNotLeaderOrFollower:
 		o.Code = kafka.ErrNotCoordinator
 	default:
-		o.Code = kafka.ErrorCode(c.told(q.TransactionalID, txn.OffsetCommitError(o.Code, c.request.Header.Version)))
+		o.Code = kafka.ErrorCode(c.reportCode(q.TransactionalID, txn.OffsetCommitError(o.Code, c.request.Header.Version)))
 	}
 	from, _ := o.Value.(*wire.OffsetCommitResponse)
 	out := wire.NewTxnOffsetCommitResponse()

@@ -170,7 +170,7 @@ func (b *building) add(f *fetching, w session.Want, s *session.Partition, res an
 			Special: failed || res.progress != kafka.ErrNone || res.Urgent, More: res.More, Everywhere: res.Told.Everywhere,
 			Wanted: res.Told.Wanted, LastStable: res.Offsets.LastStable, Pushed: res.Pushed}
 		told := !f.wait.Found(&b.found, s, answer) || f.full
-		if b.seen = append(b.seen, session.Seen{Partition: s, Answer: answer, Told: told}); !told {
+		if b.seen = append(b.seen, session.Seen{Partition: s, Answer: answer, Included: told}); !told {
 			return
 		}
 	}
@@ -343,7 +343,7 @@ func (b *building) records(res partition.ReadResult) {
 // to a follower's progress, compactionTag what a broker has to know about compaction.
 func (b *building) partitionTags(res answered) {
 	n := 0
-	for _, has := range [...]bool{res.Diverging != nil, res.hint != noHint, res.progress != kafka.ErrNone, res.Told != (compaction.Told{}),
+	for _, has := range [...]bool{res.Diverging != nil, res.hint != noHint, res.progress != kafka.ErrNone, res.Told != (compaction.PeerState{}),
 		res.KeepReserve, res.Dates.IsKnown(), res.Blind.Exists(), res.LacksUpTo != 0} {
 		if has {
 			n++
@@ -369,7 +369,7 @@ func (b *building) partitionTags(res answered) {
 		b.uv(2)
 		b.i16(int16(res.progress))
 	}
-	if res.Told != (compaction.Told{}) {
+	if res.Told != (compaction.PeerState{}) {
 		b.compaction(res.Told)
 	}
 	if res.KeepReserve {
@@ -407,7 +407,7 @@ const (
 	lacksTag       = 105
 )
 
-func (b *building) compaction(t compaction.Told) {
+func (b *building) compaction(t compaction.PeerState) {
 	b.uv(compactionTag)
 	size := 3*8 + 4 + 1
 	if t.Wanted != 0 {

@@ -160,7 +160,7 @@ func (f *fetching) sample(b *building) {
 	for _, p := range list {
 		res := f.look(b, p.Want, p)
 		b.add(f, p.Want, p, res)
-		if x := &b.seen[len(b.seen)-1]; (x.Told || x.Answer.More) && res.preferred == kafka.NoBroker {
+		if x := &b.seen[len(b.seen)-1]; (x.Included || x.Answer.More) && res.preferred == kafka.NoBroker {
 			f.session.of.Suspect(p)
 		}
 	}

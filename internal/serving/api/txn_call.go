@@ -63,7 +63,7 @@ func (c txnCall) client() txn.Client {
 
 // reportCode returns the error code as a wire value. It also counts any error, and logs the error if the client
 // caused it.
-func (c txnCall) told(id string, code kafka.ErrorCode) int16 {
+func (c txnCall) reportCode(id string, code kafka.ErrorCode) int16 {
 	if code != kafka.ErrNone {
 		c.a.fail(c.request)
 		c.a.complain(c.request, code, "", whyRefused(id, code, c.a.settings().Transactions.MaxTimeout))

@@ -79,7 +79,7 @@ func (s *Session) addDue(p *Partition) {
 type Seen struct {
 	Partition *Partition
 	Answer    Answer
-	Told      bool // True if the partition is included in the response, should one be sent.
+	Included  bool // True if the partition is included in the response, should one be sent.
 }
 
 // EndScan finishes the scan that BeginScan started. If `answered` is true, it advances the session epoch and
@@ -92,7 +92,7 @@ func (s *Session) EndScan(seen []Seen, answered bool) {
 	if answered {
 		s.epoch = kafka.NextSessionEpoch(s.epoch)
 		for i := range seen {
-			if x := &seen[i]; x.Told {
+			if x := &seen[i]; x.Included {
 				p := x.Partition
 				p.told, p.last, p.given = true, x.Answer, p.Want.From
 			}

@@ -161,7 +161,7 @@ func (w *dueWorld) look() {
 		a := w.answer(p, room)
 		room -= a.Bytes
 		known, _ := p.Knows(a)
-		seen = append(seen, Seen{Partition: p, Answer: a, Told: !known})
+		seen = append(seen, Seen{Partition: p, Answer: a, Included: !known})
 	}
 	if w.broken == readFirst {
 		w.mail.Empty(nil)
@@ -180,7 +180,7 @@ func (w *dueWorld) look() {
 	for _, x := range seen {
 		i := int(x.Partition.Want.Key.ID.Partition)
 		switch {
-		case !x.Told || w.r.IntN(5) == 0: // it has not used them, and will get them again
+		case !x.Included || w.r.IntN(5) == 0: // it has not used them, and will get them again
 		case x.Answer.Code == kafka.ErrOffsetOutOfRange:
 			w.at[i] = w.shelves[i].start
 			w.names[i] = w.at[i]
@@ -296,7 +296,7 @@ func TestDue_EverybodyHasATurn(t *testing.T) {
 			if room -= a.Bytes; a.Bytes > 0 {
 				served[p.Want.Key.ID.Partition]++
 			}
-			seen = append(seen, Seen{Partition: p, Answer: a, Told: true})
+			seen = append(seen, Seen{Partition: p, Answer: a, Included: true})
 		}
 		w.s.EndScan(seen, true)
 	}
@@ -342,7 +342,7 @@ func TestDue_CostsWhatHasChanged(t *testing.T) {
 			var seen []Seen
 			for _, p := range w.s.Begin(w.mail.Empty(nil)) {
 				p.Want.From = w.shelves[p.Want.Key.ID.Partition].end // it has everything
-				seen = append(seen, Seen{Partition: p, Answer: w.answer(p, 0), Told: true})
+				seen = append(seen, Seen{Partition: p, Answer: w.answer(p, 0), Included: true})
 			}
 			if w.s.EndScan(seen, true); step > 0 {
 				looks[i] = append(looks[i], len(seen))

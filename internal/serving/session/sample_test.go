@@ -17,7 +17,7 @@ func TestSample_EveryPartitionHasItsTurn(t *testing.T) {
 		look := func() []*Partition {
 			var seen []Seen
 			for _, p := range w.s.Begin(w.mail.Empty(nil)) {
-				seen = append(seen, Seen{Partition: p, Told: true})
+				seen = append(seen, Seen{Partition: p, Included: true})
 			}
 			list, _ := w.s.Sample(at)
 			w.s.EndScan(seen, true)

@@ -95,7 +95,7 @@ type Want struct {
 type Answer struct {
 	HighWatermark, LogStart kafka.Offset
 	LastStable              kafka.Offset
-	Everywhere, Wanted      kafka.Offset // for a follower of a compacted partition: see compaction.Told
+	Everywhere, Wanted      kafka.Offset // for a follower of a compacted partition: see compaction.PeerState
 	Code                    kafka.ErrorCode
 	Bytes                   int  // of records
 	Special                 bool // there is more to say than the above: it is always told

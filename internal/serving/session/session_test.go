@@ -41,7 +41,7 @@ func TestPartition_Knows(t *testing.T) {
 			if all, rest := p.Knows(moved); all || rest != want {
 				t.Errorf("a high watermark that has moved: %v %v", all, rest)
 			}
-			s.EndScan([]session.Seen{{Partition: p, Answer: answer, Told: true}}, true)
+			s.EndScan([]session.Seen{{Partition: p, Answer: answer, Included: true}}, true)
 		}
 	}
 	knows(false)
@@ -65,7 +65,7 @@ func TestSession_Continue(t *testing.T) {
 		for i, p := range s.Begin(nil) {
 			list = append(list, p.Want.Key.ID.Partition)
 			a := session.Answer{Bytes: append(bytes, 0, 0, 0)[i], More: true}
-			seen = append(seen, session.Seen{Partition: p, Answer: a, Told: true})
+			seen = append(seen, session.Seen{Partition: p, Answer: a, Included: true})
 		}
 		s.EndScan(seen, answered)
 		return list

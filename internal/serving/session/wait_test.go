@@ -33,7 +33,7 @@ func TestWait(t *testing.T) {
 			{Partitions: []wire.FetchRequestTopicPartition{{}}},
 		}}, 13))
 		p := s.Begin(nil)[0]
-		s.EndScan([]session.Seen{{Partition: p, Answer: session.Answer{HighWatermark: 5}, Told: true}}, true)
+		s.EndScan([]session.Seen{{Partition: p, Answer: session.Answer{HighWatermark: 5}, Included: true}}, true)
 		w := session.NewWait(began, time.Second, c.follower)
 		found := session.ScanResult{Bytes: c.bytes, Open: c.open}
 		w.Found(&found, p, session.Answer{HighWatermark: c.high, Bytes: c.bytes})

@@ -8,7 +8,7 @@ import "holdfast/internal/protocol/kafka"
 
 // PeerState is the compaction state that a replica sends along with the records that another replica fetches. The
 // state is taken at the same moment as the records. The zero value describes a log that was never compacted.
-type Told struct {
+type PeerState struct {
 	// ReapableOnAll is the offset below which every replica that the leader waits for has all records on disk and
 	// allows tombstones to be removed (see Ledger.ReapableEnd).
 	Everywhere kafka.Offset
@@ -30,7 +30,7 @@ type Source struct {
 }
 
 // Source returns the Source of the records that the leader sends with this state in the given leader epoch.
-func (t Told) Source(epoch kafka.LeaderEpoch) Source { return Source{epoch, t.Reapings, true} }
+func (t PeerState) Source(epoch kafka.LeaderEpoch) Source { return Source{epoch, t.Reapings, true} }
 
 // FollowerLog holds the facts about a follower's log that decide whether the follower may have missed tombstones.
 type Copy struct {
@@ -52,20 +52,20 @@ func (c Copy) LacksKeys() bool { return c.Overtaken && c.End < c.Used }
 
 // MustRecopy reports whether the follower may hold a value whose tombstone the leader has already removed. Such a
 // follower must copy the partition from scratch.
-func (c Copy) MustBeginAnew(leader Told, epoch kafka.LeaderEpoch) bool {
+func (c Copy) MustBeginAnew(leader PeerState, epoch kafka.LeaderEpoch) bool {
 	return c.End > c.Start && c.End < leader.Reaped && c.Began != leader.Source(epoch)
 }
 
 // ServesDeleted reports whether the follower may still have a value whose tombstone the leader removed without
 // waiting for this follower. The follower has the tombstone too, but a consumer that reads the value and then
 // switches to the leader would miss the tombstone.
-func (c Copy) ServesDeleted(leader Told) bool {
+func (c Copy) ServesDeleted(leader PeerState) bool {
 	return c.End >= leader.Reaped && max(c.Start, c.Cleaned, c.Reaped) < leader.Reaped
 }
 
 // Inherited returns the ledger that the follower must make durable before appending the records that the leader
 // sent. A follower whose log already extends past the leader's compacted offsets keeps its own ledger unchanged.
-func (c Copy) Inherited(own Ledger, leader Told) Ledger {
+func (c Copy) Inherited(own Ledger, leader PeerState) Ledger {
 	if c.End < leader.Reaped {
 		own = own.Inherit(0, leader.Reaped)
 	}

@@ -135,7 +135,7 @@ func (p *partition) fetch(i int) {
 	if !x.up || i == p.leader {
 		return
 	}
-	told := compaction.Told{Reaped: l.ledger.Reaped, Reapings: l.reapings}
+	told := compaction.PeerState{Reaped: l.ledger.Reaped, Reapings: l.reapings}
 	if p.mutant == alwaysCounted {
 		told.Reapings = 0
 	}

@@ -28,7 +28,7 @@ func (d *Dir) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func()
 	start, end := l.Start(), l.End()
 	// A log that ends further below Reaped is only a partial new copy, and is not worth keeping. A log that ends
 	// one offset below Reaped may be complete; see compaction.Ledger.AfterLostTail.
-	if start < end && l.Told().Reaped <= end+1 {
+	if start < end && l.CompactionState().Reaped <= end+1 {
 		file, err := d.keepOld(l, epoch, start, end)
 		const missed = "this replica has missed tombstones that compaction has removed, and copies its partition anew; "
 		switch full := errors.Is(err, vfs.ErrNoSpace); {
@@ -55,7 +55,7 @@ func (d *Dir) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func()
 func (d *Dir) keepOld(l *log.Log, epoch kafka.LeaderEpoch, start, end kafka.Offset) (file string, err error) {
 	same := fmt.Sprintf("%s-%d.%d_%d", l.Key().TopicID, l.Key().Partition, l.LastEpoch(), end)
 	// use a different name: a copy from before the forced recovery may end at the same offset and have more keys
-	if l.Told().Reaped > end {
+	if l.CompactionState().Reaped > end {
 		same += "r"
 	}
 	same += renewedMark

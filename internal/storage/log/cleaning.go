@@ -88,7 +88,7 @@ func (c Cleaning) Check() error {
 // records lie below the offset `used`. The parameter `reaped` is the offset after the highest removed tombstone or
 // marker, or 0 if none was removed. Both offsets are made durable before the swap.
 func (c Cleaning) Replace(r *Rewrite, used, reaped kafka.Offset) error {
-	defer c.l.tellErased() // also after an error, because the segments may have been swapped
+	defer c.l.requestErase() // also after an error, because the segments may have been swapped
 	return r.replace(permit.Compaction, reaped > 0, func() error {
 		if err := c.Check(); err != nil {
 			return err
@@ -106,7 +106,7 @@ func (c Cleaning) Replace(r *Rewrite, used, reaped kafka.Offset) error {
 	})
 }
 
-func (l *Log) tellErased() {
+func (l *Log) requestErase() {
 	if l.erased != nil {
 		l.erased()
 	}

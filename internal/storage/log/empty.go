@@ -20,7 +20,7 @@ import (
 // The result ends with a record, and before any two consecutive empty batches, because one client mistakes the
 // second for a record.
 func (l *Log) PassEmpty(rng Range, from, upTo kafka.Offset, maxBytes int, minOne bool) Range {
-	for compacted := l.Told().Used; rng.Source != nil && (rng.sparse || rng.Base < compacted); {
+	for compacted := l.CompactionState().Used; rng.Source != nil && (rng.sparse || rng.Base < compacted); {
 		err := rng.behindEmpty(from, rng.Base < compacted || l.settings().HasFillers)
 		if !rng.Hollow || err != nil { // after an error, the code that sends the range detects the corruption
 			break

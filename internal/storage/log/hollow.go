@@ -220,7 +220,7 @@ func (l *Log) nextHollow(from, to kafka.Offset) kafka.Offset {
 	if from >= to {
 		return from
 	}
-	hasFillers, compacted := l.settings().HasFillers, l.Told().Used
+	hasFillers, compacted := l.settings().HasFillers, l.CompactionState().Used
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, s := range l.mu.segments {

@@ -27,7 +27,7 @@ func (l *Log) recoverLedger(r *Report) error {
 	if !l.disk.identity.Compacted {
 		return nil
 	}
-	l.tellErased() // the previous process may have stopped before erasing the journal
+	l.requestErase() // the previous process may have stopped before erasing the journal
 	x, err := logfile.ReadLedger(l.fsys, l.dir, l.key)
 	if _, lost := errors.AsType[*CorruptionError](err); lost {
 		r.Rebuilt = append(r.Rebuilt, logfile.NameLedger)
@@ -53,11 +53,11 @@ func (l *Log) Ledger() compaction.Ledger { return l.cleaned().Ledger }
 // CompactionState returns the compaction state to send with the records that another replica fetches. ReapableOnAll
 // and CleanTarget are not set. If the result is the same before and after a Read, it applies to the records of that
 // Read.
-func (l *Log) Told() compaction.Told {
+func (l *Log) CompactionState() compaction.PeerState {
 	if c := l.cleaning.Load(); c != nil {
-		return compaction.Told{Used: c.Used, Reaped: c.Reaped, Reapings: c.reapings}
+		return compaction.PeerState{Used: c.Used, Reaped: c.Reaped, Reapings: c.reapings}
 	}
-	return compaction.Told{}
+	return compaction.PeerState{}
 }
 
 // ChangeLedger applies `edit` to the compaction ledger and stores the result durably. The call blocks on disk I/O

@@ -196,8 +196,8 @@ func (x *examination) passed(position int64, next kafka.Offset) {
 // Admit comes before Heal, with the batches of a replica that has told donor. Where one of the two was compacted, they must fill
 // the wound, or it is logfile.ErrContent: a part that fits could lack a tombstone, or bring back the value that one has deleted.
 // They may lack what later records have superseded there, so the ledger inherits that first.
-func (l *Log) Admit(w *Wound, batches []byte, donor compaction.Told) error {
-	if max(donor.Used, donor.Reaped, l.Told().Reaped) > w.From && int64(len(batches)) != w.Size {
+func (l *Log) Admit(w *Wound, batches []byte, donor compaction.PeerState) error {
+	if max(donor.Used, donor.Reaped, l.CompactionState().Reaped) > w.From && int64(len(batches)) != w.Size {
 		return fmt.Errorf("another replica has %d bytes in the place of %d: %w", len(batches), w.Size, logfile.ErrContent)
 	}
 	if donor.Reaped > w.From && holdsGap(batches) { // see compaction.Ledger.GivingUp

@@ -19,7 +19,7 @@ import (
 // log's last removed tombstone.
 //
 // The errors are those of Log.Rewrite, and ErrChanged if w is out of date. The call blocks on disk I/O.
-func (l *Log) Remake(w *Wound, donor compaction.Told) (*Rewrite, error) {
+func (l *Log) Remake(w *Wound, donor compaction.PeerState) (*Rewrite, error) {
 	l.takeTurn()
 	defer l.endTurn()
 	if err := l.sealClosed(); err != nil {
@@ -55,7 +55,7 @@ func (r *Rewrite) Left() Lost { return Lost{From: max(r.next, r.start), To: r.to
 // The batches must continue at the start of Remaining. A replica has empty batches for compacted offsets, so
 // omitted offsets may be records and cause ErrOrder. If the other replica has removed tombstones since the copy
 // began, the error is ErrChanged.
-func (r *Rewrite) AddCopy(batches []byte, told compaction.Told) error {
+func (r *Rewrite) AddCopy(batches []byte, told compaction.PeerState) error {
 	if told.Reapings != r.donor.Reapings || told.Reaped != r.donor.Reaped {
 		return fmt.Errorf("remake log %s: the other replica has removed tombstones: %w", r.l.dir, ErrChanged)
 	}

@@ -28,12 +28,12 @@ type Rewrite struct {
 	changes  []int      // the change counters of the old segments when the rewrite began
 	epochs   logfile.Epochs
 	next, to kafka.Offset
-	epoch    kafka.LeaderEpoch // the leader epoch of the last added batch
-	isRepair bool              // true if the old segments are corrupt, and are not read
-	start    kafka.Offset      // the log start offset; set only for a repair
-	own      compaction.Told   // this log's compaction state when the rewrite began
-	donor    compaction.Told   // the compaction state of the replica that supplies the records for a repair
-	gaps     Losses            // the offsets that the supplying replica has recorded as lost
+	epoch    kafka.LeaderEpoch    // the leader epoch of the last added batch
+	isRepair bool                 // true if the old segments are corrupt, and are not read
+	start    kafka.Offset         // the log start offset; set only for a repair
+	own      compaction.PeerState // this log's compaction state when the rewrite began
+	donor    compaction.PeerState // the compaction state of the replica that supplies the records for a repair
+	gaps     Losses               // the offsets that the supplying replica has recorded as lost
 
 	made   []*Segment // the new segments; the last is written to until it is sealed
 	buffer []byte     // bytes not yet written to the last new segment
@@ -74,7 +74,7 @@ func (l *Log) rewriteLocked(from, to kafka.Offset) (*Rewrite, error) {
 		return nil, fmt.Errorf("rewrite [%d, %d) of log %s: %w", from, to, l.dir, ErrChanged)
 	}
 	r := &Rewrite{l: l, old: l.mu.segments[first:after:after], epochs: l.mu.epochs, next: from, to: to, epoch: min(0, l.mu.epochs.Latest())}
-	r.own = l.Told()
+	r.own = l.CompactionState()
 	for _, s := range r.old {
 		if !s.sealed {
 			return nil, fmt.Errorf("rewrite segment %s: %w", s.name, ErrOpen)
@@ -270,7 +270,7 @@ func (r *Rewrite) Replace() error {
 	return r.replace(permit.Repaired, r.donor.Reaped > 0, func() error {
 		// If tombstones were removed since the rewrite began, the new segments may contain the values that those
 		// tombstones deleted.
-		if now := r.l.Told(); now.Reaped != r.own.Reaped || now.Reapings != r.own.Reapings {
+		if now := r.l.CompactionState(); now.Reaped != r.own.Reaped || now.Reapings != r.own.Reapings {
 			return fmt.Errorf("replace segments of log %s: %w", r.l.dir, ErrChanged)
 		}
 		if err := r.setCorruptAside(); err != nil {

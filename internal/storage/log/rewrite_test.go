@@ -463,16 +463,16 @@ func TestRemake_NeedsEveryOffset(t *testing.T) {
 		"one in the middle is missing":   slices.Concat(all[:behind(all, 9)], all[behind(all, 10):behind(all, 300)]),
 		"those of the next segment came": all[behind(all, 300):behind(all, 310)],
 	} {
-		r, err := l.Remake(w, compaction.Told{})
+		r, err := l.Remake(w, compaction.PeerState{})
 		must(t, err)
-		if err := r.AddCopy(answer, compaction.Told{}); !errors.Is(err, logfile.ErrOrder) {
+		if err := r.AddCopy(answer, compaction.PeerState{}); !errors.Is(err, logfile.ErrOrder) {
 			t.Errorf("%s: %v", what, err)
 		}
 		r.Abandon()
 	}
-	r, err := l.Remake(w, compaction.Told{})
+	r, err := l.Remake(w, compaction.PeerState{})
 	must(t, err)
-	must(t, r.AddCopy(all, compaction.Told{})) // more than what belongs there does no harm
+	must(t, r.AddCopy(all, compaction.PeerState{})) // more than what belongs there does no harm
 	must(t, r.Replace())
 	if got := readAll(t, l, 0); !bytes.Equal(got, all) {
 		t.Error("the log is not what it was")

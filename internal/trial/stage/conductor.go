@@ -50,9 +50,9 @@ type view struct {
 
 // scenarioProgress describes how far a scenario has run.
 type story struct {
-	Name  string   `json:"name"`
-	Steps []string `json:"steps"`
-	Told  []string `json:"told"` // Results holds the result text of each completed step.
+	Name    string   `json:"name"`
+	Steps   []string `json:"steps"`
+	Results []string `json:"told"` // Results holds the result text of each completed step.
 	// Waits is true while the scenario waits for the user to start the next step.
 	Waits   bool     `json:"waits"`
 	Verdict *verdict `json:"verdict"`
@@ -106,7 +106,7 @@ func (c *conductor) play(ctx context.Context) {
 	defer c.stage.bed.Close()
 	var err error
 	if sc := c.chosen.scenario; sc != nil {
-		err = c.tell(*sc)
+		err = c.playScenario(*sc)
 	} else {
 		err = c.playFreely()
 	}
@@ -144,7 +144,7 @@ func (c *conductor) playFreely() error {
 	return err
 }
 
-func (c *conductor) tell(sc Scenario) error {
+func (c *conductor) playScenario(sc Scenario) error {
 	c.story = &story{Name: sc.Name}
 	for _, st := range sc.steps {
 		c.story.Steps = append(c.story.Steps, st.label)
@@ -155,7 +155,7 @@ func (c *conductor) tell(sc Scenario) error {
 		}
 		return err
 	}
-	v, err := sc.play(c.stage, awaitClick, func(_ step, text string) { c.story.Told = append(c.story.Told, text) })
+	v, err := sc.play(c.stage, awaitClick, func(_ step, text string) { c.story.Results = append(c.story.Results, text) })
 	if err == nil {
 		c.story.Verdict = &v
 	}

@@ -154,7 +154,7 @@ func (sc Scenario) judge(s *stage) (verdict, error) {
 
 // play runs all steps of the scenario and returns its verdict. It calls `before` ahead of each step, and `report`
 // with each step's result.
-func (sc Scenario) play(s *stage, before func(step) error, tell func(step, string)) (verdict, error) {
+func (sc Scenario) play(s *stage, before func(step) error, report func(step, string)) (verdict, error) {
 	if err := s.begin(); err != nil {
 		return verdict{}, err
 	}
@@ -166,7 +166,7 @@ func (sc Scenario) play(s *stage, before func(step) error, tell func(step, strin
 		if err != nil {
 			return verdict{}, err
 		}
-		tell(st, text)
+		report(st, text)
 	}
 	return sc.judge(s)
 }

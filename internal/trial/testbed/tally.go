@@ -124,7 +124,7 @@ func (t *tally) sending(to kafka.BrokerID) {
 func (t *tally) failed(why string) { t.with(func() { t.writer.Failure = why }) }
 
 // dropIfRequested drops the pending record if DropPending asked for that, and reports whether it did.
-func (t *tally) giveUpIfTold() bool {
+func (t *tally) dropIfRequested() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.toDrop != t.writer.Pending {

@@ -97,7 +97,7 @@ func (w *writer) write(ctx context.Context, number int) {
 			return
 		}
 		w.tally.failed(explain(w.leader, err))
-		if w.tally.giveUpIfTold() || !w.pause(ctx) {
+		if w.tally.dropIfRequested() || !w.pause(ctx) {
 			return
 		}
 		w.findLeader()

@@ -126,15 +126,15 @@ func (w *Verifier) verdictLocked(findings []finding) Verdict {
 	}
 	// The final reads have already listed the lost records. Reporting that their offsets were reused would add
 	// nothing.
-	told := func(k history.Kind) bool {
+	isCovered := func(k history.Kind) bool {
 		return k == history.LostWrite || k == history.InconsistentOffsets && v.Lost > 0
 	}
 	for kind, n := range report.Counts {
-		if !told(kind) && kind != history.Duplicate && kind != history.Reorder {
+		if !isCovered(kind) && kind != history.Duplicate && kind != history.Reorder {
 			v.Other[wordOf(kind)] = n
 		}
 	}
-	v.Offsets = rangesOf(append(spans, slices.DeleteFunc(report.Spans, func(s history.Span) bool { return told(s.Kind) })...))
+	v.Offsets = rangesOf(append(spans, slices.DeleteFunc(report.Spans, func(s history.Span) bool { return isCovered(s.Kind) })...))
 	switch {
 	case !report.OK():
 		v.Result = Broken

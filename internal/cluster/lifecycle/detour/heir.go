@@ -73,7 +73,7 @@ func (j *Judge) IsNeeded(m Moment, self kafka.BrokerID, voters []kafka.BrokerID)
 	if j.reports == nil || m.Now.Sub(j.began) < m.Fresh {
 		return true
 	}
-	told := j.told(m)
+	told := j.reportedLinks(m)
 	broken := reach.BrokenOf(told)
 	return len(broken) > 0 && slices.Equal(broken.Best(append(j.fit(m, self, voters), self), j.running(m, told)), []kafka.BrokerID{self})
 }
@@ -81,7 +81,7 @@ func (j *Judge) IsNeeded(m Moment, self kafka.BrokerID, voters []kafka.BrokerID)
 // betterVoters returns the voters that reach the most running members, provided that they reach more than the
 // controller `self`. Unverified links count as broken for these candidates. In a tie, a demoted voter is left out.
 func (j *Judge) better(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []kafka.BrokerID {
-	told := j.told(m)
+	told := j.reportedLinks(m)
 	broken := reach.BrokenOf(told)
 	if len(broken) == 0 {
 		j.heir.seen = nil

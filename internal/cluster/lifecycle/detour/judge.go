@@ -70,7 +70,7 @@ func (j *Judge) fresh(m Moment, id kafka.BrokerID) (Report, bool) {
 }
 
 // reportedLinks returns the links of all valid reports.
-func (j *Judge) told(m Moment) (links []reach.Link) {
+func (j *Judge) reportedLinks(m Moment) (links []reach.Link) {
 	for id, r := range j.reports {
 		if _, counts := j.fresh(m, id); counts {
 			links = append(links, r.Links...)
@@ -93,7 +93,7 @@ func (j *Judge) heard(m Moment, within time.Duration) (ids []kafka.BrokerID) {
 // second condition excludes a frozen member, which also accepts no connections and is not fenced until its session
 // expires.
 func (j *Judge) reported(m Moment) reach.Broken {
-	broken := reach.BrokenOf(j.told(m))
+	broken := reach.BrokenOf(j.reportedLinks(m))
 	if len(broken) == 0 {
 		return nil
 	}
