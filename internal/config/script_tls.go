@@ -30,7 +30,7 @@ func (x *script) encrypt(on Listener) {
 	x.fillPassword(on, "ssl.keystore.password", "KAFKA_SSL_KEYSTORE_CREDENTIALS", named)
 	x.fillPassword(on, "ssl.key.password", "KAFKA_SSL_KEY_CREDENTIALS", named)
 	if !isHTTPDoor(on.Name) {
-		x.askForCertificates(on, mounted)
+		x.configureClientAuth(on, mounted)
 	}
 	if x.settings.clientAuth(on) == ClientAuthNone {
 		return
@@ -137,7 +137,7 @@ func (x *script) findBitnamiAuthorities(on Listener) {
 
 // configureClientAuth sets ssl.client.auth as bitnami/kafka does, whose SSL listeners require a client certificate
 // unless configured otherwise. `mounted` is true if the listener's private key was found at a Bitnami path.
-func (x *script) askForCertificates(on Listener, mounted bool) {
+func (x *script) configureClientAuth(on Listener, mounted bool) {
 	key := x.keyOf(on, clientAuthKey)
 	_, written := x.settings.static[key]
 	ofListener := strings.HasPrefix(key, listenerPrefix)

@@ -268,6 +268,6 @@ func (r *Request) Brokers() (kadm.BrokerDetails, error) {
 // DESCRIBE permission on the cluster. The error is ops.ErrNoSuchReport if the controller's version is too old for
 // the route.
 func Planned[T any](ctx context.Context, r *Request, route string) (report T, err error) {
-	err = ops.AskAt(ctx, r.Surveyor, r.Surveyor.Client.SeedBrokers()[0], route, &report)
+	err = ops.ReadReport(ctx, r.Surveyor, r.Surveyor.Client.SeedBrokers()[0], route, &report)
 	return report, err
 }

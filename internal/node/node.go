@@ -99,7 +99,7 @@ type Node struct {
 	time       *walltime.Clock
 	runs       *runNotes
 	assessed   assessed
-	readers    *readers.Asker
+	readers    *readers.Querier
 	dispatcher *dispatch.Dispatcher
 	notices    *notice.Courier
 	coord      *coord.Coordinator

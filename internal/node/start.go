@@ -81,7 +81,7 @@ func (n *Node) start(ctx, background context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.life.AskTime(ctx)
+	n.life.AwaitClusterTime(ctx)
 	n.broker.Start(ctx, n.quorum.Image())
 	n.sayOpenFiles()
 	n.dir.Settle()
@@ -250,7 +250,7 @@ func (n *Node) build(background context.Context) {
 	n.cleaner = cleaner.New(cleaner.Options{Env: n.o.Env, Log: n.o.Log, Disk: n.dir, Faults: n.plant.cleaner(),
 		Settings: func() config.Cleaner { return n.broker.Settings().Cleaner }, Allowed: func() bool { return n.broker.Compacts() },
 		Confirmer: func() cleaner.Confirmer { return n.broker.Confirmer() }})
-	n.readers = &readers.Asker{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log}
+	n.readers = &readers.Querier{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log}
 	n.notices = notice.New(notice.Options{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log})
 	n.broker = broker.New(broker.Options{Self: id.NodeID, Env: n.o.Env, Dir: n.dir, Config: n.o.Config, Log: n.o.Log, Faults: n.plant.partition(),
 		Controller: n.quorum, Epoch: n.brokerEpoch, Followers: n.fetcher, Reconciled: n.reconciled, Configured: n.cleaner.Watch,

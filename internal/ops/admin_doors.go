@@ -140,7 +140,7 @@ func (a *Conn) askedAs(ctx context.Context, b kadm.BrokerDetail) int32 {
 
 // findDoor tries the port for clients, and then looks for the admin listener.
 func findDoor(ctx context.Context, adm *kadm.Client, port *kgo.Broker, b kadm.BrokerDetail, member int32) *Door {
-	body, why := askPort(ctx, port, member, StatusRoute)
+	body, why := readViaClientPort(ctx, port, member, StatusRoute)
 	switch why {
 	case "":
 		status, why := statusOf(AnyBroker, body)
@@ -251,7 +251,7 @@ func askDoor(ctx context.Context, d Door, path string) (body []byte, why string)
 	if d.Via != nil {
 		ctx, cancel := context.WithTimeout(ctx, reportMax+d.took)
 		defer cancel()
-		return askPort(ctx, d.Via, d.Broker, path)
+		return readViaClientPort(ctx, d.Via, d.Broker, path)
 	}
 	ctx, cancel := context.WithTimeout(ctx, DoorAnswerMax)
 	defer cancel()

@@ -17,7 +17,7 @@ import (
 // Archive fetches the status of the cluster's backups and restores. The error is ErrNoSuchReport if the broker does
 // not support archives.
 func Archive(ctx context.Context, a *Conn) (status archivecall.Status, err error) {
-	err = askAnyBroker(ctx, a, admin.ArchiveRoute, &status)
+	err = readAnyReport(ctx, a, admin.ArchiveRoute, &status)
 	return status, withoutArchive(a, err)
 }
 

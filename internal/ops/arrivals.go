@@ -19,7 +19,7 @@ type Arrivals map[string]map[int32]kmsg.ListPartitionReassignmentsResponseTopicP
 
 // TryReassignments is like ListReassignments, but uses a short timeout and returns nil on failure. Callers then
 // count every out-of-sync replica as missing. The user needs DESCRIBE permission on the cluster.
-func AskArrivals(ctx context.Context, broker kmsg.Requestor) Arrivals {
+func TryReassignments(ctx context.Context, broker kmsg.Requestor) Arrivals {
 	ctx, cancel := context.WithTimeout(ctx, DoorAnswerMax)
 	defer cancel()
 	all, _ := ListArrivals(ctx, broker) // The result is nil after an error.
@@ -102,5 +102,5 @@ func ArrivalsIn(ctx context.Context, broker kmsg.Requestor, topics ...kadm.Topic
 	if !slices.ContainsFunc(topics, MayBeReassigning) {
 		return nil
 	}
-	return AskArrivals(ctx, broker)
+	return TryReassignments(ctx, broker)
 }

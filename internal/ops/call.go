@@ -24,7 +24,7 @@ func callAt[Answer any](ctx context.Context, to kmsg.Requestor, tag uint32, call
 	}
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(tag, kbin.AppendCompactBytes(nil, text))
-	err = askFor(ctx, longTimeout{to}, q, &answer)
+	err = requestReport(ctx, longTimeout{to}, q, &answer)
 	return answer, err
 }
 

@@ -24,7 +24,7 @@ const (
 
 // readViaClientPort reads an admin route of the node `member` through the Kafka listener of the broker `via`, which
 // forwards the request if it is not that node. On failure, `why` has the reason.
-func askPort(ctx context.Context, via *kgo.Broker, member int32, route string) (body []byte, why string) {
+func readViaClientPort(ctx context.Context, via *kgo.Broker, member int32, route string) (body []byte, why string) {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(wire.RouteTag, kbin.AppendCompactString(nil, route))
 	q.UnknownTags.Set(wire.MemberTag, kbin.AppendInt32(nil, member))

@@ -26,7 +26,7 @@ func (a *Conn) IsLarge(ctx context.Context) bool {
 	for _, seed := range a.Client.SeedBrokers() {
 		var said admin.Introduction
 		asking, cancel := context.WithTimeout(ctx, DoorAnswerMax)
-		err := AskAt(asking, a, seed, admin.IntroductionRoute, &said)
+		err := ReadReport(asking, a, seed, admin.IntroductionRoute, &said)
 		cancel()
 		if err == nil {
 			return said.Large
@@ -54,7 +54,7 @@ func (a *Conn) SurveyAll(ctx context.Context, adm *kadm.Client, large bool) (*su
 		s.awaitNewest(ctx, a.Clock, m.Brokers.NodeIDs())
 	}
 	s.checkBrokerList(ctx, a, m)
-	if why := s.askNewest(ctx, admin.UnsettledRoute+admin.UnsettledQuery(verdict.AbsentOf(s.Brokers)), &s.Unsettled); why != "" {
+	if why := s.readFromNewest(ctx, admin.UnsettledRoute+admin.UnsettledQuery(verdict.AbsentOf(s.Brokers)), &s.Unsettled); why != "" {
 		s.Unanswered = append(s.Unanswered, "no broker has said how the partitions are: "+why)
 	}
 	for _, p := range s.Unsettled.Listed {
@@ -71,17 +71,17 @@ func (a *Conn) SurveyAll(ctx context.Context, adm *kadm.Client, large bool) (*su
 }
 
 // newestTriesMax is how many nodes readFromNewest tries.
-const askedMost = 3
+const newestTriesMax = 3
 
 // readFromNewest reads an admin route from the node with the newest metadata, falling back to the next newest
 // nodes. It returns "" on success, and otherwise the reason for the last failure.
-func (s *survey) askNewest(ctx context.Context, route string, into any) (why string) {
+func (s *survey) readFromNewest(ctx context.Context, route string, into any) (why string) {
 	doors := slices.DeleteFunc(slices.Clone(s.endpoints), func(d Door) bool { return s.Statuses[d.Broker].Topics == 0 })
 	slices.SortStableFunc(doors, func(x, y Door) int {
 		return cmp.Compare(appliedBy(s.Statuses[y.Broker]), appliedBy(s.Statuses[x.Broker]))
 	})
 	why = "none answers"
-	for _, d := range doors[:min(len(doors), askedMost)] {
+	for _, d := range doors[:min(len(doors), newestTriesMax)] {
 		var body []byte
 		if body, why = askDoor(ctx, d, route); why != "" {
 			continue

@@ -15,14 +15,14 @@ import (
 // Deletions fetches the list of deleted topics that can still be undeleted. The error is ErrNoSuchReport if the
 // cluster does not support undeleting.
 func Deletions(ctx context.Context, a *Conn) (d planner.Deletions, err error) {
-	err = askAnyBroker(ctx, a, admin.DeletedRoute, &d)
+	err = readAnyReport(ctx, a, admin.DeletedRoute, &d)
 	return d, err
 }
 
 // DeletionPolicy is like Deletions but omits the list of topics. The result says whether, and for how long, a topic
 // deleted at this moment would be kept.
 func Keeping(ctx context.Context, a *Conn) (d planner.Deletions, err error) {
-	err = askAnyBroker(ctx, a, admin.DeletedRoute+"?topics=0", &d)
+	err = readAnyReport(ctx, a, admin.DeletedRoute+"?topics=0", &d)
 	return d, err
 }
 

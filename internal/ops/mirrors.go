@@ -17,7 +17,7 @@ import (
 // Mirrors fetches the status of the named mirror link, or of all links if `name` is empty. The error is
 // ErrNoSuchReport if the broker does not support mirroring.
 func Mirrors(ctx context.Context, a *Conn, name string) (all mirrorcall.Links, err error) {
-	err = askAnyBroker(ctx, a, admin.MirrorsRoute+"?link="+url.QueryEscape(name), &all)
+	err = readAnyReport(ctx, a, admin.MirrorsRoute+"?link="+url.QueryEscape(name), &all)
 	return all, explainNoLinks(a, err)
 }
 

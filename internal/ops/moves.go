@@ -22,7 +22,7 @@ import (
 // ReassignStatus fetches the cluster's running and planned reassignments. With a query such as "?drain=4", it
 // returns the reassignments that such a change would cause.
 func ReassignStatus(ctx context.Context, a *Conn, query string) (s planner.Status, err error) {
-	if err = askAnyBroker(ctx, a, admin.MovesRoute+query, &s); err == nil && len(s.Brokers) == 0 {
+	if err = readAnyReport(ctx, a, admin.MovesRoute+query, &s); err == nil && len(s.Brokers) == 0 {
 		err = errors.New("its report of moves names no broker")
 	}
 	return s, err
@@ -31,7 +31,7 @@ func ReassignStatus(ctx context.Context, a *Conn, query string) (s planner.Statu
 // Members returns all registered nodes, including nodes that are down and controller-only nodes.
 func Members(ctx context.Context, a *Conn) ([]admin.Member, error) {
 	var s admin.Introduction
-	err := askAnyBroker(ctx, a, admin.IntroductionRoute, &s)
+	err := readAnyReport(ctx, a, admin.IntroductionRoute, &s)
 	if err == nil && len(s.Members) == 0 {
 		err = fmt.Errorf("broker %d is starting", s.Broker)
 	}
@@ -42,17 +42,17 @@ func Members(ctx context.Context, a *Conn) ([]admin.Member, error) {
 var ErrNoSuchReport = errors.New("it runs an older version, or is not Holdfast")
 
 // readAnyReport reads an admin route that any broker can serve. The client skips brokers that are down.
-func askAnyBroker(ctx context.Context, a *Conn, route string, into any) error {
-	return AskAt(ctx, a, a.Client, route, into)
+func readAnyReport(ctx context.Context, a *Conn, route string, into any) error {
+	return ReadReport(ctx, a, a.Client, route, into)
 }
 
 // ReadReport reads an admin route from whichever broker `broker` sends the request to, and decodes the JSON into
 // `into`.
-func AskAt(ctx context.Context, a *Conn, broker kmsg.Requestor, route string, into any) error {
+func ReadReport(ctx context.Context, a *Conn, broker kmsg.Requestor, route string, into any) error {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(wire.RouteTag, kbin.AppendCompactString(nil, route))
 	q.UnknownTags.Set(wire.MemberTag, kbin.AppendInt32(nil, AnyBroker))
-	err := askFor(ctx, broker, q, into)
+	err := requestReport(ctx, broker, q, into)
 	if errors.Is(err, ErrNoSuchReport) {
 		return failure.WithFix(fmt.Errorf("a broker at %s does not report moves: %w", a.Target, err),
 			"`holdfast topic describe NAME` shows the replicas that are being copied.")
@@ -61,7 +61,7 @@ func AskAt(ctx context.Context, a *Conn, broker kmsg.Requestor, route string, in
 }
 
 // requestReport sends a tagged DescribeCluster request and decodes the JSON report in the response into `into`.
-func askFor(ctx context.Context, broker kmsg.Requestor, q *kmsg.DescribeClusterRequest, into any) error {
+func requestReport(ctx context.Context, broker kmsg.Requestor, q *kmsg.DescribeClusterRequest, into any) error {
 	answer, err := q.RequestWith(ctx, broker)
 	if err != nil {
 		return err

@@ -17,8 +17,8 @@ import (
 // Producers fetches the producers that match the filter, with any evidence that they dropped records. The error is
 // ErrNoSuchReport if no broker tracks such evidence.
 func Producers(ctx context.Context, a *Conn, of signs.Filter) (r signs.Report, err error) {
-	err = askNewer(ctx, a, func(broker kmsg.Requestor) error {
-		return AskAt(ctx, a, broker, admin.ProducersRoute+"?"+of.Query().Encode(), &r)
+	err = trySupportingBroker(ctx, a, func(broker kmsg.Requestor) error {
+		return ReadReport(ctx, a, broker, admin.ProducersRoute+"?"+of.Query().Encode(), &r)
 	})
 	return r, err
 }
@@ -26,7 +26,7 @@ func Producers(ctx context.Context, a *Conn, of signs.Filter) (r signs.Report, e
 // AcceptDrops clears the evidence of dropped records for the producers that match the filter, and returns the
 // cleared evidence. The report also names the brokers that may not have cleared theirs.
 func AcceptDrops(ctx context.Context, a *Conn, of signs.Filter) (r signs.Report, err error) {
-	err = askNewer(ctx, a, func(broker kmsg.Requestor) error {
+	err = trySupportingBroker(ctx, a, func(broker kmsg.Requestor) error {
 		r, err = callAt[signs.Report](ctx, broker, wire.DropEvidenceTag, signs.Call{Accept: &of})
 		return err
 	})
@@ -35,7 +35,7 @@ func AcceptDrops(ctx context.Context, a *Conn, of signs.Filter) (r signs.Report,
 
 // trySupportingBroker calls `ask` with an arbitrary broker and, if that returns ErrNoSuchReport, with each broker
 // in turn. During a rolling upgrade, only some brokers track dropped records.
-func askNewer(ctx context.Context, a *Conn, ask func(kmsg.Requestor) error) error {
+func trySupportingBroker(ctx context.Context, a *Conn, ask func(kmsg.Requestor) error) error {
 	if err := ask(a.Client); !errors.Is(err, ErrNoSuchReport) {
 		return err
 	}

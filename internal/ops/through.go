@@ -73,7 +73,7 @@ func (a *Conn) consoleEndpoint(ctx context.Context, b kadm.BrokerDetail) *Door {
 }
 
 func endpointVia(ctx context.Context, via *kgo.Broker, b kadm.BrokerDetail) *Door {
-	body, why := askPort(ctx, via, b.NodeID, admin.IntroductionRoute)
+	body, why := readViaClientPort(ctx, via, b.NodeID, admin.IntroductionRoute)
 	if why != "" {
 		return &Door{Broker: b.NodeID, why: why, Older: why == olderVersion}
 	}

@@ -152,7 +152,7 @@ func (c *coordinator) work() {
 // confirm determines whether a marker's unknown topic was really purged, or whether the local metadata is merely
 // behind.
 func (c *coordinator) confirm(asked *delivery.Confirmation) {
-	c.n.askWhetherCurrent(func(isCurrent bool) {
+	c.n.checkMetadataCurrent(func(isCurrent bool) {
 		var current delivery.View
 		if isCurrent {
 			current = c
@@ -163,7 +163,7 @@ func (c *coordinator) confirm(asked *delivery.Confirmation) {
 
 // checkMetadataCurrent asks the controller whether the local metadata includes everything that was committed before
 // the call, and passes the result to `done`.
-func (n *node) askWhetherCurrent(done func(isCurrent bool)) {
+func (n *node) checkMetadataCurrent(done func(isCurrent bool)) {
 	n.submit(controller.Confirm(), func(reply controller.Reply, err error) {
 		n.after(0, func() { done(err == nil && n.quorum.Image().Offset() >= reply.Offset) })
 	})

@@ -90,7 +90,7 @@ func (n *node) median(from kafka.BrokerID, reading walltime.Reading) *walltime.M
 // syncTime runs at startup, before logs are opened. It adopts another broker's time, which is used until a median
 // is available. It returns false if the local clock is behind and no other broker is running. A real broker would
 // wait for one session timeout, warn, and use its own clock, and records that it timestamps then may expire early.
-func (n *node) askTime() bool {
+func (n *node) syncTime() bool {
 	for _, m := range n.w.nodes {
 		if m != n && m.running && n.w.plan.isOperated() {
 			n.time.HeardOne(m.time.Stamp(m.clock.Now()), n.clock.Now())

@@ -39,7 +39,7 @@ func newGroupHost(n *node) *groupHost {
 	h := &groupHost{coord.NewStepped(o, hosted{n}, groupSettings, wall), n}
 	n.every(commandLimit, func() {
 		if confirm := h.Unconfirmed(); confirm != nil {
-			n.askWhetherCurrent(func(isCurrent bool) {
+			n.checkMetadataCurrent(func(isCurrent bool) {
 				if isCurrent {
 					confirm()
 				}
@@ -167,7 +167,7 @@ func (h *groupHost) fetch(g *readers, name string, reply func(host.Outcome)) {
 		})
 	}
 	if h.IsInDoubt(asked()) {
-		h.n.askWhetherCurrent(answer)
+		h.n.checkMetadataCurrent(answer)
 		return
 	}
 	answer(false)

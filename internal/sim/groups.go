@@ -142,7 +142,7 @@ func (x *groups) commitIn(p *txnProducer, next func()) bool {
 	}
 	c.batch = &txnBatch{of: p, work: p.work, to: x.shard(), producer: p.producer, written: w.moment()}
 	p.add(c.batch, func() {
-		(&coordinatorConn{w: w}).ask(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commitInTransaction(c, c.batch, reply) },
+		(&coordinatorConn{w: w}).request(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commitInTransaction(c, c.batch, reply) },
 			func(a groupAnswer) {
 				if g.book.answered(c, a.Outcome) {
 					w.count("commits in transactions")
@@ -172,7 +172,7 @@ type groupAnswer struct {
 	lease time.Duration
 }
 
-func (l *coordinatorConn) ask(limit time.Duration, handle func(*groupHost, func(host.Outcome)), done func(groupAnswer)) {
+func (l *coordinatorConn) request(limit time.Duration, handle func(*groupHost, func(host.Outcome)), done func(groupAnswer)) {
 	w := l.w
 	failure := groupAnswer{Outcome: host.Outcome{Code: kafka.ErrCoordinatorNotAvailable}}
 	if l.to == nil {

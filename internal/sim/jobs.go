@@ -220,7 +220,7 @@ func (x *shareFeature) reset(until time.Duration, done func()) {
 		start := max(0, w.check.historyOf(id).end()-kafka.Offset(1+w.r.IntN(300)))
 		to = append(to, share.Target{Position: share.Position{TopicIDPartition: id, Start: start}})
 	}
-	(&coordinatorConn{w: w}).ask(requestLimit, func(h *groupHost, reply func(host.Outcome)) {
+	(&coordinatorConn{w: w}).request(requestLimit, func(h *groupHost, reply func(host.Outcome)) {
 		asked := x.book.resetting(to)
 		h.call(func(waiter *purgatory.Waiter) *host.Ticket { return h.ResetShares(waiter, shareGroup, to) }, func(o host.Outcome) {
 			asked.answered(o)

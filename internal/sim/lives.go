@@ -27,7 +27,7 @@ type presence struct {
 
 func (n *node) newPresence() presence {
 	return presence{heartbeater: lifecycle.NewHeartbeater(n.id), office: lifecycle.NewSessions(), members: map[kafka.BrokerID]time.Time{}, answered: n.w.moment(),
-		beats: n.loop(n.beat), tellings: n.loop(n.notifyQuorum), questions: n.loop(n.askTheDead), reports: n.loop(n.reportTheDead)}
+		beats: n.loop(n.beat), tellings: n.loop(n.notifyQuorum), questions: n.loop(n.probeSuspects), reports: n.loop(n.reportTheDead)}
 }
 
 // lastHeardFrom returns when the last metadata quorum message arrived from the given broker.
@@ -181,7 +181,7 @@ func (n *node) notifyQuorum(rest func(time.Duration)) {
 }
 
 // probeSuspects sends a request to each broker that appears dead, to find out whether it is alive after all.
-func (n *node) askTheDead(rest func(time.Duration)) {
+func (n *node) probeSuspects(rest func(time.Duration)) {
 	questions := n.deathDetector.Questions()
 	open := len(questions)
 	if open == 0 {

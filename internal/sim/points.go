@@ -82,7 +82,7 @@ type marks map[kafka.TopicIDPartition]catalog.Mark
 
 // queryLeaders sends the partition leaders the offsets that the restore point needs, and returns the log positions
 // reported by those that are still leaders afterwards.
-func (d *draft) askLeaders() marks {
+func (d *draft) queryLeaders() marks {
 	image, all := d.e.n.quorum.Image(), marks{}
 	for _, n := range d.x.w.nodes {
 		wants := map[kafka.TopicIDPartition]catalog.Want{}
@@ -126,7 +126,7 @@ func (n *node) mark(wants map[kafka.TopicIDPartition]catalog.Want) marks {
 func (d *draft) await() {
 	w := d.x.w
 	for until := w.now + d.x.interval; len(d.open) > 0; d.e.sleep(uploadEvery) {
-		for id, mark := range d.askLeaders() {
+		for id, mark := range d.queryLeaders() {
 			if d.open[id].End == nil && mark.High != kafka.NoOffset {
 				d.open[id].End = &mark
 			}
@@ -180,7 +180,7 @@ func (x *archiving) makePoint(e *coroutine) {
 			d.open[idOf(p)] = &catalog.Cover{Before: first.Manifest(idOf(p))}
 		}
 	}
-	for id, mark := range d.askLeaders() {
+	for id, mark := range d.queryLeaders() {
 		d.open[id].Start = mark.Start
 	}
 	owed := x.check.owed(began)

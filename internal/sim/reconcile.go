@@ -116,7 +116,7 @@ func (n *node) open(t *meta.Topic, id kafka.TopicIDPartition, state meta.Partiti
 	if n.damage.StayClosed(n.id, id, state) {
 		return nil
 	}
-	if !n.askTime() {
+	if !n.syncTime() {
 		n.after(200*time.Millisecond, n.heard)
 		return nil
 	}

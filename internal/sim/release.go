@@ -33,7 +33,7 @@ func (n *node) clear(at kafka.Timestamp, named []*replica, act func(clearance)) 
 	began := n.w.check.unread.now()
 	confirm := func(settings, committed kafka.Offset) {
 		if confirmed, err := permit.Confirm(at, settings, n.applied); err == nil {
-			n.askGroups(clearance{confirmed: confirmed, releases: map[*replica]release{}, began: began}, committed, named, act)
+			n.queryGroups(clearance{confirmed: confirmed, releases: map[*replica]release{}, began: began}, committed, named, act)
 		}
 	}
 	if n.w.plant.unconfirmed {
@@ -47,7 +47,7 @@ func (n *node) clear(at kafka.Timestamp, named []*replica, act func(clearance)) 
 	})
 }
 
-func (n *node) askGroups(c clearance, committed kafka.Offset, named []*replica, act func(clearance)) {
+func (n *node) queryGroups(c clearance, committed kafka.Offset, named []*replica, act func(clearance)) {
 	var (
 		asked     []*replica
 		questions []unread.Question

@@ -157,7 +157,7 @@ func (x *resolver) resolveID(d txn.Description) {
 		isOwn := t.work.named == d.Transaction
 		switch {
 		case t.Doubt == "" && !d.InDoubt, w.chance(4):
-			x.inquire(t, delivery.Ask, t.Number)
+			x.inquire(t, delivery.Query, t.Number)
 		case isOwn && storedIn(d) != undecided && !slices.Contains(x.opposed, t.work):
 			// Deferred, so that the opposite decision is first tried in all of the transaction's partitions.
 			defer func() { x.opposed = append(x.opposed, t.work) }()

@@ -90,7 +90,7 @@ func (k *worker) heartbeat(epoch int32, done func(*wire.ShareGroupHeartbeatRespo
 	} else if epoch == 0 {
 		return // The topic has been purged, so there is nothing to subscribe to.
 	}
-	k.conn.ask(requestLimit, func(h *groupHost, reply func(host.Outcome)) {
+	k.conn.request(requestLimit, func(h *groupHost, reply func(host.Outcome)) {
 		h.call(func(w *purgatory.Waiter) *host.Ticket {
 			return h.ShareHeartbeat(w, joining.Caller{ClientID: k.name}, &q)
 		}, reply)

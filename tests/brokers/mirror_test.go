@@ -263,7 +263,7 @@ func TestMirror_PromotionMovesGroupsAndNamesAForgottenProducer(t *testing.T) {
 		s.awaitEnd("orders", 10)
 		s.here.seek("moved", "orders", 9)
 		moved := s.call(mirrorcall.Call{Kind: mirrorcall.MigrateGroups,
-			Commits: s.call(mirrorcall.Call{Kind: mirrorcall.AskGroups}).Groups}).CommitResults
+			Commits: s.call(mirrorcall.Call{Kind: mirrorcall.GetGroups}).Groups}).CommitResults
 		if s.here.position("billing", "orders") != 6 || s.here.position("moved", "orders") != 9 || len(moved[1].Higher) != 1 {
 			t.Errorf("the groups were moved as %+v", moved)
 		}
@@ -400,7 +400,7 @@ func TestMirror_ASilentSource(t *testing.T) {
 		}
 		<-time.After(time.Minute)
 		s.awaitTrouble("orders", source.Unreachable)
-		if _, err := s.try(mirrorcall.Call{Kind: mirrorcall.AskTopics}); err == nil || source.ErrorOf(err).Cause != source.Unreachable {
+		if _, err := s.try(mirrorcall.Call{Kind: mirrorcall.GetTopics}); err == nil || source.ErrorOf(err).Cause != source.Unreachable {
 			t.Errorf("a question: %v", err)
 		}
 		if err := mute.Close(); err != nil {

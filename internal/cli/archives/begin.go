@@ -47,7 +47,7 @@ func initCommand(a *connect.App) *cobra.Command {
 	cmd.Flags().BoolVar(&beside, "beside", false, "begin a new archive in a store that has others")
 	o.planFlags(cmd)
 	_ = cmd.Flags().MarkHidden("yes") // --yes is hidden because init destroys nothing and so never asks for confirmation.
-	return o.asks(cmd, func(ctx context.Context, c restore.Cluster) error { return o.begin(ctx, c, beside) })
+	return o.setClusterHandler(cmd, func(ctx context.Context, c restore.Cluster) error { return o.begin(ctx, c, beside) })
 }
 
 func (r *run) begin(ctx context.Context, c restore.Cluster, beside bool) error {
@@ -98,7 +98,7 @@ func claimCommand(a *connect.App) *cobra.Command {
 	cmd.Flags().StringVar(&call.Choice.Archive, "archive", "", "the id of the archive, if the store has several")
 	cmd.Flags().BoolVar(&call.Force, "force", false, "although this cluster lacks records of the archive, which then expire there")
 	o.planFlags(cmd)
-	return o.asks(cmd, func(ctx context.Context, c restore.Cluster) error { return o.claim(ctx, c, call) })
+	return o.setClusterHandler(cmd, func(ctx context.Context, c restore.Cluster) error { return o.claim(ctx, c, call) })
 }
 
 func (r *run) claim(ctx context.Context, c restore.Cluster, call archivecall.Call) error {
@@ -162,7 +162,7 @@ func (r *run) writeClaim(p *page, plan archivecall.Answer, wide bool) {
 
 func checkCommand(a *connect.App) *cobra.Command {
 	o := &run{App: a}
-	return o.asks(&cobra.Command{Use: "check", Short: "Try the store from every broker", Long: checkLong, Args: command.Words(0, 0),
+	return o.setClusterHandler(&cobra.Command{Use: "check", Short: "Try the store from every broker", Long: checkLong, Args: command.Words(0, 0),
 		Example: "  holdfast archive check"}, o.check)
 }
 

@@ -139,7 +139,7 @@ func (r *reading) reads(cmd *cobra.Command, f func(context.Context, restore.Sour
 			return err
 		}
 		if given := cmd.Flags().Changed; !given("url") && !given("config") && !given("set") {
-			return r.ask(cmd, func(ctx context.Context, c restore.Cluster) error { return f(ctx, c) })
+			return r.withCluster(cmd, func(ctx context.Context, c restore.Cluster) error { return f(ctx, c) })
 		}
 		store, err := r.open()
 		if err != nil {

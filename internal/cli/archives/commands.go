@@ -47,11 +47,11 @@ func (r *run) does(cmd *cobra.Command, f func(cmd *cobra.Command, args []string)
 
 // setClusterHandler makes cmd connect to the cluster and then call f. It suits commands that have no arguments to
 // validate before connecting.
-func (r *run) asks(cmd *cobra.Command, f func(context.Context, restore.Cluster) error) *cobra.Command {
-	return r.does(cmd, func(cmd *cobra.Command, _ []string) error { return r.ask(cmd, f) })
+func (r *run) setClusterHandler(cmd *cobra.Command, f func(context.Context, restore.Cluster) error) *cobra.Command {
+	return r.does(cmd, func(cmd *cobra.Command, _ []string) error { return r.withCluster(cmd, f) })
 }
 
-func (r *run) ask(cmd *cobra.Command, f func(context.Context, restore.Cluster) error) error {
+func (r *run) withCluster(cmd *cobra.Command, f func(context.Context, restore.Cluster) error) error {
 	return r.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
 		// Stop the "no answer yet" warning: a delay here is usually caused by the object store, not by the brokers.
 		r.Silence.Stop()

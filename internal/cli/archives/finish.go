@@ -28,7 +28,7 @@ func finishCommand(a *connect.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return o.ask(cmd, func(ctx context.Context, c restore.Cluster) error { return o.finish(ctx, c, number) })
+		return o.withCluster(cmd, func(ctx context.Context, c restore.Cluster) error { return o.finish(ctx, c, number) })
 	})
 }
 

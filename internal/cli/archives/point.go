@@ -46,7 +46,7 @@ func pointCommand(a *connect.App) *cobra.Command {
 		if o.timeout <= 0 {
 			return failure.Usagef("--timeout %s: expected a time such as 10m", o.timeout)
 		}
-		return o.ask(cmd, o.make)
+		return o.withCluster(cmd, o.make)
 	})
 }
 

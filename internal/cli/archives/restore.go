@@ -76,7 +76,7 @@ func restoreCommand(a *connect.App) *cobra.Command {
 		if err := o.prepare(cmd); err != nil {
 			return err
 		}
-		return o.askWhenStarted(cmd)
+		return o.restoreWhenStarted(cmd)
 	})
 }
 
@@ -111,11 +111,11 @@ func (o *restoring) prepare(cmd *cobra.Command) error {
 
 // restoreWhenStarted connects and runs the restore. It retries for up to restore.AwayMax, because the brokers of a
 // new cluster close every connection until they have found each other.
-func (o *restoring) askWhenStarted(cmd *cobra.Command) error {
+func (o *restoring) restoreWhenStarted(cmd *cobra.Command) error {
 	now := o.Streams.Clock
 	for began, tries := now.Now(), 0; ; tries++ {
 		connected := false
-		err := o.ask(cmd, func(ctx context.Context, c restore.Cluster) error {
+		err := o.withCluster(cmd, func(ctx context.Context, c restore.Cluster) error {
 			connected = true
 			return o.restore(ctx, c)
 		})

@@ -25,7 +25,7 @@ func throttleCommand(a *connect.App) *cobra.Command {
 			return err
 		}
 		to := archivecall.Throttling{Restore: number, Rate: rate}
-		return o.ask(cmd, func(ctx context.Context, c restore.Cluster) error { return o.throttle(ctx, c, to) })
+		return o.withCluster(cmd, func(ctx context.Context, c restore.Cluster) error { return o.throttle(ctx, c, to) })
 	})
 }
 

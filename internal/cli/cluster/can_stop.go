@@ -45,7 +45,7 @@ func canStopCommand(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.askWithin(cmd, wait, stopQuestion{a, ids}.ask)
+			return a.checkWithin(cmd, wait, stopQuestion{a, ids}.poll)
 		})}
 	cmd.Flags().DurationVar(&wait, "wait", 0, "ask again until they can be stopped, for at most this long")
 	a.OutputFlag(cmd)
@@ -91,7 +91,7 @@ type stopObstacle struct {
 	Advice string `json:"advice,omitempty"`
 }
 
-func (q stopQuestion) ask(ctx context.Context, adm *kadm.Client, wait time.Duration) error {
+func (q stopQuestion) poll(ctx context.Context, adm *kadm.Client, wait time.Duration) error {
 	began := q.Streams.Clock.Now()
 	for {
 		seen, err := q.SurveyStop(ctx, adm, q.ids)

@@ -117,7 +117,7 @@ func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
 	slices.SortFunc(info.Brokers, func(a, b clusterBroker) int { return cmp.Compare(a.ID, b.ID) })
 	addStages(ctx, a, info.Brokers)
 	condition := connect.AskCondition(ctx, a.App.App)
-	info.count(m.Topics, condition.Absent, sync.OnceValue(func() ops.Arrivals { return ops.AskArrivals(ctx, a.Client) }))
+	info.count(m.Topics, condition.Absent, sync.OnceValue(func() ops.Arrivals { return ops.TryReassignments(ctx, a.Client) }))
 	defer condition.Tell(a.App.App)
 	return a.Print(command.Listing{Value: info, Text: func(bool) error {
 		fmt.Fprintf(a.Streams.Out, "Cluster:           %s\nTopics:            %d\nPartitions:        %d\nLeaderless:        %d\nUnder-replicated:  %d\n\n",

@@ -22,7 +22,7 @@ func (a *app) fileDifferences(ctx context.Context, adm *kadm.Client, l featureLe
 	if l.inForce == 0 || l.inForce >= int(meta.LevelDeletion) {
 		return nil
 	}
-	seen, err := health.AskDefaults(ctx, a.Conn, adm, l.inForce)
+	seen, err := health.FetchDefaults(ctx, a.Conn, adm, l.inForce)
 	if err != nil {
 		return []string{fmt.Sprintf("whether the brokers' files agree on retention is unknown: %v", err)}
 	}
@@ -36,7 +36,7 @@ func (a *app) firstDefaults(ctx context.Context, adm *kadm.Client, l featureLeve
 		return ""
 	}
 	const intro = "From then on, all brokers go by the same defaults, the safest that any of them uses"
-	seen, err := health.AskDefaults(ctx, a.Conn, adm, l.inForce)
+	seen, err := health.FetchDefaults(ctx, a.Conn, adm, l.inForce)
 	if err != nil || len(seen.Hosts) == 0 {
 		return fmt.Sprintf("%s. They cannot be shown: %v", intro, err)
 	}

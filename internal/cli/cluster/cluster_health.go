@@ -51,7 +51,7 @@ func (a *app) clusterHealthCommand() *cobra.Command {
 			if watch {
 				return a.Watch(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.clusterHealth(ctx, adm, 0) })
 			}
-			err := a.askWithin(cmd, wait, a.clusterHealth)
+			err := a.checkWithin(cmd, wait, a.clusterHealth)
 			if hanging, is := errors.AsType[*connect.HangingError](err); is {
 				h := health.Health{Reasons: hanging.Reasons,
 					Warnings: []string{"the rest of the cluster was not seen: name another broker with -b"}}

@@ -69,7 +69,7 @@ func (q *consoleRun) splitURL() error {
 }
 
 func (q *consoleRun) print(ctx context.Context, adm *kadm.Client) error {
-	link, err := q.ask(ctx)
+	link, err := q.fetchLink(ctx)
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (q *consoleRun) print(ctx context.Context, adm *kadm.Client) error {
 }
 
 // fetchLink requests a console link through each bootstrap broker in turn, and returns the first that succeeds.
-func (q *consoleRun) ask(ctx context.Context) (link admin.ConsoleLink, err error) {
+func (q *consoleRun) fetchLink(ctx context.Context) (link admin.ConsoleLink, err error) {
 	for _, via := range q.Client.SeedBrokers() {
 		doors := []ops.Door{{Broker: q.broker, Via: via}}
 		ops.AskDoors(ctx, doors, admin.ConsoleLinkRoute, func(_ ops.Door, body []byte, why string) {

@@ -42,7 +42,7 @@ func (a *app) upgradeCheckCommand() *cobra.Command {
 			if wait < 0 {
 				return failure.Usagef("--wait %s: want a time such as 30s", wait)
 			}
-			return a.askWithin(cmd, wait, a.upgradeCheck)
+			return a.checkWithin(cmd, wait, a.upgradeCheck)
 		})}
 	cmd.Flags().DurationVar(&wait, "wait", 0, "ask again until any one broker may be replaced, for at most this long")
 	a.OutputFlag(cmd)

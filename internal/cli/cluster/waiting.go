@@ -20,7 +20,7 @@ import (
 
 // checkWithin connects and calls `check` with the time that remains of `wait`; `check` does its own polling. It
 // reconnects while the cluster is starting, when brokers do not listen yet or close connections without a response.
-func (a *app) askWithin(cmd *cobra.Command, wait time.Duration, check func(context.Context, *kadm.Client, time.Duration) error) error {
+func (a *app) checkWithin(cmd *cobra.Command, wait time.Duration, check func(context.Context, *kadm.Client, time.Duration) error) error {
 	c, err := a.ClientConfig()
 	if err != nil {
 		return err

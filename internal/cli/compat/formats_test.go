@@ -13,7 +13,7 @@ import (
 )
 
 func propertiesOf(pairs ...string) *properties {
-	p := &properties{asked: map[string]bool{}}
+	p := &properties{used: map[string]bool{}}
 	for _, pair := range pairs {
 		key, value, _ := strings.Cut(pair, "=")
 		p.set(key, value)

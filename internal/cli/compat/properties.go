@@ -17,14 +17,14 @@ import (
 // records which keys were looked up and which values were invalid, so that tool.check can report both at the end.
 type properties struct {
 	list  []config.Setting
-	asked map[string]bool
+	used  map[string]bool
 	wrong []error
 }
 
 // readProperties reads the properties file named by the option fileOption, and then the KEY=VALUE pairs of the
 // option pairOption.
 func (t *tool) readProperties(line options.Line, fileOption, pairOption string) (*properties, error) {
-	p := &properties{asked: map[string]bool{}}
+	p := &properties{used: map[string]bool{}}
 	if line.Has(fileOption) {
 		data, err := t.Streams.ReadText(line.Value(fileOption), config.PropertiesMax)
 		if err == nil {
@@ -76,7 +76,7 @@ func (p *properties) override(line options.Line, keyByOption map[string]string) 
 }
 
 func (p *properties) lookup(key string) (string, bool) {
-	p.asked[key] = true
+	p.used[key] = true
 	for _, s := range slices.Backward(p.list) {
 		if s.Key == key {
 			return s.Value, true
@@ -163,7 +163,7 @@ func (t *tool) check(p *properties) error {
 	var unused []string
 	for _, s := range p.list {
 		isTuning := slices.ContainsFunc(tuning, func(start string) bool { return strings.HasPrefix(s.Key, start) })
-		if !p.asked[s.Key] && !isTuning {
+		if !p.used[s.Key] && !isTuning {
 			unused = append(unused, s.Key)
 		}
 	}

@@ -38,10 +38,10 @@ func (c *topicsCall) describe(ctx context.Context) error {
 	for _, topic := range found {
 		d := description{name: nameOf(topic), id: topic.TopicID}
 		err := c.retry(ctx, func(ctx context.Context) error {
-			if err := c.askPartitions(ctx, &d, max(pageSize, 1)); err != nil {
+			if err := c.fetchPartitions(ctx, &d, max(pageSize, 1)); err != nil {
 				return err
 			}
-			return cmp.Or(c.askConfigs(ctx, &d), c.fetchReassignments(ctx, &d))
+			return cmp.Or(c.fetchConfigs(ctx, &d), c.fetchReassignments(ctx, &d))
 		})
 		if err != nil {
 			return err
@@ -69,7 +69,7 @@ func (c *topicsCall) described(ctx context.Context) ([]kmsg.MetadataResponseTopi
 
 func uuidText(id [16]byte) string { return base64.RawURLEncoding.EncodeToString(id[:]) }
 
-func (c *topicsCall) askPartitions(ctx context.Context, d *description, pageSize int32) error {
+func (c *topicsCall) fetchPartitions(ctx context.Context, d *description, pageSize int32) error {
 	q := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	q.Topics = []kmsg.DescribeTopicPartitionsRequestTopic{{Topic: d.name}}
 	q.ResponsePartitionLimit = pageSize
@@ -93,7 +93,7 @@ func (c *topicsCall) askPartitions(ctx context.Context, d *description, pageSize
 	}
 }
 
-func (c *topicsCall) askConfigs(ctx context.Context, d *description) error {
+func (c *topicsCall) fetchConfigs(ctx context.Context, d *description) error {
 	all, err := kadm.NewClient(c.client).DescribeTopicConfigs(ctx, d.name)
 	for _, topic := range all {
 		d.configs, err = topic.Configs, cmp.Or(err, topic.Err)

@@ -34,7 +34,7 @@ func explainHang(ctx context.Context, a *App, cl *kgo.Client, closed error) erro
 	var seen verdict.Cluster
 	for _, seed := range cl.SeedBrokers() {
 		var s admin.BrokerStatus
-		if ops.AskAt(ctx, a.Conn, seed, ops.StatusRoute, &s) == nil && ops.OfItself(s).Has(verdict.DiskHangs) {
+		if ops.ReadReport(ctx, a.Conn, seed, ops.StatusRoute, &s) == nil && ops.OfItself(s).Has(verdict.DiskHangs) {
 			seen.Brokers = append(seen.Brokers, ops.OfItself(s))
 		}
 	}

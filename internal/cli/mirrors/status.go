@@ -54,7 +54,7 @@ func statusCommand(a *connect.App) *cobra.Command {
 	return cmd
 }
 
-func askStatus(ctx context.Context, a *connect.App, name string) (mirrorcall.Links, error) {
+func fetchStatus(ctx context.Context, a *connect.App, name string) (mirrorcall.Links, error) {
 	if name == "" {
 		return ops.Mirrors(ctx, a.Conn, "")
 	}
@@ -64,7 +64,7 @@ func askStatus(ctx context.Context, a *connect.App, name string) (mirrorcall.Lin
 
 func showStatus(ctx context.Context, a *connect.App, name string) error {
 	asked := a.Clock.Now()
-	told, err := askStatus(ctx, a, name)
+	told, err := fetchStatus(ctx, a, name)
 	if err != nil {
 		return err
 	}

@@ -213,7 +213,7 @@ func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) er
 	if o.number == 0 {
 		c.left = -1
 	}
-	if o.decode.asked() {
+	if o.decode.enabled() {
 		if c.decoding, err = a.newDecoding(o.decode, out.name); err != nil {
 			return err
 		}

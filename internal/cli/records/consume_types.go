@@ -41,7 +41,7 @@ func (a *app) decodeFlags(cmd *cobra.Command, o *decodeOptions) {
 }
 
 // enabled reports whether decoding is on. --proto, --key-type and --value-type imply --decode.
-func (o decodeOptions) asked() bool {
+func (o decodeOptions) enabled() bool {
 	return o.on || o.proto != "" || o.keyType != "" || o.valueType != ""
 }
 
@@ -51,7 +51,7 @@ func (o decodeOptions) check(metaOnly bool) error {
 		return failure.Usagef("--message, --key-message and --proto-path need --proto FILE")
 	case o.proto != "" && o.valueType != "" && o.keyMessage == "":
 		return failure.Usagef("--proto and --value-type both say what values are; --key-message NAME uses the file for keys")
-	case metaOnly && o.asked():
+	case metaOnly && o.enabled():
 		return failure.Usagef("--meta-only prints no keys and values, so there is nothing to decode")
 	}
 	return nil

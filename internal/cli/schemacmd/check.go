@@ -32,7 +32,7 @@ func (a *app) checkCommand() *cobra.Command {
 		if *onlyValues {
 			parts = parts[:1]
 		}
-		return a.ask(cmd, func(ctx context.Context) error { return a.check(ctx, args[0], parts) })
+		return a.withCluster(cmd, func(ctx context.Context) error { return a.check(ctx, args[0], parts) })
 	})
 }
 

@@ -50,7 +50,7 @@ func (a *app) deleteCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.ask(cmd, func(ctx context.Context) error { return a.delete(ctx, d, *yes) })
+		return a.withCluster(cmd, func(ctx context.Context) error { return a.delete(ctx, d, *yes) })
 	})
 }
 

@@ -41,7 +41,7 @@ func (a *app) withSchema(cmd *cobra.Command, run func(context.Context, schemainf
 		if (*id == "") == (len(args) == 0) || *id != "" && cmd.Flags().Changed("version") {
 			return failure.Usagef("name a subject, perhaps with --version, or give only --id")
 		}
-		return a.ask(cmd, func(ctx context.Context) (err error) {
+		return a.withCluster(cmd, func(ctx context.Context) (err error) {
 			var v schemainfo.Version
 			if *id != "" {
 				v, err = a.registry().ByID(ctx, *id)

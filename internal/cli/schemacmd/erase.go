@@ -46,7 +46,7 @@ func (a *app) eraseCommand() *cobra.Command {
 		if strings.TrimSpace(e.Reason) == "" && !e.IsDry {
 			return failure.Usagef("--reason TEXT is needed, which is stored with the decision")
 		}
-		return a.ask(cmd, func(ctx context.Context) error { return a.erase(ctx, e, *yes) })
+		return a.withCluster(cmd, func(ctx context.Context) error { return a.erase(ctx, e, *yes) })
 	})
 }
 

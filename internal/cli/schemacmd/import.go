@@ -70,7 +70,7 @@ func (a *app) transferring(cmd *cobra.Command, run func(*transfer, context.Conte
 			defer t.web.Close()
 			t.Other = t.web.String()
 		}
-		return a.ask(cmd, func(ctx context.Context) error { return run(t, ctx) })
+		return a.withCluster(cmd, func(ctx context.Context) error { return run(t, ctx) })
 	})
 }
 

@@ -20,7 +20,7 @@ func (a *app) listCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.ask(cmd, func(ctx context.Context) error {
+		return a.withCluster(cmd, func(ctx context.Context) error {
 			list, err := a.versions(ctx, subject, schemainfo.Scope(*deleted))
 			if err != nil {
 				return err

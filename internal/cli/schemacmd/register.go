@@ -41,7 +41,7 @@ func (a *app) registerCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.ask(cmd, func(ctx context.Context) error {
+		return a.withCluster(cmd, func(ctx context.Context) error {
 			r := registration{Subject: subject, Cluster: a.Target}
 			if err := r.settle(ctx, a.registry(), body, *isDry); err != nil {
 				return fmt.Errorf("register in %s: %w", subject, err)

@@ -76,7 +76,7 @@ func (a *app) withSetting(cmd *cobra.Command, route string, wanted func() (_ sch
 			return failure.Usagef("--set needs a value; --reset removes the setting")
 		}
 		path := route + url.PathEscape(subject)
-		return a.ask(cmd, func(ctx context.Context) (err error) {
+		return a.withCluster(cmd, func(ctx context.Context) (err error) {
 			if isSet {
 				err = a.registry().Do(ctx, http.MethodPut, path+query, next, new(any))
 			} else if *reset {

@@ -26,7 +26,7 @@ type deletedTopics struct {
 	noneKept string
 }
 
-func askDeleted(ctx context.Context, a *App) (deletedTopics, error) {
+func fetchDeleted(ctx context.Context, a *App) (deletedTopics, error) {
 	found := deletedTopics{App: a}
 	deletions, err := ops.Deletions(ctx, a.Conn)
 	switch {
@@ -139,7 +139,7 @@ func partialText(t planner.DeletedTopic) string {
 
 // listDeleted implements `topic list --deleted`.
 func listDeleted(ctx context.Context, a *App, names []string) error {
-	deleted, err := askDeleted(ctx, a)
+	deleted, err := fetchDeleted(ctx, a)
 	if err != nil {
 		return err
 	}

@@ -93,7 +93,7 @@ func (o *topicDelete) guardMovedGroups(ctx context.Context, names []string, isKe
 		if len(mirrors) == 0 {
 			continue
 		}
-		a, err := ops.CallLink(ctx, o.Conn, mirrorcall.Call{Kind: mirrorcall.AskPositions, Link: l.Name, Topics: mirrors})
+		a, err := ops.CallLink(ctx, o.Conn, mirrorcall.Call{Kind: mirrorcall.GetGroupOffsets, Link: l.Name, Topics: mirrors})
 		var groups []string
 		for _, p := range a.Positions {
 			groups = append(groups, p.Group)

@@ -89,7 +89,7 @@ func (o topicMove) run(ctx context.Context, a *App, adm *kadm.Client, name strin
 	if o.dryRun {
 		return a.resultsHere(list, nil)
 	}
-	if err := askOnTerminal(a, o.yes || len(q) == 0, list, "This moves %d partition(s)", len(q[name])); err != nil {
+	if err := confirmOnTerminal(a, o.yes || len(q) == 0, list, "This moves %d partition(s)", len(q[name])); err != nil {
 		return err
 	}
 	refused, err := sendMoves(ctx, adm, q, list)
@@ -174,7 +174,7 @@ func (o topicMove) plan(t placing, sizes map[int32]int64) (list []topicResult, q
 
 // confirmOnTerminal shows a plan and asks for confirmation, but only on a terminal. Scripts are not asked, because
 // the change loses no data.
-func askOnTerminal(a *App, yes bool, list []topicResult, question string, partitions int) error {
+func confirmOnTerminal(a *App, yes bool, list []topicResult, question string, partitions int) error {
 	if yes || !a.Streams.InTTY {
 		return nil
 	}

@@ -46,7 +46,7 @@ func topicPurgeCommand(a *App) *cobra.Command {
 }
 
 func (o *topicPurge) run(ctx context.Context, names []string) error {
-	deleted, err := askDeleted(ctx, o.App)
+	deleted, err := fetchDeleted(ctx, o.App)
 	if err != nil {
 		return err
 	}

@@ -71,7 +71,7 @@ func topicUndeleteCommand(a *App) *cobra.Command {
 }
 
 func (o *topicUndelete) run(ctx context.Context, name string) error {
-	deleted, err := askDeleted(ctx, o.App)
+	deleted, err := fetchDeleted(ctx, o.App)
 	if err != nil {
 		return err
 	}

@@ -91,27 +91,27 @@ func (c *clocks) here(q wire.ReportHeartbeatRequest) wire.ReportHeartbeatRespons
 }
 
 // clockRetryDelay is how long a starting broker waits before it requests the cluster time again.
-const askPause = 10 * time.Millisecond
+const clockRetryDelay = 10 * time.Millisecond
 
 // AwaitClusterTime waits, for at most one session timeout, until this broker has received a time from the cluster.
 // The broker needs that time before its first heartbeat, because opening logs and replicating both put timestamps
 // on segments.
-func (l *Lifecycle) AskTime(ctx context.Context) {
+func (l *Lifecycle) AwaitClusterTime(ctx context.Context) {
 	// An older controller would treat the time request as a real heartbeat.
 	if l.o.Quorum.Image().FeatureLevel() < meta.LevelDeletion {
 		return
 	}
 	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, l.o.Settings().SessionTimeout)
 	defer cancel()
-	for !l.askTime(ctx) {
-		if !l.pause(ctx, askPause, nil) {
+	for !l.requestClusterTime(ctx) {
+		if !l.pause(ctx, clockRetryDelay, nil) {
 			l.o.Log.Warn("no other broker has told the time: this broker goes by its own clock until one does")
 			return
 		}
 	}
 }
 
-func (l *Lifecycle) askTime(ctx context.Context) (told bool) {
+func (l *Lifecycle) requestClusterTime(ctx context.Context) (told bool) {
 	q, out := wire.NewReportHeartbeatRequest(), wire.NewReportHeartbeatResponse()
 	q.BrokerID, q.OnlyClock = int32(l.self), true
 	switch leader := l.o.Quorum.Leader(); leader {

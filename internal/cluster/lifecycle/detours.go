@@ -94,7 +94,7 @@ func (d *Detours) hear(q *wire.ReportHeartbeatRequest) (asked []wire.Leadership)
 		}
 		j.Hear(id, detour.Report{Epoch: kafka.BrokerEpoch(q.BrokerEpoch), At: m.Now, Links: peer.LinksOf(q.Links)})
 		j.Yields.Answered(m.Image, id, answers)
-		for _, l := range j.Yields.Ask(id) {
+		for _, l := range j.Yields.NextRequests(id) {
 			asked = append(asked, wire.Leadership{TopicID: l.ID.TopicID, Partition: int32(l.ID.Partition), LeaderEpoch: int32(l.Epoch)})
 		}
 	})

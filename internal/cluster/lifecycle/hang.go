@@ -84,7 +84,7 @@ func (l hang) catchUp(ctx context.Context) bool {
 	defer cancel()
 	reply, err := l.o.Quorum.Submit(ctx, l.heartbeat(false))
 	for err == nil && l.o.Applied() < reply.Offset {
-		if !l.pause(ctx, askPause, nil) {
+		if !l.pause(ctx, clockRetryDelay, nil) {
 			return false
 		}
 	}

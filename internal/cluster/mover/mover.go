@@ -53,14 +53,14 @@ type Options struct {
 // Service runs planned reassignments and purges deleted topics while its node is the active controller. It is safe
 // for concurrent use.
 type Mover struct {
-	o       Options
-	changed chan struct{}
-	moving  atomic.Bool   // moving is true if the last planning pass found reassignment work.
-	asking  chan struct{} // statusLock serializes status requests, because each computes a whole plan.
-	mu      sync.Mutex
-	course  Course
-	outlook atomic.Pointer[Outlook]
-	read    atomic.Pointer[readSettings]
+	o          Options
+	changed    chan struct{}
+	moving     atomic.Bool   // moving is true if the last planning pass found reassignment work.
+	statusLock chan struct{} // statusLock serializes status requests, because each computes a whole plan.
+	mu         sync.Mutex
+	course     Course
+	outlook    atomic.Pointer[Outlook]
+	read       atomic.Pointer[readSettings]
 }
 
 // settingsCache holds the settings resolved from one metadata image, so that they are not resolved again in every
@@ -72,7 +72,7 @@ type readSettings struct {
 
 // New returns a Service, which does nothing until Run is called.
 func New(o Options) *Mover {
-	return &Mover{o: o, changed: make(chan struct{}, 1), asking: make(chan struct{}, 1)}
+	return &Mover{o: o, changed: make(chan struct{}, 1), statusLock: make(chan struct{}, 1)}
 }
 
 // Changed notifies the service of a metadata change. It never blocks.

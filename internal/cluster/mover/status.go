@@ -70,11 +70,11 @@ func (m *Mover) survey(ctx context.Context, sizes bool) (in planner.Input, done 
 	}
 	disks := m.disks(ctx, m.o.Quorum.Image(), sizes)
 	select {
-	case m.asking <- struct{}{}:
+	case m.statusLock <- struct{}{}:
 	case <-ctx.Done():
 		return in, nil, fmt.Errorf("too many plans are asked for at once: %w", ctx.Err())
 	}
 	in = m.input()
 	in.Disks = disks
-	return in, func() { <-m.asking }, nil
+	return in, func() { <-m.statusLock }, nil
 }

@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Recall implements quorum.Asker: it sends a starting controller's query about its own data directory to a voter.
+// Recall implements quorum.RecallSender: it sends a starting controller's query about its own data directory to a voter.
 // It uses the connection for commands, because the reply may have to wait for the voter's disk.
 func (m *Members) Recall(ctx context.Context, voter kafka.BrokerID, question []byte) ([]byte, error) {
 	q, out := m.request(), wire.NewRaftMessagesResponse()

@@ -90,7 +90,7 @@ func (d Defaults) withHost(id kafka.BrokerID, change func(*Host)) Defaults {
 	next.Hosts, next.Stored = slices.Clone(d.Hosts), maps.Clone(d.Stored)
 	change(&next.Hosts[i])
 	for _, key := range next.Hosts[i].changedSince(d.Hosts[i]) {
-		if next.asksForLess(key, d) {
+		if next.filesKeepLess(key, d) {
 			next.lowered = append(slices.Clip(next.lowered), key)
 		}
 		if _, noted := d.Stored[agreedBefore+key]; !noted && d.outlivesFiles(key) {
@@ -124,7 +124,7 @@ func (d Defaults) ofFilesAlone(key string) string {
 // filesKeepLess reports whether the brokers' files, taken together, keep less data than they did before one
 // broker's change. The comparison is not with the stored default: with a stored retention of -1, a change from one
 // hour to two is an increase, although two hours are less than the value in force.
-func (d Defaults) asksForLess(key string, before Defaults) bool {
+func (d Defaults) filesKeepLess(key string, before Defaults) bool {
 	if key == config.MinISRKey { // Min ISR deletes nothing, so its default changes as soon as all files agree.
 		return true
 	}

@@ -45,7 +45,7 @@ func (v *observerCheck) fork() string {
 
 // checkObservers compares this sole voter's log with every observer's log, and returns when all checks are settled.
 // `opened` is where the local log ended at startup.
-func (q *Quorum) askObservers(ctx context.Context, opened kafka.Offset) {
+func (q *Quorum) checkObservers(ctx context.Context, opened kafka.Offset) {
 	var others []kafka.BrokerID
 	if q.call(ctx, func(c *core) { others = c.observersOfSelf() }) != nil {
 		return
@@ -59,11 +59,11 @@ func (q *Quorum) askObservers(ctx context.Context, opened kafka.Offset) {
 			awaited = append(awaited, asked)
 		}
 		all.Go(func() {
-			settled := q.askObserver(ctx, node, opened, began)
+			settled := q.checkObserver(ctx, node, opened, began)
 			close(asked)
 			for pause := observerRetryMin; !settled && ctx.Err() == nil; pause = min(2*pause, observerRetryMax) {
 				q.wait(ctx, pause)
-				settled = q.askObserver(ctx, node, opened, began)
+				settled = q.checkObserver(ctx, node, opened, began)
 			}
 		})
 	}
@@ -94,7 +94,7 @@ func (c *core) observersOfSelf() (list []kafka.BrokerID) {
 
 // checkObserver pulls an observer's metadata log from `opened`, or from the observer's last entry if that is
 // earlier, and compares it with the local log. It reports whether the observer needs no further check.
-func (q *Quorum) askObserver(ctx context.Context, node kafka.BrokerID, opened kafka.Offset, began time.Time) (settled bool) {
+func (q *Quorum) checkObserver(ctx context.Context, node kafka.BrokerID, opened kafka.Offset, began time.Time) (settled bool) {
 	// Every member has the first entry only in its snapshot, so this pull returns immediately. The first piece of
 	// the snapshot is enough to learn the committed offset.
 	from := kafka.Offset(foundingIndex)

@@ -27,7 +27,7 @@ import (
 // RecallSender sends a recall request (what does the voter remember of this data directory?) and returns the reply
 // of the voter's Quorum.Recall. An empty reply without an error means that the voter's version does not support the
 // request.
-type Asker func(ctx context.Context, voter kafka.BrokerID, question []byte) (answer []byte, err error)
+type RecallSender func(ctx context.Context, voter kafka.BrokerID, question []byte) (answer []byte, err error)
 
 const (
 	// compareWait is the timeout for voters that do not reply. comparePause is the delay between two rounds of
@@ -42,7 +42,7 @@ const (
 // Compare blocks until this data directory may register: every voter was asked, a majority replied, and no voter
 // remembers the directory holding more than it does. If the directory is stale, the quorum stops and the error
 // wraps ErrOlderCopy.
-func (q *Quorum) Compare(ctx context.Context, ask Asker) error {
+func (q *Quorum) Compare(ctx context.Context, ask RecallSender) error {
 	for {
 		var questions []Message
 		var may bool
@@ -52,7 +52,7 @@ func (q *Quorum) Compare(ctx context.Context, ask Asker) error {
 		if may {
 			return nil
 		}
-		q.askAll(ctx, ask, questions)
+		q.sendRecalls(ctx, ask, questions)
 		if err := q.call(ctx, func(c *core) { may = c.mayRegister() }); err != nil || may {
 			return err
 		}
@@ -62,7 +62,7 @@ func (q *Quorum) Compare(ctx context.Context, ask Asker) error {
 
 // sendRecalls sends the requests concurrently and passes the replies to the Raft loop. It stops waiting as soon as
 // this member may vote.
-func (q *Quorum) askAll(ctx context.Context, ask Asker, questions []Message) {
+func (q *Quorum) sendRecalls(ctx context.Context, ask RecallSender, questions []Message) {
 	asking, cancel := clock.Within(ctx, q.o.Env.Clock, compareWait)
 	defer cancel()
 	var group sync.WaitGroup

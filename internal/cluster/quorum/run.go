@@ -24,7 +24,7 @@ func (q *Quorum) run() {
 		defer close(q.observed)
 		if q.o.Puller != nil {
 			var group sync.WaitGroup
-			group.Go(func() { q.askObservers(ctx, opened) })
+			group.Go(func() { q.checkObservers(ctx, opened) })
 			scout := &voterDiscovery{q: q}
 			group.Go(func() { scout.search(ctx) })
 			q.observe(ctx, scout)

@@ -36,7 +36,7 @@ func (x *voterDiscovery) search(ctx context.Context) {
 			continue
 		}
 		node := others[turn%len(others)]
-		if err := x.ask(ctx, node, s); err != nil {
+		if err := x.tryNode(ctx, node, s); err != nil {
 			o.Log.Debug("metadata was not pulled", "node", node, "error", err)
 		}
 	}
@@ -45,7 +45,7 @@ func (x *voterDiscovery) search(ctx context.Context) {
 // tryNode pulls metadata from the node only if the node follows a leader that this member does not know as a voter.
 // Otherwise two observers of a voter that was restored from a backup would confirm its log to each other
 // (fork_check.go).
-func (x *voterDiscovery) ask(ctx context.Context, node kafka.BrokerID, s sight) error {
+func (x *voterDiscovery) tryNode(ctx context.Context, node kafka.BrokerID, s sight) error {
 	// Pull beyond the log end, because a reply with a snapshot would not name the leader.
 	head, err := x.q.pullWhole(ctx, node, math.MaxInt64, pullTimeoutMax)
 	if err != nil || head.Leader() == kafka.NoBroker || slices.Contains(s.voters, head.Leader()) || head.Committed <= s.from {

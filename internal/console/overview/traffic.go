@@ -51,12 +51,12 @@ type sample map[int32]admin.Traffic
 // history holds the recent traffic points, shared by all users. Only users who may describe the cluster add samples
 // or see the history.
 type history struct {
-	mu     sync.Mutex
-	asked  time.Time // lastStarted is the time at which the newest sample was started.
-	silent []int32   // unresponsive lists the brokers missing from the last sample.
-	at     time.Time
-	last   sample
-	points []point
+	mu          sync.Mutex
+	lastStarted time.Time // lastStarted is the time at which the newest sample was started.
+	silent      []int32   // unresponsive lists the brokers missing from the last sample.
+	at          time.Time
+	last        sample
+	points      []point
 }
 
 // traffic is the template data of the overview's traffic section.
@@ -124,10 +124,10 @@ func (p *pages) sample(ctx context.Context, r *console.Request) error {
 func (h *history) begin(now time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if now.Sub(h.asked) < sampleEvery {
+	if now.Sub(h.lastStarted) < sampleEvery {
 		return false
 	}
-	h.asked = now
+	h.lastStarted = now
 	return true
 }
 

@@ -133,7 +133,7 @@ func (a answers[T]) missing() (list []string) {
 }
 
 // queryBrokers calls `ask` for each broker concurrently, with a shared timeout of brokerTimeout.
-func askEach[T any](ctx context.Context, brokers []int32, ask func(ctx context.Context, id int32) (T, error)) answers[T] {
+func queryBrokers[T any](ctx context.Context, brokers []int32, ask func(ctx context.Context, id int32) (T, error)) answers[T] {
 	ctx, cancel := context.WithTimeout(ctx, answerMax)
 	defer cancel()
 	got, errs := make([]T, len(brokers)), make([]error, len(brokers))
@@ -173,7 +173,7 @@ var everybody []int32
 
 // queryRoute reads an admin route from each of the brokers and decodes the JSON responses. The user needs DESCRIBE
 // permission on the cluster.
-func askRoute[T any](ctx context.Context, r *console.Request, brokers []int32, route string) answers[T] {
+func queryRoute[T any](ctx context.Context, r *console.Request, brokers []int32, route string) answers[T] {
 	a, why := newAnswers[T](), verdict.Paused
 	endpoints, err := r.AdminEndpoints()
 	if err != nil {

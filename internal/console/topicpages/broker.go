@@ -107,7 +107,7 @@ func sizesOn(r *console.Request, m member) map[string]int64 {
 	}
 	// The error is ignored, and the page shows the sizes as unknown.
 	sizes, _ := console.Cached(r, fmt.Sprint("sizes/", m.ID), sizesKeptFor, func(ctx context.Context) (map[string]int64, error) {
-		told := askLogDirs(ctx, r, []int32{m.ID}, logDirsOf())
+		told := describeLogDirs(ctx, r, []int32{m.ID}, logDirsOf())
 		if why := told.silent[m.ID]; why != "" {
 			return nil, errors.New(why) // Return an error, because errors are cached only briefly.
 		}

@@ -54,7 +54,7 @@ func membersOf(r *console.Request) ([]member, error) {
 		}
 		var told answers[admin.BrokerStatus]
 		if sees {
-			told = askRoute[admin.BrokerStatus](ctx, r, everybody, "/v1/status")
+			told = queryRoute[admin.BrokerStatus](ctx, r, everybody, "/v1/status")
 		} else {
 			told.silent = silentAmong(ctx, r, answer.Brokers)
 		}

@@ -60,7 +60,7 @@ func showCompaction(r *console.Request) error {
 func compactionOf(ctx context.Context, r *console.Request, t topic) (rows []compacted, missing []string) {
 	q := logDirsOf(t)
 	q.Compaction = 1
-	told := askLogDirs(ctx, r, holders(t.partitions), q)
+	told := describeLogDirs(ctx, r, holders(t.partitions), q)
 	for _, p := range t.partitions {
 		for _, id := range p.Replicas {
 			row := compacted{Partition: p.Partition, Broker: id, Leads: id == p.Leader}

@@ -38,7 +38,7 @@ func spansOf(ctx context.Context, r *console.Request, topics []topic) map[topicP
 			}
 		}
 	}
-	told := askEach(ctx, slices.Collect(maps.Keys(led)), func(ctx context.Context, id int32) (map[topicPartition]span, error) {
+	told := queryBrokers(ctx, slices.Collect(maps.Keys(led)), func(ctx context.Context, id int32) (map[topicPartition]span, error) {
 		leader := broker(r, id)
 		starts, err := listOffsets(ctx, leader, led[id], earliest)
 		if err != nil {
@@ -109,10 +109,10 @@ func logDirsOf(topics ...topic) *wire.DescribeLogDirsRequest {
 // describeLogDirs sends a DescribeLogDirs request to each broker. The user needs DESCRIBE permission on the
 // cluster. The messages are converted to and from franz-go's types, which carry Holdfast's extra fields as unknown
 // tags.
-func askLogDirs(ctx context.Context, r *console.Request, brokers []int32, q *wire.DescribeLogDirsRequest) answers[map[topicPartition]stored] {
+func describeLogDirs(ctx context.Context, r *console.Request, brokers []int32, q *wire.DescribeLogDirsRequest) answers[map[topicPartition]stored] {
 	const firstWithTags = 2
 	question := q.Append(nil, firstWithTags)
-	return askEach(ctx, brokers, func(ctx context.Context, id int32) (map[topicPartition]stored, error) {
+	return queryBrokers(ctx, brokers, func(ctx context.Context, id int32) (map[topicPartition]stored, error) {
 		carrier := &kmsg.DescribeLogDirsRequest{Version: firstWithTags}
 		if err := carrier.ReadFrom(question); err != nil {
 			return nil, err

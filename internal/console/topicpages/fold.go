@@ -37,7 +37,7 @@ func foldTopics[T any](r *console.Request, key any, now presence, add func(sum *
 	return console.CachedWhileUnchanged(r, fmt.Sprint(key, now.absent), keptFor, func(ctx context.Context) (sum T, err error) {
 		var arrivals func() ops.Arrivals
 		if sees {
-			arrivals = sync.OnceValue(func() ops.Arrivals { return ops.AskArrivals(ctx, here(r)) })
+			arrivals = sync.OnceValue(func() ops.Arrivals { return ops.TryReassignments(ctx, here(r)) })
 		}
 		if err := ops.EachTopic(ctx, here(r), func(t *kmsg.MetadataResponseTopic) { add(&sum, of(t, arrivals)) }); err != nil {
 			return sum, fmt.Errorf("list the topics: %w", err)

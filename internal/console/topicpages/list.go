@@ -109,7 +109,7 @@ func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []km
 		for _, b := range live {
 			brokers = append(brokers, b.NodeID)
 		}
-		asking.Go(func() { sizes = askLogDirs(r.Context(), r, brokers, logDirsOf(topics...)) })
+		asking.Go(func() { sizes = describeLogDirs(r.Context(), r, brokers, logDirsOf(topics...)) })
 	}
 	spans := spansOf(r.Context(), r, topics)
 	asking.Wait()
@@ -149,7 +149,7 @@ func arrivalsFor(r *console.Request) func() ops.Arrivals {
 		if !r.SeesCluster() {
 			return nil
 		}
-		return ops.AskArrivals(r.Context(), here(r))
+		return ops.TryReassignments(r.Context(), here(r))
 	})
 }
 

@@ -49,7 +49,7 @@ func silentAmong(ctx context.Context, r *console.Request, listed []kmsg.Describe
 			ids = append(ids, b.NodeID)
 		}
 	}
-	return askEach(ctx, ids, func(ctx context.Context, id int32) (kmsg.Response, error) {
+	return queryBrokers(ctx, ids, func(ctx context.Context, id int32) (kmsg.Response, error) {
 		return broker(r, id).Request(ctx, kmsg.NewPtrDescribeClusterRequest())
 	}).silent
 }

@@ -70,7 +70,7 @@ func promiseOf(r *console.Request, t topic) (p promise) {
 	if p.terms, err = termsOf(r, t); err == nil && r.SeesCluster() {
 		policy, route := p.AcksPolicy, admin.WeakAcksRoute+admin.Selection{Topic: t.name}.Query()
 		p.Weak, err = console.Cached(r, t.name+"/"+policy, promiseKeptFor, func(ctx context.Context) (*weakWriters, error) {
-			return newWeakWriters(t.name, policy, askRoute[admin.WeakAckStatus](ctx, r, holders(t.partitions), route)), nil
+			return newWeakWriters(t.name, policy, queryRoute[admin.WeakAckStatus](ctx, r, holders(t.partitions), route)), nil
 		})
 	}
 	if err != nil {

@@ -88,7 +88,7 @@ func partitionsOf(ctx context.Context, r *console.Request, t topic) []partition 
 	if r.SeesCluster() {
 		first, last := t.partitions[0].Partition, t.partitions[len(t.partitions)-1].Partition
 		s := admin.Selection{Topic: t.name, From: kafka.PartitionIndex(first), Count: int(last-first) + 1}
-		told = askRoute[admin.PartitionStatuses](ctx, r, holders(t.partitions), admin.PartitionsRoute+s.Query())
+		told = queryRoute[admin.PartitionStatuses](ctx, r, holders(t.partitions), admin.PartitionsRoute+s.Query())
 	} else {
 		spans = spansOf(ctx, r, []topic{t})
 	}

@@ -46,9 +46,9 @@ type view struct {
 	wishes       []*wish
 	// The following fields cache the results of pattern matching. Members with the same result share one topicSet,
 	// because each of 1,000 members may match 10,000 topics.
-	matches map[string][]string // the matching topic names for each pattern
-	matched map[string]struct{}
-	byAsker map[asker]*wish
+	matches      map[string][]string // the matching topic names for each pattern
+	matched      map[string]struct{}
+	bySubscriber map[patternSubscriber]*wish
 	// variants holds the topic sets for each profile.patternKey. One pattern can have several sets, because members
 	// have different ACLs.
 	variants map[string][]*wish
@@ -57,7 +57,7 @@ type view struct {
 func newView(metadata Metadata) *view {
 	return &view{
 		metadata: metadata, topicIndexes: map[kafka.TopicID]int32{},
-		matches: map[string][]string{}, matched: map[string]struct{}{}, byAsker: map[asker]*wish{}, variants: map[string][]*wish{},
+		matches: map[string][]string{}, matched: map[string]struct{}{}, bySubscriber: map[patternSubscriber]*wish{}, variants: map[string][]*wish{},
 	}
 }
 
@@ -69,7 +69,7 @@ type wish struct {
 
 // patternSubscriber holds everything that determines the topics of a member with a regex subscription: the pattern
 // key, and the host and principal that ACLs are checked against.
-type asker struct {
+type patternSubscriber struct {
 	key, host string
 	principal kafka.Principal
 }
@@ -93,8 +93,8 @@ func (v *view) wishOf(p *profile) *wish {
 	if p.pattern == "" {
 		return v.newWish(p.topics)
 	}
-	who := asker{key: p.patternKey(), host: p.Host, principal: p.Principal}
-	if w := v.byAsker[who]; w != nil {
+	who := patternSubscriber{key: p.patternKey(), host: p.Host, principal: p.Principal}
+	if w := v.bySubscriber[who]; w != nil {
 		return w
 	}
 	names := sortedNames(append(slices.DeleteFunc(slices.Clone(v.match(p.pattern)), hidden), p.topics...))
@@ -106,8 +106,8 @@ func (v *view) wishOf(p *profile) *wish {
 			v.matched[name] = struct{}{}
 		}
 	}
-	v.byAsker[who] = v.variants[who.key][i]
-	return v.byAsker[who]
+	v.bySubscriber[who] = v.variants[who.key][i]
+	return v.bySubscriber[who]
 }
 
 func (v *view) match(expression string) []string {

@@ -37,14 +37,14 @@ func (p *profile) patternKey() string {
 
 // sameSubscription reports whether the profiles p and q give the assignor the same input, so that replacing one
 // with the other needs no new target assignment.
-func (p *profile) asksLike(q *profile) bool {
+func (p *profile) sameSubscription(q *profile) bool {
 	rights := p.pattern == "" && !p.isClassic() && !q.isClassic() || p.Principal == q.Principal && p.Host == q.Host
 	return rights && p.instance == q.instance && p.rack == q.rack && p.pattern == q.pattern && p.assignor == q.assignor &&
 		slices.Equal(p.topics, q.topics)
 }
 
 func (p *profile) equal(q *profile) bool {
-	return p.asksLike(q) && p.Caller == q.Caller && p.rebalanceTimeout == q.rebalanceTimeout && p.sessionTimeout == q.sessionTimeout &&
+	return p.sameSubscription(q) && p.Caller == q.Caller && p.rebalanceTimeout == q.rebalanceTimeout && p.sessionTimeout == q.sessionTimeout &&
 		slices.EqualFunc(p.protocols, q.protocols, func(a, b wire.JoinGroupRequestProtocol) bool {
 			return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata)
 		})
@@ -77,9 +77,9 @@ type member struct {
 	seq effect.Seq // sequence number of the member's newest record
 
 	// The remaining fields are kept only in memory, and are not written to the log.
-	target  []partition
-	askedAt uint64 // subscribedVersion is the group's targetState.version at the last change of the member's subscription.
-	behind  bool   // true if the member does not own exactly its target assignment
+	target            []partition
+	subscribedVersion uint64 // subscribedVersion is the group's targetState.version at the last change of the member's subscription.
+	behind            bool   // true if the member does not own exactly its target assignment
 	// surplusSince is the time since which the member has owned a partition outside its target assignment, or 0 if
 	// the member owns no such partition.
 	holdsUpSince kafka.Timestamp

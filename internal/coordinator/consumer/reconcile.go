@@ -108,7 +108,7 @@ func (g *Group) changes(m, next *member) (records []effect.Record) {
 func (g *Group) reconcile(s *Step, m *member, p profile, r report, cameWith int32) *Refusal {
 	next := *m
 	next.profile = p
-	asks := !m.asksLike(&p)
+	asks := !m.sameSubscription(&p)
 	if asks {
 		g.holdStill(&next)
 	}
@@ -142,7 +142,7 @@ func (g *Group) reconcile(s *Step, m *member, p profile, r report, cameWith int3
 func (g *Group) holdStill(m *member) {
 	kept, _ := split(m.assigned, m.target)
 	m.target = partitionsOf(kept)
-	m.askedAt = g.plan.version + 1
+	m.subscribedVersion = g.plan.version + 1
 }
 
 // admit adds a joining member to the group. `old` is the member that is replaced, if any: the same member when it
@@ -154,12 +154,12 @@ func (g *Group) admit(s *Step, old *member, id string, p profile, final bool) (*
 	}
 	next := member{id: id, profile: p, reported: report{}.fingerprint()}
 	if old != nil {
-		next.target, next.askedAt, next.holdsUpSince = old.target, old.askedAt, old.holdsUpSince
+		next.target, next.subscribedVersion, next.holdsUpSince = old.target, old.subscribedVersion, old.holdsUpSince
 		next.assigned, next.revoking = split(old.held(), old.target)
 	}
 	// A static member that returns with a new member id and the same subscription causes no rebalance. Every other
 	// joining member gets an epoch that its member id never had.
-	quiet := old != nil && old.id != id && old.asksLike(&p) && g.assignmentEpoch > s.EpochFloor
+	quiet := old != nil && old.id != id && old.sameSubscription(&p) && g.assignmentEpoch > s.EpochFloor
 	next.epoch = g.assignmentEpoch
 	if !quiet {
 		next.epoch = g.nextEpoch(s)

@@ -168,7 +168,7 @@ func (g *Group) targetChanges(r *Result) (moves []retarget, more int64) {
 			continue
 		}
 		// The member's subscription changed after the job began, so give the member no new partitions.
-		if m.askedAt > r.job.version {
+		if m.subscribedVersion > r.job.version {
 			kept, _ := split(m.assigned, target)
 			target = partitionsOf(kept)
 		}

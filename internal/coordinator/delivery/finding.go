@@ -15,7 +15,7 @@ type Action int8
 
 // These are the actions. Query only asks for the transaction's state, while Abort and Commit come from an operator.
 const (
-	Ask Action = iota
+	Query Action = iota
 	Abort
 	Commit
 )
@@ -90,14 +90,14 @@ func Judge(action Action, q Question, f txn.Finding) (Answer, Step) {
 	if why := contradiction(action, f); why != "" && (same || q.Number == 0) {
 		return answer.refused(why), NoStep
 	}
-	if same && f.Decision != txn.Unknown && (f.Outcome == txn.Unknown || f.Outcome == txn.InDoubt && action == Ask) {
+	if same && f.Decision != txn.Unknown && (f.Outcome == txn.Unknown || f.Outcome == txn.InDoubt && action == Query) {
 		return answer.decided(f, false), NoStep
 	}
 	if f.Outcome == txn.Unknown || !same && (q.Number != 0 || !listed) {
 		return Answer{}, NoStep
 	}
 	switch {
-	case f.Outcome == txn.InDoubt && action == Ask:
+	case f.Outcome == txn.InDoubt && action == Query:
 		answer.Finding = Doubted
 	case f.Outcome == txn.InDoubt:
 		return answer, ResolveStep

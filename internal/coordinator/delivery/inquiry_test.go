@@ -22,7 +22,7 @@ type situation struct {
 
 // situations are all that can be.
 func situations() (list []situation) {
-	for action := Ask; action <= Commit; action++ {
+	for action := Query; action <= Commit; action++ {
 		for outcome := txn.Unknown; outcome <= txn.InDoubt; outcome++ {
 			for bits := range 1 << 6 {
 				bit := func(n int) bool { return bits>>n&1 == 1 }
@@ -58,7 +58,7 @@ func (s situation) play(fault string) (Answer, Step, Resolution) {
 		f.Sole = true
 	case fault == "silence means unknown" && s.silent:
 		shards = 0
-	case fault == "an operator bypasses the coordinator" && action != Ask:
+	case fault == "an operator bypasses the coordinator" && action != Query:
 		f = txn.Finding{}
 	}
 	in := NewInquiry(action, []Question{q}, shards)
@@ -87,7 +87,7 @@ func (s situation) check(answer Answer, step Step, move Resolution) string {
 	case s.silent && move != Leave:
 		return "judged without a coordinator"
 	case s.silent:
-	case s.action == Ask && (ends && !(proven && decided) || step != NoStep):
+	case s.action == Query && (ends && !(proven && decided) || step != NoStep):
 		return "guessed"
 	case ends && proven && decided && commits != (move == CommitHere), move == CommitHere && proven && s.outcome == txn.Open:
 		return "torn"
@@ -97,9 +97,9 @@ func (s situation) check(answer Answer, step Step, move Resolution) string {
 		return "a decision is taken back"
 	case s.action == Abort && proven && commits && answer.Code == kafka.ErrNone:
 		return "the abort of a commit is reported as done"
-	case s.action == Ask && !s.inDoubt && s.listed && !s.earlier && s.outcome != txn.Unknown && move != Leave:
+	case s.action == Query && !s.inDoubt && s.listed && !s.earlier && s.outcome != txn.Unknown && move != Leave:
 		return "a healthy transaction is disturbed"
-	case s.action == Ask && (s.outcome == txn.Unknown && move != Doubt || proven && decided && !s.listed && !ends):
+	case s.action == Query && (s.outcome == txn.Unknown && move != Doubt || proven && decided && !s.listed && !ends):
 		return "stays open unseen"
 	}
 	return ""
@@ -136,7 +136,7 @@ func TestInquiry_RefutesMutants(t *testing.T) {
 
 // TestInquiry_WhatNobodyRemembers: what a loss has reopened, and no coordinator remembers, may have been committed.
 func TestInquiry_WhatNobodyRemembers(t *testing.T) {
-	in := NewInquiry(Ask, []Question{{InDoubt: true}}, 1)
+	in := NewInquiry(Query, []Question{{InDoubt: true}}, 1)
 	if move := in.Resolution(0); move != Leave {
 		t.Errorf("before the coordinator has answered: %v", move)
 	}
@@ -154,13 +154,13 @@ func TestJudge_KeepsAStoredDecision(t *testing.T) {
 			number int64
 			want   Resolution
 		}{
-			"the number proves it":       {Ask, 2, CommitHere},
+			"the number proves it":       {Query, 2, CommitHere},
 			"an abort of that one":       {Abort, 2, Leave},
 			"an abort of what may be it": {Abort, 0, Leave},
 			"its commit":                 {Commit, 0, CommitHere},
 			"a later one":                {Abort, 3, AbortHere},
 			"the operator's word":        {Abort, AnotherNumber, AbortHere},
-			"nothing proves it":          {Ask, 0, Doubt},
+			"nothing proves it":          {Query, 0, Doubt},
 		} {
 			q := Question{Number: c.number, InDoubt: true}
 			answer, _ := Judge(c.action, q, txn.Finding{Outcome: outcome, Decision: txn.Committed, Transaction: txn.Transaction{Number: 2}})

@@ -124,7 +124,7 @@ func (t *term) post() *Task {
 		w.most = 1
 	}
 	return &Task{To: p.to, Purpose: peer.Letter, Answered: t.posted(p), Prepare: func() wire.Request {
-		err := w.write(readAsk{part: t.part, epoch: t.lease.Epoch(), from: p.archiving[0].First, bytes: deadLetterBytesMax})
+		err := w.write(readRequest{part: t.part, epoch: t.lease.Epoch(), from: p.archiving[0].First, bytes: deadLetterBytesMax})
 		switch {
 		case err != nil:
 			t.afterReading(func(now kafka.Timestamp) {
@@ -238,7 +238,7 @@ type deadLetterWriter struct {
 
 var errFull = errors.New("the batch is full")
 
-func (w *deadLetterWriter) write(ask readAsk) error {
+func (w *deadLetterWriter) write(ask readRequest) error {
 	got, code := ask.read(nil)
 	if code != kafka.ErrNone {
 		return code

@@ -198,7 +198,7 @@ func (l *fetchPass) acquire(s *sessionPartition, a queue.Appetite, wanted queue.
 		l.buffer = buffers.Get().(*[]byte)
 	}
 	room := min(l.r.Fetch.Bytes, replyBytesMax) - l.held
-	ask := readAsk{part: t.part, epoch: t.lease.Epoch(), from: wanted.First, committed: !t.readsUncommitted(),
+	ask := readRequest{part: t.part, epoch: t.lease.Epoch(), from: wanted.First, committed: !t.readsUncommitted(),
 		bytes: min(room, t.reader.sizeOf(min(a.Records, a.Most, wanted.Len())))}
 	t.reader.busy = true
 	l.reads++

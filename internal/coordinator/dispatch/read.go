@@ -35,7 +35,7 @@ func (r *reader) saw(got *batches) {
 }
 
 // readRequest describes one read of the leader's log.
-type readAsk struct {
+type readRequest struct {
 	part      *partition.Partition
 	epoch     kafka.LeaderEpoch
 	from      kafka.Offset
@@ -68,7 +68,7 @@ type batch struct {
 // read appends whole, verified batches to `buffer`. Corrupt batches are never delivered, because one wrong bit
 // would make the Java client reject every record of the batch. If verification fails, a second read is made, which
 // requests the repair of the corrupt data.
-func (a *readAsk) read(buffer []byte) (batches, kafka.ErrorCode) {
+func (a *readRequest) read(buffer []byte) (batches, kafka.ErrorCode) {
 	for _, again := range []bool{false, true} {
 		result := a.part.Read(partition.ReadRequest{From: a.from, MaxBytes: a.bytes, MinOne: true, CurrentEpoch: a.epoch,
 			LastFetchedEpoch: kafka.NoLeaderEpoch, Committed: a.committed, Replica: kafka.NoBroker, Again: again})
@@ -90,7 +90,7 @@ func (a *readAsk) read(buffer []byte) (batches, kafka.ErrorCode) {
 }
 
 // inflatedMax returns the maximum size in bytes to which a producer's batch may be decompressed.
-func (a *readAsk) inflatedMax() int {
+func (a *readRequest) inflatedMax() int {
 	return max(record.MaxDecompressedDefault, 8*a.part.Config().MaxMessageBytes)
 }
 

@@ -15,8 +15,8 @@ import (
 // requestTimeout limits one request to another broker, which normally responds within RespondWithin. measureTimeout
 // limits all requests of one Measure call together.
 const (
-	askLimit     = 3 * time.Second
-	measureLimit = 2 * time.Second
+	requestTimeout = 3 * time.Second
+	measureLimit   = 2 * time.Second
 )
 
 // Run expires acquisition locks and runs tasks until ctx is done. The limits of the outbox bound the number of
@@ -33,7 +33,7 @@ func (d *Dispatcher) Run(ctx context.Context) {
 		for _, e := range errands {
 			running.Go(func() {
 				if q := e.Prepare(); q != nil {
-					e.Answered(d.ask(ctx, e.To, e.Purpose, q))
+					e.Answered(d.sendRequest(ctx, e.To, e.Purpose, q))
 				}
 			})
 		}
@@ -73,11 +73,11 @@ func (d *Dispatcher) runBeginnings(ctx context.Context) {
 
 // sendRequest sends a request to a broker, which may be this broker, and returns the response. It returns nil if no
 // response arrives.
-func (d *Dispatcher) ask(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, q wire.Request) wire.Message {
+func (d *Dispatcher) sendRequest(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, q wire.Request) wire.Message {
 	if to == d.o.Self {
 		return d.answer(ctx, q)
 	}
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	response := wire.NewResponse(q.Key())
 	if err := d.o.Send(ctx, to, purpose, q, response); err != nil {
@@ -109,7 +109,7 @@ func (d *Dispatcher) Measure(ctx context.Context, states []share.State) []wire.Q
 	for to, list := range d.byLeader(states, figures) {
 		all.Go(func() {
 			for _, m := range list {
-				m.take(d.ask(ctx, to, peer.Report, &m.request))
+				m.take(d.sendRequest(ctx, to, peer.Report, &m.request))
 			}
 		})
 	}

@@ -196,7 +196,7 @@ func (m *Machine) isFirstCommitAcross(g *group, conn string, log Log, e *offsetE
 	if !g.ranThroughLoss(log, e.id()) || e.value.leaderEpoch >= log.RecoveredIn {
 		return false
 	}
-	return g.isStableSince(log.RecoveredAt) || !m.restarts.hasAsked(g.name, e.id(), askerAfter(log, conn))
+	return g.isStableSince(log.RecoveredAt) || !m.restarts.hasFetched(g.name, e.id(), fetcherAfterRecovery(log, conn))
 }
 
 // isStableSince reports whether a classic group has been stable in one generation since the time `at`, which means

@@ -62,8 +62,8 @@ func restartKeyOf(group string, topic []byte, p kafka.PartitionIndex) restartKey
 	return restartKey{h.Sum64(), p}
 }
 
-func (r *restarts) noteAsker(group string, id kafka.TopicIDPartition, conn string) {
-	if r.hasAsked(group, id, conn) {
+func (r *restarts) noteFetcher(group string, id kafka.TopicIDPartition, conn string) {
+	if r.hasFetched(group, id, conn) {
 		return
 	}
 	if r.askers == nil || len(r.askers) >= restartsMax {
@@ -74,14 +74,16 @@ func (r *restarts) noteAsker(group string, id kafka.TopicIDPartition, conn strin
 	r.askers[k] = append(askers[max(0, len(askers)-askersMax+1):], conn)
 }
 
-func (r *restarts) hasAsked(group string, id kafka.TopicIDPartition, conn string) bool {
+func (r *restarts) hasFetched(group string, id kafka.TopicIDPartition, conn string) bool {
 	return slices.Contains(r.askers[restartKeyOf(group, id.TopicID[:], id.Partition)], conn)
 }
 
 // fetcherAfterRecovery returns the name under which a connection is remembered when it fetches an offset that the
 // group does not have. The name includes the epoch of the last forced recovery, because without a stored offset
 // nothing clears the entry at the next recovery.
-func askerAfter(log Log, conn string) string { return conn + " " + strconv.Itoa(int(log.RecoveredIn)) }
+func fetcherAfterRecovery(log Log, conn string) string {
+	return conn + " " + strconv.Itoa(int(log.RecoveredIn))
+}
 
 // forget clears the list of connections that have fetched the group's offset for a partition.
 func (r *restarts) forget(group string, id kafka.TopicIDPartition) {
@@ -134,7 +136,7 @@ func (m *Machine) FetchFrom(conn string, r wire.OffsetFetchRequestGroup, require
 		for i := range t.Partitions {
 			if p := &t.Partitions[i]; p.ErrorCode == 0 {
 				id := kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
-				m.noteAsking(g, conn, t.Topic, id)
+				m.noteOffsetFetch(g, conn, t.Topic, id)
 				if p.Offset < 0 && isRemade && m.beginsAnew(g, id) {
 					p.Offset = 0
 				}
@@ -144,17 +146,17 @@ func (m *Machine) FetchFrom(conn string, r wire.OffsetFetchRequestGroup, require
 	return answer
 }
 
-func (m *Machine) noteAsking(g *group, conn, topic string, id kafka.TopicIDPartition) {
+func (m *Machine) noteOffsetFetch(g *group, conn, topic string, id kafka.TopicIDPartition) {
 	c, _ := g.stored(id)
 	if _, remade := m.predecessor(g, topic, id); c.reusedFrom.isSet() || remade {
-		m.restarts.noteAsker(g.name, id, conn)
+		m.restarts.noteFetcher(g.name, id, conn)
 	}
 	log, _ := m.logOf(id)
 	if c.reusedFrom.isSet() && log.IsCopy && !log.IsUndeleted && g.hasMembersIn(topic) {
-		m.restarts.noteAsker(g.name, id, anyMember)
+		m.restarts.noteFetcher(g.name, id, anyMember)
 	}
 	if g.ranThroughLoss(log, id) {
-		m.restarts.noteAsker(g.name, id, askerAfter(log, conn))
+		m.restarts.noteFetcher(g.name, id, fetcherAfterRecovery(log, conn))
 	}
 }
 
@@ -163,8 +165,8 @@ func (m *Machine) noteAsking(g *group, conn, topic string, id kafka.TopicIDParti
 // enough that the commit names a member. In a mirrored or restored topic an offset is marked only while the group
 // is empty or its members are being expelled, so every member has joined after the mark.
 func (m *Machine) beganAtOffset(g *group, r *CommitRequest, id kafka.TopicIDPartition) bool {
-	return m.restarts.hasAsked(g.name, id, r.Connection) ||
-		r.isInTransaction && r.Generation >= 0 && m.restarts.hasAsked(g.name, id, anyMember)
+	return m.restarts.hasFetched(g.name, id, r.Connection) ||
+		r.isInTransaction && r.Generation >= 0 && m.restarts.hasFetched(g.name, id, anyMember)
 }
 
 // predecessor returns the group's last commit for the same partition of an earlier topic with the name `topic`.
@@ -211,7 +213,7 @@ func (m *Machine) comesFromPredecessor(g *group, conn string, e *offsetEntry) bo
 	}
 	// An OffsetFetch proves a restart only if the group has rebalanced since the old commit. Without a rebalance,
 	// the consumer has merely read the offset, as committed() does.
-	if m.restarts.hasAsked(g.name, e.id(), conn) && !g.isStableSince(before.at) {
+	if m.restarts.hasFetched(g.name, e.id(), conn) && !g.isStableSince(before.at) {
 		return false
 	}
 	// A client that tracks leader epochs validates its position (KIP-320), so a higher epoch shows that it has
@@ -241,7 +243,7 @@ func (m *Machine) reusedFromOf(g *group, r *CommitRequest, e *offsetEntry) (from
 	old, there := g.stored(e.id())
 	isMarked := there && old.reusedFrom.isSet()
 	switch _, found := m.predecessor(g, e.topic, e.id()); {
-	case !found && !isMarked, m.restarts.hasAsked(g.name, e.id(), r.Connection):
+	case !found && !isMarked, m.restarts.hasFetched(g.name, e.id(), r.Connection):
 		return from
 	case isMarked && e.value.offset >= old.offset:
 		return max(old.reusedFrom, some(e.value.offset))
@@ -264,7 +266,7 @@ func (o *operation) noteIfCarriedOver(g *group, r *CommitRequest, e offsetEntry)
 		o.addGap(missedKey{g.name, e.value.topicID}, x, from)
 	}
 	if e.value.reusedFrom.isSet() && conn != "" {
-		o.restarts.noteAsker(g.name, e.id(), conn)
+		o.restarts.noteFetcher(g.name, e.id(), conn)
 	}
 	if e.tp.Topic != e.topic {
 		o.restarts.noteResumed(g.name, e.id())

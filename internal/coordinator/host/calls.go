@@ -17,21 +17,21 @@ const callsMax = 100_000
 
 // CallFunc passes one request to the state machine m. The machine replies to the call `id` in the returned effects
 // or in later ones.
-type Ask[M, A any] = func(m M, now kafka.Timestamp, id effect.CallID) effect.Effects[A]
+type CallFunc[M, A any] = func(m M, now kafka.Timestamp, id effect.CallID) effect.Effects[A]
 
 // Check can reject a call by returning an error code. It runs under the shard's lock, just before the state machine
 // sees the call.
 type Check = func() kafka.ErrorCode
 
 // Call passes a request to the state machine, even if the log currently accepts no records.
-func (s *Shard[M, A]) Call(w *purgatory.Waiter, ask Ask[M, A], checks ...Check) *Ticket {
+func (s *Shard[M, A]) Call(w *purgatory.Waiter, ask CallFunc[M, A], checks ...Check) *Ticket {
 	return s.call(w, effect.NoRoom, nil, ask, checks)
 }
 
 // CallWrite passes a request that writes records to the state machine. If the log accepts no records, the request
 // is rejected first with COORDINATOR_NOT_AVAILABLE. A failed append would drop the machine, and with it the
 // requests of all other clients.
-func (s *Shard[M, A]) CallWrite(w *purgatory.Waiter, ask Ask[M, A], checks ...Check) *Ticket {
+func (s *Shard[M, A]) CallWrite(w *purgatory.Waiter, ask CallFunc[M, A], checks ...Check) *Ticket {
 	return s.call(w, effect.HasRoom, nil, ask, checks)
 }
 
@@ -39,14 +39,14 @@ func (s *Shard[M, A]) CallWrite(w *purgatory.Waiter, ask Ask[M, A], checks ...Ch
 // `claim` identifies. It checks that the transaction is still open before the state machine sees the request, so a
 // fenced producer cannot cause a failed append. No marker can be written in between, because all markers go through
 // CallAfter. The error codes are those of partition.Transactions.Admit.
-func (s *Shard[M, A]) CallInTransaction(w *purgatory.Waiter, claim producer.Verification, ask Ask[M, A], checks ...Check) *Ticket {
+func (s *Shard[M, A]) CallInTransaction(w *purgatory.Waiter, claim producer.Verification, ask CallFunc[M, A], checks ...Check) *Ticket {
 	admit := func() kafka.ErrorCode {
 		return s.part.Transactions().Admit(claim, claim.Txn.Producer, claim.Txn.Epoch)
 	}
 	return s.call(w, effect.HasRoom, &claim, ask, append([]Check{admit}, checks...))
 }
 
-func (s *Shard[M, A]) call(w *purgatory.Waiter, least effect.Room, claim *producer.Verification, ask Ask[M, A], checks []Check) *Ticket {
+func (s *Shard[M, A]) call(w *purgatory.Waiter, least effect.Room, claim *producer.Verification, ask CallFunc[M, A], checks []Check) *Ticket {
 	room, code := s.enter()
 	if code != kafka.ErrNone {
 		return Refused(w, code)
@@ -76,7 +76,7 @@ type Write = func(w *purgatory.Waiter) (partition.Receipt, kafka.ErrorCode)
 // CallAfter runs `write`, in which the partition itself appends a transaction marker, and then passes `ask` to the
 // state machine, so that the machine sees the marker in log order. `ask` must return effects with the next sequence
 // number and no records. That number counts as committed when the marker is committed.
-func (s *Shard[M, A]) CallAfter(w *purgatory.Waiter, write Write, ask Ask[M, A]) *Ticket {
+func (s *Shard[M, A]) CallAfter(w *purgatory.Waiter, write Write, ask CallFunc[M, A]) *Ticket {
 	room, code := s.enter()
 	if code != kafka.ErrNone {
 		return Refused(w, code)

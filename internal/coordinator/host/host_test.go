@@ -47,7 +47,7 @@ func (m *notes) write(word string) effect.Effects[string] {
 		Actions: []effect.Action[string]{{After: m.seq, Value: word}}}
 }
 
-func note(word string) Ask[*notes, string] {
+func note(word string) CallFunc[*notes, string] {
 	return func(m *notes, _ kafka.Timestamp, id effect.CallID) effect.Effects[string] {
 		e := m.write(word)
 		e.Replies = []effect.Reply{{Call: id, After: e.Seq, Response: word}}

@@ -24,8 +24,8 @@ const (
 	againAfter = 500 * time.Millisecond
 	// handlerTimeout is how long a broker works on a request, and requestTimeout is how long the sender waits for
 	// the response.
-	answerLimit = 2 * time.Second
-	askLimit    = 2 * answerLimit
+	answerLimit    = 2 * time.Second
+	requestTimeout = 2 * answerLimit
 )
 
 // Partitions gives access to this broker's partitions. *broker.Broker implements it.
@@ -137,7 +137,7 @@ func (c *Courier) sendRemovals(ctx context.Context) {
 
 func (c *Courier) sendRemovalsTo(ctx context.Context, t *removalsRequest) {
 	defer c.outbox.end(t)
-	response, _ := c.ask(ctx, t.to, &t.request).(*wire.TellRemovalsResponse)
+	response, _ := c.request(ctx, t.to, &t.request).(*wire.TellRemovalsResponse)
 	if !c.outbox.take(t, response) {
 		clock.Wait(ctx, c.Clock, againAfter, nil)
 	}
@@ -174,7 +174,7 @@ func (c *Courier) findRestsAt(ctx context.Context, leader kafka.BrokerID, list [
 		q.Partitions = append(q.Partitions,
 			wire.FindRestsRequestPartition{TopicID: x.id.TopicID, Partition: int32(x.id.Partition), Offset: int64(x.offset)})
 	}
-	response, answered := c.ask(ctx, leader, q).(*wire.FindRestsResponse)
+	response, answered := c.request(ctx, leader, q).(*wire.FindRestsResponse)
 	all := true
 	var due []group.Rest
 	for i, x := range list {
@@ -199,14 +199,14 @@ func (c *Courier) findRestsAt(ctx context.Context, leader kafka.BrokerID, list [
 
 // request sends q to the broker `to`, or handles q locally if `to` is this broker. It returns nil if no response
 // arrives.
-func (c *Courier) ask(ctx context.Context, to kafka.BrokerID, q wire.Request) wire.Message {
+func (c *Courier) request(ctx context.Context, to kafka.BrokerID, q wire.Request) wire.Message {
 	switch to {
 	case kafka.NoBroker:
 		return nil
 	case c.Self:
 		return c.Answer(ctx, q)
 	}
-	ctx, cancel := clock.Within(ctx, c.Clock, askLimit)
+	ctx, cancel := clock.Within(ctx, c.Clock, requestTimeout)
 	defer cancel()
 	response := wire.NewResponse(q.Key())
 	if err := c.Send(ctx, to, peer.Notice, q, response); err != nil {

@@ -45,7 +45,7 @@ func truncationResults(doubts []group.TruncationCheck, response *wire.FindCutsRe
 
 // withStarts asks the leaders for the log start offsets and adds them to the truncation results. A result is
 // omitted if its log start offset could not be obtained.
-func (a *Asker) withStarts(ctx context.Context, cuts []group.TruncationResult) (complete []group.TruncationResult) {
+func (a *Querier) withStarts(ctx context.Context, cuts []group.TruncationResult) (complete []group.TruncationResult) {
 	ids := make([]kafka.TopicIDPartition, len(cuts))
 	for i := range cuts {
 		ids[i] = cuts[i].ID
@@ -60,7 +60,7 @@ func (a *Asker) withStarts(ctx context.Context, cuts []group.TruncationResult) (
 	return complete
 }
 
-func (a *Asker) handleTruncations(q *wire.FindCutsRequest) *wire.FindCutsResponse {
+func (a *Querier) handleTruncations(q *wire.FindCutsRequest) *wire.FindCutsResponse {
 	response := &wire.FindCutsResponse{Ends: make([]int64, len(q.Partitions))}
 	for i, x := range q.Partitions {
 		response.Ends[i] = int64(kafka.NoOffset)

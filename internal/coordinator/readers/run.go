@@ -38,7 +38,7 @@ type Partitions interface {
 
 // Querier sends FindPositions, FindStarts and FindCuts requests to brokers, and serves these requests. All fields
 // must be set before the first use. Querier is safe for concurrent use.
-type Asker struct {
+type Querier struct {
 	Self       kafka.BrokerID
 	Groups     *coord.Coordinator
 	Partitions Partitions
@@ -50,14 +50,14 @@ type Asker struct {
 
 // Positions implements broker.Readers. It asks the group coordinators concurrently for the committed offsets that
 // the questions name.
-func (a *Asker) Positions(ctx context.Context, image *meta.Image, questions []unread.Question) [][]unread.Position {
+func (a *Querier) Positions(ctx context.Context, image *meta.Image, questions []unread.Question) [][]unread.Position {
 	ctx, cancel := clock.Within(ctx, a.Clock, positionsLimit)
 	defer cancel()
 	inquiry := NewInquiry(image, questions)
 	var all sync.WaitGroup
 	for to, q := range inquiry.Requests {
 		all.Go(func() {
-			if response, ok := a.ask(ctx, to, peer.Position, q).(*wire.FindPositionsResponse); ok {
+			if response, ok := a.request(ctx, to, peer.Position, q).(*wire.FindPositionsResponse); ok {
 				inquiry.Take(to, response)
 			}
 		})
@@ -68,7 +68,7 @@ func (a *Asker) Positions(ctx context.Context, image *meta.Image, questions []un
 
 // Starts asks the partitions' leaders for their log start offsets. The result has no entry for a partition whose
 // leader has not replied by the time ctx is done.
-func (a *Asker) Starts(ctx context.Context, image *meta.Image, ids []kafka.TopicIDPartition) map[kafka.TopicIDPartition]kafka.Offset {
+func (a *Querier) Starts(ctx context.Context, image *meta.Image, ids []kafka.TopicIDPartition) map[kafka.TopicIDPartition]kafka.Offset {
 	led := map[kafka.BrokerID][]wire.FindStartsRequestPartition{}
 	for _, id := range ids {
 		if p, ok := image.Partition(id); ok && p.Leader != kafka.NoBroker {
@@ -82,7 +82,7 @@ func (a *Asker) Starts(ctx context.Context, image *meta.Image, ids []kafka.Topic
 	)
 	for to, list := range led {
 		all.Go(func() {
-			response, ok := a.ask(ctx, to, peer.Control, &wire.FindStartsRequest{Partitions: list}).(*wire.FindStartsResponse)
+			response, ok := a.request(ctx, to, peer.Control, &wire.FindStartsRequest{Partitions: list}).(*wire.FindStartsResponse)
 			if !ok || len(response.Starts) != len(list) {
 				return
 			}
@@ -102,7 +102,7 @@ func (a *Asker) Starts(ctx context.Context, image *meta.Image, ids []kafka.Topic
 
 // request sends q to the broker `to`, or handles q locally if `to` is this broker. It returns nil if no response
 // arrives.
-func (a *Asker) ask(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, q wire.Request) wire.Message {
+func (a *Querier) request(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, q wire.Request) wire.Message {
 	if to == a.Self {
 		return a.Answer(ctx, q)
 	}
@@ -115,7 +115,7 @@ func (a *Asker) ask(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose
 }
 
 // Handle serves a FindPositions, FindStarts or FindCuts request from a broker.
-func (a *Asker) Answer(ctx context.Context, request wire.Request) wire.Message {
+func (a *Querier) Answer(ctx context.Context, request wire.Request) wire.Message {
 	switch q := request.(type) {
 	case *wire.FindPositionsRequest:
 		return a.positions(ctx, q)
@@ -125,7 +125,7 @@ func (a *Asker) Answer(ctx context.Context, request wire.Request) wire.Message {
 	return a.starts(request.(*wire.FindStartsRequest))
 }
 
-func (a *Asker) positions(ctx context.Context, q *wire.FindPositionsRequest) *wire.FindPositionsResponse {
+func (a *Querier) positions(ctx context.Context, q *wire.FindPositionsRequest) *wire.FindPositionsResponse {
 	answered := make(chan struct{})
 	waiter := purgatory.New(len(q.Groups)+1, func() { close(answered) })
 	response := a.Groups.Positions(waiter, q)
@@ -136,7 +136,7 @@ func (a *Asker) positions(ctx context.Context, q *wire.FindPositionsRequest) *wi
 	return response()
 }
 
-func (a *Asker) starts(q *wire.FindStartsRequest) *wire.FindStartsResponse {
+func (a *Querier) starts(q *wire.FindStartsRequest) *wire.FindStartsResponse {
 	response := &wire.FindStartsResponse{Starts: make([]int64, len(q.Partitions))}
 	for i, x := range q.Partitions {
 		response.Starts[i] = int64(kafka.NoOffset)
@@ -154,7 +154,7 @@ const checkEvery = time.Second
 
 // Run periodically checks committed offsets whose log may have been truncated, until ctx is done. Retention,
 // backups and metrics rely on those offsets even while no consumer triggers a check by fetching them.
-func (a *Asker) Run(ctx context.Context) {
+func (a *Querier) Run(ctx context.Context) {
 	for clock.Wait(ctx, a.Clock, clock.ToNext(a.Clock, checkEvery), nil) {
 		bounded, cancel := clock.Within(ctx, a.Clock, positionsLimit)
 		a.Check(bounded, a.Groups.AllTruncationChecks())
@@ -164,11 +164,11 @@ func (a *Asker) Run(ctx context.Context) {
 
 // Check sends truncation checks to the partitions' leaders, and passes the results to the groups. An offset stays
 // unverified if its leader has not replied by the time ctx is done.
-func (a *Asker) Check(ctx context.Context, doubts []group.TruncationCheck) {
+func (a *Querier) Check(ctx context.Context, doubts []group.TruncationCheck) {
 	var all sync.WaitGroup
 	for to, list := range byLeader(a.Image(), doubts) {
 		all.Go(func() {
-			if response, ok := a.ask(ctx, to, peer.Control, truncationRequest(list)).(*wire.FindCutsResponse); ok {
+			if response, ok := a.request(ctx, to, peer.Control, truncationRequest(list)).(*wire.FindCutsResponse); ok {
 				a.Groups.Settle(a.withStarts(ctx, truncationResults(list, response)))
 			}
 		})

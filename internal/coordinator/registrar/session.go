@@ -111,7 +111,7 @@ func (s *Session) Change(ctx context.Context, decide func(*subjects.Change) erro
 	return done.Err
 }
 
-func await(ctx context.Context, s *shard, ask host.Ask[*machine, subjects.Snapshot]) host.Outcome {
+func await(ctx context.Context, s *shard, ask host.CallFunc[*machine, subjects.Snapshot]) host.Outcome {
 	var ticket *host.Ticket
 	coord.Wait(ctx, func(w *purgatory.Waiter) { ticket = s.Call(w, ask) })
 	outcome, _ := ticket.Outcome()

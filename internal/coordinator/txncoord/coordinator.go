@@ -25,7 +25,7 @@ const (
 	// later requests on the same connection wait as well.
 	answerWithin = 100 * time.Millisecond
 	// requestTimeout is how long this broker waits for another broker's response.
-	askLimit = time.Second
+	requestTimeout = time.Second
 	// heapMax limits the memory of the state machines of all partitions of __transaction_state together. It is
 	// enough for about a million transactional ids.
 	heapMax = 512 << 20
@@ -132,11 +132,11 @@ func (c *Coordinator) Answer(ctx context.Context, request wire.Request) wire.Mes
 
 // requestBroker sends q to the broker `to`, or handles q locally if `to` is this broker. It returns nil if no
 // response arrives.
-func ask[R wire.Message](ctx context.Context, c *Coordinator, to kafka.BrokerID, purpose peer.Purpose, q wire.Request) (response R) {
+func requestBroker[R wire.Message](ctx context.Context, c *Coordinator, to kafka.BrokerID, purpose peer.Purpose, q wire.Request) (response R) {
 	if to == c.o.Self {
 		return c.Answer(ctx, q).(R)
 	}
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	out := wire.NewResponse(q.Key())
 	if err := c.o.Send(ctx, to, purpose, q, out); err != nil {

@@ -24,7 +24,7 @@ type found struct {
 func (c *Coordinator) find(ctx context.Context, q *wire.FindTransactionsRequest) *wire.FindTransactionsResponse {
 	out := &wire.FindTransactionsResponse{Results: make([]wire.FindTransactionsResponseResult, len(q.Transactions))}
 	action := delivery.Action(q.Action)
-	if action < delivery.Ask || action > delivery.Commit {
+	if action < delivery.Query || action > delivery.Commit {
 		return &wire.FindTransactionsResponse{ErrorCode: int16(kafka.ErrInvalidRequest)}
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerWithin)

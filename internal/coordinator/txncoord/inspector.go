@@ -133,7 +133,7 @@ func (in *Inspector) inspect(ctx context.Context, after time.Duration) {
 		for i := range some {
 			questions[i] = some[i].question()
 		}
-		inquiry, err := in.inquire(ctx, delivery.Ask, questions)
+		inquiry, err := in.inquire(ctx, delivery.Query, questions)
 		if err != nil {
 			return // never decide with stale metadata; the next scan asks again
 		}
@@ -192,7 +192,7 @@ func (in *Inspector) inquire(ctx context.Context, action delivery.Action, questi
 		}
 	}
 	inquiry := delivery.NewInquiry(action, questions, len(shards))
-	for _, response := range in.c.askAll(ctx, brokers, inquiry.Request()) {
+	for _, response := range in.c.requestAll(ctx, brokers, inquiry.Request()) {
 		if response != nil {
 			inquiry.Hear(response)
 		}

@@ -85,12 +85,12 @@ func (s *sender) run(ctx context.Context) {
 
 // requestAll sends the request q to all the given brokers concurrently, and returns the responses in the same
 // order. An entry is nil if that broker did not respond.
-func (c *Coordinator) askAll(ctx context.Context, brokers []kafka.BrokerID,
+func (c *Coordinator) requestAll(ctx context.Context, brokers []kafka.BrokerID,
 	q *wire.FindTransactionsRequest) []*wire.FindTransactionsResponse {
 	responses := make([]*wire.FindTransactionsResponse, len(brokers))
 	var group sync.WaitGroup
 	for i, to := range brokers {
-		group.Go(func() { responses[i] = ask[*wire.FindTransactionsResponse](ctx, c, to, peer.Overdue, q) })
+		group.Go(func() { responses[i] = requestBroker[*wire.FindTransactionsResponse](ctx, c, to, peer.Overdue, q) })
 	}
 	group.Wait()
 	return responses

@@ -66,7 +66,7 @@ func (s *sender) send(ctx context.Context, r *delivery.Request) {
 	if r.Overdue {
 		purpose = peer.Overdue
 	}
-	answer := ask[*wire.WriteMarkersResponse](ctx, s.c, r.Broker, purpose, &r.Body)
+	answer := requestBroker[*wire.WriteMarkersResponse](ctx, s.c, r.Broker, purpose, &r.Body)
 	s.mu.Lock()
 	done := s.mu.outbox.Answered(s.c.host.Now(), r, answer)
 	s.mu.Unlock()

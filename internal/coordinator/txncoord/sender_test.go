@@ -50,7 +50,7 @@ func (o *office) reload() {
 	o.settle()
 }
 
-func (o *office) must(ask host.Ask[*txn.Machine, txn.Marker]) {
+func (o *office) must(ask host.CallFunc[*txn.Machine, txn.Marker]) {
 	o.t.Helper()
 	ticket := o.host.Shard(0).Call(purgatory.New(1, func() {}), ask)
 	o.settle()

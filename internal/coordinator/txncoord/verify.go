@@ -105,7 +105,7 @@ func (c *Coordinator) verifyOnce(ctx context.Context, purpose peer.Purpose, q *w
 	if asked.leader == kafka.NoBroker {
 		return v, false
 	}
-	answer := ask[*wire.VerifyTransactionResponse](ctx, c, asked.leader, purpose, q)
+	answer := requestBroker[*wire.VerifyTransactionResponse](ctx, c, asked.leader, purpose, q)
 	if answer == nil {
 		return v, false
 	}

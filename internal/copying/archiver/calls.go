@@ -20,7 +20,7 @@ import (
 
 // handleTimeout limits the handling of a call. It is below the caller's timeout of one minute, which leaves time to
 // reply that the store hangs.
-const answerLimit = 2*askLimit + askLimit/2
+const answerLimit = 2*requestTimeout + requestTimeout/2
 
 // Handle serves an archive call. The caller must already have authorized the sender. `submit` sends commands to the
 // controller on behalf of the sender.
@@ -82,7 +82,7 @@ func (s *Service) answerBroker(ctx context.Context, call archivecall.Call) (a ar
 	case archivecall.CheckHere:
 		a.Checks = []archivecall.Checked{s.checkHere(ctx, call.Choice.Archive, call.Sentinel)}
 	case archivecall.PointHere:
-		a, err = s.askPoint(call.After)
+		a, err = s.requestPoint(call.After)
 	default:
 		err = s.unknownCall(call)
 	}
@@ -122,7 +122,7 @@ func (s *Service) read(ctx context.Context, call archivecall.Call) archivecall.A
 	return a
 }
 
-func (s *Service) askPoint(after kafka.Timestamp) (a archivecall.Answer, _ error) {
+func (s *Service) requestPoint(after kafka.Timestamp) (a archivecall.Answer, _ error) {
 	switch of := s.o.Quorum.Image().Archive(); {
 	case of == nil && slices.Contains(s.o.Stores.Config.Archive.Stores(), ""):
 		return a, refuse("the cluster has no archive; `holdfast archive init` begins one, and `holdfast archive claim` goes on with " +
@@ -137,7 +137,7 @@ func (s *Service) askPoint(after kafka.Timestamp) (a archivecall.Answer, _ error
 	if a.After = after; after == 0 || after > s.stamp() {
 		a.After = s.stamp()
 	}
-	a.Point = s.scheduler.ask(a.After)
+	a.Point = s.scheduler.request(a.After)
 	return a, nil
 }
 
@@ -175,7 +175,7 @@ func (s *Service) call(ctx context.Context, to kafka.BrokerID, call archivecall.
 	case archivecall.GetBrokerStatus, archivecall.GetControllerStatus, archivecall.PointHere:
 		purpose = peer.Report
 	case archivecall.CheckHere:
-		limit, purpose = askLimit, peer.Mirror
+		limit, purpose = requestTimeout, peer.Mirror
 	case archivecall.ReadHere:
 		limit, purpose = 3*readBackWait, peer.ReadBack
 	}

@@ -153,7 +153,7 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 // gets less, to leave time for the claim itself: its check only reports which records are abandoned.
 func judgeLimit(call archivecall.Call) time.Duration {
 	if call.Force {
-		return askLimit / 2
+		return requestTimeout / 2
 	}
 	return answerLimit
 }
@@ -252,15 +252,15 @@ func (s *Service) check(ctx context.Context, image *meta.Image, id string) (all 
 	call := archivecall.Call{Kind: archivecall.CheckHere, Choice: archivecall.Choice{Archive: id}}
 	a, failed := s.o.Stores.Archive("", id)
 	if failed == nil && id != "" {
-		bounded, cancel := s.within(ctx, askLimit+askLimit/4)
+		bounded, cancel := s.within(ctx, requestTimeout+requestTimeout/4)
 		defer cancel()
 		failed = a.WithSentinel(bounded, s.o.Env, func(name string) {
 			call.Sentinel = name
-			all = s.askToCheck(ctx, image, call)
+			all = s.checkOnAll(ctx, image, call)
 		})
 	}
 	if all == nil { // The sentinel object was not stored. Run the checks anyway, because their errors are more specific.
-		all = s.askToCheck(ctx, image, call)
+		all = s.checkOnAll(ctx, image, call)
 	}
 	if errors.Is(failed, archive.ErrNoSentinel) {
 		for i := range all {
@@ -276,7 +276,7 @@ func (s *Service) check(ctx context.Context, image *meta.Image, id string) (all 
 	return all, failed
 }
 
-func (s *Service) askToCheck(ctx context.Context, image *meta.Image, call archivecall.Call) (all []archivecall.Checked) {
+func (s *Service) checkOnAll(ctx context.Context, image *meta.Image, call archivecall.Call) (all []archivecall.Checked) {
 	members := map[kafka.BrokerID]*meta.Broker{}
 	for _, b := range image.Brokers() {
 		members[b.ID] = b

@@ -34,7 +34,7 @@ type comparison struct {
 // differing returns the partitions whose last batch in the restore point could not be confirmed in this cluster.
 // Comparing end offsets is not enough, because a diverged log can reach the same offset.
 func (h holdings) differing(ctx context.Context, a archive.Archive, all []*comparison) (notes []archivecall.Note) {
-	bounded, cancel := h.s.within(ctx, askLimit)
+	bounded, cancel := h.s.within(ctx, requestTimeout)
 	defer cancel()
 	lanes := map[int][]*comparison{}
 	for i, c := range all {
@@ -45,7 +45,7 @@ func (h holdings) differing(ctx context.Context, a archive.Archive, all []*compa
 			c.sample, c.unread = a.LastBatch(bounded, c.listed, c.index)
 		}
 	})
-	isSame := h.askLeaders(ctx, all)
+	isSame := h.compareOnLeaders(ctx, all)
 	for _, c := range all {
 		if why := c.mismatch(isSame); why != nil {
 			notes = append(notes, archivecall.Note{Topic: c.listed.Name, Partition: c.index, Error: *why})
@@ -75,7 +75,7 @@ func (c *comparison) mismatch(isSame map[kafka.TopicIDPartition]bool) *objects.E
 
 // compareOnLeaders sends the samples to the partition leaders, and returns for each partition whether its log
 // matches. Partitions that no leader compared are absent from the result.
-func (h holdings) askLeaders(ctx context.Context, all []*comparison) map[kafka.TopicIDPartition]bool {
+func (h holdings) compareOnLeaders(ctx context.Context, all []*comparison) map[kafka.TopicIDPartition]bool {
 	byLeader := map[kafka.BrokerID][]archivecall.Sample{}
 	for _, c := range all {
 		for _, t := range c.here {

@@ -38,8 +38,8 @@ func (s *Service) groups(ctx context.Context, a archive.Archive) (all []catalog.
 		untold[p.Index] = true
 	}
 	for began := s.now(); ; {
-		all = append(all, s.askCoordinators(ctx, untold)...)
-		if len(untold) == 0 || s.now().Sub(began) >= groupsWait || !s.wait(ctx, askPause/4, nil) {
+		all = append(all, s.fetchCommitted(ctx, untold)...)
+		if len(untold) == 0 || s.now().Sub(began) >= groupsWait || !s.wait(ctx, requestPause/4, nil) {
 			break
 		}
 	}
@@ -85,7 +85,7 @@ func clampToTruncations(point *catalog.Point, since map[string]kafka.Timestamp, 
 
 // fetchCommitted requests the committed offsets of the __consumer_offsets partitions in `pending`. It removes from
 // `pending` each partition whose coordinator replied.
-func (s *Service) askCoordinators(ctx context.Context, untold map[kafka.PartitionIndex]bool) (all []catalog.Group) {
+func (s *Service) fetchCommitted(ctx context.Context, untold map[kafka.PartitionIndex]bool) (all []catalog.Group) {
 	byLeader, image := map[kafka.BrokerID][]meta.Partition{}, s.o.Quorum.Image()
 	for _, p := range image.TopicByName(kafka.OffsetsTopic).Partitions {
 		if untold[p.Index] {

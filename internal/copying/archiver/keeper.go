@@ -59,7 +59,7 @@ func (k *pointScheduler) watched() archivecall.Watch {
 
 // request returns the newest restore point if it began after the time `after`. Otherwise it asks the scheduler to
 // create a new point, and returns nil.
-func (k *pointScheduler) ask(after kafka.Timestamp) *catalog.Head {
+func (k *pointScheduler) request(after kafka.Timestamp) *catalog.Head {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if newest := k.watch.Newest; newest != nil && newest.Began > after {

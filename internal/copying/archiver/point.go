@@ -25,9 +25,9 @@ const (
 	// While a restore point is created, the controller checks the manifests every pollPause, and repeats its
 	// requests to the leaders every requestPause. Both pauses grow with the number of partitions, but
 	// requestPauseMax ensures that leaders hear of the point again within pointActiveFor.
-	pollPause = 50 * time.Millisecond
-	askPause  = time.Second
-	askLast   = makingFor / 3
+	pollPause       = 50 * time.Millisecond
+	requestPause    = time.Second
+	requestPauseMax = makingFor / 3
 	// targetsPerCall limits the partitions in one UploadTo call, which keeps the call at about a megabyte.
 	wantsAtOnce = 10_000
 	// pendingKept is how many restore points that never reached the store stay in the metadata, in case their write
@@ -146,7 +146,7 @@ func (m *making) noteStarts(ctx context.Context, image *meta.Image) map[kafka.To
 			starts[id] = mark.Start
 			return told
 		})
-		if len(untold) > 0 && (m.s.now().Sub(began) >= startsWait || !m.s.wait(ctx, askPause, nil)) {
+		if len(untold) > 0 && (m.s.now().Sub(began) >= startsWait || !m.s.wait(ctx, requestPause, nil)) {
 			break
 		}
 	}
@@ -159,9 +159,9 @@ func (m *making) awaitOpen(ctx context.Context, first time.Time) (*meta.Image, e
 	began, askedAt, seen := m.s.now(), time.Time{}, kafka.NoOffset
 	m.judged = make(map[kafka.TopicIDPartition]judged, len(m.open))
 	for {
-		asks := m.s.now().Sub(askedAt) >= min(paced(askPause, len(m.open)), askLast)
+		asks := m.s.now().Sub(askedAt) >= min(paced(requestPause, len(m.open)), requestPauseMax)
 		if asks {
-			m.ask(ctx)
+			m.requestUploads(ctx)
 			askedAt = m.s.now()
 		}
 		image := m.s.o.Quorum.Image()
@@ -184,7 +184,7 @@ func (m *making) awaitOpen(ctx context.Context, first time.Time) (*meta.Image, e
 
 // requestUploads fetches the high watermarks that are still missing, and tells the leaders how far to upload. It is
 // called repeatedly, because leaders may change.
-func (m *making) ask(ctx context.Context) {
+func (m *making) requestUploads(ctx context.Context) {
 	var unmarked []kafka.TopicIDPartition
 	for id, c := range m.open {
 		if c.End == nil {
@@ -201,7 +201,7 @@ func (m *making) ask(ctx context.Context) {
 	}
 	image, wants := m.s.o.Quorum.Image(), map[kafka.BrokerID][]archivecall.Want{}
 	for id, c := range m.open {
-		if p, exists := image.Partition(id); exists && c.Asks(image.Manifest(id)) {
+		if p, exists := image.Partition(id); exists && c.NeedsUpload(image.Manifest(id)) {
 			wants[p.Leader] = append(wants[p.Leader], archivecall.Want{ID: id, Want: c.Want()})
 		}
 	}

@@ -13,7 +13,7 @@ import (
 const (
 	// readWait is how long a read-only call waits for its result before it returns a ticket. readSilence is how
 	// long the whole store may be unresponsive before the read fails.
-	readFor     = 2 * askLimit
+	readFor     = 2 * requestTimeout
 	readSilence = 30 * time.Second
 	// parkedMax limits the background reads that no call is waiting for. parkedTimeout is how long such a read
 	// waits for the next call before it is cancelled.

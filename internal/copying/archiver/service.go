@@ -24,7 +24,7 @@ import (
 
 const (
 	// requestTimeout limits one request to another broker, and one command to the controller.
-	askLimit = 20 * time.Second
+	requestTimeout = 20 * time.Second
 	// pollInterval is how often each background loop checks for work.
 	pollInterval = time.Second
 )
@@ -101,7 +101,7 @@ func (s *Service) isController() bool { return s.o.Quorum.Describe().Leader == s
 
 // submit sends a command to the controller, and waits until this broker has applied the resulting metadata.
 func (s *Service) submit(ctx context.Context, command controller.Command) error {
-	ctx, cancel := s.within(ctx, askLimit)
+	ctx, cancel := s.within(ctx, requestTimeout)
 	defer cancel()
 	reply, err := s.o.Quorum.Submit(ctx, command)
 	if err != nil {

@@ -56,7 +56,7 @@ func (c Cover) Want() Want {
 }
 
 // NeedsUpload reports whether the leader has to update the manifest `m` for this restore point. `m` may be nil.
-func (c Cover) Asks(m *meta.Manifest) bool {
+func (c Cover) NeedsUpload(m *meta.Manifest) bool {
 	w := c.Want()
 	if m == nil {
 		return w.End > w.Start

@@ -49,7 +49,7 @@ func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submi
 		a.Schemas, err = s.awaitSchemas(ctx, call)
 	case mirrorcall.StoreFailbackStep:
 		err = storeFailbackStep(ctx, call, submit)
-	case mirrorcall.AskPositions:
+	case mirrorcall.GetGroupOffsets:
 		a.Positions, err = s.positions(ctx, call)
 	case mirrorcall.GetGroupOffsetsHere:
 		a.Positions, err = s.positionsHere(ctx, call)
@@ -65,7 +65,7 @@ func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submi
 	case mirrorcall.Throttle, mirrorcall.Promote, mirrorcall.Remove:
 		a.Results, err = s.order(ctx, call, submit)
 	default:
-		a, err = s.askSource(ctx, call, submit)
+		a, err = s.handleSourceCall(ctx, call, submit)
 	}
 	a.Error = source.ErrorOf(err)
 	return a
@@ -111,7 +111,7 @@ func (s *Service) order(ctx context.Context, call mirrorcall.Call, submit Submit
 
 // handleSourceCall executes the calls that need the source cluster. It refuses a source whose cluster id differs
 // from the id that the link was created with.
-func (s *Service) askSource(ctx context.Context, call mirrorcall.Call, submit Submit) (a mirrorcall.Answer, err error) {
+func (s *Service) handleSourceCall(ctx context.Context, call mirrorcall.Call, submit Submit) (a mirrorcall.Answer, err error) {
 	from, err := s.source(call.Link)
 	if err != nil {
 		return a, err
@@ -136,19 +136,19 @@ func (s *Service) askSource(ctx context.Context, call mirrorcall.Call, submit Su
 		counts[name] = len(t.Partitions)
 	}
 	switch call.Kind {
-	case mirrorcall.AskTopics:
+	case mirrorcall.GetTopics:
 		a.Cluster = cluster
-	case mirrorcall.AskSettings:
+	case mirrorcall.GetSettings:
 		a.Settings, err = from.Settings(ctx, call.Topics)
-	case mirrorcall.AskOffsets:
+	case mirrorcall.GetOffsets:
 		a.Offsets, err = from.Offsets(ctx, call.Mark, counts)
-	case mirrorcall.AskGroups:
+	case mirrorcall.GetGroups:
 		a.Groups, err = from.Groups(ctx, call.Groups, true)
-	case mirrorcall.AskSizes:
+	case mirrorcall.GetSizes:
 		a.Sizes, err = from.Sizes(ctx, counts)
-	case mirrorcall.AskWriters:
+	case mirrorcall.GetProducers:
 		a.Writers = from.Writers(ctx, counts)
-	case mirrorcall.AskAccess:
+	case mirrorcall.GetAccess:
 		a.Access, err = from.Access(ctx)
 	case mirrorcall.Settle:
 		a.Settled, err = s.copyMigratedSettings(ctx, from, call, submit)

@@ -108,7 +108,7 @@ func (k *linkController) follow(ctx context.Context, from Source, l meta.Link) (
 		err = other
 	}
 	if err == nil {
-		err = k.askByName(ctx, from, v, mirrorsOf(image, l.Name))
+		err = k.describeUnlisted(ctx, from, v, mirrorsOf(image, l.Name))
 	}
 	if err != nil {
 		return f, err
@@ -138,7 +138,7 @@ func (k *linkController) follow(ctx context.Context, from Source, l meta.Link) (
 // describeUnlisted requests, by name, the mirrored topics that the snapshot lacks, and adds them to the snapshot.
 // The source omits a topic from its list if the link's user may not see it, but returns an authorization error when
 // the topic is named. So only a request by name proves that a topic is missing.
-func (k *linkController) askByName(ctx context.Context, from Source, v survey, mirrors []*meta.Topic) error {
+func (k *linkController) describeUnlisted(ctx context.Context, from Source, v survey, mirrors []*meta.Topic) error {
 	var names []string
 	for _, t := range mirrors {
 		if _, isListed := v.Topics[t.Name]; !isListed {

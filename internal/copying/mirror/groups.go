@@ -29,7 +29,7 @@ const (
 	// __consumer_offsets was created.
 	loadTries = 20
 	// coordinatorWait is the timeout for one call to this broker's group coordinator.
-	coordinatorWait = askLimit / 2
+	coordinatorWait = requestTimeout / 2
 )
 
 // commit sends the offsets in call.Commits to the groups' coordinators in this cluster, and returns one result per

@@ -133,7 +133,7 @@ func (l *sourceFetcher) fetch(ctx context.Context, maxBytes int) {
 		l.wants = append(l.wants, r.want)
 	}
 	sent := l.now()
-	reply, ok := l.ask(ctx, Fetch{Wants: l.wants, MaxBytes: maxBytes, Wait: fetchWait, Scope: l.scope})
+	reply, ok := l.sendFetch(ctx, Fetch{Wants: l.wants, MaxBytes: maxBytes, Wait: fetchWait, Scope: l.scope})
 	if !ok {
 		return
 	}
@@ -166,7 +166,7 @@ func (l *sourceFetcher) fetch(ctx context.Context, maxBytes int) {
 
 // sendFetch sends a fetch and reports whether it succeeded. After a new connection, all replicas restart their
 // divergence check. After any other failure, all replicas are paused and leave the fetcher.
-func (l *sourceFetcher) ask(ctx context.Context, f Fetch) (Reply, bool) {
+func (l *sourceFetcher) sendFetch(ctx context.Context, f Fetch) (Reply, bool) {
 	reply, err := l.fetchInTime(ctx, f)
 	if err == nil {
 		return reply, true
@@ -217,7 +217,7 @@ func (l *sourceFetcher) probe(ctx context.Context, last Reply, maxBytes int) {
 	i := starved[l.probed%len(starved)]
 	r := l.replicas[i]
 	r.want.From = r.course.From()
-	reply, ok := l.ask(ctx, Fetch{Wants: []source.Want{r.want}, MaxBytes: min(maxBytes, replyMin), Scope: Aside})
+	reply, ok := l.sendFetch(ctx, Fetch{Wants: []source.Want{r.want}, MaxBytes: min(maxBytes, replyMin), Scope: Aside})
 	f, answered := reply.Answers[0]
 	if !ok || !answered {
 		return

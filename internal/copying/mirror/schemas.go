@@ -98,11 +98,11 @@ func (c *schemaCopier) copyAll(ctx context.Context, found *mirrorcall.Schemas) e
 	if err != nil {
 		return err
 	}
-	if c.registry = from.Registry(c.s.sourceID(c.name)); c.registry.Ask == nil {
+	if c.registry = from.Registry(c.s.sourceID(c.name)); c.registry.Call == nil {
 		*found = mirrorcall.Schemas{State: mirrorcall.RegistryOff}
 		return nil
 	}
-	c.reader.From, found.URL = c.registry.Ask, c.registry.URL
+	c.reader.From, found.URL = c.registry.Call, c.registry.URL
 	there, err := c.reader.Read(ctx, schemacopy.Thorough)
 	switch {
 	case errors.Is(err, schemacopy.ErrNoRegistry):
@@ -223,7 +223,7 @@ func (s *Service) awaitSchemas(ctx context.Context, call mirrorcall.Call) (mirro
 	if k == nil {
 		return mirrorcall.Schemas{}, s.notKeeping()
 	}
-	ctx, cancel := clock.Within(ctx, s.o.Clock, askLimit/4)
+	ctx, cancel := clock.Within(ctx, s.o.Clock, requestTimeout/4)
 	defer cancel()
 	return k.schemas.await(ctx, s.o.Clock.Now().Add(-max(0, call.Schemas.Within)))
 }

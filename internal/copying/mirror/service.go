@@ -26,7 +26,7 @@ import (
 const (
 	// requestTimeout is the timeout for one request to a source or to another broker, and for one controller
 	// command.
-	askLimit = 20 * time.Second
+	requestTimeout = 20 * time.Second
 	// maintenanceEvery is how often the service checks which node is the active controller, and which partitions
 	// must be trimmed or reported as diverged.
 	maintenanceEvery = time.Second
@@ -142,7 +142,7 @@ func (s *Service) controllerOf(name string) *linkController {
 }
 
 func (s *Service) within(ctx context.Context) (context.Context, context.CancelFunc) {
-	return clock.Within(ctx, s.o.Clock, askLimit)
+	return clock.Within(ctx, s.o.Clock, requestTimeout)
 }
 
 // submit sends a command to the controller, and waits until this broker has applied the resulting metadata.

@@ -51,7 +51,7 @@ type Source interface {
 
 // Registry describes how to reach the schema registry of a source.
 type Registry struct {
-	Ask schemacopy.Registry // nil if the link is configured to copy no schemas
+	Call schemacopy.Registry // nil if the link is configured to copy no schemas
 	// URL is the registry's URL without credentials. It is empty if the source's brokers serve the registry.
 	URL string
 	// MayHide is true if the operator has declared that the mirrors need none of the schemas that are hidden from

@@ -15,17 +15,17 @@ type Kind string
 const (
 	// GetTopics returns the source's metadata for Call.Topics, or for all topics if that is empty, in
 	// Reply.Cluster.
-	AskTopics   Kind = "topics"
-	AskSettings Kind = "settings" // GetSettings returns the source's configs of Call.Topics in Reply.Settings.
+	GetTopics   Kind = "topics"
+	GetSettings Kind = "settings" // GetSettings returns the source's configs of Call.Topics in Reply.Settings.
 	// GetOffsets returns the source's offsets of the kind Call.Mark for Call.Topics in Reply.Offsets.
-	AskOffsets Kind = "offsets"
+	GetOffsets Kind = "offsets"
 	// GetGroups returns the source's groups Call.Groups, or all groups if that is empty, in Reply.Groups, with
 	// members and stable offsets.
-	AskGroups Kind = "groups"
-	AskSizes  Kind = "sizes" // GetSizes returns the sizes of Call.Topics at the source in Reply.Sizes.
+	GetGroups Kind = "groups"
+	GetSizes  Kind = "sizes" // GetSizes returns the sizes of Call.Topics at the source in Reply.Sizes.
 	// GetProducers returns the producers that have written to Call.Topics at the source in Reply.Writers.
-	AskWriters Kind = "writers"
-	AskAccess  Kind = "access" // GetAccess returns the source's ACLs, users and quotas in Reply.Access.
+	GetProducers Kind = "writers"
+	GetAccess    Kind = "access" // GetAccess returns the source's ACLs, users and quotas in Reply.Access.
 	// Compare returns record digests of both clusters in Reply.Here and Reply.There. They cover the first offsets
 	// of [Call.From, Call.To) in Call.Partition of the single topic in Call.Topics.
 	Compare Kind = "compare"
@@ -36,7 +36,7 @@ const (
 
 // GetGroupOffsets returns the committed offsets of this cluster, not of the source, in Reply.GroupOffsets. It
 // covers Call.Topics, or all of the link's topics if that is empty.
-const AskPositions Kind = "positions"
+const GetGroupOffsets Kind = "positions"
 
 // AwaitSchemas makes the link copy the source's schemas now. It reads Call.Schemas and sets Reply.Schemas. A broker
 // forwards the call to the active controller as AwaitSchemasHere.

@@ -14,11 +14,11 @@ const (
 )
 
 var permissions = map[Kind]Permission{
-	AskTopics: Administrators, AskSettings: Administrators, AskOffsets: Administrators, AskGroups: Administrators,
-	AskSizes: Administrators, AskWriters: Administrators, AskAccess: Administrators, Compare: Administrators,
+	GetTopics: Administrators, GetSettings: Administrators, GetOffsets: Administrators, GetGroups: Administrators,
+	GetSizes: Administrators, GetProducers: Administrators, GetAccess: Administrators, Compare: Administrators,
 	Create: Administrators, SetStandby: Administrators, Throttle: Administrators, Remove: Administrators, Settle: Administrators,
 	MigrateGroups: Operators, Promote: Operators, StoreFailbackStep: Operators,
-	AskPositions: Operators, GetGroupOffsetsHere: Brokers,
+	GetGroupOffsets: Operators, GetGroupOffsetsHere: Brokers,
 	GetBrokerStatus: Brokers, GetControllerStatus: Brokers, CopyGroups: Brokers, RaiseHere: Brokers, DigestHere: Brokers,
 	Accept: Operators, Save: Administrators, SaveHere: Brokers,
 	CompareCopy: Administrators, DigestCopy: Brokers,

@@ -78,14 +78,14 @@ func (s *Source) Registry(cluster string) mirror.Registry {
 	switch web := s.registry.web; {
 	case s.registry.wanted == config.NoSchemas:
 	case web != nil:
-		r.Ask, r.URL = web.Ask, web.String()
+		r.Call, r.URL = web.Ask, web.String()
 	default:
-		r.Ask = RegistryOf(s.registry.brokers, cluster)
+		r.Call = RegistryOf(s.registry.brokers, cluster)
 	}
 	return r
 }
 
-const askingSchemas = "ask the source for its schemas"
+const schemasRequest = "ask the source for its schemas"
 
 // RegistryOf returns the schema registry that the brokers of a Holdfast cluster serve. Calls fail unless the
 // cluster's id is `cluster`. For other Kafka implementations, calls return schemacopy.ErrNoRegistry.
@@ -99,7 +99,7 @@ func RegistryOf(client *kgo.Client, cluster string) schemacopy.Registry {
 		q.Topics = []kmsg.MetadataRequestTopic{}
 		switch there, err := q.RequestWith(ctx, client); {
 		case err != nil:
-			return schema.Answer{}, failure(askingSchemas, err)
+			return schema.Answer{}, failure(schemasRequest, err)
 		case there.ClusterID == nil || *there.ClusterID != cluster:
 			return schema.Answer{}, source.Errorf(source.OtherCluster,
 				"the link was made with cluster %s, and now leads to another", cluster)
@@ -120,7 +120,7 @@ func callSchemas(ctx context.Context, client *kgo.Client, call schema.Call) (a s
 	case err != nil && lacksRequest(ctx, client, q.Key()):
 		return a, schemacopy.ErrNoRegistry
 	case err != nil:
-		return a, failure(askingSchemas, err)
+		return a, failure(schemasRequest, err)
 	}
 	var report []byte
 	answer.UnknownTags.Each(func(tag uint32, value []byte) {
@@ -137,7 +137,7 @@ func callSchemas(ctx context.Context, client *kgo.Client, call schema.Call) (a s
 	case code == 0, code == kerr.UnsupportedVersion.Code, code == kerr.ClusterAuthorizationFailed.Code:
 		return a, schemacopy.ErrNoRegistry
 	}
-	return a, refusal(askingSchemas, answer.ErrorCode)
+	return a, refusal(schemasRequest, answer.ErrorCode)
 }
 
 // lacksRequest reports whether the cluster's ApiVersions response lacks the API key. Apache Kafka supports

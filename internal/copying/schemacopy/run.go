@@ -6,14 +6,14 @@ import (
 )
 
 // parallelRequests is the most concurrent requests sent to another registry.
-const asksAtOnce = 8
+const parallelRequests = 8
 
 // inParallel calls `do` for each index below n, in up to parallelRequests goroutines, and returns when all calls
 // have finished.
 func sideBySide(n int, do func(int)) {
 	var group sync.WaitGroup
 	var next atomic.Int64
-	for range min(n, asksAtOnce) {
+	for range min(n, parallelRequests) {
 		group.Go(func() {
 			for i := int(next.Add(1)); i <= n; i = int(next.Add(1)) {
 				do(i - 1)

@@ -22,7 +22,7 @@ const BytesMax = 512 << 20
 const (
 	subjectsMax = 200_000
 	// unansweredMax is the number of consecutive subjects without a response after which a read is abandoned.
-	silencesMax = 2 * asksAtOnce
+	silencesMax = 2 * parallelRequests
 	// gapMax is the number of ids probed after each known id. Ids can have gaps, because a registry may have
 	// skipped or removed some.
 	gapMax = 3

@@ -25,7 +25,7 @@ type backup struct {
 
 // fetchBackup looks the topic up in the newest restore point. The result may name the restore point even if an
 // error is returned, because only administrators may see a restore point's contents.
-func (s Source) askBackup(ctx context.Context, t topic) (backup, error) {
+func (s Source) fetchBackup(ctx context.Context, t topic) (backup, error) {
 	status, err := ops.Archive(ctx, s.Conn)
 	b := backup{hasArchive: status.Archive != ""}
 	if err != nil || !b.hasArchive {

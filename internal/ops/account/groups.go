@@ -16,7 +16,7 @@ const groupsMax = 1000
 
 // fetchGroups returns one stage for each group that reads the topic. It has to query every group, because no API
 // lists the groups of a topic.
-func (s Source) askGroups(ctx context.Context, t topic) (stages []Stage) {
+func (s Source) fetchGroups(ctx context.Context, t topic) (stages []Stage) {
 	rest := Stage{Kind: Groups}
 	if !t.seesCluster {
 		rest.noteUnknown("whether there are groups that this user may not see: %v", errNoPermission)

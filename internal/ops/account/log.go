@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-func (s Source) askLedger(ctx context.Context) ([]admin.Incident, error) {
+func (s Source) fetchLedger(ctx context.Context) ([]admin.Incident, error) {
 	brokers, err := ops.ListBrokers(ctx, s.Conn.Client)
 	if err != nil {
 		return nil, err

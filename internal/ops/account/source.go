@@ -80,14 +80,14 @@ func (s Source) Of(ctx context.Context, name string) (Account, error) {
 	)
 	if t.seesCluster {
 		all.Go(func() { report.set(ops.Producers(short, s.Conn, signs.Filter{Topic: &name})) })
-		all.Go(func() { ledger.set(s.askLedger(short)) })
-		all.Go(func() { archive.set(s.askBackup(short, t)) })
+		all.Go(func() { ledger.set(s.fetchLedger(short)) })
+		all.Go(func() { archive.set(s.fetchBackup(short, t)) })
 		all.Go(func() { own.set(ops.Mirrors(short, s.Conn, "")) })
 	}
 	if s.Standby != nil {
 		all.Go(func() { standby.set(s.Standby(short)) })
 	}
-	all.Go(func() { groups = s.askGroups(short, t) })
+	all.Go(func() { groups = s.fetchGroups(short, t) })
 	all.Wait()
 	// Fetch the end offsets last. A backup or mirror that is still ahead of them must then hold records that the
 	// topic has lost.

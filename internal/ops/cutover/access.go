@@ -192,7 +192,7 @@ type Export struct {
 // ExportAccess exports the source's users, ACLs and quotas. It fails if the ACLs cannot be read, because the file
 // would then look as if the source had none.
 func (l Link) ExportAccess(ctx context.Context) (Export, error) {
-	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskAccess})
+	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetAccess})
 	if err != nil {
 		return Export{}, err
 	}

@@ -235,7 +235,7 @@ func (p PromotionPlan) WouldStarve() bool {
 // topics that stay mirrors. The result is only informational, so an error is reported in the result and does not
 // stop the promotion.
 func (l Link) writers(ctx context.Context, promoted, mirrors []string) (list []Writing, both []Straddler) {
-	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskWriters, Topics: slices.Concat(promoted, mirrors)})
+	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetProducers, Topics: slices.Concat(promoted, mirrors)})
 	byID := map[string]*Straddler{}
 	for _, topic := range promoted {
 		w := a.Writers[topic]

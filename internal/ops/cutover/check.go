@@ -95,7 +95,7 @@ func (l Link) Check(ctx context.Context, topics Choice) (Report, error) {
 	}
 	r.Topics = plan.Topics
 	r.conclude("source", "cluster %s answers, with %d broker(s)", display.Dash(plan.Source), plan.cluster.Brokers)
-	told, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskAccess})
+	told, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetAccess})
 	if err != nil {
 		err = r.refused("source", err)
 		return r, err

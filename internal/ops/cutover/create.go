@@ -127,7 +127,7 @@ func (l Link) sizes(ctx context.Context, topics []string) (map[string]int64, err
 	if len(topics) == 0 {
 		return sizes, nil
 	}
-	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskSizes, Topics: topics})
+	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetSizes, Topics: topics})
 	if err != nil {
 		return nil, err
 	}

@@ -57,7 +57,7 @@ func (l Link) trace(ctx context.Context, all []*history) {
 				h := all[i]
 				h.start, h.job.end = starts.Of(h.job.topic.Name, h.job.partition), stable.Of(h.job.topic.Name, h.job.partition)
 				if h.err = cmp.Or(noStarts, noEnds); h.err == nil {
-					h.err = h.trace(ctx, partitionAsked{l, h.job, &m})
+					h.err = h.trace(ctx, leaderLogPair{l, h.job, &m})
 				}
 				m.add(1, 0)
 			}

@@ -21,7 +21,7 @@ import (
 // groupOffsets returns the local committed offsets in the given topics of the link, or in all its topics if the
 // list is empty. The result is sorted by group.
 func (l Link) positions(ctx context.Context, topics []string) ([]mirrorcall.Position, error) {
-	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskPositions, Topics: topics})
+	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetGroupOffsets, Topics: topics})
 	return a.Positions, err
 }
 

@@ -18,7 +18,7 @@ func (l Link) copySchemas(ctx context.Context, r Promotion, p *PromotionPlan) ([
 	}
 	since := l.Conn.Clock.Now()
 	_, err := l.await(ctx, func() (waits string, err error) {
-		if p.Schemas, err = l.askSchemas(ctx, since); err != nil || p.Schemas == nil || r.AllowsMissingSchemas {
+		if p.Schemas, err = l.requestSchemas(ctx, since); err != nil || p.Schemas == nil || r.AllowsMissingSchemas {
 			return "", err
 		}
 		return worthWaiting(gapsOf(p.Schemas)), nil
@@ -31,7 +31,7 @@ func (l Link) copySchemas(ctx context.Context, r Promotion, p *PromotionPlan) ([
 
 // requestSchemas returns the result of a schema copy that began after `since`. It returns nil if the brokers run a
 // version that copies no schemas.
-func (l Link) askSchemas(ctx context.Context, since time.Time) (*mirrorcall.Schemas, error) {
+func (l Link) requestSchemas(ctx context.Context, since time.Time) (*mirrorcall.Schemas, error) {
 	status, err := l.Status(ctx)
 	switch {
 	case err != nil:

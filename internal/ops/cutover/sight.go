@@ -53,7 +53,7 @@ func (s sourceSnapshot) group(name string) source.Group {
 }
 
 func (l Link) cluster(ctx context.Context) (source.Cluster, error) {
-	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskTopics})
+	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetTopics})
 	return a.Cluster, err
 }
 
@@ -61,7 +61,7 @@ func (l Link) settings(ctx context.Context, topics []string) (map[string]map[str
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskSettings, Topics: topics})
+	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetSettings, Topics: topics})
 	return a.Settings, err
 }
 
@@ -69,7 +69,7 @@ func (l Link) offsets(ctx context.Context, topics []string, mark source.Mark) (s
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskOffsets, Topics: topics, Mark: mark})
+	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetOffsets, Topics: topics, Mark: mark})
 	return a.Offsets, err
 }
 
@@ -80,7 +80,7 @@ const groupTries = 10
 // groups returns the named groups of the source, or all groups if names is empty, sorted by name.
 func (l Link) groups(ctx context.Context, names []string) (all []source.Group, _ error) {
 	for try := 1; ; try++ {
-		a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskGroups, Groups: names})
+		a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetGroups, Groups: names})
 		if err != nil {
 			return nil, err
 		}

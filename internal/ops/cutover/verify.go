@@ -145,7 +145,7 @@ func (l Link) compareAll(ctx context.Context, jobs []job) ([]Comparison, error) 
 	for range partitionsAtOnce {
 		group.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(jobs)) && ctx.Err() == nil; i = next.Add(1) - 1 {
-				all[i] = compare(ctx, jobs[i], partitionAsked{l, jobs[i], &m}, keysMax)
+				all[i] = compare(ctx, jobs[i], leaderLogPair{l, jobs[i], &m}, keysMax)
 				m.add(1, 0)
 			}
 		})
@@ -263,13 +263,13 @@ func (t *tally) excuseRewritten(ctx context.Context, s sides) error {
 }
 
 // leaderLogPair implements logPair by having the partition's local leader read both logs.
-type partitionAsked struct {
+type leaderLogPair struct {
 	link  Link
 	job   job
 	meter *meter
 }
 
-func (p partitionAsked) digests(ctx context.Context, from, to kafka.Offset) (here, there convert.Side, _ error) {
+func (p leaderLogPair) digests(ctx context.Context, from, to kafka.Offset) (here, there convert.Side, _ error) {
 	call := mirrorcall.Call{Kind: mirrorcall.Compare, Topics: []string{p.job.topic.Name}, Partition: p.job.partition, From: from, To: to}
 	if p.job.byID {
 		call.Kind, call.ID = mirrorcall.CompareCopy, p.job.topic.ID
@@ -299,7 +299,7 @@ func (p partitionAsked) digests(ctx context.Context, from, to kafka.Offset) (her
 	}
 }
 
-func (p partitionAsked) end(ctx context.Context) (kafka.Offset, error) {
+func (p leaderLogPair) end(ctx context.Context) (kafka.Offset, error) {
 	topics := []string{p.job.topic.Name}
 	stable, err := p.link.offsets(ctx, topics, source.Stable)
 	if err != nil {

@@ -31,12 +31,12 @@ type verdict struct {
 type cache struct {
 	clock clock.Clock
 
-	mu      sync.Mutex
-	schemas map[cacheKey]*list.Element // Each element's value is a *cachedSchema.
-	byUse   list.List                  // lru lists the schemas, most recently used first.
-	bytes   int
-	misses  map[cacheKey]miss
-	asking  map[cacheKey]chan struct{} // inFlight has a channel for each running lookup, which is closed when the lookup ends.
+	mu       sync.Mutex
+	schemas  map[cacheKey]*list.Element // Each element's value is a *cachedSchema.
+	byUse    list.List                  // lru lists the schemas, most recently used first.
+	bytes    int
+	misses   map[cacheKey]miss
+	inFlight map[cacheKey]chan struct{} // inFlight has a channel for each running lookup, which is closed when the lookup ends.
 }
 
 // cacheKey identifies a cached schema. It includes the viewer, so that users with different permissions do not
@@ -58,7 +58,7 @@ type miss struct {
 
 func newCache(c clock.Clock) *cache {
 	return &cache{clock: c, schemas: map[cacheKey]*list.Element{}, misses: map[cacheKey]miss{},
-		asking: map[cacheKey]chan struct{}{}}
+		inFlight: map[cacheKey]chan struct{}{}}
 }
 
 func (c *cache) get(id cacheKey) (verdict, bool) {
@@ -96,16 +96,16 @@ func (c *cache) put(id cacheKey, v verdict) {
 func (c *cache) beginLookup(id cacheKey) (busy <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if other := c.asking[id]; other != nil {
+	if other := c.inFlight[id]; other != nil {
 		return other
 	}
-	c.asking[id] = make(chan struct{})
+	c.inFlight[id] = make(chan struct{})
 	return nil
 }
 
 func (c *cache) release(id cacheKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	close(c.asking[id])
-	delete(c.asking, id)
+	close(c.inFlight[id])
+	delete(c.inFlight, id)
 }

@@ -28,7 +28,7 @@ type defaultsSeen struct {
 
 // FetchDefaults reads the topic defaults from the settings of every running broker. `level` is the cluster's
 // current feature level.
-func AskDefaults(ctx context.Context, a *ops.Conn, adm *kadm.Client, level int) (seen defaultsSeen, err error) {
+func FetchDefaults(ctx context.Context, a *ops.Conn, adm *kadm.Client, level int) (seen defaultsSeen, err error) {
 	brokers, err := ops.ListBrokers(ctx, a.Client)
 	if err != nil {
 		return seen, err
@@ -98,7 +98,7 @@ func stalls(ctx context.Context, a *ops.Conn, adm *kadm.Client, brokers []verdic
 	if len(older) == 0 {
 		return nil
 	}
-	seen, err := AskDefaults(ctx, a, adm, int(meta.LevelCompaction)) // An older broker supports no higher feature level.
+	seen, err := FetchDefaults(ctx, a, adm, int(meta.LevelCompaction)) // An older broker supports no higher feature level.
 	if err != nil {
 		// Missing information about an older version is always only a warning.
 		return []verdict.Reason{{Severity: verdict.Warning, Text: fmt.Sprint("whether the brokers agree on durability is unknown: ", err)}}

@@ -132,7 +132,7 @@ func (s Source) FindMissed(ctx context.Context, list []Group) (unknown []Gap) {
 	var all fanout.Group
 	failed := make(chan map[string]error, len(led))
 	for coordinator, groups := range led {
-		all.Go(func() { failed <- s.askMissed(ctx, coordinator, groups) })
+		all.Go(func() { failed <- s.fetchMissed(ctx, coordinator, groups) })
 	}
 	all.Wait()
 	for range led {
@@ -149,7 +149,7 @@ func (s Source) FindMissed(ctx context.Context, list []Group) (unknown []Gap) {
 // fetchMissed requests the missed ranges of some groups from their coordinator, and returns the errors by group
 // name. It addresses the broker directly, because the client would drop Holdfast's tagged field when it splits the
 // request by coordinator.
-func (s Source) askMissed(ctx context.Context, coordinator int32, groups []*Group) map[string]error {
+func (s Source) fetchMissed(ctx context.Context, coordinator int32, groups []*Group) map[string]error {
 	q := kmsg.NewPtrDescribeGroupsRequest()
 	q.UnknownTags.Set(wire.MissedTag, []byte{1})
 	for _, g := range groups {

@@ -40,7 +40,7 @@ func (w Way) there() side { return side{"the source", "at the source", w.Source,
 
 // queryCluster runs one mirrorclient query against the cluster with a timeout, and rewords its error for that
 // cluster.
-func ask[T any](ctx context.Context, s side, question func(context.Context, *remote.Source) (T, error)) (T, error) {
+func queryCluster[T any](ctx context.Context, s side, question func(context.Context, *remote.Source) (T, error)) (T, error) {
 	ctx, cancel := clock.Within(ctx, s.clock, ops.AnswerMax)
 	defer cancel()
 	answer, err := question(ctx, remote.Over(s.client))
@@ -78,12 +78,12 @@ func (s side) request(ctx context.Context, to kmsg.Requestor, q kmsg.Request) (k
 }
 
 func (s side) cluster(ctx context.Context, topics []string) (source.Cluster, error) {
-	return ask(ctx, s, func(ctx context.Context, r *remote.Source) (source.Cluster, error) { return r.Describe(ctx, topics) })
+	return queryCluster(ctx, s, func(ctx context.Context, r *remote.Source) (source.Cluster, error) { return r.Describe(ctx, topics) })
 }
 
 // offsets returns the offset that `mark` selects for each partition. It fails unless every leader has replied.
 func (s side) offsets(ctx context.Context, mark source.Mark, counts map[string]int) (source.Offsets, error) {
-	all, err := ask(ctx, s, func(ctx context.Context, r *remote.Source) (source.Offsets, error) {
+	all, err := queryCluster(ctx, s, func(ctx context.Context, r *remote.Source) (source.Offsets, error) {
 		return r.Offsets(ctx, mark, counts)
 	})
 	for topic, offsets := range all {
@@ -97,7 +97,7 @@ func (s side) offsets(ctx context.Context, mark source.Mark, counts map[string]i
 }
 
 func (s side) groups(ctx context.Context) ([]source.Group, error) {
-	all, err := ask(ctx, s, func(ctx context.Context, r *remote.Source) ([]source.Group, error) { return r.Groups(ctx, nil, true) })
+	all, err := queryCluster(ctx, s, func(ctx context.Context, r *remote.Source) ([]source.Group, error) { return r.Groups(ctx, nil, true) })
 	for i := range all {
 		all[i].Error = s.reworded(all[i].Error)
 	}

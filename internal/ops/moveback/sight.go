@@ -156,7 +156,7 @@ func (w Way) checkTopics(ctx context.Context, s *failbackSnapshot) error {
 	if s.limits = map[string]returns.Limits{}; len(names) == 0 {
 		return nil
 	}
-	settings, err := ask(ctx, w.there(), func(ctx context.Context, r *remote.Source) (map[string]map[string]string, error) {
+	settings, err := queryCluster(ctx, w.there(), func(ctx context.Context, r *remote.Source) (map[string]map[string]string, error) {
 		return r.Settings(ctx, names)
 	})
 	if err != nil {

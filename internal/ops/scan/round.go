@@ -91,7 +91,7 @@ type round struct {
 }
 
 // ErrOffsetsUnknown is the error for a partition whose offsets Begin could not fetch.
-var ErrNotAsked = errors.New("its leader did not answer when the search began")
+var ErrOffsetsUnknown = errors.New("its leader did not answer when the search began")
 
 // Run runs one scan round. It returns an error only if ctx ends while the round waits to start, or if the user may
 // not read the topic. Other failures are reported in Page.Errors.
@@ -170,7 +170,7 @@ func (r *round) prepare() {
 	for _, s := range r.Cursor {
 		next := &reader{round: r, unread: s, window: window}
 		if s.isUnknown() {
-			next.err = ErrNotAsked
+			next.err = ErrOffsetsUnknown
 		}
 		r.readers = append(r.readers, next)
 	}

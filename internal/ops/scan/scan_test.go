@@ -51,7 +51,7 @@ func TestRun_APartitionThatIsDownStaysInTheCursor(t *testing.T) {
 		t.Fatalf("%+v", page)
 	}
 	m.logs[1].down, q.Cursor = nil, page.Left
-	if page = run(t, m, q); keysOf(page.Entries) != "1" || !page.Stuck || !errors.Is(page.Errors[0].Err, ErrNotAsked) {
+	if page = run(t, m, q); keysOf(page.Entries) != "1" || !page.Stuck || !errors.Is(page.Errors[0].Err, ErrOffsetsUnknown) {
 		t.Errorf("a scan that has never seen partition 0 ends with %+v", page)
 	}
 	m.logs[1].down = kerr.TopicAuthorizationFailed

@@ -33,7 +33,7 @@ func (b *Broker) TrimMirrors(ctx context.Context, choose func() []MirrorTrim) er
 	for i, x := range trims {
 		list[i] = x.Partition
 	}
-	releases := b.askReaders(ctx, confirmed, committed, list)
+	releases := b.queryReleases(ctx, confirmed, committed, list)
 	for _, x := range trims {
 		if t := b.table.Load().topic(x.Partition.ID().TopicID); t == nil || t.held || ctx.Err() != nil {
 			continue

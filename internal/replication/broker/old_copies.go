@@ -94,11 +94,11 @@ type readings struct {
 }
 
 type reading struct {
-	progress RetainedReplica // used only by runReadChecks
-	due      time.Time       // due is the time of the next attempt. Only runReadChecks uses it.
-	asked    time.Time
-	isDone   bool
-	last     RetainedReplica // last is a copy of progress for health checks.
+	progress    RetainedReplica // used only by runReadChecks
+	due         time.Time       // due is the time of the next attempt. Only runReadChecks uses it.
+	requestedAt time.Time
+	isDone      bool
+	last        RetainedReplica // last is a copy of progress for health checks.
 }
 
 // pollReadCheck reports whether every record of the partition has been read from the other replicas, and starts
@@ -113,7 +113,7 @@ func (b *Broker) haveOthersAll(id kafka.TopicIDPartition) bool {
 		all.of[id] = r
 		clock.Signal(all.kick)
 	}
-	r.asked = b.o.Env.Clock.Now()
+	r.requestedAt = b.o.Env.Clock.Now()
 	if r.isDone {
 		delete(all.of, id)
 	}
@@ -140,7 +140,7 @@ func (b *Broker) dueReadings() (due []*reading, waiting bool) {
 	defer all.mu.Unlock()
 	for _, id := range slices.SortedFunc(maps.Keys(all.of), compareIDs) {
 		switch r := all.of[id]; {
-		case now.Sub(r.asked)/3 > max(b.Settings().RetentionCheckInterval, time.Minute):
+		case now.Sub(r.requestedAt)/3 > max(b.Settings().RetentionCheckInterval, time.Minute):
 			delete(all.of, id)
 		case !r.isDone && !r.due.After(now):
 			due = append(due, r)

@@ -59,12 +59,12 @@ func (b *Broker) Releases(ctx context.Context, list []*partition.Partition) (map
 	if err != nil {
 		return nil, err
 	}
-	return b.askReaders(ctx, confirmed, committed, list), nil
+	return b.queryReleases(ctx, confirmed, committed, list), nil
 }
 
 // queryReleases does the work of Releases after the caller has confirmed the settings with the controller. The
 // argument `committed` is the committed metadata offset at that confirmation.
-func (b *Broker) askReaders(ctx context.Context, confirmed permit.Confirmed, committed kafka.Offset,
+func (b *Broker) queryReleases(ctx context.Context, confirmed permit.Confirmed, committed kafka.Offset,
 	list []*partition.Partition) map[*partition.Partition]Release {
 	var (
 		asked     []*partition.Partition

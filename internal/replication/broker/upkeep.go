@@ -66,7 +66,7 @@ func (b *Broker) expire(ctx context.Context, at kafka.Timestamp, due []expiring,
 		}
 		return
 	}
-	releases := b.askReaders(ctx, confirmed, committed, named)
+	releases := b.queryReleases(ctx, confirmed, committed, named)
 	for _, x := range due {
 		if ctx.Err() != nil || b.o.Dir.Err() != nil {
 			return

@@ -84,7 +84,7 @@ type entry struct {
 
 // state is the cleaner's scheduling state for one replica.
 type state struct {
-	asked       kafka.Offset
+	requested   kafka.Offset
 	next        kafka.Timestamp // next is when the replica's plan must be recomputed.
 	ratio       float64
 	since       time.Time // dueSince is when compaction became due, or zero if it is not due.
@@ -154,7 +154,7 @@ func (c *Cleaner) stopped() error {
 
 // Request schedules compaction of the replica's records below the given offset as soon as possible, regardless of
 // min.cleanable.dirty.ratio. Report shows when it has finished.
-func (c *Cleaner) Ask(p *partition.Partition, below kafka.Offset) error {
+func (c *Cleaner) Request(p *partition.Partition, below kafka.Offset) error {
 	if err := c.stopped(); err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (c *Cleaner) Ask(p *partition.Partition, below kafka.Offset) error {
 	c.mu.Lock()
 	e := c.mu.all[p]
 	if e != nil {
-		e.asked, e.retry = max(e.asked, below), time.Time{}
+		e.requested, e.retry = max(e.requested, below), time.Time{}
 	}
 	c.mu.Unlock()
 	if e == nil || !p.Config().Compact {
@@ -198,7 +198,7 @@ func (c *Cleaner) now() kafka.Timestamp {
 }
 
 func (c *Cleaner) job(asked kafka.Offset) Job {
-	return Job{Settings: c.o.Settings(), Rand: c.o.Env.Rand, Now: c.now, WritableBytes: c.o.Disk.Spare, Asked: asked,
+	return Job{Settings: c.o.Settings(), Rand: c.o.Env.Rand, Now: c.now, WritableBytes: c.o.Disk.Spare, Requested: asked,
 		Stamp: c.o.Confirmer().Stamp, Full: c.o.Disk.Full(), Faults: c.o.Faults}
 }
 
@@ -236,7 +236,7 @@ func (c *Cleaner) takeStirred() []*entry {
 func (c *Cleaner) consider(e *entry) (awaited bool) {
 	e.stirred.Store(false) // Clear the flag before planning, so that any later change queues the replica again.
 	c.mu.Lock()
-	job, known := c.job(e.asked), c.mu.all[e.p] == e
+	job, known := c.job(e.requested), c.mu.all[e.p] == e
 	c.mu.Unlock()
 	if !known {
 		return false
@@ -271,11 +271,11 @@ func (c *Cleaner) consider(e *entry) (awaited bool) {
 	case !due && !e.running:
 		e.since, e.failures, e.failure = time.Time{}, 0, nil
 		delete(c.mu.due, e)
-		if e.asked == job.Asked && (x.plan.Dirty >= x.Asked || x.plan.Held == compaction.HeldByLag) {
-			e.asked = 0
+		if e.requested == job.Requested && (x.plan.Dirty >= x.RequestedEnd || x.plan.Held == compaction.HeldByLag) {
+			e.requested = 0
 		}
 	}
-	return e.asked > 0 && err == nil && e.since.IsZero()
+	return e.requested > 0 && err == nil && e.since.IsZero()
 }
 
 // rollWaiting rolls the segments that were waiting for the open file limit, as far as the limit allows, and reports
@@ -340,7 +340,7 @@ func (c *Cleaner) takeDue() (list []*entry) {
 		if full {
 			return cmp.Compare(y.ratio, x.ratio)
 		}
-		return cmp.Or(cmp.Compare(min(y.asked, 1), min(x.asked, 1)), x.since.Compare(y.since), cmp.Compare(y.ratio, x.ratio))
+		return cmp.Or(cmp.Compare(min(y.requested, 1), min(x.requested, 1)), x.since.Compare(y.since), cmp.Compare(y.ratio, x.ratio))
 	})
 	list = list[:min(len(list), threads-c.mu.running)]
 	for _, e := range list {

@@ -46,9 +46,9 @@ type Job struct {
 	Pace func(bytes int) error
 	// Requested is the offset below which compaction was explicitly requested, and Full is true if the disk is
 	// full. Both are passed to compaction.View.
-	Asked  kafka.Offset
-	Full   bool
-	Faults Faults
+	Requested kafka.Offset
+	Full      bool
+	Faults    Faults
 }
 
 // These errors end a compaction round early. None of them means that the log is damaged.
@@ -77,7 +77,7 @@ func (j *Job) assess(p Replica, sealed kafka.Offset) (x assessment, err error) {
 	now := j.Now()
 	p.Ripen(now)
 	marks, held := p.Cleanable(j.Settings.ReplicaWait)
-	x.View = compaction.View{HighWatermark: marks.HighWatermark, LastStable: marks.LastStable, Now: now, Asked: j.Asked, Copied: c.Copied,
+	x.View = compaction.View{HighWatermark: marks.HighWatermark, LastStable: marks.LastStable, Now: now, RequestedEnd: j.Requested, Copied: c.Copied,
 		Wanted: marks.Wanted, Full: j.Full, Everywhere: j.Faults.everywhere(marks.Everywhere, marks.HighWatermark)}
 	if err := p.Log().Layout(&x.View); err != nil {
 		return x, err
@@ -85,7 +85,7 @@ func (j *Job) assess(p Replica, sealed kafka.Offset) (x assessment, err error) {
 	if i := slices.IndexFunc(x.Segments, func(s compaction.Segment) bool { return s.Base > sealed }); i > 0 {
 		x.Segments = x.Segments[:i]
 	}
-	x.behind, x.Asked = marks.Behind, min(x.Asked, x.Segments[len(x.Segments)-1].End)
+	x.behind, x.RequestedEnd = marks.Behind, min(x.RequestedEnd, x.Segments[len(x.Segments)-1].End)
 	x.settings = partition.CompactionOf(c)
 	x.plan = compaction.Decide(x.View, x.settings)
 	return x, held

@@ -65,7 +65,7 @@ func (c *Cleaner) forgetClosed() {
 // clean runs one compaction round for the replica and logs the outcome. It runs in its own goroutine.
 func (c *Cleaner) clean(ctx context.Context, e *entry) {
 	c.mu.Lock()
-	job := c.job(e.asked)
+	job := c.job(e.requested)
 	c.mu.Unlock()
 	turns := turns{clock: c.o.Env.Clock, appended: c.o.Disk.Appended, began: c.o.Env.Clock.Now()}
 	job.Pace = func(bytes int) error {

@@ -20,7 +20,7 @@ func (c *Cleaner) Report(p *partition.Partition) (compaction.Report, bool) {
 	if known := c.mu.all[p]; known != nil {
 		e = known.state
 	}
-	job := c.job(e.asked)
+	job := c.job(e.requested)
 	c.mu.Unlock()
 	x, held := job.assess(p, everything)
 	if !p.Config().Compact {
@@ -44,7 +44,7 @@ func (c *Cleaner) Report(p *partition.Partition) (compaction.Report, bool) {
 		s.Busy = !s.Stuck
 	case x.plan.Run != "":
 		s.Busy, s.State = true, "a round is due: "+x.plan.Run
-	case x.plan.Dirty < x.Asked && x.plan.Held != compaction.HeldByLag:
+	case x.plan.Dirty < x.RequestedEnd && x.plan.Held != compaction.HeldByLag:
 		s.Busy, s.State = true, "a round waits for "+x.plan.Held
 	default:
 		s.State = x.waitsFor(p.Config().MinDirtyRatio)

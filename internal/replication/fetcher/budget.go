@@ -18,7 +18,7 @@ type budget struct {
 const (
 	budgetDefault = 64 << 20
 	// fetchBytesMin is the size that a fetch may always request, however many leaders share the budget.
-	leastAsked = 64 << 10
+	fetchBytesMin = 64 << 10
 )
 
 // loan is the number of bytes that one fetch session has borrowed from the shared half of the budget.
@@ -40,7 +40,7 @@ func (b *budget) own() int {
 	return b.ownLocked()
 }
 
-func (b *budget) ownLocked() int { return max(leastAsked, b.total/4/max(1, b.leaders)) }
+func (b *budget) ownLocked() int { return max(fetchBytesMin, b.total/4/max(1, b.leaders)) }
 
 // renew repays the session's loan and returns the size limit for its next fetch, at most `most`. The session
 // borrows again if its last response, of `answered` bytes, was large.

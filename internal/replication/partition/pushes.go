@@ -55,11 +55,11 @@ type pushes struct {
 // pushTarget tracks one follower from the start of pushing until its fetch offset has caught up with the pushed
 // batches.
 type pushed struct {
-	replica kafka.BrokerID
-	by      Pusher       // by is nil once pushing has stopped.
-	asked   kafka.Offset // parkedAt is the offset of the follower's parked fetch, or NoOffset once that fetch is answered.
-	next    kafka.Offset // next is the offset after the last pushed batch.
-	start   kafka.Offset // start is the follower's log start offset.
+	replica  kafka.BrokerID
+	by       Pusher       // by is nil once pushing has stopped.
+	parkedAt kafka.Offset // parkedAt is the offset of the follower's parked fetch, or NoOffset once that fetch is answered.
+	next     kafka.Offset // next is the offset after the last pushed batch.
+	start    kafka.Offset // start is the follower's log start offset.
 }
 
 func (s *pushes) of(replica kafka.BrokerID) *pushed {
@@ -168,14 +168,14 @@ func (x Pushes) fetchedLocked(r ReadRequest, a *after) readTurn {
 	if to == nil {
 		return fetches
 	}
-	parked := r.From == to.asked
+	parked := r.From == to.parkedAt
 	if to.by != nil && to.by == r.Pusher && parked {
 		return isPushed
 	}
 	if to.by != nil { // The fetch comes from a new session, or the follower has lost records.
 		to.end(a)
 	}
-	to.asked = kafka.NoOffset
+	to.parkedAt = kafka.NoOffset
 	switch {
 	case r.From >= to.next:
 		s.list = slices.DeleteFunc(s.list, func(y pushed) bool { return y.replica == r.Replica })
@@ -201,7 +201,7 @@ func (x Pushes) beginLocked(r ReadRequest, now time.Time) bool {
 	if !r.Pusher.Begin(p, Piece{Epoch: p.mu.epoch, From: r.From, HighWatermark: p.highLocked()}) {
 		return false
 	}
-	s.list = append(s.list, pushed{replica: r.Replica, by: r.Pusher, asked: r.From, next: r.From, start: r.LogStart})
+	s.list = append(s.list, pushed{replica: r.Replica, by: r.Pusher, parkedAt: r.From, next: r.From, start: r.LogStart})
 	return true
 }
 
@@ -217,7 +217,7 @@ func (x Pushes) End(replica kafka.BrokerID) {
 		return
 	}
 	if s.of(replica) == nil {
-		s.list = append(s.list, pushed{replica: replica, asked: kafka.NoOffset})
+		s.list = append(s.list, pushed{replica: replica, parkedAt: kafka.NoOffset})
 	}
 	s.run = 0
 	s.of(replica).end(&a)

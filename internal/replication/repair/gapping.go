@@ -18,10 +18,10 @@ import (
 // with gaps, which are batches that cover offsets and hold no records.
 type gapping struct {
 	*givingUp
-	p     *partition.Partition
-	kept  string       // gapReason is the text of the operator's decision that is stored in each gap.
-	asked kafka.Offset // checkedEnd is the offset below which the corrupt ranges are confirmed to be on no other replica.
-	given []log.Wound
+	p          *partition.Partition
+	kept       string       // gapReason is the text of the operator's decision that is stored in each gap.
+	checkedEnd kafka.Offset // checkedEnd is the offset below which the corrupt ranges are confirmed to be on no other replica.
+	given      []log.Wound
 }
 
 // run replaces the unrepairable ranges with gaps and returns the offsets that were dropped. These may be fewer than
@@ -54,7 +54,7 @@ func (x *gapping) all(ctx context.Context) (err error) {
 		switch corrupt := x.p.Log().Destroyed(); {
 		case len(corrupt) == 0:
 			return nil
-		case corrupt[0].From < x.asked && x.covers(log.Lost{From: corrupt[0].From, To: corrupt[0].To}):
+		case corrupt[0].From < x.checkedEnd && x.covers(log.Lost{From: corrupt[0].From, To: corrupt[0].To}):
 			if err = x.fillInPlace(corrupt); errors.Is(err, record.ErrGapSize) {
 				err = x.remakeFirst(ctx, corrupt)
 			}
@@ -82,7 +82,7 @@ func (x *gapping) prepare(ctx context.Context, corrupt []log.Wound) error {
 	if len(lost) == 0 {
 		return err
 	}
-	x.asked = lost[len(lost)-1].To // If an error cut the list short, a later iteration runs into that error again.
+	x.checkedEnd = lost[len(lost)-1].To // If an error cut the list short, a later iteration runs into that error again.
 	return x.note(ctx, offsetsOf(lost))
 }
 

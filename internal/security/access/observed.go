@@ -8,7 +8,7 @@ import (
 )
 
 // DeniedRequest is an authorization request that the ACLs denied.
-type Asked struct {
+type DeniedRequest struct {
 	Question
 	// Clusterwide is true if permission for the same operation on the cluster resource would also have authorized
 	// the request.
@@ -18,7 +18,7 @@ type Asked struct {
 
 // Refusal is a denied request together with its count and the times of its first and last occurrence.
 type Refusal struct {
-	Asked
+	DeniedRequest
 	Count       int64
 	First, Last time.Time
 	Software    string // Software is the client software that the most recent requester reported.
@@ -35,13 +35,15 @@ const (
 // safe for concurrent use.
 type Observed struct {
 	since time.Time
-	by    map[Asked]*Refusal
+	by    map[DeniedRequest]*Refusal
 	bytes int
 	lost  int64
 }
 
 // NewObserved returns an empty log of denied requests whose observation period starts at `since`.
-func NewObserved(since time.Time) *Observed { return &Observed{since: since, by: map[Asked]*Refusal{}} }
+func NewObserved(since time.Time) *Observed {
+	return &Observed{since: since, by: map[DeniedRequest]*Refusal{}}
+}
 
 // Since returns the start of the observation period.
 func (l *Observed) Since() time.Time { return l.since }
@@ -51,7 +53,7 @@ func (l *Observed) Lost() int64 { return l.lost }
 
 // Add records one occurrence of a denied request. The resource name of a new entry is copied, so that the log does
 // not keep the caller's buffer alive.
-func (l *Observed) Add(a Asked, software string, now time.Time) {
+func (l *Observed) Add(a DeniedRequest, software string, now time.Time) {
 	r := l.by[a]
 	if r == nil {
 		size := len(a.Principal) + len(a.Host) + len(a.Name) + len(a.Listener)
@@ -61,7 +63,7 @@ func (l *Observed) Add(a Asked, software string, now time.Time) {
 		}
 		l.bytes += size
 		a.Name = strings.Clone(a.Name)
-		r = &Refusal{Asked: a, First: now}
+		r = &Refusal{DeniedRequest: a, First: now}
 		l.by[a] = r
 	}
 	r.Count++

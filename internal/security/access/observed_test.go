@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-func ask(name string) Asked {
-	return Asked{Question: Question{Principal: "User:a", Host: "h", Operation: Read, Resource: Topic, Name: name}}
+func ask(name string) DeniedRequest {
+	return DeniedRequest{Question: Question{Principal: "User:a", Host: "h", Operation: Read, Resource: Topic, Name: name}}
 }
 
 func TestObserved_TheSameQuestionIsKeptOnce(t *testing.T) {

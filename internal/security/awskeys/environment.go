@@ -29,9 +29,9 @@ const DefaultRegion = "us-east-1"
 const (
 	// renewAhead is how long before expiry a role's credentials are renewed, so that they outlast the request that
 	// they sign.
-	renewAhead = 5 * time.Minute
-	dialLimit  = 3 * time.Second
-	askLimit   = 30 * time.Second
+	renewAhead     = 5 * time.Minute
+	dialLimit      = 3 * time.Second
+	requestTimeout = 30 * time.Second
 )
 
 // Environment is a Source that uses the AWS SDK's default credential chain. It takes the credentials and the region
@@ -68,7 +68,7 @@ func (e *Environment) Keys(ctx context.Context) (Keys, *Error) {
 }
 
 func (e *Environment) load(ctx context.Context) (aws.Config, error) {
-	client := awshttp.NewBuildableClient().WithTimeout(askLimit).WithTransportOptions(func(t *http.Transport) { t.DialContext = e.dial })
+	client := awshttp.NewBuildableClient().WithTimeout(requestTimeout).WithTransportOptions(func(t *http.Transport) { t.DialContext = e.dial })
 	renewEarly := func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = renewAhead }
 	found, err := awsconfig.LoadDefaultConfig(ctx,
 		awsconfig.WithRegion(e.Region),

@@ -16,13 +16,13 @@ const pollInterval = 5 * time.Second
 
 // Run polls the keystore and truststore files for changes until ctx is cancelled.
 func (s *Source) Run(ctx context.Context) {
-	for clock.Wait(ctx, s.o.Clock, pollInterval, s.asked) {
+	for clock.Wait(ctx, s.o.Clock, pollInterval, s.reloadNow) {
 		s.Refresh()
 	}
 }
 
 // Reload asks Run to check the files immediately. It never blocks.
-func (s *Source) Reload() { clock.Signal(s.asked) }
+func (s *Source) Reload() { clock.Signal(s.reloadNow) }
 
 // testHandshake performs an in-memory TLS handshake with the configuration c, to verify that c works before it is
 // used for clients.

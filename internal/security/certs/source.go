@@ -31,9 +31,9 @@ type Options struct {
 // Source supplies the current TLS configuration of one listener, and reloads the configuration when the files
 // change. It is safe for concurrent use.
 type Source struct {
-	o       Options
-	current atomic.Pointer[state]
-	asked   chan struct{} // signals Run to check the files now; capacity 1
+	o         Options
+	current   atomic.Pointer[state]
+	reloadNow chan struct{} // signals Run to check the files now; capacity 1
 	// lastFailure is the error of the last failed reload, and failureLogged is true once that error has been
 	// logged. Only the goroutine that calls Refresh uses these fields.
 	refused string
@@ -54,7 +54,7 @@ type state struct {
 // Open loads a listener's keystore and truststore. An expired certificate causes only a warning, because a broker
 // that refused to start would make its partitions unavailable to all clients.
 func Open(o Options) (*Source, error) {
-	s := &Source{o: o, asked: make(chan struct{}, 1)}
+	s := &Source{o: o, reloadNow: make(chan struct{}, 1)}
 	next, err := s.read()
 	if err != nil {
 		return nil, err

@@ -13,8 +13,8 @@ type sampling struct {
 	rate    int
 	setRate func(int)
 
-	mu     sync.Mutex
-	asking int
+	mu       sync.Mutex
+	requests int
 }
 
 // These variables are global because sampling rates apply to the whole process, which may run several brokers.
@@ -30,9 +30,9 @@ func (s *sampling) serve(w http.ResponseWriter, r *http.Request) {
 	pprof.Index(w, r)
 }
 
-func (s *sampling) count(requests int) {
+func (s *sampling) count(delta int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.asking += requests
-	s.setRate(min(s.asking, 1) * s.rate)
+	s.requests += delta
+	s.setRate(min(s.requests, 1) * s.rate)
 }

@@ -28,7 +28,7 @@ func (a *API) saslHandshake(r *Request) (*Reply, Pending) {
 	var x login.Exchange
 	// A first login after other requests is not allowed, because those may still be running as the anonymous
 	// principal.
-	if s.exchange == nil && (again || !s.asked) {
+	if s.exchange == nil && (again || !s.sentRequests) {
 		x = a.exchange(r.Conn, q.Mechanism)
 	}
 	switch {

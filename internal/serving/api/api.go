@@ -245,7 +245,7 @@ type Options struct {
 	// Dispatcher serves the workers of share groups.
 	Dispatcher *dispatch.Dispatcher
 	// Readers carries the questions about the groups of retention.groups.
-	Readers *readers.Asker
+	Readers *readers.Querier
 	// Notices carries what coordinators need to know of the records that groups have missed.
 	Notices *notice.Courier
 	// Signs hears what becomes of the batches of producers.

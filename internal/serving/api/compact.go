@@ -20,7 +20,7 @@ import (
 
 // Cleaner compacts this broker's replicas. *compactionsvc.Cleaner implements it.
 type Cleaner interface {
-	Ask(p *partition.Partition, below kafka.Offset) error
+	Request(p *partition.Partition, below kafka.Offset) error
 	Report(p *partition.Partition) (compaction.Report, bool)
 	Estimate(ctx context.Context, l *log.Log, high kafka.Offset, until time.Time) (compaction.Estimate, error)
 }
@@ -87,7 +87,7 @@ func (c *compacting) answer(ctx context.Context, topic string, in wire.DeleteRec
 // is not positive, it only returns the status.
 func (c *compacting) compact(p *partition.Partition, below kafka.Offset) compaction.Report {
 	if below > 0 {
-		if err := c.a.o.Cleaner.Ask(p, below); err != nil {
+		if err := c.a.o.Cleaner.Request(p, below); err != nil {
 			return compaction.Report{Stuck: true, State: err.Error()}
 		}
 		c.a.o.Audit.Changed(audit.Change{Caller: c.caller, Kind: audit.Topics, Action: "compact",

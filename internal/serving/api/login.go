@@ -22,14 +22,14 @@ const relogEvery = time.Second
 // authState is the SASL authentication state of a connection. Only the connection's reader goroutine may use the
 // fields, except for `authenticated`.
 type admission struct {
-	exchange  login.Exchange // The SASL exchange in progress, or nil.
-	mechanism string         // The mechanism of the current or last exchange.
-	bare      bool           // True if SASL tokens arrive without Kafka request headers.
-	refused   bool           // True if authentication failed. No further request is answered.
-	noted     bool           // True if the failure has already been logged.
-	asked     bool           // True if the client has sent a request other than ApiVersions or SASL.
-	began     time.Time      // When the last re-authentication began.
-	until     time.Time      // When the session expires. Zero means never.
+	exchange     login.Exchange // The SASL exchange in progress, or nil.
+	mechanism    string         // The mechanism of the current or last exchange.
+	bare         bool           // True if SASL tokens arrive without Kafka request headers.
+	refused      bool           // True if authentication failed. No further request is answered.
+	noted        bool           // True if the failure has already been logged.
+	sentRequests bool           // True if the client has sent a request other than ApiVersions or SASL.
+	began        time.Time      // When the last re-authentication began.
+	until        time.Time      // When the session expires. Zero means never.
 	// The index that lists this connection under `user`. It is nil unless the user is stored in the cluster
 	// metadata.
 	among *logins.Roster[*Conn]
@@ -84,7 +84,7 @@ func (a *API) admit(r *Request) *Reply {
 		a.stats.LoginsExpired.Add(1)
 		return r.drop("its login has expired, and the client did not log in again", "principal", c.Principal)
 	}
-	s.asked = true
+	s.sentRequests = true
 	return nil
 }
 

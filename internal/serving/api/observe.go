@@ -37,7 +37,7 @@ func (w *watch) end() {
 
 // observe records that the ACLs would have denied the client the permission x on the named resource.
 func (a *API) observe(c *Conn, x *permission, name string) {
-	asked := access.Asked{Question: question(c, x.op, x.resource, name), Clusterwide: x.extra == clusterwide, Listener: c.entrance()}
+	asked := access.DeniedRequest{Question: question(c, x.op, x.resource, name), Clusterwide: x.extra == clusterwide, Listener: c.entrance()}
 	now := a.o.Clock.Now()
 	a.watch.mu.Lock()
 	defer a.watch.mu.Unlock()

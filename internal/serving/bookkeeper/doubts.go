@@ -38,7 +38,7 @@ func (k *Store) settle(ctx context.Context, includeTimedOut bool) (left bool) {
 		}
 	}
 	k.with(func(b *signs.Book) {
-		b.Settle(answers, askPause, k.o.Settings.RetryTimeout)
+		b.Settle(answers, retryCheckInterval, k.o.Settings.RetryTimeout)
 		left = b.HasPendingRetries()
 	})
 	return left

@@ -19,14 +19,14 @@ const (
 	expireEvery = time.Minute
 	// Leaders are asked about pending retries every retryCheckInterval. Retries that have already timed out are
 	// included only once every timedOutCheckRounds rounds.
-	askPause            = time.Second
+	retryCheckInterval  = time.Second
 	timedOutCheckRounds = 10
 )
 
 // Run saves the evidence and checks pending retries until ctx ends, and then saves once more.
 func (k *Store) Run(ctx context.Context) {
 	var both sync.WaitGroup
-	both.Go(func() { k.runAsking(ctx) })
+	both.Go(func() { k.runRetryChecks(ctx) })
 	k.runSaving(ctx)
 	both.Wait()
 	k.save()
@@ -44,8 +44,8 @@ func (k *Store) runSaving(ctx context.Context) {
 	}
 }
 
-func (k *Store) runAsking(ctx context.Context) {
-	for round := 0; clock.Wait(ctx, k.o.Env.Clock, askPause, nil); round++ {
+func (k *Store) runRetryChecks(ctx context.Context) {
+	for round := 0; clock.Wait(ctx, k.o.Env.Clock, retryCheckInterval, nil); round++ {
 		if k.settle(ctx, round%timedOutCheckRounds == 0) {
 			continue
 		}
@@ -65,13 +65,13 @@ type outcome[A any] struct {
 
 // peerTimeout is how long to wait for other brokers. It is shorter than the CLI's timeout, so that the CLI learns
 // which broker did not respond.
-const askWait = 2 * time.Second
+const peerTimeout = 2 * time.Second
 
 // askAll calls `ask` for all brokers in parallel and returns their outcomes. It returns after peerTimeout even if a
 // call ignores its context, for example because a disk hangs.
 func askAll[A any](ctx context.Context, c clock.Clock, brokers []kafka.BrokerID,
 	ask func(context.Context, kafka.BrokerID) (A, error)) map[kafka.BrokerID]outcome[A] {
-	ctx, cancel := clock.Within(ctx, c, askWait)
+	ctx, cancel := clock.Within(ctx, c, peerTimeout)
 	defer cancel()
 	all, come := map[kafka.BrokerID]outcome[A]{}, make(chan outcome[A], len(brokers))
 	for _, id := range brokers {

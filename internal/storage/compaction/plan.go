@@ -34,7 +34,7 @@ type View struct {
 	Now                                           kafka.Timestamp
 	// RequestedEnd is the offset below which compaction was explicitly requested. Such a request overrides
 	// min.cleanable.dirty.ratio.
-	Asked kafka.Offset
+	RequestedEnd kafka.Offset
 	// CopyEnd is the offset below which the records came from a mirror's source cluster or from a backup.
 	// retention.bytes does not count these records until they are compacted.
 	CopyEnd kafka.Offset
@@ -94,14 +94,14 @@ func Decide(v View, s Settings) Plan {
 	copyEnd := min(v.CopyEnd, active.End)
 	if active.Size > 0 {
 		holds := func(end kafka.Offset) bool { return active.Base < end && end <= active.End }
-		p.Roll = v.Full || holds(v.Asked) || holds(v.Wanted) || holds(copyEnd) ||
+		p.Roll = v.Full || holds(v.RequestedEnd) || holds(v.Wanted) || holds(copyEnd) ||
 			p.over(later(active.Begun, min(s.MaxLag, s.SegmentAge)), v.Now)
 	}
 	oldest := p.measure(&v, s)
 	tombstones := p.planReaping(&v, s)
 	switch {
 	case p.Limit <= v.Start:
-	case p.DirtyBytes > 0 && p.Dirty < v.Asked:
+	case p.DirtyBytes > 0 && p.Dirty < v.RequestedEnd:
 		p.Run = "it was requested"
 	case p.DirtyBytes > 0 && v.Full:
 		p.Run = "the disk is full"
@@ -176,5 +176,5 @@ func (p *Plan) planReaping(v *View, s Settings) (due bool) {
 	}
 	// A round reads the whole log, so running one round for each expired tombstone range would cost too much.
 	all := expired > waiting[len(waiting)-1].From
-	return all || p.Dirty < v.Asked || p.over(later(v.Ledger.Last.At, s.DeleteRetention/4), v.Now)
+	return all || p.Dirty < v.RequestedEnd || p.over(later(v.Ledger.Last.At, s.DeleteRetention/4), v.Now)
 }

@@ -257,10 +257,10 @@ func Open(o Options) (*Dir, error) {
 	d.mu.unexported = make(map[kafka.TopicPartition]*logState)
 	d.rolled = newRolledLogs(o.Env.FS)
 	d.Tails = Tails{d: d}
-	d.eraser.d, d.eraser.asked = d, signal()
+	d.eraser.d, d.eraser.requested = d, signal()
 	d.sweeper = sweeper{d: d, queue: make(chan doomed, sweepsMax)}
 	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load,
-		Erased: d.eraser.ask, Believed: d.believed, MayReserve: d.mayReserve, Stamp: o.Stamp, Log: o.Log, Files: d.rolled.files}
+		Erased: d.eraser.request, Believed: d.believed, MayReserve: d.mayReserve, Stamp: o.Stamp, Log: o.Log, Files: d.rolled.files}
 	d.forLogs.Cache, d.forLogs.Kept = &log.Cache{}, log.NewKeptHistory(o.Env.FS)
 	d.forLogs.Appended = d.Appended
 	d.filled = signal()

@@ -18,15 +18,15 @@ const eraseAfter = 10 * time.Second
 // eraser removes compacted-away records from the journal. It runs a checkpoint, which releases all journal entries,
 // and then overwrites the released space. All methods except `request` must run on the checkpoint goroutine.
 type eraser struct {
-	d     *Dir
-	due   atomic.Bool
-	asked chan struct{} // has capacity 1, and signals that `due` has become true
+	d         *Dir
+	due       atomic.Bool
+	requested chan struct{} // has capacity 1, and signals that `due` has become true
 }
 
 // request schedules an erasure of the journal. It implements log.Options.Erased.
-func (e *eraser) ask() {
+func (e *eraser) request() {
 	if !e.due.Swap(true) {
-		clock.Signal(e.asked)
+		clock.Signal(e.requested)
 	}
 }
 
@@ -42,7 +42,7 @@ func (e *eraser) erase() {
 	// rounds are erased anyway.
 	released := d.checkpoint(upTo, false) && d.journal.Usage().Oldest > upTo
 	if err := e.overwrite(e.giveWay); err != nil || !released {
-		e.ask()
+		e.request()
 	}
 }
 

@@ -96,7 +96,7 @@ func (d *Dir) runCheckpoint() {
 		case done := <-d.asks:
 			done <- d.upkeep(true)
 			continue
-		case <-d.eraser.asked:
+		case <-d.eraser.requested:
 			erase.Reset(eraseAfter)
 			continue
 		case <-erase.C():

@@ -19,7 +19,7 @@ const (
 	readAheadMax = 32 << 20
 	// residentCheckMin is the minimum number of bytes whose presence in the page cache is checked at once. Checking
 	// ahead saves the system call for the next small reads.
-	askLeast = 64 << 10
+	residentCheckMin = 64 << 10
 )
 
 var pageSize = vfs.PageSize()
@@ -43,8 +43,8 @@ func (s *Segment) beforeRead(from, to int64) bool {
 	}
 	defer s.done()
 	if isTrusted {
-		ahead, _, _ := s.trust.unverified(from, from+askLeast, now)
-		for _, end := range [...]int64{max(to, min(ahead, from+askLeast)), to} {
+		ahead, _, _ := s.trust.unverified(from, from+residentCheckMin, now)
+		for _, end := range [...]int64{max(to, min(ahead, from+residentCheckMin)), to} {
 			if f.Resident(from, end-from) {
 				s.trust.noteSeen(from, end, now)
 				return true

@@ -159,7 +159,7 @@ func (t *Testbed) recover(now *Snapshot) error {
 		defer t.recovering.Store(false)
 		defer c.close()
 		for attempt := 0; attempt < recoverAttempts && c.pause(t.ctx); attempt++ {
-			answer, err := ask[*kmsg.ElectLeadersResponse](c, c.next(), q, slowLimit)
+			answer, err := request[*kmsg.ElectLeadersResponse](c, c.next(), q, slowLimit)
 			if err != nil || len(answer.Topics) == 0 {
 				continue
 			}

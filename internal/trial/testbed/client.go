@@ -47,7 +47,7 @@ func (t *Testbed) client(host string) *client {
 }
 
 // request sends q to a broker and returns the response. After an error it closes the connection.
-func ask[R kmsg.Response](c *client, to kafka.BrokerID, q kmsg.Request, limit time.Duration) (answer R, err error) {
+func request[R kmsg.Response](c *client, to kafka.BrokerID, q kmsg.Request, limit time.Duration) (answer R, err error) {
 	if c.conns[to] == nil {
 		if c.conns[to], err = c.net.Dial(addressOf(to), quickLimit); err != nil {
 			return answer, err
@@ -121,7 +121,7 @@ func (c *client) next() kafka.BrokerID {
 func (c *client) findLeader() (live int) {
 	q := kmsg.NewPtrMetadataRequest()
 	q.Version, q.Topics = 8, []kmsg.MetadataRequestTopic{{Topic: new(Topic)}}
-	answer, err := ask[*kmsg.MetadataResponse](c, c.next(), q, quickLimit)
+	answer, err := request[*kmsg.MetadataResponse](c, c.next(), q, quickLimit)
 	if err != nil {
 		return 0
 	}

@@ -61,7 +61,7 @@ func (m *member) follow(ctx context.Context) error {
 func (m *member) coordinator() (kafka.BrokerID, error) {
 	q := kmsg.NewPtrFindCoordinatorRequest()
 	q.Version, q.CoordinatorKey = 2, m.group
-	answer, err := ask[*kmsg.FindCoordinatorResponse](m.client, m.next(), q, slowLimit)
+	answer, err := request[*kmsg.FindCoordinatorResponse](m.client, m.next(), q, slowLimit)
 	if err != nil {
 		return kafka.NoBroker, err
 	}
@@ -76,7 +76,7 @@ func (m *member) committed() (kafka.Offset, error) {
 	}
 	q := kmsg.NewPtrOffsetFetchRequest()
 	q.Version, q.Group, q.Topics = 5, m.group, []kmsg.OffsetFetchRequestTopic{{Topic: Topic, Partitions: []int32{0}}}
-	answer, err := ask[*kmsg.OffsetFetchResponse](m.client, at, q, slowLimit)
+	answer, err := request[*kmsg.OffsetFetchResponse](m.client, at, q, slowLimit)
 	if err != nil {
 		return 0, err
 	}
@@ -97,7 +97,7 @@ func (m *member) commit(next kafka.Offset) error {
 	q := kmsg.NewPtrOffsetCommitRequest()
 	q.Version, q.Group = 7, m.group
 	q.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: Topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{p}}}
-	answer, err := ask[*kmsg.OffsetCommitResponse](m.client, at, q, slowLimit)
+	answer, err := request[*kmsg.OffsetCommitResponse](m.client, at, q, slowLimit)
 	if err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func (m *member) logStart() (kafka.Offset, error) {
 	q := kmsg.NewPtrListOffsetsRequest()
 	q.Version = 2
 	q.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
-	answer, err := ask[*kmsg.ListOffsetsResponse](m.client, m.leader, q, slowLimit)
+	answer, err := request[*kmsg.ListOffsetsResponse](m.client, m.leader, q, slowLimit)
 	if err != nil {
 		return 0, err
 	}

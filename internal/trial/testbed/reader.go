@@ -102,7 +102,7 @@ func (r *reader) fetch(from kafka.BrokerID, next kafka.Offset) ([]Cell, error) {
 	q := kmsg.NewPtrFetchRequest()
 	q.Version, q.MinBytes, q.MaxWaitMillis = 11, 1, int32(fetchWait.Milliseconds())
 	q.Topics = []kmsg.FetchRequestTopic{{Topic: Topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	answer, err := ask[*kmsg.FetchResponse](r.client, from, q, fetchWait+quickLimit)
+	answer, err := request[*kmsg.FetchResponse](r.client, from, q, fetchWait+quickLimit)
 	if err != nil {
 		return nil, err
 	}

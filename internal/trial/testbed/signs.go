@@ -22,17 +22,17 @@ func (t *Testbed) watchDrops(ctx context.Context) {
 	c := t.client(operatorHost)
 	defer c.close()
 	for clock.Wait(ctx, c.time, dropPollInterval, nil) {
-		t.seenWriter.Store(c.askAboutWriter(c.next()))
+		t.seenWriter.Store(c.fetchDropEvidence(c.next()))
 	}
 }
 
 // fetchDropEvidence returns the cluster's report about the lab's producer. It returns nil if there is no report, or
 // if any broker failed to contribute.
-func (c *client) askAboutWriter(broker kafka.BrokerID) (found *signs.Producer) {
+func (c *client) fetchDropEvidence(broker kafka.BrokerID) (found *signs.Producer) {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(wire.RouteTag, kbin.AppendCompactString(nil, admin.ProducersRoute))
 	q.UnknownTags.Set(wire.MemberTag, kbin.AppendInt32(nil, int32(broker)))
-	answer, err := ask[*kmsg.DescribeClusterResponse](c, broker, q, slowLimit)
+	answer, err := request[*kmsg.DescribeClusterResponse](c, broker, q, slowLimit)
 	if err != nil {
 		return nil
 	}

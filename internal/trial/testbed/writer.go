@@ -56,7 +56,7 @@ func (w *writer) prepare() error {
 	}
 	q := kmsg.NewPtrCreateTopicsRequest()
 	q.Version, q.Topics = 4, []kmsg.CreateTopicsRequestTopic{topic}
-	answer, err := ask[*kmsg.CreateTopicsResponse](w.client, w.asked, q, slowLimit)
+	answer, err := request[*kmsg.CreateTopicsResponse](w.client, w.asked, q, slowLimit)
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (w *writer) identify() error {
 	}
 	q := kmsg.NewPtrInitProducerIDRequest()
 	q.Version = 1
-	answer, err := ask[*kmsg.InitProducerIDResponse](w.client, w.leader, q, slowLimit)
+	answer, err := request[*kmsg.InitProducerIDResponse](w.client, w.leader, q, slowLimit)
 	if err != nil {
 		return err
 	}
@@ -118,7 +118,7 @@ func (w *writer) send(number int) (kafka.Offset, error) {
 	q := kmsg.NewPtrProduceRequest()
 	q.Version, q.Acks, q.TimeoutMillis = 8, w.acks, int32((slowLimit - quickLimit).Milliseconds())
 	q.Topics = []kmsg.ProduceRequestTopic{{Topic: Topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}
-	answer, err := ask[*kmsg.ProduceResponse](w.client, w.leader, q, slowLimit)
+	answer, err := request[*kmsg.ProduceResponse](w.client, w.leader, q, slowLimit)
 	if err != nil {
 		return 0, err
 	}

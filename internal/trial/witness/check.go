@@ -102,7 +102,7 @@ func (r *read) run(ctx context.Context) {
 // step fetches the next records, or establishes that the log has no more.
 func (r *read) step(ctx context.Context) error {
 	if r.at == nil {
-		if err := r.askEnds(ctx); err != nil {
+		if err := r.listOffsets(ctx); err != nil {
 			return err
 		}
 	}
@@ -118,7 +118,7 @@ func (r *read) step(ctx context.Context) error {
 	return nil
 }
 
-func (r *read) askEnds(ctx context.Context) error {
+func (r *read) listOffsets(ctx context.Context) error {
 	t := r.w.topic
 	at, err := t.locate(ctx, t.client, r.part.partition())
 	if err != nil {

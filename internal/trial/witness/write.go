@@ -92,7 +92,7 @@ func Start(ctx context.Context, o Options, load Load, file ackfile.File) (_ *Ver
 
 func awaitHeader(ctx context.Context, o Options, t *topic, load Load) (ackfile.Header, error) {
 	for began := o.Clock.Now(); ; {
-		h, err := askHeader(ctx, t, load)
+		h, err := fetchHeader(ctx, t, load)
 		h.Began = o.Clock.Now().UTC()
 		if err == nil || isFinal(err) || o.Clock.Since(began) > o.Timeout || !sleep(ctx, o.Clock, again) {
 			return h, err
@@ -100,7 +100,7 @@ func awaitHeader(ctx context.Context, o Options, t *topic, load Load) (ackfile.H
 	}
 }
 
-func askHeader(ctx context.Context, t *topic, load Load) (ackfile.Header, error) {
+func fetchHeader(ctx context.Context, t *topic, load Load) (ackfile.Header, error) {
 	about, is, err := t.describe(ctx, t.client)
 	h := ackfile.Header{Run: load.Run, ClusterID: is.cluster, Topic: t.name, TopicID: is.topic, Acks: "all", Idempotent: load.Idempotent}
 	if load.AcksOne {

@@ -224,7 +224,7 @@ func (r *Run) awaitHealthOr(advice string) (said bool, err error) {
 // balanceLeaders runs a preferred leader election, so that every broker leads partitions again. This matters
 // because only a leader applies time-based retention.
 func (r *Run) balanceLeaders() error {
-	return r.ask(healthLimit, func(ctx context.Context, admin *kadm.Client) error {
+	return r.retryAdmin(healthLimit, func(ctx context.Context, admin *kadm.Client) error {
 		_, err := admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, nil)
 		return err
 	})
@@ -232,7 +232,7 @@ func (r *Run) balanceLeaders() error {
 
 // retryAdmin calls `question` until it returns nil or `limit` has passed. Each attempt gets a new admin client,
 // which has no stale metadata about removed brokers.
-func (r *Run) ask(limit time.Duration, question func(context.Context, *kadm.Client) error) error {
+func (r *Run) retryAdmin(limit time.Duration, question func(context.Context, *kadm.Client) error) error {
 	return r.cluster.Await(limit, func(ctx context.Context) error {
 		client, err := kgo.NewClient(rig.Options(r.cluster.Addr(), kgo.RequestRetries(5))...)
 		if err != nil {

@@ -74,7 +74,7 @@ func (r *Run) trim(w *writer) {
 	w.Unlock()
 	var to kadm.Offsets
 	to.AddOffset(w.Topic, int32(w.Partition), offset, -1)
-	err := r.ask(2*time.Second, func(ctx context.Context, admin *kadm.Client) error {
+	err := r.retryAdmin(2*time.Second, func(ctx context.Context, admin *kadm.Client) error {
 		answers, err := admin.DeleteRecords(ctx, to)
 		return errors.Join(err, answers.Error())
 	})
@@ -123,7 +123,7 @@ func trimAlone(r *Run) error {
 func (r *Run) reassign(tp kafka.TopicPartition, to []int32) error {
 	var request kadm.AlterPartitionAssignmentsReq
 	request.Assign(tp.Topic, int32(tp.Partition), to)
-	return r.ask(healthLimit, func(ctx context.Context, admin *kadm.Client) error {
+	return r.retryAdmin(healthLimit, func(ctx context.Context, admin *kadm.Client) error {
 		answers, err := admin.AlterPartitionAssignments(ctx, request)
 		r.say("%s moves to %v: %v", tp, to, errors.Join(err, answers.Error()))
 		return err
@@ -147,7 +147,7 @@ func reassignRandomly(r *Run) error {
 
 // drain reassigns every replica of the broker n to other brokers, and waits for completion.
 func (r *Run) drain(n *cluster.Node) error {
-	return r.ask(healthLimit, func(ctx context.Context, admin *kadm.Client) error {
+	return r.retryAdmin(healthLimit, func(ctx context.Context, admin *kadm.Client) error {
 		all, err := admin.ListTopicsWithInternal(ctx)
 		if err != nil {
 			return err

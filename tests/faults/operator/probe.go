@@ -57,7 +57,7 @@ func (r *Run) probe(down kafka.BrokerID) error {
 		}
 	}
 	var read int64
-	err := r.ask(r.Patience, func(ctx context.Context, admin *kadm.Client) (err error) {
+	err := r.retryAdmin(r.Patience, func(ctx context.Context, admin *kadm.Client) (err error) {
 		read, err = r.commits(ctx, admin, down)
 		return err
 	})

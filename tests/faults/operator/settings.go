@@ -142,7 +142,7 @@ func (r *Run) set(p configResource, key string, value *string) error {
 		edit = func(s *model.Settings) { p.values(s)[key] = *value }
 	}
 	return r.change(edit, func() (refusal error) {
-		err := r.ask(healthLimit, func(ctx context.Context, admin *kadm.Client) error {
+		err := r.retryAdmin(healthLimit, func(ctx context.Context, admin *kadm.Client) error {
 			answers, err := p.alter(ctx, admin, []kadm.AlterConfig{change})
 			for _, a := range answers {
 				if a.Err != nil && !kerr.IsRetriable(a.Err) {

@@ -46,9 +46,9 @@ func (f *faults) hear(event any) {
 			f.add("%s error: %s", e.Entry.Source, e.Entry.Text)
 		}
 	case *network.EventRequestWillBeSent:
-		f.asks(e.Request.URL)
+		f.checkRequest(e.Request.URL)
 	case *network.EventWebSocketCreated:
-		f.asks(e.URL)
+		f.checkRequest(e.URL)
 	case *network.EventResponseReceived:
 		if e.Response.Status >= http.StatusBadRequest && slices.Contains(assets, e.Type) {
 			f.add("missing asset: %s has status %d", e.Response.URL, e.Response.Status)
@@ -63,7 +63,7 @@ func (f *faults) add(format string, args ...any) {
 	f.found = append(f.found, fmt.Sprintf(format, args...))
 }
 
-func (f *faults) asks(address string) {
+func (f *faults) checkRequest(address string) {
 	u, err := url.Parse(address)
 	if err != nil || strings.Contains(" http https ws wss ", " "+u.Scheme+" ") && !slices.Contains(f.hosts, u.Host) {
 		f.add("request to another host: %s", address)

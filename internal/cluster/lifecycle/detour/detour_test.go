@@ -171,7 +171,7 @@ func TestJudge_Heirs(t *testing.T) {
 
 // TestYields_OnlyWhatWasYieldedMoves, and a leader that holds on to its first partitions is asked about the others.
 func TestYields_OnlyWhatWasYieldedMoves(t *testing.T) {
-	const partitions, held = 3 * detour.AskedAtOnce, detour.AskedAtOnce + 1
+	const partitions, held = 3 * detour.MaxYieldRequests, detour.MaxYieldRequests + 1
 	c := newCourt(t)
 	topic := controller.NewTopic{Name: "a", Partitions: -1, ReplicationFactor: -1}
 	for i := range kafka.PartitionIndex(partitions) {
@@ -182,7 +182,7 @@ func TestYields_OnlyWhatWasYieldedMoves(t *testing.T) {
 	c.pass(4 * time.Second)
 	for range 4 {
 		var answers []detour.Answer
-		for _, l := range c.Yields.Ask(4) {
+		for _, l := range c.Yields.NextRequests(4) {
 			answers = append(answers, detour.Answer{Leadership: l, Holds: l.ID.Partition < held})
 			c.Yields.Answered(c.Image, 2, []detour.Answer{{Leadership: l}}) // another broker cannot speak for it
 		}

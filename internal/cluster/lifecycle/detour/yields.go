@@ -13,10 +13,10 @@ import (
 const (
 	// MaxYieldRequests is the maximum number of partitions for which one heartbeat response asks a broker to give
 	// up leadership. The heartbeat must fit into a small packet.
-	AskedAtOnce = 20
+	MaxYieldRequests = 20
 	// yieldRetryDelay is the minimum time between two rounds of requests to a leader that has not given up
 	// leadership.
-	askAgain = time.Second
+	yieldRetryDelay = time.Second
 	// maxLeaderMoves is the maximum number of partitions whose leader one command replaces.
 	movesAtOnce = 1000
 )
@@ -64,7 +64,7 @@ func (y *Yields) Refresh(m Moment) {
 	rounds := map[kafka.BrokerID]round{}
 	for id, list := range y.stranded {
 		rounds[id] = y.rounds[id]
-		if r := rounds[id]; len(r.left) == 0 && m.Now.Sub(r.began) >= askAgain {
+		if r := rounds[id]; len(r.left) == 0 && m.Now.Sub(r.began) >= yieldRetryDelay {
 			rounds[id] = round{left: list, began: m.Now}
 		}
 	}
@@ -72,12 +72,12 @@ func (y *Yields) Refresh(m Moment) {
 }
 
 // NextRequests returns the next batch of leaderships that broker `id` is asked to give up.
-func (y *Yields) Ask(id kafka.BrokerID) []controller.Leadership {
+func (y *Yields) NextRequests(id kafka.BrokerID) []controller.Leadership {
 	r, has := y.rounds[id]
 	if !has {
 		return nil
 	}
-	n := min(len(r.left), AskedAtOnce)
+	n := min(len(r.left), MaxYieldRequests)
 	y.rounds[id] = round{left: r.left[n:], began: r.began}
 	return r.left[:n]
 }

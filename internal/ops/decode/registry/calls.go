@@ -12,17 +12,17 @@ import (
 
 // CallFunc performs one call of the schema registry API. An error means that no response was received, or is
 // ErrNotFound.
-type Ask = func(context.Context, schema.Call) (schema.Answer, error)
+type CallFunc = func(context.Context, schema.Call) (schema.Answer, error)
 
 // ErrAbsent means that the cluster has no schema registry at all. It wraps ErrNotFound.
 var ErrAbsent = fmt.Errorf("%w: the cluster has none", ErrNotFound)
 
 // NewWithCall returns a Client that reaches its registry through the function `ask` instead of HTTP. `where`
 // describes the registry's location in error messages.
-func Over(where string, ask Ask) *Client { return &Client{shown: where, ask: ask} }
+func Over(where string, ask CallFunc) *Client { return &Client{shown: where, callFunc: ask} }
 
 func (c *Client) call(ctx context.Context, path string, into *answer) error {
-	got, err := c.ask(ctx, schema.Call{Method: http.MethodGet, Target: path + "?deleted=true", TakesGUID: true})
+	got, err := c.callFunc(ctx, schema.Call{Method: http.MethodGet, Target: path + "?deleted=true", TakesGUID: true})
 	switch {
 	case errors.Is(err, ErrNotFound):
 		return err

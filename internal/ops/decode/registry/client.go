@@ -25,7 +25,7 @@ type Client struct {
 	shown     string
 	api       *sr.Client
 	transport *http.Transport
-	ask       Ask // callFunc, if set, is used instead of api and transport.
+	callFunc  CallFunc // callFunc, if set, is used instead of api and transport.
 }
 
 // New returns an HTTP client for the registry. It reads the files that the settings name, but does not connect yet.

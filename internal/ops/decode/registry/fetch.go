@@ -89,7 +89,7 @@ func (c *Client) Fetch(ctx context.Context, id ID) (Schema, error) {
 
 func (c *Client) get(ctx context.Context, path string) (answer, error) {
 	var a answer
-	if c.ask != nil {
+	if c.callFunc != nil {
 		if err := c.call(ctx, path, &a); err != nil {
 			return a, err
 		}

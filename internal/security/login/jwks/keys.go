@@ -82,7 +82,7 @@ func (k *Keys) IsFailing() bool {
 // unknown key. It does not wait if the last fetch is too recent or `gone` is closed, but the result may still be
 // newer than the caller's keys.
 func (k *Keys) Newer(gone <-chan struct{}) login.KeySet {
-	if next := k.ask(); next != nil {
+	if next := k.requestFetch(); next != nil {
 		select {
 		case <-next:
 		case <-gone:
@@ -93,7 +93,7 @@ func (k *Keys) Newer(gone <-chan struct{}) login.KeySet {
 
 // requestFetch asks Run for a fetch, and returns a channel that is closed when the fetch finishes. It returns nil
 // if the last fetch is too recent to allow another.
-func (k *Keys) ask() <-chan struct{} {
+func (k *Keys) requestFetch() <-chan struct{} {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	least := unknownPause

@@ -46,7 +46,7 @@ func (s *store) DeleteAll(ctx context.Context, allowed permit.Objects, names []s
 // deleteBatch deletes objects with one batch request, and trusts only the results that the response gives per key.
 // Objects that were neither deleted nor denied are then deleted individually.
 func (s *store) deleteBatch(ctx context.Context, names []string) (gone int, refused error) {
-	answers, err := s.askToDelete(ctx, names)
+	answers, err := s.requestBatchDelete(ctx, names)
 	if err != nil {
 		return 0, err
 	}
@@ -67,7 +67,7 @@ func (s *store) deleteBatch(ctx context.Context, names []string) (gone int, refu
 
 // requestBatchDelete sends one DeleteObjects request and returns the result code for each key. The map is empty if
 // the batch is small, or if the server does not accept batch deletions.
-func (s *store) askToDelete(ctx context.Context, names []string) (map[string]string, error) {
+func (s *store) requestBatchDelete(ctx context.Context, names []string) (map[string]string, error) {
 	answers := map[string]string{}
 	if len(names) <= deletionsAtOnce/2 { // so few objects are deleted just as fast individually
 		return answers, nil
