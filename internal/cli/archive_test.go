@@ -140,7 +140,7 @@ func TestArchive_LifeOfOne(t *testing.T) {
 	a.archive("point").want(t, 1, "the cluster has no archive")
 	a.archive("init --dry-run").want(t, 0, a.store+"  ok", "nothing was changed")
 	a.archive("list").want(t, 0, "The store has no archive")
-	id := decoded[archivecall.Answer](t, a.archive("init -O json").want(t, 0)).Archive
+	id := decoded[archivecall.Reply](t, a.archive("init -O json").want(t, 0)).Archive
 	a.archive("init").want(t, 0, "Backups go to archive "+id, "every 15m, kept for 3d")
 	a.archive("check").want(t, 0, a.store+"  ok", "warning: broker 1: the store is on the disk of the data directory")
 	a.archive("claim -y").want(t, 1, "owns archive "+id+" already")
@@ -231,7 +231,7 @@ func TestArchive_AllComesBackInANewCluster(t *testing.T) {
 	old := startOn(t, t.TempDir(), consoletest.Options{})
 	fillShop(t, old.patient)
 	old.operate("acl create billing --allow read --topic orders").want(t, 0)
-	id := decoded[archivecall.Answer](t, old.archive("init -O json").want(t, 0)).Archive
+	id := decoded[archivecall.Reply](t, old.archive("init -O json").want(t, 0)).Archive
 	point := old.point()
 	orders := old.run(`consume orders -p 5 -o :end -f %o=%v\n`).want(t, 0).out
 
@@ -256,7 +256,7 @@ func TestArchive_AllComesBackInANewCluster(t *testing.T) {
 
 	old.archive("point").want(t, 1, "only reads archive "+id, "displaced")
 	old.run("archive status").want(t, 10, "this cluster only reads it (displaced)", "archive claim")
-	other := decoded[archivecall.Answer](t, old.archive("init --beside -O json").want(t, 0)).Archive
+	other := decoded[archivecall.Reply](t, old.archive("init --beside -O json").want(t, 0)).Archive
 	old.point()
 	old.archive("list").want(t, 0, "Archive "+other, "also has these archives", id)
 	old.alone("list").want(t, 0, "The store has these archives", id, other)

@@ -14,7 +14,7 @@ const (
 	// cachedBytesMax limits the total size of the cached values of all users.
 	keptBytesMax = 32 << 20
 	// responseBytesMax limits the size of one broker response to a page. A fetch requests at most half this size.
-	answerBytesMax = 32 << 20
+	responseBytesMax = 32 << 20
 	// concurrentLoads limits the concurrent cache loads per value type, and concurrentPages the concurrent requests
 	// per HTTP route. The limits are separate for each type and route, because a hung broker can block some of them
 	// for seconds.

@@ -240,7 +240,7 @@ func (c *cache) load(l *loading, q question) error {
 		return err
 	}
 	defer leave()
-	ctx, cancel := context.WithTimeout(c.ctx, answerMax)
+	ctx, cancel := context.WithTimeout(c.ctx, requestTimeout)
 	defer cancel()
 	l.value, err = q.load(ctx)
 	l.bytes = weigh(l.value) + len(fmt.Sprint(err))

@@ -50,7 +50,7 @@ type Options struct {
 const (
 	// requestTimeout is how long a page handler may run. The deadlines for reading a form and writing a response
 	// are derived from it.
-	answerMax = 15 * time.Second
+	requestTimeout = 15 * time.Second
 	// bodyMax limits the size of a request body. It leaves room for a 1 MiB record written in hex.
 	bodyMax = 2<<20 + 64<<10
 )
@@ -138,9 +138,9 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// asks. The console therefore sets its own deadlines here. A Stream extends the write deadline with each event.
 	control, now := http.NewResponseController(w), c.o.Env.Clock.Now()
 	if r.ContentLength != 0 {
-		_ = control.SetReadDeadline(now.Add(2 * answerMax)) // The error is ignored: a closed connection needs no deadline.
+		_ = control.SetReadDeadline(now.Add(2 * requestTimeout)) // The error is ignored: a closed connection needs no deadline.
 	}
-	_ = control.SetWriteDeadline(now.Add(4 * answerMax))
+	_ = control.SetWriteDeadline(now.Add(4 * requestTimeout))
 	r.Body = http.MaxBytesReader(w, r.Body, bodyMax)
 	c.handler.ServeHTTP(w, r)
 }

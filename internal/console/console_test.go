@@ -108,7 +108,7 @@ func probe() console.Family {
 		}}
 }
 
-func expect(t *testing.T, got consoletest.Answer, status int, text string) {
+func expect(t *testing.T, got consoletest.Response, status int, text string) {
 	t.Helper()
 	if got.Status != status || !strings.Contains(got.Text(), text) {
 		t.Errorf("%s: %d %q, want %d with %q", got.URL, got.Status, got.Text(), status, text)

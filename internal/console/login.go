@@ -94,7 +94,7 @@ func (c *Console) showLogin(w http.ResponseWriter, r *http.Request, status int, 
 func (c *Console) logIn(w http.ResponseWriter, r *http.Request) {
 	const formMax = 16 << 10
 	r.Body = http.MaxBytesReader(w, r.Body, formMax)
-	ctx, cancel := context.WithTimeout(r.Context(), answerMax)
+	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
 	user, holds, err := c.o.Host.LogIn(ctx, admin.Visitor{From: r.RemoteAddr, Encrypted: r.TLS != nil,
 		User: r.PostFormValue("user"), Password: r.PostFormValue("password")})

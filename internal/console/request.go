@@ -82,7 +82,7 @@ func (c *Console) page(templates *template.Template, answer func(*Request) error
 		defer context.AfterFunc(c.ctx, func() { cancel(errStopping) })()
 		r := &Request{Request: q.WithContext(ctx), User: v.user, console: c, w: w, templates: templates,
 			entry: e, visitor: v, cancel: cancel, endTurn: func() {}}
-		r.limit = c.o.Env.Clock.AfterFunc(answerMax, func() { cancel(context.DeadlineExceeded) })
+		r.limit = c.o.Env.Clock.AfterFunc(requestTimeout, func() { cancel(context.DeadlineExceeded) })
 		defer r.limit.Stop()
 		r.finish(contained(c.o.Log, func() error { return r.serve(turns, answer) }))
 	})
@@ -105,7 +105,7 @@ func (r *Request) serve(turns semaphore, answer func(*Request) error) (err error
 	}
 	defer leave()
 	r.endTurn = leave
-	r.limit.Reset(answerMax)
+	r.limit.Reset(requestTimeout)
 	defer r.closeClients()
 	if r.Method == http.MethodPost {
 		defer r.state.cache.forget()
@@ -201,7 +201,7 @@ func (r *Request) MaySeeCluster() (bool, error) {
 func (r *Request) MustSeeCluster() error {
 	sees, err := r.MaySeeCluster()
 	if err == nil && !sees {
-		return &ops.Answered{Err: kerr.ClusterAuthorizationFailed, Message: string(r.User) + " needs the right DESCRIBE on the cluster"}
+		return &ops.BrokerError{Err: kerr.ClusterAuthorizationFailed, Message: string(r.User) + " needs the right DESCRIBE on the cluster"}
 	}
 	return err
 }

@@ -91,7 +91,7 @@ func (s *userPool) take(user kafka.Principal, from netip.AddrPort, seed string) 
 			return s.host.Dial(ctx, address, user, from)
 		}
 		app, err := ops.Through(dial, seed, clientID, s.clock,
-			kgo.BrokerMaxReadBytes(answerBytesMax), kgo.FetchMaxBytes(answerBytesMax/2))
+			kgo.BrokerMaxReadBytes(responseBytesMax), kgo.FetchMaxBytes(responseBytesMax/2))
 		if err != nil {
 			return nil, err
 		}

@@ -102,7 +102,7 @@ func (s *Stream) send(e event) error {
 	w := s.r.w
 	control := http.NewResponseController(w)
 	// The error is ignored: a closed connection needs no deadline.
-	_ = control.SetWriteDeadline(s.r.console.o.Env.Clock.Now().Add(answerMax))
+	_ = control.SetWriteDeadline(s.r.console.o.Env.Clock.Now().Add(requestTimeout))
 	// JSON encoding keeps the event on one line, whatever the HTML contains.
 	out := json.NewEncoder(w)
 	out.SetEscapeHTML(false)

@@ -70,7 +70,7 @@ func (n *Node) keptUpWith(ctx context.Context, image *meta.Image) []kafka.Broker
 // announceStop announces that this broker is shutting down, and waits briefly until the metadata records that.
 // Leaders then stop relying on this broker when they keep a demoted broker out of the ISR.
 func (n *Node) announceStop(ctx context.Context) {
-	ctx, cancel := clock.Within(ctx, n.o.Env.Clock, stopWaitAnswer)
+	ctx, cancel := clock.Within(ctx, n.o.Env.Clock, peerStatusTimeout)
 	defer cancel()
 	n.life.Delays.Stopping()
 	for self := n.dir.Identity().NodeID; n.o.Config.Role.HoldsPartitions(); {

@@ -99,7 +99,7 @@ func (p planted) coord() coord.Faults {
 
 func (p planted) mirror() mirror.Faults {
 	return mirror.Faults{WindowCoversAll: p.has("window-covers-all"), ComparesWithItself: p.has("all-is-equal"),
-		EmptyAnswerCounts: p.has("empty-answer-counts"), TrustsNewConnection: p.has("connection-unchecked"),
+		TrustsEmptyFetch: p.has("empty-answer-counts"), TrustsNewConnection: p.has("connection-unchecked"),
 		TrimsUnchecked: p.has("trim-unchecked"), TrimsAhead: p.has("trim-ahead-of-rounds"),
 		ForgetsRanges: p.has("ranges-forgotten"), TrustsOldSite: p.has("old-site-trusted")}
 }

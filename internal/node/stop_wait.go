@@ -19,7 +19,7 @@ const (
 	// stopWaitPoll is how often a broker that delays its shutdown checks whether waiting still helps.
 	stopWaitPoll = 200 * time.Millisecond
 	// peerStatusTimeout is how long a broker waits for another broker's status.
-	stopWaitAnswer = 2 * time.Second
+	peerStatusTimeout = 2 * time.Second
 )
 
 // stopWait delays a shutdown that would stop writes to some partitions, until the replicas that are catching up
@@ -115,7 +115,7 @@ func (n *Node) unfitOf(ctx context.Context, ids []kafka.BrokerID) []kafka.Broker
 // brokersWithStatus requests the status of the given brokers in parallel, and returns those that reply with a
 // status for which the predicate `is` returns true.
 func (n *Node) brokersThat(ctx context.Context, ids []kafka.BrokerID, is func(*admin.BrokerStatus) bool) []kafka.BrokerID {
-	ctx, cancel := clock.Within(ctx, n.o.Env.Clock, stopWaitAnswer)
+	ctx, cancel := clock.Within(ctx, n.o.Env.Clock, peerStatusTimeout)
 	defer cancel()
 	are := make([]bool, len(ids))
 	var all sync.WaitGroup

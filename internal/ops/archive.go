@@ -23,12 +23,12 @@ func Archive(ctx context.Context, a *Conn) (status archivecall.Status, err error
 
 // CallArchive sends an archive call to the broker named in the call's ticket, or to any broker if there is no
 // ticket. A failure reported in the response is also returned as the error, of type *objects.Error.
-func CallArchive(ctx context.Context, a *Conn, call archivecall.Call) (archivecall.Answer, error) {
+func CallArchive(ctx context.Context, a *Conn, call archivecall.Call) (archivecall.Reply, error) {
 	var to kmsg.Requestor = a.Client
 	if call.Ticket != (archivecall.Ticket{}) {
 		to = a.Client.Broker(int(call.Ticket.Broker))
 	}
-	answer, err := callAt[archivecall.Answer](ctx, to, wire.BackupTag, call)
+	answer, err := callAt[archivecall.Reply](ctx, to, wire.BackupTag, call)
 	if err != nil {
 		return answer, withoutArchive(a, err)
 	}

@@ -11,7 +11,7 @@ import (
 const (
 	DefaultBroker = "127.0.0.1:9092"
 	// RequestTimeout is how long a command that sends a single request waits for the response.
-	AnswerMax = 30 * time.Second
+	RequestTimeout = 30 * time.Second
 	// WaitNoticeDelay is how long a command waits for anything before it reports the wait on stderr.
 	WaitNoticeDelay = 2 * time.Second
 	DialMax         = 5 * time.Second
@@ -32,9 +32,9 @@ func (c ClientConfig) Options() []kgo.Opt {
 func (c ClientConfig) NewClient(now clock.Clock) (*kgo.Client, *Links, error) {
 	links := NewLinks(now, c.Secured)
 	for _, b := range c.Silent { // Block brokers already found unresponsive, or the client would wait for them again.
-		links.Cut(b, AnswerMax)
+		links.Cut(b, RequestTimeout)
 	}
-	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(5), kgo.RetryTimeout(AnswerMax), kgo.Dialer(links.Dial))...)
+	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(5), kgo.RetryTimeout(RequestTimeout), kgo.Dialer(links.Dial))...)
 	return cl, links, err
 }
 

@@ -63,7 +63,7 @@ func (a *Conn) LeaveSilent(ctx context.Context) (silent []string) {
 			a.Links.use(at)
 			continue
 		}
-		a.Links.Cut(at, AnswerMax)
+		a.Links.Cut(at, RequestTimeout)
 		silent = append(silent, at)
 	}
 	return silent
@@ -345,7 +345,7 @@ func (a *Conn) surveyMembers(ctx context.Context, adm *kadm.Client, m kadm.Metad
 		s.given = *a.Config
 	}
 	if slices.ContainsFunc(s.endpoints, func(d Door) bool { return d.why == notAllowed }) {
-		return nil, failure.WithFix(&Answered{kerr.ClusterAuthorizationFailed, "this login may not see how the cluster is"},
+		return nil, failure.WithFix(&BrokerError{kerr.ClusterAuthorizationFailed, "this login may not see how the cluster is"},
 			"Log in as an administrator, with --command-config FILE or --profile NAME.")
 	}
 	return s, nil

@@ -47,7 +47,7 @@ func (a *Conn) Controllers(ctx context.Context) ([]clusterController, error) {
 	}
 	q := answer.Topics[0].Partitions[0]
 	if err := kerr.ErrorForCode(q.ErrorCode); err != nil {
-		return nil, &Answered{Err: err, Message: display.Deref(q.ErrorMessage)}
+		return nil, &BrokerError{Err: err, Message: display.Deref(q.ErrorMessage)}
 	}
 	now := int64(-1) // `now` is the current time on the quorum leader's clock.
 	for _, x := range q.CurrentVoters {

@@ -17,7 +17,7 @@ import (
 // the last good copy of some records.
 func GiveUpReplicas(ctx context.Context, via kmsg.Requestor, topic string, partition int32, staying []int32) error {
 	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	q.TimeoutMillis = int32(AnswerMax / time.Millisecond)
+	q.TimeoutMillis = int32(RequestTimeout / time.Millisecond)
 	q.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic,
 		Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: partition, Replicas: staying}}}}
 	q.UnknownTags.Set(wire.IntentTag, []byte{byte(wire.IntentGiveUp)})

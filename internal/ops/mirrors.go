@@ -23,8 +23,8 @@ func Mirrors(ctx context.Context, a *Conn, name string) (all mirrorcall.Links, e
 
 // CallLink sends a call about a mirror link to any broker. A failure reported in the response is also returned as
 // the error, of type *mirrorsource.Error.
-func CallLink(ctx context.Context, a *Conn, call mirrorcall.Call) (mirrorcall.Answer, error) {
-	answer, err := callBroker[mirrorcall.Answer](ctx, a, wire.CallTag, call)
+func CallLink(ctx context.Context, a *Conn, call mirrorcall.Call) (mirrorcall.Reply, error) {
+	answer, err := callBroker[mirrorcall.Reply](ctx, a, wire.CallTag, call)
 	if err != nil {
 		return answer, explainNoLinks(a, err)
 	}

@@ -75,7 +75,7 @@ func requestReport(ctx context.Context, broker kmsg.Requestor, q *kmsg.DescribeC
 	why := display.Deref(answer.ErrorMessage)
 	switch err := kerr.ErrorForCode(answer.ErrorCode); {
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
-		return &Answered{err, why}
+		return &BrokerError{err, why}
 	case errors.Is(err, kerr.UnsupportedVersion), strings.Contains(why, "status 404"), err == nil && len(body) == 0:
 		return ErrNoSuchReport
 	case err != nil:

@@ -59,7 +59,7 @@ func RoomFor(ctx context.Context, a *Conn, needed int64) Room {
 
 // ListAdminEndpoints returns the admin endpoints of all live brokers.
 func ListAdminEndpoints(ctx context.Context, a *Conn) ([]Door, error) {
-	ctx, cancel := clock.Within(ctx, a.Clock, AnswerMax)
+	ctx, cancel := clock.Within(ctx, a.Clock, RequestTimeout)
 	defer cancel()
 	brokers, err := ListBrokers(ctx, a.Client)
 	if err != nil {

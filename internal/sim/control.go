@@ -75,7 +75,7 @@ func (n *node) register() {
 		n.asking = false
 		if err == nil {
 			n.w.note("%s is registered with epoch %d", n, reply.BrokerEpoch)
-			n.epoch, n.answered = reply.BrokerEpoch, n.w.moment()
+			n.epoch, n.lastContact = reply.BrokerEpoch, n.w.moment()
 			n.heard()
 		}
 		if errors.Is(err, kafka.ErrStaleBrokerEpoch) {
@@ -94,7 +94,7 @@ func (n *node) compare() {
 			}
 		}, done: func(answer []byte, ok bool) {
 			if ok {
-				n.note(n.quorum.TakeAnswer(answer))
+				n.note(n.quorum.HandleRecallReply(answer))
 			}
 		}})
 	}

@@ -61,7 +61,7 @@ func (d *dispatcher) run(e *dispatching.Task) {
 			handle: func(reply func(wire.Message)) { to.dispatcher.respond(copyOf(q), reply) },
 			done:   func(response wire.Message, _ bool) { done(response) }})
 	}
-	w.load.jobs.planted.carry(d.n, q, send, e.Answered)
+	w.load.jobs.planted.carry(d.n, q, send, e.OnResponse)
 }
 
 // copyOf copies a request, as sending it over the network would. The sender may modify the original later, and
@@ -96,7 +96,7 @@ func (d *dispatcher) respond(q wire.Request, reply func(wire.Message)) {
 		}
 	}
 	response = d.Respond(q, func() { n.after(0, finish) })
-	n.after(dispatching.AnswerWithin, finish)
+	n.after(dispatching.RespondWithin, finish)
 }
 
 // shareReply is one partition's part of a ShareFetch or ShareAcknowledge response.

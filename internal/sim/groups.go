@@ -143,7 +143,7 @@ func (x *groups) commitIn(p *txnProducer, next func()) bool {
 	c.batch = &txnBatch{of: p, work: p.work, to: x.shard(), producer: p.producer, written: w.moment()}
 	p.add(c.batch, func() {
 		(&coordinatorConn{w: w}).request(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commitInTransaction(c, c.batch, reply) },
-			func(a groupAnswer) {
+			func(a groupReply) {
 				if g.book.answered(c, a.Outcome) {
 					w.count("commits in transactions")
 					next()
@@ -165,16 +165,16 @@ type coordinatorConn struct {
 }
 
 // groupReply is the group coordinator's response. Its Code is set if the whole request failed.
-type groupAnswer struct {
+type groupReply struct {
 	host.Outcome
 	// lease is the time until which the request has extended the member's session. It is 0 if the coordinator was
 	// already deposed.
 	lease time.Duration
 }
 
-func (l *coordinatorConn) request(limit time.Duration, handle func(*groupHost, func(host.Outcome)), done func(groupAnswer)) {
+func (l *coordinatorConn) request(limit time.Duration, handle func(*groupHost, func(host.Outcome)), done func(groupReply)) {
 	w := l.w
-	failure := groupAnswer{Outcome: host.Outcome{Code: kafka.ErrCoordinatorNotAvailable}}
+	failure := groupReply{Outcome: host.Outcome{Code: kafka.ErrCoordinatorNotAvailable}}
 	if l.to == nil {
 		l.to, _ = w.load.believed(w.load.groups.shard())
 	}
@@ -185,7 +185,7 @@ func (l *coordinatorConn) request(limit time.Duration, handle func(*groupHost, f
 	l.sent++
 	// The coordinator counts whole milliseconds, so the session may end up to 1 ms early.
 	to, number, lease := l.to, l.sent, w.now+memberSession-time.Millisecond
-	ask(w, rpc[groupAnswer]{to: to, limit: limit, handle: func(reply func(groupAnswer)) {
+	ask(w, rpc[groupReply]{to: to, limit: limit, handle: func(reply func(groupReply)) {
 		if number <= l.arrived || to.hang.turnsAway() {
 			return
 		}
@@ -193,8 +193,8 @@ func (l *coordinatorConn) request(limit time.Duration, handle func(*groupHost, f
 		if to.groups.isDeposed() {
 			lease = 0
 		}
-		handle(to.groups, func(o host.Outcome) { reply(groupAnswer{o, lease}) })
-	}, done: func(a groupAnswer, ok bool) {
+		handle(to.groups, func(o host.Outcome) { reply(groupReply{o, lease}) })
+	}, done: func(a groupReply, ok bool) {
 		if !ok {
 			a = failure
 		}

@@ -226,7 +226,7 @@ func (x *shareFeature) reset(until time.Duration, done func()) {
 			asked.answered(o)
 			reply(o)
 		})
-	}, func(a groupAnswer) {
+	}, func(a groupReply) {
 		if a.Value != kafka.ErrNone {
 			w.after(4*seekEvery, func() { x.reset(until, done) })
 			return

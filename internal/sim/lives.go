@@ -15,7 +15,7 @@ import (
 type presence struct {
 	heartbeater   lifecycle.Heartbeater
 	shutdown      *lifecycle.ControlledShutdown // shutdown is set only during a controlled shutdown.
-	answered      time.Time                     // lastContact is the send time of the last heartbeat that got a response.
+	lastContact   time.Time                     // lastContact is the send time of the last heartbeat that got a response.
 	isolated      bool                          // isolated is true if the controller has not responded for a session timeout.
 	members       map[kafka.BrokerID]time.Time
 	office        lifecycle.Sessions
@@ -26,7 +26,7 @@ type presence struct {
 }
 
 func (n *node) newPresence() presence {
-	return presence{heartbeater: lifecycle.NewHeartbeater(n.id), office: lifecycle.NewSessions(), members: map[kafka.BrokerID]time.Time{}, answered: n.w.moment(),
+	return presence{heartbeater: lifecycle.NewHeartbeater(n.id), office: lifecycle.NewSessions(), members: map[kafka.BrokerID]time.Time{}, lastContact: n.w.moment(),
 		beats: n.loop(n.beat), tellings: n.loop(n.notifyQuorum), questions: n.loop(n.probeSuspects), reports: n.loop(n.reportTheDead)}
 }
 
@@ -95,12 +95,12 @@ func (n *node) contact(leader kafka.BrokerID, sent time.Time) {
 	if leader == n.id {
 		sent = lifecycle.MajorityHeard(n.id, n.quorum.Describe().Voters, n.heardOf, sent)
 	}
-	n.answered = sent
+	n.lastContact = sent
 	n.updateIsolation()
 }
 
 func (n *node) updateIsolation() {
-	is := n.w.moment().Sub(n.answered) >= sessionTimeout
+	is := n.w.moment().Sub(n.lastContact) >= sessionTimeout
 	if is != n.isolated && !(is && lifecycle.IsAlone(n.quorum.Image(), n.id)) {
 		n.isolated = is
 		n.w.note("%s is cut off: %v", n, is)

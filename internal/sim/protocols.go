@@ -37,7 +37,7 @@ func (m classic) join() {
 		Protocols: []wire.JoinGroupRequestProtocol{{Name: "random"}}}
 	m.call(rebalanceLimit+requestLimit, func(h *groupHost, w *purgatory.Waiter) *host.Ticket {
 		return h.Join(w, group.Caller{ClientID: m.name}, "", 5, q)
-	}, func(a groupAnswer) {
+	}, func(a groupReply) {
 		switch r, ok := a.Value.(*wire.JoinGroupResponse); {
 		case !ok:
 			m.later(m.join)
@@ -77,7 +77,7 @@ func (m classic) sync(members []wire.JoinGroupResponseMember) {
 		}
 		q.GroupAssignment = append(q.GroupAssignment, share)
 	}
-	m.call(rebalanceLimit, func(h *groupHost, w *purgatory.Waiter) *host.Ticket { return h.Sync(w, q) }, func(a groupAnswer) {
+	m.call(rebalanceLimit, func(h *groupHost, w *purgatory.Waiter) *host.Ticket { return h.Sync(w, q) }, func(a groupReply) {
 		switch r, ok := a.Value.(*wire.SyncGroupResponse); {
 		case !ok:
 			m.later(m.join)
@@ -95,7 +95,7 @@ func (m classic) sync(members []wire.JoinGroupResponseMember) {
 
 func (m classic) beat() {
 	q := &wire.HeartbeatRequest{Group: m.of.name, MemberID: m.id, Generation: m.epoch}
-	m.call(requestLimit, func(h *groupHost, w *purgatory.Waiter) *host.Ticket { return h.Heartbeat(w, q) }, func(a groupAnswer) {
+	m.call(requestLimit, func(h *groupHost, w *purgatory.Waiter) *host.Ticket { return h.Heartbeat(w, q) }, func(a groupReply) {
 		switch r, ok := a.Value.(*wire.HeartbeatResponse); {
 		case !ok:
 			m.later(m.beat)
@@ -108,7 +108,7 @@ func (m classic) beat() {
 
 func (m classic) leave() {
 	q := &wire.LeaveGroupRequest{Group: m.of.name, MemberID: m.id}
-	m.call(requestLimit, func(h *groupHost, w *purgatory.Waiter) *host.Ticket { return h.Leave(w, 2, q) }, func(groupAnswer) {})
+	m.call(requestLimit, func(h *groupHost, w *purgatory.Waiter) *host.Ticket { return h.Leave(w, 2, q) }, func(groupReply) {})
 }
 
 // consumerProtocol simulates a member that uses the KIP-848 protocol. It subscribes to both names that the test
@@ -180,7 +180,7 @@ func (m *incremental) beat() {
 }
 
 // answered handles a ConsumerGroupHeartbeat response. It sometimes drops the response, as if it had been lost.
-func (m *incremental) answered(a groupAnswer) {
+func (m *incremental) answered(a groupReply) {
 	w := m.w
 	r, ok := a.Value.(*wire.ConsumerGroupHeartbeatResponse)
 	if !ok || !w.healing && w.chance(10) {

@@ -275,7 +275,7 @@ func (n *node) believe(x *broker.Proposal) {
 
 func (n *node) answeredISR(x *broker.Proposal, result controller.ISRResult) {
 	n.w.note("%s-%d is answered %d %s", n, x.Of.ID().Partition, result.Code, result.Message)
-	if refused, _ := n.proposals.Answered(x, result); refused {
+	if refused, _ := n.proposals.HandleResult(x, result); refused {
 		x.Refuse()
 	}
 	if n.w.plant.believeAnswer && result.Code == kafka.ErrNone {

@@ -83,7 +83,7 @@ func (s *seek) try() {
 		tool.assigned = append(tool.assigned, &ownedPartition{position: w.drawEarlier(w.load.partition(i), mark.processed)})
 	}
 	c := tool.newCommit()
-	tool.conn.request(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commit(c, reply) }, func(a groupAnswer) {
+	tool.conn.request(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commit(c, reply) }, func(a groupReply) {
 		if g.book.answered(c, a.Outcome) {
 			w.happened(soughtBack, "%q, by %s", g.name, c.label)
 			return

@@ -94,7 +94,7 @@ func (k *worker) heartbeat(epoch int32, done func(*wire.ShareGroupHeartbeatRespo
 		h.call(func(w *purgatory.Waiter) *host.Ticket {
 			return h.ShareHeartbeat(w, joining.Caller{ClientID: k.name}, &q)
 		}, reply)
-	}, func(a groupAnswer) {
+	}, func(a groupReply) {
 		r, _ := a.Value.(*wire.ShareGroupHeartbeatResponse) // r is nil if the request failed.
 		done(r)
 	})

@@ -73,12 +73,12 @@ func (v vault) topic(name string, partitions int32, settings ...string) {
 	sites{t: v.t, there: v.txnFlock}.topic(name, partitions, settings...)
 }
 
-func (v vault) try(call archivecall.Call) (archivecall.Answer, error) {
+func (v vault) try(call archivecall.Call) (archivecall.Reply, error) {
 	defer settle()
 	return ops.CallArchive(v.t.Context(), &ops.Conn{Client: v.admin}, call)
 }
 
-func (v vault) call(call archivecall.Call) archivecall.Answer {
+func (v vault) call(call archivecall.Call) archivecall.Reply {
 	v.t.Helper()
 	answer, err := v.try(call)
 	if err != nil {
@@ -114,7 +114,7 @@ func (v vault) eventually(what string, done func() bool) {
 // anyPoint returns one that begins after now.
 func (v vault) anyPoint() catalog.Head {
 	v.t.Helper()
-	call, answer := archivecall.Call{Kind: archivecall.Point}, archivecall.Answer{}
+	call, answer := archivecall.Call{Kind: archivecall.Point}, archivecall.Reply{}
 	v.eventually("a point is made", func() bool {
 		answer, _ = v.try(call)
 		call.After = max(call.After, answer.After)

@@ -58,7 +58,7 @@ func (v vault) patiently(what string, pause time.Duration, done func() bool) {
 // patientPoint makes one, and waits until it is read back.
 func (v vault) patientPoint() {
 	v.t.Helper()
-	call, answer := archivecall.Call{Kind: archivecall.Point}, archivecall.Answer{}
+	call, answer := archivecall.Call{Kind: archivecall.Point}, archivecall.Reply{}
 	v.patiently("a point is made", time.Second/2, func() bool {
 		answer = v.call(call)
 		call.After = answer.After

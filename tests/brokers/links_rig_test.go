@@ -185,7 +185,7 @@ func (m *mesh) ask(through *box, do func(context.Context, *ops.Conn, *kadm.Clien
 		m.t.Fatal(err)
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), ops.AnswerMax)
+	ctx, cancel := context.WithTimeout(context.Background(), ops.RequestTimeout)
 	defer cancel()
 	conn := &ops.Conn{Client: client, Links: links, Config: &c, Target: c.Target(), Clock: clock.Real{}}
 	if err := do(ctx, conn, kadm.NewClient(client)); err != nil {

@@ -62,13 +62,13 @@ func (s sites) topic(name string, partitions int32, settings ...string) {
 
 func (s sites) conn() *ops.Conn { return &ops.Conn{Client: s.here.admin} }
 
-func (s sites) try(call mirrorcall.Call) (mirrorcall.Answer, error) {
+func (s sites) try(call mirrorcall.Call) (mirrorcall.Reply, error) {
 	call.Link = linkName
 	defer settle()
 	return ops.CallLink(s.t.Context(), s.conn(), call)
 }
 
-func (s sites) call(call mirrorcall.Call) mirrorcall.Answer {
+func (s sites) call(call mirrorcall.Call) mirrorcall.Reply {
 	s.t.Helper()
 	answer, err := s.try(call)
 	if err != nil {

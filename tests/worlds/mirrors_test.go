@@ -59,7 +59,7 @@ func (m *copying) writeWhileWatching(ctx context.Context, dice *rand.Rand) {
 
 // look asks one question. A failure is no finding: the copy only has to be what an answer says.
 func (m *copying) look(dice *rand.Rand) {
-	ctx, cancel := context.WithTimeout(context.Background(), ops.AnswerMax)
+	ctx, cancel := context.WithTimeout(context.Background(), ops.RequestTimeout)
 	defer cancel()
 	if err := m.w.main.runOnce(ctx, dice, oneOf(dice, m.tryStatus, m.tryStatus, m.tryVerify)); err != nil {
 		m.w.note("operator: no answer about link %s: %v", m.link, err)

@@ -156,7 +156,7 @@ func (w *world) readAlone(ctx context.Context, point string) error {
 	w.must(err)
 	reader := archive.Reader{Store: objects, Clock: clock.Real{}}
 	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: point}}); ; {
-		a := reader.Answer(ctx, call, "")
+		a := reader.Handle(ctx, call, "")
 		switch call.Position = a.Verified.Next; {
 		case a.Error != nil && a.Error.Cause == archivecall.Refused: // it has expired
 			return nil

@@ -74,7 +74,7 @@ func (u *upheavals) operate(what string, do linkCommand) {
 
 // ask takes a failure for no finding: the copy only has to be what an answer says.
 func (u *upheavals) ask(question linkCommand) {
-	ctx, cancel := context.WithTimeout(context.Background(), ops.AnswerMax)
+	ctx, cancel := context.WithTimeout(context.Background(), ops.RequestTimeout)
 	defer cancel()
 	if err := u.w.main.runOnce(ctx, u.dice, question.connected); err != nil {
 		u.w.note("operator: no answer about link %s: %v", fickleLink, err)

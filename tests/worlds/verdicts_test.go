@@ -50,7 +50,7 @@ func (w *world) judgeHealth(ctx context.Context, dice *rand.Rand) (h health.Heal
 }
 
 func (w *world) askHealth(lasting []fault, dice *rand.Rand) {
-	ctx, cancel := context.WithTimeout(context.Background(), ops.AnswerMax)
+	ctx, cancel := context.WithTimeout(context.Background(), ops.RequestTimeout)
 	defer cancel()
 	h, err := w.judgeHealth(ctx, dice)
 	if err != nil {
@@ -76,7 +76,7 @@ func (w *world) askHealth(lasting []fault, dice *rand.Rand) {
 }
 
 func (w *world) askCanStop(b *broker, dice *rand.Rand) {
-	ctx, cancel := context.WithTimeout(context.Background(), ops.AnswerMax)
+	ctx, cancel := context.WithTimeout(context.Background(), ops.RequestTimeout)
 	defer cancel()
 	err := w.main.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) error {
 		ids := []kafka.BrokerID{b.id}

@@ -76,7 +76,7 @@ func (r *run) begin(ctx context.Context, c restore.Cluster, beside bool) error {
 	})
 }
 
-func writeRepaired(p *page, a archivecall.Answer) {
+func writeRepaired(p *page, a archivecall.Reply) {
 	if len(a.Repaired) > 0 {
 		p.Line("Put the archive's %s back. Look for what has deleted in the store, and run `holdfast archive verify`.",
 			strings.Join(a.Repaired, " and "))
@@ -84,7 +84,7 @@ func writeRepaired(p *page, a archivecall.Answer) {
 }
 
 // showFailedChecks prints each broker's result of the object store check, if there are any, and then returns err.
-func (r *run) refused(a archivecall.Answer, err error) error {
+func (r *run) refused(a archivecall.Reply, err error) error {
 	if len(a.Checks) == 0 {
 		return err
 	}
@@ -131,7 +131,7 @@ func (r *run) claim(ctx context.Context, c restore.Cluster, call archivecall.Cal
 	})
 }
 
-func (r *run) writeClaim(p *page, plan archivecall.Answer, wide bool) {
+func (r *run) writeClaim(p *page, plan archivecall.Reply, wide bool) {
 	if len(plan.Judged) > 0 {
 		p.Line("This cluster owns archive %s already. Its claim has not judged: %s.", plan.Archive, strings.Join(plan.Judged, ", "))
 		p.Line("Any records that only those points have are deleted for good when they expire.")

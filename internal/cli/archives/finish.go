@@ -40,7 +40,7 @@ type finished struct {
 	Total archivecall.Shortfall `json:"total"`
 }
 
-func finishedOf(number int64, a archivecall.Answer) finished {
+func finishedOf(number int64, a archivecall.Reply) finished {
 	return finished{number, append([]archivecall.Note{}, a.Lacking...), a.Shortfall}
 }
 

@@ -92,7 +92,7 @@ func (r *run) writePoints(p *page, points []archivecall.Listed, withCluster bool
 	}
 }
 
-func writeArchives(p *page, a archivecall.Answer) {
+func writeArchives(p *page, a archivecall.Reply) {
 	var rows [][]any
 	for _, m := range a.Archives {
 		switch {

@@ -37,7 +37,7 @@ func (t *topic) create(ctx context.Context) error {
 	a := t.app
 	began := a.Streams.Clock.Now().UTC().Format("20060102-150405")
 	t.name = cmp.Or(a.topic.New, fmt.Sprintf("holdfast-bench-%s-%06x", began, rand.IntN(1<<24)))
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ops.AnswerMax)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ops.RequestTimeout)
 	defer cancel()
 	m, err := t.adm.BrokerMetadata(ctx)
 	if err != nil {
@@ -136,7 +136,7 @@ func (t *topic) leave(ctx context.Context) error {
 		t.app.Talk("to clean up: %s", t.removal())
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ops.AnswerMax)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ops.RequestTimeout)
 	defer cancel()
 	if err := t.remove(ctx); err != nil {
 		return failure.WithFix(fmt.Errorf("delete topic %s, which bench has created: %w", t.name, err), "`%s` removes it.", t.removal())

@@ -74,7 +74,7 @@ type stopQuestion struct {
 }
 
 // stopResult is the output of `cluster can-stop`.
-type stopAnswer struct {
+type stopResult struct {
 	Brokers []kafka.BrokerID `json:"brokers"`
 	CanStop bool             `json:"can_stop"`
 	Answer  string           `json:"answer"` // "yes", "no" or "unknown"
@@ -106,7 +106,7 @@ func (q stopQuestion) poll(ctx context.Context, adm *kadm.Client, wait time.Dura
 					"`holdfast cluster info` lists the brokers, `holdfast cluster controllers` the controllers.")
 			}
 			if over || seen.Foreign || v.Worst() == verdict.Warning {
-				return q.answer(v)
+				return q.report(v)
 			}
 		}
 		if !clock.Wait(ctx, q.Streams.Clock, ops.HealthEvery, nil) {
@@ -115,8 +115,8 @@ func (q stopQuestion) poll(ctx context.Context, adm *kadm.Client, wait time.Dura
 	}
 }
 
-func (q stopQuestion) answer(v verdict.Stop) error {
-	out := stopAnswer{Brokers: q.ids, Answer: "no", Obstacles: []stopObstacle{}, Warnings: []stopObstacle{}}
+func (q stopQuestion) report(v verdict.Stop) error {
+	out := stopResult{Brokers: q.ids, Answer: "no", Obstacles: []stopObstacle{}, Warnings: []stopObstacle{}}
 	status := command.Exit(command.ExitBad)
 	switch v.Worst() {
 	case verdict.Warning:
@@ -140,7 +140,7 @@ func (q stopQuestion) answer(v verdict.Stop) error {
 	return status
 }
 
-func (s stopAnswer) text() string {
+func (s stopResult) text() string {
 	who, together := fmt.Sprint("broker ", s.Brokers[0]), ""
 	if len(s.Brokers) > 1 {
 		who, together = "brokers "+strings.ReplaceAll(strings.Trim(fmt.Sprint(s.Brokers), "[]"), " ", ", "), " together"

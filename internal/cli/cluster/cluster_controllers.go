@@ -133,7 +133,7 @@ func nameVoters(ctx context.Context, adm *kadm.Client, voters []int32) error {
 	}
 	for _, r := range answers {
 		if r.Err != nil {
-			return &ops.Answered{Err: r.Err, Message: r.ErrMessage}
+			return &ops.BrokerError{Err: r.Err, Message: r.ErrMessage}
 		}
 	}
 	return nil

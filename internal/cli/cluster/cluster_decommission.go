@@ -139,7 +139,7 @@ func (o *decommission) begin(ctx context.Context, adm *kadm.Client, now leavers)
 	}
 	err = o.insist(ctx, func(ctx context.Context) error {
 		err := nameVoters(ctx, adm, voters)
-		if _, answered := errors.AsType[*ops.Answered](err); answered && !kerr.IsRetriable(err) {
+		if _, answered := errors.AsType[*ops.BrokerError](err); answered && !kerr.IsRetriable(err) {
 			return final(err)
 		}
 		return err

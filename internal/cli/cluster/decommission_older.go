@@ -20,7 +20,7 @@ import (
 )
 
 // legacyStepTimeout limits one step of a legacy decommission. A step may wait a minute for new voters.
-const olderStepMax = time.Minute + ops.AnswerMax
+const olderStepMax = time.Minute + ops.RequestTimeout
 
 // legacyDecommission decommissions brokers in a cluster below feature level meta.LevelMoves. The controller cannot
 // plan reassignments there, so the command reassigns the replicas and changes the voters itself.
@@ -115,7 +115,7 @@ func (o *olderDecommission) handOver(ctx context.Context, adm *kadm.Client, vote
 	if len(named) > 0 {
 		return err
 	}
-	undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), ops.AnswerMax)
+	undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), ops.RequestTimeout)
 	defer cancel()
 	if failed := o.chooseVoters(undoing, adm, nil, 0); failed != nil {
 		return failure.WithFix(errors.Join(err, failed),

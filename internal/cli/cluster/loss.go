@@ -198,7 +198,7 @@ func readLossLedger(ctx context.Context, a *app, adm *kadm.Client) ([]admin.Inci
 
 func sendAcceptance(ctx context.Context, to kmsg.Requestor, numbers []int64, reason string) error {
 	q := kmsg.NewPtrElectLeadersRequest()
-	q.ElectionType, q.TimeoutMillis = wire.ElectionAccept, int32(ops.AnswerMax/time.Millisecond)
+	q.ElectionType, q.TimeoutMillis = wire.ElectionAccept, int32(ops.RequestTimeout/time.Millisecond)
 	q.Topics = []kmsg.ElectLeadersRequestTopic{} // A null topic list would mean all partitions.
 	// In Kafka's compact encoding, arrays and strings begin with their length plus one.
 	list := binary.AppendUvarint(nil, uint64(len(numbers))+1)

@@ -30,7 +30,7 @@ import (
 
 // operationTimeout is how long a broker may wait for the controller before it responds to a balance, drain,
 // decommission or demotion request.
-const orderAnswerMax = 5 * time.Second
+const operationTimeout = 5 * time.Second
 
 const nothingChanged = "nothing was changed"
 
@@ -97,7 +97,7 @@ func final(err error) error {
 // retry calls `ask` until it succeeds, fails for good or times out, because the cluster may be electing a
 // controller.
 func (o *order) insist(ctx context.Context, ask func(context.Context) error) error {
-	limit := ops.AnswerMax
+	limit := ops.RequestTimeout
 	if o.wait != connect.Endless {
 		limit = max(limit, o.wait)
 	}
@@ -187,7 +187,7 @@ func (o *order) sendShownBy(ctx context.Context, intent int8, shows string) erro
 	}
 	err := o.insist(ctx, func(ctx context.Context) error {
 		q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-		q.TimeoutMillis = int32(orderAnswerMax.Milliseconds())
+		q.TimeoutMillis = int32(operationTimeout.Milliseconds())
 		q.UnknownTags.Set(wire.IntentTag, []byte{byte(intent)})
 		q.UnknownTags.Set(wire.BrokersTag, brokers)
 		answer, err := q.RequestWith(ctx, o.Client)
@@ -210,7 +210,7 @@ func (o *order) judge(answer *kmsg.AlterPartitionAssignmentsResponse, intent int
 	err, why := kerr.ErrorForCode(answer.ErrorCode), display.Deref(answer.ErrorMessage)
 	switch {
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
-		return &ops.Answered{Err: err, Message: why}
+		return &ops.BrokerError{Err: err, Message: why}
 	case kerr.IsRetriable(err), errors.Is(err, kerr.UnknownServerError):
 		return errors.New(display.Detailed(err, why))
 	case err != nil:

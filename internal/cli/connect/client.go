@@ -122,10 +122,10 @@ func (a *App) AskFor(cmd *cobra.Command, looks time.Duration, f func(ctx context
 	ctx, cancel := a.Interruptible(cmd.Context())
 	defer cancel()
 	return a.asked(ctx, cmd, func(ctx context.Context, adm *kadm.Client) error {
-		ctx, stop := context.WithTimeout(ctx, looks+ops.AnswerMax)
+		ctx, stop := context.WithTimeout(ctx, looks+ops.RequestTimeout)
 		defer stop()
 		a.Silence = a.Streams.Clock.AfterFunc(looks+ops.WaitNoticeDelay, func() {
-			a.explainSilence(ctx, cmd, fmt.Sprintf("no answer yet, waiting for up to %s", ops.AnswerMax))
+			a.explainSilence(ctx, cmd, fmt.Sprintf("no answer yet, waiting for up to %s", ops.RequestTimeout))
 		})
 		defer a.Silence.Stop()
 		return f(ctx, adm)

@@ -39,7 +39,7 @@ func TestAskFor_LookingOnTakesNothingFromTheAnswers(t *testing.T) {
 	for _, looks := range []time.Duration{0, time.Minute} {
 		began := time.Now()
 		err := a.AskFor(cmd, looks, func(ctx context.Context, _ *kadm.Client) error {
-			if until, ok := ctx.Deadline(); !ok || until.Sub(began) < looks+ops.AnswerMax {
+			if until, ok := ctx.Deadline(); !ok || until.Sub(began) < looks+ops.RequestTimeout {
 				t.Errorf("looking on for %s ends after %s", looks, until.Sub(began))
 			}
 			return nil
@@ -59,7 +59,7 @@ func TestAsk_SaysThatItWaits(t *testing.T) {
 	}
 	defer c.Close()
 	time, said := clock.NewSim(time.Time{}), bytes.Buffer{}
-	thinks := readerFunc(func(p []byte) (int, error) { time.Advance(ops.AnswerMax); return copy(p, "\n"), nil })
+	thinks := readerFunc(func(p []byte) (int, error) { time.Advance(ops.RequestTimeout); return copy(p, "\n"), nil })
 	a := New(command.Program{Streams: command.Streams{Clock: time, Interrupts: func() <-chan os.Signal { return nil }, Err: &said, In: thinks, InTTY: true}})
 	a.Brokers = c.ListenAddrs()
 	cmd := &cobra.Command{}
@@ -72,7 +72,7 @@ func TestAsk_SaysThatItWaits(t *testing.T) {
 		time.Advance(ops.WaitNoticeDelay)
 		return nil
 	})
-	if time.Advance(ops.AnswerMax); err != nil || strings.Count(said.String(), "no answer yet") != 1 {
+	if time.Advance(ops.RequestTimeout); err != nil || strings.Count(said.String(), "no answer yet") != 1 {
 		t.Errorf("%v; said %q", err, said.String())
 	}
 }

@@ -24,7 +24,7 @@ func (a *App) Confirm(yes bool, question string) error {
 }
 
 // promptLineMax is the most bytes read for the answer to a prompt. It is the longest line that a terminal delivers.
-const answerMax = 4096
+const promptLineMax = 4096
 
 // Prompt prints a question and returns the user's answer in lower case. It reads exactly one line, and leaves
 // further input unread.
@@ -37,7 +37,7 @@ func (a *App) Prompt(question string) string {
 	fmt.Fprintf(a.Streams.Err, "%s ", question)
 	var answer []byte
 	one := make([]byte, 1)
-	for len(answer) < answerMax {
+	for len(answer) < promptLineMax {
 		n, err := a.Streams.In.Read(one)
 		if n == 1 && one[0] != '\n' {
 			answer = append(answer, one[0])

@@ -80,7 +80,7 @@ func (a *App) connectToRemove(ctx context.Context, c ops.ClientConfig, limits []
 // is configured.
 func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ops.ClientConfig) (*kadm.Client, error) {
 	// If a broker has rejected the secret, keep that error: each further attempt would count as a failed login.
-	if _, refused := errors.AsType[*ops.Answered](a.notOperator); !refused {
+	if _, refused := errors.AsType[*ops.BrokerError](a.notOperator); !refused {
 		a.notOperator = nil // Clear the error of an earlier attempt, when the broker may still have been starting.
 	}
 	if limits := removedLimits(cmd); len(limits) > 0 && !c.Security.LogsIn() {
@@ -181,7 +181,7 @@ func (a *App) ConnectAsOperator(ctx context.Context, c ops.ClientConfig) (*kadm.
 		return nil, err
 	}
 	c.Brokers, c.Secured = []string{way.broker}, ops.Secured{}
-	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(5), kgo.RetryTimeout(ops.AnswerMax), kgo.Dialer(way.dial))...)
+	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(5), kgo.RetryTimeout(ops.RequestTimeout), kgo.Dialer(way.dial))...)
 	if err != nil {
 		return nil, err
 	}
@@ -258,7 +258,7 @@ func (w *localWay) find(ctx context.Context, brokers []string, secrets []auth.Se
 				return conn.Close()
 			}
 			err = failed
-			if _, answers := errors.AsType[*ops.Answered](failed); !answers {
+			if _, answers := errors.AsType[*ops.BrokerError](failed); !answers {
 				break // The broker did not reject the secret, so trying another secret would not help.
 			}
 		}
@@ -320,7 +320,7 @@ func (w *localWay) login(conn net.Conn) error {
 			return err
 		}
 		if code := kerr.ErrorForCode(p.ErrorCode); code != nil {
-			return &ops.Answered{Err: code, Message: display.Deref(p.ErrorMessage)}
+			return &ops.BrokerError{Err: code, Message: display.Deref(p.ErrorMessage)}
 		}
 		if message, done, err = c.Step(p.SASLAuthBytes); err != nil {
 			return err

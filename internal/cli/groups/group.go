@@ -86,7 +86,7 @@ func matchingGroups(ctx context.Context, adm *kadm.Client, names []string) ([]st
 const coordinatorMax = 5 * time.Second
 
 // describeMax is how long group describe waits for each round of answers: three fit into the time of a command.
-const describeMax = ops.AnswerMax / 3
+const describeMax = ops.RequestTimeout / 3
 
 func (a *app) source(patience time.Duration) lag.Source {
 	return lag.Source{Conn: a.Conn, Timeout: patience}

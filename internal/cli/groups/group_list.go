@@ -59,7 +59,7 @@ func (a *app) groupListCommand() *cobra.Command {
 }
 
 func (a *app) listGroups(ctx context.Context, states []string) error {
-	found, silent, err := a.source(position.OffsetsMax).List(ctx, ops.AnswerMax, states...)
+	found, silent, err := a.source(position.OffsetsMax).List(ctx, ops.RequestTimeout, states...)
 	if err != nil {
 		return err
 	}

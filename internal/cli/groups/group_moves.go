@@ -27,7 +27,7 @@ func assignmentText(a lag.Assignment) string {
 // stateOf returns the state of a group under the name that `group describe` prints. It prints a warning if the
 // lookup fails.
 func (a *app) stateOf(ctx context.Context, g kadm.DescribedGroup) string {
-	state, gaps := a.source(ops.AnswerMax).StateOf(ctx, g)
+	state, gaps := a.source(ops.RequestTimeout).StateOf(ctx, g)
 	a.warnOfFailedLookups(gaps)
 	return state
 }

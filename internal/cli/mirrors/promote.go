@@ -102,7 +102,7 @@ func (o *promote) promote(ctx context.Context, l cutover.Link) error {
 	if len(plan.Obstacles) > 0 {
 		return o.refuse(plan)
 	}
-	if plan.SourceAnswers {
+	if plan.SourceResponds {
 		o.Say("warning: the source has just answered. If it still runs, stop its clients and leave out --force: then nothing is lost")
 	}
 	if o.dryRun {

@@ -44,10 +44,10 @@ type overheard struct {
 	waits   *waits
 	version atomic.Int32 // version is the version of the last request if that was a Produce, and otherwise notProduce.
 
-	size   []byte // size holds the bytes of the next response's size prefix received so far.
-	left   int    // left is the number of bytes remaining in the current response.
-	keeps  bool
-	answer []byte
+	size     []byte // size holds the bytes of the next response's size prefix received so far.
+	left     int    // left is the number of bytes remaining in the current response.
+	keeps    bool
+	response []byte
 }
 
 // Write implements net.Conn.
@@ -74,7 +74,7 @@ func (c *overheard) take(b []byte) (n int) {
 	if c.left <= 0 {
 		n = min(len(b), sizeBytes-len(c.size))
 		if c.size = append(c.size, b[:n]...); len(c.size) == sizeBytes {
-			c.left, c.size, c.answer = int(binary.BigEndian.Uint32(c.size)), c.size[:0], nil
+			c.left, c.size, c.response = int(binary.BigEndian.Uint32(c.size)), c.size[:0], nil
 			c.keeps = c.left <= overheardMax && c.version.Load() != notProduce && c.waits.closely.Load()
 		}
 		return n
@@ -83,8 +83,8 @@ func (c *overheard) take(b []byte) (n int) {
 	if c.left -= n; !c.keeps {
 		return n
 	}
-	if c.answer = append(c.answer, b[:n]...); c.left == 0 {
-		c.waits.noteRefusal(refusalIn(c.answer, int16(c.version.Load())))
+	if c.response = append(c.response, b[:n]...); c.left == 0 {
+		c.waits.noteRefusal(refusalIn(c.response, int16(c.version.Load())))
 	}
 	return n
 }

@@ -181,7 +181,7 @@ func alterQuotas(ctx context.Context, batch []*change,
 		if r, answered := byEntity[c.of.entity]; !answered {
 			c.refusal = fmt.Errorf("the broker did not answer for %s", c.of)
 		} else if r.Err != nil {
-			c.refusal = &ops.Answered{Err: r.Err, Message: r.ErrMessage}
+			c.refusal = &ops.BrokerError{Err: r.Err, Message: r.ErrMessage}
 		}
 	}
 	return nil

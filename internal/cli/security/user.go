@@ -106,7 +106,7 @@ func (p NewPassword) Set(ctx context.Context, adm *kadm.Client) error {
 	}
 	for _, r := range answers {
 		if r.Err != nil {
-			return fmt.Errorf("user %s: %w", display.Clean(p.User), &ops.Answered{Err: r.Err, Message: r.ErrMessage})
+			return fmt.Errorf("user %s: %w", display.Clean(p.User), &ops.BrokerError{Err: r.Err, Message: r.ErrMessage})
 		}
 	}
 	return nil
@@ -121,7 +121,7 @@ func mechanismsOf(ctx context.Context, adm *kadm.Client, user string) (list []ka
 	}
 	u := all[user]
 	if u.Err != nil && !errors.Is(u.Err, kerr.ResourceNotFound) {
-		return nil, &ops.Answered{Err: u.Err, Message: u.ErrMessage}
+		return nil, &ops.BrokerError{Err: u.Err, Message: u.ErrMessage}
 	}
 	for _, c := range u.CredInfos {
 		list = append(list, c.Mechanism)

@@ -35,7 +35,7 @@ func (a *App) topicAccountCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		source := account.Source{Timeout: ops.AnswerMax}
+		source := account.Source{Timeout: ops.RequestTimeout}
 		// Use the broker secret for the backup figures, as the archive commands do. That needs a second connection,
 		// because the secret does not permit describing groups.
 		if !own.Security.LogsIn() {

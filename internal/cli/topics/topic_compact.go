@@ -54,7 +54,7 @@ func (a *App) topicCompactCommand() *cobra.Command {
 }
 
 func (a *App) compactTopics(ctx context.Context, adm *kadm.Client, names []string, o topicCompact) error {
-	short, cancel := context.WithTimeout(ctx, ops.AnswerMax)
+	short, cancel := context.WithTimeout(ctx, ops.RequestTimeout)
 	defer cancel()
 	named := slices.Clone(names)
 	names, err := matchingTopics(short, adm, named)

@@ -152,7 +152,7 @@ func mayLead(t placing, p kadm.PartitionDetail, id int32) error {
 // send requests the preferred leader elections and records per-partition errors in e.list. `refused` is the first
 // such error.
 func (e election) hold(ctx context.Context, adm *kadm.Client) (refused, err error) {
-	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.RequestTimeout)
 	defer cancel()
 	answers, err := adm.ElectLeaders(ctx, kadm.ElectPreferredReplica, e.elect)
 	for i, r := range e.list {

@@ -74,7 +74,7 @@ func (a *App) goOnWithout(ctx context.Context, adm *kadm.Client, t kadm.TopicDet
 // askLeader has it say what is missing, and with --yes go on without that.
 func (a *App) askLeader(ctx context.Context, topic string, o topicRecover, leader int32) (missingRecords, error) {
 	q := kmsg.NewPtrElectLeadersRequest()
-	q.ElectionType, q.TimeoutMillis = wire.ElectionGoOn, int32(ops.AnswerMax/time.Millisecond)
+	q.ElectionType, q.TimeoutMillis = wire.ElectionGoOn, int32(ops.RequestTimeout/time.Millisecond)
 	q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{o.partition}}}
 	q.UnknownTags.Set(wire.ForcedElectionTag, wire.ForcedElection{Broker: leader, ValidateOnly: !o.execute, Reason: o.reason}.Append(nil))
 	if choice, ok := undecidedChoices[o.undecided]; ok {

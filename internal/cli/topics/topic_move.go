@@ -105,7 +105,7 @@ func (o topicMove) run(ctx context.Context, a *App, adm *kadm.Client, name strin
 // fetchAssignment fetches a topic's metadata and ongoing reassignments. A topic-level error, such as an unknown
 // topic, is returned in the result's Err.
 func placingOf(ctx context.Context, adm *kadm.Client, name string) (placing, error) {
-	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.RequestTimeout)
 	defer cancel()
 	m, err := adm.Metadata(ctx, name)
 	if err != nil {
@@ -187,7 +187,7 @@ func confirmOnTerminal(a *App, yes bool, list []topicResult, question string, pa
 // sendMoves sends the reassignment request and records per-partition errors in `list`. `refused` is the first such
 // error.
 func sendMoves(ctx context.Context, adm *kadm.Client, q kadm.AlterPartitionAssignmentsReq, list []topicResult) (refused, err error) {
-	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.RequestTimeout)
 	defer cancel()
 	answers, err := adm.AlterPartitionAssignments(ctx, q) // The client sends nothing if q is empty.
 	for i, r := range list {

@@ -243,7 +243,7 @@ func (p *describedPartition) sharedEnd(s describedReplica) int64 {
 // forceElection asks for the forced recovery, or only for what it would lose.
 func (a *App) forceElection(ctx context.Context, topic string, o topicRecover) (string, error) {
 	q := kmsg.NewPtrElectLeadersRequest()
-	q.ElectionType, q.TimeoutMillis = wire.ElectionForced, int32(ops.AnswerMax/time.Millisecond)
+	q.ElectionType, q.TimeoutMillis = wire.ElectionForced, int32(ops.RequestTimeout/time.Millisecond)
 	q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{o.partition}}}
 	q.UnknownTags.Set(wire.ForcedElectionTag, wire.ForcedElection{Broker: o.from, ValidateOnly: !o.execute, Reason: o.reason}.Append(nil))
 	answer, err := q.RequestWith(ctx, a.Client)

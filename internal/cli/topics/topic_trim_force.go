@@ -78,7 +78,7 @@ func (a *App) deleteRecords(ctx context.Context, adm *kadm.Client, topic string,
 	for leader, partitions := range byLeader {
 		q := kmsg.NewPtrDeleteRecordsRequest()
 		q.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: topic, Partitions: partitions}}
-		q.TimeoutMillis = int32(ops.AnswerMax / time.Millisecond)
+		q.TimeoutMillis = int32(ops.RequestTimeout / time.Millisecond)
 		q.UnknownTags.Set(wire.ForceTag, []byte{1})
 		answer, err := q.RequestWith(ctx, a.Client.Broker(int(leader)))
 		if err != nil {

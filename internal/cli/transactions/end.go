@@ -120,7 +120,7 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
 	if err := a.Confirm(o.yes, question); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.RequestTimeout)
 	defer cancel()
 	// Look the transaction up again after the prompt. The producer may have begun a new transaction meanwhile,
 	// which has the same producer epoch in transaction version 1.

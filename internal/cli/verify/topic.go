@@ -26,7 +26,7 @@ const kept = 7 * 24 * time.Hour
 
 // prepare finds or creates the topic to write to, and warns if its layout leaves brokers or replication untested.
 func (a *app) prepare(ctx context.Context, adm *kadm.Client, name string) (kadm.TopicDetail, error) {
-	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax+a.wait)
+	ctx, cancel := context.WithTimeout(ctx, ops.RequestTimeout+a.wait)
 	defer cancel()
 	find := a.create
 	if a.topic.Existing != "" {
@@ -121,7 +121,7 @@ func (a *app) batchLimit(ctx context.Context, name string) int64 {
 	if limit, err := strconv.ParseInt(display.Deref(a.topicSettings()[key]), 10, 64); err == nil {
 		return limit // Use the value from --set, because the broker that would be asked may not know the new topic yet.
 	}
-	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.RequestTimeout)
 	defer cancel()
 	for _, said := range ops.TopicSettings(ctx, a.Client, []string{name}, key) {
 		if limit, told := display.NumberOf(said, key); told {

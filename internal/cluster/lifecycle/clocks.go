@@ -35,7 +35,7 @@ func (c *clocks) fillRequest(q *wire.ReportHeartbeatRequest) (sent time.Time) {
 // fillResponse runs on the controller. It records the sender's clock reading and adds the median of all clocks to
 // the heartbeat response. A broker of an older version sends no reading, and there is no median while such a broker
 // is live.
-func (c *clocks) answer(from kafka.BrokerID, q *wire.ReportHeartbeatRequest, out *wire.ReportHeartbeatResponse) {
+func (c *clocks) fillResponse(from kafka.BrokerID, q *wire.ReportHeartbeatRequest, out *wire.ReportHeartbeatResponse) {
 	if q.ClockShown < 0 || q.ClockBelieved < 0 || c.o.Quorum.Leader() != c.o.Registration.ID {
 		return
 	}
@@ -85,7 +85,7 @@ func (c *clocks) take(r *wire.ReportHeartbeatResponse, sent time.Time) {
 func (c *clocks) here(q wire.ReportHeartbeatRequest) wire.ReportHeartbeatResponse {
 	out := wire.NewReportHeartbeatResponse()
 	sent := c.fillRequest(&q)
-	c.answer(c.o.Registration.ID, &q, &out)
+	c.fillResponse(c.o.Registration.ID, &q, &out)
 	c.take(&out, sent)
 	return out
 }

@@ -84,16 +84,16 @@ func (d *Detours) hear(q *wire.ReportHeartbeatRequest) (asked []wire.Leadership)
 		return nil
 	}
 	id := kafka.BrokerID(q.BrokerID)
-	answers := make([]detour.Answer, len(q.Answers))
+	answers := make([]detour.YieldReply, len(q.Answers))
 	for i, a := range q.Answers {
-		answers[i] = detour.Answer{Leadership: leadershipOf(a), Holds: a.Holds}
+		answers[i] = detour.YieldReply{Leadership: leadershipOf(a), Holds: a.Holds}
 	}
 	d.with(func(j *detour.Judge, m detour.Moment) {
 		if b := m.Image.Broker(id); b == nil || b.Epoch != kafka.BrokerEpoch(q.BrokerEpoch) {
 			return // Consent given by another incarnation of the broker does not bind the registered incarnation.
 		}
 		j.Hear(id, detour.Report{Epoch: kafka.BrokerEpoch(q.BrokerEpoch), At: m.Now, Links: peer.LinksOf(q.Links)})
-		j.Yields.Answered(m.Image, id, answers)
+		j.Yields.RecordReplies(m.Image, id, answers)
 		for _, l := range j.Yields.NextRequests(id) {
 			asked = append(asked, wire.Leadership{TopicID: l.ID.TopicID, Partition: int32(l.ID.Partition), LeaderEpoch: int32(l.Epoch)})
 		}
@@ -108,7 +108,7 @@ func leadershipOf(l wire.Leadership) controller.Leadership {
 
 // handleYieldRequests processes the controller's requests, from a heartbeat response, to give up leadership of some
 // partitions. If there are any, it triggers an immediate heartbeat to carry the replies.
-func (d *Detours) answer(asked []wire.Leadership) {
+func (d *Detours) handleYieldRequests(asked []wire.Leadership) {
 	for i := range asked {
 		asked[i].Holds = !d.l.o.Yield(leadershipOf(asked[i]))
 	}

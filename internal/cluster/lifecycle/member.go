@@ -70,7 +70,7 @@ func (l *Lifecycle) runHeartbeats(ctx context.Context) {
 	alone := l.o.Env.Clock.AfterFunc(l.o.Settings().SessionTimeout, func() { l.isolate(true) })
 	defer alone.Stop()
 	pulse := NewHeartbeater(l.self)
-	last := answered{leader: kafka.NoBroker}
+	last := lastController{leader: kafka.NoBroker}
 	for {
 		if left := l.left.Swap(nil); left != nil {
 			l.contact(alone, left.leader, left.sent)
@@ -193,7 +193,7 @@ func (l *Lifecycle) beatTo(ctx context.Context, leader kafka.BrokerID, h control
 	if leader == l.self {
 		l.clocks.here(request)
 		l.Delays.hear(&request)
-		l.Detours.answer(l.Detours.hear(&request))
+		l.Detours.handleYieldRequests(l.Detours.hear(&request))
 		return l.hear(ctx, h, request.DiskFull)
 	}
 	response, sent := wire.NewReportHeartbeatResponse(), l.clocks.fillRequest(&request)
@@ -201,7 +201,7 @@ func (l *Lifecycle) beatTo(ctx context.Context, leader kafka.BrokerID, h control
 		return notHeard(kafka.NoBroker, err)
 	}
 	l.clocks.take(&response, sent)
-	l.Detours.answer(response.Asked)
+	l.Detours.handleYieldRequests(response.Asked)
 	return Heard{controller.HeartbeatResult{Fenced: response.IsFenced, CaughtUp: response.IsCaughtUp, MayShutDown: response.MayShutDown},
 		kafka.BrokerID(response.LeaderID), failure(response.ErrorCode, response.ErrorMessage)}
 }

@@ -46,7 +46,7 @@ const unledMax = 6 * time.Second
 // lastController remembers the controller that has replied to every heartbeat since it was last known to be active.
 // It is needed because the local voter considers a controller gone if that controller cannot connect to it, even
 // though the controller is still active.
-type answered struct {
+type lastController struct {
 	leader kafka.BrokerID
 	known  time.Time
 }
@@ -54,7 +54,7 @@ type answered struct {
 // target returns the node to which the next heartbeat goes. That is `leader`, the active controller according to
 // the local quorum member, if it is known. Otherwise it is the last known controller, for up to lastControllerTTL,
 // and then NoBroker.
-func (a *answered) or(leader kafka.BrokerID, now time.Time) kafka.BrokerID {
+func (a *lastController) or(leader kafka.BrokerID, now time.Time) kafka.BrokerID {
 	if leader != kafka.NoBroker {
 		a.leader, a.known = leader, now
 	}

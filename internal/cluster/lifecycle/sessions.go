@@ -71,7 +71,7 @@ func (l *Lifecycle) Heartbeat(ctx context.Context, from auth.Identity, q *wire.R
 	h := controller.Heartbeat{Broker: from.Broker, Epoch: kafka.BrokerEpoch(q.BrokerEpoch), Applied: kafka.Offset(q.MetadataOffset),
 		WantFence: q.WantFence, WantShutdown: q.WantShutdown}
 	out := wire.NewReportHeartbeatResponse()
-	l.clocks.answer(from.Broker, q, &out)
+	l.clocks.fillResponse(from.Broker, q, &out)
 	l.Delays.hear(q)
 	if q.OnlyClock {
 		return &out

@@ -186,7 +186,7 @@ type Permissions struct {
 }
 
 // Allow reports whether the request q is authorized. `decide` is Rules.Decide or Rules.DecideAnywhere.
-func (p Permissions) Allow(q access.Question, decide func(*access.Rules, access.Question) access.Answer) bool {
+func (p Permissions) Allow(q access.Question, decide func(*access.Rules, access.Question) access.Decision) bool {
 	if slices.Contains(p.SuperUsers, q.Principal) {
 		return true
 	}

@@ -71,7 +71,7 @@ func (q *Quorum) sendRecalls(ctx context.Context, ask RecallSender, questions []
 			answer, err := ask(asking, m.To, m.Bytes)
 			if err == nil {
 				// On failure, the next call in Compare fails too and reports the error.
-				_ = q.call(ctx, func(c *core) { c.takeAnswer(answer) })
+				_ = q.call(ctx, func(c *core) { c.handleRecallReply(answer) })
 			}
 		})
 	}
@@ -87,7 +87,7 @@ func (q *Quorum) sendRecalls(ctx context.Context, ask RecallSender, questions []
 // Recall serves a request from a RecallSender. The reply says what this voter remembers of the requester's data
 // directory.
 func (q *Quorum) Recall(ctx context.Context, question []byte) (answer []byte, err error) {
-	if callErr := q.call(ctx, func(c *core) { answer, err = c.answerQuestion(question) }); callErr != nil {
+	if callErr := q.call(ctx, func(c *core) { answer, err = c.serveRecall(question) }); callErr != nil {
 		return nil, callErr
 	}
 	return answer, err
@@ -95,7 +95,7 @@ func (q *Quorum) Recall(ctx context.Context, question []byte) (answer []byte, er
 
 var errOtherMember = errors.New("the question is for another directory of this node")
 
-func (c *core) answerQuestion(question []byte) ([]byte, error) {
+func (c *core) serveRecall(question []byte) ([]byte, error) {
 	q, err := decodeRecall(question)
 	switch {
 	case err != nil:
@@ -108,7 +108,7 @@ func (c *core) answerQuestion(question []byte) ([]byte, error) {
 
 // handleRecallReply processes a voter's reply to a recall request. A reply that cannot be decoded is ignored, and
 // the request is sent again.
-func (c *core) takeAnswer(answer []byte) {
+func (c *core) handleRecallReply(answer []byte) {
 	if len(answer) == 0 {
 		// A voter of an older version replies only to registered addresses, so the comparison is skipped.
 		c.memory.comparing = false
@@ -135,14 +135,14 @@ func (c *core) mayRegister() bool {
 func (s *Stepped) Questions() []Message { return s.c.questions(s.c.memory.answered) }
 
 // Recall is the simulation's equivalent of Quorum.Recall.
-func (s *Stepped) Recall(question []byte) ([]byte, error) { return s.c.answerQuestion(question) }
+func (s *Stepped) Recall(question []byte) ([]byte, error) { return s.c.serveRecall(question) }
 
 // HandleRecallReply processes the reply that a voter's Recall returned.
-func (s *Stepped) TakeAnswer(answer []byte) error {
+func (s *Stepped) HandleRecallReply(answer []byte) error {
 	if s.err != nil {
 		return s.err
 	}
-	s.c.takeAnswer(answer)
+	s.c.handleRecallReply(answer)
 	return s.settle()
 }
 

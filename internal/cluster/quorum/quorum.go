@@ -285,7 +285,7 @@ func (q *Quorum) Receive(b []byte) error {
 	if err != nil {
 		return err
 	}
-	q.core.standIn.answer(m.raft, q.core.o)
+	q.core.standIn.respond(m.raft, q.core.o)
 	select {
 	case q.messages <- m:
 	default:

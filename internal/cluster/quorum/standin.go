@@ -49,7 +49,7 @@ func (s *heartbeatResponder) dismiss() { s.follows.Store(nil) }
 
 // respond replies to the heartbeat m if the Raft loop appears to be blocked. It runs outside the loop, which also
 // receives the message.
-func (s *heartbeatResponder) answer(m *pb.Message, o *Options) {
+func (s *heartbeatResponder) respond(m *pb.Message, o *Options) {
 	f := s.follows.Load()
 	if f == nil || m.GetType() != pb.MsgHeartbeat || m.GetTo() != f.self || m.GetFrom() != f.leader || m.GetTerm() != f.term {
 		return

@@ -99,7 +99,7 @@ func (c *Cluster) CanStop(ids []kafka.BrokerID) Stop {
 		}
 	}
 	j.links = newStopLinks(c)
-	j.answers(c)
+	j.checkUnknowns(c)
 	j.voters(c)
 	for _, p := range c.Partitions {
 		j.partition(p)
@@ -143,7 +143,7 @@ func (j *stopJudge) stays(id kafka.BrokerID) bool {
 
 // checkUnknowns adds an obstacle for each missing piece of information, and for each requested id that is not a
 // member.
-func (j *stopJudge) answers(c *Cluster) {
+func (j *stopJudge) checkUnknowns(c *Cluster) {
 	if c.Foreign {
 		j.add(kind{severity: Unknown, permanent: true}, "these brokers are not Holdfast's, and do not say how they are")
 	}

@@ -36,17 +36,17 @@ type Clock struct {
 	required func() bool
 	began    time.Time
 	calendar clock.Calendar
-	last     atomic.Pointer[answer] // last is the latest median from the controller, or nil if none has arrived.
-	other    atomic.Pointer[answer] // other is one other broker's time, which is used until a median arrives. See SetPeerStamp.
-	floor    atomic.Pointer[floor]  // floor is the latest time that the cluster is known to have reached, or nil.
-	forgot   atomic.Bool            // lastRunUnknown is true if the time stored by the previous run could not be read.
+	last     atomic.Pointer[receivedMedian] // last is the latest median from the controller, or nil if none has arrived.
+	other    atomic.Pointer[receivedMedian] // other is one other broker's time, which is used until a median arrives. See SetPeerStamp.
+	floor    atomic.Pointer[floor]          // floor is the latest time that the cluster is known to have reached, or nil.
+	forgot   atomic.Bool                    // lastRunUnknown is true if the time stored by the previous run could not be read.
 	// beforeStop is the time at which the broker last stopped, if it was down for between shortStop and longStop.
 	// It is nil otherwise.
 	beforeStop atomic.Pointer[floor]
 }
 
 // receivedMedian is a median of the brokers' clocks that was valid at some moment between `sent` and `received`.
-type answer struct {
+type receivedMedian struct {
 	Median
 	sent, received time.Time
 }
@@ -78,12 +78,14 @@ func (c *Clock) shown(now time.Time) kafka.Timestamp {
 }
 
 // SetMedian records the median from the controller's response to a heartbeat that was sent at `sent`.
-func (c *Clock) Heard(m Median, sent time.Time) { c.last.Store(&answer{m, sent, c.clock.Now()}) }
+func (c *Clock) Heard(m Median, sent time.Time) {
+	c.last.Store(&receivedMedian{m, sent, c.clock.Now()})
+}
 
 // SetPeerStamp records the stamp time of one other broker. Until a median arrives, Stamp returns the later of that
 // time and this broker's own.
 func (c *Clock) HeardOne(stamp kafka.Timestamp, sent time.Time) {
-	c.other.Store(&answer{Median: Median{Stamp: stamp}, sent: sent})
+	c.other.Store(&receivedMedian{Median: Median{Stamp: stamp}, sent: sent})
 }
 
 // Now returns the cluster time by which the age of data is measured. With an error, the result is only this

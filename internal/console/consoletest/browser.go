@@ -21,7 +21,7 @@ type Browser struct {
 }
 
 // Response is an HTTP response whose body has been read completely.
-type Answer struct {
+type Response struct {
 	Status int
 	Header http.Header
 	URL    *url.URL // URL is the final URL after all redirects.
@@ -31,7 +31,7 @@ type Answer struct {
 var tags = regexp.MustCompile(`(?s)<head>.*?</head>|<[^>]*>`)
 
 // Text returns the visible text of the body. Each HTML tag becomes a space, and runs of white space are collapsed.
-func (a Answer) Text() string {
+func (a Response) Text() string {
 	return strings.Join(strings.Fields(html.UnescapeString(tags.ReplaceAllString(a.Body, " "))), " ")
 }
 
@@ -55,19 +55,19 @@ func (c *Cluster) Login(user string) *Browser {
 }
 
 // Get sends a GET request for a path and returns the response.
-func (b *Browser) Get(path string) Answer {
+func (b *Browser) Get(path string) Response {
 	b.c.t.Helper()
 	return b.Do(http.MethodGet, path, "")
 }
 
 // Post submits a form with a same-origin Origin header, as a console page would.
-func (b *Browser) Post(path string, form url.Values) Answer {
+func (b *Browser) Post(path string, form url.Values) Response {
 	b.c.t.Helper()
 	return b.Do(http.MethodPost, path, form.Encode(), "Origin", b.Base)
 }
 
 // Do sends an arbitrary request. `headers` holds alternating names and values, and may include Host.
-func (b *Browser) Do(method, path, form string, headers ...string) Answer {
+func (b *Browser) Do(method, path, form string, headers ...string) Response {
 	b.c.t.Helper()
 	q, err := http.NewRequestWithContext(b.c.t.Context(), method, b.Base+path, strings.NewReader(form))
 	b.c.must(err)
@@ -83,11 +83,11 @@ func (b *Browser) Do(method, path, form string, headers ...string) Answer {
 	body, err := io.ReadAll(got.Body)
 	b.c.must(err)
 	b.c.must(got.Body.Close())
-	return Answer{Status: got.StatusCode, Header: got.Header, URL: got.Request.URL, Body: string(body)}
+	return Response{Status: got.StatusCode, Header: got.Header, URL: got.Request.URL, Body: string(body)}
 }
 
 // Await polls a page until its visible text contains `text`, and returns the last response.
-func (b *Browser) Await(path, text string) (last Answer) {
+func (b *Browser) Await(path, text string) (last Response) {
 	b.c.t.Helper()
 	defer func() {
 		if !strings.Contains(last.Text(), text) {

@@ -70,7 +70,7 @@ func (d desk) commit(group, topic string, at int64) {
 }
 
 // shows waits until a page has all the texts.
-func (d desk) shows(path string, texts ...string) (last consoletest.Answer) {
+func (d desk) shows(path string, texts ...string) (last consoletest.Response) {
 	d.t.Helper()
 	missing := ""
 	defer func() {

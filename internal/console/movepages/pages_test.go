@@ -35,7 +35,7 @@ func must(t *testing.T, err error) {
 }
 
 // want checks the text of an answer. A ! in front of a text says that it must not be there.
-func want(t *testing.T, got consoletest.Answer, status int, texts ...string) {
+func want(t *testing.T, got consoletest.Response, status int, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
 		if text, lacks := strings.CutPrefix(text, "!"); strings.Contains(got.Text(), text) == lacks {

@@ -24,7 +24,7 @@ const (
 )
 
 type pointsPage struct {
-	archivecall.Answer
+	archivecall.Reply
 	Newest  []pointRow // Newest lists the page's restore points, newest first.
 	IsFirst bool
 	Older   string // Older is the URL of the next page, with older restore points.
@@ -53,13 +53,13 @@ func showPoints(r *console.Request) error {
 		return console.NotFound("%.60q is not the name of a restore point", before)
 	}
 	call := archivecall.Call{Kind: archivecall.List, Page: archivecall.Page{Before: before, Most: pointsShown}}
-	list, err := console.Cached(r, "points before "+before, pointsEvery, func(ctx context.Context) (archivecall.Answer, error) {
+	list, err := console.Cached(r, "points before "+before, pointsEvery, func(ctx context.Context) (archivecall.Reply, error) {
 		return ops.CallArchive(ctx, r.Surveyor, call)
 	})
 	if err != nil && objects.CauseOf(err) != objects.NoSettings { // If no object store is configured, show an empty list.
 		return err
 	}
-	page := pointsPage{Answer: list, IsFirst: before == "", Here: flagHere(r)}
+	page := pointsPage{Reply: list, IsFirst: before == "", Here: flagHere(r)}
 	ago := func(at kafka.Timestamp) string {
 		return web.Duration(max(r.Conn.Clock.Since(time.UnixMilli(int64(at))), 0))
 	}

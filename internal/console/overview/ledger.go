@@ -64,7 +64,7 @@ func ledgerPage(r *console.Request) error {
 		return err
 	}
 	if !sees {
-		return &ops.Answered{Err: kerr.ClusterAuthorizationFailed, Message: string(r.User) + " needs the right DESCRIBE on the cluster"}
+		return &ops.BrokerError{Err: kerr.ClusterAuthorizationFailed, Message: string(r.User) + " needs the right DESCRIBE on the cluster"}
 	}
 	l, err := console.Cached(r, "", ledgerEvery, func(ctx context.Context) (ledger, error) { return readLedger(ctx, r) })
 	if err != nil {

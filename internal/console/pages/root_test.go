@@ -204,7 +204,7 @@ func TestRoot_NoRequestLeadsElsewhere(t *testing.T) {
 		t.Errorf("the routes of the admin listener have moved: %d", got.Status)
 	}
 	b.Client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	leads := func(got consoletest.Answer, want string) {
+	leads := func(got consoletest.Response, want string) {
 		t.Helper()
 		if to := got.Header.Get("Location"); to != root+want {
 			t.Errorf("%s leads to %q, want %q", got.URL, to, root+want)

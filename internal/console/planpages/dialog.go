@@ -176,7 +176,7 @@ func (e brokerError) Error() string { return display.Detailed(e.code, e.message)
 func (e brokerError) Unwrap() error { return e.code }
 
 // brokerErrorOf combines an error code and the broker's message into one error. It returns nil if `code` is nil.
-func answerOf(code error, message string) error {
+func brokerErrorOf(code error, message string) error {
 	if code == nil {
 		return nil
 	}

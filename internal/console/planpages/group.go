@@ -219,6 +219,6 @@ func proposeGroupDeletion(r *console.Request, s plan.GroupOffsetState) (proposal
 		loses: true, next: groupsURL, done: fmt.Sprintf("Group %s was deleted.", display.Clean(s.Group)),
 		make: func() error {
 			answer, err := r.Admin.DeleteGroup(r.Context(), s.Group)
-			return cmp.Or(answerOf(answer.Err, answer.ErrMessage), err)
+			return cmp.Or(brokerErrorOf(answer.Err, answer.ErrMessage), err)
 		}}, nil
 }

@@ -82,7 +82,7 @@ func (d desk) setting(topic, key string) string {
 	return all[topic].Values[key]
 }
 
-func (d desk) want(a consoletest.Answer, status int, texts ...string) consoletest.Answer {
+func (d desk) want(a consoletest.Response, status int, texts ...string) consoletest.Response {
 	d.t.Helper()
 	for _, text := range texts {
 		if !strings.Contains(a.Text(), text) {
@@ -95,7 +95,7 @@ func (d desk) want(a consoletest.Answer, status int, texts ...string) consoletes
 	return a
 }
 
-func (d desk) get(path string, texts ...string) consoletest.Answer {
+func (d desk) get(path string, texts ...string) consoletest.Response {
 	d.t.Helper()
 	return d.want(d.b.Get(path), http.StatusOK, texts...)
 }
@@ -103,7 +103,7 @@ func (d desk) get(path string, texts ...string) consoletest.Answer {
 var confirmation = regexp.MustCompile(`method="post" action="([^"]*)">\s*<input type="hidden" name="shown" value="([^"]*)"`)
 
 // confirm presses the button of a plan.
-func (d desk) confirm(shown consoletest.Answer, typed string) consoletest.Answer {
+func (d desk) confirm(shown consoletest.Response, typed string) consoletest.Response {
 	d.t.Helper()
 	form := confirmation.FindStringSubmatch(shown.Body)
 	if form == nil {
@@ -113,7 +113,7 @@ func (d desk) confirm(shown consoletest.Answer, typed string) consoletest.Answer
 }
 
 // done confirms a plan that is carried out. The page that says so is another family's.
-func (d desk) done(shown consoletest.Answer, typed, next string) {
+func (d desk) done(shown consoletest.Response, typed, next string) {
 	d.t.Helper()
 	if got := d.confirm(shown, typed); got.URL.Path != next {
 		d.t.Fatalf("status %d at %s, want %s: %s", got.Status, got.URL, next, got.Text())
@@ -337,7 +337,7 @@ func resending(d desk) {
 func members(d desk) {
 	d.topic("read", 0)
 	d.commit("busy", "read", 1)
-	plans := []consoletest.Answer{d.get("/change/move-group?name=busy&plan&to=start"), d.get("/change/delete-group?name=busy")}
+	plans := []consoletest.Response{d.get("/change/move-group?name=busy&plan&to=start"), d.get("/change/delete-group?name=busy")}
 	cl, err := kgo.NewClient(kgo.SeedBrokers(d.Addresses...), kgo.ClientID("latecomer"), kgo.ConsumerGroup("busy"),
 		kgo.ConsumeTopics("read"))
 	d.must(err)
@@ -361,7 +361,7 @@ func TestForms_HaveOnlyTheRightsOfTheUser(t *testing.T) {
 	d.AddUser("alice")
 	d.b = d.Login("admin")
 	const lower = "/change/topic-settings?topic=t&key=retention.bytes&plan=set&value=1"
-	plans := map[string]consoletest.Answer{}
+	plans := map[string]consoletest.Response{}
 	for _, path := range []string{"/change/create-topic?plan&topic=u", lower, "/change/delete-topic?topic=t",
 		"/change/move-group?name=g&plan&to=start", "/change/delete-group?name=g"} {
 		plans[path] = d.get(path)
@@ -407,7 +407,7 @@ func TestForms_RefuseWhatABrokerThatIsDownWouldHaveToTell(t *testing.T) {
 		on[leader] = name
 	}
 	d.commit("g", on[1], 0)
-	plans := map[string]consoletest.Answer{}
+	plans := map[string]consoletest.Response{}
 	for _, topic := range on {
 		plans[topic] = d.b.Await("/change/delete-topic?topic="+topic, "to confirm")
 	}

@@ -80,7 +80,7 @@ func proposeCreation(r *console.Request, f creationForm) (proposal, error) {
 	}
 	t := plan.NewTopic{Name: f.Name, Partitions: int32(partitions), Replicas: int16(replicas), Settings: settings}
 	c, err := plan.Create(r.Context(), r.Admin, t)
-	if err := cmp.Or(err, answerOf(c.Answer.Err, c.Answer.ErrMessage)); err != nil {
+	if err := cmp.Or(err, brokerErrorOf(c.Answer.Err, c.Answer.ErrMessage)); err != nil {
 		return proposal{}, err
 	}
 	values := map[string]string{}
@@ -100,7 +100,7 @@ func proposeCreation(r *console.Request, f creationForm) (proposal, error) {
 		next: console.TopicURL(t.Name), done: "Topic " + t.Name + " was created.",
 		make: func() error {
 			answer, err := r.Admin.CreateTopic(r.Context(), t.Partitions, t.Replicas, t.Settings, t.Name)
-			return cmp.Or(answerOf(answer.Err, answer.ErrMessage), err)
+			return cmp.Or(brokerErrorOf(answer.Err, answer.ErrMessage), err)
 		}}, nil
 }
 
@@ -239,7 +239,7 @@ func alter(ctx context.Context, send func(context.Context, []kadm.AlterConfig, .
 		return err
 	}
 	answer, err := answers.On(c.Topic, nil)
-	return cmp.Or(answerOf(answer.Err, answer.ErrMessage), err)
+	return cmp.Or(brokerErrorOf(answer.Err, answer.ErrMessage), err)
 }
 
 type topicDeletionPlan struct {
@@ -288,5 +288,5 @@ func deleteByID(r *console.Request, id kadm.TopicID) error {
 	case len(answer.Topics) != 1:
 		return fmt.Errorf("the broker has answered for %d topics", len(answer.Topics))
 	}
-	return answerOf(kerr.ErrorForCode(answer.Topics[0].ErrorCode), display.Deref(answer.Topics[0].ErrorMessage))
+	return brokerErrorOf(kerr.ErrorForCode(answer.Topics[0].ErrorCode), display.Deref(answer.Topics[0].ErrorMessage))
 }

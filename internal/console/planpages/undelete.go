@@ -95,7 +95,7 @@ func (u undeletion) send(r *console.Request, order ops.Undeletion) error {
 	if err != nil {
 		return err
 	}
-	err = answerOf(kerr.ErrorForCode(answer.ErrorCode), display.Deref(answer.ErrorMessage))
+	err = brokerErrorOf(kerr.ErrorForCode(answer.ErrorCode), display.Deref(answer.ErrorMessage))
 	if errors.Is(err, kerr.TopicAlreadyExists) && !u.IsRenamed() {
 		return failure.WithFix(err, "To have both topics, choose another name. To put this one in the place of the other, "+
 			"stop that topic's clients, delete it, and come back here.")

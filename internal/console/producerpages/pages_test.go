@@ -15,7 +15,7 @@ import (
 
 const markup = `a/"><img src=x>&user=` + "\u202e"
 
-func want(t *testing.T, got consoletest.Answer, texts ...string) {
+func want(t *testing.T, got consoletest.Response, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
 		if !strings.Contains(got.Text(), text) {

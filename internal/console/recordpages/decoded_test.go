@@ -32,7 +32,7 @@ func withSamples(t *testing.T, schemas *registry.Client) fixture {
 }
 
 // decoded is page where a schema is not known yet: on a busy machine the registry may be too slow for one page.
-func (f fixture) decoded(path string, texts ...string) consoletest.Answer {
+func (f fixture) decoded(path string, texts ...string) consoletest.Response {
 	f.t.Helper()
 	return f.want(f.b.Await(path, texts[0]), http.StatusOK, texts...)
 }

@@ -71,7 +71,7 @@ func (f fixture) produce(cl *kgo.Client, records ...*kgo.Record) {
 }
 
 // want checks the status of an answer, and that its text has each of the texts, or lacks one that begins with "!".
-func (f fixture) want(got consoletest.Answer, status int, texts ...string) consoletest.Answer {
+func (f fixture) want(got consoletest.Response, status int, texts ...string) consoletest.Response {
 	f.t.Helper()
 	for _, text := range texts {
 		if text, lacks := strings.CutPrefix(text, "!"); strings.Contains(got.Text(), text) == lacks {
@@ -84,7 +84,7 @@ func (f fixture) want(got consoletest.Answer, status int, texts ...string) conso
 	return got
 }
 
-func (f fixture) page(path string, texts ...string) consoletest.Answer {
+func (f fixture) page(path string, texts ...string) consoletest.Response {
 	f.t.Helper()
 	return f.want(f.b.Get(path), http.StatusOK, texts...)
 }
@@ -105,7 +105,7 @@ const (
 type event struct{ Do, ID, HTML string }
 
 // listen calls take with the events of a page's stream, until it returns false.
-func (f fixture) listen(page consoletest.Answer, take func(event) bool) {
+func (f fixture) listen(page consoletest.Response, take func(event) bool) {
 	f.t.Helper()
 	streams := found(streamPattern, page.Body)
 	if len(streams) != 1 {
@@ -214,7 +214,7 @@ func keepsTextText(f fixture) {
 			Headers: []kgo.RecordHeader{{Key: text, Value: []byte(text)}}})
 	}
 	typed := url.QueryEscape(hostile)
-	answers := []consoletest.Answer{f.page("/topics/odd/records", "<img src=x", `\u202e`, "0x22273e"),
+	answers := []consoletest.Response{f.page("/topics/odd/records", "<img src=x", `\u202e`, "0x22273e"),
 		f.page("/topics/odd/records/0/0"), f.page("/topics/odd/records/0/1"), f.page("/topics/odd/records/0/2?view=text", `\x00\xff`),
 		f.page("/topics/odd/records/0/2?view=" + typed), f.b.Get("/topics/" + url.PathEscape(hostile) + "/records"),
 		f.b.Get("/topics/odd/records/" + url.PathEscape(hostile) + "/0"),

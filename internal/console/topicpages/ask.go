@@ -22,7 +22,7 @@ import (
 const (
 	// brokerTimeout is how long a page waits for other brokers. The page is rendered without the data of brokers
 	// that take longer, unless they are already known to be slow.
-	answerMax = ops.DoorAnswerMax
+	brokerTimeout = ops.DoorAnswerMax
 	// clusterTTL is how long cluster-wide results, such as the topic and broker lists, are cached.
 	keptFor = 2 * time.Second
 )
@@ -117,15 +117,17 @@ func holders(partitions []kmsg.MetadataResponseTopicPartition) []int32 {
 
 // brokerResults holds the responses to a request sent to several brokers, and the failure reason for each broker
 // that gave none.
-type answers[T any] struct {
+type brokerResults[T any] struct {
 	of     map[int32]T
 	silent map[int32]string
 }
 
-func newAnswers[T any]() answers[T] { return answers[T]{of: map[int32]T{}, silent: map[int32]string{}} }
+func newBrokerResults[T any]() brokerResults[T] {
+	return brokerResults[T]{of: map[int32]T{}, silent: map[int32]string{}}
+}
 
 // missing returns one message for each broker without a result, including the reason.
-func (a answers[T]) missing() (list []string) {
+func (a brokerResults[T]) missing() (list []string) {
 	for _, id := range slices.Sorted(maps.Keys(a.silent)) {
 		list = append(list, fmt.Sprintf("broker %d is left out: %s", id, a.silent[id]))
 	}
@@ -133,8 +135,8 @@ func (a answers[T]) missing() (list []string) {
 }
 
 // queryBrokers calls `ask` for each broker concurrently, with a shared timeout of brokerTimeout.
-func queryBrokers[T any](ctx context.Context, brokers []int32, ask func(ctx context.Context, id int32) (T, error)) answers[T] {
-	ctx, cancel := context.WithTimeout(ctx, answerMax)
+func queryBrokers[T any](ctx context.Context, brokers []int32, ask func(ctx context.Context, id int32) (T, error)) brokerResults[T] {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
 	got, errs := make([]T, len(brokers)), make([]error, len(brokers))
 	var all fanout.Group
@@ -142,7 +144,7 @@ func queryBrokers[T any](ctx context.Context, brokers []int32, ask func(ctx cont
 		all.Go(func() { got[i], errs[i] = ask(ctx, id) })
 	}
 	all.Wait()
-	a := newAnswers[T]()
+	a := newBrokerResults[T]()
 	for i, id := range brokers {
 		if errs[i] != nil {
 			a.silent[id] = silence(errs[i])
@@ -173,8 +175,8 @@ var everybody []int32
 
 // queryRoute reads an admin route from each of the brokers and decodes the JSON responses. The user needs DESCRIBE
 // permission on the cluster.
-func queryRoute[T any](ctx context.Context, r *console.Request, brokers []int32, route string) answers[T] {
-	a, why := newAnswers[T](), verdict.Paused
+func queryRoute[T any](ctx context.Context, r *console.Request, brokers []int32, route string) brokerResults[T] {
+	a, why := newBrokerResults[T](), verdict.Paused
 	endpoints, err := r.AdminEndpoints()
 	if err != nil {
 		why = "it cannot be asked: " + err.Error()
@@ -185,7 +187,7 @@ func queryRoute[T any](ctx context.Context, r *console.Request, brokers []int32,
 	if brokers != nil {
 		endpoints = slices.DeleteFunc(slices.Clone(endpoints), func(d ops.Door) bool { return !slices.Contains(brokers, d.Broker) })
 	}
-	timeout := answerMax
+	timeout := brokerTimeout
 	for _, d := range endpoints {
 		timeout = max(timeout, d.Patience())
 	}

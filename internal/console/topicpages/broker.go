@@ -128,7 +128,7 @@ func showBrokerSettings(r *console.Request) error {
 	if m.Fenced || m.OnlyController {
 		return r.Render(m.page("no-settings", "it is down, or takes no clients"))
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), answerMax)
+	ctx, cancel := context.WithTimeout(r.Context(), brokerTimeout)
 	defer cancel()
 	all, err := settingsOf(ctx, broker(r, m.ID), kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(m.ID)), nil)
 	if _, refused := errors.AsType[*kerr.Error](err); refused {

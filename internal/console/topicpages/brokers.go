@@ -52,7 +52,7 @@ func membersOf(r *console.Request) ([]member, error) {
 		if err != nil {
 			return nil, fmt.Errorf("list the brokers: %w", err)
 		}
-		var told answers[admin.BrokerStatus]
+		var told brokerResults[admin.BrokerStatus]
 		if sees {
 			told = queryRoute[admin.BrokerStatus](ctx, r, everybody, "/v1/status")
 		} else {
@@ -64,7 +64,7 @@ func membersOf(r *console.Request) ([]member, error) {
 
 // newMembers merges the brokers from a DescribeCluster response with the nodes' status reports, which also name
 // nodes that clients cannot see. The result is sorted by id.
-func newMembers(listed []kmsg.DescribeClusterResponseBroker, statuses answers[admin.BrokerStatus]) (list []member) {
+func newMembers(listed []kmsg.DescribeClusterResponseBroker, statuses brokerResults[admin.BrokerStatus]) (list []member) {
 	for _, b := range listed {
 		m := member{ID: b.NodeID, Fenced: b.IsFenced}
 		if b.Host != "" {
@@ -105,7 +105,7 @@ func newMembers(listed []kmsg.DescribeClusterResponseBroker, statuses answers[ad
 
 // stageOf returns the removal stage of a node according to the broker with the newest metadata, or "" if the node
 // is not being removed.
-func stageOf(id int32, statuses answers[admin.BrokerStatus]) string {
+func stageOf(id int32, statuses brokerResults[admin.BrokerStatus]) string {
 	var newest admin.BrokerStatus
 	for _, s := range statuses.of {
 		if s.Quorum.Applied > newest.Quorum.Applied {

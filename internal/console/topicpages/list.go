@@ -102,7 +102,7 @@ func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []km
 	for i, t := range shown {
 		topics[i] = topic{name: *t.Topic, partitions: t.Partitions, arrivals: arrivals, presence: now}
 	}
-	var sizes answers[map[topicPartition]stored]
+	var sizes brokerResults[map[topicPartition]stored]
 	var asking fanout.Group
 	if len(topics) > 0 && r.SeesCluster() {
 		var brokers []int32

@@ -38,7 +38,7 @@ func write(t *testing.T, client *kgo.Client, topic string, records int) {
 }
 
 // says checks the text of an answer. A ! in front of a text says that it must not be there.
-func says(t *testing.T, got consoletest.Answer, status int, texts ...string) {
+func says(t *testing.T, got consoletest.Response, status int, texts ...string) {
 	t.Helper()
 	if got.Status != status {
 		t.Errorf("%s: status %d, want %d: %s", got.URL, got.Status, status, got.Text())
@@ -51,7 +51,7 @@ func says(t *testing.T, got consoletest.Answer, status int, texts ...string) {
 }
 
 // shows waits until a page has the texts, since a slow broker is left out. Those with a ! must not be there then.
-func shows(t *testing.T, c *consoletest.Cluster, b *consoletest.Browser, path string, texts ...string) (got consoletest.Answer) {
+func shows(t *testing.T, c *consoletest.Cluster, b *consoletest.Browser, path string, texts ...string) (got consoletest.Response) {
 	t.Helper()
 	defer func() { says(t, got, http.StatusOK, texts...) }()
 	c.Await(fmt.Sprintf("%s says %q", path, texts), func() bool {

@@ -81,7 +81,7 @@ func promiseOf(r *console.Request, t topic) (p promise) {
 
 // newWeakWriters sums the brokers' counts of acks=0 and acks=1 batches for one topic. It filters by topic because
 // older brokers report all topics.
-func newWeakWriters(topic, policy string, statuses answers[admin.WeakAckStatus]) *weakWriters {
+func newWeakWriters(topic, policy string, statuses brokerResults[admin.WeakAckStatus]) *weakWriters {
 	w, batches := &weakWriters{Missing: statuses.missing()}, map[admin.WeakClient]int64{}
 	for _, s := range statuses.of {
 		w.Others += s.Topics[topic].Zero + s.Topics[topic].One

@@ -58,7 +58,7 @@ type replica struct {
 }
 
 // reports holds each broker's status report for its replicas of one topic.
-type reports = answers[admin.PartitionStatuses]
+type reports = brokerResults[admin.PartitionStatuses]
 
 // reportOf returns a broker's report for its replica of partition `index`, or nil if there is none.
 func reportOf(results reports, broker, index int32) *admin.PartitionStatus {

@@ -23,7 +23,7 @@ type scene struct {
 }
 
 func newScene() *scene {
-	s := &scene{told: newAnswers[admin.PartitionStatuses](),
+	s := &scene{told: newBrokerResults[admin.PartitionStatuses](),
 		m: kmsg.MetadataResponseTopicPartition{Leader: 1, LeaderEpoch: 4, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2, 3}}}
 	for _, id := range s.m.Replicas {
 		s.told.of[id] = admin.PartitionStatuses{Partitions: []admin.PartitionStatus{
@@ -157,7 +157,7 @@ func percentOf(t *testing.T, width string) float64 {
 
 // An older broker tells of every topic, and any broker names only so many clients.
 func TestWeakWriters_AreAddedUp(t *testing.T) {
-	told := newAnswers[admin.WeakAckStatus]()
+	told := newBrokerResults[admin.WeakAckStatus]()
 	told.of[1] = admin.WeakAckStatus{Topics: map[string]admin.WeakAcks{"t": {One: 5, Zero: 4}, "secret": {One: 9}},
 		Clients: []admin.WeakClient{{Topic: "t", ClientID: "a", Acks: 1, Batches: 5},
 			{Topic: "secret", ClientID: "b", Acks: 1, Batches: 9}}}

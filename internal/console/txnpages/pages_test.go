@@ -25,7 +25,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func want(t *testing.T, got consoletest.Answer, texts ...string) {
+func want(t *testing.T, got consoletest.Response, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
 		if text, lacks := strings.CutPrefix(text, "!"); strings.Contains(got.Text(), text) == lacks {

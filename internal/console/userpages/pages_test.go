@@ -21,7 +21,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func want(t *testing.T, got consoletest.Answer, status int, texts ...string) {
+func want(t *testing.T, got consoletest.Response, status int, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
 		if text, lacks := strings.CutPrefix(text, "!"); strings.Contains(got.Text(), text) == lacks {

@@ -49,7 +49,7 @@ func loadUsers(ctx context.Context, r *console.Request) ([]*user, error) {
 	found := map[string]*user{}
 	for name, d := range described {
 		if d.Err != nil {
-			return nil, fmt.Errorf("user %q: %w", name, &ops.Answered{Err: d.Err, Message: d.ErrMessage})
+			return nil, fmt.Errorf("user %q: %w", name, &ops.BrokerError{Err: d.Err, Message: d.ErrMessage})
 		}
 		found[name] = &user{Name: name}
 		for _, c := range d.CredInfos {

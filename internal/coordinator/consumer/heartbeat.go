@@ -35,7 +35,7 @@ func (g *Group) Heartbeat(s *Step, r *Request) (reply *wire.ConsumerGroupHeartbe
 	if no != nil {
 		return nil, 0, no
 	}
-	return g.answer(s, m, r), m.seq, nil
+	return g.heartbeatResponse(s, m, r), m.seq, nil
 }
 
 // identify returns the member with the given member id and instance id, or an UNKNOWN_MEMBER_ID or
@@ -134,7 +134,7 @@ func (g *Group) beat(s *Step, m *member, r *Request) *Refusal {
 	return nil
 }
 
-func (g *Group) answer(s *Step, m *member, r *Request) *wire.ConsumerGroupHeartbeatResponse {
+func (g *Group) heartbeatResponse(s *Step, m *member, r *Request) *wire.ConsumerGroupHeartbeatResponse {
 	reply := &wire.ConsumerGroupHeartbeatResponse{MemberID: &r.id, MemberEpoch: m.epoch, HeartbeatIntervalMillis: int32(g.interval(s, m))}
 	// Omit the assignment if the member has confirmed it, unless the request is a full one. A client sends its
 	// rebalance timeout when it joins and after an error.

@@ -15,7 +15,7 @@ type Task struct {
 	// Prepare builds the request, and may read the disk. It returns nil if the task is complete without a request.
 	Prepare func() wire.Request
 	// OnResponse is called with the response, or with nil if no response arrived.
-	Answered func(wire.Message)
+	OnResponse func(wire.Message)
 }
 
 // outbox holds the share-partitions that wait to store their state, to look up their start offset, or to write dead

@@ -121,7 +121,7 @@ func (d *Dispatcher) Begin(r Request) (*Exchange, *Refusal) {
 			acknowledged += x.acknowledge(x.outcome(named.TopicIDPartition), named.Acks)
 		}
 	}
-	s.pace.answered(d.now(), acknowledged, millis(x.lock))
+	s.pace.onAcknowledged(d.now(), acknowledged, millis(x.lock))
 	switch {
 	case r.Epoch == EpochClose:
 		d.endSession(s)
@@ -191,7 +191,7 @@ func (x *Exchange) acknowledge(o *Outcome, acks []queue.Ack) int {
 	x.pledges++
 	t.pledges = append(t.pledges, o)
 	t.of.stir()
-	return queue.Answered(acks)
+	return queue.CountProcessed(acks)
 }
 
 const notHeld = "the member does not hold all of these records: a lock has expired, or the leader or the session has changed"

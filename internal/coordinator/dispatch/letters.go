@@ -100,7 +100,7 @@ type posting struct {
 // batch is committed. It returns nil if there is nothing to write, or if the dead letter topic cannot be used.
 func (t *term) post() *Task {
 	if p := t.posting; p != nil {
-		return &Task{To: p.to, Purpose: peer.Letter, Prepare: func() wire.Request { return &p.request }, Answered: t.posted(p)}
+		return &Task{To: p.to, Purpose: peer.Letter, Prepare: func() wire.Request { return &p.request }, OnResponse: t.posted(p)}
 	}
 	d, settings := t.of.d, *t.settings()
 	p := &posting{topic: settings.DeadLetterTopic, archiving: t.lease.Queue().Archiving()}
@@ -123,7 +123,7 @@ func (t *term) post() *Task {
 	if t.deadLetters.code == kafka.ErrRecordListTooLarge {
 		w.most = 1
 	}
-	return &Task{To: p.to, Purpose: peer.Letter, Answered: t.posted(p), Prepare: func() wire.Request {
+	return &Task{To: p.to, Purpose: peer.Letter, OnResponse: t.posted(p), Prepare: func() wire.Request {
 		err := w.write(readRequest{part: t.part, epoch: t.lease.Epoch(), from: p.archiving[0].First, bytes: deadLetterBytesMax})
 		switch {
 		case err != nil:

@@ -57,7 +57,7 @@ func (x *Exchange) tryFetch() {
 		x.stopFetching()
 	default:
 		x.phase = fetchWaiting
-		x.answerCalls()
+		x.passWakeupsOn()
 		// The read limit was reached on aborted records alone, and more may follow, so try again at once.
 		if l.reads >= readsMax {
 			x.wake()
@@ -69,11 +69,11 @@ func (x *Exchange) stopFetching() {
 	if x.phase = fetchDone; x.session.waiting == x {
 		x.session.waiting = nil
 	}
-	x.answerCalls()
+	x.passWakeupsOn()
 }
 
 // passWakeupsOn lets each share-partition that has woken this fetch wake the next waiting fetch.
-func (x *Exchange) answerCalls() {
+func (x *Exchange) passWakeupsOn() {
 	called := x.calledBy
 	x.calledBy = nil
 	for _, p := range called {

@@ -33,7 +33,7 @@ func (p *pace) fits(lock kafka.Timestamp) int {
 
 // onAcknowledged updates the consumer's measured speed after it has acknowledged records in time, and raises its
 // ceiling if the speed allows.
-func (p *pace) answered(now kafka.Timestamp, records int, lock kafka.Timestamp) {
+func (p *pace) onAcknowledged(now kafka.Timestamp, records int, lock kafka.Timestamp) {
 	if records == 0 || p.handedAt == 0 {
 		return
 	}

@@ -219,7 +219,7 @@ func (t *term) settle(now kafka.Timestamp) {
 		t.followSettings(q, now)
 		t.renewPauses(q, now)
 		t.processArchiving(now)
-		if t.pledges = slices.DeleteFunc(t.pledges, t.answers); len(t.pledges) == 0 {
+		if t.pledges = slices.DeleteFunc(t.pledges, t.resolveAck); len(t.pledges) == 0 {
 			t.pledges = nil
 		}
 		if at, ok := q.NextExpiry(); ok {
@@ -278,7 +278,7 @@ func (t *term) renewPauses(q *queue.Queue, now kafka.Timestamp) {
 
 // resolveAck sets the result of the pending acknowledgements in o if it is known by now. It reports whether they
 // have a result.
-func (t *term) answers(o *Outcome) bool {
+func (t *term) resolveAck(o *Outcome) bool {
 	switch progress := t.lease.Progress(&o.pledge); {
 	case !o.pending:
 	case progress == queue.Kept:

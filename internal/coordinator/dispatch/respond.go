@@ -13,7 +13,7 @@ import (
 
 // RespondWithin is how long a broker waits for a commit before it responds "not committed yet". The time is short
 // because requests of other groups wait on the same connection.
-const AnswerWithin = 100 * time.Millisecond
+const RespondWithin = 100 * time.Millisecond
 
 // Response is a response to another broker that may still be waiting for a commit.
 type Response struct {

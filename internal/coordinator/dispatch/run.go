@@ -33,7 +33,7 @@ func (d *Dispatcher) Run(ctx context.Context) {
 		for _, e := range errands {
 			running.Go(func() {
 				if q := e.Prepare(); q != nil {
-					e.Answered(d.sendRequest(ctx, e.To, e.Purpose, q))
+					e.OnResponse(d.sendRequest(ctx, e.To, e.Purpose, q))
 				}
 			})
 		}
@@ -75,7 +75,7 @@ func (d *Dispatcher) runBeginnings(ctx context.Context) {
 // response arrives.
 func (d *Dispatcher) sendRequest(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, q wire.Request) wire.Message {
 	if to == d.o.Self {
-		return d.answer(ctx, q)
+		return d.serveLocally(ctx, q)
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -87,14 +87,14 @@ func (d *Dispatcher) sendRequest(ctx context.Context, to kafka.BrokerID, purpose
 	return response
 }
 
-func (d *Dispatcher) answer(ctx context.Context, q wire.Request) wire.Message {
+func (d *Dispatcher) serveLocally(ctx context.Context, q wire.Request) wire.Message {
 	if q, ok := q.(*wire.MeasureQueuesRequest); ok {
 		return d.MeasureHere(ctx, q)
 	}
 	complete := make(chan struct{})
 	response := d.Respond(q, func() { close(complete) })
 	if !response.IsComplete() {
-		clock.Wait(ctx, d.o.Clock, AnswerWithin, complete)
+		clock.Wait(ctx, d.o.Clock, RespondWithin, complete)
 	}
 	return response.Finish()
 }

@@ -161,7 +161,7 @@ func (d *Dispatcher) otherLeaders() (list []kafka.BrokerID, areAll bool) {
 func (x *solo) reserveTask(to kafka.BrokerID, lasts int32, answered func(wire.Message)) *Task {
 	key := x.session.key
 	q := &wire.ReserveWorkerRequest{Group: key.group, Member: key.member, Principal: string(key.principal), ID: x.id, Millis: lasts}
-	return &Task{To: to, Purpose: peer.Queue, Prepare: func() wire.Request { return q }, Answered: answered}
+	return &Task{To: to, Purpose: peer.Queue, Prepare: func() wire.Request { return q }, OnResponse: answered}
 }
 
 // takeReservationTasks appends the reservation requests that are due to `tasks`, and returns the delay until the
@@ -194,7 +194,7 @@ func (x *solo) beginRound(d *Dispatcher, tasks []*Task, now kafka.Timestamp) []*
 		x.round.worst = unknownElsewhere
 	}
 	for _, to := range asked {
-		tasks = append(tasks, x.reserveTask(to, reservationLasts, func(response wire.Message) { x.answered(d, response) }))
+		tasks = append(tasks, x.reserveTask(to, reservationLasts, func(response wire.Message) { x.onResponse(d, response) }))
 	}
 	if len(asked) == 0 {
 		x.endRound(now)
@@ -202,7 +202,7 @@ func (x *solo) beginRound(d *Dispatcher, tasks []*Task, now kafka.Timestamp) []*
 	return tasks
 }
 
-func (x *solo) answered(d *Dispatcher, response wire.Message) {
+func (x *solo) onResponse(d *Dispatcher, response wire.Message) {
 	d.mu.Lock()
 	defer d.unlock()
 	if x.session.solo != x {

@@ -55,7 +55,7 @@ func (d *Dispatcher) takeStores(now kafka.Timestamp) (tasks []*Task) {
 			open[r] = s
 			d.outbox.underWay[r]++
 			tasks = append(tasks, &Task{To: r.to, Purpose: r.purpose, Prepare: func() wire.Request { return &s.request },
-				Answered: func(response wire.Message) { d.stored(s, response) }})
+				OnResponse: func(response wire.Message) { d.stored(s, response) }})
 		}
 		s.add(t)
 		return true

@@ -10,7 +10,7 @@ import (
 )
 
 // Handle serves a TellRemovals or FindRests request from a broker. It returns nil for any other request.
-func (c *Courier) Answer(ctx context.Context, request wire.Request) wire.Message {
+func (c *Courier) Handle(ctx context.Context, request wire.Request) wire.Message {
 	switch q := request.(type) {
 	case *wire.TellRemovalsRequest:
 		return c.hear(ctx, q)
@@ -27,7 +27,7 @@ func (c *Courier) hear(ctx context.Context, q *wire.TellRemovalsRequest) *wire.T
 	waiter := purgatory.New(len(q.Coordinators)+1, func() { close(answered) })
 	tickets := c.Groups.NoteRemovals(waiter, q)
 	if waiter.Arrive(); !waiter.Done() {
-		clock.Wait(ctx, c.Clock, answerLimit, answered)
+		clock.Wait(ctx, c.Clock, handlerTimeout, answered)
 		waiter.Finish()
 	}
 	response := &wire.TellRemovalsResponse{Codes: make([]int32, len(tickets))}
@@ -46,7 +46,7 @@ func (c *Courier) hear(ctx context.Context, q *wire.TellRemovalsRequest) *wire.T
 }
 
 func (c *Courier) rests(ctx context.Context, q *wire.FindRestsRequest) *wire.FindRestsResponse {
-	ctx, cancel := clock.Within(ctx, c.Clock, answerLimit)
+	ctx, cancel := clock.Within(ctx, c.Clock, handlerTimeout)
 	defer cancel()
 	response := &wire.FindRestsResponse{Rests: make([]wire.FindRestsResponseRest, len(q.Partitions))}
 	for i, x := range q.Partitions {

@@ -24,8 +24,8 @@ const (
 	againAfter = 500 * time.Millisecond
 	// handlerTimeout is how long a broker works on a request, and requestTimeout is how long the sender waits for
 	// the response.
-	answerLimit    = 2 * time.Second
-	requestTimeout = 2 * answerLimit
+	handlerTimeout = 2 * time.Second
+	requestTimeout = 2 * handlerTimeout
 )
 
 // Partitions gives access to this broker's partitions. *broker.Broker implements it.
@@ -204,7 +204,7 @@ func (c *Courier) request(ctx context.Context, to kafka.BrokerID, q wire.Request
 	case kafka.NoBroker:
 		return nil
 	case c.Self:
-		return c.Answer(ctx, q)
+		return c.Handle(ctx, q)
 	}
 	ctx, cancel := clock.Within(ctx, c.Clock, requestTimeout)
 	defer cancel()

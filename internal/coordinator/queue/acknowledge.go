@@ -108,7 +108,7 @@ func (q *Queue) acknowledge(h Holder, acks []Ack, l Limits, now kafka.Timestamp,
 }
 
 // CountProcessed returns the number of offsets in well-formed acknowledgements, not counting lock renewals.
-func Answered(acks []Ack) (n int) {
+func CountProcessed(acks []Ack) (n int) {
 	for r, v := range verdicts(acks) {
 		if v != Renew {
 			n += r.Len()

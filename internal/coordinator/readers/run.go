@@ -104,7 +104,7 @@ func (a *Querier) Starts(ctx context.Context, image *meta.Image, ids []kafka.Top
 // arrives.
 func (a *Querier) request(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, q wire.Request) wire.Message {
 	if to == a.Self {
-		return a.Answer(ctx, q)
+		return a.Handle(ctx, q)
 	}
 	response := wire.NewResponse(q.Key())
 	if err := a.Send(ctx, to, purpose, q, response); err != nil {
@@ -115,7 +115,7 @@ func (a *Querier) request(ctx context.Context, to kafka.BrokerID, purpose peer.P
 }
 
 // Handle serves a FindPositions, FindStarts or FindCuts request from a broker.
-func (a *Querier) Answer(ctx context.Context, request wire.Request) wire.Message {
+func (a *Querier) Handle(ctx context.Context, request wire.Request) wire.Message {
 	switch q := request.(type) {
 	case *wire.FindPositionsRequest:
 		return a.positions(ctx, q)

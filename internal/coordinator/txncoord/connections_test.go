@@ -114,7 +114,7 @@ func (p *pair) send(ctx context.Context, c connection, q wire.Request, out wire.
 
 func (p *pair) answer(o *office, q wire.Request) wire.Message {
 	for {
-		answer := o.Answer(p.ctx, q)
+		answer := o.Handle(p.ctx, q)
 		markers, _ := answer.(*wire.WriteMarkersResponse)
 		if !p.patientLeader || markers == nil || !slices.Contains(markers.Codes, int16(kafka.ErrRequestTimedOut)) || p.ctx.Err() != nil {
 			return answer
@@ -158,7 +158,7 @@ func slowestOfPair(t *testing.T, seed uint64, w wiring, silent int) (slowest tim
 		for n := range pairProducers {
 			p.group.Go(func() { errs[n] = p.produce(n) })
 		}
-		for range 7 * answerWithin / round {
+		for range 7 * handlerTimeout / round {
 			time.Sleep(round)
 			for n := silent; n < pairProducers; n++ {
 				p.data.Commit(kafka.PartitionIndex(n))
@@ -185,9 +185,9 @@ func TestConnections_Model(t *testing.T) {
 		mutant wiring
 	}{
 		// Nobody has to wait for a "not yet".
-		{0, answerWithin, wiring{oneConnection: true}},
+		{0, handlerTimeout, wiring{oneConnection: true}},
 		// A transaction may meet the first attempt of the other one's marker, and that of its next verification.
-		{1, 4 * answerWithin, wiring{patientLeader: true}},
+		{1, 4 * handlerTimeout, wiring{patientLeader: true}},
 	} {
 		for seed := range sizetest.Pick[uint64](1, 100) {
 			if slowest := slowestOfPair(t, seed, wiring{}, c.silent); slowest >= c.limit {

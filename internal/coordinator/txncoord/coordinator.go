@@ -23,7 +23,7 @@ import (
 const (
 	// handlerTimeout limits how long a request from another broker waits on this broker. The limit is short because
 	// later requests on the same connection wait as well.
-	answerWithin = 100 * time.Millisecond
+	handlerTimeout = 100 * time.Millisecond
 	// requestTimeout is how long this broker waits for another broker's response.
 	requestTimeout = time.Second
 	// heapMax limits the memory of the state machines of all partitions of __transaction_state together. It is
@@ -117,7 +117,7 @@ func (c *Coordinator) act(s *shard, markers []txn.Marker) {
 }
 
 // Handle serves a WriteMarkers, VerifyTransaction or FindTransactions request from a broker.
-func (c *Coordinator) Answer(ctx context.Context, request wire.Request) wire.Message {
+func (c *Coordinator) Handle(ctx context.Context, request wire.Request) wire.Message {
 	switch q := request.(type) {
 	case *wire.WriteMarkersRequest:
 		return c.leader.write(ctx, q)
@@ -134,7 +134,7 @@ func (c *Coordinator) Answer(ctx context.Context, request wire.Request) wire.Mes
 // response arrives.
 func requestBroker[R wire.Message](ctx context.Context, c *Coordinator, to kafka.BrokerID, purpose peer.Purpose, q wire.Request) (response R) {
 	if to == c.o.Self {
-		return c.Answer(ctx, q).(R)
+		return c.Handle(ctx, q).(R)
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

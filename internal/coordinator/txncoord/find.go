@@ -27,14 +27,14 @@ func (c *Coordinator) find(ctx context.Context, q *wire.FindTransactionsRequest)
 	if action < delivery.Query || action > delivery.Commit {
 		return &wire.FindTransactionsResponse{ErrorCode: int16(kafka.ErrInvalidRequest)}
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+	ctx, cancel := context.WithTimeout(ctx, handlerTimeout)
 	defer cancel()
 	shards := c.host.Shards()
 	w, tickets := expect(len(shards)), make([]*host.Ticket, len(shards))
 	for i, s := range shards {
 		tickets[i] = host.Read(s, w.Waiter, func(m *txn.Machine) effect.Read[[]found] { return inquire(m, q) })
 	}
-	w.await(ctx, c.o.Clock, answerWithin)
+	w.await(ctx, c.o.Clock, handlerTimeout)
 	for i, s := range shards {
 		o := outcomeOf(tickets[i], kafka.ErrRequestTimedOut)
 		if o.Code != kafka.ErrNone {
@@ -74,7 +74,7 @@ func (c *Coordinator) takeStep(ctx context.Context, s *shard, step delivery.Step
 		}
 		return m.Abort(now, id, f.TransactionalID, &f.Transaction.Producer)
 	})
-	w.await(ctx, c.o.Clock, answerWithin)
+	w.await(ctx, c.o.Clock, handlerTimeout)
 	switch code := codeIn(outcomeOf(t, kafka.ErrRequestTimedOut)); {
 	case code == kafka.ErrNone:
 		return code, ""

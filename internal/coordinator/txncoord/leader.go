@@ -30,7 +30,7 @@ func (l leader) write(ctx context.Context, q *wire.WriteMarkersRequest) *wire.Wr
 		outcomes[i] = l.end(w.Waiter, &q.Markers[i])
 	}
 	l.o.Flush()
-	w.await(ctx, l.o.Clock, answerWithin)
+	w.await(ctx, l.o.Clock, handlerTimeout)
 	out := &wire.WriteMarkersResponse{Codes: make([]int16, len(outcomes))}
 	for i, code := range outcomes {
 		out.Codes[i] = int16(code())

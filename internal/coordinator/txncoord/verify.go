@@ -118,7 +118,7 @@ func (c *Coordinator) verifyOnce(ctx context.Context, purpose peer.Purpose, q *w
 
 // verify handles a VerifyTransaction request from a partition leader, on the coordinator.
 func (c *Coordinator) verify(ctx context.Context, q *wire.VerifyTransactionRequest) *wire.VerifyTransactionResponse {
-	request := txn.VerifyRequest{Add: q.Add, MaxWait: answerWithin, AddRequest: txn.AddRequest{TransactionalID: q.TransactionalID,
+	request := txn.VerifyRequest{Add: q.Add, MaxWait: handlerTimeout, AddRequest: txn.AddRequest{TransactionalID: q.TransactionalID,
 		Producer: txn.Producer{ID: kafka.ProducerID(q.ProducerID), Epoch: kafka.ProducerEpoch(q.ProducerEpoch)}}}
 	for _, p := range q.Partitions {
 		request.Partitions = append(request.Partitions, txn.Partition{Topic: p.Topic, ID: p.TopicID,
@@ -128,7 +128,7 @@ func (c *Coordinator) verify(ctx context.Context, q *wire.VerifyTransactionReque
 	t := s.Call(w.Waiter, func(m *txn.Machine, now kafka.Timestamp, id effect.CallID) txn.Effects {
 		return m.Verify(now, id, request)
 	})
-	w.await(ctx, c.o.Clock, answerWithin)
+	w.await(ctx, c.o.Clock, handlerTimeout)
 	o := outcomeOf(t, kafka.ErrConcurrentTransactions)
 	out := &wire.VerifyTransactionResponse{ErrorCode: int16(codeIn(o))}
 	if admission, ok := o.Value.(*txn.Admission); ok {

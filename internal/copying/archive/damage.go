@@ -47,8 +47,8 @@ func (p pointError) Unwrap() error { return p.error }
 
 // failedChoice builds the reply for a failed Choose. If the restore point is damaged, the reply identifies it, so
 // that the archive's owner can record the damage.
-func failedChoice(err error) archivecall.Answer {
-	a := archivecall.Answer{Error: objects.ErrorOf(err)}
+func failedChoice(err error) archivecall.Reply {
+	a := archivecall.Reply{Error: objects.ErrorOf(err)}
 	if p, is := errors.AsType[pointError](err); is {
 		a.Archive, a.Passed = p.archive, []archivecall.Listed{unreadable(p.id, p.error)}
 	}

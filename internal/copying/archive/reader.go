@@ -36,7 +36,7 @@ func refuse(format string, args ...any) error {
 
 // Handle serves a List, Show or Verify call. `own` is the id of the archive to use if the call names none. If `own`
 // is empty too, the store's only archive is used.
-func (r *Reader) Answer(ctx context.Context, call archivecall.Call, own string) (a archivecall.Answer) {
+func (r *Reader) Handle(ctx context.Context, call archivecall.Call, own string) (a archivecall.Reply) {
 	var err error
 	if call.Kind == archivecall.List {
 		a, err = r.list(ctx, call.Choice.Archive, own, call.Page)
@@ -62,7 +62,7 @@ func (r *Reader) Answer(ctx context.Context, call archivecall.Call, own string) 
 	}
 	has, err := c.Archive.HasExpired(ctx, c.ID)
 	if err != nil {
-		return archivecall.Answer{Error: objects.ErrorOf(err)}
+		return archivecall.Reply{Error: objects.ErrorOf(err)}
 	}
 	if has {
 		a.Proof = &archivecall.Proof{Verdict: archivecall.Outlived}
@@ -78,18 +78,18 @@ func (c *Chosen) isNamed(choice archivecall.Choice, own string) bool {
 // continueVerify runs the next step of a verification. It lists the restore points only after finding damage, to
 // tell damage from expiry. Slow partitions need as many calls as they have restore points, so a listing in every
 // call would have quadratic cost.
-func (r *Reader) verifyOn(ctx context.Context, c *Chosen, call archivecall.Call, own string) archivecall.Answer {
+func (r *Reader) verifyOn(ctx context.Context, c *Chosen, call archivecall.Call, own string) archivecall.Reply {
 	verified, err := c.Verify(ctx, r.Clock, call.Topics, call.Position)
 	if len(verified.Damaged) > 0 {
 		call.Choice.Point, call.Choice.Time = c.ID.String(), 0
 		if _, err := r.Choose(ctx, call.Choice, own, call.Topics); err != nil {
-			return archivecall.Answer{Error: objects.ErrorOf(err)}
+			return archivecall.Reply{Error: objects.ErrorOf(err)}
 		}
 		if has, unknown := c.Archive.HasExpired(ctx, c.ID); unknown == nil && has {
 			blameExpiry(c.ID, verified.Damaged)
 		}
 	}
-	return archivecall.Answer{Archive: c.Archive.ID, Point: &c.Head, Verified: verified, Error: objects.ErrorOf(err)}
+	return archivecall.Reply{Archive: c.Archive.ID, Point: &c.Head, Verified: verified, Error: objects.ErrorOf(err)}
 }
 
 // Archive returns the archive with the id `named`, or else the archive `own`, or else the only archive in the
@@ -134,7 +134,7 @@ func Describe(all []catalog.Marker) string {
 
 func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
 
-func (r *Reader) list(ctx context.Context, named, own string, page archivecall.Page) (answer archivecall.Answer, err error) {
+func (r *Reader) list(ctx context.Context, named, own string, page archivecall.Page) (answer archivecall.Reply, err error) {
 	if answer.Archives, err = All(ctx, r.Store); err != nil || named+own == "" && len(answer.Archives) != 1 {
 		return answer, err
 	}

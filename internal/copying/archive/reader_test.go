@@ -102,7 +102,7 @@ func TestList_HasPagesAndThePointsThatTheStoreHasLost(t *testing.T) {
 	s.store.lost[numberedPath(5)] = true
 	var got []string
 	for page := (archivecall.Page{Most: 2}); len(got) < 10; {
-		a := s.reader.Answer(ctx, archivecall.Call{Kind: archivecall.List, Page: page}, archiveID)
+		a := s.reader.Handle(ctx, archivecall.Call{Kind: archivecall.List, Page: page}, archiveID)
 		for _, p := range slices.Backward(a.Points) {
 			got, page.Before = append(got, fmt.Sprint(p.Point[2:3], " ", p.Error != nil, " ", a.Earlier)), p.Point
 		}
@@ -156,7 +156,7 @@ func TestNamesakes_AreFoundInTheirLastPointsWithFewReads(t *testing.T) {
 
 func (s shelved) verify(t *testing.T) (all archivecall.VerifyResult) {
 	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: pointID(1).String()}}); !all.Done; {
-		a := s.reader.Answer(ctx, call, archiveID)
+		a := s.reader.Handle(ctx, call, archiveID)
 		if a.Error != nil {
 			t.Fatal(a.Error)
 		}

@@ -157,7 +157,7 @@ func (s *madeUp) verify(t *testing.T) {
 	r, records := &archive.Reader{Store: s, Clock: clock.Real{}}, int64(0)
 	call := archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: s.points[len(s.points)-1].String()}}
 	for done := false; !done; {
-		a := r.Answer(ctx, call, archiveID)
+		a := r.Handle(ctx, call, archiveID)
 		if a.Error != nil || len(a.Verified.Damaged) > 0 {
 			t.Fatal(a.Error, a.Verified.Damaged)
 		}

@@ -203,7 +203,7 @@ const (
 
 // Reply is the response to a Call. The call's Kind determines which fields are set. Archives and Checks may be set
 // even if Error is set.
-type Answer struct {
+type Reply struct {
 	Error  *objects.Error `json:"error,omitzero"`
 	Ticket Ticket         `json:"ticket,omitzero"` // Ticket is set only if Error has the cause Retriable.
 

@@ -16,7 +16,7 @@ import (
 // may reveal such a point only in between.
 func (s *Service) checkAdopted(ctx context.Context, l leave) error {
 	ids := l.roll.UnjudgedBefore(l.Of.Generation)
-	judging, cancel := s.within(ctx, answerLimit)
+	judging, cancel := s.within(ctx, handleTimeout)
 	defer cancel()
 	if _, err := s.judgeAdopted(judging, l.Archive, l.roll, ids, l.image); err != nil {
 		return err
@@ -96,7 +96,7 @@ func sweptTopic(ctx context.Context, a archive.Archive, id meta.PointID, image *
 // claimAgain handles `archive claim` on a cluster that already owns the archive. It only checks the restore points
 // of earlier owners that the first claim did not see.
 func (s *Service) claimAgain(ctx context.Context, call archivecall.Call, a archive.Archive, roll catalog.Roll,
-	image *meta.Image) (answer archivecall.Answer, err error) {
+	image *meta.Image) (answer archivecall.Reply, err error) {
 	ids := roll.UnjudgedBefore(image.Archive().Generation)
 	if len(ids) == 0 {
 		return answer, refuse("this cluster owns archive %s already; `holdfast archive init` puts a lost marker or claim back", a.ID)

@@ -20,20 +20,20 @@ import (
 
 // handleTimeout limits the handling of a call. It is below the caller's timeout of one minute, which leaves time to
 // reply that the store hangs.
-const answerLimit = 2*requestTimeout + requestTimeout/2
+const handleTimeout = 2*requestTimeout + requestTimeout/2
 
 // Handle serves an archive call. The caller must already have authorized the sender. `submit` sends commands to the
 // controller on behalf of the sender.
-func (s *Service) Answer(ctx context.Context, call archivecall.Call, submit mirror.Submit) (a archivecall.Answer) {
+func (s *Service) Handle(ctx context.Context, call archivecall.Call, submit mirror.Submit) (a archivecall.Reply) {
 	if call.Kind.Permission() == 0 {
-		return archivecall.Answer{Error: objects.ErrorOf(s.unknownCall(call))}
+		return archivecall.Reply{Error: objects.ErrorOf(s.unknownCall(call))}
 	}
-	ctx, cancel := s.within(ctx, answerLimit)
+	ctx, cancel := s.within(ctx, handleTimeout)
 	defer cancel()
 	var err error
 	switch call.Kind {
 	case archivecall.List, archivecall.Show, archivecall.Verify, archivecall.ReadHere:
-		return s.readings.answer(ctx, call)
+		return s.readings.handle(ctx, call)
 	case archivecall.Init:
 		a, err = s.begin(ctx, call, submit)
 	case archivecall.Claim:
@@ -54,7 +54,7 @@ func (s *Service) Answer(ctx context.Context, call archivecall.Call, submit mirr
 	case archivecall.Foresee:
 		a.Expiring, err = s.foresee(ctx, call.Shorter)
 	default:
-		a, err = s.answerBroker(ctx, call)
+		a, err = s.handleBrokerCall(ctx, call)
 	}
 	a.Error = objects.ErrorOf(err)
 	return a
@@ -64,7 +64,7 @@ func (s *Service) unknownCall(call archivecall.Call) error {
 	return fmt.Errorf("broker %d does not know the call %.40q, because it runs an older version", s.o.Self, call.Kind)
 }
 
-func (s *Service) answerBroker(ctx context.Context, call archivecall.Call) (a archivecall.Answer, err error) {
+func (s *Service) handleBrokerCall(ctx context.Context, call archivecall.Call) (a archivecall.Reply, err error) {
 	switch call.Kind {
 	case archivecall.GetBrokerStatus:
 		a.Work = s.Work()
@@ -92,20 +92,20 @@ func (s *Service) answerBroker(ctx context.Context, call archivecall.Call) (a ar
 // read serves a read-only call, and immediately records any damage that it finds in the cluster's own archive. Only
 // Verify fails if the damage cannot be recorded: the controller's periodic audit also finds the damaged restore
 // points that a listing meets.
-func (s *Service) read(ctx context.Context, call archivecall.Call) archivecall.Answer {
+func (s *Service) read(ctx context.Context, call archivecall.Call) archivecall.Reply {
 	if call.Kind == archivecall.ReadHere {
 		outcomes, err := s.reader.run(ctx, call)
-		return archivecall.Answer{Outcomes: outcomes, Error: objects.ErrorOf(err)}
+		return archivecall.Reply{Outcomes: outcomes, Error: objects.ErrorOf(err)}
 	}
 	r, err := s.o.Stores.Reader(call.Choice.Store)
 	if err != nil {
-		return archivecall.Answer{Error: objects.ErrorOf(err)}
+		return archivecall.Reply{Error: objects.ErrorOf(err)}
 	}
 	image, own := s.o.Quorum.Image(), ""
 	if call.Choice.Store == "" {
 		own = ownID(image)
 	}
-	a := r.Answer(ctx, call, own)
+	a := r.Handle(ctx, call, own)
 	if own == "" || a.Archive != own || !image.Archive().IsOwned() {
 		return a
 	}
@@ -122,7 +122,7 @@ func (s *Service) read(ctx context.Context, call archivecall.Call) archivecall.A
 	return a
 }
 
-func (s *Service) requestPoint(after kafka.Timestamp) (a archivecall.Answer, _ error) {
+func (s *Service) requestPoint(after kafka.Timestamp) (a archivecall.Reply, _ error) {
 	switch of := s.o.Quorum.Image().Archive(); {
 	case of == nil && slices.Contains(s.o.Stores.Config.Archive.Stores(), ""):
 		return a, refuse("the cluster has no archive; `holdfast archive init` begins one, and `holdfast archive claim` goes on with " +
@@ -169,7 +169,7 @@ func (s *Service) marks(ctx context.Context, call archivecall.Call) (marks []arc
 }
 
 // call sends an archive call to the broker or controller `to`, which may be this process, and returns the reply.
-func (s *Service) call(ctx context.Context, to kafka.BrokerID, call archivecall.Call) archivecall.Answer {
+func (s *Service) call(ctx context.Context, to kafka.BrokerID, call archivecall.Call) archivecall.Reply {
 	limit, purpose := startsWait, peer.Archive
 	switch call.Kind { // Use separate connections for slow and fast calls, because a connection replies in order.
 	case archivecall.GetBrokerStatus, archivecall.GetControllerStatus, archivecall.PointHere:
@@ -183,13 +183,13 @@ func (s *Service) call(ctx context.Context, to kafka.BrokerID, call archivecall.
 	defer cancel()
 	switch to {
 	case kafka.NoBroker:
-		return archivecall.Answer{Error: objects.Errorf(archivecall.Waits, "there is no leader to ask")}
+		return archivecall.Reply{Error: objects.Errorf(archivecall.Waits, "there is no leader to ask")}
 	case s.o.Self:
-		return s.Answer(ctx, call, nil)
+		return s.Handle(ctx, call, nil)
 	}
-	a, err := peer.Ask[archivecall.Answer](ctx, s.o.Send, peer.Question{To: to, Purpose: purpose, Tag: wire.BackupTag, Call: call})
+	a, err := peer.Ask[archivecall.Reply](ctx, s.o.Send, peer.Question{To: to, Purpose: purpose, Tag: wire.BackupTag, Call: call})
 	if err != nil {
-		return archivecall.Answer{Error: objects.Errorf(archivecall.Waits, "ask broker %d: %v", to, err)}
+		return archivecall.Reply{Error: objects.Errorf(archivecall.Waits, "ask broker %d: %v", to, err)}
 	}
 	return a
 }

@@ -179,7 +179,7 @@ func (c *checking) spread(ctx context.Context, image *meta.Image, readers []kafk
 		for _, i := range share {
 			call.Tasks = append(call.Tasks, withKnownDamage(image, w.step.open[i].ReadTask))
 		}
-		answer := archivecall.Answer{Error: objects.ErrorOf(err)}
+		answer := archivecall.Reply{Error: objects.ErrorOf(err)}
 		if err == nil {
 			answer = c.awaitReadBack(ctx, to, call)
 		}
@@ -218,7 +218,7 @@ func withKnownDamage(image *meta.Image, j archivecall.ReadTask) archivecall.Read
 
 // awaitReadBack sends a read-back call, and repeats it for as long as the broker replies that it is still reading.
 // No overall timeout is needed, because the store's own timeouts limit each read.
-func (c *checking) awaitReadBack(ctx context.Context, to kafka.BrokerID, call archivecall.Call) archivecall.Answer {
+func (c *checking) awaitReadBack(ctx context.Context, to kafka.BrokerID, call archivecall.Call) archivecall.Reply {
 	for {
 		answer := c.s.call(ctx, to, call)
 		if call.Ticket = answer.Ticket; call.Ticket == (archivecall.Ticket{}) || !c.s.isController() {

@@ -47,7 +47,7 @@ func (s *Service) forOrder(ctx context.Context) (*archive.Reader, *meta.Image, e
 
 // initArchive implements `archive init`. If the cluster already owns an archive in this store, that archive is kept
 // and checked.
-func (s *Service) begin(ctx context.Context, call archivecall.Call, submit mirror.Submit) (answer archivecall.Answer, _ error) {
+func (s *Service) begin(ctx context.Context, call archivecall.Call, submit mirror.Submit) (answer archivecall.Reply, _ error) {
 	r, image, err := s.forOrder(ctx)
 	if err != nil {
 		return answer, err
@@ -94,7 +94,7 @@ func (s *Service) begin(ctx context.Context, call archivecall.Call, submit mirro
 }
 
 // claim implements `archive claim`: it makes this cluster the owner of an existing archive.
-func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirror.Submit) (answer archivecall.Answer, _ error) {
+func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirror.Submit) (answer archivecall.Reply, _ error) {
 	r, image, err := s.forOrder(ctx)
 	if err != nil {
 		return answer, err
@@ -117,7 +117,7 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 			return s.claimAgain(ctx, call, a, roll, image)
 		}
 	}
-	if answer = r.Answer(ctx, archivecall.Call{Kind: archivecall.List}, a.ID); answer.Error != nil {
+	if answer = r.Handle(ctx, archivecall.Call{Kind: archivecall.List}, a.ID); answer.Error != nil {
 		return answer, answer.Error
 	}
 	judging, cancel := s.within(ctx, judgeLimit(call))
@@ -155,7 +155,7 @@ func judgeLimit(call archivecall.Call) time.Duration {
 	if call.Force {
 		return requestTimeout / 2
 	}
-	return answerLimit
+	return handleTimeout
 }
 
 // checkRestored returns an error if the cluster lacks records of the newest restore point, or has a shorter

@@ -71,7 +71,7 @@ func whyUnsoundPointsKeep(image *meta.Image, settings *config.Broker, by kafka.T
 }
 
 // addPointHealth adds the verification state to each restore point in the reply `a`.
-func addProofs(ctx context.Context, image *meta.Image, from archive.Archive, a *archivecall.Answer) {
+func addProofs(ctx context.Context, image *meta.Image, from archive.Archive, a *archivecall.Reply) {
 	scrubbed := sync.OnceValue(func() []meta.PointID {
 		roll, _ := from.Roll(ctx) // If the listing fails, points of earlier owners are shown as unread.
 		return roll.Scrubbed
@@ -94,7 +94,7 @@ func addProofs(ctx context.Context, image *meta.Image, from archive.Archive, a *
 
 // reportFound records in the metadata the damaged objects that a List, Show or Verify call has found in the
 // cluster's own archive.
-func (s *Service) reportFound(ctx context.Context, claim controller.Claim, a *archivecall.Answer) error {
+func (s *Service) reportFound(ctx context.Context, claim controller.Claim, a *archivecall.Reply) error {
 	var flaws []controller.FoundDamage
 	for _, x := range slices.Concat(a.Points, a.Passed) {
 		if id, _ := catalog.ParsePointID(x.Point); x.Error != nil && x.Error.Cause.IsDamage() {

@@ -33,13 +33,13 @@ type readings struct {
 type reading struct {
 	cancel context.CancelFunc
 	done   chan struct{}
-	answer archivecall.Answer // reply is valid once `done` is closed.
-	expiry clock.Timer        // expiry cancels the read if no call collects it.
+	reply  archivecall.Reply // reply is valid once `done` is closed.
+	expiry clock.Timer       // expiry cancels the read if no call collects it.
 }
 
 // handle starts or resumes a read-only call, and returns its reply. If the read does not finish in time, the reply
 // has a ticket with which the caller can continue to wait.
-func (all *readings) answer(ctx context.Context, call archivecall.Call) archivecall.Answer {
+func (all *readings) handle(ctx context.Context, call archivecall.Call) archivecall.Reply {
 	r := all.take(call.Ticket)
 	if r == nil {
 		r = all.start(ctx, call)
@@ -51,10 +51,10 @@ func (all *readings) answer(ctx context.Context, call archivecall.Call) archivec
 	isAwaited := all.s.wait(ctx, wait, r.done)
 	select {
 	case <-r.done:
-		return r.answer
+		return r.reply
 	default:
 	}
-	a := archivecall.Answer{Error: objects.Errorf(archivecall.Waits, "the store is slow, and broker %d is still reading it", all.s.o.Self)}
+	a := archivecall.Reply{Error: objects.Errorf(archivecall.Waits, "the store is slow, and broker %d is still reading it", all.s.o.Self)}
 	ticket := archivecall.Ticket{Broker: all.s.o.Self, Number: all.s.o.Env.Rand.Uint64() | 1}
 	if isAwaited && all.park(ticket, r) {
 		a.Ticket = ticket

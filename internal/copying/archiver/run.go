@@ -79,7 +79,7 @@ func (all *readings) start(ctx context.Context, call archivecall.Call) *reading 
 	go func() {
 		defer close(r.done)
 		defer cancel()
-		r.answer = all.s.read(ctx, call)
+		r.reply = all.s.read(ctx, call)
 	}()
 	return r
 }

@@ -21,9 +21,9 @@ var atLeader = map[mirrorcall.Kind]mirrorcall.Kind{mirrorcall.Compare: mirrorcal
 
 // HandleCall executes a call about a link and returns the reply. The caller has already authorized the sender.
 // submit sends commands to the controller under the sender's principal.
-func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submit) (a mirrorcall.Answer) {
+func (s *Service) HandleCall(ctx context.Context, call mirrorcall.Call, submit Submit) (a mirrorcall.Reply) {
 	if call.Kind.Permission() == 0 {
-		return mirrorcall.Answer{Error: source.ErrorOf(s.unknownCall(call))}
+		return mirrorcall.Reply{Error: source.ErrorOf(s.unknownCall(call))}
 	}
 	var err error
 	switch call.Kind {
@@ -111,7 +111,7 @@ func (s *Service) order(ctx context.Context, call mirrorcall.Call, submit Submit
 
 // handleSourceCall executes the calls that need the source cluster. It refuses a source whose cluster id differs
 // from the id that the link was created with.
-func (s *Service) handleSourceCall(ctx context.Context, call mirrorcall.Call, submit Submit) (a mirrorcall.Answer, err error) {
+func (s *Service) handleSourceCall(ctx context.Context, call mirrorcall.Call, submit Submit) (a mirrorcall.Reply, err error) {
 	from, err := s.source(call.Link)
 	if err != nil {
 		return a, err
@@ -221,14 +221,14 @@ func (s *Service) create(ctx context.Context, from Source, call mirrorcall.Call,
 }
 
 // call sends a call to the broker `to` and returns the reply. A call to this broker is handled directly.
-func (s *Service) call(ctx context.Context, to kafka.BrokerID, call mirrorcall.Call) mirrorcall.Answer {
+func (s *Service) call(ctx context.Context, to kafka.BrokerID, call mirrorcall.Call) mirrorcall.Reply {
 	ctx, cancel := s.within(ctx)
 	defer cancel()
 	switch to {
 	case kafka.NoBroker:
-		return mirrorcall.Answer{Error: source.Errorf(source.NoLeader, "there is no leader here")}
+		return mirrorcall.Reply{Error: source.Errorf(source.NoLeader, "there is no leader here")}
 	case s.o.Self:
-		return s.Answer(ctx, call, s.submit)
+		return s.HandleCall(ctx, call, s.submit)
 	}
 	purpose := peer.Mirror
 	// Replies on a connection arrive in order, so status calls use another connection, where they do not queue
@@ -236,9 +236,9 @@ func (s *Service) call(ctx context.Context, to kafka.BrokerID, call mirrorcall.C
 	if call.Kind == mirrorcall.GetBrokerStatus || call.Kind == mirrorcall.GetControllerStatus {
 		purpose = peer.Report
 	}
-	a, err := peer.Ask[mirrorcall.Answer](ctx, s.o.Send, peer.Question{To: to, Purpose: purpose, Tag: wire.CallTag, Call: call})
+	a, err := peer.Ask[mirrorcall.Reply](ctx, s.o.Send, peer.Question{To: to, Purpose: purpose, Tag: wire.CallTag, Call: call})
 	if err != nil {
-		return mirrorcall.Answer{Error: source.Errorf(source.Failed, "ask broker %d: %v", to, err)}
+		return mirrorcall.Reply{Error: source.Errorf(source.Failed, "ask broker %d: %v", to, err)}
 	}
 	return a
 }

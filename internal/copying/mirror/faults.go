@@ -10,7 +10,7 @@ import (
 type Faults struct {
 	plant.None[bool]
 	// TrustsEmptyFetch treats a source that sends no records as a source that has no more records.
-	EmptyAnswerCounts bool
+	TrustsEmptyFetch bool
 	// ComparesWithItself makes a comparison use the source's digests for both clusters.
 	ComparesWithItself bool
 	// WindowCoversAll reports the age of the last sync round as the replication lag (RPO), even if that round left
@@ -30,7 +30,7 @@ type Faults struct {
 
 // falsifyProgress applies the TrustsEmptyFetch fault to the progress that a leader reports for a partition.
 func (f Faults) bend(p mirrorcall.Progress) mirrorcall.Progress {
-	if f.Plants(f.EmptyAnswerCounts) && p.Withheld >= mirrorcall.GracePeriod {
+	if f.Plants(f.TrustsEmptyFetch) && p.Withheld >= mirrorcall.GracePeriod {
 		p.State, p.Heard, p.Withheld = mirrorcall.Copying, 0, 0
 		p.End, p.Reached = p.SourceEnd, p.SourceEnd
 	}

@@ -139,10 +139,10 @@ func (l *sourceFetcher) fetch(ctx context.Context, maxBytes int) {
 	}
 	l.scope = Changes
 	bytes := 0
-	for _, f := range reply.Answers {
+	for _, f := range reply.Partitions {
 		bytes += len(f.Batches)
 	}
-	l.answerAll(ctx, reply.Answers)
+	l.handleResponses(ctx, reply.Partitions)
 	heard, now := int64(sent.Sub(l.c.began))+1, l.now()
 	for _, r := range l.replicas {
 		if r == nil {
@@ -206,7 +206,7 @@ func (l *sourceFetcher) fetchInTime(ctx context.Context, f Fetch) (Reply, error)
 func (l *sourceFetcher) probe(ctx context.Context, last Reply, maxBytes int) {
 	var starved []int
 	for i, r := range l.replicas {
-		if r != nil && r.course.IsStarved() && len(last.Answers[i].Batches) == 0 {
+		if r != nil && r.course.IsStarved() && len(last.Partitions[i].Batches) == 0 {
 			starved = append(starved, i)
 		}
 	}
@@ -218,11 +218,11 @@ func (l *sourceFetcher) probe(ctx context.Context, last Reply, maxBytes int) {
 	r := l.replicas[i]
 	r.want.From = r.course.From()
 	reply, ok := l.sendFetch(ctx, Fetch{Wants: []source.Want{r.want}, MaxBytes: min(maxBytes, replyMin), Scope: Aside})
-	f, answered := reply.Answers[0]
+	f, answered := reply.Partitions[0]
 	if !ok || !answered {
 		return
 	}
-	l.answerAll(ctx, map[int]source.Fetched{i: f})
+	l.handleResponses(ctx, map[int]source.Fetched{i: f})
 	if l.replicas[i] != nil && len(f.Batches) == 0 && !f.OutOfRange && !reply.Throttled {
 		r.showSilence(l.now())
 	}
@@ -230,12 +230,12 @@ func (l *sourceFetcher) probe(ctx context.Context, last Reply, maxBytes int) {
 
 // handleResponses handles the partition responses of one fetch. Responses that reveal lost offsets wait until the
 // loss is stored in the metadata, which is done for all of them together.
-func (l *sourceFetcher) answerAll(ctx context.Context, answers map[int]source.Fetched) {
+func (l *sourceFetcher) handleResponses(ctx context.Context, answers map[int]source.Fetched) {
 	var losses []controller.PartitionRange
 	var waiting []int
 	until := l.now().Add(commitWait)
 	for i, f := range answers {
-		if found := l.answer(ctx, i, f, until); len(found) > 0 {
+		if found := l.handleResponse(ctx, i, f, until); len(found) > 0 {
 			losses, waiting = append(losses, found...), append(waiting, i)
 		}
 	}
@@ -245,7 +245,7 @@ func (l *sourceFetcher) answerAll(ctx context.Context, answers map[int]source.Fe
 	err := l.c.s.storeRanges(ctx, losses)
 	until = l.now().Add(commitWait)
 	for _, i := range waiting {
-		if r := l.replicas[i]; len(l.answer(ctx, i, answers[i], until)) > 0 {
+		if r := l.replicas[i]; len(l.handleResponse(ctx, i, answers[i], until)) > 0 {
 			l.replicas[i] = nil
 			l.pause(r, cmp.Or(source.ErrorOf(err), source.Errorf(source.Refused, "what is known of a loss is not stored yet")))
 		}
@@ -255,7 +255,7 @@ func (l *sourceFetcher) answerAll(ctx context.Context, answers map[int]source.Fe
 // handleResponse handles the source's response for the replica at index i. A replica that cannot continue leaves
 // the fetcher. If the result has loss ranges, nothing was changed, and the caller must store the ranges and call
 // again.
-func (l *sourceFetcher) answer(ctx context.Context, i int, f source.Fetched, until time.Time) []controller.PartitionRange {
+func (l *sourceFetcher) handleResponse(ctx context.Context, i int, f source.Fetched, until time.Time) []controller.PartitionRange {
 	r := l.replicas[i]
 	if r.ended.Load() {
 		return nil

@@ -185,7 +185,7 @@ func (p *promoted) beginSearch() {
 func (k *linkController) searchOn(ctx context.Context, p *promoted) error {
 	call := mirrorcall.Call{Kind: mirrorcall.Compare, Link: k.name, Topics: []string{p.topic.Name}, Partition: p.id.Partition}
 	call.From, call.To = p.late.search.Next()
-	a := k.s.Answer(ctx, call, k.s.submit)
+	a := k.s.HandleCall(ctx, call, k.s.submit)
 	switch {
 	case a.Error != nil:
 		return a.Error

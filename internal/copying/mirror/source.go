@@ -91,8 +91,8 @@ const (
 
 // Reply is the response to a Fetch. Its results are keyed by the partition's index in Fetch.Partitions.
 type Reply struct {
-	Answers   map[int]source.Fetched
-	Throttled bool // true if a quota throttled the fetch, which explains an empty response
+	Partitions map[int]source.Fetched
+	Throttled  bool // true if a quota throttled the fetch, which explains an empty response
 }
 
 func wantOf(name string, t source.Topic, index kafka.PartitionIndex) source.Want {

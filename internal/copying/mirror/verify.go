@@ -64,7 +64,7 @@ func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call)
 	if unread != nil {
 		return here, there, unread
 	}
-	there.Ended = f.OutOfRange || f.Stable != kafka.NoOffset && f.Stable <= start || s.o.Faults.Plants(s.o.Faults.EmptyAnswerCounts)
+	there.Ended = f.OutOfRange || f.Stable != kafka.NoOffset && f.Stable <= start || s.o.Faults.Plants(s.o.Faults.TrustsEmptyFetch)
 	to := there.To
 	// The source sent nothing. Read the whole requested range locally: if the source's log has ended, every local
 	// record is a difference.
@@ -130,7 +130,7 @@ func (s *Service) fetchUpTo(ctx context.Context, from Source, id kafka.TopicID, 
 	want.From = call.From
 	for ctx.Err() == nil {
 		reply, err := reader.Fetch(ctx, Fetch{Wants: []source.Want{want}, MaxBytes: bytes, Scope: Aside})
-		switch f, answered := reply.Answers[0]; {
+		switch f, answered := reply.Partitions[0]; {
 		case errors.Is(err, ErrNewConnection):
 		case err != nil:
 			return f, 0, err

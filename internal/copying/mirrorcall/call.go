@@ -139,7 +139,7 @@ type Ends struct {
 }
 
 // Reply is the result of a Call. Either Error is set, or the fields that the call's Kind documents.
-type Answer struct {
+type Reply struct {
 	Error *source.Error `json:"error,omitzero"`
 
 	Cluster source.Cluster `json:"cluster,omitzero"`

@@ -93,15 +93,15 @@ func (r *reader) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error
 		r.session = session{}
 		return mirror.Reply{}, refusal(what, answer.ErrorCode)
 	}
-	s.answered(answer)
+	s.advance(answer)
 	if r.dials.Load() != dials {
 		// Restart the session, because the next incremental response would omit what this discarded response
 		// contained.
 		r.session.epoch = 0
 		return mirror.Reply{}, mirror.ErrNewConnection
 	}
-	reply := mirror.Reply{Answers: s.answers(answer, what), Throttled: answer.ThrottleMillis > 0}
-	return reply, r.findStarts(ctx, f.Wants, reply.Answers)
+	reply := mirror.Reply{Partitions: s.partitionResponses(answer, what), Throttled: answer.ThrottleMillis > 0}
+	return reply, r.findStarts(ctx, f.Wants, reply.Partitions)
 }
 
 // request builds the next fetch request. It lists only the partitions that are new to the session or have changed,
@@ -155,7 +155,7 @@ func (s *session) forget() (topics []kmsg.FetchRequestForgottenTopic) {
 	return topics
 }
 
-func (s *session) answered(answer *kmsg.FetchResponse) {
+func (s *session) advance(answer *kmsg.FetchResponse) {
 	switch {
 	case s.epoch == 0 && answer.SessionID == 0: // the source has no room for a session, or does not support sessions
 		s.id = 0
@@ -166,7 +166,7 @@ func (s *session) answered(answer *kmsg.FetchResponse) {
 	}
 }
 
-func (s *session) answers(answer *kmsg.FetchResponse, what string) map[int]source.Fetched {
+func (s *session) partitionResponses(answer *kmsg.FetchResponse, what string) map[int]source.Fetched {
 	all := map[int]source.Fetched{}
 	for _, t := range answer.Topics {
 		if answer.Version > lastByName {

@@ -114,7 +114,7 @@ func (e *ending) poll(ctx context.Context, r *meta.Restore) (err error) {
 
 // Finish implements `archive finish`. It ends a restore early, opens the topics with the records copied so far, and
 // returns what they lack.
-func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirror.Submit) (a archivecall.Answer, _ error) {
+func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirror.Submit) (a archivecall.Reply, _ error) {
 	all := s.o.Quorum.Image().Restores()
 	i := slices.IndexFunc(all, func(r *meta.Restore) bool { return r.Number == call.Number && r.IsRunning() })
 	if i < 0 {
@@ -241,7 +241,7 @@ func queuesHere(point *archive.Chosen, x restoreProgress, isElsewhere bool) func
 // in `command`. If a group may accept them later, commitOffsets returns a retriable error, unless the restore is
 // ended by force.
 func (s *Service) commit(ctx context.Context, r *meta.Restore, groups []source.Group, command *controller.EndRestore) error {
-	for i, m := range s.o.Mirrors.Answer(ctx, mirrorcall.Call{Kind: mirrorcall.MigrateGroups, Link: r.Link(), Commits: groups}, nil).CommitResults {
+	for i, m := range s.o.Mirrors.HandleCall(ctx, mirrorcall.Call{Kind: mirrorcall.MigrateGroups, Link: r.Link(), Commits: groups}, nil).CommitResults {
 		switch {
 		case m.Error == nil && len(m.Higher) > 0:
 			h := m.Higher[0]

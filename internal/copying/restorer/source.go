@@ -181,7 +181,7 @@ func (l *pointFetcher) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply,
 	if err != nil {
 		return mirror.Reply{}, errorOf(err)
 	}
-	reply := mirror.Reply{Answers: map[int]source.Fetched{}, Throttled: true}
+	reply := mirror.Reply{Partitions: map[int]source.Fetched{}, Throttled: true}
 	now := l.s.o.Clock
 	// A one-off fetch outside the session has only one partition, so it cannot show whether others have work.
 	if f.Scope != mirror.Aside {
@@ -227,7 +227,7 @@ func (l *pointFetcher) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply,
 			}
 		}
 		if f.Scope != mirror.Changes || answer.Batches != nil || answer.Error != nil || answer.OutOfRange {
-			reply.Answers[i] = answer
+			reply.Partitions[i] = answer
 		}
 	}
 	if isIdle {

@@ -38,7 +38,7 @@ const (
 )
 
 // replyDelayMax is the assumed maximum delay between a progress request and a leader's reply.
-const answerWithin = 2 * time.Second
+const replyDelayMax = 2 * time.Second
 
 // Topic is one mirror topic of the standby.
 type Topic struct {
@@ -186,7 +186,7 @@ func (r *Round) judge(topic string, id kafka.TopicIDPartition, p mirrorcall.Prog
 		return source.Errorf(source.Failed, "it has a new leader, or has skipped offsets"), true
 	case p.HasReached(end, askedAt.Sub(r.readAt)):
 		s.state, s.end = reached, p.End
-		r.wasInterrupted = r.wasInterrupted || p.Resumed <= askedAt.Sub(r.began)+answerWithin
+		r.wasInterrupted = r.wasInterrupted || p.Resumed <= askedAt.Sub(r.began)+replyDelayMax
 		if p.Crowded {
 			r.listed = append(r.listed, mirrorcall.Note{Topic: topic, Partition: id.Partition,
 				Error: *source.Errorf(mirrorcall.Crowded,

@@ -35,12 +35,12 @@ func TestProducers_KindsAndDoubtfulSignsStandApart(t *testing.T) {
 		row(signs.Writer{User: "c", Others: true}, signs.Lost, true, 8),
 		row(signs.Writer{Topic: "t", User: "d"}, signs.Refused, false, 16),
 	}}
-	stages := producerStages("t", answer[signs.Report]{value: report})
+	stages := producerStages("t", queryResult[signs.Report]{value: report})
 	wantFigures(t, stages[0], "lost 0 records, refused 1 record, given-up 0 records, reported 0 records")
 	wantFigures(t, stages[1], "lost 8 records, reported 2 records")
 	wantFigures(t, stages[2], "refused 16 records")
 	report.Flaws = []signs.ReportProblem{{Broker: 2, Cause: signs.Silent}}
-	wantFigures(t, producerStages("t", answer[signs.Report]{value: report})[0],
+	wantFigures(t, producerStages("t", queryResult[signs.Report]{value: report})[0],
 		"lost unknown, refused at least 1 record, given-up unknown, reported unknown")
 }
 
@@ -51,12 +51,12 @@ func TestLog_ALossThatNamesTooFewPartitionsMayBeOfTheTopic(t *testing.T) {
 		"0 entries": {Loss: true, Partitions: 1, Ranges: []admin.IncidentRange{{Topic: "u"}}},
 		"unknown":   {Loss: true, Partitions: 2, Ranges: []admin.IncidentRange{{Topic: "u"}}},
 	} {
-		wantFigures(t, logStage("t", nil, answer[[]admin.Incident]{value: []admin.Incident{x}}), offsets+want)
+		wantFigures(t, logStage("t", nil, queryResult[[]admin.Incident]{value: []admin.Incident{x}}), offsets+want)
 	}
 }
 
 func TestBackup_VouchesForNoDamagedPointAndNoCutLog(t *testing.T) {
-	b := answer[backup]{value: backup{hasArchive: true, partitions: []catalog.Partition{{To: 10}}}}
+	b := queryResult[backup]{value: backup{hasArchive: true, partitions: []catalog.Partition{{To: 10}}}}
 	wantFigures(t, backupStage([]lag.Position{{Start: 12, End: 15}}, b), "copied 10 offsets, not-copied 3 offsets")
 	wantFigures(t, backupStage([]lag.Position{{End: 8}}, b), "copied 10 offsets, not-copied unknown")
 	b.value.proof = &archivecall.Proof{Verdict: archivecall.Damaged}
@@ -65,10 +65,10 @@ func TestBackup_VouchesForNoDamagedPointAndNoCutLog(t *testing.T) {
 
 func TestConsumerGroup_CountsAGapOnce(t *testing.T) {
 	at := func(committed int64) []lag.Position { return []lag.Position{{Committed: committed, Start: 5, End: 9}} }
-	stored := answer[lag.Missed]{value: lag.Missed{Offsets: 3, Gaps: []lag.MissedRange{{Range: lag.Range{First: 2, Last: 4}}}}}
-	wantFigures(t, consumerStage("g", at(2), answer[lag.Missed]{}), "read 2 offsets, missed 3 offsets, waiting 4 offsets")
+	stored := queryResult[lag.Missed]{value: lag.Missed{Offsets: 3, Gaps: []lag.MissedRange{{Range: lag.Range{First: 2, Last: 4}}}}}
+	wantFigures(t, consumerStage("g", at(2), queryResult[lag.Missed]{}), "read 2 offsets, missed 3 offsets, waiting 4 offsets")
 	wantFigures(t, consumerStage("g", at(2), stored), "read 2 offsets, missed 3 offsets, waiting 4 offsets")
 	wantFigures(t, consumerStage("g", at(9), stored), "read 6 offsets, missed 3 offsets, waiting 0 offsets")
-	wantFigures(t, consumerStage("g", at(9), answer[lag.Missed]{err: errors.New("silent")}),
+	wantFigures(t, consumerStage("g", at(9), queryResult[lag.Missed]{err: errors.New("silent")}),
 		"read at most 9 offsets, missed unknown, waiting 0 offsets")
 }

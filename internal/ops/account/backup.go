@@ -47,7 +47,7 @@ func (s Source) fetchBackup(ctx context.Context, t topic) (backup, error) {
 	return b, nil
 }
 
-func (s Source) callArchive(ctx context.Context, call archivecall.Call) (archivecall.Answer, error) {
+func (s Source) callArchive(ctx context.Context, call archivecall.Call) (archivecall.Reply, error) {
 	cluster := restore.Cluster{Conn: s.Conn, OnRetry: func(string) {}}
 	shown, err := cluster.Call(ctx, call)
 	if !errors.Is(err, kerr.ClusterAuthorizationFailed) {
@@ -65,7 +65,7 @@ func (s Source) callArchive(ctx context.Context, call archivecall.Call) (archive
 
 var errNoAdministrator = errors.New("that needs a login with the right ALTER on the cluster")
 
-func backupStage(log []lag.Position, archive answer[backup]) Stage {
+func backupStage(log []lag.Position, archive queryResult[backup]) Stage {
 	const restsOn = "the offsets that the newest restore point lists"
 	s, b := Stage{Kind: Backup}, archive.value
 	if b.point != nil {

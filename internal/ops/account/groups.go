@@ -82,7 +82,7 @@ func groupStage(topic string, g lag.Group, gapsErr error) (Stage, bool) {
 	if g.IsShare() {
 		return shareStage(g.Group, positions), len(positions) > 0
 	}
-	gaps := answer[lag.Missed]{err: gapsErr}
+	gaps := queryResult[lag.Missed]{err: gapsErr}
 	if i := slices.IndexFunc(g.Missed, func(m lag.Missed) bool { return m.Topic == topic }); i >= 0 {
 		gaps.value = g.Missed[i]
 	}
@@ -91,7 +91,7 @@ func groupStage(topic string, g lag.Group, gapsErr error) (Stage, bool) {
 
 const silentLeader = "its leader has not answered"
 
-func consumerStage(group string, positions []lag.Position, gaps answer[lag.Missed]) Stage {
+func consumerStage(group string, positions []lag.Position, gaps queryResult[lag.Missed]) Stage {
 	s := Stage{Kind: ConsumerGroup, Name: group}
 	read, missed, waiting := sum{}, sum{known: gaps.value.Offsets}, sum{}
 	if gaps.err != nil {

@@ -23,7 +23,7 @@ func (s Source) fetchLedger(ctx context.Context) ([]admin.Incident, error) {
 
 func hasExtent(p lag.Position) bool { return p.Start != lag.Unknown && p.End != lag.Unknown }
 
-func logStage(topic string, log []lag.Position, ledger answer[[]admin.Incident]) Stage {
+func logStage(topic string, log []lag.Position, ledger queryResult[[]admin.Incident]) Stage {
 	s := Stage{Kind: Log}
 	var starts, ends int64
 	for _, p := range log {
@@ -44,7 +44,7 @@ func logStage(topic string, log []lag.Position, ledger answer[[]admin.Incident])
 
 // noteLosses adds a note for each entry of the loss ledger that may concern the topic, newest first, and returns
 // the number of entries that name the topic.
-func (s *Stage) noteLosses(topic string, ledger answer[[]admin.Incident]) (n sum) {
+func (s *Stage) noteLosses(topic string, ledger queryResult[[]admin.Incident]) (n sum) {
 	if ledger.err != nil {
 		s.noteUnknown("the loss ledger: %v", ledger.err)
 		return unanswered

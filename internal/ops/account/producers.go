@@ -17,7 +17,7 @@ var evidenceBasis = map[signs.Kind]string{
 
 // producerStages returns the stages that count records dropped by producers. The first stage is for this topic. The
 // stages for an unknown topic and for unauthorized users are omitted if they are empty.
-func producerStages(topic string, report answer[signs.Report]) []Stage {
+func producerStages(topic string, report queryResult[signs.Report]) []Stage {
 	own, isPartial := Stage{Kind: Producers}, report.err != nil
 	if isPartial {
 		own.noteUnknown("what producers have dropped: %v", report.err)

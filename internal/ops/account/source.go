@@ -49,12 +49,12 @@ type topic struct {
 var errNoPermission = errors.New("that needs the right DESCRIBE on the cluster")
 
 // queryResult holds the value or the error of one request.
-type answer[T any] struct {
+type queryResult[T any] struct {
 	value T
 	err   error
 }
 
-func (a *answer[T]) set(value T, err error) {
+func (a *queryResult[T]) set(value T, err error) {
 	if a.value, a.err = value, err; errors.Is(err, context.DeadlineExceeded) {
 		a.err = errors.New("no answer in time")
 	}
@@ -70,11 +70,11 @@ func (s Source) Of(ctx context.Context, name string) (Account, error) {
 		return Account{}, fmt.Errorf("describe topic %q: %w", name, err)
 	}
 	var (
-		report  = answer[signs.Report]{err: errNoPermission}
-		ledger  = answer[[]admin.Incident]{err: errNoPermission}
-		archive = answer[backup]{err: errNoPermission}
-		own     = answer[mirrorcall.Links]{err: errNoPermission}
-		standby answer[mirrorcall.Links]
+		report  = queryResult[signs.Report]{err: errNoPermission}
+		ledger  = queryResult[[]admin.Incident]{err: errNoPermission}
+		archive = queryResult[backup]{err: errNoPermission}
+		own     = queryResult[mirrorcall.Links]{err: errNoPermission}
+		standby queryResult[mirrorcall.Links]
 		groups  []Stage
 		all     fanout.Group
 	)

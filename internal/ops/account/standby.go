@@ -21,7 +21,7 @@ func unnamedStandby(topic string) Stage {
 
 // standbyStage builds the stage for the topic's mirror on the standby cluster. It matches cluster and topic ids,
 // because a topic with the same name may mirror another cluster or a deleted topic.
-func standbyStage(t topic, log []lag.Position, links answer[mirrorcall.Links]) Stage {
+func standbyStage(t topic, log []lag.Position, links queryResult[mirrorcall.Links]) Stage {
 	s, why := Stage{Kind: Standby}, "the cluster that was named has no mirror of this topic"
 	if links.err != nil {
 		why = "the standby has not told its mirrors: " + links.err.Error()

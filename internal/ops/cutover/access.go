@@ -135,7 +135,7 @@ func onCluster(r access.Rule) access.Rule {
 }
 
 func (l Link) grantsHere(ctx context.Context) (grants, error) {
-	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.RequestTimeout)
 	defer cancel()
 	adm := kadm.NewClient(l.Conn.Client)
 	g := grants{quotas: map[quota.Entity]map[string]float64{}}

@@ -132,7 +132,7 @@ func (l Link) Check(ctx context.Context, topics Choice) (Report, error) {
 }
 
 func (l Link) checkNotItself(ctx context.Context, r *Report, sourceID string) error {
-	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.RequestTimeout)
 	defer cancel()
 	here, err := kadm.NewClient(l.Conn.Client).BrokerMetadata(ctx)
 	if err != nil {

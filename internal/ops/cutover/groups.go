@@ -311,7 +311,7 @@ func (l Link) MigrateGroups(ctx context.Context, planned []GroupMigration) ([]Gr
 
 // activeHere maps the name of every group in this cluster to whether the group has members.
 func (l Link) activeHere(ctx context.Context) (map[string]bool, error) {
-	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.RequestTimeout)
 	defer cancel()
 	listed, err := kadm.NewClient(l.Conn.Client).ListGroups(ctx)
 	if err != nil {

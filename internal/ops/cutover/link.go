@@ -127,7 +127,7 @@ func isCompacted(t mirrorcall.Topic) bool { return hasPolicy(t.Settings, "compac
 
 // call sends a call about the link to a broker. If the source cannot be used, the returned error includes advice on
 // how to fix that.
-func (l Link) call(ctx context.Context, call mirrorcall.Call) (mirrorcall.Answer, error) {
+func (l Link) call(ctx context.Context, call mirrorcall.Call) (mirrorcall.Reply, error) {
 	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.CallMax+ops.SilenceMax)
 	defer cancel()
 	call.Link = l.Name
@@ -151,7 +151,7 @@ func (l Link) call(ctx context.Context, call mirrorcall.Call) (mirrorcall.Answer
 // Unknown returns an error that lists the existing links if the cluster has no link with this name. It returns nil
 // if the link exists or the cluster does not reply, because it only serves to explain an earlier failure.
 func (l Link) Unknown(ctx context.Context) error {
-	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.RequestTimeout)
 	defer cancel()
 	all, err := ops.Mirrors(ctx, l.Conn, "")
 	names := all.Unused
@@ -168,7 +168,7 @@ func (l Link) Unknown(ctx context.Context) error {
 
 // find returns the link's status, and whether the cluster has the link.
 func (l Link) find(ctx context.Context) (_ mirrorcall.Status, found bool, _ error) {
-	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.RequestTimeout)
 	defer cancel()
 	all, err := ops.Mirrors(ctx, l.Conn, l.Name)
 	if err != nil || len(all.Links) == 0 {

@@ -27,7 +27,7 @@ func lossesOf(topics []mirrorcall.Topic) []mirrorcall.Loss {
 // Losses returns the stored loss ranges of the selected topics. If the link was removed, it returns the ranges of
 // the selected topics among all that have no link.
 func (l Link) Losses(ctx context.Context, topics Choice) ([]mirrorcall.Loss, error) {
-	asked, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
+	asked, cancel := clock.Within(ctx, l.Conn.Clock, ops.RequestTimeout)
 	defer cancel()
 	all, err := ops.Mirrors(asked, l.Conn, l.Name)
 	switch {

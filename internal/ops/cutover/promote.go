@@ -97,7 +97,7 @@ type PromotionPlan struct {
 	Unmirrored Sample `json:"unmirrored,omitzero"`
 	// SourceResponds is true if the promotion is forced although all its partitions have just received a fetch
 	// response from the source.
-	SourceAnswers bool `json:"source_answers,omitzero"`
+	SourceResponds bool `json:"source_answers,omitzero"`
 	// Promoted is true once the controller has committed the promotion. Open is true once all leaders accept
 	// writes.
 	Entered bool `json:"promoted"`
@@ -195,7 +195,7 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 	}
 	switch {
 	case r.Force:
-		p.Missing, p.SourceAnswers = p.scope.missing(), p.scope.hearsSource()
+		p.Missing, p.SourceResponds = p.scope.missing(), p.scope.hearsSource()
 		p.Settings, p.Schemas = unsettled(p.scope.status), mirrored.SchemasOf(p.scope.status)
 		p.Missing = append(p.Missing, l.uninherited(ctx, p.scope.status, p.scope.topics)...)
 	case !p.scope.needsSource():

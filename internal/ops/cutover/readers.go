@@ -29,7 +29,7 @@ const (
 
 // settingsHere returns the configs of one broker of this cluster.
 func (l Link) settingsHere(ctx context.Context) (map[string]string, error) {
-	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.RequestTimeout)
 	defer cancel()
 	adm := kadm.NewClient(l.Conn.Client)
 	cluster, err := adm.BrokerMetadata(ctx)

@@ -110,7 +110,7 @@ func (l Link) offsetsHere(ctx context.Context) (kadm.FetchOffsetsResponses, erro
 	if err != nil || len(active) == 0 {
 		return nil, err
 	}
-	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.RequestTimeout)
 	defer cancel()
 	return kadm.NewClient(l.Conn.Client).FetchManyOffsets(ctx, slices.Sorted(maps.Keys(active))...), nil
 }
@@ -122,7 +122,7 @@ func (l Link) mayReadOffsets(ctx context.Context) error {
 	if !l.Conn.Secret.IsZero() {
 		return needsLogin("the broker's secret may not")
 	}
-	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.RequestTimeout)
 	defer cancel()
 	// Ignore the error: a broker that is down must not block a failover, and belowStarts tries again and reports
 	// it.

@@ -41,7 +41,7 @@ func (w Way) there() side { return side{"the source", "at the source", w.Source,
 // queryCluster runs one mirrorclient query against the cluster with a timeout, and rewords its error for that
 // cluster.
 func queryCluster[T any](ctx context.Context, s side, question func(context.Context, *remote.Source) (T, error)) (T, error) {
-	ctx, cancel := clock.Within(ctx, s.clock, ops.AnswerMax)
+	ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
 	defer cancel()
 	answer, err := question(ctx, remote.Over(s.client))
 	if err != nil {
@@ -72,7 +72,7 @@ func (s side) failed(what string, err error) *source.Error {
 }
 
 func (s side) request(ctx context.Context, to kmsg.Requestor, q kmsg.Request) (kmsg.Response, error) {
-	ctx, cancel := clock.Within(ctx, s.clock, ops.AnswerMax)
+	ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
 	defer cancel()
 	return to.Request(ctx, q)
 }
@@ -128,7 +128,7 @@ func (s side) topicPermissions(ctx context.Context, topics []string) (map[string
 // unwritable returns the groups for which the user may not commit offsets, as far as the cluster reports its
 // permissions.
 func (s side) unwritable(ctx context.Context, groups []string) (list []string, _ error) {
-	ctx, cancel := clock.Within(ctx, s.clock, ops.AnswerMax)
+	ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
 	defer cancel()
 	for _, shard := range s.client.RequestSharded(ctx, &kmsg.DescribeGroupsRequest{Groups: groups, IncludeAuthorizedOperations: true}) {
 		if errors.Is(shard.Err, kerr.GroupAuthorizationFailed) {
@@ -166,7 +166,7 @@ type target struct {
 // toLeader sends a request to the partition's leader once, without retries. Before repeating a write, the caller
 // must find out whether the first attempt was appended.
 func (s side) toLeader(ctx context.Context, at target, q kmsg.Request) (kmsg.Response, error) {
-	ctx, cancel := clock.Within(ctx, s.clock, ops.AnswerMax)
+	ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
 	defer cancel()
 	answer, err := s.client.RequestCachedMetadata(ctx, metadataOf(at.Topic), routeAge)
 	if err != nil {

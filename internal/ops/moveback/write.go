@@ -99,7 +99,7 @@ func (s side) commit(ctx context.Context, m returns.GroupReset) error {
 	if len(due)+len(m.Awaited) == 0 {
 		return nil
 	}
-	ctx, cancel := clock.Within(ctx, s.clock, ops.AnswerMax)
+	ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
 	defer cancel()
 	commit := s.commitOffsets
 	if m.Share {

@@ -48,7 +48,7 @@ type Report struct {
 
 // compactTimeout is how long a broker may take to respond to a compaction request. An estimate reads the log for up
 // to four seconds.
-const compactAnswerMax = 8 * time.Second
+const compactTimeout = 8 * time.Second
 
 // AskReplicas sends a compaction request to the brokers of the replicas in parallel, and returns each replica's
 // report. `what` is wire.OffsetCompact or wire.OffsetEstimate. `replicas` maps each replica to its CompactBelow
@@ -59,14 +59,14 @@ func AskReplicas(ctx context.Context, cl *kgo.Client, topic string, what int64, 
 		asked[r.Broker] = append(asked[r.Broker], wire.DeleteRecordsRequestTopicPartition{Partition: r.Partition, Offset: what,
 			CompactBelow: below})
 	}
-	ctx, cancel := context.WithTimeout(ctx, compactAnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, compactTimeout)
 	defer cancel()
 	brokers := slices.Sorted(maps.Keys(asked))
 	answers, errs := make([]wire.DeleteRecordsResponse, len(brokers)), make([]error, len(brokers))
 	var all fanout.Group
 	for i, broker := range brokers {
 		q := &wire.DeleteRecordsRequest{Topics: []wire.DeleteRecordsRequestTopic{{Topic: topic, Partitions: asked[broker]}},
-			TimeoutMillis: int32(compactAnswerMax / time.Millisecond)}
+			TimeoutMillis: int32(compactTimeout / time.Millisecond)}
 		all.Go(func() {
 			errs[i] = Exchange(ctx, cl.Broker(int(broker)), kmsg.NewPtrDeleteRecordsRequest(), q, &answers[i])
 		})
@@ -121,7 +121,7 @@ func Estimate(ctx context.Context, cl *kgo.Client, d kadm.TopicDetail) (compacti
 
 // Compact estimates which existing records a topic loses if it becomes compacted. It changes nothing.
 func Compact(ctx context.Context, cl *kgo.Client, topic string) (c Compaction) {
-	ctx, cancel := context.WithTimeout(ctx, compactAnswerMax+time.Second)
+	ctx, cancel := context.WithTimeout(ctx, compactTimeout+time.Second)
 	defer cancel()
 	details, err := kadm.NewClient(cl).ListTopicsWithInternal(ctx, topic)
 	if c.Unknown = cmp.Or(err, details[topic].Err); c.Unknown == nil {

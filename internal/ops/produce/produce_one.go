@@ -21,7 +21,7 @@ import (
 var ErrUnknownOutcome = errors.New("the record may or may not be stored")
 
 // produceTimeout is the produce request's timeout, for which the leader waits for its followers.
-const oneAnswerMax = 10 * time.Second
+const produceTimeout = 10 * time.Second
 
 // ProduceOne sends a record once, without retries, and sets its partition and offset. If the partition is negative,
 // it is chosen as `holdfast produce` would choose it. The client must use acks=all, which is its default. Any error
@@ -51,7 +51,7 @@ func ProduceBatch(ctx context.Context, cl *kgo.Client, topic *scan.Topic, partit
 	p := kmsg.NewProduceRequestTopicPartition()
 	p.Partition, p.Records = partition, batch
 	q := kmsg.NewPtrProduceRequest()
-	q.TimeoutMillis = int32(oneAnswerMax.Milliseconds())
+	q.TimeoutMillis = int32(produceTimeout.Milliseconds())
 	q.Topics = []kmsg.ProduceRequestTopic{{Topic: topic.Topic, TopicID: topic.ID, Partitions: []kmsg.ProduceRequestTopicPartition{p}}}
 	answer, err := q.RequestWith(ctx, cl.Broker(leader))
 	if err != nil {
@@ -80,7 +80,7 @@ func offsetOf(answer *kmsg.ProduceResponse) (int64, error) {
 	if code == nil {
 		return got.BaseOffset, nil
 	}
-	err := &ops.Answered{Err: code, Message: display.Deref(got.ErrorMessage)}
+	err := &ops.BrokerError{Err: code, Message: display.Deref(got.ErrorMessage)}
 	// NOT_ENOUGH_REPLICAS is retriable, but is returned before the append.
 	if OutcomeOf(code) == Refused || errors.Is(code, kerr.NotEnoughReplicas) {
 		return -1, err

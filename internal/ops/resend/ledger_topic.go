@@ -40,7 +40,7 @@ func (r *run) createLedger(ctx context.Context) error {
 	err := r.insist(ctx, func(ctx context.Context) error {
 		answer, err := kadm.NewClient(r.Client).CreateTopic(ctx, 1, -1, settings, name)
 		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
-			return &ops.Answered{Err: err, Message: answer.ErrMessage}
+			return &ops.BrokerError{Err: err, Message: answer.ErrMessage}
 		}
 		if _, err := r.lookUp(ctx, name); err != nil {
 			// The error is not wrapped, so that an unknown topic is retried here rather than treated as permanent.

@@ -14,7 +14,7 @@ import (
 // pages has five points, and answers with two. After so many calls, an older broker answers, which knows no pages.
 type pages struct{ newer int }
 
-func (p *pages) Call(_ context.Context, call archivecall.Call) (a archivecall.Answer, _ error) {
+func (p *pages) Call(_ context.Context, call archivecall.Call) (a archivecall.Reply, _ error) {
 	end := int64(5)
 	if id, isNamed := catalog.ParsePointID(call.Page.Before); isNamed && p.newer > 0 {
 		end = id.Number - 1

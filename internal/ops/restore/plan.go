@@ -75,7 +75,7 @@ func (c Cluster) Plan(ctx context.Context, r Request) (Plan, error) {
 // isStarting reports whether some members of the cluster have not started yet. It returns false if the cluster does
 // not reply; the plan then reports any obstacle.
 func (c Cluster) isStarting(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.RequestTimeout)
 	defer cancel()
 	members, _ := ops.Members(ctx, c.Conn)
 	return slices.ContainsFunc(members, func(m admin.Member) bool { return m.Address == "" })

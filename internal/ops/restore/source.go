@@ -19,15 +19,15 @@ import (
 // Source executes archive calls, either through a cluster or directly on an object store. Even with an error, the
 // reply may contain Archives and Checks.
 type Source interface {
-	Call(ctx context.Context, call archivecall.Call) (archivecall.Answer, error)
+	Call(ctx context.Context, call archivecall.Call) (archivecall.Reply, error)
 }
 
 // Store is a Source that reads an object store directly, without a cluster. It supports only the read-only calls.
 type Store struct{ *archive.Reader }
 
 // Call executes a read-only call directly on the object store. It implements Source.
-func (s Store) Call(ctx context.Context, call archivecall.Call) (archivecall.Answer, error) {
-	a := s.Answer(ctx, call, "")
+func (s Store) Call(ctx context.Context, call archivecall.Call) (archivecall.Reply, error) {
+	a := s.Handle(ctx, call, "")
 	switch {
 	case ctx.Err() != nil: // Report the cancellation itself, which would otherwise appear as a hanging store.
 		return a, ctx.Err()
@@ -72,7 +72,7 @@ type Cluster struct {
 
 // Call sends a call to the cluster, and retries temporary errors. It implements Source. Every call is safe to
 // repeat, because the broker detects a call that has already taken effect.
-func (c Cluster) Call(ctx context.Context, call archivecall.Call) (archivecall.Answer, error) {
+func (c Cluster) Call(ctx context.Context, call archivecall.Call) (archivecall.Reply, error) {
 	began, told := c.Conn.Clock.Now(), ""
 	for pause := pauseFirst; ; pause = min(2*pause, pauseLast) {
 		a, err := c.Try(ctx, call)
@@ -94,7 +94,7 @@ func (c Cluster) Call(ctx context.Context, call archivecall.Call) (archivecall.A
 }
 
 // Try sends a call once, without retries. The error is a failure.Failure if retrying cannot help.
-func (c Cluster) Try(ctx context.Context, call archivecall.Call) (archivecall.Answer, error) {
+func (c Cluster) Try(ctx context.Context, call archivecall.Call) (archivecall.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, ops.CallMax+ops.SilenceMax)
 	defer cancel()
 	a, err := ops.CallArchive(ctx, c.Conn, call)
@@ -111,7 +111,7 @@ func mayPass(err error) bool {
 
 // Status fetches the status of the cluster's backups and restores.
 func (c Cluster) Status(ctx context.Context) (archivecall.Status, error) {
-	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.RequestTimeout)
 	defer cancel()
 	return ops.Archive(ctx, c.Conn)
 }

@@ -197,7 +197,7 @@ func FindACLs(ctx context.Context, cl *kgo.Client, filters ...access.Filter) ([]
 // ACLError converts a response's error code and message into an error. It returns nil for the code 0.
 func ACLError(code int16, message *string) error {
 	if err := kerr.ErrorForCode(code); err != nil {
-		return &ops.Answered{Err: err, Message: display.Deref(message)}
+		return &ops.BrokerError{Err: err, Message: display.Deref(message)}
 	}
 	return nil
 }

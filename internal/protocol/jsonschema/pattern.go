@@ -10,10 +10,10 @@ import (
 
 const patternBytesMax = 500 // A pattern longer than patternBytesMax is not compiled, and is only compared as text.
 
-type answer int
+type matchResult int
 
 const (
-	unknown answer = iota
+	unknown matchResult = iota
 	no
 	yes
 )
@@ -76,7 +76,7 @@ func sizeOf(tree *resyntax.Regexp) int {
 	return size * max(1, tree.Min, tree.Max)
 }
 
-func (c *checker) matches(pattern, text string) answer {
+func (c *checker) matches(pattern, text string) matchResult {
 	if !c.spend(1 + (len(pattern)+len(text))/32) {
 		return unknown
 	}

@@ -91,7 +91,7 @@ func (b *Broker) sendProposals(ctx context.Context) (again bool) {
 	}
 	for i, x := range list {
 		refused, resend, r := false, false, reply.ISR[i]
-		b.proposals.with(func(of Proposals) { refused, resend = of.Answered(x, r) })
+		b.proposals.with(func(of Proposals) { refused, resend = of.HandleResult(x, r) })
 		if refused {
 			b.o.Log.Info("a change of the in-sync replicas was refused", "topic", x.Of.Topic(), "partition", x.Of.ID().Partition,
 				"code", r.Code, "reason", r.Message)

@@ -87,7 +87,7 @@ func (s Proposals) Failed(list []*Proposal, err error) {
 // HandleResult processes the controller's result for one proposal. An accepted change takes effect only when this
 // broker applies the metadata that contains it. If `refused` is true, the caller must notify the partition with
 // Proposal.Refuse. If `again` is true, the proposal must be sent again.
-func (s Proposals) Answered(x *Proposal, r controller.ISRResult) (refused, again bool) {
+func (s Proposals) HandleResult(x *Proposal, r controller.ISRResult) (refused, again bool) {
 	current := s[x.Of.ID()] == x
 	refused = r.Refused() && !x.maybeApplied
 	switch {

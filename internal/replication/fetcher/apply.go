@@ -94,7 +94,7 @@ func (l *leader) noteSession(list []answer) {
 	now := l.clock().Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.mu.err, l.mu.touch.answered = nil, now
+	l.mu.err, l.mu.touch.lastResponse = nil, now
 	if l.mu.touch.silent {
 		l.judgeTouchLocked(now)
 	}

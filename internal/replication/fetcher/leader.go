@@ -101,7 +101,7 @@ func newLeader(f *Fetcher, id kafka.BrokerID) *leader {
 	l := &leader{f: f, id: id}
 	l.ctx, l.cancel = context.WithCancel(f.ctx)
 	l.mu.followers = make(map[kafka.TopicIDPartition]*follower)
-	l.mu.touch = touch{answered: l.clock().Now(), outside: make(map[*follower]time.Time)}
+	l.mu.touch = touch{lastResponse: l.clock().Now(), outside: make(map[*follower]time.Time)}
 	lane := func(s steps) Lane { return Lane{l: l, steps: s, wake: func() {}} }
 	l.session, l.progress = lane(&session{l: l}), lane(&progress{l: l})
 	l.aside = lane(&aside{l: l, asked: make(map[*follower]partition.FetchPosition)})

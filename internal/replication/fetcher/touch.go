@@ -18,8 +18,8 @@ const touchEvery = time.Second
 type touch struct {
 	// lastResponse is the time of the fetch session's last response, which counts for all partitions in the
 	// session.
-	answered time.Time
-	silent   bool // silent is true if the last response is too old and the partitions have been notified.
+	lastResponse time.Time
+	silent       bool // silent is true if the last response is too old and the partitions have been notified.
 	// outside maps each follower replica that is not in the fetch session to the time at which it left.
 	outside map[*follower]time.Time
 }
@@ -48,7 +48,7 @@ func (n *follower) setOutOfTouch(out bool) {
 // the fetch session only when the whole session goes silent or recovers.
 func (l *leader) judgeTouchLocked(now time.Time) {
 	t, limit := &l.mu.touch, l.f.o.Wait+partition.OutOfTouchAfter
-	if silent := now.Sub(t.answered) > limit; silent != t.silent {
+	if silent := now.Sub(t.lastResponse) > limit; silent != t.silent {
 		t.silent = silent
 		for _, n := range l.mu.followers {
 			n.setOutOfTouch(silent)

@@ -18,28 +18,28 @@ type Question struct {
 }
 
 // Decision is the result of evaluating the ACLs for a Request.
-type Answer uint8
+type Decision uint8
 
 // These are the possible decisions. NoACL means that the resource has no ACL for any principal, which denies the
 // request unless allow.everyone.if.no.acl.found is set.
 const (
-	Refused Answer = iota
+	Refused Decision = iota
 	Unruled
 	Allowed
 )
 
 // Decide evaluates the ACLs for the authorization request q.
-func (r *Rules) Decide(q Question) Answer {
+func (r *Rules) Decide(q Question) Decision {
 	c := r.collector(q)
 	c.add(resourcePattern{q.Resource, Literal, q.Name})
 	c.add(resourcePattern{q.Resource, Literal, Wildcard})
 	c.addPrefixes(q.Resource, q.Name)
-	return c.answer(q.Operation)
+	return c.decide(q.Operation)
 }
 
 // DecideAnywhere decides whether the operation is allowed on at least one resource of the type, and ignores q.Name.
 // For example, an idempotent producer needs write permission on some topic.
-func (r *Rules) DecideAnywhere(q Question) Answer {
+func (r *Rules) DecideAnywhere(q Question) Decision {
 	q.Name = someName
 	answer := r.Decide(q)
 	if answer == Allowed {
@@ -162,7 +162,7 @@ func (c *collector) addPrefixes(resource Resource, name string) {
 	}
 }
 
-func (c *collector) answer(op Operation) Answer {
+func (c *collector) decide(op Operation) Decision {
 	exactly := op.bit() | All.bit()
 	switch {
 	case c.said.denied&exactly != 0:

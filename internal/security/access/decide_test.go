@@ -22,7 +22,7 @@ func TestDecide_AsApacheKafka(t *testing.T) {
 	for name, c := range map[string]struct {
 		rules []access.Rule
 		op    access.Operation
-		want  access.Answer
+		want  access.Decision
 	}{
 		"nothing is known":  {nil, read, access.Unruled},
 		"another topic":     {[]access.Rule{rule(allow, alice, read, access.Literal, "order")}, read, access.Unruled},

@@ -51,7 +51,7 @@ func kafkas() law {
 	}
 }
 
-func (l law) decide(rules map[Rule]bool, q Question) Answer {
+func (l law) decide(rules map[Rule]bool, q Question) Decision {
 	answer := Unruled
 	var allowed, denied bool
 	for r := range rules {

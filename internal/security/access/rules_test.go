@@ -37,7 +37,7 @@ func writes(who kafka.Principal) Question {
 func TestDecideAnywhere(t *testing.T) {
 	for name, x := range map[string]struct {
 		rules []Rule
-		want  Answer
+		want  Decision
 	}{
 		"none":                     {nil, Unruled},
 		"one topic":                {[]Rule{allow("t", Literal, "User:a", Write)}, Allowed},
@@ -67,7 +67,7 @@ func TestDecideAnywhere(t *testing.T) {
 func TestHosts_HaveTwoSpellings(t *testing.T) {
 	for _, x := range []struct {
 		rule, from string
-		want       Answer
+		want       Decision
 	}{
 		{"0:0:0:0:0:0:0:1", "::1", Allowed},
 		{"::1", "::1", Allowed},
@@ -146,7 +146,7 @@ func decideAmongMany(t *testing.T) {
 	for _, x := range []struct {
 		who  kafka.Principal
 		name string
-		want Answer
+		want Decision
 	}{
 		{"User:u3", "team-3-orders", Allowed},
 		{"User:u4", "topic-4", Allowed},

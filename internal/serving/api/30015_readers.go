@@ -11,5 +11,5 @@ import (
 )
 
 func (a *API) aboutReaders(r *Request, q wire.Request) Pending {
-	return later(r, shortWaitMax, func(ctx context.Context) wire.Message { return a.o.Readers.Answer(ctx, q) })
+	return later(r, shortWaitMax, func(ctx context.Context) wire.Message { return a.o.Readers.Handle(ctx, q) })
 }

@@ -39,7 +39,7 @@ func (q *queueing) Finish(expired bool) (*Reply, bool) {
 }
 
 // Deadline implements Pending.
-func (q *queueing) Deadline() time.Time { return q.request.Received.Add(dispatch.AnswerWithin) }
+func (q *queueing) Deadline() time.Time { return q.request.Received.Add(dispatch.RespondWithin) }
 
 // Abandon implements Pending.
 func (q *queueing) Abandon() { q.response.Finish() }

@@ -19,7 +19,7 @@ import (
 
 // Archiver is the backup service. *archivesvc.Service implements it.
 type Archiver interface {
-	Answer(ctx context.Context, call archivecall.Call, submit mirror.Submit) archivecall.Answer
+	Handle(ctx context.Context, call archivecall.Call, submit mirror.Submit) archivecall.Reply
 	BeforeTrim(ctx context.Context, patience time.Duration, trims map[*partition.Partition]kafka.Offset)
 }
 
@@ -41,7 +41,7 @@ func (a *API) callArchive(r *Request, q *wire.DescribeClusterRequest) (*Reply, P
 		submit := func(ctx context.Context, c controller.Command) (controller.Reply, error) {
 			return a.submitFor(ctx, r, c)
 		}
-		report, err := json.Marshal(a.o.Archiver.Answer(ctx, call, submit))
+		report, err := json.Marshal(a.o.Archiver.Handle(ctx, call, submit))
 		return reportReply(conn, report, err)
 	})
 }

@@ -106,7 +106,7 @@ func (a *API) satisfied(q access.Question, or extra) bool {
 // allows reports whether the rules say yes.
 func (a *API) allows(q access.Question) bool { return a.ruled(q, (*access.Rules).Decide) }
 
-func (a *API) ruled(q access.Question, decide func(*access.Rules, access.Question) access.Answer) bool {
+func (a *API) ruled(q access.Question, decide func(*access.Rules, access.Question) access.Decision) bool {
 	s := &a.settings().Access
 	return meta.Permissions{Image: a.o.Quorum.Image(), SuperUsers: s.SuperUsers, OpenUnruled: s.OpenUnruled}.Allow(q, decide)
 }

@@ -20,7 +20,7 @@ import (
 
 // Links handles the calls that manage mirror links. *mirrorsvc.Service implements it.
 type Links interface {
-	Answer(ctx context.Context, call mirrorcall.Call, submit mirror.Submit) mirrorcall.Answer
+	HandleCall(ctx context.Context, call mirrorcall.Call, submit mirror.Submit) mirrorcall.Reply
 	HasStandby() bool
 	DeleteOffsets(ctx context.Context, group string, topics []string, call func(*purgatory.Waiter) *coord.Ticket) coord.Outcome
 }
@@ -49,7 +49,7 @@ func (a *API) callLink(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pend
 	}
 	conn := r.Conn
 	return nil, a.later(r, backgroundMax, func(ctx context.Context) wire.Message {
-		answer := a.o.Links.Answer(ctx, call, func(ctx context.Context, command controller.Command) (controller.Reply, error) {
+		answer := a.o.Links.HandleCall(ctx, call, func(ctx context.Context, command controller.Command) (controller.Reply, error) {
 			return a.submitFor(ctx, r, command)
 		})
 		for _, change := range changes.ByCall(call, answer) {

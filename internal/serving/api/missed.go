@@ -15,7 +15,7 @@ import (
 )
 
 func (a *API) aboutMissed(r *Request, q wire.Request) Pending {
-	return later(r, shortWaitMax, func(ctx context.Context) wire.Message { return a.o.Notices.Answer(ctx, q) })
+	return later(r, shortWaitMax, func(ctx context.Context) wire.Message { return a.o.Notices.Handle(ctx, q) })
 }
 
 // visibleMissed filters a group's list of missed offsets, and keeps only the topics whose committed offsets the

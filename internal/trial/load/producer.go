@@ -92,7 +92,7 @@ func (p *producer) newSlot() *slot {
 		s.value[i], random = byte('A'+random%26), random/26
 	}
 	s.answered = func(_ *kgo.Record, err error) {
-		p.Tally.answer(s.due, err)
+		p.Tally.noteResponse(s.due, err)
 		p.free <- s
 	}
 	return s

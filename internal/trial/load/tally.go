@@ -78,7 +78,7 @@ func (t *Tally) admit(due time.Duration) bool {
 	return true
 }
 
-func (t *Tally) answer(due time.Duration, err error) {
+func (t *Tally) noteResponse(due time.Duration, err error) {
 	now := t.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -66,8 +66,8 @@ type choice struct {
 
 // command is an action that an HTTP handler asks the runner's goroutine to perform.
 type order struct {
-	do     func() error
-	answer chan error // reply has a buffer of one and receives the action's error.
+	do    func() error
+	reply chan error // reply has a buffer of one and receives the action's error.
 }
 
 // runner runs the selected scenario or free play. It creates a new simulated cluster for each selection.
@@ -177,7 +177,7 @@ func (c *conductor) serve(ctx context.Context, d time.Duration) error {
 		case o := <-c.orders:
 			err := o.do()
 			c.show()
-			o.answer <- err
+			o.reply <- err
 			if c.replaced {
 				return errReplaced
 			}
@@ -203,10 +203,10 @@ func (c *conductor) show() {
 
 // send runs `do` on the runner's goroutine and returns its error.
 func (c *conductor) send(ctx context.Context, do func() error) error {
-	o := order{do: do, answer: make(chan error, 1)}
+	o := order{do: do, reply: make(chan error, 1)}
 	select {
 	case c.orders <- o:
-		return <-o.answer
+		return <-o.reply
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -23,7 +23,7 @@ const (
 	slowLimit  = 2500 * time.Millisecond
 	retryPause = 3 * Step
 	// responseBytesMax limits the size of a response. It is large enough for a fetch of all records.
-	answerBytesMax = 4 << 20
+	responseBytesMax = 4 << 20
 )
 
 // client is a minimal Kafka client that sends one request at a time. A client library would measure its timeouts by
@@ -87,7 +87,7 @@ func (c *client) exchange(conn net.Conn, q kmsg.Request, answer kmsg.Response, l
 	if q.IsFlexible() && q.Key() != kmsg.ApiVersions.Int16() {
 		header++ // A flexible header has one more byte for its empty tagged fields.
 	}
-	if size < header || size > answerBytesMax {
+	if size < header || size > responseBytesMax {
 		return fmt.Errorf("an answer of %d bytes", size)
 	}
 	frame := make([]byte, size)

@@ -30,14 +30,14 @@ const (
 // the journal and the probe file get a latency, because a broker's startup would otherwise wait for dozens of other
 // fsyncs.
 func (m *machine) setDisk(d Disk) {
-	if m.answers != nil && d == m.seen.Disk {
+	if m.diskChanged != nil && d == m.seen.Disk {
 		return
 	}
-	if m.answers != nil {
-		close(m.answers)
+	if m.diskChanged != nil {
+		close(m.diskChanged)
 	}
 	answers := make(chan struct{})
-	m.seen.Disk, m.answers = d, answers
+	m.seen.Disk, m.diskChanged = d, answers
 	m.disk.SetLatency(m.time, func(op vfs.Op, name string, _ int) time.Duration {
 		direct := op == vfs.OpWrite && (path.Base(name) == journalName || path.Base(name) == probeName)
 		switch {

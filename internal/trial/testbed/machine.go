@@ -33,7 +33,7 @@ type machine struct {
 	disk   *vfs.Mem
 	starts uint64
 	// diskChanged is closed when the disk's condition changes, which releases hanging writes.
-	answers chan struct{}
+	diskChanged chan struct{}
 	// process is nil while no broker process exists. seen.State then gives the reason.
 	process *process
 	seen    Broker

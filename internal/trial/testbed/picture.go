@@ -179,7 +179,7 @@ func (m *machine) refresh() (node.Peeked, bool) {
 }
 
 func lastCells(p node.Peeked) ([]Cell, error) {
-	batches, err := p.Batches(max(p.Replica.LogStart, p.Replica.LogEnd-CellsShown), answerBytesMax)
+	batches, err := p.Batches(max(p.Replica.LogStart, p.Replica.LogEnd-CellsShown), responseBytesMax)
 	if err != nil {
 		return nil, err
 	}

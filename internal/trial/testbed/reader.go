@@ -98,7 +98,7 @@ func (r *reader) follow(ctx context.Context) {
 
 func (r *reader) fetch(from kafka.BrokerID, next kafka.Offset) ([]Cell, error) {
 	p := kmsg.NewFetchRequestTopicPartition()
-	p.FetchOffset, p.CurrentLeaderEpoch, p.PartitionMaxBytes = int64(next), r.epoch, answerBytesMax/2
+	p.FetchOffset, p.CurrentLeaderEpoch, p.PartitionMaxBytes = int64(next), r.epoch, responseBytesMax/2
 	q := kmsg.NewPtrFetchRequest()
 	q.Version, q.MinBytes, q.MaxWaitMillis = 11, 1, int32(fetchWait.Milliseconds())
 	q.Topics = []kmsg.FetchRequestTopic{{Topic: Topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}

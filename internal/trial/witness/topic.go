@@ -26,10 +26,10 @@ const (
 )
 
 var (
-	errOtherTopic = errors.New("the topic is not the one that was written to: it was created again, or this is another cluster")
-	errNoTopic    = errors.New("the cluster does not know the topic: it was deleted, the cluster has lost it, or this is another cluster")
-	errNoLeader   = errors.New("it has no leader")
-	errNoAnswer   = errors.New("the broker's answer says nothing about it")
+	errOtherTopic    = errors.New("the topic is not the one that was written to: it was created again, or this is another cluster")
+	errNoTopic       = errors.New("the cluster does not know the topic: it was deleted, the cluster has lost it, or this is another cluster")
+	errNoLeader      = errors.New("it has no leader")
+	errNotInResponse = errors.New("the broker's answer says nothing about it")
 )
 
 // topic sends Metadata, ListOffsets and Fetch requests for one topic. It never creates the topic.
@@ -71,7 +71,7 @@ func (t *topic) describe(ctx context.Context, broker kmsg.Requestor) (kmsg.Metad
 		return kmsg.MetadataResponseTopic{}, identity{}, err
 	}
 	if len(answer.Topics) != 1 {
-		return kmsg.MetadataResponseTopic{}, identity{}, errNoAnswer
+		return kmsg.MetadataResponseTopic{}, identity{}, errNotInResponse
 	}
 	about := answer.Topics[0]
 	var is identity
@@ -142,7 +142,7 @@ func (t *topic) offset(ctx context.Context, s *partitionLocation, which int64) (
 		return 0, err
 	}
 	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
-		return 0, errNoAnswer
+		return 0, errNotInResponse
 	}
 	got := answer.Topics[0].Partitions[0]
 	return offsetIn(got.ErrorCode, got.Offset)
@@ -165,7 +165,7 @@ func (t *topic) storedEnd(ctx context.Context, s *partitionLocation) (int64, err
 		return 0, err
 	}
 	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
-		return 0, errNoAnswer
+		return 0, errNotInResponse
 	}
 	got := answer.Topics[0].Partitions[0]
 	return offsetIn(got.ErrorCode, got.EndOffset)
@@ -177,7 +177,7 @@ func offsetIn(code int16, offset int64) (int64, error) {
 		return 0, err
 	}
 	if offset < 0 {
-		return 0, errNoAnswer
+		return 0, errNotInResponse
 	}
 	return offset, nil
 }
@@ -209,7 +209,7 @@ func (t *topic) fetch(ctx context.Context, s *partitionLocation, offset int64) (
 		return fetched{}, err
 	}
 	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
-		return fetched{}, errNoAnswer
+		return fetched{}, errNotInResponse
 	}
 	how := kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: offset, Topic: t.name, Partition: s.Partition}
 	got, next := kgo.ProcessFetchPartition(how, &answer.Topics[0].Partitions[0], decompressor, nil)

@@ -187,7 +187,7 @@ func (w *Verifier) send(ctx context.Context, l *partitionState) {
 	r := &kgo.Record{Topic: l.tp.Topic, Partition: l.partition(), Value: make([]byte, w.writer.Size),
 		Key: strconv.AppendUint(slices.Clip(w.prefix), uint64(v.Counter), 10)}
 	v.Encode(r.Value)
-	w.writer.producer.Produce(ctx, r, func(r *kgo.Record, err error) { w.answered(l, v, r.Offset, err) })
+	w.writer.producer.Produce(ctx, r, func(r *kgo.Record, err error) { w.onProduced(l, v, r.Offset, err) })
 }
 
 func (w *Verifier) admit(l *partitionState) (history.Value, bool) {
@@ -207,7 +207,7 @@ func (w *Verifier) admit(l *partitionState) (history.Value, bool) {
 	return w.invokeLocked(l), true
 }
 
-func (w *Verifier) answered(l *partitionState, v history.Value, offset int64, err error) {
+func (w *Verifier) onProduced(l *partitionState, v history.Value, offset int64, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s, now := w.writer, w.o.Clock.Now()

@@ -31,11 +31,11 @@ type Traffic struct{ Requests, Bytes int64 }
 // Volume is an ext4 file system on an in-memory disk (tests/harness/blockdev) whose speed can be changed. It is not
 // safe for concurrent use.
 type Volume struct {
-	dir     string
-	server  *exec.Cmd
-	orders  io.WriteCloser
-	answers *bufio.Reader
-	speed   Speed
+	dir    string
+	server *exec.Cmd
+	orders io.WriteCloser
+	stdout *bufio.Reader
+	speed  Speed
 }
 
 // NewVolume mounts a volume of `mib` MiB until the test ends. Without root, FUSE or loop devices, it calls Missing
@@ -90,7 +90,7 @@ func (v *Volume) start(image string) (err error) {
 	if err != nil {
 		return err
 	}
-	v.answers = bufio.NewReader(out)
+	v.stdout = bufio.NewReader(out)
 	v.server.Stderr = os.Stderr
 	// The disk process gets its own process group, because it must survive a ctrl-C for the unmount.
 	v.server.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -132,7 +132,7 @@ func (v *Volume) Set(s Speed) error {
 // Traffic returns the disk's total traffic since the volume was created.
 func (v *Volume) Traffic() (t Traffic, err error) {
 	if _, err = fmt.Fprintln(v.orders, int64(v.speed.Latency), v.speed.IOPS, v.speed.Bandwidth, v.speed.Hangs); err == nil {
-		_, err = fmt.Fscanln(v.answers, &t.Requests, &t.Bytes)
+		_, err = fmt.Fscanln(v.stdout, &t.Requests, &t.Bytes)
 	}
 	if err != nil {
 		return t, fmt.Errorf("the disk of %s has ended: %w", v.Path(), err)

@@ -181,12 +181,12 @@ func TestYields_OnlyWhatWasYieldedMoves(t *testing.T) {
 	c.links = reports{4: links(4, reach.LosesLargePackets, 2, 3)}
 	c.pass(4 * time.Second)
 	for range 4 {
-		var answers []detour.Answer
+		var answers []detour.YieldReply
 		for _, l := range c.Yields.NextRequests(4) {
-			answers = append(answers, detour.Answer{Leadership: l, Holds: l.ID.Partition < held})
-			c.Yields.Answered(c.Image, 2, []detour.Answer{{Leadership: l}}) // another broker cannot speak for it
+			answers = append(answers, detour.YieldReply{Leadership: l, Holds: l.ID.Partition < held})
+			c.Yields.RecordReplies(c.Image, 2, []detour.YieldReply{{Leadership: l}}) // another broker cannot speak for it
 		}
-		c.Yields.Answered(c.Image, 4, answers)
+		c.Yields.RecordReplies(c.Image, 4, answers)
 		if move := c.Yields.Move(c.Image); move != nil {
 			c.do(move)
 		}

@@ -22,7 +22,7 @@ const (
 )
 
 // YieldReply is a leader's reply to the controller's request to give up leadership of one partition.
-type Answer struct {
+type YieldReply struct {
 	controller.Leadership
 	// Refused is true if the leader keeps the leadership, because it has acknowledged records that are not
 	// committed yet.
@@ -84,7 +84,7 @@ func (y *Yields) NextRequests(id kafka.BrokerID) []controller.Leadership {
 
 // RecordReplies records which leaderships broker `id` agrees or refuses to give up. It ignores replies for
 // partitions that the broker does not lead in that leader epoch.
-func (y *Yields) Answered(image *meta.Image, id kafka.BrokerID, answers []Answer) {
+func (y *Yields) RecordReplies(image *meta.Image, id kafka.BrokerID, answers []YieldReply) {
 	for _, a := range answers {
 		if p, exists := image.Partition(a.ID); !exists || p.Leader != id || p.LeaderEpoch != a.Epoch {
 			continue

@@ -21,7 +21,7 @@ var ErrAbsent = fmt.Errorf("%w: the cluster has none", ErrNotFound)
 // describes the registry's location in error messages.
 func Over(where string, ask CallFunc) *Client { return &Client{shown: where, callFunc: ask} }
 
-func (c *Client) call(ctx context.Context, path string, into *answer) error {
+func (c *Client) call(ctx context.Context, path string, into *schemaResponse) error {
 	got, err := c.callFunc(ctx, schema.Call{Method: http.MethodGet, Target: path + "?deleted=true", TakesGUID: true})
 	switch {
 	case errors.Is(err, ErrNotFound):

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	answerBytesMax = 4 << 20 // responseBytesMax leaves room for a schema of schemaBytesMax after JSON escaping.
-	answerTimeMax  = 10 * time.Second
+	responseBytesMax = 4 << 20 // responseBytesMax leaves room for a schema of schemaBytesMax after JSON escaping.
+	requestTimeout   = 10 * time.Second
 )
 
 // Client fetches schemas from one registry. It is safe for concurrent use.
@@ -38,7 +38,7 @@ func New(s Settings, fs vfs.FS) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	web := &http.Client{Transport: bounded{t}, Timeout: answerTimeMax,
+	web := &http.Client{Transport: bounded{t}, Timeout: requestTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	opts := []sr.ClientOpt{sr.URLs(urls...), sr.HTTPClient(web), sr.UserAgent("holdfast"), sr.BearerToken(s.Token)}
 	if s.User != "" || s.Password != "" {
@@ -67,7 +67,7 @@ type bounded struct{ http.RoundTripper }
 func (b bounded) RoundTrip(q *http.Request) (*http.Response, error) {
 	answer, err := b.RoundTripper.RoundTrip(q)
 	if err == nil {
-		answer.Body = http.MaxBytesReader(nil, answer.Body, answerBytesMax)
+		answer.Body = http.MaxBytesReader(nil, answer.Body, responseBytesMax)
 	}
 	return answer, err
 }
@@ -110,7 +110,7 @@ func (c *Client) judge(err error) error {
 		return c.judgeStatus(answer.StatusCode, answer.ErrorCode)
 	}
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return c.unavailable(Failed, fmt.Errorf("its answer has more than %d bytes", answerBytesMax))
+		return c.unavailable(Failed, fmt.Errorf("its answer has more than %d bytes", responseBytesMax))
 	}
 	if certificate, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return c.unavailable(Untrusted, certificate)

@@ -52,7 +52,7 @@ const (
 )
 
 // schemaResponse is the registry's JSON response for one schema.
-type answer struct {
+type schemaResponse struct {
 	Text       *string              `json:"schema"`
 	Type       string               `json:"schemaType"`
 	References []sr.SchemaReference `json:"references"`
@@ -87,8 +87,8 @@ func (c *Client) Fetch(ctx context.Context, id ID) (Schema, error) {
 	return f.schema, err
 }
 
-func (c *Client) get(ctx context.Context, path string) (answer, error) {
-	var a answer
+func (c *Client) get(ctx context.Context, path string) (schemaResponse, error) {
+	var a schemaResponse
 	if c.callFunc != nil {
 		if err := c.call(ctx, path, &a); err != nil {
 			return a, err
@@ -115,7 +115,7 @@ type fetching struct {
 	texts map[version]*string
 }
 
-func (f *fetching) follow(ctx context.Context, from answer) error {
+func (f *fetching) follow(ctx context.Context, from schemaResponse) error {
 	f.schema.Bytes += len(*from.Text)
 	for _, r := range from.References {
 		f.schema.Bytes += len(r.Name) + len(r.Subject)
