@@ -85,7 +85,7 @@ func check(s Sources, env []string) []Finding {
 			f.Verdict, f.Text = VerdictIgnored, why
 		}
 		if f.Verdict == VerdictAccepted {
-			judgeCopies(&f, final)
+			warnMinISR(&f, final)
 		}
 		cost := unsafeCost(s, final)
 		if cost == "" || f.Verdict == VerdictIgnored {

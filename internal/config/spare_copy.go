@@ -22,7 +22,7 @@ func MinISRWarning(minISR, factor int, what string) string {
 
 // warnMinISR adds MinISRWarning to the finding `f` if the finding is about an accepted replication factor or min
 // ISR setting. `final` returns the final value of a setting, as in unsafeCost.
-func judgeCopies(f *Finding, final func(string) string) {
+func warnMinISR(f *Finding, final func(string) string) {
 	number := func(key string) int {
 		// The result is 0 if the setting is unset or invalid. An invalid setting has its own finding.
 		n, _ := strconv.Atoi(final(key))

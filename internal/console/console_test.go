@@ -52,7 +52,7 @@ func probe() console.Family {
 				if err != nil {
 					return err
 				}
-				v := s.Judge()
+				v := s.Evaluate()
 				reasons := v.Of(verdict.Problem, verdict.Unknown)
 				return show(r, fmt.Sprint(len(s.Statuses), " answer, ", len(s.Partitions), " partitions, reasons ", reasons))
 			},

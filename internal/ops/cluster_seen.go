@@ -332,7 +332,7 @@ func (a *Conn) Survey(ctx context.Context, adm *kadm.Client, topics ...string) (
 	s.Partitions = a.partitions(ctx, m)
 	// The brokers know more topics: the user may not see them, or they are new.
 	hidden := len(topics) == 0 && s.Topics() > len(m.Topics)
-	if v := s.Judge(); hidden || !v.Well() {
+	if v := s.Evaluate(); hidden || !v.Well() {
 		s.leadersSay(ctx, admin.PartitionsRoute+admin.TopicsQuery(topics), hidden)
 	}
 	return s, m, ctx.Err() // After a cancellation, brokers that seem unresponsive may never have been queried.

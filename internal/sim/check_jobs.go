@@ -364,7 +364,7 @@ func (b *shareCheck) owed(id kafka.TopicIDPartition) (from kafka.Offset, since i
 
 // checkAccounted verifies that every record of a finished share-partition was accepted, has a dead letter, or is
 // counted as dropped or expired.
-func (b *shareCheck) judge(id kafka.TopicIDPartition, s *queued.Stored) {
+func (b *shareCheck) checkAccounted(id kafka.TopicIDPartition, s *queued.Stored) {
 	c, q := b.w.check, b.of(id)
 	from, since := b.owed(id)
 	var kept map[kafka.Offset]bool

@@ -281,7 +281,7 @@ func (x *shareFeature) rest() {
 		return
 	}
 	w := x.w
-	x.judge()
+	x.checkAccounted()
 	// Test a reset on an idle topic, where no new record prompts a leader to contact the coordinator.
 	if w.plan.has(soughtBack) && !w.load.isPurged() {
 		isReset := false
@@ -290,15 +290,15 @@ func (x *shareFeature) rest() {
 		w.await("the share group is not reset", func() string { return unless(isReset, "it is refused") })
 		x.hire()
 		w.await("UNDELIVERED after a reset", w.unrest)
-		x.judge()
+		x.checkAccounted()
 	}
 	x.dismiss()
 }
 
-func (x *shareFeature) judge() {
+func (x *shareFeature) checkAccounted() {
 	for i := range x.w.plan.partitions {
 		if id := x.w.load.partition(i); !x.w.load.isPurged() {
-			x.book.judge(id, x.stored(id))
+			x.book.checkAccounted(id, x.stored(id))
 		}
 	}
 }

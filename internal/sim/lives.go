@@ -82,7 +82,7 @@ func (n *node) goOnLeaving(a lifecycle.Heard, rest func(time.Duration)) {
 	if n.quorum.Leader() == n.id {
 		majority = lifecycle.MajorityHeard(n.id, n.quorum.Describe().Voters, n.heardOf, now)
 	}
-	again, over, _ := n.shutdown.Judge(a.Result, a.Err, now, majority)
+	again, over, _ := n.shutdown.HandleReply(a.Result, a.Err, now, majority)
 	if over {
 		n.after(0, n.stop)
 		return

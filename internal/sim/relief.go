@@ -42,7 +42,7 @@ func unheeded(controller.Reply, error) {}
 // Simulations without the demotion feature have none, so their leaders stay on full disks.
 type relief struct {
 	n       *node
-	judge   slow.Judge
+	judge   slow.Detector
 	starved []kafka.TopicIDPartition
 }
 
@@ -71,7 +71,7 @@ func (x *relief) hear(from kafka.BrokerID, r slow.Report) {
 func (x *relief) second() {
 	n := x.n
 	if !n.quorum.Decides() || n.hang.blocksMember() {
-		x.judge = slow.Judge{}
+		x.judge = slow.Detector{}
 		return
 	}
 	image := n.quorum.Image()

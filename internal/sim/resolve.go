@@ -255,7 +255,7 @@ func (n *node) answerInquiry(each *work, action delivery.Action, q delivery.Ques
 		if n.w.plant.forgetDecision && f.Outcome == txn.InDoubt {
 			f.Decision = txn.Unknown
 		}
-		answer, step := delivery.Judge(action, q, f)
+		answer, step := delivery.Evaluate(action, q, f)
 		if isOpposed && answer.Code == kafka.ErrNone {
 			n.w.find("CONTRADICTED: the log has the decision of %s, and an operator may end it the other way: %+v", each, f)
 		}

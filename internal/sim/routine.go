@@ -67,7 +67,7 @@ func (w *World) unhealthy() string {
 	c.Strand(len(slices.DeleteFunc(image.Brokers(), func(b *meta.Broker) bool {
 		return !b.IsLive() || slices.ContainsFunc(c.Controllers, func(x verdict.Controller) bool { return x.ID == b.ID })
 	})))
-	if h := c.Judge(); !h.Well() {
+	if h := c.Evaluate(); !h.Well() {
 		return h.Of(verdict.Problem, verdict.Unknown)[0]
 	}
 	return ""

@@ -197,7 +197,7 @@ func (m *mesh) ask(through *box, do func(context.Context, *ops.Conn, *kadm.Clien
 func (m *mesh) health(through *box) (reasons string) {
 	m.t.Helper()
 	m.ask(through, func(ctx context.Context, c *ops.Conn, adm *kadm.Client) error {
-		h, err := health.Judge(ctx, c, adm)
+		h, err := health.Check(ctx, c, adm)
 		reasons = strings.Join(h.Reasons, "\n")
 		return err
 	})

@@ -40,7 +40,7 @@ func (w *world) askQuestions(lasting []fault, dice *rand.Rand) {
 // judgeHealth fails with the reasons of a cluster that is not healthy.
 func (w *world) judgeHealth(ctx context.Context, dice *rand.Rand) (h health.Health, _ error) {
 	err := w.main.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) (err error) {
-		h, err = health.Judge(ctx, c, kadm.NewClient(c.Client))
+		h, err = health.Check(ctx, c, kadm.NewClient(c.Client))
 		if err == nil && !h.Healthy {
 			return errors.New(strings.Join(h.Reasons, "; "))
 		}

@@ -70,7 +70,7 @@ func (a *app) clusterHealthCommand() *cobra.Command {
 func (a *app) clusterHealth(ctx context.Context, adm *kadm.Client, wait time.Duration) error {
 	began := a.Streams.Clock.Now()
 	for {
-		h, err := health.Judge(ctx, a.Conn, adm)
+		h, err := health.Check(ctx, a.Conn, adm)
 		if err != nil && (isDenied(err) || a.Streams.Clock.Since(began) >= wait) {
 			return err
 		}

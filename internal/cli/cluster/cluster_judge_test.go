@@ -37,7 +37,7 @@ func TestJudge_TimeIsUp(t *testing.T) {
 		cancel()
 		return nil, nil, false
 	})
-	if h, err := health.JudgeOnce(ctx, a.Conn, adm, false); err == nil {
+	if h, err := health.CheckOnce(ctx, a.Conn, adm, false); err == nil {
 		t.Errorf("a verdict without answers: %+v", h)
 	}
 }

@@ -194,7 +194,7 @@ func (o *order) sendShownBy(ctx context.Context, intent int8, shows string) erro
 		if err != nil {
 			return err
 		}
-		return o.judge(answer, intent)
+		return o.checkResponse(answer, intent)
 	})
 	return connect.IfUnfinished(err,
 		"The cluster may have taken the order: `"+shell.Holdfast(shows).String()+"` shows it. The command can be run again.")
@@ -202,7 +202,7 @@ func (o *order) sendShownBy(ctx context.Context, intent int8, shows string) erro
 
 // checkResponse turns the response to an operation's request into an error. A broker that supports the intent
 // echoes it in a tagged field, so a missing echo means an older version.
-func (o *order) judge(answer *kmsg.AlterPartitionAssignmentsResponse, intent int8) error {
+func (o *order) checkResponse(answer *kmsg.AlterPartitionAssignmentsResponse, intent int8) error {
 	repeated := false
 	answer.UnknownTags.Each(func(tag uint32, value []byte) {
 		repeated = repeated || tag == wire.IntentTag && slices.Equal(value, []byte{byte(intent)})

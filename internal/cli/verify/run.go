@@ -62,7 +62,7 @@ func (a *app) run(ctx context.Context) error {
 	if halt != nil && w.Progress().Acknowledged == 0 {
 		return explainRefusal(halt)
 	}
-	err = a.report(a.judge(ctx, w))
+	err = a.report(a.readBack(ctx, w))
 	a.Talk("to check again: %s", shell.Program(a.Called(), "verify").With("--check", name).With(a.where()...))
 	if a.topic.Existing == "" {
 		a.Talk("to clean up:    %s", shell.Program(a.Called(), "topic delete", load.Topic).With("--now").With(a.where()...))
@@ -154,7 +154,7 @@ func (a *app) stop(ctx context.Context, w *witness.Verifier) error {
 	return w.Stop(ctx)
 }
 
-func (a *app) judge(ctx context.Context, w *witness.Verifier) witness.Verdict {
+func (a *app) readBack(ctx context.Context, w *witness.Verifier) witness.Verdict {
 	ctx, cancel := a.Interruptible(ctx)
 	defer cancel()
 	a.Talk("reading everything back")
@@ -169,7 +169,7 @@ func (a *app) checkAgain(ctx context.Context) error {
 		return err
 	}
 	defer w.Close()
-	return a.report(a.judge(ctx, w))
+	return a.report(a.readBack(ctx, w))
 }
 
 func (a *app) recall(ctx context.Context) (*witness.Verifier, error) {

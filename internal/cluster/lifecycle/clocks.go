@@ -52,7 +52,7 @@ func (c *clocks) fillResponse(from kafka.BrokerID, q *wire.ReportHeartbeatReques
 	c.mu.readings.Note(from, walltime.Reading{Shown: kafka.Timestamp(q.ClockShown), Believed: kafka.Timestamp(q.ClockBelieved),
 		Held: kafka.Timestamp(q.ClockHeld)}, now)
 	if m, ok := c.mu.readings.Median(live, voters, session, now); ok {
-		out.TimeToJudge, out.TimeToStamp, out.TimeOfBroker = int64(m.Judge), int64(m.Stamp), int32(m.Of)
+		out.TimeToJudge, out.TimeToStamp, out.TimeOfBroker = int64(m.Expiry), int64(m.Stamp), int32(m.Of)
 		out.TimeHeld = int64(m.Held)
 		return
 	}
@@ -75,7 +75,7 @@ func (c *clocks) take(r *wire.ReportHeartbeatResponse, sent time.Time) {
 	case judge < 0:
 		c.o.Time.HeardOne(stamp, sent)
 	default:
-		median := walltime.Median{Judge: judge, Held: kafka.Timestamp(r.TimeHeld), Stamp: stamp, Of: kafka.BrokerID(r.TimeOfBroker)}
+		median := walltime.Median{Expiry: judge, Held: kafka.Timestamp(r.TimeHeld), Stamp: stamp, Of: kafka.BrokerID(r.TimeOfBroker)}
 		c.o.Time.Heard(median, sent)
 	}
 }

@@ -26,7 +26,7 @@ type Delays struct {
 	hanging  sync.Map // hanging maps a kafka.BrokerID to the time at which that broker last reported a hung disk.
 	mu       struct {
 		sync.Mutex
-		judge slow.Judge
+		judge slow.Detector
 	}
 }
 
@@ -49,12 +49,12 @@ func (d *Delays) Hangs(id kafka.BrokerID) bool {
 
 // Findings returns the brokers that are slow but not demoted. The list is empty except on the active controller.
 func (d *Delays) Findings() (list []slow.Finding) {
-	d.with(func(j *slow.Judge, m slow.Moment) { list = j.Findings(m) })
+	d.with(func(j *slow.Detector, m slow.Moment) { list = j.Findings(m) })
 	return list
 }
 
 // with calls f with the slow broker detector while holding the lock. f must not block.
-func (d *Delays) with(f func(*slow.Judge, slow.Moment)) {
+func (d *Delays) with(f func(*slow.Detector, slow.Moment)) {
 	o := &d.l.o
 	s := o.Settings()
 	m := slow.Moment{Image: o.Quorum.Image(), Now: o.Env.Clock.Now(), Limit: s.SlowBroker, Fresh: Mute(s.HeartbeatInterval)}
@@ -80,7 +80,7 @@ func (d *Delays) hear(q *wire.ReportHeartbeatRequest) {
 	if q.DiskMicros < 0 || q.WantFence {
 		return
 	}
-	d.with(func(j *slow.Judge, m slow.Moment) {
+	d.with(func(j *slow.Detector, m slow.Moment) {
 		j.Hear(kafka.BrokerID(q.BrokerID), slow.Report{Epoch: kafka.BrokerEpoch(q.BrokerEpoch), At: m.Now, Rate: q.DiskRate,
 			Disk: time.Duration(q.DiskMicros) * time.Microsecond, Link: time.Duration(q.LinkMicros) * time.Microsecond,
 			Going: q.Stopping || q.DiskFull})
@@ -98,7 +98,7 @@ func (d *Delays) run(ctx context.Context) {
 		d.l.Detours.act(ctx)
 		cutOff := d.l.Detours.cutOff()
 		var next controller.Command
-		d.with(func(j *slow.Judge, m slow.Moment) {
+		d.with(func(j *slow.Detector, m slow.Moment) {
 			if look%judgementsPerSecond == 0 {
 				m.CutOff = cutOff
 				j.Second(m)
@@ -113,7 +113,7 @@ func (d *Delays) run(ctx context.Context) {
 
 func (d *Delays) forget() {
 	d.l.Detours.forget()
-	d.with(func(j *slow.Judge, _ slow.Moment) { *j = slow.Judge{} })
+	d.with(func(j *slow.Detector, _ slow.Moment) { *j = slow.Detector{} })
 }
 
 func (d *Delays) order(ctx context.Context, command controller.Command) {

@@ -24,7 +24,7 @@ type Detours struct {
 	l  *Lifecycle
 	mu struct {
 		sync.Mutex
-		judge detour.Judge
+		judge detour.Evaluator
 		// answers holds this broker's replies to requests to give up leadership. Every heartbeat repeats the
 		// replies until a controller has accepted one.
 		answers []wire.Leadership
@@ -32,7 +32,7 @@ type Detours struct {
 }
 
 // with calls f with the evaluator of broken links while holding the lock. f must not block.
-func (d *Detours) with(f func(*detour.Judge, detour.Moment)) {
+func (d *Detours) with(f func(*detour.Evaluator, detour.Moment)) {
 	o := &d.l.o
 	m := detour.Moment{Image: o.Quorum.Image(), Now: o.Env.Clock.Now(), Fresh: Mute(o.Settings().HeartbeatInterval)}
 	d.mu.Lock()
@@ -43,12 +43,12 @@ func (d *Detours) with(f func(*detour.Judge, detour.Moment)) {
 // YieldRefusals returns the leaders that reach too few replicas but refuse to give up leadership. The list is empty
 // except on the active controller.
 func (d *Detours) Holds() (list []detour.Hold) {
-	d.with(func(j *detour.Judge, _ detour.Moment) { list = j.Yields.Holds() })
+	d.with(func(j *detour.Evaluator, _ detour.Moment) { list = j.Yields.Holds() })
 	return list
 }
 
 func (d *Detours) cutOff() (ids []kafka.BrokerID) {
-	d.with(func(j *detour.Judge, m detour.Moment) { ids = j.CutOff(m) })
+	d.with(func(j *detour.Evaluator, m detour.Moment) { ids = j.CutOff(m) })
 	return ids
 }
 
@@ -56,7 +56,7 @@ func (d *Detours) cutOff() (ids []kafka.BrokerID) {
 // keep the controller role.
 func (d *Detours) isNeeded() (is bool) {
 	voters := d.voters()
-	d.with(func(j *detour.Judge, m detour.Moment) { is = j.IsNeeded(m, d.l.self, voters) })
+	d.with(func(j *detour.Evaluator, m detour.Moment) { is = j.IsNeeded(m, d.l.self, voters) })
 	return is
 }
 
@@ -88,7 +88,7 @@ func (d *Detours) hear(q *wire.ReportHeartbeatRequest) (asked []wire.Leadership)
 	for i, a := range q.Answers {
 		answers[i] = detour.YieldReply{Leadership: leadershipOf(a), Holds: a.Holds}
 	}
-	d.with(func(j *detour.Judge, m detour.Moment) {
+	d.with(func(j *detour.Evaluator, m detour.Moment) {
 		if b := m.Image.Broker(id); b == nil || b.Epoch != kafka.BrokerEpoch(q.BrokerEpoch) {
 			return // Consent given by another incarnation of the broker does not bind the registered incarnation.
 		}
@@ -123,7 +123,7 @@ func (d *Detours) handleYieldRequests(asked []wire.Leadership) {
 func (d *Detours) forget() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.mu.judge = detour.Judge{}
+	d.mu.judge = detour.Evaluator{}
 }
 
 // act hands the controller role to a better connected voter if that is due. Otherwise it updates the broken links
@@ -133,7 +133,7 @@ func (d *Detours) act(ctx context.Context) {
 	var heirs []kafka.BrokerID
 	voters := d.voters()
 	var note, move controller.Command
-	d.with(func(j *detour.Judge, m detour.Moment) {
+	d.with(func(j *detour.Evaluator, m detour.Moment) {
 		j.Yields.Refresh(m)
 		note, move, heirs = j.Note(m), j.Yields.Move(m.Image), j.Heirs(m, d.l.self, voters)
 	})

@@ -248,7 +248,7 @@ func (l *Lifecycle) Leave(ctx context.Context) error {
 		if l.o.Quorum.Leader() == l.self {
 			majority = l.majorityHeard(now)
 		}
-		again, over, why := farewell.Judge(result, err, now, majority)
+		again, over, why := farewell.HandleReply(result, err, now, majority)
 		switch {
 		case why != nil:
 			return fmt.Errorf("controlled shutdown: %w", why)

@@ -144,7 +144,7 @@ func NewControlledShutdown(now time.Time) ControlledShutdown { return Controlled
 // HandleReply evaluates the reply to a shutdown heartbeat, or its error. `majority` is LastMajorityContact if this
 // broker is the active controller, and `now` otherwise. If `over` is true, the broker stops, and a non-nil `why`
 // explains why it stops without permission. Otherwise the broker sends the next heartbeat after the delay `again`.
-func (f *ControlledShutdown) Judge(a controller.HeartbeatResult, err error, now, majority time.Time) (again time.Duration, over bool, why error) {
+func (f *ControlledShutdown) HandleReply(a controller.HeartbeatResult, err error, now, majority time.Time) (again time.Duration, over bool, why error) {
 	switch {
 	case err == nil && a.MayShutDown:
 		return 0, true, nil

@@ -88,7 +88,7 @@ func TestFarewell(t *testing.T) {
 				break
 			}
 			now := start.Add(a.after)
-			_, over, why = f.Judge(a.result, a.err, now, now.Add(-a.majority))
+			_, over, why = f.HandleReply(a.result, a.err, now, now.Add(-a.majority))
 		}
 		if over != c.over || (why != nil) != c.why {
 			t.Errorf("%s: over %v, %v", name, over, why)

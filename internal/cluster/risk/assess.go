@@ -116,7 +116,7 @@ func newAssessment(c Cluster) *assessment {
 	}
 	a.ofAll = append(a.ofAll, c.OfBackups...)
 	a.noteUnknownDomains()
-	a.judgeVoters(c.NoController)
+	a.assessVoters(c.NoController)
 	return a
 }
 
@@ -168,13 +168,13 @@ func (a *assessment) shapeOf(p Partition, how acking) *shape {
 	a.key = key
 	s := a.shapes[string(key)]
 	if s == nil {
-		s = a.judge(p, how)
+		s = a.assessPartition(p, how)
 		a.shapes[string(key)] = s
 	}
 	return s
 }
 
-func (a *assessment) judge(p Partition, how acking) *shape {
+func (a *assessment) assessPartition(p Partition, how acking) *shape {
 	s := &shape{least: Margin{ToLoss: math.MaxInt, ToStop: math.MaxInt}}
 	if p.MinISR < 1 || len(p.Replicas) == 0 {
 		s.unknown = []string{"its min.insync.replicas or its replicas are not known"}

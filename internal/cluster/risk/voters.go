@@ -16,7 +16,7 @@ func Majority(of int) int { return of/2 + 1 }
 
 // assessVoters determines the smallest failure that leaves the cluster without an active controller, and records
 // the findings about the voters.
-func (a *assessment) judgeVoters(noController bool) {
+func (a *assessment) assessVoters(noController bool) {
 	voters := a.members.where(func(m Member) bool { return m.Votes })
 	up := a.members.running(voters)
 	down := a.members.where(func(m Member) bool { return m.Votes && m.Down })

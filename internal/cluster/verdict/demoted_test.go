@@ -12,7 +12,7 @@ import (
 
 func wantOneProblem(t *testing.T, c *verdict.Cluster, text string) {
 	t.Helper()
-	h := c.Judge()
+	h := c.Evaluate()
 	if said := h.Of(verdict.Problem, verdict.Unknown); len(said) != 1 || !strings.Contains(said[0], text) || h.UnderReplicated != 1 {
 		t.Errorf("%+v, want only %q", h, text)
 	}

@@ -51,7 +51,7 @@ func (h *Health) add(s Severity, format string, args ...any) {
 
 // Evaluate runs the complete health check. The cluster is healthy if nothing is wrong, nothing is unknown, and any
 // single broker may be stopped.
-func (c *Cluster) Judge() Health {
+func (c *Cluster) Evaluate() Health {
 	h := c.Health()
 	for _, text := range c.Unanswered {
 		h.add(Unknown, "%s", text)

@@ -74,7 +74,7 @@ func TestJudge_WhatStatusZeroGuarantees(t *testing.T) {
 	} {
 		c := wellOf(x.brokers, x.voters)
 		x.change(c)
-		h := c.Judge()
+		h := c.Evaluate()
 		if says := strings.Join(h.Of(verdict.Problem, verdict.Unknown, verdict.Warning), "; "); h.Well() != x.well || says != x.says {
 			t.Errorf("%s: well %v, %q; want %v, %q", x.name, h.Well(), says, x.well, x.says)
 		}

@@ -62,7 +62,7 @@ func (s *Stop) Worst() (worst Severity) {
 }
 
 // stopChecker holds the working state of one CanStop call.
-type stopJudge struct {
+type stopChecker struct {
 	Stop
 	ids     []kafka.BrokerID
 	members map[kafka.BrokerID]Broker
@@ -91,7 +91,7 @@ var unanswered = kind{severity: Unknown, advice: "ask again; `holdfast cluster h
 // CanStop checks whether the members `ids` may be stopped together, assuming that all other members stay as they
 // are.
 func (c *Cluster) CanStop(ids []kafka.BrokerID) Stop {
-	j := stopJudge{ids: union(ids, nil), members: map[kafka.BrokerID]Broker{}}
+	j := stopChecker{ids: union(ids, nil), members: map[kafka.BrokerID]Broker{}}
 	for _, b := range c.Brokers {
 		j.members[b.ID] = b
 		if !b.isAway() && FitnessOf(b.Checks) == Fit {
@@ -117,33 +117,33 @@ func (c *Cluster) CanStop(ids []kafka.BrokerID) Stop {
 	return j.Stop
 }
 
-func (j *stopJudge) add(k kind, format string, args ...any) {
+func (j *stopChecker) add(k kind, format string, args ...any) {
 	j.Obstacles = append(j.Obstacles, Obstacle{Reason{k.severity, fmt.Sprintf(format, args...)}, k.advice, k.permanent})
 }
 
-func (j *stopJudge) stops(id kafka.BrokerID) bool { return slices.Contains(j.ids, id) }
+func (j *stopChecker) stops(id kafka.BrokerID) bool { return slices.Contains(j.ids, id) }
 
 // isReplaced reports whether a member is fenced because its disk hangs, so that other brokers have already taken
 // over all that they can.
-func (j *stopJudge) isReplaced(id kafka.BrokerID) bool {
+func (j *stopChecker) isReplaced(id kafka.BrokerID) bool {
 	return j.members[id].Fenced && j.members[id].Has(DiskHangs)
 }
 
 // runs reports whether `id` is a known member that currently takes part in the cluster.
-func (j *stopJudge) runs(id kafka.BrokerID) bool {
+func (j *stopChecker) runs(id kafka.BrokerID) bool {
 	b, known := j.members[id]
 	return known && !b.isAway()
 }
 
 // stays reports whether a member keeps running during the stop and can be relied on. A member that has not reported
 // its state is a separate obstacle.
-func (j *stopJudge) stays(id kafka.BrokerID) bool {
+func (j *stopChecker) stays(id kafka.BrokerID) bool {
 	return !j.stops(id) && slices.Contains(j.fit, id)
 }
 
 // checkUnknowns adds an obstacle for each missing piece of information, and for each requested id that is not a
 // member.
-func (j *stopJudge) checkUnknowns(c *Cluster) {
+func (j *stopChecker) checkUnknowns(c *Cluster) {
 	if c.Foreign {
 		j.add(kind{severity: Unknown, permanent: true}, "these brokers are not Holdfast's, and do not say how they are")
 	}
@@ -168,7 +168,7 @@ func (j *stopJudge) checkUnknowns(c *Cluster) {
 }
 
 // voters checks that a majority of the controller quorum's voters would remain after the stop.
-func (j *stopJudge) voters(c *Cluster) {
+func (j *stopChecker) voters(c *Cluster) {
 	if len(c.Controllers) == 0 || c.NoController {
 		j.add(unanswered, "no controller leads, or the cluster does not say which ones vote")
 		return
@@ -201,7 +201,7 @@ func (j *stopJudge) voters(c *Cluster) {
 
 // updateHeadroom lowers Headroom if needed, for an ISR or quorum that requires `need` of the members `left`. `what`
 // describes the outage that would occur with fewer.
-func (j *stopJudge) tighten(left []kafka.BrokerID, need int, what func() string) {
+func (j *stopChecker) tighten(left []kafka.BrokerID, need int, what func() string) {
 	if spare := len(left) - need; j.Tightest == "" || spare < j.Headroom {
 		j.Headroom, j.Tightest = spare, fmt.Sprintf("%s if %s", what(), risk.Failure{Count: spare + 1, Of: union(left, nil)})
 	}
@@ -209,7 +209,7 @@ func (j *stopJudge) tighten(left []kafka.BrokerID, need int, what func() string)
 
 // recoveryAdvice returns advice on how to bring back members that are needed for the stop, but are down,
 // disconnected or out of sync.
-func (j *stopJudge) recoveryAdvice(ids []kafka.BrokerID) string {
+func (j *stopChecker) recoveryAdvice(ids []kafka.BrokerID) string {
 	ids = union(ids, nil)
 	for _, id := range ids {
 		if others := j.links.broken.Of(id); len(others) > 0 {
@@ -230,7 +230,7 @@ func (j *stopJudge) recoveryAdvice(ids []kafka.BrokerID) string {
 }
 
 // partition checks whether one partition would still accept writes after the stop.
-func (j *stopJudge) partition(p Partition) {
+func (j *stopChecker) partition(p Partition) {
 	left := those(p.Present(), j.stays)
 	concerned := slices.ContainsFunc(p.Replicas, j.stops)
 	others := those(p.Replicas, func(id kafka.BrokerID) bool { return !j.stops(id) })
@@ -273,7 +273,7 @@ func halt(p Partition, left []kafka.BrokerID) string {
 
 // checkRemainingReplicas checks a partition that would stay writable after the stop. It reports if all remaining
 // in-sync brokers have corrupt data, or if only one replica would remain.
-func (j *stopJudge) lastCopies(p Partition, left []kafka.BrokerID) {
+func (j *stopChecker) lastCopies(p Partition, left []kafka.BrokerID) {
 	isSound := func(id kafka.BrokerID) bool { return !j.members[id].Has(CorruptData) }
 	switch {
 	case !slices.ContainsFunc(p.Replicas, j.stops):
@@ -288,7 +288,7 @@ func (j *stopJudge) lastCopies(p Partition, left []kafka.BrokerID) {
 }
 
 // adviceFor returns advice on how to keep a partition writable while the requested brokers are stopped.
-func (j *stopJudge) adviceFor(p Partition, left, others []kafka.BrokerID) string {
+func (j *stopChecker) adviceFor(p Partition, left, others []kafka.BrokerID) string {
 	switch outlook := outlookOf(left, others, p.MinISR); {
 	case p.Leader == kafka.NoBroker || outlook == goesOn:
 		return "`holdfast cluster health` says what to do"
@@ -308,7 +308,7 @@ func (j *stopJudge) adviceFor(p Partition, left, others []kafka.BrokerID) string
 // advice can differ for every topic.
 const kindsShown = 10
 
-func (j *stopJudge) find(p Partition, k kind, text string) {
+func (j *stopChecker) find(p Partition, k kind, text string) {
 	isLike := func(f *finds) bool { return f.kind == k }
 	if len(j.found) >= kindsShown && !slices.ContainsFunc(j.found, isLike) {
 		k.advice = ""
@@ -322,7 +322,7 @@ func (j *stopJudge) find(p Partition, k kind, text string) {
 
 // flushFindings converts the partition findings into obstacles, and sorts all obstacles by severity, the worst
 // first.
-func (j *stopJudge) sayFinds() {
+func (j *stopChecker) sayFinds() {
 	for _, f := range j.found {
 		for _, text := range f.lines() {
 			j.add(f.kind, "%s", text)

@@ -49,7 +49,7 @@ func (s *stopLinks) repair(links reach.Broken, members []kafka.BrokerID) string 
 }
 
 // connectedVoters checks that, of the voters `up` that remain after the stop, at least `need` reach each other.
-func (j *stopJudge) connectedVoters(up []kafka.BrokerID, need int) {
+func (j *stopChecker) connectedVoters(up []kafka.BrokerID, need int) {
 	connected := j.links.unproven.Connected(up)
 	switch sure := j.links.broken.Connected(up); {
 	case len(connected) >= need:
@@ -68,7 +68,7 @@ func (j *stopJudge) connectedVoters(up []kafka.BrokerID, need int) {
 // connectedISR returns the replicas in `left` that would stay in sync despite the broken `links`: they reach the
 // controller, the leader and each other. If the leader is stopped, any of them may be elected, so the worst case is
 // returned.
-func (j *stopJudge) together(links reach.Broken, leader kafka.BrokerID, left []kafka.BrokerID) []kafka.BrokerID {
+func (j *stopChecker) together(links reach.Broken, leader kafka.BrokerID, left []kafka.BrokerID) []kafka.BrokerID {
 	if len(links) == 0 {
 		return left
 	}
@@ -87,7 +87,7 @@ func (j *stopJudge) together(links reach.Broken, leader kafka.BrokerID, left []k
 
 // connectedReplicas checks that, of the partition's replicas `left` that remain after the stop, at least min ISR
 // reach each other.
-func (j *stopJudge) connectedReplicas(p Partition, left []kafka.BrokerID, concerned bool) {
+func (j *stopChecker) connectedReplicas(p Partition, left []kafka.BrokerID, concerned bool) {
 	connected := j.together(j.links.unproven, p.Leader, left)
 	switch {
 	case len(connected) >= p.MinISR:
@@ -106,7 +106,7 @@ func (j *stopJudge) connectedReplicas(p Partition, left []kafka.BrokerID, concer
 
 // isStranded reports whether the partition's leader reaches too few replicas, while enough of the remaining
 // replicas reach each other and one of them can be elected. Stopping the leader then restores writes.
-func (j *stopJudge) isStranded(p Partition) bool {
+func (j *stopChecker) isStranded(p Partition) bool {
 	if len(j.links.broken.Reached(p.Leader, p.Replicas)) >= p.MinISR {
 		return false
 	}
@@ -120,7 +120,7 @@ func (j *stopJudge) isStranded(p Partition) bool {
 
 // strandedLeader checks the stop of a leader that reaches too few replicas. The stop is a problem only if the
 // leader has acknowledged records with acks=1 that the other replicas may lack.
-func (j *stopJudge) strandedLeader(p Partition) {
+func (j *stopChecker) strandedLeader(p Partition) {
 	if slices.Contains(j.links.holders, fmt.Sprint(p.Leader)) {
 		advice := fmt.Sprintf("repair its links, or give those records up with `holdfast cluster demote %d`", p.Leader)
 		j.find(p, kind{severity: Problem, advice: advice}, "its leader has acknowledged records with acks=1 that no other replica may have")

@@ -91,20 +91,20 @@ func (c *Clock) HeardOne(stamp kafka.Timestamp, sent time.Time) {
 // Now returns the cluster time by which the age of data is measured. With an error, the result is only this
 // broker's own time, and nothing may be deleted based on it.
 func (c *Clock) Now() (kafka.Timestamp, error) {
-	now, held, err := c.judge()
+	now, held, err := c.expiryTime()
 	return now - held, err
 }
 
 // expiryTime returns the components of Now: the time `now`, and the recent downtime `held` that must be subtracted
 // because it does not count toward retention yet.
-func (c *Clock) judge() (now, held kafka.Timestamp, err error) {
+func (c *Clock) expiryTime() (now, held kafka.Timestamp, err error) {
 	own, a := c.Read(), c.last.Load()
 	switch {
 	case c.forgot.Load() && c.clock.Since(c.began) < stopTrust:
 		return own.Believed, own.Held, ErrForgotten
 	case a != nil:
 		// Counting from the receipt means that a slow response can only make the time earlier.
-		return nearest(own.Believed, a.Judge+millis(c.clock.Since(a.received))), a.Held, nil
+		return nearest(own.Believed, a.Expiry+millis(c.clock.Since(a.received))), a.Held, nil
 	case c.required():
 		return own.Believed, own.Held, ErrNoMedian
 	}
@@ -134,7 +134,7 @@ func (c *Clock) RecordTime(now time.Time) kafka.Timestamp {
 	if a == nil {
 		return own
 	}
-	earliest, latest := a.Judge+millis(now.Sub(a.received)), a.Stamp+millis(now.Sub(a.sent))
+	earliest, latest := a.Expiry+millis(now.Sub(a.received)), a.Stamp+millis(now.Sub(a.sent))
 	return nearest(own, min(max(own, earliest), latest))
 }
 
@@ -148,7 +148,7 @@ func nearest(own, median kafka.Timestamp) kafka.Timestamp {
 // Warning returns a message for the operator if this broker's clock is skewed or the cluster time is unusable, and
 // "" otherwise.
 func (c *Clock) Warning() string {
-	now, _, err := c.judge()
+	now, _, err := c.expiryTime()
 	a := c.last.Load()
 	switch {
 	case errors.Is(err, ErrForgotten), err != nil && c.clock.Since(c.began) > apart:

@@ -21,7 +21,7 @@ type Reading struct {
 
 // Median is the cluster time, computed from the clock readings of all brokers.
 type Median struct {
-	Judge kafka.Timestamp // Expiry is the time by which the age of data is measured, after Held is subtracted.
+	Expiry kafka.Timestamp // Expiry is the time by which the age of data is measured, after Held is subtracted.
 	// Held is the part of Expiry that is recent downtime and does not count toward retention yet. It does not cause
 	// a clock skew warning.
 	Held  kafka.Timestamp
@@ -69,15 +69,15 @@ func (r *Readings) Median(live []kafka.BrokerID, voters int, session time.Durati
 	if len(present) <= voters/2 || slices.ContainsFunc(live, unheard) {
 		return Median{}, false
 	}
-	judge, of := judging(all, present, func(h heard) kafka.Timestamp { return h.Believed })
-	counted, _ := judging(all, present, func(h heard) kafka.Timestamp { return h.Believed - h.Held })
+	judge, of := lowerMedian(all, present, func(h heard) kafka.Timestamp { return h.Believed })
+	counted, _ := lowerMedian(all, present, func(h heard) kafka.Timestamp { return h.Believed - h.Held })
 	slices.SortFunc(present, func(x, y heard) int { return cmp.Compare(x.Shown, y.Shown) })
-	return Median{Judge: judge, Held: max(judge-counted, 0), Stamp: present[len(present)/2].Shown, Of: of}, true
+	return Median{Expiry: judge, Held: max(judge-counted, 0), Stamp: present[len(present)/2].Shown, Of: of}, true
 }
 
 // lowerMedian returns the lower median of the readings' times, and the broker that supplied it. It sorts both
 // lists.
-func judging(all, present []heard, timeOf func(heard) kafka.Timestamp) (kafka.Timestamp, kafka.BrokerID) {
+func lowerMedian(all, present []heard, timeOf func(heard) kafka.Timestamp) (kafka.Timestamp, kafka.BrokerID) {
 	middle := func(list []heard) heard {
 		slices.SortFunc(list, func(x, y heard) int {
 			return cmp.Or(cmp.Compare(timeOf(x), timeOf(y)), cmp.Compare(x.broker, y.broker))

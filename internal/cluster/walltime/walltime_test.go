@@ -36,11 +36,11 @@ func TestMedian_WrongClocksCostNothingUnlessTheyAreMost(t *testing.T) {
 			m, ok := readings.Median(live, n, session, now)
 			ahead, behind := count[right+month], count[right-month]
 			switch {
-			case !ok || says[m.Of] != m.Judge:
+			case !ok || says[m.Of] != m.Expiry:
 				t.Errorf("%v: %+v, %v", says, m, ok)
-			case 2*ahead <= n && m.Judge > right, 2*behind <= n && m.Stamp < right:
+			case 2*ahead <= n && m.Expiry > right, 2*behind <= n && m.Stamp < right:
 				t.Errorf("%v: records go early by %+v", says, m)
-			case 2*ahead < n && 2*behind < n && (m.Judge != right || m.Stamp != right):
+			case 2*ahead < n && 2*behind < n && (m.Expiry != right || m.Stamp != right):
 				t.Errorf("%v: a minority moves the time to %+v", says, m)
 			}
 		}
@@ -52,7 +52,7 @@ func TestMedian_WaitsUntilEnoughAreHeard(t *testing.T) {
 	now := time.Unix(0, 0)
 	want := func(judge kafka.Timestamp, known bool, live ...kafka.BrokerID) {
 		t.Helper()
-		if m, ok := readings.Median(live, 3, session, now); ok != known || m.Judge != judge {
+		if m, ok := readings.Median(live, 3, session, now); ok != known || m.Expiry != judge {
 			t.Errorf("%+v, %v, want %d, %v", m, ok, judge, known)
 		}
 	}

@@ -110,7 +110,7 @@ func (p *pages) verdict(r *console.Request) (verdict, error) {
 		leave := p.turn.take(r.Conn.Clock)
 		defer leave()
 		at := r.Conn.Clock.Now()
-		h, err := health.JudgeBySize(ctx, r.Surveyor, kadm.NewClient(r.Surveyor.Client), r.IsLarge())
+		h, err := health.CheckBySize(ctx, r.Surveyor, kadm.NewClient(r.Surveyor.Client), r.IsLarge())
 		if err != nil {
 			return verdict{}, fmt.Errorf("check the cluster: %w", err)
 		}

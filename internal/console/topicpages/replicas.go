@@ -207,4 +207,4 @@ func (x replica) State() remark {
 }
 
 // InSync returns the number of ISR members that are currently able to store a write.
-func (p *partition) InSync() int { return len(p.judged().Present()) }
+func (p *partition) InSync() int { return len(p.forHealthCheck().Present()) }

@@ -11,7 +11,7 @@ import (
 
 // Writes returns a status label that says what a write to the partition waits for, or why writes are refused.
 func (p *partition) Writes() remark {
-	if text := p.judged().Writes(); text != "" {
+	if text := p.forHealthCheck().Writes(); text != "" {
 		return remark{bad, "stopped", text}
 	}
 	leader := p.leader()
@@ -34,7 +34,7 @@ func (p *partition) Writes() remark {
 
 // forHealthCheck converts the partition into the form that the health check uses to decide whether writes are
 // refused. Writes that are merely delayed are explained by pendingLabel.
-func (p *partition) judged() *verdict.Partition {
+func (p *partition) forHealthCheck() *verdict.Partition {
 	v := &verdict.Partition{Leader: kafka.BrokerID(p.Leader), MinISR: p.MinISR, Electable: p.electable,
 		Suspended: p.Lead != nil && p.Lead.Suspended}
 	if p.Lead != nil {

@@ -76,7 +76,7 @@ const (
 
 // Evaluate returns a coordinator's reply to the question q, and the step that the coordinator must perform first. f
 // is what the coordinator's state machine found for the question's producer id and epoch.
-func Judge(action Action, q Question, f txn.Finding) (Answer, Step) {
+func Evaluate(action Action, q Question, f txn.Finding) (Answer, Step) {
 	// In transaction version 1, many transactions share one producer epoch. A partition that has lost a marker may
 	// therefore be asking about an earlier transaction than the coordinator's.
 	same := f.Sole || q.Number == f.Transaction.Number

@@ -67,7 +67,7 @@ func (s situation) play(fault string) (Answer, Step, Resolution) {
 	step := NoStep
 	if !s.silent {
 		var answer Answer
-		answer, step = Judge(Action(request.Action), QuestionOf(&request.Transactions[0]), f)
+		answer, step = Evaluate(Action(request.Action), QuestionOf(&request.Transactions[0]), f)
 		in.Hear(&wire.FindTransactionsResponse{Asked: []int32{0}, Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
 	}
 	move := in.Resolution(0)
@@ -163,7 +163,7 @@ func TestJudge_KeepsAStoredDecision(t *testing.T) {
 			"nothing proves it":          {Query, 0, Doubt},
 		} {
 			q := Question{Number: c.number, InDoubt: true}
-			answer, _ := Judge(c.action, q, txn.Finding{Outcome: outcome, Decision: txn.Committed, Transaction: txn.Transaction{Number: 2}})
+			answer, _ := Evaluate(c.action, q, txn.Finding{Outcome: outcome, Decision: txn.Committed, Transaction: txn.Transaction{Number: 2}})
 			in := NewInquiry(c.action, []Question{q}, 1)
 			in.Hear(&wire.FindTransactionsResponse{Asked: []int32{0}, Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
 			if got := in.Resolution(0); got != c.want {

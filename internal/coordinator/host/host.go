@@ -53,10 +53,10 @@ type Options[M Machine[A], A any] struct {
 	Wall   func() kafka.Timestamp // returns the wall-clock time for record timestamps
 	// TrustedNow, if set, returns the time against which ages are measured for expiry. While it returns an error,
 	// nothing counts as old.
-	Judge  func() (kafka.Timestamp, error)
-	Clock  clock.Clock
-	Log    *slog.Logger
-	Faults Faults
+	TrustedNow func() (kafka.Timestamp, error)
+	Clock      clock.Clock
+	Log        *slog.Logger
+	Faults     Faults
 
 	// New returns an empty state machine. It is called for every load of a shard.
 	New func(*Shard[M, A]) M
@@ -157,10 +157,10 @@ func (h *Host[M, A]) Now() kafka.Timestamp {
 // untrustedTime returns how far the wall-clock time `wall` is ahead of Options.TrustedNow. If TrustedNow fails, it
 // returns all of `wall`, so that nothing expires.
 func (h *Host[M, A]) untrustedTime(wall kafka.Timestamp) kafka.Timestamp {
-	if h.o.Judge == nil {
+	if h.o.TrustedNow == nil {
 		return 0
 	}
-	judged, err := h.o.Judge()
+	judged, err := h.o.TrustedNow()
 	if err != nil {
 		return wall
 	}

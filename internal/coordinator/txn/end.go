@@ -28,7 +28,7 @@ type endRequest struct {
 }
 
 func (q endRequest) try(o *operation, e *entry) kafka.ErrorCode {
-	code := q.judge(o, e)
+	code := q.process(o, e)
 	if code == kafka.ErrInvalidProducerIDMapping && q.step == committed && (o.recovered || e != nil && e.trust == outdated) {
 		// Return PRODUCER_FENCED, because the commit may have succeeded before the forced recovery. On
 		// INVALID_PRODUCER_ID_MAPPING a client would abort and write the records again. Flink, which repeats its
@@ -38,7 +38,7 @@ func (q endRequest) try(o *operation, e *entry) kafka.ErrorCode {
 	return code
 }
 
-func (q endRequest) judge(o *operation, e *entry) kafka.ErrorCode {
+func (q endRequest) process(o *operation, e *entry) kafka.ErrorCode {
 	if e == nil {
 		return kafka.ErrInvalidProducerIDMapping
 	}

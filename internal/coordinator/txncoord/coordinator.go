@@ -76,7 +76,7 @@ func New(o Options) *Coordinator {
 	c := &Coordinator{o: o, reconciled: make(chan struct{}, 1)}
 	c.host = host.New(host.Options[*txn.Machine, txn.Marker]{Topic: kafka.TransactionsTopic, Noun: "transactions",
 		Broker: o.Broker, Image: o.Image, Submit: o.Submit, Wall: o.Broker.Confirmer().Stamp, Clock: o.Clock, Log: o.Log,
-		Judge: o.Broker.Confirmer().Now, New: c.newMachine, Act: c.act})
+		TrustedNow: o.Broker.Confirmer().Now, New: c.newMachine, Act: c.act})
 	c.sender = newSender(c)
 	c.leader = leader{o: &c.o, partitions: o.Broker}
 	c.inspector = &Inspector{c: c, kick: make(chan struct{}, 1)}

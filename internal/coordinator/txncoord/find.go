@@ -42,7 +42,7 @@ func (c *Coordinator) find(ctx context.Context, q *wire.FindTransactionsRequest)
 		}
 		out.Asked = append(out.Asked, int32(s.Index()))
 		for _, f := range o.Value.([]found) {
-			answer, step := delivery.Judge(action, delivery.QuestionOf(&q.Transactions[f.question]), f.Finding)
+			answer, step := delivery.Evaluate(action, delivery.QuestionOf(&q.Transactions[f.question]), f.Finding)
 			if answer.Code == kafka.ErrNone && step != delivery.NoStep {
 				answer.Code, answer.Message = c.takeStep(ctx, s, step, action, &f.Finding)
 			}

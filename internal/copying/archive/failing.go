@@ -28,14 +28,14 @@ const (
 // diagnosingStore wraps a store, and distinguishes the failure of a single object from an outage of the store.
 // Garage, MinIO and Ceph still list objects whose data is lost, and reply for them as in an outage: with 500, 503,
 // or a truncated body.
-type judging struct {
+type diagnosingStore struct {
 	*objects.Guard
 	clock clock.Clock
 }
 
 // Get reads an object. If the object keeps failing while other objects can be read, the error has the cause
 // objects.Failing.
-func (j judging) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
+func (j diagnosingStore) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
 	began := j.clock.Now()
 	for tries := 1; ; tries++ {
 		content, err := j.Guard.Get(ctx, name, from, most)
@@ -66,7 +66,7 @@ func mayBeOfOneObject(err error) bool {
 // canReadOthers reports whether objects other than `name` can be read. It tries both the archive's oldest object
 // (the marker) and a recent restore point, because an encryption key that covers only one of the two may have been
 // revoked.
-func (j judging) canReadOthers(ctx context.Context, name string) bool {
+func (j diagnosingStore) canReadOthers(ctx context.Context, name string) bool {
 	id, suspect, _ := strings.Cut(name, "/")
 	if suspect == objects.Marker || strings.HasPrefix(suspect, permit.ProbesDir+"/") {
 		return false

@@ -45,7 +45,7 @@ func TestGet_TellsDamageFromTheStoresOwnTrouble(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			store := &refusing{Store: objects.Directory{FS: vfs.NewMem(1), Root: "/"}, suffix: c.suffix, cause: c.cause}
-			a, ctx := Archive{judging{objects.NewGuard(store, clock.Real{}), clock.Real{}}, "00000000000000a1"}, t.Context()
+			a, ctx := Archive{diagnosingStore{objects.NewGuard(store, clock.Real{}), clock.Real{}}, "00000000000000a1"}, t.Context()
 			for _, err := range []error{a.Begin(ctx, kafka.ClusterID{1}, 1), a.Store.Put(ctx, a.path("t/0/a.chunk"), []byte("a")),
 				a.PutPoint(ctx, meta.PointID{Generation: 1, Number: 1}, &catalog.Point{})} {
 				if err != nil {

@@ -106,7 +106,7 @@ func (s *Service) claimAgain(ctx context.Context, call archivecall.Call, a archi
 	for _, id := range ids {
 		answer.Judged = append(answer.Judged, id.String())
 	}
-	judging, cancel := s.within(ctx, judgeLimit(call))
+	judging, cancel := s.within(ctx, claimCheckTimeout(call))
 	defer cancel()
 	if answer.Lacking, err = s.judgeAdopted(judging, a, roll, ids, image); err != nil && !call.Force {
 		return answer, err

@@ -120,7 +120,7 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 	if answer = r.Handle(ctx, archivecall.Call{Kind: archivecall.List}, a.ID); answer.Error != nil {
 		return answer, answer.Error
 	}
-	judging, cancel := s.within(ctx, judgeLimit(call))
+	judging, cancel := s.within(ctx, claimCheckTimeout(call))
 	defer cancel()
 	if answer.Lacking, err = s.checkRestored(judging, a, roll.Points, image); err != nil && !call.Force {
 		return answer, err
@@ -151,7 +151,7 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 
 // claimCheckTimeout returns the time limit for checking that the cluster has the archive's records. A forced claim
 // gets less, to leave time for the claim itself: its check only reports which records are abandoned.
-func judgeLimit(call archivecall.Call) time.Duration {
+func claimCheckTimeout(call archivecall.Call) time.Duration {
 	if call.Force {
 		return requestTimeout / 2
 	}

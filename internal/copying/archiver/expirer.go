@@ -65,7 +65,7 @@ func (e *expirer) poll(ctx context.Context) {
 func (e *expirer) try(ctx context.Context, c *deletionRetry, do func(context.Context) error) {
 	err := do(ctx)
 	if errors.Is(err, errNotNow) {
-		if failed := e.s.judge(ctx, e.claim); failed != nil && !errors.Is(failed, errNotOwner) {
+		if failed := e.s.checkOwner(ctx, e.claim); failed != nil && !errors.Is(failed, errNotOwner) {
 			err = failed
 		}
 	}

@@ -157,14 +157,14 @@ var errNotOwner = refuse("this cluster no longer owns the archive")
 
 // checkOwner returns an error unless the store's listing confirms that this cluster still owns the archive. See
 // listAsOwner.
-func (s *Service) judge(ctx context.Context, claim controller.Claim) error {
-	_, _, err := s.judgedRoll(ctx, claim)
+func (s *Service) checkOwner(ctx context.Context, claim controller.Claim) error {
+	_, _, err := s.listAsOwner(ctx, claim)
 	return err
 }
 
 // listAsOwner lists the restore points, and gives up ownership of the archive if another cluster also writes to it.
 // The returned metadata image is newer than the listing.
-func (s *Service) judgedRoll(ctx context.Context, claim controller.Claim) (catalog.Roll, *meta.Image, error) {
+func (s *Service) listAsOwner(ctx context.Context, claim controller.Claim) (catalog.Roll, *meta.Image, error) {
 	a, err := s.o.Stores.Archive("", claim.Archive)
 	if err != nil {
 		return catalog.Roll{}, nil, err

@@ -46,12 +46,12 @@ type making struct {
 	settled map[kafka.TopicIDPartition]catalog.Partition
 	// evaluated holds the inputs with which each open partition was last evaluated, so that unchanged partitions
 	// can be skipped. Evaluation formats messages, which is too costly for thousands of partitions in every poll.
-	judged map[kafka.TopicIDPartition]judged
+	evaluated map[kafka.TopicIDPartition]coverageInputs
 	// schemas holds the partitions of schema registry topics, whose end offsets are fixed after all others.
 	schemas map[kafka.TopicIDPartition]*catalog.Cover
 }
 
-type judged struct {
+type coverageInputs struct {
 	manifest *meta.Manifest
 	end      *catalog.Mark
 	lostAt   kafka.LeaderEpoch
@@ -62,7 +62,7 @@ var errDeposed = refuse("broker is no longer the active controller")
 func (k *pointScheduler) makePoint(ctx context.Context, a archive.Archive) (*catalog.Point, error) {
 	k.note(func() { k.began = k.s.now() })
 	point := &catalog.Point{Head: catalog.Head{Began: k.s.stamp()}}
-	roll, first, err := k.s.judgedRoll(ctx, k.claim)
+	roll, first, err := k.s.listAsOwner(ctx, k.claim)
 	if err != nil {
 		return nil, err
 	}
@@ -157,7 +157,7 @@ func (m *making) noteStarts(ctx context.Context, image *meta.Image) map[kafka.To
 // offsets. It stops waiting one backup interval after the time `first`, but waits for at least uploadWaitMin.
 func (m *making) awaitOpen(ctx context.Context, first time.Time) (*meta.Image, error) {
 	began, askedAt, seen := m.s.now(), time.Time{}, kafka.NoOffset
-	m.judged = make(map[kafka.TopicIDPartition]judged, len(m.open))
+	m.evaluated = make(map[kafka.TopicIDPartition]coverageInputs, len(m.open))
 	for {
 		asks := m.s.now().Sub(askedAt) >= min(paced(requestPause, len(m.open)), requestPauseMax)
 		if asks {
@@ -224,11 +224,11 @@ func (m *making) settle(image *meta.Image, isLate bool) {
 			delete(m.open, id)
 			continue
 		}
-		now := judged{image.Manifest(id), c.End, state.Forced.LostAt()}
-		if was, is := m.judged[id]; is && was == now && !isLate && len(waitsFor) == archivecall.NotesMax {
+		now := coverageInputs{image.Manifest(id), c.End, state.Forced.LostAt()}
+		if was, is := m.evaluated[id]; is && was == now && !isLate && len(waitsFor) == archivecall.NotesMax {
 			continue
 		}
-		m.judged[id] = now
+		m.evaluated[id] = now
 		p, isFinal := c.Of(now.manifest, now.lostAt)
 		if p.Lacks == "" || isFinal || isLate {
 			m.settled[id] = p
@@ -243,7 +243,7 @@ func (m *making) settle(image *meta.Image, isLate bool) {
 // store writes the restore point to the object store. It records the point's id in the metadata first, because a
 // point that is in the store but not in the metadata is taken as evidence of a cloned cluster.
 func (m *making) store(ctx context.Context, a archive.Archive, point *catalog.Point) error {
-	roll, image, err := m.s.judgedRoll(ctx, m.k.claim)
+	roll, image, err := m.s.listAsOwner(ctx, m.k.claim)
 	if err != nil {
 		return err
 	}
@@ -268,7 +268,7 @@ func (m *making) store(ctx context.Context, a archive.Archive, point *catalog.Po
 		return err
 	}
 	if !m.s.o.Faults.Plants(m.s.o.Faults.NoLastCheck) {
-		if err := m.s.judge(ctx, m.k.claim); err != nil {
+		if err := m.s.checkOwner(ctx, m.k.claim); err != nil {
 			return err
 		}
 	}

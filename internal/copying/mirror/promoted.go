@@ -43,7 +43,7 @@ type promoted struct {
 	isInterrupted bool
 
 	late          lateSearch
-	failbackCheck judgement
+	failbackCheck failbackCheck
 	triedAt       time.Time
 	failure       *source.Error
 }
@@ -142,7 +142,7 @@ func (p *promoted) see(t *meta.Topic, there source.Topic, absent *source.Error, 
 		p.late = lateSearch{compared: noEnd, search: convert.NewParting(0)}
 	}
 	if hasDialled || was == noEnd || was.epoch != p.now.epoch || wasIn != p.recreated {
-		p.isInterrupted, p.late.compared, p.failbackCheck = true, noEnd, judgement{}
+		p.isInterrupted, p.late.compared, p.failbackCheck = true, noEnd, failbackCheck{}
 	}
 }
 
@@ -165,7 +165,7 @@ func (k *linkController) compareAll(ctx context.Context, from Source, all []*pro
 	return slices.DeleteFunc(due, (*promoted).isCompared)
 }
 
-func (p *promoted) isCompared() bool { return p.isJudged() && p.late.isDone() }
+func (p *promoted) isCompared() bool { return p.isFailbackChecked() && p.late.isDone() }
 
 // compareStep runs one step of a partition's comparison with the source. The check of failed-back records comes
 // first, because losing them changes the offset from which records count as late.
@@ -174,7 +174,7 @@ func (k *linkController) compareOn(ctx context.Context, from Source, p *promoted
 	defer cancel()
 	var err error
 	switch {
-	case !p.isJudged() || p.late.isDone():
+	case !p.isFailbackChecked() || p.late.isDone():
 		err = k.checkFailback(ctx, from, p)
 	case !p.late.search.IsDone():
 		err = k.searchOn(ctx, p)

@@ -12,12 +12,12 @@ import (
 
 // failbackCheckEvery is how long the result of a failbackCheck stays valid. The check is repeated even if the
 // source's end offset is unchanged, because retention and compaction remove records without changing it.
-const judgeEvery = time.Minute
+const failbackCheckEvery = time.Minute
 
 // failbackCheck records whether the source still has the last record that a failback wrote to it. A source that
 // comes back with an older disk may leave this cluster with the only copy, and reuses those offsets for other
 // records.
-type judgement struct {
+type failbackCheck struct {
 	of      evidence
 	verdict returns.Verdict
 	at      time.Time
@@ -40,7 +40,7 @@ func (p *promoted) evidence() (_ evidence, isAny bool) {
 	return evidence{p.now, p.isGone, stored, p.topic.Mirror.Failback.Attempt}, true
 }
 
-func (p *promoted) isJudged() bool {
+func (p *promoted) isFailbackChecked() bool {
 	e, isAny := p.evidence()
 	e.stored.IsLost = p.failbackCheck.of.stored.IsLost // ignore IsLost, because the check itself changes that field
 	return !isAny || e == p.failbackCheck.of
@@ -48,19 +48,19 @@ func (p *promoted) isJudged() bool {
 
 func (p *promoted) isVerdictOld(now time.Time) bool {
 	_, isAny := p.evidence()
-	return isAny && now.Sub(p.failbackCheck.at) >= judgeEvery
+	return isAny && now.Sub(p.failbackCheck.at) >= failbackCheckEvery
 }
 
 func (k *linkController) checkFailback(ctx context.Context, from Source, p *promoted) (err error) {
-	o, j := k.originalOf(from, p), judgement{verdict: returns.Lost, at: k.s.o.Clock.Now()}
+	o, j := k.originalOf(from, p), failbackCheck{verdict: returns.Lost, at: k.s.o.Clock.Now()}
 	j.of, _ = p.evidence()
-	p.failbackCheck = judgement{}
+	p.failbackCheck = failbackCheck{}
 	switch e := j.of.stored; {
 	case p.isGone:
 	case p.absent != nil:
 		return p.absent
 	default:
-		j.verdict, err = o.judge(ctx, returns.End{There: e.There, Last: e.Last, Sum: e.Sum}, p.now.offset)
+		j.verdict, err = o.checkEnd(ctx, returns.End{There: e.There, Last: e.Last, Sum: e.Sum}, p.now.offset)
 	}
 	if err == nil {
 		err = k.storeVerdict(ctx, p, j)
@@ -78,7 +78,7 @@ func (k *linkController) checkFailback(ctx context.Context, from Source, p *prom
 // updateFailbackSentinel maintains a sentinel record, which proves that the source's log is unchanged, once the
 // source has removed the last failed-back record. If that record or the sentinel disappeared during an
 // interruption, the source may have lost the failed-back records first, so their offsets are stored as uncertain.
-func (k *linkController) updateFailbackSentinel(ctx context.Context, o original, p *promoted, j judgement) error {
+func (k *linkController) updateFailbackSentinel(ctx context.Context, o original, p *promoted, j failbackCheck) error {
 	e, w := j.of.stored, p.topic.LossRangesOf(p.id.Partition).Sentinel
 	first, deleted := max(0, p.topic.Mirror.End(p.id.Partition)), meta.SentinelRecord{End: e.There}
 	switch {
@@ -114,7 +114,7 @@ func (k *linkController) updateFailbackSentinel(ctx context.Context, o original,
 // storeVerdict stores in the metadata whether the source has lost the failed-back records. After a loss, the late
 // records at higher offsets count as new again, because the source may also have lost the records that were saved
 // from those offsets.
-func (k *linkController) storeVerdict(ctx context.Context, p *promoted, j judgement) error {
+func (k *linkController) storeVerdict(ctx context.Context, p *promoted, j failbackCheck) error {
 	isLost := j.verdict == returns.Lost
 	if j.verdict == returns.Untold || isLost == j.of.stored.IsLost {
 		return nil

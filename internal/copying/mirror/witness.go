@@ -36,8 +36,8 @@ func (o original) fetch(ctx context.Context, at kafka.Offset, bytes int) (source
 	return o.s.fetchUpTo(ctx, o.from, cmp.Or(o.recreated, o.topic.Mirror.SourceID), call, bytes)
 }
 
-func (o original) judge(ctx context.Context, e returns.End, end kafka.Offset) (returns.Verdict, error) {
-	return e.Judge(end, func(at kafka.Offset) (source.Fetched, error) {
+func (o original) checkEnd(ctx context.Context, e returns.End, end kafka.Offset) (returns.Verdict, error) {
+	return e.Check(end, func(at kafka.Offset) (source.Fetched, error) {
 		f, start, err := o.fetch(ctx, at, 1)
 		f.OutOfRange = f.OutOfRange || start > at
 		return f, err
@@ -54,7 +54,7 @@ func (o original) verifySentinel(ctx context.Context, w meta.SentinelRecord, end
 	if !isRecord(w) {
 		return returns.Untold, nil
 	}
-	return o.judge(ctx, returns.End{There: w.End, Last: w.End - 1, Sum: w.Sum}, end)
+	return o.checkEnd(ctx, returns.End{There: w.End, Last: w.End - 1, Sum: w.Sum}, end)
 }
 
 // lastRecord returns the source's last committed record in [floor, top) as a sentinel, or the zero value if there

@@ -34,7 +34,7 @@ func IsGone(why *source.Error) bool {
 // Check determines whether the source, whose end offset is `end`, still has the failed-back records. It also
 // compares the last record, because a source that has lost records may have accepted just as many new ones. Below a
 // record that both clusters have, the two logs are the same.
-func (e End) Judge(end kafka.Offset, fetch Fetch) (Verdict, error) {
+func (e End) Check(end kafka.Offset, fetch Fetch) (Verdict, error) {
 	switch {
 	case end < e.There:
 		return Lost, nil
@@ -50,13 +50,13 @@ func (e End) Judge(end kafka.Offset, fetch Fetch) (Verdict, error) {
 			return Untold, unread
 		}
 		if b.End() > e.Last {
-			return e.judgeBatch(b)
+			return e.checkBatch(b)
 		}
 	}
 	return Untold, source.Errorf(source.Failed, "the source sends no records from offset %d on, although it ends at %d", e.Last, end)
 }
 
-func (e End) judgeBatch(b convert.Decided) (Verdict, error) {
+func (e End) checkBatch(b convert.Decided) (Verdict, error) {
 	records, err := recordsOf(b, e.Last, e.Last+1)
 	switch {
 	case err != nil, b.BaseOffset > e.Last, b.IsEmpty():

@@ -196,7 +196,7 @@ func TestEnd_Judge(t *testing.T) {
 		"compaction has removed the last": {copied(t).skip(2).write(nil, "c"), returns.Untold},
 	} {
 		there := partitionOf(here, c.there).There
-		if got, err := end.Judge(there.End, there.Fetch); got != c.want || err != nil {
+		if got, err := end.Check(there.End, there.Fetch); got != c.want || err != nil {
 			t.Errorf("%s: got %d, %v; want %d", name, got, err, c.want)
 		}
 	}

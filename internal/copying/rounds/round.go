@@ -146,7 +146,7 @@ func (r *Round) CheckProgress(progress map[kafka.TopicIDPartition]mirrorcall.Pro
 			if !told {
 				p = mirrorcall.Progress{State: mirrorcall.Unknown}
 			}
-			why, again := r.judge(t.Name, id, p, askedAt)
+			why, again := r.checkPartition(t.Name, id, p, askedAt)
 			if why == nil {
 				continue
 			}
@@ -162,7 +162,7 @@ func (r *Round) CheckProgress(progress map[kafka.TopicIDPartition]mirrorcall.Pro
 
 // checkPartition returns why the round must still wait for a partition, or nil. `again` is true if the source's
 // high watermarks may be outdated and must be read again.
-func (r *Round) judge(topic string, id kafka.TopicIDPartition, p mirrorcall.Progress, askedAt time.Time) (why *source.Error, again bool) {
+func (r *Round) checkPartition(topic string, id kafka.TopicIDPartition, p mirrorcall.Progress, askedAt time.Time) (why *source.Error, again bool) {
 	s := r.seen[id]
 	if s == nil && p.State != mirrorcall.Unknown {
 		s = &partitionWait{epoch: p.Epoch, skipped: p.Skipped}

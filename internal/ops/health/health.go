@@ -44,28 +44,28 @@ type Health struct {
 const rechecksMax = 3
 
 // Check runs the checks of `cluster health`, except for its warning about feature levels.
-func Judge(ctx context.Context, a *ops.Conn, adm *kadm.Client) (Health, error) {
-	return JudgeBySize(ctx, a, adm, a.IsLarge(ctx))
+func Check(ctx context.Context, a *ops.Conn, adm *kadm.Client) (Health, error) {
+	return CheckBySize(ctx, a, adm, a.IsLarge(ctx))
 }
 
 // CheckBySize is like Check, for a caller that already knows whether the cluster is large.
-func JudgeBySize(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (Health, error) {
-	h, err := JudgeOnce(ctx, a, adm, large)
+func CheckBySize(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (Health, error) {
+	h, err := CheckOnce(ctx, a, adm, large)
 	for look := 0; look < rechecksMax && err == nil && h.mayPass && clock.Wait(ctx, a.Clock, ops.HealthEvery, nil); look++ {
 		// Check again: the ISRs may predate the settings or come from a lagging broker, or a topic may just have
 		// been deleted.
-		h, err = JudgeOnce(ctx, a, adm, large)
+		h, err = CheckOnce(ctx, a, adm, large)
 	}
 	return h, err
 }
 
 // CheckOnce surveys the cluster once and evaluates the result, without rechecking transient findings.
-func JudgeOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (Health, error) {
+func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (Health, error) {
 	s, m, err := a.SurveyAll(ctx, adm, large)
 	if err != nil {
 		return Health{}, err
 	}
-	v := s.Judge()
+	v := s.Evaluate()
 	v.Reasons = append(v.Reasons, stalls(ctx, a, adm, s.Brokers)...)
 	if v.Well() { // Otherwise, a broker that is down is already reported.
 		for _, address := range s.StillSilent() {

@@ -44,7 +44,7 @@ func (w Way) lostOf(ctx context.Context, s *failbackSnapshot, chosen []mirrorcal
 		x := parts[i]
 		e, fetch := x.topic.Failback.Ends[x.index], w.there().fetcher(ctx, s.targetThere(x), readUncommitted)
 		end := max(0, ends.Of(x.topic.Name, x.index))
-		verdicts[i], failures[i] = returns.End{There: e.There, Last: e.Last, Sum: e.Sum}.Judge(end, fetch)
+		verdicts[i], failures[i] = returns.End{There: e.There, Last: e.Last, Sum: e.Sum}.Check(end, fetch)
 	})
 	for i, x := range parts {
 		if verdicts[i] == returns.Lost {

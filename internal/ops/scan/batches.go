@@ -58,9 +58,9 @@ func fetchBatches(ctx context.Context, l Leaders, f Fetch) ([]batch, error) {
 		return nil, cmp.Or(err, errNothing)
 	}
 	if f.Committed {
-		judgeStable(batches, got.AbortedTransactions)
+		setStableOutcomes(batches, got.AbortedTransactions)
 	} else {
-		judgeUnstable(batches, got)
+		setUnstableOutcomes(batches, got)
 	}
 	return batches, nil
 }
@@ -117,7 +117,7 @@ func (b *batch) marker() Outcome {
 
 // setStableOutcomes sets the transaction outcomes of batches below the last stable offset. The leader lists the
 // first offset of each aborted transaction, which extends to its producer's next marker.
-func judgeStable(batches []batch, aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction) {
+func setStableOutcomes(batches []batch, aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction) {
 	slices.SortFunc(aborted, func(x, y kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
 		return cmp.Compare(x.FirstOffset, y.FirstOffset)
 	})
@@ -143,7 +143,7 @@ func judgeStable(batches []batch, aborted []kmsg.FetchResponseTopicPartitionAbor
 
 // setUnstableOutcomes sets the transaction outcomes of batches fetched with read_uncommitted. It can use only the
 // markers among those batches.
-func judgeUnstable(batches []batch, got *kmsg.FetchResponseTopicPartition) {
+func setUnstableOutcomes(batches []batch, got *kmsg.FetchResponseTopicPartition) {
 	unmarked := Unstable
 	if batches[len(batches)-1].end() >= got.HighWatermark {
 		unmarked = Open

@@ -134,7 +134,7 @@ const (
 )
 
 // evaluate applies the filter to a record. It decodes a key or value only if the raw bytes do not already match.
-func (f *Filter) judge(d *spell, s *stored) match {
+func (f *Filter) evaluate(d *spell, s *stored) match {
 	if !f.takesHeaders(s) {
 		return no
 	}

@@ -177,7 +177,7 @@ func (r *reader) matches(u *unpacker, d *spell, b *batch, most int) (list []Entr
 // isMatch reports whether a record matches the filter. It stores the position of the first undecidable record in
 // Page.Unsearched.
 func (r *reader) takes(d *spell, s *stored) bool {
-	answer := r.Filter.judge(d, s)
+	answer := r.Filter.evaluate(d, s)
 	if answer == maybe && r.page.Unsearched == nil {
 		r.page.Unsearched = &Position{r.unread.Partition, int64(s.Offset)}
 	}

@@ -96,7 +96,7 @@ func (l *leader) noteSession(list []answer) {
 	defer l.mu.Unlock()
 	l.mu.err, l.mu.touch.lastResponse = nil, now
 	if l.mu.touch.silent {
-		l.judgeTouchLocked(now)
+		l.checkContactLocked(now)
 	}
 	for i := range list {
 		a := &list[i]

@@ -35,7 +35,7 @@ func New(o Options) *Fetcher {
 // runTouch is a goroutine of its own, because the lanes may wait for an answer for longer than consumers should.
 func (f *Fetcher) runTouch() {
 	for clock.Wait(f.ctx, f.o.Clock, clock.ToNext(f.o.Clock, touchEvery), nil) {
-		f.judgeTouch()
+		f.checkContact()
 	}
 }
 

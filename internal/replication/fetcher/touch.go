@@ -46,7 +46,7 @@ func (n *follower) setOutOfTouch(out bool) {
 
 // checkContactLocked tells each partition whether it has lost contact with the leader. It visits the partitions in
 // the fetch session only when the whole session goes silent or recovers.
-func (l *leader) judgeTouchLocked(now time.Time) {
+func (l *leader) checkContactLocked(now time.Time) {
 	t, limit := &l.mu.touch, l.f.o.Wait+partition.OutOfTouchAfter
 	if silent := now.Sub(t.lastResponse) > limit; silent != t.silent {
 		t.silent = silent
@@ -59,13 +59,13 @@ func (l *leader) judgeTouchLocked(now time.Time) {
 	}
 }
 
-func (f *Fetcher) judgeTouch() {
+func (f *Fetcher) checkContact() {
 	f.mu.Lock()
 	leaders := slices.Collect(maps.Values(f.mu.leaders))
 	f.mu.Unlock()
 	for _, l := range leaders {
 		l.mu.Lock()
-		l.judgeTouchLocked(l.clock().Now())
+		l.checkContactLocked(l.clock().Now())
 		l.mu.Unlock()
 	}
 }

@@ -94,7 +94,7 @@ func (s *scrub) load() diskLoad {
 	f := flushed{bytes: bytes - s.flushed, rounds: now.Round.Count - s.before.Round.Count, took: now.InRounds - s.before.InRounds,
 		underWay: now.Round.Busy}
 	s.before, s.flushed = now, bytes
-	return s.disk.judge(f, s.pressed)
+	return s.disk.classify(f, s.pressed)
 }
 
 // takeStock counts anew, shows that to health, and stores the mark. It is false while the logs are not open.

@@ -93,7 +93,7 @@ type diskWatch struct {
 
 // classify returns the disk load for one tick. The flag `pressed` means that the scrub read more than its minimum
 // rate in that tick. Such a tick does not raise the baseline, because the scrub itself may have slowed the disk.
-func (w *diskWatch) judge(f flushed, pressed bool) diskLoad {
+func (w *diskWatch) classify(f flushed, pressed bool) diskLoad {
 	w.slow = max(w.slow-1, 0)
 	if f.rounds == 0 && f.underWay {
 		w.slow = slowTicks

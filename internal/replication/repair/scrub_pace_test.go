@@ -19,7 +19,7 @@ func simulatedPass(pace scrubPace, syncTime func(second int, rate float64) time.
 	rate, second := 0.0, 0
 	for left := float64(pace.stored); left > 0; second++ {
 		const rounds = 200
-		load := watch.judge(flushed{bytes: 5e6, rounds: rounds, took: rounds * syncTime(second, rate)}, rate > pace.least())
+		load := watch.classify(flushed{bytes: 5e6, rounds: rounds, took: rounds * syncTime(second, rate)}, rate > pace.least())
 		rate = pace.rate(int64(left), time.Duration(second)*time.Second, load)
 		left, fastest = left-rate, max(fastest, rate)
 	}

@@ -9,15 +9,15 @@ import (
 // Bearer is the server side of one OAUTHBEARER authentication (RFC 7628), in which the client presents a token
 // signed by an identity provider.
 type Bearer struct {
-	judge  func(token string) (Identity, error)
-	who    Identity
-	failed error
-	over   bool
+	validate func(token string) (Identity, error)
+	who      Identity
+	failed   error
+	over     bool
 }
 
 // NewBearer starts an OAUTHBEARER authentication. `judge` validates a token and returns the identity in the token.
 // Its errors are logged but not sent to the client.
-func NewBearer(judge func(token string) (Identity, error)) *Bearer { return &Bearer{judge: judge} }
+func NewBearer(judge func(token string) (Identity, error)) *Bearer { return &Bearer{validate: judge} }
 
 // separator is the byte that delimits the key-value pairs of an OAUTHBEARER message.
 const separator = "\x01"
@@ -37,7 +37,7 @@ func (b *Bearer) Step(message []byte) (reply []byte, done bool, err error) {
 		b.over = true
 		return nil, false, &RefusedError{Why: "the message is not one of OAUTHBEARER"}
 	}
-	if b.who, err = b.judge(token); err != nil {
+	if b.who, err = b.validate(token); err != nil {
 		b.failed = err
 		return []byte(`{"status":"invalid_token"}`), false, nil
 	}

@@ -103,7 +103,7 @@ func TestJudge(t *testing.T) {
 		"signed by a shared secret": {byPassword, "not a signed token"},
 		"nonsense":                  {"hello", "not a signed token"},
 	} {
-		who, err := rules.Judge(c.token, keys, now)
+		who, err := rules.Validate(c.token, keys, now)
 		if what == "a number for a user" {
 			if err == nil {
 				t.Errorf("%s: %+v", what, who)
@@ -137,7 +137,7 @@ func TestParseKeys_Padded(t *testing.T) {
 		keys, err := login.ParseKeys(fmt.Appendf(nil, `{"keys":[{"kty":"EC","crv":"P-256","kid":"a","x5t":"a","x":%q,"y":%q},
 			{"kty":"RSA","e":%q,"n":%q}]}`, write(point[1:33]), write(point[33:]),
 			write([]byte{3}), write([]byte(strings.Repeat("\xff", 256)))))
-		if _, refused := rules.Judge(token, keys, time.Unix(50, 0)); err != nil || refused != nil || keys.Len() != 2 {
+		if _, refused := rules.Validate(token, keys, time.Unix(50, 0)); err != nil || refused != nil || keys.Len() != 2 {
 			t.Errorf("%s: %d keys, %v, %v", what, keys.Len(), err, refused)
 		}
 	}
@@ -207,7 +207,7 @@ func FuzzParseKeys(f *testing.F) {
 		if (err == nil) != (set.Len() > 0) || set.Len() > 100 {
 			t.Errorf("%d keys, %v", set.Len(), err)
 		}
-		_, _ = rules.Judge(token, set, time.Unix(0, 0)) // no key may break what uses it
+		_, _ = rules.Validate(token, set, time.Unix(0, 0)) // no key may break what uses it
 	})
 }
 
@@ -218,7 +218,7 @@ func FuzzBearer(f *testing.F) {
 	f.Add([]byte("n,a=x=2C,\x01auth=Bearer " + newIssuer(f, "a").sign(f, map[string]any{"sub": "x"}) + "\x01a=b\x01\x01"))
 	f.Add([]byte("n,,\x01auth=Bearer e30.e30.\x01\x01"))
 	f.Fuzz(func(t *testing.T, message []byte) {
-		x := login.NewBearer(func(token string) (login.Identity, error) { return rules.Judge(token, keys, time.Unix(0, 0)) })
+		x := login.NewBearer(func(token string) (login.Identity, error) { return rules.Validate(token, keys, time.Unix(0, 0)) })
 		if _, done, _ := x.Step(message); done {
 			t.Errorf("%q: logged in as %v", message, x.Who())
 		}

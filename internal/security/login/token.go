@@ -60,7 +60,7 @@ type TokenRules struct {
 
 // Validate verifies a token's signature and claims, and returns the identity in the token. Errors never quote the
 // token.
-func (r *TokenRules) Judge(token string, keys KeySet, now time.Time) (Identity, error) {
+func (r *TokenRules) Validate(token string, keys KeySet, now time.Time) (Identity, error) {
 	parsed, err := jwt.ParseSigned(token, algorithms)
 	if err != nil || len(parsed.Headers) != 1 {
 		return Identity{}, errors.New("not a signed token, or signed in a way that is not accepted")

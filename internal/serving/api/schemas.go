@@ -76,7 +76,7 @@ func (a *API) CheckSchemaLogin(ctx context.Context, listener string, v schemas.V
 		who, err := a.checkPassword(ctx, c, by, v.User, v.Password)
 		return who.Principal, err
 	}
-	who, err := a.logins.Judge(a.loginClient(c), v.Token)
+	who, err := a.logins.ValidateToken(a.loginClient(c), v.Token)
 	if err != nil {
 		a.stats.LoginsFailed.Add(1)
 		a.o.Audit.LoginFailed(audit.FailedLogin{Caller: by, Mechanism: kafka.OAuthBearer, Reason: err.Error()})

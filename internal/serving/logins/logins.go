@@ -83,7 +83,7 @@ func (l *Logins) Exchange(c Client, mechanism string) login.Exchange {
 	case kafka.Plain:
 		return login.NewPlain(l.Users(c))
 	case kafka.OAuthBearer:
-		return login.NewBearer(func(token string) (login.Identity, error) { return l.Judge(c, token) })
+		return login.NewBearer(func(token string) (login.Identity, error) { return l.ValidateToken(c, token) })
 	}
 	return nil
 }
@@ -96,12 +96,12 @@ func (l *Logins) nonce() string {
 
 // ValidateToken verifies an OAUTHBEARER token and returns its identity. If the signing key is unknown, it refreshes
 // the keys and tries once more.
-func (l *Logins) Judge(c Client, token string) (login.Identity, error) {
+func (l *Logins) ValidateToken(c Client, token string) (login.Identity, error) {
 	t, keys := c.Settings().Tokens, l.o.TokenKeys(c.Listener)
 	rules := login.TokenRules{Audiences: t.Audiences, Issuer: t.Issuer, UserClaim: t.UserClaim, Skew: t.Skew}
-	who, err := rules.Judge(token, keys.Now(), l.clock.Now())
+	who, err := rules.Validate(token, keys.Now(), l.clock.Now())
 	if errors.Is(err, login.ErrUnknownKey) {
-		return rules.Judge(token, keys.Newer(c.Gone), l.clock.Now())
+		return rules.Validate(token, keys.Newer(c.Gone), l.clock.Now())
 	}
 	return who, err
 }

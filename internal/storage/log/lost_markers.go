@@ -183,7 +183,7 @@ func (m *markerSearch) endAll(which func(unended) bool) {
 	for _, id := range slices.Sorted(maps.Keys(m.open)) {
 		if u := m.open[id]; which(u) {
 			delete(m.open, id)
-			m.judge(u, nil, 0)
+			m.addCandidate(u, nil, 0)
 		}
 	}
 }
@@ -247,7 +247,7 @@ func (m *markerSearch) note(h *record.Header) {
 		if isMarker {
 			outcome = outcomeOf(marker.Commit)
 		}
-		m.judge(u, h, outcome)
+		m.addCandidate(u, h, outcome)
 	}
 	if !isMarker && h.BaseOffset < m.losses[len(m.losses)-1].From {
 		m.open[h.ProducerID] = unended{h.ProducerID, h.ProducerEpoch, h.End()}
@@ -302,7 +302,7 @@ func (m *markerSearch) lookUpMarker(id kafka.ProducerID, before kafka.Offset) ma
 // addCandidate records the transaction u as a candidate if its marker may be among the lost records. The parameter
 // `next` is the producer's next batch, or nil if there is none. If that batch is a marker, `outcome` is its
 // outcome.
-func (m *markerSearch) judge(u unended, next *record.Header, outcome Outcome) {
+func (m *markerSearch) addCandidate(u unended, next *record.Header, outcome Outcome) {
 	before := kafka.Offset(math.MaxInt64)
 	if next != nil {
 		before = next.BaseOffset

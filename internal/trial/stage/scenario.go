@@ -128,11 +128,11 @@ type verdict struct {
 }
 
 // evaluate compares what the clients have observed with the scenario's expected outcome.
-func (sc Scenario) judge(s *stage) (verdict, error) {
+func (sc Scenario) evaluate(s *stage) (verdict, error) {
 	if err := s.await(normal, "the reader has the last record", isRead); err != nil {
 		return verdict{}, err
 	}
-	report, c := s.bed.Judge(), s.now.Count
+	report, c := s.bed.Verify(), s.now.Count
 	v := verdict{Result: expected, Count: c}
 	v.Text = fmt.Sprintf("%d acknowledged, %d present, %d lost", c.Acknowledged, c.Present, len(c.Lost))
 	switch {
@@ -168,5 +168,5 @@ func (sc Scenario) play(s *stage, before func(step) error, report func(step, str
 		}
 		report(st, text)
 	}
-	return sc.judge(s)
+	return sc.evaluate(s)
 }

@@ -190,7 +190,7 @@ func (t *tally) show(p *Snapshot) {
 
 // verify runs the checker of `holdfast verify` on the acknowledgements, and treats the consumer's current pass as
 // the whole log.
-func (t *tally) judge(idempotent bool) history.Report {
+func (t *tally) verify(idempotent bool) history.Report {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	checker, partition := history.New(), kafka.TopicPartition{Topic: Topic}

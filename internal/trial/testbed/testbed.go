@@ -121,7 +121,7 @@ func (t *Testbed) GiveUp() { t.tally.with(func() { t.tally.toDrop = t.tally.writ
 
 // Verify checks the records with the checker of `holdfast verify`, which also detects changed offsets and
 // reordering. Call it after the consumer has read the last record.
-func (t *Testbed) Judge() history.Report { return t.tally.judge(t.o.Acks == AcksAll) }
+func (t *Testbed) Verify() history.Report { return t.tally.verify(t.o.Acks == AcksAll) }
 
 // Close stops the brokers and clients, and returns when all their goroutines have exited.
 func (t *Testbed) Close() {

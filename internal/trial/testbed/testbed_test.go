@@ -67,7 +67,7 @@ func (d *driven) repairAndJudge() {
 	})
 	d.writing = false
 	d.await("the reader", func() bool { return d.now.Writer.Idle && d.now.Count.Present == d.now.Count.Acknowledged })
-	if report := d.Judge(); !report.OK() {
+	if report := d.Verify(); !report.OK() {
 		d.t.Error(report)
 	}
 }
@@ -151,7 +151,7 @@ func TestTally_ARecordIsLostOnlyWhenALaterOneIsInItsPlace(t *testing.T) {
 	tally.acknowledged(2)
 	tally.found(false, []Cell{{1, 3}, {2, 3}})
 	want("record 3 follows record 1, twice", 2, 1, 2)
-	if tally.judge(false).OK() {
+	if tally.verify(false).OK() {
 		t.Error("the checker finds nothing")
 	}
 }

@@ -36,7 +36,7 @@ func (h *Chronicle) CheckReassignments() (moves int, err error) {
 			case *meta.PartitionRecord:
 				partitions[kafka.TopicIDPartition{TopicID: r.TopicID, Partition: r.Index}] = r
 			case *meta.PartitionChange:
-				ended, err := judgeChange(partitions[kafka.TopicIDPartition{TopicID: r.TopicID, Partition: r.Index}], r, down)
+				ended, err := checkISRChange(partitions[kafka.TopicIDPartition{TopicID: r.TopicID, Partition: r.Index}], r, down)
 				if err != nil {
 					return moves, err
 				}
@@ -51,7 +51,7 @@ func (h *Chronicle) CheckReassignments() (moves int, err error) {
 
 // checkISRChange applies a change of the replicas, the ISR or the reassignment to p, and returns an error if the
 // ISR shrinks without cause. `ended` is true if the change completes a reassignment.
-func judgeChange(p *meta.PartitionRecord, c *meta.PartitionChange, down map[kafka.BrokerID]bool) (ended bool, err error) {
+func checkISRChange(p *meta.PartitionRecord, c *meta.PartitionChange, down map[kafka.BrokerID]bool) (ended bool, err error) {
 	if p == nil {
 		return false, fmt.Errorf("the first entry of topic %s was not seen", c.TopicID)
 	}

@@ -51,7 +51,7 @@ func (r *Run) audit() error {
 		// Update the model after reading, so that it allows for records that retention deleted during the read.
 		r.load.pass(r.settings)
 		for n, h := range held {
-			if err := r.judge(w, last, h, n.ID == p.Leader); err != nil {
+			if err := r.checkReplica(w, last, h, n.ID == p.Leader); err != nil {
 				return fmt.Errorf("%s on broker %d (%s): %w", w.TopicPartition, n.ID, p, err)
 			}
 		}
@@ -61,7 +61,7 @@ func (r *Run) audit() error {
 
 // checkReplica compares a replica's contents with the acknowledged records up to the index `last`. A leader must
 // also not have records below an acknowledged DeleteRecords offset.
-func (r *Run) judge(w *writer, last int, h holding, leads bool) error {
+func (r *Run) checkReplica(w *writer, last int, h holding, leads bool) error {
 	w.Lock()
 	defer w.Unlock()
 	if leads && h.start < w.trimmed {

@@ -16,7 +16,7 @@ import (
 // court is a judge on broker 1 of four, of which three vote. Its notes are carried out.
 type court struct {
 	t *testing.T
-	detour.Judge
+	detour.Evaluator
 	detour.Moment
 	links map[kafka.BrokerID][]reach.Link
 	heirs []kafka.BrokerID
@@ -102,7 +102,7 @@ func TestJudge_NotesWhatLasts(t *testing.T) {
 	if got := c.CutOff(c.Moment); !slices.Equal(got, []kafka.BrokerID{4}) {
 		t.Errorf("cut off: %v", got)
 	}
-	c.links, c.Judge = nil, detour.Judge{}
+	c.links, c.Evaluator = nil, detour.Evaluator{}
 	c.pass(4 * time.Second)
 	c.wantNoted(2)
 	if got := c.CutOff(c.Moment); got != nil {

@@ -52,7 +52,7 @@ func (h *heir) settled(now time.Time, running []kafka.BrokerID) []kafka.BrokerID
 // Successors returns the voters to which this controller should hand over its role now, or nil if it should keep
 // the role. The controller's connectivity matters because a broker that cannot reach the controller is fenced,
 // however many other brokers it reaches.
-func (j *Judge) Heirs(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []kafka.BrokerID {
+func (j *Evaluator) Heirs(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []kafka.BrokerID {
 	better := j.better(m, self, voters)
 	switch {
 	case len(better) == 0:
@@ -69,7 +69,7 @@ func (j *Judge) Heirs(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []
 // IsBestConnected reports whether every other voter reaches fewer members than this controller, which then keeps
 // its role even if it is demoted. It also returns true on a new controller until the brokers' reports have had time
 // to arrive.
-func (j *Judge) IsNeeded(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) bool {
+func (j *Evaluator) IsNeeded(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) bool {
 	if j.reports == nil || m.Now.Sub(j.began) < m.Fresh {
 		return true
 	}
@@ -80,7 +80,7 @@ func (j *Judge) IsNeeded(m Moment, self kafka.BrokerID, voters []kafka.BrokerID)
 
 // betterVoters returns the voters that reach the most running members, provided that they reach more than the
 // controller `self`. Unverified links count as broken for these candidates. In a tie, a demoted voter is left out.
-func (j *Judge) better(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []kafka.BrokerID {
+func (j *Evaluator) better(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []kafka.BrokerID {
 	told := j.reportedLinks(m)
 	broken := reach.BrokenOf(told)
 	if len(broken) == 0 {
@@ -99,7 +99,7 @@ func (j *Judge) better(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) [
 }
 
 // eligibleVoters returns the voters other than `self` that are live and have sent a recent link report.
-func (j *Judge) fit(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []kafka.BrokerID {
+func (j *Evaluator) fit(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []kafka.BrokerID {
 	return slices.DeleteFunc(slices.Clone(voters), func(id kafka.BrokerID) bool {
 		_, reports := j.fresh(m, id)
 		return id == self || !reports || !m.Image.Broker(id).IsLive()
@@ -107,7 +107,7 @@ func (j *Judge) fit(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []ka
 }
 
 // running returns the members that have sent a recent report, or that have replied to another broker's probe.
-func (j *Judge) running(m Moment, told []reach.Link) []kafka.BrokerID {
+func (j *Evaluator) running(m Moment, told []reach.Link) []kafka.BrokerID {
 	ids := j.heard(m, m.Fresh)
 	for _, l := range told {
 		if l.ShowsLife() {

@@ -40,7 +40,7 @@ type Moment struct {
 
 // Evaluator collects the brokers' link reports on the active controller, and decides how to react to broken links.
 // The zero value is ready to use. It is not safe for concurrent use.
-type Judge struct {
+type Evaluator struct {
 	Yields Yields
 
 	reports map[kafka.BrokerID]Report
@@ -53,7 +53,7 @@ type Judge struct {
 
 // AddReport stores the latest link report of broker `id`. It discards entries about links between two other
 // brokers.
-func (j *Judge) Hear(id kafka.BrokerID, r Report) {
+func (j *Evaluator) Hear(id kafka.BrokerID, r Report) {
 	if j.reports == nil {
 		j.reports, j.began = map[kafka.BrokerID]Report{}, r.At
 	}
@@ -63,14 +63,14 @@ func (j *Judge) Hear(id kafka.BrokerID, r Report) {
 
 // freshReport returns the last report of member `id` and whether it is valid. A report is valid if it is recent,
 // has the current broker epoch, and the member is not fenced.
-func (j *Judge) fresh(m Moment, id kafka.BrokerID) (Report, bool) {
+func (j *Evaluator) fresh(m Moment, id kafka.BrokerID) (Report, bool) {
 	r, has := j.reports[id]
 	b := m.Image.Broker(id)
 	return r, has && b != nil && !b.Fenced && r.Epoch == b.Epoch && m.Now.Sub(r.At) <= m.Fresh
 }
 
 // reportedLinks returns the links of all valid reports.
-func (j *Judge) reportedLinks(m Moment) (links []reach.Link) {
+func (j *Evaluator) reportedLinks(m Moment) (links []reach.Link) {
 	for id, r := range j.reports {
 		if _, counts := j.fresh(m, id); counts {
 			links = append(links, r.Links...)
@@ -80,7 +80,7 @@ func (j *Judge) reportedLinks(m Moment) (links []reach.Link) {
 }
 
 // reporters returns the members whose current incarnation has sent a report in the last `within`.
-func (j *Judge) heard(m Moment, within time.Duration) (ids []kafka.BrokerID) {
+func (j *Evaluator) heard(m Moment, within time.Duration) (ids []kafka.BrokerID) {
 	for _, b := range m.Image.Brokers() {
 		if r, has := j.reports[b.ID]; has && r.Epoch == b.Epoch && m.Now.Sub(r.At) <= within {
 			ids = append(ids, b.ID)
@@ -92,7 +92,7 @@ func (j *Judge) heard(m Moment, within time.Duration) (ids []kafka.BrokerID) {
 // reportedBroken returns the links that are currently reported as broken and whose ends are both running. The
 // second condition excludes a frozen member, which also accepts no connections and is not fenced until its session
 // expires.
-func (j *Judge) reported(m Moment) reach.Broken {
+func (j *Evaluator) reported(m Moment) reach.Broken {
 	broken := reach.BrokenOf(j.reportedLinks(m))
 	if len(broken) == 0 {
 		return nil
@@ -104,7 +104,7 @@ func (j *Judge) reported(m Moment) reach.Broken {
 
 // MetadataUpdate returns the command that updates the broken links in the metadata to match the reports, or nil if
 // no update is due.
-func (j *Judge) Note(m Moment) controller.Command {
+func (j *Evaluator) Note(m Moment) controller.Command {
 	noted, reported := m.Image.BrokenPeerLinks(), j.reported(m)
 	maps.DeleteFunc(j.reports, func(id kafka.BrokerID, _ Report) bool { return m.Image.Broker(id) == nil })
 	var next reach.Broken
@@ -131,7 +131,7 @@ func (j *Judge) Note(m Moment) controller.Command {
 
 // CutOff returns the brokers that most other brokers cannot reach. It counts only broken links that are recorded in
 // the metadata and are still being reported.
-func (j *Judge) CutOff(m Moment) []kafka.BrokerID {
+func (j *Evaluator) CutOff(m Moment) []kafka.BrokerID {
 	noted := m.Image.BrokenPeerLinks()
 	if len(noted) == 0 {
 		return nil

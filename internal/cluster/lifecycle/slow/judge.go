@@ -25,7 +25,7 @@ func (w window) over(grades []grade) []grade {
 // evaluate returns Due if the broker was slow often enough in the window to be demoted, and "" if it was fast
 // enough. If too many of the slow seconds had a reason not to demote, such as a busy disk, it returns the latest
 // such reason.
-func (w window) judge(grades []grade) Reason {
+func (w window) evaluate(grades []grade) Reason {
 	over := w.over(grades)
 	excused := slices.DeleteFunc(slices.Clone(over), func(g grade) bool { return g.over == Due })
 	switch {
@@ -69,7 +69,7 @@ type Finding struct {
 
 // Detector collects the brokers' latency reports, and decides on demotions and promotions. The zero value is ready
 // to use. It is not safe for concurrent use.
-type Judge struct {
+type Detector struct {
 	reports map[kafka.BrokerID]Report
 	// samples holds one sample per second and broker for the length of the long window. It is kept while a broker
 	// is fenced.
@@ -109,7 +109,7 @@ func (p *probation) isOver(d *meta.Demotion) bool {
 func last[T any](list []T, n int) []T { return list[max(0, len(list)-max(n, 1)):] }
 
 // AddReport stores the latest latency report of broker `id`.
-func (j *Judge) Hear(id kafka.BrokerID, r Report) {
+func (j *Detector) Hear(id kafka.BrokerID, r Report) {
 	if j.reports == nil {
 		j.reports = map[kafka.BrokerID]Report{}
 	}
@@ -118,14 +118,14 @@ func (j *Judge) Hear(id kafka.BrokerID, r Report) {
 
 // freshReport returns the last report of a broker and whether it is valid. A report is valid if it is recent, has
 // the current broker epoch, and the broker is live.
-func (j *Judge) fresh(m Moment, b *meta.Broker) (Report, bool) {
+func (j *Detector) fresh(m Moment, b *meta.Broker) (Report, bool) {
 	r, has := j.reports[b.ID]
 	return r, has && b.IsLive() && r.Epoch == b.Epoch && m.Now.Sub(r.At) <= m.Fresh
 }
 
 // Tick records one latency sample for every broker, and must be called once per second. Controller-only nodes are
 // not used as a baseline for comparison, because their disks are idle.
-func (j *Judge) Second(m Moment) {
+func (j *Detector) Second(m Moment) {
 	grades, hosts := map[kafka.BrokerID][]grade{}, m.Image.Hosts()
 	for _, b := range m.Image.Brokers() {
 		var g grade
@@ -144,7 +144,7 @@ func (j *Judge) Second(m Moment) {
 	j.grades = grades
 }
 
-func (j *Judge) others(m Moment, hosts []*meta.Broker, but kafka.BrokerID) (list []Report) {
+func (j *Detector) others(m Moment, hosts []*meta.Broker, but kafka.BrokerID) (list []Report) {
 	for _, b := range hosts {
 		if r, has := j.fresh(m, b); has && b.ID != but {
 			list = append(list, r)
@@ -154,10 +154,10 @@ func (j *Judge) others(m Moment, hosts []*meta.Broker, but kafka.BrokerID) (list
 }
 
 // Findings returns the brokers that are slow or unreachable but not demoted, the slowest first.
-func (j *Judge) Findings(m Moment) (list []Finding) {
+func (j *Detector) Findings(m Moment) (list []Finding) {
 	for _, b := range m.Image.Brokers() {
 		grades := j.grades[b.ID]
-		over, lately, often := short.over(grades), short.judge(grades), long.judge(grades)
+		over, lately, often := short.over(grades), short.evaluate(grades), long.evaluate(grades)
 		if len(over) == 0 || cmp.Or(lately, often) == "" || m.Limit == 0 || !b.IsLive() || m.Image.IsDemoted(b.ID) {
 			continue
 		}
@@ -188,7 +188,7 @@ func obstacle(m Moment, b *meta.Broker) Reason {
 
 // Next returns the next command that the controller should run to demote or promote a broker or to update a
 // demotion, or nil if there is none.
-func (j *Judge) Next(m Moment) controller.Command {
+func (j *Detector) Next(m Moment) controller.Command {
 	if d := m.Image.Demoted(); d != nil {
 		if d.Rank.IsAutomatic() && (m.Limit == 0 || j.probation.isOver(d)) {
 			return controller.PromoteBroker{Broker: d.Broker}
@@ -213,7 +213,7 @@ func (j *Judge) Next(m Moment) controller.Command {
 
 // leavingBrokers returns the unfenced brokers, other than the demoted one, that have a full disk or are about to
 // shut down. For a broker without a valid report at this controller, it relies on the demotion record `d`.
-func (j *Judge) going(m Moment, d *meta.Demotion) (ids []kafka.BrokerID) {
+func (j *Detector) going(m Moment, d *meta.Demotion) (ids []kafka.BrokerID) {
 	for _, b := range m.Image.Hosts() {
 		r, has := j.fresh(m, b)
 		if b.ID != d.Broker && !b.Fenced && (has && r.Going || !has && slices.Contains(d.Going, b.ID)) {

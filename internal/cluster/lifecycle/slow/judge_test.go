@@ -17,7 +17,7 @@ var fast, sick = slow.Report{Disk: ms}, slow.Report{Disk: 200 * ms}
 // court is a judge of five brokers whose commands are carried out.
 type court struct {
 	t *testing.T
-	slow.Judge
+	slow.Detector
 	slow.Moment
 }
 
@@ -119,7 +119,7 @@ func TestJudge_Obstacles(t *testing.T) {
 func TestJudge_ANewControllerKeepsWhoGoes(t *testing.T) {
 	c := newCourt(t, meta.LevelDemotion)
 	c.pass(8, true, sick, fast, slow.Report{Going: true})
-	c.Judge = slow.Judge{}
+	c.Detector = slow.Detector{}
 	if c.pass(1, true, sick, fast); len(c.Image.Demoted().Going) != 1 {
 		t.Error(c.Image.Demoted())
 	}

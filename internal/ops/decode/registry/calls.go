@@ -29,7 +29,7 @@ func (c *Client) call(ctx context.Context, path string, into *schemaResponse) er
 	case err != nil:
 		return c.unavailable(Silent, err)
 	case got.Status != http.StatusOK:
-		return c.judgeRefusal(got)
+		return c.classifyResponse(got)
 	}
 	if err := json.Unmarshal(got.Body, into); err != nil {
 		return c.unavailable(Failed, err)
@@ -39,13 +39,13 @@ func (c *Client) call(ctx context.Context, path string, into *schemaResponse) er
 
 // classifyResponse converts an error response to a non-HTTP call into an error. It keeps the response's message,
 // which is safe because no proxy can have written it.
-func (c *Client) judgeRefusal(got schema.Answer) error {
+func (c *Client) classifyResponse(got schema.Answer) error {
 	refusal := &schema.Error{}
 	switch err := json.Unmarshal(got.Body, refusal); {
 	case err != nil:
-		return c.judgeStatus(got.Status, int(got.Code))
+		return c.classifyStatus(got.Status, int(got.Code))
 	case got.Status == http.StatusNotFound:
-		return c.judgeStatus(got.Status, int(refusal.Code))
+		return c.classifyStatus(got.Status, int(refusal.Code))
 	case refusal.Code == schema.Forbidden: // Only this schema is forbidden, so the registry is not unavailable.
 		return fmt.Errorf("it may not be read: %w", refusal)
 	}

@@ -105,9 +105,9 @@ const firstNotFound, lastNotFound = 40401, 40403
 
 // classifyError converts the error of an HTTP request into ErrNotFound or an *UnavailableError. It discards the
 // response body, in which a proxy might echo the credentials.
-func (c *Client) judge(err error) error {
+func (c *Client) classifyError(err error) error {
 	if answer, ok := errors.AsType[*sr.ResponseError](err); ok {
-		return c.judgeStatus(answer.StatusCode, answer.ErrorCode)
+		return c.classifyStatus(answer.StatusCode, answer.ErrorCode)
 	}
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return c.unavailable(Failed, fmt.Errorf("its answer has more than %d bytes", responseBytesMax))
@@ -124,7 +124,7 @@ func (c *Client) judge(err error) error {
 	return c.unavailable(Failed, err)
 }
 
-func (c *Client) judgeStatus(status, code int) error {
+func (c *Client) classifyStatus(status, code int) error {
 	said := fmt.Errorf("HTTP %d %s", status, http.StatusText(status))
 	switch {
 	case status == http.StatusNotFound && code >= firstNotFound && code <= lastNotFound:

@@ -94,7 +94,7 @@ func (c *Client) get(ctx context.Context, path string) (schemaResponse, error) {
 			return a, err
 		}
 	} else if err := c.api.Do(ctx, http.MethodGet, path, nil, &a); err != nil {
-		return a, c.judge(err)
+		return a, c.classifyError(err)
 	}
 	if a.Text == nil {
 		return a, c.unavailable(Failed, errors.New("its answer holds no schema"))

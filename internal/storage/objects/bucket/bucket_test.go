@@ -331,7 +331,7 @@ func FuzzJudgeRules(f *testing.F) {
 	f.Add([]byte("<LifecycleConfiguration><Rule><ID>a&#10;b</ID><Expiration><Days>1</Days></Expiration></Rule></LifecycleConfiguration>"))
 	f.Add([]byte("<LifecycleConfiguration><Rule><Filter><And><Tag>k</Tag></And></Filter><Other/></Rule></LifecycleConfiguration>"))
 	f.Fuzz(func(t *testing.T, document []byte) {
-		got := judgeRules(document, "prod/", "s3://backups/prod").warnings
+		got := checkRules(document, "prod/", "s3://backups/prod").warnings
 		isRules := bytes.Contains(document, []byte("LifecycleConfiguration"))
 		if len(got) > warnedMax || !isRules && len(got) == 0 || strings.ContainsAny(strings.Join(got, ""), "\n\x1b") {
 			t.Errorf("got %q", got)
@@ -345,7 +345,7 @@ func FuzzRefusal(f *testing.F) {
 	f.Add(400, []byte("<Error><Code>InvalidRegion</Code><Region>r</Region></Error>"))
 	f.Fuzz(func(t *testing.T, status int, body []byte) {
 		r := readRefusal(&http.Response{StatusCode: status, Body: io.NopCloser(bytes.NewReader(body))})
-		if v := judge(r); v.cause == "" || v.cause.IsDamage() && r.Code != "NoSuchKey" || strings.ContainsAny(printable(v.text), "\n\x1b") {
+		if v := diagnose(r); v.cause == "" || v.cause.IsDamage() && r.Code != "NoSuchKey" || strings.ContainsAny(printable(v.text), "\n\x1b") {
 			t.Errorf("got %+v", v)
 		}
 	})

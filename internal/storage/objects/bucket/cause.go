@@ -106,7 +106,7 @@ var byMessage = []struct {
 	{"perform: kms:", noKMSKey},
 }
 
-func judge(err error) verdict {
+func diagnose(err error) verdict {
 	if v, is := errors.AsType[verdict](err); is {
 		return v
 	}

@@ -27,7 +27,7 @@ type element struct {
 
 // checkRules examines a bucket's lifecycle configuration for rules that endanger the objects under `prefix`. A rule
 // gives no warning only if it is disabled, applies to other keys, or is fully understood and harmless.
-func judgeRules(document []byte, prefix, url string) (l lifecycle) {
+func checkRules(document []byte, prefix, url string) (l lifecycle) {
 	const lookYourself = "; see for yourself that nothing below %s expires or moves to a class that cannot be read at once"
 	var root element
 	if xml.Unmarshal(document, &root) != nil || !strings.HasSuffix(root.XMLName.Local, "LifecycleConfiguration") {

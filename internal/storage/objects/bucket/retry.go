@@ -46,7 +46,7 @@ func (s *store) try(ctx context.Context, verb, name string, request func(login) 
 		if attempt == 1 {
 			firstFailed = s.env.Clock.Now()
 		}
-		v, pause := judge(err), s.pause(attempt)
+		v, pause := diagnose(err), s.pause(attempt)
 		if ctx.Err() != nil {
 			v = verdict{objects.Hangs, never, "the store has not answered in time"}
 		}

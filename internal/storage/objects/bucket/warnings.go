@@ -19,7 +19,7 @@ func (s *store) Warnings(ctx context.Context) []string {
 		return []string{"the bucket's lifecycle rules cannot be read, and one may delete backups; allow s3:GetLifecycleConfiguration, " +
 			"or look yourself: " + err.Error()}
 	case document != nil:
-		rules = judgeRules(document, s.prefix(""), s.url(""))
+		rules = checkRules(document, s.prefix(""), s.url(""))
 	}
 	if rules.dropsVersions {
 		return rules.warnings
