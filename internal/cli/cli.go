@@ -67,7 +67,7 @@ func Run(ctx context.Context, p Program, args []string) int {
 	if err == nil {
 		return command.ExitOK
 	}
-	if ran, ok := err.(*command.RanError); ok {
+	if ran, ok := err.(*command.RunError); ok {
 		err = ran.Err
 	} else {
 		// Everything that fails before a command runs is a wrong command line.
@@ -138,7 +138,7 @@ func (a *app) root() *cobra.Command {
 			root.AddCommand(c)
 		}
 	}
-	command.AcceptOtherSpellings(root)
+	command.AddFlagAliases(root)
 	return root
 }
 

@@ -42,18 +42,18 @@ Exit status: 0 all of them can use the store, 10 one cannot.`
 
 func initCommand(a *connect.App) *cobra.Command {
 	o, beside := &run{App: a}, false
-	cmd := &cobra.Command{Use: "init", Short: "Begin backups to the store of archive.url", Long: initLong, Args: command.Words(0, 0),
+	cmd := &cobra.Command{Use: "init", Short: "Begin backups to the store of archive.url", Long: initLong, Args: command.ArgRange(0, 0),
 		Example: "  holdfast archive init\n  holdfast archive init --beside     the store has the archive of another cluster"}
 	cmd.Flags().BoolVar(&beside, "beside", false, "begin a new archive in a store that has others")
 	o.planFlags(cmd)
 	_ = cmd.Flags().MarkHidden("yes") // --yes is hidden because init destroys nothing and so never asks for confirmation.
-	return o.setClusterHandler(cmd, func(ctx context.Context, c restore.Cluster) error { return o.begin(ctx, c, beside) })
+	return o.setClusterHandler(cmd, func(ctx context.Context, c restore.Cluster) error { return o.initArchive(ctx, c, beside) })
 }
 
-func (r *run) begin(ctx context.Context, c restore.Cluster, beside bool) error {
+func (r *run) initArchive(ctx context.Context, c restore.Cluster, beside bool) error {
 	a, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Init, Beside: beside, DryRun: r.dryRun})
 	if err != nil {
-		return r.refused(a, err)
+		return r.showFailedChecks(a, err)
 	}
 	if r.dryRun {
 		defer r.Talk(nothingChanged)
@@ -70,7 +70,7 @@ func (r *run) begin(ctx context.Context, c restore.Cluster, beside bool) error {
 			p.Line("This cluster has archive %s, but makes no backups. `holdfast archive status` says why.", a.Archive)
 		default:
 			p.Line("Backups go to archive %s in %s: a restore point every %s, kept for %s.",
-				a.Archive, s.URL, spanText(s.Interval), spanText(s.History))
+				a.Archive, s.URL, durationText(s.Interval), durationText(s.History))
 			p.Line("`holdfast archive point` makes one now, and `holdfast archive status` shows the newest.")
 		}
 	})
@@ -84,7 +84,7 @@ func writeRepaired(p *page, a archivecall.Reply) {
 }
 
 // showFailedChecks prints each broker's result of the object store check, if there are any, and then returns err.
-func (r *run) refused(a archivecall.Reply, err error) error {
+func (r *run) showFailedChecks(a archivecall.Reply, err error) error {
 	if len(a.Checks) == 0 {
 		return err
 	}
@@ -94,7 +94,7 @@ func (r *run) refused(a archivecall.Reply, err error) error {
 func claimCommand(a *connect.App) *cobra.Command {
 	o, call := &run{App: a}, archivecall.Call{Kind: archivecall.Claim}
 	cmd := &cobra.Command{Use: "claim", Short: "Go on with the backups of an archive, in place of its owner", Long: claimLong,
-		Args: command.Words(0, 0), Example: "  holdfast archive claim --dry-run\n  holdfast archive claim"}
+		Args: command.ArgRange(0, 0), Example: "  holdfast archive claim --dry-run\n  holdfast archive claim"}
 	cmd.Flags().StringVar(&call.Choice.Archive, "archive", "", "the id of the archive, if the store has several")
 	cmd.Flags().BoolVar(&call.Force, "force", false, "although this cluster lacks records of the archive, which then expire there")
 	o.planFlags(cmd)
@@ -105,20 +105,20 @@ func (r *run) claim(ctx context.Context, c restore.Cluster, call archivecall.Cal
 	call.DryRun = true
 	plan, err := c.Call(ctx, call)
 	if err != nil {
-		return r.refused(plan, err)
+		return r.showFailedChecks(plan, err)
 	}
 	effect := fmt.Sprintf("This makes %s the owner of archive %s.", r.Target, plan.Archive)
 	if len(plan.Judged) > 0 {
 		effect = fmt.Sprintf("This lets the points of earlier owners expire in archive %s.", plan.Archive)
 	}
-	agreed, err := r.agree(plan, func(p *page, wide bool) { r.writeClaim(p, plan, wide) }, effect)
+	agreed, err := r.confirmPlan(plan, func(p *page, wide bool) { r.writeClaim(p, plan, wide) }, effect)
 	if !agreed {
 		return err
 	}
 	call.DryRun, call.Choice.Archive = false, plan.Archive
 	a, err := c.Call(ctx, call)
 	if err != nil {
-		return r.refused(a, err)
+		return r.showFailedChecks(a, err)
 	}
 	return r.Show(a, func(p *page, _ bool) {
 		if len(a.Judged) > 0 {
@@ -162,7 +162,7 @@ func (r *run) writeClaim(p *page, plan archivecall.Reply, wide bool) {
 
 func checkCommand(a *connect.App) *cobra.Command {
 	o := &run{App: a}
-	return o.setClusterHandler(&cobra.Command{Use: "check", Short: "Try the store from every broker", Long: checkLong, Args: command.Words(0, 0),
+	return o.setClusterHandler(&cobra.Command{Use: "check", Short: "Try the store from every broker", Long: checkLong, Args: command.ArgRange(0, 0),
 		Example: "  holdfast archive check"}, o.check)
 }
 

@@ -33,8 +33,8 @@ A missing or corrupt object ends the command with status 1.`
 
 // cat holds the flags and state of one run of `archive cat`.
 type cat struct {
-	reading
-	records.Printing
+	readOnlyRun
+	records.PrintFlags
 	offset     string
 	partitions []int32
 	number     int64
@@ -43,9 +43,9 @@ type cat struct {
 }
 
 func catCommand(a *connect.App) *cobra.Command {
-	o := &cat{reading: reading{run: run{App: a}}}
+	o := &cat{readOnlyRun: readOnlyRun{run: run{App: a}}}
 	cmd := &cobra.Command{Use: "cat TOPIC", Short: "Print the records of a topic from the store, without a cluster", Long: catLong,
-		Args: command.Words(1, 1), ValidArgsFunction: cobra.NoFileCompletions, RunE: command.Run(o.cat),
+		Args: command.ArgRange(1, 1), ValidArgsFunction: cobra.NoFileCompletions, RunE: command.Run(o.cat),
 		Example: "  holdfast archive cat orders --url /mnt/backups -f jsonl\n" +
 			"  holdfast archive cat orders --config server.properties --time -2h -p 0 -o 100:200 -f '%o %v\\n'"}
 	f := cmd.Flags()
@@ -71,7 +71,7 @@ func (o *cat) cat(cmd *cobra.Command, args []string) error {
 		return failure.Usagef("-n %d: expected a number of records", o.number)
 	}
 	out, err := o.Printer(o.Streams)
-	if err = display.CmpOr(err, o.choose(cmd, o.Streams)); err != nil {
+	if err = display.CmpOr(err, o.parseSelection(cmd, o.Streams)); err != nil {
 		return err
 	}
 	store, err := o.open()
@@ -111,7 +111,7 @@ func (o *cat) decodeTopic(ctx context.Context, c *archive.Chosen, t *catalog.Top
 
 type printer func(*kgo.Record) error
 
-var errPrinted = errors.New("so many records are printed")
+var errLimitReached = errors.New("so many records are printed")
 
 func (o *cat) printTopic(ctx context.Context, c *archive.Chosen, t *catalog.Topic, span position.OffsetRange, out printer) error {
 	if i := slices.IndexFunc(o.partitions, func(p int32) bool { return p < 0 || int(p) >= len(t.Partitions) }); i >= 0 {
@@ -149,7 +149,7 @@ func (o *cat) printTopic(ctx context.Context, c *archive.Chosen, t *catalog.Topi
 		}
 		from := restore.Partition{Archive: c.Archive, Topic: t, Index: kafka.PartitionIndex(i)}
 		err := from.Records(ctx, span, func(r *kgo.Record) error { return o.print(out, r) })
-		if errors.Is(err, errPrinted) {
+		if errors.Is(err, errLimitReached) {
 			return nil
 		}
 		if err != nil {
@@ -168,7 +168,7 @@ func (o *cat) print(out printer, r *kgo.Record) error {
 		return err
 	}
 	if o.printed++; o.printed == o.number {
-		return errPrinted
+		return errLimitReached
 	}
 	return nil
 }

@@ -31,12 +31,12 @@ from that file or from the brokers' variables, such as HOLDFAST_ARCHIVE_S3_SECRE
 )
 
 // pointSelector holds the flags that select a restore point.
-type choosing struct {
+type pointSelector struct {
 	choice   archivecall.Choice
 	time, id string
 }
 
-func (c *choosing) pointFlags(cmd *cobra.Command) {
+func (c *pointSelector) pointFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&c.choice.Point, "point", "", "the restore point, as 'archive list' names it, or "+latest)
 	f.StringVar(&c.time, "time", "", "the newest point that was finished by then: 2026-01-31T12:00:00Z, a date, or -2h")
@@ -46,7 +46,7 @@ func (c *choosing) pointFlags(cmd *cobra.Command) {
 }
 
 // idFlag adds --id, which selects a topic by its id, to a command that takes a single topic.
-func (c *choosing) idFlag(cmd *cobra.Command) {
+func (c *pointSelector) idFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&c.id, "id", "", "the id of the topic, if its name has meant several")
 }
 
@@ -65,7 +65,7 @@ func parseID(text string) (id catalog.TopicID, _ error) {
 
 // expandPatterns replaces each glob in `names` with the matching topics of the selected restore point. Plain names
 // are not checked, because they may exist only in an earlier point.
-func (c *choosing) matching(ctx context.Context, from restore.Source, names []string) ([]string, error) {
+func (c *pointSelector) expandPatterns(ctx context.Context, from restore.Source, names []string) ([]string, error) {
 	if !slices.ContainsFunc(names, command.IsPattern) {
 		return names, nil
 	}
@@ -83,7 +83,7 @@ func (c *choosing) matching(ctx context.Context, from restore.Source, names []st
 
 // parseSelection validates the flags that select a restore point and fills in c.choice. An empty value, as from an
 // unset variable in a script, is an error, so that it does not silently select the newest point.
-func (c *choosing) choose(cmd *cobra.Command, s command.Streams) (err error) {
+func (c *pointSelector) parseSelection(cmd *cobra.Command, s command.Streams) (err error) {
 	for _, name := range []string{"point", "time", "archive", "from", "id"} {
 		if f := cmd.Flag(name); f != nil && f.Changed && f.Value.String() == "" {
 			return failure.Usagef("--%s is empty; give it a value, or leave it out", name)
@@ -114,14 +114,14 @@ func (c *choosing) choose(cmd *cobra.Command, s command.Streams) (err error) {
 }
 
 // readOnlyRun is one run of a command that only reads a restore point, and so can work without a cluster.
-type reading struct {
+type readOnlyRun struct {
 	run
-	choosing
+	pointSelector
 	url, file string
 	set       []string
 }
 
-func (r *reading) storeFlags(cmd *cobra.Command) {
+func (r *readOnlyRun) storeFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	r.pointFlags(cmd)
 	f.StringVar(&r.url, "url", "", "read this store without a cluster: a directory, or s3://BUCKET/PREFIX")
@@ -132,10 +132,10 @@ func (r *reading) storeFlags(cmd *cobra.Command) {
 
 // setSourceHandler adds the object store flags to cmd and makes f its handler. f reads directly from the store if
 // the flags name one, and otherwise through the cluster.
-func (r *reading) reads(cmd *cobra.Command, f func(context.Context, restore.Source) error) *cobra.Command {
+func (r *readOnlyRun) setSourceHandler(cmd *cobra.Command, f func(context.Context, restore.Source) error) *cobra.Command {
 	r.storeFlags(cmd)
-	return r.does(cmd, func(cmd *cobra.Command, _ []string) error {
-		if err := r.choose(cmd, r.Streams); err != nil {
+	return r.setHandler(cmd, func(cmd *cobra.Command, _ []string) error {
+		if err := r.parseSelection(cmd, r.Streams); err != nil {
 			return err
 		}
 		if given := cmd.Flags().Changed; !given("url") && !given("config") && !given("set") {
@@ -149,7 +149,7 @@ func (r *reading) reads(cmd *cobra.Command, f func(context.Context, restore.Sour
 	})
 }
 
-func (r *reading) open() (restore.Store, error) {
+func (r *readOnlyRun) open() (restore.Store, error) {
 	sources, err := r.sources()
 	if err != nil {
 		return restore.Store{}, err
@@ -171,7 +171,7 @@ func (r *reading) open() (restore.Store, error) {
 	return restore.Store{Reader: &archive.Reader{Store: store, Clock: e.Clock}}, nil
 }
 
-func (r *reading) sources() (s config.Sources, err error) {
+func (r *readOnlyRun) sources() (s config.Sources, err error) {
 	s = config.Sources{Env: r.Streams.Env, ReadFile: command.ReadProvided}
 	if r.file != "" {
 		if s.File, err = command.ReadProperties(r.Streams, r.file); err != nil {

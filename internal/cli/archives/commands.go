@@ -37,8 +37,8 @@ type run struct {
 }
 
 // setHandler makes f the handler of cmd, and adds the output and client flags.
-func (r *run) does(cmd *cobra.Command, f func(cmd *cobra.Command, args []string) error) *cobra.Command {
-	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) error { return r.Aim(f(cmd, args)) })
+func (r *run) setHandler(cmd *cobra.Command, f func(cmd *cobra.Command, args []string) error) *cobra.Command {
+	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) error { return r.RetargetFix(f(cmd, args)) })
 	cmd.ValidArgsFunction = cobra.NoFileCompletions
 	r.OutputFlag(cmd)
 	r.ClientFlags(cmd)
@@ -48,13 +48,13 @@ func (r *run) does(cmd *cobra.Command, f func(cmd *cobra.Command, args []string)
 // setClusterHandler makes cmd connect to the cluster and then call f. It suits commands that have no arguments to
 // validate before connecting.
 func (r *run) setClusterHandler(cmd *cobra.Command, f func(context.Context, restore.Cluster) error) *cobra.Command {
-	return r.does(cmd, func(cmd *cobra.Command, _ []string) error { return r.withCluster(cmd, f) })
+	return r.setHandler(cmd, func(cmd *cobra.Command, _ []string) error { return r.withCluster(cmd, f) })
 }
 
 func (r *run) withCluster(cmd *cobra.Command, f func(context.Context, restore.Cluster) error) error {
 	return r.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
 		// Stop the "no answer yet" warning: a delay here is usually caused by the object store, not by the brokers.
-		r.Silence.Stop()
+		r.NoAnswerTimer.Stop()
 		return f(ctx, restore.Cluster{Conn: r.Conn, OnRetry: func(text string) { r.Say("%s", text) }})
 	})
 }
@@ -66,7 +66,7 @@ func (r *run) planFlags(cmd *cobra.Command) {
 
 // confirmPlan shows the plan, asks for confirmation and reports whether the command should proceed. In a dry run it
 // shows the plan and returns false.
-func (r *run) agree(plan any, write func(p *page, wide bool), question string) (bool, error) {
+func (r *run) confirmPlan(plan any, write func(p *page, wide bool), question string) (bool, error) {
 	if r.dryRun {
 		defer r.Talk(nothingChanged)
 		return false, r.Show(plan, write)
@@ -79,7 +79,7 @@ func (r *run) agree(plan any, write func(p *page, wide bool), question string) (
 }
 
 func (r *run) ago(at kafka.Timestamp) string {
-	return spanText(r.Streams.Clock.Now().Sub(time.UnixMilli(int64(at))))
+	return durationText(r.Streams.Clock.Now().Sub(time.UnixMilli(int64(at))))
 }
 
 // pointText describes a restore point, for example "1-7-0123456789ab of 2026-01-31T12:00:00Z (5m ago)".
@@ -90,7 +90,7 @@ func (r *run) pointText(h catalog.Head) string {
 func timeText(at kafka.Timestamp) string { return time.UnixMilli(int64(at)).UTC().Format(time.RFC3339) }
 
 // durationText formats a duration with at most its two largest units, such as 3d4h or 15m.
-func spanText(d time.Duration) string {
+func durationText(d time.Duration) string {
 	const day = 24 * time.Hour
 	d = max(d, 0)
 	two := func(large time.Duration, name string, small time.Duration, smallName string) string {
@@ -132,7 +132,7 @@ func writeNotes(p *page, label string, notes []archivecall.Note, all bool) {
 
 // writeStaleOffsets writes a warning if the restore point could not fetch the committed offsets of some
 // __consumer_offsets partitions.
-func writeSilent(p *page, h catalog.Head) {
+func writeStaleOffsets(p *page, h catalog.Head) {
 	if h.Silent > 0 {
 		p.Line("incomplete: the groups of %s of __consumer_offsets have the offsets of an earlier point, or none",
 			count(h.Silent, "partition"))

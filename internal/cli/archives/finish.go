@@ -21,9 +21,9 @@ beyond that is missing, and new records come behind those offsets. "loss list" k
 func finishCommand(a *connect.App) *cobra.Command {
 	o := &run{App: a}
 	cmd := &cobra.Command{Use: "finish NUMBER", Short: "Open the topics of a stuck restore, without what is missing", Long: finishLong,
-		Args: command.Words(1, 1), Example: "  holdfast archive finish 3 --dry-run"}
+		Args: command.ArgRange(1, 1), Example: "  holdfast archive finish 3 --dry-run"}
 	o.planFlags(cmd)
-	return o.does(cmd, func(cmd *cobra.Command, args []string) error {
+	return o.setHandler(cmd, func(cmd *cobra.Command, args []string) error {
 		number, err := parseNumber(args[0])
 		if err != nil {
 			return err
@@ -33,18 +33,18 @@ func finishCommand(a *connect.App) *cobra.Command {
 }
 
 // finishResult is the JSON or YAML output of `archive finish`.
-type finished struct {
+type finishResult struct {
 	Number  int64              `json:"number"`
 	Lacking []archivecall.Note `json:"lacking"`
 	// Total sums up the missing data of all partitions, including those that do not fit into the list Lacking.
 	Total archivecall.Shortfall `json:"total"`
 }
 
-func finishedOf(number int64, a archivecall.Reply) finished {
-	return finished{number, append([]archivecall.Note{}, a.Lacking...), a.Shortfall}
+func newFinishResult(number int64, a archivecall.Reply) finishResult {
+	return finishResult{number, append([]archivecall.Note{}, a.Lacking...), a.Shortfall}
 }
 
-func (f finished) write(p *page, _ bool) {
+func (f finishResult) write(p *page, _ bool) {
 	writeNotes(p, "missing", f.Lacking, true)
 	if more := f.Total.Partitions - len(f.Lacking); more > 0 {
 		p.Line("missing: records of %s more", count(more, "partition"))
@@ -65,8 +65,8 @@ func (r *run) finish(ctx context.Context, c restore.Cluster, number int64) error
 	if err != nil {
 		return err
 	}
-	shown := finishedOf(number, plan)
-	agreed, err := r.agree(shown, shown.write,
+	shown := newFinishResult(number, plan)
+	agreed, err := r.confirmPlan(shown, shown.write,
 		fmt.Sprintf("This opens the topics of restore %d on %s as they are, and cannot be taken back.", number, r.Target))
 	if !agreed {
 		return err
@@ -75,7 +75,7 @@ func (r *run) finish(ctx context.Context, c restore.Cluster, number int64) error
 	if err != nil {
 		return err
 	}
-	return r.Show(finishedOf(number, a), func(p *page, _ bool) {
+	return r.Show(newFinishResult(number, a), func(p *page, _ bool) {
 		p.Line("Restore %d has ended, and its topics are open for writes. `holdfast loss list` names what they lack.", number)
 	})
 }

@@ -19,17 +19,17 @@ import (
 
 // pollPausePerPartition is the pause between status polls, for each partition being restored. Every poll makes the
 // brokers go over all partitions of the restore, so large restores are polled less often.
-const pauseEach = time.Millisecond
+const pollPausePerPartition = time.Millisecond
 
 // restoreResult is the JSON or YAML output of `archive restore`.
-type outcome struct {
+type restoreResult struct {
 	restore.Plan
 	// Restore is the last status of the restore, or nil if the command did not wait.
 	Restore *archivecall.Restoration `json:"restore,omitzero"`
 }
 
 // restoreWait is the state of a command that waits for a restore to end, including the status from the last poll.
-type following struct {
+type restoreWait struct {
 	plan    restore.Plan
 	watcher restore.Watcher
 
@@ -38,9 +38,9 @@ type following struct {
 	stage   restore.Stage
 }
 
-func (o *restoring) follow(ctx context.Context, c restore.Cluster, plan restore.Plan) error {
-	f := &following{plan: plan, watcher: restore.Watcher{Clock: o.Clock, Number: plan.Number}}
-	err := connect.Follow(ctx, o.App, connect.Endless, func(ctx context.Context) (connect.Progress, error) { return f.poll(ctx, c) })
+func (o *restoreRun) follow(ctx context.Context, c restore.Cluster, plan restore.Plan) error {
+	f := &restoreWait{plan: plan, watcher: restore.Watcher{Clock: o.Clock, Number: plan.Number}}
+	err := connect.Follow(ctx, o.App, connect.NoTimeout, func(ctx context.Context) (connect.Progress, error) { return f.poll(ctx, c) })
 	if err != nil {
 		again := "run the command again"
 		if o.time != "" { // A relative --time may select a different restore point when the command is run again.
@@ -49,10 +49,10 @@ func (o *restoring) follow(ctx context.Context, c restore.Cluster, plan restore.
 		return connect.IfUnfinished(err, fmt.Sprintf("Restore %d goes on in the cluster, and deleting its topics cancels it.\n"+
 			"To follow it, see `holdfast archive status`, or %s.", plan.Number, again))
 	}
-	return display.CmpOr(o.Show(outcome{plan, &f.seen}, func(p *page, _ bool) { f.write(p, o.request) }), f.failure())
+	return display.CmpOr(o.Show(restoreResult{plan, &f.seen}, func(p *page, _ bool) { f.write(p, o.request) }), f.failure())
 }
 
-func (f *following) poll(ctx context.Context, c restore.Cluster) (connect.Progress, error) {
+func (f *restoreWait) poll(ctx context.Context, c restore.Cluster) (connect.Progress, error) {
 	s, err := c.Status(ctx)
 	if err != nil {
 		return connect.Progress{}, err
@@ -65,7 +65,7 @@ func (f *following) poll(ctx context.Context, c restore.Cluster) (connect.Progre
 	if f.stage == restore.Unseen {
 		return progress, nil
 	}
-	progress.Figures, progress.Pause = copiedText(f.seen), time.Duration(f.seen.Partitions)*pauseEach
+	progress.Figures, progress.Pause = copiedText(f.seen), time.Duration(f.seen.Partitions)*pollPausePerPartition
 	if left := f.plan.SecondsLeft(f.seen); left > 0 {
 		progress.Figures += ", " + ops.TimeText(left) + " left"
 	}
@@ -79,7 +79,7 @@ func (f *following) poll(ctx context.Context, c restore.Cluster) (connect.Progre
 	return progress, nil
 }
 
-func (f *following) failure() error {
+func (f *restoreWait) failure() error {
 	n := f.plan.Number
 	switch f.stage {
 	case restore.Damaged:
@@ -104,14 +104,14 @@ func (f *following) failure() error {
 	return nil
 }
 
-func (f *following) write(p *page, asked restore.Request) {
+func (f *restoreWait) write(p *page, asked restore.Request) {
 	writeRestoreNotes(p, f.seen)
 	if f.stage != restore.Restored {
 		return
 	}
 	p.Line("Restore %d is done: %s restored and open for writes, with the offsets of %s.", f.seen.Number, count(f.seen.Topics, "topic"),
 		count(f.seen.Groups, "group"))
-	p.Line("Retention by age and compaction wait for %s, so that consumers can catch up.", spanText(f.plan.Hold(f.seen)))
+	p.Line("Retention by age and compaction wait for %s, so that consumers can catch up.", durationText(f.plan.Hold(f.seen)))
 	p.Line("To end that for a topic, lower its retention by any amount: `holdfast topic alter TOPIC --set retention.ms=MS`,")
 	p.Line("or delete.retention.ms if it is compacted.")
 	suggestCheck(p, f.plan)

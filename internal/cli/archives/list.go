@@ -24,13 +24,13 @@ const listLong = `List the restore points of an archive, the oldest first, and t
 ` + withoutCluster
 
 func listCommand(a *connect.App) *cobra.Command {
-	o := &reading{run: run{App: a}}
+	o := &readOnlyRun{run: run{App: a}}
 	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List restore points, or the topics of one", Long: listLong,
-		Args: command.Words(0, 0),
+		Args: command.ArgRange(0, 0),
 		Example: "  holdfast archive list\n  holdfast archive list --point latest\n  holdfast archive list --time -2h\n" +
 			"  holdfast archive list --url /mnt/backups"}
 	all := cmd.Flags().Bool("all", false, fmt.Sprintf("list every point, and not only the newest %d", archive.ListedMax))
-	return o.reads(cmd, func(ctx context.Context, from restore.Source) error {
+	return o.setSourceHandler(cmd, func(ctx context.Context, from restore.Source) error {
 		if cmd.Flags().Changed("point") || cmd.Flags().Changed("time") {
 			return o.listTopics(ctx, from)
 		}
@@ -38,7 +38,7 @@ func listCommand(a *connect.App) *cobra.Command {
 	})
 }
 
-func (r *reading) listPoints(ctx context.Context, from restore.Source, all bool) error {
+func (r *readOnlyRun) listPoints(ctx context.Context, from restore.Source, all bool) error {
 	a, err := restore.List(ctx, from, r.choice, all)
 	if err != nil {
 		return err
@@ -119,7 +119,7 @@ func writeArchives(p *page, a archivecall.Reply) {
 	}
 }
 
-func (r *reading) listTopics(ctx context.Context, from restore.Source) error {
+func (r *readOnlyRun) listTopics(ctx context.Context, from restore.Source) error {
 	c, err := restore.Show(ctx, from, r.choice, nil)
 	if err != nil {
 		return err
@@ -132,12 +132,12 @@ func (r *reading) listTopics(ctx context.Context, from restore.Source) error {
 			writePartitions(p, c.Topics)
 		}
 		writeNotes(p, "incomplete", c.Incomplete(), wide)
-		writeSilent(p, c.Point)
-		r.writeProof(p, c.Proof)
+		writeStaleOffsets(p, c.Point)
+		r.writeReadBack(p, c.Proof)
 	})
 }
 
-func (r *run) writeProof(p *page, proof *archivecall.Proof) {
+func (r *run) writeReadBack(p *page, proof *archivecall.Proof) {
 	if p.Line("Read back: %s.", backups.ReadText(proof, r.ago)); proof == nil {
 		return
 	}

@@ -25,10 +25,10 @@ Exit status: 0 the point is complete, 10 it is not, 1 none was made in time.`
 
 // defaultPointTimeout is the default of --timeout. It covers a restore point that is already in progress and the
 // next one, each of which may wait for one archive interval.
-const pointDefault = 35 * time.Minute
+const defaultPointTimeout = 35 * time.Minute
 
 // pointRun holds the flags and state of one run of `archive point`.
-type point struct {
+type pointRun struct {
 	run
 	timeout time.Duration
 
@@ -37,12 +37,12 @@ type point struct {
 }
 
 func pointCommand(a *connect.App) *cobra.Command {
-	o := &point{run: run{App: a}}
+	o := &pointRun{run: run{App: a}}
 	cmd := &cobra.Command{Use: "point", Short: "Make a restore point now, and wait until it is complete", Long: pointLong,
-		Args:    command.Words(0, 0),
+		Args:    command.ArgRange(0, 0),
 		Example: "  holdfast archive point\n  holdfast archive point --timeout 2h     the first one of a large cluster"}
-	cmd.Flags().DurationVar(&o.timeout, "timeout", pointDefault, "how long to wait")
-	return o.does(cmd, func(cmd *cobra.Command, _ []string) error {
+	cmd.Flags().DurationVar(&o.timeout, "timeout", defaultPointTimeout, "how long to wait")
+	return o.setHandler(cmd, func(cmd *cobra.Command, _ []string) error {
 		if o.timeout <= 0 {
 			return failure.Usagef("--timeout %s: expected a time such as 10m", o.timeout)
 		}
@@ -50,7 +50,7 @@ func pointCommand(a *connect.App) *cobra.Command {
 	})
 }
 
-func (o *point) make(ctx context.Context, c restore.Cluster) error {
+func (o *pointRun) make(ctx context.Context, c restore.Cluster) error {
 	err := connect.Follow(ctx, o.App, o.timeout, func(ctx context.Context) (connect.Progress, error) { return o.poll(ctx, c) })
 	if err != nil {
 		return connect.IfUnfinished(err, "The cluster goes on with the point. `holdfast archive status` shows what it waits for.")
@@ -66,14 +66,14 @@ func (o *point) make(ctx context.Context, c restore.Cluster) error {
 		}
 		result.Incomplete = contents.Incomplete()
 	}
-	err = o.Show(result, func(p *page, wide bool) { writeMade(p, result.Point, result.Incomplete, wide) })
+	err = o.Show(result, func(p *page, wide bool) { writeNewPoint(p, result.Point, result.Incomplete, wide) })
 	if !o.made.IsComplete() {
 		return display.CmpOr(err, command.Exit(command.ExitBad))
 	}
 	return err
 }
 
-func (o *point) poll(ctx context.Context, c restore.Cluster) (connect.Progress, error) {
+func (o *pointRun) poll(ctx context.Context, c restore.Cluster) (connect.Progress, error) {
 	a, err := c.Try(ctx, archivecall.Call{Kind: archivecall.Point, After: o.after})
 	if err != nil {
 		return connect.Progress{}, err
@@ -85,11 +85,11 @@ func (o *point) poll(ctx context.Context, c restore.Cluster) (connect.Progress, 
 		return connect.Progress{}, nil
 	}
 	s, err := c.Status(ctx)
-	return makingOf(s), err
+	return pointProgress(s), err
 }
 
 // pointProgress describes what the next restore point is waiting for.
-func makingOf(s archivecall.Status) connect.Progress {
+func pointProgress(s archivecall.Status) connect.Progress {
 	progress, backlog := connect.Progress{Waits: "the point is being made"}, int64(0)
 	for _, w := range s.Brokers {
 		if backlog += w.Backlog; w.StoreError != nil {
@@ -110,7 +110,7 @@ func makingOf(s archivecall.Status) connect.Progress {
 	return progress
 }
 
-func writeMade(p *page, h catalog.Head, incomplete []archivecall.Note, wide bool) {
+func writeNewPoint(p *page, h catalog.Head, incomplete []archivecall.Note, wide bool) {
 	what := fmt.Sprintf("%s, %s, %s", count(h.Topics, "topic"), count(h.Groups, "group"), display.BytesText(h.Bytes))
 	if h.IsComplete() {
 		p.Line("Point %s is complete: %s.", h.Point, what)
@@ -118,6 +118,6 @@ func writeMade(p *page, h catalog.Head, incomplete []archivecall.Note, wide bool
 	}
 	p.Line("Point %s is stored, but not complete: %s.", h.Point, what)
 	writeNotes(p, "incomplete", incomplete, wide)
-	writeSilent(p, h)
+	writeStaleOffsets(p, h)
 	p.Line("%s", backups.Fix(archivecall.Incomplete))
 }

@@ -43,19 +43,19 @@ const restoreExample = `  holdfast archive restore --topic orders --as orders-be
   holdfast archive restore --all --from production --yes`
 
 // restoreRun holds the flags and state of one run of `archive restore`.
-type restoring struct {
+type restoreRun struct {
 	run
-	choosing
+	pointSelector
 	request  restore.Request
 	noWait   bool
 	throttle string
 }
 
 func restoreCommand(a *connect.App) *cobra.Command {
-	o := &restoring{run: run{App: a}}
+	o := &restoreRun{run: run{App: a}}
 	cmd := &cobra.Command{Use: "restore (--topic TOPIC | --all | --schemas)",
 		Short: "Bring back topics or the whole cluster from a restore point",
-		Long:  restoreLong, Example: restoreExample, Args: command.Words(0, 0)}
+		Long:  restoreLong, Example: restoreExample, Args: command.ArgRange(0, 0)}
 	f, wish := cmd.Flags(), &o.request.Wish
 	f.StringSliceVar(&o.request.Topics, "topic", nil, "the topic to restore, or a pattern such as 'shop.*'; may be repeated")
 	f.StringVar(&wish.As, "as", "", "the name that the one topic gets")
@@ -72,7 +72,7 @@ func restoreCommand(a *connect.App) *cobra.Command {
 	o.pointFlags(cmd)
 	o.idFlag(cmd)
 	o.planFlags(cmd)
-	return o.does(cmd, func(cmd *cobra.Command, _ []string) error {
+	return o.setHandler(cmd, func(cmd *cobra.Command, _ []string) error {
 		if err := o.prepare(cmd); err != nil {
 			return err
 		}
@@ -80,7 +80,7 @@ func restoreCommand(a *connect.App) *cobra.Command {
 	})
 }
 
-func (o *restoring) prepare(cmd *cobra.Command) error {
+func (o *restoreRun) prepare(cmd *cobra.Command) error {
 	given, topics, wish := cmd.Flags().Changed, o.request.Topics, o.request.Wish
 	isOne := len(topics) == 1 && !command.IsPattern(topics[0])
 	switch {
@@ -104,14 +104,14 @@ func (o *restoring) prepare(cmd *cobra.Command) error {
 		}
 		o.request.Wish.Throttle = &rate
 	}
-	err := o.choose(cmd, o.Streams)
+	err := o.parseSelection(cmd, o.Streams)
 	o.request.Choice, o.request.Topics = o.choice, slices.Compact(slices.Sorted(slices.Values(topics)))
 	return err
 }
 
 // restoreWhenStarted connects and runs the restore. It retries for up to restore.AwayMax, because the brokers of a
 // new cluster close every connection until they have found each other.
-func (o *restoring) restoreWhenStarted(cmd *cobra.Command) error {
+func (o *restoreRun) restoreWhenStarted(cmd *cobra.Command) error {
 	now := o.Streams.Clock
 	for began, tries := now.Now(), 0; ; tries++ {
 		connected := false
@@ -136,13 +136,13 @@ func (o *restoring) restoreWhenStarted(cmd *cobra.Command) error {
 // mayBeStarting reports whether the connection error may come from a cluster that is still starting. It is false if
 // nothing listens at any bootstrap address, which suggests a wrong address. All addresses are probed, because err
 // names only one.
-func (o *restoring) mayBeStarting(err error) bool {
+func (o *restoreRun) mayBeStarting(err error) bool {
 	c, unread := o.ClientConfig()
 	return unread == nil && (ops.IsAway(err) || errors.Is(err, connect.ErrRefused)) && slices.ContainsFunc(c.Brokers, ops.Listens)
 }
 
-func (o *restoring) restore(ctx context.Context, c restore.Cluster) (err error) {
-	if o.request.Topics, err = o.matching(ctx, c, o.request.Topics); err != nil {
+func (o *restoreRun) restore(ctx context.Context, c restore.Cluster) (err error) {
+	if o.request.Topics, err = o.expandPatterns(ctx, c, o.request.Topics); err != nil {
 		return err
 	}
 	plan, err := c.Plan(ctx, o.request)
@@ -159,13 +159,13 @@ func (o *restoring) restore(ctx context.Context, c restore.Cluster) (err error) 
 	if len(plan.Topics) == 0 && plan.Schemas != nil {
 		question = fmt.Sprintf("This restores %s to %s.", count(plan.Schemas.Added, "schema"), o.Target)
 	}
-	if agreed, err := o.agree(plan, write, question); !agreed {
+	if agreed, err := o.confirmPlan(plan, write, question); !agreed {
 		return err
 	}
-	return o.carryOut(ctx, c, plan)
+	return o.execute(ctx, c, plan)
 }
 
-func (o *restoring) carryOut(ctx context.Context, c restore.Cluster, shown restore.Plan) error {
+func (o *restoreRun) execute(ctx context.Context, c restore.Cluster, shown restore.Plan) error {
 	plan, err := c.Begin(ctx, o.request, shown)
 	// Starting the restore can add warnings, for example about a user that the cluster refused to create.
 	for _, text := range plan.Warnings {
@@ -182,7 +182,7 @@ func (o *restoring) carryOut(ctx context.Context, c restore.Cluster, shown resto
 	case len(plan.Obstacles) > 0:
 		return display.CmpOr(o.Show(plan, func(*page, bool) {}), refusal(plan))
 	case plan.Number == 0:
-		return o.Show(outcome{Plan: plan}, func(p *page, _ bool) {
+		return o.Show(restoreResult{Plan: plan}, func(p *page, _ bool) {
 			switch {
 			case !o.request.Wish.OnlySchemas:
 				p.Line("No topic had to be restored.")
@@ -194,7 +194,7 @@ func (o *restoring) carryOut(ctx context.Context, c restore.Cluster, shown resto
 			suggestCheck(p, plan)
 		})
 	case o.noWait:
-		return o.Show(outcome{Plan: plan}, func(p *page, _ bool) {
+		return o.Show(restoreResult{Plan: plan}, func(p *page, _ bool) {
 			p.Line("Restore %d has begun. `holdfast archive status` shows its progress.", plan.Number)
 			suggestCheck(p, plan)
 		})
@@ -216,7 +216,7 @@ func suggestCheck(p *page, plan restore.Plan) {
 
 // noteEndedRestore prints a note if the requested restore seems to have finished already. Without the note, a user
 // who reruns the command would only be told to delete the restored topics.
-func (o *restoring) noteEndedRestore(ctx context.Context, c restore.Cluster, plan restore.Plan) {
+func (o *restoreRun) noteEndedRestore(ctx context.Context, c restore.Cluster, plan restore.Plan) {
 	s, err := c.Status(ctx)
 	if err != nil || len(plan.Topics) > 0 || len(s.Restores) == 0 || o.request.Wish.OnlySchemas {
 		return
@@ -237,7 +237,7 @@ func refusal(plan restore.Plan) error {
 	return failure.WithFix(errors.New("the restore is refused, and nothing was changed"), "%s", strings.Join(lines, "\n"))
 }
 
-func (o *restoring) writePlan(p *page, plan restore.Plan, wide bool) {
+func (o *restoreRun) writePlan(p *page, plan restore.Plan, wide bool) {
 	p.Line("From point %s in archive %s:", o.pointText(plan.Point), plan.Archive)
 	var rows [][]any
 	var incomplete []archivecall.Note

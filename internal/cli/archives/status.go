@@ -28,9 +28,9 @@ Exit status: 10 if there is a problem for which "cluster health" fails.`
 func statusCommand(a *connect.App) *cobra.Command {
 	o, watch := &run{App: a}, false
 	cmd := &cobra.Command{Use: "status", Short: "Show the age of the backup, what is wrong with it, and restores", Long: statusLong,
-		Args: command.Words(0, 0), Example: "  holdfast archive status\n  holdfast archive status --watch"}
+		Args: command.ArgRange(0, 0), Example: "  holdfast archive status\n  holdfast archive status --watch"}
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until Ctrl-C")
-	return o.does(cmd, func(cmd *cobra.Command, _ []string) error {
+	return o.setHandler(cmd, func(cmd *cobra.Command, _ []string) error {
 		if watch {
 			return a.Watch(cmd, o.status)
 		}
@@ -82,12 +82,12 @@ func (r *run) writeBackup(p *page, s archivecall.Status, wide bool) {
 		p.Line("Archive %s in %s: this cluster only reads it (%s).", s.Archive, display.Dash(s.URL), s.Ownership)
 		return
 	}
-	p.Line("Archive %s in %s: a point every %s, kept for %s.", s.Archive, display.Dash(s.URL), spanText(s.Interval), spanText(s.History))
+	p.Line("Archive %s in %s: a point every %s, kept for %s.", s.Archive, display.Dash(s.URL), durationText(s.Interval), durationText(s.History))
 	if s.Points > 0 {
 		p.Line("%s; the oldest began %s, and the newest %s.", count(s.Points, "restore point"), ageText(s.OldestAge), ageText(s.Age))
 	}
 	p.Line("Newest complete point: %s.", ageText(s.CompleteAge))
-	writeReading(p, s.Reading, wide)
+	writeScrubStatus(p, s.Reading, wide)
 	if s.Adopted {
 		p.Line("The points from before the claim are kept, too, and not counted here: `holdfast archive list` shows all.")
 	}
@@ -98,10 +98,10 @@ func (r *run) writeBackup(p *page, s archivecall.Status, wide bool) {
 			writeNotes(p, "waiting", w.WaitsFor, wide)
 		}
 	}
-	writeWork(p, s.Brokers)
+	writeUploads(p, s.Brokers)
 }
 
-func writeReading(p *page, r *archivecall.Reading, wide bool) {
+func writeScrubStatus(p *page, r *archivecall.Reading, wide bool) {
 	switch {
 	case r == nil:
 		p.Line("No point is read back until the upgrade is finalised: `holdfast cluster upgrade`.")
@@ -115,7 +115,7 @@ func writeReading(p *page, r *archivecall.Reading, wide bool) {
 		p.Line("To be read back: %s; %d%% of %s are read.", count(r.Unread, "point"), r.NextPercent, r.Next)
 	}
 	if r.ProvenAge != archivecall.Never {
-		p.Line("Scrub: every %s; the oldest reading of an object was %s at most.", spanText(r.ScrubInterval), ageText(r.ProvenAge))
+		p.Line("Scrub: every %s; the oldest reading of an object was %s at most.", durationText(r.ScrubInterval), ageText(r.ProvenAge))
 	}
 	if r.Scrubs != "" {
 		p.Line("A scrub runs from the newest point to the oldest, and is at %s.", r.Scrubs)
@@ -130,10 +130,10 @@ func ageText(age time.Duration) string {
 	if age == archivecall.Never {
 		return "none yet"
 	}
-	return spanText(age) + " ago"
+	return durationText(age) + " ago"
 }
 
-func writeWork(p *page, brokers []archivecall.Work) {
+func writeUploads(p *page, brokers []archivecall.Work) {
 	var rows [][]any
 	for _, w := range brokers {
 		row := []any{fmt.Sprint(w.Broker), "ok", display.BytesText(w.Backlog), display.BytesText(w.Uploaded)}
@@ -141,7 +141,7 @@ func writeWork(p *page, brokers []archivecall.Work) {
 		case w.Silent:
 			row = []any{row[0], "no answer", "?", "?"}
 		case w.StoreError != nil:
-			row[1] = fmt.Sprintf("%s for %s", w.StoreError.Cause, spanText(w.FailingFor))
+			row[1] = fmt.Sprintf("%s for %s", w.StoreError.Cause, durationText(w.FailingFor))
 		}
 		rows = append(rows, row)
 	}

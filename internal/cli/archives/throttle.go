@@ -14,8 +14,8 @@ import (
 func throttleCommand(a *connect.App) *cobra.Command {
 	o := &run{App: a}
 	cmd := &cobra.Command{Use: "throttle NUMBER RATE", Short: "Limit the bytes a second that each broker copies for a restore",
-		Args: command.Words(2, 2), Example: "  holdfast archive throttle 3 50MiB\n  holdfast archive throttle 3 none"}
-	return o.does(cmd, func(cmd *cobra.Command, args []string) error {
+		Args: command.ArgRange(2, 2), Example: "  holdfast archive throttle 3 50MiB\n  holdfast archive throttle 3 none"}
+	return o.setHandler(cmd, func(cmd *cobra.Command, args []string) error {
 		number, err := parseNumber(args[0])
 		if err != nil {
 			return err

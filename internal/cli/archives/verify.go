@@ -31,19 +31,19 @@ Exit status: 0 all of it can be read, 10 an object is missing or corrupt, 1 the 
 const progressInterval = 5 * time.Second
 
 func verifyCommand(a *connect.App) *cobra.Command {
-	o := &reading{run: run{App: a}}
+	o := &readOnlyRun{run: run{App: a}}
 	cmd := &cobra.Command{Use: "verify", Short: "Read a whole restore point, and name what is damaged", Long: verifyLong,
-		Args: command.Words(0, 0),
+		Args: command.ArgRange(0, 0),
 		Example: "  holdfast archive verify\n  holdfast archive verify --time -24h --topic orders\n" +
 			"  holdfast archive verify --config /etc/holdfast/server.properties"}
 	topics := cmd.Flags().StringSlice("topic", nil, "only this topic, or those of a pattern such as 'shop.*'; may be repeated")
 	a.CompleteFlag(cmd, "topic", a.CompleteTopics)
-	return o.reads(cmd, func(ctx context.Context, from restore.Source) error { return o.verify(ctx, from, *topics) })
+	return o.setSourceHandler(cmd, func(ctx context.Context, from restore.Source) error { return o.verify(ctx, from, *topics) })
 }
 
-func (r *reading) verify(ctx context.Context, from restore.Source, topics []string) error {
+func (r *readOnlyRun) verify(ctx context.Context, from restore.Source, topics []string) error {
 	var v restore.Verification
-	topics, err := r.matching(ctx, from, topics)
+	topics, err := r.expandPatterns(ctx, from, topics)
 	if err == nil {
 		v, err = restore.Verify(ctx, from, r.choice, topics, r.progress())
 	}
@@ -87,7 +87,7 @@ func (r *run) writeVerification(p *page, v restore.Verification) {
 	p.Line("Point %s: read %s in %s, %s.", r.pointText(v.Point), count(v.Records, "record"), count(v.Read, "partition"),
 		display.BytesText(v.Bytes))
 	writeNotes(p, "incomplete", v.Incomplete, true)
-	writeSilent(p, v.Point)
+	writeStaleOffsets(p, v.Point)
 	writeNotes(p, "damaged", v.Damaged, true)
 	if v.MoreDamaged > 0 {
 		p.Line("damaged: %d more", v.MoreDamaged)

@@ -44,12 +44,12 @@ const example = `  holdfast bench                                     against ho
 func Commands(with *connect.App) []*cobra.Command {
 	a := &app{App: with}
 	cmd := &cobra.Command{Use: "bench", Short: "Measure a cluster's rate and latency", Long: long, Example: example,
-		Args: command.Words(0, 0), RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+		Args: command.ArgRange(0, 0), RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			given := cmd.Flags().Changed
 			if err := cmp.Or(a.checkTopicFlags(given), a.plan.Check()); err != nil {
 				return err
 			}
-			if err := a.takeProperties(given); err != nil {
+			if err := a.applyProperties(given); err != nil {
 				return err
 			}
 			return a.run(cmd.Context())
@@ -99,7 +99,7 @@ func (a *app) checkTopicFlags(given func(string) bool) error {
 
 // applyProperties takes linger, compression and acks from the client properties (-X, a file or a profile) unless a
 // flag sets them, and validates the result.
-func (a *app) takeProperties(given func(string) bool) error {
+func (a *app) applyProperties(given func(string) bool) error {
 	c, err := a.ClientConfig()
 	if err != nil {
 		return err

@@ -64,7 +64,7 @@ func (s *stage) bench(args string, status int, parts ...string) string {
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	cmd.SetArgs(strings.Fields(args + " -b " + s.ListenAddrs()[0]))
 	err := cmd.ExecuteContext(s.t.Context())
-	if ran, ok := errors.AsType[*command.RanError](err); ok {
+	if ran, ok := errors.AsType[*command.RunError](err); ok {
 		err = ran.Err
 	}
 	got := command.Report(streams, err)

@@ -51,7 +51,7 @@ func (a *app) report(r result) error {
 	if statusOf[r.Outcome()] == command.ExitOK {
 		return err
 	}
-	if err != nil && !command.QuietEnd(err) {
+	if err != nil && !command.IsBrokenPipe(err) {
 		a.Talk("error: print the result: %v", err)
 	}
 	return command.Exit(statusOf[r.Outcome()])

@@ -39,9 +39,9 @@ func (a *app) run(ctx context.Context) (err error) {
 		if err := t.create(running); err != nil {
 			return connect.Explain(c.Brokers, err)
 		}
-		defer func() { err = a.first(err, t.leave(ctx)) }()
+		defer func() { err = a.primaryError(err, t.cleanUp(ctx)) }()
 	}
-	if err := t.await(running); err != nil {
+	if err := t.awaitLeaders(running); err != nil {
 		return connect.Explain(c.Brokers, err)
 	}
 	meaning := load.MeaningOf(t.settings(running), a.plan.Acks, t.replicas)
@@ -74,7 +74,7 @@ func (a *app) run(ctx context.Context) (err error) {
 
 // primaryError returns the error that decides the exit status: err if it is not nil, and otherwise `later`. If both
 // are set, `later` is printed.
-func (a *app) first(err, later error) error {
+func (a *app) primaryError(err, later error) error {
 	if err != nil && later != nil {
 		command.Report(a.Streams, later)
 	}

@@ -56,7 +56,7 @@ func (t *topic) create(ctx context.Context) error {
 			"-p, -r and --set change what is asked for. --existing-topic takes a topic that was created for you.")
 	case err != nil:
 		return failure.WithFix(fmt.Errorf("create topic %s: %w", t.name, err),
-			"It may have been created all the same. If it is new and empty, `%s` removes it.", t.removal())
+			"It may have been created all the same. If it is new and empty, `%s` removes it.", t.deleteCommand())
 	}
 	t.id = answer.ID
 	return nil
@@ -75,7 +75,7 @@ func (a *app) topicSettings() map[string]*string {
 
 // awaitLeaders waits until every partition's leader responds, so that leader elections do not distort the
 // measurement.
-func (t *topic) await(ctx context.Context) error {
+func (t *topic) awaitLeaders(ctx context.Context) error {
 	waiting, cancel := clock.Within(ctx, t.app.Streams.Clock, t.app.plan.Wait)
 	defer cancel()
 	for {
@@ -131,15 +131,15 @@ func (t *topic) settings(ctx context.Context) map[string]string {
 }
 
 // cleanUp deletes the topic that this run created, unless --keep was given. Ctrl-C does not cancel the deletion.
-func (t *topic) leave(ctx context.Context) error {
+func (t *topic) cleanUp(ctx context.Context) error {
 	if t.app.keep {
-		t.app.Talk("to clean up: %s", t.removal())
+		t.app.Talk("to clean up: %s", t.deleteCommand())
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ops.RequestTimeout)
 	defer cancel()
 	if err := t.remove(ctx); err != nil {
-		return failure.WithFix(fmt.Errorf("delete topic %s, which bench has created: %w", t.name, err), "`%s` removes it.", t.removal())
+		return failure.WithFix(fmt.Errorf("delete topic %s, which bench has created: %w", t.name, err), "`%s` removes it.", t.deleteCommand())
 	}
 	t.app.Talk("deleted topic %s", display.Clean(t.name))
 	return nil
@@ -169,7 +169,7 @@ func (t *topic) remove(ctx context.Context) error {
 
 // deleteCommand returns the command line with which the user can delete the topic. Authentication flags are left
 // out, because they may contain a password.
-func (t *topic) removal() fmt.Stringer {
+func (t *topic) deleteCommand() fmt.Stringer {
 	line := shell.Program(t.app.Called(), "topic delete", t.name).With("--now")
 	if t.app.Profile != "" {
 		line = line.With("--profile", t.app.Profile)

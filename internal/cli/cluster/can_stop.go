@@ -34,18 +34,18 @@ asked, or no member has the id. --wait asks again until the answer is yes or the
 func canStopCommand(a *app) *cobra.Command {
 	var wait time.Duration
 	cmd := &cobra.Command{Use: "can-stop ID...", Short: "Say whether these brokers can be stopped together now", Long: canStopLong,
-		Args: command.Words(1, command.NoMost), ValidArgsFunction: cobra.NoFileCompletions,
+		Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast cluster can-stop 2\n  holdfast cluster can-stop 4 5 6 --wait 10m && power-off-the-rack\n" +
 			"  holdfast cluster can-stop 2 -O json",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if wait < 0 {
 				return failure.Usagef("--wait %s: expected a duration such as 30s", wait)
 			}
-			ids, err := membersNamed(args)
+			ids, err := parseMemberIDs(args)
 			if err != nil {
 				return err
 			}
-			return a.checkWithin(cmd, wait, stopQuestion{a, ids}.poll)
+			return a.checkWithin(cmd, wait, stopCheck{a, ids}.poll)
 		})}
 	cmd.Flags().DurationVar(&wait, "wait", 0, "ask again until they can be stopped, for at most this long")
 	a.OutputFlag(cmd)
@@ -55,7 +55,7 @@ func canStopCommand(a *app) *cobra.Command {
 
 // parseMemberIDs parses node ids given as separate arguments or separated by commas. It returns them sorted and
 // without duplicates.
-func membersNamed(args []string) (ids []kafka.BrokerID, err error) {
+func parseMemberIDs(args []string) (ids []kafka.BrokerID, err error) {
 	for word := range strings.SplitSeq(strings.Join(args, ","), ",") {
 		id, err := strconv.ParseInt(word, 10, 32)
 		if err != nil || id < 0 {
@@ -68,7 +68,7 @@ func membersNamed(args []string) (ids []kafka.BrokerID, err error) {
 }
 
 // stopCheck is one run of `cluster can-stop`, which checks whether the nodes in `ids` can be stopped together.
-type stopQuestion struct {
+type stopCheck struct {
 	*app
 	ids []kafka.BrokerID
 }
@@ -91,7 +91,7 @@ type stopObstacle struct {
 	Advice string `json:"advice,omitempty"`
 }
 
-func (q stopQuestion) poll(ctx context.Context, adm *kadm.Client, wait time.Duration) error {
+func (q stopCheck) poll(ctx context.Context, adm *kadm.Client, wait time.Duration) error {
 	began := q.Streams.Clock.Now()
 	for {
 		seen, err := q.SurveyStop(ctx, adm, q.ids)
@@ -115,7 +115,7 @@ func (q stopQuestion) poll(ctx context.Context, adm *kadm.Client, wait time.Dura
 	}
 }
 
-func (q stopQuestion) report(v verdict.Stop) error {
+func (q stopCheck) report(v verdict.Stop) error {
 	out := stopResult{Brokers: q.ids, Answer: "no", Obstacles: []stopObstacle{}, Warnings: []stopObstacle{}}
 	status := command.Exit(command.ExitBad)
 	switch v.Worst() {

@@ -24,7 +24,7 @@ import (
 )
 
 func (a *app) clusterCommand() *cobra.Command {
-	info := &cobra.Command{Use: "info", Short: "Show the cluster's id and brokers", Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+	info := &cobra.Command{Use: "info", Short: "Show the cluster's id and brokers", Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast cluster info\n  holdfast cluster info -b broker-1:9092 -O json",
 		RunE:    command.Run(func(cmd *cobra.Command, _ []string) error { return a.Ask(cmd, a.clusterInfo) })}
 	a.OutputFlag(info)
@@ -41,7 +41,7 @@ replicas or that controller.voters names: stop it, and move its work to others f
 
 func (a *app) clusterUnregisterCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "unregister ID", Short: "Remove a broker that will not come back", Long: unregisterLong,
-		Args: command.Words(1, 1), ValidArgsFunction: cobra.NoFileCompletions, Example: "  holdfast cluster unregister 4",
+		Args: command.ArgRange(1, 1), ValidArgsFunction: cobra.NoFileCompletions, Example: "  holdfast cluster unregister 4",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 32)
 			if err != nil || id < 0 {

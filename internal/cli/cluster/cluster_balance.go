@@ -25,21 +25,21 @@ a broker is down. Each broker copies at most move.bytes.per.second, on top of ne
 
 // balance holds the flags of one run of `cluster balance`.
 type balance struct {
-	order
+	operation
 	expect     int
 	ifPossible bool
 }
 
 func balanceCommand(a *app) *cobra.Command {
-	o := &balance{order: order{app: a}}
+	o := &balance{operation: operation{app: a}}
 	cmd := &cobra.Command{Use: "balance", Short: "Even out the bytes and leaders of the brokers", Long: balanceLong,
-		Args: command.Words(0, 0),
+		Args: command.ArgRange(0, 0),
 		Example: "  holdfast cluster balance --dry-run\n  holdfast cluster balance\n  holdfast cluster balance --yes --wait 2h\n" +
 			"  holdfast cluster balance --cancel"}
 	cmd.Flags().IntVar(&o.expect, "expect", 0, "first wait until so many brokers are up")
 	cmd.Flags().BoolVar(&o.ifPossible, "if-possible", false,
 		"only warn if the balance cannot begin, such as before an upgrade is finalised")
-	o.flags(cmd, o.run)
+	o.bind(cmd, o.run)
 	return cmd
 }
 
@@ -63,11 +63,11 @@ func (o *balance) run(ctx context.Context, _ *kadm.Client) error {
 // begin shows the plan, asks for confirmation and tells the controller to start balancing. If err is nil and
 // `begun` is false, there is nothing to wait for.
 func (o *balance) begin(ctx context.Context) (begun bool, err error) {
-	if err := o.needPlanner(ctx); err != nil {
+	if err := o.requirePlanner(ctx); err != nil {
 		return false, err
 	}
 	if o.expect > 0 {
-		if err := connect.Follow(ctx, o.App.App, o.wait, o.expected); err != nil {
+		if err := connect.Follow(ctx, o.App.App, o.wait, o.pollLiveBrokers); err != nil {
 			return false, connect.IfUnfinished(err, "Nothing has moved.")
 		}
 	}
@@ -86,7 +86,7 @@ func (o *balance) begin(ctx context.Context) (begun bool, err error) {
 		return true, nil
 	case plan.PlannedCount == 0 && plan.Waits == "":
 		o.Talk("nothing to do: no move would make the brokers more even")
-		o.warnOfCrowded(plan)
+		o.warnOfFullDisks(plan)
 		return false, nil
 	}
 	if err := o.Confirm(o.yes, fmt.Sprintf("This balances the brokers of %s.", o.Target)); err != nil {
@@ -96,7 +96,7 @@ func (o *balance) begin(ctx context.Context) (begun bool, err error) {
 }
 
 // pollLiveBrokers reports progress towards --expect, the number of brokers that must be up before balancing starts.
-func (o *balance) expected(ctx context.Context) (connect.Progress, error) {
+func (o *balance) pollLiveBrokers(ctx context.Context) (connect.Progress, error) {
 	s, err := ops.ReassignStatus(ctx, o.Conn, "")
 	up := 0
 	for _, b := range s.Brokers {
@@ -118,13 +118,13 @@ func (o *balance) poll(ctx context.Context) (connect.Progress, error) {
 	case s.Balancing:
 		return progressOf(s, "the brokers are being balanced"), nil
 	}
-	o.Talk("the balance has ended on %s:\n%s", o.Target, sharesText(planner.Status{Brokers: s.Brokers}))
-	o.warnOfCrowded(s)
+	o.Talk("the balance has ended on %s:\n%s", o.Target, brokerTableText(planner.Status{Brokers: s.Brokers}))
+	o.warnOfFullDisks(s)
 	return connect.Progress{}, nil
 }
 
 // warnOfFullDisks warns about each broker whose disk is still too full and that no reassignment can relieve.
-func (o *balance) warnOfCrowded(s planner.Status) {
+func (o *balance) warnOfFullDisks(s planner.Status) {
 	for _, b := range s.Brokers {
 		if !b.Crowded {
 			continue
@@ -138,7 +138,7 @@ func (o *balance) warnOfCrowded(s planner.Status) {
 }
 
 func (o *balance) stop(ctx context.Context) error {
-	if err := o.needPlanner(ctx); err != nil {
+	if err := o.requirePlanner(ctx); err != nil {
 		return err
 	}
 	s, err := o.status(ctx, "")

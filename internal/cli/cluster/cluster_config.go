@@ -41,7 +41,7 @@ type brokerSetting struct {
 	Source string  `json:"source"`
 	Broker []int32 `json:"brokers"`
 	// InForce is there for the settings of the policy, which another name or another broker may decide.
-	InForce valueInForce `json:"in_force,omitzero"`
+	InForce effectiveValue `json:"in_force,omitzero"`
 }
 
 func (a *app) clusterConfigGetCommand() *cobra.Command {
@@ -76,7 +76,7 @@ func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []str
 			if len(keys) > 0 && !slices.Contains(keys, c.Key) || len(keys) == 0 && c.Source == kmsg.ConfigSourceDefaultConfig {
 				continue
 			}
-			source, inForce := sourceName(c.Source), inForceOf(c.Key, resource.Configs)
+			source, inForce := sourceName(c.Source), effectiveValueOf(c.Key, resource.Configs)
 			same := slices.IndexFunc(list, func(s brokerSetting) bool {
 				return s.Key == c.Key && s.Source == source && display.Deref(s.Value) == display.Deref(c.Value) && s.InForce.Value == inForce.Value
 			})
@@ -84,7 +84,7 @@ func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []str
 				same, list = len(list), append(list, brokerSetting{Key: c.Key, Value: c.Value, Source: source, InForce: inForce})
 			}
 			if list[same].InForce != inForce { // the brokers have it from different places
-				list[same].InForce = valueInForce{Key: inForce.Key, Value: inForce.Value, Source: sourceAgreed}
+				list[same].InForce = effectiveValue{Key: inForce.Key, Value: inForce.Value, Source: sourceAgreed}
 			}
 			list[same].Broker = append(list[same].Broker, b)
 		}
@@ -97,7 +97,7 @@ func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []str
 	slices.SortStableFunc(list, func(x, y brokerSetting) int { return strings.Compare(x.Key, y.Key) })
 	ofPolicy := slices.ContainsFunc(list, func(s brokerSetting) bool { return s.InForce.Key != "" })
 	if ofPolicy {
-		noteHolds(ctx, a, all, brokers.NodeIDs())
+		noteDeletionHolds(ctx, a, all, brokers.NodeIDs())
 	}
 	rows := make([]any, len(list))
 	for i := range list {
@@ -185,7 +185,7 @@ func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []
 	if err := a.allowHistory(ctx, changes, brokers, yes); err != nil {
 		return err
 	}
-	if err := a.allowOpening(ctx, adm, changes, yes); err != nil {
+	if err := a.allowWeakerSecurity(ctx, adm, changes, yes); err != nil {
 		return err
 	}
 	alter := adm.AlterBrokerConfigs

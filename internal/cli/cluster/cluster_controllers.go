@@ -36,7 +36,7 @@ func (a *app) clusterControllersCommand() *cobra.Command {
 	var set string
 	var wait time.Duration
 	cmd := &cobra.Command{Use: "controllers", Short: "List or choose the controllers that vote on metadata", Long: controllersLong,
-		Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast cluster controllers\n  holdfast cluster controllers --set 1,2,3,4,5\n  holdfast cluster controllers --set auto      let the cluster choose again",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			if !cmd.Flags().Changed("set") {

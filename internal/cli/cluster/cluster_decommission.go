@@ -41,21 +41,21 @@ const scriptWait = 10 * time.Minute
 
 // decommission holds the flags and state of one run of `cluster decommission`.
 type decommission struct {
-	order
+	operation
 	remove, ignoreUnknown bool
-	marks                 marks
-	before                []kafka.BrokerID // alreadyRemoved lists the brokers that had been removed before this run.
+	marks                 cancelDetector
+	alreadyRemoved        []kafka.BrokerID // alreadyRemoved lists the brokers that had been removed before this run.
 }
 
 func decommissionCommand(a *app) *cobra.Command {
-	o := &decommission{order: order{app: a}}
+	o := &decommission{operation: operation{app: a}}
 	cmd := &cobra.Command{Use: "decommission ID...", Short: "Retire brokers: move their replicas and votes to the others, and remove them",
-		Long: decommissionLong, Args: command.Words(1, command.NoMost),
+		Long: decommissionLong, Args: command.ArgRange(1, command.Unlimited),
 		Example: "  holdfast cluster decommission 4 --dry-run\n  holdfast cluster decommission 4 5 --yes --wait 2h\n" +
 			"  holdfast cluster decommission 4 --cancel"}
 	cmd.Flags().BoolVar(&o.remove, "unregister", false, "also wait until the brokers have stopped, and are removed from the cluster")
 	cmd.Flags().BoolVar(&o.ignoreUnknown, "ignore-unknown", false, "only warn of an id that the cluster does not know")
-	o.flags(cmd, o.run)
+	o.bind(cmd, o.run)
 	cmd.MarkFlagsMutuallyExclusive("unregister", "cancel")
 	cmd.MarkFlagsMutuallyExclusive("unregister", "no-wait")
 	return cmd
@@ -64,20 +64,20 @@ func decommissionCommand(a *app) *cobra.Command {
 func (o *decommission) run(ctx context.Context, adm *kadm.Client) error {
 	if !o.yes && !o.Streams.InTTY {
 		o.yes = true
-		if o.wait == connect.Endless {
+		if o.wait == connect.NoTimeout {
 			o.wait = scriptWait
 		}
 	}
-	planned, err := o.isPlanned(ctx)
+	planned, err := o.hasPlanner(ctx)
 	if err != nil {
 		return err
 	}
 	if !planned {
-		return o.runOlder(ctx, adm)
+		return o.runLegacy(ctx, adm)
 	}
-	var now leavers
-	if err := o.insist(ctx, func(ctx context.Context) (err error) {
-		now, err = o.survey(ctx, adm)
+	var now decommissionView
+	if err := o.retry(ctx, func(ctx context.Context) (err error) {
+		now, err = o.fetchView(ctx, adm)
 		return err
 	}); err != nil {
 		return err
@@ -89,7 +89,7 @@ func (o *decommission) run(ctx context.Context, adm *kadm.Client) error {
 	if o.cancel {
 		return o.cancelLeave(ctx, now.stays)
 	}
-	o.before = now.status.Retired
+	o.alreadyRemoved = now.status.Retired
 	if begun, err := o.begin(ctx, adm, now); !begun || err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (o *decommission) keepKnown(isKnown func(int32) bool) error {
 
 // begin shows the plan, asks for confirmation and tells the controller to decommission the brokers. If err is nil,
 // `begun` is false only after a dry run.
-func (o *decommission) begin(ctx context.Context, adm *kadm.Client, now leavers) (begun bool, err error) {
+func (o *decommission) begin(ctx context.Context, adm *kadm.Client, now decommissionView) (begun bool, err error) {
 	if _, err := o.preview(ctx, "?decommission="+topics.IDs(o.ids)); err != nil {
 		return false, err
 	}
@@ -137,10 +137,10 @@ func (o *decommission) begin(ctx context.Context, adm *kadm.Client, now leavers)
 	if err := o.send(ctx, wire.IntentLeave); err != nil || len(voters) == 0 || len(now.named) == 0 {
 		return true, err
 	}
-	err = o.insist(ctx, func(ctx context.Context) error {
+	err = o.retry(ctx, func(ctx context.Context) error {
 		err := nameVoters(ctx, adm, voters)
 		if _, answered := errors.AsType[*ops.BrokerError](err); answered && !kerr.IsRetriable(err) {
-			return final(err)
+			return nonRetriable(err)
 		}
 		return err
 	})
@@ -153,7 +153,7 @@ func (o *decommission) question() string {
 
 // fetchView fetches the cluster's members, voters and reassignment status. It fails rather than return a partial
 // view.
-func (o *decommission) survey(ctx context.Context, adm *kadm.Client) (l leavers, err error) {
+func (o *decommission) fetchView(ctx context.Context, adm *kadm.Client) (l decommissionView, err error) {
 	if l.members, err = ops.Members(ctx, o.Conn); err != nil {
 		return l, err
 	}
@@ -165,7 +165,7 @@ func (o *decommission) survey(ctx context.Context, adm *kadm.Client) (l leavers,
 }
 
 func (o *decommission) poll(ctx context.Context, adm *kadm.Client) (connect.Progress, error) {
-	l, err := o.survey(ctx, adm)
+	l, err := o.fetchView(ctx, adm)
 	if err != nil {
 		return connect.Progress{}, err
 	}
@@ -179,7 +179,7 @@ func (o *decommission) poll(ctx context.Context, adm *kadm.Client) (connect.Prog
 	}
 	for _, id := range o.ids {
 		switch {
-		case slices.Contains(o.before, kafka.BrokerID(id)):
+		case slices.Contains(o.alreadyRemoved, kafka.BrokerID(id)):
 			o.Talk("the cluster at %s has already removed broker %d", o.Target, id)
 		case l.isRemoved(id):
 			o.Talk("removed broker %d from the cluster at %s", id, o.Target)
@@ -194,7 +194,7 @@ func (o *decommission) poll(ctx context.Context, adm *kadm.Client) (connect.Prog
 	return connect.Progress{}, nil
 }
 
-func (o *decommission) runOlder(ctx context.Context, adm *kadm.Client) error {
+func (o *decommission) runLegacy(ctx context.Context, adm *kadm.Client) error {
 	switch {
 	case o.cancel:
 		o.Talk("nothing to take back: below feature level %d the cluster does not remember a decommission. `holdfast topic move NAME "+
@@ -203,8 +203,8 @@ func (o *decommission) runOlder(ctx context.Context, adm *kadm.Client) error {
 	case o.detach:
 		return failure.Usagef("--no-wait: below feature level %d the command does the work itself, and has to wait for it", meta.LevelMoves)
 	}
-	older, d := &olderDecommission{app: o.app, leaving: o.ids, remove: o.remove}, departure{}
-	if err := o.insist(ctx, func(ctx context.Context) (err error) {
+	older, d := &legacyDecommission{app: o.app, leaving: o.ids, remove: o.remove}, removalPlanner{}
+	if err := o.retry(ctx, func(ctx context.Context) (err error) {
 		d, err = older.fetchState(ctx, adm)
 		return err
 	}); err != nil {
@@ -229,7 +229,7 @@ func (o *decommission) runOlder(ctx context.Context, adm *kadm.Client) error {
 		return err
 	}
 	err = connect.Follow(ctx, o.App.App, o.wait, func(looking context.Context) (connect.Progress, error) {
-		stepping, cancel := context.WithTimeout(ctx, olderStepMax)
+		stepping, cancel := context.WithTimeout(ctx, legacyStepTimeout)
 		defer cancel()
 		return older.advance(looking, stepping, adm)
 	})

@@ -19,10 +19,10 @@ import (
 // level meta.LevelDeletion, where each broker uses its own defaults. From that level on, the brokers report
 // differences themselves.
 func (a *app) fileDifferences(ctx context.Context, adm *kadm.Client, l featureLevels) []string {
-	if l.inForce == 0 || l.inForce >= int(meta.LevelDeletion) {
+	if l.finalized == 0 || l.finalized >= int(meta.LevelDeletion) {
 		return nil
 	}
-	seen, err := health.FetchDefaults(ctx, a.Conn, adm, l.inForce)
+	seen, err := health.FetchDefaults(ctx, a.Conn, adm, l.finalized)
 	if err != nil {
 		return []string{fmt.Sprintf("whether the brokers' files agree on retention is unknown: %v", err)}
 	}
@@ -32,11 +32,11 @@ func (a *app) fileDifferences(ctx context.Context, adm *kadm.Client, l featureLe
 // firstDefaults describes the cluster-wide defaults that finalising the upgrade derives from the brokers' config
 // files. It returns "" if this upgrade does not reach meta.LevelDeletion, or the cluster is already at that level.
 func (a *app) firstDefaults(ctx context.Context, adm *kadm.Client, l featureLevels) string {
-	if l.inForce >= int(meta.LevelDeletion) || l.newest < int(meta.LevelDeletion) {
+	if l.finalized >= int(meta.LevelDeletion) || l.newest < int(meta.LevelDeletion) {
 		return ""
 	}
 	const intro = "From then on, all brokers go by the same defaults, the safest that any of them uses"
-	seen, err := health.FetchDefaults(ctx, a.Conn, adm, l.inForce)
+	seen, err := health.FetchDefaults(ctx, a.Conn, adm, l.finalized)
 	if err != nil || len(seen.Hosts) == 0 {
 		return fmt.Sprintf("%s. They cannot be shown: %v", intro, err)
 	}

@@ -31,21 +31,21 @@ again. For the next hour the controller does not demote it, however slow it is.`
 
 func demoteCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{Use: "demote ID", Short: "Stop writes from waiting for a slow broker", Long: demoteLong}
-	return rankCommand(a, cmd, wire.IntentDemote,
+	return demotionCommand(a, cmd, wire.IntentDemote,
 		"broker %[1]d is demoted: writes wait for it only where it is needed, until `holdfast cluster promote %[1]d`")
 }
 
 func promoteCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{Use: "promote ID", Short: "Let a demoted broker back into every ISR", Long: promoteLong}
-	return rankCommand(a, cmd, wire.IntentPromote,
+	return demotionCommand(a, cmd, wire.IntentPromote,
 		"broker %d is promoted: it is in every ISR once it has caught up, and the controller does not demote it for an hour")
 }
 
 // demotionCommand completes cmd as `cluster demote` or `cluster promote`, which send `intent` for one broker.
 // `done` is the success message, a format string that takes the broker id.
-func rankCommand(a *app, cmd *cobra.Command, intent int8, done string) *cobra.Command {
-	o := &order{app: a, name: "cluster " + cmd.Name(), ifRefused: "Nothing has changed."}
-	cmd.Args, cmd.ValidArgsFunction, cmd.Example = command.Words(1, 1), cobra.NoFileCompletions, "  holdfast "+o.name+" 3"
+func demotionCommand(a *app, cmd *cobra.Command, intent int8, done string) *cobra.Command {
+	o := &operation{app: a, name: "cluster " + cmd.Name(), ifRefused: "Nothing has changed."}
+	cmd.Args, cmd.ValidArgsFunction, cmd.Example = command.ArgRange(1, 1), cobra.NoFileCompletions, "  holdfast "+o.name+" 3"
 	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) (err error) {
 		if o.ids, err = parseBrokers(args); err != nil {
 			return err
@@ -54,11 +54,11 @@ func rankCommand(a *app, cmd *cobra.Command, intent int8, done string) *cobra.Co
 			// The error is ignored: the member list only improves the messages, and the controller makes the
 			// decision.
 			members, _ := ops.Members(ctx, a.Conn)
-			if at := slices.IndexFunc(members, isBeforeDemotion); at >= 0 {
+			if at := slices.IndexFunc(members, lacksDemotion); at >= 0 {
 				return o.refused(fmt.Sprintf("broker %d runs an older version: upgrade all brokers, then run `holdfast cluster upgrade`",
 					members[at].ID))
 			}
-			if err := o.sendShownBy(ctx, intent, "cluster info"); err != nil {
+			if err := o.sendWithHint(ctx, intent, "cluster info"); err != nil {
 				return err
 			}
 			o.Talk(done, o.ids[0])
@@ -75,4 +75,4 @@ func rankCommand(a *app, cmd *cobra.Command, intent int8, done string) *cobra.Co
 }
 
 // lacksDemotion reports whether a member is unfenced and runs a version that does not support demotion.
-func isBeforeDemotion(m admin.Member) bool { return !m.Fenced && m.Level < int(meta.LevelDemotion) }
+func lacksDemotion(m admin.Member) bool { return !m.Fenced && m.Level < int(meta.LevelDemotion) }

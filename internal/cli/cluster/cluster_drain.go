@@ -28,21 +28,21 @@ The cluster does the work: it goes on after Ctrl-C and under another controller.
 
 // drain holds the flags and state of one run of `cluster drain`.
 type drain struct {
-	order
-	marks marks
+	operation
+	marks cancelDetector
 }
 
 func drainCommand(a *app) *cobra.Command {
-	o := &drain{order: order{app: a}}
+	o := &drain{operation: operation{app: a}}
 	cmd := &cobra.Command{Use: "drain ID...", Short: "Move all replicas off brokers, which stay in the cluster", Long: drainLong,
-		Args:    command.Words(1, command.NoMost),
+		Args:    command.ArgRange(1, command.Unlimited),
 		Example: "  holdfast cluster drain 4 --dry-run\n  holdfast cluster drain 4 5 --yes --wait 2h\n  holdfast cluster drain 4 --cancel"}
-	o.flags(cmd, o.run)
+	o.bind(cmd, o.run)
 	return cmd
 }
 
 func (o *drain) run(ctx context.Context, _ *kadm.Client) error {
-	if err := o.needPlanner(ctx); err != nil {
+	if err := o.requirePlanner(ctx); err != nil {
 		return err
 	}
 	now, err := o.status(ctx, "")
@@ -89,7 +89,7 @@ func (o *drain) poll(ctx context.Context) (connect.Progress, error) {
 			return connect.Progress{Waits: waits}, err
 		}
 	}
-	if p := emptying(s, o.ids); p.Waits != "" {
+	if p := drainProgress(s, o.ids); p.Waits != "" {
 		return p, nil
 	}
 	for _, id := range o.ids {

@@ -19,8 +19,8 @@ import (
 // allowHistory asks for confirmation if the config changes shorten the archive's history enough to delete restore
 // points. It also warns if the history and the interval do not fit together.
 func (a *app) allowHistory(ctx context.Context, changes []kadm.AlterConfig, brokers []int32, yes bool) error {
-	history, setsHistory := spanAfter(changes, config.ArchiveHistoryKey)
-	interval, setsInterval := spanAfter(changes, config.ArchiveIntervalKey)
+	history, setsHistory := newDuration(changes, config.ArchiveHistoryKey)
+	interval, setsInterval := newDuration(changes, config.ArchiveIntervalKey)
 	// The archive history is a cluster-wide setting, so a change for single brokers is ignored.
 	if setsHistory = setsHistory && len(brokers) == 0; !setsHistory && !setsInterval {
 		return nil
@@ -46,7 +46,7 @@ func (a *app) allowHistory(ctx context.Context, changes []kadm.AlterConfig, brok
 	if s.Archive == "" || history >= s.History {
 		return nil
 	}
-	a.Talk("warning: %s goes from %s to %s", config.ArchiveHistoryKey, spanText(s.History), spanText(history))
+	a.Talk("warning: %s goes from %s to %s", config.ArchiveHistoryKey, durationText(s.History), durationText(history))
 	loss := a.historyLoss(ctx, s.Outline, history)
 	if loss == "" && history < interval {
 		loss = "each restore point soon after the next one is made"
@@ -59,7 +59,7 @@ func (a *app) allowHistory(ctx context.Context, changes []kadm.AlterConfig, brok
 
 // newDuration returns the duration that the changes give the setting `name`. isSet is false if they do not touch
 // the setting, or if the brokers would reject the value.
-func spanAfter(changes []kadm.AlterConfig, name string) (_ time.Duration, isSet bool) {
+func newDuration(changes []kadm.AlterConfig, name string) (_ time.Duration, isSet bool) {
 	i := slices.IndexFunc(changes, func(c kadm.AlterConfig) bool { return c.Name == name })
 	if i < 0 {
 		return 0, false
@@ -75,7 +75,7 @@ func spanAfter(changes []kadm.AlterConfig, name string) (_ time.Duration, isSet 
 
 // durationText formats a duration with its unit, so that a user who meant days and set milliseconds notices the
 // mistake.
-func spanText(d time.Duration) string {
+func durationText(d time.Duration) string {
 	const day = 24 * time.Hour
 	if d >= day {
 		return fmt.Sprintf("%.4g day(s)", float64(d)/float64(day))
@@ -93,7 +93,7 @@ func (a *app) historyLoss(ctx context.Context, o archivecall.Outline, history ti
 	case o.OldestAge < history && !o.Adopted:
 		return ""
 	default: // There is no exact forecast, for example because the object store is failing or the broker is an older version.
-		return fmt.Sprintf("the restore points that are older than about %s, with every topic that only they have", spanText(history))
+		return fmt.Sprintf("the restore points that are older than about %s, with every topic that only they have", durationText(history))
 	}
 	if x.Points == 0 {
 		return ""

@@ -17,7 +17,7 @@ import (
 
 // effectiveValue is the effective broker default of a setting. It applies to topics that do not override the
 // setting.
-type valueInForce struct {
+type effectiveValue struct {
 	Key    string `json:"key"` // Key is the canonical name: log.retention.ms, even if log.retention.hours set the value.
 	Value  string `json:"value"`
 	Source string `json:"source"`           // Source is the name of a Kafka config source, or sourceAgreed.
@@ -43,10 +43,10 @@ func policyKeyOf(name string) string {
 
 // effectiveValueOf finds the effective value of the setting `name` among all configs of a broker. It returns the
 // zero value for settings that are not part of the retention and durability policy.
-func inForceOf(name string, configs []kadm.Config) valueInForce {
+func effectiveValueOf(name string, configs []kadm.Config) effectiveValue {
 	key := policyKeyOf(name)
 	if key == "" {
-		return valueInForce{}
+		return effectiveValue{}
 	}
 	layers := map[kmsg.ConfigSource]map[string]string{}
 	for _, c := range configs {
@@ -66,14 +66,14 @@ func inForceOf(name string, configs []kadm.Config) valueInForce {
 	for _, source := range []kmsg.ConfigSource{kmsg.ConfigSourceDynamicBrokerConfig, kmsg.ConfigSourceDynamicDefaultBrokerConfig,
 		kmsg.ConfigSourceStaticBrokerConfig} {
 		if value, set := config.PolicyIn(layers[source])[key]; set {
-			return valueInForce{Key: key, Value: value, Source: sourceName(source), SetAs: otherName(key, layers[source])}
+			return effectiveValue{Key: key, Value: value, Source: sourceName(source), SetAs: retentionSynonym(key, layers[source])}
 		}
 	}
-	return valueInForce{Key: key, Value: config.BuiltIn(key), Source: sourceName(kmsg.ConfigSourceDefaultConfig)}
+	return effectiveValue{Key: key, Value: config.BuiltIn(key), Source: sourceName(kmsg.ConfigSourceDefaultConfig)}
 }
 
-func agreedValue(key string, s kadm.ConfigSynonym) valueInForce {
-	v := valueInForce{Key: key, Value: display.Deref(s.Value), Source: sourceAgreed}
+func agreedValue(key string, s kadm.ConfigSynonym) effectiveValue {
+	v := effectiveValue{Key: key, Value: display.Deref(s.Value), Source: sourceAgreed}
 	if s.Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig {
 		v.Source = sourceName(s.Source)
 	}
@@ -82,7 +82,7 @@ func agreedValue(key string, s kadm.ConfigSynonym) valueInForce {
 
 // retentionSynonym returns the setting that supplies log.retention.ms under another name, such as
 // "log.retention.hours=24", or "" if there is none. No other policy setting has synonyms.
-func otherName(key string, settings map[string]string) string {
+func retentionSynonym(key string, settings map[string]string) string {
 	if _, set := settings[key]; set {
 		return ""
 	}
@@ -96,7 +96,7 @@ func otherName(key string, settings map[string]string) string {
 
 // String formats the value with its source, for example "log.retention.ms=86400000 (the file, as
 // log.retention.hours=24)".
-func (v valueInForce) String() string {
+func (v effectiveValue) String() string {
 	if v.Key == "" {
 		return "-"
 	}
@@ -110,7 +110,7 @@ func (v valueInForce) String() string {
 
 // noteDeletionHolds prints a note if deletion may be suspended regardless of the retention settings, because
 // deletion.paused is set or a registered broker is not running.
-func noteHolds(ctx context.Context, a *app, all kadm.ResourceConfigs, running []int32) {
+func noteDeletionHolds(ctx context.Context, a *app, all kadm.ResourceConfigs, running []int32) {
 	pauses := func(c kadm.Config) bool { return policy.Pauses(map[string]string{c.Key: display.Deref(c.Value)}) }
 	if slices.ContainsFunc(all, func(r kadm.ResourceConfig) bool { return slices.ContainsFunc(r.Configs, pauses) }) {
 		a.Talk("note: deletion is paused: retention and compaction wait until `holdfast cluster config set --delete deletion.paused`")

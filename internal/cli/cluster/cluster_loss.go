@@ -63,7 +63,7 @@ func (a *app) defaultsLosses(ctx context.Context, adm *kadm.Client, changes []ka
 	if err != nil {
 		return nil, err
 	}
-	seen, err := health.FetchDefaults(ctx, a.Conn, adm, levels.inForce)
+	seen, err := health.FetchDefaults(ctx, a.Conn, adm, levels.finalized)
 	if err != nil {
 		return nil, err
 	}

@@ -34,13 +34,13 @@ func movesCommand(a *app) *cobra.Command {
 		if watch {
 			limit = 0
 		}
-		if err := connect.Insist(ctx, a.App.App, limit, ask); err != nil {
+		if err := connect.Retry(ctx, a.App.App, limit, ask); err != nil {
 			return connect.IfUnfinished(err, "Only the controller knows the moves; `holdfast cluster health` says what is wrong.")
 		}
 		return printMoves(a, s, false)
 	}
 	cmd := &cobra.Command{Use: "moves", Short: "Show the moves of replicas: under way, planned and stuck", Long: movesLong,
-		Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast cluster moves --watch\n  holdfast cluster moves -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			if watch {

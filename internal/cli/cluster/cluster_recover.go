@@ -69,7 +69,7 @@ type recoverOptions struct {
 func (a *app) clusterRecoverCommand() *cobra.Command {
 	var o recoverOptions
 	cmd := &cobra.Command{Use: "recover DIR", Short: "Recover the cluster from a surviving data directory after most controllers are lost", Long: clusterRecoverLong,
-		Args: command.Words(1, 1),
+		Args: command.ArgRange(1, 1),
 		Example: "  holdfast cluster recover /var/lib/holdfast --dry-run           show what can be recovered, and what may be missing\n" +
 			"  holdfast cluster recover /var/lib/holdfast --survivors 4,5     brokers 4 and 5 still have their disks\n" +
 			"  holdfast cluster recover /var/lib/holdfast --join 1-0123456789ab   afterwards, on brokers 4 and 5\n" +

@@ -23,7 +23,7 @@ func (a *app) clusterUpgradeCommand() *cobra.Command {
 	var yes, dryRun bool
 	cmd := &cobra.Command{Use: "upgrade", Short: "Finalise an upgrade, after which no broker can go back to the older version",
 		Long: clusterUpgradeLong,
-		Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast cluster upgrade --dry-run     show what would change\n  holdfast cluster upgrade --yes",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.finalizeUpgrade(ctx, adm, yes, dryRun) })
@@ -39,27 +39,27 @@ func (a *app) finalizeUpgrade(ctx context.Context, adm *kadm.Client, yes, dryRun
 	switch {
 	case err != nil:
 		return err
-	case l.inForce == 0:
+	case l.finalized == 0:
 		return fmt.Errorf("the brokers at %s tell no feature level: this command is for clusters of Holdfast", a.Target)
-	case !l.waits():
-		a.Talk("nothing to finalise: the cluster uses feature level %d, the newest that its brokers know", l.inForce)
+	case !l.isPending():
+		a.Talk("nothing to finalise: the cluster uses feature level %d, the newest that its brokers know", l.finalized)
 		return nil
 	}
-	refusal, err := a.refusal(ctx, l)
+	refusal, err := a.checkFinalize(ctx, l)
 	if err == nil {
 		err = refusal
 	}
 	if err != nil {
 		return err
 	}
-	a.Talk("The cluster uses feature level %d. %s", l.inForce, bringsText(l.inForce, l.newest))
-	if text := a.shrinking(ctx, adm, l).text(false); text != "" {
+	a.Talk("The cluster uses feature level %d. %s", l.finalized, newFeaturesText(l.finalized, l.newest))
+	if text := a.findPendingCompaction(ctx, adm, l).text(false); text != "" {
 		a.Talk("%s", text)
 	}
 	if text := a.firstDefaults(ctx, adm, l); text != "" {
 		a.Talk("%s", text)
 	}
-	sayWhoIsSlow(ctx, a, adm)
+	reportSlowBrokers(ctx, a, adm)
 	if dryRun {
 		a.Talk("nothing was changed")
 		return nil
@@ -81,7 +81,7 @@ func (a *app) finalizeUpgrade(ctx context.Context, adm *kadm.Client, yes, dryRun
 
 // reportSlowBrokers names the brokers that would be demoted as slow after the upgrade, such as a broker at a
 // distant site.
-func sayWhoIsSlow(ctx context.Context, a *app, adm *kadm.Client) {
+func reportSlowBrokers(ctx context.Context, a *app, adm *kadm.Client) {
 	s, _, err := a.Survey(ctx, adm)
 	if err != nil {
 		a.Talk("Whether a slow broker would be demoted is not known: %v", err)
@@ -97,7 +97,7 @@ func sayWhoIsSlow(ctx context.Context, a *app, adm *kadm.Client) {
 }
 
 // featuresBetween lists the features of the feature levels above `from`, up to and including `to`.
-func brings(from, to int) []string {
+func featuresBetween(from, to int) []string {
 	all := []string{}
 	for level := from + 1; level <= to; level++ {
 		all = append(all, verdict.Brings(level)...)
@@ -105,8 +105,8 @@ func brings(from, to int) []string {
 	return all
 }
 
-func bringsText(from, to int) string {
-	all := brings(from, to)
+func newFeaturesText(from, to int) string {
+	all := featuresBetween(from, to)
 	if len(all) == 0 {
 		return fmt.Sprintf("The release notes of the brokers' version say what level %d brings.", to)
 	}

@@ -40,7 +40,7 @@ type consoleRun struct {
 func consoleCommand(a *app) *cobra.Command {
 	q := &consoleRun{app: a}
 	cmd := &cobra.Command{Use: "console", Short: "Print a link that opens the web console", Long: consoleLong,
-		Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast console\n  holdfast console --broker 2 --url http://localhost:9645\n" +
 			"  holdfast console --url https://tools.example/holdfast/",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {

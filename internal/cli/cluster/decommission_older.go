@@ -20,11 +20,11 @@ import (
 )
 
 // legacyStepTimeout limits one step of a legacy decommission. A step may wait a minute for new voters.
-const olderStepMax = time.Minute + ops.RequestTimeout
+const legacyStepTimeout = time.Minute + ops.RequestTimeout
 
 // legacyDecommission decommissions brokers in a cluster below feature level meta.LevelMoves. The controller cannot
 // plan reassignments there, so the command reassigns the replicas and changes the voters itself.
-type olderDecommission struct {
+type legacyDecommission struct {
 	*app
 	leaving []int32
 	remove  bool
@@ -32,7 +32,7 @@ type olderDecommission struct {
 
 // plan prints the reassignments and voter changes that are needed, and reports whether there are any. It fails if
 // the decommission is impossible.
-func (o *olderDecommission) plan(d departure) (work bool, err error) {
+func (o *legacyDecommission) plan(d removalPlanner) (work bool, err error) {
 	moves, err := d.moves()
 	if err != nil {
 		return false, err
@@ -54,18 +54,18 @@ func (o *olderDecommission) plan(d departure) (work bool, err error) {
 
 // advance fetches the cluster's state and takes the next step. A failed fetch is retried by the caller, but a
 // failed step ends the command.
-func (o *olderDecommission) advance(looking, stepping context.Context, adm *kadm.Client) (connect.Progress, error) {
+func (o *legacyDecommission) advance(looking, stepping context.Context, adm *kadm.Client) (connect.Progress, error) {
 	d, err := o.fetchState(looking, adm)
 	if err != nil {
 		return connect.Progress{}, err
 	}
 	waits, err := o.step(stepping, adm, d)
-	return connect.Progress{Waits: waits}, final(err)
+	return connect.Progress{Waits: waits}, nonRetriable(err)
 }
 
 // step performs the next possible action of the decommission and returns what it is waiting for, or "" when
 // everything is done.
-func (o *olderDecommission) step(ctx context.Context, adm *kadm.Client, d departure) (waits string, err error) {
+func (o *legacyDecommission) step(ctx context.Context, adm *kadm.Client, d removalPlanner) (waits string, err error) {
 	moves, err := d.moves()
 	if err != nil {
 		return "", err
@@ -75,13 +75,13 @@ func (o *olderDecommission) step(ctx context.Context, adm *kadm.Client, d depart
 		return "", err
 	}
 	switch {
-	case len(d.away()) > 0 && (!o.remove || len(moves) > 0 || len(voters) > 0):
-		return fmt.Sprintf("broker %s is to stay, but is away: start it", topics.IDs(d.away())), nil
-	case d.held() > 0:
-		return fmt.Sprintf("%d partition(s) still have a replica on broker %s", d.held(), topics.IDs(o.leaving)),
+	case len(d.fencedStaying()) > 0 && (!o.remove || len(moves) > 0 || len(voters) > 0):
+		return fmt.Sprintf("broker %s is to stay, but is away: start it", topics.IDs(d.fencedStaying())), nil
+	case d.partitionsLeft() > 0:
+		return fmt.Sprintf("%d partition(s) still have a replica on broker %s", d.partitionsLeft(), topics.IDs(o.leaving)),
 			startMoves(ctx, adm, moves)
 	case len(voters) > 0:
-		return "the votes go to " + topics.IDs(voters), o.handOver(ctx, adm, voters, d.named)
+		return "the votes go to " + topics.IDs(voters), o.changeVoters(ctx, adm, voters, d.named)
 	case o.remove:
 		return o.unregisterStopped(ctx, d)
 	}
@@ -110,7 +110,7 @@ func startMoves(ctx context.Context, adm *kadm.Client, moves []placement) error 
 
 // changeVoters makes `voters` the controller quorum. If controller.voters was not set before (`named` is empty), it
 // is cleared again afterwards: the cluster returns to choosing voters automatically, and keeps the new ones.
-func (o *olderDecommission) handOver(ctx context.Context, adm *kadm.Client, voters, named []int32) error {
+func (o *legacyDecommission) changeVoters(ctx context.Context, adm *kadm.Client, voters, named []int32) error {
 	err := o.chooseVoters(ctx, adm, voters, time.Minute)
 	if len(named) > 0 {
 		return err
@@ -126,7 +126,7 @@ func (o *olderDecommission) handOver(ctx context.Context, adm *kadm.Client, vote
 
 // confirmEmpty checks with DescribeLogDirs that the leaving brokers hold no replicas, and returns what is left to
 // wait for. Metadata is not enough, because it omits topics that the user may not describe.
-func (o *olderDecommission) confirmEmpty(ctx context.Context, adm *kadm.Client, d departure) (waits string) {
+func (o *legacyDecommission) confirmEmpty(ctx context.Context, adm *kadm.Client, d removalPlanner) (waits string) {
 	for _, b := range d.brokers {
 		if !d.leaves(b.ID) || b.Fenced {
 			continue
@@ -148,7 +148,7 @@ func (o *olderDecommission) confirmEmpty(ctx context.Context, adm *kadm.Client, 
 	return ""
 }
 
-func (o *olderDecommission) unregisterStopped(ctx context.Context, d departure) (waits string, err error) {
+func (o *legacyDecommission) unregisterStopped(ctx context.Context, d removalPlanner) (waits string, err error) {
 	for _, b := range d.brokers {
 		if d.leaves(b.ID) && !b.Fenced {
 			return fmt.Sprintf("broker %d is running: stop it", b.ID), nil
@@ -167,7 +167,7 @@ func (o *olderDecommission) unregisterStopped(ctx context.Context, d departure) 
 
 // fetchState fetches the cluster's brokers, voters and replica assignments. It fails rather than return a partial
 // view.
-func (o *olderDecommission) fetchState(ctx context.Context, adm *kadm.Client) (d departure, err error) {
+func (o *legacyDecommission) fetchState(ctx context.Context, adm *kadm.Client) (d removalPlanner, err error) {
 	d.leaving = o.leaving
 	for _, b := range o.Registered(ctx) {
 		d.brokers = append(d.brokers, clusterBroker{ID: b.NodeID, Rack: display.Deref(b.Rack), Fenced: b.IsFenced})

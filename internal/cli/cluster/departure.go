@@ -10,7 +10,7 @@ import (
 
 // removalPlanner is a snapshot of a cluster from which some brokers are to be removed. Its methods compute new
 // replicas and voters, and do no I/O.
-type departure struct {
+type removalPlanner struct {
 	leaving    []int32
 	brokers    []clusterBroker // all registered brokers
 	partitions []placement
@@ -26,19 +26,19 @@ type placement struct {
 	moving   bool // moving is true during a reassignment. `replicas` then lists both the old and the new replicas.
 }
 
-func (d departure) leaves(id int32) bool { return slices.Contains(d.leaving, id) }
+func (d removalPlanner) leaves(id int32) bool { return slices.Contains(d.leaving, id) }
 
 // knows reports whether id belongs to a registered broker or to a voter.
-func (d departure) knows(id int32) bool {
+func (d removalPlanner) knows(id int32) bool {
 	return slices.Contains(d.voters, id) || slices.ContainsFunc(d.brokers, func(b clusterBroker) bool { return b.ID == id })
 }
 
-func (d departure) staying() []clusterBroker {
+func (d removalPlanner) staying() []clusterBroker {
 	return slices.DeleteFunc(slices.Clone(d.brokers), func(b clusterBroker) bool { return d.leaves(b.ID) })
 }
 
 // fencedStaying returns the brokers that are to stay in the cluster but are currently fenced.
-func (d departure) away() (ids []int32) {
+func (d removalPlanner) fencedStaying() (ids []int32) {
 	for _, b := range d.staying() {
 		if b.Fenced {
 			ids = append(ids, b.ID)
@@ -48,7 +48,7 @@ func (d departure) away() (ids []int32) {
 }
 
 // partitionsLeft counts the partitions that still have a replica on a leaving broker.
-func (d departure) held() (n int) {
+func (d removalPlanner) partitionsLeft() (n int) {
 	for _, p := range d.partitions {
 		if slices.ContainsFunc(p.replicas, d.leaves) {
 			n++
@@ -59,7 +59,7 @@ func (d departure) held() (n int) {
 
 // moves returns the reassignments that replace each replica on a leaving broker with a replica on a staying broker.
 // It fails if a partition could not keep its replication factor.
-func (d departure) moves() (moves []placement, err error) {
+func (d removalPlanner) moves() (moves []placement, err error) {
 	staying, load, racks := d.staying(), map[int32]int{}, map[int32]string{}
 	for _, b := range staying {
 		racks[b.ID] = b.Rack
@@ -84,7 +84,7 @@ func (d departure) moves() (moves []placement, err error) {
 					"copies with `holdfast topic alter TOPIC -r N`", p.topic, len(p.replicas), len(staying))
 			}
 			best := slices.MinFunc(free, func(x, y clusterBroker) int {
-				return cmp.Or(inRack(x.Rack, p.replicas, racks)-inRack(y.Rack, p.replicas, racks),
+				return cmp.Or(countInRack(x.Rack, p.replicas, racks)-countInRack(y.Rack, p.replicas, racks),
 					load[x.ID]-load[y.ID], cmp.Compare(x.ID, y.ID))
 			})
 			p.replicas[i] = best.ID
@@ -96,7 +96,7 @@ func (d departure) moves() (moves []placement, err error) {
 }
 
 // countInRack counts the brokers in `ids` that are in the given rack. `racks` maps broker ids to racks.
-func inRack(rack string, ids []int32, racks map[int32]string) (n int) {
+func countInRack(rack string, ids []int32, racks map[int32]string) (n int) {
 	for _, id := range ids {
 		if r, known := racks[id]; known && r == rack {
 			n++
@@ -107,7 +107,7 @@ func inRack(rack string, ids []int32, racks map[int32]string) (n int) {
 
 // nextVoters returns the new voters, sorted by id, with staying brokers in place of the leaving ones. It returns
 // nil if the voters need not change.
-func (d departure) nextVoters() ([]int32, error) {
+func (d removalPlanner) nextVoters() ([]int32, error) {
 	if !slices.ContainsFunc(d.voters, d.leaves) && !slices.ContainsFunc(d.named, d.leaves) {
 		return nil, nil
 	}
@@ -121,7 +121,7 @@ func (d departure) nextVoters() ([]int32, error) {
 			break
 		}
 		next = append(next, slices.MinFunc(free, func(x, y clusterBroker) int {
-			return cmp.Or(inRack(x.Rack, next, racks)-inRack(y.Rack, next, racks), cmp.Compare(x.ID, y.ID))
+			return cmp.Or(countInRack(x.Rack, next, racks)-countInRack(y.Rack, next, racks), cmp.Compare(x.ID, y.ID))
 		}).ID)
 	}
 	if len(next) == 0 || len(next) < 3 && len(d.voters) >= 3 {

@@ -28,7 +28,7 @@ func TestDeparture_Moves(t *testing.T) {
 		"no copy is given up": {"aaa", []int32{2}, [][]int32{{2}, {0, 1, 2}},
 			"has 3 replicas, and only 2 broker(s) would stay"},
 	} {
-		d := departure{leaving: c.leaving, brokers: inRacks(c.racks)}
+		d := removalPlanner{leaving: c.leaving, brokers: inRacks(c.racks)}
 		for _, replicas := range c.replicas {
 			d.partitions = append(d.partitions, placement{topic: "t", replicas: replicas})
 		}
@@ -44,9 +44,9 @@ func TestDeparture_Moves(t *testing.T) {
 }
 
 func TestDeparture_WaitsForAMove(t *testing.T) {
-	d := departure{leaving: []int32{3}, brokers: inRacks("aaaa"), partitions: []placement{{replicas: []int32{0, 1, 2, 3}, moving: true}}}
-	if moves, err := d.moves(); len(moves) > 0 || err != nil || d.held() != 1 {
-		t.Errorf("moves %v, error %v, %d held", moves, err, d.held())
+	d := removalPlanner{leaving: []int32{3}, brokers: inRacks("aaaa"), partitions: []placement{{replicas: []int32{0, 1, 2, 3}, moving: true}}}
+	if moves, err := d.moves(); len(moves) > 0 || err != nil || d.partitionsLeft() != 1 {
+		t.Errorf("moves %v, error %v, %d held", moves, err, d.partitionsLeft())
 	}
 }
 
@@ -66,7 +66,7 @@ func TestDeparture_NextVoters(t *testing.T) {
 		"two would stay":    {racks: "aaa", leaving: []int32{2}, voters: []int32{0, 1, 2}, refused: true},
 		"nobody would stay": {racks: "a", leaving: []int32{0}, voters: []int32{0}, refused: true},
 	} {
-		got, err := departure{leaving: c.leaving, brokers: inRacks(c.racks), voters: c.voters, named: c.named}.nextVoters()
+		got, err := removalPlanner{leaving: c.leaving, brokers: inRacks(c.racks), voters: c.voters, named: c.named}.nextVoters()
 		if !slices.Equal(got, c.want) || (err != nil) != c.refused {
 			t.Errorf("%s: %v, error %v, want %v", name, got, err, c.want)
 		}

@@ -19,9 +19,9 @@ const levelFeature = "holdfast.version"
 
 // featureLevels holds the finalised and the supported metadata feature levels of a cluster.
 type featureLevels struct {
-	inForce int           // finalized is the level that the cluster uses, or 0 if the brokers report none.
-	newest  int           // the highest level that any broker supports
-	known   map[int32]int // known is the highest supported level of each broker that responded.
+	finalized int           // finalized is the level that the cluster uses, or 0 if the brokers report none.
+	newest    int           // the highest level that any broker supports
+	known     map[int32]int // known is the highest supported level of each broker that responded.
 }
 
 // featureLevels fetches the supported and finalised feature levels from every live broker with ApiVersions.
@@ -45,7 +45,7 @@ func (a *app) featureLevels(ctx context.Context, adm *kadm.Client) (featureLevel
 		}
 		for _, f := range b.Raw().FinalizedFeatures {
 			if f.Name == levelFeature {
-				l.inForce = max(l.inForce, int(f.MaxVersionLevel))
+				l.finalized = max(l.finalized, int(f.MaxVersionLevel))
 			}
 		}
 	}
@@ -53,11 +53,11 @@ func (a *app) featureLevels(ctx context.Context, adm *kadm.Client) (featureLevel
 }
 
 // isPending reports whether some broker supports a feature level that has not been finalised yet.
-func (l featureLevels) waits() bool { return l.inForce > 0 && l.newest > l.inForce }
+func (l featureLevels) isPending() bool { return l.finalized > 0 && l.newest > l.finalized }
 
 // checkFinalize checks whether the newest feature level can be finalised. `refusal` is the reason why not, or nil
 // if it can. err is set if the check itself failed.
-func (a *app) refusal(ctx context.Context, l featureLevels) (refusal, err error) {
+func (a *app) checkFinalize(ctx context.Context, l featureLevels) (refusal, err error) {
 	var older []int32
 	for id, level := range l.known {
 		if level < l.newest {
@@ -107,10 +107,10 @@ func (a *app) levelWarning(ctx context.Context, adm *kadm.Client) []string {
 }
 
 func (a *app) unfinishedUpgrade(ctx context.Context, adm *kadm.Client, l featureLevels) []string {
-	if !l.waits() {
+	if !l.isPending() {
 		return nil
 	}
-	switch refusal, err := a.refusal(ctx, l); {
+	switch refusal, err := a.checkFinalize(ctx, l); {
 	case err != nil:
 		return nil
 	case refusal != nil:
@@ -118,7 +118,7 @@ func (a *app) unfinishedUpgrade(ctx context.Context, adm *kadm.Client, l feature
 	}
 	text := fmt.Sprintf("feature level %d waits to be finalised with `holdfast cluster upgrade`; until then each broker can go "+
 		"back to the older version", l.newest)
-	if shrinks := a.shrinking(ctx, adm, l).text(true); shrinks != "" {
+	if shrinks := a.findPendingCompaction(ctx, adm, l).text(true); shrinks != "" {
 		text += ". " + shrinks
 	}
 	return []string{text}

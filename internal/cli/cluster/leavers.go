@@ -12,26 +12,26 @@ import (
 
 // decommissionView is the result of one poll of a cluster whose controller carries out decommissions. Its methods
 // do no I/O.
-type leavers struct {
+type decommissionView struct {
 	status  planner.Status // status comes from the controller. It omits members that hold no partitions.
 	members []admin.Member // members comes from any broker, and may be stale.
 	voters  []int32
 	named   []int32 // named is the value of controller.voters. If it is empty, the cluster chooses its voters.
 }
 
-func (l leavers) member(id int32) *admin.Member {
+func (l decommissionView) member(id int32) *admin.Member {
 	if at := slices.IndexFunc(l.members, func(m admin.Member) bool { return int32(m.ID) == id }); at >= 0 {
 		return &l.members[at]
 	}
 	return nil
 }
 
-func (l leavers) isRemoved(id int32) bool {
+func (l decommissionView) isRemoved(id int32) bool {
 	return isRetired(l.status, id) || l.member(id) == nil && brokerIn(l.status, id) == nil
 }
 
 // isLeaving reports whether the member is being decommissioned or has already been removed.
-func (l leavers) isLeaving(id int32) bool {
+func (l decommissionView) isLeaving(id int32) bool {
 	if b := brokerIn(l.status, id); b != nil {
 		return b.Stage == meta.Leaving.String()
 	}
@@ -39,7 +39,7 @@ func (l leavers) isLeaving(id int32) bool {
 }
 
 // stays reports whether a member is neither drained nor decommissioned.
-func (l leavers) stays(id int32) bool {
+func (l decommissionView) stays(id int32) bool {
 	if b := brokerIn(l.status, id); b != nil {
 		return isStaying(*b)
 	}
@@ -48,8 +48,8 @@ func (l leavers) stays(id int32) bool {
 
 // nextVoters returns the new voters without the members in `ids` and without members that are already leaving. It
 // returns nil if no member in `ids` is a voter or is listed in controller.voters.
-func (l leavers) nextVoters(ids []int32) ([]int32, error) {
-	d := departure{leaving: slices.Clone(ids), voters: l.voters, named: l.named}
+func (l decommissionView) nextVoters(ids []int32) ([]int32, error) {
+	d := removalPlanner{leaving: slices.Clone(ids), voters: l.voters, named: l.named}
 	if !slices.ContainsFunc(l.voters, d.leaves) && !slices.ContainsFunc(l.named, d.leaves) {
 		return nil, nil
 	}
@@ -66,8 +66,8 @@ func (l leavers) nextVoters(ids []int32) ([]int32, error) {
 
 // progress describes what the leaving brokers wait for before they can be stopped. If `remove` is set, it also
 // waits until they are removed from the cluster.
-func (l leavers) progress(ids []int32, remove bool) connect.Progress {
-	if p := emptying(l.status, ids); p.Waits != "" {
+func (l decommissionView) progress(ids []int32, remove bool) connect.Progress {
+	if p := drainProgress(l.status, ids); p.Waits != "" {
 		return p
 	}
 	for _, id := range ids {

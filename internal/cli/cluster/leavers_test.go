@@ -11,8 +11,8 @@ import (
 )
 
 // fiveBrokers has the voters 1, 2 and 5. Broker 5 is leaving, and empty.
-func fiveBrokers() leavers {
-	l := leavers{voters: []int32{1, 2, 5}}
+func fiveBrokers() decommissionView {
+	l := decommissionView{voters: []int32{1, 2, 5}}
 	for id := kafka.BrokerID(1); id <= 5; id++ {
 		l.members = append(l.members, admin.Member{ID: id, MayVote: true})
 		l.status.Brokers = append(l.status.Brokers, planner.BrokerStatus{ID: id, Stage: "staying"})
@@ -23,13 +23,13 @@ func fiveBrokers() leavers {
 
 func TestLeavers_ThreeVotersStay(t *testing.T) {
 	for name, c := range map[string]struct {
-		change func(*leavers)
+		change func(*decommissionView)
 		want   []int32
 	}{
-		"the first that can":   {func(*leavers) {}, []int32{1, 2, 3}},
-		"not one that is down": {func(l *leavers) { l.members[2].Fenced = true }, []int32{1, 2, 4}},
-		"nor one that leaves":  {func(l *leavers) { l.status.Brokers[2].Stage = "leaving" }, []int32{1, 2, 4}},
-		"nobody can":           {func(l *leavers) { l.members[2].MayVote, l.members[3].MayVote = false, false }, nil},
+		"the first that can":   {func(*decommissionView) {}, []int32{1, 2, 3}},
+		"not one that is down": {func(l *decommissionView) { l.members[2].Fenced = true }, []int32{1, 2, 4}},
+		"nor one that leaves":  {func(l *decommissionView) { l.status.Brokers[2].Stage = "leaving" }, []int32{1, 2, 4}},
+		"nobody can":           {func(l *decommissionView) { l.members[2].MayVote, l.members[3].MayVote = false, false }, nil},
 	} {
 		l := fiveBrokers()
 		c.change(&l)
@@ -40,14 +40,14 @@ func TestLeavers_ThreeVotersStay(t *testing.T) {
 }
 
 func TestLeavers_SafeToStop(t *testing.T) {
-	for waits, change := range map[string]func(*leavers){
-		"":                     func(*leavers) {},
-		"still holds replicas": func(l *leavers) { l.status.Brokers[4].Now.Replicas = 1 },
-		"still votes":          func(l *leavers) { l.voters = []int32{1, 2, 5} },
-		"still names":          func(l *leavers) { l.named = []int32{1, 2, 5} },
-		"about to remove it":   func(l *leavers) { l.members[4].Fenced = true },
-		"keeps the files":      func(l *leavers) { l.status.Brokers[4].RetainedReplicas = 1 },
-		"has not said":         func(l *leavers) { l.status.Brokers[4].DiskPercent = -1 },
+	for waits, change := range map[string]func(*decommissionView){
+		"":                     func(*decommissionView) {},
+		"still holds replicas": func(l *decommissionView) { l.status.Brokers[4].Now.Replicas = 1 },
+		"still votes":          func(l *decommissionView) { l.voters = []int32{1, 2, 5} },
+		"still names":          func(l *decommissionView) { l.named = []int32{1, 2, 5} },
+		"about to remove it":   func(l *decommissionView) { l.members[4].Fenced = true },
+		"keeps the files":      func(l *decommissionView) { l.status.Brokers[4].RetainedReplicas = 1 },
+		"has not said":         func(l *decommissionView) { l.status.Brokers[4].DiskPercent = -1 },
 	} {
 		l := fiveBrokers()
 		l.voters = []int32{1, 2, 3}

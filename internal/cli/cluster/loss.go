@@ -49,7 +49,7 @@ func (a *app) lossListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List losses, forced decisions and destructive changes",
 		Long: "List losses, forced decisions and destructive changes.\n" +
 			"Retention, compaction and `topic trim` are not recorded here, but in the brokers' logs.",
-		Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast loss list\n  holdfast loss list --open -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error {
@@ -67,7 +67,7 @@ func (a *app) lossListCommand() *cobra.Command {
 					a.Talk("the loss ledger of %s has no entries", a.Target)
 				}
 				err = printIncidents(a, entries)
-				warnOfPositions(a, entries)
+				warnOfStaleOffsets(a, entries)
 				return err
 			})
 		})}
@@ -79,7 +79,7 @@ func (a *app) lossListCommand() *cobra.Command {
 
 // warnOfStaleOffsets warns about the effect on consumers' offsets if the entries include data loss or a deleted
 // topic. The user may not have seen that warning, if no Holdfast command caused the entry.
-func warnOfPositions(a *app, entries []admin.Incident) {
+func warnOfStaleOffsets(a *app, entries []admin.Incident) {
 	if slices.ContainsFunc(entries, func(x admin.Incident) bool { return x.Loss }) {
 		a.Talk("%s", verdict.PositionsAfterLoss)
 	}
@@ -100,7 +100,7 @@ func (a *app) lossAcceptCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "accept [NUMBER...]", Short: "Accept losses, so that the cluster counts as healthy again",
 		Long: "Accept losses by their numbers in `holdfast loss list`. No record changes, and the entries stay in the ledger,\n" +
 			"with who accepted them. This needs the right Alter on the cluster.",
-		Args: command.Words(0, command.NoMost), ValidArgsFunction: cobra.NoFileCompletions,
+		Args: command.ArgRange(0, command.Unlimited), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast loss accept 7 --reason 'replayed from the database'\n  holdfast loss accept --all",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if o.all == (len(args) > 0) {
@@ -144,7 +144,7 @@ func (o lossAccept) run(ctx context.Context, a *app, adm *kadm.Client) error {
 	}
 	results := []acceptedLoss{}
 	for _, x := range chosen {
-		results = append(results, acceptedLoss{Number: x.Number, Cause: x.Cause, Where: whereOf(x, rangesShown), Changed: x.Open,
+		results = append(results, acceptedLoss{Number: x.Number, Cause: x.Cause, Where: rangesText(x, rangesShown), Changed: x.Open,
 			Cluster: a.Target})
 	}
 	_, err = command.PrintOutcomes(a, results, acceptedLoss.outcome)
@@ -230,9 +230,9 @@ func printIncidents(a *app, entries []admin.Incident) error {
 		}
 		var grid [][]any
 		for _, x := range entries {
-			where := whereOf(x, rangesShown)
+			where := rangesText(x, rangesShown)
 			if wide {
-				where = whereOf(x, len(x.Ranges))
+				where = rangesText(x, len(x.Ranges))
 			}
 			row := []any{x.Number, x.Time.Format(time.RFC3339), x.Cause, stateOfIncident(x), cmp.Or(string(x.Principal), "-"), x.Partitions,
 				where, cmp.Or(x.Reason, "-"), acceptanceText(x.Accepted)}
@@ -266,7 +266,7 @@ func acceptanceText(s *admin.Statement) string {
 
 // rangesText formats up to `most` of an incident's offset ranges, for example "orders-0 offsets 7 to 9, pay-1 from
 // offset 5, ...".
-func whereOf(x admin.Incident, most int) string {
+func rangesText(x admin.Incident, most int) string {
 	var parts []string
 	ranges := slices.SortedStableFunc(slices.Values(x.Ranges), func(p, q admin.IncidentRange) int {
 		return survivor.UsersFirst(p.Topic, q.Topic)

@@ -31,7 +31,7 @@ func printMoves(a *app, s planner.Status, isPlan bool) error {
 		if wide {
 			shown = planner.ListedMax
 		}
-		parts := []string{sharesText(s), movesText(s, shown), stuckText(s, shown), summaryText(s, isPlan)}
+		parts := []string{brokerTableText(s), movesText(s, shown), stuckText(s, shown), summaryText(s, isPlan)}
 		_, err := io.WriteString(a.Streams.Out, strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "\n\n")+"\n")
 		return err
 	}})
@@ -39,7 +39,7 @@ func printMoves(a *app, s planner.Status, isPlan bool) error {
 
 // brokerTableText formats a table with each broker's replicas, leaders and bytes. A value that the reassignments
 // change is shown as "now -> after".
-func sharesText(s planner.Status) string {
+func brokerTableText(s planner.Status) string {
 	change := func(now, after any) string {
 		if now == after || s.RunningCount+s.PlannedCount == 0 {
 			return fmt.Sprint(now)
@@ -187,7 +187,7 @@ func progressOf(s planner.Status, what string) connect.Progress {
 
 // drainProgress returns the progress of moving all replicas off the given brokers. It returns the zero Progress
 // once they hold none.
-func emptying(s planner.Status, ids []int32) connect.Progress {
+func drainProgress(s planner.Status, ids []int32) connect.Progress {
 	holding := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool {
 		b := brokerIn(s, id)
 		return b == nil || b.Now.Replicas == 0

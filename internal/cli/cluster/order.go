@@ -36,7 +36,7 @@ const nothingChanged = "nothing was changed"
 
 // operation is one run of `cluster balance`, `drain`, `decommission`, `demote` or `promote`. The controller does
 // the work, so the command can exit at any time.
-type order struct {
+type operation struct {
 	*app
 	name string // name is the command without "holdfast", such as "cluster drain".
 	// ifRefused replaces "Nothing has moved." in the refusal of an operation that never moves replicas.
@@ -47,7 +47,7 @@ type order struct {
 }
 
 // bind makes `run` the handler of cmd, and adds the flags that balance, drain and decommission share.
-func (o *order) flags(cmd *cobra.Command, run func(context.Context, *kadm.Client) error) {
+func (o *operation) bind(cmd *cobra.Command, run func(context.Context, *kadm.Client) error) {
 	o.name, cmd.ValidArgsFunction = "cluster "+cmd.Name(), cobra.NoFileCompletions
 	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) (err error) {
 		if o.ids, err = parseBrokers(args); err != nil {
@@ -57,7 +57,7 @@ func (o *order) flags(cmd *cobra.Command, run func(context.Context, *kadm.Client
 			return failure.Usagef("--wait %s: want a time such as 30s", o.wait)
 		}
 		if !cmd.Flags().Changed("wait") {
-			o.wait = connect.Endless
+			o.wait = connect.NoTimeout
 		}
 		return o.AskAfter(cmd, run)
 	})
@@ -87,7 +87,7 @@ func parseBrokers(args []string) (ids []int32, err error) {
 }
 
 // nonRetriable wraps err so that connect.Follow returns it instead of polling again.
-func final(err error) error {
+func nonRetriable(err error) error {
 	if _, is := errors.AsType[*failure.Failure](err); is || errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return err
 	}
@@ -96,18 +96,18 @@ func final(err error) error {
 
 // retry calls `ask` until it succeeds, fails for good or times out, because the cluster may be electing a
 // controller.
-func (o *order) insist(ctx context.Context, ask func(context.Context) error) error {
+func (o *operation) retry(ctx context.Context, ask func(context.Context) error) error {
 	limit := ops.RequestTimeout
-	if o.wait != connect.Endless {
+	if o.wait != connect.NoTimeout {
 		limit = max(limit, o.wait)
 	}
-	return connect.Insist(ctx, o.App.App, limit, ask)
+	return connect.Retry(ctx, o.App.App, limit, ask)
 }
 
 // hasPlanner reports whether the cluster has finalised meta.LevelMoves, the feature level at which the controller
 // plans reassignments.
-func (o *order) isPlanned(ctx context.Context) (is bool, err error) {
-	err = o.insist(ctx, func(ctx context.Context) error {
+func (o *operation) hasPlanner(ctx context.Context) (is bool, err error) {
+	err = o.retry(ctx, func(ctx context.Context) error {
 		// Fetch metadata first, so that the client knows more brokers than the bootstrap servers.
 		if _, err := ops.ListBrokers(ctx, o.Client); err != nil {
 			return err
@@ -126,8 +126,8 @@ func (o *order) isPlanned(ctx context.Context) (is bool, err error) {
 
 // requirePlanner returns an error if the cluster is below meta.LevelMoves, the feature level at which the
 // controller plans reassignments.
-func (o *order) needPlanner(ctx context.Context) error {
-	if is, err := o.isPlanned(ctx); is || err != nil {
+func (o *operation) requirePlanner(ctx context.Context) error {
+	if is, err := o.hasPlanner(ctx); is || err != nil {
 		return err
 	}
 	return failure.WithFix(
@@ -138,8 +138,8 @@ func (o *order) needPlanner(ctx context.Context) error {
 
 // status fetches the current reassignments. With a query such as "?drain=4", it fetches the plan for that operation
 // instead.
-func (o *order) status(ctx context.Context, query string) (s planner.Status, err error) {
-	err = o.insist(ctx, func(ctx context.Context) (err error) {
+func (o *operation) status(ctx context.Context, query string) (s planner.Status, err error) {
+	err = o.retry(ctx, func(ctx context.Context) (err error) {
 		s, err = ops.ReassignStatus(ctx, o.Conn, query)
 		return err
 	})
@@ -148,7 +148,7 @@ func (o *order) status(ctx context.Context, query string) (s planner.Status, err
 
 // preview fetches and prints the reassignment plan for `query`. It returns an error if the controller would refuse
 // the operation.
-func (o *order) preview(ctx context.Context, query string) (planner.Status, error) {
+func (o *operation) preview(ctx context.Context, query string) (planner.Status, error) {
 	s, err := o.status(ctx, query)
 	if err != nil {
 		return s, err
@@ -164,28 +164,28 @@ func (o *order) preview(ctx context.Context, query string) (planner.Status, erro
 	return s, nil
 }
 
-func (o *order) refused(why string) error {
-	return failure.WithFix(fmt.Errorf("%s is refused: %s", o.typed(), why), "%s", cmp.Or(o.ifRefused, "Nothing has moved."))
+func (o *operation) refused(why string) error {
+	return failure.WithFix(fmt.Errorf("%s is refused: %s", o.commandText(), why), "%s", cmp.Or(o.ifRefused, "Nothing has moved."))
 }
 
 // commandText returns the command and its broker ids without flags, such as "cluster drain 4".
-func (o *order) typed() string {
+func (o *operation) commandText() string {
 	return strings.TrimSpace(o.name + " " + display.Joined(o.ids, " "))
 }
 
 // send asks the controller to carry out `intent` for the operation's brokers. The request is idempotent.
-func (o *order) send(ctx context.Context, intent int8) error {
-	return o.sendShownBy(ctx, intent, "cluster moves")
+func (o *operation) send(ctx context.Context, intent int8) error {
+	return o.sendWithHint(ctx, intent, "cluster moves")
 }
 
 // sendWithHint sends `intent` for the operation's brokers. If the outcome is unknown, the error tells the user to
 // check with the command `shows`.
-func (o *order) sendShownBy(ctx context.Context, intent int8, shows string) error {
+func (o *operation) sendWithHint(ctx context.Context, intent int8, shows string) error {
 	brokers := kbin.AppendCompactArrayLen(nil, len(o.ids))
 	for _, id := range o.ids {
 		brokers = kbin.AppendInt32(brokers, id)
 	}
-	err := o.insist(ctx, func(ctx context.Context) error {
+	err := o.retry(ctx, func(ctx context.Context) error {
 		q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 		q.TimeoutMillis = int32(operationTimeout.Milliseconds())
 		q.UnknownTags.Set(wire.IntentTag, []byte{byte(intent)})
@@ -202,7 +202,7 @@ func (o *order) sendShownBy(ctx context.Context, intent int8, shows string) erro
 
 // checkResponse turns the response to an operation's request into an error. A broker that supports the intent
 // echoes it in a tagged field, so a missing echo means an older version.
-func (o *order) checkResponse(answer *kmsg.AlterPartitionAssignmentsResponse, intent int8) error {
+func (o *operation) checkResponse(answer *kmsg.AlterPartitionAssignmentsResponse, intent int8) error {
 	repeated := false
 	answer.UnknownTags.Each(func(tag uint32, value []byte) {
 		repeated = repeated || tag == wire.IntentTag && slices.Equal(value, []byte{byte(intent)})
@@ -223,18 +223,18 @@ func (o *order) checkResponse(answer *kmsg.AlterPartitionAssignmentsResponse, in
 
 // follow polls with `look` and shows the progress until the operation is complete. With --no-wait it returns at
 // once.
-func (o *order) follow(ctx context.Context, look func(context.Context) (connect.Progress, error)) error {
+func (o *operation) follow(ctx context.Context, look func(context.Context) (connect.Progress, error)) error {
 	if o.detach {
 		o.Talk("begun on %s; `holdfast cluster moves` shows the progress", o.Target)
 		return nil
 	}
 	return connect.IfUnfinished(connect.Follow(ctx, o.App.App, o.wait, look),
-		fmt.Sprintf("The moves go on. Run the command again to wait for them, or `%s --cancel` to end them.", shell.Holdfast(o.typed())))
+		fmt.Sprintf("The moves go on. Run the command again to wait for them, or `%s --cancel` to end them.", shell.Holdfast(o.commandText())))
 }
 
 // cancelLeave cancels a drain or a decommission. The request also names brokers for which `stays` is already true,
 // because that information may be stale.
-func (o *order) cancelLeave(ctx context.Context, stays func(int32) bool) error {
+func (o *operation) cancelLeave(ctx context.Context, stays func(int32) bool) error {
 	if !o.dryRun {
 		if err := o.send(ctx, wire.IntentStay); err != nil {
 			return err
@@ -254,11 +254,11 @@ func (o *order) cancelLeave(ctx context.Context, stays func(int32) bool) error {
 }
 
 // cancelDetector notices when another client cancels a drain or decommission that this command is waiting for.
-type marks struct{ seen map[int32]bool }
+type cancelDetector struct{ seen map[int32]bool }
 
 // check takes whether the broker is currently marked as draining or leaving. It returns a reason to wait if the
 // mark has not appeared yet, and an error if the mark has disappeared again.
-func (m *marks) check(id int32, isMarked bool) (waits string, err error) {
+func (m *cancelDetector) check(id int32, isMarked bool) (waits string, err error) {
 	if m.seen == nil {
 		m.seen = map[int32]bool{}
 	}
@@ -267,7 +267,7 @@ func (m *marks) check(id int32, isMarked bool) (waits string, err error) {
 		m.seen[id] = true
 		return "", nil
 	case m.seen[id]:
-		return "", final(fmt.Errorf("it was cancelled meanwhile: broker %d stays, and is not safe to stop for good", id))
+		return "", nonRetriable(fmt.Errorf("it was cancelled meanwhile: broker %d stays, and is not safe to stop for good", id))
 	}
 	return fmt.Sprintf("the controller does not show the order for broker %d yet", id), nil
 }

@@ -26,7 +26,7 @@ type plannedTransactions struct {
 
 	// These count the partitions whose local log is taken as complete, and the __transaction_state partitions that
 	// may lack records.
-	believed, coordinatorsTruncated int
+	assumedComplete, coordinatorsTruncated int
 }
 
 type plannedTransaction struct {
@@ -47,7 +47,7 @@ func planTransactions(d *rescue.Directory, plan *survivor.Plan) *plannedTransact
 	for _, p := range plan.Partitions {
 		switch {
 		case p.Forced != nil && p.Forced.Whole:
-			v.believed++
+			v.assumedComplete++
 		case p.Topic == kafka.TransactionsTopic:
 			v.coordinatorsTruncated++
 		default:
@@ -104,7 +104,7 @@ func (v *plannedTransactions) text() string {
 	if v.coordinatorsTruncated > 0 {
 		fmt.Fprintf(&b, "\n%s\n", verdict.CoordinatorLoses)
 	}
-	if v.believed > 0 {
+	if v.assumedComplete > 0 {
 		b.WriteString("\nTransactions go by the logs here. If the other brokers went on without this one, add --stale: otherwise a\n" +
 			"timeout can abort what they have committed. Restart transactional producers afterwards.\n")
 	}

@@ -17,7 +17,7 @@ var securityModes = []string{config.SecurityOff, config.SecurityObserve, config.
 
 // allowWeakerSecurity asks for confirmation if the changes lower security.mode. Without a terminal it only prints a
 // warning.
-func (a *app) allowOpening(ctx context.Context, adm *kadm.Client, changes []kadm.AlterConfig, yes bool) error {
+func (a *app) allowWeakerSecurity(ctx context.Context, adm *kadm.Client, changes []kadm.AlterConfig, yes bool) error {
 	for _, c := range changes {
 		if c.Name != config.SecurityModeKey {
 			continue
@@ -31,7 +31,7 @@ func (a *app) allowOpening(ctx context.Context, adm *kadm.Client, changes []kadm
 		if rank < 0 || to == config.SecurityEnforce {
 			continue
 		}
-		if rank < slices.Index(securityModes, modeInForce(ctx, adm)) {
+		if rank < slices.Index(securityModes, currentSecurityMode(ctx, adm)) {
 			return a.Allow(yes, fmt.Sprintf("With security.mode=%s access rules do not count: every client of %s may read, write "+
 				"and delete everything.", to, a.Target))
 		}
@@ -41,7 +41,7 @@ func (a *app) allowOpening(ctx context.Context, adm *kadm.Client, changes []kadm
 
 // currentSecurityMode fetches security.mode from a broker. If the request fails it returns "enforce", because the
 // broker may have denied the request for that very reason.
-func modeInForce(ctx context.Context, adm *kadm.Client) string {
+func currentSecurityMode(ctx context.Context, adm *kadm.Client) string {
 	all, err := adm.DescribeBrokerConfigs(ctx)
 	if err != nil || len(all) == 0 || all[0].Err != nil {
 		return config.SecurityEnforce

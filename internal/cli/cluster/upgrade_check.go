@@ -35,7 +35,7 @@ func (a *app) upgradeCheckCommand() *cobra.Command {
 	var wait time.Duration
 	cmd := &cobra.Command{Use: "upgrade-check", Short: "Say whether each broker may be replaced now, and what an upgrade waits for",
 		Long: upgradeCheckLong,
-		Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast upgrade-check\n  holdfast upgrade-check --wait 10m && restart-the-next-broker\n" +
 			"  holdfast upgrade-check -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
@@ -66,7 +66,7 @@ type upgradeState struct {
 	// CanDowngrade is true while a newer feature level is not finalised, so that brokers can still go back to a
 	// version that supports only the current level.
 	CanDowngrade bool `json:"way_back_open"`
-	shrinks
+	pendingCompaction
 	// Differences lists the defaults that differ between the brokers' config files, at feature levels where each
 	// broker uses its own.
 	Differences []string `json:"defaults_that_differ,omitempty"`
@@ -114,10 +114,10 @@ func (a *app) upgradeState(ctx context.Context, adm *kadm.Client) (upgradeState,
 	if err != nil {
 		return s, err
 	}
-	if err := a.levelState(ctx, &s, levels); err != nil {
+	if err := a.fillLevels(ctx, &s, levels); err != nil {
 		return s, err
 	}
-	s.shrinks = a.shrinking(ctx, adm, levels)
+	s.pendingCompaction = a.findPendingCompaction(ctx, adm, levels)
 	s.Differences = a.fileDifferences(ctx, adm, levels)
 	for _, member := range cluster.Brokers {
 		id, v := int32(member.ID), cluster.Replace(member.ID)
@@ -132,13 +132,13 @@ func (a *app) upgradeState(ctx context.Context, adm *kadm.Client) (upgradeState,
 }
 
 // fillLevels fills in the fields of s that concern feature levels.
-func (a *app) levelState(ctx context.Context, s *upgradeState, l featureLevels) error {
-	s.Level, s.Newest, s.CanDowngrade = l.inForce, l.newest, l.waits()
-	if !l.waits() {
+func (a *app) fillLevels(ctx context.Context, s *upgradeState, l featureLevels) error {
+	s.Level, s.Newest, s.CanDowngrade = l.finalized, l.newest, l.isPending()
+	if !l.isPending() {
 		return nil
 	}
-	s.Brings = brings(l.inForce, l.newest)
-	refusal, err := a.refusal(ctx, l)
+	s.Brings = featuresBetween(l.finalized, l.newest)
+	refusal, err := a.checkFinalize(ctx, l)
 	if err != nil {
 		return err
 	}
@@ -212,6 +212,6 @@ func (s *upgradeState) levelText() string {
 	default:
 		fmt.Fprintf(&b, "The cluster uses feature level %d, and an upgrade is not finished: %s\n", s.Level, s.Waits)
 	}
-	fmt.Fprintf(&b, "Until then each broker can go back to the older version.\n%s", bringsText(s.Level, s.Newest))
+	fmt.Fprintf(&b, "Until then each broker can go back to the older version.\n%s", newFeaturesText(s.Level, s.Newest))
 	return b.String()
 }

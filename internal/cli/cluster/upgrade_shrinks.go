@@ -17,23 +17,23 @@ import (
 
 // topicToCompact is a topic whose cleanup.policy includes compact, but which has kept every record because the
 // current feature level has no compaction.
-type shrinking struct {
+type topicToCompact struct {
 	Topic string `json:"topic"`
 	Bytes int64  `json:"bytes"` // Bytes is the total size of all replicas, or -1 if unknown.
 }
 
 // pendingCompaction lists the topics that start to lose records to compaction when an upgrade is finalised, the
 // largest first.
-type shrinks struct {
-	Topics []shrinking `json:"topics_that_will_be_compacted,omitempty"`
+type pendingCompaction struct {
+	Topics []topicToCompact `json:"topics_that_will_be_compacted,omitempty"`
 	// Unknown is the error, if any, because of which Topics may be incomplete.
 	Unknown string `json:"compacted_topics_unknown,omitempty"`
 }
 
 // findPendingCompaction finds the topics that finalising the newest feature level begins to compact. Internal
 // topics are left out, because compaction removes nothing from them that is still read.
-func (a *app) shrinking(ctx context.Context, adm *kadm.Client, l featureLevels) (s shrinks) {
-	if !verdict.BringsCompaction(l.inForce, l.newest) {
+func (a *app) findPendingCompaction(ctx context.Context, adm *kadm.Client, l featureLevels) (s pendingCompaction) {
+	if !verdict.BringsCompaction(l.finalized, l.newest) {
 		return s
 	}
 	details, err := adm.ListTopics(ctx)
@@ -55,9 +55,9 @@ func (a *app) shrinking(ctx context.Context, adm *kadm.Client, l featureLevels) 
 		_ = topics.Sizes(ctx, adm, list)
 	}
 	for _, t := range list {
-		s.Topics = append(s.Topics, shrinking{t.Topic, *cmp.Or(t.Bytes, new(int64(-1)))})
+		s.Topics = append(s.Topics, topicToCompact{t.Topic, *cmp.Or(t.Bytes, new(int64(-1)))})
 	}
-	slices.SortFunc(s.Topics, func(x, y shrinking) int {
+	slices.SortFunc(s.Topics, func(x, y topicToCompact) int {
 		return cmp.Or(cmp.Compare(y.Bytes, x.Bytes), strings.Compare(x.Topic, y.Topic))
 	})
 	return s
@@ -65,7 +65,7 @@ func (a *app) shrinking(ctx context.Context, adm *kadm.Client, l featureLevels) 
 
 // text returns a warning that names all the topics, or only the largest if `short` is set. It returns "" if there
 // are none.
-func (s shrinks) text(short bool) string {
+func (s pendingCompaction) text(short bool) string {
 	var names []string
 	for _, t := range s.Topics {
 		size := "size unknown"

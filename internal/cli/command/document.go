@@ -134,9 +134,9 @@ func (b *nodeBuilder) build(y *yaml.Node, key string, depth int) (*Node, error) 
 	b.left--
 	switch {
 	case b.left < 0 || depth > depthMax:
-		return nil, n.Faultf("too many aliases, or too deeply nested")
+		return nil, n.Errorf("too many aliases, or too deeply nested")
 	case !slices.Contains(knownTags, n.tag):
-		return nil, n.Faultf("YAML tags are not supported; a value that begins with ! needs quotes")
+		return nil, n.Errorf("YAML tags are not supported; a value that begins with ! needs quotes")
 	case y.Kind == yaml.MappingNode:
 		n.Shape = Map
 		return n, b.fill(n, y.Content, depth)
@@ -163,10 +163,10 @@ func (b *nodeBuilder) fill(n *Node, pairs []*yaml.Node, depth int) error {
 	for pair := range slices.Chunk(pairs, 2) {
 		key, at := pair[0], Node{File: b.file, Line: pair[0].Line}
 		if key.Kind != yaml.ScalarNode {
-			return at.Faultf("expected a name before the colon; a template with {{ }} has to be rendered first")
+			return at.Errorf("expected a name before the colon; a template with {{ }} has to be rendered first")
 		}
 		if first, twice := lines[key.Value]; twice {
-			return at.Faultf("this field is already defined in line %d", first)
+			return at.Errorf("this field is already defined in line %d", first)
 		}
 		lines[key.Value] = key.Line
 		child, err := b.build(pair[1], key.Value, depth+1)
@@ -182,7 +182,7 @@ func (b *nodeBuilder) fill(n *Node, pairs []*yaml.Node, depth int) error {
 	}
 	for _, from := range merged {
 		if from.Shape != Map {
-			return from.Faultf("<<: expected KEY: VALUE")
+			return from.Errorf("<<: expected KEY: VALUE")
 		}
 		for _, child := range from.Items {
 			if _, has := lines[child.Key]; !has {
@@ -195,7 +195,7 @@ func (b *nodeBuilder) fill(n *Node, pairs []*yaml.Node, depth int) error {
 }
 
 // Errorf returns a usage error that starts with the node's file and line.
-func (n *Node) Faultf(format string, args ...any) error {
+func (n *Node) Errorf(format string, args ...any) error {
 	return failure.Usagef("-f %s: line %d: %s", n.File, n.Line, fmt.Sprintf(format, args...))
 }
 

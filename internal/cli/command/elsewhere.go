@@ -4,7 +4,7 @@ import "github.com/spf13/cobra"
 
 // nearbyCommands returns the commands called `name` that are one level above or below cmd. For example, it finds
 // "produce" for "topic produce", and "cluster health" for "health".
-func elsewhere(cmd *cobra.Command, name string) (paths []string) {
+func nearbyCommands(cmd *cobra.Command, name string) (paths []string) {
 	parents := cmd.Commands()
 	if cmd.HasParent() {
 		parents = append([]*cobra.Command{cmd.Parent()}, parents...)

@@ -28,7 +28,7 @@ func Exit(code int) error {
 
 // Report prints an error with its suggested fix to stderr, and returns the exit status for it.
 func Report(s Streams, err error) int {
-	if err == nil || QuietEnd(err) {
+	if err == nil || IsBrokenPipe(err) {
 		return ExitOK
 	}
 	var f *failure.Failure
@@ -51,6 +51,6 @@ func Report(s Streams, err error) int {
 
 // IsBrokenPipe reports whether err means that the reader of the output has closed the pipe. Commands treat that as
 // a normal end and print no error.
-func QuietEnd(err error) bool {
+func IsBrokenPipe(err error) bool {
 	return errors.Is(err, syscall.EPIPE) || errors.Is(err, io.ErrClosedPipe)
 }

@@ -14,7 +14,7 @@ import (
 // WriteJSON writes a value as JSON, followed by a line break. In addition to the escapes that JSON requires, it
 // escapes every non-printable character.
 func WriteJSON(out io.Writer, value any, indent string) error {
-	to := &pieces{to: out}
+	to := &textBuffer{to: out}
 	enc := json.NewEncoder(visibleJSON{to})
 	enc.SetEscapeHTML(false)
 	list, isList := listOf(value)
@@ -56,7 +56,7 @@ func listOf(value any) (reflect.Value, bool) {
 
 // visibleJSON is a writer that escapes non-printable characters in JSON. Each Write must be one whole encoded
 // value, whose trailing line break is dropped.
-type visibleJSON struct{ to *pieces }
+type visibleJSON struct{ to *textBuffer }
 
 func (v visibleJSON) Write(value []byte) (int, error) {
 	isHidden := func(r rune) bool { return r != '\n' && !strconv.IsGraphic(r) }
@@ -76,24 +76,24 @@ func (v visibleJSON) Write(value []byte) (int, error) {
 
 // textBuffer collects small strings into larger writes. Unlike bufio.Writer it never splits a UTF-8 character,
 // whose halves the Visibly writer would escape. After an error it writes nothing more.
-type pieces struct {
+type textBuffer struct {
 	to   io.Writer
 	held []byte
 	err  error
 }
 
-const pieceBytes = 32 << 10
+const textBufferBytes = 32 << 10
 
-func (p *pieces) add(texts ...string) {
+func (p *textBuffer) add(texts ...string) {
 	for _, text := range texts {
 		p.held = append(p.held, text...)
 	}
-	if len(p.held) >= pieceBytes {
+	if len(p.held) >= textBufferBytes {
 		p.err = p.flush()
 	}
 }
 
-func (p *pieces) flush() error {
+func (p *textBuffer) flush() error {
 	if p.err == nil && len(p.held) > 0 {
 		_, p.err = p.to.Write(p.held)
 	}

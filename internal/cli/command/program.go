@@ -45,15 +45,15 @@ func (a *App) CompleteFlag(cmd *cobra.Command, name string, offer cobra.Completi
 
 // RunError wraps an error that occurred while a command was running, as opposed to an error in parsing its command
 // line.
-type RanError struct{ Err error }
+type RunError struct{ Err error }
 
-func (e *RanError) Error() string { return e.Err.Error() }
+func (e *RunError) Error() string { return e.Err.Error() }
 
 // Run adapts f for cobra's RunE, wrapping any error that f returns in a RunError.
 func Run(f func(cmd *cobra.Command, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := f(cmd, args); err != nil {
-			return &RanError{Err: err}
+			return &RunError{Err: err}
 		}
 		return nil
 	}
@@ -69,17 +69,17 @@ func Parent(use, short string, aliases []string, children ...*cobra.Command) *co
 func ShowHelp(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 
 // Unlimited is the maximum to pass to ArgRange for a command that takes any number of arguments.
-const NoMost = -1
+const Unlimited = -1
 
 // ArgRange returns a validator that accepts from `least` to `most` positional arguments. Its errors show the
 // command's usage.
-func Words(least, most int) cobra.PositionalArgs {
+func ArgRange(least, most int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		want := cmd.CommandPath() + strings.TrimPrefix(cmd.Use, cmd.Name())
 		switch {
 		case len(args) < least:
 			return fmt.Errorf("missing argument: the usage is `%s`", want)
-		case most != NoMost && len(args) > most:
+		case most != Unlimited && len(args) > most:
 			return fmt.Errorf("unexpected argument %q: the usage is `%s`", args[most], want)
 		}
 		return nil
@@ -96,7 +96,7 @@ func NoSuchCommand(cmd *cobra.Command, args []string) error {
 	if cmd.SuggestionsMinimumDistance <= 0 {
 		cmd.SuggestionsMinimumDistance = 2
 	}
-	near := elsewhere(cmd, args[0])
+	near := nearbyCommands(cmd, args[0])
 	if len(near) == 0 {
 		near = cmd.SuggestionsFor(args[0])
 	}

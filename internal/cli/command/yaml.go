@@ -16,7 +16,7 @@ import (
 // writeYAML writes a value as YAML. It marshals to JSON first, so that both formats have the same field names. That
 // JSON is not fed to a YAML parser, which would reject some characters and fold others.
 func writeYAML(out io.Writer, value any) error {
-	w := yamlWriter{to: &pieces{to: out}, spelled: map[yamlWord]string{}}
+	w := yamlWriter{to: &textBuffer{to: out}, quoted: map[yamlScalar]string{}}
 	list, isList := listOf(value)
 	if !isList {
 		if err := w.encode(value, ""); err != nil {
@@ -36,13 +36,13 @@ func writeYAML(out io.Writer, value any) error {
 // yamlWriter streams YAML in the same layout as the YAML library, and uses the library only to quote strings. The
 // library would keep a whole document in memory, at about 1 KB per line.
 type yamlWriter struct {
-	to      *pieces
-	json    *json.Decoder
-	spelled map[yamlWord]string
+	to     *textBuffer
+	json   *json.Decoder
+	quoted map[yamlScalar]string
 }
 
 // yamlScalar is a string to be written as YAML, either as a map key or as a value.
-type yamlWord struct {
+type yamlScalar struct {
 	text  string
 	isKey bool
 }
@@ -51,7 +51,7 @@ const (
 	yamlIndent = "  "
 	// quoteCacheMax limits the cache of quoted strings. The cache helps because keys and most values repeat in
 	// every list item.
-	spelledMax = 1024
+	quoteCacheMax = 1024
 )
 
 func (w *yamlWriter) encode(value any, indent string) error {
@@ -77,7 +77,7 @@ func (w *yamlWriter) value(indent, beforeWord, beforeBlock string) error {
 	case nil:
 		word = "null"
 	case string:
-		word, err = w.spell(yamlWord{text: t})
+		word, err = w.quote(yamlScalar{text: t})
 	case json.Delim:
 		if w.json.More() {
 			w.to.add(beforeBlock)
@@ -116,7 +116,7 @@ func (w *yamlWriter) pair(indent string) error {
 	if err != nil {
 		return err
 	}
-	key, err := w.spell(yamlWord{text: fmt.Sprint(token), isKey: true})
+	key, err := w.quote(yamlScalar{text: fmt.Sprint(token), isKey: true})
 	if err != nil {
 		return err
 	}
@@ -129,8 +129,8 @@ func (w *yamlWriter) pair(indent string) error {
 }
 
 // quote returns a string as the YAML library would write it, always on one line.
-func (w *yamlWriter) spell(word yamlWord) (string, error) {
-	if text, ok := w.spelled[word]; ok {
+func (w *yamlWriter) quote(word yamlScalar) (string, error) {
+	if text, ok := w.quoted[word]; ok {
 		return text, nil
 	}
 	node, err := yamlText(word.text)
@@ -147,13 +147,13 @@ func (w *yamlWriter) spell(word yamlWord) (string, error) {
 	if word.isKey {
 		data = bytes.TrimSuffix(data, []byte(": 0\n"))
 	}
-	if len(w.spelled) == spelledMax {
-		clear(w.spelled)
+	if len(w.quoted) == quoteCacheMax {
+		clear(w.quoted)
 	}
 	// Any characters that still need escaping are inside double quotes, where YAML understands Go escapes such as
 	// \u202e.
-	w.spelled[word] = shell.Lines(strings.TrimSuffix(string(data), "\n"))
-	return w.spelled[word], nil
+	w.quoted[word] = shell.Lines(strings.TrimSuffix(string(data), "\n"))
+	return w.quoted[word], nil
 }
 
 // yamlText returns a node that every YAML parser reads as a string. The library already quotes strings such as no

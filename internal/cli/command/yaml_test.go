@@ -100,7 +100,7 @@ func TestPrint_HoldsBackOnlyAPieceOfAList(t *testing.T) {
 			list[i].encoded = &encoded
 		}
 		out := writerFunc(func(p []byte) (int, error) {
-			if held := encoded*999 - written; held > 2*pieceBytes || bytes.ContainsRune(p, '\\') {
+			if held := encoded*999 - written; held > 2*textBufferBytes || bytes.ContainsRune(p, '\\') {
 				t.Errorf("%s: %d bytes were held back, or a character was cut: %.20q", format, held, p)
 			}
 			if written += len(p); encoded > len(list)/2 {
@@ -109,7 +109,7 @@ func TestPrint_HoldsBackOnlyAPieceOfAList(t *testing.T) {
 			return len(p), nil
 		})
 		a := &App{Format: format, Program: Program{Streams: Streams{Out: Visibly{To: out}}}}
-		if err := a.Print(Listing{Value: list}); !QuietEnd(err) || encoded == len(list) {
+		if err := a.Print(Listing{Value: list}); !IsBrokenPipe(err) || encoded == len(list) {
 			t.Errorf("%s: %d items were encoded for a reader that left after half of them: %v", format, encoded, err)
 		}
 	}

@@ -86,9 +86,9 @@ func (s *session) versionsOf(ctx context.Context, id int32) string {
 	q := kmsg.NewPtrApiVersionsRequest()
 	// Use the Java client's name, because brokers decide by client name whether to offer the telemetry APIs.
 	q.ClientSoftwareName, q.ClientSoftwareVersion = "apache-kafka-java", kafkaVersion
-	answer, err := q.RequestWith(ctx, punctual{s.client.Broker(int(id))})
+	answer, err := q.RequestWith(ctx, cancelableRequestor{s.client.Broker(int(id))})
 	if err == nil {
-		err = refusalOf(answer.ErrorCode, nil)
+		err = errorForCode(answer.ErrorCode, nil)
 	}
 	if err != nil {
 		return "ERROR: " + err.Error()

@@ -165,9 +165,9 @@ func isFinal(err error) bool {
 
 // cancelableRequestor makes a request return as soon as its context ends. The franz-go client does not, during the
 // handshake with a broker that accepts connections but never responds.
-type punctual struct{ kmsg.Requestor }
+type cancelableRequestor struct{ kmsg.Requestor }
 
-func (p punctual) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
+func (p cancelableRequestor) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
 	type outcome struct {
 		answer kmsg.Response
 		err    error
@@ -191,7 +191,7 @@ var errNoBrokers = errors.New("the cluster has no broker yet")
 func metadata(ctx context.Context, of kmsg.Requestor, topics []kmsg.MetadataRequestTopic) (*kmsg.MetadataResponse, error) {
 	q := kmsg.NewPtrMetadataRequest()
 	q.Topics = topics
-	answer, err := q.RequestWith(ctx, punctual{of})
+	answer, err := q.RequestWith(ctx, cancelableRequestor{of})
 	if err == nil && len(answer.Brokers) == 0 {
 		return nil, errNoBrokers
 	}
@@ -211,24 +211,24 @@ func (s *session) awaitMetadata(ctx context.Context, topics []kmsg.MetadataReque
 }
 
 // kafkaError is an error whose text is the broker's message, or the wording of Kafka's own tool.
-type refusal struct {
+type kafkaError struct {
 	cause error
 	text  string
 }
 
-func (r refusal) Error() string { return r.text }
-func (r refusal) Unwrap() error { return r.cause }
+func (r kafkaError) Error() string { return r.text }
+func (r kafkaError) Unwrap() error { return r.cause }
 
 // errorForCode converts a Kafka error code and optional message to an error. It returns nil for code 0.
-func refusalOf(code int16, message *string) error {
+func errorForCode(code int16, message *string) error {
 	if code == 0 {
 		return nil
 	}
 	known := kerr.TypedErrorForCode(code)
 	if text := display.Deref(message); text != "" {
-		return refusal{known, text}
+		return kafkaError{known, text}
 	}
-	return refusal{known, known.Description}
+	return kafkaError{known, known.Description}
 }
 
 // exceptions maps Kafka errors to the Java exception names that scripts look for in a tool's output.

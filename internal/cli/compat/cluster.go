@@ -10,7 +10,7 @@ import (
 // cluster implements kafka-cluster. Only the subcommand cluster-id is supported, which health checks use.
 func (t *tool) cluster(ctx context.Context, args []string) error {
 	if len(args) == 0 || args[0] != "cluster-id" {
-		return absent("kafka-cluster, except for cluster-id,", "cluster info", "cluster unregister")
+		return unsupportedError("kafka-cluster, except for cluster-id,", "cluster info", "cluster unregister")
 	}
 	line, err := t.parse(options.Spec{"bootstrap-server b": options.One, "command-config config c": options.One}, args[1:])
 	if err != nil {

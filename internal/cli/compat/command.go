@@ -46,7 +46,7 @@ var tools = map[string]func(t *tool, ctx context.Context, args []string) error{
 func Command(a *command.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "compat TOOL [ARGUMENT...]", Short: "Stand in for one of Apache Kafka's tools",
-		Hidden: true, DisableFlagParsing: true, Args: command.Words(1, command.NoMost),
+		Hidden: true, DisableFlagParsing: true, Args: command.ArgRange(1, command.Unlimited),
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if args[0] == "--help" || args[0] == "-h" {
 				return cmd.Help()
@@ -61,7 +61,7 @@ func (t *tool) run(ctx context.Context, args []string) error {
 		err := run(t, ctx, args)
 		// This broken pipe is on a broker connection. Drop the error's type, so that it is not mistaken for a
 		// closed stdout and ignored.
-		if command.QuietEnd(err) {
+		if command.IsBrokenPipe(err) {
 			return errors.New(err.Error())
 		}
 		return err
@@ -70,12 +70,12 @@ func (t *tool) run(ctx context.Context, args []string) error {
 	if !isAbsent {
 		return failure.Usagef("%q is none of Kafka's tools", t.name)
 	}
-	return absent(t.name, instead...)
+	return unsupportedError(t.name, instead...)
 }
 
 // unsupportedError returns the error for a Kafka tool or option that is not emulated. It suggests the holdfast
 // commands in `instead`.
-func absent(what string, instead ...string) error {
+func unsupportedError(what string, instead ...string) error {
 	err := fmt.Errorf("%s is not part of Holdfast's image", what)
 	if len(instead) == 0 {
 		return failure.WithFix(err, "Holdfast has no command for this job; `holdfast help` lists those that it has.")
@@ -117,7 +117,7 @@ func (t *tool) parse(own options.Spec, args []string) (options.Line, error) {
 
 // print writes text to standard output. It ignores a closed pipe, as with `grep -q`.
 func (t *tool) print(format string, args ...any) error {
-	if _, err := fmt.Fprintf(t.Streams.Out, format, args...); !command.QuietEnd(err) {
+	if _, err := fmt.Fprintf(t.Streams.Out, format, args...); !command.IsBrokenPipe(err) {
 		return err
 	}
 	return nil

@@ -62,7 +62,7 @@ func (t *tool) configs(ctx context.Context, args []string) error {
 		return err
 	}
 	defer c.close()
-	return withException(c.carryOut(ctx))
+	return withException(c.execute(ctx))
 }
 
 func (c *configsCall) checkLine() error {
@@ -80,7 +80,7 @@ func (c *configsCall) checkLine() error {
 	return c.line.Exclude("add-config", "add-config-file")
 }
 
-func (c *configsCall) carryOut(ctx context.Context) error {
+func (c *configsCall) execute(ctx context.Context) error {
 	m, err := c.awaitMetadata(ctx, nil)
 	if err != nil {
 		return err

@@ -46,12 +46,12 @@ func (c *configsCall) alterSettings(ctx context.Context, e entity) error {
 	// a minute.
 	var refused error
 	err := c.retry(ctx, func(ctx context.Context) error {
-		answer, err := q.RequestWith(ctx, punctual{c.client})
+		answer, err := q.RequestWith(ctx, cancelableRequestor{c.client})
 		if err != nil {
 			return err
 		}
 		for _, r := range answer.Resources {
-			err = cmp.Or(err, refusalOf(r.ErrorCode, r.ErrorMessage))
+			err = cmp.Or(err, errorForCode(r.ErrorCode, r.ErrorMessage))
 		}
 		if errors.Is(err, kerr.UnknownTopicOrPartition) {
 			refused, err = err, nil
@@ -85,14 +85,14 @@ func (c *configsCall) namesOfKind(ctx context.Context, m *kmsg.MetadataResponse,
 	q := kmsg.NewPtrListConfigResourcesRequest()
 	q.ResourceTypes = append(q.ResourceTypes, int8(kmsg.ConfigResourceTypeGroupConfig))
 	err = c.retry(ctx, func(ctx context.Context) error {
-		answer, err := q.RequestWith(ctx, punctual{c.client})
+		answer, err := q.RequestWith(ctx, cancelableRequestor{c.client})
 		if err != nil {
 			return err
 		}
 		for _, r := range answer.ConfigResources {
 			names = append(names, r.Name)
 		}
-		return refusalOf(answer.ErrorCode, nil)
+		return errorForCode(answer.ErrorCode, nil)
 	})
 	slices.Sort(names)
 	return slices.Compact(names), err
@@ -126,12 +126,12 @@ func (c *configsCall) showSettings(ctx context.Context, kind, name string) error
 	q.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: resourceKinds[kind].resource, ResourceName: name}}
 	var settings []setting
 	err := c.retry(ctx, func(ctx context.Context) error {
-		answer, err := q.RequestWith(ctx, punctual{c.client})
+		answer, err := q.RequestWith(ctx, cancelableRequestor{c.client})
 		if err != nil {
 			return err
 		}
 		for _, r := range answer.Resources {
-			settings, err = r.Configs, cmp.Or(err, refusalOf(r.ErrorCode, r.ErrorMessage))
+			settings, err = r.Configs, cmp.Or(err, errorForCode(r.ErrorCode, r.ErrorMessage))
 		}
 		return err
 	})

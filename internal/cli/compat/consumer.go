@@ -64,7 +64,7 @@ func (t *tool) consumer(ctx context.Context, args []string) error {
 	}
 	ctx, cancel := t.interruptible(ctx)
 	defer cancel()
-	return cmp.Or((&consuming{tool: t, plan: plan}).run(ctx), signalStatus(ctx))
+	return cmp.Or((&consumerRun{tool: t, plan: plan}).run(ctx), signalStatus(ctx))
 }
 
 func (t *tool) planConsumer(line options.Line) (*consumerPlan, error) {

@@ -15,12 +15,12 @@ import (
 type offsets = map[string]map[int32]kgo.EpochOffset
 
 // pendingOffsets holds the offsets that the consumer has reached but not yet committed.
-type positions struct {
+type pendingOffsets struct {
 	mu      sync.Mutex
 	pending offsets
 }
 
-func (p *positions) set(topic string, partition int32, at kgo.EpochOffset) {
+func (p *pendingOffsets) set(topic string, partition int32, at kgo.EpochOffset) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.pending == nil {
@@ -33,7 +33,7 @@ func (p *positions) set(topic string, partition int32, at kgo.EpochOffset) {
 }
 
 // advance moves the pending offsets past records that have been written to stdout.
-func (p *positions) pass(records []*kgo.Record) {
+func (p *pendingOffsets) advance(records []*kgo.Record) {
 	for _, r := range records {
 		p.set(r.Topic, r.Partition, kgo.EpochOffset{Epoch: r.LeaderEpoch, Offset: r.Offset + 1})
 	}
@@ -41,7 +41,7 @@ func (p *positions) pass(records []*kgo.Record) {
 
 // forget drops the pending offsets of revoked or lost partitions, so that the new owner's commits are not
 // overwritten.
-func (p *positions) forget(_ context.Context, _ *kgo.Client, gone map[string][]int32) {
+func (p *pendingOffsets) forget(_ context.Context, _ *kgo.Client, gone map[string][]int32) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for topic, partitions := range gone {
@@ -54,7 +54,7 @@ func (p *positions) forget(_ context.Context, _ *kgo.Client, gone map[string][]i
 	}
 }
 
-func (p *positions) take() offsets {
+func (p *pendingOffsets) take() offsets {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	taken := p.pending
@@ -64,7 +64,7 @@ func (p *positions) take() offsets {
 
 // commit commits the pending offsets. A signal does not cancel it, so that records already printed are not
 // delivered again.
-func (p *positions) commit(ctx context.Context, cl *kgo.Client) (failed error) {
+func (p *pendingOffsets) commit(ctx context.Context, cl *kgo.Client) (failed error) {
 	taken := p.take()
 	if len(taken) == 0 {
 		return nil
@@ -91,8 +91,8 @@ var errNoOffset = errors.New("the group has no offset, and auto.offset.reset is 
 // resolveStartOffsets applies auto.offset.reset to each assigned partition without a committed offset. As in Java,
 // the resulting offset is committed even if no record arrives, so that the next run sees what was written in
 // between.
-func (c *consuming) begin(ctx context.Context, assigned map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
-	<-c.made
+func (c *consumerRun) resolveStartOffsets(ctx context.Context, assigned map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+	<-c.clientReady
 	adm := kadm.NewClient(c.client)
 	list := adm.ListEndOffsets
 	switch {
@@ -117,7 +117,7 @@ func (c *consuming) begin(ctx context.Context, assigned map[string]map[int32]kgo
 			}
 			if first, ok := listed.Lookup(topic, partition); ok && first.Err == nil && first.Offset >= 0 {
 				partitions[partition] = kgo.NewOffset().At(first.Offset)
-				c.positions.set(topic, partition, kgo.EpochOffset{Epoch: -1, Offset: first.Offset})
+				c.pending.set(topic, partition, kgo.EpochOffset{Epoch: -1, Offset: first.Offset})
 			}
 		}
 	}

@@ -21,24 +21,24 @@ const (
 )
 
 // consumerRun is the state of one run of kafka-console-consumer.
-type consuming struct {
+type consumerRun struct {
 	*tool
 	plan   *consumerPlan
 	client *kgo.Client
 	// clientReady is closed once `client` is set. Callbacks wait for it, because they can run before kgo.NewClient
 	// returns.
-	made      chan struct{}
-	positions positions
-	count     int       // count is the number of records printed or skipped.
-	lastAt    time.Time // lastAt is when the last record was printed or skipped, or when the run started.
+	clientReady chan struct{}
+	pending     pendingOffsets
+	count       int       // count is the number of records printed or skipped.
+	lastAt      time.Time // lastAt is when the last record was printed or skipped, or when the run started.
 }
 
 // deserializeError is the error for a record that the chosen deserializer rejects.
-type unreadable struct{ error }
+type deserializeError struct{ error }
 
 // run consumes and prints records. As with Kafka's tool, broker errors and timeouts are printed but still give exit
 // status 0.
-func (c *consuming) run(ctx context.Context) error {
+func (c *consumerRun) run(ctx context.Context) error {
 	c.lastAt = c.Streams.Clock.Now()
 	err := c.awaitBroker(ctx)
 	if err == nil {
@@ -48,7 +48,7 @@ func (c *consuming) run(ctx context.Context) error {
 		err = c.read(ctx)
 		c.leave(ctx)
 	}
-	_, isUnreadable := errors.AsType[unreadable](err)
+	_, isUnreadable := errors.AsType[deserializeError](err)
 	if err != nil && !isUnreadable && ctx.Err() == nil {
 		c.Talk("error: %v", withException(err))
 	}
@@ -61,7 +61,7 @@ func (c *consuming) run(ctx context.Context) error {
 
 // awaitBroker waits until a broker responds. It detects a failed authentication, which the consuming client would
 // retry forever.
-func (c *consuming) awaitBroker(ctx context.Context) error {
+func (c *consumerRun) awaitBroker(ctx context.Context) error {
 	timeout := c.plan.idleMax
 	if timeout < 0 {
 		timeout = apiTimeout
@@ -79,21 +79,21 @@ func (c *consuming) awaitBroker(ctx context.Context) error {
 	}
 }
 
-func (c *consuming) join() (err error) {
+func (c *consumerRun) join() (err error) {
 	opts := slices.Concat(c.plan.config.Options(), c.plan.options)
 	if c.plan.isMember {
-		opts = append(opts, kgo.AdjustFetchOffsetsFn(c.begin), kgo.OnPartitionsRevoked(c.positions.forget),
-			kgo.OnPartitionsLost(c.positions.forget))
+		opts = append(opts, kgo.AdjustFetchOffsetsFn(c.resolveStartOffsets), kgo.OnPartitionsRevoked(c.pending.forget),
+			kgo.OnPartitionsLost(c.pending.forget))
 	}
-	c.made = make(chan struct{})
-	defer close(c.made)
+	c.clientReady = make(chan struct{})
+	defer close(c.clientReady)
 	c.client, err = kgo.NewClient(opts...)
 	return err
 }
 
 // leave closes the client and leaves the group, so that the next run gets the partitions at once. It gives up if
 // the broker does not respond.
-func (c *consuming) leave(ctx context.Context) {
+func (c *consumerRun) leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ops.DialMax)
 	defer cancel()
 	closed := make(chan struct{})
@@ -107,12 +107,12 @@ func (c *consuming) leave(ctx context.Context) {
 	}
 }
 
-func (c *consuming) read(ctx context.Context) error {
+func (c *consumerRun) read(ctx context.Context) error {
 	for ctx.Err() == nil && (c.plan.most == unlimited || c.count < c.plan.most) {
 		wait, most := pollMax, pollRecordsMax
 		if c.plan.idleMax >= 0 {
 			if wait = min(wait, c.plan.idleMax-c.Streams.Clock.Since(c.lastAt)); wait <= 0 {
-				return &timeoutError{after: c.plan.idleMax, last: c.silence()}
+				return &timeoutError{after: c.plan.idleMax, last: c.noRecordsError()}
 			}
 		}
 		if c.plan.most != unlimited {
@@ -127,7 +127,7 @@ func (c *consuming) read(ctx context.Context) error {
 
 // noRecordsError explains why --timeout-ms expired without a record. It points out if the consumer had not joined
 // its group yet, which takes a few seconds at first.
-func (c *consuming) silence() error {
+func (c *consumerRun) noRecordsError() error {
 	if _, generation := c.client.GroupMetadata(); c.plan.isMember && generation < 0 {
 		return errors.New("no record has come: the consumer had not joined its group yet, so try a longer --timeout-ms")
 	}
@@ -136,7 +136,7 @@ func (c *consuming) silence() error {
 
 // poll prints the records of one poll and commits their offsets, before it allows a rebalance to move the
 // partitions to another member.
-func (c *consuming) poll(ctx context.Context, wait time.Duration, most int) error {
+func (c *consumerRun) poll(ctx context.Context, wait time.Duration, most int) error {
 	pollCtx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	fetches := c.client.PollRecords(pollCtx, most)
@@ -144,7 +144,7 @@ func (c *consuming) poll(ctx context.Context, wait time.Duration, most int) erro
 	before := c.count
 	err := c.write(fetches.Records())
 	if c.plan.hasCommits {
-		if err := c.positions.commit(ctx, c.client); err != nil {
+		if err := c.pending.commit(ctx, c.client); err != nil {
 			c.Talk("warning: the commit has failed, so the group may read some records again: %v", withException(err))
 		}
 	}
@@ -169,7 +169,7 @@ func endsReading(err error) bool {
 
 // write prints the records and advances the pending offsets past them. It stops at the first record that cannot be
 // deserialized, unless --skip-message-on-error is set.
-func (c *consuming) write(records []*kgo.Record) error {
+func (c *consumerRun) write(records []*kgo.Record) error {
 	var text []byte
 	var bad error
 	count := 0
@@ -179,7 +179,7 @@ func (c *consuming) write(records []*kgo.Record) error {
 		}
 		var err error
 		if text, err = c.plan.format.appendRecord(text, r); err != nil && !c.plan.skipsBad {
-			records, bad = records[:i], unreadable{err}
+			records, bad = records[:i], deserializeError{err}
 			break
 		}
 		if err != nil {
@@ -193,6 +193,6 @@ func (c *consuming) write(records []*kgo.Record) error {
 		}
 	}
 	c.count += count
-	c.positions.pass(records)
+	c.pending.advance(records)
 	return bad
 }

@@ -18,8 +18,8 @@ func TestSilence_NamesAGroupThatWasNotJoined(t *testing.T) {
 	}
 	defer client.Close()
 	for _, isMember := range []bool{true, false} {
-		c := &consuming{client: client, plan: &consumerPlan{isMember: isMember}}
-		if got := c.silence().Error(); strings.Contains(got, "not joined its group yet") != isMember {
+		c := &consumerRun{client: client, plan: &consumerPlan{isMember: isMember}}
+		if got := c.noRecordsError().Error(); strings.Contains(got, "not joined its group yet") != isMember {
 			t.Errorf("member %t: %s", isMember, got)
 		}
 	}

@@ -88,7 +88,7 @@ func groupsActionOf(line options.Line) (action string, err error) {
 		return "", err
 	}
 	if given := line.Among("verbose", "export", "from-file"); len(given) > 0 {
-		return "", absent("kafka-consumer-groups --"+given[0], "group describe", "group seek")
+		return "", unsupportedError("kafka-consumer-groups --"+given[0], "group describe", "group seek")
 	}
 	switch action = line.Among(actions...)[0]; action {
 	case "list":
@@ -142,12 +142,12 @@ func (c *groupsCall) consumerGroups(ctx context.Context) ([]kmsg.ListGroupsRespo
 // listGroups returns the groups of all brokers, sorted by id. It fails unless every broker responds.
 func (s *session) listGroups(ctx context.Context, q *kmsg.ListGroupsRequest) (found []kmsg.ListGroupsResponseGroup, _ error) {
 	err := s.retry(ctx, func(ctx context.Context) error {
-		answer, err := q.RequestWith(ctx, punctual{s.client})
+		answer, err := q.RequestWith(ctx, cancelableRequestor{s.client})
 		if err != nil {
 			return err
 		}
 		found = answer.Groups
-		return refusalOf(answer.ErrorCode, nil)
+		return errorForCode(answer.ErrorCode, nil)
 	})
 	slices.SortFunc(found, func(a, b kmsg.ListGroupsResponseGroup) int { return strings.Compare(a.Group, b.Group) })
 	return found, err

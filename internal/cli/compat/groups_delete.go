@@ -17,7 +17,7 @@ import (
 // description of its error code.
 func inKafkasWords(err error, message string) error {
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
-		return refusalOf(code.Code, &message)
+		return errorForCode(code.Code, &message)
 	}
 	return err
 }

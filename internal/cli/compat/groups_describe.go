@@ -29,7 +29,7 @@ func (c *groupsCall) group(ctx context.Context, name string) (g kadm.DescribedCo
 		return cmp.Or(err, g.Err)
 	})
 	if errors.Is(err, kerr.GroupIDNotFound) {
-		err = refusal{err, fmt.Sprintf("Group %s not found.", name)}
+		err = kafkaError{err, fmt.Sprintf("Group %s not found.", name)}
 	}
 	return g, err
 }

@@ -60,14 +60,14 @@ func (s *session) offsetsAt(ctx context.Context, partitions []topicPartition, mi
 			Partitions: []kmsg.ListOffsetsRequestTopicPartition{asked}})
 	}
 	return found, s.retry(ctx, func(ctx context.Context) error {
-		answer, err := q.RequestWith(ctx, punctual{s.client})
+		answer, err := q.RequestWith(ctx, cancelableRequestor{s.client})
 		if err != nil {
 			return err
 		}
 		for _, t := range answer.Topics {
 			for _, p := range t.Partitions {
 				at := topicPartition{t.Topic, p.Partition}
-				if err := refusalOf(p.ErrorCode, nil); err != nil {
+				if err := errorForCode(p.ErrorCode, nil); err != nil {
 					return fmt.Errorf("ask for the offset of %s: %w", at, err)
 				}
 				if p.Offset >= 0 {

@@ -62,7 +62,7 @@ func (t *tool) producer(ctx context.Context, args []string) error {
 	}
 	ctx, cancel := t.interruptible(ctx)
 	defer cancel()
-	return cmp.Or(withException((&producing{tool: t, plan: plan}).run(ctx)), signalStatus(ctx))
+	return cmp.Or(withException((&producerRun{tool: t, plan: plan}).run(ctx)), signalStatus(ctx))
 }
 
 // className returns the name of a Java class without its package, which differs between versions of Kafka.

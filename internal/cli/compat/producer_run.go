@@ -27,7 +27,7 @@ const (
 )
 
 // producerRun is the state of one run of kafka-console-producer.
-type producing struct {
+type producerRun struct {
 	*tool
 	plan   *producerPlan
 	client *kgo.Client // client is nil until the first record, because Kafka's tool needs no broker for an empty input.
@@ -63,7 +63,7 @@ func (t *tally) read() (acknowledged int, unanswered bool, first error) {
 
 // run sends records until the input ends, a line is invalid or a signal arrives. It then waits for the outstanding
 // acknowledgements.
-func (p *producing) run(ctx context.Context) error {
+func (p *producerRun) run(ctx context.Context) error {
 	err := p.sendAll(ctx)
 	if p.client == nil {
 		return err
@@ -78,7 +78,7 @@ func (p *producing) run(ctx context.Context) error {
 }
 
 // flush waits for all buffered records. A signal does not cancel it, so that lines already read are not dropped.
-func (p *producing) flush(ctx context.Context) error {
+func (p *producerRun) flush(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.plan.deliveryMax+ops.SilenceMax)
 	defer cancel()
 	return p.client.Flush(ctx)
@@ -92,7 +92,7 @@ type input struct {
 
 // readLines sends the lines of stdin to a channel. It runs in its own goroutine, because a signal does not
 // interrupt a read.
-func (p *producing) readLines(ctx context.Context, to chan<- input) {
+func (p *producerRun) readLines(ctx context.Context, to chan<- input) {
 	defer close(to)
 	const separatorsMax = 64 << 10
 	lines := newLineScanner(p.Streams.In, int(min(p.plan.recordMax, batchMax))+separatorsMax)
@@ -111,7 +111,7 @@ func (p *producing) readLines(ctx context.Context, to chan<- input) {
 	}
 }
 
-func (p *producing) sendAll(ctx context.Context) error {
+func (p *producerRun) sendAll(ctx context.Context) error {
 	lines := make(chan input, linesAhead)
 	go p.readLines(ctx, lines)
 	for {
@@ -134,7 +134,7 @@ func (p *producing) sendAll(ctx context.Context) error {
 	}
 }
 
-func (p *producing) send(ctx context.Context, in input) error {
+func (p *producerRun) send(ctx context.Context, in input) error {
 	if errors.Is(in.err, bufio.ErrTooLong) {
 		return fmt.Errorf("it is longer than max.request.size, %d bytes", p.plan.recordMax)
 	}
@@ -165,7 +165,7 @@ func (p *producing) send(ctx context.Context, in input) error {
 
 // connect waits until the topic exists, letting the broker auto-create it, and returns the client that produces to
 // it.
-func (p *producing) connect(ctx context.Context) (*kgo.Client, error) {
+func (p *producerRun) connect(ctx context.Context) (*kgo.Client, error) {
 	s, err := p.open(p.plan.config, max(p.plan.blockMax, retryPause))
 	if err != nil {
 		return nil, err
@@ -175,12 +175,12 @@ func (p *producing) connect(ctx context.Context) (*kgo.Client, error) {
 	q.Topics = []kmsg.MetadataRequestTopic{{Topic: &p.plan.topic}}
 	q.AllowAutoTopicCreation = true
 	err = s.retry(ctx, func(ctx context.Context) error {
-		answer, err := q.RequestWith(ctx, punctual{s.client})
+		answer, err := q.RequestWith(ctx, cancelableRequestor{s.client})
 		if err != nil {
 			return err
 		}
 		for _, t := range answer.Topics {
-			err = cmp.Or(err, refusalOf(t.ErrorCode, nil))
+			err = cmp.Or(err, errorForCode(t.ErrorCode, nil))
 		}
 		return err
 	})

@@ -16,9 +16,9 @@ import (
 // properties holds KEY=VALUE client properties from a file and from options; the last value of a key wins. It
 // records which keys were looked up and which values were invalid, so that tool.check can report both at the end.
 type properties struct {
-	list  []config.Setting
-	used  map[string]bool
-	wrong []error
+	list    []config.Setting
+	used    map[string]bool
+	invalid []error
 }
 
 // readProperties reads the properties file named by the option fileOption, and then the KEY=VALUE pairs of the
@@ -144,7 +144,7 @@ func (p *properties) unsupported(why string, keys ...string) {
 
 // refuse records that a property has an invalid value. The error omits the value, which may be a secret.
 func (p *properties) refuse(key, why string) {
-	p.wrong = append(p.wrong, fmt.Errorf("property %s: %s", key, why))
+	p.invalid = append(p.invalid, fmt.Errorf("property %s: %s", key, why))
 }
 
 // tuning lists the prefixes of properties that affect only a Java client's performance or metrics. They are ignored
@@ -157,7 +157,7 @@ var tuning = []string{"auto.commit.interval.ms", "batch.size", "buffer.memory", 
 // check returns an error for invalid property values, and warns about keys that have no effect. Call it after all
 // properties have been looked up.
 func (t *tool) check(p *properties) error {
-	if err := errors.Join(p.wrong...); err != nil {
+	if err := errors.Join(p.invalid...); err != nil {
 		return err
 	}
 	var unused []string

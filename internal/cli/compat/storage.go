@@ -24,7 +24,7 @@ func (t *tool) storage(_ context.Context, args []string) error {
 	case len(args) > 0 && args[0] == "format":
 		return t.format(args[1:])
 	}
-	return absent("kafka-storage, except for random-uuid and format,", "log check", "cluster info")
+	return unsupportedError("kafka-storage, except for random-uuid and format,", "log check", "cluster info")
 }
 
 // randomUUID returns a random version 4 UUID in Kafka's base64 form. It never starts with "-", so that it is not

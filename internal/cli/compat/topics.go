@@ -110,7 +110,7 @@ func topicsActionOf(line options.Line) (topicsAction, error) {
 func wholeName(pattern string) (*regexp.Regexp, error) {
 	// Validate the pattern on its own first, because the added parentheses would make "a)|(b" valid.
 	if _, err := regexp.Compile(pattern); err != nil {
-		return nil, refusal{err, pattern + " is an invalid regex."}
+		return nil, kafkaError{err, pattern + " is an invalid regex."}
 	}
 	return regexp.Compile("^(?:" + pattern + ")$")
 }
@@ -154,7 +154,7 @@ func namesOf(topics []kmsg.MetadataResponseTopic) (names []string) {
 func (c *topicsCall) existing(ctx context.Context) ([]kmsg.MetadataResponseTopic, error) {
 	found, err := c.matching(ctx)
 	if name := c.line.Value("topic"); err == nil && len(found) == 0 && name != "" && !c.line.Has("if-exists") {
-		return nil, refusal{kerr.UnknownTopicOrPartition, fmt.Sprintf("Topic '%s' does not exist as expected", name)}
+		return nil, kafkaError{kerr.UnknownTopicOrPartition, fmt.Sprintf("Topic '%s' does not exist as expected", name)}
 	}
 	return found, err
 }
@@ -186,7 +186,7 @@ func (c *topicsCall) delete(ctx context.Context) error {
 			for _, t := range answer.Topics {
 				// An unknown topic counts as success, because an earlier attempt has deleted it.
 				if t.ErrorCode != kerr.UnknownTopicOrPartition.Code {
-					err = cmp.Or(err, refusalOf(t.ErrorCode, t.ErrorMessage))
+					err = cmp.Or(err, errorForCode(t.ErrorCode, t.ErrorMessage))
 				}
 			}
 			return err
@@ -195,7 +195,7 @@ func (c *topicsCall) delete(ctx context.Context) error {
 			return err
 		}
 		if failed = cmp.Or(failed, err); err == nil {
-			c.spread(ctx, nameOf(topic), func(t kmsg.MetadataResponseTopic) bool { return t.TopicID != topic.TopicID })
+			c.awaitPropagation(ctx, nameOf(topic), func(t kmsg.MetadataResponseTopic) bool { return t.TopicID != topic.TopicID })
 		}
 	}
 	return failed
@@ -207,13 +207,13 @@ func (c *topicsCall) timeoutMillis() int32 {
 
 // propagationTimeout limits the wait for all brokers to learn of a topic change. It is about the startup time of a
 // Java tool.
-const spreadMax = 2 * time.Second
+const propagationTimeout = 2 * time.Second
 
 // awaitPropagation waits until every broker's metadata shows a topic change. Scripts unknowingly rely on this,
 // because each of Kafka's Java tools takes seconds to start. The change is already made, so a lagging broker is not
 // an error.
-func (c *topicsCall) spread(ctx context.Context, name string, shows func(kmsg.MetadataResponseTopic) bool) {
-	ctx, cancel := context.WithTimeout(ctx, spreadMax)
+func (c *topicsCall) awaitPropagation(ctx context.Context, name string, shows func(kmsg.MetadataResponseTopic) bool) {
+	ctx, cancel := context.WithTimeout(ctx, propagationTimeout)
 	defer cancel()
 	for _, broker := range c.client.DiscoveredBrokers() {
 		_ = c.retry(ctx, func(ctx context.Context) error {

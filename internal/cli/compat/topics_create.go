@@ -27,7 +27,7 @@ const (
 )
 
 // brokerDefault, as a partition count or replication factor, makes the broker use its default.
-const byBroker = -1
+const brokerDefault = -1
 
 func (c *topicsCall) create(ctx context.Context) error {
 	topic, err := newTopic(c.line)
@@ -51,7 +51,7 @@ func (c *topicsCall) create(ctx context.Context) error {
 			return err
 		}
 		for _, t := range answer.Topics {
-			err = cmp.Or(err, refusalOf(t.ErrorCode, t.ErrorMessage))
+			err = cmp.Or(err, errorForCode(t.ErrorCode, t.ErrorMessage))
 		}
 		return err
 	})
@@ -59,28 +59,28 @@ func (c *topicsCall) create(ctx context.Context) error {
 	case exists && c.line.Has("if-not-exists"):
 		return nil
 	case exists:
-		return refusal{err, fmt.Sprintf("Topic '%s' already exists.", topic.Topic)}
+		return kafkaError{err, fmt.Sprintf("Topic '%s' already exists.", topic.Topic)}
 	case err != nil:
 		return err
 	}
-	c.spread(ctx, topic.Topic, func(t kmsg.MetadataResponseTopic) bool { return len(t.Partitions) > 0 })
+	c.awaitPropagation(ctx, topic.Topic, func(t kmsg.MetadataResponseTopic) bool { return len(t.Partitions) > 0 })
 	return c.print("Created topic %s.\n", topic.Topic)
 }
 
 // newTopic builds the topic of a CreateTopics request from the options of --create.
 func newTopic(line options.Line) (kmsg.CreateTopicsRequestTopic, error) {
 	topic := kmsg.NewCreateTopicsRequestTopic()
-	partitions, err1 := line.Int("partitions", byBroker)
-	factor, err2 := line.Int("replication-factor", byBroker)
+	partitions, err1 := line.Int("partitions", brokerDefault)
+	factor, err2 := line.Int("replication-factor", brokerDefault)
 	assignment, err3 := parseAssignment(line.Value("replica-assignment"))
 	configs, err4 := parseConfigs(line.Values("config"))
 	switch err := cmp.Or(err1, err2, err3, err4); {
 	case err != nil:
 		return topic, err
 	case line.Has("replication-factor") && (factor < 1 || factor > math.MaxInt16):
-		return topic, refusal{kerr.InvalidReplicationFactor, badFactor}
+		return topic, kafkaError{kerr.InvalidReplicationFactor, badFactor}
 	case line.Has("partitions") && partitions < 1:
-		return topic, refusal{kerr.InvalidPartitions, badPartitions}
+		return topic, kafkaError{kerr.InvalidPartitions, badPartitions}
 	}
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = line.Value("topic"), partitions, int16(factor)
 	for i, replicas := range assignment {
@@ -99,7 +99,7 @@ func parseConfigs(pairs []string) (map[string]string, error) {
 	for _, pair := range pairs {
 		key, value, ok := strings.Cut(pair, "=")
 		if !ok || strings.Contains(value, "=") {
-			return nil, refusal{kerr.InvalidConfig, badConfig}
+			return nil, kafkaError{kerr.InvalidConfig, badConfig}
 		}
 		configs[strings.TrimSpace(key)] = strings.TrimSpace(value)
 	}
@@ -119,13 +119,13 @@ func parseAssignment(text string) (all [][]int32, err error) {
 				return nil, fmt.Errorf("--replica-assignment %s: expected ids of brokers, such as 1:2,2:3 for two partitions", text)
 			}
 			if slices.Contains(replicas, int32(id)) {
-				return nil, refusal{kerr.InvalidReplicaAssignment,
+				return nil, kafkaError{kerr.InvalidReplicaAssignment,
 					fmt.Sprint("Partition replica lists may not contain duplicate entries: ", id)}
 			}
 			replicas = append(replicas, int32(id))
 		}
 		if len(all) > 0 && len(replicas) != len(all[0]) {
-			return nil, refusal{kerr.InvalidReplicaAssignment,
+			return nil, kafkaError{kerr.InvalidReplicaAssignment,
 				fmt.Sprintf("Partition %d has different replication factor: [%s]", len(all), joinIDs(replicas, ", "))}
 		}
 		all = append(all, replicas)
@@ -174,12 +174,12 @@ func (c *topicsCall) grow(ctx context.Context, topic kmsg.CreatePartitionsReques
 			return err
 		}
 		for _, t := range answer.Topics {
-			err = cmp.Or(err, refusalOf(t.ErrorCode, t.ErrorMessage))
+			err = cmp.Or(err, errorForCode(t.ErrorCode, t.ErrorMessage))
 		}
 		return err
 	})
 	if err == nil {
-		c.spread(ctx, topic.Topic, func(t kmsg.MetadataResponseTopic) bool { return len(t.Partitions) >= int(topic.Count) })
+		c.awaitPropagation(ctx, topic.Topic, func(t kmsg.MetadataResponseTopic) bool { return len(t.Partitions) >= int(topic.Count) })
 	}
 	return err
 }

@@ -62,7 +62,7 @@ func (c *topicsCall) described(ctx context.Context) ([]kmsg.MetadataResponseTopi
 	found, err := c.matching(ctx)
 	found = slices.DeleteFunc(found, func(t kmsg.MetadataResponseTopic) bool { return uuidText(t.TopicID) != id })
 	if err == nil && len(found) == 0 && !c.line.Has("if-exists") {
-		return nil, refusal{kerr.UnknownTopicID, fmt.Sprintf("TopicId '%s' does not exist as expected", id)}
+		return nil, kafkaError{kerr.UnknownTopicID, fmt.Sprintf("TopicId '%s' does not exist as expected", id)}
 	}
 	return found, err
 }
@@ -80,7 +80,7 @@ func (c *topicsCall) fetchPartitions(ctx context.Context, d *description, pageSi
 			return err
 		}
 		for _, t := range answer.Topics {
-			if err := refusalOf(t.ErrorCode, nil); err != nil {
+			if err := errorForCode(t.ErrorCode, nil); err != nil {
 				return err
 			}
 			d.partitions = append(d.partitions, t.Partitions...)

@@ -12,20 +12,20 @@ import (
 type App struct {
 	*command.App
 	*ops.Conn
-	Brokers   []string
-	Profile   string   // the value of --profile
-	options   []string // the values of -X
-	file      string   // the value of --command-config
-	AsWritten bool     // NoFallback forbids using another known broker when the given one does not respond.
-	Needs     Needs    // Needs gives the ACL permissions that the running command requires.
+	Brokers    []string
+	Profile    string   // the value of --profile
+	options    []string // the values of -X
+	file       string   // the value of --command-config
+	NoFallback bool     // NoFallback forbids using another known broker when the given one does not respond.
+	Needs      Needs    // Needs gives the ACL permissions that the running command requires.
 	// SchemaRegistry is the value of --schema-registry, for the commands that have that flag.
 	SchemaRegistry string
 	// operatorErr is the reason why authentication with the broker secret failed. It is nil if that succeeded or
 	// was not needed.
-	notOperator   error
+	operatorErr   error
 	problemsShown atomic.Bool // problemsShown is true once the brokers' health problems have been printed.
 	// NoAnswerTimer prints a "no answer yet" message when it fires. It is nil until the command has connected.
-	Silence clock.Timer
+	NoAnswerTimer clock.Timer
 }
 
 // New returns an App whose flags have not been parsed yet.

@@ -29,7 +29,7 @@ func (a *App) ClientFlags(cmd *cobra.Command) {
 	a.CompleteFlag(cmd, "profile", a.CompleteProfiles)
 	a.CompleteFlag(cmd, "brokers", cobra.NoFileCompletions)
 	a.CompleteFlag(cmd, "client-option", completeClientOptions)
-	command.AlsoSpelled(cmd, "brokers", "bootstrap-server")
+	command.AddFlagAlias(cmd, "brokers", "bootstrap-server")
 	runs := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		for _, o := range a.options {
@@ -98,7 +98,7 @@ func (a *App) connect(ctx context.Context, c ops.ClientConfig) (*kadm.Client, er
 		if why := ExplainSecured(ctx, c, err); why != nil {
 			return nil, why
 		}
-		if !vnet.IsRefused(err) && firstOf(c.Brokers, func(b string) bool { return ops.Probe(b, ops.Secured{}) == ops.SpokenHTTP }) != "" {
+		if !vnet.IsRefused(err) && firstMatch(c.Brokers, func(b string) bool { return ops.Probe(b, ops.Secured{}) == ops.SpokenHTTP }) != "" {
 			err = ErrHTTP
 		}
 		return nil, withTroubles(Explain(c.Brokers, err), a.startingBrokers(ctx, c.Brokers))
@@ -124,10 +124,10 @@ func (a *App) AskFor(cmd *cobra.Command, looks time.Duration, f func(ctx context
 	return a.asked(ctx, cmd, func(ctx context.Context, adm *kadm.Client) error {
 		ctx, stop := context.WithTimeout(ctx, looks+ops.RequestTimeout)
 		defer stop()
-		a.Silence = a.Streams.Clock.AfterFunc(looks+ops.WaitNoticeDelay, func() {
+		a.NoAnswerTimer = a.Streams.Clock.AfterFunc(looks+ops.WaitNoticeDelay, func() {
 			a.explainSilence(ctx, cmd, fmt.Sprintf("no answer yet, waiting for up to %s", ops.RequestTimeout))
 		})
-		defer a.Silence.Stop()
+		defer a.NoAnswerTimer.Stop()
 		return f(ctx, adm)
 	})
 }
@@ -150,7 +150,7 @@ func (a *App) asked(ctx context.Context, cmd *cobra.Command, f func(ctx context.
 	}
 	defer adm.Close()
 	err = a.explainOperator(f(ctx, adm))
-	a.learn(ctx, c.Brokers)
+	a.learnBrokers(ctx, c.Brokers)
 	if cmd.Name() == "health" || !a.brokersFault(ctx, err) {
 		return Explain(c.Brokers, err)
 	}
@@ -220,8 +220,8 @@ func (a *App) AskAfter(cmd *cobra.Command, f func(ctx context.Context, adm *kadm
 	ctx, cancel := a.Interruptible(cmd.Context())
 	defer cancel()
 	return a.asked(ctx, cmd, func(ctx context.Context, adm *kadm.Client) error {
-		a.Silence = a.Streams.Clock.AfterFunc(ops.WaitNoticeDelay, func() { a.explainSilence(ctx, cmd, "no answer yet") })
-		defer a.Silence.Stop()
+		a.NoAnswerTimer = a.Streams.Clock.AfterFunc(ops.WaitNoticeDelay, func() { a.explainSilence(ctx, cmd, "no answer yet") })
+		defer a.NoAnswerTimer.Stop()
 		return f(ctx, adm)
 	})
 }

@@ -54,11 +54,11 @@ var clientOptions = []clientOption{
 			return nil
 		}},
 	{"group.protocol", "consume --group: classic, or consumer (KIP-848); default classic", func(c *ops.ClientConfig, v string) (err error) {
-		c.ConsumerProtocol, err = isSecond(v, "classic", "consumer")
+		c.ConsumerProtocol, err = parseEither(v, "classic", "consumer")
 		return err
 	}},
 	{"isolation.level", "consume: read_uncommitted, or read_committed as --read-committed", func(c *ops.ClientConfig, v string) (err error) {
-		c.ReadCommitted, err = isSecond(v, "read_uncommitted", "read_committed")
+		c.ReadCommitted, err = parseEither(v, "read_uncommitted", "read_committed")
 		return err
 	}},
 	{"linger.ms", "produce: how long a batch waits for more records; default 0", func(c *ops.ClientConfig, v string) (err error) {
@@ -78,7 +78,7 @@ var clientOptions = []clientOption{
 }
 
 // parseEither reports whether text equals `second` rather than `first`, ignoring case. Any other text is an error.
-func isSecond(text, first, second string) (bool, error) {
+func parseEither(text, first, second string) (bool, error) {
 	if !strings.EqualFold(text, first) && !strings.EqualFold(text, second) {
 		return false, fmt.Errorf("expected %s or %s", first, second)
 	}
@@ -122,7 +122,7 @@ func (a *App) listClientOptions() error {
 		rows = append(rows, []any{o.name, o.doc})
 	}
 	if err := a.Grid([]any{"KEY", "MEANING"}, rows); err != nil {
-		return &command.RanError{Err: err}
+		return &command.RunError{Err: err}
 	}
 	return nil
 }
@@ -215,12 +215,12 @@ func (a *App) ClientConfig() (ops.ClientConfig, error) {
 	if err != nil {
 		return ops.ClientConfig{}, err
 	}
-	l := layers{app: a, profile: name, brokers: p.Brokers, options: p.Options}
+	l := configLayers{app: a, profile: name, brokers: p.Brokers, options: p.Options}
 	if err := l.read(); err != nil {
 		return ops.ClientConfig{}, err
 	}
 	c, err := l.apply()
-	if err == nil && c.Profile == "" && a.Profile == "" && a.ofOthers(p.Brokers, c.Brokers) &&
+	if err == nil && c.Profile == "" && a.Profile == "" && a.anyOutside(p.Brokers, c.Brokers) &&
 		slices.ContainsFunc(p.Options, isSecurityOption) {
 		// Drop the profile's credentials when the brokers belong to another cluster, which would otherwise learn
 		// the password.
@@ -249,41 +249,41 @@ func (a *App) ClientConfig() (ops.ClientConfig, error) {
 	}
 	// Only a config with explicit brokers is cached: a different local broker may be the one that responds next
 	// time.
-	if named && !a.AsWritten {
-		c.Brokers, c.Silent = a.past(c)
+	if named && !a.NoFallback {
+		c.Brokers, c.Silent = a.chooseBootstrap(c)
 		a.Config = &c
 	}
 	return c, nil
 }
 
 // configLayers holds the sources of client configuration that ClientConfig merges.
-type layers struct {
-	app     *App
-	profile string // the profile's name
-	brokers []string
-	options []string // the profile's client properties
-	env     []string // client properties from the environment
-	file    []string // client properties from the properties file
-	fileOf  string
+type configLayers struct {
+	app      *App
+	profile  string // the profile's name
+	brokers  []string
+	options  []string // the profile's client properties
+	env      []string // client properties from the environment
+	file     []string // client properties from the properties file
+	fileName string
 }
 
 // read loads the client properties from the environment and the properties file. It is separate from apply, which
 // may run twice.
-func (l *layers) read() (err error) {
+func (l *configLayers) read() (err error) {
 	if l.env, err = l.app.propertiesInEnvironment(); err != nil {
 		return err
 	}
-	if l.fileOf = l.app.file; l.fileOf == "" && l.app.Profile == "" {
-		l.fileOf = l.app.Streams.Getenv("HOLDFAST_COMMAND_CONFIG")
+	if l.fileName = l.app.file; l.fileName == "" && l.app.Profile == "" {
+		l.fileName = l.app.Streams.Getenv("HOLDFAST_COMMAND_CONFIG")
 	}
-	if l.fileOf != "" {
-		l.file, err = l.app.PropertiesIn(l.fileOf)
+	if l.fileName != "" {
+		l.file, err = l.app.PropertiesIn(l.fileName)
 	}
 	return err
 }
 
 // apply merges the configuration sources, from the lowest precedence to the highest.
-func (l *layers) apply() (ops.ClientConfig, error) {
+func (l *configLayers) apply() (ops.ClientConfig, error) {
 	a, c := l.app, ops.DefaultClient()
 	var err error
 	inEnvironment := func() error {
@@ -310,7 +310,7 @@ func (l *layers) apply() (ops.ClientConfig, error) {
 		}
 	}
 	if c, err = a.WithOptions(c, l.file); err != nil {
-		return c, fmt.Errorf("%s: %w", l.fileOf, err)
+		return c, fmt.Errorf("%s: %w", l.fileName, err)
 	}
 	if c, err = a.WithOptions(c, a.options); err != nil {
 		return c, err
@@ -323,7 +323,7 @@ func (l *layers) apply() (ops.ClientConfig, error) {
 
 // anyOutside reports whether any of `addresses` is not known to belong to the same cluster as the brokers in
 // `cluster`.
-func (a *App) ofOthers(cluster, addresses []string) bool {
+func (a *App) anyOutside(cluster, addresses []string) bool {
 	cluster = withoutProtocols(cluster)
 	known := slices.Clone(cluster)
 	for _, k := range a.knownClusters() {

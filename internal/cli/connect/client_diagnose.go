@@ -61,7 +61,7 @@ type Finding struct {
 type diagnosis struct {
 	client   ops.ClientConfig
 	address  string
-	seen     listener // seen is the result of probing the listener, before any authentication.
+	seen     listenerInfo // seen is the result of probing the listener, before any authentication.
 	Found    []Finding
 	Metadata *kmsg.MetadataResponse // Metadata is nil if the checks failed before a Metadata response arrived.
 }
@@ -118,7 +118,7 @@ func (d *diagnosis) port(ctx context.Context) bool {
 		return d.bad(CheckPort, problem{"the connection is not answered", sideNetwork,
 			"A firewall may drop it, or the machine is down. Check the address, and whether the port is open from here."})
 	}
-	return d.bad(CheckPort, problem{"nothing listens there: " + lastOf(err), SideBroker,
+	return d.bad(CheckPort, problem{"nothing listens there: " + rootCause(err), SideBroker,
 		"Start the broker, or use the HOST:PORT of one of its listeners."})
 }
 
@@ -128,7 +128,7 @@ func isTimeout(err error) bool {
 }
 
 // rootCause returns the text of the innermost wrapped error.
-func lastOf(err error) string {
+func rootCause(err error) string {
 	for errors.Unwrap(err) != nil {
 		err = errors.Unwrap(err)
 	}
@@ -163,7 +163,7 @@ func (d *diagnosis) encryption(ctx context.Context) bool {
 		if t, ok := tlsProblem(d.address, err); ok {
 			return d.bad(checkTLS, t)
 		}
-		return d.bad(checkTLS, problem{"the TLS handshake failed: " + lastOf(err), SideBroker, "The broker's log says more."})
+		return d.bad(checkTLS, problem{"the TLS handshake failed: " + rootCause(err), SideBroker, "The broker's log says more."})
 	}
 	_ = conn.Close()
 	leaf, chain := seen.state.PeerCertificates[0], seen.state.PeerCertificates
@@ -248,7 +248,7 @@ func (d *diagnosis) protocol(ctx context.Context) bool {
 
 // loginProblem explains why SASL authentication failed, or that it is required but not configured. It returns false
 // if err does not look like an authentication problem.
-func loginProblem(c ops.ClientConfig, address string, seen listener, err error) (problem, bool) {
+func loginProblem(c ops.ClientConfig, address string, seen listenerInfo, err error) (problem, bool) {
 	s := c.Security
 	var token *client.TokenError
 	var unsigned *client.SigningError
@@ -260,13 +260,13 @@ func loginProblem(c ops.ClientConfig, address string, seen listener, err error) 
 	case !s.LogsIn() && len(seen.mechanisms) > 0:
 		return problem{fmt.Sprintf("%s asks for a login, but security.protocol is %s", address, s.Protocol()), sideClient,
 			fmt.Sprintf("Set security.protocol=%s, sasl.mechanism=%s, sasl.username and sasl.password.", seen.protocol(),
-				bestOf(seen.mechanisms))}, true
+				preferredMechanism(seen.mechanisms))}, true
 	case !s.LogsIn():
 		return problem{}, false
 	case errors.Is(err, kerr.UnsupportedSaslMechanism), len(seen.mechanisms) > 0 && !slices.Contains(seen.mechanisms, s.Mechanism()):
 		return problem{fmt.Sprintf("%s does not take %s; it takes %s", address, s.Mechanism(), strings.Join(seen.mechanisms, ", ")),
 			sideClient,
-			fmt.Sprintf("Set sasl.mechanism=%s, or add %s to the broker's sasl.enabled.mechanisms.", bestOf(seen.mechanisms),
+			fmt.Sprintf("Set sasl.mechanism=%s, or add %s to the broker's sasl.enabled.mechanisms.", preferredMechanism(seen.mechanisms),
 				s.Mechanism())}, true
 	case len(seen.mechanisms) == 0 && seen.speaks == ops.SpokenKafka:
 		return problem{fmt.Sprintf("%s takes no login, but security.protocol is %s", address, s.Protocol()), sideClient,
@@ -307,7 +307,7 @@ func reasonOf(err error) string {
 
 // preferredMechanism picks the SASL mechanism to suggest from those that a broker offers. It falls back to
 // SCRAM-SHA-512.
-func bestOf(mechanisms []string) string {
+func preferredMechanism(mechanisms []string) string {
 	for _, m := range kafka.Mechanisms() {
 		if slices.Contains(mechanisms, m) {
 			return m
@@ -375,10 +375,10 @@ func tlsProblem(address string, err error) (problem, bool) {
 const diagnoseTimeout = 4 * time.Second
 
 // accessError is a TLS or authentication error: the broker is reachable but does not admit this client.
-type notLetIn string
+type accessError string
 
 // Error implements error.
-func (e notLetIn) Error() string { return string(e) }
+func (e accessError) Error() string { return string(e) }
 
 // ExplainSecured diagnoses a failed connection. It returns an error with a fix if TLS or authentication is the
 // cause, and nil otherwise.
@@ -389,7 +389,7 @@ func ExplainSecured(ctx context.Context, c ops.ClientConfig, err error) error {
 	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
 	defer cancel()
 	if isSilence(err) {
-		if why := explainHeldLogin(ctx, c); why != nil || !c.Security.Encrypts() {
+		if why := explainDelayedLogin(ctx, c); why != nil || !c.Security.Encrypts() {
 			return why
 		}
 	}
@@ -404,24 +404,24 @@ func ExplainSecured(ctx context.Context, c ops.ClientConfig, err error) error {
 				c.Withheld,
 				shell.Word(c.Withheld))
 		}
-		return failure.WithFix(notLetIn(last.Detail), "%s", last.Fix)
+		return failure.WithFix(accessError(last.Detail), "%s", last.Fix)
 	}
 	return nil
 }
 
 // explainDelayedLogin returns an error if a broker responds to probes although the client's authentication has
 // timed out. It sends no password, because each wrong one makes the broker delay the next attempt longer.
-func explainHeldLogin(ctx context.Context, c ops.ClientConfig) error {
+func explainDelayedLogin(ctx context.Context, c ops.ClientConfig) error {
 	if c.Security.User() == "" {
 		return nil
 	}
-	at := firstOf(c.Brokers, func(b string) bool {
+	at := firstMatch(c.Brokers, func(b string) bool {
 		return ops.Probe(b, c.Secured) == ops.SpokenKafka && slices.Contains(probeListener(ctx, c, b).mechanisms, c.Security.Mechanism())
 	})
 	if at == "" {
 		return nil
 	}
-	return failure.WithFix(notLetIn(display.Clean(fmt.Sprintf("%s is up, but has not answered the login of %s", at, c.Security.User()))),
+	return failure.WithFix(accessError(display.Clean(fmt.Sprintf("%s is up, but has not answered the login of %s", at, c.Security.User()))),
 		"A broker delays its answer after several wrong passwords. Check sasl.username and sasl.password.")
 }
 
@@ -435,7 +435,7 @@ func IsSecurityError(err error) bool {
 }
 
 // listenerInfo is what unauthenticated probing has found out about a listener.
-type listener struct {
+type listenerInfo struct {
 	speaks     ops.Spoken           // speaks is the application protocol, in plaintext or inside TLS.
 	state      *tls.ConnectionState // state is nil if the listener does not use TLS.
 	versions   *kmsg.ApiVersionsResponse
@@ -444,7 +444,7 @@ type listener struct {
 }
 
 // protocol returns the security.protocol that a client of this listener needs.
-func (l listener) protocol() string {
+func (l listenerInfo) protocol() string {
 	switch {
 	case l.state != nil && len(l.mechanisms) > 0:
 		return client.SASLSSL
@@ -458,7 +458,7 @@ func (l listener) protocol() string {
 
 // probeListener finds out which protocol, TLS and SASL mechanisms the listener at `address` uses. It trusts any
 // certificate, and so sends only requests that need no credentials.
-func probeListener(ctx context.Context, c ops.ClientConfig, address string) (l listener) {
+func probeListener(ctx context.Context, c ops.ClientConfig, address string) (l listenerInfo) {
 	ctx, cancel := context.WithTimeout(ctx, ops.DialMax)
 	defer cancel()
 	l.asked = cmp.Or(c.Security.Mechanism(), kafka.ScramSHA512)
@@ -480,7 +480,7 @@ func probeListener(ctx context.Context, c ops.ClientConfig, address string) (l l
 			state := t.ConnectionState()
 			l.state = &state
 		}
-		l.interview(conn)
+		l.query(conn)
 		_ = conn.Close()
 		if l.speaks != ops.SpokenNothing || l.state != nil {
 			break
@@ -490,7 +490,7 @@ func probeListener(ctx context.Context, c ops.ClientConfig, address string) (l l
 }
 
 // query sends ApiVersions and SaslHandshake requests, and records the listener's API versions and SASL mechanisms.
-func (l *listener) interview(conn net.Conn) {
+func (l *listenerInfo) query(conn net.Conn) {
 	if conn.SetDeadline(clock.Real{}.Now().Add(2*ops.ProbeMax)) != nil {
 		return
 	}

@@ -24,13 +24,13 @@ type knownCluster struct {
 }
 
 const (
-	knownMax = 20 // knownClustersMax limits the cached clusters. The most recently used come first.
+	knownClustersMax = 20 // knownClustersMax limits the cached clusters. The most recently used come first.
 	// knownBrokersMax limits the cached addresses of one cluster.
 	knownBrokersMax = 100
 	// fallbackTimeout is how long a fallback broker has to report its cluster id.
-	reachMax = 2 * time.Second
+	fallbackTimeout = 2 * time.Second
 	// learnTimeout is how long a command waits, before it exits, for the broker list that it caches.
-	learnMax = 100 * time.Millisecond
+	learnTimeout = 100 * time.Millisecond
 )
 
 // knownFile returns the path of the cache of broker addresses, or "" if the user has no cache directory.
@@ -87,15 +87,15 @@ func (a *App) Remember(id string, brokers, asked []string) {
 		return k.ID == id || slices.ContainsFunc(k.Brokers, func(b string) bool { return slices.Contains(now.Brokers, b) })
 	})
 	list = slices.Insert(list, 0, now)
-	if data, err := json.Marshal(list[:min(len(list), knownMax)]); err == nil {
+	if data, err := json.Marshal(list[:min(len(list), knownClustersMax)]); err == nil {
 		_ = ReplacePrivate(name, data) // The cache is optional, so a failed write is ignored.
 	}
 }
 
 // learnBrokers fetches the cluster's broker list and caches it. It must be the command's last request, because
 // afterwards the client prefers the advertised addresses to the bootstrap addresses.
-func (a *App) learn(ctx context.Context, asked []string) {
-	ctx, cancel := context.WithTimeout(ctx, learnMax)
+func (a *App) learnBrokers(ctx context.Context, asked []string) {
+	ctx, cancel := context.WithTimeout(ctx, learnTimeout)
 	defer cancel()
 	q := kmsg.NewPtrMetadataRequest()
 	q.Topics = []kmsg.MetadataRequestTopic{}
@@ -112,7 +112,7 @@ func (a *App) learn(ctx context.Context, asked []string) {
 
 // otherBrokers returns the other brokers of the cluster that `brokers` belong to, according to the cache or else
 // the profiles.
-func (a *App) othersOf(brokers []string) (others knownCluster) {
+func (a *App) otherBrokers(brokers []string) (others knownCluster) {
 	has := func(list []string) bool {
 		return slices.ContainsFunc(list, func(b string) bool { return slices.Contains(brokers, b) })
 	}
@@ -132,24 +132,24 @@ func (a *App) othersOf(brokers []string) (others knownCluster) {
 
 // chooseBootstrap returns the brokers to connect to, normally the configured ones. If only one is configured and it
 // does not respond, it returns another broker of the same cluster, and the unresponsive one in `silent`.
-func (a *App) past(c ops.ClientConfig) (ask, silent []string) {
+func (a *App) chooseBootstrap(c ops.ClientConfig) (ask, silent []string) {
 	brokers := c.Brokers
 	if len(brokers) > 1 { // With several bootstrap brokers, the client skips unresponsive ones by itself.
 		return brokers, nil
 	}
-	others := a.othersOf(brokers)
+	others := a.otherBrokers(brokers)
 	// A rejection also counts as a response, because falling back could reach a listener with weaker
 	// authentication.
 	answers := func(b string) bool {
 		says := ops.Probe(b, c.Secured)
 		return says == ops.SpokenKafka || says == ops.SpokenRefusal
 	}
-	if len(others.Brokers) == 0 || firstOf(brokers, answers) != "" {
+	if len(others.Brokers) == 0 || firstMatch(brokers, answers) != "" {
 		return brokers, nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), reachMax)
+	ctx, cancel := context.WithTimeout(context.Background(), fallbackTimeout)
 	defer cancel()
-	found := firstOf(others.Brokers, func(b string) bool {
+	found := firstMatch(others.Brokers, func(b string) bool {
 		m, err := ops.MetadataOf(ctx, c.Secured, b, []kmsg.MetadataRequestTopic{})
 		return err == nil && (others.ID == "" || m.ClusterID != nil && *m.ClusterID == others.ID)
 	})
@@ -164,7 +164,7 @@ func (a *App) past(c ops.ClientConfig) (ask, silent []string) {
 
 // firstMatch calls `right` on all items concurrently and returns the first for which it returns true, or "" if
 // there is none.
-func firstOf(list []string, right func(string) bool) string {
+func firstMatch(list []string, right func(string) bool) string {
 	answers := make(chan string, len(list))
 	for _, b := range list {
 		go func() {

@@ -148,7 +148,7 @@ func TestAsk_RemembersTheBrokers(t *testing.T) {
 		if err := a.Ask(cmd, func(context.Context, *kadm.Client) error { return nil }); err != nil {
 			t.Fatal(err)
 		}
-		if known := a.othersOf(c.ListenAddrs()[:1]); len(known.Brokers) != 2 || len(a.knownClusters()) != 1 {
+		if known := a.otherBrokers(c.ListenAddrs()[:1]); len(known.Brokers) != 2 || len(a.knownClusters()) != 1 {
 			t.Errorf("known are %+v", a.knownClusters())
 		}
 	}

@@ -91,7 +91,7 @@ func WithFullPaths(options []string) ([]string, error) {
 }
 
 // redactOptions returns the options with their secret values hidden, for printing.
-func shownOptions(options []string) (shown []string) {
+func redactOptions(options []string) (shown []string) {
 	for _, o := range options {
 		shown = append(shown, registry.Show(client.Show(o)))
 	}

@@ -30,9 +30,9 @@ const promptLineMax = 4096
 // further input unread.
 func (a *App) Prompt(question string) string {
 	// Suspend the "no answer yet" warning while the command waits for the user rather than for the cluster.
-	if a.Silence != nil {
-		a.Silence.Stop()
-		defer a.Silence.Reset(ops.WaitNoticeDelay)
+	if a.NoAnswerTimer != nil {
+		a.NoAnswerTimer.Stop()
+		defer a.NoAnswerTimer.Reset(ops.WaitNoticeDelay)
 	}
 	fmt.Fprintf(a.Streams.Err, "%s ", question)
 	var answer []byte

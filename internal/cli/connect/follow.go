@@ -17,12 +17,12 @@ import (
 
 const (
 	// NoTimeout is a time limit for Follow that never expires, so that only Ctrl-C ends the wait.
-	Endless time.Duration = math.MaxInt64
+	NoTimeout time.Duration = math.MaxInt64
 	// pollPauseMax is the longest default pause between two polls of Follow. The pause grows because each poll may
 	// make the controller query all brokers.
-	followPauseMax = 2 * time.Second
+	pollPauseMax = 2 * time.Second
 	// figuresInterval is the minimum time between progress lines when only Progress.Figures has changed.
-	figuresEvery = 5 * time.Second
+	figuresInterval = 5 * time.Second
 )
 
 // Progress is the result of one poll of a long-running operation in the cluster.
@@ -69,13 +69,13 @@ func IfUnfinished(err error, fix string) error {
 // progress. A failed poll is retried, as during an election, unless its error is a failure.Failure or a cluster
 // authorization failure.
 func Follow(ctx context.Context, a *App, limit time.Duration, look func(context.Context) (Progress, error)) error {
-	if a.Silence != nil { // Stop the "no answer yet" warning, because Follow prints its own progress.
-		a.Silence.Stop()
+	if a.NoAnswerTimer != nil { // Stop the "no answer yet" warning, because Follow prints its own progress.
+		a.NoAnswerTimer.Stop()
 	}
 	now := a.Streams.Clock
 	began, last := now.Now(), Progress{Waits: "the cluster has not answered yet"}
 	said, saidAt := Progress{}, began
-	for pause := ops.HealthEvery; ; pause = min(pause+ops.HealthEvery/2, followPauseMax) {
+	for pause := ops.HealthEvery; ; pause = min(pause+ops.HealthEvery/2, pollPauseMax) {
 		one, cancel := context.WithTimeout(ctx, watchAnswerMax)
 		p, err := look(one)
 		cancel()
@@ -89,7 +89,7 @@ func Follow(ctx context.Context, a *App, limit time.Duration, look func(context.
 			last = Progress{Waits: "the cluster does not answer: " + err.Error()}
 		}
 		if ctx.Err() == nil && now.Since(began) < limit {
-			if last.Waits != said.Waits || last != said && now.Since(saidAt) >= figuresEvery {
+			if last.Waits != said.Waits || last != said && now.Since(saidAt) >= figuresInterval {
 				a.Talk("waiting: %s", last)
 				said, saidAt = last, now.Now()
 			}
@@ -102,6 +102,6 @@ func Follow(ctx context.Context, a *App, limit time.Duration, look func(context.
 }
 
 // Retry calls `ask` until it succeeds, with the same time limit, messages and non-retriable errors as Follow.
-func Insist(ctx context.Context, a *App, limit time.Duration, ask func(context.Context) error) error {
+func Retry(ctx context.Context, a *App, limit time.Duration, ask func(context.Context) error) error {
 	return Follow(ctx, a, limit, func(ctx context.Context) (Progress, error) { return Progress{}, ask(ctx) })
 }

@@ -17,10 +17,10 @@ import (
 )
 
 // requirement is the set of ACL operations that a command needs on one type of resource.
-type need struct {
+type requirement struct {
 	resource   string // resource is the resource type, spelled like its flag in `acl create`.
 	operations string // operations is spelled like the value of --allow in `acl create`.
-	named      string // namedBy lists the flags that may name the resources, or is byArguments or unnamed.
+	namedBy    string // namedBy lists the flags that may name the resources, or is byArguments or unnamed.
 }
 
 const (
@@ -30,7 +30,7 @@ const (
 
 // commandRequirements lists the ACL permissions of the commands that receive only an error code when they are
 // denied. Many Kafka responses have no field for a message, and the client library drops the messages of others.
-var needsOf = map[string][]need{
+var commandRequirements = map[string][]requirement{
 	"produce":              {{"topic", "write", byArguments}},
 	"consume":              {{"topic", "read", byArguments}, {"group", "read", "group share-group"}},
 	"topic list":           {{"topic", "describe,describe-configs", byArguments}},
@@ -57,7 +57,7 @@ var needsOf = map[string][]need{
 	"quota list":           {{"cluster", "describe-configs", unnamed}},
 }
 
-var refusalOf = map[string]*kerr.Error{"topic": kerr.TopicAuthorizationFailed, "group": kerr.GroupAuthorizationFailed,
+var deniedErrors = map[string]*kerr.Error{"topic": kerr.TopicAuthorizationFailed, "group": kerr.GroupAuthorizationFailed,
 	"cluster": kerr.ClusterAuthorizationFailed}
 
 // Needs explains which ACL permissions the running command requires. The zero value gives no advice.
@@ -73,8 +73,8 @@ func (n Needs) Advice(text string) string {
 		return ""
 	}
 	path := strings.TrimPrefix(n.cmd.CommandPath(), n.cmd.Root().Name()+" ")
-	for _, x := range needsOf[path] {
-		if x.isRefusedIn(text) {
+	for _, x := range commandRequirements[path] {
+		if x.isDeniedIn(text) {
 			return x.advice(path, n.user(), x.names(n.cmd))
 		}
 	}
@@ -83,16 +83,16 @@ func (n Needs) Advice(text string) string {
 
 // isDeniedIn reports whether `text` contains the authorization error for this requirement. For writes, a cluster
 // authorization error also counts: a user who may write to no topic is denied a producer id with that error.
-func (x need) isRefusedIn(text string) bool {
-	return strings.Contains(text, refusalOf[x.resource].Error()) ||
+func (x requirement) isDeniedIn(text string) bool {
+	return strings.Contains(text, deniedErrors[x.resource].Error()) ||
 		x.operations == "write" && strings.Contains(text, kerr.ClusterAuthorizationFailed.Error())
 }
 
 // Explain adds advice on the missing ACL permissions to an authorization error, and leaves other errors as they
 // are.
 func (n Needs) Explain(err error) error {
-	if ran, ok := errors.AsType[*command.RanError](err); ok {
-		return &command.RanError{Err: n.Explain(ran.Err)}
+	if ran, ok := errors.AsType[*command.RunError](err); ok {
+		return &command.RunError{Err: n.Explain(ran.Err)}
 	}
 	if err == nil {
 		return nil
@@ -108,19 +108,19 @@ func (n Needs) Explain(err error) error {
 }
 
 // names returns the names of the resources from the command line, or nil if it names none or uses patterns.
-func (x need) names(cmd *cobra.Command) (list []string) {
+func (x requirement) names(cmd *cobra.Command) (list []string) {
 	flags := cmd.Flags()
-	switch x.named {
+	switch x.namedBy {
 	case unnamed:
 	case byArguments:
 		list = flags.Args()
 	default:
-		for flag := range strings.FieldsSeq(x.named) {
+		for flag := range strings.FieldsSeq(x.namedBy) {
 			if one, err := flags.GetString(flag); err == nil && one != "" {
 				return []string{one}
 			}
 		}
-		list, _ = flags.GetStringSlice(x.named) // The list is empty if the flag was not given.
+		list, _ = flags.GetStringSlice(x.namedBy) // The list is empty if the flag was not given.
 	}
 	// `regex` is false for commands that have no --regex flag.
 	if regex, _ := flags.GetBool("regex"); regex || slices.ContainsFunc(list, command.IsPattern) {
@@ -132,7 +132,7 @@ func (x need) names(cmd *cobra.Command) (list []string) {
 // namesShown is the most resource names that a suggested `acl create` command lists.
 const namesShown = 5
 
-func (x need) advice(path, user string, names []string) string {
+func (x requirement) advice(path, user string, names []string) string {
 	allow := shell.Holdfast("acl create", cmp.Or(user, "USER")).With("--allow", x.operations)
 	var on string
 	switch {

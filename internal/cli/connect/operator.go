@@ -80,8 +80,8 @@ func (a *App) connectToRemove(ctx context.Context, c ops.ClientConfig, limits []
 // is configured.
 func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ops.ClientConfig) (*kadm.Client, error) {
 	// If a broker has rejected the secret, keep that error: each further attempt would count as a failed login.
-	if _, refused := errors.AsType[*ops.BrokerError](a.notOperator); !refused {
-		a.notOperator = nil // Clear the error of an earlier attempt, when the broker may still have been starting.
+	if _, refused := errors.AsType[*ops.BrokerError](a.operatorErr); !refused {
+		a.operatorErr = nil // Clear the error of an earlier attempt, when the broker may still have been starting.
 	}
 	if limits := removedLimits(cmd); len(limits) > 0 && !c.Security.LogsIn() {
 		if adm := a.connectToRemove(ctx, c, limits); adm != nil {
@@ -93,22 +93,22 @@ func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ops.ClientCo
 		if err == nil {
 			return adm, nil
 		}
-		a.notOperator = err
+		a.operatorErr = err
 	}
 	adm, plainErr := a.connect(ctx, c)
-	_, barred := errors.AsType[notLetIn](plainErr)
-	if barred && a.notOperator != nil {
-		return nil, a.withoutSecret(plainErr)
+	_, barred := errors.AsType[accessError](plainErr)
+	if barred && a.operatorErr != nil {
+		return nil, a.addSecretHint(plainErr)
 	}
-	mayTry := showsCluster(cmd) && !c.Security.LogsIn() && a.notOperator == nil
-	if !mayTry || plainErr != nil && !barred || plainErr == nil && maySeeSettings(ctx, adm) {
+	mayTry := showsCluster(cmd) && !c.Security.LogsIn() && a.operatorErr == nil
+	if !mayTry || plainErr != nil && !barred || plainErr == nil && mayDescribeConfigs(ctx, adm) {
 		return adm, plainErr
 	}
 	operator, err := a.ConnectAsOperator(ctx, c)
 	if err != nil {
-		a.notOperator = err
+		a.operatorErr = err
 		if plainErr != nil {
-			return nil, a.withoutSecret(plainErr)
+			return nil, a.addSecretHint(plainErr)
 		}
 		return adm, nil
 	}
@@ -142,7 +142,7 @@ func showsCluster(cmd *cobra.Command) bool {
 
 // mayDescribeConfigs reports whether the client is authorized to describe broker configs. A timeout counts as
 // authorized.
-func maySeeSettings(ctx context.Context, adm *kadm.Client) bool {
+func mayDescribeConfigs(ctx context.Context, adm *kadm.Client) bool {
 	ctx, cancel := context.WithTimeout(ctx, ops.ProbeMax)
 	defer cancel()
 	all, err := adm.DescribeBrokerConfigs(ctx)
@@ -154,19 +154,19 @@ func maySeeSettings(ctx context.Context, adm *kadm.Client) bool {
 
 // explainOperator adds to a cluster authorization error the reason why the broker secret could not be used instead.
 func (a *App) explainOperator(err error) error {
-	if a.notOperator == nil || !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+	if a.operatorErr == nil || !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return err
 	}
-	return a.withoutSecret(err)
+	return a.addSecretHint(err)
 }
 
-func (a *App) withoutSecret(err error) error {
+func (a *App) addSecretHint(err error) error {
 	login := "Log in as an administrator, or"
 	if f, ok := errors.AsType[*failure.Failure](err); ok && f.Fix != "" {
 		login, err = f.Fix+"\nOr", f.Err
 	}
 	return failure.WithFix(err, "%s run the command on a broker's machine as somebody who can read the\nbroker's secret. "+
-		"That was no login here: %v.", login, a.notOperator)
+		"That was no login here: %v.", login, a.operatorErr)
 }
 
 // ConnectAsOperator connects with the broker secret, and only to brokers on this machine. The local broker forwards
@@ -176,7 +176,7 @@ func (a *App) ConnectAsOperator(ctx context.Context, c ops.ClientConfig) (*kadm.
 	if err != nil {
 		return nil, err
 	}
-	way := localWay{}
+	way := localDialer{}
 	if err = way.find(ctx, c.Brokers, secrets); err != nil {
 		return nil, err
 	}
@@ -241,17 +241,17 @@ func (a *App) readSecret(name string) (auth.Secret, error) {
 
 // localDialer connects only to brokers on this machine, and authenticates with the broker secret before any other
 // request. It therefore needs no TLS, so that even an expired certificate cannot lock out an operator.
-type localWay struct {
+type localDialer struct {
 	secret auth.Secret
 	broker string // broker is the local broker that is dialled in place of remote ones.
 }
 
 // find looks among `brokers` for one on this machine that accepts one of the secrets, and stores both in w.
-func (w *localWay) find(ctx context.Context, brokers []string, secrets []auth.Secret) error {
-	err := errElsewhere
+func (w *localDialer) find(ctx context.Context, brokers []string, secrets []auth.Secret) error {
+	err := errNotLocal
 	for _, broker := range brokers {
 		for _, secret := range secrets {
-			found := localWay{secret, broker}
+			found := localDialer{secret, broker}
 			conn, failed := found.dial(ctx, "tcp", broker)
 			if failed == nil {
 				*w = found
@@ -266,20 +266,20 @@ func (w *localWay) find(ctx context.Context, brokers []string, secrets []auth.Se
 	return err
 }
 
-var errElsewhere = errors.New("the broker does not run on this machine")
+var errNotLocal = errors.New("the broker does not run on this machine")
 
 // localDialTimeout is how long connecting to a broker on the same machine may take.
-const nearMax = 500 * time.Millisecond
+const localDialTimeout = 500 * time.Millisecond
 
-func (w *localWay) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	dialer, near := net.Dialer{Timeout: ops.DialMax}, net.Dialer{Timeout: nearMax}
+func (w *localDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	dialer, near := net.Dialer{Timeout: ops.DialMax}, net.Dialer{Timeout: localDialTimeout}
 	if address == w.broker {
 		near = dialer
 	}
 	conn, err := near.DialContext(ctx, network, address)
 	if err == nil && !ops.ConnectionOf(conn).IsLocal() {
 		_ = conn.Close()
-		err = errElsewhere
+		err = errNotLocal
 	}
 	if err != nil && address != w.broker {
 		conn, err = dialer.DialContext(ctx, network, w.broker)
@@ -295,7 +295,7 @@ func (w *localWay) dial(ctx context.Context, network, address string) (net.Conn,
 }
 
 // login authenticates conn with the broker secret, as the client side of the SASL mechanism auth.OperatorMechanism.
-func (w *localWay) login(conn net.Conn) error {
+func (w *localDialer) login(conn net.Conn) error {
 	if err := conn.SetDeadline(clock.Real{}.Now().Add(ops.SilenceMax)); err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 
 // SecondCluster holds the flags with which a command reaches a second cluster. The environment and the current
 // profile belong to the first cluster and are ignored, so that the second cluster never learns their password.
-type Other struct {
+type SecondCluster struct {
 	prefix        string
 	brokers       []string
 	options       []string
@@ -24,7 +24,7 @@ type Other struct {
 }
 
 // Flags adds the equivalents of -b, -X, -F and --profile to cmd, under names that start with `prefix`.
-func (o *Other) Flags(a *App, cmd *cobra.Command, prefix string) {
+func (o *SecondCluster) Flags(a *App, cmd *cobra.Command, prefix string) {
 	o.prefix = prefix
 	f := cmd.Flags()
 	f.StringSliceVar(&o.brokers, prefix+"-brokers", nil, "as -b, for the "+prefix)
@@ -37,13 +37,13 @@ func (o *Other) Flags(a *App, cmd *cobra.Command, prefix string) {
 }
 
 // IsGiven reports whether any flag for the second cluster was set.
-func (o *Other) IsGiven() bool {
+func (o *SecondCluster) IsGiven() bool {
 	return len(o.brokers)+len(o.options) > 0 || o.file != "" || o.profile != ""
 }
 
 // Config builds the second cluster's client configuration from its profile, properties file and options, in rising
 // precedence. There is no default broker address.
-func (o *Other) Config(a *App) (c ops.ClientConfig, err error) {
+func (o *SecondCluster) Config(a *App) (c ops.ClientConfig, err error) {
 	c = ops.DefaultClient()
 	var options []string
 	if o.profile != "" {
@@ -87,7 +87,7 @@ func (o *Other) Config(a *App) (c ops.ClientConfig, err error) {
 }
 
 // Connect returns a client for the second cluster after a successful ping. The caller closes the client.
-func (o *Other) Connect(ctx context.Context, a *App, c ops.ClientConfig) (*kgo.Client, error) {
+func (o *SecondCluster) Connect(ctx context.Context, a *App, c ops.ClientConfig) (*kgo.Client, error) {
 	client, _, err := c.NewClient(a.Streams.Clock)
 	if err != nil {
 		return nil, failure.Usagef("for the %s: %v", o.prefix, err)

@@ -31,7 +31,7 @@ func (p *Page) Grid(header []any, rows [][]any) {
 
 // addTargetFlags adds this command's --profile and -b flags to the commands suggested in `text`. The user may be
 // working with two clusters, and a suggested command must not reach the wrong one.
-func (a *App) aimed(text string) string {
+func (a *App) addTargetFlags(text string) string {
 	var flags []string
 	if a.Profile != "" {
 		flags = append(flags, "--profile", shell.Word(a.Profile))
@@ -44,9 +44,9 @@ func (a *App) aimed(text string) string {
 
 // RetargetFix adds this command's --profile and -b flags to the commands suggested in an error's fix, so that they
 // address the same cluster.
-func (a *App) Aim(err error) error {
+func (a *App) RetargetFix(err error) error {
 	if f, is := errors.AsType[*failure.Failure](err); is {
-		f.Fix = a.aimed(f.Fix)
+		f.Fix = a.addTargetFlags(f.Fix)
 	}
 	return err
 }
@@ -54,7 +54,7 @@ func (a *App) Aim(err error) error {
 // Say prints one line to stderr, with control characters escaped and with this command's --profile and -b added to
 // suggested commands.
 func (a *App) Say(format string, args ...any) {
-	a.Talk("%s", a.aimed(display.Clean(fmt.Sprintf(format, args...))))
+	a.Talk("%s", a.addTargetFlags(display.Clean(fmt.Sprintf(format, args...))))
 }
 
 // Show prints `value` for JSON or YAML output, and otherwise the text page that `write` fills.
@@ -62,7 +62,7 @@ func (a *App) Show(value any, write func(p *Page, wide bool)) error {
 	return a.Print(command.Listing{Value: value, Text: func(wide bool) error {
 		var p Page
 		write(&p, wide)
-		_, err := io.WriteString(a.Streams.Out, a.aimed(p.String()))
+		_, err := io.WriteString(a.Streams.Out, a.addTargetFlags(p.String()))
 		return err
 	}})
 }
@@ -80,6 +80,6 @@ func (a *App) Preview(yes bool, write func(p *Page, wide bool)) error {
 	if write(&p, false); yes {
 		return nil
 	}
-	_, err := io.WriteString(a.Streams.Err, a.aimed(p.String()))
+	_, err := io.WriteString(a.Streams.Err, a.addTargetFlags(p.String()))
 	return err
 }

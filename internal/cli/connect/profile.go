@@ -34,8 +34,8 @@ type Profile struct {
 }
 
 // Redacted returns a copy of the profile with its secrets hidden, for printing.
-func (p Profile) Shown() Profile {
-	p.Options = shownOptions(p.Options)
+func (p Profile) Redacted() Profile {
+	p.Options = redactOptions(p.Options)
 	p.SchemaRegistry = registry.ShowURL(p.SchemaRegistry)
 	return p
 }

@@ -36,7 +36,7 @@ func (a *App) RegistryAt(url string) (registry.Settings, error) {
 
 // CheckRegistry validates the profile's schema registry settings.
 func (p Profile) CheckRegistry() error {
-	_, err := registrySettings(ofRegistry(p.Options, p.SchemaRegistry))
+	_, err := registrySettings(pickRegistryOptions(p.Options, p.SchemaRegistry))
 	return err
 }
 
@@ -52,11 +52,11 @@ func registrySettings(options []string) (s registry.Settings, err error) {
 
 // registryOptions returns the schema registry options of all configuration sources in rising precedence, the same
 // order that apply uses for other options.
-func (l *layers) registryOptions(p Profile, c ops.ClientConfig) []string {
+func (l *configLayers) registryOptions(p Profile, c ops.ClientConfig) []string {
 	a := l.app
-	profile := ofRegistry(p.Options, p.SchemaRegistry)
-	env := ofRegistry(l.env, a.Streams.Getenv("HOLDFAST_SCHEMA_REGISTRY"))
-	given := ofRegistry(slices.Concat(l.file, a.options), a.SchemaRegistry)
+	profile := pickRegistryOptions(p.Options, p.SchemaRegistry)
+	env := pickRegistryOptions(l.env, a.Streams.Getenv("HOLDFAST_SCHEMA_REGISTRY"))
+	given := pickRegistryOptions(slices.Concat(l.file, a.options), a.SchemaRegistry)
 	if a.Profile != "" {
 		return slices.Concat(env, profile, given)
 	}
@@ -68,7 +68,7 @@ func (l *layers) registryOptions(p Profile, c ops.ClientConfig) []string {
 	} else if len(profile) > 0 {
 		// Use the profile's registry only for its own cluster: in another cluster, the same schema id means a
 		// different schema.
-		fits = !a.ofOthers(p.Brokers, c.Brokers)
+		fits = !a.anyOutside(p.Brokers, c.Brokers)
 	}
 	if !fits {
 		return stronger
@@ -78,7 +78,7 @@ func (l *layers) registryOptions(p Profile, c ops.ClientConfig) []string {
 
 // pickRegistryOptions returns the schema registry properties among `options`. A non-empty `url` is appended last,
 // so that it takes precedence.
-func ofRegistry(options []string, url string) []string {
+func pickRegistryOptions(options []string, url string) []string {
 	picked := slices.DeleteFunc(slices.Clone(options), func(o string) bool { return !isRegistryOption(o) })
 	if url != "" {
 		picked = append(picked, registry.URLProperty+"="+url)

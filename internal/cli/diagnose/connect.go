@@ -23,13 +23,13 @@ the broker or the network. Exit status: 0 everything works, 10 a check failed.`
 
 func (a *app) doctorConnectCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "connect [HOST:PORT]", Short: "Check name, port, TLS, login and advertised addresses of brokers",
-		Long: doctorConnectLong, Args: command.Words(0, 1),
+		Long: doctorConnectLong, Args: command.ArgRange(0, 1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Example:           "  holdfast doctor connect broker-1:9093 -F client.properties\n  holdfast doctor connect --profile prod -O json",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			ctx, cancel := a.Interruptible(cmd.Context())
 			defer cancel()
-			a.AsWritten = true // Check exactly the given address, and never fall back to another broker.
+			a.NoFallback = true // Check exactly the given address, and never fall back to another broker.
 			if len(args) == 1 {
 				a.Brokers = args
 			}

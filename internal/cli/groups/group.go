@@ -54,7 +54,7 @@ The exit status is 11 if an answer is missing. A warning says what is unknown.`
 func (a *app) groupDescribeCommand() *cobra.Command {
 	var watch bool
 	cmd := &cobra.Command{Use: "describe GROUP|PATTERN...", Aliases: []string{"desc", "info"}, Short: "Show members, offsets and lag of consumer groups", Long: groupDescribeLong,
-		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteGroups,
+		Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.CompleteGroups,
 		Example: "  holdfast group describe billing\n  holdfast group describe 'billing-*' --watch\n  holdfast group describe billing -O json | jq '.[0].lag'",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			describe := func(ctx context.Context, adm *kadm.Client) error { return a.describeGroups(ctx, adm, args) }
@@ -179,7 +179,7 @@ func lagText(g lag.Group) string {
 
 func (a *app) printGroup(g lag.Group, wide bool) error {
 	if g.IsShare() {
-		return a.printQueue(g, wide)
+		return a.printShareGroup(g, wide)
 	}
 	out := a.Streams.Out
 	fmt.Fprintf(out, "Group:           %s\nState:           %s\nAssignor:        %s\nCoordinator:     %d\nMembers:         %d\n",
@@ -196,8 +196,8 @@ func (a *app) printGroup(g lag.Group, wide bool) error {
 	if g.Unlisted > 0 {
 		fmt.Fprintf(out, "Not listed:      %d more assigned partition(s) that do not exist, or that you may not see\n", g.Unlisted)
 	}
-	held := heldText(g)
-	fmt.Fprint(out, held, pendingText(g), heldUpText(g))
+	held := blockingTxnsText(g)
+	fmt.Fprint(out, held, pendingText(g), pendingRevocationsText(g))
 	if len(g.Offsets) > 0 {
 		fmt.Fprintln(out)
 		members := wide || alike(g.Members)
@@ -358,7 +358,7 @@ func (r groupResult) where() string {
 func (a *app) groupDeleteCommand() *cobra.Command {
 	var yes, dryRun bool
 	cmd := &cobra.Command{Use: "delete GROUP...", Aliases: []string{"rm"}, Short: "Delete consumer groups and their offsets permanently",
-		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteGroups,
+		Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.CompleteGroups,
 		Long: "Delete consumer groups and all their committed offsets, or share groups and their state. The\n" +
 			"broker refuses to delete a group that has members: stop its consumers first.",
 		Example: "  holdfast group delete billing --dry-run\n  holdfast group delete billing --yes",
@@ -422,7 +422,7 @@ func (a *app) groupPlan(ctx context.Context, adm *kadm.Client, names []string) (
 func (a *app) groupOffsetDeleteCommand() *cobra.Command {
 	var topics []string
 	var yes, dryRun bool
-	cmd := &cobra.Command{Use: "offset-delete GROUP --topic TOPIC", Short: "Delete the offsets that a group committed for topics", Args: command.Words(1, 1), ValidArgsFunction: a.CompleteGroups,
+	cmd := &cobra.Command{Use: "offset-delete GROUP --topic TOPIC", Short: "Delete the offsets that a group committed for topics", Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteGroups,
 		Long:    "Delete the offsets that a group committed for topics, as if it had never read them. The\nbroker refuses a topic that members of the group are reading.",
 		Example: "  holdfast group offset-delete billing --topic orders --dry-run\n  holdfast group offset-delete billing --topic orders --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
@@ -432,7 +432,7 @@ func (a *app) groupOffsetDeleteCommand() *cobra.Command {
 					return err
 				}
 				if progress.IsShare() {
-					return a.deleteQueues(ctx, adm, queuePlan{args[0], topics, progress}, yes, dryRun)
+					return a.deleteShareOffsets(ctx, adm, shareDeletePlan{args[0], topics, progress}, yes, dryRun)
 				}
 				plan, err := offsetPlan(ctx, adm, args[0], topics)
 				switch {

@@ -138,7 +138,7 @@ func (a *app) configSetCommand() *cobra.Command {
 	var del []string
 	var dryRun bool
 	cmd := &cobra.Command{Use: "set GROUP KEY=VALUE...", Short: "Change the settings of a group", Long: configSetLong,
-		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.completeSetting,
+		Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.completeSetting,
 		Example: "  holdfast group config set billing consumer.session.timeout.ms=60000\n" +
 			"  holdfast group config set workers errors.deadletterqueue.topic.name=dlq.jobs\n" +
 			"  holdfast group config set billing --delete consumer.session.timeout.ms",

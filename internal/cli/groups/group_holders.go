@@ -14,7 +14,7 @@ import (
 // blockingTxnsText formats the group's lag up to the last stable offsets, and one line for each open transaction
 // that blocks read_committed consumers of the group's partitions. The result is empty if no transaction blocks
 // them.
-func heldText(g lag.Group) string {
+func blockingTxnsText(g lag.Group) string {
 	var order []string
 	places := map[string][]string{}
 	for _, p := range g.Offsets {
@@ -23,7 +23,7 @@ func heldText(g lag.Group) string {
 		}
 		who := "a transaction that has just ended, or that nobody names (`holdfast txn list`)"
 		if h := p.HeldBy; h != nil {
-			who = holderText(h)
+			who = blockingTxnText(h)
 		}
 		if places[who] == nil {
 			order = append(order, who)
@@ -48,10 +48,10 @@ func pendingText(g lag.Group) string {
 	if oldest == nil {
 		return ""
 	}
-	return fmt.Sprintf("Pending offsets: %s: members that begin with %s wait for its end\n", holderText(oldest), partitionsText(places))
+	return fmt.Sprintf("Pending offsets: %s: members that begin with %s wait for its end\n", blockingTxnText(oldest), partitionsText(places))
 }
 
-func holderText(h *lag.Holder) string {
+func blockingTxnText(h *lag.Holder) string {
 	return fmt.Sprintf("transaction %s (%s) for %s, since %s", h.Name, h.State, txns.Spell(h.AgeMs),
 		time.UnixMilli(h.Began).UTC().Format("2006-01-02 15:04:05 UTC"))
 }

@@ -40,7 +40,7 @@ func (a *app) groupListCommand() *cobra.Command {
 	var states []string
 	var watch bool
 	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List consumer groups and share groups",
-		Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Long:    groupListLong,
 		Example: "  holdfast group list\n  holdfast group list --states Stable,Empty -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
@@ -83,7 +83,7 @@ func (a *app) listGroups(ctx context.Context, states []string) error {
 		}
 		hasQueues := slices.ContainsFunc(found, lag.Group.IsShare)
 		if hasQueues {
-			header = append(header, queueHeader...)
+			header = append(header, shareHeader...)
 		}
 		var grid [][]any
 		for _, g := range list {
@@ -110,7 +110,7 @@ func (g listedGroup) queueCells() []any {
 	if g.Type != lag.Share {
 		return placeholderCells("-")
 	}
-	cells := queueCells(g.Queue, *g.BehindMs)
+	cells := shareCells(g.Queue, *g.BehindMs)
 	if g.IsStuck {
 		cells = append(cells, "stuck")
 	}

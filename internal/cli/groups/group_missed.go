@@ -69,7 +69,7 @@ type groupAccept struct {
 func (a *app) groupAcceptCommand() *cobra.Command {
 	var o groupAccept
 	cmd := &cobra.Command{Use: "accept GROUP...", Short: "Accept that a group has missed records", Long: groupAcceptLong,
-		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteGroups,
+		Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.CompleteGroups,
 		Example: "  holdfast group accept billing --dry-run\n  holdfast group accept billing --topic orders --yes\n" +
 			"  holdfast group accept 'console-consumer-*' load-test --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
@@ -126,19 +126,19 @@ func (a *app) groupsToAccept(ctx context.Context, names []string) (chosen []stri
 }
 
 // acceptRun holds the plan and the results of one run of `group accept`.
-type acceptance struct {
+type acceptRun struct {
 	groups   []lag.Group // groups are the groups that have missed offset ranges to accept.
 	results  []groupResult
 	firstErr error
 }
 
-func (x *acceptance) fail(group, topic string, err error) {
+func (x *acceptRun) fail(group, topic string, err error) {
 	x.results = append(x.results, groupResult{Group: group, Topic: topic, Result: "failed", Error: err.Error()})
 	x.firstErr = display.CmpOr(x.firstErr, fmt.Errorf("group %s: %w", display.Clean(group), err))
 }
 
 // planned returns one "would-accept" result for each group and topic with missed offsets.
-func (x *acceptance) planned() (results []groupResult) {
+func (x *acceptRun) planned() (results []groupResult) {
 	for _, g := range x.groups {
 		for _, m := range g.Missed {
 			r := groupResult{Group: g.Group, Topic: m.Topic, Result: "would-accept", Detail: fmt.Sprintf("%d missed offset(s)", m.Offsets)}
@@ -151,8 +151,8 @@ func (x *acceptance) planned() (results []groupResult) {
 	return results
 }
 
-func (a *app) planAcceptance(ctx context.Context, names, topics []string) (*acceptance, error) {
-	x := &acceptance{results: []groupResult{}}
+func (a *app) planAcceptance(ctx context.Context, names, topics []string) (*acceptRun, error) {
+	x := &acceptRun{results: []groupResult{}}
 	names, err := a.groupsToAccept(ctx, names)
 	if err != nil || len(names) == 0 {
 		return x, err
@@ -199,7 +199,7 @@ func (a *app) acceptMissed(ctx context.Context, names []string, o groupAccept) e
 
 // acceptGroup accepts the missed offset ranges of one group and records the results in x. It fetches the ranges
 // again afterwards, because the coordinator keeps the ranges of a topic if they have grown since the plan was made.
-func (a *app) acceptGroup(ctx context.Context, x *acceptance, g *lag.Group) {
+func (a *app) acceptGroup(ctx context.Context, x *acceptRun, g *lag.Group) {
 	source, after := a.source(describeMax), []lag.Group{{Group: g.Group}}
 	if err := source.Accept(ctx, g); err != nil {
 		x.fail(g.Group, "", err)
@@ -224,7 +224,7 @@ func (a *app) acceptGroup(ctx context.Context, x *acceptance, g *lag.Group) {
 // warnOfPastRetention prints a warning if a seek goes back to records that are already past their retention. Even a
 // group listed in retention.groups may lose these records, because a running retention pass has read the group's
 // offsets before the seek.
-func (a *app) warnOfDue(ctx context.Context, steps []plan.Step) {
+func (a *app) warnOfPastRetention(ctx context.Context, steps []plan.Step) {
 	back := map[string]map[int32]int64{}
 	for _, step := range steps {
 		if step.To < step.From || step.From < 0 {

@@ -34,7 +34,7 @@ func (a *app) stateOf(ctx context.Context, g kadm.DescribedGroup) string {
 
 // pendingRevocationsText formats one line for each member that has not yet revoked partitions that other members
 // wait for. Only the first few members are named.
-func heldUpText(g lag.Group) string {
+func pendingRevocationsText(g lag.Group) string {
 	var lines []string
 	for _, m := range g.Members {
 		if m.Reconciling == nil || len(m.Releasing) == 0 {

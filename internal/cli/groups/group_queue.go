@@ -16,14 +16,14 @@ import (
 	"holdfast/internal/ops/plan"
 )
 
-var queueHeader = []any{"WAITING", "IN-FLIGHT", "OLDEST", "DEAD-LETTERS", "GIVEN-UP", "EXPIRED"}
+var shareHeader = []any{"WAITING", "IN-FLIGHT", "OLDEST", "DEAD-LETTERS", "GIVEN-UP", "EXPIRED"}
 
 // placeholderCells returns the same placeholder, such as "?" or "-", for every column of shareHeader.
 func placeholderCells(placeholder string) []any {
-	return slices.Repeat([]any{placeholder}, len(queueHeader))
+	return slices.Repeat([]any{placeholder}, len(shareHeader))
 }
 
-func queueCells(q *lag.Queue, behindMs int64) []any {
+func shareCells(q *lag.Queue, behindMs int64) []any {
 	if !q.IsKnown() {
 		return placeholderCells("?")
 	}
@@ -43,7 +43,7 @@ func boundCell(n int64, isAtMost bool) any {
 
 // shareSummaryText formats the summary that `group describe` prints for a share group above the table of
 // partitions.
-func queueText(g lag.Group) string {
+func shareSummaryText(g lag.Group) string {
 	var b strings.Builder
 	line := func(name, text string) { fmt.Fprintf(&b, "%-17s%s\n", name+":", text) }
 	figure := func(least int64) string { return sumText(least, g.Queue.IsKnown()) }
@@ -87,7 +87,7 @@ func queueText(g lag.Group) string {
 	if places := g.Unbegun(); len(places) > 0 {
 		line("Not begun", partitionsText(places)+": the jobs there are in no figure")
 	}
-	b.WriteString(heldText(g))
+	b.WriteString(blockingTxnsText(g))
 	for _, j := range g.Jams() {
 		line("Stuck", partitionsText(j.Places)+": "+j.What)
 		line("  Why", display.Clean(j.Why))
@@ -116,11 +116,11 @@ func deadLetterTopicText(g lag.Group) string {
 	return " (topic " + display.Clean(g.Settings.DeadLetterTopic) + ")"
 }
 
-func (a *app) printQueue(g lag.Group, wide bool) error {
-	text := queueText(g)
+func (a *app) printShareGroup(g lag.Group, wide bool) error {
+	text := shareSummaryText(g)
 	var grid [][]any
 	for _, p := range g.Offsets {
-		start, cells := command.Offset(p.Committed), queueCells(p.Queue, p.BehindMs)
+		start, cells := command.Offset(p.Committed), shareCells(p.Queue, p.BehindMs)
 		if p.Queue == nil { // The group has no state in this partition yet.
 			start = "-"
 		}
@@ -134,7 +134,7 @@ func (a *app) printQueue(g lag.Group, wide bool) error {
 		grid = append(grid, row)
 	}
 	if len(grid) > 0 {
-		text += "\n" + command.GridText(append([]any{"TOPIC", "PARTITION", "START", "END"}, queueHeader...), grid)
+		text += "\n" + command.GridText(append([]any{"TOPIC", "PARTITION", "START", "END"}, shareHeader...), grid)
 	}
 	if wide && len(g.Members) > 0 {
 		var members [][]any
@@ -150,7 +150,7 @@ func (a *app) printQueue(g lag.Group, wide bool) error {
 
 // shareDeletePlan names the topics whose state `group offset-delete` is to delete from a share group, and holds the
 // group's current start offsets.
-type queuePlan struct {
+type shareDeletePlan struct {
 	group    string
 	topics   []string
 	progress plan.Progress
@@ -158,7 +158,7 @@ type queuePlan struct {
 
 // deleteShareOffsets deletes a share group's state for whole topics, after confirmation. The
 // DeleteShareGroupOffsets request cannot name single partitions.
-func (a *app) deleteQueues(ctx context.Context, adm *kadm.Client, p queuePlan, yes, dryRun bool) error {
+func (a *app) deleteShareOffsets(ctx context.Context, adm *kadm.Client, p shareDeletePlan, yes, dryRun bool) error {
 	var list []groupResult
 	for _, o := range p.progress.Committed.Sorted() {
 		if slices.Contains(p.topics, o.Topic) {

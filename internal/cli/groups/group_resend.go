@@ -34,7 +34,7 @@ func (a *app) groupResendCommand() *cobra.Command {
 	var words resend.Words
 	var yes, dryRun bool
 	cmd := &cobra.Command{Use: "resend GROUP", Short: "Send a share group's dead letters back as new jobs", Long: groupResendLong,
-		Args: command.Words(1, 1), ValidArgsFunction: a.CompleteGroups,
+		Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteGroups,
 		Example: "  holdfast group resend workers --dry-run\n  holdfast group resend workers --since -1h --cause exhausted\n" +
 			"  holdfast group resend workers --from dlq.old --topic jobs --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
@@ -84,7 +84,7 @@ type resendResult struct {
 func (a *app) resend(ctx context.Context, order resend.Order, yes, dryRun bool) error {
 	// Stop the timer for an unresponsive cluster: reading many dead letters takes long, and each request has its
 	// own timeout.
-	a.Silence.Stop()
+	a.NoAnswerTimer.Stop()
 	p, err := resend.Prepare(ctx, a.Conn, order)
 	if err != nil {
 		return err
@@ -104,7 +104,7 @@ func (a *app) resend(ctx context.Context, order resend.Order, yes, dryRun bool) 
 	if err := a.Confirm(yes, fmt.Sprintf("This sends %d job(s) to their topics on %s.", p.Jobs, a.Target)); err != nil {
 		return err
 	}
-	a.Silence.Stop()
+	a.NoAnswerTimer.Stop()
 	done, stopped := p.Send(ctx)
 	result := resendResult{done, "sent", a.Target}
 	if stopped != nil {
@@ -115,7 +115,7 @@ func (a *app) resend(ctx context.Context, order resend.Order, yes, dryRun bool) 
 		page.Line("sent %d job(s) on %s; %d letter(s) were sent by other runs, %d not picked, and %d cannot go",
 			done.Jobs, a.Target, done.SentBefore, done.NotPicked, done.Left)
 		if done.Left != p.Left || len(done.Unread) != len(p.Unread) {
-			writeLeft(page, done, wide)
+			writeUnsent(page, done, wide)
 		}
 	})
 	if errors.Is(stopped, context.Canceled) {
@@ -162,10 +162,10 @@ func writeResendPlan(page *connect.Page, order resend.Order, r resend.Report, wi
 	if r.StartUnknown != "" {
 		page.Line("Whether the group gets the jobs is not known: %s", r.StartUnknown)
 	}
-	writeLeft(page, r, wide)
+	writeUnsent(page, r, wide)
 }
 
-func writeLeft(page *connect.Page, r resend.Report, wide bool) {
+func writeUnsent(page *connect.Page, r resend.Report, wide bool) {
 	shown := r.LeftLetters
 	if most := 20; !wide {
 		shown = shown[:min(most, len(shown))]

@@ -65,7 +65,7 @@ func (a *app) groupSeekCommand() *cobra.Command {
 	var o groupSeek
 	cmd := &cobra.Command{Use: "seek GROUP", Aliases: []string{"reset-offsets"},
 		Short: "Move a consumer group's offsets; only shows the plan without --yes", Long: groupSeekLong, Example: groupSeekExample,
-		Args: command.Words(1, 1), ValidArgsFunction: a.CompleteGroups,
+		Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteGroups,
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if f := cmd.Flags(); !f.Changed("to") && !f.Changed("shift") && !f.Changed("from-file") && !f.Changed("to-group") {
 				return failure.Usagef("the target is missing: use --to, --shift, --from-file or --to-group")
@@ -80,7 +80,7 @@ func (a *app) groupSeekCommand() *cobra.Command {
 	f.StringSliceVarP(&o.topics, "topic", "t", nil, "only these topics, even if the group has committed nothing for them")
 	f.Int32SliceVarP(&o.partitions, "partitions", "p", nil, "only these partitions")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do it")
-	command.AlsoSpelled(cmd, "yes", "execute")
+	command.AddFlagAlias(cmd, "yes", "execute")
 	f.BoolVar(&o.dryRun, "dry-run", false, "only show the plan (the default)")
 	f.BoolVar(&o.export, "export", false, "print the plan as TOPIC,PARTITION,OFFSET lines")
 	f.BoolVar(&o.share, "share", false, "the group is a share group; needed only to create one")
@@ -151,7 +151,7 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 	if move.IsShare && move.Unknown != nil {
 		a.Talk("warning: AGAIN may be too low: %v", move.Unknown)
 	}
-	a.warnOfDue(ctx, move.Steps)
+	a.warnOfPastRetention(ctx, move.Steps)
 	result := "would-seek"
 	if o.yes {
 		if err := move.Make(ctx, adm); err != nil {

@@ -26,7 +26,7 @@ func scenarioNames() (names []string) {
 }
 
 func (a *app) listCommand() *cobra.Command {
-	c := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the scenarios", Args: command.Words(0, 0),
+	c := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the scenarios", Args: command.ArgRange(0, 0),
 		Example: "  holdfast lab list"}
 	a.OutputFlag(c)
 	c.RunE = command.Run(func(*cobra.Command, []string) error {
@@ -56,7 +56,7 @@ func lossText(sc stage.Scenario) string {
 func (a *app) runCommand() *cobra.Command {
 	c := &cobra.Command{Use: "run [SCENARIO...]", Short: "Play scenarios without a browser", Long: runLong,
 		Example: "  holdfast lab run\n  holdfast lab run accident -O json", ValidArgs: scenarioNames(),
-		Args: command.Words(0, command.NoMost)}
+		Args: command.ArgRange(0, command.Unlimited)}
 	a.OutputFlag(c)
 	c.RunE = command.Run(func(cmd *cobra.Command, names []string) error {
 		if len(names) == 0 {
@@ -98,7 +98,7 @@ func (a *app) run(ctx context.Context, chosen []stage.Scenario) error {
 		status = command.ExitUnknown
 	}
 	err := a.Print(command.Listing{Value: all, Rows: all, Text: func(bool) error { return text.Err }})
-	if status != command.ExitOK && (err == nil || command.QuietEnd(err)) {
+	if status != command.ExitOK && (err == nil || command.IsBrokenPipe(err)) {
 		return command.Exit(status)
 	}
 	return err

@@ -23,7 +23,7 @@ import (
 
 func (a *app) logCommand() *cobra.Command {
 	var running bool
-	check := &cobra.Command{Use: "check FILE|DIR...", Short: "Verify segments, indexes and checksums of a stopped broker", Args: command.Words(1, command.NoMost),
+	check := &cobra.Command{Use: "check FILE|DIR...", Short: "Verify segments, indexes and checksums of a stopped broker", Args: command.ArgRange(1, command.Unlimited),
 		Long: `Verify stored data: the checksums of all batches, offsets, indexes, sidecars, producer
 tables, and the journal of the data directory. Nothing is changed. DIR is a data
 directory or the directory of one partition; FILE is one .log file. Stop the broker
@@ -37,7 +37,7 @@ missing.`,
 	check.Flags().BoolVar(&running, "while-running", false, "check a directory that a broker is using; data that it is writing may look incomplete")
 	a.OutputFlag(check)
 	var o dumpOptions
-	dump := &cobra.Command{Use: "dump FILE|DIR...", Short: "Print the batches of segments", Args: command.Words(1, command.NoMost),
+	dump := &cobra.Command{Use: "dump FILE|DIR...", Short: "Print the batches of segments", Args: command.ArgRange(1, command.Unlimited),
 		Long: "Print the batches of segments. The newest small ones may be only in the broker's journal, and are\n" +
 			"then left out. They reach their segments within 30 s, at an orderly stop, or at the start after a crash.\n\n" +
 			"A marker says whether it commits or aborts, and which offsets its transaction spans. A segment's\n" +

@@ -21,7 +21,7 @@ type dumpOptions struct {
 	indexes bool
 	from    int64
 	number  int64
-	begun   begun // of the log that is being printed
+	begun   openTransactions // of the log that is being printed
 }
 
 // dumpedBatch is one batch as log dump prints it.
@@ -199,7 +199,7 @@ func (a *app) dumpLogs(names []string, o dumpOptions) error {
 		if err != nil {
 			return fmt.Errorf("log dump: %w", err)
 		}
-		o.begun = begun{}
+		o.begun = openTransactions{}
 		for _, name := range files {
 			broken, err := dumpSegment(fsys, name, o, emit)
 			if err != nil {
@@ -225,7 +225,7 @@ func (a *app) dumpLogs(names []string, o dumpOptions) error {
 // dumpSegment goes on behind wrong bytes: the records there may have no other copy.
 func dumpSegment(fsys vfs.FS, name string, o dumpOptions, emit func(dumpedBatch) error) (bad bool, err error) {
 	var count int64
-	next := &intactAhead{fsys: fsys, name: name}
+	next := &intactBatchFinder{fsys: fsys, name: name}
 	each := func(position int64, b []byte, h record.Header) (bool, error) {
 		d := describeBatch(name, position, b, h)
 		if !d.ChecksumOK {
@@ -244,7 +244,7 @@ func dumpSegment(fsys vfs.FS, name string, o dumpOptions, emit func(dumpedBatch)
 		count++
 		return o.number == 0 || count < o.number, emit(d)
 	}
-	for from := int64(0); from != nowhere; from = next.position {
+	for from := int64(0); from != noIntactBatch; from = next.position {
 		err := walkSegment(fsys, name, from, each)
 		broken, is := errors.AsType[*brokenSegment](err)
 		if !is {
@@ -254,7 +254,7 @@ func dumpSegment(fsys vfs.FS, name string, o dumpOptions, emit func(dumpedBatch)
 		if err := emit(dumpedBatch{File: name, Position: broken.position, Base: -1, Last: -1, Error: broken.Error()}); err != nil {
 			return bad, err
 		}
-		if err := next.pass(broken.position); err != nil {
+		if err := next.advance(broken.position); err != nil {
 			return bad, err
 		}
 	}

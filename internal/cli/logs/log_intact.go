@@ -10,18 +10,18 @@ import (
 )
 
 // noIntactBatch is a file position after all others. It means that no further intact batch exists.
-const nowhere = math.MaxInt64
+const noIntactBatch = math.MaxInt64
 
 // intactBatchFinder tracks the position of the next batch with a valid checksum in a damaged segment. It only moves
 // forward, so no byte is searched twice.
-type intactAhead struct {
+type intactBatchFinder struct {
 	fsys     vfs.FS
 	name     string
 	position int64
 }
 
 // advance moves to the first batch with a valid checksum after `position`.
-func (n *intactAhead) pass(position int64) error {
+func (n *intactBatchFinder) advance(position int64) error {
 	if n.position > position {
 		return nil
 	}
@@ -37,7 +37,7 @@ func (n *intactAhead) pass(position int64) error {
 	w := logfile.NewWalk(f, n.name, position, size)
 	defer w.Close()
 	found, err := w.Resume()
-	if n.position = nowhere; found {
+	if n.position = noIntactBatch; found {
 		n.position = w.Position
 	}
 	return err
@@ -45,8 +45,8 @@ func (n *intactAhead) pass(position int64) error {
 
 // checkLength examines a batch whose checksum is wrong. It returns an error if an intact batch starts within the
 // batch's stated length, since a corrupt length field would hide the batches that it covers.
-func (n *intactAhead) checkLength(position int64, h record.Header) error {
-	if err := n.pass(position); err != nil {
+func (n *intactBatchFinder) checkLength(position int64, h record.Header) error {
+	if err := n.advance(position); err != nil {
 		return err
 	}
 	if n.position < position+int64(h.Size()) {

@@ -38,11 +38,11 @@ func resultOf(commit bool) string {
 }
 
 // openTransactions maps each producer with an open transaction to the offset of the transaction's first batch.
-type begun map[kafka.ProducerID]kafka.Offset
+type openTransactions map[kafka.ProducerID]kafka.Offset
 
 // note updates the open transactions with the next batch of the log. It returns the batch's transaction marker, or
 // nil if it is not one.
-func (b begun) note(h *record.Header, batch []byte) *dumpedMarker {
+func (b openTransactions) note(h *record.Header, batch []byte) *dumpedMarker {
 	if !h.Attributes.Transactional() || record.Verify(batch) != nil {
 		return nil
 	}

@@ -17,7 +17,7 @@ const readersFirst = "A promoted topic gets no new records at the source, so its
 
 func namesText(names []string) string { return display.Dash(display.SomeNames(names)) }
 
-func writeBorder(p *page, b cutover.Border, wide bool) {
+func writeRemaining(p *page, b cutover.Border, wide bool) {
 	if b.Mirrors.Count > 0 {
 		p.Line("Still mirrors, which take no writes here: %s", b.Mirrors)
 	}
@@ -33,7 +33,7 @@ func writeBorder(p *page, b cutover.Border, wide bool) {
 	rows = nil
 	var starved []string
 	for _, x := range b.Groups {
-		rows = append(rows, []any{x.Group, namesText(x.Promoted), namesText(x.Others), crossingText(x)})
+		rows = append(rows, []any{x.Group, namesText(x.Promoted), namesText(x.Others), groupPlanText(x)})
 		if len(x.Promoted) > 0 && !x.Arrived {
 			starved = append(starved, x.Group)
 		}
@@ -64,7 +64,7 @@ func writersText(w cutover.Writing) string {
 	return strings.Join(parts, "; ")
 }
 
-func crossingText(x cutover.Crossing) string {
+func groupPlanText(x cutover.Crossing) string {
 	switch {
 	case x.Stays != nil && len(x.Promoted) > 0:
 		return fmt.Sprintf("moves only in the promoted topics: %s", x.Stays.Text)
@@ -78,7 +78,7 @@ func crossingText(x cutover.Crossing) string {
 
 // writeUnmovedGroups warns about groups whose offsets were not copied for every topic. It is the last warning
 // before an operator might start an application without its offsets.
-func writeStaying(p *page, link string, b cutover.Border) {
+func writeUnmovedGroups(p *page, link string, b cutover.Border) {
 	staying := b.Staying()
 	for _, x := range staying {
 		p.Line("warning: group %s has not moved in %s: %s", x.Group, namesText(x.Others), x.Stays.Text)

@@ -26,12 +26,12 @@ Exit status: 0, or 10 if there is a problem, such as an ACL that denies and that
 func checkCommand(a *connect.App) *cobra.Command {
 	o, printAccess := &run{App: a}, false
 	cmd := &cobra.Command{Use: "check LINK", Short: "Say what would not work if the source moved here", Long: checkLong,
-		Args: command.Words(0, 1), Example: "  holdfast mirror check old\n  holdfast mirror check old --print-access > users.yaml"}
+		Args: command.ArgRange(0, 1), Example: "  holdfast mirror check old\n  holdfast mirror check old --print-access > users.yaml"}
 	o.topicsFlag(cmd, "only the topics that match this regular expression")
 	cmd.Flags().BoolVar(&printAccess, "print-access", false, "print the source's ACLs and quotas as a file for 'user apply'")
 	cmd.MarkFlagsMutuallyExclusive("topics", "print-access")
 	cmd.MarkFlagsMutuallyExclusive("exclude", "print-access")
-	o.does(cmd, nil, func(ctx context.Context, l cutover.Link) error {
+	o.setHandler(cmd, nil, func(ctx context.Context, l cutover.Link) error {
 		if printAccess {
 			return o.printAccess(ctx, l)
 		}
@@ -56,7 +56,7 @@ func (r *run) check(ctx context.Context, l cutover.Link) error {
 
 func writeReport(p *page, report cutover.Report, wide bool) {
 	if wide {
-		writeCopies(p, report.Topics)
+		writeMirrorTopics(p, report.Topics)
 	}
 	for _, f := range report.Findings {
 		head := fmt.Sprintf("%-8s %s: %s", f.Level, f.About, f.Text)

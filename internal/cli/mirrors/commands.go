@@ -40,17 +40,17 @@ type run struct {
 	name string
 	// argsAfterLink is the number of arguments after the link name. command.Unlimited means that the link is given
 	// only by --link.
-	after       int
-	pattern     string
-	exclude     string
-	topics      cutover.Choice
-	wait        time.Duration
-	yes, dryRun bool
+	argsAfterLink int
+	pattern       string
+	exclude       string
+	topics        cutover.Choice
+	wait          time.Duration
+	yes, dryRun   bool
 }
 
 // setHandler makes cmd parse the shared flags, connect and call f. `prepare`, which may be nil, parses the
 // remaining arguments before the command connects.
-func (r *run) does(cmd *cobra.Command, prepare func(args []string) error, f func(context.Context, cutover.Link) error) {
+func (r *run) setHandler(cmd *cobra.Command, prepare func(args []string) error, f func(context.Context, cutover.Link) error) {
 	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) (err error) {
 		if args, err = r.takeLink(cmd, args); err != nil {
 			return err
@@ -76,10 +76,10 @@ func (r *run) does(cmd *cobra.Command, prepare func(args []string) error, f func
 				return err
 			}
 		}
-		return r.Aim(r.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
+		return r.RetargetFix(r.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
 			// Stop the "no answer yet" warning: delays here usually come from the source cluster, and the steps
 			// report their own progress.
-			r.Silence.Stop()
+			r.NoAnswerTimer.Stop()
 			return f(ctx, cutover.Link{Conn: r.Conn, Name: r.name, Wait: r.wait, OnProgress: func(text string) { r.Say("%s", text) }})
 		}))
 	})
@@ -90,7 +90,7 @@ func (r *run) does(cmd *cobra.Command, prepare func(args []string) error, f func
 
 func (r *run) linkFlag(cmd *cobra.Command) {
 	usage, complete := "the name of the link, instead of the argument", completeFirstLink(r.App)
-	if r.after == command.NoMost {
+	if r.argsAfterLink == command.Unlimited {
 		usage, complete = "the name of the link", cobra.NoFileCompletions
 	}
 	cmd.ValidArgsFunction = complete
@@ -101,7 +101,7 @@ func (r *run) linkFlag(cmd *cobra.Command) {
 // takeLink sets r.name from the first argument or from --link, and returns the remaining arguments. It is not an
 // error if no link is named.
 func (r *run) takeLink(cmd *cobra.Command, args []string) ([]string, error) {
-	isFlag, isArgument := cmd.Flags().Changed("link"), r.after != command.NoMost && len(args) > r.after
+	isFlag, isArgument := cmd.Flags().Changed("link"), r.argsAfterLink != command.Unlimited && len(args) > r.argsAfterLink
 	switch {
 	case isArgument && isFlag && args[0] != r.name:
 		return nil, failure.Usagef("two links are named, %q and --link %q; name one", args[0], r.name)

@@ -35,16 +35,16 @@ again to replace the pattern; mirrors that no longer match go on.`
 const topicsUsage = `a regular expression for whole names, such as orders,payments or 'shop\..*'`
 
 // createRun holds the flags of one run of `mirror create` or `mirror standby`.
-type create struct {
+type createRun struct {
 	run
 	creation cutover.Creation
 	throttle string
 }
 
 func createCommand(a *connect.App) *cobra.Command {
-	o := &create{run: run{App: a}}
+	o := &createRun{run: run{App: a}}
 	cmd := &cobra.Command{Use: "create LINK --topics PATTERN", Short: "Copy topics from another cluster, with the same offsets",
-		Long: createLong, Args: command.Words(0, 1),
+		Long: createLong, Args: command.ArgRange(0, 1),
 		Example: "  holdfast mirror create old --topics '.*' --dry-run\n" +
 			"  holdfast mirror create old --topics orders,payments --throttle 50MiB"}
 	cmd.Flags().IntVarP(&o.creation.Replicas, "replicas", "r", 0, "replicas of each partition (default: as for a new topic)")
@@ -53,19 +53,19 @@ func createCommand(a *connect.App) *cobra.Command {
 }
 
 func standbyCommand(a *connect.App) *cobra.Command {
-	o := &create{run: run{App: a}}
+	o := &createRun{run: run{App: a}}
 	cmd := &cobra.Command{Use: "standby LINK --topics PATTERN", Short: "Follow the topics and groups of another cluster, to fail over",
-		Long: standbyLong, Args: command.Words(0, 1), Example: "  holdfast mirror standby main --topics '.*'"}
+		Long: standbyLong, Args: command.ArgRange(0, 1), Example: "  holdfast mirror standby main --topics '.*'"}
 	o.flags(cmd, o.standby)
 	return cmd
 }
 
-func (o *create) flags(cmd *cobra.Command, f func(context.Context, cutover.Link) error) {
+func (o *createRun) flags(cmd *cobra.Command, f func(context.Context, cutover.Link) error) {
 	o.topicsFlag(cmd, topicsUsage)
 	_ = cmd.MarkFlagRequired("topics")
 	cmd.Flags().StringVar(&o.throttle, "throttle", "", "bytes a second that each broker may copy for the link, such as 50MiB, or none")
 	o.planFlags(cmd)
-	o.does(cmd, func([]string) error {
+	o.setHandler(cmd, func([]string) error {
 		if o.creation.Topics = o.topics; cmd.Flags().Changed("replicas") && o.creation.Replicas < 1 {
 			return failure.Usagef("--replicas %d: expected 1 or more", o.creation.Replicas)
 		}
@@ -78,7 +78,7 @@ func (o *create) flags(cmd *cobra.Command, f func(context.Context, cutover.Link)
 	}, f)
 }
 
-func (o *create) create(ctx context.Context, l cutover.Link) error {
+func (o *createRun) create(ctx context.Context, l cutover.Link) error {
 	plan, err := l.PlanCopy(ctx, o.creation)
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ func (o *create) create(ctx context.Context, l cutover.Link) error {
 	}
 	due := len(plan.Named(cutover.ToCreate))
 	question := fmt.Sprintf("This copies %s to %s.", count(due, "topic"), o.Target)
-	return o.carryOut(&plan, due+len(plan.Groups) > 0, question, func() (string, error) {
+	return o.execute(&plan, due+len(plan.Groups) > 0, question, func() (string, error) {
 		err := l.Create(ctx, o.creation, &plan)
 		if n := len(plan.Named(cutover.Created)); n > 0 {
 			return fmt.Sprintf("%s created; `%s` shows the progress", count(n, "mirror"), cutover.StatusCommand(l.Name)), err
@@ -105,7 +105,7 @@ func (o *create) create(ctx context.Context, l cutover.Link) error {
 	})
 }
 
-func (o *create) standby(ctx context.Context, l cutover.Link) error {
+func (o *createRun) standby(ctx context.Context, l cutover.Link) error {
 	o.creation.Standby = true
 	plan, err := l.PlanCopy(ctx, o.creation)
 	if err != nil {
@@ -117,7 +117,7 @@ func (o *create) standby(ctx context.Context, l cutover.Link) error {
 		plan.Replaces = plan.Pattern
 		question = fmt.Sprintf("This changes the pattern of link %s from %s to %s.", l.Name, cutover.Quoted(plan.Pattern), pattern)
 	}
-	return o.carryOut(&plan, plan.Pattern != o.topics.String(), question, func() (string, error) {
+	return o.execute(&plan, plan.Pattern != o.topics.String(), question, func() (string, error) {
 		plan.Pattern = o.topics.String()
 		return fmt.Sprintf("link %s is a standby of %s; `%s` shows the loss window", l.Name, pattern, cutover.StatusCommand(l.Name)),
 			l.SetStandby(ctx, o.creation)
@@ -126,14 +126,14 @@ func (o *create) standby(ctx context.Context, l cutover.Link) error {
 
 // execute shows the plan, asks for confirmation and applies `change`. Refused topics do not stop the others, but
 // make the command fail at the end.
-func (o *create) carryOut(plan *cutover.CopyPlan, isNew bool, question string, change func() (string, error)) error {
+func (o *createRun) execute(plan *cutover.CopyPlan, isNew bool, question string, change func() (string, error)) error {
 	write := func(p *page, _ bool) { writeCopyPlan(p, *plan) }
 	if o.dryRun {
 		if err := o.Show(plan, write); err != nil {
 			return err
 		}
 		o.Talk(nothingChanged)
-		return o.refusals(*plan)
+		return o.reportRefusals(*plan)
 	}
 	if err := o.Preview(o.yes, write); err != nil {
 		return err
@@ -148,10 +148,10 @@ func (o *create) carryOut(plan *cutover.CopyPlan, isNew bool, question string, c
 	if err := o.Show(plan, func(p *page, _ bool) { p.Line("%s", done) }); err != nil {
 		return err
 	}
-	return o.refusals(*plan)
+	return o.reportRefusals(*plan)
 }
 
-func (o *create) refusals(plan cutover.CopyPlan) (err error) {
+func (o *createRun) reportRefusals(plan cutover.CopyPlan) (err error) {
 	for _, t := range plan.Topics {
 		if t.Error != nil {
 			o.Say("error: %s: %s", t.Topic, t.Error.Text)
@@ -168,7 +168,7 @@ func (o *create) refusals(plan cutover.CopyPlan) (err error) {
 var stepWords = map[cutover.Step]string{cutover.ToCreate: "copy", cutover.Exists: "is a mirror already",
 	cutover.Promoted: "is promoted already", cutover.Refused: "refused"}
 
-func writeCopies(p *page, topics []cutover.Copy) {
+func writeMirrorTopics(p *page, topics []cutover.Copy) {
 	var rows [][]any
 	for _, t := range topics {
 		replicas := "-"
@@ -181,7 +181,7 @@ func writeCopies(p *page, topics []cutover.Copy) {
 }
 
 func writeCopyPlan(p *page, plan cutover.CopyPlan) {
-	writeCopies(p, plan.Topics)
+	writeMirrorTopics(p, plan.Topics)
 	if len(plan.Groups) > 0 {
 		p.Line("These groups keep the offsets that they had in the deleted copy. Start them when the new one has caught up:")
 		writeMoves(p, plan.Groups, false)

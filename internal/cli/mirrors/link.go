@@ -16,7 +16,7 @@ import (
 )
 
 // linkResult is the JSON or YAML output of `mirror throttle` and `mirror remove`.
-type change struct {
+type linkResult struct {
 	Link     string `json:"link"`
 	Result   string `json:"result"` // Result is "throttled", "removed", "unchanged", or "would-..." in a dry run.
 	Throttle *int64 `json:"throttle,omitzero"`
@@ -25,16 +25,16 @@ type change struct {
 }
 
 func throttleCommand(a *connect.App) *cobra.Command {
-	o, rate := &run{App: a, after: 1}, int64(0)
+	o, rate := &run{App: a, argsAfterLink: 1}, int64(0)
 	cmd := &cobra.Command{Use: "throttle LINK RATE", Short: "Limit the bytes a second that each broker copies for a link",
-		Args: command.Words(1, 2), Example: "  holdfast mirror throttle old 50MiB\n  holdfast mirror throttle old none"}
+		Args: command.ArgRange(1, 2), Example: "  holdfast mirror throttle old 50MiB\n  holdfast mirror throttle old none"}
 	o.planFlags(cmd)
-	o.does(cmd, func(args []string) (err error) {
+	o.setHandler(cmd, func(args []string) (err error) {
 		rate, err = command.ParseRate(args[0])
 		return err
 	}, func(ctx context.Context, l cutover.Link) error {
 		status, err := l.Status(ctx)
-		result, verb := change{Link: l.Name, Result: "would-throttle", Throttle: &rate}, "would be"
+		result, verb := linkResult{Link: l.Name, Result: "would-throttle", Throttle: &rate}, "would be"
 		if err == nil && !o.dryRun { // No confirmation is requested, because a throttle is easy to change back.
 			result.Result, verb, err = "throttled", "is", l.Throttle(ctx, rate)
 		}
@@ -56,17 +56,17 @@ Afterwards, take the mirror.link settings out of the brokers' files.`
 
 func removeCommand(a *connect.App) *cobra.Command {
 	o := &run{App: a}
-	cmd := &cobra.Command{Use: "remove LINK", Short: "End a link after its promotion", Long: removeLong, Args: command.Words(0, 1),
+	cmd := &cobra.Command{Use: "remove LINK", Short: "End a link after its promotion", Long: removeLong, Args: command.ArgRange(0, 1),
 		Example: "  holdfast mirror remove old"}
 	o.planFlags(cmd)
-	o.does(cmd, nil, o.remove)
+	o.setHandler(cmd, nil, o.remove)
 	return cmd
 }
 
 func (r *run) remove(ctx context.Context, l cutover.Link) error {
 	var left cutover.Sample
 	done := func(result, text string) error {
-		return r.Show(change{Link: l.Name, Result: result, Unmirrored: left}, func(p *page, _ bool) {
+		return r.Show(linkResult{Link: l.Name, Result: result, Unmirrored: left}, func(p *page, _ bool) {
 			p.Line("link %s: %s", l.Name, text)
 		})
 	}

@@ -20,7 +20,7 @@ const lossesLong = `List the offsets that the mirrors of a link lack, or may lac
 stored with the topics, and stay when they are accepted or saved, and when the link is removed.`
 
 // lossesResult is the JSON or YAML output of `mirror losses` and `mirror accept`.
-type ranges struct {
+type lossesResult struct {
 	Link   string            `json:"link"`
 	Result string            `json:"result,omitzero"` // "accepted", "would-accept" or "unchanged"
 	Losses []mirrorcall.Loss `json:"losses"`
@@ -29,14 +29,14 @@ type ranges struct {
 func lossesCommand(a *connect.App) *cobra.Command {
 	o := &run{App: a}
 	cmd := &cobra.Command{Use: "losses LINK", Short: "List the offsets that were skipped, not checked, or written late", Long: lossesLong,
-		Args: command.Words(0, 1), Example: "  holdfast mirror losses old\n  holdfast mirror losses old --topics orders -O json"}
+		Args: command.ArgRange(0, 1), Example: "  holdfast mirror losses old\n  holdfast mirror losses old --topics orders -O json"}
 	o.topicsFlag(cmd, "only the topics that match this regular expression")
-	o.does(cmd, nil, func(ctx context.Context, l cutover.Link) error {
+	o.setHandler(cmd, nil, func(ctx context.Context, l cutover.Link) error {
 		list, err := l.Losses(ctx, o.topics)
 		if err != nil {
 			return err
 		}
-		return a.Show(ranges{Link: l.Name, Losses: list}, func(p *page, _ bool) {
+		return a.Show(lossesResult{Link: l.Name, Losses: list}, func(p *page, _ bool) {
 			if writeLosses(p, list); len(list) == 0 {
 				p.Line("No loss is stored for these topics.")
 			}
@@ -80,12 +80,12 @@ var acceptable = []mirrorcall.LossCause{mirrorcall.Skipped, mirrorcall.Unchecked
 func acceptCommand(a *connect.App) *cobra.Command {
 	o, cause := &run{App: a}, ""
 	cmd := &cobra.Command{Use: "accept LINK", Short: "Accept what the mirrors have lost, and release unchecked records", Long: acceptLong,
-		Args:    command.Words(0, 1),
+		Args:    command.ArgRange(0, 1),
 		Example: "  holdfast mirror accept old --dry-run\n  holdfast mirror accept old --topics orders --cause skipped"}
 	o.topicsFlag(cmd, "only the topics that match this regular expression")
 	cmd.Flags().StringVar(&cause, "cause", "", "only the ranges of this cause, such as skipped, unchecked or late")
 	o.planFlags(cmd)
-	o.does(cmd, func([]string) error {
+	o.setHandler(cmd, func([]string) error {
 		if cmd.Flags().Changed("cause") && !slices.Contains(acceptable, mirrorcall.LossCause(cause)) {
 			return failure.Usagef("--cause %q: expected one of %v", cause, acceptable)
 		}
@@ -103,10 +103,10 @@ func (r *run) accept(ctx context.Context, l cutover.Link, cause mirrorcall.LossC
 	write := func(p *page, _ bool) { writeLosses(p, list) }
 	switch {
 	case len(list) == 0:
-		return r.Show(ranges{l.Name, "unchanged", list}, func(p *page, _ bool) { p.Line("no such range is open; %s", nothingChanged) })
+		return r.Show(lossesResult{l.Name, "unchanged", list}, func(p *page, _ bool) { p.Line("no such range is open; %s", nothingChanged) })
 	case r.dryRun:
 		defer r.Talk(nothingChanged)
-		return r.Show(ranges{l.Name, "would-accept", list}, write)
+		return r.Show(lossesResult{l.Name, "would-accept", list}, write)
 	}
 	if err := r.Preview(r.yes, write); err != nil {
 		return err
@@ -117,7 +117,7 @@ func (r *run) accept(ctx context.Context, l cutover.Link, cause mirrorcall.LossC
 	if err := l.Accept(ctx, list); err != nil {
 		return err
 	}
-	return r.Show(ranges{l.Name, "accepted", list}, func(p *page, _ bool) { p.Line("%s accepted", count(len(list), "range")) })
+	return r.Show(lossesResult{l.Name, "accepted", list}, func(p *page, _ bool) { p.Line("%s accepted", count(len(list), "range")) })
 }
 
 func acceptQuestion(list []mirrorcall.Loss, target any) string {

@@ -34,7 +34,7 @@ login with the --source flags.
 // cluster.
 type failbackRun struct {
 	run
-	source connect.Other
+	source connect.SecondCluster
 	// config is the client configuration for the source cluster, or nil if the source is not contacted.
 	config        *ops.ClientConfig
 	groups        []string
@@ -44,7 +44,7 @@ type failbackRun struct {
 func failbackCommand(a *connect.App) *cobra.Command {
 	o := &failbackRun{run: run{App: a}}
 	cmd := &cobra.Command{Use: "move-back LINK", Short: "Return promoted topics to the source, with their new records and their groups",
-		Long: failbackLong, Args: command.Words(0, 1),
+		Long: failbackLong, Args: command.ArgRange(0, 1),
 		Example: "  holdfast mirror move-back old --topics orders --source-brokers kafka-1:9092 --dry-run\n" +
 			"  holdfast mirror move-back old --topics orders --source-config writer.properties\n" +
 			"  holdfast mirror move-back old --topics orders --source-brokers kafka-1:9092 --give-up"}
@@ -58,7 +58,7 @@ func failbackCommand(a *connect.App) *cobra.Command {
 	o.waitFlag(cmd, "how long to wait for open transactions, and for a cluster that makes no progress")
 	o.planFlags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("give-up", "groups")
-	o.does(cmd, o.prepare, o.work)
+	o.setHandler(cmd, o.prepare, o.work)
 	return cmd
 }
 
@@ -85,7 +85,7 @@ func (o *failbackRun) work(ctx context.Context, l cutover.Link) (err error) {
 		defer way.Source.Close()
 	}
 	if o.giveUp {
-		return o.open(ctx, way)
+		return o.reopen(ctx, way)
 	}
 	return o.failBack(ctx, way)
 }
@@ -270,14 +270,14 @@ func writeFailbackGroups(p *page, plan moveback.Plan, wide bool) {
 	for _, m := range plan.Groups {
 		lowered := slices.DeleteFunc(m.Due(), func(x returns.Offset) bool { return x.There > x.Was })
 		if len(lowered) > 0 {
-			p.Line("group %s is set back at the source, to where it is here: %s", m.Group, positionsText(lowered))
+			p.Line("group %s is set back at the source, to where it is here: %s", m.Group, groupOffsetsText(lowered))
 		}
 		for _, x := range m.Unverified {
 			p.Line("group %s: %s-%d: offset %d becomes %d, because the source may have other records than the group has read here",
 				m.Group, x.Topic, x.Partition, x.Here, x.There)
 		}
 		if len(m.Further) > 0 {
-			p.Line("group %s has gone on at the source, and stays there: %s", m.Group, positionsText(m.Further))
+			p.Line("group %s has gone on at the source, and stays there: %s", m.Group, groupOffsetsText(m.Further))
 		}
 		if len(m.Unmatched) > 0 {
 			p.Line("warning: group %s gets no offsets in these topics, where the source has other records now: %s", m.Group,
@@ -305,7 +305,7 @@ func writeFailbackGroups(p *page, plan moveback.Plan, wide bool) {
 	}
 }
 
-func positionsText(offsets []returns.Offset) string {
+func groupOffsetsText(offsets []returns.Offset) string {
 	var list []string
 	for _, x := range offsets {
 		list = append(list, fmt.Sprintf("%s-%d at %d, and %d by this cluster", x.Topic, x.Partition, x.Was, x.There))
@@ -313,7 +313,7 @@ func positionsText(offsets []returns.Offset) string {
 	return display.SomeNames(list)
 }
 
-func (o *failbackRun) open(ctx context.Context, way moveback.Way) error {
+func (o *failbackRun) reopen(ctx context.Context, way moveback.Way) error {
 	plan, err := way.PlanOpening(ctx, o.force)
 	if err != nil {
 		return err

@@ -26,13 +26,13 @@ A group must have no members in either cluster. Offsets are only raised, so the 
 rewind a group that has moved already. "mirror promote" moves the groups that are left.`
 
 func moveGroupCommand(a *connect.App) *cobra.Command {
-	o := &run{App: a, after: command.NoMost}
+	o := &run{App: a, argsAfterLink: command.Unlimited}
 	var names []string
 	cmd := &cobra.Command{Use: "move-group GROUP... --link LINK", Short: "Copy the offsets of groups, so that consumers can move first",
-		Long: moveGroupLong, Args: command.Words(1, command.NoMost), Example: "  holdfast mirror move-group billing --link old"}
+		Long: moveGroupLong, Args: command.ArgRange(1, command.Unlimited), Example: "  holdfast mirror move-group billing --link old"}
 	o.waitFlag(cmd, "how long to wait until the mirrors have what the groups have read")
 	o.planFlags(cmd)
-	o.does(cmd, func(args []string) error {
+	o.setHandler(cmd, func(args []string) error {
 		if names = args; slices.Contains(names, "") {
 			return failure.Usagef("the name of a group is empty")
 		}

@@ -23,10 +23,10 @@ offsets of one group for "holdfast group seek --from-file", which works with Kaf
 func offsetsCommand(a *connect.App) *cobra.Command {
 	o, group := &run{App: a}, ""
 	cmd := &cobra.Command{Use: "offsets LINK", Short: "Show the offsets that the source needs if the move is given up", Long: offsetsLong,
-		Args: command.Words(0, 1), Example: "  holdfast mirror offsets old\n  holdfast mirror offsets old --export billing > billing.csv"}
+		Args: command.ArgRange(0, 1), Example: "  holdfast mirror offsets old\n  holdfast mirror offsets old --export billing > billing.csv"}
 	o.topicsFlag(cmd, "only the topics that match this regular expression")
 	cmd.Flags().StringVar(&group, "export", "", "print the offsets of this group as TOPIC,PARTITION,OFFSET lines")
-	o.does(cmd, nil, func(ctx context.Context, l cutover.Link) error {
+	o.setHandler(cmd, nil, func(ctx context.Context, l cutover.Link) error {
 		leads, err := l.Leads(ctx, o.topics)
 		switch {
 		case err != nil:
@@ -34,12 +34,12 @@ func offsetsCommand(a *connect.App) *cobra.Command {
 		case cmd.Flags().Changed("export"):
 			return o.export(group, leads)
 		}
-		return o.Show(leads, func(p *page, _ bool) { writeLeads(p, leads) })
+		return o.Show(leads, func(p *page, _ bool) { writeGroupsAhead(p, leads) })
 	})
 	return cmd
 }
 
-func writeLeads(p *page, leads []cutover.Lead) {
+func writeGroupsAhead(p *page, leads []cutover.Lead) {
 	if len(leads) == 0 {
 		p.Line("No group has read further in a mirror than at the source.")
 		return

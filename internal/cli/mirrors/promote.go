@@ -37,7 +37,7 @@ wait for a day, so that consumers can catch up.`
 const idleDefault = 5 * time.Second
 
 // promoteRun holds the flags of one run of `mirror promote`.
-type promote struct {
+type promoteRun struct {
 	run
 	promotion cutover.Promotion
 	verified  string
@@ -45,9 +45,9 @@ type promote struct {
 }
 
 func promoteCommand(a *connect.App) *cobra.Command {
-	o := &promote{run: run{App: a}}
+	o := &promoteRun{run: run{App: a}}
 	cmd := &cobra.Command{Use: "promote LINK", Short: "Check the mirrors, move their groups, and open them for writes",
-		Long: promoteLong, Args: command.Words(0, 1),
+		Long: promoteLong, Args: command.ArgRange(0, 1),
 		Example: "  holdfast mirror promote old --dry-run\n  holdfast mirror promote old --topics invoices --groups billing\n" +
 			"  holdfast mirror promote main --force     the source is lost"}
 	f := cmd.Flags()
@@ -64,11 +64,11 @@ func promoteCommand(a *connect.App) *cobra.Command {
 	cmd.MarkFlagsMutuallyExclusive("force", "idle")
 	cmd.MarkFlagsMutuallyExclusive("force", "groups")
 	cmd.MarkFlagsMutuallyExclusive("force", "verified-at")
-	o.does(cmd, func([]string) error { return o.prepare(cmd) }, o.promote)
+	o.setHandler(cmd, func([]string) error { return o.prepare(cmd) }, o.promote)
 	return cmd
 }
 
-func (o *promote) prepare(cmd *cobra.Command) (err error) {
+func (o *promoteRun) prepare(cmd *cobra.Command) (err error) {
 	r := &o.promotion
 	if cmd.Flags().Changed("skip-topics") {
 		if r.SkipIn, err = cutover.Choose(o.skipIn); err != nil {
@@ -93,10 +93,10 @@ func (o *promote) prepare(cmd *cobra.Command) (err error) {
 	return nil
 }
 
-func (o *promote) promote(ctx context.Context, l cutover.Link) error {
+func (o *promoteRun) promote(ctx context.Context, l cutover.Link) error {
 	plan, err := l.PlanPromotion(ctx, o.promotion)
 	if err != nil {
-		return o.unasked(err)
+		return o.suggestForce(err)
 	}
 	write := func(p *page, wide bool) { o.writePlan(p, plan, wide) }
 	if len(plan.Obstacles) > 0 {
@@ -124,10 +124,10 @@ func (o *promote) promote(ctx context.Context, l cutover.Link) error {
 		return err
 	}
 	err = display.CmpOr(err, o.Show(plan, func(p *page, _ bool) { o.writeResult(p, plan, shown) }))
-	return display.CmpOr(display.CmpOr(err, o.failedMoves(plan.Raised)), unskipped(plan))
+	return display.CmpOr(display.CmpOr(err, o.failedMoves(plan.Raised)), unskippedError(plan))
 }
 
-func unskipped(plan cutover.PromotionPlan) error {
+func unskippedError(plan cutover.PromotionPlan) error {
 	if len(plan.Unskipped) == 0 {
 		return nil
 	}
@@ -136,7 +136,7 @@ func unskipped(plan cutover.PromotionPlan) error {
 }
 
 // suggestForce adds a hint about --force to err if the source cluster is unreachable.
-func (o *promote) unasked(err error) error {
+func (o *promoteRun) suggestForce(err error) error {
 	if why, is := errors.AsType[*source.Error](err); is && why.Cause == source.Unreachable {
 		return failure.WithFix(errors.New(err.Error()), "%s.\nIf the source is lost, --force promotes without it.",
 			cutover.Fix(o.name, why.Cause))
@@ -144,7 +144,7 @@ func (o *promote) unasked(err error) error {
 	return err
 }
 
-func (o *promote) question(plan cutover.PromotionPlan) string {
+func (o *promoteRun) question(plan cutover.PromotionPlan) string {
 	if !plan.IsDue() {
 		return fmt.Sprintf("This commits these offsets on %s.", o.Target)
 	}
@@ -155,7 +155,7 @@ func (o *promote) question(plan cutover.PromotionPlan) string {
 	return text
 }
 
-func (o *promote) refuse(plan cutover.PromotionPlan) error {
+func (o *promoteRun) refuse(plan cutover.PromotionPlan) error {
 	err := o.Show(plan, func(p *page, wide bool) {
 		writeObstacles(p, plan.Obstacles, wide, func(c source.Cause) string { return cutover.Fix(o.name, c) })
 		if plan.WouldStarve() {
@@ -194,7 +194,7 @@ func writeObstacles(p *page, list []cutover.Obstacle, all bool, fix func(source.
 	}
 }
 
-func (o *promote) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
+func (o *promoteRun) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	if len(plan.Before) > 0 {
 		p.Line("Promoted before: %s", display.SomeNames(plan.Before))
 	}
@@ -230,7 +230,7 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	}
 	writeMoves(p, plan.Groups, wide)
 	writeSettings(p, plan.Settings...)
-	writeBorder(p, plan.Border, wide)
+	writeRemaining(p, plan.Border, wide)
 	if plan.Unmirrored.Count > 0 {
 		p.Line("warning: %s. %s.", unmirroredText(plan.Unmirrored), cutover.CopyMore(o.name, ""))
 	}
@@ -246,7 +246,7 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	}
 }
 
-func (o *promote) writeLoss(p *page, plan cutover.PromotionPlan) {
+func (o *promoteRun) writeLoss(p *page, plan cutover.PromotionPlan) {
 	if plan.Standby != "" && plan.Window == mirrorcall.Never {
 		p.Line("Loss window: not known. Records and offsets of any age may be missing, and groups may repeat or skip work.")
 		if plan.Rest > 0 {
@@ -275,7 +275,7 @@ func (o *promote) writeLoss(p *page, plan cutover.PromotionPlan) {
 	}
 }
 
-func (o *promote) writeResult(p *page, plan cutover.PromotionPlan, shown []cutover.GroupMigration) {
+func (o *promoteRun) writeResult(p *page, plan cutover.PromotionPlan, shown []cutover.GroupMigration) {
 	writeChanges(p, plan.Raised, shown)
 	// Repeat the warnings about group settings that were not copied, because the consumers are about to start.
 	for _, settled := range plan.Settings {
@@ -295,7 +295,7 @@ func (o *promote) writeResult(p *page, plan cutover.PromotionPlan, shown []cutov
 	if !o.promotion.Force { // Check again, because the final copy of the schemas ran after the plan was shown.
 		o.warnOfMissingSchemas(p, plan)
 	}
-	writeStaying(p, o.name, plan.Border)
+	writeUnmovedGroups(p, o.name, plan.Border)
 	if plan.Open && plan.Standby != "" {
 		p.Line("This cluster has no standby now. Delete nothing at the old site until it has one, or a backup.")
 	}

@@ -21,7 +21,7 @@ func TestPlan_ShowsEveryRangeAndLoweredOffset(t *testing.T) {
 	}
 	for _, force := range []bool{false, true} {
 		var p page
-		(&promote{promotion: cutover.Promotion{Force: force}}).writePlan(&p, plan, false)
+		(&promoteRun{promotion: cutover.Promotion{Force: force}}).writePlan(&p, plan, false)
 		for _, text := range want {
 			if !strings.Contains(p.String(), text) {
 				t.Fatalf("with force %t it lacks %q:\n%s", force, text, p.String())

@@ -27,7 +27,7 @@ In a compacted topic, a key that was written or deleted here since the promotion
 command refuses such a topic once compaction may have removed one of those tombstones.`
 
 // saveResult is the JSON or YAML output of `mirror save`.
-type salvages struct {
+type saveResult struct {
 	Link   string            `json:"link"`
 	DryRun bool              `json:"dry_run,omitzero"`
 	Ranges []cutover.Salvage `json:"ranges"`
@@ -36,11 +36,11 @@ type salvages struct {
 func saveCommand(a *connect.App) *cobra.Command {
 	o := &run{App: a}
 	cmd := &cobra.Command{Use: "save LINK", Short: "Copy the records that the source took after the promotion", Long: saveLong,
-		Args: command.Words(0, 1), Example: "  holdfast mirror save old --dry-run\n  holdfast mirror save old --topics orders"}
+		Args: command.ArgRange(0, 1), Example: "  holdfast mirror save old --dry-run\n  holdfast mirror save old --topics orders"}
 	o.topicsFlag(cmd, "only the topics that match this regular expression")
 	o.waitFlag(cmd, "how long to wait for a step that does not get on")
 	o.planFlags(cmd)
-	o.does(cmd, nil, o.save)
+	o.setHandler(cmd, nil, o.save)
 	return cmd
 }
 
@@ -49,7 +49,7 @@ func (r *run) save(ctx context.Context, l cutover.Link) error {
 	if err != nil {
 		return err
 	}
-	all := salvages{Link: l.Name, DryRun: r.dryRun, Ranges: plan}
+	all := saveResult{Link: l.Name, DryRun: r.dryRun, Ranges: plan}
 	write := func(p *page, _ bool) { writeSalvagePlan(p, plan) }
 	if slices.ContainsFunc(plan, func(s cutover.Salvage) bool { return s.Topic != plan[0].Topic }) {
 		r.Say("warning: if one of these topics is made from another, save only one of the two with --topics, or the results come twice")
@@ -59,7 +59,7 @@ func (r *run) save(ctx context.Context, l cutover.Link) error {
 		return r.Show(all, func(p *page, _ bool) { p.Line("no late records are open in these topics; %s", nothingChanged) })
 	case r.dryRun:
 		defer r.Talk(nothingChanged)
-		return display.CmpOr(r.Show(all, write), unsaved(l.Name, plan))
+		return display.CmpOr(r.Show(all, write), unsavedError(l.Name, plan))
 	}
 	if err := r.Preview(r.yes, write); err != nil {
 		return err
@@ -68,7 +68,7 @@ func (r *run) save(ctx context.Context, l cutover.Link) error {
 		return err
 	}
 	err = l.Save(ctx, plan)
-	return display.CmpOr(display.CmpOr(r.Show(all, func(p *page, wide bool) { writeSalvages(p, plan, wide) }), err), unsaved(l.Name, plan))
+	return display.CmpOr(display.CmpOr(r.Show(all, func(p *page, wide bool) { writeSalvages(p, plan, wide) }), err), unsavedError(l.Name, plan))
 }
 
 func writeSalvagePlan(p *page, plan []cutover.Salvage) {
@@ -115,7 +115,7 @@ func writeSalvages(p *page, done []cutover.Salvage, wide bool) {
 
 // unsavedError returns an error for the first range of late records that was not saved completely, or nil if all
 // were.
-func unsaved(link string, list []cutover.Salvage) error {
+func unsavedError(link string, list []cutover.Salvage) error {
 	i := slices.IndexFunc(list, func(s cutover.Salvage) bool { return s.Error != nil || s.Gone+s.Uncertain > 0 })
 	switch {
 	case i < 0:

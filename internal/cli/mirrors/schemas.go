@@ -32,7 +32,7 @@ func writeSchemaProblems(p *page, s *mirrorcall.Schemas) {
 }
 
 // warnOfMissingSchemas writes a warning if a promotion cannot be sure that all schemas were copied from the source.
-func (o *promote) warnOfMissingSchemas(p *page, plan cutover.PromotionPlan) {
+func (o *promoteRun) warnOfMissingSchemas(p *page, plan cutover.PromotionPlan) {
 	switch s := plan.Schemas; {
 	case !plan.IsDue(), s != nil && (s.State == mirrorcall.RegistryNone || s.State == mirrorcall.RegistryOff):
 	case o.promotion.Force, s != nil && s.Gap() != nil:

@@ -27,7 +27,7 @@ at the source. -O wide has a row for each partition.
 Exit status: 0, or 10 if a link has a problem for which "cluster health" fails.`
 
 // statusResult is the JSON or YAML output of `mirror status`.
-type statuses struct {
+type statusResult struct {
 	Links  []mirrored.Link `json:"links"`
 	Unused []string        `json:"unused,omitzero"` // Unused lists the links that are configured but copy nothing.
 }
@@ -35,13 +35,13 @@ type statuses struct {
 func statusCommand(a *connect.App) *cobra.Command {
 	o, watch := &run{App: a}, false
 	cmd := &cobra.Command{Use: "status [LINK]", Short: "Show the lag, the time left and the loss window of links", Long: statusLong,
-		Aliases: []string{"list"}, Args: command.Words(0, 1),
+		Aliases: []string{"list"}, Args: command.ArgRange(0, 1),
 		Example: "  holdfast mirror status\n  holdfast mirror status old --watch",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if _, err := o.takeLink(cmd, args); err != nil {
 				return err
 			}
-			look := func(ctx context.Context, _ *kadm.Client) error { return a.Aim(showStatus(ctx, a, o.name)) }
+			look := func(ctx context.Context, _ *kadm.Client) error { return a.RetargetFix(showStatus(ctx, a, o.name)) }
 			if watch {
 				return a.Watch(cmd, look)
 			}
@@ -68,7 +68,7 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 	if err != nil {
 		return err
 	}
-	all, verdict := statuses{Links: []mirrored.Link{}, Unused: told.Unused}, error(nil)
+	all, verdict := statusResult{Links: []mirrored.Link{}, Unused: told.Unused}, error(nil)
 	for _, s := range told.Links {
 		l := mirrored.Summarize(s)
 		if trouble.HasProblem(l.Troubles) {

@@ -27,11 +27,11 @@ Exit status: 0 equal, 10 a difference, 11 not everything could be compared.`
 func verifyCommand(a *connect.App) *cobra.Command {
 	o := &run{App: a}
 	cmd := &cobra.Command{Use: "verify LINK", Short: "Compare every record of the mirrors with the source", Long: verifyLong,
-		Args:    command.Words(0, 1),
+		Args:    command.ArgRange(0, 1),
 		Example: "  holdfast mirror verify old\n  holdfast mirror verify old --topics orders -O json"}
 	o.topicsFlag(cmd, "only the topics that match this regular expression")
 	o.waitFlag(cmd, "how long to wait until the mirrors have reached the source's ends")
-	o.does(cmd, nil, o.verify)
+	o.setHandler(cmd, nil, o.verify)
 	return cmd
 }
 

@@ -24,7 +24,7 @@ their signs then. This needs the right Alter on the cluster.`
 
 func (a *app) acceptCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "accept [CLIENT_ID]", Short: "Accept that records were dropped, so that health stops warning",
-		Long: acceptLong, Args: command.Words(0, 1),
+		Long: acceptLong, Args: command.ArgRange(0, 1),
 		Example: "  holdfast producer accept checkout --topic orders\n  holdfast producer accept --all"}
 	all := cmd.Flags().Bool("all", false, "the signs of every producer")
 	return a.withFilter(cmd, func(f signs.Filter) error {

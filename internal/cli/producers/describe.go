@@ -26,7 +26,7 @@ Describe on the cluster.`
 
 func (a *app) describeCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "describe CLIENT_ID", Short: "Show what a producer has dropped or may drop, and the cure",
-		Long: describeLong, Args: command.Words(1, 1), Example: "  holdfast producer describe checkout"}
+		Long: describeLong, Args: command.ArgRange(1, 1), Example: "  holdfast producer describe checkout"}
 	return a.withFilter(cmd, func(f signs.Filter) error {
 		return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error {
 			seen, err := ops.Producers(ctx, a.Conn, f)
@@ -38,7 +38,7 @@ func (a *app) describeCommand() *cobra.Command {
 				return failure.WithFix(fmt.Errorf("no broker of %s remembers such a producer with client id %q", a.Target, *f.ClientID),
 					"`holdfast producer list` shows the producers that they know.")
 			}
-			return a.printSeen(r, func(bool) error {
+			return a.printListing(r, func(bool) error {
 				var blocks []string
 				for _, p := range r.Producers {
 					blocks = append(blocks, description(p))

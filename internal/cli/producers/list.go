@@ -22,7 +22,7 @@ missing, as when a broker is down. This needs the right Describe on the cluster.
 
 func (a *app) listCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List producers, and what they have dropped", Long: listLong,
-		Args: command.Words(0, 0), Example: "  holdfast producer list --dropped\n  holdfast producer list --topic orders -O wide"}
+		Args: command.ArgRange(0, 0), Example: "  holdfast producer list --dropped\n  holdfast producer list --topic orders -O wide"}
 	onlyDropped := cmd.Flags().Bool("dropped", false, "only the producers with signs of dropped records")
 	return a.withFilter(cmd, func(f signs.Filter) error {
 		return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error {
@@ -34,7 +34,7 @@ func (a *app) listCommand() *cobra.Command {
 			if *onlyDropped {
 				r.Producers = drops.WithEvidence(r.Producers)
 			}
-			return a.printSeen(r, func(wide bool) error { return a.printTable(r.Producers, wide) })
+			return a.printListing(r, func(wide bool) error { return a.printTable(r.Producers, wide) })
 		})
 	})
 }

@@ -36,7 +36,7 @@ func (a *app) print(r report, text func(wide bool) error) error {
 
 // printListing prints the report of `producer list` or `describe`, with notes on its limits. It returns exit status
 // ExitUnknown if the report is incomplete.
-func (a *app) printSeen(r report, text func(wide bool) error) error {
+func (a *app) printListing(r report, text func(wide bool) error) error {
 	if err := a.print(r, text); err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func (a *app) profileCreateCommand() *cobra.Command {
 	var p connect.Profile
 	var force bool
 	var file string
-	cmd := &cobra.Command{Use: "create NAME", Short: "Create a profile and use it", Args: command.Words(1, 1), ValidArgsFunction: cobra.NoFileCompletions,
+	cmd := &cobra.Command{Use: "create NAME", Short: "Create a profile and use it", Args: command.ArgRange(1, 1), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast profile create local -b 127.0.0.1:9092\n  holdfast profile create prod -b broker-1:9093,broker-2:9093 -F " +
 			"client.properties",
 		RunE: command.Run(func(_ *cobra.Command, args []string) error {
@@ -104,7 +104,7 @@ func (a *app) profileCreateCommand() *cobra.Command {
 }
 
 func (a *app) profileUseCommand() *cobra.Command {
-	return &cobra.Command{Use: "use NAME", Short: "Choose the profile that commands use", Args: command.Words(1, 1), ValidArgsFunction: a.CompleteProfiles,
+	return &cobra.Command{Use: "use NAME", Short: "Choose the profile that commands use", Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteProfiles,
 		Example: "  holdfast profile use prod",
 		RunE: command.Run(func(_ *cobra.Command, args []string) error {
 			all, err := a.LoadProfiles()
@@ -143,7 +143,7 @@ type listedProfile struct {
 }
 
 func (a *app) profileListCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the profiles", Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the profiles", Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast profile list\n  holdfast profile list -O json",
 		RunE: command.Run(func(*cobra.Command, []string) error {
 			all, err := a.LoadProfiles()
@@ -153,7 +153,7 @@ func (a *app) profileListCommand() *cobra.Command {
 			list := []listedProfile{}
 			var rows []any
 			for _, name := range slices.Sorted(maps.Keys(all.Profiles)) {
-				row := listedProfile{Name: name, Current: name == all.Current, Profile: all.Profiles[name].Shown()}
+				row := listedProfile{Name: name, Current: name == all.Current, Profile: all.Profiles[name].Redacted()}
 				list, rows = append(list, row), append(rows, row)
 			}
 			return a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error {
@@ -173,7 +173,7 @@ func (a *app) profileListCommand() *cobra.Command {
 }
 
 func (a *app) profileShowCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "show [NAME]", Aliases: []string{"print", "current"}, Short: "Show a profile; without a name, the one in use", Args: command.Words(0, 1), ValidArgsFunction: a.CompleteProfiles,
+	cmd := &cobra.Command{Use: "show [NAME]", Aliases: []string{"print", "current"}, Short: "Show a profile; without a name, the one in use", Args: command.ArgRange(0, 1), ValidArgsFunction: a.CompleteProfiles,
 		Example: "  holdfast profile show\n  holdfast profile show prod -O json",
 		RunE: command.Run(func(_ *cobra.Command, args []string) error {
 			if len(args) == 1 {
@@ -186,11 +186,11 @@ func (a *app) profileShowCommand() *cobra.Command {
 			if name == "" {
 				return failure.WithFix(errors.New("no profile is in use"), "Commands then use %s. `holdfast profile create NAME -b HOST:PORT` creates one.", ops.DefaultBroker)
 			}
-			return a.Print(command.Listing{Value: listedProfile{Name: name, Current: true, Profile: p.Shown()}, Text: func(bool) error {
+			return a.Print(command.Listing{Value: listedProfile{Name: name, Current: true, Profile: p.Redacted()}, Text: func(bool) error {
 				_, err := fmt.Fprintf(a.Streams.Out, "Profile:  %s\nBrokers:  %s\nAdmin:    %s\nOptions:  %s\n", display.Clean(name),
-					display.Clean(strings.Join(p.Brokers, ",")), display.Clean(display.Dash(p.Admin)), display.Clean(display.Dash(strings.Join(p.Shown().Options, " "))))
+					display.Clean(strings.Join(p.Brokers, ",")), display.Clean(display.Dash(p.Admin)), display.Clean(display.Dash(strings.Join(p.Redacted().Options, " "))))
 				if err == nil && p.SchemaRegistry != "" {
-					_, err = fmt.Fprintf(a.Streams.Out, "Registry: %s\n", display.Clean(p.Shown().SchemaRegistry))
+					_, err = fmt.Fprintf(a.Streams.Out, "Registry: %s\n", display.Clean(p.Redacted().SchemaRegistry))
 				}
 				return err
 			}})
@@ -200,7 +200,7 @@ func (a *app) profileShowCommand() *cobra.Command {
 }
 
 func (a *app) profileDeleteCommand() *cobra.Command {
-	return &cobra.Command{Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a profile", Args: command.Words(1, 1), ValidArgsFunction: a.CompleteProfiles,
+	return &cobra.Command{Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a profile", Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteProfiles,
 		Example: "  holdfast profile delete prod",
 		RunE: command.Run(func(_ *cobra.Command, args []string) error {
 			all, err := a.LoadProfiles()

@@ -26,7 +26,7 @@ import (
 )
 
 type consumeOptions struct {
-	Printing
+	PrintFlags
 	offset     string
 	partitions []int32
 	number     int64
@@ -93,7 +93,7 @@ const consumeExample = `  holdfast consume orders                          every
 func (a *app) consumeCommand() *cobra.Command {
 	var o consumeOptions
 	cmd := &cobra.Command{Use: "consume TOPIC...", Aliases: []string{"c"}, Short: "Read records of topics", Long: consumeLong, Example: consumeExample,
-		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteTopics,
+		Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.CompleteTopics,
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			ctx, cancel := a.Interruptible(cmd.Context())
 			defer cancel()
@@ -164,11 +164,11 @@ type consuming struct {
 	app      *app
 	o        consumeOptions
 	out      *Printer
-	exec     *executor // nil: records go to stdout
-	left     int64     // records to go; -1: without limit
-	chosen   []string  // the topics, with patterns resolved
-	least    int64     // records before this offset are not printed
-	decoding *decoding // nil: keys and values are printed as they are
+	exec     *executor      // nil: records go to stdout
+	left     int64          // records to go; -1: without limit
+	chosen   []string       // the topics, with patterns resolved
+	least    int64          // records before this offset are not printed
+	decoding *recordDecoder // nil: keys and values are printed as they are
 	// forbidsRenewal: the share group refuses to renew locks.
 	forbidsRenewal bool
 	// altered: it was said that records came with a wrong checksum.
@@ -207,14 +207,14 @@ func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) er
 		a.Talk("warning: -o: %v", err)
 	}
 	c := &consuming{app: a, o: o, out: out, exec: x, left: o.number}
-	if err := c.checkOutlet(ctx); err != nil {
+	if err := c.checkOutput(ctx); err != nil {
 		return endOfConsume(ctx, err)
 	}
 	if o.number == 0 {
 		c.left = -1
 	}
 	if o.decode.enabled() {
-		if c.decoding, err = a.newDecoding(o.decode, out.name); err != nil {
+		if c.decoding, err = a.newRecordDecoder(o.decode, out.name); err != nil {
 			return err
 		}
 		defer c.decoding.close()
@@ -250,7 +250,7 @@ func (c *consuming) run(ctx context.Context, topics []string, span position.Offs
 		watched, stop := context.WithCancel(ctx)
 		defer stop()
 		go seen.watch(watched, a)
-		return endOfConsume(ctx, connect.Explain(client.Brokers, c.work(ctx, opts)))
+		return endOfConsume(ctx, connect.Explain(client.Brokers, c.consumeShare(ctx, opts)))
 	}
 	cl, err := kgo.NewClient(opts...)
 	if err != nil {
@@ -347,7 +347,7 @@ func (c *consuming) plan(ctx context.Context, with planning, topics []string, r 
 func (c *consuming) planPartitions(ctx context.Context, adm *kadm.Client, topics []string, r position.OffsetRange) (
 	map[string]map[int32]kgo.Offset, error) {
 	bounded := r.To.Kind != position.PointNone
-	all, err := c.marks(ctx, adm, topics)
+	all, err := c.listBounds(ctx, adm, topics)
 	if areKnown := all.Only(topics, c.o.partitions); err != nil && !areKnown {
 		return nil, err
 	}
@@ -357,7 +357,7 @@ func (c *consuming) planPartitions(ctx context.Context, adm *kadm.Client, topics
 	}
 	to := from
 	if bounded {
-		if err := c.passDamage(ctx, c.app.Client, all); err != nil {
+		if err := c.extendPastCorruption(ctx, c.app.Client, all); err != nil {
 			return nil, err
 		}
 		if to, err = all.Resolve(ctx, adm, r.To, topics); err != nil {

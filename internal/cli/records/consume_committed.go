@@ -28,11 +28,11 @@ import (
 
 // idleProbeDelay is how long a read with an end offset may receive nothing before the command checks whether any
 // records remain.
-const quietFor = time.Second
+const idleProbeDelay = time.Second
 
 // listBounds returns the start and end offsets of the partitions. With --read-committed, the end is the last stable
 // offset.
-func (c *consuming) marks(ctx context.Context, adm *kadm.Client, topics []string) (position.Marks, error) {
+func (c *consuming) listBounds(ctx context.Context, adm *kadm.Client, topics []string) (position.Marks, error) {
 	if c.o.committed {
 		return position.ListStableMarks(ctx, adm, topics)
 	}
@@ -41,7 +41,7 @@ func (c *consuming) marks(ctx context.Context, adm *kadm.Client, topics []string
 
 // extendPastCorruption raises the end offsets in m where corrupt records, not an open transaction, hold back the
 // last stable offset. Committed records follow the corruption, so the reader must wait there instead of finishing.
-func (c *consuming) passDamage(ctx context.Context, cl *kgo.Client, m position.Marks) error {
+func (c *consuming) extendPastCorruption(ctx context.Context, cl *kgo.Client, m position.Marks) error {
 	for topic, partitions := range m.Ends {
 		open := sync.OnceValues(func() (*scan.Topic, error) { return scan.OpenTopic(ctx, cl, topic) })
 		for number, end := range partitions {
@@ -73,7 +73,7 @@ func (c *consuming) reads(partition int32) bool {
 
 // stuckLSODelay is how long a last stable offset must stay unchanged before the user is told about the open
 // transaction.
-const heldFor = 3 * time.Second
+const stuckLSODelay = 3 * time.Second
 
 // watchTransactions prints one message if an open transaction keeps holding back records, and then returns. It also
 // returns when ctx ends.
@@ -83,7 +83,7 @@ func (c *consuming) watchTransactions(ctx context.Context, cl *kgo.Client) {
 		// The error is ignored: unknown partitions count as not held back, and connection problems are reported
 		// elsewhere.
 		now, _ := position.ListStableMarks(ctx, kadm.NewClient(cl), c.chosen)
-		if c.passDamage(ctx, cl, now) != nil {
+		if c.extendPastCorruption(ctx, cl, now) != nil {
 			now = position.Marks{}
 		}
 		for topic, partitions := range now.Ends {
@@ -97,7 +97,7 @@ func (c *consuming) watchTransactions(ctx context.Context, cl *kgo.Client) {
 			}
 		}
 		before = now
-		if !clock.Wait(ctx, c.app.Streams.Clock, heldFor, nil) {
+		if !clock.Wait(ctx, c.app.Streams.Clock, stuckLSODelay, nil) {
 			return
 		}
 	}
@@ -109,7 +109,7 @@ func (c *consuming) pollRecords(ctx context.Context, cl *kgo.Client, most int) k
 	if c.ends == nil {
 		return cl.PollRecords(ctx, most)
 	}
-	soon, cancel := context.WithTimeout(ctx, quietFor)
+	soon, cancel := context.WithTimeout(ctx, idleProbeDelay)
 	defer cancel()
 	fetches := cl.PollRecords(soon, most)
 	if ctx.Err() != nil || !errors.Is(fetches.Err0(), context.DeadlineExceeded) {
@@ -117,7 +117,7 @@ func (c *consuming) pollRecords(ctx context.Context, cl *kgo.Client, most int) k
 	}
 	for topic, partitions := range c.ends {
 		for number, end := range partitions {
-			if c.isThrough(ctx, cl, topic, number, end) {
+			if c.reachedEnd(ctx, cl, topic, number, end) {
 				c.close(topic, number)
 			}
 		}
@@ -127,7 +127,7 @@ func (c *consuming) pollRecords(ctx context.Context, cl *kgo.Client, most int) k
 
 // reachedEnd reports whether a partition has no records left to print before offset `end`. On any error it returns
 // false; the consuming client hits the same error and reports it.
-func (c *consuming) isThrough(ctx context.Context, cl *kgo.Client, topic string, number int32, end int64) bool {
+func (c *consuming) reachedEnd(ctx context.Context, cl *kgo.Client, topic string, number int32, end int64) bool {
 	leaders, err := scan.OpenTopic(ctx, cl, topic)
 	if err != nil {
 		return false

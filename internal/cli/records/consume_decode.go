@@ -18,7 +18,7 @@ import (
 )
 
 // recordDecoder decodes the keys and values of one run of consume.
-type decoding struct {
+type recordDecoder struct {
 	app      *app
 	registry *registry.Client // registry is nil if no schema registry is configured.
 	decoder  *decode.Decoder
@@ -26,18 +26,18 @@ type decoding struct {
 	// keys and values are true if the output format prints that part. Only printed parts are decoded.
 	keys, values bool
 	undecoded    int
-	warned       map[complaint]bool
+	warned       map[warningKey]bool
 }
 
 // warningKey identifies a decoding warning, so that it is printed only once for each topic, record part and cause.
-type complaint struct {
+type warningKey struct {
 	topic, part string
 	cause       decode.Cause
 }
 
 // newRecordDecoder builds the decoder from the flags. It runs before a group is joined, so that invalid .proto
 // files and registry URLs fail early.
-func (a *app) newDecoding(o decodeOptions, format string) (_ *decoding, err error) {
+func (a *app) newRecordDecoder(o decodeOptions, format string) (_ *recordDecoder, err error) {
 	options := decode.Options{Clock: a.Streams.Clock}
 	if options.Key, options.Value, err = a.givenTypes(o); err != nil {
 		return nil, err
@@ -45,17 +45,17 @@ func (a *app) newDecoding(o decodeOptions, format string) (_ *decoding, err erro
 	if options.Registry, err = a.RegistryClient(); err != nil {
 		return nil, err
 	}
-	return a.decodingWith(options, format), nil
+	return a.decoderWith(options, format), nil
 }
 
-func (a *app) decodingWith(options decode.Options, format string) *decoding {
+func (a *app) decoderWith(options decode.Options, format string) *recordDecoder {
 	some, decoder := []byte("12345678"), decode.New(options)
-	return &decoding{app: a, registry: options.Registry, decoder: decoder, reader: decoder.Stream(decode.Limits{}),
-		warned: map[complaint]bool{}, keys: shows(format, &kgo.Record{Key: some}), values: shows(format, &kgo.Record{Value: some})}
+	return &recordDecoder{app: a, registry: options.Registry, decoder: decoder, reader: decoder.Stream(decode.Limits{}),
+		warned: map[warningKey]bool{}, keys: shows(format, &kgo.Record{Key: some}), values: shows(format, &kgo.Record{Value: some})}
 }
 
 // useCluster makes the decoder use the cluster's built-in schema registry, unless another registry is configured.
-func (d *decoding) useCluster(cl *kgo.Client) {
+func (d *recordDecoder) useCluster(cl *kgo.Client) {
 	d.reader = d.decoder.OrCluster(schemainfo.ForDecoding(cl), "").Stream(decode.Limits{})
 }
 
@@ -76,7 +76,7 @@ func shows(format string, r *kgo.Record) bool {
 	return !bytes.Equal(printed(r), printed(&kgo.Record{}))
 }
 
-func (d *decoding) close() {
+func (d *recordDecoder) close() {
 	if d.registry != nil {
 		d.registry.Close()
 	}
@@ -87,7 +87,7 @@ func (d *decoding) close() {
 
 // record decodes r's key and value. It fails if the schema registry is unavailable, and r must then be neither
 // printed nor committed.
-func (d *decoding) record(ctx context.Context, r *kgo.Record) (got decode.Results, _ error) {
+func (d *recordDecoder) record(ctx context.Context, r *kgo.Record) (got decode.Results, _ error) {
 	record := decode.Of(r)
 	if d.values {
 		got.Value = d.reader.Value(ctx, record)
@@ -96,10 +96,10 @@ func (d *decoding) record(ctx context.Context, r *kgo.Record) (got decode.Result
 		got.Key = d.reader.Key(ctx, record)
 	}
 	if got.Value.Outcome == decode.Unavailable {
-		return got, stopAt(ctx, r, "value", got.Value)
+		return got, registryUnavailable(ctx, r, "value", got.Value)
 	}
 	if got.Key.Outcome == decode.Unavailable {
-		return got, stopAt(ctx, r, "key", got.Key)
+		return got, registryUnavailable(ctx, r, "key", got.Key)
 	}
 	d.warnUndecoded(r, "key", got.Key)
 	d.warnUndecoded(r, "value", got.Value)
@@ -108,7 +108,7 @@ func (d *decoding) record(ctx context.Context, r *kgo.Record) (got decode.Result
 
 // registryUnavailable returns the error that stops consume at record r when the schema registry is unavailable. It
 // does not wrap the registry's error, which would be explained as a broker connection problem.
-func stopAt(ctx context.Context, r *kgo.Record, part string, got decode.Result) error {
+func registryUnavailable(ctx context.Context, r *kgo.Record, part string, got decode.Result) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -126,12 +126,12 @@ func stopAt(ctx context.Context, r *kgo.Record, part string, got decode.Result) 
 		"%s This record and those behind it were neither printed nor committed.", fix)
 }
 
-func (d *decoding) warnUndecoded(r *kgo.Record, part string, got decode.Result) {
+func (d *recordDecoder) warnUndecoded(r *kgo.Record, part string, got decode.Result) {
 	if got.Outcome != decode.Undecoded {
 		return
 	}
 	d.undecoded++
-	c := complaint{r.Topic, part, got.Cause}
+	c := warningKey{r.Topic, part, got.Cause}
 	if d.warned[c] {
 		return
 	}

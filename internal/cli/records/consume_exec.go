@@ -110,7 +110,7 @@ func isPipe(out io.Writer) bool {
 
 // execute runs the command for one record, then accepts the record on success and releases it otherwise. It returns
 // an error only for failures that would affect the next record too.
-func (w *worker) execute(ctx context.Context, r *kgo.Record) error {
+func (w *shareConsumer) execute(ctx context.Context, r *kgo.Record) error {
 	env := environmentOf(r)
 	w.exec.input.Reset()
 	err := w.print(context.WithoutCancel(ctx), r)
@@ -123,7 +123,7 @@ func (w *worker) execute(ctx context.Context, r *kgo.Record) error {
 		r.Ack(kgo.AckRelease)
 		return fmt.Errorf("--exec: start the command: %w", err)
 	}
-	status, isStopped := w.await(ctx, cmd, r)
+	status, isStopped := w.awaitCommand(ctx, cmd, r)
 	if status == 0 && !isStopped {
 		r.Ack(kgo.AckAccept)
 		return nil
@@ -144,7 +144,7 @@ func (w *worker) execute(ctx context.Context, r *kgo.Record) error {
 
 // awaitCommand renews the record's acquisition lock until the command exits. It stops the command at --exec-timeout
 // or on the second Ctrl-C. isStopped is then true, and the status does not mean that the record was processed.
-func (w *worker) await(ctx context.Context, cmd *exec.Cmd, r *kgo.Record) (status int, isStopped bool) {
+func (w *shareConsumer) awaitCommand(ctx context.Context, cmd *exec.Cmd, r *kgo.Record) (status int, isStopped bool) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)

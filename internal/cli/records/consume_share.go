@@ -32,7 +32,7 @@ func (o *consumeOptions) checkShare(span position.OffsetRange) error {
 
 // checkOutput validates the command of --exec. Without --exec, it warns if a share consumer writes to a pipe, where
 // records count as accepted even if never read.
-func (c *consuming) checkOutlet(ctx context.Context) error {
+func (c *consuming) checkOutput(ctx context.Context) error {
 	if c.exec != nil {
 		catchBrokenPipes()
 		return c.exec.check(ctx)
@@ -63,7 +63,7 @@ func (c *consuming) planShare(ctx context.Context, adm *kadm.Client, from positi
 	if len(fresh) == 0 || settings.OwnStart != "" && !c.o.hasOffset {
 		return nil
 	}
-	if err = c.begin(ctx, adm, s, from, fresh); !errors.Is(err, kerr.NonEmptyGroup) {
+	if err = c.setShareStart(ctx, adm, s, from, fresh); !errors.Is(err, kerr.NonEmptyGroup) {
 		return err
 	}
 	// Check again, because another share consumer may have just set the start offsets.
@@ -104,7 +104,7 @@ func (c *consuming) readCommittedHint() string {
 
 // setShareStart sets the share group's start offsets in the given topics. The brokers would start at the log end,
 // so that records produced before the first consumer joined would never be delivered.
-func (c *consuming) begin(ctx context.Context, adm *kadm.Client, s plan.GroupOffsetState, from position.Point, topics []string) error {
+func (c *consuming) setShareStart(ctx context.Context, adm *kadm.Client, s plan.GroupOffsetState, from position.Point, topics []string) error {
 	if s.Busy != nil {
 		return kerr.NonEmptyGroup
 	}

@@ -19,10 +19,10 @@ import (
 
 const (
 	// acquiredMax is the most records that a share consumer holds at once.
-	takenMax = 500
+	acquiredMax = 500
 	// shareFetchWait is the maximum wait of a ShareFetch. It is short because brokers are fetched from one at a
 	// time, so an idle broker delays the others.
-	takeWait = 100 * time.Millisecond
+	shareFetchWait = 100 * time.Millisecond
 	// finishMax is how long a share consumer keeps writing its acquired records after Ctrl-C. It is also the grace
 	// period of a stopped --exec command.
 	finishMax = 2 * time.Second
@@ -35,8 +35,8 @@ const (
 // consumeShare consumes as a member of a share group. Releasing a record costs a delivery attempt, so it never
 // acquires more records than -n has left. A client's fetch limit is fixed, so when fewer are left, a new client
 // continues with half of the remainder.
-func (c *consuming) work(ctx context.Context, opts []kgo.Opt) error {
-	most := int64(takenMax)
+func (c *consuming) consumeShare(ctx context.Context, opts []kgo.Opt) error {
+	most := int64(acquiredMax)
 	if c.left > 0 {
 		most = min(most, c.left)
 	}
@@ -44,16 +44,16 @@ func (c *consuming) work(ctx context.Context, opts []kgo.Opt) error {
 		most = 1
 	}
 	for ; c.left != 0 && ctx.Err() == nil; most = max(1, c.left/2) {
-		w := &worker{consuming: c}
+		w := &shareConsumer{consuming: c}
 		var err error
 		w.client, err = kgo.NewClient(append(slices.Clip(opts), kgo.ShareGroup(c.o.shareGroup), kgo.ConsumeTopics(c.chosen...),
-			kgo.ShareMaxRecords(int32(most)), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(takeWait),
+			kgo.ShareMaxRecords(int32(most)), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(shareFetchWait),
 			kgo.ShareAckCallback(w.acks.note), kgo.WithHooks(&w.intake))...)
 		if err != nil {
 			return failure.Usagef("%v", err)
 		}
 		for err == nil && ctx.Err() == nil && (c.left < 0 || c.left >= most) {
-			err = w.take(ctx, int(most))
+			err = w.pollOnce(ctx, int(most))
 		}
 		w.leave(ctx)
 		if err != nil {
@@ -64,27 +64,27 @@ func (c *consuming) work(ctx context.Context, opts []kgo.Opt) error {
 }
 
 // shareConsumer is one member of a share group, with its own client.
-type worker struct {
+type shareConsumer struct {
 	*consuming
 	client *kgo.Client
-	acks   refusals
+	acks   ackErrors
 	intake intake
 }
 
 // ackErrors remembers the first failed acknowledgement of a share consumer. It needs a lock, because the client
 // reports results from its own goroutine.
-type refusals struct {
+type ackErrors struct {
 	mu    sync.Mutex
 	first error
 }
 
-func (r *refusals) note(_ *kgo.Client, results kgo.ShareAckResults) {
+func (r *ackErrors) note(_ *kgo.Client, results kgo.ShareAckResults) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.first = display.CmpOr(r.first, results.Error())
 }
 
-func (r *refusals) take() (first error) {
+func (r *ackErrors) take() (first error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	first, r.first = r.first, nil
@@ -93,7 +93,7 @@ func (r *refusals) take() (first error) {
 
 // pollOnce polls once, and handles and acknowledges the records. After an error the caller must not poll again,
 // because the client would implicitly accept records that were not written.
-func (w *worker) take(ctx context.Context, most int) error {
+func (w *shareConsumer) pollOnce(ctx context.Context, most int) error {
 	records, faults := w.intake.next(ctx, w.client, most)
 	if len(records) > 0 {
 		stopped := w.handle(ctx, records)
@@ -113,20 +113,20 @@ func (w *worker) take(ctx context.Context, most int) error {
 	return nil
 }
 
-func (w *worker) handle(ctx context.Context, records []*kgo.Record) error {
+func (w *shareConsumer) handle(ctx context.Context, records []*kgo.Record) error {
 	if w.exec != nil {
 		return w.execute(ctx, records[0]) // With --exec, only one record is acquired at a time.
 	}
 	return w.writeOut(ctx, records)
 }
 
-func (w *worker) renewalPause(r *kgo.Record) time.Duration {
+func (w *shareConsumer) renewalPause(r *kgo.Record) time.Duration {
 	return max(r.AcquisitionDeadline().Sub(w.app.Streams.Clock.Now())/renewalsPerLock, renewalMin)
 }
 
 // writeOut prints the records and accepts each one once it has been flushed to stdout. While stdout is slow, it
 // renews the acquisition locks of the rest.
-func (w *worker) writeOut(ctx context.Context, records []*kgo.Record) error {
+func (w *shareConsumer) writeOut(ctx context.Context, records []*kgo.Record) error {
 	writing, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	written := make(chan error, len(records))
@@ -161,7 +161,7 @@ func (w *worker) writeOut(ctx context.Context, records []*kgo.Record) error {
 
 // write prints the records and sends each result to `written`, stopping at the first error. Its goroutine may
 // outlive the command if a write blocks forever.
-func (w *worker) write(ctx context.Context, records []*kgo.Record, written chan<- error) {
+func (w *shareConsumer) write(ctx context.Context, records []*kgo.Record, written chan<- error) {
 	for _, r := range records {
 		err := ctx.Err()
 		if err == nil {
@@ -178,7 +178,7 @@ func (w *worker) write(ctx context.Context, records []*kgo.Record, written chan<
 
 // renew renews the records' acquisition locks and waits for the response. An accept that overtook the renewal would
 // be sent twice, and rejected.
-func (w *worker) renew(ctx context.Context, records []*kgo.Record) {
+func (w *shareConsumer) renew(ctx context.Context, records []*kgo.Record) {
 	if w.forbidsRenewal {
 		return
 	}
@@ -190,7 +190,7 @@ func (w *worker) renew(ctx context.Context, records []*kgo.Record) {
 
 // confirm waits for the responses to the acknowledgements, even after Ctrl-C, so that printed records are not
 // delivered again.
-func (w *worker) confirm(ctx context.Context) error {
+func (w *shareConsumer) confirm(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commitMax)
 	defer cancel()
 	late := w.client.FlushAcks(ctx)
@@ -210,7 +210,7 @@ func (w *worker) confirm(ctx context.Context) error {
 
 // lockAdvice returns a hint if an acquisition lock expired in a group that forbids renewals, and "" otherwise. It
 // fetches the group's config again, since that may have changed during the run.
-func (w *worker) lockAdvice(ctx context.Context, refusal error) string {
+func (w *shareConsumer) lockAdvice(ctx context.Context, refusal error) string {
 	if !errors.Is(refusal, kerr.InvalidRecordState) {
 		return ""
 	}
@@ -227,7 +227,7 @@ func (w *worker) lockAdvice(ctx context.Context, refusal error) string {
 }
 
 // leave leaves the share group, which releases the records that this consumer still holds, and closes the client.
-func (w *worker) leave(ctx context.Context) {
+func (w *shareConsumer) leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveMax)
 	defer cancel()
 	// A non-transient error means that this consumer is not a member anyway.

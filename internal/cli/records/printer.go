@@ -16,14 +16,14 @@ import (
 )
 
 // PrintFlags holds the flags that choose how records are printed.
-type Printing struct {
+type PrintFlags struct {
 	format   string
 	output   string // the value of -O: "json", "jsonl" or ""
 	metaOnly bool
 }
 
 // Flags adds --format, --output and --meta-only to cmd.
-func (o *Printing) Flags(a *command.App, cmd *cobra.Command) {
+func (o *PrintFlags) Flags(a *command.App, cmd *cobra.Command) {
 	f, names := cmd.Flags(), []string{command.FormatJSON, command.FormatJSONL}
 	f.StringVarP(&o.format, "format", "f", "json", `format of a record, such as '%v\n'; json is JSON over several lines, jsonl on one`)
 	f.StringVarP(&o.output, "output", "O", "", "json or jsonl: the same as -f json, -f jsonl")
@@ -43,7 +43,7 @@ type Printer struct {
 }
 
 // Printer returns a Printer for the chosen format, or a usage error if the format is invalid.
-func (o *Printing) Printer(s command.Streams) (_ *Printer, err error) {
+func (o *PrintFlags) Printer(s command.Streams) (_ *Printer, err error) {
 	p := &Printer{out: bufio.NewWriterSize(command.Verbatim(s.Out), 64<<10), name: cmp.Or(o.output, o.format), metaOnly: o.metaOnly}
 	switch {
 	case p.name == command.FormatJSON || p.name == command.FormatJSONL:

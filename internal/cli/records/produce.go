@@ -84,9 +84,9 @@ func (a *app) produceCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "produce TOPIC", Aliases: []string{"p"}, Short: "Write records from stdin to a topic", Long: produceLong, Example: produceExample,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if o.resume != "" {
-				return command.Words(0, 1)(cmd, args)
+				return command.ArgRange(0, 1)(cmd, args)
 			}
-			return command.Words(1, 1)(cmd, args)
+			return command.ArgRange(1, 1)(cmd, args)
 		},
 		ValidArgsFunction: a.CompleteTopics,
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
@@ -195,7 +195,7 @@ func (a *app) newProducing(c ops.ClientConfig, o produceOptions, keep *ledger, t
 	opts = append(opts, txn.options()...)
 	p.batchMax.Store(batchBytes)
 	opts = append(opts, kgo.ProducerBatchMaxBytesFn(func(string) int32 { return p.batchMax.Load() }))
-	opts = append(opts, kgo.Dialer(p.waits.overhearing(p.links.Dial)))
+	opts = append(opts, kgo.Dialer(p.waits.tappingDialer(p.links.Dial)))
 	p.cl, err = kgo.NewClient(append(opts, kgo.WithHooks(p.waits, p.links), kgo.WithLogger(p.waits))...)
 	if err != nil {
 		return nil, failure.Usagef("%v", err)

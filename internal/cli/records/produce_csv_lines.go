@@ -23,7 +23,7 @@ type csvLines struct {
 
 // readLine appends the next line to l.rest. It skips and counts empty lines between rows, which a csv.Reader would
 // skip silently.
-func (l *csvLines) more() error {
+func (l *csvLines) readLine() error {
 	for {
 		line, err := l.lines.next()
 		if err != nil {
@@ -55,9 +55,9 @@ func (l *csvLines) noteEmpty() {
 // are included.
 func (l *csvLines) peek() (string, error) {
 	const most = 64 << 10
-	err := l.more()
+	err := l.readLine()
 	for err == nil && bytes.Count(l.rest, []byte{'"'})%2 == 1 && len(l.rest) < most {
-		if err = l.more(); errors.Is(err, io.EOF) {
+		if err = l.readLine(); errors.Is(err, io.EOF) {
 			return "", errOpenQuote
 		}
 	}
@@ -67,7 +67,7 @@ func (l *csvLines) peek() (string, error) {
 // Read implements io.Reader.
 func (l *csvLines) Read(p []byte) (int, error) {
 	if len(l.rest) == 0 {
-		if err := l.more(); err != nil {
+		if err := l.readLine(); err != nil {
 			return 0, err
 		}
 	}

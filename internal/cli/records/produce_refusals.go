@@ -19,39 +19,39 @@ import (
 const (
 	sizeBytes = 4 // the size prefix of every request and response
 	// tappedResponseMax is the largest Produce response that is captured and parsed.
-	overheardMax = 1 << 20
-	notProduce   = -1
+	tappedResponseMax = 1 << 20
+	notProduce        = -1
 )
 
 type dialer = func(ctx context.Context, network, address string) (net.Conn, error)
 
 // tappingDialer wraps a dialer so that its connections report retriable Produce errors to w.
-func (w *waits) overhearing(dial dialer) dialer {
+func (w *waits) tappingDialer(dial dialer) dialer {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
-		return &overheard{Conn: conn, waits: w}, nil
+		return &tappedConn{Conn: conn, waits: w}, nil
 	}
 }
 
 // tappedConn is a connection that inspects the Produce responses passing through it. It relies on the client to
 // write each request in one call, to use separate connections for Produce, and to read from one goroutine at a
 // time.
-type overheard struct {
+type tappedConn struct {
 	net.Conn
 	waits   *waits
 	version atomic.Int32 // version is the version of the last request if that was a Produce, and otherwise notProduce.
 
-	size     []byte // size holds the bytes of the next response's size prefix received so far.
-	left     int    // left is the number of bytes remaining in the current response.
-	keeps    bool
-	response []byte
+	size      []byte // size holds the bytes of the next response's size prefix received so far.
+	left      int    // left is the number of bytes remaining in the current response.
+	capturing bool
+	response  []byte
 }
 
 // Write implements net.Conn.
-func (c *overheard) Write(b []byte) (int, error) {
+func (c *tappedConn) Write(b []byte) (int, error) {
 	version := int32(notProduce)
 	if len(b) >= sizeBytes+4 && kmsg.Key(binary.BigEndian.Uint16(b[sizeBytes:])) == kmsg.Produce {
 		version = int32(binary.BigEndian.Uint16(b[sizeBytes+2:]))
@@ -61,7 +61,7 @@ func (c *overheard) Write(b []byte) (int, error) {
 }
 
 // Read implements net.Conn.
-func (c *overheard) Read(b []byte) (int, error) {
+func (c *tappedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	for rest := b[:n]; len(rest) > 0; {
 		rest = rest[c.take(rest):]
@@ -70,48 +70,48 @@ func (c *overheard) Read(b []byte) (int, error) {
 }
 
 // take consumes bytes of b up to the end of the current size prefix or response, and returns how many it consumed.
-func (c *overheard) take(b []byte) (n int) {
+func (c *tappedConn) take(b []byte) (n int) {
 	if c.left <= 0 {
 		n = min(len(b), sizeBytes-len(c.size))
 		if c.size = append(c.size, b[:n]...); len(c.size) == sizeBytes {
 			c.left, c.size, c.response = int(binary.BigEndian.Uint32(c.size)), c.size[:0], nil
-			c.keeps = c.left <= overheardMax && c.version.Load() != notProduce && c.waits.closely.Load()
+			c.capturing = c.left <= tappedResponseMax && c.version.Load() != notProduce && c.waits.closely.Load()
 		}
 		return n
 	}
 	n = min(len(b), c.left)
-	if c.left -= n; !c.keeps {
+	if c.left -= n; !c.capturing {
 		return n
 	}
 	if c.response = append(c.response, b[:n]...); c.left == 0 {
-		c.waits.noteRefusal(refusalIn(c.response, int16(c.version.Load())))
+		c.waits.noteRefusal(retriableErrorIn(c.response, int16(c.version.Load())))
 	}
 	return n
 }
 
 // retriableError is an error that the client retries, together with the broker's message.
-type retried struct {
+type retriableError struct {
 	err     error
 	message string
 }
 
 // retriableErrorIn returns the first retriable error with a message in an encoded Produce response, or the zero
 // value if there is none.
-func refusalIn(answer []byte, version int16) retried {
+func retriableErrorIn(answer []byte, version int16) retriableError {
 	r := kmsg.ProduceResponse{Version: version}
 	header := 4 // the correlation id
 	if r.IsFlexible() {
 		header++ // a flexible header adds an empty tagged field section
 	}
 	if len(answer) < header || r.ReadFrom(answer[header:]) != nil {
-		return retried{}
+		return retriableError{}
 	}
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
 			if err := kerr.ErrorForCode(p.ErrorCode); kerr.IsRetriable(err) && display.Deref(p.ErrorMessage) != "" {
-				return retried{err, *p.ErrorMessage}
+				return retriableError{err, *p.ErrorMessage}
 			}
 		}
 	}
-	return retried{}
+	return retriableError{}
 }

@@ -388,7 +388,7 @@ func (p *producing) finish(end ending) error {
 	switch {
 	case keepErr != nil:
 		return keepErr
-	case outErr != nil && !command.QuietEnd(outErr):
+	case outErr != nil && !command.IsBrokenPipe(outErr):
 		return fmt.Errorf("write the acknowledged records: %w", outErr)
 	case complete:
 		return nil

@@ -48,8 +48,8 @@ type transaction struct {
 	timeout time.Duration
 	// failed has capacity 1. It is signalled when a record was not acknowledged, so that no more input needs to be
 	// read.
-	failed chan struct{}
-	ends   atomic.Int32 // the number of EndTxn requests sent
+	failed      chan struct{}
+	endTxnCount atomic.Int32 // the number of EndTxn requests sent
 }
 
 // newTransaction validates the transaction flags. It returns nil if --transaction is not set.
@@ -68,7 +68,7 @@ func newTransaction(cmd *cobra.Command, o produceOptions, acks string) (*transac
 		return nil, failure.Usagef("--ack-format would print records that may yet be aborted: it cannot be combined with --transaction")
 	case err == nil && level != kgo.AllISRAcks():
 		return nil, failure.Usagef("--transaction needs --acks all")
-	case o.transaction.timeout < time.Millisecond || o.transaction.timeout > timeoutMost:
+	case o.transaction.timeout < time.Millisecond || o.transaction.timeout > txnTimeoutMax:
 		return nil, failure.Usagef("--transaction-timeout %s: expected a duration such as 5m", o.transaction.timeout)
 	case changed("transactional-id") && o.transaction.id == "":
 		return nil, failure.Usagef("--transactional-id is empty")
@@ -81,7 +81,7 @@ func newTransaction(cmd *cobra.Command, o produceOptions, acks string) (*transac
 }
 
 // txnTimeoutMax is the largest transaction timeout that the protocol's 32-bit field can hold.
-const timeoutMost = (1<<31 - 1) * time.Millisecond
+const txnTimeoutMax = (1<<31 - 1) * time.Millisecond
 
 func (t *transaction) options() []kgo.Opt {
 	if t == nil {
@@ -93,7 +93,7 @@ func (t *transaction) options() []kgo.Opt {
 // OnBrokerE2E counts EndTxn requests. The client calls it whenever a request has completed or failed.
 func (t *transaction) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, _ kgo.BrokerE2E) {
 	if key == kmsg.EndTxn.Int16() {
-		t.ends.Add(1)
+		t.endTxnCount.Add(1)
 	}
 }
 
@@ -197,7 +197,7 @@ func (p *producing) isInterruptedSoon() bool {
 }
 
 // errStoppedWaiting means that a signal or a time limit ended the wait for a response.
-var errLeft = errors.New("no answer")
+var errStoppedWaiting = errors.New("no answer")
 
 // await runs `call` and waits for its result, until a signal arrives or the time `most` has passed. A `most` of 0
 // means no limit.
@@ -221,9 +221,9 @@ func (p *producing) await(ctx context.Context, what string, most time.Duration, 
 		case <-slow.C():
 			p.app.Talk("waiting for the %s: %s", what, p.waits.why())
 		case <-p.app.Streams.Interrupts():
-			return errLeft
+			return errStoppedWaiting
 		case <-late:
-			return errLeft
+			return errStoppedWaiting
 		}
 	}
 }
@@ -243,13 +243,13 @@ func (p *producing) commit(ctx context.Context, records int64, began time.Time) 
 	isRefusal := slices.ContainsFunc(notCommitted, func(e error) bool { return errors.Is(err, e) })
 	switch {
 	case err == nil:
-		if records > 0 && p.await(ctx, "markers", markersMax, p.untilVisible) != nil {
+		if records > 0 && p.await(ctx, "markers", markersTimeout, p.awaitMarkers) != nil {
 			p.app.Talk("committed; readers get the records when the markers are written: `%s`",
 				shell.Program(p.app.Called(), "txn describe", p.txn.id))
 		}
 		p.app.Talk("acknowledged=%d failed=0 unknown=0", records)
 		return nil
-	case isRefusal && p.txn.ends.Load() <= 1:
+	case isRefusal && p.txn.endTxnCount.Load() <= 1:
 		p.app.Talk("the commit was refused: %s", whyFenced(err.Error()))
 		return p.abort(ctx, records, began, command.ExitFailed)
 	}
@@ -260,11 +260,11 @@ func (p *producing) commit(ctx context.Context, records int64, began time.Time) 
 }
 
 // markersTimeout is how long the command waits for the transaction markers after a successful commit.
-const markersMax = 5 * time.Second
+const markersTimeout = 5 * time.Second
 
 // awaitMarkers waits until the transaction's commit markers are written. EndTxn returns before that, so a script's
 // next command might not see the records yet.
-func (p *producing) untilVisible(ctx context.Context) error {
+func (p *producing) awaitMarkers(ctx context.Context) error {
 	for pause := time.Millisecond; ; pause = min(2*pause, tick) {
 		described, err := kadm.NewClient(p.cl).DescribeTransactions(ctx, p.txn.id)
 		t := described[p.txn.id]

@@ -28,7 +28,7 @@ type waits struct {
 	mu      sync.Mutex
 	broker  string
 	last    string
-	refused retried // the last one that had a message
+	refused retriableError // the last one that had a message
 	// idAnswers counts the answers to InitProducerId since the client last got further. It asks again only after a refusal.
 	idAnswers int
 }
@@ -64,7 +64,7 @@ func (w *waits) noteText(text string) {
 	w.mu.Unlock()
 }
 
-func (w *waits) noteRefusal(r retried) {
+func (w *waits) noteRefusal(r retriableError) {
 	if r.err == nil {
 		return
 	}

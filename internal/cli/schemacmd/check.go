@@ -25,7 +25,7 @@ At most 10,000 ids of keys and as many of values are checked.`
 
 func (a *app) checkCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "check TOPIC", Short: "Find the records whose schema is missing", Long: checkLong,
-		Args: command.Words(1, 1), ValidArgsFunction: a.CompleteTopics, Example: "  holdfast schema check orders"}
+		Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteTopics, Example: "  holdfast schema check orders"}
 	onlyValues := cmd.Flags().Bool("values-only", false, "pass over the keys: a large binary number looks as if it had an id")
 	return a.withFlags(cmd, func(args []string) error {
 		parts := []schemainfo.Part{schemainfo.Value, schemainfo.Key}
@@ -50,7 +50,7 @@ func (a *app) check(ctx context.Context, topic string, parts []schemainfo.Part) 
 	if err := a.registry().Get(ctx, "/", new(any)); errors.Is(err, ops.ErrNoSuchReport) {
 		return err
 	}
-	a.Silence.Stop()
+	a.NoAnswerTimer.Stop()
 	slow := a.Streams.Clock.AfterFunc(ops.WaitNoticeDelay, func() { a.Say("reading all records of %s; Ctrl-C ends that", topic) })
 	c := checkedTopic{topic, a.registry().Check(ctx, t, slices.Sorted(maps.Keys(t.Partitions)), parts)}
 	slow.Stop()

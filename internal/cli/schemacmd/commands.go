@@ -52,7 +52,7 @@ func (a *app) registry() schemainfo.Registry { return schemainfo.Registry{Regist
 // withCluster connects, runs f, and adds advice to registry errors. There is no overall timeout, because f may wait
 // for the user; each registry call has its own.
 func (a *app) withCluster(cmd *cobra.Command, f func(context.Context) error) error {
-	return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.Aim(a.explain(f(ctx))) })
+	return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.RetargetFix(a.explain(f(ctx))) })
 }
 
 func (a *app) explain(err error) error {

@@ -36,7 +36,7 @@ type deletion struct {
 
 func (a *app) deleteCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "delete SUBJECT", Aliases: []string{"rm"}, Short: "Delete a subject or a version; records stay readable",
-		Long: deleteLong, Args: command.Words(1, 1),
+		Long: deleteLong, Args: command.ArgRange(1, 1),
 		Example: "  holdfast schema delete orders-value --version 3\n  holdfast schema delete orders-value --permanent --yes"}
 	var d deletion
 	version := cmd.Flags().String("version", "", "only this version: a number, or latest")

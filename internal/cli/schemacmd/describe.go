@@ -29,7 +29,7 @@ func (a *app) describeCommand() *cobra.Command {
 
 // withSchema makes cmd fetch the schema named by a subject and --version, or by --id, and pass it to `run`.
 func (a *app) withSchema(cmd *cobra.Command, run func(context.Context, schemainfo.Version) error) *cobra.Command {
-	cmd.Args = command.Words(0, 1)
+	cmd.Args = command.ArgRange(0, 1)
 	version := cmd.Flags().String("version", "latest", "the version of the subject; a number also finds a soft-deleted one")
 	id := cmd.Flags().String("id", "", "the id or the GUID of a schema, in the place of a subject")
 	return a.withFlags(cmd, func(args []string) error {

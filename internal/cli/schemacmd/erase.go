@@ -33,7 +33,7 @@ type erasure struct {
 
 func (a *app) eraseCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "erase ID", Short: "Remove the schema of an id, which makes its records unreadable", Long: eraseLong,
-		Args: command.Words(1, 1), ValidArgsFunction: cobra.NoFileCompletions,
+		Args: command.ArgRange(1, 1), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast schema erase 482911370 --reason 'a password in a doc string'"}
 	var e erasure
 	cmd.Flags().StringVar(&e.Reason, "reason", "", "who decided this, and why; it is stored in the loss ledger")

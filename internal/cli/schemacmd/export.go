@@ -26,19 +26,19 @@ and compared. The command fails if anything is missing there, or hidden from you
 const exportFormat = "holdfast-schemas/1"
 
 // exportFile is the JSON file that `schema export` writes and `schema import` reads.
-type exported struct {
+type exportFile struct {
 	Format string `json:"format"`
 	Hidden int    `json:"hidden,omitzero"`
 	schema.Bundle
 }
 
 func (a *app) exportCommand() *cobra.Command {
-	return a.transferring(&cobra.Command{Use: "export FILE|URL", Short: "Copy all schemas with their ids to a file or another registry",
+	return a.transferCommand(&cobra.Command{Use: "export FILE|URL", Short: "Copy all schemas with their ids to a file or another registry",
 		Long: exportLong, Example: "  holdfast schema export schemas.json\n  holdfast schema export http://registry:8081 --dry-run"},
-		(*transfer).takeOut)
+		(*transfer).runExport)
 }
 
-func (t *transfer) takeOut(ctx context.Context) error {
+func (t *transfer) runExport(ctx context.Context) error {
 	here, err := t.registry().Export(ctx, "")
 	if err != nil {
 		return err
@@ -59,14 +59,14 @@ func (t *transfer) takeOut(ctx context.Context) error {
 			return failure.Usagef("%q exists, and is no plain file: choose another name", t.Other)
 		}
 	}
-	return t.carryOut("to export to", question, "exported to", func() error {
-		return writeExport(t.Other, exported{exportFormat, here.Hidden, here.Bundle})
+	return t.execute("to export to", question, "exported to", func() error {
+		return writeExport(t.Other, exportFile{exportFormat, here.Hidden, here.Bundle})
 	})
 }
 
 // writeExport writes the export file atomically, so that an existing file stays intact until the new one is
 // fsynced.
-func writeExport(name string, all exported) error {
+func writeExport(name string, all exportFile) error {
 	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*")
 	if err != nil {
 		return err
@@ -90,7 +90,7 @@ func (t *transfer) push(ctx context.Context, here schema.Page) error {
 	}
 	t.IDs, t.Subjects = plan.IDs, len(plan.Subjects)
 	t.leaveOut(here.Hidden, plan.Obstacles)
-	return t.carryOut("to export to", "This registers them at "+t.Other+".", "exported to, and read back from", func() error {
+	return t.execute("to export to", "This registers them at "+t.Other+".", "exported to, and read back from", func() error {
 		var rest *schemacopy.Push
 		refusals, err := plan.Send(ctx)
 		if err == nil {

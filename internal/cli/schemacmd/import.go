@@ -47,14 +47,14 @@ type transfer struct {
 }
 
 func (a *app) importCommand() *cobra.Command {
-	return a.transferring(&cobra.Command{Use: "import URL|FILE", Short: "Copy schemas with their ids from another registry or a file",
+	return a.transferCommand(&cobra.Command{Use: "import URL|FILE", Short: "Copy schemas with their ids from another registry or a file",
 		Long: importLong, Example: "  holdfast schema import http://registry:8081 --dry-run\n  holdfast schema import schemas.json --yes"},
-		(*transfer).bringIn)
+		(*transfer).runImport)
 }
 
-func (a *app) transferring(cmd *cobra.Command, run func(*transfer, context.Context) error) *cobra.Command {
+func (a *app) transferCommand(cmd *cobra.Command, run func(*transfer, context.Context) error) *cobra.Command {
 	t := &transfer{app: a}
-	cmd.Args, cmd.ValidArgsFunction = command.Words(1, 1), cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault)
+	cmd.Args, cmd.ValidArgsFunction = command.ArgRange(1, 1), cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault)
 	cmd.Flags().BoolVar(&t.IsDry, "dry-run", false, "show the plan, and change nothing")
 	cmd.Flags().BoolVar(&t.isPartial, "partial", false, "copy the rest if something is left out; the command still fails")
 	cmd.Flags().BoolVarP(&t.yes, "yes", "y", false, "do not ask")
@@ -97,7 +97,7 @@ func (t *transfer) writer(verb string) func(*connect.Page, bool) {
 }
 
 // showResult prints the counts of the transfer. It returns an error with the advice `fix` if anything was left out.
-func (t *transfer) end(verb, fix string) error {
+func (t *transfer) showResult(verb, fix string) error {
 	if err := t.Show(t, t.writer(verb)); err != nil || len(t.Left) == 0 {
 		return err
 	}
@@ -106,9 +106,9 @@ func (t *transfer) end(verb, fix string) error {
 
 // execute shows the plan, asks `question` unless it is empty, runs `work` and shows the result. It stops after the
 // plan in a dry run, or if something would be left out without --partial.
-func (t *transfer) carryOut(planned, question, done string, work func() error) error {
+func (t *transfer) execute(planned, question, done string, work func() error) error {
 	if t.IsDry || len(t.Left) > 0 && !t.isPartial {
-		return t.end(planned, "Nothing was changed. --partial copies the rest.")
+		return t.showResult(planned, "Nothing was changed. --partial copies the rest.")
 	}
 	if question != "" && !t.yes {
 		if err := t.Preview(false, t.writer(planned)); err != nil {
@@ -122,10 +122,10 @@ func (t *transfer) carryOut(planned, question, done string, work func() error) e
 		return err
 	}
 	t.IsComplete = len(t.Left) == 0
-	return t.end(done, "Records that name what was left out cannot be decoded from the copy. Put that right, and run the command again.")
+	return t.showResult(done, "Records that name what was left out cannot be decoded from the copy. Put that right, and run the command again.")
 }
 
-func (t *transfer) bringIn(ctx context.Context) error {
+func (t *transfer) runImport(ctx context.Context) error {
 	there, err := t.readOther(ctx)
 	if err != nil {
 		return failure.WithFix(fmt.Errorf("read the schemas of %s: %w", schemaweb.ShowURL(t.Other), err),
@@ -142,7 +142,7 @@ func (t *transfer) bringIn(ctx context.Context) error {
 	if err := merge(true); err != nil {
 		return err
 	}
-	return t.carryOut("to import from", "This adds them to "+t.Target+". Ids stay for good.", "imported from", func() error {
+	return t.execute("to import from", "This adds them to "+t.Target+". Ids stay for good.", "imported from", func() error {
 		if err := merge(false); err != nil {
 			return failure.WithFix(err, "A part may have been imported. Run the command again for the rest.")
 		}
@@ -159,7 +159,7 @@ func (t *transfer) readOther(ctx context.Context) (*schemacopy.Reading, error) {
 		return nil, err
 	}
 	defer f.Close()
-	var file exported
+	var file exportFile
 	d := json.NewDecoder(&command.Sniffer{In: io.LimitReader(f, 2*schemacopy.BytesMax), Text: true, Say: func(string, ...any) {}})
 	d.DisallowUnknownFields() // Reject unsupported fields, such as a rule set, instead of dropping them silently.
 	if err := d.Decode(&file); err != nil {

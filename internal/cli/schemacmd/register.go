@@ -26,7 +26,7 @@ registry could not be asked.`
 
 func (a *app) registerCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "register SUBJECT FILE", Aliases: []string{"create"}, Short: "Register a schema, or test whether it fits",
-		Long: registerLong, Args: command.Words(2, 2),
+		Long: registerLong, Args: command.ArgRange(2, 2),
 		Example: "  holdfast schema register orders-value order.avsc\n  holdfast schema register orders-value order.avsc --dry-run\n" +
 			"  holdfast schema register orders-value order.proto --reference money.proto=money:1"}
 	format := cmd.Flags().String("type", "", "avro, protobuf or json (default: by the file's ending)")
@@ -43,7 +43,7 @@ func (a *app) registerCommand() *cobra.Command {
 		}
 		return a.withCluster(cmd, func(ctx context.Context) error {
 			r := registration{Subject: subject, Cluster: a.Target}
-			if err := r.settle(ctx, a.registry(), body, *isDry); err != nil {
+			if err := r.run(ctx, a.registry(), body, *isDry); err != nil {
 				return fmt.Errorf("register in %s: %w", subject, err)
 			}
 			if err := a.Show(r, r.write); err != nil || r.Result != incompatible && r.Result != invalid {
@@ -86,7 +86,7 @@ type registration struct {
 
 // run registers the schema, or only checks it in a dry run, and sets r.Result. An incompatible or invalid schema is
 // a result, not an error.
-func (r *registration) settle(ctx context.Context, at schemainfo.Registry, body schemainfo.Version, isDry bool) error {
+func (r *registration) run(ctx context.Context, at schemainfo.Registry, body schemainfo.Version, isDry bool) error {
 	err := r.lookUp(ctx, at, body)
 	switch {
 	case err != nil, isDry && r.Result == unchanged:

@@ -39,7 +39,7 @@ func (a *app) compatibilityCommand() *cobra.Command {
 	level := cmd.Flags().String("set", "", "the new level")
 	policy := cmd.Flags().String("policy", "", "STRICT, or LENIENT, which lets an open object of JSON Schema get optional properties")
 	return a.withSetting(cmd, "/config/", func() (schema.Settings, string) {
-		return schema.Settings{Config: schema.Config{Level: constant[schema.Level](*level), Policy: constant[schema.Policy](*policy)}}, ""
+		return schema.Settings{Config: schema.Config{Level: enumValue[schema.Level](*level), Policy: enumValue[schema.Policy](*policy)}}, ""
 	})
 }
 
@@ -49,19 +49,19 @@ func (a *app) modeCommand() *cobra.Command {
 	mode := cmd.Flags().String("set", "", "the new mode")
 	force := cmd.Flags().Bool("force", false, "set IMPORT although there are versions")
 	return a.withSetting(cmd, "/mode/", func() (schema.Settings, string) {
-		return schema.Settings{Mode: constant[schema.Mode](*mode)}, "?force=" + strconv.FormatBool(*force)
+		return schema.Settings{Mode: enumValue[schema.Mode](*mode)}, "?force=" + strconv.FormatBool(*force)
 	})
 }
 
 // enumValue converts user input such as full-transitive to the registry's spelling, FULL_TRANSITIVE.
-func constant[S ~string](typed string) S {
+func enumValue[S ~string](typed string) S {
 	return S(strings.ToUpper(strings.ReplaceAll(typed, "-", "_")))
 }
 
 // withSetting makes cmd set or reset the setting at the registry path `route`, as its flags say, and then print the
 // effective value.
 func (a *app) withSetting(cmd *cobra.Command, route string, wanted func() (_ schema.Settings, query string)) *cobra.Command {
-	cmd.Args = command.Words(0, 1)
+	cmd.Args = command.ArgRange(0, 1)
 	reset := cmd.Flags().Bool("reset", false, "remove the setting, so that the global one or the default holds")
 	return a.withFlags(cmd, func(args []string) error {
 		subject, err := subjectOf(args)

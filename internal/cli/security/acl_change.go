@@ -19,7 +19,7 @@ import (
 )
 
 // aclFlags holds the flags with which a command describes a set of ACLs.
-type aclRules struct {
+type aclFlags struct {
 	names       rights.ACLNames
 	allow, deny []string
 	hosts       []string
@@ -28,7 +28,7 @@ type aclRules struct {
 
 const operationsHelp = "all, read, write, create, delete, alter, describe, describe-configs or alter-configs"
 
-func (a *App) aclRuleFlags(cmd *cobra.Command, o *aclRules) {
+func (a *App) aclRuleFlags(cmd *cobra.Command, o *aclFlags) {
 	f := cmd.Flags()
 	f.StringSliceVar(&o.allow, "allow", nil,
 		"operations to allow: "+operationsHelp)
@@ -54,12 +54,12 @@ func completeOperations(_ *cobra.Command, _ []string, toComplete string) (list [
 }
 
 // aclAction is an ACL operation together with its permission type, allow or deny.
-type said struct {
+type aclAction struct {
 	operation  access.Operation
 	permission access.Permission
 }
 
-func (o aclRules) said() (list []said, err error) {
+func (o aclFlags) actions() (list []aclAction, err error) {
 	for _, words := range []struct {
 		flag       string
 		permission access.Permission
@@ -70,7 +70,7 @@ func (o aclRules) said() (list []said, err error) {
 			if !ok || op < access.All {
 				return nil, failure.Usagef("%s %s: unknown operation; expected "+operationsHelp, words.flag, word)
 			}
-			list = append(list, said{op, words.permission})
+			list = append(list, aclAction{op, words.permission})
 		}
 	}
 	return list, nil
@@ -82,9 +82,9 @@ delete or alter something may also describe it.
 ` + aclNamesHelp
 
 func (a *App) aclCreateCommand() *cobra.Command {
-	var o aclRules
+	var o aclFlags
 	cmd := &cobra.Command{Use: "create USER...", Aliases: []string{"add"}, Short: "Create access rules one by one", Long: aclCreateLong,
-		Args:              command.Words(1, command.NoMost),
+		Args:              command.ArgRange(1, command.Unlimited),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast acl create ann --allow read,write --topic 'orders-*'\n" +
 			"  holdfast acl create '*' --deny delete --topic audit             for everybody\n" +
@@ -106,7 +106,7 @@ func (a *App) aclCreateCommand() *cobra.Command {
 }
 
 // rules returns one ACL for each combination of the given users and the flags' resources, operations and hosts.
-func (o aclRules) rules(users []string) (rules []access.Rule, err error) {
+func (o aclFlags) rules(users []string) (rules []access.Rule, err error) {
 	who, err := rights.Principals(users)
 	if err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func (o aclRules) rules(users []string) (rules []access.Rule, err error) {
 	if err != nil {
 		return nil, err
 	}
-	operations, err := o.said()
+	operations, err := o.actions()
 	if err != nil {
 		return nil, err
 	}
@@ -206,7 +206,7 @@ with these operations. A flag that is left out matches everything. The rules are
 ` + aclNamesHelp
 
 func (a *App) aclDeleteCommand() *cobra.Command {
-	var o aclRules
+	var o aclFlags
 	var all bool
 	cmd := &cobra.Command{Use: "delete [USER...]", Aliases: []string{"rm", "remove"}, Short: "Delete access rules", Long: aclDeleteLong,
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -218,7 +218,7 @@ func (a *App) aclDeleteCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			choose, err := o.chooser(who)
+			choose, err := o.matcher(who)
 			if err != nil {
 				return err
 			}
@@ -226,7 +226,7 @@ func (a *App) aclDeleteCommand() *cobra.Command {
 				return failure.Usagef("say which rules: a user, --topic, --group, --allow, --deny or --host; --all deletes every rule")
 			}
 			return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
-				rules, err := rights.FindACLs(ctx, a.Client, rulesOf(who)...)
+				rules, err := rights.FindACLs(ctx, a.Client, filtersFor(who)...)
 				if err != nil {
 					return err
 				}
@@ -240,7 +240,7 @@ func (a *App) aclDeleteCommand() *cobra.Command {
 }
 
 // filtersFor returns filters that match all ACLs of the given principals, or every ACL if there are none.
-func rulesOf(who []kafka.Principal) []access.Filter {
+func filtersFor(who []kafka.Principal) []access.Filter {
 	if len(who) == 0 {
 		return []access.Filter{access.Everything()}
 	}
@@ -254,12 +254,12 @@ func rulesOf(who []kafka.Principal) []access.Filter {
 
 // matcher returns a function that reports whether an ACL matches the flags and principals. It returns nil if no
 // criterion was given.
-func (o aclRules) chooser(who []kafka.Principal) (func(access.Rule) bool, error) {
+func (o aclFlags) matcher(who []kafka.Principal) (func(access.Rule) bool, error) {
 	places, err := o.names.Resources()
 	if err != nil {
 		return nil, err
 	}
-	operations, err := o.said()
+	operations, err := o.actions()
 	if err != nil {
 		return nil, err
 	}
@@ -269,12 +269,12 @@ func (o aclRules) chooser(who []kafka.Principal) (func(access.Rule) bool, error)
 	return func(r access.Rule) bool {
 		return (len(who) == 0 || slices.Contains(who, r.Principal)) && (len(o.hosts) == 0 || slices.Contains(o.hosts, r.Host)) &&
 			(len(places) == 0 || slices.Contains(places, rights.ACLPlace{Resource: r.Resource, Name: access.Name{Pattern: r.Pattern, Text: r.Name}})) &&
-			(len(operations) == 0 || slices.Contains(operations, said{r.Operation, r.Permission}))
+			(len(operations) == 0 || slices.Contains(operations, aclAction{r.Operation, r.Permission}))
 	}, nil
 }
 
 // deleteACLs shows the ACLs, asks for confirmation, and deletes exactly those.
-func (a *App) deleteACLs(ctx context.Context, rules []access.Rule, o aclRules) error {
+func (a *App) deleteACLs(ctx context.Context, rules []access.Rule, o aclFlags) error {
 	if o.dryRun || len(rules) == 0 {
 		if len(rules) == 0 {
 			a.Talk("no rule is like that; `holdfast acl list` shows what exists")

@@ -30,8 +30,8 @@ func (a *App) aclGrantCommand() *cobra.Command {
 			"  holdfast acl grant consumer billing --topic 'orders-*' --group billing\n" +
 			"  holdfast acl grant streams counts --topic words --group word-count\n" +
 			"  holdfast acl grant admin root --yes",
-	}, func(ctx context.Context, rules []access.Rule, o aclRules) error {
-		there, err := rights.FindACLs(ctx, a.Client, rulesOf([]kafka.Principal{rules[0].Principal})...)
+	}, func(ctx context.Context, rules []access.Rule, o aclFlags) error {
+		there, err := rights.FindACLs(ctx, a.Client, filtersFor([]kafka.Principal{rules[0].Principal})...)
 		if err != nil {
 			return err
 		}
@@ -59,8 +59,8 @@ func (a *App) aclRevokeCommand() *cobra.Command {
 		Long: "Delete the access rules that grant created with the same arguments. They are shown first.\n" +
 			"If another role of the user needs some of them, too, grant that role again.\n\n" + aclRolesHelp,
 		Example: "  holdfast acl revoke producer ann --topic orders\n  holdfast acl revoke admin root --dry-run",
-	}, func(ctx context.Context, rules []access.Rule, o aclRules) error {
-		there, err := rights.FindACLs(ctx, a.Client, rulesOf([]kafka.Principal{rules[0].Principal})...)
+	}, func(ctx context.Context, rules []access.Rule, o aclFlags) error {
+		there, err := rights.FindACLs(ctx, a.Client, filtersFor([]kafka.Principal{rules[0].Principal})...)
 		if err != nil {
 			return err
 		}
@@ -70,9 +70,9 @@ func (a *App) aclRevokeCommand() *cobra.Command {
 
 // aclRoleCommand completes cmd as a command that takes a role, a user and resource flags, and passes the role's
 // ACLs to `do`.
-func (a *App) aclRoleCommand(cmd *cobra.Command, do func(context.Context, []access.Rule, aclRules) error) *cobra.Command {
-	var o aclRules
-	cmd.Args = command.Words(2, 2)
+func (a *App) aclRoleCommand(cmd *cobra.Command, do func(context.Context, []access.Rule, aclFlags) error) *cobra.Command {
+	var o aclFlags
+	cmd.Args = command.ArgRange(2, 2)
 	cmd.ValidArgsFunction = func(_ *cobra.Command, args []string, _ string) (list []string, _ cobra.ShellCompDirective) {
 		if len(args) == 0 {
 			list = rights.RoleNames()

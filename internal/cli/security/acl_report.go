@@ -25,7 +25,7 @@ Once the rules are enforced, the audit log of each broker has who is refused.`
 
 func (a *App) aclReportCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "report", Short: "List who would be refused if the rules were enforced", Long: aclReportLong,
-		Args:              command.Words(0, 0),
+		Args:              command.ArgRange(0, 0),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast acl report\n" +
 			"  holdfast acl report -O json",

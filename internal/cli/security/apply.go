@@ -45,7 +45,7 @@ type applyOptions struct {
 func (a *App) userApplyCommand() *cobra.Command {
 	var o applyOptions
 	cmd := &cobra.Command{Use: "apply -f FILE", Short: "Create and change users, access rules and quotas to match a file",
-		Long: userApplyLong, Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Long: userApplyLong, Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast user apply -f users.yaml --dry-run\n  holdfast user apply -f users.yaml --prune\n" +
 			"  holdfast user apply -f kafkausers.yaml -f secrets.yaml",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
@@ -57,7 +57,7 @@ func (a *App) userApplyCommand() *cobra.Command {
 				}
 				documents = append(documents, more...)
 			}
-			w, err := wantedIn(documents)
+			w, err := readDesired(documents)
 			if err != nil {
 				return err
 			}
@@ -78,7 +78,7 @@ func (a *App) userApplyCommand() *cobra.Command {
 }
 
 // apply plans and validates all changes first, and only then makes them.
-func (a *App) apply(ctx context.Context, cluster applier, w *wanted, o applyOptions) error {
+func (a *App) apply(ctx context.Context, cluster applier, w *desiredState, o applyOptions) error {
 	has, err := cluster.read(ctx)
 	p := planner{has: has, o: o, passwords: passwordStore{a, w.secrets, o.secrets}}
 	if err == nil {
@@ -130,9 +130,9 @@ func (p *planner) notes() (list []string) {
 	} else if p.unchecked > 0 {
 		list = append(list, fmt.Sprintf("%d user(s) keep their password unchecked; --set-passwords replaces it", p.unchecked))
 	}
-	if p.surplus > 0 {
+	if p.unpruned > 0 {
 		list = append(list, fmt.Sprintf("warning: those in the file have %d rule(s), quota(s) or mechanism(s) that it does not list; "+
-			"--prune --dry-run shows them", p.surplus))
+			"--prune --dry-run shows them", p.unpruned))
 	}
 	return list
 }

@@ -23,8 +23,8 @@ type applier struct {
 	adm *kadm.Client
 }
 
-func (x applier) read(ctx context.Context) (present, error) {
-	has := present{map[kafka.Principal][]access.Rule{}, map[quota.Entity]quota.Values{}, map[string][]kadm.ScramMechanism{}}
+func (x applier) read(ctx context.Context) (currentState, error) {
+	has := currentState{map[kafka.Principal][]access.Rule{}, map[quota.Entity]quota.Values{}, map[string][]kadm.ScramMechanism{}}
 	rules, err := rights.FindACLs(ctx, x.cl, access.Everything())
 	if err != nil {
 		return has, fmt.Errorf("read the access rules: %w", err)
@@ -137,7 +137,7 @@ func (x applier) send(ctx context.Context, batch []*change) error {
 	case removePassword:
 		return NewPassword{User: first.of.name(), has: first.mechanisms}.Set(ctx, x.adm)
 	default:
-		if err := first.password.keep(); err != nil {
+		if err := first.password.save(); err != nil {
 			return err
 		}
 		return NewPassword{first.of.name(), first.password.text, DefaultIterations, first.mechanisms, nil}.Set(ctx, x.adm)

@@ -13,10 +13,10 @@ import (
 
 // addDocument reads one document in Holdfast's own format: a map with `users` and `quotas` sections, a list of
 // users, or a single user.
-func (w *wanted) addDocument(d *command.Node) error {
+func (w *desiredState) addDocument(d *command.Node) error {
 	users, quotas := d, (*command.Node)(nil)
 	if d.Shape == command.Map && d.Get("name") == nil {
-		if err := only(d, "users", "quotas", "topics"); err != nil {
+		if err := onlyKeys(d, "users", "quotas", "topics"); err != nil {
 			return err
 		}
 		users, quotas = d.Get("users"), d.Get("quotas")
@@ -37,8 +37,8 @@ func (w *wanted) addDocument(d *command.Node) error {
 	return nil
 }
 
-func (w *wanted) readUser(n *command.Node) error {
-	if err := only(n, "name", "password_file", "password_env", "password", "mechanisms", "acls", "quotas"); err != nil {
+func (w *desiredState) readUser(n *command.Node) error {
+	if err := onlyKeys(n, "name", "password_file", "password_env", "password", "mechanisms", "acls", "quotas"); err != nil {
 		return err
 	}
 	name, err := required(n, "name")
@@ -46,7 +46,7 @@ func (w *wanted) readUser(n *command.Node) error {
 		return err
 	}
 	if strings.HasPrefix(name, "Group:") {
-		return n.Faultf("there are no groups of users: list each user")
+		return n.Errorf("there are no groups of users: list each user")
 	}
 	s, err := w.addUser(strings.TrimPrefix(name, "User:"), n)
 	if err != nil {
@@ -57,7 +57,7 @@ func (w *wanted) readUser(n *command.Node) error {
 			return err
 		}
 	}
-	return cmp.Or(only(n.Get("quotas"), quotaNames()...), s.readAmounts(n.Get("quotas")), s.readLogin(n))
+	return cmp.Or(onlyKeys(n.Get("quotas"), quotaNames()...), s.readAmounts(n.Get("quotas")), s.readLogin(n))
 }
 
 func (s *subject) readLogin(n *command.Node) error {
@@ -77,13 +77,13 @@ func (s *subject) readLogin(n *command.Node) error {
 	case len(origins) == 0 && len(names) == 0:
 		return nil
 	case len(origins) != 1:
-		return n.Faultf("%s: expected one of password_file, password_env and password", s)
+		return n.Errorf("%s: expected one of password_file, password_env and password", s)
 	}
 	mechanisms, err := (&userPassword{mechanisms: names, iterations: DefaultIterations}).parsed()
 	if err != nil {
-		return n.Get("mechanisms").Faultf("%s", withoutFlags.Replace(err.Error()))
+		return n.Get("mechanisms").Errorf("%s", withoutFlags.Replace(err.Error()))
 	}
-	return s.setLogin(wantedLogin{mechanisms, origins[0]})
+	return s.setLogin(desiredLogin{mechanisms, origins[0]})
 }
 
 // withoutFlags rewrites an error message about command line flags so that it names the equivalent fields of the
@@ -92,8 +92,8 @@ var withoutFlags = strings.NewReplacer("--topic ", "topic: ", "--group out", "it
 
 // readRules reads one entry of a user's `acls`, whose fields correspond to the flags of `acl grant` or `acl
 // create`.
-func (w *wanted) readRules(s *subject, n *command.Node) error {
-	if err := only(n, "role", "allow", "deny", "topic", "group", "transactional_id", "cluster", "host"); err != nil {
+func (w *desiredState) readRules(s *subject, n *command.Node) error {
+	if err := onlyKeys(n, "role", "allow", "deny", "topic", "group", "transactional_id", "cluster", "host"); err != nil {
 		return err
 	}
 	topics, err1 := texts(n, "topic")
@@ -104,7 +104,7 @@ func (w *wanted) readRules(s *subject, n *command.Node) error {
 	if err := cmp.Or(err1, err2, err3, err4, err5); err != nil {
 		return err
 	}
-	names, read := rights.ACLNames{Topics: topics, Groups: groups, Ids: ids, Cluster: cluster}, s.saidRules
+	names, read := rights.ACLNames{Topics: topics, Groups: groups, Ids: ids, Cluster: cluster}, s.explicitRules
 	if n.Get("role") != nil {
 		read = s.roleRules
 	}
@@ -127,7 +127,7 @@ func (w *wanted) readRules(s *subject, n *command.Node) error {
 
 func (s *subject) roleRules(n *command.Node, names rights.ACLNames) ([]access.Rule, error) {
 	if n.Get("allow") != nil || n.Get("deny") != nil || n.Get("cluster") != nil {
-		return nil, n.Faultf("a role cannot be combined with allow, deny or cluster: give those an entry of their own")
+		return nil, n.Errorf("a role cannot be combined with allow, deny or cluster: give those an entry of their own")
 	}
 	role, err := single(n, "role")
 	if err != nil {
@@ -135,12 +135,12 @@ func (s *subject) roleRules(n *command.Node, names rights.ACLNames) ([]access.Ru
 	}
 	rules, err := names.Role(role, string(s.principal()))
 	if err != nil {
-		return nil, n.Faultf("%s", withoutFlags.Replace(err.Error()))
+		return nil, n.Errorf("%s", withoutFlags.Replace(err.Error()))
 	}
 	return rules, nil
 }
 
-func (s *subject) saidRules(n *command.Node, names rights.ACLNames) (rules []access.Rule, err error) {
+func (s *subject) explicitRules(n *command.Node, names rights.ACLNames) (rules []access.Rule, err error) {
 	allowed, err1 := operationsAt(n, "allow")
 	denied, err2 := operationsAt(n, "deny")
 	places, err3 := names.Resources()
@@ -148,9 +148,9 @@ func (s *subject) saidRules(n *command.Node, names rights.ACLNames) (rules []acc
 	case err != nil:
 		return nil, err
 	case len(allowed)+len(denied) == 0:
-		return nil, n.Faultf("say what the user may do: role, allow or deny")
+		return nil, n.Errorf("say what the user may do: role, allow or deny")
 	case len(places) == 0:
-		return nil, n.Faultf("say on what: topic, group, transactional_id or cluster")
+		return nil, n.Errorf("say on what: topic, group, transactional_id or cluster")
 	}
 	for _, p := range places {
 		r := access.Rule{Resource: p.Resource, Pattern: p.Name.Pattern, Name: p.Name.Text, Principal: s.principal()}
@@ -175,9 +175,9 @@ func quotaNames() (names []string) {
 
 // readQuota reads one entry of the `quotas` section, whose fields correspond to the arguments and flags of `quota
 // set`.
-func (w *wanted) readQuota(n *command.Node) error {
+func (w *desiredState) readQuota(n *command.Node) error {
 	keys := append(quotaNames(), "user", "client_id", "ip", "default_user", "default_client_id", "default_ip")
-	if err := only(n, keys...); err != nil {
+	if err := onlyKeys(n, keys...); err != nil {
 		return err
 	}
 	var e quota.Entity
@@ -189,7 +189,7 @@ func (w *wanted) readQuota(n *command.Node) error {
 		case err != nil:
 			return err
 		case isDefault && name != "":
-			return n.Faultf("%s and default_%s exclude each other", key, key)
+			return n.Errorf("%s and default_%s exclude each other", key, key)
 		case isDefault:
 			*e.Part(kind) = quota.Everybody()
 		case name != "":
@@ -198,7 +198,7 @@ func (w *wanted) readQuota(n *command.Node) error {
 	}
 	e.User.Text, e.IP.Text = strings.TrimPrefix(e.User.Text, "User:"), quota.Address(e.IP.Text)
 	if !e.IsValid() {
-		return n.Faultf("a quota is for a user, a client_id, both together, or one ip, such as 10.0.0.7")
+		return n.Errorf("a quota is for a user, a client_id, both together, or one ip, such as 10.0.0.7")
 	}
 	s, err := w.add(e, n)
 	if err != nil {

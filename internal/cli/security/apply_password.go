@@ -26,7 +26,7 @@ var errNoPassword = errors.New("no password is given")
 
 type foundPassword struct {
 	text   string
-	keepIn string // saveTo is the file in which to save a generated password, or "".
+	saveTo string // saveTo is the file in which to save a generated password, or "".
 }
 
 // passwordStore holds the places that passwords are read from: the environment and files, Kubernetes Secrets, and
@@ -45,7 +45,7 @@ func (p fieldPassword) read(from passwordStore, _ bool) (found foundPassword, er
 	case "password_env":
 		if found.text = from.app.Streams.Getenv(value); found.text == "" {
 			// The variable's name is not shown, because a shell may have expanded it to the password.
-			return found, p.field.Faultf("password_env: the variable is not set, or empty")
+			return found, p.field.Errorf("password_env: the variable is not set, or empty")
 		}
 	case "password_file":
 		if !filepath.IsAbs(value) {
@@ -63,7 +63,7 @@ func checked(found foundPassword, err error, at *command.Node) (foundPassword, e
 		err = checkPassword(found.text)
 	}
 	if err != nil {
-		return foundPassword{}, at.Faultf("%v", err)
+		return foundPassword{}, at.Errorf("%v", err)
 	}
 	return found, nil
 }
@@ -91,7 +91,7 @@ func (s passwordStore) file(name string) (string, error) {
 type secretPassword struct {
 	at                   *command.Node
 	namespace, name, key string
-	mayBeDrawn           bool
+	mayGenerate          bool
 }
 
 func (p secretPassword) read(from passwordStore, isNew bool) (found foundPassword, err error) {
@@ -101,12 +101,12 @@ func (p secretPassword) read(from passwordStore, isNew bool) (found foundPasswor
 	})
 	switch {
 	case len(secrets) > 1:
-		return found, secrets[1].Faultf("Secret %q is listed twice", p.name)
+		return found, secrets[1].Errorf("Secret %q is listed twice", p.name)
 	case len(secrets) == 1:
 		found.text, err = p.valueIn(secrets[0])
 		return checked(found, err, secrets[0])
 	case !isFileName(p.name) || !isFileName(p.key):
-		return found, p.at.Faultf("%q and %q are not the name and a key of a Secret", p.name, p.key)
+		return found, p.at.Errorf("%q and %q are not the name and a key of a Secret", p.name, p.key)
 	}
 	file := filepath.Join(from.dir, p.name, p.key)
 	if from.dir != "" {
@@ -115,17 +115,17 @@ func (p secretPassword) read(from passwordStore, isNew bool) (found foundPasswor
 		}
 	}
 	switch {
-	case p.mayBeDrawn && !isNew:
+	case p.mayGenerate && !isNew:
 		return found, errNoPassword
-	case p.mayBeDrawn && from.dir != "":
+	case p.mayGenerate && from.dir != "":
 		found.text, _, err = from.app.Password(PasswordSource{})
-		found.keepIn = file
+		found.saveTo = file
 		return found, err
-	case p.mayBeDrawn:
-		return found, p.at.Faultf("the new user has no password: add Strimzi's Secret %q with another -f, "+
+	case p.mayGenerate:
+		return found, p.at.Errorf("the new user has no password: add Strimzi's Secret %q with another -f, "+
 			"or use --secrets DIR, where a random one is then written", p.name)
 	}
-	return found, p.at.Faultf("the password is in Secret %q, which is missing: add it with another -f, "+
+	return found, p.at.Errorf("the password is in Secret %q, which is missing: add it with another -f, "+
 		"or use --secrets DIR with the file %q in it", p.name, filepath.Join(p.name, p.key))
 }
 
@@ -150,21 +150,21 @@ func (p secretPassword) valueIn(secret *command.Node) (string, error) {
 
 // save writes a generated password to its file and fsyncs it. This must happen before a broker gets the password,
 // which cannot be recovered afterwards.
-func (p foundPassword) keep() error {
-	if p.keepIn == "" {
+func (p foundPassword) save() error {
+	if p.saveTo == "" {
 		return nil
 	}
-	dir := filepath.Dir(p.keepIn)
+	dir := filepath.Dir(p.saveTo)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	f, err := os.OpenFile(p.keepIn, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := os.OpenFile(p.saveTo, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
 	_, err = f.WriteString(p.text)
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(p.keepIn))
+		return errors.Join(err, os.Remove(p.saveTo))
 	}
 	return errors.Join(vfs.OS{}.SyncDir(dir), vfs.OS{}.SyncDir(filepath.Dir(dir)))
 }

@@ -51,7 +51,7 @@ type change struct {
 }
 
 // currentState holds the ACLs, quotas and SCRAM mechanisms that the cluster has before `user apply`.
-type present struct {
+type currentState struct {
 	rules      map[kafka.Principal][]access.Rule
 	quotas     map[quota.Entity]quota.Values
 	mechanisms map[string][]kadm.ScramMechanism
@@ -59,18 +59,18 @@ type present struct {
 
 // planner compares the files with the cluster and collects the changes to make.
 type planner struct {
-	has       present
+	has       currentState
 	o         applyOptions
 	passwords passwordStore
 
 	changes   []*change
-	surplus   int // unpruned counts the removals that were skipped because --prune is not set.
+	unpruned  int // unpruned counts the removals that were skipped because --prune is not set.
 	unchecked int // unchecked counts the existing passwords that are kept, and may differ from those in the files.
 }
 
 func (p *planner) add(c change) {
 	if c.stage.removes() && !p.o.prune {
-		p.surplus++
+		p.unpruned++
 		return
 	}
 	p.changes = append(p.changes, &c)
@@ -165,7 +165,7 @@ func (p *planner) planLogin(s *subject) error {
 	}
 	switch {
 	case errors.Is(err, errNoPassword) && len(missing) > 0:
-		return s.at.Faultf("%s has no %s: --set-passwords sets the one of the file, for every mechanism", s, passwordText(missing))
+		return s.at.Errorf("%s has no %s: --set-passwords sets the one of the file, for every mechanism", s, passwordText(missing))
 	case errors.Is(err, errNoPassword):
 		p.unchecked++
 		return nil
@@ -176,8 +176,8 @@ func (p *planner) planLogin(s *subject) error {
 	if len(has) == 0 {
 		c.verb = "create"
 	}
-	if found.keepIn != "" {
-		c.text += ", random, in " + found.keepIn
+	if found.saveTo != "" {
+		c.text += ", random, in " + found.saveTo
 	}
 	p.add(c)
 	return nil

@@ -35,22 +35,22 @@ func oneOf[T any](n *command.Node, key string, words map[string]T) (T, error) {
 	meaning, known := words[word]
 	if err == nil && !known {
 		expected := slices.DeleteFunc(slices.Sorted(maps.Keys(words)), func(w string) bool { return w == "" })
-		err = cmp.Or(n.Get(key), n).Faultf("%s %q is not supported; expected %s", key, word, strings.Join(expected, ", "))
+		err = cmp.Or(n.Get(key), n).Errorf("%s %q is not supported; expected %s", key, word, strings.Join(expected, ", "))
 	}
 	return meaning, err
 }
 
-func (w *wanted) addKafkaUser(d *command.Node) error {
+func (w *desiredState) addKafkaUser(d *command.Node) error {
 	name, spec := d.TextAt("metadata", "name"), d.Get("spec")
 	// `template` is accepted and ignored, because it only labels the Secret that Strimzi creates.
-	err := cmp.Or(only(d, "apiVersion", "kind", "metadata", "spec", "status"),
-		only(spec, "authentication", "authorization", "quotas", "template"), only(spec.Get("template"), "secret"),
-		only(d.Get("metadata"), metadataKeys...), w.checkMetadata(d))
+	err := cmp.Or(onlyKeys(d, "apiVersion", "kind", "metadata", "spec", "status"),
+		onlyKeys(spec, "authentication", "authorization", "quotas", "template"), onlyKeys(spec.Get("template"), "secret"),
+		onlyKeys(d.Get("metadata"), metadataKeys...), w.checkMetadata(d))
 	switch {
 	case err != nil:
 		return err
 	case name == "" || spec == nil:
-		return d.Faultf("a KafkaUser needs metadata.name and spec")
+		return d.Errorf("a KafkaUser needs metadata.name and spec")
 	}
 	s, err := w.addAuthenticated(name, d)
 	if err != nil {
@@ -60,7 +60,7 @@ func (w *wanted) addKafkaUser(d *command.Node) error {
 		return err
 	}
 	keys := slices.Sorted(maps.Keys(strimziQuotas))
-	err = only(spec.Get("quotas"), keys...)
+	err = onlyKeys(spec.Get("quotas"), keys...)
 	for _, key := range keys {
 		if field := spec.Get("quotas", key); field != nil {
 			err = cmp.Or(err, s.setQuota(strimziQuotas[key], field))
@@ -71,23 +71,23 @@ func (w *wanted) addKafkaUser(d *command.Node) error {
 
 // checkMetadata rejects a KafkaUser that Strimzi would not apply to this cluster: one labelled for another cluster,
 // paused, or being deleted.
-func (w *wanted) checkMetadata(d *command.Node) error {
+func (w *desiredState) checkMetadata(d *command.Node) error {
 	cluster := d.TextAt("metadata", "labels", "strimzi.io/cluster")
 	w.cluster = cmp.Or(w.cluster, cluster)
 	switch {
 	case cluster != "" && cluster != w.cluster:
-		return d.Faultf("the users are labelled for two clusters, %q and %q: apply those of one", w.cluster, cluster)
+		return d.Errorf("the users are labelled for two clusters, %q and %q: apply those of one", w.cluster, cluster)
 	case strings.EqualFold(d.TextAt("metadata", "annotations", "strimzi.io/pause-reconciliation"), "true"):
-		return d.Faultf("the KafkaUser is paused: leave it out, or remove strimzi.io/pause-reconciliation")
+		return d.Errorf("the KafkaUser is paused: leave it out, or remove strimzi.io/pause-reconciliation")
 	case d.TextAt("metadata", "deletionTimestamp") != "":
-		return d.Faultf("the KafkaUser is being deleted: leave it out")
+		return d.Errorf("the KafkaUser is being deleted: leave it out")
 	}
 	return nil
 }
 
 // addAuthenticated adds a KafkaUser under its principal name, which is CN=NAME for certificate authentication, and
 // records the source of its SCRAM password.
-func (w *wanted) addAuthenticated(name string, d *command.Node) (*subject, error) {
+func (w *desiredState) addAuthenticated(name string, d *command.Node) (*subject, error) {
 	n := d.Get("spec", "authentication")
 	// Without an authentication section, an identity provider supplies the user's name.
 	if n == nil || n.Shape != command.List && len(n.Items) == 0 && n.Text == "" {
@@ -99,7 +99,7 @@ func (w *wanted) addAuthenticated(name string, d *command.Node) (*subject, error
 	}
 	if byCertificate {
 		w.note("no certificate is issued: a user of type tls or tls-external needs one whose subject is CN=NAME")
-		if err := only(n, "type", "validityDays", "renewalDays"); err != nil {
+		if err := onlyKeys(n, "type", "validityDays", "renewalDays"); err != nil {
 			return nil, err
 		}
 		return w.addUser("CN="+name, d)
@@ -112,7 +112,7 @@ func (w *wanted) addAuthenticated(name string, d *command.Node) (*subject, error
 	if err != nil {
 		return nil, err
 	}
-	return s, s.setLogin(wantedLogin{[]kadm.ScramMechanism{kadm.ScramSha512}, origin})
+	return s, s.setLogin(desiredLogin{[]kadm.ScramMechanism{kadm.ScramSha512}, origin})
 }
 
 // secretOf returns the Secret that holds a KafkaUser's password: the one that it references, or else the one in
@@ -122,29 +122,29 @@ func secretOf(name string, d *command.Node) (secretPassword, error) {
 	p := secretPassword{at: n, namespace: d.TextAt("metadata", "namespace")}
 	password := n.Get("password")
 	ref := password.Get("valueFrom", "secretKeyRef")
-	err := cmp.Or(only(n, "type", "password"), only(password, "valueFrom"), only(password.Get("valueFrom"), "secretKeyRef"),
-		only(ref, "name", "key", "optional"))
+	err := cmp.Or(onlyKeys(n, "type", "password"), onlyKeys(password, "valueFrom"), onlyKeys(password.Get("valueFrom"), "secretKeyRef"),
+		onlyKeys(ref, "name", "key", "optional"))
 	switch {
 	case err != nil:
 		return p, err
 	case password == nil:
-		p.name, p.key, p.mayBeDrawn = cmp.Or(d.TextAt("status", "secret"), name), "password", true
+		p.name, p.key, p.mayGenerate = cmp.Or(d.TextAt("status", "secret"), name), "password", true
 		return p, nil
 	case ref.TextAt("name") == "" || ref.TextAt("key") == "":
-		return p, password.Faultf("password needs valueFrom.secretKeyRef with name and key")
+		return p, password.Errorf("password needs valueFrom.secretKeyRef with name and key")
 	}
 	p.name, p.key = ref.TextAt("name"), ref.TextAt("key")
 	return p, nil
 }
 
-func (w *wanted) readAuthorization(s *subject, n *command.Node) error {
+func (w *desiredState) readAuthorization(s *subject, n *command.Node) error {
 	if n == nil || n.Shape == command.Empty {
 		return nil
 	}
 	if _, err := oneOf(n, "type", map[string]bool{"simple": true}); err != nil {
 		return err
 	}
-	if err := only(n, "type", "acls"); err != nil {
+	if err := onlyKeys(n, "type", "acls"); err != nil {
 		return err
 	}
 	for _, entry := range n.Get("acls").Each() {
@@ -166,12 +166,12 @@ func (w *wanted) readAuthorization(s *subject, n *command.Node) error {
 // operations.
 func strimziRule(n *command.Node) (r access.Rule, operations []access.Operation, err error) {
 	resource := n.Get("resource")
-	err = cmp.Or(only(n, "resource", "type", "host", "operations", "operation"), only(resource, "type", "name", "patternType"))
+	err = cmp.Or(onlyKeys(n, "resource", "type", "host", "operations", "operation"), onlyKeys(resource, "type", "name", "patternType"))
 	if err != nil {
 		return r, nil, err
 	}
 	if resource == nil || (n.Get("operations") == nil) == (n.Get("operation") == nil) {
-		return r, nil, n.Faultf("a rule needs resource, and either operations or operation")
+		return r, nil, n.Errorf("a rule needs resource, and either operations or operation")
 	}
 	many, err1 := operationsAt(n, "operations")
 	one, err2 := operationsAt(n, "operation")

@@ -9,12 +9,12 @@ import (
 	"holdfast/internal/security/access"
 )
 
-func parsed(text string) (*wanted, error) {
+func parsed(text string) (*desiredState, error) {
 	documents, err := command.ParseDocuments("f", []byte(text))
 	if err != nil {
 		return nil, err
 	}
-	return wantedIn(documents)
+	return readDesired(documents)
 }
 
 func kafkaUser(spec string) string {
@@ -138,7 +138,7 @@ func FuzzApplyFile(f *testing.F) {
 		for _, d := range documents {
 			d.Plain()
 		}
-		w, err := wantedIn(documents)
+		w, err := readDesired(documents)
 		if err != nil {
 			return
 		}

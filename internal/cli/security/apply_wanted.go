@@ -32,11 +32,11 @@ type subject struct {
 	isUser bool // isUser is true if the files list it as a user, and so define all its ACLs, even if there are none.
 	rules  []access.Rule
 	quotas quota.Values
-	login  *wantedLogin // login is nil if the files specify no password.
+	login  *desiredLogin // login is nil if the files specify no password.
 }
 
 // desiredLogin is a user's desired SCRAM mechanisms and the source of the password.
-type wantedLogin struct {
+type desiredLogin struct {
 	mechanisms []kadm.ScramMechanism // If mechanisms is empty, the user keeps its current mechanisms, and a new user gets both.
 	origin     passwordOrigin
 }
@@ -47,7 +47,7 @@ func (s *subject) principal() kafka.Principal { return kafka.Principal("User:" +
 
 // desiredState is the content of the files given to `user apply`. Any unknown field is an error, because it may
 // have been meant to deny access.
-type wanted struct {
+type desiredState struct {
 	subjects []*subject
 	secrets  map[string][]*command.Node // Kubernetes Secret resources, by name
 	notes    []string                   // messages to print for the user
@@ -57,8 +57,8 @@ type wanted struct {
 	rules    int
 }
 
-func wantedIn(documents []*command.Node) (*wanted, error) {
-	w := &wanted{secrets: map[string][]*command.Node{}, byEntity: map[quota.Entity]*subject{}}
+func readDesired(documents []*command.Node) (*desiredState, error) {
+	w := &desiredState{secrets: map[string][]*command.Node{}, byEntity: map[quota.Entity]*subject{}}
 	for _, d := range documents {
 		var err error
 		switch kind := d.Kind(); kind {
@@ -72,7 +72,7 @@ func wantedIn(documents []*command.Node) (*wanted, error) {
 		case "KafkaTopic":
 			w.note(topicsNote)
 		default:
-			err = d.Faultf("a resource of kind %s cannot be applied; leave out all but KafkaUser and Secret", display.Clean(kind))
+			err = d.Errorf("a resource of kind %s cannot be applied; leave out all but KafkaUser and Secret", display.Clean(kind))
 		}
 		if err != nil {
 			return nil, err
@@ -86,27 +86,27 @@ func wantedIn(documents []*command.Node) (*wanted, error) {
 
 const topicsNote = "the topics in the file are not applied: `holdfast topic apply` does that"
 
-func (w *wanted) note(text string) {
+func (w *desiredState) note(text string) {
 	if !slices.Contains(w.notes, text) {
 		w.notes = append(w.notes, text)
 	}
 }
 
-func (w *wanted) add(e quota.Entity, at *command.Node) (*subject, error) {
+func (w *desiredState) add(e quota.Entity, at *command.Node) (*subject, error) {
 	s := &subject{entity: e, at: at}
 	if first := w.byEntity[e]; first != nil {
-		return nil, at.Faultf("%s is listed twice; the first is in line %d of %s", s, first.at.Line, first.at.File)
+		return nil, at.Errorf("%s is listed twice; the first is in line %d of %s", s, first.at.Line, first.at.File)
 	}
 	w.byEntity[e], w.subjects = s, append(w.subjects, s)
 	return s, nil
 }
 
-func (w *wanted) addUser(name string, at *command.Node) (*subject, error) {
+func (w *desiredState) addUser(name string, at *command.Node) (*subject, error) {
 	if name == "" || len("User:"+name) > ruleBytesMax || strings.ContainsFunc(name, unicode.IsControl) {
-		return nil, at.Faultf("the name of the user is empty, too long, or has a control character")
+		return nil, at.Errorf("the name of the user is empty, too long, or has a control character")
 	}
 	if name != strings.TrimSpace(name) { // With the extra space, the ACLs would not match the intended user.
-		return nil, at.Faultf("the name %q begins or ends with a space", name)
+		return nil, at.Errorf("the name %q begins or ends with a space", name)
 	}
 	s, err := w.add(quota.Entity{User: quota.Only(name)}, at)
 	if err == nil {
@@ -130,23 +130,23 @@ func entityOf(e quota.Entity) (parts kadm.ClientQuotaEntity) {
 	return parts
 }
 
-func (w *wanted) addRule(s *subject, r access.Rule, at *command.Node) error {
+func (w *desiredState) addRule(s *subject, r access.Rule, at *command.Node) error {
 	w.rules++
 	switch {
 	case w.rules > rulesMax:
-		return at.Faultf("more than %d access rules: one for a prefix can replace many", rulesMax)
+		return at.Errorf("more than %d access rules: one for a prefix can replace many", rulesMax)
 	case len(r.Name) > ruleBytesMax || len(r.Host) > ruleBytesMax:
-		return at.Faultf("a name or a host has more than %d bytes", ruleBytesMax)
+		return at.Errorf("a name or a host has more than %d bytes", ruleBytesMax)
 	case r.WhyIdle() != "":
-		return at.Faultf("the rule that %s could match no request: %s", r, r.WhyIdle())
+		return at.Errorf("the rule that %s could match no request: %s", r, r.WhyIdle())
 	}
 	s.rules = append(s.rules, r)
 	return nil
 }
 
-func (s *subject) setLogin(login wantedLogin) error {
+func (s *subject) setLogin(login desiredLogin) error {
 	if p := s.principal(); p == access.Everybody || p == kafka.Anonymous || len(s.name()) > userBytesMax {
-		return s.at.Faultf("%s cannot have a password: the name stands for many clients, or has more than %d bytes", s, userBytesMax)
+		return s.at.Errorf("%s cannot have a password: the name stands for many clients, or has more than %d bytes", s, userBytesMax)
 	}
 	s.login = &login
 	return nil
@@ -156,13 +156,13 @@ func (s *subject) setQuota(kind quota.Kind, field *command.Node) error {
 	value, ok := command.ParseAmount(field.Text)
 	switch {
 	case !ok:
-		return field.Faultf("%s: expected a number, such as 50 or 10MiB", field.Key)
+		return field.Errorf("%s: expected a number, such as 50 or 10MiB", field.Key)
 	case kind.Check(value) != "":
-		return field.Faultf("%s: %s", field.Key, kind.Check(value))
+		return field.Errorf("%s: %s", field.Key, kind.Check(value))
 	case !kind.Suits(s.entity):
-		return field.Faultf("%s: addresses have %s, and users and client ids have the other quotas", field.Key, quota.Connections)
+		return field.Errorf("%s: addresses have %s, and users and client ids have the other quotas", field.Key, quota.Connections)
 	case s.entity.User.Text == access.Wildcard || s.entity.ClientID.Text == access.Wildcard:
-		return field.Faultf("a quota for * would limit nobody: use default_user or default_client_id below the file's quotas")
+		return field.Errorf("a quota for * would limit nobody: use default_user or default_client_id below the file's quotas")
 	}
 	s.quotas[kind] = value
 	return nil
@@ -170,13 +170,13 @@ func (s *subject) setQuota(kind quota.Kind, field *command.Node) error {
 
 // onlyKeys returns an error if n is not a map, or has a field that is not in `keys`. A nil or empty node is
 // accepted.
-func only(n *command.Node, keys ...string) error {
+func onlyKeys(n *command.Node, keys ...string) error {
 	if n == nil || n.Shape == command.Empty {
 		return nil
 	}
 	expected := strings.Join(keys, ", ")
 	if n.Shape != command.Map {
-		return n.Faultf("expected KEY: VALUE, with the keys %s", expected)
+		return n.Errorf("expected KEY: VALUE, with the keys %s", expected)
 	}
 	for _, field := range n.Items {
 		switch {
@@ -184,9 +184,9 @@ func only(n *command.Node, keys ...string) error {
 		// Do not show the field's name, which may be part of a password: YAML reads {password: ab,cd} as having a
 		// field cd.
 		case field.Shape == command.Empty:
-			return field.Faultf("unknown field without a value; expected %s", expected)
+			return field.Errorf("unknown field without a value; expected %s", expected)
 		default:
-			return field.Faultf("unknown field %q; expected %s", field.Key, expected)
+			return field.Errorf("unknown field %q; expected %s", field.Key, expected)
 		}
 	}
 	return nil
@@ -198,12 +198,12 @@ func texts(n *command.Node, key string) (list []string, err error) {
 	field := n.Get(key)
 	for _, item := range field.Each() {
 		if item.Text == "" {
-			return nil, item.Faultf("%s: expected a value that is not empty", key)
+			return nil, item.Errorf("%s: expected a value that is not empty", key)
 		}
 		list = append(list, item.Text)
 	}
 	if field != nil && len(list) == 0 {
-		return nil, field.Faultf("%s has no value", key)
+		return nil, field.Errorf("%s has no value", key)
 	}
 	return list, nil
 }
@@ -212,7 +212,7 @@ func texts(n *command.Node, key string) (list []string, err error) {
 // is an error.
 func single(n *command.Node, key string) (string, error) {
 	if field := n.Get(key); field != nil && field.Text == "" {
-		return "", field.Faultf("%s: expected a single value that is not empty", key)
+		return "", field.Errorf("%s: expected a single value that is not empty", key)
 	}
 	return n.TextAt(key), nil
 }
@@ -220,7 +220,7 @@ func single(n *command.Node, key string) (string, error) {
 // required returns the scalar value of a field that must be present. n must not be nil.
 func required(n *command.Node, key string) (string, error) {
 	if n.Get(key) == nil {
-		return "", n.Faultf("%s is missing", key)
+		return "", n.Errorf("%s is missing", key)
 	}
 	return single(n, key)
 }
@@ -234,7 +234,7 @@ func isSet(n *command.Node, key string) (bool, error) {
 	if word := strings.ToLower(field.Text); word == "true" || word == "false" {
 		return word == "true", nil
 	}
-	return false, field.Faultf("%s: expected true or false", key)
+	return false, field.Errorf("%s: expected true or false", key)
 }
 
 // operationsAt reads a field with ACL operations, given as a list or separated by commas.
@@ -244,7 +244,7 @@ func operationsAt(n *command.Node, key string) (list []access.Operation, err err
 		for word := range strings.SplitSeq(value, ",") {
 			op, ok := access.ParseOperation(strings.TrimSpace(word))
 			if !ok || op < access.All {
-				return nil, n.Get(key).Faultf("%s: unknown operation %q; expected %s", key, word, operationsHelp)
+				return nil, n.Get(key).Errorf("%s: unknown operation %q; expected %s", key, word, operationsHelp)
 			}
 			list = append(list, op)
 		}

@@ -69,7 +69,7 @@ func (o *quotaEntity) parsed(cmd *cobra.Command) (e kadm.ClientQuotaEntity, err 
 }
 
 // required returns the quota entity that the flags select, and fails if they select none.
-func (o *quotaEntity) needed(cmd *cobra.Command) (kadm.ClientQuotaEntity, error) {
+func (o *quotaEntity) required(cmd *cobra.Command) (kadm.ClientQuotaEntity, error) {
 	e, err := o.parsed(cmd)
 	if err == nil && len(e) == 0 {
 		err = failure.Usagef("whom is the quota for? Use --user, --client-id or --ip, or --default-user and so on")
@@ -89,12 +89,12 @@ func quotaKeys(suffix string) func(*cobra.Command, []string, string) ([]string, 
 
 func (a *App) quotaSetCommand() *cobra.Command {
 	var who quotaEntity
-	cmd := &cobra.Command{Use: "set KEY=VALUE...", Short: "Set quotas", Args: command.Words(1, command.NoMost), ValidArgsFunction: quotaKeys("="),
+	cmd := &cobra.Command{Use: "set KEY=VALUE...", Short: "Set quotas", Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: quotaKeys("="),
 		Example: "  holdfast quota set producer_byte_rate=10MiB consumer_byte_rate=50MiB --user billing\n" +
 			"  holdfast quota set request_percentage=50 --default-client-id\n" +
 			"  holdfast quota set connection_creation_rate=20 --ip 10.0.0.7",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
-			e, err := who.needed(cmd)
+			e, err := who.required(cmd)
 			if err != nil {
 				return err
 			}
@@ -154,7 +154,7 @@ func (a *App) quotaDeleteCommand() *cobra.Command {
 		ValidArgsFunction: quotaKeys(""),
 		Example:           "  holdfast quota delete --user billing\n  holdfast quota delete request_percentage --default-client-id",
 		RunE: command.Run(func(cmd *cobra.Command, keys []string) error {
-			e, err := who.needed(cmd)
+			e, err := who.required(cmd)
 			if err != nil {
 				return err
 			}
@@ -213,7 +213,7 @@ type listedQuota struct {
 
 func (a *App) quotaListCommand() *cobra.Command {
 	var who quotaEntity
-	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List quotas", Args: command.Words(0, 0),
+	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List quotas", Args: command.ArgRange(0, 0),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Example:           "  holdfast quota list\n  holdfast quota list --user billing\n  holdfast quota ls -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {

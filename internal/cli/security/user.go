@@ -139,7 +139,7 @@ func mechanismNames(list []kadm.ScramMechanism) (names []string) {
 
 func (a *App) userCreateCommand() *cobra.Command {
 	var o userPassword
-	cmd := &cobra.Command{Use: "create NAME", Short: "Create a user with a password", Args: command.Words(1, 1),
+	cmd := &cobra.Command{Use: "create NAME", Short: "Create a user with a password", Args: command.ArgRange(1, 1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Long: "Create a user who logs in with a password (SASL with SCRAM-SHA-256 or SCRAM-SHA-512).\n\n" +
 			"By default, the password is long and random. It is shown only once.",
@@ -199,7 +199,7 @@ func (a *App) userAlterCommand() *cobra.Command {
 	var o userPassword
 	var draw bool
 	cmd := &cobra.Command{Use: "alter NAME", Aliases: []string{"passwd"}, Short: "Change the password of a user",
-		Args: command.Words(1, 1), ValidArgsFunction: a.completeUsers,
+		Args: command.ArgRange(1, 1), ValidArgsFunction: a.completeUsers,
 		Long: "Change the password of a user. The old one is refused from then on, for every mechanism.\n" +
 			"Connections that are open stay open until the broker asks their clients to log in again.",
 		Example: "  holdfast user alter alice --ask-password\n  holdfast user alter alice --new-password          a random one\n" +
@@ -243,7 +243,7 @@ func (a *App) userAlterCommand() *cobra.Command {
 func (a *App) userDeleteCommand() *cobra.Command {
 	var yes, dryRun bool
 	cmd := &cobra.Command{Use: "delete NAME...", Aliases: []string{"rm"}, Short: "Delete users",
-		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.completeUsers,
+		Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.completeUsers,
 		Example: "  holdfast user delete alice --dry-run\n  holdfast user delete alice --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.deleteUsers(ctx, adm, args, yes, dryRun) })
@@ -303,7 +303,7 @@ func (a *App) warnOfRules(ctx context.Context, names []string) {
 	if err != nil {
 		return
 	}
-	rules, err := rights.FindACLs(ctx, a.Client, rulesOf(who)...)
+	rules, err := rights.FindACLs(ctx, a.Client, filtersFor(who)...)
 	if err != nil || len(rules) == 0 {
 		return // Stay silent on an error, because the caller may not be allowed to list ACLs.
 	}

@@ -40,7 +40,7 @@ func (s *PasswordSource) isGiven() bool { return s.file != "" || s.stdin || s.as
 
 // Password reads a password from s, or generates a random one if s names no source. The second result repeats the
 // password only if it was generated, so that the caller can show it.
-func (a *App) Password(s PasswordSource) (password, drawn string, err error) {
+func (a *App) Password(s PasswordSource) (password, generated string, err error) {
 	switch {
 	case s.ask:
 		password, err = a.typedPassword()
@@ -51,8 +51,8 @@ func (a *App) Password(s PasswordSource) (password, drawn string, err error) {
 	default:
 		random := make([]byte, 20)
 		env.NewReal().Rand.Read(random)
-		drawn = strings.ToLower(base32.StdEncoding.EncodeToString(random))
-		return drawn, drawn, nil
+		generated = strings.ToLower(base32.StdEncoding.EncodeToString(random))
+		return generated, generated, nil
 	}
 	if err == nil {
 		err = checkPassword(password)

@@ -53,7 +53,7 @@ type devBroker struct {
 	schemas string // where its schema registry listens; empty: nowhere
 	args    []string
 	cmd     *exec.Cmd
-	said    *prefixed
+	said    *prefixWriter
 	down    bool // it is not there, whoever started it
 	ours    bool // the process that runs is our child
 }
@@ -188,7 +188,7 @@ func (a *app) planCluster(o serverOptions, security *devSecurity) (*devCluster, 
 
 // planBroker is the i-th broker beside the first one.
 func (a *app) planBroker(first *config.Broker, i int) (*devBroker, error) {
-	id, dir := besideFirst(first, i)
+	id, dir := devBrokerAt(first, i)
 	b := &devBroker{ID: id, Dir: dir}
 	bind := first.Listeners[0].Bind
 	listener, err := countOn(bind.Host, int(bind.Port), i)
@@ -304,7 +304,7 @@ func (d *devCluster) launch(ctx context.Context, b *devBroker) error {
 	b.cmd.Args = append(b.cmd.Args, "--"+childFlag)
 	b.cmd.Env = d.a.Streams.Env
 	b.cmd.SysProcAttr = childOfDev()
-	b.said = &prefixed{prefix: fmt.Sprintf("broker %d: ", b.ID), to: command.Verbatim(d.a.Streams.Err)}
+	b.said = &prefixWriter{prefix: fmt.Sprintf("broker %d: ", b.ID), to: command.Verbatim(d.a.Streams.Err)}
 	b.cmd.Stdout, b.cmd.Stderr = b.said, b.said
 	if err := d.a.orphans.start(b.cmd); err != nil {
 		return fmt.Errorf("start broker %d: %w", b.ID, err)
@@ -329,7 +329,7 @@ func (d *devCluster) begin(ctx context.Context) error {
 		return err
 	}
 	var err error
-	if d.secured, err = d.security.as(d.a, devAdmin); err != nil {
+	if d.secured, err = d.security.loginAs(d.a, devAdmin); err != nil {
 		return err
 	}
 	if err := d.await(ctx, d.missing); err != nil {
@@ -350,7 +350,7 @@ func (d *devCluster) await(ctx context.Context, look func(context.Context) error
 		select {
 		case b := <-d.ended:
 			b.ours = false
-			if d.goOnWithout(b) {
+			if d.dropIfRetired(b) {
 				continue
 			}
 			return fmt.Errorf("broker %d (process %d) exited during its start: %s", b.ID, b.PID, b.cmd.ProcessState)

@@ -20,7 +20,7 @@ const (
 
 // devBrokerAt returns the node id and data directory of dev's broker number i, counted from 0, derived from those
 // of the first broker.
-func besideFirst(first *config.Broker, i int) (id int, dir string) {
+func devBrokerAt(first *config.Broker, i int) (id int, dir string) {
 	id, dir = int(max(first.NodeID, 1))+i, first.DataDir
 	if i > 0 {
 		dir += "-" + strconv.Itoa(i+1)
@@ -32,7 +32,7 @@ func besideFirst(first *config.Broker, i int) (id int, dir string) {
 // run added.
 func (a *app) countBrokers(o serverOptions, first *config.Broker) int {
 	for n := connect.DevBrokersMax; n > o.brokers; n-- {
-		id, dir := besideFirst(first, n-1)
+		id, dir := devBrokerAt(first, n-1)
 		if !a.isDirOf(dir, id) {
 			continue
 		}
@@ -59,7 +59,7 @@ func (a *app) isDirOf(dir string, id int) bool {
 
 // dropIfRetired removes a broker that exited during startup from the dev cluster, if it exited because it was
 // decommissioned and is not the last one. It reports whether it did so.
-func (d *devCluster) goOnWithout(b *devBroker) bool {
+func (d *devCluster) dropIfRetired(b *devBroker) bool {
 	if b.cmd.ProcessState.ExitCode() != exitRetired || len(d.brokers) == 1 {
 		return false
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // prefixWriter writes each line with a prefix. It is safe for concurrent use.
-type prefixed struct {
+type prefixWriter struct {
 	prefix string
 	to     io.Writer
 
@@ -18,14 +18,14 @@ type prefixed struct {
 }
 
 // hold buffers all further output until release is called. Output beyond prefixedHeldMax is dropped.
-func (p *prefixed) hold() {
+func (p *prefixWriter) hold() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.held = new(bytes.Buffer)
 }
 
 // release writes the output buffered since hold, and ends the buffering.
-func (p *prefixed) release() {
+func (p *prefixWriter) release() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.held != nil {
@@ -40,7 +40,7 @@ const (
 )
 
 // Write implements io.Writer.
-func (p *prefixed) Write(b []byte) (int, error) {
+func (p *prefixWriter) Write(b []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.part = append(p.part, b...)

@@ -55,7 +55,7 @@ func (a *app) claimRegistry(o *serverOptions) (r devRegistry) {
 		// Leave the port free: the external registry starts after the brokers, and may need it.
 		return devRegistry{whyOff: registry.URLProperty + " names another one"}
 	}
-	front, err := listenAlone(devRegistryAddress)
+	front, err := listenExclusive(devRegistryAddress)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		r.whyOff = devRegistryAddress + " is in use"
@@ -69,7 +69,7 @@ func (a *app) claimRegistry(o *serverOptions) (r devRegistry) {
 
 // listenExclusive listens on `address`, but fails if another program already listens on that port on all
 // interfaces. macOS would allow both, and send that program's local clients here.
-func listenAlone(address string) (net.Listener, error) {
+func listenExclusive(address string) (net.Listener, error) {
 	if runtime.GOOS != "linux" && ops.Listens(address) {
 		return nil, syscall.EADDRINUSE
 	}

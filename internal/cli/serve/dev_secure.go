@@ -127,7 +127,7 @@ func (a *app) keptPassword(file string) (string, error) {
 }
 
 // loginAs returns the TLS and SASL configuration for connecting as `user`.
-func (s *devSecurity) as(a *app, user string) (ops.Secured, error) {
+func (s *devSecurity) loginAs(a *app, user string) (ops.Secured, error) {
 	return a.secureBy("security.protocol="+client.SASLSSL, "sasl.mechanism="+kafka.ScramSHA512, "ssl.ca.location="+s.file("ca.pem"),
 		"sasl.username="+user, "sasl.password="+s.passwords[user])
 }

@@ -21,7 +21,7 @@ ready, in Kafka's words for those who wait for them: [KafkaRaftServer nodeId=%[1
 
 // printReadyLines prints readyLines once /readyz passes. Any earlier, a test would write to a broker that still
 // rejects requests.
-func (a *app) sayReadyLines(ctx context.Context, running command.Running) {
+func (a *app) printReadyLines(ctx context.Context, running command.Running) {
 	for !running.Ready() {
 		if !clock.Wait(ctx, a.Streams.Clock, readyPause, nil) {
 			return

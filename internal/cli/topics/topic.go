@@ -151,7 +151,7 @@ type topicCreate struct {
 
 func (a *App) topicCreateCommand() *cobra.Command {
 	var o topicCreate
-	cmd := &cobra.Command{Use: "create NAME...", Short: "Create topics", Args: command.Words(1, command.NoMost), ValidArgsFunction: cobra.NoFileCompletions,
+	cmd := &cobra.Command{Use: "create NAME...", Short: "Create topics", Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast topic create orders -p 6\n" +
 			"  holdfast topic create audit -p 1 --set retention.ms=-1 --set acks.policy=reject\n" +
 			"  holdfast topic create orders --if-not-exists",
@@ -175,7 +175,7 @@ func (a *App) createTopics(ctx context.Context, adm *kadm.Client, names []string
 		return err
 	}
 	a.warnCosts(settings)
-	warner := copiesWarner{a: a}
+	warner := replicationWarner{a: a}
 	create := adm.CreateTopics
 	done := "created"
 	if o.dryRun {

@@ -26,9 +26,9 @@ What could not be asked is unknown, and the exit status is then 11. Otherwise it
 figures say. Most figures need DESCRIBE on the cluster, and those of the backup an administrator.`
 
 func (a *App) topicAccountCommand() *cobra.Command {
-	var standby connect.Other
+	var standby connect.SecondCluster
 	cmd := &cobra.Command{Use: "account NAME", Short: "Follow a topic's records from its producers to its groups",
-		Args: command.Words(1, 1), ValidArgsFunction: a.CompleteTopics, Long: topicAccountLong,
+		Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteTopics, Long: topicAccountLong,
 		Example: "  holdfast topic account orders\n  holdfast topic account orders --standby-profile standby -O json"}
 	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) error {
 		own, err := a.ClientConfig()
@@ -58,7 +58,7 @@ func (a *App) topicAccountCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			a.Silence.Stop()
+			a.NoAnswerTimer.Stop()
 			return a.printAccount(found)
 		})
 	})
@@ -68,7 +68,7 @@ func (a *App) topicAccountCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *App) linksAt(ctx context.Context, other *connect.Other, c ops.ClientConfig) (mirrorcall.Links, error) {
+func (a *App) linksAt(ctx context.Context, other *connect.SecondCluster, c ops.ClientConfig) (mirrorcall.Links, error) {
 	client, err := other.Connect(ctx, a.App, c)
 	if err != nil {
 		return mirrorcall.Links{}, err
@@ -86,7 +86,7 @@ func (a *App) printAccount(found account.Account) error {
 		_, err := io.WriteString(a.Streams.Out, accountText(found))
 		return err
 	}})
-	if !found.IsAnswered() && (err == nil || command.QuietEnd(err)) {
+	if !found.IsAnswered() && (err == nil || command.IsBrokenPipe(err)) {
 		return command.Exit(command.ExitUnknown)
 	}
 	return err

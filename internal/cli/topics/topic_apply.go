@@ -48,7 +48,7 @@ and goes on, so try --dry-run there.`
 func (a *App) topicApplyCommand() *cobra.Command {
 	var files []string
 	var dryRun, yes bool
-	cmd := &cobra.Command{Use: "apply -f FILE", Short: "Create and change topics to match a file", Long: topicApplyLong, Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+	cmd := &cobra.Command{Use: "apply -f FILE", Short: "Create and change topics to match a file", Long: topicApplyLong, Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast topic describe orders -O yaml > orders.yaml\n  holdfast topic apply -f orders.yaml --dry-run\n  holdfast topic apply -f orders.yaml",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			wanted, err := topicsOfFiles(a, files)
@@ -322,7 +322,7 @@ func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedT
 			factors[w.Topic] = int(w.Replicas)
 		}
 	}
-	if all, err = intendedTopics(ctx, a, all, factors); err != nil {
+	if all, err = withTargetReplicas(ctx, a, all, factors); err != nil {
 		return nil, nil, err
 	}
 	var configs kadm.ResourceConfigs
@@ -381,7 +381,7 @@ func (a *App) createStep(adm *kadm.Client, w wantedTopic) applyStep {
 		}
 		resp, err := create(ctx, partitions, factor, settings, w.Topic)
 		if check && err == nil { // every step is checked before any is made
-			(&copiesWarner{a: a}).created(ctx, resp[w.Topic], factor, settings)
+			(&replicationWarner{a: a}).created(ctx, resp[w.Topic], factor, settings)
 			a.warnMissingGroups(w.Topic, plan.MissingGroups(ctx, adm, plan.NamedIn(settings)))
 		}
 		return resp[w.Topic].ErrMessage, display.CmpOr(err, resp[w.Topic].Err)

@@ -52,7 +52,7 @@ func (a *App) backupOf(ctx context.Context, t kadm.TopicDetail, partition int32)
 
 // addArchiveHint takes the error for a deleted topic that is not kept any more. If the cluster has a backup
 // archive, it adds the hint to restore the topic from there.
-func (a *App) orFromArchive(ctx context.Context, err error, topic string) error {
+func (a *App) addArchiveHint(ctx context.Context, err error, topic string) error {
 	if f, is := errors.AsType[*failure.Failure](err); is && f.Code == failure.Failed && a.archiveOutline(ctx).Archive != "" {
 		f.Fix += fmt.Sprintf("\nThe archive may still have it: `%s`.", commandHere(a, "archive restore").With("--topic", topic))
 	}

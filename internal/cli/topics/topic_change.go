@@ -33,7 +33,7 @@ type TopicAlter struct {
 func (a *App) topicAlterCommand() *cobra.Command {
 	var o TopicAlter
 	cmd := &cobra.Command{Use: "alter NAME...", Aliases: []string{"alter-config"}, Short: "Change settings, partitions or replicas of topics",
-		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteTopics,
+		Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.CompleteTopics,
 		Example: "  holdfast topic alter orders --set retention.ms=86400000\n  holdfast topic alter orders --delete retention.ms\n  holdfast topic alter orders -p 12 --dry-run\n  holdfast topic alter orders --replicas 3       copy it to more brokers",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("replicas") {
@@ -218,7 +218,7 @@ func changeText(s plan.Settings, changes []kadm.AlterConfig, had, partitions int
 func (a *App) topicAddPartitionsCommand() *cobra.Command {
 	var o TopicAlter
 	var more int
-	cmd := &cobra.Command{Use: "add-partitions NAME...", Short: "Add partitions to topics", Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteTopics,
+	cmd := &cobra.Command{Use: "add-partitions NAME...", Short: "Add partitions to topics", Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.CompleteTopics,
 		Long: "Add partitions to topics. New records may then go to another partition than older ones with\n" +
 			"the same key, and be read before them.",
 		Example: "  holdfast topic add-partitions orders -n 3        three more\n  holdfast topic add-partitions orders -n 3 --dry-run",
@@ -291,7 +291,7 @@ func (o topicTrim) list(ctx context.Context, ask func(context.Context, ...string
 func (a *App) topicTrimCommand() *cobra.Command {
 	var o topicTrim
 	cmd := &cobra.Command{Use: "trim NAME", Aliases: []string{"trim-prefix"}, Short: "Delete the oldest records of a topic permanently",
-		Args: command.Words(1, 1), ValidArgsFunction: a.CompleteTopics,
+		Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteTopics,
 		Long:    topicTrimLong,
 		Example: "  holdfast topic trim orders -o 1000 -p 0 --dry-run\n  holdfast topic trim orders -o @2026-01-31 --yes\n  holdfast topic trim orders -o end --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
@@ -351,7 +351,7 @@ func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 	}
 	waiting := settings[topic].Waiting()
 	if lost > 0 {
-		if err := a.allowPassing(topic, waiting, waiting.PassedBy(ctx, adm, topic, from, to), o); err != nil {
+		if err := a.allowUnreadTrim(topic, waiting, waiting.PassedBy(ctx, adm, topic, from, to), o); err != nil {
 			return err
 		}
 	}

@@ -39,7 +39,7 @@ type topicCompact struct {
 func (a *App) topicCompactCommand() *cobra.Command {
 	var o topicCompact
 	cmd := &cobra.Command{Use: "compact NAME|PATTERN...", Short: "Compact topics now: keep the newest record of each key",
-		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteTopics, Long: topicCompactLong,
+		Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.CompleteTopics, Long: topicCompactLong,
 		Example: "  holdfast topic compact prices --dry-run     about how many records would go\n  holdfast topic compact prices",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.compactTopics(ctx, adm, args, o) })
@@ -88,7 +88,7 @@ func (a *App) compactTopics(ctx context.Context, adm *kadm.Client, names []strin
 				shell.Holdfast("topic alter", name).With("--set", "cleanup.policy=compact"))
 		}
 	}
-	a.Silence.Stop()
+	a.NoAnswerTimer.Stop()
 	var list []topicResult
 	var firstErr error
 	for _, name := range names {
@@ -129,8 +129,8 @@ func choosePartitions(d kadm.TopicDetail, named []int32) error {
 
 // These are the first and the longest pause between polls of the brokers' compaction progress.
 const (
-	compactEveryFirst = 20 * time.Millisecond
-	compactEveryMost  = time.Second
+	compactPollFirst = 20 * time.Millisecond
+	compactPollMax   = time.Second
 )
 
 // compactTopic asks the topic's in-sync replicas to compact now and, if `wait` is set, waits until they finish.
@@ -157,7 +157,7 @@ func (a *App) compactTopic(ctx context.Context, adm *kadm.Client, d kadm.TopicDe
 	var sum compactedSum
 	ran := map[plan.Replica]bool{}
 	ask, began, told := maps.Clone(todo), a.Streams.Clock.Now(), false
-	for pause := compactEveryFirst; ; pause = min(2*pause, compactEveryMost) {
+	for pause := compactPollFirst; ; pause = min(2*pause, compactPollMax) {
 		reports, err := plan.AskReplicas(ctx, a.Client, d.Topic, wire.OffsetCompact, ask)
 		if err != nil {
 			return "", "", err

@@ -29,7 +29,7 @@ func (a *App) alterReplicas(ctx context.Context, adm *kadm.Client, names []strin
 	for _, name := range names {
 		wanted[name] = o.replicas
 	}
-	if all, err = intendedTopics(ctx, a, all, wanted); err != nil {
+	if all, err = withTargetReplicas(ctx, a, all, wanted); err != nil {
 		return err
 	}
 	if o.replicas == 1 {

@@ -33,7 +33,7 @@ command says beforehand if the deletion will be final.`
 
 // deletionInfoTimeout limits the informational requests of `topic delete`, such as whether the cluster keeps
 // deleted topics. The deletion does not depend on their responses.
-const keepingMax = 3 * time.Second
+const deletionInfoTimeout = 3 * time.Second
 
 type topicDelete struct {
 	*App
@@ -43,7 +43,7 @@ type topicDelete struct {
 func topicDeleteCommand(a *App) *cobra.Command {
 	o := &topicDelete{App: a}
 	cmd := &cobra.Command{Use: "delete NAME...", Aliases: []string{"rm"}, Short: "Delete topics and their records", Long: topicDeleteLong,
-		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteTopics,
+		Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.CompleteTopics,
 		Example: "  holdfast topic delete orders --dry-run     what would be lost\n  holdfast topic delete orders --yes\n" +
 			"  holdfast topic delete orders --now         keep nothing",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
@@ -62,15 +62,15 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 	if err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, keepingMax)
+	limited, cancel := context.WithTimeout(ctx, deletionInfoTimeout)
 	keeping, unknown := ops.Keeping(limited, o.Conn)
 	cancel()
 	for i := range deletions {
 		deletions[i].FindDeadLetterGroups(ctx, o.Client)
 	}
-	planned, total := recordsIn(deletions)
-	outlook, note := outlookOf(keeping, unknown, o.now, deletions)
-	if err := o.guardMovedGroups(ctx, names, outlook != final && outlook != undoUncertain); err != nil {
+	planned, total := deletionPlan(deletions)
+	outlook, note := undoOutcome(keeping, unknown, o.now, deletions)
+	if err := o.guardMovedGroups(ctx, names, outlook != undoImpossible && outlook != undoUncertain); err != nil {
 		return err
 	}
 	if o.dryRun {
@@ -93,18 +93,18 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 	}
 	var kept []planner.DeletedTopic
 	if unknown == nil {
-		limited, cancel := context.WithTimeout(ctx, keepingMax)
+		limited, cancel := context.WithTimeout(ctx, deletionInfoTimeout)
 		defer cancel()
 		// If this request fails, the output simply does not promise that a topic can be undeleted.
 		after, _ := ops.Deletions(limited, o.Conn)
-		kept = lasting(after, deletions)
+		kept = stillKept(after, deletions)
 	}
 	return o.printResults(names, answers, kept)
 }
 
 // stillKept returns the deleted topics that the cluster keeps, without those of `topics` that have a replica on a
 // nearly full disk and so may be purged at once.
-func lasting(after planner.Deletions, topics []plan.TopicDeletion) []planner.DeletedTopic {
+func stillKept(after planner.Deletions, topics []plan.TopicDeletion) []planner.DeletedTopic {
 	isCrowded := func(id int32) bool { return slices.Contains(after.Crowded, kafka.BrokerID(id)) }
 	return slices.DeleteFunc(slices.Clone(after.Topics), func(d planner.DeletedTopic) bool {
 		return slices.ContainsFunc(topics, func(t plan.TopicDeletion) bool {
@@ -114,18 +114,18 @@ func lasting(after planner.Deletions, topics []plan.TopicDeletion) []planner.Del
 }
 
 // These end the confirmation prompt of a deletion that cannot be undone, or that may not be undoable.
-const final, undoUncertain = "cannot be undone", "may be final"
+const undoImpossible, undoUncertain = "cannot be undone", "may be final"
 
 // undoOutcome says whether a deletion can be undone. The first result ends the confirmation prompt, and `note` is
 // an optional line that gives the reason.
-func outlookOf(keeping planner.Deletions, unknown error, now bool, topics []plan.TopicDeletion) (outlook, note string) {
+func undoOutcome(keeping planner.Deletions, unknown error, now bool, topics []plan.TopicDeletion) (outlook, note string) {
 	switch {
 	case now, errors.Is(unknown, ops.ErrNoSuchReport):
-		return final, ""
+		return undoImpossible, ""
 	case unknown != nil:
 		return undoUncertain, "The cluster does not tell whether it keeps deleted topics: " + unknown.Error()
 	case keeping.KeptForMs == 0:
-		return final, "The deletion is final: " + whyNoneKept
+		return undoImpossible, "The deletion is final: " + whyNoneKept
 	}
 	for _, id := range keeping.Crowded {
 		if slices.ContainsFunc(topics, func(t plan.TopicDeletion) bool { return slices.Contains(t.Brokers, int32(id)) }) {
@@ -134,13 +134,13 @@ func outlookOf(keeping planner.Deletions, unknown error, now bool, topics []plan
 				id, config.PurgeFillKey)
 		}
 	}
-	return "can be undone for " + spanText(keeping.KeptForMs) + ", unless the room is needed sooner", ""
+	return "can be undone for " + durationText(keeping.KeptForMs) + ", unless the room is needed sooner", ""
 }
 
 const whyNoneKept = config.DeletedKeptForKey + " is 0, or the upgrade of the cluster is not finalised."
 
 // durationText formats milliseconds as a duration without trailing zero units, such as "24h" instead of "24h0m0s".
-func spanText(millis int64) string {
+func durationText(millis int64) string {
 	text := (time.Duration(millis) * time.Millisecond).String()
 	if strings.HasSuffix(text, "m0s") {
 		text = strings.TrimSuffix(text, "0s")
@@ -153,7 +153,7 @@ func spanText(millis int64) string {
 
 // deletionPlan returns a "would-delete" result that describes each topic's contents, and the total number of
 // records.
-func recordsIn(deletions []plan.TopicDeletion) (list []topicResult, total int64) {
+func deletionPlan(deletions []plan.TopicDeletion) (list []topicResult, total int64) {
 	for _, d := range deletions {
 		total += d.Records
 		detail := fmt.Sprintf("%d partitions, %s %d records", d.Partitions, about(d.AtMost), d.Records)
@@ -219,7 +219,7 @@ func (o *topicDelete) printResults(names []string, answers map[string]kmsg.Delet
 		}
 		r, id := topicResult{Topic: name, Result: "deleted"}, kafka.UUID(answer.TopicID).String()
 		if at := slices.IndexFunc(kept, func(d planner.DeletedTopic) bool { return d.ID == id }); at >= 0 {
-			r.ID, r.KeptUntil, r.Detail = id, kept[at].KeptUntil, "kept until "+momentText(kept[at].KeptUntil)
+			r.ID, r.KeptUntil, r.Detail = id, kept[at].KeptUntil, "kept until "+timeText(kept[at].KeptUntil)
 			line := commandHere(o.App, "topic undelete", name)
 			if slices.ContainsFunc(kept, func(d planner.DeletedTopic) bool { return d.Topic == name && d.ID != id }) {
 				line = line.With("--id", id)
@@ -244,7 +244,7 @@ func (o *topicDelete) printResults(names []string, answers map[string]kmsg.Delet
 	return err
 }
 
-func momentText(at kafka.Timestamp) string {
+func timeText(at kafka.Timestamp) string {
 	return time.UnixMilli(int64(at)).UTC().Format(time.RFC3339)
 }
 

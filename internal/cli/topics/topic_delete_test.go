@@ -15,7 +15,7 @@ func TestOutlook_ACrowdedDiskCountsIfTheTopicIsOnIt(t *testing.T) {
 		on            int32
 		verdict, note string
 	}{{3, "can be undone for 1h30m,", ""}, {4, "may be final", "broker 4 is fuller than"}} {
-		verdict, note := outlookOf(keeping, nil, false, []plan.TopicDeletion{{Brokers: []int32{1, c.on}}})
+		verdict, note := undoOutcome(keeping, nil, false, []plan.TopicDeletion{{Brokers: []int32{1, c.on}}})
 		if !strings.HasPrefix(verdict, c.verdict) || !strings.Contains(note, c.note) {
 			t.Errorf("on broker %d: %q, %q", c.on, verdict, note)
 		}
@@ -24,7 +24,7 @@ func TestOutlook_ACrowdedDiskCountsIfTheTopicIsOnIt(t *testing.T) {
 
 func TestLasting_PromisesNothingOnACrowdedDisk(t *testing.T) {
 	after := planner.Deletions{Crowded: []kafka.BrokerID{4}, Topics: []planner.DeletedTopic{{Topic: "a"}, {Topic: "b"}}}
-	kept := lasting(after, []plan.TopicDeletion{{Topic: "a", Brokers: []int32{1, 4}}, {Topic: "b", Brokers: []int32{1, 3}}})
+	kept := stillKept(after, []plan.TopicDeletion{{Topic: "a", Brokers: []int32{1, 4}}, {Topic: "b", Brokers: []int32{1, 3}}})
 	if len(kept) != 1 || kept[0].Topic != "b" {
 		t.Errorf("kept: %v", kept)
 	}

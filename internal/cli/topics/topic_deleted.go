@@ -164,7 +164,7 @@ func listDeleted(ctx context.Context, a *App, names []string) error {
 		}
 		var grid [][]any
 		for _, t := range list {
-			row := []any{t.Topic, t.Partitions, display.BytesText(t.Bytes), momentText(t.DeletedAt), momentText(t.KeptUntil), t.ID}
+			row := []any{t.Topic, t.Partitions, display.BytesText(t.Bytes), timeText(t.DeletedAt), timeText(t.KeptUntil), t.ID}
 			if wide {
 				row = append(row, display.Dash(string(t.By)), t.Reused)
 			}

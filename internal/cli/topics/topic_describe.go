@@ -87,7 +87,7 @@ func (a *App) topicDescribeCommand() *cobra.Command {
 	var o topicDescribe
 	cmd := &cobra.Command{Use: "describe NAME|PATTERN...", Aliases: []string{"desc", "info"},
 		Short: "Show partitions, offsets and settings of topics",
-		Args:  command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteTopics,
+		Args:  command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.CompleteTopics,
 		Long: topicDescribeLong,
 		Example: "  holdfast topic describe orders\n  holdfast topic describe 'orders-*' --short\n" +
 			"  holdfast topic describe orders --rate 2s\n  holdfast topic describe orders --all-configs -O yaml",
@@ -135,7 +135,7 @@ func (a *App) describeTopics(ctx context.Context, adm *kadm.Client, names []stri
 			return fmt.Errorf("describe topic %s: %w", name, err)
 		}
 	}
-	var unknown unknowns
+	var unknown missingInfo
 	list, err := a.withOffsets(ctx, adm, names, details, &unknown)
 	if err != nil {
 		return err
@@ -194,7 +194,7 @@ func namesOf(list []DescribedTopic) []string {
 // topicsAtOnce bounds a question about topics whose answer is large: all settings of 10,000 topics are 400,000 values.
 const topicsAtOnce = 500
 
-func describeSettings(ctx context.Context, adm *kadm.Client, list []DescribedTopic, all bool, unknown *unknowns) error {
+func describeSettings(ctx context.Context, adm *kadm.Client, list []DescribedTopic, all bool, unknown *missingInfo) error {
 	var lacking []string
 	var why error
 	for some := range slices.Chunk(list, topicsAtOnce) {
@@ -241,7 +241,7 @@ func knownFromBefore(ctx context.Context, open []ops.Door) string {
 
 // withOffsets describes the topics with the first and the last offset of every partition, and the rate of the last minute.
 // The questions go at once, or a leader that does not answer the first would leave no time for the others.
-func (a *App) withOffsets(ctx context.Context, adm *kadm.Client, names []string, details kadm.TopicDetails, unknown *unknowns) (
+func (a *App) withOffsets(ctx context.Context, adm *kadm.Client, names []string, details kadm.TopicDetails, unknown *missingInfo) (
 	[]DescribedTopic, error) {
 	partitions := 0
 	for _, d := range details {

@@ -41,7 +41,7 @@ type election struct {
 func topicElectCommand(a *App) *cobra.Command {
 	var o topicElect
 	cmd := &cobra.Command{Use: "elect NAME", Short: "Choose the leaders of partitions among their in-sync replicas", Long: topicElectLong,
-		Args: command.Words(1, 1), ValidArgsFunction: a.CompleteTopics,
+		Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteTopics,
 		Example: "  holdfast topic elect orders\n  holdfast topic elect orders -p 0,3 --leader 2",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if !cmd.Flags().Changed("leader") {
@@ -57,12 +57,12 @@ func topicElectCommand(a *App) *cobra.Command {
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
-	command.AlsoSpelled(cmd, "partitions", "partition")
+	command.AddFlagAlias(cmd, "partitions", "partition")
 	return cmd
 }
 
 func (o topicElect) run(ctx context.Context, a *App, adm *kadm.Client, name string) error {
-	t, err := placingOf(ctx, adm, name)
+	t, err := fetchAssignment(ctx, adm, name)
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (o topicElect) run(ctx context.Context, a *App, adm *kadm.Client, name stri
 	if err != nil {
 		return err
 	}
-	notElected, err := e.hold(ctx, adm)
+	notElected, err := e.send(ctx, adm)
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (o topicElect) run(ctx context.Context, a *App, adm *kadm.Client, name stri
 
 // plan works out the replica reordering and the elections that are needed. It fails as a whole if any partition
 // cannot get the requested leader.
-func (o topicElect) plan(t placing) (e election, err error) {
+func (o topicElect) plan(t topicAssignment) (e election, err error) {
 	chosen, err := t.chosen(o.partitions)
 	if err != nil {
 		return e, err
@@ -129,7 +129,7 @@ func (o topicElect) plan(t placing) (e election, err error) {
 	return e, nil
 }
 
-func mayLead(t placing, p kadm.PartitionDetail, id int32) error {
+func mayLead(t topicAssignment, p kadm.PartitionDetail, id int32) error {
 	refuse := func(why string, fix string, args ...any) error {
 		return failure.WithFix(fmt.Errorf("broker %d cannot lead %s/%d: %s", id, display.Clean(t.Topic), p.Partition, why),
 			"Nothing was changed. "+fix+" -p chooses other partitions.", args...)
@@ -151,7 +151,7 @@ func mayLead(t placing, p kadm.PartitionDetail, id int32) error {
 
 // send requests the preferred leader elections and records per-partition errors in e.list. `refused` is the first
 // such error.
-func (e election) hold(ctx context.Context, adm *kadm.Client) (refused, err error) {
+func (e election) send(ctx context.Context, adm *kadm.Client) (refused, err error) {
 	ctx, cancel := context.WithTimeout(ctx, ops.RequestTimeout)
 	defer cancel()
 	answers, err := adm.ElectLeaders(ctx, kadm.ElectPreferredReplica, e.elect)

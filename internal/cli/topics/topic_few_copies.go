@@ -10,19 +10,19 @@ import (
 )
 
 // replicationWarner warns about new topics that get too few replicas.
-type copiesWarner struct {
-	a       *App
-	ownSaid bool
+type replicationWarner struct {
+	a            *App
+	warnedSingle bool
 }
 
 // created warns if a newly created topic has too few replicas. `factor` and `settings` are the requested
 // replication factor and configs.
-func (w *copiesWarner) created(ctx context.Context, r kadm.CreateTopicResponse, factor int16, settings map[string]*string) {
+func (w *replicationWarner) created(ctx context.Context, r kadm.CreateTopicResponse, factor int16, settings map[string]*string) {
 	switch few := plan.CopiesOf(r, factor, settings); {
 	case few.Warning != "":
 		w.a.Talk("warning: %s: %s", r.Topic, few.Warning)
-	case few.Single && !w.ownSaid:
-		w.ownSaid = true
+	case few.Single && !w.warnedSingle:
+		w.warnedSingle = true
 		if brokers, err := ops.ListBrokers(ctx, w.a.Client); err == nil {
 			w.a.warnOneCopy(len(brokers))
 		}

@@ -17,12 +17,12 @@ func topicsIn(document *command.Node) (topics any, others int, err error) {
 	switch kind := document.Kind(); kind {
 	case "":
 	case "KafkaTopic":
-		short, err := ofStrimzi(document)
+		short, err := fromStrimzi(document)
 		return []any{short}, 0, err
 	case "KafkaUser", "Secret":
 		return nil, 1, nil
 	default:
-		return nil, 0, document.Faultf("a resource of kind %s is not a KafkaTopic", display.Clean(kind))
+		return nil, 0, document.Errorf("a resource of kind %s is not a KafkaTopic", display.Clean(kind))
 	}
 	if document.Get("topics") == nil && document.Get("users") == nil && document.Get("quotas") == nil {
 		if document.Shape == command.Map {
@@ -39,7 +39,7 @@ func topicsIn(document *command.Node) (topics any, others int, err error) {
 		case "users", "quotas":
 			others++
 		default:
-			return nil, 0, section.Faultf("unknown field %q; expected topics, users or quotas", section.Key)
+			return nil, 0, section.Errorf("unknown field %q; expected topics, users or quotas", section.Key)
 		}
 	}
 	return topics, others, nil
@@ -57,7 +57,7 @@ func topicsSection(section *command.Node) (any, error) {
 		case topic.Shape == command.Empty:
 			short = map[string]any{}
 		case !isMap || topic.Get("name") != nil || topic.Get("topic") != nil:
-			return nil, topic.Faultf("expected a list of topics, or NAME: with partitions, replicas and configs below it")
+			return nil, topic.Errorf("expected a list of topics, or NAME: with partitions, replicas and configs below it")
 		}
 		short["name"] = topic.Key
 		list = append(list, short)
@@ -66,7 +66,7 @@ func topicsSection(section *command.Node) (any, error) {
 }
 
 // fromStrimzi converts a Strimzi KafkaTopic resource to the short form (name, partitions, replicas, configs).
-func ofStrimzi(resource *command.Node) (map[string]any, error) {
+func fromStrimzi(resource *command.Node) (map[string]any, error) {
 	short := map[string]any{"name": resource.TextAt("metadata", "name")}
 	if spec := resource.Get("spec"); spec != nil {
 		for _, field := range spec.Items {
@@ -78,12 +78,12 @@ func ofStrimzi(resource *command.Node) (map[string]any, error) {
 			case "config":
 				short["configs"] = field.Plain()
 			default:
-				return nil, field.Faultf("KafkaTopic %v: spec.%s is unknown", short["name"], display.Clean(field.Key))
+				return nil, field.Errorf("KafkaTopic %v: spec.%s is unknown", short["name"], display.Clean(field.Key))
 			}
 		}
 	}
 	if short["name"] == "" {
-		return nil, resource.Faultf("a KafkaTopic has neither metadata.name nor spec.topicName")
+		return nil, resource.Errorf("a KafkaTopic has neither metadata.name nor spec.topicName")
 	}
 	return short, nil
 }

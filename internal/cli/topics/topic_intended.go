@@ -17,7 +17,7 @@ import (
 
 // withTargetReplicas returns a copy of `all` in which the topics in `wanted` list the replicas that they will have
 // once their reassignments complete. `wanted` maps topic names to the requested replication factor.
-func intendedTopics(ctx context.Context, a *App, all kadm.TopicDetails, wanted map[string]int) (kadm.TopicDetails, error) {
+func withTargetReplicas(ctx context.Context, a *App, all kadm.TopicDetails, wanted map[string]int) (kadm.TopicDetails, error) {
 	all = maps.Clone(all)
 	var unresolved kadm.TopicsSet
 	for name, n := range wanted {

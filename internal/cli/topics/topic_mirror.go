@@ -80,7 +80,7 @@ func (t DescribedTopic) mirrorLine() string {
 // source cluster may lack those offsets. It refuses a deletion that would lose them, unless --now is set. If the
 // mirrors cannot be listed, the deletion proceeds.
 func (o *topicDelete) guardMovedGroups(ctx context.Context, names []string, isKept bool) error {
-	ctx, cancel := context.WithTimeout(ctx, keepingMax)
+	ctx, cancel := context.WithTimeout(ctx, deletionInfoTimeout)
 	defer cancel()
 	all, _ := ops.Mirrors(ctx, o.Conn, "")
 	for _, l := range all.Links {

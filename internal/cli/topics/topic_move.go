@@ -34,7 +34,7 @@ type topicMove struct {
 }
 
 // topicAssignment holds a topic's replica assignment, its ongoing reassignments and the ids of the live brokers.
-type placing struct {
+type topicAssignment struct {
 	kadm.TopicDetail
 	running []int32
 	moves   map[int32]kadm.ListPartitionReassignmentsResponse
@@ -43,7 +43,7 @@ type placing struct {
 func topicMoveCommand(a *App) *cobra.Command {
 	var o topicMove
 	cmd := &cobra.Command{Use: "move NAME --to BROKERS", Short: "Move the replicas of partitions to other brokers", Long: topicMoveLong,
-		Args: command.Words(1, 1), ValidArgsFunction: a.CompleteTopics,
+		Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteTopics,
 		Example: "  holdfast topic move orders -p 0,3 --to 1,2,4 --wait 1h\n" +
 			"  holdfast topic move orders --to 1,2,4 --dry-run     all partitions\n  holdfast topic move orders --cancel",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
@@ -69,7 +69,7 @@ func topicMoveCommand(a *App) *cobra.Command {
 }
 
 func (o topicMove) run(ctx context.Context, a *App, adm *kadm.Client, name string) error {
-	t, err := placingOf(ctx, adm, name)
+	t, err := fetchAssignment(ctx, adm, name)
 	if err != nil {
 		return err
 	}
@@ -104,23 +104,23 @@ func (o topicMove) run(ctx context.Context, a *App, adm *kadm.Client, name strin
 
 // fetchAssignment fetches a topic's metadata and ongoing reassignments. A topic-level error, such as an unknown
 // topic, is returned in the result's Err.
-func placingOf(ctx context.Context, adm *kadm.Client, name string) (placing, error) {
+func fetchAssignment(ctx context.Context, adm *kadm.Client, name string) (topicAssignment, error) {
 	ctx, cancel := context.WithTimeout(ctx, ops.RequestTimeout)
 	defer cancel()
 	m, err := adm.Metadata(ctx, name)
 	if err != nil {
-		return placing{}, err
+		return topicAssignment{}, err
 	}
 	t, exists := m.Topics[name]
 	if !exists || t.Err != nil {
-		return placing{TopicDetail: kadm.TopicDetail{Topic: name, Err: display.CmpOr(t.Err, kerr.UnknownTopicOrPartition)}}, nil
+		return topicAssignment{TopicDetail: kadm.TopicDetail{Topic: name, Err: display.CmpOr(t.Err, kerr.UnknownTopicOrPartition)}}, nil
 	}
 	moves, err := adm.ListPartitionReassignments(ctx, kadm.TopicDetails{name: t}.TopicsSet())
-	return placing{TopicDetail: t, running: m.Brokers.NodeIDs(), moves: moves[name]}, err
+	return topicAssignment{TopicDetail: t, running: m.Brokers.NodeIDs(), moves: moves[name]}, err
 }
 
 // chosen validates and sorts the partitions in `named`. If `named` is empty, it returns all partitions.
-func (t placing) chosen(named []int32) ([]int32, error) {
+func (t topicAssignment) chosen(named []int32) ([]int32, error) {
 	if len(named) == 0 {
 		return slices.Sorted(slices.Values(t.Partitions.Numbers())), nil
 	}
@@ -138,7 +138,7 @@ func without(ids, others []int32) []int32 {
 
 // plan builds the reassignment request and the result for each partition. It refuses to lower the replication
 // factor, because a broker left out of --to by mistake would cost a replica.
-func (o topicMove) plan(t placing, sizes map[int32]int64) (list []topicResult, q kadm.AlterPartitionAssignmentsReq, err error) {
+func (o topicMove) plan(t topicAssignment, sizes map[int32]int64) (list []topicResult, q kadm.AlterPartitionAssignmentsReq, err error) {
 	for _, index := range o.partitions {
 		p := t.Partitions[index]
 		move, isMoving := t.moves[index]
@@ -199,7 +199,7 @@ func sendMoves(ctx context.Context, adm *kadm.Client, q kadm.AlterPartitionAssig
 	return refused, err
 }
 
-func (o topicMove) cancelMoves(ctx context.Context, a *App, adm *kadm.Client, t placing) error {
+func (o topicMove) cancelMoves(ctx context.Context, a *App, adm *kadm.Client, t topicAssignment) error {
 	var list []topicResult
 	var q kadm.AlterPartitionAssignmentsReq
 	for _, index := range o.partitions {

@@ -16,7 +16,7 @@ import (
 
 // replicaSizes returns the size in bytes of each replica, by partition and broker. Brokers that do not respond
 // promptly are left out.
-func replicaSizes(ctx context.Context, adm *kadm.Client, t placing) map[int32]map[int32]int64 {
+func replicaSizes(ctx context.Context, adm *kadm.Client, t topicAssignment) map[int32]map[int32]int64 {
 	ctx, cancel := context.WithTimeout(ctx, ops.DoorAnswerMax)
 	defer cancel()
 	// The error is ignored, because the sizes are only displayed.
@@ -41,7 +41,7 @@ func largest(byBroker map[int32]int64) (most int64) {
 }
 
 // largestReplicas returns the size of each partition's largest replica, in bytes.
-func largestReplicas(ctx context.Context, adm *kadm.Client, t placing) map[int32]int64 {
+func largestReplicas(ctx context.Context, adm *kadm.Client, t topicAssignment) map[int32]int64 {
 	sizes := map[int32]int64{}
 	for index, byBroker := range replicaSizes(ctx, adm, t) {
 		sizes[index] = largest(byBroker)
@@ -51,7 +51,7 @@ func largestReplicas(ctx context.Context, adm *kadm.Client, t placing) map[int32
 
 // unfinished returns the partitions whose replicas are not yet the target, with every new replica in the ISR. An
 // empty list of reassignments is not enough, because a broker may not have learnt of the reassignment yet.
-func (o topicMove) underWay(before, now placing) []int32 {
+func (o topicMove) unfinished(before, now topicAssignment) []int32 {
 	return slices.DeleteFunc(slices.Clone(o.partitions), func(index int32) bool {
 		p := now.Partitions[index]
 		_, isMoving := now.moves[index]
@@ -61,14 +61,14 @@ func (o topicMove) underWay(before, now placing) []int32 {
 
 // timeEstimator estimates the remaining time of a reassignment from how far the remaining bytes have fallen since
 // their peak.
-type pace struct {
+type timeEstimator struct {
 	since time.Time
 	from  int64
 }
 
-func (p *pace) text(now time.Time, left int64) string {
+func (p *timeEstimator) text(now time.Time, left int64) string {
 	if left > p.from {
-		*p = pace{now, left}
+		*p = timeEstimator{now, left}
 	}
 	text := display.BytesText(left) + " left"
 	if done := p.from - left; done > 0 {
@@ -77,14 +77,14 @@ func (p *pace) text(now time.Time, left int64) string {
 	return text
 }
 
-func awaitMoves(ctx context.Context, a *App, adm *kadm.Client, before placing, o topicMove) error {
-	var speed pace
+func awaitMoves(ctx context.Context, a *App, adm *kadm.Client, before topicAssignment, o topicMove) error {
+	var speed timeEstimator
 	err := connect.Follow(ctx, a.App, o.wait, func(ctx context.Context) (p connect.Progress, err error) {
-		now, err := placingOf(ctx, adm, before.Topic)
+		now, err := fetchAssignment(ctx, adm, before.Topic)
 		if err = display.CmpOr(err, now.Err); err != nil {
 			return p, err
 		}
-		open := o.underWay(before, now)
+		open := o.unfinished(before, now)
 		if len(open) == 0 {
 			a.Talk("%s: %d partition(s) are on brokers %v", display.Clean(now.Topic), len(o.partitions), o.to)
 			return p, nil

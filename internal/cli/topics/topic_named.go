@@ -42,7 +42,7 @@ func (t DescribedTopic) waitingLine() string {
 	}
 	limit := "without a limit"
 	if w.Ends {
-		limit = "until records are " + spanText(w.Max.Milliseconds()) + " old"
+		limit = "until records are " + durationText(w.Max.Milliseconds()) + " old"
 	}
 	return fmt.Sprintf("Retention waits for: %s  (%s)\n", groupsText(w.Groups), limit)
 }

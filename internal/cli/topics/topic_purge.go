@@ -29,7 +29,7 @@ type topicPurge struct {
 func topicPurgeCommand(a *App) *cobra.Command {
 	o := &topicPurge{App: a}
 	cmd := &cobra.Command{Use: "purge NAME|PATTERN...", Short: "Remove deleted topics permanently", Long: topicPurgeLong,
-		Args: command.Words(1, command.NoMost), ValidArgsFunction: completeDeletedNames(a),
+		Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: completeDeletedNames(a),
 		Example: "  holdfast topic purge orders --dry-run\n  holdfast topic purge 'test-*' --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if err := checkID(cmd, o.id); err != nil {
@@ -58,7 +58,7 @@ func (o *topicPurge) run(ctx context.Context, names []string) error {
 	for i, t := range chosen {
 		bytes += t.Bytes
 		list[i] = topicResult{Topic: t.Topic, ID: t.ID, Result: "would-purge",
-			Detail: fmt.Sprintf("%d partitions, %s, deleted at %s", t.Partitions, display.BytesText(t.Bytes), momentText(t.DeletedAt))}
+			Detail: fmt.Sprintf("%d partitions, %s, deleted at %s", t.Partitions, display.BytesText(t.Bytes), timeText(t.DeletedAt))}
 	}
 	if o.dryRun {
 		return o.resultsHere(list, nil)

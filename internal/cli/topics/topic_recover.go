@@ -58,7 +58,7 @@ ends it. The same goes for the transactions of a partition of __transaction_stat
 
 func (a *App) topicRecoverCommand() *cobra.Command {
 	o := topicRecover{}
-	cmd := &cobra.Command{Use: "recover NAME", Short: "Continue with a partition after losing records or replicas", Long: topicRecoverLong, Args: command.Words(1, 1), ValidArgsFunction: a.CompleteTopics,
+	cmd := &cobra.Command{Use: "recover NAME", Short: "Continue with a partition after losing records or replicas", Long: topicRecoverLong, Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteTopics,
 		Example: "  holdfast topic recover orders -p 0                show what is missing, or what each replica has\n" +
 			"  holdfast topic recover orders -p 0 --reason 'rm on the wrong disk' --yes\n" +
 			"  holdfast topic recover orders -p 0 --from 3       show what is lost if broker 3 leads\n" +
@@ -81,7 +81,7 @@ func (a *App) topicRecoverCommand() *cobra.Command {
 	f.StringVar(&o.undecided, "undecided", "", "commit or abort the transactions whose markers may be lost, where no index knows them")
 	f.Int32SliceVar(&o.without, "without", nil, "with a leader: brokers whose disks are lost for good; --yes removes their replicas")
 	f.BoolVarP(&o.execute, "yes", "y", false, "do it")
-	command.AlsoSpelled(cmd, "yes", "execute")
+	command.AddFlagAlias(cmd, "yes", "execute")
 	_ = cmd.MarkFlagRequired("partition")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
@@ -148,7 +148,7 @@ func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic stri
 	}
 	t := DescribeTopic(details[topic], nil, nil)
 	t.Partitions = slices.DeleteFunc(t.Partitions, func(p describedPartition) bool { return p.Partition != o.partition })
-	a.describeReplicas(ctx, adm, brokers, []DescribedTopic{t}, new(unknowns))
+	a.describeReplicas(ctx, adm, brokers, []DescribedTopic{t}, new(missingInfo))
 	r := recoveryOf(topic, &t.Partitions[0])
 	r.Cluster, r.Transactions = a.Target, lossOfTransactions(ctx, adm, topic)
 	if o.from >= 0 {

@@ -41,7 +41,7 @@ type describedReplica struct {
 // describeReplicas adds to the topics what their brokers say of the replicas, and
 // what a write waits for.
 func (a *App) describeReplicas(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDetails, list []DescribedTopic,
-	unknown *unknowns) []ops.Door {
+	unknown *missingInfo) []ops.Door {
 	open := a.Doors(ctx, adm, brokers)
 	statuses, silent := ops.ReplicaStatuses(ctx, open, namesOf(list))
 	told := indexReplicas(statuses)

@@ -45,7 +45,7 @@ type topicUndelete struct {
 func topicUndeleteCommand(a *App) *cobra.Command {
 	o := &topicUndelete{App: a}
 	cmd := &cobra.Command{Use: "undelete NAME", Short: "Bring a deleted topic back", Long: topicUndeleteLong,
-		Args: command.Words(1, 1), ValidArgsFunction: completeDeletedNames(a),
+		Args: command.ArgRange(1, 1), ValidArgsFunction: completeDeletedNames(a),
 		Example: "  holdfast topic undelete orders\n  holdfast topic undelete orders --as orders-old     if the name has been used since",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			switch {
@@ -77,7 +77,7 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 	}
 	all, err := deleted.chosen([]string{name}, o.id)
 	if err != nil {
-		return o.orFromArchive(ctx, err, name)
+		return o.addArchiveHint(ctx, err, name)
 	}
 	t := all[len(all)-1]
 	if len(all) > 1 && t.Partial {
@@ -112,7 +112,7 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 		noun = "partition"
 	}
 	r := topicResult{Topic: cmp.Or(o.as, name), ID: t.ID, Result: "undeleted",
-		Detail: fmt.Sprintf("%d %s, deleted at %s", t.Partitions, noun, momentText(t.DeletedAt))}
+		Detail: fmt.Sprintf("%d %s, deleted at %s", t.Partitions, noun, timeText(t.DeletedAt))}
 	if r.Topic != name {
 		r.Detail += " as " + display.Clean(name)
 	}
@@ -137,7 +137,7 @@ func (o *topicUndelete) lastIsPartial(all []planner.DeletedTopic) error {
 			undelete = undelete.With("--force")
 		}
 		fmt.Fprintf(&choices, "\n%s that was deleted at %s (%s):\n  %s",
-			what, momentText(t.DeletedAt), display.BytesText(t.Bytes), undelete)
+			what, timeText(t.DeletedAt), display.BytesText(t.Bytes), undelete)
 	}
 	return failure.WithFix(fmt.Errorf("%d deleted topics are called %s, and the last one is a partial copy, which may lack records",
 		len(all), display.Clean(all[0].Topic)), "Choose one by its id. Before --force, stop the clients of the copy.%s", &choices)

@@ -18,13 +18,13 @@ import (
 
 // missingInfo holds one warning line for each kind of information that `topic describe` failed to fetch. It omits
 // information that the user is not authorized to see, or that the brokers are too old to report.
-type unknowns []string
+type missingInfo []string
 
 var errLate = errors.New("no answer in time")
 
 // add records that `what` is unknown because of the error `why`. It does nothing if `why` is nil or an
 // authorization error.
-func (u *unknowns) add(what string, why error) {
+func (u *missingInfo) add(what string, why error) {
 	if _, denied := errors.AsType[*kadm.AuthError](why); why == nil || denied || errors.Is(why, kerr.ClusterAuthorizationFailed) {
 		return
 	}
@@ -35,7 +35,7 @@ func (u *unknowns) add(what string, why error) {
 }
 
 // addPartitions records for how many partitions `what` is unknown, with the first error that whyNot returns.
-func (u *unknowns) addPartitions(what string, list []DescribedTopic, whyNot func(*DescribedTopic, *describedPartition) error) {
+func (u *missingInfo) addPartitions(what string, list []DescribedTopic, whyNot func(*DescribedTopic, *describedPartition) error) {
 	var first error
 	lacking := 0
 	for i := range list {
@@ -50,7 +50,7 @@ func (u *unknowns) addPartitions(what string, list []DescribedTopic, whyNot func
 
 // addOffsets records the partitions whose offsets or write rates are unknown. It also sets Error on each partition
 // without offsets, so that no output format shows it as empty.
-func (u *unknowns) addOffsets(list []DescribedTopic, recent kadm.ListedOffsets) {
+func (u *missingInfo) addOffsets(list []DescribedTopic, recent kadm.ListedOffsets) {
 	u.addPartitions("the offsets", list, func(_ *DescribedTopic, p *describedPartition) error {
 		if p.Start >= 0 && p.End >= 0 {
 			return nil
@@ -71,7 +71,7 @@ func (u *unknowns) addOffsets(list []DescribedTopic, recent kadm.ListedOffsets) 
 
 // addSizes records the partitions whose size is unknown. `failed` is the error from Sizes. Leaderless partitions
 // are skipped, because a broker that is down causes an error but has no size to report.
-func (u *unknowns) addSizes(list []DescribedTopic, failed error) {
+func (u *missingInfo) addSizes(list []DescribedTopic, failed error) {
 	u.addPartitions("the sizes", list, func(_ *DescribedTopic, p *describedPartition) error {
 		if p.Bytes != nil || p.Leader < 0 {
 			return nil
@@ -80,7 +80,7 @@ func (u *unknowns) addSizes(list []DescribedTopic, failed error) {
 	})
 }
 
-func (u *unknowns) addReplicas(list []DescribedTopic, doors []ops.Door) {
+func (u *missingInfo) addReplicas(list []DescribedTopic, doors []ops.Door) {
 	u.addPartitions("replicas", list, func(_ *DescribedTopic, p *describedPartition) error {
 		for _, r := range p.States {
 			if r.Unknown == "" || r.Unknown == isDown || ops.IsNotAllowed(r.Unknown) {
@@ -95,7 +95,7 @@ func (u *unknowns) addReplicas(list []DescribedTopic, doors []ops.Door) {
 }
 
 // warn prints the collected warnings. It returns exit status ExitUnknown if there are any, and nil otherwise.
-func (u *unknowns) warn(a *command.App) error {
+func (u *missingInfo) warn(a *command.App) error {
 	for _, line := range *u {
 		a.Talk("warning: %s", line)
 	}

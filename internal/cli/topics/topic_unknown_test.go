@@ -17,7 +17,7 @@ func TestUnknowns_OnlyAnswersThatWereDue(t *testing.T) {
 		{Leader: 2, Bytes: new(int64), States: []describedReplica{{Broker: 2, Unknown: "it has no admin listener"}}},
 		{Leader: 3, States: []describedReplica{{Broker: 3, Unknown: "it does not answer"}}},
 	}}}
-	var u unknowns
+	var u missingInfo
 	u.addSizes(list, nil)
 	u.addSizes(list, &kadm.AuthError{Err: kerr.ClusterAuthorizationFailed})
 	u.addSizes(list, context.DeadlineExceeded)

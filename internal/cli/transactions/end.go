@@ -25,7 +25,7 @@ import (
 )
 
 // endOptions holds the arguments and flags of `txn abort` and `txn resolve`.
-type ending struct {
+type endOptions struct {
 	txns.Choice
 	resolve       bool // resolve is true for `txn resolve`, which ends a transaction that is in doubt.
 	commit, abort bool // commit and abort are the outcome that the operator chose for `txn resolve`.
@@ -43,7 +43,7 @@ its commit. The coordinator refuses once a commit is decided, and names the mark
 outstanding. The command needs the right to alter the cluster.`
 
 func (a *app) abortCommand() *cobra.Command {
-	var o ending
+	var o endOptions
 	return a.endCommand(&cobra.Command{Use: "abort ID", Short: "Abort an open transaction, and fence its producer", Long: abortLong,
 		Example: "  holdfast txn abort billing-1 --dry-run\n  holdfast txn abort billing-1 --yes"}, &o)
 }
@@ -61,7 +61,7 @@ be searched. In version 1, a partition may have another transaction of the same 
 the decided one: --other ends it in that partition alone.`
 
 func (a *app) resolveCommand() *cobra.Command {
-	o := ending{resolve: true}
+	o := endOptions{resolve: true}
 	cmd := a.endCommand(&cobra.Command{Use: "resolve ID --commit|--abort", Short: "Commit or abort a transaction that is in doubt",
 		Long:    resolveLong,
 		Example: "  holdfast txn resolve billing-1 --commit --dry-run\n  holdfast txn resolve --producer-id 1007 --abort --yes"}, &o)
@@ -73,14 +73,14 @@ func (a *app) resolveCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *app) endCommand(cmd *cobra.Command, o *ending) *cobra.Command {
+func (a *app) endCommand(cmd *cobra.Command, o *endOptions) *cobra.Command {
 	cmd.RunE = command.Run(func(cmd *cobra.Command, _ []string) error {
 		if o.resolve && o.commit == o.abort {
 			return failure.Usagef("say how it ends: either --commit or --abort")
 		}
 		return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.end(ctx, adm, *o) })
 	})
-	a.choose(cmd, &o.Choice)
+	a.addSelectorFlags(cmd, &o.Choice)
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what would be ended, but change nothing")
 	a.OutputFlag(cmd)
@@ -89,14 +89,14 @@ func (a *app) endCommand(cmd *cobra.Command, o *ending) *cobra.Command {
 }
 
 // endResult is the output of `txn abort` and `txn resolve`.
-type ended struct {
+type endResult struct {
 	*txns.Transaction
 	Result  string `json:"result"`  // Result is "would-abort", "would-commit", "aborted" or "committed".
 	Cluster string `json:"cluster"` // Cluster is the profile name and the address of the cluster.
 }
 
-func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
-	t, err := a.target(ctx, adm, o)
+func (a *app) end(ctx context.Context, adm *kadm.Client, o endOptions) error {
+	t, err := a.selectTransaction(ctx, adm, o)
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
 	}
 	a.Talk("%s", headOf(t)+tableOf(t))
 	if o.dryRun {
-		return a.printEnded(ended{t, "would-" + verb, a.Target})
+		return a.printEnded(endResult{t, "would-" + verb, a.Target})
 	}
 	question := fmt.Sprintf("To %s %s on %s cannot be undone: readers of committed records %s.", verb, t.Name(), a.Target, effect)
 	if err := a.Confirm(o.yes, question); err != nil {
@@ -125,7 +125,7 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
 	// Look the transaction up again after the prompt. The producer may have begun a new transaction meanwhile,
 	// which has the same producer epoch in transaction version 1.
 	if !o.yes {
-		again, err := a.target(ctx, adm, o)
+		again, err := a.selectTransaction(ctx, adm, o)
 		if err != nil {
 			return err
 		}
@@ -134,7 +134,7 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
 			return fmt.Errorf("that transaction has ended meanwhile, and its producer has begun another: nothing was changed")
 		}
 	}
-	if err := a.decide(ctx, t, o); err != nil {
+	if err := a.writeDecision(ctx, t, o); err != nil {
 		return fmt.Errorf("%s %s: %w", verb, o.Choice, err)
 	}
 	// With --other there is nothing to wait for: the leaders have confirmed their markers, and the other partitions
@@ -142,10 +142,10 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
 	if len(o.other) == 0 {
 		a.awaitMarkers(ctx, adm, t)
 	}
-	return a.printEnded(ended{t, done, a.Target})
+	return a.printEnded(endResult{t, done, a.Target})
 }
 
-func (a *app) printEnded(e ended) error {
+func (a *app) printEnded(e endResult) error {
 	return a.Print(command.Listing{Value: e, Text: func(bool) error {
 		_, err := fmt.Fprintf(a.Streams.Out, "%s: %s on %s\n", e.Name(), e.Result, e.Cluster)
 		return err
@@ -154,7 +154,7 @@ func (a *app) printEnded(e ended) error {
 
 // selectTransaction returns the single transaction that the command line selects. It returns an error if there is
 // no match or several, or if the transaction cannot be ended in the requested way.
-func (a *app) target(ctx context.Context, adm *kadm.Client, o ending) (*txns.Transaction, error) {
+func (a *app) selectTransaction(ctx context.Context, adm *kadm.Client, o endOptions) (*txns.Transaction, error) {
 	f, err := a.find(ctx, adm, o.Choice)
 	if err != nil {
 		return nil, err
@@ -186,7 +186,7 @@ func (a *app) target(ctx context.Context, adm *kadm.Client, o ending) (*txns.Tra
 
 // writeDecision sends the commit or abort to the transaction's coordinator first, and then to the leader of each
 // partition in which the transaction is in doubt or that --other names.
-func (a *app) decide(ctx context.Context, t *txns.Transaction, o ending) error {
+func (a *app) writeDecision(ctx context.Context, t *txns.Transaction, o endOptions) error {
 	commit, scope := o.commit, int32(-1)
 	if len(o.other) > 0 {
 		scope = delivery.PartitionOnly
@@ -237,26 +237,26 @@ func (a *app) writeMarker(ctx context.Context, broker int32, m kmsg.WriteTxnMark
 			message = (&kbin.Reader{Src: value}).CompactString()
 		}
 	})
-	return &refused{code, display.Detailed(code, message)}
+	return &markerError{code, display.Detailed(code, message)}
 }
 
 // markerError is an error code from a WriteTxnMarkers response, together with the broker's error message.
-type refused struct {
+type markerError struct {
 	code error
 	text string
 }
 
-func (r *refused) Error() string { return r.text }
-func (r *refused) Unwrap() error { return r.code }
+func (r *markerError) Error() string { return r.text }
+func (r *markerError) Unwrap() error { return r.code }
 
 // markerWaitTimeout is how long a command waits for the markers to be written after it has ended a transaction.
-const markersMax = 5 * time.Second
+const markerWaitTimeout = 5 * time.Second
 
 // awaitMarkers waits until all markers of the transaction are written, so that read_committed consumers can
 // proceed. After markerWaitTimeout it prints that markers may be outstanding, and returns.
 func (a *app) awaitMarkers(ctx context.Context, adm *kadm.Client, t *txns.Transaction) {
-	if a.Silence != nil {
-		a.Silence.Stop()
+	if a.NoAnswerTimer != nil {
+		a.NoAnswerTimer.Stop()
 	}
 	awaited := func(x *txns.Transaction) bool { return !x.IsFinished() && (x.Coordinator >= 0 || t.Coordinator < 0) }
 	for began := a.Streams.Clock.Now(); ; {
@@ -267,7 +267,7 @@ func (a *app) awaitMarkers(ctx context.Context, adm *kadm.Client, t *txns.Transa
 			}
 			return
 		}
-		if a.Streams.Clock.Since(began) > markersMax || !clock.Wait(ctx, a.Streams.Clock, ops.HealthEvery, nil) {
+		if a.Streams.Clock.Since(began) > markerWaitTimeout || !clock.Wait(ctx, a.Streams.Clock, ops.HealthEvery, nil) {
 			a.Talk("it is decided, but some markers may be outstanding: `%s` shows them", t.Named("txn describe", false))
 			return
 		}

@@ -32,7 +32,7 @@ func (a *app) listCommand() *cobra.Command {
 	var all, watch bool
 	var topics []string
 	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List unfinished transactions", Long: listLong,
-		Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast txn list\n  holdfast txn list --topic orders --watch\n  holdfast txn list --all -O jsonl",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			list := func(ctx context.Context, adm *kadm.Client) error { return a.list(ctx, adm, all, topics) }
@@ -120,7 +120,7 @@ func (a *app) describeCommand() *cobra.Command {
 				return a.print(f, func(bool) error { return a.printEach(f.List) })
 			})
 		})}
-	a.choose(cmd, &c)
+	a.addSelectorFlags(cmd, &c)
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd

@@ -28,7 +28,7 @@ func (a *app) report(v witness.Verdict) error {
 	if v.Result == witness.OK {
 		return err
 	}
-	if err != nil && !command.QuietEnd(err) {
+	if err != nil && !command.IsBrokenPipe(err) {
 		a.Talk("error: print the verdict: %v", err)
 	}
 	if v.Result == witness.Broken {

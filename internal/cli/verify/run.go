@@ -24,10 +24,10 @@ import (
 )
 
 // settleTime is long enough for a newly elected leader to receive a fetch from each live follower.
-const settle = 5 * time.Second
+const settleTime = 5 * time.Second
 
 func (a *app) verifierOptions(c ops.ClientConfig) witness.Options {
-	return witness.Options{Client: c.Options(), Clock: a.Streams.Clock, Timeout: a.wait, Settle: settle}
+	return witness.Options{Client: c.Options(), Clock: a.Streams.Clock, Timeout: a.wait, Settle: settleTime}
 }
 
 // run writes records and then reads them back. Each Ctrl-C ends only the current step.
@@ -63,16 +63,16 @@ func (a *app) run(ctx context.Context) error {
 		return explainRefusal(halt)
 	}
 	err = a.report(a.readBack(ctx, w))
-	a.Talk("to check again: %s", shell.Program(a.Called(), "verify").With("--check", name).With(a.where()...))
+	a.Talk("to check again: %s", shell.Program(a.Called(), "verify").With("--check", name).With(a.clusterFlags()...))
 	if a.topic.Existing == "" {
-		a.Talk("to clean up:    %s", shell.Program(a.Called(), "topic delete", load.Topic).With("--now").With(a.where()...))
+		a.Talk("to clean up:    %s", shell.Program(a.Called(), "topic delete", load.Topic).With("--now").With(a.clusterFlags()...))
 	}
 	return err
 }
 
 // clusterFlags returns the flags that selected the cluster, for use in suggested commands. Authentication flags are
 // left out, because they may contain a password.
-func (a *app) where() (flags []any) {
+func (a *app) clusterFlags() (flags []any) {
 	if a.Profile != "" {
 		flags = append(flags, "--profile", a.Profile)
 	}
@@ -164,7 +164,7 @@ func (a *app) readBack(ctx context.Context, w *witness.Verifier) witness.Verdict
 
 // checkAgain implements --check: it compares the topic with the acknowledgement file of an earlier run.
 func (a *app) checkAgain(ctx context.Context) error {
-	w, err := a.recall(ctx)
+	w, err := a.loadAckFile(ctx)
 	if err != nil {
 		return err
 	}
@@ -172,7 +172,7 @@ func (a *app) checkAgain(ctx context.Context) error {
 	return a.report(a.readBack(ctx, w))
 }
 
-func (a *app) recall(ctx context.Context) (*witness.Verifier, error) {
+func (a *app) loadAckFile(ctx context.Context) (*witness.Verifier, error) {
 	ctx, cancel := a.Interruptible(ctx)
 	defer cancel()
 	file, err := os.Open(a.check)

@@ -22,7 +22,7 @@ import (
 
 // retentionAfterRun is how long the topic keeps a run's records after the run has ended, so that --check can read
 // them.
-const kept = 7 * 24 * time.Hour
+const retentionAfterRun = 7 * 24 * time.Hour
 
 // prepare finds or creates the topic to write to, and warns if its layout leaves brokers or replication untested.
 func (a *app) prepare(ctx context.Context, adm *kadm.Client, name string) (kadm.TopicDetail, error) {
@@ -105,7 +105,7 @@ func (a *app) create(ctx context.Context, adm *kadm.Client, name string) (kadm.M
 func (a *app) topicSettings() map[string]*string {
 	settings := map[string]*string{
 		"cleanup.policy": kadm.StringPtr("delete"), "retention.bytes": kadm.StringPtr("-1"),
-		"retention.ms": kadm.StringPtr(strconv.FormatInt(a.duration.Milliseconds()+kept.Milliseconds(), 10)),
+		"retention.ms": kadm.StringPtr(strconv.FormatInt(a.duration.Milliseconds()+retentionAfterRun.Milliseconds(), 10)),
 	}
 	for _, setting := range a.topic.Settings {
 		key, value, _ := strings.Cut(setting, "=")

@@ -50,7 +50,7 @@ const example = `  holdfast verify -b kafka-1:9092,kafka-2:9092 --duration 10m
 func Commands(with *connect.App) []*cobra.Command {
 	a := &app{App: with}
 	cmd := &cobra.Command{Use: "verify", Short: "Test whether a cluster loses acknowledged records", Long: long, Example: example,
-		Args: command.Words(0, 0), RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+		Args: command.ArgRange(0, 0), RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			if err := a.checkFlags(cmd); err != nil {
 				return err
 			}

@@ -51,7 +51,7 @@ func (s *stage) verify(args string, status int, parts ...string) string {
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	cmd.SetArgs(strings.Fields(strings.ReplaceAll(args, "FILE", s.file) + " -b " + s.ListenAddrs()[0]))
 	err := cmd.ExecuteContext(s.t.Context())
-	if ran, ok := errors.AsType[*command.RanError](err); ok {
+	if ran, ok := errors.AsType[*command.RunError](err); ok {
 		err = ran.Err
 	}
 	got := command.Report(streams, err)
