@@ -38,9 +38,9 @@ type ordered struct {
 func holding(stage string, replicas int) planner.Status {
 	s := planner.Status{Available: true, ReplaceAfterMs: -1, PlannedCount: replicas, BytesLeft: int64(replicas) << 30,
 		SecondsLeft: int64(replicas) * 32, Brokers: []planner.BrokerStatus{
-			{ID: 0, State: "up", Stage: "staying", DiskPercent: 7, After: planner.Share{Replicas: replicas, Bytes: int64(replicas) << 30}},
+			{ID: 0, State: "up", Stage: "staying", DiskPercent: 7, After: planner.BrokerLoad{Replicas: replicas, Bytes: int64(replicas) << 30}},
 			{ID: 4, State: "up", Stage: stage, DiskPercent: -min(replicas, 1), // an empty one has told of its disk
-				Now: planner.Share{Replicas: replicas, Bytes: int64(replicas) << 30}}}}
+				Now: planner.BrokerLoad{Replicas: replicas, Bytes: int64(replicas) << 30}}}}
 	for i := range replicas {
 		s.Planned = append(s.Planned, planner.MoveStatus{Place: planner.Place{Topic: "orders", Partition: kafka.PartitionIndex(i)},
 			From: []kafka.BrokerID{4}, To: []kafka.BrokerID{0}, Cause: "drain", BytesLeft: 1 << 30})

@@ -28,7 +28,7 @@ func (n *Node) unopened(failed map[kafka.TopicIDPartition]error) string {
 		places = append(places, text)
 	}
 	slices.Sort(places)
-	return fmt.Sprintf("%d partitions could not be opened: %s", len(failed), verdict.Some(places))
+	return fmt.Sprintf("%d partitions could not be opened: %s", len(failed), verdict.ListNames(places))
 }
 
 // corrupt names the records that are corrupt here, and what can be done.
@@ -60,7 +60,7 @@ func (n *Node) corrupt(segments int) string {
 	if segments == 1 {
 		subject = "1 segment contains"
 	}
-	return subject + " corrupt records, which are not served: " + verdict.Some(places)
+	return subject + " corrupt records, which are not served: " + verdict.ListNames(places)
 }
 
 // corruptSegments counts the suspect ones first, so that none is missed while it turns out corrupt.

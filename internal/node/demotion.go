@@ -39,7 +39,7 @@ func (n *Node) showDemotion(image *meta.Image, v *admin.View) {
 }
 
 // demotedLag returns how far the replica on broker `id` lags in a partition that this broker leads.
-func (n *Node) leftOut(p *partition.Partition, id kafka.BrokerID) verdict.LeftOut {
+func (n *Node) leftOut(p *partition.Partition, id kafka.BrokerID) verdict.DemotedLag {
 	var d partition.Description
 	if p != nil {
 		d = p.Describe()
@@ -47,11 +47,11 @@ func (n *Node) leftOut(p *partition.Partition, id kafka.BrokerID) verdict.LeftOu
 	switch at := slices.IndexFunc(d.Replicas, func(r isr.ReplicaState) bool { return r.ID == id && r.Candidate && r.FetchEnd >= 0 }); {
 	case at < 0:
 	case !d.Replicas[at].LagSince.IsZero():
-		return verdict.LeftOut{Partitions: 1, LagMs: n.o.Env.Clock.Since(d.Replicas[at].LagSince).Milliseconds()}
+		return verdict.DemotedLag{Partitions: 1, LagMs: n.o.Env.Clock.Since(d.Replicas[at].LagSince).Milliseconds()}
 	case max(d.Replicas[at].FetchEnd, d.Replicas[at].DurableEnd) >= d.LogEnd:
-		return verdict.LeftOut{Partitions: 1}
+		return verdict.DemotedLag{Partitions: 1}
 	}
-	return verdict.LeftOut{Partitions: 1, CatchingUp: 1}
+	return verdict.DemotedLag{Partitions: 1, CatchingUp: 1}
 }
 
 // leadersCaughtUpWith returns, if this broker is demoted, the leaders that see it within replica.lag.time.max.ms.
@@ -76,7 +76,7 @@ func (n *Node) announceStop(ctx context.Context) {
 	for self := n.dir.Identity().NodeID; n.o.Config.Role.HoldsPartitions(); {
 		image := n.quorum.Image()
 		d := image.Demoted()
-		if d == nil || d.Broker == self || slices.Contains(d.Going, self) || !n.isAdmitted(image) || n.wait(ctx, lookPause) != nil {
+		if d == nil || d.Broker == self || slices.Contains(d.Departing, self) || !n.isAdmitted(image) || n.wait(ctx, lookPause) != nil {
 			return
 		}
 	}

@@ -26,5 +26,5 @@ func diverged(replicas []*partition.Partition) []admin.Check {
 	}
 	return []admin.Check{{Name: "diverged", OK: true, Damage: true, Reason: fmt.Sprintf(
 		"%d replicas have acknowledged records that their leader lacks, and will not catch up. This may be the only copy: keep this "+
-			"broker's directory, and stop a leader that runs on a backup. %s", len(places), verdict.Some(places))}}
+			"broker's directory, and stop a leader that runs on a backup. %s", len(places), verdict.ListNames(places))}}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // Status views and health checks omit deleted topics that are not purged yet. The exceptions are deletedReplicas,
-// deletedDamage and healthcheck.DeletedCopies.
+// deletedDamage and healthcheck.DeletedReplicas.
 
 func isDeleted(image *meta.Image, id kafka.TopicID) bool {
 	t := image.TopicByID(id)
@@ -33,7 +33,7 @@ func (n *Node) failedServed() map[kafka.TopicIDPartition]error {
 
 // deletedDamage returns a health check that lists this broker's offline or corrupt replicas of deleted topics.
 func (n *Node) deletedDamage(image *meta.Image) verdict.Check {
-	if image.DeletedVolume().Topics == 0 {
+	if image.DeletedTotals().Topics == 0 {
 		return verdict.Check{}
 	}
 	damaged := slices.Collect(maps.Keys(n.broker.Offline()))

@@ -34,9 +34,9 @@ func (n *Node) openRunNotes() (*runNotes, error) {
 	last, err := n.dir.Runs().Last()
 	switch {
 	case last.Damaged:
-		n.time.Forget()
+		n.time.MarkLastRunUnknown()
 	case last.Time > 0:
-		n.time.Recall(last.Time)
+		n.time.Restore(last.Time)
 	}
 	peers, peersErr := n.dir.Runs().Peers()
 	return &runNotes{n: n, last: last, peers: peers, reached: last.Time, changed: make(chan struct{}, 1)}, errors.Join(err, peersErr)
@@ -73,13 +73,13 @@ func (r *runNotes) metadataChanged(delta meta.Delta) {
 
 // saveTime writes the cluster's current time to the last-run file, and returns the delay until the next call.
 func (r *runNotes) keepTime() time.Duration {
-	reached, err := r.n.time.Keep()
+	reached, err := r.n.time.Checkpoint()
 	if err != nil {
 		return clusterTimePoll
 	}
 	r.reached = reached
 	r.note(false)
-	return walltime.KeepEvery
+	return walltime.CheckpointInterval
 }
 
 // savePeers writes the incarnation ids of the other brokers to the peers file. A failed write is safe, because the

@@ -59,8 +59,8 @@ func (n *Node) showLinks(image *meta.Image, v *admin.View) {
 		return
 	}
 	v.BrokerLinks = n.life.Links.All()
-	for _, h := range n.life.Detours.Holds() {
-		v.Checks = append(v.Checks, verdict.HoldingLeader(image, h))
+	for _, h := range n.life.Detours.YieldRefusals() {
+		v.Checks = append(v.Checks, verdict.LeaderRefusesYield(image, h))
 	}
 	broken := n.life.Links.Broken()
 	brokers := slices.DeleteFunc(append(liveOthers(image, v.Broker), v.Broker), func(id kafka.BrokerID) bool {
@@ -77,7 +77,7 @@ func unreached(broken []reach.Link) string {
 	if len(broken) == 0 {
 		return ""
 	}
-	return "; " + verdict.Unreached(broken) + "; " + broken[0].Advice()
+	return "; " + verdict.DescribeLinks(broken) + "; " + broken[0].Advice()
 }
 
 // probeLinksAtStart returns brokenLinksSuffix for a broker that is not registered yet, and so does not monitor its

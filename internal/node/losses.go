@@ -17,7 +17,7 @@ func lossLedger(image *meta.Image) admin.LossLedger {
 	ledger := admin.LossLedger{Kept: image.FeatureLevel() >= meta.LevelDeletion, Offset: image.Offset(), Entries: []admin.Incident{}}
 	for _, x := range image.Incidents() {
 		shown := admin.Incident{Number: x.Number, Cause: x.Cause.String(), Loss: x.Cause.IsLoss(), Open: x.IsOpen(),
-			Statement: statementOf(x.Statement), Partitions: x.Partitions, Ranges: []admin.IncidentRange{}, Folded: x.Folded,
+			Statement: statementOf(x.Attribution), Partitions: x.Partitions, Ranges: []admin.IncidentRange{}, Folded: x.Folded,
 			Unproven: x.Cause == meta.TailSetAside}
 		for _, r := range x.Ranges {
 			shown.Ranges = append(shown.Ranges,
@@ -32,7 +32,7 @@ func lossLedger(image *meta.Image) admin.LossLedger {
 	return ledger
 }
 
-func statementOf(s meta.Statement) admin.Statement {
+func statementOf(s meta.Attribution) admin.Statement {
 	return admin.Statement{Time: time.UnixMilli(int64(s.At)).UTC(), Principal: s.By, Reason: s.Reason}
 }
 

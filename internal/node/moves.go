@@ -31,7 +31,7 @@ const (
 // This file connects the reassignment service to this broker's disk, to the other brokers, and to the admin routes
 // that return its plan.
 
-func newMover(n *Node) *mover.Mover {
+func newMover(n *Node) *mover.Service {
 	return mover.New(mover.Options{Self: n.dir.Identity().NodeID, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log, Config: n.o.Config,
 		Time: n.time.Now, Disk: n.diskOf})
 }
@@ -98,7 +98,7 @@ func (n *Node) ownDisk(sizes bool) (*planner.Disk, error) {
 // showReassignments adds the progress and warnings of planned reassignments to the view, if this broker is the
 // active controller.
 func (n *Node) showReassignments(v *admin.View) {
-	o := n.mover.Outlook()
+	o := n.mover.Summary()
 	if o == nil {
 		return
 	}
@@ -130,7 +130,7 @@ func (n *Node) planned(ctx context.Context, route string, query url.Values) ([]b
 		return nil, errors.New("the broker is starting")
 	}
 	leader := n.quorum.Leader()
-	if leader == kafka.NoBroker || n.mover.Leads() {
+	if leader == kafka.NoBroker || n.mover.IsController() {
 		return n.ownPlan(ctx, route, query)
 	}
 	report, err := reporter{node: n}.ReportOf(ctx, leader, controllerRoute+route+"?"+query.Encode())
@@ -181,13 +181,13 @@ func previewIn(query url.Values) (controller.Command, error) {
 // dropRefusals returns, by index in the list, why a reassignment may not remove its replicas. It implements
 // api.Options.DropRefusals.
 func (n *Node) dropRefusals(ctx context.Context, list []controller.Reassignment) map[int]*controller.Error {
-	return n.mover.DropRefusals(ctx, list)
+	return n.mover.CheckRemovals(ctx, list)
 }
 
 // giveUpRefusal returns why the partition's missing records may not be recorded as lost, or "" if nothing speaks
 // against it. It implements api.Options.GiveUpRefusal.
 func (n *Node) giveUpRefusal(ctx context.Context, id kafka.TopicIDPartition) string {
-	return n.mover.GiveUpRefusal(ctx, id)
+	return n.mover.DataLossRefusal(ctx, id)
 }
 
 // drainRefusal previews a drain or decommission, and returns why it cannot be carried out, or "" if it can. It

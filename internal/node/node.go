@@ -104,7 +104,7 @@ type Node struct {
 	notices    *notice.Courier
 	coord      *coord.Coordinator
 	life       *lifecycle.Lifecycle
-	mover      *mover.Mover
+	mover      *mover.Service
 	mirrors    *mirror.Service
 	restorer   *restorer.Service
 	archiver   *archiver.Service

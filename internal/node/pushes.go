@@ -14,7 +14,7 @@ func newPushes(n *Node) *push.Streams {
 		p, _ := n.broker.ByID(id.TopicID, id.Partition)
 		return p
 	}
-	return push.New(push.Options{Follower: push.Follower{Find: find, Epoch: n.brokerEpoch}, Dial: n.peers.Pushes, Flusher: n.dir,
+	return push.New(push.Options{Follower: push.Follower{Find: find, Epoch: n.brokerEpoch}, Dial: n.peers.DialPush, Flusher: n.dir,
 		Clock: n.o.Env.Clock, Log: n.o.Log})
 }
 

@@ -102,7 +102,7 @@ func queueChecks(troubles []dispatch.Problem) (list []verdict.Check) {
 		}
 	}
 	for _, t := range firsts[:min(len(firsts), stuckShown)] {
-		list = append(list, verdict.StuckQueue(t.Group, t.Topic, partitions[of(t)], t.For, verdict.StuckBy(t.Kind, t.Group, t.Why)))
+		list = append(list, verdict.StuckShareGroup(t.Group, t.Topic, partitions[of(t)], t.For, verdict.DescribeStuck(t.Kind, t.Group, t.Why)))
 	}
 	if more := len(firsts) - len(list); more > 0 {
 		list = append(list, verdict.Check{Name: "queues", OK: true, Reason: fmt.Sprintf("%d more of this kind are not shown", more)})

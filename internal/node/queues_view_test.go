@@ -36,7 +36,7 @@ func TestQueueChecks_WarnOfWhatLasts(t *testing.T) {
 		return dispatch.Problem{Group: group, Topic: "jobs", Kind: wire.DeadLettersRefused, Why: "it does not exist", For: since}
 	}
 	list := queueChecks([]dispatch.Problem{stuck("a", time.Minute), stuck("a", 30*time.Second), stuck("b", 29*time.Second)})
-	if len(list) != 1 || !list[0].OK || list[0].Damage || list[0].Found() != "" {
+	if len(list) != 1 || !list[0].OK || list[0].Damage || list[0].EffectiveCause() != "" {
 		t.Fatalf("%+v", list)
 	}
 	for _, want := range []string{`"a"`, "2 partition(s)", "1m0s", "it does not exist", "holdfast group config get a"} {

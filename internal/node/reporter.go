@@ -85,7 +85,7 @@ func (n *Node) members(image *meta.Image) (list []admin.Member) {
 	for _, b := range image.Brokers() {
 		list = append(list, admin.Member{ID: b.ID, Address: n.addressOf(b), Broker: b.Role.HoldsPartitions(), MayVote: b.Role.MayVote(),
 			Fenced: b.Fenced, Level: int(b.FeatureLevel()), Rack: b.Rack, Stage: image.DepartureOf(b.ID).Stage.String(),
-			Demoted: image.IsDemoted(b.ID), Hangs: b.Fenced && n.life.Delays.Hangs(b.ID)})
+			Demoted: image.IsDemoted(b.ID), Hangs: b.Fenced && n.life.Delays.DiskHangs(b.ID)})
 	}
 	return list
 }

@@ -26,7 +26,7 @@ func TestIdleRules_AreToldOf(t *testing.T) {
 	} {
 		records := controller.Found(kafka.ClusterID{1}, c.level)
 		if c.host != "" {
-			records = append(records, &meta.AccessRule{Rule: access.Rule{Resource: access.Topic, Pattern: access.Literal, Name: "t",
+			records = append(records, &meta.ACL{Rule: access.Rule{Resource: access.Topic, Pattern: access.Literal, Name: "t",
 				Principal: "User:a", Host: c.host, Operation: access.Read, Permission: access.Deny}})
 		}
 		image, _, err := meta.Empty().Apply(meta.Empty().Offset()+1, records)

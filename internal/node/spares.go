@@ -41,7 +41,7 @@ func (n *Node) retainedReplicaChecks() []admin.Check {
 		return nil
 	}
 	reason := fmt.Sprintf("%d stay on this broker until it has read their records from the other replicas: %s",
-		len(needed)+len(others), verdict.Some(slices.Concat(needed, others)))
+		len(needed)+len(others), verdict.ListNames(slices.Concat(needed, others)))
 	if len(needed) > 0 && image.DepartureOf(n.dir.Identity().NodeID).Stage != meta.Staying {
 		reason += ". Cancel this broker's drain or decommission first"
 	}
@@ -87,7 +87,7 @@ func (n *Node) joiningReplicas() []admin.Check {
 		return nil
 	}
 	reason := fmt.Sprintf("%d copy nothing until they have read and repaired the files that they had before: %s",
-		len(stuck)+len(reading), verdict.Some(slices.Concat(stuck, reading)))
+		len(stuck)+len(reading), verdict.ListNames(slices.Concat(stuck, reading)))
 	if len(stuck) > 0 {
 		reason += ". Start the replicas that are down. If none is, cancel the move, and repeat it when this broker has deleted its files"
 	}
@@ -105,11 +105,11 @@ func (n *Node) keptOldCopies() (list []admin.Check) {
 	}
 	if len(unread) > 0 {
 		list = append(list, admin.Check{Name: "old copies", OK: true, Reason: fmt.Sprintf("%d stay, because their records cannot "+
-			"be read from the other replicas: %s", len(unread), verdict.Some(unread))})
+			"be read from the other replicas: %s", len(unread), verdict.ListNames(unread))})
 	}
 	if dirs := n.broker.KeptForGood(); len(dirs) > 0 {
 		list = append(list, admin.Check{Name: "old copies", OK: true, Reason: fmt.Sprintf("%d may have records that their partitions "+
-			"have lost: %s. Read them with `holdfast log dump`, and then remove them by hand", len(dirs), verdict.Some(dirs))})
+			"have lost: %s. Read them with `holdfast log dump`, and then remove them by hand", len(dirs), verdict.ListNames(dirs))})
 	}
 	return list
 }

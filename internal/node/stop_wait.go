@@ -95,13 +95,13 @@ func (s *stopWait) run(ctx context.Context, n *Node) {
 // broken peer links in the metadata and those that this broker has detected itself.
 func (n *Node) waitBeforeStop(unfit []kafka.BrokerID) verdict.StopWait {
 	image := n.quorum.Image()
-	s := verdict.Stopper{Self: n.dir.Identity().NodeID, Unfit: unfit}
+	s := verdict.StoppingBroker{Self: n.dir.Identity().NodeID, Unavailable: unfit}
 	s.Broken = image.BrokenPeerLinks().With(reach.BrokenOf(n.life.Links.Broken())...)
 	for _, v := range n.quorum.Describe().Voters {
 		s.Voters = append(s.Voters, v.Node)
 	}
 	w := s.Wait(image)
-	w.Holding = n.broker.EndWeakAcks(image, s.Broken)
+	w.Uncommitted = n.broker.EndWeakAcks(image, s.Broken)
 	return w
 }
 

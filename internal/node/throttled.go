@@ -55,5 +55,5 @@ func throttleText(self kafka.BrokerID, side string, rate int64, replicas []strin
 	slices.Sort(replicas)
 	key := side + ".replication.throttled.rate"
 	return []string{fmt.Sprintf("%s=%d bytes per second slows down replicas that are not in sync: %s. `%s` raises it",
-		key, rate, verdict.Some(replicas), shell.Holdfast("cluster config set", key+"=RATE").With("--broker", self))}
+		key, rate, verdict.ListNames(replicas), shell.Holdfast("cluster config set", key+"=RATE").With("--broker", self))}
 }

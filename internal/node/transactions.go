@@ -20,7 +20,7 @@ func newTransactions(n *Node) *txncoord.Coordinator {
 // relayed through a third broker.
 func (n *Node) send(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, request, response wire.Message) error {
 	if via, needed := n.wayAround(to); needed {
-		return n.peers.Through(ctx, peer.Way{Via: via, To: to, Purpose: purpose}, request, response)
+		return n.peers.DoRelayed(ctx, peer.RelayRoute{Via: via, To: to, Purpose: purpose}, request, response)
 	}
 	return n.sendDirectly(ctx, to, purpose, request, response)
 }

@@ -20,15 +20,15 @@ func (n *Node) checkTransactions(image *meta.Image) []admin.Check {
 		return nil
 	}
 	if image.TopicByName(kafka.TransactionsTopic) == nil {
-		if c := verdict.UnmadeTransactions(n.broker.Settings(), len(image.Hosts())); c.Reason != "" {
+		if c := verdict.TxnTopicCreatable(n.broker.Settings(), len(image.Hosts())); c.Reason != "" {
 			return []admin.Check{c}
 		}
 		return nil
 	}
 	now := n.broker.Confirmer().Stamp()
-	r := n.transactions.ProblemReport(txn.ProblemFilter{DecidedBefore: now - kafka.Timestamp(verdict.EndsLate.Milliseconds()),
+	r := n.transactions.ProblemReport(txn.ProblemFilter{DecidedBefore: now - kafka.Timestamp(verdict.MarkerDelayLimit.Milliseconds()),
 		InDoubt: verdict.MaxReportedTxns, Late: verdict.MaxReportedTxns})
-	return n.transactionsIn(&r, now, new(verdict.Sieve).Keeps).Checks()
+	return n.transactionsIn(&r, now, new(verdict.TxnFilter).Keeps).Checks()
 }
 
 // fillTransactions adds this broker's complete transaction state to the view.

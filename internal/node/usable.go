@@ -27,13 +27,13 @@ func (n *Node) usable() []verdict.Check {
 func (n *Node) groupChecks(image *meta.Image) []verdict.Check {
 	if image.TopicByName(coord.OffsetsTopic) == nil {
 		s := n.broker.Settings()
-		return []verdict.Check{verdict.UnmadeGroups(cmp.Or(s.OffsetsReplicationFactor, s.ReplicationFactor), len(image.Hosts()))}
+		return []verdict.Check{verdict.OffsetsTopicCreatable(cmp.Or(s.OffsetsReplicationFactor, s.ReplicationFactor), len(image.Hosts()))}
 	}
 	s := n.coord.State(n.dir.Identity().NodeID)
 	return []verdict.Check{
 		verdict.UnloadedGroups(s.Unloaded),
-		verdict.GroupRoom("committed offsets", s.Held.Offsets, s.Most.Offsets),
-		verdict.GroupRoom("members of groups", s.Held.Members, s.Most.Members),
+		verdict.GroupMemory("committed offsets", s.Held.Offsets, s.Most.Offsets),
+		verdict.GroupMemory("members of groups", s.Held.Members, s.Most.Members),
 	}
 }
 

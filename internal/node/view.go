@@ -35,7 +35,7 @@ func (n *Node) summary() admin.View {
 	n.showDemotion(image, &v)
 	n.showLinks(image, &v)
 	if v.Quorum.IsLeader {
-		for _, c := range []verdict.Check{verdict.FewerCopies(image), verdict.DeletedCopies(image)} {
+		for _, c := range []verdict.Check{verdict.FewerReplicas(image), verdict.DeletedReplicas(image)} {
 			if c.Reason != "" {
 				v.Checks = append(v.Checks, c)
 			}

@@ -78,8 +78,8 @@ func (n *Node) warnings() (list []admin.Check) {
 		take(c)
 	}
 	say("audit log", n.unaudited(), false)
-	uneven := n.life.Balance.Uneven()
-	take(verdict.UnevenLeaders(uneven.Lent, uneven.Preferred, uneven.Topic, uneven.For, n.broker.Settings().BalanceLeaders))
+	uneven := n.life.Balance.Imbalance()
+	take(verdict.LeaderImbalance(uneven.LedByOthers, uneven.Preferred, uneven.Topic, uneven.For, n.broker.Settings().BalanceLeaders))
 	take(verdict.MinISRHeadroom(image))
 	take(verdict.BoundedMinISR(n.broker.Settings(), image))
 	for _, c := range verdict.Policy(n.broker.Settings(), image, n.broker.Doubted.All()) {

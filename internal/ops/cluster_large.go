@@ -64,7 +64,7 @@ func (a *Conn) SurveyAll(ctx context.Context, adm *kadm.Client, large bool) (*su
 	if n := s.Unsettled.Unlisted.Partitions; n > 0 {
 		s.Unanswered = append(s.Unanswered, fmt.Sprintf("%d more partitions lack a leader or a replica, and are only counted", n))
 	}
-	if v := s.Evaluate(); !v.Well() {
+	if v := s.Evaluate(); !v.IsHealthy() {
 		s.leadersSay(ctx, admin.RefusingRoute, true)
 	}
 	return s, m, ctx.Err()

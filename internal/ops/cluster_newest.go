@@ -77,7 +77,7 @@ func (s *survey) addUnheardDemotion() {
 	for _, m := range newest.Members {
 		b, disk := s.member(m.ID), s.Statuses[int32(m.ID)].Disk
 		if m.Demoted && b != nil && !b.Fenced && disk != nil && !b.Has(verdict.Demoted) {
-			b.Checks = append(b.Checks, verdict.UnheardDemotion(m.ID, time.Duration(disk.ProbeSeconds*float64(time.Second))))
+			b.Checks = append(b.Checks, verdict.DemotedWithStaleMetadata(m.ID, time.Duration(disk.ProbeSeconds*float64(time.Second))))
 		}
 	}
 }

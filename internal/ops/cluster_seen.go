@@ -117,7 +117,7 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 			x.Listens = a.listens(x.Address)
 		}
 		if x.Silent != "" && !x.Listens {
-			x.Instead = a.unnamed(ctx, m.Brokers)
+			x.UnadvertisedAddress = a.unnamed(ctx, m.Brokers)
 		}
 		s.Brokers = append(s.Brokers, x)
 	}
@@ -131,7 +131,7 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 	if !s.Foreign && s.shouldRecheckVoters() && clock.Wait(ctx, a.Clock, electionRest, nil) {
 		s.Controllers = a.voters(ctx)
 	}
-	s.Strand(s.idleMembers())
+	s.MarkStrandedVoters(s.idleMembers())
 	return s
 }
 
@@ -278,7 +278,7 @@ func (s *survey) idleMembers() (idle int) {
 // BrokerOfStatus converts a broker's own status report into the form that the health check uses.
 func OfItself(s admin.BrokerStatus) verdict.Broker {
 	b := verdict.Broker{ID: s.Broker, NoController: s.Quorum.Leader == kafka.NoBroker, Voters: len(s.Quorum.Voters), Access: s.Access}
-	b.LeftOut, b.Links = s.LeftOut, s.BrokerLinks
+	b.DemotedLag, b.Links = s.LeftOut, s.BrokerLinks
 	if s.Disk != nil {
 		b.ScrubAgeSeconds = s.Disk.ScrubAgeSeconds
 	}
@@ -332,7 +332,7 @@ func (a *Conn) Survey(ctx context.Context, adm *kadm.Client, topics ...string) (
 	s.Partitions = a.partitions(ctx, m)
 	// The brokers know more topics: the user may not see them, or they are new.
 	hidden := len(topics) == 0 && s.Topics() > len(m.Topics)
-	if v := s.Evaluate(); hidden || !v.Well() {
+	if v := s.Evaluate(); hidden || !v.IsHealthy() {
 		s.leadersSay(ctx, admin.PartitionsRoute+admin.TopicsQuery(topics), hidden)
 	}
 	return s, m, ctx.Err() // After a cancellation, brokers that seem unresponsive may never have been queried.

@@ -45,5 +45,5 @@ func (a *Conn) severalClusters(ctx context.Context) string {
 		return ""
 	}
 	return fmt.Sprintf("the given addresses belong to different clusters, and only one of them was checked: %s. Brokers find each "+
-		"other only by the setting bootstrap", verdict.Some(slices.Sorted(maps.Values(clusters))))
+		"other only by the setting bootstrap", verdict.ListNames(slices.Sorted(maps.Values(clusters))))
 }

@@ -197,7 +197,7 @@ func (x *archiving) sweeper(e *coroutine) *archive.Sweep {
 	}
 	image := n.quorum.Image()
 	confirmed, err := permit.Confirm(stampOf(x.w.moment()), 0, 0)
-	if err != nil || controller.WhyNothingExpires(image, n.settings.at(n, image)) != "" {
+	if err != nil || controller.ExpiryBlocker(image, n.settings.at(n, image)) != "" {
 		return nil
 	}
 	return &archive.Sweep{Archive: x.of(e), Of: image.Archive(), Confirmed: confirmed}

@@ -79,12 +79,12 @@ type runNotes struct {
 	next  time.Duration
 }
 
-// noteEvery is how often a simulated broker saves the cluster time. It corresponds to walltime.KeepEvery.
+// noteEvery is how often a simulated broker saves the cluster time. It corresponds to walltime.CheckpointInterval.
 const noteEvery = 10 * time.Second
 
 func (x *runNotes) open(n *node) (err error) {
 	if x.last, err = n.dir.Runs().Last(); x.last.Time > 0 && !n.w.plant.forgetTime {
-		n.time.Recall(x.last.Time)
+		n.time.Restore(x.last.Time)
 	}
 	return err
 }
@@ -93,7 +93,7 @@ func (x *runNotes) keep(n *node) {
 	if n.w.now < x.next {
 		return
 	}
-	reached, err := n.time.Keep()
+	reached, err := n.time.Checkpoint()
 	if err == nil && n.dir.Runs().Note(datadir.Run{Time: reached, Stamp: n.time.Stamp(n.clock.Now())}) == nil {
 		x.noted, x.next = reached, n.w.now+noteEvery
 	}

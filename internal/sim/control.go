@@ -86,7 +86,7 @@ func (n *node) register() {
 
 // compare asks the voters what they recall of this directory.
 func (n *node) compare() {
-	for _, m := range n.quorum.Questions() {
+	for _, m := range n.quorum.RecallRequests() {
 		to := n.w.node(m.To)
 		ask(n.w, rpc[[]byte]{from: n, to: to, limit: commandLimit, handle: func(reply func([]byte)) {
 			if answer, err := to.quorum.Recall(m.Bytes); err == nil {

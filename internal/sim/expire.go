@@ -23,7 +23,7 @@ func (n *node) reportDefaults() {
 	if n.epoch < 0 || n.stating || image == n.stated {
 		return
 	}
-	if !policy.Due(n.file, n.id, image) {
+	if !policy.MustReportFile(n.file, n.id, image) {
 		n.stated = image
 		return
 	}
@@ -80,7 +80,7 @@ func (n *node) median(from kafka.BrokerID, reading walltime.Reading) *walltime.M
 			live = append(live, b.ID)
 		}
 	}
-	n.readings.Note(from, reading, n.w.moment())
+	n.readings.Add(from, reading, n.w.moment())
 	if m, ok := n.readings.Median(live, len(n.quorum.Describe().Voters), sessionTimeout, n.w.moment()); ok {
 		return &m
 	}
@@ -93,7 +93,7 @@ func (n *node) median(from kafka.BrokerID, reading walltime.Reading) *walltime.M
 func (n *node) syncTime() bool {
 	for _, m := range n.w.nodes {
 		if m != n && m.running && n.w.plan.isOperated() {
-			n.time.HeardOne(m.time.Stamp(m.clock.Now()), n.clock.Now())
+			n.time.SetPeerStamp(m.time.Stamp(m.clock.Now()), n.clock.Now())
 			return true
 		}
 	}

@@ -143,7 +143,7 @@ func (g *growth) tend() {
 	for _, n := range w.nodes {
 		b := image.Broker(n.id)
 		switch stage := image.DepartureOf(n.id).Stage; {
-		case image.ShareOf(n.id).Replicas > 0:
+		case image.LoadOf(n.id).Replicas > 0:
 		case n == g.dead && (b == nil || b.Fenced && stage != meta.Leaving):
 			w.happened(newMachine, "%s, for a dead one", n)
 			g.dead, n.away = nil, false
@@ -191,7 +191,7 @@ func (g *growth) unfinished() string {
 	}
 	for _, n := range w.nodes {
 		stage := image.DepartureOf(n.id).Stage
-		if image.Broker(n.id) == nil || stage == meta.Leaving || stage == meta.Draining && image.ShareOf(n.id).Replicas > 0 {
+		if image.Broker(n.id) == nil || stage == meta.Leaving || stage == meta.Draining && image.LoadOf(n.id).Replicas > 0 {
 			return n.String() + " has not left, or is not back:\n" + image.String()
 		}
 	}

@@ -44,7 +44,7 @@ func (n *node) beat(rest func(time.Duration)) {
 	}
 	leader, sent := n.quorum.Leader(), n.w.moment()
 	send := func() {
-		n.say(lifecycle.Round{To: leader}, func(a lifecycle.Heard) {
+		n.say(lifecycle.HeartbeatRoute{To: leader}, func(a lifecycle.Heard) {
 			if a.Err == nil {
 				n.contact(leader, sent)
 			}
@@ -56,7 +56,7 @@ func (n *node) beat(rest func(time.Duration)) {
 			rest(again)
 		})
 	}
-	to, first := n.heartbeater.Whom(leader)
+	to, first := n.heartbeater.Target(leader)
 	switch {
 	case n.shutdown != nil:
 		send()
@@ -80,7 +80,7 @@ func (n *node) goOnLeaving(a lifecycle.Heard, rest func(time.Duration)) {
 	now := n.w.moment()
 	majority := now
 	if n.quorum.Leader() == n.id {
-		majority = lifecycle.MajorityHeard(n.id, n.quorum.Describe().Voters, n.heardOf, now)
+		majority = lifecycle.LastMajorityContact(n.id, n.quorum.Describe().Voters, n.heardOf, now)
 	}
 	again, over, _ := n.shutdown.HandleReply(a.Result, a.Err, now, majority)
 	if over {
@@ -93,7 +93,7 @@ func (n *node) goOnLeaving(a lifecycle.Heard, rest func(time.Duration)) {
 // noteContact records that the controller has responded to a heartbeat that was sent at the time `sent`.
 func (n *node) contact(leader kafka.BrokerID, sent time.Time) {
 	if leader == n.id {
-		sent = lifecycle.MajorityHeard(n.id, n.quorum.Describe().Voters, n.heardOf, sent)
+		sent = lifecycle.LastMajorityContact(n.id, n.quorum.Describe().Voters, n.heardOf, sent)
 	}
 	n.lastContact = sent
 	n.updateIsolation()
@@ -109,7 +109,7 @@ func (n *node) updateIsolation() {
 }
 
 // sendHeartbeat sends a heartbeat to the presumed quorum leader, and follows any redirect to another broker.
-func (n *node) say(r lifecycle.Round, done func(lifecycle.Heard)) {
+func (n *node) say(r lifecycle.HeartbeatRoute, done func(lifecycle.Heard)) {
 	none := lifecycle.Heard{Result: controller.HeartbeatResult{Fenced: true}, Hint: kafka.NoBroker, Err: errNoAnswer}
 	if r.To == kafka.NoBroker {
 		done(none)
@@ -127,7 +127,7 @@ func (n *node) say(r lifecycle.Round, done func(lifecycle.Heard)) {
 		if !ok {
 			a = none
 		} else if t.median != nil {
-			n.time.Heard(*t.median, sent)
+			n.time.SetMedian(*t.median, sent)
 		}
 		if r.Follow(a.Hint) {
 			n.say(r, done)
@@ -155,7 +155,7 @@ func (n *node) learned(delta meta.Delta, image *meta.Image) {
 		return
 	}
 	n.reports.wake()
-	if lifecycle.IsUrgent(image, n.id) {
+	if lifecycle.NeedsHeartbeatNow(image, n.id) {
 		n.beats.wake()
 	}
 }

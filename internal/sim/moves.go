@@ -22,7 +22,7 @@ const reassignEvery = 150 * time.Millisecond
 // Package reassignmentsvc makes the decisions.
 type reassigner struct {
 	n      *node
-	course mover.Course
+	course mover.Scheduler
 	seen   planner.Input // seen is the input of the last planning round. Its Image is nil unless this broker is the controller.
 }
 
@@ -44,7 +44,7 @@ func (m *reassigner) plan() {
 	}
 	now := n.w.moment()
 	n.w.undeleter.noteRoom()
-	s := mover.View{Input: m.course.Watch(n.quorum.Image(), n.file.Growth, now), Now: now, Time: kafka.Timestamp(now.UnixMilli())}
+	s := mover.View{Input: m.course.Observe(n.quorum.Image(), n.file.Growth, now), Now: now, Time: kafka.Timestamp(now.UnixMilli())}
 	s.Disks = map[kafka.BrokerID]*planner.Disk{}
 	for _, other := range n.w.nodes {
 		if works(other) && other.pausedUntil <= n.w.now && !n.w.isCut(n, other) && !n.w.isCut(other, n) {

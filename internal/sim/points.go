@@ -62,7 +62,7 @@ func (x *archiving) owns(e *coroutine) (roll catalog.Roll, ok bool) {
 		return roll, false
 	}
 	ownership := roll.Ownership(image)
-	if ownership != meta.Owner && e.submit(controller.GiveUpArchive{Claim: controller.ClaimOf(image.Archive()), Why: ownership}) == nil {
+	if ownership != meta.Owner && e.submit(controller.ReleaseArchive{Claim: controller.ClaimOf(image.Archive()), Why: ownership}) == nil {
 		x.w.count("archive given up")
 	}
 	return roll, ownership == meta.Owner
@@ -198,7 +198,7 @@ func (x *archiving) makePoint(e *coroutine) {
 	noted.Point.Stored = stampOf(w.moment())
 	if _, ok := x.owns(e); ok && e.submit(noted) == nil {
 		w.count(pointsStored)
-		rests := meta.Walk{Of: meta.ReadBack, Stage: meta.Rests}
+		rests := meta.Walk{Of: meta.ReadBack, Stage: meta.WalkIdle}
 		// Mark the point as verified. If this fails, the next point allows older points to expire.
 		_ = e.submit(controller.NoteWalk{Claim: noted.Claim, Walk: rests, Read: noted.Point.ID})
 	}

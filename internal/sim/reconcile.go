@@ -54,7 +54,7 @@ func (n *node) reconcile() {
 		return
 	}
 	n.applied = image.Offset()
-	if lifecycle.IsAwaited(n.quorum.Image()) {
+	if lifecycle.HasPendingShutdown(n.quorum.Image()) {
 		n.beats.wake()
 	}
 	n.forgetCached()

@@ -93,7 +93,7 @@ func (x *recovery) gather() bool {
 		x.catchUp()
 		x.from = w.nodes[w.r.IntN(len(w.nodes))]
 		for _, n := range w.nodes {
-			if image.DepartureOf(n.id).Stage == meta.Staying && image.ShareOf(n.id).Replicas > image.ShareOf(x.from.id).Replicas {
+			if image.DepartureOf(n.id).Stage == meta.Staying && image.LoadOf(n.id).Replicas > image.LoadOf(x.from.id).Replicas {
 				x.from = n
 			}
 		}

@@ -55,7 +55,7 @@ func newRelief(n *node) *relief {
 
 // slowReport returns the disk and network latencies that the broker reports in its heartbeat.
 func (n *node) slowReport() slow.Report {
-	r := slow.Report{Epoch: n.epoch, At: n.w.moment(), Disk: max(syncMax, n.lag), Link: 2 * hopMax, Going: n.dir.Full()}
+	r := slow.Report{Epoch: n.epoch, At: n.w.moment(), Disk: max(syncMax, n.lag), Link: 2 * hopMax, Leaving: n.dir.Full()}
 	if n.slow {
 		r.Disk = slowMax
 	}
@@ -64,7 +64,7 @@ func (n *node) slowReport() slow.Report {
 
 func (x *relief) hear(from kafka.BrokerID, r slow.Report) {
 	if x != nil {
-		x.judge.Hear(from, r)
+		x.judge.AddReport(from, r)
 	}
 }
 
@@ -75,8 +75,8 @@ func (x *relief) second() {
 		return
 	}
 	image := n.quorum.Image()
-	m := slow.Moment{Image: image, Now: n.w.moment(), Limit: slowLimit, Fresh: sessionTimeout}
-	x.judge.Second(m)
+	m := slow.Input{Image: image, Now: n.w.moment(), Limit: slowLimit, MaxReportAge: sessionTimeout}
+	x.judge.Tick(m)
 	command := x.judge.Next(m)
 	// End the demotion directly, because the normal probation is longer than the simulation's recovery phase.
 	if d := image.Demoted(); d != nil && n.w.healing {

@@ -64,10 +64,10 @@ func (w *World) unhealthy() string {
 	if w.plant.healthOfBrokers {
 		c.Partitions = nil
 	}
-	c.Strand(len(slices.DeleteFunc(image.Brokers(), func(b *meta.Broker) bool {
+	c.MarkStrandedVoters(len(slices.DeleteFunc(image.Brokers(), func(b *meta.Broker) bool {
 		return !b.IsLive() || slices.ContainsFunc(c.Controllers, func(x verdict.Controller) bool { return x.ID == b.ID })
 	})))
-	if h := c.Evaluate(); !h.Well() {
+	if h := c.Evaluate(); !h.IsHealthy() {
 		return h.Of(verdict.Problem, verdict.Unknown)[0]
 	}
 	return ""

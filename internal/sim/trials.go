@@ -199,7 +199,7 @@ func (t *trials) mark(stage meta.Stage, nodes []*node) {
 	for _, n := range nodes {
 		t.w.insist(controller.MarkBrokers{Brokers: []kafka.BrokerID{n.id}, Stage: stage}, func() bool {
 			image := t.w.check.newest
-			return image.DepartureOf(n.id).Stage == stage && (stage == meta.Staying || image.ShareOf(n.id).Replicas == 0)
+			return image.DepartureOf(n.id).Stage == stage && (stage == meta.Staying || image.LoadOf(n.id).Replicas == 0)
 		})
 	}
 }

@@ -78,7 +78,7 @@ func (u *undeleter) unfinished() string {
 		u.undelete([]string{topicName, otherName}[u.w.r.IntN(2)])
 		return "the topic is deleted"
 	}
-	return unless(image.DeletedVolume().Topics == 0 || isPaused(image), "a deleted topic is not purged when its time is over")
+	return unless(image.DeletedTotals().Topics == 0 || isPaused(image), "a deleted topic is not purged when its time is over")
 }
 
 // applied compares two successive metadata images, and checks that a deleted topic is purged early only for lack of

@@ -226,7 +226,7 @@ func (m *mesh) wantStop(through, stopped *box, refusal string) {
 		if err != nil {
 			return err
 		}
-		v, replace := seen.CanStop(ids), seen.Replace(stopped.id)
+		v, replace := seen.CanStop(ids), seen.CanReplace(stopped.id)
 		if (v.Worst() == verdict.Warning) != (refusal == "") || !strings.Contains(fmt.Sprint(replace.Reasons), refusal) {
 			m.t.Errorf("the stop of broker %d: %+v\nwant the refusal %q", stopped.id, v.Obstacles, refusal)
 		}

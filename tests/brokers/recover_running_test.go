@@ -17,7 +17,7 @@ import (
 func (b *box) wantRefusal(t *testing.T, refusal string, secrets ...auth.Secret) {
 	t.Helper()
 	err := b.offline(func(d *rescue.Directory) error {
-		return survivor.Needless(d.Ask(context.Background(), secrets), len(d.Remains().Voters))
+		return survivor.CheckClusterDown(d.Ask(context.Background(), secrets), len(d.Remains().Voters))
 	})
 	if (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {
 		t.Errorf("%v, want %q", err, refusal)

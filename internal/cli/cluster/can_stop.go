@@ -101,8 +101,8 @@ func (q stopCheck) poll(ctx context.Context, adm *kadm.Client, wait time.Duratio
 		}
 		if err == nil {
 			v := seen.CanStop(q.ids)
-			if !seen.Foreign && len(v.Strangers) > 0 && len(seen.Unanswered) == 0 {
-				return failure.WithFix(fmt.Errorf("the cluster at %s has no member with the id %s", q.Target, idsText(v.Strangers)),
+			if !seen.Foreign && len(v.NonMembers) > 0 && len(seen.Unanswered) == 0 {
+				return failure.WithFix(fmt.Errorf("the cluster at %s has no member with the id %s", q.Target, idsText(v.NonMembers)),
 					"`holdfast cluster info` lists the brokers, `holdfast cluster controllers` the controllers.")
 			}
 			if over || seen.Foreign || v.Worst() == verdict.Warning {
@@ -115,7 +115,7 @@ func (q stopCheck) poll(ctx context.Context, adm *kadm.Client, wait time.Duratio
 	}
 }
 
-func (q stopCheck) report(v verdict.Stop) error {
+func (q stopCheck) report(v verdict.StopResult) error {
 	out := stopResult{Brokers: q.ids, Answer: "no", Obstacles: []stopObstacle{}, Warnings: []stopObstacle{}}
 	status := command.Exit(command.ExitBad)
 	switch v.Worst() {

@@ -41,7 +41,7 @@ func (a *app) firstDefaults(ctx context.Context, adm *kadm.Client, l featureLeve
 		return fmt.Sprintf("%s. They cannot be shown: %v", intro, err)
 	}
 	minISR := seen.Hosts[0].File[config.MinISRKey]
-	agreed := !slices.ContainsFunc(seen.Hosts, func(h policy.Host) bool { return h.File[config.MinISRKey] != minISR })
+	agreed := !slices.ContainsFunc(seen.Hosts, func(h policy.BrokerValues) bool { return h.File[config.MinISRKey] != minISR })
 	first := seen.Settled(minISR)
 	inForce := first.InForce()
 	lines := []string{intro + ":"}

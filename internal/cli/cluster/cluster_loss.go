@@ -38,7 +38,7 @@ func (a *app) allowDefaults(ctx context.Context, adm *kadm.Client, changes []kad
 	}
 	for _, c := range changes {
 		if len(brokers) > 0 && c.Op != kadm.DeleteConfig && config.IsPolicy(c.Name) {
-			a.Talk("warning: %s", policy.OfOneBroker(c.Name))
+			a.Talk("warning: %s", policy.PerBrokerWarning(c.Name))
 		}
 	}
 	losses, err := a.defaultsLosses(ctx, adm, changes, brokers)
@@ -68,7 +68,7 @@ func (a *app) defaultsLosses(ctx context.Context, adm *kadm.Client, changes []ka
 		return nil, err
 	}
 	for _, id := range brokers {
-		if !slices.ContainsFunc(seen.Hosts, func(h policy.Host) bool { return h.ID == kafka.BrokerID(id) }) {
+		if !slices.ContainsFunc(seen.Hosts, func(h policy.BrokerValues) bool { return h.ID == kafka.BrokerID(id) }) {
 			return nil, fmt.Errorf("broker %d does not tell its settings", id)
 		}
 	}

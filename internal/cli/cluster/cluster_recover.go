@@ -145,7 +145,7 @@ func (a *app) askOthers(ctx context.Context, d *rescue.Directory, o recoverOptio
 		return found, err
 	}
 	answers := d.Ask(ctx, slices.DeleteFunc(secrets, auth.Secret.IsZero), bootstrap...)
-	if err := errors.Join(context.Cause(ctx), survivor.Needless(answers, len(d.Remains().Voters))); err != nil {
+	if err := errors.Join(context.Cause(ctx), survivor.CheckClusterDown(answers, len(d.Remains().Voters))); err != nil {
 		return found, fmt.Errorf("recover: nothing was changed: %w", err)
 	}
 	for _, x := range answers {
@@ -379,10 +379,10 @@ func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others
 			}
 		}
 		if slices.ContainsFunc(plan.Partitions, holdsOffsets) {
-			fmt.Fprintf(&b, "\n%s\n", verdict.OffsetsLose)
+			fmt.Fprintf(&b, "\n%s\n", verdict.OffsetsLossNotice)
 		}
 		if slices.ContainsFunc(plan.Partitions, holdsSchemas) {
-			fmt.Fprintf(&b, "\n%s\n", verdict.SchemasLose)
+			fmt.Fprintf(&b, "\n%s\n", verdict.SchemasLossNotice)
 		}
 		fmt.Fprintf(&b, "\n%s\n", verdict.PositionsAfterLoss)
 		b.WriteString(v.Transactions.text())

@@ -100,7 +100,7 @@ func reportSlowBrokers(ctx context.Context, a *app, adm *kadm.Client) {
 func featuresBetween(from, to int) []string {
 	all := []string{}
 	for level := from + 1; level <= to; level++ {
-		all = append(all, verdict.Brings(level)...)
+		all = append(all, verdict.LevelFeatures(level)...)
 	}
 	return all
 }

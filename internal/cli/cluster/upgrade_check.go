@@ -120,7 +120,7 @@ func (a *app) upgradeState(ctx context.Context, adm *kadm.Client) (upgradeState,
 	s.pendingCompaction = a.findPendingCompaction(ctx, adm, levels)
 	s.Differences = a.fileDifferences(ctx, adm, levels)
 	for _, member := range cluster.Brokers {
-		id, v := int32(member.ID), cluster.Replace(member.ID)
+		id, v := int32(member.ID), cluster.CanReplace(member.ID)
 		b := replaceableBroker{ID: id, Version: cluster.Statuses[id].Version, Level: cmp.Or(levels.known[id], cluster.LevelOf(id)),
 			Away: member.Fenced, Replaceable: len(v.Reasons) == 0, Advice: v.Advice,
 			Reasons: append([]string{}, v.Reasons...), Pauses: append([]string{}, v.Pauses...)}

@@ -22,7 +22,7 @@ const (
 // text formats the risk report for people. If `whole` is set, nothing is left out.
 func text(report *risk.Report, whole bool) string {
 	var out strings.Builder
-	rest, isLocal := report.ApartFromMachine()
+	rest, isLocal := report.WithoutLocalhost()
 	if isLocal {
 		fmt.Fprintf(&out, "%s.\nThe exit status counts that as a risk. Apart from it:\n\n", risk.LocalText)
 	}
@@ -105,8 +105,8 @@ func writeFailures(out *strings.Builder, t risk.TopicReport) {
 	}
 }
 
-func writeFinding(out *strings.Builder, f risk.Shared, whole bool) {
-	about := "topics " + verdict.Some(f.Topics)
+func writeFinding(out *strings.Builder, f risk.SharedFinding, whole bool) {
+	about := "topics " + verdict.ListNames(f.Topics)
 	switch {
 	case f.OfCluster:
 		about, f.Fixes = "the cluster", [][]string{f.Commands}
@@ -149,7 +149,7 @@ func writeUnknown(out *strings.Builder, r *risk.Report, whole bool) {
 	}
 	lines := slices.Clone(r.Unknown)
 	for _, why := range slices.Sorted(maps.Keys(topics)) {
-		lines = append(lines, fmt.Sprintf("%s: %s", verdict.Some(topics[why]), why))
+		lines = append(lines, fmt.Sprintf("%s: %s", verdict.ListNames(topics[why]), why))
 	}
 	if len(lines) > 0 {
 		out.WriteString("\nUNKNOWN, and so not counted as safe:\n")

@@ -176,7 +176,7 @@ func (r recovery) sharedEndOf(broker int32) int64 {
 // lossOfTransactions says what it means for transactions if a topic loses records, unless the cluster has never had one.
 func lossOfTransactions(ctx context.Context, adm *kadm.Client, topic string) string {
 	if topic == kafka.TransactionsTopic {
-		return verdict.CoordinatorLoses
+		return verdict.CoordinatorLossNotice
 	}
 	if topic == kafka.SchemasTopic { // no transaction writes there
 		return ""
@@ -185,12 +185,12 @@ func lossOfTransactions(ctx context.Context, adm *kadm.Client, topic string) str
 	if err == nil && errors.Is(found[kafka.TransactionsTopic].Err, kerr.UnknownTopicOrPartition) {
 		return ""
 	}
-	return verdict.PartitionLoses
+	return verdict.PartitionLossNotice
 }
 
 func lossOfSchemas(topic string) string {
 	if topic == kafka.SchemasTopic {
-		return verdict.SchemasLose
+		return verdict.SchemasLossNotice
 	}
 	return ""
 }
@@ -199,7 +199,7 @@ func lossOfSchemas(topic string) string {
 func recoveryOf(topic string, p *describedPartition) recovery {
 	r := recovery{Topic: topic, Partition: p.Partition, Complete: append(slices.Clone(p.ISR), p.ELR...), Schemas: lossOfSchemas(topic)}
 	if topic == kafka.OffsetsTopic {
-		r.Groups = verdict.OffsetsLose
+		r.Groups = verdict.OffsetsLossNotice
 	}
 	known := int64(0) // committed for sure
 	for _, s := range p.States {

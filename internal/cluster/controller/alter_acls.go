@@ -74,7 +74,7 @@ func (c AlterACLs) decide(d *decision) (Reply, error) {
 			result.Message = fmt.Sprintf("the cluster has %d access rules, and cannot have more: one for a prefix can replace many", count)
 		default:
 			count++
-			d.emit(&meta.AccessRule{Rule: rule})
+			d.emit(&meta.ACL{Rule: rule})
 		}
 		reply.ACLs = append(reply.ACLs, result)
 	}
@@ -93,7 +93,7 @@ func (d *decision) removeACLs(rules *access.Edit, filters []access.Filter) (remo
 			if !rules.Remove(rule) {
 				continue // An earlier filter already removed this ACL.
 			}
-			d.emit(&meta.RemoveAccessRule{Rule: rule})
+			d.emit(&meta.RemoveACL{Rule: rule})
 			removed = append(removed, rule)
 			text += len(rule.Name) + len(rule.Principal) + len(rule.Host)
 		}

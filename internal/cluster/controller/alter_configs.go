@@ -30,13 +30,13 @@ func (c AlterConfigs) decide(d *decision) (Reply, error) {
 			result.Warning = cmp.Or(kept, d.warnOf(r))
 			for _, change := range r.Changes {
 				if change.Op == ConfigSet && change.Value != nil {
-					result.Warning = withCapping(result.Warning, change.Key, *change.Value)
+					result.Warning = withCapWarning(result.Warning, change.Key, *change.Value)
 				}
 			}
 		}
 		reply.Configs = append(reply.Configs, result)
 	}
-	d.storeAfter()
+	d.refreshStoredDefaults()
 	if c.ValidateOnly {
 		d.records = nil
 	}
@@ -225,8 +225,8 @@ func listOf(text string) []string {
 
 func (d *decision) alterTopic(r meta.Resource, before, after map[string]string) *Error {
 	t := d.image.TopicByName(r.Name)
-	d.keepSynced(r.Name, after)
-	if err := checkUnfollowed(t, before, after); err != nil {
+	d.pinDurability(r.Name, after)
+	if err := checkMirroredSettings(t, before, after); err != nil {
 		return err
 	}
 	settings, err := d.checkTopicSettings(before, after)
@@ -246,7 +246,7 @@ func (d *decision) alterTopic(r meta.Resource, before, after map[string]string) 
 	if was.Unarchived = settings.Unarchived; t.IsHeld() && len(policy.DeletesMore(was, settings)) > 0 {
 		d.endHold(t) // who keeps less wants the space now
 	}
-	if _, err := obeyed(d.settings(), after); err == nil { // otherwise min ISR stays as it was
+	if _, err := effectiveTopicSettings(d.settings(), after); err == nil { // otherwise min ISR stays as it was
 		d.emitMinISR(t, settings)
 	}
 	return nil
@@ -301,11 +301,11 @@ func (d *decision) alterClusterMinISR(r meta.Resource, before, after map[string]
 	// Of all settings of a topic only min ISR counts here, and the topics that are
 	// looked at have none of their own: one resolution serves them all.
 	settings := d.settingsWith(after)
-	if _, err := obeyed(settings, nil); err != nil {
+	if _, err := effectiveTopicSettings(settings, nil); err != nil {
 		return refusedSetting(err)
 	}
 	d.emitDifference(r, before, after)
-	d.followMinISR(settings, kafka.NoBroker)
+	d.applyDefaultMinISR(settings, kafka.NoBroker)
 	return nil
 }
 

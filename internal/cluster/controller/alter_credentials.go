@@ -34,9 +34,9 @@ type NewCredential struct {
 	User       string         `json:"User"`
 	Mechanism  meta.Mechanism `json:"Mechanism"`
 	Iterations int            `json:"Iterations"`
-	Salt       Hidden         `json:"Salt"`
-	StoredKey  Hidden         `json:"StoredKey"`
-	ServerKey  Hidden         `json:"ServerKey"`
+	Salt       SecretBytes    `json:"Salt"`
+	StoredKey  SecretBytes    `json:"StoredKey"`
+	ServerKey  SecretBytes    `json:"ServerKey"`
 }
 
 // CredentialRef names a user's credential for one mechanism.
@@ -47,16 +47,16 @@ type CredentialRef struct {
 
 // SecretBytes holds a salt or key that would help to guess a password. Only the codec sees the bytes; logs and
 // errors show just the length.
-type Hidden []byte
+type SecretBytes []byte
 
 // String returns only the number of bytes, never the contents.
-func (h Hidden) String() string { return fmt.Sprintf("(%d bytes)", len(h)) }
+func (h SecretBytes) String() string { return fmt.Sprintf("(%d bytes)", len(h)) }
 
 // GoString returns the same text as String, so that %#v does not reveal the bytes.
-func (h Hidden) GoString() string { return h.String() }
+func (h SecretBytes) GoString() string { return h.String() }
 
 // Format prints the result of String for every verb, so that %x and %d do not reveal the bytes.
-func (h Hidden) Format(f fmt.State, _ rune) { _, _ = f.Write([]byte(h.String())) }
+func (h SecretBytes) Format(f fmt.State, _ rune) { _, _ = f.Write([]byte(h.String())) }
 
 // UserResult is the outcome of one user's credential changes.
 type UserResult struct {

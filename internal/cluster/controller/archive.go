@@ -35,7 +35,7 @@ type TakeArchive struct {
 }
 
 // ReleaseArchive is the command that ends this cluster's ownership of the archive.
-type GiveUpArchive struct {
+type ReleaseArchive struct {
 	Claim
 	Why meta.Ownership `json:"Why"`
 }
@@ -87,7 +87,7 @@ type RetireTopics struct {
 
 // ownedArchive returns a copy of the archive record. It fails unless this cluster owns the archive under claim c
 // and `items` is at most ArchiveStep.
-func (d *decision) owned(c Claim, items int) (*meta.Archive, *Error) {
+func (d *decision) ownedArchive(c Claim, items int) (*meta.Archive, *Error) {
 	a := d.image.Archive()
 	switch {
 	case !a.IsOwned() || ClaimOf(a) != c:
@@ -110,7 +110,7 @@ func (c TakeArchive) decide(d *decision) (Reply, error) {
 	case had != c.Replaces:
 		return Reply{}, refuse(kafka.ErrPolicyViolation,
 			"somebody else has just begun or claimed an archive; see `holdfast archive status`")
-	case c.Archive == "" || len(c.Archive) > RegistrationTextMax || c.Generation < 1 || c.Generation >= 1<<63/meta.VersionsApart,
+	case c.Archive == "" || len(c.Archive) > RegistrationTextMax || c.Generation < 1 || c.Generation >= 1<<63/meta.VersionsPerGeneration,
 		c.Archive == had.Archive && c.Generation <= had.Generation:
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "generation %d of archive %q cannot follow", c.Generation, clip(c.Archive))
 	}
@@ -118,8 +118,8 @@ func (c TakeArchive) decide(d *decision) (Reply, error) {
 	return Reply{}, nil
 }
 
-func (c GiveUpArchive) decide(d *decision) (Reply, error) {
-	a, err := d.owned(c.Claim, 0)
+func (c ReleaseArchive) decide(d *decision) (Reply, error) {
+	a, err := d.ownedArchive(c.Claim, 0)
 	if err != nil {
 		return Reply{}, err
 	}
@@ -131,7 +131,7 @@ func (c GiveUpArchive) decide(d *decision) (Reply, error) {
 }
 
 func (c OfferManifests) decide(d *decision) (Reply, error) {
-	a, err := d.owned(c.Claim, len(c.Manifests))
+	a, err := d.ownedArchive(c.Claim, len(c.Manifests))
 	if err != nil {
 		return Reply{}, err
 	}
@@ -163,7 +163,7 @@ func isWellFormed(m meta.Manifest) bool {
 }
 
 func (c DistrustManifests) decide(d *decision) (Reply, error) {
-	if _, err := d.owned(c.Claim, len(c.Manifests)); err != nil {
+	if _, err := d.ownedArchive(c.Claim, len(c.Manifests)); err != nil {
 		return Reply{}, err
 	}
 	for _, x := range c.Manifests {
@@ -177,7 +177,7 @@ func (c DistrustManifests) decide(d *decision) (Reply, error) {
 }
 
 func (c NotePoint) decide(d *decision) (Reply, error) {
-	a, err := d.owned(c.Claim, len(c.Forget))
+	a, err := d.ownedArchive(c.Claim, len(c.Forget))
 	if err != nil {
 		return Reply{}, err
 	}
@@ -205,7 +205,7 @@ func (c NotePoint) decide(d *decision) (Reply, error) {
 
 // ExpiryBlocker returns the reason why restore points may not expire and archive objects may not be deleted, or ""
 // if they may. `settings` are the effective broker settings.
-func WhyNothingExpires(image *meta.Image, settings *config.Broker) string {
+func ExpiryBlocker(image *meta.Image, settings *config.Broker) string {
 	switch {
 	case !image.Archive().IsOwned():
 		return "this cluster does not own the archive"
@@ -216,11 +216,11 @@ func WhyNothingExpires(image *meta.Image, settings *config.Broker) string {
 }
 
 func (c ExpirePoints) decide(d *decision) (Reply, error) {
-	a, err := d.owned(c.Claim, 0)
+	a, err := d.ownedArchive(c.Claim, 0)
 	if err != nil {
 		return Reply{}, err
 	}
-	if why := WhyNothingExpires(d.image, d.settings()); why != "" {
+	if why := ExpiryBlocker(d.image, d.settings()); why != "" {
 		return Reply{}, refuse(kafka.ErrPolicyViolation, "%s", why)
 	}
 	if c.Horizon <= a.Horizon || c.Horizon != Horizon(d.image, d.settings(), c.At) {
@@ -238,7 +238,7 @@ func (c ExpirePoints) decide(d *decision) (Reply, error) {
 }
 
 func (c RetireTopics) decide(d *decision) (Reply, error) {
-	a, err := d.owned(c.Claim, len(c.Found)+len(c.Emptied))
+	a, err := d.ownedArchive(c.Claim, len(c.Found)+len(c.Emptied))
 	if err != nil {
 		return Reply{}, err
 	}

@@ -41,7 +41,7 @@ func (w *world) addUnread(stored kafka.Timestamp) meta.PointID {
 
 func (w *world) readBack(id meta.PointID) {
 	w.t.Helper()
-	w.mustDo(controller.NoteWalk{Claim: firstClaim, Walk: meta.Walk{Of: meta.ReadBack, Stage: meta.Rests}, Read: id, At: 1})
+	w.mustDo(controller.NoteWalk{Claim: firstClaim, Walk: meta.Walk{Of: meta.ReadBack, Stage: meta.WalkIdle}, Read: id, At: 1})
 }
 
 // addPoint is addUnread, and has the point read back.
@@ -95,13 +95,13 @@ func TestTakeArchive(t *testing.T) {
 func TestArchive_OnlyItsOwnerChangesIt(t *testing.T) {
 	without, claimed, conflicted, displaced := newWorld(t, 1), archiving(t), archiving(t), archiving(t)
 	claimed.mustDo(controller.TakeArchive{Claim: controller.Claim{Archive: firstClaim.Archive, Generation: 2}, Replaces: firstClaim})
-	conflicted.mustDo(controller.GiveUpArchive{Claim: firstClaim, Why: meta.Owner})
-	displaced.mustDo(controller.GiveUpArchive{Claim: firstClaim, Why: meta.Displaced})
+	conflicted.mustDo(controller.ReleaseArchive{Claim: firstClaim, Why: meta.Owner})
+	displaced.mustDo(controller.ReleaseArchive{Claim: firstClaim, Why: meta.Displaced})
 	if conflicted.image.Archive().Ownership != meta.Conflicted || displaced.image.Archive().Ownership != meta.Displaced {
 		t.Errorf("got %+v and %+v", conflicted.image.Archive(), displaced.image.Archive())
 	}
 	for _, w := range []*world{without, claimed, conflicted, displaced} {
-		for _, command := range []controller.Command{controller.GiveUpArchive{Claim: firstClaim},
+		for _, command := range []controller.Command{controller.ReleaseArchive{Claim: firstClaim},
 			controller.OfferManifests{Claim: firstClaim}, controller.DistrustManifests{Claim: firstClaim},
 			controller.NotePoint{Claim: firstClaim}, controller.ExpirePoints{Claim: firstClaim},
 			controller.RetireTopics{Claim: firstClaim}} {

@@ -68,7 +68,7 @@ func (d *decision) brokenPeerLinks() reach.Broken {
 
 // areDisconnected reports whether broken peer links leave none of the given replicas able to reach enough of the
 // others to accept writes as leader.
-func (x *transition) areApart(replicas []kafka.BrokerID) bool {
+func (x *transition) areDisconnected(replicas []kafka.BrokerID) bool {
 	broken, need := x.d.brokenPeerLinks(), min(x.next.MinISR, len(replicas))
 	canLead := func(id kafka.BrokerID) bool { return len(broken.Reached(id, replicas)) >= need }
 	return len(broken) > 0 && !slices.ContainsFunc(replicas, canLead)
@@ -162,7 +162,7 @@ func (x *transition) successor() kafka.BrokerID {
 	// follower, because a follower only sends small packets.
 	givesWay := x.isCutOff(leader) && x.d.image.IsDemoted(leader)
 	canLead := func(id kafka.BrokerID) bool {
-		return id != leader && (x.reachesEnough(id) || givesWay && x.reached(id) > x.reached(leader))
+		return id != leader && (x.reachesEnough(id) || givesWay && x.reachableCount(id) > x.reachableCount(leader))
 	}
 	inSync := x.firstLive(func(id kafka.BrokerID) bool { return x.old.InSync(id) && canLead(id) })
 	if inSync != kafka.NoBroker || takesWrites {
@@ -174,11 +174,11 @@ func (x *transition) successor() kafka.BrokerID {
 // reachesEnough reports whether the replica, as leader, would reach enough live replicas to satisfy min ISR,
 // including at least one follower.
 func (x *transition) reachesEnough(id kafka.BrokerID) bool {
-	return x.reached(id) >= max(x.next.MinISR, 2)
+	return x.reachableCount(id) >= max(x.next.MinISR, 2)
 }
 
 // reachableCount returns the number of live replicas that the given replica can reach, including itself.
-func (x *transition) reached(id kafka.BrokerID) (n int) {
+func (x *transition) reachableCount(id kafka.BrokerID) (n int) {
 	for _, other := range x.next.Replicas {
 		if other == id || x.d.isLive(other) && !x.d.brokenPeerLinks().Has(id, other) {
 			n++

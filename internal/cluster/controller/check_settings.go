@@ -61,7 +61,7 @@ func (d *decision) checkKnown(set map[string]string) *Error {
 
 // withCapWarning returns `warning`, extended by a note if the setting's value is above the highest value that has
 // an effect.
-func withCapping(warning, key, value string) string {
+func withCapWarning(warning, key, value string) string {
 	capping := config.Capping(key, value)
 	if warning == "" || capping == "" {
 		return warning + capping
@@ -93,7 +93,7 @@ func (d *decision) checkTopicSettings(before, after map[string]string) (config.T
 	if err := d.checkKnown(set); err != nil {
 		return config.Topic{}, err
 	}
-	for _, b := range d.standpoints(before, after) {
+	for _, b := range d.brokerViews(before, after) {
 		if err := contradiction(b, after); err != nil && contradiction(b, before) == nil {
 			return config.Topic{}, refusedSetting(err)
 		}
@@ -104,7 +104,7 @@ func (d *decision) checkTopicSettings(before, after map[string]string) (config.T
 
 // brokerViews returns the effective settings of each broker that may resolve the topic's compaction lags
 // differently. Only this node's configuration file is known, so it is used for all brokers.
-func (d *decision) standpoints(before, after map[string]string) []*config.Broker {
+func (d *decision) brokerViews(before, after map[string]string) []*config.Broker {
 	list := []*config.Broker{d.settings()}
 	if d.image.FeatureLevel() >= meta.LevelDeletion || !hasLag(before) && !hasLag(after) {
 		return list
@@ -194,7 +194,7 @@ func (d *decision) checkLags(before, after *config.Broker) *Error {
 
 // effectiveTopicSettings returns a topic's settings as the brokers apply them. It returns an error if a setting is
 // invalid; the caller must then not act on the result, and especially must not lower min ISR.
-func obeyed(b *config.Broker, topic map[string]string) (config.Topic, error) {
+func effectiveTopicSettings(b *config.Broker, topic map[string]string) (config.Topic, error) {
 	settings, doubts := b.TopicInForce(topic)
 	for _, doubt := range doubts {
 		if !doubt.Resolved {

@@ -96,7 +96,7 @@ type ReportLost struct {
 	// Damaged is named from LevelRoles on.
 	Damaged []DamagedReplica `json:"Damaged,omitzero"`
 	// Short are not marked, but put into the loss ledger. They are named from LevelDeletion on.
-	Short []ShortCopy `json:"Short,omitzero"`
+	Short []ShortReplica `json:"Short,omitzero"`
 }
 
 // Count is how many replicas the report names.

@@ -21,7 +21,7 @@ func (c CreatePartitions) decide(d *decision) (Reply, error) {
 		}
 		reply.Topics = append(reply.Topics, result)
 	}
-	d.giveWay()
+	d.purgeToMakeRoom()
 	if c.ValidateOnly {
 		d.records = nil
 	}
@@ -43,7 +43,7 @@ func (d *decision) addPartitions(m *MorePartitions, asked int, result *TopicResu
 	if t.Mirror.IsCopying() {
 		return refuseForMirror(t, "its partitions")
 	}
-	if t.Mirror.IsReturning() {
+	if t.Mirror.IsFailingBack() {
 		return refuseForFailback(t)
 	}
 	return d.growTopic(t, m, result)
@@ -61,7 +61,7 @@ func (d *decision) growTopic(t *meta.Topic, m *MorePartitions, result *TopicResu
 	minISR := first.MinISR
 	if settings, err := d.topicSettings(t); err == nil {
 		minISR = settings.EffectiveMinISR(factor)
-		result.Warning = d.warnOfCopies(settings, factor)
+		result.Warning = d.replicationWarning(settings, factor)
 	}
 	for index := len(t.Partitions); index < m.Count; index++ {
 		var chosen []kafka.BrokerID

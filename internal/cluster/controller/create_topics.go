@@ -29,7 +29,7 @@ func (c CreateTopics) decide(d *decision) (Reply, error) {
 		}
 		reply.Topics = append(reply.Topics, result)
 	}
-	d.giveWay()
+	d.purgeToMakeRoom()
 	if c.ValidateOnly {
 		d.records = nil
 	}
@@ -96,7 +96,7 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 	if err != nil {
 		return err
 	}
-	d.keepSynced(t.Name, overrides)
+	d.pinDurability(t.Name, overrides)
 	settings, err := d.checkTopicSettings(nil, overrides)
 	if err != nil {
 		return err
@@ -134,8 +134,8 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 	d.emitSettings(meta.TopicResource(t.Name), overrides)
 	d.added += plan.partitions
 	result.ID, result.Partitions, result.ReplicationFactor, result.Configs = id, plan.partitions, plan.factor, overrides
-	result.Warning = d.warnOfCopies(settings, plan.factor)
-	result.Warning = withCapping(result.Warning, "max.message.bytes", overrides["max.message.bytes"])
+	result.Warning = d.replicationWarning(settings, plan.factor)
+	result.Warning = withCapWarning(result.Warning, "max.message.bytes", overrides["max.message.bytes"])
 	return nil
 }
 
@@ -190,7 +190,7 @@ func (d *decision) plan(t *NewTopic) (plan, *Error) {
 		p.partitions = d.settings().Partitions
 	}
 	if t.Name == kafka.TransactionsTopic {
-		p.factor = max(transactionsFactor(d.settings(), usable), min(offsetsCopies(d.image), usable))
+		p.factor = max(transactionsFactor(d.settings(), usable), min(offsetsReplicaCount(d.image), usable))
 	}
 	if t.Name == kafka.SchemasTopic {
 		p.factor = min(d.schemasFactor(usable), max(usable, d.settings().EffectiveReplicationFactor(usable)))

@@ -46,7 +46,7 @@ func Decide(image *meta.Image, in Inputs, command Command) ([]meta.Record, Reply
 	if err != nil {
 		return nil, Reply{}, err
 	}
-	if err := d.checkShares(); err != nil {
+	if err := d.checkReplicaLimits(); err != nil {
 		return nil, Reply{}, err
 	}
 	if err := d.keepPoliciesOfDeleted(); err != nil {
@@ -114,7 +114,7 @@ func (d *decision) settingsWith(cluster map[string]string) *config.Broker {
 	own := d.image.Config(meta.BrokerResource(d.in.Config.NodeID))
 	defaults := policy.Read(d.image)
 	defaults.Cluster = config.PolicyIn(cluster)
-	return defaults.Over(d.in.Config.InForce(cluster, own))
+	return defaults.ApplyTo(d.in.Config.InForce(cluster, own))
 }
 
 // newTopicID draws an id that is free and does not look like an option of a

@@ -20,15 +20,15 @@ type FollowUp struct{}
 
 func (FollowUp) decide(d *decision) (Reply, error) {
 	if d.image.FeatureLevel() >= meta.LevelScale {
-		d.followMinISR(d.settings(), kafka.NoBroker)
+		d.applyDefaultMinISR(d.settings(), kafka.NoBroker)
 	}
 	return Reply{}, nil
 }
 
 // applyDefaultMinISR updates the partitions whose min ISR differs from the default in the settings b. It skips
 // partitions with a replica on the broker `decided`, which may be NoBroker.
-func (d *decision) followMinISR(b *config.Broker, decided kafka.BrokerID) {
-	settings, err := obeyed(b, nil)
+func (d *decision) applyDefaultMinISR(b *config.Broker, decided kafka.BrokerID) {
+	settings, err := effectiveTopicSettings(b, nil)
 	if err != nil { // With invalid settings, min ISR stays unchanged.
 		return
 	}

@@ -26,7 +26,7 @@ func (c DeleteTopics) decide(d *decision) (Reply, error) {
 	}
 	for _, t := range deleted {
 		if d.keepsDeleted() && !c.Now && t.Name != kafka.MetadataTopic { // an older version let that one be made, and it has no log
-			d.hide(t, c)
+			d.softDelete(t, c)
 		} else {
 			d.emit(&meta.RemoveTopic{ID: t.ID})
 		}
@@ -72,7 +72,7 @@ func (d *decision) deletable(ref TopicRef, asked map[kafka.TopicID]int) (*meta.T
 		return nil, refuse(kafka.ErrInvalidRequest, "topic %s is listed twice", t.Name)
 	case t.Name == offsetsTopic, d.isReservedNow(t.Name):
 		return nil, refuse(kafka.ErrPolicyViolation, "%s contains %s, and cannot be deleted", t.Name, contentOf(t.Name))
-	case t.Mirror.IsReturning():
+	case t.Mirror.IsFailingBack():
 		return nil, refuseForFailback(t)
 	case !d.settings().DeleteTopics:
 		return nil, refuse(kafka.ErrTopicDeletionDisabled, "the deletion of topics is disabled (delete.topic.enable)")

@@ -12,19 +12,19 @@ import (
 // demotion within probationMemory of the previous one. Otherwise a cloud volume that earns burst credit while idle
 // would be demoted and promoted every minute.
 const (
-	probationMin  = time.Minute
-	probationMax  = time.Hour
-	probationKept = 24 * time.Hour
+	probationMin    = time.Minute
+	probationMax    = time.Hour
+	probationMemory = 24 * time.Hour
 )
 
 // DemoteBroker is the command that marks a slow or unreachable broker so that writes do not wait for it.
 // RelieveLeaders or ReplaceLeaders then moves its leaderships, and the leaders shrink their ISRs to exclude it. A
 // manual demotion also replaces the broker, without its consent, wherever it is a stranded leader (see Stranded).
 type DemoteBroker struct {
-	Broker kafka.BrokerID   `json:"Broker"`
-	ByHand bool             `json:"ByHand"`
-	Delays meta.Delays      `json:"Delays"`
-	Going  []kafka.BrokerID `json:"Going"`
+	Broker    kafka.BrokerID   `json:"Broker"`
+	ByHand    bool             `json:"ByHand"`
+	Delays    meta.Delays      `json:"Delays"`
+	Departing []kafka.BrokerID `json:"Going"`
 	// CutOff is true if the broker is demoted because most other brokers cannot reach it, and false if it is slow.
 	CutOff bool `json:"CutOff,omitzero"`
 }
@@ -38,11 +38,11 @@ type PromoteBroker struct {
 
 // NoteDeparting is the command that records which brokers are full or about to stop, in meta.Demotion.Departing of
 // the demoted broker. It does nothing if no broker is demoted.
-type NoteGoing struct {
+type NoteDeparting struct {
 	Brokers []kafka.BrokerID `json:"Brokers"`
 }
 
-func (d *decision) checkRanked(id kafka.BrokerID) *Error {
+func (d *decision) checkDemotable(id kafka.BrokerID) *Error {
 	if err := d.needLevel(meta.LevelDemotion, "demoting or promoting a broker"); err != nil {
 		return err
 	}
@@ -57,16 +57,16 @@ func (d *decision) checkRanked(id kafka.BrokerID) *Error {
 
 // IsDemotionBlocked reports whether broker `id` cannot be demoted because another broker already is. A demoted
 // broker that is fenced or drained does not block the demotion.
-func IsDemotionTaken(image *meta.Image, id kafka.BrokerID) bool {
+func IsDemotionBlocked(image *meta.Image, id kafka.BrokerID) bool {
 	other := image.Demoted()
 	if other == nil || image.Broker(other.Broker).Fenced {
 		return false
 	}
-	return image.ShareOf(other.Broker).Replicas > 0 || image.ShareOf(id).Replicas == 0
+	return image.LoadOf(other.Broker).Replicas > 0 || image.LoadOf(id).Replicas == 0
 }
 
 func (c DemoteBroker) decide(d *decision) (Reply, error) {
-	if err := d.checkRanked(c.Broker); err != nil {
+	if err := d.checkDemotable(c.Broker); err != nil {
 		return Reply{}, err
 	}
 	if err := d.needLevel(meta.LevelReach, "demoting a broker for its links"); err != nil && c.CutOff {
@@ -85,14 +85,14 @@ func (c DemoteBroker) decide(d *decision) (Reply, error) {
 		return Reply{}, nil
 	case old.IsProtected(d.in.Now) && !c.ByHand:
 		return Reply{}, refuse(kafka.ErrPolicyViolation, "broker %d was promoted by hand less than an hour ago", c.Broker)
-	case IsDemotionTaken(d.image, c.Broker):
+	case IsDemotionBlocked(d.image, c.Broker):
 		return Reply{}, refuse(kafka.ErrPolicyViolation, "broker %[1]d is demoted, and only one broker can be: run "+
 			"`holdfast cluster promote %[1]d` first", other.Broker)
 	case other != nil:
 		d.endDemotion(*other, meta.Regular)
 	}
-	next := &meta.Demotion{Broker: c.Broker, Rank: meta.DemotedByHand, Since: d.in.Now, Delays: c.Delays, Going: d.going(c.Going)}
-	if old.IsWithin(probationKept, d.in.Now) {
+	next := &meta.Demotion{Broker: c.Broker, Rank: meta.DemotedByHand, Since: d.in.Now, Delays: c.Delays, Departing: d.registeredBrokers(c.Departing)}
+	if old.IsWithin(probationMemory, d.in.Now) {
 		next.Probation = old.Probation
 	}
 	if !c.ByHand {
@@ -106,7 +106,7 @@ func (c DemoteBroker) decide(d *decision) (Reply, error) {
 }
 
 func (c PromoteBroker) decide(d *decision) (Reply, error) {
-	if err := d.checkRanked(c.Broker); err != nil {
+	if err := d.checkDemotable(c.Broker); err != nil {
 		return Reply{}, err
 	}
 	switch old := d.image.DemotionOf(c.Broker); {
@@ -124,7 +124,7 @@ func (d *decision) endDemotion(old meta.Demotion, rank meta.Rank) {
 
 // registeredBrokers returns the brokers among `ids` that are registered to hold partitions, in order and at most
 // ReplicasMax.
-func (d *decision) going(ids []kafka.BrokerID) (list []kafka.BrokerID) {
+func (d *decision) registeredBrokers(ids []kafka.BrokerID) (list []kafka.BrokerID) {
 	for _, b := range d.image.Hosts() {
 		if slices.Contains(ids, b.ID) {
 			list = append(list, b.ID)
@@ -133,20 +133,20 @@ func (d *decision) going(ids []kafka.BrokerID) (list []kafka.BrokerID) {
 	return list[:min(len(list), ReplicasMax)]
 }
 
-func (c NoteGoing) decide(d *decision) (Reply, error) {
+func (c NoteDeparting) decide(d *decision) (Reply, error) {
 	old := d.image.Demoted()
 	if old == nil {
 		return Reply{}, nil
 	}
 	next := *old
-	if next.Going = d.going(c.Brokers); slices.Equal(next.Going, old.Going) {
+	if next.Departing = d.registeredBrokers(c.Brokers); slices.Equal(next.Departing, old.Departing) {
 		return Reply{}, nil
 	}
 	d.emit(&next)
 	// An in-flight ISR shrink that removes the demoted broker may rely on a broker that is about to leave. Bumping
 	// the partition epoch invalidates that proposal.
 	isNew := func(id kafka.BrokerID) bool {
-		return slices.Contains(next.Going, id) && !slices.Contains(old.Going, id)
+		return slices.Contains(next.Departing, id) && !slices.Contains(old.Departing, id)
 	}
 	d.hosted(old.Broker, func(_ *meta.Topic, p meta.Partition) {
 		if p.InSync(old.Broker) && slices.ContainsFunc(p.ISR, isNew) {

@@ -82,7 +82,7 @@ func TestDemotion_OneThatGoesVoidsProposals(t *testing.T) {
 	w.placed("a", 1, 2, 3)
 	w.mustDo(controller.DemoteBroker{Broker: 3})
 	late := w.propose("a", 1, 2)
-	w.mustDo(controller.NoteGoing{Brokers: []kafka.BrokerID{2}})
+	w.mustDo(controller.NoteDeparting{Brokers: []kafka.BrokerID{2}})
 	if w.mustDo(late); !w.first("a").InSync(3) {
 		t.Error(w.first("a"))
 	}

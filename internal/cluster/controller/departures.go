@@ -85,14 +85,14 @@ func (c MarkBrokers) checkStaying(image *meta.Image) *Error {
 		for t, p := range image.Hosted(b.ID) {
 			if target := p.Target(); len(target) > staying && slices.ContainsFunc(target, goes) {
 				return refuse(kafka.ErrPolicyViolation, "%s has %d replicas, and only %d broker(s) would stay: keep more brokers, "+
-					"or add one first%s", topicWords(t), len(target), staying, c.otherWay(image, t, staying))
+					"or add one first%s", describeTopic(t), len(target), staying, c.alternativeHint(image, t, staying))
 			}
 		}
 	}
 	return nil
 }
 
-func topicWords(t *meta.Topic) string {
+func describeTopic(t *meta.Topic) string {
 	if t.Deleted != nil {
 		return "the deleted topic " + t.PlainName()
 	}
@@ -101,7 +101,7 @@ func topicWords(t *meta.Topic) string {
 
 // alternativeHint returns a suggestion, for the error message, of how to proceed without adding a broker. Lowering
 // the replication factor is the last resort, and is never suggested for an internal topic.
-func (c MarkBrokers) otherWay(image *meta.Image, t *meta.Topic, staying int) string {
+func (c MarkBrokers) alternativeHint(image *meta.Image, t *meta.Topic, staying int) string {
 	if t.Deleted != nil {
 		return ", or run `" + shell.Holdfast("topic purge", t.PlainName()).String() + "`"
 	}
@@ -146,7 +146,7 @@ func (d *decision) checkEmpty(id kafka.BrokerID) *Error {
 // retirementRecords returns the records that remember a decommissioned broker's data directories after it is
 // unregistered. Without them, a process supervisor could restart the broker, and it would be assigned replicas
 // again.
-func retirement(image *meta.Image, b *meta.Broker) []meta.Record {
+func retirementRecords(image *meta.Image, b *meta.Broker) []meta.Record {
 	d := image.DepartureOf(b.ID)
 	if d.Stage != meta.Leaving {
 		return nil
@@ -182,7 +182,7 @@ var offAfterUpgrade = []struct {
 
 // disableAfterUpgrade emits the offAfterUpgrade settings for an upgrade to level `to`, except for settings that the
 // operator has set in the configuration file.
-func (d *decision) switchOff(to meta.FeatureLevel) {
+func (d *decision) disableAfterUpgrade(to meta.FeatureLevel) {
 	for _, s := range offAfterUpgrade {
 		if d.image.FeatureLevel() < s.level && s.level <= to && !d.in.Config.IsInFile(s.key) {
 			d.emit(&meta.Config{Resource: meta.ClusterResource(), Key: s.key, Value: &s.value})

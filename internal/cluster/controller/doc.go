@@ -98,14 +98,14 @@
 //	elect_leaders.go     ElectLeaders, BalanceLeaders, RelieveLeaders
 //	reassign.go          Alter- and CancelReassignments, EnsureReplication
 //	departures.go        MarkBrokers, SetBalancing; what is off after an upgrade
-//	demotion.go          DemoteBroker, PromoteBroker, NoteGoing
+//	demotion.go          DemoteBroker, PromoteBroker, NoteDeparting
 //	broken_links.go      NoteBrokenLinks, ReplaceLeaders: leaders that reach too few replicas
 //	start_moves.go       StartReassignments: what the planner has chosen
 //	few_copies.go        warnings of too few copies; what a reassignment may not drop
 //	recovery.go          RecoverPartitions, ForceRecovery
 //	incidents.go         what the records of a decision put into the loss ledger
 //	schemas.go           the topic of the schema registry; NoteErasure
-//	losses.go            losses that brokers report; GiveUpRecords, AcceptLosses
+//	losses.go            losses that brokers report; DeclareRecordsLost, AcceptLosses
 //	tails.go             ReportTails: what followers have set aside
 //	producer_ids.go      AllocateProducerIDs
 //	codec.go             commands and replies on the wire

@@ -49,27 +49,27 @@ func (c FinalizeLevel) decide(d *decision) (Reply, error) {
 	}
 	if !c.ValidateOnly {
 		d.emit(&meta.FeatureLevelRecord{Level: c.Level})
-		d.switchOff(c.Level)
+		d.disableAfterUpgrade(c.Level)
 	}
 	return Reply{}, nil
 }
 
 // levelAfterRegistration returns the cluster's feature level after registering a broker that supports levels up to
 // `newest`. It fails if `newest` is below the current level, because the level is never lowered.
-func levelWith(image *meta.Image, id kafka.BrokerID, newest meta.FeatureLevel) (meta.FeatureLevel, error) {
+func levelAfterRegistration(image *meta.Image, id kafka.BrokerID, newest meta.FeatureLevel) (meta.FeatureLevel, error) {
 	newest = max(newest, meta.FeatureLevelMin)
 	if level := image.FeatureLevel(); newest < level {
 		return 0, refuse(kafka.ErrUnsupportedVersion, "broker %d runs an older version that knows feature levels up to %d, and the "+
 			"cluster was upgraded to level %d: start broker %d with a newer version",
 			id, newest, level, id)
 	}
-	return levelBeside(image, id, newest), nil
+	return levelExcluding(image, id, newest), nil
 }
 
 // levelExcluding returns the highest feature level that is at most `newest` and is supported by all registered
 // brokers except `but`. The result is never below the current level. Only FinalizeLevel raises the level beyond
 // meta.LevelReleased.
-func levelBeside(image *meta.Image, but kafka.BrokerID, newest meta.FeatureLevel) meta.FeatureLevel {
+func levelExcluding(image *meta.Image, but kafka.BrokerID, newest meta.FeatureLevel) meta.FeatureLevel {
 	newest = min(newest, meta.LevelReleased)
 	for _, b := range image.Brokers() {
 		if b.ID != but && !b.IsExpected() {

@@ -11,7 +11,7 @@ import (
 
 // replicationWarning returns the warnings that an operator should see for partitions with this replication factor,
 // or "" if there are none.
-func (d *decision) warnOfCopies(settings config.Topic, factor int) string {
+func (d *decision) replicationWarning(settings config.Topic, factor int) string {
 	var warnings []string
 	if hosts := len(d.image.Hosts()); factor == 1 && hosts > 1 {
 		const single = "each partition has a single copy on one of %d brokers; losing its disk loses acknowledged records"

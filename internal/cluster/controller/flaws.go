@@ -54,11 +54,11 @@ type NoteWalk struct {
 
 // ownedForVerify is like ownedArchive, but also requires the feature level that introduced the verification
 // records.
-func (d *decision) ownedForReading(c Claim, items int) (*meta.Archive, *Error) {
+func (d *decision) ownedForVerify(c Claim, items int) (*meta.Archive, *Error) {
 	if err := d.needLevel(meta.LevelSound, "reading backups back"); err != nil {
 		return nil, err
 	}
-	return d.owned(c, items)
+	return d.ownedArchive(c, items)
 }
 
 // mayList reports whether manifest m is still in use and may list an object that was uploaded for manifest version
@@ -68,7 +68,7 @@ func mayList(m *meta.Manifest, made int64) bool {
 }
 
 func (c NoteDamage) decide(d *decision) (Reply, error) {
-	a, err := d.ownedForReading(c.Claim, len(c.Objects))
+	a, err := d.ownedForVerify(c.Claim, len(c.Objects))
 	if err != nil {
 		return Reply{}, err
 	}
@@ -139,13 +139,13 @@ func newDamagedObject(a *meta.Archive, m *meta.Manifest, f meta.DamagedObject) *
 }
 
 func (c SettleDamage) decide(d *decision) (Reply, error) {
-	a, err := d.ownedForReading(c.Claim, len(c.Traced)+len(c.Healed))
+	a, err := d.ownedForVerify(c.Claim, len(c.Traced)+len(c.Healed))
 	if err != nil {
 		return Reply{}, err
 	}
 	for _, x := range c.Traced {
 		old := d.image.DamagedObject(x.DamageKey)
-		if old == nil || x.Trace != meta.Lasting && x.Trace != meta.Bounded || x.First < 0 || x.Until < x.First {
+		if old == nil || x.Trace != meta.OpenEnded && x.Trace != meta.Bounded || x.First < 0 || x.Until < x.First {
 			continue
 		}
 		f := *old
@@ -157,7 +157,7 @@ func (c SettleDamage) decide(d *decision) (Reply, error) {
 	}
 	for _, key := range c.Healed {
 		if f := d.image.DamagedObject(key); f != nil && key != meta.DamageOverflow {
-			d.heal(f)
+			d.clearDamage(f)
 		}
 	}
 	return Reply{}, nil
@@ -165,13 +165,13 @@ func (c SettleDamage) decide(d *decision) (Reply, error) {
 
 // clearDamage removes the record of a damaged object that is readable again. If the object lists other objects,
 // those could not be checked, so the affected restore points are marked for another verification.
-func (d *decision) heal(f *meta.DamagedObject) {
+func (d *decision) clearDamage(f *meta.DamagedObject) {
 	d.emit(&meta.RemoveDamage{DamageKey: f.DamageKey})
 	if f.IsChunk() {
 		return
 	}
 	for p := range d.image.PointsFrom(0) {
-		if p.Read != 0 && f.MaySpoil(p.ID) {
+		if p.Read != 0 && f.MayBeListedBy(p.ID) {
 			unread := *p
 			unread.Read = 0
 			d.emit(&unread)
@@ -195,7 +195,7 @@ func (d *decision) removeExpiredDamage(a *meta.Archive) {
 }
 
 func (c NoteWalk) decide(d *decision) (Reply, error) {
-	if _, err := d.ownedForReading(c.Claim, 0); err != nil {
+	if _, err := d.ownedForVerify(c.Claim, 0); err != nil {
 		return Reply{}, err
 	}
 	w := c.Walk

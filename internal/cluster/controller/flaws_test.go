@@ -43,7 +43,7 @@ func TestHorizon_KeepsTheNewestSoundPoint(t *testing.T) {
 	f := chunkFlaw(m, "a", third)
 	w.noteFlaws(f)
 	w.wantHorizon("while any point may have the damage", 9999, 0)
-	w.trace(f.DamageKey, meta.Lasting, second.Number, 4)
+	w.trace(f.DamageKey, meta.OpenEnded, second.Number, 4)
 	w.addPoint(4000)
 	w.wantHorizon("while a later point may have it", 9999, 1)
 	w.trace(f.DamageKey, meta.Bounded, second.Number, 4)
@@ -97,9 +97,9 @@ func TestSettleFlaws_AListThatIsBackHasItsPointsReadAgain(t *testing.T) {
 	chunk, page := chunkFlaw(w.nextManifest(), "chunk", first), chunkFlaw(w.nextManifest(), "page", second)
 	page.Blocks = 0
 	w.noteFlaws(chunk, page)
-	w.trace(page.DamageKey, meta.Lasting, 2, 3)
+	w.trace(page.DamageKey, meta.OpenEnded, 2, 3)
 	w.mustDo(controller.SettleDamage{Claim: firstClaim, Healed: []meta.DamageKey{chunk.DamageKey, page.DamageKey}})
-	w.mustDo(controller.NoteWalk{Claim: firstClaim, Walk: meta.Walk{Of: meta.Scrub, Stage: meta.Rests}, Read: second, At: 1})
+	w.mustDo(controller.NoteWalk{Claim: firstClaim, Walk: meta.Walk{Of: meta.Scrub, Stage: meta.WalkIdle}, Read: second, At: 1})
 	w.wantHorizon("before that", 9999, 1)
 }
 
@@ -123,7 +123,7 @@ func TestNoteFlaws_BeyondTheirLimitAllPointsAreInDoubt(t *testing.T) {
 		w.mustDo(controller.SettleDamage{Claim: firstClaim, Healed: some})
 	}
 	for proven, want := range []int64{0, 1} {
-		ended := meta.Walk{Of: meta.Scrub, Stage: meta.Rests, Proven: kafka.Timestamp(5000 + proven)}
+		ended := meta.Walk{Of: meta.Scrub, Stage: meta.WalkIdle, Proven: kafka.Timestamp(5000 + proven)}
 		w.mustDo(controller.NoteWalk{Claim: firstClaim, Walk: ended})
 		w.wantHorizon(fmt.Sprint("after a scrub from ", 5000+proven), 9999, want)
 	}

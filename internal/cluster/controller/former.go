@@ -24,7 +24,9 @@ func (d *decision) formerDirectories(old, next *meta.Broker) (former []meta.Form
 	for _, id := range old.Directories {
 		former = append(former, meta.FormerDirectory{ID: id, Starts: old.Starts})
 	}
-	former = slices.DeleteFunc(former, func(f meta.FormerDirectory) bool { return next.HasDirectory(f.ID) || !d.countsOn(old.ID, f.ID) })
+	former = slices.DeleteFunc(former, func(f meta.FormerDirectory) bool {
+		return next.HasDirectory(f.ID) || !d.reliesOnDirectory(old.ID, f.ID)
+	})
 	if len(former) == 0 {
 		return nil
 	}
@@ -33,7 +35,7 @@ func (d *decision) formerDirectories(old, next *meta.Broker) (former []meta.Form
 
 // reliesOnDirectory reports whether some partition has a replica in this data directory of the broker that is not
 // marked lost.
-func (d *decision) countsOn(broker kafka.BrokerID, directory kafka.DirectoryID) (counts bool) {
+func (d *decision) reliesOnDirectory(broker kafka.BrokerID, directory kafka.DirectoryID) (counts bool) {
 	d.hosted(broker, func(_ *meta.Topic, p meta.Partition) {
 		counts = counts || p.Directories[slices.Index(p.Replicas, broker)] == directory && !slices.Contains(p.Lost, broker)
 	})

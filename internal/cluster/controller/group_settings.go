@@ -44,7 +44,7 @@ func (g *groupSettings) alter(r ResourceChange, replace bool) (kept string, _ *E
 	if err != nil {
 		return "", refusedSetting(err)
 	}
-	if refusal := g.checkOfShareGroups(newlySet(before, after)); refusal != nil {
+	if refusal := g.checkShareSettings(newlySet(before, after)); refusal != nil {
 		return "", refusal
 	}
 	switch had, has := len(before) > 0, len(after) > 0; {
@@ -62,7 +62,7 @@ func (g *groupSettings) alter(r ResourceChange, replace bool) (kept string, _ *E
 
 // checkShareSettings runs the checks on share group settings that package config cannot run: the required feature
 // level, and the name of the dead letter topic. That topic does not have to exist yet.
-func (g *groupSettings) checkOfShareGroups(set map[string]string) *Error {
+func (g *groupSettings) checkShareSettings(set map[string]string) *Error {
 	for _, key := range slices.Sorted(maps.Keys(set)) {
 		if err := g.d.needLevel(meta.LevelShareGroups, key); err != nil && config.IsShareGroupKey(key) {
 			return err

@@ -138,8 +138,8 @@ func (c UnregisterBroker) decide(d *decision) (Reply, error) {
 		return Reply{}, refusal
 	}
 	d.emit(&meta.RemoveBroker{ID: c.Broker})
-	d.emit(retirement(d.image, b)...)
-	if level := levelBeside(d.image, c.Broker, meta.FeatureLevelMax); level > d.image.FeatureLevel() {
+	d.emit(retirementRecords(d.image, b)...)
+	if level := levelExcluding(d.image, c.Broker, meta.FeatureLevelMax); level > d.image.FeatureLevel() {
 		d.emit(&meta.FeatureLevelRecord{Level: level}) // it was the last one with an older program
 	}
 	return Reply{}, nil
@@ -151,10 +151,10 @@ func (c ReportLost) decide(d *decision) (Reply, error) {
 		return Reply{}, refusal
 	}
 	if len(c.Short) > 0 {
-		if refusal := d.needLevel(meta.LevelDeletion, theLedger); refusal != nil {
+		if refusal := d.needLevel(meta.LevelDeletion, ledgerName); refusal != nil {
 			return Reply{}, refusal
 		}
-		d.noteShortCopies(b, c.Short)
+		d.noteShortReplicas(b, c.Short)
 	}
 	seen := map[kafka.TopicIDPartition]bool{}
 	each := func(tp kafka.TopicIDPartition, change func(x *transition, p meta.Partition)) {

@@ -30,7 +30,7 @@ func TestAlterACLs_NoNewRuleMatchesNothing(t *testing.T) {
 		if code := add(r); code != kafka.ErrInvalidRequest {
 			t.Errorf("new: %v: %v", r, code)
 		}
-		w.apply([]meta.Record{&meta.AccessRule{Rule: r}})
+		w.apply([]meta.Record{&meta.ACL{Rule: r}})
 		if code := add(r); code != kafka.ErrNone {
 			t.Errorf("stored: %v: %v", r, code)
 		}

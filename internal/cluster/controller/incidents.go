@@ -51,7 +51,7 @@ func swapPrincipal(command Command, by kafka.Principal) (_ Command, old kafka.Pr
 	case UnregisterBroker: // Unregistering can shorten retention if the default came from that broker's file.
 		c.By, old = by, c.By
 		return c, old
-	case GiveUpRecords:
+	case DeclareRecordsLost:
 		c.By, old = by, c.By
 		return c, old
 	case PromoteMirrors:
@@ -72,7 +72,7 @@ func swapPrincipal(command Command, by kafka.Principal) (_ Command, old kafka.Pr
 func incidentsOf(image *meta.Image, records []meta.Record) []meta.Incident {
 	deleted, forced := meta.Incident{Cause: meta.TopicDeleted}, meta.Incident{Cause: meta.RecoveryForced}
 	var replaced meta.Incident
-	noted := notesShortCopies(records)
+	noted := hasLossIncident(records)
 	for _, r := range records {
 		switch r := r.(type) {
 		case *meta.RemoveTopic:
@@ -114,7 +114,7 @@ func addTopic(x *meta.Incident, t *meta.Topic) {
 // purgedTopics returns one loss ledger entry for all deleted topics that this decision removes permanently, or nil
 // if it removes none.
 func (d *decision) purgedTopics() []meta.Incident {
-	x := meta.Incident{Cause: meta.TopicPurged, Statement: meta.Statement{Reason: d.purgedFor}}
+	x := meta.Incident{Cause: meta.TopicPurged, Attribution: meta.Attribution{Reason: d.purgedFor}}
 	for _, r := range d.records {
 		if r, is := r.(*meta.RemoveTopic); is && d.image.TopicByID(r.ID).Deleted != nil {
 			addTopic(&x, d.image.TopicByID(r.ID))
@@ -194,7 +194,7 @@ func (d *decision) noteIncidents(by kafka.Principal) error {
 	}
 	for _, x := range slices.Concat(incidentsOf(d.image, d.records), d.purgedTopics(), d.forcedPromotion(), d.rangeIncidents(), shortened) {
 		x.At, x.By = d.in.Now, by
-		d.emit(x.Fitted())
+		d.emit(x.Clipped())
 	}
 	return nil
 }

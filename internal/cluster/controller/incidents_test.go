@@ -77,7 +77,7 @@ func TestIncidents_ReportedAndAccepted(t *testing.T) {
 	w := newWorld(t, 1)
 	w.mustDo(create(topic("orders", 2, 1)))
 	id := kafka.TopicIDPartition{TopicID: w.first("orders").TopicID}
-	report := controller.ReportLost{Broker: 1, Epoch: w.epoch(1), Short: []controller.ShortCopy{
+	report := controller.ReportLost{Broker: 1, Epoch: w.epoch(1), Short: []controller.ShortReplica{
 		{ID: id, Missing: controller.Span{From: 5, To: 9}},
 		{ID: kafka.TopicIDPartition{TopicID: id.TopicID, Partition: 1}, Missing: controller.Span{From: 3, To: -1}, Cached: true},
 		{ID: kafka.TopicIDPartition{TopicID: kafka.TopicID{7}}}}}
@@ -104,8 +104,8 @@ func TestIncidents_NoneBeforeTheLevel(t *testing.T) {
 	w.join(registration(1, 1))
 	w.mustDo(create(topic("orders", 1, 1)))
 	id := kafka.TopicIDPartition{TopicID: w.first("orders").TopicID}
-	for _, c := range []controller.Command{controller.AcceptLosses{}, controller.GiveUpRecords{Broker: 1, Epoch: w.epoch(1), ID: id},
-		controller.ReportLost{Broker: 1, Epoch: w.epoch(1), Short: []controller.ShortCopy{{ID: id}}}} {
+	for _, c := range []controller.Command{controller.AcceptLosses{}, controller.DeclareRecordsLost{Broker: 1, Epoch: w.epoch(1), ID: id},
+		controller.ReportLost{Broker: 1, Epoch: w.epoch(1), Short: []controller.ShortReplica{{ID: id}}}} {
 		if _, err := w.do(c); !errors.Is(err, kafka.ErrUnsupportedVersion) {
 			t.Errorf("%T: %v", c, err)
 		}

@@ -38,7 +38,7 @@ func internalTopic(name string, partitions int, segmentBytes int64) NewTopic {
 
 // pinDurability adds durability=fsync to an internal topic's own settings, unless durability is set there, so that
 // a later change of the default cannot affect the topic.
-func (d *decision) keepSynced(name string, overrides map[string]string) {
+func (d *decision) pinDurability(name string, overrides map[string]string) {
 	if _, own := overrides[config.DurabilityKey]; d.image.IsInternal(name) && !own {
 		overrides[config.DurabilityKey] = config.DurabilityFsync.String()
 	}
@@ -46,7 +46,7 @@ func (d *decision) keepSynced(name string, overrides map[string]string) {
 
 // pinOffsetsDurability sets durability=fsync on a __consumer_offsets topic that an older version created without
 // it. Brokers of that version also honour the setting.
-func (d *decision) syncOldOffsets() {
+func (d *decision) pinOffsetsDurability() {
 	if t := d.image.TopicByName(kafka.OffsetsTopic); t != nil && t.Configs[config.DurabilityKey] == "" {
 		d.emitSettings(meta.TopicResource(t.Name), map[string]string{config.DurabilityKey: config.DurabilityFsync.String()})
 	}
@@ -178,7 +178,7 @@ func transactionsFactor(s *config.Broker, brokers int) int {
 
 // offsetsReplicaCount returns the actual replication factor of __consumer_offsets, or the target of its
 // reassignment, regardless of the settings.
-func offsetsCopies(image *meta.Image) (most int) {
+func offsetsReplicaCount(image *meta.Image) (most int) {
 	if t := image.TopicByName(offsetsTopic); t != nil {
 		for _, p := range t.Partitions {
 			most = max(most, len(p.Replicas)-len(p.Removing))

@@ -18,7 +18,7 @@ func partitionsMax(image *meta.Image) int {
 
 // checkCount rejects new partitions that would exceed the limit per command or the limit of the cluster.
 func (d *decision) checkCount(partitions int) *Error {
-	have := d.image.PartitionCount() - yielding(d.image).Partitions + d.added
+	have := d.image.PartitionCount() - purgeableTotals(d.image).Partitions + d.added
 	switch most := partitionsMax(d.image); {
 	case partitions > NewPartitionsMax-d.added:
 		return refuse(kafka.ErrPolicyViolation, "one request may add at most %d partitions", NewPartitionsMax)
@@ -33,7 +33,7 @@ func (d *decision) checkCount(partitions int) *Error {
 
 // checkReplicaLimits rejects a decision that gives a broker more than BrokerReplicasMax replicas. Fencing a broker
 // must update all of its partitions in one metadata entry.
-func (d *decision) checkShares() error {
+func (d *decision) checkReplicaLimits() error {
 	if d.image.PartitionCount()+len(d.records) <= BrokerReplicasMax {
 		return nil
 	}
@@ -62,7 +62,7 @@ func (d *decision) checkShares() error {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(more)) {
-		if will := d.image.ShareOf(id).Replicas + more[id]; more[id] > 0 && will > BrokerReplicasMax {
+		if will := d.image.LoadOf(id).Replicas + more[id]; more[id] > 0 && will > BrokerReplicasMax {
 			return refuse(kafka.ErrPolicyViolation, "broker %d would have %d replicas and may have at most %d: add brokers, "+
 				"or purge deleted topics", id, will, BrokerReplicasMax)
 		}

@@ -145,10 +145,10 @@ func (c RemoveLink) decide(d *decision) (Reply, error) {
 			return Reply{}, refuse(kafka.ErrPolicyViolation, "link %s still copies topic %s; promote or delete its mirrors first", c.Link,
 				t.Name)
 		}
-		if t.Mirror.IsReturning() {
+		if t.Mirror.IsFailingBack() {
 			return Reply{}, refuseForFailback(t)
 		}
-		d.detach(t)
+		d.detachFromLink(t)
 	}
 	d.emit(&meta.RemoveLink{Name: c.Link})
 	return Reply{}, nil
@@ -157,7 +157,7 @@ func (c RemoveLink) decide(d *decision) (Reply, error) {
 // detachFromLink removes the link from a topic's mirror state, so that the topic can outlive the link. A topic that
 // is still copying is marked as promoted by force. Such a topic is always deleted, so it gets new leader epochs if
 // it is undeleted.
-func (d *decision) detach(t *meta.Topic) {
+func (d *decision) detachFromLink(t *meta.Topic) {
 	m := *t.Mirror
 	if m.Link = ""; m.IsCopying() {
 		m.Phase = meta.Forced
@@ -266,7 +266,7 @@ func (d *decision) adoptGroups(t *meta.Topic, asked PromotedTopic) *Error {
 // from the link can touch a producer's records.
 func (c PromoteMirrors) promote(d *decision, t *meta.Topic, asked PromotedTopic) {
 	m := *t.Mirror
-	m.Phase, m.Ends, m.Skip, m.Since = meta.Promoted, asked.Ends, c.skipOf(t), d.since(c.At)
+	m.Phase, m.Ends, m.Skip, m.Since = meta.Promoted, asked.Ends, c.skipOf(t), d.mirrorTimestamp(c.At)
 	if c.Force {
 		m.Phase = meta.Forced
 		d.noteUncopied(t, asked)
@@ -277,7 +277,7 @@ func (c PromoteMirrors) promote(d *decision, t *meta.Topic, asked PromotedTopic)
 		d.emit(&meta.TopicLifecycle{ID: t.ID, Name: t.Name, Lifecycle: fate})
 	}
 	d.emit(&m)
-	d.beginEpochs(t, 0)
+	d.bumpLeaderEpochs(t, 0)
 }
 
 // forcedPromotion returns one loss ledger entry for all mirrors that this decision promotes by force, or nil if

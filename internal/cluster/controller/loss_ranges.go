@@ -49,7 +49,7 @@ type PartitionRange struct {
 // RangesAtOnce is the maximum number of ranges in one command.
 const RangesAtOnce = 10_000
 
-const theRanges = "a stored range"
+const rangesFeature = "a stored range"
 
 func (r PartitionRange) in(state meta.RangeState, at kafka.Timestamp) meta.LossRange {
 	return meta.LossRange{Cause: r.Cause, State: state, From: r.From, To: r.To, At: at}
@@ -58,7 +58,7 @@ func (r PartitionRange) in(state meta.RangeState, at kafka.Timestamp) meta.LossR
 // changeRanges applies `change` to each range's partition and emits a record for every partition whose loss ranges
 // changed. It skips topics that no longer exist.
 func (d *decision) changeRanges(ranges []PartitionRange, change func(meta.LossRanges, PartitionRange) meta.LossRanges) error {
-	if err := d.needLevel(meta.LevelCutover, theRanges); err != nil {
+	if err := d.needLevel(meta.LevelCutover, rangesFeature); err != nil {
 		return err
 	}
 	var order []kafka.TopicIDPartition
@@ -146,7 +146,7 @@ func (c NoteSaving) decide(d *decision) (Reply, error) {
 
 // noteSourceStarts records the source's log start offsets when a mirror is created, so that only offsets skipped
 // above them count as lost.
-func (d *decision) noteEarlier(id kafka.TopicID, starts []kafka.Offset) {
+func (d *decision) noteSourceStarts(id kafka.TopicID, starts []kafka.Offset) {
 	for i, start := range starts {
 		l := meta.LossRanges{ID: kafka.TopicIDPartition{TopicID: id, Partition: kafka.PartitionIndex(i)}, SavingFrom: kafka.NoOffset}
 		if start > 0 && d.image.FeatureLevel() >= meta.LevelCutover {
@@ -201,7 +201,7 @@ func (d *decision) rangeIncidents() (list []meta.Incident) {
 			}
 			at := slices.IndexFunc(list, func(x meta.Incident) bool { return x.Cause == cause && x.Reason == reason })
 			if at < 0 {
-				at, list = len(list), append(list, meta.Incident{Cause: cause, Statement: meta.Statement{Reason: reason}})
+				at, list = len(list), append(list, meta.Incident{Cause: cause, Attribution: meta.Attribution{Reason: reason}})
 			}
 			list[at].Add(meta.Range{Topic: t.Name, Partition: l.ID.Partition, From: r.From, To: r.To})
 		}

@@ -18,7 +18,7 @@ type Span struct {
 
 // ShortReplica describes the only replica of a partition whose log ends below the acknowledged offsets. No other
 // replica could lead, so this replica resumes as soon as the loss is in the loss ledger.
-type ShortCopy struct {
+type ShortReplica struct {
 	ID      kafka.TopicIDPartition `json:"ID"`
 	Missing Span                   `json:"Missing"`
 	// Cached is true if the topic was in page-cache mode (no fsync before acknowledging) when the broker died.
@@ -27,7 +27,7 @@ type ShortCopy struct {
 
 // DeclareRecordsLost is the command that records in the loss ledger that a leader is about to skip records that no
 // replica can read. It requires meta.LevelDeletion.
-type GiveUpRecords struct {
+type DeclareRecordsLost struct {
 	Broker  kafka.BrokerID         `json:"Broker"`
 	Epoch   kafka.BrokerEpoch      `json:"Epoch"`
 	ID      kafka.TopicIDPartition `json:"ID"`
@@ -44,11 +44,11 @@ type AcceptLosses struct {
 	By      kafka.Principal `json:"By"`
 }
 
-const theLedger = "the loss ledger"
+const ledgerName = "the loss ledger"
 
 // noteShortReplicas records in the loss ledger that sole replicas have lost their tails. It emits one entry for
 // topics in page-cache mode and one for all other topics.
-func (d *decision) noteShortCopies(b *meta.Broker, copies []ShortCopy) {
+func (d *decision) noteShortReplicas(b *meta.Broker, copies []ShortReplica) {
 	lost, cached := meta.Incident{Cause: meta.RecordsLost}, meta.Incident{Cause: meta.CacheLost}
 	lost.Reason = fmt.Sprintf("at start %d of broker %d, the only copy ended before what was acknowledged", b.Starts, b.ID)
 	cached.Reason = fmt.Sprintf("before start %d of broker %d, the only copy may have lost what was in the page cache", b.Starts, b.ID)
@@ -65,7 +65,7 @@ func (d *decision) noteShortCopies(b *meta.Broker, copies []ShortCopy) {
 		x.Add(meta.Range{Topic: t.Name, Partition: c.ID.Partition, From: c.Missing.From, To: c.Missing.To})
 		if p, ok := d.image.Partition(c.ID); ok && len(p.Replicas) == 1 && d.image.FeatureLevel() >= meta.LevelTransactions && !seen[c.ID] {
 			seen[c.ID] = true
-			d.transition(t, p).goOnShort(c.Missing.From, x.Reason)
+			d.transition(t, p).resumeAfterLoss(c.Missing.From, x.Reason)
 		}
 	}
 	for _, x := range []meta.Incident{lost, cached} {
@@ -78,7 +78,7 @@ func (d *decision) noteShortCopies(b *meta.Broker, copies []ShortCopy) {
 // resumeAfterLoss lets a sole replica continue from offset `end` in a new leader epoch, as after a forced recovery.
 // The lost tail may have held transaction markers or batches of open transactions, so leaders and coordinators use
 // the record to find the transactions that are in doubt.
-func (x *transition) goOnShort(end kafka.Offset, reason string) {
+func (x *transition) resumeAfterLoss(end kafka.Offset, reason string) {
 	if old := x.old.Forced; old != nil {
 		if old.Reason == reason { // The reason includes the broker's start number, so this is a duplicate report.
 			return
@@ -95,7 +95,7 @@ func (x *transition) goOnShort(end kafka.Offset, reason string) {
 
 // hasLossIncident reports whether the records come from noteShortReplicas, and so already include their loss ledger
 // entry.
-func notesShortCopies(records []meta.Record) bool {
+func hasLossIncident(records []meta.Record) bool {
 	return slices.ContainsFunc(records, func(r meta.Record) bool {
 		x, ok := r.(*meta.Incident)
 		return ok && (x.Cause == meta.RecordsLost || x.Cause == meta.CacheLost)
@@ -106,7 +106,7 @@ func notesShortCopies(records []meta.Record) bool {
 // lost.
 func (d *decision) noteOnce(loss meta.Incident) {
 	loss.At = d.in.Now
-	x := loss.Fitted()
+	x := loss.Clipped()
 	same := func(old *meta.Incident) bool {
 		return old.Cause == x.Cause && old.By == x.By && old.Reason == x.Reason && old.Partitions == x.Partitions &&
 			slices.Equal(old.Ranges, x.Ranges)
@@ -116,8 +116,8 @@ func (d *decision) noteOnce(loss meta.Incident) {
 	}
 }
 
-func (c GiveUpRecords) decide(d *decision) (Reply, error) {
-	if refusal := d.needLevel(meta.LevelDeletion, theLedger); refusal != nil {
+func (c DeclareRecordsLost) decide(d *decision) (Reply, error) {
+	if refusal := d.needLevel(meta.LevelDeletion, ledgerName); refusal != nil {
 		return Reply{}, refusal
 	}
 	if _, refusal := d.incarnation(c.Broker, c.Epoch); refusal != nil {
@@ -130,17 +130,17 @@ func (c GiveUpRecords) decide(d *decision) (Reply, error) {
 	case p.Leader != c.Broker:
 		return Reply{}, refuse(kafka.ErrNotLeaderOrFollower, "broker %d does not lead the partition any more: ask again", c.Broker)
 	}
-	x := meta.Incident{Cause: meta.RecordsGivenUp, Statement: meta.Statement{By: c.By, Reason: c.Reason}, Partitions: 1}
+	x := meta.Incident{Cause: meta.RecordsDeclaredLost, Attribution: meta.Attribution{By: c.By, Reason: c.Reason}, Partitions: 1}
 	for _, s := range c.Missing {
 		x.Ranges = append(x.Ranges, meta.Range{Topic: d.image.TopicByID(c.ID.TopicID).Name, Partition: p.Index, From: s.From, To: s.To})
 	}
 	x.At = d.in.Now
-	d.emit(x.Fitted())
+	d.emit(x.Clipped())
 	return Reply{}, nil
 }
 
 func (c AcceptLosses) decide(d *decision) (Reply, error) {
-	if refusal := d.needLevel(meta.LevelDeletion, theLedger); refusal != nil {
+	if refusal := d.needLevel(meta.LevelDeletion, ledgerName); refusal != nil {
 		return Reply{}, refusal
 	}
 	if len(c.Reason) > meta.AcceptReasonMax {
@@ -153,10 +153,10 @@ func (c AcceptLosses) decide(d *decision) (Reply, error) {
 	for _, number := range slices.Compact(slices.Sorted(slices.Values(c.Numbers))) {
 		x := known[number]
 		if x == nil {
-			return Reply{}, refuse(kafka.ErrInvalidRequest, "%s has no entry %d: `holdfast loss list` shows the numbers", theLedger, number)
+			return Reply{}, refuse(kafka.ErrInvalidRequest, "%s has no entry %d: `holdfast loss list` shows the numbers", ledgerName, number)
 		}
 		if x.IsOpen() {
-			d.emit(meta.Acceptance{Number: number, Statement: meta.Statement{At: d.in.Now, By: c.By, Reason: c.Reason}}.Fitted())
+			d.emit(meta.Acceptance{Number: number, Attribution: meta.Attribution{At: d.in.Now, By: c.By, Reason: c.Reason}}.Clipped())
 		}
 	}
 	return Reply{}, nil

@@ -88,7 +88,7 @@ func (c CreateMirrors) decide(d *decision) (Reply, error) {
 		}
 		reply.Topics = append(reply.Topics, result)
 	}
-	d.giveWay()
+	d.purgeToMakeRoom()
 	if c.ValidateOnly {
 		d.records = nil
 	}
@@ -123,14 +123,14 @@ func (c CreateMirrors) create(d *decision, t SourceTopic, n *naming, result *Top
 	if err := d.createTopic(&topic, n, result); err != nil {
 		return err
 	}
-	d.emit(&meta.Mirror{ID: result.ID, Link: c.Link, SourceID: t.SourceID, Phase: phase, Since: d.since(0)})
-	d.noteEarlier(result.ID, t.Starts[:min(len(t.Starts), t.Partitions)])
+	d.emit(&meta.Mirror{ID: result.ID, Link: c.Link, SourceID: t.SourceID, Phase: phase, Since: d.mirrorTimestamp(0)})
+	d.noteSourceStarts(result.ID, t.Starts[:min(len(t.Starts), t.Partitions)])
 	return nil
 }
 
 // mirrorTimestamp returns the value of Mirror.Since for a mirror that is created or promoted at cluster time `at`.
 // An `at` of 0 means now. The result is 0 below meta.LevelCutover.
-func (d *decision) since(at kafka.Timestamp) kafka.Timestamp {
+func (d *decision) mirrorTimestamp(at kafka.Timestamp) kafka.Timestamp {
 	if d.image.FeatureLevel() < meta.LevelCutover {
 		return 0
 	}
@@ -165,7 +165,7 @@ func (c FollowSource) decide(d *decision) (Reply, error) {
 		}
 		reply.Topics = append(reply.Topics, result)
 	}
-	d.giveWay()
+	d.purgeToMakeRoom()
 	return reply, nil
 }
 
@@ -176,7 +176,7 @@ func (d *decision) follow(t *meta.Topic, link string, source SourceTopic) *Error
 	m := *t.Mirror
 	m.SourceID = cmp.Or(m.SourceID, source.SourceID)
 	if source.Settings != nil {
-		after := WithFollowed(t, source.Settings)
+		after := WithSourceSettings(t, source.Settings)
 		m.WasCompacted = m.WasCompacted || Compacts(t.Configs) && !Compacts(after)
 		d.emitDifference(meta.TopicResource(t.Name), t.Configs, after)
 	}
@@ -197,7 +197,7 @@ func Compacts(settings map[string]string) bool {
 
 // WithSourceSettings returns the settings that the mirror topic has after adopting the mirrored settings of its
 // source topic.
-func WithFollowed(t *meta.Topic, ofSource map[string]string) map[string]string {
+func WithSourceSettings(t *meta.Topic, ofSource map[string]string) map[string]string {
 	after := config.Followed(ofSource, t.Mirror.IsStandby())
 	followed := config.FollowedKeys(t.Mirror.IsStandby())
 	for key, value := range t.Configs {
@@ -209,7 +209,7 @@ func WithFollowed(t *meta.Topic, ofSource map[string]string) map[string]string {
 }
 
 // checkMirroredSettings rejects a client's change to a setting that the mirror topic takes from its source topic.
-func checkUnfollowed(t *meta.Topic, before, after map[string]string) *Error {
+func checkMirroredSettings(t *meta.Topic, before, after map[string]string) *Error {
 	if !t.Mirror.IsCopying() {
 		return nil
 	}

@@ -20,7 +20,7 @@ func (d *decision) checkOpenFiles(topic string, partitions, factor int) *Error {
 	if d.replicas == 0 {
 		d.replicas = d.image.ReplicaCount()
 	}
-	replicas := d.replicas - yielding(d.image).Replicas + partitions*factor + d.internalReserve()
+	replicas := d.replicas - purgeableTotals(d.image).Replicas + partitions*factor + d.internalReserve()
 	if replicas > most*hosts {
 		return refuse(kafka.ErrPolicyViolation, "the cluster would have %d replicas on %d broker(s), with those of the internal topics, "+
 			"but a broker keeps at most %d open, because %s",

@@ -60,7 +60,7 @@ func newLoad(image *meta.Image) *load {
 	partners := ring.Of(image)
 	sizes, turn := map[string]int{}, map[kafka.BrokerID]int{}
 	for _, b := range hosts {
-		has := image.ShareOf(b.ID)
+		has := image.LoadOf(b.ID)
 		x := brokerLoad{id: b.ID, live: b.IsLive(), draining: image.DepartureOf(b.ID).Stage != meta.Staying,
 			demoted: image.IsDemoted(b.ID), place: partners.PositionOf(b.ID), all: share{leaders: has.Preferred, replicas: has.Replicas}}
 		if hasRacks {
@@ -243,7 +243,7 @@ func (l *load) candidates(taken []kafka.BrokerID) []*brokerLoad {
 		b := &l.brokers[(from+i)%len(l.brokers)]
 		beyond := 0
 		for _, other := range places {
-			beyond = max(beyond, b.place.Beyond(other))
+			beyond = max(beyond, b.place.ExcessDistance(other))
 		}
 		switch cost := [...]int{b.rank(len(taken) == 0), racks[b.rack], len(l.broken.Unreached(b.id, taken)), btoi(b.demoted), beyond}; {
 		case slices.Contains(taken, b.id):

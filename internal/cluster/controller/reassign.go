@@ -23,7 +23,7 @@ func (c AlterReassignments) decide(d *decision) (Reply, error) {
 		default:
 			result = resultOf(t, p, d.reassign(t, p, r.Replicas, c.KeepFactor, false))
 			if settings, err := d.topicSettings(t); err == nil && result.Code == kafka.ErrNone {
-				result.Message = d.warnOfCopies(settings, len(r.Replicas))
+				result.Message = d.replicationWarning(settings, len(r.Replicas))
 			}
 		}
 		reply.Partitions = append(reply.Partitions, result)
@@ -139,7 +139,7 @@ func (c EnsureReplication) decide(d *decision) (Reply, error) {
 	live, staying := countLive(d.image)
 	const enough = 3 // with two, min ISR would be two: either of them could stop every write
 	left := movesMax(c.Max)
-	asOffsets := min(offsetsCopies(d.image), staying)
+	asOffsets := min(offsetsReplicaCount(d.image), staying)
 	var short []func()
 	look := func(t *meta.Topic, p meta.Partition) {
 		want := min(p.Regrow, live) // min ISR waits until it has all of them

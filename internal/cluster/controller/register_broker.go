@@ -19,7 +19,7 @@ func (c RegisterBroker) decide(d *decision) (Reply, error) {
 	if err := c.checkIdentity(d.image, old); err != nil {
 		return Reply{}, err
 	}
-	level, err := levelWith(d.image, c.ID, c.Features)
+	level, err := levelAfterRegistration(d.image, c.ID, c.Features)
 	if err != nil {
 		return Reply{}, err
 	}
@@ -58,7 +58,7 @@ func (c RegisterBroker) decide(d *decision) (Reply, error) {
 		how = stopKilled
 	}
 	d.restartPartitions(next, how)
-	d.syncOldOffsets()
+	d.pinOffsetsDurability()
 	return Reply{BrokerEpoch: meta.EpochOfEntry}, nil
 }
 
@@ -75,7 +75,7 @@ func (c RegisterBroker) checkRole(d *decision, level meta.FeatureLevel) error {
 	case c.Role.HoldsPartitions():
 		return nil
 	}
-	if held := d.image.ShareOf(c.ID).Replicas; held > 0 {
+	if held := d.image.LoadOf(c.ID).Replicas; held > 0 {
 		return refuse(kafka.ErrInvalidRegistration, "broker %d holds replicas of %d partition(s) and registers with process.roles=controller: move them to others first, with process.roles=broker,controller",
 			c.ID, held)
 	}
@@ -154,7 +154,7 @@ func (c RegisterBroker) checkIdentity(image *meta.Image, old *meta.Broker) error
 			return refuse(code, "broker %d is running with another data directory: two brokers have this id, or its directory was replaced and its session has not expired yet", c.ID)
 		}
 	}
-	if err := c.checkRival(image); err != nil {
+	if err := c.checkLiveIncarnation(image); err != nil {
 		return err
 	}
 	for _, id := range c.Directories {
@@ -199,8 +199,8 @@ func (d *decision) restartPartitions(b *meta.Broker, how stop) {
 		x.restart(b, how, err != nil || settings.Durability == config.DurabilityPageCache)
 		x.settle()
 	}
-	if d.image.PartitionCount() > d.image.ShareOf(b.ID).Replicas {
-		d.followMinISR(d.settings(), b.ID)
+	if d.image.PartitionCount() > d.image.LoadOf(b.ID).Replicas {
+		d.applyDefaultMinISR(d.settings(), b.ID)
 	}
 }
 

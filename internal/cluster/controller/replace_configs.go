@@ -49,7 +49,7 @@ func (d *decision) protects(r meta.Resource, settings map[string]string, key str
 	with := policy.Read(d.image)
 	if with.Stored == nil {
 		with = with.WithFile(d.in.Config.NodeID, d.in.Config.Stated())
-		if len(with.Unheard()) > 0 { // A broker that has not reported its configuration file yet may have a weaker default.
+		if len(with.Unreported()) > 0 { // A broker that has not reported its configuration file yet may have a weaker default.
 			return true
 		}
 	}
@@ -75,7 +75,7 @@ func (d *decision) protects(r meta.Resource, settings map[string]string, key str
 func warnOfOneBroker(r ResourceChange) string {
 	for _, c := range r.Changes {
 		if c.Op != ConfigDelete && config.IsPolicy(c.Key) && !r.Resource.IsCluster() {
-			return policy.OfOneBroker(c.Key)
+			return policy.PerBrokerWarning(c.Key)
 		}
 	}
 	return ""

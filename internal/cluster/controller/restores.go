@@ -151,7 +151,7 @@ func (c BeginRestore) decide(d *decision) (Reply, error) {
 		r.Phase = meta.Restoring
 	}
 	d.emit(r)
-	d.giveWay()
+	d.purgeToMakeRoom()
 	if c.ValidateOnly || failed {
 		d.records, reply.Restore = nil, c.Number
 	}
@@ -189,7 +189,7 @@ func (c EndRestore) decide(d *decision) (Reply, error) {
 	var reply Reply
 	for t := range d.image.TopicsOf(r.Link()) {
 		if t.Deleted != nil {
-			d.detach(t)
+			d.detachFromLink(t)
 			c.Notes = slices.Insert(slices.Clip(c.Notes), 0, "topic "+t.PlainName()+" was deleted during the restore, and is not complete")
 			continue
 		}
@@ -223,12 +223,12 @@ func (c EndRestore) incident(r *meta.Restore, now kafka.Timestamp) *meta.Inciden
 	for _, lacking := range c.Lacking {
 		x.Add(lacking)
 	}
-	return x.Fitted()
+	return x.Clipped()
 }
 
 // incompletePartitions returns the partitions of a restored topic that may lack records of the original topic. They
 // are kept in the metadata, so that no later backup mistakes the topic for the original.
-func (c EndRestore) shortPartitions(t *meta.Topic) (list []meta.Divergence) {
+func (c EndRestore) incompletePartitions(t *meta.Topic) (list []meta.Divergence) {
 	for _, p := range t.Partitions {
 		i := slices.IndexFunc(c.Lacking, func(r meta.Range) bool { return r.Topic == t.Name && r.Partition == p.Index })
 		diverged, hasDiverged := t.Mirror.DivergenceOf(p.Index)
@@ -263,9 +263,9 @@ func (c EndRestore) open(d *decision, t *meta.Topic, asked PromotedTopic) *Error
 	}
 	m, fate := *t.Mirror, t.Lifecycle
 	m.Link, m.Phase, m.Ends = "", meta.Promoted, asked.Ends
-	m.Diverged = c.shortPartitions(t)
+	m.Diverged = c.incompletePartitions(t)
 	fate.HeldUntil = max(fate.HeldUntil, c.At+kafka.Timestamp(max(c.Hold, ForcedHold).Milliseconds()))
 	d.emit(&meta.TopicLifecycle{ID: t.ID, Name: t.Name, Lifecycle: fate}, &m)
-	d.beginEpochs(t, 0)
+	d.bumpLeaderEpochs(t, 0)
 	return nil
 }

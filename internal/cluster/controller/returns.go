@@ -25,8 +25,8 @@ type AdvanceFailback struct {
 
 // StayingTopic holds the new meta.Mirror.GroupMarks for a promoted topic that is not failing back.
 type StayingTopic struct {
-	ID   kafka.TopicID `json:"ID"`
-	Even []uint64      `json:"Even"`
+	ID         kafka.TopicID `json:"ID"`
+	GroupMarks []uint64      `json:"Even"`
 }
 
 // VerifyFailback is the command that records whether the source cluster still has the records that a failback wrote
@@ -59,7 +59,7 @@ func (c AdvanceFailback) decide(d *decision) (Reply, error) {
 	if err := d.needLevel(meta.LevelCutover, "a way back"); err != nil {
 		return Reply{}, err
 	}
-	if c.To < meta.Returning || c.To > meta.Reopened || c.Producer < 0 {
+	if c.To < meta.FailingBack || c.To > meta.Reopened || c.Producer < 0 {
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "phase %d with producer id %d is no step of a way back", c.To, c.Producer)
 	}
 	var reply Reply
@@ -77,13 +77,13 @@ func (c AdvanceFailback) decide(d *decision) (Reply, error) {
 		reply.Topics = append(reply.Topics, TopicResult{Name: t.Name, ID: t.ID, Partitions: len(t.Partitions)})
 	}
 	for _, x := range c.Staying {
-		if len(x.Even) > meta.EvenMax || seen[x.ID] {
+		if len(x.GroupMarks) > meta.GroupMarksMax || seen[x.ID] {
 			return Reply{}, refuse(kafka.ErrInvalidRequest, "topic %s has too many groups, or is listed twice", x.ID)
 		}
 		seen[x.ID] = true
-		if t := d.image.TopicByID(x.ID); t != nil && t.Mirror != nil && t.Mirror.Link == c.Link && !slices.Equal(t.Mirror.Even, x.Even) {
+		if t := d.image.TopicByID(x.ID); t != nil && t.Mirror != nil && t.Mirror.Link == c.Link && !slices.Equal(t.Mirror.GroupMarks, x.GroupMarks) {
 			m := *t.Mirror
-			m.Even = x.Even
+			m.GroupMarks = x.GroupMarks
 			d.emit(&m)
 		}
 	}
@@ -95,41 +95,41 @@ func (c AdvanceFailback) step(d *decision, t *meta.Topic, asked FailbackTopic) *
 	if t.Mirror.Failback != nil {
 		back = *t.Mirror.Failback
 	}
-	isAgain := asked.IsLost && back.Phase == meta.Returned && asked.Attempt == back.Attempt
+	isAgain := asked.IsLost && back.Phase == meta.FailedBack && asked.Attempt == back.Attempt
 	switch {
-	case len(asked.Ends) > len(t.Partitions), slices.ContainsFunc(asked.Ends, isNoEnd):
+	case len(asked.Ends) > len(t.Partitions), slices.ContainsFunc(asked.Ends, isInvalidEnd):
 		return refuse(kafka.ErrInvalidRequest, "the ends of topic %s do not fit its partitions", t.Name)
-	case c.To == meta.Returning && t.Mirror.IsClosed() && !isAgain, c.To == meta.Reopened && t.Mirror.Failback == nil:
+	case c.To == meta.FailingBack && t.Mirror.IsClosed() && !isAgain, c.To == meta.Reopened && t.Mirror.Failback == nil:
 		return nil
-	case asked.Attempt != back.Attempt, c.To == meta.Returned && back.Phase == meta.Reopened:
+	case asked.Attempt != back.Attempt, c.To == meta.FailedBack && back.Phase == meta.Reopened:
 		return refuse(kafka.ErrPolicyViolation, "topic %s was opened or closed by another command meanwhile; see `%s`", t.Name,
 			shell.Holdfast("mirror status", c.Link))
-	case c.To == meta.Reopened && back.Phase == meta.Returned && !c.Force:
+	case c.To == meta.Reopened && back.Phase == meta.FailedBack && !c.Force:
 		return refuse(kafka.ErrPolicyViolation, "topic %s has gone back, and its clients may be writing at the source; copy it anew, "+
 			"or add --force if the source is lost", t.Name)
-	case c.To == meta.Returning:
+	case c.To == meta.FailingBack:
 		if back.Attempt++; asked.IsAllLost {
 			back.Producer = c.Producer
 		}
 	}
 	m := *t.Mirror
-	back.Phase, back.Ends = c.To, furthest(back.Ends, asked.Ends)
+	back.Phase, back.Ends = c.To, furthestEnds(back.Ends, asked.Ends)
 	m.Failback = &back
 	d.emit(&m)
 	// Bump the leader epochs, so that a leader that reports the new epoch is known to have seen this change.
 	if m.IsClosed() != t.Mirror.IsClosed() {
-		d.beginEpochs(t, 0)
+		d.bumpLeaderEpochs(t, 0)
 	}
 	return nil
 }
 
-func isNoEnd(e meta.FailbackEnd) bool {
+func isInvalidEnd(e meta.FailbackEnd) bool {
 	return e.There < 0 || e.Here < 0 || e.Last < kafka.NoOffset || e.Last >= e.There
 }
 
 // furthestEnds merges two lists of failback end offsets. For each partition it keeps the entry with the higher
 // local offset, or the newer entry if they are equal.
-func furthest(stored, newer []meta.FailbackEnd) []meta.FailbackEnd {
+func furthestEnds(stored, newer []meta.FailbackEnd) []meta.FailbackEnd {
 	all := slices.Clone(stored)
 	for i, e := range newer {
 		switch {

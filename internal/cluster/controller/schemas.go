@@ -28,7 +28,7 @@ func CreateSchemasTopic() CreateTopics {
 // safe as the records that use it.
 func (d *decision) schemasFactor(brokers int) int {
 	const enough = 3
-	want := max(offsetsFactor(d.settings(), brokers), offsetsCopies(d.image), d.settings().EffectiveReplicationFactor(brokers))
+	want := max(offsetsFactor(d.settings(), brokers), offsetsReplicaCount(d.image), d.settings().EffectiveReplicationFactor(brokers))
 	if brokers >= enough {
 		want = max(want, enough)
 	}
@@ -47,8 +47,8 @@ func (c NoteErasure) decide(d *decision) (Reply, error) {
 		return Reply{}, refusal
 	}
 	reason := strings.TrimSuffix(fmt.Sprintf("id %d: %s", c.ID, c.Reason), ": ")
-	x := meta.Incident{Cause: meta.SchemaErased, Statement: meta.Statement{At: d.in.Now, By: c.By, Reason: reason}}
+	x := meta.Incident{Cause: meta.SchemaErased, Attribution: meta.Attribution{At: d.in.Now, By: c.By, Reason: reason}}
 	x.Add(meta.WholeTopic(kafka.SchemasTopic))
-	d.emit(x.Fitted())
+	d.emit(x.Clipped())
 	return Reply{}, nil
 }

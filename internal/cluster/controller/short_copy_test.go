@@ -13,8 +13,8 @@ func TestShortCopy_GoesOnAsAfterAForcedRecovery(t *testing.T) {
 	w.mustDo(create(topic("orders", 1, 1)))
 	before := w.first("orders")
 	id := kafka.TopicIDPartition{TopicID: before.TopicID}
-	short := controller.ShortCopy{ID: id, Missing: controller.Span{From: 5, To: -1}, Cached: true}
-	report := controller.ReportLost{Broker: 1, Epoch: w.epoch(1), Short: []controller.ShortCopy{short, short}}
+	short := controller.ShortReplica{ID: id, Missing: controller.Span{From: 5, To: -1}, Cached: true}
+	report := controller.ReportLost{Broker: 1, Epoch: w.epoch(1), Short: []controller.ShortReplica{short, short}}
 	w.mustDo(report)
 	w.mustDo(report) // the first answer got lost
 	p := w.first("orders")

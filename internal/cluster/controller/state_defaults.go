@@ -38,15 +38,15 @@ func (c StateDefaults) decide(d *decision) (Reply, error) {
 		d.emit(&meta.StatedDefaults{Broker: c.Broker, Values: maps.Clone(file)})
 	}
 	next := policy.Read(d.image).WithFile(c.Broker, file).Settled(d.in.Config.Stated()[minISRKey])
-	if d.store(next) {
-		d.followMinISR(next.Over(d.settings()), kafka.NoBroker)
+	if d.storeDefaults(next) {
+		d.applyDefaultMinISR(next.ApplyTo(d.settings()), kafka.NoBroker)
 	}
 	return Reply{}, nil
 }
 
 // storeDefaults emits next.Stored as the cluster's stored topic defaults if they have changed, and reports whether
 // it did.
-func (d *decision) store(next policy.Defaults) bool {
+func (d *decision) storeDefaults(next policy.Defaults) bool {
 	if old := d.image.Stored(); next.Stored == nil || old != nil && maps.Equal(old.Values, next.Stored) {
 		return false
 	}
@@ -57,14 +57,14 @@ func (d *decision) store(next policy.Defaults) bool {
 // keepDefaultsOf emits the records that keep the cluster's topic defaults from weakening when this broker's
 // configuration file stops counting.
 func (d *decision) keepDefaultsOf(id kafka.BrokerID) {
-	for _, r := range policy.Leaving(d.image, id) {
+	for _, r := range policy.RecordsForDeparture(d.image, id) {
 		d.emit(r)
 	}
 }
 
 // refreshStoredDefaults updates the cluster's stored topic defaults after a change of a broker's dynamic settings,
 // which count like that broker's configuration file. Min ISR is excluded and changes only through StateDefaults.
-func (d *decision) storeAfter() {
+func (d *decision) refreshStoredDefaults() {
 	before := policy.Read(d.image)
 	if before.Stored == nil || !before.IsSettled() { // A broker is about to report its defaults again.
 		return
@@ -73,7 +73,7 @@ func (d *decision) storeAfter() {
 	for _, h := range before.Hosts {
 		next = next.WithDynamic(h.ID, d.configAfter(meta.BrokerResource(h.ID)))
 	}
-	d.store(next.Settled(""))
+	d.storeDefaults(next.Settled(""))
 }
 
 // configAfter returns the resource's settings with the records that this decision has emitted so far applied.

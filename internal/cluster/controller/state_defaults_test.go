@@ -65,7 +65,7 @@ func TestStateDefaults_NothingIsDeletedUntilAllHaveStated(t *testing.T) {
 		t.Error("the same statement was written again")
 	}
 	longer := fileOf(t, "log.retention.ms=-1")
-	if !policy.Due(longer, 2, w.image) || !isHeld(policy.Of(longer, 2, w.image, w.image.TopicByName("t"))) {
+	if !policy.MustReportFile(longer, 2, w.image) || !isHeld(policy.Of(longer, 2, w.image, w.image.TopicByName("t"))) {
 		t.Error("a broker that was started with another file deletes before it has stated it")
 	}
 	for _, c := range []controller.StateDefaults{{Broker: 1, Epoch: w.epoch(1) - 1},
@@ -81,14 +81,14 @@ func TestStateDefaults_ARemovedBrokerIsNotWaitedFor(t *testing.T) {
 	w.state(1)
 	w.state(2)
 	w.fence(3)
-	if policy.Due(defaults, 1, w.image) {
+	if policy.MustReportFile(defaults, 1, w.image) {
 		t.Error("due while a broker is unheard")
 	}
 	w.mustDo(controller.UnregisterBroker{Broker: 3})
-	if !policy.Due(defaults, 1, w.image) {
+	if !policy.MustReportFile(defaults, 1, w.image) {
 		t.Fatal("nobody is going to store the defaults")
 	}
-	if w.state(1); w.image.Stored() == nil || policy.Due(defaults, 1, w.image) {
+	if w.state(1); w.image.Stored() == nil || policy.MustReportFile(defaults, 1, w.image) {
 		t.Errorf("not settled:\n%s", w.image)
 	}
 }

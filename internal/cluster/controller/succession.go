@@ -19,7 +19,7 @@ type Arrival struct {
 // LiveIncarnation returns the registration of an earlier process with the same data directory that may still be
 // running, or nil. A forwarded registration may replace that process only from the same address
 // (Arrival.InPlaceOf), because at another address the new process may be running on a copy of the directory.
-func (c RegisterBroker) Rival(image *meta.Image) *meta.Broker {
+func (c RegisterBroker) LiveIncarnation(image *meta.Image) *meta.Broker {
 	old := image.Broker(c.ID)
 	switch {
 	case old == nil || old.Fenced || old.Incarnation == c.Incarnation:
@@ -33,8 +33,8 @@ func (c RegisterBroker) Rival(image *meta.Image) *meta.Broker {
 }
 
 // checkLiveIncarnation rejects a registration that would replace a broker process that may still be running.
-func (c RegisterBroker) checkRival(image *meta.Image) error {
-	rival := c.Rival(image)
+func (c RegisterBroker) checkLiveIncarnation(image *meta.Image) error {
+	rival := c.LiveIncarnation(image)
 	if rival == nil || !c.Arrival.Forwarded || c.Arrival.InPlaceOf == rival.Incarnation {
 		return nil
 	}

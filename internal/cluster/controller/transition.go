@@ -129,7 +129,7 @@ func (x *transition) complete() {
 	if !isSubset(target, x.next.ISR) && (slices.ContainsFunc(target, isDown) || !x.next.IsExchanged()) {
 		return
 	}
-	if x.areApart(target) { // the replicas that would go carry its writes
+	if x.areDisconnected(target) { // the replicas that would go carry its writes
 		return
 	}
 	x.dropped = x.dropped || !isSubset(target, x.next.ISR)
@@ -359,10 +359,10 @@ func (d *decision) needLevel(need meta.FeatureLevel, what string) *Error {
 // topicSettings are the settings of a topic in force.
 func (d *decision) topicSettings(t *meta.Topic) (config.Topic, error) {
 	if len(t.Configs) > 0 {
-		return obeyed(d.settings(), t.Configs)
+		return effectiveTopicSettings(d.settings(), t.Configs)
 	}
 	if d.defaults == nil {
-		settings, err := obeyed(d.settings(), nil)
+		settings, err := effectiveTopicSettings(d.settings(), nil)
 		d.defaults = &settings
 		d.defaultsErr = err
 	}

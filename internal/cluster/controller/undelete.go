@@ -46,7 +46,7 @@ type EndHolds struct {
 }
 
 // softDelete marks the topic as deleted and renames it, but keeps its data so that it can be undeleted.
-func (d *decision) hide(t *meta.Topic, c DeleteTopics) {
+func (d *decision) softDelete(t *meta.Topic, c DeleteTopics) {
 	at := cmp.Or(c.At, d.in.Now)
 	until := at + kafka.Timestamp(d.settings().Growth.DeletedKeptFor.Milliseconds())
 	fate := t.Lifecycle
@@ -104,16 +104,16 @@ func (c UndeleteTopic) decide(d *decision) (Reply, error) {
 		renamed.Mirror = new(*t.Mirror)
 		// No client of the source cluster knows the new name, so the topic need not stay closed for failback.
 		renamed.Mirror.Failback = nil
-		d.detach(&renamed)
+		d.detachFromLink(&renamed)
 	}
 	// Clients ignore metadata with a lower leader epoch than they have seen under this topic name.
-	d.beginEpochs(t, d.image.FirstLeaderEpoch())
+	d.bumpLeaderEpochs(t, d.image.FirstLeaderEpoch())
 	return reply, nil
 }
 
 // bumpLeaderEpochs raises the leader epoch of every partition of the topic, to at least `least`, without changing
 // the leaders.
-func (d *decision) beginEpochs(t *meta.Topic, least kafka.LeaderEpoch) {
+func (d *decision) bumpLeaderEpochs(t *meta.Topic, least kafka.LeaderEpoch) {
 	for _, p := range t.Partitions {
 		change := changeOf(p.PartitionRecord)
 		change.Fields, change.Leader, change.LeaderEpoch = meta.SetLeader, p.Leader, max(p.LeaderEpoch+1, least)
@@ -166,17 +166,17 @@ func (d *decision) purge(topics []*meta.Topic, reason string) {
 
 // purgeableTotals returns how many topics, partitions and replicas could be freed by purging deleted topics. The
 // result is zero while deletion is paused.
-func yielding(image *meta.Image) meta.Volume {
+func purgeableTotals(image *meta.Image) meta.TopicTotals {
 	if policy.Pauses(image.Config(meta.ClusterResource())) {
-		return meta.Volume{}
+		return meta.TopicTotals{}
 	}
-	return image.DeletedVolume()
+	return image.DeletedTotals()
 }
 
 // purgeToMakeRoom purges the oldest deleted topics until this decision's new partitions fit within the cluster's
 // partition and replica limits.
-func (d *decision) giveWay() {
-	kept := yielding(d.image)
+func (d *decision) purgeToMakeRoom() {
+	kept := purgeableTotals(d.image)
 	if d.added == 0 || kept.Topics == 0 {
 		return
 	}
@@ -217,7 +217,7 @@ func (d *decision) endHold(t *meta.Topic) {
 // of deleted topics at its old value. The operator who lowers a default is shown only the visible topics, and has
 // not agreed to lose data in a topic that is undeleted later.
 func (d *decision) keepPoliciesOfDeleted() error {
-	if !slices.ContainsFunc(d.records, func(r meta.Record) bool { return mayShorten(d.image, r) }) || d.image.DeletedVolume().Topics == 0 {
+	if !slices.ContainsFunc(d.records, func(r meta.Record) bool { return mayShorten(d.image, r) }) || d.image.DeletedTotals().Topics == 0 {
 		return nil
 	}
 	after, _, err := d.image.Apply(d.image.Offset()+1, d.records)

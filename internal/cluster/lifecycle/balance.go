@@ -20,7 +20,7 @@ const electionBatchSize = 400
 // topics except __consumer_offsets. For that topic the current leader, which is the group coordinator, chooses the
 // moment: a leader change during a group rebalance would restart the rebalance, and the members might wait for a
 // session timeout.
-type Balance struct {
+type LeaderBalancer struct {
 	l       *Lifecycle
 	changed chan struct{}
 
@@ -33,13 +33,13 @@ type Balance struct {
 	mu sync.Mutex
 	// imbalancedSince is when a scan first found that this broker leads too few partitions. It is zero if the last
 	// scan found no imbalance.
-	unevenSince time.Time
+	imbalancedSince time.Time
 }
 
-func (b *Balance) run(ctx context.Context) {
+func (b *LeaderBalancer) run(ctx context.Context) {
 	for b.l.pause(ctx, upkeepEvery, nil) {
 		image, now := b.l.o.Quorum.Image(), b.l.o.Env.Clock.Now()
-		due := b.timer.See(image, now, b.l.o.Settings().BalanceInterval)
+		due := b.timer.NextScan(image, now, b.l.o.Settings().BalanceInterval)
 		if !now.Before(due) {
 			b.scan(image, now)
 		} else if len(b.others)+len(b.groups) == 0 {
@@ -50,9 +50,9 @@ func (b *Balance) run(ctx context.Context) {
 	}
 }
 
-func (b *Balance) scan(image *meta.Image, now time.Time) {
+func (b *LeaderBalancer) scan(image *meta.Image, now time.Time) {
 	b.timer.RecordScan(image, now)
-	b.noteShare(image, now)
+	b.recordImbalance(image, now)
 	b.others, b.groups = nil, nil
 	if !b.l.o.Settings().BalanceLeaders {
 		return
@@ -71,7 +71,7 @@ func (b *Balance) scan(image *meta.Image, now time.Time) {
 
 // electOrdinary runs one batch of preferred leader elections for topics other than __consumer_offsets, if this node
 // is the active controller. Partitions whose election is refused are tried again after the next scan.
-func (b *Balance) electOrdinary(ctx context.Context) {
+func (b *LeaderBalancer) electOrdinary(ctx context.Context) {
 	image := b.l.o.Quorum.Image()
 	if len(b.others) == 0 || !b.l.leadsSeveral(image) {
 		b.others = nil
@@ -81,7 +81,7 @@ func (b *Balance) electOrdinary(ctx context.Context) {
 	b.l.sessions.with(func(s *Sessions) { full = s.Full(image) })
 	n := min(len(b.others), electionBatchSize)
 	step := slices.DeleteFunc(slices.Clone(b.others[:n]), func(tp kafka.TopicPartition) bool {
-		p, can := returnable(image, tp)
+		p, can := canElectPreferred(image, tp)
 		return !can || slices.Contains(full, p.Replicas[0])
 	})
 	if b.elect(ctx, step) {
@@ -91,10 +91,10 @@ func (b *Balance) electOrdinary(ctx context.Context) {
 
 // electOffsetsTopic requests preferred leader elections for a few of the __consumer_offsets partitions that this
 // broker leads. It skips partitions in which a group is rebalancing.
-func (b *Balance) electOffsetsTopic(ctx context.Context) {
+func (b *LeaderBalancer) electOffsetsTopic(ctx context.Context) {
 	image := b.l.o.Quorum.Image()
 	b.groups = slices.DeleteFunc(b.groups, func(tp kafka.TopicPartition) bool {
-		p, can := returnable(image, tp)
+		p, can := canElectPreferred(image, tp)
 		return !can || p.Leader != b.l.self
 	})
 	if len(b.groups) == 0 {
@@ -105,7 +105,7 @@ func (b *Balance) electOffsetsTopic(ctx context.Context) {
 	b.elect(ctx, step[:min(len(step), controller.MovesDefault)])
 }
 
-func returnable(image *meta.Image, tp kafka.TopicPartition) (p meta.Partition, can bool) {
+func canElectPreferred(image *meta.Image, tp kafka.TopicPartition) (p meta.Partition, can bool) {
 	if t := image.TopicByName(tp.Topic); t != nil {
 		p, can = t.Partition(tp.Partition)
 	}
@@ -114,7 +114,7 @@ func returnable(image *meta.Image, tp kafka.TopicPartition) (p meta.Partition, c
 
 // elect asks the controller for a preferred leader election of the partitions. It reports whether the controller
 // processed the request, even if some elections were refused.
-func (b *Balance) elect(ctx context.Context, partitions []kafka.TopicPartition) bool {
+func (b *LeaderBalancer) elect(ctx context.Context, partitions []kafka.TopicPartition) bool {
 	if len(partitions) == 0 { // The controller would read an empty list as "all partitions".
 		return true
 	}
@@ -133,53 +133,53 @@ func (b *Balance) elect(ctx context.Context, partitions []kafka.TopicPartition) 
 }
 
 // LeaderImbalance describes a broker that leads too few of the partitions for which it is the preferred leader.
-type Shortfall struct {
+type LeaderImbalance struct {
 	// The broker is the preferred leader of `Preferred` partitions, and other brokers lead `LedByOthers` of these.
-	Lent, Preferred int
-	Topic           string // Topic is the topic of one partition that another broker leads, as an example.
-	For             time.Duration
+	LedByOthers, Preferred int
+	Topic                  string // Topic is the topic of one partition that another broker leads, as an example.
+	For                    time.Duration
 }
 
 // leaderImbalanceOf returns the broker's leader imbalance if other brokers lead more than 10 % of its preferred
 // partitions, which is Kafka's threshold. It returns the zero value otherwise, and for a demoted broker.
-func shortfallOf(image *meta.Image, id kafka.BrokerID) Shortfall {
-	s := Shortfall{Preferred: image.ShareOf(id).Preferred}
+func leaderImbalanceOf(image *meta.Image, id kafka.BrokerID) LeaderImbalance {
+	s := LeaderImbalance{Preferred: image.LoadOf(id).Preferred}
 	for t, p := range image.Unsettled() {
 		if t.Deleted == nil && p.Replicas[0] == id && p.Leader != id && p.Leader != kafka.NoBroker {
-			s.Lent, s.Topic = s.Lent+1, t.Name
+			s.LedByOthers, s.Topic = s.LedByOthers+1, t.Name
 		}
 	}
-	if s.Lent*10 <= s.Preferred || image.IsDemoted(id) {
-		return Shortfall{}
+	if s.LedByOthers*10 <= s.Preferred || image.IsDemoted(id) {
+		return LeaderImbalance{}
 	}
 	return s
 }
 
-func (b *Balance) noteShare(image *meta.Image, now time.Time) {
-	isUneven := shortfallOf(image, b.l.self).Lent > 0
+func (b *LeaderBalancer) recordImbalance(image *meta.Image, now time.Time) {
+	isUneven := leaderImbalanceOf(image, b.l.self).LedByOthers > 0
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !isUneven {
-		b.unevenSince = time.Time{}
-	} else if b.unevenSince.IsZero() {
-		b.unevenSince = now
+		b.imbalancedSince = time.Time{}
+	} else if b.imbalancedSince.IsZero() {
+		b.imbalancedSince = now
 	}
 }
 
 // imbalanceWarnAfter is the minimum time that a leader imbalance must last before the health check reports it.
-const unevenLimit = 10 * time.Minute
+const imbalanceWarnAfter = 10 * time.Minute
 
 // Imbalance returns this broker's leader imbalance if it has lasted for both imbalanceWarnAfter and two balance
 // intervals. Otherwise it returns the zero value.
-func (b *Balance) Uneven() Shortfall {
+func (b *LeaderBalancer) Imbalance() LeaderImbalance {
 	b.mu.Lock()
-	since := b.unevenSince
+	since := b.imbalancedSince
 	b.mu.Unlock()
 	lasted := b.l.o.Env.Clock.Since(since)
-	if since.IsZero() || lasted < max(unevenLimit, 2*b.l.o.Settings().BalanceInterval) {
-		return Shortfall{}
+	if since.IsZero() || lasted < max(imbalanceWarnAfter, 2*b.l.o.Settings().BalanceInterval) {
+		return LeaderImbalance{}
 	}
-	s := shortfallOf(b.l.o.Quorum.Image(), b.l.self)
+	s := leaderImbalanceOf(b.l.o.Quorum.Image(), b.l.self)
 	s.For = lasted
 	return s
 }

@@ -26,7 +26,7 @@ type clocks struct {
 func (c *clocks) fillRequest(q *wire.ReportHeartbeatRequest) (sent time.Time) {
 	if c.o.Time != nil {
 		reading := c.o.Time.Read()
-		q.ClockShown, q.ClockBelieved = int64(reading.Shown), int64(reading.Believed)
+		q.ClockShown, q.ClockBelieved = int64(reading.Shown), int64(reading.Trusted)
 		q.ClockHeld = int64(reading.Held)
 	}
 	return c.o.Env.Clock.Now()
@@ -49,7 +49,7 @@ func (c *clocks) fillResponse(from kafka.BrokerID, q *wire.ReportHeartbeatReques
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := c.o.Env.Clock.Now()
-	c.mu.readings.Note(from, walltime.Reading{Shown: kafka.Timestamp(q.ClockShown), Believed: kafka.Timestamp(q.ClockBelieved),
+	c.mu.readings.Add(from, walltime.Reading{Shown: kafka.Timestamp(q.ClockShown), Trusted: kafka.Timestamp(q.ClockBelieved),
 		Held: kafka.Timestamp(q.ClockHeld)}, now)
 	if m, ok := c.mu.readings.Median(live, voters, session, now); ok {
 		out.TimeToJudge, out.TimeToStamp, out.TimeOfBroker = int64(m.Expiry), int64(m.Stamp), int32(m.Of)
@@ -69,24 +69,24 @@ func (c *clocks) fillResponse(from kafka.BrokerID, q *wire.ReportHeartbeatReques
 }
 
 // applyResponse passes the cluster time in a heartbeat response, if there is any, to this broker's wall clock.
-func (c *clocks) take(r *wire.ReportHeartbeatResponse, sent time.Time) {
+func (c *clocks) applyResponse(r *wire.ReportHeartbeatResponse, sent time.Time) {
 	switch judge, stamp := kafka.Timestamp(r.TimeToJudge), kafka.Timestamp(r.TimeToStamp); {
 	case c.o.Time == nil || stamp < 0:
 	case judge < 0:
-		c.o.Time.HeardOne(stamp, sent)
+		c.o.Time.SetPeerStamp(stamp, sent)
 	default:
 		median := walltime.Median{Expiry: judge, Held: kafka.Timestamp(r.TimeHeld), Stamp: stamp, Of: kafka.BrokerID(r.TimeOfBroker)}
-		c.o.Time.Heard(median, sent)
+		c.o.Time.SetMedian(median, sent)
 	}
 }
 
 // exchangeLocally performs the clock exchange without a network request. It is used on the active controller
 // itself.
-func (c *clocks) here(q wire.ReportHeartbeatRequest) wire.ReportHeartbeatResponse {
+func (c *clocks) exchangeLocally(q wire.ReportHeartbeatRequest) wire.ReportHeartbeatResponse {
 	out := wire.NewReportHeartbeatResponse()
 	sent := c.fillRequest(&q)
 	c.fillResponse(c.o.Registration.ID, &q, &out)
-	c.take(&out, sent)
+	c.applyResponse(&out, sent)
 	return out
 }
 
@@ -117,7 +117,7 @@ func (l *Lifecycle) requestClusterTime(ctx context.Context) (told bool) {
 	switch leader := l.o.Quorum.Leader(); leader {
 	case kafka.NoBroker:
 	case l.self:
-		out = l.clocks.here(q)
+		out = l.clocks.exchangeLocally(q)
 	default:
 		ctx, cancel := clock.Within(ctx, l.o.Env.Clock, l.patience())
 		defer cancel()
@@ -125,7 +125,7 @@ func (l *Lifecycle) requestClusterTime(ctx context.Context) (told bool) {
 		if l.o.Peers.Do(ctx, leader, wire.KeyReportHeartbeat, &q, &out) != nil {
 			return false
 		}
-		l.clocks.take(&out, sent)
+		l.clocks.applyResponse(&out, sent)
 	}
 	return out.TimeToStamp >= 0
 }

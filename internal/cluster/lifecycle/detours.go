@@ -20,7 +20,7 @@ const maxLinksPerHeartbeat = 48
 // BrokenLinkHandler sends the state of this broker's links to other brokers to the controller in heartbeats. On the
 // active controller, it also records broken links in the metadata, and moves partition leaders or the controller
 // role because of them.
-type Detours struct {
+type BrokenLinkHandler struct {
 	l  *Lifecycle
 	mu struct {
 		sync.Mutex
@@ -32,9 +32,9 @@ type Detours struct {
 }
 
 // with calls f with the evaluator of broken links while holding the lock. f must not block.
-func (d *Detours) with(f func(*detour.Evaluator, detour.Moment)) {
+func (d *BrokenLinkHandler) with(f func(*detour.Evaluator, detour.Input)) {
 	o := &d.l.o
-	m := detour.Moment{Image: o.Quorum.Image(), Now: o.Env.Clock.Now(), Fresh: Mute(o.Settings().HeartbeatInterval)}
+	m := detour.Input{Image: o.Quorum.Image(), Now: o.Env.Clock.Now(), MaxReportAge: Mute(o.Settings().HeartbeatInterval)}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	f(&d.mu.judge, m)
@@ -42,25 +42,25 @@ func (d *Detours) with(f func(*detour.Evaluator, detour.Moment)) {
 
 // YieldRefusals returns the leaders that reach too few replicas but refuse to give up leadership. The list is empty
 // except on the active controller.
-func (d *Detours) Holds() (list []detour.Hold) {
-	d.with(func(j *detour.Evaluator, _ detour.Moment) { list = j.Yields.Holds() })
+func (d *BrokenLinkHandler) YieldRefusals() (list []detour.YieldRefusal) {
+	d.with(func(j *detour.Evaluator, _ detour.Input) { list = j.Yields.Refusals() })
 	return list
 }
 
-func (d *Detours) cutOff() (ids []kafka.BrokerID) {
-	d.with(func(j *detour.Evaluator, m detour.Moment) { ids = j.CutOff(m) })
+func (d *BrokenLinkHandler) cutOff() (ids []kafka.BrokerID) {
+	d.with(func(j *detour.Evaluator, m detour.Input) { ids = j.CutOff(m) })
 	return ids
 }
 
 // isBestConnected reports whether this controller reaches more members than every other voter, and should therefore
 // keep the controller role.
-func (d *Detours) isNeeded() (is bool) {
+func (d *BrokenLinkHandler) isBestConnected() (is bool) {
 	voters := d.voters()
-	d.with(func(j *detour.Evaluator, m detour.Moment) { is = j.IsNeeded(m, d.l.self, voters) })
+	d.with(func(j *detour.Evaluator, m detour.Input) { is = j.IsBestConnected(m, d.l.self, voters) })
 	return is
 }
 
-func (d *Detours) voters() (ids []kafka.BrokerID) {
+func (d *BrokenLinkHandler) voters() (ids []kafka.BrokerID) {
 	for _, v := range d.l.o.Quorum.Describe().Voters {
 		ids = append(ids, v.Node)
 	}
@@ -69,7 +69,7 @@ func (d *Detours) voters() (ids []kafka.BrokerID) {
 
 // fillRequest adds the state of this broker's peer links, and its replies to requests to give up leadership, to a
 // heartbeat request.
-func (d *Detours) fillRequest(q *wire.ReportHeartbeatRequest) {
+func (d *BrokenLinkHandler) fillRequest(q *wire.ReportHeartbeatRequest) {
 	links := d.l.Links.All()
 	q.KnowsLinks, q.Links = true, peer.WireLinks(links[:min(len(links), maxLinksPerHeartbeat)])
 	d.mu.Lock()
@@ -79,20 +79,20 @@ func (d *Detours) fillRequest(q *wire.ReportHeartbeatRequest) {
 
 // recordReport processes the link states and replies in a heartbeat that the controller has received. It returns
 // the leaderships that the sender is asked to give up next.
-func (d *Detours) hear(q *wire.ReportHeartbeatRequest) (asked []wire.Leadership) {
+func (d *BrokenLinkHandler) recordReport(q *wire.ReportHeartbeatRequest) (asked []wire.Leadership) {
 	if !q.KnowsLinks || q.WantFence {
 		return nil
 	}
 	id := kafka.BrokerID(q.BrokerID)
 	answers := make([]detour.YieldReply, len(q.Answers))
 	for i, a := range q.Answers {
-		answers[i] = detour.YieldReply{Leadership: leadershipOf(a), Holds: a.Holds}
+		answers[i] = detour.YieldReply{Leadership: leadershipOf(a), Refused: a.Holds}
 	}
-	d.with(func(j *detour.Evaluator, m detour.Moment) {
+	d.with(func(j *detour.Evaluator, m detour.Input) {
 		if b := m.Image.Broker(id); b == nil || b.Epoch != kafka.BrokerEpoch(q.BrokerEpoch) {
 			return // Consent given by another incarnation of the broker does not bind the registered incarnation.
 		}
-		j.Hear(id, detour.Report{Epoch: kafka.BrokerEpoch(q.BrokerEpoch), At: m.Now, Links: peer.LinksOf(q.Links)})
+		j.AddReport(id, detour.Report{Epoch: kafka.BrokerEpoch(q.BrokerEpoch), At: m.Now, Links: peer.LinksOf(q.Links)})
 		j.Yields.RecordReplies(m.Image, id, answers)
 		for _, l := range j.Yields.NextRequests(id) {
 			asked = append(asked, wire.Leadership{TopicID: l.ID.TopicID, Partition: int32(l.ID.Partition), LeaderEpoch: int32(l.Epoch)})
@@ -108,7 +108,7 @@ func leadershipOf(l wire.Leadership) controller.Leadership {
 
 // handleYieldRequests processes the controller's requests, from a heartbeat response, to give up leadership of some
 // partitions. If there are any, it triggers an immediate heartbeat to carry the replies.
-func (d *Detours) handleYieldRequests(asked []wire.Leadership) {
+func (d *BrokenLinkHandler) handleYieldRequests(asked []wire.Leadership) {
 	for i := range asked {
 		asked[i].Holds = !d.l.o.Yield(leadershipOf(asked[i]))
 	}
@@ -120,7 +120,7 @@ func (d *Detours) handleYieldRequests(asked []wire.Leadership) {
 	}
 }
 
-func (d *Detours) forget() {
+func (d *BrokenLinkHandler) reset() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.mu.judge = detour.Evaluator{}
@@ -129,13 +129,13 @@ func (d *Detours) forget() {
 // act hands the controller role to a better connected voter if that is due. Otherwise it updates the broken links
 // in the metadata and replaces the leaders that have agreed to step down. The active controller calls act several
 // times per second.
-func (d *Detours) act(ctx context.Context) {
+func (d *BrokenLinkHandler) act(ctx context.Context) {
 	var heirs []kafka.BrokerID
 	voters := d.voters()
 	var note, move controller.Command
-	d.with(func(j *detour.Evaluator, m detour.Moment) {
+	d.with(func(j *detour.Evaluator, m detour.Input) {
 		j.Yields.Refresh(m)
-		note, move, heirs = j.Note(m), j.Yields.Move(m.Image), j.Heirs(m, d.l.self, voters)
+		note, move, heirs = j.MetadataUpdate(m), j.Yields.MoveCommand(m.Image), j.Successors(m, d.l.self, voters)
 	})
 	if len(heirs) > 0 {
 		d.handOver(ctx, heirs)
@@ -150,11 +150,11 @@ func (d *Detours) act(ctx context.Context) {
 }
 
 // handOverTimeout limits the handover of the controller role. It is longer than a controller election takes.
-const handOverWait = 3 * time.Second
+const handOverTimeout = 3 * time.Second
 
-func (d *Detours) handOver(ctx context.Context, heirs []kafka.BrokerID) {
+func (d *BrokenLinkHandler) handOver(ctx context.Context, heirs []kafka.BrokerID) {
 	d.l.o.Log.Warn("handing the role of controller over: another voter reaches more brokers", "to", heirs)
-	ctx, cancel := clock.Within(ctx, d.l.o.Env.Clock, handOverWait)
+	ctx, cancel := clock.Within(ctx, d.l.o.Env.Clock, handOverTimeout)
 	defer cancel()
 	if err := d.l.o.Quorum.Resign(ctx, heirs...); err != nil {
 		d.l.o.Log.Warn("the role of controller could not be handed over; trying again later", "error", err)

@@ -21,11 +21,11 @@ const (
 // a broker has returned or its demotion has ended. A flapping broker triggers such early scans only once per
 // interval. The timer does no I/O, and its zero value is ready to use.
 type PreferredLeaderTimer struct {
-	scannedAt time.Time
-	present   map[kafka.BrokerID]kafka.BrokerEpoch
-	awaited   map[kafka.BrokerID]arrival
-	welcomed  map[kafka.BrokerID]time.Time
-	met       map[kafka.BrokerID]bool
+	scannedAt   time.Time
+	present     map[kafka.BrokerID]kafka.BrokerEpoch
+	awaited     map[kafka.BrokerID]arrival
+	earlyScanAt map[kafka.BrokerID]time.Time
+	seen        map[kafka.BrokerID]bool
 }
 
 type arrival struct {
@@ -37,13 +37,13 @@ type arrival struct {
 
 // NextScan records which brokers have become available, and returns the time at which the next scan for preferred
 // leader elections is due.
-func (h *PreferredLeaderTimer) See(image *meta.Image, now time.Time, interval time.Duration) time.Time {
+func (h *PreferredLeaderTimer) NextScan(image *meta.Image, now time.Time, interval time.Duration) time.Time {
 	if h.present == nil {
-		h.met = map[kafka.BrokerID]bool{}
-		h.scannedAt, h.awaited, h.welcomed = now, map[kafka.BrokerID]arrival{}, map[kafka.BrokerID]time.Time{}
+		h.seen = map[kafka.BrokerID]bool{}
+		h.scannedAt, h.awaited, h.earlyScanAt = now, map[kafka.BrokerID]arrival{}, map[kafka.BrokerID]time.Time{}
 	}
-	maps.DeleteFunc(h.welcomed, func(_ kafka.BrokerID, at time.Time) bool { return now.Sub(at) >= interval })
-	maps.DeleteFunc(h.met, func(id kafka.BrokerID, _ bool) bool { return image.Broker(id) == nil })
+	maps.DeleteFunc(h.earlyScanAt, func(_ kafka.BrokerID, at time.Time) bool { return now.Sub(at) >= interval })
+	maps.DeleteFunc(h.seen, func(id kafka.BrokerID, _ bool) bool { return image.Broker(id) == nil })
 	was := h.present
 	h.present = map[kafka.BrokerID]kafka.BrokerEpoch{}
 	for _, b := range image.Hosts() {
@@ -51,10 +51,10 @@ func (h *PreferredLeaderTimer) See(image *meta.Image, now time.Time, interval ti
 			continue
 		}
 		h.present[b.ID] = b.Epoch
-		if epoch, stayed := was[b.ID]; (!stayed || epoch != b.Epoch) && h.welcomed[b.ID].IsZero() {
-			h.awaited[b.ID] = arrival{at: now, isFirst: !h.met[b.ID]}
+		if epoch, stayed := was[b.ID]; (!stayed || epoch != b.Epoch) && h.earlyScanAt[b.ID].IsZero() {
+			h.awaited[b.ID] = arrival{at: now, isFirst: !h.seen[b.ID]}
 		}
-		h.met[b.ID] = true
+		h.seen[b.ID] = true
 	}
 	due := h.scannedAt.Add(interval)
 	for id, a := range h.awaited {
@@ -80,7 +80,7 @@ func (h *PreferredLeaderTimer) RecordScan(image *meta.Image, now time.Time) {
 			continue
 		}
 		if delete(h.awaited, id); !a.isFirst {
-			h.welcomed[id] = now
+			h.earlyScanAt[id] = now
 		}
 	}
 }

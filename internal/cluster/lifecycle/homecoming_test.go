@@ -25,7 +25,7 @@ func TestHomecoming_ABrokerThatComesAndGoesWaits(t *testing.T) {
 		absent := here.Image()
 		look := func(want time.Duration) {
 			t.Helper()
-			due := h.See(present, now, interval)
+			due := h.NextScan(present, now, interval)
 			if due.Sub(now) != want {
 				t.Fatalf("the next look is due after %v, want %v", due.Sub(now), want)
 			}
@@ -33,18 +33,18 @@ func TestHomecoming_ABrokerThatComesAndGoesWaits(t *testing.T) {
 			h.RecordScan(present, now)
 		}
 		look(30 * time.Second) // any of them may have come back just before
-		h.See(absent, now, interval)
+		h.NextScan(absent, now, interval)
 		look(30 * time.Second)
-		h.See(absent, now, interval)
+		h.NextScan(absent, now, interval)
 		look(interval)
-		h.See(absent, now, interval)
+		h.NextScan(absent, now, interval)
 		look(30 * time.Second)
 		look(interval)
 
 		h = lifecycle.PreferredLeaderTimer{} // one that joins has not come back, and may do so soon
-		h.See(absent, now, interval)
+		h.NextScan(absent, now, interval)
 		look(30 * time.Second)
-		h.See(absent, now, interval)
+		h.NextScan(absent, now, interval)
 		look(30 * time.Second)
 	})
 }

@@ -94,10 +94,10 @@ type Options struct {
 
 // Lifecycle is one broker's part in its cluster.
 type Lifecycle struct {
-	Delays  Delays
+	Delays  SlowBrokerMonitor
 	Links   PeerLinks
-	Detours Detours
-	Balance Balance
+	Detours BrokenLinkHandler
+	Balance LeaderBalancer
 
 	o        Options
 	self     kafka.BrokerID
@@ -168,7 +168,7 @@ func (l *Lifecycle) Changed(delta meta.Delta, image *meta.Image) {
 	}
 	clock.Signal(l.deaths.report)
 	clock.Signal(l.Links.kick)
-	if IsUrgent(image, l.self) {
+	if NeedsHeartbeatNow(image, l.self) {
 		clock.Signal(l.kick)
 	}
 }
@@ -176,7 +176,7 @@ func (l *Lifecycle) Changed(delta meta.Delta, image *meta.Image) {
 // Reconciled tells that the partitions here are what a newer image says. It never
 // waits.
 func (l *Lifecycle) Reconciled() {
-	if IsAwaited(l.o.Quorum.Image()) {
+	if HasPendingShutdown(l.o.Quorum.Image()) {
 		clock.Signal(l.kick)
 	}
 }

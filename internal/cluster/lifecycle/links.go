@@ -83,28 +83,28 @@ func (k *PeerLinks) Recheck(ctx context.Context) {
 
 // updateMembers gives the tracker the other members in the metadata image. It skips founding members that have not
 // registered yet, because they have no address.
-func (k *PeerLinks) meet(image *meta.Image) {
+func (k *PeerLinks) updateMembers(image *meta.Image) {
 	var members []reach.Member
 	for _, b := range image.Brokers() {
 		if b.ID != k.o.Registration.ID && !b.IsExpected() {
 			members = append(members, reach.Member{ID: b.ID, Epoch: b.Epoch, Fenced: b.Fenced})
 		}
 	}
-	k.with(func(t *reach.Tracker, _ time.Time) { t.Meet(members) })
+	k.with(func(t *reach.Tracker, _ time.Time) { t.SetMembers(members) })
 }
 
 // run launches link probes as they become due, until ctx ends. `start` runs one probe in its own goroutine.
 func (k *PeerLinks) run(ctx context.Context, start func(func())) {
-	said := map[kafka.BrokerID]bool{}
+	logged := map[kafka.BrokerID]bool{}
 	began := k.o.Env.Clock.Now()
 	for {
-		k.meet(k.o.Quorum.Image())
+		k.updateMembers(k.o.Quorum.Image())
 		var due []reach.Probe
 		k.with(func(t *reach.Tracker, now time.Time) { due = t.Due(now) })
 		for _, p := range due {
 			start(func() { k.probe(ctx, p) })
 		}
-		k.say(said)
+		k.logChanges(logged)
 		if !clock.Wait(ctx, k.o.Env.Clock, reach.ProbeEvery-k.o.Env.Clock.Since(began)%reach.ProbeEvery, k.kick) {
 			return
 		}
@@ -128,16 +128,16 @@ func (k *PeerLinks) probe(ctx context.Context, p reach.Probe) {
 
 // logChanges logs a link once when it breaks and once when it works again. `logged` holds the brokers whose link
 // was logged as broken and has not recovered yet.
-func (k *PeerLinks) say(said map[kafka.BrokerID]bool) {
+func (k *PeerLinks) logChanges(logged map[kafka.BrokerID]bool) {
 	for _, l := range k.Broken() {
-		if other := l.Other(k.o.Registration.ID); !said[other] {
-			said[other] = true
+		if other := l.Other(k.o.Registration.ID); !logged[other] {
+			logged[other] = true
 			k.o.Log.Warn("a link between brokers is broken: " + l.String() + "; " + l.Advice())
 		}
 	}
-	for other := range said {
+	for other := range logged {
 		if !reach.UnprovenOf(k.All()).Has(k.o.Registration.ID, other) {
-			delete(said, other)
+			delete(logged, other)
 			k.o.Log.Info("a link between brokers is not broken any more", "broker", other)
 		}
 	}

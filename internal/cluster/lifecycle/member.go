@@ -75,10 +75,10 @@ func (l *Lifecycle) runHeartbeats(ctx context.Context) {
 		if left := l.left.Swap(nil); left != nil {
 			l.contact(alone, left.leader, left.sent)
 		}
-		if l.Epoch() >= 0 && !l.leaving.Load() && !l.hangs() { // whoever leaves or hangs says so itself
+		if l.Epoch() >= 0 && !l.leaving.Load() && !l.diskHangs() { // whoever leaves or hangs says so itself
 			sent := l.o.Env.Clock.Now()
-			leader := last.or(l.o.Quorum.Leader(), sent)
-			if to, ask := pulse.Whom(leader); to != kafka.NoBroker && (!ask || l.hearsLeader(ctx, to)) {
+			leader := last.target(l.o.Quorum.Leader(), sent)
+			if to, ask := pulse.Target(leader); to != kafka.NoBroker && (!ask || l.hearsLeader(ctx, to)) {
 				_, err := l.beat(ctx, to, false)
 				if pulse.RecordResult(leader, err); err == nil {
 					l.contact(alone, leader, sent)
@@ -112,9 +112,9 @@ func (l *Lifecycle) contact(alone clock.Timer, leader kafka.BrokerID, sent time.
 	}
 }
 
-// majorityHeard is MajorityHeard of this node.
+// majorityHeard is LastMajorityContact of this node.
 func (l *Lifecycle) majorityHeard(now time.Time) time.Time {
-	return MajorityHeard(l.self, l.o.Quorum.Describe().Voters, l.o.Quorum.Heard, now)
+	return LastMajorityContact(l.self, l.o.Quorum.Describe().Voters, l.o.Quorum.Heard, now)
 }
 
 // hears reports whether the node answers at all.
@@ -172,7 +172,7 @@ func (l *Lifecycle) heartbeat(leave bool) controller.Heartbeat {
 // beat sends one heartbeat to who leads, and to whom that one names instead.
 func (l *Lifecycle) beat(ctx context.Context, leader kafka.BrokerID, leave bool) (controller.HeartbeatResult, error) {
 	heartbeat := l.heartbeat(leave)
-	for r := (Round{To: leader}); r.To != kafka.NoBroker; {
+	for r := (HeartbeatRoute{To: leader}); r.To != kafka.NoBroker; {
 		a := l.beatTo(ctx, r.To, heartbeat)
 		if !r.Follow(a.Hint) {
 			return a.Result, l.judge(a.Err)
@@ -191,16 +191,16 @@ func (l *Lifecycle) beatTo(ctx context.Context, leader kafka.BrokerID, h control
 	l.Delays.fillRequest(&request)
 	l.Detours.fillRequest(&request)
 	if leader == l.self {
-		l.clocks.here(request)
-		l.Delays.hear(&request)
-		l.Detours.handleYieldRequests(l.Detours.hear(&request))
+		l.clocks.exchangeLocally(request)
+		l.Delays.recordReport(&request)
+		l.Detours.handleYieldRequests(l.Detours.recordReport(&request))
 		return l.hear(ctx, h, request.DiskFull)
 	}
 	response, sent := wire.NewReportHeartbeatResponse(), l.clocks.fillRequest(&request)
 	if err := l.o.Peers.Beat(ctx, leader, wire.KeyReportHeartbeat, &request, &response); err != nil {
 		return notHeard(kafka.NoBroker, err)
 	}
-	l.clocks.take(&response, sent)
+	l.clocks.applyResponse(&response, sent)
 	l.Detours.handleYieldRequests(response.Asked)
 	return Heard{controller.HeartbeatResult{Fenced: response.IsFenced, CaughtUp: response.IsCaughtUp, MayShutDown: response.MayShutDown},
 		kafka.BrokerID(response.LeaderID), failure(response.ErrorCode, response.ErrorMessage)}

@@ -14,34 +14,34 @@ import (
 // Heartbeater decides where a broker sends its next heartbeat, and whether the connection must be tested first. It
 // does no I/O and is not safe for concurrent use.
 type Heartbeater struct {
-	self    kafka.BrokerID
-	unheard kafka.BrokerID // unresponsive is the controller that did not reply to the last heartbeat, or NoBroker.
+	self         kafka.BrokerID
+	unresponsive kafka.BrokerID // unresponsive is the controller that did not reply to the last heartbeat, or NoBroker.
 }
 
 // NewHeartbeater returns the Heartbeater of a broker that has not sent a heartbeat yet.
 func NewHeartbeater(self kafka.BrokerID) Heartbeater {
-	return Heartbeater{self: self, unheard: kafka.NoBroker}
+	return Heartbeater{self: self, unresponsive: kafka.NoBroker}
 }
 
 // Target returns the node to which the next heartbeat goes, or NoBroker for none. `leader` is the active controller
 // as far as this node knows. If `ask` is true, the last heartbeat to that controller failed, and the controller
 // must first reply to a probe. Otherwise, over a link that works in only one direction, heartbeats would keep alive
 // the session of a broker that receives nothing.
-func (p *Heartbeater) Whom(leader kafka.BrokerID) (to kafka.BrokerID, ask bool) {
-	return leader, leader != kafka.NoBroker && leader == p.unheard
+func (p *Heartbeater) Target(leader kafka.BrokerID) (to kafka.BrokerID, ask bool) {
+	return leader, leader != kafka.NoBroker && leader == p.unresponsive
 }
 
 // RecordResult records whether the heartbeat to the controller `leader` succeeded.
 func (p *Heartbeater) RecordResult(leader kafka.BrokerID, err error) {
-	p.unheard = kafka.NoBroker
+	p.unresponsive = kafka.NoBroker
 	if err != nil && leader != p.self {
-		p.unheard = leader
+		p.unresponsive = leader
 	}
 }
 
 // lastControllerTTL is how long heartbeats still go to the last known controller when the local quorum member knows
 // of none. It is slightly longer than a voter that is sent no entries waits before it pulls them.
-const unledMax = 6 * time.Second
+const lastControllerTTL = 6 * time.Second
 
 // lastController remembers the controller that has replied to every heartbeat since it was last known to be active.
 // It is needed because the local voter considers a controller gone if that controller cannot connect to it, even
@@ -54,11 +54,11 @@ type lastController struct {
 // target returns the node to which the next heartbeat goes. That is `leader`, the active controller according to
 // the local quorum member, if it is known. Otherwise it is the last known controller, for up to lastControllerTTL,
 // and then NoBroker.
-func (a *lastController) or(leader kafka.BrokerID, now time.Time) kafka.BrokerID {
+func (a *lastController) target(leader kafka.BrokerID, now time.Time) kafka.BrokerID {
 	if leader != kafka.NoBroker {
 		a.leader, a.known = leader, now
 	}
-	if now.Sub(a.known) > unledMax {
+	if now.Sub(a.known) > lastControllerTTL {
 		return kafka.NoBroker
 	}
 	return a.leader
@@ -66,14 +66,14 @@ func (a *lastController) or(leader kafka.BrokerID, now time.Time) kafka.BrokerID
 
 // HeartbeatRoute tracks the destination of one heartbeat. The heartbeat goes to the presumed controller, and
 // follows at most one redirect to another node.
-type Round struct {
+type HeartbeatRoute struct {
 	To        kafka.BrokerID // To is the node to try next, or NoBroker if no controller was found.
 	redirects int
 }
 
 // Follow handles a reply's redirect to the controller `hint`, which is NoBroker if the reply has no redirect. It
 // reports whether To has changed. A second redirect sets To to NoBroker.
-func (r *Round) Follow(hint kafka.BrokerID) bool {
+func (r *HeartbeatRoute) Follow(hint kafka.BrokerID) bool {
 	if hint == kafka.NoBroker || hint == r.To {
 		return false
 	}
@@ -90,7 +90,7 @@ func HeartbeatTimeout(session, interval time.Duration) time.Duration { return ma
 
 // LastMajorityContact returns the latest time since which the controller `self` has had contact with a majority of
 // the voters, including itself. A controller without recent contact may have been replaced.
-func MajorityHeard(self kafka.BrokerID, voters []quorum.Replica, heard func(kafka.BrokerID) time.Time, now time.Time) time.Time {
+func LastMajorityContact(self kafka.BrokerID, voters []quorum.Replica, heard func(kafka.BrokerID) time.Time, now time.Time) time.Time {
 	if len(voters) == 0 {
 		return now
 	}
@@ -108,14 +108,14 @@ func MajorityHeard(self kafka.BrokerID, voters []quorum.Replica, heard func(kafk
 
 // NeedsHeartbeatNow reports whether the metadata shows the broker `self` as fenced, in which case the broker should
 // send a heartbeat immediately.
-func IsUrgent(image *meta.Image, self kafka.BrokerID) bool {
+func NeedsHeartbeatNow(image *meta.Image, self kafka.BrokerID) bool {
 	b := image.Broker(self)
 	return b != nil && b.Fenced
 }
 
 // HasPendingShutdown reports whether any broker is in controlled shutdown. Such a broker waits until all other
 // brokers have reported that they applied the new metadata.
-func IsAwaited(image *meta.Image) bool {
+func HasPendingShutdown(image *meta.Image) bool {
 	return slices.ContainsFunc(image.Brokers(), func(b *meta.Broker) bool { return b.ShuttingDown && !b.Fenced })
 }
 
@@ -126,20 +126,22 @@ func IsAlone(image *meta.Image, self kafka.BrokerID) bool {
 
 const (
 	// shutdownPollInterval is how often a broker in controlled shutdown asks the controller whether it may stop.
-	leavePause = 20 * time.Millisecond
+	shutdownPollInterval = 20 * time.Millisecond
 	// shutdownReplyTimeout is how long a broker in controlled shutdown keeps trying while no controller replies.
 	// Without a controller, no other broker can take over anyway.
-	leaveAlone = 1500 * time.Millisecond
+	shutdownReplyTimeout = 1500 * time.Millisecond
 )
 
 // ControlledShutdown is the broker's side of a controlled shutdown, during which its heartbeats ask the controller
 // for permission to stop.
 type ControlledShutdown struct {
-	heard time.Time // lastReply is when the controller last replied to a heartbeat.
+	lastReply time.Time // lastReply is when the controller last replied to a heartbeat.
 }
 
 // NewControlledShutdown returns the state of a controlled shutdown that begins at `now`.
-func NewControlledShutdown(now time.Time) ControlledShutdown { return ControlledShutdown{heard: now} }
+func NewControlledShutdown(now time.Time) ControlledShutdown {
+	return ControlledShutdown{lastReply: now}
+}
 
 // HandleReply evaluates the reply to a shutdown heartbeat, or its error. `majority` is LastMajorityContact if this
 // broker is the active controller, and `now` otherwise. If `over` is true, the broker stops, and a non-nil `why`
@@ -148,12 +150,12 @@ func (f *ControlledShutdown) HandleReply(a controller.HeartbeatResult, err error
 	switch {
 	case err == nil && a.MayShutDown:
 		return 0, true, nil
-	case err == nil && now.Sub(majority) > leaveAlone:
+	case err == nil && now.Sub(majority) > shutdownReplyTimeout:
 		return 0, true, errNoLeader // This controller has lost contact with the majority of the voters.
 	case err == nil:
-		f.heard = now
-	case errors.Is(err, kafka.ErrStaleBrokerEpoch), errors.Is(err, kafka.ErrUnsupportedVersion), now.Sub(f.heard) > leaveAlone:
+		f.lastReply = now
+	case errors.Is(err, kafka.ErrStaleBrokerEpoch), errors.Is(err, kafka.ErrUnsupportedVersion), now.Sub(f.lastReply) > shutdownReplyTimeout:
 		return 0, true, err
 	}
-	return leavePause, false, nil
+	return shutdownPollInterval, false, nil
 }

@@ -23,7 +23,7 @@ func TestPulse_AsksWhoWasSilent(t *testing.T) {
 		err    error
 	}{{2, false, nil}, {2, false, errSilent}, {2, true, errSilent}, {3, false, errSilent}, {2, false, nil}, {3, false, nil},
 		{1, false, errSilent}, {1, false, nil}, {kafka.NoBroker, false, nil}} {
-		if to, asks := p.Whom(step.leader); to != step.leader || asks != step.asks {
+		if to, asks := p.Target(step.leader); to != step.leader || asks != step.asks {
 			t.Errorf("step %d: to %d, asks first: %v", i, to, asks)
 		}
 		p.RecordResult(step.leader, step.err)
@@ -32,7 +32,7 @@ func TestPulse_AsksWhoWasSilent(t *testing.T) {
 
 // A heartbeat follows one hint. Two that name each other do not send it round for ever.
 func TestRound_FollowsOneHint(t *testing.T) {
-	r := lifecycle.Round{To: 1}
+	r := lifecycle.HeartbeatRoute{To: 1}
 	if r.Follow(kafka.NoBroker) || r.Follow(1) || r.To != 1 {
 		t.Errorf("it goes on to %d without a hint", r.To)
 	}
@@ -53,7 +53,7 @@ func TestMajorityHeard(t *testing.T) {
 		for id := range voters {
 			list = append(list, quorum.Replica{Node: kafka.BrokerID(id + 1)})
 		}
-		if got := now.Sub(lifecycle.MajorityHeard(1, list, heard, now)); got != want {
+		if got := now.Sub(lifecycle.LastMajorityContact(1, list, heard, now)); got != want {
 			t.Errorf("%d voters: a majority was heard %s ago, want %s", voters, got, want)
 		}
 	}

@@ -16,26 +16,26 @@ const roundTripInterval = time.Second
 // roundTripMeter measures the round-trip time to the nearest other broker. If brokers measured only against the
 // controller, a slow link at the controller would make all of them look slow. Each round pings the nearest broker
 // so far and one other in rotation, which in time finds a broker at the same site.
-type nearest struct {
+type roundTripMeter struct {
 	roundTrip atomic.Int64
 }
 
-func (k *nearest) run(ctx context.Context, l *Lifecycle) {
+func (k *roundTripMeter) run(ctx context.Context, l *Lifecycle) {
 	closest := kafka.NoBroker
 	for turn := 0; l.pause(ctx, roundTripInterval, nil); turn++ {
 		var others []kafka.BrokerID
 		for _, b := range l.o.Quorum.Image().Brokers() {
 			// While the disk hangs, the local metadata is stale, so fenced brokers are included.
-			if b.ID != l.self && (!b.Fenced || l.hangs()) {
+			if b.ID != l.self && (!b.Fenced || l.diskHangs()) {
 				others = append(others, b.ID)
 			}
 		}
-		if l.hangs() {
-			first(others, l.o.Env.Clock, func(id kafka.BrokerID) bool { return hang{l}.notifyPeer(ctx, id) })
+		if l.diskHangs() {
+			first(others, l.o.Env.Clock, func(id kafka.BrokerID) bool { return hungDisk{l}.notifyPeer(ctx, id) })
 			continue
 		}
 		var shortest time.Duration
-		closest, shortest = first(pair(others, closest, turn), l.o.Env.Clock, func(id kafka.BrokerID) bool {
+		closest, shortest = first(pingTargets(others, closest, turn), l.o.Env.Clock, func(id kafka.BrokerID) bool {
 			return l.hears(ctx, id, roundTripInterval)
 		})
 		k.roundTrip.Store(int64(shortest))
@@ -44,7 +44,7 @@ func (k *nearest) run(ctx context.Context, l *Lifecycle) {
 
 // pingTargets returns up to two brokers to ping in this round: the nearest broker so far, and one of the others in
 // rotation.
-func pair(others []kafka.BrokerID, closest kafka.BrokerID, turn int) []kafka.BrokerID {
+func pingTargets(others []kafka.BrokerID, closest kafka.BrokerID, turn int) []kafka.BrokerID {
 	if len(others) <= 2 {
 		return others
 	}

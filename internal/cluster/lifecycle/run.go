@@ -14,7 +14,7 @@ import (
 func (l *Lifecycle) Run(ctx context.Context) {
 	var group sync.WaitGroup
 	for _, run := range []func(context.Context){l.runHeartbeats, l.runSessions, l.runTellings, l.runQuestions, l.runDeaths,
-		l.runUpkeep, l.Balance.run, l.runVoters, l.runMarks, hang{l}.run, l.runResignation, l.Delays.run} {
+		l.runUpkeep, l.Balance.run, l.runVoters, l.runMarks, hungDisk{l}.run, l.runResignation, l.Delays.run} {
 		group.Go(func() { run(ctx) })
 	}
 	group.Go(func() { l.Links.run(ctx, group.Go) })

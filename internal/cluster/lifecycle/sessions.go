@@ -72,11 +72,11 @@ func (l *Lifecycle) Heartbeat(ctx context.Context, from auth.Identity, q *wire.R
 		WantFence: q.WantFence, WantShutdown: q.WantShutdown}
 	out := wire.NewReportHeartbeatResponse()
 	l.clocks.fillResponse(from.Broker, q, &out)
-	l.Delays.hear(q)
+	l.Delays.recordReport(q)
 	if q.OnlyClock {
 		return &out
 	}
-	out.Asked = l.Detours.hear(q)
+	out.Asked = l.Detours.recordReport(q)
 	before := l.o.Quorum.Image().Broker(h.Broker)
 	a := l.hear(ctx, h, q.DiskFull)
 	if h.WantFence && a.Err == nil && a.Result.Fenced && before != nil && !before.Fenced {

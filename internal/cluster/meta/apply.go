@@ -93,10 +93,10 @@ func (a *applier) apply(r Record) error {
 		return a.applyRemoveBroker(r)
 	case *LeaderEpochs:
 		return a.applyLeaderEpochs(r)
-	case *AccessRule:
-		return a.applyAccessRule(r)
-	case *RemoveAccessRule:
-		return a.applyRemoveAccessRule(r)
+	case *ACL:
+		return a.applyACL(r)
+	case *RemoveACL:
+		return a.applyRemoveACL(r)
 	case *Credential:
 		return a.applyCredential(r)
 	case *RemoveCredential:

@@ -48,12 +48,12 @@ type Archive struct {
 func (a *Archive) IsOwned() bool { return a != nil && a.Ownership == Owner }
 
 // VersionsPerGeneration is the size of the range of manifest version numbers that each archive generation uses.
-const VersionsApart = 1_000_000_000_000
+const VersionsPerGeneration = 1_000_000_000_000
 
 // NextVersion returns the version number of the manifest that follows m. m is nil for a partition's first manifest.
 func (a *Archive) NextVersion(m *Manifest) int64 {
 	if m == nil {
-		return a.Generation*VersionsApart + 1
+		return a.Generation*VersionsPerGeneration + 1
 	}
 	return m.Version + 1
 }

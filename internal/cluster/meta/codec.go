@@ -149,9 +149,9 @@ func decodeBody(kind Kind, version uint8, r *bin.Reader) Record {
 	case KindLeaderEpochs:
 		return &LeaderEpochs{Next: kafka.LeaderEpoch(bounded(r, math.MaxInt32))}
 	case KindAccessRule:
-		return &AccessRule{Rule: decodeRule(r)}
+		return &ACL{Rule: decodeRule(r)}
 	case KindRemoveAccessRule:
-		return &RemoveAccessRule{Rule: decodeRule(r)}
+		return &RemoveACL{Rule: decodeRule(r)}
 	case KindCredential:
 		return decodeCredential(r)
 	case KindRemoveCredential:

@@ -56,7 +56,7 @@ func decodeBackup(kind Kind, version uint8, r *bin.Reader) Record {
 	switch kind {
 	case KindArchive:
 		return &Archive{ID: text(r, textMax), Generation: natural(r), Claim: r.Uvarlong(), Since: timestamp(r),
-			Ownership: numbered(r, Displaced), NextPoint: natural(r), Horizon: natural(r)}
+			Ownership: readEnum(r, Displaced), NextPoint: natural(r), Horizon: natural(r)}
 	case KindManifest:
 		return decodeManifest(version, r)
 	case KindPoint:
@@ -78,7 +78,7 @@ func decodeBackup(kind Kind, version uint8, r *bin.Reader) Record {
 func timestamp(r *bin.Reader) kafka.Timestamp { return kafka.Timestamp(r.Varlong()) }
 
 // readEnum reads an enum value and fails the reader unless the value is between 1 and `last`.
-func numbered[T ~uint8](r *bin.Reader, last T) T {
+func readEnum[T ~uint8](r *bin.Reader, last T) T {
 	v := T(bounded(r, uint32(last)))
 	if r.OK() && v == 0 {
 		r.Fail(errValue)
@@ -114,7 +114,7 @@ func (m *Manifest) body(dst []byte) []byte {
 func decodeManifest(version uint8, r *bin.Reader) *Manifest {
 	id := decodePartitionID(r)
 	m := &Manifest{ID: id, Version: natural(r), Random: r.Uvarlong(), Size: int(bounded(r, math.MaxInt32)), Sum: r.Uvarint(),
-		State: numbered(r, PartlyDamaged), Start: kafka.Offset(natural(r)), End: kafka.Offset(natural(r)), Bytes: natural(r),
+		State: readEnum(r, PartlyDamaged), Start: kafka.Offset(natural(r)), End: kafka.Offset(natural(r)), Bytes: natural(r),
 		Epoch: kafka.LeaderEpoch(bounded(r, math.MaxInt32)), Break: natural(r), Whole: natural(r),
 		WholeAt: timestamp(r), Used: kafka.Offset(natural(r))}
 	if version >= 2 {
@@ -172,7 +172,7 @@ func (x *Restore) body(dst []byte) []byte {
 func decodeRestore(version uint8, r *bin.Reader) *Restore {
 	x := &Restore{NoGroups: version >= 2, Number: int64(bounded(r, math.MaxInt32)),
 		Origin: Origin{Store: text(r, textMax), Archive: text(r, textMax), Point: decodePointID(r)},
-		Phase:  numbered(r, Cancelled), All: flag(r), Began: timestamp(r), Ended: timestamp(r),
+		Phase:  readEnum(r, Cancelled), All: flag(r), Began: timestamp(r), Ended: timestamp(r),
 		Topics: int(bounded(r, math.MaxInt32)), Groups: int(bounded(r, math.MaxInt32)), NoteCount: int(bounded(r, math.MaxInt32))}
 	for range count(r, math.MaxInt32, 1) {
 		x.Notes = append(x.Notes, text(r, textMax))

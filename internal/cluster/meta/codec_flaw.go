@@ -41,7 +41,7 @@ func (w *Walk) body(dst []byte) []byte {
 }
 
 func decodeWalk(r *bin.Reader) *Walk {
-	w := &Walk{Of: numbered(r, Scrub), Stage: numbered(r, ReadsChanges), Began: timestamp(r), Proven: timestamp(r), Ended: timestamp(r),
+	w := &Walk{Of: readEnum(r, Scrub), Stage: readEnum(r, ReadsChanges), Began: timestamp(r), Proven: timestamp(r), Ended: timestamp(r),
 		Point: decodePointID(r), Next: decodePartitionID(r), Bytes: natural(r), Total: natural(r)}
 	for range count(r, WalkCursorsMax, 18) {
 		w.Open = append(w.Open, WalkCursor{ID: decodePartitionID(r), Offset: kafka.Offset(natural(r))})
@@ -69,7 +69,7 @@ func decodeDamagedObject(r *bin.Reader) *DamagedObject {
 	return &DamagedObject{DamageKey: decodeDamageKey(r), Topic: text(r, textMax), Size: int(bounded(r, math.MaxInt32)), Sum: r.Uvarint(),
 		From: kafka.Offset(natural(r)), To: kafka.Offset(natural(r)), Blocks: int(bounded(r, math.MaxInt32)),
 		Cause: text(r, textMax), Text: text(r, textMax), Found: timestamp(r), Version: natural(r),
-		In: decodePointID(r), Trace: numbered(r, Bounded), First: natural(r), Until: natural(r)}
+		In: decodePointID(r), Trace: readEnum(r, Bounded), First: natural(r), Until: natural(r)}
 }
 
 func (f *RemoveDamage) body(dst []byte) []byte { return f.DamageKey.append(dst) }

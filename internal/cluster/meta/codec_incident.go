@@ -38,7 +38,7 @@ func (x *Incident) body(dst []byte) []byte {
 }
 
 func decodeIncident(r *bin.Reader) *Incident {
-	x := &Incident{Number: natural(r), Cause: Cause(r.Int8()), Statement: decodeStatement(r, reasonMax)}
+	x := &Incident{Number: natural(r), Cause: Cause(r.Int8()), Attribution: decodeAttribution(r, reasonMax)}
 	if _, known := causeNames[x.Cause]; r.OK() && !known {
 		r.Fail(fmt.Errorf("cause %d: %w", x.Cause, errValue))
 	}
@@ -55,7 +55,7 @@ func decodeIncident(r *bin.Reader) *Incident {
 	}
 	x.Folded = natural(r)
 	if flag(r) {
-		accepted := decodeStatement(r, AcceptReasonMax)
+		accepted := decodeAttribution(r, AcceptReasonMax)
 		x.Accepted = &accepted
 	}
 	return x
@@ -66,17 +66,17 @@ func (c *Acceptance) body(dst []byte) []byte {
 }
 
 func decodeAcceptance(r *bin.Reader) *Acceptance {
-	return &Acceptance{Number: natural(r), Statement: decodeStatement(r, AcceptReasonMax)}
+	return &Acceptance{Number: natural(r), Attribution: decodeAttribution(r, AcceptReasonMax)}
 }
 
-func (s Statement) append(dst []byte) []byte {
+func (s Attribution) append(dst []byte) []byte {
 	dst = bin.AppendVarlong(dst, int64(s.At))
 	dst = bin.AppendString(dst, string(s.By), true)
 	return bin.AppendString(dst, s.Reason, true)
 }
 
-func decodeStatement(r *bin.Reader, most int) Statement {
-	return Statement{At: kafka.Timestamp(r.Varlong()), By: kafka.Principal(text(r, principalMax)), Reason: text(r, most)}
+func decodeAttribution(r *bin.Reader, most int) Attribution {
+	return Attribution{At: kafka.Timestamp(r.Varlong()), By: kafka.Principal(text(r, principalMax)), Reason: text(r, most)}
 }
 
 func (r Range) append(dst []byte) []byte {

@@ -82,8 +82,8 @@ func samplesV4() map[string]meta.Record {
 	rule := access.Rule{Resource: access.Topic, Pattern: access.Prefixed, Name: "orders", Principal: "User:alice", Host: "10.0.0.1",
 		Operation: access.Write, Permission: access.Deny}
 	return map[string]meta.Record{
-		"access-rule":        &meta.AccessRule{Rule: rule},
-		"remove-access-rule": &meta.RemoveAccessRule{Rule: rule},
+		"access-rule":        &meta.ACL{Rule: rule},
+		"remove-access-rule": &meta.RemoveACL{Rule: rule},
 		"credential": &meta.Credential{User: "alice", Mechanism: meta.SCRAMSHA512, Iterations: 8192, Salt: []byte{1, 2},
 			StoredKey: []byte{3, 4}, ServerKey: []byte{5, 6}},
 		"remove-credential": &meta.RemoveCredential{User: "alice", Mechanism: meta.SCRAMSHA256},

@@ -17,11 +17,11 @@ import (
 // answered from Served, which hides deleted topics.
 
 // idSeparator separates a topic name from an appended topic id. It is not allowed in the topic names of clients.
-const idMark = "~"
+const idSeparator = "~"
 
 // WithID returns the name with the topic id appended. The result is the internal name of a deleted topic, or the
 // directory name of a topic whose plain name is taken on disk.
-func WithID(name string, id kafka.TopicID) string { return name + idMark + id.String() }
+func WithID(name string, id kafka.TopicID) string { return name + idSeparator + id.String() }
 
 // Deletion records when and by whom a topic was deleted, and until when it can be undeleted.
 type Deletion struct {
@@ -93,7 +93,7 @@ func (t *Topic) Dir() string { return cmp.Or(t.Directory, t.Name) }
 
 // PlainName returns the topic name as clients know it, without the id suffix that a deleted topic has.
 func (t *Topic) PlainName() string {
-	name, _, _ := strings.Cut(t.Name, idMark)
+	name, _, _ := strings.Cut(t.Name, idSeparator)
 	return name
 }
 
@@ -117,7 +117,7 @@ func (a *applier) applyTopicLifecycle(r *TopicLifecycle) error {
 	if t == nil {
 		return fmt.Errorf("topic %s: %w", r.ID, errUnknown)
 	}
-	if r.Name == "" || (r.Deleted != nil) != strings.Contains(r.Name, idMark) {
+	if r.Name == "" || (r.Deleted != nil) != strings.Contains(r.Name, idSeparator) {
 		return fmt.Errorf("topic %s as %q: %w", r.ID, r.Name, errValue)
 	}
 	t.Lifecycle = r.Lifecycle
@@ -140,12 +140,12 @@ func (a *applier) applyTopicLifecycle(r *TopicLifecycle) error {
 }
 
 // TopicTotals counts a set of topics, their partitions and their replicas.
-type Volume struct {
+type TopicTotals struct {
 	Topics, Partitions, Replicas int
 }
 
 // DeletedTotals returns the totals of the topics that are deleted but not yet purged.
-func (i *Image) DeletedVolume() Volume { return i.deleted }
+func (i *Image) DeletedTotals() TopicTotals { return i.deleted }
 
 // oddKey returns the topic's key in Image.odd, which indexes topics that are deleted, have retention suspended or
 // use a special directory name. It returns "" for all other topics.
@@ -196,8 +196,8 @@ func (i *Image) DeletedTopics() []*Topic {
 // DeletedAs iterates over the deleted topics that had the given name.
 func (i *Image) DeletedAs(name string) iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
-		for other, t := range ordered.From(i.topics, name+idMark) {
-			if !strings.HasPrefix(other, name+idMark) || !yield(t) {
+		for other, t := range ordered.From(i.topics, name+idSeparator) {
+			if !strings.HasPrefix(other, name+idSeparator) || !yield(t) {
 				return
 			}
 		}

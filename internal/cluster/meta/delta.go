@@ -44,7 +44,7 @@ func (d Delta) IsEmpty() bool {
 		return true
 	}
 	return len(d.topics) == 0 && len(d.brokers) == 0 && !d.configs && !d.cluster && !d.producerIDs && !d.security && !d.quotas &&
-		!d.incidents && !d.groups && isSameWishes(d.from, d.to) && isSameLinks(d.from, d.to) &&
+		!d.incidents && !d.groups && isSameDepartures(d.from, d.to) && isSameLinks(d.from, d.to) &&
 		slices.Equal(d.from.restores, d.to.restores) && slices.Equal(d.from.backups.appendRecords(nil), d.to.backups.appendRecords(nil))
 }
 

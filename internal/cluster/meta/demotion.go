@@ -26,7 +26,7 @@ const (
 )
 
 // PromotionGrace is how long the controller refrains from demoting a broker after an operator has promoted it.
-const PromotionLasts = time.Hour
+const PromotionGrace = time.Hour
 
 // IsDemoted reports whether the rank is a demotion. A demoted broker is a leader or ISR member only where the
 // partition cannot do without it.
@@ -60,7 +60,7 @@ type Demotion struct {
 	Delays    Delays
 	// Departing lists other brokers that have a full disk or are about to stop. Leaders do not count these brokers
 	// when they decide whether to shrink the ISR to exclude the demoted broker.
-	Going []kafka.BrokerID
+	Departing []kafka.BrokerID
 }
 
 // Kind implements Record.
@@ -75,7 +75,7 @@ func (d *Demotion) body(dst []byte) []byte {
 	for _, t := range []time.Duration{d.Probation, d.Delays.Disk, d.Delays.Link, d.Delays.Others} {
 		dst = bin.AppendInt64(dst, int64(t))
 	}
-	return appendBrokers(dst, d.Going)
+	return appendBrokers(dst, d.Departing)
 }
 
 func decodeDemotion(r *bin.Reader) *Demotion {
@@ -84,14 +84,14 @@ func decodeDemotion(r *bin.Reader) *Demotion {
 	for _, t := range []*time.Duration{&d.Probation, &d.Delays.Disk, &d.Delays.Link, &d.Delays.Others} {
 		*t = time.Duration(r.Int64())
 	}
-	d.Going = decodeBrokers(r)
+	d.Departing = decodeBrokers(r)
 	return d
 }
 
 // String describes the record on one line.
 func (d *Demotion) String() string {
 	return fmt.Sprintf("broker %d is %s since %d, probation %v, delays %v, going %v", d.Broker, d.Rank, d.Since, d.Probation,
-		d.Delays, d.Going)
+		d.Delays, d.Departing)
 }
 
 // IsWithin reports whether the broker got its rank less than `age` ago. It uses the absolute time difference, so
@@ -102,7 +102,7 @@ func (d Demotion) IsWithin(age time.Duration, now kafka.Timestamp) bool {
 
 // IsProtected reports whether an operator promoted the broker so recently that the controller may not demote it.
 func (d Demotion) IsProtected(now kafka.Timestamp) bool {
-	return d.Rank == PromotedByHand && d.IsWithin(PromotionLasts, now)
+	return d.Rank == PromotedByHand && d.IsWithin(PromotionGrace, now)
 }
 
 // DemotionOf returns the broker's demotion state. A broker without a record has the rank Regular.

@@ -10,7 +10,7 @@ import (
 
 func demotionSample() meta.Record {
 	return &meta.Demotion{Broker: 2, Rank: meta.DemotedAsSlow, Since: 1234567890123, Probation: time.Minute,
-		Delays: meta.Delays{Disk: 210 * time.Millisecond, Link: time.Microsecond, Others: time.Millisecond}, Going: []kafka.BrokerID{1}}
+		Delays: meta.Delays{Disk: 210 * time.Millisecond, Link: time.Microsecond, Others: time.Millisecond}, Departing: []kafka.BrokerID{1}}
 }
 
 func TestDemotion_InTheImage(t *testing.T) {

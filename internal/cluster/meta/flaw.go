@@ -34,9 +34,9 @@ type Trace uint8
 // In every trace state, the restore points numbered [DamagedObject.First, DamagedObject.Until) are known to list
 // the damaged object.
 const (
-	Untraced Trace = 1 // Any other restore point may also list the object.
-	Lasting  Trace = 2 // Any later restore point may also list the object.
-	Bounded  Trace = 3 // No other restore point lists the object.
+	Untraced  Trace = 1 // Any other restore point may also list the object.
+	OpenEnded Trace = 2 // Any later restore point may also list the object.
+	Bounded   Trace = 3 // No other restore point lists the object.
 )
 
 // DamagedObject is the metadata record of an archive object that was found missing or corrupt. It replaces the
@@ -72,12 +72,12 @@ func (f *DamagedObject) IsChunk() bool { return f.Blocks > 0 }
 func (f *DamagedObject) IsManifest() bool { return !f.ID.TopicID.IsZero() && f.To == 0 }
 
 // IsListedBy reports whether the restore point is known to list the damaged object.
-func (f *DamagedObject) Spoils(id PointID) bool {
+func (f *DamagedObject) IsListedBy(id PointID) bool {
 	return f.DamageKey != DamageOverflow && id.Generation == f.In.Generation && f.First <= id.Number && id.Number < f.Until
 }
 
 // MayBeListedBy reports whether the restore point lists or might list the damaged object.
-func (f *DamagedObject) MaySpoil(id PointID) bool {
+func (f *DamagedObject) MayBeListedBy(id PointID) bool {
 	first, until := f.suspectPoints()
 	return id.Generation == f.In.Generation && first <= id.Number && id.Number < until
 }
@@ -87,7 +87,7 @@ func (f *DamagedObject) suspectPoints() (first, until int64) {
 	switch f.Trace {
 	case Untraced:
 		return 0, never
-	case Lasting:
+	case OpenEnded:
 		return f.First, never
 	}
 	return f.First, f.Until

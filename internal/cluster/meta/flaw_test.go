@@ -18,7 +18,7 @@ func soundSamples() map[string]meta.Record {
 			Point: p.ID, Next: kafka.TopicIDPartition{TopicID: topicID(4), Partition: 7}, Open: []meta.WalkCursor{{ID: m.ID, Offset: 500}},
 			Bytes: 1 << 33, Total: 1 << 34},
 		"flaw": &meta.DamagedObject{DamageKey: key, Topic: "orders", Size: 1 << 24, Sum: 1<<32 - 2, From: 400, To: 900, Blocks: 16, Cause: "missing",
-			Text: "it is gone", Found: 1234567890134, Version: m.Version, In: p.ID, Trace: meta.Lasting, First: 250, Until: 301},
+			Text: "it is gone", Found: 1234567890134, Version: m.Version, In: p.ID, Trace: meta.OpenEnded, First: 250, Until: 301},
 	}
 }
 
@@ -59,7 +59,7 @@ func TestSoundness(t *testing.T) {
 	for want, flaws := range map[string][]meta.Record{ // of the points 1 to 8: sound, damaged or in doubt
 		"ssssssss": {flaw("a", 1, meta.Untraced, 2, 3)},
 		"?d??????": {flaw("a", 2, meta.Untraced, 2, 3)},
-		"ssdd????": {flaw("a", 2, meta.Lasting, 3, 5)},
+		"ssdd????": {flaw("a", 2, meta.OpenEnded, 3, 5)},
 		"sddddsds": {flaw("a", 2, meta.Bounded, 7, 8), flaw("b", 2, meta.Bounded, 2, 6), flaw("c", 2, meta.Bounded, 3, 4)},
 		"???sssss": {flaw(meta.DamageOverflow.Name, 2, meta.Bounded, 0, 4)},
 	} {

@@ -37,7 +37,7 @@ func deletion(n int, name string) *meta.TopicLifecycle {
 
 // checkFates compares what the image keeps ready of deleted topics with a look at all.
 func checkFates(t *rapid.T, image *meta.Image) {
-	var volume meta.Volume
+	var volume meta.TopicTotals
 	held, deleted := slices.Collect(image.Held()), image.DeletedTopics()
 	for _, x := range image.Topics() {
 		is := x.Deleted != nil
@@ -56,8 +56,8 @@ func checkFates(t *rapid.T, image *meta.Image) {
 		}
 	}
 	byTime := func(a, b *meta.Topic) int { return int(a.Deleted.At - b.Deleted.At) }
-	if image.DeletedVolume() != volume || len(deleted) != volume.Topics || !slices.IsSortedFunc(deleted, byTime) {
-		t.Fatalf("deleted are %+v, the image says %+v and lists %d", volume, image.DeletedVolume(), len(deleted))
+	if image.DeletedTotals() != volume || len(deleted) != volume.Topics || !slices.IsSortedFunc(deleted, byTime) {
+		t.Fatalf("deleted are %+v, the image says %+v and lists %d", volume, image.DeletedTotals(), len(deleted))
 	}
 }
 

@@ -28,7 +28,7 @@ type Image struct {
 	hosted     map[kafka.BrokerID]partitionSet // see Hosted
 	minISRs    ordered.Map[minISRGroup, int]   // how many partitions each has, see OffDefaultMinISR
 	factors    []int                           // topics by replication factor, see TopicsBelow
-	shares     map[kafka.BrokerID]Share        // see ShareOf
+	shares     map[kafka.BrokerID]BrokerLoad   // see LoadOf
 	dotted     ordered.Map[string, string]     // names with a dot, by their Folded form
 	tight      ordered.Map[string, struct{}]   // see NeedingAllReplicas
 	brokers    ordered.Map[kafka.BrokerID, *Broker]
@@ -46,7 +46,7 @@ type Image struct {
 	departures ordered.Map[kafka.BrokerID, *Departure]
 	balancing  bool
 	odd        ordered.Map[string, kafka.TopicID] // topics that are held, or not in the directories of their name; see oddKey
-	deleted    Volume
+	deleted    TopicTotals
 
 	demotions ordered.Map[kafka.BrokerID, *Demotion]
 	demoted   *Demotion // one of them, see Demoted
@@ -300,7 +300,7 @@ func (i *Image) Records() []Record {
 		out = append(out, &LeaderEpochs{Next: i.leaderEpochs})
 	}
 	for rule := range i.rules.All() {
-		out = append(out, &AccessRule{Rule: rule})
+		out = append(out, &ACL{Rule: rule})
 	}
 	for c := range ordered.Values(i.credentials) {
 		out = append(out, c)

@@ -29,7 +29,7 @@ const (
 	// a crash.
 	CacheLost Cause = 2
 	// RecordsDeclaredLost means that an operator chose to continue without records that no replica can read.
-	RecordsGivenUp Cause = 3
+	RecordsDeclaredLost Cause = 3
 	// RecoveryForced means that an operator chose a leader that may lack records.
 	RecoveryForced Cause = 4
 	// ClusterRecovered means that an operator rebuilt the cluster from a surviving data directory.
@@ -57,7 +57,7 @@ const (
 )
 
 var causeNames = map[Cause]string{
-	RecordsLost: "records-lost", CacheLost: "page-cache-lost", RecordsGivenUp: "records-given-up", RecoveryForced: "recovery-forced",
+	RecordsLost: "records-lost", CacheLost: "page-cache-lost", RecordsDeclaredLost: "records-given-up", RecoveryForced: "recovery-forced",
 	ClusterRecovered: "cluster-recovered", EarlierLosses: "earlier-losses",
 	TopicDeleted: "topic-deleted", PolicyShortened: "policy-shortened", DirectoryReplaced: "directory-replaced",
 	TopicPurged: "topic-purged", TailSetAside: "tail-set-aside", SchemaErased: "schema-erased",
@@ -86,18 +86,18 @@ type Incident struct {
 	// NextIncident.
 	Number int64
 	Cause  Cause
-	Statement
+	Attribution
 	// Partitions is the number of affected partitions. Ranges lists only as many of them as fit in the record.
 	Partitions int
 	Ranges     []Range
 	// Folded is the number of losses merged into an EarlierLosses entry. It is 0 for other causes.
 	Folded int64
 	// Accepted is nil until an operator acknowledges the loss.
-	Accepted *Statement
+	Accepted *Attribution
 }
 
 // Attribution records who did something, when and why.
-type Statement struct {
+type Attribution struct {
 	At     kafka.Timestamp
 	By     kafka.Principal // By is empty if no user requested the action or the user is unknown.
 	Reason string
@@ -165,8 +165,8 @@ const (
 )
 
 // Clipped returns a copy of the entry with its texts and ranges shortened to the limits of the record format.
-func (x Incident) Fitted() *Incident {
-	x.Statement = x.fitted(reasonMax)
+func (x Incident) Clipped() *Incident {
+	x.Attribution = x.clipped(reasonMax)
 	var encoded []byte
 	fit := 0
 	for _, r := range x.Ranges {
@@ -179,8 +179,8 @@ func (x Incident) Fitted() *Incident {
 	return &x
 }
 
-func (s Statement) fitted(most int) Statement {
-	return Statement{At: s.At, By: kafka.Principal(clipText(string(s.By), principalMax)), Reason: clipText(s.Reason, most)}
+func (s Attribution) clipped(most int) Attribution {
+	return Attribution{At: s.At, By: kafka.Principal(clipText(string(s.By), principalMax)), Reason: clipText(s.Reason, most)}
 }
 
 // clipText returns s as valid UTF-8 of at most `most` bytes. Shortened text ends with "...".
@@ -195,12 +195,12 @@ func clipText(s string, most int) string {
 // Acceptance is the metadata record with which an operator acknowledges an open entry of the loss ledger.
 type Acceptance struct {
 	Number int64
-	Statement
+	Attribution
 }
 
 // Clipped returns a copy of the acceptance with its texts shortened to the limits of the record format.
-func (c Acceptance) Fitted() *Acceptance {
-	c.Statement = c.fitted(AcceptReasonMax)
+func (c Acceptance) Clipped() *Acceptance {
+	c.Attribution = c.clipped(AcceptReasonMax)
 	return &c
 }
 
@@ -268,9 +268,9 @@ func roomForLoss(ring []*Incident) []*Incident {
 	first, second := ring[0], ring[1]
 	// The merged entry takes the later number, because an operator who accepts the earlier number has not seen both
 	// losses.
-	ring[1] = Incident{Number: second.Number, Cause: EarlierLosses, Statement: Statement{At: first.At},
+	ring[1] = Incident{Number: second.Number, Cause: EarlierLosses, Attribution: Attribution{At: first.At},
 		Partitions: int(min(int64(first.Partitions)+int64(second.Partitions), partitionsMax)),
-		Ranges:     slices.Concat(first.Ranges, second.Ranges), Folded: first.losses() + second.losses()}.Fitted()
+		Ranges:     slices.Concat(first.Ranges, second.Ranges), Folded: first.losses() + second.losses()}.Clipped()
 	return ring[1:]
 }
 
@@ -281,7 +281,7 @@ func (a *applier) applyAcceptance(r *Acceptance) error {
 		return fmt.Errorf("open loss %d: %w", r.Number, errUnknown)
 	}
 	accepted := *ring[at]
-	accepted.Accepted = &r.Statement
+	accepted.Accepted = &r.Attribution
 	ring[at] = &accepted
 	a.next.incidents.losses = ring
 	a.incidents = true

@@ -13,12 +13,12 @@ import (
 )
 
 func incidentSamples() map[string]meta.Record {
-	said := meta.Statement{At: 1234567890123, By: "User:alice", Reason: "why"}
+	said := meta.Attribution{At: 1234567890123, By: "User:alice", Reason: "why"}
 	ranges := []meta.Range{{Topic: "orders", Partition: 300, From: 7, To: 123456789}, meta.WholeTopic("pay")}
 	return map[string]meta.Record{
-		"incident":          &meta.Incident{Cause: meta.RecoveryForced, Statement: said, Partitions: 400, Ranges: ranges},
+		"incident":          &meta.Incident{Cause: meta.RecoveryForced, Attribution: said, Partitions: 400, Ranges: ranges},
 		"incident-accepted": &meta.Incident{Number: 300, Cause: meta.EarlierLosses, Partitions: 2, Folded: 200, Accepted: &said},
-		"acceptance":        &meta.Acceptance{Number: 300, Statement: said},
+		"acceptance":        &meta.Acceptance{Number: 300, Attribution: said},
 	}
 }
 
@@ -32,7 +32,7 @@ func imageAt(t fataler, level meta.FeatureLevel) *meta.Image {
 func withIncidents(t fataler, i *meta.Image, cause meta.Cause, n int) *meta.Image {
 	var records []meta.Record
 	for range n {
-		records = append(records, meta.Incident{Cause: cause, Partitions: 1, Ranges: []meta.Range{{Topic: "t", To: 5}}}.Fitted())
+		records = append(records, meta.Incident{Cause: cause, Partitions: 1, Ranges: []meta.Range{{Topic: "t", To: 5}}}.Clipped())
 	}
 	i, _ = mustApply(t, i, i.Offset()+1, records...)
 	return i
@@ -105,9 +105,9 @@ func TestIncidents_Refusals(t *testing.T) {
 }
 
 func TestIncidents_FitIntoOneKB(t *testing.T) {
-	long := meta.Statement{At: math.MinInt64, By: kafka.Principal(strings.Repeat("ü", 999)), Reason: "\xff" + strings.Repeat("€", 999)}
+	long := meta.Attribution{At: math.MinInt64, By: kafka.Principal(strings.Repeat("ü", 999)), Reason: "\xff" + strings.Repeat("€", 999)}
 	for _, name := range []string{"t", strings.Repeat("t", 249)} {
-		x := meta.Incident{Number: math.MaxInt64, Cause: meta.EarlierLosses, Statement: long, Partitions: math.MaxInt32,
+		x := meta.Incident{Number: math.MaxInt64, Cause: meta.EarlierLosses, Attribution: long, Partitions: math.MaxInt32,
 			Folded: math.MaxInt64}
 		for range 1000 {
 			x.Ranges = append(x.Ranges, meta.Range{Topic: name, Partition: math.MaxInt32, From: math.MaxInt64, To: math.MaxInt64})
@@ -115,8 +115,8 @@ func TestIncidents_FitIntoOneKB(t *testing.T) {
 		if _, err := meta.DecodeRecords(meta.AppendRecords(nil, []meta.Record{&x})); err == nil {
 			t.Error("an incident beyond the bounds was read")
 		}
-		fitted := x.Fitted()
-		fitted.Accepted = &meta.Acceptance{Statement: long}.Fitted().Statement
+		fitted := x.Clipped()
+		fitted.Accepted = &meta.Acceptance{Attribution: long}.Clipped().Attribution
 		b := meta.AppendRecords(nil, []meta.Record{fitted})
 		_, err := meta.DecodeRecords(b)
 		if err != nil || len(b) > 1000 || len(fitted.Ranges) == 0 || !utf8.ValidString(fitted.Reason+string(fitted.By)) {

@@ -35,13 +35,13 @@ func (i *Image) NeedingAllReplicas() iter.Seq[*Topic] {
 }
 
 // BrokerLoad counts the replicas and preferred leaderships that are assigned to a broker.
-type Share struct {
+type BrokerLoad struct {
 	Replicas  int
 	Preferred int // Preferred is the number of partitions whose preferred leader is the broker, excluding deleted topics.
 }
 
 // LoadOf returns the number of replicas and preferred leaderships assigned to the broker.
-func (i *Image) ShareOf(id kafka.BrokerID) Share { return i.shares[id] }
+func (i *Image) LoadOf(id kafka.BrokerID) BrokerLoad { return i.shares[id] }
 
 // ReplicaCount is the number of replicas of all partitions.
 func (i *Image) ReplicaCount() (n int) {
@@ -72,11 +72,11 @@ func (a *applier) index() {
 	a.indexPartitions()
 	a.next.factors = slices.Clone(a.next.factors)
 	for id, t := range a.topics {
-		a.count(a.old.TopicByID(id), -1)
-		a.count(t, 1)
+		a.countFactor(a.old.TopicByID(id), -1)
+		a.countFactor(t, 1)
 	}
 	a.indexNames()
-	a.indexTight()
+	a.indexNeedingAll()
 	a.indexLifecycles()
 }
 
@@ -101,7 +101,7 @@ func (a *applier) indexNames() {
 }
 
 // indexNeedingAll updates the index of topics that NeedingAllReplicas iterates over.
-func (a *applier) indexTight() {
+func (a *applier) indexNeedingAll() {
 	var changes []ordered.Change[string, struct{}]
 	for name, t := range a.names {
 		is := t != nil && t.Deleted == nil && config.NeedsEveryCopy(t.Partitions[0].MinISR, t.Partitions[0].TargetReplicas)
@@ -114,7 +114,7 @@ func (a *applier) indexTight() {
 
 // countFactor adds n (1 or -1) to the count of topics with t's replication factor. It ignores deleted topics and
 // topics that set their own min ISR.
-func (a *applier) count(t *Topic, n int) {
+func (a *applier) countFactor(t *Topic, n int) {
 	if t == nil || t.Deleted != nil || t.hasOwnMinISR() {
 		return
 	}

@@ -108,18 +108,18 @@ func (i *Image) OffDefaultMinISR(byDefault func(factor int) int) iter.Seq2[*Topi
 }
 
 // indexUpdate collects the changes that one metadata entry makes to the partition indexes.
-type reindexing struct {
+type indexUpdate struct {
 	*applier
 	unsettled, reshaping []setChange
 	hosted               map[kafka.BrokerID][]setChange
 	minISRs              map[minISRGroup]int // minISRs is the change in the number of partitions in each group.
-	shares               map[kafka.BrokerID]Share
+	loads                map[kafka.BrokerID]BrokerLoad
 }
 
 // indexPartitions updates the partition indexes. It works by topic name, as the indexes do, because one metadata
 // entry can give a name to a different topic.
 func (a *applier) indexPartitions() {
-	x := reindexing{applier: a, hosted: map[kafka.BrokerID][]setChange{}, minISRs: map[minISRGroup]int{}}
+	x := indexUpdate{applier: a, hosted: map[kafka.BrokerID][]setChange{}, minISRs: map[minISRGroup]int{}}
 	// Visiting names in order produces changes that are already sorted.
 	for _, name := range slices.Sorted(maps.Keys(a.names)) {
 		old, next := a.old.TopicByName(name), a.names[name]
@@ -153,7 +153,7 @@ func replicasOf(p *PartitionRecord) []kafka.BrokerID {
 
 // compare collects the index changes for one partition. `old` and `next` are the topics that have the name at.Topic
 // before and after the metadata entry.
-func (x *reindexing) compare(at kafka.TopicPartition, old, next *Topic) {
+func (x *indexUpdate) compare(at kafka.TopicPartition, old, next *Topic) {
 	was, is := recordOf(old, at.Partition), recordOf(next, at.Partition)
 	if was.isUnsettled() != is.isUnsettled() {
 		x.unsettled = append(x.unsettled, setChange{Key: at, Gone: was.isUnsettled()})
@@ -170,15 +170,15 @@ func (x *reindexing) compare(at kafka.TopicPartition, old, next *Topic) {
 	if slices.Equal(from, to) {
 		return
 	}
-	x.share(old, from, -1)
-	x.share(next, to, 1)
-	x.host(from, to, setChange{Key: at, Gone: true})
-	x.host(to, from, setChange{Key: at})
+	x.countLoad(old, from, -1)
+	x.countLoad(next, to, 1)
+	x.updateHosted(from, to, setChange{Key: at, Gone: true})
+	x.updateHosted(to, from, setChange{Key: at})
 }
 
 // updateHosted queues `change` for the per-broker partition index of every broker in `brokers` that is not in
 // `others`.
-func (x *reindexing) host(brokers, others []kafka.BrokerID, change setChange) {
+func (x *indexUpdate) updateHosted(brokers, others []kafka.BrokerID, change setChange) {
 	for _, id := range brokers {
 		if !slices.Contains(others, id) {
 			x.hosted[id] = append(x.hosted[id], change)
@@ -187,28 +187,28 @@ func (x *reindexing) host(brokers, others []kafka.BrokerID, change setChange) {
 }
 
 // countLoad adds n (1 or -1) to the replica and preferred leader counts of the brokers in `replicas`.
-func (x *reindexing) share(t *Topic, replicas []kafka.BrokerID, n int) {
+func (x *indexUpdate) countLoad(t *Topic, replicas []kafka.BrokerID, n int) {
 	if len(replicas) == 0 {
 		return
 	}
-	if x.shares == nil {
-		x.shares = map[kafka.BrokerID]Share{}
-		maps.Copy(x.shares, x.old.shares)
+	if x.loads == nil {
+		x.loads = map[kafka.BrokerID]BrokerLoad{}
+		maps.Copy(x.loads, x.old.shares)
 	}
 	if t.Deleted != nil {
 		x.next.deleted.Partitions += n
 		x.next.deleted.Replicas += n * len(replicas)
 	}
 	for at, id := range replicas {
-		s := x.shares[id]
+		s := x.loads[id]
 		if s.Replicas += n; at == 0 && t.Deleted == nil {
 			s.Preferred += n
 		}
-		x.shares[id] = s
+		x.loads[id] = s
 	}
 }
 
-func (x *reindexing) store() {
+func (x *indexUpdate) store() {
 	next := x.next
 	next.unsettled = ordered.With(next.unsettled, x.unsettled)
 	next.reshaping = ordered.With(next.reshaping, x.reshaping)
@@ -219,10 +219,10 @@ func (x *reindexing) store() {
 		groups = append(groups, ordered.Change[minISRGroup, int]{Key: g, Value: had + more, Gone: had+more == 0})
 	}
 	next.minISRs = ordered.With(next.minISRs, groups)
-	if x.shares == nil { // No replica was added or removed.
+	if x.loads == nil { // No replica was added or removed.
 		return
 	}
-	next.shares, next.hosted = x.shares, map[kafka.BrokerID]partitionSet{}
+	next.shares, next.hosted = x.loads, map[kafka.BrokerID]partitionSet{}
 	maps.Copy(next.hosted, x.old.hosted)
 	for id, changes := range x.hosted {
 		set, known := next.hosted[id]

@@ -25,7 +25,7 @@ func TestIndex_SaysWhatAWalkSays(t *testing.T) {
 			for topic, p := range h.image.Unsettled() {
 				got = append(got, fmt.Sprintf("%s %s", topic.Name, p))
 			}
-			shares, replicas := map[kafka.BrokerID]meta.Share{}, 0
+			shares, replicas := map[kafka.BrokerID]meta.BrokerLoad{}, 0
 			factors := map[int]int{}
 			for _, topic := range h.image.Topics() {
 				for _, p := range topic.Partitions {
@@ -48,7 +48,7 @@ func TestIndex_SaysWhatAWalkSays(t *testing.T) {
 				t.Fatalf("not settled are\n%q\nthe image says\n%q", want, got)
 			}
 			for id := range kafka.BrokerID(10) {
-				if got := h.image.ShareOf(id); got != shares[id] || h.image.ReplicaCount() != replicas {
+				if got := h.image.LoadOf(id); got != shares[id] || h.image.ReplicaCount() != replicas {
 					t.Fatalf("broker %d has %+v of %d replicas, the image says %+v of %d",
 						id, shares[id], replicas, got, h.image.ReplicaCount())
 				}

@@ -169,7 +169,7 @@ func (r LossRange) part(from, to kafka.Offset) LossRange {
 
 // With returns the loss ranges with the parts of r added that are not already covered.
 func (l LossRanges) With(r LossRange) LossRanges {
-	l.List = tidied(slices.Concat(l.List, l.Uncovered(r)))
+	l.List = normalizeRanges(slices.Concat(l.List, l.Uncovered(r)))
 	return l
 }
 
@@ -191,7 +191,7 @@ func (l LossRanges) Settled(done LossRange) LossRanges {
 			}
 		}
 	}
-	l.List = tidied(list)
+	l.List = normalizeRanges(list)
 	return l
 }
 
@@ -216,12 +216,12 @@ func (l LossRanges) InTopic(id kafka.TopicID) LossRanges {
 			l.List[i].State = RangeRewound
 		}
 	}
-	l.List = tidied(l.List)
+	l.List = normalizeRanges(l.List)
 	return l.Rewound()
 }
 
 // normalizeRanges sorts the ranges and merges those of the same cause and state that touch or exceed RangesMax.
-func tidied(list []LossRange) (tidy []LossRange) {
+func normalizeRanges(list []LossRange) (tidy []LossRange) {
 	slices.SortFunc(list, func(a, b LossRange) int {
 		return cmp.Or(cmp.Compare(a.Cause, b.Cause), cmp.Compare(a.State, b.State), cmp.Compare(a.From, b.From))
 	})
@@ -230,7 +230,7 @@ func tidied(list []LossRange) (tidy []LossRange) {
 		for n < len(list) && list[n].Cause == list[0].Cause && list[n].State == list[0].State {
 			n++
 		}
-		tidy, list = append(tidy, joined(list[:n:n])...), list[n:]
+		tidy, list = append(tidy, mergeRanges(list[:n:n])...), list[n:]
 	}
 	slices.SortStableFunc(tidy, func(a, b LossRange) int { return cmp.Or(cmp.Compare(a.Cause, b.Cause), cmp.Compare(a.From, b.From)) })
 	return tidy
@@ -238,7 +238,7 @@ func tidied(list []LossRange) (tidy []LossRange) {
 
 // mergeRanges merges ranges that touch, and then the closest ranges until at most RangesMax remain. The input must
 // be sorted and share one cause and state.
-func joined(alike []LossRange) []LossRange {
+func mergeRanges(alike []LossRange) []LossRange {
 	for len(alike) > 1 {
 		nearest := 1
 		for i := 2; i < len(alike); i++ {

@@ -84,7 +84,7 @@ type Mirror struct {
 	// GroupMarks has a hash of the name and local committed offsets of each group that was not ahead at the source
 	// when other topics failed back. While a group's hash still matches, a higher offset at the source means that
 	// the group has continued consuming there.
-	Even []uint64
+	GroupMarks []uint64
 }
 
 // IsCopying reports whether the topic is still a read-only mirror to which only the link writes. m may be nil.
@@ -198,7 +198,7 @@ func (*Link) version() uint8       { return 1 }
 func (*RemoveLink) version() uint8 { return 1 }
 
 func (m *Mirror) version() uint8 {
-	if m.Since != 0 || m.Failback != nil || len(m.Even) > 0 {
+	if m.Since != 0 || m.Failback != nil || len(m.GroupMarks) > 0 {
 		return 2
 	}
 	return 1
@@ -238,8 +238,8 @@ func (m *Mirror) body(dst []byte) []byte {
 	if dst = bin.AppendBool(dst, m.WasCompacted); m.version() == 1 {
 		return dst
 	}
-	dst = bin.AppendUvarint(m.Failback.appendTo(bin.AppendVarlong(dst, int64(m.Since))), uint32(len(m.Even)))
-	for _, mark := range m.Even {
+	dst = bin.AppendUvarint(m.Failback.appendTo(bin.AppendVarlong(dst, int64(m.Since))), uint32(len(m.GroupMarks)))
+	for _, mark := range m.GroupMarks {
 		dst = bin.AppendInt64(dst, int64(mark))
 	}
 	return dst
@@ -264,8 +264,8 @@ func decodeMirror(version uint8, r *bin.Reader) *Mirror {
 	}
 	m.Since = kafka.Timestamp(r.Varlong())
 	m.Failback = decodeFailback(r)
-	for range count(r, EvenMax, 8) {
-		m.Even = append(m.Even, r.Uint64())
+	for range count(r, GroupMarksMax, 8) {
+		m.GroupMarks = append(m.GroupMarks, r.Uint64())
 	}
 	if r.OK() && m.version() != version {
 		r.Fail(errValue)
@@ -285,5 +285,5 @@ func (m *Mirror) text() string {
 		return ""
 	}
 	return fmt.Sprintf(" %s of %q %s ends %v+%d diverged %v was compacted %t since %d", m.Phase, m.Link, m.SourceID, m.Ends, m.Skip,
-		m.Diverged, m.WasCompacted, m.Since) + m.Failback.text() + m.evenText()
+		m.Diverged, m.WasCompacted, m.Since) + m.Failback.text() + m.groupMarksText()
 }

@@ -16,10 +16,10 @@ type FailbackPhase uint8
 // These are the phases of a failback.
 const (
 	// FailingBack means that the topic rejects writes, and the source may still lack some of its records.
-	Returning FailbackPhase = 1
+	FailingBack FailbackPhase = 1
 	// FailedBack means that the topic rejects writes, and the source has its records and group offsets.
-	Returned FailbackPhase = 2
-	Reopened FailbackPhase = 3 // Reopened means that the topic accepts writes again. The source may have some of its records.
+	FailedBack FailbackPhase = 2
+	Reopened   FailbackPhase = 3 // Reopened means that the topic accepts writes again. The source may have some of its records.
 )
 
 // String returns the name of the phase as shown to users.
@@ -55,18 +55,18 @@ type FailbackEnd struct {
 }
 
 // GroupMarksMax is the maximum number of groups in Mirror.GroupMarks.
-const EvenMax = 256
+const GroupMarksMax = 256
 
 // IsFailingBack reports whether records still have to be copied back to the source, for the first time or again. No
 // record may be deleted meanwhile. m may be nil.
-func (m *Mirror) IsReturning() bool {
-	return m != nil && m.Failback != nil && m.Failback.Phase == Returning || m.IsLostAtSource()
+func (m *Mirror) IsFailingBack() bool {
+	return m != nil && m.Failback != nil && m.Failback.Phase == FailingBack || m.IsLostAtSource()
 }
 
 // IsLostAtSource reports whether the failback completed but the source cluster has since lost some of the topic's
 // records. m may be nil.
 func (m *Mirror) IsLostAtSource() bool {
-	return m.IsClosed() && m.Failback.Phase == Returned && slices.ContainsFunc(m.Failback.Ends, func(e FailbackEnd) bool { return e.IsLost })
+	return m.IsClosed() && m.Failback.Phase == FailedBack && slices.ContainsFunc(m.Failback.Ends, func(e FailbackEnd) bool { return e.IsLost })
 }
 
 // FailbackEndOf returns the end of the partition's failed-back records, if it is known. m may be nil.
@@ -127,9 +127,9 @@ func (r *Failback) text() string {
 	return fmt.Sprintf(" %s in attempt %d by producer %d up to %v", r.Phase, r.Attempt, r.Producer, r.Ends)
 }
 
-func (m *Mirror) evenText() string {
-	if len(m.Even) == 0 {
+func (m *Mirror) groupMarksText() string {
+	if len(m.GroupMarks) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" even %x", m.Even)
+	return fmt.Sprintf(" even %x", m.GroupMarks)
 }

@@ -114,7 +114,7 @@ func (a *applier) applyDeparture(r *Departure) error {
 }
 
 // isSameDepartures reports whether two images have the same drains, decommissions and rebalancing request.
-func isSameWishes(from, to *Image) bool {
+func isSameDepartures(from, to *Image) bool {
 	for d := range from.Departures() {
 		if other := to.DepartureOf(d.Broker); other.Stage != d.Stage || !slices.Equal(other.Retired, d.Retired) {
 			return false

@@ -20,6 +20,6 @@ func (m *Mirror) IsPartial() bool {
 
 // MayLackSourceRecords reports whether the topic is an incomplete copy that may lack records that its source topic
 // (SourceID) had. m may be nil.
-func (m *Mirror) LacksOfSource() bool {
+func (m *Mirror) MayLackSourceRecords() bool {
 	return m.IsPartial() && (len(m.Diverged) != 1 || m.Diverged[0].Reason != SourceWasPartial)
 }

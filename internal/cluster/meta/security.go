@@ -15,10 +15,10 @@ import (
 )
 
 // ACL is the metadata record that adds an access control entry.
-type AccessRule struct{ access.Rule }
+type ACL struct{ access.Rule }
 
 // RemoveACL is the metadata record that removes an access control entry.
-type RemoveAccessRule struct{ access.Rule }
+type RemoveACL struct{ access.Rule }
 
 // Mechanism is a SCRAM mechanism.
 type Mechanism = credential.Mechanism
@@ -58,10 +58,10 @@ func (k credentialKey) compare(other credentialKey) int {
 }
 
 // Kind implements Record.
-func (*AccessRule) Kind() Kind { return KindAccessRule }
+func (*ACL) Kind() Kind { return KindAccessRule }
 
 // Kind implements Record.
-func (*RemoveAccessRule) Kind() Kind { return KindRemoveAccessRule }
+func (*RemoveACL) Kind() Kind { return KindRemoveAccessRule }
 
 // Kind implements Record.
 func (*Credential) Kind() Kind { return KindCredential }
@@ -69,13 +69,13 @@ func (*Credential) Kind() Kind { return KindCredential }
 // Kind implements Record.
 func (*RemoveCredential) Kind() Kind { return KindRemoveCredential }
 
-func (*AccessRule) version() uint8       { return 1 }
-func (*RemoveAccessRule) version() uint8 { return 1 }
+func (*ACL) version() uint8              { return 1 }
+func (*RemoveACL) version() uint8        { return 1 }
 func (*Credential) version() uint8       { return 1 }
 func (*RemoveCredential) version() uint8 { return 1 }
 
-func (r *AccessRule) body(dst []byte) []byte       { return appendRule(dst, r.Rule) }
-func (r *RemoveAccessRule) body(dst []byte) []byte { return appendRule(dst, r.Rule) }
+func (r *ACL) body(dst []byte) []byte       { return appendRule(dst, r.Rule) }
+func (r *RemoveACL) body(dst []byte) []byte { return appendRule(dst, r.Rule) }
 
 func appendRule(dst []byte, r access.Rule) []byte {
 	dst = append(dst, byte(r.Resource), byte(r.Pattern), byte(r.Operation), byte(r.Permission))
@@ -138,14 +138,14 @@ func (a *applier) editRules() *access.Edit {
 	return a.rules
 }
 
-func (a *applier) applyAccessRule(r *AccessRule) error {
+func (a *applier) applyACL(r *ACL) error {
 	if !a.editRules().Add(r.Rule) {
 		return fmt.Errorf("access rule %v: %w", r.Rule, errDuplicate)
 	}
 	return nil
 }
 
-func (a *applier) applyRemoveAccessRule(r *RemoveAccessRule) error {
+func (a *applier) applyRemoveACL(r *RemoveACL) error {
 	if !a.editRules().Remove(r.Rule) {
 		return fmt.Errorf("access rule %v: %w", r.Rule, errUnknown)
 	}
@@ -180,9 +180,9 @@ func isSameSecurity(from, to *Image) bool {
 
 // Permissions combines an image's ACLs with the broker's authorization settings.
 type Permissions struct {
-	Image       *Image
-	SuperUsers  []kafka.Principal
-	OpenUnruled bool // AllowIfNoACL allows everyone to use a resource that has no ACL.
+	Image        *Image
+	SuperUsers   []kafka.Principal
+	AllowIfNoACL bool // AllowIfNoACL allows everyone to use a resource that has no ACL.
 }
 
 // Allow reports whether the request q is authorized. `decide` is Rules.Decide or Rules.DecideAnywhere.
@@ -192,5 +192,5 @@ func (p Permissions) Allow(q access.Question, decide func(*access.Rules, access.
 	}
 	q.Networks = p.Image.FeatureLevel() >= LevelDeletion
 	answer := decide(p.Image.Rules(), q)
-	return answer == access.Allowed || answer == access.Unruled && p.OpenUnruled
+	return answer == access.Allowed || answer == access.Unruled && p.AllowIfNoACL
 }

@@ -25,7 +25,7 @@ type WalkStage uint8
 
 // These are the stages of an archive verification pass.
 const (
-	Rests        WalkStage = 1
+	WalkIdle     WalkStage = 1
 	ReadsAll     WalkStage = 2
 	ReadsChanges WalkStage = 3 // ReadsChanges skips objects shared with an adjacent restore point that was already read.
 )
@@ -66,7 +66,7 @@ func (i *Image) Walk(kind WalkKind) Walk {
 	if w := i.backups.walks[kind-1]; w != nil {
 		return *w
 	}
-	return Walk{Of: kind, Stage: Rests}
+	return Walk{Of: kind, Stage: WalkIdle}
 }
 
 // Verification tells which restore points of the current archive generation are verified or damaged, based on the
@@ -86,7 +86,7 @@ func (i *Image) Verification() (s Verification) {
 			s.damaged = append(s.damaged, span{f.First, f.Until})
 		}
 	}
-	return Verification{s.damaged.joined(), s.suspect.joined()}
+	return Verification{s.damaged.merged(), s.suspect.merged()}
 }
 
 // IsVerified reports whether all objects of the restore point were read back, and no object that the point might
@@ -101,7 +101,7 @@ type span struct{ first, until int64 }
 type spans []span
 
 // merged returns the spans sorted, with overlapping and adjacent spans merged.
-func (all spans) joined() (out spans) {
+func (all spans) merged() (out spans) {
 	slices.SortFunc(all, func(x, y span) int { return cmp.Compare(x.first, y.first) })
 	for _, s := range all {
 		if last := len(out) - 1; last >= 0 && s.first <= out[last].until {

@@ -14,20 +14,20 @@ import (
 
 // purgeInterval is the minimum time between two purges that are meant to free disk space, because some file systems
 // report freed space late.
-const purgeRest = 2 * time.Second
+const purgeInterval = 2 * time.Second
 
 // Scheduler turns views of the cluster into controller commands, and holds the state that is kept between planning
 // passes. The zero value is the state of a new controller. It does no I/O, so that the simulation can drive it.
-type Course struct {
-	fenced  map[kafka.BrokerID]time.Time // fencedSince holds when this controller first saw each fenced broker as fenced.
-	arrived map[planner.Replica]bool
-	watch   planner.Watch
+type Scheduler struct {
+	fencedSince map[kafka.BrokerID]time.Time // fencedSince holds when this controller first saw each fenced broker as fenced.
+	arrived     map[planner.Replica]bool
+	progress    planner.ProgressTracker
 	// plan is the remainder of the last plan, or nil. It is reused until planExpiry.
-	plan     *planner.Plan
-	planEnds time.Time
+	plan       *planner.Plan
+	planExpiry time.Time
 	// purgeOffset is the metadata offset of the last purge of deleted topics, and purgedAt is its time.
-	purged   kafka.Offset
-	purgedAt time.Time
+	purgeOffset kafka.Offset
+	purgedAt    time.Time
 }
 
 // View is the state of the cluster as observed by one planning pass.
@@ -40,27 +40,27 @@ type View struct {
 }
 
 // Observe records which brokers are down, and returns the planner's input without disk reports.
-func (c *Course) Watch(image *meta.Image, settings config.Growth, now time.Time) planner.Input {
+func (c *Scheduler) Observe(image *meta.Image, settings config.Growth, now time.Time) planner.Input {
 	fenced, down := map[kafka.BrokerID]time.Time{}, map[kafka.BrokerID]time.Duration{}
 	for _, b := range image.Hosts() {
 		if !b.Fenced {
 			continue
 		}
-		since, known := c.fenced[b.ID]
+		since, known := c.fencedSince[b.ID]
 		if !known {
 			since = now
 		}
 		fenced[b.ID], down[b.ID] = since, now.Sub(since)
 	}
-	c.fenced = fenced
+	c.fencedSince = fenced
 	if !image.IsBalancing() {
 		c.arrived = nil
 	}
-	return planner.Input{Image: image, Settings: settings, Down: down, Arrived: c.arrived, Stalls: c.watch.Stalls()}
+	return planner.Input{Image: image, Settings: settings, Down: down, Arrived: c.arrived, Stalls: c.progress.Stalls()}
 }
 
 // Commands makes a new plan and returns the commands to submit now, in order.
-func (c *Course) Commands(s View) []controller.Command { return c.commands(s, planOf(s.Input)) }
+func (c *Scheduler) Commands(s View) []controller.Command { return c.commands(s, planOf(s.Input)) }
 
 // planOf makes a reassignment plan. It returns nil if there is nothing to reassign, or if the feature level does
 // not allow planned reassignments.
@@ -71,39 +71,39 @@ func planOf(in planner.Input) *planner.Plan {
 	return planner.Make(in)
 }
 
-func (c *Course) commands(s View, plan *planner.Plan) (list []controller.Command) {
-	c.watch = c.watch.After(plan, s.Now)
-	c.plan, c.planEnds = plan, s.Now.Add(planLife(s.Image))
+func (c *Scheduler) commands(s View, plan *planner.Plan) (list []controller.Command) {
+	c.progress = c.progress.After(plan, s.Now)
+	c.plan, c.planExpiry = plan, s.Now.Add(planTTL(s.Image))
 	var cramped map[kafka.BrokerID]int64
 	if plan != nil {
-		list, cramped = moves(s.Image, plan), plan.Cramped
+		list, cramped = moveCommands(s.Image, plan), plan.SpaceNeeded
 	}
-	return slices.Concat(list, removals(s), c.purges(s, cramped), endsOfHolds(s))
+	return slices.Concat(list, unregisterCommands(s), c.purges(s, cramped), endHoldCommands(s))
 }
 
 // planTTL returns how long a plan is reused. It grows with the partition count, as the cost of planning does.
 // Changed partition sizes and stalled reassignments are noticed up to this late.
-func planLife(image *meta.Image) time.Duration {
+func planTTL(image *meta.Image) time.Duration {
 	return min(max(time.Duration(image.PartitionCount())*time.Millisecond, planInterval), time.Minute)
 }
 
-func (c *Course) hasPlan(now time.Time) bool { return c.plan != nil && now.Before(c.planEnds) }
+func (c *Scheduler) hasPlan(now time.Time) bool { return c.plan != nil && now.Before(c.planExpiry) }
 
 // resume returns the remainder of the last plan and the commands for its next step, or nil if a new plan is needed.
 // The view does not have to include replica sizes.
-func (c *Course) resume(s View) (*planner.Plan, []controller.Command) {
+func (c *Scheduler) resume(s View) (*planner.Plan, []controller.Command) {
 	for _, d := range s.Disks {
-		if s.Image.DeletedVolume().Topics > 0 && d.MayPurge(s.Settings) {
+		if s.Image.DeletedTotals().Topics > 0 && d.MayPurge(s.Settings) {
 			return nil, nil
 		}
 	}
 	if c.plan = c.plan.Resume(s.Input); c.plan == nil {
 		return nil, nil
 	}
-	return c.plan, moves(s.Image, c.plan)
+	return c.plan, moveCommands(s.Image, c.plan)
 }
 
-func moves(image *meta.Image, plan *planner.Plan) []controller.Command {
+func moveCommands(image *meta.Image, plan *planner.Plan) []controller.Command {
 	if image.IsBalancing() && plan.IsBalanced() {
 		return []controller.Command{controller.SetBalancing{}}
 	}
@@ -120,32 +120,32 @@ func moves(image *meta.Image, plan *planner.Plan) []controller.Command {
 
 // unregisterCommands returns the commands that complete a decommission, for each leaving broker that has no
 // replicas, is not a voter, and has stopped.
-func removals(s View) (list []controller.Command) {
+func unregisterCommands(s View) (list []controller.Command) {
 	for d := range s.Image.Departures() {
 		b := s.Image.Broker(d.Broker)
-		if d.Stage == meta.Leaving && b != nil && b.Fenced && s.Image.ShareOf(b.ID).Replicas == 0 && !slices.Contains(s.Voters, b.ID) {
+		if d.Stage == meta.Leaving && b != nil && b.Fenced && s.Image.LoadOf(b.ID).Replicas == 0 && !slices.Contains(s.Voters, b.ID) {
 			list = append(list, controller.UnregisterBroker{Broker: b.ID, IfLeaving: true})
 		}
 	}
 	return list
 }
 
-func (c *Course) purges(s View, cramped map[kafka.BrokerID]int64) []controller.Command {
-	if s.Image.DeletedVolume().Topics == 0 || policy.Pauses(s.Image.Config(meta.ClusterResource())) {
+func (c *Scheduler) purges(s View, cramped map[kafka.BrokerID]int64) []controller.Command {
+	if s.Image.DeletedTotals().Topics == 0 || policy.Pauses(s.Image.Config(meta.ClusterResource())) {
 		return nil
 	}
 	var purge planner.Purge
 	if s.Time != 0 {
 		purge = planner.Expired(s.Image, s.Time)
 	}
-	if len(purge.Topics) == 0 && s.Now.Sub(c.purgedAt) >= purgeRest {
-		purge = planner.Crowding(s.Input, cramped, c.purged)
+	if len(purge.Topics) == 0 && s.Now.Sub(c.purgedAt) >= purgeInterval {
+		purge = planner.PurgeForSpace(s.Input, cramped, c.purgeOffset)
 	}
 	if len(purge.Topics) == 0 {
 		return nil
 	}
 	command := controller.PurgeTopics{Reason: purge.Reason, UnlessPaused: true}
-	for _, t := range purge.Topics[:min(len(purge.Topics), purgesAtOnce)] {
+	for _, t := range purge.Topics[:min(len(purge.Topics), maxPurgeBatch)] {
 		command.Topics = append(command.Topics, controller.DeletedTopic{ID: t.ID, At: t.Deleted.At})
 	}
 	return []controller.Command{command}
@@ -153,9 +153,9 @@ func (c *Course) purges(s View, cramped map[kafka.BrokerID]int64) []controller.C
 
 // maxPurgeBatch is the maximum number of topics that one command purges. It limits the size of the metadata log
 // entry.
-const purgesAtOnce = 1000
+const maxPurgeBatch = 1000
 
-func endsOfHolds(s View) []controller.Command {
+func endHoldCommands(s View) []controller.Command {
 	for t := range s.Image.Held() {
 		if t.Deleted == nil && t.HeldUntil <= s.Time {
 			return []controller.Command{controller.EndHolds{At: s.Time}}
@@ -165,10 +165,10 @@ func endsOfHolds(s View) []controller.Command {
 }
 
 // Done records the controller's reply to a command that was returned for the view `s`.
-func (c *Course) Done(s View, command controller.Command, reply controller.Reply) {
+func (c *Scheduler) Done(s View, command controller.Command, reply controller.Reply) {
 	switch command := command.(type) {
 	case controller.PurgeTopics:
-		c.purged, c.purgedAt = reply.Offset, s.Now
+		c.purgeOffset, c.purgedAt = reply.Offset, s.Now
 	case controller.StartReassignments:
 		for i, m := range command.Moves {
 			if m.Cause == meta.ReassignBalance && reply.Partitions[i].Code == kafka.ErrNone {
@@ -178,7 +178,7 @@ func (c *Course) Done(s View, command controller.Command, reply controller.Reply
 	}
 }
 
-func (c *Course) noteArrivals(image *meta.Image, m controller.PlannedReassignment) {
+func (c *Scheduler) noteArrivals(image *meta.Image, m controller.PlannedReassignment) {
 	if c.arrived == nil {
 		c.arrived = map[planner.Replica]bool{}
 	}

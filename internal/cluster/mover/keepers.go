@@ -27,7 +27,7 @@ func ReaddReplicasCommand(t *meta.Topic, index kafka.PartitionIndex, holders ...
 // DataLossRefusal explains why records of a partition must not be declared lost yet: some broker may still have
 // them in the files of a removed replica. It returns "" if there is no objection. Brokers that are down are not
 // waited for; they set their files aside when they learn of the loss. It may be called on any node.
-func (m *Mover) GiveUpRefusal(ctx context.Context, id kafka.TopicIDPartition) string {
+func (m *Service) DataLossRefusal(ctx context.Context, id kafka.TopicIDPartition) string {
 	image := m.o.Quorum.Image()
 	state, exists := image.Partition(id)
 	if !exists || image.FeatureLevel() < meta.LevelMoves { // Brokers of older versions do not send disk reports.
@@ -38,7 +38,7 @@ func (m *Mover) GiveUpRefusal(ctx context.Context, id kafka.TopicIDPartition) st
 		return state.HasReplica(b) || !slices.Contains(disks[b].RetainedReplicas, id)
 	})
 	if len(holders) == 0 {
-		return cmp.Or(oldCopyOf(id, state, disks), silenceOf(image, state, disks))
+		return cmp.Or(oldCopyRefusal(id, state, disks), noReportRefusal(image, state, disks))
 	}
 	return fmt.Sprintf("nothing was changed: the brokers %v keep the files of removed replicas, which may have the records. "+
 		"Bring them back with `%s`, without --wait, and run `holdfast topic recover` again", holders,
@@ -48,7 +48,7 @@ func (m *Mover) GiveUpRefusal(ctx context.Context, id kafka.TopicIDPartition) st
 // oldCopyRefusal returns a refusal message if a broker has set aside an old copy of the partition, which an
 // operator can read but automatic repair cannot use. It returns "" otherwise. It also returns "" for a leaderless
 // partition, whose recovery should not wait and does not delete the old copy.
-func oldCopyOf(id kafka.TopicIDPartition, state meta.Partition, disks map[kafka.BrokerID]*planner.Disk) string {
+func oldCopyRefusal(id kafka.TopicIDPartition, state meta.Partition, disks map[kafka.BrokerID]*planner.Disk) string {
 	for _, b := range slices.Sorted(maps.Keys(disks)) {
 		for _, dir := range slices.Sorted(maps.Keys(disks[b].OldCopies)) {
 			if disks[b].OldCopies[dir] == id && state.Leader != kafka.NoBroker {
@@ -62,7 +62,7 @@ func oldCopyOf(id kafka.TopicIDPartition, state meta.Partition, disks map[kafka.
 
 // noReportRefusal returns a refusal message if an unfenced broker without a replica of the partition has not sent
 // its disk report, and "" otherwise.
-func silenceOf(image *meta.Image, state meta.Partition, disks map[kafka.BrokerID]*planner.Disk) string {
+func noReportRefusal(image *meta.Image, state meta.Partition, disks map[kafka.BrokerID]*planner.Disk) string {
 	for _, b := range image.Hosts() {
 		if !b.Fenced && !state.HasReplica(b.ID) && disks[b.ID] == nil {
 			return fmt.Sprintf("nothing was changed: broker %d has not said whether it keeps the files of a removed replica; "+

@@ -23,9 +23,9 @@ const (
 	// planInterval is the time between two planning passes. While partitions are being reassigned, a metadata
 	// change starts the next pass earlier, but not before minPlanPause.
 	planInterval = time.Second
-	restMin      = 50 * time.Millisecond
+	minPlanPause = 50 * time.Millisecond
 	// commandTimeout is the timeout of one controller command.
-	commandWait = 5 * time.Second
+	commandTimeout = 5 * time.Second
 )
 
 // Quorum gives access to the cluster metadata. *quorum.Quorum is the production implementation.
@@ -52,31 +52,31 @@ type Options struct {
 
 // Service runs planned reassignments and purges deleted topics while its node is the active controller. It is safe
 // for concurrent use.
-type Mover struct {
-	o          Options
-	changed    chan struct{}
-	moving     atomic.Bool   // moving is true if the last planning pass found reassignment work.
-	statusLock chan struct{} // statusLock serializes status requests, because each computes a whole plan.
-	mu         sync.Mutex
-	course     Course
-	outlook    atomic.Pointer[Outlook]
-	read       atomic.Pointer[readSettings]
+type Service struct {
+	o              Options
+	changed        chan struct{}
+	moving         atomic.Bool   // moving is true if the last planning pass found reassignment work.
+	statusLock     chan struct{} // statusLock serializes status requests, because each computes a whole plan.
+	mu             sync.Mutex
+	scheduler      Scheduler
+	summary        atomic.Pointer[Summary]
+	cachedSettings atomic.Pointer[settingsCache]
 }
 
 // settingsCache holds the settings resolved from one metadata image, so that they are not resolved again in every
 // planning pass.
-type readSettings struct {
+type settingsCache struct {
 	from   *meta.Image
 	growth config.Growth
 }
 
 // New returns a Service, which does nothing until Run is called.
-func New(o Options) *Mover {
-	return &Mover{o: o, changed: make(chan struct{}, 1), statusLock: make(chan struct{}, 1)}
+func New(o Options) *Service {
+	return &Service{o: o, changed: make(chan struct{}, 1), statusLock: make(chan struct{}, 1)}
 }
 
 // Changed notifies the service of a metadata change. It never blocks.
-func (m *Mover) Changed(delta meta.Delta) {
+func (m *Service) Changed(delta meta.Delta) {
 	// While no reassignment is pending, topic changes such as creations do not wake the service.
 	if !m.moving.Load() && len(delta.TopicIDs()) > 0 {
 		return
@@ -85,10 +85,10 @@ func (m *Mover) Changed(delta meta.Delta) {
 }
 
 // Run performs planning passes until ctx ends, whenever this node is the active controller.
-func (m *Mover) Run(ctx context.Context) {
+func (m *Service) Run(ctx context.Context) {
 	for clock.Wait(ctx, m.o.Clock, clock.ToNext(m.o.Clock, planInterval), m.changed) {
-		if !m.Leads() {
-			m.forget()
+		if !m.IsController() {
+			m.reset()
 			continue
 		}
 		began := m.o.Clock.Now()
@@ -96,53 +96,53 @@ func (m *Mover) Run(ctx context.Context) {
 		// Pause for twice as long as the pass took, so that the controller of a large cluster spends at most a
 		// third of its time planning.
 		if m.moving.Load() {
-			clock.Wait(ctx, m.o.Clock, max(restMin, 2*min(m.o.Clock.Since(began), commandWait)), nil)
+			clock.Wait(ctx, m.o.Clock, max(minPlanPause, 2*min(m.o.Clock.Since(began), commandTimeout)), nil)
 		}
 	}
 }
 
 // IsController reports whether this node is the active controller.
-func (m *Mover) Leads() bool { return m.o.Quorum.Describe().Leader == m.o.Self }
+func (m *Service) IsController() bool { return m.o.Quorum.Describe().Leader == m.o.Self }
 
 // Summary returns the result of the last planning pass. It is nil unless this node is the active controller and has
 // completed a pass.
-func (m *Mover) Outlook() *Outlook { return m.outlook.Load() }
+func (m *Service) Summary() *Summary { return m.summary.Load() }
 
-func (m *Mover) forget() {
-	m.outlook.Store(nil)
+func (m *Service) reset() {
+	m.summary.Store(nil)
 	m.moving.Store(false)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.course = Course{}
+	m.scheduler = Scheduler{}
 }
 
 // input returns the planner's input for the current metadata, without disk reports.
-func (m *Mover) input() planner.Input {
+func (m *Service) input() planner.Input {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	image := m.o.Quorum.Image()
-	in := m.course.Watch(image, m.settings(image), m.o.Clock.Now())
+	in := m.scheduler.Observe(image, m.settings(image), m.o.Clock.Now())
 	in.Arrived = maps.Clone(in.Arrived)
 	return in
 }
 
 // settings resolves the planner's settings from the metadata image itself, because the settings that this broker
 // has applied may lag behind the image.
-func (m *Mover) settings(image *meta.Image) config.Growth {
-	if r := m.read.Load(); r != nil && r.from == image {
+func (m *Service) settings(image *meta.Image) config.Growth {
+	if r := m.cachedSettings.Load(); r != nil && r.from == image {
 		return r.growth
 	}
-	r := &readSettings{image, policy.Settings(m.o.Config, m.o.Self, image).Growth}
-	m.read.Store(r)
+	r := &settingsCache{image, policy.Settings(m.o.Config, m.o.Self, image).Growth}
+	m.cachedSettings.Store(r)
 	return r.growth
 }
 
-func (m *Mover) runPass(ctx context.Context) {
+func (m *Service) runPass(ctx context.Context) {
 	in := m.input()
 	if in.Image.FeatureLevel() < meta.LevelMoves {
 		return
 	}
-	if m.moving.Store(planner.HasWork(in)); m.moving.Load() && m.goOn(ctx, in.Image) {
+	if m.moving.Store(planner.HasWork(in)); m.moving.Load() && m.resumePlan(ctx, in.Image) {
 		return
 	}
 	disks := m.wantedDisks(ctx, in.Image)
@@ -162,9 +162,9 @@ func (m *Mover) runPass(ctx context.Context) {
 		s.Voters = append(s.Voters, v.Node)
 	}
 	plan := planOf(s.Input)
-	m.outlook.Store(outlookOf(s.Input, plan))
+	m.summary.Store(summaryOf(s.Input, plan))
 	m.mu.Lock()
-	commands := m.course.commands(s, plan)
+	commands := m.scheduler.commands(s, plan)
 	m.mu.Unlock()
 	for _, command := range commands {
 		m.submit(ctx, s, command)
@@ -173,9 +173,9 @@ func (m *Mover) runPass(ctx context.Context) {
 
 // resumePlan starts the next reassignments of the last plan. It returns false if there is no such plan or the plan
 // is out of date.
-func (m *Mover) goOn(ctx context.Context, image *meta.Image) bool {
+func (m *Service) resumePlan(ctx context.Context, image *meta.Image) bool {
 	m.mu.Lock()
-	hasPlan := m.course.hasPlan(m.o.Clock.Now())
+	hasPlan := m.scheduler.hasPlan(m.o.Clock.Now())
 	m.mu.Unlock()
 	if !hasPlan {
 		return false
@@ -184,14 +184,14 @@ func (m *Mover) goOn(ctx context.Context, image *meta.Image) bool {
 	s := View{Input: m.input(), Now: m.o.Clock.Now()}
 	s.Disks = disks
 	m.mu.Lock()
-	plan, commands := m.course.resume(s)
+	plan, commands := m.scheduler.resume(s)
 	m.mu.Unlock()
 	if plan == nil {
 		return false
 	}
-	outlook := *m.outlook.Load()
+	outlook := *m.summary.Load()
 	outlook.Running, outlook.Planned = len(plan.Running), len(plan.Moves)
-	m.outlook.Store(&outlook)
+	m.summary.Store(&outlook)
 	for _, command := range commands {
 		m.submit(ctx, s, command)
 	}
@@ -200,11 +200,11 @@ func (m *Mover) goOn(ctx context.Context, image *meta.Image) bool {
 
 // wantedDisks fetches only the disk reports that this pass needs. It requests replica sizes only if partitions are
 // being reassigned or a deleted topic may have to be purged for space.
-func (m *Mover) wantedDisks(ctx context.Context, image *meta.Image) map[kafka.BrokerID]*planner.Disk {
+func (m *Service) wantedDisks(ctx context.Context, image *meta.Image) map[kafka.BrokerID]*planner.Disk {
 	if m.moving.Load() {
 		return m.disks(ctx, image, true)
 	}
-	if image.DeletedVolume().Topics == 0 {
+	if image.DeletedTotals().Topics == 0 {
 		return m.disksOfLeavers(ctx, image)
 	}
 	disks := m.disks(ctx, image, false)
@@ -218,7 +218,7 @@ func (m *Mover) wantedDisks(ctx context.Context, image *meta.Image) map[kafka.Br
 
 // disksOfLeavers fetches the disk reports of the brokers that are being decommissioned. It returns nil if there are
 // none.
-func (m *Mover) disksOfLeavers(ctx context.Context, image *meta.Image) map[kafka.BrokerID]*planner.Disk {
+func (m *Service) disksOfLeavers(ctx context.Context, image *meta.Image) map[kafka.BrokerID]*planner.Disk {
 	var leavers []*meta.Broker
 	for d := range image.Departures() {
 		if b := image.Broker(d.Broker); b != nil && d.Stage == meta.Leaving {
@@ -233,11 +233,11 @@ func (m *Mover) disksOfLeavers(ctx context.Context, image *meta.Image) map[kafka
 
 // submit sends a command to the controller and records the result. A failed command is planned again in the next
 // pass.
-func (m *Mover) submit(ctx context.Context, s View, command controller.Command) {
-	if !m.Leads() { // The command would be forwarded to the new controller, which has its own plan.
+func (m *Service) submit(ctx context.Context, s View, command controller.Command) {
+	if !m.IsController() { // The command would be forwarded to the new controller, which has its own plan.
 		return
 	}
-	ctx, cancel := clock.Within(ctx, m.o.Clock, commandWait)
+	ctx, cancel := clock.Within(ctx, m.o.Clock, commandTimeout)
 	defer cancel()
 	reply, err := m.o.Quorum.Submit(ctx, command)
 	if err != nil {
@@ -245,12 +245,12 @@ func (m *Mover) submit(ctx context.Context, s View, command controller.Command) 
 		return
 	}
 	m.mu.Lock()
-	m.course.Done(s, command, reply)
+	m.scheduler.Done(s, command, reply)
 	m.mu.Unlock()
-	m.say(command, reply)
+	m.logResult(command, reply)
 }
 
-func (m *Mover) say(command controller.Command, reply controller.Reply) {
+func (m *Service) logResult(command controller.Command, reply controller.Reply) {
 	switch c := command.(type) {
 	case controller.StartReassignments:
 		for i, r := range reply.Partitions {

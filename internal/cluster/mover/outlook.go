@@ -11,7 +11,7 @@ import (
 )
 
 // Summary is the result of the last reassignment planning pass, for health checks and metrics.
-type Outlook struct {
+type Summary struct {
 	Running, Planned, Stuck int
 	BytesLeft               int64
 	DeletedTopics           int
@@ -20,8 +20,8 @@ type Outlook struct {
 }
 
 // summaryOf builds the Summary of a planning pass. `plan` is nil if there is nothing to reassign.
-func outlookOf(in planner.Input, plan *planner.Plan) *Outlook {
-	o := &Outlook{DeletedTopics: in.Image.DeletedVolume().Topics}
+func summaryOf(in planner.Input, plan *planner.Plan) *Summary {
+	o := &Summary{DeletedTopics: in.Image.DeletedTotals().Topics}
 	if plan != nil {
 		s := plan.Status()
 		o.Running, o.Planned, o.Stuck, o.BytesLeft = s.RunningCount, s.PlannedCount, s.StuckCount, s.BytesLeft
@@ -51,34 +51,34 @@ func adviceOnEmptied(id kafka.BrokerID, disk *planner.Disk) string {
 	case len(disk.OldCopies) > 0:
 		return fmt.Sprintf("broker %d is decommissioned, but keeps %d old copies: let it run, and remove by hand those that its line "+
 			"`old copies` asks for", id, len(disk.OldCopies))
-	case disk.Kept() > 0:
-		return fmt.Sprintf("broker %d is decommissioned, but keeps the files of %d removed replicas: let it run", id, disk.Kept())
+	case disk.RetainedCount() > 0:
+		return fmt.Sprintf("broker %d is decommissioned, but keeps the files of %d removed replicas: let it run", id, disk.RetainedCount())
 	case disk.Strays > 0:
 		return fmt.Sprintf("broker %d is decommissioned: stop it, but keep its disk until you have looked at its %d stray directories",
 			id, disk.Strays)
 	}
-	return fmt.Sprintf("broker %d is decommissioned and empty: stop it, or keep it with `%s --cancel`", id, on("decommission", id))
+	return fmt.Sprintf("broker %d is decommissioned and empty: stop it, or keep it with `%s --cancel`", id, clusterCommand("decommission", id))
 }
 
 // adviceOn returns a warning for a broker that needs an operator's attention, such as a drained or long-dead
 // broker. It returns "" for all other brokers.
 func adviceOn(in planner.Input, b *meta.Broker, hosts int) string {
-	stage, empty := in.Image.DepartureOf(b.ID).Stage, in.Image.ShareOf(b.ID).Replicas == 0
+	stage, empty := in.Image.DepartureOf(b.ID).Stage, in.Image.LoadOf(b.ID).Replicas == 0
 	overdue := b.Fenced && in.Settings.ReplaceAfter >= 0 && in.Down[b.ID] >= max(in.Settings.ReplaceAfter, time.Second)
 	switch {
 	case stage == meta.Leaving && empty && !b.Fenced:
 		return adviceOnEmptied(b.ID, in.Disks[b.ID])
 	case stage == meta.Draining && empty:
 		return fmt.Sprintf("broker %d is drained, and gets no replicas: remove it with `%s`, or use it again with `%s --cancel`",
-			b.ID, on("decommission", b.ID), on("drain", b.ID))
+			b.ID, clusterCommand("decommission", b.ID), clusterCommand("drain", b.ID))
 	case stage != meta.Staying:
 		return ""
 	case overdue && empty:
-		return fmt.Sprintf("broker %d is down, and holds no replicas: if it is gone for good, run `%s`", b.ID, on("decommission", b.ID))
+		return fmt.Sprintf("broker %d is down, and holds no replicas: if it is gone for good, run `%s`", b.ID, clusterCommand("decommission", b.ID))
 	case overdue && planner.MayBeCutOff(in.Image, b):
 		return fmt.Sprintf("the replicas of broker %d are not replaced while several brokers are down: if it is gone for good, run `%s`",
-			b.ID, on("decommission", b.ID))
-	case b.IsLive() && empty && !in.Image.IsBalancing() && in.Image.ReplicaCount()-in.Image.DeletedVolume().Replicas >= shareMin*hosts:
+			b.ID, clusterCommand("decommission", b.ID))
+	case b.IsLive() && empty && !in.Image.IsBalancing() && in.Image.ReplicaCount()-in.Image.DeletedTotals().Replicas >= minReplicasForWarning*hosts:
 		return fmt.Sprintf("broker %d holds no replicas: `holdfast cluster balance` gives it its share", b.ID)
 	}
 	return ""
@@ -86,8 +86,8 @@ func adviceOn(in planner.Input, b *meta.Broker, hosts int) string {
 
 // minReplicasForWarning is the average number of replicas per broker from which a broker without replicas causes a
 // warning.
-const shareMin = 4
+const minReplicasForWarning = 4
 
-func on(command string, id kafka.BrokerID) string {
+func clusterCommand(command string, id kafka.BrokerID) string {
 	return shell.Holdfast("cluster "+command, fmt.Sprint(id)).String()
 }

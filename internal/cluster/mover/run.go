@@ -13,16 +13,16 @@ import (
 
 // diskReportTimeout limits the wait for disk reports. A status request has 2.5 s in total, and needs the rest for
 // planning.
-const diskWait = 1200 * time.Millisecond
+const diskReportTimeout = 1200 * time.Millisecond
 
 // disks fetches the disk reports of all unfenced brokers in parallel. Brokers that do not reply in time are left
 // out.
-func (m *Mover) disks(ctx context.Context, image *meta.Image, sizes bool) map[kafka.BrokerID]*planner.Disk {
+func (m *Service) disks(ctx context.Context, image *meta.Image, sizes bool) map[kafka.BrokerID]*planner.Disk {
 	return m.disksOf(ctx, image.Hosts(), sizes)
 }
 
-func (m *Mover) disksOf(ctx context.Context, hosts []*meta.Broker, sizes bool) map[kafka.BrokerID]*planner.Disk {
-	ctx, cancel := clock.Within(ctx, m.o.Clock, diskWait)
+func (m *Service) disksOf(ctx context.Context, hosts []*meta.Broker, sizes bool) map[kafka.BrokerID]*planner.Disk {
+	ctx, cancel := clock.Within(ctx, m.o.Clock, diskReportTimeout)
 	defer cancel()
 	answers := make([]*planner.Disk, len(hosts))
 	var group sync.WaitGroup

@@ -18,8 +18,8 @@ var ErrNotController = fmt.Errorf("the active controller is changing, ask again:
 
 // Status describes the reassignment plan. If the command `after` is not nil, Status previews the plan as it would
 // be after that command, without executing the command.
-func (m *Mover) Status(ctx context.Context, after controller.Command) (planner.Status, error) {
-	in, done, err := m.survey(ctx, true)
+func (m *Service) Status(ctx context.Context, after controller.Command) (planner.Status, error) {
+	in, done, err := m.collectInput(ctx, true)
 	if err != nil {
 		return planner.Status{}, err
 	}
@@ -49,8 +49,8 @@ func (m *Mover) Status(ctx context.Context, after controller.Command) (planner.S
 
 // Deletions reports how long a topic that is deleted now would be kept for undeletion. If `list` is true, it also
 // lists the deleted topics that are being kept.
-func (m *Mover) Deletions(ctx context.Context, list bool) (planner.Deletions, error) {
-	in, done, err := m.survey(ctx, list)
+func (m *Service) Deletions(ctx context.Context, list bool) (planner.Deletions, error) {
+	in, done, err := m.collectInput(ctx, list)
 	if err != nil {
 		return planner.Deletions{}, err
 	}
@@ -64,8 +64,8 @@ func (m *Mover) Deletions(ctx context.Context, list bool) (planner.Deletions, er
 
 // collectInput fetches the brokers' disk reports, acquires the lock for status requests, and returns the planner's
 // input. The caller must call `done` to release the lock.
-func (m *Mover) survey(ctx context.Context, sizes bool) (in planner.Input, done func(), err error) {
-	if !m.Leads() {
+func (m *Service) collectInput(ctx context.Context, sizes bool) (in planner.Input, done func(), err error) {
+	if !m.IsController() {
 		return in, nil, ErrNotController
 	}
 	disks := m.disks(ctx, m.o.Quorum.Image(), sizes)

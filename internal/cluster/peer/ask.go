@@ -14,7 +14,7 @@ type Send func(ctx context.Context, to kafka.BrokerID, purpose Purpose, request,
 
 // CallRequest is an internal call to another cluster member. Call is encoded as JSON and sent in the tagged field
 // `Tag` of a DescribeCluster request.
-type Question struct {
+type CallRequest struct {
 	To      kafka.BrokerID
 	Purpose Purpose
 	Tag     uint32
@@ -23,7 +23,7 @@ type Question struct {
 
 // Ask sends a call to another member and decodes its JSON reply. An error means that no usable reply arrived.
 // Failures that the member itself reports are part of the reply.
-func Ask[Answer any](ctx context.Context, send Send, question Question) (a Answer, _ error) {
+func Ask[Answer any](ctx context.Context, send Send, question CallRequest) (a Answer, _ error) {
 	text, err := json.Marshal(question.Call)
 	if err != nil {
 		return a, fmt.Errorf("encode the call: %w", err)

@@ -9,14 +9,14 @@ import (
 )
 
 // RelayRoute is an indirect route to the broker To through the broker Via.
-type Way struct {
+type RelayRoute struct {
 	Via, To kafka.BrokerID
 	Purpose Purpose
 }
 
 // DoRelayed sends a request through a relaying broker and waits for the response. After an error, the request may
 // still have been delivered.
-func (p *Peers) Through(ctx context.Context, w Way, request, response wire.Message) error {
+func (p *Peers) DoRelayed(ctx context.Context, w RelayRoute, request, response wire.Message) error {
 	q, out := wire.NewRelayRequest(), wire.NewRelayResponse()
 	q.To, q.Purpose, q.APIKey, q.Body = int32(w.To), int8(w.Purpose), int16(request.Key()), request.Append(nil, 0)
 	if at, has := ctx.Deadline(); has {
@@ -37,7 +37,7 @@ func (p *Peers) Through(ctx context.Context, w Way, request, response wire.Messa
 // Relay runs on the relaying broker. It forwards the embedded request to its destination and returns the response.
 func (p *Peers) Relay(ctx context.Context, q *wire.RelayRequest) *wire.RelayResponse {
 	out := wire.NewRelayResponse()
-	answer, err := p.pass(ctx, q)
+	answer, err := p.forwardRelayed(ctx, q)
 	if err != nil {
 		why := err.Error()
 		out.ErrorCode, out.ErrorMessage = int16(kafka.ErrBrokerNotAvailable), &why
@@ -47,7 +47,7 @@ func (p *Peers) Relay(ctx context.Context, q *wire.RelayRequest) *wire.RelayResp
 	return &out
 }
 
-func (p *Peers) pass(ctx context.Context, q *wire.RelayRequest) (wire.Message, error) {
+func (p *Peers) forwardRelayed(ctx context.Context, q *wire.RelayRequest) (wire.Message, error) {
 	key, purpose := kafka.APIKey(q.APIKey), Purpose(q.Purpose)
 	if !isRelayed(key) || purpose < Report || purpose > Letter {
 		return nil, fmt.Errorf("request %d for purpose %d is not passed on", key, purpose)

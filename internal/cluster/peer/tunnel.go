@@ -14,13 +14,13 @@ import (
 // to the identity of the console user named in the message `guest`. The caller uses the connection as that client
 // and must close it. Tunnel returns ErrUnsupportedVersion for a broker of an older version.
 func (p *Peers) Tunnel(broker kafka.BrokerID, guest []byte) (net.Conn, error) {
-	return p.giveAway(p.ctx, broker, func(c *connection) error { return c.handOver(guest) })
+	return p.dialDedicated(p.ctx, broker, func(c *connection) error { return c.handOver(guest) })
 }
 
 // DialPush opens a dedicated, authenticated connection on which the follower has agreed to receive records that
 // this broker pushes. The caller must close the connection.
-func (p *Peers) Pushes(ctx context.Context, follower kafka.BrokerID) (net.Conn, error) {
-	return p.giveAway(ctx, follower, func(c *connection) error {
+func (p *Peers) DialPush(ctx context.Context, follower kafka.BrokerID) (net.Conn, error) {
+	return p.dialDedicated(ctx, follower, func(c *connection) error {
 		var answer wire.BeginPushesResponse
 		if err := c.ask(wire.KeyBeginPushes, &wire.BeginPushesRequest{BrokerID: int32(c.self.Broker)}, &answer); err != nil {
 			return err
@@ -34,7 +34,7 @@ func (p *Peers) Pushes(ctx context.Context, follower kafka.BrokerID) (net.Conn, 
 
 // dialDedicated opens an authenticated connection to a broker, runs the handshake `agree` on it, and returns the
 // stream to the caller. This package sends no further requests on the connection.
-func (p *Peers) giveAway(ctx context.Context, broker kafka.BrokerID, agree func(*connection) error) (net.Conn, error) {
+func (p *Peers) dialDedicated(ctx context.Context, broker kafka.BrokerID, agree func(*connection) error) (net.Conn, error) {
 	at := p.Address(broker)
 	if at == "" {
 		return nil, ErrUnknown

@@ -9,16 +9,16 @@ import (
 
 // Removal describes a reassignment that removes complete replicas immediately. A reassignment that first builds a
 // new replica is not a Removal, because it finishes only after the new replica has read every record.
-type Drop struct {
+type Removal struct {
 	ID kafka.TopicIDPartition
 	// Removed lists the replicas that are removed. Staying lists the in-sync replicas that remain.
-	Going, Staying []kafka.BrokerID
+	Removed, Staying []kafka.BrokerID
 }
 
 // RemovalOf reports whether reassigning the partition to `target` would remove complete replicas immediately. A nil
 // target cancels the running reassignment. The result is false if no in-sync replica would remain, because the
 // controller then delays or refuses the reassignment itself.
-func DropOf(p meta.Partition, target []kafka.BrokerID) (d Drop, is bool) {
+func RemovalOf(p meta.Partition, target []kafka.BrokerID) (d Removal, is bool) {
 	d.ID = kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Index}
 	isWhole := func(id kafka.BrokerID) bool {
 		return p.InSync(id) || p.HasReplica(id) && !slices.Contains(p.Adding, id)
@@ -31,16 +31,16 @@ func DropOf(p meta.Partition, target []kafka.BrokerID) (d Drop, is bool) {
 		case stays && p.InSync(id):
 			d.Staying = append(d.Staying, id)
 		case !stays && isWhole(id):
-			d.Going = append(d.Going, id)
+			d.Removed = append(d.Removed, id)
 		}
 	}
 	copies := slices.ContainsFunc(target, func(id kafka.BrokerID) bool { return !isWhole(id) })
-	return d, !copies && len(d.Going) > 0 && len(d.Staying) > 0
+	return d, !copies && len(d.Removed) > 0 && len(d.Staying) > 0
 }
 
 // Damaged returns the remaining replicas whose brokers report that they may be unable to read all records of the
 // partition. isKnown is false if none of these brokers has sent a disk report.
-func (d Drop) Damaged(disks map[kafka.BrokerID]*Disk) (damaged []kafka.BrokerID, isKnown bool) {
+func (d Removal) Damaged(disks map[kafka.BrokerID]*Disk) (damaged []kafka.BrokerID, isKnown bool) {
 	for _, id := range d.Staying {
 		disk := disks[id]
 		if disk == nil {

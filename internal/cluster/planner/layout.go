@@ -23,16 +23,16 @@ const (
 )
 
 // heavyMinBytes is the size from which a partition is balanced by its bytes rather than by count.
-const heavyFrom = 4 << 10
+const heavyMinBytes = 4 << 10
 
 // hostState is a broker's availability as the planner sees it.
 type hostState uint8
 
 const (
-	open     hostState = iota // The broker is live and accepts replicas.
-	away                      // The broker is down or shutting down, and moves of its partitions wait.
-	draining                  // The broker is being emptied, whether or not it is live.
-	dead
+	hostOpen     hostState = iota // The broker is live and accepts replicas.
+	hostAway                      // The broker is down or shutting down, and moves of its partitions wait.
+	hostDraining                  // The broker is being emptied, whether or not it is live.
+	hostDead
 )
 
 type host struct {
@@ -43,8 +43,8 @@ type host struct {
 	disk  *Disk // disk is the broker's disk report, or nil if there is none.
 	// noReport is true if the broker did not reply to the request for its disk report, so that its free space is
 	// unknown.
-	silent  bool
-	demoted bool // A demoted broker gets only the replicas that no other broker can take.
+	noReport bool
+	demoted  bool // A demoted broker gets only the replicas that no other broker can take.
 	// unreached lists the brokers to which this broker's network link is broken.
 	unreached []kafka.BrokerID
 	// used is the disk usage in bytes after all incoming replicas have arrived. freed is the size of the replicas
@@ -53,21 +53,21 @@ type host struct {
 	incoming    int64 // incoming is the number of bytes that reassignments still have to copy to this broker.
 	// lagBytes is the number of bytes that this broker's lagging replicas still have to fetch, apart from
 	// reassignments.
-	lacking  int64
+	lagBytes int64
 	load     [classes]int64
 	leaders  [classes]int
 	replicas int
 }
 
-func (h *host) mustGo() bool { return h.state >= draining }
+func (h *host) mustVacate() bool { return h.state >= hostDraining }
 
 func (h *host) isFull() bool { return h.disk != nil && h.disk.Full }
 
 // acceptsReplicas reports whether the broker may get a new replica now.
-func (h *host) takes() bool { return h.state == open && !h.silent }
+func (h *host) acceptsReplicas() bool { return h.state == hostOpen && !h.noReport }
 
 // mayAcceptLater reports whether the broker could get a new replica once it is back or has sent its disk report.
-func (h *host) isAwaited() bool { return h.state == away || h.state == open && h.silent }
+func (h *host) mayAcceptLater() bool { return h.state == hostAway || h.state == hostOpen && h.noReport }
 
 // compare orders brokers by their load in class `c`, the least loaded first. Ties are broken by replica count, then
 // by id.
@@ -81,34 +81,34 @@ func (h *host) compare(other *host, c class) int {
 // fits reports whether the disk would be at most `percent` full after adding `bytes`. It returns true if the disk's
 // size is unknown.
 func (h *host) fits(bytes int64, percent int) bool {
-	return h.disk == nil || !h.disk.Full && (h.disk.Total <= 0 || h.used+bytes <= h.disk.share(percent))
+	return h.disk == nil || !h.disk.Full && (h.disk.Total <= 0 || h.used+bytes <= h.disk.bytesAtPercent(percent))
 }
 
 // plannedPartition is the planner's working copy of a partition, including its planned replicas `to`.
-type part struct {
+type plannedPartition struct {
 	meta.Partition
-	topic *meta.Topic
-	size  int64 // size is the size of the largest replica in bytes.
-	left  int64 // bytesLeft is how much the running reassignment still has to copy.
-	to    []*host
-	class class
-	calm  bool // stable is true if all replicas are in sync and no reassignment is running.
+	topic     *meta.Topic
+	size      int64 // size is the size of the largest replica in bytes.
+	bytesLeft int64 // bytesLeft is how much the running reassignment still has to copy.
+	to        []*host
+	class     class
+	stable    bool // stable is true if all replicas are in sync and no reassignment is running.
 	// blocker says why the running reassignment makes no progress. It is nil otherwise.
-	holdUp *Stuck
+	blocker *Stuck
 	// cause is why the plan changes this partition, or NotPlanned if it does not. If `cancelled` is true, the change
 	// cancels the running reassignment.
 	cause               meta.ReassignCause
 	cancelled, narrowed bool
 }
 
-func (p *part) weight() int64 {
+func (p *plannedPartition) weight() int64 {
 	if p.class == heavy {
 		return p.size
 	}
 	return 1
 }
 
-func (p *part) id() kafka.TopicIDPartition {
+func (p *plannedPartition) id() kafka.TopicIDPartition {
 	return kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Index}
 }
 
@@ -119,7 +119,7 @@ type layout struct {
 	ring  ring.Ring
 	hosts []*host // hosts is sorted by broker id.
 	byID  map[kafka.BrokerID]*host
-	parts []part
+	parts []plannedPartition
 	// sizes holds the size of each replica, but only for partitions that are being reassigned or have out-of-sync
 	// replicas.
 	sizes map[Replica]int64
@@ -134,7 +134,7 @@ func newHosts(in Input) (hosts []*host) {
 	for _, b := range brokers {
 		h := &host{id: b.ID, disk: in.Disks[b.ID], state: hostStateOf(in, b), demoted: in.Image.IsDemoted(b.ID)}
 		h.unreached = in.Image.BrokenPeerLinks().Of(b.ID)
-		h.silent = h.disk == nil && in.Disks != nil
+		h.noReport = h.disk == nil && in.Disks != nil
 		if racks {
 			h.rack = slices.IndexFunc(brokers, func(first *meta.Broker) bool { return first.Rack == b.Rack })
 		}
@@ -148,7 +148,7 @@ func newHosts(in Input) (hosts []*host) {
 
 // brokersPerDeadBroker limits automatic replacement when several brokers are down: at most one in this many brokers
 // may be down.
-const brokersForOneDown = 20
+const brokersPerDeadBroker = 20
 
 // MayBeCutOff reports whether the down broker `of` may only be separated by a network failure, and must therefore
 // not be replaced automatically. That is assumed if several brokers are down, and they are either a large fraction
@@ -157,12 +157,12 @@ func MayBeCutOff(image *meta.Image, of *meta.Broker) bool {
 	hosts, down := image.Hosts(), 0
 	for _, b := range hosts {
 		// A down broker without replicas, such as one that was replaced long ago, does not count.
-		if b.Fenced && image.ShareOf(b.ID).Replicas > 0 {
+		if b.Fenced && image.LoadOf(b.ID).Replicas > 0 {
 			down++
 		}
 	}
 	rackRuns := slices.ContainsFunc(hosts, func(b *meta.Broker) bool { return b.Rack == of.Rack && !b.Fenced })
-	return down > 1 && (down > len(hosts)/brokersForOneDown || !rackRuns)
+	return down > 1 && (down > len(hosts)/brokersPerDeadBroker || !rackRuns)
 }
 
 func hostStateOf(in Input, b *meta.Broker) hostState {
@@ -171,13 +171,13 @@ func hostStateOf(in Input, b *meta.Broker) hostState {
 	overdue := b.Fenced && known && after >= 0 && since >= after
 	switch {
 	case overdue && (stage != meta.Staying || !MayBeCutOff(in.Image, b)), b.Fenced && stage == meta.Leaving:
-		return dead
+		return hostDead
 	case stage != meta.Staying:
-		return draining
+		return hostDraining
 	case !b.IsLive():
-		return away
+		return hostAway
 	}
-	return open
+	return hostOpen
 }
 
 // emptyLayout returns a layout with the brokers but without partitions.
@@ -195,7 +195,7 @@ func (l *layout) host(id kafka.BrokerID) *host {
 	if h := l.byID[id]; h != nil {
 		return h
 	}
-	return &host{id: id, state: away}
+	return &host{id: id, state: hostAway}
 }
 
 func (l *layout) hostsOf(ids []kafka.BrokerID) []*host {
@@ -212,23 +212,23 @@ func newLayout(in Input) *layout {
 	for _, h := range l.hosts {
 		h.place = l.ring.PositionOf(h.id)
 	}
-	l.parts = make([]part, 0, in.Image.PartitionCount())
-	topics := make(map[kafka.TopicID][]part, in.Image.TopicCount())
+	l.parts = make([]plannedPartition, 0, in.Image.PartitionCount())
+	topics := make(map[kafka.TopicID][]plannedPartition, in.Image.TopicCount())
 	for t := range in.Image.EachTopic() {
 		for _, p := range t.Partitions {
 			calm := !p.IsReassigning() && len(p.ISR) == len(p.Replicas)
-			l.parts = append(l.parts, part{Partition: p, topic: t, narrowed: p.Narrowed, calm: calm})
+			l.parts = append(l.parts, plannedPartition{Partition: p, topic: t, narrowed: p.Narrowed, stable: calm})
 		}
 		topics[t.ID] = l.parts[len(l.parts)-len(t.Partitions):]
 	}
-	l.sizes = l.weigh(topics)
+	l.sizes = l.assignSizes(topics)
 	room := make([]*host, 0, in.Image.ReplicaCount())
 	for i := range l.parts {
 		p := &l.parts[i]
 		p.class = classOf(p)
 		from := len(room)
 		for _, id := range p.Replicas {
-			if h := l.settle(p, id, l.sizes); h != nil {
+			if h := l.countReplica(p, id, l.sizes); h != nil {
 				room = append(room, h)
 			}
 		}
@@ -240,7 +240,7 @@ func newLayout(in Input) *layout {
 
 // assignSizes sets each partition's size from the disk reports. It returns the sizes of the individual replicas of
 // partitions that may have lagging replicas.
-func (l *layout) weigh(topics map[kafka.TopicID][]part) (behind map[Replica]int64) {
+func (l *layout) assignSizes(topics map[kafka.TopicID][]plannedPartition) (behind map[Replica]int64) {
 	behind = map[Replica]int64{}
 	for _, h := range l.hosts {
 		if h.disk == nil {
@@ -254,7 +254,7 @@ func (l *layout) weigh(topics map[kafka.TopicID][]part) (behind map[Replica]int6
 				}
 				p := &parts[index]
 				p.size = max(p.size, t.Bytes[n])
-				if !p.calm {
+				if !p.stable {
 					behind[Replica{p.id(), h.id}] = t.Bytes[n]
 				}
 			}
@@ -263,11 +263,11 @@ func (l *layout) weigh(topics map[kafka.TopicID][]part) (behind map[Replica]int6
 	return behind
 }
 
-func classOf(p *part) class {
+func classOf(p *plannedPartition) class {
 	switch {
 	case p.topic.Deleted != nil:
 		return deleted
-	case p.size >= heavyFrom:
+	case p.size >= heavyMinBytes:
 		return heavy
 	case kafka.IsInternalTopic(p.topic.Name):
 		return internal
@@ -277,16 +277,16 @@ func classOf(p *part) class {
 
 // countReplica adds an existing replica to its broker's totals. It returns the broker, or nil if a running
 // reassignment is removing the replica.
-func (l *layout) settle(p *part, id kafka.BrokerID, behind map[Replica]int64) *host {
+func (l *layout) countReplica(p *plannedPartition, id kafka.BrokerID, behind map[Replica]int64) *host {
 	h := l.host(id)
-	if adding := slices.Contains(p.Adding, id); adding || !p.calm && !p.InSync(id) {
+	if adding := slices.Contains(p.Adding, id); adding || !p.stable && !p.InSync(id) {
 		left := max(0, p.size-behind[Replica{p.id(), id}])
 		h.used += left
 		if adding && !p.InSync(id) {
 			h.incoming += left
-			p.left += left
+			p.bytesLeft += left
 		} else {
-			h.lacking += left
+			h.lagBytes += left
 		}
 	}
 	// A replica that is being removed keeps fetching until then, so its missing bytes were counted above.
@@ -301,7 +301,7 @@ func (l *layout) settle(p *part, id kafka.BrokerID, behind map[Replica]int64) *h
 
 // replaceReplica plans to move the partition's replica at index `n` to the broker `to`, and updates the totals of
 // both brokers.
-func (l *layout) exchange(p *part, n int, to *host, cause meta.ReassignCause) {
+func (l *layout) replaceReplica(p *plannedPartition, n int, to *host, cause meta.ReassignCause) {
 	from := p.to[n]
 	from.load[p.class] -= p.weight()
 	from.replicas--
@@ -332,7 +332,7 @@ func racksOf(hosts []*host) (n int) {
 }
 
 // countInRack returns how many of `hosts` are in the same rack as the broker `of`, not counting that broker itself.
-func neighbours(hosts []*host, of *host) (n int) {
+func countInRack(hosts []*host, of *host) (n int) {
 	for _, h := range hosts {
 		if h.rack == of.rack && h != of {
 			n++
@@ -344,16 +344,16 @@ func neighbours(hosts []*host, of *host) (n int) {
 // isMovable reports whether a non-urgent move may be planned for the partition. The partition must have a leader,
 // no running reassignment, no planned move other than for a balance, and only live brokers that are not being
 // emptied.
-func (p *part) isFree() bool {
+func (p *plannedPartition) isMovable() bool {
 	if p.IsReassigning() || p.Leader == kafka.NoBroker || p.cause != meta.NotPlanned && p.cause != meta.ReassignBalance {
 		return false
 	}
-	return !slices.ContainsFunc(p.to, func(h *host) bool { return h.state != open })
+	return !slices.ContainsFunc(p.to, func(h *host) bool { return h.state != hostOpen })
 }
 
 // isUnchanged reports whether the planned changes to the partition have canceled each other out, so that neither a
 // reassignment nor a leader change is needed.
-func (p *part) isUnchanged() bool {
+func (p *plannedPartition) isUnchanged() bool {
 	same := slices.EqualFunc(p.to, p.Replicas, func(h *host, id kafka.BrokerID) bool { return h.id == id })
 	return same && !p.IsReassigning() && (p.Leader == p.Replicas[0] || !p.mayLead(p.to[0]))
 }
@@ -388,7 +388,7 @@ func (m Move) rank() int {
 		return math.MinInt
 	case m.Topic.Deleted != nil:
 		return 2*int(m.Cause) + 1
-	case m.endsHalt():
+	case m.unblocksWrites():
 		return 0
 	}
 	return 2 * int(m.Cause)

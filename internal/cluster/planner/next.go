@@ -16,9 +16,9 @@ const (
 	weightMax      = movesPerBroker * fullWeight
 	// scatterPrime is a prime larger than the number of partitions. Stepping through a list by this amount visits
 	// every element in scattered order.
-	jump = 1_000_003
+	scatterPrime = 1_000_003
 	// maxElectionsPerStep is the maximum number of leader-only changes that one step starts.
-	electionsAtOnce = 100
+	maxElectionsPerStep = 100
 )
 
 // Next returns the moves to start now, within the per-broker concurrency limits. Changes of only the leader come
@@ -36,52 +36,52 @@ func (p *Plan) chooseNext() (next []Move) {
 	copying := false
 	for _, m := range p.Running {
 		// A blocked reassignment copies nothing, so it does not count toward the limits.
-		if m.holdUp != nil && m.holdUp.Why != TooSlow {
+		if m.blocker != nil && m.blocker.Why != TooSlow {
 			continue
 		}
 		copying = copying || m.Cause != meta.NotPlanned
 		if m.Cause != meta.NotPlanned && !slices.ContainsFunc(m.To, isDown) && m.Partition.Leader != kafka.NoBroker {
-			count(busy, m.busies(), p.weightOf(m))
-			if m.endsHalt() {
-				count(halted, m.busies(), p.weightOf(m))
+			addWeight(busy, m.involvedBrokers(), p.weightOf(m))
+			if m.unblocksWrites() {
+				addWeight(halted, m.involvedBrokers(), p.weightOf(m))
 			}
 		}
 	}
 	var elections []Move
-	for m := range p.inTurn {
+	for m := range p.inStartOrder {
 		switch {
 		case m.To == nil:
 			next = append(next, m)
 		case !m.Partition.IsReassigning() &&
 			!slices.ContainsFunc(m.To, func(id kafka.BrokerID) bool { return !m.Partition.HasReplica(id) }):
 			elections = append(elections, m)
-		case m.endsHalt():
-			if occupy(halted, m.busies(), p.weightOf(m)) {
+		case m.unblocksWrites():
+			if tryReserve(halted, m.involvedBrokers(), p.weightOf(m)) {
 				next = append(next, m)
-				count(busy, m.busies(), p.weightOf(m))
+				addWeight(busy, m.involvedBrokers(), p.weightOf(m))
 			}
-		case busy[m.Partition.Leader] < weightMax && occupy(busy, m.busies(), p.weightOf(m)):
+		case busy[m.Partition.Leader] < weightMax && tryReserve(busy, m.involvedBrokers(), p.weightOf(m)):
 			next = append(next, m)
 		}
 	}
 	if copying || len(next) > 0 {
 		return next
 	}
-	return elections[:min(len(elections), electionsAtOnce)]
+	return elections[:min(len(elections), maxElectionsPerStep)]
 }
 
 // inStartOrder iterates over the moves by urgency, and over the moves of a balance in scattered order. Only the
 // first few moves start before the next plan is made, so in name order all replicas of the first topics would end
 // up on the new brokers.
-func (p *Plan) inTurn(yield func(Move) bool) {
+func (p *Plan) inStartOrder(yield func(Move) bool) {
 	urgent := len(p.Moves)
 	for urgent > 0 && p.Moves[urgent-1].rank() == 2*int(meta.ReassignBalance) {
 		urgent--
 	}
-	rest, start := int64(len(p.Moves)-urgent), int64(p.image.Offset())%jump*7919
+	rest, start := int64(len(p.Moves)-urgent), int64(p.image.Offset())%scatterPrime*7919
 	for n := range p.Moves {
 		if n >= urgent {
-			n = urgent + int((start+int64(n)*jump)%rest)
+			n = urgent + int((start+int64(n)*scatterPrime)%rest)
 		}
 		if !yield(p.Moves[n]) {
 			return
@@ -99,24 +99,24 @@ func (p *Plan) weightOf(m Move) int {
 }
 
 // involvedBrokers returns the brokers that a move puts load on: the new replicas and the partition's leader.
-func (m Move) busies() []kafka.BrokerID {
-	if arrivals := m.Arrivals(); !slices.Contains(arrivals, m.Partition.Leader) {
+func (m Move) involvedBrokers() []kafka.BrokerID {
+	if arrivals := m.NewReplicas(); !slices.Contains(arrivals, m.Partition.Leader) {
 		return append(arrivals, m.Partition.Leader)
 	}
-	return m.Arrivals()
+	return m.NewReplicas()
 }
 
 // tryReserve adds the weight of a move to each of the brokers, if all of them stay within the concurrency limit. It
 // reports whether it did.
-func occupy(busy map[kafka.BrokerID]int, brokers []kafka.BrokerID, weight int) bool {
+func tryReserve(busy map[kafka.BrokerID]int, brokers []kafka.BrokerID, weight int) bool {
 	if slices.ContainsFunc(brokers, func(id kafka.BrokerID) bool { return busy[id]+weight > weightMax }) {
 		return false
 	}
-	count(busy, brokers, weight)
+	addWeight(busy, brokers, weight)
 	return true
 }
 
-func count(busy map[kafka.BrokerID]int, brokers []kafka.BrokerID, weight int) {
+func addWeight(busy map[kafka.BrokerID]int, brokers []kafka.BrokerID, weight int) {
 	for _, id := range brokers {
 		busy[id] += weight
 	}
@@ -124,6 +124,6 @@ func count(busy map[kafka.BrokerID]int, brokers []kafka.BrokerID, weight int) {
 
 // unblocksWrites reports whether the partition is below min ISR, so that writes are blocked until the move
 // completes. Such a move queues only behind other such moves, because an ordinary throttled move can take hours.
-func (m Move) endsHalt() bool {
+func (m Move) unblocksWrites() bool {
 	return m.Topic.Deleted == nil && len(m.Partition.ISR) < m.Partition.MinISR
 }

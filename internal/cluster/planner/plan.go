@@ -67,13 +67,13 @@ type TopicSizes struct {
 
 // RetainedCount returns the number of removed replicas and old copies whose files the broker still has. A
 // decommission waits for these to be deleted.
-func (d *Disk) Kept() int { return len(d.RetainedReplicas) + len(d.OldCopies) }
+func (d *Disk) RetainedCount() int { return len(d.RetainedReplicas) + len(d.OldCopies) }
 
 // Used returns the used bytes of the whole file system, including the files of other programs.
 func (d *Disk) Used() int64 { return d.Total - d.Free }
 
 // bytesAtPercent returns the given percentage of the disk's total size, in bytes.
-func (d *Disk) share(percent int) int64 { return d.Total / 100 * int64(percent) }
+func (d *Disk) bytesAtPercent(percent int) int64 { return d.Total / 100 * int64(percent) }
 
 // Move is the reassignment of one partition.
 type Move struct {
@@ -85,8 +85,8 @@ type Move struct {
 	Narrowed bool
 	Bytes    int64 // Bytes is the amount of data left to copy.
 
-	holdUp *Stuck // blocker says why a running reassignment makes no progress. It is nil otherwise.
-	size   int64  // size is the size of the partition in bytes.
+	blocker *Stuck // blocker says why a running reassignment makes no progress. It is nil otherwise.
+	size    int64  // size is the size of the partition in bytes.
 }
 
 // ID returns the id of the partition that is reassigned.
@@ -95,7 +95,7 @@ func (m Move) ID() kafka.TopicIDPartition {
 }
 
 // NewReplicas returns the target brokers that have to copy the partition.
-func (m Move) Arrivals() []kafka.BrokerID {
+func (m Move) NewReplicas() []kafka.BrokerID {
 	p := m.Partition
 	return slices.DeleteFunc(slices.Clone(m.To), func(id kafka.BrokerID) bool { return p.HasReplica(id) && !slices.Contains(p.Adding, id) })
 }
@@ -140,7 +140,7 @@ type Plan struct {
 	WaitsFor kafka.BrokerID
 	// SpaceNeeded maps each broker that lacks the disk space for an urgent move, such as replacing a dead broker's
 	// replica, to the number of bytes that it lacks.
-	Cramped map[kafka.BrokerID]int64
+	SpaceNeeded map[kafka.BrokerID]int64
 
 	layout *layout
 	image  *meta.Image // image is the current metadata. It is newer than the layout's image if the plan was resumed.
@@ -153,13 +153,13 @@ func Make(in Input) *Plan {
 	plan := &Plan{WaitsFor: kafka.NoBroker, layout: l, image: in.Image}
 	for i := range l.parts {
 		if p := &l.parts[i]; p.IsReassigning() {
-			p.holdUp = l.whyStalled(p)
-			plan.Running = append(plan.Running, Move{Topic: p.topic, Partition: p.Partition, To: p.Target(), Cause: p.Move, Bytes: p.left,
-				holdUp: p.holdUp, size: p.size})
-			l.reconsider(p)
+			p.blocker = l.whyStalled(p)
+			plan.Running = append(plan.Running, Move{Topic: p.topic, Partition: p.Partition, To: p.Target(), Cause: p.Move, Bytes: p.bytesLeft,
+				blocker: p.blocker, size: p.size})
+			l.cancelIfObsolete(p)
 		}
 	}
-	for urgency := range urgencies {
+	for urgency := range urgencyNone {
 		for i := range l.parts {
 			if p := &l.parts[i]; p.urgency() == urgency {
 				l.vacate(p, plan)
@@ -168,7 +168,7 @@ func Make(in Input) *Plan {
 	}
 	l.listStalled(plan)
 	if in.Image.IsBalancing() {
-		plan.WaitsFor = l.awaited()
+		plan.WaitsFor = l.blockingBroker()
 	}
 	balances := in.Image.IsBalancing() && plan.WaitsFor == kafka.NoBroker
 	l.spread(balances)
@@ -191,7 +191,7 @@ func (p *Plan) IsBalanced() bool {
 func HasWork(in Input) bool {
 	l := emptyLayout(in)
 	for _, h := range l.hosts {
-		if h.mustGo() && in.Image.ShareOf(h.id).Replicas > 0 {
+		if h.mustVacate() && in.Image.LoadOf(h.id).Replicas > 0 {
 			return true
 		}
 	}

@@ -120,8 +120,8 @@ func TestRoom_AFullBrokerIsRelievedAndNotEmptied(t *testing.T) {
 		c.place(10, 10*mib, 1)
 		c.place(10, 10*mib, 2)
 		c.disks[1].foreign = 775 * mib
-		if c.balance(); c.image.ShareOf(1).Replicas != 7 {
-			failf("the full broker has %d replicas", c.image.ShareOf(1).Replicas)
+		if c.balance(); c.image.LoadOf(1).Replicas != 7 {
+			failf("the full broker has %d replicas", c.image.LoadOf(1).Replicas)
 		}
 	})
 }
@@ -188,7 +188,7 @@ func TestPurge_TheOldestThatHelps(t *testing.T) {
 		}
 		c.place(1, 100*mib, 1, 2)
 		expect := func(since kafka.Offset, want ...*meta.Topic) {
-			if got := planner.Crowding(c.input(), c.plan().Cramped, since); !slices.Equal(got.Topics, want) {
+			if got := planner.PurgeForSpace(c.input(), c.plan().SpaceNeeded, since); !slices.Equal(got.Topics, want) {
 				failf("%d topics go, want %d: %s", len(got.Topics), len(want), got.Reason)
 			}
 		}

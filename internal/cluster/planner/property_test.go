@@ -180,7 +180,7 @@ func TestBalance_ThreeBrokersBecomeSixAndThree(t *testing.T) {
 				c.balance()
 				c.checkEven(ids{1, 2, 3, 4, 5, 6})
 				c.mark(meta.Leaving, 1, 3, 5)
-				if c.settle(); c.image.ShareOf(2).Replicas+c.image.ShareOf(4).Replicas+c.image.ShareOf(6).Replicas != 3*partitions {
+				if c.settle(); c.image.LoadOf(2).Replicas+c.image.LoadOf(4).Replicas+c.image.LoadOf(6).Replicas != 3*partitions {
 					failf("the brokers are not empty")
 				}
 			})
@@ -244,7 +244,7 @@ var mutants = map[string]mutant{
 	"a move ends early":  {decide: faulty.CompleteEarly},
 	"bytes do not count": {grows: true, input: eachDisk(func(d *planner.Disk) { d.Topics = nil })},
 	"leaders never change": {grows: true, next: func(_ *planner.Plan, next []planner.Move) []planner.Move {
-		return slices.DeleteFunc(next, func(m planner.Move) bool { return len(m.Arrivals()) == 0 })
+		return slices.DeleteFunc(next, func(m planner.Move) bool { return len(m.NewReplicas()) == 0 })
 	}},
 }
 

@@ -12,18 +12,18 @@ import (
 
 // IsOverPurgeLimit reports whether the disk is so full that deleted topics must be purged early, provided that this
 // frees enough space.
-func (d *Disk) IsCrowded(s config.Growth) bool {
-	return d.Full || d.Total > 0 && d.Used() > d.share(s.PurgeFill)
+func (d *Disk) IsOverPurgeLimit(s config.Growth) bool {
+	return d.Full || d.Total > 0 && d.Used() > d.bytesAtPercent(s.PurgeFill)
 }
 
 // MayPurge reports whether the disk is full enough that deleted topics may have to be purged. PurgeForSpace then
 // needs the sizes of the disk's topics.
-func (d *Disk) MayPurge(s config.Growth) bool { return d.IsCrowded(s) || d.stopsWaiting(s) }
+func (d *Disk) MayPurge(s config.Growth) bool { return d.IsOverPurgeLimit(s) || d.isOverGroupsLimit(s) }
 
 // isOverGroupsLimit reports whether the disk is so full that topics whose retention waits for consumer groups
 // (`retention.groups`) may reject producers.
-func (d *Disk) stopsWaiting(s config.Growth) bool {
-	return d.Total > 0 && d.Used() >= d.share(s.GroupsFill)
+func (d *Disk) isOverGroupsLimit(s config.Growth) bool {
+	return d.Total > 0 && d.Used() >= d.bytesAtPercent(s.GroupsFill)
 }
 
 // Purge lists deleted topics that are to be removed permanently, with the reason.
@@ -46,16 +46,16 @@ func Expired(image *meta.Image, now kafka.Timestamp) Purge {
 // PurgeForSpace returns the deleted topics to purge, oldest first, for the first broker that is short of disk space
 // or open files. `needed` is Plan.SpaceNeeded. Disk reports from before the metadata offset `since` are ignored,
 // because they do not show the space that the last purge freed.
-func Crowding(in Input, cramped map[kafka.BrokerID]int64, since kafka.Offset) Purge {
+func PurgeForSpace(in Input, needed map[kafka.BrokerID]int64, since kafka.Offset) Purge {
 	image, disks := in.Image, in.Disks
 	for _, id := range slices.Sorted(maps.Keys(disks)) {
 		d := disks[id]
 		if d.Applied < since {
 			continue
 		}
-		purge := Purge{relieving(in, d), fmt.Sprintf("the disk of broker %d is %d %% full", id, d.Percent())}
-		if len(purge.Topics) == 0 && cramped[id] > 0 {
-			purge = Purge{oldestWith(image, d, cramped[id]), fmt.Sprintf("broker %d needs the room for the replicas of a dead broker", id)}
+		purge := Purge{topicsToFreeDisk(in, d), fmt.Sprintf("the disk of broker %d is %d %% full", id, d.Percent())}
+		if len(purge.Topics) == 0 && needed[id] > 0 {
+			purge = Purge{oldestTotaling(image, d, needed[id]), fmt.Sprintf("broker %d needs the room for the replicas of a dead broker", id)}
 		}
 		if len(purge.Topics) == 0 && d.LacksFiles {
 			purge = Purge{oldestOn(image, id), fmt.Sprintf("broker %d has reached its limit of open files", id)}
@@ -69,35 +69,35 @@ func Crowding(in Input, cramped map[kafka.BrokerID]int64, since kafka.Offset) Pu
 
 // topicsToFreeDisk returns the deleted topics whose purge would bring the disk below the purge limit. If that is
 // impossible or unnecessary, it returns the topics whose purge would let blocked writes resume, if any.
-func relieving(in Input, d *Disk) []*meta.Topic {
-	if !d.IsCrowded(in.Settings) {
-		return reopening(in, d)
+func topicsToFreeDisk(in Input, d *Disk) []*meta.Topic {
+	if !d.IsOverPurgeLimit(in.Settings) {
+		return topicsToResumeWrites(in, d)
 	}
 	forWrites := int64(1)
 	if d.Full {
 		forWrites = max(1, d.Wanted-d.Free)
 	}
-	list := oldestWith(in.Image, d, max(forWrites, d.Used()-d.share(in.Settings.PurgeFill)))
+	list := oldestTotaling(in.Image, d, max(forWrites, d.Used()-d.bytesAtPercent(in.Settings.PurgeFill)))
 	if len(list) == 0 && d.Full {
-		return oldestWith(in.Image, d, forWrites)
+		return oldestTotaling(in.Image, d, forWrites)
 	}
 	if len(list) == 0 {
-		return reopening(in, d)
+		return topicsToResumeWrites(in, d)
 	}
 	return list
 }
 
 // topicsToResumeWrites returns the deleted topics whose purge would free enough of the disk for topics with
 // `retention.groups` to accept writes again.
-func reopening(in Input, d *Disk) []*meta.Topic {
+func topicsToResumeWrites(in Input, d *Disk) []*meta.Topic {
 	waits := func(t TopicSizes) bool {
 		topic := in.Image.Served().TopicByID(t.ID)
 		return topic != nil && config.ParseGroups(topic.Configs[config.GroupsKey]) != ""
 	}
-	if !d.stopsWaiting(in.Settings) || !slices.ContainsFunc(d.Topics, waits) {
+	if !d.isOverGroupsLimit(in.Settings) || !slices.ContainsFunc(d.Topics, waits) {
 		return nil
 	}
-	return oldestWith(in.Image, d, d.Used()-d.share(in.Settings.GroupsFill-config.ReopenPercent)+1)
+	return oldestTotaling(in.Image, d, d.Used()-d.bytesAtPercent(in.Settings.GroupsFill-config.ReopenPercent)+1)
 }
 
 // Percent returns the disk usage in percent, or 0 if it is unknown.
@@ -110,7 +110,7 @@ func (d *Disk) Percent() int {
 
 // oldestTotaling returns the oldest deleted topics that together occupy at least `bytes` on the disk. It returns
 // nil if all deleted topics together occupy less.
-func oldestWith(image *meta.Image, d *Disk, bytes int64) (list []*meta.Topic) {
+func oldestTotaling(image *meta.Image, d *Disk, bytes int64) (list []*meta.Topic) {
 	sizes := d.sizes()
 	for _, t := range image.DeletedTopics() {
 		if sizes[t.ID] == 0 {

@@ -14,7 +14,7 @@ func (l *layout) spread(all bool) {
 	racks, reach := racksOf(l.hosts), l.openRacks()
 	for i := range l.parts {
 		p := &l.parts[i]
-		if !all && !p.Narrowed || p.class == deleted || racksOf(p.to) >= min(len(p.to), reach) || !p.isFree() {
+		if !all && !p.Narrowed || p.class == deleted || racksOf(p.to) >= min(len(p.to), reach) || !p.isMovable() {
 			continue
 		}
 		cause := meta.ReassignBalance
@@ -22,11 +22,11 @@ func (l *layout) spread(all bool) {
 			cause = meta.ReassignSpread
 		}
 		for n := len(p.to) - 1; n >= 0; n-- { // Start with the last replica, so that the preferred leader stays in place.
-			if neighbours(p.to, p.to[n]) == 0 || !p.Narrowed && !l.mayGive(p, p.to[n]) {
+			if countInRack(p.to, p.to[n]) == 0 || !p.Narrowed && !l.mayMoveFrom(p, p.to[n]) {
 				continue
 			}
-			if h := l.best(p, p.to, l.in.Settings.MoveFill); h != nil && neighbours(p.to, h) == 0 {
-				l.exchange(p, n, h, cause)
+			if h := l.bestTarget(p, p.to, l.in.Settings.MoveFill); h != nil && countInRack(p.to, h) == 0 {
+				l.replaceReplica(p, n, h, cause)
 			}
 		}
 		// Keep the partition marked as narrowed while one of the racks is still down.
@@ -36,7 +36,7 @@ func (l *layout) spread(all bool) {
 
 // openRacks returns the number of racks that have a live broker that is not being emptied.
 func (l *layout) openRacks() int {
-	return racksOf(slices.DeleteFunc(slices.Clone(l.hosts), func(h *host) bool { return h.state != open }))
+	return racksOf(slices.DeleteFunc(slices.Clone(l.hosts), func(h *host) bool { return h.state != hostOpen }))
 }
 
 // isNarrow reports whether the replicas span fewer racks than they could, given that `racks` racks are available.

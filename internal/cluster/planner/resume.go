@@ -13,10 +13,10 @@ import (
 // It returns nil if a new plan is needed: a broker has changed, a reassignment outside the plan is running, a disk
 // might get too full, or nothing is left to do. Only a new plan can establish that a balance has ended.
 func (p *Plan) Resume(in Input) *Plan {
-	if !p.layout.holdsFor(in) {
+	if !p.layout.isValidFor(in) {
 		return nil
 	}
-	rest := &Plan{Stuck: p.Stuck, WaitsFor: p.WaitsFor, Cramped: p.Cramped, layout: p.layout, image: in.Image}
+	rest := &Plan{Stuck: p.Stuck, WaitsFor: p.WaitsFor, SpaceNeeded: p.SpaceNeeded, layout: p.layout, image: in.Image}
 	rest.Moves = make([]Move, 0, len(p.Moves))
 	for n, list := range [][]Move{p.Running, p.Moves} {
 		for _, m := range list {
@@ -49,14 +49,14 @@ func countMoving(image *meta.Image) (n int) {
 
 // isValidFor reports whether the brokers, the partition count, the deleted topics, the settings and the balance
 // request in `in` are the same as when the layout was built.
-func (l *layout) holdsFor(in Input) bool {
+func (l *layout) isValidFor(in Input) bool {
 	was, is := l.in.Image, in.Image
 	isSame := func(a, b *host) bool {
-		return a.id == b.id && a.rack == b.rack && a.state == b.state && a.silent == b.silent && a.demoted == b.demoted &&
+		return a.id == b.id && a.rack == b.rack && a.state == b.state && a.noReport == b.noReport && a.demoted == b.demoted &&
 			a.isFull() == b.isFull() && slices.Equal(a.unreached, b.unreached) && was.Broker(a.id).IsLive() == is.Broker(b.id).IsLive()
 	}
 	return l.in.Settings == in.Settings && was.IsBalancing() == is.IsBalancing() && was.PartitionCount() == is.PartitionCount() &&
-		was.DeletedVolume() == is.DeletedVolume() && slices.EqualFunc(l.hosts, newHosts(in), isSame)
+		was.DeletedTotals() == is.DeletedTotals() && slices.EqualFunc(l.hosts, newHosts(in), isSame)
 }
 
 // hasRoom reports whether the running moves and the next moves fit into the currently free disk space. The estimate
@@ -65,14 +65,14 @@ func (l *layout) holdsFor(in Input) bool {
 func (p *Plan) hasRoom(in Input) bool {
 	coming := map[kafka.BrokerID]int64{}
 	for _, m := range slices.Concat(p.Running, p.Next()) {
-		for _, id := range m.Arrivals() {
+		for _, id := range m.NewReplicas() {
 			coming[id] += m.size
 		}
 	}
 	for id, bytes := range coming {
 		h := host{disk: in.Disks[id]}
 		if h.disk != nil {
-			h.used = h.disk.Used() + p.layout.host(id).lacking
+			h.used = h.disk.Used() + p.layout.host(id).lagBytes
 		}
 		if !h.fits(bytes, in.Settings.MoveFill) {
 			return false

@@ -30,7 +30,7 @@ func (c *cluster) racks(brokers ids) int {
 // missed are the brokers that are down and have replicas.
 func (c *cluster) missed() (list ids) {
 	for _, b := range c.image.Hosts() {
-		if b.Fenced && c.image.ShareOf(b.ID).Replicas > 0 {
+		if b.Fenced && c.image.LoadOf(b.ID).Replicas > 0 {
 			list = append(list, b.ID)
 		}
 	}

@@ -13,8 +13,8 @@ type Stall uint8
 
 // These are the values of Stall. Zero means that the reassignment is not stalled.
 const (
-	StallIdle Stall = iota + 1 // No data arrives at the new replicas.
-	Losing                     // The partition grows at least as fast as it is copied.
+	StallIdle     Stall = iota + 1 // No data arrives at the new replicas.
+	StallOutpaced                  // The partition grows at least as fast as it is copied.
 )
 
 const (
@@ -23,66 +23,66 @@ const (
 	IdleTimeout = 30 * time.Second
 	// outpacedWindow is the period within which the bytes left to copy must decrease. Otherwise the reassignment
 	// counts as too slow.
-	losingAfter = 5 * time.Minute
+	outpacedWindow = 5 * time.Minute
 	// bytesBetweenFetches is how much data may pass the throttle between two fetches of the same reassignment: one
 	// large batch for each of the broker's concurrent reassignments.
-	turnBytes = movesPerBroker << 20
+	bytesBetweenFetches = movesPerBroker << 20
 )
 
 // ProgressTracker holds the observed progress of each running reassignment. The zero value is ready to use.
-type Watch map[kafka.TopicIDPartition]watched
+type ProgressTracker map[kafka.TopicIDPartition]moveProgress
 
-type watched struct {
-	target []kafka.BrokerID
-	held   int64     // copied is the total size of the target replicas that are not in sync yet.
-	heldAt time.Time // copiedAt is when `copied` last changed.
-	left   int64     // left is the number of bytes that remained to be copied at the time leftAt.
-	leftAt time.Time
-	losing bool // outpaced is true if `left` did not decrease during the last outpacedWindow.
-	stall  Stall
+type moveProgress struct {
+	target   []kafka.BrokerID
+	copied   int64     // copied is the total size of the target replicas that are not in sync yet.
+	copiedAt time.Time // copiedAt is when `copied` last changed.
+	left     int64     // left is the number of bytes that remained to be copied at the time leftAt.
+	leftAt   time.Time
+	outpaced bool // outpaced is true if `left` did not decrease during the last outpacedWindow.
+	stall    Stall
 }
 
 // After returns the tracker updated with the replica sizes in `plan`. A nil plan means that no reassignment is
 // running.
-func (w Watch) After(plan *Plan, now time.Time) Watch {
+func (w ProgressTracker) After(plan *Plan, now time.Time) ProgressTracker {
 	if plan == nil {
 		return nil
 	}
-	l, next := plan.layout, Watch{}
-	timeout := IdleTimeout + turnBytes*time.Second/time.Duration(max(1, l.in.Settings.MoveRate))
+	l, next := plan.layout, ProgressTracker{}
+	timeout := IdleTimeout + bytesBetweenFetches*time.Second/time.Duration(max(1, l.in.Settings.MoveRate))
 	for i := range l.parts {
 		p := &l.parts[i]
 		if !p.IsReassigning() {
 			continue
 		}
 		var held, left int64
-		for _, h := range l.behind(p) {
+		for _, h := range l.laggingTargets(p) {
 			size := l.sizes[Replica{p.id(), h.id}]
 			held += size
 			left += p.size - size
 		}
 		x := w[p.id()]
 		if !slices.Equal(x.target, p.Target()) {
-			x = watched{target: p.Target(), held: held, heldAt: now, left: left, leftAt: now}
+			x = moveProgress{target: p.Target(), copied: held, copiedAt: now, left: left, leftAt: now}
 		}
 		next[p.id()] = x.after(held, left, now, timeout)
 	}
 	return next
 }
 
-func (x watched) after(held, left int64, now time.Time, timeout time.Duration) watched {
-	if held != x.held {
-		x.held, x.heldAt = held, now
+func (x moveProgress) after(held, left int64, now time.Time, timeout time.Duration) moveProgress {
+	if held != x.copied {
+		x.copied, x.copiedAt = held, now
 	}
-	if now.Sub(x.leftAt) >= max(losingAfter, timeout) {
-		x.losing = left >= x.left
+	if now.Sub(x.leftAt) >= max(outpacedWindow, timeout) {
+		x.outpaced = left >= x.left
 		x.left, x.leftAt = left, now
 	}
 	switch {
-	case now.Sub(x.heldAt) >= timeout:
+	case now.Sub(x.copiedAt) >= timeout:
 		x.stall = StallIdle
-	case x.losing && left >= x.left:
-		x.stall = Losing
+	case x.outpaced && left >= x.left:
+		x.stall = StallOutpaced
 	default:
 		x.stall = 0
 	}
@@ -90,7 +90,7 @@ func (x watched) after(held, left int64, now time.Time, timeout time.Duration) w
 }
 
 // Stalls returns the stalled reassignments, for use as Input.Stalls.
-func (w Watch) Stalls() map[kafka.TopicIDPartition]Stall {
+func (w ProgressTracker) Stalls() map[kafka.TopicIDPartition]Stall {
 	stalls := map[kafka.TopicIDPartition]Stall{}
 	for id, x := range w {
 		if x.stall != 0 {
@@ -101,14 +101,14 @@ func (w Watch) Stalls() map[kafka.TopicIDPartition]Stall {
 }
 
 // laggingTargets returns the brokers in a reassignment's target that are not in the ISR yet.
-func (l *layout) behind(p *part) []*host {
+func (l *layout) laggingTargets(p *plannedPartition) []*host {
 	return slices.DeleteFunc(l.hostsOf(p.Target()), func(h *host) bool { return p.InSync(h.id) })
 }
 
 // whyStalled returns why a running reassignment is stuck, or nil if it makes progress. If all lagging target
 // replicas are on full disks, it reports DiskFull immediately, without waiting for a stall to be observed.
-func (l *layout) whyStalled(p *part) *Stuck {
-	behind, stall := l.behind(p), l.in.Stalls[p.id()]
+func (l *layout) whyStalled(p *plannedPartition) *Stuck {
+	behind, stall := l.laggingTargets(p), l.in.Stalls[p.id()]
 	withRoom := slices.DeleteFunc(slices.Clone(behind), (*host).isFull)
 	because := func(why Obstacle, h *host) *Stuck {
 		return &Stuck{Topic: p.topic, Partition: p.Index, Why: why, Broker: h.id}
@@ -121,7 +121,7 @@ func (l *layout) whyStalled(p *part) *Stuck {
 		return because(DiskFull, behind[0])
 	case stall == 0:
 		return nil
-	case stall == Losing:
+	case stall == StallOutpaced:
 		return because(TooSlow, withRoom[0])
 	case p.Leader == kafka.NoBroker:
 		return because(NoLeader, leader)
@@ -130,7 +130,7 @@ func (l *layout) whyStalled(p *part) *Stuck {
 	}
 	for _, h := range append(withRoom, leader) {
 		switch {
-		case h.silent || !l.in.Image.Broker(h.id).IsLive():
+		case h.noReport || !l.in.Image.Broker(h.id).IsLive():
 			return because(BrokerAway, h)
 		case h != leader && h.disk != nil && h.disk.LacksFiles:
 			return because(LacksFiles, h)
@@ -143,8 +143,8 @@ func (l *layout) whyStalled(p *part) *Stuck {
 // listed.
 func (l *layout) listStalled(plan *Plan) {
 	for i := range l.parts {
-		if p := &l.parts[i]; p.holdUp != nil && p.cause == meta.NotPlanned && p.urgency() == urgencies {
-			plan.Stuck = append(plan.Stuck, *p.holdUp)
+		if p := &l.parts[i]; p.blocker != nil && p.cause == meta.NotPlanned && p.urgency() == urgencyNone {
+			plan.Stuck = append(plan.Stuck, *p.blocker)
 		}
 	}
 }

@@ -79,7 +79,7 @@ func TestStalls_AreListedAndGiveTheirPlace(t *testing.T) {
 }
 
 func (c *cluster) watchFor(d time.Duration, each func(*cluster, *planner.Input)) (plan *planner.Plan) {
-	var watch planner.Watch
+	var watch planner.ProgressTracker
 	for passed := time.Duration(0); passed < d; passed += 10 * time.Second {
 		in := c.input()
 		in.Stalls = watch.Stalls()

@@ -63,13 +63,13 @@ type BrokerStatus struct {
 	RetainedReplicas int `json:"spares,omitempty"`
 	// Strays is the number of stray log directories. An operator must inspect them, because they may hold the only
 	// copy of lost records.
-	Strays int   `json:"strays,omitempty"`
-	Now    Share `json:"now"`
-	After  Share `json:"after"`
+	Strays int        `json:"strays,omitempty"`
+	Now    BrokerLoad `json:"now"`
+	After  BrokerLoad `json:"after"`
 }
 
 // BrokerLoad counts the replicas, preferred leaderships and bytes on one broker.
-type Share struct {
+type BrokerLoad struct {
 	Replicas int   `json:"replicas"`
 	Leaders  int   `json:"leaders"`
 	Bytes    int64 `json:"bytes"`
@@ -155,8 +155,8 @@ func (l *layout) moveStatuses(moves []Move) []MoveStatus {
 		switch {
 		case m.To == nil:
 			s.To, s.Cause = s.From, "cancel"
-		case m.holdUp != nil:
-			s.Waits = m.holdUp.Reason()
+		case m.blocker != nil:
+			s.Waits = m.blocker.Reason()
 		case p.Leader == kafka.NoBroker:
 			s.Waits = Stuck{Why: NoLeader}.Reason()
 		case down >= 0:
@@ -170,21 +170,21 @@ func (l *layout) moveStatuses(moves []Move) []MoveStatus {
 func (l *layout) brokerStatuses() []BrokerStatus {
 	list, at := make([]BrokerStatus, len(l.hosts)), map[kafka.BrokerID]*BrokerStatus{}
 	for i, h := range l.hosts {
-		b, share := l.in.Image.Broker(h.id), l.in.Image.ShareOf(h.id)
+		b, share := l.in.Image.Broker(h.id), l.in.Image.LoadOf(h.id)
 		list[i] = BrokerStatus{ID: h.id, Rack: b.Rack, State: "up", Stage: l.in.Image.DepartureOf(h.id).Stage.String(), DiskPercent: -1,
-			DownMs: l.in.Down[h.id].Milliseconds(), Now: Share{Replicas: share.Replicas, Leaders: share.Preferred},
-			After: Share{Replicas: h.replicas, Leaders: h.leaders[heavy] + h.leaders[light] + h.leaders[internal]}}
+			DownMs: l.in.Down[h.id].Milliseconds(), Now: BrokerLoad{Replicas: share.Replicas, Leaders: share.Preferred},
+			After: BrokerLoad{Replicas: h.replicas, Leaders: h.leaders[heavy] + h.leaders[light] + h.leaders[internal]}}
 		switch {
-		case h.state == dead:
+		case h.state == hostDead:
 			list[i].State = "dead"
 		case !b.IsLive():
 			list[i].State = "down"
 		}
 		if d := h.disk; d != nil && d.Total > 0 {
-			list[i].DiskPercent, list[i].Crowded = d.Percent(), d.Full || d.Used() > d.share(l.in.Settings.MoveFill)
+			list[i].DiskPercent, list[i].Crowded = d.Percent(), d.Full || d.Used() > d.bytesAtPercent(l.in.Settings.MoveFill)
 		}
 		if d := l.in.Disks[h.id]; d != nil {
-			list[i].RetainedReplicas, list[i].Strays = d.Kept(), d.Strays
+			list[i].RetainedReplicas, list[i].Strays = d.RetainedCount(), d.Strays
 		}
 		at[h.id] = &list[i]
 	}
@@ -291,7 +291,7 @@ func DescribeDeletions(in Input, all bool) Deletions {
 	}
 	sizes := map[kafka.TopicID]int64{}
 	for _, id := range slices.Sorted(maps.Keys(in.Disks)) {
-		if in.Disks[id].IsCrowded(in.Settings) {
+		if in.Disks[id].IsOverPurgeLimit(in.Settings) {
 			out.Crowded = append(out.Crowded, id)
 		}
 		for topic, n := range in.Disks[id].sizes() {

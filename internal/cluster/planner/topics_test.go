@@ -78,7 +78,7 @@ func TestPurge_OnlyWhereThatMakesTheRoom(t *testing.T) {
 			in := c.input()
 			in.Disks[3].Full, in.Disks[3].Wanted = x.wanted > 0, x.wanted*mib
 			var got []int
-			for _, gone := range planner.Crowding(in, planner.Make(in).Cramped, 0).Topics {
+			for _, gone := range planner.PurgeForSpace(in, planner.Make(in).SpaceNeeded, 0).Topics {
 				got = append(got, slices.Index(c.image.DeletedTopics(), gone))
 			}
 			if !slices.Equal(got, x.want) {

@@ -14,16 +14,16 @@ import (
 type Values = map[string]string
 
 // BrokerValues holds one broker's own retention, compaction, durability and min ISR settings.
-type Host struct {
-	ID      kafka.BrokerID
-	Unheard bool   // Unreported is true if the broker has not yet reported its configuration file to the controller.
-	File    Values // File holds the values from the configuration file, including command-line flags and environment variables.
-	Dynamic Values // Dynamic holds the dynamic configuration that was set for this broker only.
+type BrokerValues struct {
+	ID         kafka.BrokerID
+	Unreported bool   // Unreported is true if the broker has not yet reported its configuration file to the controller.
+	File       Values // File holds the values from the configuration file, including command-line flags and environment variables.
+	Dynamic    Values // Dynamic holds the dynamic configuration that was set for this broker only.
 }
 
 // configured returns the broker's own value for a setting, and whether it has one. A per-broker dynamic value takes
 // precedence over the file.
-func (h Host) states(key string) (string, bool) {
+func (h BrokerValues) configured(key string) (string, bool) {
 	if value, set := h.Dynamic[key]; set {
 		return value, true
 	}
@@ -33,8 +33,8 @@ func (h Host) states(key string) (string, bool) {
 
 // standalone returns the value that the broker would use if the cluster had no default: its own value, or else the
 // built-in default.
-func (h Host) alone(key string) string {
-	if value, set := h.states(key); set {
+func (h BrokerValues) standalone(key string) string {
+	if value, set := h.configured(key); set {
 		return value
 	}
 	return config.BuiltIn(key)
@@ -44,7 +44,7 @@ func (h Host) alone(key string) string {
 // overrides.
 type Defaults struct {
 	Cluster Values // Cluster holds the cluster-wide dynamic defaults.
-	Hosts   []Host
+	Hosts   []BrokerValues
 	// Stored holds the defaults that the metadata has derived from the brokers' files. It is nil until the first
 	// are stored, and each broker uses its own defaults until then.
 	Stored Values
@@ -61,9 +61,9 @@ func Read(image *meta.Image) Defaults {
 		maps.Copy(d.Stored, stored.Values)
 	}
 	for _, b := range image.Hosts() {
-		h := Host{ID: b.ID, Unheard: true, Dynamic: config.PolicyIn(image.Config(meta.BrokerResource(b.ID)))}
+		h := BrokerValues{ID: b.ID, Unreported: true, Dynamic: config.PolicyIn(image.Config(meta.BrokerResource(b.ID)))}
 		if stated := image.Stated(b.ID); stated != nil {
-			h.Unheard, h.File = false, stated.Values
+			h.Unreported, h.File = false, stated.Values
 		}
 		d.Hosts = append(d.Hosts, h)
 	}
@@ -72,17 +72,17 @@ func Read(image *meta.Image) Defaults {
 
 // WithFile returns d as it is after broker `id` has reported the values in its configuration file.
 func (d Defaults) WithFile(id kafka.BrokerID, file Values) Defaults {
-	return d.withHost(id, func(h *Host) { h.Unheard, h.File = false, file })
+	return d.withHost(id, func(h *BrokerValues) { h.Unreported, h.File = false, file })
 }
 
 // WithDynamic returns d as it is after the per-broker dynamic configuration of broker `id` was replaced by
 // `settings`.
 func (d Defaults) WithDynamic(id kafka.BrokerID, settings map[string]string) Defaults {
-	return d.withHost(id, func(h *Host) { h.Dynamic = config.PolicyIn(settings) })
+	return d.withHost(id, func(h *BrokerValues) { h.Dynamic = config.PolicyIn(settings) })
 }
 
-func (d Defaults) withHost(id kafka.BrokerID, change func(*Host)) Defaults {
-	i := slices.IndexFunc(d.Hosts, func(h Host) bool { return h.ID == id })
+func (d Defaults) withHost(id kafka.BrokerID, change func(*BrokerValues)) Defaults {
+	i := slices.IndexFunc(d.Hosts, func(h BrokerValues) bool { return h.ID == id })
 	if i < 0 {
 		return d
 	}
@@ -93,8 +93,8 @@ func (d Defaults) withHost(id kafka.BrokerID, change func(*Host)) Defaults {
 		if next.filesKeepLess(key, d) {
 			next.lowered = append(slices.Clip(next.lowered), key)
 		}
-		if _, noted := d.Stored[agreedBefore+key]; !noted && d.outlivesFiles(key) {
-			next.Stored[agreedBefore+key] = d.ofFilesAlone(key)
+		if _, noted := d.Stored[previousPrefix+key]; !noted && d.storedKeepsMore(key) {
+			next.Stored[previousPrefix+key] = d.safestStandalone(key)
 		}
 	}
 	return next
@@ -104,20 +104,20 @@ func (d Defaults) withHost(id kafka.BrokerID, change func(*Host)) Defaults {
 // files said before one of them changed. For example, suppose a removed broker left a stored retention of -1 and
 // all files say one hour. If one file's value is raised or lost and then returns to one hour, that must not count
 // as lowering the retention.
-const agreedBefore = "before."
+const previousPrefix = "before."
 
-func (d Defaults) allState(key string) bool { return len(d.stated(key)) == len(d.Hosts) }
+func (d Defaults) allConfigure(key string) bool { return len(d.configuredValues(key)) == len(d.Hosts) }
 
 // storedKeepsMore reports whether every broker sets a value for `key`, and the stored default keeps more data than
 // all these values.
-func (d Defaults) outlivesFiles(key string) bool {
-	return d.Stored != nil && key != config.MinISRKey && d.allState(key) && d.fromFiles(key) != safest(key, d.stated(key))
+func (d Defaults) storedKeepsMore(key string) bool {
+	return d.Stored != nil && key != config.MinISRKey && d.allConfigure(key) && d.fromFiles(key) != safest(key, d.configuredValues(key))
 }
 
 // safestStandalone returns, among the values that the brokers would use if the cluster had no default, the one that
 // keeps the most data.
-func (d Defaults) ofFilesAlone(key string) string {
-	values, _ := d.opinions(key)
+func (d Defaults) safestStandalone(key string) string {
+	values, _ := d.standaloneValues(key)
 	return safest(key, values)
 }
 
@@ -128,27 +128,27 @@ func (d Defaults) filesKeepLess(key string, before Defaults) bool {
 	if key == config.MinISRKey { // Min ISR deletes nothing, so its default changes as soon as all files agree.
 		return true
 	}
-	now := d.ofFilesAlone(key)
+	now := d.safestStandalone(key)
 	isBelow := func(earlier string) bool { return Safer(key, earlier, now) != now }
-	agreed, noted := before.Stored[agreedBefore+key]
-	return isBelow(before.ofFilesAlone(key)) && (!noted || isBelow(agreed))
+	agreed, noted := before.Stored[previousPrefix+key]
+	return isBelow(before.safestStandalone(key)) && (!noted || isBelow(agreed))
 }
 
 // changedSince returns the settings whose value on this broker differs from `before`. A broker's first report
 // counts as no change, so that a broker that replaces a lost broker cannot lower a default that the lost broker had
 // kept high.
-func (h Host) changedSince(before Host) []string {
+func (h BrokerValues) changedSince(before BrokerValues) []string {
 	return slices.DeleteFunc(config.PolicyKeys(), func(key string) bool {
-		was, wasSet := before.states(key)
-		is, isSet := h.states(key)
-		return before.Unheard || was == is && wasSet == isSet
+		was, wasSet := before.configured(key)
+		is, isSet := h.configured(key)
+		return before.Unreported || was == is && wasSet == isSet
 	})
 }
 
 // Unreported returns the brokers that have not yet reported their configuration files to the controller.
-func (d Defaults) Unheard() (ids []kafka.BrokerID) {
+func (d Defaults) Unreported() (ids []kafka.BrokerID) {
 	for _, h := range d.Hosts {
-		if h.Unheard {
+		if h.Unreported {
 			ids = append(ids, h.ID)
 		}
 	}
@@ -156,9 +156,9 @@ func (d Defaults) Unheard() (ids []kafka.BrokerID) {
 }
 
 // configuredValues returns the values of `key` on those brokers that set it explicitly.
-func (d Defaults) stated(key string) (values []string) {
+func (d Defaults) configuredValues(key string) (values []string) {
 	for _, h := range d.Hosts {
-		if value, set := h.states(key); set {
+		if value, set := h.configured(key); set {
 			values = append(values, value)
 		}
 	}
@@ -198,7 +198,7 @@ func (d Defaults) inForce(key string) string {
 // fromFiles returns the default that applies if the cluster has no dynamic default: the safest of the stored
 // default and the brokers' own values. It must not be used for min ISR.
 func (d Defaults) fromFiles(key string) string {
-	return safest(key, append(d.stated(key), d.stored(key)))
+	return safest(key, append(d.configuredValues(key), d.stored(key)))
 }
 
 // stored returns the stored default of a setting. If the value is missing, it returns the value that keeps all
@@ -220,18 +220,18 @@ func put(values Values, key, value string) {
 // has not reported its file, because that file may keep more data. `minISR` is the value in the controller's file,
 // or "", which was in force before the first defaults were stored.
 func (d Defaults) Settled(minISR string) Defaults {
-	if len(d.Hosts) == 0 || len(d.Unheard()) > 0 {
+	if len(d.Hosts) == 0 || len(d.Unreported()) > 0 {
 		return d
 	}
 	if d.Stored == nil {
-		d.Stored, d.lowered = d.first(minISR), config.PolicyKeys()
+		d.Stored, d.lowered = d.initial(minISR), config.PolicyKeys()
 	}
 	next := Values{}
 	for _, key := range config.PolicyKeys() {
 		put(next, key, d.next(key))
-		decided := d.allState(key) && !slices.ContainsFunc(d.stated(key), func(v string) bool { return v != next[key] })
-		if before, noted := d.Stored[agreedBefore+key]; noted && !decided && next[key] == d.stored(key) {
-			next[agreedBefore+key] = before
+		decided := d.allConfigure(key) && !slices.ContainsFunc(d.configuredValues(key), func(v string) bool { return v != next[key] })
+		if before, noted := d.Stored[previousPrefix+key]; noted && !decided && next[key] == d.stored(key) {
+			next[previousPrefix+key] = before
 		}
 	}
 	d.Stored, d.lowered = next, nil
@@ -240,12 +240,12 @@ func (d Defaults) Settled(minISR string) Defaults {
 
 // initial returns the first defaults to store: for each setting, the safest value that any broker uses. Min ISR is
 // taken from `minISR`.
-func (d Defaults) first(minISR string) Values {
+func (d Defaults) initial(minISR string) Values {
 	values := Values{}
 	for _, key := range config.PolicyKeys() {
 		value := minISR
 		if key != config.MinISRKey {
-			value = d.ofFilesAlone(key)
+			value = d.safestStandalone(key)
 		}
 		put(values, key, value)
 	}
@@ -253,7 +253,7 @@ func (d Defaults) first(minISR string) Values {
 }
 
 func (d Defaults) next(key string) string {
-	stated := d.stated(key)
+	stated := d.configuredValues(key)
 	switch {
 	case len(stated) == 0:
 		return Safer(key, d.stored(key), config.BuiltIn(key))

@@ -15,7 +15,7 @@ import (
 // is in force although no broker's file has that value. A message names the value in force and where it comes from.
 func (d Defaults) Differences() (lines []string) {
 	for _, key := range config.PolicyKeys() {
-		values, who := d.opinions(key)
+		values, who := d.standaloneValues(key)
 		var parts []string
 		for _, value := range values {
 			parts = append(parts, fmt.Sprintf("%s on %s", Text(key, value), brokersText(who[value])))
@@ -41,7 +41,7 @@ func (d Defaults) Differences() (lines []string) {
 // isLeftOver reports whether the value in force is a stored default that keeps more data than any broker's own
 // value. That happens, for example, after the broker that had this value has left.
 func (d Defaults) isLeftOver(key string) bool {
-	values, _ := d.opinions(key)
+	values, _ := d.standaloneValues(key)
 	if d.Stored == nil || len(values) == 0 || d.inForce(key) != d.stored(key) || slices.Contains(values, d.stored(key)) {
 		return false
 	}
@@ -64,13 +64,13 @@ func advice(key, alone string) string {
 
 // standaloneValues returns the distinct values that the brokers would use if the cluster had no default, in broker
 // order, and the brokers that have each value.
-func (d Defaults) opinions(key string) (values []string, who map[string][]kafka.BrokerID) {
+func (d Defaults) standaloneValues(key string) (values []string, who map[string][]kafka.BrokerID) {
 	who = map[string][]kafka.BrokerID{}
 	for _, h := range d.Hosts {
-		if h.Unheard {
+		if h.Unreported {
 			continue
 		}
-		value := h.alone(key)
+		value := h.standalone(key)
 		if !slices.Contains(values, value) {
 			values = append(values, value)
 		}
@@ -122,7 +122,7 @@ func brokersText(ids []kafka.BrokerID) string {
 
 // PerBrokerWarning returns the warning that is shown when a retention, compaction or durability default is changed
 // for a single broker.
-func OfOneBroker(key string) string {
+func PerBrokerWarning(key string) string {
 	return key + " of a single broker counts like a line in its file, and concerns every replica of its topics: set it for all " +
 		"brokers, or for a topic"
 }

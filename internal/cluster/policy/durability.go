@@ -19,23 +19,23 @@ func MayDifferInDurability(image *meta.Image, t *meta.Topic) bool {
 	}
 	d := Read(image)
 	shared, set := d.Cluster[config.DurabilityKey]
-	return !set || slices.ContainsFunc(d.Hosts, func(h Host) bool { return d.durabilityOn(h) != shared })
+	return !set || slices.ContainsFunc(d.Hosts, func(h BrokerValues) bool { return d.durabilityOn(h) != shared })
 }
 
 // durabilityOn returns the default durability mode that a broker uses until the first defaults are stored in the
 // metadata.
-func (d Defaults) durabilityOn(h Host) string {
+func (d Defaults) durabilityOn(h BrokerValues) string {
 	_, own := h.Dynamic[config.DurabilityKey]
 	if shared, set := d.Cluster[config.DurabilityKey]; set && !own {
 		return shared
 	}
-	return h.alone(config.DurabilityKey)
+	return h.standalone(config.DurabilityKey)
 }
 
 // DurabilityWarnings returns one warning for each broker of an older version that defaults to page-cache mode while
 // another broker defaults to fsync. Such a broker never fsyncs as a follower, so the leader acknowledges no writes
 // until the follower has left the ISR.
-func (d Defaults) Stalls(isOlder func(kafka.BrokerID) bool) (lines []string) {
+func (d Defaults) DurabilityWarnings(isOlder func(kafka.BrokerID) bool) (lines []string) {
 	fsync := config.DurabilityFsync.String()
 	var waiting, cached []kafka.BrokerID
 	for _, h := range d.Hosts {

@@ -12,12 +12,12 @@ import (
 // RecordsForDeparture returns the metadata records that make the cluster keep as much data as it does now after the
 // brokers `ids` stop counting, because they are removed, lost, or become controller-only. The records must be
 // committed in the same log entry as that change.
-func Leaving(image *meta.Image, ids ...kafka.BrokerID) (records []meta.Record) {
+func RecordsForDeparture(image *meta.Image, ids ...kafka.BrokerID) (records []meta.Record) {
 	if image.FeatureLevel() < meta.LevelDeletion {
 		return nil
 	}
 	with := Read(image)
-	without := with.except(func(h Host) bool { return slices.Contains(ids, h.ID) })
+	without := with.except(func(h BrokerValues) bool { return slices.Contains(ids, h.ID) })
 	set := func(key, value string) {
 		records = append(records, &meta.Config{Resource: meta.ClusterResource(), Key: key, Value: &value})
 	}
@@ -46,18 +46,18 @@ func Leaving(image *meta.Image, ids ...kafka.BrokerID) (records []meta.Record) {
 // first stored defaults could keep less without them. A founding member that never registered is ignored.
 func mayKeepMore(image *meta.Image, d Defaults, ids []kafka.BrokerID) bool {
 	leaves := func(id kafka.BrokerID) bool { return slices.Contains(ids, id) && !image.Broker(id).IsExpected() }
-	if slices.ContainsFunc(d.Unheard(), leaves) {
+	if slices.ContainsFunc(d.Unreported(), leaves) {
 		return true
 	}
-	with := d.except(func(h Host) bool { return h.Unheard })
-	without := with.except(func(h Host) bool { return slices.Contains(ids, h.ID) })
+	with := d.except(func(h BrokerValues) bool { return h.Unreported })
+	without := with.except(func(h BrokerValues) bool { return slices.Contains(ids, h.ID) })
 	if len(without.Hosts) == 0 {
 		return len(with.Hosts) > 0
 	}
-	return !maps.Equal(with.first(""), without.first(""))
+	return !maps.Equal(with.initial(""), without.initial(""))
 }
 
-func (d Defaults) except(isOut func(Host) bool) Defaults {
+func (d Defaults) except(isOut func(BrokerValues) bool) Defaults {
 	d.Hosts = slices.DeleteFunc(slices.Clone(d.Hosts), isOut)
 	return d
 }

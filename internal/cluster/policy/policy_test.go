@@ -20,9 +20,9 @@ const (
 )
 
 // hosts are brokers 1, 2, ... whose files have these values of a setting.
-func hosts(key string, files ...string) (list []policy.Host) {
+func hosts(key string, files ...string) (list []policy.BrokerValues) {
 	for i, value := range files {
-		h := policy.Host{ID: kafka.BrokerID(i + 1)}
+		h := policy.BrokerValues{ID: kafka.BrokerID(i + 1)}
 		if value != none {
 			h.File = policy.Values{key: value}
 		}
@@ -127,7 +127,7 @@ func TestDefaults_Model(t *testing.T) {
 func TestDefaults_DynamicValues(t *testing.T) {
 	d := policy.Defaults{Hosts: hosts(retention, "-1", "-1")}.Settled("")
 	d.Cluster = policy.Values{retention: "100"}
-	d.Hosts = append(d.Hosts, policy.Host{ID: 3, Unheard: true})
+	d.Hosts = append(d.Hosts, policy.BrokerValues{ID: 3, Unreported: true})
 	for own, want := range map[string]string{"5": "100", "200": "200", "junk": "-1"} {
 		if got := d.WithDynamic(2, policy.Values{retention: own}).InForce()[retention]; got != want {
 			t.Errorf("broker 2 has %s over the cluster's 100: %s, want %s", own, got, want)

@@ -36,7 +36,7 @@ func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.InvalidSet
 		}
 		settings = held
 	}
-	if t.Mirror.IsReturning() {
+	if t.Mirror.IsFailingBack() {
 		// The invalid settings are the same as above.
 		settings, _ = b.Holding("the topic is on its way back to its source").TopicInForce(t.Configs)
 	}
@@ -54,16 +54,16 @@ func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.InvalidSet
 // image. Deletion is suspended in the result while the metadata lacks stored defaults or this broker's file values.
 func Settings(file *config.Broker, self kafka.BrokerID, image *meta.Image) *config.Broker {
 	d := Read(image)
-	b := d.Over(file.InForce(image.Config(meta.ClusterResource()), image.Config(meta.BrokerResource(self))))
+	b := d.ApplyTo(file.InForce(image.Config(meta.ClusterResource()), image.Config(meta.BrokerResource(self))))
 	switch {
 	case image.FeatureLevel() < meta.LevelDeletion:
 		return b
-	case d.Stored == nil && len(d.Unheard()) > 0:
+	case d.Stored == nil && len(d.Unreported()) > 0:
 		return b.Holding(fmt.Sprintf("the cluster has not heard yet what the file of %s keeps. Start it, or remove it with "+
-			"`holdfast cluster unregister`", brokersText(d.Unheard())))
+			"`holdfast cluster unregister`", brokersText(d.Unreported())))
 	case d.Stored == nil:
 		return b.Holding("the cluster has not stored its defaults yet")
-	case isUnstated(file, self, image):
+	case isFileUnreported(file, self, image):
 		return b.Holding("the cluster has not heard yet what this broker's file keeps")
 	}
 	return b
@@ -71,13 +71,13 @@ func Settings(file *config.Broker, self kafka.BrokerID, image *meta.Image) *conf
 
 // IsDeletionHeld reports whether the metadata forbids all brokers to delete data, regardless of their files:
 // deletion is paused, or the first defaults have yet to be stored.
-func HoldsAll(image *meta.Image) bool {
+func IsDeletionHeld(image *meta.Image) bool {
 	return isPaused(image) || image.FeatureLevel() >= meta.LevelDeletion && image.Stored() == nil
 }
 
 // ApplyTo returns a broker's configuration with its own defaults replaced by the cluster's defaults in force. It
 // returns `b` unchanged if no defaults are stored yet.
-func (d Defaults) Over(b *config.Broker) *config.Broker {
+func (d Defaults) ApplyTo(b *config.Broker) *config.Broker {
 	if d.Stored == nil {
 		return b
 	}
@@ -87,14 +87,14 @@ func (d Defaults) Over(b *config.Broker) *config.Broker {
 // MustReportFile reports whether the broker has to report its configuration file to the controller. That is the
 // case if the metadata has different values for the broker or none, or if the stored defaults are out of date, for
 // example after a broker that never reported was removed.
-func Due(file *config.Broker, self kafka.BrokerID, image *meta.Image) bool {
+func MustReportFile(file *config.Broker, self kafka.BrokerID, image *meta.Image) bool {
 	if image.FeatureLevel() < meta.LevelDeletion || !isHost(image, self) {
 		return false
 	}
-	return isUnstated(file, self, image) || !Read(image).IsSettled()
+	return isFileUnreported(file, self, image) || !Read(image).IsSettled()
 }
 
-func isUnstated(file *config.Broker, self kafka.BrokerID, image *meta.Image) bool {
+func isFileUnreported(file *config.Broker, self kafka.BrokerID, image *meta.Image) bool {
 	stated := image.Stated(self)
 	return isHost(image, self) && (stated == nil || !maps.Equal(stated.Values, file.Stated()))
 }

@@ -16,7 +16,7 @@ func Safer(key, x, y string) string {
 	if key == config.MinISRKey {
 		return saferMinISR(x, y)
 	}
-	x, y = readable(key, x), readable(key, y)
+	x, y = canonicalOrSafest(key, x), canonicalOrSafest(key, y)
 	switch key {
 	case config.DurabilityKey:
 		if x == y {
@@ -59,7 +59,7 @@ func limit(text string) uint64 {
 	return n
 }
 
-func readable(key, text string) string {
+func canonicalOrSafest(key, text string) string {
 	if canonical, valid := config.PolicyValue(key, text); valid {
 		return canonical
 	}

@@ -181,7 +181,7 @@ func defaultsOf(b *config.Broker) map[string]string {
 func unpaused(file *config.Broker, self kafka.BrokerID, image *meta.Image) *config.Broker {
 	cluster := maps.Clone(image.Config(meta.ClusterResource()))
 	delete(cluster, config.DeletionPausedKey)
-	return Read(image).Over(file.InForce(cluster, image.Config(meta.BrokerResource(self))))
+	return Read(image).ApplyTo(file.InForce(cluster, image.Config(meta.BrokerResource(self))))
 }
 
 func isPaused(image *meta.Image) bool { return Pauses(image.Config(meta.ClusterResource())) }
@@ -215,7 +215,7 @@ func (d Defaults) used(key string) (values []string) {
 }
 
 // UsedBy returns the effective default of a setting on the broker `h`.
-func (d Defaults) UsedBy(h Host, key string) string {
+func (d Defaults) UsedBy(h BrokerValues, key string) string {
 	_, own := h.Dynamic[key]
 	switch dynamic, set := d.Cluster[key]; {
 	case d.Stored != nil:
@@ -223,5 +223,5 @@ func (d Defaults) UsedBy(h Host, key string) string {
 	case set && !own:
 		return dynamic
 	}
-	return h.alone(key)
+	return h.standalone(key)
 }

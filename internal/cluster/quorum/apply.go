@@ -147,7 +147,7 @@ func (c *core) install(s *pb.Snapshot) error {
 
 // adopt makes a snapshot of another member what is known here.
 func (c *core) adopt(snap snapshot, encoded []byte) error {
-	if err := c.unlessPrevented(c.awaitSnapshot()); err != nil {
+	if err := c.deferIfRetriable(c.awaitSnapshot()); err != nil {
 		return err
 	}
 	if err := c.store.install(snap, encoded); err != nil {

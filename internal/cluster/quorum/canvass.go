@@ -30,13 +30,13 @@ const (
 // observerCheck is the state of a sole voter's startup check that no observer has committed metadata that the voter
 // lacks.
 type observerCheck struct {
-	waits bool // blocksStart is true while startup waits for the check; see IsCompared.
+	blocksStart bool // blocksStart is true while startup waits for the check; see IsCompared.
 	// ahead holds the operator message for each observer that has metadata that this voter lacks.
 	ahead map[kafka.BrokerID]string
 }
 
 // forkMessage returns the operator message about an observer that is ahead of this voter, or "" if there is none.
-func (v *observerCheck) fork() string {
+func (v *observerCheck) forkMessage() string {
 	if len(v.ahead) == 0 {
 		return ""
 	}
@@ -75,7 +75,7 @@ func (q *Quorum) checkObservers(ctx context.Context, opened kafka.Offset) {
 		case <-waiting.Done():
 		}
 	}
-	_ = q.call(ctx, func(c *core) { c.canvass.waits = false }) // The call fails only if the quorum has stopped.
+	_ = q.call(ctx, func(c *core) { c.canvass.blocksStart = false }) // The call fails only if the quorum has stopped.
 	all.Wait()
 }
 
@@ -110,7 +110,7 @@ func (q *Quorum) checkObserver(ctx context.Context, node kafka.BrokerID, opened 
 			delete(c.canvass.ahead, node)
 			settled = true
 		} else if err == nil {
-			settled = c.takeObserved(node, from, p, early)
+			settled = c.compareObserver(node, from, p, early)
 		}
 	})
 	return callErr == nil && settled
@@ -118,10 +118,10 @@ func (q *Quorum) checkObserver(ctx context.Context, node kafka.BrokerID, opened 
 
 // compareObserver reports whether the local log has everything in an observer's reply. If entries are missing, it
 // stops this member when `early` is true, and otherwise logs an error.
-func (c *core) takeObserved(node kafka.BrokerID, from kafka.Offset, p Pulled, early bool) bool {
-	h, err := c.holdings()
+func (c *core) compareObserver(node kafka.BrokerID, from kafka.Offset, p Pulled, early bool) bool {
+	h, err := c.logView()
 	if err == nil {
-		err = h.covers(from, p)
+		err = h.checkContains(from, p)
 	}
 	if err == nil {
 		delete(c.canvass.ahead, node)
@@ -130,7 +130,7 @@ func (c *core) takeObserved(node kafka.BrokerID, from kafka.Offset, p Pulled, ea
 		return err == nil
 	}
 	lacks := fmt.Errorf("broker %d has committed metadata that is not here (%w)", node, err)
-	older := fmt.Errorf("this directory of the only controller is an older copy: %w. %s", lacks, sayWayOut(c.o.Self, node))
+	older := fmt.Errorf("this directory of the only controller is an older copy: %w. %s", lacks, recoveryAdvice(c.o.Self, node))
 	switch leader := p.Leader(); {
 	case early && leader != kafka.NoBroker && leader != c.o.Self: // The cluster has since moved on to other voters.
 		c.failed = c.rolledBack(lacks)

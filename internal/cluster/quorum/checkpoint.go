@@ -13,7 +13,7 @@ import (
 const (
 	snapshotEveryBytes   = 4 << 20
 	snapshotEveryEntries = 10_000
-	snapshotTicks        = 50 // snapshotRetryTicks is the delay before a failed snapshot is retried.
+	snapshotRetryTicks   = 50 // snapshotRetryTicks is the delay before a failed snapshot is retried.
 )
 
 // checkpoint is a metadata snapshot that this member is writing to disk. It is encoded and written outside the Raft
@@ -32,7 +32,7 @@ var errSnapshotSize = errors.New("the metadata is larger than a snapshot may be:
 
 // isRetriableSnapshot reports whether a snapshot failed harmlessly, for example for lack of disk space. The log
 // entries are kept, and the snapshot is retried later.
-func isPrevented(err error) bool {
+func isRetriableSnapshot(err error) bool {
 	return errors.Is(err, vfs.ErrNoSpace) || vfs.NoDescriptor(err) || errors.Is(err, errSnapshotSize)
 }
 
@@ -49,11 +49,11 @@ func (c *core) maybeSnapshot() error {
 }
 
 // trySnapshot takes a snapshot synchronously. After a harmless failure it schedules a retry and returns nil.
-func (c *core) trySnapshot() error { return c.unlessPrevented(c.takeSnapshot()) }
+func (c *core) trySnapshot() error { return c.deferIfRetriable(c.takeSnapshot()) }
 
-func (c *core) unlessPrevented(err error) error {
-	if isPrevented(err) {
-		c.snapshotAt = c.ticks + snapshotTicks
+func (c *core) deferIfRetriable(err error) error {
+	if isRetriableSnapshot(err) {
+		c.snapshotAt = c.ticks + snapshotRetryTicks
 		c.o.Log.Warn("cannot write a metadata snapshot; keeping the entries", "error", err)
 		return nil
 	}
@@ -156,7 +156,7 @@ func (c *core) closeSnapshot(failed bool) error {
 		}
 		return nil
 	}
-	if err := c.unlessPrevented(c.awaitSnapshot()); err != nil {
+	if err := c.deferIfRetriable(c.awaitSnapshot()); err != nil {
 		return err
 	}
 	if c.store.bytes < closingSnapshotBytes || uint64(c.image.Offset()) <= c.store.snapIndex {

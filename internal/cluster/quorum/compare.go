@@ -132,7 +132,7 @@ func (c *core) mayRegister() bool {
 }
 
 // RecallRequests returns the requests that Quorum.Compare would send to the voters now.
-func (s *Stepped) Questions() []Message { return s.c.questions(s.c.memory.answered) }
+func (s *Stepped) RecallRequests() []Message { return s.c.questions(s.c.memory.answered) }
 
 // Recall is the simulation's equivalent of Quorum.Recall.
 func (s *Stepped) Recall(question []byte) ([]byte, error) { return s.c.serveRecall(question) }
@@ -180,13 +180,13 @@ func (q *Quorum) Registrations() (map[kafka.BrokerID]*meta.Broker, error) {
 
 // markForwarded marks a RegisterBroker command as coming from another process. It also records whether that process
 // has taken over the address of the broker's previous incarnation.
-func (q *Quorum) forwarded(ctx context.Context, command controller.Command) controller.Command {
+func (q *Quorum) markForwarded(ctx context.Context, command controller.Command) controller.Command {
 	r, ok := command.(controller.RegisterBroker)
 	if !ok {
 		return command
 	}
 	r.Arrival = controller.Arrival{Forwarded: true}
-	if rival := r.Rival(q.Image()); rival != nil && q.o.InPlace != nil && q.o.InPlace(ctx, rival, r.Endpoints) {
+	if rival := r.LiveIncarnation(q.Image()); rival != nil && q.o.InPlace != nil && q.o.InPlace(ctx, rival, r.Endpoints) {
 		r.Arrival.InPlaceOf = rival.Incarnation
 	}
 	return r

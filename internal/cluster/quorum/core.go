@@ -34,7 +34,7 @@ type core struct {
 	pace     pace
 	standIn  heartbeatResponder
 	memory   memory
-	lineage  lineage
+	lineage  forkCheck
 	canvass  observerCheck
 	assembly assembly
 	followUp followUp
@@ -234,14 +234,14 @@ func (c *core) handle(rd *raft.Ready) error {
 	}
 	if !raft.IsEmptyHardState(rd.HardState) {
 		if rd.HardState.GetVote() != c.store.hard.vote || rd.HardState.GetTerm() != c.store.hard.term {
-			c.standIn.dismiss()
+			c.standIn.disable()
 			c.noteVote(rd.HardState)
 		}
 		if err := c.store.saveVote(rd.HardState); err != nil {
 			return err
 		}
 	}
-	c.standIn.brief(c)
+	c.standIn.update(c)
 	if !raft.IsEmptySnap(rd.Snapshot) {
 		if err := c.install(rd.Snapshot); err != nil {
 			return err
@@ -330,7 +330,7 @@ func (c *core) leaderNode() kafka.BrokerID {
 
 // close ends the core. A failed one writes nothing more.
 func (c *core) close(failed bool) error {
-	c.standIn.dismiss()
+	c.standIn.disable()
 	c.announce(false)
 	c.failWaiting(ErrClosed)
 	err := c.closeSnapshot(failed)

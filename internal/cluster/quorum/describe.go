@@ -39,12 +39,12 @@ func (c *core) describe() *Description {
 	d := &Description{
 		Leader: c.store.membership.node(basic.Lead), Vote: c.store.membership.node(basic.GetVote()), Term: kafka.LeaderEpoch(basic.GetTerm()),
 		HighWatermark: kafka.Offset(basic.GetCommit()) + 1, LogStart: c.store.disk.l.Start(), LogEnd: c.store.durable,
-		Snapshot: kafka.Offset(c.store.snapIndex), Fork: cmp.Or(c.lineage.fork, c.canvass.fork()),
+		Snapshot: kafka.Offset(c.store.snapIndex), Fork: cmp.Or(c.lineage.fork, c.canvass.forkMessage()),
 	}
 	if d.Leader == kafka.NoBroker && c.hint != c.o.Self && c.votes() && c.observing() && c.ticks-c.hintAt < electionTicks {
 		d.Leader = c.hint // a voter that the leader cannot connect to pulls, and campaigns in vain between two entries
 	}
-	d.compared = c.memory.proven && !c.canvass.waits && (c.lineage.checked || c.guardedVoter() == kafka.NoBroker)
+	d.compared = c.memory.proven && !c.canvass.blocksStart && (c.lineage.checked || c.observedSoleVoter() == kafka.NoBroker)
 	ends := map[uint64]kafka.Offset{c.id: c.store.durable}
 	if basic.RaftState == raft.StateLeader {
 		c.node.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {

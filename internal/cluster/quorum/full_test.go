@@ -85,7 +85,7 @@ func TestFullDisk_SnapshotWaits(t *testing.T) {
 	}
 	r.must(create("still", 1))
 	must(t, g.FS.Remove("data/filler"))
-	for range snapshotTicks {
+	for range snapshotRetryTicks {
 		must(t, r.tick(), r.drain())
 	}
 	if r.store.snapIndex == snapIndex {

@@ -31,7 +31,7 @@ const (
 
 // historyChecksum returns the encoded count and checksum of at most `most` entries that end at `index`. It returns
 // nil if `entries` does not contain that index.
-func sumBefore(entries []*pb.Entry, index uint64, most int) []byte {
+func historyChecksum(entries []*pb.Entry, index uint64, most int) []byte {
 	if len(entries) == 0 || index < entries[0].GetIndex() || index > entries[len(entries)-1].GetIndex() {
 		return nil
 	}
@@ -46,15 +46,15 @@ func sumBefore(entries []*pb.Entry, index uint64, most int) []byte {
 
 // hasPreviousEntry reports whether the local log has the entry that precedes the append message m, with the same
 // term.
-func (c *core) historyHolds(m *pb.Message) bool {
+func (c *core) hasPreviousEntry(m *pb.Message) bool {
 	term, err := c.store.Term(m.GetIndex())
 	return err == nil && term == m.GetLogTerm()
 }
 
 // addHistoryChecksum adds the checksum of the preceding entries to an outgoing append message.
 func (c *core) addHistoryChecksum(m *pb.Message) {
-	if m.GetType() == pb.MsgApp && c.historyHolds(m) {
-		m.Context = sumBefore(c.store.entries, m.GetIndex(), summedEntries)
+	if m.GetType() == pb.MsgApp && c.hasPreviousEntry(m) {
+		m.Context = historyChecksum(c.store.entries, m.GetIndex(), summedEntries)
 	}
 }
 
@@ -65,7 +65,7 @@ func (c *core) admitsHistory(m *pb.Message) bool {
 	if !isFork(why) {
 		return true
 	}
-	c.lineage.fork = sayTwoHistories(c.store.membership.node(m.GetFrom()), why)
+	c.lineage.fork = twoHistoriesMessage(c.store.membership.node(m.GetFrom()), why)
 	c.o.Log.Error(c.lineage.fork)
 	return false
 }
@@ -81,27 +81,27 @@ func (c *core) compareHistory(m *pb.Message) error {
 	if err != nil {
 		return err
 	}
-	own := holdings{voter: c.o.Self, image: c.image, term: term, entries: c.store.entries}
+	own := logView{voter: c.o.Self, image: c.image, term: term, entries: c.store.entries}
 	if m.GetType() == pb.MsgSnap {
 		snap, err := decodeSnapshot(m.GetSnapshot().GetData())
 		if err != nil || snap.index < committed {
 			return err
 		}
-		return own.leadsTo(snap)
+		return own.checkSnapshot(snap)
 	}
 	if before, err := c.store.Term(m.GetIndex()); err == nil && before != m.GetLogTerm() && m.GetIndex() <= committed {
 		return forked("entry %d is of term %d here, and of term %d there", m.GetIndex(), before, m.GetLogTerm())
 	}
-	if theirs := m.GetContext(); len(theirs) > 0 && c.historyHolds(m) {
-		sum := sumBefore(own.entries, m.GetIndex(), int(theirs[0]))
+	if theirs := m.GetContext(); len(theirs) > 0 && c.hasPreviousEntry(m) {
+		sum := historyChecksum(own.entries, m.GetIndex(), int(theirs[0]))
 		if sum != nil && sum[0] == theirs[0] && !bytes.Equal(sum, theirs) {
 			return forked("the two logs differ before entry %d", m.GetIndex()+1)
 		}
 	}
-	return own.agreesWith(m.GetEntries())
+	return own.checkEntries(m.GetEntries())
 }
 
-func sayTwoHistories(other kafka.BrokerID, why error) string {
+func twoHistoriesMessage(other kafka.BrokerID, why error) string {
 	return fmt.Sprintf("this broker and broker %d have different histories of the metadata (%v): "+
 		"most controllers were restored from older copies of their directories. This broker takes no metadata, and keeps its records. "+
 		"Stop all brokers, run `holdfast cluster recover` on a directory that was not restored and start it, "+

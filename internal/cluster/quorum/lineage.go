@@ -27,7 +27,7 @@ import (
 // entries.
 
 // forkCheck is the result of an observer's comparison of its own metadata log with the voter's log.
-type lineage struct {
+type forkCheck struct {
 	// checked is true if the voter's log was found, since this process started, to contain all locally committed
 	// entries.
 	checked bool
@@ -36,7 +36,7 @@ type lineage struct {
 
 // logView is a copy of a member's metadata log state, so that it can be compared with another log outside the Raft
 // loop.
-type holdings struct {
+type logView struct {
 	voter   kafka.BrokerID // voter is the sole voter that this member observes, or NoBroker.
 	image   *meta.Image    // image is the committed metadata.
 	term    uint64         // term is the term of the image's last entry.
@@ -45,7 +45,7 @@ type holdings struct {
 
 // observedSoleVoter returns the quorum's only voter if this member is an observer and there is exactly one voter.
 // Otherwise it returns NoBroker.
-func (c *core) guardedVoter() kafka.BrokerID {
+func (c *core) observedSoleVoter() kafka.BrokerID {
 	if _, member := c.store.membership.find(c.id); member || c.o.Puller == nil {
 		return kafka.NoBroker
 	}
@@ -57,13 +57,13 @@ func (c *core) guardedVoter() kafka.BrokerID {
 	return kafka.NoBroker
 }
 
-func (c *core) holdings() (holdings, error) {
+func (c *core) logView() (logView, error) {
 	term, err := c.store.Term(uint64(c.image.Offset()))
-	return holdings{voter: c.guardedVoter(), image: c.image, term: term, entries: slices.Clone(c.store.entries)}, err
+	return logView{voter: c.observedSoleVoter(), image: c.image, term: term, entries: slices.Clone(c.store.entries)}, err
 }
 
 // probeOffsets returns the offsets at which an observer compares the voter's log with its own, highest first.
-func (h holdings) probeOffsets() []kafka.Offset {
+func (h logView) probeOffsets() []kafka.Offset {
 	if b := h.image.Broker(h.voter); b != nil && !b.IsExpected() && kafka.Offset(b.Epoch) < h.image.Offset() {
 		return []kafka.Offset{h.image.Offset(), kafka.Offset(b.Epoch)}
 	}
@@ -85,13 +85,13 @@ func forked(format string, args ...any) error { return forkError(fmt.Sprintf(for
 
 // checkContainedIn checks a node's reply to a pull from one of the probeOffsets. It returns a forkError if the
 // node's log lacks locally committed entries. Any other error means that the check was inconclusive.
-func (h holdings) within(node kafka.BrokerID, from kafka.Offset, p Pulled) error {
+func (h logView) checkContainedIn(node kafka.BrokerID, from kafka.Offset, p Pulled) error {
 	if p.Snapshot != nil {
 		snap, err := decodeSnapshot(p.Snapshot)
 		if err != nil {
 			return err
 		}
-		return h.leadsTo(snap)
+		return h.checkSnapshot(snap)
 	}
 	theirs, err := p.decode(from)
 	if err != nil {
@@ -103,7 +103,7 @@ func (h holdings) within(node kafka.BrokerID, from kafka.Offset, p Pulled) error
 	if len(theirs) == 0 {
 		return fmt.Errorf("node %d is behind: %w", node, errPulled)
 	}
-	if err := h.agreesWith(theirs); err != nil {
+	if err := h.checkEntries(theirs); err != nil {
 		return err
 	}
 	b := h.image.Broker(h.voter)
@@ -130,7 +130,7 @@ func registers(x *pb.Entry, b *meta.Broker) bool {
 
 // checkEntries compares another member's committed entries with the local entries, and returns a forkError if they
 // differ.
-func (h holdings) agreesWith(theirs []*pb.Entry) error {
+func (h logView) checkEntries(theirs []*pb.Entry) error {
 	committed := uint64(h.image.Offset())
 	for _, x := range theirs {
 		at := x.GetIndex()
@@ -153,7 +153,7 @@ func (h holdings) agreesWith(theirs []*pb.Entry) error {
 
 // checkSnapshot returns a forkError if another member's snapshot holds state that no sequence of entries could have
 // produced from the local image. The snapshot must be at or after one of the probeOffsets.
-func (h holdings) leadsTo(snap snapshot) error {
+func (h logView) checkSnapshot(snap snapshot) error {
 	committed := h.image.Offset()
 	own, other := h.image.Broker(h.voter), snap.image.Broker(h.voter)
 	if own != nil && other != nil && !own.IsExpected() && own.Incarnation != other.Incarnation {
@@ -187,7 +187,7 @@ func (h holdings) leadsTo(snap snapshot) error {
 
 // checkContains is a sole voter's check of another broker's pull reply. Every committed entry was stored by the
 // voter first, so it returns a forkError if the reply shows an entry that the voter lacks.
-func (h holdings) covers(from kafka.Offset, p Pulled) error {
+func (h logView) checkContains(from kafka.Offset, p Pulled) error {
 	last := h.image.Offset()
 	if n := len(h.entries); n > 0 {
 		last = max(last, kafka.Offset(h.entries[n-1].GetIndex()))
@@ -203,14 +203,14 @@ func (h holdings) covers(from kafka.Offset, p Pulled) error {
 		if err != nil {
 			return err
 		}
-		return h.agreesWith(theirs)
+		return h.checkEntries(theirs)
 	}
 	snap, err := decodeSnapshot(p.Snapshot)
 	if err != nil || snap.image.Offset() > h.image.Offset() {
 		return err
 	}
-	theirs := holdings{voter: kafka.NoBroker, image: snap.image, term: snap.term}
-	if err := theirs.leadsTo(snapshot{index: uint64(h.image.Offset()), term: h.term, image: h.image}); isFork(err) {
+	theirs := logView{voter: kafka.NoBroker, image: snap.image, term: snap.term}
+	if err := theirs.checkSnapshot(snapshot{index: uint64(h.image.Offset()), term: h.term, image: h.image}); isFork(err) {
 		return forked("its snapshot at %d does not lead to the metadata here", snap.index)
 	}
 	return nil
@@ -223,7 +223,7 @@ func isFork(err error) bool {
 
 // recoveryAdvice returns the operator's instructions for a sole voter that lacks metadata that an observer has
 // committed.
-func sayWayOut(voter, observer kafka.BrokerID) string {
+func recoveryAdvice(voter, observer kafka.BrokerID) string {
 	return fmt.Sprintf("Stop all brokers, run `holdfast cluster recover` on the directory of broker %d and start it, "+
 		"then start broker %d on an empty directory. To keep the older copy instead, and lose what it lacks, "+
 		"start broker %d on an empty directory", observer, voter, observer)

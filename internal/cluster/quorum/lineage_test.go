@@ -66,13 +66,13 @@ func TestLineage_TellsAnotherHistoryFromALongerOne(t *testing.T) {
 		{"1ab", "1a2S", true},        // a start that the observer would have seen
 		{"1a2b", "1a3cde4fgS", true}, // only the topic tells
 	} {
-		h, err := lived(t, x.observer).holdings()
+		h, err := lived(t, x.observer).logView()
 		must(t, err)
 		h.voter = 1
 		voter := lived(t, x.voter)
 		for _, from := range h.probeOffsets() {
 			if err == nil {
-				err = h.within(1, from, voter.pulled(t, from, PullBytesMax))
+				err = h.checkContainedIn(1, from, voter.pulled(t, from, PullBytesMax))
 			}
 		}
 		if isFork(err) != x.fork || !x.fork && err != nil {

@@ -19,7 +19,7 @@ import (
 func (q *Quorum) run() {
 	ctx, cancel := context.WithCancel(context.Background())
 	opened := kafka.Offset(q.core.store.last())
-	q.core.canvass = observerCheck{waits: q.o.Puller != nil, ahead: map[kafka.BrokerID]string{}}
+	q.core.canvass = observerCheck{blocksStart: q.o.Puller != nil, ahead: map[kafka.BrokerID]string{}}
 	go func() {
 		defer close(q.observed)
 		if q.o.Puller != nil {
@@ -77,7 +77,7 @@ func (q *Quorum) loop() error {
 			q.read(m)
 			q.readAll() // one sync for all entries that have come during the last one
 		case <-c.snapshotWritten():
-			if err := c.unlessPrevented(c.endSnapshot()); err != nil {
+			if err := c.deferIfRetriable(c.endSnapshot()); err != nil {
 				return err
 			}
 		case f := <-q.calls:
@@ -108,7 +108,7 @@ type sight struct {
 // observe pulls what is committed while nobody sends it.
 func (q *Quorum) observe(ctx context.Context, scout *voterDiscovery) {
 	pause := observePauseMin
-	var trusted origin
+	var trusted pullSource
 	var asked sources
 	for ctx.Err() == nil {
 		var s sight
@@ -116,7 +116,7 @@ func (q *Quorum) observe(ctx context.Context, scout *voterDiscovery) {
 			return
 		}
 		if !s.needed || len(s.nodes) == 0 {
-			trusted = origin{}
+			trusted = pullSource{}
 			q.wait(ctx, observeIdle)
 			continue
 		}

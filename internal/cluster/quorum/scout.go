@@ -51,6 +51,6 @@ func (x *voterDiscovery) tryNode(ctx context.Context, node kafka.BrokerID, s sig
 	if err != nil || head.Leader() == kafka.NoBroker || slices.Contains(s.voters, head.Leader()) || head.Committed <= s.from {
 		return err
 	}
-	_, _, err = x.q.pullFrom(ctx, node, s, origin{}, pullTimeoutMax)
+	_, _, err = x.q.pullFrom(ctx, node, s, pullSource{}, pullTimeoutMax)
 	return err
 }

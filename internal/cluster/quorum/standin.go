@@ -25,10 +25,10 @@ const (
 //
 // The reply only shows that the follower is alive. It acknowledges no entry and no Confirm, and its term is already
 // on disk.
-type heartbeatResponder struct{ follows atomic.Pointer[following] }
+type heartbeatResponder struct{ follows atomic.Pointer[followerState] }
 
 // followerState is the leader and term that the Raft loop last published, with the time of publication.
-type following struct {
+type followerState struct {
 	self, leader, term uint64
 	node               kafka.BrokerID // node is the leader's node id.
 	at                 time.Time
@@ -36,16 +36,16 @@ type following struct {
 
 // update publishes the current leader and term. The Raft loop calls it for each Ready, after the term is stored.
 // The leader's heartbeats cause a Ready on every tick.
-func (s *heartbeatResponder) brief(c *core) {
+func (s *heartbeatResponder) update(c *core) {
 	node := c.store.membership.node(c.leader)
 	if c.leading || c.leader == raft.None || node == kafka.NoBroker || c.stalled != nil {
-		s.dismiss()
+		s.disable()
 		return
 	}
-	s.follows.Store(&following{self: c.id, leader: c.leader, term: c.store.hard.term, node: node, at: c.o.Env.Clock.Now()})
+	s.follows.Store(&followerState{self: c.id, leader: c.leader, term: c.store.hard.term, node: node, at: c.o.Env.Clock.Now()})
 }
 
-func (s *heartbeatResponder) dismiss() { s.follows.Store(nil) }
+func (s *heartbeatResponder) disable() { s.follows.Store(nil) }
 
 // respond replies to the heartbeat m if the Raft loop appears to be blocked. It runs outside the loop, which also
 // receives the message.

@@ -221,7 +221,7 @@ func (q *Quorum) SubmitEncoded(ctx context.Context, command []byte) ([]byte, err
 	if err != nil {
 		return encodeOutcome(controller.Reply{}, err), nil
 	}
-	reply, err := q.submitHere(ctx, q.forwarded(ctx, c))
+	reply, err := q.submitHere(ctx, q.markForwarded(ctx, c))
 	if errors.Is(err, ErrClosed) || err != nil && ctx.Err() != nil {
 		return nil, err
 	}

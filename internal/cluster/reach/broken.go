@@ -99,7 +99,7 @@ func (b Broken) Unreached(by kafka.BrokerID, ids []kafka.BrokerID) (list []kafka
 
 // maxExactSearch is the largest number of brokers for which Connected does an exhaustive search. The work doubles
 // with every two additional brokers.
-const exactMax = 16
+const maxExactSearch = 16
 
 // Connected returns the largest subset of `ids` in which all brokers reach each other. For more than maxExactSearch
 // brokers, the result may not be the largest.
@@ -114,7 +114,7 @@ func (b Broken) Connected(ids []kafka.BrokerID) []kafka.BrokerID {
 		return ids
 	}
 	without := b.Connected(slices.Concat(ids[:worst], ids[worst+1:]))
-	if len(ids) > exactMax {
+	if len(ids) > maxExactSearch {
 		return without
 	}
 	if with := b.Connected(b.Reached(ids[worst], ids)); len(with) > len(without) {

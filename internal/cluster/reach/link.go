@@ -65,7 +65,7 @@ func (l Link) Pair() Pair { return PairOf(l.From, l.To) }
 
 // BothEndsAlive reports whether the link's last probe shows that both brokers are running, because at least small
 // messages got through.
-func (l Link) ShowsLife() bool { return l.State == Healthy || l.State == LosesLargePackets }
+func (l Link) BothEndsAlive() bool { return l.State == Healthy || l.State == LosesLargePackets }
 
 // Other returns the broker at the opposite end of the link from `end`.
 func (l Link) Other(end kafka.BrokerID) kafka.BrokerID {

@@ -30,7 +30,7 @@ func members(brokers int, fenced ...kafka.BrokerID) (list []reach.Member) {
 func newWatcher(brokers int) *watcher {
 	w := &watcher{Tracker: reach.NewTracker(1), now: time.Unix(1e9, 0), faults: map[kafka.BrokerID]reach.State{},
 		theirs: map[kafka.BrokerID]reach.State{}, probes: map[kafka.BrokerID]int{}}
-	w.Meet(members(brokers))
+	w.SetMembers(members(brokers))
 	w.pass(2)
 	clear(w.probes)
 	return w
@@ -131,7 +131,7 @@ func TestTracker_TheOtherEndIsBelievedAndNotEchoed(t *testing.T) {
 func TestTracker_AMemberThatIsGoneWaitsForItsTurn(t *testing.T) {
 	w := newWatcher(100)
 	w.faults[70] = reach.NoConnection
-	w.Meet(members(100, 70))
+	w.SetMembers(members(100, 70))
 	for range 30 {
 		w.Suspect(70, w.now)
 		w.pass(1)
@@ -140,7 +140,7 @@ func TestTracker_AMemberThatIsGoneWaitsForItsTurn(t *testing.T) {
 		t.Errorf("it was probed %d times", w.probes[70])
 	}
 	clear(w.faults)
-	w.Meet(members(100))
+	w.SetMembers(members(100))
 	w.pass(1)
 	w.want(t)
 }
@@ -149,7 +149,7 @@ func TestTracker_ANewIncarnationIsNotKnown(t *testing.T) {
 	w := newWatcher(2)
 	w.now = w.now.Add(time.Second)
 	old := w.Due(w.now)[0]
-	w.Meet([]reach.Member{{ID: 2, Epoch: 7}})
+	w.SetMembers([]reach.Member{{ID: 2, Epoch: 7}})
 	w.RecordResult(old, reach.Result{}, w.now)
 	w.want(t, reach.Link{From: 1, To: 2, State: reach.Unverified})
 }

@@ -51,23 +51,23 @@ type Result struct {
 // for concurrent use.
 type Tracker struct {
 	self    kafka.BrokerID
-	watches []*watch // tracked is sorted by broker id.
+	tracked []*trackedLink // tracked is sorted by broker id.
 	turn    int
 	turned  time.Time
 }
 
 // trackedLink holds the probe history of the link to one incarnation (broker epoch) of another broker.
-type watch struct {
+type trackedLink struct {
 	Member
-	suspected bool
-	began     time.Time // began is when the last probe began.
-	passed    time.Time // lastPassed is when the last successful probe began, or zero if none has succeeded.
-	took      time.Duration
-	waiting   time.Time // pendingSince is when the first probe after the last successful one began, or zero if there is none.
-	failures  int       // failures counts the failed probes since the last successful one.
-	fault     Link      // fault is the result of the last failed probe.
-	theirs    Link
-	losses    uint8 // losses has one bit for each of the last eight probes, set if the probe lost a large message.
+	suspected    bool
+	began        time.Time // began is when the last probe began.
+	lastPassed   time.Time // lastPassed is when the last successful probe began, or zero if none has succeeded.
+	took         time.Duration
+	pendingSince time.Time // pendingSince is when the first probe after the last successful one began, or zero if there is none.
+	failures     int       // failures counts the failed probes since the last successful one.
+	fault        Link      // fault is the result of the last failed probe.
+	theirs       Link
+	losses       uint8 // losses has one bit for each of the last eight probes, set if the probe lost a large message.
 	// lossy is the result of the last probe that lost a large message, while too many probes do so. Otherwise it is
 	// the zero Link, which is Healthy.
 	lossy Link
@@ -76,34 +76,34 @@ type watch struct {
 // NewTracker returns a Tracker for the broker `self` that has no links yet.
 func NewTracker(self kafka.BrokerID) Tracker { return Tracker{self: self, turn: max(0, int(self))} }
 
-func (t *Tracker) find(id kafka.BrokerID) *watch {
-	at, has := slices.BinarySearchFunc(t.watches, id, func(w *watch, id kafka.BrokerID) int { return cmp.Compare(w.ID, id) })
+func (t *Tracker) find(id kafka.BrokerID) *trackedLink {
+	at, has := slices.BinarySearchFunc(t.tracked, id, func(w *trackedLink, id kafka.BrokerID) int { return cmp.Compare(w.ID, id) })
 	if !has {
 		return nil
 	}
-	return t.watches[at]
+	return t.tracked[at]
 }
 
 // SetMembers replaces the list of other members, which must be sorted by id. Links to members that are new, have
 // restarted, or were fenced or unfenced are probed next.
-func (t *Tracker) Meet(members []Member) {
-	next := make([]*watch, len(members))
+func (t *Tracker) SetMembers(members []Member) {
+	next := make([]*trackedLink, len(members))
 	for i, m := range members {
 		w := t.find(m.ID)
 		if w == nil || w.Epoch != m.Epoch {
-			w = &watch{suspected: true}
+			w = &trackedLink{suspected: true}
 		}
 		w.suspected = w.suspected || w.Fenced != m.Fenced
 		w.Member, next[i] = m, w
 	}
-	t.watches = next
+	t.tracked = next
 }
 
 // Suspect schedules an early probe of the link to broker `id`, because other traffic on the link has failed. It
 // reports whether it scheduled a probe that was not already scheduled.
 func (t *Tracker) Suspect(id kafka.BrokerID, now time.Time) bool {
 	w := t.find(id)
-	if w == nil || w.suspected || w.isGone(now) {
+	if w == nil || w.suspected || w.isDown(now) {
 		return false
 	}
 	w.suspected = true
@@ -112,8 +112,8 @@ func (t *Tracker) Suspect(id kafka.BrokerID, now time.Time) bool {
 
 // SuspectAll schedules an early probe of every link that has not passed a probe within ProbeEvery.
 func (t *Tracker) SuspectAll(now time.Time) {
-	for _, w := range t.watches {
-		if now.Sub(w.passed) >= ProbeEvery {
+	for _, w := range t.tracked {
+		if now.Sub(w.lastPassed) >= ProbeEvery {
 			t.Suspect(w.ID, now)
 		}
 	}
@@ -121,25 +121,25 @@ func (t *Tracker) SuspectAll(now time.Time) {
 
 // IsSettled reports whether no probe is due or running that could change the state of a link to a live member.
 func (t *Tracker) IsSettled(now time.Time) bool {
-	return !slices.ContainsFunc(t.watches, func(w *watch) bool {
-		return !w.Fenced && !w.own(t.self, now).State.IsBroken() && (w.suspected || !w.waiting.IsZero())
+	return !slices.ContainsFunc(t.tracked, func(w *trackedLink) bool {
+		return !w.Fenced && !w.own(t.self, now).State.IsBroken() && (w.suspected || !w.pendingSince.IsZero())
 	})
 }
 
 // Due returns the probes that the caller must start now, and records them as started.
 func (t *Tracker) Due(now time.Time) (probes []Probe) {
-	if len(t.watches) > 0 && now.Sub(t.turned) >= ProbeEvery-jitter {
-		t.turn, t.turned = (t.turn+1)%len(t.watches), now
-		t.watches[t.turn].suspected = true
+	if len(t.tracked) > 0 && now.Sub(t.turned) >= ProbeEvery-jitter {
+		t.turn, t.turned = (t.turn+1)%len(t.tracked), now
+		t.tracked[t.turn].suspected = true
 	}
-	for _, w := range t.watches {
-		unsettled := (w.link(t.self, now).State != Healthy || w.losses != 0) && !w.isGone(now)
+	for _, w := range t.tracked {
+		unsettled := (w.link(t.self, now).State != Healthy || w.losses != 0) && !w.isDown(now)
 		if !w.suspected && !unsettled || now.Sub(w.began) < ProbeEvery-jitter {
 			continue
 		}
 		w.suspected, w.began = false, now
-		if w.waiting.IsZero() {
-			w.waiting = now
+		if w.pendingSince.IsZero() {
+			w.pendingSince = now
 		}
 		probes = append(probes, Probe{Member: w.Member, Began: now})
 	}
@@ -152,11 +152,11 @@ func (t *Tracker) RecordResult(p Probe, r Result, now time.Time) {
 	if w == nil || w.Epoch != p.Epoch {
 		return
 	}
-	w.count(r.Link)
+	w.recordLoss(r.Link)
 	switch {
-	case p.Began.Before(w.passed):
+	case p.Began.Before(w.lastPassed):
 	case r.Link.State == Healthy:
-		w.pass(p, r.Theirs, now)
+		w.recordSuccess(p, r.Theirs, now)
 	default:
 		w.failures, w.fault = w.failures+1, r.Link
 		// Several links are failing, so the fault may be local and affect the other links too.
@@ -168,7 +168,7 @@ func (t *Tracker) RecordResult(p Probe, r Result, now time.Time) {
 
 // failing returns the number of unfenced members whose last probe failed.
 func (t *Tracker) failing() (n int) {
-	for _, w := range t.watches {
+	for _, w := range t.tracked {
 		if !w.Fenced && w.failures > 0 {
 			n++
 		}
@@ -188,7 +188,7 @@ func (t *Tracker) Own(id kafka.BrokerID, now time.Time) Link {
 // Links returns the links to report, broken links first: every link that is not Healthy, and every link to a fenced
 // member. A Healthy link in the list therefore shows that a fenced member is running.
 func (t *Tracker) Links(now time.Time) (list []Link) {
-	for _, w := range t.watches {
+	for _, w := range t.tracked {
 		if l := w.link(t.self, now); l.State != Healthy || w.Fenced {
 			list = append(list, l)
 		}
@@ -198,7 +198,7 @@ func (t *Tracker) Links(now time.Time) (list []Link) {
 }
 
 // recordLoss records whether a probe lost its large message, even if a later probe has already completed.
-func (w *watch) count(found Link) {
+func (w *trackedLink) recordLoss(found Link) {
 	w.losses <<= 1
 	if found.State == LosesLargePackets {
 		w.losses |= 1
@@ -211,38 +211,38 @@ func (w *watch) count(found Link) {
 	}
 }
 
-func (w *watch) pass(p Probe, theirs Link, now time.Time) {
-	w.passed, w.took, w.theirs = p.Began, now.Sub(p.Began), theirs
-	w.waiting, w.failures = time.Time{}, 0
+func (w *trackedLink) recordSuccess(p Probe, theirs Link, now time.Time) {
+	w.lastPassed, w.took, w.theirs = p.Began, now.Sub(p.Began), theirs
+	w.pendingSince, w.failures = time.Time{}, 0
 	if w.began.After(p.Began) {
-		w.waiting = w.began
+		w.pendingSince = w.began
 	}
 }
 
-func (w *watch) isBroken(now time.Time) bool {
-	return w.failures >= failuresMin && now.Sub(w.waiting) >= brokenAfter-jitter
+func (w *trackedLink) isBroken(now time.Time) bool {
+	return w.failures >= failuresMin && now.Sub(w.pendingSince) >= brokenAfter-jitter
 }
 
 // isDown reports whether the member is fenced and accepts no connections. Such a member is probed only in the
 // routine rotation, and when its metadata changes.
-func (w *watch) isGone(now time.Time) bool {
+func (w *trackedLink) isDown(now time.Time) bool {
 	return w.Fenced && w.isBroken(now) && w.fault.State == NoConnection
 }
 
-func (w *watch) own(self kafka.BrokerID, now time.Time) Link {
-	overdue := !w.waiting.IsZero() && now.Sub(w.waiting) >= max(ProbeEvery-jitter, 2*w.took)
+func (w *trackedLink) own(self kafka.BrokerID, now time.Time) Link {
+	overdue := !w.pendingSince.IsZero() && now.Sub(w.pendingSince) >= max(ProbeEvery-jitter, 2*w.took)
 	switch {
 	case w.isBroken(now):
 		return w.fault
 	case w.lossy.State.IsBroken():
 		return w.lossy
-	case w.passed.IsZero(), w.failures > 0, overdue:
+	case w.lastPassed.IsZero(), w.failures > 0, overdue:
 		return Link{From: self, To: w.ID, State: Unverified}
 	}
 	return Link{From: self, To: w.ID}
 }
 
-func (w *watch) link(self kafka.BrokerID, now time.Time) Link {
+func (w *trackedLink) link(self kafka.BrokerID, now time.Time) Link {
 	own := w.own(self, now)
 	if !own.State.IsBroken() && w.theirs.State.IsBroken() {
 		return w.theirs

@@ -20,7 +20,7 @@ import (
 
 const (
 	// askTimeout limits one attempt to query an address.
-	askWait = 5 * time.Second
+	askTimeout = 5 * time.Second
 	// askerID is the broker id that the recovery tool uses for its queries. The data directory may be a copy, and
 	// the original broker would not reply to a peer that has its own id.
 	askerID = kafka.BrokerID(math.MaxInt32)
@@ -38,14 +38,14 @@ func (d *Directory) Ask(ctx context.Context, secrets []auth.Secret, bootstrap ..
 	}
 	brokers := d.remains.Image.Brokers()
 	answers := make([]survivor.Answer, len(brokers)+len(bootstrap))
-	sideBySide(len(answers), func(i int) {
+	inParallel(len(answers), func(i int) {
 		if i >= len(brokers) {
 			answers[i] = d.askWithAny(ctx, bootstrap[i-len(brokers)], secrets)
 			return
 		}
 		b := brokers[i]
 		found := make([]survivor.Answer, len(b.Endpoints))
-		sideBySide(len(found), func(n int) {
+		inParallel(len(found), func(n int) {
 			found[n] = d.askWithAny(ctx, config.Endpoint{Host: b.Endpoints[n].Host, Port: int(b.Endpoints[n].Port)}.String(), secrets)
 		})
 		for n, a := range found {
@@ -69,7 +69,7 @@ func (d *Directory) askWithAny(ctx context.Context, address string, secrets []au
 }
 
 func (d *Directory) askAt(ctx context.Context, address string, secret auth.Secret) survivor.Answer {
-	ctx, cancel := clock.Within(ctx, d.o.Env.Clock, askWait)
+	ctx, cancel := clock.Within(ctx, d.o.Env.Clock, askTimeout)
 	defer cancel()
 	id := d.Identity()
 	self := auth.Identity{Broker: askerID, Cluster: id.ClusterID, Founding: id.Founding}

@@ -17,7 +17,7 @@ import (
 
 // partnersPerSide is how many neighbors on each side of a broker in the ring are its partners for replica
 // placement.
-const reach = 10
+const partnersPerSide = 10
 
 // Ring is the circular order of the brokers that hold partitions.
 type Ring struct {
@@ -35,7 +35,7 @@ func scatter(n int) float64 { return float64(uint32(n)*0x9e3779b9) / (1 << 32) }
 // so small that all brokers are partners.
 func Of(image *meta.Image) Ring {
 	hosts := image.Hosts()
-	if len(hosts) <= 2*reach+1 {
+	if len(hosts) <= 2*partnersPerSide+1 {
 		return Ring{}
 	}
 	slices.SortFunc(hosts, func(a, b *meta.Broker) int { return cmp.Compare(scatter(int(a.ID)), scatter(int(b.ID))) })
@@ -59,17 +59,17 @@ func Of(image *meta.Image) Ring {
 }
 
 // LimitsPlacement reports whether the cluster is so large that not all brokers are partners of each other.
-func (r Ring) HasStrangers() bool { return len(r.positions) > 0 }
+func (r Ring) LimitsPlacement() bool { return len(r.positions) > 0 }
 
 // PositionOf returns a broker's position, or the zero Position if the broker is not in the ring.
 func (r Ring) PositionOf(id kafka.BrokerID) Position { return r.positions[id] }
 
 // ExcessDistance returns by how many ring positions `other` is too far away to be a partner, or 0 if it is a
 // partner.
-func (p Position) Beyond(other Position) int {
+func (p Position) ExcessDistance(other Position) int {
 	if p.of == 0 || other.of == 0 {
 		return 0
 	}
 	apart := max(p.at-other.at, other.at-p.at)
-	return max(0, min(apart, p.of-apart)-reach)
+	return max(0, min(apart, p.of-apart)-partnersPerSide)
 }

@@ -15,48 +15,50 @@ import (
 // modify `c`.
 func Assess(c Cluster) Report {
 	a := newAssessment(c)
-	r := Report{Findings: slices.Concat(a.ofAll, a.ofVoters, c.OfProducers), Unknown: slices.Concat(a.unknown, c.UnknownOfClients),
+	r := Report{Findings: slices.Concat(a.clusterFindings, a.voterFindings, c.ProducerFindings), Unknown: slices.Concat(a.unknown, c.UnknownOfClients),
 		Assumed: a.assumed(), Topics: make([]TopicReport, len(c.Topics))}
 	r.Level = levelOf(r.Findings, r.Unknown)
-	sum := newMargins()
+	sum := newMarginAccumulator()
 	for i := range c.Topics {
 		t, least := a.topic(&c.Topics[i])
 		t.Level = max(t.Level, levelOf(nil, r.Unknown))
 		r.Topics[i], r.Level = t, max(r.Level, t.Level)
 		sum.add(least, len(t.Unknown) > 0)
 	}
-	r.Margin = sum.of(a)
+	r.Margin = sum.result(a)
 	return r
 }
 
 // marginAccumulator combines the margins of all topics into the cluster's Margin, which is their minimum.
-type margins struct {
+type marginAccumulator struct {
 	least     Margin
 	topics    int
 	uncertain bool
 }
 
-func newMargins() margins { return margins{least: Margin{ToLoss: math.MaxInt, ToStop: math.MaxInt}} }
+func newMarginAccumulator() marginAccumulator {
+	return marginAccumulator{least: Margin{ToLoss: math.MaxInt, ToStop: math.MaxInt}}
+}
 
-func (m *margins) add(least Margin, uncertain bool) {
+func (m *marginAccumulator) add(least Margin, uncertain bool) {
 	m.least.ToLoss, m.least.ToStop = min(m.least.ToLoss, least.ToLoss), min(m.least.ToStop, least.ToStop)
 	m.topics++
 	m.uncertain = m.uncertain || uncertain
 }
 
-func (m *margins) of(a *assessment) Margin {
+func (m *marginAccumulator) result(a *assessment) Margin {
 	least, doubtful := m.least, m.uncertain || len(a.unknown) > 0
 	if m.topics == 0 && a.majority != nil {
 		least.ToStop = a.majority.Count
 	}
-	all := least.Settled(doubtful)
+	all := least.WithUncertainty(doubtful)
 	all.noTopic = m.topics == 0 && !doubtful
 	return all
 }
 
 // WithUncertainty returns the margin to report. If `uncertain` is true, counts above 1 become NotKnown, because the
 // missing information could lower them. A count of 0 or 1 stays, since that failure is known to be enough.
-func (m Margin) Settled(uncertain bool) Margin {
+func (m Margin) WithUncertainty(uncertain bool) Margin {
 	settle := func(n int) int {
 		if n == math.MaxInt || uncertain && n > 1 {
 			return NotKnown
@@ -84,18 +86,18 @@ type assessment struct {
 	load    map[kafka.BrokerID]int
 	// majority is the smallest failure that leaves the cluster without an active controller, or nil if it is
 	// unknown.
-	majority *Failure
-	ofAll    []Finding // clusterFindings holds the findings that apply to every topic.
-	ofVoters []Finding // voterFindings holds the findings that apply to topics that need an active controller for writes.
-	unknown  []string
+	majority        *Failure
+	clusterFindings []Finding // clusterFindings holds the findings that apply to every topic.
+	voterFindings   []Finding // voterFindings holds the findings that apply to topics that need an active controller for writes.
+	unknown         []string
 
 	// cache ensures that partitions with the same replicas, state and settings are assessed only once.
-	shapes map[string]*shape
-	key    []byte
+	cache map[string]*partitionRisk
+	key   []byte
 }
 
 func newAssessment(c Cluster) *assessment {
-	a := &assessment{members: members{}, load: map[kafka.BrokerID]int{}, shapes: map[string]*shape{}, unknown: slices.Clone(c.Unknown)}
+	a := &assessment{members: members{}, load: map[kafka.BrokerID]int{}, cache: map[string]*partitionRisk{}, unknown: slices.Clone(c.Unknown)}
 	a.broken = c.Broken
 	for _, m := range c.Members {
 		a.members[m.ID] = m
@@ -109,12 +111,12 @@ func newAssessment(c Cluster) *assessment {
 	}
 	for _, p := range a.members.failureDomains() {
 		if len(p.members) == len(a.members) {
-			a.ofAll = append(a.ofAll, allTogether(p))
+			a.clusterFindings = append(a.clusterFindings, singleDomainFinding(p))
 			continue
 		}
 		a.domains = append(a.domains, p)
 	}
-	a.ofAll = append(a.ofAll, c.OfBackups...)
+	a.clusterFindings = append(a.clusterFindings, c.BackupFindings...)
 	a.noteUnknownDomains()
 	a.assessVoters(c.NoController)
 	return a
@@ -146,16 +148,16 @@ func (a *assessment) assumed() []string {
 
 // partitionRisk is the assessment of one partition. It does not depend on the topic name or partition index, so
 // equal partitions can share it.
-type shape struct {
+type partitionRisk struct {
 	loses, stops []Failure
 	least        Margin
 	weaknesses   []weakness
 	unknown      []string
 }
 
-func (a *assessment) shapeOf(p Partition, how acking) *shape {
-	key := append(a.key[:0], byte(how.forgets))
-	if how.leaderAlone {
+func (a *assessment) riskOf(p Partition, how ackMode) *partitionRisk {
+	key := append(a.key[:0], byte(how.lostOn))
+	if how.leaderOnly {
 		key[0] |= 0x80
 	}
 	key = binary.AppendVarint(binary.AppendVarint(key, int64(p.MinISR)), int64(p.Leader))
@@ -166,16 +168,16 @@ func (a *assessment) shapeOf(p Partition, how acking) *shape {
 		}
 	}
 	a.key = key
-	s := a.shapes[string(key)]
+	s := a.cache[string(key)]
 	if s == nil {
 		s = a.assessPartition(p, how)
-		a.shapes[string(key)] = s
+		a.cache[string(key)] = s
 	}
 	return s
 }
 
-func (a *assessment) assessPartition(p Partition, how acking) *shape {
-	s := &shape{least: Margin{ToLoss: math.MaxInt, ToStop: math.MaxInt}}
+func (a *assessment) assessPartition(p Partition, how ackMode) *partitionRisk {
+	s := &partitionRisk{least: Margin{ToLoss: math.MaxInt, ToStop: math.MaxInt}}
 	if p.MinISR < 1 || len(p.Replicas) == 0 {
 		s.unknown = []string{"its min.insync.replicas or its replicas are not known"}
 		return s
@@ -208,13 +210,13 @@ func (a *assessment) assessPartition(p Partition, how acking) *shape {
 
 // topic assesses one topic. It also returns the topic's Margin before the adjustment for missing information.
 func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
-	how, unknown := ackingOf(t)
+	how, unknown := ackModeOf(t)
 	r = TopicReport{Name: t.Name, Unknown: slices.Concat(t.Unknown, unknown)}
-	loses, stops := failures{list: []Failure{}}, failures{list: []Failure{}}
+	loses, stops := failureSet{list: []Failure{}}, failureSet{list: []Failure{}}
 	least = Margin{ToLoss: math.MaxInt, ToStop: math.MaxInt}
 	var found []weakPartitions
 	for _, p := range t.Partitions {
-		s := a.shapeOf(p, how)
+		s := a.riskOf(p, how)
 		loses.add(s.loses, p.Index)
 		stops.add(s.stops, p.Index)
 		least.ToLoss, least.ToStop = min(least.ToLoss, s.least.ToLoss), min(least.ToStop, s.least.ToStop)
@@ -232,13 +234,13 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 	for _, f := range found {
 		r.Findings = append(r.Findings, a.finding(t, f))
 	}
-	r.Findings = slices.Concat(r.Findings, ofSettings(t, how), ofWriters(t), forMirror(t, ofReaders(t)), ofMissed(t), ofQueues(t),
-		t.MirrorFindings, a.ofAll, a.members.ofDirectories(t))
+	r.Findings = slices.Concat(r.Findings, settingFindings(t, how), producerFindings(t), forMirror(t, consumerFindings(t)), missedFindings(t), shareGroupFindings(t),
+		t.MirrorFindings, a.clusterFindings, a.members.tempDirFindings(t))
 	if slices.ContainsFunc(t.Partitions, needsController) {
-		r.Findings = append(r.Findings, a.ofVoters...)
+		r.Findings = append(r.Findings, a.voterFindings...)
 	}
-	r.Advice = adviceOnQueues(t)
-	for _, f := range t.OfProducers {
+	r.Advice = shareGroupAdvice(t)
+	for _, f := range t.ProducerFindings {
 		if f.Level == Safe {
 			r.Advice = append(r.Advice, f)
 		} else {
@@ -248,7 +250,7 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 	slices.SortStableFunc(r.Findings, func(x, y Finding) int { return cmp.Compare(y.Level, x.Level) })
 	slices.SortStableFunc(r.Loses, mildestFirst)
 	slices.SortStableFunc(r.Stops, mildestFirst)
-	r.Level, r.Margin = levelOf(r.Findings, r.Unknown), least.Settled(len(r.Unknown)+len(a.unknown) > 0)
+	r.Level, r.Margin = levelOf(r.Findings, r.Unknown), least.WithUncertainty(len(r.Unknown)+len(a.unknown) > 0)
 	return r, least
 }
 
@@ -276,7 +278,7 @@ func mildestFirst(f, g Failure) int {
 }
 
 // failureSet collects the distinct failures of a topic.
-type failures struct {
+type failureSet struct {
 	list []Failure
 	// index maps Failure.key to a position in `list`. It omits the first failuresSearched entries, which are
 	// searched linearly.
@@ -286,7 +288,7 @@ type failures struct {
 const failuresSearched = 16
 
 // add merges the failures of one partition into the set.
-func (all *failures) add(more []Failure, partition kafka.PartitionIndex) {
+func (all *failureSet) add(more []Failure, partition kafka.PartitionIndex) {
 	for _, f := range more {
 		at := all.findOrAdd(f)
 		if known := all.list[at].Partitions; len(known) == 0 || known[len(known)-1] != partition {
@@ -296,7 +298,7 @@ func (all *failures) add(more []Failure, partition kafka.PartitionIndex) {
 }
 
 // findOrAdd returns the index of `f` in the list, appending it first if it is missing.
-func (all *failures) findOrAdd(f Failure) int {
+func (all *failureSet) findOrAdd(f Failure) int {
 	if at := slices.IndexFunc(all.list[:min(len(all.list), failuresSearched)], f.equals); at >= 0 {
 		return at
 	}

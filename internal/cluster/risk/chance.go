@@ -32,7 +32,7 @@ func ChanceOfThree(c Cluster) *Chance {
 			return nil
 		}
 		for _, p := range c.Topics[i].Partitions {
-			addWithSupersets(losing, holders(p), hosts)
+			addWithSupersets(losing, completeReplicas(p), hosts)
 		}
 	}
 	chance := &Chance{Sets: len(hosts) * (len(hosts) - 1) * (len(hosts) - 2) / 6}

@@ -15,37 +15,37 @@ import (
 
 // ackModeOf derives from a topic's settings what an acknowledgement waits for. An unknown setting is assumed to
 // have its default value, and is listed in `unknown`.
-func ackingOf(t *Topic) (how acking, unknown []string) {
-	how = strict
+func ackModeOf(t *Topic) (how ackMode, unknown []string) {
+	how = defaultAckMode
 	switch t.Durability {
 	case "fsync":
 	case "page-cache":
-		how.forgets = PowerCut
+		how.lostOn = PowerCut
 	default:
 		unknown = append(unknown, "its setting durability is not known")
 	}
 	switch t.AcksPolicy {
 	case "upgrade", "reject":
 	case "allow", "warn":
-		how.leaderAlone = true
+		how.leaderOnly = true
 	default:
 		unknown = append(unknown, "its setting acks.policy is not known")
 	}
 	return how, unknown
 }
 
-func ofSettings(t *Topic, how acking) (list []Finding) {
-	if how.forgets == PowerCut {
+func settingFindings(t *Topic, how ackMode) (list []Finding) {
+	if how.lostOn == PowerCut {
 		list = append(list, Finding{Level: CanLose, Cause: PageCache,
 			What:     "acknowledged records are lost if all replicas in sync lose power together",
 			Why:      "with durability=page-cache a write is acknowledged before it is on disk",
-			Commands: []string{set(t.Name, "durability", "fsync")}})
+			Commands: []string{alterCommand(t.Name, "durability", "fsync")}})
 	}
-	if how.leaderAlone && slices.ContainsFunc(t.Partitions, func(p Partition) bool { return len(p.Replicas) > 1 }) {
+	if how.leaderOnly && slices.ContainsFunc(t.Partitions, func(p Partition) bool { return len(p.Replicas) > 1 }) {
 		f := Finding{Level: CanLose, Cause: WeakAcks, What: "records acknowledged with acks=1 are lost if their leader stops",
 			Why:      "with acks.policy=" + t.AcksPolicy + " the leader answers before its followers have the record",
-			Commands: []string{set(t.Name, "acks.policy", "upgrade")}}
-		if who := writers(t.Writers, 1); who != "" {
+			Commands: []string{alterCommand(t.Name, "acks.policy", "upgrade")}}
+		if who := clientsWithAcks(t.Writers, 1); who != "" {
 			f.Why += "; acks=1 was used by " + who
 		}
 		list = append(list, f)
@@ -53,33 +53,33 @@ func ofSettings(t *Topic, how acking) (list []Finding) {
 	return list
 }
 
-func ofWriters(t *Topic) []Finding {
-	who := writers(t.Writers, 0)
+func producerFindings(t *Topic) []Finding {
+	who := clientsWithAcks(t.Writers, 0)
 	if who == "" || t.AcksPolicy == "reject" {
 		return nil
 	}
 	return []Finding{{Level: Warning, Cause: NoAcks, What: "records sent with acks=0 can be lost, and their producer never learns of it",
 		Why: "acks=0 was used by " + who, Advice: "set acks=all there; then have the topic refuse acks=0 and acks=1" + clientFixes(t.Writers),
-		Commands: []string{set(t.Name, "acks.policy", "reject")}}}
+		Commands: []string{alterCommand(t.Name, "acks.policy", "reject")}}}
 }
 
 // clientFixes returns advice with one sentence for each client library that has produced with acks=0.
-func clientFixes(all []Writer) (text string) {
-	byFix := map[string][]Writer{}
+func clientFixes(all []WeakAcksProducer) (text string) {
+	byFix := map[string][]WeakAcksProducer{}
 	for _, w := range all {
 		if w.Fix != "" {
 			byFix[w.Fix] = append(byFix[w.Fix], w)
 		}
 	}
 	for _, fix := range slices.Sorted(maps.Keys(byFix)) {
-		text += ". For " + writers(byFix[fix], 0) + ": " + fix
+		text += ". For " + clientsWithAcks(byFix[fix], 0) + ": " + fix
 	}
 	return text
 }
 
 // clientsWithAcks lists, for a message, the clients that have produced with the given acks value. It returns "" if
 // there are none.
-func writers(all []Writer, acks int16) string {
+func clientsWithAcks(all []WeakAcksProducer, acks int16) string {
 	var names []string
 	for _, w := range all {
 		switch {
@@ -91,7 +91,7 @@ func writers(all []Writer, acks int16) string {
 		}
 	}
 	slices.Sort(names)
-	return some(slices.Compact(names), "and")
+	return joinNames(slices.Compact(names), "and")
 }
 
 // warningAt is the fraction of a retention limit at which unread records cause a warning, for example after 5.6 of
@@ -104,18 +104,18 @@ func AgeOfWarning(retentionMs int64) int64 { return int64(warningAt * float64(re
 
 // unreadBytes estimates the bytes that the group has not committed yet, assuming that all records of the partition
 // have the same size.
-func (r Reader) unreadBytes() float64 {
+func (r GroupPosition) unreadBytes() float64 {
 	if r.End <= r.Start {
 		return 0
 	}
 	return float64(r.Bytes) * float64(r.End-max(r.Committed, r.Start)) / float64(r.End-r.Start)
 }
 
-func (r Reader) isNearAgeLimit(t *Topic) bool {
-	return t.RetentionMs >= 0 && max(r.Committed, r.Start) < r.Young
+func (r GroupPosition) isNearAgeLimit(t *Topic) bool {
+	return t.RetentionMs >= 0 && max(r.Committed, r.Start) < r.FirstRecent
 }
 
-func (r Reader) isNearSizeLimit(t *Topic) bool {
+func (r GroupPosition) isNearSizeLimit(t *Topic) bool {
 	return t.RetentionBytes >= 0 && r.unreadBytes() > warningAt*float64(t.RetentionBytes)
 }
 
@@ -124,7 +124,7 @@ type retention struct{ ms, bytes int64 }
 
 // suggestedRetention returns retention limits that keep the unread records of all groups, with room to spare. All
 // findings suggest the same limits, because with one value per group the last command would undo the others.
-func enoughForAll(t *Topic) retention {
+func suggestedRetention(t *Topic) retention {
 	keep := retention{t.RetentionMs, t.RetentionBytes}
 	for _, r := range t.Readers {
 		if r.isNearAgeLimit(t) {
@@ -139,22 +139,22 @@ func enoughForAll(t *Topic) retention {
 
 // consumerFindings returns the findings about groups that have lost unread records to retention or are about to, up
 // to three per group.
-func ofReaders(t *Topic) (list []Finding) {
-	rest := slices.SortedFunc(slices.Values(t.Readers), func(a, b Reader) int {
+func consumerFindings(t *Topic) (list []Finding) {
+	rest := slices.SortedFunc(slices.Values(t.Readers), func(a, b GroupPosition) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Partition, b.Partition))
 	})
-	enough, names := enoughForAll(t), groupsToName(t, rest)
+	enough, names := suggestedRetention(t), suggestedGroups(t, rest)
 	for len(rest) > 0 {
-		n := slices.IndexFunc(rest, func(r Reader) bool { return r.Group != rest[0].Group })
+		n := slices.IndexFunc(rest, func(r GroupPosition) bool { return r.Group != rest[0].Group })
 		if n < 0 {
 			n = len(rest)
 		}
-		list, rest = append(list, withWaiting(t, rest[:n], names, ofGroup(t, rest[:n], enough))...), rest[n:]
+		list, rest = append(list, adjustForGroupRetention(t, rest[:n], names, groupFindings(t, rest[:n], enough))...), rest[n:]
 	}
 	return list
 }
 
-func ofGroup(t *Topic, readers []Reader, enough retention) (list []Finding) {
+func groupFindings(t *Topic, readers []GroupPosition, enough retention) (list []Finding) {
 	var expired, old, large []kafka.PartitionIndex
 	var missed kafka.Offset
 	for _, r := range readers {
@@ -172,13 +172,13 @@ func ofGroup(t *Topic, readers []Reader, enough retention) (list []Finding) {
 	near := Finding{Level: Warning, Cause: NearRetention, What: "retention is about to delete records that " + name + " has not read",
 		Advice: "get the group's consumers going, or delete the group if nobody needs it; until then keep more"}
 	if len(old) > 0 {
-		near.Why = fmt.Sprintf("they are older than %.0f %% of retention.ms, which is %s", 100*warningAt, span(t.RetentionMs))
-		near.Commands, near.Partitions = []string{set(t.Name, "retention.ms", enough.ms)}, old
+		near.Why = fmt.Sprintf("they are older than %.0f %% of retention.ms, which is %s", 100*warningAt, formatMillis(t.RetentionMs))
+		near.Commands, near.Partitions = []string{alterCommand(t.Name, "retention.ms", enough.ms)}, old
 		list = append(list, near)
 	}
 	if len(large) > 0 {
 		near.Why = fmt.Sprintf("they fill more than %.0f %% of retention.bytes, which is %d", 100*warningAt, t.RetentionBytes)
-		near.Commands, near.Partitions = []string{set(t.Name, "retention.bytes", enough.bytes)}, large
+		near.Commands, near.Partitions = []string{alterCommand(t.Name, "retention.bytes", enough.bytes)}, large
 		list = append(list, near)
 	}
 	if len(expired) > 0 {
@@ -200,7 +200,7 @@ func twice(limit int64) int64 {
 }
 
 // formatMillis formats a duration in milliseconds for messages, using days if it is a day or longer.
-func span(ms int64) string {
+func formatMillis(ms int64) string {
 	const day = int64(24 * time.Hour / time.Millisecond)
 	if ms >= day {
 		return strconv.FormatFloat(math.Round(10*float64(ms)/float64(day))/10, 'f', -1, 64) + " d"

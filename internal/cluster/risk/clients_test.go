@@ -12,10 +12,10 @@ import (
 func TestAssess_NoFixOfRetentionLowersAnother(t *testing.T) {
 	r := risk.Assess(three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
 		t.RetentionMs, t.RetentionBytes = time.Hour.Milliseconds(), 1000
-		t.Readers = []risk.Reader{
-			{Group: "a", Young: 5, End: 9, Oldest: 10 * time.Hour, Bytes: 900},
-			{Group: "b", Partition: 1, Young: 5, End: 9, Oldest: 55 * time.Minute, Bytes: 5000},
-			{Group: "has read all", Partition: 2, Committed: 9, Young: 5, End: 9, Oldest: 99 * time.Hour, Bytes: 99000},
+		t.Readers = []risk.GroupPosition{
+			{Group: "a", FirstRecent: 5, End: 9, Oldest: 10 * time.Hour, Bytes: 900},
+			{Group: "b", Partition: 1, FirstRecent: 5, End: 9, Oldest: 55 * time.Minute, Bytes: 5000},
+			{Group: "has read all", Partition: 2, Committed: 9, FirstRecent: 5, End: 9, Oldest: 99 * time.Hour, Bytes: 99000},
 		}
 	}))
 	var got []string

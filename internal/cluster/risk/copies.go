@@ -10,7 +10,7 @@ import (
 
 // enoughReplicas is the smallest replication factor at which two replicas still have every record while one is
 // down.
-const enoughCopies = 3
+const enoughReplicas = 3
 
 // awaitHealth is the CLI command that waits until every replica is in sync and every voter is up.
 var awaitHealth = shell.Holdfast("cluster health").With("--wait", "10m").String()
@@ -28,7 +28,7 @@ type weakness struct {
 // exposuresOf returns the single failures that would lose records of the partition or stop its writes, assuming
 // default durability and acks settings. Other settings get their own findings.
 func (a *assessment) exposuresOf(p Partition, among members) (list []exposure) {
-	for _, f := range losses(p, strict) {
+	for _, f := range losses(p, defaultAckMode) {
 		list = append(list, exposures(f, CanLose, a.domains)...)
 	}
 	return append(list, exposures(among.tooFewInSync(p), CanStop, a.domains)...)
@@ -36,7 +36,7 @@ func (a *assessment) exposuresOf(p Partition, among members) (list []exposure) {
 
 // exposuresWhenHealthy returns the single failures that would harm a partition with these replicas even if all of
 // them were running and in sync.
-func (a *assessment) whenWell(replicas []kafka.BrokerID, minISR int) []exposure {
+func (a *assessment) exposuresWhenHealthy(replicas []kafka.BrokerID, minISR int) []exposure {
 	all := members{}
 	for _, id := range replicas {
 		all[id] = Member{ID: id}
@@ -45,13 +45,13 @@ func (a *assessment) whenWell(replicas []kafka.BrokerID, minISR int) []exposure 
 }
 
 func (a *assessment) weaknesses(p Partition) (list []weakness) {
-	lasting := a.whenWell(p.Replicas, p.MinISR)
+	lasting := a.exposuresWhenHealthy(p.Replicas, p.MinISR)
 	for _, e := range lasting {
 		cause := e.cause
 		switch {
 		case cause != "":
-		case len(p.Replicas) < enoughCopies:
-			cause = FewCopies
+		case len(p.Replicas) < enoughReplicas:
+			cause = FewReplicas
 		case e.level == CanLose:
 			cause = LowMinISR
 		default:
@@ -107,7 +107,7 @@ func addWeaknesses(list []weakPartitions, more []weakness, p Partition) []weakPa
 func (a *assessment) finding(t *Topic, x weakPartitions) Finding {
 	f := Finding{Cause: x.cause, Level: Stopped, What: "writes are stopped"}
 	if !x.stopped {
-		f.What, f.Level = effect(x.exposures)
+		f.What, f.Level = describeWorst(x.exposures)
 	}
 	if len(x.partitions) < len(t.Partitions) {
 		for _, p := range x.partitions {
@@ -117,12 +117,12 @@ func (a *assessment) finding(t *Topic, x weakPartitions) Finding {
 	first := slices.MinFunc(x.partitions, func(p, q Partition) int { return len(p.Replicas) - len(q.Replicas) })
 	copies := len(first.Replicas)
 	switch x.cause {
-	case FewCopies:
+	case FewReplicas:
 		f.Why = fmt.Sprintf("each record has only %s", counted(copies, "copy", "copies"))
 		if copies > 1 {
 			f.Why += fmt.Sprintf(", and min.insync.replicas is %d", first.MinISR)
 		}
-		f.Advice, f.Commands = a.moreCopies(t, x)
+		f.Advice, f.Commands = a.addReplicasFix(t, x)
 	case LowMinISR:
 		f.Why = "with min.insync.replicas=1 the last replica in sync acknowledges alone"
 		f.Commands = []string{setMinISR(t.Name, copies)}
@@ -133,46 +133,46 @@ func (a *assessment) finding(t *Topic, x weakPartitions) Finding {
 		f.Why, f.Advice = a.explainBrokenLink(first.Replicas)
 		f.Commands = []string{awaitHealth}
 	case OutOfSync:
-		f.Why, f.Advice = a.missing(x.partitions)
+		f.Why, f.Advice = a.explainOutOfSync(x.partitions)
 		f.Commands = []string{awaitHealth}
 	default:
-		f.Why = fmt.Sprintf("several of the %d replicas share a %s, and min.insync.replicas is %d", copies, noun(x.cause), first.MinISR)
+		f.Why = fmt.Sprintf("several of the %d replicas share a %s, and min.insync.replicas is %d", copies, domainNoun(x.cause), first.MinISR)
 		if f.Commands = reassignCommands(t.Name, x); f.Commands == nil {
-			f.Advice = fmt.Sprintf("start a broker in another %s; the doctor then names the replicas to move", noun(x.cause))
+			f.Advice = fmt.Sprintf("start a broker in another %s; the doctor then names the replicas to move", domainNoun(x.cause))
 		}
 	}
 	return f
 }
 
-func set(topic, key string, value any) string {
+func alterCommand(topic, key string, value any) string {
 	return shell.Holdfast("topic alter", topic).With("--set", fmt.Sprint(key, "=", value)).String()
 }
 
 func setMinISR(topic string, copies int) string {
-	return set(topic, "min.insync.replicas", Majority(copies))
+	return alterCommand(topic, "min.insync.replicas", Majority(copies))
 }
 
 // addReplicasFix returns the advice and the commands that fix a replication factor that is too low.
-func (a *assessment) moreCopies(t *Topic, x weakPartitions) (advice string, commands []string) {
+func (a *assessment) addReplicasFix(t *Topic, x weakPartitions) (advice string, commands []string) {
 	// The short `topic alter` command gives every partition three replicas. It is rack-aware, but ignores shared
 	// hosts.
-	commands = []string{shell.Holdfast("topic alter", t.Name).With("-r", enoughCopies).String()}
+	commands = []string{shell.Holdfast("topic alter", t.Name).With("-r", enoughReplicas).String()}
 	sharesHosts := slices.ContainsFunc(a.domains, func(p failureDomain) bool { return p.cause == SameHost })
 	if exact := reassignCommands(t.Name, x); exact != nil && (sharesHosts || len(x.partitions) < len(t.Partitions)) {
 		commands = exact
 	}
-	if lacking := enoughCopies - len(a.members.where(holdsPartitions)); lacking > 0 {
+	if lacking := enoughReplicas - len(a.members.where(holdsPartitions)); lacking > 0 {
 		advice = "start " + counted(lacking, "more broker on another host", "more brokers on other hosts")
 	}
 	if p := x.partitions[0]; p.MinISR == 1 && (t.MinISRSet || len(p.Replicas) > 1) {
-		commands = append(commands, awaitHealth, setMinISR(t.Name, enoughCopies))
+		commands = append(commands, awaitHealth, setMinISR(t.Name, enoughReplicas))
 	}
 	return advice, commands
 }
 
 // explainOutOfSync returns an explanation of which replicas of the partitions are down or out of sync, and advice
 // on what to do.
-func (a *assessment) missing(partitions []Partition) (why, advice string) {
+func (a *assessment) explainOutOfSync(partitions []Partition) (why, advice string) {
 	var down, behind []kafka.BrokerID
 	for _, p := range partitions {
 		for _, id := range p.Replicas {
@@ -188,12 +188,12 @@ func (a *assessment) missing(partitions []Partition) (why, advice string) {
 	switch {
 	case len(down) > 0 && len(behind) > 0:
 		why, advice = a.members.whyDown(down)
-		return why + ", and " + are(behind, "not in sync"), advice
+		return why + ", and " + brokersAre(behind, "not in sync"), advice
 	case len(down) > 0:
 		return a.members.whyDown(down)
 	case len(behind) > 0 && len(a.broken.Among(a.members.running(partitions[0].Replicas))) > 0:
 		why, advice = a.explainBrokenLink(partitions[0].Replicas)
-		return are(behind, "not in sync") + ", and " + why, advice
+		return brokersAre(behind, "not in sync") + ", and " + why, advice
 	case len(behind) > 0:
 		return a.members.whyBehind(behind)
 	}
@@ -202,7 +202,7 @@ func (a *assessment) missing(partitions []Partition) (why, advice string) {
 
 // tempDirFindings returns a finding if some partition of the topic has all its complete replicas in temporary data
 // directories.
-func (m members) ofDirectories(t *Topic) []Finding {
+func (m members) tempDirFindings(t *Topic) []Finding {
 	lasts := func(id kafka.BrokerID) bool { return !m[id].Temporary }
 	isExposed := func(p Partition) bool {
 		return len(p.ISR) > 0 && !slices.ContainsFunc(p.ISR, lasts) && !slices.ContainsFunc(p.ELR, lasts)
@@ -217,9 +217,9 @@ func (m members) ofDirectories(t *Topic) []Finding {
 }
 
 // singleDomainFinding returns the finding for a host or rack that contains the whole cluster.
-func allTogether(p failureDomain) Finding {
-	what, level := effect([]exposure{{level: CanLose, cause: p.cause, name: p.name}})
+func singleDomainFinding(p failureDomain) Finding {
+	what, level := describeWorst([]exposure{{level: CanLose, cause: p.cause, name: p.name}})
 	return Finding{Level: level, Cause: p.cause, What: what, isLocal: p.cause == SameHost && p.name == Localhost,
-		Why:    fmt.Sprintf("all %d brokers share this %s", len(p.members), noun(p.cause)),
-		Advice: fmt.Sprintf("for records that matter, spread the brokers over three %ss", noun(p.cause))}
+		Why:    fmt.Sprintf("all %d brokers share this %s", len(p.members), domainNoun(p.cause)),
+		Advice: fmt.Sprintf("for records that matter, spread the brokers over three %ss", domainNoun(p.cause))}
 }

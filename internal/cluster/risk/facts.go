@@ -23,10 +23,10 @@ type Cluster struct {
 	// be obtained. It does not affect any Margin.
 	UnknownOfClients []string
 	// BackupFindings holds the findings about the backup archive, which apply to every topic.
-	OfBackups []Finding
+	BackupFindings []Finding
 	// ProducerFindings holds the findings about records that producers dropped, where the topic is unknown or
 	// deleted. They do not affect any topic's level.
-	OfProducers []Finding
+	ProducerFindings []Finding
 }
 
 // Member describes a broker or a controller of the cluster.
@@ -38,7 +38,7 @@ type Member struct {
 	Votes          bool
 	NeverVotes     bool // NeverVotes is true if the member has process.roles=broker.
 	Down           bool
-	Sickness       Sickness
+	Impairment     Impairment
 	// Temporary is true if the member's data directory may be emptied at boot, or disappears with its container.
 	Temporary bool
 	// Unreliable explains why the member cannot be relied on although it is running, for example "it does not
@@ -59,14 +59,14 @@ type Topic struct {
 	RetentionMs, RetentionBytes int64
 	// Waiting describes how retention waits for consumer groups. It is nil if that is unknown or the cluster does
 	// not support it.
-	Waiting *Waiting
+	Waiting *GroupRetention
 
-	Partitions []Partition
-	Writers    []Writer
-	Readers    []Reader
-	Missed     []Missed
-	Queues     []Queue
-	Unknown    []string
+	Partitions  []Partition
+	Writers     []WeakAcksProducer
+	Readers     []GroupPosition
+	Missed      []Missed
+	ShareGroups []ShareGroup
+	Unknown     []string
 
 	// IsMirror is true if the topic is a read-only mirror of another cluster's topic, whose retention is decided by
 	// the source.
@@ -75,7 +75,7 @@ type Topic struct {
 	MirrorFindings []Finding
 	// ProducerFindings holds the findings about the topic's producers. Findings with the level Safe are reported as
 	// advice.
-	OfProducers []Finding
+	ProducerFindings []Finding
 }
 
 // Partition is a partition's state as recorded in the metadata.
@@ -89,7 +89,7 @@ type Partition struct {
 }
 
 // WeakAcksProducer is a client that has produced with acks=0 or acks=1.
-type Writer struct {
+type WeakAcksProducer struct {
 	ClientID string // ClientID is empty if the client has no id, or the broker did not retain it.
 	Acks     int16
 	// Fix tells how to stop using acks=0 in this client's library, as a sentence without the final period. It is
@@ -99,12 +99,12 @@ type Writer struct {
 
 // GroupPosition is a consumer group's committed offset in one partition, with the partition's start and end
 // offsets.
-type Reader struct {
+type GroupPosition struct {
 	Group                 string
 	Partition             kafka.PartitionIndex
 	Start, Committed, End kafka.Offset
 	// FirstRecent is the offset of the first record that is younger than AgeOfWarning, or End if there is none.
-	Young kafka.Offset
+	FirstRecent kafka.Offset
 	// Oldest is the age of the partition's first record with a timestamp. It is needed only if Committed is below
 	// FirstRecent.
 	Oldest time.Duration

@@ -58,7 +58,7 @@ func (f Failure) String() string {
 }
 
 // isCausedBy reports whether the brokers `failing` include enough of f.Of to make up this failure.
-func (f Failure) happensTo(failing []kafka.BrokerID) bool {
+func (f Failure) isCausedBy(failing []kafka.BrokerID) bool {
 	hit := 0
 	for _, id := range f.Of {
 		if slices.Contains(failing, id) {
@@ -83,33 +83,33 @@ func (f Failure) key() string {
 }
 
 // ackMode describes what a topic's acknowledgements wait for.
-type acking struct {
+type ackMode struct {
 	// lostOn is the mildest kind of failure in which a replica loses records that it has confirmed.
-	forgets Kind
+	lostOn Kind
 	// leaderOnly is true if acks=1 is acknowledged before the followers have the record.
-	leaderAlone bool
+	leaderOnly bool
 }
 
 // defaultAckMode is how a topic with default settings acknowledges: after fsync on all in-sync replicas.
-var strict = acking{forgets: DiskLoss}
+var defaultAckMode = ackMode{lostOn: DiskLoss}
 
 // completeReplicas returns the ISR and the ELR, which are the replicas that are certain to have every committed
 // record. Only these can be elected leader.
-func holders(p Partition) []kafka.BrokerID { return sorted(slices.Concat(p.ISR, p.ELR)) }
+func completeReplicas(p Partition) []kafka.BrokerID { return sorted(slices.Concat(p.ISR, p.ELR)) }
 
 // losses returns the smallest failures that would lose an acknowledged record of the partition.
-func losses(p Partition, a acking) []Failure {
-	all := holders(p)
+func losses(p Partition, a ackMode) []Failure {
+	all := completeReplicas(p)
 	switch {
 	case len(all) == 0:
 		return nil
 	// If the leader stops, another replica is elected and the old leader later truncates its log.
-	case a.leaderAlone && len(all) > 1 && p.Leader != kafka.NoBroker:
+	case a.leaderOnly && len(all) > 1 && p.Leader != kafka.NoBroker:
 		return []Failure{{Kind: Stop, Count: 1, Of: []kafka.BrokerID{p.Leader}}}
 	}
-	list := []Failure{{Kind: a.forgets, Count: len(all), Of: all}}
+	list := []Failure{{Kind: a.lostOn, Count: len(all), Of: all}}
 	if p.MinISR < len(all) {
-		list = append(list, Failure{Kind: a.forgets, Count: p.MinISR, Of: all, Later: true})
+		list = append(list, Failure{Kind: a.lostOn, Count: p.MinISR, Of: all, Later: true})
 	}
 	return list
 }
@@ -118,13 +118,13 @@ func losses(p Partition, a acking) []Failure {
 func (m members) tooFewInSync(p Partition) Failure {
 	live := m.running(p.ISR)
 	if !slices.Contains(live, p.Leader) || len(live) < p.MinISR {
-		return happened()
+		return alreadyStopped()
 	}
 	return Failure{Count: len(live) - p.MinISR + 1, Of: live}
 }
 
 // alreadyStopped returns the Failure that stands for writes being stopped already.
-func happened() Failure { return Failure{Of: []kafka.BrokerID{}} }
+func alreadyStopped() Failure { return Failure{Of: []kafka.BrokerID{}} }
 
 // needsController reports whether the partition's leader refuses writes while there is no active controller. A
 // leader continues without a controller only if no other replica could be elected.

@@ -15,7 +15,7 @@ func (a *assessment) withBrokenLinks(f Failure, need int) Failure {
 	}
 	connected := len(a.broken.Connected(f.Of))
 	if connected < need {
-		return happened()
+		return alreadyStopped()
 	}
 	var needed []kafka.BrokerID
 	for i, id := range f.Of {
@@ -40,10 +40,10 @@ func (a *assessment) explainBrokenLink(ids []kafka.BrokerID) (why, advice string
 
 // voterLinkFinding returns the finding for a broken link that leaves the voters with no majority, or with a
 // majority that one failure would end.
-func (a *assessment) votersApart(f Failure, up []kafka.BrokerID) Finding {
+func (a *assessment) voterLinkFinding(f Failure, up []kafka.BrokerID) Finding {
 	found := Finding{Level: Stopped, Cause: BrokenLink, What: "writes are stopped", Commands: []string{awaitHealth}}
 	if f.Count > 0 {
-		found.What, found.Level = effect(exposures(f, CanStop, a.domains))
+		found.What, found.Level = describeWorst(exposures(f, CanStop, a.domains))
 	}
 	found.Why, found.Advice = a.explainBrokenLink(up)
 	return found

@@ -9,14 +9,14 @@ const LocalText = "All brokers run on one machine, which is fine for development
 // `holdfast dev`. Such users know that the brokers share a machine, and "can lose" on every topic would hide the
 // other findings. If `isLocal` is true, the caller must mention the shared machine. Exit statuses, JSON and metrics
 // use the complete report.
-func (r *Report) ApartFromMachine() (rest Report, isLocal bool) {
+func (r *Report) WithoutLocalhost() (rest Report, isLocal bool) {
 	rest = *r
 	if rest.Findings, isLocal = withoutLocal(r.Findings); !isLocal {
 		return *r, false
 	}
 	rest.Level, rest.Topics = levelOf(rest.Findings, r.Unknown), make([]TopicReport, len(r.Topics))
 	for i := range r.Topics {
-		t, _ := r.Topics[i].ApartFromMachine()
+		t, _ := r.Topics[i].WithoutLocalhost()
 		t.Level = max(t.Level, levelOf(nil, r.Unknown))
 		rest.Topics[i], rest.Level = t, max(rest.Level, t.Level)
 	}
@@ -25,7 +25,7 @@ func (r *Report) ApartFromMachine() (rest Report, isLocal bool) {
 
 // WithoutLocalhost returns the topic's report without the finding that all brokers run on loopback. The recomputed
 // level accounts for t.Unknown, but not for missing information about the whole cluster.
-func (t *TopicReport) ApartFromMachine() (rest TopicReport, isLocal bool) {
+func (t *TopicReport) WithoutLocalhost() (rest TopicReport, isLocal bool) {
 	rest = *t
 	if rest.Findings, isLocal = withoutLocal(t.Findings); isLocal {
 		rest.Level = levelOf(rest.Findings, t.Unknown)

@@ -20,7 +20,7 @@ func TestApartFromMachine_HidesNothingElse(t *testing.T) {
 		"a named host": {with(cluster("a", "a", "a"), ids{1, 2, 3}), false, risk.CanLose},
 	} {
 		whole := risk.Assess(x.cluster)
-		rest, isLocal := whole.ApartFromMachine()
+		rest, isLocal := whole.WithoutLocalhost()
 		if isLocal != x.isLocal || rest.Level != x.level || rest.Topics[0].Level != x.level {
 			t.Errorf("%s: local %t, %+v", name, isLocal, rest)
 		}

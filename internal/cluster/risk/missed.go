@@ -21,7 +21,7 @@ type Missed struct {
 }
 
 // GroupRetention describes how a topic's retention waits for consumer groups to commit.
-type Waiting struct {
+type GroupRetention struct {
 	Groups []string // Groups is the value of retention.groups.
 	Room   int      // Room is how many more groups retention.groups can hold.
 	MaxMs  int64    // MaxMs is the value of retention.groups.max.ms.
@@ -34,7 +34,7 @@ func (t *Topic) waitsFor(group string) bool {
 // missedFindings returns a finding for each group that has missed records. It omits groups with a committed offset
 // that is still below a log start offset, because their BehindRetention finding says the same and names the first
 // step.
-func ofMissed(t *Topic) (list []Finding) {
+func missedFindings(t *Topic) (list []Finding) {
 	isBehind := map[string]bool{}
 	for _, r := range t.Readers {
 		isBehind[r.Group] = isBehind[r.Group] || r.Committed < r.Start
@@ -60,7 +60,7 @@ func ofMissed(t *Topic) (list []Finding) {
 // suggestedGroups returns retention.groups extended by the groups whose unread records are about to expire, as far
 // as the list has room. All findings of a topic suggest the same list, because the last command would otherwise
 // undo the others.
-func groupsToName(t *Topic, sorted []Reader) []string {
+func suggestedGroups(t *Topic, sorted []GroupPosition) []string {
 	if t.Waiting == nil || kafka.IsInternalTopic(t.Name) {
 		return nil
 	}
@@ -76,7 +76,7 @@ func groupsToName(t *Topic, sorted []Reader) []string {
 
 // adjustForGroupRetention adapts the retention findings about one group to whether the group is, or could be,
 // listed in retention.groups. `names` is the result of suggestedGroups.
-func withWaiting(t *Topic, readers []Reader, names []string, found []Finding) (list []Finding) {
+func adjustForGroupRetention(t *Topic, readers []GroupPosition, names []string, found []Finding) (list []Finding) {
 	group := readers[0].Group
 	for _, f := range found {
 		switch {
@@ -88,19 +88,19 @@ func withWaiting(t *Topic, readers []Reader, names []string, found []Finding) (l
 			f.What = "group " + strconv.QuoteToGraphic(group) + " has missed records"
 		case f.Cause == NearRetention && slices.Contains(names, group):
 			f.Advice += ", or have retention wait for the group"
-			f.Commands = append(f.Commands, set(t.Name, "retention.groups", strings.Join(names, ",")))
+			f.Commands = append(f.Commands, alterCommand(t.Name, "retention.groups", strings.Join(names, ",")))
 		}
 		list = append(list, f)
 	}
 	if t.waitsFor(group) && t.Waiting.MaxMs >= 0 {
-		list = append(list, ofLongestWait(t, readers)...)
+		list = append(list, maxWaitFindings(t, readers)...)
 	}
 	return list
 }
 
 // maxWaitFindings returns a warning if a group in retention.groups has unread records whose age is approaching
 // retention.groups.max.ms.
-func ofLongestWait(t *Topic, readers []Reader) []Finding {
+func maxWaitFindings(t *Topic, readers []GroupPosition) []Finding {
 	var old []kafka.PartitionIndex
 	for _, r := range readers {
 		if r.isNearAgeLimit(t) && r.Oldest.Milliseconds() > AgeOfWarning(t.Waiting.MaxMs) {
@@ -112,5 +112,5 @@ func ofLongestWait(t *Topic, readers []Reader) []Finding {
 	}
 	return []Finding{{Level: Warning, Cause: NearRetention, Partitions: old, Advice: "get the group's consumers going",
 		What: "retention is about to stop waiting for group " + strconv.QuoteToGraphic(readers[0].Group),
-		Why:  fmt.Sprintf("records are older than %.0f %% of retention.groups.max.ms, which is %s", 100*warningAt, span(t.Waiting.MaxMs))}}
+		Why:  fmt.Sprintf("records are older than %.0f %% of retention.groups.max.ms, which is %s", 100*warningAt, formatMillis(t.Waiting.MaxMs))}}
 }

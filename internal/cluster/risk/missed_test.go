@@ -11,18 +11,18 @@ import (
 
 func TestAssess_GroupsThatRetentionWaitsFor(t *testing.T) {
 	for _, c := range []struct {
-		waiting     risk.Waiting
+		waiting     risk.GroupRetention
 		has, hasNot string
 	}{
-		{risk.Waiting{Groups: []string{"old"}, Room: 15, MaxMs: -1}, "--set retention.groups=old,a,b]", "retention.groups=old,a]"},
-		{risk.Waiting{Groups: []string{"a"}, Room: 15, MaxMs: -1}, "--set retention.groups=a,b]", `group "a"`},
-		{risk.Waiting{Groups: []string{"old"}, MaxMs: -1}, "about to delete", "retention.groups"},
-		{risk.Waiting{Groups: []string{"a"}, MaxMs: 11 * time.Hour.Milliseconds()}, `stop waiting for group "a"`, `that group "a"`},
+		{risk.GroupRetention{Groups: []string{"old"}, Room: 15, MaxMs: -1}, "--set retention.groups=old,a,b]", "retention.groups=old,a]"},
+		{risk.GroupRetention{Groups: []string{"a"}, Room: 15, MaxMs: -1}, "--set retention.groups=a,b]", `group "a"`},
+		{risk.GroupRetention{Groups: []string{"old"}, MaxMs: -1}, "about to delete", "retention.groups"},
+		{risk.GroupRetention{Groups: []string{"a"}, MaxMs: 11 * time.Hour.Milliseconds()}, `stop waiting for group "a"`, `that group "a"`},
 	} {
 		r := risk.Assess(three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
 			t.RetentionMs, t.Waiting = time.Hour.Milliseconds(), &c.waiting
 			for _, group := range []string{"a", "b", "with,comma"} {
-				t.Readers = append(t.Readers, risk.Reader{Group: group, Young: 5, End: 9, Oldest: 10 * time.Hour})
+				t.Readers = append(t.Readers, risk.GroupPosition{Group: group, FirstRecent: 5, End: 9, Oldest: 10 * time.Hour})
 			}
 		}))
 		if got := fmt.Sprint(r.Summary()); !strings.Contains(got, c.has) || strings.Contains(got, c.hasNot) {

@@ -39,7 +39,7 @@ type failureDomain struct {
 }
 
 // domainNoun returns "host" for SameHost, and "rack" otherwise.
-func noun(cause Cause) string {
+func domainNoun(cause Cause) string {
 	if cause == SameHost {
 		return "host"
 	}
@@ -86,7 +86,7 @@ func exposures(f Failure, level Level, places []failureDomain) (list []exposure)
 		}
 	default:
 		for _, p := range places {
-			if f.happensTo(p.members) {
+			if f.isCausedBy(p.members) {
 				list = append(list, exposure{level: level, later: f.Later, cause: p.cause, name: p.name})
 			}
 		}
@@ -95,7 +95,7 @@ func exposures(f Failure, level Level, places []failureDomain) (list []exposure)
 }
 
 // describeWorst returns a sentence that describes the effect of the worst exposures in `list`, and their level.
-func effect(list []exposure) (what string, level Level) {
+func describeWorst(list []exposure) (what string, level Level) {
 	worst := slices.MaxFunc(list, func(a, b exposure) int { return a.rank() - b.rank() })
 	var ids []kafka.BrokerID
 	var names []string
@@ -105,7 +105,7 @@ func effect(list []exposure) (what string, level Level) {
 		case e.cause == "":
 			ids = append(ids, e.broker)
 		default:
-			names = append(names, noun(e.cause)+" "+e.name)
+			names = append(names, domainNoun(e.cause)+" "+e.name)
 		}
 	}
 	slices.Sort(names)
@@ -113,7 +113,7 @@ func effect(list []exposure) (what string, level Level) {
 	if len(ids) > 0 {
 		names = slices.Insert(names, 0, brokers(sorted(ids), "or"))
 	}
-	who := some(names, "or")
+	who := joinNames(names, "or")
 	switch {
 	case worst.level == CanStop:
 		return "writes stop if " + who + " goes down", CanStop

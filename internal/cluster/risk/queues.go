@@ -10,53 +10,53 @@ import (
 )
 
 // ShareGroup describes the problems of one share group in one topic.
-type Queue struct {
+type ShareGroup struct {
 	Group string
 	// Dropped is a lower bound for the number of failed records that the group has dropped. It is 0 if the group
 	// currently has a dead letter topic.
-	GivenUp int64
+	Dropped int64
 	// MissingTopic is the name of the group's dead letter topic, if that topic does not exist.
 	MissingTopic string
 	// ExpiredLocks is the number of expired acquisition locks, or 0 if there are too few to matter. LockMs is the
 	// lock duration, or 0 if unknown.
 	ExpiredLocks, LockMs int64
-	LacksPause           bool
+	LacksBackoff         bool
 	ForbidsRenewal       bool
-	Jams                 []Jam
+	Stalls               []ShareStall
 }
 
 // ShareStall lists the partitions in which a share group is stuck for the same reason.
-type Jam struct {
+type ShareStall struct {
 	What, Why, Fix string
 	Partitions     []kafka.PartitionIndex
 }
 
-func (q *Queue) name() string { return "share group " + strconv.QuoteToGraphic(q.Group) }
+func (q *ShareGroup) name() string { return "share group " + strconv.QuoteToGraphic(q.Group) }
 
-func ofQueues(t *Topic) (list []Finding) {
-	for _, q := range t.Queues {
-		for _, j := range q.Jams {
-			list = append(list, Finding{Level: Warning, Cause: StuckQueue, What: q.name() + " is stuck: " + j.What, Why: j.Why,
+func shareGroupFindings(t *Topic) (list []Finding) {
+	for _, q := range t.ShareGroups {
+		for _, j := range q.Stalls {
+			list = append(list, Finding{Level: Warning, Cause: StuckShareGroup, What: q.name() + " is stuck: " + j.What, Why: j.Why,
 				Advice: j.Fix, Partitions: j.Partitions})
 		}
 		if q.MissingTopic != "" {
-			list = append(list, q.withMissingTopic())
+			list = append(list, q.missingTopicFinding())
 		}
-		if q.GivenUp > 0 { // Warn only after records were dropped, because other groups may never have failing records.
+		if q.Dropped > 0 { // Warn only after records were dropped, because other groups may never have failing records.
 			list = append(list, q.noDeadLetterFinding("dlq."+t.Name))
 		}
 	}
 	return list
 }
 
-func (q *Queue) noDeadLetterFinding(topic string) Finding {
+func (q *ShareGroup) noDeadLetterFinding(topic string) Finding {
 	return Finding{Level: Warning, Cause: NoDeadLetters, What: q.name() + " gives up the records that fail",
-		Why:      fmt.Sprintf("it has no dead letter topic, and %s given up", counted(int(q.GivenUp), "record was", "records were")),
+		Why:      fmt.Sprintf("it has no dead letter topic, and %s given up", counted(int(q.Dropped), "record was", "records were")),
 		Advice:   "the leaders' logs have their offsets; give the group a dead letter topic for the next ones",
 		Commands: []string{createDeadLetterCommand(topic), q.set(config.DeadLetterTopicKey, topic)}}
 }
 
-func (q *Queue) withMissingTopic() Finding {
+func (q *ShareGroup) missingTopicFinding() Finding {
 	return Finding{Level: Warning, Cause: DeadLetterTopicMissing, What: q.name() + " cannot finish the records that fail",
 		Why: "its dead letter topic " + strconv.QuoteToGraphic(q.MissingTopic) + " does not exist",
 		Advice: fmt.Sprintf("if the topic was deleted and is still kept, `%s` brings it back with its letters; otherwise create it",
@@ -68,35 +68,35 @@ func createDeadLetterCommand(topic string) string {
 	return shell.Holdfast("topic create", topic).With("--set", config.DeadLettersKey+"=true").String()
 }
 
-func (q *Queue) set(key string, value any) string {
+func (q *ShareGroup) set(key string, value any) string {
 	return shell.Holdfast("group config set", q.Group, fmt.Sprint(key, "=", value)).String()
 }
 
 // These are the retry backoff and the longest lock duration that the advice suggests, in milliseconds.
 const (
-	advisedPause = 10_000
-	longestLock  = 3_600_000
+	advisedBackoffMs = 10_000
+	maxLockMs        = 3_600_000
 )
 
 // shareGroupAdvice returns advice about expired acquisition locks and a missing retry backoff. The advice does not
 // affect the topic's level, because having no backoff is Kafka's default and the count of expired locks never
 // decreases.
-func adviceOnQueues(t *Topic) (list []Finding) {
-	for _, q := range t.Queues {
+func shareGroupAdvice(t *Topic) (list []Finding) {
+	for _, q := range t.ShareGroups {
 		if q.ExpiredLocks > 0 {
-			list = append(list, q.withExpiredLocks())
+			list = append(list, q.expiredLocksFinding())
 		}
-		if q.LacksPause {
-			list = append(list, Finding{Cause: NoPause, What: q.name() + " can use up the attempts of all its jobs in a short outage",
+		if q.LacksBackoff {
+			list = append(list, Finding{Cause: NoBackoff, What: q.name() + " can use up the attempts of all its jobs in a short outage",
 				Why:      "a job that fails comes again at once",
 				Advice:   "give it a pause between attempts, or set 0 if it is to have none",
-				Commands: []string{q.set(config.ShareBackoffKey, advisedPause)}})
+				Commands: []string{q.set(config.ShareBackoffKey, advisedBackoffMs)}})
 		}
 	}
 	return list
 }
 
-func (q *Queue) withExpiredLocks() Finding {
+func (q *ShareGroup) expiredLocksFinding() Finding {
 	remedy := "renew their locks or ask for fewer records"
 	if q.ForbidsRenewal {
 		remedy = "ask for fewer records"
@@ -107,8 +107,8 @@ func (q *Queue) withExpiredLocks() Finding {
 	if q.LockMs > 0 {
 		f.Why += fmt.Sprintf("; a lock lasts %d ms now", q.LockMs)
 	}
-	if q.LockMs > 0 && q.LockMs < longestLock {
-		f.Commands = []string{q.set(config.ShareLockKey, min(4*q.LockMs, longestLock))}
+	if q.LockMs > 0 && q.LockMs < maxLockMs {
+		f.Commands = []string{q.set(config.ShareLockKey, min(4*q.LockMs, maxLockMs))}
 	}
 	return f
 }

@@ -3,10 +3,10 @@ package risk
 import "testing"
 
 func TestQueues_AdviceIsNoFinding(t *testing.T) {
-	topic := &Topic{Name: "jobs", Queues: []Queue{{Group: "g", LacksPause: true, ExpiredLocks: 2, LockMs: 1_000_000}}}
-	advice := adviceOnQueues(topic)
-	if len(ofQueues(topic)) > 0 || len(advice) != 2 {
-		t.Fatalf("%+v and %+v", ofQueues(topic), advice)
+	topic := &Topic{Name: "jobs", ShareGroups: []ShareGroup{{Group: "g", LacksBackoff: true, ExpiredLocks: 2, LockMs: 1_000_000}}}
+	advice := shareGroupAdvice(topic)
+	if len(shareGroupFindings(topic)) > 0 || len(advice) != 2 {
+		t.Fatalf("%+v and %+v", shareGroupFindings(topic), advice)
 	}
 	for i, want := range []string{"share.record.lock.duration.ms=3600000", "share.retry.backoff.ms=10000"} {
 		if got := advice[i].Commands[0]; got != "holdfast group config set g "+want {

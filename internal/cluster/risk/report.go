@@ -38,7 +38,7 @@ type Cause string
 
 // These are the values of Cause.
 const (
-	FewCopies              Cause = "few-copies"
+	FewReplicas            Cause = "few-copies"
 	LowMinISR              Cause = "low-min-isr"
 	HighMinISR             Cause = "high-min-isr"
 	SameHost               Cause = "same-host"
@@ -55,9 +55,9 @@ const (
 	MissedRecords          Cause = "missed-records"
 	NoDeadLetters          Cause = "no-dead-letters"
 	DeadLetterTopicMissing Cause = "dead-letters-missing"
-	StuckQueue             Cause = "stuck-queue"
+	StuckShareGroup        Cause = "stuck-queue"
 	LocksExpire            Cause = "locks-expire"
-	NoPause                Cause = "no-pause"
+	NoBackoff              Cause = "no-pause"
 	FewVoters              Cause = "few-voters"
 	VotersTogether         Cause = "voters-together"
 	VotersDown             Cause = "voters-down"
@@ -191,7 +191,7 @@ func (r *Report) Count(l Level) (count int) {
 
 // SharedFinding is a finding with identical text in one or more topics. Its Commands and Partitions are those of
 // the first occurrence.
-type Shared struct {
+type SharedFinding struct {
 	Finding
 	Topics []string
 	Fixes  [][]string // Fixes holds the finding's commands for each entry of Topics.
@@ -200,22 +200,22 @@ type Shared struct {
 }
 
 // Summary returns each distinct finding once, with the topics that it affects, the worst first.
-func (r *Report) Summary() []Shared {
+func (r *Report) Summary() []SharedFinding {
 	return r.gather(r.Findings, func(t *TopicReport) []Finding { return t.Findings })
 }
 
 // AllAdvice returns each distinct piece of advice once, with the topics that it applies to.
-func (r *Report) AllAdvice() []Shared {
+func (r *Report) AllAdvice() []SharedFinding {
 	return r.gather(nil, func(t *TopicReport) []Finding { return t.Advice })
 }
 
-func (r *Report) gather(ofCluster []Finding, of func(*TopicReport) []Finding) (list []Shared) {
+func (r *Report) gather(ofCluster []Finding, of func(*TopicReport) []Finding) (list []SharedFinding) {
 	type text struct{ what, why, advice string }
 	places := map[text]int{}
 	placeOf := func(f Finding) int {
 		at, known := places[text{f.What, f.Why, f.Advice}]
 		if !known {
-			at, list = len(list), append(list, Shared{Finding: f})
+			at, list = len(list), append(list, SharedFinding{Finding: f})
 			places[text{f.What, f.Why, f.Advice}] = at
 		}
 		return at
@@ -231,6 +231,6 @@ func (r *Report) gather(ofCluster []Finding, of func(*TopicReport) []Finding) (l
 			list[at].Fixes = append(list[at].Fixes, f.Commands)
 		}
 	}
-	slices.SortStableFunc(list, func(a, b Shared) int { return cmp.Compare(b.Level, a.Level) })
+	slices.SortStableFunc(list, func(a, b SharedFinding) int { return cmp.Compare(b.Level, a.Level) })
 	return list
 }

@@ -83,17 +83,19 @@ func TestAssess_NamesCauseAndFix(t *testing.T) {
 		"stopped voters-down": three(func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.NoController = true }),
 		"can lose page-cache": three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) { t.Durability = "page-cache" }),
 		"can lose weak-acks":  three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) { t.AcksPolicy = "warn" }),
-		"warning no-acks":     three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) { t.Writers = []risk.Writer{{Acks: 1}, {}} }),
+		"warning no-acks": three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
+			t.Writers = []risk.WeakAcksProducer{{Acks: 1}, {}}
+		}),
 		"until then keep more holdfast topic alter t --set retention.ms=1728000000": three(
 			func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
-				t.RetentionMs, t.Readers = week, []risk.Reader{{Group: "g", Committed: 4, Young: 5, End: 9, Oldest: 240 * time.Hour}}
+				t.RetentionMs, t.Readers = week, []risk.GroupPosition{{Group: "g", Committed: 4, FirstRecent: 5, End: 9, Oldest: 240 * time.Hour}}
 			}),
 		"until then keep more holdfast topic alter t --set retention.bytes=2000": three(
 			func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
-				t.RetentionBytes, t.Readers = 1000, []risk.Reader{{Group: "g", Committed: 1, End: 100, Bytes: 900}}
+				t.RetentionBytes, t.Readers = 1000, []risk.GroupPosition{{Group: "g", Committed: 1, End: 100, Bytes: 900}}
 			}),
 		`holdfast group seek $'g\n;' --topic t -p 0 --to start --yes`: three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
-			t.Readers = []risk.Reader{{Group: "g\n;", Committed: 1, Start: 3, Young: 3, End: 9}}
+			t.Readers = []risk.GroupPosition{{Group: "g\n;", Committed: 1, Start: 3, FirstRecent: 3, End: 9}}
 		}),
 	} {
 		r := risk.Assess(c)
@@ -144,7 +146,7 @@ func TestAssess_TheDiskOfABrokerThatIsDownDoesNotCount(t *testing.T) {
 	}
 }
 
-func findings(c risk.Cluster) []risk.Shared {
+func findings(c risk.Cluster) []risk.SharedFinding {
 	r := risk.Assess(c)
 	return r.Summary()
 }
@@ -217,7 +219,7 @@ func TestAssess_CommandsFix(t *testing.T) {
 			for _, line := range f.Commands {
 				obey(t, &c, line)
 			}
-			stays := slices.ContainsFunc(findings(c), func(g risk.Shared) bool { return g.Cause == f.Cause })
+			stays := slices.ContainsFunc(findings(c), func(g risk.SharedFinding) bool { return g.Cause == f.Cause })
 			if len(f.Commands) > 0 && stays || step == 100 {
 				t.Fatalf("seed %d, step %d: %+v is not fixed in %+v", seed, step, f, c)
 			}

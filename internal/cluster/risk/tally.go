@@ -16,14 +16,14 @@ type Tally struct {
 }
 
 // maxCached limits the number of partition assessments and samples that TallyOf caches.
-const shapesKept = 20_000
+const maxCached = 20_000
 
 // TallyOf returns the numbers that Assess would report for the cluster `c` with `topics` in place of c.Topics. It
 // retains no topic, so the caller may reuse the same memory for each. Of the partitions that differ only by
 // interchangeable brokers, it assesses just one.
 func TallyOf(c Cluster, topics iter.Seq[*Topic]) (tally Tally) {
 	c.Topics = nil
-	a, sum := newAssessment(c), newMargins()
+	a, sum := newAssessment(c), newMarginAccumulator()
 	s := sampler{kinds: a.kindsOfBrokers(), samples: map[string]*sample{}}
 	ofAll := levelOf(nil, slices.Concat(a.unknown, c.UnknownOfClients))
 	for t := range topics {
@@ -32,12 +32,12 @@ func TallyOf(c Cluster, topics iter.Seq[*Topic]) (tally Tally) {
 		r, least := a.topic(&few)
 		tally.Topics[max(r.Level, ofAll)]++
 		sum.add(least, len(r.Unknown) > 0)
-		if len(s.samples) > shapesKept || len(a.shapes) > shapesKept {
+		if len(s.samples) > maxCached || len(a.cache) > maxCached {
 			clear(s.samples)
-			clear(a.shapes)
+			clear(a.cache)
 		}
 	}
-	tally.Margin = sum.of(a)
+	tally.Margin = sum.result(a)
 	return tally
 }
 

@@ -19,11 +19,11 @@ func (a *assessment) target(p Partition, cause Cause) []kafka.BrokerID {
 	slices.SortStableFunc(others, func(x, y kafka.BrokerID) int { return cmp.Compare(a.load[x], a.load[y]) })
 	wanted := slices.DeleteFunc(slices.Concat(p.Replicas, others), func(id kafka.BrokerID) bool { return !a.members.runs(id) })
 	switch cause {
-	case FewCopies:
-		return a.members.spread(wanted, enoughCopies)
+	case FewReplicas:
+		return a.members.spread(wanted, enoughReplicas)
 	case SameHost, SameRack:
 		target := a.members.spread(wanted, len(p.Replicas))
-		if target != nil && !slices.ContainsFunc(a.whenWell(target, p.MinISR), func(e exposure) bool { return e.cause == cause }) {
+		if target != nil && !slices.ContainsFunc(a.exposuresWhenHealthy(target, p.MinISR), func(e exposure) bool { return e.cause == cause }) {
 			return target
 		}
 	}

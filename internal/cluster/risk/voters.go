@@ -23,8 +23,8 @@ func (a *assessment) assessVoters(noController bool) {
 	need := Majority(len(voters))
 	switch {
 	case noController, len(voters) > 0 && len(up) < need:
-		a.majority = new(happened())
-		a.ofVoters = []Finding{{Level: Stopped, Cause: VotersDown, What: "writes are stopped", Why: "there is no active controller",
+		a.majority = new(alreadyStopped())
+		a.voterFindings = []Finding{{Level: Stopped, Cause: VotersDown, What: "writes are stopped", Why: "there is no active controller",
 			Advice: "start the voters that are down, until a majority of them reach each other", Commands: []string{awaitHealth}}}
 		return
 	case len(voters) == 0:
@@ -40,7 +40,7 @@ func (a *assessment) assessVoters(noController bool) {
 	if linked := a.withBrokenLinks(*a.majority, need); !linked.equals(*a.majority) {
 		a.majority = &linked
 		if linked.Count <= 1 {
-			a.ofVoters = []Finding{a.votersApart(linked, up)}
+			a.voterFindings = []Finding{a.voterLinkFinding(linked, up)}
 			return
 		}
 	}
@@ -50,7 +50,7 @@ func (a *assessment) assessVoters(noController bool) {
 	}
 	var f Finding
 	rule := fmt.Sprintf("%d of the %d controllers that vote must run", need, len(voters))
-	f.What, f.Level = effect(exposed)
+	f.What, f.Level = describeWorst(exposed)
 	switch {
 	case len(down) > 0:
 		why, advice := a.members.whyDown(down)
@@ -58,16 +58,16 @@ func (a *assessment) assessVoters(noController bool) {
 		f.Advice, f.Commands = advice, []string{awaitHealth}
 	case len(voters) < enoughVoters:
 		f.Cause, f.Why = FewVoters, "writes need a controller, and only "+counted(len(voters), "member votes", "members vote")
-		f.Advice, f.Commands = a.otherVoters(voters)
+		f.Advice, f.Commands = a.votersFix(voters)
 	default:
 		f.Cause, f.Why = VotersTogether, rule+", and too many of them fail together"
-		f.Advice, f.Commands = a.otherVoters(voters)
+		f.Advice, f.Commands = a.votersFix(voters)
 	}
-	a.ofVoters = []Finding{f}
+	a.voterFindings = []Finding{f}
 }
 
 // votersFix returns the advice or the command that fixes having too few voters, or too many on one host or rack.
-func (a *assessment) otherVoters(voters []kafka.BrokerID) (advice string, commands []string) {
+func (a *assessment) votersFix(voters []kafka.BrokerID) (advice string, commands []string) {
 	wanted := slices.Concat(voters, a.members.where(func(m Member) bool { return !m.Down && !m.NeverVotes }))
 	count := max(enoughVoters, len(voters))
 	chosen := sorted(a.members.spread(wanted, count))

@@ -14,7 +14,7 @@ type Absent []kafka.BrokerID
 // they cannot write.
 func AbsentOf(brokers []Broker) (absent Absent) {
 	for _, b := range brokers {
-		if b.isAway() || FitnessOf(b.Checks) == Unwritable {
+		if b.isUnavailable() || AvailabilityOf(b.Checks) == Unwritable {
 			absent = append(absent, b.ID)
 		}
 	}

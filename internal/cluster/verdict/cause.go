@@ -43,11 +43,11 @@ const (
 )
 
 // Availability says how far the cluster can rely on a running broker. Higher values are worse.
-type Fitness int
+type Availability int
 
 const (
 	// Available means that the broker can be relied on while other brokers are stopped.
-	Fit Fitness = iota
+	Available Availability = iota
 	// Joining means that the broker cannot be relied on yet, but is worth waiting for.
 	Joining
 	// Leaving means that the broker still replicates, but is about to stop and not worth waiting for.
@@ -57,21 +57,21 @@ const (
 )
 
 // causeEffect describes how a Cause affects the evaluation of the broker that reports it.
-type effect struct {
-	fitness Fitness
+type causeEffect struct {
+	availability Availability
 	// unreliable is true if the broker may lack records that it should have according to the metadata, or may
 	// accept no more.
 	unreliable bool
 }
 
-var effects = map[Cause]effect{
-	NotServing:    {fitness: Joining, unreliable: true},
-	NotAdmitted:   {fitness: Joining, unreliable: true},
-	WaitsToStop:   {fitness: Leaving},
+var causeEffects = map[Cause]causeEffect{
+	NotServing:    {availability: Joining, unreliable: true},
+	NotAdmitted:   {availability: Joining, unreliable: true},
+	WaitsToStop:   {availability: Leaving},
 	CutOff:        {}, // A cut-off broker is evaluated by its broken links instead.
-	StorageFailed: {fitness: Unwritable, unreliable: true},
-	DiskFull:      {fitness: Unwritable, unreliable: true},
-	DiskHangs:     {fitness: Unwritable, unreliable: true},
+	StorageFailed: {availability: Unwritable, unreliable: true},
+	DiskFull:      {availability: Unwritable, unreliable: true},
+	DiskHangs:     {availability: Unwritable, unreliable: true},
 	LogsClosed:    {unreliable: true},
 	CorruptData:   {unreliable: true},
 	Diverged:      {unreliable: true},
@@ -79,17 +79,17 @@ var effects = map[Cause]effect{
 
 // causeByCheckName maps the name of each check that can fail in only one way to its Cause. Older brokers send only
 // the name.
-var onlyCauses = map[string]Cause{"serving": NotServing, "admitted": NotAdmitted, Stopping: WaitsToStop, "storage": StorageFailed,
+var causeByCheckName = map[string]Cause{"serving": NotServing, "admitted": NotAdmitted, Stopping: WaitsToStop, "storage": StorageFailed,
 	"disk space": DiskFull, "logs": LogsClosed, "data": CorruptData, "diverged": Diverged}
 
 // EffectiveCause returns the check's Cause, or the cause implied by its name if the field is not set. It returns ""
 // if there is none.
-func (c Check) Found() Cause {
+func (c Check) EffectiveCause() Cause {
 	switch {
 	case c.Cause != "":
 		return c.Cause
 	case !c.OK || c.Damage:
-		return onlyCauses[c.Name]
+		return causeByCheckName[c.Name]
 	// Brokers up to version 0.3 send no causes.
 	case c.Name == "unsafe setting" && strings.Contains(c.Reason, "is a temporary directory"):
 		return TemporaryDirectory
@@ -98,13 +98,13 @@ func (c Check) Found() Cause {
 }
 
 // AvailabilityOf returns the worst Availability that any of a broker's checks implies.
-func FitnessOf(checks []Check) (worst Fitness) {
+func AvailabilityOf(checks []Check) (worst Availability) {
 	for _, c := range checks {
-		e, known := effects[c.Found()]
+		e, known := causeEffects[c.EffectiveCause()]
 		if !known && !c.OK && c.Cause != "" { // A newer broker reports a failure whose cause this version does not know.
-			e.fitness = Joining
+			e.availability = Joining
 		}
-		worst = max(worst, e.fitness)
+		worst = max(worst, e.availability)
 	}
 	return worst
 }
@@ -112,7 +112,7 @@ func FitnessOf(checks []Check) (worst Fitness) {
 // Has reports whether any of the broker's checks has found `cause`.
 func (b Broker) Has(cause Cause) bool {
 	for _, c := range b.Checks {
-		if c.Found() == cause {
+		if c.EffectiveCause() == cause {
 			return true
 		}
 	}
@@ -123,7 +123,7 @@ func (b Broker) Has(cause Cause) bool {
 // if there is none.
 func (b Broker) WhyUnreliable() string {
 	for _, c := range b.Checks {
-		if effects[c.Found()].unreliable {
+		if causeEffects[c.EffectiveCause()].unreliable {
 			return c.Reason
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 // FewerReplicas warns about partitions that have fewer replicas than they had before the cluster was recovered from
 // a surviving data directory.
-func FewerCopies(image *meta.Image) Check {
+func FewerReplicas(image *meta.Image) Check {
 	c := Check{Name: "copies", OK: true}
 	short := 0
 	for _, p := range image.Reshaping() {
@@ -38,7 +38,7 @@ func BoundedMinISR(settings *config.Broker, image *meta.Image) Check {
 	count := image.TopicsBelow(byDefault.MinISR)
 	var names []string
 	for t := range image.EachTopic() {
-		if len(names) == min(count, namedMost) {
+		if len(names) == min(count, maxListed) {
 			break
 		}
 		_, own := t.Configs[meta.MinISRKey]
@@ -48,7 +48,7 @@ func BoundedMinISR(settings *config.Broker, image *meta.Image) Check {
 	}
 	if len(names) > 0 {
 		c.Reason = fmt.Sprintf("the default is %d, but these topics have fewer replicas, so their number is used instead: %s. `%s` "+
-			"adds a replica", byDefault.MinISR, someOf(names, count), shell.Holdfast("topic alter", names[0]).With("-r", byDefault.MinISR))
+			"adds a replica", byDefault.MinISR, listNamesOf(names, count), shell.Holdfast("topic alter", names[0]).With("-r", byDefault.MinISR))
 	}
 	return c
 }
@@ -70,22 +70,22 @@ func BadNames(image *meta.Image, taken []kafka.TopicIDPartition) Check {
 		slices.Sort(names)
 		names = slices.Compact(names)
 		c.Reason = fmt.Sprintf("not served, because the directory with that name contains another log: %s. Delete each (`%s`) "+
-			"and create it again under another name", Some(names), shell.Holdfast("topic delete", names[0]))
+			"and create it again under another name", ListNames(names), shell.Holdfast("topic delete", names[0]))
 	}
 	return c
 }
 
 // maxListed is the maximum number of names that a message lists.
-const namedMost = 5
+const maxListed = 5
 
 // ListNames joins the first maxListed names with commas, and appends the number of remaining names.
-func Some(names []string) string { return someOf(names, len(names)) }
+func ListNames(names []string) string { return listNamesOf(names, len(names)) }
 
 // listNamesOf is like ListNames for a list of `count` names, of which `names` needs to hold only the first
 // maxListed.
-func someOf(names []string, count int) string {
-	if more := count - namedMost; more > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:namedMost], ", "), more)
+func listNamesOf(names []string, count int) string {
+	if more := count - maxListed; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxListed], ", "), more)
 	}
 	return strings.Join(names, ", ")
 }

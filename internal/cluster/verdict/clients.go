@@ -13,7 +13,7 @@ import (
 func UnloadedGroups(partitions []kafka.PartitionIndex) Check {
 	c := Check{Name: "groups", OK: true, Damage: true}
 	if len(partitions) > 0 {
-		c.Reason = line(kafka.OffsetsTopic, partitions, "its groups are not loaded, so they cannot join or commit; "+
+		c.Reason = partitionMessage(kafka.OffsetsTopic, partitions, "its groups are not loaded, so they cannot join or commit; "+
 			"if this stays, the broker's log says why")
 	}
 	return c
@@ -21,7 +21,7 @@ func UnloadedGroups(partitions []kafka.PartitionIndex) Check {
 
 // OffsetsTopicCreatable warns if __consumer_offsets, which does not exist yet, cannot be created because its
 // replication factor `copies` exceeds the number of brokers.
-func UnmadeGroups(copies, brokers int) Check {
+func OffsetsTopicCreatable(copies, brokers int) Check {
 	c := Check{Name: "groups", OK: true}
 	if copies > brokers {
 		c.Reason = fmt.Sprintf("no consumer group can work: offsets.topic.replication.factor, or else default.replication.factor, "+
@@ -33,7 +33,7 @@ func UnmadeGroups(copies, brokers int) Check {
 // GroupMemory checks the group coordinator's memory use for the kind of state named by `what`: `held` bytes out of
 // at most `most`. Requests are refused before the last byte is used, so less than 1/64 free (16 MiB of 1 GiB)
 // counts as full.
-func GroupRoom(what string, held, most int64) Check {
+func GroupMemory(what string, held, most int64) Check {
 	c := Check{Name: "group memory", OK: true}
 	const fix = "delete groups that nobody uses (`holdfast group list`)"
 	switch free := most - held; {

@@ -13,13 +13,13 @@ func TestChecks_OfClients(t *testing.T) {
 		check verdict.Check
 		want  string
 	}{
-		{verdict.GroupRoom("offsets", gib/2, gib), "silent"},
-		{verdict.GroupRoom("offsets", gib-100<<20, gib), "warning"},
-		{verdict.GroupRoom("offsets", gib-1<<20, gib), "problem"},
-		{verdict.GroupRoom("offsets", gib+1, gib), "problem"},
-		{verdict.UnmadeGroups(0, 1), "silent"},
-		{verdict.UnmadeGroups(3, 3), "silent"},
-		{verdict.UnmadeGroups(3, 2), "warning"},
+		{verdict.GroupMemory("offsets", gib/2, gib), "silent"},
+		{verdict.GroupMemory("offsets", gib-100<<20, gib), "warning"},
+		{verdict.GroupMemory("offsets", gib-1<<20, gib), "problem"},
+		{verdict.GroupMemory("offsets", gib+1, gib), "problem"},
+		{verdict.OffsetsTopicCreatable(0, 1), "silent"},
+		{verdict.OffsetsTopicCreatable(3, 3), "silent"},
+		{verdict.OffsetsTopicCreatable(3, 2), "warning"},
 		{verdict.TokenKeys("L", 1, false), "silent"},
 		{verdict.TokenKeys("L", 1, true), "warning"},
 		{verdict.TokenKeys("L", 0, false), "not ready"},

@@ -28,8 +28,8 @@ func TestReplace_AStrandedVoteNeverCounts(t *testing.T) {
 	for _, up := range []bool{true, false} {
 		c := wellOf(3, 2)
 		c.Controllers = append(c.Controllers, verdict.Controller{ID: 9, Up: up})
-		c.Strand(0)
-		if v := c.Replace(1); len(v.Reasons) > 0 || !strings.Contains(strings.Join(v.Pauses, ";"), "writes and commits would stop") {
+		c.MarkStrandedVoters(0)
+		if v := c.CanReplace(1); len(v.Reasons) > 0 || !strings.Contains(strings.Join(v.Pauses, ";"), "writes and commits would stop") {
 			t.Errorf("up %v: %+v", up, v)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 const deletedAdvice = "`holdfast topic list --deleted` shows them; `holdfast topic purge` gives up one that nobody needs"
 
 // DeletedReplicas warns about deleted topics with leaderless or under-replicated partitions.
-func DeletedCopies(image *meta.Image) Check {
+func DeletedReplicas(image *meta.Image) Check {
 	var names []string
 	leaderless, behind := 0, 0
 	for t, p := range image.Unsettled() {
@@ -33,7 +33,7 @@ func DeletedCopies(image *meta.Image) Check {
 	c := Check{Name: "deleted topics", OK: true}
 	if len(names) > 0 {
 		c.Reason = fmt.Sprintf("%d of their partitions have no leader, and %d have a replica that is not in sync: %s. %s",
-			leaderless, behind, Some(slices.Compact(names)), deletedAdvice)
+			leaderless, behind, ListNames(slices.Compact(names)), deletedAdvice)
 	}
 	return c
 }
@@ -50,7 +50,7 @@ func DeletedDamage(image *meta.Image, damaged []kafka.TopicIDPartition) Check {
 	if len(places) > 0 {
 		slices.Sort(places)
 		c.Reason = fmt.Sprintf("these replicas do not open or are damaged, so an undelete may not bring back every record: %s. %s",
-			Some(slices.Compact(places)), deletedAdvice)
+			ListNames(slices.Compact(places)), deletedAdvice)
 	}
 	return c
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // DemotedLag summarizes the out-of-sync replicas of a demoted broker, as seen by their leaders.
-type LeftOut struct {
+type DemotedLag struct {
 	Partitions int `json:"partitions"`
 	// CatchingUp counts the replicas that have not yet reached the log end offset of their current leader.
 	CatchingUp int `json:"catching_up"`
@@ -20,19 +20,19 @@ type LeftOut struct {
 }
 
 // Add merges the numbers in `more`, typically from another leader, into l.
-func (l *LeftOut) Add(more LeftOut) {
+func (l *DemotedLag) Add(more DemotedLag) {
 	l.Partitions += more.Partitions
 	l.CatchingUp += more.CatchingUp
 	l.LagMs = max(l.LagMs, more.LagMs)
 }
 
 // IsWithin reports whether no replica is still catching up or more than `lag` behind its leader.
-func (l LeftOut) IsWithin(lag time.Duration) bool {
+func (l DemotedLag) IsWithin(lag time.Duration) bool {
 	return l.CatchingUp == 0 && l.LagMs <= lag.Milliseconds()
 }
 
 // String describes the lag in a clause that ends the health message about the demoted broker.
-func (l LeftOut) String() string {
+func (l DemotedLag) String() string {
 	switch text := fmt.Sprintf("%d partition(s) go on without it; it is ", l.Partitions); {
 	case l.Partitions == 0:
 		return "no partition goes on without it"
@@ -41,12 +41,12 @@ func (l LeftOut) String() string {
 	case l.LagMs == 0:
 		return text + "not behind"
 	default:
-		return text + brief(time.Duration(l.LagMs)*time.Millisecond) + " behind"
+		return text + formatDelay(time.Duration(l.LagMs)*time.Millisecond) + " behind"
 	}
 }
 
 // formatDelay formats a duration with only its significant digits, such as 120µs, 210ms or 2.1s.
-func brief(d time.Duration) string {
+func formatDelay(d time.Duration) string {
 	switch {
 	case d >= time.Second:
 		return d.Round(100 * time.Millisecond).String()
@@ -59,16 +59,16 @@ func brief(d time.Duration) string {
 // slowPart returns the name and the formatted value of the larger of a broker's two latencies, disk or network.
 func slowPart(d meta.Delays) (what, takes string) {
 	if d.Link > d.Disk {
-		return "its round trip to other brokers", brief(d.Link)
+		return "its round trip to other brokers", formatDelay(d.Link)
 	}
-	return "its disk", brief(d.Disk)
+	return "its disk", formatDelay(d.Disk)
 }
 
 // DemotedBroker returns the check that a demoted broker reports about itself. `now` holds the broker's current
 // latencies.
 func DemotedBroker(d *meta.Demotion, dir string, now meta.Delays) Check {
 	what, took := slowPart(d.Delays)
-	why := fmt.Sprintf(": %s took %s, the others %s", what, took, brief(d.Delays.Others))
+	why := fmt.Sprintf(": %s took %s, the others %s", what, took, formatDelay(d.Delays.Others))
 	until := fmt.Sprintf("it comes back after %v at normal speed", d.Probation)
 	since := time.UnixMilli(int64(d.Since)).UTC().Format("2006-01-02 15:04 MST")
 	if d.Rank == meta.DemotedAsCutOff {
@@ -78,9 +78,9 @@ func DemotedBroker(d *meta.Demotion, dir string, now meta.Delays) Check {
 	if d.Rank == meta.DemotedByHand {
 		why, until = ", by hand", fmt.Sprintf("`holdfast cluster promote %d` ends the demotion", d.Broker)
 	}
-	present := fmt.Sprintf("Its disk (%s) takes %s now", dir, brief(now.Disk))
+	present := fmt.Sprintf("Its disk (%s) takes %s now", dir, formatDelay(now.Disk))
 	if d.Delays.Link > d.Delays.Disk {
-		present = fmt.Sprintf("It takes %s now", brief(now.Link))
+		present = fmt.Sprintf("It takes %s now", formatDelay(now.Link))
 	}
 	return Check{Name: "demoted", OK: true, Damage: true, Cause: Demoted,
 		Reason: fmt.Sprintf("broker %d is demoted since %s%s. %s, and %s", d.Broker, since, why, present, until)}
@@ -88,9 +88,9 @@ func DemotedBroker(d *meta.Demotion, dir string, now meta.Delays) Check {
 
 // DemotedWithStaleMetadata returns the check that a demoted broker reports in place of DemotedBroker until its own
 // metadata shows the demotion.
-func UnheardDemotion(id kafka.BrokerID, disk time.Duration) Check {
+func DemotedWithStaleMetadata(id kafka.BrokerID, disk time.Duration) Check {
 	return Check{Name: "demoted", OK: true, Damage: true, Cause: Demoted,
-		Reason: fmt.Sprintf("broker %d is demoted, and its metadata is out of date: its disk takes %s", id, brief(disk))}
+		Reason: fmt.Sprintf("broker %d is demoted, and its metadata is out of date: its disk takes %s", id, formatDelay(disk))}
 }
 
 var notDemoted = map[slow.Reason]string{
@@ -120,18 +120,18 @@ func SlowBroker(f slow.Finding) Check {
 
 // collectImpaired records the brokers that are demoted or have a hung disk, whose own messages already explain why
 // their replicas are out of sync. It also sums up the lag of demoted replicas.
-func (h *Health) noteSick(brokers []Broker) {
+func (h *Health) collectImpaired(brokers []Broker) {
 	for _, b := range brokers {
-		h.leftOut.Add(b.LeftOut)
+		h.demotedLag.Add(b.DemotedLag)
 		if b.Has(Demoted) || b.Has(DiskHangs) {
-			h.sick = append(h.sick, b.ID)
+			h.impaired = append(h.impaired, b.ID)
 		}
 	}
 }
 
 // lacksOnlyImpaired reports whether all out-of-sync replicas of the partition are on brokers that are demoted or
 // have a hung disk.
-func (h *Health) lacksOnlySick(p Partition, inSync []kafka.BrokerID) bool {
-	sick := those(p.Replicas, func(id kafka.BrokerID) bool { return slices.Contains(h.sick, id) })
-	return !IsUnderReplicated(p.Replicas, union(inSync, sick), p.Arriving)
+func (h *Health) lacksOnlyImpaired(p Partition, inSync []kafka.BrokerID) bool {
+	impaired := filterIDs(p.Replicas, func(id kafka.BrokerID) bool { return slices.Contains(h.impaired, id) })
+	return !IsUnderReplicated(p.Replicas, union(inSync, impaired), p.Arriving)
 }

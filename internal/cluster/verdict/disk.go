@@ -17,7 +17,7 @@ func HangingDisk(dir string, since time.Duration) Check {
 func StalledDisk(dir string, delay time.Duration) Check {
 	return Check{Name: "disk delay", OK: true, Damage: true,
 		Reason: fmt.Sprintf("a small write to %s has taken %s, while the device is busy with others. What this broker says "+
-			"of the cluster may be out of date; check the volume, and who else writes to it", dir, brief(delay))}
+			"of the cluster may be out of date; check the volume, and who else writes to it", dir, formatDelay(delay))}
 }
 
 // FailedProbe warns that the disk probe has failed, so that disk latency is measured only while records are

@@ -18,19 +18,19 @@ type Health struct {
 
 	// unreachableIDs lists the unfenced brokers at whose address nothing is listening. Without an active
 	// controller, the metadata continues to show such brokers as live.
-	gone []kafka.BrokerID
+	unreachableIDs []kafka.BrokerID
 	// absent lists all brokers that cannot store records, including the unreachable brokers.
 	absent Absent
 	// reported holds the checks with a Subject that were already processed, so that duplicates from other brokers
 	// are skipped.
-	said []Check
+	reported []Check
 	// impaired lists the brokers that are demoted or have a hung disk.
-	sick    []kafka.BrokerID
-	leftOut LeftOut
+	impaired   []kafka.BrokerID
+	demotedLag DemotedLag
 }
 
 // IsHealthy reports whether the check found no problem and no unknown state. Warnings are allowed.
-func (h *Health) Well() bool {
+func (h *Health) IsHealthy() bool {
 	return !slices.ContainsFunc(h.Reasons, func(r Reason) bool { return r.Severity != Warning })
 }
 
@@ -59,18 +59,18 @@ func (c *Cluster) Evaluate() Health {
 	switch {
 	case c.Foreign:
 		h.add(Warning, "these brokers are not Holdfast's: only their partitions were checked")
-	case h.Well(): // Skip this for an unhealthy cluster, where the results would only repeat the known problems.
-		h.nextStop(c)
+	case h.IsHealthy(): // Skip this for an unhealthy cluster, where the results would only repeat the known problems.
+		h.checkStoppable(c)
 	}
 	return h
 }
 
 // checkStoppable adds a problem for each reason why some member may not be stopped. Each reason is reported once,
 // for the first member that it applies to.
-func (h *Health) nextStop(c *Cluster) {
+func (h *Health) checkStoppable(c *Cluster) {
 	said, sure := map[string]bool{}, c.withoutUnverifiedLinks()
 	for _, b := range c.Brokers {
-		for _, reason := range sure.Replace(b.ID).Reasons {
+		for _, reason := range sure.CanReplace(b.ID).Reasons {
 			if !said[reason] {
 				h.add(Problem, "%s may not be stopped yet: %s", b.name(), reason)
 			}
@@ -82,7 +82,7 @@ func (h *Health) nextStop(c *Cluster) {
 // Health checks the brokers, the links between them, the controllers, and then each topic.
 func (c *Cluster) Health() (h Health) {
 	h.absent = AbsentOf(c.Brokers)
-	h.noteSick(c.Brokers)
+	h.collectImpaired(c.Brokers)
 	for _, b := range c.Brokers {
 		h.broker(b)
 	}
@@ -103,7 +103,7 @@ func (c *Cluster) Health() (h Health) {
 func (h *Health) broker(b Broker) {
 	gone := !b.Fenced && b.Silent != "" && !b.Listens && !b.Unlisted
 	if gone {
-		h.gone = append(h.gone, b.ID)
+		h.unreachableIDs = append(h.unreachableIDs, b.ID)
 	}
 	switch {
 	case b.Has(DiskHangs): // The broker's own check explains why it is fenced.
@@ -114,11 +114,11 @@ func (h *Health) broker(b Broker) {
 	case b.Fenced && b.Listens:
 		h.add(Problem, "broker %d (%s) is running, but fenced: it has not caught up yet, or the controller does not hear from it. "+
 			"Read its log before you replace its disk", b.ID, b.Address)
-	case b.Fenced, gone && b.Instead == "":
+	case b.Fenced, gone && b.UnadvertisedAddress == "":
 		h.add(Problem, "broker %d (%s) is down: nothing answers there", b.ID, b.Address)
 	case gone:
 		h.add(Problem, "broker %d tells clients to connect to %s, but nothing answers there. If it is the broker at %s, set its "+
-			"advertised.listeners to an address that clients can reach; if not, it is down", b.ID, b.Address, b.Instead)
+			"advertised.listeners to an address that clients can reach; if not, it is down", b.ID, b.Address, b.UnadvertisedAddress)
 	case b.Impostor != "":
 		h.add(Problem, "broker %d tells clients to connect to %s, but %s answers there, so they cannot reach the partitions that it "+
 			"leads. Correct its advertised.listeners, or the port mapping", b.ID, b.Address, b.Impostor)
@@ -141,17 +141,17 @@ func (h *Health) broker(b Broker) {
 		switch {
 		case severity == Warning && c.Reason == "", h.repeats(c):
 		case c.Cause == Demoted:
-			h.add(severity, "%s; %s", c.Reason, h.leftOut)
+			h.add(severity, "%s; %s", c.Reason, h.demotedLag)
 		// The controller reports these about another broker, so the reporter's name is omitted.
 		case c.Cause == Slow, c.Cause == SlowBeforeUpgrade, c.Cause == HoldsWeakAcks:
 			h.add(severity, "%s", c.Reason)
-		case c.isOfCluster():
+		case c.isClusterWide():
 			h.addOnce(severity, c)
 		default:
 			h.add(severity, "%s, %s: %s", b.name(), c.Name, c.Reason)
 		}
 		if c.Subject != "" {
-			h.said = append(h.said, c)
+			h.reported = append(h.reported, c)
 		}
 	}
 }
@@ -159,7 +159,7 @@ func (h *Health) broker(b Broker) {
 // repeats reports whether a check with the same cause and subject was already reported, typically by another
 // broker.
 func (h *Health) repeats(c Check) bool {
-	return slices.ContainsFunc(h.said, func(said Check) bool { return said.Cause == c.Cause && said.Subject == c.Subject })
+	return slices.ContainsFunc(h.reported, func(said Check) bool { return said.Cause == c.Cause && said.Subject == c.Subject })
 }
 
 // NoController returns a message that names the brokers that know of no active controller, or "" if all know one.
@@ -203,7 +203,7 @@ func (h *Health) controllers(c *Cluster) {
 		switch {
 		case x.Up && at < 0 && x.Address != "":
 			h.add(Warning, "the state of controller %d is unknown: the brokers run an older version", x.ID)
-		case at >= 0 && c.Brokers[at].isAway(): // This member's outage was already reported with the brokers.
+		case at >= 0 && c.Brokers[at].isUnavailable(): // This member's outage was already reported with the brokers.
 		case x.Stranded:
 			h.add(Warning, "controller %d was removed, but keeps its vote until another member can take it or `holdfast cluster "+
 				"controllers --set` names the voters. Until then, stopping another voter stops writes and commits", x.ID)
@@ -217,7 +217,7 @@ func (h *Health) controllers(c *Cluster) {
 
 // isUnavailable reports whether the broker is known not to take part in the cluster: it is fenced, does not reply,
 // or nothing listens at its address.
-func (b Broker) isAway() bool {
+func (b Broker) isUnavailable() bool {
 	return b.Fenced || !b.Unlisted && (b.Silent == Paused || b.Silent != "" && !b.Listens)
 }
 
@@ -229,7 +229,7 @@ func (h *Health) topic(partitions []Partition) {
 		inSync := InSync(p.Present(), h.absent)
 		isShort := IsUnderReplicated(p.Replicas, inSync, p.Arriving)
 		switch {
-		case p.Leader == kafka.NoBroker, slices.Contains(h.gone, p.Leader):
+		case p.Leader == kafka.NoBroker, slices.Contains(h.unreachableIDs, p.Leader):
 			leaderless = append(leaderless, p.Partition)
 		// The message about the leader's broker already explains this.
 		case slices.Contains(h.absent, p.Leader) && len(p.ISR) >= p.MinISR:
@@ -240,7 +240,7 @@ func (h *Health) topic(partitions []Partition) {
 				joined(p.Replicas, ","), p.MinISR)
 		case p.Suspended:
 			suspended = append(suspended, p.Partition)
-		case isShort && !h.lacksOnlySick(p, inSync):
+		case isShort && !h.lacksOnlyImpaired(p, inSync):
 			behind = append(behind, p.Partition)
 		case p.RefusesFor != "": // The leader's own check already reports this.
 			h.Refusing++
@@ -253,7 +253,7 @@ func (h *Health) topic(partitions []Partition) {
 	h.Refusing += len(refusing) + len(suspended)
 	add := func(list []kafka.PartitionIndex, text string) {
 		if len(list) > 0 {
-			h.add(Problem, "%s", line(partitions[0].Topic, list, text))
+			h.add(Problem, "%s", partitionMessage(partitions[0].Topic, list, text))
 		}
 	}
 	stops := ""

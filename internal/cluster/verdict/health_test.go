@@ -82,7 +82,7 @@ func TestHealth_Brokers(t *testing.T) {
 				"Read its log before you replace its disk"}}},
 		{verdict.Broker{ID: 4, Address: "b:4", Silent: verdict.Paused}, []verdict.Reason{{problem,
 			"broker 4 (b:4) is down: nothing answers there"}}},
-		{verdict.Broker{ID: 4, Address: "b:4", Silent: verdict.Paused, Instead: "c:4"}, []verdict.Reason{{problem,
+		{verdict.Broker{ID: 4, Address: "b:4", Silent: verdict.Paused, UnadvertisedAddress: "c:4"}, []verdict.Reason{{problem,
 			"broker 4 tells clients to connect to b:4, but nothing answers there. If it is the broker at c:4, set its " +
 				"advertised.listeners to an address that clients can reach; if not, it is down"}}},
 		{verdict.Broker{ID: 4, Address: "b:4", Silent: verdict.Paused, Listens: true}, []verdict.Reason{{problem,
@@ -115,7 +115,7 @@ func TestHealth_Controllers(t *testing.T) {
 		{verdict.Warning, "controller 4 was removed, but keeps its vote until another member can take it or `holdfast cluster " +
 			"controllers --set` names the voters. Until then, stopping another voter stops writes and commits"},
 	}
-	if h := cluster.Health(); !slices.Equal(h.Reasons, want) || h.Well() {
+	if h := cluster.Health(); !slices.Equal(h.Reasons, want) || h.IsHealthy() {
 		t.Errorf("%+v, want\n%+v", h.Reasons, want)
 	}
 }

@@ -29,7 +29,7 @@ func TestJudge_WhatStatusZeroGuarantees(t *testing.T) {
 	removed := func(idle int) func(cluster) {
 		return func(c cluster) {
 			c.Controllers = append(c.Controllers, verdict.Controller{ID: 9})
-			c.Strand(idle)
+			c.MarkStrandedVoters(idle)
 		}
 	}
 	controller := func(b verdict.Broker) func(cluster) {
@@ -75,11 +75,11 @@ func TestJudge_WhatStatusZeroGuarantees(t *testing.T) {
 		c := wellOf(x.brokers, x.voters)
 		x.change(c)
 		h := c.Evaluate()
-		if says := strings.Join(h.Of(verdict.Problem, verdict.Unknown, verdict.Warning), "; "); h.Well() != x.well || says != x.says {
-			t.Errorf("%s: well %v, %q; want %v, %q", x.name, h.Well(), says, x.well, x.says)
+		if says := strings.Join(h.Of(verdict.Problem, verdict.Unknown, verdict.Warning), "; "); h.IsHealthy() != x.well || says != x.says {
+			t.Errorf("%s: well %v, %q; want %v, %q", x.name, h.IsHealthy(), says, x.well, x.says)
 		}
 		for _, b := range c.Brokers {
-			if v := c.Replace(b.ID); x.well && len(v.Reasons) > 0 {
+			if v := c.CanReplace(b.ID); x.well && len(v.Reasons) > 0 {
 				t.Errorf("%s: healthy, and broker %d may not be stopped: %v", x.name, b.ID, v.Reasons)
 			}
 		}

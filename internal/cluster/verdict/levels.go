@@ -4,7 +4,7 @@ import "holdfast/internal/cluster/meta"
 
 // LevelFeatures describes, for operators, the features that a metadata feature level enables. It returns nil for a
 // level that this version does not know.
-func Brings(level int) []string {
+func LevelFeatures(level int) []string {
 	switch level {
 	case 2:
 		return []string{"a cluster can have more than one broker"}
@@ -51,10 +51,10 @@ func Brings(level int) []string {
 			"a recovery from a replica that has every record puts no transaction in doubt",
 		}
 	}
-	return bringsFromUnread(level)
+	return featuresFromLevel15(level)
 }
 
-func bringsFromUnread(level int) []string {
+func featuresFromLevel15(level int) []string {
 	switch level {
 	case 15:
 		return []string{
@@ -93,6 +93,6 @@ func bringsFromUnread(level int) []string {
 }
 
 // EnablesCompaction reports whether raising the feature level from `from` to `to` turns on log compaction.
-func BringsCompaction(from, to int) bool {
+func EnablesCompaction(from, to int) bool {
 	return from < int(meta.LevelCompaction) && int(meta.LevelCompaction) <= to
 }

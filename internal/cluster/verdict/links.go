@@ -21,10 +21,10 @@ func (c *Cluster) BrokenLinks() (list []reach.Link) {
 	down := map[kafka.BrokerID]bool{}
 	var told []reach.Link
 	for _, b := range c.Brokers {
-		down[b.ID], told = b.isAway(), append(told, b.Links...)
+		down[b.ID], told = b.isUnavailable(), append(told, b.Links...)
 	}
 	for _, l := range told {
-		if l.ShowsLife() {
+		if l.BothEndsAlive() {
 			down[l.From], down[l.To] = false, false
 		}
 	}
@@ -57,24 +57,24 @@ func (h *Health) links(c *Cluster) {
 }
 
 // DescribeLinks formats some broken links as a list for a message.
-func Unreached(links []reach.Link) string {
+func DescribeLinks(links []reach.Link) string {
 	texts := make([]string, len(links))
 	for i, l := range links {
 		texts[i] = l.String()
 	}
-	return Some(texts)
+	return ListNames(texts)
 }
 
 // CutOffBroker returns the check that a broker reports about itself when most other brokers cannot reach it.
 func CutOffBroker(links []reach.Link) Check {
-	return Check{Name: "links", Cause: CutOff, Reason: "its links to most other brokers are broken: " + Unreached(links)}
+	return Check{Name: "links", Cause: CutOff, Reason: "its links to most other brokers are broken: " + DescribeLinks(links)}
 }
 
 // LeaderRefusesYield returns the controller's check about a leader that reaches too few replicas, but keeps its
 // leadership because it has acknowledged uncommitted records with acks=1.
-func HoldingLeader(image *meta.Image, h detour.Hold) Check {
+func LeaderRefusesYield(image *meta.Image, h detour.YieldRefusal) Check {
 	var names []string
-	for _, id := range h.Partitions[:min(len(h.Partitions), namedMost)] {
+	for _, id := range h.Partitions[:min(len(h.Partitions), maxListed)] {
 		if t := image.TopicByID(id.TopicID); t != nil {
 			names = append(names, fmt.Sprintf("%s-%d", t.Name, id.Partition))
 		}

@@ -14,7 +14,7 @@ func OpenLosses(image *meta.Image) Check {
 	if open, places := openIncidents(image, false); open > 0 {
 		c.Damage = true
 		c.Reason = fmt.Sprintf("acknowledged records were lost, and nobody has accepted it: %d loss(es), in %s. "+
-			"`holdfast loss list` shows them, and `holdfast loss accept` ends this message", open, Some(places))
+			"`holdfast loss list` shows them, and `holdfast loss accept` ends this message", open, ListNames(places))
 	}
 	return c
 }
@@ -30,7 +30,7 @@ const (
 func OpenTails(image *meta.Image) Check {
 	c := Check{Name: setAside, OK: true}
 	if open, places := openIncidents(image, true); open > 0 {
-		c.Reason = fmt.Sprintf(whatTailsAre, Some(places)) + "`holdfast loss list` shows them, and `holdfast loss accept` ends this message"
+		c.Reason = fmt.Sprintf(whatTailsAre, ListNames(places)) + "`holdfast loss list` shows them, and `holdfast loss accept` ends this message"
 	}
 	return c
 }
@@ -43,9 +43,9 @@ func UnreportedTails(image *meta.Image, places []string, restored bool, kept str
 	if len(places) == 0 {
 		return c
 	}
-	c.Reason = fmt.Sprintf(whatTailsAre, Some(places))
+	c.Reason = fmt.Sprintf(whatTailsAre, ListNames(places))
 	if restored {
-		c.Reason = fmt.Sprintf("a leader that seems restored from a backup lacks records that may be acknowledged: %s. ", Some(places))
+		c.Reason = fmt.Sprintf("a leader that seems restored from a backup lacks records that may be acknowledged: %s. ", ListNames(places))
 	}
 	c.Reason += "They are in " + kept
 	if image.FeatureLevel() < meta.LevelKeepsKnown {

@@ -35,7 +35,7 @@ func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.Topic
 	}
 	if why := settings.Held(); why != "" {
 		c := Check{Name: "deletion", OK: true, Reason: "retention, compaction and the expiry of offsets are paused: " + why}
-		if policy.HoldsAll(image) {
+		if policy.IsDeletionHeld(image) {
 			c.Cause = DeletionHeld
 		}
 		list = append(list, c)
@@ -56,12 +56,12 @@ func describeInvalid(byTopic map[string]config.InvalidSetting) string {
 	if len(names) == 1 {
 		return fmt.Sprintf("topic %s: %s", names[0], byTopic[names[0]])
 	}
-	return fmt.Sprintf("topics %s. %s: %s", Some(names), names[0], byTopic[names[0]])
+	return fmt.Sprintf("topics %s. %s: %s", ListNames(names), names[0], byTopic[names[0]])
 }
 
 // isClusterWide reports whether the check depends only on the metadata, so that every broker reports the same
 // result.
-func (c Check) isOfCluster() bool {
+func (c Check) isClusterWide() bool {
 	switch c.Name {
 	case "defaults", "access rules", "losses", setAside, "moves", "spare copies":
 		return true

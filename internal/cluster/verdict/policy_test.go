@@ -14,7 +14,7 @@ func TestPolicy_AnInvalidSettingIsAProblemAndAPauseAWarning(t *testing.T) {
 	for key, well := range map[string]bool{config.RetentionMsKey: false, config.DeletionPausedKey: true} {
 		checks := verdict.Policy(config.Default().InForce(map[string]string{key: "true"}, nil), meta.Empty(), nil)
 		h := (&verdict.Cluster{Brokers: []verdict.Broker{{ID: 1, Checks: checks}}}).Health()
-		if len(checks) != 1 || h.Well() != well {
+		if len(checks) != 1 || h.IsHealthy() != well {
 			t.Errorf("%s=true: %+v", key, h.Reasons)
 		}
 	}

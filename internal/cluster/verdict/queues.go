@@ -23,7 +23,7 @@ type Stuck struct {
 }
 
 // DescribeStuck turns the problem that a share-partition's leader reports into an explanation and a suggested fix.
-func StuckBy(kind wire.QueueProblem, group, why string) Stuck {
+func DescribeStuck(kind wire.QueueProblem, group, why string) Stuck {
 	switch kind {
 	case wire.StateUnstored:
 		return Stuck{Cause: "state-unstored", What: "nothing is delivered, because the group's state cannot be stored", Why: why,
@@ -41,7 +41,7 @@ func StuckBy(kind wire.QueueProblem, group, why string) Stuck {
 
 // StuckShareGroup returns the check about a share group that is stuck in some partitions of a topic. It is only a
 // warning, because it does not make any restart unsafe.
-func StuckQueue(group, topic string, partitions int, since time.Duration, s Stuck) Check {
+func StuckShareGroup(group, topic string, partitions int, since time.Duration, s Stuck) Check {
 	return Check{Name: "queues", OK: true, Reason: fmt.Sprintf("share group %q has been stuck in %d partition(s) of topic %s for %v: "+
 		"%s (%s). %s", group, partitions, topic, since.Round(time.Second), s.What, s.Why, s.Cure)}
 }

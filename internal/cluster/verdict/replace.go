@@ -22,7 +22,7 @@ const topicsShown = 5
 
 // CanReplace is like CanStop for a single broker that has to be restarted eventually. Obstacles that waiting cannot
 // remove do not block the restart, and such problems are listed as Pauses.
-func (c *Cluster) Replace(id kafka.BrokerID) (v Replacement) {
+func (c *Cluster) CanReplace(id kafka.BrokerID) (v Replacement) {
 	for _, o := range c.CanStop([]kafka.BrokerID{id}).Obstacles {
 		switch {
 		case o.Severity == Warning:
@@ -41,7 +41,7 @@ func (c *Cluster) Replace(id kafka.BrokerID) (v Replacement) {
 // MarkStrandedVoters sets Controller.Stranded on voters that were removed from the cluster and whose vote no other
 // member can take over. `idle` is the number of live members that could vote but do not. With five or more voters,
 // the voter set shrinks by two instead, so none is stranded.
-func (c *Cluster) Strand(idle int) {
+func (c *Cluster) MarkStrandedVoters(idle int) {
 	const fewest = 3
 	for i := range c.Controllers {
 		x := &c.Controllers[i]
@@ -79,7 +79,7 @@ func (f findings) lines() (out []string) {
 		if i == topicsShown {
 			return append(out, fmt.Sprintf("and %d more topics", len(f)-i))
 		}
-		out = append(out, line(x.topic, x.partitions, x.text))
+		out = append(out, partitionMessage(x.topic, x.partitions, x.text))
 	}
 	return out
 }

@@ -52,7 +52,7 @@ func TestReplace(t *testing.T) {
 			c.Controllers = append(c.Controllers, verdict.Controller{ID: kafka.BrokerID(id + 1), Up: strings.Contains(x.up,
 				fmt.Sprint(id+1))})
 		}
-		v := c.Replace(x.broker)
+		v := c.CanReplace(x.broker)
 		for _, y := range []struct {
 			got  []string
 			want string
@@ -63,10 +63,10 @@ func TestReplace(t *testing.T) {
 		}
 	}
 	alone := verdict.Cluster{Brokers: wellOf(1, 0).Brokers, Controllers: []verdict.Controller{{ID: 1, Up: true}}}
-	if v := alone.Replace(1); len(v.Reasons) > 0 || len(v.Pauses) != 1 {
+	if v := alone.CanReplace(1); len(v.Reasons) > 0 || len(v.Pauses) != 1 {
 		t.Errorf("the only broker: %+v", v)
 	}
-	if v := wellOf(3, 0).Replace(1); len(v.Reasons) != 1 {
+	if v := wellOf(3, 0).CanReplace(1); len(v.Reasons) != 1 {
 		t.Errorf("nobody says who votes: %+v", v)
 	}
 }
@@ -79,7 +79,7 @@ func TestReplace_SaysManyInFewLines(t *testing.T) {
 			Partition: kafka.PartitionIndex(i % 20)},
 			Leader: 1, Replicas: []kafka.BrokerID{1, 2, 3}, ISR: []kafka.BrokerID{1, 2}, MinISR: 2})
 	}
-	v := c.Replace(1)
+	v := c.CanReplace(1)
 	if said := strings.Join(v.Reasons, "\n"); len(v.Reasons) != 6 || !strings.Contains(said,
 		"topic t0, partition 0,1,2,3,4,5,6,7 and 12 more: ") || v.Reasons[5] != "and 95 more topics" {
 		t.Errorf("%s", said)
@@ -89,7 +89,7 @@ func TestReplace_SaysManyInFewLines(t *testing.T) {
 // TestBrings: the level that can be finalised says what it is good for.
 func TestBrings(t *testing.T) {
 	for level := meta.LevelReplication; level <= meta.FeatureLevelMax; level++ {
-		if len(verdict.Brings(int(level))) == 0 {
+		if len(verdict.LevelFeatures(int(level))) == 0 {
 			t.Errorf("level %d brings nothing", level)
 		}
 	}

@@ -17,7 +17,7 @@ type stopLinks struct {
 	// active controller is fenced.
 	controllers []kafka.BrokerID
 	// weakAcksLeaders lists the ids of leaders that have acknowledged records that possibly no other replica has.
-	holders []string
+	weakAcksLeaders []string
 }
 
 func newStopLinks(c *Cluster) (s stopLinks) {
@@ -27,7 +27,7 @@ func newStopLinks(c *Cluster) (s stopLinks) {
 		told = append(told, b.Links...)
 		for _, check := range b.Checks {
 			if check.Cause == HoldsWeakAcks {
-				s.holders = append(s.holders, check.Subject)
+				s.weakAcksLeaders = append(s.weakAcksLeaders, check.Subject)
 			}
 		}
 	}
@@ -37,7 +37,7 @@ func newStopLinks(c *Cluster) (s stopLinks) {
 
 // repairAdvice returns the advice to repair one of `links` that the `members` need, either among themselves or to
 // reach a controller.
-func (s *stopLinks) repair(links reach.Broken, members []kafka.BrokerID) string {
+func (s *stopLinks) repairAdvice(links reach.Broken, members []kafka.BrokerID) string {
 	needed := links.Among(members)
 	if len(needed) == 0 {
 		needed = links.Among(union(members, s.controllers))
@@ -53,13 +53,13 @@ func (j *stopChecker) connectedVoters(up []kafka.BrokerID, need int) {
 	connected := j.links.unproven.Connected(up)
 	switch sure := j.links.broken.Connected(up); {
 	case len(connected) >= need:
-		j.links.controllers = j.links.unproven.Best(up, those(j.fit, j.stays))
-		j.tighten(connected, need, func() string { return "the controllers lose their majority" })
+		j.links.controllers = j.links.unproven.Best(up, filterIDs(j.available, j.stays))
+		j.updateHeadroom(connected, need, func() string { return "the controllers lose their majority" })
 	case len(sure) >= need:
 		j.add(unanswered, "it is not known whether the controllers that would run reach each other: a probe of the link between %s "+
 			"has not passed", j.links.unproven.Among(up)[0])
 	default:
-		j.add(kind{severity: Problem, advice: j.links.repair(j.links.broken, up)},
+		j.add(obstacleKind{severity: Problem, advice: j.links.repairAdvice(j.links.broken, up)},
 			"writes and commits would stop: %s do not reach each other, and a majority of the controllers is %d",
 			j.links.broken.Among(up)[0], need)
 	}
@@ -68,11 +68,11 @@ func (j *stopChecker) connectedVoters(up []kafka.BrokerID, need int) {
 // connectedISR returns the replicas in `left` that would stay in sync despite the broken `links`: they reach the
 // controller, the leader and each other. If the leader is stopped, any of them may be elected, so the worst case is
 // returned.
-func (j *stopChecker) together(links reach.Broken, leader kafka.BrokerID, left []kafka.BrokerID) []kafka.BrokerID {
+func (j *stopChecker) connectedISR(links reach.Broken, leader kafka.BrokerID, left []kafka.BrokerID) []kafka.BrokerID {
 	if len(links) == 0 {
 		return left
 	}
-	left = those(left, func(id kafka.BrokerID) bool { return len(links.Unreached(id, j.links.controllers)) == 0 })
+	left = filterIDs(left, func(id kafka.BrokerID) bool { return len(links.Unreached(id, j.links.controllers)) == 0 })
 	if slices.Contains(left, leader) {
 		return links.Connected(links.Reached(leader, left))
 	}
@@ -88,18 +88,18 @@ func (j *stopChecker) together(links reach.Broken, leader kafka.BrokerID, left [
 // connectedReplicas checks that, of the partition's replicas `left` that remain after the stop, at least min ISR
 // reach each other.
 func (j *stopChecker) connectedReplicas(p Partition, left []kafka.BrokerID, concerned bool) {
-	connected := j.together(j.links.unproven, p.Leader, left)
+	connected := j.connectedISR(j.links.unproven, p.Leader, left)
 	switch {
 	case len(connected) >= p.MinISR:
-		j.tighten(connected, p.MinISR, func() string { return fmt.Sprintf("topic %s, partition %d refuses writes", p.Topic, p.Partition) })
-		j.lastCopies(p, connected)
-	case len(j.together(j.links.broken, p.Leader, left)) >= p.MinISR:
-		j.find(p, unanswered, "it is not known whether its replicas reach each other: a probe of a link has not passed")
+		j.updateHeadroom(connected, p.MinISR, func() string { return fmt.Sprintf("topic %s, partition %d refuses writes", p.Topic, p.Partition) })
+		j.checkRemainingReplicas(p, connected)
+	case len(j.connectedISR(j.links.broken, p.Leader, left)) >= p.MinISR:
+		j.addFinding(p, unanswered, "it is not known whether its replicas reach each other: a probe of a link has not passed")
 	case !concerned && len(j.links.broken.Connected(left)) < p.MinISR:
-		j.find(p, kind{severity: Warning, advice: "`holdfast cluster health` says why"},
+		j.addFinding(p, obstacleKind{severity: Warning, advice: "`holdfast cluster health` says why"},
 			"it takes no writes now, and has no replica on these brokers")
 	default:
-		j.find(p, kind{severity: Problem, advice: j.links.repair(j.links.broken, left)},
+		j.addFinding(p, obstacleKind{severity: Problem, advice: j.links.repairAdvice(j.links.broken, left)},
 			fmt.Sprintf("writes would be refused: a link is broken that its other replicas need, min.insync.replicas is %d", p.MinISR))
 	}
 }
@@ -110,10 +110,10 @@ func (j *stopChecker) isStranded(p Partition) bool {
 	if len(j.links.broken.Reached(p.Leader, p.Replicas)) >= p.MinISR {
 		return false
 	}
-	healthy := those(p.Replicas, func(id kafka.BrokerID) bool {
+	healthy := filterIDs(p.Replicas, func(id kafka.BrokerID) bool {
 		return j.stays(id) && !slices.ContainsFunc(p.States, func(r Replica) bool { return r.Broker == id && r.isAbsent() })
 	})
-	others := j.together(j.links.unproven, p.Leader, healthy)
+	others := j.connectedISR(j.links.unproven, p.Leader, healthy)
 	isElectable := func(id kafka.BrokerID) bool { return slices.Contains(p.ISR, id) || slices.Contains(p.Electable, id) }
 	return len(others) >= p.MinISR && slices.ContainsFunc(others, isElectable)
 }
@@ -121,10 +121,10 @@ func (j *stopChecker) isStranded(p Partition) bool {
 // strandedLeader checks the stop of a leader that reaches too few replicas. The stop is a problem only if the
 // leader has acknowledged records with acks=1 that the other replicas may lack.
 func (j *stopChecker) strandedLeader(p Partition) {
-	if slices.Contains(j.links.holders, fmt.Sprint(p.Leader)) {
+	if slices.Contains(j.links.weakAcksLeaders, fmt.Sprint(p.Leader)) {
 		advice := fmt.Sprintf("repair its links, or give those records up with `holdfast cluster demote %d`", p.Leader)
-		j.find(p, kind{severity: Problem, advice: advice}, "its leader has acknowledged records with acks=1 that no other replica may have")
+		j.addFinding(p, obstacleKind{severity: Problem, advice: advice}, "its leader has acknowledged records with acks=1 that no other replica may have")
 		return
 	}
-	j.find(p, kind{severity: Warning}, "its leader reaches too few replicas: the others take writes again without it")
+	j.addFinding(p, obstacleKind{severity: Warning}, "its leader reaches too few replicas: the others take writes again without it")
 }

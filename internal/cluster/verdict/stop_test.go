@@ -104,7 +104,7 @@ func TestCanStop(t *testing.T) {
 			t.Errorf("%s: severity %d, want %d and %q:\n%s", x.name, v.Worst(), x.want, x.says, said)
 		}
 		incurable := []string{"the only copy", "min ISR is all", "the only voter", "another is silent", "other brokers"}
-		r := c.Replace(digits(x.stop)[0])
+		r := c.CanReplace(digits(x.stop)[0])
 		if len(x.stop) == 1 && (len(r.Reasons) == 0) != (x.want == yes || slices.Contains(incurable, x.name)) {
 			t.Errorf("%s: an upgrade is told %+v", x.name, r)
 		}
@@ -191,7 +191,7 @@ func TestWaitBeforeStop(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", x.name, err)
 		}
-		w := verdict.Stopper{Self: 1, Unfit: digits(x.unfit)}.Wait(image)
+		w := verdict.StoppingBroker{Self: 1, Unavailable: digits(x.unfit)}.Wait(image)
 		if !slices.Equal(w.Awaited, digits(x.awaited)) || (w.Partitions > 0) != (x.awaited != "") {
 			t.Errorf("%s: %+v, want a wait for %q", x.name, w, x.awaited)
 		}

@@ -27,39 +27,39 @@ type StopWait struct {
 	Links reach.Broken
 	// Uncommitted lists the partitions in which this broker has acknowledged records that cannot be committed
 	// because of broken links.
-	Holding []kafka.TopicPartition
+	Uncommitted []kafka.TopicPartition
 }
 
 // Helps reports whether delaying the shutdown would help.
-func (w StopWait) Helps() bool { return w.Partitions > 0 || len(w.Links) > 0 || len(w.Holding) > 0 }
+func (w StopWait) Helps() bool { return w.Partitions > 0 || len(w.Links) > 0 || len(w.Uncommitted) > 0 }
 
 // StoppingBroker holds what a broker that was asked to shut down knows about the cluster in addition to the
 // metadata.
-type Stopper struct {
+type StoppingBroker struct {
 	Self kafka.BrokerID
 	// Unavailable lists the brokers that are live according to the metadata, but do not reply, are shutting down
 	// too, or cannot store records.
-	Unfit  []kafka.BrokerID
-	Voters []kafka.BrokerID
-	Broken reach.Broken
+	Unavailable []kafka.BrokerID
+	Voters      []kafka.BrokerID
+	Broken      reach.Broken
 }
 
 // Wait works out whether, and for what, the broker should wait before it shuts down.
-func (s Stopper) Wait(image *meta.Image) (w StopWait) {
+func (s StoppingBroker) Wait(image *meta.Image) (w StopWait) {
 	if !image.Broker(s.Self).IsLive() {
 		return w
 	}
 	stays := func(id kafka.BrokerID) bool {
-		return id != s.Self && image.Broker(id).IsLive() && !slices.Contains(s.Unfit, id)
+		return id != s.Self && image.Broker(id).IsLive() && !slices.Contains(s.Unavailable, id)
 	}
 	for t, p := range image.Unsettled() {
 		if t.Deleted != nil || p.Leader == kafka.NoBroker || !slices.Contains(p.ISR, s.Self) {
 			continue
 		}
-		later := those(p.Replicas, stays)
+		later := filterIDs(p.Replicas, stays)
 		if !slices.ContainsFunc(p.Target(), func(id kafka.BrokerID) bool { return id != s.Self && !stays(id) }) {
 			// A reassignment completes when its target replicas are in sync, and then removes the other replicas.
-			later = those(p.Target(), stays)
+			later = filterIDs(p.Target(), stays)
 		}
 		later = s.Broken.Reached(p.Leader, later) // Replicas that cannot reach the leader will not catch up.
 		need := p.MinISR
@@ -68,14 +68,14 @@ func (s Stopper) Wait(image *meta.Image) (w StopWait) {
 		if slices.ContainsFunc(later, image.IsDemoted) {
 			need = max(need, min(2, len(later)))
 		}
-		if outlookOf(those(p.ISR, stays), later, need) != haltsForNow {
+		if stopImpactOf(filterIDs(p.ISR, stays), later, need) != impactTemporary {
 			continue
 		}
 		if w.Partitions++; w.Partitions == 1 {
 			w.First = kafka.TopicPartition{Topic: t.Name, Partition: p.Index}
 		}
 		w.CountedOn = union(w.CountedOn, later)
-		w.Awaited = union(w.Awaited, those(later, func(id kafka.BrokerID) bool { return !slices.Contains(p.ISR, id) }))
+		w.Awaited = union(w.Awaited, filterIDs(later, func(id kafka.BrokerID) bool { return !slices.Contains(p.ISR, id) }))
 	}
 	w.Links = s.neededLinks(image, stays)
 	return w
@@ -83,12 +83,12 @@ func (s Stopper) Wait(image *meta.Image) (w StopWait) {
 
 // neededLinks returns the broken links that the other members would need, for a quorum majority or for min ISR,
 // once this broker has stopped.
-func (s Stopper) neededLinks(image *meta.Image, stays func(kafka.BrokerID) bool) (missed reach.Broken) {
+func (s StoppingBroker) neededLinks(image *meta.Image, stays func(kafka.BrokerID) bool) (missed reach.Broken) {
 	if len(s.Broken) == 0 {
 		return nil
 	}
 	judge := func(members []kafka.BrokerID, need int) {
-		left := those(members, stays)
+		left := filterIDs(members, stays)
 		if !slices.Contains(members, s.Self) || len(left) < need || len(s.Broken.Connected(left)) >= need {
 			return
 		}
@@ -110,9 +110,9 @@ func (s Stopper) neededLinks(image *meta.Image, stays func(kafka.BrokerID) bool)
 
 // String explains why the broker delays its shutdown.
 func (w StopWait) String() string {
-	if len(w.Holding) > 0 {
+	if len(w.Uncommitted) > 0 {
 		return fmt.Sprintf("without this broker, records are lost that it has acknowledged with acks=1 in %d partition(s), such as %s-%d: "+
-			"its links to their other replicas are broken", len(w.Holding), w.Holding[0].Topic, w.Holding[0].Partition)
+			"its links to their other replicas are broken", len(w.Uncommitted), w.Uncommitted[0].Topic, w.Uncommitted[0].Partition)
 	}
 	if w.Partitions == 0 && len(w.Links) > 0 {
 		return fmt.Sprintf("without this broker, writes would stop until the link between %s works again", w.Links[0])
@@ -125,7 +125,7 @@ func (w StopWait) String() string {
 }
 
 // filterIDs returns a new slice with the ids for which `is` returns true.
-func those(ids []kafka.BrokerID, is func(kafka.BrokerID) bool) []kafka.BrokerID {
+func filterIDs(ids []kafka.BrokerID, is func(kafka.BrokerID) bool) []kafka.BrokerID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id kafka.BrokerID) bool { return !is(id) })
 }
 

@@ -15,22 +15,22 @@ import (
 // These notices tell the operator how a loss of records, in a data partition or in __transaction_state, affects
 // transactions.
 const (
-	PartitionLoses = "Transactions: one that wrote to a lost part may be incomplete, although it was committed. One whose end\n" +
+	PartitionLossNotice = "Transactions: one that wrote to a lost part may be incomplete, although it was committed. One whose end\n" +
 		"is lost is in doubt, and holds readers back: `holdfast txn list` shows it, and `holdfast txn resolve` ends it.\n" +
 		"One that is still open can commit without corrupt records that were given up, and its producer hears success: to prevent\n" +
 		"that, `holdfast txn abort` it first."
-	CoordinatorLoses = "Transactions: decisions to commit or abort may be lost with __transaction_state. What was unfinished is in\n" +
+	CoordinatorLossNotice = "Transactions: decisions to commit or abort may be lost with __transaction_state. What was unfinished is in\n" +
 		"doubt, and holds readers back: `holdfast txn list` shows it, and `holdfast txn resolve` ends it. Producers must restart.\n" +
 		"Brokers need some seconds to find these transactions: until then an empty list, and health, prove nothing about them."
 )
 
 // OffsetsLossNotice tells the operator the consequences of losing records in __consumer_offsets. A coordinator
 // cannot distinguish a group whose offsets were lost from a new group.
-const OffsetsLose = "Groups: committed offsets may be lost with __consumer_offsets. A group without one begins where auto.offset.reset\n" +
+const OffsetsLossNotice = "Groups: committed offsets may be lost with __consumer_offsets. A group without one begins where auto.offset.reset\n" +
 	"says, and with latest skips records. Before consumers start, check `holdfast group describe`, and use `holdfast group seek`."
 
 // SchemasLossNotice tells the operator the consequences of losing records in __schemas.
-const SchemasLose = "Schemas: versions, settings and schemas may be lost with __schemas, and a record without its schema cannot be\n" +
+const SchemasLossNotice = "Schemas: versions, settings and schemas may be lost with __schemas, and a record without its schema cannot be\n" +
 	"decoded. `holdfast schema check TOPIC` names the ids that are missing. Registering such a schema again brings its\n" +
 	"id back; one that was imported needs the import again."
 
@@ -151,10 +151,10 @@ type OpenTransaction struct {
 const (
 	// longTxnAge is how long a transaction may block read_committed consumers before the health check warns about
 	// it.
-	holdsLong = time.Minute
+	longTxnAge = time.Minute
 	// MarkerDelayLimit is how long writing a transaction's markers may take before the transaction counts as stuck.
 	// It allows for a leader election, which takes a few seconds.
-	EndsLate = 30 * time.Second
+	MarkerDelayLimit = 30 * time.Second
 	// timeoutSlack is how long a transaction that no coordinator has confirmed may exceed
 	// transaction.max.timeout.ms before it counts as stuck.
 	timeoutSlack = time.Minute
@@ -165,7 +165,9 @@ const (
 
 // IsStuck reports whether the transaction's outcome is decided, but its markers have been pending for longer than
 // MarkerDelayLimit.
-func (t *Transaction) IsStuck() bool { return !t.InDoubt && t.EndingMs > EndsLate.Milliseconds() }
+func (t *Transaction) IsStuck() bool {
+	return !t.InDoubt && t.EndingMs > MarkerDelayLimit.Milliseconds()
+}
 
 // IsOverdue reports whether an open transaction is older than any transaction timeout allows. A transaction that a
 // coordinator has confirmed is never overdue, because the coordinator may have restarted its timeout any number of
@@ -176,18 +178,18 @@ func (t *Transactions) IsOverdue(o *OpenTransaction) bool {
 
 // TxnFilter selects the open transactions that Transactions.Checks reports: those in doubt, overdue or
 // long-running, up to MaxReportedTxns of each kind.
-type Sieve struct{ doubted, overdue, long int }
+type TxnFilter struct{ inDoubt, overdue, long int }
 
 // Keeps reports whether the open transaction `o` should be added to t.Open, and counts it toward the limit of its
 // kind.
-func (s *Sieve) Keeps(t *Transactions, o *OpenTransaction) bool {
+func (s *TxnFilter) Keeps(t *Transactions, o *OpenTransaction) bool {
 	var count *int
 	switch {
 	case o.Doubt != "":
-		count = &s.doubted
+		count = &s.inDoubt
 	case t.IsOverdue(o):
 		count = &s.overdue
-	case o.AgeMs > holdsLong.Milliseconds():
+	case o.AgeMs > longTxnAge.Milliseconds():
 		count = &s.long
 	default:
 		return false
@@ -231,7 +233,7 @@ func (t *Transactions) Counts() (c TransactionCounts) {
 // Checks returns the health checks that found a problem or warning about transactions. Each kind of problem is one
 // message, which names the oldest affected transaction.
 func (t *Transactions) Checks() []Check {
-	return slices.Concat(t.ofShards(), t.ofCoordinator(), t.ofPartitions())
+	return slices.Concat(t.stateTopicChecks(), t.coordinatorChecks(), t.partitionChecks())
 }
 
 func transactionProblem(format string, args ...any) Check {
@@ -240,12 +242,12 @@ func transactionProblem(format string, args ...any) Check {
 
 // idFillWarning is the used fraction of a coordinator's capacity for transactional ids at which the health check
 // warns. An application that would exhaust the capacity in a week leaves three days to react.
-const crowded = 0.5
+const idFillWarning = 0.5
 
 const fewerIDs = "`holdfast txn list --all` shows who makes so many, and " +
 	"`holdfast cluster config set transactional.id.expiration.ms=86400000` forgets those that are idle for a day"
 
-func (t *Transactions) ofShards() (list []Check) {
+func (t *Transactions) stateTopicChecks() (list []Check) {
 	for _, kind := range []struct {
 		partitions []kafka.PartitionIndex
 		text       string
@@ -256,46 +258,46 @@ func (t *Transactions) ofShards() (list []Check) {
 		{t.Full, "its coordinator has no room for new transactional ids; " + fewerIDs},
 	} {
 		if len(kind.partitions) > 0 {
-			list = append(list, transactionProblem("%s", line(kafka.TransactionsTopic, kind.partitions, kind.text)))
+			list = append(list, transactionProblem("%s", partitionMessage(kafka.TransactionsTopic, kind.partitions, kind.text)))
 		}
 	}
-	if len(t.Full) == 0 && t.Fill >= crowded {
+	if len(t.Full) == 0 && t.Fill >= idFillWarning {
 		list = append(list, Check{Name: "transactional ids", OK: true, Reason: fmt.Sprintf(
 			"they take %.0f%% of a coordinator's room, and new ones are refused when it is full; %s", 100*t.Fill, fewerIDs)})
 	}
 	return list
 }
 
-func (t *Transactions) ofCoordinator() (list []Check) {
+func (t *Transactions) coordinatorChecks() (list []Check) {
 	age := func(x *Transaction) int64 { return x.AgeMs }
 	if x, more := oldest(t.Unfinished, age, func(x *Transaction) bool { return x.InDoubt }); x != nil {
 		list = append(list, transactionProblem("%s is in doubt%s: its coordinator has lost records. It began %s ago, and no timeout "+
-			"ends it: `%s`, then `holdfast txn resolve`", called(x.ID, x.Producer), more, spelt(x.AgeMs), describing(x.ID, x.Producer)))
+			"ends it: `%s`, then `holdfast txn resolve`", txnName(x.ID, x.Producer), more, roundedDuration(x.AgeMs), describeCommand(x.ID, x.Producer)))
 	}
 	if x, more := oldest(t.Unfinished, age, (*Transaction).IsStuck); x != nil {
 		list = append(list, transactionProblem("%s is stuck%s: it is decided, but has waited %s for %s. It ends by itself when "+
-			"that partition takes writes: `%s`", called(x.ID, x.Producer), more, spelt(x.EndingMs), waitedFor(x.Outstanding),
-			describing(x.ID, x.Producer)))
+			"that partition takes writes: `%s`", txnName(x.ID, x.Producer), more, roundedDuration(x.EndingMs), describeMarkers(x.Outstanding),
+			describeCommand(x.ID, x.Producer)))
 	}
 	return list
 }
 
-func (t *Transactions) ofPartitions() (list []Check) {
+func (t *Transactions) partitionChecks() (list []Check) {
 	age := func(o *OpenTransaction) int64 { return o.AgeMs }
 	if o, more := oldest(t.Open, age, func(o *OpenTransaction) bool { return o.Doubt != "" }); o != nil {
 		list = append(list, transactionProblem("%s is in doubt%s: %s. It%s, and no timeout ends it: `%s`, then `holdfast txn resolve`",
-			called(o.ID, o.Producer), more, o.Doubt, o.holds(), describing(o.ID, o.Producer)))
+			txnName(o.ID, o.Producer), more, o.Doubt, o.describeBlocking(), describeCommand(o.ID, o.Producer)))
 	}
 	if o, more := oldest(t.Open, age, t.IsOverdue); o != nil {
 		list = append(list, transactionProblem("%s is stuck%s: it%s, which is longer than any timeout: `%s`",
-			called(o.ID, o.Producer), more, o.holds(), describing(o.ID, o.Producer)))
+			txnName(o.ID, o.Producer), more, o.describeBlocking(), describeCommand(o.ID, o.Producer)))
 	}
 	isLong := func(o *OpenTransaction) bool {
-		return o.Doubt == "" && !t.IsOverdue(o) && o.AgeMs > holdsLong.Milliseconds()
+		return o.Doubt == "" && !t.IsOverdue(o) && o.AgeMs > longTxnAge.Milliseconds()
 	}
 	if o, more := oldest(t.onePerProducer(isLong), age, isLong); o != nil {
 		c := Check{Name: "transactions", OK: true, Reason: fmt.Sprintf("%s%s%s. Its producer or its timeout ends it, "+
-			"or `%s`", called(o.ID, o.Producer), more, o.holds(), txnCommand("txn abort", o.ID, o.Producer))}
+			"or `%s`", txnName(o.ID, o.Producer), more, o.describeBlocking(), txnCommand("txn abort", o.ID, o.Producer))}
 		if more == "" {
 			c.Cause, c.Subject = LongTransaction, fmt.Sprint(o.Producer)
 		}
@@ -308,7 +310,7 @@ func (t *Transactions) ofPartitions() (list []Check) {
 		}
 		slices.Sort(names)
 		list = append(list, transactionProblem("readers of committed records wait before corrupt ones, which may hide a marker: %s. "+
-			"That ends with the repair, or with `holdfast topic recover`", Some(names)))
+			"That ends with the repair, or with `holdfast topic recover`", ListNames(names)))
 	}
 	return list
 }
@@ -352,11 +354,11 @@ func oldest[T any](list []T, age func(*T) int64, is func(*T) bool) (first *T, mo
 	return first, more
 }
 
-func (o *OpenTransaction) holds() string {
-	return fmt.Sprintf(" has held readers of topic %s, partition %d at offset %d for %s", o.Topic, o.Partition, o.First, spelt(o.AgeMs))
+func (o *OpenTransaction) describeBlocking() string {
+	return fmt.Sprintf(" has held readers of topic %s, partition %d at offset %d for %s", o.Topic, o.Partition, o.First, roundedDuration(o.AgeMs))
 }
 
-func waitedFor(markers []Marker) string {
+func describeMarkers(markers []Marker) string {
 	if len(markers) == 0 {
 		return "its markers"
 	}
@@ -381,14 +383,14 @@ func isShown(id string) bool {
 
 // txnName returns how a message refers to a transaction: by its transactional id if that can be shown, and by its
 // producer id otherwise.
-func called(id string, producer kafka.ProducerID) string {
+func txnName(id string, producer kafka.ProducerID) string {
 	if isShown(id) {
 		return fmt.Sprintf("transaction %q", id)
 	}
 	return fmt.Sprintf("the transaction of producer %d", producer)
 }
 
-func describing(id string, producer kafka.ProducerID) shell.Command {
+func describeCommand(id string, producer kafka.ProducerID) shell.Command {
 	return txnCommand("txn describe", id, producer)
 }
 
@@ -399,11 +401,13 @@ func txnCommand(words, id string, producer kafka.ProducerID) shell.Command {
 	return shell.Holdfast(words).With("--producer-id", int64(producer))
 }
 
-func spelt(ms int64) time.Duration { return (time.Duration(ms) * time.Millisecond).Round(time.Second) }
+func roundedDuration(ms int64) time.Duration {
+	return (time.Duration(ms) * time.Millisecond).Round(time.Second)
+}
 
 // TxnTopicCreatable warns if __transaction_state, which does not exist yet, cannot be created for lack of brokers.
 // Its replication factor is the larger of its own setting and that of __consumer_offsets.
-func UnmadeTransactions(s *config.Broker, brokers int) Check {
+func TxnTopicCreatable(s *config.Broker, brokers int) Check {
 	c := Check{Name: "transactions", OK: true}
 	setting, copies := "transaction.state.log.replication.factor", s.Transactions.ReplicationFactor
 	if ofGroups := cmp.Or(s.OffsetsReplicationFactor, s.ReplicationFactor); ofGroups > copies {

@@ -45,15 +45,15 @@ func TestTransactions_SayWhatHelps(t *testing.T) {
 		cluster := verdict.Cluster{Brokers: []verdict.Broker{{ID: 1, Checks: c.of.Checks()}}}
 		h := cluster.Health()
 		said := strings.Join(h.Of(verdict.Problem, verdict.Warning), "\n")
-		if h.Well() == c.problem || !strings.Contains(said, c.says) || len(h.Reasons) != min(1, len(c.says)) {
-			t.Errorf("%s: well is %v, with %q", name, h.Well(), said)
+		if h.IsHealthy() == c.problem || !strings.Contains(said, c.says) || len(h.Reasons) != min(1, len(c.says)) {
+			t.Errorf("%s: well is %v, with %q", name, h.IsHealthy(), said)
 		}
 	}
 }
 
 // No flood of one kind hides another.
 func TestSieve_BoundsEachKind(t *testing.T) {
-	all, sieve := verdict.Transactions{MaxTimeoutMs: 900_000}, verdict.Sieve{}
+	all, sieve := verdict.Transactions{MaxTimeoutMs: 900_000}, verdict.TxnFilter{}
 	for _, o := range []verdict.OpenTransaction{{AgeMs: 1000}, {AgeMs: 120_000}, {AgeMs: 9_000_000}, {Doubt: "lost"}} {
 		for id := range kafka.ProducerID(verdict.MaxReportedTxns + 1) {
 			o.Producer = id
@@ -91,10 +91,10 @@ func TestUnmadeTransactions_NamesTheSettingThatAsksForTooMany(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c := verdict.UnmadeTransactions(s, 2); !strings.Contains(c.Reason, key) {
+		if c := verdict.TxnTopicCreatable(s, 2); !strings.Contains(c.Reason, key) {
 			t.Errorf("%s=3 with two brokers: %+v", key, c)
 		}
-		if c := verdict.UnmadeTransactions(s, 3); c.Reason != "" {
+		if c := verdict.TxnTopicCreatable(s, 3); c.Reason != "" {
 			t.Errorf("%s=3 with three brokers: %+v", key, c)
 		}
 	}

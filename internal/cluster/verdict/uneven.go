@@ -9,9 +9,9 @@ import (
 
 // LeaderImbalance warns that other brokers have led `ledByOthers` of the `preferred` partitions for which this
 // broker is the preferred leader, for the duration `lasted`.
-func UnevenLeaders(lent, preferred int, topic string, lasted time.Duration, isAutomatic bool) Check {
+func LeaderImbalance(ledByOthers, preferred int, topic string, lasted time.Duration, isAutomatic bool) Check {
 	c := Check{Name: "uneven leaders", OK: true}
-	if lent == 0 {
+	if ledByOthers == 0 {
 		return c
 	}
 	why := "They move back once all their replicas are in sync, and this broker has room and reaches them"
@@ -19,6 +19,6 @@ func UnevenLeaders(lent, preferred int, topic string, lasted time.Duration, isAu
 		why = "auto.leader.rebalance.enable is false"
 	}
 	c.Reason = fmt.Sprintf("for %s, others have led %d of the %d partitions that prefer this broker. %s; `%s` moves those of a topic",
-		lasted.Round(time.Minute), lent, preferred, why, shell.Holdfast("topic elect", topic))
+		lasted.Round(time.Minute), ledByOthers, preferred, why, shell.Holdfast("topic elect", topic))
 	return c
 }

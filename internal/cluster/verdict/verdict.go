@@ -87,9 +87,9 @@ type Broker struct {
 	OnlyController bool
 	// UnadvertisedAddress is an address at which a server replies although no broker advertises it. It is looked up
 	// only if nothing listens at this broker's advertised address.
-	Instead string
-	Checks  []Check
-	LeftOut LeftOut // DemotedLag summarizes a demoted broker's out-of-sync replicas in the partitions that this broker leads.
+	UnadvertisedAddress string
+	Checks              []Check
+	DemotedLag          DemotedLag // DemotedLag summarizes a demoted broker's out-of-sync replicas in the partitions that this broker leads.
 	// Links lists this broker's links to other brokers that are not known to be healthy, and its links to fenced
 	// members.
 	Links []reach.Link
@@ -156,7 +156,7 @@ type Replica struct {
 const partitionsShown = 8
 
 // partitionMessage formats a message about some partitions of a topic, as in "topic orders, partition 0,1: text".
-func line(topic string, partitions []kafka.PartitionIndex, text string) string {
+func partitionMessage(topic string, partitions []kafka.PartitionIndex, text string) string {
 	which := joined(partitions[:min(partitionsShown, len(partitions))], ",")
 	if more := len(partitions) - partitionsShown; more > 0 {
 		which += fmt.Sprintf(" and %d more", more)

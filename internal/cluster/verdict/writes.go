@@ -29,17 +29,17 @@ func (p *Partition) Writes() string {
 		return text
 	case len(p.ISR) < p.MinISR:
 		return fmt.Sprintf("writes are refused (NOT_ENOUGH_REPLICAS): %d in sync, min.insync.replicas is %d%s", len(p.ISR), p.MinISR,
-			p.because(func(r Replica) bool { return !r.InSync }))
+			p.describeCauses(func(r Replica) bool { return !r.InSync }))
 	case slices.ContainsFunc(p.States, func(r Replica) bool { return r.Broker == p.Leader && r.Down }):
-		return "writes and reads wait: the leader is down, and no other has been elected yet" + p.because(down)
+		return "writes and reads wait: the leader is down, and no other has been elected yet" + p.describeCauses(down)
 	case p.Suspended:
 		return fmt.Sprintf("writes are refused (NOT_LEADER_OR_FOLLOWER): broker %d has no contact with the controller, and another "+
-			"leader may have been elected%s", p.Leader, p.because(down))
+			"leader may have been elected%s", p.Leader, p.describeCauses(down))
 	case p.RefusesFor != "":
 		return "writes are refused (NOT_ENOUGH_REPLICAS): a disk is nearly full, and the topic keeps its records for " + p.RefusesFor
 	case len(p.Present()) < p.MinISR:
 		return fmt.Sprintf("writes are not acknowledged: %d of the replicas in sync can store them, min.insync.replicas is %d%s",
-			len(p.Present()), p.MinISR, p.because(Replica.isAbsent))
+			len(p.Present()), p.MinISR, p.describeCauses(Replica.isAbsent))
 	case p.Waiting > 0:
 		slowest := Replica{}
 		for _, r := range p.States {
@@ -81,7 +81,7 @@ func (p *Partition) Unsafe() string {
 
 // describeCauses describes the state of the replicas for which `isCause` returns true, as a suffix for the message
 // about their effect.
-func (p *Partition) because(isCause func(Replica) bool) string {
+func (p *Partition) describeCauses(isCause func(Replica) bool) string {
 	text, sep := "", "; "
 	for _, r := range p.States {
 		if isCause(r) {

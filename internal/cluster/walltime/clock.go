@@ -14,10 +14,10 @@ import (
 const (
 	// ownClockTolerance is how close to the median a broker's own clock must be for the broker to use its own
 	// clock. The own clock is smoother, because the median varies with the delay of every heartbeat.
-	alike = time.Second
+	ownClockTolerance = time.Second
 	// skewWarning is the difference from the cluster time at which the operator is warned. It is also how long a
 	// broker may lack its first median before a warning.
-	apart = time.Minute
+	skewWarning = time.Minute
 )
 
 // ErrNoMedian means that the cluster time is not known yet, so nothing may expire by age.
@@ -25,21 +25,21 @@ var ErrNoMedian = errors.New("the controller has not heard the clocks of all liv
 
 // ErrLastRunUnknown means that the time stored by the broker's previous run could not be read, so nothing may
 // expire by age for now.
-var ErrForgotten = errors.New("holdfast.last-run was damaged, so this broker cannot tell whether the clocks have jumped since its last " +
+var ErrLastRunUnknown = errors.New("holdfast.last-run was damaged, so this broker cannot tell whether the clocks have jumped since its last " +
 	"run. Check them: they count an hour after its start, or after a clean stop and start")
 
 // Clock is a broker's view of the cluster time, which is the median of all brokers' clocks. It is safe for
 // concurrent use.
 type Clock struct {
-	clock    clock.Clock
-	log      *slog.Logger
-	required func() bool
-	began    time.Time
-	calendar clock.Calendar
-	last     atomic.Pointer[receivedMedian] // last is the latest median from the controller, or nil if none has arrived.
-	other    atomic.Pointer[receivedMedian] // other is one other broker's time, which is used until a median arrives. See SetPeerStamp.
-	floor    atomic.Pointer[floor]          // floor is the latest time that the cluster is known to have reached, or nil.
-	forgot   atomic.Bool                    // lastRunUnknown is true if the time stored by the previous run could not be read.
+	clock          clock.Clock
+	log            *slog.Logger
+	required       func() bool
+	began          time.Time
+	calendar       clock.Calendar
+	last           atomic.Pointer[receivedMedian] // last is the latest median from the controller, or nil if none has arrived.
+	other          atomic.Pointer[receivedMedian] // other is one other broker's time, which is used until a median arrives. See SetPeerStamp.
+	floor          atomic.Pointer[floor]          // floor is the latest time that the cluster is known to have reached, or nil.
+	lastRunUnknown atomic.Bool                    // lastRunUnknown is true if the time stored by the previous run could not be read.
 	// beforeStop is the time at which the broker last stopped, if it was down for between shortStop and longStop.
 	// It is nil otherwise.
 	beforeStop atomic.Pointer[floor]
@@ -68,7 +68,7 @@ func (c *Clock) Read() Reading {
 			"correct the clock, or restart this broker if it is correct now", "ahead", leapt.Round(time.Second), "for", clock.LeapTrust)
 	}
 	at := kafka.Timestamp(believed.UnixMilli())
-	return Reading{Shown: c.shown(shown), Believed: at, Held: c.held(at, shown)}
+	return Reading{Shown: c.shown(shown), Trusted: at, Held: c.held(at, shown)}
 }
 
 // shown returns the time `now` of this broker's clock. If the clock was set back, it returns the time that the
@@ -78,13 +78,13 @@ func (c *Clock) shown(now time.Time) kafka.Timestamp {
 }
 
 // SetMedian records the median from the controller's response to a heartbeat that was sent at `sent`.
-func (c *Clock) Heard(m Median, sent time.Time) {
+func (c *Clock) SetMedian(m Median, sent time.Time) {
 	c.last.Store(&receivedMedian{m, sent, c.clock.Now()})
 }
 
 // SetPeerStamp records the stamp time of one other broker. Until a median arrives, Stamp returns the later of that
 // time and this broker's own.
-func (c *Clock) HeardOne(stamp kafka.Timestamp, sent time.Time) {
+func (c *Clock) SetPeerStamp(stamp kafka.Timestamp, sent time.Time) {
 	c.other.Store(&receivedMedian{Median: Median{Stamp: stamp}, sent: sent})
 }
 
@@ -100,15 +100,15 @@ func (c *Clock) Now() (kafka.Timestamp, error) {
 func (c *Clock) expiryTime() (now, held kafka.Timestamp, err error) {
 	own, a := c.Read(), c.last.Load()
 	switch {
-	case c.forgot.Load() && c.clock.Since(c.began) < stopTrust:
-		return own.Believed, own.Held, ErrForgotten
+	case c.lastRunUnknown.Load() && c.clock.Since(c.began) < downtimeGrace:
+		return own.Trusted, own.Held, ErrLastRunUnknown
 	case a != nil:
 		// Counting from the receipt means that a slow response can only make the time earlier.
-		return nearest(own.Believed, a.Expiry+millis(c.clock.Since(a.received))), a.Held, nil
+		return ownIfClose(own.Trusted, a.Expiry+millis(c.clock.Since(a.received))), a.Held, nil
 	case c.required():
-		return own.Believed, own.Held, ErrNoMedian
+		return own.Trusted, own.Held, ErrNoMedian
 	}
-	return own.Believed, own.Held, nil
+	return own.Trusted, own.Held, nil
 }
 
 // Stamp returns the cluster time to store with data that is written now. `now` is the current reading of the local
@@ -117,10 +117,10 @@ func (c *Clock) Stamp(now time.Time) kafka.Timestamp {
 	own := c.shown(now)
 	if a := c.last.Load(); a != nil {
 		// Counting from the request means that a slow response can only make the time later.
-		return nearest(own, a.Stamp+millis(now.Sub(a.sent)))
+		return ownIfClose(own, a.Stamp+millis(now.Sub(a.sent)))
 	}
 	if a := c.other.Load(); a != nil {
-		return max(own, nearest(own, a.Stamp+millis(now.Sub(a.sent))))
+		return max(own, ownIfClose(own, a.Stamp+millis(now.Sub(a.sent))))
 	}
 	return own
 }
@@ -135,11 +135,11 @@ func (c *Clock) RecordTime(now time.Time) kafka.Timestamp {
 		return own
 	}
 	earliest, latest := a.Expiry+millis(now.Sub(a.received)), a.Stamp+millis(now.Sub(a.sent))
-	return nearest(own, min(max(own, earliest), latest))
+	return ownIfClose(own, min(max(own, earliest), latest))
 }
 
-func nearest(own, median kafka.Timestamp) kafka.Timestamp {
-	if max(own-median, median-own) < millis(alike) {
+func ownIfClose(own, median kafka.Timestamp) kafka.Timestamp {
+	if max(own-median, median-own) < millis(ownClockTolerance) {
 		return own
 	}
 	return median
@@ -151,7 +151,7 @@ func (c *Clock) Warning() string {
 	now, _, err := c.expiryTime()
 	a := c.last.Load()
 	switch {
-	case errors.Is(err, ErrForgotten), err != nil && c.clock.Since(c.began) > apart:
+	case errors.Is(err, ErrLastRunUnknown), err != nil && c.clock.Since(c.began) > skewWarning:
 		return "nothing expires and nothing is compacted here: " + err.Error()
 	case a == nil:
 		return ""
@@ -166,12 +166,12 @@ func (c *Clock) Warning() string {
 	if off < 0 {
 		off, side = -off, "behind"
 	}
-	if off < apart {
+	if off < skewWarning {
 		return ""
 	}
 	text := fmt.Sprintf("this broker's clock is %v %s the time that retention goes by, %s, which is that of broker %d",
 		off.Round(time.Second), side, time.UnixMilli(int64(now)).UTC().Format(time.RFC3339), a.Of)
-	if r := c.Read(); r.Believed < kafka.Timestamp(own.UnixMilli()) {
+	if r := c.Read(); r.Trusted < kafka.Timestamp(own.UnixMilli()) {
 		text += ". It was set forward, or the broker was stopped for over a day. If it is right, it counts a day after it was set, " +
 			"or an hour after a start"
 	}

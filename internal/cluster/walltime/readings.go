@@ -13,7 +13,7 @@ import (
 // Reading is one reading of a broker's clock. Shown is the time that the clock shows, and Trusted is that time
 // without forward jumps that clock.Calendar does not trust yet.
 type Reading struct {
-	Shown, Believed kafka.Timestamp
+	Shown, Trusted kafka.Timestamp
 	// Held is the part of Trusted that is recent downtime and does not count toward retention yet. See
 	// Clock.Restore.
 	Held kafka.Timestamp
@@ -31,9 +31,11 @@ type Median struct {
 
 // Readings holds the latest clock reading of each broker. The zero value is ready to use. It reads no clock itself
 // and is not safe for concurrent use.
-type Readings struct{ of map[kafka.BrokerID]heard }
+type Readings struct {
+	of map[kafka.BrokerID]receivedReading
+}
 
-type heard struct {
+type receivedReading struct {
 	Reading
 	broker kafka.BrokerID
 	at     time.Time
@@ -41,45 +43,45 @@ type heard struct {
 
 // Add records a broker's clock reading that arrived at `now`. Only differences between such arrival times are used,
 // so an error in the controller's own wall clock has no effect.
-func (r *Readings) Note(broker kafka.BrokerID, reading Reading, now time.Time) {
+func (r *Readings) Add(broker kafka.BrokerID, reading Reading, now time.Time) {
 	if r.of == nil {
-		r.of = map[kafka.BrokerID]heard{}
+		r.of = map[kafka.BrokerID]receivedReading{}
 	}
-	r.of[broker] = heard{reading, broker, now}
+	r.of[broker] = receivedReading{reading, broker, now}
 }
 
 // Median returns the median of the readings that arrived within the last `session`. It returns false until these
 // include all `live` brokers, and at least as many brokers as make a majority of the voters.
 func (r *Readings) Median(live []kafka.BrokerID, voters int, session time.Duration, now time.Time) (Median, bool) {
-	maps.DeleteFunc(r.of, func(_ kafka.BrokerID, h heard) bool { return now.Sub(h.at) > clock.LeapTrust })
+	maps.DeleteFunc(r.of, func(_ kafka.BrokerID, h receivedReading) bool { return now.Sub(h.at) > clock.LeapTrust })
 	unheard := func(id kafka.BrokerID) bool {
 		h, ok := r.of[id]
 		return !ok || now.Sub(h.at) > session
 	}
-	all := make([]heard, 0, len(r.of))
+	all := make([]receivedReading, 0, len(r.of))
 	for _, h := range r.of {
 		passed := millis(now.Sub(h.at))
-		h.Shown, h.Believed = h.Shown+passed, h.Believed+passed
-		if now.Sub(h.at) >= stopTrust {
+		h.Shown, h.Trusted = h.Shown+passed, h.Trusted+passed
+		if now.Sub(h.at) >= downtimeGrace {
 			h.Held = 0
 		}
 		all = append(all, h)
 	}
-	present := slices.DeleteFunc(slices.Clone(all), func(h heard) bool { return unheard(h.broker) })
+	present := slices.DeleteFunc(slices.Clone(all), func(h receivedReading) bool { return unheard(h.broker) })
 	if len(present) <= voters/2 || slices.ContainsFunc(live, unheard) {
 		return Median{}, false
 	}
-	judge, of := lowerMedian(all, present, func(h heard) kafka.Timestamp { return h.Believed })
-	counted, _ := lowerMedian(all, present, func(h heard) kafka.Timestamp { return h.Believed - h.Held })
-	slices.SortFunc(present, func(x, y heard) int { return cmp.Compare(x.Shown, y.Shown) })
+	judge, of := lowerMedian(all, present, func(h receivedReading) kafka.Timestamp { return h.Trusted })
+	counted, _ := lowerMedian(all, present, func(h receivedReading) kafka.Timestamp { return h.Trusted - h.Held })
+	slices.SortFunc(present, func(x, y receivedReading) int { return cmp.Compare(x.Shown, y.Shown) })
 	return Median{Expiry: judge, Held: max(judge-counted, 0), Stamp: present[len(present)/2].Shown, Of: of}, true
 }
 
 // lowerMedian returns the lower median of the readings' times, and the broker that supplied it. It sorts both
 // lists.
-func lowerMedian(all, present []heard, timeOf func(heard) kafka.Timestamp) (kafka.Timestamp, kafka.BrokerID) {
-	middle := func(list []heard) heard {
-		slices.SortFunc(list, func(x, y heard) int {
+func lowerMedian(all, present []receivedReading, timeOf func(receivedReading) kafka.Timestamp) (kafka.Timestamp, kafka.BrokerID) {
+	middle := func(list []receivedReading) receivedReading {
+		slices.SortFunc(list, func(x, y receivedReading) int {
 			return cmp.Or(cmp.Compare(timeOf(x), timeOf(y)), cmp.Compare(x.broker, y.broker))
 		})
 		return list[(len(list)-1)/2]
@@ -87,7 +89,7 @@ func lowerMedian(all, present []heard, timeOf func(heard) kafka.Timestamp) (kafk
 	earlier := middle(present)
 	// When a broker stops, the median must not jump to a clock that is ahead. For a day, the stopped broker's last
 	// reading can therefore still make the result earlier.
-	if with := middle(all); timeOf(with) < timeOf(earlier)-millis(apart) {
+	if with := middle(all); timeOf(with) < timeOf(earlier)-millis(skewWarning) {
 		earlier = with
 	}
 	return timeOf(earlier), earlier.broker

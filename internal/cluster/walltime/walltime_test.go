@@ -30,7 +30,7 @@ func TestMedian_WrongClocksCostNothingUnlessTheyAreMost(t *testing.T) {
 			for id, rest := kafka.BrokerID(0), world; int(id) < n; id, rest = id+1, rest/3 {
 				says[id] = right + month*kafka.Timestamp(rest%3-1)
 				count[says[id]]++
-				readings.Note(id, walltime.Reading{Shown: says[id], Believed: says[id]}, now)
+				readings.Add(id, walltime.Reading{Shown: says[id], Trusted: says[id]}, now)
 				live = append(live, id)
 			}
 			m, ok := readings.Median(live, n, session, now)
@@ -56,9 +56,9 @@ func TestMedian_WaitsUntilEnoughAreHeard(t *testing.T) {
 			t.Errorf("%+v, %v, want %d, %v", m, ok, judge, known)
 		}
 	}
-	readings.Note(1, walltime.Reading{Shown: right + month, Believed: right + month}, now)
+	readings.Add(1, walltime.Reading{Shown: right + month, Trusted: right + month}, now)
 	want(0, false, 1) // the only live one, of three voters
-	readings.Note(2, walltime.Reading{Shown: right, Believed: right}, now)
+	readings.Add(2, walltime.Reading{Shown: right, Trusted: right}, now)
 	want(0, false, 1, 2, 3)
 	now = now.Add(time.Second)
 	want(right+1000, true, 1)
@@ -80,9 +80,9 @@ func TestClock_ALeapStampsAtOnceAndJudgesAfterADay(t *testing.T) {
 		wall.Set(30 * 24 * time.Hour)
 		for _, lag := range []kafka.Timestamp{month, 0} {
 			var readings walltime.Readings
-			readings.Note(1, c.Read(), wall.Now())
+			readings.Add(1, c.Read(), wall.Now())
 			m, _ := readings.Median(nil, 1, session, wall.Now())
-			c.Heard(m, wall.Now())
+			c.SetMedian(m, wall.Now())
 			shown := kafka.Timestamp(wall.Now().UnixMilli())
 			if now, err := c.Now(); err != nil || now != shown-lag || c.Stamp(wall.Now()) != shown || (c.Warning() != "") != (lag > 0) {
 				t.Errorf("the clock shows %d: now %d, %v, stamp %d, warning %q", shown, now, err, c.Stamp(wall.Now()), c.Warning())
@@ -98,7 +98,7 @@ func TestClock_WithoutAMedianTheLaterOfTwoStamps(t *testing.T) {
 		own := kafka.Timestamp(wall.Now().UnixMilli())
 		for _, other := range []kafka.Timestamp{own - month, own + month} {
 			c := walltime.New(wall, slog.New(slog.DiscardHandler), func() bool { return true })
-			c.HeardOne(other, wall.Now())
+			c.SetPeerStamp(other, wall.Now())
 			if _, err := c.Now(); err == nil || c.Stamp(wall.Now()) != max(own, other) {
 				t.Errorf("own %d, other %d: stamp %d, %v", own, other, c.Stamp(wall.Now()), err)
 			}
@@ -110,10 +110,10 @@ func TestClock_ATimeBelowTheFloorStampsAfterADay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		wall := &clock.Wall{}
 		c := walltime.New(wall, slog.New(slog.DiscardHandler), func() bool { return false })
-		c.Recall(kafka.Timestamp(wall.Now().Add(-walltime.KeepEvery).UnixMilli()) + month)
+		c.Restore(kafka.Timestamp(wall.Now().Add(-walltime.CheckpointInterval).UnixMilli()) + month)
 		for _, ahead := range []kafka.Timestamp{month, month, 0} {
 			shown := kafka.Timestamp(wall.Now().UnixMilli())
-			kept, err := c.Keep()
+			kept, err := c.Checkpoint()
 			judged, _ := c.Now()
 			if c.RecordTime(wall.Now()) != shown+ahead {
 				t.Errorf("LogAppendTime is %d, want %d", c.RecordTime(wall.Now()), shown+ahead)
@@ -124,7 +124,7 @@ func TestClock_ATimeBelowTheFloorStampsAfterADay(t *testing.T) {
 			<-time.After(clock.LeapTrust / 2)
 		}
 		wall.Set(30 * 24 * time.Hour)
-		if kept, _ := c.Keep(); kept != kafka.Timestamp(wall.Now().UnixMilli())-month {
+		if kept, _ := c.Checkpoint(); kept != kafka.Timestamp(wall.Now().UnixMilli())-month {
 			t.Errorf("a leap that is not believed moves the floor to %d", kept)
 		}
 	})
@@ -134,7 +134,7 @@ func TestClock_ALongStopJudgesAfterAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		wall := &clock.Wall{}
 		c := walltime.New(wall, slog.New(slog.DiscardHandler), func() bool { return false })
-		c.Recall(kafka.Timestamp(wall.Now().UnixMilli()) - month)
+		c.Restore(kafka.Timestamp(wall.Now().UnixMilli()) - month)
 		for _, lag := range []kafka.Timestamp{month, month, 0} {
 			if now, err := c.Now(); err != nil || now != kafka.Timestamp(wall.Now().UnixMilli())-lag {
 				t.Errorf("at %v it judges by %d, %v", wall.Now(), now, err)
@@ -158,18 +158,18 @@ func TestClock_AStopOfHoursJudgesAfterAnHourWithoutAWarning(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			wall := &clock.Wall{}
 			c := walltime.New(wall, slog.New(slog.DiscardHandler), func() bool { return true })
-			c.Recall(kafka.Timestamp(wall.Now().UnixMilli()) - x.stop)
+			c.Restore(kafka.Timestamp(wall.Now().UnixMilli()) - x.stop)
 			for _, lag := range x.lags {
 				var readings walltime.Readings
-				readings.Note(1, c.Read(), wall.Now())
+				readings.Add(1, c.Read(), wall.Now())
 				m, _ := readings.Median(nil, 1, session, wall.Now())
-				c.Heard(m, wall.Now())
+				c.SetMedian(m, wall.Now())
 				shown := kafka.Timestamp(wall.Now().UnixMilli())
 				now, err := c.Now()
 				if err != nil || now != shown-lag || c.Warning() != "" {
 					t.Errorf("%s: it judges %d ms behind its clock, want %d: %v, %q", name, shown-now, lag, err, c.Warning())
 				}
-				if kept, err := c.Keep(); err != nil || kept != now {
+				if kept, err := c.Checkpoint(); err != nil || kept != now {
 					t.Errorf("%s: the next start would count from %d, and not from %d: %v", name, kept, now, err)
 				}
 				<-time.After(30 * time.Minute)
@@ -182,10 +182,10 @@ func TestClock_AStopOfHoursJudgesAfterAnHourWithoutAWarning(t *testing.T) {
 func TestMedian_AStoppedBrokerStillHoldsAFastClockBack(t *testing.T) {
 	var readings walltime.Readings
 	now := time.Unix(0, 0)
-	readings.Note(2, walltime.Reading{Shown: right, Believed: right}, now)
+	readings.Add(2, walltime.Reading{Shown: right, Trusted: right}, now)
 	for _, want := range []kafka.BrokerID{2, 1} {
 		now = now.Add(clock.LeapTrust - time.Hour)
-		readings.Note(1, walltime.Reading{Shown: right + month, Believed: right + month}, now)
+		readings.Add(1, walltime.Reading{Shown: right + month, Trusted: right + month}, now)
 		if m, ok := readings.Median([]kafka.BrokerID{1}, 1, session, now); !ok || m.Of != want {
 			t.Errorf("%+v, %v, want the time of broker %d", m, ok, want)
 		}

@@ -135,7 +135,7 @@ func risksOfLarge(ctx context.Context, r *console.Request, h health.Health) risk
 	for _, b := range h.Seen.Brokers {
 		doubtful = doubtful || !b.Fenced && b.WhyUnreliable() != ""
 	}
-	report.Margin = m.Settled(doubtful)
+	report.Margin = m.WithUncertainty(doubtful)
 	return report
 }
 
@@ -157,7 +157,7 @@ func summarise(at time.Time, h health.Health, report risk.Report) verdict {
 			v.Answering++
 		}
 	}
-	report, isLocal := report.ApartFromMachine()
+	report, isLocal := report.WithoutLocalhost()
 	if isLocal {
 		v.Local = risk.LocalText
 	}

@@ -43,7 +43,7 @@ func findingsOf(r *console.Request, t topic) *findings {
 	case err != nil:
 		return &findings{Problem: new(console.Explain(err))}
 	}
-	report, isLocal := report.ApartFromMachine()
+	report, isLocal := report.WithoutLocalhost()
 	return &findings{Report: &report, IsLocal: isLocal, partitions: len(t.partitions)}
 }
 

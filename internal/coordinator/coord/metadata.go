@@ -80,7 +80,7 @@ func (m metadata) MayDescribe(who consumer.Caller, topic string) bool {
 	}
 	q := access.Question{Principal: who.Principal, Host: strings.TrimPrefix(who.Host, "/"),
 		Operation: access.Describe, Resource: access.Topic, Name: topic}
-	return meta.Permissions{Image: m.image, SuperUsers: s.SuperUsers, OpenUnruled: s.OpenUnruled}.Allow(q, (*access.Rules).Decide)
+	return meta.Permissions{Image: m.image, SuperUsers: s.SuperUsers, AllowIfNoACL: s.OpenUnruled}.Allow(q, (*access.Rules).Decide)
 }
 
 // catalog implements group.Catalog for one metadata image.
@@ -101,7 +101,7 @@ func (c *Coordinator) catalog() group.Catalog {
 // Topic implements group.Catalog.
 func (c catalog) Topic(id kafka.TopicID) group.TopicState {
 	if t := c.image.TopicByID(id); t != nil {
-		s := group.TopicState{Name: t.PlainName(), Deleted: t.Deleted != nil, Held: t.IsHeld() || c.isAwaited(t) || t.Mirror.IsReturning()}
+		s := group.TopicState{Name: t.PlainName(), Deleted: t.Deleted != nil, Held: t.IsHeld() || c.isAwaited(t) || t.Mirror.IsFailingBack()}
 		if named := t.Configs[config.GroupsKey]; named != "" {
 			s.Waits = func(group string) bool { return config.ParseGroups(named).Has(group) }
 		}

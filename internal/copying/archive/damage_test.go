@@ -67,7 +67,7 @@ type sample struct {
 	batches   []byte
 }
 
-const sampleVersion = meta.VersionsApart + 5
+const sampleVersion = meta.VersionsPerGeneration + 5
 
 func must(t *testing.T, err error) {
 	t.Helper()

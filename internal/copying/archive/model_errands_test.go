@@ -142,7 +142,7 @@ func (e *errand) owns() (roll catalog.Roll, ok bool) {
 		e.store().Note(ctx, catalog.KindConflict, claim.Generation, e.random(), kafka.ClusterID{1}) == nil) {
 		e.disputed[claim.Generation] = true
 	}
-	e.submit(controller.GiveUpArchive{Claim: claim, Why: ownership})
+	e.submit(controller.ReleaseArchive{Claim: claim, Why: ownership})
 	return roll, false
 }
 
@@ -249,7 +249,7 @@ func (e *errand) confirm(note controller.NotePoint) {
 	e.pause()
 	if note.Forget, note.Point.Stored = nil, kafka.Timestamp(e.now); e.decide(e.cluster, note) {
 		e.stored(e.cluster, note.Point.ID)
-		rests := meta.Walk{Of: meta.ReadBack, Stage: meta.Rests}
+		rests := meta.Walk{Of: meta.ReadBack, Stage: meta.WalkIdle}
 		e.decide(e.cluster, controller.NoteWalk{Claim: note.Claim, Walk: rests, Read: note.Point.ID})
 	}
 }
@@ -257,7 +257,7 @@ func (e *errand) confirm(note controller.NotePoint) {
 // sweeper is nil where nothing may be deleted.
 func (e *errand) sweeper() *archive.Sweep {
 	confirmed, err := permit.Confirm(kafka.Timestamp(e.now), 0, 0)
-	if err != nil || controller.WhyNothingExpires(e.image, e.settings) != "" {
+	if err != nil || controller.ExpiryBlocker(e.image, e.settings) != "" {
 		return nil
 	}
 	return &archive.Sweep{Archive: e.store(), Of: e.image.Archive(), Confirmed: confirmed}

@@ -113,7 +113,7 @@ func (e *errand) search(t *meta.Topic) {
 	names, err := e.store().NamesOf(ctx, id)
 	x := catalog.Attempts{ID: id, Epoch: t.Partitions[0].LeaderEpoch, Accepted: e.image.Manifest(id), Own: []string{self.draft.name},
 		IsBusy: self.uploads > 0, Offered: self.offered}
-	if self.accepted != nil && self.accepted.Version/meta.VersionsApart == claim.Generation {
+	if self.accepted != nil && self.accepted.Version/meta.VersionsPerGeneration == claim.Generation {
 		x.Accepted = self.accepted
 	}
 	if err == nil && x.Accepted != nil {

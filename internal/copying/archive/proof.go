@@ -32,10 +32,10 @@ func ProofOf(image *meta.Image, archive string, id meta.PointID, notes int, wasS
 		p.Verdict = archivecall.VerdictVerified
 	}
 	for f := range image.DamagedObjects() {
-		if p.Verdict == archivecall.VerdictVerified && (f.MaySpoil(id) || isAdopted && f.DamageKey == meta.DamageOverflow) {
+		if p.Verdict == archivecall.VerdictVerified && (f.MayBeListedBy(id) || isAdopted && f.DamageKey == meta.DamageOverflow) {
 			p.Verdict = archivecall.VerdictSuspect
 		}
-		if !f.Spoils(id) {
+		if !f.IsListedBy(id) {
 			continue
 		}
 		if p.Verdict, p.DamageCount = archivecall.Damaged, p.DamageCount+1; len(p.Damage) < notes {
@@ -68,7 +68,7 @@ func PercentRead(image *meta.Image, id meta.PointID) int {
 	switch w := image.Walk(meta.ReadBack); {
 	case readAt(image, id) != 0:
 		return 100
-	case w.Stage == meta.Rests || w.Point != id || w.Total == 0:
+	case w.Stage == meta.WalkIdle || w.Point != id || w.Total == 0:
 		return 0
 	default:
 		return min(99, int(float64(w.Bytes)*100/float64(w.Total)))

@@ -38,7 +38,7 @@ func newMadeUp(t *testing.T, partitions, points int) *madeUp {
 	must(t, s.Begin(ctx, kafka.ClusterID{1}, 1000))
 	var l catalog.Listing
 	for n := range int64(points) {
-		version := meta.VersionsApart + n + 1
+		version := meta.VersionsPerGeneration + n + 1
 		keep := func(kind string, content []byte) string {
 			name := catalog.Name(version, 1, kind)
 			s.shelf[s.path(name)] = content

@@ -107,7 +107,7 @@ func deletedAt(t *meta.Topic) kafka.Timestamp {
 
 func isAccess(r meta.Record) bool {
 	switch r := r.(type) {
-	case *meta.AccessRule, *meta.Credential, *meta.Quota:
+	case *meta.ACL, *meta.Credential, *meta.Quota:
 		return true
 	case *meta.Config:
 		return r.Resource.Type == meta.ResourceGroup

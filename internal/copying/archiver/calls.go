@@ -187,7 +187,7 @@ func (s *Service) call(ctx context.Context, to kafka.BrokerID, call archivecall.
 	case s.o.Self:
 		return s.Handle(ctx, call, nil)
 	}
-	a, err := peer.Ask[archivecall.Reply](ctx, s.o.Send, peer.Question{To: to, Purpose: purpose, Tag: wire.BackupTag, Call: call})
+	a, err := peer.Ask[archivecall.Reply](ctx, s.o.Send, peer.CallRequest{To: to, Purpose: purpose, Tag: wire.BackupTag, Call: call})
 	if err != nil {
 		return archivecall.Reply{Error: objects.Errorf(archivecall.Waits, "ask broker %d: %v", to, err)}
 	}

@@ -66,7 +66,7 @@ func untraced(image *meta.Image) (flaws []*meta.DamagedObject, end int64) {
 		end = newest.ID.Number + 1
 	}
 	for f := range image.DamagedObjects() {
-		isDue := f.Trace == meta.Untraced || f.Trace == meta.Lasting && (f.Until < end || f.In.Generation != image.Archive().Generation)
+		isDue := f.Trace == meta.Untraced || f.Trace == meta.OpenEnded && (f.Until < end || f.In.Generation != image.Archive().Generation)
 		if isDue && len(flaws) < damageBatch && (len(flaws) == 0 || f.In.Generation == flaws[0].In.Generation) {
 			flaws = append(flaws, f)
 		}
@@ -79,7 +79,7 @@ func untraced(image *meta.Image) (flaws []*meta.DamagedObject, end int64) {
 func traced(f *meta.DamagedObject, span archive.Span, lasts bool) controller.TracedDamage {
 	t := controller.TracedDamage{DamageKey: f.DamageKey, Trace: meta.Bounded, First: span.First, Until: max(span.First, span.Until)}
 	if lasts {
-		t.Trace = meta.Lasting
+		t.Trace = meta.OpenEnded
 	}
 	if f.First < f.Until {
 		t.First, t.Until = min(t.First, f.First), max(t.Until, f.Until)
@@ -146,7 +146,7 @@ func (c *checking) recheck(ctx context.Context) (bool, error) {
 // again.
 func (c *checking) takeHealed(ctx context.Context) (bool, error) {
 	var healed []meta.DamageKey
-	for lists := c.s.checkers.healedLists; c.readBack.Stage == meta.Rests && len(lists) > 0 && len(healed) < damageBatch; {
+	for lists := c.s.checkers.healedLists; c.readBack.Stage == meta.WalkIdle && len(lists) > 0 && len(healed) < damageBatch; {
 		healed = append(healed, <-lists)
 	}
 	if len(healed) == 0 {

@@ -35,7 +35,7 @@ type walker struct {
 func (w *walker) moveTo(stage meta.WalkStage, id meta.PointID) {
 	w.Stage, w.Point, w.step = stage, id, nil
 	w.Next, w.Open, w.Bytes, w.Total = kafka.TopicIDPartition{}, nil, 0, 0
-	if stage == meta.Rests {
+	if stage == meta.WalkIdle {
 		w.latest, w.latestID = nil, meta.PointID{}
 	}
 }
@@ -43,7 +43,7 @@ func (w *walker) moveTo(stage meta.WalkStage, id meta.PointID) {
 // stepReadBack performs one step of reading back new restore points, and reports whether it did any work.
 func (c *checking) readNew(ctx context.Context) (bool, error) {
 	c.aimReadBack(c.image())
-	if c.readBack.Stage == meta.Rests {
+	if c.readBack.Stage == meta.WalkIdle {
 		if c.s.checkers.isReadingBack.Swap(false) {
 			clock.Signal(c.s.checkers.readBackEnded)
 		}
@@ -61,13 +61,13 @@ func (c *checking) readOld(ctx context.Context) (bool, error) {
 	}
 	image := c.image()
 	was := c.scrub
-	if c.aimScrub(image); was.Stage == meta.Rests && c.scrub.Stage != meta.Rests {
+	if c.aimScrub(image); was.Stage == meta.WalkIdle && c.scrub.Stage != meta.WalkIdle {
 		if err := c.listAdopted(ctx); err != nil {
 			c.scrub = was
 			return false, err
 		}
 	}
-	if c.scrub.Stage != meta.Rests {
+	if c.scrub.Stage != meta.WalkIdle {
 		return c.goOn(ctx, &c.scrub)
 	}
 	if noted := image.Walk(meta.Scrub); noted.Proven < c.scrub.Proven {
@@ -88,10 +88,10 @@ func wasRead(image *meta.Image, p *meta.Point) bool { return p.Read != 0 && isRe
 // next unread point.
 func (c *checking) aimReadBack(image *meta.Image) {
 	w := &c.readBack
-	if w.Stage != meta.Rests && waitsForReading(image, image.Point(w.Point.Number)) {
+	if w.Stage != meta.WalkIdle && waitsForReading(image, image.Point(w.Point.Number)) {
 		return
 	}
-	w.moveTo(meta.Rests, meta.PointID{})
+	w.moveTo(meta.WalkIdle, meta.PointID{})
 	if p := c.nextUnread(image); p != nil {
 		w.moveTo(meta.ReadsChanges, p.ID)
 		w.Began = cmp.Or(w.Began, c.s.stamp())
@@ -168,7 +168,7 @@ func (c *checking) aimScrub(image *meta.Image) {
 	firstRead := image.Walk(meta.ReadBack).Began
 	since := now - max(w.Began, firstRead) // Very negative if the saved time came from a wrong clock.
 	isDue := firstRead != 0 && max(since, -since) >= interval
-	if w.Stage == meta.Rests && !isDue || w.Stage != meta.Rests && isReadable(image, w.Point) {
+	if w.Stage == meta.WalkIdle && !isDue || w.Stage != meta.WalkIdle && isReadable(image, w.Point) {
 		return
 	}
 	if w.Stage == meta.ReadsChanges {
@@ -178,8 +178,8 @@ func (c *checking) aimScrub(image *meta.Image) {
 	newest, exists := c.earlier(image, meta.PointID{Generation: c.claim.Generation, Number: image.Archive().NextPoint})
 	switch {
 	case !exists || newest.Generation != c.claim.Generation:
-		w.moveTo(meta.Rests, meta.PointID{})
-	case w.Stage == meta.Rests:
+		w.moveTo(meta.WalkIdle, meta.PointID{})
+	case w.Stage == meta.WalkIdle:
 		w.Began = now
 		w.moveTo(meta.ReadsAll, newest)
 	case newest.Compare(w.Point) > 0: // Switch to the newer point, but keep the progress within the partitions.
@@ -197,7 +197,7 @@ func (c *checking) passScrubbed(image *meta.Image) {
 		return
 	}
 	w.Proven, w.Ended = w.Began, c.s.stamp()
-	w.moveTo(meta.Rests, meta.PointID{})
+	w.moveTo(meta.WalkIdle, meta.PointID{})
 }
 
 // earlier returns the nearest restore point before `id` that a scrub covers: a point that was already read back, or
@@ -272,7 +272,7 @@ func (c *checking) endStep(ctx context.Context, w *walker) error {
 		c.noteScrubbed(ctx, w.Point)
 		c.passScrubbed(c.image())
 	} else {
-		w.moveTo(meta.Rests, meta.PointID{})
+		w.moveTo(meta.WalkIdle, meta.PointID{})
 	}
 	err := c.note(ctx, w, through.Point)
 	if err != nil {
@@ -331,7 +331,7 @@ func (c *checking) point(ctx context.Context, id meta.PointID) (*catalog.Point, 
 	}
 	if p := c.image().Point(id.Number); p != nil && p.ID == id && p.Stored == 0 && p.Read == 0 && objects.CauseOf(err) == objects.Missing {
 		c.scanned.pass(id.Number) // The point never reached the store, so skip it.
-		c.readBack.moveTo(meta.Rests, meta.PointID{})
+		c.readBack.moveTo(meta.WalkIdle, meta.PointID{})
 		return nil, nil
 	}
 	return nil, c.s.report(ctx, c.claim, pointDamage(id, err))

@@ -116,7 +116,7 @@ func (h holdings) hasAllOf(id catalog.TopicID, listed *catalog.Topic) bool {
 		if h.s.o.Faults.Plants(h.s.o.Faults.HalfCopyCounts) {
 			return true
 		}
-		return !t.Mirror.LacksOfSource() && (t.Mirror.Phase == meta.Promoted || h.reaches(t, listed))
+		return !t.Mirror.MayLackSourceRecords() && (t.Mirror.Phase == meta.Promoted || h.reaches(t, listed))
 	})
 }
 

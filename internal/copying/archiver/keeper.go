@@ -191,7 +191,7 @@ func (s *Service) listAsOwner(ctx context.Context, claim controller.Claim) (cata
 		err = a.Note(ctx, catalog.KindConflict, claim.Generation, catalog.Random(s.o.Env.Rand.Uint64()), image.ClusterID())
 	}
 	if err == nil {
-		err = s.submit(ctx, controller.GiveUpArchive{Claim: claim, Why: why})
+		err = s.submit(ctx, controller.ReleaseArchive{Claim: claim, Why: why})
 	}
 	return roll, nil, cmp.Or(err, errNotOwner)
 }

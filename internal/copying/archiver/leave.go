@@ -43,7 +43,7 @@ func (s *Service) mayDelete(claim controller.Claim) bool {
 // isExpiryBlocked reports whether the metadata or the settings currently forbid all deletion from the archive. The
 // backup status shows the reason.
 func (s *Service) isHeld(image *meta.Image) bool {
-	return controller.WhyNothingExpires(image, s.o.Broker.Settings()) != ""
+	return controller.ExpiryBlocker(image, s.o.Broker.Settings()) != ""
 }
 
 // keepsObjects reports whether deleting objects is currently forbidden. Besides the cases of isExpiryBlocked,

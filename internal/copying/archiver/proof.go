@@ -45,7 +45,7 @@ func readingOf(image *meta.Image, settings *config.Broker, now kafka.Timestamp) 
 	if newest := newestStored(image); newest != nil {
 		r.Percent = archive.PercentRead(image, newest.ID)
 	}
-	if scrub.Stage != meta.Rests {
+	if scrub.Stage != meta.WalkIdle {
 		r.Scrubs = scrub.Point.String()
 	}
 	for f := range image.DamagedObjects() {

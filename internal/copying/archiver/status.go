@@ -40,7 +40,7 @@ func (s *Service) Outline(image *meta.Image) *archivecall.Outline {
 	age := func(at kafka.Timestamp) time.Duration { return time.Duration(max(0, now-at)) * time.Millisecond }
 	o.Archive, o.Ownership, o.Owned = of.ID, of.Ownership.String(), age(of.Since)
 	o.Adopted = of.Generation > 1 && of.Horizon == 0
-	o.Interval, o.History, o.Kept = settings.Archive.Interval, settings.Archive.History, controller.WhyNothingExpires(image, settings)
+	o.Interval, o.History, o.Kept = settings.Archive.Interval, settings.Archive.History, controller.ExpiryBlocker(image, settings)
 	soundness := image.Verification()
 	for p := range image.PointsFrom(0) {
 		if p.Stored == 0 {

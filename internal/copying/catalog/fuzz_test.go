@@ -163,7 +163,7 @@ func FuzzParseBody(f *testing.F) {
 
 // FuzzNames: each name that is taken has one spelling, and no path.
 func FuzzNames(f *testing.F) {
-	for _, name := range []string{catalog.Name(meta.VersionsApart+1, 1<<48-1, catalog.KindPage), "1-000000000001.chunk.tmp",
+	for _, name := range []string{catalog.Name(meta.VersionsPerGeneration+1, 1<<48-1, catalog.KindPage), "1-000000000001.chunk.tmp",
 		"9999999999999999999-000000000001.chunk", "01-000000000001.chunk", "1-000000000001.chunk\n", "1-42-9f3a1c07b2e4",
 		"1-042-9f3a1c07b2e4", "1-0-9F3A1C07B2E4", catalog.TopicID{0xab}.String(), strings.ToUpper(catalog.TopicID{0xab}.String()),
 		catalog.ArchiveID(7), "../" + catalog.ArchiveID(7), ""} {

@@ -163,4 +163,4 @@ func Garbage(names []string, a *meta.Archive, version int64, listed map[string]b
 
 // LastVersion returns the highest possible manifest version in the archive's current ownership generation. For a
 // purged topic, all objects up to this version are deleted.
-func LastVersion(a *meta.Archive) int64 { return (a.Generation+1)*meta.VersionsApart - 1 }
+func LastVersion(a *meta.Archive) int64 { return (a.Generation+1)*meta.VersionsPerGeneration - 1 }

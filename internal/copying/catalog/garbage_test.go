@@ -11,7 +11,7 @@ import (
 // Rules that only show between two clusters are in the model test of package archive.
 
 func TestGarbage(t *testing.T) {
-	const first = 2*meta.VersionsApart + 1
+	const first = 2*meta.VersionsPerGeneration + 1
 	name := func(version int64) string { return catalog.Name(version, 1, catalog.KindChunk) }
 	names := []string{name(first - 2), name(first), name(first+1) + ".tmp", name(first + 2), name(first + 3), "notes.txt"}
 	for _, c := range []struct {

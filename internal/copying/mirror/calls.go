@@ -236,7 +236,7 @@ func (s *Service) call(ctx context.Context, to kafka.BrokerID, call mirrorcall.C
 	if call.Kind == mirrorcall.GetBrokerStatus || call.Kind == mirrorcall.GetControllerStatus {
 		purpose = peer.Report
 	}
-	a, err := peer.Ask[mirrorcall.Reply](ctx, s.o.Send, peer.Question{To: to, Purpose: purpose, Tag: wire.CallTag, Call: call})
+	a, err := peer.Ask[mirrorcall.Reply](ctx, s.o.Send, peer.CallRequest{To: to, Purpose: purpose, Tag: wire.CallTag, Call: call})
 	if err != nil {
 		return mirrorcall.Reply{Error: source.Errorf(source.Failed, "ask broker %d: %v", to, err)}
 	}

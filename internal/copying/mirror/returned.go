@@ -34,7 +34,7 @@ type evidence struct {
 // to check.
 func (p *promoted) evidence() (_ evidence, isAny bool) {
 	stored, _ := p.topic.Mirror.FailbackEndOf(p.id.Partition)
-	if stored.There == 0 || p.topic.Mirror.Failback.Phase == meta.Returning || !p.isGone && p.absent == nil && p.now == noEnd {
+	if stored.There == 0 || p.topic.Mirror.Failback.Phase == meta.FailingBack || !p.isGone && p.absent == nil && p.now == noEnd {
 		return evidence{}, false
 	}
 	return evidence{p.now, p.isGone, stored, p.topic.Mirror.Failback.Attempt}, true

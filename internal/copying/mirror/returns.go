@@ -10,7 +10,7 @@ import (
 )
 
 var failbackPhases = map[mirrorcall.FailbackPhase]meta.FailbackPhase{
-	mirrorcall.Returning: meta.Returning, mirrorcall.Returned: meta.Returned, mirrorcall.Reopened: meta.Reopened,
+	mirrorcall.Returning: meta.FailingBack, mirrorcall.Returned: meta.FailedBack, mirrorcall.Reopened: meta.Reopened,
 }
 
 // storeFailbackStep stores one step of a failback in the metadata. The command-line client does all other work of
@@ -41,7 +41,7 @@ func failbackStateOf(t *meta.Topic) (b mirrorcall.FailbackState) {
 	if t.Mirror.IsCopying() {
 		return b
 	}
-	b.Skip, b.Diverged, b.Even = t.Mirror.Skip, len(t.Mirror.Diverged) > 0, t.Mirror.Even
+	b.Skip, b.Diverged, b.Even = t.Mirror.Skip, len(t.Mirror.Diverged) > 0, t.Mirror.GroupMarks
 	for _, p := range t.Partitions {
 		b.Epochs = append(b.Epochs, p.LeaderEpoch)
 	}

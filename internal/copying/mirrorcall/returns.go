@@ -71,8 +71,8 @@ type FailbackStep struct {
 // StayingTopic carries new group offset digests for a promoted topic that is not being failed back. It is the JSON
 // form of controller.StayingTopic.
 type StayingTopic struct {
-	ID   kafka.TopicID `json:"id"`
-	Even []uint64      `json:"even"`
+	ID         kafka.TopicID `json:"id"`
+	GroupMarks []uint64      `json:"even"`
 }
 
 // FailbackTopic is one topic of a FailbackStep, with the failback attempt that the sender has seen.

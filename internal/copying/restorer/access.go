@@ -30,7 +30,7 @@ type lacked struct {
 // be added consecutively.
 func (l *lacked) add(here *meta.Image, record meta.Record) {
 	switch r := record.(type) {
-	case *meta.AccessRule:
+	case *meta.ACL:
 		if !here.Rules().Has(r.Rule) {
 			l.rules = append(l.rules, r.Rule)
 		}

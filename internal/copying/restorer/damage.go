@@ -54,11 +54,11 @@ func (p *planning) warnOfDamage() {
 	for f := range p.image.DamagedObjects() {
 		part := topics[f.ID.TopicID].Partition(f.ID.Partition)
 		isBelowStart := !f.IsManifest() && f.To <= part.From
-		if !planned[f.ID.TopicID] || !f.MaySpoil(p.point.ID) || isBelowStart {
+		if !planned[f.ID.TopicID] || !f.MayBeListedBy(p.point.ID) || isBelowStart {
 			continue
 		}
 		if count++; count <= damagesSaid {
-			p.warn("%s-%d %s a damaged object: %s", topics[f.ID.TopicID].Name, f.ID.Partition, stopsText(f.Spoils(p.point.ID)), f.Text)
+			p.warn("%s-%d %s a damaged object: %s", topics[f.ID.TopicID].Name, f.ID.Partition, stopsText(f.IsListedBy(p.point.ID)), f.Text)
 		}
 	}
 	if count > 0 {

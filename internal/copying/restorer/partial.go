@@ -54,7 +54,7 @@ func isPartialCopyOf(here *meta.Topic, t *catalog.Topic) bool {
 	if !m.IsPartial() && !m.IsCopying() || here.ID == kafka.TopicID(t.ID) {
 		return false
 	}
-	hasAllOfIt := m.IsPartial() && !m.LacksOfSource() && m.SourceID == kafka.TopicID(t.ID)
+	hasAllOfIt := m.IsPartial() && !m.MayLackSourceRecords() && m.SourceID == kafka.TopicID(t.ID)
 	return !hasAllOfIt
 }
 

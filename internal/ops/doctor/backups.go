@@ -25,6 +25,6 @@ func addBackups(c *risk.Cluster, troubles []backups.Finding, err error) {
 		case x.Severity == trouble.Passing, x.Restore != 0, x.Cause == backups.TooManyPoints, x.Cause == backups.Kept:
 			continue
 		}
-		c.OfBackups = append(c.OfBackups, f)
+		c.BackupFindings = append(c.BackupFindings, f)
 	}
 }

@@ -41,9 +41,9 @@ func members(seen *verdict.Cluster, m kadm.Metadata) (list []risk.Member) {
 		x.Temporary = b.Has(verdict.TemporaryDirectory)
 		switch {
 		case b.Has(verdict.DiskHangs):
-			x.Sickness = risk.DiskHangs
+			x.Impairment = risk.DiskHangs
 		case b.Has(verdict.Demoted):
-			x.Sickness = risk.Demoted
+			x.Impairment = risk.Demoted
 		}
 		at := slices.IndexFunc(m.Brokers, func(listed kadm.BrokerDetail) bool { return listed.NodeID == int32(b.ID) })
 		if at >= 0 {

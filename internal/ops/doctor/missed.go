@@ -37,7 +37,7 @@ func (r *readers) addMissed(ctx context.Context, source lag.Source) {
 		}
 	}
 	if len(silent) > 0 {
-		r.unknown("what these groups have missed is not known: %s", verdict.Some(silent))
+		r.unknown("what these groups have missed is not known: %s", verdict.ListNames(silent))
 	}
 }
 
@@ -53,12 +53,12 @@ func missedOf(group string, m lag.Missed) risk.Missed {
 
 // groupRetentionOf extracts a topic's retention.groups settings, which make retention wait for consumer groups. It
 // returns nil if the broker does not have those settings.
-func waitingOf(said kadm.ResourceConfig) *risk.Waiting {
+func waitingOf(said kadm.ResourceConfig) *risk.GroupRetention {
 	at := slices.IndexFunc(said.Configs, func(c kadm.Config) bool { return c.Key == config.GroupsKey })
 	maxMs, hasMax := display.NumberOf(said, config.GroupsMaxKey)
 	if at < 0 || !hasMax {
 		return nil
 	}
 	names := config.ParseGroups(said.Configs[at].MaybeValue()).Names()
-	return &risk.Waiting{Groups: names, Room: config.GroupsMax - len(names), MaxMs: maxMs}
+	return &risk.GroupRetention{Groups: names, Room: config.GroupsMax - len(names), MaxMs: maxMs}
 }

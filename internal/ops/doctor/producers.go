@@ -51,10 +51,10 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 			elsewhere = append(elsewhere, p)
 		}
 	}
-	c.OfProducers = dropFindings(elsewhere)
+	c.ProducerFindings = dropFindings(elsewhere)
 	for name, all := range byTopic {
 		t := topics[name]
-		t.OfProducers = append(dropFindings(drops.WithEvidence(all)), adviceOnIdempotence(all)...)
+		t.ProducerFindings = append(dropFindings(drops.WithEvidence(all)), adviceOnIdempotence(all)...)
 		addFixes(t.Writers, all)
 	}
 }
@@ -101,7 +101,7 @@ func adviceOnIdempotence(all []drops.Producer) (list []risk.Finding) {
 }
 
 // addFixes attaches to each acks=0 producer the fix that is specific to its client library.
-func addFixes(writers []risk.Writer, all []drops.Producer) {
+func addFixes(writers []risk.WeakAcksProducer, all []drops.Producer) {
 	fixes := map[string]string{}
 	for _, p := range all {
 		for _, t := range p.Troubles {

@@ -50,7 +50,7 @@ func (r *readers) addShareProblems(ctx context.Context, groups []lag.Group) {
 			if t := r.topics[topic]; t != nil {
 				q := shareProblemsOf(&part, settings)
 				q.MissingTopic = missing[g.Group]
-				t.Queues = append(t.Queues, q)
+				t.ShareGroups = append(t.ShareGroups, q)
 			}
 		}
 	}
@@ -84,22 +84,22 @@ func (r *readers) missingDLQTopics(ctx context.Context, groups []lag.Group, all 
 }
 
 // shareProblemsOf returns the problems of one share group in one topic.
-func shareProblemsOf(g *lag.Group, settings shares.Settings) risk.Queue {
+func shareProblemsOf(g *lag.Group, settings shares.Settings) risk.ShareGroup {
 	// A cluster that does not report delivery attempts does not support redelivery pauses either.
-	q := risk.Queue{Group: g.Group, LockMs: settings.LockMs, LacksPause: settings.LacksPause && g.Queue.HasAttempts(),
+	q := risk.ShareGroup{Group: g.Group, LockMs: settings.LockMs, LacksBackoff: settings.LacksPause && g.Queue.HasAttempts(),
 		ForbidsRenewal: settings.ForbidsRenewal}
 	if settings.Err == nil && settings.DeadLetterTopic == "" {
-		q.GivenUp = g.LeastQueue.GivenUp
+		q.Dropped = g.LeastQueue.GivenUp
 	}
 	if g.LeastQueue.LocksExpire() {
 		q.ExpiredLocks = g.LeastQueue.ExpiredLocks
 	}
 	for _, j := range g.Jams() {
-		jam := risk.Jam{What: j.What, Why: display.Clean(j.Why), Fix: display.Clean(j.Cure)}
+		jam := risk.ShareStall{What: j.What, Why: display.Clean(j.Why), Fix: display.Clean(j.Cure)}
 		for _, p := range j.Places {
 			jam.Partitions = append(jam.Partitions, kafka.PartitionIndex(p.Partition))
 		}
-		q.Jams = append(q.Jams, jam)
+		q.Stalls = append(q.Stalls, jam)
 	}
 	return q
 }

@@ -34,28 +34,28 @@ type readers struct {
 	cl      *kgo.Client
 	cluster *risk.Cluster
 	topics  map[string]*risk.Topic
-	all     map[kafka.TopicPartition][]risk.Reader
+	all     map[kafka.TopicPartition][]risk.GroupPosition
 }
 
 // AddReaders adds the groups that have unconsumed records in topics with delete retention, so that the assessment
 // can warn before those records expire.
 func AddReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster) {
 	now := a.Clock.Now()
-	r := &readers{cl: a.Client, cluster: c, topics: byName(c.Topics), all: map[kafka.TopicPartition][]risk.Reader{}}
+	r := &readers{cl: a.Client, cluster: c, topics: byName(c.Topics), all: map[kafka.TopicPartition][]risk.GroupPosition{}}
 	source := lag.Source{Conn: a, Timeout: 2 * ops.DoorAnswerMax}
 	r.addCommitted(ctx, source)
 	r.addLimits(ctx)
-	r.list(ctx, func(*risk.Topic) int64 { return atEnd }, func(x *risk.Reader, found kafka.Offset, _ int64) { x.End = found })
-	r.keep(func(x risk.Reader) bool { return x.Committed < x.End })
-	r.list(ctx, func(*risk.Topic) int64 { return atStart }, func(x *risk.Reader, found kafka.Offset, _ int64) { x.Start = found })
+	r.list(ctx, func(*risk.Topic) int64 { return atEnd }, func(x *risk.GroupPosition, found kafka.Offset, _ int64) { x.End = found })
+	r.keep(func(x risk.GroupPosition) bool { return x.Committed < x.End })
+	r.list(ctx, func(*risk.Topic) int64 { return atStart }, func(x *risk.GroupPosition, found kafka.Offset, _ int64) { x.Start = found })
 	r.list(ctx, func(t *risk.Topic) int64 {
 		if t.RetentionMs < 0 {
 			return atStart
 		}
 		return max(0, now.UnixMilli()-risk.AgeOfWarning(t.RetentionMs))
-	}, func(x *risk.Reader, found kafka.Offset, _ int64) {
-		if x.Young = found; found < 0 {
-			x.Young = x.End
+	}, func(x *risk.GroupPosition, found kafka.Offset, _ int64) {
+		if x.FirstRecent = found; found < 0 {
+			x.FirstRecent = x.End
 		}
 	})
 	r.dropMarkers(ctx, source)
@@ -74,9 +74,9 @@ func (r *readers) unknown(format string, args ...any) {
 }
 
 // keep removes the committed offsets for which the function `is` returns false.
-func (r *readers) keep(is func(risk.Reader) bool) {
+func (r *readers) keep(is func(risk.GroupPosition) bool) {
 	for at, list := range r.all {
-		if r.all[at] = slices.DeleteFunc(list, func(x risk.Reader) bool { return !is(x) }); len(r.all[at]) == 0 {
+		if r.all[at] = slices.DeleteFunc(list, func(x risk.GroupPosition) bool { return !is(x) }); len(r.all[at]) == 0 {
 			delete(r.all, at)
 		}
 	}
@@ -93,7 +93,7 @@ func (r *readers) dropUnanswered(what string, answered func(kafka.TopicPartition
 		}
 	}
 	if slices.Sort(names); len(names) > 0 {
-		r.unknown("how near groups are to retention is not known for %s: no broker has told %s", verdict.Some(slices.Compact(names)), what)
+		r.unknown("how near groups are to retention is not known for %s: no broker has told %s", verdict.ListNames(slices.Compact(names)), what)
 	}
 }
 
@@ -127,7 +127,7 @@ func (r *readers) addCommitted(ctx context.Context, source lag.Source) {
 		})
 	}
 	if silent = append(silent, r.addQueues(ctx, source, sharing)...); len(silent) > 0 {
-		r.unknown("the offsets of these groups are not known: %s", verdict.Some(silent))
+		r.unknown("the offsets of these groups are not known: %s", verdict.ListNames(silent))
 	}
 }
 
@@ -135,7 +135,7 @@ func (r *readers) addCommitted(ctx context.Context, source lag.Source) {
 func (r *readers) add(group string, p lag.TopicPartition, offset int64) {
 	if t := r.topics[p.Topic]; t != nil && offset >= 0 && int(p.Partition) < len(t.Partitions) {
 		at := kafka.TopicPartition{Topic: p.Topic, Partition: kafka.PartitionIndex(p.Partition)}
-		r.all[at] = append(r.all[at], risk.Reader{Group: group, Partition: at.Partition, Committed: kafka.Offset(offset)})
+		r.all[at] = append(r.all[at], risk.GroupPosition{Group: group, Partition: at.Partition, Committed: kafka.Offset(offset)})
 	}
 }
 
@@ -158,12 +158,12 @@ func (r *readers) addLimits(ctx context.Context) {
 		}
 	}
 	r.dropUnanswered("their settings", func(at kafka.TopicPartition) bool { _, told := deletes[at.Topic]; return told })
-	maps.DeleteFunc(r.all, func(at kafka.TopicPartition, _ []risk.Reader) bool { return !deletes[at.Topic] })
+	maps.DeleteFunc(r.all, func(at kafka.TopicPartition, _ []risk.GroupPosition) bool { return !deletes[at.Topic] })
 }
 
 // listOffsets looks up the offset at the timestamp `when` in every partition, with one request per leader. It calls
 // `take` with the result for each of the partition's groups.
-func (r *readers) list(ctx context.Context, when func(*risk.Topic) int64, take func(x *risk.Reader, found kafka.Offset, ms int64)) {
+func (r *readers) list(ctx context.Context, when func(*risk.Topic) int64, take func(x *risk.GroupPosition, found kafka.Offset, ms int64)) {
 	if len(r.all) == 0 {
 		return
 	}
@@ -204,7 +204,7 @@ func (r *readers) dropMarkers(ctx context.Context, source lag.Source) {
 	suspects := map[string][]lag.TopicPartition{}
 	for at, list := range r.all {
 		for _, x := range list {
-			if x.Start <= x.Committed && x.Committed < x.Young && x.End-x.Committed <= markersMost {
+			if x.Start <= x.Committed && x.Committed < x.FirstRecent && x.End-x.Committed <= markersMost {
 				suspects[x.Group] = append(suspects[x.Group], lag.TopicPartition{Topic: at.Topic, Partition: int32(at.Partition)})
 			}
 		}
@@ -220,7 +220,7 @@ func (r *readers) dropMarkers(ctx context.Context, source lag.Source) {
 	for _, g := range groups {
 		for _, p := range g.Offsets {
 			at := kafka.TopicPartition{Topic: p.Topic, Partition: kafka.PartitionIndex(p.Partition)}
-			r.all[at] = slices.DeleteFunc(r.all[at], func(x risk.Reader) bool { return x.Group == g.Group && p.Lag == 0 && p.Error == "" })
+			r.all[at] = slices.DeleteFunc(r.all[at], func(x risk.GroupPosition) bool { return x.Group == g.Group && p.Lag == 0 && p.Error == "" })
 		}
 	}
 }
@@ -233,22 +233,22 @@ const earliestAppend = 1_451_606_400_000
 // by their append time, which clients cannot query. If a group's old unconsumed records all lack such a timestamp,
 // the topic is reported as unknown, because they may be new or about to expire.
 func (r *readers) addOldest(ctx context.Context, now time.Time) {
-	r.list(ctx, func(*risk.Topic) int64 { return earliestAppend }, func(x *risk.Reader, found kafka.Offset, ms int64) {
-		if found >= 0 && found < x.Young {
+	r.list(ctx, func(*risk.Topic) int64 { return earliestAppend }, func(x *risk.GroupPosition, found kafka.Offset, ms int64) {
+		if found >= 0 && found < x.FirstRecent {
 			x.Oldest = max(time.Millisecond, now.Sub(time.UnixMilli(ms))) // Oldest is at least 1 ms, because 0 means "none".
 		}
 	})
 	var names []string
 	for at, list := range r.all {
 		for i, x := range list {
-			if x.Oldest == 0 && max(x.Committed, x.Start) < x.Young {
-				list[i].Young, names = x.Start, append(names, at.Topic)
+			if x.Oldest == 0 && max(x.Committed, x.Start) < x.FirstRecent {
+				list[i].FirstRecent, names = x.Start, append(names, at.Topic)
 			}
 		}
 	}
 	if slices.Sort(names); len(names) > 0 {
 		r.unknown("how near groups are to retention.ms is not known for %s: unread records have no timestamp, or one before 2016, "+
-			"and are kept by the time of their append", verdict.Some(slices.Compact(names)))
+			"and are kept by the time of their append", verdict.ListNames(slices.Compact(names)))
 	}
 }
 

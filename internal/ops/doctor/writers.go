@@ -38,14 +38,14 @@ func addWriters(ctx context.Context, endpoints []ops.Door, c *risk.Cluster) {
 func takeWriters(topics map[string]*risk.Topic, said admin.WeakAckStatus) {
 	for _, w := range said.Clients {
 		if t := topics[w.Topic]; t != nil {
-			t.Writers = append(t.Writers, risk.Writer{ClientID: w.ClientID, Acks: w.Acks})
+			t.Writers = append(t.Writers, risk.WeakAcksProducer{ClientID: w.ClientID, Acks: w.Acks})
 		}
 	}
 	for name, counts := range said.Topics { // A broker tracks only 1,000 client ids, so add an unnamed writer for the rest.
 		t := topics[name]
 		for acks, count := range [...]int64{counts.Zero, counts.One} {
-			if t != nil && count > 0 && !slices.ContainsFunc(t.Writers, func(w risk.Writer) bool { return int(w.Acks) == acks }) {
-				t.Writers = append(t.Writers, risk.Writer{Acks: int16(acks)})
+			if t != nil && count > 0 && !slices.ContainsFunc(t.Writers, func(w risk.WeakAcksProducer) bool { return int(w.Acks) == acks }) {
+				t.Writers = append(t.Writers, risk.WeakAcksProducer{Acks: int16(acks)})
 			}
 		}
 	}

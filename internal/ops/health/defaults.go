@@ -68,7 +68,7 @@ func (s *defaultsSeen) take(id kafka.BrokerID, configs []kadm.Config, stores boo
 			}
 		}
 	}
-	h := policy.Host{ID: id, File: config.PolicyIn(file), Dynamic: config.PolicyIn(own)}
+	h := policy.BrokerValues{ID: id, File: config.PolicyIn(file), Dynamic: config.PolicyIn(own)}
 	s.Hosts, s.Cluster, s.paused = append(s.Hosts, h), config.PolicyIn(cluster), policy.Pauses(cluster)
 	if !stores {
 		return
@@ -103,7 +103,7 @@ func stalls(ctx context.Context, a *ops.Conn, adm *kadm.Client, brokers []verdic
 		// Missing information about an older version is always only a warning.
 		return []verdict.Reason{{Severity: verdict.Warning, Text: fmt.Sprint("whether the brokers agree on durability is unknown: ", err)}}
 	}
-	for _, line := range seen.Stalls(func(id kafka.BrokerID) bool { return slices.Contains(older, id) }) {
+	for _, line := range seen.DurabilityWarnings(func(id kafka.BrokerID) bool { return slices.Contains(older, id) }) {
 		reasons = append(reasons, verdict.Reason{Severity: verdict.Problem, Text: line})
 	}
 	return reasons

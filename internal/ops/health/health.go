@@ -67,16 +67,16 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 	}
 	v := s.Evaluate()
 	v.Reasons = append(v.Reasons, stalls(ctx, a, adm, s.Brokers)...)
-	if v.Well() { // Otherwise, a broker that is down is already reported.
+	if v.IsHealthy() { // Otherwise, a broker that is down is already reported.
 		for _, address := range s.StillSilent() {
 			v.Reasons = append(v.Reasons, verdict.Reason{Severity: verdict.Problem, Text: "nothing answers at " + display.Clean(address) +
 				", although all brokers are up: its listener or its broker is gone, and clients that know only this address are cut off"})
 		}
 	}
 	ofLinks, linksMayPass := ofMirrors(s.Mirrors(ctx, a))
-	linksMayPass = linksMayPass && v.Well() // Do not recheck if a broker is down, because it will not respond next time either.
+	linksMayPass = linksMayPass && v.IsHealthy() // Do not recheck if a broker is down, because it will not respond next time either.
 	ofArchive, archiveMayPass := ofBackups(s.Backups(ctx, a))
-	archiveMayPass = archiveMayPass && v.Well()
+	archiveMayPass = archiveMayPass && v.IsHealthy()
 	v.Reasons = slices.Concat(v.Reasons, ofLinks, ofArchive)
 	if s.HasDropEvidence() {
 		v.Reasons = append(v.Reasons, ofProducers(ops.ProducersInTime(ctx, a, signs.Filter{}))...)
@@ -87,7 +87,7 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 			internal++
 		}
 	}
-	return Health{Healthy: v.Well(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
+	return Health{Healthy: v.IsHealthy(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
 		ScrubAgeSeconds: scrubAge(s.Brokers),
 		Brokers:         s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()),
 		Partitions: max(len(s.Partitions), s.Unsettled.Partitions),

@@ -202,7 +202,7 @@ func (m *marks) unbegun(at TopicPartition) Position {
 func (p *Position) learnQueue(group string, told wire.DescribeShareGroupOffsetsResponseGroupTopicPartition, asOf time.Time) {
 	err, f := kerr.ErrorForCode(told.ErrorCode), told.Queue
 	if wire.QueueProblem(f.Trouble) != wire.NoProblem {
-		p.Stuck = new(verdict.StuckBy(wire.QueueProblem(f.Trouble), group, f.Why))
+		p.Stuck = new(verdict.DescribeStuck(wire.QueueProblem(f.Trouble), group, f.Why))
 	}
 	switch {
 	case err != nil:

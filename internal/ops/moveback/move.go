@@ -80,7 +80,7 @@ func (p *Plan) stayingTopics() (list []mirrorcall.StayingTopic) {
 	for _, t := range p.snapshot.status.Topics {
 		even, stays := p.even[t.Name]
 		if even = even[:min(len(even), mirrorcall.EvenMax)]; stays && !slices.Equal(even, t.Failback.Even) {
-			list = append(list, mirrorcall.StayingTopic{ID: t.ID, Even: even})
+			list = append(list, mirrorcall.StayingTopic{ID: t.ID, GroupMarks: even})
 		}
 	}
 	return list

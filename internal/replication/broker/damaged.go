@@ -44,7 +44,7 @@ type damage struct {
 	served kafka.LeaderEpoch
 	// short describes the loss if this is the partition's only replica. Such a replica is not marked as lost, and
 	// continues without the records.
-	short *controller.ShortCopy
+	short *controller.ShortReplica
 }
 
 func (d *damage) replica(id kafka.TopicIDPartition) controller.DamagedReplica {
@@ -179,7 +179,7 @@ func (s Damages) Report(image *meta.Image) (report controller.ReportLost) {
 	}
 	slices.SortFunc(report.Replicas, compareIDs)
 	slices.SortFunc(report.Damaged, func(x, y controller.DamagedReplica) int { return compareIDs(x.ID, y.ID) })
-	slices.SortFunc(report.Short, func(x, y controller.ShortCopy) int { return compareIDs(x.ID, y.ID) })
+	slices.SortFunc(report.Short, func(x, y controller.ShortReplica) int { return compareIDs(x.ID, y.ID) })
 	return report
 }
 

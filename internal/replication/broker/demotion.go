@@ -13,7 +13,7 @@ import (
 func demotion(image *meta.Image, state meta.Partition) *isr.Demotion {
 	d := image.Demoted()
 	if d != nil && state.HasReplica(d.Broker) {
-		return &isr.Demotion{Broker: d.Broker, Going: d.Going, Kept: state.IsReassigning() || isSecondRack(image, state, d)}
+		return &isr.Demotion{Broker: d.Broker, Going: d.Departing, Kept: state.IsReassigning() || isSecondRack(image, state, d)}
 	}
 	for _, id := range state.Replicas {
 		// A broker whose demotion an operator has ended may still be slow, and might never catch up closely enough
@@ -30,7 +30,7 @@ func demotion(image *meta.Image, state meta.Partition) *isr.Demotion {
 func isSecondRack(image *meta.Image, state meta.Partition, d *meta.Demotion) bool {
 	var racks []string
 	for _, id := range state.ISR {
-		if b := image.Broker(id); b != nil && id != d.Broker && !slices.Contains(d.Going, id) {
+		if b := image.Broker(id); b != nil && id != d.Broker && !slices.Contains(d.Departing, id) {
 			racks = append(racks, b.Rack)
 		}
 	}

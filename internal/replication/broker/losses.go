@@ -17,19 +17,19 @@ import (
 // shortCopy returns the loss of a partition's only replica. It returns nil if nothing is missing, if there are
 // other replicas, or if the feature level has no loss ledger. The flag `cached` means that the end of the log may
 // have been lost with the page cache.
-func shortCopy(p *partition.Partition, state meta.Partition, image *meta.Image, cached bool) *controller.ShortCopy {
+func shortCopy(p *partition.Partition, state meta.Partition, image *meta.Image, cached bool) *controller.ShortReplica {
 	high, lost := p.Lost()
 	if len(state.Replicas) > 1 || image.FeatureLevel() < meta.LevelDeletion || !lost && !cached {
 		return nil
 	}
 	// The stored high watermark covers only fsynced records, so a log that ends below it has lost more than the
 	// page cache held.
-	return &controller.ShortCopy{ID: p.ID(), Missing: controller.Span{From: p.Log().End(), To: high}, Cached: !lost}
+	return &controller.ShortReplica{ID: p.ID(), Missing: controller.Span{From: p.Log().End(), To: high}, Cached: !lost}
 }
 
 // NoteOpenedShort records that a partition's only replica has lost records. The replica does not lead until the
 // loss is in the loss ledger.
-func (s Damages) OpenedShort(c *controller.ShortCopy) {
+func (s Damages) OpenedShort(c *controller.ShortReplica) {
 	err := fmt.Errorf("the only copy ends at offset %d, and later records may have been acknowledged: "+
 		"it continues when the loss ledger says so", c.Missing.From)
 	s[c.ID] = &damage{err: err, mustReport: true, epoch: kafka.NoLeaderEpoch, short: c}
@@ -58,7 +58,7 @@ func (b *Broker) noteShort(p *partition.Partition, state meta.Partition, image *
 // lowerHighWatermarks lowers the stored high watermark to the log end offset for replicas whose losses are in the
 // loss ledger. Otherwise every restart would detect the same loss again, until the log has grown past the old high
 // watermark.
-func (b *Broker) closeLosses(copies []controller.ShortCopy) error {
+func (b *Broker) closeLosses(copies []controller.ShortReplica) error {
 	var logs []*log.Log
 	for _, c := range copies {
 		if p, _ := b.ByID(c.ID.TopicID, c.ID.Partition); p != nil && !c.Cached {

@@ -50,7 +50,7 @@ func (b *Broker) isKeptForGood(id kafka.TopicIDPartition, renewed kafka.LeaderEp
 }
 
 func hasGivenUp(image *meta.Image, id kafka.TopicIDPartition) bool {
-	return hasLoss(image, id, func(x *meta.Incident) bool { return x.Cause == meta.RecordsGivenUp })
+	return hasLoss(image, id, func(x *meta.Incident) bool { return x.Cause == meta.RecordsDeclaredLost })
 }
 
 // isStray reports whether a set-aside log counts as a stray directory. That is so if the partition has no replica

@@ -31,7 +31,7 @@ func (s *stater) setImage(image *meta.Image) {
 // report sends the topic defaults to the controller once, if the image shows that a report is due. It returns true
 // if another attempt is needed.
 func (s *stater) state(ctx context.Context, image *meta.Image) (again bool) {
-	if s.o.Controller == nil || !policy.Due(s.o.Config, s.o.Self, image) {
+	if s.o.Controller == nil || !policy.MustReportFile(s.o.Config, s.o.Self, image) {
 		return false
 	}
 	command := controller.StateDefaults{Broker: s.o.Self, Epoch: s.o.Epoch(), Values: s.o.Config.Stated()}

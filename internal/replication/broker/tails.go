@@ -26,7 +26,7 @@ func BlindAfter(last datadir.Run) isr.BlindSpot {
 	case last.Stamp == 0:
 		return isr.BlindStart(math.MaxInt64)
 	}
-	return isr.BlindStart(last.Stamp + kafka.Timestamp((walltime.KeepEvery + noteDelay).Milliseconds()))
+	return isr.BlindStart(last.Stamp + kafka.Timestamp((walltime.CheckpointInterval + noteDelay).Milliseconds()))
 }
 
 // lastRunWriteDelay is how much a slow disk is assumed to delay the periodic write of the last-run file.

@@ -43,7 +43,7 @@ func (g *givingUp) note(ctx context.Context, lost log.Losses) error {
 	if len(news) == 0 {
 		return ctx.Err()
 	}
-	command := controller.GiveUpRecords{Broker: g.b.o.Self, Epoch: g.b.o.Epoch(), ID: g.id, Reason: g.Reason}
+	command := controller.DeclareRecordsLost{Broker: g.b.o.Self, Epoch: g.b.o.Epoch(), ID: g.id, Reason: g.Reason}
 	for _, x := range news {
 		command.Missing = append(command.Missing, controller.Span{From: x.From, To: x.To})
 	}

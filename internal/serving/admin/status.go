@@ -33,7 +33,7 @@ type BrokerStatus struct {
 	Disk    *DiskStatus     `json:"disk,omitempty"`
 	Network *NetworkStatus  `json:"network,omitempty"`
 	// LeftOut is how far a demoted broker is behind in the partitions that this one leads.
-	LeftOut verdict.LeftOut `json:"left_out,omitzero"`
+	LeftOut verdict.DemotedLag `json:"left_out,omitzero"`
 	// BrokerLinks are those to other members that are not sound, and those to fenced members.
 	BrokerLinks []reach.Link `json:"broker_links,omitempty"`
 }
@@ -112,12 +112,12 @@ type CheckStatus struct {
 }
 
 // Fitness is how far the cluster can count on the broker.
-func (s *BrokerStatus) Fitness() verdict.Fitness {
+func (s *BrokerStatus) Fitness() verdict.Availability {
 	checks := make([]Check, len(s.Checks))
 	for i, c := range s.Checks {
 		checks[i] = Check(c)
 	}
-	return verdict.FitnessOf(checks)
+	return verdict.AvailabilityOf(checks)
 }
 
 // QuorumStatus is the metadata quorum as this broker sees it.
@@ -239,7 +239,7 @@ func status(look func() View) http.HandlerFunc {
 		v := look()
 		s := BrokerStatus{Broker: v.Broker, ClusterID: v.ClusterID, Version: v.Version, Ready: v.Ready(), Fenced: v.Fenced, Checks: []CheckStatus{}}
 		for _, c := range v.Checks {
-			c.Cause = c.Found()
+			c.Cause = c.EffectiveCause()
 			s.Checks = append(s.Checks, CheckStatus(c))
 		}
 		s.Topics, s.Members, s.Access = v.Topics, v.Members, v.AccessSettings

@@ -24,7 +24,7 @@ type View struct {
 	Demoted   bool
 	// BrokerLinks are those to other members that are not sound, and those to fenced members.
 	BrokerLinks []reach.Link
-	LeftOut     verdict.LeftOut // in the partitions that are led here
+	LeftOut     verdict.DemotedLag // in the partitions that are led here
 	Partitions  []Partition
 	// PartitionSeriesMax is admin.metrics.partitions.max.
 	PartitionSeriesMax int

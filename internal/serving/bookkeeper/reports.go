@@ -62,5 +62,5 @@ func (k *Store) Part(call signs.Call) (p signs.Part) {
 }
 
 func ask[A any](ctx context.Context, k *Store, to kafka.BrokerID, call signs.Call) (A, error) {
-	return peer.Ask[A](ctx, k.o.Send, peer.Question{To: to, Purpose: peer.Report, Tag: wire.DropEvidenceTag, Call: call})
+	return peer.Ask[A](ctx, k.o.Send, peer.CallRequest{To: to, Purpose: peer.Report, Tag: wire.DropEvidenceTag, Call: call})
 }

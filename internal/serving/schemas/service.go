@@ -162,7 +162,7 @@ func (s *Service) try(ctx context.Context, call schema.Call) schema.Answer {
 	defer cancel()
 	// Cancel when the leader changes, so that a hung leader cannot use up the whole timeout.
 	defer context.AfterFunc(term.Lasts, cancel)()
-	question, silence := peer.Question{To: term.Leader, Purpose: peer.SchemaChange, Tag: wire.SchemasTag, Call: call}, schema.Unsettled
+	question, silence := peer.CallRequest{To: term.Leader, Purpose: peer.SchemaChange, Tag: wire.SchemasTag, Call: call}, schema.Unsettled
 	if call.Method == http.MethodGet {
 		question.Purpose, silence = peer.SchemaRead, schema.Unavailable
 	}

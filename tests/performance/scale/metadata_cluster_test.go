@@ -170,7 +170,7 @@ func (c *paperCluster) rejoins() (commands []controller.AlterISR) {
 	return commands
 }
 
-// evenOut asks as lifecycle.Balance does.
+// evenOut asks as lifecycle.LeaderBalancer does.
 func (c *paperCluster) evenOut() {
 	var away []kafka.TopicPartition
 	image := c.image()

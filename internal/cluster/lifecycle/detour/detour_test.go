@@ -17,7 +17,7 @@ import (
 type court struct {
 	t *testing.T
 	detour.Evaluator
-	detour.Moment
+	detour.Input
 	links map[kafka.BrokerID][]reach.Link
 	heirs []kafka.BrokerID
 	// frozen sends no heartbeat; 0: all do.
@@ -29,7 +29,7 @@ func newCourt(t *testing.T) *court {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &court{t: t, Moment: detour.Moment{Image: image, Now: time.Unix(1e9, 0), Fresh: time.Second}}
+	c := &court{t: t, Input: detour.Input{Image: image, Now: time.Unix(1e9, 0), MaxReportAge: time.Second}}
 	for id := kafka.BrokerID(1); id <= 4; id++ {
 		c.do(controller.RegisterBroker{ID: id, Incarnation: kafka.UUID{byte(id)}, Starts: 1, Directories: []kafka.DirectoryID{{byte(id)}},
 			Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: "h", Port: int32(id)}}, PreviousEpoch: -1,
@@ -59,14 +59,14 @@ func (c *court) pass(d time.Duration) {
 	for end := c.Now.Add(d); c.Now.Before(end); c.Now = c.Now.Add(time.Second / 4) {
 		for _, b := range c.Image.Brokers() {
 			if b.ID != c.frozen {
-				c.Hear(b.ID, detour.Report{Epoch: b.Epoch, At: c.Now, Links: slices.Clone(c.links[b.ID])})
+				c.AddReport(b.ID, detour.Report{Epoch: b.Epoch, At: c.Now, Links: slices.Clone(c.links[b.ID])})
 			}
 		}
-		if note := c.Note(c.Moment); note != nil {
+		if note := c.MetadataUpdate(c.Input); note != nil {
 			c.do(note)
 		}
-		c.heirs = append(c.heirs, c.Heirs(c.Moment, 1, []kafka.BrokerID{1, 2, 3})...)
-		c.Yields.Refresh(c.Moment)
+		c.heirs = append(c.heirs, c.Successors(c.Input, 1, []kafka.BrokerID{1, 2, 3})...)
+		c.Yields.Refresh(c.Input)
 	}
 }
 
@@ -99,13 +99,13 @@ func TestJudge_NotesWhatLasts(t *testing.T) {
 	c.links = broken
 	c.pass(4 * time.Second)
 	c.wantNoted(2)
-	if got := c.CutOff(c.Moment); !slices.Equal(got, []kafka.BrokerID{4}) {
+	if got := c.CutOff(c.Input); !slices.Equal(got, []kafka.BrokerID{4}) {
 		t.Errorf("cut off: %v", got)
 	}
 	c.links, c.Evaluator = nil, detour.Evaluator{}
 	c.pass(4 * time.Second)
 	c.wantNoted(2)
-	if got := c.CutOff(c.Moment); got != nil {
+	if got := c.CutOff(c.Input); got != nil {
 		t.Errorf("cut off by the note alone: %v", got)
 	}
 	c.pass(2 * time.Second)
@@ -143,7 +143,7 @@ func TestJudge_ABrokerThatIsFencedAgainAndAgainIsCutOff(t *testing.T) {
 		c.fence(4)
 		c.pass(3 * time.Second)
 	}
-	if got := c.CutOff(c.Moment); !slices.Equal(got, []kafka.BrokerID{4}) {
+	if got := c.CutOff(c.Input); !slices.Equal(got, []kafka.BrokerID{4}) {
 		t.Errorf("cut off: %v", got)
 	}
 }
@@ -183,11 +183,11 @@ func TestYields_OnlyWhatWasYieldedMoves(t *testing.T) {
 	for range 4 {
 		var answers []detour.YieldReply
 		for _, l := range c.Yields.NextRequests(4) {
-			answers = append(answers, detour.YieldReply{Leadership: l, Holds: l.ID.Partition < held})
+			answers = append(answers, detour.YieldReply{Leadership: l, Refused: l.ID.Partition < held})
 			c.Yields.RecordReplies(c.Image, 2, []detour.YieldReply{{Leadership: l}}) // another broker cannot speak for it
 		}
 		c.Yields.RecordReplies(c.Image, 4, answers)
-		if move := c.Yields.Move(c.Image); move != nil {
+		if move := c.Yields.MoveCommand(c.Image); move != nil {
 			c.do(move)
 		}
 		c.pass(time.Second)
@@ -197,7 +197,7 @@ func TestYields_OnlyWhatWasYieldedMoves(t *testing.T) {
 			t.Errorf("broker %d leads partition %d", p.Leader, p.Index)
 		}
 	}
-	if holds := c.Yields.Holds(); len(holds) != 1 || len(holds[0].Partitions) != held {
+	if holds := c.Yields.Refusals(); len(holds) != 1 || len(holds[0].Partitions) != held {
 		t.Errorf("holds: %v", holds)
 	}
 }

@@ -18,7 +18,7 @@ const (
 	// leadership.
 	yieldRetryDelay = time.Second
 	// maxLeaderMoves is the maximum number of partitions whose leader one command replaces.
-	movesAtOnce = 1000
+	maxLeaderMoves = 1000
 )
 
 // YieldReply is a leader's reply to the controller's request to give up leadership of one partition.
@@ -26,22 +26,22 @@ type YieldReply struct {
 	controller.Leadership
 	// Refused is true if the leader keeps the leadership, because it has acknowledged records that are not
 	// committed yet.
-	Holds bool
+	Refused bool
 }
 
 // YieldRefusal lists the partitions whose leadership a broker refuses to give up.
-type Hold struct {
+type YieldRefusal struct {
 	Broker     kafka.BrokerID
 	Partitions []kafka.TopicIDPartition
 }
 
 // YieldTracker tracks the controller's requests to stranded leaders (leaders that reach too few replicas) to give
 // up leadership, and their replies.
-type Yields struct {
+type YieldTracker struct {
 	offset   kafka.Offset // offset is the metadata offset at which `stranded` was computed.
 	stranded map[kafka.BrokerID][]controller.Leadership
 	rounds   map[kafka.BrokerID]round
-	holds    map[controller.Leadership]bool
+	refused  map[controller.Leadership]bool
 	yielded  map[controller.Leadership]bool
 }
 
@@ -53,12 +53,12 @@ type round struct {
 
 // Refresh finds the leaders that reach too few replicas. For each, it starts a new round of requests to give up
 // leadership if the previous round has ended and yieldRetryDelay has passed.
-func (y *Yields) Refresh(m Moment) {
+func (y *YieldTracker) Refresh(m Input) {
 	if y.offset != m.Image.Offset() {
 		y.offset, y.stranded = m.Image.Offset(), controller.Stranded(m.Image)
 	}
 	if len(y.stranded) == 0 {
-		y.rounds, y.holds = nil, nil
+		y.rounds, y.refused = nil, nil
 		return
 	}
 	rounds := map[kafka.BrokerID]round{}
@@ -72,7 +72,7 @@ func (y *Yields) Refresh(m Moment) {
 }
 
 // NextRequests returns the next batch of leaderships that broker `id` is asked to give up.
-func (y *Yields) NextRequests(id kafka.BrokerID) []controller.Leadership {
+func (y *YieldTracker) NextRequests(id kafka.BrokerID) []controller.Leadership {
 	r, has := y.rounds[id]
 	if !has {
 		return nil
@@ -84,14 +84,14 @@ func (y *Yields) NextRequests(id kafka.BrokerID) []controller.Leadership {
 
 // RecordReplies records which leaderships broker `id` agrees or refuses to give up. It ignores replies for
 // partitions that the broker does not lead in that leader epoch.
-func (y *Yields) RecordReplies(image *meta.Image, id kafka.BrokerID, answers []YieldReply) {
+func (y *YieldTracker) RecordReplies(image *meta.Image, id kafka.BrokerID, answers []YieldReply) {
 	for _, a := range answers {
 		if p, exists := image.Partition(a.ID); !exists || p.Leader != id || p.LeaderEpoch != a.Epoch {
 			continue
 		}
-		delete(y.holds, a.Leadership)
-		if a.Holds {
-			y.holds = with(y.holds, a.Leadership)
+		delete(y.refused, a.Leadership)
+		if a.Refused {
+			y.refused = with(y.refused, a.Leadership)
 		} else {
 			y.yielded = with(y.yielded, a.Leadership)
 		}
@@ -108,7 +108,7 @@ func with(set map[controller.Leadership]bool, l controller.Leadership) map[contr
 
 // MoveCommand returns the command that replaces the leaders that have agreed to step down, or nil if there are
 // none. It keeps returning the command until the metadata shows the leader changes.
-func (y *Yields) Move(image *meta.Image) controller.Command {
+func (y *YieldTracker) MoveCommand(image *meta.Image) controller.Command {
 	maps.DeleteFunc(y.yielded, func(l controller.Leadership, _ bool) bool {
 		p, exists := image.Partition(l.ID)
 		return !exists || p.LeaderEpoch != l.Epoch
@@ -117,15 +117,15 @@ func (y *Yields) Move(image *meta.Image) controller.Command {
 		return nil
 	}
 	list := slices.SortedFunc(maps.Keys(y.yielded), controller.Leadership.Compare)
-	return controller.ReplaceLeaders{Yielded: list[:min(len(list), movesAtOnce)]}
+	return controller.ReplaceLeaders{Yielded: list[:min(len(list), maxLeaderMoves)]}
 }
 
 // Refusals returns the leaders that reach too few replicas but refuse to give up leadership, sorted by broker id.
-func (y *Yields) Holds() (list []Hold) {
+func (y *YieldTracker) Refusals() (list []YieldRefusal) {
 	for _, id := range slices.Sorted(maps.Keys(y.stranded)) {
-		h := Hold{Broker: id}
+		h := YieldRefusal{Broker: id}
 		for _, l := range y.stranded[id] {
-			if y.holds[l] {
+			if y.refused[l] {
 				h.Partitions = append(h.Partitions, l.ID)
 			}
 		}

@@ -10,12 +10,12 @@ import (
 const (
 	// slowFactor is how many times higher than the other brokers' median a broker's latency must be for it to count
 	// as slow.
-	factor = 10
+	slowFactor = 10
 	// busyRate is the throughput, in bytes per second, above which a disk counts as busy rather than slow. Above
 	// relativeBusyRate, a disk counts as busy if it has more than twice the throughput of every other broker's
 	// disk.
-	busyRate   = 50_000_000
-	busierRate = 10_000_000
+	busyRate         = 50_000_000
+	relativeBusyRate = 10_000_000
 )
 
 // Reason says why a broker whose latency is above the limit is not demoted. Programs parse these values, so they
@@ -36,17 +36,17 @@ const (
 
 // sample is the evaluation of one broker's latency for one second. The zero value means that the broker sent no
 // report.
-type grade struct {
+type sample struct {
 	delays meta.Delays
 	// over is empty if the latency was within the limit. Otherwise it is Due, or the reason not to demote the
 	// broker.
-	over   Reason
-	calm   bool // healthy is true if the latency was below half of the threshold for a slow broker.
-	cutOff bool
+	over    Reason
+	healthy bool // healthy is true if the latency was below half of the threshold for a slow broker.
+	cutOff  bool
 }
 
-func gradeOf(own Report, others []Report, limit time.Duration) grade {
-	g, delay := grade{delays: meta.Delays{Disk: own.Disk, Link: own.Link}}, own.Disk+own.Link
+func sampleOf(own Report, others []Report, limit time.Duration) sample {
+	g, delay := sample{delays: meta.Delays{Disk: own.Disk, Link: own.Link}}, own.Disk+own.Link
 	var delays []time.Duration
 	var rate int64
 	for _, o := range others {
@@ -55,14 +55,14 @@ func gradeOf(own Report, others []Report, limit time.Duration) grade {
 	if slices.Sort(delays); len(delays) >= 2 {
 		g.delays.Others = delays[len(delays)/2]
 	}
-	g.calm = delay < max(limit, factor*g.delays.Others)/2
+	g.healthy = delay < max(limit, slowFactor*g.delays.Others)/2
 	switch {
 	case delay <= limit:
-	case own.Rate > busyRate, own.Rate > busierRate && own.Rate > 2*rate:
+	case own.Rate > busyRate, own.Rate > relativeBusyRate && own.Rate > 2*rate:
 		g.over = Busy
 	case len(others) < 2:
 		g.over = TooFew
-	case delay <= factor*g.delays.Others:
+	case delay <= slowFactor*g.delays.Others:
 		g.over = OthersSlow
 	default:
 		g.over = Due

@@ -18,16 +18,16 @@ type window struct{ slow, seconds int }
 var short, long = window{8, 10}, window{20, 60}
 
 // over returns the samples within the window whose latency was above the limit.
-func (w window) over(grades []grade) []grade {
-	return slices.DeleteFunc(slices.Clone(last(grades, w.seconds)), func(g grade) bool { return g.over == "" })
+func (w window) over(grades []sample) []sample {
+	return slices.DeleteFunc(slices.Clone(last(grades, w.seconds)), func(g sample) bool { return g.over == "" })
 }
 
 // evaluate returns Due if the broker was slow often enough in the window to be demoted, and "" if it was fast
 // enough. If too many of the slow seconds had a reason not to demote, such as a busy disk, it returns the latest
 // such reason.
-func (w window) evaluate(grades []grade) Reason {
+func (w window) evaluate(grades []sample) Reason {
 	over := w.over(grades)
-	excused := slices.DeleteFunc(slices.Clone(over), func(g grade) bool { return g.over == Due })
+	excused := slices.DeleteFunc(slices.Clone(over), func(g sample) bool { return g.over == Due })
 	switch {
 	case len(over) < w.slow:
 		return ""
@@ -44,20 +44,20 @@ type Report struct {
 	// Disk is the latency of the broker's disk probe. Link is the round-trip time to its nearest other broker.
 	Disk, Link time.Duration
 	Rate       int64 // Rate is the disk's throughput in bytes per second.
-	Going      bool  // Leaving is true if the broker's disk is full or the broker is waiting to shut down.
+	Leaving    bool  // Leaving is true if the broker's disk is full or the broker is waiting to shut down.
 }
 
 // Input holds everything besides the brokers' reports on which the Detector's decisions depend.
-type Moment struct {
-	Image *meta.Image
-	Now   time.Time
-	Limit time.Duration // Limit is the setting slow.broker.ms. With 0, no broker counts as slow.
-	Fresh time.Duration // MaxReportAge is how long a report stays valid.
+type Input struct {
+	Image        *meta.Image
+	Now          time.Time
+	Limit        time.Duration // Limit is the setting slow.broker.ms. With 0, no broker counts as slow.
+	MaxReportAge time.Duration // MaxReportAge is how long a report stays valid.
 	// CutOff lists the brokers that most other brokers cannot reach. They are treated like slow brokers.
 	CutOff []kafka.BrokerID
 }
 
-func (m Moment) stamp() kafka.Timestamp { return kafka.Timestamp(m.Now.UnixMilli()) }
+func (m Input) stamp() kafka.Timestamp { return kafka.Timestamp(m.Now.UnixMilli()) }
 
 // Finding describes a broker that is slow or unreachable, but is not demoted.
 type Finding struct {
@@ -73,43 +73,43 @@ type Detector struct {
 	reports map[kafka.BrokerID]Report
 	// samples holds one sample per second and broker for the length of the long window. It is kept while a broker
 	// is fenced.
-	grades    map[kafka.BrokerID][]grade
+	samples   map[kafka.BrokerID][]sample
 	probation probation
 }
 
 // probation tracks whether a demoted broker has recovered. For each of the most recent seconds, it records whether
 // the broker's latency was healthy.
 type probation struct {
-	broker kafka.BrokerID
-	since  kafka.Timestamp
-	calm   []bool
+	broker  kafka.BrokerID
+	since   kafka.Timestamp
+	healthy []bool
 }
 
 func (p *probation) isOf(d *meta.Demotion) bool { return p.broker == d.Broker && p.since == d.Since }
 
-func (p *probation) note(d *meta.Demotion, calm bool) {
+func (p *probation) record(d *meta.Demotion, calm bool) {
 	if !p.isOf(d) {
 		*p = probation{broker: d.Broker, since: d.Since}
 	}
-	p.calm = last(append(p.calm, calm), int(d.Probation/time.Second))
+	p.healthy = last(append(p.healthy, calm), int(d.Probation/time.Second))
 }
 
 // isOver reports whether the demotion can end: a full probation period has been observed, and the broker was
 // healthy in at least 90 % of its seconds, including the last.
 func (p *probation) isOver(d *meta.Demotion) bool {
-	all, calm := len(p.calm), 0
-	for _, is := range p.calm {
+	all, calm := len(p.healthy), 0
+	for _, is := range p.healthy {
 		if is {
 			calm++
 		}
 	}
-	return p.isOf(d) && all >= int(d.Probation/time.Second) && 10*calm >= 9*all && all > 0 && p.calm[all-1]
+	return p.isOf(d) && all >= int(d.Probation/time.Second) && 10*calm >= 9*all && all > 0 && p.healthy[all-1]
 }
 
 func last[T any](list []T, n int) []T { return list[max(0, len(list)-max(n, 1)):] }
 
 // AddReport stores the latest latency report of broker `id`.
-func (j *Detector) Hear(id kafka.BrokerID, r Report) {
+func (j *Detector) AddReport(id kafka.BrokerID, r Report) {
 	if j.reports == nil {
 		j.reports = map[kafka.BrokerID]Report{}
 	}
@@ -118,35 +118,35 @@ func (j *Detector) Hear(id kafka.BrokerID, r Report) {
 
 // freshReport returns the last report of a broker and whether it is valid. A report is valid if it is recent, has
 // the current broker epoch, and the broker is live.
-func (j *Detector) fresh(m Moment, b *meta.Broker) (Report, bool) {
+func (j *Detector) freshReport(m Input, b *meta.Broker) (Report, bool) {
 	r, has := j.reports[b.ID]
-	return r, has && b.IsLive() && r.Epoch == b.Epoch && m.Now.Sub(r.At) <= m.Fresh
+	return r, has && b.IsLive() && r.Epoch == b.Epoch && m.Now.Sub(r.At) <= m.MaxReportAge
 }
 
 // Tick records one latency sample for every broker, and must be called once per second. Controller-only nodes are
 // not used as a baseline for comparison, because their disks are idle.
-func (j *Detector) Second(m Moment) {
-	grades, hosts := map[kafka.BrokerID][]grade{}, m.Image.Hosts()
+func (j *Detector) Tick(m Input) {
+	grades, hosts := map[kafka.BrokerID][]sample{}, m.Image.Hosts()
 	for _, b := range m.Image.Brokers() {
-		var g grade
-		if own, has := j.fresh(m, b); has && m.Limit > 0 {
-			g = gradeOf(own, j.others(m, hosts, b.ID), m.Limit)
+		var g sample
+		if own, has := j.freshReport(m, b); has && m.Limit > 0 {
+			g = sampleOf(own, j.others(m, hosts, b.ID), m.Limit)
 		}
 		if slices.Contains(m.CutOff, b.ID) {
-			g = grade{over: Due, cutOff: true}
+			g = sample{over: Due, cutOff: true}
 		}
 		if m.Image.IsDemoted(b.ID) { // Drop a demoted broker's samples, so that another demotion needs new evidence.
-			j.probation.note(m.Image.Demoted(), g.calm)
+			j.probation.record(m.Image.Demoted(), g.healthy)
 			continue
 		}
-		grades[b.ID] = last(append(j.grades[b.ID], g), long.seconds)
+		grades[b.ID] = last(append(j.samples[b.ID], g), long.seconds)
 	}
-	j.grades = grades
+	j.samples = grades
 }
 
-func (j *Detector) others(m Moment, hosts []*meta.Broker, but kafka.BrokerID) (list []Report) {
+func (j *Detector) others(m Input, hosts []*meta.Broker, but kafka.BrokerID) (list []Report) {
 	for _, b := range hosts {
-		if r, has := j.fresh(m, b); has && b.ID != but {
+		if r, has := j.freshReport(m, b); has && b.ID != but {
 			list = append(list, r)
 		}
 	}
@@ -154,9 +154,9 @@ func (j *Detector) others(m Moment, hosts []*meta.Broker, but kafka.BrokerID) (l
 }
 
 // Findings returns the brokers that are slow or unreachable but not demoted, the slowest first.
-func (j *Detector) Findings(m Moment) (list []Finding) {
+func (j *Detector) Findings(m Input) (list []Finding) {
 	for _, b := range m.Image.Brokers() {
-		grades := j.grades[b.ID]
+		grades := j.samples[b.ID]
 		over, lately, often := short.over(grades), short.evaluate(grades), long.evaluate(grades)
 		if len(over) == 0 || cmp.Or(lately, often) == "" || m.Limit == 0 || !b.IsLive() || m.Image.IsDemoted(b.ID) {
 			continue
@@ -172,7 +172,7 @@ func (j *Detector) Findings(m Moment) (list []Finding) {
 }
 
 // obstacle returns the reason why the metadata forbids demoting a slow broker, or Due if there is none.
-func obstacle(m Moment, b *meta.Broker) Reason {
+func obstacle(m Input, b *meta.Broker) Reason {
 	switch {
 	case !b.Role.HoldsPartitions():
 		return OnlyController
@@ -180,7 +180,7 @@ func obstacle(m Moment, b *meta.Broker) Reason {
 		return NotUpgraded
 	case m.Image.DemotionOf(b.ID).IsProtected(m.stamp()):
 		return Promoted
-	case controller.IsDemotionTaken(m.Image, b.ID):
+	case controller.IsDemotionBlocked(m.Image, b.ID):
 		return AnotherDemoted
 	}
 	return Due
@@ -188,19 +188,19 @@ func obstacle(m Moment, b *meta.Broker) Reason {
 
 // Next returns the next command that the controller should run to demote or promote a broker or to update a
 // demotion, or nil if there is none.
-func (j *Detector) Next(m Moment) controller.Command {
+func (j *Detector) Next(m Input) controller.Command {
 	if d := m.Image.Demoted(); d != nil {
 		if d.Rank.IsAutomatic() && (m.Limit == 0 || j.probation.isOver(d)) {
 			return controller.PromoteBroker{Broker: d.Broker}
 		}
-		if going := j.going(m, d); !slices.Equal(going, d.Going) {
-			return controller.NoteGoing{Brokers: going}
+		if going := j.leavingBrokers(m, d); !slices.Equal(going, d.Departing) {
+			return controller.NoteDeparting{Brokers: going}
 		}
 	}
 	for _, f := range j.Findings(m) {
 		if f.Reason == Due {
 			return controller.DemoteBroker{Broker: f.Broker, Delays: f.Delays, CutOff: f.CutOff,
-				Going: j.going(m, &meta.Demotion{Broker: f.Broker})}
+				Departing: j.leavingBrokers(m, &meta.Demotion{Broker: f.Broker})}
 		}
 	}
 	for _, b := range m.Image.Hosts() {
@@ -213,10 +213,10 @@ func (j *Detector) Next(m Moment) controller.Command {
 
 // leavingBrokers returns the unfenced brokers, other than the demoted one, that have a full disk or are about to
 // shut down. For a broker without a valid report at this controller, it relies on the demotion record `d`.
-func (j *Detector) going(m Moment, d *meta.Demotion) (ids []kafka.BrokerID) {
+func (j *Detector) leavingBrokers(m Input, d *meta.Demotion) (ids []kafka.BrokerID) {
 	for _, b := range m.Image.Hosts() {
-		r, has := j.fresh(m, b)
-		if b.ID != d.Broker && !b.Fenced && (has && r.Going || !has && slices.Contains(d.Going, b.ID)) {
+		r, has := j.freshReport(m, b)
+		if b.ID != d.Broker && !b.Fenced && (has && r.Leaving || !has && slices.Contains(d.Departing, b.ID)) {
 			ids = append(ids, b.ID)
 		}
 	}

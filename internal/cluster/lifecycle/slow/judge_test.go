@@ -18,11 +18,11 @@ var fast, sick = slow.Report{Disk: ms}, slow.Report{Disk: 200 * ms}
 type court struct {
 	t *testing.T
 	slow.Detector
-	slow.Moment
+	slow.Input
 }
 
 func newCourt(t *testing.T, level meta.FeatureLevel) *court {
-	c := &court{t: t, Moment: slow.Moment{Image: meta.Empty(), Now: time.Unix(1e9, 0), Limit: 50 * ms, Fresh: time.Second}}
+	c := &court{t: t, Input: slow.Input{Image: meta.Empty(), Now: time.Unix(1e9, 0), Limit: 50 * ms, MaxReportAge: time.Second}}
 	c.apply(controller.Found(kafka.ClusterID{1}, level)...)
 	for id := range kafka.BrokerID(5) {
 		c.apply(&meta.Broker{ID: id + 1})
@@ -44,10 +44,10 @@ func (c *court) pass(seconds int, demoted bool, reports ...slow.Report) {
 		c.Now = c.Now.Add(time.Second)
 		for i, r := range reports {
 			r.At = c.Now
-			c.Hear(kafka.BrokerID(i+1), r)
+			c.AddReport(kafka.BrokerID(i+1), r)
 		}
-		c.Second(c.Moment)
-		if next := c.Next(c.Moment); next != nil {
+		c.Tick(c.Input)
+		if next := c.Next(c.Input); next != nil {
 			records, _, err := controller.Decide(c.Image, controller.Inputs{Now: kafka.Timestamp(c.Now.UnixMilli())}, next)
 			if err != nil {
 				c.t.Fatal(err)
@@ -62,7 +62,7 @@ func (c *court) pass(seconds int, demoted bool, reports ...slow.Report) {
 
 func (c *court) wantReason(want slow.Reason) {
 	c.t.Helper()
-	if found := c.Findings(c.Moment); len(found) == 0 != (want == "") || want != "" && found[0].Reason != want {
+	if found := c.Findings(c.Input); len(found) == 0 != (want == "") || want != "" && found[0].Reason != want {
 		c.t.Errorf("found %v, want %q", found, want)
 	}
 }
@@ -118,12 +118,12 @@ func TestJudge_Obstacles(t *testing.T) {
 
 func TestJudge_ANewControllerKeepsWhoGoes(t *testing.T) {
 	c := newCourt(t, meta.LevelDemotion)
-	c.pass(8, true, sick, fast, slow.Report{Going: true})
+	c.pass(8, true, sick, fast, slow.Report{Leaving: true})
 	c.Detector = slow.Detector{}
-	if c.pass(1, true, sick, fast); len(c.Image.Demoted().Going) != 1 {
+	if c.pass(1, true, sick, fast); len(c.Image.Demoted().Departing) != 1 {
 		t.Error(c.Image.Demoted())
 	}
-	if c.pass(1, true, sick, fast, fast); len(c.Image.Demoted().Going) != 0 {
+	if c.pass(1, true, sick, fast, fast); len(c.Image.Demoted().Departing) != 0 {
 		t.Error(c.Image.Demoted())
 	}
 }

@@ -31,5 +31,5 @@ func incident(image *meta.Image, o Options, plan *Plan) *meta.Incident {
 		}
 	}
 	slices.SortStableFunc(x.Ranges, func(p, q meta.Range) int { return UsersFirst(p.Topic, q.Topic) })
-	return x.Fitted()
+	return x.Clipped()
 }

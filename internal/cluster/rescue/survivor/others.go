@@ -51,7 +51,7 @@ type Answer struct {
 // CheckClusterDown returns an error if the cluster works or might work, because a recovery would then exclude
 // brokers that have newer records. `voters` is the number of voters. With 0 the number is unknown, and a single
 // running voter is treated as a possible majority.
-func Needless(answers []Answer, voters int) error {
+func CheckClusterDown(answers []Answer, voters int) error {
 	var most Answer
 	for _, a := range answers {
 		if a.State > most.State {

@@ -26,7 +26,7 @@ func TestNeedless_CountsTheDirectoriesThatVote(t *testing.T) {
 		"one of an unknown number": {[]survivor.Answer{on(1)}, 0, true},
 		"none of an unknown one":   {[]survivor.Answer{{}, on(0)}, 0, false},
 	} {
-		if err := survivor.Needless(c.answers, c.voters); (err != nil) != c.refused {
+		if err := survivor.CheckClusterDown(c.answers, c.voters); (err != nil) != c.refused {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
