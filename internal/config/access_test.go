@@ -20,7 +20,7 @@ func TestAccess_FollowsTheFileAndTheCluster(t *testing.T) {
 		{authorizer, nil, Access{Mode: SecurityEnforce}},
 		{authorizer, map[string]string{SecurityModeKey: SecurityObserve}, Access{Mode: SecurityEnforce}},
 		{"allow.everyone.if.no.acl.found=true\nsuper.users=User:a; User:CN=b,O=c\n", map[string]string{SecurityModeKey: SecurityEnforce},
-			Access{Mode: SecurityEnforce, OpenUnruled: true, SuperUsers: []kafka.Principal{"User:a", "User:CN=b,O=c"}}},
+			Access{Mode: SecurityEnforce, AllowIfNoACL: true, SuperUsers: []kafka.Principal{"User:a", "User:CN=b,O=c"}}},
 	} {
 		b, _, err := Load(Sources{File: parsed(t, c.file)})
 		if err != nil {

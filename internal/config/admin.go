@@ -49,7 +49,7 @@ func (b *Broker) fillAdmin(v map[string]Value) []*ValueError {
 	if door.Listen == "" {
 		return nil
 	}
-	b.AdminListen, b.AdminTLS, b.AdminPlain = door.Listen, door.TLS, door.TakesPlain
+	b.AdminListen, b.AdminTLS, b.AdminPlain = door.Listen, door.TLS, door.AllowsCleartext
 	b.AdminConsole = v["admin.console"].Text
 	b.AdminConsoleHosts = v["admin.console.hosts"].List
 	b.AdminConsolePath = strings.TrimSuffix(v["admin.console.path"].Text, "/")

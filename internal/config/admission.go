@@ -11,17 +11,17 @@ import (
 // with a value that matches what Holdfast does anyway.
 
 const (
-	securityPackage = "org.apache.kafka.common.security."
-	principalKey    = "principal.builder.class"
-	validatorKey    = "sasl.oauthbearer.jwt.validator.class"
-	trustKey        = "ssl.trustmanager.algorithm"
-	overridesKey    = "max.connections.per.ip.overrides"
-	onlyKafkas      = "Kafka's default does what happens here anyway, and another class is refused"
+	securityPackage  = "org.apache.kafka.common.security."
+	principalKey     = "principal.builder.class"
+	validatorKey     = "sasl.oauthbearer.jwt.validator.class"
+	trustKey         = "ssl.trustmanager.algorithm"
+	overridesKey     = "max.connections.per.ip.overrides"
+	defaultClassOnly = "Kafka's default does what happens here anyway, and another class is refused"
 )
 
 // isBuiltInClass reports whether the Java class name is empty or is one of the Kafka classes in `names`. A class of
 // the same name in a package outside Kafka's security package does not count, because such a class may do anything.
-func isKafkas(class string, names ...string) bool {
+func isBuiltInClass(class string, names ...string) bool {
 	class = strings.TrimSpace(class)
 	ours := strings.HasPrefix(class, securityPackage) || !strings.Contains(class, ".")
 	return class == "" || ours && slices.Contains(names, className(class))
@@ -37,12 +37,12 @@ func (b *Broker) checkAdmission(origins map[string]string) (refused []*ValueErro
 		}
 	}
 	for _, on := range b.Listeners {
-		if class, key := l.forListener(on.Name, principalKey); !isKafkas(class, "DefaultKafkaPrincipalBuilder") {
+		if class, key := l.forListener(on.Name, principalKey); !isBuiltInClass(class, "DefaultKafkaPrincipalBuilder") {
 			refuse(key, "classes of Java cannot be loaded, and without this one clients would have other names than the access rules "+
 				"expect; remove it, and use ssl.principal.mapping.rules or sasl.oauthbearer.sub.claim.name")
 		}
 		key, class := l.forMechanism(on.Name, "OAUTHBEARER", validatorKey)
-		if b.logins[on.Name].Tokens.Keys != "" && !isKafkas(class, "DefaultJwtValidator", "BrokerJwtValidator") {
+		if b.logins[on.Name].Tokens.Keys != "" && !isBuiltInClass(class, "DefaultJwtValidator", "BrokerJwtValidator") {
 			refuse(key, "classes of Java cannot be loaded, and without this one tokens would be accepted that it refuses; remove it "+
 				"to accept every token with the right signature, issuer and audience")
 		}
@@ -56,19 +56,19 @@ func (b *Broker) checkAdmission(origins map[string]string) (refused []*ValueErro
 			refuse(key, "a limit for one listener has no effect, so it would be open; remove the listener from listeners instead")
 		}
 	}
-	if ShutsOut(overridesKey, l.static[overridesKey]) {
-		refuse(overridesKey, NoShuttingOut)
+	if HasZeroIPLimit(overridesKey, l.static[overridesKey]) {
+		refuse(overridesKey, ZeroIPLimitReason)
 	}
 	return append(refused, b.misspeltForListeners(origins)...)
 }
 
 // ZeroIPLimitReason is the error text for a setting that is rejected because HasZeroIPLimit is true.
-const NoShuttingOut = "limits for single addresses have no effect, so an address with 0 would get in; " +
+const ZeroIPLimitReason = "limits for single addresses have no effect, so an address with 0 would get in; " +
 	"deny it with an access rule (`holdfast acl create --help`) or a firewall"
 
 // HasZeroIPLimit reports whether the setting is max.connections.per.ip.overrides with a limit of 0 for some
 // address. Kafka would refuse every connection from that address.
-func ShutsOut(key, value string) bool {
+func HasZeroIPLimit(key, value string) bool {
 	return key == overridesKey && slices.ContainsFunc(splitList(value), func(item string) bool {
 		return isZero(item[strings.LastIndexByte(item, ':')+1:])
 	})
@@ -79,6 +79,6 @@ func isZero(text string) bool {
 	return err == nil && n == 0
 }
 
-func isListenersLimit(key string) bool {
+func isListenerLimitKey(key string) bool {
 	return strings.HasPrefix(key, listenerPrefix) && strings.HasSuffix(key, ".max.connections")
 }

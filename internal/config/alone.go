@@ -8,7 +8,7 @@ import (
 // multiBrokerKeys returns the keys of the configured settings that make sense only in a cluster of several brokers,
 // such as zookeeper.connect. It reads the raw settings, because some of these keys have no effect in Holdfast and
 // appear nowhere else.
-func suggestingOthers(final written) (keys []string) {
+func multiBrokerKeys(final rawSettings) (keys []string) {
 	if final["zookeeper.connect"].Value != "" {
 		keys = append(keys, "zookeeper.connect")
 	}

@@ -223,9 +223,9 @@ func (b *Broker) fillArchive(v map[string]Value) (refused []*ValueError) {
 
 // ArchivedDefaults returns the effective topic defaults that decide which records a topic retains and accepts.
 // Restore points store these defaults so that a restore can preserve them.
-func (b *Broker) KeptDefaults() map[string]string {
+func (b *Broker) ArchivedDefaults() map[string]string {
 	defaults := map[string]string{}
-	for _, d := range b.DescribeTopic(nil, 1, FollowedKeys(false)...) {
+	for _, d := range b.DescribeTopic(nil, 1, MirroredKeys(false)...) {
 		if d.Value != nil {
 			defaults[d.Key.Name] = *d.Value
 		}

@@ -42,7 +42,7 @@ type Broker struct {
 	layers layers
 	logins map[string]Login // by listener
 	doubts []InvalidSetting // see InForce
-	held   string           // see Holding
+	held   string           // see WithDeletionPaused
 }
 
 // Identity says who the broker is and where it lives.
@@ -55,16 +55,16 @@ type Identity struct {
 
 // Doors says where the broker can be reached.
 type Doors struct {
-	Listeners           []Listener // at least one
-	InterBrokerListener string     // the name of one of Listeners
-	AdminListen         string     // HOST:PORT; empty: none
-	Schemas             HTTPDoor   // of the schema registry
-	AdminTLS            *TLS       // nil: the admin listener does not encrypt
-	AdminPlain          bool       // it takes passwords in the clear, from everywhere
-	AdminConsole        string     // who gets the console: auto, loopback, all or off
-	AdminConsoleHosts   []string   // more names that browsers may call it by
-	AdminConsolePath    string     // under which browsers see it, such as /holdfast; empty: at the root
-	AdminProfiles       string     // who gets profiles: loopback, all or off
+	Listeners           []Listener   // at least one
+	InterBrokerListener string       // the name of one of Listeners
+	AdminListen         string       // HOST:PORT; empty: none
+	Schemas             HTTPListener // of the schema registry
+	AdminTLS            *TLS         // nil: the admin listener does not encrypt
+	AdminPlain          bool         // it takes passwords in the clear, from everywhere
+	AdminConsole        string       // who gets the console: auto, loopback, all or off
+	AdminConsoleHosts   []string     // more names that browsers may call it by
+	AdminConsolePath    string       // under which browsers see it, such as /holdfast; empty: at the root
+	AdminProfiles       string       // who gets profiles: loopback, all or off
 }
 
 const fetchSessionsKey = "max.incremental.fetch.session.cache.slots"
@@ -179,7 +179,7 @@ func (l layers) lookup(name string) (string, Source, bool) {
 // topicDefault is the value that a topic setting has on this broker when the
 // topic does not set it. b may be nil.
 func (b *Broker) topicDefault(k Key) (string, bool) {
-	if b != nil && b.layers.agrees(k) {
+	if b != nil && b.layers.usesAgreedPolicy(k) {
 		text, set := b.layers.agreed[k.Broker[0].Name]
 		return text, set
 	}

@@ -10,7 +10,7 @@ var brokerLoginTable = perListener([]Key{
 		Doc: "Users and passwords of PLAIN, as Kafka's PlainLoginModule has them, in listener.name.NAME.plain.sasl.jaas.config. Users " +
 			"of the cluster can log in with PLAIN as well. In the line of OAUTHBEARER, the options ssl.truststore.* name the " +
 			"authorities of the identity provider."},
-	{Name: plainInClear, Type: Bool, Default: "false", Importance: Medium,
+	{Name: plainWithoutTLSKey, Type: Bool, Default: "false", Importance: Medium,
 		Doc: "Allows PLAIN on SASL_PLAINTEXT listeners. Everybody who can read the network traffic then learns the passwords. " +
 			"If it is not set, a listener allows PLAIN where a KAFKA_ variable asks for that mechanism."},
 	{Name: "sasl.server.max.receive.size", Type: Int, Default: "65536", Most: loginMessageMax, Importance: Medium,
@@ -38,11 +38,11 @@ var brokerLoginTable = perListener([]Key{
 	{Name: "sasl.oauthbearer.jwks.endpoint.refresh.ms", Type: Long, Default: "3600000", Importance: Low,
 		Doc: "How often the keys of OAUTHBEARER are read again, once a minute at most."},
 }, []ignoredKey{
-	{principalKey, Class, "", "the user of a connection", onlyKafkas},
-	{validatorKey, Class, "", "the class that checks tokens", onlyKafkas},
+	{principalKey, Class, "", "the user of a connection", defaultClassOnly},
+	{validatorKey, Class, "", "the class that checks tokens", defaultClassOnly},
 })
 
-const plainInClear = "sasl.plain.without.encryption"
+const plainWithoutTLSKey = "sasl.plain.without.encryption"
 
 // These are the upper limits for the size of a SASL message (bytes), the delay after a failed authentication
 // (milliseconds), and the clock skew for tokens (seconds). A larger configured value is treated as the limit.

@@ -7,7 +7,7 @@ import (
 
 // capNotice returns a message saying that the value `text` exceeds k.Most and is treated as k.Most. It returns ""
 // if the value is not capped.
-func (k Key) capping(text string) string {
+func (k Key) capNotice(text string) string {
 	if v, err := ParseValue(k.Type, text); k.Most == 0 || err != nil || v.Int <= k.Most {
 		return ""
 	}
@@ -16,12 +16,12 @@ func (k Key) capping(text string) string {
 
 // CapWarning returns a warning if the value of a topic or broker setting exceeds the setting's effective maximum,
 // and "" otherwise.
-func Capping(name, text string) string {
+func CapWarning(name, text string) string {
 	k, known := topicIndex.find(name)
 	if !known {
 		k, _ = rowOf(name)
 	}
-	if why := k.capping(text); why != "" {
+	if why := k.capNotice(text); why != "" {
 		return name + ": " + why
 	}
 	return ""

@@ -110,7 +110,7 @@ func besideSettings(refused map[string]*ValueError, warnings []Warning) (list []
 			continue
 		}
 		f := Finding{Verdict: VerdictAccepted, Key: w.Key, Text: w.Text}
-		if why, idle := strings.CutPrefix(w.Text, WithoutEffect); idle || strings.HasSuffix(why, passedOver) {
+		if why, idle := strings.CutPrefix(w.Text, WithoutEffect); idle || strings.HasSuffix(why, ignoredSuffix) {
 			f.Verdict, f.Text = VerdictIgnored, why
 		}
 		list = append(list, f)
@@ -146,7 +146,7 @@ func judge(s Setting) Finding {
 	case Ignored:
 		f.Verdict = VerdictIgnored
 		f.Text = strings.TrimPrefix(c.Warning, WithoutEffect)
-		if Capping(s.Key, s.Value) != "" {
+		if CapWarning(s.Key, s.Value) != "" {
 			f.Verdict = VerdictAccepted
 		}
 	case Unknown:

@@ -16,9 +16,9 @@ type Cleaner struct {
 func cleanerOf(v map[string]Value) Cleaner {
 	threads := min(max(v["log.cleaner.threads"].Int, 0), 64)
 	memory := min(max(v["log.cleaner.dedupe.buffer.size"].Int/max(threads, 1), 1<<10), 1<<40)
-	c := Cleaner{KeyMemory: int64(float64(memory) * nearest(v["log.cleaner.io.buffer.load.factor"].Double, 0.1, 0.9)),
+	c := Cleaner{KeyMemory: int64(float64(memory) * clampFloat(v["log.cleaner.io.buffer.load.factor"].Double, 0.1, 0.9)),
 		ReadBytes:      int(min(max(v["log.cleaner.io.buffer.size"].Int, 4<<10), 16<<20)),
-		BytesPerSecond: nearest(v["log.cleaner.io.max.bytes.per.second"].Double, 1<<10, 1<<50),
+		BytesPerSecond: clampFloat(v["log.cleaner.io.max.bytes.per.second"].Double, 1<<10, 1<<50),
 		Backoff:        max(millis(v["log.cleaner.backoff.ms"].Int), 10*time.Millisecond),
 		ReplicaWait:    millis(v["log.cleaner.replica.wait.ms"].Int)}
 	if v["log.cleaner.enable"].Bool {
@@ -28,7 +28,7 @@ func cleanerOf(v map[string]Value) Cleaner {
 }
 
 // clampFloat limits x to the range [low, high]. It returns `high` if x is NaN.
-func nearest(x, low, high float64) float64 {
+func clampFloat(x, low, high float64) float64 {
 	if x <= high {
 		return max(x, low)
 	}

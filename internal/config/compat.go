@@ -28,7 +28,7 @@ const (
 
 // legacyAddressKeys are the settings that gave a broker's address before Kafka had listeners. Setups for
 // wurstmeister/kafka still use these settings.
-var oldAddressKeys = []string{"host.name", "port", "advertised.host.name", "advertised.port"}
+var legacyAddressKeys = []string{"host.name", "port", "advertised.host.name", "advertised.port"}
 
 func isCompat(file []Setting) bool { return isExactly(file, CompatSettings) }
 
@@ -41,16 +41,16 @@ func settingsEnv(s Sources, env []string) []string {
 	return slices.DeleteFunc(slices.Clone(env), func(line string) bool {
 		name, _, _ := strings.Cut(line, "=")
 		return slices.Contains([]string{SecretVariable, propertiesVariable, topicsVariable, separatorVariable}, name) ||
-			slices.ContainsFunc(FromEnv([]string{line}), func(set Setting) bool { return slices.Contains(oldAddressKeys, set.Key) })
+			slices.ContainsFunc(FromEnv([]string{line}), func(set Setting) bool { return slices.Contains(legacyAddressKeys, set.Key) })
 	})
 }
 
 // rawSettings maps each key to its final value after the file, environment variables and flags are merged. The map
 // includes keys that have no effect in Holdfast.
-type written map[string]Setting
+type rawSettings map[string]Setting
 
-func writtenIn(sources ...[]Setting) written {
-	all := written{}
+func mergeRaw(sources ...[]Setting) rawSettings {
+	all := rawSettings{}
 	for _, set := range slices.Concat(sources...) {
 		set.Value = strings.TrimSpace(set.Value)
 		all[set.Key] = set
@@ -59,7 +59,7 @@ func writtenIn(sources ...[]Setting) written {
 }
 
 // first returns the setting of the first key in `keys` that has a non-empty value.
-func (w written) first(keys ...string) (Setting, bool) {
+func (w rawSettings) first(keys ...string) (Setting, bool) {
 	for _, key := range keys {
 		if w[key].Value != "" {
 			return w[key], true
@@ -70,18 +70,18 @@ func (w written) first(keys ...string) (Setting, bool) {
 
 // runCompat applies the startup rules of the compat image. It must run before deriveListeners, which reads the
 // advertised.listeners that these rules may set.
-func (x *script) runCompat(w written) {
-	x.made.Compat = true
+func (x *script) runCompat(w rawSettings) {
+	x.container.Compat = true
 	x.readTopics()
-	x.findOthers(w)
+	x.deriveBootstrap(w)
 	x.openControllerPort()
-	x.obeyOldAddress(w)
+	x.applyLegacyAddress(w)
 	x.advertiseLocalhost(w)
 }
 
 // applyLegacyAddress interprets the old address settings as Kafka 2 did. host.name and port apply only if listeners
 // is not set, and their advertised.* counterparts apply only if advertised.listeners is not set.
-func (x *script) obeyOldAddress(w written) {
+func (x *script) applyLegacyAddress(w rawSettings) {
 	port := cmp.Or(w["port"].Value, "9092")
 	if set, ok := w.first("port", "host.name"); ok && x.origins["listeners"] == imageOrigin {
 		x.set("listeners", plaintextAt(w["host.name"].Value, port), set.Origin)
@@ -92,7 +92,7 @@ func (x *script) obeyOldAddress(w written) {
 		x.set("advertised.listeners", plaintextAt(host, cmp.Or(w["advertised.port"].Value, port)), set.Origin)
 	}
 	if x.variables["HOSTNAME_COMMAND"] != "" && x.settings.static["advertised.listeners"] == "" {
-		x.warn("HOSTNAME_COMMAND", "no command is run here; set KAFKA_ADVERTISED_HOST_NAME to its result"+passedOver)
+		x.warn("HOSTNAME_COMMAND", "no command is run here; set KAFKA_ADVERTISED_HOST_NAME to its result"+ignoredSuffix)
 	}
 }
 
@@ -106,7 +106,7 @@ func plaintextAt(host, port string) string {
 // advertiseLocalhost advertises localhost:9092 by default, so that `docker run -p 9092:9092` works as it does with
 // apache/kafka. It leaves setups for ZooKeeper-based images and bitnami/kafka alone, because those images advertise
 // the container's name, which other containers can reach.
-func (x *script) advertiseLocalhost(w written) {
+func (x *script) advertiseLocalhost(w rawSettings) {
 	_, placed := w.first("advertised.listeners", "zookeeper.connect")
 	bitnami := false
 	for name := range x.variables {

@@ -133,7 +133,7 @@ func FuzzFirstTopics(f *testing.F) {
 		f.Add(seed, ",")
 	}
 	f.Fuzz(func(t *testing.T, text, separators string) {
-		topics, err := parseFirstTopics(text, separators)
+		topics, err := parseStartupTopics(text, separators)
 		if err != nil {
 			return
 		}
@@ -142,7 +142,7 @@ func FuzzFirstTopics(f *testing.F) {
 			item := fmt.Sprintf("%s:%d:%d:%s", topic.Name, topic.Partitions, topic.Replicas, topic.Policy)
 			items = append(items, strings.ReplaceAll(item, ":0", ":"))
 		}
-		if again, err := parseFirstTopics(strings.Join(items, " "), ""); err != nil || !slices.Equal(again, topics) {
+		if again, err := parseStartupTopics(strings.Join(items, " "), ""); err != nil || !slices.Equal(again, topics) {
 			t.Errorf("%v came back as %v, %v", topics, again, err)
 		}
 	})

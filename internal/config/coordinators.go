@@ -67,7 +67,7 @@ var coordinatorsTable = []Key{
 	{Name: "group.consumer.max.size", Type: Int, Default: "2147483647", Rule: atLeast(1), Importance: Medium,
 		Doc: "The maximum number of members of a group with group.protocol=consumer."},
 	{Name: "group.consumer.assignors", Type: List, Default: "uniform,range", Importance: Medium,
-		Rule: Rule{Text: "with uniform or range among them", Check: someAssignor},
+		Rule: Rule{Text: "with uniform or range among them", Check: checkAssignors},
 		Doc:  "The assignors that members may choose: uniform and range. The first is the default. Other names are skipped."},
 	{Name: "group.consumer.migration.policy", Type: String, Default: "bidirectional", Importance: Medium,
 		Rule: Rule{Text: "bidirectional, upgrade, downgrade or disabled", Check: migrationPolicy},
@@ -116,7 +116,7 @@ func assignorsOf(list []string) (known []string) {
 	return known
 }
 
-func someAssignor(v Value) error {
+func checkAssignors(v Value) error {
 	if len(assignorsOf(v.List)) == 0 {
 		return errors.New("must name uniform or range")
 	}

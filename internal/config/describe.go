@@ -51,7 +51,7 @@ func (b *Broker) DescribeTopic(overrides map[string]string, replicationFactor in
 			competing = append(competing, Competing{Name: k.Name, Value: &text, Source: SourceTopic})
 		}
 		for _, s := range k.Broker {
-			if agreed, found := b.outranking(s.Name, derived[k.Name]); found {
+			if agreed, found := b.agreedOverride(s.Name, derived[k.Name]); found {
 				competing = append(competing, agreed)
 			}
 			competing = append(competing, b.competing(s.Name)...)

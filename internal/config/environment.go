@@ -68,7 +68,7 @@ func envKey(rest string) string {
 func withProtocolName(key string) string {
 	for _, name := range []string{"sasl_ssl", "sasl_plaintext"} {
 		if rest, ok := strings.CutPrefix(key, listenerPrefix+strings.ReplaceAll(name, "_", ".")+"."); ok {
-			if listener, _, known := ofListener(listenerPrefix + name + "." + rest); known && listener == name {
+			if listener, _, known := parseListenerKey(listenerPrefix + name + "." + rest); known && listener == name {
 				return listenerPrefix + name + "." + rest
 			}
 		}

@@ -38,8 +38,8 @@ type Group struct {
 // GroupInForce returns the effective settings of a group with the given overrides. Each override is clamped to this
 // broker's bounds, which may differ from the bounds that the controller had when it accepted the value.
 func (b *Broker) GroupInForce(overrides map[string]string) Group {
-	session := millis(b.bounded(GroupSessionKey).of(overrides, GroupSessionKey))
-	heartbeat := millis(b.bounded(GroupHeartbeatKey).of(overrides, GroupHeartbeatKey))
+	session := millis(b.groupBounds(GroupSessionKey).effective(overrides, GroupSessionKey))
+	heartbeat := millis(b.groupBounds(GroupHeartbeatKey).effective(overrides, GroupHeartbeatKey))
 	return Group{SessionTimeout: session, HeartbeatInterval: heartbeatWithin(session, heartbeat)}
 }
 
@@ -53,7 +53,7 @@ func heartbeatWithin(session, heartbeat time.Duration) time.Duration {
 }
 
 // groupBounds returns the broker's default, minimum and maximum for a numeric per-group setting.
-func (b *Broker) bounded(key string) Bounded {
+func (b *Broker) groupBounds(key string) Bounded {
 	c, s := &b.ConsumerGroups, &b.ShareGroups
 	switch key {
 	case GroupSessionKey:
@@ -95,7 +95,7 @@ func (b *Broker) ResolveGroup(before, after map[string]string) (map[string]strin
 		if old, was := before[name]; was && old == after[name] {
 			continue
 		}
-		text, err := b.parseOfGroup(name, after[name])
+		text, err := b.parseGroupSetting(name, after[name])
 		if err != nil {
 			return nil, err
 		}
@@ -116,7 +116,7 @@ func (b *Broker) checkHeartbeat(changed string, stored map[string]string) error 
 		if ms, err := strconv.ParseInt(stored[key], 10, 32); err == nil {
 			return ms
 		}
-		return b.bounded(key).Default
+		return b.groupBounds(key).Default
 	}
 	for _, keys := range [][]string{{GroupSessionKey, GroupHeartbeatKey}, {ShareSessionKey, ShareHeartbeatKey}} {
 		if session, heartbeat := asked(keys[0]), asked(keys[1]); slices.Contains(keys, changed) && heartbeat >= session {
@@ -129,10 +129,10 @@ func (b *Broker) checkHeartbeat(changed string, stored map[string]string) error 
 
 // parseGroupSetting validates the value of a per-group setting against the broker's limits, and returns the
 // canonical form to store.
-func (b *Broker) parseOfGroup(name, text string) (string, error) {
+func (b *Broker) parseGroupSetting(name, text string) (string, error) {
 	k, known := groupIndex.find(name)
 	if !known {
-		return "", unknownOfGroup(name)
+		return "", unknownGroupKey(name)
 	}
 	v, err := k.Parse(text)
 	prefix := b.ShareGroups.DeadLetterPrefix
@@ -147,7 +147,7 @@ func (b *Broker) parseOfGroup(name, text string) (string, error) {
 	case k.Type == String:
 		return v.Text, nil
 	}
-	if bounds := b.bounded(name); v.Int < bounds.Min || v.Int > bounds.Max {
+	if bounds := b.groupBounds(name); v.Int < bounds.Min || v.Int > bounds.Max {
 		least, most := boundKeys(name)
 		return "", k.refuse(text, fmt.Sprintf("expected %d to %d; the brokers' %s and %s set these bounds",
 			bounds.Min, bounds.Max, least, most))
@@ -157,7 +157,7 @@ func (b *Broker) parseOfGroup(name, text string) (string, error) {
 
 // unknownGroupKey returns the error for an unknown per-group setting. For settings that exist only in Kafka, the
 // error explains why Holdfast lacks them.
-func unknownOfGroup(name string) *ValueError {
+func unknownGroupKey(name string) *ValueError {
 	switch {
 	case strings.HasPrefix(name, "streams."):
 		return &ValueError{Key: clip(name), Cause: notStreams}

@@ -97,23 +97,23 @@ func readMounted(s Sources, name string) ([]Setting, *ValueError) {
 }
 
 // dirContent says whether a candidate data directory holds no data, Holdfast's data or Kafka's data.
-type content uint8
+type dirContent uint8
 
 const (
-	noData content = iota
+	noData dirContent = iota
 	ownData
-	kafkasData
+	kafkaData
 )
 
 // contentOf classifies a directory by its meta.properties. If that file exists but is unreadable, the directory
 // counts as holding Holdfast's data only if it may be on a mounted volume.
-func (x *script) contentOf(dir string) content {
+func (x *script) contentOf(dir string) dirContent {
 	text, err := readText(x.sources, path.Join(dir, "meta.properties"))
 	switch {
 	case errors.Is(err, fs.ErrNotExist), err != nil && !x.onVolume(dir):
 		return noData
 	case strings.Contains(text, "version=") && !strings.Contains(text, "holdfast."):
-		return kafkasData
+		return kafkaData
 	}
 	return ownData
 }
@@ -138,7 +138,7 @@ func (x *script) chooseDirectory() {
 		return // Multiple directories are rejected later, when all settings are validated.
 	}
 	places := append([]string{ImageData}, KafkaDataDirs()...)
-	holding := func(c content) []string {
+	holding := func(c dirContent) []string {
 		return slices.DeleteFunc(slices.Clone(places), func(dir string) bool { return x.contentOf(dir) != c })
 	}
 	own := holding(ownData)
@@ -146,29 +146,29 @@ func (x *script) chooseDirectory() {
 		x.checkDirectory(key, dirs[0], own)
 		return
 	}
-	kafkas, volume := holding(kafkasData), slices.IndexFunc(places, x.onVolume)
+	kafkas, volume := holding(kafkaData), slices.IndexFunc(places, x.onVolume)
 	switch {
 	case len(own) > 1 && own[0] != ImageData:
 		x.refuse(key, fmt.Sprintf("both %s and %s hold a broker's data; name the right one in KAFKA_LOG_DIRS", own[0], own[1]))
 	case len(own) > 0:
 		x.set(key, own[0], imageOrigin)
 	case len(kafkas) > 0:
-		x.refuse(key, kafkas[0]+notKafkas)
+		x.refuse(key, kafkas[0]+kafkaDataMessage)
 	default:
 		x.set(key, places[max(volume, 0)], imageOrigin)
 		x.refuseMovedVolume(key, places[max(volume, 0)])
 	}
 }
 
-const notKafkas = " holds the data of Apache Kafka, which Holdfast cannot open; nothing was changed. Mount a new volume in " +
+const kafkaDataMessage = " holds the data of Apache Kafka, which Holdfast cannot open; nothing was changed. Mount a new volume in " +
 	"its place, and copy the topics that you need from a running Kafka with `holdfast mirror create`"
 
 // checkDirectory records an error if the explicitly configured data directory `dir` holds Kafka's data, or is empty
 // while Holdfast's data is elsewhere. `own` lists the standard locations that hold Holdfast's data.
 func (x *script) checkDirectory(key, dir string, own []string) {
 	switch c := x.contentOf(dir); {
-	case c == kafkasData:
-		x.refuse(key, clip(dir)+notKafkas)
+	case c == kafkaData:
+		x.refuse(key, clip(dir)+kafkaDataMessage)
 	case c == noData && len(own) > 0:
 		x.refuse(key, fmt.Sprintf(
 			"%s is empty, and a broker's data is in %s; name that directory, or unmount it to start without its records",

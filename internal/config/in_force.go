@@ -34,7 +34,7 @@ func (d InvalidSetting) String() string {
 
 // safestValues replace stored values that do not parse. Falling back to the configuration file or the built-in
 // default could give a weaker guarantee than the operator intended.
-var strictest = map[string]string{
+var safestValues = map[string]string{
 	"acks.policy": "upgrade", "durability": "fsync", "delete.topic.enable": "false", SecurityModeKey: SecurityEnforce,
 	ReplaceAfterKey: "-1", SlowBrokerKey: "0", IDExpirationKey: "2147483647", ArchiveHistoryKey: "31536000000",
 }
@@ -45,8 +45,8 @@ var strictest = map[string]string{
 func (b *Broker) InForce(cluster, own map[string]string) *Broker {
 	l := b.layers
 	var ofCluster, ofOwn []InvalidSetting
-	l.cluster, ofCluster = usable(cluster)
-	l.own, ofOwn = usable(own)
+	l.cluster, ofCluster = validDynamicSettings(cluster)
+	l.own, ofOwn = validDynamicSettings(own)
 	doubts := slices.Concat(ofCluster, ofOwn)
 	next, errs := assemble(l)
 	if len(errs) > 0 {
@@ -55,7 +55,7 @@ func (b *Broker) InForce(cluster, own map[string]string) *Broker {
 	next.doubts = doubts
 	// The value was validated above, and an unset value parses as false.
 	if paused, _ := ParseValue(Bool, l.cluster[DeletionPausedKey]); paused.Bool {
-		return next.Holding("deletion.paused=true is set; `holdfast cluster config set --delete deletion.paused` ends the pause")
+		return next.WithDeletionPaused("deletion.paused=true is set; `holdfast cluster config set --delete deletion.paused` ends the pause")
 	}
 	if next.holdsOffsets() {
 		next.OffsetsRetention = Unbounded
@@ -65,7 +65,7 @@ func (b *Broker) InForce(cluster, own map[string]string) *Broker {
 
 // validDynamicSettings splits dynamic broker settings into valid and invalid settings. An invalid setting that is
 // listed in safestValues also appears in `valid`, with that safe value.
-func usable(settings map[string]string) (valid map[string]string, doubts []InvalidSetting) {
+func validDynamicSettings(settings map[string]string) (valid map[string]string, doubts []InvalidSetting) {
 	valid = make(map[string]string, len(settings))
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		refused, invalid := errors.AsType[*ValueError](ValidateBroker(map[string]string{name: settings[name]}))
@@ -74,7 +74,7 @@ func usable(settings map[string]string) (valid map[string]string, doubts []Inval
 			continue
 		}
 		doubts = append(doubts, InvalidSetting{Err: refused, defaultOf: topicKeyOf(name).Name})
-		if text, ok := strictest[name]; ok {
+		if text, ok := safestValues[name]; ok {
 			valid[name] = text
 		}
 	}
@@ -94,7 +94,7 @@ func topicKeyOf(name string) Key {
 
 // WithDeletionPaused returns a copy of b in which retention, compaction and the expiry of committed offsets are
 // paused for the reason `why`. If deletion is already paused, it returns b with the original reason.
-func (b *Broker) Holding(why string) *Broker {
+func (b *Broker) WithDeletionPaused(why string) *Broker {
 	if b.held != "" {
 		return b
 	}
@@ -104,7 +104,7 @@ func (b *Broker) Holding(why string) *Broker {
 }
 
 // DeletionPauseReason returns the reason passed to WithDeletionPaused, or "" if there was no such call.
-func (b *Broker) Held() string { return b.held }
+func (b *Broker) DeletionPauseReason() string { return b.held }
 
 // InvalidSettings returns the dynamic broker settings that InForce could not apply.
 func (b *Broker) InvalidSettings() []InvalidSetting { return b.doubts }
@@ -119,14 +119,14 @@ func (b *Broker) TopicInForce(overrides map[string]string) (Topic, []InvalidSett
 		return !d.Resolved && !overridden
 	}
 	if b.held != "" || slices.ContainsFunc(doubts, applies) || slices.ContainsFunc(b.doubts, applies) {
-		t.hold()
+		t.pauseDeletion()
 	}
 	return t, doubts
 }
 
 // pauseDeletion makes every retention limit and compaction lag of the topic unlimited. It leaves cleanup.policy
 // unchanged, because the policy also decides which records the topic accepts.
-func (t *Topic) hold() {
+func (t *Topic) pauseDeletion() {
 	t.RetentionMs, t.RetentionBytes, t.GroupsMaxMs = -1, -1, -1
 	t.MinCompactionLagMs, t.MaxCompactionLagMs, t.DeleteRetentionMs = math.MaxInt64, math.MaxInt64, math.MaxInt64
 }

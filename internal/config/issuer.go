@@ -15,7 +15,7 @@ func TruststoreOf(options map[string]string) Truststore {
 
 // issuerTruststore returns the truststore for the identity provider, as configured in the listener's
 // sasl.jaas.config for OAUTHBEARER.
-func (l layers) providerAuthorities(on Listener) Truststore {
+func (l layers) issuerTruststore(on Listener) Truststore {
 	name, text := l.forMechanism(on.Name, kafka.OAuthBearer, "sasl.jaas.config")
 	m, err := parseJAAS(text)
 	// layers.passwords has already rejected a malformed JAAS line.

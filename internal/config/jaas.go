@@ -32,7 +32,7 @@ func parseJAAS(text string) (m loginModule, err error) {
 	if m, err = p.module(); err != nil {
 		return m, err
 	}
-	if p.space(); p.rest != "" {
+	if p.skipSpace(); p.rest != "" {
 		return m, errors.New("there is more than one login module; only one is allowed")
 	}
 	return m, nil
@@ -43,7 +43,7 @@ func parseJAAS(text string) (m loginModule, err error) {
 func parseJAASFile(text string) (map[string][]loginModule, error) {
 	p := jaasReader{rest: strings.TrimPrefix(text, "\ufeff"), text: text, file: true}
 	sections := map[string][]loginModule{}
-	for p.space(); p.rest != ""; p.space() {
+	for p.skipSpace(); p.rest != ""; p.skipSpace() {
 		name, err := p.word("the name of a section")
 		if err != nil {
 			return nil, err
@@ -124,7 +124,7 @@ func (p *jaasReader) fail(want string) error {
 // properties file.
 var filler = regexp.MustCompile(`^(//[^\n]*|(?s:/\*.*?\*/)|\\(\s|[nrt]|$))`)
 
-func (p *jaasReader) space() {
+func (p *jaasReader) skipSpace() {
 	for {
 		p.rest = strings.TrimLeftFunc(p.rest, unicode.IsSpace)
 		skipped := filler.FindString(p.rest)
@@ -136,7 +136,7 @@ func (p *jaasReader) space() {
 }
 
 func (p *jaasReader) take(c byte) bool {
-	p.space()
+	p.skipSpace()
 	if p.rest == "" || p.rest[0] != c {
 		return false
 	}
@@ -146,7 +146,7 @@ func (p *jaasReader) take(c byte) bool {
 
 // word reads the next bare word or quoted string. `want` describes the expected token for the error message.
 func (p *jaasReader) word(want string) (string, error) {
-	p.space()
+	p.skipSpace()
 	if p.rest != "" && (p.rest[0] == '"' || p.rest[0] == '\'') {
 		return p.quoted(p.rest[0])
 	}

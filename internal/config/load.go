@@ -61,7 +61,7 @@ func load(s Sources, env []string) (*Broker, []Warning, error) {
 	}
 	warnings = append(warnings, dropUnusable(static, origins)...)
 	l := layers{static: static, host: s.Hostname}
-	said := writtenIn(file, FromEnv(env), s.Flags)
+	said := mergeRaw(file, FromEnv(env), s.Flags)
 	script := runScript(l, origins, s, env, said)
 	if warnings = append(warnings, script.warnings...); len(script.refused) > 0 { // the settings would be judged with gaps
 		return nil, warnings, joinRefusals(script.refused, origins)
@@ -71,17 +71,17 @@ func load(s Sources, env []string) (*Broker, []Warning, error) {
 		refused = b.checkAdmission(origins)
 	}
 	misread, taken := checkPaths(static, s.Holds)
-	refused, warnings = append(refused, misread...), slices.Concat(warnings, taken, l.idleListenerSettings(origins))
+	refused, warnings = append(refused, misread...), slices.Concat(warnings, taken, l.unusedListenerSettings(origins))
 	if len(refused) == 0 {
-		b.SuggestOthers = suggestingOthers(said)
-		b.Container = script.made
+		b.SuggestOthers = multiBrokerKeys(said)
+		b.Container = script.container
 		return b, append(warnings, remarks...), nil
 	}
 	for _, e := range refused {
 		e.explain(static[e.Key])
-		e.spellVariables(origins[e.Key])
+		e.addVariableHints(origins[e.Key])
 		if p, ok := resolved[e.Key]; ok {
-			p.hideIn(e)
+			p.redact(e)
 		}
 	}
 	return nil, warnings, joinRefusals(refused, origins)
@@ -117,7 +117,7 @@ func merge(s Sources) (static map[string]string, warnings []Warning, origins map
 				warned[set.Key] = true
 				warnings = append(warnings, Warning{Key: set.Key, Origin: set.Origin, Text: c.Warning})
 			}
-			if c.Fate == Accepted || (c.Fate == Ignored && c.Known) || isListenersLimit(set.Key) {
+			if c.Fate == Accepted || (c.Fate == Ignored && c.Known) || isListenerLimitKey(set.Key) {
 				static[set.Key], origins[set.Key] = set.Value, set.Origin
 			}
 		}
@@ -169,15 +169,15 @@ func rowOf(name string) (k Key, ok bool) {
 	if k, ok = brokerIndex.find(name); ok {
 		return k, true
 	}
-	if _, k, ok = ofListener(name); ok {
+	if _, k, ok = parseListenerKey(name); ok {
 		return k, true
 	}
-	return ofMechanism(name)
+	return mechanismKey(name)
 }
 
 // Classify tells what becomes of a broker setting. It does not check the value.
 func Classify(s Setting) Classified {
-	if isOfProvider(s.Key) {
+	if isProviderKey(s.Key) {
 		return Classified{Sensitive: !strings.HasSuffix(s.Key, ".class")}
 	}
 	if _, k, ok := storeRow(s.Key); ok {
@@ -190,10 +190,10 @@ func Classify(s Setting) Classified {
 		return Classified{Fate: Ignored, Sensitive: true, Warning: why}
 	}
 	if k, ok := rowOf(s.Key); ok {
-		if isForNobody(s.Key) {
+		if isBrokerClientJAAS(s.Key) {
 			k.Ignored = "name the mechanism: listener.name.LISTENER.plain.sasl.jaas.config"
 		}
-		if why := k.capping(s.Value); why != "" {
+		if why := k.capNotice(s.Value); why != "" {
 			return Classified{Fate: Ignored, Known: true, Sensitive: k.Sensitive, Warning: why} // only the excess is ignored
 		}
 		if k.Ignored == "" {
@@ -207,7 +207,7 @@ func Classify(s Setting) Classified {
 		}
 	}
 	c := Classified{Fate: Unknown, Sensitive: true, Warning: "unknown setting, ignored"}
-	if cause, called := notOfBrokers(s.Key); cause != "" {
+	if cause, called := topicKeyHint(s.Key); cause != "" {
 		c.Nearest, c.Warning = called, cause+"; ignored"
 	} else if now, ok := removed[s.Key]; ok {
 		c.Nearest = now

@@ -35,7 +35,7 @@ type Tokens struct {
 	Refresh   time.Duration
 	// Truststore holds the CAs for verifying the server of the JSON Web Key Set. The zero value selects the
 	// system's CAs.
-	Authorities Truststore
+	Truststore Truststore
 }
 
 // Passwords maps user names to passwords. Formatting the map with fmt does not reveal the passwords.
@@ -63,7 +63,7 @@ func cutMechanism(name string) (rest, mechanism string) {
 
 // mechanismKey returns the definition of SETTING for a name of the form MECHANISM.SETTING, which applies to that
 // SASL mechanism on all listeners.
-func ofMechanism(name string) (k Key, ok bool) {
+func mechanismKey(name string) (k Key, ok bool) {
 	mechanism, rest, _ := strings.Cut(name, ".")
 	if !isMechanism(mechanism) {
 		return Key{}, false
@@ -74,7 +74,7 @@ func ofMechanism(name string) (k Key, ok bool) {
 
 // isBrokerClientJAAS reports whether `name` is a sasl.jaas.config key without a mechanism prefix. Such a key
 // configures the broker as a SASL client, which a Holdfast broker never is, so the key has no effect.
-func isForNobody(name string) bool {
+func isBrokerClientJAAS(name string) bool {
 	rest, ok := strings.CutSuffix(name, "sasl.jaas.config")
 	_, mechanism := cutMechanism("." + strings.TrimSuffix(rest, "."))
 	return ok && mechanism == ""
@@ -148,7 +148,7 @@ func (l layers) login(on Listener) (Login, *ValueError) {
 		FailureDelay: millis(min(max(value("", "connection.failed.authentication.delay.ms").Int, 0), failureDelayMax))}
 	for _, m := range value("", "sasl.enabled.mechanisms").List {
 		m = strings.ToUpper(m)
-		if err := l.allow(on, m); err != nil {
+		if err := l.checkMechanism(on, m); err != nil {
 			return login, err
 		}
 		login.Mechanisms = append(login.Mechanisms, m)
@@ -166,7 +166,7 @@ func (l layers) login(on Listener) (Login, *ValueError) {
 				Issuer:    value(m, "sasl.oauthbearer.expected.issuer").Text, UserClaim: value(m, "sasl.oauthbearer.sub.claim.name").Text,
 				Skew:    time.Duration(min(max(value(m, "sasl.oauthbearer.clock.skew.seconds").Int, 0), tokenSkewMax)) * time.Second,
 				Refresh: max(millis(value(m, "sasl.oauthbearer.jwks.endpoint.refresh.ms").Int), time.Minute)}
-			login.Tokens.Authorities = l.providerAuthorities(on)
+			login.Tokens.Truststore = l.issuerTruststore(on)
 			// Default to the largest message size, because a token may list thousands of groups.
 			if !l.isSetFor(on.Name, "sasl.server.max.receive.size") {
 				login.MessageMax = loginMessageMax
@@ -185,7 +185,7 @@ func (l layers) login(on Listener) (Login, *ValueError) {
 
 // checkMechanism returns an error if the SASL mechanism is unsupported, has a custom callback handler class, or
 // would send passwords unencrypted without the operator's explicit consent.
-func (l layers) allow(on Listener, mechanism string) *ValueError {
+func (l layers) checkMechanism(on Listener, mechanism string) *ValueError {
 	name, text := l.forMechanism(on.Name, "", "sasl.enabled.mechanisms")
 	refuse := func(cause string) *ValueError { return &ValueError{Key: name, Value: clip(text), Cause: cause} }
 	switch {
@@ -194,7 +194,7 @@ func (l layers) allow(on Listener, mechanism string) *ValueError {
 	case !slices.Contains(kafka.Mechanisms(), mechanism):
 		return refuse(fmt.Sprintf("unknown mechanism %q; expected %s", clip(mechanism), strings.Join(kafka.Mechanisms(), ", ")))
 	}
-	accepted, err := l.valueFor(on.Name, mechanism, plainInClear)
+	accepted, err := l.valueFor(on.Name, mechanism, plainWithoutTLSKey)
 	if err != nil {
 		return err
 	}
@@ -203,7 +203,7 @@ func (l layers) allow(on Listener, mechanism string) *ValueError {
 			"SASL_SSL or SCRAM, or accept it with sasl.plain.without.encryption=true", on.Name))
 	}
 	name, text = l.forMechanism(on.Name, mechanism, "sasl.server.callback.handler.class")
-	if !isKafkas(text, handlers[mechanism]) {
+	if !isBuiltInClass(text, handlers[mechanism]) {
 		return &ValueError{Key: name, Value: clip(text), Cause: "classes of Java cannot be loaded; remove the setting, and create the " +
 			"users with `holdfast user create`"}
 	}
@@ -230,7 +230,7 @@ func (l layers) passwords(on Listener, mechanism string) (Passwords, *ValueError
 	if err != nil {
 		return nil, &ValueError{Key: name, Cause: err.Error()}
 	}
-	if m.class == "" || !isKafkas(m.class, modules[mechanism]) {
+	if m.class == "" || !isBuiltInClass(m.class, modules[mechanism]) {
 		return nil, &ValueError{Key: name, Cause: fmt.Sprintf("login module %q cannot be loaded; for %s only %s is known",
 			clip(m.class), mechanism, modules[mechanism])}
 	}

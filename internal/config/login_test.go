@@ -53,10 +53,10 @@ func TestLogin_Provider(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if a := b.Login("A"); a.Tokens.Authorities != (config.Truststore{Location: "/id.p12", Password: "hush"}) || a.MessageMax != 512<<10 {
+	if a := b.Login("A"); a.Tokens.Truststore != (config.Truststore{Location: "/id.p12", Password: "hush"}) || a.MessageMax != 512<<10 {
 		t.Errorf("%+v", a)
 	}
-	if other := b.Login("B"); !other.Tokens.Authorities.IsZero() || other.MessageMax != 64<<10 {
+	if other := b.Login("B"); !other.Tokens.Truststore.IsZero() || other.MessageMax != 64<<10 {
 		t.Errorf("%+v", other)
 	}
 }

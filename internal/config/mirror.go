@@ -98,7 +98,7 @@ func (b *Broker) fillLinks() (refused []*ValueError) {
 // mirroredSettings lists the topic settings that a mirror copies from its source topic. Each value is the fallback
 // if the source reports no valid value, chosen to retain the most data. A nil value means that the cluster's
 // default is used, because the setting deletes nothing.
-var followed = map[string]*string{
+var mirroredSettings = map[string]*string{
 	"cleanup.policy": new(""), "retention.ms": new("-1"), "retention.bytes": new("-1"),
 	"delete.retention.ms": new(maxLong), "min.compaction.lag.ms": new(maxLong), "max.compaction.lag.ms": new(maxLong),
 	"message.timestamp.before.max.ms": new(maxLong), "message.timestamp.after.max.ms": new(maxLong),
@@ -108,8 +108,8 @@ var followed = map[string]*string{
 
 // MirroredKeys returns the keys of the topic settings that a mirror takes only from its source topic. If `standby`
 // is true, the keys include retention.groups and retention.groups.max.ms.
-func FollowedKeys(standby bool) []string {
-	keys := slices.Sorted(maps.Keys(followed))
+func MirroredKeys(standby bool) []string {
+	keys := slices.Sorted(maps.Keys(mirroredSettings))
 	if standby {
 		keys = append(keys, GroupsKey, GroupsMaxKey)
 	}
@@ -118,15 +118,15 @@ func FollowedKeys(standby bool) []string {
 
 // MirrorSettings returns the topic overrides for a mirror whose source topic has the effective settings `ofSource`.
 // Keys that are absent from the result must be left unset on the mirror.
-func Followed(ofSource map[string]string, standby bool) map[string]string {
+func MirrorSettings(ofSource map[string]string, standby bool) map[string]string {
 	settings := map[string]string{}
-	for _, key := range FollowedKeys(standby) {
+	for _, key := range MirroredKeys(standby) {
 		value, stated := ofSource[key]
 		switch {
 		case stated && ValidateTopic(map[string]string{key: value}) == nil && (value != "" || key == "cleanup.policy"):
 			settings[key] = value
-		case followed[key] != nil:
-			settings[key] = *followed[key]
+		case mirroredSettings[key] != nil:
+			settings[key] = *mirroredSettings[key]
 		}
 	}
 	if ValidateTopic(settings) != nil { // The only possible conflict is between the minimum and the maximum compaction lag.

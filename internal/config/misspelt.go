@@ -17,38 +17,38 @@ import (
 
 // intendedSetting is the listener, SASL mechanism and setting that a misspelt per-listener key was meant to
 // configure.
-type meant struct {
+type intendedSetting struct {
 	on        Listener
 	mechanism string // Empty means all mechanisms of the listener.
 	setting   string
 }
 
 // key returns the correctly spelt key of the setting.
-func (m meant) key() string {
+func (m intendedSetting) key() string {
 	words := slices.DeleteFunc([]string{m.on.Name, m.mechanism, m.setting}, func(word string) bool { return word == "" })
 	return listenerPrefix + strings.ToLower(strings.Join(words, "."))
 }
 
 // intendedBy returns the per-listener setting that `key` was probably meant to be. It first looks for a listener
 // whose name differs only in case, and then also treats "_", "-" and "." as equal.
-func meantBy(key string, listeners []Listener) (meant, bool) {
-	_, k, ok := ofListener(key)
-	if isListenersLimit(key) {
+func intendedBy(key string, listeners []Listener) (intendedSetting, bool) {
+	_, k, ok := parseListenerKey(key)
+	if isListenerLimitKey(key) {
 		k, ok = Key{Name: "max.connections"}, true
 	}
 	if !ok {
-		return meant{}, false
+		return intendedSetting{}, false
 	}
 	for _, loosely := range []*strings.Replacer{strings.NewReplacer(), strings.NewReplacer("_", ".", "-", ".")} {
 		for _, on := range listeners {
 			for _, mechanism := range append([]string{""}, kafka.Mechanisms()...) {
-				if m := (meant{on, mechanism, k.Name}); strings.EqualFold(loosely.Replace(m.key()), loosely.Replace(key)) {
+				if m := (intendedSetting{on, mechanism, k.Name}); strings.EqualFold(loosely.Replace(m.key()), loosely.Replace(key)) {
 					return m, true
 				}
 			}
 		}
 	}
-	return meant{}, false
+	return intendedSetting{}, false
 }
 
 // misspeltForListeners returns an error for each misspelt per-listener setting that, if ignored, would admit more
@@ -56,7 +56,7 @@ func meantBy(key string, listeners []Listener) (meant, bool) {
 func (b *Broker) misspeltForListeners(origins map[string]string) (refused []*ValueError) {
 	static := b.layers.static
 	for _, key := range slices.Sorted(maps.Keys(static)) {
-		m, ok := meantBy(key, b.Listeners)
+		m, ok := intendedBy(key, b.Listeners)
 		if !ok {
 			continue
 		}
@@ -70,12 +70,12 @@ func (b *Broker) misspeltForListeners(origins map[string]string) (refused []*Val
 
 // admitsMore reports whether the listener, as configured, admits a client that the intended `value` would reject or
 // would map to another principal.
-func (m meant) admitsMore(b *Broker, value string) bool {
+func (m intendedSetting) admitsMore(b *Broker, value string) bool {
 	switch {
 	case m.setting == "max.connections":
 		return isZero(value)
 	case m.setting == principalKey:
-		return !isKafkas(value, "DefaultKafkaPrincipalBuilder")
+		return !isBuiltInClass(value, "DefaultKafkaPrincipalBuilder")
 	case strings.HasPrefix(m.setting, "ssl."):
 		has, _ := b.layers.forListener(m.on.Name, m.setting)
 		return m.on.TLS != nil && tlsAdmitsMore(m.on.TLS, m.setting, has, value)
@@ -109,9 +109,9 @@ func loginAdmitsMore(mechanism, setting, has, value string) bool {
 		wanted, err := strconv.ParseInt(value, 10, 64)
 		return err != nil || wanted > 0 && (is <= 0 || is > wanted)
 	case "sasl.server.callback.handler.class":
-		return !isKafkas(value, handlers[mechanism])
+		return !isBuiltInClass(value, handlers[mechanism])
 	case validatorKey:
-		return mechanism == kafka.OAuthBearer && !isKafkas(value, "DefaultJwtValidator", "BrokerJwtValidator")
+		return mechanism == kafka.OAuthBearer && !isBuiltInClass(value, "DefaultJwtValidator", "BrokerJwtValidator")
 	case "sasl.oauthbearer.expected.audience":
 		return mechanism == kafka.OAuthBearer && !isWithin(splitList(has), splitList(value))
 	case "sasl.oauthbearer.jwks.endpoint.url", "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.sub.claim.name":

@@ -88,7 +88,7 @@ func policyOf(settings map[string]string, name string) (text string, set bool) {
 
 // StaticPolicy returns the values of PolicyKeys that are set by flags, environment variables or the configuration
 // file.
-func (b *Broker) Stated() map[string]string { return PolicyIn(b.layers.static) }
+func (b *Broker) StaticPolicy() map[string]string { return PolicyIn(b.layers.static) }
 
 // BuiltIn returns the built-in default of one of PolicyKeys. It returns "" for min.insync.replicas, whose default
 // is derived.
@@ -127,7 +127,7 @@ func minutesOf(n int64) time.Duration { return millis(n * 60_000) }
 
 // usesAgreedPolicy reports whether the default of the topic setting k comes from the cluster-wide policy rather
 // than from this broker's own configuration.
-func (l layers) agrees(k Key) bool {
+func (l layers) usesAgreedPolicy(k Key) bool {
 	return l.agreed != nil && len(k.Broker) > 0 && IsPolicy(k.Broker[0].Name)
 }
 
@@ -143,7 +143,7 @@ const (
 
 // agreedOverride returns the cluster-wide value of a policy setting if that value differs from this broker's own
 // configuration. `derived` is the min.insync.replicas to show if the cluster has no explicit value.
-func (b *Broker) outranking(name, derived string) (c Competing, found bool) {
+func (b *Broker) agreedOverride(name, derived string) (c Competing, found bool) {
 	if b == nil || b.layers.agreed == nil || !IsPolicy(name) {
 		return c, false
 	}
@@ -175,11 +175,11 @@ func (b *Broker) withAgreed(name, derived string, competing []Competing) []Compe
 	if b.layers.agreed == nil || !IsPolicy(name) {
 		return competing
 	}
-	if c, found := b.outranking(name, derived); found {
+	if c, found := b.agreedOverride(name, derived); found {
 		c.Name = AgreedPrefix + name
 		competing = slices.Insert(competing, 0, c)
 	}
-	inFile, set := b.Stated()[name]
+	inFile, set := b.StaticPolicy()[name]
 	if !set {
 		inFile = BuiltIn(name)
 	}

@@ -36,25 +36,25 @@ type providers struct {
 
 // resolvedSetting records the original text of a setting whose placeholders were replaced, so that errors can hide
 // the substituted values.
-type provided struct {
+type resolvedSetting struct {
 	written string
 	parts   []string // the values that replaced the placeholders
 }
 
-func isOfProvider(key string) bool { return strings.HasPrefix(key, providersKey+".") }
+func isProviderKey(key string) bool { return strings.HasPrefix(key, providersKey+".") }
 
 // resolveProviders replaces the placeholders in `static` in place. It returns the affected settings by key, and an
 // error for each setting that cannot be resolved.
-func resolveProviders(static map[string]string, s Sources) (map[string]provided, []*ValueError) {
+func resolveProviders(static map[string]string, s Sources) (map[string]resolvedSetting, []*ValueError) {
 	p := providers{settings: static, env: s.Env, read: s.ReadFile}
 	if refused := p.check(); refused != nil {
 		return nil, refused
 	}
-	done := map[string]provided{}
+	done := map[string]resolvedSetting{}
 	var refused []*ValueError
 	for _, key := range slices.Sorted(maps.Keys(static)) {
 		written := static[key]
-		if !placeholder.MatchString(written) || isOfProvider(key) || isNeverRead(key) {
+		if !placeholder.MatchString(written) || isProviderKey(key) || isNeverRead(key) {
 			continue
 		}
 		text, parts, err := p.resolve(written)
@@ -62,7 +62,7 @@ func resolveProviders(static map[string]string, s Sources) (map[string]provided,
 			refused = append(refused, &ValueError{Key: key, Cause: err.Error()})
 			continue
 		}
-		static[key], done[key] = text, provided{written: written, parts: parts}
+		static[key], done[key] = text, resolvedSetting{written: written, parts: parts}
 	}
 	return done, refused
 }
@@ -71,7 +71,7 @@ func resolveProviders(static map[string]string, s Sources) (map[string]provided,
 // setting are left unresolved, so that no secret is fetched only to appear in DescribeConfigs.
 func isNeverRead(key string) bool {
 	k, _ := rowOf(key)
-	return isForNobody(key) || k.Ignored != "" && (k.Type == Password || k.Type == String && strings.HasPrefix(k.Name, "sasl."))
+	return isBrokerClientJAAS(key) || k.Ignored != "" && (k.Type == Password || k.Type == String && strings.HasPrefix(k.Name, "sasl."))
 }
 
 // ResolveClient returns the client properties in s.File, with placeholders replaced in the keys that `wanted`
@@ -226,7 +226,7 @@ func (p providers) fromEnvironment(name, at, variable string) (string, error) {
 
 // redact removes from the error `e` all text that came from a config provider. A placeholder on the wrong line can
 // put a password into a setting whose value errors normally show.
-func (p provided) hideIn(e *ValueError) {
+func (p resolvedSetting) redact(e *ValueError) {
 	if e.Value != "" {
 		e.Value = clip(p.written)
 	}

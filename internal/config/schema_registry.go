@@ -56,7 +56,7 @@ func whyNoRegistry(s Setting) string {
 		return ""
 	}
 	if _, refusal := parseRegistryURLs(s.Value); refusal != nil {
-		return refusal.Cause + passedOver
+		return refusal.Cause + ignoredSuffix
 	}
 	return ""
 }

@@ -24,9 +24,9 @@ type script struct {
 	variables map[string]string
 	used      map[string]bool // the environment variables that have been read
 
-	made     Container
-	warnings []Warning
-	refused  []*ValueError
+	container Container
+	warnings  []Warning
+	refused   []*ValueError
 }
 
 // Container holds configuration from a container's environment variables that no broker setting can express. It is
@@ -42,7 +42,7 @@ type Container struct {
 	// only in that image.
 	Compat bool
 	// Topics lists the topics to create at startup if they do not exist.
-	Topics []FirstTopic
+	Topics []StartupTopic
 	// Secret is the shared broker secret, in the format of broker.secret.file. It is empty unless an environment
 	// variable supplies the secret.
 	Secret string
@@ -58,14 +58,14 @@ var scriptVariable = regexp.MustCompile(`^KAFKA_(SSL_(KEY|TRUST)STORE_FILENAME|S
 
 // runScript adds to the merged settings in `l` the settings that the startup scripts of Kafka's images would derive
 // from the environment `env`.
-func runScript(l layers, origins map[string]string, s Sources, env []string, w written) *script {
+func runScript(l layers, origins map[string]string, s Sources, env []string, w rawSettings) *script {
 	x := &script{settings: l, origins: origins, sources: s, variables: map[string]string{}, used: map[string]bool{},
-		made: Container{ScramUsers: map[string]Passwords{}, SecondAddresses: map[string]Endpoint{}}}
+		container: Container{ScramUsers: map[string]Passwords{}, SecondAddresses: map[string]Endpoint{}}}
 	for _, line := range env {
 		name, value, _ := strings.Cut(line, "=")
 		x.variables[name] = value
 	}
-	x.nameCluster()
+	x.deriveClusterID()
 	x.chooseDirectory()
 	if isCompat(s.File) {
 		x.runCompat(w)
@@ -73,15 +73,15 @@ func runScript(l layers, origins map[string]string, s Sources, env []string, w w
 	x.deriveListeners()
 	for _, on := range l.declaredListeners() {
 		if on.Protocol == "SSL" || on.Protocol == "SASL_SSL" {
-			x.encrypt(on)
+			x.configureTLS(on)
 		}
 		if on.Login() {
-			x.admitUsers(on)
+			x.configureUsers(on)
 			x.acceptPlain(on)
 		}
 	}
-	x.sayUnused()
-	x.sayBackslashes()
+	x.warnUnused()
+	x.warnBackslashes()
 	return x
 }
 
@@ -168,7 +168,7 @@ func (x *script) warn(key, text string) {
 // deriveClusterID hashes a cluster id such as "my-cluster" from an environment variable into a UUID, because Kafka
 // accepts any string there. The id is stored in data directories and compared at every start, so the derivation
 // must never change.
-func (x *script) nameCluster() {
+func (x *script) deriveClusterID() {
 	const key = "cluster.id"
 	name := strings.TrimSpace(x.settings.static[key])
 	if id, err := kafka.ParseUUID(name); name == "" || err == nil && !id.IsZero() {
@@ -184,10 +184,10 @@ func (x *script) nameCluster() {
 
 // ignoredSuffix ends the warning about an ignored variable or setting that is important enough for a separate log
 // line.
-const passedOver = "; ignored"
+const ignoredSuffix = "; ignored"
 
 // warnUnused adds a warning for each startup script variable that is set but was never read.
-func (x *script) sayUnused() {
+func (x *script) warnUnused() {
 	for _, name := range slices.Sorted(maps.Keys(x.variables)) {
 		if x.used[name] || x.variables[name] == "" || !scriptVariable.MatchString(name) {
 			continue
@@ -195,10 +195,10 @@ func (x *script) sayUnused() {
 		why := ""
 		switch {
 		case strings.HasSuffix(name, "_COMMAND"):
-			x.warn(name, "no command is run here; set "+strings.TrimSuffix(name, "_COMMAND")+" to its result"+passedOver)
+			x.warn(name, "no command is run here; set "+strings.TrimSuffix(name, "_COMMAND")+" to its result"+ignoredSuffix)
 		case strings.HasPrefix(name, "KAFKA_CLIENT_USERS"):
 			x.warn(name, "nobody has to log in, because no listener has the protocol SASL_PLAINTEXT or SASL_SSL with PLAIN or SCRAM"+
-				passedOver)
+				ignoredSuffix)
 		case name == "KAFKA_ENABLE_KRAFT" || name == "KAFKA_CLIENT_LISTENER_NAME":
 			why = noJVM
 		case strings.HasPrefix(name, "KAFKA_CONTROLLER_") || strings.HasPrefix(name, "KAFKA_INTER_BROKER_"):
@@ -210,7 +210,7 @@ func (x *script) sayUnused() {
 
 // warnBackslashes adds a warning for each variable that contains a double backslash. Kafka's images read a double
 // backslash as a single one, and Holdfast does not.
-func (x *script) sayBackslashes() {
+func (x *script) warnBackslashes() {
 	for _, key := range slices.Sorted(maps.Keys(x.origins)) {
 		if name := x.origins[key]; strings.HasPrefix(name, "KAFKA_") && strings.Contains(x.variables[name], `\\`) &&
 			!scriptVariable.MatchString(name) {
@@ -253,7 +253,7 @@ var suggested = regexp.MustCompile(`\b([a-z][a-z.]+)=`)
 
 // addVariableHints appends to the error the environment variable names of the settings that the error suggests. It
 // does so only if the rejected setting came from an environment variable.
-func (e *ValueError) spellVariables(origin string) {
+func (e *ValueError) addVariableHints(origin string) {
 	// A backquote marks a suggested command, and commands take setting keys rather than variables.
 	if !isVariable(origin) || strings.Contains(e.Cause, "`") {
 		return

@@ -45,7 +45,7 @@ func (x *script) deriveListeners() {
 func (x *script) addSecondAddress(given named, port int) {
 	admin, _ := x.settings.forListener("", "admin.listen")
 	if x.origins["listeners"] == imageOrigin && port != 0 && port != given.at.Port && !strings.HasSuffix(admin, fmt.Sprintf(":%d", port)) {
-		x.made.SecondAddresses[given.name] = Endpoint{Host: given.at.Host, Port: port}
+		x.container.SecondAddresses[given.name] = Endpoint{Host: given.at.Host, Port: port}
 	}
 }
 

@@ -23,29 +23,29 @@ const (
 
 // configureTLS fills in the missing keystore, truststore, password and ssl.client.auth settings of a TLS listener
 // from environment variables and mounted files.
-func (x *script) encrypt(on Listener) {
+func (x *script) configureTLS(on Listener) {
 	keyless := !x.has(on, "ssl.keystore.location") && !x.has(on, "ssl.keystore.key")
-	named := keyless && x.nameStore(on, "ssl.keystore.location", "KAFKA_SSL_KEYSTORE_FILENAME")
+	named := keyless && x.setStoreFromVariable(on, "ssl.keystore.location", "KAFKA_SSL_KEYSTORE_FILENAME")
 	mounted := keyless && !named && x.findBitnamiKeys(on)
 	x.fillPassword(on, "ssl.keystore.password", "KAFKA_SSL_KEYSTORE_CREDENTIALS", named)
 	x.fillPassword(on, "ssl.key.password", "KAFKA_SSL_KEY_CREDENTIALS", named)
-	if !isHTTPDoor(on.Name) {
+	if !isHTTPListener(on.Name) {
 		x.configureClientAuth(on, mounted)
 	}
 	if x.settings.clientAuth(on) == ClientAuthNone {
 		return
 	}
 	trustless := !x.has(on, "ssl.truststore.location") && !x.has(on, "ssl.truststore.certificates")
-	named = trustless && x.nameStore(on, "ssl.truststore.location", "KAFKA_SSL_TRUSTSTORE_FILENAME")
+	named = trustless && x.setStoreFromVariable(on, "ssl.truststore.location", "KAFKA_SSL_TRUSTSTORE_FILENAME")
 	if trustless && !named {
-		x.findBitnamiAuthorities(on)
+		x.findBitnamiTruststore(on)
 	}
 	x.fillPassword(on, "ssl.truststore.password", "KAFKA_SSL_TRUSTSTORE_CREDENTIALS", named)
 }
 
 // setStoreFromVariable points the listener's keystore or truststore setting at the file that the environment
 // variable names. It reports whether the variable is set.
-func (x *script) nameStore(on Listener, setting, variable string) bool {
+func (x *script) setStoreFromVariable(on Listener, setting, variable string) bool {
 	name := x.variable(variable)
 	if name == "" {
 		return false
@@ -121,7 +121,7 @@ func (x *script) findBitnamiKeys(on Listener) bool {
 	return true
 }
 
-func (x *script) findBitnamiAuthorities(on Listener) {
+func (x *script) findBitnamiTruststore(on Listener) {
 	name := "certs/kafka.truststore.jks"
 	if x.wantsPEM() {
 		name = "certs/kafka.truststore.pem"

@@ -17,11 +17,11 @@ const usersMax = 200
 // configureUsers gives a SASL listener the users from environment variables and JAAS files. The order of precedence
 // is that of bitnami/kafka: sasl.jaas.config, Bitnami's JAAS file, Bitnami's variables, and then the JAAS file
 // named in KAFKA_OPTS.
-func (x *script) admitUsers(on Listener) {
+func (x *script) configureUsers(on Listener) {
 	if file := x.find(bitnamiFiles("kafka_jaas.conf")...); file != "" {
 		x.readJAASFile(on, file, file)
 	}
-	x.admitListed(on)
+	x.addListedUsers(on)
 	for _, variable := range []string{"KAFKA_OPTS", "EXTRA_ARGS"} {
 		if file := jaasFileIn(x.variables[variable]); file != "" {
 			x.readJAASFile(on, file, variable)
@@ -49,7 +49,7 @@ func (x *script) mechanisms(on Listener) []string {
 // lacksJAAS reports whether the listener enables the SASL mechanism but has no sasl.jaas.config for that mechanism.
 func (x *script) lacksJAAS(on Listener, mechanism string) bool {
 	name, text := x.settings.forMechanism(on.Name, mechanism, "sasl.jaas.config")
-	return slices.Contains(x.mechanisms(on), mechanism) && (text == "" || isForNobody(name))
+	return slices.Contains(x.mechanisms(on), mechanism) && (text == "" || isBrokerClientJAAS(name))
 }
 
 func (x *script) setJAAS(on Listener, mechanism string, m loginModule, origin string) {
@@ -57,7 +57,7 @@ func (x *script) setJAAS(on Listener, mechanism string, m loginModule, origin st
 }
 
 // addListedUsers lets the users in KAFKA_CLIENT_USERS authenticate on the listener with SCRAM and PLAIN.
-func (x *script) admitListed(on Listener) {
+func (x *script) addListedUsers(on Listener) {
 	if slices.Equal(x.mechanisms(on), []string{kafka.OAuthBearer}) {
 		return
 	}
@@ -67,7 +67,7 @@ func (x *script) admitListed(on Listener) {
 	}
 	x.offerPlain(on)
 	if slices.ContainsFunc(x.mechanisms(on), func(m string) bool { return m == kafka.ScramSHA256 || m == kafka.ScramSHA512 }) {
-		x.made.ScramUsers[on.Name] = users
+		x.container.ScramUsers[on.Name] = users
 	}
 	if x.lacksJAAS(on, kafka.Plain) {
 		m := loginModule{class: modules[kafka.Plain], options: map[string]string{}}
@@ -128,16 +128,16 @@ func (x *script) offerPlain(on Listener) {
 	if _, written := x.settings.static[x.keyOf(on, setting)]; written {
 		return
 	}
-	accepted, _ := x.settings.valueFor(on.Name, kafka.Plain, plainInClear) // A value that does not parse counts as false.
-	if on.Protocol == "SASL_SSL" || accepted.Bool || !x.decidedOnPlain(on) {
+	accepted, _ := x.settings.valueFor(on.Name, kafka.Plain, plainWithoutTLSKey) // A value that does not parse counts as false.
+	if on.Protocol == "SASL_SSL" || accepted.Bool || !x.hasPlainSetting(on) {
 		x.setFor(on, setting, strings.Join(append(x.mechanisms(on), kafka.Plain), ","), "KAFKA_CLIENT_USERS")
 	}
 }
 
 // hasPlainSetting reports whether sasl.plain.without.encryption is set explicitly for the listener, to either
 // value.
-func (x *script) decidedOnPlain(on Listener) bool {
-	name, _ := x.settings.forMechanism(on.Name, kafka.Plain, plainInClear)
+func (x *script) hasPlainSetting(on Listener) bool {
+	name, _ := x.settings.forMechanism(on.Name, kafka.Plain, plainWithoutTLSKey)
 	_, written := x.settings.static[name]
 	return written
 }
@@ -148,12 +148,12 @@ func (x *script) acceptPlain(on Listener) {
 	key := x.keyOf(on, "sasl.enabled.mechanisms")
 	origin := x.origins[key]
 	asked := isVariable(origin) && strings.HasPrefix(origin, "KAFKA_") && slices.Contains(x.mechanisms(on), kafka.Plain)
-	if !asked || on.Protocol != "SASL_PLAINTEXT" || x.decidedOnPlain(on) {
+	if !asked || on.Protocol != "SASL_PLAINTEXT" || x.hasPlainSetting(on) {
 		return
 	}
-	x.setFor(on, plainInClear, "true", origin)
+	x.setFor(on, plainWithoutTLSKey, "true", origin)
 	x.warn(key, "without TLS, PLAIN shows the passwords to everybody on the network; use SASL_SSL or SCRAM, or set "+
-		spelledAs(origin, plainInClear)+"=true to end this warning")
+		spelledAs(origin, plainWithoutTLSKey)+"=true to end this warning")
 }
 
 // readJAASFile takes the listener's missing sasl.jaas.config for PLAIN and OAUTHBEARER from a JAAS file. An
@@ -202,7 +202,7 @@ func (x *script) readJAASFile(on Listener, file, origin string) {
 func moduleFor(section []loginModule, mechanism string) (joined loginModule, found bool) {
 	joined = loginModule{class: modules[mechanism], options: map[string]string{}}
 	for _, m := range slices.Backward(section) {
-		if m.class != "" && isKafkas(m.class, modules[mechanism]) {
+		if m.class != "" && isBuiltInClass(m.class, modules[mechanism]) {
 			maps.Copy(joined.options, m.options)
 			found = true
 		}

@@ -36,15 +36,15 @@ var olderAuthorizers = []string{"kafka.security.authorizer.AclAuthorizer", "kafk
 
 // Access holds the broker's authorization settings.
 type Access struct {
-	Mode        string // SecurityOff, SecurityObserve or SecurityEnforce
-	SuperUsers  []kafka.Principal
-	OpenUnruled bool // AllowIfNoACL allows everyone to use a resource that has no ACL (allow.everyone.if.no.acl.found).
+	Mode         string // SecurityOff, SecurityObserve or SecurityEnforce
+	SuperUsers   []kafka.Principal
+	AllowIfNoACL bool // AllowIfNoACL allows everyone to use a resource that has no ACL (allow.everyone.if.no.acl.found).
 }
 
 var commaBetweenUsers = regexp.MustCompile(`,\s*User:`)
 
 func (b *Broker) fillAccess(v map[string]Value) []*ValueError {
-	b.Access = Access{Mode: v[SecurityModeKey].Text, OpenUnruled: v["allow.everyone.if.no.acl.found"].Bool}
+	b.Access = Access{Mode: v[SecurityModeKey].Text, AllowIfNoACL: v["allow.everyone.if.no.acl.found"].Bool}
 	strict := v["authorizer.class.name"].Text != ""
 	if b.strict = strict; strict {
 		b.Access.Mode = SecurityEnforce

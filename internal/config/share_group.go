@@ -101,7 +101,7 @@ var shareGroupTable = []Key{
 	{Name: ShareIsolationKey, Type: String, Default: "read_uncommitted", Rule: oneOf("read_committed", "read_uncommitted"),
 		Importance: Medium, Dynamic: true, Doc: "With read_committed, a share group gets no records of open or aborted transactions."},
 	{Name: ShareResetKey, Type: String, Default: "latest", Importance: Medium, Dynamic: true,
-		Rule: Rule{Text: "latest, earliest or by_duration:PnDTnHnMn.nS", Check: someShareReset},
+		Rule: Rule{Text: "latest, earliest or by_duration:PnDTnHnMn.nS", Check: checkShareReset},
 		Doc:  "Where a share group begins in a topic that it has not read before. by_duration:PT1H is an hour back."},
 	{Name: ShareRenewKey, Type: Bool, Default: "true", Importance: Medium, Dynamic: true,
 		Doc: "Whether members of a share group may renew their locks."},
@@ -123,7 +123,7 @@ type Bounded struct{ Default, Min, Max int64 }
 // effective returns the group's override of `key` clamped to the bounds, or the default if there is no valid
 // override. Clamping is needed because this broker's bounds may differ from the bounds that the controller had when
 // it accepted the value.
-func (b Bounded) of(overrides map[string]string, key string) int64 {
+func (b Bounded) effective(overrides map[string]string, key string) int64 {
 	n, err := strconv.ParseInt(overrides[key], 10, 32)
 	if err != nil {
 		return b.Default
@@ -179,15 +179,15 @@ type ShareReset struct {
 // that ResolveGroup returns.
 func (b *Broker) ShareGroupInForce(overrides map[string]string) ShareGroup {
 	s := &b.ShareGroups
-	session := millis(s.SessionMs.of(overrides, ShareSessionKey))
+	session := millis(s.SessionMs.effective(overrides, ShareSessionKey))
 	g := ShareGroup{
 		SessionTimeout:    session,
-		HeartbeatInterval: heartbeatWithin(session, millis(s.HeartbeatMs.of(overrides, ShareHeartbeatKey))),
-		LockDuration:      millis(s.LockMs.of(overrides, ShareLockKey)),
-		Backoff:           millis(shareBackoff.of(overrides, ShareBackoffKey)),
-		BackoffMax:        millis(shareBackoffMax.of(overrides, ShareBackoffMaxKey)),
-		DeliveryLimit:     int(max(s.DeliveryLimit.of(overrides, ShareDeliveryLimitKey), deliveryLimitMin)),
-		InFlightLimit:     int(min(s.InFlightLimit.of(overrides, ShareInFlightKey), inFlightLimitMax)),
+		HeartbeatInterval: heartbeatWithin(session, millis(s.HeartbeatMs.effective(overrides, ShareHeartbeatKey))),
+		LockDuration:      millis(s.LockMs.effective(overrides, ShareLockKey)),
+		Backoff:           millis(shareBackoff.effective(overrides, ShareBackoffKey)),
+		BackoffMax:        millis(shareBackoffMax.effective(overrides, ShareBackoffMaxKey)),
+		DeliveryLimit:     int(max(s.DeliveryLimit.effective(overrides, ShareDeliveryLimitKey), deliveryLimitMin)),
+		InFlightLimit:     int(min(s.InFlightLimit.effective(overrides, ShareInFlightKey), inFlightLimitMax)),
 		ReadCommitted:     overrides[ShareIsolationKey] == "read_committed",
 		Renew:             overrides[ShareRenewKey] != "false",
 		CopyRecord:        overrides[DeadLetterCopyKey] != "false",
@@ -234,7 +234,7 @@ func parseShareReset(text string) (ShareReset, error) {
 	return ShareReset{Back: 24*days + rest}, nil
 }
 
-func someShareReset(v Value) error {
+func checkShareReset(v Value) error {
 	_, err := parseShareReset(v.Text)
 	return err
 }

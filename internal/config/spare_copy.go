@@ -8,12 +8,12 @@ import (
 
 // NeedsAllReplicas reports whether a partition with several replicas and this min ISR stops accepting writes when
 // any one of its brokers stops.
-func NeedsEveryCopy(minISR, factor int) bool { return factor > 1 && minISR >= factor }
+func NeedsAllReplicas(minISR, factor int) bool { return factor > 1 && minISR >= factor }
 
 // MinISRWarning returns a warning if the min ISR requires all replicas to be in sync, and "" otherwise or for a
 // single replica. `what` names the operations that would stop during a broker restart.
 func MinISRWarning(minISR, factor int, what string) string {
-	if !NeedsEveryCopy(minISR, factor) {
+	if !NeedsAllReplicas(minISR, factor) {
 		return ""
 	}
 	return fmt.Sprintf("all %d replicas must be in sync, so %s stop whenever one of their brokers restarts; with %d replicas they go on",

@@ -56,7 +56,7 @@ const listenerPrefix = "listener.name."
 
 // parseListenerKey splits a key of the form listener.name.LISTENER[.MECHANISM].SETTING into the listener's name and
 // the definition of SETTING. Listener names may contain dots.
-func ofListener(name string) (listener string, k Key, ok bool) {
+func parseListenerKey(name string) (listener string, k Key, ok bool) {
 	rest, ok := strings.CutPrefix(name, listenerPrefix)
 	for at := 0; ok && at < len(rest); at++ {
 		if rest[at] != '.' {
@@ -127,15 +127,15 @@ func (l layers) checkListenerSettings() (refused []*ValueError) {
 }
 
 // unusedListenerSettings returns a warning for each TLS or SASL setting that applies to no listener.
-func (l layers) idleListenerSettings(origins map[string]string) (warnings []Warning) {
+func (l layers) unusedListenerSettings(origins map[string]string) (warnings []Warning) {
 	listeners := l.declaredListeners()
 	for _, name := range slices.Sorted(maps.Keys(l.static)) {
-		listener, k, ok := ofListener(name)
+		listener, k, ok := parseListenerKey(name)
 		if !ok {
 			k, ok = brokerIndex.find(name)
 		}
 		if !ok {
-			k, ok = ofMechanism(name)
+			k, ok = mechanismKey(name)
 		}
 		if !ok || !k.PerListener || Classify(Setting{Key: name, Value: l.static[name]}).Warning != "" {
 			continue
@@ -146,7 +146,7 @@ func (l layers) idleListenerSettings(origins map[string]string) (warnings []Warn
 				named, read = true, read || k.readBy(on)
 			}
 		}
-		if k.Name == plainInClear && (listener == "" || isHTTPDoor(listener)) {
+		if k.Name == plainWithoutTLSKey && (listener == "" || isHTTPListener(listener)) {
 			_, err := k.Parse(l.static[name])
 			// The admin listener accepts passwords whatever its protocol is, so this setting always applies.
 			read = read || err == nil
@@ -200,7 +200,7 @@ func (l layers) tls(listener Listener) (*TLS, *ValueError) {
 		ClientAuth: l.clientAuth(listener),
 	}
 	switch k := t.Keystore; {
-	case !isKafkas(get("ssl.engine.factory.class"), "DefaultSslEngineFactory"):
+	case !isBuiltInClass(get("ssl.engine.factory.class"), "DefaultSslEngineFactory"):
 		return refuse("ssl.engine.factory.class", "Java classes cannot be loaded; name the certificate in ssl.keystore.location")
 	case k.Location != "" && k.Key != "":
 		return refuse("ssl.keystore.key", "ssl.keystore.location names a private key as well; remove one of them")

@@ -13,9 +13,9 @@ func (x index) unknown(what, name string) *ValueError {
 	var cause string
 	switch what {
 	case "topic":
-		cause = notOfTopics(name)
+		cause = brokerKeyHint(name)
 	case "broker":
-		cause = NotOfRunningBrokers(name)
+		cause = WhyNotDynamic(name)
 	}
 	if cause == "" {
 		_, hint := x.suggest(name)
@@ -39,7 +39,7 @@ func (x index) suggest(name string) (near, hint string) {
 
 // brokerKeyHint returns the error text for a broker setting that was given for a topic, with the name of the
 // topic-level equivalent if there is one. It returns "" if `name` is not a broker setting.
-func notOfTopics(name string) string {
+func brokerKeyHint(name string) string {
 	for _, k := range topicIndex.keys {
 		i := slices.IndexFunc(k.Broker, func(s Synonym) bool { return s.Name == name })
 		switch {
@@ -57,7 +57,7 @@ func notOfTopics(name string) string {
 
 // topicKeyHint returns the error text for a topic setting that was given for a broker, and the name of the
 // broker-level equivalent if there is one. Both are empty if `name` is not a topic setting.
-func notOfBrokers(name string) (cause, called string) {
+func topicKeyHint(name string) (cause, called string) {
 	k, ok := topicIndex.find(name)
 	switch {
 	case !ok:
@@ -70,7 +70,7 @@ func notOfBrokers(name string) (cause, called string) {
 
 // WhyNotDynamic explains why a recognised setting can be neither described nor altered on a running broker. It
 // returns "" for regular broker settings and for unknown names.
-func NotOfRunningBrokers(name string) string {
+func WhyNotDynamic(name string) string {
 	if _, listed := brokerIndex.find(name); listed {
 		return ""
 	}
@@ -82,7 +82,7 @@ func NotOfRunningBrokers(name string) string {
 	case c.Fate == Accepted:
 		return inFile
 	}
-	cause, _ := notOfBrokers(name)
+	cause, _ := topicKeyHint(name)
 	if c.Fate == Ignored {
 		return cmp.Or(cause, c.Warning)
 	}

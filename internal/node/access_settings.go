@@ -20,7 +20,7 @@ func accessSettings(file *config.Broker, cluster kafka.ClusterID) map[string]str
 	digest := sha256.Sum256(fmt.Appendf(nil, "%s %q", cluster, users))
 	return map[string]string{
 		"authorizer.class.name":          strconv.FormatBool(alwaysEnforces),
-		"allow.everyone.if.no.acl.found": strconv.FormatBool(file.Access.OpenUnruled),
+		"allow.everyone.if.no.acl.found": strconv.FormatBool(file.Access.AllowIfNoACL),
 		"super.users":                    hex.EncodeToString(digest[:8]),
 	}
 }

@@ -98,7 +98,7 @@ func (n *Node) tryFirstTopics(ctx context.Context) (lacking string, err error) {
 	return lacking, nil
 }
 
-func newTopic(t config.FirstTopic) controller.NewTopic {
+func newTopic(t config.StartupTopic) controller.NewTopic {
 	topic := controller.NewTopic{Name: t.Name, Partitions: cmp.Or(t.Partitions, controller.Default),
 		ReplicationFactor: cmp.Or(t.Replicas, controller.Default)}
 	if t.Policy != "" {

@@ -24,7 +24,7 @@ func (n *Node) loginOptions(ctx context.Context) (logins.Options, error) {
 			continue
 		}
 		keys, err := jwks.New(jwks.Options{URL: t.Keys, Refresh: t.Refresh, FS: n.o.Env.FS, Net: n.o.Env.Net,
-			Clock: n.o.Env.Clock, Log: n.o.Log, Authorities: providerAuthorities(n.o.Env.FS, t.Authorities),
+			Clock: n.o.Env.Clock, Log: n.o.Log, Authorities: providerAuthorities(n.o.Env.FS, t.Truststore),
 			Proxy: http.ProxyFromEnvironment})
 		if err != nil {
 			return logins.Options{}, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url: %w", err)

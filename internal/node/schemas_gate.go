@@ -48,7 +48,7 @@ func (g schemaGate) recognise(ctx context.Context, v schemas.Visitor) (kafka.Pri
 		listener = listenerWith(c, c.Schemas.TLS, passwordMechanisms...)
 	}
 	switch {
-	case listener != "" && !v.IsEncrypted && !c.Schemas.TakesPlain && !config.IsLoopback(v.From):
+	case listener != "" && !v.IsEncrypted && !c.Schemas.AllowsCleartext && !config.IsLoopback(v.From):
 		return "", errors.New("logins are only accepted over TLS: set schema.registry.listen=https://HOST:PORT on the broker, " +
 			"or accept them with sasl.plain.without.encryption=true")
 	case listener != "":

@@ -52,7 +52,7 @@ func (x *retention) of(id kafka.TopicIDPartition) *kept {
 }
 
 func (x *retention) know(file *config.Broker, lines operator.Values) {
-	x.files[fmt.Sprint(file.Stated())] = lines
+	x.files[fmt.Sprint(file.StaticPolicy())] = lines
 }
 
 // applied updates the checker's settings from new metadata, after accounting for the time during which the previous

@@ -28,7 +28,7 @@ func (n *node) reportDefaults() {
 		return
 	}
 	n.stating = true
-	command := controller.StateDefaults{Broker: n.id, Epoch: n.epoch, Values: n.file.Stated()}
+	command := controller.StateDefaults{Broker: n.id, Epoch: n.epoch, Values: n.file.StaticPolicy()}
 	n.submit(command, func(controller.Reply, error) { n.stating = false })
 }
 

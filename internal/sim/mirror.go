@@ -97,7 +97,7 @@ func (m *mirroring) command(create controller.CreateTopics) controller.Command {
 		stated[s.Key] = *s.Value
 	}
 	m.unstated = nil
-	for _, key := range config.FollowedKeys(false) {
+	for _, key := range config.MirroredKeys(false) {
 		if !slices.ContainsFunc(t.Configs, func(s controller.Setting) bool { return s.Key == key }) {
 			m.unstated = append(m.unstated, controller.ConfigChange{Key: key, Op: controller.ConfigDelete})
 		}
@@ -115,7 +115,7 @@ func (m *mirroring) isSetUp(t *meta.Topic, configs func() []controller.Setting) 
 	}
 	var own []controller.ConfigChange
 	for _, s := range configs() {
-		if !slices.Contains(config.FollowedKeys(false), s.Key) {
+		if !slices.Contains(config.MirroredKeys(false), s.Key) {
 			own = append(own, controller.ConfigChange{Key: s.Key, Op: controller.ConfigSet, Value: s.Value})
 		}
 	}

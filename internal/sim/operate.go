@@ -149,7 +149,7 @@ func (w *World) changeFile() {
 			m.nextFile = n.nextFile
 		}
 	}
-	w.happened(otherFile, "%s, %v", n, n.nextFile.Stated())
+	w.happened(otherFile, "%s, %v", n, n.nextFile.StaticPolicy())
 	n.die(death{kind: processEnd, back: w.upTo(200 * time.Millisecond)})
 }
 

@@ -122,7 +122,7 @@ func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []str
 
 // notListed is the error for a setting that no broker has told.
 func notListed(key string) error {
-	if why := config.NotOfRunningBrokers(key); why != "" {
+	if why := config.WhyNotDynamic(key); why != "" {
 		return fmt.Errorf("the brokers do not list %s: %s", display.Clean(key), why)
 	}
 	if k, known := config.BrokerKey(key); known && k.Deprecated {

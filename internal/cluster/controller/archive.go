@@ -212,7 +212,7 @@ func ExpiryBlocker(image *meta.Image, settings *config.Broker) string {
 	case image.OpenLosses() > 0: // A restore point may hold the lost records.
 		return "a loss is open; see `holdfast loss list --open`"
 	}
-	return settings.Held()
+	return settings.DeletionPauseReason()
 }
 
 func (c ExpirePoints) decide(d *decision) (Reply, error) {

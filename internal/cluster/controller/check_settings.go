@@ -45,7 +45,7 @@ func (d *decision) checkKnown(set map[string]string) *Error {
 		if err := d.needLevel(dynamicSince[key], key); err != nil {
 			return err
 		}
-		if config.Capping(key, set[key]) != "" {
+		if config.CapWarning(key, set[key]) != "" {
 			if err := d.needLevel(meta.LevelKeepsKnown, "so high a "+key); err != nil {
 				return err
 			}
@@ -62,7 +62,7 @@ func (d *decision) checkKnown(set map[string]string) *Error {
 // withCapWarning returns `warning`, extended by a note if the setting's value is above the highest value that has
 // an effect.
 func withCapWarning(warning, key, value string) string {
-	capping := config.Capping(key, value)
+	capping := config.CapWarning(key, value)
 	if warning == "" || capping == "" {
 		return warning + capping
 	}
@@ -137,8 +137,8 @@ func (d *decision) checkBrokerSettings(r meta.Resource, before, after map[string
 		return refusedSetting(err)
 	}
 	for _, key := range slices.Sorted(maps.Keys(set)) {
-		if config.ShutsOut(key, set[key]) {
-			return refuse(kafka.ErrInvalidConfig, "%s: %s", key, config.NoShuttingOut)
+		if config.HasZeroIPLimit(key, set[key]) {
+			return refuse(kafka.ErrInvalidConfig, "%s: %s", key, config.ZeroIPLimitReason)
 		}
 	}
 	for _, key := range []string{config.SecurityModeKey, config.DeletionPausedKey, config.ReplaceAfterKey, config.MoveFillKey,

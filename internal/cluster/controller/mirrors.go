@@ -113,7 +113,7 @@ func (c CreateMirrors) create(d *decision, t SourceTopic, n *naming, result *Top
 		return nil
 	}
 	topic := NewTopic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: c.Replicas}
-	settings := config.Followed(t.Settings, phase == meta.Standby)
+	settings := config.MirrorSettings(t.Settings, phase == meta.Standby)
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
 		topic.Configs = append(topic.Configs, Setting{Key: key, Value: new(settings[key])})
 	}
@@ -198,8 +198,8 @@ func Compacts(settings map[string]string) bool {
 // WithSourceSettings returns the settings that the mirror topic has after adopting the mirrored settings of its
 // source topic.
 func WithSourceSettings(t *meta.Topic, ofSource map[string]string) map[string]string {
-	after := config.Followed(ofSource, t.Mirror.IsStandby())
-	followed := config.FollowedKeys(t.Mirror.IsStandby())
+	after := config.MirrorSettings(ofSource, t.Mirror.IsStandby())
+	followed := config.MirroredKeys(t.Mirror.IsStandby())
 	for key, value := range t.Configs {
 		if !slices.Contains(followed, key) {
 			after[key] = value
@@ -213,7 +213,7 @@ func checkMirroredSettings(t *meta.Topic, before, after map[string]string) *Erro
 	if !t.Mirror.IsCopying() {
 		return nil
 	}
-	for _, key := range config.FollowedKeys(t.Mirror.IsStandby()) {
+	for _, key := range config.MirroredKeys(t.Mirror.IsStandby()) {
 		old, was := before[key]
 		if value, is := after[key]; is != was || value != old {
 			return refuseForMirror(t, key)

@@ -48,7 +48,7 @@ func (d *decision) protects(r meta.Resource, settings map[string]string, key str
 	}
 	with := policy.Read(d.image)
 	if with.Stored == nil {
-		with = with.WithFile(d.in.Config.NodeID, d.in.Config.Stated())
+		with = with.WithFile(d.in.Config.NodeID, d.in.Config.StaticPolicy())
 		if len(with.Unreported()) > 0 { // A broker that has not reported its configuration file yet may have a weaker default.
 			return true
 		}

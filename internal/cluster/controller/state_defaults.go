@@ -16,7 +16,7 @@ import (
 type StateDefaults struct {
 	Broker kafka.BrokerID    `json:"Broker"`
 	Epoch  kafka.BrokerEpoch `json:"Epoch"`
-	Values map[string]string `json:"Values"` // Values is the result of config.Broker.Stated.
+	Values map[string]string `json:"Values"` // Values is the result of config.Broker.StaticPolicy.
 }
 
 func (c StateDefaults) decide(d *decision) (Reply, error) {
@@ -37,7 +37,7 @@ func (c StateDefaults) decide(d *decision) (Reply, error) {
 	if old := d.image.Stated(c.Broker); old == nil || !maps.Equal(old.Values, file) {
 		d.emit(&meta.StatedDefaults{Broker: c.Broker, Values: maps.Clone(file)})
 	}
-	next := policy.Read(d.image).WithFile(c.Broker, file).Settled(d.in.Config.Stated()[minISRKey])
+	next := policy.Read(d.image).WithFile(c.Broker, file).Settled(d.in.Config.StaticPolicy()[minISRKey])
 	if d.storeDefaults(next) {
 		d.applyDefaultMinISR(next.ApplyTo(d.settings()), kafka.NoBroker)
 	}

@@ -31,7 +31,7 @@ func fileOf(t testing.TB, lines ...string) *config.Broker {
 
 func (w *world) state(id int, lines ...string) {
 	w.t.Helper()
-	w.mustDo(controller.StateDefaults{Broker: kafka.BrokerID(id), Epoch: w.epoch(id), Values: fileOf(w.t, lines...).Stated()})
+	w.mustDo(controller.StateDefaults{Broker: kafka.BrokerID(id), Epoch: w.epoch(id), Values: fileOf(w.t, lines...).StaticPolicy()})
 }
 
 // policyOf is the policy of a topic on a member that holds no partitions and has a file of its own.

@@ -104,7 +104,7 @@ func (a *applier) indexNames() {
 func (a *applier) indexNeedingAll() {
 	var changes []ordered.Change[string, struct{}]
 	for name, t := range a.names {
-		is := t != nil && t.Deleted == nil && config.NeedsEveryCopy(t.Partitions[0].MinISR, t.Partitions[0].TargetReplicas)
+		is := t != nil && t.Deleted == nil && config.NeedsAllReplicas(t.Partitions[0].MinISR, t.Partitions[0].TargetReplicas)
 		if _, was := ordered.Get(a.old.tight, name); is != was {
 			changes = append(changes, ordered.Change[string, struct{}]{Key: name, Gone: was})
 		}

@@ -102,7 +102,7 @@ func checkPartitionIndexes(t *rapid.T, image *meta.Image) {
 // checkSpareCopies returns how many topics have no spare copy.
 func checkSpareCopies(t *rapid.T, image *meta.Image) int {
 	want := slices.DeleteFunc(slices.Collect(image.EachTopic()), func(topic *meta.Topic) bool {
-		return topic.Deleted != nil || !config.NeedsEveryCopy(topic.Partitions[0].MinISR, topic.Partitions[0].TargetReplicas)
+		return topic.Deleted != nil || !config.NeedsAllReplicas(topic.Partitions[0].MinISR, topic.Partitions[0].TargetReplicas)
 	})
 	if got := slices.Collect(image.NeedingAllReplicas()); !slices.Equal(got, want) {
 		t.Fatalf("without a spare copy are %v, the image says %v", want, got)

@@ -18,7 +18,7 @@ func TestInForce_HoldsWhatIsOrWasDeleted(t *testing.T) {
 		if (s.RetentionBytes == 5) != (fate.Deleted == nil) {
 			t.Errorf("%+v: retention.bytes is %d", fate, s.RetentionBytes)
 		}
-		if paused, _ := policy.InForce(config.Default().Holding("paused"), topic); paused.RetentionBytes != -1 {
+		if paused, _ := policy.InForce(config.Default().WithDeletionPaused("paused"), topic); paused.RetentionBytes != -1 {
 			t.Errorf("%+v: retention.bytes counts during a pause", fate)
 		}
 		if want := fate.Deleted == nil && fate.HeldUntil == 0; removes != want || len(doubts) > 0 {

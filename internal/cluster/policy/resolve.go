@@ -30,7 +30,7 @@ func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.InvalidSet
 	settings, invalid := b.TopicInForce(t.Configs)
 	if t.IsHeld() {
 		// The invalid settings are the same as above.
-		held, _ := b.Holding("the topic is deleted, or was lately").TopicInForce(t.Configs)
+		held, _ := b.WithDeletionPaused("the topic is deleted, or was lately").TopicInForce(t.Configs)
 		if t.Deleted == nil && !settings.Compact {
 			held.RetentionBytes = settings.RetentionBytes
 		}
@@ -38,7 +38,7 @@ func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.InvalidSet
 	}
 	if t.Mirror.IsFailingBack() {
 		// The invalid settings are the same as above.
-		settings, _ = b.Holding("the topic is on its way back to its source").TopicInForce(t.Configs)
+		settings, _ = b.WithDeletionPaused("the topic is on its way back to its source").TopicInForce(t.Configs)
 	}
 	settings.Mirrored, settings.Copied = t.Mirror != nil, t.Mirror.IsCopying()
 	if t.Mirror.IsCopying() {
@@ -59,12 +59,12 @@ func Settings(file *config.Broker, self kafka.BrokerID, image *meta.Image) *conf
 	case image.FeatureLevel() < meta.LevelDeletion:
 		return b
 	case d.Stored == nil && len(d.Unreported()) > 0:
-		return b.Holding(fmt.Sprintf("the cluster has not heard yet what the file of %s keeps. Start it, or remove it with "+
+		return b.WithDeletionPaused(fmt.Sprintf("the cluster has not heard yet what the file of %s keeps. Start it, or remove it with "+
 			"`holdfast cluster unregister`", brokersText(d.Unreported())))
 	case d.Stored == nil:
-		return b.Holding("the cluster has not stored its defaults yet")
+		return b.WithDeletionPaused("the cluster has not stored its defaults yet")
 	case isFileUnreported(file, self, image):
-		return b.Holding("the cluster has not heard yet what this broker's file keeps")
+		return b.WithDeletionPaused("the cluster has not heard yet what this broker's file keeps")
 	}
 	return b
 }
@@ -96,7 +96,7 @@ func MustReportFile(file *config.Broker, self kafka.BrokerID, image *meta.Image)
 
 func isFileUnreported(file *config.Broker, self kafka.BrokerID, image *meta.Image) bool {
 	stated := image.Stated(self)
-	return isHost(image, self) && (stated == nil || !maps.Equal(stated.Values, file.Stated()))
+	return isHost(image, self) && (stated == nil || !maps.Equal(stated.Values, file.StaticPolicy()))
 }
 
 func isHost(image *meta.Image, id kafka.BrokerID) bool {

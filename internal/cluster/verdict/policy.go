@@ -33,7 +33,7 @@ func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.Topic
 	if len(contradicting) > 0 {
 		list = append(list, Check{Name: "contradicting settings", OK: true, Reason: describeInvalid(contradicting)})
 	}
-	if why := settings.Held(); why != "" {
+	if why := settings.DeletionPauseReason(); why != "" {
 		c := Check{Name: "deletion", OK: true, Reason: "retention, compaction and the expiry of offsets are paused: " + why}
 		if policy.IsDeletionHeld(image) {
 			c.Cause = DeletionHeld

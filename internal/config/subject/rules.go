@@ -17,12 +17,12 @@ type rule struct {
 	// Both are the rule's pattern: whole is anchored to test the entire subject, and inside finds the matches to
 	// replace.
 	whole, inside *regexp.Regexp
-	into          []piece
+	into          []replacementPart
 	fold          func(string) string
 }
 
 // replacementPart is one part of a rule's replacement: literal text, or a reference to a capture group.
-type piece struct {
+type replacementPart struct {
 	text  string
 	group int // the capture group, or -1 for literal text
 }
@@ -103,7 +103,7 @@ func cutSlash(text string) (before, after string, ok bool) {
 
 // parseReplacement parses a java.util.regex replacement string. $N refers to a capture group, and N takes as many
 // digits as still give an existing group. A backslash makes the next character literal.
-func parseReplacement(text string, groups int) (list []piece, err error) {
+func parseReplacement(text string, groups int) (list []replacementPart, err error) {
 	literal := ""
 	for i := 0; i < len(text); i++ {
 		switch text[i] {
@@ -127,12 +127,12 @@ func parseReplacement(text string, groups int) (list []piece, err error) {
 			if n > groups {
 				return nil, fmt.Errorf("a replacement refers to group %d, and its pattern has %d", n, groups)
 			}
-			list, literal = append(list, piece{text: literal, group: -1}, piece{group: n}), ""
+			list, literal = append(list, replacementPart{text: literal, group: -1}, replacementPart{group: n}), ""
 		default:
 			literal += text[i : i+1]
 		}
 	}
-	return append(list, piece{text: literal, group: -1}), nil
+	return append(list, replacementPart{text: literal, group: -1}), nil
 }
 
 // User maps a certificate's subject to a user name. It returns false if no rule matches.

@@ -80,7 +80,7 @@ func (m metadata) MayDescribe(who consumer.Caller, topic string) bool {
 	}
 	q := access.Question{Principal: who.Principal, Host: strings.TrimPrefix(who.Host, "/"),
 		Operation: access.Describe, Resource: access.Topic, Name: topic}
-	return meta.Permissions{Image: m.image, SuperUsers: s.SuperUsers, AllowIfNoACL: s.OpenUnruled}.Allow(q, (*access.Rules).Decide)
+	return meta.Permissions{Image: m.image, SuperUsers: s.SuperUsers, AllowIfNoACL: s.AllowIfNoACL}.Allow(q, (*access.Rules).Decide)
 }
 
 // catalog implements group.Catalog for one metadata image.

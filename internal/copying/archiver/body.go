@@ -79,7 +79,7 @@ func (s *Service) fillBody(body *catalog.Body, listed, last *meta.Image, settled
 		}
 		body.Topics = append(body.Topics, x)
 	}
-	body.Defaults, body.Settings = s.o.Broker.Settings().KeptDefaults(), listed.Config(meta.ClusterResource())
+	body.Defaults, body.Settings = s.o.Broker.Settings().ArchivedDefaults(), listed.Config(meta.ClusterResource())
 	body.Access = meta.AppendRecords(nil, slices.DeleteFunc(listed.Records(), func(r meta.Record) bool { return !isAccess(r) }))
 }
 

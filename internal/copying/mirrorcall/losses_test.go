@@ -13,7 +13,7 @@ func TestTombstonesKept_OnlyForAsLongAsTheSourceHasStated(t *testing.T) {
 		if stated != "" {
 			ofSource["delete.retention.ms"] = stated
 		}
-		if got, compacts := mirrorcall.TombstonesKept(config.Followed(ofSource, false)); got != want || !compacts {
+		if got, compacts := mirrorcall.TombstonesKept(config.MirrorSettings(ofSource, false)); got != want || !compacts {
 			t.Errorf("with %q at the source: %d, %t; want %d", stated, got, compacts, want)
 		}
 	}

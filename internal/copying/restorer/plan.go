@@ -179,7 +179,7 @@ func (p *planning) origin() meta.Origin {
 }
 
 func (p *planning) listTopics() {
-	wish, defaults, incomplete := p.call.Restore, p.s.o.Broker.Settings().KeptDefaults(), 0
+	wish, defaults, incomplete := p.call.Restore, p.s.o.Broker.Settings().ArchivedDefaults(), 0
 	named, last := p.point.Named(p.call.Topics), map[string]catalog.TopicID{}
 	for _, t := range named {
 		if !t.Excluded {

@@ -170,8 +170,8 @@ func (s scope) ofTopic(t mirrorcall.Topic, there sourceSnapshot, ago time.Durati
 		return []Obstacle{obstacle(Unequal, t.Name, "it has %d partitions at the source, and %d here", len(original.Partitions),
 			len(t.Partitions))}
 	}
-	wanted := config.Followed(settings, t.Phase == standbyPhase)
-	for _, key := range config.FollowedKeys(t.Phase == standbyPhase) {
+	wanted := config.MirrorSettings(settings, t.Phase == standbyPhase)
+	for _, key := range config.MirroredKeys(t.Phase == standbyPhase) {
 		if wanted[key] != t.Settings[key] {
 			list = append(list, obstacle(Unequal, t.Name, "%s is %q at the source, and %q here", key, wanted[key], t.Settings[key]))
 		}

@@ -18,7 +18,7 @@ import (
 // atRest is a source whose one partition ends at 100, with a group at 40, and a copy that has all of it.
 func atRest() (scope, sourceSnapshot) {
 	settings := map[string]string{"cleanup.policy": "compact", "retention.ms": "1000", "delete.retention.ms": "60000"}
-	topic := mirrorcall.Topic{Name: "t", SourceID: kafka.TopicID{1}, Phase: "mirror", Settings: config.Followed(settings, false),
+	topic := mirrorcall.Topic{Name: "t", SourceID: kafka.TopicID{1}, Phase: "mirror", Settings: config.MirrorSettings(settings, false),
 		Partitions: []mirrorcall.Progress{{State: mirrorcall.Copying, End: 100, Reached: 100, SourceEnd: 100, Heard: time.Second}}}
 	return scope{status: mirrorcall.Status{Source: "c"}, topics: []mirrorcall.Topic{topic}}, sourceSnapshot{
 		cluster: source.Cluster{ID: "c",
@@ -59,7 +59,7 @@ func TestObstacles(t *testing.T) {
 		}, source.Diverged},
 		"retention will remove the keys below the source's start": {func(w world) {
 			w.starts["t"][0], w.settings["t"]["cleanup.policy"] = 5, "compact,delete"
-			w.topics[0].Settings = config.Followed(w.settings["t"], false)
+			w.topics[0].Settings = config.MirrorSettings(w.settings["t"], false)
 		}, ""},
 		"nothing":                        {func(world) {}, ""},
 		"an older broker trusts silence": {func(w world) { w.p.End = 95 }, Behind},

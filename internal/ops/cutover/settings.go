@@ -13,7 +13,7 @@ import (
 // uncopied returns one sentence for each config of a source topic that is not copied unchanged. The source reports
 // all effective configs, so most are defaults, and these are left out if they make no difference.
 func uncopied(ofSource map[string]string) (texts []string) {
-	followed, keys := config.Followed(ofSource, false), config.FollowedKeys(false)
+	followed, keys := config.MirrorSettings(ofSource, false), config.MirroredKeys(false)
 	for _, name := range slices.Sorted(maps.Keys(ofSource)) {
 		value := ofSource[name]
 		key, known := config.TopicKey(name)

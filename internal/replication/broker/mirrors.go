@@ -25,7 +25,7 @@ func (b *Broker) TrimMirrors(ctx context.Context, choose func() []MirrorTrim) er
 		return err
 	}
 	confirmed, committed, err := b.Confirmer().confirm(ctx, now)
-	if err != nil || b.Settings().Held() != "" {
+	if err != nil || b.Settings().DeletionPauseReason() != "" {
 		return err
 	}
 	trims := choose()

@@ -108,7 +108,7 @@ func (a *API) allows(q access.Question) bool { return a.ruled(q, (*access.Rules)
 
 func (a *API) ruled(q access.Question, decide func(*access.Rules, access.Question) access.Decision) bool {
 	s := &a.settings().Access
-	return meta.Permissions{Image: a.o.Quorum.Image(), SuperUsers: s.SuperUsers, AllowIfNoACL: s.OpenUnruled}.Allow(q, decide)
+	return meta.Permissions{Image: a.o.Quorum.Image(), SuperUsers: s.SuperUsers, AllowIfNoACL: s.AllowIfNoACL}.Allow(q, decide)
 }
 
 // The operations that Kafka knows for a kind of resource. ClusterAction is not among them:
