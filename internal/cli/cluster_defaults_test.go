@@ -55,7 +55,7 @@ func (c *trio) start(i int, knows meta.FeatureLevel) {
 	if err == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), forever)
 		defer cancel()
-		c.nodes[i], err = node.Start(ctx, node.Options{Env: consoletest.RoomyEnv(), Config: settings,
+		c.nodes[i], err = node.Start(ctx, node.Options{Env: consoletest.HalfFullEnv(), Config: settings,
 			DataDir: filepath.Join(c.dir, fmt.Sprint(i)), Version: "test", Log: slog.New(slog.DiscardHandler), Level: knows})
 	}
 	if err != nil {

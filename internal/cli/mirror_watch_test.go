@@ -25,7 +25,7 @@ func linkTo(address, password string) []string {
 // TestMirrors_EverybodyTellsOfThemAndNobodyOfThePassword has a standby whose source ends in a marker, and has a name that is taken.
 func TestMirrors_EverybodyTellsOfThemAndNobodyOfThePassword(t *testing.T) {
 	t.Parallel()
-	source := patient{consoletest.Start(t, consoletest.Options{Secure: true, Unruled: true}), t}
+	source := patient{consoletest.Start(t, consoletest.Options{Secure: true, NoACLs: true}), t}
 	login := properties(t, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", "sasl.username=admin",
 		"sasl.password="+consoletest.Password)
 	p := patient{consoletest.Start(t, consoletest.Options{

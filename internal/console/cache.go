@@ -19,14 +19,14 @@ const (
 	// After a load finishes, the next load of the value waits at least reloadFactor times the load's duration,
 	// capped at reloadDelayMax, even if the caller asks for a shorter interval. A large cluster is therefore
 	// queried less often.
-	restFactor = 10
-	restMax    = 5 * time.Second
+	reloadFactor   = 10
+	reloadDelayMax = 5 * time.Second
 	// A page is marked as stale if it shows a value whose reload is overdue by staleAfter. A value that is overdue
 	// by discardAfter is not shown at all.
-	lateAfter    = 5 * time.Second
-	uselessAfter = 30 * time.Second
+	staleAfter   = 5 * time.Second
+	discardAfter = 30 * time.Second
 	// errorTTL is the longest time for which the error of a failed load is cached.
-	errorRest  = time.Second
+	errorTTL   = time.Second
 	entriesMax = 256
 )
 
@@ -40,13 +40,13 @@ type cache struct {
 }
 
 type entry struct {
-	last, next *loading // last is the newest finished load, and next is the load in progress. Either may be nil.
+	last, next *cacheLoad // last is the newest finished load, and next is the load in progress. Either may be nil.
 	used       time.Time
 	lruElement *list.Element // lruElement is the entry's element in budget.lru. It is set while last is not nil.
 }
 
 // cacheLoad is one call of a load function. Its result fields are valid once done is closed.
-type loading struct {
+type cacheLoad struct {
 	began time.Time
 	done  chan struct{}
 	// started is closed when the load has acquired a concurrency slot or has failed to acquire one.
@@ -60,7 +60,7 @@ type loading struct {
 }
 
 // cacheQuery describes a value that a page requests from the cache, and how to load the value.
-type question struct {
+type cacheQuery struct {
 	key      digest
 	slots    semaphore
 	every    time.Duration
@@ -71,19 +71,19 @@ type question struct {
 
 // newCacheQuery builds the query for a value of type T. Each type has its own key space and its own concurrency
 // slots.
-func questionOf[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) question {
+func newCacheQuery[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) cacheQuery {
 	kind := fmt.Sprintf("%T", (*T)(nil))
-	return question{key: sha256.Sum256([]byte(kind + " " + key)), slots: r.state.cache.budget.slotsFor(kind), every: every,
-		maxWait: refreshWait, revision: unrelated, load: func(ctx context.Context) (any, error) { return load(ctx) }}
+	return cacheQuery{key: sha256.Sum256([]byte(kind + " " + key)), slots: r.state.cache.budget.slotsFor(kind), every: every,
+		maxWait: refreshWait, revision: noRevision, load: func(ctx context.Context) (any, error) { return load(ctx) }}
 }
 
 // noRevision is the revision of a cached value that can change without a change of the cluster metadata.
-const unrelated = math.MinInt64
+const noRevision = math.MinInt64
 
 // isCurrentAt reports whether the load succeeded at the given metadata revision, so that a reload would return the
 // same value.
-func (l *loading) holdsAt(revision int64) bool {
-	return l.err == nil && revision != unrelated && revision == l.revision
+func (l *cacheLoad) isCurrentAt(revision int64) bool {
+	return l.err == nil && revision != noRevision && revision == l.revision
 }
 
 // Cached returns the result of `load`, cached per user and IP address for the interval `every`. Only one load runs
@@ -93,29 +93,29 @@ func (l *loading) holdsAt(revision int64) bool {
 // `load` may outlive the HTTP request. It must use the context passed to it, and may use the request only for its
 // clients and for cached values of other types.
 func Cached[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (T, error) {
-	return awaited[T](r, questionOf(r, key, every, load))
+	return awaitValue[T](r, newCacheQuery(r, key, every, load))
 }
 
 // CachedWhileUnchanged is like Cached, for a value that depends only on this broker's metadata, including ACLs and
 // settings. The value is reloaded only after the metadata has changed, and no sooner than Cached would reload it.
 func CachedWhileUnchanged[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (T, error) {
-	q := questionOf(r, key, every, load)
+	q := newCacheQuery(r, key, every, load)
 	q.revision = r.entry.Revision
-	return awaited[T](r, q)
+	return awaitValue[T](r, q)
 }
 
 // cachedSmall is like Cached, for small values that every page needs. Its loads bypass the shared concurrency
 // limit, so they never wait for another user's loads.
 func cachedSmall[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) (T, error) {
-	q := questionOf(r, key, every, load)
+	q := newCacheQuery(r, key, every, load)
 	q.slots = make(semaphore, 1)
-	return awaited[T](r, q)
+	return awaitValue[T](r, q)
 }
 
-func awaited[T any](r *Request, q question) (none T, err error) {
+func awaitValue[T any](r *Request, q cacheQuery) (none T, err error) {
 	got, next := r.state.cache.get(q)
 	if next != nil && (got == nil || got.err != nil) {
-		t := r.state.cache.clock.NewTimer(turnWait)
+		t := r.state.cache.clock.NewTimer(slotWait)
 		defer t.Stop()
 		select {
 		case <-next.started:
@@ -125,7 +125,7 @@ func awaited[T any](r *Request, q question) (none T, err error) {
 		<-next.done
 		got = next
 	}
-	if got.holdsAt(q.revision) { // The metadata is unchanged, so the value is not stale, whatever its age.
+	if got.isCurrentAt(q.revision) { // The metadata is unchanged, so the value is not stale, whatever its age.
 		value, _ := got.value.(T)
 		return value, nil
 	}
@@ -143,7 +143,7 @@ func CachedIfReady[T any](r *Request, key string, every time.Duration, load func
 
 // CachedWithin is like CachedIfReady, but waits up to `wait`, counted from the start of the load.
 func CachedWithin[T any](r *Request, key string, every, wait time.Duration, load func(context.Context) (T, error)) (value T, err error) {
-	q := questionOf(r, key, every, load)
+	q := newCacheQuery(r, key, every, load)
 	q.maxWait = wait
 	got, _ := r.state.cache.get(q)
 	if got == nil {
@@ -152,9 +152,9 @@ func CachedWithin[T any](r *Request, key string, every, wait time.Duration, load
 	return valueOf[T](r, got)
 }
 
-func valueOf[T any](r *Request, got *loading) (T, error) {
-	if now := r.state.cache.clock.Now(); now.Sub(got.due) >= lateAfter {
-		r.late.Store(int64(now.Sub(got.began)))
+func valueOf[T any](r *Request, got *cacheLoad) (T, error) {
+	if now := r.state.cache.clock.Now(); now.Sub(got.due) >= staleAfter {
+		r.staleAge.Store(int64(now.Sub(got.began)))
 	}
 	value, _ := got.value.(T) // got.value is nil if the load panicked.
 	return value, got.err
@@ -162,25 +162,25 @@ func valueOf[T any](r *Request, got *loading) (T, error) {
 
 // get returns the newest usable result that is available within q.maxWait, or nil, and starts a reload if one is
 // due. If a load is still running when get returns, `next` is that load.
-func (c *cache) get(q question) (got, next *loading) {
+func (c *cache) get(q cacheQuery) (got, next *cacheLoad) {
 	now := c.clock.Now()
 	c.budget.mu.Lock()
 	e := c.entryLocked(q.key, now)
 	last := e.last
 	if last != nil {
-		c.budget.kept.MoveToFront(e.lruElement)
+		c.budget.lru.MoveToFront(e.lruElement)
 	}
-	if last != nil && (now.Before(last.due) || last.holdsAt(q.revision)) {
+	if last != nil && (now.Before(last.due) || last.isCurrentAt(q.revision)) {
 		c.budget.mu.Unlock()
 		return last, nil
 	}
 	if e.next == nil {
-		e.next = &loading{began: now, revision: q.revision, done: make(chan struct{}), started: make(chan struct{})}
+		e.next = &cacheLoad{began: now, revision: q.revision, done: make(chan struct{}), started: make(chan struct{})}
 		go c.run(e, e.next, q)
 	}
 	next = e.next
 	c.budget.mu.Unlock()
-	if last != nil && now.Sub(last.due) >= uselessAfter {
+	if last != nil && now.Sub(last.due) >= discardAfter {
 		last = nil
 	}
 	// The wait counts from the start of the load, so that a hung broker does not delay every request.
@@ -208,7 +208,7 @@ func (c *cache) entryLocked(key digest, now time.Time) *entry {
 			}
 		}
 		if len(c.entries) >= entriesMax || len(c.entries) > 0 && now.Sub(c.entries[oldest].used) >= userIdleTimeout {
-			c.budget.dropLocked(c.entries[oldest])
+			c.budget.evictLocked(c.entries[oldest])
 			delete(c.entries, oldest)
 		}
 		c.entries[key] = &entry{}
@@ -217,24 +217,24 @@ func (c *cache) entryLocked(key digest, now time.Time) *entry {
 	return c.entries[key]
 }
 
-func (c *cache) run(e *entry, l *loading, q question) {
+func (c *cache) run(e *entry, l *cacheLoad, q cacheQuery) {
 	defer close(l.done)
-	l.err = contained(c.log, func() error { return c.load(l, q) })
+	l.err = recoverPanic(c.log, func() error { return c.load(l, q) })
 	took := c.clock.Since(l.began)
-	l.due = l.began.Add(max(q.every, took+min(restFactor*took, restMax)))
+	l.due = l.began.Add(max(q.every, took+min(reloadFactor*took, reloadDelayMax)))
 	if l.err != nil {
-		l.due = l.began.Add(took + min(q.every, errorRest))
+		l.due = l.began.Add(took + min(q.every, errorTTL))
 	}
 	c.budget.mu.Lock()
 	defer c.budget.mu.Unlock()
 	e.next = nil
 	if c.entries[q.key] == e && c.ctx.Err() == nil {
-		c.budget.keepLocked(e, l)
+		c.budget.storeLocked(e, l)
 	}
 }
 
-func (c *cache) load(l *loading, q question) error {
-	leave, err := q.slots.enter(c.ctx, c.clock, loadTurnWait)
+func (c *cache) load(l *cacheLoad, q cacheQuery) error {
+	leave, err := q.slots.acquire(c.ctx, c.clock, loadSlotWait)
 	close(l.started)
 	if err != nil {
 		return err
@@ -243,16 +243,16 @@ func (c *cache) load(l *loading, q question) error {
 	ctx, cancel := context.WithTimeout(c.ctx, requestTimeout)
 	defer cancel()
 	l.value, err = q.load(ctx)
-	l.bytes = weigh(l.value) + len(fmt.Sprint(err))
+	l.bytes = estimateSize(l.value) + len(fmt.Sprint(err))
 	return err
 }
 
 // clear drops all cached values. The results of loads that are in progress will not be cached either.
-func (c *cache) forget() {
+func (c *cache) clear() {
 	c.budget.mu.Lock()
 	defer c.budget.mu.Unlock()
 	for _, e := range c.entries {
-		c.budget.dropLocked(e)
+		c.budget.evictLocked(e)
 	}
 	c.entries = nil
 }

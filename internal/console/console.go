@@ -20,7 +20,7 @@ import (
 )
 
 // PageSet is a set of related console pages, with their routes, templates and navigation entries.
-type Family struct {
+type PageSet struct {
 	// Templates holds *.html files that define named templates. Only this PageSet can use those templates.
 	Templates fs.FS
 	Funcs     template.FuncMap
@@ -44,7 +44,7 @@ type Options struct {
 	Env      env.Env
 	Version  string
 	Log      *slog.Logger
-	Families []Family
+	PageSets []PageSet
 }
 
 const (
@@ -57,19 +57,19 @@ const (
 
 // Console is the HTTP handler of the web console and implements admin.Console. It is safe for concurrent use.
 type Console struct {
-	o          Options
-	root       root
-	rooted     *strings.Replacer // urlRewriter adds the path prefix to URLs in HTML; see pathPrefix.htmlRewriter.
-	handler    http.Handler
-	frame      *template.Template
-	nav        []Link
-	tabs       []Link
-	sessions   sessions
-	loginLinks sessions // loginLinks holds the one-time login links that have not been used yet.
-	users      userPool
-	pace       pace
-	ctx        context.Context
-	cancel     context.CancelFunc
+	o           Options
+	prefix      pathPrefix
+	urlRewriter *strings.Replacer // urlRewriter adds the path prefix to URLs in HTML; see pathPrefix.htmlRewriter.
+	handler     http.Handler
+	frame       *template.Template
+	nav         []Link
+	tabs        []Link
+	sessions    sessions
+	loginLinks  sessions // loginLinks holds the one-time login links that have not been used yet.
+	users       userPool
+	refreshes   refreshLimiter
+	ctx         context.Context
+	cancel      context.CancelFunc
 }
 
 //go:embed frame.html
@@ -84,15 +84,15 @@ var (
 
 // New returns a Console that serves the given pages. It panics if a template is malformed.
 func New(o Options) *Console {
-	c := &Console{o: o, frame: parse(Family{}), root: root(o.Config.AdminConsolePath)}
-	c.rooted = c.root.inPages()
+	c := &Console{o: o, frame: parse(PageSet{}), prefix: pathPrefix(o.Config.AdminConsolePath)}
+	c.urlRewriter = c.prefix.htmlRewriter()
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.sessions = sessions{clock: o.Env.Clock, rand: o.Env.Rand}
 	c.loginLinks = sessions{clock: o.Env.Clock, rand: o.Env.Rand}
 	c.users = userPool{ctx: c.ctx, clock: o.Env.Clock, host: o.Host, log: o.Log}
 	mux := http.NewServeMux()
 	var style strings.Builder
-	for _, f := range o.Families {
+	for _, f := range o.PageSets {
 		templates := parse(f)
 		for pattern, answer := range f.Routes {
 			mux.Handle(pattern, c.page(templates, answer))
@@ -103,17 +103,17 @@ func New(o Options) *Console {
 	sortLike(c.nav, navOrder)
 	sortLike(c.tabs, tabOrder)
 	mux.Handle("GET /assets/", web.Assets(style.String()))
-	mux.HandleFunc("GET "+linkPath, c.enter)
+	mux.HandleFunc("GET "+linkPath, c.redeemLink)
 	mux.HandleFunc("GET /login", c.loginForm)
 	mux.HandleFunc("POST /login", c.logIn)
 	mux.HandleFunc("POST /logout", c.logOut)
 	mux.Handle("/", c.page(c.frame, func(*Request) error { return NotFound("there is no page at this address") }))
-	c.handler = web.Guard(hostsOf(o.Config), c.root.serve(c.admitting(mux)))
+	c.handler = web.Guard(hostsOf(o.Config), c.prefix.serve(c.checkAccess(mux)))
 	return c
 }
 
 // parse parses the templates of a PageSet together with the shared templates in frame.html.
-func parse(f Family) *template.Template {
+func parse(f PageSet) *template.Template {
 	urls := template.FuncMap{"topicURL": TopicURL, "groupURL": GroupURL, "brokerURL": BrokerURL}
 	t := template.Must(template.New("").Funcs(web.Funcs()).Funcs(urls).Funcs(f.Funcs).Parse(frameHTML))
 	if f.Templates == nil {

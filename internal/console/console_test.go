@@ -27,11 +27,11 @@ import (
 )
 
 // probe has pages that do what the real ones do, and no more.
-func probe() console.Family {
+func probe() console.PageSet {
 	show := func(r *console.Request, text any) error {
 		return r.Render(console.Page{Title: r.FormValue("title"), Template: "text", Data: text})
 	}
-	return console.Family{Templates: fstest.MapFS{"probe.html": {Data: []byte(`{{define "text"}}<p>{{.}}</p>{{end}}`)}},
+	return console.PageSet{Templates: fstest.MapFS{"probe.html": {Data: []byte(`{{define "text"}}<p>{{.}}</p>{{end}}`)}},
 		Routes: map[string]func(*console.Request) error{
 			"GET /{$}": func(r *console.Request) error {
 				m, err := r.Admin.Metadata(r.Context())
@@ -48,7 +48,7 @@ func probe() console.Family {
 				return show(r, brokers.NodeIDs())
 			},
 			"GET /survey": func(r *console.Request) error {
-				s, _, err := r.Surveyor.Survey(r.Context(), kadm.NewClient(r.Surveyor.Client))
+				s, _, err := r.SlowConn.Survey(r.Context(), kadm.NewClient(r.SlowConn.Client))
 				if err != nil {
 					return err
 				}
@@ -317,7 +317,7 @@ func awaitAudit(t *testing.T, c *consoletest.Cluster, broker int, texts ...strin
 // Rules that are off do not make a cluster open whose clients all have to log in.
 func TestLoginsWithoutRules(t *testing.T) {
 	t.Parallel()
-	c := consoletest.Start(t, consoletest.Options{Secure: true, Unruled: true}, probe())
+	c := consoletest.Start(t, consoletest.Options{Secure: true, NoACLs: true}, probe())
 	expect(t, c.Browser().Get("/"), 200, "Log in")
 	expect(t, c.Login("admin").Get("/"), 200, "User:admin sees")
 }

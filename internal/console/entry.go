@@ -34,7 +34,7 @@ func addressOf(r *http.Request) netip.AddrPort {
 
 // denialBySetting returns the reason why the admin.console value `setting` denies access to the console, or "" if
 // access is allowed. `local` is true for a request from the broker's own machine.
-func closedTo(local bool, setting string, e admin.Entry) string {
+func denialBySetting(local bool, setting string, e admin.Entry) string {
 	switch {
 	case setting == "all", setting == "auto" && (local || e.Enforced), setting == "loopback" && local:
 		return ""
@@ -55,17 +55,17 @@ func closedTo(local bool, setting string, e admin.Entry) string {
 }
 
 // denialReason returns the reason why the console refuses a request, or "" if the request is admitted.
-func (c *Console) shutOut(r *http.Request, e admin.Entry) string {
+func (c *Console) denialReason(r *http.Request, e admin.Entry) string {
 	if c.usesLoginLink(r, e) {
 		return ""
 	}
-	return closedTo(admin.SeemsLocal(r), c.o.Config.AdminConsole, e)
+	return denialBySetting(admin.SeemsLocal(r), c.o.Config.AdminConsole, e)
 }
 
 // checkAccess wraps a handler and responds with 403 Forbidden to requests that may not use the console at all.
-func (c *Console) admitting(next http.Handler) http.Handler {
+func (c *Console) checkAccess(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if why := c.shutOut(r, c.o.Host.Entry()); why != "" {
+		if why := c.denialReason(r, c.o.Host.Entry()); why != "" {
 			http.Error(w, why, http.StatusForbidden)
 			return
 		}
@@ -85,7 +85,7 @@ func (c *Console) identify(r *http.Request, e admin.Entry) visitor {
 	if user := c.sessions.user(tokenOf(r)); user != "" {
 		return visitor{user: user, session: true}
 	}
-	if user := c.certified(r.TLS); user != "" {
+	if user := c.certificateUser(r.TLS); user != "" {
 		return visitor{user: user}
 	}
 	if admitsAnonymous(e) && !c.needsLink(e) {
@@ -94,7 +94,7 @@ func (c *Console) identify(r *http.Request, e admin.Entry) visitor {
 	return visitor{}
 }
 
-func (c *Console) certified(state *tls.ConnectionState) kafka.Principal {
+func (c *Console) certificateUser(state *tls.ConnectionState) kafka.Principal {
 	if state == nil || len(state.VerifiedChains) == 0 {
 		return ""
 	}

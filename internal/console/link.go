@@ -32,14 +32,14 @@ func (c *Console) Link() (string, error) {
 		return "", errors.New("the console is switched off (admin.console=off)")
 	}
 	if !c.needsLink(c.o.Host.Entry()) {
-		return string(c.root) + "/", nil
+		return string(c.prefix) + "/", nil
 	}
 	made := c.o.Env.Clock.Now()
 	key, err := c.loginLinks.begin(kafka.Anonymous, func() bool { return c.o.Env.Clock.Since(made) < linkTTL })
 	if err != nil {
 		return "", err
 	}
-	return string(c.root) + linkPath + "?key=" + key, nil
+	return string(c.prefix) + linkPath + "?key=" + key, nil
 }
 
 // usesLoginLink reports whether a request is opening a login link, or belongs to a session that a login link
@@ -50,8 +50,8 @@ func (c *Console) usesLoginLink(r *http.Request, e admin.Entry) bool {
 
 // redeemLink exchanges a one-time login link for a session, so that the URL left in the browser's history cannot be
 // reused.
-func (c *Console) enter(w http.ResponseWriter, r *http.Request) {
-	if !c.loginLinks.spend(r.URL.Query().Get("key")) {
+func (c *Console) redeemLink(w http.ResponseWriter, r *http.Request) {
+	if !c.loginLinks.redeem(r.URL.Query().Get("key")) {
 		http.Error(w, "This link was used already, is too old, or is for another broker. `holdfast console` prints a new one.",
 			http.StatusForbidden)
 		return

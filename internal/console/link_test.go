@@ -55,7 +55,7 @@ func TestLink_LetsOneBrowserInUntilRulesAreEnforced(t *testing.T) {
 }
 
 func TestClosedTo_NamesTheProxyAndTheFix(t *testing.T) {
-	why := closedTo(false, "loopback", admin.Entry{Open: true})
+	why := denialBySetting(false, "loopback", admin.Entry{Open: true})
 	for _, want := range []string{"proxy", "admin.console=auto", "holdfast console --url"} {
 		if !strings.Contains(why, want) {
 			t.Errorf("%q lacks %q", why, want)

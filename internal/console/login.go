@@ -35,7 +35,7 @@ func tokenOf(r *http.Request) string {
 
 // setToken sets the session cookie, or deletes the cookie if `token` is empty.
 func (c *Console) setToken(w http.ResponseWriter, r *http.Request, token string) {
-	cookie := c.root.cookie(r, cookieName(r), token)
+	cookie := c.prefix.cookie(r, cookieName(r), token)
 	if token == "" {
 		cookie.MaxAge = -1
 	}
@@ -45,7 +45,7 @@ func (c *Console) setToken(w http.ResponseWriter, r *http.Request, token string)
 // safeRedirectPath returns `next` if that is a path within this console, and "/" otherwise. It rejects //host and
 // /\host, which browsers treat as another site, even with tab characters in between. It also rejects a ".."
 // segment, which could escape the path prefix.
-func ownPath(next string) string {
+func safeRedirectPath(next string) string {
 	u, err := url.Parse(next)
 	if err != nil || !strings.HasPrefix(next, "/") || strings.HasPrefix(next, "//") || strings.Contains(u.Path, `\`) {
 		return "/"
@@ -72,8 +72,8 @@ func askToLogIn(w http.ResponseWriter, r *http.Request) {
 func (c *Console) loginForm(w http.ResponseWriter, r *http.Request) {
 	// A browser does not send the session cookie to a URL outside the path prefix, so a logged-in user can be
 	// redirected to this form. Send such a user on to the requested page.
-	if next := r.URL.Query().Get("next"); c.root != "" && next != "" && c.sessions.user(tokenOf(r)) != "" {
-		w.Header().Set("Location", ownPath(next))
+	if next := r.URL.Query().Get("next"); c.prefix != "" && next != "" && c.sessions.user(tokenOf(r)) != "" {
+		w.Header().Set("Location", safeRedirectPath(next))
 		w.WriteHeader(http.StatusSeeOther)
 		return
 	}
@@ -86,7 +86,7 @@ func (c *Console) showLogin(w http.ResponseWriter, r *http.Request, status int, 
 		c.showStart(w, e)
 		return
 	}
-	c.write(w, status, "login", loginPage{Next: ownPath(r.FormValue("next")), User: r.PostFormValue("user"), Error: why,
+	c.write(w, status, "login", loginPage{Next: safeRedirectPath(r.FormValue("next")), User: r.PostFormValue("user"), Error: why,
 		Cluster: e.Cluster, Links: c.needsLink(e), Passwords: e.Passwords,
 		InClear: r.TLS == nil && !addressOf(r).Addr().IsLoopback() && !c.o.Config.AdminPlain})
 }
@@ -111,7 +111,7 @@ func (c *Console) logIn(w http.ResponseWriter, r *http.Request) {
 	c.o.Log.Info("a user has logged in to the console", "principal", user, "client", r.RemoteAddr)
 	c.setToken(w, r, token)
 	// The header is set directly because http.Redirect would rewrite the path.
-	w.Header().Set("Location", ownPath(r.FormValue("next")))
+	w.Header().Set("Location", safeRedirectPath(r.FormValue("next")))
 	w.WriteHeader(http.StatusSeeOther)
 }
 

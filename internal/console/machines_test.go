@@ -57,7 +57,7 @@ func startOn(ground *env.Test, secret auth.Secret, files map[string]string, line
 	return node.Start(context.Background(), node.Options{Env: ground.Env, Config: c, DataDir: "/data", Secret: secret, Log: log,
 		Console: func(host admin.Host) admin.Console {
 			return console.New(console.Options{Host: olderForBob{host}, Config: c, Env: ground.Env, Log: log,
-				Families: []console.Family{probe()}})
+				PageSets: []console.PageSet{probe()}})
 		}})
 }
 

@@ -19,7 +19,7 @@ func LinkOf(r *Request, topic string) string {
 		return ""
 	}
 	links, _ := CachedIfReady(r, "links", mirrorLinksTTL, func(ctx context.Context) (map[string]string, error) {
-		all, err := Planned[mirrorcall.Links](ctx, r, admin.MirrorsRoute)
+		all, err := ControllerReport[mirrorcall.Links](ctx, r, admin.MirrorsRoute)
 		links := map[string]string{}
 		for _, l := range all.Links {
 			for _, t := range l.Topics {

@@ -24,7 +24,7 @@ type notices struct {
 
 type notice struct{ id, text string }
 
-func (n *notices) leave(id, text string) {
+func (n *notices) add(id, text string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if len(n.waiting) >= noticesMax {
@@ -50,17 +50,17 @@ func noticeCookieName(r *http.Request) string { return cookieName(r) + "_notice"
 
 // setNoticeCookie sets the cookie that carries a notice's id, or deletes the cookie if `seconds` is negative.
 func (r *Request) setNoticeCookie(id string, seconds int) {
-	cookie := r.console.root.cookie(r.Request, noticeCookieName(r.Request), id)
+	cookie := r.console.prefix.cookie(r.Request, noticeCookieName(r.Request), id)
 	cookie.MaxAge = seconds
 	http.SetCookie(r.w, cookie)
 }
 
 // addNotice stores a message to show on the next page that this browser loads.
-func (r *Request) leaveNotice(text string) {
+func (r *Request) addNotice(text string) {
 	var random [16]byte
 	r.console.o.Env.Rand.Read(random[:])
 	id := hex.EncodeToString(random[:])
-	r.state.notices.leave(id, text)
+	r.state.notices.add(id, text)
 	r.setNoticeCookie(id, noticeSeconds)
 }
 

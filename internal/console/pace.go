@@ -20,7 +20,7 @@ const (
 
 // refreshLimiter lengthens the refresh interval of live pages while many are open. For example, eight pages that
 // ask for one second are each refreshed every two seconds.
-type pace struct {
+type refreshLimiter struct {
 	mu   sync.Mutex
 	open []openPage
 }
@@ -28,24 +28,24 @@ type pace struct {
 // openPage is a live page that was sent to a browser. It counts as open until its refresh is due. By then the page
 // has either been closed, or is fetched and counted again.
 type openPage struct {
-	wants time.Duration
-	due   time.Time
+	interval time.Duration
+	due      time.Time
 }
 
 // grant counts a live page that is being sent, and returns the interval after which the browser should refresh it.
 // `wants` is the interval that the page asks for.
-func (p *pace) grant(now time.Time, wants time.Duration) time.Duration {
+func (p *refreshLimiter) grant(now time.Time, wants time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.open = slices.DeleteFunc(p.open, func(o openPage) bool { return !now.Before(o.due) })
 	perSecond := 1 / wants.Seconds()
 	for _, o := range p.open {
-		perSecond += 1 / o.wants.Seconds()
+		perSecond += 1 / o.interval.Seconds()
 	}
 	slowdown := min(max(perSecond/refreshesMax, 1), slowdownMax)
 	granted := time.Duration(float64(wants) * slowdown).Truncate(time.Millisecond)
 	if len(p.open) < openPagesMax {
-		p.open = append(p.open, openPage{wants: wants, due: now.Add(granted)})
+		p.open = append(p.open, openPage{interval: wants, due: now.Add(granted)})
 	}
 	return granted
 }

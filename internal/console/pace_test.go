@@ -7,7 +7,7 @@ import (
 )
 
 func TestPace_SlowsPagesDownWhileManyAreOpen(t *testing.T) {
-	var p pace
+	var p refreshLimiter
 	now := time.Unix(0, 0)
 	for _, c := range []struct {
 		pages int

@@ -57,11 +57,11 @@ type navItem struct {
 
 // Render sends a page as the response. If the page's template fails, Render sends nothing and returns the error.
 func (r *Request) Render(p Page) error {
-	body, err := r.draw(p.Template, p.Data)
+	body, err := r.executeTemplate(p.Template, p.Data)
 	if err != nil {
 		return err
 	}
-	l := layout{Page: p, Body: body, Late: time.Duration(r.late.Load()), Broker: r.entry.Broker, Version: r.console.o.Version,
+	l := layout{Page: p, Body: body, Late: time.Duration(r.staleAge.Load()), Broker: r.entry.Broker, Version: r.console.o.Version,
 		Cluster: r.entry.Cluster, Here: r.URL.RequestURI(), Quit: r.visitor.session, LogIn: !r.visitor.session && r.entry.Passwords}
 	l.Title = cmp.Or(p.Title, p.Topic)
 	if r.User != kafka.Anonymous {
@@ -74,26 +74,26 @@ func (r *Request) Render(p Page) error {
 		l.Live = 0
 	}
 	if l.Live > 0 {
-		l.Live = r.console.pace.grant(r.console.o.Env.Clock.Now(), l.Live)
+		l.Live = r.console.refreshes.grant(r.console.o.Env.Clock.Now(), l.Live)
 	}
-	l.Nav, l.Crumbs = r.whereabouts(p)
+	l.Nav, l.Crumbs = r.navigation(p)
 	l.Tabs = r.tabs(p)
-	r.endTurn()
+	r.releaseSlot()
 	r.console.write(r.w, cmp.Or(p.Status, http.StatusOK), "layout", l)
 	return nil
 }
 
 // executeTemplate renders the named template of the request's PageSet to HTML.
-func (r *Request) draw(name string, data any) (template.HTML, error) {
+func (r *Request) executeTemplate(name string, data any) (template.HTML, error) {
 	var out strings.Builder
 	if err := r.templates.ExecuteTemplate(&out, name, data); err != nil {
-		return "", &refusal{http.StatusInternalServerError, "the console has a fault: " + err.Error()}
+		return "", &httpError{http.StatusInternalServerError, "the console has a fault: " + err.Error()}
 	}
 	return template.HTML(out.String()), nil
 }
 
 // navigation returns the sidebar entries and the breadcrumbs for a page.
-func (r *Request) whereabouts(p Page) (nav []navItem, crumbs []Link) {
+func (r *Request) navigation(p Page) (nav []navItem, crumbs []Link) {
 	first, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	section := cmp.Or(p.Section, "/"+first)
 	if p.Topic != "" {
@@ -148,5 +148,5 @@ func (c *Console) write(w http.ResponseWriter, status int, name string, data any
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	_, _ = c.rooted.WriteString(w, out.String()) // A write error only means that the browser has disconnected.
+	_, _ = c.urlRewriter.WriteString(w, out.String()) // A write error only means that the browser has disconnected.
 }

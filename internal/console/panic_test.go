@@ -25,7 +25,7 @@ func TestPanic_EndsOnlyItsPage(t *testing.T) {
 			return err
 		},
 	}
-	b := consoletest.Start(t, consoletest.Options{}, console.Family{Routes: routes}).Browser()
+	b := consoletest.Start(t, consoletest.Options{}, console.PageSet{Routes: routes}).Browser()
 	for path := range routes {
 		for range 10 { // more than there are turns
 			if a := b.Get(path); a.Status != http.StatusInternalServerError || !strings.Contains(a.Text(), "planted") {

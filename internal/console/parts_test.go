@@ -74,7 +74,7 @@ func FuzzOwnPath(f *testing.F) {
 	}
 	base := &url.URL{Scheme: "http", Host: "broker"}
 	f.Fuzz(func(t *testing.T, next string) {
-		asRead := strings.NewReplacer(`\`, "/", "\t", "", "\n", "", "\r", "").Replace(ownPath(next)) // by a browser
+		asRead := strings.NewReplacer(`\`, "/", "\t", "", "\n", "", "\r", "").Replace(safeRedirectPath(next)) // by a browser
 		if to, err := base.Parse(asRead); err == nil && to.Host != "broker" || strings.HasPrefix(asRead, "//") {
 			t.Errorf("%q leads to %q", next, asRead)
 		}
@@ -120,7 +120,7 @@ func TestSeats_AreBoundedAndEndWhenNobodyLooks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := userPool{ctx: t.Context(), clock: clock.Real{}, host: loneHost{}}
 		take := func(i int) (*userState, error) {
-			return s.take(kafka.Principal(fmt.Sprint("User:", i)), netip.MustParseAddrPort("127.0.0.1:1"), "a:1")
+			return s.acquire(kafka.Principal(fmt.Sprint("User:", i)), netip.MustParseAddrPort("127.0.0.1:1"), "a:1")
 		}
 		var taken []*userState
 		for i := range userStatesMax {
@@ -143,7 +143,7 @@ func TestSeats_AreBoundedAndEndWhenNobodyLooks(t *testing.T) {
 		if streams != streamsMax || taken[1].streams != streamsPerUser || !s.beginStream(taken[9]) {
 			t.Errorf("%d streams, %d of one seat, or none after one has ended", streams, taken[1].streams)
 		}
-		s.leave(taken[0])
+		s.release(taken[0])
 		var err error
 		if taken[0], err = take(userStatesMax); err != nil {
 			t.Fatalf("after one was left: %v", err)
@@ -153,7 +153,7 @@ func TestSeats_AreBoundedAndEndWhenNobodyLooks(t *testing.T) {
 			if x.cache.ctx.Err() != nil {
 				t.Fatal("a seat was closed while it was used")
 			}
-			s.leave(x)
+			s.release(x)
 		}
 		time.Sleep(userIdleTimeout)
 		synctest.Wait()
@@ -174,8 +174,8 @@ func TestCached_ShowsAnOldValueWithItsAge(t *testing.T) {
 				time.Sleep(time.Duration(takes.Load()))
 				return loads.Add(1), nil
 			})
-			if got != value || err != nil || time.Duration(r.late.Load()) != late || time.Since(began) != waited {
-				t.Errorf("value %d, error %v, %s old, after %s", got, err, time.Duration(r.late.Load()), time.Since(began))
+			if got != value || err != nil || time.Duration(r.staleAge.Load()) != late || time.Since(began) != waited {
+				t.Errorf("value %d, error %v, %s old, after %s", got, err, time.Duration(r.staleAge.Load()), time.Since(began))
 			}
 		}
 		expect(1, 0, 0)
@@ -189,7 +189,7 @@ func TestCached_ShowsAnOldValueWithItsAge(t *testing.T) {
 		expect(2, 7*time.Second, 0)
 		time.Sleep(time.Hour)
 		expect(4, 0, 10*time.Second)
-		x.cache.forget()
+		x.cache.clear()
 		expect(5, 0, 10*time.Second)
 		if _, err := Cached(&Request{state: x}, "", 0, func(context.Context) (bool, error) { panic("a fault") }); err == nil {
 			t.Error("a panic has given a value")
@@ -210,8 +210,8 @@ func TestCachedWhileUnchanged(t *testing.T) {
 				loads++
 				return loads, failure
 			})
-			if got != value || !errors.Is(err, failure) || r.late.Load() != 0 {
-				t.Errorf("value %d, error %v, %s old; want %d", got, err, time.Duration(r.late.Load()), value)
+			if got != value || !errors.Is(err, failure) || r.staleAge.Load() != 0 {
+				t.Errorf("value %d, error %v, %s old; want %d", got, err, time.Duration(r.staleAge.Load()), value)
 			}
 		}
 		expect(0, 7, 1)
@@ -223,7 +223,7 @@ func TestCachedWhileUnchanged(t *testing.T) {
 		expect(time.Second, 10, 4)
 		failure = nil
 		expect(time.Second, 10, 5)
-		x.cache.forget()
+		x.cache.clear()
 		expect(0, 10, 6)
 	})
 }

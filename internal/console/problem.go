@@ -26,36 +26,36 @@ type Problem struct {
 	Text   string
 	Fix    string // Fix tells the user what to do about the error. It may be empty.
 
-	unanswered bool // noResponse is true if the cluster did not respond, so the operation may have taken effect.
+	noResponse bool // noResponse is true if the cluster did not respond, so the operation may have taken effect.
 }
 
 // httpError is an error raised by the console itself, with the HTTP status to respond with.
-type refusal struct {
+type httpError struct {
 	status int
 	text   string
 }
 
-func (r *refusal) Error() string { return r.text }
+func (r *httpError) Error() string { return r.text }
 
 // recoverPanic calls f and turns a panic into an error, so that a bug in a page cannot crash the broker.
-func contained(log *slog.Logger, f func() error) (err error) {
+func recoverPanic(log *slog.Logger, f func() error) (err error) {
 	if p := fanout.Catch(func() { err = f() }); p != nil {
 		log.Error("a page of the console has failed", "panic", fmt.Sprint(p.Value), "stack", p.Stack)
-		return &refusal{http.StatusInternalServerError, fmt.Sprintf("the console has a fault: %v", p.Value)}
+		return &httpError{http.StatusInternalServerError, fmt.Sprintf("the console has a fault: %v", p.Value)}
 	}
 	return err
 }
 
 // NotFound returns an error that is rendered as a 404 page with the formatted message.
 func NotFound(format string, args ...any) error {
-	return &refusal{http.StatusNotFound, fmt.Sprintf(format, args...)}
+	return &httpError{http.StatusNotFound, fmt.Sprintf(format, args...)}
 }
 
 var (
-	denials = []error{kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed,
+	authorizationErrors = []error{kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed,
 		kerr.TransactionalIDAuthorizationFailed}
-	absences = []error{kerr.UnknownTopicOrPartition, kerr.GroupIDNotFound, kerr.TransactionalIDNotFound}
-	titles   = map[int]string{http.StatusBadRequest: "That does not work", http.StatusUnauthorized: "Logged out",
+	notFoundErrors = []error{kerr.UnknownTopicOrPartition, kerr.GroupIDNotFound, kerr.TransactionalIDNotFound}
+	titles         = map[int]string{http.StatusBadRequest: "That does not work", http.StatusUnauthorized: "Logged out",
 		http.StatusForbidden: "You lack the right for this", http.StatusNotFound: "Not found", http.StatusTooManyRequests: "Too busy",
 		http.StatusInternalServerError: "This page has failed", http.StatusBadGateway: "The cluster could not do this",
 		http.StatusServiceUnavailable: "This broker is not serving", http.StatusGatewayTimeout: "The cluster does not answer"}
@@ -68,16 +68,16 @@ func Explain(err error) Problem {
 	if explained {
 		p.Fix = shell.Lines(known.Fix)
 	}
-	own, isOwn := errors.AsType[*refusal](err)
+	own, isOwn := errors.AsType[*httpError](err)
 	_, denied := errors.AsType[*kadm.AuthError](err)
 	is := func(target error) bool { return errors.Is(err, target) }
 	switch {
 	case isOwn:
 		p.Status = own.status
-	case denied, slices.ContainsFunc(denials, is):
+	case denied, slices.ContainsFunc(authorizationErrors, is):
 		p.Status = http.StatusForbidden
 		p.Fix = "The console has the rights of whoever is logged in. Log in as another user, or ask an administrator for an access rule."
-	case slices.ContainsFunc(absences, is):
+	case slices.ContainsFunc(notFoundErrors, is):
 		p.Status = http.StatusNotFound
 	case explained && known.Code == failure.Usage:
 		p.Status = http.StatusBadRequest
@@ -88,7 +88,7 @@ func Explain(err error) Problem {
 		fallthrough
 	case ops.IsAway(err):
 		p.Fix = "A broker may be down or frozen: the overview says which."
-		p.unanswered = true
+		p.noResponse = true
 	}
 	p.Title = titles[p.Status]
 	return p
@@ -96,9 +96,9 @@ func Explain(err error) Problem {
 
 // explainForMethod is like Explain, for the error that ended an HTTP request. If a POST got no response from the
 // cluster, it adds a warning that the change may have been applied.
-func explainAfter(method string, err error) Problem {
+func explainForMethod(method string, err error) Problem {
 	p := Explain(err)
-	if p.unanswered && method == http.MethodPost {
+	if p.noResponse && method == http.MethodPost {
 		p.Fix += " The change may have been made all the same."
 	}
 	return p
@@ -119,12 +119,12 @@ func (r *Request) finish(err error) {
 	// event.
 	case r.Header.Get("Accept") == eventStream:
 		// If rendering fails, the page shows a generic message that the stream failed.
-		html, _ := r.draw("problem", Explain(err))
+		html, _ := r.executeTemplate("problem", Explain(err))
 		r.w.Header().Set("Content-Type", eventStream)
 		// The error is ignored because the browser may have disconnected.
 		_ = (&Stream{r: r}).send(event{Do: "failed", HTML: html})
 	default:
-		p := explainAfter(r.Method, err)
+		p := explainForMethod(r.Method, err)
 		if failed := r.Render(Page{Title: p.Title, Template: "failed", Data: p, Status: p.Status}); failed != nil {
 			http.Error(r.w, p.Text, p.Status)
 		}

@@ -20,7 +20,7 @@ func TestOnlyAFormWithoutAnAnswerMayHaveMadeAChange(t *testing.T) {
 		{http.MethodPost, kerr.TopicAuthorizationFailed, false},
 		{http.MethodGet, context.DeadlineExceeded, false},
 	} {
-		if p := explainAfter(x.method, x.err); p.Fix == "" || strings.Contains(p.Fix, "may have been made") != x.may {
+		if p := explainForMethod(x.method, x.err); p.Fix == "" || strings.Contains(p.Fix, "may have been made") != x.may {
 			t.Errorf("%s after %v: %q", x.method, x.err, p.Fix)
 		}
 	}

@@ -35,22 +35,22 @@ type Request struct {
 	Admin *kadm.Client
 	// SlowConn is like Conn but has separate connections, for requests that a hung broker can block for seconds.
 	// Responses on a connection arrive in order, so such requests would otherwise delay the user's other pages.
-	Surveyor *ops.Conn
+	SlowConn *ops.Conn
 	User     kafka.Principal
 
-	console   *Console
-	w         http.ResponseWriter
-	templates *template.Template
-	entry     admin.Entry
-	visitor   visitor
-	state     *userState
-	limit     clock.Timer
-	cancel    context.CancelCauseFunc
+	console      *Console
+	w            http.ResponseWriter
+	templates    *template.Template
+	entry        admin.Entry
+	visitor      visitor
+	state        *userState
+	timeoutTimer clock.Timer
+	cancel       context.CancelCauseFunc
 	// releaseSlot frees the route's concurrency slot. It is called before writing to a browser, which may be slow.
-	endTurn func()
-	stream  *Stream // stream is nil unless the response is an event stream.
+	releaseSlot func()
+	stream      *Stream // stream is nil unless the response is an event stream.
 	// staleAge is the age, in nanoseconds, of an overdue cached value that the page uses, or 0 if there is none.
-	late atomic.Int64
+	staleAge atomic.Int64
 
 	mu      sync.Mutex
 	clients []*kgo.Client // clients holds the Kafka clients created by NewClient for this request.
@@ -65,7 +65,7 @@ func isRefresh(r *http.Request) bool { return r.Header.Get("X-Refresh") != "" }
 
 // page returns the HTTP handler for one route. It authenticates the visitor, builds a Request and calls `answer`.
 func (c *Console) page(templates *template.Template, answer func(*Request) error) http.Handler {
-	turns := make(semaphore, pagesAtOnce)
+	slots := make(semaphore, concurrentPages)
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		e := c.o.Host.Entry()
 		if e.Starting != "" {
@@ -81,37 +81,37 @@ func (c *Console) page(templates *template.Template, answer func(*Request) error
 		defer cancel(nil)
 		defer context.AfterFunc(c.ctx, func() { cancel(errStopping) })()
 		r := &Request{Request: q.WithContext(ctx), User: v.user, console: c, w: w, templates: templates,
-			entry: e, visitor: v, cancel: cancel, endTurn: func() {}}
-		r.limit = c.o.Env.Clock.AfterFunc(requestTimeout, func() { cancel(context.DeadlineExceeded) })
-		defer r.limit.Stop()
-		r.finish(contained(c.o.Log, func() error { return r.serve(turns, answer) }))
+			entry: e, visitor: v, cancel: cancel, releaseSlot: func() {}}
+		r.timeoutTimer = c.o.Env.Clock.AfterFunc(requestTimeout, func() { cancel(context.DeadlineExceeded) })
+		defer r.timeoutTimer.Stop()
+		r.finish(recoverPanic(c.o.Log, func() error { return r.serve(slots, answer) }))
 	})
 }
 
-func (r *Request) serve(turns semaphore, answer func(*Request) error) (err error) {
+func (r *Request) serve(slots semaphore, answer func(*Request) error) (err error) {
 	if r.entry.Hangs != "" {
-		return &refusal{http.StatusServiceUnavailable, r.entry.Hangs + ". Meanwhile, use the console of another broker"}
+		return &httpError{http.StatusServiceUnavailable, r.entry.Hangs + ". Meanwhile, use the console of another broker"}
 	}
 	if err := r.ParseForm(); err != nil { // Without this check, a truncated form would be treated as a form with empty fields.
 		return failure.Usagef("the request cannot be read: %v", err)
 	}
-	if r.state, err = r.console.users.take(r.User, addressOf(r.Request), r.entry.Address); err != nil {
+	if r.state, err = r.console.users.acquire(r.User, addressOf(r.Request), r.entry.Address); err != nil {
 		return err
 	}
-	defer r.console.users.leave(r.state)
-	leave, err := turns.enter(r.Context(), r.console.o.Env.Clock, turnWait)
+	defer r.console.users.release(r.state)
+	leave, err := slots.acquire(r.Context(), r.console.o.Env.Clock, slotWait)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	r.endTurn = leave
-	r.limit.Reset(requestTimeout)
+	r.releaseSlot = leave
+	r.timeoutTimer.Reset(requestTimeout)
 	defer r.closeClients()
 	if r.Method == http.MethodPost {
-		defer r.state.cache.forget()
+		defer r.state.cache.clear()
 	}
-	r.Conn, r.Admin = r.state.app, kadm.NewClient(r.state.app.Client)
-	r.Surveyor = r.state.surveyor
+	r.Conn, r.Admin = r.state.conn, kadm.NewClient(r.state.conn.Client)
+	r.SlowConn = r.state.slowConn
 	return answer(r)
 }
 
@@ -144,8 +144,8 @@ func (r *Request) closeClients() {
 // Redirect responds to a form submission with a redirect to `url`. The next page shows `notice` once, and only in
 // this browser.
 func (r *Request) Redirect(url, notice string) error {
-	r.leaveNotice(notice)
-	r.w.Header().Set("Location", ownPath(url))
+	r.addNotice(notice)
+	r.w.Header().Set("Location", safeRedirectPath(url))
 	r.w.WriteHeader(http.StatusSeeOther)
 	return nil
 }
@@ -267,7 +267,7 @@ func (r *Request) Brokers() (kadm.BrokerDetails, error) {
 // ControllerReport reads an admin route that the active controller serves, through the local broker. The user needs
 // DESCRIBE permission on the cluster. The error is ops.ErrNoSuchReport if the controller's version is too old for
 // the route.
-func Planned[T any](ctx context.Context, r *Request, route string) (report T, err error) {
-	err = ops.ReadReport(ctx, r.Surveyor, r.Surveyor.Client.SeedBrokers()[0], route, &report)
+func ControllerReport[T any](ctx context.Context, r *Request, route string) (report T, err error) {
+	err = ops.ReadReport(ctx, r.SlowConn, r.SlowConn.Client.SeedBrokers()[0], route, &report)
 	return report, err
 }

@@ -8,16 +8,16 @@ import (
 // pathPrefix is the URL path under which browsers see the console, such as /holdfast, or empty for no prefix. It
 // comes from admin.console.path, never from a request. Pages and handlers use URLs without the prefix, and the
 // methods of this type strip and add it.
-type root string
+type pathPrefix string
 
 // urlAttributes lists the HTML attributes whose values are console URLs.
-var addressAttributes = []string{"href", "src", "action", "formaction", "data-stream", "data-resume", "data-copy-link"}
+var urlAttributes = []string{"href", "src", "action", "formaction", "data-stream", "data-resume", "data-copy-link"}
 
 // htmlRewriter returns a replacer that adds the prefix to the URLs in rendered HTML. Templates escape all quotes in
 // data, so only attributes written in the templates can match.
-func (p root) inPages() *strings.Replacer {
+func (p pathPrefix) htmlRewriter() *strings.Replacer {
 	var pairs []string
-	for _, name := range addressAttributes {
+	for _, name := range urlAttributes {
 		if p != "" {
 			pairs = append(pairs, " "+name+`="/`, " "+name+`="`+string(p)+"/")
 		}
@@ -27,13 +27,13 @@ func (p root) inPages() *strings.Replacer {
 
 // serve wraps a handler so that the prefix is stripped from request paths and added to redirects. Requests without
 // the prefix are also served, because some proxies strip it themselves.
-func (p root) serve(next http.Handler) http.Handler {
+func (p pathPrefix) serve(next http.Handler) http.Handler {
 	if p == "" {
 		return next
 	}
 	stripped := http.StripPrefix(string(p), next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w = rootedWriter{w, p}
+		w = prefixWriter{w, p}
 		switch path := r.URL.EscapedPath(); {
 		case path == string(p):
 			w.Header().Set("Location", "/")
@@ -48,25 +48,25 @@ func (p root) serve(next http.Handler) http.Handler {
 
 // prefixWriter adds the path prefix to every redirect, including the redirects that http.ServeMux sends to clean up
 // a path.
-type rootedWriter struct {
+type prefixWriter struct {
 	http.ResponseWriter
-	root root
+	prefix pathPrefix
 }
 
 // WriteHeader implements http.ResponseWriter.
-func (w rootedWriter) WriteHeader(status int) {
+func (w prefixWriter) WriteHeader(status int) {
 	if to := w.Header().Get("Location"); to != "" {
-		w.Header().Set("Location", string(w.root)+ownPath(to))
+		w.Header().Set("Location", string(w.prefix)+safeRedirectPath(to))
 	}
 	w.ResponseWriter.WriteHeader(status)
 }
 
 // Unwrap returns the underlying writer, for http.ResponseController.
-func (w rootedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+func (w prefixWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // cookie returns an HttpOnly cookie that is scoped to the path prefix, so that the browser does not send it to
 // other applications on the same host.
-func (p root) cookie(r *http.Request, name, value string) *http.Cookie {
+func (p pathPrefix) cookie(r *http.Request, name, value string) *http.Cookie {
 	// Trusting these request headers is safe, because they can only add the Secure attribute to the cookie.
 	encrypted := r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https://") || r.Header.Get("X-Forwarded-Proto") == "https"
 	// SameSite=Lax lets a link from another site, such as a chat, open a console page. web.Guard blocks other

@@ -40,23 +40,23 @@ type userKey struct {
 
 // userState holds the Kafka clients, cache and notices that all browser tabs of one user at one IP address share.
 type userState struct {
-	app, surveyor *ops.Conn
-	cache         *cache
-	notices       notices
-	cancel        context.CancelFunc
+	conn, slowConn *ops.Conn
+	cache          *cache
+	notices        notices
+	cancel         context.CancelFunc
 	// The following fields are guarded by userPool.mu.
-	busy    int
-	streams int
-	left    time.Time
-	idle    clock.Timer
+	requests int
+	streams  int
+	lastUsed time.Time
+	idle     clock.Timer
 }
 
 func (s *userState) close() {
 	s.idle.Stop()
 	s.cancel()
-	s.cache.forget()
-	s.app.Client.Close()
-	s.surveyor.Client.Close()
+	s.cache.clear()
+	s.conn.Client.Close()
+	s.slowConn.Client.Close()
 }
 
 type userPool struct {
@@ -71,11 +71,11 @@ type userPool struct {
 	streams int
 }
 
-var errBusy = &refusal{http.StatusTooManyRequests, "the console of this broker is busy: close some tabs, or use that of another broker"}
+var errBusy = &httpError{http.StatusTooManyRequests, "the console of this broker is busy: close some tabs, or use that of another broker"}
 
 // acquire returns the userState for a user and IP address, creating it if needed. The caller must call release
 // afterwards. `seed` is the address of the local broker.
-func (s *userPool) take(user kafka.Principal, from netip.AddrPort, seed string) (*userState, error) {
+func (s *userPool) acquire(user kafka.Principal, from netip.AddrPort, seed string) (*userState, error) {
 	key := userKey{user, from.Addr()}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -95,20 +95,20 @@ func (s *userPool) take(user kafka.Principal, from netip.AddrPort, seed string) 
 		if err != nil {
 			return nil, err
 		}
-		surveyor, err := ops.Through(dial, seed, clientID, s.clock)
+		slowConn, err := ops.Through(dial, seed, clientID, s.clock)
 		if err != nil {
 			app.Client.Close()
 			return nil, err
 		}
 		ctx, cancel := context.WithCancel(s.ctx)
-		x = &userState{app: app, surveyor: surveyor, cache: &cache{ctx: ctx, clock: s.clock, log: s.log, budget: &s.budget}, cancel: cancel}
+		x = &userState{conn: app, slowConn: slowConn, cache: &cache{ctx: ctx, clock: s.clock, log: s.log, budget: &s.budget}, cancel: cancel}
 		x.idle = s.clock.AfterFunc(userIdleTimeout, func() { s.expire(key) })
 		s.all[key] = x
 	}
-	if x.busy >= requestsPerUser {
+	if x.requests >= requestsPerUser {
 		return nil, errBusy
 	}
-	x.busy++
+	x.requests++
 	return x, nil
 }
 
@@ -124,7 +124,7 @@ func (s *userPool) makeRoomLocked() bool {
 	var oldest *userState
 	var at userKey
 	for key, x := range s.all {
-		if x.busy == 0 && (oldest == nil || x.left.Before(oldest.left)) {
+		if x.requests == 0 && (oldest == nil || x.lastUsed.Before(oldest.lastUsed)) {
 			oldest, at = x, key
 		}
 	}
@@ -136,11 +136,11 @@ func (s *userPool) makeRoomLocked() bool {
 	return true
 }
 
-func (s *userPool) leave(x *userState) {
+func (s *userPool) release(x *userState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	x.busy--
-	x.left = s.clock.Now()
+	x.requests--
+	x.lastUsed = s.clock.Now()
 	if s.ctx.Err() == nil {
 		x.idle.Reset(userIdleTimeout)
 	}
@@ -169,7 +169,7 @@ func (s *userPool) endStream(x *userState) {
 func (s *userPool) expire(key userKey) {
 	s.mu.Lock()
 	x := s.all[key]
-	unused := x != nil && x.busy == 0
+	unused := x != nil && x.requests == 0
 	if unused {
 		delete(s.all, key)
 	}

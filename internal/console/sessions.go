@@ -37,12 +37,12 @@ type digest [sha256.Size]byte
 
 type session struct {
 	user        kafka.Principal
-	holds       func() bool // isValid reports whether the login still holds, for example that the password has not changed.
+	isValid     func() bool // isValid reports whether the login still holds, for example that the password has not changed.
 	began, used time.Time
 }
 
-func (s *session) isOver(now time.Time) bool {
-	return now.Sub(s.used) >= sessionIdle || now.Sub(s.began) >= sessionLife || !s.holds()
+func (s *session) isExpired(now time.Time) bool {
+	return now.Sub(s.used) >= sessionIdle || now.Sub(s.began) >= sessionLife || !s.isValid()
 }
 
 // begin creates a session and returns its token. The session ends as soon as `holds` returns false.
@@ -52,7 +52,7 @@ func (s *sessions) begin(user kafka.Principal, holds func() bool) (string, error
 	token, now := hex.EncodeToString(random[:]), s.clock.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.all, func(_ digest, x *session) bool { return x.isOver(now) })
+	maps.DeleteFunc(s.all, func(_ digest, x *session) bool { return x.isExpired(now) })
 	s.makeRoomLocked(user)
 	if len(s.all) >= sessionsMax {
 		return "", errors.New("too many users are logged in to this broker's console: try that of another broker")
@@ -60,7 +60,7 @@ func (s *sessions) begin(user kafka.Principal, holds func() bool) (string, error
 	if s.all == nil {
 		s.all = map[digest]*session{}
 	}
-	s.all[sha256.Sum256([]byte(token))] = &session{user: user, holds: holds, began: now, used: now}
+	s.all[sha256.Sum256([]byte(token))] = &session{user: user, isValid: holds, began: now, used: now}
 	return token, nil
 }
 
@@ -88,7 +88,7 @@ func (s *sessions) user(token string) kafka.Principal {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	x := s.all[key]
-	if x == nil || x.isOver(now) {
+	if x == nil || x.isExpired(now) {
 		delete(s.all, key)
 		return ""
 	}
@@ -104,11 +104,11 @@ func (s *sessions) end(token string) {
 
 // redeem deletes a session and reports whether it was still valid. Of several concurrent calls with the same token,
 // at most one returns true.
-func (s *sessions) spend(token string) bool {
+func (s *sessions) redeem(token string) bool {
 	key := digest(sha256.Sum256([]byte(token)))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	x := s.all[key]
 	delete(s.all, key)
-	return x != nil && !x.isOver(s.clock.Now())
+	return x != nil && !x.isExpired(s.clock.Now())
 }

@@ -19,8 +19,8 @@ const (
 )
 
 var (
-	errStopping  = &refusal{http.StatusServiceUnavailable, "the broker is stopping"}
-	errLoggedOut = &refusal{http.StatusUnauthorized, "the session has ended: load the page again to log in"}
+	errStopping  = &httpError{http.StatusServiceUnavailable, "the broker is stopping"}
+	errLoggedOut = &httpError{http.StatusUnauthorized, "the session has ended: load the page again to log in"}
 )
 
 // Stream updates elements of an open page through server-sent events. It is safe for concurrent use until the page
@@ -44,12 +44,12 @@ func (r *Request) Stream() (*Stream, error) {
 	if !r.console.users.beginStream(r.state) {
 		return nil, errBusy
 	}
-	r.limit.Stop()
-	r.endTurn()
+	r.timeoutTimer.Stop()
+	r.releaseSlot()
 	r.w.Header().Set("Content-Type", eventStream)
 	r.w.Header().Set("X-Accel-Buffering", "no") // This header tells proxies to forward each event without buffering.
 	r.stream = &Stream{r: r}
-	r.stream.watch.Go(func() { r.cancel(contained(r.console.o.Log, r.stream.keepAlive)) })
+	r.stream.watch.Go(func() { r.cancel(recoverPanic(r.console.o.Log, r.stream.keepAlive)) })
 	return r.stream, r.stream.send(event{Do: "alive"})
 }
 
@@ -60,7 +60,7 @@ func (s *Stream) keepAlive() error {
 		switch {
 		case e.Starting != "":
 			r.cancel(errStopping)
-		case c.identify(r.Request, e).user != r.User || c.shutOut(r.Request, e) != "":
+		case c.identify(r.Request, e).user != r.User || c.denialReason(r.Request, e) != "":
 			r.cancel(errLoggedOut)
 		default:
 			_ = s.send(event{Do: "alive"}) // A failed send cancels the request context, which ends the loop.
@@ -88,7 +88,7 @@ func (s *Stream) put(do, id, name string, data any) error {
 	if err := context.Cause(s.r.Context()); err != nil {
 		return err
 	}
-	html, err := s.r.draw(name, data)
+	html, err := s.r.executeTemplate(name, data)
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (s *Stream) put(do, id, name string, data any) error {
 }
 
 func (s *Stream) send(e event) error {
-	e.HTML = template.HTML(s.r.console.rooted.Replace(string(e.HTML)))
+	e.HTML = template.HTML(s.r.console.urlRewriter.Replace(string(e.HTML)))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w := s.r.w
@@ -125,7 +125,7 @@ func (s *Stream) end(err error) {
 	if err != nil {
 		last.Do = "failed"
 		// If rendering fails, the page shows a generic message that the stream failed.
-		last.HTML, _ = s.r.draw("problem", Explain(err))
+		last.HTML, _ = s.r.executeTemplate("problem", Explain(err))
 	}
 	_ = s.send(last) // The error is ignored because the browser may have disconnected.
 }

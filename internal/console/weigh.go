@@ -7,40 +7,40 @@ import (
 
 // estimateSize estimates how many bytes of memory a cached value keeps reachable. It uses reflection, so that pages
 // need not report the sizes of their values.
-func weigh(value any) int {
-	return scale{}.behind(reflect.ValueOf(&value).Elem())
+func estimateSize(value any) int {
+	return sizeEstimator{}.indirectSize(reflect.ValueOf(&value).Elem())
 }
 
 // sizeEstimator is the set of pointers already followed, so that shared data is counted once.
-type scale map[uintptr]bool
+type sizeEstimator map[uintptr]bool
 
 // indirectSize returns the size of the memory that a value refers to, excluding the value's own size.
-func (s scale) behind(v reflect.Value) (bytes int) {
+func (s sizeEstimator) indirectSize(v reflect.Value) (bytes int) {
 	switch v.Kind() {
 	case reflect.String:
 		return v.Len()
 	case reflect.Interface:
 		if !v.IsNil() && v.Type().NumMethod() == 0 { // Interfaces with methods, such as errors and clients, are not counted.
-			return s.whole(v.Elem())
+			return s.totalSize(v.Elem())
 		}
 	case reflect.Pointer:
 		if !v.IsNil() && !s[v.Pointer()] && isData(v.Type().Elem()) {
 			s[v.Pointer()] = true
-			return s.whole(v.Elem())
+			return s.totalSize(v.Elem())
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
-			bytes += s.behind(v.Field(i))
+			bytes += s.indirectSize(v.Field(i))
 		}
 	case reflect.Slice:
 		bytes = v.Cap() * int(v.Type().Elem().Size())
 		// The kinds up to reflect.Array are numbers and arrays, whose elements are not inspected.
 		for i := 0; v.Type().Elem().Kind() > reflect.Array && i < v.Len(); i++ {
-			bytes += s.behind(v.Index(i))
+			bytes += s.indirectSize(v.Index(i))
 		}
 	case reflect.Map:
 		for at := v.MapRange(); at.Next(); {
-			bytes += s.whole(at.Key()) + s.whole(at.Value())
+			bytes += s.totalSize(at.Key()) + s.totalSize(at.Value())
 		}
 		// Count the slots again, since about half of a map's slots are empty.
 		bytes += v.Len() * int(v.Type().Key().Size()+v.Type().Elem().Size())
@@ -48,7 +48,9 @@ func (s scale) behind(v reflect.Value) (bytes int) {
 	return bytes
 }
 
-func (s scale) whole(v reflect.Value) int { return int(v.Type().Size()) + s.behind(v) }
+func (s sizeEstimator) totalSize(v reflect.Value) int {
+	return int(v.Type().Size()) + s.indirectSize(v)
+}
 
 // isData reports whether the size estimate may follow a pointer to type t. It must be false for clients and other
 // objects that may be modified concurrently, because reading a map during a write crashes the process.

@@ -23,7 +23,7 @@ func newConsole(o command.BrokerOptions) func(admin.Host) admin.Console {
 	}
 	return func(host admin.Host) admin.Console {
 		return console.New(console.Options{Host: host, Config: o.Config, Env: ground, Version: o.Version, Log: o.Log,
-			Families: pages.With(schemas)})
+			PageSets: pages.With(schemas)})
 	}
 }
 

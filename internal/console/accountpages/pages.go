@@ -26,8 +26,8 @@ var (
 const queryTimeout = 9 * time.Second
 
 // Pages returns the page set for a topic's Account tab.
-func Pages() console.Family {
-	return console.Family{
+func Pages() console.PageSet {
+	return console.PageSet{
 		Templates: templates,
 		Style:     style,
 		TopicTabs: []console.Link{{Title: "Account", URL: "/account"}},
@@ -40,7 +40,7 @@ func Pages() console.Family {
 func showAccount(r *console.Request) error {
 	name := r.PathValue("topic")
 	here := r.Conn.Client.SeedBrokers()[0] // Use the local broker, because the client might pick one that is hung.
-	found, err := account.Source{Conn: r.Surveyor, Broker: here, Timeout: queryTimeout}.Of(r.Context(), name)
+	found, err := account.Source{Conn: r.SlowConn, Broker: here, Timeout: queryTimeout}.Of(r.Context(), name)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.InvalidTopicException) {
 		return console.NotFound("there is no topic %q", name)
 	}

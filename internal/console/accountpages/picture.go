@@ -16,10 +16,10 @@ var fills = map[account.Outcome]string{
 
 // partWidthMin is the minimum width of a bar's part, as a fraction of the longest bar. It keeps one missed record
 // among millions visible.
-const partLeast = 0.004
+const partWidthMin = 0.004
 
 // stageBar is one stage of a topic's record accounting, such as its producers or a consumer group, drawn as a bar.
-type station struct {
+type stageBar struct {
 	account.Stage
 	Parts  []part
 	HasBar bool
@@ -37,14 +37,14 @@ type part struct {
 
 // chartOf lays out one bar per stage, all to the same scale. The bars are aligned at the right edge, which
 // represents the newest record.
-func chartOf(a account.Account) []station {
-	stations, longest := make([]station, len(a.Stages)), 1.0
+func chartOf(a account.Account) []stageBar {
+	bars, longest := make([]stageBar, len(a.Stages)), 1.0
 	for i, s := range a.Stages {
-		stations[i] = stationOf(s)
-		longest = max(longest, stations[i].length(0))
+		bars[i] = stageBarOf(s)
+		longest = max(longest, bars[i].length(0))
 	}
-	least := longest * partLeast
-	for _, s := range stations {
+	least := longest * partWidthMin
+	for _, s := range bars {
 		scale, x := 100/max(longest, s.length(least)), 100.0
 		for i, p := range slices.Backward(s.Parts) {
 			width := p.length(least) * scale
@@ -52,11 +52,11 @@ func chartOf(a account.Account) []station {
 			s.Parts[i].X, s.Parts[i].Width = max(0, x), width
 		}
 	}
-	return stations
+	return bars
 }
 
-func stationOf(stage account.Stage) station {
-	s := station{Stage: stage}
+func stageBarOf(stage account.Stage) stageBar {
+	s := stageBar{Stage: stage}
 	for _, f := range stage.Figures {
 		p := part{Figure: f, Fill: fills[f.Fate]}
 		isDropped := stage.Kind == account.Producers && slices.Contains(signs.Kinds(), signs.Kind(f.Fate))
@@ -69,7 +69,7 @@ func stationOf(stage account.Stage) station {
 	return s
 }
 
-func (s station) length(least float64) (n float64) {
+func (s stageBar) length(least float64) (n float64) {
 	for _, p := range s.Parts {
 		n += p.length(least)
 	}

@@ -39,7 +39,7 @@ const testTimeout = 2 * time.Minute
 type Options struct {
 	Brokers int      // Brokers is the number of brokers; 0 means 1.
 	Secure  bool     // Secure requires clients to authenticate and enforces ACLs. The user "admin" is a super user.
-	Unruled bool     // NoACLs, together with Secure, requires authentication but does not enforce ACLs.
+	NoACLs  bool     // NoACLs, together with Secure, requires authentication but does not enforce ACLs.
 	Set     []string // Set lists extra settings for every broker, as KEY=VALUE.
 	// Level is the highest feature level that the brokers support. Zero means the highest level of this build.
 	Level meta.FeatureLevel
@@ -68,7 +68,7 @@ type Cluster struct {
 }
 
 // Start starts a cluster whose consoles serve the given page sets. The cluster is stopped when the test ends.
-func Start(t testing.TB, o Options, families ...console.Family) *Cluster {
+func Start(t testing.TB, o Options, families ...console.PageSet) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, dir: t.TempDir(), nodes: make([]*node.Node, max(1, o.Brokers))}
 	c.disks = make([]disk, len(c.nodes))
@@ -104,7 +104,7 @@ func Start(t testing.TB, o Options, families ...console.Family) *Cluster {
 		m, err := c.Admin.Metadata(t.Context()) // BrokerMetadata would keep returning its first, cached result.
 		return err == nil && len(m.Brokers) == len(c.nodes)
 	})
-	if o.Secure && !o.Unruled {
+	if o.Secure && !o.NoACLs {
 		c.enforce()
 	}
 	return c
@@ -152,7 +152,7 @@ func (c *Cluster) reserve(l net.Listener) {
 	c.must(client.Close())
 }
 
-func (c *Cluster) start(i int, o Options, families []console.Family) (*node.Node, error) {
+func (c *Cluster) start(i int, o Options, families []console.PageSet) (*node.Node, error) {
 	lines := []string{fmt.Sprint("node.id=", i+1), "admin.listen=127.0.0.1:0", "broker.secret.file=" + filepath.Join(c.dir, "secret"),
 		"log.dirs=" + c.Dir(i), "listeners=PLAINTEXT://" + c.Addresses[i], "group.initial.rebalance.delay.ms=0"}
 	if len(c.nodes) > 1 {
@@ -197,7 +197,7 @@ func (c *Cluster) start(i int, o Options, families []console.Family) (*node.Node
 				host = o.Host(host)
 			}
 			c.consoles[i] = console.New(console.Options{Host: host, Config: settings, Env: env.NewReal(), Version: "test", Log: log,
-				Families: families})
+				PageSets: families})
 			return c.consoles[i]
 		}})
 }
@@ -211,22 +211,22 @@ func (c *Cluster) Link() string {
 
 // HalfFullEnv returns the real environment, except that the disk always appears half full. On a nearly full disk,
 // brokers would purge deleted topics and would not reassign replicas.
-func RoomyEnv() env.Env {
+func HalfFullEnv() env.Env {
 	ground := env.NewReal()
-	ground.FS = roomyFS{}
+	ground.FS = halfFullFS{}
 	return ground
 }
 
-type roomyFS struct{ vfs.OS }
+type halfFullFS struct{ vfs.OS }
 
 // Space implements vfs.FS.
-func (f roomyFS) Space(name string) (free, total int64, err error) {
+func (f halfFullFS) Space(name string) (free, total int64, err error) {
 	free, _, err = f.OS.Space(name)
 	return free, 2 * free, err
 }
 
 // Withheld reports that no disk space is withheld. It is called by vfs.Withheld.
-func (roomyFS) Withheld(string) (int64, error) { return 0, nil }
+func (halfFullFS) Withheld(string) (int64, error) { return 0, nil }
 
 func (c *Cluster) must(err error) {
 	c.t.Helper()

@@ -30,7 +30,7 @@ func (c *Cluster) Fill(dir string) (free func()) {
 }
 
 type disk struct {
-	roomyFS
+	halfFullFS
 	held sync.Mutex
 	full atomic.Pointer[string]
 }
@@ -40,7 +40,7 @@ func (d *disk) OpenFile(name string, flag vfs.Flag) (vfs.File, error) {
 	if full := d.full.Load(); full != nil && flag&vfs.Create != 0 && strings.HasPrefix(name, *full) {
 		return nil, vfs.ErrNoSpace
 	}
-	f, err := d.roomyFS.OpenFile(name, flag)
+	f, err := d.halfFullFS.OpenFile(name, flag)
 	if err != nil || filepath.Base(name) != "holdfast.probe" {
 		return f, err
 	}

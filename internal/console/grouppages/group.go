@@ -20,7 +20,7 @@ const (
 )
 
 // groupReport holds one group's lag and its causes. It is cached and shared between requests.
-type explained struct {
+type groupReport struct {
 	lag.Group
 	gaps []lag.Gap
 }
@@ -60,7 +60,7 @@ type member struct {
 func showGroup(r *console.Request) error {
 	q := r.URL.Query()
 	name := q.Get("name")
-	e, err := console.Cached(r, "group/"+name, every, func(ctx context.Context) (*explained, error) {
+	e, err := console.Cached(r, "group/"+name, refreshInterval, func(ctx context.Context) (*groupReport, error) {
 		return explain(ctx, source(r), name)
 	})
 	if err != nil {
@@ -90,11 +90,11 @@ func showGroup(r *console.Request) error {
 		template = "queue"
 		actions = slices.Insert(actions, 0, console.Link{Title: "Resend dead letters", URL: "/change/resend-letters" + query})
 	}
-	return r.Render(console.Page{Title: display.Clean(name), Template: template, Data: v, Section: listURL, Live: every,
+	return r.Render(console.Page{Title: display.Clean(name), Template: template, Data: v, Section: listURL, Live: refreshInterval,
 		Actions: actions})
 }
 
-func explain(ctx context.Context, s lag.Source, name string) (*explained, error) {
+func explain(ctx context.Context, s lag.Source, name string) (*groupReport, error) {
 	list := s.Lags(ctx, []string{name})
 	gaps := s.FindMissed(ctx, list)
 	switch g := list[0]; {
@@ -104,7 +104,7 @@ func explain(ctx context.Context, s lag.Source, name string) (*explained, error)
 		return nil, g.Err
 	}
 	gaps = append(gaps, s.Explain(ctx, list, lag.Effort{Partitions: probesPerGroup, Bytes: ageBytes})...)
-	return &explained{list[0], gaps}, nil
+	return &groupReport{list[0], gaps}, nil
 }
 
 // causesOf returns the lag causes to show and the number omitted. The first cause of each reason is kept even

@@ -16,7 +16,7 @@ import (
 // filter selects a subset of the group list. Its key is the value of the query parameter "show".
 type filter struct {
 	key, title string
-	takes      func(*summary) bool
+	matches    func(*summary) bool
 }
 
 var filters = []filter{
@@ -61,12 +61,12 @@ type row struct {
 }
 
 func (x *snapshotLimiter) list(r *console.Request) error {
-	all, pace, err := x.of(r)
+	all, pace, err := x.snapshotFor(r)
 	if err != nil {
 		return err
 	}
 	q := r.URL.Query()
-	v := listView{Total: len(all.groups), Silent: all.silent, Uncoordinated: all.uncoordinated,
+	v := listView{Total: len(all.groups), Silent: all.unresponsive, Uncoordinated: all.uncoordinated,
 		Unlisted: all.unlisted, Uncounted: all.uncounted,
 		Made: all.made, Pace: pace, Topic: q.Get("topic"), AllTopics: r.With("topic", ""),
 		ByName: q.Get("sort") == "name", NameURL: r.With("sort", "name"), LagURL: r.With("sort", "")}
@@ -78,7 +78,7 @@ func (x *snapshotLimiter) list(r *console.Request) error {
 	}
 	chosen := matching
 	for _, f := range filters {
-		taken := slices.DeleteFunc(slices.Clone(matching), func(g *summary) bool { return !f.takes(g) })
+		taken := slices.DeleteFunc(slices.Clone(matching), func(g *summary) bool { return !f.matches(g) })
 		s := segment{Title: f.title, URL: r.With("show", f.key), Count: len(taken), IsCurrent: f.key == q.Get("show")}
 		if s.IsCurrent {
 			chosen = taken
@@ -94,7 +94,7 @@ func (x *snapshotLimiter) list(r *console.Request) error {
 	if v.Rows, err = rowsOf(r, all, chosen); err != nil {
 		return err
 	}
-	return r.Render(console.Page{Title: "Groups", Lead: "How far consumers are behind, and why.", Template: "list", Data: v, Live: every})
+	return r.Render(console.Page{Title: "Groups", Lead: "How far consumers are behind, and why.", Template: "list", Data: v, Live: refreshInterval})
 }
 
 // byLag orders groups by descending lag. A group with unknown lag sorts before a group with zero lag.
@@ -123,7 +123,7 @@ func rowsOf(r *console.Request, of groupsSnapshot, groups []*summary) ([]row, er
 			listed[i].Offsets = slices.Clone(g.Offsets)
 		}
 		pieces := slices.Values([][]lag.Group{listed})
-		if !of.isWhole {
+		if !of.hasDetails {
 			pieces = source(r).Pieces(ctx, lag.Names(listed))
 		}
 		// All batches of groups share one timeout, so that a hung leader delays the page only once.

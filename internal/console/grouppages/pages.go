@@ -20,7 +20,7 @@ const (
 	listURL = "/groups"
 	// refreshInterval is how often the brokers are queried while a page is open. Most clients do not commit offsets
 	// more often.
-	every = 5 * time.Second
+	refreshInterval = 5 * time.Second
 	// queryTimeout is how long a page waits for each round of requests. It exceeds the 3 s after which the client
 	// switches from a hung broker to another.
 	queryTimeout = 4 * time.Second
@@ -29,8 +29,8 @@ const (
 )
 
 // Pages returns the page set with the group list and the page of a single group.
-func Pages() console.Family {
-	return console.Family{
+func Pages() console.PageSet {
+	return console.PageSet{
 		Templates: templates,
 		Nav:       []console.Link{{Title: "Groups", URL: listURL}},
 		Routes:    map[string]func(*console.Request) error{"GET " + listURL: new(snapshotLimiter).list, "GET /group": showGroup},

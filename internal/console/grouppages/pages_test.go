@@ -25,7 +25,7 @@ type desk struct {
 }
 
 // forget is a page that changes nothing. As every POST does, it empties the cache, which spares the tests its seconds.
-var forget = console.Family{Routes: map[string]func(*console.Request) error{
+var forget = console.PageSet{Routes: map[string]func(*console.Request) error{
 	"POST /forget": func(r *console.Request) error { return r.Redirect("/assets/icon.svg", "") }}}
 
 func start(t *testing.T, o consoletest.Options) desk {

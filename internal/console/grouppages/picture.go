@@ -14,26 +14,26 @@ import (
 const (
 	// A snapshot lists at most groupsMax groups. It stops computing their lag when their total size reaches
 	// countedMax or after countTimeout.
-	groupsMax, countedMax, countingMax = 20_000, 500_000, 3 * queryTimeout
+	groupsMax, countedMax, countTimeout = 20_000, 500_000, 3 * queryTimeout
 	// detailsSizeMax is the largest total size at which a snapshot keeps the offsets and members of its groups.
 	// Above it, each list page fetches those details again for its own groups.
-	wholeMax = 2000
+	detailsSizeMax = 2000
 	// countedPerSecond limits the total group size that the snapshots of all users may process per second. A user's
 	// first snapshot is never delayed.
 	countedPerSecond = 50_000
-	paceMax          = 5 * time.Minute
+	intervalMax      = 5 * time.Minute
 )
 
 // groupsSnapshot holds the lag of all groups that one user may see, sorted by name. It is cached and shared between
 // requests.
 type groupsSnapshot struct {
-	made    time.Time
-	groups  []summary
-	isWhole bool // hasDetails is true if the groups still include their offsets and members.
+	made       time.Time
+	groups     []summary
+	hasDetails bool // hasDetails is true if the groups still include their offsets and members.
 	// unlisted counts the groups omitted because of groupsMax, and uncounted the listed groups whose lag was not
 	// computed.
 	unlisted, uncounted int
-	silent              []int32 // unresponsive lists the brokers that did not respond, whose groups are missing.
+	unresponsive        []int32 // unresponsive lists the brokers that did not respond, whose groups are missing.
 	uncoordinated       int     // uncoordinated counts the leaderless __consumer_offsets partitions, whose groups are missing.
 }
 
@@ -48,7 +48,7 @@ type summary struct {
 type snapshotLimiter struct {
 	mu sync.Mutex
 	// throttledUntil is the time at which the work done so far is back within the rate countedPerSecond.
-	paidAt time.Time
+	throttledUntil time.Time
 }
 
 // charge records that groups of total size `size` were processed. It returns the throttle time that has
@@ -56,24 +56,24 @@ type snapshotLimiter struct {
 func (x *snapshotLimiter) charge(now time.Time, size int) time.Duration {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	owed := min(max(x.paidAt.Sub(now), 0)+time.Duration(size)*time.Second/countedPerSecond, paceMax)
-	x.paidAt = now.Add(owed)
+	owed := min(max(x.throttledUntil.Sub(now), 0)+time.Duration(size)*time.Second/countedPerSecond, intervalMax)
+	x.throttledUntil = now.Add(owed)
 	return owed
 }
 
 // snapshotFor returns the user's cached snapshot of all groups, and the interval at which the snapshot is reloaded.
-func (x *snapshotLimiter) of(r *console.Request) (groupsSnapshot, time.Duration, error) {
+func (x *snapshotLimiter) snapshotFor(r *console.Request) (groupsSnapshot, time.Duration, error) {
 	clock := r.Conn.Clock
-	pace := max(paceOf(r), x.charge(clock.Now(), 0)).Round(time.Second)
+	pace := max(snapshotInterval(r), x.charge(clock.Now(), 0)).Round(time.Second)
 	p, err := console.Cached(r, "groups", pace, func(ctx context.Context) (p groupsSnapshot, err error) {
-		counting, cancel := context.WithTimeout(ctx, countingMax)
+		counting, cancel := context.WithTimeout(ctx, countTimeout)
 		defer cancel()
 		listed, silent, err := source(r).Listed(counting, queryTimeout)
 		if err != nil {
 			return p, err
 		}
 		for _, s := range silent {
-			p.silent = append(p.silent, s.Broker.NodeID)
+			p.unresponsive = append(p.unresponsive, s.Broker.NodeID)
 		}
 		size := p.count(counting, source(r), listed)
 		p.made = clock.Now()
@@ -97,7 +97,7 @@ func (p *groupsSnapshot) count(ctx context.Context, s lag.Source, listed []lag.G
 	for piece := range s.Pieces(ctx, lag.Names(listed[:len(p.groups)])) {
 		for _, g := range piece {
 			sum := summary{Group: g.As(&listed[done]), members: len(g.Members), topics: slices.Clone(g.Topics())}
-			if size += g.Size(); size > wholeMax {
+			if size += g.Size(); size > detailsSizeMax {
 				sum.Offsets, sum.Members = nil, nil
 			}
 			p.groups[done] = sum
@@ -108,8 +108,8 @@ func (p *groupsSnapshot) count(ctx context.Context, s lag.Source, listed []lag.G
 		}
 	}
 	p.unlisted, p.uncounted = len(listed)-len(p.groups), len(p.groups)-done
-	p.isWhole = size <= wholeMax && p.uncounted == 0
-	for i := 0; !p.isWhole && i < done; i++ {
+	p.hasDetails = size <= detailsSizeMax && p.uncounted == 0
+	for i := 0; !p.hasDetails && i < done; i++ {
 		p.groups[i].Offsets, p.groups[i].Members = nil, nil
 	}
 	return size
@@ -117,7 +117,7 @@ func (p *groupsSnapshot) count(ctx context.Context, s lag.Source, listed []lag.G
 
 // snapshotInterval returns how often one user's group snapshot is reloaded. The interval grows with the number of
 // groups, as the cost does: 1,000 groups give 20 s.
-func paceOf(r *console.Request) time.Duration {
+func snapshotInterval(r *console.Request) time.Duration {
 	const perGroup, slowest, recount = 20 * time.Millisecond, 30 * time.Second, time.Minute
 	// If the groups cannot be counted, the shortest interval applies. Loading the snapshot will report the error.
 	n, _ := console.CachedIfReady(r, "number of groups", recount, func(ctx context.Context) (int, error) {
@@ -126,5 +126,5 @@ func paceOf(r *console.Request) time.Duration {
 		listed, err := r.Admin.ListGroups(ctx)
 		return len(listed), err
 	})
-	return min(max(time.Duration(n)*perGroup, every), slowest).Round(time.Second)
+	return min(max(time.Duration(n)*perGroup, refreshInterval), slowest).Round(time.Second)
 }

@@ -26,7 +26,7 @@ func showBackups(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	page := backupsPage{report: got, Here: flagHere(r)}
+	page := backupsPage{report: got, Here: bootstrapFlag(r)}
 	if s := got.Value; s != nil {
 		page.Troubles, page.Restores = backups.Findings(*s), slices.Clone(s.Restores)
 		slices.Reverse(page.Restores)

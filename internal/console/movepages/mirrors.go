@@ -32,7 +32,7 @@ func (p mirrorsPage) Aimed(cure string) string { return mirrored.Aimed(cure, p.H
 // addressesShown is how many bootstrap addresses a suggested command lists. Three are enough to find a live broker.
 const addressesShown = 3
 
-func flagHere(r *console.Request) string {
+func bootstrapFlag(r *console.Request) string {
 	brokers, err := r.Brokers()
 	if err != nil || len(brokers) == 0 {
 		return "-b ADDRESS"
@@ -54,7 +54,7 @@ func showMirrors(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	page := mirrorsPage{report: got, Here: flagHere(r)}
+	page := mirrorsPage{report: got, Here: bootstrapFlag(r)}
 	if got.Value != nil {
 		page.Links = mirrored.All(*got.Value)
 	}

@@ -19,8 +19,8 @@ import (
 var templates embed.FS
 
 // Pages returns the page set for reassignments, mirrors, backups and deleted topics.
-func Pages() console.Family {
-	return console.Family{
+func Pages() console.PageSet {
+	return console.PageSet{
 		Templates: templates,
 		Funcs: template.FuncMap{"estimate": func(s int64) string { return strings.TrimPrefix(ops.TimeText(s), "about ") },
 			"millis":       func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
@@ -47,7 +47,7 @@ func reportOf[T any](r *console.Request, route string, every time.Duration) (rep
 	if err := r.MustSeeCluster(); err != nil {
 		return report[T]{}, err
 	}
-	value, err := console.Cached(r, route, every, func(ctx context.Context) (T, error) { return console.Planned[T](ctx, r, route) })
+	value, err := console.Cached(r, route, every, func(ctx context.Context) (T, error) { return console.ControllerReport[T](ctx, r, route) })
 	switch {
 	case errors.Is(err, ops.ErrNoSuchReport):
 		return report[T]{Older: true}, nil

@@ -54,12 +54,12 @@ func showPoints(r *console.Request) error {
 	}
 	call := archivecall.Call{Kind: archivecall.List, Page: archivecall.Page{Before: before, Most: pointsShown}}
 	list, err := console.Cached(r, "points before "+before, pointsEvery, func(ctx context.Context) (archivecall.Reply, error) {
-		return ops.CallArchive(ctx, r.Surveyor, call)
+		return ops.CallArchive(ctx, r.SlowConn, call)
 	})
 	if err != nil && objects.CauseOf(err) != objects.NoSettings { // If no object store is configured, show an empty list.
 		return err
 	}
-	page := pointsPage{Reply: list, IsFirst: before == "", Here: flagHere(r)}
+	page := pointsPage{Reply: list, IsFirst: before == "", Here: bootstrapFlag(r)}
 	ago := func(at kafka.Timestamp) string {
 		return web.Duration(max(r.Conn.Clock.Since(time.UnixMilli(int64(at))), 0))
 	}

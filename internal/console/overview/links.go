@@ -26,7 +26,7 @@ type linkLine struct {
 // section of the page shows the reason.
 func linksNow(r *console.Request) []linkLine {
 	lines, err := console.CachedIfReady(r, "", linksEvery, func(ctx context.Context) (lines []linkLine, _ error) {
-		all, err := console.Planned[mirrorcall.Links](ctx, r, admin.MirrorsRoute)
+		all, err := console.ControllerReport[mirrorcall.Links](ctx, r, admin.MirrorsRoute)
 		for _, l := range mirrored.All(all) {
 			lines = append(lines, linkLine{l.Name, l.State, l.Pattern != "", l.Window})
 		}

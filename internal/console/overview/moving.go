@@ -31,7 +31,7 @@ func currentReassignments(r *console.Request) *reassignSummary {
 		if err != nil || len(list.Topics) == 0 {
 			return nil, err
 		}
-		s, err := console.Planned[planner.Status](ctx, r, admin.MovesRoute)
+		s, err := console.ControllerReport[planner.Status](ctx, r, admin.MovesRoute)
 		if err != nil || s.RunningCount+s.PlannedCount == 0 {
 			return nil, err
 		}

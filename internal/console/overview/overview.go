@@ -21,16 +21,16 @@ const refreshEvery = 2 * time.Second
 
 // pages holds the state that the overview pages of all users of one console share.
 type pages struct {
-	history history
-	live    liveBrokers
-	turn    turn
-	topics  atomic.Int64 // topics is the number of topics at the last health check, or 0 for a large cluster.
+	history    history
+	live       liveBrokers
+	healthSlot checkSlot
+	topics     atomic.Int64 // topics is the number of topics at the last health check, or 0 for a large cluster.
 }
 
 // Pages returns the page set with the overview and the loss ledger.
-func Pages() console.Family {
-	p := &pages{turn: make(turn, 1)}
-	return console.Family{Templates: templates, Style: style, Nav: []console.Link{{Title: "Overview", URL: "/"}},
+func Pages() console.PageSet {
+	p := &pages{healthSlot: make(checkSlot, 1)}
+	return console.PageSet{Templates: templates, Style: style, Nav: []console.Link{{Title: "Overview", URL: "/"}},
 		Routes: map[string]func(*console.Request) error{"GET /{$}": p.overview, "GET /ledger": ledgerPage}}
 }
 
@@ -51,7 +51,7 @@ func partOf[T any](value T, err error) part[T] {
 }
 
 type overview struct {
-	Verdict part[verdict]
+	Verdict part[healthSummary]
 	Age     time.Duration // Age is the age of the health summary.
 	Traffic traffic
 	Ledger  part[ledger]
@@ -65,11 +65,11 @@ func (p *pages) overview(r *console.Request) error {
 		return err
 	}
 	if !sees {
-		return restricted(r)
+		return restrictedOverview(r)
 	}
 	var o overview
 	var all fanout.Group // The sections load concurrently, because each may block briefly.
-	all.Go(func() { o.Verdict = partOf(p.verdict(r)) })
+	all.Go(func() { o.Verdict = partOf(p.checkHealth(r)) })
 	all.Go(func() { o.Traffic = p.traffic(r) })
 	all.Go(func() { o.Ledger = partOf(newestEntries(r)) })
 	all.Go(func() { o.Moving = currentReassignments(r) })
@@ -83,7 +83,7 @@ func (p *pages) overview(r *console.Request) error {
 
 // restrictedOverview renders the overview for a user who may not describe the cluster. It shows only the numbers of
 // brokers and topics.
-func restricted(r *console.Request) error {
+func restrictedOverview(r *console.Request) error {
 	brokers, err := r.Brokers()
 	if err != nil {
 		return err

@@ -76,10 +76,10 @@ func TestBetween(t *testing.T) {
 		3: {Started: 1, BytesIn: 10},   // has lost a partition
 		4: {Started: 1, BytesIn: 7000}, // is new
 	}
-	if got, want := between(before, after, 2*time.Second), [valueCount]float64{100, 0, 2, 1, 8, 1.5}; got != want {
+	if got, want := trafficBetween(before, after, 2*time.Second), [valueCount]float64{100, 0, 2, 1, 8, 1.5}; got != want {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	if idle := between(after, after, time.Second); idle[bytesIn] != 0 || !math.IsNaN(idle[ackMedian]) || !math.IsNaN(idle[flushMean]) {
+	if idle := trafficBetween(after, after, time.Second); idle[bytesIn] != 0 || !math.IsNaN(idle[ackMedian]) || !math.IsNaN(idle[flushMean]) {
 		t.Errorf("an idle cluster has %v", idle)
 	}
 }
@@ -173,26 +173,26 @@ func TestHistory_TakesOneSampleForAllUsers(t *testing.T) {
 
 func TestTurn_IsNotWaitedForWithoutEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		x := make(turn, 1)
+		x := make(checkSlot, 1)
 		take := func(want time.Duration) (leave func()) {
 			t.Helper()
 			began := time.Now()
-			if leave = x.take(clock.Real{}); time.Since(began) != want {
+			if leave = x.acquire(clock.Real{}); time.Since(began) != want {
 				t.Errorf("waited for %s, want %s", time.Since(began), want)
 			}
 			return leave
 		}
 		leaveFirst := take(0)
-		take(turnMax)() // it has not had the turn, and frees none
-		time.AfterFunc(turnMax/2, leaveFirst)
-		take(turnMax / 2)()
+		take(healthSlotWait)() // it has not had the turn, and frees none
+		time.AfterFunc(healthSlotWait/2, leaveFirst)
+		take(healthSlotWait / 2)()
 		take(0)()
 	})
 }
 
 func TestLiveBrokers_OneThatIsBackBeginsANewPeriod(t *testing.T) {
 	var live liveBrokers
-	before, same, without, back := live.period("1 2 3"), live.period("1 2 3"), live.period("1 2"), live.period("1 2 3")
+	before, same, without, back := live.generation("1 2 3"), live.generation("1 2 3"), live.generation("1 2"), live.generation("1 2 3")
 	if same != before || without == before || back == before || back == without {
 		t.Errorf("periods %s, %s, %s, %s", before, same, without, back)
 	}

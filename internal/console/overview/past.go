@@ -13,14 +13,14 @@ import (
 func (s sample) pastPoints(now time.Time, span time.Duration) (points []point) {
 	const step = admin.TrafficStep
 	if !s.hasPast() {
-		return []point{{now, between(nil, nil, 0)}}
+		return []point{{now, trafficBetween(nil, nil, 0)}}
 	}
 	for age := span.Truncate(step) - step; age >= 0; age -= step {
 		after := s.ago(age)
 		if len(after) == 0 { // For the time before any broker started, keep a single point, which is drawn as a gap.
 			points = nil
 		}
-		points = append(points, point{now.Add(-age), between(s.ago(age+step), after, step)})
+		points = append(points, point{now.Add(-age), trafficBetween(s.ago(age+step), after, step)})
 	}
 	return points
 }
@@ -61,14 +61,14 @@ func countersAt(t admin.Traffic, up int64) (_ admin.Traffic, known bool) {
 	case next == 0: // The oldest entry also covers the step before it, so that a broker's first seconds are charted.
 		return past[0], past[0].Up-up < admin.TrafficStep.Milliseconds()
 	case next < 0:
-		return partWay(past[len(past)-1], t, up), true
+		return interpolate(past[len(past)-1], t, up), true
 	}
-	return partWay(past[next-1], past[next], up), true
+	return interpolate(past[next-1], past[next], up), true
 }
 
 // interpolate returns the record and byte counters at the uptime `up`, between the entries a and b. The request and
 // flush latencies keep the values of a, because interpolating them would give fractional counts.
-func partWay(a, b admin.Traffic, up int64) admin.Traffic {
+func interpolate(a, b admin.Traffic, up int64) admin.Traffic {
 	share := float64(up-a.Up) / float64(b.Up-a.Up)
 	a.RecordsIn += int64(share * float64(b.RecordsIn-a.RecordsIn))
 	a.BytesIn += int64(share * float64(b.BytesIn-a.BytesIn))

@@ -25,7 +25,7 @@ const (
 	// pastWait is how long the page waits for the brokers' traffic history, to avoid starting with empty charts.
 	pastWait = time.Second
 	// chartWindow is the time span that the traffic charts cover.
-	plotted = admin.TrafficKept
+	chartWindow = admin.TrafficKept
 )
 
 // These constants are the indexes into point.values. A value of NaN means unknown.
@@ -51,12 +51,12 @@ type sample map[int32]admin.Traffic
 // history holds the recent traffic points, shared by all users. Only users who may describe the cluster add samples
 // or see the history.
 type history struct {
-	mu          sync.Mutex
-	lastStarted time.Time // lastStarted is the time at which the newest sample was started.
-	silent      []int32   // unresponsive lists the brokers missing from the last sample.
-	at          time.Time
-	last        sample
-	points      []point
+	mu           sync.Mutex
+	lastStarted  time.Time // lastStarted is the time at which the newest sample was started.
+	unresponsive []int32   // unresponsive lists the brokers missing from the last sample.
+	at           time.Time
+	last         sample
+	points       []point
 }
 
 // traffic is the template data of the overview's traffic section.
@@ -142,7 +142,7 @@ func (h *history) hasGap(now time.Time) bool {
 func (h *history) uncounted() []int32 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.silent
+	return h.unresponsive
 }
 
 func (h *history) add(now time.Time, s sample, silent ...int32) {
@@ -153,15 +153,15 @@ func (h *history) add(now time.Time, s sample, silent ...int32) {
 		return
 	// No broker responded. Leave the gap open, so that the next sample requests the history again.
 	case since > gapAfter && len(s) == 0:
-		h.silent = silent
+		h.unresponsive = silent
 		return
 	case since > gapAfter:
-		h.points = append(h.points, s.pastPoints(now, min(since, plotted))...)
+		h.points = append(h.points, s.pastPoints(now, min(since, chartWindow))...)
 	default:
-		h.points = append(h.points, point{now, between(h.last, s, since)})
+		h.points = append(h.points, point{now, trafficBetween(h.last, s, since)})
 	}
-	h.points = slices.DeleteFunc(h.points, func(p point) bool { return now.Sub(p.at) > plotted })
-	h.at, h.last, h.silent = now, s.ago(0), silent
+	h.points = slices.DeleteFunc(h.points, func(p point) bool { return now.Sub(p.at) > chartWindow })
+	h.at, h.last, h.unresponsive = now, s.ago(0), silent
 }
 
 // upTo returns the points to chart at the time `now`. If there is no recent sample, it appends a point with unknown
@@ -169,16 +169,16 @@ func (h *history) add(now time.Time, s sample, silent ...int32) {
 func (h *history) upTo(now time.Time) []point {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	points := slices.DeleteFunc(slices.Clone(h.points), func(p point) bool { return now.Sub(p.at) > plotted })
+	points := slices.DeleteFunc(slices.Clone(h.points), func(p point) bool { return now.Sub(p.at) > chartWindow })
 	if now.Sub(h.at) > gapAfter {
-		points = append(points, point{now, between(nil, nil, 0)})
+		points = append(points, point{now, trafficBetween(nil, nil, 0)})
 	}
 	return points
 }
 
 // trafficBetween computes the rates and latencies between two samples taken `took` apart. It skips brokers that
 // have restarted or whose counters have decreased.
-func between(before, after sample, took time.Duration) (values [valueCount]float64) {
+func trafficBetween(before, after sample, took time.Duration) (values [valueCount]float64) {
 	var flushes, flushMicros, compared float64
 	acks := map[int64]int64{}
 	for id, b := range after {

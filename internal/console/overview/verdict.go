@@ -21,10 +21,10 @@ import (
 const (
 	// ttlPerTopic lengthens the cache time of the health summary as the check gets more expensive. With 10,000
 	// topics the summary is cached for a minute.
-	restPerTopic = 6 * time.Millisecond
+	ttlPerTopic = 6 * time.Millisecond
 	// healthSlotWait limits how long a health check waits for the checks of other users, which a hung broker may
 	// block.
-	turnMax = 2 * time.Second
+	healthSlotWait = 2 * time.Second
 	// These constants limit the lines of each kind in the health section. The CLI commands list all lines.
 	reasonsShown  = 12
 	findingsShown = 6
@@ -32,7 +32,7 @@ const (
 )
 
 // healthSummary combines the results of `cluster health` and `doctor` for one observation of the cluster.
-type verdict struct {
+type healthSummary struct {
 	health.Health
 	At         time.Time
 	Registered int // Registered counts the registered brokers, including brokers that are down.
@@ -70,7 +70,7 @@ type liveBrokers struct {
 
 // generation returns a string that changes whenever the live broker ids `ids` differ from those of the previous
 // call.
-func (l *liveBrokers) period(ids string) string {
+func (l *liveBrokers) generation(ids string) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if ids != l.ids {
@@ -82,12 +82,12 @@ func (l *liveBrokers) period(ids string) string {
 
 // checkSlot makes health checks run one at a time. With 10,000 topics a check uses half a second of CPU time, and
 // five concurrent checks would starve the other pages.
-type turn chan struct{}
+type checkSlot chan struct{}
 
 // acquire waits up to healthSlotWait for the slot. The caller proceeds even after a timeout, and calls `leave` when
 // it is done.
-func (t turn) take(now clock.Clock) (leave func()) {
-	limit := now.NewTimer(turnMax)
+func (t checkSlot) acquire(now clock.Clock) (leave func()) {
+	limit := now.NewTimer(healthSlotWait)
 	defer limit.Stop()
 	select {
 	case t <- struct{}{}:
@@ -97,29 +97,29 @@ func (t turn) take(now clock.Clock) (leave func()) {
 	}
 }
 
-func (p *pages) verdict(r *console.Request) (verdict, error) {
-	key, every := "", max(refreshEvery, time.Duration(p.topics.Load())*restPerTopic)
+func (p *pages) checkHealth(r *console.Request) (healthSummary, error) {
+	key, every := "", max(refreshEvery, time.Duration(p.topics.Load())*ttlPerTopic)
 	if every > 2*refreshEvery { // A summary that is cached for long must be invalidated when the live brokers change.
 		live, err := r.Brokers()
 		if err != nil {
-			return verdict{}, err
+			return healthSummary{}, err
 		}
-		key = p.live.period(fmt.Sprint(live.NodeIDs()))
+		key = p.live.generation(fmt.Sprint(live.NodeIDs()))
 	}
-	return console.CachedIfReady(r, key, every, func(ctx context.Context) (verdict, error) {
-		leave := p.turn.take(r.Conn.Clock)
+	return console.CachedIfReady(r, key, every, func(ctx context.Context) (healthSummary, error) {
+		leave := p.healthSlot.acquire(r.Conn.Clock)
 		defer leave()
 		at := r.Conn.Clock.Now()
-		h, err := health.CheckBySize(ctx, r.Surveyor, kadm.NewClient(r.Surveyor.Client), r.IsLarge())
+		h, err := health.CheckBySize(ctx, r.SlowConn, kadm.NewClient(r.SlowConn.Client), r.IsLarge())
 		if err != nil {
-			return verdict{}, fmt.Errorf("check the cluster: %w", err)
+			return healthSummary{}, fmt.Errorf("check the cluster: %w", err)
 		}
 		if r.IsLarge() {
 			p.topics.Store(0) // The cost of checking a large cluster does not depend on its number of topics.
 			return summarise(at, h, risksOfLarge(ctx, r, h)), nil
 		}
 		p.topics.Store(int64(h.Topics))
-		return summarise(at, h, risk.Assess(doctor.Gather(ctx, r.Surveyor.Client, h.Seen, h.Metadata))), nil
+		return summarise(at, h, risk.Assess(doctor.Gather(ctx, r.SlowConn.Client, h.Seen, h.Metadata))), nil
 	})
 }
 
@@ -127,7 +127,7 @@ func (p *pages) verdict(r *console.Request) (verdict, error) {
 // failures, which is computed from the metadata.
 func risksOfLarge(ctx context.Context, r *console.Request, h health.Health) risk.Report {
 	report := risk.Report{Unknown: []string{"with so many partitions, this page does not list the risks: `holdfast doctor` does"}}
-	m, err := console.Planned[risk.Margin](ctx, r, admin.RisksRoute)
+	m, err := console.ControllerReport[risk.Margin](ctx, r, admin.RisksRoute)
 	if err != nil {
 		m = risk.Margin{ToLoss: risk.NotKnown, ToStop: risk.NotKnown}
 	}
@@ -141,8 +141,8 @@ func risksOfLarge(ctx context.Context, r *console.Request, h health.Health) risk
 
 // summarise reduces the health and risk reports to what the page shows, dropping the data that grows with the
 // cluster.
-func summarise(at time.Time, h health.Health, report risk.Report) verdict {
-	v := verdict{At: at, Unknown: first(report.Unknown, reasonsShown),
+func summarise(at time.Time, h health.Health, report risk.Report) healthSummary {
+	v := healthSummary{At: at, Unknown: first(report.Unknown, reasonsShown),
 		Health: health.Health{Healthy: h.Healthy, Reasons: first(h.Reasons, reasonsShown), Warnings: first(h.Warnings, reasonsShown),
 			Topics: h.Topics, Partitions: h.Partitions, Leaderless: h.Leaderless, Refusing: h.Refusing, UnderReplicated: h.UnderReplicated,
 			Internal: h.Internal},

@@ -18,12 +18,12 @@ import (
 )
 
 // All returns all page sets of the console. Records are decoded with the cluster's own schema registry.
-func All() []console.Family { return With(nil) }
+func All() []console.PageSet { return With(nil) }
 
 // With returns all page sets of the console, decoding records with the external schema registry `schemas`. If
 // `schemas` is nil, the cluster's own registry is used.
-func With(schemas *registry.Client) []console.Family {
-	return []console.Family{
+func With(schemas *registry.Client) []console.PageSet {
+	return []console.PageSet{
 		topicpages.Pages(),
 		grouppages.Pages(),
 		planpages.Pages(),

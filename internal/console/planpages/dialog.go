@@ -21,7 +21,7 @@ var style string
 
 // Pages returns the page set with the change forms. The URL query of each form describes the whole change, so every
 // plan has its own URL.
-func Pages() console.Family {
+func Pages() console.PageSet {
 	routes := map[string]func(*console.Request) error{}
 	for path, open := range map[string]func(*console.Request) (dialog, error){
 		"/change/create-topic":   createTopic,
@@ -41,7 +41,7 @@ func Pages() console.Family {
 		}
 		routes["GET "+path], routes["POST "+path] = serve, serve
 	}
-	return console.Family{Templates: templates, Style: style, Routes: routes}
+	return console.PageSet{Templates: templates, Style: style, Routes: routes}
 }
 
 // dialog describes the steps of one kind of change: the form, the plan and the confirmation.
@@ -58,15 +58,15 @@ type dialog struct {
 // proposal is a planned change, with the data to display and the function that applies the change.
 type proposal struct {
 	plan         any // plan is the data of the plan template.
-	kinds        []plan.Kind
+	lossKinds    []plan.Kind
 	unknown      error
 	command      shell.Command // command is the CLI command that makes the same change.
 	button       string
-	loses        bool   // destructive makes the confirmation button red.
+	destructive  bool   // destructive makes the confirmation button red.
 	retype       string // retype is the text that the user must type to confirm, or empty if none is required.
-	make         func() error
+	apply        func() error
 	next         string  // next is the URL to redirect to after the change.
-	done         string  // notice is the success message shown after the change.
+	notice       string  // notice is the success message shown after the change.
 	resultNotice *string // resultNotice, if set, replaces notice with a message that apply fills in.
 }
 
@@ -89,10 +89,10 @@ type view struct {
 type refusal string
 
 const (
-	notRefused refusal = ""
-	isUnknown  refusal = "unknown"
-	hasGrown   refusal = "grown"
-	isMistyped refusal = "mistyped"
+	notRefused     refusal = ""
+	planIncomplete refusal = "unknown"
+	planGrew       refusal = "grown"
+	isMistyped     refusal = "mistyped"
 )
 
 func (d dialog) serve(r *console.Request) error {
@@ -110,10 +110,10 @@ func (d dialog) serve(r *console.Request) error {
 		return d.render(r, "-form", http.StatusUnprocessableEntity, v)
 	}
 	// Add the command as a token, so that the tokens shown for one change cannot confirm a different change.
-	kinds := append(p.kinds, plan.Kind{What: plan.Basis, Of: p.command.String()})
+	kinds := append(p.lossKinds, plan.Kind{What: plan.Basis, Of: p.command.String()})
 	shown := strings.Fields(r.PostFormValue("shown"))
 	grown := plan.Grown(kinds, shown)
-	v.Plan, v.Command, v.Button, v.Loses, v.Retype = p.plan, p.command.String(), p.button, p.loses, p.retype
+	v.Plan, v.Command, v.Button, v.Loses, v.Retype = p.plan, p.command.String(), p.button, p.destructive, p.retype
 	v.Action, v.Shown = r.URL.RequestURI(), withTokens(shown, grown)
 	if !shell.CanPass(d.group) { // Hide the command if a shell would truncate the group name and so address a different group.
 		v.Command = ""
@@ -127,21 +127,21 @@ func (d dialog) serve(r *console.Request) error {
 	if r.Method != http.MethodPost {
 		return d.render(r, "-plan", http.StatusOK, v)
 	}
-	if v.Refusal = p.refuses(grown, r.PostFormValue("typed")); v.Refusal != notRefused {
+	if v.Refusal = p.checkConfirmation(grown, r.PostFormValue("typed")); v.Refusal != notRefused {
 		return d.render(r, "-plan", http.StatusConflict, v)
 	}
-	if err := p.make(); err != nil {
+	if err := p.apply(); err != nil {
 		return err
 	}
-	return r.Redirect(p.next, cmp.Or(display.Deref(p.resultNotice), p.done))
+	return r.Redirect(p.next, cmp.Or(display.Deref(p.resultNotice), p.notice))
 }
 
-func (p proposal) refuses(grown []plan.Kind, typed string) refusal {
+func (p proposal) checkConfirmation(grown []plan.Kind, typed string) refusal {
 	switch {
 	case p.unknown != nil:
-		return isUnknown
+		return planIncomplete
 	case len(grown) > 0:
-		return hasGrown
+		return planGrew
 	case strings.TrimSpace(typed) != p.retype:
 		return isMistyped
 	}

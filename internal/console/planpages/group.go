@@ -136,9 +136,9 @@ func proposeReset(r *console.Request, s plan.GroupOffsetState, f resetForm) (pro
 			shown.Open++
 		}
 	}
-	return proposal{plan: shown, kinds: m.Kinds(), unknown: m.Unknown, command: line, button: "Move the group",
-		loses: shown.Skipped > 0, next: console.GroupURL(s.Group), done: "The group was moved.",
-		make: func() error { return applyReset(r, m) }}, nil
+	return proposal{plan: shown, lossKinds: m.Kinds(), unknown: m.Unknown, command: line, button: "Move the group",
+		destructive: shown.Skipped > 0, next: console.GroupURL(s.Group), notice: "The group was moved.",
+		apply: func() error { return applyReset(r, m) }}, nil
 }
 
 // target returns the offsets that the form asks for, and the equivalent CLI command.
@@ -215,9 +215,9 @@ func proposeGroupDeletion(r *console.Request, s plan.GroupOffsetState) (proposal
 	}
 	shown := groupDeletionPlan{GroupDeletion: list[0], Export: exportCommand(s.Group)}
 	shown.Topics, shown.Pager = console.Paginate(r, slices.Sorted(maps.Keys(shown.ByTopic)))
-	return proposal{plan: shown, kinds: shown.Kinds(), command: shell.Holdfast("group delete", s.Group), button: "Delete the group",
-		loses: true, next: groupsURL, done: fmt.Sprintf("Group %s was deleted.", display.Clean(s.Group)),
-		make: func() error {
+	return proposal{plan: shown, lossKinds: shown.Kinds(), command: shell.Holdfast("group delete", s.Group), button: "Delete the group",
+		destructive: true, next: groupsURL, notice: fmt.Sprintf("Group %s was deleted.", display.Clean(s.Group)),
+		apply: func() error {
 			answer, err := r.Admin.DeleteGroup(r.Context(), s.Group)
 			return cmp.Or(brokerErrorOf(answer.Err, answer.ErrMessage), err)
 		}}, nil

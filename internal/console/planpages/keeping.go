@@ -15,7 +15,7 @@ import (
 
 // undeleteWindow says whether, and for how long, a topic deletion can be undone. The zero value means that the
 // deletion is final.
-type keeping struct {
+type undeleteWindow struct {
 	For time.Duration
 	// Crowded lists the brokers with replicas of the topic whose disks are so full that deleted topics may be
 	// purged immediately.
@@ -24,34 +24,34 @@ type keeping struct {
 	Unknown string
 }
 
-func keepingOf(r *console.Request, d plan.TopicDeletion) keeping {
+func undeleteWindowOf(r *console.Request, d plan.TopicDeletion) undeleteWindow {
 	sees, err := r.MaySeeCluster()
 	if err == nil && !sees {
-		return keeping{Unknown: "that takes the right to describe the cluster"}
+		return undeleteWindow{Unknown: "that takes the right to describe the cluster"}
 	}
 	var kept planner.Deletions
 	if err == nil {
-		kept, err = console.Planned[planner.Deletions](r.Context(), r, admin.DeletedRoute+"?topics=0")
+		kept, err = console.ControllerReport[planner.Deletions](r.Context(), r, admin.DeletedRoute+"?topics=0")
 	}
 	switch {
 	case errors.Is(err, ops.ErrNoSuchReport), err == nil && kept.KeptForMs <= 0:
-		return keeping{}
+		return undeleteWindow{}
 	case err != nil:
-		return keeping{Unknown: "the controller has not said it"}
+		return undeleteWindow{Unknown: "the controller has not said it"}
 	}
-	return keeping{For: time.Duration(kept.KeptForMs) * time.Millisecond,
+	return undeleteWindow{For: time.Duration(kept.KeptForMs) * time.Millisecond,
 		Crowded: slices.DeleteFunc(kept.Crowded, func(id kafka.BrokerID) bool { return !slices.Contains(d.Brokers, int32(id)) })}
 }
 
 // IsKept reports whether the topic is expected to be restorable after its deletion.
-func (k keeping) IsKept() bool { return k.For > 0 && len(k.Crowded) == 0 }
+func (k undeleteWindow) IsKept() bool { return k.For > 0 && len(k.Crowded) == 0 }
 
 // IsFinal reports whether the deletion is known to be irreversible.
-func (k keeping) IsFinal() bool { return k.For == 0 && k.Unknown == "" }
+func (k undeleteWindow) IsFinal() bool { return k.For == 0 && k.Unknown == "" }
 
 // kinds returns the loss kind NoUndelete unless the topic will be restorable. A confirmation is therefore refused
 // if the plan shown promised an undelete that is not possible any more.
-func (k keeping) kinds() []plan.Kind {
+func (k undeleteWindow) kinds() []plan.Kind {
 	if k.IsKept() {
 		return nil
 	}

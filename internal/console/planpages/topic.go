@@ -96,9 +96,9 @@ func proposeCreation(r *console.Request, f creationForm) (proposal, error) {
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		shown.Settings = append(shown.Settings, setting{key, values[key]})
 	}
-	return proposal{plan: shown, kinds: c.Kinds(), command: creationCommand(t), button: "Create the topic",
-		next: console.TopicURL(t.Name), done: "Topic " + t.Name + " was created.",
-		make: func() error {
+	return proposal{plan: shown, lossKinds: c.Kinds(), command: creationCommand(t), button: "Create the topic",
+		next: console.TopicURL(t.Name), notice: "Topic " + t.Name + " was created.",
+		apply: func() error {
 			answer, err := r.Admin.CreateTopic(r.Context(), t.Partitions, t.Replicas, t.Settings, t.Name)
 			return cmp.Or(brokerErrorOf(answer.Err, answer.ErrMessage), err)
 		}}, nil
@@ -149,19 +149,19 @@ type settingPlan struct {
 	From, To  setting
 	ToDefault bool
 	Ignored   string // Ignored, if not empty, explains why the setting has no effect.
-	Unread    unread
+	Unread    unreadGroups
 }
 
 // unreadGroups lists the first few groups that have not consumed the records that a change would delete. More
 // counts the remaining groups.
-type unread struct {
+type unreadGroups struct {
 	Groups []plan.Unread
 	More   int
 }
 
-func firstUnread(all []plan.Unread) unread {
+func firstUnread(all []plan.Unread) unreadGroups {
 	const shown = 20
-	return unread{Groups: all[:min(shown, len(all))], More: max(0, len(all)-shown)}
+	return unreadGroups{Groups: all[:min(shown, len(all))], More: max(0, len(all)-shown)}
 }
 
 // missingGroups returns an error if a plan may be missing groups with unconsumed records, for example because a
@@ -225,10 +225,10 @@ func proposeSetting(r *console.Request, t kadm.TopicDetail, before plan.Settings
 	if shown.ToDefault {
 		line = shell.Holdfast("topic alter", t.Topic).With("--delete", key.Name)
 	}
-	return proposal{plan: shown, kinds: append(a.Kinds(), plan.Kind{What: plan.Basis, Of: t.ID.String()}), unknown: a.Unknown,
-		command: line, button: "Change the setting", loses: len(a.Kinds()) > 0,
-		next: console.TopicURL(t.Topic) + "/settings", done: fmt.Sprintf("%s of topic %s was changed.", key.Name, t.Topic),
-		make: func() error { return alter(r.Context(), r.Admin.AlterTopicConfigs, c) }}, nil
+	return proposal{plan: shown, lossKinds: append(a.Kinds(), plan.Kind{What: plan.Basis, Of: t.ID.String()}), unknown: a.Unknown,
+		command: line, button: "Change the setting", destructive: len(a.Kinds()) > 0,
+		next: console.TopicURL(t.Topic) + "/settings", notice: fmt.Sprintf("%s of topic %s was changed.", key.Name, t.Topic),
+		apply: func() error { return alter(r.Context(), r.Admin.AlterTopicConfigs, c) }}, nil
 }
 
 // alter sends a topic settings change through `send`, which either validates or applies the change.
@@ -244,8 +244,8 @@ func alter(ctx context.Context, send func(context.Context, []kadm.AlterConfig, .
 
 type topicDeletionPlan struct {
 	plan.TopicDeletion
-	Unread  unread
-	Keeping keeping
+	Unread  unreadGroups
+	Keeping undeleteWindow
 }
 
 func deleteTopic(r *console.Request) (dialog, error) {
@@ -265,13 +265,13 @@ func deleteTopic(r *console.Request) (dialog, error) {
 			d.FindUnread(r.Context(), r.Admin)
 			d.Unknown = cmp.Or(d.Unknown, missingGroups(r))
 		}
-		kept, done := keepingOf(r, d), "Topic "+d.Topic+" was deleted."
+		kept, done := undeleteWindowOf(r, d), "Topic "+d.Topic+" was deleted."
 		if kept.IsKept() {
 			done += " The page of deleted topics can bring it back."
 		}
-		return proposal{plan: topicDeletionPlan{d, firstUnread(d.Unread), kept}, kinds: append(d.Kinds(), kept.kinds()...),
-			unknown: d.Unknown, command: shell.Holdfast("topic delete", d.Topic), button: "Delete the topic", loses: true,
-			retype: d.Topic, next: topicsURL, done: done, make: func() error { return deleteByID(r, d.ID) }}, nil
+		return proposal{plan: topicDeletionPlan{d, firstUnread(d.Unread), kept}, lossKinds: append(d.Kinds(), kept.kinds()...),
+			unknown: d.Unknown, command: shell.Holdfast("topic delete", d.Topic), button: "Delete the topic", destructive: true,
+			retype: d.Topic, next: topicsURL, notice: done, apply: func() error { return deleteByID(r, d.ID) }}, nil
 	}
 	return dialog{title: "Delete topic " + t.Topic, section: topicsURL, back: console.TopicURL(t.Topic), name: "delete-topic",
 		propose: propose}, err

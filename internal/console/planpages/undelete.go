@@ -47,7 +47,7 @@ func deletedTopicOf(r *console.Request) (planner.DeletedTopic, error) {
 	if err := r.MustSeeCluster(); err != nil {
 		return planner.DeletedTopic{}, err
 	}
-	kept, err := console.Planned[planner.Deletions](r.Context(), r, admin.DeletedRoute)
+	kept, err := console.ControllerReport[planner.Deletions](r.Context(), r, admin.DeletedRoute)
 	if err != nil && !errors.Is(err, ops.ErrNoSuchReport) {
 		return planner.DeletedTopic{}, fmt.Errorf("ask for the deleted topics: %w", err)
 	}
@@ -81,11 +81,11 @@ func (u undeletion) propose(r *console.Request) (proposal, error) {
 		return proposal{}, err
 	}
 	// The deletion time distinguishes this deletion from a later deletion of the same topic.
-	p := proposal{plan: u, kinds: []plan.Kind{{What: plan.Basis, Of: fmt.Sprint(u.DeletedAt)}}, command: u.command(),
-		button: "Undelete the topic", next: console.TopicURL(u.As), done: "Topic " + u.As + " is back.",
-		make: func() error { return u.send(r, order) }}
+	p := proposal{plan: u, lossKinds: []plan.Kind{{What: plan.Basis, Of: fmt.Sprint(u.DeletedAt)}}, command: u.command(),
+		button: "Undelete the topic", next: console.TopicURL(u.As), notice: "Topic " + u.As + " is back.",
+		apply: func() error { return u.send(r, order) }}
 	if u.IsForced() {
-		p.loses, p.retype = true, u.As
+		p.destructive, p.retype = true, u.As
 	}
 	return p, nil
 }

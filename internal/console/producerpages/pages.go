@@ -19,14 +19,14 @@ import (
 var templates embed.FS
 
 const (
-	listURL = "/brokers/producers"
-	every   = 5 * time.Second // Each refresh queries every broker.
+	listURL         = "/brokers/producers"
+	refreshInterval = 5 * time.Second // Each refresh queries every broker.
 )
 
 // Pages returns the page set with the producer list and the page of a single producer. Both pages accept the query
 // parameters of a drop.Filter.
-func Pages() console.Family {
-	return console.Family{
+func Pages() console.PageSet {
+	return console.PageSet{
 		Templates: templates,
 		Funcs:     template.FuncMap{"producerURL": urlOf},
 		Nav:       []console.Link{{Title: "Producers", URL: listURL}},
@@ -42,14 +42,14 @@ func urlOf(p drops.Producer) string {
 }
 
 // producerReport holds the producers that the brokers report. It is cached and shared between requests.
-type seen struct {
+type producerReport struct {
 	all    []drops.Producer // all lists the producers, those with the worst problems first.
 	Flaws  []signs.ReportProblem
 	Limits []string
 }
 
 type page struct {
-	seen
+	producerReport
 	Older   bool
 	Problem *console.Problem
 	List    []drops.Producer
@@ -57,16 +57,16 @@ type page struct {
 	Topic   string
 }
 
-func loadReport(r *console.Request) (seen, error) {
+func loadReport(r *console.Request) (producerReport, error) {
 	route := admin.ProducersRoute + "?" + signs.FilterOf(r.URL.Query()).Query().Encode()
-	return console.Cached(r, route, every, func(ctx context.Context) (seen, error) {
-		report, err := console.Planned[signs.Report](ctx, r, route)
+	return console.Cached(r, route, refreshInterval, func(ctx context.Context) (producerReport, error) {
+		report, err := console.ControllerReport[signs.Report](ctx, r, route)
 		if err != nil {
-			return seen{}, err
+			return producerReport{}, err
 		}
 		all := drops.Explain(report.Producers)
 		slices.SortStableFunc(all, drops.WorstFirst)
-		return seen{all, report.Flaws, drops.Limits(report)}, nil
+		return producerReport{all, report.Flaws, drops.Limits(report)}, nil
 	})
 }
 
@@ -75,13 +75,13 @@ func show(r *console.Request, title, name string) error {
 		return err
 	}
 	got, err := loadReport(r)
-	data := page{seen: got, Older: errors.Is(err, ops.ErrNoSuchReport), Topic: r.FormValue("topic")}
+	data := page{producerReport: got, Older: errors.Is(err, ops.ErrNoSuchReport), Topic: r.FormValue("topic")}
 	if err != nil { // Show the error within the page, so that the page keeps refreshing.
 		data.Problem = new(console.Explain(err))
 	}
 	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(got.all), func(p drops.Producer) bool {
 		return !r.Matches(p.ClientID) && !r.Matches(p.Topic) && !r.Matches(p.UserName())
 	}))
-	return r.Render(console.Page{Title: title, Section: listURL, Template: name, Data: data, Live: every,
+	return r.Render(console.Page{Title: title, Section: listURL, Template: name, Data: data, Live: refreshInterval,
 		Lead: "Who writes where, and the signs of dropped records. " + drops.Unseen})
 }

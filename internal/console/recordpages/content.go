@@ -21,15 +21,15 @@ const (
 )
 
 // formattedField is a record key or value formatted for display. The template HTML-escapes its pieces.
-type shown struct {
+type formattedField struct {
 	View   string
-	Pieces []piece
+	Pieces []textSpan
 	// Bytes is the number of the field's bytes that Pieces covers. Size is the field's full size.
 	Bytes, Size int
 }
 
 // textSpan is a run of text with one CSS class for syntax highlighting.
-type piece struct{ Class, Text string }
+type textSpan struct{ Class, Text string }
 
 // textOf returns the field's bytes, without a last UTF-8 character that clipping has split. `ok` is false if the
 // field is binary.
@@ -44,7 +44,7 @@ func textOf(f scan.Field) (text []byte, ok bool) {
 
 // searchTerm returns the text to enter in the search form to match the bytes b: the bytes themselves if they are
 // printable, and otherwise hex with a 0x prefix.
-func typedForm(b []byte) string {
+func searchTerm(b []byte) string {
 	if text := string(b); shell.Visible(text) == text {
 		return text
 	}
@@ -74,7 +74,7 @@ var oneLine = strings.NewReplacer("\n", `\n`, "\t", `\t`)
 
 // content formats a record field in the given view, limiting JSON and hex to `lines` lines. An empty view picks the
 // format automatically, and is the only view that shows schema-decoded data.
-func content(f scan.Field, view string, lines int) shown {
+func content(f scan.Field, view string, lines int) formattedField {
 	if view == "" {
 		f = readable(f)
 	}
@@ -82,12 +82,12 @@ func content(f scan.Field, view string, lines int) shown {
 	switch {
 	case view == viewHex, view != viewText && !isText:
 		b := f.Bytes[:min(len(f.Bytes), 16*lines)]
-		return shown{View: viewHex, Pieces: []piece{{Text: hex.Dump(b)}}, Bytes: len(b), Size: f.Size}
+		return formattedField{View: viewHex, Pieces: []textSpan{{Text: hex.Dump(b)}}, Bytes: len(b), Size: f.Size}
 	case view != viewText && isJSON(text, f.IsClipped()):
 		pieces, n := indent(text, lines)
-		return shown{View: viewJSON, Pieces: pieces, Bytes: n, Size: f.Size}
+		return formattedField{View: viewJSON, Pieces: pieces, Bytes: n, Size: f.Size}
 	}
-	return shown{View: viewText, Pieces: []piece{{Text: shell.Lines(string(text))}}, Bytes: len(text), Size: f.Size}
+	return formattedField{View: viewText, Pieces: []textSpan{{Text: shell.Lines(string(text))}}, Bytes: len(text), Size: f.Size}
 }
 
 // isJSON reports whether the text is a JSON object or array or, if `isClipped` is true, the beginning of one.
@@ -109,7 +109,7 @@ const (
 
 // indent pretty-prints JSON in at most `lines` lines, and also returns the number of input bytes used. It changes
 // only white space, because decoding the JSON would round numbers, sort keys and drop duplicate keys.
-func indent(text []byte, lines int) (pieces []piece, n int) {
+func indent(text []byte, lines int) (pieces []textSpan, n int) {
 	depth, last := 0, byte(0)
 	for ; n < len(text); n += len(tokenAt(text[n:])) {
 		token := tokenAt(text[n:])
@@ -125,7 +125,7 @@ func indent(text []byte, lines int) (pieces []piece, n int) {
 			if lines--; lines <= 0 {
 				break
 			}
-			pieces = append(pieces, piece{Text: "\n" + strings.Repeat("  ", min(depth, depthMax))})
+			pieces = append(pieces, textSpan{Text: "\n" + strings.Repeat("  ", min(depth, depthMax))})
 		}
 		if first == '{' || first == '[' {
 			depth++
@@ -154,17 +154,17 @@ func tokenAt(text []byte) []byte {
 	return text
 }
 
-func coloured(token, rest []byte) piece {
+func coloured(token, rest []byte) textSpan {
 	switch text := shell.Lines(string(token)); {
 	case text == ":":
-		return piece{Text: ": "}
+		return textSpan{Text: ": "}
 	case strings.Contains("{}[],", text[:1]):
-		return piece{Text: text}
+		return textSpan{Text: text}
 	case text[0] != '"':
-		return piece{"rec-literal", text}
+		return textSpan{"rec-literal", text}
 	case bytes.HasPrefix(bytes.TrimLeft(rest, jsonSpace), []byte(":")):
-		return piece{"rec-name", text}
+		return textSpan{"rec-name", text}
 	default:
-		return piece{"rec-string", text}
+		return textSpan{"rec-string", text}
 	}
 }

@@ -17,7 +17,7 @@ func field(text string, most int) scan.Field {
 	return scan.Field{Bytes: []byte(text[:min(most, len(text))]), Size: len(text)}
 }
 
-func (s shown) String() string {
+func (s formattedField) String() string {
 	var b strings.Builder
 	for _, p := range s.Pieces {
 		b.WriteString(p.Text)
@@ -73,7 +73,7 @@ func FuzzContent(f *testing.F) {
 		if short := line(kept, 160); strings.ContainsFunc(short, func(r rune) bool { return !strconv.IsGraphic(r) }) {
 			t.Errorf("on one line: %q", short)
 		}
-		if typed := scan.ParseText(typedForm(kept.Bytes)); len(kept.Bytes) > 0 &&
+		if typed := scan.ParseText(searchTerm(kept.Bytes)); len(kept.Bytes) > 0 &&
 			!bytes.Equal(typed[0], kept.Bytes) && !bytes.Equal(typed[len(typed)-1], kept.Bytes) {
 			t.Errorf("the search for %q finds %q", kept.Bytes, typed)
 		}

@@ -36,7 +36,7 @@ func parseKeyType(name string) (keyType, error) {
 
 // urlWith builds a URL from `path`, the key type, and `pairs` of query parameter names and values. Empty values are
 // omitted.
-func (k keyType) in(path string, pairs ...string) string {
+func (k keyType) urlWith(path string, pairs ...string) string {
 	query := url.Values{}
 	for pairs = append(pairs, "keys", k.name); len(pairs) >= 2; pairs = pairs[2:] {
 		if pairs[1] != "" {
@@ -52,7 +52,7 @@ func (p *pages) decoders(r *console.Request, keys keyType) scan.Decoders {
 	// The cache key includes the current minute, so that a revoked permission or a deleted schema takes effect
 	// within a minute.
 	viewer := fmt.Sprintln(r.Viewer(), clock.Real{}.Now().Truncate(time.Minute).Unix())
-	values := p.decoder.OrCluster(schemainfo.ForDecoding(r.Surveyor.Client), viewer).Page(scan.DecodeLimits)
+	values := p.decoder.OrCluster(schemainfo.ForDecoding(r.SlowConn.Client), viewer).Page(scan.DecodeLimits)
 	if keys.name == "" {
 		return scan.Decoders{Keys: values, Values: values}
 	}
@@ -103,7 +103,7 @@ func lacksRegistry(f scan.Field) bool {
 
 // keyGuess is a binary record key interpreted as a number. It is only a guess, because a record does not state its
 // key's type.
-type guess struct {
+type keyGuess struct {
 	Type   string
 	Number int64
 	URL    string // URL leads to the topic's records with keys decoded as this type.
@@ -111,11 +111,11 @@ type guess struct {
 
 // KeyGuess interprets the record's key as a number. It returns nil unless the key is binary, is 4 or 8 bytes long,
 // and was not decoded.
-func (r row) KeyGuess() *guess {
+func (r row) KeyGuess() *keyGuess {
 	if _, isText := textOf(r.Key); isText || isDecoded(r.Key) {
 		return nil
 	}
-	var g guess
+	var g keyGuess
 	switch r.Key.Size {
 	case 4:
 		g.Type, g.Number = "int", int64(int32(binary.BigEndian.Uint32(r.Key.Bytes)))
@@ -172,7 +172,7 @@ func (u unsearched) String() string {
 	return fmt.Sprintf("%d-%d", u.place.Partition, u.place.Offset)
 }
 
-func (u *unsearched) note(page scan.Page) {
+func (u *unsearched) update(page scan.Page) {
 	if u.place == nil {
 		u.place = page.Unsearched
 	}

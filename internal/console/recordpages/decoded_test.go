@@ -21,8 +21,8 @@ const orders = "/topics/orders/records"
 
 // withSamples has a record of each format in the topic orders. Their keys are the longs 0, 1 and 2.
 func withSamples(t *testing.T, schemas *registry.Client) fixture {
-	pace := Pace{First: time.Hour, Stream: time.Hour, PollInterval: 10 * time.Millisecond, Tailing: time.Hour}
-	c := consoletest.Start(t, consoletest.Options{}, family(pace, schemas))
+	pace := Timing{First: time.Hour, Stream: time.Hour, PollInterval: 10 * time.Millisecond, TailMax: time.Hour}
+	c := consoletest.Start(t, consoletest.Options{}, newPageSet(pace, schemas))
 	f := fixture{c, t, c.Browser()}
 	f.create("orders", 1)
 	for i, s := range decodetest.Samples() {

@@ -19,20 +19,20 @@ var listClip = scan.Clip{Key: 512, Value: 4 << 10, Header: 256, Headers: 16}
 
 // Timing holds the time limits of record searches and live tails. A search runs in rounds, and a round with a limit
 // of 0 makes a single fetch.
-type Pace struct {
+type Timing struct {
 	First        time.Duration // First limits the search round that runs before the page is sent.
 	Round        time.Duration // Round limits each later round, whose results are streamed.
 	Stream       time.Duration // Stream limits all streamed rounds together. The user must then continue the search.
 	PollInterval time.Duration // PollInterval is the pause between two polls of a live tail.
-	Tailing      time.Duration // TailMax limits the total duration of a live tail.
+	TailMax      time.Duration // TailMax limits the total duration of a live tail.
 }
 
-var usualPace = Pace{First: 120 * time.Millisecond, Round: 300 * time.Millisecond, Stream: 2 * time.Minute,
-	PollInterval: time.Second, Tailing: time.Hour}
+var defaultTiming = Timing{First: 120 * time.Millisecond, Round: 300 * time.Millisecond, Stream: 2 * time.Minute,
+	PollInterval: time.Second, TailMax: time.Hour}
 
 // roundTimeout is the hard limit for one streamed search round or tail poll, in case partition leaders do not
 // respond.
-const roundMax = 15 * time.Second
+const roundTimeout = 15 * time.Second
 
 // progress is the state of a record search that is under way.
 type progress struct {
@@ -105,7 +105,7 @@ func (p *pages) advance(ctx context.Context, topic *scan.Topic, g *progress, lim
 	g.Left, g.Troubles, g.Stuck = page.Left, page.Errors, page.Stuck
 	g.Shown += int64(len(page.Entries))
 	g.Deleted += page.Deleted
-	g.note(page)
+	g.update(page)
 	return rowsOf(g.Search, page.Entries), nil
 }
 
@@ -115,7 +115,7 @@ type listPage struct {
 	Problem  *console.Problem // Problem is the error in the search input, if any.
 	Rows     []row
 	Progress *progress
-	Tail     *tailing
+	Tail     *tailState
 }
 
 func searchOf(r *console.Request, topic *scan.Topic) (search, error) {
@@ -157,7 +157,7 @@ func (p *pages) list(r *console.Request) error {
 		return err
 	}
 	g.Shown = 0
-	if data.Rows, err = p.advance(r.Context(), topic, g, p.pace.First); err != nil {
+	if data.Rows, err = p.advance(r.Context(), topic, g, p.timing.First); err != nil {
 		return err
 	}
 	if len(unasked) == len(g.Troubles) { // scan.Begin failed on the same partitions, and its errors include the causes.
@@ -170,13 +170,13 @@ func (p *pages) list(r *console.Request) error {
 // nextRound runs one streamed search round. It reloads the topic's metadata first, because leaders can change
 // during a search.
 func (p *pages) nextRound(r *console.Request, g *progress) ([]row, error) {
-	ctx, cancel := context.WithTimeout(r.Context(), roundMax)
+	ctx, cancel := context.WithTimeout(r.Context(), roundTimeout)
 	defer cancel()
 	topic, err := scan.OpenTopic(ctx, r.Conn.Client, g.Search.topic)
 	if err != nil {
 		return nil, err
 	}
-	return p.advance(ctx, topic, g, p.pace.Round)
+	return p.advance(ctx, topic, g, p.timing.Round)
 }
 
 // stream runs search rounds and streams their results until the search ends, the page is full, the time limit is
@@ -212,7 +212,7 @@ func (p *pages) stream(r *console.Request) error {
 		if err := out.Replace("progress", "progress", g); err != nil {
 			return err
 		}
-		if clock.Since(began) >= p.pace.Stream {
+		if clock.Since(began) >= p.timing.Stream {
 			break
 		}
 	}

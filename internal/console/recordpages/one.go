@@ -13,10 +13,10 @@ import (
 
 // recordClip limits how much of a record the single-record page shows. The complete key and value can be
 // downloaded.
-var oneClip = scan.Clip{Key: 16 << 10, Value: 256 << 10, Header: 1 << 10, Headers: 200}
+var recordClip = scan.Clip{Key: 16 << 10, Value: 256 << 10, Header: 1 << 10, Headers: 200}
 
 // recordPage is the data of the "record" template, which shows a single record.
-type onePage struct {
+type recordPage struct {
 	row
 	View string
 	// Command is the CLI command that prints the record. Unlike row.Command, it includes the schema registry's
@@ -48,12 +48,12 @@ func (p *pages) entryOf(r *console.Request, clip scan.Clip, d scan.Decoders) (ro
 	return row{Entry: e, Topic: topic.Topic}, err
 }
 
-func (p *pages) one(r *console.Request) error {
+func (p *pages) showRecord(r *console.Request) error {
 	keys, err := parseKeyType(r.FormValue("keys"))
 	if err != nil {
 		return err
 	}
-	e, err := p.entryOf(r, oneClip, p.decoders(r, keys))
+	e, err := p.entryOf(r, recordClip, p.decoders(r, keys))
 	if err != nil {
 		return err
 	}
@@ -62,11 +62,11 @@ func (p *pages) one(r *console.Request) error {
 	if !e.IsData() { // An entry that is not a data record, such as a marker, represents its whole batch.
 		first, end = int64(e.Batch.BaseOffset), int64(e.Batch.End())
 	}
-	data := onePage{row: e, View: r.FormValue("view"), After: keys.in(recordURL(e.Topic, e.Partition, end)),
-		From: keys.in(recordsURL(e.Topic), "partition", fmt.Sprint(e.Partition), "offset", fmt.Sprint(e.Offset))}
+	data := recordPage{row: e, View: r.FormValue("view"), After: keys.urlWith(recordURL(e.Topic, e.Partition, end)),
+		From: keys.urlWith(recordsURL(e.Topic), "partition", fmt.Sprint(e.Partition), "offset", fmt.Sprint(e.Offset))}
 	data.Command = e.command(p.schemas)
 	if first > 0 {
-		data.Before = keys.in(recordURL(e.Topic, e.Partition, first-1))
+		data.Before = keys.urlWith(recordURL(e.Topic, e.Partition, first-1))
 	}
 	return r.Render(console.Page{Topic: e.Topic, Template: "record", Data: data})
 }

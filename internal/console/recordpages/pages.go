@@ -22,25 +22,25 @@ type pages struct {
 	scanner *scan.Scanner
 	decoder *decode.Decoder
 	schemas *registry.Client // schemas is the external schema registry, or nil to use the cluster's own.
-	pace    Pace
+	timing  Timing
 	// downloads is a semaphore with one element for each download in progress.
 	downloads chan struct{}
 }
 
 // Pages returns the page set for records, which decodes records with the cluster's own schema registry.
-func Pages() console.Family { return Paced(usualPace) }
+func Pages() console.PageSet { return WithTiming(defaultTiming) }
 
 // With is like Pages, but uses the external schema registry `schemas` if that is not nil.
-func With(schemas *registry.Client) console.Family { return family(usualPace, schemas) }
+func With(schemas *registry.Client) console.PageSet { return newPageSet(defaultTiming, schemas) }
 
 // WithTiming is like Pages, but with other time limits. Tests use it to make a search take many rounds with few
 // records.
-func Paced(at Pace) console.Family { return family(at, nil) }
+func WithTiming(at Timing) console.PageSet { return newPageSet(at, nil) }
 
-func family(at Pace, schemas *registry.Client) console.Family {
-	p := &pages{scanner: scan.NewScanner(clock.Real{}), schemas: schemas, pace: at, downloads: make(chan struct{}, 2),
+func newPageSet(at Timing, schemas *registry.Client) console.PageSet {
+	p := &pages{scanner: scan.NewScanner(clock.Real{}), schemas: schemas, timing: at, downloads: make(chan struct{}, 2),
 		decoder: decode.New(decode.Options{Clock: clock.Real{}, Registry: schemas})}
-	return console.Family{
+	return console.PageSet{
 		Templates: templates,
 		Style:     style,
 		Funcs: template.FuncMap{"line": line, "content": content, "readable": readable, "origin": origin,
@@ -51,7 +51,7 @@ func family(at Pace, schemas *registry.Client) console.Family {
 			"GET /topics/{topic}/records":                             p.list,
 			"GET /topics/{topic}/records/scan":                        p.stream,
 			"GET /topics/{topic}/records/tail":                        p.tail,
-			"GET /topics/{topic}/records/{partition}/{offset}":        p.one,
+			"GET /topics/{topic}/records/{partition}/{offset}":        p.showRecord,
 			"GET /topics/{topic}/records/{partition}/{offset}/{part}": p.download,
 			"GET /topics/{topic}/records/write":                       writeForm,
 			"POST /topics/{topic}/records/write":                      write,

@@ -33,7 +33,7 @@ func (r row) URL() string { return r.ViewURL("") }
 
 // ViewURL returns the URL of the record's page in the given view (JSON, text or hex).
 func (r row) ViewURL(view string) string {
-	return r.keys.in(recordURL(r.Topic, r.Partition, r.Offset), "view", view)
+	return r.keys.urlWith(recordURL(r.Topic, r.Partition, r.Offset), "view", view)
 }
 
 // DownloadURL returns the URL that downloads the record's key or value. `part` is "key" or "value".
@@ -44,14 +44,14 @@ func (r row) DownloadURL(part string) string {
 // SameKey returns the URL of a search for the record's key. It returns "" if the key is null, empty or too long to
 // search for.
 func (r row) SameKey() string {
-	typed := typedForm(r.Key.Bytes)
+	typed := searchTerm(r.Key.Bytes)
 	if r.keys.name != "" && isDecoded(r.Key) {
 		typed = string(r.Key.Decoded.Text.Bytes)
 	}
-	if r.Key.Size <= 0 || r.Key.IsClipped() || len(typed) > typedMax {
+	if r.Key.Size <= 0 || r.Key.IsClipped() || len(typed) > inputBytesMax {
 		return ""
 	}
-	return r.keys.in(recordsURL(r.Topic), "key", typed)
+	return r.keys.urlWith(recordsURL(r.Topic), "key", typed)
 }
 
 // IsData reports whether the row is an application's record, and not a marker or an unreadable batch.
@@ -59,10 +59,10 @@ func (r row) IsData() bool { return r.Kind == scan.Data }
 
 // timestampMax is the end of the year 9999 in Unix milliseconds. Producers can set any timestamp, including later
 // ones.
-const lastTime = 253402300799999
+const timestampMax = 253402300799999
 
 // HasTime reports whether the record's timestamp is between 1970 and the year 9999.
-func (r row) HasTime() bool { return r.Time >= 0 && r.Time <= lastTime }
+func (r row) HasTime() bool { return r.Time >= 0 && r.Time <= timestampMax }
 
 // When returns the record's timestamp in UTC.
 func (r row) When() time.Time { return time.UnixMilli(r.Time).UTC() }
@@ -78,26 +78,26 @@ func (r row) IsAborted() bool { return r.IsData() && r.Outcome == scan.Aborted }
 func (r row) IsUndecided() bool { return r.Outcome == scan.Open || r.Outcome == scan.Unstable }
 
 // badge is a label shown next to a record, with its CSS class and an explanation.
-type mark struct{ Title, Class, Meaning string }
+type badge struct{ Title, Class, Meaning string }
 
 // Marks returns the badges for a record, such as "tombstone" or "aborted".
-func (r row) Marks() (list []mark) {
+func (r row) Marks() (list []badge) {
 	if !r.IsData() {
 		return nil
 	}
 	if r.Value.IsNull() {
-		list = append(list, mark{"tombstone", "info", "Its value is null. In a compacted topic it deletes its key."})
+		list = append(list, badge{"tombstone", "info", "Its value is null. In a compacted topic it deletes its key."})
 	}
 	switch {
 	case r.Outcome == scan.Aborted:
-		list = append(list, mark{"aborted", "bad", "Its transaction was aborted. Readers of committed records never get it."})
+		list = append(list, badge{"aborted", "bad", "Its transaction was aborted. Readers of committed records never get it."})
 	case r.Outcome == scan.Open:
-		list = append(list, mark{"open", "warn", "Its transaction was still open when this was read, and may be aborted."})
+		list = append(list, badge{"open", "warn", "Its transaction was still open when this was read, and may be aborted."})
 	case r.Outcome == scan.Unstable:
-		list = append(list, mark{"maybe open", "warn",
+		list = append(list, badge{"maybe open", "warn",
 			"It lies behind the last stable offset, and no marker was found near it: its transaction may still be open, or aborted."})
 	case r.Held:
-		list = append(list, mark{"held back", "warn", "Readers of committed records get it when an earlier transaction has ended."})
+		list = append(list, badge{"held back", "warn", "Readers of committed records get it when an earlier transaction has ended."})
 	}
 	return list
 }

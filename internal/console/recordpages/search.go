@@ -18,7 +18,7 @@ import (
 // partition adds up to 15 characters to the cursor.
 const (
 	partitionsMax = 500
-	typedMax      = 512
+	inputBytesMax = 512
 )
 
 // fields lists the query parameters that define a search. Other parameters, such as "cursor", only track its
@@ -28,7 +28,7 @@ var fields = []string{"key", "match", "keys", "value", "header", "partition", "o
 // search is a record search, parsed from the URL query.
 type search struct {
 	topic    string
-	typed    url.Values
+	input    url.Values
 	count    int32 // count is the topic's number of partitions.
 	start    scan.Start
 	filter   scan.Filter
@@ -39,29 +39,29 @@ type search struct {
 // parseSearch parses a search from a URL query. Even on error it returns the user's input, so that the form can be
 // shown again.
 func parseSearch(topic string, count int32, query url.Values, now time.Time) (s search, err error) {
-	s = search{topic: topic, count: count, typed: url.Values{}}
+	s = search{topic: topic, count: count, input: url.Values{}}
 	for _, name := range fields {
-		if text := query.Get(name); len(text) > typedMax {
-			return s, failure.Usagef("the %s to search for has %d bytes; at most %d are possible", name, len(text), typedMax)
+		if text := query.Get(name); len(text) > inputBytesMax {
+			return s, failure.Usagef("the %s to search for has %d bytes; at most %d are possible", name, len(text), inputBytesMax)
 		} else if text != "" {
-			s.typed.Set(name, text)
+			s.input.Set(name, text)
 		}
 	}
 	s.filter = scan.Filter{Key: scan.ParseText(s.Get("key")), KeyPart: s.Get("match") == "part", Value: scan.ParseValue(s.Get("value")),
-		Header: scan.ParseText(s.Get("header")), Committed: s.typed.Has("committed")}
-	s.backward = s.Get("order") != "oldest" && !s.typed.Has("offset") && !s.typed.Has("time")
+		Header: scan.ParseText(s.Get("header")), Committed: s.input.Has("committed")}
+	s.backward = s.Get("order") != "oldest" && !s.input.Has("offset") && !s.input.Has("time")
 	if s.keys, err = parseKeyType(s.Get("keys")); err != nil {
 		return s, err
 	}
 	if s.start.Partitions, err = parsePartitions(s.Get("partition"), count); err != nil {
 		return s, err
 	}
-	if s.typed.Has("offset") {
+	if s.input.Has("offset") {
 		if s.start.Offset, err = parseOffset(s.Get("offset")); err != nil {
 			return s, err
 		}
 	}
-	if s.typed.Has("time") {
+	if s.input.Has("time") {
 		s.start.Time, err = position.ParseTime(s.Get("time"), now)
 		if err = cmp.Or(err, position.CheckUnit(s.Get("time"))); err != nil {
 			return s, failure.Usagef("%v", err)
@@ -104,7 +104,7 @@ func parsePartitions(text string, count int32) (list []int32, err error) {
 }
 
 // Get returns the user's input for the named field of the search form.
-func (s search) Get(name string) string { return s.typed.Get(name) }
+func (s search) Get(name string) string { return s.input.Get(name) }
 
 // IsFiltered reports whether the search has a filter that can exclude records.
 func (s search) IsFiltered() bool { return s.filter.IsSet() }
@@ -114,7 +114,7 @@ func (s search) IsBackward() bool { return s.backward }
 
 // IsNarrowed reports whether the search is restricted by a filter, a partition, a start offset or a start time.
 func (s search) IsNarrowed() bool {
-	return s.IsFiltered() || s.typed.Has("partition") || s.typed.Has("offset") || s.typed.Has("time")
+	return s.IsFiltered() || s.input.Has("partition") || s.input.Has("offset") || s.input.Has("time")
 }
 
 // Part describes the range of partitions being searched if the topic has too many for one search. Otherwise it
@@ -130,7 +130,7 @@ func (s search) Part() string {
 // URL returns the URL of this search, with `path` appended to the topic's records URL. `pairs` holds names and
 // values of query parameters to change; an empty value removes the parameter.
 func (s search) URL(path string, pairs ...string) string {
-	query := maps.Clone(s.typed)
+	query := maps.Clone(s.input)
 	for ; len(pairs) >= 2; pairs = pairs[2:] {
 		if query.Del(pairs[0]); pairs[1] != "" {
 			query.Set(pairs[0], pairs[1])
@@ -144,7 +144,7 @@ func (s search) Plain() string { return recordsURL(s.topic) }
 
 // RecordURL returns the URL of a record's page, keeping this search's key type.
 func (s search) RecordURL(at *scan.Position) string {
-	return s.keys.in(recordURL(s.topic, at.Partition, at.Offset))
+	return s.keys.urlWith(recordURL(s.topic, at.Partition, at.Offset))
 }
 
 type option struct{ Value, Title string }

@@ -13,7 +13,7 @@ import (
 )
 
 // tailState is the progress of a live tail of a topic.
-type tailing struct {
+type tailState struct {
 	Search   search
 	Seen     scan.Cursor
 	Written  int64 // Written counts the offsets appended since the page was opened.
@@ -23,36 +23,36 @@ type tailing struct {
 }
 
 // Stream returns the URL of the event stream that delivers new records to the page.
-func (t *tailing) Stream() string {
+func (t *tailState) Stream() string {
 	return t.Search.URL("/tail", "cursor", t.Seen.String(), "unsearched", t.unsearched.String())
 }
 
 // Next returns the URL of the page that resumes the tail at its current position.
-func (t *tailing) Next() string { return t.Search.URL("", "live", "1", "cursor", t.Seen.String()) }
+func (t *tailState) Next() string { return t.Search.URL("", "live", "1", "cursor", t.Seen.String()) }
 
 // skippedRecords is a placeholder row for records that arrived faster than the live tail can show them.
-type skipped struct {
+type skippedRecords struct {
 	Offsets int64
 	URL     string
 }
 
 // beginTail starts a live tail at the cursor in the URL, or at the ends of the partitions if the URL has no cursor.
-func beginTail(r *console.Request, topic *scan.Topic, s search) (*tailing, error) {
+func beginTail(r *console.Request, topic *scan.Topic, s search) (*tailState, error) {
 	if !topic.MayRead() { // Check now, because the denial would otherwise appear only when the first record arrives.
 		return nil, fmt.Errorf("topic %s: %w", topic.Topic, kerr.TopicAuthorizationFailed)
 	}
 	for _, name := range []string{"order", "offset", "time"} {
-		s.typed.Del(name)
+		s.input.Del(name)
 	}
 	seen, err := scan.ParseCursor(r.FormValue("cursor"))
 	if err != nil {
 		return nil, failure.Usagef("%v", err)
 	}
 	if len(seen) > 0 {
-		return &tailing{Search: s, Seen: seen, unsearched: parseUnsearched(r.FormValue("unsearched"))}, nil
+		return &tailState{Search: s, Seen: seen, unsearched: parseUnsearched(r.FormValue("unsearched"))}, nil
 	}
 	look := scan.Follow(r.Context(), topic, scan.Ends{Partitions: s.start.Partitions, Stable: s.filter.Committed}, nil)
-	return &tailing{Search: s, Seen: look.Seen, Troubles: look.Errors}, nil
+	return &tailState{Search: s, Seen: look.Seen, Troubles: look.Errors}, nil
 }
 
 // tail streams new records until the browser disconnects or Timing.TailMax has passed. It polls the end offsets,
@@ -75,11 +75,11 @@ func (p *pages) tail(r *console.Request) error {
 		return err
 	}
 	now := r.Conn.Clock
-	for began := now.Now(); now.Since(began) < p.pace.Tailing; {
+	for began := now.Now(); now.Since(began) < p.timing.TailMax; {
 		if err := p.pollTail(r, out, t); err != nil {
 			return err
 		}
-		if !clock.Wait(r.Context(), now, p.pace.PollInterval, nil) {
+		if !clock.Wait(r.Context(), now, p.timing.PollInterval, nil) {
 			break
 		}
 	}
@@ -88,8 +88,8 @@ func (p *pages) tail(r *console.Request) error {
 
 // pollTail sends the records appended since the previous poll. If there are more than one page holds, only the
 // newest are sent.
-func (p *pages) pollTail(r *console.Request, out *console.Stream, t *tailing) error {
-	ctx, cancel := context.WithTimeout(r.Context(), roundMax)
+func (p *pages) pollTail(r *console.Request, out *console.Stream, t *tailState) error {
+	ctx, cancel := context.WithTimeout(r.Context(), roundTimeout)
 	defer cancel()
 	// Reload the metadata, because leaders can change and partitions can be added.
 	topic, err := scan.OpenTopic(ctx, r.Conn.Client, t.Search.topic)
@@ -107,16 +107,16 @@ func (p *pages) pollTail(r *console.Request, out *console.Stream, t *tailing) er
 		return nil
 	}
 	page, err := p.scanner.Run(ctx, topic, scan.Query{Cursor: look.New, Backward: true, Filter: t.Search.filter, Clip: listClip,
-		Decoders: p.decoders(r, t.Search.keys), Limit: pageRecords, Time: p.pace.First})
+		Decoders: p.decoders(r, t.Search.keys), Limit: pageRecords, Time: p.timing.First})
 	if err != nil {
 		return fmt.Errorf("topic %s: %w", topic.Topic, err)
 	}
-	t.note(page)
+	t.update(page)
 	t.Written += look.New.Offsets()
 	t.Shown += int64(len(page.Entries))
 	t.Troubles = append(t.Troubles, page.Errors...)
 	if len(page.Left) > 0 {
-		rest := skipped{Offsets: page.Left.Offsets(), URL: t.Search.URL("", "cursor", page.Left.String())}
+		rest := skippedRecords{Offsets: page.Left.Offsets(), URL: t.Search.URL("", "cursor", page.Left.String())}
 		if err := out.Prepend("rows", "skipped", rest); err != nil {
 			return err
 		}

@@ -81,11 +81,11 @@ func recordOf(form url.Values) (r *kgo.Record, err error) {
 		r.Partition = int32(n)
 	}
 	if form.Get("key") != "" {
-		if r.Key, err = typedBytes("key", form.Get("key"), form.Get("key-as")); err != nil {
+		if r.Key, err = parseBytes("key", form.Get("key"), form.Get("key-as")); err != nil {
 			return nil, err
 		}
 	}
-	if r.Value, err = typedBytes("value", form.Get("value"), form.Get("value-as")); err != nil {
+	if r.Value, err = parseBytes("value", form.Get("value"), form.Get("value-as")); err != nil {
 		return nil, err
 	}
 	for text := range strings.Lines(form.Get("headers")) {
@@ -102,7 +102,7 @@ func recordOf(form url.Values) (r *kgo.Record, err error) {
 }
 
 // parseBytes converts the text of a form field to bytes. `as` is the format: text, JSON, hex or tombstone.
-func typedBytes(field, text, as string) ([]byte, error) {
+func parseBytes(field, text, as string) ([]byte, error) {
 	b := []byte(strings.ReplaceAll(text, "\r\n", "\n")) // Browsers submit each line break as CRLF.
 	switch {
 	case as == "" || as == viewText:

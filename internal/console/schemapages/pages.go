@@ -24,15 +24,15 @@ var style string
 const listURL, subjectPath = "/brokers/schemas", "/brokers/schema"
 
 // Pages returns the page set with the list of subjects and the page of a single subject.
-func Pages() console.Family {
-	return console.Family{
+func Pages() console.PageSet {
+	return console.PageSet{
 		Templates: templates,
 		Style:     style,
 		Funcs:     template.FuncMap{"schemaURL": urlOf},
 		Nav:       []console.Link{{Title: "Schemas", URL: listURL}},
 		Routes: map[string]func(*console.Request) error{
-			"GET " + listURL:     func(r *console.Request) error { return explained(showList(r)) },
-			"GET " + subjectPath: func(r *console.Request) error { return explained(showSubject(r)) },
+			"GET " + listURL:     func(r *console.Request) error { return toConsoleError(showList(r)) },
+			"GET " + subjectPath: func(r *console.Request) error { return toConsoleError(showSubject(r)) },
 		},
 	}
 }
@@ -49,10 +49,10 @@ func urlOf(subject string, number int32) string {
 // registryOf returns a schema registry client for the request. It uses SlowConn, because a registry call may block
 // during a leader election.
 func registryOf(r *console.Request) schemainfo.Registry {
-	return schemainfo.Registry{Registry: r.Surveyor.CallSchemas}
+	return schemainfo.Registry{Registry: r.SlowConn.CallSchemas}
 }
 
-func explained(err error) error {
+func toConsoleError(err error) error {
 	switch {
 	case schemainfo.IsNotFound(err), schema.CodeOf(err) == schema.InvalidSubject:
 		return console.NotFound("%v", err)

@@ -99,7 +99,7 @@ func (p *subjectPage) compare(ctx context.Context, at schemainfo.Registry, subje
 	if p.Other, err = fetch(other); err != nil {
 		return err
 	}
-	p.Diff = excerptOf(fold(diff(withFacts(p.Other), withFacts(p.Shown))))
+	p.Diff = excerptOf(fold(diff(diffableLines(p.Other), diffableLines(p.Shown))))
 	return nil
 }
 
@@ -110,7 +110,7 @@ func linesOf(v schemainfo.Version) []string {
 
 // diffableLines returns the lines to diff for a schema version: its type, references and metadata, followed by the
 // schema text.
-func withFacts(v schemainfo.Version) []string {
+func diffableLines(v schemainfo.Version) []string {
 	lines := []string{"Type: " + string(v.Type)}
 	for _, to := range v.References {
 		lines = append(lines, fmt.Sprintf("Refers to: %s, which is version %d of %s", to.Name, to.Version, to.Subject))

@@ -24,25 +24,25 @@ const (
 	// that take longer, unless they are already known to be slow.
 	brokerTimeout = ops.DoorAnswerMax
 	// clusterTTL is how long cluster-wide results, such as the topic and broker lists, are cached.
-	keptFor = 2 * time.Second
+	clusterTTL = 2 * time.Second
 )
 
 // localBroker returns a requestor for the broker that serves the page. The client itself might pick a broker that
 // is hung.
-func here(r *console.Request) kmsg.Requestor { return retrying{r.Conn.Client.SeedBrokers()[0]} }
+func localBroker(r *console.Request) kmsg.Requestor { return retryOnce{r.Conn.Client.SeedBrokers()[0]} }
 
 // broker returns a requestor for the broker with the given id, which must be listed in the client's metadata.
 func broker(r *console.Request, id int32) kmsg.Requestor {
-	return retrying{r.Conn.Client.Broker(int(id))}
+	return retryOnce{r.Conn.Client.Broker(int(id))}
 }
 
 // retryOnce retries a failed request once. A user's browser tabs share a connection, and a request that one tab
 // cancels closes the connection for all. The client's own retries would spend all of brokerTimeout on a broker that
 // is down.
-type retrying struct{ to kmsg.Requestor }
+type retryOnce struct{ to kmsg.Requestor }
 
 // Request implements kmsg.Requestor.
-func (b retrying) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
+func (b retryOnce) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
 	answer, err := b.to.Request(ctx, q)
 	if err != nil && ctx.Err() == nil {
 		return b.to.Request(ctx, q)
@@ -53,8 +53,8 @@ func (b retrying) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, e
 // allTopics returns the cached metadata of all topics that the user may see, sorted by name. Callers must not
 // modify the result.
 func allTopics(r *console.Request) (*kmsg.MetadataResponse, error) {
-	return console.CachedWhileUnchanged(r, "topics", keptFor, func(ctx context.Context) (*kmsg.MetadataResponse, error) {
-		m, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, here(r))
+	return console.CachedWhileUnchanged(r, "topics", clusterTTL, func(ctx context.Context) (*kmsg.MetadataResponse, error) {
+		m, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, localBroker(r))
 		if err != nil {
 			return nil, fmt.Errorf("list the topics: %w", err)
 		}
@@ -64,12 +64,12 @@ func allTopics(r *console.Request) (*kmsg.MetadataResponse, error) {
 
 // topic holds the metadata of one topic.
 type topic struct {
-	name       string
-	internal   bool
-	partitions []kmsg.MetadataResponseTopicPartition
-	operations int32 // operations is the bit set of ACL operations that the user may perform on the topic.
-	arrivals   func() ops.Arrivals
-	presence   presence
+	name          string
+	internal      bool
+	partitions    []kmsg.MetadataResponseTopicPartition
+	operations    int32 // operations is the bit set of ACL operations that the user may perform on the topic.
+	reassignments func() ops.Arrivals
+	liveness      brokerLiveness
 }
 
 // topicOf fetches the metadata of the topic named in the request path. The broker checks the user's permission to
@@ -78,7 +78,7 @@ func topicOf(r *console.Request) (topic, error) {
 	name := r.PathValue("topic")
 	q := kmsg.NewPtrMetadataRequest()
 	q.Topics, q.AllowAutoTopicCreation, q.IncludeTopicAuthorizedOperations = []kmsg.MetadataRequestTopic{{Topic: &name}}, false, true
-	m, err := q.RequestWith(r.Context(), here(r))
+	m, err := q.RequestWith(r.Context(), localBroker(r))
 	if err != nil {
 		return topic{}, fmt.Errorf("describe topic %q: %w", name, err)
 	}
@@ -87,7 +87,7 @@ func topicOf(r *console.Request) (topic, error) {
 	}
 	switch t := m.Topics[0]; t.ErrorCode {
 	case 0:
-		return topic{name: name, partitions: t.Partitions, operations: t.AuthorizedOperations, arrivals: arrivalsFor(r)}, nil
+		return topic{name: name, partitions: t.Partitions, operations: t.AuthorizedOperations, reassignments: reassignmentsFor(r)}, nil
 	case kerr.UnknownTopicOrPartition.Code, kerr.InvalidTopicException.Code:
 		return topic{}, console.NotFound("there is no topic %q", name)
 	default:
@@ -100,13 +100,13 @@ func topicOf(r *console.Request) (topic, error) {
 func (t topic) may(op kmsg.ACLOperation) bool { return t.operations&(1<<op) != 0 }
 
 // withPartitions returns a copy of the topic that is restricted to the given partitions.
-func (t topic) only(partitions []kmsg.MetadataResponseTopicPartition) topic {
+func (t topic) withPartitions(partitions []kmsg.MetadataResponseTopicPartition) topic {
 	t.partitions = partitions
 	return t
 }
 
 // replicaBrokers returns the sorted ids of the brokers that have a replica of any of the partitions.
-func holders(partitions []kmsg.MetadataResponseTopicPartition) []int32 {
+func replicaBrokers(partitions []kmsg.MetadataResponseTopicPartition) []int32 {
 	var ids []int32
 	for _, p := range partitions {
 		ids = append(ids, p.Replicas...)
@@ -118,18 +118,18 @@ func holders(partitions []kmsg.MetadataResponseTopicPartition) []int32 {
 // brokerResults holds the responses to a request sent to several brokers, and the failure reason for each broker
 // that gave none.
 type brokerResults[T any] struct {
-	of     map[int32]T
-	silent map[int32]string
+	byBroker map[int32]T
+	failed   map[int32]string
 }
 
 func newBrokerResults[T any]() brokerResults[T] {
-	return brokerResults[T]{of: map[int32]T{}, silent: map[int32]string{}}
+	return brokerResults[T]{byBroker: map[int32]T{}, failed: map[int32]string{}}
 }
 
 // missing returns one message for each broker without a result, including the reason.
 func (a brokerResults[T]) missing() (list []string) {
-	for _, id := range slices.Sorted(maps.Keys(a.silent)) {
-		list = append(list, fmt.Sprintf("broker %d is left out: %s", id, a.silent[id]))
+	for _, id := range slices.Sorted(maps.Keys(a.failed)) {
+		list = append(list, fmt.Sprintf("broker %d is left out: %s", id, a.failed[id]))
 	}
 	return list
 }
@@ -147,16 +147,16 @@ func queryBrokers[T any](ctx context.Context, brokers []int32, ask func(ctx cont
 	a := newBrokerResults[T]()
 	for i, id := range brokers {
 		if errs[i] != nil {
-			a.silent[id] = silence(errs[i])
+			a.failed[id] = failureReason(errs[i])
 			continue
 		}
-		a.of[id] = got[i]
+		a.byBroker[id] = got[i]
 	}
 	return a
 }
 
 // failureReason turns the error of a broker request into a reason to show to the user.
-func silence(err error) string {
+func failureReason(err error) string {
 	if refusal, refused := errors.AsType[*kerr.Error](err); refused {
 		return "it answers " + refusal.Message
 	}
@@ -171,7 +171,7 @@ func silence(err error) string {
 
 // allMembers is the nil broker list, which makes queryRoute query every cluster member, including members that are
 // not in the client's metadata.
-var everybody []int32
+var allMembers []int32
 
 // queryRoute reads an admin route from each of the brokers and decodes the JSON responses. The user needs DESCRIBE
 // permission on the cluster.
@@ -182,7 +182,7 @@ func queryRoute[T any](ctx context.Context, r *console.Request, brokers []int32,
 		why = "it cannot be asked: " + err.Error()
 	}
 	for _, id := range brokers {
-		a.silent[id] = why
+		a.failed[id] = why
 	}
 	if brokers != nil {
 		endpoints = slices.DeleteFunc(slices.Clone(endpoints), func(d ops.Door) bool { return !slices.Contains(brokers, d.Broker) })
@@ -202,11 +202,11 @@ func queryRoute[T any](ctx context.Context, r *console.Request, brokers []int32,
 			why = "its report cannot be read"
 		}
 		if why != "" {
-			a.silent[d.Broker] = why
+			a.failed[d.Broker] = why
 			return
 		}
-		a.of[d.Broker] = report
-		delete(a.silent, d.Broker)
+		a.byBroker[d.Broker] = report
+		delete(a.failed, d.Broker)
 	})
 	return a
 }

@@ -18,14 +18,14 @@ import (
 type brokerPage struct {
 	brokerRow
 	Allowed bool // Allowed is true if the user may describe the cluster.
-	Topics  []hosted
+	Topics  []hostedTopic
 	Pager   console.Pager
 }
 
 // hostedTopic summarises the replicas of one topic on one broker.
-type hosted struct {
+type hostedTopic struct {
 	Name string
-	share
+	replicaCounts
 	Bytes int64 // Bytes is the total size of those replicas, or the constant `unknown`.
 }
 
@@ -58,8 +58,8 @@ func showBroker(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	all, err := foldTopics(r, m.ID, presenceOf([]member{m}), func(all *[]hosted, t topic) {
-		h := hosted{Name: t.name, Bytes: unknown}
+	all, err := foldTopics(r, m.ID, livenessOf([]member{m}), func(all *[]hostedTopic, t topic) {
+		h := hostedTopic{Name: t.name, Bytes: unknown}
 		h.add(m.ID, t)
 		if h.Replicas > 0 {
 			*all = append(*all, h)
@@ -69,10 +69,10 @@ func showBroker(r *console.Request) error {
 		return err
 	}
 	page := brokerPage{brokerRow: brokerRow{member: m}, Allowed: r.SeesCluster()}
-	var list []hosted
+	var list []hostedTopic
 	sizes := sizesOn(r, m)
 	for _, h := range all {
-		page.share = page.plus(h.share)
+		page.replicaCounts = page.plus(h.replicaCounts)
 		if size, known := sizes[h.Name]; known {
 			h.Bytes = size
 		}
@@ -80,7 +80,7 @@ func showBroker(r *console.Request) error {
 			list = append(list, h)
 		}
 	}
-	slices.SortFunc(list, hosted.compare)
+	slices.SortFunc(list, hostedTopic.compare)
 	page.Topics, page.Pager = console.Paginate(r, list)
 	p := m.page("broker", page)
 	p.Live = membersEvery
@@ -88,7 +88,7 @@ func showBroker(r *console.Request) error {
 }
 
 // compare sorts topics in which the broker has out-of-sync replicas first, then by descending size, then by name.
-func (a hosted) compare(b hosted) int {
+func (a hostedTopic) compare(b hostedTopic) int {
 	if order := cmp.Or(min(b.Behind, 1)-min(a.Behind, 1), cmp.Compare(b.Bytes, a.Bytes)); order != 0 {
 		return order
 	}
@@ -97,7 +97,7 @@ func (a hosted) compare(b hosted) int {
 
 // sizesTTL is how long a broker's topic sizes are cached. It is long because the broker must list all its replicas
 // to report them.
-const sizesKeptFor = 30 * time.Second
+const sizesTTL = 30 * time.Second
 
 // sizesOn returns the size in bytes of each topic on a broker, including topics that the user may not see. It
 // returns nil if the broker does not respond.
@@ -106,13 +106,13 @@ func sizesOn(r *console.Request, m member) map[string]int64 {
 		return nil
 	}
 	// The error is ignored, and the page shows the sizes as unknown.
-	sizes, _ := console.Cached(r, fmt.Sprint("sizes/", m.ID), sizesKeptFor, func(ctx context.Context) (map[string]int64, error) {
-		told := describeLogDirs(ctx, r, []int32{m.ID}, logDirsOf())
-		if why := told.silent[m.ID]; why != "" {
+	sizes, _ := console.Cached(r, fmt.Sprint("sizes/", m.ID), sizesTTL, func(ctx context.Context) (map[string]int64, error) {
+		told := describeLogDirs(ctx, r, []int32{m.ID}, logDirsRequest())
+		if why := told.failed[m.ID]; why != "" {
 			return nil, errors.New(why) // Return an error, because errors are cached only briefly.
 		}
 		sizes := map[string]int64{}
-		for at, replica := range told.of[m.ID] {
+		for at, replica := range told.byBroker[m.ID] {
 			sizes[at.topic] += replica.Size
 		}
 		return sizes, nil
@@ -135,7 +135,7 @@ func showBrokerSettings(r *console.Request) error {
 		return err
 	}
 	if err != nil {
-		return r.Render(m.page("no-settings", silence(err)))
+		return r.Render(m.page("no-settings", failureReason(err)))
 	}
 	return r.Render(m.page("settings", newSettingsPage(r, all)))
 }

@@ -42,10 +42,10 @@ type member struct {
 // membersOf returns all registered nodes, sorted by id. The list is cached and must not be modified.
 func membersOf(r *console.Request) ([]member, error) {
 	sees := r.SeesCluster()
-	return console.Cached(r, "members", keptFor, func(ctx context.Context) ([]member, error) {
+	return console.Cached(r, "members", clusterTTL, func(ctx context.Context) ([]member, error) {
 		q := kmsg.NewPtrDescribeClusterRequest()
 		q.IncludeFencedBrokers = true
-		answer, err := q.RequestWith(ctx, here(r))
+		answer, err := q.RequestWith(ctx, localBroker(r))
 		if err == nil {
 			err = kerr.ErrorForCode(answer.ErrorCode)
 		}
@@ -54,9 +54,9 @@ func membersOf(r *console.Request) ([]member, error) {
 		}
 		var told brokerResults[admin.BrokerStatus]
 		if sees {
-			told = queryRoute[admin.BrokerStatus](ctx, r, everybody, "/v1/status")
+			told = queryRoute[admin.BrokerStatus](ctx, r, allMembers, "/v1/status")
 		} else {
-			told.silent = silentAmong(ctx, r, answer.Brokers)
+			told.failed = unresponsiveAmong(ctx, r, answer.Brokers)
 		}
 		return newMembers(answer.Brokers, told), nil
 	})
@@ -76,7 +76,7 @@ func newMembers(listed []kmsg.DescribeClusterResponseBroker, statuses brokerResu
 		list = append(list, m)
 	}
 	newest := admin.QuorumStatus{Leader: kafka.NoBroker}
-	for _, s := range statuses.of {
+	for _, s := range statuses.byBroker {
 		if q := s.Quorum; q.Term > newest.Term || q.Term == newest.Term && q.Leader > newest.Leader {
 			newest = q
 		}
@@ -88,10 +88,10 @@ func newMembers(listed []kmsg.DescribeClusterResponseBroker, statuses brokerResu
 	}
 	for i := range list {
 		m := &list[i]
-		if s, ok := statuses.of[m.ID]; ok {
+		if s, ok := statuses.byBroker[m.ID]; ok {
 			m.Status = &s
 		}
-		m.Silent, m.Stage = statuses.silent[m.ID], stageOf(m.ID, statuses)
+		m.Silent, m.Stage = statuses.failed[m.ID], stageOf(m.ID, statuses)
 		switch id := kafka.BrokerID(m.ID); {
 		case id == newest.Leader && m.Status != nil:
 			m.Vote = "active"
@@ -107,7 +107,7 @@ func newMembers(listed []kmsg.DescribeClusterResponseBroker, statuses brokerResu
 // is not being removed.
 func stageOf(id int32, statuses brokerResults[admin.BrokerStatus]) string {
 	var newest admin.BrokerStatus
-	for _, s := range statuses.of {
+	for _, s := range statuses.byBroker {
 		if s.Quorum.Applied > newest.Quorum.Applied {
 			newest = s
 		}
@@ -121,28 +121,28 @@ func stageOf(id int32, statuses brokerResults[admin.BrokerStatus]) string {
 }
 
 // State returns the node's health as a status label.
-func (m member) State() remark {
+func (m member) State() statusLabel {
 	switch {
-	case m.says(verdict.DiskHangs) != "":
-		return remark{bad, "disk hangs", m.says(verdict.DiskHangs)}
+	case m.checkReason(verdict.DiskHangs) != "":
+		return statusLabel{bad, "disk hangs", m.checkReason(verdict.DiskHangs)}
 	case m.Fenced:
-		return remark{bad, "down", "it has stopped, is cut off, or has not caught up: the controller does not count on it"}
+		return statusLabel{bad, "down", "it has stopped, is cut off, or has not caught up: the controller does not count on it"}
 	case m.Silent != "":
-		return unanswered(m.Silent)
+		return unresponsiveLabel(m.Silent)
 	case m.Status == nil:
-		return remark{Word: "registered"}
-	case m.says(verdict.Demoted) != "" && m.Status.Fitness() != verdict.Unwritable:
-		return remark{bad, "demoted", m.says(verdict.Demoted)}
+		return statusLabel{Word: "registered"}
+	case m.checkReason(verdict.Demoted) != "" && m.Status.Fitness() != verdict.Unwritable:
+		return statusLabel{bad, "demoted", m.checkReason(verdict.Demoted)}
 	}
 	if checks := m.Checks(); len(checks) > 0 && checks[0].Tone != good {
-		return remark{checks[0].Tone, map[tone]string{bad: "unhealthy", warning: "warning"}[checks[0].Tone], checks[0].Text}
+		return statusLabel{checks[0].Tone, map[tone]string{bad: "unhealthy", warning: "warning"}[checks[0].Tone], checks[0].Text}
 	}
-	return remark{Tone: good, Word: "healthy"}
+	return statusLabel{Tone: good, Word: "healthy"}
 }
 
 // checkReason returns the message of the node's own health check with the given cause, or "" if the node reports no
 // such check.
-func (m member) says(cause verdict.Cause) string {
+func (m member) checkReason(cause verdict.Cause) string {
 	if m.Status == nil {
 		return ""
 	}
@@ -155,17 +155,17 @@ func (m member) says(cause verdict.Cause) string {
 }
 
 // unresponsiveLabel returns the status label for a broker that did not respond for the reason `why`.
-func unanswered(why string) remark {
+func unresponsiveLabel(why string) statusLabel {
 	if why == ops.Late {
-		return remark{busy, "slow", why}
+		return statusLabel{busy, "slow", why}
 	}
-	return remark{warning, "silent", why}
+	return statusLabel{warning, "silent", why}
 }
 
 // Checks returns the node's own health checks and its broken peer links, worst first.
-func (m member) Checks() (list []remark) {
+func (m member) Checks() (list []statusLabel) {
 	for _, c := range m.Status.Checks {
-		x := remark{good, c.Name, c.Reason}
+		x := statusLabel{good, c.Name, c.Reason}
 		switch {
 		case !c.OK || c.Damage:
 			x.Tone = bad
@@ -175,10 +175,10 @@ func (m member) Checks() (list []remark) {
 		list = append(list, x)
 	}
 	for _, l := range m.Status.BrokenLinks() {
-		list = append(list, remark{bad, "link", l.String() + "; " + l.Advice()})
+		list = append(list, statusLabel{bad, "link", l.String() + "; " + l.Advice()})
 	}
 	order := []tone{bad, warning, good}
-	slices.SortStableFunc(list, func(a, b remark) int { return slices.Index(order, a.Tone) - slices.Index(order, b.Tone) })
+	slices.SortStableFunc(list, func(a, b statusLabel) int { return slices.Index(order, a.Tone) - slices.Index(order, b.Tone) })
 	return list
 }
 
@@ -226,40 +226,40 @@ func (m member) RoundTrip() string {
 }
 
 // replicaCounts counts a broker's replicas, the partitions it leads, and its replicas that are out of sync.
-type share struct{ Replicas, Leads, Behind int }
+type replicaCounts struct{ Replicas, Leads, Behind int }
 
-func (s share) plus(more share) share {
-	return share{Replicas: s.Replicas + more.Replicas, Leads: s.Leads + more.Leads, Behind: s.Behind + more.Behind}
+func (s replicaCounts) plus(more replicaCounts) replicaCounts {
+	return replicaCounts{Replicas: s.Replicas + more.Replicas, Leads: s.Leads + more.Leads, Behind: s.Behind + more.Behind}
 }
 
-func (s *share) add(broker int32, t topic) {
+func (s *replicaCounts) add(broker int32, t topic) {
 	for i := range t.partitions {
 		if p := &t.partitions[i]; slices.Contains(p.Replicas, broker) {
-			*s = s.plus(t.shareOf(broker, p))
+			*s = s.plus(t.countReplica(broker, p))
 		}
 	}
 }
 
 // addReplicaCounts adds the replicas of a topic to the per-broker counts.
-func addShares(all *map[int32]share, t topic) {
+func addReplicaCounts(all *map[int32]replicaCounts, t topic) {
 	if *all == nil {
-		*all = map[int32]share{}
+		*all = map[int32]replicaCounts{}
 	}
 	for i := range t.partitions {
 		for _, broker := range t.partitions[i].Replicas {
-			(*all)[broker] = (*all)[broker].plus(t.shareOf(broker, &t.partitions[i]))
+			(*all)[broker] = (*all)[broker].plus(t.countReplica(broker, &t.partitions[i]))
 		}
 	}
 }
 
 // countReplica returns the counts for one broker's replica of partition p. A replica that a reassignment is still
 // copying does not count as out of sync.
-func (t topic) shareOf(broker int32, p *kmsg.MetadataResponseTopicPartition) share {
-	s := share{Replicas: 1}
+func (t topic) countReplica(broker int32, p *kmsg.MetadataResponseTopicPartition) replicaCounts {
+	s := replicaCounts{Replicas: 1}
 	if p.Leader == broker {
 		s.Leads = 1
 	}
-	if !slices.Contains(t.presence.inSync(*p), broker) && !slices.Contains(t.arriving(*p), broker) {
+	if !slices.Contains(t.liveness.inSync(*p), broker) && !slices.Contains(t.addingReplicas(*p), broker) {
 		s.Behind = 1
 	}
 	return s
@@ -272,7 +272,7 @@ type brokersPage struct {
 
 type brokerRow struct {
 	member
-	share
+	replicaCounts
 }
 
 func showBrokers(r *console.Request) error {
@@ -280,13 +280,13 @@ func showBrokers(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	shares, err := foldTopics(r, "", presenceOf(members), addShares)
+	shares, err := foldTopics(r, "", livenessOf(members), addReplicaCounts)
 	if err != nil {
 		return err
 	}
 	page := brokersPage{Allowed: r.SeesCluster()}
 	for _, m := range members {
-		page.Rows = append(page.Rows, brokerRow{member: m, share: shares[m.ID]})
+		page.Rows = append(page.Rows, brokerRow{member: m, replicaCounts: shares[m.ID]})
 	}
 	return r.Render(console.Page{Title: "Brokers", Template: "brokers", Data: page, Live: membersEvery})
 }

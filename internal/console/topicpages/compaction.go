@@ -21,13 +21,13 @@ type compactionPage struct {
 	Policy  string
 	Plain   bool
 	Allowed bool // Allowed is true if the user may describe the cluster.
-	Rows    []compacted
+	Rows    []compactionRow
 	Pager   console.Pager
 	Missing []string
 }
 
 // compactionRow is the compaction progress of one replica.
-type compacted struct {
+type compactionRow struct {
 	Partition, Broker int32
 	Leads             bool
 	compaction.Report
@@ -41,7 +41,7 @@ func showCompaction(r *console.Request) error {
 	page := compactionPage{Allowed: r.SeesCluster()}
 	if t.may(kmsg.ACLOperationDescribeConfigs) {
 		const key = "cleanup.policy"
-		list, err := settingsOf(r.Context(), here(r), kmsg.ConfigResourceTypeTopic, t.name, []string{key})
+		list, err := settingsOf(r.Context(), localBroker(r), kmsg.ConfigResourceTypeTopic, t.name, []string{key})
 		if err != nil {
 			return err
 		}
@@ -57,14 +57,14 @@ func showCompaction(r *console.Request) error {
 
 // compactionOf returns the compaction progress of each replica, since replicas compact independently. `missing` has
 // a message for each broker that did not respond.
-func compactionOf(ctx context.Context, r *console.Request, t topic) (rows []compacted, missing []string) {
-	q := logDirsOf(t)
+func compactionOf(ctx context.Context, r *console.Request, t topic) (rows []compactionRow, missing []string) {
+	q := logDirsRequest(t)
 	q.Compaction = 1
-	told := describeLogDirs(ctx, r, holders(t.partitions), q)
+	told := describeLogDirs(ctx, r, replicaBrokers(t.partitions), q)
 	for _, p := range t.partitions {
 		for _, id := range p.Replicas {
-			row := compacted{Partition: p.Partition, Broker: id, Leads: id == p.Leader}
-			if json.Unmarshal([]byte(told.of[id][topicPartition{t.name, p.Partition}].Compaction), &row.Report) == nil {
+			row := compactionRow{Partition: p.Partition, Broker: id, Leads: id == p.Leader}
+			if json.Unmarshal([]byte(told.byBroker[id][topicPartition{t.name, p.Partition}].Compaction), &row.Report) == nil {
 				rows = append(rows, row)
 			}
 		}
@@ -73,10 +73,10 @@ func compactionOf(ctx context.Context, r *console.Request, t topic) (rows []comp
 }
 
 // Dirty returns the number of bytes that compaction has not processed yet.
-func (c compacted) Dirty() int64 { return c.DirtyBytes + c.HeldBytes }
+func (c compactionRow) Dirty() int64 { return c.DirtyBytes + c.HeldBytes }
 
 // All returns the replica's total size in bytes.
-func (c compacted) All() int64 { return c.CleanBytes + c.Dirty() }
+func (c compactionRow) All() int64 { return c.CleanBytes + c.Dirty() }
 
 // Ended returns the time at which the last compaction round ended.
-func (c compacted) Ended() time.Time { return time.UnixMilli(int64(c.LastRound)) }
+func (c compactionRow) Ended() time.Time { return time.UnixMilli(int64(c.LastRound)) }

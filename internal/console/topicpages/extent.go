@@ -19,7 +19,7 @@ type topicPartition struct {
 }
 
 // offsetRange is the range of offsets that a consumer can read, from the log start offset to the high watermark.
-type span struct{ start, end int64 }
+type offsetRange struct{ start, end int64 }
 
 // These are the special ListOffsets timestamps that select the end and the start of a log.
 const (
@@ -29,7 +29,7 @@ const (
 
 // offsetRangesOf fetches the start and end offsets of the topics' partitions from their leaders. It needs only
 // DESCRIBE permission on the topics. Partitions without a response are omitted.
-func spansOf(ctx context.Context, r *console.Request, topics []topic) map[topicPartition]span {
+func offsetRangesOf(ctx context.Context, r *console.Request, topics []topic) map[topicPartition]offsetRange {
 	led := map[int32][]topicPartition{}
 	for _, t := range topics {
 		for _, p := range t.partitions {
@@ -38,23 +38,23 @@ func spansOf(ctx context.Context, r *console.Request, topics []topic) map[topicP
 			}
 		}
 	}
-	told := queryBrokers(ctx, slices.Collect(maps.Keys(led)), func(ctx context.Context, id int32) (map[topicPartition]span, error) {
+	told := queryBrokers(ctx, slices.Collect(maps.Keys(led)), func(ctx context.Context, id int32) (map[topicPartition]offsetRange, error) {
 		leader := broker(r, id)
 		starts, err := listOffsets(ctx, leader, led[id], earliest)
 		if err != nil {
 			return nil, err
 		}
 		ends, err := listOffsets(ctx, leader, led[id], latest)
-		spans := map[topicPartition]span{}
+		spans := map[topicPartition]offsetRange{}
 		for at, end := range ends {
 			if start, ok := starts[at]; ok {
-				spans[at] = span{start, end}
+				spans[at] = offsetRange{start, end}
 			}
 		}
 		return spans, err
 	})
-	all := map[topicPartition]span{}
-	for _, spans := range told.of {
+	all := map[topicPartition]offsetRange{}
+	for _, spans := range told.byBroker {
 		maps.Copy(all, spans)
 	}
 	return all
@@ -90,11 +90,11 @@ func listOffsets(ctx context.Context, leader kmsg.Requestor, places []topicParti
 
 // logDirEntry is one replica's entry in a DescribeLogDirs response: its size and, if requested, its compaction
 // progress.
-type stored = wire.DescribeLogDirsResponseDirTopicPartition
+type logDirEntry = wire.DescribeLogDirsResponseDirTopicPartition
 
 // logDirsRequest builds a DescribeLogDirs request for the replicas of the topics. With no topics, the request
 // covers all replicas.
-func logDirsOf(topics ...topic) *wire.DescribeLogDirsRequest {
+func logDirsRequest(topics ...topic) *wire.DescribeLogDirsRequest {
 	q := &wire.DescribeLogDirsRequest{}
 	for _, t := range topics {
 		asked := wire.DescribeLogDirsRequestTopic{Topic: t.name}
@@ -109,10 +109,10 @@ func logDirsOf(topics ...topic) *wire.DescribeLogDirsRequest {
 // describeLogDirs sends a DescribeLogDirs request to each broker. The user needs DESCRIBE permission on the
 // cluster. The messages are converted to and from franz-go's types, which carry Holdfast's extra fields as unknown
 // tags.
-func describeLogDirs(ctx context.Context, r *console.Request, brokers []int32, q *wire.DescribeLogDirsRequest) brokerResults[map[topicPartition]stored] {
+func describeLogDirs(ctx context.Context, r *console.Request, brokers []int32, q *wire.DescribeLogDirsRequest) brokerResults[map[topicPartition]logDirEntry] {
 	const firstWithTags = 2
 	question := q.Append(nil, firstWithTags)
-	return queryBrokers(ctx, brokers, func(ctx context.Context, id int32) (map[topicPartition]stored, error) {
+	return queryBrokers(ctx, brokers, func(ctx context.Context, id int32) (map[topicPartition]logDirEntry, error) {
 		carrier := &kmsg.DescribeLogDirsRequest{Version: firstWithTags}
 		if err := carrier.ReadFrom(question); err != nil {
 			return nil, err
@@ -125,7 +125,7 @@ func describeLogDirs(ctx context.Context, r *console.Request, brokers []int32, q
 		if err := answer.Decode(reply.AppendTo(nil), reply.Version); err != nil {
 			return nil, err
 		}
-		replicas := map[topicPartition]stored{}
+		replicas := map[topicPartition]logDirEntry{}
 		for _, dir := range answer.Dirs {
 			if err := kerr.ErrorForCode(dir.ErrorCode); err != nil {
 				return nil, err

@@ -16,7 +16,7 @@ import (
 
 // findingsTTL is how long the doctor's findings for a topic are cached. It is long because the doctor queries every
 // broker. A change in the topic's ISR sizes or leaderless partitions causes an immediate reload.
-const findingsKeptFor = 10 * time.Second
+const findingsTTL = 10 * time.Second
 
 // findings holds the doctor's report for a topic. Report is nil while it is still loading, and if Problem is set.
 type findings struct {
@@ -34,8 +34,8 @@ func findingsOf(r *console.Request, t topic) *findings {
 		inSync += len(p.ISR)
 	}
 	key := fmt.Sprint("findings/", t.name, "/", inSync, "/", t.state())
-	report, err := console.CachedIfReady(r, key, findingsKeptFor, func(ctx context.Context) (risk.TopicReport, error) {
-		return doctor.OfTopic(ctx, r.Surveyor, kadm.NewClient(r.Surveyor.Client), t.name)
+	report, err := console.CachedIfReady(r, key, findingsTTL, func(ctx context.Context) (risk.TopicReport, error) {
+		return doctor.OfTopic(ctx, r.SlowConn, kadm.NewClient(r.SlowConn.Client), t.name)
 	})
 	switch {
 	case errors.Is(err, console.ErrPending):

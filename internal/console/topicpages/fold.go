@@ -18,28 +18,28 @@ import (
 // In a large cluster the metadata is too big to cache, so the topics are streamed one at a time and the result is
 // cached instead. `add` must therefore not use the request, and `key` must identify any other input that `add`
 // depends on.
-func foldTopics[T any](r *console.Request, key any, now presence, add func(sum *T, t topic)) (sum T, err error) {
+func foldTopics[T any](r *console.Request, key any, now brokerLiveness, add func(sum *T, t topic)) (sum T, err error) {
 	of := func(t *kmsg.MetadataResponseTopic, arrivals func() ops.Arrivals) topic {
-		return topic{name: *t.Topic, internal: t.IsInternal, partitions: t.Partitions, arrivals: arrivals, presence: now}
+		return topic{name: *t.Topic, internal: t.IsInternal, partitions: t.Partitions, reassignments: arrivals, liveness: now}
 	}
 	if !r.IsLarge() {
 		all, err := allTopics(r)
 		if err != nil {
 			return sum, err
 		}
-		arrivals := arrivalsFor(r)
+		arrivals := reassignmentsFor(r)
 		for i := range all.Topics {
 			add(&sum, of(&all.Topics[i], arrivals))
 		}
 		return sum, nil
 	}
 	sees := r.SeesCluster()
-	return console.CachedWhileUnchanged(r, fmt.Sprint(key, now.absent), keptFor, func(ctx context.Context) (sum T, err error) {
+	return console.CachedWhileUnchanged(r, fmt.Sprint(key, now.absent), clusterTTL, func(ctx context.Context) (sum T, err error) {
 		var arrivals func() ops.Arrivals
 		if sees {
-			arrivals = sync.OnceValue(func() ops.Arrivals { return ops.TryReassignments(ctx, here(r)) })
+			arrivals = sync.OnceValue(func() ops.Arrivals { return ops.TryReassignments(ctx, localBroker(r)) })
 		}
-		if err := ops.EachTopic(ctx, here(r), func(t *kmsg.MetadataResponseTopic) { add(&sum, of(t, arrivals)) }); err != nil {
+		if err := ops.EachTopic(ctx, localBroker(r), func(t *kmsg.MetadataResponseTopic) { add(&sum, of(t, arrivals)) }); err != nil {
 			return sum, fmt.Errorf("list the topics: %w", err)
 		}
 		return sum, nil
@@ -55,7 +55,7 @@ func someTopics(r *console.Request, names []string) ([]*kmsg.MetadataResponseTop
 		for i := range names {
 			q.Topics[i].Topic = &names[i]
 		}
-		m, err = q.RequestWith(r.Context(), here(r))
+		m, err = q.RequestWith(r.Context(), localBroker(r))
 	} else {
 		m, err = allTopics(r)
 	}

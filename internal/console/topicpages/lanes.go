@@ -41,21 +41,21 @@ func (p *partition) Picture() replicaChart {
 		}
 		high = max(high, x.Received)
 	}
-	v := frame(max(low, 0), max(high, 0))
+	v := scaleChart(max(low, 0), max(high, 0))
 	if p.HighWatermark != unknown {
 		v.Mark = v.width(v.From, p.HighWatermark)
 	}
-	left := max(v.From, p.kept.start)
+	left := max(v.From, p.committed.start)
 	for _, x := range p.Replicas {
-		v.Lanes = append(v.Lanes, replicaBar{replica: x, Lacks: p.lacks(x), Left: v.width(v.From, left), InMemory: v.width(left, x.Received),
-			OnDisk: v.width(left, x.Durable), Committed: v.width(left, min(x.Durable, p.kept.end))})
+		v.Lanes = append(v.Lanes, replicaBar{replica: x, Lacks: p.lagOf(x), Left: v.width(v.From, left), InMemory: v.width(left, x.Received),
+			OnDisk: v.width(left, x.Durable), Committed: v.width(left, min(x.Durable, p.committed.end))})
 	}
 	return v
 }
 
 // scaleChart returns an empty chart whose scale fits the offsets from `low` to `high`. A box holds 1, 10, 100, ...
 // offsets, and some boxes on the right stay free.
-func frame(low, high int64) replicaChart {
+func scaleChart(low, high int64) replicaChart {
 	unit := int64(1)
 	for (high-low)/unit >= boxesApart {
 		unit *= 10

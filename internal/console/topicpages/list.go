@@ -38,12 +38,12 @@ type listRow struct {
 	Internal             bool
 	Partitions, Replicas int
 	Records, Bytes       sum
-	State                remark
+	State                statusLabel
 }
 
 // topicSummary is the little that the topic list keeps for every topic, including topics on other pages of the
 // list.
-type entry struct {
+type topicSummary struct {
 	name                string
 	internal, unhealthy bool
 }
@@ -53,9 +53,9 @@ func showList(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	now := presenceOf(members)
-	all, err := foldTopics(r, "", now, func(all *[]entry, t topic) {
-		*all = append(*all, entry{t.name, t.internal, slices.ContainsFunc(t.partitions, t.isUnhealthy)})
+	now := livenessOf(members)
+	all, err := foldTopics(r, "", now, func(all *[]topicSummary, t topic) {
+		*all = append(*all, topicSummary{t.name, t.internal, slices.ContainsFunc(t.partitions, t.isUnhealthy)})
 	})
 	if err != nil {
 		return err
@@ -85,7 +85,7 @@ func showList(r *console.Request) error {
 			newSegment(r, "Not in sync", showUnhealthy, len(kinds[showUnhealthy])),
 			newSegment(r, "Internal", showInternal, len(kinds[showInternal])),
 		}}
-	page.Rows = listRows(r, shown, live, arrivalsFor(r), now)
+	page.Rows = listRows(r, shown, live, reassignmentsFor(r), now)
 	actions := []console.Link{{Title: "Deleted topics", URL: "/deleted"},
 		{Title: "Create topic", URL: "/change/create-topic", Class: "primary"}}
 	if !r.SeesCluster() {
@@ -97,31 +97,31 @@ func showList(r *console.Request) error {
 // listRows builds the rows of the topic list. It queries record counts and sizes only for the topics on the current
 // page.
 func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []kmsg.MetadataResponseBroker,
-	arrivals func() ops.Arrivals, now presence) []listRow {
+	arrivals func() ops.Arrivals, now brokerLiveness) []listRow {
 	topics := make([]topic, len(shown))
 	for i, t := range shown {
-		topics[i] = topic{name: *t.Topic, partitions: t.Partitions, arrivals: arrivals, presence: now}
+		topics[i] = topic{name: *t.Topic, partitions: t.Partitions, reassignments: arrivals, liveness: now}
 	}
-	var sizes brokerResults[map[topicPartition]stored]
+	var sizes brokerResults[map[topicPartition]logDirEntry]
 	var asking fanout.Group
 	if len(topics) > 0 && r.SeesCluster() {
 		var brokers []int32
 		for _, b := range live {
 			brokers = append(brokers, b.NodeID)
 		}
-		asking.Go(func() { sizes = describeLogDirs(r.Context(), r, brokers, logDirsOf(topics...)) })
+		asking.Go(func() { sizes = describeLogDirs(r.Context(), r, brokers, logDirsRequest(topics...)) })
 	}
-	spans := spansOf(r.Context(), r, topics)
+	spans := offsetRangesOf(r.Context(), r, topics)
 	asking.Wait()
 	rows := make([]listRow, len(topics))
 	for i, t := range topics {
-		row := listRow{Name: t.name, Internal: shown[i].IsInternal, Partitions: len(t.partitions), Replicas: t.factor(), State: t.state()}
+		row := listRow{Name: t.name, Internal: shown[i].IsInternal, Partitions: len(t.partitions), Replicas: t.replicationFactor(), State: t.state()}
 		for _, p := range t.partitions {
 			at := topicPartition{t.name, p.Partition}
 			s, known := spans[at]
 			row.Records.add(s.end-s.start, known)
 			for _, id := range p.Replicas {
-				replica, known := sizes.of[id][at]
+				replica, known := sizes.byBroker[id][at]
 				row.Bytes.add(replica.Size, known)
 			}
 		}
@@ -131,35 +131,35 @@ func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []km
 }
 
 func (t topic) isUnhealthy(p kmsg.MetadataResponseTopicPartition) bool {
-	return p.Leader < 0 || verdict.IsUnderReplicated(p.Replicas, t.presence.inSync(p), t.arriving(p))
+	return p.Leader < 0 || verdict.IsUnderReplicated(p.Replicas, t.liveness.inSync(p), t.addingReplicas(p))
 }
 
 // addingReplicas returns the replicas that a reassignment is adding to replace others. They may not be in sync yet.
-func (t topic) arriving(p kmsg.MetadataResponseTopicPartition) []int32 {
-	if len(p.ISR) == len(p.Replicas) || t.arrivals == nil {
+func (t topic) addingReplicas(p kmsg.MetadataResponseTopicPartition) []int32 {
+	if len(p.ISR) == len(p.Replicas) || t.reassignments == nil {
 		return nil
 	}
-	return t.arrivals().Of(t.name, p.Partition, p.Replicas)
+	return t.reassignments().Of(t.name, p.Partition, p.Replicas)
 }
 
 // reassignmentsFor returns a function that fetches the ongoing reassignments on its first call. That function
 // returns nil if the user may not describe the cluster.
-func arrivalsFor(r *console.Request) func() ops.Arrivals {
+func reassignmentsFor(r *console.Request) func() ops.Arrivals {
 	return sync.OnceValue(func() ops.Arrivals {
 		if !r.SeesCluster() {
 			return nil
 		}
-		return ops.TryReassignments(r.Context(), here(r))
+		return ops.TryReassignments(r.Context(), localBroker(r))
 	})
 }
 
 // replicationFactor returns the smallest number of replicas of any partition, counting a partition under
 // reassignment by its target replicas.
-func (t topic) factor() (least int) {
+func (t topic) replicationFactor() (least int) {
 	for i, p := range t.partitions {
 		target := p.Replicas
-		if len(p.ISR) < len(p.Replicas) && t.arrivals != nil {
-			target = t.arrivals().Target(t.name, p.Partition, p.Replicas)
+		if len(p.ISR) < len(p.Replicas) && t.reassignments != nil {
+			target = t.reassignments().Target(t.name, p.Partition, p.Replicas)
 		}
 		if i == 0 || len(target) < least {
 			least = len(target)
@@ -169,7 +169,7 @@ func (t topic) factor() (least int) {
 }
 
 // state summarises the health of all of the topic's partitions as a status label.
-func (t topic) state() remark {
+func (t topic) state() statusLabel {
 	leaderless, behind := 0, 0
 	for _, p := range t.partitions {
 		switch {
@@ -181,11 +181,11 @@ func (t topic) state() remark {
 	}
 	switch all := len(t.partitions); {
 	case leaderless > 0:
-		return remark{bad, "no leader", fmt.Sprintf("in %d of %d partitions", leaderless, all)}
+		return statusLabel{bad, "no leader", fmt.Sprintf("in %d of %d partitions", leaderless, all)}
 	case behind > 0:
-		return remark{warning, "not in sync", fmt.Sprintf("in %d of %d partitions", behind, all)}
-	case slices.ContainsFunc(t.partitions, t.presence.isUnconfirmed):
-		return remark{busy, "unknown", "a broker has not answered in time"}
+		return statusLabel{warning, "not in sync", fmt.Sprintf("in %d of %d partitions", behind, all)}
+	case slices.ContainsFunc(t.partitions, t.liveness.isUnconfirmed):
+		return statusLabel{busy, "unknown", "a broker has not answered in time"}
 	}
-	return remark{Tone: good, Word: "in sync"}
+	return statusLabel{Tone: good, Word: "in sync"}
 }

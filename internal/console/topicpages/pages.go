@@ -15,8 +15,8 @@ var (
 )
 
 // Pages returns the page set for topics and brokers.
-func Pages() console.Family {
-	return console.Family{
+func Pages() console.PageSet {
+	return console.PageSet{
 		Templates: templates,
 		Funcs:     template.FuncMap{"toneOf": toneOf},
 		Style:     style,

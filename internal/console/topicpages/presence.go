@@ -14,12 +14,12 @@ import (
 
 // brokerLiveness lists the brokers that are down, unresponsive or unable to write. Pages use it to correct the ISR
 // in the metadata, which may still include those brokers.
-type presence struct {
+type brokerLiveness struct {
 	absent verdict.Absent
 	late   []int32 // late lists brokers that timed out but may only be busy.
 }
 
-func presenceOf(members []member) (p presence) {
+func livenessOf(members []member) (p brokerLiveness) {
 	for _, m := range members {
 		switch {
 		case m.Fenced, m.Silent == verdict.Paused, m.Status != nil && m.Status.Fitness() == verdict.Unwritable:
@@ -31,18 +31,18 @@ func presenceOf(members []member) (p presence) {
 	return p
 }
 
-func (p presence) inSync(of kmsg.MetadataResponseTopicPartition) []int32 {
+func (p brokerLiveness) inSync(of kmsg.MetadataResponseTopicPartition) []int32 {
 	return verdict.InSync(of.ISR, p.absent)
 }
 
 // isUnconfirmed reports whether a member of the partition's ISR has not responded in time.
-func (p presence) isUnconfirmed(of kmsg.MetadataResponseTopicPartition) bool {
+func (p brokerLiveness) isUnconfirmed(of kmsg.MetadataResponseTopicPartition) bool {
 	return slices.ContainsFunc(p.late, func(id int32) bool { return slices.Contains(of.ISR, id) })
 }
 
 // unresponsiveAmong returns the unfenced brokers that do not respond to a request, with the reason for each. It
 // needs no permissions.
-func silentAmong(ctx context.Context, r *console.Request, listed []kmsg.DescribeClusterResponseBroker) map[int32]string {
+func unresponsiveAmong(ctx context.Context, r *console.Request, listed []kmsg.DescribeClusterResponseBroker) map[int32]string {
 	var ids []int32
 	for _, b := range listed {
 		if !b.IsFenced {
@@ -51,5 +51,5 @@ func silentAmong(ctx context.Context, r *console.Request, listed []kmsg.Describe
 	}
 	return queryBrokers(ctx, ids, func(ctx context.Context, id int32) (kmsg.Response, error) {
 		return broker(r, id).Request(ctx, kmsg.NewPtrDescribeClusterRequest())
-	}).silent
+	}).failed
 }

@@ -17,14 +17,14 @@ import (
 const (
 	// durabilityTTL is how long a topic's durability settings and weak-acks producers are cached. It exceeds the
 	// page's refresh interval because both rarely change.
-	promiseKeptFor = 5 * time.Second
+	durabilityTTL = 5 * time.Second
 	// writersShown limits the rows in the table of producers that use acks=0 or acks=1.
 	writersShown = 20
 )
 
 // durabilityInfo describes what an acknowledgement guarantees for a topic.
-type promise struct {
-	terms
+type durabilityInfo struct {
+	ackSettings
 	// Weak lists the producers that use acks=0 or acks=1. It is nil if the user may not describe the cluster.
 	Weak    *weakWriters
 	Problem *console.Problem
@@ -32,7 +32,7 @@ type promise struct {
 
 // ackSettings holds the topic settings that affect acknowledgements and group-based retention. The values are empty
 // if the user may not describe the topic's configs.
-type terms struct {
+type ackSettings struct {
 	Durability, AcksPolicy, MinISR string
 	Waiting                        plan.Waiting
 }
@@ -48,29 +48,29 @@ type weakWriters struct {
 
 type weakWriter struct {
 	admin.WeakClient
-	Outcome remark
+	Outcome statusLabel
 }
 
-func termsOf(r *console.Request, t topic) (terms, error) {
+func ackSettingsOf(r *console.Request, t topic) (ackSettings, error) {
 	if !t.may(kmsg.ACLOperationDescribeConfigs) {
-		return terms{}, nil
+		return ackSettings{}, nil
 	}
-	return console.Cached(r, t.name, promiseKeptFor, func(ctx context.Context) (terms, error) {
+	return console.Cached(r, t.name, durabilityTTL, func(ctx context.Context) (ackSettings, error) {
 		keys := []string{"durability", "acks.policy", "min.insync.replicas", config.GroupsKey, config.GroupsMaxKey}
-		list, err := settingsOf(ctx, here(r), kmsg.ConfigResourceTypeTopic, t.name, keys)
-		return terms{Durability: valueOf(list, keys[0]), AcksPolicy: valueOf(list, keys[1]), MinISR: valueOf(list, keys[2]),
+		list, err := settingsOf(ctx, localBroker(r), kmsg.ConfigResourceTypeTopic, t.name, keys)
+		return ackSettings{Durability: valueOf(list, keys[0]), AcksPolicy: valueOf(list, keys[1]), MinISR: valueOf(list, keys[2]),
 			Waiting: plan.WaitingOf(valueOf(list, keys[3]), valueOf(list, keys[4]))}, err
 	})
 }
 
 // durabilityOf loads the durability section of a topic's page. An error is returned in the Problem field, so it
 // never fails the page.
-func promiseOf(r *console.Request, t topic) (p promise) {
+func durabilityOf(r *console.Request, t topic) (p durabilityInfo) {
 	var err error
-	if p.terms, err = termsOf(r, t); err == nil && r.SeesCluster() {
+	if p.ackSettings, err = ackSettingsOf(r, t); err == nil && r.SeesCluster() {
 		policy, route := p.AcksPolicy, admin.WeakAcksRoute+admin.Selection{Topic: t.name}.Query()
-		p.Weak, err = console.Cached(r, t.name+"/"+policy, promiseKeptFor, func(ctx context.Context) (*weakWriters, error) {
-			return newWeakWriters(t.name, policy, queryRoute[admin.WeakAckStatus](ctx, r, holders(t.partitions), route)), nil
+		p.Weak, err = console.Cached(r, t.name+"/"+policy, durabilityTTL, func(ctx context.Context) (*weakWriters, error) {
+			return newWeakWriters(t.name, policy, queryRoute[admin.WeakAckStatus](ctx, r, replicaBrokers(t.partitions), route)), nil
 		})
 	}
 	if err != nil {
@@ -83,7 +83,7 @@ func promiseOf(r *console.Request, t topic) (p promise) {
 // older brokers report all topics.
 func newWeakWriters(topic, policy string, statuses brokerResults[admin.WeakAckStatus]) *weakWriters {
 	w, batches := &weakWriters{Missing: statuses.missing()}, map[admin.WeakClient]int64{}
-	for _, s := range statuses.of {
+	for _, s := range statuses.byBroker {
 		w.Others += s.Topics[topic].Zero + s.Topics[topic].One
 		for _, c := range s.Clients {
 			if c.Topic == topic {
@@ -93,7 +93,7 @@ func newWeakWriters(topic, policy string, statuses brokerResults[admin.WeakAckSt
 	}
 	for c, n := range batches {
 		c.Batches = n
-		w.Rows = append(w.Rows, weakWriter{c, outcome(c.Acks, policy)})
+		w.Rows = append(w.Rows, weakWriter{c, weakAcksLabel(c.Acks, policy)})
 	}
 	slices.SortFunc(w.Rows, func(a, b weakWriter) int {
 		return cmp.Or(cmp.Compare(b.Batches, a.Batches), cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.Acks, b.Acks))
@@ -107,16 +107,16 @@ func newWeakWriters(topic, policy string, statuses brokerResults[admin.WeakAckSt
 
 // weakAcksLabel returns the label that says how a write with the given acks value is treated under the topic's
 // acks.policy.
-func outcome(acks int16, policy string) remark {
+func weakAcksLabel(acks int16, policy string) statusLabel {
 	switch {
 	case policy == "reject":
-		return remark{warning, "refused", "this topic takes only acks=all"}
+		return statusLabel{warning, "refused", "this topic takes only acks=all"}
 	case acks == 0:
-		return remark{warning, "not covered", "it asks for no acknowledgement, and does not learn of a lost record"}
+		return statusLabel{warning, "not covered", "it asks for no acknowledgement, and does not learn of a lost record"}
 	case policy == "upgrade":
-		return remark{good, "safe", "it is treated as acks=all"}
+		return statusLabel{good, "safe", "it is treated as acks=all"}
 	case policy == "":
-		return remark{warning, "unknown", "that depends on acks.policy"}
+		return statusLabel{warning, "unknown", "that depends on acks.policy"}
 	}
-	return remark{bad, "can lose", "the leader acknowledges alone"}
+	return statusLabel{bad, "can lose", "the leader acknowledges alone"}
 }

@@ -27,7 +27,7 @@ type partition struct {
 	isMirror  bool
 	// committed is the offset range known to be committed. It comes from the leader, or else from the highest
 	// offsets that any replica reports.
-	kept span
+	committed offsetRange
 }
 
 // role is a replica's role in replication: leader, in sync, joining the ISR, or out of sync.
@@ -54,7 +54,7 @@ type replica struct {
 	Silent, Fault string
 	diskFull      bool
 	demoted       bool
-	arriving      bool // beingAdded is true if a reassignment is adding this replica to replace another.
+	beingAdded    bool // beingAdded is true if a reassignment is adding this replica to replace another.
 }
 
 // reports holds each broker's status report for its replicas of one topic.
@@ -62,7 +62,7 @@ type reports = brokerResults[admin.PartitionStatuses]
 
 // reportOf returns a broker's report for its replica of partition `index`, or nil if there is none.
 func reportOf(results reports, broker, index int32) *admin.PartitionStatus {
-	list := results.of[broker].Partitions
+	list := results.byBroker[broker].Partitions
 	at := slices.IndexFunc(list, func(s admin.PartitionStatus) bool { return int32(s.Index) == index })
 	if at < 0 {
 		return nil
@@ -80,7 +80,7 @@ func newPartition(m kmsg.MetadataResponseTopicPartition, results reports) partit
 		if own == nil {
 			continue
 		}
-		p.learn(own)
+		p.mergeReport(own)
 		// Check the epoch, because a partitioned broker may still claim leadership of an old epoch.
 		if own.Leading && int32(own.Leader) == id && int32(own.LeaderEpoch) >= p.Epoch {
 			p.Lead, p.Leader, p.Epoch = own, id, int32(own.LeaderEpoch)
@@ -88,14 +88,14 @@ func newPartition(m kmsg.MetadataResponseTopicPartition, results reports) partit
 	}
 	if l := p.Lead; l != nil {
 		p.Start, p.HighWatermark, p.End = int64(l.LogStart), int64(l.HighWatermark), int64(l.LogEnd)
-		p.MinISR, p.kept = l.MinISR, span{p.Start, p.HighWatermark}
+		p.MinISR, p.committed = l.MinISR, offsetRange{p.Start, p.HighWatermark}
 	}
 	for _, id := range m.Replicas {
 		x := replica{Broker: id, Role: outOfSync, Durable: unknown, Received: unknown, Bytes: unknown,
-			Down: slices.Contains(m.OfflineReplicas, id), Silent: results.silent[id], diskFull: results.of[id].DiskFull,
-			demoted: results.of[id].Demoted}
-		if _, answered := results.of[id]; answered {
-			x.hear(reportOf(results, id, m.Partition))
+			Down: slices.Contains(m.OfflineReplicas, id), Silent: results.failed[id], diskFull: results.byBroker[id].DiskFull,
+			demoted: results.byBroker[id].Demoted}
+		if _, answered := results.byBroker[id]; answered {
+			x.applyOwnReport(reportOf(results, id, m.Partition))
 		}
 		switch {
 		case id == p.Leader:
@@ -104,8 +104,8 @@ func newPartition(m kmsg.MetadataResponseTopicPartition, results reports) partit
 			x.Role = inSync
 		}
 		if p.Lead != nil {
-			x.hearLeader(p.Lead.Followers)
-			x.arriving = slices.Contains(p.Lead.Arriving, kafka.BrokerID(id))
+			x.applyLeaderReport(p.Lead.Followers)
+			x.beingAdded = slices.Contains(p.Lead.Arriving, kafka.BrokerID(id))
 		}
 		p.Replicas = append(p.Replicas, x)
 	}
@@ -113,10 +113,10 @@ func newPartition(m kmsg.MetadataResponseTopicPartition, results reports) partit
 }
 
 // mergeReport merges the partition-wide fields of one replica's report into p.
-func (p *partition) learn(own *admin.PartitionStatus) {
+func (p *partition) mergeReport(own *admin.PartitionStatus) {
 	p.MinISR, p.electable = own.MinISR, own.Electable
 	p.PageCache = p.PageCache || own.PageCache
-	p.kept = span{max(p.kept.start, int64(own.LogStart)), max(p.kept.end, int64(own.HighWatermark))}
+	p.committed = offsetRange{max(p.committed.start, int64(own.LogStart)), max(p.committed.end, int64(own.HighWatermark))}
 	if f := own.Forced; f != nil && (p.Forced == nil || f.LeaderEpoch > p.Forced.LeaderEpoch) {
 		p.Forced = f
 	}
@@ -129,7 +129,7 @@ func (p *partition) learn(own *admin.PartitionStatus) {
 
 // applyOwnReport fills in the replica's offsets, size and fault from its own broker's report. A nil report means
 // that the replica's log is not open.
-func (x *replica) hear(own *admin.PartitionStatus) {
+func (x *replica) applyOwnReport(own *admin.PartitionStatus) {
 	if own == nil {
 		x.Fault = "its log is not open"
 		return
@@ -138,7 +138,7 @@ func (x *replica) hear(own *admin.PartitionStatus) {
 }
 
 // applyLeaderReport overrides the replica's role, lag and offsets with the leader's view of that follower.
-func (x *replica) hearLeader(followers []admin.FollowerStatus) {
+func (x *replica) applyLeaderReport(followers []admin.FollowerStatus) {
 	at := slices.IndexFunc(followers, func(f admin.FollowerStatus) bool { return int32(f.Broker) == x.Broker })
 	if at < 0 {
 		return
@@ -160,7 +160,7 @@ func (x *replica) hearLeader(followers []admin.FollowerStatus) {
 
 // effectiveEnd returns the replica's end offset as it counts towards the high watermark: the log end offset in
 // page-cache mode, and the durable end offset otherwise.
-func (p *partition) held(x replica) int64 {
+func (p *partition) effectiveEnd(x replica) int64 {
 	if p.PageCache {
 		return x.Received
 	}
@@ -169,11 +169,11 @@ func (p *partition) held(x replica) int64 {
 
 // lagOf returns the number of offsets by which the replica's effectiveEnd trails the leader's log end offset, or 0
 // if either is unknown.
-func (p *partition) lacks(x replica) int64 {
-	if p.End == unknown || p.held(x) == unknown {
+func (p *partition) lagOf(x replica) int64 {
+	if p.End == unknown || p.effectiveEnd(x) == unknown {
 		return 0
 	}
-	return max(0, p.End-p.held(x))
+	return max(0, p.End-p.effectiveEnd(x))
 }
 
 // awaited returns the replicas that the high watermark waits for: the ISR members and any joining replicas.
@@ -182,28 +182,28 @@ func (p *partition) awaited() []replica {
 }
 
 // State returns the replica's state as a status label.
-func (x replica) State() remark {
+func (x replica) State() statusLabel {
 	switch {
 	case x.Down:
-		return remark{bad, "down", "the controller does not count on this broker"}
+		return statusLabel{bad, "down", "the controller does not count on this broker"}
 	case x.Silent != "":
-		return unanswered(x.Silent)
+		return unresponsiveLabel(x.Silent)
 	case x.Fault != "":
-		return remark{bad, "offline", x.Fault}
+		return statusLabel{bad, "offline", x.Fault}
 	case x.diskFull:
-		return remark{bad, "disk full", "the broker takes no records until it has more space"}
-	case x.Role == outOfSync && x.arriving:
-		return remark{busy, "moving here", "it copies from the leader, and will replace another replica"}
+		return statusLabel{bad, "disk full", "the broker takes no records until it has more space"}
+	case x.Role == outOfSync && x.beingAdded:
+		return statusLabel{busy, "moving here", "it copies from the leader, and will replace another replica"}
 	case x.Role == outOfSync && x.demoted:
-		return remark{warning, "demoted", "it copies from the leader, and joins the ISR when it is needed or its broker is promoted"}
+		return statusLabel{warning, "demoted", "it copies from the leader, and joins the ISR when it is needed or its broker is promoted"}
 	case x.Role == outOfSync:
-		return remark{warning, string(x.Role), "it copies from the leader, and no write waits for it"}
+		return statusLabel{warning, string(x.Role), "it copies from the leader, and no write waits for it"}
 	case x.Role == joining:
-		return remark{busy, string(x.Role), "it has almost caught up, and writes already wait for it"}
+		return statusLabel{busy, string(x.Role), "it has almost caught up, and writes already wait for it"}
 	case x.Role == leads:
-		return remark{neutral, string(x.Role), "it takes the writes"}
+		return statusLabel{neutral, string(x.Role), "it takes the writes"}
 	}
-	return remark{neutral, string(x.Role), "it has every acknowledged record, and can take over"}
+	return statusLabel{neutral, string(x.Role), "it has every acknowledged record, and can take over"}
 }
 
 // InSync returns the number of ISR members that are currently able to store a write.

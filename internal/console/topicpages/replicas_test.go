@@ -26,7 +26,7 @@ func newScene() *scene {
 	s := &scene{told: newBrokerResults[admin.PartitionStatuses](),
 		m: kmsg.MetadataResponseTopicPartition{Leader: 1, LeaderEpoch: 4, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2, 3}}}
 	for _, id := range s.m.Replicas {
-		s.told.of[id] = admin.PartitionStatuses{Partitions: []admin.PartitionStatus{
+		s.told.byBroker[id] = admin.PartitionStatuses{Partitions: []admin.PartitionStatus{
 			{Leader: 1, LeaderEpoch: 4, Leading: id == 1, MinISR: 2, HighWatermark: 100, Durable: 100, LogEnd: 100}}}
 	}
 	s.own(1).Followers = []admin.FollowerStatus{
@@ -34,17 +34,17 @@ func newScene() *scene {
 	return s
 }
 
-func (s *scene) own(id int32) *admin.PartitionStatus { return &s.told.of[id].Partitions[0] }
+func (s *scene) own(id int32) *admin.PartitionStatus { return &s.told.byBroker[id].Partitions[0] }
 
 func (s *scene) follower(id int32) *admin.FollowerStatus { return &s.own(1).Followers[id-2] }
 
 func (s *scene) silence(id int32, why string) {
-	delete(s.told.of, id)
-	s.told.silent[id] = why
+	delete(s.told.byBroker, id)
+	s.told.failed[id] = why
 }
 
 func (s *scene) fill(id int32) {
-	s.told.of[id] = admin.PartitionStatuses{Partitions: s.told.of[id].Partitions, DiskFull: true}
+	s.told.byBroker[id] = admin.PartitionStatuses{Partitions: s.told.byBroker[id].Partitions, DiskFull: true}
 }
 
 // write has the leader and broker 2 put five more records on their disks.
@@ -79,7 +79,7 @@ func TestWrites(t *testing.T) {
 			"1 in sync, min.insync.replicas is 2"},
 		{"a full disk", func(s *scene) {
 			s.own(1).Refused = "NOT_ENOUGH_REPLICAS"
-			s.told.of[1] = admin.PartitionStatuses{Partitions: s.told.of[1].Partitions, DiskFull: true}
+			s.told.byBroker[1] = admin.PartitionStatuses{Partitions: s.told.byBroker[1].Partitions, DiskFull: true}
 		}, bad, "the disk of broker 1 is full"},
 		{"a full follower", func(s *scene) { s.fill(3) }, warning, "broker 3 cannot store"},
 		{"two full followers", func(s *scene) { s.fill(2); s.fill(3) }, bad, "not acknowledged"},
@@ -158,12 +158,12 @@ func percentOf(t *testing.T, width string) float64 {
 // An older broker tells of every topic, and any broker names only so many clients.
 func TestWeakWriters_AreAddedUp(t *testing.T) {
 	told := newBrokerResults[admin.WeakAckStatus]()
-	told.of[1] = admin.WeakAckStatus{Topics: map[string]admin.WeakAcks{"t": {One: 5, Zero: 4}, "secret": {One: 9}},
+	told.byBroker[1] = admin.WeakAckStatus{Topics: map[string]admin.WeakAcks{"t": {One: 5, Zero: 4}, "secret": {One: 9}},
 		Clients: []admin.WeakClient{{Topic: "t", ClientID: "a", Acks: 1, Batches: 5},
 			{Topic: "secret", ClientID: "b", Acks: 1, Batches: 9}}}
-	told.of[2] = admin.WeakAckStatus{Topics: map[string]admin.WeakAcks{"t": {One: 2}},
+	told.byBroker[2] = admin.WeakAckStatus{Topics: map[string]admin.WeakAcks{"t": {One: 2}},
 		Clients: []admin.WeakClient{{Topic: "t", ClientID: "a", Acks: 1, Batches: 2}}}
-	told.silent[3] = verdict.Paused
+	told.failed[3] = verdict.Paused
 	w := newWeakWriters("t", "allow", told)
 	if len(w.Rows) != 1 || w.Rows[0].Batches != 7 || w.Rows[0].Outcome.Tone != bad || w.Others != 4 || len(w.Missing) != 1 {
 		t.Errorf("got %+v", w)
@@ -172,7 +172,7 @@ func TestWeakWriters_AreAddedUp(t *testing.T) {
 
 func TestALateAnswerIsNoSilence(t *testing.T) {
 	for want, err := range map[string]error{"slow": context.DeadlineExceeded, "silent": io.EOF} {
-		why := silence(err)
+		why := failureReason(err)
 		x, m := replica{Silent: why}, member{Silent: why}
 		if x.State().Word != want || m.State().Word != want || x.isAbsent() != (want == "silent") {
 			t.Errorf("after %v the replica is %v, and the broker %v", err, x.State(), m.State())
@@ -186,7 +186,7 @@ func TestState_GoesByTheBrokersAnswers(t *testing.T) {
 		"not in sync": {ID: 3, Status: &admin.BrokerStatus{Checks: []admin.CheckStatus{{Cause: verdict.DiskFull}}}},
 		"unknown":     {ID: 3, Silent: ops.Late},
 	} {
-		x := topic{partitions: []kmsg.MetadataResponseTopicPartition{newScene().m}, presence: presenceOf([]member{third})}
+		x := topic{partitions: []kmsg.MetadataResponseTopicPartition{newScene().m}, liveness: livenessOf([]member{third})}
 		if got := x.state().Word; got != want {
 			t.Errorf("%s, want %s", got, want)
 		}

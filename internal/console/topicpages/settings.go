@@ -62,18 +62,18 @@ func valueOf(list []setting, key string) string {
 }
 
 // Source returns a label that says where the value was set.
-func (s setting) Source() remark {
+func (s setting) Source() statusLabel {
 	switch s.source {
 	case kmsg.ConfigSourceDynamicTopicConfig:
-		return remark{Tone: busy, Word: "this topic"}
+		return statusLabel{Tone: busy, Word: "this topic"}
 	case kmsg.ConfigSourceDynamicBrokerConfig:
-		return remark{Tone: busy, Word: "this broker"}
+		return statusLabel{Tone: busy, Word: "this broker"}
 	case kmsg.ConfigSourceDynamicDefaultBrokerConfig:
-		return remark{Tone: busy, Word: "cluster"}
+		return statusLabel{Tone: busy, Word: "cluster"}
 	case kmsg.ConfigSourceStaticBrokerConfig:
-		return remark{Tone: busy, Word: "broker's start"}
+		return statusLabel{Tone: busy, Word: "broker's start"}
 	}
-	return remark{Word: "default"}
+	return statusLabel{Word: "default"}
 }
 
 // Duration returns the value of a *.ms setting as a duration. It returns 0 for other settings, and for values below
@@ -125,7 +125,7 @@ func showTopicSettings(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	all, err := settingsOf(r.Context(), here(r), kmsg.ConfigResourceTypeTopic, t.name, nil)
+	all, err := settingsOf(r.Context(), localBroker(r), kmsg.ConfigResourceTypeTopic, t.name, nil)
 	if err != nil {
 		return err
 	}

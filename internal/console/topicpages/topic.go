@@ -31,7 +31,7 @@ type topicPage struct {
 	Whole          bool
 	// Ends is true if the user may see the end offset of each replica.
 	Ends     bool
-	Promise  promise
+	Promise  durabilityInfo
 	Findings *findings // Findings is nil if the user may not describe the cluster.
 	Link     string    // Link is the name of the mirror link, if the topic is a mirror.
 }
@@ -45,9 +45,9 @@ func showTopic(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	t.presence = presenceOf(members)
+	t.liveness = livenessOf(members)
 	chosen := slices.DeleteFunc(slices.Clone(t.partitions), func(p kmsg.MetadataResponseTopicPartition) bool { return !t.isUnhealthy(p) })
-	page := topicPage{Name: t.name, Partitions: len(t.partitions), Replicas: t.factor(), Ends: r.SeesCluster(),
+	page := topicPage{Name: t.name, Partitions: len(t.partitions), Replicas: t.replicationFactor(), Ends: r.SeesCluster(),
 		Segments: []segment{newSegment(r, "All", "", len(t.partitions)), newSegment(r, "Not in sync", showUnhealthy, len(chosen))}}
 	if r.FormValue("show") != showUnhealthy {
 		chosen = t.partitions
@@ -55,12 +55,12 @@ func showTopic(r *console.Request) error {
 	chosen, page.Pager = console.Paginate(r, chosen)
 	page.Whole = len(chosen) == len(t.partitions)
 	var asking fanout.Group // The queries run concurrently, so that an unresponsive broker delays the page only once.
-	asking.Go(func() { page.Rows = partitionsOf(r.Context(), r, t.only(chosen)) })
+	asking.Go(func() { page.Rows = partitionsOf(r.Context(), r, t.withPartitions(chosen)) })
 	if page.Ends {
 		asking.Go(func() { page.Findings = findingsOf(r, t) })
 		asking.Go(func() { page.Link = console.LinkOf(r, t.name) })
 	}
-	page.Promise = promiseOf(r, t)
+	page.Promise = durabilityOf(r, t)
 	asking.Wait()
 	for i, p := range page.Rows {
 		page.Rows[i].isMirror = page.Link != ""
@@ -84,15 +84,15 @@ func partitionsOf(ctx context.Context, r *console.Request, t topic) []partition 
 		return nil
 	}
 	var told reports
-	var spans map[topicPartition]span
+	var spans map[topicPartition]offsetRange
 	if r.SeesCluster() {
 		first, last := t.partitions[0].Partition, t.partitions[len(t.partitions)-1].Partition
 		s := admin.Selection{Topic: t.name, From: kafka.PartitionIndex(first), Count: int(last-first) + 1}
-		told = queryRoute[admin.PartitionStatuses](ctx, r, holders(t.partitions), admin.PartitionsRoute+s.Query())
+		told = queryRoute[admin.PartitionStatuses](ctx, r, replicaBrokers(t.partitions), admin.PartitionsRoute+s.Query())
 	} else {
-		spans = spansOf(ctx, r, []topic{t})
+		spans = offsetRangesOf(ctx, r, []topic{t})
 	}
-	set, _ := termsOf(r, t) // The settings are only needed for older brokers, whose reports do not include page-cache mode.
+	set, _ := ackSettingsOf(r, t) // The settings are only needed for older brokers, whose reports do not include page-cache mode.
 	list := make([]partition, len(t.partitions))
 	for i, m := range t.partitions {
 		list[i] = newPartition(m, told)
@@ -120,7 +120,7 @@ func showPartition(r *console.Request) error {
 	if err != nil || n < 0 || n >= len(t.partitions) {
 		return console.NotFound("topic %q has no partition %q: it has 0 to %d", t.name, r.PathValue("n"), len(t.partitions)-1)
 	}
-	p := &partitionsOf(r.Context(), r, t.only(t.partitions[n:n+1]))[0]
+	p := &partitionsOf(r.Context(), r, t.withPartitions(t.partitions[n:n+1]))[0]
 	p.isMirror = console.LinkOf(r, t.name) != ""
 	page := partitionPage{Topic: t.name, Partition: p, Ends: r.SeesCluster(), Losses: p.losses()}
 	var actions []console.Link

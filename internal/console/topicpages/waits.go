@@ -10,26 +10,26 @@ import (
 )
 
 // Writes returns a status label that says what a write to the partition waits for, or why writes are refused.
-func (p *partition) Writes() remark {
+func (p *partition) Writes() statusLabel {
 	if text := p.forHealthCheck().Writes(); text != "" {
-		return remark{bad, "stopped", text}
+		return statusLabel{bad, "stopped", text}
 	}
 	leader := p.leader()
 	switch {
 	case p.Lead == nil && leader.Silent == "" && leader.Durable == unknown && leader.Fault == "":
-		return remark{} // No broker was queried for a report.
+		return statusLabel{} // No broker was queried for a report.
 	case p.Lead == nil:
 		why := cmp.Or(leader.Silent, leader.Fault, "it has not begun to lead yet")
-		return remark{warning, "unknown", fmt.Sprintf("broker %d is the leader, but %s", p.Leader, why)}
+		return statusLabel{warning, "unknown", fmt.Sprintf("broker %d is the leader, but %s", p.Leader, why)}
 	case p.Lead.Refused != "" && leader.diskFull:
-		return remark{bad, "stopped", fmt.Sprintf("writes are refused (%s): the disk of broker %d is full", p.Lead.Refused, p.Leader)}
+		return statusLabel{bad, "stopped", fmt.Sprintf("writes are refused (%s): the disk of broker %d is full", p.Lead.Refused, p.Leader)}
 	case p.Lead.Refused != "":
 		why := cmp.Or(leader.Fault, "the leader's page says how it is")
-		return remark{bad, "stopped", fmt.Sprintf("writes are refused (%s): %s", p.Lead.Refused, why)}
+		return statusLabel{bad, "stopped", fmt.Sprintf("writes are refused (%s): %s", p.Lead.Refused, why)}
 	case p.HighWatermark < p.End:
-		return p.pending()
+		return p.pendingLabel()
 	}
-	return p.idle()
+	return p.idleLabel()
 }
 
 // forHealthCheck converts the partition into the form that the health check uses to decide whether writes are
@@ -48,7 +48,7 @@ func (p *partition) forHealthCheck() *verdict.Partition {
 		if x.diskFull && x.Role != leads { // A leader with a full disk reports the refusal itself.
 			x.Fault = cmp.Or(x.Fault, "its disk is full")
 		}
-		v.States = append(v.States, verdict.Replica{Broker: id, InSync: member, Lacks: p.lacks(x), Down: x.Down, Silent: x.Silent,
+		v.States = append(v.States, verdict.Replica{Broker: id, InSync: member, Lacks: p.lagOf(x), Down: x.Down, Silent: x.Silent,
 			Fault: x.Fault})
 	}
 	return v
@@ -63,11 +63,11 @@ func (p *partition) leader() replica {
 
 // pendingLabel says which replicas are delaying the oldest unacknowledged record, which is the record at the high
 // watermark.
-func (p *partition) pending() remark {
+func (p *partition) pendingLabel() statusLabel {
 	var silent, copying, syncing []int32
 	for _, x := range p.awaited() {
 		switch {
-		case p.held(x) > p.HighWatermark:
+		case p.effectiveEnd(x) > p.HighWatermark:
 		case x.isAbsent():
 			silent = append(silent, x.Broker)
 		case x.Received <= p.HighWatermark:
@@ -78,7 +78,7 @@ func (p *partition) pending() remark {
 	}
 	text := fmt.Sprintf("offset %d waits for ", p.HighWatermark)
 	if silent != nil {
-		return remark{warning, "waiting", text + brokersText(silent) + ", from which no answer comes. " +
+		return statusLabel{warning, "waiting", text + brokersText(silent) + ", from which no answer comes. " +
 			"Writes go on when it does, or when the in-sync set has shrunk"}
 	}
 	var causes []string
@@ -88,11 +88,11 @@ func (p *partition) pending() remark {
 	if syncing != nil {
 		causes = append(causes, brokersText(syncing)+" to write it to disk")
 	}
-	return remark{busy, "waiting", text + cmp.Or(listed(causes), "the followers to report to the new leader")}
+	return statusLabel{busy, "waiting", text + cmp.Or(joinWithAnd(causes), "the followers to report to the new leader")}
 }
 
 // idleLabel says what the next write will wait for, when no write is pending.
-func (p *partition) idle() remark {
+func (p *partition) idleLabel() statusLabel {
 	var ids, silent, unable []int32
 	for _, x := range p.awaited() {
 		ids = append(ids, x.Broker)
@@ -106,15 +106,15 @@ func (p *partition) idle() remark {
 	slices.Sort(ids)
 	switch {
 	case silent != nil:
-		return remark{warning, "would wait", "the next write waits for " + brokersText(silent) + ", from which no answer comes"}
+		return statusLabel{warning, "would wait", "the next write waits for " + brokersText(silent) + ", from which no answer comes"}
 	case unable != nil:
-		return remark{warning, "would wait", brokersText(unable) + " cannot store the next write, and must leave the in-sync set first"}
+		return statusLabel{warning, "would wait", brokersText(unable) + " cannot store the next write, and must leave the in-sync set first"}
 	case p.isMirror:
-		return remark{good, "mirror", "producers are refused; what the link copies is stored at " + brokersText(ids)}
+		return statusLabel{good, "mirror", "producers are refused; what the link copies is stored at " + brokersText(ids)}
 	case p.PageCache:
-		return remark{good, "ready", "the next write is acknowledged once it is in the memory of " + brokersText(ids)}
+		return statusLabel{good, "ready", "the next write is acknowledged once it is in the memory of " + brokersText(ids)}
 	}
-	return remark{good, "ready", "the next write is acknowledged once it is on disk at " + brokersText(ids)}
+	return statusLabel{good, "ready", "the next write is acknowledged once it is on disk at " + brokersText(ids)}
 }
 
 // isAbsent reports whether the replica's broker is down or unresponsive. It is false for a broker that merely

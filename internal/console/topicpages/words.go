@@ -19,7 +19,7 @@ const (
 )
 
 // statusLabel is a state shown as a coloured word or two, with a longer explanation in Text.
-type remark struct {
+type statusLabel struct {
 	Tone       tone
 	Word, Text string
 }
@@ -47,11 +47,11 @@ func brokersText(ids []int32) string {
 	for i, id := range ids {
 		words[i] = fmt.Sprint(id)
 	}
-	return "brokers " + listed(words)
+	return "brokers " + joinWithAnd(words)
 }
 
 // joinWithAnd joins words as "a, b and c".
-func listed(words []string) string {
+func joinWithAnd(words []string) string {
 	if len(words) < 2 {
 		return strings.Join(words, "")
 	}

@@ -20,19 +20,19 @@ import (
 var templates embed.FS
 
 const (
-	listURL = "/transactions"
-	every   = 2 * time.Second
+	listURL         = "/transactions"
+	refreshInterval = 2 * time.Second
 )
 
 // Pages returns the page set with the transaction list and the page of a single transaction.
-func Pages() console.Family {
-	return console.Family{
+func Pages() console.PageSet {
+	return console.PageSet{
 		Templates: templates,
 		Style:     ".txn-advice { white-space: pre-wrap; overflow-wrap: anywhere; margin: 0; }\n",
 		Funcs: template.FuncMap{"spell": txns.Spell, "millis": time.UnixMilli, "txnURL": urlOf, "tone": tone,
 			"lines": shell.Lines, "timeout": func(t *txns.Transaction) string { return txns.Spell(int64(t.TimeoutMs)) }},
 		Nav:    []console.Link{{Title: "Transactions", URL: listURL}},
-		Routes: map[string]func(*console.Request) error{"GET " + listURL: list, "GET /transaction": one},
+		Routes: map[string]func(*console.Request) error{"GET " + listURL: list, "GET /transaction": showTransaction},
 	}
 }
 
@@ -58,31 +58,31 @@ func tone(t *txns.Transaction) string {
 }
 
 // caveats tells the user what may be missing from the transactions shown.
-type seen struct {
+type caveats struct {
 	Lacks []string
 	// Partly is true if the partition leaders were not queried, because the user may not describe the cluster.
 	Partly bool
 }
 
 // loadTransactions returns the transactions that match q. The result is cached and shared with other requests.
-func loadTransactions(r *console.Request, q txns.Question) (*txns.Findings, seen, error) {
+func loadTransactions(r *console.Request, q txns.Question) (*txns.Findings, caveats, error) {
 	sees, err := r.MaySeeCluster()
 	if err != nil {
-		return nil, seen{}, err
+		return nil, caveats{}, err
 	}
 	q.NoReports = !sees
 	load := func(ctx context.Context) (*txns.Findings, error) {
 		return txns.List(ctx, r.Conn, r.Admin, q)
 	}
-	f, err := console.Cached(r, fmt.Sprintf("transactions %t %t %q", q.Idle, q.NoReports, q.ID), every, load)
+	f, err := console.Cached(r, fmt.Sprintf("transactions %t %t %q", q.Idle, q.NoReports, q.ID), refreshInterval, load)
 	if err != nil {
-		return nil, seen{}, err
+		return nil, caveats{}, err
 	}
-	return f, seen{Lacks: f.Lacks(), Partly: q.NoReports}, nil
+	return f, caveats{Lacks: f.Lacks(), Partly: q.NoReports}, nil
 }
 
 type listPage struct {
-	seen
+	caveats
 	List  []*txns.Transaction
 	Pager console.Pager
 	// These statistics cover all unfinished transactions, regardless of the filter.
@@ -109,11 +109,11 @@ func list(r *console.Request) error {
 			chosen = append(chosen, t)
 		}
 	}
-	data.seen = what
+	data.caveats = what
 	data.List, data.Pager = console.Paginate(r, chosen)
 	return r.Render(console.Page{Title: "Transactions",
 		Lead:     "Readers of committed records wait at the first record of each that is unfinished.",
-		Template: "transactions", Data: data, Live: every})
+		Template: "transactions", Data: data, Live: refreshInterval})
 }
 
 func (p *listPage) count(t *txns.Transaction) {
@@ -129,13 +129,13 @@ func (p *listPage) count(t *txns.Transaction) {
 	}
 }
 
-type onePage struct {
-	seen
-	List []shown
+type transactionPage struct {
+	caveats
+	List []txnView
 }
 
 // txnView is a transaction with one page of its partitions.
-type shown struct {
+type txnView struct {
 	*txns.Transaction
 	Page  []*txns.Partition
 	Pager console.Pager
@@ -143,7 +143,7 @@ type shown struct {
 
 // showTransaction renders the newest transaction of a transactional id, plus older ones that are still open in some
 // partition. Given a producer id instead, it renders that producer's transactions.
-func one(r *console.Request) error {
+func showTransaction(r *console.Request) error {
 	id := r.FormValue("id")
 	title, takes := display.Clean(id), func(*txns.Transaction) bool { return true }
 	if id == "" {
@@ -157,12 +157,12 @@ func one(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	data := onePage{seen: what}
+	data := transactionPage{caveats: what}
 	for _, t := range f.List {
 		if takes(t) {
 			page, pager := console.Paginate(r, t.Partitions)
-			data.List = append(data.List, shown{t, page, pager})
+			data.List = append(data.List, txnView{t, page, pager})
 		}
 	}
-	return r.Render(console.Page{Title: title, Section: listURL, Template: "transaction", Data: data, Live: every})
+	return r.Render(console.Page{Title: title, Section: listURL, Template: "transaction", Data: data, Live: refreshInterval})
 }

@@ -16,18 +16,18 @@ var templates embed.FS
 
 // cacheTTL is how long results are cached. These pages do not refresh themselves, because every refresh by a user
 // without permission would add a line to the audit log.
-const every = 2 * time.Second
+const cacheTTL = 2 * time.Second
 
 var tabs = []console.Link{{Title: "Users", URL: "/users"}, {Title: "Access rules", URL: "/rules"}, {Title: "Quotas", URL: "/quotas"}}
 
 // Pages returns the page set for users, ACLs and quotas.
-func Pages() console.Family {
-	return console.Family{
+func Pages() console.PageSet {
+	return console.PageSet{
 		Templates: templates,
 		Funcs:     template.FuncMap{"join": func(list []string) string { return strings.Join(list, ", ") }},
 		Nav:       []console.Link{{Title: "Users and rules", URL: "/users"}},
 		Routes: map[string]func(*console.Request) error{
-			"GET /users": users, "GET /rules": rules, "GET /rules/refused": refused, "GET /quotas": quotas,
+			"GET /users": users, "GET /rules": rules, "GET /rules/refused": showDenied, "GET /quotas": quotas,
 		},
 	}
 }
@@ -38,7 +38,7 @@ func render(r *console.Request, title, template string, data any) error {
 
 // report returns the access report, which says whether ACLs are enforced and which principals they would deny.
 func report(r *console.Request) (rights.AccessReport, error) {
-	return console.Cached(r, "access report", every, func(ctx context.Context) (rights.AccessReport, error) {
+	return console.Cached(r, "access report", cacheTTL, func(ctx context.Context) (rights.AccessReport, error) {
 		m, err := r.Admin.BrokerMetadata(ctx) // Only the cluster id is used; the broker list may be minutes old.
 		if err == nil {
 			m.Brokers, err = r.Brokers()
@@ -56,16 +56,16 @@ func report(r *console.Request) (rights.AccessReport, error) {
 
 // aclMode is the data of the notice above the user and ACL lists, which says whether ACLs are enforced. The lists
 // would be misleading without that fact.
-type mode struct {
+type aclMode struct {
 	rights.AccessReport
 	// Unknown, if not empty, is the reason why the ACL mode could not be determined.
 	Unknown string
 }
 
-func modeOf(r *console.Request) mode {
+func modeOf(r *console.Request) aclMode {
 	told, err := report(r)
 	if err != nil {
-		return mode{Unknown: err.Error()}
+		return aclMode{Unknown: err.Error()}
 	}
-	return mode{AccessReport: told}
+	return aclMode{AccessReport: told}
 }

@@ -13,7 +13,7 @@ import (
 )
 
 type rulesPage struct {
-	Mode mode
+	Mode aclMode
 	// Choice describes the active ACL filter in words. It is empty if all ACLs are listed.
 	Choice string
 	List   []rights.RuleLine
@@ -23,7 +23,7 @@ type rulesPage struct {
 
 // aclFilterOf builds an ACL filter from the query parameters, as `holdfast acl list` does from its arguments. It
 // also returns a description of the filter.
-func choiceOf(r *console.Request) (c rights.RuleChoice, words string) {
+func aclFilterOf(r *console.Request) (c rights.RuleChoice, words string) {
 	var parts []string
 	for _, part := range []struct {
 		parameter, prefix string
@@ -37,8 +37,8 @@ func choiceOf(r *console.Request) (c rights.RuleChoice, words string) {
 }
 
 func rules(r *console.Request) error {
-	choice, words := choiceOf(r)
-	all, err := console.Cached(r, fmt.Sprintf("rules %q", choice), every, func(ctx context.Context) ([]rights.RuleLine, error) {
+	choice, words := aclFilterOf(r)
+	all, err := console.Cached(r, fmt.Sprintf("rules %q", choice), cacheTTL, func(ctx context.Context) ([]rights.RuleLine, error) {
 		return rights.RuleLines(ctx, r.Conn.Client, choice)
 	})
 	if err != nil {
@@ -53,20 +53,20 @@ func rules(r *console.Request) error {
 
 // neededPermission is one row of the access report: a permission that a user lacks. The last row of each user also
 // has the steps that grant the permissions.
-type need struct {
+type neededPermission struct {
 	User string
 	rights.RefusedNeed
 	Steps []string
 }
 
 type refusedPage struct {
-	Mode  mode
-	List  []need
+	Mode  aclMode
+	List  []neededPermission
 	Pager console.Pager
 }
 
 // showDenied renders the requests that the ACLs deny or would deny, like `holdfast acl report`.
-func refused(r *console.Request) error {
+func showDenied(r *console.Request) error {
 	sees, err := r.MaySeeCluster()
 	if err == nil && !sees {
 		err = kerr.ClusterAuthorizationFailed
@@ -78,16 +78,16 @@ func refused(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	var all []need
+	var all []neededPermission
 	for _, u := range told.Refused {
 		for i, n := range u.Needs {
-			all = append(all, need{User: strings.TrimPrefix(string(u.Principal), "User:"), RefusedNeed: n})
+			all = append(all, neededPermission{User: strings.TrimPrefix(string(u.Principal), "User:"), RefusedNeed: n})
 			if i == len(u.Needs)-1 {
 				all[len(all)-1].Steps = u.Steps
 			}
 		}
 	}
-	data := refusedPage{Mode: mode{AccessReport: told}}
+	data := refusedPage{Mode: aclMode{AccessReport: told}}
 	data.List, data.Pager = console.Paginate(r, all)
 	return render(r, "Access rules", "refused", data)
 }

@@ -21,14 +21,14 @@ type user struct {
 }
 
 type usersPage struct {
-	Mode  mode
+	Mode  aclMode
 	List  []*user
 	Pager console.Pager
 	Total int
 }
 
 func users(r *console.Request) error {
-	all, err := console.Cached(r, "users", every, func(ctx context.Context) ([]*user, error) { return loadUsers(ctx, r) })
+	all, err := console.Cached(r, "users", cacheTTL, func(ctx context.Context) ([]*user, error) { return loadUsers(ctx, r) })
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ type quotasPage struct {
 }
 
 func quotas(r *console.Request) error {
-	all, err := console.Cached(r, "quotas", every, func(ctx context.Context) ([]rights.QuotaLine, error) {
+	all, err := console.Cached(r, "quotas", cacheTTL, func(ctx context.Context) ([]rights.QuotaLine, error) {
 		described, err := r.Admin.DescribeClientQuotas(ctx, false, nil)
 		return rights.QuotaLines(described), err
 	})

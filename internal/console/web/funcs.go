@@ -16,10 +16,10 @@ import (
 // Funcs returns the functions available to every template. Their numeric arguments may be of any numeric type.
 func Funcs() template.FuncMap {
 	return template.FuncMap{
-		"count":    func(n any) string { return Count(whole(n)) },
-		"bytes":    func(n any) string { return Bytes(whole(n)) },
-		"plural":   func(n any, noun string) string { return Plural(whole(n), noun) },
-		"percent":  func(part, all any) float64 { return percent(fraction(part), fraction(all)) },
+		"count":    func(n any) string { return Count(toInt64(n)) },
+		"bytes":    func(n any) string { return Bytes(toInt64(n)) },
+		"plural":   func(n any, noun string) string { return Plural(toInt64(n), noun) },
+		"percent":  func(part, all any) float64 { return percent(toFloat64(part), toFloat64(all)) },
 		"text":     func(name any) string { return shell.Visible(fmt.Sprint(name)) },
 		"sentence": Sentence,
 		"prose":    prose,
@@ -33,11 +33,11 @@ func Funcs() template.FuncMap {
 
 // toInt64 converts any number, or a pointer to one, to int64. It panics for other values, which the template engine
 // reports as an error.
-func whole(n any) int64 {
+func toInt64(n any) int64 {
 	return reflect.Indirect(reflect.ValueOf(n)).Convert(reflect.TypeFor[int64]()).Int()
 }
 
-func fraction(n any) float64 {
+func toFloat64(n any) float64 {
 	return reflect.Indirect(reflect.ValueOf(n)).Convert(reflect.TypeFor[float64]()).Float()
 }
 
@@ -154,7 +154,7 @@ func when(t time.Time) template.HTML {
 func bar(filled any, tone string) template.HTML {
 	const shape = `<svg class="bar" role="img" aria-label="%.0f%%"><rect class="fill-track" width="100%%" height="100%%"/>` +
 		`<rect class="fill-%s" width="%.1f%%" height="100%%"/></svg>`
-	width := percent(fraction(filled), 100)
+	width := percent(toFloat64(filled), 100)
 	return template.HTML(fmt.Sprintf(shape, width, template.HTMLEscapeString(tone), width))
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // contentSecurityPolicy lets a page load only files from its own origin, and forbids inline scripts and styles.
-const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 
 // Guard wraps a handler with security headers and rejects cross-site requests. It also rejects any Host other than
@@ -18,16 +18,16 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 func Guard(hosts []string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
-		h.Set("Content-Security-Policy", policy)
+		h.Set("Content-Security-Policy", contentSecurityPolicy)
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Referrer-Policy", "same-origin")
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
 		h.Set("Cache-Control", "no-store")
 		switch {
-		case !isKnown(hosts, r.Host):
+		case !isKnownHost(hosts, r.Host):
 			http.Error(w, "This page is not served under that host name. Use the IP address; for the console, "+
 				"the broker's setting admin.console.hosts adds names.", http.StatusMisdirectedRequest)
-		case !isOwn(r):
+		case !isAllowedOrigin(r):
 			http.Error(w, "Requests from other origins are refused.", http.StatusForbidden)
 		default:
 			next.ServeHTTP(w, r)
@@ -36,7 +36,7 @@ func Guard(hosts []string, next http.Handler) http.Handler {
 }
 
 // isKnownHost reports whether a Host header names this server. The port is ignored because a tunnel can change it.
-func isKnown(hosts []string, header string) bool {
+func isKnownHost(hosts []string, header string) bool {
 	name := strings.TrimSuffix((&url.URL{Host: header}).Hostname(), ".")
 	if _, err := netip.ParseAddr(name); err == nil || strings.EqualFold(name, "localhost") {
 		return true
@@ -47,7 +47,7 @@ func isKnown(hosts []string, header string) bool {
 // isAllowedOrigin reports whether a request comes from one of this server's pages, or from the user following a
 // link. Browsers send Sec-Fetch-Site only over TLS and to loopback. Otherwise they send Origin with every request
 // except a plain GET.
-func isOwn(r *http.Request) bool {
+func isAllowedOrigin(r *http.Request) bool {
 	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
 	site, origin := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Origin")
 	switch {

@@ -58,7 +58,7 @@ func FuzzIsKnown(f *testing.F) {
 		name := strings.TrimSuffix((&url.URL{Host: header}).Hostname(), ".")
 		_, notAddress := netip.ParseAddr(name)
 		mayPass := notAddress == nil || strings.EqualFold(name, "localhost") || strings.EqualFold(name, "known.example")
-		if got := isKnown([]string{"", "known.example"}, header); got != mayPass {
+		if got := isKnownHost([]string{"", "known.example"}, header); got != mayPass {
 			t.Errorf("%q is known: %t", header, got)
 		}
 	})

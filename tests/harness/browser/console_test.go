@@ -75,7 +75,7 @@ func TestConsole_AUserWithoutRights(t *testing.T) {
 func TestConsole_AnotherOrigin(t *testing.T) {
 	t.Parallel()
 	var changes atomic.Int64
-	change := console.Family{Routes: map[string]func(*console.Request) error{"POST /probe": func(r *console.Request) error {
+	change := console.PageSet{Routes: map[string]func(*console.Request) error{"POST /probe": func(r *console.Request) error {
 		changes.Add(1)
 		return r.Redirect("/", "changed")
 	}}}

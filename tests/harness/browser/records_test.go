@@ -20,7 +20,7 @@ import (
 )
 
 // recordsCluster has the topic orders, with 60 records in 3 partitions.
-func recordsCluster(t *testing.T, families ...console.Family) *consoletest.Cluster {
+func recordsCluster(t *testing.T, families ...console.PageSet) *consoletest.Cluster {
 	t.Helper()
 	c := consoletest.Start(t, consoletest.Options{Set: []string{"transaction.state.log.num.partitions=1"}}, families...)
 	if _, err := c.Admin.CreateTopic(t.Context(), 3, 1, nil, "orders"); err != nil {
@@ -68,7 +68,7 @@ func TestRecords_ANewcomerFindsOneByItsKey_AndWritesOne(t *testing.T) {
 }
 
 func TestRecords_ASearchIsStoppedAndContinued(t *testing.T) {
-	pages := recordpages.Paced(recordpages.Pace{Stream: time.Hour})
+	pages := recordpages.WithTiming(recordpages.Timing{Stream: time.Hour})
 	const route = "GET /topics/{topic}/records/scan"
 	stream, released := pages.Routes[route], make(chan struct{})
 	pages.Routes[route] = func(r *console.Request) error {

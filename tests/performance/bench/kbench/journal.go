@@ -35,7 +35,7 @@ type journal struct {
 type round struct {
 	memory []byte // begins at a page
 	size   int
-	large  bool // it has more than roundMax, and its segments are synced instead
+	large  bool // it has more than roundTimeout, and its segments are synced instead
 }
 
 func newJournal(dir string) (*journal, error) {
