@@ -101,7 +101,7 @@ type Node struct {
 	assessed   assessed
 	readers    *readers.Querier
 	dispatcher *dispatch.Dispatcher
-	notices    *notice.Courier
+	notices    *notice.Notifier
 	coord      *coord.Coordinator
 	life       *lifecycle.Lifecycle
 	mover      *mover.Service

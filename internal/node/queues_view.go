@@ -21,7 +21,7 @@ const queuesShown = 2000
 // leaders, so it is called only for a metrics scrape.
 func (n *Node) queues() admin.Queues {
 	return unlessHung(n.probe.Hung(), func() admin.Queues {
-		all := sumQueues(n.dispatcher.Survey(context.Background()), n.o.Env.Clock.Now())
+		all := sumQueues(n.dispatcher.MeasureAll(context.Background()), n.o.Env.Clock.Now())
 		all.Sessions = n.dispatcher.Sessions()
 		return all
 	}, func() admin.Queues { return admin.Queues{IsUnknown: true} })
@@ -36,7 +36,7 @@ func (x queueName) compare(y queueName) int {
 
 // sumShareMetrics adds up the share-partition figures for each group and topic. If there are too many pairs, it
 // keeps the first ones by name, so that every scrape has the same series.
-func sumQueues(measured []dispatch.Measured, now time.Time) (all admin.Queues) {
+func sumQueues(measured []dispatch.PartitionStats, now time.Time) (all admin.Queues) {
 	sums := map[queueName]*admin.Queue{}
 	for i := range measured {
 		m := &measured[i]

@@ -13,14 +13,14 @@ import (
 )
 
 func TestSumQueues_AddsPartitionsAndIsBounded(t *testing.T) {
-	measured := []dispatch.Measured{
+	measured := []dispatch.PartitionStats{
 		{Group: "a", Topic: "jobs", QueueFigures: wire.QueueFigures{Known: true, Waiting: 1, GivenUp: 2, Oldest: 4000}},
 		{Group: "a", Topic: "jobs", QueueFigures: wire.QueueFigures{Known: true, Waiting: 3, Oldest: -1,
 			Trouble: int8(wire.DeadLettersRefused)}},
 		{Group: "b", Topic: "jobs", QueueFigures: wire.QueueFigures{Waiting: 9}},
 	}
 	for i := range queuesShown {
-		measured = append(measured, dispatch.Measured{Group: fmt.Sprint("c", i)})
+		measured = append(measured, dispatch.PartitionStats{Group: fmt.Sprint("c", i)})
 	}
 	all := sumQueues(measured, time.UnixMilli(9000))
 	want := []admin.Queue{{Group: "a", Topic: "jobs", Stuck: 1, Waiting: 4, GivenUp: 2, Oldest: 5 * time.Second,

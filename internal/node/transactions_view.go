@@ -90,7 +90,7 @@ func addOfPartition(t *verdict.Transactions, p *partition.Partition, now kafka.T
 	for _, o := range of.Open() {
 		t.Open = append(t.Open, verdict.OpenTransaction{Topic: topic, Partition: index, ID: o.TransactionalID, Producer: o.Producer,
 			Epoch: o.Epoch, First: o.First, AgeMs: max(0, int64(now-o.Since)), Doubt: o.Doubt, Number: o.Number, Version: o.Version,
-			Weak: p.Config().Durability == config.DurabilityPageCache, Vouched: !inspector.Disowned(p.ID(), o.First)})
+			Weak: p.Config().Durability == config.DurabilityPageCache, Vouched: !inspector.IsHanging(p.ID(), o.First)})
 		if last := len(t.Open) - 1; !keeps(t, &t.Open[last]) {
 			t.Open = t.Open[:last]
 		}

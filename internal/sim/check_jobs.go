@@ -52,7 +52,7 @@ func (j *shareRecord) String() string {
 
 // partitionAcks holds the acknowledgements that one share consumer request carries for one partition.
 type acks struct {
-	dispatching.Named
+	dispatching.RequestPartition
 	at      int
 	epoch   kafka.LeaderEpoch
 	isEmpty bool // isEmpty is true if the broker refused the acknowledgements, so that they had no effect.
@@ -70,10 +70,10 @@ func (c requestAcks) refused() {
 	}
 }
 
-func (c *acks) each(fn func(kafka.Offset, queued.Verdict)) {
+func (c *acks) each(fn func(kafka.Offset, queued.AckType)) {
 	for _, a := range c.Acks {
 		for o := a.First; o <= a.Last; o++ {
-			fn(o, a.Verdicts[min(int(o-a.First), len(a.Verdicts)-1)])
+			fn(o, a.Types[min(int(o-a.First), len(a.Types)-1)])
 		}
 	}
 }
@@ -81,7 +81,7 @@ func (c *acks) each(fn func(kafka.Offset, queued.Verdict)) {
 // shareReset is a request to reset the share group's offsets that has reached a coordinator. Unless it was refused,
 // it may have taken effect.
 type resetting struct {
-	to                     []share.Target
+	to                     []share.ResetTarget
 	at                     int
 	isRefused, isConfirmed bool
 }
@@ -120,7 +120,7 @@ func (x *shareFeature) noteLogStart(r *replica, start kafka.Offset) {
 	}
 }
 
-func (b *shareCheck) resetting(to []share.Target) *resetting {
+func (b *shareCheck) resetting(to []share.ResetTarget) *resetting {
 	b.resets = append(b.resets, &resetting{to: to, at: b.w.steps})
 	return b.resets[len(b.resets)-1]
 }
@@ -180,12 +180,12 @@ func (n *node) epochOf(id kafka.TopicIDPartition) kafka.LeaderEpoch {
 	return kafka.NoLeaderEpoch
 }
 
-func (b *shareCheck) claimed(at *node, list []dispatching.Named) requestAcks {
+func (b *shareCheck) claimed(at *node, list []dispatching.RequestPartition) requestAcks {
 	all := requestAcks{at: at}
 	for _, named := range list {
-		c, q := &acks{Named: named, at: b.w.steps, epoch: at.epochOf(named.TopicIDPartition)}, b.of(named.TopicIDPartition)
+		c, q := &acks{RequestPartition: named, at: b.w.steps, epoch: at.epochOf(named.TopicIDPartition)}, b.of(named.TopicIDPartition)
 		all.list = append(all.list, c)
-		c.each(func(o kafka.Offset, v queued.Verdict) {
+		c.each(func(o kafka.Offset, v queued.AckType) {
 			j := q.at(o)
 			if j.isRejected = j.isRejected || v == queued.Reject; v == queued.Accept {
 				j.accepts = append(j.accepts, c)
@@ -205,7 +205,7 @@ func (b *shareCheck) replied(all requestAcks, o *dispatching.Outcome) {
 			b.w.count("acknowledgements without a lock")
 		}
 		if o.AckCode == kafka.ErrNone && b.lost == nil {
-			c.each(func(offset kafka.Offset, v queued.Verdict) { b.confirmed(c, offset, v) })
+			c.each(func(offset kafka.Offset, v queued.AckType) { b.confirmed(c, offset, v) })
 		}
 	}
 	if len(o.Deliveries) == 0 {
@@ -229,7 +229,7 @@ func (b *shareCheck) replied(all requestAcks, o *dispatching.Outcome) {
 
 // confirmed checks an acknowledgement that the broker has confirmed. A record may be accepted only once, and a
 // rejected record's dead letter must be committed before the confirmation.
-func (b *shareCheck) confirmed(c *acks, o kafka.Offset, v queued.Verdict) {
+func (b *shareCheck) confirmed(c *acks, o kafka.Offset, v queued.AckType) {
 	q := b.of(c.TopicIDPartition)
 	switch j := q.at(o); v {
 	case queued.Renew:
@@ -389,9 +389,9 @@ func (b *shareCheck) checkAccounted(id kafka.TopicIDPartition, s *queued.Stored)
 			c.eachSent(x, account)
 		}
 	}
-	total := s.Accepted + s.DeadLetters + s.GivenUp + s.Expired
+	total := s.Accepted + s.DeadLetters + s.Dropped + s.Expired
 	switch {
-	case s.GivenUp < givenUp, s.GivenUp+s.Expired < givenUp+gone, s.GivenUp > 0 && b.settings.DeadLetterTopic != "":
+	case s.Dropped < givenUp, s.Dropped+s.Expired < givenUp+gone, s.Dropped > 0 && b.settings.DeadLetterTopic != "":
 		b.w.find("UNCOUNTED: of partition %d, %d jobs were given up and %d are gone, and the group shows %+v",
 			id.Partition, givenUp, gone, s)
 	case total > int64(s.Next-q.first) && !b.mayBeResetSince(0):

@@ -84,7 +84,7 @@ func (x *unreadCheck) scan() {
 }
 
 func (x *unreadCheck) take(r record.Record) error {
-	if share.Takes(r.Key) {
+	if share.OwnsKey(r.Key) {
 		return x.takeShare(r)
 	}
 	c := x.w.load.groups.labelledIn(r.Value)

@@ -129,7 +129,7 @@ func (d *dispatcher) serve(r dispatching.Request, reply func([]shared)) {
 		reply(answers)
 	})
 	r.Wake = polls.wake
-	r.Refusal = func(id kafka.TopicIDPartition) kafka.ErrorCode {
+	r.CheckAccess = func(id kafka.TopicIDPartition) kafka.ErrorCode {
 		if n.quorum.Image().Served().TopicByID(id.TopicID) == nil {
 			return kafka.ErrUnknownTopicID
 		}

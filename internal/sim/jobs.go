@@ -214,11 +214,11 @@ func (x *shareFeature) reset(until time.Duration, done func()) {
 	if w.now >= until {
 		return
 	}
-	var to []share.Target
+	var to []share.ResetTarget
 	for i := range w.plan.partitions {
 		id := w.load.partition(i)
 		start := max(0, w.check.historyOf(id).end()-kafka.Offset(1+w.r.IntN(300)))
-		to = append(to, share.Target{Position: share.Position{TopicIDPartition: id, Start: start}})
+		to = append(to, share.ResetTarget{StartOffset: share.StartOffset{TopicIDPartition: id, Start: start}})
 	}
 	(&coordinatorConn{w: w}).request(requestLimit, func(h *groupHost, reply func(host.Outcome)) {
 		asked := x.book.resetting(to)

@@ -84,7 +84,7 @@ func (p *sharePlant) arrive(h *groupHost, request wire.Request) {
 		}
 		if p.keepToken && state.Token == 0 {
 			load := wire.StoreQueuesRequestQueue{Group: q.Group, TopicID: q.TopicID, Partition: q.Partition, LeaderEpoch: q.LeaderEpoch}
-			h.StoreQueue(purgatory.New(1, func() {}), &load).Abandon()
+			h.StoreSharePartition(purgatory.New(1, func() {}), &load).Abandon()
 			state, _ = h.stateOf(idOfQueue(q)) // The state still exists after the load.
 			q.Token = state.Token
 		}

@@ -88,7 +88,7 @@ func (n *node) findPositions(committed kafka.Offset, questions []unread.Question
 			handle: func(reply func(*wire.FindPositionsResponse)) { to.groups.positions(x.Requests[id], reply) },
 			done: func(response *wire.FindPositionsResponse, ok bool) {
 				if ok {
-					x.Take(id, response)
+					x.AddResponse(id, response)
 					n.misread.heard(image, response)
 				}
 				if open--; open == 0 {

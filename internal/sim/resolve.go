@@ -236,7 +236,7 @@ func (x *resolver) inquire(t unresolvedTxn, action delivery.Action, number int64
 		done: func(answer delivery.Answer, ok bool) {
 			if ok {
 				in := delivery.NewInquiry(action, []delivery.Question{q}, 1)
-				in.Hear(&wire.FindTransactionsResponse{Asked: []int32{0}, Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
+				in.AddResponse(&wire.FindTransactionsResponse{Asked: []int32{0}, Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
 				x.w.note("%s asks %+v about %s, action %d: %+v, move %d", t.in, q, t.work, action, answer, in.Resolution(0))
 				t.apply(in.Resolution(0))
 			}
@@ -276,12 +276,12 @@ func (n *node) answerInquiry(each *work, action delivery.Action, q delivery.Ques
 // apply carries out on the partition leader what the coordinator's response requires: nothing, marking the
 // transaction as in doubt, or ending it. The next poll sees the result.
 func (t unresolvedTxn) apply(move delivery.Resolution) {
-	if move == delivery.Leave {
+	if move == delivery.LeaveOpen {
 		return
 	}
 	n, of := t.in.n, t.in.p.Transactions()
 	of.Doubt(t.Producer, t.First, "its coordinator sends no marker")
-	if move == delivery.Doubt {
+	if move == delivery.MarkInDoubt {
 		return
 	}
 	n.w.count("doubts resolved")

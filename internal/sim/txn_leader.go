@@ -143,7 +143,7 @@ func (l leader) writeMarker(k wire.WriteMarkersRequestMarker, waiter *purgatory.
 		}
 	}
 	if r.p.Topic() == kafka.OffsetsTopic {
-		ticket := l.n.groups.Mark(waiter, r.id.Partition, m)
+		ticket := l.n.groups.WriteMarker(waiter, r.id.Partition, m)
 		return func() kafka.ErrorCode {
 			if outcome, isOver := ticket.Outcome(); isOver {
 				return outcome.Code

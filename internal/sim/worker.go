@@ -213,7 +213,7 @@ func (k *worker) request(l *line) dispatching.Request {
 		r.Fetch = &dispatching.Fetch{Records: 20 + w.r.IntN(shareInFlight), Bytes: 64 << 10, Exact: w.chance(2), Wait: shareWait}
 	}
 	for i := range max(len(k.leaders), w.plan.partitions) {
-		named := dispatching.Named{TopicIDPartition: kafka.TopicIDPartition{TopicID: k.topic, Partition: kafka.PartitionIndex(i)}}
+		named := dispatching.RequestPartition{TopicIDPartition: kafka.TopicIDPartition{TopicID: k.topic, Partition: kafka.PartitionIndex(i)}}
 		for _, h := range l.held {
 			if h.id == named.TopicIDPartition {
 				named.Acks = append(named.Acks, k.acknowledge(h.Range, r.Renews))
@@ -236,18 +236,18 @@ func (k *worker) request(l *line) dispatching.Request {
 func (k *worker) acknowledge(r queued.Range, renews bool) queued.Ack {
 	a := queued.Ack{First: r.First, Last: r.End - 1}
 	if renews {
-		a.Verdicts = []queued.Verdict{queued.Renew}
+		a.Types = []queued.AckType{queued.Renew}
 		return a
 	}
 	releases := !k.w.healing && k.w.chance(4)
 	for o := r.First; o < r.End; o++ {
 		switch {
 		case isBadRecord(o), isPoison(o):
-			a.Verdicts = append(a.Verdicts, queued.Reject)
+			a.Types = append(a.Types, queued.Reject)
 		case releases && k.w.chance(25):
-			a.Verdicts = append(a.Verdicts, queued.Release)
+			a.Types = append(a.Types, queued.Release)
 		default:
-			a.Verdicts = append(a.Verdicts, queued.Accept)
+			a.Types = append(a.Types, queued.Accept)
 		}
 	}
 	return a

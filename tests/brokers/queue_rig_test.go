@@ -213,7 +213,7 @@ func (h *hand) gets(records int32, want string) {
 	}
 }
 
-func (h *hand) says(verdict queue.Verdict, first, last int64, want kafka.ErrorCode) {
+func (h *hand) says(verdict queue.AckType, first, last int64, want kafka.ErrorCode) {
 	h.yard.t.Helper()
 	h.epoch++
 	batches := []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{

@@ -27,7 +27,7 @@ type Member struct {
 	Topics []int32
 	// Owned lists the partitions that the member currently reads. Assignors ignore partitions that do not exist or
 	// that belong to a topic to which the member does not subscribe.
-	Holds []Partition
+	Owned []Partition
 	// Promised lists the partitions that the previous target assignment gave the member and that the member does
 	// not own yet.
 	Promised []Partition

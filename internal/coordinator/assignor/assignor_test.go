@@ -37,7 +37,7 @@ func randomGroup(r *rand.Rand, alike bool) Group {
 			case 1:
 				m.Promised = append(m.Promised, Partition{t, p})
 			default:
-				m.Holds = append(m.Holds, Partition{t, p})
+				m.Owned = append(m.Owned, Partition{t, p})
 			}
 		}
 		g.Topics = append(g.Topics, topic)
@@ -76,7 +76,7 @@ func TestAssign_IsCompleteAndLeavesItsResultAlone(t *testing.T) {
 		first := Assign(name, g)
 		checkComplete(t, g, first)
 		for m := range g.Members {
-			g.Members[m].Holds, g.Members[m].Promised = first[m], nil
+			g.Members[m].Owned, g.Members[m].Promised = first[m], nil
 		}
 		if again := Assign(name, g); sorted(again) != sorted(first) {
 			t.Fatalf("%s changes %v to %v", name, first, again)
@@ -109,7 +109,7 @@ func TestUniform_MovesTheFewestPartitions(t *testing.T) {
 		var held []int
 		for i, m := range g.Members {
 			gone := func(p Partition) bool { return int(p.Index) >= g.Topics[p.Topic].Partitions }
-			exist := slices.DeleteFunc(slices.Clone(m.Holds), gone)
+			exist := slices.DeleteFunc(slices.Clone(m.Owned), gone)
 			held = append(held, len(exist))
 			total += len(result[i])
 			kept += len(slices.DeleteFunc(exist, func(p Partition) bool { return !slices.Contains(result[i], p) }))
@@ -136,7 +136,7 @@ func BenchmarkUniform_EverySubscriptionDiffers(b *testing.B) {
 			}
 		}
 		for p := range int32(100) {
-			g.Members[0].Holds = append(g.Members[0].Holds, Partition{t, p})
+			g.Members[0].Owned = append(g.Members[0].Owned, Partition{t, p})
 		}
 	}
 	for b.Loop() {
@@ -163,7 +163,7 @@ func TestUniform_PrefersRacks(t *testing.T) {
 	}
 	check("all join at once")
 	for p := range int32(36) {
-		g.Members[0].Holds = append(g.Members[0].Holds, Partition{0, p})
+		g.Members[0].Owned = append(g.Members[0].Owned, Partition{0, p})
 	}
 	check("the first holds everything")
 }

@@ -8,12 +8,12 @@ import (
 // redistribute reshuffles the partitions that are moving to members of the pool p. Each member keeps the same
 // partition count, so the balance is preserved. A member first gets the partitions that the previous target
 // assignment promised, then partitions with a replica in the member's rack, and then any others.
-func (t *table) deal(p *pool) {
+func (t *uniformRun) redistribute(p *pool) {
 	seats := slices.SortedFunc(slices.Values(p.members), func(a, b *memberState) int { return a.order - b.order })
 	moving := map[Partition]bool{}
 	room := map[*memberState]int{}
 	for _, s := range seats {
-		s.has = slices.DeleteFunc(s.has, func(p Partition) bool {
+		s.assigned = slices.DeleteFunc(s.assigned, func(p Partition) bool {
 			if !t.isNewOwner(s, p) {
 				return false
 			}
@@ -27,7 +27,7 @@ func (t *table) deal(p *pool) {
 			if room[s] > 0 && moving[promised] {
 				delete(moving, promised)
 				room[s]--
-				s.has = append(s.has, promised)
+				s.assigned = append(s.assigned, promised)
 			}
 		}
 	}
@@ -39,12 +39,12 @@ func (t *table) deal(p *pool) {
 	slices.SortFunc(left, func(a, b Partition) int {
 		return cmp.Or(len(t.racks(a))-len(t.racks(b)), int(a.Topic-b.Topic), int(a.Index-b.Index))
 	})
-	t.dealByRack(left, turns(seats, room))
+	t.assignByRack(left, roundRobinSlots(seats, room))
 }
 
 // roundRobinSlots lists each member m room[m] times, in round-robin order such as a, b, c, a, b. Assigning
 // partitions in this order gives each member a part of every topic.
-func turns(seats []*memberState, room map[*memberState]int) (all []*memberState) {
+func roundRobinSlots(seats []*memberState, room map[*memberState]int) (all []*memberState) {
 	for len(seats) > 0 {
 		seats = slices.DeleteFunc(seats, func(s *memberState) bool { return room[s] == 0 })
 		for _, s := range seats {
@@ -58,7 +58,7 @@ func turns(seats []*memberState, room map[*memberState]int) (all []*memberState)
 // assignByRack assigns one partition to each entry of `turns`. Among the racks that have a replica of a partition,
 // the rack with the most unfilled entries gets the partition. Partitions with no such rack fill the remaining
 // entries.
-func (t *table) dealByRack(partitions []Partition, turns []*memberState) {
+func (t *uniformRun) assignByRack(partitions []Partition, turns []*memberState) {
 	waiting := map[string][]int{} // for each rack, the indexes of unfilled entries in turns
 	for i, s := range turns {
 		if s.Rack != "" {
@@ -79,12 +79,12 @@ func (t *table) dealByRack(partitions []Partition, turns []*memberState) {
 		}
 		i := waiting[best][0]
 		waiting[best] = waiting[best][1:]
-		turns[i].has = append(turns[i].has, p)
+		turns[i].assigned = append(turns[i].assigned, p)
 		turns[i] = nil
 	}
 	for _, s := range turns {
 		if s != nil {
-			s.has, far = append(s.has, far[0]), far[1:]
+			s.assigned, far = append(s.assigned, far[0]), far[1:]
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 type memberState struct {
 	*Member
 	order     int
-	has       []Partition // assigned lists the member's partitions. Balancing takes partitions away from the end first.
+	assigned  []Partition // assigned lists the member's partitions. Balancing takes partitions away from the end first.
 	pool      *pool
 	heapIndex int // the member's index in pool.members
 }
@@ -19,8 +19,8 @@ type memberState struct {
 // lessLoaded reports whether member a should get the next partition before member b. The member with fewer
 // partitions comes first. On a tie, the member that had more owned and promised partitions comes first, which keeps
 // the result close to the previous one.
-func lighter(a, b *memberState) bool {
-	return cmp.Or(len(a.has)-len(b.has), len(b.Holds)+len(b.Promised)-len(a.Holds)-len(a.Promised), a.order-b.order) < 0
+func lessLoaded(a, b *memberState) bool {
+	return cmp.Or(len(a.assigned)-len(b.assigned), len(b.Owned)+len(b.Promised)-len(a.Owned)-len(a.Promised), a.order-b.order) < 0
 }
 
 // pool is a heap of the members that have the same subscription, with the least loaded member first. Most groups
@@ -31,7 +31,7 @@ type pool struct{ members []*memberState }
 func (p *pool) Len() int { return len(p.members) }
 
 // Less implements heap.Interface.
-func (p *pool) Less(i, j int) bool { return lighter(p.members[i], p.members[j]) }
+func (p *pool) Less(i, j int) bool { return lessLoaded(p.members[i], p.members[j]) }
 
 // Swap implements heap.Interface.
 func (p *pool) Swap(i, j int) {
@@ -54,47 +54,47 @@ func (p *pool) Pop() any {
 }
 
 // uniformRun holds the state of one run of the uniform assignor.
-type table struct {
-	topics  []Topic
-	members []*memberState
-	pools   []*pool
-	takers  [][]*pool // for each topic, the pools of members that subscribe to it
+type uniformRun struct {
+	topics       []Topic
+	members      []*memberState
+	pools        []*pool
+	poolsByTopic [][]*pool // for each topic, the pools of members that subscribe to it
 	// leastLoadedCache caches the result of leastLoaded for each topic until a partition moves. Every member needs
 	// this lookup during balancing, although most members have no partition to give away.
-	light  map[int32]*memberState
-	holder [][]*memberState // each partition's owner before the run, by topic and partition
+	leastLoadedCache map[int32]*memberState
+	previousOwner    [][]*memberState // each partition's owner before the run, by topic and partition
 }
 
 func assignUniform(g Group) [][]Partition {
-	t := newTable(g)
-	t.giveFree()
+	t := newUniformRun(g)
+	t.assignUnowned()
 	t.balance()
 	for _, p := range t.pools {
-		t.deal(p)
+		t.redistribute(p)
 	}
 	// Balance again: with several pools, redistribute may have given a partition to a member that can pass it on to
 	// a less loaded subscriber.
 	t.balance()
 	result := make([][]Partition, len(t.members))
 	for i, s := range t.members {
-		result[i] = s.has
+		result[i] = s.assigned
 	}
 	return result
 }
 
 // newUniformRun groups the members into pools by subscription, and starts each member with the owned partitions
 // that the member may keep.
-func newTable(g Group) *table {
-	t := &table{topics: g.Topics, takers: make([][]*pool, len(g.Topics)), holder: make([][]*memberState, len(g.Topics))}
+func newUniformRun(g Group) *uniformRun {
+	t := &uniformRun{topics: g.Topics, poolsByTopic: make([][]*pool, len(g.Topics)), previousOwner: make([][]*memberState, len(g.Topics))}
 	for i, topic := range g.Topics {
-		t.holder[i] = make([]*memberState, topic.Partitions)
+		t.previousOwner[i] = make([]*memberState, topic.Partitions)
 	}
 	pools := map[string]*pool{}
 	var key []byte
 	for i := range g.Members {
 		s := &memberState{Member: &g.Members[i], order: i}
 		t.members = append(t.members, s)
-		t.keep(s)
+		t.keepOwned(s)
 		key = key[:0]
 		for _, topic := range s.Topics {
 			key = binary.AppendUvarint(key, uint64(topic))
@@ -105,7 +105,7 @@ func newTable(g Group) *table {
 			pools[string(key)] = p
 			t.pools = append(t.pools, p)
 			for _, topic := range s.Topics {
-				t.takers[topic] = append(t.takers[topic], p)
+				t.poolsByTopic[topic] = append(t.poolsByTopic[topic], p)
 			}
 		}
 		heap.Push(p, s)
@@ -113,24 +113,24 @@ func newTable(g Group) *table {
 	return t
 }
 
-func (t *table) keep(s *memberState) {
-	for _, p := range s.Holds {
+func (t *uniformRun) keepOwned(s *memberState) {
+	for _, p := range s.Owned {
 		_, subscribed := slices.BinarySearch(s.Topics, p.Topic)
-		if subscribed && p.Index >= 0 && int(p.Index) < len(t.holder[p.Topic]) && t.holder[p.Topic][p.Index] == nil {
-			t.holder[p.Topic][p.Index] = s
-			s.has = append(s.has, p)
+		if subscribed && p.Index >= 0 && int(p.Index) < len(t.previousOwner[p.Topic]) && t.previousOwner[p.Topic][p.Index] == nil {
+			t.previousOwner[p.Topic][p.Index] = s
+			s.assigned = append(s.assigned, p)
 		}
 	}
 	// Sort by partition number first, so that an overloaded member gives up a part of each topic rather than one
 	// whole topic.
-	slices.SortFunc(s.has, func(a, b Partition) int { return int(cmp.Or(a.Index-b.Index, a.Topic-b.Topic)) })
+	slices.SortFunc(s.assigned, func(a, b Partition) int { return int(cmp.Or(a.Index-b.Index, a.Topic-b.Topic)) })
 }
 
 // leastLoaded returns the subscriber of the topic that should get the topic's next partition.
-func (t *table) lightest(topic int32) *memberState {
+func (t *uniformRun) leastLoaded(topic int32) *memberState {
 	var best *memberState
-	for _, p := range t.takers[topic] {
-		if best == nil || lighter(p.members[0], best) {
+	for _, p := range t.poolsByTopic[topic] {
+		if best == nil || lessLoaded(p.members[0], best) {
 			best = p.members[0]
 		}
 	}
@@ -138,16 +138,16 @@ func (t *table) lightest(topic int32) *memberState {
 }
 
 func (s *memberState) take(p Partition) {
-	s.has = append(s.has, p)
+	s.assigned = append(s.assigned, p)
 	heap.Fix(s.pool, s.heapIndex)
 }
 
 // assignUnowned assigns the partitions that no member owns, starting with the topics that have the fewest
 // subscribers.
-func (t *table) giveFree() {
+func (t *uniformRun) assignUnowned() {
 	var order []int32
 	subscribers := make([]int, len(t.topics))
-	for topic, pools := range t.takers {
+	for topic, pools := range t.poolsByTopic {
 		for _, p := range pools {
 			subscribers[topic] += len(p.members)
 		}
@@ -157,9 +157,9 @@ func (t *table) giveFree() {
 	}
 	slices.SortStableFunc(order, func(a, b int32) int { return subscribers[a] - subscribers[b] })
 	for _, topic := range order {
-		for index, holder := range t.holder[topic] {
+		for index, holder := range t.previousOwner[topic] {
 			if holder == nil {
-				t.lightest(topic).take(Partition{Topic: topic, Index: int32(index)})
+				t.leastLoaded(topic).take(Partition{Topic: topic, Index: int32(index)})
 			}
 		}
 	}
@@ -168,17 +168,17 @@ func (t *table) giveFree() {
 // balance moves partitions until no partition can go to a subscriber that has two partitions fewer than the owner.
 // The most loaded members give first, one partition each per round, so that no member loses a partition that it
 // could have kept.
-func (t *table) balance() {
+func (t *uniformRun) balance() {
 	for moved := true; moved; {
-		moved, t.light = false, map[int32]*memberState{}
+		moved, t.leastLoadedCache = false, map[int32]*memberState{}
 		givers := slices.Clone(t.members)
-		slices.SortStableFunc(givers, func(a, b *memberState) int { return len(b.has) - len(a.has) })
+		slices.SortStableFunc(givers, func(a, b *memberState) int { return len(b.assigned) - len(a.assigned) })
 		var level []*memberState // level holds the most loaded members among those that can still give a partition away.
 		for len(level)+len(givers) > 0 {
-			for len(givers) > 0 && (len(level) == 0 || len(givers[0].has) >= len(level[0].has)) {
+			for len(givers) > 0 && (len(level) == 0 || len(givers[0].assigned) >= len(level[0].assigned)) {
 				level, givers = append(level, givers[0]), givers[1:]
 			}
-			level = slices.DeleteFunc(level, func(s *memberState) bool { return !t.shed(s) })
+			level = slices.DeleteFunc(level, func(s *memberState) bool { return !t.moveOne(s) })
 			moved = moved || len(level) > 0
 		}
 	}
@@ -190,41 +190,41 @@ const rackChoices = 64
 
 // moveOne moves one partition from member s to a subscriber that has at least two partitions fewer. It reports
 // whether a partition was moved.
-func (t *table) shed(s *memberState) bool {
+func (t *uniformRun) moveOne(s *memberState) bool {
 	var taker *memberState
-	at := len(s.has) - 1
+	at := len(s.assigned) - 1
 	for ; at >= 0; at-- {
-		topic := s.has[at].Topic
-		if t.light[topic] == nil {
-			t.light[topic] = t.lightest(topic)
+		topic := s.assigned[at].Topic
+		if t.leastLoadedCache[topic] == nil {
+			t.leastLoadedCache[topic] = t.leastLoaded(topic)
 		}
-		if taker = t.light[topic]; len(taker.has)+2 <= len(s.has) {
+		if taker = t.leastLoadedCache[topic]; len(taker.assigned)+2 <= len(s.assigned) {
 			break
 		}
 	}
 	if at < 0 {
 		return false
 	}
-	at = t.nearer(s, at, taker)
-	p := s.has[at]
-	s.has = slices.Delete(s.has, at, at+1)
+	at = t.pickByRack(s, at, taker)
+	p := s.assigned[at]
+	s.assigned = slices.Delete(s.assigned, at, at+1)
 	heap.Fix(s.pool, s.heapIndex)
 	taker.take(p)
-	clear(t.light)
+	clear(t.leastLoadedCache)
 	return true
 }
 
 // pickByRack returns the index in s.assigned of the partition that s should give to `taker`. The result is `at`,
 // unless another partition that `taker` may read gives better rack locality.
-func (t *table) nearer(s *memberState, at int, taker *memberState) int {
-	if taker.Rack == "" || t.isNewOwner(s, s.has[at]) {
+func (t *uniformRun) pickByRack(s *memberState, at int, taker *memberState) int {
+	if taker.Rack == "" || t.isNewOwner(s, s.assigned[at]) {
 		return at
 	}
-	gain := func(p Partition) int { return t.near(taker, p) - t.near(s, p) }
+	gain := func(p Partition) int { return t.rackScore(taker, p) - t.rackScore(s, p) }
 	best := at
 	for i := at - 1; i >= max(0, at-rackChoices); i-- {
-		p := s.has[i]
-		if (s.pool == taker.pool || p.Topic == s.has[at].Topic) && gain(p) > gain(s.has[best]) {
+		p := s.assigned[i]
+		if (s.pool == taker.pool || p.Topic == s.assigned[at].Topic) && gain(p) > gain(s.assigned[best]) {
 			best = i
 		}
 	}
@@ -232,9 +232,11 @@ func (t *table) nearer(s *memberState, at int, taker *memberState) int {
 }
 
 // isNewOwner reports whether member s did not own partition p before this run.
-func (t *table) isNewOwner(s *memberState, p Partition) bool { return t.holder[p.Topic][p.Index] != s }
+func (t *uniformRun) isNewOwner(s *memberState, p Partition) bool {
+	return t.previousOwner[p.Topic][p.Index] != s
+}
 
-func (t *table) racks(p Partition) []string {
+func (t *uniformRun) racks(p Partition) []string {
 	if racks := t.topics[p.Topic].Racks; int(p.Index) < len(racks) {
 		return racks[p.Index]
 	}
@@ -242,7 +244,7 @@ func (t *table) racks(p Partition) []string {
 }
 
 // rackScore returns 1 if partition p has a replica in the rack of member s, and 0 otherwise.
-func (t *table) near(s *memberState, p Partition) int {
+func (t *uniformRun) rackScore(s *memberState, p Partition) int {
 	if s.Rack != "" && slices.Contains(t.racks(p), s.Rack) {
 		return 1
 	}

@@ -63,7 +63,7 @@ func (g *Group) Join(s *Step, c ClassicMember, fresh bool) (generation int32, co
 		m, no = g.admit(s, old, c.ID, p, true)
 	} else {
 		p.instance = m.instance
-		no = g.reconcile(s, m, p, report{given: true, holds: owned, final: true}, m.epoch)
+		no = g.reconcile(s, m, p, ownedReport{present: true, owned: owned, final: true}, m.epoch)
 	}
 	if no != nil {
 		return 0, no.Code
@@ -75,7 +75,7 @@ func (g *Group) Join(s *Step, c ClassicMember, fresh bool) (generation int32, co
 // the profile p. `old` is nil for a new member. Without a common protocol, the group could never be downgraded to a
 // classic group.
 func (g *Group) sharesProtocol(old *member, p *profile) bool {
-	others, own := g.classics, tally{}
+	others, own := g.classics, nameCounts{}
 	if old != nil && old.isClassic() {
 		others--
 		for _, protocol := range old.protocols {
@@ -100,7 +100,7 @@ func (g *Group) identifyClassic(id string, instance *string) (*member, kafka.Err
 
 // checkClassic validates the member id, instance id and generation of a SyncGroup or Heartbeat request, and renews
 // the member's session.
-func (g *Group) visit(s *Step, id string, instance *string, generation int32) (*member, kafka.ErrorCode) {
+func (g *Group) checkClassic(s *Step, id string, instance *string, generation int32) (*member, kafka.ErrorCode) {
 	m, code := g.identifyClassic(id, instance)
 	switch {
 	case code != kafka.ErrNone:
@@ -114,7 +114,7 @@ func (g *Group) visit(s *Step, id string, instance *string, generation int32) (*
 
 // Sync handles the SyncGroup of a classic member.
 func (g *Group) Sync(s *Step, q *wire.SyncGroupRequest) (*wire.SyncGroupResponse, kafka.ErrorCode) {
-	m, code := g.visit(s, q.MemberID, q.InstanceID, q.Generation)
+	m, code := g.checkClassic(s, q.MemberID, q.InstanceID, q.Generation)
 	switch {
 	case code != kafka.ErrNone:
 		return nil, code
@@ -124,7 +124,7 @@ func (g *Group) Sync(s *Step, q *wire.SyncGroupRequest) (*wire.SyncGroupResponse
 		return nil, kafka.ErrCoordinatorLoadInProgress
 	// A member with partitions to revoke is not asked to rejoin yet, because it must first receive the reduced
 	// assignment.
-	case len(m.revoking) == 0 && g.summons(s, m):
+	case len(m.revoking) == 0 && g.needsRejoin(s, m):
 		return nil, kafka.ErrRebalanceInProgress
 	}
 	reply := wire.NewSyncGroupResponse()
@@ -138,8 +138,8 @@ func (g *Group) Sync(s *Step, q *wire.SyncGroupRequest) (*wire.SyncGroupResponse
 
 // ClassicHeartbeat handles the Heartbeat of a classic member.
 func (g *Group) ClassicHeartbeat(s *Step, q *wire.HeartbeatRequest) kafka.ErrorCode {
-	m, code := g.visit(s, q.MemberID, q.InstanceID, q.Generation)
-	if code == kafka.ErrNone && g.summons(s, m) {
+	m, code := g.checkClassic(s, q.MemberID, q.InstanceID, q.Generation)
+	if code == kafka.ErrNone && g.needsRejoin(s, m) {
 		return kafka.ErrRebalanceInProgress
 	}
 	return code
@@ -148,8 +148,8 @@ func (g *Group) ClassicHeartbeat(s *Step, q *wire.HeartbeatRequest) kafka.ErrorC
 // needsRejoin reports whether the classic member m must rejoin, and if so starts the member's rebalance timeout. A
 // member is not asked to rejoin while a join would change nothing, because most classic consumers stop reading
 // during a rebalance.
-func (g *Group) summons(s *Step, m *member) bool {
-	moves := m.behind && (m.holdsUp() || len(g.withFree(m, m.assigned, 0)) > len(m.assigned))
+func (g *Group) needsRejoin(s *Step, m *member) bool {
+	moves := m.offTarget && (m.ownsSurplus() || len(g.withUnowned(m, m.assigned, 0)) > len(m.assigned))
 	lags := g.mayBecomeClassic(s) && m.epoch != g.assignmentEpoch
 	if !s.Writable || !s.Current || !g.plan.known || !moves && !lags {
 		g.deadlines.setRevokeBy(m, 0)

@@ -14,10 +14,10 @@ import (
 // These are the record types, identified by the number at the start of the key. The numbers are Kafka's, so Kafka's
 // tools can print the records.
 const (
-	keyGroup   = 3 // ConsumerGroupMetadata
-	keyProfile = 5 // ConsumerGroupMemberMetadata
-	keyHolding = 8 // ConsumerGroupCurrentMemberAssignment
-	version    = 0 // the value version of all three record types
+	keyGroup      = 3 // ConsumerGroupMetadata
+	keyProfile    = 5 // ConsumerGroupMemberMetadata
+	keyAssignment = 8 // ConsumerGroupCurrentMemberAssignment
+	version       = 0 // the value version of all three record types
 )
 
 // These are the tagged fields of the records. Tags from 10,000 up are Holdfast extensions.
@@ -45,7 +45,7 @@ func (n groupName) key(kind int16, id string) []byte {
 }
 
 func (n groupName) tombstones(id string) []effect.Record {
-	return []effect.Record{{Key: n.key(keyHolding, id)}, {Key: n.key(keyProfile, id)}}
+	return []effect.Record{{Key: n.key(keyAssignment, id)}, {Key: n.key(keyProfile, id)}}
 }
 
 // Tombstones returns the records that delete the group and all its members.
@@ -164,10 +164,10 @@ func readClassic(r *bin.Reader, p *profile) {
 	r.SkipTags()
 }
 
-func (n groupName) holdingRecord(id string, h *holding) effect.Record {
+func (n groupName) assignmentRecord(id string, h *currentAssignment) effect.Record {
 	epoch, previous, state := h.epoch, h.previous, int8(stateStable)
-	if h.away {
-		epoch, previous = epochAway, h.epoch
+	if h.leftForRestart {
+		epoch, previous = epochStaticLeave, h.epoch
 	}
 	if len(h.revoking) > 0 {
 		state = stateRevoking
@@ -175,7 +175,7 @@ func (n groupName) holdingRecord(id string, h *holding) effect.Record {
 	dst := bin.AppendInt16(make([]byte, 0, 64+8*len(h.assigned)), version)
 	dst = bin.AppendInt8(bin.AppendInt32(bin.AppendInt32(dst, epoch), previous), state)
 	dst = appendGrants(appendGrants(dst, h.assigned), h.revoking)
-	return effect.Record{Key: n.key(keyHolding, id), Value: bin.AppendUvarint(dst, 0)}
+	return effect.Record{Key: n.key(keyAssignment, id), Value: bin.AppendUvarint(dst, 0)}
 }
 
 func appendNumberList(dst []byte, numbers []int32, compact bool) []byte {
@@ -209,10 +209,10 @@ func appendGrants(dst []byte, grants []grant) []byte {
 	return append(bin.AppendCount(dst, topics, true), body...)
 }
 
-func readHolding(r *bin.Reader) *holding {
-	h := &holding{epoch: r.Int32(), previous: r.Int32()}
-	if h.epoch == epochAway {
-		h.epoch, h.previous, h.away = h.previous, 0, true
+func readCurrentAssignment(r *bin.Reader) *currentAssignment {
+	h := &currentAssignment{epoch: r.Int32(), previous: r.Int32()}
+	if h.epoch == epochStaticLeave {
+		h.epoch, h.previous, h.leftForRestart = h.previous, 0, true
 	}
 	r.Int8()
 	h.assigned = readGrants(r, h.epoch)

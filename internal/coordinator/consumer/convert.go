@@ -33,14 +33,14 @@ func FromClassic(s *Step, name string, from Classic) (*Group, *Refusal) {
 			return nil, stillClassic("its members use an assignor that the broker cannot take over")
 		}
 		claims[i] = owned
-		g.restore(s, &member{id: c.ID, profile: p, holding: holding{epoch: g.epoch, assigned: grantsOf(assigned, g.epoch)}})
+		g.restore(s, &member{id: c.ID, profile: p, currentAssignment: currentAssignment{epoch: g.epoch, assigned: grantsOf(assigned, g.epoch)}})
 	}
 	for i := range from.Members {
 		// A cooperative member may still be reading partitions that the last generation revoked and has not
 		// reassigned yet. Record those partitions as being revoked.
 		m := g.members[from.Members[i].ID]
 		leaving := slices.DeleteFunc(claims[i], func(p partition) bool { return g.holders[p] != nil })
-		g.unlink(m)
+		g.unregister(m)
 		m.revoking, m.seq = grantsOf(leaving, g.epoch), s.Seq
 		g.restore(s, m)
 		s.Write(g.changes(nil, m)...)
@@ -48,7 +48,7 @@ func FromClassic(s *Step, name string, from Classic) (*Group, *Refusal) {
 	if s.Room < 0 {
 		return nil, stillClassic("its members do not fit into one write; raise max.message.bytes of __consumer_offsets")
 	}
-	if s.crowds(g.weight) {
+	if s.exceedsMemory(g.weight) {
 		return nil, refuse(kafka.ErrGroupMaxSizeReached, "the groups of this broker have reached their memory limit: try again later")
 	}
 	s.FreeMemory -= g.weight
@@ -75,7 +75,7 @@ func stillClassic(why string) *Refusal {
 // mayBecomeClassic reports whether the group may be downgraded: the migration policy allows it, only classic
 // members are left, and each member owns an up-to-date target assignment.
 func (g *Group) mayBecomeClassic(s *Step) bool {
-	return s.Downgrade && g.classics > 0 && g.classics == len(g.members) && g.behind == 0 && !g.isPending()
+	return s.Downgrade && g.classics > 0 && g.classics == len(g.members) && g.offTarget == 0 && !g.isTargetPending()
 }
 
 // ToClassic returns the group in the form of a classic group, once all members are classic and have the group

@@ -22,9 +22,9 @@ func (g *Group) State() State {
 	switch {
 	case len(g.members) == 0:
 		return Empty
-	case g.isPending():
+	case g.isTargetPending():
 		return Assigning
-	case g.behind > 0:
+	case g.offTarget > 0:
 		return Reconciling
 	}
 	return Stable
@@ -47,23 +47,23 @@ func (g *Group) Describe(s *Step) wire.ConsumerGroupDescribeResponseGroup {
 		one := wire.ConsumerGroupDescribeResponseGroupMember{
 			MemberID: m.id, InstanceID: nullable(m.instance), RackID: nullable(m.rack), MemberEpoch: m.epoch, MemberType: typeConsumer,
 			ClientID: m.ClientID, ClientHost: m.Host, SubscribedTopics: m.topics, SubscribedTopicRegex: nullable(m.pattern),
-			Assignment: named(partitionsOf(m.held()), s.Metadata), TargetAssignment: named(m.target, s.Metadata), HoldingMillis: -1,
+			Assignment: wireAssignment(partitionsOf(m.held()), s.Metadata), TargetAssignment: wireAssignment(m.target, s.Metadata), HoldingMillis: -1,
 		}
 		if m.isClassic() {
 			one.MemberType = typeClassic
 		}
-		if m.away {
-			one.MemberEpoch = epochAway
+		if m.leftForRestart {
+			one.MemberEpoch = epochStaticLeave
 		}
-		if m.holdsUpSince != 0 {
-			one.HoldingMillis = int64(s.Now - m.holdsUpSince)
+		if m.surplusSince != 0 {
+			one.HoldingMillis = int64(s.Now - m.surplusSince)
 		}
 		d.Members = append(d.Members, one)
 	}
 	return d
 }
 
-func named(list []partition, metadata Metadata) (a wire.Assignment) {
+func wireAssignment(list []partition, metadata Metadata) (a wire.Assignment) {
 	for id, numbers := range byTopic(list) {
 		if name := metadata.Name(id); name != "" {
 			a.TopicPartitions = append(a.TopicPartitions, wire.AssignmentTopicPartition{TopicID: id, Topic: name, Partitions: numbers})

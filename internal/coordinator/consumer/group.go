@@ -29,19 +29,19 @@ type Group struct {
 	deadlines deadlines
 
 	// These fields count how many members use each topic, pattern, assignor and classic protocol.
-	topics, patterns, assignors, protocols tally
+	topics, patterns, assignors, protocols nameCounts
 	classics                               int // number of members that use the classic protocol
-	behind                                 int // number of members that do not own exactly their target assignment
+	offTarget                              int // number of members that do not own exactly their target assignment
 
-	plan      plan
+	plan      targetState
 	changedAt kafka.Timestamp // when the target assignment or the membership last changed
 	weight    int64
 }
 
 // nameCounts maps a name to a reference count. It has no entries for the empty name or with a count of zero.
-type tally map[string]int
+type nameCounts map[string]int
 
-func (t tally) add(name string, by int) {
+func (t nameCounts) add(name string, by int) {
 	if t[name] += by; t[name] == 0 || name == "" {
 		delete(t, name)
 	}
@@ -53,7 +53,7 @@ func New(name string, epoch int32) *Group {
 	return &Group{
 		name: groupName(name), epoch: epoch, assignmentEpoch: epoch,
 		members: map[string]*member{}, static: map[string]*member{}, holders: map[partition]*member{},
-		topics: tally{}, patterns: tally{}, assignors: tally{}, protocols: tally{},
+		topics: nameCounts{}, patterns: nameCounts{}, assignors: nameCounts{}, protocols: nameCounts{},
 	}
 }
 
@@ -89,17 +89,17 @@ func (g *Group) register(s *Step, m *member) {
 		invariant.Check(g.holders[held.partition] == nil || g.Plants(mutantGrantHeld), "consumer: a partition has two holders")
 		g.holders[held.partition] = m
 	}
-	m.behind = len(m.revoking) > 0 || !same(m.assigned, m.target)
-	if !m.holdsUp() {
-		m.holdsUpSince = 0
-	} else if m.holdsUpSince == 0 {
-		m.holdsUpSince = s.Now
+	m.offTarget = len(m.revoking) > 0 || !same(m.assigned, m.target)
+	if !m.ownsSurplus() {
+		m.surplusSince = 0
+	} else if m.surplusSince == 0 {
+		m.surplusSince = s.Now
 	}
 	heap.Push(&g.deadlines, m)
 	g.count(m, 1)
 }
 
-func (g *Group) unlink(m *member) {
+func (g *Group) unregister(m *member) {
 	delete(g.members, m.id)
 	delete(g.static, m.instance)
 	for _, held := range slices.Concat(m.assigned, m.revoking) {
@@ -121,15 +121,15 @@ func (g *Group) count(m *member, by int) {
 	if m.isClassic() {
 		g.classics += by
 	}
-	if m.behind {
-		g.behind += by
+	if m.offTarget {
+		g.offTarget += by
 	}
 	g.weight += int64(by) * m.weight()
 }
 
 // ownsSurplus reports whether member m is revoking partitions or owns a partition that is not in its target
 // assignment.
-func (m *member) holdsUp() bool {
+func (m *member) ownsSurplus() bool {
 	return len(m.revoking) > 0 || slices.ContainsFunc(m.assigned, func(g grant) bool { return !has(m.target, g.partition) })
 }
 
@@ -157,15 +157,15 @@ func (g *Group) setEpoch(s *Step, epoch int32) {
 
 // requestTarget bumps the group epoch and schedules a new target assignment, after a change of members or
 // subscriptions.
-func (g *Group) changed(s *Step) {
+func (g *Group) requestTarget(s *Step) {
 	g.setEpoch(s, g.nextEpoch(s))
 	g.plan.version++
-	g.plan.want(s.Now)
+	g.plan.schedule(s.Now)
 	g.changedAt = s.Now
 }
 
 // isTargetPending reports whether the group is waiting for a new target assignment.
-func (g *Group) isPending() bool { return !g.plan.known || g.epoch > g.assignmentEpoch }
+func (g *Group) isTargetPending() bool { return !g.plan.known || g.epoch > g.assignmentEpoch }
 
 // renew restarts the session timeout of member m.
 func (g *Group) renew(s *Step, m *member) {
@@ -193,9 +193,9 @@ func (g *Group) remove(s *Step, m *member) bool {
 		return false
 	}
 	s.Write(records...)
-	g.unlink(m)
+	g.unregister(m)
 	if len(g.members) > 0 {
-		g.changed(s)
+		g.requestTarget(s)
 		return true
 	}
 	g.epoch = g.nextEpoch(s)

@@ -63,7 +63,7 @@ func TestGroup_ARollingRestartMovesOnlyWhatHasToMove(t *testing.T) {
 			before, epoch := taken(others), c.g.epoch
 			leave, join := beating(old.id, epochLeave), joining(old.id+"'", "t")
 			if static {
-				leave.MemberEpoch, leave.InstanceID = epochAway, new(fmt.Sprint("i", i))
+				leave.MemberEpoch, leave.InstanceID = epochStaticLeave, new(fmt.Sprint("i", i))
 				join.InstanceID = leave.InstanceID
 			}
 			c.send(t, old, leave)

@@ -147,11 +147,11 @@ func dump(g *Group) string {
 	var b strings.Builder
 	fmt.Fprintln(&b, g.epoch)
 	for _, m := range g.ordered() {
-		h := m.holding
-		if h.away {
+		h := m.currentAssignment
+		if h.leftForRestart {
 			h.previous = 0
 		}
-		fmt.Fprintln(&b, m.id, m.profile, h.epoch, h.previous, h.away)
+		fmt.Fprintln(&b, m.id, m.profile, h.epoch, h.previous, h.leftForRestart)
 		for _, held := range slices.Concat(h.assigned, []grant{{}}, h.revoking) {
 			fmt.Fprint(&b, nameOf(held.TopicID), int(held.Partition), held.epoch, ";")
 		}

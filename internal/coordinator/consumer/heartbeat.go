@@ -30,7 +30,7 @@ func (g *Group) Heartbeat(s *Step, r *Request) (reply *wire.ConsumerGroupHeartbe
 	case r.q.MemberEpoch < 0:
 		return &wire.ConsumerGroupHeartbeatResponse{MemberID: &r.id, MemberEpoch: r.q.MemberEpoch}, s.Seq, g.leave(s, m, r.q.MemberEpoch)
 	default:
-		no = g.beat(s, m, r)
+		no = g.regularHeartbeat(s, m, r)
 	}
 	if no != nil {
 		return nil, 0, no
@@ -52,20 +52,20 @@ func (g *Group) identify(id, instance string) (*member, *Refusal) {
 }
 
 func (g *Group) join(s *Step, r *Request) (*member, *Refusal) {
-	p := r.over(profile{})
+	p := r.updatedProfile(profile{})
 	old := g.members[r.id]
 	if old != nil && old.instance != p.instance {
 		return nil, refuse(kafka.ErrInvalidRequest, "the member id is in use with another instance id: join with a new member id")
 	}
 	if old != nil {
 		g.renew(s, old)
-	} else if old = g.static[p.instance]; old != nil && !old.away && !old.isClassic() {
+	} else if old = g.static[p.instance]; old != nil && !old.leftForRestart && !old.isClassic() {
 		return nil, refuse(kafka.ErrUnreleasedInstanceID, "another member has this instance id and has not left: "+
 			"give each process its own group.instance.id, or wait until the other's session has ended")
 	}
 	// A join with a known member id may be a delayed duplicate of an earlier join, so the member may still be
 	// reading its partitions.
-	return g.admit(s, old, r.id, p, old == nil || old.away || old.id != r.id)
+	return g.admit(s, old, r.id, p, old == nil || old.leftForRestart || old.id != r.id)
 }
 
 // leave removes member m. If m is a static member that leaves temporarily (epoch -2), leave instead keeps the
@@ -81,31 +81,31 @@ func (g *Group) leave(s *Step, m *member, epoch int32) *Refusal {
 		return nil
 	}
 	next := *m
-	next.away, next.revoking, next.revokeBy = true, nil, 0
+	next.leftForRestart, next.revoking, next.revokeBy = true, nil, 0
 	// This request is a retry after a lost reply. Write the record again, so that this reply also waits for a
 	// commit.
-	if m.away {
-		s.Write(g.name.holdingRecord(m.id, &m.holding))
+	if m.leftForRestart {
+		s.Write(g.name.assignmentRecord(m.id, &m.currentAssignment))
 	}
 	_, no := g.store(s, m, next)
 	return no
 }
 
 // regularHeartbeat handles a heartbeat that neither joins nor leaves the group.
-func (g *Group) beat(s *Step, m *member, r *Request) *Refusal {
+func (g *Group) regularHeartbeat(s *Step, m *member, r *Request) *Refusal {
 	// Only the epoch can fence a member. If the member claims to own a partition that it was not assigned, nothing
 	// changes and the reply repeats the assignment.
-	if epoch := r.q.MemberEpoch; m.away || epoch != m.epoch && epoch != m.previous {
+	if epoch := r.q.MemberEpoch; m.leftForRestart || epoch != m.epoch && epoch != m.previous {
 		return refuse(kafka.ErrFencedMemberEpoch, "member epoch %d is not the member's: give up all partitions and join again", epoch)
 	}
 	heard := r.report
 	// After a coordinator load the member's previous report is unknown (0), so any report may be a repetition.
 	saidBefore := heard.fingerprint() == m.reported || m.reported == 0
-	heard.repeated = heard.given && r.q.RebalanceTimeoutMillis >= 0 && saidBefore
+	heard.repeated = heard.present && r.q.RebalanceTimeoutMillis >= 0 && saidBefore
 	if s.Writable || !g.Plants(mutantNoRenewal) {
 		g.renew(s, m)
 	}
-	p := r.over(m.profile)
+	p := r.updatedProfile(m.profile)
 	if no := g.checkPatterns(&p); no != nil {
 		return no
 	}
@@ -120,15 +120,15 @@ func (g *Group) beat(s *Step, m *member, r *Request) *Refusal {
 		// The change cannot be stored, so fail the request: a client sends a changed field only once unless it gets
 		// an error.
 		return Unwritable()
-	case s.Writable && (said || m.behind || m.epoch != g.assignmentEpoch && !g.isPending()):
+	case s.Writable && (said || m.offTarget || m.epoch != g.assignmentEpoch && !g.isTargetPending()):
 		if no := g.reconcile(s, m, p, heard, r.q.MemberEpoch); no != nil {
 			return no
 		}
 	}
-	if r.report.given {
+	if r.report.present {
 		// The reported partitions cannot confirm an assignment that this heartbeat has just changed, because the
 		// member may be about to apply the previous assignment.
-		m.confirmed = same(m.assigned, r.report.holds) && slices.Equal(told, m.assigned)
+		m.confirmed = same(m.assigned, r.report.owned) && slices.Equal(told, m.assigned)
 		m.reported = heard.fingerprint()
 	}
 	return nil
@@ -161,7 +161,7 @@ const (
 // intervals from causing more than 2,000 heartbeats per second.
 func (g *Group) interval(s *Step, m *member) kafka.Timestamp {
 	interval := (s.Now - g.changedAt) / 4
-	if m.behind || g.isPending() {
+	if m.offTarget || g.isTargetPending() {
 		interval = min(interval, waitingInterval)
 	}
 	return min(s.Interval, max(interval, shortestInterval, kafka.Timestamp(len(g.members)/2)))

@@ -13,12 +13,12 @@ import (
 // Run computes the target assignment. `metadata` must be at least as recent as the metadata at the time when the
 // job was created.
 func (j *Job) Run(metadata Metadata) *Result {
-	slices.SortFunc(j.members, func(a, b candidate) int { return strings.Compare(a.id, b.id) })
-	v := newView(metadata)
-	v.racks = slices.ContainsFunc(j.members, func(c candidate) bool { return c.rack != "" })
-	wishes := make([]*wish, len(j.members))
+	slices.SortFunc(j.members, func(a, b memberSnapshot) int { return strings.Compare(a.id, b.id) })
+	v := newAssignorInput(metadata)
+	v.racks = slices.ContainsFunc(j.members, func(c memberSnapshot) bool { return c.rack != "" })
+	wishes := make([]*topicSet, len(j.members))
 	for i := range j.members {
-		wishes[i] = v.wishOf(&j.members[i].profile)
+		wishes[i] = v.topicSetOf(&j.members[i].profile)
 	}
 	v.addTopics()
 	for i := range j.members {
@@ -37,32 +37,32 @@ func (j *Job) Run(metadata Metadata) *Result {
 
 // assignorInput builds the groupassignor.Group for one job from the members' subscriptions and the cluster
 // metadata.
-type view struct {
+type assignorInput struct {
 	metadata     Metadata
 	racks        bool // true if any member has a rack
 	group        assignor.Group
 	ids          []kafka.TopicID         // the topic id of each entry of group.Topics
 	topicIndexes map[kafka.TopicID]int32 // each topic's index in group.Topics
-	wishes       []*wish
+	topicSets    []*topicSet
 	// The following fields cache the results of pattern matching. Members with the same result share one topicSet,
 	// because each of 1,000 members may match 10,000 topics.
 	matches      map[string][]string // the matching topic names for each pattern
 	matched      map[string]struct{}
-	bySubscriber map[patternSubscriber]*wish
+	bySubscriber map[patternSubscriber]*topicSet
 	// variants holds the topic sets for each profile.patternKey. One pattern can have several sets, because members
 	// have different ACLs.
-	variants map[string][]*wish
+	variants map[string][]*topicSet
 }
 
-func newView(metadata Metadata) *view {
-	return &view{
+func newAssignorInput(metadata Metadata) *assignorInput {
+	return &assignorInput{
 		metadata: metadata, topicIndexes: map[kafka.TopicID]int32{},
-		matches: map[string][]string{}, matched: map[string]struct{}{}, bySubscriber: map[patternSubscriber]*wish{}, variants: map[string][]*wish{},
+		matches: map[string][]string{}, matched: map[string]struct{}{}, bySubscriber: map[patternSubscriber]*topicSet{}, variants: map[string][]*topicSet{},
 	}
 }
 
 // topicSet is the resolved list of subscribed topics of one or more members.
-type wish struct {
+type topicSet struct {
 	names   []string // sorted
 	indexes []int32  // indexes into group.Topics of the topics that exist
 }
@@ -74,34 +74,34 @@ type patternSubscriber struct {
 	principal kafka.Principal
 }
 
-func (v *view) newWish(names []string) *wish {
-	w := &wish{names: names}
-	v.wishes = append(v.wishes, w)
+func (v *assignorInput) newTopicSet(names []string) *topicSet {
+	w := &topicSet{names: names}
+	v.topicSets = append(v.topicSets, w)
 	return w
 }
 
 // topicSetOf returns the topics that a member with the profile p subscribes to. Topics named in a heartbeat were
 // authorized when the heartbeat arrived. Topics that come from a pattern or a JoinGroup subscription are filtered
 // here, so that a member never learns of a topic that it may not describe.
-func (v *view) wishOf(p *profile) *wish {
+func (v *assignorInput) topicSetOf(p *profile) *topicSet {
 	hidden := func(name string) bool { return !v.metadata.MayDescribe(p.Caller, name) }
 	// A classic member that joined before the group was upgraded has no stored principal, so its topics are not
 	// filtered.
 	if p.isClassic() && p.Principal != "" {
-		return v.newWish(slices.DeleteFunc(slices.Clone(p.topics), hidden))
+		return v.newTopicSet(slices.DeleteFunc(slices.Clone(p.topics), hidden))
 	}
 	if p.pattern == "" {
-		return v.newWish(p.topics)
+		return v.newTopicSet(p.topics)
 	}
 	who := patternSubscriber{key: p.patternKey(), host: p.Host, principal: p.Principal}
 	if w := v.bySubscriber[who]; w != nil {
 		return w
 	}
 	names := sortedNames(append(slices.DeleteFunc(slices.Clone(v.match(p.pattern)), hidden), p.topics...))
-	i := slices.IndexFunc(v.variants[who.key], func(w *wish) bool { return slices.Equal(w.names, names) })
+	i := slices.IndexFunc(v.variants[who.key], func(w *topicSet) bool { return slices.Equal(w.names, names) })
 	if i < 0 {
 		i = len(v.variants[who.key])
-		v.variants[who.key] = append(v.variants[who.key], v.newWish(names))
+		v.variants[who.key] = append(v.variants[who.key], v.newTopicSet(names))
 		for _, name := range names {
 			v.matched[name] = struct{}{}
 		}
@@ -110,7 +110,7 @@ func (v *view) wishOf(p *profile) *wish {
 	return v.bySubscriber[who]
 }
 
-func (v *view) match(expression string) []string {
+func (v *assignorInput) match(expression string) []string {
 	names, done := v.matches[expression]
 	if done {
 		return names
@@ -129,9 +129,9 @@ func (v *view) match(expression string) []string {
 
 // addTopics adds the topics of all topic sets to the assignor's input, sorted by name, and fills in each set's
 // indexes.
-func (v *view) addTopics() {
+func (v *assignorInput) addTopics() {
 	all := map[string]int32{}
-	for _, w := range v.wishes {
+	for _, w := range v.topicSets {
 		for _, name := range w.names {
 			all[name] = -1
 		}
@@ -139,7 +139,7 @@ func (v *view) addTopics() {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		all[name] = v.add(name)
 	}
-	for _, w := range v.wishes {
+	for _, w := range v.topicSets {
 		for _, name := range w.names {
 			if place := all[name]; place >= 0 {
 				w.indexes = append(w.indexes, place)
@@ -150,7 +150,7 @@ func (v *view) addTopics() {
 
 // add appends the named topic to the assignor's input and returns the topic's index, or -1 if the topic does not
 // exist.
-func (v *view) add(name string) int32 {
+func (v *assignorInput) add(name string) int32 {
 	id, partitions := v.metadata.Topic(name)
 	if partitions == 0 {
 		return -1
@@ -165,11 +165,11 @@ func (v *view) add(name string) int32 {
 	return v.topicIndexes[id]
 }
 
-func (v *view) addMember(c *candidate, w *wish) {
+func (v *assignorInput) addMember(c *memberSnapshot, w *topicSet) {
 	m := assignor.Member{ID: c.id, Instance: c.instance, Rack: c.rack, Topics: w.indexes}
 	for _, held := range c.assigned {
 		if place, exists := v.topicIndexes[held.TopicID]; exists {
-			m.Holds = append(m.Holds, assignor.Partition{Topic: place, Index: int32(held.Partition)})
+			m.Owned = append(m.Owned, assignor.Partition{Topic: place, Index: int32(held.Partition)})
 		}
 	}
 	for _, p := range c.target {

@@ -52,42 +52,44 @@ func (p *profile) equal(q *profile) bool {
 
 // currentAssignment holds a member's epoch and partitions. It is stored as one ConsumerGroupCurrentMemberAssignment
 // record.
-type holding struct {
+type currentAssignment struct {
 	epoch int32
 	// previous is the member's previous epoch, which heartbeats may still carry if a reply was lost. It is 0 if
 	// there is none.
-	previous int32
-	away     bool // true for a static member that has left with epoch -2
-	assigned []grant
-	revoking []grant // revoking lists the partitions that the member was asked to revoke and has not yet reported as revoked.
+	previous       int32
+	leftForRestart bool // true for a static member that has left with epoch -2
+	assigned       []grant
+	revoking       []grant // revoking lists the partitions that the member was asked to revoke and has not yet reported as revoked.
 }
 
-func (h *holding) equal(o *holding) bool {
-	return h.epoch == o.epoch && h.previous == o.previous && h.away == o.away &&
+func (h *currentAssignment) equal(o *currentAssignment) bool {
+	return h.epoch == o.epoch && h.previous == o.previous && h.leftForRestart == o.leftForRestart &&
 		slices.Equal(h.assigned, o.assigned) && slices.Equal(h.revoking, o.revoking)
 }
 
-func (h *holding) held() []grant { return sortedGrants(slices.Concat(h.assigned, h.revoking)) }
+func (h *currentAssignment) held() []grant {
+	return sortedGrants(slices.Concat(h.assigned, h.revoking))
+}
 
 // member holds the stored and the in-memory state of one group member.
 type member struct {
 	id string
 	profile
-	holding
+	currentAssignment
 	seq effect.Seq // sequence number of the member's newest record
 
 	// The remaining fields are kept only in memory, and are not written to the log.
 	target            []partition
 	subscribedVersion uint64 // subscribedVersion is the group's targetState.version at the last change of the member's subscription.
-	behind            bool   // true if the member does not own exactly its target assignment
+	offTarget         bool   // true if the member does not own exactly its target assignment
 	// surplusSince is the time since which the member has owned a partition outside its target assignment, or 0 if
 	// the member owns no such partition.
-	holdsUpSince kafka.Timestamp
+	surplusSince kafka.Timestamp
 	// confirmed is true once the member has reported owning exactly its assigned partitions. Until then, every
 	// reply repeats the assignment, because a reply may be lost.
 	confirmed bool
 	reported  uint64 // hash of the owned partitions that the member last reported; 0 if unknown
-	release
+	revocation
 
 	sessionEnds kafka.Timestamp
 	// revokeBy is the deadline by which the member must revoke partitions or, for a classic member, rejoin. It is 0

@@ -200,7 +200,7 @@ func (c *client) leave() error {
 		return nil
 	}
 	if c.instance != "" {
-		q.MemberEpoch, q.InstanceID = epochAway, &c.instance
+		q.MemberEpoch, q.InstanceID = epochStaticLeave, &c.instance
 		c.id += "'"
 	}
 	if _, after, no := c.w.heartbeat(q); no == nil {

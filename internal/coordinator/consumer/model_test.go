@@ -117,7 +117,7 @@ func (w *world) checkTarget(before map[*member][]partition) error {
 			return errors.New("a target changes within an epoch")
 		}
 	}
-	if w.g.isPending() {
+	if w.g.isTargetPending() {
 		return nil
 	}
 	for _, m := range w.g.ordered() {
@@ -225,7 +225,7 @@ func (w *world) fillDisk() error {
 
 func (w *world) changeTopics() error {
 	w.truth["t-b"] = (w.truth["t-b"] + 1) % 4
-	w.do(func(s *Step) { w.g.Reconsider(s, []string{"t-b"}) })
+	w.do(func(s *Step) { w.g.MetadataChanged(s, []string{"t-b"}) })
 	return nil
 }
 
@@ -311,12 +311,12 @@ func TestModel_KeepsTheInvariants(t *testing.T) {
 
 // ownersDuringReplay gives a member no partition that an earlier record has given to another.
 func ownersDuringReplay(p *Replay, r effect.Record) error {
-	var before map[string]*holding
+	var before map[string]*currentAssignment
 	if g := p.groups["g"]; g != nil {
-		before = maps.Clone(g.holdings)
+		before = maps.Clone(g.assignments)
 	}
 	err := applyRecord(p, r)
-	for id, h := range p.group("g").holdings {
+	for id, h := range p.group("g").assignments {
 		for other, old := range before {
 			if h != before[id] && other != id {
 				_, h.assigned = split(h.assigned, partitionsOf(old.held()))

@@ -31,7 +31,7 @@ func (g *Group) CheckCommit(c Commit) kafka.ErrorCode {
 	if no != nil {
 		return no.Code
 	}
-	if m.away || c.Epoch > m.epoch {
+	if m.leftForRestart || c.Epoch > m.epoch {
 		return m.stale()
 	}
 	for p := range c.Partitions {
@@ -82,7 +82,7 @@ func (g *Group) CheckFetch(memberID *string, epoch int32) kafka.ErrorCode {
 // Subscribes reports whether any member may be reading the topic. While the group's patterns have not been matched
 // against the current metadata, it returns true for every topic.
 func (g *Group) Subscribes(topic string) bool {
-	return g.IsKnownToSubscribe(topic) || len(g.patterns) > 0 && (g.isPending() || g.plan.outdated || g.plan.running)
+	return g.IsKnownToSubscribe(topic) || len(g.patterns) > 0 && (g.isTargetPending() || g.plan.outdated || g.plan.running)
 }
 
 // IsKnownToSubscribe reports whether a member subscribes to the topic by name, or whether the last target

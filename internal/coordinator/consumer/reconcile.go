@@ -10,14 +10,14 @@ import (
 // advance returns the assignment of member m after one reconciliation step. The member first revokes, in its old
 // epoch, the partitions that are not in its target. The member then moves to the assignment epoch, and gets each
 // target partition as soon as no other member owns the partition.
-func (g *Group) advance(m *member, r report) holding {
-	h := m.holding
+func (g *Group) advance(m *member, r ownedReport) currentAssignment {
+	h := m.currentAssignment
 	// After a coordinator load the target is unknown until a job has run. Change nothing, because partitions
 	// revoked now would be released without an epoch bump.
 	if !g.plan.known {
 		return h
 	}
-	if m.behind {
+	if m.offTarget {
 		if len(h.revoking) > 0 && !r.releases(m) {
 			return h
 		}
@@ -26,11 +26,11 @@ func (g *Group) advance(m *member, r report) holding {
 			return h
 		}
 		h.revoking = nil
-		h.assigned = g.withFree(m, h.assigned, g.assignmentEpoch)
+		h.assigned = g.withUnowned(m, h.assigned, g.assignmentEpoch)
 	}
 	// While a new target is pending, bump the epoch only for members whose partitions change, because every bump
 	// writes a record.
-	if !g.isPending() || !h.equal(&m.holding) {
+	if !g.isTargetPending() || !h.equal(&m.currentAssignment) {
 		h.epoch = g.assignmentEpoch
 	}
 	return h
@@ -38,7 +38,7 @@ func (g *Group) advance(m *member, r report) holding {
 
 // withUnowned returns `assigned` plus those target partitions of member m that no member owns. The added partitions
 // get the epoch `epoch`.
-func (g *Group) withFree(m *member, assigned []grant, epoch int32) []grant {
+func (g *Group) withUnowned(m *member, assigned []grant, epoch int32) []grant {
 	var free []grant
 	for _, p := range m.target {
 		_, already := find(assigned, p)
@@ -66,7 +66,7 @@ func (g *Group) store(s *Step, m *member, next member) (*member, *Refusal) {
 	case sizeOf(records)+sizeOf([]effect.Record{g.record()}) > s.Room:
 		return nil, refuse(kafka.ErrGroupMaxSizeReached, "the member's subscription and partitions take %d bytes, more than one write "+
 			"holds: subscribe to less, add members, or raise max.message.bytes of __consumer_offsets", sizeOf(records))
-	case (m == nil || next.profile.weight() > m.profile.weight()) && s.crowds(more):
+	case (m == nil || next.profile.weight() > m.profile.weight()) && s.exceedsMemory(more):
 		return nil, refuse(kafka.ErrGroupMaxSizeReached, "the groups of this broker have reached their memory limit: try again later")
 	}
 	if len(records) > 0 {
@@ -76,7 +76,7 @@ func (g *Group) store(s *Step, m *member, next member) (*member, *Refusal) {
 	if m == nil {
 		m = &member{}
 	} else {
-		g.unlink(m)
+		g.unregister(m)
 	}
 	*m = next
 	m.sessionEnds = s.Now + s.sessionOf(m)
@@ -97,49 +97,49 @@ func (g *Group) changes(m, next *member) (records []effect.Record) {
 		}
 		records = append(records, g.name.profileRecord(next.id, &p))
 	}
-	if fresh || !m.holding.equal(&next.holding) {
-		records = append(records, g.name.holdingRecord(next.id, &next.holding))
+	if fresh || !m.currentAssignment.equal(&next.currentAssignment) {
+		records = append(records, g.name.assignmentRecord(next.id, &next.currentAssignment))
 	}
 	return records
 }
 
 // reconcile gives the existing member m the profile p, and moves the member one step towards its target assignment.
 // r is the member's report of owned partitions, and cameWith is the member epoch in the request.
-func (g *Group) reconcile(s *Step, m *member, p profile, r report, cameWith int32) *Refusal {
+func (g *Group) reconcile(s *Step, m *member, p profile, r ownedReport, cameWith int32) *Refusal {
 	next := *m
 	next.profile = p
 	asks := !m.sameSubscription(&p)
 	if asks {
-		g.holdStill(&next)
+		g.freezeTarget(&next)
 	}
-	next.release = m.at(s.Now)
-	next.holding = g.advance(&next, r)
+	next.revocation = m.at(s.Now)
+	next.currentAssignment = g.advance(&next, r)
 	if next.epoch != m.epoch {
 		next.previous = cameWith
 	}
 	next.confirmed = m.confirmed && slices.Equal(m.assigned, next.assigned)
 	anew := !slices.Equal(m.revoking, next.revoking)
 	if anew {
-		next.release = release{}
+		next.revocation = revocation{}
 	}
-	next.release = next.after(r, next.revoking, s.Now+min(s.sessionOf(m), kafka.Timestamp(p.rebalanceTimeout)))
+	next.revocation = next.after(r, next.revoking, s.Now+min(s.sessionOf(m), kafka.Timestamp(p.rebalanceTimeout)))
 	if len(next.revoking) == 0 {
 		next.revokeBy = 0
-	} else if m.revokeBy == 0 || anew || next.release != (release{}) {
+	} else if m.revokeBy == 0 || anew || next.revocation != (revocation{}) {
 		next.revokeBy = s.Now + kafka.Timestamp(p.rebalanceTimeout)
 	}
 	if _, no := g.store(s, m, next); no != nil {
 		return no
 	}
 	if asks {
-		g.changed(s)
+		g.requestTarget(s)
 	}
 	return nil
 }
 
 // freezeTarget limits the target of member m to partitions that the member already owns. A member whose
 // subscription has changed gets no new partitions until a target has been computed from the new subscription.
-func (g *Group) holdStill(m *member) {
+func (g *Group) freezeTarget(m *member) {
 	kept, _ := split(m.assigned, m.target)
 	m.target = partitionsOf(kept)
 	m.subscribedVersion = g.plan.version + 1
@@ -152,9 +152,9 @@ func (g *Group) admit(s *Step, old *member, id string, p profile, final bool) (*
 	if no := g.checkRoom(s, old, &p); no != nil {
 		return nil, no
 	}
-	next := member{id: id, profile: p, reported: report{}.fingerprint()}
+	next := member{id: id, profile: p, reported: ownedReport{}.fingerprint()}
 	if old != nil {
-		next.target, next.subscribedVersion, next.holdsUpSince = old.target, old.subscribedVersion, old.holdsUpSince
+		next.target, next.subscribedVersion, next.surplusSince = old.target, old.subscribedVersion, old.surplusSince
 		next.assigned, next.revoking = split(old.held(), old.target)
 	}
 	// A static member that returns with a new member id and the same subscription causes no rebalance. Every other
@@ -163,7 +163,7 @@ func (g *Group) admit(s *Step, old *member, id string, p profile, final bool) (*
 	next.epoch = g.assignmentEpoch
 	if !quiet {
 		next.epoch = g.nextEpoch(s)
-		g.holdStill(&next)
+		g.freezeTarget(&next)
 	}
 	next.assigned = grantsOf(partitionsOf(next.assigned), next.epoch)
 	if final || g.Plants(mutantRejoinReleases) {
@@ -172,13 +172,13 @@ func (g *Group) admit(s *Step, old *member, id string, p profile, final bool) (*
 	if len(next.revoking) > 0 {
 		next.unclaimed, next.revokeBy = true, s.Now+kafka.Timestamp(p.rebalanceTimeout)
 	} else {
-		next.assigned = g.withFree(&next, next.assigned, next.epoch)
+		next.assigned = g.withUnowned(&next, next.assigned, next.epoch)
 	}
 	m, no := g.store(s, old, next)
 	if no == nil && !quiet {
 		// The existing target assignment, which gives the joining member no new partitions, takes on the new epoch.
 		g.assignmentEpoch = m.epoch
-		g.changed(s)
+		g.requestTarget(s)
 	}
 	return m, no
 }

@@ -9,9 +9,9 @@ import (
 )
 
 // ownedReport lists the partitions that a member claims to own in a request.
-type report struct {
-	given bool // false if the request omits the list, which means that the list is unchanged
-	holds []partition
+type ownedReport struct {
+	present bool // false if the request omits the list, which means that the list is unchanged
+	owned   []partition
 	// final is true if the member starts reading no partition until it has the reply, as with JoinGroup. A
 	// heartbeat is never final, because the sender may be about to start on a partition from an earlier reply.
 	final bool
@@ -20,16 +20,16 @@ type report struct {
 	repeated bool
 }
 
-func (r report) listsAny(grants []grant) bool {
-	return slices.ContainsFunc(grants, func(g grant) bool { return has(r.holds, g.partition) })
+func (r ownedReport) listsAny(grants []grant) bool {
+	return slices.ContainsFunc(grants, func(g grant) bool { return has(r.owned, g.partition) })
 }
 
 // fingerprint returns a hash of the reported partitions, which is used to detect a repeated report. A hash
 // collision only delays a revocation.
-func (r report) fingerprint() uint64 {
+func (r ownedReport) fingerprint() uint64 {
 	sum := fnv.New64a()
 	var b []byte
-	for _, p := range r.holds {
+	for _, p := range r.owned {
 		b = binary.BigEndian.AppendUint32(append(b[:0], p.TopicID[:]...), uint32(p.Partition))
 		_, _ = sum.Write(b) // writing to a hash never fails
 	}
@@ -38,12 +38,12 @@ func (r report) fingerprint() uint64 {
 
 // releases reports whether this report completes the revocation of all partitions that member m was asked to
 // revoke.
-func (r report) releases(m *member) bool {
-	return !r.listsAny(m.revoking) && (r.given && !r.repeated || m.unclaimed)
+func (r ownedReport) releases(m *member) bool {
+	return !r.listsAny(m.revoking) && (r.present && !r.repeated || m.unclaimed)
 }
 
 // revocation tracks what a member has reported about the partitions that it was asked to revoke.
-type release struct {
+type revocation struct {
 	// unclaimed is true if the member's last report listed none of the partitions to be revoked. A heartbeat that
 	// omits the list of owned partitions then completes the revocation.
 	unclaimed bool
@@ -53,23 +53,23 @@ type release struct {
 	quietUntil kafka.Timestamp
 }
 
-func (x release) at(now kafka.Timestamp) release {
+func (x revocation) at(now kafka.Timestamp) revocation {
 	if x.quietUntil != 0 && now >= x.quietUntil {
-		return release{unclaimed: true}
+		return revocation{unclaimed: true}
 	}
 	return x
 }
 
 // after returns the revocation state after the report r. If r is the first repeated report that omits the
 // partitions in `revoking`, a wait begins that ends at `until`.
-func (x release) after(r report, revoking []grant, until kafka.Timestamp) release {
+func (x revocation) after(r ownedReport, revoking []grant, until kafka.Timestamp) revocation {
 	switch {
 	case len(revoking) == 0, r.listsAny(revoking):
-		return release{}
-	case r.given && !r.repeated:
-		return release{unclaimed: true}
-	case r.given && x == release{}:
-		return release{quietUntil: until}
+		return revocation{}
+	case r.present && !r.repeated:
+		return revocation{unclaimed: true}
+	case r.present && x == revocation{}:
+		return revocation{quietUntil: until}
 	}
 	return x
 }

@@ -15,21 +15,21 @@ import (
 // Load, because a compacted log may say "B owns p" before the last record that says "A owns p" is replaced. The
 // zero value is ready to use.
 type Replay struct {
-	groups map[string]*stored
+	groups map[string]*replayedGroup
 }
 
 // replayedGroup holds the latest records of one group that were read from the log.
-type stored struct {
-	epoch    *int32
-	profiles map[string]*profile
-	holdings map[string]*holding
+type replayedGroup struct {
+	epoch       *int32
+	profiles    map[string]*profile
+	assignments map[string]*currentAssignment
 	// written is the timestamp of the group's last record. For an empty group, this is when the last member left.
 	written kafka.Timestamp
 }
 
 // HandlesKey reports whether a record key has one of the record types that Replay.Apply understands.
-func Takes(key []byte) bool {
-	return len(key) >= 2 && key[0] == 0 && (key[1] == keyGroup || key[1] == keyProfile || key[1] == keyHolding)
+func HandlesKey(key []byte) bool {
+	return len(key) >= 2 && key[0] == 0 && (key[1] == keyGroup || key[1] == keyProfile || key[1] == keyAssignment)
 }
 
 // Apply replays one record whose key HandlesKey accepts. A value with a newer version is skipped, and `known` is
@@ -44,7 +44,7 @@ func (p *Replay) Apply(record effect.Record, written kafka.Timestamp) (known boo
 	if v := value.Int16(); value.OK() && v != version {
 		return false, nil
 	}
-	var v parts
+	var v decodedValue
 	if err = key.Done(); err == nil && record.Value != nil {
 		v, err = readValue(kind, &value)
 	}
@@ -58,30 +58,30 @@ func (p *Replay) Apply(record effect.Record, written kafka.Timestamp) (known boo
 		g.epoch = v.epoch
 	case keyProfile:
 		put(g.profiles, id, v.profile)
-	case keyHolding:
-		put(g.holdings, id, v.holding)
+	case keyAssignment:
+		put(g.assignments, id, v.assignment)
 	}
-	if g.epoch == nil && len(g.profiles)+len(g.holdings) == 0 {
+	if g.epoch == nil && len(g.profiles)+len(g.assignments) == 0 {
 		delete(p.groups, name)
 	}
 	return true, nil
 }
 
 // decodedValue is the value of one record. Exactly one field is set, or none for a tombstone.
-type parts struct {
-	epoch   *int32
-	profile *profile
-	holding *holding
+type decodedValue struct {
+	epoch      *int32
+	profile    *profile
+	assignment *currentAssignment
 }
 
-func readValue(kind int16, r *bin.Reader) (v parts, err error) {
+func readValue(kind int16, r *bin.Reader) (v decodedValue, err error) {
 	switch kind {
 	case keyGroup:
 		v.epoch = readEpoch(r)
 	case keyProfile:
 		v.profile = readProfile(r)
-	case keyHolding:
-		v.holding = readHolding(r)
+	case keyAssignment:
+		v.assignment = readCurrentAssignment(r)
 	}
 	return v, r.Done()
 }
@@ -94,12 +94,12 @@ func put[T any](to map[string]*T, id string, value *T) {
 	}
 }
 
-func (p *Replay) group(name string) *stored {
+func (p *Replay) group(name string) *replayedGroup {
 	if p.groups == nil {
-		p.groups = map[string]*stored{}
+		p.groups = map[string]*replayedGroup{}
 	}
 	if p.groups[name] == nil {
-		p.groups[name] = &stored{profiles: map[string]*profile{}, holdings: map[string]*holding{}}
+		p.groups[name] = &replayedGroup{profiles: map[string]*profile{}, assignments: map[string]*currentAssignment{}}
 	}
 	return p.groups[name]
 }
@@ -144,16 +144,16 @@ func (p *Replay) Load(s *Step, name string) *Group {
 }
 
 // members builds the group's members from the replayed records, and returns them with the highest epoch first.
-func (from *stored) members() []*member {
+func (from *replayedGroup) members() []*member {
 	byID := map[string]*member{}
 	for id, p := range from.profiles {
 		byID[id] = &member{id: id, profile: *p}
 	}
-	for id, h := range from.holdings {
+	for id, h := range from.assignments {
 		if byID[id] == nil {
 			byID[id] = &member{id: id}
 		}
-		byID[id].holding = *h
+		byID[id].currentAssignment = *h
 	}
 	return slices.SortedFunc(maps.Values(byID), func(a, b *member) int {
 		return cmp.Or(cmp.Compare(b.epoch, a.epoch), cmp.Compare(a.id, b.id))
@@ -169,5 +169,5 @@ func (g *Group) restore(s *Step, m *member) {
 		m.revokeBy = s.Now + kafka.Timestamp(m.rebalanceTimeout)
 	}
 	g.register(s, m)
-	g.plan.want(s.Now)
+	g.plan.schedule(s.Now)
 }

@@ -11,8 +11,8 @@ import (
 func TestRecords_AreWhatTheFormatSays(t *testing.T) {
 	g := New("g", 7)
 	p := profile{Caller: Caller{"c", "/h", "U:a"}, rack: "r", topics: []string{"t"}, rebalanceTimeout: 5}
-	h := holding{epoch: 7, previous: 6, revoking: []grant{{partition{TopicID: idOf("t"), Partition: 2}, 4}}}
-	for i, r := range []effect.Record{g.record(), g.name.profileRecord("m", &p), g.name.holdingRecord("m", &h)} {
+	h := currentAssignment{epoch: 7, previous: 6, revoking: []grant{{partition{TopicID: idOf("t"), Partition: 2}, 4}}}
+	for i, r := range []effect.Record{g.record(), g.name.profileRecord("m", &p), g.name.assignmentRecord("m", &h)} {
 		want := []string{
 			"0003000167 0000" + "00000007" + "00",
 			"000500016700016d 0000" + "00" + "0272" + "0263" + "032f68" + "020274" + "00" + "00000005" + "00" + "01904e0404553a61",
@@ -58,7 +58,7 @@ func FuzzReplay(f *testing.F) {
 		f.Add(r.Key, r.Value)
 	}
 	f.Fuzz(func(t *testing.T, key, value []byte) {
-		if !Takes(key) {
+		if !HandlesKey(key) {
 			return
 		}
 		w := newWorld(1, applyRecord)
@@ -89,7 +89,7 @@ func FuzzEmbedded(f *testing.F) {
 	known := topics{"t": 2}
 	held := []partition{{TopicID: idOf("t"), Partition: 1}}
 	f.Add(classicMetadata([]string{"t"}, held)[0].Metadata)
-	f.Add(embeddedAssignment(&member{holding: holding{assigned: grantsOf(held, 1)}}, known))
+	f.Add(embeddedAssignment(&member{currentAssignment: currentAssignment{assigned: grantsOf(held, 1)}}, known))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		sub, _ := readSubscription(b, known)
 		assigned, _ := readAssignment(b, known)

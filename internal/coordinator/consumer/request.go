@@ -13,9 +13,9 @@ import (
 // These special member epochs in a heartbeat mean join, leave, and the temporary leave of a static member that
 // restarts.
 const (
-	epochJoin  = 0
-	epochLeave = -1
-	epochAway  = -2
+	epochJoin        = 0
+	epochLeave       = -1
+	epochStaticLeave = -2
 )
 
 // Request is a ConsumerGroupHeartbeat request that NewRequest has validated.
@@ -24,7 +24,7 @@ type Request struct {
 	id     string
 	caller Caller
 	topics []string // sorted; nil if the subscribed topics are unchanged
-	report report
+	report ownedReport
 }
 
 // Group returns the group id of the request.
@@ -37,7 +37,7 @@ func (r *Request) Joins() bool { return r.q.MemberEpoch == epochJoin }
 // a pattern may be slow, so call NewRequest without holding a lock. newID generates the member id for a version 0
 // request that joins without one.
 func NewRequest(q *wire.ConsumerGroupHeartbeatRequest, version int16, caller Caller, newID func() string) (*Request, *Refusal) {
-	r := &Request{q: q, id: q.MemberID, caller: caller, report: report{given: q.Topics != nil}}
+	r := &Request{q: q, id: q.MemberID, caller: caller, report: ownedReport{present: q.Topics != nil}}
 	if r.id == "" && version == 0 && r.Joins() {
 		r.id = newID()
 	}
@@ -55,10 +55,10 @@ func NewRequest(q *wire.ConsumerGroupHeartbeatRequest, version int16, caller Cal
 	for _, t := range q.Topics {
 		// Ignore a zero topic id, which comes from a client that has lost track of a topic.
 		if id := kafka.TopicID(t.TopicID); !id.IsZero() {
-			r.report.holds = appendNumbers(r.report.holds, id, t.Partitions)
+			r.report.owned = appendNumbers(r.report.owned, id, t.Partitions)
 		}
 	}
-	r.report.holds = sorted(r.report.holds)
+	r.report.owned = sorted(r.report.owned)
 	return r, nil
 }
 
@@ -91,9 +91,9 @@ func (r *Request) malformed() string {
 		return "the rack is empty: give client.rack a value, or leave it out"
 	case max(len(q.Group), len(r.id), len(text(q.InstanceID)), len(text(q.RackID))) > math.MaxInt16:
 		return "an id or the rack is longer than 32,767 bytes"
-	case q.MemberEpoch < epochAway:
+	case q.MemberEpoch < epochStaticLeave:
 		return "the member epoch is below -2"
-	case q.MemberEpoch == epochAway && q.InstanceID == nil:
+	case q.MemberEpoch == epochStaticLeave && q.InstanceID == nil:
 		return "only a static member can leave for a restart, and the request has no instance id"
 	case q.RebalanceTimeoutMillis < -1:
 		return "the rebalance timeout is negative"
@@ -111,7 +111,7 @@ func (r *Request) malformed() string {
 
 // updatedProfile returns the profile p with the fields of the request applied. Fields that the request omits keep
 // their values from p.
-func (r *Request) over(p profile) profile {
+func (r *Request) updatedProfile(p profile) profile {
 	q := r.q
 	p.Caller = r.caller
 	if r.Joins() {

@@ -56,8 +56,8 @@ type Step struct {
 	Room       int        // how many more bytes of records fit into the batch
 	FreeMemory int64      // how many more bytes of memory the group may use
 
-	Records []effect.Record
-	Crowded bool // set if something was rejected because FreeMemory was too small
+	Records        []effect.Record
+	HitMemoryLimit bool // set if something was rejected because FreeMemory was too small
 }
 
 // recordOverhead is the maximum number of bytes that a record takes in a batch in addition to its key and value.
@@ -77,9 +77,9 @@ func (s *Step) Write(records ...effect.Record) {
 }
 
 // exceedsMemory reports whether `more` additional bytes would exceed s.FreeMemory, and if so sets s.HitMemoryLimit.
-func (s *Step) crowds(more int64) bool {
+func (s *Step) exceedsMemory(more int64) bool {
 	over := more > 0 && more > s.FreeMemory
-	s.Crowded = s.Crowded || over
+	s.HitMemoryLimit = s.HitMemoryLimit || over
 	return over
 }
 

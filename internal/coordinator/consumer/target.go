@@ -8,16 +8,16 @@ import (
 )
 
 // targetState tracks when a group's target assignment has to be computed. The state is kept only in memory.
-type plan struct {
-	known    bool   // true once a target has been adopted since the group was created or loaded
-	version  uint64 // incremented on every change of members or subscriptions
-	outdated bool   // true if the metadata has changed since the last job began
-	wanted   bool
-	running  bool                // true while a job is computing a target assignment
-	at       kafka.Timestamp     // start time of the next job, if wanted is true
-	began    kafka.Timestamp     // start time of the last job
-	rested   kafka.Timestamp     // earliest time at which the next job may start
-	matched  map[string]struct{} // the topics that matched the members' patterns in the last job
+type targetState struct {
+	known     bool   // true once a target has been adopted since the group was created or loaded
+	version   uint64 // incremented on every change of members or subscriptions
+	outdated  bool   // true if the metadata has changed since the last job began
+	wanted    bool
+	running   bool                // true while a job is computing a target assignment
+	at        kafka.Timestamp     // start time of the next job, if wanted is true
+	began     kafka.Timestamp     // start time of the last job
+	notBefore kafka.Timestamp     // earliest time at which the next job may start
+	matched   map[string]struct{} // the topics that matched the members' patterns in the last job
 }
 
 // These are the delays between two assignment jobs of a group, in milliseconds. All changes that arrive during a
@@ -32,8 +32,8 @@ const (
 	patternRefresh = 60_000
 )
 
-func (p *plan) want(at kafka.Timestamp) {
-	at = max(at, p.rested)
+func (p *targetState) schedule(at kafka.Timestamp) {
+	at = max(at, p.notBefore)
 	if !p.wanted || at < p.at {
 		p.wanted, p.at = true, at
 	}
@@ -41,11 +41,11 @@ func (p *plan) want(at kafka.Timestamp) {
 
 // MetadataChanged schedules a new target assignment if a metadata change may affect the group. `topics` lists the
 // topics that were created, deleted or given more partitions. A nil list means that ACLs have changed.
-func (g *Group) Reconsider(s *Step, topics []string) {
+func (g *Group) MetadataChanged(s *Step, topics []string) {
 	subscribed := slices.ContainsFunc(topics, func(t string) bool { return g.topics[t] > 0 })
 	if subscribed || len(g.patterns) > 0 || topics == nil && g.classics > 0 {
 		g.plan.outdated = true
-		g.plan.want(s.Now + metadataPause)
+		g.plan.schedule(s.Now + metadataPause)
 	}
 }
 
@@ -55,14 +55,14 @@ type Job struct {
 	version  uint64
 	assignor string
 	patterns bool
-	members  []candidate
+	members  []memberSnapshot
 }
 
 // HasPatterns reports whether the job has to match regex subscriptions against all topics, which may be slow.
 func (j *Job) HasPatterns() bool { return j.patterns }
 
 // memberSnapshot is a copy of a member's state from the time when a job was created.
-type candidate struct {
+type memberSnapshot struct {
 	member *member // used only to apply the result; the job must not read the member
 	id     string
 	profile
@@ -95,7 +95,7 @@ func (g *Group) startJob(s *Step) *Job {
 	g.plan.running, g.plan.began = true, s.Now
 	job := &Job{group: g, version: g.plan.version, assignor: g.chosenAssignor(s), patterns: len(g.patterns) > 0}
 	for _, m := range g.deadlines {
-		job.members = append(job.members, candidate{member: m, id: m.id, profile: m.profile, assigned: m.assigned, target: m.target})
+		job.members = append(job.members, memberSnapshot{member: m, id: m.id, profile: m.profile, assigned: m.assigned, target: m.target})
 	}
 	return job
 }
@@ -120,15 +120,15 @@ func (g *Group) Adopt(s *Step, r *Result) {
 		return
 	}
 	took := s.Now - g.plan.began
-	g.plan.running, g.plan.rested = false, s.Now+min(max(jobPause, took), longestPause)
-	g.plan.at = max(g.plan.at, g.plan.rested)
+	g.plan.running, g.plan.notBefore = false, s.Now+min(max(jobPause, took), longestPause)
+	g.plan.at = max(g.plan.at, g.plan.notBefore)
 	if len(g.members) == 0 {
 		return
 	}
 	moves, more := g.targetChanges(r)
-	if !s.Writable || s.crowds(more) {
-		g.plan.rested = s.Now + retryAfter
-		g.plan.wanted, g.plan.outdated, g.plan.at = true, true, g.plan.rested
+	if !s.Writable || s.exceedsMemory(more) {
+		g.plan.notBefore = s.Now + retryAfter
+		g.plan.wanted, g.plan.outdated, g.plan.at = true, true, g.plan.notBefore
 		return
 	}
 	raise := len(moves) > 0 && (g.plan.known || !g.Plants(mutantNoRaiseAfterLoad))
@@ -137,7 +137,7 @@ func (g *Group) Adopt(s *Step, r *Result) {
 		epoch = g.nextEpoch(s)
 	}
 	for _, move := range moves {
-		g.unlink(move.member)
+		g.unregister(move.member)
 		move.member.target = move.target
 		g.register(s, move.member)
 		g.changedAt = s.Now
@@ -149,19 +149,19 @@ func (g *Group) Adopt(s *Step, r *Result) {
 	g.setEpoch(s, epoch)
 	g.plan.known, g.plan.matched = true, r.matched
 	if len(g.patterns) > 0 {
-		g.plan.want(s.Now + patternRefresh)
+		g.plan.schedule(s.Now + patternRefresh)
 	}
 }
 
 // targetChange pairs a member with the member's new target assignment.
-type retarget struct {
+type targetChange struct {
 	member *member
 	target []partition
 }
 
 // targetChanges returns the members whose target assignment the result r changes, and the additional bytes of
 // memory that the new targets need.
-func (g *Group) targetChanges(r *Result) (moves []retarget, more int64) {
+func (g *Group) targetChanges(r *Result) (moves []targetChange, more int64) {
 	for i, c := range r.job.members {
 		m, target := c.member, r.targets[i]
 		if g.members[m.id] != m {
@@ -173,7 +173,7 @@ func (g *Group) targetChanges(r *Result) (moves []retarget, more int64) {
 			target = partitionsOf(kept)
 		}
 		if !slices.Equal(m.target, target) {
-			moves = append(moves, retarget{m, target})
+			moves = append(moves, targetChange{m, target})
 			more += int64(len(target)-len(m.target)) * (heldWeight + targetWeight)
 		}
 	}

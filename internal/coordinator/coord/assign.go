@@ -23,7 +23,7 @@ type assigner struct {
 
 	mu struct {
 		sync.Mutex // no other lock is acquired while this one is held
-		jobs       []assignment
+		jobs       []queuedJob
 		// topics holds the topics that were created, deleted or given more partitions since the groups were last
 		// notified.
 		topics             map[string]struct{}
@@ -33,7 +33,7 @@ type assigner struct {
 
 // queuedJob is an assignment job together with the shard that gets the result. A group has at most one job at a
 // time.
-type assignment struct {
+type queuedJob struct {
 	shard *shard
 	job   *consumer.Job
 }
@@ -56,7 +56,7 @@ func (a *assigner) add(s *shard, jobs []*consumer.Job) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, job := range jobs {
-		a.mu.jobs = append(a.mu.jobs, assignment{s, job})
+		a.mu.jobs = append(a.mu.jobs, queuedJob{s, job})
 	}
 	a.poke()
 }
@@ -88,24 +88,24 @@ func (a *assigner) changed(delta meta.Delta, image *meta.Image) {
 }
 
 // take notifies the groups in `shards` of the collected metadata changes, and removes and returns the queued jobs.
-func (a *assigner) take(shards []*shard) []assignment {
+func (a *assigner) take(shards []*shard) []queuedJob {
 	a.mu.Lock()
 	jobs, topics, rights := a.mu.jobs, slices.Sorted(maps.Keys(a.mu.topics)), a.mu.permissionsChanged
 	a.mu.jobs, a.mu.topics, a.mu.permissionsChanged = nil, map[string]struct{}{}, false
 	a.mu.Unlock()
 	for _, s := range shards {
 		if len(topics) > 0 {
-			s.Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.Consumers().Reconsider(now, topics) })
+			s.Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.Consumers().MetadataChanged(now, topics) })
 		}
 		if rights {
-			s.Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.Consumers().Reconsider(now, nil) })
+			s.Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.Consumers().MetadataChanged(now, nil) })
 		}
 	}
 	return jobs
 }
 
 // assign runs an assignment job and passes the result to the job's group.
-func (c *Coordinator) assign(ctx context.Context, a assignment) {
+func (c *Coordinator) assign(ctx context.Context, a queuedJob) {
 	if a.job.HasPatterns() {
 		select {
 		case c.assigner.matching <- struct{}{}:

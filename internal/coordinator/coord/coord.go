@@ -52,7 +52,7 @@ type Options struct {
 	Faults   Faults
 	// Memory is the most that the process may use, in bytes; 0: as much as there is.
 	Memory int64
-	// AsksLeaders: somebody takes TruncationChecks to the leaders, and calls Settle. Otherwise no offset is ever in doubt.
+	// AsksLeaders: somebody takes TruncationChecks to the leaders, and calls ApplyTruncations. Otherwise no offset is ever in doubt.
 	AsksLeaders bool
 	// OffsetsGone hears of the offsets whose tombstones were appended, and of those that are due. It never waits.
 	OffsetsGone func([]group.Removed)
@@ -99,7 +99,7 @@ func (c *Coordinator) Changed(delta meta.Delta, image *meta.Image) {
 	c.host.Changed(delta, image)
 	c.assigner.changed(delta, image)
 	if len(delta.TopicIDs()) > 0 {
-		c.signalUnbegun()
+		c.signalSharesToLoad()
 	}
 }
 

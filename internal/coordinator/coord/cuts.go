@@ -19,7 +19,7 @@ const maxChecksPerShard = 2000
 
 // logsView implements group.Logs for one metadata image. Package group uses the view to find committed offsets
 // whose log may have been truncated.
-type logs struct {
+type logsView struct {
 	image    *meta.Image
 	settings *config.Broker
 	// cachedByDefault is true if topics without their own durability setting are in page-cache mode.
@@ -31,11 +31,11 @@ type logs struct {
 
 // truncationCache caches the logsView and the fingerprint that were computed from the newest metadata image.
 type truncationCache struct {
-	logs atomic.Pointer[logs]
+	logs atomic.Pointer[logsView]
 	// fingerprint is the value of logsView.fingerprint for the view `fingerprinted`. Only the goroutine that calls
 	// AllTruncationChecks uses these two fields.
 	fingerprint   uint64
-	fingerprinted *logs
+	fingerprinted *logsView
 }
 
 // logs returns the current view of the partition logs, or nil if committed offsets are not checked for truncation.
@@ -47,7 +47,7 @@ func (c *Coordinator) logs() group.Logs {
 	return nil
 }
 
-func (c *Coordinator) currentLogs() *logs {
+func (c *Coordinator) currentLogs() *logsView {
 	image, settings := c.o.Image(), c.settings()
 	if image.FeatureLevel() < meta.LevelReach || !c.o.AsksLeaders {
 		return nil
@@ -56,14 +56,14 @@ func (c *Coordinator) currentLogs() *logs {
 		return l
 	}
 	defaults, _ := settings.TopicInForce(nil) // invalid settings are reported by the broker, so they are ignored here
-	l := &logs{image: image, settings: settings, cachedByDefault: defaults.Durability == config.DurabilityPageCache}
+	l := &logsView{image: image, settings: settings, cachedByDefault: defaults.Durability == config.DurabilityPageCache}
 	l.openLosses = slices.DeleteFunc(slices.Clone(image.Losses()), func(x *meta.Incident) bool { return !x.IsOpen() })
 	c.cuts.logs.Store(l)
 	return l
 }
 
 // Log implements group.Logs.
-func (l *logs) Log(id kafka.TopicIDPartition) (group.Log, bool) {
+func (l *logsView) Log(id kafka.TopicIDPartition) (group.Log, bool) {
 	t := l.image.TopicByID(id.TopicID)
 	if t == nil {
 		return group.Log{}, false
@@ -75,25 +75,25 @@ func (l *logs) Log(id kafka.TopicIDPartition) (group.Log, bool) {
 	return l.logOf(t, p), true
 }
 
-func (l *logs) logOf(t *meta.Topic, p meta.Partition) group.Log {
-	x := group.Log{Epoch: p.LeaderEpoch, IsLed: p.Leader != kafka.NoBroker, IsCopy: t.Mirror != nil, IsUndeleted: t.Restored}
+func (l *logsView) logOf(t *meta.Topic, p meta.Partition) group.Log {
+	x := group.Log{Epoch: p.LeaderEpoch, HasLeader: p.Leader != kafka.NoBroker, IsCopy: t.Mirror != nil, IsUndeleted: t.Restored}
 	// A mirror that is still copying restores lost records at the same offsets, so committed offsets stay valid.
 	if x.IsCopying = t.Mirror.IsCopying(); x.IsCopying {
 		return x
 	}
 	if m := t.Mirror; m != nil && m.Phase == meta.Forced && m.End(p.Index) != kafka.NoOffset {
-		x.OpenedAt, x.OpenedEnd = m.Since, m.End(p.Index)
+		x.ForcePromotedAt, x.ForcePromotedEnd = m.Since, m.End(p.Index)
 	}
 	if p.Forced != nil {
 		x.RecoveredIn, x.RecoveredAt, x.LostBefore = p.Forced.LeaderEpoch, p.Forced.At, p.Forced.LostAt()
 		x.KeptTo = max(p.Forced.Cut, 0)
 	}
 	lostAt, isOpen := l.openLoss(t.PlainName(), p.Index)
-	x.OpenLossAt, x.IsVolatile = lostAt, isOpen || l.isCached(t)
+	x.OpenLossAt, x.IsVolatile = lostAt, isOpen || l.isPageCacheMode(t)
 	return x
 }
 
-func (l *logs) isCached(t *meta.Topic) bool {
+func (l *logsView) isPageCacheMode(t *meta.Topic) bool {
 	if own, set := t.Configs[config.DurabilityKey]; set {
 		return own != config.DurabilityFsync.String()
 	}
@@ -102,7 +102,7 @@ func (l *logs) isCached(t *meta.Topic) bool {
 
 // openLoss returns the time of the newest unaccepted loss ledger entry for a partition. An entry that was too large
 // to list all its partitions counts for every partition.
-func (l *logs) openLoss(topic string, index kafka.PartitionIndex) (at kafka.Timestamp, found bool) {
+func (l *logsView) openLoss(topic string, index kafka.PartitionIndex) (at kafka.Timestamp, found bool) {
 	names := func(r meta.Range) bool { return r.Topic == topic && r.Partition == index }
 	for _, x := range l.openLosses {
 		if x.Partitions > len(x.Ranges) || slices.ContainsFunc(x.Ranges, names) {
@@ -115,7 +115,7 @@ func (l *logs) openLoss(topic string, index kafka.PartitionIndex) (at kafka.Time
 // fingerprint returns a hash of the leader epochs of the partitions that may have been truncated, or 0 if there are
 // none. The hash changes whenever a committed offset may need a new truncation check or a partition gets a leader
 // that can answer one. It is a sum over the topics, so it can be updated incrementally.
-func (l *logs) fingerprint(topics []*meta.Topic) (sum uint64) {
+func (l *logsView) fingerprint(topics []*meta.Topic) (sum uint64) {
 	const prime = 1099511628211
 	for _, t := range topics {
 		var own uint64
@@ -131,7 +131,7 @@ func (l *logs) fingerprint(topics []*meta.Topic) (sum uint64) {
 
 // updateFingerprint brings the cached fingerprint up to date with the view l. Only changed topics are examined,
 // unless the default durability or the open losses have changed.
-func (c *truncationCache) follow(l *logs) {
+func (c *truncationCache) updateFingerprint(l *logsView) {
 	if old := c.fingerprinted; old != nil && old.cachedByDefault == l.cachedByDefault && slices.Equal(old.openLosses, l.openLosses) {
 		c.fingerprint -= old.fingerprint(old.image.TopicsNotIn(l.image))
 		c.fingerprint += l.fingerprint(l.image.TopicsNotIn(old.image))
@@ -178,16 +178,16 @@ func (c *Coordinator) AllTruncationChecks() (doubts []group.TruncationCheck) {
 	}
 	shards := c.host.Shards()
 	if len(shards) > 0 && l != c.cuts.fingerprinted {
-		c.cuts.follow(l)
+		c.cuts.updateFingerprint(l)
 	}
 	for _, s := range shards {
 		s.Inspect(func(m *groups) {
-			if m.checked == c.cuts.fingerprint {
+			if m.checkedFingerprint == c.cuts.fingerprint {
 				return
 			}
 			found := m.AllTruncationChecks(maxChecksPerShard)
 			if len(found) == 0 {
-				m.checked = c.cuts.fingerprint
+				m.checkedFingerprint = c.cuts.fingerprint
 			}
 			doubts = append(doubts, found...)
 		})
@@ -197,7 +197,7 @@ func (c *Coordinator) AllTruncationChecks() (doubts []group.TruncationCheck) {
 
 // ApplyTruncations passes the leaders' replies to truncation checks to the groups, and logs every committed offset
 // that is rewound.
-func (c *Coordinator) Settle(answers []group.TruncationResult) {
+func (c *Coordinator) ApplyTruncations(answers []group.TruncationResult) {
 	c.logUncheckedPositions(answers)
 	byGroup := map[string][]group.TruncationResult{}
 	for _, x := range answers {
@@ -206,7 +206,7 @@ func (c *Coordinator) Settle(answers []group.TruncationResult) {
 	for name, list := range byGroup {
 		var moved []group.Rewind
 		c.shardOf(name).Command(func(m *groups, now kafka.Timestamp) (e group.Effects) {
-			e, moved = m.Settle(now, name, list)
+			e, moved = m.ApplyTruncations(now, name, list)
 			return e
 		})
 		for _, x := range moved {
@@ -233,15 +233,15 @@ func (c *Coordinator) logUncheckedPositions(answers []group.TruncationResult) {
 
 // RecreatedPartitions returns the partitions of an OffsetFetch request in which the group starts from the beginning
 // because the topic was deleted and recreated.
-func (c *Coordinator) Beginnings(q wire.OffsetFetchRequestGroup) (ids []kafka.TopicIDPartition) {
+func (c *Coordinator) RecreatedPartitions(q wire.OffsetFetchRequestGroup) (ids []kafka.TopicIDPartition) {
 	if len(q.Topics) > 0 && c.currentLogs() != nil {
-		c.shardOf(q.Group).Inspect(func(m *groups) { ids = m.Beginnings(q) })
+		c.shardOf(q.Group).Inspect(func(m *groups) { ids = m.RecreatedPartitions(q) })
 	}
 	return ids
 }
 
 // NoteLogStarts gives a group the log start offsets of the partitions from RecreatedPartitions, so that records
 // already deleted there are recorded as missed.
-func (c *Coordinator) NoteStarts(name string, ids []kafka.TopicIDPartition, starts map[kafka.TopicIDPartition]kafka.Offset) {
-	c.shardOf(name).Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.NoteStarts(now, name, ids, starts) })
+func (c *Coordinator) NoteLogStarts(name string, ids []kafka.TopicIDPartition, starts map[kafka.TopicIDPartition]kafka.Offset) {
+	c.shardOf(name).Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.NoteLogStarts(now, name, ids, starts) })
 }

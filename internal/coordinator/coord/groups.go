@@ -31,7 +31,7 @@ type groups struct {
 	crowded         int          // number of calls rejected at the memory limit, as last logged
 	// checkedFingerprint is the truncation fingerprint for which no committed offset of this shard needed a check.
 	// See AllTruncationChecks.
-	checked uint64
+	checkedFingerprint uint64
 }
 
 func (c *Coordinator) newGroups(s *shard) *groups {
@@ -84,7 +84,7 @@ func (m *groups) used(e group.Effects) {
 		m.c.missed.Add(n)
 	}
 	if m.Shares().TakeGrown() {
-		m.c.signalUnbegun()
+		m.c.signalSharesToLoad()
 	}
 	m.c.assigner.add(m.shard, m.Consumers().TakeJobs())
 }

@@ -101,9 +101,9 @@ func (c *Coordinator) catalog() group.Catalog {
 // Topic implements group.Catalog.
 func (c catalog) Topic(id kafka.TopicID) group.TopicState {
 	if t := c.image.TopicByID(id); t != nil {
-		s := group.TopicState{Name: t.PlainName(), Deleted: t.Deleted != nil, Held: t.IsHeld() || c.isAwaited(t) || t.Mirror.IsFailingBack()}
+		s := group.TopicState{Name: t.PlainName(), Deleted: t.Deleted != nil, Held: t.IsHeld() || c.awaitsConsumers(t) || t.Mirror.IsFailingBack()}
 		if named := t.Configs[config.GroupsKey]; named != "" {
-			s.Waits = func(group string) bool { return config.ParseGroups(named).Has(group) }
+			s.ListsGroup = func(group string) bool { return config.ParseGroups(named).Has(group) }
 		}
 		return s
 	}
@@ -113,19 +113,19 @@ func (c catalog) Topic(id kafka.TopicID) group.TopicState {
 // awaitsConsumers reports whether the topic is a mirror whose group offsets may have been copied before the
 // consumers have migrated, so that the offsets must not expire. Offsets on a standby do expire while its copy
 // rounds succeed, because the rounds renew every offset that the source cluster still has.
-func (c catalog) isAwaited(t *meta.Topic) bool {
+func (c catalog) awaitsConsumers(t *meta.Topic) bool {
 	if !t.Mirror.IsStandby() {
 		return t.Mirror.IsCopying()
 	}
 	l := c.image.Link(t.Mirror.Link)
 	age := c.of.o.Broker.Confirmer().Stamp() - l.RoundAt
 	// A standby's copy rounds renew offsets only once an hour, so a retention below two hours is not safe.
-	return l.Listed > 0 || age > roundsFail || c.of.settings().OffsetsRetention < 2*time.Hour
+	return l.Listed > 0 || age > maxRoundAge || c.of.settings().OffsetsRetention < 2*time.Hour
 }
 
 // maxRoundAge is the age, in milliseconds, of a standby's last finished copy round above which the rounds count as
 // failing.
-const roundsFail = 10 * 60 * 1000
+const maxRoundAge = 10 * 60 * 1000
 
 // ID implements group.Catalog.
 func (c catalog) ID(name string) kafka.TopicID {

@@ -36,16 +36,16 @@ func (c *Coordinator) NoteRemovals(w *purgatory.Waiter, q *wire.TellRemovalsRequ
 
 // NoteUnread records as missed the unread records after a committed offset that has already expired. It does
 // nothing if this broker does not coordinate the group any more.
-func (c *Coordinator) NoteRest(r group.Rest) {
+func (c *Coordinator) NoteUnread(r group.UnreadRange) {
 	if c.KeepsMissed() {
-		c.shardOf(r.Group).Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.NoteRest(now, r) })
+		c.shardOf(r.Group).Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.NoteUnread(now, r) })
 	}
 }
 
 // EndExpiry deletes the committed offsets whose retention has ended, and records the unread records after each
 // offset as missed.
-func (c *Coordinator) EndExpiry(rests []group.Rest) {
-	byGroup := map[string][]group.Rest{}
+func (c *Coordinator) EndExpiry(rests []group.UnreadRange) {
+	byGroup := map[string][]group.UnreadRange{}
 	for _, r := range rests {
 		byGroup[r.Group] = append(byGroup[r.Group], r)
 	}

@@ -32,7 +32,7 @@ func (c *Coordinator) ShareHeartbeat(w *purgatory.Waiter, who consumer.Caller, q
 
 // StoreSharePartition handles one entry of a StoreQueues request, in which a partition leader loads or writes the
 // state of a share-partition. The ticket's value is a wire.StoreQueuesResponseQueue.
-func (c *Coordinator) StoreQueue(w *purgatory.Waiter, q *wire.StoreQueuesRequestQueue) *Ticket {
+func (c *Coordinator) StoreSharePartition(w *purgatory.Waiter, q *wire.StoreQueuesRequestQueue) *Ticket {
 	var random [8]byte
 	if q.Number == 0 {
 		c.o.Rand.Read(random[:])
@@ -46,7 +46,7 @@ func (c *Coordinator) StoreQueue(w *purgatory.Waiter, q *wire.StoreQueuesRequest
 // ResetShares sets the start offsets of share-partitions, and fills in the leader epoch of each entry of `to`. The
 // ticket's value is a kafka.ErrorCode. If a partition does not exist any more, the call fails with
 // COORDINATOR_LOAD_IN_PROGRESS so that the caller looks up the partitions again.
-func (c *Coordinator) ResetShares(w *purgatory.Waiter, name string, to []share.Target) *Ticket {
+func (c *Coordinator) ResetShares(w *purgatory.Waiter, name string, to []share.ResetTarget) *Ticket {
 	withEpochs := func() kafka.ErrorCode {
 		image := c.o.Image()
 		for i := range to {
@@ -110,18 +110,20 @@ func (c *Coordinator) AllShareStates() (all []share.State) {
 
 // AllSharePartitions returns the entries of both AllShareStates and UninitializedShares. Both lists of a shard are
 // read under one lock, so that a share-partition that is just being initialized is not missed.
-func (c *Coordinator) AllQueues() (all []share.State) {
+func (c *Coordinator) AllSharePartitions() (all []share.State) {
 	for _, s := range c.host.Shards() {
-		s.Inspect(func(m *groups) { all = append(append(all, m.Shares().AllStates().Value...), m.Shares().Unbegun()...) })
+		s.Inspect(func(m *groups) {
+			all = append(append(all, m.Shares().AllStates().Value...), m.Shares().Uninitialized()...)
+		})
 	}
 	return all
 }
 
 // UninitializedShares returns the partitions that share groups on this broker subscribe to and that have no stored
 // share-partition state yet.
-func (c *Coordinator) Unbegun() (all []share.State) {
+func (c *Coordinator) UninitializedShares() (all []share.State) {
 	for _, s := range c.host.Shards() {
-		s.Inspect(func(m *groups) { all = append(all, m.Shares().Unbegun()...) })
+		s.Inspect(func(m *groups) { all = append(all, m.Shares().Uninitialized()...) })
 	}
 	return all
 }
@@ -137,6 +139,6 @@ func (c *Coordinator) UnverifiedShares() (all []share.State) {
 
 // SharesToLoad returns a channel that is signalled when UninitializedShares or UnverifiedShares may have new
 // entries.
-func (c *Coordinator) MayBeUnbegun() <-chan struct{} { return c.unbegun }
+func (c *Coordinator) SharesToLoad() <-chan struct{} { return c.unbegun }
 
-func (c *Coordinator) signalUnbegun() { clock.Signal(c.unbegun) }
+func (c *Coordinator) signalSharesToLoad() { clock.Signal(c.unbegun) }

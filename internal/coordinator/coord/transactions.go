@@ -11,7 +11,7 @@ import (
 
 // TxnCommit is a TxnOffsetCommit in progress: a producer wants to commit one group's offsets as part of its
 // transaction.
-type Joining struct {
+type TxnCommit struct {
 	c     *Coordinator
 	shard *shard
 	// Partition is the group's partition of __consumer_offsets, which must be part of the transaction.
@@ -24,22 +24,22 @@ type Joining struct {
 
 // BeginTransactional is the first step of a TxnOffsetCommit, before the transaction is verified. It returns
 // NOT_COORDINATOR if this broker cannot serve the group.
-func (c *Coordinator) BeginTransactional(name, transactionalID string, by effect.Producer) (Joining, kafka.ErrorCode) {
+func (c *Coordinator) BeginTransactional(name, transactionalID string, by effect.Producer) (TxnCommit, kafka.ErrorCode) {
 	s := c.shardOf(name)
 	if s == nil {
-		return Joining{}, kafka.ErrNotCoordinator
+		return TxnCommit{}, kafka.ErrNotCoordinator
 	}
 	claim, verify, code := s.Partition().Transactions().Begin(transactionalID, by.ID, by.Epoch)
 	if code != kafka.ErrNone {
-		return Joining{}, kafka.ErrNotCoordinator
+		return TxnCommit{}, kafka.ErrNotCoordinator
 	}
-	return Joining{c: c, shard: s, Partition: s.Partition().ID(), Claim: claim, Verify: verify}, kafka.ErrNone
+	return TxnCommit{c: c, shard: s, Partition: s.Partition().ID(), Claim: claim, Verify: verify}, kafka.ErrNone
 }
 
 // Commit is the second step of a TxnOffsetCommit, and writes the offsets. The ticket's value is a
 // *wire.OffsetCommitResponse or a group.OldConnection. The call can fail with the error codes of Coordinator.Commit
 // and of partition.Transactions.Admit.
-func (j Joining) Commit(w *purgatory.Waiter, r group.TxnCommitRequest) *Ticket {
+func (j TxnCommit) Commit(w *purgatory.Waiter, r group.TxnCommitRequest) *Ticket {
 	return j.shard.CallInTransaction(w, j.Claim, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.CommitInTransaction(now, id, r)
 	}, func() kafka.ErrorCode { return j.c.topicsGone(r.OffsetCommitRequest) })
@@ -49,7 +49,7 @@ func (j Joining) Commit(w *purgatory.Waiter, r group.TxnCommitRequest) *Ticket {
 // All markers for that topic must be written this way, or the groups would not learn of them. The ticket's code is
 // ErrNone once the marker is committed. Otherwise it is an error of End, or a coordinator error after which the
 // sender may retry. The caller must start the flush round.
-func (c *Coordinator) Mark(w *purgatory.Waiter, index kafka.PartitionIndex, m producer.Marker) *Ticket {
+func (c *Coordinator) WriteMarker(w *purgatory.Waiter, index kafka.PartitionIndex, m producer.Marker) *Ticket {
 	return c.end(w, index, group.Marker{Producer: m.Producer, Commit: m.Commit},
 		func(t partition.Transactions, w *purgatory.Waiter) partition.Ending { return t.End(m, w) })
 }

@@ -157,7 +157,7 @@ func TestTransactions_Model(t *testing.T) {
 			if d.b.Partitions[0].Admits() != kafka.ErrNone {
 				return Refused(w, kafka.ErrCoordinatorNotAvailable)
 			}
-			return d.Mark(w, 0, m)
+			return d.WriteMarker(w, 0, m)
 		}
 	}
 	for name, shows := range map[string]string{

@@ -32,7 +32,7 @@ func newDesk(t *testing.T) *desk {
 	b.Apply(&meta.TopicRecord{ID: kafka.TopicID{1}, Name: "t"}, &meta.PartitionRecord{TopicID: kafka.TopicID{1}, Replicas: one, ISR: one,
 		Directories: make([]kafka.DirectoryID, 1), Leader: 1, MinISR: 1, LowestMinISR: 1, TargetReplicas: 1})
 	return &desk{Coordinator: c, b: b, admitted: func(claim producer.Verification) producer.Verification { return claim },
-		mark: func(w *purgatory.Waiter, m producer.Marker) *Ticket { return c.Mark(w, 0, m) }}
+		mark: func(w *purgatory.Waiter, m producer.Marker) *Ticket { return c.WriteMarker(w, 0, m) }}
 }
 
 func nobody() *purgatory.Waiter { return purgatory.New(1, func() {}) }
@@ -165,7 +165,7 @@ var deskMutants = map[string]func(d *desk){
 	},
 	"a marker is answered when it is appended": func(d *desk) {
 		d.mark = func(w *purgatory.Waiter, m producer.Marker) *Ticket {
-			d.Mark(nobody(), 0, m)
+			d.WriteMarker(nobody(), 0, m)
 			return Refused(w, kafka.ErrNone)
 		}
 	},

@@ -51,7 +51,7 @@ const (
 	// Unknown means that the coordinator has no such transaction, or cannot distinguish it from another one.
 	Unknown   Finding = iota
 	Pending           // the transaction's coordinator will send a marker
-	Doubted           // the transaction is in doubt at its coordinator
+	InDoubt           // the transaction is in doubt at its coordinator
 	Committed         // exactly this transaction is known to have committed
 	Aborted           // exactly this transaction is known to have aborted
 )
@@ -98,7 +98,7 @@ func Evaluate(action Action, q Question, f txn.Finding) (Answer, Step) {
 	}
 	switch {
 	case f.Outcome == txn.InDoubt && action == Query:
-		answer.Finding = Doubted
+		answer.Finding = InDoubt
 	case f.Outcome == txn.InDoubt:
 		return answer, ResolveStep
 	case f.Outcome == txn.Open && action == Commit:

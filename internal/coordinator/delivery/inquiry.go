@@ -12,12 +12,12 @@ type Inquiry struct {
 	action    Action
 	questions []Question
 	answers   []Answer
-	heard     []bool // for each partition of __transaction_state, whether its coordinator has replied
+	replied   []bool // for each partition of __transaction_state, whether its coordinator has replied
 }
 
 // NewInquiry starts an inquiry. `shards` is the number of partitions of __transaction_state.
 func NewInquiry(action Action, questions []Question, shards int) *Inquiry {
-	return &Inquiry{action: action, questions: questions, answers: make([]Answer, len(questions)), heard: make([]bool, shards)}
+	return &Inquiry{action: action, questions: questions, answers: make([]Answer, len(questions)), replied: make([]bool, shards)}
 }
 
 // Request returns the FindTransactions request to send to every broker that leads a partition of
@@ -47,13 +47,13 @@ func (a Answer) Wire() wire.FindTransactionsResponseResult {
 }
 
 // AddResponse records the FindTransactions response of one broker. A failed or malformed response is ignored.
-func (in *Inquiry) Hear(r *wire.FindTransactionsResponse) {
+func (in *Inquiry) AddResponse(r *wire.FindTransactionsResponse) {
 	if r.ErrorCode != 0 || len(r.Results) != len(in.questions) {
 		return
 	}
 	for _, shard := range r.Asked {
-		if shard >= 0 && int(shard) < len(in.heard) {
-			in.heard[shard] = true
+		if shard >= 0 && int(shard) < len(in.replied) {
+			in.replied[shard] = true
 		}
 	}
 	for i, x := range r.Results {
@@ -68,7 +68,7 @@ func (in *Inquiry) Hear(r *wire.FindTransactionsResponse) {
 // transaction but one has not replied, the answer is COORDINATOR_NOT_AVAILABLE, because that coordinator may know
 // the transaction.
 func (in *Inquiry) Answer(i int) Answer {
-	for shard, heard := range in.heard {
+	for shard, heard := range in.replied {
 		if !heard && in.answers[i].Finding == Unknown {
 			return Answer{Code: kafka.ErrCoordinatorNotAvailable, Message: fmt.Sprintf(
 				"the coordinator of %s-%d has not answered, and may know the transaction; try again", kafka.TransactionsTopic, shard)}
@@ -83,8 +83,8 @@ type Resolution int8
 // A leader can leave the transaction open, mark it as in doubt, or commit or abort it in the leader's own
 // partition.
 const (
-	Leave Resolution = iota
-	Doubt
+	LeaveOpen Resolution = iota
+	MarkInDoubt
 	CommitHere
 	AbortHere
 )
@@ -96,13 +96,13 @@ func (in *Inquiry) Resolution(i int) Resolution {
 	open := answer.Finding == Unknown || in.questions[i].InDoubt
 	switch {
 	case answer.Code != kafka.ErrNone:
-		return Leave
+		return LeaveOpen
 	case answer.Finding == Committed, in.action == Commit && open:
 		return CommitHere
 	case answer.Finding == Aborted, in.action == Abort && open:
 		return AbortHere
 	case answer.Finding == Unknown:
-		return Doubt
+		return MarkInDoubt
 	}
-	return Leave
+	return LeaveOpen
 }

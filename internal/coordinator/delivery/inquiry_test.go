@@ -63,15 +63,15 @@ func (s situation) play(fault string) (Answer, Step, Resolution) {
 	}
 	in := NewInquiry(action, []Question{q}, shards)
 	request := in.Request()
-	in.Hear(&wire.FindTransactionsResponse{Asked: []int32{1}, Results: make([]wire.FindTransactionsResponseResult, 1)})
+	in.AddResponse(&wire.FindTransactionsResponse{Asked: []int32{1}, Results: make([]wire.FindTransactionsResponseResult, 1)})
 	step := NoStep
 	if !s.silent {
 		var answer Answer
 		answer, step = Evaluate(Action(request.Action), QuestionOf(&request.Transactions[0]), f)
-		in.Hear(&wire.FindTransactionsResponse{Asked: []int32{0}, Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
+		in.AddResponse(&wire.FindTransactionsResponse{Asked: []int32{0}, Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
 	}
 	move := in.Resolution(0)
-	if fault == "what nobody knows is aborted" && move == Doubt {
+	if fault == "what nobody knows is aborted" && move == MarkInDoubt {
 		move = AbortHere
 	}
 	return in.Answer(0), step, move
@@ -84,7 +84,7 @@ func (s situation) check(answer Answer, step Step, move Resolution) string {
 	decided := commits || s.outcome == txn.Aborting || s.outcome == txn.Aborted
 	proven := !s.earlier && s.outcome != txn.Unknown && (s.sole || s.numbered)
 	switch {
-	case s.silent && move != Leave:
+	case s.silent && move != LeaveOpen:
 		return "judged without a coordinator"
 	case s.silent:
 	case s.action == Query && (ends && !(proven && decided) || step != NoStep):
@@ -97,9 +97,9 @@ func (s situation) check(answer Answer, step Step, move Resolution) string {
 		return "a decision is taken back"
 	case s.action == Abort && proven && commits && answer.Code == kafka.ErrNone:
 		return "the abort of a commit is reported as done"
-	case s.action == Query && !s.inDoubt && s.listed && !s.earlier && s.outcome != txn.Unknown && move != Leave:
+	case s.action == Query && !s.inDoubt && s.listed && !s.earlier && s.outcome != txn.Unknown && move != LeaveOpen:
 		return "a healthy transaction is disturbed"
-	case s.action == Query && (s.outcome == txn.Unknown && move != Doubt || proven && decided && !s.listed && !ends):
+	case s.action == Query && (s.outcome == txn.Unknown && move != MarkInDoubt || proven && decided && !s.listed && !ends):
 		return "stays open unseen"
 	}
 	return ""
@@ -137,11 +137,11 @@ func TestInquiry_RefutesMutants(t *testing.T) {
 // TestInquiry_WhatNobodyRemembers: what a loss has reopened, and no coordinator remembers, may have been committed.
 func TestInquiry_WhatNobodyRemembers(t *testing.T) {
 	in := NewInquiry(Query, []Question{{InDoubt: true}}, 1)
-	if move := in.Resolution(0); move != Leave {
+	if move := in.Resolution(0); move != LeaveOpen {
 		t.Errorf("before the coordinator has answered: %v", move)
 	}
-	in.Hear(&wire.FindTransactionsResponse{Asked: []int32{0, 7, -1}, Results: make([]wire.FindTransactionsResponseResult, 1)})
-	if move := in.Resolution(0); move != Doubt {
+	in.AddResponse(&wire.FindTransactionsResponse{Asked: []int32{0, 7, -1}, Results: make([]wire.FindTransactionsResponseResult, 1)})
+	if move := in.Resolution(0); move != MarkInDoubt {
 		t.Errorf("move %v", move)
 	}
 }
@@ -155,17 +155,17 @@ func TestJudge_KeepsAStoredDecision(t *testing.T) {
 			want   Resolution
 		}{
 			"the number proves it":       {Query, 2, CommitHere},
-			"an abort of that one":       {Abort, 2, Leave},
-			"an abort of what may be it": {Abort, 0, Leave},
+			"an abort of that one":       {Abort, 2, LeaveOpen},
+			"an abort of what may be it": {Abort, 0, LeaveOpen},
 			"its commit":                 {Commit, 0, CommitHere},
 			"a later one":                {Abort, 3, AbortHere},
 			"the operator's word":        {Abort, AnotherNumber, AbortHere},
-			"nothing proves it":          {Query, 0, Doubt},
+			"nothing proves it":          {Query, 0, MarkInDoubt},
 		} {
 			q := Question{Number: c.number, InDoubt: true}
 			answer, _ := Evaluate(c.action, q, txn.Finding{Outcome: outcome, Decision: txn.Committed, Transaction: txn.Transaction{Number: 2}})
 			in := NewInquiry(c.action, []Question{q}, 1)
-			in.Hear(&wire.FindTransactionsResponse{Asked: []int32{0}, Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
+			in.AddResponse(&wire.FindTransactionsResponse{Asked: []int32{0}, Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
 			if got := in.Resolution(0); got != c.want {
 				t.Errorf("outcome %d, %s: move %d, want %d", outcome, name, got, c.want)
 			}

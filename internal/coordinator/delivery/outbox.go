@@ -17,7 +17,7 @@ const (
 	requestsMax = 4
 	// backoffMin and backoffMax bound the delay, in milliseconds, before a rejected marker is retried. The delay
 	// doubles with each rejection.
-	restMin, restMax = 5, 250
+	backoffMin, backoffMax = 5, 250
 )
 
 // Marker is a commit or abort marker that has to be written for one transaction in one partition.
@@ -73,8 +73,8 @@ type entry struct {
 	Marker
 	refusal kafka.ErrorCode // the error of the last attempt to send the marker
 	overdue bool
-	rest    kafka.Timestamp // the last retry delay, in milliseconds
-	until   kafka.Timestamp // when a marker that is backing off is sent again
+	backoff kafka.Timestamp // the last retry delay, in milliseconds
+	retryAt kafka.Timestamp // when a marker that is backing off is sent again
 }
 
 // Outbox holds the unfinished markers of all transaction coordinators on one broker. The memory limits of the
@@ -85,10 +85,10 @@ type Outbox struct {
 	// Every entry is in exactly one place: in due, backingOff or missing, or in an in-flight Request or
 	// Confirmation.
 	due        []*entry
-	resting    byTime
+	backingOff retryHeap
 	missing    []*entry // markers whose partitions are not in the local metadata
 	confirming bool
-	underWay   map[Route]int
+	inFlight   map[Route]int
 }
 
 // Add queues one marker per partition for a transaction whose decision is committed. Markers that are already
@@ -96,7 +96,7 @@ type Outbox struct {
 // completes transactions without waiting for those markers.
 func (o *Outbox) Add(shard kafka.PartitionIndex, m txn.Marker) {
 	if o.all == nil {
-		o.all, o.underWay = make(map[Marker]*entry), make(map[Route]int)
+		o.all, o.inFlight = make(map[Marker]*entry), make(map[Route]int)
 		o.loads = make(map[kafka.PartitionIndex]uint64)
 	}
 	o.loads[shard] = max(o.loads[shard], m.Load)
@@ -114,8 +114,8 @@ func (o *Outbox) Add(shard kafka.PartitionIndex, m txn.Marker) {
 // Take returns the requests to send now, with the markers for each broker batched together. `confirm` is nil unless
 // the partition of some marker is missing from the metadata.
 func (o *Outbox) Take(now kafka.Timestamp, view View) (requests []*Request, confirm *Confirmation) {
-	for len(o.resting) > 0 && o.resting[0].until <= now {
-		o.due = append(o.due, heap.Pop(&o.resting).(*entry))
+	for len(o.backingOff) > 0 && o.backingOff[0].retryAt <= now {
+		o.due = append(o.due, heap.Pop(&o.backingOff).(*entry))
 	}
 	due := o.due
 	o.due = nil
@@ -129,7 +129,7 @@ func (o *Outbox) Take(now kafka.Timestamp, view View) (requests []*Request, conf
 			e.refusal = kafka.ErrUnknownTopicID
 			o.missing = append(o.missing, e)
 		case leader.Broker == kafka.NoBroker:
-			o.refused(now, e, kafka.ErrLeaderNotAvailable)
+			o.retryLater(now, e, kafka.ErrLeaderNotAvailable)
 		default:
 			requests = o.pack(requests, e, leader)
 		}
@@ -158,13 +158,13 @@ func (o *Outbox) pack(requests []*Request, e *entry, leader Leader) []*Request {
 			r = other
 		}
 	}
-	if r == nil && o.underWay[route] >= requestsMax {
+	if r == nil && o.inFlight[route] >= requestsMax {
 		o.due = append(o.due, e)
 		return requests
 	}
 	if r == nil {
 		r = &Request{Route: route}
-		o.underWay[route]++
+		o.inFlight[route]++
 		requests = append(requests, r)
 	}
 	r.entries = append(r.entries, e)
@@ -178,8 +178,8 @@ func (o *Outbox) pack(requests []*Request, e *entry, leader Leader) []*Request {
 // Answered processes the response to the request r, and returns the markers that are now committed. `answer` is nil
 // if no response arrived. The other markers are queued for a retry.
 func (o *Outbox) Answered(now kafka.Timestamp, r *Request, answer *wire.WriteMarkersResponse) (done []Marker) {
-	if o.underWay[r.Route]--; o.underWay[r.Route] == 0 {
-		delete(o.underWay, r.Route)
+	if o.inFlight[r.Route]--; o.inFlight[r.Route] == 0 {
+		delete(o.inFlight, r.Route)
 	}
 	for i, e := range r.entries {
 		code := kafka.ErrBrokerNotAvailable
@@ -192,11 +192,11 @@ func (o *Outbox) Answered(now kafka.Timestamp, r *Request, answer *wire.WriteMar
 			done = append(done, e.Marker)
 		// The leader timed out waiting for the commit, so retry at once: the leader replies as soon as the marker
 		// is committed. If a retry timed out almost immediately, back off instead, to avoid a busy loop.
-		case code == kafka.ErrRequestTimedOut && (!e.overdue || now-r.sent >= restMin):
+		case code == kafka.ErrRequestTimedOut && (!e.overdue || now-r.sent >= backoffMin):
 			e.refusal, e.overdue = code, true
 			o.due = append(o.due, e)
 		default:
-			o.refused(now, e, code)
+			o.retryLater(now, e, code)
 		}
 	}
 	return done
@@ -208,7 +208,7 @@ func (o *Outbox) Confirmed(now kafka.Timestamp, c *Confirmation, current View) (
 	o.confirming = false
 	for _, e := range c.entries {
 		if current == nil {
-			o.refused(now, e, kafka.ErrUnknownTopicID)
+			o.retryLater(now, e, kafka.ErrUnknownTopicID)
 		} else if _, known := current.Leader(e.partitionID()); known {
 			o.due = append(o.due, e)
 		} else {
@@ -219,20 +219,20 @@ func (o *Outbox) Confirmed(now kafka.Timestamp, c *Confirmation, current View) (
 	return done
 }
 
-func (o *Outbox) refused(now kafka.Timestamp, e *entry, code kafka.ErrorCode) {
+func (o *Outbox) retryLater(now kafka.Timestamp, e *entry, code kafka.ErrorCode) {
 	e.refusal = code
-	e.rest = min(max(2*e.rest, restMin), restMax)
-	e.until = now + e.rest
-	heap.Push(&o.resting, e)
+	e.backoff = min(max(2*e.backoff, backoffMin), backoffMax)
+	e.retryAt = now + e.backoff
+	heap.Push(&o.backingOff, e)
 }
 
 // Next returns the time of the earliest marker retry, and false if no marker is backing off. A response or a new
 // marker can give Take work before then.
 func (o *Outbox) Next() (kafka.Timestamp, bool) {
-	if len(o.resting) == 0 {
+	if len(o.backingOff) == 0 {
 		return 0, false
 	}
-	return o.resting[0].until, true
+	return o.backingOff[0].retryAt, true
 }
 
 // Outstanding iterates, in no particular order, over all unfinished markers. Each marker comes with the error of
@@ -248,14 +248,14 @@ func (o *Outbox) Outstanding() iter.Seq2[Marker, kafka.ErrorCode] {
 }
 
 // retryHeap is a heap of the markers that are backing off, with the earliest retry first.
-type byTime []*entry
+type retryHeap []*entry
 
-func (h byTime) Len() int           { return len(h) }
-func (h byTime) Less(i, j int) bool { return h[i].until < h[j].until }
-func (h byTime) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *byTime) Push(e any)        { *h = append(*h, e.(*entry)) }
+func (h retryHeap) Len() int           { return len(h) }
+func (h retryHeap) Less(i, j int) bool { return h[i].retryAt < h[j].retryAt }
+func (h retryHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *retryHeap) Push(e any)        { *h = append(*h, e.(*entry)) }
 
-func (h *byTime) Pop() any {
+func (h *retryHeap) Pop() any {
 	last := len(*h) - 1
 	e := (*h)[last]
 	(*h)[last] = nil

@@ -8,7 +8,7 @@ import (
 
 // alarms is a min-heap of the share-partitions that have timed work, ordered by due time. An alarm may fire too
 // early, but never too late.
-type alarms []*term
+type alarms []*leaderState
 
 // alarm is the due time of a share-partition and its index in the alarms heap.
 type alarm struct {
@@ -25,7 +25,7 @@ func (a alarms) Swap(i, j int) {
 }
 
 func (a *alarms) Push(x any) {
-	t := x.(*term)
+	t := x.(*leaderState)
 	t.alarm.index = len(*a)
 	*a = append(*a, t)
 }
@@ -39,8 +39,8 @@ func (a *alarms) Pop() any {
 }
 
 // scheduleAlarm makes the share-partition's alarm fire no later than the time `at`.
-func (t *term) ringBy(at kafka.Timestamp) {
-	d := t.of.d
+func (t *leaderState) scheduleAlarm(at kafka.Timestamp) {
+	d := t.owner.d
 	switch {
 	case t.alarm.at == 0:
 		t.alarm.at = at
@@ -52,11 +52,11 @@ func (t *term) ringBy(at kafka.Timestamp) {
 		return
 	}
 	if t.alarm.index == 0 {
-		d.poke()
+		d.wakeRunLoop()
 	}
 }
 
-func (a *alarms) cancel(t *term) {
+func (a *alarms) cancel(t *leaderState) {
 	if t.alarm.at != 0 {
 		heap.Remove(a, t.alarm.index)
 	}
@@ -64,10 +64,10 @@ func (a *alarms) cancel(t *term) {
 
 // fireAlarms processes every share-partition whose alarm is due, and ends its expired acquisition locks and retry
 // backoffs.
-func (d *Dispatcher) ring(now kafka.Timestamp) {
+func (d *Dispatcher) fireAlarms(now kafka.Timestamp) {
 	for len(d.alarms) > 0 && d.alarms[0].alarm.at <= now {
-		t := heap.Pop(&d.alarms).(*term)
+		t := heap.Pop(&d.alarms).(*leaderState)
 		t.expire(now)
-		t.of.stir()
+		t.owner.notifyChanged()
 	}
 }

@@ -11,84 +11,84 @@ import (
 // initPointCache keeps the InitPoint of each share-partition whose leadership ended before its start offset was
 // chosen, so that the next leadership on this broker uses the same point. A controller that comes back, for
 // example, starts a new leader epoch.
-type arrivals struct {
-	of    map[partitionKey]*queue.Arrival
+type initPointCache struct {
+	byKey map[partitionKey]*queue.InitPoint
 	until kafka.Timestamp // until is the time at which all cached entries expire together.
 }
 
 // initPointLinger is how long a cached InitPoint is kept for the next leadership, in milliseconds.
-const arrivalsLinger = 60_000
+const initPointLinger = 60_000
 
-func (a *arrivals) keep(now kafka.Timestamp, key partitionKey, x *queue.Arrival) {
+func (a *initPointCache) keep(now kafka.Timestamp, key partitionKey, x *queue.InitPoint) {
 	if now > a.until {
-		a.of = map[partitionKey]*queue.Arrival{}
+		a.byKey = map[partitionKey]*queue.InitPoint{}
 	}
-	if len(a.of) < partitionsMax {
-		a.of[key], a.until = x, now+arrivalsLinger
+	if len(a.byKey) < partitionsMax {
+		a.byKey[key], a.until = x, now+initPointLinger
 	}
 }
 
 // take removes and returns the cached InitPoint of a share-partition. It returns nil if there is none.
-func (a *arrivals) take(now kafka.Timestamp, key partitionKey) *queue.Arrival {
+func (a *initPointCache) take(now kafka.Timestamp, key partitionKey) *queue.InitPoint {
 	if now > a.until {
-		a.of = nil
+		a.byKey = nil
 	}
-	x := a.of[key]
-	delete(a.of, key)
+	x := a.byKey[key]
+	delete(a.byKey, key)
 	return x
 }
 
 // recordInitPoint notes the current time and end offsets for a share-partition that has no state yet. From feature
 // level LevelPauses on, the point is stored at the coordinator before the start offset is chosen, so that a later
 // leader uses the same point.
-func (t *term) arrive() {
-	d := t.of.d
-	if t.arrival == nil {
+func (t *leaderState) recordInitPoint() {
+	d := t.owner.d
+	if t.initPoint == nil {
 		o := t.part.Offsets()
-		t.arrival = &queue.Arrival{Wall: d.o.Wall(), High: o.HighWatermark, Stable: o.LastStable}
+		t.initPoint = &queue.InitPoint{Wall: d.o.Wall(), High: o.HighWatermark, Stable: o.LastStable}
 		// A new leader does not know yet that its whole log is committed, so use the start offset of its leader
 		// epoch.
 		if o.HighWatermark < o.EpochStart {
-			t.arrival.High, t.arrival.Stable = o.EpochStart, o.EpochStart
+			t.initPoint.High, t.initPoint.Stable = o.EpochStart, o.EpochStart
 		}
 	}
 	if d.o.Image().FeatureLevel() < meta.LevelPauses {
-		t.beginQueue()
+		t.requestStartOffset()
 		return
 	}
-	t.lease.Arrive(*t.arrival)
+	t.lease.ProposeInitPoint(*t.initPoint)
 	t.store = retryState{}
 }
 
 // adoptInitPoint decodes the InitPoint that the coordinator has stored, and goes on to choose the start offset from
 // it.
-func (t *term) arrived(now kafka.Timestamp, stored []byte) {
-	a, err := queue.DecodeArrival(stored)
+func (t *leaderState) adoptInitPoint(now kafka.Timestamp, stored []byte) {
+	a, err := queue.DecodeInitPoint(stored)
 	if err != nil {
 		t.store.failed(now, kafka.ErrCorruptMessage, err.Error())
 		return
 	}
-	t.arrival = &a
-	t.beginQueue()
+	t.initPoint = &a
+	t.requestStartOffset()
 }
 
 // requestStartOffset schedules the lookup of the share-partition's first offset, once a controller has confirmed
 // the group's settings.
-func (t *term) beginQueue() {
-	d := t.of.d
+func (t *leaderState) requestStartOffset() {
+	d := t.owner.d
 	t.whenConfirmed(&t.store, func(kafka.Timestamp) {
-		d.outbox.proposals = append(d.outbox.proposals, t)
-		d.poke()
+		d.outbox.startOffsets = append(d.outbox.startOffsets, t)
+		d.wakeRunLoop()
 	})
 }
 
 // startOffsetTask returns a task that looks up the first offset of a new share-partition and proposes it to the
 // coordinator.
-func (t *term) proposal() *Task {
-	settings, named, arrived := *t.settings(), t.part.Config().Groups.Has(t.of.group.name), *t.arrival
+func (t *leaderState) startOffsetTask() *Task {
+	settings, named, arrived := *t.settings(), t.part.Config().Groups.Has(t.owner.group.name), *t.initPoint
 	return &Task{Prepare: func() wire.Request {
-		start, err := t.beginning(&settings, named, arrived)
-		t.afterReading(func(now kafka.Timestamp) {
+		start, err := t.findStartOffset(&settings, named, arrived)
+		t.finishDiskTask(func(now kafka.Timestamp) {
 			if err != nil {
 				t.store.failed(now, kafka.ErrOffsetNotAvailable, "its first offset cannot be looked up: "+err.Error())
 				return
@@ -103,7 +103,7 @@ func (t *term) proposal() *Task {
 // findStartOffset returns the first offset of a new share-partition according to share.auto.offset.reset, but no
 // later than the end offset in `arrived`. A group listed in retention.groups (`named`) starts at the log start
 // offset, because "latest" would let retention delete records that the group has not read.
-func (t *term) beginning(s *config.ShareGroup, named bool, arrived queue.Arrival) (kafka.Offset, error) {
+func (t *leaderState) findStartOffset(s *config.ShareGroup, named bool, arrived queue.InitPoint) (kafka.Offset, error) {
 	times := []kafka.Timestamp{kafka.TimestampLatest}
 	switch {
 	case named || s.Reset.Earliest:

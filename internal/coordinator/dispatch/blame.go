@@ -10,56 +10,56 @@ import (
 
 // isBrokerAtFault reports whether consumers were unable to acknowledge because of this broker: it is stopping, it
 // cannot store the share-partition's state, or its leadership is suspended.
-func (t *term) isExcused(now kafka.Timestamp) bool {
-	return t.of.d.stopping || t.store.isFailing(now) || t.isSuspended()
+func (t *leaderState) isBrokerAtFault(now kafka.Timestamp) bool {
+	return t.owner.d.stopping || t.store.isFailing(now) || t.isSuspended()
 }
 
 // failureKind classifies the failed delivery of records whose locks end without an acknowledgement from the session
 // s.
-func (t *term) blame(s *session, now kafka.Timestamp) queue.Blame {
+func (t *leaderState) failureKind(s *session, now kafka.Timestamp) queue.FailureKind {
 	switch {
-	case t.isExcused(now):
-		return queue.Forgiven
-	case s.solo.proves(t, now), t.of.d.o.Faults.Plants(t.of.d.o.Faults.AnyCrashCounts):
-		return queue.Sole
+	case t.isBrokerAtFault(now):
+		return queue.BrokerFault
+	case s.reservation.proves(t, now), t.owner.d.o.Faults.Plants(t.owner.d.o.Faults.AnyCrashCounts):
+		return queue.SilentSole
 	}
-	return queue.Shared
+	return queue.SilentShared
 }
 
 // expire ends the share-partition's expired acquisition locks and retry backoffs, and lowers the record limit of
 // the sessions that let locks expire.
-func (t *term) expire(now kafka.Timestamp) {
-	q := t.lease.Queue()
+func (t *leaderState) expire(now kafka.Timestamp) {
+	q := t.lease.State()
 	if q == nil {
 		return
 	}
 	lapsed := map[*session]int{}
-	q.Expire(now, t.limits(), func(h queue.Holder, r queue.Range) queue.Blame {
-		s := t.of.sessionOf(h)
-		blame := t.blame(s, now)
-		s.debt.add(t.of.id, r)
-		if blame != queue.Forgiven {
+	q.Expire(now, t.limits(), func(h queue.Holder, r queue.Range) queue.FailureKind {
+		s := t.owner.sessionOf(h)
+		blame := t.failureKind(s, now)
+		s.overdue.add(t.owner.id, r)
+		if blame != queue.BrokerFault {
 			lapsed[s] += r.Len()
 		}
 		return blame
 	})
 	for s, records := range lapsed {
 		held, _ := s.holding()
-		s.pace.lapsed(records + held)
-		t.warnOfLapse(records, now)
+		s.pace.onLocksExpired(records + held)
+		t.warnOfExpiredLocks(records, now)
 	}
 }
 
 // expiryWarnInterval is the minimum time between two log lines about the expired locks of one group, in
 // milliseconds.
-const lapsesQuiet = 60_000
+const expiryWarnInterval = 60_000
 
-func (t *term) warnOfLapse(records int, now kafka.Timestamp) {
-	g := t.of.group
+func (t *leaderState) warnOfExpiredLocks(records int, now kafka.Timestamp) {
+	g := t.owner.group
 	if now < g.warnAfter {
 		return
 	}
-	g.warnAfter = now + lapsesQuiet
+	g.warnAfter = now + expiryWarnInterval
 	remedy := "ask for fewer records"
 	if t.settings().Renew {
 		remedy = "renew their locks or " + remedy
@@ -88,29 +88,29 @@ type recordID struct {
 // overdueAcks tracks the records whose locks expired without an acknowledgement from a consumer. The consumer may
 // still be processing these records, or hang on one of them. Any acknowledgement shows that the consumer is making
 // progress, and resets this value.
-type debt struct {
+type overdueAcks struct {
 	until kafka.Timestamp // until is the time up to which the records count as overdue, or 0 if there are none.
 	only  recordID        // only is the overdue record if there is exactly one, and zero if there are several.
 }
 
-func (d *debt) add(id kafka.TopicIDPartition, r queue.Range) {
+func (d *overdueAcks) add(id kafka.TopicIDPartition, r queue.Range) {
 	only := recordID{id, r.First}
 	if r.Len() > 1 || d.until != 0 && d.only != only {
 		only = recordID{}
 	}
-	*d = debt{until: math.MaxInt64, only: only}
+	*d = overdueAcks{until: math.MaxInt64, only: only}
 }
 
 // addUnknown notes that the holder h had locks when this broker's leadership ended. The acknowledgements may go to
 // another broker, so these records count as overdue for only one lock duration.
-func (d *debt) addUnknown(q *queue.Queue, h queue.Holder, l queue.Limits, now kafka.Timestamp) {
+func (d *overdueAcks) addUnknown(q *queue.State, h queue.Holder, l queue.Limits, now kafka.Timestamp) {
 	if records, _ := q.Holding(h, l); records > 0 {
-		*d = debt{until: max(d.until, now+l.Lock)}
+		*d = overdueAcks{until: max(d.until, now+l.Lock)}
 	}
 }
 
 // hasOtherThan reports whether the consumer has an overdue acknowledgement for any record other than j. With a zero
 // j, every overdue record counts.
-func (d *debt) hasBeside(j recordID, now kafka.Timestamp) bool {
+func (d *overdueAcks) hasOtherThan(j recordID, now kafka.Timestamp) bool {
 	return now < d.until && (d.only != j || j == recordID{})
 }

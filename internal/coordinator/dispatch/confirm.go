@@ -27,10 +27,10 @@ type Faults struct {
 // settings are current. Such a step starts a share-partition after existing records, drops records, or omits their
 // content from dead letters. The wait is needed because a settings change is acknowledged before every broker has
 // received it.
-type decision struct {
-	term  *term
-	retry *retryState // retry stays busy while the decision waits, and records why a confirmation failed.
-	make  func(now kafka.Timestamp)
+type pendingDecision struct {
+	leader *leaderState
+	retry  *retryState // retry stays busy while the decision waits, and records why a confirmation failed.
+	apply  func(now kafka.Timestamp)
 }
 
 // codeUnconfirmed is the error code in a retryState whose decision waits because no controller has confirmed the
@@ -38,7 +38,7 @@ type decision struct {
 const codeUnconfirmed = kafka.ErrNotController
 
 // confirmRetryDelay is the delay before a failed confirmation of the settings is retried.
-const confirmPause = 200 * time.Millisecond
+const confirmRetryDelay = 200 * time.Millisecond
 
 func (d *Dispatcher) confirms() bool {
 	return d.o.Confirm != nil && !d.o.Faults.Plants(d.o.Faults.Unconfirmed)
@@ -46,14 +46,14 @@ func (d *Dispatcher) confirms() bool {
 
 // whenConfirmed calls `decide` with Dispatcher.mu held, once every setting that was committed before this call is
 // in effect on this broker.
-func (t *term) whenConfirmed(c *retryState, decide func(now kafka.Timestamp)) {
-	d := t.of.d
+func (t *leaderState) whenConfirmed(c *retryState, decide func(now kafka.Timestamp)) {
+	d := t.owner.d
 	if !d.confirms() {
 		decide(d.now())
 		return
 	}
-	d.decisions = append(d.decisions, decision{t, c, decide})
-	clock.Signal(d.undecided)
+	d.decisions = append(d.decisions, pendingDecision{t, c, decide})
+	clock.Signal(d.decisionAdded)
 }
 
 // runConfirmations has a controller confirm that this broker's settings are current, one request at a time. Each
@@ -62,48 +62,48 @@ func (d *Dispatcher) runConfirmations(ctx context.Context) {
 	for ctx.Err() == nil {
 		decisions := d.takeDecisions()
 		if len(decisions) == 0 {
-			clock.Wait(ctx, d.o.Clock, idleWake, d.undecided)
+			clock.Wait(ctx, d.o.Clock, idleWake, d.decisionAdded)
 			continue
 		}
 		asked := d.now()
 		if err := d.o.Confirm(ctx); err != nil {
 			d.postpone(decisions, err)
-			clock.Wait(ctx, d.o.Clock, confirmPause, nil)
+			clock.Wait(ctx, d.o.Clock, confirmRetryDelay, nil)
 			continue
 		}
 		d.decide(decisions, asked)
 	}
 }
 
-func (d *Dispatcher) takeDecisions() []decision {
+func (d *Dispatcher) takeDecisions() []pendingDecision {
 	d.mu.Lock()
 	defer d.unlock()
 	decisions := d.decisions
 	d.decisions = nil
-	return slices.DeleteFunc(decisions, func(x decision) bool { return !x.term.isCurrent() })
+	return slices.DeleteFunc(decisions, func(x pendingDecision) bool { return !x.leader.isCurrent() })
 }
 
-func (d *Dispatcher) decide(decisions []decision, asked kafka.Timestamp) {
+func (d *Dispatcher) decide(decisions []pendingDecision, asked kafka.Timestamp) {
 	d.mu.Lock()
 	defer d.unlock()
-	d.confirmed = asked
+	d.confirmedAt = asked
 	for _, x := range decisions {
-		if x.term.isCurrent() {
-			x.make(d.now())
-			x.term.of.stir()
+		if x.leader.isCurrent() {
+			x.apply(d.now())
+			x.leader.owner.notifyChanged()
 		}
 	}
 }
 
-func (d *Dispatcher) postpone(decisions []decision, err error) {
+func (d *Dispatcher) postpone(decisions []pendingDecision, err error) {
 	d.mu.Lock()
 	defer d.unlock()
 	d.decisions = append(d.decisions, decisions...)
 	for _, x := range decisions {
-		if x.term.isCurrent() {
+		if x.leader.isCurrent() {
 			x.retry.failed(d.now(), codeUnconfirmed, "the group's settings cannot be confirmed: "+err.Error())
 			x.retry.busy = true
-			x.term.of.settle()
+			x.leader.owner.advance()
 		}
 	}
 }

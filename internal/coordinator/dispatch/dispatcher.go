@@ -43,39 +43,39 @@ type Options struct {
 
 // Dispatcher serves the share groups that read the partitions of one broker. It is safe for concurrent use.
 type Dispatcher struct {
-	o         Options
-	began     time.Time
-	clock     int64 // clockID is a random, nonzero id of the monotonic clock that counts from `began`.
-	kick      chan struct{}
-	undecided chan struct{} // decisionAdded is signalled when a decision starts to wait for confirmed settings.
+	o             Options
+	began         time.Time
+	clockID       int64 // clockID is a random, nonzero id of the monotonic clock that counts from `began`.
+	kick          chan struct{}
+	decisionAdded chan struct{} // decisionAdded is signalled when a decision starts to wait for confirmed settings.
 
 	mu          sync.Mutex
 	sessions    map[sessionKey]*session
 	groups      map[string]*group
 	partitions  map[partitionKey]*sharePartition
-	holders     queue.Holder // lastHolder is the lock holder id that was given to the newest session.
+	lastHolder  queue.Holder // lastHolder is the lock holder id that was given to the newest session.
 	memberships int          // memberships is the total number of partitions in all sessions.
-	held        int          // heldBytes is the size of the records in responses that have not been sent yet.
+	heldBytes   int          // heldBytes is the size of the records in responses that have not been sent yet.
 	stopping    bool
 	alarms      alarms
 	outbox      outbox
-	decisions   []decision // decisions wait for the next confirmation of the group settings.
+	decisions   []pendingDecision // decisions wait for the next confirmation of the group settings.
 	// confirmedAt is when the last successful confirmation of the settings was requested, or 0 if there was none.
-	confirmed kafka.Timestamp
-	arrivals  arrivals
-	leavers   leavers
-	solos     []*solo
-	reserved  map[sessionKey][]reservation // reserved holds the reservations of consumers that other brokers have requested.
+	confirmedAt    kafka.Timestamp
+	initPoints     initPointCache
+	recentlyClosed closedSessions
+	reservations   []*localReservation
+	reserved       map[sessionKey][]remoteReservation // reserved holds the reservations of consumers that other brokers have requested.
 	// releaseTasks are the requests that end this broker's reservations of consumers on the other brokers.
-	farewells []*Task
-	wakes     []func() // wakes are callbacks that unlock calls after it has released mu.
+	releaseTasks []*Task
+	wakes        []func() // wakes are callbacks that unlock calls after it has released mu.
 }
 
 // New returns a Dispatcher without sessions.
 func New(o Options) *Dispatcher {
-	return &Dispatcher{o: o, began: o.Clock.Now(), kick: make(chan struct{}, 1), undecided: make(chan struct{}, 1),
+	return &Dispatcher{o: o, began: o.Clock.Now(), kick: make(chan struct{}, 1), decisionAdded: make(chan struct{}, 1),
 		sessions: map[sessionKey]*session{}, groups: map[string]*group{}, partitions: map[partitionKey]*sharePartition{},
-		outbox: outbox{underWay: map[route]int{}}, reserved: map[sessionKey][]reservation{}, clock: int64(o.Rand.Uint64()>>1) | 1}
+		outbox: outbox{inFlight: map[route]int{}}, reserved: map[sessionKey][]remoteReservation{}, clockID: int64(o.Rand.Uint64()>>1) | 1}
 }
 
 // Stopping notifies the Dispatcher that this broker is about to close its connections. Locks that end from then on
@@ -102,18 +102,18 @@ func (d *Dispatcher) unlock() {
 	}
 }
 
-func (d *Dispatcher) poke() { clock.Signal(d.kick) }
+func (d *Dispatcher) wakeRunLoop() { clock.Signal(d.kick) }
 
 // now returns the time on the Dispatcher's monotonic clock, in milliseconds. The result is never 0.
 func (d *Dispatcher) now() kafka.Timestamp { return 1 + millis(d.o.Clock.Since(d.began)) }
 
 // clockReading returns the current time for storing or restoring a share-partition state. Below feature level
 // LevelPauses the clock id is 0, because the cluster may contain a broker that cannot read stored retry backoffs.
-func (d *Dispatcher) moment() queue.Moment {
+func (d *Dispatcher) clockReading() queue.ClockReading {
 	if d.o.Image().FeatureLevel() < meta.LevelPauses {
-		return queue.Moment{Now: d.now()}
+		return queue.ClockReading{Now: d.now()}
 	}
-	return queue.Moment{Clock: d.clock, Now: d.now()}
+	return queue.ClockReading{Clock: d.clockID, Now: d.now()}
 }
 
 func millis(d time.Duration) kafka.Timestamp { return kafka.Timestamp(d.Milliseconds()) }
@@ -126,21 +126,21 @@ type group struct {
 
 	warnAfter kafka.Timestamp // warnAfter is the earliest time for the next warning about expired locks.
 
-	inForce config.ShareGroup
-	limits  queue.Limits // limits is derived from settings.
-	image   kafka.Offset // imageOffset is the offset of the metadata image from which settings was computed.
-	broker  *config.Broker
+	settings    config.ShareGroup
+	limits      queue.Limits // limits is derived from settings.
+	imageOffset kafka.Offset // imageOffset is the offset of the metadata image from which settings was computed.
+	broker      *config.Broker
 }
 
 func (d *Dispatcher) settingsOf(g *group) *config.ShareGroup {
-	if image, b := d.o.Image(), d.o.Settings(); image.Offset() != g.image || b != g.broker {
-		g.inForce, g.image, g.broker = b.ShareGroupInForce(image.Config(meta.GroupResource(g.name))), image.Offset(), b
-		g.limits = limitsOf(&g.inForce)
+	if image, b := d.o.Image(), d.o.Settings(); image.Offset() != g.imageOffset || b != g.broker {
+		g.settings, g.imageOffset, g.broker = b.ShareGroupInForce(image.Config(meta.GroupResource(g.name))), image.Offset(), b
+		g.limits = limitsOf(&g.settings)
 	}
-	return &g.inForce
+	return &g.settings
 }
 
 func limitsOf(s *config.ShareGroup) queue.Limits {
 	return queue.Limits{Deliveries: s.DeliveryLimit, InFlight: s.InFlightLimit, Lock: millis(s.LockDuration),
-		Backoff: queue.Backoff{First: millis(s.Backoff), Most: millis(s.BackoffMax)}}
+		Backoff: queue.Backoff{First: millis(s.Backoff), Max: millis(s.BackoffMax)}}
 }

@@ -18,18 +18,18 @@ type Request struct {
 	Principal     kafka.Principal
 	Connection    *Connection
 	Epoch         int32
-	Partitions    []Named // Partitions lists each partition at most once.
-	Renews        bool    // Renews is true if the request's acknowledgements may renew locks.
-	Fetch         *Fetch  // Fetch is nil if the request only acknowledges records.
+	Partitions    []RequestPartition // Partitions lists each partition at most once.
+	Renews        bool               // Renews is true if the request's acknowledgements may renew locks.
+	Fetch         *Fetch             // Fetch is nil if the request only acknowledges records.
 	// CheckAccess returns an error code if the partition does not exist or the client may not read it. It is called
 	// with Dispatcher.mu held.
-	Refusal func(kafka.TopicIDPartition) kafka.ErrorCode
+	CheckAccess func(kafka.TopicIDPartition) kafka.ErrorCode
 	// Wake notifies the caller that it should call Exchange.Poll again. Wake must not block.
 	Wake func()
 }
 
 // RequestPartition is a partition in a request, with the acknowledgements for that partition.
-type Named struct {
+type RequestPartition struct {
 	kafka.TopicIDPartition
 	Acks []queue.Ack
 }
@@ -52,10 +52,10 @@ type Outcome struct {
 	Deliveries    []queue.Delivery
 
 	x        *Exchange
-	pledge   queue.Pledge
-	pending  bool  // pending is true while the acknowledgements wait to be committed.
-	term     *term // leader is the leadership under which Deliveries were acquired.
-	from, to int   // from and to delimit this partition's batches in the Exchange's buffer.
+	ack      queue.PendingAck
+	pending  bool         // pending is true while the acknowledgements wait to be committed.
+	leader   *leaderState // leader is the leadership under which Deliveries were acquired.
+	from, to int          // from and to delimit this partition's batches in the Exchange's buffer.
 }
 
 func (o *Outcome) confirm(code kafka.ErrorCode, why string) {
@@ -63,7 +63,7 @@ func (o *Outcome) confirm(code kafka.ErrorCode, why string) {
 		return
 	}
 	o.AckCode, o.AckWhy, o.pending = code, why, false
-	if o.x.pledges--; o.x.pledges == 0 {
+	if o.x.pendingAcks--; o.x.pendingAcks == 0 {
 		o.x.wake()
 	}
 }
@@ -72,20 +72,20 @@ func (o *Outcome) confirm(code kafka.ErrorCode, why string) {
 // returns true, and then End and Release. To cancel the request, it calls Abandon instead. Only one goroutine at a
 // time may call these methods.
 type Exchange struct {
-	d        *Dispatcher
-	r        Request
-	session  *session
-	began    time.Time
-	lock     time.Duration
-	outcomes []*Outcome
-	byID     map[kafka.TopicIDPartition]*Outcome
-	pledges  int // pendingAcks counts the partitions whose acknowledgements wait to be committed.
+	d           *Dispatcher
+	r           Request
+	session     *session
+	began       time.Time
+	lock        time.Duration
+	outcomes    []*Outcome
+	byID        map[kafka.TopicIDPartition]*Outcome
+	pendingAcks int // pendingAcks counts the partitions whose acknowledgements wait to be committed.
 
-	phase    fetchPhase
-	calledBy []*sharePartition
-	records  int
-	buffer   *[]byte // buffer holds the batches of the acquired records.
-	held     int     // heldBytes is how many bytes of buffer are counted in Dispatcher.heldBytes.
+	phase     fetchPhase
+	wokenBy   []*sharePartition
+	records   int
+	buffer    *[]byte // buffer holds the batches of the acquired records.
+	heldBytes int     // heldBytes is how many bytes of buffer are counted in Dispatcher.heldBytes.
 }
 
 // fetchPhase says whether a request is still trying to acquire records.
@@ -162,8 +162,8 @@ func (x *Exchange) acknowledge(o *Outcome, acks []queue.Ack) int {
 	if len(acks) == 0 {
 		return 0
 	}
-	x.session.debt = debt{}
-	if o.AckCode = x.r.Refusal(o.TopicIDPartition); o.AckCode != kafka.ErrNone {
+	x.session.overdue = overdueAcks{}
+	if o.AckCode = x.r.CheckAccess(o.TopicIDPartition); o.AckCode != kafka.ErrNone {
 		return 0
 	}
 	highest := queue.Reject
@@ -174,7 +174,7 @@ func (x *Exchange) acknowledge(o *Outcome, acks []queue.Ack) int {
 		o.AckCode = kafka.ErrInvalidRequest
 		return 0
 	}
-	t := x.termFor(o, acks)
+	t := x.leaderFor(o, acks)
 	if t == nil {
 		return 0
 	}
@@ -182,15 +182,15 @@ func (x *Exchange) acknowledge(o *Outcome, acks []queue.Ack) int {
 	// A closing client releases records that it prefetched and never passed to the application. Such a release is
 	// treated like a lock that ends without an acknowledgement.
 	if x.r.Epoch == EpochClose {
-		released = max(queue.Shared, t.blame(x.session, now))
+		released = max(queue.SilentShared, t.failureKind(x.session, now))
 	}
-	if o.pledge, o.pending = t.lease.Acknowledge(x.session.holder, acks, t.limits(), now, released); !o.pending {
+	if o.ack, o.pending = t.lease.Acknowledge(x.session.holder, acks, t.limits(), now, released); !o.pending {
 		o.AckCode, o.AckWhy = kafka.ErrInvalidRecordState, notHeld
 		return 0
 	}
-	x.pledges++
-	t.pledges = append(t.pledges, o)
-	t.of.stir()
+	x.pendingAcks++
+	t.pendingAcks = append(t.pendingAcks, o)
+	t.owner.notifyChanged()
 	return queue.CountProcessed(acks)
 }
 
@@ -198,14 +198,14 @@ const notHeld = "the member does not hold all of these records: a lock has expir
 
 // leaderFor returns the leader state to which the acknowledgements apply. If they cannot be accepted, it sets the
 // error code in o and returns nil.
-func (x *Exchange) termFor(o *Outcome, acks []queue.Ack) *term {
-	renews := func(a queue.Ack) bool { return slices.Contains(a.Verdicts, queue.Renew) }
+func (x *Exchange) leaderFor(o *Outcome, acks []queue.Ack) *leaderState {
+	renews := func(a queue.Ack) bool { return slices.Contains(a.Types, queue.Renew) }
 	switch p := x.d.partitions[partitionKey{x.r.Group, o.TopicIDPartition}]; {
-	case p != nil && p.term != nil && !p.term.settings().Renew && slices.ContainsFunc(acks, renews):
+	case p != nil && p.leader != nil && !p.leader.settings().Renew && slices.ContainsFunc(acks, renews):
 		o.AckCode, o.AckWhy = kafka.ErrInvalidRecordState, "the group does not allow renewing locks: see share.renew.acknowledge.enable"
-	case p != nil && p.term != nil:
-		return p.term
-	case x.d.led(o.TopicIDPartition) == nil:
+	case p != nil && p.leader != nil:
+		return p.leader
+	case x.d.ledPartition(o.TopicIDPartition) == nil:
 		o.AckCode = kafka.ErrNotLeaderOrFollower
 	default:
 		o.AckCode, o.AckWhy = kafka.ErrInvalidRecordState, notHeld
@@ -227,7 +227,7 @@ func (x *Exchange) Poll(noWait bool) bool {
 	if x.phase != fetchDone && (noWait || waited >= x.r.Fetch.Wait) {
 		x.stopFetching()
 	}
-	return x.phase == fetchDone && (x.pledges == 0 || waited >= ackWait)
+	return x.phase == fetchDone && (x.pendingAcks == 0 || waited >= ackWait)
 }
 
 // Deadline returns the latest time at which Poll must be called again.
@@ -245,11 +245,11 @@ func (x *Exchange) Deadline() time.Time {
 func (x *Exchange) IsIdle() bool {
 	x.d.mu.Lock()
 	defer x.d.unlock()
-	return x.pledges == 0
+	return x.pendingAcks == 0
 }
 
 // Bytes returns the size of the batches that the request has acquired.
-func (x *Exchange) Bytes() int { return x.held }
+func (x *Exchange) Bytes() int { return x.heldBytes }
 
 // LockDuration returns the group's acquisition lock duration.
 func (x *Exchange) LockDuration() time.Duration { return x.lock }
@@ -266,32 +266,32 @@ func (x *Exchange) End(muted time.Duration) []*Outcome {
 		s.extend(millis(muted))
 	}
 	for _, o := range x.outcomes {
-		if o.term == nil {
+		if o.leader == nil {
 			continue
 		}
-		if s.conn == nil || !o.term.isCurrent() {
+		if s.conn == nil || !o.leader.isCurrent() {
 			o.Deliveries = nil
 			continue
 		}
-		o.Records, s.pace.handedAt = (*x.buffer)[o.from:o.to], now
-		o.term.lease.Queue().Hand(s.holder, o.Deliveries, now+millis(x.lock+muted))
-		o.term.ringBy(now + millis(x.lock+muted))
+		o.Records, s.pace.deliveredAt = (*x.buffer)[o.from:o.to], now
+		o.leader.lease.State().StartLocks(s.holder, o.Deliveries, now+millis(x.lock+muted))
+		o.leader.scheduleAlarm(now + millis(x.lock+muted))
 	}
 	return x.outcomes
 }
 
 func (s *session) extend(by kafka.Timestamp) {
 	for _, x := range s.partitions {
-		if t := x.p.term; x.holds && t != nil && t.lease.Queue() != nil {
-			t.lease.Queue().Extend(s.holder, by)
+		if t := x.p.leader; x.holds && t != nil && t.lease.State() != nil {
+			t.lease.State().Extend(s.holder, by)
 		}
 	}
 }
 
 func (x *Exchange) finish() {
 	x.stopFetching()
-	x.d.held -= x.held
-	x.held = 0
+	x.d.heldBytes -= x.heldBytes
+	x.heldBytes = 0
 	for _, o := range x.outcomes {
 		o.confirm(kafka.ErrRequestTimedOut, "the acknowledgements are not committed yet; each of them may still take effect")
 	}
@@ -305,9 +305,9 @@ func (x *Exchange) Abandon() {
 	defer x.d.unlock()
 	x.finish()
 	for _, o := range x.outcomes {
-		if o.term != nil && o.term.isCurrent() {
-			o.term.lease.Queue().Withdraw(x.session.holder, o.Deliveries)
-			o.term.of.stir()
+		if o.leader != nil && o.leader.isCurrent() {
+			o.leader.lease.State().Withdraw(x.session.holder, o.Deliveries)
+			o.leader.owner.notifyChanged()
 		}
 	}
 }

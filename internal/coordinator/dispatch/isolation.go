@@ -14,15 +14,15 @@ const SettingsLease = 2 * time.Second
 
 // readsUncommitted reports whether records of open and aborted transactions may be delivered now. The group must be
 // read_uncommitted, and the settings must have been confirmed within SettingsLease.
-func (t *term) readsUncommitted() bool {
-	d := t.of.d
-	isLeased := d.confirmed != 0 && d.now() < d.confirmed+millis(SettingsLease)
+func (t *leaderState) readsUncommitted() bool {
+	d := t.owner.d
+	isLeased := d.confirmedAt != 0 && d.now() < d.confirmedAt+millis(SettingsLease)
 	return !t.settings().ReadCommitted && (isLeased || !d.confirms())
 }
 
 // readLimit returns the offset up to which the group may read: the last stable offset for read_committed, and
 // otherwise the high watermark.
-func (t *term) visible() kafka.Offset {
+func (t *leaderState) readLimit() kafka.Offset {
 	if t.settings().ReadCommitted {
 		return t.stable
 	}
@@ -32,8 +32,8 @@ func (t *term) visible() kafka.Offset {
 // nextEligible returns the first range of records that a fetch in the given mode could acquire. If the range starts
 // at or after the last stable offset and the settings lease has expired, nextEligible requests a new lease and
 // returns an empty range.
-func (t *term) wanted(diet queue.Diet) queue.Range {
-	wanted := t.lease.Queue().Wanted(diet, t.limits(), t.visible())
+func (t *leaderState) nextEligible(mode queue.FetchMode) queue.Range {
+	wanted := t.lease.State().NextEligible(mode, t.limits(), t.readLimit())
 	if wanted.Len() > 0 && wanted.First >= t.stable && !t.readsUncommitted() {
 		t.confirmIsolation()
 		return queue.Range{}
@@ -44,7 +44,7 @@ func (t *term) wanted(diet queue.Diet) queue.Range {
 // stopBeforeAborted shortens the result of a read_committed read so that it ends before the first aborted batch,
 // and requests a new settings lease. It does so only for read_uncommitted groups, which must not skip aborted
 // records merely because the lease has expired.
-func (t *term) stopBeforeAborted(got *batches) {
+func (t *leaderState) stopBeforeAborted(got *batches) {
 	if got.firstAborted == kafka.NoOffset || t.settings().ReadCommitted {
 		return
 	}
@@ -52,7 +52,7 @@ func (t *term) stopBeforeAborted(got *batches) {
 	t.confirmIsolation()
 }
 
-func (t *term) confirmIsolation() {
+func (t *leaderState) confirmIsolation() {
 	if !t.isolation.busy {
 		t.isolation.busy = true
 		t.whenConfirmed(&t.isolation, func(kafka.Timestamp) { t.isolation = retryState{} })

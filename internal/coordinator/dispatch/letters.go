@@ -17,74 +17,74 @@ import (
 
 // processArchiving schedules the writing of dead letters for the records in the Archiving state. If the group has
 // no dead letter topic, the records are dropped once a controller has confirmed the group's settings.
-func (t *term) processArchiving(now kafka.Timestamp) {
-	switch doomed := t.lease.Queue().Archiving(); {
+func (t *leaderState) processArchiving(now kafka.Timestamp) {
+	switch doomed := t.lease.State().Archiving(); {
 	case t.deadLetters.busy: // Dead letters are being processed and may still be committed.
 	case len(doomed) == 0:
-		t.deadLetters, t.posting, t.bodiless = retryState{}, nil, nil
-	case t.settings().DeadLetterTopic != "" && (t.settings().CopyRecord || len(t.bodiless) > 0 || t.posting != nil):
-		t.begin(&t.deadLetters, &t.of.d.outbox.deadLetters, now)
+		t.deadLetters, t.uncommitted, t.mayOmitContent = retryState{}, nil, nil
+	case t.settings().DeadLetterTopic != "" && (t.settings().CopyRecord || len(t.mayOmitContent) > 0 || t.uncommitted != nil):
+		t.enqueue(&t.deadLetters, &t.owner.d.outbox.deadLetters, now)
 	default:
-		t.deadLetters, t.posting = retryState{busy: true}, nil
-		t.whenConfirmed(&t.deadLetters, func(now kafka.Timestamp) { t.decideOn(now, doomed) })
+		t.deadLetters, t.uncommitted = retryState{busy: true}, nil
+		t.whenConfirmed(&t.deadLetters, func(now kafka.Timestamp) { t.decideArchiving(now, doomed) })
 	}
-	if g := t.givenUp; g != nil && now < g.due && len(g.ranges) < givenUpMax {
-		t.ringBy(g.due)
+	if g := t.dropped; g != nil && now < g.due && len(g.ranges) < droppedRangesMax {
+		t.scheduleAlarm(g.due)
 		return
 	}
-	t.logGivenUp()
+	t.logDropped()
 }
 
 // decideArchiving handles records in the Archiving state after the group's settings were confirmed. With a dead
 // letter topic, it allows their dead letters to be written without the records' content. Without such a topic it
 // drops the records, except those for which the delivery limit has been raised.
-func (t *term) decideOn(now kafka.Timestamp, archiving []queue.ArchivingRange) {
+func (t *leaderState) decideArchiving(now kafka.Timestamp, archiving []queue.ArchivingRange) {
 	t.deadLetters = retryState{}
 	if t.settings().DeadLetterTopic != "" {
-		t.bodiless = archiving
+		t.mayOmitContent = archiving
 		return
 	}
 	for _, x := range archiving {
 		if t.limits().AllowsRetry(x) {
 			continue
 		}
-		if t.givenUp == nil {
-			t.givenUp = &givenUp{due: now + 1000}
+		if t.dropped == nil {
+			t.dropped = &droppedRanges{due: now + 1000}
 		}
-		t.lease.Queue().FinishArchiving(x.Range, queue.GivenUp)
-		t.givenUp.ranges = append(t.givenUp.ranges, x.Range)
+		t.lease.State().FinishArchiving(x.Range, queue.Dropped)
+		t.dropped.ranges = append(t.dropped.ranges, x.Range)
 	}
 }
 
 // droppedRanges collects the offsets of dropped records that have not been logged yet. One line is logged per
 // second, or earlier when droppedRangesMax ranges have accumulated.
-type givenUp struct {
+type droppedRanges struct {
 	ranges []queue.Range
 	due    kafka.Timestamp
 }
 
-const givenUpMax = 1000
+const droppedRangesMax = 1000
 
-func (t *term) logGivenUp() {
-	if t.givenUp == nil {
+func (t *leaderState) logDropped() {
+	if t.dropped == nil {
 		return
 	}
 	var offsets []string
-	for _, r := range t.givenUp.ranges {
+	for _, r := range t.dropped.ranges {
 		text := strconv.FormatInt(int64(r.First), 10)
 		if r.Len() > 1 {
 			text += "-" + strconv.FormatInt(int64(r.End-1), 10)
 		}
 		offsets = append(offsets, text)
 	}
-	t.givenUp = nil
+	t.dropped = nil
 	t.warn("a share group has given records up; set its "+config.DeadLetterTopicKey+" to keep such records",
 		"offsets", strings.Join(offsets, ","))
 }
 
 // deadLetterBatch is one batch of dead letters, with the request that writes it and the source records that it
 // covers.
-type posting struct {
+type deadLetterBatch struct {
 	topic   string
 	to      kafka.BrokerID
 	request wire.WriteLettersRequest
@@ -98,40 +98,40 @@ type posting struct {
 
 // deadLetterTask returns a task that writes the next batch of dead letters, or that checks whether the previous
 // batch is committed. It returns nil if there is nothing to write, or if the dead letter topic cannot be used.
-func (t *term) post() *Task {
-	if p := t.posting; p != nil {
-		return &Task{To: p.to, Purpose: peer.Letter, Prepare: func() wire.Request { return &p.request }, OnResponse: t.posted(p)}
+func (t *leaderState) deadLetterTask() *Task {
+	if p := t.uncommitted; p != nil {
+		return &Task{To: p.to, Purpose: peer.Letter, Prepare: func() wire.Request { return &p.request }, OnResponse: t.deadLetterCallback(p)}
 	}
-	d, settings := t.of.d, *t.settings()
-	p := &posting{topic: settings.DeadLetterTopic, archiving: t.lease.Queue().Archiving()}
+	d, settings := t.owner.d, *t.settings()
+	p := &deadLetterBatch{topic: settings.DeadLetterTopic, archiving: t.lease.State().Archiving()}
 	if !settings.CopyRecord {
-		p.archiving = within(p.archiving, t.bodiless)
+		p.archiving = intersectArchiving(p.archiving, t.mayOmitContent)
 	}
 	if len(p.archiving) == 0 || p.topic == "" {
-		t.deadLetters, t.bodiless = retryState{}, nil
-		t.of.settle()
+		t.deadLetters, t.mayOmitContent = retryState{}, nil
+		t.owner.advance()
 		return nil
 	}
-	if code, why := t.address(p); code != kafka.ErrNone {
+	if code, why := t.routeDeadLetters(p); code != kafka.ErrNone {
 		t.failDeadLetters(d.now(), p, code, why)
-		t.of.settle()
+		t.owner.advance()
 		return nil
 	}
 	// A batch of several dead letters may exceed the segment size although each one alone would fit. After that
 	// error, write one dead letter per batch.
-	w := deadLetterWriter{posting: p, of: t.of, source: t.part.Name().Plain, copies: settings.CopyRecord, most: deadLetterBytesMax}
+	w := deadLetterWriter{deadLetterBatch: p, owner: t.owner, source: t.part.Name().Plain, copyRecord: settings.CopyRecord, maxBytes: deadLetterBytesMax}
 	if t.deadLetters.code == kafka.ErrRecordListTooLarge {
-		w.most = 1
+		w.maxBytes = 1
 	}
-	return &Task{To: p.to, Purpose: peer.Letter, OnResponse: t.posted(p), Prepare: func() wire.Request {
+	return &Task{To: p.to, Purpose: peer.Letter, OnResponse: t.deadLetterCallback(p), Prepare: func() wire.Request {
 		err := w.write(readRequest{part: t.part, epoch: t.lease.Epoch(), from: p.archiving[0].First, bytes: deadLetterBytesMax})
 		switch {
 		case err != nil:
-			t.afterReading(func(now kafka.Timestamp) {
+			t.finishDiskTask(func(now kafka.Timestamp) {
 				t.failDeadLetters(now, p, kafka.ErrKafkaStorageError, "the records cannot be read: "+err.Error())
 			})
 		case len(p.written) == 0:
-			t.posted(p)(&wire.WriteLettersResponse{})
+			t.deadLetterCallback(p)(&wire.WriteLettersResponse{})
 		default:
 			return &p.request
 		}
@@ -141,7 +141,7 @@ func (t *term) post() *Task {
 
 // intersectArchiving returns the parts of the ranges in `archiving` that overlap a range in `others`. Both lists
 // must be sorted.
-func within(archiving, others []queue.ArchivingRange) (kept []queue.ArchivingRange) {
+func intersectArchiving(archiving, others []queue.ArchivingRange) (kept []queue.ArchivingRange) {
 	for len(archiving) > 0 && len(others) > 0 {
 		x := archiving[0]
 		if x.Overlaps(others[0].Range) {
@@ -159,18 +159,18 @@ func within(archiving, others []queue.ArchivingRange) (kept []queue.ArchivingRan
 
 // routeDeadLetters chooses the partition of the dead letter topic and its leader, and stores them in p. It returns
 // an error code and a message if the topic cannot be used.
-func (t *term) address(p *posting) (kafka.ErrorCode, string) {
-	d := t.of.d
+func (t *leaderState) routeDeadLetters(p *deadLetterBatch) (kafka.ErrorCode, string) {
+	d := t.owner.d
 	prefix, topic := d.o.Settings().ShareGroups.DeadLetterPrefix, d.o.Image().Served().TopicByName(p.topic)
 	switch {
 	case !strings.HasPrefix(p.topic, prefix):
 		return kafka.ErrPolicyViolation, fmt.Sprintf("its name does not begin with %q: choose another one", prefix)
 	case topic == nil:
 		return kafka.ErrPolicyViolation, "it does not exist: create it with " + config.DeadLettersKey + "=true"
-	case topic.ID == t.of.id.TopicID:
+	case topic.ID == t.owner.id.TopicID:
 		return kafka.ErrPolicyViolation, "the records are from that topic, and would go round for ever: read it with another group"
 	}
-	to := topic.Partitions[int(t.of.id.Partition)%len(topic.Partitions)]
+	to := topic.Partitions[int(t.owner.id.Partition)%len(topic.Partitions)]
 	if p.to = to.Leader; p.to == kafka.NoBroker {
 		return kafka.ErrLeaderNotAvailable, fmt.Sprintf("its partition %d has no leader", to.Index)
 	}
@@ -178,7 +178,7 @@ func (t *term) address(p *posting) (kafka.ErrorCode, string) {
 	return kafka.ErrNone, ""
 }
 
-func (t *term) failDeadLetters(now kafka.Timestamp, p *posting, code kafka.ErrorCode, why string) {
+func (t *leaderState) failDeadLetters(now kafka.Timestamp, p *deadLetterBatch, code kafka.ErrorCode, why string) {
 	why = fmt.Sprintf("dead letters cannot be written to topic %s: %s", p.topic, why)
 	if code == kafka.ErrPolicyViolation && why != t.deadLetters.why {
 		t.warn(why)
@@ -186,32 +186,32 @@ func (t *term) failDeadLetters(now kafka.Timestamp, p *posting, code kafka.Error
 	t.deadLetters.failed(now, code, why)
 }
 
-func (t *term) posted(p *posting) func(wire.Message) {
+func (t *leaderState) deadLetterCallback(p *deadLetterBatch) func(wire.Message) {
 	return func(response wire.Message) {
 		answer, _ := response.(*wire.WriteLettersResponse)
 		if answer == nil {
 			answer = &wire.WriteLettersResponse{ErrorCode: int16(kafka.ErrBrokerNotAvailable), ErrorMessage: "its leader does not answer"}
 		}
-		t.afterReading(func(now kafka.Timestamp) {
+		t.finishDiskTask(func(now kafka.Timestamp) {
 			code := kafka.ErrorCode(answer.ErrorCode)
-			if t.posting = nil; code == kafka.ErrRequestTimedOut && answer.End > 0 {
-				t.posting, p.request.End, p.request.Records = p, answer.End, nil
+			if t.uncommitted = nil; code == kafka.ErrRequestTimedOut && answer.End > 0 {
+				t.uncommitted, p.request.End, p.request.Records = p, answer.End, nil
 			}
 			if code != kafka.ErrNone {
 				t.failDeadLetters(now, p, code, answer.ErrorMessage)
 				return
 			}
 			t.deadLetters = retryState{}
-			p.finishRecords(t.lease.Queue())
+			p.finishRecords(t.lease.State())
 		})
 	}
 }
 
 // finishRecords finishes the source records of a committed batch of dead letters. Records that entered the
 // Archiving state after the batch was built are left unchanged.
-func (p *posting) finishRecords(q *queue.Queue) {
+func (p *deadLetterBatch) finishRecords(q *queue.State) {
 	for _, r := range p.written {
-		q.FinishArchiving(r, queue.Lettered)
+		q.FinishArchiving(r, queue.DeadLettered)
 	}
 	for _, r := range p.lost {
 		q.FinishArchiving(r, queue.Lost)
@@ -227,13 +227,13 @@ const deadLetterBytesMax = 512 << 10
 // deadLetterWriter reads failed records from the log and builds the batch of their dead letters. It runs without
 // Dispatcher.mu.
 type deadLetterWriter struct {
-	*posting
-	of      *sharePartition
-	source  string
-	copies  bool
-	most    int // maxBytes is the batch size at which no further dead letter is added.
-	builder *record.Builder
-	rest    []queue.ArchivingRange
+	*deadLetterBatch
+	owner      *sharePartition
+	source     string
+	copyRecord bool
+	maxBytes   int // maxBytes is the batch size at which no further dead letter is added.
+	builder    *record.Builder
+	rest       []queue.ArchivingRange
 }
 
 var errFull = errors.New("the batch is full")
@@ -286,7 +286,7 @@ func (w *deadLetterWriter) add(r record.Record) error {
 	if w.skipTo(r.Offset); len(w.rest) == 0 || r.Offset < w.rest[0].First {
 		return nil
 	}
-	if !w.copies {
+	if !w.copyRecord {
 		r = record.Record{Offset: r.Offset}
 	}
 	const prefix = "__dlq.errors."
@@ -296,11 +296,11 @@ func (w *deadLetterWriter) add(r record.Record) error {
 	header := func(name string, value any) record.KeyValue {
 		return record.KeyValue{Key: prefix + name, Value: fmt.Append(nil, value)}
 	}
-	w.builder.Append(w.of.d.o.Wall(), r.Key, r.Value, append(r.Headers, header("topic", w.source),
-		header("partition", int32(w.of.id.Partition)), header("offset", int64(r.Offset)), header("group", w.of.group.name),
+	w.builder.Append(w.owner.d.o.Wall(), r.Key, r.Value, append(r.Headers, header("topic", w.source),
+		header("partition", int32(w.owner.id.Partition)), header("offset", int64(r.Offset)), header("group", w.owner.group.name),
 		header("delivery.count", w.rest[0].Count), header("message", causes[w.rest[0].Cause]),
-		header("topic.id", w.of.id.TopicID))...)
-	if w.written = extended(w.written, r.Offset); w.builder.Size() < w.most {
+		header("topic.id", w.owner.id.TopicID))...)
+	if w.written = appendOffset(w.written, r.Offset); w.builder.Size() < w.maxBytes {
 		return nil
 	}
 	w.read.End = r.Offset + 1

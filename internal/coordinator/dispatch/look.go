@@ -12,7 +12,7 @@ const (
 	replyBytesMax = 4 << 20
 	// heldBytesMax limits the total size of the records in responses that wait for acknowledgements to be
 	// committed. Above the limit, a request acquires records only after its acknowledgements are committed.
-	heldMax = 64 << 20
+	heldBytesMax = 64 << 20
 	// readsMax limits the number of log reads in one pass of a fetch over its session's partitions.
 	readsMax = 64
 )
@@ -20,11 +20,11 @@ const (
 // fetchPass is one attempt of a ShareFetch to acquire records from the partitions of its session.
 type fetchPass struct {
 	*Exchange
-	now   kafka.Timestamp
-	worst queue.Attempt // worst is the highest delivery attempt among the records that the session holds.
-	had   int           // heldBefore is the number of records that the session held before this pass.
-	reads int
-	full  bool
+	now        kafka.Timestamp
+	worst      queue.Attempt // worst is the highest delivery attempt among the records that the session holds.
+	heldBefore int           // heldBefore is the number of records that the session held before this pass.
+	reads      int
+	full       bool
 }
 
 // tryFetch makes one pass over the session's partitions and acquires records. The caller holds Dispatcher.mu, which
@@ -35,20 +35,20 @@ func (x *Exchange) tryFetch() {
 		x.stopFetching()
 		return
 	}
-	l := fetchPass{Exchange: x, now: x.d.now(), full: x.r.Fetch.Records <= 0 || x.pledges > 0 && x.d.held >= heldMax}
-	l.had, l.worst = s.holding()
-	if s.solo != nil && !s.solo.isNeeded() {
-		s.solo.end(x.d)
+	l := fetchPass{Exchange: x, now: x.d.now(), full: x.r.Fetch.Records <= 0 || x.pendingAcks > 0 && x.d.heldBytes >= heldBytesMax}
+	l.heldBefore, l.worst = s.holding()
+	if s.reservation != nil && !s.reservation.isNeeded() {
+		s.reservation.end(x.d)
 	}
 	s.waiting = x
 	news := false
-	for i, first := 0, s.turn; i < len(s.partitions) && x.phase != fetchDone; i++ {
+	for i, first := 0, s.nextPartition; i < len(s.partitions) && x.phase != fetchDone; i++ {
 		place, before := (first+i)%len(s.partitions), x.records
 		if seat := s.partitions[place]; seat.fetches {
-			news = l.at(seat) || news
+			news = l.fetchFrom(seat) || news
 		}
 		if before == 0 && x.records > 0 {
-			s.turn = place + 1
+			s.nextPartition = place + 1
 		}
 	}
 	switch {
@@ -74,79 +74,79 @@ func (x *Exchange) stopFetching() {
 
 // passWakeupsOn lets each share-partition that has woken this fetch wake the next waiting fetch.
 func (x *Exchange) passWakeupsOn() {
-	called := x.calledBy
-	x.calledBy = nil
+	called := x.wokenBy
+	x.wokenBy = nil
 	for _, p := range called {
-		p.called = false
-		p.settle()
+		p.wakePending = false
+		p.advance()
 	}
 }
 
 // fetchFrom acquires records from one partition of the session. It reports whether the partition has an error that
 // the client has not received yet. Only such a new error makes the response leave early.
-func (l *fetchPass) at(s *sessionPartition) (news bool) {
+func (l *fetchPass) fetchFrom(s *sessionPartition) (isNewError bool) {
 	code := l.checkPartition(s)
 	if code == kafka.ErrNone {
-		code = l.take(s)
+		code = l.acquireFrom(s)
 	}
-	if o := l.byID[s.p.id]; code != kafka.ErrNone && (o == nil || o.term == nil) {
+	if o := l.byID[s.p.id]; code != kafka.ErrNone && (o == nil || o.leader == nil) {
 		l.outcome(s.p.id).Code = code
 	} else if o != nil {
 		o.Code, code = kafka.ErrNone, kafka.ErrNone
 	}
-	news, s.lastError = code != kafka.ErrNone && code != s.lastError, code
-	return news
+	isNewError, s.lastError = code != kafka.ErrNone && code != s.lastError, code
+	return isNewError
 }
 
 // checkPartition returns the error that prevents the session from fetching from a partition, or ErrNone.
 func (l *fetchPass) checkPartition(s *sessionPartition) kafka.ErrorCode {
 	p := s.p
-	if l.phase == fetchFirstPass || p.term == nil || s.lastError != kafka.ErrNone {
-		if code := l.r.Refusal(p.id); code != kafka.ErrNone {
-			s.seen = p.news
+	if l.phase == fetchFirstPass || p.leader == nil || s.lastError != kafka.ErrNone {
+		if code := l.r.CheckAccess(p.id); code != kafka.ErrNone {
+			s.seenChanges = p.changes
 			return code
 		}
 	}
-	if !p.lead() {
+	if !p.ensureLeader() {
 		return kafka.ErrNotLeaderOrFollower
 	}
-	return p.term.refusal()
+	return p.leader.fetchError()
 }
 
 // acquireFrom acquires records from one partition, in as many reads as the limits of the fetch allow.
-func (l *fetchPass) take(s *sessionPartition) kafka.ErrorCode {
-	p, t := s.p, s.p.term
-	q := t.lease.Queue()
+func (l *fetchPass) acquireFrom(s *sessionPartition) kafka.ErrorCode {
+	p, t := s.p, s.p.leader
+	q := t.lease.State()
 	if t.reader.busy {
-		s.seen = 0
+		s.seenChanges = 0
 		return kafka.ErrNone
 	}
-	s.seen = p.news
+	s.seenChanges = p.changes
 	if q == nil || l.full || !t.lease.IsStored(s.ready) || t.store.isFailing(l.now) || l.d.isReserved(l.session) {
 		return kafka.ErrNone
 	}
 	if t.limits().Backoff != t.backoff {
-		p.stir()
+		p.notifyChanged()
 	}
 	if s.lastError == kafka.ErrNone {
 		t.reserve(l.session, l.now)
 	}
 	for after := kafka.Offset(0); !l.full && l.reads < readsMax; {
-		a := l.appetite(s)
-		wanted := t.wanted(a.Diet)
-		if a.Most <= 0 || wanted.Len() == 0 || wanted.First < after { // The offsets of the batches in a response must ascend.
+		a := l.fetchLimit(s)
+		wanted := t.nextEligible(a.Mode)
+		if a.Max <= 0 || wanted.Len() == 0 || wanted.First < after { // The offsets of the batches in a response must ascend.
 			break
 		}
-		if !l.mayGet(a.Diet, recordID{p.id, wanted.First}) {
+		if !l.mayGet(a.Mode, recordID{p.id, wanted.First}) {
 			break
 		}
-		if code := l.r.Refusal(p.id); code != kafka.ErrNone {
+		if code := l.r.CheckAccess(p.id); code != kafka.ErrNone {
 			return code
 		}
 		if t.isSuspended() {
 			return kafka.ErrNotLeaderOrFollower
 		}
-		end, code := l.acquire(s, a, wanted)
+		end, code := l.readAndAcquire(s, a, wanted)
 		if code != kafka.ErrNone || end <= wanted.First || l.phase == fetchDone || !t.isCurrent() {
 			return code
 		}
@@ -157,9 +157,9 @@ func (l *fetchPass) take(s *sessionPartition) kafka.ErrorCode {
 
 // mayGet reports whether the consumer may acquire records in the given mode, beginning with the record `first`. It
 // is called again after a log read, because a reservation of the consumer may have begun or ended during the read.
-func (l *fetchPass) mayGet(diet queue.Diet, first recordID) bool {
-	switch solo := l.session.solo; {
-	case l.d.isReserved(l.session), (solo != nil) != (diet == queue.Solo):
+func (l *fetchPass) mayGet(mode queue.FetchMode, first recordID) bool {
+	switch solo := l.session.reservation; {
+	case l.d.isReserved(l.session), (solo != nil) != (mode == queue.ModeSuspect):
 		return false
 	case solo != nil:
 		return solo.mayGet(first, l.d.now())
@@ -167,39 +167,39 @@ func (l *fetchPass) mayGet(diet queue.Diet, first recordID) bool {
 	return l.worst != queue.LastAttempt
 }
 
-func (l *fetchPass) appetite(s *sessionPartition) queue.Appetite {
-	f, session, t := l.r.Fetch, l.session, s.p.term
-	a := queue.Appetite{Records: f.Records - l.records, Most: min(t.limits().InFlight, session.pace.room(l.had+l.records))}
+func (l *fetchPass) fetchLimit(s *sessionPartition) queue.FetchLimit {
+	f, session, t := l.r.Fetch, l.session, s.p.leader
+	a := queue.FetchLimit{Records: f.Records - l.records, Max: min(t.limits().InFlight, session.pace.room(l.heldBefore+l.records))}
 	if f.Exact {
-		a.Most = min(a.Most, a.Records)
+		a.Max = min(a.Max, a.Records)
 	} else {
-		a.Most = min(a.Most, session.pace.allowance(f.Records, session.brokers, millis(l.lock))-l.records)
+		a.Max = min(a.Max, session.pace.allowance(f.Records, session.brokers, millis(l.lock))-l.records)
 	}
 	// A session gets at most half of the in-flight limit, so that a consumer that never acknowledges, or renews
 	// forever, leaves room for the others.
 	if len(s.p.sessions) > 1 {
 		held, _ := s.holding()
-		a.Most = min(a.Most, (t.limits().InFlight+1)/2-held)
+		a.Max = min(a.Max, (t.limits().InFlight+1)/2-held)
 	}
 	switch {
-	case session.solo != nil:
-		a.Diet = queue.Solo
+	case session.reservation != nil:
+		a.Mode = queue.ModeSuspect
 	case l.records == 0 && l.worst == queue.FirstAttempt:
-		a.Diet = queue.OrLast
+		a.Mode = queue.ModeLastAttempt
 	}
 	return a
 }
 
 // readAndAcquire makes one log read, with Dispatcher.mu released, and acquires records from it. It returns the
 // offset at which the read ended, or 0 if the read was not used.
-func (l *fetchPass) acquire(s *sessionPartition, a queue.Appetite, wanted queue.Range) (kafka.Offset, kafka.ErrorCode) {
-	d, t := l.d, s.p.term
+func (l *fetchPass) readAndAcquire(s *sessionPartition, a queue.FetchLimit, wanted queue.Range) (kafka.Offset, kafka.ErrorCode) {
+	d, t := l.d, s.p.leader
 	if l.buffer == nil {
 		l.buffer = buffers.Get().(*[]byte)
 	}
-	room := min(l.r.Fetch.Bytes, replyBytesMax) - l.held
+	room := min(l.r.Fetch.Bytes, replyBytesMax) - l.heldBytes
 	ask := readRequest{part: t.part, epoch: t.lease.Epoch(), from: wanted.First, committed: !t.readsUncommitted(),
-		bytes: min(room, t.reader.sizeOf(min(a.Records, a.Most, wanted.Len())))}
+		bytes: min(room, t.reader.sizeOf(min(a.Records, a.Max, wanted.Len())))}
 	t.reader.busy = true
 	l.reads++
 	d.unlock()
@@ -209,7 +209,7 @@ func (l *fetchPass) acquire(s *sessionPartition, a queue.Appetite, wanted queue.
 	if code != kafka.ErrNone && t.isCurrent() {
 		t.refresh()
 	}
-	defer s.p.settle()
+	defer s.p.advance()
 	switch {
 	// The log start offset has advanced or the leadership has changed, so the fetch must try again.
 	case code == kafka.ErrOffsetOutOfRange, code == kafka.ErrFencedLeaderEpoch, !t.isCurrent():
@@ -217,13 +217,13 @@ func (l *fetchPass) acquire(s *sessionPartition, a queue.Appetite, wanted queue.
 		return 0, kafka.ErrNone
 	case code != kafka.ErrNone, l.phase == fetchDone:
 		return 0, code
-	case l.held > 0 && len(got.buffer)-l.held > room: // Only the first batch of a response may exceed the byte limit.
+	case l.heldBytes > 0 && len(got.buffer)-l.heldBytes > room: // Only the first batch of a response may exceed the byte limit.
 		l.full = true
 		return 0, kafka.ErrNone
 	}
-	t.reader.saw(&got)
+	t.reader.updateEstimate(&got)
 	t.stopBeforeAborted(&got)
-	if !ask.committed && !t.readsUncommitted() || !l.offer(s, a, &got) {
+	if !ask.committed && !t.readsUncommitted() || !l.acquireRead(s, a, &got) {
 		l.wake()
 		return 0, kafka.ErrNone
 	}
@@ -232,24 +232,24 @@ func (l *fetchPass) acquire(s *sessionPartition, a queue.Appetite, wanted queue.
 
 // acquireRead acquires as many of the records in `got` as the consumer may have. It returns false, and acquires
 // nothing, if the consumer became ineligible for them during the read.
-func (l *fetchPass) offer(s *sessionPartition, a queue.Appetite, got *batches) bool {
-	t, solo, first := s.p.term, l.session.solo, recordID{s.p.id, got.found.First}
-	if !l.mayGet(a.Diet, first) {
+func (l *fetchPass) acquireRead(s *sessionPartition, a queue.FetchLimit, got *batches) bool {
+	t, solo, first := s.p.leader, l.session.reservation, recordID{s.p.id, got.found.First}
+	if !l.mayGet(a.Mode, first) {
 		return false
 	}
 	wasFree := solo != nil && l.session.isFreeFor(first, l.d.now())
-	taken := t.lease.Queue().Acquire(l.session.holder, a, t.limits(), got.found)
+	taken := t.lease.State().Acquire(l.session.holder, a, t.limits(), got.found)
 	if solo != nil && taken.Records > 0 {
 		suspect := recordID{s.p.id, taken.Deliveries[0].First}
-		solo.gets(t, suspect, wasFree && !l.session.debt.hasBeside(suspect, l.d.now()), l.d.now())
+		solo.noteDelivery(t, suspect, wasFree && !l.session.overdue.hasOtherThan(suspect, l.d.now()), l.d.now())
 	}
-	l.keep(s, got, taken)
+	l.addToResponse(s, got, taken)
 	return true
 }
 
 // addToResponse adds the acquired records to the response, and keeps only the batches that contain them.
-func (l *fetchPass) keep(s *sessionPartition, got *batches, taken queue.Taken) {
-	buffer := got.buffer[:l.held]
+func (l *fetchPass) addToResponse(s *sessionPartition, got *batches, taken queue.Acquisition) {
+	buffer := got.buffer[:l.heldBytes]
 	for _, b := range got.list {
 		if slices.ContainsFunc(taken.Deliveries, func(d queue.Delivery) bool { return d.Overlaps(b.Range) }) {
 			buffer = append(buffer, b.bytes...) // This moves the batch within the same buffer.
@@ -260,15 +260,15 @@ func (l *fetchPass) keep(s *sessionPartition, got *batches, taken queue.Taken) {
 		return
 	}
 	o := l.outcome(s.p.id)
-	if o.term == nil {
-		o.term, o.from = s.p.term, l.held
+	if o.leader == nil {
+		o.leader, o.from = s.p.leader, l.heldBytes
 	}
 	for _, d := range taken.Deliveries {
 		o.Deliveries = queue.Append(o.Deliveries, d)
 	}
 	o.to = len(buffer)
-	l.d.held += len(buffer) - l.held
-	l.held, s.holds = len(buffer), true
+	l.d.heldBytes += len(buffer) - l.heldBytes
+	l.heldBytes, s.holds = len(buffer), true
 	l.records += taken.Records
-	l.full = taken.Enough || l.records >= l.r.Fetch.Records || l.held >= min(l.r.Fetch.Bytes, replyBytesMax)
+	l.full = taken.Enough || l.records >= l.r.Fetch.Records || l.heldBytes >= min(l.r.Fetch.Bytes, replyBytesMax)
 }

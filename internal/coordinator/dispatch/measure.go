@@ -16,7 +16,7 @@ import (
 )
 
 // PartitionStats names a share-partition and holds its statistics.
-type Measured struct {
+type PartitionStats struct {
 	Group, Topic string
 	Partition    kafka.PartitionIndex
 	wire.QueueFigures
@@ -24,18 +24,18 @@ type Measured struct {
 
 // MeasureAll returns the statistics of the share-partitions of all groups that this broker coordinates, except for
 // deleted topics. Known is false for a share-partition that has no state yet.
-func (d *Dispatcher) Survey(ctx context.Context) (list []Measured) {
-	image, states := d.o.Image().Served(), d.o.Groups.AllQueues()
+func (d *Dispatcher) MeasureAll(ctx context.Context) (list []PartitionStats) {
+	image, states := d.o.Image().Served(), d.o.Groups.AllSharePartitions()
 	for i, figures := range d.Measure(ctx, states) {
 		if t := image.TopicByID(states[i].TopicID); t != nil {
-			list = append(list, Measured{states[i].Group, t.Name, states[i].Partition, figures})
+			list = append(list, PartitionStats{states[i].Group, t.Name, states[i].Partition, figures})
 		}
 	}
 	return list
 }
 
 // measureRequest is one request for share-partition statistics, with a pointer to the destination of each result.
-type measuring struct {
+type measureRequest struct {
 	request wire.MeasureQueuesRequest
 	results []*wire.QueueFigures
 	bytes   int
@@ -43,8 +43,8 @@ type measuring struct {
 
 // byLeader groups the share-partitions into statistics requests for their leaders. The result for states[i] is to
 // be written to figures[i].
-func (d *Dispatcher) byLeader(states []share.State, figures []wire.QueueFigures) map[kafka.BrokerID][]*measuring {
-	image, requests := d.o.Image(), map[kafka.BrokerID][]*measuring{}
+func (d *Dispatcher) byLeader(states []share.State, figures []wire.QueueFigures) map[kafka.BrokerID][]*measureRequest {
+	image, requests := d.o.Image(), map[kafka.BrokerID][]*measureRequest{}
 	for i := range states {
 		x := &states[i]
 		p, known := image.Partition(x.TopicIDPartition)
@@ -52,8 +52,8 @@ func (d *Dispatcher) byLeader(states []share.State, figures []wire.QueueFigures)
 			continue
 		}
 		list := requests[p.Leader]
-		if n := len(list); n == 0 || len(list[n-1].results) >= requestQueuesMax || list[n-1].bytes >= requestBytesMax {
-			list = append(list, &measuring{})
+		if n := len(list); n == 0 || len(list[n-1].results) >= requestStatesMax || list[n-1].bytes >= requestBytesMax {
+			list = append(list, &measureRequest{})
 			requests[p.Leader] = list
 		}
 		m := list[len(list)-1]
@@ -64,7 +64,7 @@ func (d *Dispatcher) byLeader(states []share.State, figures []wire.QueueFigures)
 	return requests
 }
 
-func (m *measuring) take(response wire.Message) {
+func (m *measureRequest) take(response wire.Message) {
 	if answer, ok := response.(*wire.MeasureQueuesResponse); ok && len(answer.Queues) == len(m.results) {
 		for i, place := range m.results {
 			*place = answer.Queues[i]
@@ -81,17 +81,17 @@ func (d *Dispatcher) MeasureHere(ctx context.Context, q *wire.MeasureQueuesReque
 	out := &wire.MeasureQueuesResponse{Queues: make([]wire.QueueFigures, len(q.Queues))}
 	left, began := headersMax, d.now()
 	// On a slow disk, stop reading headers early: a count that is too high is better than no response.
-	isLate := func() bool { return d.now()-began > millis(measureLimit)/4 }
+	isLate := func() bool { return d.now()-began > millis(measureTimeout)/4 }
 	for i := range q.Queues {
 		x, f := &q.Queues[i], &out.Queues[i]
 		key := partitionKey{x.Group, kafka.TopicIDPartition{TopicID: x.TopicID, Partition: kafka.PartitionIndex(x.Partition)}}
-		part := d.led(key.id)
+		part := d.ledPartition(key.id)
 		if part == nil || ctx.Err() != nil {
 			continue
 		}
-		m := d.measureQueue(key, part, x)
+		m := d.measurePartition(key, part, x)
 		if *f = m.figures; m.needsLoad {
-			d.begin(key)
+			d.load(key)
 		}
 		if f.Known && x.Group != "" { // An entry without a group requests only the offsets of the log.
 			allowed := left / (len(q.Queues) - i)
@@ -115,16 +115,16 @@ type measurement struct {
 
 // measurePartition computes the statistics of a share-partition from its state in memory. If no state is loaded,
 // because no consumer is connected, it uses the stored state from the request and adjusts it to the log.
-func (d *Dispatcher) measureQueue(key partitionKey, part *partition.Partition, x *wire.MeasureQueuesRequestQueue) (m measurement) {
+func (d *Dispatcher) measurePartition(key partitionKey, part *partition.Partition, x *wire.MeasureQueuesRequestQueue) (m measurement) {
 	d.mu.Lock()
 	defer d.unlock()
 	o, out := part.Offsets(), &m.figures
-	var q *queue.Queue
-	if p := d.partitions[key]; p != nil && p.term != nil {
-		if p.term.lease.Has(x.Token) {
-			q = p.term.lease.Queue()
+	var q *queue.State
+	if p := d.partitions[key]; p != nil && p.leader != nil {
+		if p.leader.lease.HasToken(x.Token) {
+			q = p.leader.lease.State()
 		}
-		if trouble, c := p.term.problem(d.now()); c != nil {
+		if trouble, c := p.leader.problem(d.now()); c != nil {
 			out.Trouble, out.Why = int8(trouble), c.why
 		}
 	}
@@ -137,18 +137,18 @@ func (d *Dispatcher) measureQueue(key partitionKey, part *partition.Partition, x
 		if err != nil {
 			return m
 		}
-		q = queue.Restore(s, part.CutFor(s.Epoch, s.Next), d.moment())
+		q = queue.Restore(s, part.CutFor(s.Epoch, s.Next), d.clockReading())
 		m.needsLoad = key.group != "" && part.Log().Hollows().Gone(q.Next(), o.LogStart, settings.ReadCommitted) > 0
 		trim(q, part, o.LogStart, settings)
 	}
 	m.next, m.reader = q.Next(), log.Reader{Committed: settings.ReadCommitted, Stable: o.LastStable, High: o.HighWatermark}
-	f := q.Figures(o.HighWatermark)
+	f := q.Stats(o.HighWatermark)
 	out.Known, out.Start, out.End = o.Leading && o.HighWatermark >= o.EpochStart, int64(q.Start()), int64(o.HighWatermark)
 	out.Waiting, out.InFlight, out.Archiving = f.Waiting, f.InFlight, f.Archiving
-	out.Accepted, out.DeadLetters, out.GivenUp, out.Expired = f.Accepted, f.DeadLetters, f.GivenUp, f.Expired
+	out.Accepted, out.DeadLetters, out.GivenUp, out.Expired = f.Accepted, f.DeadLetters, f.Dropped, f.Expired
 	out.IsExpiredExact = f.Expired == 0 || d.hadOnlyRecords(part)
 	// Below feature level LevelPauses these counters are not stored, and restart at every load.
-	if out.HasAttempts = d.moment().Clock != 0; out.HasAttempts {
+	if out.HasAttempts = d.clockReading().Clock != 0; out.HasAttempts {
 		out.ExpiredLocks, out.Redeliveries, out.Paused = f.ExpiredLocks, f.Redeliveries, f.Paused
 	}
 	return m
@@ -178,13 +178,13 @@ func (m *measurement) readLog(f *wire.QueueFigures, part *partition.Partition, b
 	mayBeCompacted := first < min(m.next, part.Log().CompactionState().Used)
 	f.IsWaitingExact = f.Waiting == 0 || isExact && !mayBeCompacted
 	if f.Oldest = int64(kafka.NoTimestamp); f.Lag() > 0 {
-		f.Oldest = int64(oldest(part, first))
+		f.Oldest = int64(oldestTimestamp(part, first))
 	}
 }
 
 // oldestTimestamp returns the timestamp of the first batch with records at or after the offset `from`. It reads at
 // most eight batch headers, and returns NoTimestamp if it finds no such batch.
-func oldest(part *partition.Partition, from kafka.Offset) kafka.Timestamp {
+func oldestTimestamp(part *partition.Partition, from kafka.Offset) kafka.Timestamp {
 	from = max(from, part.Offsets().LogStart)
 	for range 8 {
 		rng := part.Read(partition.ReadRequest{From: from, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
@@ -225,11 +225,11 @@ func (d *Dispatcher) Problems() (list []Problem) {
 	defer d.unlock()
 	now := d.now()
 	for _, p := range d.partitions {
-		if p.term == nil {
+		if p.leader == nil {
 			continue
 		}
-		if kind, c := p.term.problem(now); c != nil {
-			list = append(list, Problem{Group: p.group.name, Topic: p.term.part.Name().Plain, Partition: p.id.Partition, Kind: kind,
+		if kind, c := p.leader.problem(now); c != nil {
+			list = append(list, Problem{Group: p.group.name, Topic: p.leader.part.Name().Plain, Partition: p.id.Partition, Kind: kind,
 				Why: c.why, For: time.Duration(c.failedFor(now)) * time.Millisecond})
 		}
 	}
@@ -241,7 +241,7 @@ func (d *Dispatcher) Problems() (list []Problem) {
 
 // problem returns why the share-partition cannot make progress, and the failing operation, or nil if none is
 // failing. A load that fails only because a client fetches without being a group member does not count.
-func (t *term) problem(now kafka.Timestamp) (wire.QueueProblem, *retryState) {
+func (t *leaderState) problem(now kafka.Timestamp) (wire.QueueProblem, *retryState) {
 	for _, c := range []*retryState{&t.store, &t.deadLetters, &t.isolation} {
 		if c.code == codeUnconfirmed {
 			return wire.SettingsUnconfirmed, c

@@ -24,7 +24,7 @@ func (r *reader) sizeOf(records int) int { return records*int(r.perRecord) + rea
 // record. The start offset can then pass the marker before the consumer disconnects.
 const readSlack = 1024
 
-func (r *reader) saw(got *batches) {
+func (r *reader) updateEstimate(got *batches) {
 	if n := len(got.list); n > 0 {
 		size := 0
 		for i := range got.list {
@@ -45,7 +45,7 @@ type readRequest struct {
 
 // batches is the result of one log read.
 type batches struct {
-	found  queue.Found
+	found  queue.ReadResult
 	list   []batch
 	buffer []byte // buffer is the caller's buffer with the bytes of the batches appended.
 	// firstAborted is the offset of the first aborted batch that a read_committed read has skipped, or NoOffset.
@@ -72,7 +72,7 @@ func (a *readRequest) read(buffer []byte) (batches, kafka.ErrorCode) {
 	for _, again := range []bool{false, true} {
 		result := a.part.Read(partition.ReadRequest{From: a.from, MaxBytes: a.bytes, MinOne: true, CurrentEpoch: a.epoch,
 			LastFetchedEpoch: kafka.NoLeaderEpoch, Committed: a.committed, Replica: kafka.NoBroker, Again: again})
-		got, rng := batches{found: queue.Found{Range: queue.Range{First: a.from, End: a.from}}, buffer: buffer}, result.Range
+		got, rng := batches{found: queue.ReadResult{Range: queue.Range{First: a.from, End: a.from}}, buffer: buffer}, result.Range
 		got.firstAborted = kafka.NoOffset
 		if rng.Source == nil {
 			return got, result.Code
@@ -141,7 +141,7 @@ func (g *batches) findRecords(aborted []log.Aborted, inflatedMax int) {
 // offsets of the batch.
 func (b *batch) records(inflatedMax int) (list []queue.Range) {
 	err := record.Iterate(b.bytes, inflatedMax, func(r record.Record) error {
-		list = extended(list, r.Offset)
+		list = appendOffset(list, r.Offset)
 		return nil
 	})
 	if err != nil {
@@ -151,7 +151,7 @@ func (b *batch) records(inflatedMax int) (list []queue.Range) {
 }
 
 // appendOffset appends an offset to a sorted list of ranges, and extends the last range if the offset is adjacent.
-func extended(list []queue.Range, offset kafka.Offset) []queue.Range {
+func appendOffset(list []queue.Range, offset kafka.Offset) []queue.Range {
 	if n := len(list); n > 0 && list[n-1].End == offset {
 		list[n-1].End++
 		return list
@@ -160,7 +160,7 @@ func extended(list []queue.Range, offset kafka.Offset) []queue.Range {
 }
 
 // ledPartition returns the partition if this broker leads it, and nil otherwise.
-func (d *Dispatcher) led(id kafka.TopicIDPartition) *partition.Partition {
+func (d *Dispatcher) ledPartition(id kafka.TopicIDPartition) *partition.Partition {
 	if part, code := d.o.Partitions.ServedByID(id.TopicID, id.Partition); code == kafka.ErrNone && part.Offsets().Leading {
 		return part
 	}

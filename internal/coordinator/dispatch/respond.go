@@ -29,12 +29,12 @@ func (d *Dispatcher) Respond(request wire.Request, wake func()) *Response {
 	switch q := request.(type) {
 	case *wire.StoreQueuesRequest:
 		r.waiter = purgatory.New(len(q.Queues)+1, wake)
-		r.finish = d.storeQueues(r.waiter, q)
+		r.finish = d.storeStates(r.waiter, q)
 	case *wire.WriteLettersRequest:
 		r.waiter = purgatory.New(2, wake)
 		r.finish = d.writeDeadLetters(r.waiter, q)
 	case *wire.ReserveWorkerRequest:
-		answer := &wire.ReserveWorkerResponse{State: int8(d.reserveWorker(q))}
+		answer := &wire.ReserveWorkerResponse{State: int8(d.reserveConsumer(q))}
 		r.waiter = purgatory.New(1, wake)
 		r.finish = func() wire.Message { return answer }
 	}
@@ -52,10 +52,10 @@ func (r *Response) Finish() wire.Message {
 	return r.finish()
 }
 
-func (d *Dispatcher) storeQueues(w *purgatory.Waiter, q *wire.StoreQueuesRequest) func() wire.Message {
+func (d *Dispatcher) storeStates(w *purgatory.Waiter, q *wire.StoreQueuesRequest) func() wire.Message {
 	tickets := make([]*coord.Ticket, len(q.Queues))
 	for i := range q.Queues {
-		tickets[i] = d.o.Groups.StoreQueue(w, &q.Queues[i])
+		tickets[i] = d.o.Groups.StoreSharePartition(w, &q.Queues[i])
 	}
 	return func() wire.Message {
 		out := &wire.StoreQueuesResponse{Queues: make([]wire.StoreQueuesResponseQueue, len(tickets))}
@@ -75,7 +75,7 @@ func (d *Dispatcher) storeQueues(w *purgatory.Waiter, q *wire.StoreQueuesRequest
 }
 
 func (d *Dispatcher) writeDeadLetters(w *purgatory.Waiter, q *wire.WriteLettersRequest) func() wire.Message {
-	part := d.led(kafka.TopicIDPartition{TopicID: q.TopicID, Partition: kafka.PartitionIndex(q.Partition)})
+	part := d.ledPartition(kafka.TopicIDPartition{TopicID: q.TopicID, Partition: kafka.PartitionIndex(q.Partition)})
 	result := partition.AppendResult{Receipt: partition.Receipt{Epoch: kafka.LeaderEpoch(q.LeaderEpoch), End: kafka.Offset(q.End)}}
 	if part == nil {
 		result.Code = kafka.ErrNotLeaderOrFollower

@@ -16,7 +16,7 @@ import (
 // limits all requests of one Measure call together.
 const (
 	requestTimeout = 3 * time.Second
-	measureLimit   = 2 * time.Second
+	measureTimeout = 2 * time.Second
 )
 
 // Run expires acquisition locks and runs tasks until ctx is done. The limits of the outbox bound the number of
@@ -24,7 +24,7 @@ const (
 func (d *Dispatcher) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
-	running.Go(func() { d.runBeginnings(ctx) })
+	running.Go(func() { d.runInitialization(ctx) })
 	running.Go(func() { d.runConfirmations(ctx) })
 	timer := d.o.Clock.NewTimer(idleWake)
 	defer timer.Stop()
@@ -49,25 +49,25 @@ func (d *Dispatcher) Run(ctx context.Context) {
 // While there are share-partitions without a state, the delay between two checks for them doubles from initDelayMin
 // up to initDelayMax.
 const (
-	beginFirst = 50 * time.Millisecond
-	beginLast  = 2 * time.Second
+	initDelayMin = 50 * time.Millisecond
+	initDelayMax = 2 * time.Second
 )
 
 // runInitialization makes the partition leaders create the share-partition states that the groups coordinated by
 // this broker lack, and check the states whose logs may have been truncated. This cannot wait for a consumer:
 // backups copy only stored states, and a log forgets a truncation once its start offset has passed it.
-func (d *Dispatcher) runBeginnings(ctx context.Context) {
-	for pause := beginFirst; clock.Wait(ctx, d.o.Clock, pause, d.o.Groups.MayBeUnbegun()); {
-		unbegun := append(d.o.Groups.Unbegun(), d.o.Groups.UnverifiedShares()...)
+func (d *Dispatcher) runInitialization(ctx context.Context) {
+	for pause := initDelayMin; clock.Wait(ctx, d.o.Clock, pause, d.o.Groups.SharesToLoad()); {
+		unbegun := append(d.o.Groups.UninitializedShares(), d.o.Groups.UnverifiedShares()...)
 		switch d.Measure(ctx, unbegun); {
 		case len(unbegun) == 0:
 			pause = idleWake
 		case pause == idleWake:
-			pause = beginFirst
+			pause = initDelayMin
 		default:
-			pause = min(2*pause, beginLast)
+			pause = min(2*pause, initDelayMax)
 		}
-		clock.Wait(ctx, d.o.Clock, beginFirst/5, nil) // Limit the rate of this loop, because every ISR change also triggers it.
+		clock.Wait(ctx, d.o.Clock, initDelayMin/5, nil) // Limit the rate of this loop, because every ISR change also triggers it.
 	}
 }
 
@@ -102,7 +102,7 @@ func (d *Dispatcher) serveLocally(ctx context.Context, q wire.Request) wire.Mess
 // Measure requests the statistics of share-partitions from their leaders, and returns them in the order of
 // `states`. Known is false where the leader did not respond in time.
 func (d *Dispatcher) Measure(ctx context.Context, states []share.State) []wire.QueueFigures {
-	ctx, cancel := clock.Within(ctx, d.o.Clock, measureLimit)
+	ctx, cancel := clock.Within(ctx, d.o.Clock, measureTimeout)
 	defer cancel()
 	figures := make([]wire.QueueFigures, len(states))
 	var all sync.WaitGroup

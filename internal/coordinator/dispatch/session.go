@@ -31,28 +31,28 @@ type sessionKey struct {
 
 // session is the share session of one consumer on this broker.
 type session struct {
-	key        sessionKey
-	holder     queue.Holder
-	conn       *Connection // conn is nil once the session has ended.
-	epoch      int32       // epoch is the session epoch that the next request must carry.
-	partitions []*sessionPartition
-	byID       map[kafka.TopicIDPartition]*sessionPartition
-	turn       int       // nextPartition is the index in partitions at which the next fetch begins.
-	waiting    *Exchange // waiting is the session's fetch that is waiting for records, or nil.
+	key           sessionKey
+	holder        queue.Holder
+	conn          *Connection // conn is nil once the session has ended.
+	epoch         int32       // epoch is the session epoch that the next request must carry.
+	partitions    []*sessionPartition
+	byID          map[kafka.TopicIDPartition]*sessionPartition
+	nextPartition int       // nextPartition is the index in partitions at which the next fetch begins.
+	waiting       *Exchange // waiting is the session's fetch that is waiting for records, or nil.
 
-	brokers int // brokers estimates how many brokers lead the partitions of the session's topics.
-	pace    pace
-	debt    debt
-	solo    *solo // reservation is nil unless this broker has reserved the consumer to test a suspected poison record.
+	brokers     int // brokers estimates how many brokers lead the partitions of the session's topics.
+	pace        consumerPace
+	overdue     overdueAcks
+	reservation *localReservation // reservation is nil unless this broker has reserved the consumer to test a suspected poison record.
 }
 
 // sessionPartition is the membership of one share-partition in one share session.
 type sessionPartition struct {
-	session   *session
-	p         *sharePartition
-	ready     queue.Revision  // ready is the state revision that must be stored before the session gets records.
-	seen      uint64          // seenChanges is the value of sharePartition.changes when the session last tried to fetch.
-	lastError kafka.ErrorCode // lastError is the partition's error code in the session's last response.
+	session     *session
+	p           *sharePartition
+	ready       queue.Revision  // ready is the state revision that must be stored before the session gets records.
+	seenChanges uint64          // seenChanges is the value of sharePartition.changes when the session last tried to fetch.
+	lastError   kafka.ErrorCode // lastError is the partition's error code in the session's last response.
 	// fetches is false if the client has removed the partition from the session, and the entry remains only for its
 	// locks.
 	fetches bool
@@ -116,8 +116,8 @@ func (d *Dispatcher) openSession(key sessionKey, c *Connection) (*session, *Refu
 		return nil, refuse(kafka.ErrShareSessionLimitReached,
 			"this broker has %d share sessions: raise group.share.max.share.sessions, or run fewer workers", most)
 	}
-	d.holders++
-	s := &session{key: key, holder: d.holders, conn: c, epoch: 1, byID: map[kafka.TopicIDPartition]*sessionPartition{}, brokers: 1}
+	d.lastHolder++
+	s := &session{key: key, holder: d.lastHolder, conn: c, epoch: 1, byID: map[kafka.TopicIDPartition]*sessionPartition{}, brokers: 1}
 	d.sessions[key] = s
 	c.sessions = append(c.sessions, s)
 	return s, nil
@@ -133,15 +133,15 @@ func (d *Dispatcher) endSession(s *session) {
 	s.interrupt()
 	seats, now := s.partitions, d.now()
 	s.partitions, s.byID = nil, nil
-	d.leavers.add(s.key, now)
+	d.recentlyClosed.add(s.key, now)
 	for _, x := range seats {
-		if t := x.p.term; x.holds && t != nil && t.lease.Queue() != nil {
-			t.lease.Queue().Leave(s.holder, t.limits(), now, t.blame(s, now))
-			t.soloAfter = 0
+		if t := x.p.leader; x.holds && t != nil && t.lease.State() != nil {
+			t.lease.State().ReleaseAll(s.holder, t.limits(), now, t.failureKind(s, now))
+			t.reserveAfter = 0
 		}
 		x.leave()
 	}
-	s.solo.end(d)
+	s.reservation.end(d)
 }
 
 // interrupt makes the session's waiting fetch, if any, respond without waiting for more records.
@@ -163,7 +163,7 @@ func (s *sessionPartition) leave() {
 	p := s.p
 	p.d.memberships--
 	p.sessions = slices.DeleteFunc(p.sessions, func(x *sessionPartition) bool { return x == s })
-	p.stir()
+	p.notifyChanged()
 }
 
 // add adds a partition to a session for fetching. It returns false if that would exceed membershipsMax or
@@ -182,9 +182,9 @@ func (d *Dispatcher) add(s *session, id kafka.TopicIDPartition) bool {
 		d.memberships++
 		s.byID[id], s.partitions, x.p.sessions = x, append(s.partitions, x), append(x.p.sessions, x)
 	}
-	if t := x.p.term; !x.fetches && t != nil {
-		x.ready = t.check()
-		x.p.settle()
+	if t := x.p.leader; !x.fetches && t != nil {
+		x.ready = t.revalidate()
+		x.p.advance()
 	}
 	x.fetches = true
 	return true
@@ -225,8 +225,8 @@ func (s *session) forget(ids []kafka.TopicIDPartition) {
 }
 
 func (s *sessionPartition) holding() (records int, worst queue.Attempt) {
-	if t := s.p.term; s.holds && t != nil && t.lease.Queue() != nil {
-		records, worst = t.lease.Queue().Holding(s.session.holder, t.limits())
+	if t := s.p.leader; s.holds && t != nil && t.lease.State() != nil {
+		records, worst = t.lease.State().Holding(s.session.holder, t.limits())
 	}
 	s.holds = records > 0
 	return records, worst

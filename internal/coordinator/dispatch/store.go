@@ -22,22 +22,22 @@ type route struct {
 // become due meanwhile are batched into the next request.
 const (
 	routeRequestsMax = 2
-	requestQueuesMax = 1000
+	requestStatesMax = 1000
 	requestBytesMax  = 1 << 20
 )
 
 // storeRequest is one request that loads or stores the states of several share-partitions at a coordinator.
-type storing struct {
+type storeRequest struct {
 	route
-	terms   []*term
+	leaders []*leaderState
 	request wire.StoreQueuesRequest
 	bytes   int
 }
 
 func (d *Dispatcher) takeStores(now kafka.Timestamp) (tasks []*Task) {
-	open, waiting := map[route]*storing{}, d.outbox.stores
-	var homeless []*term
-	d.outbox.stores = slices.DeleteFunc(waiting, func(t *term) bool {
+	open, waiting := map[route]*storeRequest{}, d.outbox.stores
+	var homeless []*leaderState
+	d.outbox.stores = slices.DeleteFunc(waiting, func(t *leaderState) bool {
 		if !t.isCurrent() {
 			return true
 		}
@@ -47,30 +47,30 @@ func (d *Dispatcher) takeStores(now kafka.Timestamp) (tasks []*Task) {
 			return true
 		}
 		s := open[r]
-		if s == nil || len(s.terms) >= requestQueuesMax || s.bytes >= requestBytesMax {
-			if d.outbox.underWay[r] >= routeRequestsMax {
+		if s == nil || len(s.leaders) >= requestStatesMax || s.bytes >= requestBytesMax {
+			if d.outbox.inFlight[r] >= routeRequestsMax {
 				return false
 			}
-			s = &storing{route: r}
+			s = &storeRequest{route: r}
 			open[r] = s
-			d.outbox.underWay[r]++
+			d.outbox.inFlight[r]++
 			tasks = append(tasks, &Task{To: r.to, Purpose: r.purpose, Prepare: func() wire.Request { return &s.request },
-				OnResponse: func(response wire.Message) { d.stored(s, response) }})
+				OnResponse: func(response wire.Message) { d.onStoreResponse(s, response) }})
 		}
 		s.add(t)
 		return true
 	})
 	for _, t := range homeless {
-		t.stored(now, wire.StoreQueuesResponseQueue{ErrorCode: int16(kafka.ErrCoordinatorNotAvailable)})
-		t.of.settle()
+		t.onStoreResult(now, wire.StoreQueuesResponseQueue{ErrorCode: int16(kafka.ErrCoordinatorNotAvailable)})
+		t.owner.advance()
 	}
 	return tasks
 }
 
-func (t *term) route() route {
+func (t *leaderState) route() route {
 	r := route{to: kafka.NoBroker, purpose: peer.Queue}
-	if offsets := t.of.d.o.Image().TopicByName(kafka.OffsetsTopic); offsets != nil {
-		r.to = offsets.Partitions[coord.PartitionOf(t.of.group.name, len(offsets.Partitions))].Leader
+	if offsets := t.owner.d.o.Image().TopicByName(kafka.OffsetsTopic); offsets != nil {
+		r.to = offsets.Partitions[coord.PartitionOf(t.owner.group.name, len(offsets.Partitions))].Leader
 	}
 	if t.store.since != 0 {
 		r.purpose = peer.QueueOverdue
@@ -78,57 +78,57 @@ func (t *term) route() route {
 	return r
 }
 
-func (s *storing) add(t *term) {
-	p, m := t.of, t.of.d.moment()
+func (s *storeRequest) add(t *leaderState) {
+	p, m := t.owner, t.owner.d.clockReading()
 	call := t.lease.Call(m)
 	t.storedAt = m.Now
-	s.terms = append(s.terms, t)
+	s.leaders = append(s.leaders, t)
 	s.bytes += len(p.group.name) + len(call.State)
 	s.request.Queues = append(s.request.Queues, wire.StoreQueuesRequestQueue{Group: p.group.name, TopicID: p.id.TopicID,
 		Partition: int32(p.id.Partition), LeaderEpoch: int32(t.lease.Epoch()), LogStart: int64(t.logStart),
 		Token: call.Token, Number: call.Number, State: call.State})
 }
 
-func (d *Dispatcher) stored(s *storing, response wire.Message) {
+func (d *Dispatcher) onStoreResponse(s *storeRequest, response wire.Message) {
 	d.mu.Lock()
 	defer d.unlock()
-	if d.outbox.underWay[s.route]--; len(d.outbox.stores) > 0 {
-		d.poke()
+	if d.outbox.inFlight[s.route]--; len(d.outbox.stores) > 0 {
+		d.wakeRunLoop()
 	}
 	answers, _ := response.(*wire.StoreQueuesResponse)
 	now := d.now()
-	for i, t := range s.terms {
+	for i, t := range s.leaders {
 		answer := wire.StoreQueuesResponseQueue{ErrorCode: int16(kafka.ErrBrokerNotAvailable)}
-		if answers != nil && answers.ErrorCode == 0 && len(answers.Queues) == len(s.terms) {
+		if answers != nil && answers.ErrorCode == 0 && len(answers.Queues) == len(s.leaders) {
 			answer = answers.Queues[i]
 		}
 		if t.isCurrent() {
-			t.stored(now, answer)
-			t.of.stir()
+			t.onStoreResult(now, answer)
+			t.owner.notifyChanged()
 		}
 	}
 }
 
-func (t *term) stored(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue) {
-	switch code, told := kafka.ErrorCode(answer.ErrorCode), t.refusal(); {
+func (t *leaderState) onStoreResult(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue) {
+	switch code, told := kafka.ErrorCode(answer.ErrorCode), t.fetchError(); {
 	case code == kafka.ErrFencedStateEpoch: // The state was reset or deleted, or another leader has loaded it.
 		t.end()
 	case code == kafka.ErrRequestTimedOut: // The coordinator has already waited for the commit, so retry without a delay.
 		t.store.failed(now, code, "its partition of "+kafka.OffsetsTopic+" does not commit")
-		t.store.again = now
+		t.store.retryAt = now
 	case code != kafka.ErrNone:
-		if t.store.failed(now, code, whyUnstored(code)); t.refusal() != told {
-			t.of.callAll()
+		if t.store.failed(now, code, whyUnstored(code)); t.fetchError() != told {
+			t.owner.wakeAll()
 		}
-	case t.lease.Queue() != nil:
+	case t.lease.State() != nil:
 		t.lease.Written()
 		t.store = retryState{}
 	case len(answer.State) == 0:
-		t.arrive()
-	case queue.IsArrival(answer.State):
-		t.arrived(now, answer.State)
+		t.recordInitPoint()
+	case queue.IsInitPoint(answer.State):
+		t.adoptInitPoint(now, answer.State)
 	default:
-		t.loaded(now, answer)
+		t.onLoaded(now, answer)
 	}
 }
 
@@ -146,7 +146,7 @@ func whyUnstored(code kafka.ErrorCode) string {
 
 // fetchError returns the error that consumers get when the share-partition's state cannot be loaded. It returns
 // ErrNone for most causes, because they are transient; consumers then merely get no records.
-func (t *term) refusal() kafka.ErrorCode {
+func (t *leaderState) fetchError() kafka.ErrorCode {
 	switch t.store.code {
 	case kafka.ErrGroupIDNotFound: // No member of the group has subscribed to the topic.
 		return kafka.ErrUnknownTopicOrPartition
@@ -156,7 +156,7 @@ func (t *term) refusal() kafka.ErrorCode {
 	return kafka.ErrNone
 }
 
-func (t *term) loaded(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue) {
+func (t *leaderState) onLoaded(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue) {
 	s, err := queue.Decode(answer.State)
 	if err != nil {
 		t.store.failed(now, kafka.ErrCorruptMessage, err.Error())
@@ -170,8 +170,8 @@ func (t *term) loaded(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue)
 	if end < s.Next {
 		t.warn("a share group stood beyond the end of the log, and goes back to it", "stood", s.Next, "end", end)
 	}
-	ready := t.lease.Loaded(answer.Token, s, end, t.of.d.moment())
-	for _, seat := range t.of.sessions {
+	ready := t.lease.Loaded(answer.Token, s, end, t.owner.d.clockReading())
+	for _, seat := range t.owner.sessions {
 		seat.ready = max(seat.ready, ready)
 	}
 	t.store = retryState{}

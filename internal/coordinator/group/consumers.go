@@ -47,26 +47,26 @@ func (c *Consumers) step(name string, now kafka.Timestamp) *consumer.Step {
 }
 
 // consumerCall is one call into package groupconsumer for one group, made as part of an operation.
-type delegation struct {
+type consumerCall struct {
 	o    *operation
 	g    *group
 	step *consumer.Step
 }
 
-func (o *operation) delegate(g *group) delegation {
+func (o *operation) beginConsumerCall(g *group) consumerCall {
 	s := o.consumers.step(g.name, o.now)
 	s.Wall, s.Room = o.wall, o.settings.MaxBatchBytes-o.bytes
-	return delegation{o, g, s}
+	return consumerCall{o, g, s}
 }
 
 // end adds the records that package groupconsumer has produced to the operation. It also updates the group's memory
 // use, phase and timer, which the machine keeps for groups of every protocol.
-func (d delegation) end() {
+func (d consumerCall) end() {
 	o, g := d.o, d.g
 	for _, r := range d.step.Records {
 		o.record(r.Key, r.Value)
 	}
-	if d.step.Crowded {
+	if d.step.HitMemoryLimit {
 		o.crowded++
 	}
 	g.weighMembers(int(g.consumer.Weight()) - g.held)
@@ -94,7 +94,7 @@ func (c *Consumers) Heartbeat(now kafka.Timestamp, call CallID, r *consumer.Requ
 	if g == nil {
 		g = o.newGroup(r.Group())
 	}
-	response, after, no := o.delegate(g).heartbeat(r)
+	response, after, no := o.beginConsumerCall(g).heartbeat(r)
 	if no != nil {
 		o.reply(call, RefusedHeartbeat(no))
 		e := o.finish()
@@ -117,7 +117,7 @@ func RefusedHeartbeat(no *consumer.Refusal) *wire.ConsumerGroupHeartbeatResponse
 	return &wire.ConsumerGroupHeartbeatResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}
 }
 
-func (d delegation) heartbeat(r *consumer.Request) (*wire.ConsumerGroupHeartbeatResponse, Seq, *consumer.Refusal) {
+func (d consumerCall) heartbeat(r *consumer.Request) (*wire.ConsumerGroupHeartbeatResponse, Seq, *consumer.Refusal) {
 	if d.g.consumer != nil {
 		defer d.end()
 		return d.g.consumer.Heartbeat(d.step, r)
@@ -129,7 +129,7 @@ func (d delegation) heartbeat(r *consumer.Request) (*wire.ConsumerGroupHeartbeat
 	}
 	response, after, no := converted.Heartbeat(d.step, r)
 	if no != nil {
-		if d.step.Crowded {
+		if d.step.HitMemoryLimit {
 			d.o.crowded++
 		}
 		return nil, 0, no
@@ -142,7 +142,7 @@ func (d delegation) heartbeat(r *consumer.Request) (*wire.ConsumerGroupHeartbeat
 }
 
 // tick runs when the group's timer fires. It removes timed-out members and queues an assignment job if one is due.
-func (d delegation) tick() {
+func (d consumerCall) tick() {
 	if job := d.g.consumer.Tick(d.step); job != nil {
 		d.o.consumers.jobs = append(d.o.consumers.jobs, job)
 	}
@@ -161,7 +161,7 @@ func (c *Consumers) TakeJobs() []*consumer.Job {
 func (c *Consumers) Adopt(now kafka.Timestamp, result *consumer.Result) Effects {
 	o := c.m.begin(now)
 	if g := o.groups[result.Group()]; g != nil && g.consumer != nil {
-		d := o.delegate(g)
+		d := o.beginConsumerCall(g)
 		g.consumer.Adopt(d.step, result)
 		d.end()
 		o.noteSubscription(g)
@@ -172,7 +172,7 @@ func (c *Consumers) Adopt(now kafka.Timestamp, result *consumer.Result) Effects 
 
 // MetadataChanged notifies all consumer-protocol groups of a metadata change. `topics` lists the topics that were
 // created, deleted or given more partitions. A nil list means that ACLs have changed.
-func (c *Consumers) Reconsider(now kafka.Timestamp, topics []string) Effects {
+func (c *Consumers) MetadataChanged(now kafka.Timestamp, topics []string) Effects {
 	o := c.m.begin(now)
 	var names []string
 	for name, g := range o.groups {
@@ -182,8 +182,8 @@ func (c *Consumers) Reconsider(now kafka.Timestamp, topics []string) Effects {
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		d := o.delegate(o.groups[name])
-		d.g.consumer.Reconsider(d.step, topics)
+		d := o.beginConsumerCall(o.groups[name])
+		d.g.consumer.MetadataChanged(d.step, topics)
 		d.end()
 	}
 	return o.finish()
@@ -221,7 +221,7 @@ func (c *Consumers) apply(record Record, written kafka.Timestamp) error {
 // only if the log has lost records. The members of that classic group are then discarded.
 func (c *Consumers) load(o *operation) {
 	for _, name := range c.replay.Names() {
-		d := o.delegate(o.make(name))
+		d := o.beginConsumerCall(o.make(name))
 		for d.g.first != nil {
 			d.g.drop(d.g.first)
 		}

@@ -21,8 +21,8 @@ type Logs interface {
 // Log describes the events that may have removed or replaced records of a partition, such as forced recoveries and
 // data losses.
 type Log struct {
-	Epoch kafka.LeaderEpoch
-	IsLed bool
+	Epoch     kafka.LeaderEpoch
+	HasLeader bool
 	// RecoveredIn is the leader epoch that began with the last forced recovery, or 0 if there was none. RecoveredAt
 	// is the time of that recovery.
 	RecoveredIn kafka.LeaderEpoch
@@ -45,34 +45,34 @@ type Log struct {
 	IsUndeleted bool
 	// ForcePromotedAt is the time at which the mirror was promoted by force, or 0 if it was not. ForcePromotedEnd
 	// is the log end offset at that time. Groups may have read beyond that offset in an earlier copy of the topic.
-	OpenedAt  kafka.Timestamp
-	OpenedEnd kafka.Offset
+	ForcePromotedAt  kafka.Timestamp
+	ForcePromotedEnd kafka.Offset
 }
 
 // MayBeTruncated reports whether the log may have been truncated, so that committed offsets may need a truncation
 // check.
 func (l Log) MayBeTruncated() bool {
-	return l.RecoveredIn > 0 || (l.IsVolatile || l.OpenedAt > 0) && l.Epoch > 0
+	return l.RecoveredIn > 0 || (l.IsVolatile || l.ForcePromotedAt > 0) && l.Epoch > 0
 }
 
 // promotionClockSlack is the clock skew between two brokers, in milliseconds, that is allowed for when a commit
 // time is compared with the time of a forced promotion. A generous value is harmless, because an unnecessary
 // truncation check leaves the offset unchanged.
-const openedSlack = 3_600_000
+const promotionClockSlack = 3_600_000
 
-func (l Log) mayBeInherited(c committed) bool {
-	return l.OpenedAt > 0 && c.offset > l.OpenedEnd && c.at <= l.OpenedAt+openedSlack
+func (l Log) mayPredatePromotion(c committed) bool {
+	return l.ForcePromotedAt > 0 && c.offset > l.ForcePromotedEnd && c.at <= l.ForcePromotedAt+promotionClockSlack
 }
 
 // shareNeedsCheck reports whether the log may have been truncated since a share-partition's state was stored in the
 // leader epoch `stored`.
 func (l Log) shareNeedsCheck(stored kafka.LeaderEpoch) bool {
-	return stored < l.RecoveredIn || (l.IsVolatile || l.OpenedAt > 0) && stored < l.readable()
+	return stored < l.RecoveredIn || (l.IsVolatile || l.ForcePromotedAt > 0) && stored < l.readableEpoch()
 }
 
 // safeOffset returns a value for an unverified offset that cannot lie beyond a truncation by a forced recovery. If
 // the offset's leader epoch `meant` predates such a recovery, the offset is lowered to at most KeptTo.
-func (l Log) surely(offset kafka.Offset, meant kafka.LeaderEpoch) kafka.Offset {
+func (l Log) safeOffset(offset kafka.Offset, meant kafka.LeaderEpoch) kafka.Offset {
 	if meant < l.LostBefore {
 		return min(offset, l.KeptTo)
 	}
@@ -80,8 +80,8 @@ func (l Log) surely(offset kafka.Offset, meant kafka.LeaderEpoch) kafka.Offset {
 }
 
 // readableEpoch returns the newest leader epoch from which a consumer can have read records.
-func (l Log) readable() kafka.LeaderEpoch {
-	if l.IsLed {
+func (l Log) readableEpoch() kafka.LeaderEpoch {
+	if l.HasLeader {
 		return l.Epoch
 	}
 	return l.Epoch - 1
@@ -103,15 +103,15 @@ func (l Log) needsCheck(c committed) (meant kafka.LeaderEpoch, doubted bool) {
 	case c.leaderEpoch <= l.Epoch: // the client may have learned of a new leader before the coordinator did
 		meant = max(meant, c.leaderEpoch)
 	}
-	return meant, (l.IsVolatile || l.mayBeInherited(c)) && meant < l.readable()
+	return meant, (l.IsVolatile || l.mayPredatePromotion(c)) && meant < l.readableEpoch()
 }
 
 // TruncationCheck asks a partition's leader where the leader epoch OffsetEpoch ends, in order to verify a group's
 // committed offset. CurrentEpoch is the epoch of the leader that is asked.
 type TruncationCheck struct {
-	Group          string
-	ID             kafka.TopicIDPartition
-	Meant, Current kafka.LeaderEpoch
+	Group                     string
+	ID                        kafka.TopicIDPartition
+	OffsetEpoch, CurrentEpoch kafka.LeaderEpoch
 }
 
 // TruncationResult is the leader's reply to a TruncationCheck. End is the offset at which the committed offset's
@@ -183,16 +183,16 @@ func (m *Machine) logEpochOf(g *group, conn string, e *offsetEntry) (epoch optio
 	if meant, doubted := g.needsCheckIn(log, id); doubted {
 		return some(meant)
 	}
-	if m.isFirstCommitAcross(g, conn, log, e) {
+	if m.isFirstCommitAfterLoss(g, conn, log, e) {
 		return some(log.RecoveredIn - 1)
 	}
-	return some(log.readable())
+	return some(log.readableEpoch())
 }
 
 // isFirstCommitAfterLoss reports whether e is the group's first commit for a partition, made while a classic member
 // from before a data loss is still running, with no evidence that the member noticed the loss. A rebalance alone is
 // not evidence, because members commit during a rebalance and cooperative members keep their positions.
-func (m *Machine) isFirstCommitAcross(g *group, conn string, log Log, e *offsetEntry) bool {
+func (m *Machine) isFirstCommitAfterLoss(g *group, conn string, log Log, e *offsetEntry) bool {
 	if !g.ranThroughLoss(log, e.id()) || e.value.leaderEpoch >= log.RecoveredIn {
 		return false
 	}
@@ -270,7 +270,7 @@ func (m *Machine) appendChecks(doubts []TruncationCheck, g *group, key kafka.Top
 		id := kafka.TopicIDPartition{TopicID: c.topicID, Partition: key.Partition}
 		log, _ := m.logOf(id)
 		meant, doubted := log.needsCheck(c)
-		if d := (TruncationCheck{g.name, id, meant, log.Epoch}); doubted && log.IsLed && !slices.Contains(doubts[first:], d) {
+		if d := (TruncationCheck{g.name, id, meant, log.Epoch}); doubted && log.HasLeader && !slices.Contains(doubts[first:], d) {
 			doubts = append(doubts, d)
 		}
 	})
@@ -280,17 +280,17 @@ func (m *Machine) appendChecks(doubts []TruncationCheck, g *group, key kafka.Top
 // ApplyTruncations applies the leaders' replies to one group's truncation checks, and returns the offsets that were
 // rewound. If the members may have read records that are lost, they are forced to rejoin. Consumers fetch committed
 // offsets only after joining, and not every client detects a truncation by itself.
-func (m *Machine) Settle(now kafka.Timestamp, name string, cuts []TruncationResult) (Effects, []Rewind) {
+func (m *Machine) ApplyTruncations(now kafka.Timestamp, name string, cuts []TruncationResult) (Effects, []Rewind) {
 	o := m.begin(now)
 	g := m.groups[name]
 	if g == nil {
 		return o.finish(), nil
 	}
-	s := settling{o: o, g: g}
+	s := truncationPass{o: o, g: g}
 	for _, cut := range cuts {
-		s.settlePartition(cut)
+		s.applyToPartition(cut)
 	}
-	if s.isOvertaken {
+	if s.mustRejoin {
 		o.expelMembers(g)
 	}
 	o.saveAmended()
@@ -299,25 +299,25 @@ func (m *Machine) Settle(now kafka.Timestamp, name string, cuts []TruncationResu
 }
 
 // truncationPass holds the state of one call of ApplyTruncations.
-type settling struct {
-	o           *operation
-	g           *group
-	rewinds     []Rewind
-	isOvertaken bool // true if a member's position may be beyond a truncation point
+type truncationPass struct {
+	o          *operation
+	g          *group
+	rewinds    []Rewind
+	mustRejoin bool // true if a member's position may be beyond a truncation point
 }
 
-func (s *settling) settlePartition(cut TruncationResult) {
+func (s *truncationPass) applyToPartition(cut TruncationResult) {
 	key, found := s.g.find(cut.ID.TopicID, cut.ID.Partition)
 	if !found {
 		return
 	}
 	t := s.g.offsets[key.Topic]
-	if c, there := t.partitions[key.Partition]; there && s.settleOffset(key, &c, cut) {
+	if c, there := t.partitions[key.Partition]; there && s.applyToOffset(key, &c, cut) {
 		s.o.amend(s.g, key, c)
 	}
 	pending := t.pending[key.Partition]
 	for i := range pending {
-		if s.settleOffset(key, &pending[i].committed, cut) {
+		if s.applyToOffset(key, &pending[i].committed, cut) {
 			s.o.amended.postpone(offsetKey{s.g.name, key})
 		}
 	}
@@ -325,24 +325,24 @@ func (s *settling) settlePartition(cut TruncationResult) {
 
 // applyToOffset applies a truncation result to the offset c: it marks the offset as verified, and rewinds the
 // offset if necessary. It returns false and changes nothing if the result does not answer the check that c needs.
-func (s *settling) settleOffset(key kafka.TopicPartition, c *committed, cut TruncationResult) bool {
+func (s *truncationPass) applyToOffset(key kafka.TopicPartition, c *committed, cut TruncationResult) bool {
 	log, _ := s.o.logOf(cut.ID)
-	if meant, doubted := log.needsCheck(*c); !doubted || meant != cut.Meant || c.topicID != cut.ID.TopicID {
+	if meant, doubted := log.needsCheck(*c); !doubted || meant != cut.OffsetEpoch || c.topicID != cut.ID.TopicID {
 		return false
 	}
-	c.logEpoch = some(cut.Current)
+	c.logEpoch = some(cut.CurrentEpoch)
 	// A mirror recopies the same records in its later leader epochs, so offsets up to the log end at the promotion
 	// remain valid.
-	if log.mayBeInherited(*c) && cut.Meant >= log.RecoveredIn {
-		cut.End = max(cut.End, log.OpenedEnd)
+	if log.mayPredatePromotion(*c) && cut.OffsetEpoch >= log.RecoveredIn {
+		cut.End = max(cut.End, log.ForcePromotedEnd)
 	}
 	// After a data loss, a consumer may have read beyond the truncation point even if its last commit is below that
 	// point.
-	hasLost := cut.Meant < log.LostBefore || log.OpenLossAt > 0 && c.at <= log.OpenLossAt
+	hasLost := cut.OffsetEpoch < log.LostBefore || log.OpenLossAt > 0 && c.at <= log.OpenLossAt
 	if c.offset <= cut.End && !hasLost {
 		return true
 	}
-	if cut.End <= cut.Start && cut.Meant < log.LostBefore {
+	if cut.End <= cut.Start && cut.OffsetEpoch < log.LostBefore {
 		cut.End = min(cut.End, log.KeptTo)
 	}
 	isBeyond := c.offset > cut.End
@@ -356,10 +356,10 @@ func (s *settling) settleOffset(key kafka.TopicPartition, c *committed, cut Trun
 	if !c.reusedFrom.isSet() || int64(cut.End) < c.reusedFrom.value() {
 		c.reusedFrom = some(cut.End)
 	}
-	s.isOvertaken = s.isOvertaken || s.g.subscribes(topic)
+	s.mustRejoin = s.mustRejoin || s.g.subscribes(topic)
 	s.o.restarts.forget(s.g.name, cut.ID)
-	s.o.missed.countAgain(missedKey{s.g.name, c.topicID}, key.Partition, cut.End)
-	s.o.missed.endSkippedAt(missedKey{s.g.name, c.topicID}, key.Partition, cut.End)
+	s.o.missed.rewindCounted(missedKey{s.g.name, c.topicID}, key.Partition, cut.End)
+	s.o.missed.capSkipped(missedKey{s.g.name, c.topicID}, key.Partition, cut.End)
 	if isBeyond {
 		s.o.noteBelowStart(s.g.name, cut.ID, cut.End, cut.Start)
 	}
@@ -370,7 +370,7 @@ func (s *settling) settleOffset(key kafka.TopicPartition, c *committed, cut Trun
 // and fetch the committed offsets again.
 func (o *operation) expelMembers(g *group) {
 	if g.consumer != nil {
-		d := o.delegate(g)
+		d := o.beginConsumerCall(g)
 		g.consumer.EndSessions(d.step)
 		d.tick()
 		return

@@ -22,7 +22,7 @@ type cutRig struct {
 }
 
 func newCutRig(t *testing.T) cutRig {
-	l, s := &oneLog{Log{Epoch: 3, IsLed: true}}, testSettings()
+	l, s := &oneLog{Log{Epoch: 3, HasLeader: true}}, testSettings()
 	s.Logs = func() Logs { return l }
 	return cutRig{newRig(t, s), l}
 }
@@ -36,7 +36,7 @@ func cutCommit(offset int64) CommitRequest {
 func (r cutRig) store(offset int64) { r.take(r.m.Commit(r.now, r.call(), cutCommit(offset))) }
 
 func (r cutRig) recover() {
-	r.oneLog.log = Log{Epoch: 5, IsLed: true, RecoveredIn: 5, RecoveredAt: r.now, LostBefore: 5}
+	r.oneLog.log = Log{Epoch: 5, HasLeader: true, RecoveredIn: 5, RecoveredAt: r.now, LostBefore: 5}
 }
 
 // answerAll is a leader whose older epochs all end at one offset.
@@ -45,7 +45,7 @@ func (r cutRig) answerAll(end kafka.Offset) {
 	for _, d := range r.m.AllTruncationChecks(10) {
 		cuts = append(cuts, TruncationResult{TruncationCheck: d, End: end})
 	}
-	e, _ := r.m.Settle(r.now, "g", cuts)
+	e, _ := r.m.ApplyTruncations(r.now, "g", cuts)
 	r.take(e)
 }
 
@@ -59,8 +59,8 @@ func (r cutRig) wantTold(conn string, offset int64, code kafka.ErrorCode) {
 }
 
 func TestCut_WhichOffsetsAreInDoubt(t *testing.T) {
-	recovered := Log{Epoch: 6, IsLed: true, RecoveredIn: 5, RecoveredAt: 1000}
-	volatile := Log{Epoch: 6, IsLed: true, IsVolatile: true}
+	recovered := Log{Epoch: 6, HasLeader: true, RecoveredIn: 5, RecoveredAt: 1000}
+	volatile := Log{Epoch: 6, HasLeader: true, IsVolatile: true}
 	in := func(epoch, clients kafka.LeaderEpoch) committed {
 		return committed{logEpoch: some(epoch), leaderEpoch: clients}
 	}
@@ -69,7 +69,7 @@ func TestCut_WhichOffsetsAreInDoubt(t *testing.T) {
 		offset committed
 		meant  kafka.LeaderEpoch // -1: no doubt
 	}{
-		"after ordinary elections":                {Log{Epoch: 6, IsLed: true}, in(2, -1), -1},
+		"after ordinary elections":                {Log{Epoch: 6, HasLeader: true}, in(2, -1), -1},
 		"before a recovery":                       {recovered, in(2, -1), 2},
 		"whatever epoch the client names":         {recovered, in(2, 6), 2},
 		"after it, with the client's first epoch": {recovered, in(5, 0), -1},
@@ -177,7 +177,7 @@ func TestCut_AnOpenLossCountsForWhoHadNotCommittedSoFar(t *testing.T) {
 		r := newCutRig(t)
 		r.advance(time.Second)
 		r.store(80)
-		r.oneLog.log = Log{Epoch: 4, IsLed: true, IsVolatile: true, OpenLossAt: r.now + since}
+		r.oneLog.log = Log{Epoch: 4, HasLeader: true, IsVolatile: true, OpenLossAt: r.now + since}
 		r.answerAll(90)
 		r.store(150)
 		if got := r.m.TakeMissedCount(); got != want {
@@ -193,7 +193,7 @@ func TestCut_NoGapLeadsBackToRecordsThatALaterCutHasTaken(t *testing.T) {
 		r.recover()
 		r.answerAll(90)
 		r.store(150)
-		r.oneLog.log = Log{Epoch: 7, IsLed: true, RecoveredIn: 7, RecoveredAt: r.now, LostBefore: 7}
+		r.oneLog.log = Log{Epoch: 7, HasLeader: true, RecoveredIn: 7, RecoveredAt: r.now, LostBefore: 7}
 		r.answerAll(cut)
 		r.reload()
 		if x := r.m.missed.get(missedKey{"g", cutPartition.TopicID}).gaps[0]; x.skippedFrom() != 90 || int64(x.skippedTo) != want {
@@ -225,7 +225,7 @@ func TestCut_ATrimThatHidesTheCutLeavesAGap(t *testing.T) {
 	r.store(100)
 	r.recover()
 	r.oneLog.log.KeptTo = 20
-	e, _ := r.m.Settle(r.now, "g", []TruncationResult{{TruncationCheck: r.m.AllTruncationChecks(1)[0], End: 50, Start: 50}})
+	e, _ := r.m.ApplyTruncations(r.now, "g", []TruncationResult{{TruncationCheck: r.m.AllTruncationChecks(1)[0], End: 50, Start: 50}})
 	r.take(e)
 	if got := r.m.TakeMissedCount(); got != 30 {
 		t.Errorf("%d offsets count as missed, want 30", got)
@@ -313,7 +313,7 @@ func TestCut_ABackupTakesAnOffsetInDoubtAsLowAsItMayTurnOut(t *testing.T) {
 func TestCut_ABackupTakesNoOffsetBeyondAForcedPromotion(t *testing.T) {
 	r := newCutRig(t)
 	r.store(60)
-	r.oneLog.log = Log{Epoch: 4, IsLed: true, OpenedAt: r.now + 1, OpenedEnd: 2}
+	r.oneLog.log = Log{Epoch: 4, HasLeader: true, ForcePromotedAt: r.now + 1, ForcePromotedEnd: 2}
 	if got := r.m.Committed().Value[0].Offset; got != 2 {
 		t.Errorf("it takes %d", got)
 	}

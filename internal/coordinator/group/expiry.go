@@ -9,18 +9,20 @@ import (
 // not read. The offset therefore stays until the partition's leader has reported which records follow the offset.
 // Every expiry sweep asks the leader again.
 
-func (s TopicState) keeps(group string) bool { return s.Held || s.Waits != nil && s.Waits(group) }
+func (s TopicState) preventsExpiry(group string) bool {
+	return s.Held || s.ListsGroup != nil && s.ListsGroup(group)
+}
 
 // hasLeft reports whether the group has unsubscribed from the topic whose offsets are stored under `key`, so that
 // those offsets may expire although the group is active.
 func (g *group) hasLeft(key string, s TopicState) bool {
-	return !s.keeps(g.name) && s.Name == key && g.offsets[key].isLeft
+	return !s.preventsExpiry(g.name) && s.Name == key && g.offsets[key].isLeft
 }
 
 // isDue reports whether the retention time of the committed offset c has ended.
 func (o *operation) isDue(g *group, tp kafka.TopicPartition, c committed) bool {
 	s := o.topicState(c.topicID)
-	return !s.keeps(g.name) && o.expired(g, c) || g.hasLeft(tp.Topic, s) && o.expiredAsLeft(g, tp.Topic, c)
+	return !s.preventsExpiry(g.name) && o.expired(g, c) || g.hasLeft(tp.Topic, s) && o.expiredUnsubscribed(g, tp.Topic, c)
 }
 
 // beginExpiry starts deleting an expired offset by emitting an action that asks the partition's leader for the
@@ -32,7 +34,7 @@ func (o *operation) beginExpiry(g *group, tp kafka.TopicPartition, c committed) 
 		o.tombstone(g, tp, Expired)
 		return
 	}
-	if _, doubted := log.needsCheck(c); log.IsLed && !doubted {
+	if _, doubted := log.needsCheck(c); log.HasLeader && !doubted {
 		of := RemovedOf{Group: g.name, Topic: TopicRef{Name: tp.Topic, ID: c.topicID}, Cause: Due}
 		o.effects.Actions = append(o.effects.Actions, effect.Action[Removed]{Value: Removed{of, tp.Partition, c.offset}})
 	}
@@ -40,7 +42,7 @@ func (o *operation) beginExpiry(g *group, tp kafka.TopicPartition, c committed) 
 
 // EndExpiry takes the leaders' replies about one group's expired offsets. It deletes each offset that is unchanged
 // and still expired, and records the unread records after the offset as missed.
-func (m *Machine) EndExpiry(now kafka.Timestamp, name string, rests []Rest) Effects {
+func (m *Machine) EndExpiry(now kafka.Timestamp, name string, rests []UnreadRange) Effects {
 	o := m.begin(now)
 	g := m.groups[name]
 	if g == nil || o.noRoom() {
@@ -49,10 +51,10 @@ func (m *Machine) EndExpiry(now kafka.Timestamp, name string, rests []Rest) Effe
 	for _, r := range rests {
 		key, _ := g.find(r.ID.TopicID, r.ID.Partition)
 		c, there := g.stored(r.ID)
-		if o.half() || !there || c.offset != r.Behind || len(g.offsets[key.Topic].pendingAt(key.Partition)) > 0 || !o.isDue(g, key, c) {
+		if o.half() || !there || c.offset != r.ExpiredOffset || len(g.offsets[key.Topic].pendingAt(key.Partition)) > 0 || !o.isDue(g, key, c) {
 			continue
 		}
-		o.addRest(r)
+		o.addUnread(r)
 		o.tombstone(g, key, Expired)
 	}
 	o.saveMissed()

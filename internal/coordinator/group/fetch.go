@@ -153,13 +153,13 @@ func (t *topicOffsets) answer(p kafka.PartitionIndex, id kafka.TopicID, requireS
 func otherTopic(a, b kafka.TopicID) bool { return !a.IsZero() && !b.IsZero() && a != b }
 
 // listedOffset is one partition's entry of an OffsetFetch response, together with the partition's topic.
-type listed struct {
+type listedOffset struct {
 	topic  TopicRef
 	answer wire.OffsetFetchResponseGroupTopicPartition
 }
 
 func (g *group) fetchAll(catalog Catalog, requireStable bool) []wire.OffsetFetchResponseGroupTopic {
-	var all []listed
+	var all []listedOffset
 	for _, tp := range g.keys() {
 		offsets := g.offsets[tp.Topic]
 		c, there := offsets.partitions[tp.Partition]
@@ -170,10 +170,10 @@ func (g *group) fetchAll(catalog Catalog, requireStable bool) []wire.OffsetFetch
 			continue
 		}
 		if name := listedAs(catalog, tp.Topic, c.topicID); name != "" {
-			all = append(all, listed{TopicRef{name, c.topicID}, offsets.answer(tp.Partition, kafka.TopicID{}, requireStable)})
+			all = append(all, listedOffset{TopicRef{name, c.topicID}, offsets.answer(tp.Partition, kafka.TopicID{}, requireStable)})
 		}
 	}
-	slices.SortStableFunc(all, func(a, b listed) int {
+	slices.SortStableFunc(all, func(a, b listedOffset) int {
 		return cmp.Or(cmp.Compare(a.topic.Name, b.topic.Name), cmp.Compare(a.answer.Partition, b.answer.Partition))
 	})
 	answers := []wire.OffsetFetchResponseGroupTopic{}

@@ -65,7 +65,7 @@ func (r *rig) take(e Effects) {
 	for _, a := range e.Actions { // as a leader that has no record behind the offset
 		if x := a.Value; x.Of.Cause == Due && !r.isUnanswered {
 			id := kafka.TopicIDPartition{TopicID: x.Of.Topic.ID, Partition: x.Partition}
-			r.take(r.m.EndExpiry(r.now, x.Of.Group, []Rest{{Group: x.Of.Group, ID: id, Behind: x.Offset}}))
+			r.take(r.m.EndExpiry(r.now, x.Of.Group, []UnreadRange{{Group: x.Of.Group, ID: id, ExpiredOffset: x.Offset}}))
 		}
 	}
 }

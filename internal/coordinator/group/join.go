@@ -28,7 +28,7 @@ func (o *operation) join(call CallID, r *JoinRequest) {
 		return
 	}
 	g := o.groups[r.Group]
-	if g != nil && g.consumer != nil && o.delegate(g).join(call, r) {
+	if g != nil && g.consumer != nil && o.beginConsumerCall(g).join(call, r) {
 		return
 	}
 	if g == nil && r.MemberID != "" {

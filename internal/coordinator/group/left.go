@@ -30,20 +30,20 @@ func (o *operation) noteSubscription(g *group) {
 		wasLeft := t.isLeft
 		t.isLeft = !subscribes(topic)
 		if wasLeft && !t.isLeft {
-			o.unmarkLeft(g, topic)
+			o.unmarkUnsubscribed(g, topic)
 		}
 	}
 }
 
-func (o *operation) unmarkLeft(g *group, topic string) {
+func (o *operation) unmarkUnsubscribed(g *group, topic string) {
 	for p := range g.offsets[topic].partitions {
-		o.markLeft(g, kafka.TopicPartition{Topic: topic, Partition: p}, false)
+		o.markUnsubscribed(g, kafka.TopicPartition{Topic: topic, Partition: p}, false)
 	}
 }
 
 // markUnsubscribed stores with a committed offset the time at which the group was found not to subscribe to the
 // topic. If isLeft is false, it clears that time.
-func (o *operation) markLeft(g *group, tp kafka.TopicPartition, isLeft bool) {
+func (o *operation) markUnsubscribed(g *group, tp kafka.TopicPartition, isLeft bool) {
 	c := g.offsets[tp.Topic].partitions[tp.Partition]
 	if c.leftAt.isSet() == isLeft {
 		return
@@ -58,7 +58,7 @@ func (o *operation) markLeft(g *group, tp kafka.TopicPartition, isLeft bool) {
 // expiredUnsubscribed reports whether the offset c has expired because the group has not subscribed to the topic
 // for a full retention period. It returns false while a rebalance is being prepared or patterns are being matched,
 // because a member may be about to subscribe again.
-func (o *operation) expiredAsLeft(g *group, topic string, c committed) bool {
+func (o *operation) expiredUnsubscribed(g *group, topic string, c committed) bool {
 	if !c.leftAt.isSet() || g.phase == preparing || g.phase == delegated && g.consumer.Subscribes(topic) {
 		return false
 	}

@@ -24,7 +24,7 @@ type leftRig struct {
 }
 
 func (r *leftRig) Topic(kafka.TopicID) TopicState {
-	return TopicState{Name: "t", Waits: func(string) bool { return r.isNamed }}
+	return TopicState{Name: "t", ListsGroup: func(string) bool { return r.isNamed }}
 }
 func (r *leftRig) ID(string) kafka.TopicID { return cutPartition.TopicID }
 func (r *leftRig) Deleted() iter.Seq2[kafka.TopicID, string] {
@@ -33,7 +33,7 @@ func (r *leftRig) Deleted() iter.Seq2[kafka.TopicID, string] {
 
 func newLeftRig(t *testing.T) *leftRig {
 	r, s := &leftRig{}, testSettings()
-	r.oneLog = &oneLog{Log{IsLed: true}}
+	r.oneLog = &oneLog{Log{HasLeader: true}}
 	s.InitialDelay, s.MaxSession, s.RetentionCheck = 0, 24*day, time.Hour
 	s.Catalog = func() Catalog { return r }
 	s.Logs = func() Logs {
@@ -144,7 +144,7 @@ func TestLeft_AnAnswerThatComesLateDeletesNothing(t *testing.T) {
 			r.isUnanswered = true
 			r.wantAfter(8*day, 10)
 			meanwhile(r)
-			r.take(r.m.EndExpiry(r.now, "g", []Rest{{Group: "g", ID: cutPartition, Behind: 10, From: 10, To: 20}}))
+			r.take(r.m.EndExpiry(r.now, "g", []UnreadRange{{Group: "g", ID: cutPartition, ExpiredOffset: 10, From: 10, To: 20}}))
 			r.wantAfter(0, 10)
 			if got := r.m.TakeMissedCount(); got != 0 {
 				t.Errorf("%d offsets count as missed", got)

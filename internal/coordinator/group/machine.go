@@ -69,7 +69,7 @@ type Machine struct {
 	senders      map[kafka.ProducerID]sender
 	missed       missed
 	amended      amended
-	restarts     restarts
+	restarts     carryOverTracker
 }
 
 // New returns an empty machine.

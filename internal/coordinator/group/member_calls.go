@@ -31,7 +31,7 @@ func (o *operation) sync(call CallID, r *wire.SyncGroupRequest) kafka.ErrorCode 
 		return kafka.ErrUnknownMemberID
 	}
 	if g.consumer != nil {
-		return o.delegate(g).sync(call, r)
+		return o.beginConsumerCall(g).sync(call, r)
 	}
 	m, code := g.validate(r.MemberID, r.InstanceID)
 	switch {
@@ -113,7 +113,7 @@ func (o *operation) heartbeat(r *wire.HeartbeatRequest) kafka.ErrorCode {
 		return kafka.ErrUnknownMemberID
 	}
 	if g.consumer != nil {
-		return o.delegate(g).classicHeartbeat(r)
+		return o.beginConsumerCall(g).classicHeartbeat(r)
 	}
 	m, code := g.validate(r.MemberID, r.InstanceID)
 	if code != kafka.ErrNone {
@@ -178,7 +178,7 @@ func (o *operation) leave(g *group, members []wire.LeaveGroupRequestMember) []wi
 
 func (o *operation) leaveOne(g *group, who *wire.LeaveGroupRequestMember) kafka.ErrorCode {
 	if g.consumer != nil {
-		return o.delegate(g).leave(who)
+		return o.beginConsumerCall(g).leave(who)
 	}
 	if who.MemberID == "" {
 		// An administrator removes a static member without knowing its id.

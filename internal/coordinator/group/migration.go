@@ -15,7 +15,7 @@ import (
 
 // upgraded returns a consumer-protocol group built from the classic or newly created group d.g. It changes only
 // d.step, so the caller can still discard the result.
-func (d delegation) upgraded(r *consumer.Request) (*consumer.Group, *consumer.Refusal) {
+func (d consumerCall) upgraded(r *consumer.Request) (*consumer.Group, *consumer.Refusal) {
 	g := d.g
 	d.step.Room -= len(encodeGroupKey(g.name)) + recordOverhead
 	switch {
@@ -42,7 +42,7 @@ func (d delegation) upgraded(r *consumer.Request) (*consumer.Group, *consumer.Re
 
 // endClassic removes the classic members, pending member ids and classic record of a group that is being upgraded.
 // The group is stable or empty, so no JoinGroup or SyncGroup request is waiting.
-func (d delegation) endClassic() {
+func (d consumerCall) endClassic() {
 	o, g := d.o, d.g
 	for g.first != nil {
 		o.remove(g, g.first)
@@ -60,7 +60,7 @@ func (d delegation) endClassic() {
 // downgrade converts the group to a classic group if only classic members are left and all of them have reconciled.
 // If the records do not fit into one batch, the group keeps the consumer protocol, which serves classic members
 // too.
-func (d delegation) downgrade() {
+func (d consumerCall) downgrade() {
 	to, ok := d.g.consumer.ToClassic(d.step)
 	if !ok {
 		return
@@ -86,7 +86,7 @@ func (d delegation) downgrade() {
 
 // becomeClassic replaces the consumer-protocol group with the classic group s, in memory and in the log. It returns
 // false and changes nothing if the records do not fit into the batch.
-func (d delegation) becomeClassic(s *saved) bool {
+func (d consumerCall) becomeClassic(s *saved) bool {
 	o, g := d.o, d.g
 	records := append(g.consumer.Tombstones(), Record{Key: encodeGroupKey(g.name), Value: encodeGroup(s)})
 	size := o.bytes
@@ -107,7 +107,7 @@ func (d delegation) becomeClassic(s *saved) bool {
 
 // join handles a JoinGroup request for a consumer-protocol group. If the group is empty, join converts it to a
 // classic group and returns false. The caller must then handle the request as for any classic group.
-func (d delegation) join(call CallID, r *JoinRequest) (answered bool) {
+func (d consumerCall) join(call CallID, r *JoinRequest) (answered bool) {
 	o, g := d.o, d.g
 	switch {
 	case r.ProtocolType == "" || len(r.Protocols) == 0, g.phase != empty && r.ProtocolType != consumerProtocol:
@@ -128,7 +128,7 @@ func (d delegation) join(call CallID, r *JoinRequest) (answered bool) {
 	return true
 }
 
-func (d delegation) joinMember(call CallID, r *JoinRequest) {
+func (d consumerCall) joinMember(call CallID, r *JoinRequest) {
 	m := consumer.ClassicMember{
 		ID: r.MemberID, Instance: r.InstanceID,
 		Caller:         consumer.Caller{ClientID: r.Caller.ClientID, Host: r.Caller.Host, Principal: r.Principal},
@@ -150,7 +150,7 @@ func (d delegation) joinMember(call CallID, r *JoinRequest) {
 	d.downgrade()
 }
 
-func (d delegation) sync(call CallID, r *wire.SyncGroupRequest) kafka.ErrorCode {
+func (d consumerCall) sync(call CallID, r *wire.SyncGroupRequest) kafka.ErrorCode {
 	defer d.end()
 	response, code := d.g.consumer.Sync(d.step, r)
 	if code == kafka.ErrNone {
@@ -159,12 +159,12 @@ func (d delegation) sync(call CallID, r *wire.SyncGroupRequest) kafka.ErrorCode 
 	return code
 }
 
-func (d delegation) classicHeartbeat(r *wire.HeartbeatRequest) kafka.ErrorCode {
+func (d consumerCall) classicHeartbeat(r *wire.HeartbeatRequest) kafka.ErrorCode {
 	defer d.end()
 	return d.g.consumer.ClassicHeartbeat(d.step, r)
 }
 
-func (d delegation) leave(who *wire.LeaveGroupRequestMember) kafka.ErrorCode {
+func (d consumerCall) leave(who *wire.LeaveGroupRequestMember) kafka.ErrorCode {
 	defer d.end()
 	return d.g.consumer.Leave(d.step, who.MemberID, who.InstanceID)
 }

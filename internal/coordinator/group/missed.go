@@ -51,7 +51,7 @@ func (x *gap) skippedFrom() kafka.Offset {
 func (x *gap) isOpen() bool { return x.skippedTo == kafka.NoOffset }
 
 // applyCommit updates skippedTo for a newly committed offset, and reports whether the gap has changed.
-func (x *gap) resume(offset kafka.Offset) bool {
+func (x *gap) applyCommit(offset kafka.Offset) bool {
 	before := x.skippedTo
 	switch {
 	case !x.isOpen(): // a group that commits a lower offset will read the skipped records after all
@@ -199,7 +199,7 @@ func (s *missed) add(k missedKey, x gap, committed kafka.Offset, room int64) {
 
 // rewindCounted handles a truncation of partition p at the offset `cut`. New records reuse the offsets from there
 // on, so a later deletion of those offsets must not be ignored as a duplicate report.
-func (s *missed) countAgain(k missedKey, p kafka.PartitionIndex, cut kafka.Offset) {
+func (s *missed) rewindCounted(k missedKey, p kafka.PartitionIndex, cut kafka.Offset) {
 	if h := s.get(k); h.counted(p) > cut {
 		s.weight -= k.weight(h)
 		h.setCounted(p, cut)
@@ -209,7 +209,7 @@ func (s *missed) countAgain(k missedKey, p kafka.PartitionIndex, cut kafka.Offse
 
 // capSkipped handles a truncation of partition p at the offset `cut`. It lowers skippedTo in the partition's gaps,
 // so that no gap points an operator to skipped records that do not exist any more.
-func (s *missed) endSkippedAt(k missedKey, p kafka.PartitionIndex, cut kafka.Offset) {
+func (s *missed) capSkipped(k missedKey, p kafka.PartitionIndex, cut kafka.Offset) {
 	h := s.get(k)
 	if h == nil {
 		return
@@ -239,14 +239,14 @@ func (s *missed) reopenLoss(k missedKey, p kafka.PartitionIndex, end kafka.Offse
 }
 
 // applyCommit updates the group's gaps in partition p for the newly committed offset c.
-func (s *missed) resume(group string, p kafka.PartitionIndex, c committed) {
+func (s *missed) applyCommit(group string, p kafka.PartitionIndex, c committed) {
 	k := missedKey{group, c.topicID}
 	h := s.get(k)
 	if h == nil || c.offset < 0 {
 		return
 	}
 	for i := range h.gaps {
-		if h.gaps[i].partition == p && h.gaps[i].resume(c.offset) {
+		if h.gaps[i].partition == p && h.gaps[i].applyCommit(c.offset) {
 			s.unsaved[k] = struct{}{}
 		}
 	}

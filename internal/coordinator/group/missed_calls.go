@@ -30,7 +30,7 @@ func NewRemovals(list []wire.TellRemovalsRequestRemoval) *Removals {
 }
 
 // laggingGroup is a group whose committed offset is below the end of a deleted offset range.
-type overtaken struct {
+type laggingGroup struct {
 	group     string
 	committed kafka.Offset
 	removal   int
@@ -41,11 +41,11 @@ type overtaken struct {
 // reply is a kafka.ErrorCode.
 func (m *Machine) NoteRemovals(now kafka.Timestamp, call CallID, r *Removals, heard int) Effects {
 	o := m.begin(now)
-	for _, found := range m.overtakenBy(r, heard) {
+	for _, found := range m.laggingGroups(r, heard) {
 		x := r.list[found.removal]
 		k, p := missedKey{found.group, x.TopicID}, kafka.PartitionIndex(x.Partition)
 		if wire.MissedCause(x.Cause) == wire.MissedByLoss && x.From == x.To {
-			o.passLostStart(m.groups[found.group], kafka.TopicIDPartition{TopicID: x.TopicID, Partition: p}, kafka.Offset(x.To))
+			o.advanceToLogStart(m.groups[found.group], kafka.TopicIDPartition{TopicID: x.TopicID, Partition: p}, kafka.Offset(x.To))
 			continue
 		}
 		// Do not count offsets below x.From. They were deleted earlier, and an operator may have accepted that gap
@@ -65,7 +65,7 @@ func (m *Machine) NoteRemovals(now kafka.Timestamp, call CallID, r *Removals, he
 // advanceToLogStart moves a group's committed offset up to the log start offset after the log's oldest records were
 // lost. Below the log start, auto.offset.reset=latest would skip the remaining records. A running consumer may
 // still skip them, as after retention, so the gap stays open until the next commit.
-func (o *operation) passLostStart(g *group, id kafka.TopicIDPartition, start kafka.Offset) {
+func (o *operation) advanceToLogStart(g *group, id kafka.TopicIDPartition, start kafka.Offset) {
 	key, _ := g.find(id.TopicID, id.Partition)
 	if c, there := g.stored(id); there && c.offset < start {
 		c.offset, c.leaderEpoch = start, kafka.NoLeaderEpoch
@@ -77,7 +77,7 @@ func (o *operation) passLostStart(g *group, id kafka.TopicIDPartition, start kaf
 // laggingGroups returns the groups whose committed offsets are below the end of a deleted range in r, ignoring the
 // first `heard` ranges. It examines only the topics that r names, and returns at once if no group has offsets in
 // those topics.
-func (m *Machine) overtakenBy(r *Removals, heard int) (list []overtaken) {
+func (m *Machine) laggingGroups(r *Removals, heard int) (list []laggingGroup) {
 	names := map[string]bool{}
 	for id := range r.at {
 		for _, at := range m.places[id] {
@@ -90,21 +90,21 @@ func (m *Machine) overtakenBy(r *Removals, heard int) (list []overtaken) {
 	for _, g := range m.groups {
 		for name, t := range g.offsets {
 			if names[name] {
-				list = r.appendOvertaken(list, g.name, t, heard)
+				list = r.appendLagging(list, g.name, t, heard)
 			}
 		}
 	}
-	slices.SortFunc(list, func(a, b overtaken) int {
+	slices.SortFunc(list, func(a, b laggingGroup) int {
 		return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.removal, b.removal))
 	})
 	return list
 }
 
-func (r *Removals) appendOvertaken(list []overtaken, group string, t *topicOffsets, heard int) []overtaken {
+func (r *Removals) appendLagging(list []laggingGroup, group string, t *topicOffsets, heard int) []laggingGroup {
 	for p, c := range t.partitions {
 		for _, i := range r.at[c.topicID][p] {
 			if i >= heard && c.offset >= 0 && int64(c.offset) < r.list[i].To {
-				list = append(list, overtaken{group, c.offset, i})
+				list = append(list, laggingGroup{group, c.offset, i})
 			}
 		}
 	}
@@ -121,14 +121,14 @@ func (o *operation) addGap(k missedKey, x gap, committed kafka.Offset) {
 
 // UnreadRange is the range of offsets [From, To) that a group had not read when its committed offset,
 // ExpiredOffset, expired.
-type Rest struct {
-	Group    string
-	ID       kafka.TopicIDPartition
-	Behind   kafka.Offset
-	From, To kafka.Offset
+type UnreadRange struct {
+	Group         string
+	ID            kafka.TopicIDPartition
+	ExpiredOffset kafka.Offset
+	From, To      kafka.Offset
 }
 
-func (o *operation) addRest(r Rest) {
+func (o *operation) addUnread(r UnreadRange) {
 	if r.From >= 0 && r.From < r.To {
 		x := gap{partition: r.ID.Partition, from: r.From, to: r.To, cause: wire.MissedByExpiry}
 		o.addGap(missedKey{r.Group, r.ID.TopicID}, x, r.From)
@@ -137,11 +137,11 @@ func (o *operation) addRest(r Rest) {
 
 // NoteUnread records the gap for a committed offset that was deleted without waiting for the leader, as happens
 // when Settings.Logs gives no view. Tick later writes the gap, together with other gaps.
-func (m *Machine) NoteRest(now kafka.Timestamp, r Rest) Effects {
+func (m *Machine) NoteUnread(now kafka.Timestamp, r UnreadRange) Effects {
 	o := m.begin(now)
-	o.addRest(r)
+	o.addUnread(r)
 	if g := m.groups[r.Group]; g != nil { // the group may have committed again while the leader was being asked
-		m.missed.resume(r.Group, r.ID.Partition, g.position(r.ID.TopicID, r.ID.Partition))
+		m.missed.applyCommit(r.Group, r.ID.Partition, g.lowestOffset(r.ID.TopicID, r.ID.Partition))
 	}
 	return o.finish()
 }
@@ -210,7 +210,7 @@ func (m *Machine) AppendMissed(all []MissedTotal) []MissedTotal {
 	for group, topics := range m.missed.of {
 		for id, h := range topics {
 			if s := m.topicState(id); s.Name != "" && !s.Deleted {
-				all = append(all, MissedTotal{Group: group, Topic: s.Name, Offsets: h.total, IsNamed: s.Waits != nil && s.Waits(group)})
+				all = append(all, MissedTotal{Group: group, Topic: s.Name, Offsets: h.total, IsNamed: s.ListsGroup != nil && s.ListsGroup(group)})
 			}
 		}
 	}

@@ -84,8 +84,8 @@ func (r *missedRig) shown() string {
 }
 
 func TestMissed_Traces(t *testing.T) {
-	rest := Rest{Group: "g", ID: kafka.TopicIDPartition{TopicID: missedTopic}, From: 10, To: 50}
-	expire := func(r *missedRig) { r.advance(8 * 24 * time.Hour); r.take(r.m.NoteRest(r.now, rest)) }
+	rest := UnreadRange{Group: "g", ID: kafka.TopicIDPartition{TopicID: missedTopic}, From: 10, To: 50}
+	expire := func(r *missedRig) { r.advance(8 * 24 * time.Hour); r.take(r.m.NoteUnread(r.now, rest)) }
 	for name, c := range map[string]struct {
 		do   func(*missedRig)
 		want string

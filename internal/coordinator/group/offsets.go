@@ -22,7 +22,7 @@ func (m *Machine) Commit(now kafka.Timestamp, call CallID, r CommitRequest) Effe
 	if code == kafka.ErrNone && o.crowds(r.Group, o.commitWeight(g, &r)) {
 		code = kafka.ErrInvalidCommitOffsetSize
 	}
-	if code == kafka.ErrNone && o.restartInRemade(g, &r) {
+	if code == kafka.ErrNone && o.restartInRecreated(g, &r) {
 		code = kafka.ErrUnknownMemberID
 	}
 	if code != kafka.ErrNone {
@@ -32,12 +32,12 @@ func (m *Machine) Commit(now kafka.Timestamp, call CallID, r CommitRequest) Effe
 	entries, response := o.writeOffsets(g, &r)
 	for _, e := range entries {
 		g.keep(e.tp, e.value)
-		m.transactions.overtake(g, e.tp)
+		m.transactions.supersede(g, e.tp)
 		m.amended.forget(offsetKey{g.name, e.tp})
 		if !e.value.reusedFrom.isSet() {
 			m.restarts.forget(g.name, e.id())
 		}
-		m.missed.resume(g.name, e.tp.Partition, e.value)
+		m.missed.applyCommit(g.name, e.tp.Partition, e.value)
 	}
 	for _, e := range entries {
 		if e.tp.Topic == e.topic {
@@ -252,14 +252,14 @@ func (o *operation) tombstone(g *group, tp kafka.TopicPartition, cause Cause) {
 	if cause == TopicDeleted {
 		o.restarts.noteReplaced(g, tp, kafka.TopicID{})
 	} else {
-		delete(o.restarts.earlier, restartKeyOf(g.name, []byte(tp.Topic), 0))
+		delete(o.restarts.earlier, carryOverKeyOf(g.name, []byte(tp.Topic), 0))
 	}
 	g.forget(tp)
 	o.amended.forget(offsetKey{g.name, tp})
 	if cause == TopicDeleted {
 		o.restarts.notePurged(g.name, tp, offsets[0])
 	}
-	o.transactions.overtake(g, tp)
+	o.transactions.supersede(g, tp)
 }
 
 // allAt is what a tombstone would delete: the offset of a partition, then the pending ones. t may be nil.

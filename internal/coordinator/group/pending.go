@@ -93,7 +93,7 @@ func (x transactions) remove(g *group, tp kafka.TopicPartition, from, to int) {
 
 // supersede discards all pending offsets of a partition. It is called when a later record for the same key takes
 // effect.
-func (x transactions) overtake(g *group, tp kafka.TopicPartition) {
+func (x transactions) supersede(g *group, tp kafka.TopicPartition) {
 	if len(x) == 0 {
 		return
 	}
@@ -112,7 +112,7 @@ func (m *Machine) applyMarker(id kafka.ProducerID, commit bool) {
 		if commit {
 			g.keep(k.TopicPartition, list[i].committed)
 			if m.loaded { // Skip this during replay, where the state of the gaps comes from the gap records.
-				m.missed.resume(g.name, k.Partition, list[i].committed)
+				m.missed.applyCommit(g.name, k.Partition, list[i].committed)
 			}
 			m.transactions.remove(g, k.TopicPartition, 0, i+1)
 		} else {

@@ -40,7 +40,7 @@ type TopicState struct {
 	Held bool
 	// ListsGroup reports whether the topic lists a group in retention.groups. The offsets of such a group do not
 	// expire. ListsGroup is nil if the topic lists no groups.
-	Waits func(group string) bool
+	ListsGroup func(group string) bool
 }
 
 // catalog returns the current view of the topics. It returns nil if topics cannot be undeleted, in which case a
@@ -178,7 +178,7 @@ func (o *operation) moveToName(g *group, from kafka.TopicPartition, name string)
 	}
 	o.record(encodeOffsetKey(g.name, from), nil)
 	g.forget(from)
-	delete(o.restarts.resumed, restartKeyOf(g.name, c.topicID[:], from.Partition))
+	delete(o.restarts.resumed, carryOverKeyOf(g.name, c.topicID[:], from.Partition))
 }
 
 // hasRoomToMove reports whether, after writing `moves`, the batch would be at most half full and the machine within

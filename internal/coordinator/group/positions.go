@@ -20,7 +20,7 @@ func (m *Machine) Positions(q *wire.FindPositionsRequestGroup) Read[wire.FindPos
 		c := committed{offset: kafka.NoOffset, leaderEpoch: kafka.NoLeaderEpoch}
 		if g != nil {
 			if !m.isUnverified(g, id) {
-				c = g.position(id.TopicID, id.Partition)
+				c = g.lowestOffset(id.TopicID, id.Partition)
 			}
 		} else if x, found := m.shares.table.State(q.Group, id); found {
 			c = committed{offset: x.Start, leaderEpoch: x.Epoch}
@@ -32,7 +32,7 @@ func (m *Machine) Positions(q *wire.FindPositionsRequestGroup) Read[wire.FindPos
 
 // lowestOffset returns the group's committed offset for a partition, or a pending transactional offset if that is
 // lower, because the transaction may commit at any moment.
-func (g *group) position(id kafka.TopicID, p kafka.PartitionIndex) committed {
+func (g *group) lowestOffset(id kafka.TopicID, p kafka.PartitionIndex) committed {
 	none := committed{offset: kafka.NoOffset, leaderEpoch: kafka.NoLeaderEpoch}
 	key, found := g.find(id, p)
 	if !found {
@@ -60,7 +60,7 @@ type Committed struct {
 	Share    bool // true if Offset is the start offset of a share-partition
 	// ShareTopics lists all topics that a share group subscribes to. An entry with this field set names no
 	// partition, and its Offset is kafka.NoOffset.
-	Queues []string
+	ShareTopics []string
 }
 
 // Committed returns the committed offsets of all groups, including offsets in deleted topics but not those of open
@@ -79,10 +79,10 @@ func (m *Machine) Committed() Read[[]Committed] {
 			}
 			log, _ := m.logOf(id)
 			if meant, doubted := log.needsCheck(c); doubted {
-				if log.mayBeInherited(c) {
-					c.offset = log.OpenedEnd
+				if log.mayPredatePromotion(c) {
+					c.offset = log.ForcePromotedEnd
 				}
-				c.offset = log.surely(c.offset, meant)
+				c.offset = log.safeOffset(c.offset, meant)
 			}
 			all = append(all, Committed{Group: name, TopicIDPartition: id, Offset: c.offset, Metadata: c.metadata})
 		}
@@ -96,10 +96,10 @@ func (m *Machine) Committed() Read[[]Committed] {
 func (c *Shares) committed(name string) (all []Committed) {
 	for _, x := range c.table.States(name) {
 		log, _ := c.m.logOf(x.TopicIDPartition)
-		all = append(all, Committed{Group: name, TopicIDPartition: x.TopicIDPartition, Offset: log.surely(x.Start, x.Epoch), Share: true})
+		all = append(all, Committed{Group: name, TopicIDPartition: x.TopicIDPartition, Offset: log.safeOffset(x.Start, x.Epoch), Share: true})
 	}
 	if queues := c.table.Subscriptions(name); len(queues) > 0 {
-		all = append(all, Committed{Group: name, Offset: kafka.NoOffset, Share: true, Queues: queues})
+		all = append(all, Committed{Group: name, Offset: kafka.NoOffset, Share: true, ShareTopics: queues})
 	}
 	return all
 }

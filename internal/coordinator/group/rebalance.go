@@ -60,7 +60,7 @@ func (o *operation) rebalance(g *group) {
 func (o *operation) phaseEnds(g *group) {
 	switch {
 	case g.consumer != nil:
-		o.delegate(g).tick()
+		o.beginConsumerCall(g).tick()
 	case g.phase == preparing && g.initial && g.joinedMore && g.delayLeft > 0:
 		// Members keep coming: wait for more of them, up to the rebalance timeout.
 		g.joinedMore = false

@@ -11,7 +11,7 @@ import (
 
 // noteReplaced remembers the topic id of the offset that is stored under the key tp. It is called before that
 // offset is deleted or is replaced by an offset of the topic `next`.
-func (r *restarts) noteReplaced(g *group, tp kafka.TopicPartition, next kafka.TopicID) {
+func (r *carryOverTracker) noteReplaced(g *group, tp kafka.TopicPartition, next kafka.TopicID) {
 	t := g.offsets[tp.Topic]
 	if t == nil {
 		return
@@ -20,16 +20,16 @@ func (r *restarts) noteReplaced(g *group, tp kafka.TopicPartition, next kafka.To
 	if old.IsZero() || old == next {
 		return
 	}
-	if r.earlier == nil || len(r.earlier) >= restartsMax {
-		r.earlier = map[restartKey]kafka.TopicID{}
+	if r.earlier == nil || len(r.earlier) >= maxTrackedOffsets {
+		r.earlier = map[carryOverKey]kafka.TopicID{}
 	}
-	r.earlier[restartKeyOf(g.name, []byte(tp.Topic), 0)] = old
+	r.earlier[carryOverKeyOf(g.name, []byte(tp.Topic), 0)] = old
 }
 
 // isRecreated reports whether the group has had an offset in any partition of an earlier topic with the name
 // `topic` and an id other than `id`.
-func (m *Machine) isRemade(g *group, topic string, id kafka.TopicID) bool {
-	if len(m.restarts.earlier) > 0 && otherTopic(m.restarts.earlier[restartKeyOf(g.name, []byte(topic), 0)], id) {
+func (m *Machine) isRecreated(g *group, topic string, id kafka.TopicID) bool {
+	if len(m.restarts.earlier) > 0 && otherTopic(m.restarts.earlier[carryOverKeyOf(g.name, []byte(topic), 0)], id) {
 		return true
 	}
 	if t := g.offsets[topic]; t != nil {
@@ -51,7 +51,7 @@ func (m *Machine) isRemade(g *group, topic string, id kafka.TopicID) bool {
 
 // hasNoOwnCommit reports whether the partition is known and the group has committed nothing there itself. An offset
 // 0 that the coordinator stored for a recreated topic does not count as a commit.
-func (m *Machine) beginsAnew(g *group, id kafka.TopicIDPartition) bool {
+func (m *Machine) hasNoOwnCommit(g *group, id kafka.TopicIDPartition) bool {
 	if c, there := g.stored(id); there && (c.offset > 0 || !c.reusedFrom.isSet()) {
 		return false
 	}
@@ -69,22 +69,22 @@ func (m *Machine) mayHaveStartedAtEnd(g *group, e *offsetEntry) bool {
 	if _, own := g.find(e.value.topicID, e.tp.Partition); own || g.hasMembersIn(e.topic) {
 		return false
 	}
-	return m.beginsAnew(g, e.id()) && m.isRemade(g, e.topic, e.value.topicID)
+	return m.hasNoOwnCommit(g, e.id()) && m.isRecreated(g, e.topic, e.value.topicID)
 }
 
 // RecreatedPartitions returns the partitions of an OffsetFetch request in which the group starts from the beginning
 // because the topic was recreated. The caller passes their log start offsets to NoteLogStarts.
-func (m *Machine) Beginnings(r wire.OffsetFetchRequestGroup) (ids []kafka.TopicIDPartition) {
+func (m *Machine) RecreatedPartitions(r wire.OffsetFetchRequestGroup) (ids []kafka.TopicIDPartition) {
 	g := m.groups[r.Group]
 	if g == nil {
 		g = newGroup(r.Group)
 	}
 	for _, t := range r.Topics {
-		if !g.hasMembersIn(t.Topic) || !m.isRemade(g, t.Topic, t.TopicID) {
+		if !g.hasMembersIn(t.Topic) || !m.isRecreated(g, t.Topic, t.TopicID) {
 			continue
 		}
 		for _, p := range t.Partitions {
-			if id := (kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p)}); m.beginsAnew(g, id) {
+			if id := (kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p)}); m.hasNoOwnCommit(g, id) {
 				ids = append(ids, id)
 			}
 		}
@@ -94,7 +94,7 @@ func (m *Machine) Beginnings(r wire.OffsetFetchRequestGroup) (ids []kafka.TopicI
 
 // NoteLogStarts records a gap for the records that were deleted from the partitions `ids` of a recreated topic
 // before the group started reading. `starts` holds the log start offsets.
-func (m *Machine) NoteStarts(now kafka.Timestamp, group string, ids []kafka.TopicIDPartition,
+func (m *Machine) NoteLogStarts(now kafka.Timestamp, group string, ids []kafka.TopicIDPartition,
 	starts map[kafka.TopicIDPartition]kafka.Offset) Effects {
 	o := m.begin(now)
 	for _, id := range ids {

@@ -59,10 +59,10 @@ func (m *Machine) replayPending(r effect.Stored) error {
 // the log gives the same state.
 func (m *Machine) Replay(key, value []byte, timestamp kafka.Timestamp) error {
 	invariant.Check(!m.loaded, "group: replay after Loaded")
-	if consumer.Takes(key) {
+	if consumer.HandlesKey(key) {
 		return m.consumers.apply(Record{Key: key, Value: value}, timestamp)
 	}
-	if share.Takes(key) {
+	if share.OwnsKey(key) {
 		return m.shares.apply(Record{Key: key, Value: value})
 	}
 	if isMissedKey(key) {
@@ -88,7 +88,7 @@ func (m *Machine) replayOffset(k key, value []byte) error {
 		if g := m.groups[k.group]; g != nil {
 			m.restarts.noteReplaced(g, tp, kafka.TopicID{}) // a tombstone does not say why, so it may be a purge
 			g.forget(tp)
-			m.transactions.overtake(g, tp)
+			m.transactions.supersede(g, tp)
 			m.settle(g)
 		}
 		return nil
@@ -104,7 +104,7 @@ func (m *Machine) replayOffset(k key, value []byte) error {
 	g := m.make(k.group)
 	m.restarts.noteReplaced(g, tp, c.topicID)
 	g.keep(tp, c)
-	m.transactions.overtake(g, tp)
+	m.transactions.supersede(g, tp)
 	return nil
 }
 

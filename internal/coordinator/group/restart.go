@@ -18,9 +18,9 @@ import (
 
 const (
 	// maxTrackedOffsets limits the size of each map in carryOverTracker. A map that reaches the limit is cleared.
-	restartsMax = 20_000
+	maxTrackedOffsets = 20_000
 	// maxFetchers is how many connections are remembered as having fetched one committed offset.
-	askersMax = 8
+	maxFetchers = 8
 	// anyMember is a pseudo connection name in carryOverTracker.fetchers. It records that some client fetched the
 	// offset while members subscribed to the topic. No real connection has this name.
 	anyMember = "a member"
@@ -29,53 +29,53 @@ const (
 // carryOverTracker holds the state for detecting consumers that carry an old position over to a truncated log or a
 // recreated topic. The state is kept only in memory. A coordinator that has forgotten a connection errs by
 // reporting a gap that did not happen.
-type restarts struct {
+type carryOverTracker struct {
 	// fetchers lists, oldest first, the connections that have fetched a committed offset since the partition's
 	// offsets were reused for other records.
-	askers map[restartKey][]string
+	fetchers map[carryOverKey][]string
 	// purged remembers the last commits in topics that have been purged, because a new topic may reuse the name.
-	purged map[restartKey]trace
+	purged map[carryOverKey]earlierCommit
 	// resumed marks the offsets that the group has committed using the topic's current name, but that are still
 	// stored under another key.
-	resumed map[restartKey]struct{}
+	resumed map[carryOverKey]struct{}
 	// earlier maps a group and a topic name to the id of the topic whose offset was last deleted or replaced under
 	// that name. All keys use partition 0. A replay rebuilds the map, unless compaction has removed the records.
-	earlier map[restartKey]kafka.TopicID
+	earlier map[carryOverKey]kafka.TopicID
 }
 
 // earlierCommit holds what is remembered of a group's last commit in an earlier topic with the same name.
-type trace struct {
+type earlierCommit struct {
 	leaderEpoch kafka.LeaderEpoch // the leader epoch that the client sent with the commit
 	at          kafka.Timestamp
 }
 
 // carryOverKey identifies a group, a topic and a partition. The group and the topic are hashed, because no other
 // limit bounds the memory for the names of deleted groups and topics.
-type restartKey struct {
+type carryOverKey struct {
 	names     uint64
 	partition kafka.PartitionIndex
 }
 
-func restartKeyOf(group string, topic []byte, p kafka.PartitionIndex) restartKey {
+func carryOverKeyOf(group string, topic []byte, p kafka.PartitionIndex) carryOverKey {
 	h := fnv.New64a()
 	_, _ = h.Write(append(bin.AppendString(nil, group, true), topic...)) // writing to a hash never fails
-	return restartKey{h.Sum64(), p}
+	return carryOverKey{h.Sum64(), p}
 }
 
-func (r *restarts) noteFetcher(group string, id kafka.TopicIDPartition, conn string) {
+func (r *carryOverTracker) noteFetcher(group string, id kafka.TopicIDPartition, conn string) {
 	if r.hasFetched(group, id, conn) {
 		return
 	}
-	if r.askers == nil || len(r.askers) >= restartsMax {
-		r.askers = map[restartKey][]string{}
+	if r.fetchers == nil || len(r.fetchers) >= maxTrackedOffsets {
+		r.fetchers = map[carryOverKey][]string{}
 	}
-	k := restartKeyOf(group, id.TopicID[:], id.Partition)
-	askers := r.askers[k]
-	r.askers[k] = append(askers[max(0, len(askers)-askersMax+1):], conn)
+	k := carryOverKeyOf(group, id.TopicID[:], id.Partition)
+	askers := r.fetchers[k]
+	r.fetchers[k] = append(askers[max(0, len(askers)-maxFetchers+1):], conn)
 }
 
-func (r *restarts) hasFetched(group string, id kafka.TopicIDPartition, conn string) bool {
-	return slices.Contains(r.askers[restartKeyOf(group, id.TopicID[:], id.Partition)], conn)
+func (r *carryOverTracker) hasFetched(group string, id kafka.TopicIDPartition, conn string) bool {
+	return slices.Contains(r.fetchers[carryOverKeyOf(group, id.TopicID[:], id.Partition)], conn)
 }
 
 // fetcherAfterRecovery returns the name under which a connection is remembered when it fetches an offset that the
@@ -86,24 +86,24 @@ func fetcherAfterRecovery(log Log, conn string) string {
 }
 
 // forget clears the list of connections that have fetched the group's offset for a partition.
-func (r *restarts) forget(group string, id kafka.TopicIDPartition) {
-	if len(r.askers) > 0 {
-		delete(r.askers, restartKeyOf(group, id.TopicID[:], id.Partition))
+func (r *carryOverTracker) forget(group string, id kafka.TopicIDPartition) {
+	if len(r.fetchers) > 0 {
+		delete(r.fetchers, carryOverKeyOf(group, id.TopicID[:], id.Partition))
 	}
 }
 
-func (r *restarts) notePurged(group string, tp kafka.TopicPartition, c committed) {
-	if r.purged == nil || len(r.purged) >= restartsMax {
-		r.purged = map[restartKey]trace{}
+func (r *carryOverTracker) notePurged(group string, tp kafka.TopicPartition, c committed) {
+	if r.purged == nil || len(r.purged) >= maxTrackedOffsets {
+		r.purged = map[carryOverKey]earlierCommit{}
 	}
-	r.purged[restartKeyOf(group, []byte(tp.Topic), tp.Partition)] = trace{c.leaderEpoch, c.at}
+	r.purged[carryOverKeyOf(group, []byte(tp.Topic), tp.Partition)] = earlierCommit{c.leaderEpoch, c.at}
 }
 
-func (r *restarts) noteResumed(group string, id kafka.TopicIDPartition) {
-	if r.resumed == nil || len(r.resumed) >= restartsMax {
-		r.resumed = map[restartKey]struct{}{}
+func (r *carryOverTracker) noteResumed(group string, id kafka.TopicIDPartition) {
+	if r.resumed == nil || len(r.resumed) >= maxTrackedOffsets {
+		r.resumed = map[carryOverKey]struct{}{}
 	}
-	r.resumed[restartKeyOf(group, id.TopicID[:], id.Partition)] = struct{}{}
+	r.resumed[carryOverKeyOf(group, id.TopicID[:], id.Partition)] = struct{}{}
 }
 
 // PartitionsOf iterates over all partitions of an OffsetCommit request.
@@ -132,12 +132,12 @@ func (m *Machine) FetchFrom(conn string, r wire.OffsetFetchRequestGroup, require
 		g = newGroup(r.Group)
 	}
 	for _, t := range answer.Value.Topics {
-		isRemade := g.hasMembersIn(t.Topic) && m.isRemade(g, t.Topic, t.TopicID)
+		isRemade := g.hasMembersIn(t.Topic) && m.isRecreated(g, t.Topic, t.TopicID)
 		for i := range t.Partitions {
 			if p := &t.Partitions[i]; p.ErrorCode == 0 {
 				id := kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
 				m.noteOffsetFetch(g, conn, t.Topic, id)
-				if p.Offset < 0 && isRemade && m.beginsAnew(g, id) {
+				if p.Offset < 0 && isRemade && m.hasNoOwnCommit(g, id) {
 					p.Offset = 0
 				}
 			}
@@ -171,14 +171,14 @@ func (m *Machine) beganAtOffset(g *group, r *CommitRequest, id kafka.TopicIDPart
 
 // predecessor returns the group's last commit for the same partition of an earlier topic with the name `topic`.
 // `found` is true only if the group's consumers may still hold a position from that earlier topic.
-func (m *Machine) predecessor(g *group, topic string, id kafka.TopicIDPartition) (last trace, found bool) {
-	if key, own := g.find(id.TopicID, id.Partition); own && (key.Topic == topic || !m.isBroughtAlong(g, id)) {
+func (m *Machine) predecessor(g *group, topic string, id kafka.TopicIDPartition) (last earlierCommit, found bool) {
+	if key, own := g.find(id.TopicID, id.Partition); own && (key.Topic == topic || !m.predatesUndelete(g, id)) {
 		return last, false
 	}
-	last, found = m.restarts.purged[restartKeyOf(g.name, []byte(topic), id.Partition)]
+	last, found = m.restarts.purged[carryOverKeyOf(g.name, []byte(topic), id.Partition)]
 	g.offsets[topic].each(id.Partition, func(c committed) {
 		if otherTopic(c.topicID, id.TopicID) {
-			last, found = trace{c.leaderEpoch, c.at}, true
+			last, found = earlierCommit{c.leaderEpoch, c.at}, true
 		}
 	})
 	return last, found
@@ -186,17 +186,17 @@ func (m *Machine) predecessor(g *group, topic string, id kafka.TopicIDPartition)
 
 // predatesUndelete reports whether an offset that is not stored under its topic's current name was committed before
 // the topic was undeleted, and has not been marked with reusedFrom yet.
-func (m *Machine) isBroughtAlong(g *group, id kafka.TopicIDPartition) bool {
+func (m *Machine) predatesUndelete(g *group, id kafka.TopicIDPartition) bool {
 	c, there := g.stored(id)
 	log, _ := m.logOf(id)
-	_, isResumed := m.restarts.resumed[restartKeyOf(g.name, id.TopicID[:], id.Partition)]
+	_, isResumed := m.restarts.resumed[carryOverKeyOf(g.name, id.TopicID[:], id.Partition)]
 	return there && log.IsUndeleted && !c.reusedFrom.isSet() && !isResumed
 }
 
 // markPreUndelete sets reusedFrom on an offset of an undeleted topic if the group has also read an earlier topic
 // with the same name. It must be called before the offset moves to the key with that name, because the move erases
 // the evidence of the earlier topic.
-func (o *operation) markBroughtAlong(g *group, key kafka.TopicPartition, topic string) {
+func (o *operation) markPreUndelete(g *group, key kafka.TopicPartition, topic string) {
 	c := g.offsets[key.Topic].partitions[key.Partition]
 	if _, found := o.predecessor(g, topic, kafka.TopicIDPartition{TopicID: c.topicID, Partition: key.Partition}); found {
 		c.reusedFrom = some(c.offset)
@@ -208,7 +208,7 @@ func (o *operation) markBroughtAlong(g *group, key kafka.TopicPartition, topic s
 // consumer carried over from an earlier topic with the same name.
 func (m *Machine) comesFromPredecessor(g *group, conn string, e *offsetEntry) bool {
 	before, found := m.predecessor(g, e.topic, e.id())
-	if !found || conn == "" || e.value.offset <= g.beginning(e.id()) {
+	if !found || conn == "" || e.value.offset <= g.restartOffset(e.id()) {
 		return false
 	}
 	// An OffsetFetch proves a restart only if the group has rebalanced since the old commit. Without a rebalance,
@@ -226,7 +226,7 @@ func (m *Machine) comesFromPredecessor(g *group, conn string, e *offsetEntry) bo
 
 // restartOffset returns the offset at which the group should continue in a topic that has taken over another
 // topic's name: the group's stored offset in the new topic, or else 0.
-func (g *group) beginning(id kafka.TopicIDPartition) kafka.Offset {
+func (g *group) restartOffset(id kafka.TopicIDPartition) kafka.Offset {
 	if c, there := g.stored(id); there {
 		return max(c.offset, 0)
 	}
@@ -259,7 +259,7 @@ func (o *operation) noteIfCarriedOver(g *group, r *CommitRequest, e offsetEntry)
 		from = kafka.Offset(old.reusedFrom.value())
 	}
 	if o.comesFromPredecessor(g, conn, &e) || conn != "" && o.mayHaveStartedAtEnd(g, &e) {
-		from = g.beginning(e.id())
+		from = g.restartOffset(e.id())
 	}
 	if from < e.value.offset {
 		x := gap{partition: e.tp.Partition, from: from, to: e.value.offset, cause: wire.MissedByReuse}
@@ -273,14 +273,14 @@ func (o *operation) noteIfCarriedOver(g *group, r *CommitRequest, e offsetEntry)
 	}
 	o.restarts.noteReplaced(g, kafka.TopicPartition{Topic: e.topic, Partition: e.tp.Partition}, e.value.topicID)
 	if len(o.restarts.purged) > 0 {
-		delete(o.restarts.purged, restartKeyOf(g.name, []byte(e.topic), e.tp.Partition))
+		delete(o.restarts.purged, carryOverKeyOf(g.name, []byte(e.topic), e.tp.Partition))
 	}
 }
 
 // restartInRecreated reports whether a member is committing positions from an earlier topic with the same name. If
 // so, the group keeps the offsets that it has in the new topic or gets offset 0, and all members are forced to
 // rejoin.
-func (o *operation) restartInRemade(g *group, r *CommitRequest) (restarted bool) {
+func (o *operation) restartInRecreated(g *group, r *CommitRequest) (restarted bool) {
 	if r.Generation < 0 {
 		return false
 	}

@@ -50,7 +50,7 @@ func (c *Shares) run(o *operation, limit Weight, call func(s *share.Step)) {
 		removed := Removed{Of: of, Partition: x.Partition, Offset: x.Start}
 		o.effects.Actions = append(o.effects.Actions, effect.Action[Removed]{Value: removed})
 	}
-	if s.Crowded {
+	if s.HitMemoryLimit {
 		o.crowded++
 	}
 }
@@ -128,13 +128,13 @@ func (c *Shares) Heartbeat(now kafka.Timestamp, call CallID, who consumer.Caller
 // ownership token that was never used before. The reply is a wire.StoreQueuesResponseQueue.
 func (c *Shares) Store(now kafka.Timestamp, call CallID, q *wire.StoreQueuesRequestQueue, fresh int64) Effects {
 	o := c.m.begin(now)
-	var stored share.Stored
+	var stored share.StoreResult
 	c.run(o, o.limit, func(s *share.Step) { stored = c.table.Store(s, q, fresh) })
 	return o.replyAfter(stored.After, call, stored.Value)
 }
 
 // Reset handles an AlterShareGroupOffsets request. The reply is a kafka.ErrorCode.
-func (c *Shares) Reset(now kafka.Timestamp, call CallID, name string, to []share.Target) Effects {
+func (c *Shares) Reset(now kafka.Timestamp, call CallID, name string, to []share.ResetTarget) Effects {
 	return c.change(now, call, name, func(s *share.Step) kafka.ErrorCode { return c.table.Reset(s, name, to) })
 }
 
@@ -187,7 +187,7 @@ func (c *Shares) Describe(name string) Read[wire.ShareGroupDescribeResponseGroup
 // States returns the stored share-partitions of a group, including those of deleted topics, followed by the
 // share-partitions that have no stored state yet.
 func (c *Shares) States(name string) Read[[]share.State] {
-	unbegun := c.table.UnbegunOf(c.m.settings.Surroundings.Metadata(), c.isMirror, name)
+	unbegun := c.table.UninitializedOf(c.m.settings.Surroundings.Metadata(), c.isMirror, name)
 	return Read[[]share.State]{After: c.m.seq, Value: append(c.table.States(name), unbegun...)}
 }
 
@@ -203,8 +203,8 @@ func (c *Shares) AllStates() Read[[]share.State] {
 
 // Uninitialized returns the partitions that share groups subscribe to and that have no stored share-partition state
 // yet.
-func (c *Shares) Unbegun() []share.State {
-	return c.table.Unbegun(c.m.settings.Surroundings.Metadata(), c.isMirror)
+func (c *Shares) Uninitialized() []share.State {
+	return c.table.Uninitialized(c.m.settings.Surroundings.Metadata(), c.isMirror)
 }
 
 // Unverified returns the share-partitions whose log may have been truncated since their state was stored. A
@@ -215,9 +215,9 @@ func (c *Shares) Unverified() (list []share.State) {
 		return nil
 	}
 	for name, id := range c.table.Partitions() {
-		if log, _ := logs.Log(id); log.MayBeTruncated() && log.IsLed {
+		if log, _ := logs.Log(id); log.MayBeTruncated() && log.HasLeader {
 			if x, found := c.table.State(name, id); found && log.shareNeedsCheck(x.Epoch) {
-				list = append(list, share.State{Group: name, Position: share.Position{TopicIDPartition: id}})
+				list = append(list, share.State{Group: name, StartOffset: share.StartOffset{TopicIDPartition: id}})
 			}
 		}
 	}
@@ -225,4 +225,4 @@ func (c *Shares) Unverified() (list []share.State) {
 }
 
 // TakeGrown reports whether any share group has subscribed to a new topic since the last call.
-func (c *Shares) TakeGrown() bool { return c.table.TakeGrown() }
+func (c *Shares) TakeGrown() bool { return c.table.TakeTopicAdded() }

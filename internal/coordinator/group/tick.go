@@ -159,9 +159,9 @@ func (o *operation) sweepKept(g *group, tp kafka.TopicPartition, c committed) {
 		o.beginExpiry(g, tp, c)
 		return
 	}
-	o.markLeft(g, tp, g.hasLeft(tp.Topic, s))
+	o.markUnsubscribed(g, tp, g.hasLeft(tp.Topic, s))
 	if s.Name != "" && !s.Deleted {
-		o.markBroughtAlong(g, tp, s.Name)
+		o.markPreUndelete(g, tp, s.Name)
 		o.moveToName(g, tp, s.Name)
 	}
 }

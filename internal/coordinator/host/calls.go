@@ -104,7 +104,7 @@ func Read[M Machine[A], A, T any](s *Shard[M, A], w *purgatory.Waiter, ask func(
 	defer s.unlock()
 	t := s.ticketLocked(w)
 	got := ask(s.mu.machine)
-	s.behindLocked(got.After).reply(t, got.Value)
+	s.deferredUntilLocked(got.After).reply(t, got.Value)
 	return t
 }
 

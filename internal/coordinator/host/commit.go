@@ -12,12 +12,12 @@ import (
 
 // deferred holds replies and actions that are released together, once the records that they depend on are
 // committed.
-type waiting[A any] struct {
+type deferred[A any] struct {
 	replies []done
 	actions []A
 }
 
-func (w *waiting[A]) reply(t *Ticket, value any) {
+func (w *deferred[A]) reply(t *Ticket, value any) {
 	w.replies = append(w.replies, done{t, Outcome{Value: value}})
 }
 
@@ -25,7 +25,7 @@ func (w *waiting[A]) reply(t *Ticket, value any) {
 type batch[A any] struct {
 	seq     effect.Seq // sequence number of the batch's effects; 0 for records from AppendCopies
 	receipt partition.Receipt
-	waiting[A]
+	deferred[A]
 }
 
 // doLocked executes the effects e: it appends the records, and then queues the replies and actions for release.
@@ -46,14 +46,14 @@ func (s *Shard[M, A]) doLocked(e effect.Effects[A], claim *producer.Verification
 	for _, r := range e.Replies {
 		if t := s.mu.calls[r.Call]; t != nil {
 			delete(s.mu.calls, r.Call)
-			s.behindLocked(r.After).reply(t, r.Response)
+			s.deferredUntilLocked(r.After).reply(t, r.Response)
 		}
 	}
 	for _, a := range e.Actions {
-		w := s.behindLocked(a.After)
+		w := s.deferredUntilLocked(a.After)
 		w.actions = append(w.actions, a.Value)
 	}
-	s.settleLocked()
+	s.releaseCommittedLocked()
 }
 
 // appendLocked appends the records of e as one batch, stamped with the wall-clock time.
@@ -117,7 +117,7 @@ func (s *Shard[M, A]) appendBuiltLocked(seq effect.Seq, r partition.AppendReques
 // callback takes no lock.
 func (s *Shard[M, A]) waiter() *purgatory.Waiter {
 	return purgatory.New(1, func() {
-		s.stirred.Store(true)
+		s.appendDone.Store(true)
 		s.h.poke()
 	})
 }
@@ -133,7 +133,7 @@ func (s *Shard[M, A]) appendedLocked(seq effect.Seq, receipt partition.Receipt) 
 
 // deferredUntilLocked returns the list of replies and actions that is released when the records with the sequence
 // number `after` are committed.
-func (s *Shard[M, A]) behindLocked(after effect.Seq) *waiting[A] {
+func (s *Shard[M, A]) deferredUntilLocked(after effect.Seq) *deferred[A] {
 	if after <= s.mu.committed {
 		return &s.mu.released
 	}
@@ -142,18 +142,18 @@ func (s *Shard[M, A]) behindLocked(after effect.Seq) *waiting[A] {
 		i--
 	}
 	invariant.Check(i >= 0, "something waits for effects %d of %d", after, s.mu.last)
-	return &s.mu.batches[i].waiting
+	return &s.mu.batches[i].deferred
 }
 
 // releaseCommitted releases the replies and actions of all batches that are below the high watermark. If a batch
 // has failed, the shard is dropped.
-func (s *Shard[M, A]) settle() {
+func (s *Shard[M, A]) releaseCommitted() {
 	s.mu.Lock()
 	defer s.unlock()
-	s.settleLocked()
+	s.releaseCommittedLocked()
 }
 
-func (s *Shard[M, A]) settleLocked() {
+func (s *Shard[M, A]) releaseCommittedLocked() {
 	for s.mu.state == active && len(s.mu.batches) > 0 {
 		b := &s.mu.batches[0]
 		switch code := s.part.Outcome(b.receipt, partition.WaitISR); code {

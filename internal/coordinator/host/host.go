@@ -81,12 +81,12 @@ type Host[M Machine[A], A any] struct {
 	shards atomic.Pointer[shards[M, A]]
 	began  time.Time // when the host was created
 
-	made    atomic.Uint64 // number of shards created so far
-	changed atomic.Bool   // set when partitions or leaders may have changed
-	removed atomic.Bool   // set when topics were deleted or purged
+	shardsCreated atomic.Uint64 // number of shards created so far
+	changed       atomic.Bool   // set when partitions or leaders may have changed
+	removed       atomic.Bool   // set when topics were deleted or purged
 	// nextWake is the time, in milliseconds, at which the timer of the host's goroutine fires next.
-	armed atomic.Int64
-	kick  chan struct{}
+	nextWake atomic.Int64
+	kick     chan struct{}
 	// loads is a semaphore that limits how many partitions are loaded concurrently.
 	loads chan struct{}
 	group sync.WaitGroup
@@ -142,8 +142,8 @@ func (h *Host[M, A]) Changed(delta meta.Delta, image *meta.Image) {
 func (h *Host[M, A]) poke() { clock.Signal(h.kick) }
 
 // wakeBy ensures that the host's goroutine wakes up no later than the time `due`, in milliseconds.
-func (h *Host[M, A]) alarm(due int64) {
-	if due < h.armed.Load() {
+func (h *Host[M, A]) wakeBy(due int64) {
+	if due < h.nextWake.Load() {
 		h.poke()
 	}
 }
@@ -288,13 +288,13 @@ func (h *Host[M, A]) work() (made []*Shard[M, A], next time.Duration) {
 	removed := h.removed.Swap(false)
 	due := now + kafka.Timestamp(idleWake.Milliseconds())
 	for _, s := range h.Shards() {
-		if s.stirred.Swap(false) {
-			s.settle()
+		if s.appendDone.Swap(false) {
+			s.releaseCommitted()
 		}
-		if removed || s.owesTopics.Load() {
+		if removed || s.topicsGonePending.Load() {
 			s.forgetTopics()
 		}
-		if s.owesTopics.Load() {
+		if s.topicsGonePending.Load() {
 			due = min(due, now+retryAfter)
 		}
 		if kafka.Timestamp(s.due.Load()) <= now {
@@ -302,7 +302,7 @@ func (h *Host[M, A]) work() (made []*Shard[M, A], next time.Duration) {
 		}
 		due = min(due, kafka.Timestamp(s.due.Load()))
 	}
-	h.armed.Store(int64(due))
+	h.nextWake.Store(int64(due))
 	return made, time.Duration(max(0, due-h.Now())) * time.Millisecond
 }
 

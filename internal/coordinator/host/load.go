@@ -19,10 +19,10 @@ type load[M any] struct {
 
 // pass is one attempt to read the log into a new state machine, starting at the log start offset.
 type pass[M any] struct {
-	machine    M
-	from, next kafka.Offset
-	records    int
-	reapings   int32
+	machine           M
+	from, next        kafka.Offset
+	records           int
+	tombstoneRemovals int32
 }
 
 // ready reports whether the load can stop waiting, because all records to be loaded are committed or the leader
@@ -60,7 +60,7 @@ func (s *Shard[M, A]) replay(l *load[M]) (whole bool, err error) {
 		return false, kafka.ErrNotLeaderOrFollower
 	}
 	if l.pass == nil {
-		l.pass = &pass[M]{machine: s.h.o.New(s), from: o.LogStart, next: o.LogStart, reapings: s.part.Log().CompactionState().Reapings}
+		l.pass = &pass[M]{machine: s.h.o.New(s), from: o.LogStart, next: o.LogStart, tombstoneRemovals: s.part.Log().CompactionState().Reapings}
 	}
 	p := l.pass
 	if p.next < l.end {
@@ -74,7 +74,7 @@ func (s *Shard[M, A]) replay(l *load[M]) (whole bool, err error) {
 	}
 	// Start over if compaction removed tombstones or markers during this pass, because they may have applied to
 	// records that were already replayed.
-	if s.part.Log().CompactionState().Reapings != p.reapings {
+	if s.part.Log().CompactionState().Reapings != p.tombstoneRemovals {
 		l.pass = nil
 		return false, nil
 	}

@@ -49,7 +49,7 @@ func (h *Host[M, A]) run(ctx context.Context) {
 		// A shard's deadline may have moved up while the timer was being set. Either the shard has already woken
 		// this goroutine, or this loop sees the new deadline.
 		for _, s := range h.Shards() {
-			h.alarm(s.due.Load())
+			h.wakeBy(s.due.Load())
 		}
 	}
 }
@@ -61,7 +61,7 @@ func (h *Host[M, A]) startLoads(ctx context.Context, made []*Shard[M, A]) {
 		h.group.Go(func() {
 			s.runLoad(ctx)
 			for s.Active() && ctx.Err() == nil {
-				limited, cancel := context.WithTimeout(ctx, currentWait)
+				limited, cancel := context.WithTimeout(ctx, confirmTimeout)
 				err := h.AwaitCurrent(limited)
 				cancel()
 				if err == nil {
@@ -115,9 +115,9 @@ func (s *Shard[M, A]) AwaitCommitted(ctx context.Context, end kafka.Offset) erro
 
 const (
 	// confirmTimeout limits one attempt to bring the local metadata up to date with the controller.
-	currentWait = 10 * time.Second
+	confirmTimeout = 10 * time.Second
 	// metadataPollInterval is how often AwaitCurrent checks whether the local metadata has caught up.
-	currentPause = 20 * time.Millisecond
+	metadataPollInterval = 20 * time.Millisecond
 )
 
 // AwaitCurrent blocks until the local metadata contains everything that the controller had committed before the
@@ -131,7 +131,7 @@ func (h *Host[M, A]) AwaitCurrent(ctx context.Context) error {
 		return err
 	}
 	for h.o.Image().Offset() < reply.Offset {
-		if !clock.Wait(ctx, h.o.Clock, currentPause, nil) {
+		if !clock.Wait(ctx, h.o.Clock, metadataPollInterval, nil) {
 			return ctx.Err()
 		}
 	}

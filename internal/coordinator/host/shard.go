@@ -48,10 +48,10 @@ type Shard[M Machine[A], A any] struct {
 	due atomic.Int64
 	// appendDone is set when the outcome of an append may be known, so that the host's goroutine checks for
 	// committed batches.
-	stirred atomic.Bool
+	appendDone atomic.Bool
 	// topicsGonePending is true if Options.TopicsGone still has to be called, because the log accepted no records
 	// when topics were deleted.
-	owesTopics atomic.Bool
+	topicsGonePending atomic.Bool
 
 	mu struct {
 		sync.Mutex
@@ -66,7 +66,7 @@ type Shard[M Machine[A], A any] struct {
 		// numbers in the range (committed, last].
 		batches         []batch[A]
 		committed, last effect.Seq
-		released        waiting[A] // the replies and actions that unlock will send and run
+		released        deferred[A] // the replies and actions that unlock will send and run
 		builder         *record.Builder
 	}
 }
@@ -74,7 +74,7 @@ type Shard[M Machine[A], A any] struct {
 // newShard returns a shard in the loading state. The partition's previous shard must have stopped, so that all its
 // records are below o.LogEnd, even records written in the new leader epoch.
 func newShard[M Machine[A], A any](h *Host[M, A], p *partition.Partition, o partition.Offsets, forced *meta.ForcedRecovery) *Shard[M, A] {
-	s := &Shard[M, A]{h: h, part: p, epoch: o.Epoch, number: h.made.Add(1), forced: forced, done: make(chan struct{})}
+	s := &Shard[M, A]{h: h, part: p, epoch: o.Epoch, number: h.shardsCreated.Add(1), forced: forced, done: make(chan struct{})}
 	s.load = &load[M]{part: p, epoch: o.Epoch, end: o.LogEnd, began: h.o.Clock.Now()}
 	s.due.Store(never)
 	s.mu.calls = make(map[effect.CallID]*Ticket)
@@ -108,7 +108,7 @@ func (s *Shard[M, A]) Active() bool { return s.Inspect(func(M) {}) }
 // It also updates the shard's next deadline.
 func (s *Shard[M, A]) unlock() {
 	released := s.mu.released
-	s.mu.released = waiting[A]{}
+	s.mu.released = deferred[A]{}
 	due := int64(never)
 	switch s.mu.state {
 	case active:
@@ -124,7 +124,7 @@ func (s *Shard[M, A]) unlock() {
 		s.h.o.Act(s, released.actions)
 	}
 	complete(released.replies)
-	s.h.alarm(due)
+	s.h.wakeBy(due)
 }
 
 // room returns which appends the log accepts. `admits` is the partition's error code for an ordinary append. Errors
@@ -199,12 +199,12 @@ func (s *Shard[M, A]) forgetTopicsLocked() {
 	// Retry later if the log accepts no records. The topic may have been deleted precisely because the disk is
 	// full.
 	if s.room(s.part.Admits()) != effect.HasRoom {
-		if !s.owesTopics.Swap(true) {
+		if !s.topicsGonePending.Swap(true) {
 			s.h.poke()
 		}
 		return
 	}
-	s.owesTopics.Store(false)
+	s.topicsGonePending.Store(false)
 	s.commandLocked(s.h.o.TopicsGone)
 }
 

@@ -10,19 +10,19 @@ import (
 )
 
 // Handle serves a TellRemovals or FindRests request from a broker. It returns nil for any other request.
-func (c *Courier) Handle(ctx context.Context, request wire.Request) wire.Message {
+func (c *Notifier) Handle(ctx context.Context, request wire.Request) wire.Message {
 	switch q := request.(type) {
 	case *wire.TellRemovalsRequest:
-		return c.hear(ctx, q)
+		return c.handleRemovals(ctx, q)
 	case *wire.FindRestsRequest:
-		return c.rests(ctx, q)
+		return c.handleFindUnread(ctx, q)
 	}
 	return nil
 }
 
 // handleRemovals passes a leader's deleted offset ranges to the group coordinator, and returns the response once
 // the resulting gaps are committed or handlerTimeout has passed.
-func (c *Courier) hear(ctx context.Context, q *wire.TellRemovalsRequest) *wire.TellRemovalsResponse {
+func (c *Notifier) handleRemovals(ctx context.Context, q *wire.TellRemovalsRequest) *wire.TellRemovalsResponse {
 	answered := make(chan struct{})
 	waiter := purgatory.New(len(q.Coordinators)+1, func() { close(answered) })
 	tickets := c.Groups.NoteRemovals(waiter, q)
@@ -45,7 +45,7 @@ func (c *Courier) hear(ctx context.Context, q *wire.TellRemovalsRequest) *wire.T
 	return response
 }
 
-func (c *Courier) rests(ctx context.Context, q *wire.FindRestsRequest) *wire.FindRestsResponse {
+func (c *Notifier) handleFindUnread(ctx context.Context, q *wire.FindRestsRequest) *wire.FindRestsResponse {
 	ctx, cancel := clock.Within(ctx, c.Clock, handlerTimeout)
 	defer cancel()
 	response := &wire.FindRestsResponse{Rests: make([]wire.FindRestsResponseRest, len(q.Partitions))}

@@ -33,8 +33,8 @@ type outbox struct {
 	list  []wire.TellRemovalsRequestRemoval
 	// confirmed holds, for each partition of __consumer_offsets, the number of the first removal that the partition
 	// has not confirmed.
-	heard map[kafka.PartitionIndex]int
-	busy  map[kafka.BrokerID]bool // the brokers to which a request is in flight
+	confirmed map[kafka.PartitionIndex]int
+	busy      map[kafka.BrokerID]bool // the brokers to which a request is in flight
 }
 
 // removalsRequest is one TellRemovals request to one broker.
@@ -59,15 +59,15 @@ func (o *outbox) add(x wire.TellRemovalsRequestRemoval) {
 func (o *outbox) begin(homes []meta.Partition) (all []*removalsRequest, isEmpty bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.heard == nil {
-		o.heard, o.busy = map[kafka.PartitionIndex]int{}, map[kafka.BrokerID]bool{}
+	if o.confirmed == nil {
+		o.confirmed, o.busy = map[kafka.PartitionIndex]int{}, map[kafka.BrokerID]bool{}
 	}
 	end := o.first + len(o.list)
 	least, behind := end, map[kafka.BrokerID][]kafka.PartitionIndex{}
 	for _, home := range homes {
-		o.heard[home.Index] = max(o.heard[home.Index], o.first)
-		least = min(least, o.heard[home.Index])
-		if o.heard[home.Index] < end && home.Leader != kafka.NoBroker && !o.busy[home.Leader] {
+		o.confirmed[home.Index] = max(o.confirmed[home.Index], o.first)
+		least = min(least, o.confirmed[home.Index])
+		if o.confirmed[home.Index] < end && home.Leader != kafka.NoBroker && !o.busy[home.Leader] {
 			behind[home.Leader] = append(behind[home.Leader], home.Index)
 		}
 	}
@@ -83,19 +83,19 @@ func (o *outbox) requestLocked(to kafka.BrokerID, partitions []kafka.PartitionIn
 	t := &removalsRequest{to: to, end: o.first + len(o.list)}
 	from := t.end
 	for _, p := range partitions {
-		from = min(from, o.heard[p])
+		from = min(from, o.confirmed[p])
 	}
 	t.request.Removals = o.list[from-o.first:] // sharing the slice is safe, because its entries are never modified
 	for _, p := range partitions {
 		t.request.Coordinators = append(t.request.Coordinators,
-			wire.TellRemovalsRequestCoordinator{Partition: int32(p), Heard: int32(o.heard[p] - from)})
+			wire.TellRemovalsRequestCoordinator{Partition: int32(p), Heard: int32(o.confirmed[p] - from)})
 	}
 	return t
 }
 
 // applyResponse records the response to the request t, and reports whether all addressed coordinators have
 // confirmed the removals. `response` is nil if none arrived.
-func (o *outbox) take(t *removalsRequest, response *wire.TellRemovalsResponse) bool {
+func (o *outbox) applyResponse(t *removalsRequest, response *wire.TellRemovalsResponse) bool {
 	if response == nil || response.ErrorCode != 0 || len(response.Codes) != len(t.request.Coordinators) {
 		return false
 	}
@@ -105,7 +105,7 @@ func (o *outbox) take(t *removalsRequest, response *wire.TellRemovalsResponse) b
 	for i, code := range response.Codes {
 		p := kafka.PartitionIndex(t.request.Coordinators[i].Partition)
 		if code == 0 {
-			o.heard[p] = max(o.heard[p], t.end)
+			o.confirmed[p] = max(o.confirmed[p], t.end)
 		}
 		all = all && code == 0
 	}

@@ -25,7 +25,7 @@ func TestOutbox_FollowsACoordinatorThatMoves(t *testing.T) {
 	if more, _ := o.begin(homes); len(first) != 1 || len(more) != 0 {
 		t.Fatalf("one broker gets %d requests, and %d more before it has answered", len(first), len(more))
 	}
-	if o.take(first[0], &wire.TellRemovalsResponse{Codes: []int32{0, int32(kafka.ErrNotCoordinator)}}) {
+	if o.applyResponse(first[0], &wire.TellRemovalsResponse{Codes: []int32{0, int32(kafka.ErrNotCoordinator)}}) {
 		t.Error("a refusal counts as an answer")
 	}
 	o.end(first[0])
@@ -35,7 +35,7 @@ func TestOutbox_FollowsACoordinatorThatMoves(t *testing.T) {
 		if len(x.request.Removals) != int(x.to) { // broker 1 lacks one, and broker 2 both
 			t.Errorf("broker %d is told %+v", x.to, x.request)
 		}
-		o.take(x, &wire.TellRemovalsResponse{Codes: []int32{0}})
+		o.applyResponse(x, &wire.TellRemovalsResponse{Codes: []int32{0}})
 		o.end(x)
 	}
 	if _, isEmpty := o.begin(homes); len(second) != 2 || !isEmpty || len(o.list) > 0 {

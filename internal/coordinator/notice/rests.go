@@ -13,15 +13,15 @@ const (
 	expiredMax = 100_000
 	// lookupsPerRound limits how many expired offsets are sent to the leaders in one round, because each lookup may
 	// read from the leader's disk.
-	restsAtOnce = 256
+	lookupsPerRound = 256
 	// maxLookupTries is how many times a leader is asked about one expired offset. Together, the attempts last
 	// longer than a leader election.
-	restTries = 60
+	maxLookupTries = 60
 )
 
 // expiredOffset is a committed offset whose retention has ended, and for which the leader must be asked about
 // unread records.
-type expired struct {
+type expiredOffset struct {
 	group  string
 	id     kafka.TopicIDPartition
 	offset kafka.Offset
@@ -32,25 +32,25 @@ type expired struct {
 }
 
 // expiryQueue is a bounded queue of expired offsets. The zero value is an empty queue.
-type expiries struct {
+type expiryQueue struct {
 	mu   sync.Mutex
-	list []expired
+	list []expiredOffset
 }
 
-func (q *expiries) add(x expired) {
+func (q *expiryQueue) add(x expiredOffset) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.list) < expiredMax && x.tries < restTries {
+	if len(q.list) < expiredMax && x.tries < maxLookupTries {
 		x.tries++
 		q.list = append(q.list, x)
 	}
 }
 
 // take removes and returns up to lookupsPerRound offsets from the front of the queue.
-func (q *expiries) take() []expired {
+func (q *expiryQueue) take() []expiredOffset {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	some := slices.Clone(q.list[:min(len(q.list), restsAtOnce)])
+	some := slices.Clone(q.list[:min(len(q.list), lookupsPerRound)])
 	if q.list = q.list[len(some):]; len(q.list) == 0 {
 		q.list = nil
 	}

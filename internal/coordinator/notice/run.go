@@ -21,7 +21,7 @@ const (
 	// pass into a few requests.
 	sendInterval = 200 * time.Millisecond
 	// retryDelay is the pause after a failed request.
-	againAfter = 500 * time.Millisecond
+	retryDelay = 500 * time.Millisecond
 	// handlerTimeout is how long a broker works on a request, and requestTimeout is how long the sender waits for
 	// the response.
 	handlerTimeout = 2 * time.Second
@@ -46,26 +46,26 @@ type Options struct {
 
 // Notifier sends one broker's TellRemovals and FindRests requests, and serves these requests for other brokers. It
 // is safe for concurrent use.
-type Courier struct {
+type Notifier struct {
 	Options
 	outbox           outbox
-	expiries         expiries
+	expiries         expiryQueue
 	removed, expired chan struct{} // signalled when an entry is added to outbox or to expiries
 }
 
 // New returns a Notifier, which sends nothing until Run is called.
-func New(o Options) *Courier {
-	return &Courier{Options: o, removed: make(chan struct{}, 1), expired: make(chan struct{}, 1)}
+func New(o Options) *Notifier {
+	return &Notifier{Options: o, removed: make(chan struct{}, 1), expired: make(chan struct{}, 1)}
 }
 
 // Listens implements partition.Listener.
-func (c *Courier) Listens() bool {
+func (c *Notifier) Listens() bool {
 	image := c.Image()
 	return image.FeatureLevel() >= meta.LevelUnread && image.TopicByName(kafka.OffsetsTopic) != nil
 }
 
 // Removed implements partition.Listener.
-func (c *Courier) Removed(r partition.Removal) {
+func (c *Notifier) Removed(r partition.Removal) {
 	cause := wire.MissedByRetention
 	switch {
 	case r.IsLoss:
@@ -80,22 +80,22 @@ func (c *Courier) Removed(r partition.Removal) {
 
 // OffsetsGone is the callback for groupsvc.Options.OffsetsGone. It queues expired offsets, so that the leaders are
 // asked which records the groups had not read.
-func (c *Courier) OffsetsGone(list []group.Removed) {
+func (c *Notifier) OffsetsGone(list []group.Removed) {
 	for _, x := range list {
 		isDue := x.Of.Cause == group.Due
 		lacksGap := x.Of.Cause == group.Expired && x.Offset >= 0 && c.Listens() && c.Image().FeatureLevel() < meta.LevelReach
 		if isDue || lacksGap {
 			id := kafka.TopicIDPartition{TopicID: x.Of.Topic.ID, Partition: x.Partition}
-			c.expiries.add(expired{group: x.Of.Group, id: id, offset: x.Offset, isDue: isDue})
+			c.expiries.add(expiredOffset{group: x.Of.Group, id: id, offset: x.Offset, isDue: isDue})
 			clock.Signal(c.expired)
 		}
 	}
 }
 
 // Run sends the queued removals and the lookups for expired offsets until ctx is done.
-func (c *Courier) Run(ctx context.Context) {
+func (c *Notifier) Run(ctx context.Context) {
 	var all sync.WaitGroup
-	all.Go(func() { whenKicked(ctx, c.expired, c.findRests) })
+	all.Go(func() { whenKicked(ctx, c.expired, c.findUnread) })
 	whenKicked(ctx, c.removed, c.sendRemovals)
 	all.Wait()
 }
@@ -113,7 +113,7 @@ func whenKicked(ctx context.Context, kicked <-chan struct{}, work func(context.C
 
 // sendRemovals sends TellRemovals requests until the outbox is empty. Each request runs on its own goroutine, so
 // that an unresponsive broker does not delay the others.
-func (c *Courier) sendRemovals(ctx context.Context) {
+func (c *Notifier) sendRemovals(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	// Cancel leftover requests on return: after a coordinator has moved, the new broker may confirm while the
@@ -135,19 +135,19 @@ func (c *Courier) sendRemovals(ctx context.Context) {
 	}
 }
 
-func (c *Courier) sendRemovalsTo(ctx context.Context, t *removalsRequest) {
+func (c *Notifier) sendRemovalsTo(ctx context.Context, t *removalsRequest) {
 	defer c.outbox.end(t)
 	response, _ := c.request(ctx, t.to, &t.request).(*wire.TellRemovalsResponse)
-	if !c.outbox.take(t, response) {
-		clock.Wait(ctx, c.Clock, againAfter, nil)
+	if !c.outbox.applyResponse(t, response) {
+		clock.Wait(ctx, c.Clock, retryDelay, nil)
 	}
 }
 
 // findUnread drains the queue of expired offsets, and asks the leaders which records follow each offset. No gap is
 // recorded for a topic that does not exist any more.
-func (c *Courier) findRests(ctx context.Context) {
+func (c *Notifier) findUnread(ctx context.Context) {
 	for some := c.expiries.take(); len(some) > 0 && ctx.Err() == nil; some = c.expiries.take() {
-		image, led := c.Image(), map[kafka.BrokerID][]expired{}
+		image, led := c.Image(), map[kafka.BrokerID][]expiredOffset{}
 		for _, x := range some {
 			if p, exists := image.Partition(x.id); exists {
 				led[p.Leader] = append(led[p.Leader], x)
@@ -156,8 +156,8 @@ func (c *Courier) findRests(ctx context.Context) {
 		var all sync.WaitGroup
 		for leader, list := range led {
 			all.Go(func() {
-				if !c.findRestsAt(ctx, leader, list) {
-					clock.Wait(ctx, c.Clock, againAfter, nil)
+				if !c.findUnreadAt(ctx, leader, list) {
+					clock.Wait(ctx, c.Clock, retryDelay, nil)
 				}
 			})
 		}
@@ -168,7 +168,7 @@ func (c *Courier) findRests(ctx context.Context) {
 // findUnreadAt asks one leader about the expired offsets in `list`, and passes the replies to the group
 // coordinator. It reports whether the leader replied for all offsets. An unanswered offset is queued again, unless
 // isDue is set and the next expiry sweep will repeat it.
-func (c *Courier) findRestsAt(ctx context.Context, leader kafka.BrokerID, list []expired) bool {
+func (c *Notifier) findUnreadAt(ctx context.Context, leader kafka.BrokerID, list []expiredOffset) bool {
 	q := &wire.FindRestsRequest{}
 	for _, x := range list {
 		q.Partitions = append(q.Partitions,
@@ -176,7 +176,7 @@ func (c *Courier) findRestsAt(ctx context.Context, leader kafka.BrokerID, list [
 	}
 	response, answered := c.request(ctx, leader, q).(*wire.FindRestsResponse)
 	all := true
-	var due []group.Rest
+	var due []group.UnreadRange
 	for i, x := range list {
 		if !answered || len(response.Rests) != len(list) || response.Rests[i].To < 0 {
 			all = false
@@ -186,11 +186,11 @@ func (c *Courier) findRestsAt(ctx context.Context, leader kafka.BrokerID, list [
 			continue
 		}
 		found := response.Rests[i]
-		rest := group.Rest{Group: x.group, ID: x.id, Behind: x.offset, From: kafka.Offset(found.From), To: kafka.Offset(found.To)}
+		rest := group.UnreadRange{Group: x.group, ID: x.id, ExpiredOffset: x.offset, From: kafka.Offset(found.From), To: kafka.Offset(found.To)}
 		if x.isDue {
 			due = append(due, rest)
 		} else {
-			c.Groups.NoteRest(rest)
+			c.Groups.NoteUnread(rest)
 		}
 	}
 	c.Groups.EndExpiry(due)
@@ -199,7 +199,7 @@ func (c *Courier) findRestsAt(ctx context.Context, leader kafka.BrokerID, list [
 
 // request sends q to the broker `to`, or handles q locally if `to` is this broker. It returns nil if no response
 // arrives.
-func (c *Courier) request(ctx context.Context, to kafka.BrokerID, q wire.Request) wire.Message {
+func (c *Notifier) request(ctx context.Context, to kafka.BrokerID, q wire.Request) wire.Message {
 	switch to {
 	case kafka.NoBroker:
 		return nil

@@ -9,11 +9,11 @@ import (
 
 // AckType is the type with which a share consumer acknowledges a record. The values are those of the Kafka
 // protocol.
-type Verdict = int8
+type AckType = int8
 
 // The acknowledgement types of KIP-932.
 const (
-	Gap Verdict = iota // Gap means that the consumer found no record at the offset.
+	Gap AckType = iota // Gap means that the consumer found no record at the offset.
 	Accept
 	Release
 	Reject
@@ -24,12 +24,12 @@ const (
 // type for each offset.
 type Ack struct {
 	First, Last kafka.Offset
-	Verdicts    []Verdict
+	Types       []AckType
 }
 
 // Malformed describes what is wrong with the acknowledgements for one partition, or returns "" if they are valid.
 // `highest` is the highest acknowledgement type that the request may use.
-func Malformed(acks []Ack, highest Verdict) string {
+func Malformed(acks []Ack, highest AckType) string {
 	before := kafka.Offset(-1)
 	for _, a := range acks {
 		switch {
@@ -37,10 +37,10 @@ func Malformed(acks []Ack, highest Verdict) string {
 			return "the acknowledged offsets are negative, overlap or do not ascend"
 		case a.Last < a.First, a.Last == math.MaxInt64:
 			return "a batch of acknowledgements ends before it begins"
-		case len(a.Verdicts) != 1 && len(a.Verdicts) != int(a.Last-a.First+1):
+		case len(a.Types) != 1 && len(a.Types) != int(a.Last-a.First+1):
 			return "a batch of acknowledgements needs one type, or one for each offset"
 		}
-		for _, v := range a.Verdicts {
+		for _, v := range a.Types {
 			if v < Gap || v > highest {
 				return "an acknowledgement has a type that this request cannot have"
 			}
@@ -52,15 +52,15 @@ func Malformed(acks []Ack, highest Verdict) string {
 
 // ackRanges iterates over well-formed acknowledgements, and merges adjacent offsets of the same type within an Ack
 // into one range.
-func verdicts(acks []Ack) iter.Seq2[Range, Verdict] {
-	return func(yield func(Range, Verdict) bool) {
+func ackRanges(acks []Ack) iter.Seq2[Range, AckType] {
+	return func(yield func(Range, AckType) bool) {
 		for _, a := range acks {
 			first := 0
-			for i, v := range a.Verdicts {
+			for i, v := range a.Types {
 				r := Range{a.First + kafka.Offset(first), a.First + kafka.Offset(i+1)}
-				if i == len(a.Verdicts)-1 {
+				if i == len(a.Types)-1 {
 					r.End = a.Last + 1
-				} else if a.Verdicts[i+1] == v {
+				} else if a.Types[i+1] == v {
 					continue
 				}
 				if !yield(r, v) {
@@ -75,13 +75,13 @@ func verdicts(acks []Ack) iter.Seq2[Range, Verdict] {
 // acknowledge applies all acknowledgements, or none if h does not hold all their locks (ok is false). It returns
 // the records that have entered the Archiving state, and whether the change must be stored. `released` is the kind
 // of failure that a Release counts as.
-func (q *Queue) acknowledge(h Holder, acks []Ack, l Limits, now kafka.Timestamp, released Blame) (archived []Range, durable, ok bool) {
-	for r, v := range verdicts(acks) {
+func (q *State) acknowledge(h Holder, acks []Ack, l Limits, now kafka.Timestamp, released FailureKind) (archived []Range, durable, ok bool) {
+	for r, v := range ackRanges(acks) {
 		if !q.holds(h, r, v == Gap) {
 			return nil, false, false
 		}
 	}
-	for within, v := range verdicts(acks) {
+	for within, v := range ackRanges(acks) {
 		durable = durable || v != Renew
 		q.edit(within, func(r *run) bool {
 			switch v {
@@ -109,7 +109,7 @@ func (q *Queue) acknowledge(h Holder, acks []Ack, l Limits, now kafka.Timestamp,
 
 // CountProcessed returns the number of offsets in well-formed acknowledgements, not counting lock renewals.
 func CountProcessed(acks []Ack) (n int) {
-	for r, v := range verdicts(acks) {
+	for r, v := range ackRanges(acks) {
 		if v != Renew {
 			n += r.Len()
 		}
@@ -119,9 +119,9 @@ func CountProcessed(acks []Ack) (n int) {
 
 // holds reports whether h holds the lock of every offset in the range. If orFinished is true, offsets that are
 // already finished are allowed too.
-func (q *Queue) holds(h Holder, within Range, orFinished bool) bool {
+func (q *State) holds(h Holder, within Range, orFinished bool) bool {
 	held := 0
-	for _, r := range q.from(within.First) {
+	for _, r := range q.runsFrom(within.First) {
 		if r.First >= within.End {
 			break
 		}

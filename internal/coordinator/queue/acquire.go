@@ -3,45 +3,45 @@ package queue
 import "holdfast/internal/protocol/kafka"
 
 // FetchLimit says how many more records a fetch may acquire, and of which kind.
-type Appetite struct {
+type FetchLimit struct {
 	Records int // Records is a soft limit: once it is reached, the fetch only completes the current batch.
-	Most    int // Max is a hard limit, which may split a batch.
-	Diet    Diet
+	Max     int // Max is a hard limit, which may split a batch.
+	Mode    FetchMode
 }
 
 // FetchMode says which records a fetch may acquire, depending on how their earlier deliveries failed.
-type Diet uint8
+type FetchMode uint8
 
 // The fetch modes. ModeNormal acquires neither records in their last attempt nor the suspects that need
 // ModeSuspect.
 const (
-	Plain Diet = iota
+	ModeNormal FetchMode = iota
 	// ModeLastAttempt may also acquire a record for its last delivery attempt. The fetch then gets no other record.
-	OrLast
+	ModeLastAttempt
 	// ModeSuspect acquires a single suspected poison record for one of its last two delivery attempts. The consumer
 	// must hold no other record on any broker. There are two such attempts, because otherwise one badly timed
 	// consumer shutdown would send a good record to the dead letter topic.
-	Solo
+	ModeSuspect
 )
 
 // modeFor returns the fetch mode that is needed to acquire the available records in r.
-func (l Limits) dietFor(r *run) Diet {
+func (l Limits) modeFor(r *run) FetchMode {
 	switch {
 	case r.isSuspect && l.isLast(r.count+1):
-		return Solo
+		return ModeSuspect
 	case l.isLast(r.count):
-		return OrLast
+		return ModeLastAttempt
 	}
-	return Plain
+	return ModeNormal
 }
 
-func (d Diet) takes(r *run, l Limits) bool {
-	needed := l.dietFor(r)
-	return r.state == available && (needed == d || needed == Plain && d == OrLast)
+func (d FetchMode) allows(r *run, l Limits) bool {
+	needed := l.modeFor(r)
+	return r.state == available && (needed == d || needed == ModeNormal && d == ModeLastAttempt)
 }
 
 // ReadResult describes which offsets of a log read hold deliverable records.
-type Found struct {
+type ReadResult struct {
 	Range           // Range is the range of offsets that was read.
 	Records []Range // Records are the deliverable offsets, in order. Each range lies within one batch.
 	Lost    []Range // Lost are the offsets, in order, whose records an operator has recorded as lost.
@@ -54,7 +54,7 @@ type Delivery struct {
 }
 
 // Acquisition holds the records that one call of Acquire has given to a fetch.
-type Taken struct {
+type Acquisition struct {
 	Deliveries []Delivery
 	Records    int
 	// Enough is true if the records have failed so often that the fetch should acquire no others with them.
@@ -74,9 +74,9 @@ func (l Limits) isLast(failed int16) bool { return int(failed)+1 >= l.Deliveries
 
 // NextEligible returns the first range of offsets that a fetch in mode d could acquire if the log is readable up to
 // the offset `end`. The range is empty if there are none.
-func (q *Queue) Wanted(d Diet, l Limits, end kafka.Offset) Range {
-	left := q.in[available]
-	if d == Solo && q.suspects == 0 {
+func (q *State) NextEligible(d FetchMode, l Limits, end kafka.Offset) Range {
+	left := q.countByState[available]
+	if d == ModeSuspect && q.suspects == 0 {
 		return Range{}
 	}
 	for i := 0; left > 0; i++ {
@@ -84,58 +84,58 @@ func (q *Queue) Wanted(d Diet, l Limits, end kafka.Offset) Range {
 		if r.state != available {
 			continue
 		}
-		if r.First < end && d.takes(r, l) {
+		if r.First < end && d.allows(r, l) {
 			return r.Range
 		}
 		left -= int32(r.Len())
 	}
-	if d == Solo {
+	if d == ModeSuspect {
 		return Range{}
 	}
 	return Range{q.next, max(q.next, min(end, q.next+kafka.Offset(q.room(l))))}
 }
 
 // HasEligible reports whether a fetch in any mode could acquire a record below the offset `end`.
-func (q *Queue) Offers(l Limits, end kafka.Offset) bool {
-	return q.Wanted(OrLast, l, end).Len() > 0 || q.Wanted(Solo, l, end).Len() > 0
+func (q *State) HasEligible(l Limits, end kafka.Offset) bool {
+	return q.NextEligible(ModeLastAttempt, l, end).Len() > 0 || q.NextEligible(ModeSuspect, l, end).Len() > 0
 }
 
 // room returns how many more records may be delivered for the first time without exceeding the in-flight limit.
-func (q *Queue) room(l Limits) int { return max(0, min(l.InFlight, InFlightMax)-q.unfinished()) }
+func (q *State) room(l Limits) int { return max(0, min(l.InFlight, InFlightMax)-q.unfinished()) }
 
 // Acquire moves records from a log read to the offered state for the holder h, as far as the limits allow. The read
 // must begin within the range from NextEligible. The caller must then call StartLocks or Withdraw.
-func (q *Queue) Acquire(h Holder, a Appetite, l Limits, found Found) Taken {
-	x := acquiring{q: q, holder: h, appetite: a, limits: l}
+func (q *State) Acquire(h Holder, a FetchLimit, l Limits, found ReadResult) Acquisition {
+	x := acquirer{q: q, holder: h, limit: a, limits: l}
 	at := found.First
 	for _, r := range found.Records {
-		q.passLost(Range{at, r.First}, found.Lost)
-		if !x.again(r) || !x.first(r) {
-			return x.Taken
+		q.skipCountingLost(Range{at, r.First}, found.Lost)
+		if !x.acquireRetries(r) || !x.acquireNew(r) {
+			return x.Acquisition
 		}
 		at = r.End
 	}
-	q.passLost(Range{at, found.End}, found.Lost)
-	return x.Taken
+	q.skipCountingLost(Range{at, found.End}, found.Lost)
+	return x.Acquisition
 }
 
 // skipCountingLost finishes the offsets in `hole`, which hold no records, and counts those that are in `lost` as
 // expired.
-func (q *Queue) passLost(hole Range, lost []Range) {
+func (q *State) skipCountingLost(hole Range, lost []Range) {
 	for _, r := range lost {
 		if r.Overlaps(hole) {
 			r = Range{max(r.First, hole.First), min(r.End, hole.End)}
-			q.pass(Range{hole.First, r.First})
-			q.counters.Expired += q.pass(r)
+			q.skip(Range{hole.First, r.First})
+			q.counters.Expired += q.skip(r)
 			hole.First = r.End
 		}
 	}
-	q.pass(hole)
+	q.skip(hole)
 }
 
 // skip finishes the available and the never delivered offsets in `hole`, which holds no records. It returns how
 // many offsets it finished.
-func (q *Queue) pass(hole Range) (finished int64) {
+func (q *State) skip(hole Range) (finished int64) {
 	q.edit(hole, func(r *run) bool {
 		if r.state == available {
 			finished += int64(r.Len())
@@ -151,29 +151,29 @@ func (q *Queue) pass(hole Range) (finished int64) {
 }
 
 // acquirer holds the arguments and the result of one call of Acquire.
-type acquiring struct {
-	Taken
-	q        *Queue
-	holder   Holder
-	appetite Appetite
-	limits   Limits
+type acquirer struct {
+	Acquisition
+	q      *State
+	holder Holder
+	limit  FetchLimit
+	limits Limits
 }
 
-func (x *acquiring) isFull() bool {
-	return x.Enough || x.Records >= min(x.appetite.Records, x.appetite.Most)
+func (x *acquirer) isFull() bool {
+	return x.Enough || x.Records >= min(x.limit.Records, x.limit.Max)
 }
 
 // acquireRetries acquires the available records of a batch that were delivered before. It reports whether Acquire
 // should continue.
-func (x *acquiring) again(batch Range) bool {
+func (x *acquirer) acquireRetries(batch Range) bool {
 	for at := batch.First; !x.isFull(); {
-		rest := x.q.from(at)
+		rest := x.q.runsFrom(at)
 		if len(rest) == 0 || rest[0].First >= batch.End {
 			return true
 		}
 		r := rest[0]
 		part := Range{max(r.First, batch.First), min(r.End, batch.End)}
-		if n := x.share(&r); n > 0 {
+		if n := x.allowedCount(&r); n > 0 {
 			x.offer(Range{part.First, min(part.End, part.First+kafka.Offset(n))}, r.count+1)
 		}
 		if at = part.End; at == batch.End {
@@ -185,19 +185,19 @@ func (x *acquiring) again(batch Range) bool {
 
 // lastGroupMax limits how many records are delivered together in the last attempt before they are delivered one by
 // one. Each record that fails in that attempt costs a round trip of its own.
-const lastLot = 16
+const lastGroupMax = 16
 
 // allowedCount returns how many records of the run r the fetch may acquire. A record that crashes its consumer
 // makes all records delivered with it fail too, so repeated failures shrink the deliveries. With a delivery limit
 // of 5, a run of 100 records is delivered whole twice, then 16 at a time, and then one by one. Explicitly released
 // records reach each stage one attempt later.
-func (x *acquiring) share(r *run) int {
+func (x *acquirer) allowedCount(r *run) int {
 	half, failed := (x.limits.Deliveries+1)/2, r.count
 	if r.isSuspect {
 		failed++
 	}
-	switch left := x.appetite.Most - x.Records; {
-	case !x.appetite.Diet.takes(r, x.limits):
+	switch left := x.limit.Max - x.Records; {
+	case !x.limit.Mode.allows(r, x.limits):
 		return 0
 	case x.limits.isLast(failed):
 		if x.Records > 0 {
@@ -207,15 +207,15 @@ func (x *acquiring) share(r *run) int {
 		return 1
 	case int(failed) >= half:
 		if x.Enough = true; x.limits.isLast(failed + 1) {
-			left = min(left, lastLot)
+			left = min(left, lastGroupMax)
 		}
-		return min(left, max(1, min(r.Len(), x.appetite.Records)>>(int(failed)-half+1)))
+		return min(left, max(1, min(r.Len(), x.limit.Records)>>(int(failed)-half+1)))
 	default:
 		return left
 	}
 }
 
-func (x *acquiring) offer(part Range, count int16) {
+func (x *acquirer) offer(part Range, count int16) {
 	x.q.edit(part, func(r *run) bool {
 		r.runStatus = runStatus{state: offered, holder: x.holder, count: count, isSuspect: r.isSuspect}
 		return true
@@ -226,14 +226,14 @@ func (x *acquiring) offer(part Range, count int16) {
 
 // acquireNew acquires the records of a batch that were never delivered. It reports whether the whole batch has been
 // handled.
-func (x *acquiring) first(batch Range) bool {
+func (x *acquirer) acquireNew(batch Range) bool {
 	q := x.q
 	rest := Range{q.next, batch.End}
 	if rest.Len() <= 0 {
 		return true
 	}
 	room := q.room(x.limits)
-	if x.appetite.Diet == Solo {
+	if x.limit.Mode == ModeSuspect {
 		return false
 	}
 	// A fetch that already has records does not split a batch, because delivering the remainder would send the
@@ -241,7 +241,7 @@ func (x *acquiring) first(batch Range) bool {
 	if x.isFull() || q.next < batch.First || room == 0 || room < rest.Len() && x.Records > 0 {
 		return false
 	}
-	part := Range{rest.First, rest.First + kafka.Offset(min(rest.Len(), room, x.appetite.Most-x.Records))}
+	part := Range{rest.First, rest.First + kafka.Offset(min(rest.Len(), room, x.limit.Max-x.Records))}
 	q.add(run{Range: part})
 	q.next = part.End
 	x.offer(part, 1)

@@ -12,16 +12,16 @@ import (
 
 // The first byte of an encoded share-partition state is one of these format versions.
 const (
-	plainState  = 0
-	pausedState = 1 // formatBackoff adds retry backoffs, suspect flags, and the counters of expired locks and redeliveries.
-	noStateYet  = 2 // formatInitPoint marks an InitPoint, which is stored until there is a state.
+	formatPlain     = 0
+	formatBackoff   = 1 // formatBackoff adds retry backoffs, suspect flags, and the counters of expired locks and redeliveries.
+	formatInitPoint = 2 // formatInitPoint marks an InitPoint, which is stored until there is a state.
 )
 
 // In formatBackoff, these flags are stored in the bits below the delivery count of each run.
 const (
 	hasPause = 1 << iota
 	hasSuspects
-	markBits = iota
+	flagBits = iota
 )
 
 // pauseMax is the longest retry backoff that the decoder accepts, in milliseconds.
@@ -30,9 +30,9 @@ const pauseMax = 1<<28 - 1
 func (s *Stored) version() byte {
 	isMarked := func(u Unfinished) bool { return u.Pause > 0 || u.IsSuspect }
 	if s.ExpiredLocks > 0 || s.Redeliveries > 0 || slices.ContainsFunc(s.Unfinished, isMarked) {
-		return pausedState
+		return formatBackoff
 	}
-	return plainState
+	return formatPlain
 }
 
 func appendNumbers(dst []byte, numbers ...int64) []byte {
@@ -47,8 +47,8 @@ func appendNumbers(dst []byte, numbers ...int64) []byte {
 func (s *Stored) Encode() []byte {
 	version := s.version()
 	dst := bin.AppendVarint(append(make([]byte, 0, 64+4*len(s.Unfinished)), version), int32(s.Epoch))
-	dst = appendNumbers(dst, int64(s.Next), s.Accepted, s.DeadLetters, s.GivenUp, s.Expired)
-	if version == pausedState {
+	dst = appendNumbers(dst, int64(s.Next), s.Accepted, s.DeadLetters, s.Dropped, s.Expired)
+	if version == formatBackoff {
 		dst = appendNumbers(dst, s.ExpiredLocks, s.Redeliveries, s.Written.Clock, int64(s.Written.Now))
 	}
 	dst = appendNumbers(dst, int64(len(s.Unfinished)))
@@ -57,7 +57,7 @@ func (s *Stored) Encode() []byte {
 	for i := range s.Unfinished {
 		u := &s.Unfinished[i]
 		dst = bin.AppendUvarlong(bin.AppendUvarlong(dst, uint64(u.First-at)), uint64(u.Len()))
-		dst = bin.AppendUvarlong(dst, u.marked(version))
+		dst = bin.AppendUvarlong(dst, u.countWithFlags(version))
 		if at = u.End; u.Pause > 0 {
 			dst, pause = bin.AppendVarlong(dst, int64(u.Pause-pause)), u.Pause
 		}
@@ -67,11 +67,11 @@ func (s *Stored) Encode() []byte {
 
 // countWithFlags returns the delivery count as it is encoded. In formatBackoff, the low bits hold the flags
 // hasPause and hasSuspects.
-func (u *Unfinished) marked(version byte) uint64 {
-	if version == plainState {
+func (u *Unfinished) countWithFlags(version byte) uint64 {
+	if version == formatPlain {
 		return uint64(u.Count)
 	}
-	marked := uint64(u.Count) << markBits
+	marked := uint64(u.Count) << flagBits
 	if u.IsSuspect {
 		marked |= hasSuspects
 	}
@@ -84,9 +84,9 @@ func (u *Unfinished) marked(version byte) uint64 {
 var errImpossible = errors.New("it has a number that no state can have")
 
 // boundedReader reads varints, and fails if a value is out of range.
-type numbers struct{ *bin.Reader }
+type boundedReader struct{ *bin.Reader }
 
-func (r numbers) upTo(most int64) int64 {
+func (r boundedReader) upTo(most int64) int64 {
 	n := r.Uvarlong()
 	if n > uint64(most) {
 		r.Fail(errImpossible)
@@ -95,7 +95,7 @@ func (r numbers) upTo(most int64) int64 {
 	return int64(n)
 }
 
-func (r numbers) natural() int64 { return r.upTo(math.MaxInt64) }
+func (r boundedReader) natural() int64 { return r.upTo(math.MaxInt64) }
 
 // Decode parses a state that Encode has written. An unknown version is an error, because ignoring the state would
 // restart the share-partition from scratch.
@@ -113,16 +113,16 @@ const runBytesMin = 3
 // decode parses a state and calls `each` for every run. The returned state has no Unfinished list.
 func decode(b []byte, each func(Unfinished)) (Stored, error) {
 	reader := bin.NewReader(b)
-	r := numbers{&reader}
+	r := boundedReader{&reader}
 	version := r.Int8()
-	if r.OK() && version != plainState && version != pausedState {
+	if r.OK() && version != formatPlain && version != formatBackoff {
 		return Stored{}, fmt.Errorf("the state of a share-partition has version %d, which only a newer broker reads", version)
 	}
 	s := Stored{Epoch: kafka.LeaderEpoch(r.Varint()), Next: kafka.Offset(r.natural())}
-	s.Counters = Counters{Accepted: r.natural(), DeadLetters: r.natural(), GivenUp: r.natural(), Expired: r.natural()}
-	if version == pausedState {
+	s.Counters = Counters{Accepted: r.natural(), DeadLetters: r.natural(), Dropped: r.natural(), Expired: r.natural()}
+	if version == formatBackoff {
 		s.ExpiredLocks, s.Redeliveries = r.natural(), r.natural()
-		s.Written = Moment{Clock: r.natural(), Now: kafka.Timestamp(r.upTo(math.MaxInt64 - pauseMax))}
+		s.Written = ClockReading{Clock: r.natural(), Now: kafka.Timestamp(r.upTo(math.MaxInt64 - pauseMax))}
 	}
 	r.runs(version, s.Next, each)
 	if err := r.Done(); err != nil {
@@ -131,7 +131,7 @@ func decode(b []byte, each func(Unfinished)) (Stored, error) {
 	return s, nil
 }
 
-func (r numbers) runs(version int8, next kafka.Offset, each func(Unfinished)) {
+func (r boundedReader) runs(version int8, next kafka.Offset, each func(Unfinished)) {
 	const countMax = math.MaxInt16 - 2
 	at, room, pause := kafka.Offset(0), int64(InFlightMax), int64(0)
 	for n := r.upTo(InFlightMax); n > 0 && r.OK(); n-- {
@@ -139,12 +139,12 @@ func (r numbers) runs(version int8, next kafka.Offset, each func(Unfinished)) {
 		length := r.upTo(min(room, int64(next-first)))
 		at, room = first+kafka.Offset(length), room-length
 		var marked int64
-		if version == plainState {
-			marked = r.upTo(countMax) << markBits
+		if version == formatPlain {
+			marked = r.upTo(countMax) << flagBits
 		} else {
-			marked = r.upTo(countMax<<markBits | hasPause | hasSuspects)
+			marked = r.upTo(countMax<<flagBits | hasPause | hasSuspects)
 		}
-		u := Unfinished{Delivery: Delivery{Range{first, at}, int16(marked >> markBits)}, IsSuspect: marked&hasSuspects != 0}
+		u := Unfinished{Delivery: Delivery{Range{first, at}, int16(marked >> flagBits)}, IsSuspect: marked&hasSuspects != 0}
 		if marked&hasPause != 0 {
 			pause += r.Varlong()
 			u.Pause = kafka.Timestamp(pause)
@@ -157,28 +157,28 @@ func (r numbers) runs(version int8, next kafka.Offset, each func(Unfinished)) {
 }
 
 // Encode returns the bytes that are stored in place of a state until the start offset is chosen.
-func (a Arrival) Encode() []byte {
-	return appendNumbers([]byte{noStateYet}, int64(max(0, a.Wall)), int64(a.High), int64(a.Stable))
+func (a InitPoint) Encode() []byte {
+	return appendNumbers([]byte{formatInitPoint}, int64(max(0, a.Wall)), int64(a.High), int64(a.Stable))
 }
 
 // IsInitPoint reports whether the first byte of b marks an encoded InitPoint rather than a state.
-func IsArrival(b []byte) bool { return len(b) > 0 && b[0] == noStateYet }
+func IsInitPoint(b []byte) bool { return len(b) > 0 && b[0] == formatInitPoint }
 
 // DecodeInitPoint parses an encoded InitPoint. IsInitPoint(b) must be true.
-func DecodeArrival(b []byte) (Arrival, error) {
+func DecodeInitPoint(b []byte) (InitPoint, error) {
 	reader := bin.NewReader(b[1:])
-	r := numbers{&reader}
-	a := Arrival{Wall: kafka.Timestamp(r.natural()), High: kafka.Offset(r.natural()), Stable: kafka.Offset(r.natural())}
+	r := boundedReader{&reader}
+	a := InitPoint{Wall: kafka.Timestamp(r.natural()), High: kafka.Offset(r.natural()), Stable: kafka.Offset(r.natural())}
 	if err := r.Done(); err != nil {
-		return Arrival{}, fmt.Errorf("the beginning of a share-partition is damaged: %w", err)
+		return InitPoint{}, fmt.Errorf("the beginning of a share-partition is damaged: %w", err)
 	}
 	return a, nil
 }
 
 // Check returns an error unless b is a valid encoded state or InitPoint.
 func Check(b []byte) (err error) {
-	if IsArrival(b) {
-		_, err = DecodeArrival(b)
+	if IsInitPoint(b) {
+		_, err = DecodeInitPoint(b)
 	} else {
 		_, err = decode(b, func(Unfinished) {})
 	}

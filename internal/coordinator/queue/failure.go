@@ -3,30 +3,30 @@ package queue
 import "holdfast/internal/protocol/kafka"
 
 // FailureKind says how a delivery has failed, which decides whether it counts towards the record's delivery limit.
-type Blame uint8
+type FailureKind uint8
 
 // The kinds of failed deliveries.
 const (
 	// BrokerFault means that the broker prevented the consumer from acknowledging. The delivery is not counted,
 	// because otherwise a broker outage would use up all attempts.
-	Forgiven Blame = iota
+	BrokerFault FailureKind = iota
 	// SilentShared means that the lock ended without an acknowledgement, and the consumer may have held other
 	// records too. The delivery is counted unless it was the last attempt.
-	Shared
+	SilentShared
 	// SilentSole means that the lock ended without an acknowledgement, and the consumer held no other record on any
 	// broker. The delivery is always counted.
-	Sole
+	SilentSole
 	// Released means that the consumer released the record explicitly.
 	Released
 )
 
 // Backoff configures the delay before a failed record is delivered again. The delay is First after the first
 // failure, and doubles with each further failure up to Max. The zero value means no delay.
-type Backoff struct{ First, Most kafka.Timestamp }
+type Backoff struct{ First, Max kafka.Timestamp }
 
 // delayAfter returns the retry delay for a record whose delivery has failed `failed` times.
-func (b Backoff) after(failed int16) kafka.Timestamp {
-	return min(b.First<<min(max(failed-1, 0), 30), max(b.First, b.Most))
+func (b Backoff) delayAfter(failed int16) kafka.Timestamp {
+	return min(b.First<<min(max(failed-1, 0), 30), max(b.First, b.Max))
 }
 
 // pauseSteps sets the granularity of retry backoffs: the end time is rounded up to a multiple of 1/pauseSteps of
@@ -35,7 +35,7 @@ const pauseSteps = 32
 
 // end returns when a retry backoff that begins at `now` ends, or 0 if no backoff is configured.
 func (b Backoff) end(failed int16, now kafka.Timestamp) kafka.Timestamp {
-	pause := b.after(failed)
+	pause := b.delayAfter(failed)
 	if pause == 0 {
 		return 0
 	}
@@ -45,9 +45,9 @@ func (b Backoff) end(failed int16, now kafka.Timestamp) kafka.Timestamp {
 
 // fail ends a failed delivery. The records wait for another attempt, or enter the Archiving state if they have
 // reached the delivery limit.
-func (r *run) fail(b Blame, l Limits, now kafka.Timestamp) {
-	if b == Forgiven {
-		r.forgive()
+func (r *run) fail(b FailureKind, l Limits, now kafka.Timestamp) {
+	if b == BrokerFault {
+		r.undoDelivery()
 		return
 	}
 	// A suspected poison record that is released has not crashed its consumer, so it may have lost its attempts
@@ -60,7 +60,7 @@ func (r *run) fail(b Blame, l Limits, now kafka.Timestamp) {
 	switch {
 	case int(r.count) < l.Deliveries:
 		r.retry(l, now)
-	case b == Shared:
+	case b == SilentShared:
 		r.count--
 		r.retry(l, now)
 	default:
@@ -77,12 +77,12 @@ func (r *run) retry(l Limits, now kafka.Timestamp) {
 }
 
 // undoDelivery makes the records available again, without counting the current delivery.
-func (r *run) forgive() { r.runStatus = runStatus{count: r.count - 1, isSuspect: r.isSuspect} }
+func (r *run) undoDelivery() { r.runStatus = runStatus{count: r.count - 1, isSuspect: r.isSuspect} }
 
 // ShortenBackoffs shortens every running retry backoff that would end later than one that begins now under the
 // limits l.
-func (q *Queue) Shorten(l Limits, now kafka.Timestamp) {
-	if q.in[paused] == 0 {
+func (q *State) ShortenBackoffs(l Limits, now kafka.Timestamp) {
+	if q.countByState[paused] == 0 {
 		return
 	}
 	q.edit(q.all(), func(r *run) bool {

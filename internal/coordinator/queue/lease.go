@@ -3,7 +3,7 @@ package queue
 import "holdfast/internal/protocol/kafka"
 
 // StoreCall is a request to the group coordinator to load or write the state of a share-partition.
-type Call struct {
+type StoreCall struct {
 	Token  int64 // Token is the fencing token in a write. In a load it is a nonce, by which the coordinator recognizes a retry.
 	Number int64 // Number is the sequence number of a write, or 0 for a load.
 	State  []byte
@@ -16,9 +16,9 @@ type Revision uint64
 // until the coordinator refuses its token or the leader epoch ends. A Lease makes one call to the coordinator at a
 // time, and repeats the call until it is committed.
 type Lease struct {
-	queue *Queue // state is nil until the load has completed.
+	state *State // state is nil until the load has completed.
 	epoch kafka.LeaderEpoch
-	call  Call
+	call  StoreCall
 	// revision is the current revision, and stored the last committed one. covers is the revision that the
 	// outstanding call will store, or 0 if there is no call.
 	revision, covers, stored Revision
@@ -26,20 +26,20 @@ type Lease struct {
 
 // NewLease returns a Lease whose first call loads the state from the coordinator.
 func NewLease(epoch kafka.LeaderEpoch, nonce int64) *Lease {
-	return &Lease{epoch: epoch, call: Call{Token: nonce}, revision: 1}
+	return &Lease{epoch: epoch, call: StoreCall{Token: nonce}, revision: 1}
 }
 
 // State returns the share-partition's state, or nil until it has been loaded.
-func (l *Lease) Queue() *Queue { return l.queue }
+func (l *Lease) State() *State { return l.state }
 
 // Epoch returns the leader epoch to which the lease belongs.
 func (l *Lease) Epoch() kafka.LeaderEpoch { return l.epoch }
 
 // HasToken reports whether the state has been loaded, and the coordinator issued `token` for that load.
-func (l *Lease) Has(token int64) bool { return l.queue != nil && l.call.Token == token }
+func (l *Lease) HasToken(token int64) bool { return l.state != nil && l.call.Token == token }
 
-func (l *Lease) mark() Revision {
-	if q := l.queue; q != nil && q.changed {
+func (l *Lease) currentRevision() Revision {
+	if q := l.state; q != nil && q.changed {
 		q.changed = false
 		l.revision++
 	}
@@ -61,17 +61,17 @@ func (l *Lease) Refresh() { l.revision++ }
 func (l *Lease) IsStored(r Revision) bool { return l.stored >= r }
 
 // IsDue reports whether the lease needs to make a call to the coordinator.
-func (l *Lease) IsDue() bool { return !l.IsStored(l.mark()) }
+func (l *Lease) IsDue() bool { return !l.IsStored(l.currentRevision()) }
 
 // Call returns the load or write to send to the coordinator. It returns the same call until Loaded or Written is
 // called.
-func (l *Lease) Call(m Moment) Call {
+func (l *Lease) Call(m ClockReading) StoreCall {
 	if l.covers != 0 {
 		return l.call
 	}
-	l.covers = l.mark()
-	if l.queue != nil {
-		s := l.queue.stored(l.epoch, m)
+	l.covers = l.currentRevision()
+	if l.state != nil {
+		s := l.state.stored(l.epoch, m)
 		l.call.Number++
 		l.call.State = s.Encode()
 	}
@@ -85,15 +85,15 @@ func (l *Lease) Propose(start kafka.Offset) {
 }
 
 // ProposeInitPoint adds an InitPoint to the load, for a share-partition that has no state yet.
-func (l *Lease) Arrive(a Arrival) { l.call.State = a.Encode() }
+func (l *Lease) ProposeInitPoint(a InitPoint) { l.call.State = a.Encode() }
 
 // Loaded applies the coordinator's response to the load; see Restore for the parameters. It returns the revision
 // that must be stored before sessions get records. That is a new revision if restoring has changed the state.
-func (l *Lease) Loaded(token int64, s Stored, epochEnd kafka.Offset, m Moment) (wait Revision) {
-	l.queue, l.call.Token = Restore(s, epochEnd, m), token
+func (l *Lease) Loaded(token int64, s Stored, epochEnd kafka.Offset, m ClockReading) (wait Revision) {
+	l.state, l.call.Token = Restore(s, epochEnd, m), token
 	l.Written()
-	if l.queue.changed {
-		return l.mark()
+	if l.state.changed {
+		return l.currentRevision()
 	}
 	return l.stored
 }
@@ -102,38 +102,38 @@ func (l *Lease) Loaded(token int64, s Stored, epochEnd kafka.Offset, m Moment) (
 func (l *Lease) Written() { l.stored, l.covers, l.call.State = l.covers, 0, nil }
 
 // PendingAck tracks acknowledgements that are applied in memory but not yet confirmed to the consumer.
-type Pledge struct {
+type PendingAck struct {
 	revision  Revision
 	archiving []Range // archiving are the records whose dead letters must be committed before the confirmation.
 }
 
 // Acknowledge applies well-formed acknowledgements, and returns a PendingAck to pass to Progress. It changes
 // nothing and returns false unless h holds the locks of all the records.
-func (l *Lease) Acknowledge(h Holder, acks []Ack, limits Limits, now kafka.Timestamp, released Blame) (Pledge, bool) {
-	if l.queue == nil {
-		return Pledge{}, false
+func (l *Lease) Acknowledge(h Holder, acks []Ack, limits Limits, now kafka.Timestamp, released FailureKind) (PendingAck, bool) {
+	if l.state == nil {
+		return PendingAck{}, false
 	}
-	doomed, durable, ok := l.queue.acknowledge(h, acks, limits, now, released)
+	doomed, durable, ok := l.state.acknowledge(h, acks, limits, now, released)
 	if !durable {
-		return Pledge{}, ok
+		return PendingAck{}, ok
 	}
-	return Pledge{revision: l.mark(), archiving: doomed}, true
+	return PendingAck{revision: l.currentRevision(), archiving: doomed}, true
 }
 
 // AckProgress says what a PendingAck is still waiting for.
-type Progress uint8
+type AckProgress uint8
 
 // The stages of a PendingAck: it waits for the state to be stored, waits for dead letters, or is committed.
 const (
-	AwaitsState       Progress = iota
-	AwaitsDeadLetters          // AwaitsDeadLetters means that the state is stored, and only dead letters are outstanding.
-	Kept
+	AwaitsState       AckProgress = iota
+	AwaitsDeadLetters             // AwaitsDeadLetters means that the state is stored, and only dead letters are outstanding.
+	AckCommitted
 )
 
 // Progress returns what the acknowledgements in p are still waiting for. It may be called at any time.
-func (l *Lease) Progress(p *Pledge) Progress {
-	for len(p.archiving) > 0 && !l.queue.isArchiving(p.archiving[0]) {
-		p.archiving, p.revision = p.archiving[1:], l.mark()
+func (l *Lease) Progress(p *PendingAck) AckProgress {
+	for len(p.archiving) > 0 && !l.state.isArchiving(p.archiving[0]) {
+		p.archiving, p.revision = p.archiving[1:], l.currentRevision()
 	}
 	switch {
 	case !l.IsStored(p.revision):
@@ -141,12 +141,12 @@ func (l *Lease) Progress(p *Pledge) Progress {
 	case len(p.archiving) > 0:
 		return AwaitsDeadLetters
 	}
-	return Kept
+	return AckCommitted
 }
 
 // isArchiving reports whether any record in the range is in the Archiving state.
-func (q *Queue) isArchiving(within Range) bool {
-	for _, r := range q.from(within.First) {
+func (q *State) isArchiving(within Range) bool {
+	for _, r := range q.runsFrom(within.First) {
 		if r.First >= within.End || r.state == archiving {
 			return r.First < within.End
 		}

@@ -4,7 +4,7 @@ import "holdfast/internal/protocol/kafka"
 
 // StartLocks starts the acquisition locks of the records offered to h, at the moment when the response is sent. The
 // locks expire at `until`.
-func (q *Queue) Hand(h Holder, deliveries []Delivery, until kafka.Timestamp) {
+func (q *State) StartLocks(h Holder, deliveries []Delivery, until kafka.Timestamp) {
 	q.editOffered(h, deliveries, func(r *run) {
 		r.state, r.until = acquired, until
 		if r.count > 1 {
@@ -14,11 +14,11 @@ func (q *Queue) Hand(h Holder, deliveries []Delivery, until kafka.Timestamp) {
 }
 
 // Withdraw makes offered records available again because their response will not be sent. No delivery is counted.
-func (q *Queue) Withdraw(h Holder, deliveries []Delivery) {
-	q.editOffered(h, deliveries, (*run).forgive)
+func (q *State) Withdraw(h Holder, deliveries []Delivery) {
+	q.editOffered(h, deliveries, (*run).undoDelivery)
 }
 
-func (q *Queue) editOffered(h Holder, deliveries []Delivery, change func(*run)) {
+func (q *State) editOffered(h Holder, deliveries []Delivery, change func(*run)) {
 	for _, d := range deliveries {
 		q.edit(d.Range, func(r *run) bool {
 			if r.holder == h && r.state == offered {
@@ -30,7 +30,7 @@ func (q *Queue) editOffered(h Holder, deliveries []Delivery, change func(*run)) 
 }
 
 // Extend extends all acquisition locks of the holder h by `by` milliseconds.
-func (q *Queue) Extend(h Holder, by kafka.Timestamp) {
+func (q *State) Extend(h Holder, by kafka.Timestamp) {
 	for i := range q.runs {
 		if r := &q.runs[i]; r.holder == h && r.isLocked() {
 			r.until += by
@@ -40,7 +40,7 @@ func (q *Queue) Extend(h Holder, by kafka.Timestamp) {
 
 // Expire ends the acquisition locks and retry backoffs that have expired. It calls `blame` for each expired lock to
 // classify the failure.
-func (q *Queue) Expire(now kafka.Timestamp, l Limits, blame func(Holder, Range) Blame) {
+func (q *State) Expire(now kafka.Timestamp, l Limits, blame func(Holder, Range) FailureKind) {
 	if q.due == 0 || q.due > now {
 		return
 	}
@@ -53,7 +53,7 @@ func (q *Queue) Expire(now kafka.Timestamp, l Limits, blame func(Holder, Range) 
 			q.changed = true // Store the end of the backoff, or the next leader would delay the records again.
 		default:
 			b := blame(r.holder, r.Range)
-			if b != Forgiven {
+			if b != BrokerFault {
 				q.counters.ExpiredLocks += int64(r.Len())
 				q.changed = true
 			}
@@ -65,15 +65,15 @@ func (q *Queue) Expire(now kafka.Timestamp, l Limits, blame func(Holder, Range) 
 
 // ReleaseAll takes back all records of the holder h. Acquired records fail with the kind b, and records that were
 // only offered count as not delivered.
-func (q *Queue) Leave(h Holder, l Limits, now kafka.Timestamp, b Blame) {
+func (q *State) ReleaseAll(h Holder, l Limits, now kafka.Timestamp, b FailureKind) {
 	q.edit(q.all(), func(r *run) bool {
 		switch {
 		case r.holder != h:
 		case r.state == offered:
-			r.forgive()
+			r.undoDelivery()
 		default:
 			r.fail(b, l, now)
-			q.changed = q.changed || b != Forgiven
+			q.changed = q.changed || b != BrokerFault
 		}
 		return true
 	})
@@ -81,7 +81,7 @@ func (q *Queue) Leave(h Holder, l Limits, now kafka.Timestamp, b Blame) {
 
 // NextExpiry returns a time before which no lock and no retry backoff ends. If ok is false, no lock or backoff is
 // running.
-func (q *Queue) NextExpiry() (at kafka.Timestamp, ok bool) { return q.due, q.due != 0 }
+func (q *State) NextExpiry() (at kafka.Timestamp, ok bool) { return q.due, q.due != 0 }
 
 // Attempt classifies a delivery by how close the record is to the delivery limit.
 type Attempt uint8
@@ -95,7 +95,7 @@ const (
 
 // Holding returns how many records h holds, and the highest Attempt among them. A record whose lock was renewed
 // counts as a first attempt, because it has not crashed its consumer and may take an hour to process.
-func (q *Queue) Holding(h Holder, l Limits) (records int, worst Attempt) {
+func (q *State) Holding(h Holder, l Limits) (records int, worst Attempt) {
 	// Search from the end, because the runs that wait for a retry are mostly the older ones.
 	for i, left := len(q.runs)-1, q.held(); left > 0; i-- {
 		r := &q.runs[i]
@@ -118,7 +118,7 @@ func (q *Queue) Holding(h Holder, l Limits) (records int, worst Attempt) {
 }
 
 // Has reports whether the record at `offset` is offered to or acquired by the holder h.
-func (q *Queue) Has(h Holder, offset kafka.Offset) bool {
-	rest := q.from(offset)
+func (q *State) Has(h Holder, offset kafka.Offset) bool {
+	rest := q.runsFrom(offset)
 	return len(rest) > 0 && rest[0].First <= offset && rest[0].holder == h
 }

@@ -38,7 +38,7 @@ const (
 
 var (
 	topicID = kafka.TopicID{1}
-	limits  = queue.Limits{Deliveries: 2, InFlight: 4, Lock: 1 << 40, Backoff: queue.Backoff{First: 3, Most: 6}}
+	limits  = queue.Limits{Deliveries: 2, InFlight: 4, Lock: 1 << 40, Backoff: queue.Backoff{First: 3, Max: 6}}
 )
 
 // oneTopic is the metadata.
@@ -74,7 +74,7 @@ type leader struct {
 }
 
 type pledge struct {
-	queue.Pledge
+	queue.PendingAck
 	job      *job
 	pausedTo kafka.Timestamp // of a release
 }
@@ -82,8 +82,8 @@ type pledge struct {
 type message struct {
 	from   *leader
 	lease  *queue.Lease
-	call   queue.Call
-	answer share.Stored
+	call   queue.StoreCall
+	answer share.StoreResult
 }
 
 // model is one share-partition with its leader, the one before that, its coordinator and a network that loses, repeats and delays.
@@ -139,8 +139,8 @@ func (m *model) heartbeat(epoch int32) {
 
 func (m *model) commit() { m.committed = len(m.batches) }
 
-func (m *model) moment(l *leader) queue.Moment {
-	at := queue.Moment{Clock: 1 + int64(l.epoch), Now: m.time + l.ahead}
+func (m *model) moment(l *leader) queue.ClockReading {
+	at := queue.ClockReading{Clock: 1 + int64(l.epoch), Now: m.time + l.ahead}
 	switch m.mutant {
 	case anyClock:
 		at.Clock = 1
@@ -187,8 +187,8 @@ func (m *model) reset() {
 	m.wasReset = true
 	m.heartbeat(-1)
 	m.step(func(s *share.Step) {
-		p := share.Position{TopicIDPartition: kafka.TopicIDPartition{TopicID: topicID}, Start: kafka.Offset(to), Epoch: m.now.epoch}
-		if code := m.table.Reset(s, "g", []share.Target{{Position: p}}); code != kafka.ErrNone {
+		p := share.StartOffset{TopicIDPartition: kafka.TopicIDPartition{TopicID: topicID}, Start: kafka.Offset(to), Epoch: m.now.epoch}
+		if code := m.table.Reset(s, "g", []share.ResetTarget{{StartOffset: p}}); code != kafka.ErrNone {
 			m.failf("reset: %v", code)
 		}
 	})
@@ -206,12 +206,12 @@ func (m *model) reset() {
 }
 
 func (m *model) leave(l *leader) {
-	if q := l.lease.Queue(); q != nil && l.session != 0 {
-		blame := queue.Shared
+	if q := l.lease.State(); q != nil && l.session != 0 {
+		blame := queue.SilentShared
 		if l.isSolo || m.mutant == anyCrash {
-			blame = queue.Sole
+			blame = queue.SilentSole
 		}
-		q.Leave(l.session, limits, m.moment(l).Now, blame)
+		q.ReleaseAll(l.session, limits, m.moment(l).Now, blame)
 	}
 	if len(l.held) == 1 {
 		j := l.log[l.held[0]]
@@ -281,8 +281,8 @@ func (m *model) hear(x message) {
 	case x.call.Number > 0:
 		l.lease.Written()
 	case len(answer.State) == 0:
-		l.lease.Arrive(queue.Arrival{High: kafka.Offset(len(l.log))})
-	case queue.IsArrival(answer.State):
+		l.lease.ProposeInitPoint(queue.InitPoint{High: kafka.Offset(len(l.log))})
+	case queue.IsInitPoint(answer.State):
 		m.begin(l, answer.State)
 	default:
 		s, _ := queue.Decode(answer.State)
@@ -296,7 +296,7 @@ func (m *model) hear(x message) {
 
 // begin proposes "latest". The jobs below the first arrival are no part of the queue.
 func (m *model) begin(l *leader, stored []byte) {
-	a, err := queue.DecodeArrival(stored)
+	a, err := queue.DecodeInitPoint(stored)
 	if err != nil {
 		m.failf("the arrival: %v", err)
 	}
@@ -317,21 +317,21 @@ func (m *model) fetch(l *leader) {
 			l.ready = l.lease.Join()
 		}
 	}
-	q, a := l.lease.Queue(), queue.Appetite{Records: 2, Most: 3, Diet: queue.OrLast}
+	q, a := l.lease.State(), queue.FetchLimit{Records: 2, Max: 3, Mode: queue.ModeLastAttempt}
 	if q == nil || !l.lease.IsStored(l.ready) || l.isSolo && len(l.held) > 0 {
 		return
 	}
 	q.Expire(m.moment(l).Now, limits, nil)
 	end := kafka.Offset(len(l.log))
-	if l.isSolo = (len(l.held) == 0 || m.mutant == suspectMixes) && q.Wanted(queue.Solo, limits, end).Len() > 0; l.isSolo {
-		a.Diet = queue.Solo
+	if l.isSolo = (len(l.held) == 0 || m.mutant == suspectMixes) && q.NextEligible(queue.ModeSuspect, limits, end).Len() > 0; l.isSolo {
+		a.Mode = queue.ModeSuspect
 	}
-	read := q.Wanted(a.Diet, limits, end)
+	read := q.NextEligible(a.Mode, limits, end)
 	if read.End = end; read.Len() <= 0 {
 		return
 	}
-	taken := q.Acquire(l.session, a, limits, queue.Found{Range: read, Records: []queue.Range{read}})
-	q.Hand(l.session, taken.Deliveries, limits.Lock)
+	taken := q.Acquire(l.session, a, limits, queue.ReadResult{Range: read, Records: []queue.Range{read}})
+	q.StartLocks(l.session, taken.Deliveries, limits.Lock)
 	for _, d := range taken.Deliveries {
 		for o := d.First; o < d.End; o++ {
 			if l.held = append(l.held, o); l == m.now && l.log[o].confirmed {
@@ -345,21 +345,21 @@ func (m *model) fetch(l *leader) {
 	}
 }
 
-func (m *model) acknowledge(l *leader, verdict queue.Verdict) {
+func (m *model) acknowledge(l *leader, verdict queue.AckType) {
 	if len(l.held) == 0 {
 		return
 	}
 	i := m.IntN(len(l.held))
 	o := l.held[i]
 	l.held = slices.Delete(l.held, i, i+1)
-	p, ok := l.lease.Acknowledge(l.session, []queue.Ack{{First: o, Last: o, Verdicts: []queue.Verdict{verdict}}}, limits,
+	p, ok := l.lease.Acknowledge(l.session, []queue.Ack{{First: o, Last: o, Types: []queue.AckType{verdict}}}, limits,
 		m.moment(l).Now, queue.Released)
 	if !ok {
 		m.failf("offset %d is held, and cannot be acknowledged", o)
 	}
 	l.log[o].accepted = l.log[o].accepted || verdict == queue.Accept
 	l.log[o].isGuilty = l.log[o].isGuilty || verdict == queue.Reject || verdict == queue.Release && l.log[o].wasLast
-	x := pledge{Pledge: p, job: l.log[o]}
+	x := pledge{PendingAck: p, job: l.log[o]}
 	if verdict == queue.Release {
 		x.pausedTo = m.time + limits.Backoff.First
 	}
@@ -367,13 +367,13 @@ func (m *model) acknowledge(l *leader, verdict queue.Verdict) {
 }
 
 func (m *model) post(l *leader) {
-	q, arrived := l.lease.Queue(), l.mail
+	q, arrived := l.lease.State(), l.mail
 	if q == nil {
 		return
 	}
 	l.mail = nil
 	for _, d := range q.Archiving() {
-		if q.FinishArchiving(d.Range, queue.Lettered); m.mutant == stateFirst {
+		if q.FinishArchiving(d.Range, queue.DeadLettered); m.mutant == stateFirst {
 			l.mail = append(l.mail, d.Range)
 			continue
 		}
@@ -390,7 +390,7 @@ func (m *model) post(l *leader) {
 
 func (m *model) confirm(l *leader) {
 	l.pledges = slices.DeleteFunc(l.pledges, func(p pledge) bool {
-		kept := l.lease.Progress(&p.Pledge) == queue.Kept || m.mutant == earlyConfirm && p.job.accepted
+		kept := l.lease.Progress(&p.PendingAck) == queue.AckCommitted || m.mutant == earlyConfirm && p.job.accepted
 		if kept && p.pausedTo > 0 {
 			p.job.pausedTo = max(p.job.pausedTo, p.pausedTo)
 		}
@@ -446,7 +446,7 @@ func (m *model) act() {
 	case n < 90 && m.isCrashy:
 		m.leave(l)
 	case n < 90:
-		m.acknowledge(l, []queue.Verdict{queue.Accept, queue.Accept, queue.Release, queue.Reject}[m.IntN(4)])
+		m.acknowledge(l, []queue.AckType{queue.Accept, queue.Accept, queue.Release, queue.Reject}[m.IntN(4)])
 	case n < 94:
 		m.post(l)
 	case n < 96:

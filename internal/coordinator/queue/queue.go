@@ -31,16 +31,16 @@ type Limits struct {
 // below 180 KB, which fits into any batch of __consumer_offsets.
 const InFlightMax = 10_000
 
-type state uint8
+type recordState uint8
 
 const (
-	available state = iota
-	offered         // offered means that the record is in a response that has not been sent yet.
+	available recordState = iota
+	offered               // offered means that the record is in a response that has not been sent yet.
 	acquired
 	renewed // renewed means that the record is acquired, and its consumer has renewed the lock.
 	archiving
 	paused // paused means that a delivery has failed, and the record waits for its retry backoff.
-	states
+	stateCount
 )
 
 // Cause is the reason why a record is in the Archiving state.
@@ -63,7 +63,7 @@ type runStatus struct {
 	until  kafka.Timestamp // until is when the acquisition lock or the retry backoff ends.
 	holder Holder
 	count  int16 // count is the delivery count, including a delivery in progress.
-	state  state
+	state  recordState
 	cause  Cause
 	// isSuspect is true if the last delivery ended without an acknowledgement, so the record may crash or hang its
 	// consumer.
@@ -74,14 +74,14 @@ func (f *runStatus) isLocked() bool { return f.state == acquired || f.state == r
 
 // Counters are the totals of a share-partition since it was created.
 type Counters struct {
-	Accepted, DeadLetters, GivenUp, Expired int64 // These four fields count the finished records by outcome.
+	Accepted, DeadLetters, Dropped, Expired int64 // These four fields count the finished records by outcome.
 	// ExpiredLocks counts the records whose locks expired. Redeliveries counts the deliveries that followed a
 	// failed one.
 	ExpiredLocks, Redeliveries int64
 }
 
 // State is the in-memory state of one share-partition: its unfinished records and its counters.
-type Queue struct {
+type State struct {
 	runs     []run        // runs holds the unfinished records in offset order.
 	next     kafka.Offset // next is the first offset that was never delivered or skipped.
 	counters Counters
@@ -89,15 +89,15 @@ type Queue struct {
 
 	// The following fields are derived from runs, so that a fetch need not scan thousands of runs that wait for a
 	// retry.
-	in       [states]int32   // countByState is the number of offsets in each record state.
-	suspects int32           // suspects is the number of available records that are suspected of crashing consumers.
-	due      kafka.Timestamp // due is a time before which no lock or retry backoff ends, or 0 if none is running.
+	countByState [stateCount]int32 // countByState is the number of offsets in each record state.
+	suspects     int32             // suspects is the number of available records that are suspected of crashing consumers.
+	due          kafka.Timestamp   // due is a time before which no lock or retry backoff ends, or 0 if none is running.
 }
 
 // tally adds the run r to the derived counts if sign is 1, and subtracts it if sign is -1.
-func (q *Queue) tally(r *run, sign int32) {
+func (q *State) tally(r *run, sign int32) {
 	n := sign * int32(r.Len())
-	q.in[r.state] += n
+	q.countByState[r.state] += n
 	if r.state == available && r.isSuspect {
 		q.suspects += n
 	}
@@ -106,17 +106,21 @@ func (q *Queue) tally(r *run, sign int32) {
 	}
 }
 
-func (q *Queue) add(r run) {
+func (q *State) add(r run) {
 	q.runs = append(q.runs, r)
 	q.tally(&r, 1)
 }
 
-func (q *Queue) held() int { return int(q.in[offered] + q.in[acquired] + q.in[renewed]) }
+func (q *State) held() int {
+	return int(q.countByState[offered] + q.countByState[acquired] + q.countByState[renewed])
+}
 
-func (q *Queue) unfinished() int { return q.held() + int(q.in[available]+q.in[archiving]+q.in[paused]) }
+func (q *State) unfinished() int {
+	return q.held() + int(q.countByState[available]+q.countByState[archiving]+q.countByState[paused])
+}
 
 // Start returns the share-partition start offset, which is the lowest unfinished offset.
-func (q *Queue) Start() kafka.Offset {
+func (q *State) Start() kafka.Offset {
 	if len(q.runs) > 0 {
 		return q.runs[0].First
 	}
@@ -124,10 +128,10 @@ func (q *Queue) Start() kafka.Offset {
 }
 
 // Next returns the first offset that was never delivered or skipped.
-func (q *Queue) Next() kafka.Offset { return q.next }
+func (q *State) Next() kafka.Offset { return q.next }
 
 // Stats are the record counts of a share-partition that are shown to operators.
-type Figures struct {
+type Stats struct {
 	Counters
 	Waiting, InFlight, Archiving int64
 	Paused                       int64 // Paused is how many of the Waiting records are in a retry backoff.
@@ -135,19 +139,19 @@ type Figures struct {
 
 // Stats returns the record counts for a log that ends at the offset `end`. Every offset from Next on is counted as
 // a waiting record, even if it holds a transaction marker.
-func (q *Queue) Figures(end kafka.Offset) Figures {
-	return Figures{Counters: q.counters, Waiting: int64(max(0, end-q.next)) + int64(q.in[available]+q.in[paused]),
-		InFlight: int64(q.held()), Archiving: int64(q.in[archiving]), Paused: int64(q.in[paused])}
+func (q *State) Stats(end kafka.Offset) Stats {
+	return Stats{Counters: q.counters, Waiting: int64(max(0, end-q.next)) + int64(q.countByState[available]+q.countByState[paused]),
+		InFlight: int64(q.held()), Archiving: int64(q.countByState[archiving]), Paused: int64(q.countByState[paused])}
 }
 
 // Trim finishes the unfinished records below the log start offset, counts them as expired, and returns their
 // number. Records that a consumer holds are kept. nonRecords is how many offsets between Next and logStart are
 // known to have held no deliverable record.
-func (q *Queue) Trim(logStart kafka.Offset, hollow int64) int64 {
+func (q *State) Trim(logStart kafka.Offset, nonRecords int64) int64 {
 	if q.Start() >= logStart {
 		return 0
 	}
-	gone := max(0, int64(logStart-q.next)-hollow)
+	gone := max(0, int64(logStart-q.next)-nonRecords)
 	q.changed = q.changed || logStart > q.next
 	q.next = max(q.next, logStart)
 	q.edit(Range{0, logStart}, func(r *run) bool {
@@ -171,8 +175,8 @@ type ArchivingRange struct {
 }
 
 // Archiving returns all records in the Archiving state, in offset order.
-func (q *Queue) Archiving() (list []ArchivingRange) {
-	if q.in[archiving] == 0 {
+func (q *State) Archiving() (list []ArchivingRange) {
+	if q.countByState[archiving] == 0 {
 		return nil
 	}
 	for i := range q.runs {
@@ -191,7 +195,7 @@ func (l Limits) AllowsRetry(x ArchivingRange) bool {
 
 // RetryArchiving takes records out of the Archiving state and schedules another attempt if their delivery limit has
 // been raised.
-func (q *Queue) Reprieve(l Limits, now kafka.Timestamp) {
+func (q *State) RetryArchiving(l Limits, now kafka.Timestamp) {
 	for _, x := range q.Archiving() {
 		if !l.AllowsRetry(x) {
 			continue
@@ -205,28 +209,28 @@ func (q *Queue) Reprieve(l Limits, now kafka.Timestamp) {
 }
 
 // ArchiveOutcome says how a record in the Archiving state is finished.
-type Ending uint8
+type ArchiveOutcome uint8
 
 // The outcomes of records in the Archiving state.
 const (
-	Lettered  Ending = iota // DeadLettered means that the record's dead letter is committed.
-	GivenUp                 // Dropped means that the record is discarded because the group has no dead letter topic.
-	Compacted               // Compacted means that compaction has removed the record from the log.
-	Lost                    // Lost means that an operator has recorded the record as lost from the log.
+	DeadLettered ArchiveOutcome = iota // DeadLettered means that the record's dead letter is committed.
+	Dropped                            // Dropped means that the record is discarded because the group has no dead letter topic.
+	Compacted                          // Compacted means that compaction has removed the record from the log.
+	Lost                               // Lost means that an operator has recorded the record as lost from the log.
 )
 
 // FinishArchiving finishes the records in the range that are in the Archiving state, and counts them according to
 // the outcome `how`.
-func (q *Queue) FinishArchiving(within Range, how Ending) {
+func (q *State) FinishArchiving(within Range, how ArchiveOutcome) {
 	q.edit(within, func(r *run) bool {
 		if r.state != archiving {
 			return true
 		}
 		switch how {
-		case Lettered:
+		case DeadLettered:
 			q.counters.DeadLetters += int64(r.Len())
-		case GivenUp:
-			q.counters.GivenUp += int64(r.Len())
+		case Dropped:
+			q.counters.Dropped += int64(r.Len())
 		case Lost:
 			q.counters.Expired += int64(r.Len())
 		}
@@ -236,14 +240,14 @@ func (q *Queue) FinishArchiving(within Range, how Ending) {
 }
 
 // runsFrom returns the runs that contain `offset` or lie after it.
-func (q *Queue) from(offset kafka.Offset) []run {
+func (q *State) runsFrom(offset kafka.Offset) []run {
 	return q.runs[sort.Search(len(q.runs), func(i int) bool { return q.runs[i].End > offset }):]
 }
 
 // split splits the run that contains the offset `at`, if any, so that a run begins there. It returns the index of
 // the first run at or after `at`.
-func (q *Queue) split(at kafka.Offset) int {
-	i := len(q.runs) - len(q.from(at))
+func (q *State) split(at kafka.Offset) int {
+	i := len(q.runs) - len(q.runsFrom(at))
 	if i == len(q.runs) || q.runs[i].First >= at {
 		return i
 	}
@@ -254,7 +258,7 @@ func (q *Queue) split(at kafka.Offset) int {
 
 // edit calls `change` for each run in the range, after splitting the runs at the range's boundaries. Runs for which
 // `change` returns false are finished and removed. Adjacent runs with equal status are merged.
-func (q *Queue) edit(within Range, change func(*run) (stays bool)) {
+func (q *State) edit(within Range, change func(*run) (stays bool)) {
 	if within.First >= within.End {
 		return
 	}
@@ -279,7 +283,7 @@ func (q *Queue) edit(within Range, change func(*run) (stays bool)) {
 	}
 }
 
-func (q *Queue) change(r *run, change func(*run) bool) (stays bool) {
+func (q *State) change(r *run, change func(*run) bool) (stays bool) {
 	q.tally(r, -1)
 	if stays = change(r); stays {
 		q.tally(r, 1)
@@ -288,4 +292,4 @@ func (q *Queue) change(r *run, change func(*run) bool) (stays bool) {
 }
 
 // all returns a range that covers every run.
-func (q *Queue) all() Range { return Range{q.Start(), q.next} }
+func (q *State) all() Range { return Range{q.Start(), q.next} }

@@ -23,7 +23,7 @@ type cell struct {
 type twin struct {
 	*testing.T
 	*rand.Rand
-	q      *Queue
+	q      *State
 	limits Limits
 	log    []cell
 	start  kafka.Offset
@@ -32,12 +32,12 @@ type twin struct {
 }
 
 func (w *twin) fetch(h Holder) {
-	a := Appetite{Records: 1 + w.IntN(6), Most: 1 + w.IntN(9), Diet: Diet(w.IntN(3))}
-	wanted := w.q.Wanted(a.Diet, w.limits, kafka.Offset(len(w.log)))
+	a := FetchLimit{Records: 1 + w.IntN(6), Max: 1 + w.IntN(9), Mode: FetchMode(w.IntN(3))}
+	wanted := w.q.NextEligible(a.Mode, w.limits, kafka.Offset(len(w.log)))
 	if wanted.Len() == 0 {
 		return
 	}
-	found := Found{Range: Range{wanted.First, min(wanted.First+kafka.Offset(1+w.IntN(12)), kafka.Offset(len(w.log)))}}
+	found := ReadResult{Range: Range{wanted.First, min(wanted.First+kafka.Offset(1+w.IntN(12)), kafka.Offset(len(w.log)))}}
 	for o := found.First - found.First%4; o < found.End; o++ { // batches of 4
 		switch n := len(found.Records); {
 		case w.log[o].hole:
@@ -48,20 +48,20 @@ func (w *twin) fetch(h Holder) {
 		}
 	}
 	taken := w.q.Acquire(h, a, w.limits, found)
-	if taken.Records > a.Most || taken.Records == 0 && !w.log[wanted.First].hole {
+	if taken.Records > a.Max || taken.Records == 0 && !w.log[wanted.First].hole {
 		w.Fatalf("%+v takes %+v of %+v", a, taken, found)
 	}
 	if w.IntN(8) == 0 {
 		w.q.Withdraw(h, taken.Deliveries)
 		return
 	}
-	w.q.Hand(h, taken.Deliveries, w.now+w.limits.Lock)
+	w.q.StartLocks(h, taken.Deliveries, w.now+w.limits.Lock)
 	for _, d := range taken.Deliveries {
 		for o := d.First; o < d.End; o++ {
 			c := &w.log[o]
 			isLast, isSolo := int(d.Count) == w.limits.Deliveries, c.isSuspect && int(d.Count) >= w.limits.Deliveries-1
 			if c.hole || c.finished || c.holder != 0 || o < w.start || d.Count != c.count+1 || w.now < c.pausedTo ||
-				(isLast || isSolo) && (taken.Records > 1 || a.Diet == Plain) || isSolo != (a.Diet == Solo) {
+				(isLast || isSolo) && (taken.Records > 1 || a.Mode == ModeNormal) || isSolo != (a.Mode == ModeSuspect) {
 				w.Fatalf("offset %d is %+v, and is in %+v", o, c, taken)
 			}
 			c.holder, c.count, w.locks[int(o)] = h, d.Count, w.now+w.limits.Lock
@@ -69,15 +69,15 @@ func (w *twin) fetch(h Holder) {
 	}
 }
 
-func (w *twin) fail(c *cell, b Blame) {
+func (w *twin) fail(c *cell, b FailureKind) {
 	c.holder = 0
 	isCleared := b == Released && c.isSuspect && w.limits.Backoff.First > 0
-	if b == Forgiven || b == Shared && int(c.count) == w.limits.Deliveries || isCleared {
+	if b == BrokerFault || b == SilentShared && int(c.count) == w.limits.Deliveries || isCleared {
 		c.count--
 	}
-	if b != Forgiven {
+	if b != BrokerFault {
 		c.finished, c.isSuspect = int(c.count) >= w.limits.Deliveries, b != Released
-		c.pausedTo = w.now + min(w.limits.Backoff.First<<(c.count-1), w.limits.Backoff.Most)
+		c.pausedTo = w.now + min(w.limits.Backoff.First<<(c.count-1), w.limits.Backoff.Max)
 	}
 }
 
@@ -85,15 +85,15 @@ func (w *twin) acknowledge(h Holder) {
 	first := w.q.Start() + kafka.Offset(w.IntN(8))
 	ack, held := Ack{First: first, Last: first + kafka.Offset(w.IntN(3))}, true
 	for o := ack.First; o <= ack.Last; o++ {
-		ack.Verdicts = append(ack.Verdicts, Accept+Verdict(w.IntN(4)))
+		ack.Types = append(ack.Types, Accept+AckType(w.IntN(4)))
 		held = held && int(o) < len(w.log) && w.log[o].holder == h
 	}
-	released := Shared + Blame(w.IntN(3))
+	released := SilentShared + FailureKind(w.IntN(3))
 	if _, _, ok := w.q.acknowledge(h, []Ack{ack}, w.limits, w.now, released); ok != held {
 		w.Fatalf("%+v of %d is taken: %t", ack, h, ok)
 	}
-	for i := 0; held && i < len(ack.Verdicts); i++ {
-		switch c := &w.log[int(first)+i]; ack.Verdicts[i] {
+	for i := 0; held && i < len(ack.Types); i++ {
+		switch c := &w.log[int(first)+i]; ack.Types[i] {
 		case Accept, Reject:
 			c.holder, c.finished = 0, true
 		case Release:
@@ -105,9 +105,9 @@ func (w *twin) acknowledge(h Holder) {
 }
 
 // tick lets time pass.
-func (w *twin) tick(b Blame) {
+func (w *twin) tick(b FailureKind) {
 	w.now += kafka.Timestamp(w.IntN(5))
-	w.q.Expire(w.now, w.limits, func(Holder, Range) Blame { return b })
+	w.q.Expire(w.now, w.limits, func(Holder, Range) FailureKind { return b })
 	for i := range w.log {
 		if c := &w.log[i]; c.holder != 0 && w.locks[i] <= w.now {
 			w.fail(c, b)
@@ -116,9 +116,9 @@ func (w *twin) tick(b Blame) {
 }
 
 func (w *twin) compare() {
-	w.q.FinishArchiving(w.q.all(), GivenUp)
+	w.q.FinishArchiving(w.q.all(), Dropped)
 	w.q.Trim(w.start, 0)
-	s := w.q.stored(0, Moment{Clock: 1, Now: w.now})
+	s := w.q.stored(0, ClockReading{Clock: 1, Now: w.now})
 	if again, err := Decode(s.Encode()); err != nil || !reflect.DeepEqual(again, s) {
 		w.Fatalf("%+v comes back as %+v: %v", s, again, err)
 	}
@@ -144,9 +144,9 @@ func (w *twin) compare() {
 
 func TestQueue_AgreesWithAPlainCopy(t *testing.T) {
 	for seed := range uint64(300) {
-		w := &twin{T: t, Rand: rand.New(rand.NewPCG(seed, 1)), q: &Queue{}, now: 1, locks: map[int]kafka.Timestamp{}}
+		w := &twin{T: t, Rand: rand.New(rand.NewPCG(seed, 1)), q: &State{}, now: 1, locks: map[int]kafka.Timestamp{}}
 		w.limits = Limits{Deliveries: 2 + w.IntN(5), InFlight: 3 + w.IntN(20), Lock: 6,
-			Backoff: Backoff{First: kafka.Timestamp(w.IntN(3)), Most: 7}}
+			Backoff: Backoff{First: kafka.Timestamp(w.IntN(3)), Max: 7}}
 		for range 400 {
 			switch n, h := w.IntN(20), Holder(1+w.IntN(3)); {
 			case n < 4:
@@ -156,7 +156,7 @@ func TestQueue_AgreesWithAPlainCopy(t *testing.T) {
 			case n < 17:
 				w.acknowledge(h)
 			case n < 19:
-				w.tick(Blame(w.IntN(3)))
+				w.tick(FailureKind(w.IntN(3)))
 			case w.IntN(4) == 0:
 				w.start = min(w.start+kafka.Offset(w.IntN(5)), kafka.Offset(len(w.log)))
 			}
@@ -166,21 +166,21 @@ func TestQueue_AgreesWithAPlainCopy(t *testing.T) {
 }
 
 func TestMalformed(t *testing.T) {
-	one := []Verdict{Accept}
+	one := []AckType{Accept}
 	for name, acks := range map[string][]Ack{
 		"negative":       {{-1, 0, one}},
 		"backwards":      {{2, 1, one}},
 		"overlapping":    {{0, 1, one}, {1, 2, one}},
 		"without a type": {{0, 0, nil}},
-		"too few types":  {{0, 2, []Verdict{Accept, Accept}}},
-		"a renewal":      {{0, 0, []Verdict{Renew}}},
+		"too few types":  {{0, 2, []AckType{Accept, Accept}}},
+		"a renewal":      {{0, 0, []AckType{Renew}}},
 		"endless":        {{0, 1<<63 - 1, one}},
 	} {
 		if Malformed(acks, Reject) == "" {
 			t.Errorf("%s passes", name)
 		}
 	}
-	if why := Malformed([]Ack{{0, 9, one}, {10, 11, []Verdict{Gap, Renew}}}, Renew); why != "" {
+	if why := Malformed([]Ack{{0, 9, one}, {10, 11, []AckType{Gap, Renew}}}, Renew); why != "" {
 		t.Error(why)
 	}
 }
@@ -199,15 +199,15 @@ func FuzzDecode(f *testing.F) {
 	good := (&Stored{Epoch: -1}).Encode()
 	f.Add(good)
 	f.Add((&Stored{Epoch: 3, Next: 90, Counters: Counters{1, 2, 3, 4, 0, 0}, Unfinished: failed(2, Range{5, 9}, Range{10, 11})}).Encode())
-	f.Add((&Stored{Next: 90, Counters: Counters{Redeliveries: 1}, Written: Moment{7, 8},
+	f.Add((&Stored{Next: 90, Counters: Counters{Redeliveries: 1}, Written: ClockReading{7, 8},
 		Unfinished: []Unfinished{{Delivery{Range{5, 9}, 2}, 1000, true}}}).Encode())
-	f.Add(Arrival{Wall: 1234567890123, High: 9, Stable: 7}.Encode())
+	f.Add(InitPoint{Wall: 1234567890123, High: 9, Stable: 7}.Encode())
 	if got, err := Decode(good); err != nil || got.Epoch != -1 {
 		f.Fatalf("a good seed is read as %+v: %v", got, err)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, err := Decode(b)
-		if (Check(b) == nil) != (err == nil) && !IsArrival(b) {
+		if (Check(b) == nil) != (err == nil) && !IsInitPoint(b) {
 			t.Fatalf("Check and Decode disagree: %v", err)
 		}
 		if err != nil {
@@ -223,11 +223,11 @@ func FuzzDecode(f *testing.F) {
 }
 
 func TestQueue_CountsLostRecordsOnce(t *testing.T) {
-	q := Restore(Stored{Next: 12, Unfinished: failed(1, Range{5, 8}, Range{10, 11})}, 100, Moment{})
-	found := Found{Range: Range{5, 30}, Records: []Range{{5, 6}}, Lost: []Range{{6, 15}, {20, 25}}}
+	q := Restore(Stored{Next: 12, Unfinished: failed(1, Range{5, 8}, Range{10, 11})}, 100, ClockReading{})
+	found := ReadResult{Range: Range{5, 30}, Records: []Range{{5, 6}}, Lost: []Range{{6, 15}, {20, 25}}}
 	for range 2 {
-		q.Acquire(1, Appetite{Records: 100, Most: 100}, Limits{Deliveries: 5, InFlight: 100}, found)
-		if f := q.Figures(30); f != (Figures{Counters: Counters{Expired: 2 + 1 + 3 + 5}, InFlight: 1}) {
+		q.Acquire(1, FetchLimit{Records: 100, Max: 100}, Limits{Deliveries: 5, InFlight: 100}, found)
+		if f := q.Stats(30); f != (Stats{Counters: Counters{Expired: 2 + 1 + 3 + 5}, InFlight: 1}) {
 			t.Fatalf("%+v", f)
 		}
 	}
@@ -243,10 +243,10 @@ func failed(count int16, ranges ...Range) (list []Unfinished) {
 // TestStored_BelowItsLevelHasVersion0: the previous release has to read what is written until the upgrade is finalised.
 func TestStored_BelowItsLevelHasVersion0(t *testing.T) {
 	limits := Limits{Deliveries: 5, InFlight: 100}
-	q := Restore(Stored{Next: 4, Unfinished: failed(1, Range{0, 4})}, 4, Moment{})
-	q.Hand(1, q.Acquire(1, Appetite{Records: 9, Most: 9}, limits, Found{Range: Range{0, 4}, Records: []Range{{0, 4}}}).Deliveries, 5)
-	q.Expire(5, limits, func(Holder, Range) Blame { return Shared })
-	old, current := q.stored(0, Moment{Now: 5}), q.stored(0, Moment{Clock: 1, Now: 5})
+	q := Restore(Stored{Next: 4, Unfinished: failed(1, Range{0, 4})}, 4, ClockReading{})
+	q.StartLocks(1, q.Acquire(1, FetchLimit{Records: 9, Max: 9}, limits, ReadResult{Range: Range{0, 4}, Records: []Range{{0, 4}}}).Deliveries, 5)
+	q.Expire(5, limits, func(Holder, Range) FailureKind { return SilentShared })
+	old, current := q.stored(0, ClockReading{Now: 5}), q.stored(0, ClockReading{Clock: 1, Now: 5})
 	if got := old.Encode(); !bytes.Equal(got, []byte{0, 0, 4, 0, 0, 0, 0, 1, 0, 4, 2}) {
 		t.Errorf("below the level: %v", got)
 	}
@@ -257,13 +257,13 @@ func TestStored_BelowItsLevelHasVersion0(t *testing.T) {
 
 func TestQueue_RecordsThatFailOneByOneStayFewRuns(t *testing.T) {
 	limits := Limits{Deliveries: 5, InFlight: InFlightMax, Backoff: Backoff{First: 10_000}}
-	q, all := &Queue{}, Range{0, InFlightMax}
-	taken := q.Acquire(1, Appetite{Records: InFlightMax, Most: InFlightMax}, limits, Found{Range: all, Records: []Range{all}})
-	q.Hand(1, taken.Deliveries, 1e9)
+	q, all := &State{}, Range{0, InFlightMax}
+	taken := q.Acquire(1, FetchLimit{Records: InFlightMax, Max: InFlightMax}, limits, ReadResult{Range: all, Records: []Range{all}})
+	q.StartLocks(1, taken.Deliveries, 1e9)
 	for o := range all.End {
-		q.acknowledge(1, []Ack{{o, o, []Verdict{Release}}}, limits, kafka.Timestamp(1+o), Released)
+		q.acknowledge(1, []Ack{{o, o, []AckType{Release}}}, limits, kafka.Timestamp(1+o), Released)
 	}
-	if len(q.runs) > 2*pauseSteps || q.Figures(all.End).Paused != InFlightMax {
-		t.Errorf("%d runs: %+v", len(q.runs), q.Figures(all.End))
+	if len(q.runs) > 2*pauseSteps || q.Stats(all.End).Paused != InFlightMax {
+		t.Errorf("%d runs: %+v", len(q.runs), q.Stats(all.End))
 	}
 }

@@ -9,7 +9,7 @@ type Stored struct {
 	Next  kafka.Offset
 	Counters
 	// Written is the time from which the remaining retry backoffs in Unfinished are measured.
-	Written Moment
+	Written ClockReading
 	// Unfinished holds the unfinished records in offset order. All of them are below Next.
 	Unfinished []Unfinished
 }
@@ -24,7 +24,7 @@ type Unfinished struct {
 
 // ClockReading is a time on the monotonic clock of one broker process. Retry backoffs never use the wall clock,
 // because a wall clock that runs ahead would end them early.
-type Moment struct {
+type ClockReading struct {
 	// Clock identifies the process. If it is 0, states are written in the older format, for brokers that do not
 	// support retry backoffs.
 	Clock int64
@@ -43,8 +43,8 @@ func (s *Stored) Start() kafka.Offset {
 // now ends in the log. Records beyond epochEnd were lost by truncation, so the records that now have those offsets
 // count as never delivered. If another process wrote the state, the remaining retry backoffs are counted from
 // m.Now.
-func Restore(s Stored, epochEnd kafka.Offset, m Moment) *Queue {
-	q := &Queue{next: min(s.Next, epochEnd), counters: s.Counters, changed: epochEnd < s.Next, runs: make([]run, 0, len(s.Unfinished))}
+func Restore(s Stored, epochEnd kafka.Offset, m ClockReading) *State {
+	q := &State{next: min(s.Next, epochEnd), counters: s.Counters, changed: epochEnd < s.Next, runs: make([]run, 0, len(s.Unfinished))}
 	since := m.Now
 	if s.Written.Clock == m.Clock {
 		since = s.Written.Now
@@ -65,7 +65,7 @@ func Restore(s Stored, epochEnd kafka.Offset, m Moment) *Queue {
 	return q
 }
 
-func (q *Queue) stored(epoch kafka.LeaderEpoch, m Moment) Stored {
+func (q *State) stored(epoch kafka.LeaderEpoch, m ClockReading) Stored {
 	s := Stored{Epoch: epoch, Next: q.next, Counters: q.counters, Unfinished: make([]Unfinished, 0, len(q.runs))}
 	if m.Clock == 0 {
 		s.ExpiredLocks, s.Redeliveries = 0, 0
@@ -84,7 +84,7 @@ func (q *Queue) stored(epoch kafka.LeaderEpoch, m Moment) Stored {
 	return s
 }
 
-func (r *run) stored(m Moment) Unfinished {
+func (r *run) stored(m ClockReading) Unfinished {
 	u := Unfinished{Delivery: Delivery{r.Range, r.count}, IsSuspect: r.isSuspect && m.Clock != 0}
 	switch {
 	case r.state == paused && m.Clock != 0:
@@ -102,7 +102,7 @@ func (u *Unfinished) isContinuedBy(next *Unfinished) bool {
 // InitPoint is the time, high watermark and last stable offset at which a leader first learned that a
 // share-partition has no state. The resets "latest" and "by_duration" are measured from this point, so that records
 // produced while the settings are being confirmed are not skipped. The coordinator stores it in place of the state.
-type Arrival struct {
+type InitPoint struct {
 	Wall         kafka.Timestamp
 	High, Stable kafka.Offset
 }

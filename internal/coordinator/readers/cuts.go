@@ -24,7 +24,7 @@ func truncationRequest(doubts []group.TruncationCheck) *wire.FindCutsRequest {
 	q := &wire.FindCutsRequest{}
 	for _, d := range doubts {
 		q.Partitions = append(q.Partitions, wire.FindCutsRequestPartition{TopicID: d.ID.TopicID, Partition: int32(d.ID.Partition),
-			LeaderEpoch: int32(d.Meant), CurrentLeaderEpoch: int32(d.Current)})
+			LeaderEpoch: int32(d.OffsetEpoch), CurrentLeaderEpoch: int32(d.CurrentEpoch)})
 	}
 	return q
 }

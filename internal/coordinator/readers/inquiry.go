@@ -39,7 +39,7 @@ func NewInquiry(image *meta.Image, questions []unread.Question) *Inquiry {
 	offsets := image.TopicByName(kafka.OffsetsTopic)
 	for _, group := range groups {
 		if offsets == nil { // without __consumer_offsets, no group exists yet
-			x.take(group, wire.FindPositionsResponseGroup{})
+			x.addGroup(group, wire.FindPositionsResponseGroup{})
 			continue
 		}
 		home := offsets.Partitions[coord.PartitionOf(group, len(offsets.Partitions))]
@@ -58,17 +58,17 @@ func NewInquiry(image *meta.Image, questions []unread.Question) *Inquiry {
 
 // AddResponse stores the response of the broker `from` in Answers. It may be called concurrently for different
 // brokers.
-func (x *Inquiry) Take(from kafka.BrokerID, response *wire.FindPositionsResponse) {
+func (x *Inquiry) AddResponse(from kafka.BrokerID, response *wire.FindPositionsResponse) {
 	asked := x.Requests[from].Groups
 	if response.ErrorCode != 0 || len(response.Groups) != len(asked) {
 		return
 	}
 	for i, answer := range response.Groups {
-		x.take(asked[i].Group, answer)
+		x.addGroup(asked[i].Group, answer)
 	}
 }
 
-func (x *Inquiry) take(group string, answer wire.FindPositionsResponseGroup) {
+func (x *Inquiry) addGroup(group string, answer wire.FindPositionsResponseGroup) {
 	places := x.slots[group]
 	if answer.ErrorCode != 0 || answer.Exists && len(answer.Positions) != len(places) {
 		return

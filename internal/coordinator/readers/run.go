@@ -27,8 +27,8 @@ import (
 // A coordinator replies to FindPositions once its appended records are committed. commitTimeout limits that wait,
 // and positionsTimeout limits the sender's wait for the response.
 const (
-	commitLimit    = 2 * time.Second
-	positionsLimit = 2 * commitLimit
+	commitTimeout    = 2 * time.Second
+	positionsTimeout = 2 * commitTimeout
 )
 
 // Partitions gives access to this broker's partitions. *broker.Broker implements it.
@@ -51,14 +51,14 @@ type Querier struct {
 // Positions implements broker.Readers. It asks the group coordinators concurrently for the committed offsets that
 // the questions name.
 func (a *Querier) Positions(ctx context.Context, image *meta.Image, questions []unread.Question) [][]unread.Position {
-	ctx, cancel := clock.Within(ctx, a.Clock, positionsLimit)
+	ctx, cancel := clock.Within(ctx, a.Clock, positionsTimeout)
 	defer cancel()
 	inquiry := NewInquiry(image, questions)
 	var all sync.WaitGroup
 	for to, q := range inquiry.Requests {
 		all.Go(func() {
 			if response, ok := a.request(ctx, to, peer.Position, q).(*wire.FindPositionsResponse); ok {
-				inquiry.Take(to, response)
+				inquiry.AddResponse(to, response)
 			}
 		})
 	}
@@ -118,25 +118,25 @@ func (a *Querier) request(ctx context.Context, to kafka.BrokerID, purpose peer.P
 func (a *Querier) Handle(ctx context.Context, request wire.Request) wire.Message {
 	switch q := request.(type) {
 	case *wire.FindPositionsRequest:
-		return a.positions(ctx, q)
+		return a.handlePositions(ctx, q)
 	case *wire.FindCutsRequest:
 		return a.handleTruncations(q)
 	}
-	return a.starts(request.(*wire.FindStartsRequest))
+	return a.handleStarts(request.(*wire.FindStartsRequest))
 }
 
-func (a *Querier) positions(ctx context.Context, q *wire.FindPositionsRequest) *wire.FindPositionsResponse {
+func (a *Querier) handlePositions(ctx context.Context, q *wire.FindPositionsRequest) *wire.FindPositionsResponse {
 	answered := make(chan struct{})
 	waiter := purgatory.New(len(q.Groups)+1, func() { close(answered) })
 	response := a.Groups.Positions(waiter, q)
 	if waiter.Arrive(); !waiter.Done() {
-		clock.Wait(ctx, a.Clock, commitLimit, answered)
+		clock.Wait(ctx, a.Clock, commitTimeout, answered)
 		waiter.Finish()
 	}
 	return response()
 }
 
-func (a *Querier) starts(q *wire.FindStartsRequest) *wire.FindStartsResponse {
+func (a *Querier) handleStarts(q *wire.FindStartsRequest) *wire.FindStartsResponse {
 	response := &wire.FindStartsResponse{Starts: make([]int64, len(q.Partitions))}
 	for i, x := range q.Partitions {
 		response.Starts[i] = int64(kafka.NoOffset)
@@ -156,7 +156,7 @@ const checkEvery = time.Second
 // backups and metrics rely on those offsets even while no consumer triggers a check by fetching them.
 func (a *Querier) Run(ctx context.Context) {
 	for clock.Wait(ctx, a.Clock, clock.ToNext(a.Clock, checkEvery), nil) {
-		bounded, cancel := clock.Within(ctx, a.Clock, positionsLimit)
+		bounded, cancel := clock.Within(ctx, a.Clock, positionsTimeout)
 		a.Check(bounded, a.Groups.AllTruncationChecks())
 		cancel()
 	}
@@ -169,7 +169,7 @@ func (a *Querier) Check(ctx context.Context, doubts []group.TruncationCheck) {
 	for to, list := range byLeader(a.Image(), doubts) {
 		all.Go(func() {
 			if response, ok := a.request(ctx, to, peer.Control, truncationRequest(list)).(*wire.FindCutsResponse); ok {
-				a.Groups.Settle(a.withStarts(ctx, truncationResults(list, response)))
+				a.Groups.ApplyTruncations(a.withStarts(ctx, truncationResults(list, response)))
 			}
 		})
 	}

@@ -52,7 +52,7 @@ type shard = host.Shard[*machine, subjects.Snapshot]
 // machine wraps the registry's state machine, and also keeps the last committed snapshot for readers.
 type machine struct {
 	*subjects.Machine
-	life      string // identifies this load of __schemas uniquely across all brokers
+	loadID    string // identifies this load of __schemas uniquely across all brokers
 	committed subjects.Snapshot
 }
 
@@ -73,7 +73,7 @@ type Term struct {
 	// during a leader election.
 	Leader kafka.BrokerID
 	// Context is cancelled when the metadata names a different leader.
-	Lasts context.Context
+	Context context.Context
 }
 
 // New returns a Registrar, which does nothing until Start is called. The context of every Term is derived from ctx.
@@ -89,7 +89,7 @@ func New(ctx context.Context, o Options) *Registrar {
 
 func newMachine(s *shard) *machine {
 	p := s.Partition()
-	return &machine{Machine: subjects.New(), life: fmt.Sprintf("%s.%d.%d.%d", p.ID().TopicID, s.Epoch(), s.Load(), p.Offsets().LogEnd)}
+	return &machine{Machine: subjects.New(), loadID: fmt.Sprintf("%s.%d.%d.%d", p.ID().TopicID, s.Epoch(), s.Load(), p.Offsets().LogEnd)}
 }
 
 // publish makes a committed snapshot visible to new sessions. Calls may arrive out of order, so an older snapshot
@@ -139,7 +139,7 @@ func (r *Registrar) Term() Term {
 
 func (r *Registrar) beginTermLocked(leader kafka.BrokerID) {
 	r.term.Leader = leader
-	r.term.Lasts, r.end = context.WithCancel(r.life)
+	r.term.Context, r.end = context.WithCancel(r.life)
 }
 
 // Status describes the load state and the size of the registry on this broker. It is the zero value if another

@@ -20,7 +20,7 @@ type Session struct {
 	subjects.Snapshot
 	r          *Registrar
 	shard      *shard // nil if __schemas does not exist yet
-	life       string
+	loadID     string
 	hasWritten bool
 }
 
@@ -31,7 +31,7 @@ func (r *Registrar) Open() (*Session, error) {
 	if s.shard == nil && r.topic() == nil {
 		s.State = subjects.Empty()
 	}
-	s.shard.Inspect(func(m *machine) { s.Snapshot, s.life = m.committed, m.life })
+	s.shard.Inspect(func(m *machine) { s.Snapshot, s.loadID = m.committed, m.loadID })
 	if s.State == nil {
 		return nil, r.notLeading()
 	}
@@ -43,7 +43,7 @@ func (r *Registrar) notLeading() error {
 }
 
 // Revision returns an opaque string that differs after every change of the registry.
-func (s *Session) Revision() string { return fmt.Sprintf("%s.%d", s.life, s.Seq) }
+func (s *Session) Revision() string { return fmt.Sprintf("%s.%d", s.loadID, s.Seq) }
 
 // HasWritten reports whether this session has committed a change that wrote records.
 func (s *Session) HasWritten() bool { return s.hasWritten }
@@ -75,7 +75,7 @@ func (s *Session) SourceOf(subject string) string {
 }
 
 // DryRun returns a Change on the session's state that is never written to the log.
-func (s *Session) Trial() *subjects.Change {
+func (s *Session) DryRun() *subjects.Change {
 	return &subjects.Change{State: *s.State, IsFollowed: s.r.o.IsFollowed}
 }
 
@@ -86,7 +86,7 @@ func (s *Session) Change(ctx context.Context, decide func(*subjects.Change) erro
 		return schema.Errorf(schema.Unavailable, "the request's time was up before the change began")
 	}
 	if s.shard == nil {
-		c := s.Trial()
+		c := s.DryRun()
 		if err := decide(c); err != nil || c.IsEmpty() {
 			return err
 		}

@@ -11,15 +11,15 @@ import (
 
 // StartOffset is the start offset of a share-partition, together with the partition's leader epoch to which the
 // offset belongs.
-type Position struct {
+type StartOffset struct {
 	kafka.TopicIDPartition
 	Start kafka.Offset
 	Epoch kafka.LeaderEpoch
 }
 
 // ResetTarget is the new start offset of one share-partition in an offset reset.
-type Target struct {
-	Position
+type ResetTarget struct {
+	StartOffset
 	// LogStart is the partition's log start offset, or 0 if it is unknown. Unfinished records below it are still
 	// counted as expired after the reset.
 	LogStart kafka.Offset
@@ -28,22 +28,22 @@ type Target struct {
 	Copied bool
 	// Measured is the leader's count of expired records for the current state. Only the leader knows which deleted
 	// offsets held no deliverable record.
-	Measured Measured
+	Measured ExpiredCount
 }
 
 // ExpiredCount is the number of expired records that a partition leader has computed for one stored state.
-type Measured struct {
+type ExpiredCount struct {
 	Stored  []byte // Stored is the encoded state to which the count applies, or nil if the count is unknown.
 	Expired int64
 }
 
 // codeRetry is returned when a change needs more than one batch and is only partly done. Clients retry after this
 // error code, which continues the change.
-const comeAgain = kafka.ErrCoordinatorLoadInProgress
+const codeRetry = kafka.ErrCoordinatorLoadInProgress
 
 // emptyGroup returns the named group and ErrNone if the group exists and has no members. Otherwise it returns nil
 // and the error code.
-func (t *Table) idle(name string) (*group, kafka.ErrorCode) {
+func (t *Table) emptyGroup(name string) (*group, kafka.ErrorCode) {
 	switch g := t.groups[name]; {
 	case g == nil:
 		return nil, kafka.ErrGroupIDNotFound
@@ -57,9 +57,9 @@ func (t *Table) idle(name string) (*group, kafka.ErrorCode) {
 // Reset sets the start offsets of share-partitions: all records before a target become finished, and all others
 // unfinished. The counters are kept, and a missing group or state is created. If the group has members, Reset
 // accepts only offsets copied from another cluster, for partitions that have no state yet.
-func (t *Table) Reset(s *Step, name string, to []Target) kafka.ErrorCode {
-	disturbs := func(p Target) bool { return !p.Copied || t.state(stateKey{name, p.TopicIDPartition}) != nil }
-	if _, code := t.idle(name); code == kafka.ErrNonEmptyGroup && (len(to) == 0 || slices.ContainsFunc(to, disturbs)) {
+func (t *Table) Reset(s *Step, name string, to []ResetTarget) kafka.ErrorCode {
+	disturbs := func(p ResetTarget) bool { return !p.Copied || t.state(stateKey{name, p.TopicIDPartition}) != nil }
+	if _, code := t.emptyGroup(name); code == kafka.ErrNonEmptyGroup && (len(to) == 0 || slices.ContainsFunc(to, disturbs)) {
 		return code
 	}
 	more := Weight{}
@@ -68,12 +68,12 @@ func (t *Table) Reset(s *Step, name string, to []Target) kafka.ErrorCode {
 			more.States += stateWeight
 		}
 	}
-	if s.crowds(more) {
+	if s.exceedsMemory(more) {
 		return kafka.ErrGroupMaxSizeReached
 	}
 	for _, p := range to {
 		if s.isFull() {
-			return comeAgain
+			return codeRetry
 		}
 		t.reset(s, stateKey{name, p.TopicIDPartition}, p)
 		t.noteTopic(s, name, p)
@@ -84,28 +84,28 @@ func (t *Table) Reset(s *Step, name string, to []Target) kafka.ErrorCode {
 // noteTopic adds the topic of a reset to the group's topics. If the offset was copied from another cluster, the
 // topic's other partitions are read from their log start offsets: the source may have added these partitions, and
 // later copies only raise offsets.
-func (t *Table) noteTopic(s *Step, name string, p Target) {
+func (t *Table) noteTopic(s *Step, name string, p ResetTarget) {
 	topic := s.Metadata.Name(p.TopicID)
 	if topic == "" || t.groups[name].reads(topic) {
 		return
 	}
-	var first extent
+	var first topicSize
 	if !p.Copied {
 		first.id, first.partitions = s.Metadata.Topic(topic)
 	}
 	t.write(s, topicEntry{name, topic, &first})
 }
 
-func (t *Table) reset(s *Step, key stateKey, to Target) {
+func (t *Table) reset(s *Step, key stateKey, to ResetTarget) {
 	next, old := queue.Stored{Epoch: to.Epoch, Next: max(to.Start, to.LogStart)}, t.state(key)
-	if !old.hasBegun() {
+	if !old.isInitialized() {
 		t.write(s, stateEntry{key, &state{fence: kafka.NoLeaderEpoch, stored: next.Encode()}})
 		return
 	}
 	was := old.decoded()
-	trimmed := queue.Restore(was, was.Next, queue.Moment{})
+	trimmed := queue.Restore(was, was.Next, queue.ClockReading{})
 	trimmed.Trim(to.LogStart, 0)
-	next.Counters = trimmed.Figures(0).Counters
+	next.Counters = trimmed.Stats(0).Counters
 	if bytes.Equal(old.stored, to.Measured.Stored) {
 		next.Expired = max(was.Expired, min(next.Expired, to.Measured.Expired))
 	}
@@ -121,7 +121,7 @@ func (t *Table) reset(s *Step, key stateKey, to Target) {
 // DeleteStates deletes a group's states and subscriptions for the given topics, as if the group had never
 // subscribed to them. The group must have no members.
 func (t *Table) DeleteStates(s *Step, name string, topics map[kafka.TopicID]string) kafka.ErrorCode {
-	g, code := t.idle(name)
+	g, code := t.emptyGroup(name)
 	if g == nil {
 		return code
 	}
@@ -131,16 +131,16 @@ func (t *Table) DeleteStates(s *Step, name string, topics map[kafka.TopicID]stri
 		t.write(s, groupEntry{name, s.EpochFloor + 1})
 	}
 	ids := slices.DeleteFunc(g.partitions(), func(id kafka.TopicIDPartition) bool { return topics[id.TopicID] == "" })
-	return t.forget(s, g, ids, slices.Sorted(maps.Values(topics)), StatesDeleted)
+	return t.deleteTopics(s, g, ids, slices.Sorted(maps.Values(topics)), StatesDeleted)
 }
 
 // Delete removes a group that has no members, with all its states.
 func (t *Table) Delete(s *Step, name string) kafka.ErrorCode {
-	g, code := t.idle(name)
+	g, code := t.emptyGroup(name)
 	if g == nil {
 		return code
 	}
-	if code = t.forget(s, g, g.partitions(), slices.Sorted(maps.Keys(g.topics)), GroupDeleted); code == kafka.ErrNone {
+	if code = t.deleteTopics(s, g, g.partitions(), slices.Sorted(maps.Keys(g.topics)), GroupDeleted); code == kafka.ErrNone {
 		t.write(s, groupEntry{name: name})
 	}
 	return code
@@ -148,10 +148,10 @@ func (t *Table) Delete(s *Step, name string) kafka.ErrorCode {
 
 // deleteTopics writes tombstones for the states `ids` and the subscriptions `topics`. It returns codeRetry if the
 // batch becomes full. After success, the batch has room for one more tombstone.
-func (t *Table) forget(s *Step, g *group, ids []kafka.TopicIDPartition, topics []string, cause Cause) kafka.ErrorCode {
+func (t *Table) deleteTopics(s *Step, g *group, ids []kafka.TopicIDPartition, topics []string, cause Cause) kafka.ErrorCode {
 	for _, id := range ids {
 		if t.remove(s, stateKey{g.name, id}, cause); s.isFull() {
-			return comeAgain
+			return codeRetry
 		}
 	}
 	for _, topic := range topics {
@@ -159,7 +159,7 @@ func (t *Table) forget(s *Step, g *group, ids []kafka.TopicIDPartition, topics [
 			t.write(s, topicEntry{group: g.name, topic: topic})
 		}
 		if s.isFull() {
-			return comeAgain
+			return codeRetry
 		}
 	}
 	return kafka.ErrNone
@@ -167,7 +167,7 @@ func (t *Table) forget(s *Step, g *group, ids []kafka.TopicIDPartition, topics [
 
 func (t *Table) remove(s *Step, key stateKey, cause Cause) {
 	old := t.state(key)
-	if old.hasBegun() {
+	if old.isInitialized() {
 		was := old.decoded()
 		s.Removed = append(s.Removed, Removed{key.group, key.id, was.Start(), cause})
 	}

@@ -39,12 +39,12 @@ func beginKey(kind int16, group string) []byte {
 
 func beginValue(size int) []byte { return bin.AppendInt16(make([]byte, 0, 32+size), valueVersion) }
 
-func (x extent) append(dst []byte) []byte {
+func (x topicSize) append(dst []byte) []byte {
 	return bin.AppendInt32(bin.AppendUUID(dst, x.id), int32(x.partitions))
 }
 
-func readExtent(r *bin.Reader) extent {
-	x := extent{r.UUID(), int(r.Int32())}
+func readTopicSize(r *bin.Reader) topicSize {
+	x := topicSize{r.UUID(), int(r.Int32())}
 	if x.partitions < 0 || x.partitions > partitionsMax {
 		r.Fail(errors.New("an impossible number of partitions"))
 	}
@@ -66,9 +66,9 @@ func (e groupEntry) value() []byte {
 }
 
 func (e groupEntry) apply(t *Table, _ effect.Seq) {
-	g := t.make(e.name)
+	g := t.getOrCreate(e.name)
 	g.epoch = e.epoch
-	t.settle(g)
+	t.removeIfEmpty(g)
 }
 
 type memberKey struct{ group, id string }
@@ -107,13 +107,13 @@ func readMember(r *bin.Reader) *member {
 		m.topics = append(m.topics, r.String(true))
 	}
 	for n := r.Count(true, 20); n > 0 && r.OK(); n-- {
-		m.assigned = append(m.assigned, readExtent(r))
+		m.assigned = append(m.assigned, readTopicSize(r))
 	}
 	return m
 }
 
 func (e memberEntry) apply(t *Table, seq effect.Seq) {
-	g := t.make(e.group)
+	g := t.getOrCreate(e.group)
 	if old := g.members[e.id]; old != nil {
 		t.weight.Members -= old.weight()
 		delete(g.members, e.id)
@@ -122,12 +122,12 @@ func (e memberEntry) apply(t *Table, seq effect.Seq) {
 		t.weight.Members += e.m.weight()
 		g.members[e.id], e.m.seq = e.m, seq
 	}
-	t.settle(g)
+	t.removeIfEmpty(g)
 }
 
 type topicEntry struct {
 	group, topic string
-	first        *extent
+	first        *topicSize
 }
 
 func (e topicEntry) key() []byte {
@@ -142,14 +142,14 @@ func (e topicEntry) value() []byte {
 }
 
 func (e topicEntry) apply(t *Table, _ effect.Seq) {
-	g := t.make(e.group)
+	g := t.getOrCreate(e.group)
 	before := len(g.topics)
 	delete(g.topics, e.topic)
 	if e.first != nil {
-		g.topics[e.topic], t.grown = *e.first, true
+		g.topics[e.topic], t.topicAdded = *e.first, true
 	}
 	t.weight.States += int64((len(g.topics) - before) * (topicWeight + len(e.topic)))
-	t.settle(g)
+	t.removeIfEmpty(g)
 }
 
 type stateKey struct {
@@ -185,13 +185,13 @@ func readState(r *bin.Reader) *state {
 }
 
 func (e stateEntry) apply(t *Table, seq effect.Seq) {
-	g := t.make(e.group)
+	g := t.getOrCreate(e.group)
 	if old := g.states[e.id]; old != nil {
 		t.weight.States -= old.weight()
 	}
 	if e.x == nil {
 		delete(g.states, e.id)
-		t.settle(g)
+		t.removeIfEmpty(g)
 		return
 	}
 	t.weight.States += e.x.weight()
@@ -199,7 +199,7 @@ func (e stateEntry) apply(t *Table, seq effect.Seq) {
 }
 
 // OwnsKey reports whether a record key of __consumer_offsets has one of the share group key types.
-func Takes(key []byte) bool {
+func OwnsKey(key []byte) bool {
 	return len(key) >= 2 && binary.BigEndian.Uint16(key) >= keyGroup && binary.BigEndian.Uint16(key) <= keyState
 }
 
@@ -220,7 +220,7 @@ func (t *Table) Replay(record effect.Record) error {
 	case keyMember:
 		e = memberEntry{memberKey{name, k.String(false)}, readIf(has, &v, readMember)}
 	case keyTopic:
-		e = topicEntry{name, k.String(false), readIf(has, &v, func(r *bin.Reader) *extent { return new(readExtent(r)) })}
+		e = topicEntry{name, k.String(false), readIf(has, &v, func(r *bin.Reader) *topicSize { return new(readTopicSize(r)) })}
 	default:
 		id := kafka.TopicIDPartition{TopicID: k.UUID(), Partition: kafka.PartitionIndex(k.Int32())}
 		e = stateEntry{stateKey{name, id}, readIf(has, &v, readState)}

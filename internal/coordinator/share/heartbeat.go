@@ -32,7 +32,7 @@ type member struct {
 	consumer.Caller
 	rack            string
 	topics          []string // topics are the subscribed topic names, sorted.
-	assigned        []extent
+	assigned        []topicSize
 	epoch, previous int32
 
 	deadline kafka.Timestamp
@@ -89,7 +89,7 @@ func (t *Table) Heartbeat(s *Step, who consumer.Caller, q *wire.ShareGroupHeartb
 		t.write(s, memberEntry{memberKey: key})
 		return &wire.ShareGroupHeartbeatResponse{MemberID: &q.MemberID, MemberEpoch: epochLeave}, s.Seq, nil
 	}
-	m := old.after(s, who, q)
+	m := old.updatedBy(s, who, q)
 	switch asked := m.Caller != old.Caller || m.rack != old.rack || !slices.Equal(m.topics, old.topics); {
 	case !asked && (slices.Equal(m.assigned, old.assigned) || !s.Writable):
 		m = old
@@ -112,7 +112,7 @@ func (t *Table) Heartbeat(s *Step, who consumer.Caller, q *wire.ShareGroupHeartb
 	return reply, m.seq, nil
 }
 
-func (x extent) numbers() []int32 {
+func (x topicSize) numbers() []int32 {
 	list := make([]int32, x.partitions)
 	for i := range list {
 		list[i] = int32(i)
@@ -144,7 +144,7 @@ func (t *Table) admit(s *Step, q *wire.ShareGroupHeartbeatRequest) (*member, *Re
 
 // updatedBy returns a copy of the member with the heartbeat applied, and with an assignment computed from the
 // metadata.
-func (m *member) after(s *Step, who consumer.Caller, q *wire.ShareGroupHeartbeatRequest) *member {
+func (m *member) updatedBy(s *Step, who consumer.Caller, q *wire.ShareGroupHeartbeatRequest) *member {
 	next := *m
 	next.Caller, next.assigned = who, nil
 	if q.RackID != nil {
@@ -155,7 +155,7 @@ func (m *member) after(s *Step, who consumer.Caller, q *wire.ShareGroupHeartbeat
 	}
 	for _, name := range next.topics {
 		if id, n := s.Metadata.Topic(name); n > 0 && s.Metadata.MayDescribe(who, name) {
-			next.assigned = append(next.assigned, extent{id, n})
+			next.assigned = append(next.assigned, topicSize{id, n})
 		}
 	}
 	if !s.Current && slices.Equal(next.topics, m.topics) {
@@ -182,7 +182,7 @@ func (t *Table) save(s *Step, key memberKey, old, m *member) *Refusal {
 	mayBeCopied := g.mayBeCopied()
 	for _, name := range m.topics {
 		if !g.reads(name) {
-			entries = append(entries, topicEntry{key.group, name, g.firstExtent(s, name, mayBeCopied)})
+			entries = append(entries, topicEntry{key.group, name, g.initialTopicSize(s, name, mayBeCopied)})
 			more.States += topicWeight + int64(len(name))
 			size += len(key.group) + len(name) + recordWeight
 		}
@@ -190,7 +190,7 @@ func (t *Table) save(s *Step, key memberKey, old, m *member) *Refusal {
 	switch {
 	case size > s.Room:
 		return refuse(kafka.ErrInvalidRequest, "the subscription is too large to be stored: name fewer topics")
-	case s.crowds(more):
+	case s.exceedsMemory(more):
 		return refuse(kafka.ErrGroupMaxSizeReached,
 			"the groups of this broker have reached their memory limit: delete those that are unused")
 	}
@@ -198,7 +198,7 @@ func (t *Table) save(s *Step, key memberKey, old, m *member) *Refusal {
 		t.write(s, e)
 	}
 	// The creation of states for a mirror topic may have been waiting for a member to subscribe.
-	t.grown = t.grown || !slices.Equal(m.topics, old.topics)
+	t.topicAdded = t.topicAdded || !slices.Equal(m.topics, old.topics)
 	t.renew(s, m)
 	return nil
 }
@@ -227,7 +227,7 @@ func (t *Table) Loaded(now kafka.Timestamp, session func(group string) kafka.Tim
 func (t *Table) Next() (kafka.Timestamp, bool) { return t.due, t.due != 0 }
 
 // tickIntervalMin is the minimum time between two scans of all members for expired sessions, in milliseconds.
-const tickGap = 250
+const tickIntervalMin = 250
 
 // Tick removes the members whose sessions have expired, and the states of purged topics.
 func (t *Table) Tick(s *Step) {
@@ -247,10 +247,10 @@ func (t *Table) Tick(s *Step) {
 	t.removeOrphaned(s)
 	switch {
 	case len(t.orphaned) > 0:
-		t.due = s.Now + tickGap
+		t.due = s.Now + tickIntervalMin
 	case next == math.MaxInt64:
 		t.due = 0
 	default:
-		t.due = max(next, s.Now+tickGap)
+		t.due = max(next, s.Now+tickIntervalMin)
 	}
 }

@@ -13,7 +13,7 @@ import (
 // Kind is the group type and the protocol type that ListGroups reports for a share group.
 const Kind = "share"
 
-func (g *group) shown() string {
+func (g *group) stateName() string {
 	if len(g.members) == 0 {
 		return "Empty"
 	}
@@ -29,7 +29,7 @@ type Summary struct {
 // Summaries returns a summary of every share group, sorted by name.
 func (t *Table) Summaries() (list []Summary) {
 	for _, g := range t.sorted() {
-		list = append(list, Summary{g.name, g.shown(), len(g.members)})
+		list = append(list, Summary{g.name, g.stateName(), len(g.members)})
 	}
 	return list
 }
@@ -38,7 +38,7 @@ func (t *Table) Summaries() (list []Summary) {
 func (t *Table) Describe(metadata consumer.Metadata, name string) wire.ShareGroupDescribeResponseGroup {
 	g := t.groups[name]
 	out := wire.NewShareGroupDescribeResponseGroup()
-	out.GroupID, out.GroupState, out.GroupEpoch, out.AssignmentEpoch, out.Assignor = name, g.shown(), g.epoch, g.epoch, "simple"
+	out.GroupID, out.GroupState, out.GroupEpoch, out.AssignmentEpoch, out.Assignor = name, g.stateName(), g.epoch, g.epoch, "simple"
 	for _, id := range slices.Sorted(maps.Keys(g.members)) {
 		m := g.members[id]
 		one := wire.ShareGroupDescribeResponseGroupMember{MemberID: id, MemberEpoch: m.epoch, ClientID: m.ClientID, ClientHost: m.Host,
@@ -61,23 +61,23 @@ func (t *Table) Describe(metadata consumer.Metadata, name string) wire.ShareGrou
 // State is the stored state of one share-partition, as the coordinator returns it to callers.
 type State struct {
 	Group string
-	Position
+	StartOffset
 	Token  int64
 	Stored []byte // Stored is an encoded sharepartition.Stored. Callers must not modify it.
 }
 
 // IsInitialized reports whether the share-partition has a stored state. It is false for the entries that
 // Uninitialized returns.
-func (s *State) HasBegun() bool { return len(s.Stored) > 0 }
+func (s *State) IsInitialized() bool { return len(s.Stored) > 0 }
 
 // State returns the stored state of one share-partition of the group `name`, and whether there is one.
 func (t *Table) State(name string, id kafka.TopicIDPartition) (State, bool) {
 	x := t.state(stateKey{name, id})
-	if !x.hasBegun() {
+	if !x.isInitialized() {
 		return State{}, false
 	}
 	s := x.decoded()
-	return State{Group: name, Position: Position{TopicIDPartition: id, Start: s.Start(), Epoch: s.Epoch},
+	return State{Group: name, StartOffset: StartOffset{TopicIDPartition: id, Start: s.Start(), Epoch: s.Epoch},
 		Token: x.token, Stored: x.stored}, true
 }
 
@@ -118,27 +118,27 @@ func (t *Table) AllStates() (list []State) {
 // their records are in no lag figure, and the "latest" offset keeps moving. A mirror topic that the group has not
 // started to use is left out: its offsets are still to be copied, and records that the source has deleted would
 // count as expired.
-func (t *Table) Unbegun(metadata consumer.Metadata, isMirror func(kafka.TopicID) bool) (list []State) {
+func (t *Table) Uninitialized(metadata consumer.Metadata, isMirror func(kafka.TopicID) bool) (list []State) {
 	for _, g := range t.sorted() {
-		list = append(list, t.UnbegunOf(metadata, isMirror, g.name)...)
+		list = append(list, t.UninitializedOf(metadata, isMirror, g.name)...)
 	}
 	return list
 }
 
 // UninitializedOf returns the partitions of one group's topics that have no state yet. See Uninitialized.
-func (t *Table) UnbegunOf(metadata consumer.Metadata, isMirror func(kafka.TopicID) bool, name string) (list []State) {
+func (t *Table) UninitializedOf(metadata consumer.Metadata, isMirror func(kafka.TopicID) bool, name string) (list []State) {
 	g := t.groups[name]
 	if g == nil {
 		return nil
 	}
 	for _, topic := range slices.Sorted(maps.Keys(g.topics)) {
 		id, partitions := metadata.Topic(topic)
-		if g.topics[topic].id != id && isMirror(id) && !g.hasTakenUp(topic, extent{id, partitions}) {
+		if g.topics[topic].id != id && isMirror(id) && !g.usesTopic(topic, topicSize{id, partitions}) {
 			continue
 		}
 		for p := range kafka.PartitionIndex(partitions) {
-			if at := (kafka.TopicIDPartition{TopicID: id, Partition: p}); !g.states[at].hasBegun() {
-				list = append(list, State{Group: g.name, Position: Position{TopicIDPartition: at}})
+			if at := (kafka.TopicIDPartition{TopicID: id, Partition: p}); !g.states[at].isInitialized() {
+				list = append(list, State{Group: g.name, StartOffset: StartOffset{TopicIDPartition: at}})
 			}
 		}
 	}
@@ -146,8 +146,8 @@ func (t *Table) UnbegunOf(metadata consumer.Metadata, isMirror func(kafka.TopicI
 }
 
 // TakeTopicAdded reports whether any group has gained a topic since the last call.
-func (t *Table) TakeGrown() bool {
-	grown := t.grown
-	t.grown = false
+func (t *Table) TakeTopicAdded() bool {
+	grown := t.topicAdded
+	t.topicAdded = false
 	return grown
 }

@@ -26,7 +26,7 @@ type state struct {
 func (x *state) weight() int64 { return stateWeight + int64(len(x.stored)) }
 
 // isInitialized reports whether x holds a state rather than only an InitPoint. The receiver may be nil.
-func (x *state) hasBegun() bool { return x != nil && !queue.IsArrival(x.stored) }
+func (x *state) isInitialized() bool { return x != nil && !queue.IsInitPoint(x.stored) }
 
 // decoded returns the decoded form of an initialized state. Decoding cannot fail, because every state is validated
 // before it is stored.
@@ -37,14 +37,14 @@ func (x *state) decoded() queue.Stored {
 
 // StoreResult is the response to a state load or write, with the write that must be committed before the response
 // is sent.
-type Stored = effect.Read[wire.StoreQueuesResponseQueue]
+type StoreResult = effect.Read[wire.StoreQueuesResponseQueue]
 
 // Store handles a leader's request to load or write a share-partition state. `fresh` is a token that was never
 // used. A leader must load the state again after FENCED_STATE_EPOCH, and repeats its request after any other error.
-func (t *Table) Store(s *Step, q *wire.StoreQueuesRequestQueue, fresh int64) Stored {
+func (t *Table) Store(s *Step, q *wire.StoreQueuesRequestQueue, fresh int64) StoreResult {
 	key := stateKey{q.Group, kafka.TopicIDPartition{TopicID: q.TopicID, Partition: kafka.PartitionIndex(q.Partition)}}
 	if q.Number != 0 || len(q.State) > 0 {
-		if queue.Check(q.State) != nil || q.Number != 0 && queue.IsArrival(q.State) {
+		if queue.Check(q.State) != nil || q.Number != 0 && queue.IsInitPoint(q.State) {
 			return refusedStore(kafka.ErrInvalidRequest, 0)
 		}
 	}
@@ -57,8 +57,8 @@ func (t *Table) Store(s *Step, q *wire.StoreQueuesRequestQueue, fresh int64) Sto
 	case kafka.LeaderEpoch(q.LeaderEpoch) < old.fence:
 		return refusedStore(kafka.ErrFencedLeaderEpoch, old.seq)
 	// An InitPoint is already stored. The first one is kept and returned.
-	case !old.hasBegun() && (len(q.State) == 0 || queue.IsArrival(q.State)):
-	case !old.hasBegun():
+	case !old.isInitialized() && (len(q.State) == 0 || queue.IsInitPoint(q.State)):
+	case !old.isInitialized():
 		return t.create(s, key, q, fresh)
 	case old.nonce != q.Token || old.token == 0:
 		old = &state{fence: kafka.LeaderEpoch(q.LeaderEpoch), token: fresh, stored: old.stored, nonce: q.Token}
@@ -67,12 +67,12 @@ func (t *Table) Store(s *Step, q *wire.StoreQueuesRequestQueue, fresh int64) Sto
 	return old.loaded()
 }
 
-func refusedStore(code kafka.ErrorCode, after effect.Seq) Stored {
-	return Stored{After: after, Value: wire.StoreQueuesResponseQueue{ErrorCode: int16(code)}}
+func refusedStore(code kafka.ErrorCode, after effect.Seq) StoreResult {
+	return StoreResult{After: after, Value: wire.StoreQueuesResponseQueue{ErrorCode: int16(code)}}
 }
 
-func (x *state) loaded() Stored {
-	return Stored{After: x.seq, Value: wire.StoreQueuesResponseQueue{Token: x.token, State: x.stored}}
+func (x *state) loaded() StoreResult {
+	return StoreResult{After: x.seq, Value: wire.StoreQueuesResponseQueue{Token: x.token, State: x.stored}}
 }
 
 func (t *Table) state(key stateKey) *state {
@@ -82,18 +82,18 @@ func (t *Table) state(key stateKey) *state {
 	return nil
 }
 
-func (t *Table) update(s *Step, key stateKey, old *state, q *wire.StoreQueuesRequestQueue) Stored {
+func (t *Table) update(s *Step, key stateKey, old *state, q *wire.StoreQueuesRequestQueue) StoreResult {
 	switch {
 	case old == nil || old.token == 0 || old.token != q.Token:
 		return refusedStore(kafka.ErrFencedStateEpoch, s.Seq-1)
 	case q.Number <= old.number: // The write is a retry, or a later write has overtaken it and no leader waits for it.
-		return Stored{After: old.seq}
+		return StoreResult{After: old.seq}
 	}
 	t.write(s, stateEntry{key, &state{fence: old.fence, token: old.token, number: q.Number, stored: bytes.Clone(q.State)}})
-	return Stored{After: s.Seq}
+	return StoreResult{After: s.Seq}
 }
 
-func (t *Table) create(s *Step, key stateKey, q *wire.StoreQueuesRequestQueue, fresh int64) Stored {
+func (t *Table) create(s *Step, key stateKey, q *wire.StoreQueuesRequestQueue, fresh int64) StoreResult {
 	g, topic := t.groups[key.group], s.Metadata.Name(key.id.TopicID)
 	switch {
 	case topic == "":
@@ -109,10 +109,10 @@ func (t *Table) create(s *Step, key stateKey, q *wire.StoreQueuesRequestQueue, f
 	}
 	switch {
 	case len(x.stored) == 0:
-		return Stored{}
-	case t.state(key) == nil && s.crowds(Weight{States: x.weight()}):
+		return StoreResult{}
+	case t.state(key) == nil && s.exceedsMemory(Weight{States: x.weight()}):
 		return refusedStore(kafka.ErrGroupMaxSizeReached, 0)
-	case !x.hasBegun():
+	case !x.isInitialized():
 		x.token = 0
 	}
 	t.write(s, stateEntry{key, x})

@@ -27,13 +27,13 @@ func (t *Table) Inherit(s *Step, name string, topics []string) kafka.ErrorCode {
 		case g.reads(topic):
 			continue
 		}
-		if s.crowds(more) {
+		if s.exceedsMemory(more) {
 			return kafka.ErrGroupMaxSizeReached
 		}
 		if s.isFull() {
-			return comeAgain
+			return codeRetry
 		}
-		t.write(s, topicEntry{name, topic, &extent{}})
+		t.write(s, topicEntry{name, topic, &topicSize{}})
 	}
 	return kafka.ErrNone
 }
@@ -41,23 +41,23 @@ func (t *Table) Inherit(s *Step, name string, topics []string) kafka.ErrorCode {
 // mayBeCopied reports whether the group may have been copied from another cluster. That is assumed if the group
 // reads any whole topic from its log start offsets, as every copied group does.
 func (g *group) mayBeCopied() bool {
-	return slices.Contains(slices.Collect(maps.Values(g.topics)), extent{})
+	return slices.Contains(slices.Collect(maps.Values(g.topics)), topicSize{})
 }
 
 // initialTopicSize returns the id and partition count to record when the group first subscribes to a topic.
 // Partitions beyond that count are read from their log start offsets. Not every source cluster reports
 // subscriptions, so a possibly copied group reads the whole topic from the start (a zero result) if this is its
 // first member here, or if the topic is a mirror.
-func (g *group) firstExtent(s *Step, name string, mayBeCopied bool) *extent {
+func (g *group) initialTopicSize(s *Step, name string, mayBeCopied bool) *topicSize {
 	id, partitions := s.Metadata.Topic(name)
 	if mayBeCopied && (g.epoch == 0 || s.IsMirror != nil && s.IsMirror(id)) {
-		return &extent{}
+		return &topicSize{}
 	}
-	return &extent{id, partitions}
+	return &topicSize{id, partitions}
 }
 
 // usesTopic reports whether a member subscribes to the topic, or the group has a state for any of its partitions.
-func (g *group) hasTakenUp(name string, topic extent) bool {
+func (g *group) usesTopic(name string, topic topicSize) bool {
 	for p := range kafka.PartitionIndex(topic.partitions) {
 		if g.states[kafka.TopicIDPartition{TopicID: topic.id, Partition: p}] != nil {
 			return true

@@ -13,11 +13,11 @@ import (
 
 // Table holds the share groups of one partition of __consumer_offsets. The zero value is an empty table.
 type Table struct {
-	groups   map[string]*group
-	weight   Weight
-	due      kafka.Timestamp // due is when Tick next has work, or 0 if it has none.
-	grown    bool            // topicAdded is true if a group has gained a topic since the last call of TakeTopicAdded.
-	orphaned []stateKey      // orphaned are the states of purged topics, which Tick will remove.
+	groups     map[string]*group
+	weight     Weight
+	due        kafka.Timestamp // due is when Tick next has work, or 0 if it has none.
+	topicAdded bool            // topicAdded is true if a group has gained a topic since the last call of TakeTopicAdded.
+	orphaned   []stateKey      // orphaned are the states of purged topics, which Tick will remove.
 }
 
 // Weight is the memory used by members and by share-partition states, in bytes.
@@ -35,12 +35,12 @@ type group struct {
 	name    string
 	epoch   int32 // epoch is the highest epoch that any member has been given.
 	members map[string]*member
-	topics  map[string]extent // topics holds the id and partition count that each topic had when the group began to read it.
+	topics  map[string]topicSize // topics holds the id and partition count that each topic had when the group began to read it.
 	states  map[kafka.TopicIDPartition]*state
 }
 
 // topicSize is a topic id with the topic's partition count. It is zero for a topic that does not exist.
-type extent struct {
+type topicSize struct {
 	id         kafka.TopicID
 	partitions int
 }
@@ -81,9 +81,9 @@ type Refusal = consumer.Refusal
 
 // exceedsMemory reports whether the additional memory `more` would exceed the remaining budget, and notes that in
 // the Step.
-func (s *Step) crowds(more Weight) bool {
+func (s *Step) exceedsMemory(more Weight) bool {
 	over := more.Members > max(0, s.FreeMemory) || more.States > max(0, s.FreeStateBytes)
-	s.Crowded = s.Crowded || over
+	s.HitMemoryLimit = s.HitMemoryLimit || over
 	return over
 }
 
@@ -107,21 +107,21 @@ func (t *Table) Has(name string) bool { return t.groups[name] != nil }
 func (t *Table) Weight() Weight { return t.weight }
 
 // getOrCreate returns the named group, and creates it if it does not exist.
-func (t *Table) make(name string) *group {
+func (t *Table) getOrCreate(name string) *group {
 	if g := t.groups[name]; g != nil {
 		return g
 	}
 	if t.groups == nil {
 		t.groups = map[string]*group{}
 	}
-	g := &group{name: name, members: map[string]*member{}, topics: map[string]extent{}, states: map[kafka.TopicIDPartition]*state{}}
+	g := &group{name: name, members: map[string]*member{}, topics: map[string]topicSize{}, states: map[kafka.TopicIDPartition]*state{}}
 	t.groups[name] = g
 	t.weight.States += groupWeight + int64(len(name))
 	return g
 }
 
 // removeIfEmpty removes a group from memory if none of its records is left.
-func (t *Table) settle(g *group) {
+func (t *Table) removeIfEmpty(g *group) {
 	if g.epoch == 0 && len(g.members)+len(g.topics)+len(g.states) == 0 {
 		delete(t.groups, g.name)
 		t.weight.States -= groupWeight + int64(len(g.name))

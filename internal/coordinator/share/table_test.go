@@ -150,9 +150,9 @@ func TestStore_TheMemoryLimitRefusesOnlyNewStates(t *testing.T) {
 
 func TestAdmin_LargeChangesTakeStepsAndLeaveNothing(t *testing.T) {
 	b := newBench()
-	var to []Target
+	var to []ResetTarget
 	for p := range 5000 {
-		to = append(to, Target{Position: Position{TopicIDPartition: at('a', p), Start: 3}})
+		to = append(to, ResetTarget{StartOffset: StartOffset{TopicIDPartition: at('a', p), Start: 3}})
 	}
 	b.beat("m", 0, "a")
 	b.beat("m", -1)
@@ -161,7 +161,7 @@ func TestAdmin_LargeChangesTakeStepsAndLeaveNothing(t *testing.T) {
 		func(s *Step) kafka.ErrorCode { return b.Delete(s, "g") },
 	} {
 		steps := 0
-		for code := comeAgain; code == comeAgain && steps < 10; steps++ {
+		for code := codeRetry; code == codeRetry && steps < 10; steps++ {
 			b.run(func(s *Step) {
 				if code = change(s); s.Room < 0 {
 					t.Fatal("the batch is too large")
@@ -219,7 +219,7 @@ func FuzzReplay(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, key, value []byte) {
 		b := busyBench()
-		if !Takes(key) || b.Replay(effect.Record{Key: key, Value: value}) != nil {
+		if !OwnsKey(key) || b.Replay(effect.Record{Key: key, Value: value}) != nil {
 			return
 		}
 		b.around.Now = 100_000

@@ -52,7 +52,7 @@ func (c *Change) DeleteSubject(subject string, how Deletion) (numbers []int32, _
 		numbers = append(numbers, v.Number)
 	}
 	err := c.delete(subject, going, how)
-	if c.InForce(subject).Mode != schema.Importing {
+	if c.EffectiveSettings(subject).Mode != schema.Importing {
 		c.putSettings(subject, schema.Settings{})
 	}
 	return numbers, err
@@ -62,7 +62,7 @@ func (c *Change) delete(subject string, going []schema.Version, how Deletion) er
 	if err := c.CheckWritable(subject); err != nil {
 		return err
 	}
-	c.makeOwn(subject)
+	c.detachFromLink(subject)
 	for _, v := range going {
 		if v.IsDeleted = true; how == Soft {
 			c.putVersion(subject, v)
@@ -72,7 +72,7 @@ func (c *Change) delete(subject string, going []schema.Version, how Deletion) er
 	}
 	// In IMPORT mode, skip the check for references. The version is already deleted at the source, and a referenced
 	// version stays readable through State.Pinned.
-	if c.InForce(subject).Mode == schema.Importing {
+	if c.EffectiveSettings(subject).Mode == schema.Importing {
 		return nil
 	}
 	// Check for references only after all deletions, because the deleted versions may reference each other.

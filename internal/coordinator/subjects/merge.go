@@ -13,9 +13,9 @@ import (
 // firstAliasVersion is the first of the substitute version numbers for merged references. A merge uses such a
 // number if the referenced version number already means a different schema in this registry. No real subject has
 // that many versions, and no schema checksum depends on the number.
-const asideFrom = 1_000_000_000
+const firstAliasVersion = 1_000_000_000
 
-type merging struct {
+type merger struct {
 	*Change
 	of  *schema.Merge
 	out schema.Merged
@@ -24,9 +24,9 @@ type merging struct {
 // Merge adds the schemas and subjects of another registry. It ignores modes and skips compatibility checks, because
 // records that need these schemas already exist.
 func (c *Change) Merge(of *schema.Merge) schema.Merged {
-	m := merging{Change: c, of: of}
+	m := merger{Change: c, of: of}
 	for _, x := range of.Schemas {
-		m.noteDispute(x)
+		m.markDisputed(x)
 		before := len(c.records)
 		if cause, err := m.addSchema(x); err != nil {
 			m.out.Obstacles = append(m.out.Obstacles, schema.Obstacle{Cause: cause, ID: x.ID, Text: err.Error()})
@@ -55,7 +55,7 @@ func (c *Change) Merge(of *schema.Merge) schema.Merged {
 // markDisputed marks a local schema as disputed if the other registry uses the same id for a different schema. The
 // mark is stored, so it outlasts the mirror link or the restore that brings records with the other meaning. An
 // import brings no records, and sets no mark.
-func (m *merging) noteDispute(x schema.Schema) {
+func (m *merger) markDisputed(x schema.Schema) {
 	if here := m.entry(x.ID); m.of.Manner != schema.Extending && here != nil && here.Sum != x.Sum && !here.IsDisputed {
 		marked := *here
 		marked.IsDisputed = true
@@ -65,12 +65,12 @@ func (m *merging) noteDispute(x schema.Schema) {
 
 // lacks reports whether, even after this merge, `id` does not identify the schema with the checksum `sum` in this
 // registry.
-func (m *merging) lacks(id schema.ID, sum schema.Sum) bool {
+func (m *merger) lacks(id schema.ID, sum schema.Sum) bool {
 	x := m.entry(id)
 	return x != nil && x.Sum != sum || !m.of.IsDry && m.Schema(id) == nil
 }
 
-func (m *merging) addSchema(x schema.Schema) (schema.Cause, error) {
+func (m *merger) addSchema(x schema.Schema) (schema.Cause, error) {
 	const guidBytesMax = 64
 	isTyped := x.IsErased || slices.Contains([]schema.Type{schema.Avro, schema.Protobuf, schema.JSON}, x.Type)
 	if x.ID <= 0 || x.Sum == (schema.Sum{}) || !isTyped || len(x.GUID) > guidBytesMax || x.Size() > schema.BytesMax ||
@@ -81,7 +81,7 @@ func (m *merging) addSchema(x schema.Schema) (schema.Cause, error) {
 	if m.Schema(x.ID) != nil {
 		return schema.OtherMeaning, m.putSchema(x)
 	}
-	aside := int32(asideFrom)
+	aside := int32(firstAliasVersion)
 	for i, r := range x.References {
 		if err := schema.CheckSubject(r.Subject); err != nil {
 			return schema.Unsupported, fmt.Errorf("id %d has a reference that cannot be taken: %w", x.ID, err)
@@ -89,7 +89,7 @@ func (m *merging) addSchema(x schema.Schema) (schema.Cause, error) {
 		if m.lacks(r.ID, r.Sum) {
 			return schema.Incomplete, fmt.Errorf("id %d refers to id %d, which was not taken", x.ID, r.ID)
 		}
-		if r.Version <= 0 || r.Version >= asideFrom || !m.isFreeFor(subjectVersion{r.Subject, r.Version}, r.Sum) {
+		if r.Version <= 0 || r.Version >= firstAliasVersion || !m.isFreeFor(subjectVersion{r.Subject, r.Version}, r.Sum) {
 			x.References[i].Version = m.freeNumber(subjectVersion{r.Subject, aside}, r.Sum)
 			aside = x.References[i].Version + 1
 		}
@@ -97,19 +97,19 @@ func (m *merging) addSchema(x schema.Schema) (schema.Cause, error) {
 	return schema.OtherMeaning, m.putSchema(x)
 }
 
-func (m *merging) addUse(u schema.Use) {
+func (m *merger) addUse(u schema.Use) {
 	if x := m.entry(u.ID); x != nil && x.Sum == u.Sum && schema.CheckSubject(u.Subject) == nil {
 		m.putUse(u.ID, u.Subject)
 	}
 }
 
-func (m *merging) addSubject(s schema.Subject) (schema.Cause, error) {
+func (m *merger) addSubject(s schema.Subject) (schema.Cause, error) {
 	if err := checkShape(s); err != nil {
 		return schema.Unsupported, err
 	}
 	here, settings := m.Versions(s.Name, WithDeleted), m.Settings(s.Name)
 	isOfLink := m.of.Manner == schema.Following && settings.Link == m.of.Link
-	switch link := m.followerOf(s.Name); {
+	switch link := m.copyingLink(s.Name); {
 	case m.of.Manner == schema.Restoring && len(here) > 0:
 		return "", nil
 	case link != "" && !isOfLink:
@@ -148,7 +148,7 @@ func checkShape(s schema.Subject) error {
 	}
 	last := int32(0)
 	for _, v := range s.Versions {
-		if v.Number <= last || v.Number >= numberEnd {
+		if v.Number <= last || v.Number >= versionLimit {
 			return errors.New("its versions do not count upwards from 1, or count too far")
 		}
 		last = v.Number
@@ -159,8 +159,8 @@ func checkShape(s schema.Subject) error {
 // checkVersion returns an error if the merged version v refers to a missing schema or conflicts with a local
 // version. A mirror link may replace an unreferenced version that the link imported itself, because the source may
 // have deleted and recreated the subject.
-func (m *merging) checkVersion(subject string, v schema.Version, isOfLink bool) (schema.Cause, error) {
-	old, isTaken := m.meaning(subjectVersion{subject, v.Number})
+func (m *merger) checkVersion(subject string, v schema.Version, isOfLink bool) (schema.Cause, error) {
+	old, isTaken := m.resolveVersion(subjectVersion{subject, v.Number})
 	_, isPinned := m.Pinned(subject, v.Number)
 	switch {
 	case m.lacks(v.ID, v.Sum):
@@ -174,7 +174,7 @@ func (m *merging) checkVersion(subject string, v schema.Version, isOfLink bool) 
 // settingsOf returns the settings that subject s gets in a merge. The source's global mode and IMPORT mode are not
 // copied, because a migration sets those modes and they would keep producers from registering schemas afterwards. A
 // global configuration that was set locally is kept.
-func (m *merging) settingsOf(s schema.Subject, here schema.Settings, isOfLink bool) schema.Settings {
+func (m *merger) settingsOf(s schema.Subject, here schema.Settings, isOfLink bool) schema.Settings {
 	next := s.Settings
 	next.Link = m.of.Link
 	switch {

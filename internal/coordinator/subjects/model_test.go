@@ -124,13 +124,13 @@ func (s *site) check() error {
 	for id, x := range s.head.SchemasFrom(0) {
 		s.meant[id] = x.Sum
 		for _, r := range x.References {
-			if v, _ := s.head.meaning(subjectVersion{r.Subject, r.Version}); s.head.Schema(v.ID) == nil || s.head.Schema(v.ID).Sum != r.Sum {
+			if v, _ := s.head.resolveVersion(subjectVersion{r.Subject, r.Version}); s.head.Schema(v.ID) == nil || s.head.Schema(v.ID).Sum != r.Sum {
 				return fmt.Errorf("the reference of id %d to %s %d leads to id %d", id, r.Subject, r.Version, v.ID)
 			}
 		}
 	}
 	for at, v := range ordered.All(s.head.versions) {
-		if x := s.head.Schema(v.ID); x == nil || x.Sum != v.Sum || !slices.Contains(slices.Collect(s.head.Users(v.ID)), at.subject) {
+		if x := s.head.Schema(v.ID); x == nil || x.Sum != v.Sum || !slices.Contains(slices.Collect(s.head.SubjectsOf(v.ID)), at.subject) {
 			return fmt.Errorf("%v lacks its schema", at)
 		}
 	}

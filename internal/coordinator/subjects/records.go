@@ -106,9 +106,9 @@ func (s *State) applySchema(id schema.ID, value []byte) error {
 		s.bytes -= weightOf(old)
 	}
 	s.schemas = ordered.Set(s.schemas, id, x)
-	s.guids = ordered.Set(s.guids, named{x.GUID, id}, struct{}{})
+	s.guids = ordered.Set(s.guids, guidEntry{x.GUID, id}, struct{}{})
 	if own := x.Sum.GUID(); own != x.GUID {
-		s.guids = ordered.Set(s.guids, named{own, id}, struct{}{})
+		s.guids = ordered.Set(s.guids, guidEntry{own, id}, struct{}{})
 	}
 	for _, r := range x.References {
 		s.pins = ordered.Set(s.pins, pin{subjectVersion{r.Subject, r.Version}, id}, schema.Version{Number: r.Version, ID: r.ID, Sum: r.Sum})

@@ -18,7 +18,7 @@ type Basis struct {
 // Basis returns the compatibility settings of a subject and the versions against which a new version must be
 // checked.
 func (s *State) Basis(subject string) Basis {
-	b := Basis{Config: s.InForce(subject).Config}
+	b := Basis{Config: s.EffectiveSettings(subject).Config}
 	if b.Config.Level != schema.None {
 		b.Older = s.Versions(subject, Live)
 	}
@@ -41,7 +41,7 @@ func (s *State) LookUp(subject string, sum schema.Sum, scope Scope) (found schem
 
 // Registered returns the existing version of a schema in a subject. The boolean is true only if registering the
 // schema again would return this version without writing any record.
-func (s *State) Knows(subject string, sum schema.Sum) (schema.Version, bool) {
+func (s *State) Registered(subject string, sum schema.Sum) (schema.Version, bool) {
 	v, ok := s.LookUp(subject, sum, Live)
 	_, isUsed := ordered.Get(s.uses, use{v.ID, subject})
 	return v, ok && isUsed && s.Schema(v.ID) != nil
@@ -77,7 +77,7 @@ func (c *Change) Register(r Registration) (schema.Version, error) {
 		return v, err
 	}
 	v = schema.Version{Number: c.nextNumber(r.Subject, x.Sum), ID: x.ID, Sum: x.Sum}
-	switch old, isTaken := c.meaning(subjectVersion{r.Subject, r.Number}); {
+	switch old, isTaken := c.resolveVersion(subjectVersion{r.Subject, r.Number}); {
 	case x.ID == 0 && r.Number != 0 && r.Number != v.Number:
 		return v, schema.Errorf(schema.InvalidSchema, "Invalid schema: it asks for version %d, but the next one is %d", r.Number, v.Number)
 	case x.ID == 0:
@@ -88,12 +88,12 @@ func (c *Change) Register(r Registration) (schema.Version, error) {
 	case r.Number != 0:
 		v.Number = r.Number
 	}
-	c.makeOwn(r.Subject)
+	c.detachFromLink(r.Subject)
 	return v, c.add(r.Subject, x, v)
 }
 
 func (c *Change) isStale(r schema.Reference) bool {
-	v, exists := c.meaning(subjectVersion{r.Subject, r.Version})
+	v, exists := c.resolveVersion(subjectVersion{r.Subject, r.Version})
 	return !exists || v.Sum != r.Sum || c.Schema(r.ID) == nil
 }
 
@@ -101,7 +101,7 @@ func (c *Change) checkRegistration(r Registration) error {
 	if err := c.CheckWritable(r.Subject); err != nil {
 		return err
 	}
-	isImporting, now := c.InForce(r.Subject).Mode == schema.Importing, c.Basis(r.Subject)
+	isImporting, now := c.EffectiveSettings(r.Subject).Mode == schema.Importing, c.Basis(r.Subject)
 	switch {
 	case isImporting && r.Schema.ID == 0:
 		return schema.Errorf(schema.NotPermitted, "Subject %s is not in read-write mode: in the mode IMPORT a schema needs its id",
@@ -110,8 +110,8 @@ func (c *Change) checkRegistration(r Registration) error {
 		return schema.Errorf(schema.NotPermitted, "Subject %s is not in import mode: leave the id out", r.Subject)
 	case len(c.Versions(r.Subject, WithDeleted)) >= schema.VersionsMax:
 		return schema.Errorf(schema.NotPermitted, "subject %q has %d versions: delete some permanently", r.Subject, schema.VersionsMax)
-	case r.Number >= numberEnd:
-		return schema.Errorf(schema.InvalidVersion, "a version is below %d", numberEnd)
+	case r.Number >= versionLimit:
+		return schema.Errorf(schema.InvalidVersion, "a version is below %d", versionLimit)
 	case !isImporting && (now.Config != r.Compared.Config || !slices.Equal(now.Older, r.Compared.Older)):
 		return ErrStale
 	}
@@ -120,7 +120,7 @@ func (c *Change) checkRegistration(r Registration) error {
 
 // versionLimit is the exclusive upper bound for version numbers that a client or another registry supplies. It
 // leaves room for a subject to add further versions.
-const numberEnd = 2_000_000_000
+const versionLimit = 2_000_000_000
 
 func (s *State) nextNumber(subject string, sum schema.Sum) int32 {
 	return s.freeNumber(subjectVersion{subject, s.lastNumber(subject) + 1}, sum)

@@ -8,9 +8,9 @@ import (
 // CheckWritable returns an error if the subject is read-only, because of its mode or because a mirror link copies
 // it. `subject` may be schema.Global.
 func (c *Change) CheckWritable(subject string) error {
-	switch mode := c.InForce(subject).Mode; {
+	switch mode := c.EffectiveSettings(subject).Mode; {
 	case mode != schema.ReadOnly && mode != schema.ReadOnlyOverride:
-		return c.checkOwn(subject)
+		return c.checkNotMirrored(subject)
 	case subject == schema.Global:
 		return schema.Errorf(schema.NotPermitted, "the registry is in read-only mode")
 	}
@@ -19,15 +19,15 @@ func (c *Change) CheckWritable(subject string) error {
 
 // copyingLink returns the name of the mirror link that is currently copying the subject, or "" if there is none.
 // The global settings never count as copied, because this cluster's own subjects need them to stay writable.
-func (c *Change) followerOf(subject string) string {
+func (c *Change) copyingLink(subject string) string {
 	if link := c.Settings(subject).Link; link != "" && subject != schema.Global && c.IsFollowed(link, subject) {
 		return link
 	}
 	return ""
 }
 
-func (c *Change) checkOwn(subject string) error {
-	if link := c.followerOf(subject); link != "" {
+func (c *Change) checkNotMirrored(subject string) error {
+	if link := c.copyingLink(subject); link != "" {
 		return schema.Errorf(schema.NotPermitted, "Subject %s is in read-only mode until link %s is promoted: change it at the source",
 			subject, link)
 	}
@@ -36,7 +36,7 @@ func (c *Change) checkOwn(subject string) error {
 
 // detachFromLink clears the mirror link in the settings of a subject that is changed locally. Otherwise the link
 // would undo the change if it started copying again for a new mirror.
-func (c *Change) makeOwn(subject string) {
+func (c *Change) detachFromLink(subject string) {
 	next := c.Settings(subject)
 	next.Link = ""
 	c.putSettings(subject, next)
@@ -60,10 +60,10 @@ func (c *Change) SetConfig(subject string, config schema.Config) error {
 // SetMode replaces the mode of a subject, or the global mode if `subject` is schema.Global. Switching to IMPORT
 // while live versions exist requires isForced.
 func (c *Change) SetMode(subject string, mode schema.Mode, isForced bool) error {
-	if err := c.checkOwn(subject); err != nil {
+	if err := c.checkNotMirrored(subject); err != nil {
 		return err
 	}
-	if mode == schema.Importing && !isForced && c.InForce(subject).Mode != mode && c.hasVersions(subject) {
+	if mode == schema.Importing && !isForced && c.EffectiveSettings(subject).Mode != mode && c.hasVersions(subject) {
 		return schema.Errorf(schema.NotPermitted, "there are versions already: add force=true to import beside them")
 	}
 	next := c.Settings(subject)

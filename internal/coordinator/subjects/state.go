@@ -42,7 +42,7 @@ type State struct {
 
 	// The following indexes are derived from the schemas. An imported schema appears in guids twice: under its
 	// imported GUID, and under the GUID derived from its checksum.
-	guids ordered.Map[named, struct{}]
+	guids ordered.Map[guidEntry, struct{}]
 	pins  ordered.Map[pin, schema.Version]
 
 	count int
@@ -51,7 +51,7 @@ type State struct {
 
 // guidEntry is a key of the index from GUIDs to schema ids. A GUID can have several ids, because another registry
 // may have given one schema several ids.
-type named struct {
+type guidEntry struct {
 	guid string
 	id   schema.ID
 }
@@ -59,13 +59,13 @@ type named struct {
 // Empty returns the state of a registry that has never been used.
 func Empty() *State {
 	byID := func(a, b use) int { return cmp.Or(cmp.Compare(a.id, b.id), cmp.Compare(a.subject, b.subject)) }
-	byGUID := func(a, b named) int { return cmp.Or(cmp.Compare(a.guid, b.guid), cmp.Compare(a.id, b.id)) }
+	byGUID := func(a, b guidEntry) int { return cmp.Or(cmp.Compare(a.guid, b.guid), cmp.Compare(a.id, b.id)) }
 	byPlace := func(a, b pin) int {
 		return cmp.Or(compareSubjectVersions(a.subjectVersion, b.subjectVersion), cmp.Compare(a.by, b.by))
 	}
 	return &State{schemas: ordered.New[schema.ID, *schema.Schema](cmp.Compare), versions: ordered.New[subjectVersion, schema.Version](compareSubjectVersions),
 		uses: ordered.New[use, struct{}](byID), settings: ordered.New[string, schema.Settings](cmp.Compare),
-		guids: ordered.New[named, struct{}](byGUID), pins: ordered.New[pin, schema.Version](byPlace)}
+		guids: ordered.New[guidEntry, struct{}](byGUID), pins: ordered.New[pin, schema.Version](byPlace)}
 }
 
 // Size returns the number of schema ids and the approximate memory of the whole state, in bytes.
@@ -93,7 +93,7 @@ func (s *State) SchemasFrom(first schema.ID) iter.Seq2[schema.ID, *schema.Schema
 // IDsOf returns the schema ids that have the given GUID, including erased ones. All of the ids have the same
 // checksum.
 func (s *State) IDsOf(guid string) (ids []schema.ID) {
-	for n := range ordered.From(s.guids, named{guid: guid}) {
+	for n := range ordered.From(s.guids, guidEntry{guid: guid}) {
 		if n.guid != guid {
 			break
 		}
@@ -103,7 +103,7 @@ func (s *State) IDsOf(guid string) (ids []schema.ID) {
 }
 
 // SubjectsOf iterates over the subjects that have, or once had, a version with the given schema id.
-func (s *State) Users(id schema.ID) iter.Seq[string] {
+func (s *State) SubjectsOf(id schema.ID) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for u := range ordered.From(s.uses, use{id: id}) {
 			if u.id != id || !yield(u.subject) {
@@ -212,7 +212,7 @@ func (s *State) Pinned(subject string, number int32) (schema.Version, bool) {
 
 // resolveVersion returns the version that is stored for the subject and number `at`, or else the version that a
 // reference has pinned there.
-func (s *State) meaning(at subjectVersion) (schema.Version, bool) {
+func (s *State) resolveVersion(at subjectVersion) (schema.Version, bool) {
 	if v, ok := ordered.Get(s.versions, at); ok {
 		return v, true
 	}
@@ -221,7 +221,7 @@ func (s *State) meaning(at subjectVersion) (schema.Version, bool) {
 
 // isFreeFor reports whether the subject version `at` is unused or already means the schema with the checksum `sum`.
 func (s *State) isFreeFor(at subjectVersion, sum schema.Sum) bool {
-	v, isTaken := s.meaning(at)
+	v, isTaken := s.resolveVersion(at)
 	return !isTaken || v.Sum == sum
 }
 
@@ -244,7 +244,7 @@ func (s *State) Referrers(subject string, number int32) (ids []schema.ID) {
 // VersionsWithID iterates over all subjects and versions in the given scope that have the schema id `id`.
 func (s *State) VersionsWithID(id schema.ID, scope Scope) iter.Seq2[string, schema.Version] {
 	return func(yield func(string, schema.Version) bool) {
-		for subject := range s.Users(id) {
+		for subject := range s.SubjectsOf(id) {
 			for _, v := range s.Versions(subject, scope) {
 				if v.ID == id && !yield(subject, v) {
 					return
@@ -270,7 +270,7 @@ func (s *State) Settings(subject string) schema.Settings {
 
 // EffectiveSettings returns the settings of a subject, with unset values filled in from the global settings and the
 // defaults.
-func (s *State) InForce(subject string) schema.Settings {
+func (s *State) EffectiveSettings(subject string) schema.Settings {
 	x, global := s.Settings(subject), s.Settings(schema.Global)
 	x.Level = cmp.Or(x.Level, global.Level, schema.Backward)
 	x.Policy = cmp.Or(x.Policy, global.Policy)

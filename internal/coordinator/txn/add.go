@@ -65,7 +65,7 @@ func (o *operation) add(e *entry, q AddRequest, version int8) kafka.ErrorCode {
 		return code
 	}
 	if e.state.Ending() {
-		return wait
+		return waitForMarkers
 	}
 	missing := e.missing(q.Partitions)
 	if len(missing) == 0 && e.state == Ongoing {
@@ -108,7 +108,7 @@ func (e *entry) missing(partitions []Partition) []Partition {
 // open begins a new transaction for the id e, with the given transaction version, and starts the transaction
 // timeout.
 func (o *operation) open(e *entry, version int8) {
-	o.unlist(e)
+	o.unindexProducer(e)
 	e.sole = e.txn.Producer != e.producer
 	e.txn = Transaction{Producer: e.producer, Number: e.txn.Number + 1, Version: version}
 	o.byProducer[e.txn.ID] = e
@@ -117,6 +117,6 @@ func (o *operation) open(e *entry, version int8) {
 	// Keep the remembered EndTxn only if it had a different producer epoch. Otherwise a retry of that request could
 	// not be distinguished from the EndTxn of the new transaction.
 	if ended := e.last.step == committed || e.last.step == aborted; !ended || e.last.of == e.producer {
-		e.last = noMemory
+		e.last = noLastAction
 	}
 }

@@ -14,12 +14,12 @@ const (
 	markerWaitTimeout = time.Second
 	// maxParked limits the number of calls that wait for the markers of one transactional id. Further calls get
 	// CONCURRENT_TRANSACTIONS.
-	mostParked = 256
+	maxParked = 256
 )
 
 // waitForMarkers is an internal result code. It parks the request until the markers of the ending transaction are
 // written, and is never sent to a client.
-const wait kafka.ErrorCode = -102
+const waitForMarkers kafka.ErrorCode = -102
 
 // call is a request about one transactional id, in a form that can be parked and tried again.
 type call struct {
@@ -47,9 +47,9 @@ func (o *operation) attempt(transactionalID string, c *call) {
 	code := c.try(o, o.entries[transactionalID])
 	e := o.entries[transactionalID]
 	switch {
-	case code != wait:
+	case code != waitForMarkers:
 		o.reply(e, c, code)
-	case c.until <= o.now || len(e.parked) >= mostParked:
+	case c.until <= o.now || len(e.parked) >= maxParked:
 		o.reply(e, c, kafka.ErrConcurrentTransactions)
 	default:
 		e.parked = append(e.parked, c)
@@ -70,7 +70,7 @@ func (o *operation) resume(e *entry) {
 }
 
 // ParkedCalls returns the ids of all calls that are waiting for markers, in ascending order.
-func (m *Machine) Owed() []effect.CallID {
+func (m *Machine) ParkedCalls() []effect.CallID {
 	var calls []effect.CallID
 	for e := range m.busy {
 		for _, c := range e.parked {

@@ -17,9 +17,9 @@ const (
 
 	tagNextProducer = 1 // Kafka's tag for the next producer id
 	tagVersion      = 2 // Kafka's tag for the transaction version
-	tagOurs         = 10_000
+	tagHoldfast     = 10_000
 
-	leastTopic = 3 // the smallest encoded size of one topic in a record value
+	minTopicBytes = 3 // the smallest encoded size of one topic in a record value
 )
 
 // CorruptionError reports a record of __transaction_state that is damaged or that this version of the broker cannot
@@ -80,7 +80,7 @@ func topicRun(partitions []Partition) int {
 
 // recordProducer returns the producer id and epoch for Kafka's standard fields of the record. While a transaction
 // is ending, these are the id and epoch of the markers.
-func (s *saved) head() Producer {
+func (s *saved) recordProducer() Producer {
 	if s.state.Ending() {
 		return Producer{ID: s.txn.ID, Epoch: s.markerEpoch}
 	}
@@ -90,13 +90,13 @@ func (s *saved) head() Producer {
 func encodeValue(s *saved) []byte {
 	dst := make([]byte, 0, recordBytes("", s.partitions))
 	dst = bin.AppendInt16(dst, valueVersion)
-	dst = appendProducer(dst, s.head())
+	dst = appendProducer(dst, s.recordProducer())
 	dst = bin.AppendInt32(dst, s.timeout)
 	dst = bin.AppendInt8(dst, int8(s.state))
 	dst = appendPartitions(dst, s.partitions)
 	dst = bin.AppendInt64(dst, int64(s.updated))
 	dst = bin.AppendInt64(dst, int64(s.began))
-	if s.producer.ID == s.head().ID {
+	if s.producer.ID == s.recordProducer().ID {
 		dst = bin.AppendUvarint(dst, 2)
 	} else {
 		dst = bin.AppendUvarint(dst, 3)
@@ -107,11 +107,11 @@ func encodeValue(s *saved) []byte {
 	dst = bin.AppendUvarint(dst, tagVersion)
 	dst = bin.AppendUvarint(dst, 2)
 	dst = bin.AppendInt16(dst, int16(s.txn.Version))
-	dst = bin.AppendUvarint(dst, tagOurs)
-	return bin.CloseTag(appendOurs(dst, s), len(dst))
+	dst = bin.AppendUvarint(dst, tagHoldfast)
+	return bin.CloseTag(appendExtension(dst, s), len(dst))
 }
 
-func appendOurs(dst []byte, s *saved) []byte {
+func appendExtension(dst []byte, s *saved) []byte {
 	dst = appendProducer(dst, s.producer)
 	dst = appendProducer(dst, s.last.of)
 	dst = bin.AppendInt8(dst, int8(s.last.step))
@@ -124,7 +124,7 @@ func appendOurs(dst []byte, s *saved) []byte {
 	return bin.AppendInt16(dst, int16(s.markerEpoch))
 }
 
-func readOurs(r *bin.Reader, s *saved) {
+func readExtension(r *bin.Reader, s *saved) {
 	s.producer = readProducer(r)
 	s.last.of = readProducer(r)
 	s.last.step = step(r.Int8())
@@ -160,7 +160,7 @@ func appendPartitions(dst []byte, partitions []Partition) []byte {
 			dst = bin.AppendInt32(dst, int32(p.Index))
 		}
 		dst = bin.AppendUvarint(dst, 1)
-		dst = bin.AppendUvarint(dst, tagOurs)
+		dst = bin.AppendUvarint(dst, tagHoldfast)
 		dst = bin.AppendUvarint(dst, uint32(len(run[0].ID)+4*len(run)))
 		dst = bin.AppendUUID(dst, run[0].ID)
 		for _, p := range run {
@@ -172,14 +172,14 @@ func appendPartitions(dst []byte, partitions []Partition) []byte {
 
 func readPartitions(r *bin.Reader) []Partition {
 	var partitions []Partition
-	for topics := r.NullableCount(true, leastTopic); topics > 0 && r.OK(); topics-- {
+	for topics := r.NullableCount(true, minTopicBytes); topics > 0 && r.OK(); topics-- {
 		name, first := string(r.StringSpan(true)), len(partitions)
 		for n := r.Count(true, 4); n > 0 && r.OK(); n-- {
 			partitions = append(partitions, Partition{Topic: name, Index: kafka.PartitionIndex(r.Int32())})
 		}
 		var id kafka.TopicID
 		readTags(r, func(tag int64) {
-			if tag != tagOurs {
+			if tag != tagHoldfast {
 				return
 			}
 			id = r.UUID()
@@ -213,7 +213,7 @@ func decodeValue(b []byte) (saved, error) {
 	if version := r.Int16(); r.OK() && version != valueVersion {
 		return saved{}, &CorruptionError{What: "value", Cause: errVersion}
 	}
-	s := saved{producer: nobody}
+	s := saved{producer: noProducer}
 	head := readProducer(&r)
 	s.timeout = r.Int32()
 	s.state = State(r.Int8())
@@ -224,14 +224,14 @@ func decodeValue(b []byte) (saved, error) {
 		switch tag {
 		case tagVersion:
 			s.txn.Version = int8(r.Int16())
-		case tagOurs:
-			readOurs(&r, &s)
+		case tagHoldfast:
+			readExtension(&r, &s)
 		}
 	})
 	if err := r.Done(); err != nil {
 		return saved{}, &CorruptionError{What: "value", Cause: err}
 	}
-	if !s.inRange() || !s.consistent() || head != s.head() {
+	if !s.inRange() || !s.consistent() || head != s.recordProducer() {
 		return saved{}, &CorruptionError{What: "value", Cause: errImpossible}
 	}
 	return s, nil
@@ -239,8 +239,8 @@ func decodeValue(b []byte) (saved, error) {
 
 func (s *saved) inRange() bool {
 	return s.state >= Empty && s.state <= CompleteAbort &&
-		s.last.step >= noStep && s.last.step <= raised &&
-		s.trust >= whole && s.trust <= inDoubt &&
+		s.last.step >= noStep && s.last.step <= initialized &&
+		s.trust >= intact && s.trust <= inDoubt &&
 		s.cause >= ByClient && s.cause <= ByResolution &&
 		s.producer.ID >= 0 && s.producer.Epoch >= 0 && s.timeout > 0 && s.txn.Number >= 0
 }

@@ -16,7 +16,7 @@ type Effects = effect.Effects[Marker]
 // Producer is a pair of a producer id and a producer epoch.
 type Producer = effect.Producer
 
-var nobody = Producer{ID: kafka.NoProducerID, Epoch: kafka.NoProducerEpoch}
+var noProducer = Producer{ID: kafka.NoProducerID, Epoch: kafka.NoProducerEpoch}
 
 // Partition is a partition that is part of a transaction. The topic id identifies the topic. The name is kept only
 // for operators and for Kafka's tools.
@@ -56,7 +56,7 @@ type Marker struct {
 	Partitions       []Partition
 	Cause            Cause
 	// IsResend is true if an earlier coordinator made the decision and may already have sent the markers.
-	Again bool
+	IsResend bool
 	// Load identifies the load of the shard that emitted the marker, and increases with each load. The caller fills
 	// it in.
 	Load uint64

@@ -45,11 +45,11 @@ func (q endRequest) process(o *operation, e *entry) kafka.ErrorCode {
 	// A client of transaction version 2 aborts whenever it is unsure which requests have arrived. It needs a new
 	// epoch even if no transaction is open.
 	wantsEpoch := q.step == aborted && q.Version >= endTakesEpoch
-	if q.producer == e.last.of && q.producer != nobody {
+	if q.producer == e.last.of && q.producer != noProducer {
 		switch {
 		case wantsEpoch && q.producer == e.producer: // not a retry: the remembered EndTxn was of version 1 and kept the epoch
-		case wantsEpoch && e.last.step == interrupted && e.trust == whole:
-			return q.abortNothing(o, e)
+		case wantsEpoch && e.last.step == interrupted && e.trust == intact:
+			return q.abortEmpty(o, e)
 		case e.last.step == q.step:
 			return kafka.ErrNone
 		case e.last.step == committed, e.last.step == aborted:
@@ -57,7 +57,7 @@ func (q endRequest) process(o *operation, e *entry) kafka.ErrorCode {
 		}
 	}
 	if e.trust == outdated && q.producer == e.txn.Producer {
-		return q.endInherited(o, e)
+		return q.endAfterRecovery(o, e)
 	}
 	if code := e.check(q.producer); code != kafka.ErrNone {
 		return code
@@ -66,7 +66,7 @@ func (q endRequest) process(o *operation, e *entry) kafka.ErrorCode {
 	case e.state == Ongoing:
 		return q.end(o, e)
 	case wantsEpoch:
-		return q.abortNothing(o, e)
+		return q.abortEmpty(o, e)
 	}
 	return kafka.ErrInvalidTxnState
 }
@@ -74,7 +74,7 @@ func (q endRequest) process(o *operation, e *entry) kafka.ErrorCode {
 // endAfterRecovery handles an EndTxn for the newest transaction from before a forced recovery, if that transaction
 // is not in doubt. In transaction version 1, the request may refer to a later transaction with the same epoch,
 // which only the lost brokers knew.
-func (q endRequest) endInherited(o *operation, e *entry) kafka.ErrorCode {
+func (q endRequest) endAfterRecovery(o *operation, e *entry) kafka.ErrorCode {
 	switch {
 	case e.state == Ongoing && q.step == committed && !e.sole:
 		return abortableFor(q.Version, endKnowsAbortable)
@@ -100,8 +100,8 @@ func (q endRequest) renew(o *operation, e *entry) kafka.ErrorCode {
 	case q.Fresh == nil:
 		return ErrNeedsProducerID
 	}
-	e.producer, e.trust = Producer{ID: *q.Fresh}, whole
-	e.last = memory{q.producer, q.step}
+	e.producer, e.trust = Producer{ID: *q.Fresh}, intact
+	e.last = lastAction{q.producer, q.step}
 	o.save(e)
 	return kafka.ErrNone
 }
@@ -119,7 +119,7 @@ func (q endRequest) end(o *operation, e *entry) kafka.ErrorCode {
 		if !ok {
 			return ErrNeedsProducerID
 		}
-		e.producer, e.trust = next, whole
+		e.producer, e.trust = next, intact
 		markerEpoch++
 	} else if q.Connection != 0 && q.Connection < e.connection {
 		// The client has since used a newer connection, so this may be a delayed request for the previous
@@ -128,16 +128,16 @@ func (q endRequest) end(o *operation, e *entry) kafka.ErrorCode {
 	}
 	e.markerEpoch = markerEpoch
 	e.connection = max(e.connection, q.Connection)
-	e.last = memory{q.producer, q.step}
+	e.last = lastAction{q.producer, q.step}
 	o.decide(e, q.step == committed, ByClient)
 	return kafka.ErrNone
 }
 
 // abortEmpty handles an abort in transaction version 2 when no transaction is open. It bumps the producer epoch, so
 // that no batch that is still in flight can begin a transaction.
-func (q endRequest) abortNothing(o *operation, e *entry) kafka.ErrorCode {
+func (q endRequest) abortEmpty(o *operation, e *entry) kafka.ErrorCode {
 	if e.state.Ending() {
-		return wait
+		return waitForMarkers
 	}
 	if !o.mayGrow() {
 		return kafka.ErrCoordinatorNotAvailable
@@ -147,14 +147,14 @@ func (q endRequest) abortNothing(o *operation, e *entry) kafka.ErrorCode {
 		return ErrNeedsProducerID
 	}
 	e.state, e.producer = CompleteAbort, next
-	e.last = memory{q.producer, aborted}
+	e.last = lastAction{q.producer, aborted}
 	o.save(e)
-	o.rest(e)
+	o.scheduleExpiry(e)
 	return kafka.ErrNone
 }
 
 func (q endRequest) respond(e *entry, code kafka.ErrorCode) any {
-	p := nobody
+	p := noProducer
 	if code == kafka.ErrNone {
 		p = e.producer
 	}
@@ -164,10 +164,10 @@ func (q endRequest) respond(e *entry, code kafka.ErrorCode) any {
 
 // abortAndFence aborts the open transaction on the coordinator's initiative, and bumps the epoch to fence the
 // producer. `heir` is the producer that may still reclaim the transactional id with InitProducerId.
-func (o *operation) interrupt(e *entry, cause Cause, heir Producer) {
+func (o *operation) abortAndFence(e *entry, cause Cause, heir Producer) {
 	e.markerEpoch = e.txn.Epoch + 1
 	e.producer.Epoch = e.markerEpoch
-	e.last = memory{heir, interrupted}
+	e.last = lastAction{heir, interrupted}
 	o.decide(e, false, cause)
 }
 
@@ -179,19 +179,19 @@ func (o *operation) decide(e *entry, commit bool, cause Cause) {
 		e.state = PrepareCommit
 	}
 	o.save(e)
-	o.mark(e, false)
+	o.sendMarkers(e, false)
 }
 
 // sendMarkers emits the action that sends the markers of a decided transaction. A transaction without partitions is
 // completed at once. `again` is true if an earlier coordinator made the decision.
-func (o *operation) mark(e *entry, again bool) {
+func (o *operation) sendMarkers(e *entry, again bool) {
 	if len(e.partitions) == 0 {
 		o.complete(e)
 		return
 	}
 	o.effects.Actions = append(o.effects.Actions, effect.Action[Marker]{After: e.seq, Value: Marker{
 		TransactionalID: e.id, Transaction: e.txn, MarkerEpoch: e.markerEpoch, Commit: e.commit,
-		CoordinatorEpoch: o.settings.Epoch, Partitions: slices.Clone(e.partitions), Cause: e.cause, Again: again,
+		CoordinatorEpoch: o.settings.Epoch, Partitions: slices.Clone(e.partitions), Cause: e.cause, IsResend: again,
 	}})
 }
 
@@ -224,6 +224,6 @@ func (o *operation) complete(e *entry) {
 		e.state = CompleteCommit
 	}
 	e.unwritten = true
-	e.deadline = o.now + millis(writeLater)
+	e.deadline = o.now + millis(completeWriteDelay)
 	o.account(e)
 }

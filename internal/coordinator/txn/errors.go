@@ -46,7 +46,7 @@ func ProduceError(code kafka.ErrorCode, version int16) kafka.ErrorCode {
 		return kafka.ErrInvalidProducerEpoch
 	case code == kafka.ErrTransactionAbortable:
 		return abortableFor(version, produceKnowsAbort)
-	case code == kafka.ErrConcurrentTransactions && version < produceKnowsRetry, isAway(code):
+	case code == kafka.ErrConcurrentTransactions && version < produceKnowsRetry, isCoordinatorUnavailable(code):
 		return kafka.ErrNotEnoughReplicas
 	}
 	return code
@@ -60,7 +60,7 @@ func OffsetCommitError(code kafka.ErrorCode, version int16) kafka.ErrorCode {
 		return kafka.ErrInvalidProducerEpoch
 	case code == kafka.ErrTransactionAbortable:
 		return abortableFor(version, offsetsKnowAbortable)
-	case code == kafka.ErrConcurrentTransactions && version < offsetsKnowRetry, isAway(code):
+	case code == kafka.ErrConcurrentTransactions && version < offsetsKnowRetry, isCoordinatorUnavailable(code):
 		// Clients retry COORDINATOR_LOAD_IN_PROGRESS without looking up the group coordinator again.
 		return kafka.ErrCoordinatorLoadInProgress
 	}
@@ -69,6 +69,6 @@ func OffsetCommitError(code kafka.ErrorCode, version int16) kafka.ErrorCode {
 
 // isCoordinatorUnavailable reports whether the error code means that no transaction coordinator could process the
 // request.
-func isAway(code kafka.ErrorCode) bool {
+func isCoordinatorUnavailable(code kafka.ErrorCode) bool {
 	return code == kafka.ErrNotCoordinator || code == kafka.ErrCoordinatorNotAvailable || code == kafka.ErrCoordinatorLoadInProgress
 }

@@ -96,7 +96,7 @@ func outcomeOf(response any) (Producer, kafka.ErrorCode) {
 	case *Admission:
 		return r.Transaction.Producer, r.Code
 	}
-	return nobody, parked
+	return noProducer, parked
 }
 
 // ask makes a client's call, with a fresh producer id if the machine wants one.
@@ -130,7 +130,7 @@ func (d *desk) initWith(version int16, q *wire.InitProducerIDRequest) (Producer,
 // start gives a new producer the id, with a timeout of a minute.
 func (d *desk) start(id string) Producer {
 	d.t.Helper()
-	p, code := d.initWith(5, initOf(id, nobody, minute))
+	p, code := d.initWith(5, initOf(id, noProducer, minute))
 	d.want("InitProducerId", code, kafka.ErrNone)
 	return p
 }

@@ -32,7 +32,7 @@ type initRequest struct {
 
 func (q initRequest) try(o *operation, e *entry) kafka.ErrorCode {
 	switch {
-	case q.id == "", len(q.id) > math.MaxInt16, q.producer != nobody && (q.producer.ID < 0 || q.producer.Epoch < 0):
+	case q.id == "", len(q.id) > math.MaxInt16, q.producer != noProducer && (q.producer.ID < 0 || q.producer.Epoch < 0):
 		return kafka.ErrInvalidRequest
 	case q.timeout <= 0, kafka.Timestamp(q.timeout) > millis(o.settings.MaxTimeout):
 		return kafka.ErrInvalidTransactionTimeout
@@ -40,16 +40,16 @@ func (q initRequest) try(o *operation, e *entry) kafka.ErrorCode {
 		return q.create(o)
 	case e.trust == inDoubt:
 		return kafka.ErrConcurrentTransactions
-	case q.producer != nobody && e.trust == whole && e.last == memory{q.producer, raised}:
+	case q.producer != noProducer && e.trust == intact && e.last == lastAction{q.producer, initialized}:
 		return kafka.ErrNone
-	case q.producer != nobody && !e.mayResume(q.producer):
+	case q.producer != noProducer && !e.mayResume(q.producer):
 		return kafka.ErrProducerFenced
 	}
 	if e.state == Ongoing && o.mayEnd() {
-		o.interrupt(e, ByFencing, q.producer)
+		o.abortAndFence(e, ByFencing, q.producer)
 	}
 	if e.state.Ending() {
-		return wait
+		return waitForMarkers
 	}
 	if !o.mayGrow() {
 		return kafka.ErrCoordinatorNotAvailable
@@ -83,22 +83,22 @@ func (q initRequest) create(o *operation) kafka.ErrorCode {
 		return ErrNeedsProducerID
 	}
 	// Clone the transactional id, because the string may share memory with the request buffer.
-	e := &entry{id: strings.Clone(q.id), saved: saved{txn: Transaction{Producer: nobody}, began: kafka.NoTimestamp}}
+	e := &entry{id: strings.Clone(q.id), saved: saved{txn: Transaction{Producer: noProducer}, began: kafka.NoTimestamp}}
 	o.entries[e.id] = e
 	q.grant(o, e, Producer{ID: *q.Fresh})
 	return kafka.ErrNone
 }
 
 func (q initRequest) grant(o *operation, e *entry, next Producer) {
-	e.state, e.producer, e.timeout, e.trust = Empty, next, q.timeout, whole
-	e.last = memory{q.producer, raised}
+	e.state, e.producer, e.timeout, e.trust = Empty, next, q.timeout, intact
+	e.last = lastAction{q.producer, initialized}
 	e.connection = max(e.connection, q.Connection)
 	o.save(e)
-	o.rest(e)
+	o.scheduleExpiry(e)
 }
 
 func (q initRequest) respond(e *entry, code kafka.ErrorCode) any {
-	p := nobody
+	p := noProducer
 	if code == kafka.ErrNone {
 		p = e.producer
 	}

@@ -45,18 +45,18 @@ const (
 // Machine is the state of one partition of __transaction_state. Machine is not safe for concurrent use, and the
 // time passed to its methods must never decrease.
 type Machine struct {
-	settings   Settings
-	entries    map[string]*entry
-	byProducer map[kafka.ProducerID]*entry // the ids, indexed by the producer id of their newest transaction
-	busy       map[*entry]struct{}         // the ids whose transaction is open or ending
-	queue      queue
-	seq        effect.Seq // sequence number of the newest records
-	weight     int
-	skipped    int
-	loaded     bool
-	recovered  bool // true if the log has had a forced recovery or contains a gap
-	moment     effect.Moment
-	paused     kafka.Timestamp // when Tick runs again after finding that the log accepts no records
+	settings    Settings
+	entries     map[string]*entry
+	byProducer  map[kafka.ProducerID]*entry // the ids, indexed by the producer id of their newest transaction
+	busy        map[*entry]struct{}         // the ids whose transaction is open or ending
+	queue       deadlineHeap
+	seq         effect.Seq // sequence number of the newest records
+	weight      int
+	skipped     int
+	loaded      bool
+	recovered   bool // true if the log has had a forced recovery or contains a gap
+	moment      effect.Moment
+	pausedUntil kafka.Timestamp // when Tick runs again after finding that the log accepts no records
 }
 
 // New returns an empty machine.
@@ -146,12 +146,12 @@ func (m *Machine) account(e *entry) {
 func (m *Machine) forget(e *entry) {
 	m.weight -= e.weight
 	m.queue.cancel(e)
-	m.unlist(e)
+	m.unindexProducer(e)
 	delete(m.busy, e)
 	delete(m.entries, e.id)
 }
 
-func (m *Machine) unlist(e *entry) {
+func (m *Machine) unindexProducer(e *entry) {
 	if m.byProducer[e.txn.ID] == e {
 		delete(m.byProducer, e.txn.ID)
 	}

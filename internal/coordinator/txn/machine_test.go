@@ -52,7 +52,7 @@ func TestBusyProducer_WritesTwoRecordsATransactionAndNeverRetries(t *testing.T) 
 		d.want("commit", code, ok)
 		d.want("a late batch", d.verify("a", p, true, part(0)), kafka.ErrInvalidProducerEpoch)
 		d.want("the next batch", d.verify("a", next, true, part(0)), parked)
-		if owed := d.m.Owed(); len(owed) != 1 {
+		if owed := d.m.ParkedCalls(); len(owed) != 1 {
 			t.Fatalf("owes %v", owed)
 		}
 		d.deliver()
@@ -75,12 +75,12 @@ func TestParkedCalls_AreToldToRetryInTime(t *testing.T) {
 	d.must(second(d.end(3, "a", p, true)))
 	d.want("add", d.add("a", p, part(0)), parked)
 	add := d.calls
-	for range mostParked - 1 {
+	for range maxParked - 1 {
 		d.want("verify", d.verify("a", p, true, part(0)), parked)
 	}
 	d.want("one too many", d.verify("a", p, true, part(0)), kafka.ErrConcurrentTransactions)
 	d.pass(100)
-	if owed := d.m.Owed(); !reflect.DeepEqual(owed, []effect.CallID{add}) {
+	if owed := d.m.ParkedCalls(); !reflect.DeepEqual(owed, []effect.CallID{add}) {
 		t.Fatalf("owes %v after the verifications' time", owed)
 	}
 	d.pass(900)
@@ -103,9 +103,9 @@ func TestInitProducerID_FencesAndLetsAProducerRaiseItsOwnEpoch(t *testing.T) {
 	d := newDesk(t)
 	old := d.start("a")
 	d.must(d.add("a", old, part(0)))
-	d.want("a new instance", second(d.initWith(5, initOf("a", nobody, minute))), parked)
+	d.want("a new instance", second(d.initWith(5, initOf("a", noProducer, minute))), parked)
 	init := d.calls
-	d.want("an abort without a producer", second(d.end(5, "a", nobody, false)), kafka.ErrInvalidProducerIDMapping)
+	d.want("an abort without a producer", second(d.end(5, "a", noProducer, false)), kafka.ErrInvalidProducerIDMapping)
 	if k := d.deliver(); len(k) != 1 || k[0].Commit || k[0].MarkerEpoch != old.Epoch+1 || k[0].Cause != ByFencing {
 		t.Fatalf("markers %+v", k)
 	}
@@ -130,18 +130,18 @@ func TestInitProducerID_RefusesBadInput(t *testing.T) {
 		q    *wire.InitProducerIDRequest
 		want kafka.ErrorCode
 	}{
-		"no id":          {initOf("", nobody, minute), kafka.ErrInvalidRequest},
-		"a huge id":      {initOf(strings.Repeat("a", 32768), nobody, minute), kafka.ErrInvalidRequest},
+		"no id":          {initOf("", noProducer, minute), kafka.ErrInvalidRequest},
+		"a huge id":      {initOf(strings.Repeat("a", 32768), noProducer, minute), kafka.ErrInvalidRequest},
 		"half a name":    {initOf("a", Producer{ID: 7, Epoch: -1}, minute), kafka.ErrInvalidRequest},
-		"no timeout":     {initOf("a", nobody, 0), kafka.ErrInvalidTransactionTimeout},
-		"a long timeout": {initOf("a", nobody, 15*minute+1), kafka.ErrInvalidTransactionTimeout},
+		"no timeout":     {initOf("a", noProducer, 0), kafka.ErrInvalidTransactionTimeout},
+		"a long timeout": {initOf("a", noProducer, 15*minute+1), kafka.ErrInvalidTransactionTimeout},
 	} {
 		d.want(name, second(d.initWith(5, c.q)), c.want)
 	}
 	if len(d.log) > 0 {
 		t.Fatal("a refusal has left records")
 	}
-	d.want("the maximum", second(d.initWith(5, initOf("a", nobody, 15*minute))), ok)
+	d.want("the maximum", second(d.initWith(5, initOf("a", noProducer, 15*minute))), ok)
 }
 
 func TestAbandonedTransaction_TimesOutAndItsIDExpires(t *testing.T) {
@@ -165,7 +165,7 @@ func TestAbandonedTransaction_TimesOutAndItsIDExpires(t *testing.T) {
 	d.pass(millis(testSettings.IDExpiration) - minute)
 	d.skew += 1000 * minute
 	d.load()
-	d.pass(millis(leastKeep) - 1)
+	d.pass(millis(minKeepAfterLoad) - 1)
 	d.wantState("a", CompleteCommit)
 	d.pass(1)
 	if s := d.m.Summary(); s.IDs != 0 || s.Bytes != 0 || len(d.m.byProducer) != 0 {
@@ -181,12 +181,12 @@ func TestExpiry_WaitsWhileTheClockIsDoubted(t *testing.T) {
 	d.skew += millis(testSettings.IDExpiration)
 	d.doubted = d.skew
 	d.load()
-	d.pass(2 * millis(leastKeep))
+	d.pass(2 * millis(minKeepAfterLoad))
 	if s := d.m.Summary(); s.IDs != 1 {
 		t.Fatalf("the id has expired by a time that is not believed: %+v", s)
 	}
 	d.doubted = 0
-	d.pass(millis(leastKeep))
+	d.pass(millis(minKeepAfterLoad))
 	if s := d.m.Summary(); s.IDs != 0 {
 		t.Fatalf("left: %+v", s)
 	}
@@ -199,12 +199,12 @@ func TestFullDisk_TransactionsEndAndNoneBegins(t *testing.T) {
 	d.must(d.add("b", b, part(0)))
 	d.room = effect.NoRoom
 	d.want("commit", second(d.end(3, "a", a, true)), kafka.ErrCoordinatorNotAvailable)
-	d.want("a new instance", second(d.initWith(5, initOf("a", nobody, minute))), kafka.ErrCoordinatorNotAvailable)
+	d.want("a new instance", second(d.initWith(5, initOf("a", noProducer, minute))), kafka.ErrCoordinatorNotAvailable)
 	d.want("an operator", d.abort("a", nil), kafka.ErrCoordinatorNotAvailable)
 	d.pass(2 * minute)
 	d.room = effect.ReserveOnly
 	d.want("begin", d.add("c", c, part(0)), kafka.ErrCoordinatorNotAvailable)
-	d.want("a new id", second(d.initWith(5, initOf("d", nobody, minute))), kafka.ErrCoordinatorNotAvailable)
+	d.want("a new id", second(d.initWith(5, initOf("d", noProducer, minute))), kafka.ErrCoordinatorNotAvailable)
 	d.want("commit", second(d.end(3, "a", a, true)), ok)
 	d.pass(100)
 	d.wantState("b", PrepareAbort)
@@ -270,7 +270,7 @@ func TestFloodOfIDs_LeavesTheOthersWorking(t *testing.T) {
 	p := d.start("a")
 	code := ok
 	for i := 0; code == ok; i++ {
-		_, code = d.initWith(5, initOf(fmt.Sprint("flood-", i), nobody, minute))
+		_, code = d.initWith(5, initOf(fmt.Sprint("flood-", i), noProducer, minute))
 	}
 	d.want("one too many", code, kafka.ErrPolicyViolation)
 	d.want("a batch", d.verify("a", p, true, part(0)), ok)
@@ -333,13 +333,13 @@ func TestForcedRecovery_LeavesOpenTransactionsInDoubt(t *testing.T) {
 	}
 	d.want("a batch", d.verify("a", p, true, part(0)), kafka.ErrConcurrentTransactions)
 	d.want("its abort", second(d.end(5, "a", p, false)), kafka.ErrConcurrentTransactions)
-	d.want("a new instance", second(d.initWith(5, initOf("a", nobody, minute))), kafka.ErrConcurrentTransactions)
+	d.want("a new instance", second(d.initWith(5, initOf("a", noProducer, minute))), kafka.ErrConcurrentTransactions)
 	d.want("a plain abort", d.abort("a", nil), kafka.ErrInvalidTxnState)
 	d.want("resolve", d.resolve("a", true), ok)
 	d.load()
 	d.want("again", d.resolve("a", true), ok)
 	d.want("otherwise", d.resolve("a", false), kafka.ErrInvalidTxnState)
-	if k := d.deliver(); len(k) != 1 || !k[0].Commit || k[0].Cause != ByResolution || !k[0].Again {
+	if k := d.deliver(); len(k) != 1 || !k[0].Commit || k[0].Cause != ByResolution || !k[0].IsResend {
 		t.Fatalf("markers %+v", k)
 	}
 	if next := d.start("a"); next.ID == p.ID {
@@ -445,7 +445,7 @@ func TestLessMemoryThanIsStored_RefusesOnlyNewIDs(t *testing.T) {
 	p := d.start("a")
 	d.settings.NewIDBytes = 1
 	d.load()
-	d.want("a new id", second(d.initWith(5, initOf("b", nobody, minute))), kafka.ErrPolicyViolation)
+	d.want("a new id", second(d.initWith(5, initOf("b", noProducer, minute))), kafka.ErrPolicyViolation)
 	d.must(d.add("a", p, part(0), part(1)))
 	d.want("commit", second(d.end(5, "a", p, true)), ok)
 	d.deliver()

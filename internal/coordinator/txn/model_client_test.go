@@ -32,7 +32,7 @@ type client struct {
 }
 
 func (w *model) addClient() {
-	c := &client{w: w, version: int8(1 + w.r.IntN(2)), producer: nobody}
+	c := &client{w: w, version: int8(1 + w.r.IntN(2)), producer: noProducer}
 	c.restores = c.version == 2 && w.r.IntN(4) == 0
 	c.connect()
 	w.clients = append(w.clients, c)
@@ -220,7 +220,7 @@ func (c *client) ended(next Producer, code kafka.ErrorCode) {
 		c.work.told = committed
 	}
 	if c.restores {
-		c.phase, c.producer = starting, nobody
+		c.phase, c.producer = starting, noProducer
 		return
 	}
 	if c.version == 2 {

@@ -171,7 +171,7 @@ func (w *model) take(e Effects) {
 		w.checkMarker(a.Value)
 		w.held = append(w.held, held{a.After, func() { w.dispatch(a.Value) }})
 	}
-	if owed := w.m.Owed(); len(owed) != len(w.waiting) {
+	if owed := w.m.ParkedCalls(); len(owed) != len(w.waiting) {
 		fail("%d calls have no answer, and %d are owed", len(w.waiting), len(owed))
 	}
 	w.release()
@@ -219,7 +219,7 @@ func (w *model) checkMarker(k Marker) {
 	if k.Version == 2 && k.MarkerEpoch != k.Epoch+1 {
 		fail("a transaction of version 2 ends in its own epoch")
 	}
-	if k.Cause != ByTimeout || k.Again {
+	if k.Cause != ByTimeout || k.IsResend {
 		return
 	}
 	w.changes++
@@ -366,7 +366,7 @@ func (w *model) cutCoordinator() {
 
 // cutShelf is a forced recovery of a partition, which takes the batches of an undecided transaction.
 func (w *model) cutShelf(s *shelf) {
-	if e := w.m.entries[theID]; e.state == Ongoing && e.trust == whole && s.of(e.txn.ID).open == e.txn {
+	if e := w.m.entries[theID]; e.state == Ongoing && e.trust == intact && s.of(e.txn.ID).open == e.txn {
 		s.epoch++
 		s.settle(s.of(e.txn.ID), func(*work) bool { return false })
 	}
@@ -549,7 +549,7 @@ func explore(seed uint64, broken mutant, s *stats) (found violation) {
 		carried: map[Transaction][]*work{}, began: map[Transaction]kafka.Timestamp{}, granted: map[Producer]*client{},
 		highest: map[kafka.ProducerID]kafka.ProducerEpoch{}, fills: seed%5 == 1, remakes: seed%5 == 2,
 	}
-	first := saved{producer: Producer{ID: 1}, timeout: modelTimeout, updated: wallAhead, last: noMemory, txn: Transaction{Producer: nobody}}
+	first := saved{producer: Producer{ID: 1}, timeout: modelTimeout, updated: wallAhead, last: noLastAction, txn: Transaction{Producer: noProducer}}
 	if seed%4 == 0 {
 		first.producer.Epoch = 32760
 	}

@@ -48,11 +48,11 @@ var mutants = map[string]mutant{
 		}
 	}},
 	"an exhausted epoch starts again at 0": {request: func(from *Client, e *entry) {
-		if id := e.producer.ID; from.Fresh != nil && e.trust == whole {
+		if id := e.producer.ID; from.Fresh != nil && e.trust == intact {
 			from.Fresh = &id
 		}
 	}},
-	"a new coordinator forgets the last answer": {replayed: func(e *entry) { e.last = noMemory }},
+	"a new coordinator forgets the last answer": {replayed: func(e *entry) { e.last = noLastAction }},
 	"the request says the version": {
 		request: func(from *Client, e *entry) {
 			if from.Version == 4 && e.state == Ongoing && e.txn.Version == 2 {
@@ -71,13 +71,13 @@ var mutants = map[string]mutant{
 	"a marker does not name its transaction":    {numberless: true},
 	"a forced recovery is like any other start": {replaying: func(m *Machine) { m.settings.TruncatedAt = 0 }},
 	"a timeout goes on by the wall clock": {loaded: func(w *model, e *entry) {
-		if e.state == Ongoing && e.trust == whole {
+		if e.state == Ongoing && e.trust == intact {
 			e.deadline = w.now + e.began + kafka.Timestamp(e.timeout) - w.m.moment.Wall
 			w.m.queue.set(e, e.deadline)
 		}
 	}},
 	"a new coordinator sends no markers": {effects: func(e *Effects) {
-		if len(e.Actions) > 0 && e.Actions[0].Value.Again {
+		if len(e.Actions) > 0 && e.Actions[0].Value.IsResend {
 			e.Actions = nil
 		}
 	}},
@@ -89,7 +89,7 @@ var mutants = map[string]mutant{
 	}},
 	"what was open at a forced recovery times out": {replayed: func(e *entry) {
 		if e.state == Ongoing {
-			e.trust = whole
+			e.trust = intact
 		}
 	}},
 	"markers of version 1 are repeated after a forced recovery": {replayed: func(e *entry) {
@@ -99,7 +99,7 @@ var mutants = map[string]mutant{
 	}},
 	"a producer id outlives a forced recovery": {replayed: func(e *entry) {
 		if e.trust == outdated {
-			e.trust = whole
+			e.trust = intact
 		}
 	}},
 	"a transaction commits although a partition was cut": {request: func(from *Client, _ *entry) { from.Truncated = nil }},
@@ -118,7 +118,7 @@ var mutants = map[string]mutant{
 		}
 	}},
 	"an operator aborts what is decided": {aborting: func(e *entry) {
-		if e.state == PrepareCommit && e.trust == whole {
+		if e.state == PrepareCommit && e.trust == intact {
 			e.state = Ongoing
 		}
 	}},

@@ -24,7 +24,7 @@ func (m *Machine) Abort(now kafka.Timestamp, id effect.CallID, transactionalID s
 		case !o.mayEnd():
 			return kafka.ErrCoordinatorNotAvailable
 		case e.state == Ongoing:
-			o.interrupt(e, ByOperator, e.producer)
+			o.abortAndFence(e, ByOperator, e.producer)
 		}
 		return kafka.ErrNone
 	}
@@ -93,7 +93,7 @@ func (m *Machine) Inquire(p Producer) effect.Read[Finding] {
 	e := m.byProducer[p.ID]
 	switch {
 	case e != nil && e.txn.Producer == p:
-	case e != nil && e.last == memory{p, committed}: // p committed the transaction just before the id's newest one
+	case e != nil && e.last == lastAction{p, committed}: // p committed the transaction just before the id's newest one
 		before := Transaction{Producer: p, Number: e.txn.Number - 1}
 		return effect.Read[Finding]{After: e.seq, Value: Finding{TransactionalID: e.id, Transaction: before, Decision: Committed}}
 	default:

@@ -43,7 +43,7 @@ func (m *Machine) Describe(transactionalID string) effect.Read[Description] {
 
 func (e *entry) describe() Description {
 	return Description{
-		TransactionalID: e.id, Found: true, State: e.state, Producer: e.shown(), Transaction: e.txn,
+		TransactionalID: e.id, Found: true, State: e.state, Producer: e.displayedProducer(), Transaction: e.txn,
 		Timeout: time.Duration(e.timeout) * time.Millisecond, Began: e.began, Updated: e.updated,
 		Partitions: slices.Clone(e.partitions), InDoubt: e.trust == inDoubt,
 	}
@@ -51,7 +51,7 @@ func (e *entry) describe() Description {
 
 // displayedProducer returns the producer id and epoch to show to operators. For an open or ending transaction, the
 // values match what DescribeProducers reports for the partitions.
-func (e *entry) shown() Producer {
+func (e *entry) displayedProducer() Producer {
 	if e.state.idle() {
 		return e.producer
 	}
@@ -83,8 +83,8 @@ type Filter struct {
 	producers map[kafka.ProducerID]bool // nil selects all producer ids
 	// If minDuration is set, only transactions that are still open or ending after this many milliseconds are
 	// selected.
-	longer  *kafka.Timestamp
-	pattern *regexp.Regexp
+	minDuration *kafka.Timestamp
+	pattern     *regexp.Regexp
 }
 
 // NewFilter builds a Filter from a ListTransactions request, and returns the requested state names that do not
@@ -108,7 +108,7 @@ func NewFilter(q *wire.ListTransactionsRequest) (f Filter, unknownStates []strin
 		f.producers[kafka.ProducerID(id)] = true
 	}
 	if longer := kafka.Timestamp(q.DurationFilterMillis); longer >= 0 {
-		f.longer = &longer
+		f.minDuration = &longer
 	}
 	if q.TransactionalIDPattern != nil && *q.TransactionalIDPattern != "" {
 		var err error
@@ -123,9 +123,9 @@ func (f Filter) selects(e *entry, wall kafka.Timestamp) bool {
 	switch {
 	case f.states != nil && !f.states[e.state]:
 		return false
-	case f.producers != nil && !f.producers[e.shown().ID]:
+	case f.producers != nil && !f.producers[e.displayedProducer().ID]:
 		return false
-	case f.longer != nil && (e.state.idle() || wall-e.began <= *f.longer):
+	case f.minDuration != nil && (e.state.idle() || wall-e.began <= *f.minDuration):
 		return false
 	}
 	return f.Matches(e.id)

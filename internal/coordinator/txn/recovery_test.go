@@ -81,7 +81,7 @@ func TestRecovery_AWholeLogPutsNothingInDoubt(t *testing.T) {
 	d.recoverWhole()
 	d.want("another batch", d.verify("open", by["open"], false, part(0)), kafka.ErrInvalidProducerIDMapping)
 	d.want("one of several of its epoch", second(d.end(4, "second", by["second"], true)), kafka.ErrTransactionAbortable)
-	d.want("a new instance", second(d.initWith(5, initOf("replaced", nobody, minute))), parked)
+	d.want("a new instance", second(d.initWith(5, initOf("replaced", noProducer, minute))), parked)
 	for range 2 {
 		d.want("a repeated commit", second(d.end(4, "decided", by["decided"], true)), ok)
 		d.want("the commit", second(d.end(4, "open", by["open"], true)), ok)

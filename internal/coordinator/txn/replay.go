@@ -18,7 +18,7 @@ func (m *Machine) Replay(r effect.Stored) error {
 	if r.Kind == effect.Gap {
 		m.recovered = true
 		for _, e := range m.entries { // the gap may have held a newer record of any transactional id
-			e.distrust()
+			e.markPossiblyStale()
 		}
 		return nil
 	}
@@ -45,7 +45,7 @@ func (m *Machine) Replay(r effect.Stored) error {
 	e := &entry{id: id, saved: s}
 	switch {
 	case r.LeaderEpoch < m.settings.TruncatedAt:
-		e.distrust()
+		e.markPossiblyStale()
 	case r.LeaderEpoch < m.settings.RecoveredAt:
 		// No record is known to be lost, so the transaction can end normally. The producer id is still retired,
 		// because the lost brokers may have handed out later epochs.
@@ -58,7 +58,7 @@ func (m *Machine) Replay(r effect.Stored) error {
 // markPossiblyStale marks a transactional id whose later records may have been lost. An open transaction becomes in
 // doubt. A stored decision remains valid, and its markers are safe to send if they bump the epoch. Markers that
 // keep the epoch could end a later transaction that the log has lost, so that case is in doubt too.
-func (e *entry) distrust() {
+func (e *entry) markPossiblyStale() {
 	e.unwritten = true
 	e.trust = outdated
 	if e.state == Ongoing || e.state.Ending() && e.markerEpoch == e.txn.Epoch {
@@ -70,7 +70,7 @@ func (e *entry) distrust() {
 		e.sole = false
 	}
 	if e.last.of == e.producer {
-		e.last = noMemory
+		e.last = noLastAction
 	}
 }
 
@@ -95,11 +95,11 @@ func (m *Machine) Loaded(now kafka.Timestamp) Effects {
 			// load as old.
 			e.connection = m.settings.FirstConnection
 		case e.state.Ending():
-			o.mark(e, true)
+			o.sendMarkers(e, true)
 		case e.unwritten:
 			e.deadline = now
 		default:
-			o.rest(e)
+			o.scheduleExpiry(e)
 		}
 		o.schedule(e)
 	}

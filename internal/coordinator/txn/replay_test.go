@@ -23,7 +23,7 @@ func history(t testing.TB, seed uint64) *desk {
 		p := d.m.Describe(id).Value.Producer
 		switch r.IntN(16) {
 		case 0, 1:
-			_, _ = d.initWith(5, initOf(id, nobody, minute)) // it may be refused
+			_, _ = d.initWith(5, initOf(id, noProducer, minute)) // it may be refused
 		case 2:
 			_, _ = d.initWith(5, initOf(id, p, minute)) // it may be refused
 		case 3, 4:
@@ -136,7 +136,7 @@ func TestReplay_GivesWhatTheMachineHad(t *testing.T) {
 func TestCodec_KeepsTheFormat(t *testing.T) {
 	old := Producer{ID: 7, Epoch: lastEpoch}
 	s := saved{
-		state: PrepareCommit, producer: Producer{ID: 9}, timeout: minute, updated: 0x20, last: memory{old, committed},
+		state: PrepareCommit, producer: Producer{ID: 9}, timeout: minute, updated: 0x20, last: lastAction{old, committed},
 		txn: Transaction{old, 3, 2}, began: 0x10, sole: true, commit: true, markerEpoch: lastEpoch + 1,
 		partitions: []Partition{{Topic: "t", ID: kafka.TopicID{1}, Index: 4, LeaderEpoch: 5}},
 	}
@@ -183,9 +183,9 @@ func FuzzReplay(f *testing.F) {
 		d.load()
 		for _, each := range d.m.List(Filter{}).Value {
 			each.Wire()
-			_ = d.resolve(each.TransactionalID, true)                          // it may be refused
-			_, _ = d.end(5, each.TransactionalID, each.Producer, false)        // it may be refused
-			_, _ = d.initWith(5, initOf(each.TransactionalID, nobody, minute)) // it may be refused
+			_ = d.resolve(each.TransactionalID, true)                              // it may be refused
+			_, _ = d.end(5, each.TransactionalID, each.Producer, false)            // it may be refused
+			_, _ = d.initWith(5, initOf(each.TransactionalID, noProducer, minute)) // it may be refused
 		}
 		d.deliver()
 		d.pass(minute)

@@ -47,24 +47,24 @@ const (
 	// interrupted means that the coordinator aborted the producer's transaction and bumped the epoch, and that no
 	// other producer has taken over the id.
 	interrupted
-	raised // the producer's InitProducerId was accepted
+	initialized // the producer's InitProducerId was accepted
 )
 
 // lastAction records a producer's last step. It is stored in the log, so that any coordinator can answer the retry
 // of a producer that missed the reply.
-type memory struct {
+type lastAction struct {
 	of   Producer
 	step step
 }
 
-var noMemory = memory{of: nobody}
+var noLastAction = lastAction{of: noProducer}
 
 // trust says how reliable a transactional id's record is after a forced recovery of __transaction_state. The
 // numeric values are stored in the log.
 type trust int8
 
 const (
-	whole trust = iota
+	intact trust = iota
 	// outdated means that later records may be lost and epochs may have gone back, so the producer id is retired.
 	outdated
 	// inDoubt means that later records may be lost and may have ended the transaction. The producer id is retired
@@ -78,7 +78,7 @@ type saved struct {
 	producer Producer // the producer id and epoch that the next request must carry
 	timeout  int32    // the transaction timeout, in milliseconds
 	updated  kafka.Timestamp
-	last     memory
+	last     lastAction
 	trust    trust
 
 	// txn, began, partitions and sole describe the id's newest transaction. txn.Number is 0 if the id has had no
@@ -143,11 +143,11 @@ func (e *entry) decision() step {
 // `fresh` if the epochs are exhausted or the producer id is retired. ok is false if a new producer id is needed and
 // `fresh` is nil.
 func (e *entry) successor(fresh *kafka.ProducerID) (next Producer, ok bool) {
-	if e.producer.Epoch < lastEpoch && e.trust == whole {
+	if e.producer.Epoch < lastEpoch && e.trust == intact {
 		return Producer{ID: e.producer.ID, Epoch: e.producer.Epoch + 1}, true
 	}
 	if fresh == nil {
-		return nobody, false
+		return noProducer, false
 	}
 	return Producer{ID: *fresh}, true
 }

@@ -13,13 +13,13 @@ import (
 const (
 	// completeWriteDelay is how long a transactional id must be idle before the Complete state of its last
 	// transaction is written to the log.
-	writeLater = time.Second
+	completeWriteDelay = time.Second
 	// roomRetryDelay is how often Tick checks whether a log that rejected records accepts them again.
 	roomRetryDelay = 100 * time.Millisecond
 	// minKeepAfterLoad is how long a transactional id is kept after a coordinator load regardless of its age,
 	// unless Settings.IDExpiration is shorter. A producer that returns after a long outage can then still learn
 	// that its commit succeeded.
-	leastKeep = 10 * time.Minute
+	minKeepAfterLoad = 10 * time.Minute
 )
 
 // Next returns the time at which Tick next has work to do. ok is false if nothing is scheduled.
@@ -27,7 +27,7 @@ func (m *Machine) Next() (deadline kafka.Timestamp, ok bool) {
 	if len(m.queue) == 0 {
 		return 0, false
 	}
-	return max(m.queue[0].due, m.paused), true
+	return max(m.queue[0].due, m.pausedUntil), true
 }
 
 // Tick handles the transaction timeouts, delayed writes, id expiries and parked calls that are due, as far as one
@@ -49,7 +49,7 @@ func (m *Machine) Tick(now kafka.Timestamp) Effects {
 // pause replaces the work of Tick while the log accepts no records. It only replies to parked calls that have timed
 // out, and schedules another attempt.
 func (o *operation) pause() {
-	o.paused = o.now + millis(roomRetryDelay)
+	o.pausedUntil = o.now + millis(roomRetryDelay)
 	var waiting []*entry
 	for e := range o.busy {
 		if len(e.parked) > 0 {
@@ -70,23 +70,23 @@ func (o *operation) fire(e *entry) {
 	case e.state.Ending():
 		o.resume(e)
 	case e.state == Ongoing:
-		o.interrupt(e, ByTimeout, e.producer)
+		o.abortAndFence(e, ByTimeout, e.producer)
 	case e.unwritten:
 		o.write(e)
-		o.rest(e)
+		o.scheduleExpiry(e)
 	case o.wall-o.moment.UntrustedTime-e.updated >= millis(o.settings.IDExpiration):
 		o.record(effect.Record{Key: encodeKey(e.id)})
 		o.forget(e)
 		return
 	default:
-		o.rest(e)
+		o.scheduleExpiry(e)
 	}
 	o.schedule(e)
 }
 
 // SetIDExpiration changes Settings.IDExpiration. A lower value reschedules all idle ids at once, with the same
 // minimum delay as after a load. A higher value takes effect for each id when its old deadline comes.
-func (m *Machine) ExpireAfter(now kafka.Timestamp, idle time.Duration) Effects {
+func (m *Machine) SetIDExpiration(now kafka.Timestamp, idle time.Duration) Effects {
 	o := m.begin(now)
 	isLower := idle < m.settings.IDExpiration
 	m.settings.IDExpiration = idle
@@ -95,7 +95,7 @@ func (m *Machine) ExpireAfter(now kafka.Timestamp, idle time.Duration) Effects {
 	}
 	for _, e := range m.entries {
 		if e.state.idle() && !e.unwritten {
-			o.rest(e)
+			o.scheduleExpiry(e)
 			o.schedule(e)
 		}
 	}
@@ -104,9 +104,9 @@ func (m *Machine) ExpireAfter(now kafka.Timestamp, idle time.Duration) Effects {
 
 // scheduleExpiry sets the deadline of an idle transactional id to its expiry time. Tick deletes the id once the
 // deadline has passed and the id is also old enough by the wall clock.
-func (o *operation) rest(e *entry) {
+func (o *operation) scheduleExpiry(e *entry) {
 	keep := millis(o.settings.IDExpiration)
-	e.deadline = o.now + max(min(max(e.updated+keep-o.wall, millis(leastKeep)), keep), 1)
+	e.deadline = o.now + max(min(max(e.updated+keep-o.wall, millis(minKeepAfterLoad)), keep), 1)
 }
 
 // schedule updates the position of the entry e in the deadline heap. Every operation that changes a transactional
@@ -130,9 +130,9 @@ func (o *operation) schedule(e *entry) {
 
 // deadlineHeap is a heap of transactional ids, ordered by the time at which each is due. Ties are broken by the id,
 // so that the order is deterministic.
-type queue []*entry
+type deadlineHeap []*entry
 
-func (q *queue) set(e *entry, due kafka.Timestamp) {
+func (q *deadlineHeap) set(e *entry, due kafka.Timestamp) {
 	e.due = due
 	if e.heapIndex == 0 {
 		heap.Push(q, e)
@@ -141,32 +141,32 @@ func (q *queue) set(e *entry, due kafka.Timestamp) {
 	heap.Fix(q, e.heapIndex-1)
 }
 
-func (q *queue) cancel(e *entry) {
+func (q *deadlineHeap) cancel(e *entry) {
 	if e.heapIndex != 0 {
 		heap.Remove(q, e.heapIndex-1)
 	}
 }
 
-func (q *queue) Len() int { return len(*q) }
+func (q *deadlineHeap) Len() int { return len(*q) }
 
-func (q *queue) Less(i, j int) bool {
+func (q *deadlineHeap) Less(i, j int) bool {
 	a, b := (*q)[i], (*q)[j]
 	return a.due < b.due || a.due == b.due && a.id < b.id
 }
 
-func (q *queue) Swap(i, j int) {
+func (q *deadlineHeap) Swap(i, j int) {
 	h := *q
 	h[i], h[j] = h[j], h[i]
 	h[i].heapIndex, h[j].heapIndex = i+1, j+1
 }
 
-func (q *queue) Push(x any) {
+func (q *deadlineHeap) Push(x any) {
 	e, _ := x.(*entry) // the assertion cannot fail, because only the method set pushes entries
 	*q = append(*q, e)
 	e.heapIndex = len(*q)
 }
 
-func (q *queue) Pop() any {
+func (q *deadlineHeap) Pop() any {
 	last := len(*q) - 1
 	e := (*q)[last]
 	(*q)[last] = nil

@@ -15,21 +15,21 @@ import (
 )
 
 // callTimeout limits the wait for a shard's reply, in case the caller's context has no earlier deadline.
-const callLimit = time.Minute
+const callTimeout = time.Minute
 
 // Call is a client request that has been passed to a shard. Wait returns the reply.
 type Call struct {
 	c      *Coordinator
 	from   txn.Client
 	id     string // the transactional id
-	hand   func(*shard, *purgatory.Waiter, txn.Client) *host.Ticket
+	submit func(*shard, *purgatory.Waiter, txn.Client) *host.Ticket
 	shard  *shard
 	waiter arrivals
 	ticket *host.Ticket
 }
 
 func (c *Coordinator) call(from txn.Client, id string, hand func(*shard, *purgatory.Waiter, txn.Client) *host.Ticket) *Call {
-	call := &Call{c: c, from: from, id: id, hand: hand}
+	call := &Call{c: c, from: from, id: id, submit: hand}
 	call.begin()
 	return call
 }
@@ -37,7 +37,7 @@ func (c *Coordinator) call(from txn.Client, id string, hand func(*shard, *purgat
 func (call *Call) begin() {
 	call.waiter = expect(1)
 	call.shard = call.c.host.ShardOf(call.id)
-	call.ticket = call.hand(call.shard, call.waiter.Waiter, call.from)
+	call.ticket = call.submit(call.shard, call.waiter.Waiter, call.from)
 }
 
 // Wait blocks until the state machine replies, and returns the reply and its error code. If there is no reply, the
@@ -45,10 +45,10 @@ func (call *Call) begin() {
 // machine needs one.
 func (call *Call) Wait(ctx context.Context, draw func(context.Context) (kafka.ProducerID, error)) (reply any, code kafka.ErrorCode) {
 	for {
-		call.waiter.await(ctx, call.c.o.Clock, callLimit)
+		call.waiter.await(ctx, call.c.o.Clock, callTimeout)
 		o := outcomeOf(call.ticket, kafka.ErrNotCoordinator)
 		switch code := codeIn(o); {
-		case endsProducer(code) && call.c.mayBeDeposed(ctx, call.id, call.shard.Epoch()):
+		case isFatalForProducer(code) && call.c.mayBeDeposed(ctx, call.id, call.shard.Epoch()):
 			return nil, kafka.ErrNotCoordinator
 		case code != txn.ErrNeedsProducerID:
 			return o.Value, code
@@ -164,7 +164,7 @@ func (c *Coordinator) List(ctx context.Context, filter txn.Filter) (all []txn.De
 func read[T any](ctx context.Context, c *Coordinator, s *shard, ask func(*txn.Machine) effect.Read[T]) (value T, code kafka.ErrorCode) {
 	w := expect(1)
 	t := host.Read(s, w.Waiter, ask)
-	w.await(ctx, c.o.Clock, callLimit)
+	w.await(ctx, c.o.Clock, callTimeout)
 	o := outcomeOf(t, kafka.ErrNotCoordinator)
 	if o.Code != kafka.ErrNone {
 		return value, o.Code

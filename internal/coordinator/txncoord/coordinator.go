@@ -64,7 +64,7 @@ type Coordinator struct {
 	sender     *sender
 	leader     leader
 	inspector  *Inspector
-	ended      endings
+	decisions  decisionCounts
 	reconciled chan struct{}
 
 	stop  context.CancelFunc
@@ -111,7 +111,7 @@ func (c *Coordinator) newMachine(s *shard) *txn.Machine {
 func (c *Coordinator) act(s *shard, markers []txn.Marker) {
 	for i := range markers {
 		markers[i].Load = s.Load()
-		c.ended.note(c.o.Log, &markers[i])
+		c.decisions.note(c.o.Log, &markers[i])
 	}
 	c.sender.add(s.Index(), markers)
 }

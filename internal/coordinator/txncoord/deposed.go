@@ -25,7 +25,7 @@ func termOf(image *meta.Image, transactionalID string) term {
 
 // isFatalForProducer reports whether the error code ends a producer or its transaction on the basis of the
 // coordinator's state. A deposed coordinator must not return such a code.
-func endsProducer(code kafka.ErrorCode) bool {
+func isFatalForProducer(code kafka.ErrorCode) bool {
 	return code == kafka.ErrInvalidTxnState || code == kafka.ErrInvalidProducerIDMapping || code == kafka.ErrProducerFenced ||
 		code == kafka.ErrInvalidProducerEpoch || code == kafka.ErrTransactionAbortable
 }
@@ -34,7 +34,7 @@ func endsProducer(code kafka.ErrorCode) bool {
 // if the controller does not reply. A rejected request writes no record, so no failed append reveals a new leader.
 // With a slow disk, the local metadata shows the new leader only seconds later.
 func (c *Coordinator) mayBeDeposed(ctx context.Context, transactionalID string, epoch kafka.LeaderEpoch) bool {
-	ctx, cancel := context.WithTimeout(ctx, verifyLimit)
+	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
 	return c.host.AwaitCurrent(ctx) != nil || termOf(c.o.Image(), transactionalID).epoch != epoch
 }

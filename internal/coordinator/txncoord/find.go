@@ -14,7 +14,7 @@ import (
 
 // foundTxn is a transaction that a shard knows, together with the index of the FindTransactions entry that asked
 // about it.
-type found struct {
+type foundTxn struct {
 	question int
 	txn.Finding
 }
@@ -32,7 +32,7 @@ func (c *Coordinator) find(ctx context.Context, q *wire.FindTransactionsRequest)
 	shards := c.host.Shards()
 	w, tickets := expect(len(shards)), make([]*host.Ticket, len(shards))
 	for i, s := range shards {
-		tickets[i] = host.Read(s, w.Waiter, func(m *txn.Machine) effect.Read[[]found] { return inquire(m, q) })
+		tickets[i] = host.Read(s, w.Waiter, func(m *txn.Machine) effect.Read[[]foundTxn] { return inquire(m, q) })
 	}
 	w.await(ctx, c.o.Clock, handlerTimeout)
 	for i, s := range shards {
@@ -41,7 +41,7 @@ func (c *Coordinator) find(ctx context.Context, q *wire.FindTransactionsRequest)
 			continue
 		}
 		out.Asked = append(out.Asked, int32(s.Index()))
-		for _, f := range o.Value.([]found) {
+		for _, f := range o.Value.([]foundTxn) {
 			answer, step := delivery.Evaluate(action, delivery.QuestionOf(&q.Transactions[f.question]), f.Finding)
 			if answer.Code == kafka.ErrNone && step != delivery.NoStep {
 				answer.Code, answer.Message = c.takeStep(ctx, s, step, action, &f.Finding)
@@ -52,12 +52,12 @@ func (c *Coordinator) find(ctx context.Context, q *wire.FindTransactionsRequest)
 	return out
 }
 
-func inquire(m *txn.Machine, q *wire.FindTransactionsRequest) (all effect.Read[[]found]) {
+func inquire(m *txn.Machine, q *wire.FindTransactionsRequest) (all effect.Read[[]foundTxn]) {
 	for i := range q.Transactions {
 		one := m.Inquire(delivery.QuestionOf(&q.Transactions[i]).Producer)
 		all.After = max(all.After, one.After)
 		if one.Value.TransactionalID != "" {
-			all.Value = append(all.Value, found{i, one.Value})
+			all.Value = append(all.Value, foundTxn{i, one.Value})
 		}
 	}
 	return all

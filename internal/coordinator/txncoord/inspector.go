@@ -27,10 +27,10 @@ const (
 	afterLossInterval, afterLossPeriod = time.Second, 15 * time.Second
 	// hangingAfter is how long an open transaction may go without a coordinator confirming that it will send a
 	// marker, before the transaction counts as hanging. It is longer than inspectAfter plus a coordinator failover.
-	vouchedFor = 2 * time.Minute
+	hangingAfter = 2 * time.Minute
 	// An operator's commit or abort is retried for operatorRetryFor, with operatorRetryPause between attempts. A
 	// coordinator replies within handlerTimeout, but its disk may need longer to store the decision.
-	orderFor, orderPause = 5 * time.Second, 10 * time.Millisecond
+	operatorRetryFor, operatorRetryPause = 5 * time.Second, 10 * time.Millisecond
 	// questionsMax is the maximum number of transactions in one FindTransactions request.
 	questionsMax = 500
 )
@@ -62,24 +62,24 @@ type observation struct {
 	// them.
 	since time.Time
 	// pendingAt is when a coordinator last confirmed that it will send the marker. It initially equals `since`.
-	vouched time.Time
+	pendingAt time.Time
 }
 
 // IsHanging reports whether no coordinator has confirmed for the time hangingAfter that it will end the open
 // transaction that starts at the offset `first`. The transaction's age alone proves nothing, because every
 // coordinator load restarts the transaction timeout.
-func (in *Inspector) Disowned(id kafka.TopicIDPartition, first kafka.Offset) bool {
+func (in *Inspector) IsHanging(id kafka.TopicIDPartition, first kafka.Offset) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	s, known := in.mu.seen[txnKey{id, first}]
-	return known && in.c.o.Clock.Since(s.vouched) > vouchedFor
+	return known && in.c.o.Clock.Since(s.pendingAt) > hangingAfter
 }
 
-func (in *Inspector) vouch(t *open) {
+func (in *Inspector) notePending(t *openTxn) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	at := txnKey{t.partition.ID(), t.First}
-	in.mu.seen[at] = observation{since: in.mu.seen[at].since, vouched: in.c.o.Clock.Now()}
+	in.mu.seen[at] = observation{since: in.mu.seen[at].since, pendingAt: in.c.o.Clock.Now()}
 }
 
 // txnKey identifies an open transaction by its partition and its first offset.
@@ -89,12 +89,12 @@ type txnKey struct {
 }
 
 // openTxn is a transaction that is open in one of this broker's partitions.
-type open struct {
+type openTxn struct {
 	partition.OpenTransaction
 	partition *partition.Partition
 }
 
-func (t *open) question() delivery.Question {
+func (t *openTxn) question() delivery.Question {
 	return delivery.Question{Partition: t.partition.ID(), Producer: txn.Producer{ID: t.Producer, Epoch: t.Epoch},
 		Number: t.Number, InDoubt: t.Doubt != ""}
 }
@@ -139,7 +139,7 @@ func (in *Inspector) inspect(ctx context.Context, after time.Duration) {
 		}
 		for i := range some {
 			if inquiry.Answer(i).Finding == delivery.Pending {
-				in.vouch(&some[i])
+				in.notePending(&some[i])
 			}
 			// on an error the transaction stays open, and the next scan retries
 			_ = in.applyResolution(ctx, &some[i], inquiry.Resolution(i), inquiry.Answer(i))
@@ -147,7 +147,7 @@ func (in *Inspector) inspect(ctx context.Context, after time.Duration) {
 	}
 }
 
-func (in *Inspector) suspects(after time.Duration) (list []open) {
+func (in *Inspector) suspects(after time.Duration) (list []openTxn) {
 	o := &in.c.o
 	if o.Image().TopicByName(kafka.TransactionsTopic) == nil {
 		return nil // without __transaction_state, there has never been a transaction
@@ -159,11 +159,11 @@ func (in *Inspector) suspects(after time.Duration) (list []open) {
 			at := txnKey{p.ID(), t.First}
 			s, known := before[at]
 			if !known {
-				s = observation{since: now, vouched: now}
+				s = observation{since: now, pendingAt: now}
 			}
 			seen[at] = s
 			if t.Doubt != "" || o.Clock.Since(s.since) >= after {
-				list = append(list, open{t, p})
+				list = append(list, openTxn{t, p})
 			}
 		}
 	}
@@ -176,7 +176,7 @@ func (in *Inspector) suspects(after time.Duration) (list []open) {
 // inquire sends the questions to every transaction coordinator in the cluster. It first brings the local metadata
 // up to date, because a deposed coordinator does not know the newest transactions.
 func (in *Inspector) inquire(ctx context.Context, action delivery.Action, questions []delivery.Question) (*delivery.Inquiry, error) {
-	confirming, cancel := context.WithTimeout(ctx, confirmLimit)
+	confirming, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	if err := in.c.host.AwaitCurrent(confirming); err != nil {
 		return nil, err
@@ -194,7 +194,7 @@ func (in *Inspector) inquire(ctx context.Context, action delivery.Action, questi
 	inquiry := delivery.NewInquiry(action, questions, len(shards))
 	for _, response := range in.c.requestAll(ctx, brokers, inquiry.Request()) {
 		if response != nil {
-			inquiry.Hear(response)
+			inquiry.AddResponse(response)
 		}
 	}
 	return inquiry, nil
@@ -203,8 +203,8 @@ func (in *Inspector) inquire(ctx context.Context, action delivery.Action, questi
 // applyResolution acts on the result of an inquiry: it leaves the transaction open, marks it as in doubt, or
 // commits or aborts it in the partition. The partition ignores the action if the transaction has ended in the
 // meantime.
-func (in *Inspector) applyResolution(ctx context.Context, t *open, move delivery.Resolution, answer delivery.Answer) kafka.ErrorCode {
-	if move == delivery.Leave {
+func (in *Inspector) applyResolution(ctx context.Context, t *openTxn, move delivery.Resolution, answer delivery.Answer) kafka.ErrorCode {
+	if move == delivery.LeaveOpen {
 		return kafka.ErrNone
 	}
 	why := doubtUnknown
@@ -214,7 +214,7 @@ func (in *Inspector) applyResolution(ctx context.Context, t *open, move delivery
 	if t.Doubt == "" {
 		t.partition.Transactions().Doubt(t.Producer, t.First, why)
 	}
-	if move == delivery.Doubt {
+	if move == delivery.MarkInDoubt {
 		return kafka.ErrNone // the health report shows in-doubt transactions to the operator
 	}
 	code := in.c.leader.resolve(ctx, t, move == delivery.CommitHere)
@@ -252,11 +252,11 @@ func (in *Inspector) EndInPartition(ctx context.Context, at kafka.TopicPartition
 func (in *Inspector) end(ctx context.Context, at kafka.TopicPartition, by txn.Producer, commit bool, number int64) Result {
 	question, here, code := in.lookUp(at, by)
 	question.Number = cmp.Or(question.Number, number)
-	answer, move := in.order(ctx, question, commit)
+	answer, move := in.sendOperatorAction(ctx, question, commit)
 	result := Result{Code: answer.Code, Message: answer.Message, TransactionalID: answer.TransactionalID}
 	switch {
 	case answer.Code != kafka.ErrNone:
-	case here != nil && move != delivery.Leave && here.partition.Transactions().Held():
+	case here != nil && move != delivery.LeaveOpen && here.partition.Transactions().Held():
 		result.Code = kafka.ErrInvalidTxnState
 		result.Message = fmt.Sprintf("the transaction is not ended in %s-%d: %s", at.Topic, at.Partition, partition.HiddenMarker)
 	case here != nil:
@@ -278,7 +278,7 @@ func (in *Inspector) end(ctx context.Context, at kafka.TopicPartition, by txn.Pr
 // EndAtCoordinator works like End, but ends only the transaction that the coordinator knows. A different
 // transaction with the same producer epoch may stay open in the partition.
 func (in *Inspector) EndAtCoordinator(ctx context.Context, at kafka.TopicPartition, by txn.Producer, commit bool) Result {
-	answer, _ := in.order(ctx, in.about(at, by), commit)
+	answer, _ := in.sendOperatorAction(ctx, in.baseQuestion(at, by), commit)
 	if answer.Code == kafka.ErrNone && answer.Finding == delivery.Unknown {
 		return Result{Code: kafka.ErrInvalidTxnState, Message: fmt.Sprintf(
 			"no coordinator has an unfinished transaction of producer %d with epoch %d in %s-%d", by.ID, by.Epoch, at.Topic, at.Partition)}
@@ -288,7 +288,7 @@ func (in *Inspector) EndAtCoordinator(ctx context.Context, at kafka.TopicPartiti
 
 // sendOperatorAction sends an operator's commit or abort to the coordinators, and retries retriable errors for up
 // to operatorRetryFor. It returns the coordinators' reply and what the partition's leader should do.
-func (in *Inspector) order(ctx context.Context, q delivery.Question, commit bool) (delivery.Answer, delivery.Resolution) {
+func (in *Inspector) sendOperatorAction(ctx context.Context, q delivery.Question, commit bool) (delivery.Answer, delivery.Resolution) {
 	action := delivery.Abort
 	if commit {
 		action = delivery.Commit
@@ -298,10 +298,10 @@ func (in *Inspector) order(ctx context.Context, q delivery.Question, commit bool
 		inquiry, err := in.inquire(ctx, action, []delivery.Question{q})
 		if err != nil {
 			why := fmt.Sprintf("the controller has not answered (%v); try again", err)
-			return delivery.Answer{Code: kafka.ErrCoordinatorNotAvailable, Message: why}, delivery.Leave
+			return delivery.Answer{Code: kafka.ErrCoordinatorNotAvailable, Message: why}, delivery.LeaveOpen
 		}
 		answer := inquiry.Answer(0)
-		if !answer.Code.Retriable() || now.Since(began) >= orderFor || !clock.Wait(ctx, now, orderPause, nil) {
+		if !answer.Code.Retriable() || now.Since(began) >= operatorRetryFor || !clock.Wait(ctx, now, operatorRetryPause, nil) {
 			return answer, inquiry.Resolution(0)
 		}
 	}
@@ -309,7 +309,7 @@ func (in *Inspector) order(ctx context.Context, q delivery.Question, commit bool
 
 // baseQuestion returns a Question that has only the partition and the producer set, without the details that only
 // the partition's leader knows.
-func (in *Inspector) about(at kafka.TopicPartition, by txn.Producer) (q delivery.Question) {
+func (in *Inspector) baseQuestion(at kafka.TopicPartition, by txn.Producer) (q delivery.Question) {
 	q.Producer, q.Partition.Partition = by, at.Partition
 	if t := in.c.o.Image().TopicByName(at.Topic); t != nil {
 		q.Partition.TopicID = t.ID
@@ -319,8 +319,8 @@ func (in *Inspector) about(at kafka.TopicPartition, by txn.Producer) (q delivery
 
 // lookUp finds the open transaction of the producer `by` in a partition. `here` is nil if there is none. `code` is
 // an error if this broker does not lead the partition.
-func (in *Inspector) lookUp(at kafka.TopicPartition, by txn.Producer) (q delivery.Question, here *open, code kafka.ErrorCode) {
-	q = in.about(at, by)
+func (in *Inspector) lookUp(at kafka.TopicPartition, by txn.Producer) (q delivery.Question, here *openTxn, code kafka.ErrorCode) {
+	q = in.baseQuestion(at, by)
 	p, code := in.c.o.Broker.ByName(at.Topic, at.Partition)
 	if code != kafka.ErrNone {
 		return q, nil, code
@@ -330,7 +330,7 @@ func (in *Inspector) lookUp(at kafka.TopicPartition, by txn.Producer) (q deliver
 	}
 	for _, t := range p.Transactions().Open() {
 		if t.Producer == by.ID && t.Epoch == by.Epoch {
-			here = &open{t, p}
+			here = &openTxn{t, p}
 			return here.question(), here, kafka.ErrNone
 		}
 	}

@@ -41,37 +41,37 @@ func (l leader) write(ctx context.Context, q *wire.WriteMarkersRequest) *wire.Wr
 func (l leader) end(w *purgatory.Waiter, in *wire.WriteMarkersRequestMarker) outcome {
 	p, code := l.partitions.ByID(in.TopicID, kafka.PartitionIndex(in.Partition))
 	if code != kafka.ErrNone {
-		return ending(w, nil, partition.Ending{Code: code})
+		return partitionOutcome(w, nil, partition.Ending{Code: code})
 	}
 	m := producer.Marker{MarkerEpoch: kafka.ProducerEpoch(in.MarkerEpoch), Commit: in.Commit,
 		CoordinatorEpoch: in.CoordinatorEpoch, LeaderEpoch: kafka.LeaderEpoch(in.LeaderEpoch)}
 	m.Txn = producer.Txn{Producer: kafka.ProducerID(in.ProducerID), Epoch: kafka.ProducerEpoch(in.ProducerEpoch),
 		Number: in.Number, Version: in.Version}
 	if p.Topic() == kafka.OffsetsTopic {
-		return ticketed(l.o.Groups.Mark(w, p.ID().Partition, m))
+		return ticketOutcome(l.o.Groups.WriteMarker(w, p.ID().Partition, m))
 	}
-	return ending(w, p, p.Transactions().End(m, w))
+	return partitionOutcome(w, p, p.Transactions().End(m, w))
 }
 
 // resolveTimeout is how long the leader waits for the marker of an in-doubt transaction to be committed.
-const resolveLimit = 5 * time.Second
+const resolveTimeout = 5 * time.Second
 
 // resolve writes the commit or abort marker for an in-doubt transaction directly to the partition, without the
 // transaction's coordinator.
-func (l leader) resolve(ctx context.Context, t *open, commit bool) kafka.ErrorCode {
+func (l leader) resolve(ctx context.Context, t *openTxn, commit bool) kafka.ErrorCode {
 	var code outcome
 	w := expect(1)
 	if t.partition.Topic() == kafka.OffsetsTopic {
-		code = ticketed(l.o.Groups.Resolve(w.Waiter, t.partition.ID().Partition, t.Producer, t.First, commit))
+		code = ticketOutcome(l.o.Groups.Resolve(w.Waiter, t.partition.ID().Partition, t.Producer, t.First, commit))
 	} else {
-		code = ending(w.Waiter, t.partition, t.partition.Transactions().Resolve(t.Producer, t.First, commit, w.Waiter))
+		code = partitionOutcome(w.Waiter, t.partition, t.partition.Transactions().Resolve(t.Producer, t.First, commit, w.Waiter))
 	}
 	l.o.Flush()
-	w.await(ctx, l.o.Clock, resolveLimit)
+	w.await(ctx, l.o.Clock, resolveTimeout)
 	return code()
 }
 
-func ending(w *purgatory.Waiter, p *partition.Partition, e partition.Ending) outcome {
+func partitionOutcome(w *purgatory.Waiter, p *partition.Partition, e partition.Ending) outcome {
 	if !e.Waiting {
 		w.Arrive()
 	}
@@ -83,6 +83,6 @@ func ending(w *purgatory.Waiter, p *partition.Partition, e partition.Ending) out
 	}
 }
 
-func ticketed(t *host.Ticket) outcome {
+func ticketOutcome(t *host.Ticket) outcome {
 	return func() kafka.ErrorCode { return outcomeOf(t, kafka.ErrRequestTimedOut).Code }
 }

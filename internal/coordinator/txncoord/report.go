@@ -53,7 +53,7 @@ func (c *Coordinator) ProblemReport(t txn.ProblemFilter) Report {
 
 func (c *Coordinator) report(of func(*txn.Machine) txn.Summary) Report {
 	r := Report{Unloaded: c.host.Unloaded(c.o.Self),
-		Committed: c.ended.committed.Load(), Aborted: c.ended.aborted.Load(), TimedOut: c.ended.timedOut.Load()}
+		Committed: c.decisions.committed.Load(), Aborted: c.decisions.aborted.Load(), TimedOut: c.decisions.timedOut.Load()}
 	for _, s := range c.host.Shards() {
 		var summary txn.Summary
 		if s.Inspect(func(m *txn.Machine) { summary = of(m) }) {
@@ -71,7 +71,7 @@ func (c *Coordinator) report(of func(*txn.Machine) txn.Summary) Report {
 			}
 		}
 	}
-	c.sender.explain(&r)
+	c.sender.addMarkerErrors(&r)
 	return r
 }
 
@@ -99,7 +99,7 @@ func (r *Report) add(index kafka.PartitionIndex, s *txn.Summary) {
 }
 
 // addMarkerErrors adds the number of outstanding markers, and the last error of each marker, to the report r.
-func (s *sender) explain(r *Report) {
+func (s *sender) addMarkerErrors(r *Report) {
 	byID := make(map[string]*Unfinished, len(r.Unfinished))
 	for i := range r.Unfinished {
 		byID[r.Unfinished[i].TransactionalID] = &r.Unfinished[i]
@@ -115,12 +115,12 @@ func (s *sender) explain(r *Report) {
 }
 
 // decisionCounts counts committed, aborted and timed-out transactions.
-type endings struct{ committed, aborted, timedOut atomic.Int64 }
+type decisionCounts struct{ committed, aborted, timedOut atomic.Int64 }
 
 // note counts one decided transaction, and logs the decision if the producer did not request it. A decision of an
 // earlier coordinator is ignored.
-func (e *endings) note(log *slog.Logger, m *txn.Marker) {
-	if m.Again {
+func (e *decisionCounts) note(log *slog.Logger, m *txn.Marker) {
+	if m.IsResend {
 		return
 	}
 	if m.Commit {

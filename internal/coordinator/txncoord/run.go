@@ -28,7 +28,7 @@ func (c *Coordinator) followSettings(ctx context.Context) {
 	for clock.Wait(ctx, c.o.Clock, inspectEvery, c.reconciled) {
 		for _, s := range c.host.Shards() {
 			idle := c.o.Broker.Settings().Transactions.IDExpiration
-			s.Command(func(m *txn.Machine, now kafka.Timestamp) txn.Effects { return m.ExpireAfter(now, idle) })
+			s.Command(func(m *txn.Machine, now kafka.Timestamp) txn.Effects { return m.SetIDExpiration(now, idle) })
 		}
 	}
 }

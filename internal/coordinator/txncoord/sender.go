@@ -16,7 +16,7 @@ import (
 
 // confirmTimeout limits one attempt to bring the local metadata up to date. It is longer than a controller election
 // takes.
-const confirmLimit = 10 * time.Second
+const confirmTimeout = 10 * time.Second
 
 // sender sends the WriteMarkers requests that the txnmarker.Outbox produces, and reports finished markers to the
 // state machines.
@@ -76,7 +76,7 @@ func (s *sender) send(ctx context.Context, r *delivery.Request) {
 // confirm brings the local metadata up to date, to find out whether the missing topics of some markers are deleted
 // or just not known to this broker yet.
 func (s *sender) confirm(ctx context.Context, c *delivery.Confirmation) {
-	ctx, cancel := context.WithTimeout(ctx, confirmLimit)
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	var current delivery.View
 	if s.c.host.AwaitCurrent(ctx) == nil {

@@ -16,10 +16,10 @@ import (
 const (
 	// verifyTimeout is how long a leader retries a transaction verification before the client gets a retriable
 	// error.
-	verifyLimit = time.Second
+	verifyTimeout = time.Second
 	// verifyRetryInterval is the minimum time between the starts of two verification attempts. An attempt that
 	// waited for markers at the coordinator has already taken longer, and is repeated at once.
-	verifyPace = 20 * time.Millisecond
+	verifyRetryInterval = 20 * time.Millisecond
 	// verifiedMax limits the partitions in one verification request, which keeps the request under 3 MB. Batches
 	// for further partitions get a retriable error.
 	verifiedMax = 10_000
@@ -46,7 +46,7 @@ type Verdict struct {
 // transaction. If `add` is true (transaction version 2), the coordinator adds the partitions. Verify returns one
 // verdict per claim, and blocks for about two seconds at most.
 func (c *Coordinator) Verify(ctx context.Context, transactionalID string, add bool, claims []Claim) []Verdict {
-	q, verdicts := gather(claims, c.o.Image().Served().TopicByID)
+	q, verdicts := buildVerifyRequest(claims, c.o.Image().Served().TopicByID)
 	if len(q.Partitions) == 0 {
 		return verdicts
 	}
@@ -62,7 +62,7 @@ func (c *Coordinator) Verify(ctx context.Context, transactionalID string, add bo
 
 // buildVerifyRequest combines the claims into one VerifyTransaction request. A claim that cannot be included gets
 // an error in `verdicts`, and all other verdicts are left at ErrNone.
-func gather(claims []Claim, topicOf func(kafka.TopicID) *meta.Topic) (q wire.VerifyTransactionRequest, verdicts []Verdict) {
+func buildVerifyRequest(claims []Claim, topicOf func(kafka.TopicID) *meta.Topic) (q wire.VerifyTransactionRequest, verdicts []Verdict) {
 	verdicts = make([]Verdict, len(claims))
 	asked := make(map[kafka.TopicIDPartition]bool)
 	for i, claim := range claims {
@@ -94,7 +94,7 @@ func (c *Coordinator) verifyWithRetries(ctx context.Context, q *wire.VerifyTrans
 		if verdict, final := c.verifyOnce(ctx, purpose, q); final {
 			return verdict
 		}
-		if c.o.Clock.Since(began) >= verifyLimit || !clock.Wait(ctx, c.o.Clock, max(0, verifyPace-c.o.Clock.Since(attempt)), nil) {
+		if c.o.Clock.Since(began) >= verifyTimeout || !clock.Wait(ctx, c.o.Clock, max(0, verifyRetryInterval-c.o.Clock.Since(attempt)), nil) {
 			return Verdict{Code: kafka.ErrConcurrentTransactions}
 		}
 	}
@@ -110,7 +110,7 @@ func (c *Coordinator) verifyOnce(ctx context.Context, purpose peer.Purpose, q *w
 		return v, false
 	}
 	v = Verdict{Code: kafka.ErrorCode(answer.ErrorCode), Version: answer.Version, Number: answer.Number}
-	if endsProducer(v.Code) {
+	if isFatalForProducer(v.Code) {
 		return v, !c.mayBeDeposed(ctx, q.TransactionalID, asked.epoch)
 	}
 	return v, !v.Code.Retriable() && v.Code != kafka.ErrBrokerNotAvailable

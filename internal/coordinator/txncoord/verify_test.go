@@ -27,7 +27,7 @@ func claimOn(topic byte, index int, id kafka.ProducerID, epoch kafka.ProducerEpo
 
 // TestGather_RefusesWhatItDoesNotAsk: the coordinator's yes is about one producer, and must reach no other claim.
 func TestGather_RefusesWhatItDoesNotAsk(t *testing.T) {
-	q, verdicts := gather([]Claim{claimOn(2, 0, 7, 1), claimOn(1, 0, 7, 1), claimOn(1, 0, 7, 1), claimOn(1, 0, 8, 1), claimOn(1, 0, 7, 2)},
+	q, verdicts := buildVerifyRequest([]Claim{claimOn(2, 0, 7, 1), claimOn(1, 0, 7, 1), claimOn(1, 0, 7, 1), claimOn(1, 0, 8, 1), claimOn(1, 0, 7, 2)},
 		onlyTopic())
 	if len(q.Partitions) != 1 || q.ProducerID != 7 || q.ProducerEpoch != 1 {
 		t.Errorf("asked: %+v", q)
@@ -46,7 +46,7 @@ func TestGather_FitsAFrame(t *testing.T) {
 	for i := range 100_000 {
 		claims = append(claims, claimOn(1, i, 7, 1))
 	}
-	q, verdicts := gather(claims, onlyTopic())
+	q, verdicts := buildVerifyRequest(claims, onlyTopic())
 	if most, _ := wire.Limits(wire.KeyVerifyTransaction); len(q.Append(nil, 0)) > most {
 		t.Errorf("%d partitions do not fit into %d bytes", len(q.Partitions), most)
 	}

@@ -127,8 +127,8 @@ func (s *Service) groupsHere(ctx context.Context, call archivecall.Call) (all []
 			all = append(all, catalog.Group{Name: x.Group, Commits: []catalog.Commit{}})
 		}
 		g := &all[len(all)-1]
-		if len(x.Queues) > 0 {
-			g.Queues = x.Queues
+		if len(x.ShareTopics) > 0 {
+			g.Queues = x.ShareTopics
 			continue
 		}
 		g.Commits = append(g.Commits, catalog.Commit{Topic: catalog.TopicID(x.TopicID), Partition: x.Partition, Offset: x.Offset,

@@ -290,10 +290,10 @@ func (s *Service) commitOffsets(ctx context.Context, group string, topics map[st
 }
 
 func (s *Service) resetShares(ctx context.Context, group string, topics map[string]kafka.TopicID, commits []source.Commit) kafka.ErrorCode {
-	var to []share.Target
+	var to []share.ResetTarget
 	for _, c := range commits {
 		id := kafka.TopicIDPartition{TopicID: topics[c.Topic], Partition: c.Partition}
-		to = append(to, share.Target{Position: share.Position{TopicIDPartition: id, Start: c.Offset}, Copied: true})
+		to = append(to, share.ResetTarget{StartOffset: share.StartOffset{TopicIDPartition: id, Start: c.Offset}, Copied: true})
 	}
 	outcome := s.outcome(ctx, func(w *purgatory.Waiter) *coord.Ticket { return s.o.Groups.ResetShares(w, group, to) })
 	if outcome.Code != kafka.ErrNone {

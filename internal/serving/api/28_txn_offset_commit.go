@@ -64,7 +64,7 @@ func (c txnCall) commitOffsets(q *wire.TxnOffsetCommitRequest) (*Reply, Pending)
 
 // joinTransaction ensures that the group's partition of __consumer_offsets is part of the producer's open
 // transaction.
-func (c txnCall) joinTransaction(q *wire.TxnOffsetCommitRequest, by effect.Producer) (coord.Joining, kafka.ErrorCode) {
+func (c txnCall) joinTransaction(q *wire.TxnOffsetCommitRequest, by effect.Producer) (coord.TxnCommit, kafka.ErrorCode) {
 	j, code := c.a.o.Coord.BeginTransactional(q.Group, q.TransactionalID, by)
 	if code != kafka.ErrNone || !j.Verify {
 		return j, code

@@ -64,10 +64,10 @@ func (a *API) beginShareFetch(r *Request, q *wire.ShareFetchRequest) (Pending, *
 	for _, t := range q.Topics {
 		for _, p := range t.Partitions {
 			id := kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
-			named := dispatch.Named{TopicIDPartition: id}
+			named := dispatch.RequestPartition{TopicIDPartition: id}
 			for _, b := range p.AcknowledgementBatches {
 				named.Acks = append(named.Acks,
-					queue.Ack{First: kafka.Offset(b.FirstOffset), Last: kafka.Offset(b.LastOffset), Verdicts: b.AcknowledgeTypes})
+					queue.Ack{First: kafka.Offset(b.FirstOffset), Last: kafka.Offset(b.LastOffset), Types: b.AcknowledgeTypes})
 			}
 			asked.Partitions = append(asked.Partitions, named)
 		}
@@ -75,7 +75,7 @@ func (a *API) beginShareFetch(r *Request, q *wire.ShareFetchRequest) (Pending, *
 	switch {
 	case q.IsRenewAck && (q.MaxBytes != 0 || q.MinBytes != 0 || q.MaxRecords != 0 || q.MaxWaitMillis != 0):
 		return nil, invalidShare("a fetch that renews locks asks for no records, and does not wait")
-	case asked.Epoch == dispatch.EpochOpen && slices.ContainsFunc(asked.Partitions, func(n dispatch.Named) bool { return len(n.Acks) > 0 }):
+	case asked.Epoch == dispatch.EpochOpen && slices.ContainsFunc(asked.Partitions, func(n dispatch.RequestPartition) bool { return len(n.Acks) > 0 }):
 		return nil, invalidShare("the request that opens a session cannot acknowledge records")
 	}
 	asked.Renews, asked.Fetch = q.IsRenewAck, a.shareAppetite(r, q)

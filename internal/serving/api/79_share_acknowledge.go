@@ -48,10 +48,10 @@ func (a *API) beginShareAcknowledge(r *Request, q *wire.ShareAcknowledgeRequest)
 	for _, t := range q.Topics {
 		for _, p := range t.Partitions {
 			id := kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
-			named := dispatch.Named{TopicIDPartition: id}
+			named := dispatch.RequestPartition{TopicIDPartition: id}
 			for _, b := range p.AcknowledgementBatches {
 				named.Acks = append(named.Acks,
-					queue.Ack{First: kafka.Offset(b.FirstOffset), Last: kafka.Offset(b.LastOffset), Verdicts: b.AcknowledgeTypes})
+					queue.Ack{First: kafka.Offset(b.FirstOffset), Last: kafka.Offset(b.LastOffset), Types: b.AcknowledgeTypes})
 			}
 			asked.Partitions = append(asked.Partitions, named)
 		}

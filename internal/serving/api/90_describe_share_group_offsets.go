@@ -143,7 +143,7 @@ func (d *shareOffsets) describe(a *API, c *Conn, asked []wire.DescribeShareGroup
 			p := &out.Partitions[i]
 			*p = shareOffsetsPartition{Partition: n, StartOffset: -1, LeaderEpoch: -1, Lag: -1, ErrorCode: int16(code)}
 			if x, found := stored[kafka.TopicIDPartition{TopicID: out.TopicID, Partition: kafka.PartitionIndex(n)}]; found {
-				if x.HasBegun() {
+				if x.IsInitialized() {
 					p.StartOffset, p.LeaderEpoch = int64(x.Start), int32(x.Epoch)
 				}
 				d.states, d.entries = append(d.states, x), append(d.entries, p)

@@ -53,7 +53,7 @@ const (
 // clampToLogs limits each new start offset to its partition's log, and returns separately the targets whose leader
 // did not respond. It blocks the connection's reader goroutine. A start offset beyond the log end would skip the
 // records written before a consumer joins, and offsets below the log start would be counted as expired.
-func (a *API) fitToLogs(group string, targets []share.Target) (fitted, unknown []share.Target) {
+func (a *API) fitToLogs(group string, targets []share.ResetTarget) (fitted, unknown []share.ResetTarget) {
 	ctx, end := inReader()
 	defer end()
 	fitted, unknown = a.fitOnce(ctx, nil, targets)
@@ -66,8 +66,8 @@ func (a *API) fitToLogs(group string, targets []share.Target) (fitted, unknown [
 
 // addExpired asks the leaders how many records have expired in the partitions where the log start offset has passed
 // the group's start offset. If a leader does not respond, every passed offset counts as expired.
-func (a *API) addExpired(ctx context.Context, group string, targets []share.Target) {
-	byID := map[kafka.TopicIDPartition]*share.Target{}
+func (a *API) addExpired(ctx context.Context, group string, targets []share.ResetTarget) {
+	byID := map[kafka.TopicIDPartition]*share.ResetTarget{}
 	for i := range targets {
 		if targets[i].LogStart > 0 {
 			byID[targets[i].TopicIDPartition] = &targets[i]
@@ -84,21 +84,21 @@ func (a *API) addExpired(ctx context.Context, group string, targets []share.Targ
 	}
 	states = slices.DeleteFunc(states, func(x share.State) bool {
 		t := byID[x.TopicIDPartition]
-		return t == nil || !x.HasBegun() || x.Start >= t.LogStart
+		return t == nil || !x.IsInitialized() || x.Start >= t.LogStart
 	})
 	for i, f := range a.o.Dispatcher.Measure(ctx, states) {
 		if f.Known && f.InFlight == 0 {
-			byID[states[i].TopicIDPartition].Measured = share.Measured{Stored: states[i].Stored, Expired: f.Expired}
+			byID[states[i].TopicIDPartition].Measured = share.ExpiredCount{Stored: states[i].Stored, Expired: f.Expired}
 		}
 	}
 }
 
 const expiredWait = 2 * time.Second
 
-func (a *API) fitOnce(ctx context.Context, fitted, targets []share.Target) (_, unknown []share.Target) {
+func (a *API) fitOnce(ctx context.Context, fitted, targets []share.ResetTarget) (_, unknown []share.ResetTarget) {
 	unread, probes := (&queue.Stored{}).Encode(), make([]share.State, len(targets))
 	for i := range targets {
-		probes[i] = share.State{Position: targets[i].Position, Stored: unread}
+		probes[i] = share.State{StartOffset: targets[i].StartOffset, Stored: unread}
 	}
 	for i, log := range a.o.Dispatcher.Measure(ctx, probes) {
 		t := targets[i]
@@ -112,7 +112,7 @@ func (a *API) fitOnce(ctx context.Context, fitted, targets []share.Target) (_, u
 	return fitted, unknown
 }
 
-func refuseUnknown(out *wire.AlterShareGroupOffsetsResponse, unknown []share.Target) {
+func refuseUnknown(out *wire.AlterShareGroupOffsetsResponse, unknown []share.ResetTarget) {
 	isUnknown := map[kafka.TopicIDPartition]bool{}
 	for _, t := range unknown {
 		isUnknown[t.TopicIDPartition] = true
@@ -144,9 +144,9 @@ func shareChanged(o coord.Outcome) (kafka.ErrorCode, *string) {
 
 // planShareReset validates the request. It returns the response to send if the coordinator accepts the reset, and
 // the new start offsets to pass to the coordinator.
-func (a *API) resettable(r *Request, q *wire.AlterShareGroupOffsetsRequest) (*wire.AlterShareGroupOffsetsResponse, []share.Target) {
+func (a *API) resettable(r *Request, q *wire.AlterShareGroupOffsetsRequest) (*wire.AlterShareGroupOffsetsResponse, []share.ResetTarget) {
 	out, image := &wire.AlterShareGroupOffsetsResponse{}, a.o.Quorum.Image()
-	var targets []share.Target
+	var targets []share.ResetTarget
 	for _, in := range q.Topics {
 		t, refused := a.topicOf(r, image, in.Topic, [16]byte{}, false)
 		one := wire.AlterShareGroupOffsetsResponseTopic{Topic: in.Topic}
@@ -160,7 +160,7 @@ func (a *API) resettable(r *Request, q *wire.AlterShareGroupOffsetsRequest) (*wi
 				code = kafka.ErrInvalidRequest
 			default:
 				id := kafka.TopicIDPartition{TopicID: t.ID, Partition: kafka.PartitionIndex(p.Partition)}
-				targets = append(targets, share.Target{Position: share.Position{TopicIDPartition: id, Start: kafka.Offset(p.StartOffset)}})
+				targets = append(targets, share.ResetTarget{StartOffset: share.StartOffset{TopicIDPartition: id, Start: kafka.Offset(p.StartOffset)}})
 			}
 			one.Partitions = append(one.Partitions,
 				wire.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})
@@ -170,5 +170,5 @@ func (a *API) resettable(r *Request, q *wire.AlterShareGroupOffsetsRequest) (*wi
 		}
 		out.Topics = append(out.Topics, one)
 	}
-	return out, firsts(targets, func(p *share.Target) kafka.TopicIDPartition { return p.TopicIDPartition })
+	return out, firsts(targets, func(p *share.ResetTarget) kafka.TopicIDPartition { return p.TopicIDPartition })
 }

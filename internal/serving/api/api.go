@@ -247,7 +247,7 @@ type Options struct {
 	// Readers carries the questions about the groups of retention.groups.
 	Readers *readers.Querier
 	// Notices carries what coordinators need to know of the records that groups have missed.
-	Notices *notice.Courier
+	Notices *notice.Notifier
 	// Signs hears what becomes of the batches of producers.
 	Signs *bookkeeper.Store
 	// Transactions coordinates them.

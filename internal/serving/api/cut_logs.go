@@ -59,7 +59,7 @@ type beginnings map[kafka.TopicIDPartition]kafka.Offset
 // fetchRestartOffsets asks the leaders for the log start offsets of the partitions in which the group starts over.
 // Records that are already deleted are recorded as missed by the group.
 func (a *API) beginningsOf(q wire.OffsetFetchRequestGroup, deadline func() time.Time) beginnings {
-	ids := a.o.Coord.Beginnings(q)
+	ids := a.o.Coord.RecreatedPartitions(q)
 	if len(ids) == 0 {
 		return nil
 	}
@@ -68,7 +68,7 @@ func (a *API) beginningsOf(q wire.OffsetFetchRequestGroup, deadline func() time.
 	ctx, cancel := clock.Within(ctx, a.o.Clock, deadline().Sub(a.o.Clock.Now()))
 	defer cancel()
 	starts := a.o.Readers.Starts(ctx, a.o.Quorum.Image(), ids)
-	a.o.Coord.NoteStarts(q.Group, ids, starts)
+	a.o.Coord.NoteLogStarts(q.Group, ids, starts)
 	for _, id := range ids {
 		if _, known := starts[id]; !known {
 			starts[id] = kafka.NoOffset

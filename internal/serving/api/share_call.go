@@ -36,7 +36,7 @@ func (a *API) shareRequest(r *Request, group, member *string, epoch int32) (disp
 	}
 	c, key := r.Conn, r.Header.Key
 	return dispatch.Request{Group: *group, Member: *member, Principal: c.Principal, Connection: &c.shares, Epoch: epoch, Wake: c.Wake,
-		Refusal: func(id kafka.TopicIDPartition) kafka.ErrorCode { return a.shareable(c, key, id) }}, nil
+		CheckAccess: func(id kafka.TopicIDPartition) kafka.ErrorCode { return a.shareable(c, key, id) }}, nil
 }
 
 func invalidShare(why string) *share.Refusal {
@@ -60,7 +60,7 @@ func (a *API) shareable(c *Conn, key kafka.APIKey, id kafka.TopicIDPartition) ka
 }
 
 // mergeDuplicates merges the acknowledgements of partitions that appear more than once in a request.
-func namedOnce(list []dispatch.Named) (once []dispatch.Named) {
+func namedOnce(list []dispatch.RequestPartition) (once []dispatch.RequestPartition) {
 	places := make(map[kafka.TopicIDPartition]int, len(list))
 	for _, named := range list {
 		if i, again := places[named.TopicIDPartition]; again {

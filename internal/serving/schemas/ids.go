@@ -72,7 +72,7 @@ func textOf(whole func(context.Context, *request) (any, error)) func(context.Con
 // false if there is none. An id that no subject uses is authorized as the topic __schemas.
 func (r *request) readableSubject(id schema.ID) (subject string, isSeen bool) {
 	subject = kafka.SchemasTopic
-	for subject = range r.Users(id) {
+	for subject = range r.SubjectsOf(id) {
 		if r.sees(subject) {
 			return subject, true
 		}

@@ -161,7 +161,7 @@ func (r *request) register(ctx context.Context, subject string) (v schema.Versio
 	if err != nil {
 		return v, err
 	}
-	if known, is := r.Knows(subject, d.Sum); is && d.ID == 0 {
+	if known, is := r.Registered(subject, d.Sum); is && d.ID == 0 {
 		return known, nil
 	}
 	// Check WRITE only for a new version, because serializers also register the existing shared types that they
@@ -170,7 +170,7 @@ func (r *request) register(ctx context.Context, subject string) (v schema.Versio
 		return v, err
 	}
 	asked := subjects.Registration{Subject: subject, Schema: d.Schema, Number: number, Compared: r.Basis(subject)}
-	trial := r.Trial()
+	trial := r.DryRun()
 	if v, err = trial.Register(asked); err != nil || trial.IsEmpty() {
 		return v, err
 	}

@@ -18,7 +18,7 @@ func getConfig(_ context.Context, r *request) (any, error) {
 	if err == nil && subject != schema.Global && r.Settings(subject).Config == (schema.Config{}) && !r.flag("defaultToGlobal") {
 		err = schema.Errorf(schema.NoConfig, "Subject '%s' does not have subject-level compatibility configured", subject)
 	}
-	return r.InForce(subject).Config, err
+	return r.EffectiveSettings(subject).Config, err
 }
 
 // configChange holds the settings in a PUT /config request. The same value is returned as the response.
@@ -75,8 +75,8 @@ func putConfig(ctx context.Context, r *request) (any, error) {
 	}
 	// KafkaJS sets the compatibility level after registering a schema. If that changes nothing and the caller
 	// cannot alter the config, report success without storing the level, which would override later global changes.
-	if now := r.InForce(subject).Config; subject != schema.Global && x.on(now) == now &&
-		(!r.s.has(r.By, AlterConfigs, subject) || r.Trial().CheckWritable(subject) != nil) {
+	if now := r.EffectiveSettings(subject).Config; subject != schema.Global && x.on(now) == now &&
+		(!r.s.has(r.By, AlterConfigs, subject) || r.DryRun().CheckWritable(subject) != nil) {
 		return x, r.need(Write, subject)
 	}
 	if _, err := r.subject(AlterConfigs); err != nil {
@@ -93,7 +93,7 @@ func deleteConfig(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	old := r.InForce(subject).Config
+	old := r.EffectiveSettings(subject).Config
 	if subject != schema.Global && r.Settings(subject).Config == (schema.Config{}) {
 		return nil, subjects.NoSubject(subject)
 	}
@@ -108,11 +108,11 @@ type modeBody struct {
 
 func getMode(_ context.Context, r *request) (any, error) {
 	subject, err := r.subject(Describe)
-	mode := r.InForce(subject).Mode
+	mode := r.EffectiveSettings(subject).Mode
 	switch {
 	case err != nil:
 	// A subject that a mirror link copies is read-only.
-	case mode == schema.ReadWrite && r.Trial().CheckWritable(subject) != nil:
+	case mode == schema.ReadWrite && r.DryRun().CheckWritable(subject) != nil:
 		mode = schema.ReadOnly
 	case subject != schema.Global && r.Settings(subject).Mode == "" && !r.flag("defaultToGlobal"):
 		err = schema.Errorf(schema.NoMode, "Subject '%s' does not have subject-level mode configured", subject)
@@ -143,7 +143,7 @@ func deleteMode(ctx context.Context, r *request) (any, error) {
 	if subject != schema.Global && r.Settings(subject).Mode == "" {
 		return nil, subjects.NoSubject(subject)
 	}
-	old := modeBody{r.InForce(subject).Mode}
+	old := modeBody{r.EffectiveSettings(subject).Mode}
 	return old, r.setMode(ctx, subject, "")
 }
 

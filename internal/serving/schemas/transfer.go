@@ -134,7 +134,7 @@ func merge(ctx context.Context, r *request) (any, error) {
 		return nil, schema.Errorf(schema.BadRequest, "the manner of a merge is restore, import, or follow with a link")
 	}
 	if m.IsDry {
-		return r.Trial().Merge(&m), nil
+		return r.DryRun().Merge(&m), nil
 	}
 	var merged schema.Merged
 	err := r.change(ctx, string(m.Manner), m.Link, func(c *subjects.Change) (string, error) {
