@@ -81,7 +81,7 @@ func closeOnly(t *testing.T, p patient, topic string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	step := mirrorcall.FailbackStep{To: mirrorcall.Returning}
+	step := mirrorcall.FailbackStep{To: mirrorcall.FailingBack}
 	for _, x := range all.Links[0].Topics {
 		if x.Name == topic {
 			step.Topics = append(step.Topics, mirrorcall.FailbackTopic{ID: x.ID})

@@ -23,11 +23,11 @@ func (n *Node) buildArchive() {
 	}
 	n.restorer = restorer.New(restorer.Options{Self: self, Clock: n.o.Env.Clock, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker,
 		Mirrors: n.mirrors, Stores: stores, Schemas: n.schemas.service.AsBroker,
-		Damaged: func(ctx context.Context, d restorer.Damage) { n.archiver.ReportOfRestore(ctx, d) }})
+		Damaged: func(ctx context.Context, d restorer.Damage) { n.archiver.ReportRestoreDamage(ctx, d) }})
 	n.archiver = archiver.New(archiver.Options{Self: self, Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker, Groups: n.coord,
 		Stores: stores, Restorer: n.restorer, Mirrors: n.mirrors, Send: n.send, Faults: n.plant.archiver(),
 		Clean: func(p *partition.Partition) { n.cleaner.Watch(p) }})
-	stores.Knower = n.archiver
+	stores.Metadata = n.archiver
 }
 
 // archiveStatus returns the status of the backup archive as JSON. It implements admin.Options.Archive.

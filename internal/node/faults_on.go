@@ -109,7 +109,7 @@ func (p planted) archiver() archiver.Faults {
 		HalfCopyCounts: p.has("half-copy-counts"), EmptiesEarly: p.has("purge-before-expiry"),
 		AnyListing: p.has("listing-without-claim"), AnyOwner: p.has("delete-for-any-owner"),
 		ObjectsFirst: p.has("objects-before-points"), SweepsByNewest: p.has("sweep-by-newest"),
-		DeposedMarkCounts: p.has("deposed-mark-counts"), NoLastCheck: p.has("point-without-check")}
+		StaleOffsetsCount: p.has("deposed-mark-counts"), NoLastCheck: p.has("point-without-check")}
 }
 
 func (p planted) bookkeeper() bookkeeper.Faults {

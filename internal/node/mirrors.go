@@ -60,9 +60,9 @@ func (n *Node) mirrorStatus(ctx context.Context, _ string, query url.Values) ([]
 // fillLinks adds this broker's status of each mirror link to the view.
 func (n *Node) fillLinks(image *meta.Image, v *admin.View) {
 	for l := range image.ClusterLinks() {
-		shown := admin.Link{Status: n.mirrors.Outline(image, l), Work: n.mirrors.Work(l.Name), Names: map[kafka.TopicID]string{}}
-		if watch, keeps := n.mirrors.Watch(l.Name); keeps {
-			shown.Watch = &watch
+		shown := admin.Link{Status: n.mirrors.Outline(image, l), Work: n.mirrors.BrokerStatus(l.Name), Names: map[kafka.TopicID]string{}}
+		if watch, keeps := n.mirrors.ControllerStatus(l.Name); keeps {
+			shown.Controller = &watch
 		}
 		for _, p := range shown.Work.Partitions {
 			if t := image.Served().TopicByID(p.ID); t != nil {

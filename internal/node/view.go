@@ -52,7 +52,7 @@ func (n *Node) outline(image *meta.Image) admin.View {
 		Members: n.members(image), AccessSettings: accessSettings(n.o.Config, id.ClusterID)}
 	v.Losses = func() admin.LossLedger { return lossLedger(image) }
 	v.Signs.HasNews = n.signs.HasNews()
-	v.Archive = n.archiver.Outline(image)
+	v.Archive = n.archiver.Summary(image)
 	for range image.ClusterLinks() {
 		v.LinkCount++
 	}
@@ -94,7 +94,7 @@ func (n *Node) view() admin.View {
 	v.Signs.Totals, v.Signs.UnreadPushes = n.signs.Totals(), n.signs.UnreadPushes()
 	v.Queues = n.queues
 	n.fillLinks(image, &v)
-	v.ArchiveWork = n.archiver.Work()
+	v.ArchiveWork = n.archiver.BrokerStatus()
 	n.fillTransactions(image, &v)
 	n.fillCleaner(&v)
 	n.fillTrail(&v)

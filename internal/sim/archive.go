@@ -30,7 +30,7 @@ const (
 )
 
 var uploadCounts = [...]string{catalog.Exclude: "manifests emptied", catalog.Extend: "manifests extended",
-	catalog.Renew: "manifests renewed"}
+	catalog.Replace: "manifests renewed"}
 
 const (
 	archiveID   = "00000000000000a1"
@@ -116,14 +116,14 @@ func (x *archiving) operate() {
 
 // logOf describes the leader's log relative to the partition's backup manifest in `image`, with any planted faults
 // applied. ok is false if this replica has nothing to upload because, for example, it is not the leader.
-func (r *replica) logOf(image *meta.Image) (l catalog.Log, ok bool) {
+func (r *replica) logOf(image *meta.Image) (l catalog.LogState, ok bool) {
 	state, exists := image.Partition(r.id)
 	if !exists || !r.isOpen() || r.isInternal() || !image.Archive().IsOwned() {
 		return l, false
 	}
 	m, planted := image.Manifest(r.id), r.n.w.plant
-	if l, ok = archive.LogOf(r.p, state, m); planted.archiveAnyHistory && m != nil && m.State == meta.Following {
-		l.Fits = true
+	if l, ok = archive.LogStateOf(r.p, state, m); planted.archiveAnyHistory && m != nil && m.State == meta.Following {
+		l.Matches = true
 	}
 	if planted.markUnsure {
 		l.High = r.p.Offsets().HighWatermark
@@ -148,11 +148,11 @@ func (x *archiving) upload(e *coroutine, r *replica, buffers *archive.Buffers) {
 	if w.chance(10) { // Upload everything up to the LSO, as if a full chunk had accumulated.
 		want.End = l.Stable
 	}
-	task := catalog.Next(m, l, want, w.chance(2), now)
-	if task.Action == catalog.Rest {
+	task := catalog.NextTask(m, l, want, w.chance(2), now)
+	if task.Action == catalog.NoAction {
 		return
 	}
-	if m != nil && m.State != meta.Excluded && !l.Fits && l.Start < m.End && !w.hasLost(r.id) {
+	if m != nil && m.State != meta.Excluded && !l.Matches && l.Start < m.End && !w.hasLost(r.id) {
 		w.find("%s is uploaded anew, and has lost nothing of %+v", r, *m)
 	}
 	// Usually protect tombstones during the upload. Skipping this simulates a compaction round that was already
@@ -170,7 +170,7 @@ func (x *archiving) upload(e *coroutine, r *replica, buffers *archive.Buffers) {
 		if e.submit(controller.OfferManifests{Claim: controller.ClaimOf(a), Manifests: []meta.Manifest{next}}) == nil {
 			w.count(uploadCounts[task.Action])
 		}
-	case errors.Is(err, archive.ErrOvertaken):
+	case errors.Is(err, archive.ErrLogChanged):
 		w.count(uploadsOvertaken)
 	case ofLog && e.n.sick == 0 && !e.n.disk.Crashed() && !w.mayFail(e.n, err):
 		w.find("%s is not uploaded: %v", r, err)
@@ -212,7 +212,7 @@ func (x *archiving) sweep(e *coroutine) {
 		return
 	}
 	oldest := n.quorum.Image().Point(s.Of.Horizon)
-	roll, err := s.Roll(w.context)
+	roll, err := s.Inventory(w.context)
 	if oldest == nil || err != nil || roll.Ownership(n.quorum.Image()) != meta.Owner || len(roll.Expired(s.Of)) > 0 {
 		return
 	}

@@ -85,7 +85,7 @@ func (x *archiving) restore(e *coroutine, r *replica) {
 		if err != nil || !r.isOpen() || e.n.hang.blocks() {
 			return
 		}
-		var copied convert.Copy
+		var copied convert.AppendBuffer
 		if _, unread := copied.Add(end, source.Fetched{Batches: piece.Batches}); unread != nil {
 			w.find("%s is given what it cannot read: %v", r, unread)
 		}

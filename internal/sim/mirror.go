@@ -179,7 +179,7 @@ func (m *mirroring) promote() {
 // copier is the fetch state of a mirror partition's leader in one leader epoch. It stands in for package mirrorsvc.
 type copier struct {
 	epoch      kafka.LeaderEpoch
-	course     convert.Course
+	course     convert.CopyState
 	tail       convert.Tail
 	connection int // connection identifies the connection to the source. -1 means that the divergence check must start again.
 	waits      bool
@@ -204,7 +204,7 @@ func (n *node) copy() {
 			continue
 		}
 		if r.copier == nil || r.copier.epoch != epoch {
-			r.copier = &copier{epoch: epoch, course: convert.Course{DivergenceDelay: 5 * copyEvery}, connection: -1}
+			r.copier = &copier{epoch: epoch, course: convert.CopyState{DivergenceDelay: 5 * copyEvery}, connection: -1}
 		}
 		r.copier.fetch(r, n.w.mirroring.sources[r.id.Partition])
 	}
@@ -225,10 +225,10 @@ func (c *copier) fetch(r *replica, s *sourceLog) {
 		c.tail, c.connection = mirror.TailOf(r.p), s.connection
 		c.course.Begin(c.tail, true)
 	}
-	var copied convert.Copy
+	var copied convert.AppendBuffer
 	skipped := c.course.Skipped()
 	own := func() ([]byte, error) { return mirror.LastBatch(r.p, c.tail) }
-	outcome := c.course.Take(w.moment(), s.fetch(c.course.From(), 1+w.r.IntN(12)), own, &copied)
+	outcome := c.course.HandleFetch(w.moment(), s.fetch(c.course.From(), 1+w.r.IntN(12)), own, &copied)
 	w.result.Faults[skippedOffsets] += int(c.course.Skipped() - skipped)
 	if c.diverged = outcome.Diverged; c.diverged != nil && !s.hasLost {
 		w.find("%s says that it has diverged from a source that has lost nothing: %+v", r, *c.diverged)
@@ -240,7 +240,7 @@ func (c *copier) fetch(r *replica, s *sourceLog) {
 	}
 }
 
-func (c *copier) append(r *replica, copied convert.Copy) bool {
+func (c *copier) append(r *replica, copied convert.AppendBuffer) bool {
 	result := r.p.Mirror(c.epoch).Append(copied.Batches, copied.Headers, purgatory.New(1, func() { c.waits = false }))
 	c.waits = result.Waiting
 	r.n.w.note("%s copies: code %d, %+v", r, result.Code, result.Receipt)
@@ -251,7 +251,7 @@ func (c *copier) append(r *replica, copied convert.Copy) bool {
 // It runs only with the operator feature, and stops at a batch boundary, because the checkers expect logs to start
 // at one.
 func (c *copier) followStart(r *replica) {
-	n, w, start := r.n, r.n.w, c.course.Marks().Start
+	n, w, start := r.n, r.n.w, c.course.SourceOffsets().Start
 	below := w.check.historyOf(r.id).before(0, min(start, r.p.Offsets().HighWatermark))
 	at, err := n.time.Now()
 	if err != nil || !w.plan.isOperated() || len(below) == 0 || below[len(below)-1].end <= r.l.Start() || !w.chance(4) {

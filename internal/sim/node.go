@@ -432,8 +432,8 @@ type replica struct {
 	rot      *log.CorruptionError // that was found and is not mended
 	round    *cleaner.Round
 	copier   *copier
-	want     catalog.Want // of the last point
-	mending  bool         // another replica was asked
+	want     catalog.UploadTarget // of the last point
+	mending  bool                 // another replica was asked
 }
 
 func (r *replica) String() string {

@@ -45,9 +45,9 @@ func (x *archiving) claim(e *coroutine, had *meta.Archive) {
 	} else if store.Begin(w.context, theCluster, 1) != nil {
 		return
 	}
-	roll, err := store.Roll(w.context)
+	roll, err := store.Inventory(w.context)
 	take.Claim = controller.Claim{Archive: archiveID, Generation: max(roll.Generation(), take.Replaces.Generation) + 1}
-	if err == nil && store.Note(w.context, catalog.KindClaim, take.Generation, take.Random, theCluster) == nil && e.submit(take) == nil {
+	if err == nil && store.PutOwnership(w.context, catalog.KindClaim, take.Generation, take.Random, theCluster) == nil && e.submit(take) == nil {
 		w.count(claimed)
 	}
 }
@@ -55,8 +55,8 @@ func (x *archiving) claim(e *coroutine, had *meta.Archive) {
 // owns lists the restore points and claims in the object store, and reports whether this cluster owns the archive.
 // If the listing shows that it does not, which a failed claim of this cluster can also cause, the cluster gives up
 // the archive.
-func (x *archiving) owns(e *coroutine) (roll catalog.Roll, ok bool) {
-	roll, err := x.of(e).Roll(x.w.context)
+func (x *archiving) owns(e *coroutine) (roll catalog.Inventory, ok bool) {
+	roll, err := x.of(e).Inventory(x.w.context)
 	image := e.n.quorum.Image()
 	if err != nil || !image.Archive().IsOwned() || !e.n.quorum.Decides() {
 		return roll, false
@@ -74,21 +74,21 @@ type draft struct {
 	e *coroutine
 	// open holds the partitions that the restore point still waits for. settled holds those that are complete or
 	// never will be.
-	open    map[kafka.TopicIDPartition]*catalog.Cover
+	open    map[kafka.TopicIDPartition]*catalog.Coverage
 	settled map[kafka.TopicIDPartition]catalog.Partition
 }
 
-type marks map[kafka.TopicIDPartition]catalog.Mark
+type marks map[kafka.TopicIDPartition]catalog.LeaderOffsets
 
 // queryLeaders sends the partition leaders the offsets that the restore point needs, and returns the log positions
 // reported by those that are still leaders afterwards.
 func (d *draft) queryLeaders() marks {
 	image, all := d.e.n.quorum.Image(), marks{}
 	for _, n := range d.x.w.nodes {
-		wants := map[kafka.TopicIDPartition]catalog.Want{}
+		wants := map[kafka.TopicIDPartition]catalog.UploadTarget{}
 		for id, c := range d.open {
 			if p, ok := image.Partition(id); ok && p.Leader == n.id {
-				wants[id] = c.Want()
+				wants[id] = c.Target()
 			}
 		}
 		if len(wants) > 0 {
@@ -99,23 +99,23 @@ func (d *draft) queryLeaders() marks {
 	if d.e.submit(controller.Confirm()) != nil {
 		return nil
 	}
-	maps.DeleteFunc(all, func(id kafka.TopicIDPartition, mark catalog.Mark) bool {
+	maps.DeleteFunc(all, func(id kafka.TopicIDPartition, mark catalog.LeaderOffsets) bool {
 		p, exists := d.e.n.quorum.Image().Partition(id)
 		return !exists || p.LeaderEpoch != mark.Epoch
 	})
 	return all
 }
 
-func (n *node) mark(wants map[kafka.TopicIDPartition]catalog.Want) marks {
+func (n *node) mark(wants map[kafka.TopicIDPartition]catalog.UploadTarget) marks {
 	image, all := n.quorum.Image(), marks{}
 	for _, r := range n.order {
 		want, isAsked := wants[r.id]
 		if l, leads := r.logOf(image); leads && isAsked {
-			mark := catalog.Mark{Epoch: l.Epoch, Start: l.Start, High: l.High, Fits: l.Fits}
+			mark := catalog.LeaderOffsets{Epoch: l.Epoch, Start: l.Start, High: l.High, Matches: l.Matches}
 			if m := image.Manifest(r.id); m != nil {
 				mark.Version = m.Version
 			}
-			r.want, all[r.id] = catalog.Want{Start: max(r.want.Start, want.Start), End: max(r.want.End, want.End)}, mark
+			r.want, all[r.id] = catalog.UploadTarget{Start: max(r.want.Start, want.Start), End: max(r.want.End, want.End)}, mark
 		}
 	}
 	return all
@@ -132,12 +132,12 @@ func (d *draft) await() {
 			}
 		}
 		image := d.e.n.quorum.Image()
-		maps.DeleteFunc(d.open, func(id kafka.TopicIDPartition, c *catalog.Cover) bool {
+		maps.DeleteFunc(d.open, func(id kafka.TopicIDPartition, c *catalog.Coverage) bool {
 			state, exists := image.Partition(id)
 			if !exists || isExcluded(image.TopicByID(id.TopicID)) {
 				return true
 			}
-			part, isFinal := c.Of(image.Manifest(id), state.Forced.LostAt())
+			part, isFinal := c.Evaluate(image.Manifest(id), state.Forced.LostAt())
 			if isFinal = isFinal || part.Lacks == "" || w.now >= until; isFinal {
 				d.settled[id] = part
 			}
@@ -174,10 +174,10 @@ func (d *draft) point(first, last *meta.Image) *catalog.Point {
 func (x *archiving) makePoint(e *coroutine) {
 	w, first := x.w, e.n.quorum.Image()
 	a, began := first.Archive(), w.now
-	d := &draft{x, e, map[kafka.TopicIDPartition]*catalog.Cover{}, map[kafka.TopicIDPartition]catalog.Partition{}}
+	d := &draft{x, e, map[kafka.TopicIDPartition]*catalog.Coverage{}, map[kafka.TopicIDPartition]catalog.Partition{}}
 	for _, p := range partitionsOf(first) {
 		if !isOfBrokers(first.TopicByID(p.TopicID).Name) {
-			d.open[idOf(p)] = &catalog.Cover{Before: first.Manifest(idOf(p))}
+			d.open[idOf(p)] = &catalog.Coverage{Before: first.Manifest(idOf(p))}
 		}
 	}
 	for id, mark := range d.queryLeaders() {

@@ -35,7 +35,7 @@ func (v vault) storedIn(dir string) []string {
 // deletion is zero unless the only broker is behind with the chore.
 func (v vault) deletion(of archivecall.DeletionKind) archivecall.Deletion {
 	for _, w := range v.state().Brokers {
-		if i := slices.IndexFunc(w.Deletions, func(d archivecall.Deletion) bool { return d.Of == of }); i >= 0 {
+		if i := slices.IndexFunc(w.Deletions, func(d archivecall.Deletion) bool { return d.Kind == of }); i >= 0 {
 			return w.Deletions[i]
 		}
 	}

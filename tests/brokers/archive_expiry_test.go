@@ -45,11 +45,11 @@ func TestExpiry_APointThatLandsAfterItsObjectsWereDeleted(t *testing.T) {
 		land()
 		for who, x := range map[string]vault{"the owner": v, "another cluster": v.another(1)} {
 			points := x.listed()
-			if p := points[0]; p.Point != late || backups.StateText(p.Head, p.Proof) != "expired" {
-				t.Errorf("%s lists %s as %s", who, p.Point, backups.StateText(p.Head, p.Proof))
+			if p := points[0]; p.Point != late || backups.StateText(p.Head, p.Health) != "expired" {
+				t.Errorf("%s lists %s as %s", who, p.Point, backups.StateText(p.Head, p.Health))
 			}
-			if p := points[1]; backups.StateText(p.Head, p.Proof) != "complete" {
-				t.Errorf("%s lists the oldest kept point as %s", who, backups.StateText(p.Head, p.Proof))
+			if p := points[1]; backups.StateText(p.Head, p.Health) != "complete" {
+				t.Errorf("%s lists the oldest kept point as %s", who, backups.StateText(p.Head, p.Health))
 			}
 			if plan := x.call(restoreOrders).Plan; !strings.Contains(fmt.Sprint(plan.Obstacles), "has expired") || plan.Number != 0 {
 				t.Errorf("%s restores it: %+v", who, plan)

@@ -79,7 +79,7 @@ func restoreAfterACancel(t *testing.T, faults string) error {
 	v.awaitRestore(h.number)
 	h.heal()
 	v.point()
-	plan := v.call(archivecall.Call{Kind: archivecall.Restore, Restore: archivecall.Wish{All: true}, DryRun: true}).Plan
+	plan := v.call(archivecall.Call{Kind: archivecall.Restore, Restore: archivecall.RestoreOptions{All: true}, DryRun: true}).Plan
 	if len(plan.Topics) > 0 {
 		t.Errorf("a restore of all brings %+v", plan.Topics)
 	}
@@ -100,7 +100,7 @@ func restoreAfterAFinish(t *testing.T, faults string) error {
 	opened := v.records("orders")
 	v.point()
 	v.deleteTopic("orders")
-	for _, call := range []archivecall.Call{restoreOrders, {Kind: archivecall.Restore, Restore: archivecall.Wish{All: true}}} {
+	for _, call := range []archivecall.Call{restoreOrders, {Kind: archivecall.Restore, Restore: archivecall.RestoreOptions{All: true}}} {
 		call.DryRun = true
 		if plan := v.call(call).Plan; !strings.Contains(fmt.Sprint(plan.Obstacles), "never completed") {
 			return fmt.Errorf("a restore takes the copy for the topic: %+v", plan)
@@ -131,7 +131,7 @@ func claimWithHalfCopies(t *testing.T, faults string) error {
 			wrong = append(wrong, fmt.Sprint(when, ": ", err))
 		}
 	}
-	all := archivecall.Call{Restore: archivecall.Wish{All: true}}
+	all := archivecall.Call{Restore: archivecall.RestoreOptions{All: true}}
 	number := w.restoreHalf(all)
 	tryClaim("running")
 	w.deleteTopic("orders")

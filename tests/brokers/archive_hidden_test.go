@@ -52,11 +52,11 @@ func (v vault) awaitSaid(texts ...string) {
 
 func (v vault) wantExpired(who, point string) {
 	v.t.Helper()
-	if p := v.listed()[0]; p.Point != point || backups.StateText(p.Head, p.Proof) != "expired" {
-		v.t.Errorf("%s lists %s as %s", who, p.Point, backups.StateText(p.Head, p.Proof))
+	if p := v.listed()[0]; p.Point != point || backups.StateText(p.Head, p.Health) != "expired" {
+		v.t.Errorf("%s lists %s as %s", who, p.Point, backups.StateText(p.Head, p.Health))
 	}
 	shown := v.call(archivecall.Call{Kind: archivecall.Show, Choice: archivecall.Choice{Point: point}})
-	if state := backups.StateText(*shown.Point, shown.Proof); state != "expired" {
+	if state := backups.StateText(*shown.Point, shown.Health); state != "expired" {
 		v.t.Errorf("%s shows %s as %s", who, point, state)
 	}
 }
@@ -155,14 +155,14 @@ func TestHidden_APointIsSoundOnlyIfAScrubHasSeenIt(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		h := newHeir(t)
 		verdictOf := func(point string) archivecall.Verdict {
-			return h.call(archivecall.Call{Kind: archivecall.Show, Choice: archivecall.Choice{Point: point}}).Proof.Verdict
+			return h.call(archivecall.Call{Kind: archivecall.Show, Choice: archivecall.Choice{Point: point}}).Health.Verdict
 		}
 		oldest := h.listed()[0].Point
 		h.setForAll(config.ArchiveScrubKey, "60000")
 		<-time.After(time.Minute)
 		h.eventually("the adopted points are sound", func() bool { return verdictOf(oldest) == archivecall.VerdictVerified })
 		h.show()
-		if verdict := verdictOf(h.hidden); verdict != archivecall.Unread {
+		if verdict := verdictOf(h.hidden); verdict != archivecall.VerdictUnread {
 			t.Errorf("nobody has read it, and it is %s", verdict)
 		}
 		<-time.After(time.Minute)
@@ -200,10 +200,10 @@ func TestHidden_APointThatWasRefusedKeepsItsObjectsWhenItIsHiddenAgain(t *testin
 func TestHidden_TheLastAdoptedPointIsListedWhenItIsLost(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		h := newHeir(t)
-		adopted := slices.DeleteFunc(h.listed(), func(l archivecall.Listed) bool { return strings.HasPrefix(l.Point, "2-") })
+		adopted := slices.DeleteFunc(h.listed(), func(l archivecall.PointInfo) bool { return strings.HasPrefix(l.Point, "2-") })
 		last := adopted[len(adopted)-1].Point
 		h.takeAway(last + ".point")
-		if !slices.ContainsFunc(h.listed(), func(l archivecall.Listed) bool { return l.Point == last && l.Error != nil }) {
+		if !slices.ContainsFunc(h.listed(), func(l archivecall.PointInfo) bool { return l.Point == last && l.Error != nil }) {
 			t.Errorf("%s is not listed as missing", last)
 		}
 	})

@@ -89,11 +89,11 @@ func TestArchive_IsRestoredAndClaimedWithoutItsMarker(t *testing.T) {
 		w := v.another(1)
 		list := w.call(archivecall.Call{Kind: archivecall.List})
 		if len(list.Points) == 0 || list.Archives[0].Cluster != point.Cluster ||
-			!strings.Contains(list.Archives[0].Unread, "archive claim") {
+			!strings.Contains(list.Archives[0].ReadError, "archive claim") {
 			v.t.Errorf("it lists %+v", list)
 		}
 		w.wantFailure(initCall, archivecall.Refused, "has an archive already")
-		w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true}}))
+		w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.RestoreOptions{All: true}}))
 		if got := w.records("orders"); !slices.Equal(got, want) {
 			v.t.Errorf("got %q, want %q", got, want)
 		}
@@ -153,7 +153,7 @@ func TestArchive_OneThatCannotBeReadHidesNoOther(t *testing.T) {
 		for _, content := range []string{"", `{"format":99,"id":"` + path.Base(path.Dir(first)) + `"}`} {
 			v.must(vfs.WriteFile(v.store, first, []byte(content)))
 			list := w.call(archivecall.Call{Kind: archivecall.List})
-			if len(list.Points) == 0 || len(list.Archives) != 2 || list.Archives[0].Unread == "" {
+			if len(list.Points) == 0 || len(list.Archives) != 2 || list.Archives[0].ReadError == "" {
 				t.Errorf("with the marker %q it lists %+v", content, list)
 			}
 		}

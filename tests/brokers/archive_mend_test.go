@@ -97,8 +97,8 @@ func TestSound_ReadingKeepsToItsBudgetAndOutlastsTheController(t *testing.T) {
 		if read, took := v.state().Brokers[0].ReadBytes, time.Since(began); float64(read) > budget*took.Seconds()+5<<20 {
 			t.Errorf("%d bytes were read in %v", read, took)
 		}
-		if listed := v.listed(); !strings.HasSuffix(backups.ReadText(listed[len(listed)-1].Proof, nil), "%") {
-			t.Errorf("%+v", listed[len(listed)-1].Proof)
+		if listed := v.listed(); !strings.HasSuffix(backups.ReadText(listed[len(listed)-1].Health, nil), "%") {
+			t.Errorf("%+v", listed[len(listed)-1].Health)
 		}
 		v.boxes[0].kill(1)
 		v.startAll()

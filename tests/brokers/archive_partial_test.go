@@ -15,7 +15,7 @@ import (
 	"holdfast/internal/platform/vnet"
 )
 
-var restoreAllAsItIs = archivecall.Call{Kind: archivecall.Restore, Restore: archivecall.Wish{All: true, AllowIncomplete: true}}
+var restoreAllAsItIs = archivecall.Call{Kind: archivecall.Restore, Restore: archivecall.RestoreOptions{All: true, AllowIncomplete: true}}
 
 func (v vault) mayClaim() bool {
 	v.t.Helper()
@@ -259,7 +259,7 @@ func TestPartialCopy_IsNamedWhereItCanBeUndeleted(t *testing.T) {
 		_, err = ops.Undeletion{ID: half.ID, Name: "orders"}.Send(t.Context(), conn)
 		v.must(err)
 		plan := v.call(archivecall.Call{Kind: archivecall.Restore, Choice: archivecall.Choice{Point: h.point}, DryRun: true,
-			Restore: archivecall.Wish{All: true, SkipExisting: true}}).Plan
+			Restore: archivecall.RestoreOptions{All: true, SkipExisting: true}}).Plan
 		if !slices.ContainsFunc(plan.Obstacles, func(text string) bool { return strings.Contains(text, "not known to be whole") }) {
 			t.Errorf("beside the undeleted copy, the plan is %+v", plan)
 		}

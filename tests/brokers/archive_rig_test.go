@@ -143,11 +143,11 @@ func (v vault) beginRestore(call archivecall.Call) int64 {
 	return plan.Number
 }
 
-func (v vault) awaitRestore(number int64) (r archivecall.Restoration) {
+func (v vault) awaitRestore(number int64) (r archivecall.RestoreStatus) {
 	v.t.Helper()
 	v.eventually("the restore ends", func() bool {
 		all := v.state().Restores
-		if i := slices.IndexFunc(all, func(x archivecall.Restoration) bool { return x.Number == number }); i >= 0 {
+		if i := slices.IndexFunc(all, func(x archivecall.RestoreStatus) bool { return x.Number == number }); i >= 0 {
 			r = all[i]
 		}
 		return r.Number == number && !r.Running
@@ -156,7 +156,7 @@ func (v vault) awaitRestore(number int64) (r archivecall.Restoration) {
 }
 
 func restoreAs(topic, as, point string) archivecall.Call {
-	return archivecall.Call{Kind: archivecall.Restore, Topics: []string{topic}, Restore: archivecall.Wish{As: as, GroupOffsets: true},
+	return archivecall.Call{Kind: archivecall.Restore, Topics: []string{topic}, Restore: archivecall.RestoreOptions{As: as, GroupOffsets: true},
 		Choice: archivecall.Choice{Point: point}}
 }
 
@@ -218,7 +218,7 @@ func (v vault) must(err error) {
 }
 
 // damage is what a verification of a point finds.
-func (v vault) damage(point string) (notes []archivecall.Note) {
+func (v vault) damage(point string) (notes []archivecall.PartitionError) {
 	v.t.Helper()
 	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: point}}); ; {
 		x := v.call(call).Verified

@@ -94,7 +94,7 @@ func archiveCosts(t *testing.T, partitions, points int) (costs []cost) {
 
 	w := v.another(1)
 	costs = append(costs, w.costOf(func() {
-		w.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true}})
+		w.beginRestore(archivecall.Call{Restore: archivecall.RestoreOptions{All: true}})
 		pause := max(time.Second, time.Duration(partitions)*time.Millisecond) // as that of the command
 		w.patiently("the restore ends", pause, func() bool { return !w.state().Restores[0].Running })
 		if got := len(w.records("orders")); got != points || w.state().Restores[0].Phase != "restored" {

@@ -28,16 +28,16 @@ var spoilers = map[string]func(v vault, name string){
 	"failing": func(v vault, name string) { v.store.Inject(vfs.Fault{Op: vfs.OpRead, Path: name}) },
 }
 
-func (v vault) listed() []archivecall.Listed {
+func (v vault) listed() []archivecall.PointInfo {
 	return v.call(archivecall.Call{Kind: archivecall.List}).Points
 }
 
 // reading is empty while no broker answers.
-func (v vault) reading() archivecall.Reading {
+func (v vault) reading() archivecall.ReadBackStatus {
 	if r := v.state().Reading; r != nil {
 		return *r
 	}
-	return archivecall.Reading{}
+	return archivecall.ReadBackStatus{}
 }
 
 // soundPoint makes one, and waits until it is read back.
@@ -51,8 +51,8 @@ func (v vault) soundPoint() string {
 // verdicts has the first letter of each listed point's.
 func (v vault) verdicts() (letters string) {
 	for _, p := range v.listed() {
-		letters += map[archivecall.Verdict]string{archivecall.VerdictVerified: "s", archivecall.Damaged: "d", archivecall.Unread: "u",
-			archivecall.VerdictSuspect: "?"}[p.Proof.Verdict]
+		letters += map[archivecall.Verdict]string{archivecall.VerdictVerified: "s", archivecall.VerdictDamaged: "d", archivecall.VerdictUnread: "u",
+			archivecall.VerdictSuspect: "?"}[p.Health.Verdict]
 	}
 	return letters
 }
@@ -177,7 +177,7 @@ func TestSound_AnOlderLevelUploadsTheWholePartitionAndLetsPointsExpire(t *testin
 		v.wantRestored("orders", v.point().Point, v.records("orders"))
 		v.setForAll(config.ArchiveHistoryKey, "0")
 		v.eventually("the damaged point expires", func() bool { return len(v.listed()) == 1 })
-		if proof := v.listed()[0].Proof; proof != nil || v.state().Reading != nil {
+		if proof := v.listed()[0].Health; proof != nil || v.state().Reading != nil {
 			t.Errorf("it claims to have read %+v", proof)
 		}
 	})
@@ -297,7 +297,7 @@ func TestSound_TheNewestSoundPointNeverExpires(t *testing.T) {
 		v.setForAll(config.ArchiveHistoryKey, "1000")
 		<-time.After(2 * time.Minute)
 		v.awaitTrouble(backups.Kept, trouble.Warning)
-		if oldest := v.listed()[0]; v.reading().Verified != oldest.Point || oldest.Proof.Verdict != archivecall.VerdictVerified {
+		if oldest := v.listed()[0]; v.reading().Verified != oldest.Point || oldest.Health.Verdict != archivecall.VerdictVerified {
 			t.Fatalf("%s was sound, and the oldest is now %+v", good, oldest)
 		}
 		v.wantRestored("orders", v.reading().Verified, had)

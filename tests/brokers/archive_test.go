@@ -49,7 +49,7 @@ func TestArchive_ANewClusterGetsRecordsGroupsAndUsers(t *testing.T) {
 		w := v.another(3)
 		w.wantFailure(archivecall.Call{Kind: archivecall.Init}, archivecall.Refused, "archive restore --all")
 		w.wantFailure(archivecall.Call{Kind: archivecall.Claim}, archivecall.Refused, "lacks 2 of the topics")
-		number := w.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true}})
+		number := w.beginRestore(archivecall.Call{Restore: archivecall.RestoreOptions{All: true}})
 		w.boxes[1].kill(1)
 		w.startAll()
 		if r := w.awaitRestore(number); r.Phase != "restored" || r.Topics != 2 || r.Groups != 2 {

@@ -125,7 +125,7 @@ func TestYield_AScrubHasTheTimeThatNewPointsLeave(t *testing.T) {
 		})
 		began := time.Now()
 		v.setForAll(config.ArchiveScrubKey, "60000")
-		for v.reading().ProvenAge > time.Since(began) && time.Since(began) < time.Hour {
+		for v.reading().ScrubAge > time.Since(began) && time.Since(began) < time.Hour {
 			<-time.After(time.Second)
 		}
 		// A point is two reads.

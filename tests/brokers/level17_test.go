@@ -51,7 +51,7 @@ func TestLevel17_ItsArchiveRestores(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := mounting(t, keptStore(t, "level17"), 1)
 		v.begin()
-		v.awaitRestore(v.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true}}))
+		v.awaitRestore(v.beginRestore(archivecall.Call{Restore: archivecall.RestoreOptions{All: true}}))
 		got := v.readAll("orders", 0, 6)
 		if wantValues(t, got, numbers(3, 9)); got[0].Offset != 3 || v.position("billing", "orders") != 4 {
 			t.Errorf("it begins at %d, and its group at %d", got[0].Offset, v.position("billing", "orders"))

@@ -15,7 +15,7 @@ func TestLevel18_ItsStoreRestoresWholeAndBackupsGoOn(t *testing.T) {
 		v := mounting(t, store, 1)
 		v.must(store.Rename(dataDir, storeDir))
 		v.begin()
-		v.awaitRestore(v.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true}}))
+		v.awaitRestore(v.beginRestore(archivecall.Call{Restore: archivecall.RestoreOptions{All: true}}))
 		v.awaitRestore(v.beginRestore(archivecall.Call{Topics: []string{"gone"}}))
 		wantValues(t, v.readAll("gone", 0, 9), numbers(0, 9))
 		got := v.readAll("orders", 0, 67)

@@ -135,7 +135,7 @@ func TestCutover_KeepsWhatTheSourceHasKeptForAGroup(t *testing.T) {
 		s.there.admin.PurgeTopicsFromClient("read")
 		s.write("read", 0, 2)
 		s.here.within(time.Minute, "its writes are named", func() bool {
-			return slices.Equal(s.status().Watch.Late, []mirrorcall.Late{{Topic: "read", To: 2}})
+			return slices.Equal(s.status().Controller.Late, []mirrorcall.LateRange{{Topic: "read", To: 2}})
 		})
 	})
 }

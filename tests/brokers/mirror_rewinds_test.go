@@ -37,7 +37,7 @@ func (s sites) unseen(change func()) {
 	s.here.stopAll()
 	change()
 	s.here.startAll()
-	s.here.within(time.Minute, "the link has a status", func() bool { return s.status().Watch != nil })
+	s.here.within(time.Minute, "the link has a status", func() bool { return s.status().Controller != nil })
 }
 
 // wantNoDoubt restarts both sides, and demands that the link has nothing to say of it.

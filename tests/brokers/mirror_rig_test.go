@@ -139,7 +139,7 @@ func (s sites) awaitRounds() mirrorcall.Status {
 	began := time.Now()
 	s.here.within(2*time.Minute, "a round ends", func() bool {
 		status := s.status()
-		window := max(status.Window, status.Rest)
+		window := max(status.Window, status.PartialWindow)
 		return window > 0 && window < time.Since(began)
 	})
 	return s.status()
@@ -148,7 +148,7 @@ func (s sites) awaitRounds() mirrorcall.Status {
 // promote gives the order alone, with the ends here, and without the checks of the command.
 func (s sites) promote(p mirrorcall.Promotion) error {
 	for _, t := range s.status().Topics {
-		ends := mirrorcall.Ends{ID: t.ID}
+		ends := mirrorcall.PromotedTopic{ID: t.ID}
 		for _, x := range t.Partitions {
 			ends.Ends = append(ends.Ends, x.Reached)
 		}

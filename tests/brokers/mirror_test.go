@@ -125,7 +125,7 @@ func TestMirror_ASourceThatLosesRecords(t *testing.T) {
 					t.Fatal(err)
 				}
 				s.here.within(time.Minute, "all that only the source has is named", func() bool {
-					late := s.status().Watch.Late
+					late := s.status().Controller.Late
 					return len(late) == 1 && late[0].From == test.at
 				})
 			})
@@ -274,8 +274,8 @@ func TestMirror_PromotionMovesGroupsAndNamesAForgottenProducer(t *testing.T) {
 		s.write("orders", 100, 104)
 		s.there.mustTrim("orders", 14)
 		s.here.within(time.Minute, "the late writes are named", func() bool {
-			w := s.status().Watch
-			return w != nil && slices.Equal(w.Late, []mirrorcall.Late{{Topic: "orders", From: 10, To: 14}})
+			w := s.status().Controller
+			return w != nil && slices.Equal(w.Late, []mirrorcall.LateRange{{Topic: "orders", From: 10, To: 14}})
 		})
 		s.call(mirrorcall.Call{Kind: mirrorcall.Remove})
 		s.here.wantCommitted(append(numbers(0, 10), "own"), "orders")

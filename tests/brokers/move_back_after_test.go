@@ -93,7 +93,7 @@ func TestMoveBack_NoticesOtherLossesOfTheSource(t *testing.T) {
 		whole := s.there.boxes[0].copyDisk()
 		s.rewind(older)
 		s.write("orders", 100, 105)
-		s.wantKept(s.way("orders"), returns.Parted, "orders-0")
+		s.wantKept(s.way("orders"), returns.Diverged, "orders-0")
 		s.wantLostThere(true)
 
 		s.rewind(whole)

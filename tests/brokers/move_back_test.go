@@ -147,7 +147,7 @@ func (s sites) wantClosed(topic string) {
 func (s sites) wantLate(offsets int64) {
 	s.t.Helper()
 	<-time.After(35 * time.Second)
-	if watch := s.status().Watch; watch == nil || watch.LateOffsets != offsets {
+	if watch := s.status().Controller; watch == nil || watch.LateOffsets != offsets {
 		s.t.Fatalf("want %d late offsets: %+v", offsets, watch)
 	}
 }

@@ -77,7 +77,7 @@ func TestQueue_IsRestoredWithItsStartOffset(t *testing.T) {
 		v.stopAll()
 
 		w := v.another(1)
-		if r := w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true}})); r.Groups != 1 {
+		if r := w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.RestoreOptions{All: true}})); r.Groups != 1 {
 			t.Fatalf("%+v", r)
 		}
 		yardOf(w.txnFlock).setGroup("share.auto.offset.reset", "latest")
@@ -121,9 +121,9 @@ func TestQueue_AStandbyKeepsDeadLettersAndPauses(t *testing.T) {
 		}
 		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "jobs"})
 		s.awaitRounds()
-		if status := s.status(); len(status.Unsettled) != 1 || !strings.Contains(status.Unsettled[0].Text, "dlq.work is not here") ||
+		if status := s.status(); len(status.SettingsDiffer) != 1 || !strings.Contains(status.SettingsDiffer[0].Text, "dlq.work is not here") ||
 			status.Window == mirrorcall.Never {
-			t.Errorf("without the dead letter topic: %+v, and the window is %v", status.Unsettled, status.Window)
+			t.Errorf("without the dead letter topic: %+v, and the window is %v", status.SettingsDiffer, status.Window)
 		}
 		there.setGroup(config.ShareBackoffKey, "20000")
 		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: `jobs|dlq\..*`})
@@ -132,7 +132,7 @@ func TestQueue_AStandbyKeepsDeadLettersAndPauses(t *testing.T) {
 			"errors.deadletterqueue.topic.name=dlq.work share.auto.offset.reset=earliest share.retry.backoff.ms=20000")
 		here.wantSettings("unborn", "consumer.session.timeout.ms=50000")
 		here.wantSettings("stranger", "")
-		if notes := s.status().Unsettled; len(notes) > 0 {
+		if notes := s.status().SettingsDiffer; len(notes) > 0 {
 			t.Errorf("%+v", notes)
 		}
 		if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
@@ -163,7 +163,7 @@ func TestQueue_AStandbyNamesSettingsThatItMayNotRead(t *testing.T) {
 		s.there.boxes[0].extra = nil
 		s.there.startAll()
 		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "jobs"})
-		if notes := s.awaitRounds().Unsettled; len(notes) != 1 || notes[0].Group != "work" {
+		if notes := s.awaitRounds().SettingsDiffer; len(notes) != 1 || notes[0].Group != "work" {
 			t.Errorf("%+v", notes)
 		}
 	})
@@ -184,7 +184,7 @@ func TestQueue_MovesWithTheSettingsThatItLacks(t *testing.T) {
 		here.setGroup(config.ShareDeliveryLimitKey, "9")
 		s.mirror("jobs")
 		m := s.moveGroup("work")
-		if said := fmt.Sprint(m.Settings.Left); m.Error != nil || len(m.Settings.Set) != 2 ||
+		if said := fmt.Sprint(m.Settings.NotCopied); m.Error != nil || len(m.Settings.Set) != 2 ||
 			!strings.Contains(said, "limit stays 9") || !strings.Contains(said, "lock.duration.ms is not copied") {
 			t.Errorf("%+v: %+v", m, m.Settings)
 		}
@@ -225,7 +225,7 @@ func TestMove_RetentionWaitsForANamedGroupFromItsMoveOn(t *testing.T) {
 		s.there.seek("unnamed", "orders", 5)
 		s.mirror("orders")
 		for group, want := range map[string]int{"billing": 1, "unnamed": 0} {
-			if m := s.moveGroup(group); m.Error != nil || (m.Settings != nil) != (want > 0) || want > 0 && len(m.Settings.Named) != want {
+			if m := s.moveGroup(group); m.Error != nil || (m.Settings != nil) != (want > 0) || want > 0 && len(m.Settings.RetentionTopics) != want {
 				t.Errorf("%+v: %+v", m, m.Settings)
 			}
 		}

@@ -204,7 +204,7 @@ func TestFigures_UnusedOffsetsOfARestoredTopicDoNotWait(t *testing.T) {
 		v.point()
 		v.stopAll()
 		w := v.another(1)
-		w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true}}))
+		w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.RestoreOptions{All: true}}))
 		yardOf(w.txnFlock).wantFigures("start 0, waiting 1")
 		yardOf(w.txnFlock).wantBounds(0, 0)
 	})

@@ -56,7 +56,7 @@ func TestQueue_MovesWithSubscriptionsWithoutOffsets(t *testing.T) {
 		s.topic("orders", 1)
 		s.mirror("orders")
 		s.there.visit("jobs")
-		if m := s.moveGroup("work"); m.Error != nil || m.Settings == nil || !slices.Equal(m.Settings.Awaited, []string{"jobs"}) {
+		if m := s.moveGroup("work"); m.Error != nil || m.Settings == nil || !slices.Equal(m.Settings.Subscribed, []string{"jobs"}) {
 			t.Fatalf("%+v: %+v", m, m.Settings)
 		}
 		s.here.createTopic(s.here.admin, "jobs", 1, 1)
@@ -74,7 +74,7 @@ func TestQueue_IsRestoredWithSubscriptionsWithoutOffsets(t *testing.T) {
 		v.stopAll()
 
 		w := v.another(1)
-		w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true}}))
+		w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.RestoreOptions{All: true}}))
 		w.createTopic(w.admin, "jobs", 1, 1)
 		w.produce(w.admin, "jobs", 0, 0, 2)
 		w.wantsWholeQueue()
@@ -142,7 +142,7 @@ func TestQueue_KeepsItsSubscriptionToATopicThatIsNotCopied(t *testing.T) {
 			v.point()
 			v.stopAll()
 			w := v.another(1)
-			w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true}}))
+			w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.RestoreOptions{All: true}}))
 			return w.txnFlock
 		},
 	} {
@@ -175,7 +175,7 @@ func TestQueue_GetsTheOffsetsOfASecondRestoreWhileOtherWorkersRun(t *testing.T) 
 		if answer := request[*kmsg.ShareGroupHeartbeatResponse](t, w.admin, first); answer.ErrorCode != 0 {
 			t.Fatal(answer)
 		}
-		w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true, SkipExisting: true}}))
+		w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.RestoreOptions{All: true, SkipExisting: true}}))
 		yardOf(w.txnFlock).hire("a").gets(10, "3-4x1")
 	})
 }

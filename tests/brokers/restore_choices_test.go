@@ -42,12 +42,12 @@ func TestRestore_ChoosesAmongTheTopicsOfAName(t *testing.T) {
 				v.point()
 				v.point()
 				plan := v.planOfOrders()
-				if len(plan.Namesakes) != 1 || plan.Topics[0].Offsets != 0 ||
+				if len(plan.SameName) != 1 || plan.Topics[0].Offsets != 0 ||
 					!strings.Contains(fmt.Sprint(plan.Warnings), "with 6 offsets") {
 					t.Fatalf("the plan is %+v", plan)
 				}
-				call := restoreAs("orders", "first", plan.Namesakes[0].Point)
-				call.Choice.TopicID = plan.Namesakes[0].ID
+				call := restoreAs("orders", "first", plan.SameName[0].Point)
+				call.Choice.TopicID = plan.SameName[0].ID
 				v.awaitRestore(v.beginRestore(call))
 				if got := v.records("first"); !slices.Equal(got, want) {
 					t.Errorf("it has %q", got)
@@ -149,7 +149,7 @@ func TestRestore_OneBadObjectStopsOnlyItsPartition(t *testing.T) {
 		v.point()
 		w := v.successor("")
 		w.must(w.store.Remove(second))
-		number := w.restoreHalf(archivecall.Call{Restore: archivecall.Wish{All: true}})
+		number := w.restoreHalf(archivecall.Call{Restore: archivecall.RestoreOptions{All: true}})
 		w.eventually("the others are copied", func() bool { return w.state().Restores[0].Copied == 16 })
 		a := w.call(archivecall.Call{Kind: archivecall.Finish, Number: number, DryRun: true})
 		if a.Shortfall != (archivecall.Shortfall{Partitions: 1, Offsets: 3}) || !strings.Contains(a.Lacking[0].Text, ".chunk is missing") {
@@ -178,12 +178,12 @@ func TestRestore_KeepsToItsThrottle(t *testing.T) {
 		if r := v.state().Restores[0]; !r.Running || r.Throttle != rate || r.Bytes < 10*rate || r.Bytes > 30*rate {
 			t.Fatalf("after 20 s: %+v", r)
 		}
-		v.call(archivecall.Call{Kind: archivecall.Throttle, Throttling: archivecall.Throttling{Restore: number}})
+		v.call(archivecall.Call{Kind: archivecall.Throttle, Throttling: archivecall.ThrottleChange{Restore: number}})
 		<-time.After(10 * time.Second)
 		if r := v.state().Restores[0]; r.Phase != "restored" {
 			t.Errorf("10 s without a throttle: %+v", r)
 		}
-		v.wantFailure(archivecall.Call{Kind: archivecall.Throttle, Throttling: archivecall.Throttling{Restore: number}},
+		v.wantFailure(archivecall.Call{Kind: archivecall.Throttle, Throttling: archivecall.ThrottleChange{Restore: number}},
 			archivecall.Refused, "is not running")
 	})
 }

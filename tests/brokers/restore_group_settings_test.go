@@ -22,7 +22,7 @@ func (v vault) groupSetting(group, key string) string {
 
 // A queue that comes back without its settings skips its backlog, or gives jobs up.
 func TestRestore_QueuesComeWithTheirSettings(t *testing.T) {
-	calls := map[string]archivecall.Call{"all": {Restore: archivecall.Wish{All: true}}, "topic": {Topics: []string{"jobs"}}}
+	calls := map[string]archivecall.Call{"all": {Restore: archivecall.RestoreOptions{All: true}}, "topic": {Topics: []string{"jobs"}}}
 	for name, call := range calls {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {

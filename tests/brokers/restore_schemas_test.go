@@ -46,7 +46,7 @@ func (v vault) schemaChunks() []string {
 	return slices.DeleteFunc(v.stored(".chunk"), func(name string) bool { return path.Dir(name) != dir })
 }
 
-func restoreWish(wish archivecall.Wish, point string) archivecall.Call {
+func restoreWish(wish archivecall.RestoreOptions, point string) archivecall.Call {
 	return archivecall.Call{Kind: archivecall.Restore, Restore: wish, Choice: archivecall.Choice{Point: point}}
 }
 
@@ -187,8 +187,8 @@ func TestRestoreSchemas_AnIDWithAnotherMeaningIsAnObstacle(t *testing.T) {
 		w, there := v.anotherWithRegistry()
 		there.want("PUT /mode", `{"mode":"IMPORT"}`, "~IMPORT")
 		there.register("mine", also(avroRecord("Mine"), `"version":1,"id":`+id))
-		w.wantNotBegun(restoreWish(archivecall.Wish{All: true}, ""), "id "+id+" stands for another schema")
-		w.awaitRestore(w.beginRestore(restoreWish(archivecall.Wish{All: true, SkipSchemas: true}, "")))
+		w.wantNotBegun(restoreWish(archivecall.RestoreOptions{All: true}, ""), "id "+id+" stands for another schema")
+		w.awaitRestore(w.beginRestore(restoreWish(archivecall.RestoreOptions{All: true, SkipSchemas: true}, "")))
 		there.want("GET /schemas/ids/"+id, "", "~Mine")
 		there.with("Confluent-Accept-Unknown-Properties", "true").want("GET /schemas/ids/"+id, "", `~"disputed":true`)
 		there.want("GET /schemas/ids/"+other, "", "!40403")
@@ -200,13 +200,13 @@ func TestRestoreSchemas_AloneAndBeforeAClaim(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v, u := schemaVault(t)
 		v.point()
-		only := restoreWish(archivecall.Wish{OnlySchemas: true}, "")
+		only := restoreWish(archivecall.RestoreOptions{OnlySchemas: true}, "")
 		v.wantFailure(only, archivecall.Refused, "none was registered")
 		id := u.register("orders-value", avroRecord("Order"))
 		v.point()
 		w, there := v.anotherWithRegistry()
 		w.wantNotBegun(restoreAs(kafka.SchemasTopic, "copy", ""), "is not restored as a topic")
-		w.awaitRestore(w.beginRestore(restoreWish(archivecall.Wish{All: true, SkipSchemas: true}, "")))
+		w.awaitRestore(w.beginRestore(restoreWish(archivecall.RestoreOptions{All: true, SkipSchemas: true}, "")))
 		w.wantFailure(archivecall.Call{Kind: archivecall.Claim}, archivecall.Refused, "archive restore --schemas")
 		w.beginRestore(only)
 		w.beginRestore(only) // as after an answer that was lost
@@ -266,8 +266,8 @@ func TestRestoreSchemas_AClientsTopicOfThatNameStaysATopic(t *testing.T) {
 		v.must(err)
 		v.must(vfs.WriteFile(v.store, name, content))
 		w := v.another(1)
-		w.wantNotBegun(restoreWish(archivecall.Wish{OnlySchemas: true}, ""), "is a client's")
-		w.awaitRestore(w.beginRestore(restoreWish(archivecall.Wish{All: true}, "")))
+		w.wantNotBegun(restoreWish(archivecall.RestoreOptions{OnlySchemas: true}, ""), "is a client's")
+		w.awaitRestore(w.beginRestore(restoreWish(archivecall.RestoreOptions{All: true}, "")))
 		w.wantRestored(kafka.SchemasTopic, "", v.records("orders"))
 	})
 }

@@ -62,7 +62,7 @@ func TestRestore_ATableKeepsItsKeys(t *testing.T) {
 			v.point()
 			v.wantStartAtZero("table", "in the original")
 		}
-		v.awaitRestore(v.beginRestore(archivecall.Call{Topics: []string{"table"}, Restore: archivecall.Wish{As: "copy"}}))
+		v.awaitRestore(v.beginRestore(archivecall.Call{Topics: []string{"table"}, Restore: archivecall.RestoreOptions{As: "copy"}}))
 		v.put("copy", "frequent", 10)
 		v.wantStartAtZero("copy", "during the hold")
 

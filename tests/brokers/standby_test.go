@@ -28,7 +28,7 @@ func TestStandby_FollowsTopicsAndGroups(t *testing.T) {
 		}
 		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: `shop\..*`})
 		status := s.awaitRounds()
-		if listed := status.Watch.Listed; len(status.Topics) != 1 || status.Listed != 1 || listed[0].Cause != source.NameTaken {
+		if listed := status.Controller.Listed; len(status.Topics) != 1 || status.Listed != 1 || listed[0].Cause != source.NameTaken {
 			t.Errorf("the standby is %+v, and lists %+v", status, listed)
 		}
 		s.wantPosition("billing", "shop.orders", 8)
@@ -74,8 +74,8 @@ func TestStandby_NoGroupIsAheadOfItsResults(t *testing.T) {
 		<-time.After(time.Minute)
 		s.wantPosition("job", "input", 2)
 		status := s.status()
-		if status.Window < time.Minute || len(status.Watch.WaitsFor) != 1 || status.Watch.WaitsFor[0].Topic != "results" {
-			t.Errorf("the window is %v, and the round waits for %+v", status.Window, status.Watch.WaitsFor)
+		if status.Window < time.Minute || len(status.Controller.WaitsFor) != 1 || status.Controller.WaitsFor[0].Topic != "results" {
+			t.Errorf("the window is %v, and the round waits for %+v", status.Window, status.Controller.WaitsFor)
 		}
 		wantValues(t, s.here.readAll("input", 0, 10), numbers(0, 10))
 
@@ -97,8 +97,8 @@ func TestStandby_ListsAGroupThatReadsHere(t *testing.T) {
 		c := s.here.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
 		c.PollFetches(t.Context())
 		s.there.seek("billing", "orders", 4)
-		if status := s.awaitRounds(); status.Listed != 1 || status.Watch.Listed[0].Cause != source.HasMembers {
-			t.Errorf("the round lists %+v", status.Watch.Listed)
+		if status := s.awaitRounds(); status.Listed != 1 || status.Controller.Listed[0].Cause != source.HasMembers {
+			t.Errorf("the round lists %+v", status.Controller.Listed)
 		}
 		// What the reader here commits must not outlast it: it would stand in the place of the source's offset.
 		if err := c.CommitUncommittedOffsets(t.Context()); err != nil {

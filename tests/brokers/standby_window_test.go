@@ -47,7 +47,7 @@ func (s sites) loseSourceAndRestart() {
 		b.kill(1)
 	}
 	s.here.startAll()
-	s.here.within(time.Minute, "the standby answers", func() bool { return s.status().Watch != nil })
+	s.here.within(time.Minute, "the standby answers", func() bool { return s.status().Controller != nil })
 }
 
 // wantNoWindow demands that status, metric and the plan of a fail-over state none, and name the place.

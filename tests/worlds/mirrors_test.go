@@ -83,8 +83,8 @@ func (m *copying) tryStatus(ctx context.Context, c *ops.Conn) error {
 	m.w.note("operator: link %s is %s, with the window %v: %+v", m.link, summary.State, status.Window, progress)
 	ends := func(partition int32) int64 { return int64(progress[partition].End) }
 	if summary.State == mirrored.CaughtUp {
-		oldest := slices.MaxFunc(progress, func(a, b mirrorcall.Progress) int { return int(a.Heard - b.Heard) })
-		m.checkCopy(claim{what: "a copy that has caught up", since: asked.Add(-oldest.Heard)}, ends)
+		oldest := slices.MaxFunc(progress, func(a, b mirrorcall.Progress) int { return int(a.LastFetchAge - b.LastFetchAge) })
+		m.checkCopy(claim{what: "a copy that has caught up", since: asked.Add(-oldest.LastFetchAge)}, ends)
 		m.w.tried("caught up")
 	}
 	if status.Window != mirrorcall.Never && status.Listed == 0 && !summary.IsStopped() {

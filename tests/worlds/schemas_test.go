@@ -161,7 +161,7 @@ func (t typed) restoreAt(name string, dice *rand.Rand) error {
 	defer cancel()
 	var begun restore.Plan
 	request := restore.Request{Choice: archivecall.Choice{Point: point.Point}, Topics: []string{t.Topic},
-		Wish: archivecall.Wish{As: "copy", Replicas: 1}}
+		Wish: archivecall.RestoreOptions{As: "copy", Replicas: 1}}
 	err := spare.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) error { return w.beginRestore(ctx, c, request, &begun) })
 	if err != nil {
 		return err

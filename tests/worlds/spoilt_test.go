@@ -141,7 +141,7 @@ func (w *world) awaitArchive(what string, since time.Time, dice *rand.Rand, hold
 func (w *world) findsNoSecretDamage(ctx context.Context, c *ops.Conn) error {
 	answer, err := w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.List})
 	for _, p := range answer.Points[max(0, len(answer.Points)-pointsTried):] {
-		if err == nil && p.Error == nil && backups.StateText(p.Head, p.Proof) == "complete" {
+		if err == nil && p.Error == nil && backups.StateText(p.Head, p.Health) == "complete" {
 			err = w.readAlone(ctx, p.Point)
 		}
 	}
@@ -176,7 +176,7 @@ func (w *world) awaitSoundPoint(after time.Time, dice *rand.Rand) {
 	w.awaitArchive("a sound point follows", after, dice, func(ctx context.Context, c *ops.Conn) error {
 		answer, err := w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.List})
 		for _, p := range slices.Backward(answer.Points) {
-			if p.Proof != nil && p.Proof.Verdict == archivecall.VerdictVerified && timeOf(p.Began).After(after) {
+			if p.Health != nil && p.Health.Verdict == archivecall.VerdictVerified && timeOf(p.Began).After(after) {
 				return w.trySound(ctx, c, p.Point)
 			}
 		}

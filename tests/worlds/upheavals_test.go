@@ -197,12 +197,12 @@ func (u *upheavals) tryWindow(ctx context.Context, l cutover.Link) error {
 	if err != nil {
 		return err
 	}
-	u.w.note("operator: link %s has the window %v, or %v but for %+v", fickleLink, status.Window, status.Rest, status.Omitted)
+	u.w.note("operator: link %s has the window %v, or %v but for %+v", fickleLink, status.Window, status.PartialWindow, status.Omitted)
 	var named []string
 	for _, o := range status.Omitted {
 		named = append(named, o.Resource())
 	}
-	if v := windowOf("a standby", asked, status.Window, status.Rest, named); v != nil {
+	if v := windowOf("a standby", asked, status.Window, status.PartialWindow, named); v != nil {
 		u.demand(*v)
 		u.w.tried("within the window of a fickle source")
 	}

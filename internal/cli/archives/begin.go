@@ -171,7 +171,7 @@ func (r *run) check(ctx context.Context, c restore.Cluster) error {
 	if len(a.Checks) == 0 && err != nil {
 		return err
 	}
-	if slices.ContainsFunc(a.Checks, func(c archivecall.Checked) bool { return c.Error != nil }) {
+	if slices.ContainsFunc(a.Checks, func(c archivecall.CheckResult) bool { return c.Error != nil }) {
 		err = command.Exit(command.ExitBad)
 	}
 	return display.CmpOr(r.Show(a, func(p *page, _ bool) { writeChecks(p, a.Checks) }), err)
@@ -179,7 +179,7 @@ func (r *run) check(ctx context.Context, c restore.Cluster) error {
 
 // writeChecks writes the table of object store checks, followed by one suggested fix for each distinct cause of
 // failure.
-func writeChecks(p *page, checks []archivecall.Checked) {
+func writeChecks(p *page, checks []archivecall.CheckResult) {
 	writeCheckTable(p, checks)
 	var causes []objects.Cause
 	for _, c := range checks {
@@ -190,7 +190,7 @@ func writeChecks(p *page, checks []archivecall.Checked) {
 	}
 }
 
-func writeCheckTable(p *page, checks []archivecall.Checked) {
+func writeCheckTable(p *page, checks []archivecall.CheckResult) {
 	var rows [][]any
 	for _, c := range checks {
 		result := "ok"
@@ -205,7 +205,7 @@ func writeCheckTable(p *page, checks []archivecall.Checked) {
 	writeWarnings(p, checks)
 }
 
-func writeWarnings(p *page, checks []archivecall.Checked) {
+func writeWarnings(p *page, checks []archivecall.CheckResult) {
 	warned := map[string][]int32{}
 	for _, c := range checks {
 		for _, text := range c.Warnings {

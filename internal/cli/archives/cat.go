@@ -78,7 +78,7 @@ func (o *cat) cat(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	o.choice.PassOver = true
+	o.choice.SkipUnreadable = true
 	c, err := store.Choose(cmd.Context(), o.choice, "", args)
 	if err != nil {
 		return store.Explain(err)
@@ -92,7 +92,7 @@ func (o *cat) cat(cmd *cobra.Command, args []string) error {
 	return display.CmpOr(store.Explain(err), out.Flush())
 }
 
-func (o *cat) decodeTopic(ctx context.Context, c *archive.Chosen, t *catalog.Topic, span position.OffsetRange, out *records.Printer) error {
+func (o *cat) decodeTopic(ctx context.Context, c *archive.ChosenPoint, t *catalog.Topic, span position.OffsetRange, out *records.Printer) error {
 	switch kept := c.Registry(); {
 	case kept == nil:
 		return failure.WithFix(fmt.Errorf("point %s has no schemas: the cluster's own registry had none", c.ID),
@@ -113,12 +113,12 @@ type printer func(*kgo.Record) error
 
 var errLimitReached = errors.New("so many records are printed")
 
-func (o *cat) printTopic(ctx context.Context, c *archive.Chosen, t *catalog.Topic, span position.OffsetRange, out printer) error {
+func (o *cat) printTopic(ctx context.Context, c *archive.ChosenPoint, t *catalog.Topic, span position.OffsetRange, out printer) error {
 	if i := slices.IndexFunc(o.partitions, func(p int32) bool { return p < 0 || int(p) >= len(t.Partitions) }); i >= 0 {
 		return failure.Usagef("-p %d: topic %s has %s in point %s", o.partitions[i], t.Name, count(len(t.Partitions), "partition"), c.ID)
 	}
 	o.Say("reading point %s", o.pointText(c.Head))
-	for _, x := range c.Passed {
+	for _, x := range c.Skipped {
 		o.Say("warning: %s", unreadableText(x))
 	}
 	for _, other := range c.Body.Topics {

@@ -120,7 +120,7 @@ func count[N int | int64](n N, noun string) string {
 
 // writeNotes writes one labelled line for each note. Unless `all` is set, it stops after display.SomeShown notes
 // and says how many are left.
-func writeNotes(p *page, label string, notes []archivecall.Note, all bool) {
+func writeNotes(p *page, label string, notes []archivecall.PartitionError, all bool) {
 	for i, n := range notes {
 		if !all && i == display.SomeShown {
 			p.Line("%s: %d more; -O wide lists them", label, len(notes)-i)
@@ -140,13 +140,13 @@ func writeStaleOffsets(p *page, h catalog.Head) {
 }
 
 // writeUnreadable writes a warning for each newer restore point that was skipped because it cannot be read.
-func writeUnreadable(p *page, points []archivecall.Listed) {
+func writeUnreadable(p *page, points []archivecall.PointInfo) {
 	for _, x := range points {
 		p.Line("warning: %s", unreadableText(x))
 	}
 }
 
-func unreadableText(x archivecall.Listed) string {
+func unreadableText(x archivecall.PointInfo) string {
 	return fmt.Sprintf("the newer point %s cannot be read, and was passed over: %s", x.Point, x.Error)
 }
 

@@ -34,14 +34,14 @@ func finishCommand(a *connect.App) *cobra.Command {
 
 // finishResult is the JSON or YAML output of `archive finish`.
 type finishResult struct {
-	Number  int64              `json:"number"`
-	Lacking []archivecall.Note `json:"lacking"`
+	Number  int64                        `json:"number"`
+	Lacking []archivecall.PartitionError `json:"lacking"`
 	// Total sums up the missing data of all partitions, including those that do not fit into the list Lacking.
 	Total archivecall.Shortfall `json:"total"`
 }
 
 func newFinishResult(number int64, a archivecall.Reply) finishResult {
-	return finishResult{number, append([]archivecall.Note{}, a.Lacking...), a.Shortfall}
+	return finishResult{number, append([]archivecall.PartitionError{}, a.Lacking...), a.Shortfall}
 }
 
 func (f finishResult) write(p *page, _ bool) {
@@ -50,8 +50,8 @@ func (f finishResult) write(p *page, _ bool) {
 		p.Line("missing: records of %s more", count(more, "partition"))
 	}
 	switch {
-	case f.Total.Unread != "":
-		p.Line("The point cannot be read, so its ends are not known, and no group gets its offsets: %s", f.Total.Unread)
+	case f.Total.ReadError != "":
+		p.Line("The point cannot be read, so its ends are not known, and no group gets its offsets: %s", f.Total.ReadError)
 	case f.Total.Partitions > 0:
 		p.Line("In all, %s in %s. Every other partition is copied.", count(f.Total.Offsets, "offset"),
 			count(f.Total.Partitions, "partition"))

@@ -25,7 +25,7 @@ const pollPausePerPartition = time.Millisecond
 type restoreResult struct {
 	restore.Plan
 	// Restore is the last status of the restore, or nil if the command did not wait.
-	Restore *archivecall.Restoration `json:"restore,omitzero"`
+	Restore *archivecall.RestoreStatus `json:"restore,omitzero"`
 }
 
 // restoreWait is the state of a command that waits for a restore to end, including the status from the last poll.
@@ -33,8 +33,8 @@ type restoreWait struct {
 	plan    restore.Plan
 	watcher restore.Watcher
 
-	outline archivecall.Outline
-	seen    archivecall.Restoration
+	outline archivecall.Summary
+	seen    archivecall.RestoreStatus
 	stage   restore.Stage
 }
 
@@ -57,7 +57,7 @@ func (f *restoreWait) poll(ctx context.Context, c restore.Cluster) (connect.Prog
 	if err != nil {
 		return connect.Progress{}, err
 	}
-	f.outline = s.Outline
+	f.outline = s.Summary
 	if f.seen, f.stage, err = f.watcher.See(s); err != nil || f.stage > restore.Running {
 		return connect.Progress{}, err
 	}
@@ -71,7 +71,7 @@ func (f *restoreWait) poll(ctx context.Context, c restore.Cluster) (connect.Prog
 	}
 	for _, t := range restore.Errors(f.seen) {
 		// Every new partition waits briefly for a leader, so a short wait is not reported as a problem.
-		if t.Cause != archivecall.Waits || f.seen.Stopped >= ops.WaitNoticeDelay {
+		if t.Cause != archivecall.Retriable || f.seen.Stopped >= ops.WaitNoticeDelay {
 			progress.Waits = fmt.Sprintf("%s. %s", t.Text, backups.Fix(t.Cause))
 			break
 		}

@@ -44,12 +44,12 @@ func (r *readOnlyRun) listPoints(ctx context.Context, from restore.Source, all b
 		return err
 	}
 	return r.Show(struct {
-		Archive  string               `json:"archive,omitzero"`
-		Conflict bool                 `json:"conflict,omitzero"`
-		Points   []archivecall.Listed `json:"points"`
-		Archives []catalog.Marker     `json:"archives"`
-		Earlier  int                  `json:"earlier,omitzero"`
-	}{a.Archive, a.Conflict, append([]archivecall.Listed{}, a.Points...),
+		Archive  string                  `json:"archive,omitzero"`
+		Conflict bool                    `json:"conflict,omitzero"`
+		Points   []archivecall.PointInfo `json:"points"`
+		Archives []catalog.Marker        `json:"archives"`
+		Earlier  int                     `json:"earlier,omitzero"`
+	}{a.Archive, a.Conflict, append([]archivecall.PointInfo{}, a.Points...),
 		append([]catalog.Marker{}, a.Archives...), a.Earlier}, func(p *page, wide bool) {
 		if a.Archive != "" {
 			p.Line("Archive %s has %s.", a.Archive, count(len(a.Points)+a.Earlier, "restore point"))
@@ -65,7 +65,7 @@ func (r *readOnlyRun) listPoints(ctx context.Context, from restore.Source, all b
 	})
 }
 
-func (r *run) writePoints(p *page, points []archivecall.Listed, withCluster bool) {
+func (r *run) writePoints(p *page, points []archivecall.PointInfo, withCluster bool) {
 	header := []any{"POINT", "BEGAN", "FINISHED", "AGE", "TOPICS", "SIZE", "STATE", "READ BACK", "CLUSTER"}
 	if !withCluster {
 		header = header[:len(header)-1]
@@ -75,20 +75,22 @@ func (r *run) writePoints(p *page, points []archivecall.Listed, withCluster bool
 		// Round up to a full second, so that the printed time selects this point when passed to --time.
 		finished := timeText(x.Finished + 999)
 		row := []any{x.Point, timeText(x.Began), finished, r.ago(x.Began), fmt.Sprint(x.Topics), display.BytesText(x.Bytes),
-			backups.StateText(x.Head, x.Proof), backups.ReadText(x.Proof, r.ago), x.Cluster}
+			backups.StateText(x.Head, x.Health), backups.ReadText(x.Health, r.ago), x.Cluster}
 		if x.Error != nil {
 			row = []any{x.Point, "?", "?", "?", "?", "?", string(x.Error.Cause), "?", "?"}
 		}
 		rows = append(rows, row[:len(header)])
 	}
 	p.Grid(header, rows)
-	if i := slices.IndexFunc(points, func(x archivecall.Listed) bool { return x.Error != nil }); i >= 0 {
+	if i := slices.IndexFunc(points, func(x archivecall.PointInfo) bool { return x.Error != nil }); i >= 0 {
 		p.Line("warning: %s. %s", points[i].Error, backups.Fix(points[i].Error.Cause))
 	}
-	isDamaged := func(x archivecall.Listed) bool { return x.Error == nil && x.Proof != nil && len(x.Proof.Damage) > 0 }
+	isDamaged := func(x archivecall.PointInfo) bool {
+		return x.Error == nil && x.Health != nil && len(x.Health.Damage) > 0
+	}
 	if i := slices.IndexFunc(points, isDamaged); i >= 0 {
 		p.Line("warning: %s. `holdfast archive list --point POINT` names the damage of each point.",
-			backups.DamageText(points[i].Proof.Damage, points[i].Proof.DamageCount))
+			backups.DamageText(points[i].Health.Damage, points[i].Health.DamageCount))
 	}
 }
 
@@ -113,8 +115,8 @@ func writeArchives(p *page, a archivecall.Reply) {
 	}
 	p.Grid([]any{"ARCHIVE", "BEGUN", "BY CLUSTER"}, rows)
 	for _, m := range a.Archives {
-		if m.Unread != "" {
-			p.Line("warning: %s", m.Unread)
+		if m.ReadError != "" {
+			p.Line("warning: %s", m.ReadError)
 		}
 	}
 }
@@ -137,7 +139,7 @@ func (r *readOnlyRun) listTopics(ctx context.Context, from restore.Source) error
 	})
 }
 
-func (r *run) writeReadBack(p *page, proof *archivecall.Proof) {
+func (r *run) writeReadBack(p *page, proof *archivecall.PointHealth) {
 	if p.Line("Read back: %s.", backups.ReadText(proof, r.ago)); proof == nil {
 		return
 	}
@@ -166,7 +168,7 @@ func writeTopics(p *page, c restore.Contents, withIDs bool) {
 	p.Grid(header, rows)
 }
 
-func topicRow(t catalog.Topic, proof *archivecall.Proof) []any {
+func topicRow(t catalog.Topic, proof *archivecall.PointHealth) []any {
 	if t.IsCancelled() {
 		return []any{t.Name, fmt.Sprint(len(t.Partitions)), "-", "-", "not backed up: a copy that was deleted before it was complete"}
 	}
@@ -181,9 +183,9 @@ func topicRow(t catalog.Topic, proof *archivecall.Proof) []any {
 	}
 	switch {
 	case proof == nil:
-	case proof.Verdict == archivecall.Outlived:
+	case proof.Verdict == archivecall.VerdictExpired:
 		state = "expired"
-	case slices.ContainsFunc(proof.Damage, func(n archivecall.Note) bool { return n.Topic == t.Name }):
+	case slices.ContainsFunc(proof.Damage, func(n archivecall.PartitionError) bool { return n.Topic == t.Name }):
 		state = "damaged"
 	case proof.Verdict == archivecall.VerdictSuspect || proof.DamageCount > len(proof.Damage):
 		state = "may be damaged"

@@ -56,8 +56,8 @@ func (o *pointRun) make(ctx context.Context, c restore.Cluster) error {
 		return connect.IfUnfinished(err, "The cluster goes on with the point. `holdfast archive status` shows what it waits for.")
 	}
 	result := struct {
-		Point      catalog.Head       `json:"point"`
-		Incomplete []archivecall.Note `json:"incomplete,omitzero"`
+		Point      catalog.Head                 `json:"point"`
+		Incomplete []archivecall.PartitionError `json:"incomplete,omitzero"`
 	}{Point: *o.made}
 	if o.made.Incomplete > 0 {
 		contents, err := restore.Show(ctx, c, archivecall.Choice{Point: o.made.Point}, nil)
@@ -110,7 +110,7 @@ func pointProgress(s archivecall.Status) connect.Progress {
 	return progress
 }
 
-func writeNewPoint(p *page, h catalog.Head, incomplete []archivecall.Note, wide bool) {
+func writeNewPoint(p *page, h catalog.Head, incomplete []archivecall.PartitionError, wide bool) {
 	what := fmt.Sprintf("%s, %s, %s", count(h.Topics, "topic"), count(h.Groups, "group"), display.BytesText(h.Bytes))
 	if h.IsComplete() {
 		p.Line("Point %s is complete: %s.", h.Point, what)

@@ -240,7 +240,7 @@ func refusal(plan restore.Plan) error {
 func (o *restoreRun) writePlan(p *page, plan restore.Plan, wide bool) {
 	p.Line("From point %s in archive %s:", o.pointText(plan.Point), plan.Archive)
 	var rows [][]any
-	var incomplete []archivecall.Note
+	var incomplete []archivecall.PartitionError
 	for _, t := range plan.Topics {
 		rows = append(rows, []any{t.Name, t.As, fmt.Sprint(t.Partitions), fmt.Sprint(t.Replicas), fmt.Sprint(t.Offsets),
 			display.BytesText(t.Bytes)})
@@ -265,7 +265,7 @@ func (o *restoreRun) writePlan(p *page, plan restore.Plan, wide bool) {
 	if plan.Throttle > 0 {
 		p.Line("Throttle: %s.", command.RateText(plan.Throttle))
 	}
-	for _, x := range plan.Left {
+	for _, x := range plan.Skipped {
 		p.Line("left out: %s: %s", x.Name, x.Why)
 	}
 	writeNotes(p, "incomplete", incomplete, wide)
@@ -284,7 +284,7 @@ func (o *restoreRun) writePlan(p *page, plan restore.Plan, wide bool) {
 	}
 }
 
-func writeSettings(p *page, topics []archivecall.Planned) {
+func writeSettings(p *page, topics []archivecall.PlannedTopic) {
 	var rows [][]any
 	for _, t := range topics {
 		for _, key := range slices.Sorted(maps.Keys(t.Settings)) {

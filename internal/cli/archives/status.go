@@ -93,15 +93,15 @@ func (r *run) writeBackup(p *page, s archivecall.Status, wide bool) {
 	}
 	if w := s.Watch; w != nil {
 		writeNotes(p, "incomplete", w.Incomplete, wide)
-		if w.Making > 0 {
-			p.Line("The next point began %s, and waits for %s.", ageText(w.Making), count(w.Waiting, "partition"))
+		if w.BuildingFor > 0 {
+			p.Line("The next point began %s, and waits for %s.", ageText(w.BuildingFor), count(w.Waiting, "partition"))
 			writeNotes(p, "waiting", w.WaitsFor, wide)
 		}
 	}
 	writeUploads(p, s.Brokers)
 }
 
-func writeScrubStatus(p *page, r *archivecall.Reading, wide bool) {
+func writeScrubStatus(p *page, r *archivecall.ReadBackStatus, wide bool) {
 	switch {
 	case r == nil:
 		p.Line("No point is read back until the upgrade is finalised: `holdfast cluster upgrade`.")
@@ -114,11 +114,11 @@ func writeScrubStatus(p *page, r *archivecall.Reading, wide bool) {
 	if r.Unread > 0 {
 		p.Line("To be read back: %s; %d%% of %s are read.", count(r.Unread, "point"), r.NextPercent, r.Next)
 	}
-	if r.ProvenAge != archivecall.Never {
-		p.Line("Scrub: every %s; the oldest reading of an object was %s at most.", durationText(r.ScrubInterval), ageText(r.ProvenAge))
+	if r.ScrubAge != archivecall.Never {
+		p.Line("Scrub: every %s; the oldest reading of an object was %s at most.", durationText(r.ScrubInterval), ageText(r.ScrubAge))
 	}
-	if r.Scrubs != "" {
-		p.Line("A scrub runs from the newest point to the oldest, and is at %s.", r.Scrubs)
+	if r.ScrubPoint != "" {
+		p.Line("A scrub runs from the newest point to the oldest, and is at %s.", r.ScrubPoint)
 	}
 	// Only -O wide lists the damaged objects here. A warning further down names the first one.
 	for i := 0; wide && i < len(r.Damage); i++ {
@@ -133,7 +133,7 @@ func ageText(age time.Duration) string {
 	return durationText(age) + " ago"
 }
 
-func writeUploads(p *page, brokers []archivecall.Work) {
+func writeUploads(p *page, brokers []archivecall.BrokerStatus) {
 	var rows [][]any
 	for _, w := range brokers {
 		row := []any{fmt.Sprint(w.Broker), "ok", display.BytesText(w.Backlog), display.BytesText(w.Uploaded)}
@@ -148,7 +148,7 @@ func writeUploads(p *page, brokers []archivecall.Work) {
 	p.Grid([]any{"BROKER", "STORE", "TO UPLOAD", "UPLOADED"}, rows)
 }
 
-func (r *run) writeRestores(p *page, all []archivecall.Restoration, wide bool) {
+func (r *run) writeRestores(p *page, all []archivecall.RestoreStatus, wide bool) {
 	var rows [][]any
 	for _, x := range all {
 		topics, progress := count(x.Topics, "topic"), fmt.Sprintf("ended %s ago", r.ago(x.Ended))
@@ -168,7 +168,7 @@ func (r *run) writeRestores(p *page, all []archivecall.Restoration, wide bool) {
 	}
 }
 
-func copiedText(x archivecall.Restoration) string {
+func copiedText(x archivecall.RestoreStatus) string {
 	text := fmt.Sprintf("%d of %s, %s at %s/s", x.Copied, count(x.Partitions, "partition"), display.BytesText(x.Bytes),
 		display.BytesText(x.Rate))
 	if x.Throttle > 0 {
@@ -177,7 +177,7 @@ func copiedText(x archivecall.Restoration) string {
 	return text
 }
 
-func writeRestoreNotes(p *page, x archivecall.Restoration) {
+func writeRestoreNotes(p *page, x archivecall.RestoreStatus) {
 	for _, text := range x.Notes {
 		p.Line("note on restore %d: %s", x.Number, text)
 	}

@@ -24,13 +24,13 @@ func throttleCommand(a *connect.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		to := archivecall.Throttling{Restore: number, Rate: rate}
+		to := archivecall.ThrottleChange{Restore: number, Rate: rate}
 		return o.withCluster(cmd, func(ctx context.Context, c restore.Cluster) error { return o.throttle(ctx, c, to) })
 	})
 }
 
 // throttle sets the throttle of a restore. It does not ask for confirmation, because the change is easy to undo.
-func (r *run) throttle(ctx context.Context, c restore.Cluster, to archivecall.Throttling) error {
+func (r *run) throttle(ctx context.Context, c restore.Cluster, to archivecall.ThrottleChange) error {
 	if _, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Throttle, Throttling: to}); err != nil {
 		return err
 	}

@@ -93,7 +93,7 @@ func (r *run) writeVerification(p *page, v restore.Verification) {
 		p.Line("damaged: %d more", v.MoreDamaged)
 	}
 	writeUnreadable(p, v.Unreadable)
-	isSame := func(x, y archivecall.Note) bool { return x.Compare(y) == 0 }
+	isSame := func(x, y archivecall.PartitionError) bool { return x.Compare(y) == 0 }
 	switch partitions := len(slices.CompactFunc(slices.Clone(v.Damaged), isSame)); {
 	case partitions > 0:
 		p.Line("%s cannot be restored from this point. %s", count(partitions, "partition"), backups.Fix(v.Damaged[0].Cause))

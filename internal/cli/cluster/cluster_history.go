@@ -47,7 +47,7 @@ func (a *app) allowHistory(ctx context.Context, changes []kadm.AlterConfig, brok
 		return nil
 	}
 	a.Talk("warning: %s goes from %s to %s", config.ArchiveHistoryKey, durationText(s.History), durationText(history))
-	loss := a.historyLoss(ctx, s.Outline, history)
+	loss := a.historyLoss(ctx, s.Summary, history)
 	if loss == "" && history < interval {
 		loss = "each restore point soon after the next one is made"
 	}
@@ -85,8 +85,8 @@ func durationText(d time.Duration) string {
 
 // historyLoss describes the restore points that would expire at once with the given history. It returns "" if there
 // are none.
-func (a *app) historyLoss(ctx context.Context, o archivecall.Outline, history time.Duration) string {
-	answer, err := ops.CallArchive(ctx, a.Conn, archivecall.Call{Kind: archivecall.Foresee, Shorter: archivecall.Shorter{History: history}})
+func (a *app) historyLoss(ctx context.Context, o archivecall.Summary, history time.Duration) string {
+	answer, err := ops.CallArchive(ctx, a.Conn, archivecall.Call{Kind: archivecall.PreviewExpiry, HistoryChange: archivecall.HistoryChange{History: history}})
 	x := answer.Expiring
 	switch {
 	case err == nil && x != nil:
@@ -106,7 +106,7 @@ func (a *app) historyLoss(ctx context.Context, o archivecall.Outline, history ti
 	if len(names) > 0 {
 		loss += ", with the only copy of the purged topic(s) " + display.SomeNames(names)
 	}
-	if x.Unsure {
+	if x.Partial {
 		loss += ", and perhaps with the only copy of other purged topics"
 	}
 	return loss

@@ -80,10 +80,10 @@ func (r *run) remove(ctx context.Context, l cutover.Link) error {
 			r.Say("%v. %s.", unknown, cutover.Fix(l.Name, cutover.NoLink))
 		}
 		return done("unchanged", "there is nothing to remove; "+nothingChanged)
-	case status.Watch != nil && status.Watch.LateOffsets > 0:
+	case status.Controller != nil && status.Controller.LateOffsets > 0:
 		r.Say("warning: the source has %s that this cluster lacks; `%s` needs the link to copy them",
-			count(status.Watch.LateOffsets, "offset"), shell.Holdfast("mirror save", l.Name))
-	case len(status.Topics) > 0 && (status.Watch == nil || status.Watch.Problem != nil || status.Watch.Uncompared > 0):
+			count(status.Controller.LateOffsets, "offset"), shell.Holdfast("mirror save", l.Name))
+	case len(status.Topics) > 0 && (status.Controller == nil || status.Controller.Problem != nil || status.Controller.Uncompared > 0):
 		r.Say("warning: it is not known whether the source has taken records since the promotion; `%s` says why",
 			cutover.StatusCommand(l.Name))
 	}

@@ -290,9 +290,9 @@ func writeFailbackGroups(p *page, plan moveback.Plan, wide bool) {
 			}
 			p.Line("group %s has no offset here for %s, and gets every job that the source has there", m.Group, display.SomeNames(places))
 		}
-		if len(m.Awaited) > 0 {
+		if len(m.Subscribed) > 0 {
 			p.Line("group %s waits for %s, which the source does not have, and is subscribed to that there", m.Group,
-				display.SomeNames(m.Awaited))
+				display.SomeNames(m.Subscribed))
 			p.Line("  Kafka forgets such a subscription: there, start the workers before the first job comes.")
 		}
 		if len(m.Left) > 0 {

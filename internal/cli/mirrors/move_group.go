@@ -138,7 +138,7 @@ func writeChanges(p *page, moves, shown []cutover.GroupMigration) {
 	}
 }
 
-func writeSettings(p *page, list ...mirrorcall.Settled) {
+func writeSettings(p *page, list ...mirrorcall.SettingsResult) {
 	for _, settled := range list {
 		var set []string
 		for _, key := range slices.Sorted(maps.Keys(settled.Set)) {
@@ -147,14 +147,14 @@ func writeSettings(p *page, list ...mirrorcall.Settled) {
 		if len(set) > 0 {
 			p.Line("group %s gets the settings %s", settled.Group, strings.Join(set, " "))
 		}
-		if len(settled.Named) > 0 {
-			p.Line("group %s is named in retention.groups of %s, as at the source", settled.Group, display.SomeNames(settled.Named))
+		if len(settled.RetentionTopics) > 0 {
+			p.Line("group %s is named in retention.groups of %s, as at the source", settled.Group, display.SomeNames(settled.RetentionTopics))
 		}
-		if len(settled.Awaited) > 0 {
+		if len(settled.Subscribed) > 0 {
 			p.Line("group %s gets no offset in %s, and will read that from its start here", settled.Group,
-				display.SomeNames(settled.Awaited))
+				display.SomeNames(settled.Subscribed))
 		}
-		for _, why := range settled.Left {
+		for _, why := range settled.NotCopied {
 			p.Line("warning: group %s: %s", settled.Group, why.Text)
 		}
 	}

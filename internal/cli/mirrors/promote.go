@@ -279,7 +279,7 @@ func (o *promoteRun) writeResult(p *page, plan cutover.PromotionPlan, shown []cu
 	writeChanges(p, plan.Raised, shown)
 	// Repeat the warnings about group settings that were not copied, because the consumers are about to start.
 	for _, settled := range plan.Settings {
-		writeSettings(p, mirrorcall.Settled{Group: settled.Group, Left: settled.Left})
+		writeSettings(p, mirrorcall.SettingsResult{Group: settled.Group, NotCopied: settled.NotCopied})
 	}
 	for _, m := range plan.Raised {
 		if m.Error != nil {

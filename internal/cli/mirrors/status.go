@@ -83,7 +83,7 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 			}
 			writeLink(p, l, asked)
 			writeOmitted(p, l, wide)
-			for _, n := range told.Links[i].Unsettled {
+			for _, n := range told.Links[i].SettingsDiffer {
 				p.Line("warning: group %s: %s", n.Group, n.Text)
 			}
 			if wide {
@@ -129,7 +129,7 @@ func writeLink(p *page, l mirrored.Link, asked time.Time) {
 		if t.State == mirrored.Promoted {
 			row = []any{t.Name, t.Phase, fmt.Sprint(t.Partitions), "-", "-", "-"}
 		}
-		if t.Failback == mirrorcall.Returning || t.Failback == mirrorcall.Returned {
+		if t.Failback == mirrorcall.FailingBack || t.Failback == mirrorcall.FailedBack {
 			row[1] = string(t.Failback)
 		}
 		rows = append(rows, row)

@@ -150,7 +150,7 @@ func (t *transfer) runImport(ctx context.Context) error {
 	})
 }
 
-func (t *transfer) readOther(ctx context.Context) (*schemacopy.Reading, error) {
+func (t *transfer) readOther(ctx context.Context) (*schemacopy.Snapshot, error) {
 	if t.web != nil {
 		return (&schemacopy.Reader{From: t.web.Ask}).Read(ctx, schemacopy.Thorough)
 	}
@@ -168,5 +168,5 @@ func (t *transfer) readOther(ctx context.Context) (*schemacopy.Reading, error) {
 	if file.Format != exportFormat || d.More() {
 		return nil, fmt.Errorf("it is not one object of the format %s", exportFormat)
 	}
-	return &schemacopy.Reading{Bundle: file.Bundle, Hidden: file.Hidden}, nil
+	return &schemacopy.Snapshot{Bundle: file.Bundle, Hidden: file.Hidden}, nil
 }

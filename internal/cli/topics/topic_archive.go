@@ -17,11 +17,11 @@ import (
 
 // archiveOutline fetches a summary of the cluster's backup archive. It returns the zero value if the cluster is an
 // older version, is not Holdfast, or denies this user the request.
-func (a *App) archiveOutline(ctx context.Context) archivecall.Outline {
+func (a *App) archiveOutline(ctx context.Context) archivecall.Summary {
 	ctx, cancel := context.WithTimeout(ctx, ops.SilenceMax)
 	defer cancel()
 	s, _ := ops.Archive(ctx, a.Conn)
-	return s.Outline
+	return s.Summary
 }
 
 // backupOf describes which offsets of a partition the newest restore point has, and how to restore them. It returns

@@ -95,7 +95,7 @@ func (o *topicDelete) guardMovedGroups(ctx context.Context, names []string, isKe
 		}
 		a, err := ops.CallLink(ctx, o.Conn, mirrorcall.Call{Kind: mirrorcall.GetGroupOffsets, Link: l.Name, Topics: mirrors})
 		var groups []string
-		for _, p := range a.Positions {
+		for _, p := range a.GroupOffsets {
 			groups = append(groups, p.Group)
 		}
 		who := fmt.Sprintf("these groups have offsets in %s: %s", display.SomeNames(mirrors),

@@ -9,7 +9,7 @@ import (
 // These constants limit the metadata of the archive (the cluster's continuous backup).
 const (
 	// PointsMax is the maximum number of restore points, enough for more than a year at the default interval.
-	// Restore points are created less often as the limit approaches; see archivecall.Pace.
+	// Restore points are created less often as the limit approaches; see archivecall.EffectiveInterval.
 	PointsMax = 50_000
 	// ArchiveStep is the maximum number of manifests, restore points or topics in one command.
 	ArchiveStep = 2_000

@@ -17,8 +17,8 @@ type backupsPage struct {
 	report[archivecall.Status]
 	Troubles []backups.Finding
 	Backlog  int64
-	Restores []archivecall.Restoration // Restores lists the restores of this cluster, newest first.
-	Here     string                    // Here is the -b flag that points a suggested command at this cluster.
+	Restores []archivecall.RestoreStatus // Restores lists the restores of this cluster, newest first.
+	Here     string                      // Here is the -b flag that points a suggested command at this cluster.
 }
 
 func showBackups(r *console.Request) error {

@@ -32,16 +32,16 @@ type pointsPage struct {
 }
 
 type pointRow struct {
-	archivecall.Listed
+	archivecall.PointInfo
 	State, Tone, Read, Damage string
 }
 
-func rowOf(p archivecall.Listed, ago func(kafka.Timestamp) string) pointRow {
-	row := pointRow{Listed: p, State: backups.StateText(p.Head, p.Proof), Tone: "ok", Read: backups.ReadText(p.Proof, ago)}
+func rowOf(p archivecall.PointInfo, ago func(kafka.Timestamp) string) pointRow {
+	row := pointRow{PointInfo: p, State: backups.StateText(p.Head, p.Health), Tone: "ok", Read: backups.ReadText(p.Health, ago)}
 	switch {
-	case p.Proof != nil && len(p.Proof.Damage) > 0:
-		row.Tone, row.Damage = "bad", backups.DamageText(p.Proof.Damage, p.Proof.DamageCount)
-	case !p.IsComplete(), p.Proof != nil && (p.Proof.Verdict == archivecall.VerdictSuspect || p.Proof.Verdict == archivecall.Outlived):
+	case p.Health != nil && len(p.Health.Damage) > 0:
+		row.Tone, row.Damage = "bad", backups.DamageText(p.Health.Damage, p.Health.DamageCount)
+	case !p.IsComplete(), p.Health != nil && (p.Health.Verdict == archivecall.VerdictSuspect || p.Health.Verdict == archivecall.VerdictExpired):
 		row.Tone = "warn"
 	}
 	return row

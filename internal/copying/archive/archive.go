@@ -60,7 +60,7 @@ func (a Archive) get(ctx context.Context, name string, from, most int) ([]byte, 
 	if objects.CauseOf(err) != objects.Missing {
 		return content, err
 	}
-	if err := a.find(ctx); err != nil {
+	if err := a.checkExists(ctx); err != nil {
 		return nil, err
 	}
 	return nil, objects.Errorf(objects.Missing, "%s is missing in the store", a.path(name))
@@ -78,33 +78,33 @@ func (a Archive) names(ctx context.Context, dir string) (names []string, _ error
 }
 
 // Inventory lists the archive's restore points, ownership claims and ownership conflicts.
-func (a Archive) Roll(ctx context.Context) (catalog.Roll, error) {
+func (a Archive) Inventory(ctx context.Context) (catalog.Inventory, error) {
 	names, err := a.names(ctx, catalog.PointsDir)
-	return catalog.RollOf(names), err
+	return catalog.InventoryOf(names), err
 }
 
 // PutOwnership stores an object that records an ownership claim or an ownership conflict, depending on `kind`.
 // Readers use only the object's name.
-func (a Archive) Note(ctx context.Context, kind string, generation int64, random uint64, cluster kafka.ClusterID) error {
+func (a Archive) PutOwnership(ctx context.Context, kind string, generation int64, random uint64, cluster kafka.ClusterID) error {
 	name := catalog.PointName(meta.PointID{Generation: generation, Random: random}, kind)
 	return a.Store.Put(ctx, a.path(name), fmt.Appendf(nil, "by cluster %s\n", cluster))
 }
 
 // MarkJudged stores a note that allows the restore point to expire under a later owner of the archive. Readers use
 // only the note's name.
-func (a Archive) NoteJudged(ctx context.Context, id meta.PointID, cluster kafka.ClusterID) error {
+func (a Archive) MarkJudged(ctx context.Context, id meta.PointID, cluster kafka.ClusterID) error {
 	return a.Store.Put(ctx, a.path(catalog.PointName(id, catalog.KindJudged)), fmt.Appendf(nil, "by cluster %s\n", cluster))
 }
 
 // MarkHeld stores a note that keeps a restore point from expiring until the archive's new owner has checked that it
 // has the point's records. Readers use only the note's name.
-func (a Archive) NoteHeld(ctx context.Context, id meta.PointID) error {
+func (a Archive) MarkHeld(ctx context.Context, id meta.PointID) error {
 	return a.Store.Put(ctx, a.path(catalog.PointName(id, catalog.KindHeld)), []byte("held\n"))
 }
 
 // MarkScrubbed stores a note that a later owner of the archive has read back the restore point. Readers use only
 // the note's name.
-func (a Archive) NoteScrubbed(ctx context.Context, id meta.PointID) error {
+func (a Archive) MarkScrubbed(ctx context.Context, id meta.PointID) error {
 	return a.Store.Put(ctx, a.path(catalog.PointName(id, catalog.KindScrubbed)), []byte("read\n"))
 }
 
@@ -161,44 +161,44 @@ func (a Archive) Point(ctx context.Context, id meta.PointID) (*catalog.Point, er
 }
 
 // readManifest reads and validates the manifest `o` in the partition directory `dir`.
-func (a Archive) listing(ctx context.Context, dir string, o catalog.Object) (catalog.Listing, error) {
-	return a.listingOf(ctx, dir, catalog.Entry{Object: o})
+func (a Archive) readManifest(ctx context.Context, dir string, o catalog.Object) (catalog.ChunkList, error) {
+	return a.readList(ctx, dir, catalog.Entry{Object: o})
 }
 
-func (a Archive) listingOf(ctx context.Context, dir string, e catalog.Entry) (l catalog.Listing, _ error) {
+func (a Archive) readList(ctx context.Context, dir string, e catalog.Entry) (l catalog.ChunkList, _ error) {
 	content, err := a.get(ctx, dir+"/"+e.Name, 0, e.Size+1)
 	if err != nil {
-		return l, about(e, err)
+		return l, withEntry(e, err)
 	}
-	if l, err = catalog.ParseListing(content, e.Object); err != nil {
-		return l, about(e, a.corruptError(dir+"/"+e.Name, err))
+	if l, err = catalog.ParseChunkList(content, e.Object); err != nil {
+		return l, withEntry(e, a.corruptError(dir+"/"+e.Name, err))
 	}
 	return l, nil
 }
 
 // readPage reads a page (a stored part of a manifest's chunk list). The result omits chunks that end at or below
 // `start`, the manifest's start offset.
-func (a Archive) page(ctx context.Context, dir string, e catalog.Entry, start kafka.Offset) (catalog.Listing, error) {
-	l, err := a.listingOf(ctx, dir, e)
+func (a Archive) readPage(ctx context.Context, dir string, e catalog.Entry, start kafka.Offset) (catalog.ChunkList, error) {
+	l, err := a.readList(ctx, dir, e)
 	if err == nil && (l.Start != e.From || l.End() != e.To || len(l.Pages) > 0) {
-		err = about(e, a.corruptError(dir+"/"+e.Name, errors.New("it has other offsets than its manifest says")))
+		err = withEntry(e, a.corruptError(dir+"/"+e.Name, errors.New("it has other offsets than its manifest says")))
 	}
 	return l.From(start), err
 }
 
 // listedNames returns the object names of a manifest and of all pages and chunks that the manifest lists.
-func (a Archive) listed(ctx context.Context, dir string, manifest catalog.Object) (map[string]bool, error) {
+func (a Archive) listedNames(ctx context.Context, dir string, manifest catalog.Object) (map[string]bool, error) {
 	names := map[string]bool{}
 	if manifest.Name == "" {
 		return names, nil
 	}
-	l, err := a.listing(ctx, dir, manifest)
+	l, err := a.readManifest(ctx, dir, manifest)
 	if err != nil {
 		return nil, err
 	}
 	all := slices.Concat(l.Pages, l.Chunks, []catalog.Entry{{Object: manifest}})
 	for _, e := range l.Pages {
-		page, err := a.page(ctx, dir, e, l.Start)
+		page, err := a.readPage(ctx, dir, e, l.Start)
 		if err != nil {
 			return nil, err
 		}

@@ -13,21 +13,21 @@ import (
 // Audit returns the objects of a manifest that are missing or damaged. Chunks are checked only for their presence
 // and size.
 func (a Archive) Audit(ctx context.Context, m *meta.Manifest) ([]archivecall.Damage, error) {
-	r, o := reading{a: a, dir: catalog.Dir(m.ID)}, catalog.ObjectOf(m)
+	r, o := manifestReader{a: a, dir: catalog.Dir(m.ID)}, catalog.ObjectOf(m)
 	if o.Name == "" {
 		return nil, nil
 	}
-	l, err := a.listing(ctx, r.dir, o)
+	l, err := a.readManifest(ctx, r.dir, o)
 	if err != nil {
-		err = r.unlessDamage(err)
+		err = r.recordDamage(err)
 		return r.Damaged, err
 	}
 	chunks := slices.Clone(l.Chunks)
 	for _, e := range l.Pages {
-		page, err := a.page(ctx, r.dir, e, l.Start)
+		page, err := a.readPage(ctx, r.dir, e, l.Start)
 		if err == nil {
 			chunks = append(chunks, page.Chunks...)
-		} else if err = r.unlessDamage(err); err != nil {
+		} else if err = r.recordDamage(err); err != nil {
 			return nil, err
 		}
 	}
@@ -44,7 +44,7 @@ func (a Archive) Audit(ctx context.Context, m *meta.Manifest) ([]archivecall.Dam
 			continue
 		}
 		// The directory listing may be stale, so check the object itself.
-		if err := r.unlessDamage(about(e, a.hasSize(ctx, r.dir+"/"+e.Name, e.Size))); err != nil {
+		if err := r.recordDamage(withEntry(e, a.checkSize(ctx, r.dir+"/"+e.Name, e.Size))); err != nil {
 			return nil, err
 		}
 	}
@@ -52,7 +52,7 @@ func (a Archive) Audit(ctx context.Context, m *meta.Manifest) ([]archivecall.Dam
 }
 
 // checkSize returns an error unless the object has exactly `size` bytes. It reads only the last byte.
-func (a Archive) hasSize(ctx context.Context, name string, size int) error {
+func (a Archive) checkSize(ctx context.Context, name string, size int) error {
 	last, err := a.get(ctx, name, size-1, 2)
 	if err == nil && len(last) != 1 {
 		return a.corruptError(name, errors.New("it has another size than was stored"))
@@ -62,12 +62,12 @@ func (a Archive) hasSize(ctx context.Context, name string, size int) error {
 
 // AuditPoints checks that the given restore points exist with the right sizes, and returns an error for each
 // damaged point.
-func (a Archive) FindPoints(ctx context.Context, ids []meta.PointID) (map[meta.PointID]error, error) {
+func (a Archive) AuditPoints(ctx context.Context, ids []meta.PointID) (map[meta.PointID]error, error) {
 	errs := make([]error, len(ids))
-	failed := each(len(ids), func(i int) error {
+	failed := inParallel(len(ids), func(i int) error {
 		h, bodyAt, err := a.head(ctx, ids[i])
 		if err == nil {
-			err = a.hasSize(ctx, catalog.PointName(ids[i], catalog.KindPoint), bodyAt+h.BodySize)
+			err = a.checkSize(ctx, catalog.PointName(ids[i], catalog.KindPoint), bodyAt+h.BodySize)
 		}
 		if IsDamage(err) {
 			errs[i], err = err, nil

@@ -131,17 +131,17 @@ func (a Archive) FindSentinel(ctx context.Context, name string) error {
 
 // CheckManifests reads the given manifests, and returns an error for each partition whose manifest is missing or
 // corrupt.
-func (a Archive) FindManifests(ctx context.Context, all map[kafka.TopicIDPartition]catalog.Object) (
+func (a Archive) CheckManifests(ctx context.Context, all map[kafka.TopicIDPartition]catalog.Object) (
 	map[kafka.TopicIDPartition]error, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	ids := slices.Collect(maps.Keys(all))
 	damages := make([]error, len(ids))
-	err := each(len(ids), func(i int) error {
+	err := inParallel(len(ids), func(i int) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		_, err := a.listing(ctx, catalog.Dir(ids[i]), all[ids[i]])
+		_, err := a.readManifest(ctx, catalog.Dir(ids[i]), all[ids[i]])
 		if IsDamage(err) {
 			damages[i], err = err, nil
 		}

@@ -18,21 +18,21 @@ import (
 const searchLimit = 20 * time.Second
 
 // ChosenPoint is a loaded restore point together with its archive. Callers must not modify it.
-type Chosen struct {
+type ChosenPoint struct {
 	Archive Archive
 	ID      meta.PointID
 	*catalog.Point
 	// Skipped lists newer restore points that might have matched the choice but cannot be read. The list has a size
 	// limit.
-	Passed []archivecall.Listed
+	Skipped []archivecall.PointInfo
 
-	only catalog.TopicID // onlyTopic, if set, selects among topics of the same name; see archivecall.Choice.TopicID.
+	onlyTopic catalog.TopicID // onlyTopic, if set, selects among topics of the same name; see archivecall.Choice.TopicID.
 }
 
 // Choose reads the restore point that `choice` selects. Unless `choice` names a point, the result is the newest
 // point that contains all of `topics`. A point in which one of the topics was still being restored is chosen only
 // if no other point matches.
-func (r *Reader) Choose(ctx context.Context, choice archivecall.Choice, own string, topics []string) (*Chosen, error) {
+func (r *Reader) Choose(ctx context.Context, choice archivecall.Choice, own string, topics []string) (*ChosenPoint, error) {
 	if choice.TopicID != (catalog.TopicID{}) && len(topics) != 1 {
 		return nil, refuse("an id chooses among the topics of one name, so it needs exactly one")
 	}
@@ -44,10 +44,10 @@ func (r *Reader) Choose(ctx context.Context, choice archivecall.Choice, own stri
 	if err != nil {
 		return nil, err
 	}
-	s := search{r: r, a: a, choice: choice, topics: topics}
+	s := pointSearch{r: r, a: a, choice: choice, topics: topics}
 	c, err := s.run(ctx, ids)
 	if err == nil {
-		s.passed, err = r.withoutExpired(ctx, a, s.passed)
+		s.skipped, err = r.withoutExpired(ctx, a, s.skipped)
 	}
 	switch {
 	case err != nil:
@@ -55,33 +55,33 @@ func (r *Reader) Choose(ctx context.Context, choice archivecall.Choice, own stri
 	case c == nil:
 		return nil, s.failure()
 	}
-	c.Passed = s.passed
+	c.Skipped = s.skipped
 	return c, nil
 }
 
 // pointSearch goes through restore points from newest to oldest, to find the newest point that contains the given
 // topics.
-type search struct {
+type pointSearch struct {
 	r      *Reader
 	a      Archive
 	choice archivecall.Choice
 	topics []string
 
-	lacks  string // missingTopic is a wanted topic that the last readable restore point did not contain.
-	passed []archivecall.Listed
+	missingTopic string // missingTopic is a wanted topic that the last readable restore point did not contain.
+	skipped      []archivecall.PointInfo
 }
 
 // run returns the newest of the restore points `ids` that contains all wanted topics, or nil if none does.
-func (s *search) run(ctx context.Context, ids []meta.PointID) (filling *Chosen, _ error) {
+func (s *pointSearch) run(ctx context.Context, ids []meta.PointID) (filling *ChosenPoint, _ error) {
 	began := s.r.Clock.Now()
 	for _, id := range slices.Backward(ids) {
 		if s.r.Clock.Since(began) > searchLimit {
-			return nil, refuse("no readable point after %s has %s; if an earlier one has, choose it with --time", id, s.wanted())
+			return nil, refuse("no readable point after %s has %s; if an earlier one has, choose it with --time", id, s.wantedText())
 		}
 		read, err := s.r.Read(ctx, s.a, id)
 		switch {
-		case IsDamage(err) && s.choice.PassOver && s.choice.Point == "":
-			s.pass(id, err)
+		case IsDamage(err) && s.choice.SkipUnreadable && s.choice.Point == "":
+			s.skip(id, err)
 			continue
 		case IsDamage(err):
 			return nil, pointError{s.a.ID, id, fmt.Errorf("read point %s: %w", id, err)}
@@ -91,7 +91,7 @@ func (s *search) run(ctx context.Context, ids []meta.PointID) (filling *Chosen, 
 		case s.choice.Time != 0 && read.Finished > s.choice.Time:
 			continue
 		}
-		c := &Chosen{Archive: s.a, ID: id, Point: read.Point, only: s.choice.TopicID}
+		c := &ChosenPoint{Archive: s.a, ID: id, Point: read.Point, onlyTopic: s.choice.TopicID}
 		byName := c.byName()
 		i := slices.IndexFunc(s.topics, func(name string) bool { return byName[name] == nil })
 		if i < 0 {
@@ -101,44 +101,44 @@ func (s *search) run(ctx context.Context, ids []meta.PointID) (filling *Chosen, 
 		if i < 0 {
 			return c, nil
 		}
-		s.lacks = s.topics[i]
+		s.missingTopic = s.topics[i]
 	}
 	return filling, nil
 }
 
-func (s *search) pass(id meta.PointID, why error) {
-	if len(s.passed) < archivecall.NotesMax {
-		s.passed = append(s.passed, unreadable(id, why))
+func (s *pointSearch) skip(id meta.PointID, why error) {
+	if len(s.skipped) < archivecall.ItemsMax {
+		s.skipped = append(s.skipped, unreadable(id, why))
 	}
 }
 
-func (s *search) wanted() string {
+func (s *pointSearch) wantedText() string {
 	switch {
-	case s.lacks == "":
+	case s.missingTopic == "":
 		return "what is asked for"
 	case s.choice.TopicID != catalog.TopicID{}:
-		return fmt.Sprintf("topic %.300q with the id %s", s.lacks, kafka.TopicID(s.choice.TopicID))
+		return fmt.Sprintf("topic %.300q with the id %s", s.missingTopic, kafka.TopicID(s.choice.TopicID))
 	}
-	return fmt.Sprintf("topic %.300q", s.lacks)
+	return fmt.Sprintf("topic %.300q", s.missingTopic)
 }
 
 // failure returns an error that explains why no restore point matched.
-func (s *search) failure() error {
+func (s *pointSearch) failure() error {
 	switch {
-	case len(s.passed) > 0:
-		first := s.passed[0]
-		return objects.Errorf(first.Error.Cause, "no readable point has %s, and point %s cannot be read: %s", s.wanted(), first.Point,
+	case len(s.skipped) > 0:
+		first := s.skipped[0]
+		return objects.Errorf(first.Error.Cause, "no readable point has %s, and point %s cannot be read: %s", s.wantedText(), first.Point,
 			first.Error.Text)
 	case s.choice.Point != "":
-		return refuse("point %s has no %s", s.choice.Point, s.wanted())
+		return refuse("point %s has no %s", s.choice.Point, s.wantedText())
 	case s.choice.Time != 0:
 		return refuse("no point that was finished by %s has %s; `holdfast archive list` shows the later ones",
-			timeText(int64(s.choice.Time)), s.wanted())
-	case s.lacks == kafka.SchemasTopic:
+			timeText(int64(s.choice.Time)), s.wantedText())
+	case s.missingTopic == kafka.SchemasTopic:
 		return refuse("no point of archive %s has schemas: none was registered when they were made", s.a.ID)
 	}
 	return refuse("no point of archive %s has %s; check its name, and whether it has archive.enable=false. If it is "+
-		"new, `holdfast archive point` makes a point with it", s.a.ID, s.wanted())
+		"new, `holdfast archive point` makes a point with it", s.a.ID, s.wantedText())
 }
 
 // candidates returns the restore points that `choice` allows, oldest first. Without an error, the result is never
@@ -152,7 +152,7 @@ func (r *Reader) candidates(ctx context.Context, a Archive, choice archivecall.C
 			return []meta.PointID{id}, nil
 		}
 	}
-	roll, err := r.roll(ctx, a)
+	roll, err := r.inventory(ctx, a)
 	switch {
 	case err != nil:
 		return nil, err
@@ -210,10 +210,10 @@ func firstHead(ctx context.Context, a Archive, ids []meta.PointID) (int, catalog
 
 // byName maps each name to the topic that can be restored under that name. If no live topic has a name, the name
 // maps to the most recently deleted topic.
-func (c *Chosen) byName() map[string]*catalog.Topic {
+func (c *ChosenPoint) byName() map[string]*catalog.Topic {
 	all := map[string]*catalog.Topic{}
 	for i := range c.Body.Topics { // Deleted topics come first, in order of deletion, so later entries win.
-		if t := &c.Body.Topics[i]; !t.Excluded && cmp.Or(c.only, t.ID) == t.ID {
+		if t := &c.Body.Topics[i]; !t.Excluded && cmp.Or(c.onlyTopic, t.ID) == t.ID {
 			all[t.Name] = t
 		}
 	}
@@ -221,11 +221,11 @@ func (c *Chosen) byName() map[string]*catalog.Topic {
 }
 
 // Topic returns the topic that can be restored under `name`, or nil. To look up many names, use Named.
-func (c *Chosen) Topic(name string) *catalog.Topic { return c.byName()[name] }
+func (c *ChosenPoint) Topic(name string) *catalog.Topic { return c.byName()[name] }
 
 // Named returns the topics with the given names, plus the schema registry's topic, which is needed to decode their
 // records. If `names` is empty, Named returns all topics of the restore point.
-func (c *Chosen) Named(names []string) (list []catalog.Topic) {
+func (c *ChosenPoint) Named(names []string) (list []catalog.Topic) {
 	if len(names) == 0 {
 		return c.Body.Topics
 	}

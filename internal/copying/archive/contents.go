@@ -9,20 +9,20 @@ import (
 
 // manifestLookup checks whether a manifest lists a given object, and reads the manifest and its pages only as
 // needed. It is not safe for concurrent use.
-type contents struct {
+type manifestLookup struct {
 	a      Archive
 	dir    string
 	object catalog.Object
 
-	manifest *catalog.Listing
-	page     catalog.Listing // page caches the page that was read last.
+	manifest *catalog.ChunkList
+	page     catalog.ChunkList // page caches the page that was read last.
 }
 
-func (c *contents) open(ctx context.Context) error {
+func (c *manifestLookup) open(ctx context.Context) error {
 	if c.manifest != nil {
 		return nil
 	}
-	l, err := c.a.listing(ctx, c.dir, c.object)
+	l, err := c.a.readManifest(ctx, c.dir, c.object)
 	if err == nil {
 		c.manifest = &l
 	}
@@ -31,18 +31,18 @@ func (c *contents) open(ctx context.Context) error {
 
 // lists reports whether the manifest lists the chunk or page `e`. Pages named in `damaged` are not read, so their
 // chunks count as not listed.
-func (c *contents) lists(ctx context.Context, e catalog.Entry, damaged []string) (bool, error) {
+func (c *manifestLookup) lists(ctx context.Context, e catalog.Entry, damaged []string) (bool, error) {
 	if err := c.open(ctx); err != nil {
 		return false, err
 	}
 	last, chunks := e.To-1, c.manifest.Chunks
-	page, isPaged := holding(c.manifest.Pages, last)
+	page, isPaged := entryAt(c.manifest.Pages, last)
 	if e.Blocks == 0 || isPaged && slices.Contains(damaged, page.Name) {
 		return page.Name == e.Name, nil
 	}
 	if isPaged {
-		if _, has := holding(c.page.Chunks, last); !has {
-			l, err := c.a.page(ctx, c.dir, page, c.manifest.Start)
+		if _, has := entryAt(c.page.Chunks, last); !has {
+			l, err := c.a.readPage(ctx, c.dir, page, c.manifest.Start)
 			if err != nil {
 				return false, err
 			}
@@ -50,6 +50,6 @@ func (c *contents) lists(ctx context.Context, e catalog.Entry, damaged []string)
 		}
 		chunks = c.page.Chunks
 	}
-	found, _ := holding(chunks, last)
+	found, _ := entryAt(chunks, last)
 	return found.Name == e.Name, nil
 }

@@ -18,8 +18,8 @@ type Cursor struct {
 	dir  string
 	part catalog.Partition
 
-	manifest *catalog.Listing
-	page     catalog.Listing
+	manifest *catalog.ChunkList
+	page     catalog.ChunkList
 	chunk    catalog.Entry
 	blocks   []catalog.Block // blocks is the block index from the footer of `chunk`.
 }
@@ -45,7 +45,7 @@ func (c *Cursor) Read(ctx context.Context, from kafka.Offset, maxBytes int) (Pie
 		return Piece{}, err
 	}
 	piece, err := c.readChunk(ctx, e, from, maxBytes)
-	return piece, about(e, err)
+	return piece, withEntry(e, err)
 }
 
 // readBlock reads the block that contains `offset`, without batches below the partition's start in the restore
@@ -57,11 +57,11 @@ func (c *Cursor) readBlock(ctx context.Context, offset kafka.Offset) (_ Piece, f
 	}
 	whole, err := c.open(ctx, c.dir+"/"+e.Name, e)
 	if err != nil {
-		return Piece{}, 0, about(e, err)
+		return Piece{}, 0, withEntry(e, err)
 	}
 	from = max(c.blocks[c.blockWith(offset)].From, c.part.From)
 	piece, err := c.readOpened(ctx, whole, from, 0)
-	return piece, from, about(e, err)
+	return piece, from, withEntry(e, err)
 }
 
 func (c *Cursor) readChunk(ctx context.Context, e catalog.Entry, from kafka.Offset, maxBytes int) (Piece, error) {
@@ -108,7 +108,7 @@ func (c *Cursor) find(ctx context.Context, offset kafka.Offset) (e catalog.Entry
 		return e, fmt.Errorf("the point has the offsets from %d to below %d, and not %d", c.part.From, c.part.To, offset)
 	}
 	if c.manifest == nil {
-		l, err := c.a.listing(ctx, c.dir, c.part.Manifest)
+		l, err := c.a.readManifest(ctx, c.dir, c.part.Manifest)
 		if err == nil && (l.Start > c.part.From || l.End() != c.part.To) {
 			err = c.a.corruptError(c.dir+"/"+c.part.Manifest.Name, errors.New("it has other offsets than its point says"))
 		}
@@ -117,23 +117,23 @@ func (c *Cursor) find(ctx context.Context, offset kafka.Offset) (e catalog.Entry
 		}
 		c.manifest = &l
 	}
-	page, isPaged := holding(c.manifest.Pages, offset)
+	page, isPaged := entryAt(c.manifest.Pages, offset)
 	if !isPaged {
-		e, _ = holding(c.manifest.Chunks, offset)
+		e, _ = entryAt(c.manifest.Chunks, offset)
 		return e, nil
 	}
-	if _, has := holding(c.page.Chunks, offset); !has {
-		l, err := c.a.page(ctx, c.dir, page, c.manifest.Start)
+	if _, has := entryAt(c.page.Chunks, offset); !has {
+		l, err := c.a.readPage(ctx, c.dir, page, c.manifest.Start)
 		if err != nil {
 			return e, err
 		}
 		c.page = l
 	}
-	e, _ = holding(c.page.Chunks, offset)
+	e, _ = entryAt(c.page.Chunks, offset)
 	return e, nil
 }
 
-func holding(list []catalog.Entry, offset kafka.Offset) (catalog.Entry, bool) {
+func entryAt(list []catalog.Entry, offset kafka.Offset) (catalog.Entry, bool) {
 	i := sort.Search(len(list), func(i int) bool { return list[i].To > offset })
 	if i == len(list) || list[i].From > offset {
 		return catalog.Entry{}, false

@@ -19,7 +19,7 @@ func (d damageError) Unwrap() error { return d.error }
 
 // withEntry attaches the entry `e` to `err` if the error means that an object is damaged. Other errors are returned
 // unchanged.
-func about(e catalog.Entry, err error) error {
+func withEntry(e catalog.Entry, err error) error {
 	if !IsDamage(err) {
 		return err
 	}
@@ -50,7 +50,7 @@ func (p pointError) Unwrap() error { return p.error }
 func failedChoice(err error) archivecall.Reply {
 	a := archivecall.Reply{Error: objects.ErrorOf(err)}
 	if p, is := errors.AsType[pointError](err); is {
-		a.Archive, a.Passed = p.archive, []archivecall.Listed{unreadable(p.id, p.error)}
+		a.Archive, a.Skipped = p.archive, []archivecall.PointInfo{unreadable(p.id, p.error)}
 	}
 	return a
 }

@@ -85,8 +85,8 @@ func newSample(t *testing.T) *sample {
 	s.Archive, s.partition.TopicID = archive.Archive{Store: s.shelf, ID: archiveID}, kafka.TopicID{1}
 	must(t, s.Begin(ctx, kafka.ClusterID{1}, 1000))
 	chunks := []catalog.Entry{s.chunk(t, 0), s.chunk(t, 4), s.chunk(t, 8)}
-	page := s.listing(catalog.Listing{Chunks: chunks[:2]}, catalog.KindPage)
-	manifest := s.listing(catalog.Listing{Pages: []catalog.Entry{{Object: page, To: 8}}, Chunks: chunks[2:]}, catalog.KindManifest)
+	page := s.listing(catalog.ChunkList{Chunks: chunks[:2]}, catalog.KindPage)
+	manifest := s.listing(catalog.ChunkList{Pages: []catalog.Entry{{Object: page, To: 8}}, Chunks: chunks[2:]}, catalog.KindManifest)
 	s.part = catalog.Partition{To: 12, Version: sampleVersion, Manifest: manifest}
 	topic := catalog.Topic{ID: catalog.TopicID(s.partition.TopicID), Name: "orders", Partitions: []catalog.Partition{s.part}}
 	must(t, s.PutPoint(ctx, s.id, &catalog.Point{Body: catalog.Body{Topics: []catalog.Topic{topic}}}))
@@ -113,7 +113,7 @@ func (s *sample) chunk(t *testing.T, from kafka.Offset) catalog.Entry {
 	return e
 }
 
-func (s *sample) listing(l catalog.Listing, kind string) catalog.Object {
+func (s *sample) listing(l catalog.ChunkList, kind string) catalog.Object {
 	content, o := l.Encode()
 	o.Name = catalog.Name(sampleVersion, 1, kind)
 	s.shelf[s.path(o.Name)] = content

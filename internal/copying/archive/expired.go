@@ -19,8 +19,8 @@ import (
 // The value comes from the newest point of an ownership generation, unless that point is damaged or may have been
 // written by a cloned cluster. Earlier generations count too, because a new ownership claim does not undo an
 // expiry.
-func (a Archive) Horizon(ctx context.Context, roll catalog.Roll) (meta.PointID, error) {
-	cleared := roll.Cleared()
+func (a Archive) Horizon(ctx context.Context, roll catalog.Inventory) (meta.PointID, error) {
+	cleared := roll.ImpliedHorizon()
 	for points := roll.Points; len(points) > 0 && points[len(points)-1].Compare(cleared) >= 0; {
 		newest := points[len(points)-1]
 		h, err := a.Head(ctx, newest)
@@ -39,7 +39,7 @@ func (a Archive) Horizon(ctx context.Context, roll catalog.Roll) (meta.PointID, 
 // HasExpired reports whether a restore point has expired, using only the store and no cluster metadata. Points are
 // deleted oldest first, so a point that is older than every listed point also counts as expired.
 func (a Archive) HasExpired(ctx context.Context, id meta.PointID) (bool, error) {
-	roll, err := a.Roll(ctx)
+	roll, err := a.Inventory(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -67,7 +67,7 @@ func ExpiredError(id meta.PointID) *objects.Error {
 	return objects.Errorf(archivecall.Expired, "point %s has expired meanwhile, and the archive's owner has deleted its objects", id)
 }
 
-func blameExpiry(id meta.PointID, notes []archivecall.Note) {
+func blameExpiry(id meta.PointID, notes []archivecall.PartitionError) {
 	for i := range notes {
 		if notes[i].Cause == objects.Missing {
 			notes[i].Error = *ExpiredError(id)
@@ -77,10 +77,10 @@ func blameExpiry(id meta.PointID, notes []archivecall.Note) {
 
 // HasObjectsOf reports whether the store lists every object that is needed to restore the topic `t` from this
 // restore point.
-func (c *Chosen) HasObjectsOf(ctx context.Context, t *catalog.Topic) (bool, error) {
-	err := each(len(t.Partitions), func(i int) error {
+func (c *ChosenPoint) HasObjectsOf(ctx context.Context, t *catalog.Topic) (bool, error) {
+	err := inParallel(len(t.Partitions), func(i int) error {
 		dir := catalog.Dir(partitionOf(t, i))
-		needed, err := c.Archive.listed(ctx, dir, t.Partitions[i].Manifest)
+		needed, err := c.Archive.listedNames(ctx, dir, t.Partitions[i].Manifest)
 		if err != nil {
 			return err
 		}
@@ -101,12 +101,12 @@ func (c *Chosen) HasObjectsOf(ctx context.Context, t *catalog.Topic) (bool, erro
 
 // markExpired sets the verdict "expired" on listed restore points that are older than the oldest retained point. An
 // example is a point whose write reached the store only after the point had expired.
-func (a Archive) markExpired(ctx context.Context, roll catalog.Roll, points []archivecall.Listed) error {
+func (a Archive) markExpired(ctx context.Context, roll catalog.Inventory, points []archivecall.PointInfo) error {
 	horizon, err := a.Horizon(ctx, roll)
 	for i := range points {
 		// The name was formatted from a valid id, so it parses.
 		if id, _ := catalog.ParsePointID(points[i].Point); id.Compare(horizon) < 0 {
-			points[i].Proof = &archivecall.Proof{Verdict: archivecall.Outlived}
+			points[i].Health = &archivecall.PointHealth{Verdict: archivecall.VerdictExpired}
 		}
 	}
 	return err

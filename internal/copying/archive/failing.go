@@ -39,7 +39,7 @@ func (j diagnosingStore) Get(ctx context.Context, name string, from int64, most 
 	began := j.clock.Now()
 	for tries := 1; ; tries++ {
 		content, err := j.Guard.Get(ctx, name, from, most)
-		if ctx.Err() != nil || !mayBeOfOneObject(err) || !j.canReadOthers(ctx, name) {
+		if ctx.Err() != nil || !mayBeObjectError(err) || !j.canReadOthers(ctx, name) {
 			return content, err
 		}
 		timeout := failingFor
@@ -55,7 +55,7 @@ func (j diagnosingStore) Get(ctx context.Context, name string, from int64, most 
 	}
 }
 
-func mayBeOfOneObject(err error) bool {
+func mayBeObjectError(err error) bool {
 	switch objects.CauseOf(err) {
 	case objects.Failed, objects.Unreachable, objects.Hangs, objects.Throttled, objects.Denied:
 		return true
@@ -75,7 +75,7 @@ func (j diagnosingStore) canReadOthers(ctx context.Context, name string) bool {
 	if _, err := a.Marker(ctx); err != nil {
 		return false
 	}
-	roll, err := a.Roll(ctx)
+	roll, err := a.Inventory(ctx)
 	if err != nil {
 		return false
 	}

@@ -14,7 +14,7 @@ import (
 // Retained holds the restore points whose objects must not be deleted: the oldest unexpired point, and the expired
 // points that are still in the store. A reader may still choose such an expired point, so its objects stay until
 // the point itself is deleted.
-type Kept struct {
+type Retained struct {
 	oldestID meta.PointID
 	oldest   map[kafka.TopicID]*catalog.Topic
 	// lingering has the topics of each expired restore point that was still listed. The value is nil if the point
@@ -24,12 +24,12 @@ type Kept struct {
 
 // ReadRetained reads the oldest unexpired restore point, and the expired points in `lingering`, which are still in
 // the store.
-func (a Archive) Kept(ctx context.Context, roll catalog.Roll, oldest meta.PointID, lingering []meta.PointID) (*Kept, error) {
-	point, err := a.ListedPoint(ctx, roll, oldest)
+func (a Archive) ReadRetained(ctx context.Context, roll catalog.Inventory, oldest meta.PointID, lingering []meta.PointID) (*Retained, error) {
+	point, err := a.ReadOldest(ctx, roll, oldest)
 	if err != nil {
 		return nil, err
 	}
-	k := &Kept{oldestID: oldest, oldest: point.ByID(), lingering: map[meta.PointID]map[kafka.TopicID]*catalog.Topic{}}
+	k := &Retained{oldestID: oldest, oldest: point.ByID(), lingering: map[meta.PointID]map[kafka.TopicID]*catalog.Topic{}}
 	unjudged := roll.UnjudgedBefore(oldest.Generation)
 	for _, id := range lingering {
 		switch point, err := a.Point(ctx, id); {
@@ -47,7 +47,7 @@ func (a Archive) Kept(ctx context.Context, roll catalog.Roll, oldest meta.PointI
 
 // Covers reports whether a deletion based on `k` keeps the objects of all restore points in `lingering`. Points
 // that expired after `k` was read are always covered.
-func (k *Kept) Covers(lingering []meta.PointID) bool {
+func (k *Retained) Covers(lingering []meta.PointID) bool {
 	return !slices.ContainsFunc(lingering, func(id meta.PointID) bool {
 		_, wasRead := k.lingering[id]
 		return !wasRead && id.Compare(k.oldestID) < 0
@@ -56,7 +56,7 @@ func (k *Kept) Covers(lingering []meta.PointID) bool {
 
 // Partitions returns the partition `id` as the oldest unexpired restore point has it, and as each expired but
 // undeleted point has it. The results are the arguments of Sweep.Partition.
-func (k *Kept) Of(id kafka.TopicIDPartition) (oldest catalog.Partition, lingering []catalog.Partition) {
+func (k *Retained) Partitions(id kafka.TopicIDPartition) (oldest catalog.Partition, lingering []catalog.Partition) {
 	for _, point := range k.lingering {
 		lingering = append(lingering, point[id.TopicID].Partition(id.Partition))
 	}
@@ -65,7 +65,7 @@ func (k *Kept) Of(id kafka.TopicIDPartition) (oldest catalog.Partition, lingerin
 }
 
 // ExpiredHasTopic reports whether the topic is in an expired restore point that is still in the store.
-func (k *Kept) Lingers(id kafka.TopicID) bool {
+func (k *Retained) ExpiredHasTopic(id kafka.TopicID) bool {
 	for _, point := range k.lingering {
 		if point[id] != nil {
 			return true
@@ -76,8 +76,8 @@ func (k *Kept) Lingers(id kafka.TopicID) bool {
 
 // ReadOldest reads the oldest unexpired restore point, `id`. It fails if the store does not list the point, because
 // no restore could choose an unlisted point.
-func (a Archive) ListedPoint(ctx context.Context, roll catalog.Roll, id meta.PointID) (*catalog.Point, error) {
-	if err := a.isListed(roll, id); err != nil {
+func (a Archive) ReadOldest(ctx context.Context, roll catalog.Inventory, id meta.PointID) (*catalog.Point, error) {
+	if err := a.checkListed(roll, id); err != nil {
 		return nil, err
 	}
 	point, err := a.Point(ctx, id)
@@ -88,8 +88,8 @@ func (a Archive) ListedPoint(ctx context.Context, roll catalog.Roll, id meta.Poi
 }
 
 // CheckOldest is like ReadOldest, but reads only the header, to check that the restore point exists.
-func (a Archive) FindListed(ctx context.Context, roll catalog.Roll, id meta.PointID) error {
-	if err := a.isListed(roll, id); err != nil {
+func (a Archive) CheckOldest(ctx context.Context, roll catalog.Inventory, id meta.PointID) error {
+	if err := a.checkListed(roll, id); err != nil {
 		return err
 	}
 	if _, err := a.Head(ctx, id); err != nil {
@@ -98,7 +98,7 @@ func (a Archive) FindListed(ctx context.Context, roll catalog.Roll, id meta.Poin
 	return nil
 }
 
-func (a Archive) isListed(roll catalog.Roll, id meta.PointID) error {
+func (a Archive) checkListed(roll catalog.Inventory, id meta.PointID) error {
 	if _, is := slices.BinarySearchFunc(roll.Points, id, meta.PointID.Compare); !is {
 		return objects.Errorf(objects.Missing, "the store does not list the oldest point that is kept, %s",
 			a.path(catalog.PointName(id, catalog.KindPoint)))
@@ -108,7 +108,7 @@ func (a Archive) isListed(roll catalog.Roll, id meta.PointID) error {
 
 // CheckClaim returns an error unless the owner's claim object is listed and readable. A store that has lost this
 // claim may also have lost a later claim by another cluster.
-func (a Archive) FindClaim(ctx context.Context, roll catalog.Roll, of *meta.Archive) error {
+func (a Archive) CheckClaim(ctx context.Context, roll catalog.Inventory, of *meta.Archive) error {
 	const fix = "if it is lost, `holdfast archive init` puts it back"
 	own := meta.PointID{Generation: of.Generation, Random: of.Claim}
 	name := catalog.PointName(own, catalog.KindClaim)

@@ -10,7 +10,7 @@ import (
 )
 
 // MetadataSource provides the metadata of a cluster that may own an archive.
-type Knower interface {
+type MetadataSource interface {
 	// Image returns this broker's copy of the metadata. Current returns metadata that includes everything committed
 	// before the call.
 	Image() *meta.Image
@@ -19,22 +19,22 @@ type Knower interface {
 
 // inventory lists the restore points in the store, and adds points that should exist but are not listed, such as
 // those in the owner's metadata. Otherwise a restore would silently use an older point.
-func (r *Reader) roll(ctx context.Context, a Archive) (catalog.Roll, error) {
-	roll, err := a.Roll(ctx)
+func (r *Reader) inventory(ctx context.Context, a Archive) (catalog.Inventory, error) {
+	roll, err := a.Inventory(ctx)
 	if err != nil {
 		return roll, err
 	}
-	if r.Knower == nil || !isOwner(r.Knower.Image(), a.ID, roll) {
-		return withPrevious(ctx, a, roll, func(meta.PointID) bool { return true })
+	if r.Metadata == nil || !isOwner(r.Metadata.Image(), a.ID, roll) {
+		return withLostPoints(ctx, a, roll, func(meta.PointID) bool { return true })
 	}
-	of := r.Knower.Image().Archive()
-	roll, err = withPrevious(ctx, a, roll, func(id meta.PointID) bool { return id.Generation < of.Generation && of.Keeps(id) })
-	if err != nil || len(unlisted(r.Knower.Image(), a.ID, roll)) == 0 {
+	of := r.Metadata.Image().Archive()
+	roll, err = withLostPoints(ctx, a, roll, func(id meta.PointID) bool { return id.Generation < of.Generation && of.Keeps(id) })
+	if err != nil || len(unlisted(r.Metadata.Image(), a.ID, roll)) == 0 {
 		return roll, err
 	}
-	image, err := r.Knower.Current(ctx) // The unlisted points may just have expired.
+	image, err := r.Metadata.Current(ctx) // The unlisted points may just have expired.
 	if err != nil {
-		image = r.Knower.Image()
+		image = r.Metadata.Image()
 	}
 	roll.Points = append(roll.Points, unlisted(image, a.ID, roll)...)
 	slices.SortFunc(roll.Points, meta.PointID.Compare)
@@ -46,7 +46,7 @@ const gapsMax = 100
 
 // withLostPoints adds restore points that the store has lost. At a gap in the numbering, the header of the point
 // after the gap names its predecessor. Only gaps before points for which `counts` returns true are checked.
-func withPrevious(ctx context.Context, a Archive, roll catalog.Roll, counts func(meta.PointID) bool) (catalog.Roll, error) {
+func withLostPoints(ctx context.Context, a Archive, roll catalog.Inventory, counts func(meta.PointID) bool) (catalog.Inventory, error) {
 	var gaps []int
 	newest := map[int64]meta.PointID{} // The newest point of each generation.
 	for i, id := range slices.Backward(roll.Points) {
@@ -59,7 +59,7 @@ func withPrevious(ctx context.Context, a Archive, roll catalog.Roll, counts func
 		}
 	}
 	lost := make([]meta.PointID, len(gaps))
-	err := each(len(gaps), func(i int) (err error) {
+	err := inParallel(len(gaps), func(i int) (err error) {
 		id := roll.Points[gaps[i]]
 		lost[i], err = lostBefore(ctx, a, id, newest[id.Generation])
 		return err
@@ -89,12 +89,12 @@ func lostBefore(ctx context.Context, a Archive, id, newest meta.PointID) (meta.P
 	return meta.PointID{}, nil
 }
 
-func isOwner(image *meta.Image, archive string, roll catalog.Roll) bool {
+func isOwner(image *meta.Image, archive string, roll catalog.Inventory) bool {
 	of := image.Archive()
 	return of.IsOwned() && of.ID == archive && roll.Generation() <= of.Generation
 }
 
-func unlisted(image *meta.Image, archive string, roll catalog.Roll) (ids []meta.PointID) {
+func unlisted(image *meta.Image, archive string, roll catalog.Inventory) (ids []meta.PointID) {
 	if !isOwner(image, archive, roll) {
 		return nil
 	}

@@ -16,12 +16,12 @@ func (a Archive) NamesOf(ctx context.Context, id kafka.TopicIDPartition) ([]stri
 
 // NamesOfVersion returns a set of object names that includes the manifest `m` and every listed object that was
 // uploaded for the version of `m`. Pages of earlier versions are not read, because they cannot list such objects.
-func (a Archive) MadeFor(ctx context.Context, m *meta.Manifest) (map[string]bool, error) {
+func (a Archive) NamesOfVersion(ctx context.Context, m *meta.Manifest) (map[string]bool, error) {
 	dir, manifest := catalog.Dir(m.ID), catalog.ObjectOf(m)
 	if manifest.Name == "" {
 		return nil, nil
 	}
-	l, err := a.listing(ctx, dir, manifest)
+	l, err := a.readManifest(ctx, dir, manifest)
 	if err != nil {
 		return nil, err
 	}
@@ -30,7 +30,7 @@ func (a Archive) MadeFor(ctx context.Context, m *meta.Manifest) (map[string]bool
 		if version, _ := catalog.VersionOf(e.Name); version < m.Version {
 			continue
 		}
-		page, err := a.page(ctx, dir, e, l.Start)
+		page, err := a.readPage(ctx, dir, e, l.Start)
 		if err != nil {
 			return nil, err
 		}
@@ -44,6 +44,6 @@ func (a Archive) MadeFor(ctx context.Context, m *meta.Manifest) (map[string]bool
 }
 
 // DeleteOrphans deletes objects that failed uploads have left behind.
-func (s *Sweep) Leftovers(ctx context.Context, l catalog.Leftovers) error {
+func (s *Sweep) DeleteOrphans(ctx context.Context, l catalog.Orphans) error {
 	return s.delete(ctx, catalog.Dir(l.ID), l.Names)
 }

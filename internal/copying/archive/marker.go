@@ -37,8 +37,8 @@ func (a Archive) putMarker(ctx context.Context, m catalog.Marker) error {
 // RestoreMarker rewrites the archive's lost marker object. The caller must have seen the cause NoMarker, and must
 // have confirmed that this is the intended store. The cluster id and creation time come from the oldest restore
 // points, or from `cluster` and `at` if those points are unreadable.
-func (a Archive) RestoreMarker(ctx context.Context, roll catalog.Roll, cluster kafka.ClusterID, at kafka.Timestamp) error {
-	m := a.markerByPoints(ctx, roll)
+func (a Archive) RestoreMarker(ctx context.Context, roll catalog.Inventory, cluster kafka.ClusterID, at kafka.Timestamp) error {
+	m := a.markerFromPoints(ctx, roll)
 	return a.putMarker(ctx, catalog.Marker{Cluster: cmp.Or(m.Cluster, cluster.String()), Created: cmp.Or(m.Created, at)})
 }
 
@@ -81,7 +81,7 @@ func (a Archive) readMarker(ctx context.Context) (m catalog.Marker, _ error) {
 }
 
 func (a Archive) lostMarker(ctx context.Context, how string) error {
-	roll, err := a.Roll(ctx)
+	roll, err := a.Inventory(ctx)
 	switch {
 	case err != nil:
 		return err
@@ -95,7 +95,7 @@ func (a Archive) lostMarker(ctx context.Context, how string) error {
 // canReadAPoint reports whether the newest restore point is readable. It calls the store directly, because
 // Archive.get would read the marker again if the point were missing.
 func (a Archive) canReadAPoint(ctx context.Context) bool {
-	roll, err := a.Roll(ctx)
+	roll, err := a.Inventory(ctx)
 	if err != nil || len(roll.Points) == 0 {
 		return false
 	}
@@ -105,7 +105,7 @@ func (a Archive) canReadAPoint(ctx context.Context) bool {
 
 // checkExists returns nil if the store has the archive, with or without its marker object. Reading an archive does
 // not require the marker.
-func (a Archive) find(ctx context.Context) error {
+func (a Archive) checkExists(ctx context.Context) error {
 	_, err := a.Marker(ctx)
 	switch {
 	case objects.CauseOf(err) == objects.NoMarker && a.canReadAny(ctx):
@@ -119,7 +119,7 @@ func (a Archive) find(ctx context.Context) error {
 // canReadAny reports whether any of the newest ownership claims or restore points can be read. A listing is not
 // enough, because a gateway that has lost its bucket reports every object as missing.
 func (a Archive) canReadAny(ctx context.Context) bool {
-	roll, err := a.Roll(ctx)
+	roll, err := a.Inventory(ctx)
 	if err != nil {
 		return false
 	}
@@ -133,7 +133,7 @@ func (a Archive) canReadAny(ctx context.Context) bool {
 	return false
 }
 
-func (a Archive) markerByPoints(ctx context.Context, roll catalog.Roll) catalog.Marker {
+func (a Archive) markerFromPoints(ctx context.Context, roll catalog.Inventory) catalog.Marker {
 	for _, id := range roll.Points[:min(len(roll.Points), oldestTried)] {
 		if h, err := a.Head(ctx, id); err == nil {
 			return catalog.Marker{Format: h.Format, ID: a.ID, Cluster: h.Cluster, Created: h.Began}
@@ -166,7 +166,7 @@ func All(ctx context.Context, store objects.Store) (all []catalog.Marker, _ erro
 		case cause != objects.Denied && cause != objects.Failed, failures == len(entries)-1:
 			return nil, err
 		default:
-			all, failures = append(all, catalog.Marker{ID: e.Name, Unread: err.Error()}), failures+1
+			all, failures = append(all, catalog.Marker{ID: e.Name, ReadError: err.Error()}), failures+1
 		}
 	}
 	slices.SortFunc(all, func(x, y catalog.Marker) int { return cmp.Compare(x.Created, y.Created) })
@@ -176,7 +176,7 @@ func All(ctx context.Context, store objects.Store) (all []catalog.Marker, _ erro
 // describe returns the archive's marker, reconstructed from restore points if the marker is lost. The error has the
 // cause NoStore if the directory is not an archive.
 func (a Archive) describe(ctx context.Context) (m catalog.Marker, _ error) {
-	roll, err := a.Roll(ctx)
+	roll, err := a.Inventory(ctx)
 	if err != nil {
 		return m, err
 	}
@@ -186,7 +186,7 @@ func (a Archive) describe(ctx context.Context) (m catalog.Marker, _ error) {
 	if m, err = a.Marker(ctx); objects.CauseOf(err) != objects.NoMarker {
 		return m, err
 	}
-	m = a.markerByPoints(ctx, roll)
-	m.Unread = err.Error()
+	m = a.markerFromPoints(ctx, roll)
+	m.ReadError = err.Error()
 	return m, nil
 }

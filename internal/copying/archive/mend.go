@@ -13,7 +13,7 @@ import (
 
 // errMisaligned means that a damaged object cannot be replaced on its own. The error identifies no object, which
 // causes the whole partition to be uploaded again.
-var errNoFit = objects.Errorf(objects.Corrupt, "a damaged object cannot be replaced alone, for no batch of the log ends where it does")
+var errMisaligned = objects.Errorf(objects.Corrupt, "a damaged object cannot be replaced alone, for no batch of the log ends where it does")
 
 // repair replaces the damaged chunks and pages of the manifest with new objects for the same offsets. The damaged
 // objects stay in the store, because earlier restore points list them.
@@ -21,12 +21,12 @@ func (u *Upload) repair(ctx context.Context) (err error) {
 	if len(u.DamagedNames) == 0 {
 		return nil
 	}
-	for i, e := range u.listing.Pages {
-		if u.listing.Pages[i], err = u.repairPage(ctx, e); err != nil {
+	for i, e := range u.list.Pages {
+		if u.list.Pages[i], err = u.repairPage(ctx, e); err != nil {
 			return err
 		}
 	}
-	u.listing.Chunks, err = u.repairEntries(ctx, u.listing.Chunks)
+	u.list.Chunks, err = u.repairEntries(ctx, u.list.Chunks)
 	return err
 }
 
@@ -38,7 +38,7 @@ func (u *Upload) repairPage(ctx context.Context, e catalog.Entry) (catalog.Entry
 		if e.To <= u.Task.Log.Repair.From {
 			return e, nil
 		}
-		page, err := u.page(ctx, u.dir(), e, u.listing.Start)
+		page, err := u.readPage(ctx, u.dir(), e, u.list.Start)
 		if err != nil || !slices.ContainsFunc(page.Chunks, u.isDamaged) {
 			return e, err
 		}
@@ -74,7 +74,7 @@ func (u *Upload) repairEntries(ctx context.Context, entries []catalog.Entry) (al
 func (u *Upload) uploadAgain(ctx context.Context, e catalog.Entry) ([]catalog.Entry, error) {
 	part := u.parts[e.Name]
 	if part == nil {
-		from := max(e.From, u.listing.Start)
+		from := max(e.From, u.list.Start)
 		part = &Upload{Archive: u.Archive, Replica: u.Replica, Previous: u.Previous, Next: u.Next, Rand: u.Rand, Buffers: u.Buffers,
 			ChunkBytes: u.ChunkBytes, PageChunks: math.MaxInt, limit: e.To,
 			Task: catalog.Task{Action: catalog.Extend, Start: from, From: from, Floor: e.To, Log: u.Task.Log}}
@@ -88,12 +88,12 @@ func (u *Upload) uploadAgain(ctx context.Context, e catalog.Entry) ([]catalog.En
 		}
 		u.parts[e.Name] = part
 	}
-	return part.listing.Chunks, err
+	return part.list.Chunks, err
 }
 
 // batchesBelow drops the batches that begin at or after the offset `limit`; a limit of 0 drops nothing. Unparsable
 // bytes are kept, so that package mirror reports them.
-func within(batches []byte, limit kafka.Offset) []byte {
+func batchesBelow(batches []byte, limit kafka.Offset) []byte {
 	for rest := batches; limit > 0 && len(rest) >= record.HeaderSize; {
 		h, err := record.ParseHeader(rest)
 		if err != nil || h.Size() > len(rest) {

@@ -117,17 +117,17 @@ func (e *errand) claim() {
 	} else if e.store().Begin(ctx, kafka.ClusterID{1}, 1) != nil {
 		return
 	}
-	roll, err := e.store().Roll(ctx)
+	roll, err := e.store().Inventory(ctx)
 	take.Claim = controller.Claim{Archive: archiveID, Generation: max(roll.Generation(), take.Replaces.Generation) + 1}
-	if err == nil && e.store().Note(ctx, catalog.KindClaim, take.Generation, take.Random, kafka.ClusterID{1}) == nil && e.submit(take) {
+	if err == nil && e.store().PutOwnership(ctx, catalog.KindClaim, take.Generation, take.Random, kafka.ClusterID{1}) == nil && e.submit(take) {
 		e.isCopy = false
 		e.counts["claimed"] += int(min(take.Replaces.Generation, 1))
 	}
 }
 
 // owns lists the points, and gives the archive up where they say so.
-func (e *errand) owns() (roll catalog.Roll, ok bool) {
-	roll, err := e.store().Roll(ctx)
+func (e *errand) owns() (roll catalog.Inventory, ok bool) {
+	roll, err := e.store().Inventory(ctx)
 	if err != nil || !e.image.Archive().IsOwned() {
 		return roll, false
 	}
@@ -139,7 +139,7 @@ func (e *errand) owns() (roll catalog.Roll, ok bool) {
 		e.find("ALONE: the only cluster has the ownership %s", ownership)
 	}
 	if ownership == meta.Conflicted && (e.mutant == leaveInSilence ||
-		e.store().Note(ctx, catalog.KindConflict, claim.Generation, e.random(), kafka.ClusterID{1}) == nil) {
+		e.store().PutOwnership(ctx, catalog.KindConflict, claim.Generation, e.random(), kafka.ClusterID{1}) == nil) {
 		e.disputed[claim.Generation] = true
 	}
 	e.submit(controller.ReleaseArchive{Claim: claim, Why: ownership})
@@ -167,11 +167,11 @@ func (e *errand) uploadOf(t *meta.Topic, renews bool) {
 	if e.mutant == sameNames {
 		next.Random = 0
 	}
-	var l catalog.Listing
+	var l catalog.ChunkList
 	needs := contents{}
 	if old != nil {
 		had := e.manifests[manifestKey{dir, catalog.ObjectOf(old)}]
-		l, _ = catalog.ParseListing([]byte(had[dir+catalog.ObjectOf(old).Name]), catalog.ObjectOf(old)) // it was encoded below
+		l, _ = catalog.ParseChunkList([]byte(had[dir+catalog.ObjectOf(old).Name]), catalog.ObjectOf(old)) // it was encoded below
 		if l = l.From(l.Start + kafka.Offset(e.r.IntN(2))); renews {
 			l = l.From(l.End())
 		}
@@ -212,7 +212,7 @@ func (e *errand) point() {
 	a, point, needs := e.image.Archive(), &catalog.Point{}, contents{}
 	for _, t := range e.image.Topics() {
 		m := e.image.Manifest(partitionOf(t))
-		part, _ := catalog.Cover{Before: m}.Of(m, 0)
+		part, _ := catalog.Coverage{Before: m}.Evaluate(m, 0)
 		point.Body.Topics = append(point.Body.Topics, catalog.Topic{ID: catalog.TopicID(t.ID), Partitions: []catalog.Partition{part}})
 		maps.Copy(needs, e.manifests[manifestKey{archiveID + "/" + catalog.Dir(partitionOf(t)) + "/", part.Manifest}])
 	}
@@ -264,7 +264,7 @@ func (e *errand) sweeper() *archive.Sweep {
 }
 
 func (e *errand) expire() {
-	roll, ok := catalog.Roll{}, e.image.Archive().IsOwned()
+	roll, ok := catalog.Inventory{}, e.image.Archive().IsOwned()
 	if e.mutant != expireBlindly {
 		roll, ok = e.owns()
 	}
@@ -279,7 +279,7 @@ func (e *errand) expire() {
 		}
 	}
 	if e.mutant == expireBlindly {
-		roll, _ = e.store().Roll(ctx) // an empty one deletes nothing
+		roll, _ = e.store().Inventory(ctx) // an empty one deletes nothing
 	}
 	if s := e.sweeper(); s != nil {
 		_ = s.Points(ctx, roll) // the next expiry goes on
@@ -310,7 +310,7 @@ func (e *errand) sweep() {
 		return
 	}
 	oldest := e.image.Point(s.Of.Horizon)
-	roll, err := s.Roll(ctx)
+	roll, err := s.Inventory(ctx)
 	if oldest == nil && e.mutant == sweepAtClaim && s.Of.Generation > 1 && len(roll.Points) > 0 {
 		oldest, s.Of = &meta.Point{ID: roll.Points[0]}, &meta.Archive{Generation: roll.Points[0].Generation, Horizon: roll.Points[0].Number}
 	}
@@ -326,25 +326,25 @@ func (e *errand) sweep() {
 		case e.mutant == sweepUnnamed:
 			e.sweepUnnamed(t)
 		default:
-			part, lingering := kept.Of(partitionOf(t))
+			part, lingering := kept.Partitions(partitionOf(t))
 			e.counts["swept beside an expired point"] += len(lingering)
 			_ = s.Partition(ctx, partitionOf(t), part, lingering...) // the next sweep goes on
 		}
 	}
 }
 
-func (e *errand) kept(s *archive.Sweep, roll catalog.Roll, oldest meta.PointID) (*archive.Kept, error) {
+func (e *errand) kept(s *archive.Sweep, roll catalog.Inventory, oldest meta.PointID) (*archive.Retained, error) {
 	lingering := roll.Expired(s.Of)
 	if e.mutant == chunksFirst {
 		lingering = nil
 	}
-	return s.Kept(ctx, roll, oldest, lingering)
+	return s.ReadRetained(ctx, roll, oldest, lingering)
 }
 
 // empty reports whether all of a retired topic is gone.
-func (e *errand) empty(s *archive.Sweep, roll catalog.Roll, oldest *meta.Point, id kafka.TopicID) bool {
+func (e *errand) empty(s *archive.Sweep, roll catalog.Inventory, oldest *meta.Point, id kafka.TopicID) bool {
 	if oldest != nil {
-		if kept, err := e.kept(s, roll, oldest.ID); err != nil || kept.Lingers(id) {
+		if kept, err := e.kept(s, roll, oldest.ID); err != nil || kept.ExpiredHasTopic(id) {
 			return false
 		}
 	}
@@ -395,7 +395,7 @@ func (e *errand) purge() {
 
 // restore begins one, or ends it. Only its hold on a point matters here, so it has no topics.
 func (e *errand) restore() {
-	roll, _ := e.store().Roll(ctx) // an empty one has nothing to choose
+	roll, _ := e.store().Inventory(ctx) // an empty one has nothing to choose
 	if e.endRestore() || len(roll.Points) == 0 || !e.chance(3) {
 		return
 	}

@@ -33,7 +33,7 @@ type leader struct {
 }
 
 type found struct {
-	catalog.Leftovers
+	catalog.Orphans
 	claim controller.Claim
 }
 
@@ -94,7 +94,7 @@ func (e *errand) tidy() {
 	}
 	var ready []found
 	e.found = slices.DeleteFunc(e.found, func(f found) bool {
-		goes := f.MayGo(newest, false) || e.mutant == tidyAtOnce
+		goes := f.MayDelete(newest, false) || e.mutant == tidyAtOnce
 		if goes && f.claim == e.claimed() {
 			ready = append(ready, f)
 		}
@@ -102,7 +102,7 @@ func (e *errand) tidy() {
 	})
 	s := e.sweeper()
 	for _, f := range ready {
-		if s != nil && s.Leftovers(ctx, f.Leftovers) == nil {
+		if s != nil && s.DeleteOrphans(ctx, f.Orphans) == nil {
 			e.counts["tidied"]++
 		}
 	}
@@ -111,13 +111,13 @@ func (e *errand) tidy() {
 func (e *errand) search(t *meta.Topic) {
 	id, self, claim := partitionOf(t), e.leaderOf(t), e.claimed()
 	names, err := e.store().NamesOf(ctx, id)
-	x := catalog.Attempts{ID: id, Epoch: t.Partitions[0].LeaderEpoch, Accepted: e.image.Manifest(id), Own: []string{self.draft.name},
+	x := catalog.UploadKnowledge{ID: id, Epoch: t.Partitions[0].LeaderEpoch, Accepted: e.image.Manifest(id), Own: []string{self.draft.name},
 		IsBusy: self.uploads > 0, Offered: self.offered}
 	if self.accepted != nil && self.accepted.Version/meta.VersionsPerGeneration == claim.Generation {
 		x.Accepted = self.accepted
 	}
 	if err == nil && x.Accepted != nil {
-		x.Listed, err = e.store().MadeFor(ctx, x.Accepted)
+		x.Listed, err = e.store().NamesOfVersion(ctx, x.Accepted)
 	}
 	switch now, _ := e.image.Partition(id); e.mutant {
 	case tidyOffered:
@@ -130,7 +130,7 @@ func (e *errand) search(t *meta.Topic) {
 	if err != nil || !e.image.Archive().IsOwned() || claim != e.claimed() {
 		return
 	}
-	if l := x.Leftovers(names, e.image); len(l.Names) > 0 {
+	if l := x.Orphans(names, e.image); len(l.Names) > 0 {
 		e.found = append(e.found, found{l, claim})
 	}
 }

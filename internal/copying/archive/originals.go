@@ -16,7 +16,7 @@ import (
 // whose original is not a live topic in this restore point, while this point or an earlier one may have more of the
 // original's records, in the original itself or in another mirror of it. If the search times out, a copy whose
 // original has objects in the store counts as hiding.
-func (c *Chosen) Hiding(ctx context.Context, now clock.Clock, topics []*catalog.Topic) (map[catalog.TopicID]bool, error) {
+func (c *ChosenPoint) HidingCopies(ctx context.Context, now clock.Clock, topics []*catalog.Topic) (map[catalog.TopicID]bool, error) {
 	hiding, all := map[catalog.TopicID]bool{}, c.ByID()
 	// judge records the result for each copy that this restore point settles, and returns the copies that are still
 	// undecided.
@@ -50,7 +50,7 @@ func (c *Chosen) Hiding(ctx context.Context, now clock.Clock, topics []*catalog.
 	if !slices.ContainsFunc(stored, func(id kafka.TopicID) bool { return all[id] == nil }) {
 		open = slices.DeleteFunc(open, func(t *catalog.Topic) bool { return !t.IsPartial() })
 	}
-	roll, err := c.Archive.Roll(ctx)
+	roll, err := c.Archive.Inventory(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("look for the originals of copies: %w", err)
 	}

@@ -15,35 +15,35 @@ import (
 )
 
 // topicSearchLimit is the time limit for finding topics that only other restore points contain.
-const surveyLimit = 5 * time.Second
+const topicSearchLimit = 5 * time.Second
 
 // OtherTopics lists non-empty topics that are absent from one restore point but present in other points.
-type Others struct {
+type OtherTopics struct {
 	Topics []archivecall.FoundTopic // Topics is sorted by restore point, newest first.
 	// Partial is true if more such topics may exist, because some restore points were unreadable or the search
 	// timed out.
-	Unsure bool
+	Partial bool
 }
 
 // SameNameTopics searches all other restore points for topics that have one of `names` but are not in this point.
-func (c *Chosen) Namesakes(ctx context.Context, now clock.Clock, names map[string]bool) (Others, error) {
-	roll, err := c.Archive.Roll(ctx)
+func (c *ChosenPoint) SameNameTopics(ctx context.Context, now clock.Clock, names map[string]bool) (OtherTopics, error) {
+	roll, err := c.Archive.Inventory(ctx)
 	if err != nil {
-		return Others{}, err
+		return OtherTopics{}, err
 	}
-	return (&survey{c: c, points: roll.Points, names: names}).run(ctx, now)
+	return (&topicSearch{c: c, points: roll.Points, names: names}).run(ctx, now)
 }
 
 // TopicsOnlyIn searches the restore points `points` for topics, of any name, that are not in this point.
-func (c *Chosen) OnlyIn(ctx context.Context, now clock.Clock, points []meta.PointID) (Others, error) {
-	return (&survey{c: c, points: points}).run(ctx, now)
+func (c *ChosenPoint) TopicsOnlyIn(ctx context.Context, now clock.Clock, points []meta.PointID) (OtherTopics, error) {
+	return (&topicSearch{c: c, points: points}).run(ctx, now)
 }
 
 // topicSearch bisects the list of restore points to find topics that the chosen point lacks. A topic appears in
 // consecutive points, and has a directory in the store if it has records. So for most archives no point has to be
 // read, and for the others only a few.
-type survey struct {
-	c      *Chosen
+type topicSearch struct {
+	c      *ChosenPoint
 	points []meta.PointID
 	names  map[string]bool // names are the topic names to find; nil means all.
 
@@ -51,7 +51,7 @@ type survey struct {
 	unseen     map[kafka.TopicID]bool
 	known      map[kafka.TopicID]*catalog.Topic
 	found      map[catalog.TopicID]topicMatch
-	holders    map[int]holders // digests is keyed by the index in `points`.
+	digests    map[int]liveTopicsDigest // digests is keyed by the index in `points`.
 	unreadable bool
 }
 
@@ -62,17 +62,17 @@ type topicMatch struct {
 
 // liveTopicsDigest summarizes which undeleted topics have the searched names in one restore point, so that two
 // points can be compared.
-type holders struct {
+type liveTopicsDigest struct {
 	count int
 	ids   catalog.TopicID // ids is the XOR of all the topic ids.
 }
 
 // pointRange is the restore points between two indexes that have already been read.
-type stretch struct{ low, high int }
+type pointRange struct{ low, high int }
 
-func (s stretch) middle() int { return (s.low + s.high) / 2 }
+func (s pointRange) middle() int { return (s.low + s.high) / 2 }
 
-func (s *survey) run(ctx context.Context, now clock.Clock) (Others, error) {
+func (s *topicSearch) run(ctx context.Context, now clock.Clock) (OtherTopics, error) {
 	stored, err := s.c.Archive.Topics(ctx)
 	s.known, s.unseen = s.c.ByID(), map[kafka.TopicID]bool{}
 	for _, id := range stored {
@@ -81,23 +81,23 @@ func (s *survey) run(ctx context.Context, now clock.Clock) (Others, error) {
 		}
 	}
 	if err != nil || len(s.unseen) == 0 || len(s.points) == 0 {
-		return Others{}, err
+		return OtherTopics{}, err
 	}
-	s.found, s.holders = map[catalog.TopicID]topicMatch{}, map[int]holders{}
+	s.found, s.digests = map[catalog.TopicID]topicMatch{}, map[int]liveTopicsDigest{}
 	began, last := now.Now(), len(s.points)-1
 	err = s.read(ctx, []int{0, last})
-	open := slices.DeleteFunc([]stretch{{0, last}}, s.isSettled)
-	for err == nil && len(open) > 0 && now.Since(began) < surveyLimit {
+	open := slices.DeleteFunc([]pointRange{{0, last}}, s.isSettled)
+	for err == nil && len(open) > 0 && now.Since(began) < topicSearchLimit {
 		n := min(len(open), readsAtOnce)
 		var middles []int
 		for _, x := range open[:n] {
 			middles = append(middles, x.middle())
-			open = append(open, stretch{x.low, x.middle()}, stretch{x.middle(), x.high})
+			open = append(open, pointRange{x.low, x.middle()}, pointRange{x.middle(), x.high})
 		}
 		err = s.read(ctx, middles)
 		open = slices.DeleteFunc(open[n:], s.isSettled)
 	}
-	others := Others{Unsure: len(s.unseen) > 0 && (len(open) > 0 || s.unreadable)}
+	others := OtherTopics{Partial: len(s.unseen) > 0 && (len(open) > 0 || s.unreadable)}
 	for _, x := range slices.SortedFunc(maps.Values(s.found), newerFirst) {
 		others.Topics = append(others.Topics, x.FoundTopic)
 	}
@@ -110,7 +110,7 @@ func newerFirst(x, y topicMatch) int {
 
 // isSettled reports whether the range `x` needs no further search: the range can contain neither a missing topic
 // nor a newer restore point of a topic already found.
-func (s *survey) isSettled(x stretch) bool {
+func (s *topicSearch) isSettled(x pointRange) bool {
 	if x.high-x.low <= 1 {
 		return true
 	}
@@ -119,13 +119,13 @@ func (s *survey) isSettled(x stretch) bool {
 			return false
 		}
 	}
-	low := s.holders[x.low]
-	return len(s.unseen) == 0 || s.names != nil && low.count == len(s.names) && low == s.holders[x.high]
+	low := s.digests[x.low]
+	return len(s.unseen) == 0 || s.names != nil && low.count == len(s.names) && low == s.digests[x.high]
 }
 
-func (s *survey) read(ctx context.Context, indexes []int) error {
+func (s *topicSearch) read(ctx context.Context, indexes []int) error {
 	points := make([]*catalog.Point, len(indexes))
-	err := each(len(indexes), func(i int) (err error) {
+	err := inParallel(len(indexes), func(i int) (err error) {
 		if points[i], err = s.c.Archive.Point(ctx, s.points[indexes[i]]); IsDamage(err) {
 			return nil
 		}
@@ -141,8 +141,8 @@ func (s *survey) read(ctx context.Context, indexes []int) error {
 	return err
 }
 
-func (s *survey) note(index int, p *catalog.Point) {
-	var h holders
+func (s *topicSearch) note(index int, p *catalog.Point) {
+	var h liveTopicsDigest
 	for i := range p.Body.Topics {
 		t := &p.Body.Topics[i]
 		if s.names != nil && !s.names[t.Name] {
@@ -160,10 +160,10 @@ func (s *survey) note(index int, p *catalog.Point) {
 			s.found[t.ID] = topicMatch{FoundTopicOf(t, p.Head), index}
 		}
 	}
-	s.holders[index] = h
+	s.digests[index] = h
 }
 
-func (h *holders) add(id catalog.TopicID) {
+func (h *liveTopicsDigest) add(id catalog.TopicID) {
 	h.count++
 	for i := range id {
 		h.ids[i] ^= id[i]

@@ -16,14 +16,14 @@ func ReadsBack(image *meta.Image, id string) bool {
 // HealthOf returns the verification state of a restore point, listing at most `notes` damaged objects. It returns
 // nil if the cluster does not read this archive back. For a point of an earlier owner, `wasScrubbed` must confirm
 // the read, because the store may have hidden the point from the scrub.
-func ProofOf(image *meta.Image, archive string, id meta.PointID, notes int, wasScrubbed func(meta.PointID) bool) *archivecall.Proof {
+func HealthOf(image *meta.Image, archive string, id meta.PointID, notes int, wasScrubbed func(meta.PointID) bool) *archivecall.PointHealth {
 	if !ReadsBack(image, archive) {
 		return nil
 	}
 	if image.Archive().HasExpired(id) {
-		return &archivecall.Proof{Verdict: archivecall.Outlived}
+		return &archivecall.PointHealth{Verdict: archivecall.VerdictExpired}
 	}
-	p := &archivecall.Proof{Verdict: archivecall.Unread, At: readAt(image, id), Percent: PercentRead(image, id)}
+	p := &archivecall.PointHealth{Verdict: archivecall.VerdictUnread, At: readAt(image, id), Percent: PercentRead(image, id)}
 	isAdopted := id.Generation != image.Archive().Generation
 	if p.At != 0 && isAdopted && !wasScrubbed(id) {
 		p.At, p.Percent = 0, 0
@@ -38,16 +38,16 @@ func ProofOf(image *meta.Image, archive string, id meta.PointID, notes int, wasS
 		if !f.IsListedBy(id) {
 			continue
 		}
-		if p.Verdict, p.DamageCount = archivecall.Damaged, p.DamageCount+1; len(p.Damage) < notes {
-			p.Damage = append(p.Damage, NoteOf(f))
+		if p.Verdict, p.DamageCount = archivecall.VerdictDamaged, p.DamageCount+1; len(p.Damage) < notes {
+			p.Damage = append(p.Damage, DamageError(f))
 		}
 	}
 	return p
 }
 
 // DamageError converts the metadata record of a damaged object into an error for display to users.
-func NoteOf(f *meta.DamagedObject) archivecall.Note {
-	return archivecall.Note{Topic: f.Topic, Partition: f.ID.Partition, Error: objects.Error{Cause: objects.Cause(f.Cause), Text: f.Text}}
+func DamageError(f *meta.DamagedObject) archivecall.PartitionError {
+	return archivecall.PartitionError{Topic: f.Topic, Partition: f.ID.Partition, Error: objects.Error{Cause: objects.Cause(f.Cause), Text: f.Text}}
 }
 
 // readAt returns when the restore point was last read back completely, or 0 if it never was. Points of an earlier

@@ -17,37 +17,37 @@ const pieceBytes = 4 << 20
 
 // ReadBack reads the objects of each task and verifies every checksum, for as long as `mayContinue` returns true. A
 // task that is started always makes some progress before it pauses.
-func (a Archive) ReadBack(ctx context.Context, tasks []archivecall.ReadTask, goOn func() bool) []archivecall.Outcome {
-	outcomes := make([]archivecall.Outcome, len(tasks))
-	_ = each(len(tasks), func(i int) error { // Errors are returned per task, in its result.
+func (a Archive) ReadBack(ctx context.Context, tasks []archivecall.ReadTask, mayContinue func() bool) []archivecall.ReadResult {
+	outcomes := make([]archivecall.ReadResult, len(tasks))
+	_ = inParallel(len(tasks), func(i int) error { // Errors are returned per task, in its result.
 		job := tasks[i]
-		r := reading{a: a, dir: catalog.Dir(job.ID), knownDamaged: slices.Clone(job.KnownDamaged), goOn: goOn}
+		r := manifestReader{a: a, dir: catalog.Dir(job.ID), knownDamaged: slices.Clone(job.KnownDamaged), mayContinue: mayContinue}
 		r.Next = job.From
-		if job.Beside.Name != "" && !slices.Contains(job.KnownDamaged, job.Beside.Name) {
-			r.beside = &contents{a: a, dir: r.dir, object: job.Beside}
+		if job.Baseline.Name != "" && !slices.Contains(job.KnownDamaged, job.Baseline.Name) {
+			r.baseline = &manifestLookup{a: a, dir: r.dir, object: job.Baseline}
 		}
-		if i == 0 || goOn() {
+		if i == 0 || mayContinue() {
 			r.end(r.manifest(ctx, job.Manifest))
 		}
-		outcomes[i] = r.Outcome
+		outcomes[i] = r.ReadResult
 		return nil
 	})
 	return outcomes
 }
 
 // manifestReader reads back the objects of one manifest, and collects the damage that it finds.
-type reading struct {
+type manifestReader struct {
 	a            Archive
 	dir          string
-	beside       *contents // baseline is a manifest whose objects were already verified and can be skipped, or nil.
+	baseline     *manifestLookup // baseline is a manifest whose objects were already verified and can be skipped, or nil.
 	knownDamaged []string
-	goOn         func() bool
-	archivecall.Outcome
+	mayContinue  func() bool
+	archivecall.ReadResult
 }
 
 var errPaused = errors.New("its time is over")
 
-func (r *reading) end(err error) {
+func (r *manifestReader) end(err error) {
 	if r.Done = err == nil; !errors.Is(err, errPaused) {
 		r.Error = objects.ErrorOf(err)
 	}
@@ -55,7 +55,7 @@ func (r *reading) end(err error) {
 
 // recordDamage records `err` and returns nil if the error identifies a damaged object, so that reading continues
 // with the next object. Other errors are returned unchanged.
-func (r *reading) unlessDamage(err error) error {
+func (r *manifestReader) recordDamage(err error) error {
 	if d, is := DamageOf(err); is {
 		r.Damaged = append(r.Damaged, d)
 		return nil
@@ -63,31 +63,31 @@ func (r *reading) unlessDamage(err error) error {
 	return err
 }
 
-func (r *reading) manifest(ctx context.Context, o catalog.Object) error {
+func (r *manifestReader) manifest(ctx context.Context, o catalog.Object) error {
 	if slices.Contains(r.knownDamaged, o.Name) {
 		return nil
 	}
-	l, err := r.a.listing(ctx, r.dir, o)
+	l, err := r.a.readManifest(ctx, r.dir, o)
 	if err != nil {
-		return r.unlessDamage(err)
+		return r.recordDamage(err)
 	}
 	return r.entries(ctx, slices.Concat(l.Pages, l.Chunks), l.Start)
 }
 
 // entries reads back the pages and chunks in `all`, which belong to a manifest with the start offset `start`.
-func (r *reading) entries(ctx context.Context, all []catalog.Entry, start kafka.Offset) error {
+func (r *manifestReader) entries(ctx context.Context, all []catalog.Entry, start kafka.Offset) error {
 	for _, e := range all {
 		if e.To <= r.Next || slices.Contains(r.knownDamaged, e.Name) {
 			continue
 		}
 		wasRead, err := r.wasRead(ctx, e, start)
 		if err == nil && !wasRead {
-			err = r.unlessDamage(r.entry(ctx, e, start))
+			err = r.recordDamage(r.entry(ctx, e, start))
 		}
 		if err != nil {
 			return err
 		}
-		if r.Next = e.To; !wasRead && e.To < all[len(all)-1].To && !r.goOn() {
+		if r.Next = e.To; !wasRead && e.To < all[len(all)-1].To && !r.mayContinue() {
 			return errPaused
 		}
 	}
@@ -96,24 +96,24 @@ func (r *reading) entries(ctx context.Context, all []catalog.Entry, start kafka.
 
 // wasRead reports whether the entry `e` can be skipped because the already verified baseline manifest covers all of
 // it that is needed here.
-func (r *reading) wasRead(ctx context.Context, e catalog.Entry, start kafka.Offset) (bool, error) {
-	if r.beside == nil {
+func (r *manifestReader) wasRead(ctx context.Context, e catalog.Entry, start kafka.Offset) (bool, error) {
+	if r.baseline == nil {
 		return false, nil
 	}
-	lists, err := r.beside.lists(ctx, e, r.knownDamaged)
+	lists, err := r.baseline.lists(ctx, e, r.knownDamaged)
 	if d, is := DamageOf(err); is {
-		r.DamagedBeside, r.knownDamaged = append(r.DamagedBeside, d), append(r.knownDamaged, d.Entry.Name)
-		if r.beside.manifest == nil {
-			r.beside = nil
+		r.DamagedBaseline, r.knownDamaged = append(r.DamagedBaseline, d), append(r.knownDamaged, d.Entry.Name)
+		if r.baseline.manifest == nil {
+			r.baseline = nil
 		}
 		return false, nil
 	}
-	return lists && (e.Blocks > 0 || max(e.From, start) >= r.beside.manifest.Start), err
+	return lists && (e.Blocks > 0 || max(e.From, start) >= r.baseline.manifest.Start), err
 }
 
-func (r *reading) entry(ctx context.Context, e catalog.Entry, start kafka.Offset) error {
+func (r *manifestReader) entry(ctx context.Context, e catalog.Entry, start kafka.Offset) error {
 	if e.Blocks == 0 {
-		page, err := r.a.page(ctx, r.dir, e, start)
+		page, err := r.a.readPage(ctx, r.dir, e, start)
 		if err != nil {
 			return err
 		}
@@ -122,9 +122,9 @@ func (r *reading) entry(ctx context.Context, e catalog.Entry, start kafka.Offset
 	for cursor := (&Cursor{a: r.a, dir: r.dir}); ; {
 		piece, err := cursor.readChunk(ctx, e, max(r.Next, e.From), pieceBytes)
 		if err != nil || piece.End == e.To {
-			return about(e, err)
+			return withEntry(e, err)
 		}
-		if r.Next = piece.End; !r.goOn() {
+		if r.Next = piece.End; !r.mayContinue() {
 			return errPaused
 		}
 	}
@@ -137,17 +137,17 @@ func EntryOf(f *meta.DamagedObject) catalog.Entry {
 
 // ReadableAgain re-reads objects that are recorded as damaged, and returns the keys of the objects that are intact
 // again.
-func (a Archive) Healed(ctx context.Context, flaws []*meta.DamagedObject) (healed []meta.DamageKey, _ error) {
+func (a Archive) ReadableAgain(ctx context.Context, flaws []*meta.DamagedObject) (healed []meta.DamageKey, _ error) {
 	errs := make([]error, len(flaws))
-	failed := each(len(flaws), func(i int) error {
+	failed := inParallel(len(flaws), func(i int) error {
 		switch f := flaws[i]; {
 		case f.IsPoint():
 			_, errs[i] = a.Point(ctx, f.In)
 		case f.IsChunk():
-			r := reading{a: a, dir: catalog.Dir(f.ID), goOn: func() bool { return true }}
+			r := manifestReader{a: a, dir: catalog.Dir(f.ID), mayContinue: func() bool { return true }}
 			errs[i] = r.entry(ctx, EntryOf(f), f.From)
 		default:
-			_, errs[i] = a.listing(ctx, catalog.Dir(f.ID), EntryOf(f).Object)
+			_, errs[i] = a.readManifest(ctx, catalog.Dir(f.ID), EntryOf(f).Object)
 		}
 		if IsDamage(errs[i]) {
 			return nil

@@ -114,7 +114,7 @@ func (l *life) write() {
 
 // upload may replace drawn objects, or all, and goes on after each failed put.
 func (l *life) upload() {
-	state := catalog.Log{Start: l.start, Stable: l.log.End(), End: l.log.End(), Fits: true}
+	state := catalog.LogState{Start: l.start, Stable: l.log.End(), End: l.log.End(), Matches: true}
 	var flaws []*meta.DamagedObject
 	var flawed []string
 	if l.m != nil && l.dice.IntN(3) == 0 {
@@ -126,7 +126,7 @@ func (l *life) upload() {
 		l.m.State = oneOf(l.dice, meta.PartlyDamaged, meta.PartlyDamaged, meta.PartlyDamaged, meta.Damaged)
 		state.Repair, flawed = catalog.RepairOf(l.m, flaws)
 	}
-	task := catalog.Next(l.m, state, catalog.Want{Start: oneOf(l.dice, 0, l.start), End: state.End}, false, 1000)
+	task := catalog.NextTask(l.m, state, catalog.UploadTarget{Start: oneOf(l.dice, 0, l.start), End: state.End}, false, 1000)
 	task.Chunks = 1000
 	version := (&meta.Archive{Generation: 1}).NextVersion(l.m)
 	u := archive.Upload{Archive: l.Archive, Replica: plainReplica{l.log}, Task: task, Previous: l.m, DamagedNames: flawed,
@@ -160,8 +160,8 @@ func (l *life) flawOf(e catalog.Entry, in meta.PointID) *meta.DamagedObject {
 }
 
 func (l *life) listed(manifest catalog.Object) map[string]catalog.Entry {
-	parse := func(o catalog.Object) catalog.Listing {
-		listing, err := catalog.ParseListing(l.store.shelf[archiveID+"/"+catalog.Dir(l.id)+"/"+o.Name], o)
+	parse := func(o catalog.Object) catalog.ChunkList {
+		listing, err := catalog.ParseChunkList(l.store.shelf[archiveID+"/"+catalog.Dir(l.id)+"/"+o.Name], o)
 		must(l.t, err)
 		return listing
 	}
@@ -218,8 +218,8 @@ func TestReadBack_ReadsEachChunkOnceInEitherDirection(t *testing.T) {
 			clear(l.store.reads)
 			var beside catalog.Object
 			for _, part := range l.parts {
-				job := archivecall.ReadTask{ID: l.id, Manifest: part.Manifest, Beside: beside}
-				for o := (archivecall.Outcome{}); !o.Done; job.From = o.Next {
+				job := archivecall.ReadTask{ID: l.id, Manifest: part.Manifest, Baseline: beside}
+				for o := (archivecall.ReadResult{}); !o.Done; job.From = o.Next {
 					if o = l.ReadBack(ctx, []archivecall.ReadTask{job}, func() bool { return l.dice.IntN(2) == 0 })[0]; o.Error != nil {
 						t.Fatal(o.Error)
 					}

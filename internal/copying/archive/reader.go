@@ -22,12 +22,12 @@ const ListedMax = 2000
 
 // Reader handles the archive calls that only read a store. It is safe for concurrent use.
 type Reader struct {
-	Store  objects.Store
-	Clock  clock.Clock
-	Knower Knower // Metadata is nil without a cluster, and for a store that the cluster only restores from.
+	Store    objects.Store
+	Clock    clock.Clock
+	Metadata MetadataSource // Metadata is nil without a cluster, and for a store that the cluster only restores from.
 
 	// last caches the restore point that was read last, because a verification requests the same point repeatedly.
-	last atomic.Pointer[Chosen]
+	last atomic.Pointer[ChosenPoint]
 }
 
 func refuse(format string, args ...any) error {
@@ -48,16 +48,16 @@ func (r *Reader) Handle(ctx context.Context, call archivecall.Call, own string) 
 		r.last.Store(nil)
 	}
 	if c := r.last.Load(); call.Kind == archivecall.Verify && c != nil && c.isNamed(call.Choice, own) {
-		return r.verifyOn(ctx, c, call, own)
+		return r.continueVerify(ctx, c, call, own)
 	}
 	c, err := r.Choose(ctx, call.Choice, own, call.Topics)
 	if err != nil {
 		return failedChoice(err)
 	}
-	a.Archive, a.Point, a.Passed = c.Archive.ID, &c.Head, c.Passed
+	a.Archive, a.Point, a.Skipped = c.Archive.ID, &c.Head, c.Skipped
 	if call.Kind == archivecall.Verify {
-		a = r.verifyOn(ctx, c, call, own)
-		a.Passed = c.Passed
+		a = r.continueVerify(ctx, c, call, own)
+		a.Skipped = c.Skipped
 		return a
 	}
 	has, err := c.Archive.HasExpired(ctx, c.ID)
@@ -65,20 +65,20 @@ func (r *Reader) Handle(ctx context.Context, call archivecall.Call, own string) 
 		return archivecall.Reply{Error: objects.ErrorOf(err)}
 	}
 	if has {
-		a.Proof = &archivecall.Proof{Verdict: archivecall.Outlived}
+		a.Health = &archivecall.PointHealth{Verdict: archivecall.VerdictExpired}
 	}
 	a.Topics, a.Groups = c.Named(call.Topics), c.Body.Groups
 	return a
 }
 
-func (c *Chosen) isNamed(choice archivecall.Choice, own string) bool {
+func (c *ChosenPoint) isNamed(choice archivecall.Choice, own string) bool {
 	return c.Archive.ID == cmp.Or(choice.Archive, own) && c.ID.String() == choice.Point && choice.TopicID == catalog.TopicID{}
 }
 
 // continueVerify runs the next step of a verification. It lists the restore points only after finding damage, to
 // tell damage from expiry. Slow partitions need as many calls as they have restore points, so a listing in every
 // call would have quadratic cost.
-func (r *Reader) verifyOn(ctx context.Context, c *Chosen, call archivecall.Call, own string) archivecall.Reply {
+func (r *Reader) continueVerify(ctx context.Context, c *ChosenPoint, call archivecall.Call, own string) archivecall.Reply {
 	verified, err := c.Verify(ctx, r.Clock, call.Topics, call.Position)
 	if len(verified.Damaged) > 0 {
 		call.Choice.Point, call.Choice.Time = c.ID.String(), 0
@@ -100,7 +100,7 @@ func (r *Reader) Archive(ctx context.Context, named, own string) (Archive, error
 	}
 	if named != "" && catalog.IsArchiveID(named) {
 		a := Archive{r.Store, named}
-		if err := a.find(ctx); objects.CauseOf(err) != objects.NoStore || named == own {
+		if err := a.checkExists(ctx); objects.CauseOf(err) != objects.NoStore || named == own {
 			return a, err
 		}
 	}
@@ -142,7 +142,7 @@ func (r *Reader) list(ctx context.Context, named, own string, page archivecall.P
 	if err != nil {
 		return answer, err
 	}
-	roll, err := r.roll(ctx, a)
+	roll, err := r.inventory(ctx, a)
 	if err != nil {
 		return answer, err
 	}
@@ -160,9 +160,9 @@ func (r *Reader) list(ctx context.Context, named, own string, page archivecall.P
 }
 
 // heads reads the headers of the given restore points. A damaged point is included with its error.
-func (r *Reader) heads(ctx context.Context, a Archive, ids []meta.PointID) ([]archivecall.Listed, error) {
-	listed := make([]archivecall.Listed, len(ids))
-	err := each(len(ids), func(i int) error {
+func (r *Reader) heads(ctx context.Context, a Archive, ids []meta.PointID) ([]archivecall.PointInfo, error) {
+	listed := make([]archivecall.PointInfo, len(ids))
+	err := inParallel(len(ids), func(i int) error {
 		h, err := a.Head(ctx, ids[i])
 		if listed[i].Head = h; IsDamage(err) {
 			listed[i], err = unreadable(ids[i], err), nil
@@ -175,22 +175,22 @@ func (r *Reader) heads(ctx context.Context, a Archive, ids []meta.PointID) ([]ar
 	return r.withoutExpired(ctx, a, listed)
 }
 
-func unreadable(id meta.PointID, why error) archivecall.Listed {
-	return archivecall.Listed{Head: catalog.Head{Point: id.String()}, Error: objects.ErrorOf(why)}
+func unreadable(id meta.PointID, why error) archivecall.PointInfo {
+	return archivecall.PointInfo{Head: catalog.Head{Point: id.String()}, Error: objects.ErrorOf(why)}
 }
 
 // withoutExpired removes the restore points that were deleted after they were listed. A point that is missing but
 // still listed is kept, because the store has lost its data.
-func (r *Reader) withoutExpired(ctx context.Context, a Archive, points []archivecall.Listed) ([]archivecall.Listed, error) {
-	isMissing := func(l archivecall.Listed) bool { return l.Error != nil && l.Error.Cause == objects.Missing }
+func (r *Reader) withoutExpired(ctx context.Context, a Archive, points []archivecall.PointInfo) ([]archivecall.PointInfo, error) {
+	isMissing := func(l archivecall.PointInfo) bool { return l.Error != nil && l.Error.Cause == objects.Missing }
 	if !slices.ContainsFunc(points, isMissing) {
 		return points, nil
 	}
-	roll, err := r.roll(ctx, a)
+	roll, err := r.inventory(ctx, a)
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(points, func(l archivecall.Listed) bool {
+	return slices.DeleteFunc(points, func(l archivecall.PointInfo) bool {
 		id, _ := catalog.ParsePointID(l.Point) // The name was formatted from a valid id, so it parses.
 		_, isListed := slices.BinarySearchFunc(roll.Points, id, meta.PointID.Compare)
 		return isMissing(l) && !isListed
@@ -198,7 +198,7 @@ func (r *Reader) withoutExpired(ctx context.Context, a Archive, points []archive
 }
 
 // Read returns a restore point, from the cache if that point was the last one read.
-func (r *Reader) Read(ctx context.Context, a Archive, id meta.PointID) (*Chosen, error) {
+func (r *Reader) Read(ctx context.Context, a Archive, id meta.PointID) (*ChosenPoint, error) {
 	if c := r.last.Load(); c != nil && c.Archive.ID == a.ID && c.ID == id {
 		return c, nil
 	}
@@ -206,7 +206,7 @@ func (r *Reader) Read(ctx context.Context, a Archive, id meta.PointID) (*Chosen,
 	if err != nil {
 		return nil, err
 	}
-	c := &Chosen{Archive: a, ID: id, Point: p}
+	c := &ChosenPoint{Archive: a, ID: id, Point: p}
 	r.last.Store(c)
 	return c, nil
 }

@@ -53,7 +53,7 @@ func numberedPath(n int) string {
 // shelve makes so many points. Each of their topics has the records of the sample.
 func shelve(t *testing.T, points int, topicsIn func(n int) map[byte]string) shelved {
 	s := newSample(t)
-	must(t, s.Note(ctx, catalog.KindClaim, 1, 7, kafka.ClusterID{1}))
+	must(t, s.PutOwnership(ctx, catalog.KindClaim, 1, 7, kafka.ClusterID{1}))
 	for n := 1; n <= points; n++ {
 		p := &catalog.Point{Head: catalog.Head{Finished: kafka.Timestamp(n)}}
 		for id, name := range topicsIn(n) {
@@ -84,12 +84,12 @@ func TestChoose_PassesOverUnreadablePointsAndNamesThem(t *testing.T) {
 				}
 			}
 			reader := &archive.Reader{Store: s.store, Clock: clock.Real{}}
-			choice := archivecall.Choice{Time: kafka.Timestamp(at), PassOver: true}
+			choice := archivecall.Choice{Time: kafka.Timestamp(at), SkipUnreadable: true}
 			c, err := reader.Choose(ctx, choice, archiveID, []string{"orders"})
-			if want == 0 && !archive.IsDamage(err) || want > 0 && (err != nil || c.ID != pointID(want) || len(c.Passed) != passed) {
+			if want == 0 && !archive.IsDamage(err) || want > 0 && (err != nil || c.ID != pointID(want) || len(c.Skipped) != passed) {
 				t.Fatalf("lost %06b, time %d: want point %d behind %d; got %+v, %v", lost, at, want, passed, c, err)
 			}
-			choice.PassOver = false
+			choice.SkipUnreadable = false
 			if _, err := reader.Choose(ctx, choice, archiveID, nil); archive.IsDamage(err) != (passed > 0) {
 				t.Fatalf("lost %06b, time %d: a caller that cannot tell of %d points gets %v", lost, at, passed, err)
 			}
@@ -133,13 +133,13 @@ func TestNamesakes_AreFoundInTheirLastPointsWithFewReads(t *testing.T) {
 	must(t, err)
 	for name, want := range map[string]string{"orders": "2 in 311,1 in 123,", "steady": ""} {
 		s.store.reads.Store(0)
-		others, err := c.Namesakes(ctx, clock.Real{}, map[string]bool{name: true})
+		others, err := c.SameNameTopics(ctx, clock.Real{}, map[string]bool{name: true})
 		got := ""
 		for _, x := range others.Topics {
 			got += fmt.Sprint(x.ID[0], " in ", int64(x.Finished), ",")
 		}
-		if reads := s.store.reads.Load(); err != nil || got != want || others.Unsure || reads > 50 {
-			t.Errorf("%s: %q after %d reads, unsure: %t, %v", name, got, reads, others.Unsure, err)
+		if reads := s.store.reads.Load(); err != nil || got != want || others.Partial || reads > 50 {
+			t.Errorf("%s: %q after %d reads, unsure: %t, %v", name, got, reads, others.Partial, err)
 		}
 	}
 	if c, err := s.reader.Choose(ctx, archivecall.Choice{TopicID: catalog.TopicID{2}}, archiveID, []string{"orders"}); err != nil ||
@@ -149,7 +149,7 @@ func TestNamesakes_AreFoundInTheirLastPointsWithFewReads(t *testing.T) {
 	for n := 201; n <= 311; n++ {
 		s.store.lost[numberedPath(n)] = true
 	}
-	if others, err := c.Namesakes(ctx, clock.Real{}, map[string]bool{"orders": true}); err != nil || !others.Unsure {
+	if others, err := c.SameNameTopics(ctx, clock.Real{}, map[string]bool{"orders": true}); err != nil || !others.Partial {
 		t.Errorf("with a topic that only unreadable points have: %+v, %v", others, err)
 	}
 }
@@ -162,7 +162,7 @@ func (s shelved) verify(t *testing.T) (all archivecall.VerifyResult) {
 		}
 		v := a.Verified
 		all.Partitions, all.Records, all.Done, call.Position = all.Partitions+v.Partitions, all.Records+v.Records, v.Done, v.Next
-		all.Damaged, all.Spoiled = append(all.Damaged, v.Damaged...), append(all.Spoiled, v.Spoiled...)
+		all.Damaged, all.FailedReads = append(all.Damaged, v.Damaged...), append(all.FailedReads, v.FailedReads...)
 	}
 	return all
 }
@@ -191,8 +191,8 @@ func TestVerify_NamesEveryDamagedObject(t *testing.T) {
 		}
 		for i, name := range c.lost {
 			if text := v.Damaged[i].Text; !strings.Contains(text, name) || !strings.Contains(text, c.offsets[i]) ||
-				!strings.Contains(v.Spoiled[i].Err.Error(), name) {
-				t.Errorf("without %s: %s, %+v", name, text, v.Spoiled[i])
+				!strings.Contains(v.FailedReads[i].Err.Error(), name) {
+				t.Errorf("without %s: %s, %+v", name, text, v.FailedReads[i])
 			}
 		}
 	}
@@ -233,7 +233,7 @@ func TestVerify_ReadsALargeChunkOnceInSeveralCalls(t *testing.T) {
 		content, e := catalog.Seal(chunk, blocks, count)
 		e.Name = catalog.Name(sampleVersion, 99, catalog.KindChunk)
 		s.shelf[s.path(e.Name)] = content
-		part := catalog.Partition{To: count, Manifest: s.listing(catalog.Listing{Chunks: []catalog.Entry{e}}, catalog.KindManifest)}
+		part := catalog.Partition{To: count, Manifest: s.listing(catalog.ChunkList{Chunks: []catalog.Entry{e}}, catalog.KindManifest)}
 		topic := catalog.Topic{ID: catalog.TopicID(s.partition.TopicID), Name: "orders", Partitions: []catalog.Partition{part}}
 		must(t, s.PutPoint(ctx, pointID(1), &catalog.Point{Body: catalog.Body{Topics: []catalog.Topic{topic}}}))
 		s.store.delay = time.Second

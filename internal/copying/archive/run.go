@@ -7,7 +7,7 @@ import "golang.org/x/sync/errgroup"
 const readsAtOnce = 8
 
 // inParallel calls `do` for 0 to n-1, with up to readsAtOnce calls at a time, and returns the first error.
-func each(n int, do func(i int) error) error {
+func inParallel(n int, do func(i int) error) error {
 	var group errgroup.Group
 	group.SetLimit(readsAtOnce)
 	for i := range n {

@@ -36,7 +36,7 @@ func newMadeUp(t *testing.T, partitions, points int) *madeUp {
 	s := &madeUp{sample: &sample{shelf: shelf{}}, partitions: partitions}
 	s.Archive, s.partition.TopicID = archive.Archive{Store: s, ID: archiveID}, kafka.TopicID{1}
 	must(t, s.Begin(ctx, kafka.ClusterID{1}, 1000))
-	var l catalog.Listing
+	var l catalog.ChunkList
 	for n := range int64(points) {
 		version := meta.VersionsPerGeneration + n + 1
 		keep := func(kind string, content []byte) string {
@@ -48,7 +48,7 @@ func newMadeUp(t *testing.T, partitions, points int) *madeUp {
 		chunk := s.chunk(t, l.End())
 		chunk.Name = keep(catalog.KindChunk, s.shelf[s.path(chunk.Name)])
 		if l.Chunks = append(l.Chunks, chunk); len(l.Chunks) == catalog.PageChunks {
-			page := catalog.Listing{Start: l.Chunks[0].From, Chunks: l.Chunks}
+			page := catalog.ChunkList{Start: l.Chunks[0].From, Chunks: l.Chunks}
 			content, o := page.Encode()
 			o.Name = keep(catalog.KindPage, content)
 			l.Pages, l.Chunks = append(l.Pages, catalog.Entry{Object: o, From: page.Start, To: page.End(), Bytes: page.Bytes()}), nil
@@ -115,11 +115,11 @@ func (s *madeUp) point(t *testing.T) {
 	newest, manifests, jobs := len(s.points)-1, map[kafka.TopicIDPartition]catalog.Object{}, []archivecall.ReadTask{}
 	s.each(func(id kafka.TopicIDPartition) {
 		manifests[id] = s.manifests[newest].Manifest
-		jobs = append(jobs, archivecall.ReadTask{ID: id, Manifest: manifests[id], Beside: s.manifests[newest-1].Manifest})
+		jobs = append(jobs, archivecall.ReadTask{ID: id, Manifest: manifests[id], Baseline: s.manifests[newest-1].Manifest})
 	})
-	_, err := s.Roll(ctx)
+	_, err := s.Inventory(ctx)
 	must(t, err)
-	damaged, err := s.FindManifests(ctx, manifests)
+	damaged, err := s.CheckManifests(ctx, manifests)
 	must(t, err)
 	s.putPoint(t, newest)
 	for _, o := range s.ReadBack(ctx, jobs, func() bool { return true }) {
@@ -133,9 +133,9 @@ func (s *madeUp) point(t *testing.T) {
 func (s *madeUp) sweep(t *testing.T) {
 	oldest, newest := len(s.points)/3, s.manifests[len(s.points)-1]
 	s.putPoint(t, oldest)
-	roll, err := s.Roll(ctx)
+	roll, err := s.Inventory(ctx)
 	must(t, err)
-	kept, err := s.Kept(ctx, roll, s.points[oldest], nil)
+	kept, err := s.ReadRetained(ctx, roll, s.points[oldest], nil)
 	must(t, err)
 	confirmed, err := permit.Confirm(1000, 0, 0)
 	must(t, err)
@@ -145,7 +145,7 @@ func (s *madeUp) sweep(t *testing.T) {
 		if damaged, err := s.Audit(ctx, present); err != nil || len(damaged) > 0 {
 			t.Fatal(damaged, err)
 		}
-		part, _ := kept.Of(id)
+		part, _ := kept.Partitions(id)
 		must(t, sweep.Partition(ctx, id, part))
 	})
 	if sweep.Deleted != int64(oldest*s.partitions) {

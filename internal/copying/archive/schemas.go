@@ -17,7 +17,7 @@ const schemasBytesMax = 512 << 20
 
 // Schemas replays the schema registry's topic from the restore point, and returns the registry's contents in a form
 // that can be merged into another registry. The result is empty if the point has no registry topic.
-func (c *Chosen) Schemas(ctx context.Context) (schema.Bundle, error) {
+func (c *ChosenPoint) Schemas(ctx context.Context) (schema.Bundle, error) {
 	t := c.Registry()
 	if t == nil {
 		return schema.Bundle{}, nil

@@ -14,11 +14,11 @@ import (
 // Stores opens and caches the object stores named in one broker's configuration file. The caller sets the exported
 // fields. Stores is safe for concurrent use.
 type Stores struct {
-	DataDir string
-	Self    kafka.BrokerID
-	Config  *config.Broker
-	Env     env.Env
-	Knower  Knower
+	DataDir  string
+	Self     kafka.BrokerID
+	Config   *config.Broker
+	Env      env.Env
+	Metadata MetadataSource
 
 	mu      sync.Mutex
 	readers map[string]*Reader
@@ -45,7 +45,7 @@ func (s *Stores) Reader(name string) (*Reader, error) {
 	}
 	s.readers[name] = &Reader{Store: diagnosingStore{store, s.Env.Clock}, Clock: s.Env.Clock}
 	if name == "" {
-		s.readers[name].Knower = s.Knower
+		s.readers[name].Metadata = s.Metadata
 	}
 	return s.readers[name], nil
 }

@@ -20,7 +20,7 @@ type Sweep struct {
 	Of        *meta.Archive
 	Confirmed permit.Confirmed
 	// MayContinue is called before each batch of deletions, and an error from it stops the deletion. It may be nil.
-	MayGoOn func() error
+	MayContinue func() error
 	// Deleted is the number of objects deleted so far.
 	Deleted int64
 }
@@ -33,8 +33,8 @@ func (s *Sweep) delete(ctx context.Context, dir string, names []string) (first e
 		return err
 	}
 	for batch := range slices.Chunk(names, objects.BatchMax) {
-		if s.MayGoOn != nil {
-			if err := s.MayGoOn(); err != nil {
+		if s.MayContinue != nil {
+			if err := s.MayContinue(); err != nil {
 				return err
 			}
 		}
@@ -53,7 +53,7 @@ func (s *Sweep) delete(ctx context.Context, dir string, names []string) (first e
 
 // Points deletes the objects of the expired restore points themselves. Restore points are deleted before the chunks
 // that they list.
-func (s *Sweep) Points(ctx context.Context, roll catalog.Roll) error {
+func (s *Sweep) Points(ctx context.Context, roll catalog.Inventory) error {
 	var names []string
 	for _, id := range roll.Expired(s.Of) {
 		names = append(names, id.String()+"."+catalog.KindPoint)
@@ -78,7 +78,7 @@ func (s *Sweep) Partition(ctx context.Context, id kafka.TopicIDPartition, oldest
 		if len(names) == 0 {
 			return nil
 		}
-		listed, err := s.listed(ctx, dir, p.Manifest)
+		listed, err := s.listedNames(ctx, dir, p.Manifest)
 		if err != nil {
 			return err
 		}

@@ -29,7 +29,7 @@ type Tracer struct {
 
 // boundary is one binary search: for the first restore point whose position relative to a damaged object is `side`
 // or later.
-type edge struct {
+type boundary struct {
 	object *meta.DamagedObject
 	side   side
 	number int64
@@ -42,9 +42,9 @@ type Span struct{ First, Until int64 }
 // ownership generation, oldest first, and the damaged objects must be sorted by key. `end` is the number that
 // stands for "after the last point".
 func (t *Tracer) Trace(ctx context.Context, points []meta.PointID, end int64, flaws []*meta.DamagedObject) ([]Span, error) {
-	var edges []*edge
+	var edges []*boundary
 	for _, f := range flaws {
-		edges = append(edges, &edge{f, among, end}, &edge{f, after, end})
+		edges = append(edges, &boundary{f, among, end}, &boundary{f, after, end})
 	}
 	if err := t.narrow(ctx, points, edges); err != nil {
 		return nil, err
@@ -56,7 +56,7 @@ func (t *Tracer) Trace(ctx context.Context, points []meta.PointID, end int64, fl
 	return spans, nil
 }
 
-func (t *Tracer) narrow(ctx context.Context, points []meta.PointID, edges []*edge) error {
+func (t *Tracer) narrow(ctx context.Context, points []meta.PointID, edges []*boundary) error {
 	if len(points) == 0 || len(edges) == 0 {
 		return nil
 	}
@@ -74,7 +74,7 @@ func (t *Tracer) narrow(ctx context.Context, points []meta.PointID, edges []*edg
 	if err != nil {
 		return err
 	}
-	var earlier, later []*edge
+	var earlier, later []*boundary
 	for i, e := range edges {
 		if sides[i] < e.side {
 			later = append(later, e)
@@ -91,7 +91,7 @@ func (t *Tracer) narrow(ctx context.Context, points []meta.PointID, edges []*edg
 
 // sides returns the position of the restore point `id` for each search in `edges`. It reads each partition's
 // manifest only once.
-func (t *Tracer) sides(ctx context.Context, id meta.PointID, topics map[kafka.TopicID]*catalog.Topic, edges []*edge) ([]side, error) {
+func (t *Tracer) sides(ctx context.Context, id meta.PointID, topics map[kafka.TopicID]*catalog.Topic, edges []*boundary) ([]side, error) {
 	var firsts []int
 	for i, e := range edges {
 		if i == 0 || e.object.ID != edges[i-1].object.ID {
@@ -99,10 +99,10 @@ func (t *Tracer) sides(ctx context.Context, id meta.PointID, topics map[kafka.To
 		}
 	}
 	sides := make([]side, len(edges))
-	return sides, each(len(firsts), func(n int) (err error) {
+	return sides, inParallel(len(firsts), func(n int) (err error) {
 		partition := edges[firsts[n]].object.ID
 		topic := topics[partition.TopicID]
-		c := &contents{a: t.Archive, dir: catalog.Dir(partition), object: topic.Partition(partition.Partition).Manifest}
+		c := &manifestLookup{a: t.Archive, dir: catalog.Dir(partition), object: topic.Partition(partition.Partition).Manifest}
 		for i := firsts[n]; err == nil && i < len(edges) && edges[i].object.ID == partition; i++ {
 			if i > 0 && edges[i].object == edges[i-1].object {
 				sides[i] = sides[i-1]
@@ -116,7 +116,7 @@ func (t *Tracer) sides(ctx context.Context, id meta.PointID, topics map[kafka.To
 
 // sideOf returns whether the restore point `id` comes before, among or after the points that list the damaged
 // object `f`. `topic` is nil if the point does not contain the object's topic.
-func sideOf(ctx context.Context, f *meta.DamagedObject, id meta.PointID, topic *catalog.Topic, c *contents) (side, error) {
+func sideOf(ctx context.Context, f *meta.DamagedObject, id meta.PointID, topic *catalog.Topic, c *manifestLookup) (side, error) {
 	made, _ := catalog.VersionOf(f.Name)
 	switch {
 	case topic == nil && id.Number >= f.In.Number: // The topic was purged before this point.

@@ -18,17 +18,17 @@ import (
 
 // LogStateOf returns a snapshot of the replica's log, for planning an upload. `ok` is false unless the replica is
 // the leader in the leader epoch of `state`. The partition's manifest `m` may be nil.
-func LogOf(p *partition.Partition, state meta.Partition, m *meta.Manifest) (l catalog.Log, ok bool) {
+func LogStateOf(p *partition.Partition, state meta.Partition, m *meta.Manifest) (l catalog.LogState, ok bool) {
 	o := p.Offsets()
 	if !o.Leading || o.Epoch != state.LeaderEpoch {
 		return l, false
 	}
-	fits := catalog.Fits(m, state.Forced.LostAt(), func(epoch kafka.LeaderEpoch) kafka.Offset {
+	fits := catalog.MatchesLog(m, state.Forced.LostAt(), func(epoch kafka.LeaderEpoch) kafka.Offset {
 		_, end := p.Log().EpochFloor(epoch)
 		return end
 	})
-	l = catalog.Log{Epoch: o.Epoch, Start: o.LogStart, Stable: o.LastStable, High: o.HighWatermark, End: o.LogEnd, Bytes: p.Log().Size(),
-		Compaction: p.Log().CompactionState(), Excluded: p.Config().Unarchived, Fits: fits}
+	l = catalog.LogState{Epoch: o.Epoch, Start: o.LogStart, Stable: o.LastStable, High: o.HighWatermark, End: o.LogEnd, Bytes: p.Log().Size(),
+		Compaction: p.Log().CompactionState(), Excluded: p.Config().Unarchived, Matches: fits}
 	if o.HighWatermark < o.EpochStart {
 		l.High = kafka.NoOffset
 	}
@@ -79,11 +79,11 @@ type Upload struct {
 	// exist in the store, but no manifest lists them.
 	Names, Failed []string
 
-	listing        catalog.Listing
+	list           catalog.ChunkList
 	chunks         int
 	uploadProgress                // The progress of reading the log.
-	kept           uploadProgress // saved is the progress as of the last stored chunk.
-	copy           convert.Copy
+	saved          uploadProgress // saved is the progress as of the last stored chunk.
+	copy           convert.AppendBuffer
 	blocks         []catalog.Block
 	scratch        []byte
 	large          *buffer
@@ -99,7 +99,7 @@ type uploadProgress struct{ end, goal, floor kafka.Offset }
 
 // ErrLogChanged means that the log changed during an upload in a way that keeps the upload from continuing. The
 // next upload is planned from the log's new state.
-var ErrOvertaken = errors.New("the log has changed during the upload")
+var ErrLogChanged = errors.New("the log has changed during the upload")
 
 // LogError is an upload error caused by reading the local log, and not by the object store.
 type LogError struct{ error }
@@ -121,8 +121,8 @@ func (u *Upload) Run(ctx context.Context) (meta.Manifest, error) {
 func (u *Upload) fill(ctx context.Context) error {
 	defer u.releaseBuffer()
 	err := u.begin(ctx)
-	for err == nil && !u.isThrough() {
-		if err = u.readBlock(ctx); err == nil && (u.isThrough() || u.isFull()) {
+	for err == nil && !u.isDone() {
+		if err = u.readBlock(ctx); err == nil && (u.isDone() || u.isFull()) {
 			err = u.putChunk(ctx)
 		}
 	}
@@ -133,13 +133,13 @@ func (u *Upload) fill(ctx context.Context) error {
 	return err
 }
 
-func (u *Upload) isThrough() bool { return u.end >= u.goal || u.limit > 0 && u.end == u.limit }
+func (u *Upload) isDone() bool { return u.end >= u.goal || u.limit > 0 && u.end == u.limit }
 
 // HasProgress reports whether the upload has stored chunks that another Run would not have to upload again.
 func (u *Upload) HasProgress() bool { return u.chunks > 0 || len(u.parts) > 0 }
 
 // MayEndEarly reports whether the chunks that a failed Run has stored are enough for a valid manifest.
-func (u *Upload) MayEndEarly() bool { return u.chunks > 0 && u.kept.end >= u.kept.floor }
+func (u *Upload) MayEndEarly() bool { return u.chunks > 0 && u.saved.end >= u.saved.floor }
 
 // End stores a manifest for the chunks uploaded so far, and returns the manifest record to submit to the
 // controller. After a failed Run, the caller must check MayEndEarly first.
@@ -148,12 +148,12 @@ func (u *Upload) End(ctx context.Context) (meta.Manifest, error) {
 	if err := u.putFullPage(ctx); err != nil {
 		return m, err
 	}
-	m.Start, m.End, m.Bytes = u.listing.Start, u.listing.End(), u.listing.Bytes()
+	m.Start, m.End, m.Bytes = u.list.Start, u.list.End(), u.list.Bytes()
 	if m.Start == m.End {
 		return m, nil
 	}
 	m.Random = catalog.Random(u.Rand.Uint64())
-	content, o := u.listing.Encode()
+	content, o := u.list.Encode()
 	m.Size, m.Sum = o.Size, o.Sum
 	return m, u.put(ctx, catalog.ObjectOf(&m).Name, content)
 }
@@ -177,25 +177,25 @@ func (u *Upload) name(kind string) string {
 // chunks that an earlier Run has stored.
 func (u *Upload) begin(ctx context.Context) error {
 	if u.chunks > 0 {
-		u.uploadProgress = u.kept
+		u.uploadProgress = u.saved
 		return u.putFullPage(ctx)
 	}
 	t := u.Task
-	u.end, u.goal, u.listing = t.From, t.Goal(0, t.Log.Compaction, t.Log.End), catalog.Listing{Start: t.Start}
+	u.end, u.goal, u.list = t.From, t.TargetEnd(0, t.Log.Compaction, t.Log.End), catalog.ChunkList{Start: t.Start}
 	if t.Action != catalog.Extend || t.Start == t.From {
 		return nil
 	}
-	l, err := u.Archive.listing(ctx, u.dir(), catalog.ObjectOf(u.Previous))
+	l, err := u.Archive.readManifest(ctx, u.dir(), catalog.ObjectOf(u.Previous))
 	if err != nil {
 		return err
 	}
-	u.listing = l.From(t.Start)
+	u.list = l.From(t.Start)
 	if err := u.repair(ctx); err != nil {
 		return err
 	}
-	if len(u.listing.Pages) > 0 && t.Start > l.Start {
-		first, err := u.page(ctx, u.dir(), u.listing.Pages[0], t.Start)
-		u.listing.Pages[0].Bytes = first.Bytes()
+	if len(u.list.Pages) > 0 && t.Start > l.Start {
+		first, err := u.readPage(ctx, u.dir(), u.list.Pages[0], t.Start)
+		u.list.Pages[0].Bytes = first.Bytes()
 		return err
 	}
 	return nil
@@ -233,7 +233,7 @@ func (u *Upload) releaseBuffer() {
 	default:
 		u.Buffers.free <- u.large
 	}
-	u.large, u.copy, u.blocks, u.scratch = nil, convert.Copy{}, nil, nil
+	u.large, u.copy, u.blocks, u.scratch = nil, convert.AppendBuffer{}, nil, nil
 }
 
 // readBlock reads one block of batches from the log, verifies and converts them as for a mirror topic, and appends
@@ -246,15 +246,15 @@ func (u *Upload) readBlock(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if u.Task.Misses(u.end, result.Told, result.Offsets.LogEnd) {
-		return ErrOvertaken
+	if u.Task.MayMissTombstone(u.end, result.Told, result.Offsets.LogEnd) {
+		return ErrLogChanged
 	}
 	// Compaction may have removed records from the range that is being repaired.
 	if u.limit > 0 && min(result.Told.Used, result.Offsets.LogEnd) > u.Task.From {
-		return ErrOvertaken
+		return ErrLogChanged
 	}
 	hasRead := len(f.Batches) > 0
-	f.Batches = within(f.Batches, u.limit)
+	f.Batches = batchesBelow(f.Batches, u.limit)
 	position := len(u.copy.Batches)
 	u.copy.Headers = u.copy.Headers[:0]
 	end, unread := u.copy.Add(u.end, f)
@@ -263,9 +263,9 @@ func (u *Upload) readBlock(ctx context.Context) error {
 		u.copy.Batches = u.copy.Batches[:position]
 		return LogError{fmt.Errorf("read its log at offset %d: %s", u.end, unread.Text)}
 	case u.limit > 0 && (end > u.limit || end == u.end && hasRead):
-		return errNoFit
+		return errMisaligned
 	case end == u.end: // No progress: compaction has used records beyond what this leader knows to be committed.
-		return ErrOvertaken
+		return ErrLogChanged
 	}
 	u.blocks = append(u.blocks, catalog.BlockOf(u.copy.Batches, position, u.copy.Headers))
 	u.end = end
@@ -273,8 +273,8 @@ func (u *Upload) readBlock(ctx context.Context) error {
 	if u.isFull() {
 		ahead++
 	}
-	u.goal = u.Task.Goal(ahead, result.Told, result.Offsets.LogEnd)
-	u.floor = u.Task.Least(result.Told, result.Offsets.LogEnd)
+	u.goal = u.Task.TargetEnd(ahead, result.Told, result.Offsets.LogEnd)
+	u.floor = u.Task.MinEnd(result.Told, result.Offsets.LogEnd)
 	return nil
 }
 
@@ -286,7 +286,7 @@ func (u *Upload) read() (f source.Fetched, _ partition.ReadResult, err error) {
 	case result.Code == kafka.ErrKafkaStorageError:
 		err = result.Code
 	case result.Code != kafka.ErrNone:
-		return f, result, ErrOvertaken
+		return f, result, ErrLogChanged
 	case rng.Source != nil:
 		defer rng.Source.Release()
 		u.scratch = slices.Grow(u.scratch[:0], int(rng.Length))[:rng.Length]
@@ -309,24 +309,24 @@ func (u *Upload) putChunk(ctx context.Context) error {
 		return err
 	}
 	u.copy.Reset()
-	u.blocks, u.chunks, u.kept = u.blocks[:0], u.chunks+1, u.uploadProgress
-	u.listing.Chunks = append(u.listing.Chunks, e)
+	u.blocks, u.chunks, u.saved = u.blocks[:0], u.chunks+1, u.uploadProgress
+	u.list.Chunks = append(u.list.Chunks, e)
 	return u.putFullPage(ctx)
 }
 
 func (u *Upload) putFullPage(ctx context.Context) error {
-	if len(u.listing.Chunks) < cmp.Or(u.PageChunks, catalog.PageChunks) {
+	if len(u.list.Chunks) < cmp.Or(u.PageChunks, catalog.PageChunks) {
 		return nil
 	}
-	page, err := u.putPage(ctx, u.listing.Chunks)
+	page, err := u.putPage(ctx, u.list.Chunks)
 	if err == nil {
-		u.listing.Pages, u.listing.Chunks = append(u.listing.Pages, page), nil
+		u.list.Pages, u.list.Chunks = append(u.list.Pages, page), nil
 	}
 	return err
 }
 
 func (u *Upload) putPage(ctx context.Context, chunks []catalog.Entry) (catalog.Entry, error) {
-	page := catalog.Listing{Start: chunks[0].From, Chunks: chunks}
+	page := catalog.ChunkList{Start: chunks[0].From, Chunks: chunks}
 	content, o := page.Encode()
 	o.Name = u.name(catalog.KindPage)
 	return catalog.Entry{Object: o, From: page.Start, To: page.End(), Bytes: page.Bytes()}, u.put(ctx, o.Name, content)

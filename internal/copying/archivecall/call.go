@@ -45,7 +45,7 @@ const (
 	Throttle Kind = "throttle" // Throttle changes the rate limit of a running restore. It uses Throttling.
 	// PreviewExpiry shows what a shorter backup history would delete. It uses HistoryChange. The reply has
 	// Expiring.
-	Foresee Kind = "foresee"
+	PreviewExpiry Kind = "foresee"
 )
 
 // Only brokers send these calls, to other brokers or to the controller.
@@ -58,15 +58,15 @@ const (
 	// GetGroups requests the committed offsets in the __consumer_offsets partition Number, in Reply.Groups.
 	GetGroups Kind = "groups"
 	// UploadTo asks a leader to upload partitions as far as Targets says, for the restore point Number.
-	Reach Kind = "reach"
+	UploadTo Kind = "reach"
 	// CheckLocal makes the receiver test its own access to the store. It uses Choice.Archive and Sentinel. The
 	// reply has Checks.
-	CheckHere Kind = "check-here"
+	CheckLocal Kind = "check-here"
 	// ReadBack makes a broker read and verify objects. It uses Choice with the newest restore point, Tasks and
 	// NextRestore. The reply has Outcomes.
-	ReadHere  Kind = "read-here"
-	Compare   Kind = "compare"    // Compare makes a leader compare Samples with its logs. The reply has Compared.
-	PointHere Kind = "point-here" // PointLocal is a Point call that was forwarded to the active controller.
+	ReadBack   Kind = "read-here"
+	Compare    Kind = "compare"    // Compare makes a leader compare Samples with its logs. The reply has Compared.
+	PointLocal Kind = "point-here" // PointLocal is a Point call that was forwarded to the active controller.
 )
 
 // Choice selects a restore point. The zero value selects the newest point of the cluster's own archive, or of the
@@ -81,7 +81,7 @@ type Choice struct {
 	TopicID catalog.TopicID `json:"topic_id,omitzero"`
 	// SkipUnreadable lets the search continue past restore points that cannot be read. A caller may set it only if
 	// the caller reports the skipped points to the user.
-	PassOver bool `json:"pass_over,omitzero"`
+	SkipUnreadable bool `json:"pass_over,omitzero"`
 }
 
 // Page selects which restore points a List call returns. The zero value selects the newest points, as many as fit
@@ -105,26 +105,26 @@ type Call struct {
 	After    kafka.Timestamp `json:"after,omitzero"`
 	Position VerifyPosition  `json:"place,omitzero"`
 	Page     Page            `json:"page,omitzero"`
-	Restore  Wish            `json:"restore,omitzero"`
+	Restore  RestoreOptions  `json:"restore,omitzero"`
 	Number   int64           `json:"number,omitzero"`
 	Metadata kafka.Offset    `json:"metadata,omitzero"`
 	// Sentinel names an object that the sender has just stored. A receiver that finds the object uses the same
 	// store.
-	Sentinel string     `json:"witness,omitzero"`
-	Wants    []Want     `json:"wants,omitzero"`
-	Tasks    []ReadTask `json:"jobs,omitzero"`
-	Samples  []Sample   `json:"samples,omitzero"`
-	Ticket   Ticket     `json:"ticket,omitzero"`
+	Sentinel string            `json:"witness,omitzero"`
+	Targets  []PartitionTarget `json:"wants,omitzero"`
+	Tasks    []ReadTask        `json:"jobs,omitzero"`
+	Samples  []Sample          `json:"samples,omitzero"`
+	Ticket   Ticket            `json:"ticket,omitzero"`
 	// NextRestore is the number of the first restore that the sender does not know of. The read-back tasks pause
 	// when that restore begins. With 0 they never pause.
 	NextRestore int64 `json:"next_restore,omitzero"`
 
-	Throttling Throttling `json:"throttling,omitzero"`
-	Shorter    Shorter    `json:"shorter,omitzero"`
+	Throttling    ThrottleChange `json:"throttling,omitzero"`
+	HistoryChange HistoryChange  `json:"shorter,omitzero"`
 }
 
 // ThrottleChange sets a new rate limit for a running restore.
-type Throttling struct {
+type ThrottleChange struct {
 	Restore int64 `json:"restore"`
 	Rate    int64 `json:"rate"` // Rate is in bytes per second for each broker; 0 means no limit.
 }
@@ -137,7 +137,7 @@ type Ticket struct {
 }
 
 // RestoreOptions are the user's options for a restore.
-type Wish struct {
+type RestoreOptions struct {
 	All             bool   `json:"all,omitzero"` // All restores every topic, and also users, ACLs, quotas and group settings.
 	As              string `json:"as,omitzero"`  // As is a new name for the restored topic. It requires exactly one topic.
 	Replicas        int    `json:"replicas,omitzero"`
@@ -162,15 +162,15 @@ type VerifyPosition struct {
 }
 
 // PartitionTarget tells a leader how far to upload the partition ID.
-type Want struct {
+type PartitionTarget struct {
 	ID kafka.TopicIDPartition `json:"id"`
-	catalog.Want
+	catalog.UploadTarget
 }
 
 // PartitionOffsets holds the offsets that a leader reports for the partition ID while a restore point is created.
-type Mark struct {
+type PartitionOffsets struct {
 	ID kafka.TopicIDPartition `json:"id"`
-	catalog.Mark
+	catalog.LeaderOffsets
 }
 
 // Sample is a fingerprint of the batch that a restore point has at the offsets [From, To). ID is the live partition
@@ -185,7 +185,7 @@ type Sample struct {
 }
 
 // SampleResult is a leader's reply to a Sample: whether the leader's log matches the sampled batch.
-type Compared struct {
+type SampleResult struct {
 	ID     kafka.TopicIDPartition `json:"id"`
 	IsSame bool                   `json:"same"`
 }
@@ -198,7 +198,7 @@ const (
 	Expired    objects.Cause = "expired"    // Expired means that a restore point expired while it was being read.
 	// Retriable means that the cluster is waiting, for example for a leader, followers or disk space. The call is
 	// worth repeating.
-	Waits objects.Cause = "waits"
+	Retriable objects.Cause = "waits"
 )
 
 // Reply is the response to a Call. The call's Kind determines which fields are set. Archives and Checks may be set
@@ -209,10 +209,10 @@ type Reply struct {
 
 	Archive  string           `json:"archive,omitzero"`
 	Archives []catalog.Marker `json:"archives,omitzero"`
-	Points   []Listed         `json:"points,omitzero"`  // Points is sorted oldest first.
+	Points   []PointInfo      `json:"points,omitzero"`  // Points is sorted oldest first.
 	Earlier  int              `json:"earlier,omitzero"` // Earlier is the number of restore points older than those in Points.
 	// Skipped lists unreadable restore points that the search skipped, newest first, up to ItemsMax.
-	Passed   []Listed        `json:"passed,omitzero"`
+	Skipped  []PointInfo     `json:"passed,omitzero"`
 	Conflict bool            `json:"conflict,omitzero"`
 	Point    *catalog.Head   `json:"point,omitzero"`
 	Topics   []catalog.Topic `json:"topics,omitzero"`
@@ -221,64 +221,64 @@ type Reply struct {
 	Repaired []string `json:"mended,omitzero"`
 	// Judged lists restore points of an earlier owner that the current owner's first claim had not seen, and that
 	// this claim checks.
-	Judged  []string        `json:"judged,omitzero"`
-	Checks  []Checked       `json:"checks,omitzero"`
-	After   kafka.Timestamp `json:"after,omitzero"`
-	Plan    *Plan           `json:"plan,omitzero"`
-	Lacking []Note          `json:"lacking,omitzero"`
+	Judged  []string         `json:"judged,omitzero"`
+	Checks  []CheckResult    `json:"checks,omitzero"`
+	After   kafka.Timestamp  `json:"after,omitzero"`
+	Plan    *Plan            `json:"plan,omitzero"`
+	Lacking []PartitionError `json:"lacking,omitzero"`
 
-	Shortfall Shortfall `json:"shortfall,omitzero"`
-	Expiring  *Expiring `json:"expiring,omitzero"`
+	Shortfall Shortfall      `json:"shortfall,omitzero"`
+	Expiring  *ExpiryPreview `json:"expiring,omitzero"`
 
 	// Health is the verification state of Point. It is set if the replying cluster reads that restore point back,
 	// or if the point has expired.
-	Proof *Proof `json:"proof,omitzero"`
+	Health *PointHealth `json:"proof,omitzero"`
 
-	Outcomes []Outcome       `json:"outcomes,omitzero"`
-	Work     Work            `json:"work,omitzero"`
-	Watch    Watch           `json:"watch,omitzero"`
-	Compared []Compared      `json:"compared,omitzero"`
-	Marks    []Mark          `json:"marks,omitzero"`
-	Groups   []catalog.Group `json:"groups,omitzero"`
+	Outcomes   []ReadResult       `json:"outcomes,omitzero"`
+	Broker     BrokerStatus       `json:"work,omitzero"`
+	Controller ControllerStatus   `json:"watch,omitzero"`
+	Compared   []SampleResult     `json:"compared,omitzero"`
+	Offsets    []PartitionOffsets `json:"marks,omitzero"`
+	Groups     []catalog.Group    `json:"groups,omitzero"`
 }
 
 // PointInfo describes one restore point in a listing. If Error is set, the header contains only the point's id.
-type Listed struct {
+type PointInfo struct {
 	catalog.Head
 	Error *objects.Error `json:"error,omitzero"`
 	// Health is nil unless the replying cluster reads the restore point back, or the point has expired.
-	Proof *Proof `json:"proof,omitzero"`
+	Health *PointHealth `json:"proof,omitzero"`
 }
 
 // PartitionError is an error together with the topic and partition that it concerns.
-type Note struct {
+type PartitionError struct {
 	Topic     string               `json:"topic"`
 	Partition kafka.PartitionIndex `json:"partition"`
 	objects.Error
 }
 
 // Compare orders errors by topic name, and then by partition.
-func (n Note) Compare(o Note) int {
+func (n PartitionError) Compare(o PartitionError) int {
 	return cmp.Or(cmp.Compare(n.Topic, o.Topic), cmp.Compare(n.Partition, o.Partition))
 }
 
 // ItemsMax is the maximum length of each list of errors, warnings or names in a reply or status.
-const NotesMax = 100
+const ItemsMax = 100
 
 // VerifyResult is the result of one step of a verification. Verification continues after a damaged object, so one
 // partition may have several errors.
 type VerifyResult struct {
-	Next       VerifyPosition `json:"next"`
-	Done       bool           `json:"done,omitzero"`
-	Partitions int            `json:"partitions"` // Partitions counts the partitions that this step finished.
-	Records    int64          `json:"records"`
-	Bytes      int64          `json:"bytes"`
-	Damaged    []Note         `json:"damaged,omitzero"`
-	Spoiled    []Spoiled      `json:"-"` // FailedReads has one element for each element of Damaged.
+	Next        VerifyPosition   `json:"next"`
+	Done        bool             `json:"done,omitzero"`
+	Partitions  int              `json:"partitions"` // Partitions counts the partitions that this step finished.
+	Records     int64            `json:"records"`
+	Bytes       int64            `json:"bytes"`
+	Damaged     []PartitionError `json:"damaged,omitzero"`
+	FailedReads []FailedRead     `json:"-"` // FailedReads has one element for each element of Damaged.
 }
 
 // FailedRead identifies the partition, manifest version and offset at which a verification could not read records.
-type Spoiled struct {
+type FailedRead struct {
 	ID      kafka.TopicIDPartition
 	Version int64
 	Offset  kafka.Offset
@@ -286,7 +286,7 @@ type Spoiled struct {
 }
 
 // CheckResult is the result of one broker's or controller's test of the object store.
-type Checked struct {
+type CheckResult struct {
 	Broker   kafka.BrokerID `json:"broker"`
 	URL      string         `json:"url,omitzero"`
 	Error    *objects.Error `json:"error,omitzero"`
@@ -304,11 +304,11 @@ type Plan struct {
 	// Throttle is the rate limit that will apply, in bytes per second for each broker; 0 means no limit.
 	Throttle int64 `json:"throttle,omitzero"`
 
-	Topics []Planned `json:"topics"`
-	Left   []Left    `json:"left,omitzero"`
+	Topics  []PlannedTopic `json:"topics"`
+	Skipped []SkippedTopic `json:"left,omitzero"`
 	// SameName lists other backed-up topics that have had the name of a planned topic, up to ItemsMax. Only a dry
 	// run searches for them.
-	Namesakes []FoundTopic `json:"namesakes,omitzero"`
+	SameName []FoundTopic `json:"namesakes,omitzero"`
 	// Groups counts the groups with committed offsets in the planned topics. Users, ACLs, Quotas and GroupSettings
 	// count only the items that the restore adds; existing items stay unchanged.
 	Groups        int `json:"groups"`
@@ -318,7 +318,7 @@ type Plan struct {
 	GroupSettings int `json:"group_settings"`
 	// GroupsSkipped counts the groups that have committed offsets in the original topic, but get none because the
 	// topic is restored under another name.
-	GroupsLeft int `json:"groups_left,omitzero"`
+	GroupsSkipped int `json:"groups_left,omitzero"`
 	// Schemas is nil if the restore point has no schema registry, or if schemas are skipped.
 	Schemas *PlannedSchemas `json:"schemas,omitzero"`
 
@@ -345,11 +345,11 @@ type Shortfall struct {
 	Offsets    int64 `json:"offsets"`
 	// ReadError says why the restore point cannot be read. In that case the end offsets are unknown, and no group
 	// gets its committed offsets.
-	Unread string `json:"unread,omitzero"`
+	ReadError string `json:"unread,omitzero"`
 }
 
 // PlannedTopic describes a topic that a restore will create.
-type Planned struct {
+type PlannedTopic struct {
 	ID         catalog.TopicID `json:"id,omitzero"` // ID is the topic's id in the restore point.
 	Name       string          `json:"name"`
 	As         string          `json:"as"`
@@ -360,11 +360,11 @@ type Planned struct {
 	// Settings holds the topic's own settings, plus the defaults at backup time that differ from this cluster's
 	// defaults.
 	Settings   map[string]string `json:"settings,omitzero"`
-	Incomplete []Note            `json:"incomplete,omitzero"`
+	Incomplete []PartitionError  `json:"incomplete,omitzero"`
 }
 
 // SkippedTopic is a topic in the restore point that the restore leaves out, with the reason.
-type Left struct {
+type SkippedTopic struct {
 	Name string `json:"name"`
 	Why  string `json:"why"`
 }

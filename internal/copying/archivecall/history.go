@@ -24,7 +24,7 @@ func PointsNeeded(interval, history time.Duration) int {
 // EffectiveInterval returns the time between two restore points while `points` points are retained. From PointsKept
 // on, backups are made less often, so that no point has to expire early and the controller never has to refuse a
 // new point.
-func Pace(points int, interval, history time.Duration) time.Duration {
+func EffectiveInterval(points int, interval, history time.Duration) time.Duration {
 	if points < PointsKept {
 		return interval
 	}
@@ -32,17 +32,17 @@ func Pace(points int, interval, history time.Duration) time.Duration {
 }
 
 // HistoryChange is a shorter retention time for restore points (archive.history.ms) that a user is about to set.
-type Shorter struct {
+type HistoryChange struct {
 	History time.Duration `json:"history_ns"`
 }
 
 // ExpiryPreview describes the restore points that would expire with a shorter archive.history.ms.
-type Expiring struct {
+type ExpiryPreview struct {
 	Points int `json:"points"`
 	// Oldest is the start time of the oldest restore point that would remain.
 	Oldest kafka.Timestamp `json:"oldest,omitzero"`
 	// Topics lists up to ItemsMax topics that exist only in the expiring restore points. Partial is true if there
 	// may be more such topics.
-	Topics []FoundTopic `json:"topics,omitzero"`
-	Unsure bool         `json:"unsure,omitzero"`
+	Topics  []FoundTopic `json:"topics,omitzero"`
+	Partial bool         `json:"unsure,omitzero"`
 }

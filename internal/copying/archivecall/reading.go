@@ -14,21 +14,21 @@ type ReadTask struct {
 	Manifest catalog.Object         `json:"manifest"`
 	From     kafka.Offset           `json:"from,omitzero"`
 	// Baseline is a manifest whose objects were already verified and can be skipped. It may be zero.
-	Beside catalog.Object `json:"beside,omitzero"`
+	Baseline catalog.Object `json:"beside,omitzero"`
 	// KnownDamaged names the partition's objects that are already recorded as damaged.
 	KnownDamaged []string `json:"flawed,omitzero"`
 }
 
 // ReadResult reports the progress of a ReadTask. If Error is set, the progress made before the error is still
 // valid.
-type Outcome struct {
+type ReadResult struct {
 	Next kafka.Offset `json:"next"`
 	Done bool         `json:"done,omitzero"`
 	// Damaged lists the damaged objects of the task's manifest. DamagedBaseline lists the damaged objects of the
 	// baseline manifest.
-	Damaged       []Damage       `json:"damaged,omitzero"`
-	DamagedBeside []Damage       `json:"damaged_beside,omitzero"`
-	Error         *objects.Error `json:"error,omitzero"`
+	Damaged         []Damage       `json:"damaged,omitzero"`
+	DamagedBaseline []Damage       `json:"damaged_beside,omitzero"`
+	Error           *objects.Error `json:"error,omitzero"`
 }
 
 // Damage identifies a damaged chunk, page or manifest by its entry, and gives the reason. The entry of a manifest
@@ -44,29 +44,29 @@ type Verdict string
 // The possible verdicts on a restore point.
 const (
 	VerdictVerified Verdict = "sound"   // VerdictVerified means that all objects were read back, and none has been found damaged since.
-	Unread          Verdict = "unread"  // VerdictUnread means that some objects have not been read back yet.
+	VerdictUnread   Verdict = "unread"  // VerdictUnread means that some objects have not been read back yet.
 	VerdictSuspect  Verdict = "doubted" // VerdictSuspect means that an object is damaged, and the restore point may list that object.
-	Damaged         Verdict = "damaged"
+	VerdictDamaged  Verdict = "damaged"
 	// VerdictExpired means that the restore point has expired. The store still lists the point, but its objects may
 	// be deleted.
-	Outlived Verdict = "expired"
+	VerdictExpired Verdict = "expired"
 )
 
 // PointHealth reports how much of a restore point has been read back, and what damage was found.
-type Proof struct {
+type PointHealth struct {
 	Verdict Verdict `json:"verdict"`
 	Percent int     `json:"percent"` // Percent is the share of the restore point's bytes that has been read back.
 	// At is when the restore point was last read back completely, or 0 if it never was.
 	At kafka.Timestamp `json:"at,omitzero"`
 	// DamageCount is the number of damaged objects in the restore point, and Damage lists the first few. The error
 	// for the point's own object has no topic.
-	DamageCount int    `json:"flaws,omitzero"`
-	Damage      []Note `json:"damage,omitzero"`
+	DamageCount int              `json:"flaws,omitzero"`
+	Damage      []PartitionError `json:"damage,omitzero"`
 }
 
 // ReadBackStatus summarizes, from the metadata, the verification of all restore points created since the current
 // ownership claim.
-type Reading struct {
+type ReadBackStatus struct {
 	// Verified is the id of the newest restore point that is complete and verified. SoundAge is the time since that
 	// point began, and ReadAge is the time since it was read back. Both ages are Never if no such point exists.
 	Verified string        `json:"sound,omitzero"`
@@ -83,27 +83,27 @@ type Reading struct {
 
 	// ScrubAge is an upper bound on the time since any verified object was last read. It is Never before the first
 	// read-back.
-	ProvenAge     time.Duration `json:"proven_age_ns"`
+	ScrubAge      time.Duration `json:"proven_age_ns"`
 	ScrubInterval time.Duration `json:"scrub_interval_ns"`
 	// ScrubPoint is the restore point that the scrub (the periodic re-read of all objects) has reached. It is empty
 	// if no scrub is running.
-	Scrubs string `json:"scrubs,omitzero"`
+	ScrubPoint string `json:"scrubs,omitzero"`
 
 	// DamagedPoints counts the restore points that list a damaged object. DamageCount counts the damaged objects,
 	// and Damage lists the first few. Uncounted is true if more objects are damaged than the metadata can record.
-	DamagedPoints int    `json:"damaged_points"`
-	DamageCount   int    `json:"flaws"`
-	Uncounted     bool   `json:"uncounted,omitzero"`
-	Damage        []Note `json:"damage,omitzero"`
+	DamagedPoints int              `json:"damaged_points"`
+	DamageCount   int              `json:"flaws"`
+	Uncounted     bool             `json:"uncounted,omitzero"`
+	Damage        []PartitionError `json:"damage,omitzero"`
 }
 
 // ScrubAgeMax returns the highest ScrubAge that is healthy. It allows for two scrub intervals, because a scrub may
 // take as long as its interval.
-func (r *Reading) ProvenAgeMax() time.Duration { return 2*r.ScrubInterval + FailureGrace }
+func (r *ReadBackStatus) ScrubAgeMax() time.Duration { return 2*r.ScrubInterval + FailureGrace }
 
 // SoundExposure returns the age of the newest verified restore point or, without one, how long the cluster has
 // owned the archive. `o.Reading` must not be nil.
-func (o Outline) SoundExposure() time.Duration {
+func (o Summary) SoundExposure() time.Duration {
 	if o.Reading.SoundAge == Never {
 		return o.Owned
 	}
@@ -112,4 +112,4 @@ func (o Outline) SoundExposure() time.Duration {
 
 // SoundAgeMax returns the highest healthy age of the newest verified restore point. It is one interval more than
 // AgeMax, because reading a point back may take an interval.
-func (o Outline) SoundAgeMax() time.Duration { return o.AgeMax() + o.Interval }
+func (o Summary) SoundAgeMax() time.Duration { return o.AgeMax() + o.Interval }

@@ -14,9 +14,9 @@ const (
 var permissions = map[Kind]Permission{
 	List: Administrators, Show: Administrators, Verify: Administrators,
 	Init: Administrators, Claim: Administrators, Check: Administrators, Point: Administrators,
-	Restore: Administrators, Finish: Administrators, Throttle: Administrators, Foresee: Configurers,
+	Restore: Administrators, Finish: Administrators, Throttle: Administrators, PreviewExpiry: Configurers,
 	GetBrokerStatus: Brokers, GetControllerStatus: Brokers, GetOffsets: Brokers, GetGroups: Brokers,
-	Reach: Brokers, CheckHere: Brokers, PointHere: Brokers, ReadHere: Brokers, Compare: Brokers,
+	UploadTo: Brokers, CheckLocal: Brokers, PointLocal: Brokers, ReadBack: Brokers, Compare: Brokers,
 }
 
 // Permission returns who may send this kind of call. The result is zero for an unknown kind, and such calls are

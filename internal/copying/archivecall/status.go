@@ -13,7 +13,7 @@ const Never time.Duration = -1
 
 // Summary is the part of the backup status that one broker derives from its metadata and settings, without asking
 // other brokers.
-type Outline struct {
+type Summary struct {
 	URL string `json:"url,omitzero"` // URL is the broker's archive.url, or empty if that is not set.
 	// Archive is the archive's id. It is empty before `archive init`, and the fields about the archive are then
 	// unset.
@@ -38,20 +38,22 @@ type Outline struct {
 	Lacking int `json:"lacking"`
 	// Reading is nil if the cluster does not read backups back, because it does not own the archive or has not
 	// finalised its upgrade.
-	Reading *Reading `json:"reading,omitzero"`
+	Reading *ReadBackStatus `json:"reading,omitzero"`
 	// ExpiryBlocked says why no restore point expires. It is empty if expiry works normally.
-	Kept string `json:"kept,omitzero"`
+	ExpiryBlocked string `json:"kept,omitzero"`
 	// Restoring is the number of running restores.
 	Restoring int `json:"restoring,omitzero"`
 }
 
 // AgeMax returns the highest healthy age of the newest restore point. Each point may wait one interval for uploads,
 // and the limit also allows the next point to fail once.
-func (o Outline) AgeMax() time.Duration { return 3*Pace(o.Points, o.Interval, o.History) + time.Minute }
+func (o Summary) AgeMax() time.Duration {
+	return 3*EffectiveInterval(o.Points, o.Interval, o.History) + time.Minute
+}
 
 // Exposure returns how much recent data would be lost with the cluster: the age of the newest complete restore
 // point. Before the first such point, it returns how long the cluster has owned the archive.
-func (o Outline) Exposure() time.Duration {
+func (o Summary) Exposure() time.Duration {
 	if o.CompleteAge == Never {
 		return o.Owned
 	}
@@ -59,7 +61,7 @@ func (o Outline) Exposure() time.Duration {
 }
 
 // BrokerStatus is the backup status of one broker or controller.
-type Work struct {
+type BrokerStatus struct {
 	Broker kafka.BrokerID `json:"broker"`
 	// StoreError is the broker's latest failure to use the object store, and FailingFor is how long the failures
 	// have lasted. Silent is true if the broker did not reply to the status request.
@@ -68,8 +70,8 @@ type Work struct {
 	Silent     bool           `json:"silent,omitzero"`
 	// Failing lists up to ItemsMax partitions whose last upload or audit failed for a reason specific to the
 	// partition.
-	Failing []Note `json:"failing,omitzero"`
-	Backlog int64  `json:"backlog"` // Backlog estimates the bytes that are not uploaded yet.
+	Failing []PartitionError `json:"failing,omitzero"`
+	Backlog int64            `json:"backlog"` // Backlog estimates the bytes that are not uploaded yet.
 	// Deletions lists the kinds of deletion that are in progress or failing.
 	Deletions []Deletion `json:"deletions,omitzero"`
 	// Uploaded counts bytes, Deleted counts objects, and Failures counts failed store calls, all since the broker
@@ -90,15 +92,15 @@ type DeletionKind string
 
 // The kinds of deletion. The active controller runs the first two, and partition leaders run the others.
 const (
-	ExpiredPoints DeletionKind = "expired points"
-	PurgedTopics  DeletionKind = "purged topics"
-	OldObjects    DeletionKind = "old objects"
-	Leftovers     DeletionKind = "leftovers of failed uploads"
+	ExpiredPoints   DeletionKind = "expired points"
+	PurgedTopics    DeletionKind = "purged topics"
+	OldObjects      DeletionKind = "old objects"
+	OrphanedObjects DeletionKind = "leftovers of failed uploads"
 )
 
 // Deletion reports a broker's backlog and errors for one kind of deletion.
 type Deletion struct {
-	Of DeletionKind `json:"of"`
+	Kind DeletionKind `json:"of"`
 	// Left counts the remaining items: restore points, partitions or failed uploads, depending on Kind. Behind is
 	// how long the backlog has been non-empty.
 	Left   int           `json:"left"`
@@ -112,17 +114,17 @@ type Deletion struct {
 const FailureGrace = time.Minute
 
 // ControllerStatus is the part of the backup status that only the active controller knows.
-type Watch struct {
+type ControllerStatus struct {
 	// PointError says why the last attempt to create a restore point failed.
 	PointError *objects.Error `json:"trouble,omitzero"`
 	Newest     *catalog.Head  `json:"newest,omitzero"`
 	// Incomplete lists up to ItemsMax partitions for which the newest restore point lacks records.
-	Incomplete []Note `json:"incomplete,omitzero"`
+	Incomplete []PartitionError `json:"incomplete,omitzero"`
 	// BuildingFor is how long the controller has been working on the next restore point, or 0 if none is in
 	// progress. Waiting counts the partitions that the point waits for, and WaitsFor lists up to ItemsMax of them.
-	Making   time.Duration `json:"making_ns,omitzero"`
-	Waiting  int           `json:"waiting,omitzero"`
-	WaitsFor []Note        `json:"waits_for,omitzero"`
+	BuildingFor time.Duration    `json:"making_ns,omitzero"`
+	Waiting     int              `json:"waiting,omitzero"`
+	WaitsFor    []PartitionError `json:"waits_for,omitzero"`
 	// ReadError says why backups are not being read back, and ReadFailingFor is how long that has lasted.
 	ReadError      *objects.Error `json:"read_trouble,omitzero"`
 	ReadFailingFor time.Duration  `json:"read_troubled_ns,omitzero"`
@@ -131,7 +133,7 @@ type Watch struct {
 }
 
 // RestoreStatus describes a running or recently ended restore.
-type Restoration struct {
+type RestoreStatus struct {
 	Number  int64  `json:"number"`
 	Store   string `json:"store,omitzero"`
 	Archive string `json:"archive"`
@@ -157,8 +159,8 @@ type Restoration struct {
 	Throttle int64 `json:"throttle,omitzero"`
 	// Troubles lists up to ItemsMax partitions that are not copying because of an error. Stopped is the longest
 	// time for which one of them has been stopped.
-	Troubles []Note        `json:"troubles,omitzero"`
-	Stopped  time.Duration `json:"stopped_ns,omitzero"`
+	Troubles []PartitionError `json:"troubles,omitzero"`
+	Stopped  time.Duration    `json:"stopped_ns,omitzero"`
 	// Stalled says why the restore cannot finish, if the reason is not specific to a partition.
 	Stalled *objects.Error `json:"stalled,omitzero"`
 
@@ -171,8 +173,8 @@ type Restoration struct {
 
 // Status is the response of the admin route /v1/archive.
 type Status struct {
-	Outline
-	Watch    *Watch        `json:"watch,omitzero"` // Watch is nil if the active controller did not reply.
-	Brokers  []Work        `json:"brokers,omitzero"`
-	Restores []Restoration `json:"restores,omitzero"`
+	Summary
+	Watch    *ControllerStatus `json:"watch,omitzero"` // Watch is nil if the active controller did not reply.
+	Brokers  []BrokerStatus    `json:"brokers,omitzero"`
+	Restores []RestoreStatus   `json:"restores,omitzero"`
 }

@@ -14,11 +14,11 @@ import (
 // checkAdopted checks that this cluster has the records of an earlier owner's restore points that no ownership
 // claim has checked yet. It runs both before those points expire and before any point is deleted, because the store
 // may reveal such a point only in between.
-func (s *Service) checkAdopted(ctx context.Context, l leave) error {
-	ids := l.roll.UnjudgedBefore(l.Of.Generation)
-	judging, cancel := s.within(ctx, handleTimeout)
+func (s *Service) checkAdopted(ctx context.Context, l deletePermit) error {
+	ids := l.inventory.UnjudgedBefore(l.Of.Generation)
+	judging, cancel := s.withTimeout(ctx, handleTimeout)
 	defer cancel()
-	if _, err := s.judgeAdopted(judging, l.Archive, l.roll, ids, l.image); err != nil {
+	if _, err := s.judgeAdopted(judging, l.Archive, l.inventory, ids, l.image); err != nil {
 		return err
 	}
 	return noteJudged(ctx, l.Archive, ids, l.image)
@@ -27,12 +27,12 @@ func (s *Service) checkAdopted(ctx context.Context, l leave) error {
 // holdUnjudged marks as held each restore point of an earlier owner that no ownership claim has checked, so that
 // its objects are kept even if the store later hides the point. It runs with each of the owner's listings. A failed
 // write is only logged, because a store that rejects writes must still be readable; the next listing tries again.
-func (s *Service) holdUnjudged(ctx context.Context, a archive.Archive, roll catalog.Roll, generation int64) {
+func (s *Service) holdUnjudged(ctx context.Context, a archive.Archive, roll catalog.Inventory, generation int64) {
 	for _, id := range roll.UnjudgedBefore(generation) {
 		if slices.Contains(roll.Held, id) {
 			continue
 		}
-		if err := a.NoteHeld(ctx, id); err != nil {
+		if err := a.MarkHeld(ctx, id); err != nil {
 			s.o.Log.Warn("an adopted point that no claim has judged keeps its objects only while the store lists it", "point", id.String(),
 				"error", err)
 		}
@@ -41,7 +41,7 @@ func (s *Service) holdUnjudged(ctx context.Context, a archive.Archive, roll cata
 
 // checkHeldListed returns an error if the store does not list a restore point that is marked as held. Without
 // reading that point, it is unknown which objects must be kept.
-func unlessHeldIsHidden(roll catalog.Roll) error {
+func checkHeldListed(roll catalog.Inventory) error {
 	for _, id := range roll.StillHeld() {
 		if !roll.Lists(id) {
 			return refuse("point %s of an earlier owner may have records that this cluster lacks, and the store no longer lists it, so "+
@@ -53,13 +53,13 @@ func unlessHeldIsHidden(roll catalog.Roll) error {
 
 // judgeAdopted checks that this cluster has the records of the restore points `ids`, which an earlier owner made.
 // For the first point that fails the check, it returns the missing records and an error.
-func (s *Service) judgeAdopted(ctx context.Context, a archive.Archive, roll catalog.Roll, ids []meta.PointID,
-	image *meta.Image) ([]archivecall.Note, error) {
-	if err := unlessHeldIsHidden(roll); err != nil {
+func (s *Service) judgeAdopted(ctx context.Context, a archive.Archive, roll catalog.Inventory, ids []meta.PointID,
+	image *meta.Image) ([]archivecall.PartitionError, error) {
+	if err := checkHeldListed(roll); err != nil {
 		return nil, err
 	}
 	for _, id := range ids {
-		_, lacking, err := s.checkHeld(ctx, a, roll.Points[:slices.Index(roll.Points, id)+1], image)
+		_, lacking, err := s.checkHasPoint(ctx, a, roll.Points[:slices.Index(roll.Points, id)+1], image)
 		if err == nil {
 			continue
 		}
@@ -84,7 +84,7 @@ func sweptTopic(ctx context.Context, a archive.Archive, id meta.PointID, image *
 	if err != nil {
 		return "", err
 	}
-	chosen := &archive.Chosen{Archive: a, ID: id, Point: point}
+	chosen := &archive.ChosenPoint{Archive: a, ID: id, Point: point}
 	for i := range point.Body.Topics {
 		if isThere, err := chosen.HasObjectsOf(ctx, &point.Body.Topics[i]); err != nil || !isThere {
 			return point.Body.Topics[i].Name, err
@@ -95,7 +95,7 @@ func sweptTopic(ctx context.Context, a archive.Archive, id meta.PointID, image *
 
 // claimAgain handles `archive claim` on a cluster that already owns the archive. It only checks the restore points
 // of earlier owners that the first claim did not see.
-func (s *Service) claimAgain(ctx context.Context, call archivecall.Call, a archive.Archive, roll catalog.Roll,
+func (s *Service) claimAgain(ctx context.Context, call archivecall.Call, a archive.Archive, roll catalog.Inventory,
 	image *meta.Image) (answer archivecall.Reply, err error) {
 	ids := roll.UnjudgedBefore(image.Archive().Generation)
 	if len(ids) == 0 {
@@ -106,7 +106,7 @@ func (s *Service) claimAgain(ctx context.Context, call archivecall.Call, a archi
 	for _, id := range ids {
 		answer.Judged = append(answer.Judged, id.String())
 	}
-	judging, cancel := s.within(ctx, claimCheckTimeout(call))
+	judging, cancel := s.withTimeout(ctx, claimCheckTimeout(call))
 	defer cancel()
 	if answer.Lacking, err = s.judgeAdopted(judging, a, roll, ids, image); err != nil && !call.Force {
 		return answer, err
@@ -119,7 +119,7 @@ func (s *Service) claimAgain(ctx context.Context, call archivecall.Call, a archi
 
 func noteJudged(ctx context.Context, a archive.Archive, ids []meta.PointID, image *meta.Image) error {
 	for _, id := range ids {
-		if err := a.NoteJudged(ctx, id, image.ClusterID()); err != nil {
+		if err := a.MarkJudged(ctx, id, image.ClusterID()); err != nil {
 			return fmt.Errorf("note that point %s may expire: %w", id, err)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 // audit checks that the objects of the partitions' current manifests exist with the right sizes, and reports
 // damage. This finds objects deleted by a bucket lifecycle rule long before the scrub (the periodic full re-read)
 // would.
-func (p *sweepPass) audit(ctx context.Context, ids []kafka.TopicIDPartition) error {
+func (p *auditPass) audit(ctx context.Context, ids []kafka.TopicIDPartition) error {
 	a, err := p.s.o.Stores.Archive("", p.claim.Archive)
 	if err != nil {
 		return err
@@ -30,12 +30,12 @@ func (p *sweepPass) audit(ctx context.Context, ids []kafka.TopicIDPartition) err
 		for _, d := range damaged {
 			flaws = append(flaws, p.s.currentDamage(id, d))
 		}
-		if err := p.s.report(ctx, p.claim, flaws...); err != nil {
+		if err := p.s.reportDamage(ctx, p.claim, flaws...); err != nil {
 			return err
 		}
 		// At higher feature levels the metadata records the damage, and the status reports it from there.
 		if len(damaged) > 0 && image.FeatureLevel() < meta.LevelSound {
-			p.failing = append(p.failing, noteOf(image, id, &damaged[0].Why))
+			p.failing = append(p.failing, partitionError(image, id, &damaged[0].Why))
 		}
 	}
 	return nil

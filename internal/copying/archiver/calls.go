@@ -28,14 +28,14 @@ func (s *Service) Handle(ctx context.Context, call archivecall.Call, submit mirr
 	if call.Kind.Permission() == 0 {
 		return archivecall.Reply{Error: objects.ErrorOf(s.unknownCall(call))}
 	}
-	ctx, cancel := s.within(ctx, handleTimeout)
+	ctx, cancel := s.withTimeout(ctx, handleTimeout)
 	defer cancel()
 	var err error
 	switch call.Kind {
-	case archivecall.List, archivecall.Show, archivecall.Verify, archivecall.ReadHere:
-		return s.readings.handle(ctx, call)
+	case archivecall.List, archivecall.Show, archivecall.Verify, archivecall.ReadBack:
+		return s.reads.handle(ctx, call)
 	case archivecall.Init:
-		a, err = s.begin(ctx, call, submit)
+		a, err = s.initArchive(ctx, call, submit)
 	case archivecall.Claim:
 		a, err = s.claim(ctx, call, submit)
 	case archivecall.Check:
@@ -43,7 +43,7 @@ func (s *Service) Handle(ctx context.Context, call archivecall.Call, submit mirr
 		a.Archive = ownID(image)
 		a.Checks, err = s.check(ctx, image, a.Archive)
 	case archivecall.Point:
-		call.Kind = archivecall.PointHere
+		call.Kind = archivecall.PointLocal
 		return s.call(ctx, s.o.Quorum.Describe().Leader, call)
 	case archivecall.Restore:
 		a.Plan, err = s.o.Restorer.Begin(ctx, call, submit)
@@ -51,8 +51,8 @@ func (s *Service) Handle(ctx context.Context, call archivecall.Call, submit mirr
 		a, err = s.o.Restorer.Finish(ctx, call, submit)
 	case archivecall.Throttle:
 		err = s.o.Restorer.Throttle(ctx, call.Throttling, submit)
-	case archivecall.Foresee:
-		a.Expiring, err = s.foresee(ctx, call.Shorter)
+	case archivecall.PreviewExpiry:
+		a.Expiring, err = s.previewExpiry(ctx, call.HistoryChange)
 	default:
 		a, err = s.handleBrokerCall(ctx, call)
 	}
@@ -67,21 +67,21 @@ func (s *Service) unknownCall(call archivecall.Call) error {
 func (s *Service) handleBrokerCall(ctx context.Context, call archivecall.Call) (a archivecall.Reply, err error) {
 	switch call.Kind {
 	case archivecall.GetBrokerStatus:
-		a.Work = s.Work()
+		a.Broker = s.BrokerStatus()
 	case archivecall.GetControllerStatus:
-		a.Watch, err = s.watch()
+		a.Controller, err = s.controllerStatus()
 	case archivecall.GetOffsets:
-		a.Marks, err = s.marks(ctx, call)
+		a.Offsets, err = s.leaderOffsets(ctx, call)
 	case archivecall.Compare:
-		a.Compared = s.compareHere(call.Samples)
+		a.Compared = s.compareLocal(call.Samples)
 	case archivecall.GetGroups:
-		a.Groups, err = s.groupsHere(ctx, call)
-	case archivecall.Reach:
-		s.uploader.noteMaking(call.Number)
-		s.uploader.want(call.Wants)
-	case archivecall.CheckHere:
-		a.Checks = []archivecall.Checked{s.checkHere(ctx, call.Choice.Archive, call.Sentinel)}
-	case archivecall.PointHere:
+		a.Groups, err = s.localGroups(ctx, call)
+	case archivecall.UploadTo:
+		s.uploader.notePointActive(call.Number)
+		s.uploader.addTargets(call.Targets)
+	case archivecall.CheckLocal:
+		a.Checks = []archivecall.CheckResult{s.checkLocal(ctx, call.Choice.Archive, call.Sentinel)}
+	case archivecall.PointLocal:
 		a, err = s.requestPoint(call.After)
 	default:
 		err = s.unknownCall(call)
@@ -93,7 +93,7 @@ func (s *Service) handleBrokerCall(ctx context.Context, call archivecall.Call) (
 // Verify fails if the damage cannot be recorded: the controller's periodic audit also finds the damaged restore
 // points that a listing meets.
 func (s *Service) read(ctx context.Context, call archivecall.Call) archivecall.Reply {
-	if call.Kind == archivecall.ReadHere {
+	if call.Kind == archivecall.ReadBack {
 		outcomes, err := s.reader.run(ctx, call)
 		return archivecall.Reply{Outcomes: outcomes, Error: objects.ErrorOf(err)}
 	}
@@ -110,15 +110,15 @@ func (s *Service) read(ctx context.Context, call archivecall.Call) archivecall.R
 		return a
 	}
 	if err := s.reportFound(ctx, controller.ClaimOf(image.Archive()), &a); err != nil && call.Kind == archivecall.Verify {
-		a.Error = cmp.Or(a.Error, objects.Errorf(archivecall.Waits, "%v", err))
+		a.Error = cmp.Or(a.Error, objects.Errorf(archivecall.Retriable, "%v", err))
 	}
 	owned := archive.Archive{Store: r.Store, ID: own}
 	if of := image.Archive(); of.Generation > 1 && call.Position == (archivecall.VerifyPosition{}) {
 		// Listing marks as held any unchecked restore points of an earlier owner, which the reply may have shown to
 		// the user.
-		_, _ = s.rollOf(ctx, owned, controller.ClaimOf(of))
+		_, _ = s.inventoryOf(ctx, owned, controller.ClaimOf(of))
 	}
-	addProofs(ctx, s.o.Quorum.Image(), owned, &a)
+	addPointHealth(ctx, s.o.Quorum.Image(), owned, &a)
 	return a
 }
 
@@ -134,35 +134,35 @@ func (s *Service) requestPoint(after kafka.Timestamp) (a archivecall.Reply, _ er
 	case !s.isController():
 		return a, s.notController()
 	}
-	if a.After = after; after == 0 || after > s.stamp() {
-		a.After = s.stamp()
+	if a.After = after; after == 0 || after > s.clusterTime() {
+		a.After = s.clusterTime()
 	}
 	a.Point = s.scheduler.request(a.After)
 	return a, nil
 }
 
 func (s *Service) notController() error {
-	return objects.Errorf(archivecall.Waits, "broker %d is no longer the active controller", s.o.Self)
+	return objects.Errorf(archivecall.Retriable, "broker %d is no longer the active controller", s.o.Self)
 }
 
 // leaderOffsets returns the log start offset and high watermark of each partition that this broker leads. It first
 // waits until the local metadata has reached the controller's offset, `call.Metadata`.
-func (s *Service) marks(ctx context.Context, call archivecall.Call) (marks []archivecall.Mark, _ error) {
-	s.uploader.noteMaking(call.Number) // Do this first, so that from now on DeleteRecords uploads records before deleting them.
-	ctx, cancel := s.within(ctx, startsWait/2)
+func (s *Service) leaderOffsets(ctx context.Context, call archivecall.Call) (marks []archivecall.PartitionOffsets, _ error) {
+	s.uploader.notePointActive(call.Number) // Do this first, so that from now on DeleteRecords uploads records before deleting them.
+	ctx, cancel := s.withTimeout(ctx, startsWait/2)
 	defer cancel()
 	if err := s.o.Broker.AwaitApplied(ctx, call.Metadata); err != nil {
 		return nil, err
 	}
 	image := s.o.Quorum.Image()
 	s.eachLed(image, func(_ *meta.Topic, state meta.Partition) {
-		x, leads := s.see(image, state)
-		mark := catalog.Mark{Epoch: x.log.Epoch, Start: x.log.Start, High: x.log.High, Fits: x.log.Fits}
+		x, leads := s.viewOf(image, state)
+		mark := catalog.LeaderOffsets{Epoch: x.log.Epoch, Start: x.log.Start, High: x.log.High, Matches: x.log.Matches}
 		if x.manifest != nil {
 			mark.Version = x.manifest.Version
 		}
 		if leads {
-			marks = append(marks, archivecall.Mark{ID: idOf(state), Mark: mark})
+			marks = append(marks, archivecall.PartitionOffsets{ID: idOf(state), LeaderOffsets: mark})
 		}
 	})
 	return marks, nil
@@ -172,29 +172,29 @@ func (s *Service) marks(ctx context.Context, call archivecall.Call) (marks []arc
 func (s *Service) call(ctx context.Context, to kafka.BrokerID, call archivecall.Call) archivecall.Reply {
 	limit, purpose := startsWait, peer.Archive
 	switch call.Kind { // Use separate connections for slow and fast calls, because a connection replies in order.
-	case archivecall.GetBrokerStatus, archivecall.GetControllerStatus, archivecall.PointHere:
+	case archivecall.GetBrokerStatus, archivecall.GetControllerStatus, archivecall.PointLocal:
 		purpose = peer.Report
-	case archivecall.CheckHere:
+	case archivecall.CheckLocal:
 		limit, purpose = requestTimeout, peer.Mirror
-	case archivecall.ReadHere:
+	case archivecall.ReadBack:
 		limit, purpose = 3*readBackWait, peer.ReadBack
 	}
-	ctx, cancel := s.within(ctx, limit)
+	ctx, cancel := s.withTimeout(ctx, limit)
 	defer cancel()
 	switch to {
 	case kafka.NoBroker:
-		return archivecall.Reply{Error: objects.Errorf(archivecall.Waits, "there is no leader to ask")}
+		return archivecall.Reply{Error: objects.Errorf(archivecall.Retriable, "there is no leader to ask")}
 	case s.o.Self:
 		return s.Handle(ctx, call, nil)
 	}
 	a, err := peer.Ask[archivecall.Reply](ctx, s.o.Send, peer.CallRequest{To: to, Purpose: purpose, Tag: wire.BackupTag, Call: call})
 	if err != nil {
-		return archivecall.Reply{Error: objects.Errorf(archivecall.Waits, "ask broker %d: %v", to, err)}
+		return archivecall.Reply{Error: objects.Errorf(archivecall.Retriable, "ask broker %d: %v", to, err)}
 	}
 	return a
 }
 
-func sortNotes(notes []archivecall.Note) []archivecall.Note {
-	slices.SortFunc(notes, archivecall.Note.Compare)
+func sortErrors(notes []archivecall.PartitionError) []archivecall.PartitionError {
+	slices.SortFunc(notes, archivecall.PartitionError.Compare)
 	return notes
 }

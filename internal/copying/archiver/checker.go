@@ -19,7 +19,7 @@ import (
 // read back once, and the other periodically scrubs (re-reads) all points. They are separate so that a new point
 // never waits for an old object whose read hangs.
 type checkers struct {
-	ofNew, ofOld *checker
+	readBack, scrub *checker
 	// isReadingBack is true while a new restore point is being read back. The scrub of old points waits meanwhile,
 	// so that new points get the whole read rate limit.
 	isReadingBack atomic.Bool
@@ -32,19 +32,19 @@ type checkers struct {
 }
 
 func newCheckers(s *Service) *checkers {
-	type work = func(*checking, context.Context) (bool, error)
+	type work = func(*checkerState, context.Context) (bool, error)
 	return &checkers{healedLists: make(chan meta.DamageKey, damageBatch), readBackEnded: make(chan struct{}, 1),
-		ofNew: &checker{s: s, works: []work{(*checking).trace, (*checking).takeHealed, (*checking).readNew}},
-		ofOld: &checker{s: s, works: []work{(*checking).recheck, (*checking).callRoll, (*checking).readOld}}}
+		readBack: &checker{s: s, tasks: []work{(*checkerState).trace, (*checkerState).takeHealed, (*checkerState).stepReadBack}},
+		scrub:    &checker{s: s, tasks: []work{(*checkerState).recheck, (*checkerState).auditPoints, (*checkerState).stepScrub}}}
 }
 
 // checker is a loop that runs a short step of each of its tasks in turn. Each task reports whether it did any work.
 type checker struct {
 	s     *Service
-	works []func(*checking, context.Context) (bool, error)
+	tasks []func(*checkerState, context.Context) (bool, error)
 	// state belongs to the checker's goroutine. It is nil unless this process is the active controller of a cluster
 	// that owns its archive.
-	checking *checking
+	state *checkerState
 
 	mu        sync.Mutex
 	lastError *objects.Error
@@ -53,7 +53,7 @@ type checker struct {
 
 // checkerState is a checker's in-memory state for one ownership claim of the archive. Each of the two checkers uses
 // only the fields that its tasks need.
-type checking struct {
+type checkerState struct {
 	s     *Service
 	claim controller.Claim
 	a     archive.Archive
@@ -65,48 +65,48 @@ type checking struct {
 	scanned         scannedRange // scanned is zero until the first search for unread restore points.
 	// unconfirmed has the numbers of restore points whose read-back was tried before the metadata showed them as
 	// stored.
-	unanswered []int64
-	rounds     int
-	yielding   yielding
+	unconfirmed []int64
+	rounds      int
+	yield       restoreYield
 
 	// rechecked is the damaged object that was retried last, and recheckAt is when the next retries are due.
 	rechecked meta.DamageKey
 	recheckAt time.Time
 	// auditNext is the number of the restore point at which the audit of points continues. auditedAt is when the
 	// last audit ended.
-	called   int64
-	calledAt time.Time
+	auditNext int64
+	auditedAt time.Time
 }
 
 func (c *checker) poll(ctx context.Context) {
 	for isBusy := true; isBusy && ctx.Err() == nil; {
 		image := c.s.o.Quorum.Image()
 		if !archive.ReadsBack(image, ownID(image)) || !c.s.isController() {
-			c.checking = nil
-			c.show(ctx, nil)
+			c.state = nil
+			c.recordResult(ctx, nil)
 			return
 		}
 		var err error
-		if c.checking == nil || !isOf(image, c.checking.claim) {
-			c.checking, err = c.s.beginChecking(ctx, image)
+		if c.state == nil || !ownsClaim(image, c.state.claim) {
+			c.state, err = c.s.newCheckerState(ctx, image)
 		}
 		if err == nil {
-			isBusy, err = c.turn(ctx)
+			isBusy, err = c.runTasks(ctx)
 		}
-		if pause := c.show(ctx, err); err != nil {
+		if pause := c.recordResult(ctx, err); err != nil {
 			c.s.wait(ctx, pause, nil)
 			return
 		}
 	}
 }
 
-func (s *Service) beginChecking(ctx context.Context, image *meta.Image) (*checking, error) {
+func (s *Service) newCheckerState(ctx context.Context, image *meta.Image) (*checkerState, error) {
 	of := image.Archive()
 	a, err := s.reader.archive(of.ID)
 	if err != nil {
 		return nil, err
 	}
-	c := &checking{s: s, claim: controller.ClaimOf(of), a: a, readBack: walker{Walk: image.Walk(meta.ReadBack)},
+	c := &checkerState{s: s, claim: controller.ClaimOf(of), a: a, readBack: walker{Walk: image.Walk(meta.ReadBack)},
 		scrub: walker{Walk: image.Walk(meta.Scrub)}}
 	if err := c.listAdopted(ctx); err != nil {
 		return nil, err
@@ -116,11 +116,11 @@ func (s *Service) beginChecking(ctx context.Context, image *meta.Image) (*checki
 
 // listAdopted adds the restore points of earlier owners that the store lists to `c.adopted`. It is repeated for
 // each scrub, because an earlier listing may have omitted a point.
-func (c *checking) listAdopted(ctx context.Context) error {
+func (c *checkerState) listAdopted(ctx context.Context) error {
 	if c.claim.Generation == 1 || c.image().Archive().Horizon > 0 {
 		return nil
 	}
-	roll, err := c.s.rollOf(ctx, c.a, c.claim)
+	roll, err := c.s.inventoryOf(ctx, c.a, c.claim)
 	if err != nil {
 		return err
 	}
@@ -131,13 +131,13 @@ func (c *checking) listAdopted(ctx context.Context) error {
 	return nil
 }
 
-func (c *checking) image() *meta.Image { return c.s.o.Quorum.Image() }
+func (c *checkerState) image() *meta.Image { return c.s.o.Quorum.Image() }
 
 // runTasks runs one step of every task, even if some fail. It reports whether any task did work, and returns the
 // first error.
-func (c *checker) turn(ctx context.Context) (isBusy bool, failed error) {
-	for _, work := range c.works {
-		hasWorked, err := work(c.checking, ctx)
+func (c *checker) runTasks(ctx context.Context) (isBusy bool, failed error) {
+	for _, work := range c.tasks {
+		hasWorked, err := work(c.state, ctx)
 		isBusy, failed = isBusy || hasWorked, cmp.Or(failed, err)
 	}
 	return isBusy, failed
@@ -145,7 +145,7 @@ func (c *checker) turn(ctx context.Context) (isBusy bool, failed error) {
 
 // recordResult saves `err` for the status, and logs it if the cause is new. It returns the backoff before the next
 // attempt, which grows the longer the errors last.
-func (c *checker) show(ctx context.Context, err error) time.Duration {
+func (c *checker) recordResult(ctx context.Context, err error) time.Duration {
 	why := objects.ErrorOf(err)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -156,10 +156,10 @@ func (c *checker) show(ctx context.Context, err error) time.Duration {
 		c.s.o.Log.Warn("backups are not read back, and it is tried again", "cause", why.Cause, "error", why.Text)
 	}
 	c.lastError = why
-	return min(c.s.now().Sub(c.since)/4, retryLast)
+	return min(c.s.now().Sub(c.since)/4, storeBackoffMax)
 }
 
-func (c *checker) fillStatus(w *archivecall.Watch) {
+func (c *checker) fillStatus(w *archivecall.ControllerStatus) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if w.ReadError == nil && c.lastError != nil {

@@ -19,13 +19,13 @@ const (
 	// interval is shorter, that interval is used.
 	recheckEvery = time.Minute
 	// auditBatch is how many restore points one step of the audit checks.
-	callsAtOnce = 100
+	auditBatch = 100
 )
 
 // trace finds the restore points that list damaged objects, and records them in the metadata. For newly found
 // damage it searches all points. For damage that the newest point still listed, it searches only the points added
 // since.
-func (c *checking) trace(ctx context.Context) (bool, error) {
+func (c *checkerState) trace(ctx context.Context) (bool, error) {
 	image := c.image()
 	flaws, end := untraced(image)
 	if len(flaws) == 0 {
@@ -89,19 +89,19 @@ func traced(f *meta.DamagedObject, span archive.Span, lasts bool) controller.Tra
 
 // reportPoints records the given restore points as damaged. It skips points whose write to the store was never
 // confirmed.
-func (c *checking) reportPoints(ctx context.Context, damaged map[meta.PointID]error) error {
+func (c *checkerState) reportPoints(ctx context.Context, damaged map[meta.PointID]error) error {
 	var flaws []controller.FoundDamage
 	for id, err := range damaged {
 		if p := c.image().Point(id.Number); id.Generation != c.claim.Generation || p != nil && p.Stored != 0 {
 			flaws = append(flaws, pointDamage(id, err))
 		}
 	}
-	return c.s.report(ctx, c.claim, flaws...)
+	return c.s.reportDamage(ctx, c.claim, flaws...)
 }
 
 // recheck re-reads damaged objects, and clears the damage record of each object that is readable again, because the
 // object was put back or its server has recovered.
-func (c *checking) recheck(ctx context.Context) (bool, error) {
+func (c *checkerState) recheck(ctx context.Context) (bool, error) {
 	began := c.s.now()
 	if began.Before(c.recheckAt) {
 		return false, nil
@@ -118,7 +118,7 @@ func (c *checking) recheck(ctx context.Context) (bool, error) {
 	if len(flaws) == rechecksAtOnce {
 		c.rechecked = flaws[len(flaws)-1].DamageKey
 	}
-	healed, err := c.a.Healed(ctx, flaws)
+	healed, err := c.a.ReadableAgain(ctx, flaws)
 	isAnyBack := len(healed) > 0
 	healed = slices.DeleteFunc(healed, func(key meta.DamageKey) bool {
 		f := c.image().DamagedObject(key)
@@ -144,7 +144,7 @@ func (c *checking) recheck(ctx context.Context) (bool, error) {
 // until no read-back is running, because a running read-back has skipped the objects that those lists name and
 // would never return to them. The affected points are then read again, which also detects a list that is lost
 // again.
-func (c *checking) takeHealed(ctx context.Context) (bool, error) {
+func (c *checkerState) takeHealed(ctx context.Context) (bool, error) {
 	var healed []meta.DamageKey
 	for lists := c.s.checkers.healedLists; c.readBack.Stage == meta.WalkIdle && len(lists) > 0 && len(healed) < damageBatch; {
 		healed = append(healed, <-lists)
@@ -156,35 +156,35 @@ func (c *checking) takeHealed(ctx context.Context) (bool, error) {
 	return true, c.heal(ctx, healed)
 }
 
-func (c *checking) heal(ctx context.Context, healed []meta.DamageKey) error {
+func (c *checkerState) heal(ctx context.Context, healed []meta.DamageKey) error {
 	c.s.o.Log.Info("damaged objects of the archive can be read again", "objects", len(healed), "first", healed[0].Name)
 	return c.s.submit(ctx, controller.SettleDamage{Claim: c.claim, Healed: healed})
 }
 
 // auditPoints checks that the restore points exist in the store with the right sizes. It runs as often as the
 // leaders audit their current manifests.
-func (c *checking) callRoll(ctx context.Context) (bool, error) {
-	if c.s.now().Sub(c.calledAt) < c.s.sweepEvery() {
+func (c *checkerState) auditPoints(ctx context.Context) (bool, error) {
+	if c.s.now().Sub(c.auditedAt) < c.s.sweepEvery() {
 		return false, nil
 	}
 	image := c.image()
 	var ids []meta.PointID
-	for p := range image.PointsFrom(c.called) {
-		if len(ids) == callsAtOnce {
+	for p := range image.PointsFrom(c.auditNext) {
+		if len(ids) == auditBatch {
 			break
 		}
 		if p.Stored != 0 && isReadable(image, p.ID) {
 			ids = append(ids, p.ID)
 		}
 	}
-	damaged, err := c.a.FindPoints(ctx, ids)
+	damaged, err := c.a.AuditPoints(ctx, ids)
 	if err = cmp.Or(err, c.reportPoints(ctx, damaged)); err != nil {
 		return false, err
 	}
-	if len(ids) < callsAtOnce {
-		c.called, c.calledAt = 0, c.s.now()
+	if len(ids) < auditBatch {
+		c.auditNext, c.auditedAt = 0, c.s.now()
 		return false, nil
 	}
-	c.called = ids[len(ids)-1].Number + 1
+	c.auditNext = ids[len(ids)-1].Number + 1
 	return true, nil
 }

@@ -20,13 +20,13 @@ import (
 const tasksPerBroker = 64
 
 // pointReadPlan lists the partitions that a read-back or scrub still has to read in one restore point.
-type step struct {
-	beside meta.PointID
+type pointReadPlan struct {
+	baseline meta.PointID
 	// open holds the tasks that have been started, and waiting holds the rest. Both are sorted by partition.
 	open, waiting []partitionTask
 	// total is the size of the restore point in bytes, and waitingBytes is the size of the tasks that have not
 	// started.
-	total, unbegun int64
+	total, waitingBytes int64
 }
 
 type partitionTask struct {
@@ -36,7 +36,7 @@ type partitionTask struct {
 }
 
 // bytesLeft estimates how many bytes of the partition have not been read back yet.
-func (j partitionTask) left() int64 {
+func (j partitionTask) bytesLeft() int64 {
 	from := min(max(j.From, j.part.From), j.part.To)
 	return int64(float64(j.part.Bytes) * float64(j.part.To-from) / float64(j.part.To-j.part.From))
 }
@@ -56,8 +56,8 @@ func comparePartitions(x, y kafka.TopicIDPartition) int {
 
 // newReadPlan plans the reads of a restore point, resuming from the progress saved in `w`. It skips partitions
 // whose manifest is the same in the already verified point `beside`.
-func newStep(point, beside *catalog.Point, besideID meta.PointID, w meta.Walk) *step {
-	s, others, places := &step{beside: besideID, total: point.Bytes}, beside.ByID(), map[kafka.TopicIDPartition]kafka.Offset{}
+func newReadPlan(point, beside *catalog.Point, besideID meta.PointID, w meta.Walk) *pointReadPlan {
+	s, others, places := &pointReadPlan{baseline: besideID, total: point.Bytes}, beside.ByID(), map[kafka.TopicIDPartition]kafka.Offset{}
 	for _, p := range w.Open {
 		places[p.ID] = p.Offset
 	}
@@ -65,14 +65,14 @@ func newStep(point, beside *catalog.Point, besideID meta.PointID, w meta.Walk) *
 		for i, p := range t.Partitions {
 			index := kafka.PartitionIndex(i)
 			j := partitionTask{topic: t.Name, part: p, ReadTask: archivecall.ReadTask{ID: kafka.TopicIDPartition{TopicID: id, Partition: index},
-				Manifest: manifestOf(t, index), Beside: manifestOf(others[id], index)}}
+				Manifest: manifestOf(t, index), Baseline: manifestOf(others[id], index)}}
 			from, isOpen := places[j.ID]
 			switch j.From = from; {
-			case j.Manifest.Name == "" || j.Manifest == j.Beside:
+			case j.Manifest.Name == "" || j.Manifest == j.Baseline:
 			case isOpen:
 				s.open = append(s.open, j)
 			case comparePartitions(j.ID, w.Next) >= 0:
-				s.waiting, s.unbegun = append(s.waiting, j), s.unbegun+p.Bytes
+				s.waiting, s.waitingBytes = append(s.waiting, j), s.waitingBytes+p.Bytes
 			}
 		}
 	}
@@ -83,10 +83,10 @@ func newStep(point, beside *catalog.Point, besideID meta.PointID, w meta.Walk) *
 }
 
 // openTasks starts waiting tasks until `most` tasks are open.
-func (w *walker) handOut(most int) {
-	for s := w.step; len(s.open) < most && len(s.waiting) > 0; s.waiting = s.waiting[1:] {
+func (w *walker) openTasks(most int) {
+	for s := w.plan; len(s.open) < most && len(s.waiting) > 0; s.waiting = s.waiting[1:] {
 		j := s.waiting[0]
-		s.open, s.unbegun = append(s.open, j), s.unbegun-j.part.Bytes
+		s.open, s.waitingBytes = append(s.open, j), s.waitingBytes-j.part.Bytes
 		w.Next = kafka.TopicIDPartition{TopicID: j.ID.TopicID, Partition: j.ID.Partition + 1}
 	}
 	w.saveProgress()
@@ -94,15 +94,15 @@ func (w *walker) handOut(most int) {
 
 // saveProgress copies the progress of the read plan into the walk record, which is what the metadata stores.
 func (w *walker) saveProgress() {
-	w.Open, w.Total, w.Bytes = nil, w.step.total, w.step.total-w.step.unbegun
-	for _, j := range w.step.open {
-		w.Open, w.Bytes = append(w.Open, meta.WalkCursor{ID: j.ID, Offset: j.From}), w.Bytes-j.left()
+	w.Open, w.Total, w.Bytes = nil, w.plan.total, w.plan.total-w.plan.waitingBytes
+	for _, j := range w.plan.open {
+		w.Open, w.Bytes = append(w.Open, meta.WalkCursor{ID: j.ID, Offset: j.From}), w.Bytes-j.bytesLeft()
 	}
 	w.Total, w.Bytes = max(w.Total, 0), max(w.Bytes, 0)
 }
 
 // readers returns the unfenced brokers, which share the read-back work. If there are none, it returns this process.
-func (c *checking) readers(image *meta.Image) (ids []kafka.BrokerID) {
+func (c *checkerState) readers(image *meta.Image) (ids []kafka.BrokerID) {
 	for _, b := range image.Brokers() {
 		if !b.Fenced && b.Role != kafka.RoleController {
 			ids = append(ids, b.ID)
@@ -116,21 +116,21 @@ func (c *checking) readers(image *meta.Image) (ids []kafka.BrokerID) {
 
 // round has the brokers read one batch of partitions back, and records the damage that they find. Read errors are
 // returned only if no task made progress. A task that fails on one broker goes to another broker in the next round.
-func (c *checking) round(ctx context.Context, image *meta.Image, w *walker) error {
+func (c *checkerState) round(ctx context.Context, image *meta.Image, w *walker) error {
 	readers := c.readers(image)
-	w.handOut(min(tasksPerBroker*len(readers), meta.WalkCursorsMax))
-	outcomes := c.spread(ctx, image, readers, w)
+	w.openTasks(min(tasksPerBroker*len(readers), meta.WalkCursorsMax))
+	outcomes := c.dispatch(ctx, image, readers, w)
 	var flaws []controller.FoundDamage
 	for i, o := range outcomes {
-		j := w.step.open[i]
+		j := w.plan.open[i]
 		for _, d := range o.Damaged {
 			flaws = append(flaws, objectDamage(j.topic, j.ID, w.Point, d))
 		}
-		for _, d := range o.DamagedBeside {
-			flaws = append(flaws, objectDamage(j.topic, j.ID, w.step.beside, d))
+		for _, d := range o.DamagedBaseline {
+			flaws = append(flaws, objectDamage(j.topic, j.ID, w.plan.baseline, d))
 		}
 	}
-	if err := c.s.report(ctx, c.claim, flaws...); err != nil {
+	if err := c.s.reportDamage(ctx, c.claim, flaws...); err != nil {
 		return err
 	}
 	// The restore point has expired, so the damage was not recorded. Discard this progress, because later points
@@ -138,16 +138,16 @@ func (c *checking) round(ctx context.Context, image *meta.Image, w *walker) erro
 	if len(flaws) > 0 && !c.image().Archive().Keeps(w.Point) {
 		return nil
 	}
-	return w.take(outcomes)
+	return w.applyResults(outcomes)
 }
 
 // applyResults updates the open tasks from `outcomes`, which has one result for each. It returns an error only if
 // no task made progress.
-func (w *walker) take(outcomes []archivecall.Outcome) (failed error) {
+func (w *walker) applyResults(outcomes []archivecall.ReadResult) (failed error) {
 	var open []partitionTask
 	hasGotOn := false
 	for i, o := range outcomes {
-		j := w.step.open[i]
+		j := w.plan.open[i]
 		if o.Error != nil {
 			failed = cmp.Or(failed, fmt.Errorf("read %s-%d of point %s: %w", j.topic, j.ID.Partition, w.Point, o.Error))
 		}
@@ -156,7 +156,7 @@ func (w *walker) take(outcomes []archivecall.Outcome) (failed error) {
 			open = append(open, j)
 		}
 	}
-	w.step.open = open
+	w.plan.open = open
 	if w.saveProgress(); hasGotOn {
 		return nil
 	}
@@ -164,20 +164,20 @@ func (w *walker) take(outcomes []archivecall.Outcome) (failed error) {
 }
 
 // dispatch distributes the open tasks over the brokers in `readers`, and returns one result for each task.
-func (c *checking) spread(ctx context.Context, image *meta.Image, readers []kafka.BrokerID, w *walker) []archivecall.Outcome {
+func (c *checkerState) dispatch(ctx context.Context, image *meta.Image, readers []kafka.BrokerID, w *walker) []archivecall.ReadResult {
 	c.rounds++
 	shares := map[kafka.BrokerID][]int{}
-	for i := range w.step.open {
+	for i := range w.plan.open {
 		to := readers[(i+c.rounds)%len(readers)]
 		shares[to] = append(shares[to], i)
 	}
 	witness, err := c.sentinelPoint(ctx, image, w.Point)
-	outcomes := make([]archivecall.Outcome, len(w.step.open))
-	sideBySide(shares, func(to kafka.BrokerID, share []int) {
-		call := archivecall.Call{Kind: archivecall.ReadHere, Choice: archivecall.Choice{Archive: c.a.ID, Point: witness.String()},
+	outcomes := make([]archivecall.ReadResult, len(w.plan.open))
+	inParallel(shares, func(to kafka.BrokerID, share []int) {
+		call := archivecall.Call{Kind: archivecall.ReadBack, Choice: archivecall.Choice{Archive: c.a.ID, Point: witness.String()},
 			NextRestore: nextRestore(image)}
 		for _, i := range share {
-			call.Tasks = append(call.Tasks, withKnownDamage(image, w.step.open[i].ReadTask))
+			call.Tasks = append(call.Tasks, withKnownDamage(image, w.plan.open[i].ReadTask))
 		}
 		answer := archivecall.Reply{Error: objects.ErrorOf(err)}
 		if err == nil {
@@ -194,7 +194,7 @@ func (c *checking) spread(ctx context.Context, image *meta.Image, readers []kafk
 
 // sentinelPoint returns the newest stored restore point, or `otherwise` if there is none, after checking that the
 // controller can read it. Brokers look for this point to confirm that they use the same store.
-func (c *checking) sentinelPoint(ctx context.Context, image *meta.Image, otherwise meta.PointID) (meta.PointID, error) {
+func (c *checkerState) sentinelPoint(ctx context.Context, image *meta.Image, otherwise meta.PointID) (meta.PointID, error) {
 	id := otherwise
 	for p := image.PointBefore(image.Archive().NextPoint); p != nil; p = image.PointBefore(p.ID.Number) {
 		if p.Stored != 0 && isReadable(image, p.ID) {
@@ -204,7 +204,7 @@ func (c *checking) sentinelPoint(ctx context.Context, image *meta.Image, otherwi
 	}
 	_, err := c.a.Head(ctx, id)
 	if archive.IsDamage(err) {
-		err = cmp.Or(c.s.report(ctx, c.claim, pointDamage(id, err)), err)
+		err = cmp.Or(c.s.reportDamage(ctx, c.claim, pointDamage(id, err)), err)
 	}
 	return id, err
 }
@@ -218,7 +218,7 @@ func withKnownDamage(image *meta.Image, j archivecall.ReadTask) archivecall.Read
 
 // awaitReadBack sends a read-back call, and repeats it for as long as the broker replies that it is still reading.
 // No overall timeout is needed, because the store's own timeouts limit each read.
-func (c *checking) awaitReadBack(ctx context.Context, to kafka.BrokerID, call archivecall.Call) archivecall.Reply {
+func (c *checkerState) awaitReadBack(ctx context.Context, to kafka.BrokerID, call archivecall.Call) archivecall.Reply {
 	for {
 		answer := c.s.call(ctx, to, call)
 		if call.Ticket = answer.Ticket; call.Ticket == (archivecall.Ticket{}) || !c.s.isController() {

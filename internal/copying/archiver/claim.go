@@ -32,7 +32,7 @@ func ownID(image *meta.Image) string {
 
 // prepareOwnership returns the store's reader and up-to-date metadata for `archive init` and `archive claim`. It
 // fails if the cluster's feature level does not support archives.
-func (s *Service) forOrder(ctx context.Context) (*archive.Reader, *meta.Image, error) {
+func (s *Service) prepareOwnership(ctx context.Context) (*archive.Reader, *meta.Image, error) {
 	r, err := s.o.Stores.Reader("")
 	if err != nil {
 		return nil, nil, err
@@ -47,8 +47,8 @@ func (s *Service) forOrder(ctx context.Context) (*archive.Reader, *meta.Image, e
 
 // initArchive implements `archive init`. If the cluster already owns an archive in this store, that archive is kept
 // and checked.
-func (s *Service) begin(ctx context.Context, call archivecall.Call, submit mirror.Submit) (answer archivecall.Reply, _ error) {
-	r, image, err := s.forOrder(ctx)
+func (s *Service) initArchive(ctx context.Context, call archivecall.Call, submit mirror.Submit) (answer archivecall.Reply, _ error) {
+	r, image, err := s.prepareOwnership(ctx)
 	if err != nil {
 		return answer, err
 	}
@@ -67,7 +67,7 @@ func (s *Service) begin(ctx context.Context, call archivecall.Call, submit mirro
 	case isThere && had.IsOwned():
 		answer.Archive = had.ID
 		if answer.Checks, err = s.check(ctx, image, had.ID); err == nil {
-			_, err = s.rollOf(ctx, archive.Archive{Store: r.Store, ID: had.ID}, controller.ClaimOf(had))
+			_, err = s.inventoryOf(ctx, archive.Archive{Store: r.Store, ID: had.ID}, controller.ClaimOf(had))
 		}
 		return answer, err
 	case call.Beside:
@@ -83,19 +83,19 @@ func (s *Service) begin(ctx context.Context, call archivecall.Call, submit mirro
 		return answer, err
 	}
 	a := archive.Archive{Store: r.Store, ID: catalog.ArchiveID(s.o.Env.Rand.Uint64())}
-	if err := a.Begin(ctx, image.ClusterID(), s.stamp()); err != nil {
+	if err := a.Begin(ctx, image.ClusterID(), s.clusterTime()); err != nil {
 		return answer, err
 	}
 	if answer.Checks, err = s.check(ctx, image, a.ID); err != nil {
 		return answer, err
 	}
 	answer.Archive = a.ID
-	return answer, s.take(ctx, a, 1, image, submit)
+	return answer, s.takeOwnership(ctx, a, 1, image, submit)
 }
 
 // claim implements `archive claim`: it makes this cluster the owner of an existing archive.
 func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirror.Submit) (answer archivecall.Reply, _ error) {
-	r, image, err := s.forOrder(ctx)
+	r, image, err := s.prepareOwnership(ctx)
 	if err != nil {
 		return answer, err
 	}
@@ -103,7 +103,7 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 	if err != nil {
 		return answer, err
 	}
-	roll, err := a.Roll(ctx)
+	roll, err := a.Inventory(ctx)
 	if err == nil {
 		image, err = s.current(ctx)
 	}
@@ -120,7 +120,7 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 	if answer = r.Handle(ctx, archivecall.Call{Kind: archivecall.List}, a.ID); answer.Error != nil {
 		return answer, answer.Error
 	}
-	judging, cancel := s.within(ctx, claimCheckTimeout(call))
+	judging, cancel := s.withTimeout(ctx, claimCheckTimeout(call))
 	defer cancel()
 	if answer.Lacking, err = s.checkRestored(judging, a, roll.Points, image); err != nil && !call.Force {
 		return answer, err
@@ -129,7 +129,7 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 		return answer, nil
 	}
 	if _, err := a.Marker(ctx); objects.CauseOf(err) == objects.NoMarker {
-		if err := a.RestoreMarker(ctx, roll, image.ClusterID(), s.stamp()); err != nil {
+		if err := a.RestoreMarker(ctx, roll, image.ClusterID(), s.clusterTime()); err != nil {
 			return answer, fmt.Errorf("put the marker back: %w", err)
 		}
 		answer.Repaired = []string{"marker"}
@@ -146,7 +146,7 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 	if err := noteJudged(ctx, a, judged, image); err != nil {
 		return answer, err
 	}
-	return answer, s.take(ctx, a, generation+1, image, submit)
+	return answer, s.takeOwnership(ctx, a, generation+1, image, submit)
 }
 
 // claimCheckTimeout returns the time limit for checking that the cluster has the archive's records. A forced claim
@@ -162,11 +162,11 @@ func claimCheckTimeout(call archivecall.Call) time.Duration {
 // archive.history.ms than that point. It also returns the partitions that lack records although their topic exists
 // here.
 func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points []meta.PointID,
-	image *meta.Image) ([]archivecall.Note, error) {
+	image *meta.Image) ([]archivecall.PartitionError, error) {
 	if len(points) == 0 {
 		return nil, nil
 	}
-	newest, lacking, err := s.checkHeld(ctx, a, points, image)
+	newest, lacking, err := s.checkHasPoint(ctx, a, points, image)
 	if err != nil {
 		return lacking, err
 	}
@@ -181,8 +181,8 @@ func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points [
 
 // checkHasPoint returns an error if the cluster lacks topics, records or schemas of the last restore point in
 // `points`. Claiming the archive would let the backup of that data expire.
-func (s *Service) checkHeld(ctx context.Context, a archive.Archive, points []meta.PointID,
-	image *meta.Image) (*catalog.Point, []archivecall.Note, error) {
+func (s *Service) checkHasPoint(ctx context.Context, a archive.Archive, points []meta.PointID,
+	image *meta.Image) (*catalog.Point, []archivecall.PartitionError, error) {
 	id := points[len(points)-1]
 	point, err := a.Point(ctx, id)
 	if err == nil {
@@ -192,31 +192,31 @@ func (s *Service) checkHeld(ctx context.Context, a archive.Archive, points []met
 		return nil, nil, refuse("which topics the archive has is not known: %v. Put the point back if you can. Otherwise restore all "+
 			"that the other points have, and give the rest up with --force", err)
 	}
-	h, chosen := s.holdingsOf(ctx, image), &archive.Chosen{Archive: a, ID: id, Point: point}
+	h, chosen := s.localTopicsOf(ctx, image), &archive.ChosenPoint{Archive: a, ID: id, Point: point}
 	if err := h.checkTopics(ctx, chosen); err != nil {
 		return nil, nil, err
 	}
-	lacking := h.behind(ctx, chosen)
+	lacking := h.missingRecords(ctx, chosen)
 	if len(lacking) == 0 || s.o.Faults.Plants(s.o.Faults.HalfCopyCounts) {
 		return point, nil, s.checkSchemas(ctx, chosen)
 	}
-	first, cause := lacking[0], archivecall.Waits
-	if i := slices.IndexFunc(lacking, func(n archivecall.Note) bool { return n.Cause != archivecall.Waits }); i >= 0 {
+	first, cause := lacking[0], archivecall.Retriable
+	if i := slices.IndexFunc(lacking, func(n archivecall.PartitionError) bool { return n.Cause != archivecall.Retriable }); i >= 0 {
 		first, cause = lacking[i], archivecall.Refused
 	}
 	restore := shell.Holdfast("archive restore").With("--point", id, "--topic", first.Topic, "--as", "NAME")
 	if !point.IsComplete() {
 		restore = restore.With("--allow-incomplete")
 	}
-	return nil, lacking[:min(len(lacking), archivecall.NotesMax)], objects.Errorf(cause, "point %s has records in %d partition(s) that "+
+	return nil, lacking[:min(len(lacking), archivecall.ItemsMax)], objects.Errorf(cause, "point %s has records in %d partition(s) that "+
 		"new points would lack, such as %.300s-%d: %s. A claim would let them expire. Restore those topics first, as with `%s`, "+
 		"or give the records up with --force", id, len(lacking), first.Topic, first.Partition, first.Text, restore)
 }
 
-func (h holdings) checkTopics(ctx context.Context, point *archive.Chosen) error {
+func (h localTopics) checkTopics(ctx context.Context, point *archive.ChosenPoint) error {
 	const fix = "Restore them from a complete point and to their end, with `holdfast archive restore`, or give them up with --force"
 	const counted = "A copy that is partial or deleted does not count, nor a mirror that is behind the point"
-	lacked, err := h.lackedTopics(ctx, point)
+	lacked, err := h.missingTopics(ctx, point)
 	switch had := h.image.Archive(); {
 	case err != nil:
 		return refuse("which topics the archive has is not known: %v. %s", err, fix)
@@ -233,13 +233,13 @@ func (h holdings) checkTopics(ctx context.Context, point *archive.Chosen) error 
 
 // takeOwnership makes this cluster the archive's owner. It writes the claim to the store before updating the
 // metadata, so that the previous owner stops before this cluster starts.
-func (s *Service) take(ctx context.Context, a archive.Archive, generation int64, image *meta.Image, submit mirror.Submit) error {
+func (s *Service) takeOwnership(ctx context.Context, a archive.Archive, generation int64, image *meta.Image, submit mirror.Submit) error {
 	command := controller.TakeArchive{Claim: controller.Claim{Archive: a.ID, Generation: generation},
-		Random: catalog.Random(s.o.Env.Rand.Uint64()), At: s.stamp()}
+		Random: catalog.Random(s.o.Env.Rand.Uint64()), At: s.clusterTime()}
 	if had := image.Archive(); had != nil {
 		command.Replaces = controller.ClaimOf(had)
 	}
-	if err := a.Note(ctx, catalog.KindClaim, generation, command.Random, image.ClusterID()); err != nil {
+	if err := a.PutOwnership(ctx, catalog.KindClaim, generation, command.Random, image.ClusterID()); err != nil {
 		return err
 	}
 	_, err := submit(ctx, command)
@@ -248,11 +248,11 @@ func (s *Service) take(ctx context.Context, a archive.Archive, generation int64,
 
 // check makes every broker and controller test the archive `id`, or only the store if `id` is empty. It returns all
 // results, and the error of the first member that failed.
-func (s *Service) check(ctx context.Context, image *meta.Image, id string) (all []archivecall.Checked, _ error) {
-	call := archivecall.Call{Kind: archivecall.CheckHere, Choice: archivecall.Choice{Archive: id}}
+func (s *Service) check(ctx context.Context, image *meta.Image, id string) (all []archivecall.CheckResult, _ error) {
+	call := archivecall.Call{Kind: archivecall.CheckLocal, Choice: archivecall.Choice{Archive: id}}
 	a, failed := s.o.Stores.Archive("", id)
 	if failed == nil && id != "" {
-		bounded, cancel := s.within(ctx, requestTimeout+requestTimeout/4)
+		bounded, cancel := s.withTimeout(ctx, requestTimeout+requestTimeout/4)
 		defer cancel()
 		failed = a.WithSentinel(bounded, s.o.Env, func(name string) {
 			call.Sentinel = name
@@ -276,17 +276,17 @@ func (s *Service) check(ctx context.Context, image *meta.Image, id string) (all 
 	return all, failed
 }
 
-func (s *Service) checkOnAll(ctx context.Context, image *meta.Image, call archivecall.Call) (all []archivecall.Checked) {
+func (s *Service) checkOnAll(ctx context.Context, image *meta.Image, call archivecall.Call) (all []archivecall.CheckResult) {
 	members := map[kafka.BrokerID]*meta.Broker{}
 	for _, b := range image.Brokers() {
 		members[b.ID] = b
 	}
 	var mu sync.Mutex
-	sideBySide(members, func(to kafka.BrokerID, b *meta.Broker) {
-		checked := archivecall.Checked{Broker: to, Warnings: []string{"it is down, and was not asked; check again when it is back"}}
+	inParallel(members, func(to kafka.BrokerID, b *meta.Broker) {
+		checked := archivecall.CheckResult{Broker: to, Warnings: []string{"it is down, and was not asked; check again when it is back"}}
 		if !b.Fenced {
 			answer := s.call(ctx, to, call)
-			if checked = (archivecall.Checked{Broker: to, Error: answer.Error}); len(answer.Checks) == 1 {
+			if checked = (archivecall.CheckResult{Broker: to, Error: answer.Error}); len(answer.Checks) == 1 {
 				checked = answer.Checks[0]
 			}
 		}
@@ -294,16 +294,16 @@ func (s *Service) checkOnAll(ctx context.Context, image *meta.Image, call archiv
 		defer mu.Unlock()
 		all = append(all, checked)
 	})
-	slices.SortFunc(all, func(x, y archivecall.Checked) int { return cmp.Compare(x.Broker, y.Broker) })
+	slices.SortFunc(all, func(x, y archivecall.CheckResult) int { return cmp.Compare(x.Broker, y.Broker) })
 	return all
 }
 
 // checkLocal tests this broker's access to the store. If the archive `id` is empty, the test only reads.
-func (s *Service) checkHere(ctx context.Context, id, sentinel string) archivecall.Checked {
-	ctx, cancel := s.within(ctx, checkLimit)
+func (s *Service) checkLocal(ctx context.Context, id, sentinel string) archivecall.CheckResult {
+	ctx, cancel := s.withTimeout(ctx, checkLimit)
 	defer cancel()
 	settings, _ := s.o.Stores.Config.Archive.Store("")
-	checked := archivecall.Checked{Broker: s.o.Self, URL: settings.URL}
+	checked := archivecall.CheckResult{Broker: s.o.Self, URL: settings.URL}
 	a, err := s.o.Stores.Archive("", id)
 	// Look for the sentinel first, because a hanging deletion in the check may use up the timeout.
 	if err == nil && sentinel != "" {

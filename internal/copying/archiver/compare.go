@@ -25,30 +25,30 @@ const (
 type comparison struct {
 	listed *catalog.Topic
 	index  kafka.PartitionIndex
-	here   []*meta.Topic
+	local  []*meta.Topic
 
-	sample *archivecall.Sample
-	unread error
+	sample  *archivecall.Sample
+	readErr error
 }
 
 // differing returns the partitions whose last batch in the restore point could not be confirmed in this cluster.
 // Comparing end offsets is not enough, because a diverged log can reach the same offset.
-func (h holdings) differing(ctx context.Context, a archive.Archive, all []*comparison) (notes []archivecall.Note) {
-	bounded, cancel := h.s.within(ctx, requestTimeout)
+func (h localTopics) differing(ctx context.Context, a archive.Archive, all []*comparison) (notes []archivecall.PartitionError) {
+	bounded, cancel := h.s.withTimeout(ctx, requestTimeout)
 	defer cancel()
 	lanes := map[int][]*comparison{}
 	for i, c := range all {
 		lanes[i%samplesAtOnce] = append(lanes[i%samplesAtOnce], c)
 	}
-	sideBySide(lanes, func(_ int, lane []*comparison) {
+	inParallel(lanes, func(_ int, lane []*comparison) {
 		for _, c := range lane {
-			c.sample, c.unread = a.LastBatch(bounded, c.listed, c.index)
+			c.sample, c.readErr = a.LastBatch(bounded, c.listed, c.index)
 		}
 	})
 	isSame := h.compareOnLeaders(ctx, all)
 	for _, c := range all {
 		if why := c.mismatch(isSame); why != nil {
-			notes = append(notes, archivecall.Note{Topic: c.listed.Name, Partition: c.index, Error: *why})
+			notes = append(notes, archivecall.PartitionError{Topic: c.listed.Name, Partition: c.index, Error: *why})
 		}
 	}
 	return notes
@@ -56,18 +56,18 @@ func (h holdings) differing(ctx context.Context, a archive.Archive, all []*compa
 
 func (c *comparison) mismatch(isSame map[kafka.TopicIDPartition]bool) *objects.Error {
 	switch {
-	case c.unread != nil:
-		return objects.Errorf(archivecall.Incomplete, "its last records may be others than here, and cannot be read: %v", c.unread)
+	case c.readErr != nil:
+		return objects.Errorf(archivecall.Incomplete, "its last records may be others than here, and cannot be read: %v", c.readErr)
 	case c.sample == nil: // The restore point has no records in this partition, so nothing can be lost.
 		return nil
 	}
 	why := objects.Errorf(archivecall.Incomplete, "offset %d and perhaps earlier ones, where this cluster has other records", c.sample.To-1)
-	for _, t := range c.here {
+	for _, t := range c.local {
 		switch same, told := isSame[kafka.TopicIDPartition{TopicID: t.ID, Partition: c.index}]; {
 		case same:
 			return nil
 		case !told:
-			why = objects.Errorf(archivecall.Waits, "perhaps offset %d and earlier ones; no leader here has compared them", c.sample.To-1)
+			why = objects.Errorf(archivecall.Retriable, "perhaps offset %d and earlier ones; no leader here has compared them", c.sample.To-1)
 		}
 	}
 	return why
@@ -75,10 +75,10 @@ func (c *comparison) mismatch(isSame map[kafka.TopicIDPartition]bool) *objects.E
 
 // compareOnLeaders sends the samples to the partition leaders, and returns for each partition whether its log
 // matches. Partitions that no leader compared are absent from the result.
-func (h holdings) compareOnLeaders(ctx context.Context, all []*comparison) map[kafka.TopicIDPartition]bool {
+func (h localTopics) compareOnLeaders(ctx context.Context, all []*comparison) map[kafka.TopicIDPartition]bool {
 	byLeader := map[kafka.BrokerID][]archivecall.Sample{}
 	for _, c := range all {
-		for _, t := range c.here {
+		for _, t := range c.local {
 			if state, exists := h.image.Partition(kafka.TopicIDPartition{TopicID: t.ID, Partition: c.index}); exists && c.sample != nil {
 				sample := *c.sample
 				sample.ID = idOf(state)
@@ -88,7 +88,7 @@ func (h holdings) compareOnLeaders(ctx context.Context, all []*comparison) map[k
 	}
 	var mu sync.Mutex
 	isSame := map[kafka.TopicIDPartition]bool{}
-	sideBySide(byLeader, func(to kafka.BrokerID, samples []archivecall.Sample) {
+	inParallel(byLeader, func(to kafka.BrokerID, samples []archivecall.Sample) {
 		for some := range slices.Chunk(samples, samplesInACall) {
 			answer := h.s.call(ctx, to, archivecall.Call{Kind: archivecall.Compare, Samples: some})
 			if answer.Error != nil {
@@ -106,14 +106,14 @@ func (h holdings) compareOnLeaders(ctx context.Context, all []*comparison) map[k
 
 // compareLocal compares the samples with the local logs. The result omits partitions that this broker does not lead
 // or cannot read.
-func (s *Service) compareHere(samples []archivecall.Sample) (all []archivecall.Compared) {
+func (s *Service) compareLocal(samples []archivecall.Sample) (all []archivecall.SampleResult) {
 	for _, x := range samples {
 		replica, _ := s.o.Broker.ByID(x.ID.TopicID, x.ID.Partition) // Cluster health reports replicas that fail to open.
 		if replica == nil {
 			continue
 		}
 		if differs, err := archive.Contradicts(replica, x); err == nil {
-			all = append(all, archivecall.Compared{ID: x.ID, IsSame: !differs})
+			all = append(all, archivecall.SampleResult{ID: x.ID, IsSame: !differs})
 		}
 	}
 	return all

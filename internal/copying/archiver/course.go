@@ -16,21 +16,21 @@ import (
 const (
 	// The backoff of a partition's upload doubles from storeBackoffMin up to uploadBackoffMax. The limit is
 	// wastedBackoffMax while each attempt discards chunks that it has already uploaded.
-	pauseLast   = 30 * time.Second
-	pauseWasted = 5 * time.Minute
+	uploadBackoffMax = 30 * time.Second
+	wastedBackoffMax = 5 * time.Minute
 	// shrinkRetryDelay is the delay after a failed full re-upload whose only purpose was to shrink the backup of a
 	// compacted partition.
-	shrinkAgain = 6 * time.Hour
+	shrinkRetryDelay = 6 * time.Hour
 	// blameStoreEvery is the minimum time between two occasions on which a failed upload pauses all other uploads
 	// until the store passes a check.
 	blameStoreEvery = time.Minute
 )
 
 // uploadState is a leader's in-memory state for the uploads of one partition.
-type course struct {
-	want     catalog.Want
+type uploadState struct {
+	target   catalog.UploadTarget
 	isBusy   bool
-	draft    *draft // pending is the failed upload to resume, if any. It is set only while isBusy is false.
+	pending  *pendingUpload // pending is the failed upload to resume, if any. It is set only while isBusy is false.
 	shrinkAt time.Time
 	retryState
 }
@@ -42,7 +42,7 @@ type retryState struct {
 	failedAt, retryAt time.Time
 	// succeeded is true if the last upload finished without an error, even if the controller has not accepted its
 	// manifest yet.
-	hasWorked bool
+	succeeded bool
 }
 
 // fail records a failure and doubles the backoff, up to `limit`.
@@ -50,7 +50,7 @@ func (r *retryState) fail(why *objects.Error, now time.Time, limit time.Duration
 	if r.failure == nil {
 		r.since = now
 	}
-	pause := min(max(2*r.retryAt.Sub(r.failedAt), retryFirst), limit)
+	pause := min(max(2*r.retryAt.Sub(r.failedAt), storeBackoffMin), limit)
 	r.failure, r.failedAt, r.retryAt = why, now, now.Add(pause)
 }
 
@@ -60,7 +60,7 @@ func (r *retryState) noteWaiting(why *objects.Error, now time.Time) {
 	if r.failure == nil {
 		r.since = now
 	}
-	if r.hasWorked {
+	if r.succeeded {
 		r.failure = why
 	}
 }
@@ -68,7 +68,7 @@ func (r *retryState) noteWaiting(why *objects.Error, now time.Time) {
 // noteAccepted clears the retry state after the controller has accepted the manifest. If the upload ended early
 // with an error, the error and the backoff are kept.
 func (r *retryState) noteAccepted() {
-	if r.hasWorked {
+	if r.succeeded {
 		*r = retryState{}
 	}
 }
@@ -80,20 +80,20 @@ func (r retryState) isReported(now time.Time, storeFails bool) bool {
 		return false
 	}
 	isDamage := r.failure.Cause == archivecall.Unreadable || r.failure.Cause.IsDamage()
-	return isDamage || !storeFails && r.failure.Cause != overtaken && now.Sub(r.since) >= archivecall.FailureGrace
+	return isDamage || !storeFails && r.failure.Cause != logChanged && now.Sub(r.since) >= archivecall.FailureGrace
 }
 
 func (r retryState) hangs() bool { return r.failure != nil && r.failure.Cause == objects.Hangs }
 
-func (c course) mayShrink(isQuiet bool, now time.Time) bool {
+func (c uploadState) mayShrink(isQuiet bool, now time.Time) bool {
 	return isQuiet && !now.Before(c.shrinkAt)
 }
 
 // reset clears the state of a partition that has nothing to upload. It keeps an upload target that differs from
 // `met`, the target just reached, and the due time of a postponed shrinking upload.
-func (c *course) rest(met catalog.Want, now time.Time) {
-	if c.want == met {
-		c.want = catalog.Want{}
+func (c *uploadState) reset(met catalog.UploadTarget, now time.Time) {
+	if c.target == met {
+		c.target = catalog.UploadTarget{}
 	}
 	if !now.Before(c.shrinkAt) {
 		c.shrinkAt = time.Time{}
@@ -103,27 +103,27 @@ func (c *course) rest(met catalog.Want, now time.Time) {
 
 // logChanged is the error cause for archivestore.ErrLogChanged. The status never shows this cause, because a
 // restore point itself reports any records that it lacks as a result.
-const overtaken objects.Cause = "overtaken"
+const logChanged objects.Cause = "overtaken"
 
 // noteFailure classifies an upload error and sets the partition's backoff. `isStored` is true if the upload ended
 // early but still stored a manifest.
-func (u *uploader) noteFailure(ctx context.Context, d *draft, err error, isStored bool) {
+func (u *uploader) noteFailure(ctx context.Context, d *pendingUpload, err error, isStored bool) {
 	id, why := d.Next.ID, objects.ErrorOf(err)
 	switch _, isOfLog := errors.AsType[archive.LogError](err); {
-	case errors.Is(err, archive.ErrOvertaken):
-		why = objects.Errorf(overtaken, "%v", err)
+	case errors.Is(err, archive.ErrLogChanged):
+		why = objects.Errorf(logChanged, "%v", err)
 	case isOfLog:
 		why = objects.Errorf(archivecall.Unreadable, "%v", err)
 	case archive.IsDamage(err) && d.Previous != nil:
-		u.s.distrust(ctx, d.claim, d.Previous, err)
+		u.s.requestRepair(ctx, d.claim, d.Previous, err)
 	case u.blamesStore(id):
-		u.s.reach.fail(ctx, err, true)
+		u.s.monitor.fail(ctx, err, true)
 	}
-	limit := pauseLast
-	if !isStored && d.HasProgress() && !d.survives(err) && !d.Task.OnlyShrinks() {
-		limit = pauseWasted
+	limit := uploadBackoffMax
+	if !isStored && d.HasProgress() && !d.isResumable(err) && !d.Task.OnlyShrinks() {
+		limit = wastedBackoffMax
 	}
-	u.change(id, func(c *course) { c.fail(why, u.s.now(), limit) })
+	u.change(id, func(c *uploadState) { c.fail(why, u.s.now(), limit) })
 }
 
 // blamesStore reports whether a failed upload should count as a store failure, which pauses all uploads. It does
@@ -132,7 +132,7 @@ func (u *uploader) noteFailure(ctx context.Context, d *draft, err error, isStore
 func (u *uploader) blamesStore(id kafka.TopicIDPartition) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	c, now := u.courses[id], u.s.now()
+	c, now := u.states[id], u.s.now()
 	if c.failure != nil && u.workedAt.After(c.since) || !u.failedAt.IsZero() && now.Sub(u.failedAt) < blameStoreEvery {
 		return false
 	}
@@ -142,26 +142,26 @@ func (u *uploader) blamesStore(id kafka.TopicIDPartition) bool {
 
 // orderRetries sorts failed partitions so that the one that has waited longest is retried first. Among partitions
 // whose store calls hang, only one may run at a time, because each ties up a worker and a buffer.
-func (u *uploader) inTurn(ids []kafka.TopicIDPartition) []kafka.TopicIDPartition {
+func (u *uploader) orderRetries(ids []kafka.TopicIDPartition) []kafka.TopicIDPartition {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	slices.SortStableFunc(ids, func(x, y kafka.TopicIDPartition) int { return u.courses[x].failedAt.Compare(u.courses[y].failedAt) })
+	slices.SortStableFunc(ids, func(x, y kafka.TopicIDPartition) int { return u.states[x].failedAt.Compare(u.states[y].failedAt) })
 	oneHangs := false
-	for _, c := range u.courses {
+	for _, c := range u.states {
 		oneHangs = oneHangs || c.isBusy && c.hangs()
 	}
 	return slices.DeleteFunc(ids, func(id kafka.TopicIDPartition) bool {
-		waits := oneHangs && u.courses[id].hangs()
-		oneHangs = oneHangs || u.courses[id].hangs()
+		waits := oneHangs && u.states[id].hangs()
+		oneHangs = oneHangs || u.states[id].hangs()
 		return waits
 	})
 }
 
 // sawStoreFull reports whether the last upload of any partition failed because the store was full.
-func (u *uploader) lacksRoom() bool {
+func (u *uploader) sawStoreFull() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	for _, c := range u.courses {
+	for _, c := range u.states {
 		if c.failure != nil && c.failure.Cause == objects.Full {
 			return true
 		}

@@ -20,17 +20,17 @@ const tombstoneHoldMax = time.Hour
 // pendingUpload is an upload whose manifest has not been submitted to the controller. It is kept across failures,
 // so that no chunk is uploaded twice. A worker owns it while the partition is busy, and the uploader owns it
 // otherwise.
-type draft struct {
+type pendingUpload struct {
 	*archive.Upload
-	claim    controller.Claim
-	storedAt time.Time // storedAt is when the last chunk was stored.
-	unspare  func()    // releaseHold lets compaction remove tombstones again. It is nil if no tombstones are held.
+	claim       controller.Claim
+	storedAt    time.Time // storedAt is when the last chunk was stored.
+	releaseHold func()    // releaseHold lets compaction remove tombstones again. It is nil if no tombstones are held.
 }
 
 // resumeOrStart returns the partition's failed upload if that can be resumed, and otherwise a new upload. It
 // returns nil if there is nothing to upload.
-func (u *uploader) takeDraft(id kafka.TopicIDPartition) (d *draft) {
-	u.change(id, func(c *course) { d, c.draft = c.draft, nil })
+func (u *uploader) resumeOrStart(id kafka.TopicIDPartition) (d *pendingUpload) {
+	u.change(id, func(c *uploadState) { d, c.pending = c.pending, nil })
 	if d != nil && u.isCurrent(d) {
 		return d
 	}
@@ -39,18 +39,18 @@ func (u *uploader) takeDraft(id kafka.TopicIDPartition) (d *draft) {
 	if x == nil {
 		return nil
 	}
-	return &draft{Upload: x, claim: claim}
+	return &pendingUpload{Upload: x, claim: claim}
 }
 
 // isCurrent reports whether the controller would still accept the upload's manifest: the archive's owner, the
 // leader epoch and the previous manifest are unchanged.
-func (u *uploader) isCurrent(d *draft) bool {
+func (u *uploader) isCurrent(d *pendingUpload) bool {
 	image := u.s.o.Quorum.Image()
 	state, exists := image.Partition(d.Next.ID)
-	if !exists || !isOf(image, d.claim) {
+	if !exists || !ownsClaim(image, d.claim) {
 		return false
 	}
-	x, leads := u.s.see(image, state)
+	x, leads := u.s.viewOf(image, state)
 	return leads && x.replica == d.Replica && x.log.Epoch == d.Next.Epoch && !x.log.Excluded && isSame(x.manifest, d.Previous)
 }
 
@@ -60,13 +60,13 @@ func isSame(x, y *meta.Manifest) bool { return x == y || x != nil && y != nil &&
 // manifest of the chunks stored so far.
 func endsAttempt(err error) bool {
 	_, isOfLog := errors.AsType[archive.LogError](err)
-	return isOfLog || errors.Is(err, archive.ErrOvertaken) || objects.CauseOf(err) == objects.Full
+	return isOfLog || errors.Is(err, archive.ErrLogChanged) || objects.CauseOf(err) == objects.Full
 }
 
 // isResumable reports whether the upload is kept for a retry after `err`. It is dropped if the store is full, to
 // free the space. An upload that only shrinks the backup is also dropped after a log read error, because new
 // records would otherwise wait behind the damaged old ones.
-func (d *draft) survives(err error) bool {
+func (d *pendingUpload) isResumable(err error) bool {
 	if _, isOfLog := errors.AsType[archive.LogError](err); isOfLog {
 		return d.HasProgress() && !d.Task.OnlyShrinks()
 	}
@@ -75,48 +75,48 @@ func (d *draft) survives(err error) bool {
 
 // keepOrAbandon marks the partition as not busy after a failed upload, and either keeps the upload for a retry or
 // discards it.
-func (u *uploader) keepOrAbandon(d *draft, err error) {
+func (u *uploader) keepOrAbandon(d *pendingUpload, err error) {
 	id := d.Next.ID
-	if d.survives(err) {
-		u.change(id, func(c *course) { c.isBusy, c.draft = false, d })
+	if d.isResumable(err) {
+		u.change(id, func(c *uploadState) { c.isBusy, c.pending = false, d })
 		return
 	}
 	u.abandon(d)
-	if d.Task.OnlyShrinks() && endsAttempt(err) && !errors.Is(err, archive.ErrOvertaken) {
+	if d.Task.OnlyShrinks() && endsAttempt(err) && !errors.Is(err, archive.ErrLogChanged) {
 		u.s.o.Log.Warn("the backup of a compacted partition keeps values that were replaced, and is uploaded anew later",
-			"topic_id", id.TopicID, "partition", id.Partition, "after", shrinkAgain, "error", err)
-		u.change(id, func(c *course) { c.shrinkAt = u.s.now().Add(shrinkAgain) })
+			"topic_id", id.TopicID, "partition", id.Partition, "after", shrinkRetryDelay, "error", err)
+		u.change(id, func(c *uploadState) { c.shrinkAt = u.s.now().Add(shrinkRetryDelay) })
 	}
-	u.change(id, func(c *course) { c.isBusy = false })
+	u.change(id, func(c *uploadState) { c.isBusy = false })
 }
 
 // abandon discards an upload, and queues its stored objects for deletion. `d` may be nil.
-func (u *uploader) abandon(d *draft) {
+func (u *uploader) abandon(d *pendingUpload) {
 	if d != nil {
-		d.endSparing()
-		u.s.tidier.discard(d.claim, d.Next.ID, d.Names)
+		d.endHold()
+		u.s.orphans.discard(d.claim, d.Next.ID, d.Names)
 	}
 }
 
 // pendingObjects returns the partition's stored objects that this process may still put into a manifest. `isKnown`
 // is false while an upload of the partition is running.
-func (u *uploader) own(id kafka.TopicIDPartition) (names []string, isKnown bool) {
+func (u *uploader) pendingObjects(id kafka.TopicIDPartition) (names []string, isKnown bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	c := u.courses[id]
-	if !c.isBusy && c.draft != nil {
-		names = slices.Clone(c.draft.Names)
+	c := u.states[id]
+	if !c.isBusy && c.pending != nil {
+		names = slices.Clone(c.pending.Names)
 	}
 	return names, !c.isBusy
 }
 
-func (d *draft) holdTombstones(clean func(*partition.Partition)) {
+func (d *pendingUpload) holdTombstones(clean func(*partition.Partition)) {
 	replica := d.Replica.(*partition.Partition)
-	if d.unspare != nil || !replica.Config().Compact {
+	if d.releaseHold != nil || !replica.Config().Compact {
 		return
 	}
 	end := replica.PinTombstones()
-	d.unspare = func() {
+	d.releaseHold = func() {
 		end()
 		clean(replica)
 	}
@@ -124,15 +124,15 @@ func (d *draft) holdTombstones(clean func(*partition.Partition)) {
 
 // expireHold lets compaction remove tombstones again if the upload has stored nothing for tombstoneHoldMax. `d` may
 // be nil.
-func (d *draft) limitSparing(now time.Time) {
+func (d *pendingUpload) expireHold(now time.Time) {
 	if d != nil && now.Sub(d.storedAt) > tombstoneHoldMax {
-		d.endSparing()
+		d.endHold()
 	}
 }
 
-func (d *draft) endSparing() {
-	if d.unspare != nil {
-		d.unspare()
-		d.unspare = nil
+func (d *pendingUpload) endHold() {
+	if d.releaseHold != nil {
+		d.releaseHold()
+		d.releaseHold = nil
 	}
 }

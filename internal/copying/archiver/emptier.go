@@ -17,14 +17,14 @@ import (
 
 // topicPurger runs on the active controller, and deletes the backups of topics that exist only in the store. After
 // a failover the new controller continues the work, because the store lists only what remains.
-type emptier struct {
+type topicPurger struct {
 	s     *Service
 	retry *deletionRetry
-	emptying
+	purgeState
 }
 
 // purgeState is the topic purger's in-memory state for one ownership claim of the archive.
-type emptying struct {
+type purgeState struct {
 	claim    controller.Claim
 	listedAt time.Time // listedAt is when the store's topics were last listed.
 	// unlisted holds the topics whose partitions have not been listed yet. unemptied holds the partitions whose
@@ -37,40 +37,40 @@ type emptying struct {
 	lingering meta.PointID // lingering is the storage for sweepAttempt.seen, kept between attempts.
 }
 
-const unknown = -1
+const unknownCount = -1
 
-func newEmptier(s *Service) *emptier {
-	return &emptier{s: s, retry: &deletionRetry{s: s, of: archivecall.PurgedTopics}}
+func newTopicPurger(s *Service) *topicPurger {
+	return &topicPurger{s: s, retry: &deletionRetry{s: s, kind: archivecall.PurgedTopics}}
 }
 
-func (e *emptier) poll(ctx context.Context) {
+func (e *topicPurger) poll(ctx context.Context) {
 	image := e.s.o.Quorum.Image()
 	if claim := e.s.controllerClaim(image); claim != e.claim || claim == (controller.Claim{}) || e.s.keepsObjects(image) {
-		e.emptying = emptying{claim: claim}
-		e.retry.forget()
+		e.purgeState = purgeState{claim: claim}
+		e.retry.reset()
 		return
 	}
 	if !e.s.mayDelete(e.claim) || !e.retry.isDue() {
 		return
 	}
-	e.takeUp(image)
+	e.enqueueExpired(image)
 	mustList := e.s.now().Sub(e.listedAt) >= e.s.sweepEvery()
 	if !mustList && len(e.left) == 0 {
 		return
 	}
 	a, err := e.s.o.Stores.Archive("", e.claim.Archive)
 	if err != nil {
-		e.retry.noteTry(ctx, err)
+		e.retry.recordAttempt(ctx, err)
 		return
 	}
 	if mustList {
 		err = e.retire(ctx, a)
 	}
-	e.retry.noteTry(ctx, cmp.Or(err, e.list(ctx, a), e.empty(ctx), e.finish(ctx)))
+	e.retry.recordAttempt(ctx, cmp.Or(err, e.list(ctx, a), e.empty(ctx), e.finish(ctx)))
 }
 
 // retire records in the metadata the topics that have objects in the store but do not exist in the cluster.
-func (e *emptier) retire(ctx context.Context, a archive.Archive) error {
+func (e *topicPurger) retire(ctx context.Context, a archive.Archive) error {
 	found, err := a.Topics(ctx)
 	if err != nil {
 		return err
@@ -87,20 +87,20 @@ func (e *emptier) retire(ctx context.Context, a archive.Archive) error {
 }
 
 // enqueueExpired queues for deletion the purged topics that no retained restore point contains.
-func (e *emptier) takeUp(image *meta.Image) {
+func (e *topicPurger) enqueueExpired(image *meta.Image) {
 	if e.left == nil {
 		e.left = map[kafka.TopicID]int{}
 	}
 	for r := range image.Retired() {
 		hasExpired := r.Since <= image.Archive().Horizon || e.s.o.Faults.Plants(e.s.o.Faults.EmptiesEarly)
 		if _, isTaken := e.left[r.ID]; hasExpired && !isTaken {
-			e.left[r.ID], e.unlisted = unknown, append(e.unlisted, r.ID)
+			e.left[r.ID], e.unlisted = unknownCount, append(e.unlisted, r.ID)
 		}
 	}
 }
 
-func (e *emptier) list(ctx context.Context, a archive.Archive) (err error) {
-	e.unlisted, err = workOff(e.unlisted, nil, func(id kafka.TopicID) error {
+func (e *topicPurger) list(ctx context.Context, a archive.Archive) (err error) {
+	e.unlisted, err = processAll(e.unlisted, nil, func(id kafka.TopicID) error {
 		ids, err := a.Partitions(ctx, id)
 		if err == nil {
 			e.left[id], e.unemptied = len(ids), append(e.unemptied, ids...)
@@ -110,17 +110,17 @@ func (e *emptier) list(ctx context.Context, a archive.Archive) (err error) {
 	return err
 }
 
-func (e *emptier) empty(ctx context.Context) (err error) {
-	c := clearing{s: e.s, claim: e.claim, seen: &e.lingering}
+func (e *topicPurger) empty(ctx context.Context) (err error) {
+	c := sweepAttempt{s: e.s, claim: e.claim, seen: &e.lingering}
 	defer c.end()
-	e.unemptied, err = workOff(e.unemptied, e.retry, func(id kafka.TopicIDPartition) error {
+	e.unemptied, err = processAll(e.unemptied, e.retry, func(id kafka.TopicIDPartition) error {
 		if !e.s.isController() {
 			return errNotNow
 		}
 		if err := c.renew(ctx); err != nil {
 			return err
 		}
-		if c.kept.Lingers(id.TopicID) {
+		if c.retained.ExpiredHasTopic(id.TopicID) {
 			return refuse("an expired point that is still in the store has the purged topic %s", catalog.TopicID(id.TopicID))
 		}
 		if err := c.sweep.Retired(ctx, id); err != nil {
@@ -133,7 +133,7 @@ func (e *emptier) empty(ctx context.Context) (err error) {
 }
 
 // finish removes from the metadata the purged topics whose objects have all been deleted.
-func (e *emptier) finish(ctx context.Context) error {
+func (e *topicPurger) finish(ctx context.Context) error {
 	var emptied []kafka.TopicID
 	for id, n := range e.left {
 		if n == 0 {

@@ -16,8 +16,8 @@ import (
 // from the store. Points expire even while the store refuses deletions, because the metadata holds only a limited
 // number. Expiry does not depend on writing to the store, which may be full.
 type expirer struct {
-	s                *Service
-	ending, deleting *deletionRetry
+	s                        *Service
+	expireRetry, deleteRetry *deletionRetry
 
 	// The following fields are used only by the expirer's goroutine.
 	claim     controller.Claim
@@ -27,15 +27,15 @@ type expirer struct {
 }
 
 func newExpirer(s *Service) *expirer {
-	return &expirer{s: s, ending: &deletionRetry{s: s, of: archivecall.ExpiredPoints}, deleting: &deletionRetry{s: s, of: archivecall.ExpiredPoints}}
+	return &expirer{s: s, expireRetry: &deletionRetry{s: s, kind: archivecall.ExpiredPoints}, deleteRetry: &deletionRetry{s: s, kind: archivecall.ExpiredPoints}}
 }
 
 func (e *expirer) poll(ctx context.Context) {
 	image := e.s.o.Quorum.Image()
-	if claim := e.s.controllerClaim(image); claim != e.claim || claim == (controller.Claim{}) || e.s.isHeld(image) {
+	if claim := e.s.controllerClaim(image); claim != e.claim || claim == (controller.Claim{}) || e.s.isExpiryBlocked(image) {
 		e.claim, e.clearedTo = claim, 0
-		e.ending.forget()
-		e.deleting.forget()
+		e.expireRetry.reset()
+		e.deleteRetry.reset()
 		return
 	}
 	// Poll less often with many restore points, because each poll visits them all.
@@ -45,18 +45,18 @@ func (e *expirer) poll(ctx context.Context) {
 	}
 	e.polledAt = e.s.now()
 	switch {
-	case controller.Horizon(image, e.s.o.Broker.Settings(), e.s.stamp()) == image.Archive().Horizon:
-		e.ending.forget()
-	case e.ending.isDue():
-		e.try(ctx, e.ending, e.end)
+	case controller.Horizon(image, e.s.o.Broker.Settings(), e.s.clusterTime()) == image.Archive().Horizon:
+		e.expireRetry.reset()
+	case e.expireRetry.isDue():
+		e.try(ctx, e.expireRetry, e.expire)
 	}
 	// The store may reveal a restore point of an earlier owner at any time, so repeat the deletion periodically.
 	if e.claim.Generation > 1 && e.s.now().Sub(e.clearedAt) >= e.s.sweepEvery() {
 		e.clearedTo = 0
 	}
 	image = e.s.o.Quorum.Image()
-	if isOf(image, e.claim) && image.Archive().Horizon > e.clearedTo && !e.s.keepsObjects(image) && e.deleting.isDue() {
-		e.try(ctx, e.deleting, e.delete)
+	if ownsClaim(image, e.claim) && image.Archive().Horizon > e.clearedTo && !e.s.keepsObjects(image) && e.deleteRetry.isDue() {
+		e.try(ctx, e.deleteRetry, e.delete)
 	}
 }
 
@@ -69,13 +69,13 @@ func (e *expirer) try(ctx context.Context, c *deletionRetry, do func(context.Con
 			err = failed
 		}
 	}
-	c.noteTry(ctx, err)
+	c.recordAttempt(ctx, err)
 }
 
 // expire advances the horizon, the number of the oldest retained restore point. It first reads the point that will
 // become the oldest, to be sure that the point is readable.
-func (e *expirer) end(ctx context.Context) error {
-	l, err := e.s.leave(ctx, e.claim)
+func (e *expirer) expire(ctx context.Context) error {
+	l, err := e.s.permitDeletion(ctx, e.claim)
 	if err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (e *expirer) end(ctx context.Context) error {
 	if horizon <= l.Of.Horizon {
 		return nil
 	}
-	if _, err := l.ListedPoint(ctx, l.roll, l.image.Point(horizon).ID); err != nil {
+	if _, err := l.ReadOldest(ctx, l.inventory, l.image.Point(horizon).ID); err != nil {
 		return err
 	}
 	if l.Of.Horizon == 0 { // The first expiry also expires all restore points of earlier owners.
@@ -96,21 +96,21 @@ func (e *expirer) end(ctx context.Context) error {
 }
 
 func (e *expirer) delete(ctx context.Context) error {
-	l, err := e.s.leaveForObjects(ctx, e.claim)
+	l, err := e.s.permitObjects(ctx, e.claim)
 	if err != nil {
 		return err
 	}
-	expired := len(l.roll.Expired(l.Of))
-	e.deleting.noteLeft(expired)
+	expired := len(l.inventory.Expired(l.Of))
+	e.deleteRetry.setRemaining(expired)
 	held := e.s.checkAdopted(ctx, l)
 	// Keep all restore points of earlier owners, because an incomplete point depends on the points before it.
 	// Sweeps keep the objects of every point that remains.
 	if held != nil {
-		l.roll.Points = slices.DeleteFunc(l.roll.Points, func(id meta.PointID) bool { return id.Generation < l.Of.Generation })
+		l.inventory.Points = slices.DeleteFunc(l.inventory.Points, func(id meta.PointID) bool { return id.Generation < l.Of.Generation })
 	}
-	err = cmp.Or(l.Points(ctx, l.roll), held)
+	err = cmp.Or(l.Points(ctx, l.inventory), held)
 	e.s.deleted.Add(l.Deleted)
-	e.deleting.noteLeft(expired - int(l.Deleted))
+	e.deleteRetry.setRemaining(expired - int(l.Deleted))
 	if err == nil {
 		e.clearedTo, e.clearedAt = l.Of.Horizon, e.s.now()
 	}

@@ -18,7 +18,7 @@ type Faults struct {
 	ObjectsFirst, SweepsByNewest bool
 	// StaleOffsetsCount accepts offsets reported by a leader whose leader epoch has since ended. No test can detect
 	// this fault, because a second safeguard exists; see pointBuilder.fetchOffsets.
-	DeposedMarkCounts bool
+	StaleOffsetsCount bool
 	// ChunksUnread counts a restore point as read back without reading the objects of its partitions.
 	ChunksUnread bool
 	// SchemasSettledEarly fixes the end offset of a schema registry's topic together with the other topics, instead

@@ -41,12 +41,12 @@ func pointDamage(id meta.PointID, err error) controller.FoundDamage {
 
 // currentDamage builds the report for a damaged object of a partition's current manifest.
 func (s *Service) currentDamage(id kafka.TopicIDPartition, d archivecall.Damage) controller.FoundDamage {
-	return objectDamage(noteOf(s.o.Quorum.Image(), id, &d.Why).Topic, id, meta.PointID{}, d)
+	return objectDamage(partitionError(s.o.Quorum.Image(), id, &d.Why).Topic, id, meta.PointID{}, d)
 }
 
 // reportDamage has the controller record damaged objects, which triggers their repair. At a feature level that
 // cannot record single objects, the whole partition is uploaded again instead.
-func (s *Service) report(ctx context.Context, claim controller.Claim, flaws ...controller.FoundDamage) error {
+func (s *Service) reportDamage(ctx context.Context, claim controller.Claim, flaws ...controller.FoundDamage) error {
 	image := s.o.Quorum.Image()
 	flaws = slices.DeleteFunc(slices.Clone(flaws), func(f controller.FoundDamage) bool { return image.DamagedObject(f.DamageKey) != nil })
 	if len(flaws) == 0 {
@@ -58,7 +58,7 @@ func (s *Service) report(ctx context.Context, claim controller.Claim, flaws ...c
 		distrust := controller.DistrustManifests{Claim: claim}
 		for i := range some {
 			f := &some[i]
-			f.Found, f.Text = s.stamp(), strings.ToValidUTF8(f.Text, "?")
+			f.Found, f.Text = s.clusterTime(), strings.ToValidUTF8(f.Text, "?")
 			if m := image.Manifest(f.ID); m != nil && (f.To > m.Start || f.IsManifest() && f.Made == m.Version) {
 				distrust.Manifests = append(distrust.Manifests, controller.ManifestVersion{ID: f.ID, Version: f.Made})
 			}
@@ -76,14 +76,14 @@ func (s *Service) report(ctx context.Context, claim controller.Claim, flaws ...c
 
 // ReportRestoreDamage records a damaged object that a restore has found, if the object is in the cluster's own
 // archive.
-func (s *Service) ReportOfRestore(ctx context.Context, d restorer.Damage) {
+func (s *Service) ReportRestoreDamage(ctx context.Context, d restorer.Damage) {
 	image := s.o.Quorum.Image()
 	damage, is := archive.DamageOf(d.Err)
 	if !is || d.Store != "" || !archive.ReadsBack(image, d.Archive) {
 		return
 	}
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID(d.Topic.ID), Partition: d.Partition}
-	if err := s.report(ctx, controller.ClaimOf(image.Archive()), objectDamage(d.Topic.Name, id, d.Point, damage)); err != nil {
+	if err := s.reportDamage(ctx, controller.ClaimOf(image.Archive()), objectDamage(d.Topic.Name, id, d.Point, damage)); err != nil {
 		s.o.Log.Warn("damage in the archive is not recorded yet; the restore meets it again", "error", err)
 	}
 }

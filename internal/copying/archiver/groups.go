@@ -33,17 +33,17 @@ func (s *Service) groups(ctx context.Context, a archive.Archive) (all []catalog.
 	if offsets == nil {
 		return nil, 0, nil, nil
 	}
-	untold, since := map[kafka.PartitionIndex]bool{}, map[string]kafka.Timestamp{}
+	pending, since := map[kafka.PartitionIndex]bool{}, map[string]kafka.Timestamp{}
 	for _, p := range offsets.Partitions {
-		untold[p.Index] = true
+		pending[p.Index] = true
 	}
 	for began := s.now(); ; {
-		all = append(all, s.fetchCommitted(ctx, untold)...)
-		if len(untold) == 0 || s.now().Sub(began) >= groupsWait || !s.wait(ctx, requestPause/4, nil) {
+		all = append(all, s.fetchCommitted(ctx, pending)...)
+		if len(pending) == 0 || s.now().Sub(began) >= groupsWait || !s.wait(ctx, requestPause/4, nil) {
 			break
 		}
 	}
-	if newest := newestStored(s.o.Quorum.Image()); len(untold) > 0 && newest != nil {
+	if newest := newestStored(s.o.Quorum.Image()); len(pending) > 0 && newest != nil {
 		last, err := a.Point(ctx, newest.ID)
 		// If the previous restore point is damaged, the new point has no offsets for these groups and is marked
 		// incomplete.
@@ -51,18 +51,18 @@ func (s *Service) groups(ctx context.Context, a archive.Archive) (all []catalog.
 			return nil, 0, nil, fmt.Errorf("read the offsets of the last point: %w", err)
 		}
 		for i := 0; last != nil && i < len(last.Body.Groups); i++ {
-			if g := last.Body.Groups[i]; untold[coord.PartitionOf(g.Name, len(offsets.Partitions))] {
+			if g := last.Body.Groups[i]; pending[coord.PartitionOf(g.Name, len(offsets.Partitions))] {
 				all, since[g.Name] = append(all, g), last.Began
 			}
 		}
 	}
 	slices.SortFunc(all, func(x, y catalog.Group) int { return strings.Compare(x.Name, y.Name) })
-	return all, len(untold), since, nil
+	return all, len(pending), since, nil
 }
 
 // shareSettleMillis is how long after a log truncation a leader may still need to adjust a share group's state to
 // the truncated log.
-const queuesSettle = 5000
+const shareSettleMillis = 5000
 
 // clampToTruncations lowers committed offsets in partitions that were truncated after the offsets were read,
 // because the restore point has different records after the truncation offset. Offsets count as read when the point
@@ -74,7 +74,7 @@ func clampToTruncations(point *catalog.Point, since map[string]kafka.Timestamp, 
 			id := kafka.TopicIDPartition{TopicID: kafka.TopicID(c.Topic), Partition: c.Partition}
 			readAt := cmp.Or(since[g.Name], point.Began)
 			if c.Share {
-				readAt -= queuesSettle
+				readAt -= shareSettleMillis
 			}
 			if cut, isCut := image.TruncatedSince(id, readAt); isCut {
 				c.Offset = min(c.Offset, cut)
@@ -85,23 +85,23 @@ func clampToTruncations(point *catalog.Point, since map[string]kafka.Timestamp, 
 
 // fetchCommitted requests the committed offsets of the __consumer_offsets partitions in `pending`. It removes from
 // `pending` each partition whose coordinator replied.
-func (s *Service) fetchCommitted(ctx context.Context, untold map[kafka.PartitionIndex]bool) (all []catalog.Group) {
+func (s *Service) fetchCommitted(ctx context.Context, pending map[kafka.PartitionIndex]bool) (all []catalog.Group) {
 	byLeader, image := map[kafka.BrokerID][]meta.Partition{}, s.o.Quorum.Image()
 	for _, p := range image.TopicByName(kafka.OffsetsTopic).Partitions {
-		if untold[p.Index] {
+		if pending[p.Index] {
 			byLeader[p.Leader] = append(byLeader[p.Leader], p)
 		}
 	}
 	var mu sync.Mutex
-	ctx, cancel := s.within(ctx, groupsWait/2)
+	ctx, cancel := s.withTimeout(ctx, groupsWait/2)
 	defer cancel()
-	sideBySide(byLeader, func(to kafka.BrokerID, shards []meta.Partition) {
+	inParallel(byLeader, func(to kafka.BrokerID, shards []meta.Partition) {
 		for _, p := range shards {
 			answer := s.call(ctx, to, archivecall.Call{Kind: archivecall.GetGroups, Number: int64(p.Index), Metadata: image.Offset()})
 			mu.Lock()
 			if answer.Error == nil {
 				all = append(all, answer.Groups...)
-				delete(untold, p.Index)
+				delete(pending, p.Index)
 			}
 			mu.Unlock()
 		}
@@ -111,8 +111,8 @@ func (s *Service) fetchCommitted(ctx context.Context, untold map[kafka.Partition
 
 // localGroups returns the committed offsets stored in one __consumer_offsets partition. It first waits for the
 // caller's metadata offset, so that this coordinator knows of every log truncation that the caller knows of.
-func (s *Service) groupsHere(ctx context.Context, call archivecall.Call) (all []catalog.Group, _ error) {
-	ctx, cancel := s.within(ctx, groupsWait/10)
+func (s *Service) localGroups(ctx context.Context, call archivecall.Call) (all []catalog.Group, _ error) {
+	ctx, cancel := s.withTimeout(ctx, groupsWait/10)
 	defer cancel()
 	if err := s.o.Broker.AwaitApplied(ctx, call.Metadata); err != nil {
 		return nil, err
@@ -128,7 +128,7 @@ func (s *Service) groupsHere(ctx context.Context, call archivecall.Call) (all []
 		}
 		g := &all[len(all)-1]
 		if len(x.ShareTopics) > 0 {
-			g.Queues = x.ShareTopics
+			g.ShareTopics = x.ShareTopics
 			continue
 		}
 		g.Commits = append(g.Commits, catalog.Commit{Topic: catalog.TopicID(x.TopicID), Partition: x.Partition, Offset: x.Offset,

@@ -17,7 +17,7 @@ import (
 
 // localTopics indexes a cluster's live topics by topic id, for comparison with a restore point. Names are not
 // compared, because a client may have created an empty topic with the same name.
-type holdings struct {
+type localTopics struct {
 	s     *Service
 	image *meta.Image
 	// copies has the mirrored and restored topics, keyed by the id of their source topic.
@@ -25,8 +25,8 @@ type holdings struct {
 	progress map[kafka.TopicIDPartition]mirrorcall.Progress
 }
 
-func (s *Service) holdingsOf(ctx context.Context, image *meta.Image) holdings {
-	h := holdings{s: s, image: image, copies: map[kafka.TopicID][]*meta.Topic{}, progress: map[kafka.TopicIDPartition]mirrorcall.Progress{}}
+func (s *Service) localTopicsOf(ctx context.Context, image *meta.Image) localTopics {
+	h := localTopics{s: s, image: image, copies: map[kafka.TopicID][]*meta.Topic{}, progress: map[kafka.TopicIDPartition]mirrorcall.Progress{}}
 	for t := range image.EachTopic() {
 		if t.Mirror != nil && t.Deleted == nil {
 			h.copies[t.Mirror.SourceID] = append(h.copies[t.Mirror.SourceID], t)
@@ -41,11 +41,11 @@ func (s *Service) holdingsOf(ctx context.Context, image *meta.Image) holdings {
 
 // missingTopics returns the names of the restore point's topics that this cluster lacks. Claiming the archive would
 // let their backups expire.
-func (h holdings) lackedTopics(ctx context.Context, point *archive.Chosen) (names []string, _ error) {
+func (h localTopics) missingTopics(ctx context.Context, point *archive.ChosenPoint) (names []string, _ error) {
 	var copied []*catalog.Topic
 	for i := range point.Body.Topics {
 		switch t := &point.Body.Topics[i]; {
-		case t.Deleted, t.Excluded, t.IsRegistry, h.hasItself(t.ID):
+		case t.Deleted, t.Excluded, t.IsRegistry, h.hasOriginal(t.ID):
 		case t.IsBeingRestored() && h.hasAllOf(t.PartOf, t):
 		case !h.hasAllOf(t.ID, t):
 			names = append(names, t.Name)
@@ -53,7 +53,7 @@ func (h holdings) lackedTopics(ctx context.Context, point *archive.Chosen) (name
 			copied = append(copied, t)
 		}
 	}
-	hiding, err := point.Hiding(ctx, h.s.o.Env.Clock, copied)
+	hiding, err := point.HidingCopies(ctx, h.s.o.Env.Clock, copied)
 	for _, t := range copied {
 		if hiding[t.ID] && !h.s.o.Faults.Plants(h.s.o.Faults.HalfCopyCounts) {
 			names = append(names, t.Name)
@@ -102,17 +102,17 @@ func widenIncomplete(ctx context.Context, a archive.Archive, point *catalog.Poin
 	return nil
 }
 
-func (h holdings) hasItself(id catalog.TopicID) bool {
+func (h localTopics) hasOriginal(id catalog.TopicID) bool {
 	return h.image.Served().TopicByID(kafka.TopicID(id)) != nil
 }
 
 // hasAllOf reports whether this cluster has the topic `id`, or a complete copy of that topic. A mirror counts only
 // if it reaches the end offsets of `listed`.
-func (h holdings) hasAllOf(id catalog.TopicID, listed *catalog.Topic) bool {
+func (h localTopics) hasAllOf(id catalog.TopicID, listed *catalog.Topic) bool {
 	if id == (catalog.TopicID{}) {
 		return false
 	}
-	return h.hasItself(id) || slices.ContainsFunc(h.copies[kafka.TopicID(id)], func(t *meta.Topic) bool {
+	return h.hasOriginal(id) || slices.ContainsFunc(h.copies[kafka.TopicID(id)], func(t *meta.Topic) bool {
 		if h.s.o.Faults.Plants(h.s.o.Faults.HalfCopyCounts) {
 			return true
 		}
@@ -122,7 +122,7 @@ func (h holdings) hasAllOf(id catalog.TopicID, listed *catalog.Topic) bool {
 
 // reaches reports whether the mirror `t` has not diverged and has reached all end offsets of `listed`. It is used
 // for mirrors that are still copying or were promoted by force.
-func (h holdings) reaches(t *meta.Topic, listed *catalog.Topic) bool {
+func (h localTopics) reaches(t *meta.Topic, listed *catalog.Topic) bool {
 	for i, p := range listed.Partitions {
 		if p.From < p.To && h.endOf(t, kafka.PartitionIndex(i)) < p.To {
 			return false
@@ -133,8 +133,8 @@ func (h holdings) reaches(t *meta.Topic, listed *catalog.Topic) bool {
 
 // missingRecords returns the partitions with records in the restore point that no future point would contain. This
 // happens after a restore to an earlier time, with older disks, or if the local copy is excluded from backups.
-func (h holdings) behind(ctx context.Context, point *archive.Chosen) (notes []archivecall.Note) {
-	marks := (&making{s: h.s}).marks(ctx, h.s.backedUp(h.image))
+func (h localTopics) missingRecords(ctx context.Context, point *archive.ChosenPoint) (notes []archivecall.PartitionError) {
+	marks := (&pointBuilder{s: h.s}).fetchOffsets(ctx, h.s.backedUp(h.image))
 	var unproven []*comparison
 	for i := range point.Body.Topics {
 		listed := &point.Body.Topics[i]
@@ -147,12 +147,12 @@ func (h holdings) behind(ctx context.Context, point *archive.Chosen) (notes []ar
 		}
 		here = slices.DeleteFunc(here, isExcluded)
 		for i, p := range listed.Partitions {
-			c := &comparison{listed: listed, index: kafka.PartitionIndex(i), here: here}
+			c := &comparison{listed: listed, index: kafka.PartitionIndex(i), local: here}
 			if p.From == p.To {
 				continue
 			}
 			if why := h.keepReaching(c, marks); why != nil {
-				notes = append(notes, archivecall.Note{Topic: listed.Name, Partition: c.index, Error: *why})
+				notes = append(notes, archivecall.PartitionError{Topic: listed.Name, Partition: c.index, Error: *why})
 			} else if !h.isProven(point, c, marks) {
 				unproven = append(unproven, c)
 			}
@@ -163,24 +163,24 @@ func (h holdings) behind(ctx context.Context, point *archive.Chosen) (notes []ar
 
 // keepReaching removes from `c.local` the topics that end before the partition's end offset in the restore point.
 // If no topic remains, it returns an error that names the missing offsets.
-func (h holdings) keepReaching(c *comparison, marks map[kafka.TopicIDPartition]catalog.Mark) *objects.Error {
+func (h localTopics) keepReaching(c *comparison, marks map[kafka.TopicIDPartition]catalog.LeaderOffsets) *objects.Error {
 	p := c.listed.Partition(c.index)
 	highest, cause, why := p.From, archivecall.Incomplete, ""
-	if len(c.here) == 0 {
+	if len(c.local) == 0 {
 		why = ", because it has archive.enable=false here"
 	}
-	c.here = slices.DeleteFunc(slices.Clone(c.here), func(t *meta.Topic) bool {
+	c.local = slices.DeleteFunc(slices.Clone(c.local), func(t *meta.Topic) bool {
 		end := h.endOf(t, c.index)
 		if t.ID == kafka.TopicID(c.listed.ID) {
 			mark, told := marks[kafka.TopicIDPartition{TopicID: t.ID, Partition: c.index}]
 			if end = mark.High; int(c.index) < len(t.Partitions) && (!told || end == kafka.NoOffset) {
-				cause, why = archivecall.Waits, " at most; no leader here has told its end"
+				cause, why = archivecall.Retriable, " at most; no leader here has told its end"
 			}
 		}
 		highest = max(highest, end)
 		return end < p.To
 	})
-	if len(c.here) > 0 {
+	if len(c.local) > 0 {
 		return nil
 	}
 	return objects.Errorf(cause, "offsets %d to %d%s", highest, p.To-1, why)
@@ -188,21 +188,21 @@ func (h holdings) keepReaching(c *comparison, marks map[kafka.TopicIDPartition]c
 
 // isProven reports whether the partition is known to match the restore point without reading the store. That is so
 // if the cluster has restored this whole point, or has uploaded the partition from the log that it still has.
-func (h holdings) isProven(point *archive.Chosen, c *comparison, marks map[kafka.TopicIDPartition]catalog.Mark) bool {
+func (h localTopics) isProven(point *archive.ChosenPoint, c *comparison, marks map[kafka.TopicIDPartition]catalog.LeaderOffsets) bool {
 	isOfPoint := func(r *meta.Restore) bool { return r.All && r.Archive == point.Archive.ID && r.Point == point.ID }
-	return slices.ContainsFunc(c.here, func(t *meta.Topic) bool {
+	return slices.ContainsFunc(c.local, func(t *meta.Topic) bool {
 		if t.ID != kafka.TopicID(c.listed.ID) {
 			return t.Mirror.Phase == meta.Promoted && slices.ContainsFunc(h.image.Restores(), isOfPoint)
 		}
 		id := kafka.TopicIDPartition{TopicID: t.ID, Partition: c.index}
 		m := h.image.Manifest(id)
-		return m != nil && marks[id].Fits && marks[id].Version == m.Version && catalog.ObjectOf(m) == c.listed.Partition(c.index).Manifest
+		return m != nil && marks[id].Matches && marks[id].Version == m.Version && catalog.ObjectOf(m) == c.listed.Partition(c.index).Manifest
 	})
 }
 
 // endOf returns the offset up to which the mirrored or restored topic `t` has its source's records in one
 // partition.
-func (h holdings) endOf(t *meta.Topic, index kafka.PartitionIndex) kafka.Offset {
+func (h localTopics) endOf(t *meta.Topic, index kafka.PartitionIndex) kafka.Offset {
 	if progress, told := h.progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: index}]; told {
 		return progress.End
 	}

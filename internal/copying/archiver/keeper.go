@@ -29,7 +29,7 @@ type pointScheduler struct {
 	found    foundManifests
 
 	mu     sync.Mutex
-	watch  archivecall.Watch
+	status archivecall.ControllerStatus
 	began  time.Time       // began is the start time of the restore point in progress, or zero if there is none.
 	wanted kafka.Timestamp // wanted is set when a user requests a restore point: the point must begin after this time.
 	// pointError is the error of the last attempt to create a restore point, or nil.
@@ -40,19 +40,19 @@ func newPointScheduler(s *Service) *pointScheduler {
 	return &pointScheduler{s: s, kick: make(chan struct{}, 1)}
 }
 
-func (k *pointScheduler) note(change func()) {
+func (k *pointScheduler) withLock(change func()) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	change()
 }
 
-func (k *pointScheduler) watched() archivecall.Watch {
+func (k *pointScheduler) snapshot() archivecall.ControllerStatus {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	w := k.watch
+	w := k.status
 	w.PointError = k.pointError
 	if !k.began.IsZero() {
-		w.Making = max(k.s.now().Sub(k.began), 1)
+		w.BuildingFor = max(k.s.now().Sub(k.began), 1)
 	}
 	return w
 }
@@ -62,7 +62,7 @@ func (k *pointScheduler) watched() archivecall.Watch {
 func (k *pointScheduler) request(after kafka.Timestamp) *catalog.Head {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if newest := k.watch.Newest; newest != nil && newest.Began > after {
+	if newest := k.status.Newest; newest != nil && newest.Began > after {
 		return newest
 	}
 	k.wanted = max(k.wanted, after)
@@ -75,13 +75,13 @@ func (k *pointScheduler) poll(ctx context.Context) {
 	claim := k.s.controllerClaim(image)
 	if claim != k.claim {
 		k.claim, k.failedAt, k.found = claim, time.Time{}, nil
-		k.note(func() { k.watch, k.pointError = archivecall.Watch{}, nil })
+		k.withLock(func() { k.status, k.pointError = archivecall.ControllerStatus{}, nil })
 	}
 	if claim == (controller.Claim{}) {
 		return
 	}
 	if k.s.now().Sub(k.failedAt) >= k.s.retryAfter() {
-		k.goOn(ctx, image)
+		k.makeIfDue(ctx, image)
 	}
 }
 
@@ -110,15 +110,15 @@ func newestStored(image *meta.Image) *meta.Point {
 
 // makeIfDue creates a restore point if one is due. Otherwise it loads the newest point for the status, unless that
 // point is already loaded.
-func (k *pointScheduler) goOn(ctx context.Context, image *meta.Image) {
-	newest, now := newestStored(image), k.s.stamp()
+func (k *pointScheduler) makeIfDue(ctx context.Context, image *meta.Image) {
+	newest, now := newestStored(image), k.s.clusterTime()
 	k.mu.Lock()
-	wanted, known := k.wanted, k.watch.Newest
+	wanted, known := k.wanted, k.status.Newest
 	k.mu.Unlock()
 	var point *catalog.Point
 	a, err := k.s.o.Stores.Archive("", k.claim.Archive)
 	settings := k.s.o.Broker.Settings().Archive
-	interval := kafka.Timestamp(archivecall.Pace(image.PointCount(), settings.Interval, settings.History).Milliseconds())
+	interval := kafka.Timestamp(archivecall.EffectiveInterval(image.PointCount(), settings.Interval, settings.History).Milliseconds())
 	switch {
 	case err != nil:
 	// A restore point that began in the future was made with a wrong clock, and must not stop further backups.
@@ -131,25 +131,25 @@ func (k *pointScheduler) goOn(ctx context.Context, image *meta.Image) {
 	default:
 		return
 	}
-	k.show(ctx, point, err)
+	k.recordResult(ctx, point, err)
 }
 
-func (k *pointScheduler) show(ctx context.Context, point *catalog.Point, err error) {
+func (k *pointScheduler) recordResult(ctx context.Context, point *catalog.Point, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	why := objects.ErrorOf(err)
 	if why != nil && ctx.Err() == nil && (k.pointError == nil || k.pointError.Cause != why.Cause) {
 		k.s.o.Log.Warn("no restore point was made, and it is tried again", "cause", why.Cause, "error", why.Text)
 	}
-	k.pointError, k.began, k.watch.Waiting, k.watch.WaitsFor = why, time.Time{}, 0, nil
+	k.pointError, k.began, k.status.Waiting, k.status.WaitsFor = why, time.Time{}, 0, nil
 	if why != nil {
 		k.failedAt = k.s.now()
 		return
 	}
-	k.watch.Newest, k.watch.Incomplete = new(point.Head), nil
+	k.status.Newest, k.status.Incomplete = new(point.Head), nil
 	for i := range point.Body.Topics {
 		notes := archive.Incomplete(&point.Body.Topics[i])
-		k.watch.Incomplete = append(k.watch.Incomplete, notes[:min(len(notes), archivecall.NotesMax-len(k.watch.Incomplete))]...)
+		k.status.Incomplete = append(k.status.Incomplete, notes[:min(len(notes), archivecall.ItemsMax-len(k.status.Incomplete))]...)
 	}
 }
 
@@ -164,12 +164,12 @@ func (s *Service) checkOwner(ctx context.Context, claim controller.Claim) error 
 
 // listAsOwner lists the restore points, and gives up ownership of the archive if another cluster also writes to it.
 // The returned metadata image is newer than the listing.
-func (s *Service) listAsOwner(ctx context.Context, claim controller.Claim) (catalog.Roll, *meta.Image, error) {
+func (s *Service) listAsOwner(ctx context.Context, claim controller.Claim) (catalog.Inventory, *meta.Image, error) {
 	a, err := s.o.Stores.Archive("", claim.Archive)
 	if err != nil {
-		return catalog.Roll{}, nil, err
+		return catalog.Inventory{}, nil, err
 	}
-	roll, err := s.rollOf(ctx, a, claim)
+	roll, err := s.inventoryOf(ctx, a, claim)
 	if err != nil {
 		return roll, nil, err
 	}
@@ -177,7 +177,7 @@ func (s *Service) listAsOwner(ctx context.Context, claim controller.Claim) (cata
 	switch {
 	case err != nil:
 		return roll, nil, err
-	case !isOf(image, claim):
+	case !ownsClaim(image, claim):
 		return roll, nil, errNotOwner
 	}
 	why := roll.Ownership(image)
@@ -188,7 +188,7 @@ func (s *Service) listAsOwner(ctx context.Context, claim controller.Claim) (cata
 		"archive", a.ID, "cause", why.String())
 	// Record the conflict in the store first, because the other cluster has to stop too.
 	if why == meta.Conflicted && !roll.HasConflict() {
-		err = a.Note(ctx, catalog.KindConflict, claim.Generation, catalog.Random(s.o.Env.Rand.Uint64()), image.ClusterID())
+		err = a.PutOwnership(ctx, catalog.KindConflict, claim.Generation, catalog.Random(s.o.Env.Rand.Uint64()), image.ClusterID())
 	}
 	if err == nil {
 		err = s.submit(ctx, controller.ReleaseArchive{Claim: claim, Why: why})
@@ -198,8 +198,8 @@ func (s *Service) listAsOwner(ctx context.Context, claim controller.Claim) (cata
 
 // inventoryOf lists the restore points and ownership claims in the store. It fails if the listing lacks this
 // cluster's own claim, because such a listing cannot prove that no other cluster has claimed the archive.
-func (s *Service) rollOf(ctx context.Context, a archive.Archive, claim controller.Claim) (catalog.Roll, error) {
-	roll, err := a.Roll(ctx)
+func (s *Service) inventoryOf(ctx context.Context, a archive.Archive, claim controller.Claim) (catalog.Inventory, error) {
+	roll, err := a.Inventory(ctx)
 	if err == nil && roll.Generation() < claim.Generation && !s.o.Faults.Plants(s.o.Faults.AnyListing) {
 		err = objects.Errorf(objects.NoStore, "the store does not list this cluster's claim of archive %s. %s", a.ID, lostClaimFix(ctx, a))
 	}

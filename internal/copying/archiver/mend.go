@@ -13,8 +13,8 @@ import (
 
 // ownerEvidence says which of this cluster's own objects the store lists. Their names are random, so they cannot be
 // in another archive, or in the empty directory below a missing mount.
-type traces struct {
-	roll        catalog.Roll
+type ownerEvidence struct {
+	inventory   catalog.Inventory
 	claim       bool
 	anyPoint    bool
 	newestPoint bool // newestPoint is true if the newest restore point is listed, or if no point has been made yet.
@@ -22,22 +22,22 @@ type traces struct {
 
 // findOwnerEvidence lists the store, and looks for this cluster's ownership claim and restore points. The result is
 // empty if another cluster has also written to the archive.
-func (s *Service) tracesIn(ctx context.Context, a archive.Archive) (traces, *meta.Image, error) {
-	roll, err := a.Roll(ctx)
+func (s *Service) findOwnerEvidence(ctx context.Context, a archive.Archive) (ownerEvidence, *meta.Image, error) {
+	roll, err := a.Inventory(ctx)
 	if err != nil {
-		return traces{}, nil, err
+		return ownerEvidence{}, nil, err
 	}
 	image, err := s.current(ctx)
 	if err != nil {
-		return traces{}, nil, err
+		return ownerEvidence{}, nil, err
 	}
 	of := image.Archive()
 	if !of.IsOwned() || of.ID != a.ID || roll.Ownership(image) != meta.Owner {
-		return traces{}, image, nil
+		return ownerEvidence{}, image, nil
 	}
 	// The ownership check above has already matched these points with the metadata.
 	isOwn := func(id meta.PointID) bool { return id.Generation == of.Generation }
-	return traces{roll: roll, claim: slices.Contains(roll.Claims, meta.PointID{Generation: of.Generation, Random: of.Claim}),
+	return ownerEvidence{inventory: roll, claim: slices.Contains(roll.Claims, meta.PointID{Generation: of.Generation, Random: of.Claim}),
 		anyPoint: slices.ContainsFunc(roll.Points, isOwn), newestPoint: !hasLostNewest(roll, image)}, image, nil
 }
 
@@ -48,7 +48,7 @@ func (s *Service) repairOwnership(ctx context.Context, a archive.Archive) (mende
 	if unmarked != nil && objects.CauseOf(unmarked) != objects.NoMarker {
 		return nil, nil // The next step of `archive init` reports this error.
 	}
-	found, image, err := s.tracesIn(ctx, a)
+	found, image, err := s.findOwnerEvidence(ctx, a)
 	if err != nil {
 		return nil, err
 	}
@@ -66,11 +66,11 @@ func (s *Service) repairOwnership(ctx context.Context, a archive.Archive) (mende
 	// If a claim after the first is gone along with all its restore points, the store may have been rolled back.
 	// The claim is not rewritten then, because only `archive claim` checks the store's contents.
 	isFirst := of.IsOwned() && of.Generation == 1 && found.newestPoint
-	isWhole := found.claim && !archive.IsDamage(a.FindClaim(ctx, found.roll, of))
+	isWhole := found.claim && !archive.IsDamage(a.CheckClaim(ctx, found.inventory, of))
 	if isWhole || !found.anyPoint && !isFirst {
 		return mended, nil
 	}
-	if err := a.Note(ctx, catalog.KindClaim, of.Generation, of.Claim, image.ClusterID()); err != nil {
+	if err := a.PutOwnership(ctx, catalog.KindClaim, of.Generation, of.Claim, image.ClusterID()); err != nil {
 		return mended, fmt.Errorf("put the claim back: %w", err)
 	}
 	return append(mended, "claim"), nil
@@ -89,7 +89,7 @@ func lostClaimFix(ctx context.Context, a archive.Archive) string {
 // repairMarker rewrites a lost marker object without operator action, but only if the store is certainly the right
 // one. The store must list the owner's newest restore point or, before the first point, the owner's claim.
 func (s *Service) repairMarker(ctx context.Context, a archive.Archive) error {
-	found, image, err := s.tracesIn(ctx, a)
+	found, image, err := s.findOwnerEvidence(ctx, a)
 	if err != nil {
 		return err
 	}
@@ -99,8 +99,8 @@ func (s *Service) repairMarker(ctx context.Context, a archive.Archive) error {
 	return s.restoreMarker(ctx, a, found, image)
 }
 
-func (s *Service) restoreMarker(ctx context.Context, a archive.Archive, found traces, image *meta.Image) error {
-	if err := a.RestoreMarker(ctx, found.roll, image.ClusterID(), image.Archive().Since); err != nil {
+func (s *Service) restoreMarker(ctx context.Context, a archive.Archive, found ownerEvidence, image *meta.Image) error {
+	if err := a.RestoreMarker(ctx, found.inventory, image.ClusterID(), image.Archive().Since); err != nil {
 		return fmt.Errorf("put the marker back: %w", err)
 	}
 	s.o.Log.Error("the store had lost the marker of the archive, which is back now; look for a lifecycle rule or a clean-up job, and run "+

@@ -18,7 +18,7 @@ import (
 const (
 	// uploadWaitMin is the minimum time that a restore point waits for uploads, however short the backup interval
 	// is. It is longer than a leader election.
-	waitLeast = 30 * time.Second
+	uploadWaitMin = 30 * time.Second
 	// startsWait is how long a restore point waits for a leader to report its log start offset. Without that
 	// offset, the point also includes some deleted records.
 	startsWait = 5 * time.Second
@@ -27,41 +27,41 @@ const (
 	// requestPauseMax ensures that leaders hear of the point again within pointActiveFor.
 	pollPause       = 50 * time.Millisecond
 	requestPause    = time.Second
-	requestPauseMax = makingFor / 3
+	requestPauseMax = pointActiveFor / 3
 	// targetsPerCall limits the partitions in one UploadTo call, which keeps the call at about a megabyte.
-	wantsAtOnce = 10_000
+	targetsPerCall = 10_000
 	// pendingKept is how many restore points that never reached the store stay in the metadata, in case their write
 	// is only delayed.
 	pendingKept = 8
 )
 
 // pointBuilder holds the state of a restore point while the controller creates it.
-type making struct {
+type pointBuilder struct {
 	k      *pointScheduler
 	s      *Service
 	number int64
 	// open holds the partitions that the restore point still waits for. settled holds the partitions that are
 	// complete, or will not become complete.
-	open    map[kafka.TopicIDPartition]*catalog.Cover
+	open    map[kafka.TopicIDPartition]*catalog.Coverage
 	settled map[kafka.TopicIDPartition]catalog.Partition
 	// evaluated holds the inputs with which each open partition was last evaluated, so that unchanged partitions
 	// can be skipped. Evaluation formats messages, which is too costly for thousands of partitions in every poll.
 	evaluated map[kafka.TopicIDPartition]coverageInputs
 	// schemas holds the partitions of schema registry topics, whose end offsets are fixed after all others.
-	schemas map[kafka.TopicIDPartition]*catalog.Cover
+	schemas map[kafka.TopicIDPartition]*catalog.Coverage
 }
 
 type coverageInputs struct {
 	manifest *meta.Manifest
-	end      *catalog.Mark
+	end      *catalog.LeaderOffsets
 	lostAt   kafka.LeaderEpoch
 }
 
 var errDeposed = refuse("broker is no longer the active controller")
 
 func (k *pointScheduler) makePoint(ctx context.Context, a archive.Archive) (*catalog.Point, error) {
-	k.note(func() { k.began = k.s.now() })
-	point := &catalog.Point{Head: catalog.Head{Began: k.s.stamp()}}
+	k.withLock(func() { k.began = k.s.now() })
+	point := &catalog.Point{Head: catalog.Head{Began: k.s.clusterTime()}}
 	roll, first, err := k.s.listAsOwner(ctx, k.claim)
 	if err != nil {
 		return nil, err
@@ -69,8 +69,8 @@ func (k *pointScheduler) makePoint(ctx context.Context, a archive.Archive) (*cat
 	if hasLostNewest(roll, first) {
 		k.found = nil
 	}
-	m := making{k: k, s: k.s, number: first.Archive().NextPoint, settled: map[kafka.TopicIDPartition]catalog.Partition{}}
-	starts := m.noteStarts(ctx, first)
+	m := pointBuilder{k: k, s: k.s, number: first.Archive().NextPoint, settled: map[kafka.TopicIDPartition]catalog.Partition{}}
+	starts := m.fetchStarts(ctx, first)
 	var carried map[string]kafka.Timestamp
 	if point.Body.Groups, point.Silent, carried, err = k.s.groups(ctx, a); err != nil {
 		return nil, err
@@ -81,21 +81,21 @@ func (k *pointScheduler) makePoint(ctx context.Context, a archive.Archive) (*cat
 	if err != nil {
 		return nil, err
 	}
-	m.open, m.schemas = map[kafka.TopicIDPartition]*catalog.Cover{}, map[kafka.TopicIDPartition]*catalog.Cover{}
+	m.open, m.schemas = map[kafka.TopicIDPartition]*catalog.Coverage{}, map[kafka.TopicIDPartition]*catalog.Coverage{}
 	for id := range k.s.backedUp(listed) {
-		m.open[id] = &catalog.Cover{Before: first.Manifest(id), Start: starts[id]}
+		m.open[id] = &catalog.Coverage{Before: first.Manifest(id), Start: starts[id]}
 		if hasSchemas(listed.TopicByID(id.TopicID)) && !k.s.o.Faults.Plants(k.s.o.Faults.SchemasSettledEarly) {
 			m.schemas[id] = m.open[id]
 		}
 	}
 	last, err := m.awaitFound(ctx, a)
 	if err == nil {
-		err = hasAllRegistries(listed, last)
+		err = checkRegistries(listed, last)
 	}
 	if err != nil {
 		return nil, err
 	}
-	point.Cluster, point.Finished = last.ClusterID().String(), k.s.stamp()
+	point.Cluster, point.Finished = last.ClusterID().String(), k.s.clusterTime()
 	clampToTruncations(point, carried, last)
 	k.s.fillBody(&point.Body, listed, last, m.settled)
 	return point, m.store(ctx, a, point)
@@ -108,7 +108,7 @@ func (k *pointScheduler) makePoint(ctx context.Context, a archive.Archive) (*cat
 // everything the restore point has read so far (see Service.leaderOffsets). So even a deposed leader was the leader
 // after that moment, and its high watermark covers all that the point needs. archive.Coverage.Evaluate detects
 // records lost later, by the reported leader epoch.
-func (m *making) marks(ctx context.Context, ids func(yield func(kafka.TopicIDPartition) bool)) map[kafka.TopicIDPartition]catalog.Mark {
+func (m *pointBuilder) fetchOffsets(ctx context.Context, ids func(yield func(kafka.TopicIDPartition) bool)) map[kafka.TopicIDPartition]catalog.LeaderOffsets {
 	image, leaders := m.s.o.Quorum.Image(), map[kafka.BrokerID]bool{}
 	for id := range ids {
 		if p, exists := image.Partition(id); exists && p.Leader != kafka.NoBroker {
@@ -116,37 +116,37 @@ func (m *making) marks(ctx context.Context, ids func(yield func(kafka.TopicIDPar
 		}
 	}
 	var mu sync.Mutex
-	var reported []archivecall.Mark
-	sideBySide(leaders, func(to kafka.BrokerID, _ bool) {
-		marks := m.s.call(ctx, to, archivecall.Call{Kind: archivecall.GetOffsets, Number: m.number, Metadata: image.Offset()}).Marks
+	var reported []archivecall.PartitionOffsets
+	inParallel(leaders, func(to kafka.BrokerID, _ bool) {
+		marks := m.s.call(ctx, to, archivecall.Call{Kind: archivecall.GetOffsets, Number: m.number, Metadata: image.Offset()}).Offsets
 		mu.Lock()
 		defer mu.Unlock()
 		reported = append(reported, marks...)
 	})
-	marks := map[kafka.TopicIDPartition]catalog.Mark{}
+	marks := map[kafka.TopicIDPartition]catalog.LeaderOffsets{}
 	image, err := m.s.current(ctx)
 	for _, x := range reported {
 		if err != nil { // Discard the replies; the leaders are asked again later.
 			break
 		}
 		p, exists := image.Partition(x.ID)
-		if exists && (p.LeaderEpoch == x.Epoch || m.s.o.Faults.Plants(m.s.o.Faults.DeposedMarkCounts)) {
-			marks[x.ID] = x.Mark
+		if exists && (p.LeaderEpoch == x.Epoch || m.s.o.Faults.Plants(m.s.o.Faults.StaleOffsetsCount)) {
+			marks[x.ID] = x.LeaderOffsets
 		}
 	}
 	return marks
 }
 
-func (m *making) noteStarts(ctx context.Context, image *meta.Image) map[kafka.TopicIDPartition]kafka.Offset {
+func (m *pointBuilder) fetchStarts(ctx context.Context, image *meta.Image) map[kafka.TopicIDPartition]kafka.Offset {
 	starts, began := map[kafka.TopicIDPartition]kafka.Offset{}, m.s.now()
-	for untold := slices.Collect(m.s.backedUp(image)); len(untold) > 0; {
-		marks := m.marks(ctx, slices.Values(untold))
-		untold = slices.DeleteFunc(untold, func(id kafka.TopicIDPartition) bool {
+	for pending := slices.Collect(m.s.backedUp(image)); len(pending) > 0; {
+		marks := m.fetchOffsets(ctx, slices.Values(pending))
+		pending = slices.DeleteFunc(pending, func(id kafka.TopicIDPartition) bool {
 			mark, told := marks[id]
 			starts[id] = mark.Start
 			return told
 		})
-		if len(untold) > 0 && (m.s.now().Sub(began) >= startsWait || !m.s.wait(ctx, requestPause, nil)) {
+		if len(pending) > 0 && (m.s.now().Sub(began) >= startsWait || !m.s.wait(ctx, requestPause, nil)) {
 			break
 		}
 	}
@@ -155,18 +155,18 @@ func (m *making) noteStarts(ctx context.Context, image *meta.Image) map[kafka.To
 
 // awaitOpen fetches the high watermarks of the open partitions, and waits until their manifests reach those
 // offsets. It stops waiting one backup interval after the time `first`, but waits for at least uploadWaitMin.
-func (m *making) awaitOpen(ctx context.Context, first time.Time) (*meta.Image, error) {
+func (m *pointBuilder) awaitOpen(ctx context.Context, first time.Time) (*meta.Image, error) {
 	began, askedAt, seen := m.s.now(), time.Time{}, kafka.NoOffset
 	m.evaluated = make(map[kafka.TopicIDPartition]coverageInputs, len(m.open))
 	for {
-		asks := m.s.now().Sub(askedAt) >= min(paced(requestPause, len(m.open)), requestPauseMax)
+		asks := m.s.now().Sub(askedAt) >= min(scaledPause(requestPause, len(m.open)), requestPauseMax)
 		if asks {
 			m.requestUploads(ctx)
 			askedAt = m.s.now()
 		}
 		image := m.s.o.Quorum.Image()
-		isLate := m.s.now().Sub(first) >= m.s.o.Broker.Settings().Archive.Interval && m.s.now().Sub(began) >= waitLeast
-		if !isOf(image, m.k.claim) || !m.s.isController() {
+		isLate := m.s.now().Sub(first) >= m.s.o.Broker.Settings().Archive.Interval && m.s.now().Sub(began) >= uploadWaitMin
+		if !ownsClaim(image, m.k.claim) || !m.s.isController() {
 			return nil, errDeposed
 		}
 		if asks || isLate || image.Offset() != seen {
@@ -176,7 +176,7 @@ func (m *making) awaitOpen(ctx context.Context, first time.Time) (*meta.Image, e
 		if len(m.open) == 0 {
 			return image, nil
 		}
-		if !m.s.wait(ctx, paced(pollPause, len(m.open)), nil) {
+		if !m.s.wait(ctx, scaledPause(pollPause, len(m.open)), nil) {
 			return nil, ctx.Err()
 		}
 	}
@@ -184,7 +184,7 @@ func (m *making) awaitOpen(ctx context.Context, first time.Time) (*meta.Image, e
 
 // requestUploads fetches the high watermarks that are still missing, and tells the leaders how far to upload. It is
 // called repeatedly, because leaders may change.
-func (m *making) requestUploads(ctx context.Context) {
+func (m *pointBuilder) requestUploads(ctx context.Context) {
 	var unmarked []kafka.TopicIDPartition
 	for id, c := range m.open {
 		if c.End == nil {
@@ -192,23 +192,23 @@ func (m *making) requestUploads(ctx context.Context) {
 		}
 	}
 	if len(unmarked) > 0 {
-		marks := m.marks(ctx, slices.Values(unmarked))
+		marks := m.fetchOffsets(ctx, slices.Values(unmarked))
 		for _, id := range unmarked {
 			if mark, told := marks[id]; told && mark.High != kafka.NoOffset {
 				m.open[id].End = &mark
 			}
 		}
 	}
-	image, wants := m.s.o.Quorum.Image(), map[kafka.BrokerID][]archivecall.Want{}
+	image, wants := m.s.o.Quorum.Image(), map[kafka.BrokerID][]archivecall.PartitionTarget{}
 	for id, c := range m.open {
 		if p, exists := image.Partition(id); exists && c.NeedsUpload(image.Manifest(id)) {
-			wants[p.Leader] = append(wants[p.Leader], archivecall.Want{ID: id, Want: c.Want()})
+			wants[p.Leader] = append(wants[p.Leader], archivecall.PartitionTarget{ID: id, UploadTarget: c.Target()})
 		}
 	}
-	sideBySide(wants, func(to kafka.BrokerID, all []archivecall.Want) {
-		for some := range slices.Chunk(all, wantsAtOnce) {
+	inParallel(wants, func(to kafka.BrokerID, all []archivecall.PartitionTarget) {
+		for some := range slices.Chunk(all, targetsPerCall) {
 			// A failed call is repeated in the next round.
-			m.s.call(ctx, to, archivecall.Call{Kind: archivecall.Reach, Number: m.number, Wants: some})
+			m.s.call(ctx, to, archivecall.Call{Kind: archivecall.UploadTo, Number: m.number, Targets: some})
 		}
 	})
 }
@@ -216,8 +216,8 @@ func (m *making) requestUploads(ctx context.Context) {
 // settle moves each partition whose manifest is complete from `open` to `settled`; if `isLate`, it settles all. The
 // first complete manifest is used, because retention may remove needed records from a later manifest while the
 // restore point waits for other partitions.
-func (m *making) settle(image *meta.Image, isLate bool) {
-	var waitsFor []archivecall.Note
+func (m *pointBuilder) settle(image *meta.Image, isLate bool) {
+	var waitsFor []archivecall.PartitionError
 	for id, c := range m.open {
 		state, exists := image.Partition(id)
 		if !exists || isExcluded(image.TopicByID(id.TopicID)) {
@@ -225,24 +225,24 @@ func (m *making) settle(image *meta.Image, isLate bool) {
 			continue
 		}
 		now := coverageInputs{image.Manifest(id), c.End, state.Forced.LostAt()}
-		if was, is := m.evaluated[id]; is && was == now && !isLate && len(waitsFor) == archivecall.NotesMax {
+		if was, is := m.evaluated[id]; is && was == now && !isLate && len(waitsFor) == archivecall.ItemsMax {
 			continue
 		}
 		m.evaluated[id] = now
-		p, isFinal := c.Of(now.manifest, now.lostAt)
+		p, isFinal := c.Evaluate(now.manifest, now.lostAt)
 		if p.Lacks == "" || isFinal || isLate {
 			m.settled[id] = p
 			delete(m.open, id)
-		} else if len(waitsFor) < archivecall.NotesMax {
-			waitsFor = append(waitsFor, noteOf(image, id, objects.Errorf(archivecall.Incomplete, "%s", p.Lacks)))
+		} else if len(waitsFor) < archivecall.ItemsMax {
+			waitsFor = append(waitsFor, partitionError(image, id, objects.Errorf(archivecall.Incomplete, "%s", p.Lacks)))
 		}
 	}
-	m.k.note(func() { m.k.watch.Waiting, m.k.watch.WaitsFor = len(m.open), sortNotes(waitsFor) })
+	m.k.withLock(func() { m.k.status.Waiting, m.k.status.WaitsFor = len(m.open), sortErrors(waitsFor) })
 }
 
 // store writes the restore point to the object store. It records the point's id in the metadata first, because a
 // point that is in the store but not in the metadata is taken as evidence of a cloned cluster.
-func (m *making) store(ctx context.Context, a archive.Archive, point *catalog.Point) error {
+func (m *pointBuilder) store(ctx context.Context, a archive.Archive, point *catalog.Point) error {
 	roll, image, err := m.s.listAsOwner(ctx, m.k.claim)
 	if err != nil {
 		return err
@@ -272,7 +272,7 @@ func (m *making) store(ctx context.Context, a archive.Archive, point *catalog.Po
 			return err
 		}
 	}
-	note.Forget, note.Point.Stored, note.Point.Lacking = nil, max(m.s.stamp(), 1), point.Incomplete+point.Silent
+	note.Forget, note.Point.Stored, note.Point.Lacking = nil, max(m.s.clusterTime(), 1), point.Incomplete+point.Silent
 	if !point.IsComplete() {
 		m.s.o.Log.Warn("restore point is incomplete", "point", point.Point, "partitions", point.Incomplete, "coordinators", point.Silent)
 	}
@@ -281,7 +281,7 @@ func (m *making) store(ctx context.Context, a archive.Archive, point *catalog.Po
 
 // adoptLate marks restore points as stored if their write got no reply but did reach the store. The store lists
 // such points, so they have to be read back like any other.
-func (m *making) adoptLate(ctx context.Context, a archive.Archive, roll catalog.Roll, image *meta.Image) error {
+func (m *pointBuilder) adoptLate(ctx context.Context, a archive.Archive, roll catalog.Inventory, image *meta.Image) error {
 	for p := range image.PointsFrom(0) {
 		if _, isThere := slices.BinarySearchFunc(roll.Points, p.ID, meta.PointID.Compare); p.Stored != 0 || !isThere {
 			continue
@@ -290,7 +290,7 @@ func (m *making) adoptLate(ctx context.Context, a archive.Archive, roll catalog.
 		if err != nil && !archive.IsDamage(err) { // Ignore damage here; the read-back reports it.
 			return err
 		}
-		late := meta.Point{ID: p.ID, Began: p.Began, Stored: max(m.s.stamp(), 1), Lacking: h.Incomplete + h.Silent}
+		late := meta.Point{ID: p.ID, Began: p.Began, Stored: max(m.s.clusterTime(), 1), Lacking: h.Incomplete + h.Silent}
 		if err := m.s.submit(ctx, controller.NotePoint{Claim: m.k.claim, Point: late}); err != nil {
 			return err
 		}

@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-func readingOf(image *meta.Image, settings *config.Broker, now kafka.Timestamp) *archivecall.Reading {
+func readBackStatus(image *meta.Image, settings *config.Broker, now kafka.Timestamp) *archivecall.ReadBackStatus {
 	age := func(at kafka.Timestamp) time.Duration {
 		if at == 0 {
 			return archivecall.Never
@@ -24,8 +24,8 @@ func readingOf(image *meta.Image, settings *config.Broker, now kafka.Timestamp) 
 		return time.Duration(max(0, now-at)) * time.Millisecond
 	}
 	scrub, soundness, sound := image.Walk(meta.Scrub), image.Verification(), &meta.Point{}
-	r := &archivecall.Reading{ScrubInterval: settings.Archive.ScrubInterval}
-	r.ProvenAge = age(cmp.Or(scrub.Proven, image.Walk(meta.ReadBack).Began))
+	r := &archivecall.ReadBackStatus{ScrubInterval: settings.Archive.ScrubInterval}
+	r.ScrubAge = age(cmp.Or(scrub.Proven, image.Walk(meta.ReadBack).Began))
 	for p := range image.PointsFrom(0) {
 		switch {
 		case p.Stored == 0:
@@ -46,13 +46,13 @@ func readingOf(image *meta.Image, settings *config.Broker, now kafka.Timestamp) 
 		r.Percent = archive.PercentRead(image, newest.ID)
 	}
 	if scrub.Stage != meta.WalkIdle {
-		r.Scrubs = scrub.Point.String()
+		r.ScrubPoint = scrub.Point.String()
 	}
 	for f := range image.DamagedObjects() {
 		if f.DamageKey == meta.DamageOverflow {
 			r.Uncounted = true
-		} else if r.DamageCount++; len(r.Damage) < archivecall.NotesMax {
-			r.Damage = append(r.Damage, archive.NoteOf(f))
+		} else if r.DamageCount++; len(r.Damage) < archivecall.ItemsMax {
+			r.Damage = append(r.Damage, archive.DamageError(f))
 		}
 	}
 	return r
@@ -60,7 +60,7 @@ func readingOf(image *meta.Image, settings *config.Broker, now kafka.Timestamp) 
 
 // whyExpiryWaits explains why restore points that should have expired by the time `by` are retained for lack of a
 // newer verified point. It returns "" if no points are retained for that reason.
-func whyUnsoundPointsKeep(image *meta.Image, settings *config.Broker, by kafka.Timestamp) string {
+func whyExpiryWaits(image *meta.Image, settings *config.Broker, by kafka.Timestamp) string {
 	switch {
 	case controller.HorizonIfVerified(image, settings, by) <= controller.Horizon(image, settings, by):
 		return ""
@@ -71,24 +71,24 @@ func whyUnsoundPointsKeep(image *meta.Image, settings *config.Broker, by kafka.T
 }
 
 // addPointHealth adds the verification state to each restore point in the reply `a`.
-func addProofs(ctx context.Context, image *meta.Image, from archive.Archive, a *archivecall.Reply) {
+func addPointHealth(ctx context.Context, image *meta.Image, from archive.Archive, a *archivecall.Reply) {
 	scrubbed := sync.OnceValue(func() []meta.PointID {
-		roll, _ := from.Roll(ctx) // If the listing fails, points of earlier owners are shown as unread.
+		roll, _ := from.Inventory(ctx) // If the listing fails, points of earlier owners are shown as unread.
 		return roll.Scrubbed
 	})
 	wasScrubbed := func(id meta.PointID) bool {
 		_, was := slices.BinarySearchFunc(scrubbed(), id, meta.PointID.Compare)
 		return was
 	}
-	proofOf := func(h *catalog.Head, notes int) *archivecall.Proof {
+	proofOf := func(h *catalog.Head, notes int) *archivecall.PointHealth {
 		id, _ := catalog.ParsePointID(h.Point) // The name was formatted from a valid id, so it parses.
-		return archive.ProofOf(image, a.Archive, id, notes, wasScrubbed)
+		return archive.HealthOf(image, a.Archive, id, notes, wasScrubbed)
 	}
 	for i := range a.Points {
-		a.Points[i].Proof = cmp.Or(a.Points[i].Proof, proofOf(&a.Points[i].Head, 1))
+		a.Points[i].Health = cmp.Or(a.Points[i].Health, proofOf(&a.Points[i].Head, 1))
 	}
 	if a.Point != nil {
-		a.Proof = cmp.Or(a.Proof, proofOf(a.Point, archivecall.NotesMax))
+		a.Health = cmp.Or(a.Health, proofOf(a.Point, archivecall.ItemsMax))
 	}
 }
 
@@ -96,16 +96,16 @@ func addProofs(ctx context.Context, image *meta.Image, from archive.Archive, a *
 // cluster's own archive.
 func (s *Service) reportFound(ctx context.Context, claim controller.Claim, a *archivecall.Reply) error {
 	var flaws []controller.FoundDamage
-	for _, x := range slices.Concat(a.Points, a.Passed) {
+	for _, x := range slices.Concat(a.Points, a.Skipped) {
 		if id, _ := catalog.ParsePointID(x.Point); x.Error != nil && x.Error.Cause.IsDamage() {
 			flaws = append(flaws, pointDamage(id, x.Error))
 		}
 	}
-	for i, x := range a.Verified.Spoiled {
+	for i, x := range a.Verified.FailedReads {
 		if d, is := archive.DamageOf(x.Err); is {
 			in, _ := catalog.ParsePointID(a.Point.Point)
 			flaws = append(flaws, objectDamage(a.Verified.Damaged[i].Topic, x.ID, in, d))
 		}
 	}
-	return s.report(ctx, claim, flaws...)
+	return s.reportDamage(ctx, claim, flaws...)
 }

@@ -19,13 +19,13 @@ const (
 	// all operations.
 	checkLimit = 15 * time.Second
 	// The backoff after a store failure doubles from storeBackoffMin up to storeBackoffMax.
-	retryFirst = time.Second
-	retryLast  = 15 * time.Second
+	storeBackoffMin = time.Second
+	storeBackoffMax = 15 * time.Second
 )
 
 // storeMonitor tracks whether this broker can use the object store. While the store fails, uploads pause and only a
 // small check is retried, because each hanging upload would hold a chunk in memory.
-type reach struct {
+type storeMonitor struct {
 	s *Service
 
 	mu        sync.Mutex
@@ -36,13 +36,13 @@ type reach struct {
 	// a full store still accepts the few bytes of a check.
 	uploadFailed bool
 	next         time.Time
-	pause        time.Duration
+	backoff      time.Duration
 	failures     int64
 	sharesDisk   bool
 }
 
 // archive returns the archive `id`, and reports whether the store is currently usable for that archive.
-func (r *reach) archive(id string) (archive.Archive, bool) {
+func (r *storeMonitor) archive(id string) (archive.Archive, bool) {
 	r.mu.Lock()
 	found := r.found
 	r.mu.Unlock()
@@ -51,7 +51,7 @@ func (r *reach) archive(id string) (archive.Archive, bool) {
 }
 
 // probe checks the store if a check is due.
-func (r *reach) probe(ctx context.Context) {
+func (r *storeMonitor) probe(ctx context.Context) {
 	of := r.s.o.Quorum.Image().Archive()
 	r.mu.Lock()
 	isTroubled := r.lastError != nil
@@ -77,12 +77,12 @@ func (r *reach) probe(ctx context.Context) {
 		r.fail(ctx, err, false)
 		return
 	}
-	r.find(of.ID, r.s.sharesDisk(bounded))
+	r.markFound(of.ID, r.s.sharesDisk(bounded))
 }
 
 // repairMarker tries to rewrite the archive's lost marker object. It returns nil if the marker is readable
 // afterwards. If the repair fails, the result wraps the original error `lost`.
-func (r *reach) repairMarker(ctx context.Context, a archive.Archive, lost error) error {
+func (r *storeMonitor) repairMarker(ctx context.Context, a archive.Archive, lost error) error {
 	if err := r.s.repairMarker(ctx, a); err != nil {
 		return fmt.Errorf("%w. It is not put back unasked: %s", lost, err.Error())
 	}
@@ -90,7 +90,7 @@ func (r *reach) repairMarker(ctx context.Context, a archive.Archive, lost error)
 	return err
 }
 
-func (r *reach) find(id string, sharesDisk bool) {
+func (r *storeMonitor) markFound(id string, sharesDisk bool) {
 	r.mu.Lock()
 	r.found, r.sharesDisk, r.next = id, sharesDisk, r.s.now().Add(markerEvery)
 	isDoubted := r.uploadFailed
@@ -102,7 +102,7 @@ func (r *reach) find(id string, sharesDisk bool) {
 }
 
 // markHealthy clears the store's error state and backoff.
-func (r *reach) markHealthy() {
+func (r *storeMonitor) markHealthy() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.found == "" { // Another upload has just failed.
@@ -111,12 +111,12 @@ func (r *reach) markHealthy() {
 	if r.lastError != nil {
 		r.s.o.Log.Info("the store of the archive works again")
 	}
-	r.lastError, r.uploadFailed, r.pause = nil, false, 0
+	r.lastError, r.uploadFailed, r.backoff = nil, false, 0
 }
 
 // fail marks the store as unusable, and schedules the next check. Repeated failures with the same cause are logged
 // only once.
-func (r *reach) fail(ctx context.Context, err error, ofUpload bool) {
+func (r *storeMonitor) fail(ctx context.Context, err error, ofUpload bool) {
 	if ctx.Err() != nil {
 		return
 	}
@@ -130,19 +130,19 @@ func (r *reach) fail(ctx context.Context, err error, ofUpload bool) {
 		r.s.o.Log.Warn("the store of the archive fails, and backups wait", "cause", why.Cause, "error", why.Text)
 	}
 	if r.found != "" || !ofUpload { // Double the backoff only once if several upload workers fail at the same moment.
-		r.pause = min(max(2*r.pause, retryFirst), retryLast)
+		r.backoff = min(max(2*r.backoff, storeBackoffMin), storeBackoffMax)
 	}
-	r.found, r.lastError, r.uploadFailed, r.next = "", why, r.uploadFailed || ofUpload, now.Add(r.pause)
+	r.found, r.lastError, r.uploadFailed, r.next = "", why, r.uploadFailed || ofUpload, now.Add(r.backoff)
 	r.failures++
 }
 
-func (r *reach) isFull() bool {
+func (r *storeMonitor) isFull() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.lastError != nil && r.lastError.Cause == objects.Full
 }
 
-func (r *reach) fillStatus(w *archivecall.Work) {
+func (r *storeMonitor) fillStatus(w *archivecall.BrokerStatus) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w.StoreError, w.Failures, w.SharesDisk = r.lastError, r.failures, r.sharesDisk

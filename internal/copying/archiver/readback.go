@@ -19,7 +19,7 @@ type foundManifests map[kafka.TopicIDPartition]int64
 
 // hasLostNewest reports whether the store's listing lacks the newest restore point in the metadata, which means
 // that the store is out of date.
-func hasLostNewest(roll catalog.Roll, image *meta.Image) bool {
+func hasLostNewest(roll catalog.Inventory, image *meta.Image) bool {
 	newest := newestStored(image)
 	return newest != nil && !slices.Contains(roll.Points, newest.ID)
 }
@@ -27,10 +27,10 @@ func hasLostNewest(roll catalog.Roll, image *meta.Image) bool {
 // awaitFound waits for all uploads, and then checks that the controller can read their manifests. A partition with
 // a missing or corrupt manifest is uploaded once more. If the check fails again, the partition is marked
 // incomplete.
-func (m *making) awaitFound(ctx context.Context, a archive.Archive) (last *meta.Image, err error) {
+func (m *pointBuilder) awaitFound(ctx context.Context, a archive.Archive) (last *meta.Image, err error) {
 	covers := m.open
 	for _, isLast := range []bool{false, true} {
-		m.open = map[kafka.TopicIDPartition]*catalog.Cover{}
+		m.open = map[kafka.TopicIDPartition]*catalog.Coverage{}
 		for id, c := range covers {
 			if _, is := m.settled[id]; !is {
 				m.open[id] = c
@@ -49,7 +49,7 @@ func (m *making) awaitFound(ctx context.Context, a archive.Archive) (last *meta.
 				Lacks: "the controller does not find its backup; do all brokers have the same store? " + why.Error()}
 		}
 		if !isLast {
-			err = m.distrust(ctx, damaged)
+			err = m.reupload(ctx, damaged)
 		}
 		if err != nil {
 			return nil, err
@@ -60,14 +60,14 @@ func (m *making) awaitFound(ctx context.Context, a archive.Archive) (last *meta.
 
 // checkManifests returns the settled partitions whose manifests are missing or corrupt. A manifest that was found
 // for the previous restore point is not read again, so idle partitions cost no request.
-func (m *making) checkManifests(ctx context.Context, a archive.Archive) (map[kafka.TopicIDPartition]error, error) {
+func (m *pointBuilder) checkManifests(ctx context.Context, a archive.Archive) (map[kafka.TopicIDPartition]error, error) {
 	unread, found := map[kafka.TopicIDPartition]catalog.Object{}, foundManifests{}
 	for id, p := range m.settled {
 		if found[id] = p.Version; p.Manifest.Name != "" && m.k.found[id] != p.Version {
 			unread[id] = p.Manifest
 		}
 	}
-	damaged, err := a.FindManifests(ctx, unread)
+	damaged, err := a.CheckManifests(ctx, unread)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func (m *making) checkManifests(ctx context.Context, a archive.Archive) (map[kaf
 
 // reupload reports the manifests of the `damaged` partitions to the controller, so that the leaders upload them
 // again. The restore point then waits for those partitions again.
-func (m *making) distrust(ctx context.Context, damaged map[kafka.TopicIDPartition]error) error {
+func (m *pointBuilder) reupload(ctx context.Context, damaged map[kafka.TopicIDPartition]error) error {
 	var all []controller.ManifestVersion
 	var flaws []controller.FoundDamage
 	for id, why := range damaged {
@@ -90,7 +90,7 @@ func (m *making) distrust(ctx context.Context, damaged map[kafka.TopicIDPartitio
 		all = append(all, controller.ManifestVersion{ID: id, Version: m.settled[id].Version})
 		delete(m.settled, id)
 	}
-	if err := m.s.report(ctx, m.k.claim, flaws...); err != nil {
+	if err := m.s.reportDamage(ctx, m.k.claim, flaws...); err != nil {
 		return err
 	}
 	for some := range slices.Chunk(all, controller.ArchiveStep) {

@@ -25,7 +25,7 @@ var errYielded = errors.New("a restore has begun")
 
 // throttledReader reads archive objects back for the controller, within this broker's limits on bytes and requests
 // per second.
-type reader struct {
+type throttledReader struct {
 	s *Service
 	// bytes and requests are totals since the broker started.
 	bytes, requests atomic.Int64
@@ -37,7 +37,7 @@ type reader struct {
 
 // run serves a ReadBack call. It first checks that the newest restore point is in this broker's store: in a stale
 // copy of the store, intact objects would seem to be missing, and lost objects would seem to exist.
-func (r *reader) run(ctx context.Context, call archivecall.Call) ([]archivecall.Outcome, error) {
+func (r *throttledReader) run(ctx context.Context, call archivecall.Call) ([]archivecall.ReadResult, error) {
 	a, err := r.archive(call.Choice.Archive)
 	if err != nil {
 		return nil, err
@@ -62,13 +62,13 @@ func (r *reader) run(ctx context.Context, call archivecall.Call) ([]archivecall.
 }
 
 // archive returns a handle to the archive `id` whose reads are throttled.
-func (r *reader) archive(id string) (archive.Archive, error) {
+func (r *throttledReader) archive(id string) (archive.Archive, error) {
 	a, err := r.s.o.Stores.Archive("", id)
-	return archive.Archive{Store: budgeted{a.Store, r}, ID: id}, err
+	return archive.Archive{Store: throttledStore{a.Store, r}, ID: id}, err
 }
 
 // reserve charges one read of `bytes` bytes to the rate limits, and returns how long that read has to wait.
-func (r *reader) spend(bytes int) time.Duration {
+func (r *throttledReader) reserve(bytes int) time.Duration {
 	budget, now := r.s.o.Broker.Settings().Archive, r.s.now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -78,13 +78,13 @@ func (r *reader) spend(bytes int) time.Duration {
 	return wait
 }
 
-type budgeted struct {
+type throttledStore struct {
 	objects.Store
-	r *reader
+	r *throttledReader
 }
 
-func (b budgeted) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
-	if wait := b.r.spend(most); wait > 0 && !b.r.s.wait(ctx, wait, nil) {
+func (b throttledStore) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
+	if wait := b.r.reserve(most); wait > 0 && !b.r.s.wait(ctx, wait, nil) {
 		return nil, ctx.Err()
 	}
 	content, err := b.Store.Get(ctx, name, from, most)

@@ -17,11 +17,11 @@ const workers = 8
 
 // pausePerPartition, times the number of led partitions, is the minimum pause between two scans for due uploads. It
 // is about a hundred times the cost of scanning one partition.
-const restEach = 100 * time.Microsecond
+const pausePerPartition = 100 * time.Microsecond
 
 // Run runs all backup tasks until ctx ends. It returns without waiting for store calls that hang.
 func (s *Service) Run(ctx context.Context) {
-	defer s.readings.cancelParked()
+	defer s.reads.cancelParked()
 	// Until the cluster has an archive, run only this one poll per second, and start none of the loops.
 	for s.o.Quorum.Image().Archive() == nil {
 		if !s.wait(ctx, clock.ToNext(s.o.Env.Clock, pollInterval), nil) {
@@ -37,15 +37,15 @@ func (s *Service) Run(ctx context.Context) {
 			}
 		})
 	}
-	every(s.reach.probe, nil)
+	every(s.monitor.probe, nil)
 	group.Go(func() { s.uploader.run(ctx, &group) })
-	every(s.uploader.offers.send, s.uploader.offers.kick)
+	every(s.uploader.manifests.send, s.uploader.manifests.kick)
 	every(s.sweeper.poll, nil)
-	every(s.tidier.poll, nil)
-	every(s.checkers.ofNew.poll, nil)
-	every(s.checkers.ofOld.poll, s.checkers.readBackEnded)
+	every(s.orphans.poll, nil)
+	every(s.checkers.readBack.poll, nil)
+	every(s.checkers.scrub.poll, s.checkers.readBackEnded)
 	every(s.expirer.poll, nil)
-	every(s.emptier.poll, nil)
+	every(s.purger.poll, nil)
 	every(s.scheduler.poll, s.scheduler.kick)
 }
 
@@ -54,7 +54,7 @@ func (s *Service) Run(ctx context.Context) {
 func (u *uploader) run(ctx context.Context, group *sync.WaitGroup) {
 	for ok := true; ok; {
 		led := u.poll(ctx, group)
-		ok = u.s.wait(ctx, time.Duration(led)*restEach, nil) && u.s.wait(ctx, min(paced(pollInterval, led), pauseLast), u.kick)
+		ok = u.s.wait(ctx, time.Duration(led)*pausePerPartition, nil) && u.s.wait(ctx, min(scaledPause(pollInterval, led), uploadBackoffMax), u.kick)
 	}
 }
 
@@ -65,7 +65,7 @@ func (u *uploader) start(ctx context.Context, group *sync.WaitGroup, id kafka.To
 	case <-ctx.Done():
 		return
 	}
-	u.change(id, func(c *course) { c.isBusy = true })
+	u.change(id, func(c *uploadState) { c.isBusy = true })
 	group.Go(func() {
 		defer func() { <-u.workers }()
 		u.upload(ctx, id)
@@ -73,9 +73,9 @@ func (u *uploader) start(ctx context.Context, group *sync.WaitGroup, id kafka.To
 }
 
 // start runs a read-only call in a new goroutine, which continues after ctx is cancelled.
-func (all *readings) start(ctx context.Context, call archivecall.Call) *reading {
+func (all *backgroundReads) start(ctx context.Context, call archivecall.Call) *backgroundRead {
 	ctx, cancel := context.WithCancel(objects.Impatient(context.WithoutCancel(ctx), readSilence))
-	r := &reading{cancel: cancel, done: make(chan struct{})}
+	r := &backgroundRead{cancel: cancel, done: make(chan struct{})}
 	go func() {
 		defer close(r.done)
 		defer cancel()
@@ -87,7 +87,7 @@ func (all *readings) start(ctx context.Context, call archivecall.Call) *reading 
 // untilRestore returns a context that is cancelled with errYielded once the restore `number` has begun. On a slow
 // network, reads in flight would otherwise delay the restore by minutes. A `number` of 0 never cancels: an older
 // controller sends 0, and would repeat the call immediately.
-func (r *reader) untilRestore(ctx context.Context, number int64) (context.Context, context.CancelFunc) {
+func (r *throttledReader) untilRestore(ctx context.Context, number int64) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		for number != 0 && r.s.wait(ctx, yieldWithin, nil) {
@@ -100,7 +100,7 @@ func (r *reader) untilRestore(ctx context.Context, number int64) (context.Contex
 }
 
 // inParallel calls `do` concurrently for each entry of `all`, and returns when all calls have finished.
-func sideBySide[K comparable, V any](all map[K]V, do func(K, V)) {
+func inParallel[K comparable, V any](all map[K]V, do func(K, V)) {
 	var group sync.WaitGroup
 	for k, v := range all {
 		group.Go(func() { do(k, v) })

@@ -21,7 +21,7 @@ func hasSchemas(t *meta.Topic) bool { return slices.Contains(registryTopics, t.P
 // await waits, within one backup interval, for the uploads of all ordinary partitions, and then for those of schema
 // registry topics. A manifest may extend beyond the recorded high watermark. So the registry's high watermark
 // covers the schemas of all backed-up records only if it is fetched after the other manifests are fixed.
-func (m *making) await(ctx context.Context) (*meta.Image, error) {
+func (m *pointBuilder) await(ctx context.Context) (*meta.Image, error) {
 	began := m.s.now()
 	for id := range m.schemas {
 		delete(m.open, id)
@@ -40,10 +40,10 @@ func (m *making) await(ctx context.Context) (*meta.Image, error) {
 
 // checkRegistries returns an error if a schema registry topic was created after the restore point's topics were
 // listed. The point would lack those schemas.
-func hasAllRegistries(listed, last *meta.Image) error {
+func checkRegistries(listed, last *meta.Image) error {
 	for _, name := range registryTopics {
 		if t := last.TopicByName(name); t != nil && !isExcluded(t) && listed.TopicByID(t.ID) == nil {
-			return objects.Errorf(archivecall.Waits, "topic %s was created while the point was made, which would lack its schemas", name)
+			return objects.Errorf(archivecall.Retriable, "topic %s was created while the point was made, which would lack its schemas", name)
 		}
 	}
 	return nil
@@ -51,8 +51,8 @@ func hasAllRegistries(listed, last *meta.Image) error {
 
 // checkSchemas returns an error if this cluster lacks schemas of the restore point. It compares schema ids instead
 // of offsets, because a restore or a mirror link merges schemas into a topic with different offsets.
-func (s *Service) checkSchemas(ctx context.Context, point *archive.Chosen) error {
-	switch lacked, err := s.o.Restorer.LackedSchemas(ctx, point); {
+func (s *Service) checkSchemas(ctx context.Context, point *archive.ChosenPoint) error {
+	switch lacked, err := s.o.Restorer.MissingSchemas(ctx, point); {
 	case err != nil:
 		return objects.Errorf(objects.CauseOf(err), "whether this cluster has the schemas of the archive is not known: %v. Mend that, or "+
 			"give them up with --force", err)

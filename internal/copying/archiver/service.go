@@ -32,7 +32,7 @@ const (
 // scaledPause returns the pause between two scans of `partitions` partitions. Above 1,000 partitions, the pause
 // grows linearly. The work being polled also takes longer with more partitions, so with a fixed pause the total
 // cost of scanning would be quadratic.
-func paced(pause time.Duration, partitions int) time.Duration {
+func scaledPause(pause time.Duration, partitions int) time.Duration {
 	return max(pause, pause*time.Duration(partitions)/1000)
 }
 
@@ -57,26 +57,26 @@ type Options struct {
 // Service runs one broker's share of the cluster's backups. It is safe for concurrent use.
 type Service struct {
 	o         Options
-	reach     *reach
-	readings  *readings
+	monitor   *storeMonitor
+	reads     *backgroundReads
 	uploader  *uploader
 	sweeper   *sweeper
-	tidier    *tidier
+	orphans   *orphanCleaner
 	scheduler *pointScheduler
 	checkers  *checkers
-	reader    *reader
+	reader    *throttledReader
 	expirer   *expirer
-	emptier   *emptier
+	purger    *topicPurger
 	deleted   atomic.Int64
 }
 
 // New returns a Service, which does no background work until Run is called.
 func New(o Options) *Service {
 	s := &Service{o: o}
-	s.readings = &readings{s: s, parked: map[uint64]*reading{}}
-	s.reach, s.uploader, s.sweeper, s.scheduler = &reach{s: s}, newUploader(s), newSweeper(s), newPointScheduler(s)
-	s.tidier, s.expirer, s.emptier = newTidier(s), newExpirer(s), newEmptier(s)
-	s.checkers, s.reader = newCheckers(s), &reader{s: s}
+	s.reads = &backgroundReads{s: s, parked: map[uint64]*backgroundRead{}}
+	s.monitor, s.uploader, s.sweeper, s.scheduler = &storeMonitor{s: s}, newUploader(s), newSweeper(s), newPointScheduler(s)
+	s.orphans, s.expirer, s.purger = newOrphanCleaner(s), newExpirer(s), newTopicPurger(s)
+	s.checkers, s.reader = newCheckers(s), &throttledReader{s: s}
 	return s
 }
 
@@ -87,13 +87,13 @@ func refuse(format string, args ...any) error {
 func (s *Service) now() time.Time { return s.o.Env.Clock.Now() }
 
 // clusterTime returns the cluster's current time, as opposed to this broker's own clock.
-func (s *Service) stamp() kafka.Timestamp { return s.o.Broker.Confirmer().Stamp() }
+func (s *Service) clusterTime() kafka.Timestamp { return s.o.Broker.Confirmer().Stamp() }
 
 func (s *Service) wait(ctx context.Context, d time.Duration, signal <-chan struct{}) bool {
 	return clock.Wait(ctx, s.o.Env.Clock, d, signal)
 }
 
-func (s *Service) within(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+func (s *Service) withTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	return clock.Within(ctx, s.o.Env.Clock, d)
 }
 
@@ -101,7 +101,7 @@ func (s *Service) isController() bool { return s.o.Quorum.Describe().Leader == s
 
 // submit sends a command to the controller, and waits until this broker has applied the resulting metadata.
 func (s *Service) submit(ctx context.Context, command controller.Command) error {
-	ctx, cancel := s.within(ctx, requestTimeout)
+	ctx, cancel := s.withTimeout(ctx, requestTimeout)
 	defer cancel()
 	reply, err := s.o.Quorum.Submit(ctx, command)
 	if err != nil {
@@ -124,14 +124,14 @@ func (s *Service) Image() *meta.Image { return s.o.Quorum.Image() }
 // Current returns metadata that includes everything committed before the call. It implements
 // archivestore.MetadataSource.
 func (s *Service) Current(ctx context.Context) (*meta.Image, error) {
-	ctx, cancel := s.within(ctx, statusTimeout)
+	ctx, cancel := s.withTimeout(ctx, statusTimeout)
 	defer cancel()
 	return s.current(ctx)
 }
 
 // ownsClaim reports whether, according to `image`, the cluster owns its archive under exactly the given ownership
 // claim.
-func isOf(image *meta.Image, claim controller.Claim) bool {
+func ownsClaim(image *meta.Image, claim controller.Claim) bool {
 	return image.Archive().IsOwned() && controller.ClaimOf(image.Archive()) == claim
 }
 
@@ -156,8 +156,8 @@ func idOf(p meta.Partition) kafka.TopicIDPartition {
 
 // partitionError attaches the topic name and partition to the error `why`, for display to users. The name is empty
 // if the topic does not exist.
-func noteOf(image *meta.Image, id kafka.TopicIDPartition, why *objects.Error) archivecall.Note {
-	note := archivecall.Note{Partition: id.Partition, Error: *why}
+func partitionError(image *meta.Image, id kafka.TopicIDPartition, why *objects.Error) archivecall.PartitionError {
+	note := archivecall.PartitionError{Partition: id.Partition, Error: *why}
 	if t := image.TopicByID(id.TopicID); t != nil {
 		note.Topic = t.PlainName()
 	}

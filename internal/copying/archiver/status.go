@@ -21,10 +21,10 @@ const statusTimeout = 1500 * time.Millisecond
 // Summary returns the backup status that follows from `image` and the local settings, without contacting other
 // brokers. It returns nil if the broker has no archive.url, and the cluster has neither an archive nor a running
 // restore.
-func (s *Service) Outline(image *meta.Image) *archivecall.Outline {
+func (s *Service) Summary(image *meta.Image) *archivecall.Summary {
 	settings, of := s.o.Broker.Settings(), image.Archive()
 	store, _ := settings.Archive.Store("")
-	o := &archivecall.Outline{URL: store.URL, OldestAge: archivecall.Never, Age: archivecall.Never, CompleteAge: archivecall.Never}
+	o := &archivecall.Summary{URL: store.URL, OldestAge: archivecall.Never, Age: archivecall.Never, CompleteAge: archivecall.Never}
 	for _, r := range image.Restores() {
 		if r.IsRunning() {
 			o.Restoring++
@@ -36,11 +36,11 @@ func (s *Service) Outline(image *meta.Image) *archivecall.Outline {
 	case of == nil:
 		return o
 	}
-	now := s.stamp()
+	now := s.clusterTime()
 	age := func(at kafka.Timestamp) time.Duration { return time.Duration(max(0, now-at)) * time.Millisecond }
 	o.Archive, o.Ownership, o.Owned = of.ID, of.Ownership.String(), age(of.Since)
 	o.Adopted = of.Generation > 1 && of.Horizon == 0
-	o.Interval, o.History, o.Kept = settings.Archive.Interval, settings.Archive.History, controller.ExpiryBlocker(image, settings)
+	o.Interval, o.History, o.ExpiryBlocked = settings.Archive.Interval, settings.Archive.History, controller.ExpiryBlocker(image, settings)
 	soundness := image.Verification()
 	for p := range image.PointsFrom(0) {
 		if p.Stored == 0 {
@@ -53,38 +53,38 @@ func (s *Service) Outline(image *meta.Image) *archivecall.Outline {
 			o.CompleteAge = o.Age
 		}
 	}
-	if o.Kept == "" && o.Lacking > 0 && o.Exposure() > max(o.History, o.AgeMax()) {
-		o.Kept = "the last complete one stays until another is complete. Repair what the new ones lack, " +
+	if o.ExpiryBlocked == "" && o.Lacking > 0 && o.Exposure() > max(o.History, o.AgeMax()) {
+		o.ExpiryBlocked = "the last complete one stays until another is complete. Repair what the new ones lack, " +
 			"or give that topic archive.enable=false"
 	}
 	if archive.ReadsBack(image, of.ID) {
-		o.Reading = readingOf(image, settings, now)
-		o.Kept = cmp.Or(o.Kept, whyUnsoundPointsKeep(image, settings, now-kafka.Timestamp(o.AgeMax().Milliseconds())))
+		o.Reading = readBackStatus(image, settings, now)
+		o.ExpiryBlocked = cmp.Or(o.ExpiryBlocked, whyExpiryWaits(image, settings, now-kafka.Timestamp(o.AgeMax().Milliseconds())))
 	}
 	return o
 }
 
 // BrokerStatus returns the state of this broker's uploads, deletions and reads. It does not contact other brokers.
-func (s *Service) Work() archivecall.Work {
-	w, image := archivecall.Work{Broker: s.o.Self, Deleted: s.deleted.Load()}, s.o.Quorum.Image()
+func (s *Service) BrokerStatus() archivecall.BrokerStatus {
+	w, image := archivecall.BrokerStatus{Broker: s.o.Self, Deleted: s.deleted.Load()}, s.o.Quorum.Image()
 	w.ReadBytes, w.ReadRequests = s.reader.bytes.Load(), s.reader.requests.Load()
-	s.reach.fillStatus(&w)
+	s.monitor.fillStatus(&w)
 	s.uploader.fillStatus(image, &w)
 	s.sweeper.fillStatus(&w)
-	for _, c := range []*deletionRetry{s.expirer.ending, s.expirer.deleting, s.emptier.retry, s.sweeper.retry, s.tidier.retry} {
+	for _, c := range []*deletionRetry{s.expirer.expireRetry, s.expirer.deleteRetry, s.purger.retry, s.sweeper.retry, s.orphans.retry} {
 		c.fillStatus(&w)
 	}
-	sortNotes(w.Failing)
+	sortErrors(w.Failing)
 	return w
 }
 
-func (s *Service) watch() (archivecall.Watch, error) {
+func (s *Service) controllerStatus() (archivecall.ControllerStatus, error) {
 	if !s.isController() {
-		return archivecall.Watch{}, s.notController()
+		return archivecall.ControllerStatus{}, s.notController()
 	}
-	w := s.scheduler.watched()
-	s.checkers.ofNew.fillStatus(&w)
-	s.checkers.ofOld.fillStatus(&w)
+	w := s.scheduler.snapshot()
+	s.checkers.readBack.fillStatus(&w)
+	s.checkers.scrub.fillStatus(&w)
 	w.Stalled = s.o.Restorer.Stalled()
 	return w, nil
 }
@@ -94,17 +94,17 @@ func (s *Service) Status(ctx context.Context) archivecall.Status {
 	image := s.o.Quorum.Image()
 	var status archivecall.Status
 	status.OldestAge, status.Age, status.CompleteAge = archivecall.Never, archivecall.Never, archivecall.Never
-	if o := s.Outline(image); o != nil {
-		status.Outline = *o
+	if o := s.Summary(image); o != nil {
+		status.Summary = *o
 	}
-	ctx, cancel := s.within(ctx, statusTimeout)
+	ctx, cancel := s.withTimeout(ctx, statusTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	asks := map[int]func(){
 		-1: func() { status.Restores = s.o.Restorer.Status(ctx, image) },
 		-2: func() {
 			if a := s.call(ctx, s.o.Quorum.Describe().Leader, archivecall.Call{Kind: archivecall.GetControllerStatus}); a.Error == nil {
-				status.Watch = &a.Watch
+				status.Watch = &a.Controller
 			}
 		}}
 	for _, b := range image.Brokers() {
@@ -113,14 +113,14 @@ func (s *Service) Status(ctx context.Context) archivecall.Status {
 		}
 		asks[int(b.ID)] = func() {
 			a := s.call(ctx, b.ID, archivecall.Call{Kind: archivecall.GetBrokerStatus})
-			a.Work.Broker, a.Work.Silent = b.ID, a.Error != nil
+			a.Broker.Broker, a.Broker.Silent = b.ID, a.Error != nil
 			mu.Lock()
 			defer mu.Unlock()
-			status.Brokers = append(status.Brokers, a.Work)
+			status.Brokers = append(status.Brokers, a.Broker)
 		}
 	}
-	sideBySide(asks, func(_ int, ask func()) { ask() })
-	slices.SortFunc(status.Brokers, func(x, y archivecall.Work) int { return cmp.Compare(x.Broker, y.Broker) })
+	inParallel(asks, func(_ int, ask func()) { ask() })
+	slices.SortFunc(status.Brokers, func(x, y archivecall.BrokerStatus) int { return cmp.Compare(x.Broker, y.Broker) })
 	for i := 0; status.Watch != nil && i < len(status.Restores); i++ {
 		status.Restores[i].Stalled = status.Watch.Stalled[status.Restores[i].Number]
 	}

@@ -18,10 +18,10 @@ import (
 const (
 	// firstSweepDelay is the longest time from a broker's start to its first sweep of expired objects. The usual
 	// daily interval is too long, because a broker may never run for a whole day.
-	sweepFirst = 10 * time.Minute
+	firstSweepDelay = 10 * time.Minute
 	// auditRetryDelay is the delay before an unfinished audit is retried. While the object store is full, deletion
 	// attempts are also at most this far apart.
-	sweepAgain = time.Minute
+	auditRetryDelay = time.Minute
 	// sweepAtOnce is how many partitions are swept on the basis of one listing of the restore points.
 	sweepAtOnce = 200
 )
@@ -32,9 +32,9 @@ type sweeper struct {
 	s     *Service
 	retry *deletionRetry
 	// The fields up to `mu` are used only by the sweeper's goroutine.
-	pass    sweepPass
+	pass    auditPass
 	beganAt time.Time
-	rest    time.Duration // delay is the time from beganAt to the next pass, unless the sweep interval is shorter.
+	delay   time.Duration // delay is the time from beganAt to the next pass, unless the sweep interval is shorter.
 	// unaudited and unswept hold the partitions that remain to be audited and swept. horizon is the number of the
 	// oldest retained restore point when unswept was last filled.
 	unaudited, unswept []kafka.TopicIDPartition
@@ -43,18 +43,18 @@ type sweeper struct {
 	lingering          meta.PointID // lingering is the storage for sweepAttempt.seen, kept between attempts.
 
 	mu      sync.Mutex
-	failing []archivecall.Note
+	failing []archivecall.PartitionError
 }
 
 // auditPass is one audit of all partitions that this broker leads.
-type sweepPass struct {
+type auditPass struct {
 	s       *Service
 	claim   controller.Claim
-	failing []archivecall.Note
+	failing []archivecall.PartitionError
 }
 
 func newSweeper(s *Service) *sweeper {
-	return &sweeper{s: s, retry: &deletionRetry{s: s, of: archivecall.OldObjects}}
+	return &sweeper{s: s, retry: &deletionRetry{s: s, kind: archivecall.OldObjects}}
 }
 
 // sweepEvery returns the interval between two sweeps of expired objects. It is a third of the backup history, but
@@ -66,42 +66,42 @@ func (s *Service) sweepEvery() time.Duration {
 
 func (w *sweeper) poll(ctx context.Context) {
 	image := w.s.o.Quorum.Image()
-	if !isOf(image, w.pass.claim) {
-		w.startAfresh(image)
+	if !ownsClaim(image, w.pass.claim) {
+		w.reset(image)
 		return
 	}
 	w.plan(image)
 	if !w.s.mayDelete(w.pass.claim) {
 		return
 	}
-	if len(w.unaudited) > 0 && w.s.now().Sub(w.auditedAt) >= min(sweepAgain, w.s.sweepEvery()) {
+	if len(w.unaudited) > 0 && w.s.now().Sub(w.auditedAt) >= min(auditRetryDelay, w.s.sweepEvery()) {
 		w.audit(ctx)
 	}
 	switch {
 	case image.Archive().Horizon == 0 || w.s.keepsObjects(image):
 		w.unswept, w.horizon = nil, 0
-		w.retry.forget()
+		w.retry.reset()
 	case len(w.unswept) > 0 && w.retry.isDue():
 		w.sweep(ctx)
 	}
 }
 
-func (w *sweeper) startAfresh(image *meta.Image) {
-	w.pass, w.beganAt, w.rest, w.unaudited, w.unswept, w.horizon = sweepPass{s: w.s}, w.s.now(), sweepFirst, nil, nil, 0
+func (w *sweeper) reset(image *meta.Image) {
+	w.pass, w.beganAt, w.delay, w.unaudited, w.unswept, w.horizon = auditPass{s: w.s}, w.s.now(), firstSweepDelay, nil, nil, 0
 	if image.Archive().IsOwned() {
 		w.pass.claim = controller.ClaimOf(image.Archive())
 	}
-	w.retry.forget()
-	w.show(nil)
+	w.retry.reset()
+	w.setFailing(nil)
 }
 
 // plan starts a new audit and sweep when they are due. If the store is full, a sweep also starts as soon as more
 // restore points have expired.
 func (w *sweeper) plan(image *meta.Image) {
 	since := w.s.now().Sub(w.beganAt)
-	isDue := since >= min(w.rest, w.s.sweepEvery())
+	isDue := since >= min(w.delay, w.s.sweepEvery())
 	if isDue {
-		w.beganAt, w.rest = w.s.now(), 24*time.Hour
+		w.beganAt, w.delay = w.s.now(), 24*time.Hour
 		w.unaudited, w.auditedAt, w.pass.failing = w.withLed(image, w.unaudited), time.Time{}, nil
 	}
 	if horizon := image.Archive().Horizon; isDue || horizon != w.horizon && !w.s.keepsObjects(image) && w.s.isFull() {
@@ -130,32 +130,32 @@ func (w *sweeper) leads(id kafka.TopicIDPartition) bool {
 }
 
 func (w *sweeper) audit(ctx context.Context) {
-	var failed []archivecall.Note
-	w.unaudited, _ = workOff(w.unaudited, nil, func(id kafka.TopicIDPartition) error { // Errors are collected in `failed`.
+	var failed []archivecall.PartitionError
+	w.unaudited, _ = processAll(w.unaudited, nil, func(id kafka.TopicIDPartition) error { // Errors are collected in `failed`.
 		if !w.leads(id) {
 			return nil
 		}
 		err := w.pass.audit(ctx, []kafka.TopicIDPartition{id})
-		if err != nil && ctx.Err() == nil && len(failed) < archivecall.NotesMax {
-			failed = append(failed, noteOf(w.s.o.Quorum.Image(), id, objects.ErrorOf(fmt.Errorf("look for its objects: %w", err))))
+		if err != nil && ctx.Err() == nil && len(failed) < archivecall.ItemsMax {
+			failed = append(failed, partitionError(w.s.o.Quorum.Image(), id, objects.ErrorOf(fmt.Errorf("look for its objects: %w", err))))
 		}
 		return err
 	})
 	w.auditedAt = w.s.now()
-	w.show(slices.Concat(w.pass.failing, failed))
+	w.setFailing(slices.Concat(w.pass.failing, failed))
 }
 
-func (w *sweeper) show(failing []archivecall.Note) {
+func (w *sweeper) setFailing(failing []archivecall.PartitionError) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.failing = failing
 }
 
 func (w *sweeper) sweep(ctx context.Context) {
-	c := clearing{s: w.s, claim: w.pass.claim, seen: &w.lingering}
+	c := sweepAttempt{s: w.s, claim: w.pass.claim, seen: &w.lingering}
 	defer c.end()
 	var err error
-	w.unswept, err = workOff(w.unswept, w.retry, func(id kafka.TopicIDPartition) error {
+	w.unswept, err = processAll(w.unswept, w.retry, func(id kafka.TopicIDPartition) error {
 		if !w.leads(id) {
 			return nil
 		}
@@ -163,20 +163,20 @@ func (w *sweeper) sweep(ctx context.Context) {
 			return err
 		}
 		image := w.s.o.Quorum.Image()
-		oldest, lingering := c.kept.Of(id)
+		oldest, lingering := c.retained.Partitions(id)
 		if m := image.Manifest(id); m != nil && w.s.o.Faults.Plants(w.s.o.Faults.SweepsByNewest) {
 			oldest = catalog.Partition{Version: m.Version, Manifest: catalog.ObjectOf(m)}
 		}
 		if err := c.sweep.Partition(ctx, id, oldest, lingering...); err != nil {
-			return fmt.Errorf("%s-%d: %w", noteOf(image, id, &objects.Error{}).Topic, id.Partition, err)
+			return fmt.Errorf("%s-%d: %w", partitionError(image, id, &objects.Error{}).Topic, id.Partition, err)
 		}
 		return nil
 	})
-	w.retry.noteTry(ctx, err)
+	w.retry.recordAttempt(ctx, err)
 }
 
-func (w *sweeper) fillStatus(work *archivecall.Work) {
+func (w *sweeper) fillStatus(work *archivecall.BrokerStatus) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	work.Failing = append(work.Failing, w.failing[:min(len(w.failing), archivecall.NotesMax-len(work.Failing))]...)
+	work.Failing = append(work.Failing, w.failing[:min(len(w.failing), archivecall.ItemsMax-len(work.Failing))]...)
 }

@@ -23,7 +23,7 @@ const (
 	largeChunks = 2
 	// pointActiveFor is how long after the controller's last request a leader assumes that a restore point is being
 	// created, unless the metadata shows the point earlier.
-	makingFor = 45 * time.Second
+	pointActiveFor = 45 * time.Second
 	// trimWait limits how long a DeleteRecords request waits for the upload of the records that it deletes.
 	// trimPause is the polling interval during that wait.
 	trimWait  = 10 * time.Second
@@ -32,19 +32,19 @@ const (
 
 // uploader schedules and runs the uploads of the partitions that this broker leads.
 type uploader struct {
-	s        *Service
-	kick     chan struct{}
-	workers  chan struct{}
-	buffers  *archive.Buffers
-	offers   *offers
-	uploaded atomic.Int64
-	backlog  atomic.Int64
+	s         *Service
+	kick      chan struct{}
+	workers   chan struct{}
+	buffers   *archive.Buffers
+	manifests *manifestQueue
+	uploaded  atomic.Int64
+	backlog   atomic.Int64
 
-	mu      sync.Mutex
-	courses map[kafka.TopicIDPartition]course // states has no entry for idle partitions, which are the majority.
+	mu     sync.Mutex
+	states map[kafka.TopicIDPartition]uploadState // states has no entry for idle partitions, which are the majority.
 	// activePoint is the number of the restore point in the controller's latest request.
-	making int64
-	until  time.Time
+	activePoint int64
+	activeUntil time.Time
 	// failedAt is when a failed upload last counted as a failure of the store. workedAt is when an upload last
 	// stored data successfully.
 	failedAt, workedAt time.Time
@@ -52,62 +52,64 @@ type uploader struct {
 
 func newUploader(s *Service) *uploader {
 	u := &uploader{s: s, kick: make(chan struct{}, 1), workers: make(chan struct{}, workers), buffers: archive.NewBuffers(largeChunks),
-		courses: map[kafka.TopicIDPartition]course{}}
-	u.offers = &offers{u: u, kick: make(chan struct{}, 1)}
+		states: map[kafka.TopicIDPartition]uploadState{}}
+	u.manifests = &manifestQueue{u: u, kick: make(chan struct{}, 1)}
 	return u
 }
 
-func (u *uploader) change(id kafka.TopicIDPartition, do func(*course)) {
+func (u *uploader) change(id kafka.TopicIDPartition, do func(*uploadState)) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	c := u.courses[id]
+	c := u.states[id]
 	do(&c)
-	if c == (course{}) {
-		delete(u.courses, id)
+	if c == (uploadState{}) {
+		delete(u.states, id)
 	} else {
-		u.courses[id] = c
+		u.states[id] = c
 	}
 }
 
-func (u *uploader) course(id kafka.TopicIDPartition) course {
+func (u *uploader) state(id kafka.TopicIDPartition) uploadState {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return u.courses[id]
+	return u.states[id]
 }
 
 // addTargets raises the offsets up to which the given partitions must be uploaded, and wakes the uploader.
-func (u *uploader) want(wants []archivecall.Want) {
+func (u *uploader) addTargets(wants []archivecall.PartitionTarget) {
 	for _, w := range wants {
-		u.change(w.ID, func(c *course) { c.want = catalog.Want{Start: max(c.want.Start, w.Start), End: max(c.want.End, w.End)} })
+		u.change(w.ID, func(c *uploadState) {
+			c.target = catalog.UploadTarget{Start: max(c.target.Start, w.Start), End: max(c.target.End, w.End)}
+		})
 	}
 	clock.Signal(u.kick)
 }
 
-func (u *uploader) noteMaking(number int64) {
+func (u *uploader) notePointActive(number int64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.making, u.until = number, u.s.now().Add(makingFor)
+	u.activePoint, u.activeUntil = number, u.s.now().Add(pointActiveFor)
 }
 
-func (u *uploader) isMaking(a *meta.Archive) bool {
+func (u *uploader) isPointActive(a *meta.Archive) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return a.IsOwned() && a.NextPoint == u.making && u.s.now().Before(u.until)
+	return a.IsOwned() && a.NextPoint == u.activePoint && u.s.now().Before(u.activeUntil)
 }
 
 // partitionView is a snapshot of the log and the manifest of a partition that this broker leads.
 type partitionView struct {
 	replica  *partition.Partition
 	manifest *meta.Manifest
-	log      catalog.Log
+	log      catalog.LogState
 	damaged  []string
 }
 
-func (s *Service) see(image *meta.Image, state meta.Partition) (x partitionView, leads bool) {
+func (s *Service) viewOf(image *meta.Image, state meta.Partition) (x partitionView, leads bool) {
 	x.manifest = image.Manifest(idOf(state))
 	// Cluster health reports replicas that fail to open.
 	if x.replica, _ = s.o.Broker.ByID(state.TopicID, state.Index); x.replica != nil {
-		x.log, leads = archive.LogOf(x.replica, state, x.manifest)
+		x.log, leads = archive.LogStateOf(x.replica, state, x.manifest)
 	}
 	if x.manifest != nil && x.manifest.State == meta.PartlyDamaged {
 		x.log.Repair, x.damaged = catalog.RepairOf(x.manifest, image.DamagedObjectsOf(idOf(state)))
@@ -122,10 +124,10 @@ func (u *uploader) poll(ctx context.Context, group *sync.WaitGroup) int {
 	due, led := u.due(image)
 	// Clear any store error: the partition whose upload failed may have moved to another leader.
 	if len(due) == 0 && u.isIdle() {
-		u.s.reach.markHealthy()
+		u.s.monitor.markHealthy()
 	}
 	for _, id := range due {
-		if _, works := u.s.reach.archive(image.Archive().ID); !works {
+		if _, works := u.s.monitor.archive(image.Archive().ID); !works {
 			break
 		}
 		u.start(ctx, group, id)
@@ -139,45 +141,45 @@ func (u *uploader) due(image *meta.Image) (_ []kafka.TopicIDPartition, led int) 
 		u.backlog.Store(0)
 		return nil, 0
 	}
-	isQuiet, stamp, now, backlog := !u.isMaking(image.Archive()), u.s.stamp(), u.s.now(), int64(0)
+	isQuiet, stamp, now, backlog := !u.isPointActive(image.Archive()), u.s.clusterTime(), u.s.now(), int64(0)
 	var wanted, others, failed []kafka.TopicIDPartition
 	u.s.eachLed(image, func(_ *meta.Topic, state meta.Partition) {
-		x, leads := u.s.see(image, state)
+		x, leads := u.s.viewOf(image, state)
 		id := idOf(state)
-		c := u.course(id)
+		c := u.state(id)
 		if !leads {
 			return
 		}
 		led++
 		backlog += x.log.Backlog(x.manifest)
-		u.s.tidier.noteLeadership(image.Archive(), id, x.log.Epoch, x.manifest)
+		u.s.orphans.noteLeadership(image.Archive(), id, x.log.Epoch, x.manifest)
 		if !c.isBusy {
-			c.draft.limitSparing(now)
+			c.pending.expireHold(now)
 		}
-		switch task := catalog.Next(x.manifest, x.log, c.want, c.mayShrink(isQuiet, now), stamp); {
+		switch task := catalog.NextTask(x.manifest, x.log, c.target, c.mayShrink(isQuiet, now), stamp); {
 		case c.isBusy || now.Before(c.retryAt):
-		case c.draft != nil:
+		case c.pending != nil:
 			failed = append(failed, id)
-		case task.Action == catalog.Rest && isQuiet && c != course{}:
-			u.change(id, func(fresh *course) { fresh.rest(c.want, now) })
-		case task.Action == catalog.Rest:
+		case task.Action == catalog.NoAction && isQuiet && c != uploadState{}:
+			u.change(id, func(fresh *uploadState) { fresh.reset(c.target, now) })
+		case task.Action == catalog.NoAction:
 		case c.failure != nil:
 			failed = append(failed, id)
-		case c.want != catalog.Want{}:
+		case c.target != catalog.UploadTarget{}:
 			wanted = append(wanted, id)
 		default:
 			others = append(others, id)
 		}
 	})
 	u.backlog.Store(backlog)
-	return slices.Concat(wanted, others, u.inTurn(failed)), led
+	return slices.Concat(wanted, others, u.orderRetries(failed)), led
 }
 
 // isIdle reports whether no upload is running and none is waiting for a retry.
 func (u *uploader) isIdle() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	for _, c := range u.courses {
+	for _, c := range u.states {
 		if c.isBusy || !c.retryAt.IsZero() {
 			return false
 		}
@@ -186,12 +188,12 @@ func (u *uploader) isIdle() bool {
 }
 
 func (u *uploader) forgetOthers(image *meta.Image) {
-	var drafts []*draft
+	var drafts []*pendingUpload
 	u.mu.Lock()
-	for id, c := range u.courses {
+	for id, c := range u.states {
 		if p, exists := image.Partition(id); !c.isBusy && (!exists || p.Leader != u.s.o.Self || !image.Archive().IsOwned()) {
-			drafts = append(drafts, c.draft)
-			delete(u.courses, id)
+			drafts = append(drafts, c.pending)
+			delete(u.states, id)
 		}
 	}
 	u.mu.Unlock()
@@ -209,11 +211,11 @@ func (u *uploader) prepare(id kafka.TopicIDPartition) (*archive.Upload, controll
 	if !exists || !of.IsOwned() {
 		return nil, controller.Claim{}
 	}
-	a, works := u.s.reach.archive(of.ID)
-	x, leads := u.s.see(image, state)
-	now, c := u.s.stamp(), u.course(id)
-	task := catalog.Next(x.manifest, x.log, c.want, c.mayShrink(!u.isMaking(of), u.s.now()), now)
-	if !works || !leads || task.Action == catalog.Rest {
+	a, works := u.s.monitor.archive(of.ID)
+	x, leads := u.s.viewOf(image, state)
+	now, c := u.s.clusterTime(), u.state(id)
+	task := catalog.NextTask(x.manifest, x.log, c.target, c.mayShrink(!u.isPointActive(of), u.s.now()), now)
+	if !works || !leads || task.Action == catalog.NoAction {
 		return nil, controller.Claim{}
 	}
 	return &archive.Upload{Archive: a, Replica: x.replica, Task: task, Previous: x.manifest, Rand: u.s.o.Env.Rand, Buffers: u.buffers,
@@ -221,9 +223,9 @@ func (u *uploader) prepare(id kafka.TopicIDPartition) (*archive.Upload, controll
 }
 
 func (u *uploader) upload(ctx context.Context, id kafka.TopicIDPartition) {
-	d := u.takeDraft(id)
+	d := u.resumeOrStart(id)
 	if d == nil {
-		u.change(id, func(c *course) { c.isBusy = false })
+		u.change(id, func(c *uploadState) { c.isBusy = false })
 		return
 	}
 	d.holdTombstones(u.s.o.Clean)
@@ -236,21 +238,21 @@ func (u *uploader) upload(ctx context.Context, id kafka.TopicIDPartition) {
 		isStored = unstored == nil
 	}
 	u.noteStored(d, d.Stored-before, err)
-	u.s.tidier.discard(d.claim, id, d.Failed)
+	u.s.orphans.discard(d.claim, id, d.Failed)
 	d.Failed = nil
-	u.change(id, func(c *course) { c.hasWorked = err == nil })
+	u.change(id, func(c *uploadState) { c.succeeded = err == nil })
 	if err != nil {
 		u.noteFailure(ctx, d, err, isStored)
 	}
 	if isStored {
-		d.endSparing()
-		u.offers.add(d.claim, m)
+		d.endHold()
+		u.manifests.add(d.claim, m)
 	} else {
 		u.keepOrAbandon(d, err)
 	}
 }
 
-func (u *uploader) noteStored(d *draft, bytes int64, err error) {
+func (u *uploader) noteStored(d *pendingUpload, bytes int64, err error) {
 	if bytes == 0 {
 		return
 	}
@@ -259,7 +261,7 @@ func (u *uploader) noteStored(d *draft, bytes int64, err error) {
 	if err != nil {
 		return
 	}
-	u.s.reach.markHealthy()
+	u.s.monitor.markHealthy()
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.workedAt = d.storedAt
@@ -268,9 +270,9 @@ func (u *uploader) noteStored(d *draft, bytes int64, err error) {
 // requestRepair reports a damaged object so that the object is replaced. If the object is unidentified or was
 // already reported, it requests a full re-upload of the partition. If the controller cannot be reached, the next
 // upload finds the damage again.
-func (s *Service) distrust(ctx context.Context, claim controller.Claim, m *meta.Manifest, damage error) {
+func (s *Service) requestRepair(ctx context.Context, claim controller.Claim, m *meta.Manifest, damage error) {
 	if d, is := archive.DamageOf(damage); is && s.o.Quorum.Image().DamagedObject(meta.DamageKey{ID: m.ID, Name: d.Entry.Name}) == nil {
-		if err := s.report(ctx, claim, s.currentDamage(m.ID, d)); err != nil {
+		if err := s.reportDamage(ctx, claim, s.currentDamage(m.ID, d)); err != nil {
 			s.o.Log.Warn("damage in the archive is not recorded yet", "error", err)
 		}
 		return
@@ -281,14 +283,14 @@ func (s *Service) distrust(ctx context.Context, claim controller.Claim, m *meta.
 		"topic_id", m.ID.TopicID, "partition", m.ID.Partition, "error", errors.Join(damage, err))
 }
 
-func (u *uploader) fillStatus(image *meta.Image, w *archivecall.Work) {
+func (u *uploader) fillStatus(image *meta.Image, w *archivecall.BrokerStatus) {
 	w.Backlog, w.Uploaded = u.backlog.Load(), u.uploaded.Load()
 	now, isOfStore := u.s.now(), w.StoreError != nil
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	for id, c := range u.courses {
-		if c.isReported(now, isOfStore) && len(w.Failing) < archivecall.NotesMax {
-			w.Failing = append(w.Failing, noteOf(image, id, c.failure))
+	for id, c := range u.states {
+		if c.isReported(now, isOfStore) && len(w.Failing) < archivecall.ItemsMax {
+			w.Failing = append(w.Failing, partitionError(image, id, c.failure))
 		}
 	}
 }
@@ -298,28 +300,28 @@ func (u *uploader) fillStatus(image *meta.Image, w *archivecall.Work) {
 // their results. BeforeTrim waits for at most half of the client's `timeout`.
 func (s *Service) BeforeTrim(ctx context.Context, timeout time.Duration, trims map[*partition.Partition]kafka.Offset) {
 	of := s.o.Quorum.Image().Archive()
-	if !s.uploader.isMaking(of) {
+	if !s.uploader.isPointActive(of) {
 		return
 	}
-	var wants []archivecall.Want
+	var wants []archivecall.PartitionTarget
 	for p, before := range trims {
 		o := p.Offsets()
 		if before < 0 || before > o.LastStable {
 			before = o.LastStable
 		}
 		if o.Leading && before > o.LogStart && !p.Config().Unarchived {
-			wants = append(wants, archivecall.Want{ID: p.ID(), Want: catalog.Want{End: before}})
+			wants = append(wants, archivecall.PartitionTarget{ID: p.ID(), UploadTarget: catalog.UploadTarget{End: before}})
 		}
 	}
-	s.uploader.want(wants)
-	ctx, cancel := s.within(ctx, min(trimWait, timeout/2))
+	s.uploader.addTargets(wants)
+	ctx, cancel := s.withTimeout(ctx, min(trimWait, timeout/2))
 	defer cancel()
 	for len(wants) > 0 {
 		image := s.o.Quorum.Image()
-		_, works := s.reach.archive(of.ID)
+		_, works := s.monitor.archive(of.ID)
 		if m := image.Manifest(wants[0].ID); m != nil && m.End >= wants[0].End {
 			wants = wants[1:]
-		} else if !works || !s.uploader.isMaking(image.Archive()) || !s.wait(ctx, trimPause, nil) {
+		} else if !works || !s.uploader.isPointActive(image.Archive()) || !s.wait(ctx, trimPause, nil) {
 			return
 		}
 	}

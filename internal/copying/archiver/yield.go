@@ -12,30 +12,30 @@ const (
 	// interval is shorter, that interval is used.
 	yieldMax = 4 * time.Minute
 	// yieldToReadRatio is how many times longer the read-back pauses than it reads while a restore is running.
-	turnShare = 4
+	yieldToReadRatio = 4
 	// yieldWithin is how soon a broker cancels its read-back requests after a restore has begun.
 	yieldWithin = 250 * time.Millisecond
 )
 
 // restoreYield pauses the read-back of backups, so that running restores get the bandwidth to the store. A restore
 // may be stuck for days, so pauses alternate with short periods of reading. At most one of the two times is set.
-type yielding struct {
+type restoreYield struct {
 	waitEnds, turnEnds time.Time
 }
 
 // mayRead is called before each round of reads, and reports whether the round may run. Reading periods and pauses
 // start only in this call, so an idle checker does not use up its period, and a pause starts only after the last
 // round has ended.
-func (y *yielding) mayRead(image *meta.Image, now time.Time, interval time.Duration) bool {
+func (y *restoreYield) mayRead(image *meta.Image, now time.Time, interval time.Duration) bool {
 	wait := min(interval, yieldMax)
 	switch {
 	case !slices.ContainsFunc(image.Restores(), (*meta.Restore).IsRunning):
-		*y = yielding{}
+		*y = restoreYield{}
 	case now.Before(y.turnEnds):
 	case y.waitEnds.IsZero():
-		*y = yielding{waitEnds: now.Add(wait)}
+		*y = restoreYield{waitEnds: now.Add(wait)}
 	case !now.Before(y.waitEnds):
-		*y = yielding{turnEnds: now.Add(wait / turnShare)}
+		*y = restoreYield{turnEnds: now.Add(wait / yieldToReadRatio)}
 	}
 	return y.waitEnds.IsZero()
 }

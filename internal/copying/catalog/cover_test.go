@@ -12,7 +12,7 @@ import (
 func TestCover_Of(t *testing.T) {
 	// The point has noted [20, 200), when version 5 had [10, 100). Version 6 has [10, 200).
 	type sight struct {
-		catalog.Cover
+		catalog.Coverage
 		m      *meta.Manifest
 		lostAt kafka.LeaderEpoch
 	}
@@ -35,18 +35,18 @@ func TestCover_Of(t *testing.T) {
 		{"recovered during the point", func(x *sight) { x.lostAt = 4 }, 20, 200, "lost records", true},
 		{"recovered before the point", func(x *sight) { x.lostAt = 3 }, 20, 200, "", false},
 		{"begun anew during the point", func(x *sight) { x.m.Break = 6 }, 10, 200, "lost records", true},
-		{"another history", func(x *sight) { x.End.Fits = false }, 20, 200, "anew", false},
-		{"another history, and no records", func(x *sight) { x.End.Fits, x.Start = false, 200 }, 200, 200, "anew", false},
-		{"uploaded anew", func(x *sight) { x.End.Fits, x.m.Break, x.m.Start = false, 6, 20 }, 20, 200, "", false},
+		{"another history", func(x *sight) { x.End.Matches = false }, 20, 200, "anew", false},
+		{"another history, and no records", func(x *sight) { x.End.Matches, x.Start = false, 200 }, 200, 200, "anew", false},
+		{"uploaded anew", func(x *sight) { x.End.Matches, x.m.Break, x.m.Start = false, 6, 20 }, 20, 200, "", false},
 		{"uploaded anew, from below the old start",
-			func(x *sight) { x.End.Fits, x.m.Break, x.m.Start, x.Start = false, 6, 0, 0 }, 0, 200, "", false},
+			func(x *sight) { x.End.Matches, x.m.Break, x.m.Start, x.Start = false, 6, 0, 0 }, 0, 200, "", false},
 		{"damaged", func(x *sight) { x.m.State = meta.Damaged }, 20, 200, "anew", false},
 		{"excluded meanwhile", func(x *sight) { *x.m = meta.Manifest{Version: 6, State: meta.Excluded} }, 20, 20, "anew", false},
 	} {
 		x := sight{m: &meta.Manifest{Version: 6, Size: 99, State: meta.Following, Start: 10, End: 200}}
-		x.Cover = catalog.Cover{Before: newLeader().m, Start: 20, End: &catalog.Mark{Epoch: 3, High: 200, Fits: true, Version: 5}}
+		x.Coverage = catalog.Coverage{Before: newLeader().m, Start: 20, End: &catalog.LeaderOffsets{Epoch: 3, High: 200, Matches: true, Version: 5}}
 		c.change(&x)
-		p, isFinal := x.Of(x.m, x.lostAt)
+		p, isFinal := x.Evaluate(x.m, x.lostAt)
 		if p.From != c.from || p.To != c.to || isFinal != c.isFinal ||
 			!strings.Contains(p.Lacks, c.lacks) || c.lacks == "" && p.Lacks != "" {
 			t.Errorf("%s: [%d, %d), %q, final: %t", c.name, p.From, p.To, p.Lacks, isFinal)

@@ -50,13 +50,13 @@ func entry(kind string, from, to kafka.Offset) catalog.Entry {
 	return catalog.Entry{Object: catalog.Object{Name: catalog.Name(5, uint64(from), kind), Size: 200}, From: from, To: to, Blocks: 1}
 }
 
-func parseListing(content []byte) (catalog.Listing, error) {
-	return catalog.ParseListing(content, catalog.Object{Size: len(content), Sum: catalog.Sum(content)})
+func parseListing(content []byte) (catalog.ChunkList, error) {
+	return catalog.ParseChunkList(content, catalog.Object{Size: len(content), Sum: catalog.Sum(content)})
 }
 
 // FuzzParseListing: what is taken has every offset once, and names nothing outside its directory.
 func FuzzParseListing(f *testing.F) {
-	good, _ := catalog.Listing{Start: 3, Pages: []catalog.Entry{entry(catalog.KindPage, 0, 10)},
+	good, _ := catalog.ChunkList{Start: 3, Pages: []catalog.Entry{entry(catalog.KindPage, 0, 10)},
 		Chunks: []catalog.Entry{entry(catalog.KindChunk, 10, 20), entry(catalog.KindChunk, 20, 21)}}.Encode()
 	if _, err := parseListing(good); err != nil {
 		f.Fatal(err)

@@ -9,7 +9,7 @@ import (
 
 // Inventory is the parsed listing of PointsDir: the archive's restore points, ownership claims, conflicts and notes
 // on points. Each list is sorted oldest first.
-type Roll struct {
+type Inventory struct {
 	Points, Claims, Conflicts []meta.PointID
 	// Judged lists the restore points that may expire under a new owner, because `archive claim` found their
 	// records in the claiming cluster or was forced.
@@ -22,7 +22,7 @@ type Roll struct {
 }
 
 // InventoryOf parses the object names in PointsDir, and ignores names that it does not recognize.
-func RollOf(names []string) (r Roll) {
+func InventoryOf(names []string) (r Inventory) {
 	lists := map[string]*[]meta.PointID{KindPoint: &r.Points, KindClaim: &r.Claims, KindConflict: &r.Conflicts, KindJudged: &r.Judged,
 		KindHeld: &r.Held, KindScrubbed: &r.Scrubbed}
 	for _, name := range names {
@@ -39,7 +39,7 @@ func RollOf(names []string) (r Roll) {
 
 // Generation returns the highest ownership generation among the restore points, claims and conflicts. Each claim of
 // the archive starts a new generation.
-func (r Roll) Generation() (highest int64) {
+func (r Inventory) Generation() (highest int64) {
 	for _, id := range slices.Concat(r.Points, r.Claims, r.Conflicts) {
 		highest = max(highest, id.Generation)
 	}
@@ -48,12 +48,12 @@ func (r Roll) Generation() (highest int64) {
 
 // HasConflict reports whether two clusters have written restore points in the current ownership generation. A new
 // claim ends the conflict.
-func (r Roll) HasConflict() bool {
+func (r Inventory) HasConflict() bool {
 	return len(r.Conflicts) > 0 && r.Conflicts[len(r.Conflicts)-1].Generation == r.Generation()
 }
 
 // IsContested reports whether two clusters have written restore points in the given ownership generation.
-func (r Roll) IsContested(generation int64) bool {
+func (r Inventory) IsContested(generation int64) bool {
 	return slices.ContainsFunc(r.Conflicts, func(id meta.PointID) bool { return id.Generation == generation })
 }
 
@@ -61,7 +61,7 @@ func (r Roll) IsContested(generation int64) bool {
 // ownership claim has already checked (judged). A generation normally has one writer. If two points have the same
 // number there were two, and either point of the last such pair may be a writer's last. A judged point counts as a
 // writer's last even after its deletion, unless its generation had a conflict.
-func (r Roll) Unjudged() (last []meta.PointID) {
+func (r Inventory) Unjudged() (last []meta.PointID) {
 	all := slices.DeleteFunc(slices.Clone(r.Judged), func(id meta.PointID) bool { return r.IsContested(id.Generation) })
 	all = append(all, r.Points...)
 	slices.SortFunc(all, meta.PointID.Compare)
@@ -80,19 +80,19 @@ func (r Roll) Unjudged() (last []meta.PointID) {
 
 // UnjudgedBefore returns the restore points from before `generation` that the owner still has to check, newest
 // first. These are the results of Unjudged, such as points that the store hid during the claim, and of StillHeld.
-func (r Roll) UnjudgedBefore(generation int64) []meta.PointID {
+func (r Inventory) UnjudgedBefore(generation int64) []meta.PointID {
 	all := slices.SortedFunc(slices.Values(append(r.Unjudged(), r.StillHeld()...)), meta.PointID.Compare)
 	slices.Reverse(all)
 	return slices.DeleteFunc(slices.Compact(all), func(id meta.PointID) bool { return id.Generation >= generation })
 }
 
 // StillHeld returns the restore points that are marked as held, and that no ownership claim has checked since.
-func (r Roll) StillHeld() []meta.PointID {
+func (r Inventory) StillHeld() []meta.PointID {
 	return slices.DeleteFunc(slices.Clone(r.Held), func(id meta.PointID) bool { return slices.Contains(r.Judged, id) })
 }
 
 // Lists reports whether the store's listing contains the restore point `id`.
-func (r Roll) Lists(id meta.PointID) bool {
+func (r Inventory) Lists(id meta.PointID) bool {
 	_, has := slices.BinarySearchFunc(r.Points, id, meta.PointID.Compare)
 	return has
 }
@@ -100,7 +100,7 @@ func (r Roll) Lists(id meta.PointID) bool {
 // ImpliedHorizon returns an id below which all restore points have expired, derived from object names alone, or
 // zero. If a later owner has deleted the point that it checked at its claim, and all points before that, then the
 // rest of that generation has expired too. Those points survive only because the store hid them.
-func (r Roll) Cleared() meta.PointID {
+func (r Inventory) ImpliedHorizon() meta.PointID {
 	if len(r.Points) == 0 || r.Points[0].Generation == r.Generation() {
 		return meta.PointID{}
 	}
@@ -116,7 +116,7 @@ func (r Roll) Cleared() meta.PointID {
 // Ownership checks the listing against the metadata of a cluster that believes it owns the archive. A clone of the
 // cluster's machines believes the same, and can be detected only by restore points that the metadata does not know.
 // `image` must be at least as new as the listing.
-func (r Roll) Ownership(image *meta.Image) meta.Ownership {
+func (r Inventory) Ownership(image *meta.Image) meta.Ownership {
 	a := image.Archive()
 	isForeign := func(id meta.PointID) bool {
 		own := image.Point(id.Number)
@@ -134,7 +134,7 @@ func (r Roll) Ownership(image *meta.Image) meta.Ownership {
 
 // Expired returns the listed restore points that are older than the oldest retained point. Each keeps its objects
 // for as long as the point is in the store.
-func (r Roll) Expired(a *meta.Archive) []meta.PointID {
+func (r Inventory) Expired(a *meta.Archive) []meta.PointID {
 	if a.Horizon == 0 {
 		return nil
 	}

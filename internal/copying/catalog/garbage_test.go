@@ -31,7 +31,7 @@ func TestGarbage(t *testing.T) {
 }
 
 func TestRoll(t *testing.T) {
-	roll := catalog.RollOf([]string{"2-10-00000000000a.point", "2-9-00000000000b.point", "1-30-00000000000c.point",
+	roll := catalog.InventoryOf([]string{"2-10-00000000000a.point", "2-9-00000000000b.point", "1-30-00000000000c.point",
 		"2-0-00000000000d.claim",
 		"1-0-00000000000e.conflict", "2-11-00000000000f.point.tmp", "3-1-f.point", "notes"})
 	if len(roll.Points) != 3 || roll.Generation() != 2 || roll.HasConflict() {

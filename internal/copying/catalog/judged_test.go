@@ -19,7 +19,7 @@ func TestRoll_TheLastPointOfEachHistoryIsToBeJudged(t *testing.T) {
 		"2-3-000000000001", "3-1-000000000001"} {
 		names = append(names, point+".point")
 	}
-	if got := fmt.Sprint(catalog.RollOf(names).Unjudged()); got != "[3-1-000000000001 2-3-000000000001 2-2-000000000002 2-2-000000000001]" {
+	if got := fmt.Sprint(catalog.InventoryOf(names).Unjudged()); got != "[3-1-000000000001 2-3-000000000001 2-2-000000000002 2-2-000000000001]" {
 		t.Errorf("they are %s", got)
 	}
 }
@@ -31,7 +31,7 @@ func TestRoll_AJudgedPointStandsForTheEarlierOnesAlsoWhenItIsGone(t *testing.T) 
 		"1-4-000000000002.point 1-4-000000000001.judged":                           "[1-4-000000000002]",
 		"1-3-000000000002.point 1-4-000000000001.judged 1-0-000000000009.conflict": "[1-3-000000000002]",
 	} {
-		if got := fmt.Sprint(catalog.RollOf(strings.Fields(names)).Unjudged()); got != want {
+		if got := fmt.Sprint(catalog.InventoryOf(strings.Fields(names)).Unjudged()); got != want {
 			t.Errorf("of %s, they are %s", names, got)
 		}
 	}

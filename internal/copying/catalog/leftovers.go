@@ -10,7 +10,7 @@ import (
 
 // Orphans are objects that failed uploads have left in a partition's directory. They are not in any manifest that
 // this cluster has accepted or may still accept.
-type Leftovers struct {
+type Orphans struct {
 	ID    kafka.TopicIDPartition
 	Names []string
 	// Until is the number of the first restore point created after the objects were listed. It is 0 if this process
@@ -24,14 +24,14 @@ type Leftovers struct {
 //
 // A full store accepts no new point. In that case orphans may be deleted at once unless they include a manifest:
 // without a manifest, no clone has finished its upload.
-func (l Leftovers) MayGo(newest int64, isFull bool) bool {
+func (l Orphans) MayDelete(newest int64, isFull bool) bool {
 	isManifest := func(name string) bool { return strings.HasSuffix(name, KindManifest) }
 	return newest >= l.Until || isFull && !slices.ContainsFunc(l.Names, isManifest)
 }
 
 // UploadKnowledge is what a leader knows about a partition's uploads, gathered after it listed the partition's
 // directory. It is used to identify orphaned objects.
-type Attempts struct {
+type UploadKnowledge struct {
 	ID    kafka.TopicIDPartition
 	Epoch kafka.LeaderEpoch
 	// Accepted is a manifest that is or was in the metadata, or nil. Listed holds the names of that manifest and of
@@ -48,7 +48,7 @@ type Attempts struct {
 }
 
 // KnowsNext reports whether the leader knows every object that the partition's next manifest could list.
-func (x Attempts) KnowsNext(image *meta.Image) bool {
+func (x UploadKnowledge) KnowsNext(image *meta.Image) bool {
 	state, exists := image.Partition(x.ID)
 	return exists && state.LeaderEpoch == x.Epoch && !x.IsBusy && x.Offered != image.Archive().NextVersion(image.Manifest(x.ID))
 }
@@ -56,14 +56,14 @@ func (x Attempts) KnowsNext(image *meta.Image) bool {
 // Orphans returns the orphaned objects among `names`, the listing of the partition's directory. `image` must be
 // newer than all other inputs: then no later leader wrote any of the objects, and no earlier leader's manifest can
 // still be accepted. An object that the manifest of its own version omits cannot be in any later manifest.
-func (x Attempts) Leftovers(names []string, image *meta.Image) Leftovers {
-	l := Leftovers{ID: x.ID, Until: image.Archive().NextPoint}
+func (x UploadKnowledge) Orphans(names []string, image *meta.Image) Orphans {
+	l := Orphans{ID: x.ID, Until: image.Archive().NextPoint}
 	next, knowsNext := image.Archive().NextVersion(image.Manifest(x.ID)), x.KnowsNext(image)
 	for _, name := range names {
 		version, isOurs := VersionOf(name)
 		wasPassed := x.Accepted != nil && version == x.Accepted.Version && !x.Listed[name]
-		wasGivenUp := knowsNext && version == next && !slices.Contains(x.Own, name)
-		if isOurs && (wasPassed || wasGivenUp) {
+		wasAbandoned := knowsNext && version == next && !slices.Contains(x.Own, name)
+		if isOurs && (wasPassed || wasAbandoned) {
 			l.Names = append(l.Names, name)
 		}
 	}

@@ -39,7 +39,7 @@ type Entry struct {
 
 // ChunkList is the content of a manifest or of a page. A page is a separately stored part of a manifest's chunk
 // list, and never contains further pages.
-type Listing struct {
+type ChunkList struct {
 	Format int `json:"format"`
 	// Start is the first offset. Chunks in the first page that end at or below Start are obsolete, and may have
 	// been deleted.
@@ -53,11 +53,11 @@ const (
 	// every upload, but a page only once.
 	PageChunks = 64
 	// ListBytesMax is the largest manifest or page that a reader accepts.
-	ListingBytesMax = 16 << 20
+	ListBytesMax = 16 << 20
 )
 
 // End returns the offset after the last offset that the list covers.
-func (l Listing) End() kafka.Offset {
+func (l ChunkList) End() kafka.Offset {
 	switch {
 	case len(l.Chunks) > 0:
 		return l.Chunks[len(l.Chunks)-1].To
@@ -68,7 +68,7 @@ func (l Listing) End() kafka.Offset {
 }
 
 // Bytes returns the total size of the listed chunks, including those in pages.
-func (l Listing) Bytes() (sum int64) {
+func (l ChunkList) Bytes() (sum int64) {
 	for _, e := range l.Pages {
 		sum += e.Bytes
 	}
@@ -80,7 +80,7 @@ func (l Listing) Bytes() (sum int64) {
 
 // From returns a copy of the list without the entries that end at or below `start`. It does not adjust the Bytes of
 // the first remaining page.
-func (l Listing) From(start kafka.Offset) Listing {
+func (l ChunkList) From(start kafka.Offset) ChunkList {
 	isGone := func(e Entry) bool { return e.To <= start }
 	l.Pages, l.Chunks = slices.DeleteFunc(slices.Clone(l.Pages), isGone), slices.DeleteFunc(slices.Clone(l.Chunks), isGone)
 	l.Start = max(l.Start, start)
@@ -88,7 +88,7 @@ func (l Listing) From(start kafka.Offset) Listing {
 }
 
 // Encode returns the list as JSON, and an Object with the size and checksum but no name yet.
-func (l Listing) Encode() ([]byte, Object) {
+func (l ChunkList) Encode() ([]byte, Object) {
 	l.Format = Format
 	content, _ := json.Marshal(l) // Marshalling numbers and strings cannot fail.
 	return content, Object{Size: len(content), Sum: Sum(content)}
@@ -96,7 +96,7 @@ func (l Listing) Encode() ([]byte, Object) {
 
 // ParseChunkList parses a manifest or page, after verifying its size and checksum against `o`. The entries must
 // cover contiguous offsets.
-func ParseListing(content []byte, o Object) (l Listing, _ error) {
+func ParseChunkList(content []byte, o Object) (l ChunkList, _ error) {
 	if len(content) != o.Size || Sum(content) != o.Sum {
 		return l, ErrChecksum
 	}
@@ -111,7 +111,7 @@ func ParseListing(content []byte, o Object) (l Listing, _ error) {
 		_, named := VersionOf(e.Name)
 		follows := e.From == end || i == 0 && e.From < end
 		isChunk := i >= len(l.Pages)
-		if !named || !follows || e.From < 0 || e.To <= end || e.Size < 1 || !isChunk && e.Size > ListingBytesMax ||
+		if !named || !follows || e.From < 0 || e.To <= end || e.Size < 1 || !isChunk && e.Size > ListBytesMax ||
 			isChunk && (e.Size > ChunkBytesMax || e.Blocks < 1 || e.Blocks > BlocksMax || FooterBytes(e.Blocks) >= e.Size) {
 			return l, errors.New("its entries do not follow each other")
 		}

@@ -45,7 +45,7 @@ type Marker struct {
 	Created kafka.Timestamp `json:"created"`
 	// ReadError says why the marker could not be read, and is never stored. If it is set, the other fields come
 	// from the oldest restore point or are zero.
-	Unread string `json:"unread,omitzero"`
+	ReadError string `json:"unread,omitzero"`
 }
 
 // TopicID is a topic id that is formatted in hexadecimal instead of base64, because some file systems ignore case.

@@ -114,7 +114,7 @@ type Group struct {
 	Name    string   `json:"name"`
 	Commits []Commit `json:"commits"`
 	// ShareTopics lists all topics that a share group reads. The topics need not exist or be in the restore point.
-	Queues []string `json:"queues,omitzero"`
+	ShareTopics []string `json:"queues,omitzero"`
 }
 
 // Commit is a group's committed offset in one partition.
@@ -242,7 +242,7 @@ func ParseBody(h Head, packed []byte) (*Point, error) {
 	for _, t := range p.Body.Topics {
 		for i, x := range t.Partitions {
 			_, named := VersionOf(x.Manifest.Name)
-			isValid := named && x.Manifest.Size > 0 && x.Manifest.Size <= ListingBytesMax || x.Manifest == Object{} && x.From == x.To
+			isValid := named && x.Manifest.Size > 0 && x.Manifest.Size <= ListBytesMax || x.Manifest == Object{} && x.From == x.To
 			if !isValid || x.From < 0 || x.From > x.To {
 				return nil, fmt.Errorf("it has no manifest for the offsets of %.300q, partition %d", t.Name, i)
 			}

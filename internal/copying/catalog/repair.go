@@ -11,9 +11,9 @@ import (
 // The backoff starts at repairBackoffMin and quadruples each time, up to repairBackoffMax (both in milliseconds).
 // Otherwise a store that loses everything would receive a full copy with every restore point.
 const (
-	repairsAtOnce   = 2
-	repairPause     = 15_000
-	repairPauseLast = 24 * 3600 * 1000
+	immediateRepairs = 2
+	repairBackoffMin = 15_000
+	repairBackoffMax = 24 * 3600 * 1000
 )
 
 // Repair says from which offset, and when, the damaged chunks and pages of a manifest are uploaded again.
@@ -42,14 +42,14 @@ func repairDueAt(f *meta.DamagedObject, all []*meta.DamagedObject) kafka.Timesta
 			times++
 		}
 	}
-	if times <= repairsAtOnce {
+	if times <= immediateRepairs {
 		return 0
 	}
-	return f.Found + min(kafka.Timestamp(repairPause)<<(2*min(times-repairsAtOnce-1, 10)), repairPauseLast)
+	return f.Found + min(kafka.Timestamp(repairBackoffMin)<<(2*min(times-immediateRepairs-1, 10)), repairBackoffMax)
 }
 
 // waits reports whether the repair is not due yet. A due time further away than the maximum backoff comes from a
 // wrong clock, and is ignored.
 func (r Repair) waits(now kafka.Timestamp) bool {
-	return now < r.DueAt && r.DueAt-now <= repairPauseLast
+	return now < r.DueAt && r.DueAt-now <= repairBackoffMax
 }

@@ -7,13 +7,13 @@ import (
 )
 
 // LogState is a snapshot of a leader's log, from which an upload is planned.
-type Log struct {
+type LogState struct {
 	Epoch                    kafka.LeaderEpoch
 	Start, Stable, High, End kafka.Offset
 	Bytes                    int64
 	Compaction               compaction.PeerState
 	Excluded                 bool   // Excluded is true if the topic has archive.enable=false.
-	Fits                     bool   // Matches is true if the log has not diverged from the manifest; see MatchesLog.
+	Matches                  bool   // Matches is true if the log has not diverged from the manifest; see MatchesLog.
 	Repair                   Repair // Repair is set if the manifest may list damaged chunks or pages.
 }
 
@@ -21,19 +21,19 @@ type Log struct {
 // first leader epoch after the last forced recovery that may have lost records, and `epochEnd` returns the end
 // offset of a leader epoch in the log. Without this check, after a forced recovery at offset 900, an archive that
 // ends at 1,000 would never get the next 100 records.
-func Fits(m *meta.Manifest, lostAt kafka.LeaderEpoch, epochEnd func(kafka.LeaderEpoch) kafka.Offset) bool {
+func MatchesLog(m *meta.Manifest, lostAt kafka.LeaderEpoch, epochEnd func(kafka.LeaderEpoch) kafka.Offset) bool {
 	return m == nil || m.State != meta.Excluded && lostAt <= m.Epoch && epochEnd(m.Epoch) >= m.End
 }
 
 // used and reaped return how far compaction has used newer records and removed tombstones. Both are capped at the
 // log end offset, which they can exceed after a forced recovery.
-func (l Log) used() kafka.Offset   { return min(l.Compaction.Used, l.End) }
-func (l Log) reaped() kafka.Offset { return min(l.Compaction.Reaped, l.End) }
+func (l LogState) used() kafka.Offset   { return min(l.Compaction.Used, l.End) }
+func (l LogState) reaped() kafka.Offset { return min(l.Compaction.Reaped, l.End) }
 
 // Backlog estimates how many bytes of the log are not yet in the manifest `m`, up to the last stable offset.
-func (l Log) Backlog(m *meta.Manifest) int64 {
+func (l LogState) Backlog(m *meta.Manifest) int64 {
 	from := l.Start
-	if !l.mustBeginAnew(m) {
+	if !l.needsFullUpload(m) {
 		from = m.End
 	}
 	if l.Excluded || from >= l.Stable {
@@ -46,14 +46,14 @@ func (l Log) Backlog(m *meta.Manifest) int64 {
 // start. For example, if compaction has removed a tombstone beyond the manifest's end, the manifest would keep the
 // deleted value forever. And if compaction has reached the offsets of a damaged object, the log may lack some of
 // that object's records.
-func (l Log) mustBeginAnew(m *meta.Manifest) bool {
-	return m == nil || !l.Fits || m.State == meta.Damaged || l.Start > m.End || l.reaped() > m.End ||
+func (l LogState) needsFullUpload(m *meta.Manifest) bool {
+	return m == nil || !l.Matches || m.State == meta.Damaged || l.Start > m.End || l.reaped() > m.End ||
 		m.State == meta.PartlyDamaged && max(l.used(), l.reaped()) > l.Repair.From
 }
 
 // UploadTarget is what a restore point needs of a partition's manifest: all records below End, and no records below
 // Start. Start may predate a forced recovery, so records that the log still has are kept regardless.
-type Want struct {
+type UploadTarget struct {
 	Start kafka.Offset `json:"Start"`
 	End   kafka.Offset `json:"End"`
 }
@@ -63,10 +63,10 @@ type Action uint8
 
 // The actions of an upload task. NoAction means that nothing has to be uploaded.
 const (
-	Rest    Action = iota
-	Exclude        // Exclude empties the manifest.
-	Extend         // Extend adds chunks, drops chunks below the start offset, and replaces damaged chunks.
-	Renew          // Replace uploads the whole log again.
+	NoAction Action = iota
+	Exclude         // Exclude empties the manifest.
+	Extend          // Extend adds chunks, drops chunks below the start offset, and replaces damaged chunks.
+	Replace         // Replace uploads the whole log again.
 )
 
 // Task describes one upload of a partition, which produces one new version of the manifest.
@@ -78,7 +78,7 @@ type Task struct {
 	// reached the offset Floor.
 	Until, Floor kafka.Offset
 	Chunks       int
-	Log          Log
+	Log          LogState
 }
 
 const (
@@ -87,14 +87,14 @@ const (
 	chunksAtOnce = 8
 	// replaceEvery is one week in milliseconds. A compacted partition is uploaded again in full after this time,
 	// because a value that compaction has removed would otherwise stay in the store forever.
-	renewEvery = 7 * 24 * 3600 * 1000
+	replaceEvery = 7 * 24 * 3600 * 1000
 )
 
 // NextTask decides what a leader uploads next, given the partition's manifest `m` (which may be nil), its log `l`
 // and the target `w`. `isQuiet` is true if no restore point is being created, so that a long upload would not delay
 // one.
-func Next(m *meta.Manifest, l Log, w Want, isQuiet bool, now kafka.Timestamp) Task {
-	t := Task{Action: Renew, Start: l.Start, From: l.Start, Until: l.Stable, Chunks: chunksAtOnce, Log: l}
+func NextTask(m *meta.Manifest, l LogState, w UploadTarget, isQuiet bool, now kafka.Timestamp) Task {
+	t := Task{Action: Replace, Start: l.Start, From: l.Start, Until: l.Stable, Chunks: chunksAtOnce, Log: l}
 	full := int(min(l.Backlog(m)/ChunkBytes, chunksAtOnce))
 	switch {
 	case l.Excluded && m != nil && m.State != meta.Excluded:
@@ -102,7 +102,7 @@ func Next(m *meta.Manifest, l Log, w Want, isQuiet bool, now kafka.Timestamp) Ta
 	// The partition is excluded, or a new leader does not know yet what is committed.
 	case l.Excluded, l.Stable < max(l.used(), l.Start):
 		return Task{}
-	case m != nil && (!l.Fits || m.State == meta.Damaged):
+	case m != nil && (!l.Matches || m.State == meta.Damaged):
 		return t
 	case m != nil && m.State == meta.PartlyDamaged && l.Repair.waits(now):
 		return Task{}
@@ -113,7 +113,7 @@ func Next(m *meta.Manifest, l Log, w Want, isQuiet bool, now kafka.Timestamp) Ta
 		}
 	case m == nil && w.End > l.Start && l.Stable > l.Start:
 		return t
-	case m != nil && isQuiet && l.used() > m.Used && l.Stable >= m.End && (m.Bytes > 2*l.Bytes || now-m.WholeAt > renewEvery):
+	case m != nil && isQuiet && l.used() > m.Used && l.Stable >= m.End && (m.Bytes > 2*l.Bytes || now-m.WholeAt > replaceEvery):
 		t.Floor = m.End
 		return t
 	case m != nil && (min(w.End, l.Stable) > m.End || min(w.Start, l.Start) > m.Start):
@@ -122,7 +122,7 @@ func Next(m *meta.Manifest, l Log, w Want, isQuiet bool, now kafka.Timestamp) Ta
 	default:
 		return Task{}
 	}
-	if !l.mustBeginAnew(m) {
+	if !l.needsFullUpload(m) {
 		t.Action, t.Start, t.From = Extend, max(m.Start, min(w.Start, l.Start)), m.End
 	}
 	return t
@@ -130,25 +130,25 @@ func Next(m *meta.Manifest, l Log, w Want, isQuiet bool, now kafka.Timestamp) Ta
 
 // MayMissTombstone reports whether a read from the offset `from` may lack a tombstone for a value that is already
 // in the manifest. `state` is the compaction state that was returned with the read.
-func (t Task) Misses(from kafka.Offset, state compaction.PeerState, logEnd kafka.Offset) bool {
-	isOneLog := t.Action == Renew && state.Reapings == t.Log.Compaction.Reapings
+func (t Task) MayMissTombstone(from kafka.Offset, state compaction.PeerState, logEnd kafka.Offset) bool {
+	isOneLog := t.Action == Replace && state.Reapings == t.Log.Compaction.Reapings
 	return min(state.Reaped, logEnd) > from && !isOneLog
 }
 
 // MinEnd returns the lowest end offset at which the task's manifest is valid. The manifest must reach the offset up
 // to which compaction has used records: K=v1 may have been removed in favour of a later K=v2, and a manifest that
 // ended between them would lack the key K.
-func (t Task) Least(state compaction.PeerState, logEnd kafka.Offset) kafka.Offset {
+func (t Task) MinEnd(state compaction.PeerState, logEnd kafka.Offset) kafka.Offset {
 	return max(t.Floor, min(state.Used, logEnd))
 }
 
 // OnlyShrinks reports whether the task replaces a valid manifest only to drop compacted records, so that the task
 // can be postponed.
-func (t Task) OnlyShrinks() bool { return t.Action == Renew && t.Floor > 0 }
+func (t Task) OnlyShrinks() bool { return t.Action == Replace && t.Floor > 0 }
 
 // TargetEnd returns the offset that the upload has to reach, given that it has already produced `chunks` chunks.
-func (t Task) Goal(chunks int, state compaction.PeerState, logEnd kafka.Offset) kafka.Offset {
-	goal := t.Least(state, logEnd)
+func (t Task) TargetEnd(chunks int, state compaction.PeerState, logEnd kafka.Offset) kafka.Offset {
+	goal := t.MinEnd(state, logEnd)
 	if chunks < t.Chunks {
 		goal = max(goal, t.Until)
 	}
@@ -168,7 +168,7 @@ func (t Task) Manifest(id kafka.TopicIDPartition, version int64, m *meta.Manifes
 		next.State = meta.Excluded
 	case t.Action == Extend:
 		next.Whole, next.WholeAt, next.Used = m.Whole, m.WholeAt, m.Used
-	case !t.Log.Fits:
+	case !t.Log.Matches:
 		next.Break = version
 	}
 	return next

@@ -11,18 +11,18 @@ import (
 
 const week = 7 * 24 * 3600 * 1000
 
-// leader is all that Next goes by: a manifest of [10, 100), and a log of [20, 210) that is stable up to 200.
+// leader is all that NextTask goes by: a manifest of [10, 100), and a log of [20, 210) that is stable up to 200.
 type leader struct {
 	m       *meta.Manifest
-	l       catalog.Log
-	w       catalog.Want
+	l       catalog.LogState
+	w       catalog.UploadTarget
 	isQuiet bool
 	now     kafka.Timestamp
 }
 
 func newLeader() *leader {
 	return &leader{m: &meta.Manifest{Version: 5, State: meta.Following, Start: 10, End: 100, Bytes: 1000, Epoch: 3},
-		l: catalog.Log{Epoch: 3, Start: 20, Stable: 200, High: 205, End: 210, Bytes: 1000, Fits: true}}
+		l: catalog.LogState{Epoch: 3, Start: 20, Stable: 200, High: 205, End: 210, Bytes: 1000, Matches: true}}
 }
 
 func TestNext(t *testing.T) {
@@ -30,8 +30,8 @@ func TestNext(t *testing.T) {
 		action             catalog.Action
 		start, from, floor kafka.Offset
 	}
-	rest, extend, renew := outcome{}, outcome{catalog.Extend, 10, 100, 0}, outcome{catalog.Renew, 20, 20, 0}
-	shrink := outcome{catalog.Renew, 20, 20, 100}
+	rest, extend, renew := outcome{}, outcome{catalog.Extend, 10, 100, 0}, outcome{catalog.Replace, 20, 20, 0}
+	shrink := outcome{catalog.Replace, 20, 20, 100}
 	for _, c := range []struct {
 		name   string
 		change func(*leader)
@@ -39,7 +39,7 @@ func TestNext(t *testing.T) {
 	}{
 		{"nobody asks", func(*leader) {}, rest},
 		{"a point asks", func(x *leader) { x.w.End = 205 }, extend},
-		{"a point asks for what is there", func(x *leader) { x.w = catalog.Want{Start: 10, End: 100} }, rest},
+		{"a point asks for what is there", func(x *leader) { x.w = catalog.UploadTarget{Start: 10, End: 100} }, rest},
 		{"a transaction is open", func(x *leader) { x.w.End, x.l.Stable = 205, 100 }, rest},
 		{"a chunk is full", func(x *leader) { x.l.Bytes = 2 * catalog.ChunkBytes }, extend},
 		{"a point has noted the start", func(x *leader) { x.w.Start = 15 }, outcome{catalog.Extend, 15, 100, 0}},
@@ -48,10 +48,10 @@ func TestNext(t *testing.T) {
 		{"no manifest, and nobody asks", func(x *leader) { x.m = nil }, rest},
 		{"no manifest", func(x *leader) { x.m, x.w.End = nil, 205 }, renew},
 		{"no manifest, and no records", func(x *leader) { x.m, x.w.End, x.l.Stable = nil, 205, 20 }, rest},
-		{"another history", func(x *leader) { x.l.Fits = false }, renew},
+		{"another history", func(x *leader) { x.l.Matches = false }, renew},
 		{"damaged", func(x *leader) { x.m.State = meta.Damaged }, renew},
 		{"the log starts at its end", func(x *leader) { x.l.Start, x.w.End = 100, 205 }, extend},
-		{"the log starts beyond its end", func(x *leader) { x.l.Start, x.w.End = 101, 205 }, outcome{catalog.Renew, 101, 101, 0}},
+		{"the log starts beyond its end", func(x *leader) { x.l.Start, x.w.End = 101, 205 }, outcome{catalog.Replace, 101, 101, 0}},
 		{"reaped up to its end", func(x *leader) { x.l.Compaction, x.w.End = compaction.PeerState{Used: 150, Reaped: 100}, 205 }, extend},
 		{"reaped beyond its end", func(x *leader) { x.l.Compaction, x.w.End = compaction.PeerState{Used: 150, Reaped: 101}, 205 }, renew},
 		{"cleaned beyond what a new leader knows", func(x *leader) { x.l.Compaction.Used, x.w.End = 201, 205 }, rest},
@@ -62,12 +62,12 @@ func TestNext(t *testing.T) {
 		{"cleaned, after a week", func(x *leader) { x.l.Compaction.Used, x.now, x.isQuiet = 50, week+1, true }, shrink},
 		{"not cleaned since", func(x *leader) { x.l.Compaction.Used, x.m.Used, x.now, x.isQuiet = 50, 50, week+1, true }, rest},
 		{"excluded", func(x *leader) { x.l.Excluded = true }, outcome{action: catalog.Exclude}},
-		{"excluded before", func(x *leader) { x.l.Excluded, x.l.Fits, x.m.State, x.w.End = true, false, meta.Excluded, 205 }, rest},
+		{"excluded before", func(x *leader) { x.l.Excluded, x.l.Matches, x.m.State, x.w.End = true, false, meta.Excluded, 205 }, rest},
 		{"excluded from the start", func(x *leader) { x.l.Excluded, x.m, x.w.End = true, nil, 205 }, rest},
 	} {
 		x := newLeader()
 		c.change(x)
-		task := catalog.Next(x.m, x.l, x.w, x.isQuiet, x.now)
+		task := catalog.NextTask(x.m, x.l, x.w, x.isQuiet, x.now)
 		if got := (outcome{task.Action, task.Start, task.From, task.Floor}); got != c.want {
 			t.Errorf("%s: got %+v, want %+v", c.name, got, c.want)
 		}
@@ -93,7 +93,7 @@ func TestFits(t *testing.T) {
 		{"its epoch ends early", m, 0, 99, false},
 		{"included again", &meta.Manifest{State: meta.Excluded}, 0, 100, false},
 	} {
-		if got := catalog.Fits(c.m, c.lostAt, func(kafka.LeaderEpoch) kafka.Offset { return c.epochEnd }); got != c.want {
+		if got := catalog.MatchesLog(c.m, c.lostAt, func(kafka.LeaderEpoch) kafka.Offset { return c.epochEnd }); got != c.want {
 			t.Errorf("%s: %t", c.name, got)
 		}
 	}
@@ -102,16 +102,16 @@ func TestFits(t *testing.T) {
 func TestTask_UnderTheCleaner(t *testing.T) {
 	x := newLeader()
 	extend := catalog.Task{Action: catalog.Extend, Until: 200, Chunks: 2, Log: x.l}
-	renew := catalog.Task{Action: catalog.Renew, Until: 200, Floor: 100, Chunks: 2, Log: x.l}
+	renew := catalog.Task{Action: catalog.Replace, Until: 200, Floor: 100, Chunks: 2, Log: x.l}
 	reaped, again := compaction.PeerState{Used: 150, Reaped: 120}, compaction.PeerState{Used: 150, Reaped: 120, Reapings: 1}
-	if !extend.Misses(119, reaped, 210) || extend.Misses(120, reaped, 210) || extend.Misses(110, reaped, 110) {
+	if !extend.MayMissTombstone(119, reaped, 210) || extend.MayMissTombstone(120, reaped, 210) || extend.MayMissTombstone(110, reaped, 110) {
 		t.Error("new chunks miss a tombstone just where one was reaped within the log, and beyond the read")
 	}
-	if renew.Misses(20, reaped, 210) || !renew.Misses(20, again, 210) {
+	if renew.MayMissTombstone(20, reaped, 210) || !renew.MayMissTombstone(20, again, 210) {
 		t.Error("a whole log misses a tombstone just where one was reaped while it was read")
 	}
-	got := [...]kafka.Offset{extend.Goal(1, reaped, 210), extend.Goal(2, reaped, 210), extend.Goal(2, reaped, 140),
-		renew.Goal(2, compaction.PeerState{}, 210)}
+	got := [...]kafka.Offset{extend.TargetEnd(1, reaped, 210), extend.TargetEnd(2, reaped, 210), extend.TargetEnd(2, reaped, 140),
+		renew.TargetEnd(2, compaction.PeerState{}, 210)}
 	if want := [...]kafka.Offset{200, 150, 140, 100}; got != want {
 		t.Errorf("goals %v, want %v", got, want)
 	}
@@ -119,15 +119,15 @@ func TestTask_UnderTheCleaner(t *testing.T) {
 
 func TestTask_Manifest(t *testing.T) {
 	old := &meta.Manifest{Version: 5, Break: 2, Whole: 3, WholeAt: 500, Used: 40}
-	l := catalog.Log{Epoch: 4, End: 210, Compaction: compaction.PeerState{Used: 60}, Fits: true}
+	l := catalog.LogState{Epoch: 4, End: 210, Compaction: compaction.PeerState{Used: 60}, Matches: true}
 	whole := meta.Manifest{Version: 6, State: meta.Following, Epoch: 4, Break: 2, Whole: 6, WholeAt: 900, Used: 60}
 	extended, broken := whole, whole
 	extended.Whole, extended.WholeAt, extended.Used, broken.Break = 3, 500, 40, 6
 	unfit := l
-	unfit.Fits = false
-	for task, want := range map[catalog.Task]meta.Manifest{{Action: catalog.Renew, Log: l}: whole,
-		{Action: catalog.Extend, Log: l}:    extended,
-		{Action: catalog.Renew, Log: unfit}: broken} {
+	unfit.Matches = false
+	for task, want := range map[catalog.Task]meta.Manifest{{Action: catalog.Replace, Log: l}: whole,
+		{Action: catalog.Extend, Log: l}:      extended,
+		{Action: catalog.Replace, Log: unfit}: broken} {
 		if got := task.Manifest(kafka.TopicIDPartition{}, 6, old, 900); got != want {
 			t.Errorf("%+v: got %+v, want %+v", task, got, want)
 		}

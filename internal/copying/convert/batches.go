@@ -17,13 +17,13 @@ type batch struct {
 	bytes []byte
 	// abortedOrMarker is true for an aborted batch or a transaction marker. Such a batch takes up offsets, but a
 	// read_committed consumer sees no record in it.
-	void bool
+	abortedOrMarker bool
 }
 
 // batchesOf iterates over the complete batches of a fetch response. The iteration ends after the first error.
 func batchesOf(data []byte, aborted []source.Aborted) iter.Seq2[batch, *source.Error] {
 	return func(yield func(batch, *source.Error) bool) {
-		aborts := newAborts(aborted)
+		aborts := newAbortTracker(aborted)
 		for end := kafka.Offset(0); len(data) > 0; {
 			b, err := firstBatch(data)
 			if err == nil && b.bytes != nil && b.BaseOffset < end {
@@ -35,7 +35,7 @@ func batchesOf(data []byte, aborted []source.Aborted) iter.Seq2[batch, *source.E
 			if err != nil || b.bytes == nil {
 				return
 			}
-			if b.void = aborts.isVoid(b); !yield(b, nil) {
+			if b.abortedOrMarker = aborts.isAbortedOrMarker(b); !yield(b, nil) {
 				return
 			}
 			data, end = data[len(b.bytes):], b.End()
@@ -70,21 +70,21 @@ func firstBatch(data []byte) (batch, *source.Error) {
 }
 
 // abortTracker tracks the aborted transactions of a fetch response, as a read_committed consumer does.
-type aborts struct {
-	coming []source.Aborted // aborted transactions not reached yet, sorted by first offset
-	open   map[kafka.ProducerID]bool
+type abortTracker struct {
+	pending []source.Aborted // aborted transactions not reached yet, sorted by first offset
+	open    map[kafka.ProducerID]bool
 }
 
-func newAborts(list []source.Aborted) *aborts {
-	return &aborts{coming: slices.SortedFunc(slices.Values(list), func(a, b source.Aborted) int { return cmp.Compare(a.First, b.First) })}
+func newAbortTracker(list []source.Aborted) *abortTracker {
+	return &abortTracker{pending: slices.SortedFunc(slices.Values(list), func(a, b source.Aborted) int { return cmp.Compare(a.First, b.First) })}
 }
 
-func (a *aborts) isVoid(b batch) bool {
-	for ; len(a.coming) > 0 && a.coming[0].First < b.End(); a.coming = a.coming[1:] {
+func (a *abortTracker) isAbortedOrMarker(b batch) bool {
+	for ; len(a.pending) > 0 && a.pending[0].First < b.End(); a.pending = a.pending[1:] {
 		if a.open == nil {
 			a.open = map[kafka.ProducerID]bool{}
 		}
-		a.open[a.coming[0].Producer] = true
+		a.open[a.pending[0].Producer] = true
 	}
 	if !b.Attributes.Control() {
 		return b.Attributes.Transactional() && a.open[b.ProducerID]
@@ -97,13 +97,13 @@ func (a *aborts) isVoid(b batch) bool {
 
 // AppendBuffer holds batches with contiguous offsets that are ready to be appended to the mirror's log. The buffer
 // can be reused after Reset.
-type Copy struct {
+type AppendBuffer struct {
 	Batches []byte
 	Headers []record.Header
 }
 
 // Reset empties the buffer and keeps its allocated memory.
-func (c *Copy) Reset() { c.Batches, c.Headers = c.Batches[:0], c.Headers[:0] }
+func (c *AppendBuffer) Reset() { c.Batches, c.Headers = c.Batches[:0], c.Headers[:0] }
 
 // fillersMax limits how many fillers (batches without records) one AppendBuffer gets for one offset gap. Each
 // filler may need a segment of its own.
@@ -111,7 +111,7 @@ const fillersMax = 16
 
 // fill adds fillers (batches without records) for the offsets [from, to), and returns the offset after the last
 // filler. The result is below `to` if fillersMax was reached.
-func (c *Copy) fill(from, to kafka.Offset) kafka.Offset {
+func (c *AppendBuffer) fill(from, to kafka.Offset) kafka.Offset {
 	for n := 0; from < to && n < fillersMax; n++ {
 		var h record.Header
 		c.Batches, h = record.Filler(c.Batches, from, to)
@@ -122,7 +122,7 @@ func (c *Copy) fill(from, to kafka.Offset) kafka.Offset {
 
 // Add appends the batches of the fetch response f, starting at the offset `from`, and returns the offset after the
 // last appended batch. After an error, the buffer still holds the batches that preceded the error.
-func (c *Copy) Add(from kafka.Offset, f source.Fetched) (kafka.Offset, *source.Error) {
+func (c *AppendBuffer) Add(from kafka.Offset, f source.Fetched) (kafka.Offset, *source.Error) {
 	arrived := from // The offsets from the end of the buffer up to `arrived` are known to contain no committed record.
 	var failed *source.Error
 	for b, err := range batchesOf(f.Batches, f.Aborted) {
@@ -131,12 +131,12 @@ func (c *Copy) Add(from kafka.Offset, f source.Fetched) (kafka.Offset, *source.E
 		}
 		// The batch straddles `from`. For example, the source's log starts at 105, and the source sends a batch
 		// with offsets 100 to 109.
-		if b.BaseOffset < from && !b.void && !b.IsEmpty() {
+		if b.BaseOffset < from && !b.abortedOrMarker && !b.IsEmpty() {
 			if b, failed = restOf(b, from); failed != nil {
 				break
 			}
 		}
-		if b.IsEmpty() || b.void && (!b.IsGap() || b.BaseOffset < from) {
+		if b.IsEmpty() || b.abortedOrMarker && (!b.IsGap() || b.BaseOffset < from) {
 			arrived = b.End()
 			continue
 		}

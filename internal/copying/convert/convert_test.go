@@ -44,7 +44,7 @@ func aborting(f source.Fetched, producer kafka.ProducerID, first kafka.Offset) s
 }
 
 // picture is "0a 1b" for records and "2-5" for a filler. It demands whole batches without a hole and without a producer.
-func picture(t *testing.T, from kafka.Offset, c convert.Copy) string {
+func picture(t *testing.T, from kafka.Offset, c convert.AppendBuffer) string {
 	t.Helper()
 	var parts []string
 	rest := c.Batches
@@ -93,7 +93,7 @@ func copyings() map[string]copying {
 
 func TestCopy_KeepsOffsetsAndOnlyCommittedRecords(t *testing.T) {
 	for name, test := range copyings() {
-		var c convert.Copy
+		var c convert.AppendBuffer
 		var cause source.Cause
 		if _, err := c.Add(test.from, test.f); err != nil {
 			cause = err.Cause
@@ -111,11 +111,11 @@ func FuzzCopy(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, batches []byte, from uint16, producer, first int64) {
 		fetched := aborting(source.Fetched{Batches: batches}, kafka.ProducerID(producer), kafka.Offset(first))
-		var c convert.Copy
+		var c convert.AppendBuffer
 		end, _ := c.Add(kafka.Offset(from), fetched)
 		picture(t, kafka.Offset(from), c)
-		here, unreadHere := convert.SideOf(source.Fetched{Batches: c.Batches}, kafka.Offset(from), end, 1<<20)
-		there, unreadThere := convert.SideOf(fetched, kafka.Offset(from), end, 1<<20)
+		here, unreadHere := convert.DigestRangeOf(source.Fetched{Batches: c.Batches}, kafka.Offset(from), end, 1<<20)
+		there, unreadThere := convert.DigestRangeOf(fetched, kafka.Offset(from), end, 1<<20)
 		if unreadHere == nil && unreadThere == nil && !slices.Equal(here.Records, there.Records) {
 			t.Fatalf("the copy has %v, and the source %v", here.Records, there.Records)
 		}
@@ -125,11 +125,11 @@ func FuzzCopy(f *testing.F) {
 var noon = time.Unix(1_800_000_000, 0)
 
 // check begins a course whose log has the records "ab" at 8 and 9, and fillers up to 12.
-func check(cleaned kafka.Offset, identified bool) (*convert.Course, func(time.Duration, source.Fetched) convert.Outcome) {
-	c := new(convert.Course)
+func check(cleaned kafka.Offset, identified bool) (*convert.CopyState, func(time.Duration, source.Fetched) convert.Outcome) {
+	c := new(convert.CopyState)
 	c.Begin(convert.Tail{Start: 5, End: 12, Last: 9, Cleaned: cleaned}, identified)
 	return c, func(at time.Duration, f source.Fetched) convert.Outcome {
-		return c.Take(noon.Add(at), f, func() ([]byte, error) { return batch(8, "ab", 0), nil }, new(convert.Copy))
+		return c.HandleFetch(noon.Add(at), f, func() ([]byte, error) { return batch(8, "ab", 0), nil }, new(convert.AppendBuffer))
 	}
 }
 

@@ -9,18 +9,18 @@ import (
 
 // VerifiedBatch is a complete fetched batch with a valid checksum. It also says whether a read_committed consumer
 // would skip the batch.
-type Decided struct {
+type VerifiedBatch struct {
 	record.Header
 	Bytes []byte
 	// IsAbortedOrMarker is true if the batch belongs to an aborted transaction or is a transaction marker.
-	IsVoid bool
+	IsAbortedOrMarker bool
 }
 
 // EachBatch iterates over the complete batches of a fetch response. The iteration ends after the first error.
-func EachBatch(f source.Fetched) iter.Seq2[Decided, *source.Error] {
-	return func(yield func(Decided, *source.Error) bool) {
+func EachBatch(f source.Fetched) iter.Seq2[VerifiedBatch, *source.Error] {
+	return func(yield func(VerifiedBatch, *source.Error) bool) {
 		for b, err := range batchesOf(f.Batches, f.Aborted) {
-			if !yield(Decided{Header: b.Header, Bytes: b.bytes, IsVoid: b.void}, err) {
+			if !yield(VerifiedBatch{Header: b.Header, Bytes: b.bytes, IsAbortedOrMarker: b.abortedOrMarker}, err) {
 				return
 			}
 		}

@@ -19,7 +19,7 @@ type Digest struct {
 }
 
 // DigestRange holds the digests of the committed records that one cluster has in an offset range of a partition.
-type Side struct {
+type DigestRange struct {
 	Records []Digest `json:"records"`
 	// From and To delimit the offsets [From, To) that were examined. To equals From if no batch has arrived.
 	From kafka.Offset `json:"from"`
@@ -35,22 +35,22 @@ type Side struct {
 
 	// abortedRanges holds the offset ranges of aborted batches and transaction markers. Compaction cannot explain a
 	// record that is missing there.
-	void [][2]kafka.Offset
+	abortedRanges [][2]kafka.Offset
 }
 
 // DigestRangeOf computes the digests of the committed records in [from, to) of a fetch response. It stops after the
 // batch with which the number of digests reaches `most`.
-func SideOf(f source.Fetched, from, to kafka.Offset, most int) (Side, *source.Error) {
-	s := Side{From: from, To: from}
+func DigestRangeOf(f source.Fetched, from, to kafka.Offset, most int) (DigestRange, *source.Error) {
+	s := DigestRange{From: from, To: from}
 	var scratch []byte
 	for b, err := range batchesOf(f.Batches, f.Aborted) {
 		if err != nil {
 			return s, err
 		}
-		if s.To = max(from, min(b.End(), to)); b.void && !b.IsEmpty() {
-			s.void = append(s.void, [2]kafka.Offset{b.BaseOffset, b.End()})
+		if s.To = max(from, min(b.End(), to)); b.abortedOrMarker && !b.IsEmpty() {
+			s.abortedRanges = append(s.abortedRanges, [2]kafka.Offset{b.BaseOffset, b.End()})
 		}
-		if !b.void && !b.IsEmpty() && b.BaseOffset < to {
+		if !b.abortedOrMarker && !b.IsEmpty() && b.BaseOffset < to {
 			unread := record.Iterate(b.bytes, record.LengthMax, func(r record.Record) error {
 				if from <= r.Offset && r.Offset < to {
 					s.Records = append(s.Records, digestOf(r, &scratch))
@@ -76,7 +76,7 @@ func EachRecord(f source.Fetched, from, to kafka.Offset, take func(record.Record
 		if err != nil {
 			return end, err
 		}
-		if !b.void && !b.IsEmpty() && b.BaseOffset < to {
+		if !b.abortedOrMarker && !b.IsEmpty() && b.BaseOffset < to {
 			unread := record.Iterate(b.bytes, record.LengthMax, func(r record.Record) error {
 				if from <= r.Offset && r.Offset < to {
 					more = take(r) && more
@@ -115,8 +115,8 @@ func digestOf(r record.Record, scratch *[]byte) Digest {
 	return Digest{Offset: r.Offset, Key: key, Sum: sum(b), Tombstone: r.Value == nil}
 }
 
-func (s Side) isVoid(at kafka.Offset) bool {
-	for _, v := range s.void {
+func (s DigestRange) isAbortedOrMarker(at kafka.Offset) bool {
+	for _, v := range s.abortedRanges {
 		if v[0] <= at && at < v[1] {
 			return true
 		}
@@ -126,7 +126,7 @@ func (s Side) isVoid(at kafka.Offset) bool {
 
 // Pairs iterates over the offsets that both ranges cover and at which either range has a record. It yields the
 // local digest and the source's digest, with nil for a side that has no record at that offset.
-func Pairs(here, there Side) iter.Seq2[*Digest, *Digest] {
+func Pairs(here, there DigestRange) iter.Seq2[*Digest, *Digest] {
 	return func(yield func(here, there *Digest) bool) {
 		from, to := max(here.From, there.From), min(here.To, there.To)
 		for a, b := here.Records, there.Records; len(a)+len(b) > 0; {
@@ -160,12 +160,12 @@ type Difference struct {
 // firstDifference returns the first difference between the local records and the source's records, or nil if
 // compaction explains all differences. Local compaction has removed records only below the offset `cleaned`. At the
 // source, only compaction leaves offset gaps.
-func firstDifference(here, there Side, cleaned kafka.Offset) *Difference {
+func firstDifference(here, there DigestRange, cleaned kafka.Offset) *Difference {
 	for x, y := range Pairs(here, there) {
 		switch {
 		case x != nil && y != nil && x.Sum != y.Sum:
 			return &Difference{x.Offset, "the source has another record at this offset than the one that was copied"}
-		case y == nil && there.isVoid(x.Offset):
+		case y == nil && there.isAbortedOrMarker(x.Offset):
 			return &Difference{x.Offset, "the source has no committed record at this offset any more"}
 		case x == nil && y.Offset >= cleaned:
 			return &Difference{y.Offset, "the source has a record at this offset, and had none when it was copied"}

@@ -22,30 +22,30 @@ type Tail struct {
 
 // CopyState is the state of one mirror partition while the partition's leader copies from the source. Call Begin
 // before using the zero value.
-type Course struct {
+type CopyState struct {
 	// DivergenceDelay overrides the constant of the same name if it is positive. Tests with shortened timeouts set
 	// it.
 	DivergenceDelay time.Duration
 	// Expected is a record that the source must still have when copying reaches it. It applies only while the
 	// mirror ends below Expected.End.
-	Expected Expected
+	Expected ExpectedRecord
 
-	tail       Tail
-	identified bool // true if the mirror and the source both know the source's topic id
+	tail        Tail
+	hasTopicIDs bool // true if the mirror and the source both know the source's topic id
 	// checked is the offset that the divergence check has reached, or NoOffset once the check has passed.
-	checked   kafka.Offset
-	matched   bool         // matched is true if the divergence check has found one of the mirror's records at the source.
-	deleted   kafka.Offset // deleted is the source's log start offset, as last reported while both logs agreed.
-	marks     Marks
-	hasCopied bool
-	skipped   int64
-	shorter   streak
+	checked       kafka.Offset
+	matched       bool         // matched is true if the divergence check has found one of the mirror's records at the source.
+	deleted       kafka.Offset // deleted is the source's log start offset, as last reported while both logs agreed.
+	sourceOffsets SourceOffsets
+	hasCopied     bool
+	skipped       int64
+	suspicion     suspicionTimer
 }
 
 // ExpectedRecord identifies the source's record at offset End-1 by its hash. It is stored when consumer groups get
 // committed offsets that the mirror has not reached yet, so that the mirror can verify later that the source has
 // not rewritten those offsets. The zero value expects no record.
-type Expected struct {
+type ExpectedRecord struct {
 	End kafka.Offset
 	Sum uint64
 }
@@ -53,25 +53,25 @@ type Expected struct {
 const lostExpected = "the source has lost records below the offsets that groups here have inherited, so they would skip its new ones"
 
 // SourceOffsets holds the log start offset, last stable offset and high watermark that the source reported last.
-type Marks struct{ Start, Stable, End kafka.Offset }
+type SourceOffsets struct{ Start, Stable, End kafka.Offset }
 
 // suspicionTimer measures how long the source has kept sending responses that suggest a divergence.
-type streak struct {
+type suspicionTimer struct {
 	first, last time.Time
 	count       int
 }
 
 // observe counts one suspicious response, and reports whether such responses have persisted for `delay`. A pause of
 // more than half the delay restarts the timer.
-func (s *streak) note(now time.Time, delay time.Duration) bool {
+func (s *suspicionTimer) observe(now time.Time, delay time.Duration) bool {
 	if s.count == 0 || now.Sub(s.last) > delay/2 {
-		*s = streak{first: now}
+		*s = suspicionTimer{first: now}
 	}
 	s.last, s.count = now, s.count+1
 	return now.Sub(s.first) >= delay
 }
 
-func (c *Course) divergenceDelay() time.Duration {
+func (c *CopyState) divergenceDelay() time.Duration {
 	if c.DivergenceDelay > 0 {
 		return c.DivergenceDelay
 	}
@@ -84,27 +84,27 @@ func (c *Course) divergenceDelay() time.Duration {
 // The check fetches again from the mirror's last record up to the mirror's log end offset. Comparing only the last
 // record would prove little, because the mirror has fillers (batches without records) where the source had aborted
 // records.
-func (c *Course) Begin(t Tail, identified bool) {
-	c.tail, c.identified, c.checked, c.matched = t, identified, max(t.Start, t.Last), false
+func (c *CopyState) Begin(t Tail, identified bool) {
+	c.tail, c.hasTopicIDs, c.checked, c.matched = t, identified, max(t.Start, t.Last), false
 	c.hasCopied = c.hasCopied || t.Last != kafka.NoOffset || t.Start > 0
-	c.marks = Marks{kafka.NoOffset, kafka.NoOffset, kafka.NoOffset}
+	c.sourceOffsets = SourceOffsets{kafka.NoOffset, kafka.NoOffset, kafka.NoOffset}
 }
 
 // IsChecking reports whether the divergence check that Begin started is still in progress.
-func (c *Course) IsChecking() bool { return c.checked != kafka.NoOffset }
+func (c *CopyState) IsChecking() bool { return c.checked != kafka.NoOffset }
 
 // SourceOffsets returns the offsets that the source reported last. They are NoOffset until the source has responded
 // after Begin.
-func (c *Course) Marks() Marks { return c.marks }
+func (c *CopyState) SourceOffsets() SourceOffsets { return c.sourceOffsets }
 
 // Skipped returns the number of offsets that the source had deleted before they were copied.
-func (c *Course) Skipped() int64 { return c.skipped }
+func (c *CopyState) Skipped() int64 { return c.skipped }
 
 // From returns the offset for the next fetch from the source.
-func (c *Course) From() kafka.Offset {
+func (c *CopyState) From() kafka.Offset {
 	// Once the divergence check has read up to the source's last stable offset, it fetches at the mirror's end, to
 	// learn whether the source's log reaches that far.
-	if !c.IsChecking() || c.marks.Stable != kafka.NoOffset && c.checked >= c.marks.Stable {
+	if !c.IsChecking() || c.sourceOffsets.Stable != kafka.NoOffset && c.checked >= c.sourceOffsets.Stable {
 		return c.tail.End
 	}
 	return c.checked
@@ -113,7 +113,7 @@ func (c *Course) From() kafka.Offset {
 // IsStarved reports whether the source's last stable offset is beyond the records that the source has sent. However
 // long this lasts, it does not prove an offset gap: Kafka returns empty responses without an error while its tiered
 // storage is slow.
-func (c *Course) IsStarved() bool { return c.From() < c.marks.Stable }
+func (c *CopyState) IsStarved() bool { return c.From() < c.sourceOffsets.Stable }
 
 // Outcome is the result of handling one fetch response, apart from the batches to append. If Pause or Diverged is
 // set, the CopyState needs another Begin before copying continues.
@@ -141,26 +141,26 @@ func (s Span) IsEmpty() bool { return s.To <= s.From }
 // HandleFetch evaluates the source's response to a fetch at the offset From, and adds the batches that must be
 // appended to `into`. If that append fails, the caller must call Begin again. The callback `own` reads the local
 // batch that contains the offset Tail.Last.
-func (c *Course) Take(now time.Time, f source.Fetched, own func() ([]byte, error), into *Copy) Outcome {
+func (c *CopyState) HandleFetch(now time.Time, f source.Fetched, own func() ([]byte, error), into *AppendBuffer) Outcome {
 	from := c.From()
 	switch {
 	case f.Error != nil:
 		return Outcome{Pause: f.Error}
 	case f.OutOfRange && f.Start <= from:
 		return c.suspectDivergence(now, from, "the source's log ends below the end of the copy")
-	case c.IsChecking() && !c.identified && f.Start != kafka.NoOffset && f.Start < c.tail.Start:
+	case c.IsChecking() && !c.hasTopicIDs && f.Start != kafka.NoOffset && f.Start < c.tail.Start:
 		return c.suspectDivergence(now, f.Start, "the source's log starts below where it had started, as that of a new topic does")
 	case f.OutOfRange:
 		return c.skipTo(f.Start, into)
 	case c.tail.End < c.Expected.End && f.End != kafka.NoOffset && f.End < c.Expected.End:
 		return c.suspectDivergence(now, c.Expected.End-1, lostExpected)
 	}
-	c.marks = Marks{f.Start, f.Stable, f.End}
+	c.sourceOffsets = SourceOffsets{f.Start, f.Stable, f.End}
 	if !c.IsChecking() {
 		return c.add(f, into)
 	}
 	if from == c.tail.End {
-		c.shorter = streak{} // The source's log reaches the mirror's end, whether or not those records are committed.
+		c.suspicion = suspicionTimer{} // The source's log reaches the mirror's end, whether or not those records are committed.
 	}
 	if from != c.checked {
 		return Outcome{}
@@ -170,13 +170,13 @@ func (c *Course) Take(now time.Time, f source.Fetched, own func() ([]byte, error
 
 // add copies the batches of a fetch response to `into`. If the response has something else at the offset of the
 // ExpectedRecord, add copies nothing and reports a divergence.
-func (c *Course) add(f source.Fetched, into *Copy) (o Outcome) {
+func (c *CopyState) add(f source.Fetched, into *AppendBuffer) (o Outcome) {
 	from, at := c.tail.End, c.Expected.End-1
 	end, err := into.Add(from, f)
 	if from <= at && at < end {
-		there, _ := SideOf(f, at, at+1, math.MaxInt) // an unreadable record counts as missing
+		there, _ := DigestRangeOf(f, at, at+1, math.MaxInt) // an unreadable record counts as missing
 		switch isThere := len(there.Records) > 0; {
-		case isThere && there.Records[0].Sum != c.Expected.Sum, there.isVoid(at):
+		case isThere && there.Records[0].Sum != c.Expected.Sum, there.isAbortedOrMarker(at):
 			into.Reset()
 			return Outcome{Diverged: &Difference{at, lostExpected}}
 		case !isThere && c.tail.Last != kafka.NoOffset:
@@ -190,8 +190,8 @@ func (c *Course) add(f source.Fetched, into *Copy) (o Outcome) {
 
 // suspectDivergence handles a response that suggests a divergence. It pauses the partition, and reports the
 // divergence only once such responses have persisted for the divergence delay.
-func (c *Course) suspectDivergence(now time.Time, at kafka.Offset, reason string) Outcome {
-	if c.shorter.note(now, c.divergenceDelay()) {
+func (c *CopyState) suspectDivergence(now time.Time, at kafka.Offset, reason string) Outcome {
+	if c.suspicion.observe(now, c.divergenceDelay()) {
 		return Outcome{Diverged: &Difference{at, reason}}
 	}
 	return Outcome{Pause: source.Errorf(source.Shorter, "%s; if that lasts for a minute, the partition has diverged", reason)}
@@ -199,8 +199,8 @@ func (c *Course) suspectDivergence(now time.Time, at kafka.Offset, reason string
 
 // skipTo continues at the source's log start offset, after the source has deleted the offsets that were to be
 // fetched. Stopping instead would halt every repartition topic, which Kafka Streams purges twice a minute.
-func (c *Course) skipTo(start kafka.Offset, into *Copy) Outcome {
-	c.marks.Start = start
+func (c *CopyState) skipTo(start kafka.Offset, into *AppendBuffer) Outcome {
+	c.sourceOffsets.Start = start
 	if c.IsChecking() {
 		return c.checkedTo(start)
 	}
@@ -217,11 +217,11 @@ func (c *Course) skipTo(start kafka.Offset, into *Copy) Outcome {
 // checkedTo advances the divergence check to `offset`, and finishes the check at the mirror's end. If no record
 // could be compared, the local records are reported as unchecked: a source that has deleted or compacted the
 // mirror's last record may have lost it first.
-func (c *Course) checkedTo(offset kafka.Offset) Outcome {
+func (c *CopyState) checkedTo(offset kafka.Offset) Outcome {
 	if c.checked = offset; offset < c.tail.End {
 		return Outcome{}
 	}
-	c.checked, c.shorter = kafka.NoOffset, streak{}
+	c.checked, c.suspicion = kafka.NoOffset, suspicionTimer{}
 	if c.matched {
 		return Outcome{}
 	}
@@ -230,8 +230,8 @@ func (c *Course) checkedTo(offset kafka.Offset) Outcome {
 
 // compare continues the divergence check with one fetch response. The first response begins with the batch that
 // contains the mirror's last record, and that whole batch is compared.
-func (c *Course) compare(f source.Fetched, own func() ([]byte, error)) Outcome {
-	from, here := c.checked, Side{From: c.checked, To: c.tail.End}
+func (c *CopyState) compare(f source.Fetched, own func() ([]byte, error)) Outcome {
+	from, here := c.checked, DigestRange{From: c.checked, To: c.tail.End}
 	if from == c.tail.Last && len(f.Batches) > 0 {
 		ours, err := own()
 		if err != nil {
@@ -239,12 +239,12 @@ func (c *Course) compare(f source.Fetched, own func() ([]byte, error)) Outcome {
 		}
 		from = max(c.tail.Start, f.Start, min(baseOf(ours), from), min(baseOf(f.Batches), from))
 		var unread *source.Error
-		if here, unread = SideOf(source.Fetched{Batches: ours}, from, c.tail.End, math.MaxInt); unread != nil {
+		if here, unread = DigestRangeOf(source.Fetched{Batches: ours}, from, c.tail.End, math.MaxInt); unread != nil {
 			return Outcome{Pause: unread}
 		}
 		here.To = c.tail.End // after its last record, the mirror has only empty filler batches
 	}
-	there, unread := SideOf(f, from, c.tail.End, math.MaxInt)
+	there, unread := DigestRangeOf(f, from, c.tail.End, math.MaxInt)
 	if unread != nil {
 		return Outcome{Pause: unread}
 	}

@@ -15,9 +15,9 @@ type history struct {
 	holes              map[kafka.Offset]bool
 }
 
-func (h history) side(from, to kafka.Offset, most int) convert.Side {
+func (h history) side(from, to kafka.Offset, most int) convert.DigestRange {
 	from = max(from, h.start)
-	s := convert.Side{From: from, To: from, Ended: from >= h.end}
+	s := convert.DigestRange{From: from, To: from, Ended: from >= h.end}
 	for ; s.To < min(to, h.end) && len(s.Records) < most; s.To++ {
 		d := convert.Digest{Offset: s.To, Sum: uint64(s.To)}
 		if s.To >= h.parted {
@@ -43,11 +43,11 @@ func TestParting_FindsWhereTheHistoriesPart(t *testing.T) {
 		for at := range cleaned {
 			here.holes[at] = random.IntN(3) > 0
 		}
-		p := convert.NewParting(top)
+		p := convert.NewDivergenceSearch(top)
 		for !p.IsDone() {
 			from, to := p.Next()
 			ours := here.side(from, to, 1+random.IntN(500))
-			if ours.Cleaned = cleaned; !p.Take(ours, there.side(from, to, 1+random.IntN(500))) {
+			if ours.Cleaned = cleaned; !p.Compare(ours, there.side(from, to, 1+random.IntN(500))) {
 				t.Fatalf("seed %d: it stands still at %d", seed, from)
 			}
 		}
@@ -60,8 +60,8 @@ func TestParting_FindsWhereTheHistoriesPart(t *testing.T) {
 }
 
 func TestParting_TakesSilenceForNoAnswer(t *testing.T) {
-	p, ours := convert.NewParting(10), history{end: 10, parted: 10}.side(0, 10, 10)
-	if p.Take(ours, convert.Side{}) || p.Take(convert.Side{Short: true}, ours) || p.IsDone() {
+	p, ours := convert.NewDivergenceSearch(10), history{end: 10, parted: 10}.side(0, 10, 10)
+	if p.Compare(ours, convert.DigestRange{}) || p.Compare(convert.DigestRange{Short: true}, ours) || p.IsDone() {
 		t.Error("it has gone on")
 	}
 }

@@ -22,8 +22,8 @@ func TestParting_SharesUpToTheFirstRecordBehindTheMatch(t *testing.T) {
 		{"a.b" + holes + "c", "a.." + holes + "x", 2, 3 + 2*spanFirst, true},
 		{"abcd", "wxyz", 0, 0, false},
 	} {
-		side := func(log string, from, to kafka.Offset) Side {
-			s := Side{From: from, To: to, Cleaned: kafka.Offset(len(log) - len(strings.TrimLeft(log, ".")))}
+		side := func(log string, from, to kafka.Offset) DigestRange {
+			s := DigestRange{From: from, To: to, Cleaned: kafka.Offset(len(log) - len(strings.TrimLeft(log, ".")))}
 			for at := from; at < to; at++ {
 				if log[at] != '.' {
 					s.Records = append(s.Records, Digest{Offset: at, Sum: uint64(log[at])})
@@ -31,9 +31,9 @@ func TestParting_SharesUpToTheFirstRecordBehindTheMatch(t *testing.T) {
 			}
 			return s
 		}
-		p := NewParting(kafka.Offset(len(c.here)))
+		p := NewDivergenceSearch(kafka.Offset(len(c.here)))
 		for !p.IsDone() {
-			if from, to := p.Next(); !p.Take(side(c.here, from, to), side(c.there, from, to)) {
+			if from, to := p.Next(); !p.Compare(side(c.here, from, to), side(c.there, from, to)) {
 				t.Fatalf("%+v: no progress at %d", c, from)
 			}
 		}

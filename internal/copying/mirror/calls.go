@@ -16,7 +16,7 @@ import (
 )
 
 // leaderCallKinds maps a client's call to the call that is forwarded to the partition's leader.
-var atLeader = map[mirrorcall.Kind]mirrorcall.Kind{mirrorcall.Compare: mirrorcall.DigestHere, mirrorcall.Save: mirrorcall.SaveHere,
+var leaderCallKinds = map[mirrorcall.Kind]mirrorcall.Kind{mirrorcall.Compare: mirrorcall.DigestHere, mirrorcall.Save: mirrorcall.SaveHere,
 	mirrorcall.CompareCopy: mirrorcall.DigestCopy, mirrorcall.Expect: mirrorcall.ExpectHere}
 
 // HandleCall executes a call about a link and returns the reply. The caller has already authorized the sender.
@@ -29,13 +29,13 @@ func (s *Service) HandleCall(ctx context.Context, call mirrorcall.Call, submit S
 	switch call.Kind {
 	case mirrorcall.GetBrokerStatus:
 		if c := s.copier(call.Link); c != nil {
-			a.Work = c.work()
+			a.BrokerStatus = c.brokerStatus()
 		}
 	case mirrorcall.GetControllerStatus:
 		if k := s.controllerOf(call.Link); k != nil {
-			a.Watch = k.watched()
+			a.ControllerStatus = k.currentStatus()
 		} else {
-			err = s.notKeeping()
+			err = s.errNotController()
 		}
 	case mirrorcall.CopyGroups, mirrorcall.RaiseHere:
 		a.CommitResults = s.commitHere(ctx, call)
@@ -50,20 +50,20 @@ func (s *Service) HandleCall(ctx context.Context, call mirrorcall.Call, submit S
 	case mirrorcall.StoreFailbackStep:
 		err = storeFailbackStep(ctx, call, submit)
 	case mirrorcall.GetGroupOffsets:
-		a.Positions, err = s.positions(ctx, call)
+		a.GroupOffsets, err = s.groupOffsets(ctx, call)
 	case mirrorcall.GetGroupOffsetsHere:
-		a.Positions, err = s.positionsHere(ctx, call)
+		a.GroupOffsets, err = s.groupOffsetsHere(ctx, call)
 	case mirrorcall.Accept:
 		_, err = submit(ctx, acceptance(call.Losses))
 	case mirrorcall.Compare, mirrorcall.CompareCopy, mirrorcall.Save, mirrorcall.Expect:
-		_, p, missing := compared(s.o.Quorum.Image(), call)
+		_, p, missing := calledPartition(s.o.Quorum.Image(), call)
 		if err = missing; err == nil {
-			call.Kind = atLeader[call.Kind]
+			call.Kind = leaderCallKinds[call.Kind]
 			return s.call(ctx, p.Leader, call)
 		}
 	// These calls must not depend on the source, which may be lost.
 	case mirrorcall.Throttle, mirrorcall.Promote, mirrorcall.Remove:
-		a.Results, err = s.order(ctx, call, submit)
+		a.Results, err = s.handleLinkCommand(ctx, call, submit)
 	default:
 		a, err = s.handleSourceCall(ctx, call, submit)
 	}
@@ -71,7 +71,7 @@ func (s *Service) HandleCall(ctx context.Context, call mirrorcall.Call, submit S
 	return a
 }
 
-func (s *Service) notKeeping() error {
+func (s *Service) errNotController() error {
 	return fmt.Errorf("broker %d is not the active controller, or has only just become it", s.o.Self)
 }
 
@@ -79,7 +79,7 @@ func (s *Service) unknownCall(call mirrorcall.Call) error {
 	return fmt.Errorf("broker %d does not know the call %.40q, because it runs an older version", s.o.Self, call.Kind)
 }
 
-func (s *Service) order(ctx context.Context, call mirrorcall.Call, submit Submit) (results []mirrorcall.Result, _ error) {
+func (s *Service) handleLinkCommand(ctx context.Context, call mirrorcall.Call, submit Submit) (results []mirrorcall.Result, _ error) {
 	var command controller.Command = controller.RemoveLink{Link: call.Link}
 	switch l := s.o.Quorum.Image().Link(call.Link); {
 	case call.Kind == mirrorcall.Remove:
@@ -150,8 +150,8 @@ func (s *Service) handleSourceCall(ctx context.Context, call mirrorcall.Call, su
 		a.Writers = from.Writers(ctx, counts)
 	case mirrorcall.GetAccess:
 		a.Access, err = from.Access(ctx)
-	case mirrorcall.Settle:
-		a.Settled, err = s.copyMigratedSettings(ctx, from, call, submit)
+	case mirrorcall.CopyGroupSettings:
+		a.SettingsResults, err = s.copyMigratedSettings(ctx, from, call, submit)
 	case mirrorcall.Create:
 		a.Results, err = s.create(ctx, from, call, submit)
 	case mirrorcall.SetStandby:
@@ -189,7 +189,7 @@ func (s *Service) describe(ctx context.Context, from Source, call mirrorcall.Cal
 // otherwise start copying unthrottled.
 func (s *Service) create(ctx context.Context, from Source, call mirrorcall.Call, submit Submit) (results []mirrorcall.Result, _ error) {
 	names := slices.Compact(slices.Sorted(slices.Values(call.Topics)))
-	v, err := s.surveyOf(ctx, from, func(name string, _ source.Topic) bool {
+	v, err := s.snapshotTopics(ctx, from, func(name string, _ source.Topic) bool {
 		_, named := slices.BinarySearch(names, name)
 		return named
 	})
@@ -202,7 +202,7 @@ func (s *Service) create(ctx context.Context, from Source, call mirrorcall.Call,
 	}
 	for _, name := range names {
 		t, gone := v.Find("", name, kafka.TopicID{})
-		if gone == nil && mirrorcall.IsOfBrokers(name, t) {
+		if gone == nil && mirrorcall.IsInternalTopic(name, t) {
 			gone = source.Errorf(source.Refused, "topic %s belongs to the brokers", name)
 		}
 		if gone != nil {
@@ -222,7 +222,7 @@ func (s *Service) create(ctx context.Context, from Source, call mirrorcall.Call,
 
 // call sends a call to the broker `to` and returns the reply. A call to this broker is handled directly.
 func (s *Service) call(ctx context.Context, to kafka.BrokerID, call mirrorcall.Call) mirrorcall.Reply {
-	ctx, cancel := s.within(ctx)
+	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	switch to {
 	case kafka.NoBroker:

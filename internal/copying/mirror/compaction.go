@@ -37,10 +37,10 @@ func (k *linkController) followOnly(ctx context.Context, from Source, l meta.Lin
 	began := k.s.o.Broker.Confirmer().Stamp()
 	f, err := k.follow(ctx, from, l)
 	if err != nil || !slices.ContainsFunc(mirrorsOf(k.s.o.Quorum.Image(), l.Name), isCompacted) {
-		return f.listed, err
+		return f.omitted, err
 	}
 	if err = k.noteTombstones(ctx, from, l); err == nil {
 		_, err = k.s.submit(ctx, controller.EndRound{Link: l.Name, After: l.Rounds, Began: began})
 	}
-	return f.listed, err
+	return f.omitted, err
 }

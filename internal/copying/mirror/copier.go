@@ -25,18 +25,18 @@ type copier struct {
 	stop       context.CancelFunc
 	start      func(*sourceFetcher)
 	wakeRouter chan struct{} // signalled when replicas wait to be routed
-	meter      meter
+	meter      rateMeter
 	// followed is the metadata offset from which the replicas were built. Only the goroutine that calls follow uses
 	// it.
-	followed kafka.Offset
-	said     source.Cause // last pause cause logged; only the router goroutine uses it
-	restored Records      // source of a restore; only the router goroutine uses it
+	followed    kafka.Offset
+	loggedCause source.Cause // last pause cause logged; only the router goroutine uses it
+	restored    Records      // source of a restore; only the router goroutine uses it
 
-	mu       sync.Mutex
-	replicas map[kafka.TopicIDPartition]*replica // the map is replaced, never modified in place
-	waiting  []*replica                          // replicas that wait to be assigned to a fetcher
-	fetchers map[fetcherKey]*sourceFetcher
-	freeAt   time.Time // when the throttle allows the next fetch
+	mu             sync.Mutex
+	replicas       map[kafka.TopicIDPartition]*replica // the map is replaced, never modified in place
+	waiting        []*replica                          // replicas that wait to be assigned to a fetcher
+	fetchers       map[fetcherKey]*sourceFetcher
+	throttledUntil time.Time // when the throttle allows the next fetch
 }
 
 func newCopier(s *Service, name string) *copier {
@@ -60,7 +60,7 @@ func (c *copier) all() map[kafka.TopicIDPartition]*replica {
 
 // maintenanceInterval returns the pause between two maintenance passes over all replicas. It grows with the number
 // of replicas, up to RoundEvery.
-func (c *copier) rest() time.Duration {
+func (c *copier) maintenanceInterval() time.Duration {
 	return min(max(maintenanceEvery, time.Duration(len(c.all()))*time.Millisecond), RoundEvery)
 }
 
@@ -81,7 +81,7 @@ func (c *copier) follow(image *meta.Image) {
 			}
 			who := identity{id: kafka.TopicIDPartition{TopicID: t.ID, Partition: state.Index}, topic: t.Name, sourceID: t.Mirror.SourceID,
 				epoch: state.LeaderEpoch}
-			who.stopped, _ = t.Mirror.DivergenceOf(state.Index)
+			who.divergence, _ = t.Mirror.DivergenceOf(state.Index)
 			p, _ := c.s.o.Broker.ByID(t.ID, state.Index) // the health report names a partition that fails to open
 			if r := old[who.id]; r != nil && r.identity == who && r.p == p {
 				next[who.id] = r
@@ -97,7 +97,7 @@ func (c *copier) follow(image *meta.Image) {
 	c.mu.Lock()
 	c.replicas = next
 	c.mu.Unlock()
-	c.enqueue(slices.DeleteFunc(made, func(r *replica) bool { return r.shown.Load().state == mirrorcall.Diverged })...)
+	c.enqueue(slices.DeleteFunc(made, func(r *replica) bool { return r.view.Load().state == mirrorcall.Diverged })...)
 }
 
 // enqueue hands replicas to the router goroutine, which assigns them to fetchers.
@@ -149,7 +149,7 @@ func (c *copier) assign(ctx context.Context, list []*replica) (left []*replica) 
 	if len(list) == 0 {
 		return nil
 	}
-	ctx, cancel := c.s.within(ctx)
+	ctx, cancel := c.s.withTimeout(ctx)
 	defer cancel()
 	var cluster source.Cluster
 	from, err := c.records()
@@ -163,14 +163,14 @@ func (c *copier) assign(ctx context.Context, list []*replica) (left []*replica) 
 			why = failed
 		}
 		if why == nil {
-			why = c.enter(from, fetcherKey{t.Partitions[r.id.Partition].Leader, !t.ID.IsZero()}, r)
+			why = c.addToFetcher(from, fetcherKey{t.Partitions[r.id.Partition].Leader, !t.ID.IsZero()}, r)
 		}
 		if why != nil {
 			r.halt(now, mirrorcall.Paused, why, nil)
 			left = append(left, r)
 		}
 	}
-	c.say(left)
+	c.logPause(left)
 	return left
 }
 
@@ -188,13 +188,13 @@ func (c *copier) records() (_ Records, err error) {
 
 // logPause logs why replicas are paused. A cause is logged once, however many partitions have it and however often
 // they retry.
-func (c *copier) say(paused []*replica) {
+func (c *copier) logPause(paused []*replica) {
 	if len(paused) == 0 {
-		c.said = ""
+		c.loggedCause = ""
 		return
 	}
-	if why := paused[0].shown.Load().problem; why.Cause != c.said {
-		c.said = why.Cause
+	if why := paused[0].view.Load().problem; why.Cause != c.loggedCause {
+		c.loggedCause = why.Cause
 		c.s.o.Log.Warn("mirror is paused", "link", c.name, "topic", paused[0].topic, "partitions", len(paused), "cause", why.Cause,
 			"error", why.Text)
 	}
@@ -208,7 +208,7 @@ func topicsOf(list []*replica) []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-func (c *copier) enter(from Records, key fetcherKey, r *replica) *source.Error {
+func (c *copier) addToFetcher(from Records, key fetcherKey, r *replica) *source.Error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	l := c.fetchers[key]
@@ -235,7 +235,7 @@ const (
 )
 
 // fetchBudget returns how long a fetcher must wait for the link's throttle, and how many bytes it may then fetch.
-func (c *copier) allowance(now time.Time) (wait time.Duration, maxBytes int) {
+func (c *copier) fetchBudget(now time.Time) (wait time.Duration, maxBytes int) {
 	throttle := c.link().Throttle
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -244,11 +244,11 @@ func (c *copier) allowance(now time.Time) (wait time.Duration, maxBytes int) {
 	if throttle == 0 {
 		return 0, maxBytes
 	}
-	return c.freeAt.Sub(now), int(min(int64(maxBytes), max(throttle/int64(2*lanes), 1)))
+	return c.throttledUntil.Sub(now), int(min(int64(maxBytes), max(throttle/int64(2*lanes), 1)))
 }
 
 // chargeThrottle counts appended bytes towards the link's rate and its throttle.
-func (c *copier) spend(now time.Time, bytes int) {
+func (c *copier) chargeThrottle(now time.Time, bytes int) {
 	c.meter.bytes.Add(int64(bytes))
 	throttle := c.link().Throttle
 	if throttle == 0 {
@@ -256,19 +256,19 @@ func (c *copier) spend(now time.Time, bytes int) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.freeAt.Before(now) {
-		c.freeAt = now
+	if c.throttledUntil.Before(now) {
+		c.throttledUntil = now
 	}
-	c.freeAt = c.freeAt.Add(time.Duration(float64(bytes) / float64(throttle) * float64(time.Second)))
+	c.throttledUntil = c.throttledUntil.Add(time.Duration(float64(bytes) / float64(throttle) * float64(time.Second)))
 }
 
 // reportDiverged stores in the metadata which partitions have diverged from the source. The divergence must be
 // stored because the source eventually deletes the differing records, and the next leader's divergence check would
 // then pass.
-func (c *copier) report(ctx context.Context) {
+func (c *copier) reportDiverged(ctx context.Context) {
 	var command controller.ReportDiverged
 	for _, r := range c.all() {
-		if d := r.shown.Load().diverged; d != nil {
+		if d := r.view.Load().diverged; d != nil {
 			command.Partitions = append(command.Partitions, controller.DivergedPartition{ID: r.id.TopicID, Epoch: r.epoch,
 				Divergence: meta.Divergence{Partition: r.id.Partition, At: d.At, Reason: d.Reason}})
 		}
@@ -282,21 +282,21 @@ func (c *copier) report(ctx context.Context) {
 	}
 }
 
-func (c *copier) work() mirrorcall.Work {
+func (c *copier) brokerStatus() mirrorcall.BrokerStatus {
 	now := c.s.o.Clock.Now()
-	w := mirrorcall.Work{Rate: c.meter.rate.Load(), Copied: c.meter.bytes.Load()}
+	w := mirrorcall.BrokerStatus{Rate: c.meter.rate.Load(), Copied: c.meter.bytes.Load()}
 	all := c.all()
 	w.Partitions = slices.Grow(w.Partitions, len(all))
 	for _, r := range all {
 		if r.mirror().Leads() {
-			w.Partitions = append(w.Partitions, c.s.o.Faults.bend(r.progress(c.s.o.Self, c.began, now)))
+			w.Partitions = append(w.Partitions, c.s.o.Faults.falsifyProgress(r.progress(c.s.o.Self, c.began, now)))
 		}
 	}
 	return w
 }
 
 // rateMeter measures the copy rate, in bytes per second, over the most recent samples.
-type meter struct {
+type rateMeter struct {
 	bytes, rate atomic.Int64
 	past        []sample // used only by the goroutine that calls note
 }
@@ -308,7 +308,7 @@ type sample struct {
 
 const meterSamples = 10
 
-func (m *meter) note(now time.Time) {
+func (m *rateMeter) note(now time.Time) {
 	last := sample{now, m.bytes.Load()}
 	m.past = append(m.past[max(0, len(m.past)-meterSamples):], last)
 	if took := now.Sub(m.past[0].at); took > 0 {

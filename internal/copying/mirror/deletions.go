@@ -41,7 +41,7 @@ func (s *Service) DeleteOffsets(ctx context.Context, group string, topics []stri
 	if code != kafka.ErrNone {
 		return coord.Outcome{Code: code}
 	}
-	outcome := s.outcome(ctx, call)
+	outcome := s.callCoordinator(ctx, call)
 	// Record the deletion again: a sync round may have found the offsets still in place in the meantime, and
 	// cleared the first entry.
 	if code = s.noteDeleted(ctx, group, links); code != kafka.ErrNone {
@@ -55,7 +55,7 @@ func (s *Service) DeleteOffsets(ctx context.Context, group string, topics []stri
 func (s *Service) standbysOf(ctx context.Context, group string, only []string) (links []string, _ kafka.ErrorCode) {
 	image := s.o.Quorum.Image().Served()
 	var read []*meta.Topic
-	offsets := s.outcome(ctx, func(w *purgatory.Waiter) *coord.Ticket {
+	offsets := s.callCoordinator(ctx, func(w *purgatory.Waiter) *coord.Ticket {
 		return s.o.Groups.Fetch(w, "", wire.OffsetFetchRequestGroup{Group: group}, false, true)
 	})
 	if offsets.Code != kafka.ErrNone {
@@ -64,7 +64,7 @@ func (s *Service) standbysOf(ctx context.Context, group string, only []string) (
 	for _, t := range offsets.Value.(wire.OffsetFetchResponseGroup).Topics {
 		read = append(read, image.TopicByName(t.Topic))
 	}
-	shares := s.outcome(ctx, func(w *purgatory.Waiter) *coord.Ticket { return s.o.Groups.ShareStates(w, group) })
+	shares := s.callCoordinator(ctx, func(w *purgatory.Waiter) *coord.Ticket { return s.o.Groups.ShareStates(w, group) })
 	if shares.Code != kafka.ErrNone {
 		return nil, shares.Code
 	}

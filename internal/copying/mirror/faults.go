@@ -29,9 +29,9 @@ type Faults struct {
 }
 
 // falsifyProgress applies the TrustsEmptyFetch fault to the progress that a leader reports for a partition.
-func (f Faults) bend(p mirrorcall.Progress) mirrorcall.Progress {
+func (f Faults) falsifyProgress(p mirrorcall.Progress) mirrorcall.Progress {
 	if f.Plants(f.TrustsEmptyFetch) && p.Withheld >= mirrorcall.GracePeriod {
-		p.State, p.Heard, p.Withheld = mirrorcall.Copying, 0, 0
+		p.State, p.LastFetchAge, p.Withheld = mirrorcall.Copying, 0, 0
 		p.End, p.Reached = p.SourceEnd, p.SourceEnd
 	}
 	return p

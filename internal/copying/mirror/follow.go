@@ -16,37 +16,37 @@ import (
 
 // topicSnapshot holds the source's topics with their settings. Settings are read by topic name, so a topic is
 // marked with an error unless it had the same id before and after the read.
-type survey struct {
+type topicSnapshot struct {
 	source.Cluster
 	settings map[string]map[string]string
 	starts   source.Offsets // log start offsets of the topics that have no mirror yet
 }
 
 // snapshotTopics reads all topics from the source, and the settings of the topics that `chooses` selects.
-func (s *Service) surveyOf(ctx context.Context, from Source, chooses func(string, source.Topic) bool) (survey, error) {
-	ctx, cancel := s.within(ctx)
+func (s *Service) snapshotTopics(ctx context.Context, from Source, chooses func(string, source.Topic) bool) (topicSnapshot, error) {
+	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	before, err := from.Describe(ctx, nil)
 	if err != nil {
-		return survey{}, err
+		return topicSnapshot{}, err
 	}
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(before.Topics)), func(name string) bool {
 		return !chooses(name, before.Topics[name])
 	})
 	if len(names) == 0 {
-		return survey{Cluster: before}, nil
+		return topicSnapshot{Cluster: before}, nil
 	}
 	settings, err := from.Settings(ctx, names)
 	if err != nil {
-		return survey{}, err
+		return topicSnapshot{}, err
 	}
 	starts, err := s.startsOfNew(ctx, from, before, names)
 	if err != nil {
-		return survey{}, err
+		return topicSnapshot{}, err
 	}
 	after, err := from.Describe(ctx, names)
 	if err != nil {
-		return survey{}, err
+		return topicSnapshot{}, err
 	}
 	for _, name := range names {
 		if _, gone := after.Find(before.ID, name, before.Topics[name].ID); gone != nil {
@@ -55,7 +55,7 @@ func (s *Service) surveyOf(ctx context.Context, from Source, chooses func(string
 			before.Topics[name] = t
 		}
 	}
-	return survey{before, settings, starts}, nil
+	return topicSnapshot{before, settings, starts}, nil
 }
 
 // startsOfNew reads the source's log start offsets for the topics that have no mirror yet. Offsets that the source
@@ -73,34 +73,34 @@ func (s *Service) startsOfNew(ctx context.Context, from Source, cluster source.C
 	return from.Offsets(ctx, source.Start, counts)
 }
 
-func (v survey) names() []string { return slices.Sorted(maps.Keys(v.Topics)) }
+func (v topicSnapshot) names() []string { return slices.Sorted(maps.Keys(v.Topics)) }
 
-func (v survey) topic(name string) controller.SourceTopic {
+func (v topicSnapshot) topic(name string) controller.SourceTopic {
 	t := v.Topics[name]
 	return controller.SourceTopic{Name: name, SourceID: t.ID, Partitions: len(t.Partitions), Settings: v.settings[name],
 		Starts: v.starts[name]}
 }
 
 // followResult is the result of updating a link's mirrors from the source's topics.
-type followed struct {
-	image  *meta.Image       // the metadata after the mirrors were updated
-	topics []rounds.Topic    // the mirrors that a standby's sync round must wait for
-	listed []mirrorcall.Note // the topics that cannot be followed, with the reasons
+type followResult struct {
+	image   *meta.Image       // the metadata after the mirrors were updated
+	topics  []rounds.Topic    // the mirrors that a standby's sync round must wait for
+	omitted []mirrorcall.Note // the topics that cannot be followed, with the reasons
 }
 
 // follow updates the link's mirrors with the partitions and settings of their source topics. For a standby, it also
 // creates mirrors of new topics that match the pattern. Finally it checks the source of promoted topics.
-func (k *linkController) follow(ctx context.Context, from Source, l meta.Link) (f followed, err error) {
+func (k *linkController) follow(ctx context.Context, from Source, l meta.Link) (f followResult, err error) {
 	matches := func(string, source.Topic) bool { return false }
 	if l.Pattern != "" {
 		pattern, err := mirrorcall.ParsePattern(l.Pattern)
 		if err != nil {
 			return f, err
 		}
-		matches = pattern.Chooses
+		matches = pattern.Matches
 	}
 	image := k.s.o.Quorum.Image()
-	v, err := k.s.surveyOf(ctx, from, func(name string, t source.Topic) bool {
+	v, err := k.s.snapshotTopics(ctx, from, func(name string, t source.Topic) bool {
 		return matches(name, t) || isCopiedBy(image.Served().TopicByName(name), l)
 	})
 	if err == nil && l.Source != "" && v.ID != l.Source {
@@ -116,7 +116,7 @@ func (k *linkController) follow(ctx context.Context, from Source, l meta.Link) (
 	k.mu.Lock()
 	k.polledAt = k.s.o.Clock.Now()
 	k.mu.Unlock()
-	if f.listed, err = k.create(ctx, l, v, matches); err != nil {
+	if f.omitted, err = k.create(ctx, l, v, matches); err != nil {
 		return f, err
 	}
 	unaltered, err := k.alter(ctx, l, v, image)
@@ -124,11 +124,11 @@ func (k *linkController) follow(ctx context.Context, from Source, l meta.Link) (
 		return f, err
 	}
 	f.image = k.s.o.Quorum.Image()
-	f.listed = distinct(slices.Concat(f.listed, unaltered, unfollowed(f.image, l, v, matches)))
+	f.omitted = distinct(slices.Concat(f.omitted, unaltered, unfollowed(f.image, l, v, matches)))
 	for _, t := range mirrorsOf(f.image, l.Name) {
 		// The round also waits for a topic that the source merely failed to describe, because that topic may hold
 		// the output of the groups whose offsets are copied.
-		if _, gone := v.Find(l.Source, t.Name, t.Mirror.SourceID); t.Mirror.IsStandby() && (gone == nil || !rounds.IsLasting(gone.Cause)) {
+		if _, gone := v.Find(l.Source, t.Name, t.Mirror.SourceID); t.Mirror.IsStandby() && (gone == nil || !rounds.IsPermanent(gone.Cause)) {
 			f.topics = append(f.topics, rounds.Topic{Name: t.Name, ID: t.ID, Partitions: len(t.Partitions)})
 		}
 	}
@@ -138,7 +138,7 @@ func (k *linkController) follow(ctx context.Context, from Source, l meta.Link) (
 // describeUnlisted requests, by name, the mirrored topics that the snapshot lacks, and adds them to the snapshot.
 // The source omits a topic from its list if the link's user may not see it, but returns an authorization error when
 // the topic is named. So only a request by name proves that a topic is missing.
-func (k *linkController) describeUnlisted(ctx context.Context, from Source, v survey, mirrors []*meta.Topic) error {
+func (k *linkController) describeUnlisted(ctx context.Context, from Source, v topicSnapshot, mirrors []*meta.Topic) error {
 	var names []string
 	for _, t := range mirrors {
 		if _, isListed := v.Topics[t.Name]; !isListed {
@@ -148,7 +148,7 @@ func (k *linkController) describeUnlisted(ctx context.Context, from Source, v su
 	if len(names) == 0 {
 		return nil
 	}
-	ctx, cancel := k.s.within(ctx)
+	ctx, cancel := k.s.withTimeout(ctx)
 	defer cancel()
 	named, err := from.Describe(ctx, names)
 	for name, t := range named.Topics {
@@ -168,7 +168,7 @@ func topicNote(name string, why *source.Error) mirrorcall.Note {
 
 // create creates mirrors of the source topics that match a standby's pattern, and returns a note for each topic
 // that cannot be mirrored.
-func (k *linkController) create(ctx context.Context, l meta.Link, v survey,
+func (k *linkController) create(ctx context.Context, l meta.Link, v topicSnapshot,
 	matches func(string, source.Topic) bool) (listed []mirrorcall.Note, _ error) {
 	image := k.s.o.Quorum.Image()
 	command := controller.CreateMirrors{Link: l.Name, Source: v.ID, Pattern: l.Pattern, Replicas: controller.Default}
@@ -239,7 +239,7 @@ func resultOf(t controller.TopicResult, existed bool) mirrorcall.Result {
 // alter applies the source's partition counts and settings to the link's mirrors. It returns notes for the mirrors
 // whose source topics are gone or cannot be followed. `surveyed` is the metadata image from which the snapshot's
 // topics were chosen.
-func (k *linkController) alter(ctx context.Context, l meta.Link, v survey, surveyed *meta.Image) (listed []mirrorcall.Note, _ error) {
+func (k *linkController) alter(ctx context.Context, l meta.Link, v topicSnapshot, surveyed *meta.Image) (listed []mirrorcall.Note, _ error) {
 	image := k.s.o.Quorum.Image()
 	var changed []controller.FollowedTopic
 	var progress map[kafka.TopicIDPartition]mirrorcall.Progress

@@ -18,21 +18,21 @@ import (
 // delivery attempts during an outage, and drop records.
 
 // settingsOwner says which cluster decides the settings that a group has locally.
-type ownership uint8
+type settingsOwner uint8
 
 const (
-	ours   ownership = iota + 1 // the group gets only the source's settings that it lacks
-	theirs                      // the group gets exactly the source's settings
+	ownedLocally  settingsOwner = iota + 1 // the group gets only the source's settings that it lacks
+	ownedBySource                          // the group gets exactly the source's settings
 )
 
 // groupSettingsCopier gives local groups the settings that the same groups have at the source.
-type settling struct {
+type groupSettingsCopier struct {
 	s      *Service
 	from   Source
 	submit Submit
 	link   string
 	dryRun bool
-	owners map[string]ownership
+	owners map[string]settingsOwner
 	shares map[string]bool
 	// listed holds the groups that have settings at the source. If the source could not list them, unlisted holds
 	// the error.
@@ -40,8 +40,8 @@ type settling struct {
 	unlisted error
 }
 
-func (s *Service) newSettling(ctx context.Context, from Source, link string, submit Submit, groups []source.Group) *settling {
-	x := &settling{s: s, from: from, submit: submit, link: link, owners: map[string]ownership{}, shares: map[string]bool{},
+func (s *Service) newGroupSettingsCopier(ctx context.Context, from Source, link string, submit Submit, groups []source.Group) *groupSettingsCopier {
+	x := &groupSettingsCopier{s: s, from: from, submit: submit, link: link, owners: map[string]settingsOwner{}, shares: map[string]bool{},
 		listed: map[string]bool{}}
 	var listed []string
 	listed, x.unlisted = from.GroupsWithSettings(ctx)
@@ -58,22 +58,22 @@ func (s *Service) newSettling(ctx context.Context, from Source, link string, sub
 // settings that could not be copied. `all` holds the source's groups, and `copied` names the groups whose committed
 // offsets the round has copied.
 func (k *linkController) followSettings(ctx context.Context, from Source, all []source.Group, copied []string) (notes []mirrorcall.Note) {
-	ctx, cancel := k.s.within(ctx)
+	ctx, cancel := k.s.withTimeout(ctx)
 	defer cancel()
-	x := k.s.newSettling(ctx, from, k.name, k.s.submit, all)
+	x := k.s.newGroupSettingsCopier(ctx, from, k.name, k.s.submit, all)
 	for _, name := range copied {
-		x.owners[name] = theirs
+		x.owners[name] = ownedBySource
 	}
-	for _, settled := range x.settle(ctx, x.choose(all)) {
+	for _, settled := range x.copyGroups(ctx, x.choose(all)) {
 		var texts []string
-		for _, why := range settled.Left {
+		for _, why := range settled.NotCopied {
 			texts = append(texts, why.Text)
 		}
 		// The note has partition 0, so that it does not replace a note about the group's offsets, which has -1.
 		// Below LevelPauses no note is made, because an older broker would count it as a note about offsets.
 		if len(texts) > 0 && k.s.o.Quorum.Image().FeatureLevel() >= meta.LevelPauses {
 			notes = append(notes, mirrorcall.Note{Group: settled.Group,
-				Error: *source.Errorf(mirrorcall.Unsettled, "%s", strings.Join(texts, "; "))})
+				Error: *source.Errorf(mirrorcall.SettingsDiffer, "%s", strings.Join(texts, "; "))})
 		}
 	}
 	return notes
@@ -81,29 +81,29 @@ func (k *linkController) followSettings(ctx context.Context, from Source, all []
 
 // copyMigratedSettings handles the CopyGroupSettings call. It gives migrated groups the source's settings, share
 // group subscriptions and retention.groups entries.
-func (s *Service) copyMigratedSettings(ctx context.Context, from Source, call mirrorcall.Call, submit Submit) ([]mirrorcall.Settled, error) {
+func (s *Service) copyMigratedSettings(ctx context.Context, from Source, call mirrorcall.Call, submit Submit) ([]mirrorcall.SettingsResult, error) {
 	all, err := from.Groups(ctx, nil, false)
 	if err != nil {
 		return nil, err
 	}
-	x := s.newSettling(ctx, from, call.Link, submit, all)
+	x := s.newGroupSettingsCopier(ctx, from, call.Link, submit, all)
 	x.dryRun = call.DryRun
 	for _, name := range call.Groups {
-		x.owners[name] = ours
+		x.owners[name] = ownedLocally
 	}
 	names := call.Groups
 	if call.All {
 		names = x.choose(all)
 	}
-	list := x.subscribe(ctx, x.settle(ctx, names), all, call.Groups, call.All)
+	list := x.subscribe(ctx, x.copyGroups(ctx, names), all, call.Groups, call.All)
 	return x.copyRetentionGroups(ctx, list, all, call.Groups)
 }
 
 // resultFor returns the list and the list's entry for the group. It appends an entry if there is none.
-func settledIn(list []mirrorcall.Settled, group string) ([]mirrorcall.Settled, *mirrorcall.Settled) {
-	i := slices.IndexFunc(list, func(s mirrorcall.Settled) bool { return s.Group == group })
+func resultFor(list []mirrorcall.SettingsResult, group string) ([]mirrorcall.SettingsResult, *mirrorcall.SettingsResult) {
+	i := slices.IndexFunc(list, func(s mirrorcall.SettingsResult) bool { return s.Group == group })
 	if i < 0 {
-		i, list = len(list), append(list, mirrorcall.Settled{Group: group})
+		i, list = len(list), append(list, mirrorcall.SettingsResult{Group: group})
 	}
 	return list, &list[i]
 }
@@ -111,8 +111,8 @@ func settledIn(list []mirrorcall.Settled, group string) ([]mirrorcall.Settled, *
 // copyRetentionGroups adds each migrated group to a mirror's retention.groups if the source topic lists the group
 // there, so that local retention also waits for the group. A normal promotion copies the whole list, but a forced
 // promotion or a restore does not.
-func (x *settling) copyRetentionGroups(ctx context.Context, list []mirrorcall.Settled, all []source.Group, moved []string) (
-	[]mirrorcall.Settled, error) {
+func (x *groupSettingsCopier) copyRetentionGroups(ctx context.Context, list []mirrorcall.SettingsResult, all []source.Group, moved []string) (
+	[]mirrorcall.SettingsResult, error) {
 	readers, image := map[string][]string{}, x.s.o.Quorum.Image()
 	for i := range all {
 		for _, c := range all[i].Commits {
@@ -131,36 +131,36 @@ func (x *settling) copyRetentionGroups(ctx context.Context, list []mirrorcall.Se
 			if !config.GroupList(there[topic][config.GroupsKey]).Has(name) || config.GroupList(here[config.GroupsKey]).Has(name) {
 				continue
 			}
-			var settled *mirrorcall.Settled
-			list, settled = settledIn(list, name)
-			x.name(ctx, settled, topic, there[topic][config.GroupsMaxKey])
+			var settled *mirrorcall.SettingsResult
+			list, settled = resultFor(list, name)
+			x.addRetentionGroup(ctx, settled, topic, there[topic][config.GroupsMaxKey])
 		}
 	}
 	return list, err
 }
 
-func (x *settling) name(ctx context.Context, settled *mirrorcall.Settled, topic, longest string) {
+func (x *groupSettingsCopier) addRetentionGroup(ctx context.Context, settled *mirrorcall.SettingsResult, topic, longest string) {
 	changes := []controller.ConfigChange{{Key: config.GroupsKey, Op: controller.ConfigAppend, Value: &settled.Group}}
 	if longest != "" {
 		changes = append(changes, controller.ConfigChange{Key: config.GroupsMaxKey, Op: controller.ConfigSet, Value: &longest})
 	}
 	if why := x.alter(ctx, meta.TopicResource(topic), changes...); why != nil {
-		settled.Left = append(settled.Left, *source.Errorf(why.Cause, "the retention of %s does not wait for it: %s", topic, why.Text))
+		settled.NotCopied = append(settled.NotCopied, *source.Errorf(why.Cause, "the retention of %s does not wait for it: %s", topic, why.Text))
 		return
 	}
-	settled.Named = append(settled.Named, topic)
+	settled.RetentionTopics = append(settled.RetentionTopics, topic)
 }
 
 // choose returns the groups whose settings are worth requesting from the source. It includes groups that have
 // settings but no committed offset yet, because it is unknown which topics those groups will read.
-func (x *settling) choose(all []source.Group) (names []string) {
+func (x *groupSettingsCopier) choose(all []source.Group) (names []string) {
 	hasBegun, image := map[string]bool{}, x.s.o.Quorum.Image()
 	for i := range all {
 		hasBegun[all[i].Name] = len(all[i].Commits) > 0 || all[i].Error != nil
 	}
 	for name := range x.listed {
 		if !hasBegun[name] && x.owners[name] == 0 {
-			x.owners[name] = ours
+			x.owners[name] = ownedLocally
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(x.owners)) {
@@ -173,55 +173,55 @@ func (x *settling) choose(all []source.Group) (names []string) {
 
 // copyGroups copies the settings of the named groups, and returns a result for each group that got a setting or had
 // a problem.
-func (x *settling) settle(ctx context.Context, names []string) (list []mirrorcall.Settled) {
+func (x *groupSettingsCopier) copyGroups(ctx context.Context, names []string) (list []mirrorcall.SettingsResult) {
 	told := x.from.GroupSettings(ctx, names)
 	for _, name := range names {
-		settled := mirrorcall.Settled{Group: name, Set: map[string]string{}}
+		settled := mirrorcall.SettingsResult{Group: name, Set: map[string]string{}}
 		switch there := told[name]; {
 		case there.Error == nil:
-			x.settleGroup(ctx, &settled, there.Values)
+			x.copyGroup(ctx, &settled, there.Values)
 		// Errors for other groups are ignored: sources before Kafka 4.0 refuse the request, and have neither group
 		// settings nor share groups.
 		case x.shares[name], x.listed[name]:
-			settled.Left = append(settled.Left, *there.Error)
+			settled.NotCopied = append(settled.NotCopied, *there.Error)
 		}
-		if len(settled.Set)+len(settled.Left) > 0 {
+		if len(settled.Set)+len(settled.NotCopied) > 0 {
 			list = append(list, settled)
 		}
 	}
 	return list
 }
 
-func (x *settling) settleGroup(ctx context.Context, settled *mirrorcall.Settled, there map[string]string) {
+func (x *groupSettingsCopier) copyGroup(ctx context.Context, settled *mirrorcall.SettingsResult, there map[string]string) {
 	resource := meta.GroupResource(settled.Group)
 	here := x.s.o.Quorum.Image().Config(resource)
 	var changes []controller.ConfigChange
 	for _, key := range slices.Sorted(maps.Keys(there)) {
 		switch value, has := here[key]; {
 		case has && value == there[key]:
-		case has && x.owners[settled.Group] == ours:
+		case has && x.owners[settled.Group] == ownedLocally:
 			why := source.Errorf(source.Refused, "%s stays %s, and is %s at the source", key, value, there[key])
-			settled.Left = append(settled.Left, *why)
+			settled.NotCopied = append(settled.NotCopied, *why)
 		default:
 			changes = append(changes, controller.ConfigChange{Key: key, Op: controller.ConfigSet, Value: new(there[key])})
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(here)) {
-		if _, has := there[key]; !has && x.owners[settled.Group] == theirs {
+		if _, has := there[key]; !has && x.owners[settled.Group] == ownedBySource {
 			changes = append(changes, controller.ConfigChange{Key: key, Op: controller.ConfigDelete})
 		}
 	}
 	x.change(ctx, settled, resource, changes)
 	if topic := there[config.DeadLetterTopicKey]; topic != "" {
 		if why := x.enableDeadLetters(ctx, topic); why != nil {
-			settled.Left = append(settled.Left, *why)
+			settled.NotCopied = append(settled.NotCopied, *why)
 		}
 	}
 }
 
 // change applies config changes to a group. If the changes are refused together, it retries them one by one, so
 // that a value that this cluster does not allow blocks no other change.
-func (x *settling) change(ctx context.Context, settled *mirrorcall.Settled, of meta.Resource, changes []controller.ConfigChange) {
+func (x *groupSettingsCopier) change(ctx context.Context, settled *mirrorcall.SettingsResult, of meta.Resource, changes []controller.ConfigChange) {
 	if len(changes) == 0 {
 		return
 	}
@@ -233,14 +233,14 @@ func (x *settling) change(ctx context.Context, settled *mirrorcall.Settled, of m
 		}
 		switch {
 		case refused != nil:
-			settled.Left = append(settled.Left, *source.Errorf(refused.Cause, "%s is not copied: %s", c.Key, refused.Text))
+			settled.NotCopied = append(settled.NotCopied, *source.Errorf(refused.Cause, "%s is not copied: %s", c.Key, refused.Text))
 		case c.Value != nil:
 			settled.Set[c.Key] = *c.Value
 		}
 	}
 }
 
-func (x *settling) alter(ctx context.Context, of meta.Resource, changes ...controller.ConfigChange) *source.Error {
+func (x *groupSettingsCopier) alter(ctx context.Context, of meta.Resource, changes ...controller.ConfigChange) *source.Error {
 	reply, err := x.submit(ctx, controller.AlterConfigs{ValidateOnly: x.dryRun,
 		Resources: []controller.ResourceChange{{Resource: of, Changes: changes}}})
 	if err != nil {
@@ -254,7 +254,7 @@ func (x *settling) alter(ctx context.Context, of meta.Resource, changes ...contr
 
 // enableDeadLetters lets the link's mirror of a dead letter topic accept dead letters, if the source topic accepts
 // them. It returns an error if the local topic is missing or will not accept dead letters.
-func (x *settling) enableDeadLetters(ctx context.Context, name string) *source.Error {
+func (x *groupSettingsCopier) enableDeadLetters(ctx context.Context, name string) *source.Error {
 	t := x.s.o.Quorum.Image().Served().TopicByName(name)
 	if t == nil {
 		return source.Errorf(source.Missing, "its dead letter topic %s is not here: copy it too, or create it with %s=true", name,

@@ -57,7 +57,7 @@ func (s *Service) commit(ctx context.Context, call mirrorcall.Call) []mirrorcall
 		home := offsets.Partitions[coord.PartitionOf(g.Name, len(offsets.Partitions))]
 		byBroker[home.Leader] = append(byBroker[home.Leader], i)
 	}
-	sideBySide(byBroker, func(to kafka.BrokerID, all []int) {
+	forEachConcurrently(byBroker, func(to kafka.BrokerID, all []int) {
 		for at := range slices.Chunk(all, groupsAtOnce) {
 			part := call
 			part.Commits = nil
@@ -96,12 +96,12 @@ func (s *Service) commitHere(ctx context.Context, call mirrorcall.Call) []mirror
 	for i, g := range call.Commits {
 		groups[i] = g
 	}
-	sideBySide(groups, func(i int, g source.Group) {
+	forEachConcurrently(groups, func(i int, g source.Group) {
 		moved[i].Group = g.Name
 		// Store the subscriptions first. If the offsets are then refused, the share group gets records again
 		// instead of skipping them.
-		if len(g.Queues) > 0 && !call.DryRun {
-			if moved[i].Error = s.inherit(ctx, g.Name, g.Queues); moved[i].Error != nil {
+		if len(g.ShareTopics) > 0 && !call.DryRun {
+			if moved[i].Error = s.storeSubscriptions(ctx, g.Name, g.ShareTopics); moved[i].Error != nil {
 				return
 			}
 		}
@@ -123,9 +123,9 @@ func (s *Service) commitSome(ctx context.Context, call mirrorcall.Call, commits 
 		if refused != nil {
 			return refused
 		}
-		d := difference{due: commits}
+		d := commitDiff{due: commits}
 		if code = kafka.ErrNone; !call.Renew {
-			d, code = s.differing(ctx, call.Kind, into.Group, topics, commits)
+			d, code = s.diffCommits(ctx, call.Kind, into.Group, topics, commits)
 		}
 		if code == kafka.ErrNone && len(d.due) > 0 && !call.DryRun {
 			code = s.commitOffsets(ctx, into.Group, topics, d.due)
@@ -184,13 +184,13 @@ func committable(image *meta.Image, call mirrorcall.Call, commits []source.Commi
 
 // commitDiff sorts the source's offsets by how they compare with a group's local offsets: still to be committed
 // (due), higher locally (higher), or equal but with other metadata (otherMetadata).
-type difference struct{ due, higher, otherMetadata []source.Commit }
+type commitDiff struct{ due, higher, otherMetadata []source.Commit }
 
 // diffCommits compares the commits with the group's local committed offsets. Only a standby's sync round may lower
 // an offset. Otherwise the group keeps its higher offsets, because a migrated group is empty while it restarts and
 // must not be rewound.
-func (s *Service) differing(ctx context.Context, kind mirrorcall.Kind, group string, topics map[string]kafka.TopicID,
-	commits []source.Commit) (d difference, code kafka.ErrorCode) {
+func (s *Service) diffCommits(ctx context.Context, kind mirrorcall.Kind, group string, topics map[string]kafka.TopicID,
+	commits []source.Commit) (d commitDiff, code kafka.ErrorCode) {
 	offsets := s.o.Quorum.Image().TopicByName(kafka.OffsetsTopic)
 	if offsets == nil {
 		return d, kafka.ErrCoordinatorNotAvailable
@@ -239,7 +239,7 @@ func (s *Service) withOtherMetadata(ctx context.Context, group string, commits [
 	if len(commits) == 0 {
 		return nil, kafka.ErrNone
 	}
-	outcome := s.outcome(ctx, func(w *purgatory.Waiter) *coord.Ticket {
+	outcome := s.callCoordinator(ctx, func(w *purgatory.Waiter) *coord.Ticket {
 		return s.o.Groups.Fetch(w, "", wire.OffsetFetchRequestGroup{Group: group, MemberEpoch: -1}, false, true)
 	})
 	if outcome.Code != kafka.ErrNone {
@@ -275,7 +275,7 @@ func (s *Service) commitOffsets(ctx context.Context, group string, topics map[st
 		t.Partitions = append(t.Partitions, wire.OffsetCommitRequestTopicPartition{Partition: int32(c.Partition), Offset: int64(c.Offset),
 			LeaderEpoch: int32(kafka.NoLeaderEpoch), Metadata: &c.Metadata})
 	}
-	outcome := s.outcome(ctx, func(w *purgatory.Waiter) *coord.Ticket { return s.o.Groups.Commit(w, commitVersion, &q) })
+	outcome := s.callCoordinator(ctx, func(w *purgatory.Waiter) *coord.Ticket { return s.o.Groups.Commit(w, commitVersion, &q) })
 	if outcome.Code != kafka.ErrNone {
 		return outcome.Code
 	}
@@ -295,7 +295,7 @@ func (s *Service) resetShares(ctx context.Context, group string, topics map[stri
 		id := kafka.TopicIDPartition{TopicID: topics[c.Topic], Partition: c.Partition}
 		to = append(to, share.ResetTarget{StartOffset: share.StartOffset{TopicIDPartition: id, Start: c.Offset}, Copied: true})
 	}
-	outcome := s.outcome(ctx, func(w *purgatory.Waiter) *coord.Ticket { return s.o.Groups.ResetShares(w, group, to) })
+	outcome := s.callCoordinator(ctx, func(w *purgatory.Waiter) *coord.Ticket { return s.o.Groups.ResetShares(w, group, to) })
 	if outcome.Code != kafka.ErrNone {
 		return outcome.Code
 	}
@@ -304,7 +304,7 @@ func (s *Service) resetShares(ctx context.Context, group string, topics map[stri
 
 // callCoordinator makes one call to this broker's group coordinator, and waits up to coordinatorWait for the
 // outcome.
-func (s *Service) outcome(ctx context.Context, call func(*purgatory.Waiter) *coord.Ticket) coord.Outcome {
+func (s *Service) callCoordinator(ctx context.Context, call func(*purgatory.Waiter) *coord.Ticket) coord.Outcome {
 	ctx, cancel := clock.Within(ctx, s.o.Clock, coordinatorWait)
 	defer cancel()
 	return coord.Await(ctx, call)

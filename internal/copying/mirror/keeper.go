@@ -45,7 +45,7 @@ type linkController struct {
 
 	mu        sync.Mutex
 	pattern   string
-	watch     mirrorcall.Watch
+	status    mirrorcall.ControllerStatus
 	polledAt  time.Time
 	widestAt  time.Time
 	watchedAt time.Time
@@ -57,7 +57,7 @@ func newLinkController(s *Service, name string) *linkController {
 
 // updatePattern wakes the polling goroutine if the link's topic pattern has changed, so that the new pattern takes
 // effect at once.
-func (k *linkController) see(l *meta.Link) {
+func (k *linkController) updatePattern(l *meta.Link) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.pattern != l.Pattern {
@@ -66,16 +66,16 @@ func (k *linkController) see(l *meta.Link) {
 	}
 }
 
-func (k *linkController) note(change func(*mirrorcall.Watch)) {
+func (k *linkController) updateStatus(change func(*mirrorcall.ControllerStatus)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	change(&k.watch)
+	change(&k.status)
 }
 
-func (k *linkController) watched() mirrorcall.Watch {
+func (k *linkController) currentStatus() mirrorcall.ControllerStatus {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	w := k.watch
+	w := k.status
 	w.Schemas = new(k.schemas.status())
 	if w.PollAge = mirrorcall.Never; !k.polledAt.IsZero() {
 		w.PollAge = k.s.o.Clock.Since(k.polledAt)
@@ -84,7 +84,7 @@ func (k *linkController) watched() mirrorcall.Watch {
 		w.Widest = 0
 	}
 	if !k.watchedAt.IsZero() {
-		w.Watched = max(1, k.s.o.Clock.Since(k.watchedAt))
+		w.LateCheckAge = max(1, k.s.o.Clock.Since(k.watchedAt))
 	}
 	if image := k.s.o.Quorum.Image(); storesRanges(image) {
 		w.SetLate(storedLate(image, k.name))
@@ -95,9 +95,9 @@ func (k *linkController) watched() mirrorcall.Watch {
 // recordWidestLag remembers the largest replication lag (RPO) that a finished sync round has caught up with,
 // because only after the catch-up can an operator verify what the lag may have cost. It applies only at feature
 // levels that store no loss ranges.
-func (k *linkController) noteClosed(window time.Duration) {
-	if !storesRanges(k.s.o.Quorum.Image()) && window >= k.watched().Widest {
-		k.note(func(w *mirrorcall.Watch) { w.Widest, k.widestAt = window, k.s.o.Clock.Now() })
+func (k *linkController) recordWidestLag(window time.Duration) {
+	if !storesRanges(k.s.o.Quorum.Image()) && window >= k.currentStatus().Widest {
+		k.updateStatus(func(w *mirrorcall.ControllerStatus) { w.Widest, k.widestAt = window, k.s.o.Clock.Now() })
 	}
 }
 
@@ -120,7 +120,7 @@ func (k *linkController) poll(ctx context.Context) time.Duration {
 	default:
 		listed, err = k.round(ctx, from, *l)
 	}
-	k.note(func(w *mirrorcall.Watch) {
+	k.updateStatus(func(w *mirrorcall.ControllerStatus) {
 		if w.Problem, w.WaitsFor = source.ErrorOf(err), nil; err == nil {
 			w.Listed = firstNotes(listed)
 		}
@@ -179,7 +179,7 @@ func (k *linkController) round(ctx context.Context, from Source, l meta.Link) (l
 		_, err = k.s.submit(ctx, controller.EndRound{Link: k.name, Pattern: l.Pattern, After: l.Rounds, Began: began, Listed: len(listed)})
 	}
 	if err == nil {
-		k.noteClosed(age(cmp.Or(l.RoundAt, l.Since), k.s.o.Broker.Confirmer().Stamp()))
+		k.recordWidestLag(age(cmp.Or(l.RoundAt, l.Since), k.s.o.Broker.Confirmer().Stamp()))
 	}
 	return listed, err
 }
@@ -191,17 +191,17 @@ func (k *linkController) followTopics(ctx context.Context, from Source, l meta.L
 	if err != nil {
 		return nil, nil, err
 	}
-	r.Followed(f.topics)
-	k.note(func(w *mirrorcall.Watch) { w.Listed = firstNotes(f.listed) })
-	return f.image, f.listed, k.storeOmitted(ctx, l, distinct(slices.Concat(f.listed, reappearedTopics(f.image, l, f.topics))))
+	r.SetTopics(f.topics)
+	k.updateStatus(func(w *mirrorcall.ControllerStatus) { w.Listed = firstNotes(f.omitted) })
+	return f.image, f.omitted, k.storeOmitted(ctx, l, distinct(slices.Concat(f.omitted, reappearedTopics(f.image, l, f.topics))))
 }
 
 func (k *linkController) readOffsets(ctx context.Context, from Source, r *rounds.Round) error {
-	ctx, cancel := k.s.within(ctx)
+	ctx, cancel := k.s.withTimeout(ctx)
 	defer cancel()
 	r.Begin(k.s.o.Clock.Now())
 	groups, err := from.Groups(ctx, nil, false)
-	r.TookOffsets(groups)
+	r.SetOffsets(groups)
 	return err
 }
 
@@ -209,7 +209,7 @@ func (k *linkController) readOffsetsAgain(ctx context.Context, from Source, r *r
 	if !r.WasInterrupted() {
 		return nil
 	}
-	ctx, cancel := k.s.within(ctx)
+	ctx, cancel := k.s.withTimeout(ctx)
 	defer cancel()
 	groups, err := from.Groups(ctx, nil, false)
 	r.Lower(groups)
@@ -219,14 +219,14 @@ func (k *linkController) readOffsetsAgain(ctx context.Context, from Source, r *r
 // readEnds reads the source's high watermarks by topic name. The local leaders verify the topic ids, using a fetch
 // response that is newer than these high watermarks.
 func (k *linkController) readEnds(ctx context.Context, from Source, r *rounds.Round) error {
-	ctx, cancel := k.s.within(ctx)
+	ctx, cancel := k.s.withTimeout(ctx)
 	defer cancel()
 	counts := map[string]int{}
 	for _, t := range r.Topics() {
 		counts[t.Name] = t.Partitions
 	}
 	ends, err := from.Offsets(ctx, source.End, counts)
-	r.TookEnds(ends, k.s.o.Clock.Now())
+	r.SetEnds(ends, k.s.o.Clock.Now())
 	return err
 }
 
@@ -244,7 +244,7 @@ func (k *linkController) await(ctx context.Context, r *rounds.Round, l meta.Link
 	asked := k.s.o.Clock.Now()
 	progress, _ := k.s.Progress(ctx, image, k.name)
 	waitsFor := r.CheckProgress(progress, asked)
-	k.note(func(w *mirrorcall.Watch) { w.WaitsFor, w.Problem = firstNotes(waitsFor), nil })
+	k.updateStatus(func(w *mirrorcall.ControllerStatus) { w.WaitsFor, w.Problem = firstNotes(waitsFor), nil })
 	return nil
 }
 

@@ -28,9 +28,9 @@ const (
 	fetcherIdle = 30 * time.Second
 	// After a response smaller than smallReply bytes, a fetcher pauses for pauseMin plus pausePerPartition for each
 	// partition, because every fetch costs work for all partitions.
-	smallReply = 256 << 10
-	restEach   = 10 * time.Microsecond
-	restMin    = 5 * time.Millisecond
+	smallReply        = 256 << 10
+	pausePerPartition = 10 * time.Microsecond
+	pauseMin          = 5 * time.Millisecond
 )
 
 type fetcherKey struct {
@@ -47,12 +47,12 @@ type sourceFetcher struct {
 	entering []*replica // newly assigned replicas; guarded by copier.mu
 	entered  chan struct{}
 
-	replicas []*replica
-	scope    Scope // scope of the next fetch
-	wants    []source.Want
-	copy     convert.Copy
-	probedAt time.Time
-	probed   int // counts probes, to rotate among the starved partitions
+	replicas   []*replica
+	scope      Scope // scope of the next fetch
+	partitions []source.FetchPartition
+	copy       convert.AppendBuffer
+	probedAt   time.Time
+	probed     int // counts probes, to rotate among the starved partitions
 }
 
 func (l *sourceFetcher) now() time.Time { return l.c.s.o.Clock.Now() }
@@ -60,13 +60,13 @@ func (l *sourceFetcher) now() time.Time { return l.c.s.o.Clock.Now() }
 func (l *sourceFetcher) run(ctx context.Context) {
 	defer l.reader.Close()
 	for idle := false; ctx.Err() == nil; {
-		entering, open := l.take(idle)
+		entering, open := l.takeEntering(idle)
 		if !open {
 			return
 		}
 		l.admit(ctx, entering)
 		l.replicas = slices.DeleteFunc(l.replicas, func(r *replica) bool { return r == nil || r.ended.Load() })
-		wait, maxBytes := l.c.allowance(l.now())
+		wait, maxBytes := l.c.fetchBudget(l.now())
 		switch idle = len(l.replicas) == 0; {
 		case idle:
 			clock.Wait(ctx, l.c.s.o.Clock, fetcherIdle, l.entered)
@@ -80,7 +80,7 @@ func (l *sourceFetcher) run(ctx context.Context) {
 
 // takeEntering returns the replicas that the router has newly assigned to this fetcher. If the fetcher was idle and
 // got none, takeEntering unregisters the fetcher and returns open = false.
-func (l *sourceFetcher) take(idle bool) (entering []*replica, open bool) {
+func (l *sourceFetcher) takeEntering(idle bool) (entering []*replica, open bool) {
 	l.c.mu.Lock()
 	defer l.c.mu.Unlock()
 	entering, l.entering = l.entering, nil
@@ -97,7 +97,7 @@ func (l *sourceFetcher) admit(ctx context.Context, list []*replica) {
 	if len(list) == 0 {
 		return
 	}
-	ctx, cancel := l.c.s.within(ctx)
+	ctx, cancel := l.c.s.withTimeout(ctx)
 	defer cancel()
 	cluster, err := l.reader.Describe(ctx, topicsOf(list))
 	failed, id := source.ErrorOf(err), l.c.link().Source
@@ -114,7 +114,7 @@ func (l *sourceFetcher) admit(ctx context.Context, list []*replica) {
 			continue
 		}
 		r.begin(t)
-		l.replicas, l.scope = append(l.replicas, r), Whole
+		l.replicas, l.scope = append(l.replicas, r), FullFetch
 	}
 }
 
@@ -127,17 +127,17 @@ func (l *sourceFetcher) pause(r *replica, why *source.Error) {
 // fetch sends one fetch for all partitions of the fetcher and handles the response. While the fetch is in flight,
 // the local followers replicate the previous response.
 func (l *sourceFetcher) fetch(ctx context.Context, maxBytes int) {
-	l.wants = l.wants[:0]
+	l.partitions = l.partitions[:0]
 	for _, r := range l.replicas {
-		r.want.From = r.course.From()
-		l.wants = append(l.wants, r.want)
+		r.fetchPartition.From = r.copyState.From()
+		l.partitions = append(l.partitions, r.fetchPartition)
 	}
 	sent := l.now()
-	reply, ok := l.sendFetch(ctx, Fetch{Wants: l.wants, MaxBytes: maxBytes, Wait: fetchWait, Scope: l.scope})
+	reply, ok := l.sendFetch(ctx, Fetch{Partitions: l.partitions, MaxBytes: maxBytes, Wait: fetchWait, Scope: l.scope})
 	if !ok {
 		return
 	}
-	l.scope = Changes
+	l.scope = IncrementalFetch
 	bytes := 0
 	for _, f := range reply.Partitions {
 		bytes += len(f.Batches)
@@ -150,17 +150,17 @@ func (l *sourceFetcher) fetch(ctx context.Context, maxBytes int) {
 		}
 		// The response was empty and not throttled, so the source had room to send records of any partition.
 		if bytes == 0 && !reply.Throttled {
-			r.showSilence(now)
+			r.publishWithheld(now)
 		}
-		if !r.course.IsChecking() {
-			r.heard.Store(heard)
+		if !r.copyState.IsChecking() {
+			r.lastFetchAt.Store(heard)
 		}
 	}
 	if bytes > 0 && now.Sub(l.probedAt) >= probeEvery {
 		l.probe(ctx, reply, maxBytes)
 	}
 	if bytes < smallReply {
-		clock.Wait(ctx, l.c.s.o.Clock, restMin+time.Duration(len(l.replicas))*restEach, nil)
+		clock.Wait(ctx, l.c.s.o.Clock, pauseMin+time.Duration(len(l.replicas))*pausePerPartition, nil)
 	}
 }
 
@@ -173,13 +173,13 @@ func (l *sourceFetcher) sendFetch(ctx context.Context, f Fetch) (Reply, bool) {
 	}
 	list := slices.DeleteFunc(l.replicas, func(r *replica) bool { return r == nil })
 	if faults := l.c.s.o.Faults; faults.Plants(faults.TrustsNewConnection) && errors.Is(err, ErrNewConnection) {
-		l.replicas, l.scope = list, Whole
+		l.replicas, l.scope = list, FullFetch
 		return reply, false
 	}
 	l.replicas = nil
 	if errors.Is(err, ErrNewConnection) {
 		for _, r := range list {
-			r.halt(l.now(), mirrorcall.Checking, r.shown.Load().problem, nil)
+			r.halt(l.now(), mirrorcall.Checking, r.view.Load().problem, nil)
 		}
 		l.admit(ctx, list)
 		return reply, false
@@ -196,7 +196,7 @@ func (l *sourceFetcher) fetchInTime(ctx context.Context, f Fetch) (Reply, error)
 	if meta.IsRestoreLink(l.c.name) {
 		return l.reader.Fetch(ctx, f)
 	}
-	ctx, cancel := l.c.s.within(ctx)
+	ctx, cancel := l.c.s.withTimeout(ctx)
 	defer cancel()
 	return l.reader.Fetch(ctx, f)
 }
@@ -206,7 +206,7 @@ func (l *sourceFetcher) fetchInTime(ctx context.Context, f Fetch) (Reply, error)
 func (l *sourceFetcher) probe(ctx context.Context, last Reply, maxBytes int) {
 	var starved []int
 	for i, r := range l.replicas {
-		if r != nil && r.course.IsStarved() && len(last.Partitions[i].Batches) == 0 {
+		if r != nil && r.copyState.IsStarved() && len(last.Partitions[i].Batches) == 0 {
 			starved = append(starved, i)
 		}
 	}
@@ -216,15 +216,15 @@ func (l *sourceFetcher) probe(ctx context.Context, last Reply, maxBytes int) {
 	l.probed++
 	i := starved[l.probed%len(starved)]
 	r := l.replicas[i]
-	r.want.From = r.course.From()
-	reply, ok := l.sendFetch(ctx, Fetch{Wants: []source.Want{r.want}, MaxBytes: min(maxBytes, replyMin), Scope: Aside})
+	r.fetchPartition.From = r.copyState.From()
+	reply, ok := l.sendFetch(ctx, Fetch{Partitions: []source.FetchPartition{r.fetchPartition}, MaxBytes: min(maxBytes, replyMin), Scope: SessionlessFetch})
 	f, answered := reply.Partitions[0]
 	if !ok || !answered {
 		return
 	}
 	l.handleResponses(ctx, map[int]source.Fetched{i: f})
 	if l.replicas[i] != nil && len(f.Batches) == 0 && !f.OutOfRange && !reply.Throttled {
-		r.showSilence(l.now())
+		r.publishWithheld(l.now())
 	}
 }
 
@@ -261,13 +261,13 @@ func (l *sourceFetcher) handleResponse(ctx context.Context, i int, f source.Fetc
 		return nil
 	}
 	l.copy.Reset()
-	wasChecking, course := r.course.IsChecking(), r.course
+	wasChecking, course := r.copyState.IsChecking(), r.copyState
 	course.Expected = l.c.expected(r)
-	outcome := course.Take(l.now(), f, r.lastBatch, &l.copy)
+	outcome := course.HandleFetch(l.now(), f, r.lastBatch, &l.copy)
 	if losses := l.c.toStore(r, outcome, &course); len(losses) > 0 {
 		return losses
 	}
-	r.course = course
+	r.copyState = course
 	if len(l.copy.Headers) > 0 {
 		if why := l.append(ctx, r, until); why != nil {
 			outcome.Pause = why
@@ -288,7 +288,7 @@ func (l *sourceFetcher) handleResponse(ctx context.Context, i int, f source.Fetc
 		if !wasChecking {
 			r.pause = 0
 		}
-		r.show(l.now())
+		r.publish(l.now())
 	}
 	return nil
 }
@@ -307,6 +307,6 @@ func (l *sourceFetcher) append(ctx context.Context, r *replica, until time.Time)
 	if result.Waiting {
 		r.committed = committed
 	}
-	l.c.spend(l.now(), len(l.copy.Batches))
+	l.c.chargeThrottle(l.now(), len(l.copy.Batches))
 	return refusalOf(result)
 }

@@ -19,28 +19,28 @@ import (
 type lateSearch struct {
 	// compared is the source's end offset and leader epoch for which the search was started.
 	compared sourceEnd
-	search   convert.Parting
+	search   convert.DivergenceSearch
 	// isSentinelDue is true until the stored sentinel, a source record that proves the source's log unchanged, has
 	// been checked after a search. sentinel is the stored sentinel after that check.
 	isSentinelDue bool
-	witnessed     meta.SentinelRecord
+	sentinel      meta.SentinelRecord
 }
 
 func (l *lateSearch) isDone() bool { return l.search.IsDone() && !l.isSentinelDue }
 
-func (p *promoted) mayBeLate() bool { return isWatched(p.topic) && p.now != noEnd }
+func (p *promotedPartition) mayBeLate() bool { return isWatched(p.topic) && p.now != noEnd }
 
 // storeLate stores the results of the searches for late records (written at the source after the promotion) in the
 // metadata, and returns the late offset ranges.
-func (k *linkController) storeLate(ctx context.Context, all []*promoted) (late []mirrorcall.Late, _ error) {
+func (k *linkController) storeLate(ctx context.Context, all []*promotedPartition) (late []mirrorcall.LateRange, _ error) {
 	var ranges, rewound []controller.PartitionRange
 	for _, p := range all {
 		if from := p.lateFrom(); from != kafka.NoOffset && from < p.now.offset {
 			ranges = append(ranges, controller.PartitionRange{ID: p.id, Cause: p.cause, From: from, To: p.now.offset,
 				Recreated: p.recreated})
-			late = append(late, mirrorcall.Late{Topic: p.topic.Name, Partition: p.id.Partition, From: from, To: p.now.offset})
+			late = append(late, mirrorcall.LateRange{Topic: p.topic.Name, Partition: p.id.Partition, From: from, To: p.now.offset})
 		}
-		ranges, rewound = append(ranges, p.uncertainRanges()...), append(rewound, p.rewound(p.partsLower())...)
+		ranges, rewound = append(ranges, p.uncertainRanges()...), append(rewound, p.rewound(p.divergesEarlier())...)
 	}
 	if err := k.storeRewound(ctx, rewound); err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func isWatched(t *meta.Topic) bool {
 
 // knownFrom returns the offset from which, according to the metadata, this cluster lacks the source's records. It
 // returns NoOffset if the metadata does not say.
-func (p *promoted) knownFrom() kafka.Offset {
+func (p *promotedPartition) knownFrom() kafka.Offset {
 	m := p.topic.Mirror
 	if p.cause == meta.RangeRecreated {
 		return 0
@@ -73,47 +73,47 @@ func (p *promoted) knownFrom() kafka.Offset {
 		return max(from, 0)
 	}
 	if d, diverged := m.DivergenceOf(p.id.Partition); diverged {
-		from = lower(from, d.At)
+		from = minKnownOffset(from, d.At)
 	}
 	for _, r := range p.topic.LossRangesOf(p.id.Partition).List {
 		if r.Cause == meta.RangeLate && r.State != meta.RangeRewound {
-			from = lower(from, r.From)
+			from = minKnownOffset(from, r.From)
 		}
 	}
 	return from
 }
 
 // isNew reports whether the partition was added after the promotion, in either cluster.
-func (p *promoted) isNew() bool {
+func (p *promotedPartition) isNew() bool {
 	ends := p.topic.Mirror.Ends
 	return len(ends) > 0 && int(p.id.Partition) >= len(ends) || int(p.id.Partition) >= len(p.topic.Partitions)
 }
 
 // minKnownOffset returns the lower of two offsets. NoOffset means unknown and is returned only if both offsets are
 // unknown.
-func lower(a, b kafka.Offset) kafka.Offset {
+func minKnownOffset(a, b kafka.Offset) kafka.Offset {
 	if a == kafka.NoOffset || b == kafka.NoOffset {
 		return max(a, b)
 	}
 	return min(a, b)
 }
 
-func (p *promoted) lateFrom() kafka.Offset {
+func (p *promotedPartition) lateFrom() kafka.Offset {
 	if !p.late.search.IsDone() {
 		return p.knownFrom()
 	}
-	from := lower(p.knownFrom(), p.late.search.First())
+	from := minKnownOffset(p.knownFrom(), p.late.search.First())
 	// Records count as late from the lowest end that the source was truncated to, unless a matching record shows
 	// that the lost records are back.
 	if shortest := p.shortest(); shortest != kafka.NoOffset {
-		from = lower(from, max(shortest, p.late.search.Matched()))
+		from = minKnownOffset(from, max(shortest, p.late.search.Matched()))
 	}
 	return from
 }
 
 // shortest returns the lowest end offset to which the source's log was seen to be truncated, or NoOffset if no
 // truncation was seen.
-func (p *promoted) shortest() kafka.Offset {
+func (p *promotedPartition) shortest() kafka.Offset {
 	for _, r := range p.topic.LossRangesOf(p.id.Partition).List {
 		if r.Cause == p.cause && r.State == meta.RangeRewound {
 			return r.From
@@ -124,8 +124,8 @@ func (p *promoted) shortest() kafka.Offset {
 
 // uncertainRanges returns the ranges to store besides the late records: offsets that the source's log has lost by
 // truncation, and offsets that could not be compared.
-func (p *promoted) uncertainRanges() (list []controller.PartitionRange) {
-	if end := lower(p.knownFrom(), p.shortest()); p.now.offset < end {
+func (p *promotedPartition) uncertainRanges() (list []controller.PartitionRange) {
+	if end := minKnownOffset(p.knownFrom(), p.shortest()); p.now.offset < end {
 		list = append(list, controller.PartitionRange{ID: p.id, Cause: p.cause, From: p.now.offset, To: end, IsRewound: true})
 	}
 	if span := p.late.search.Uncertain(); p.late.search.IsDone() && !span.IsEmpty() {
@@ -137,14 +137,14 @@ func (p *promoted) uncertainRanges() (list []controller.PartitionRange) {
 
 // divergesEarlier reports whether the finished search found a differing record below the offset from which the
 // metadata already knows the logs to differ.
-func (p *promoted) partsLower() bool {
+func (p *promotedPartition) divergesEarlier() bool {
 	return p.late.search.IsDone() && p.late.search.First() != kafka.NoOffset && p.late.search.First() < p.knownFrom()
 }
 
 // rewound returns the ranges that an operator has saved or accepted, and whose offsets the source can now reuse for
 // other records. These are the offsets beyond the source's end, or all offsets if hasOtherHistory is true. Saving
 // them again is safe, because saving detects records that already exist locally.
-func (p *promoted) rewound(hasOtherHistory bool) (list []controller.PartitionRange) {
+func (p *promotedPartition) rewound(hasOtherHistory bool) (list []controller.PartitionRange) {
 	ranges, from := p.topic.LossRangesOf(p.id.Partition), p.now.offset
 	if hasOtherHistory {
 		from = 0
@@ -169,27 +169,27 @@ func (p *promoted) rewound(hasOtherHistory bool) (list []controller.PartitionRan
 
 // beginSearch starts a new search for late records, if the previous search is done and the source's end or the
 // stored sentinel record has changed since.
-func (p *promoted) beginSearch() {
-	if !p.mayBeLate() || !p.late.isDone() || p.late.compared == p.now && p.late.witnessed == p.ranges().Sentinel {
+func (p *promotedPartition) beginSearch() {
+	if !p.mayBeLate() || !p.late.isDone() || p.late.compared == p.now && p.late.sentinel == p.ranges().Sentinel {
 		return
 	}
 	// Records that a failback wrote to the source have other offsets locally, so the search starts no higher than
 	// the promotion's end.
-	top := lower(p.knownFrom(), p.topic.Mirror.End(p.id.Partition))
+	top := minKnownOffset(p.knownFrom(), p.topic.Mirror.End(p.id.Partition))
 	if p.isNew() {
 		top = 0
 	}
-	p.late = lateSearch{compared: p.now, search: convert.NewParting(lower(top, p.now.offset)), isSentinelDue: true}
+	p.late = lateSearch{compared: p.now, search: convert.NewDivergenceSearch(minKnownOffset(top, p.now.offset)), isSentinelDue: true}
 }
 
-func (k *linkController) searchOn(ctx context.Context, p *promoted) error {
+func (k *linkController) advanceSearch(ctx context.Context, p *promotedPartition) error {
 	call := mirrorcall.Call{Kind: mirrorcall.Compare, Link: k.name, Topics: []string{p.topic.Name}, Partition: p.id.Partition}
 	call.From, call.To = p.late.search.Next()
 	a := k.s.HandleCall(ctx, call, k.s.submit)
 	switch {
 	case a.Error != nil:
 		return a.Error
-	case !p.late.search.Take(a.Here, a.There):
+	case !p.late.search.Compare(a.Here, a.There):
 		return source.Errorf(source.Failed, "one side has sent no records from offset %d on", call.From)
 	}
 	return nil
@@ -197,15 +197,15 @@ func (k *linkController) searchOn(ctx context.Context, p *promoted) error {
 
 // ranges returns the partition's stored loss ranges as they apply to the source's current topic, which may have
 // been recreated.
-func (p *promoted) ranges() meta.LossRanges {
+func (p *promotedPartition) ranges() meta.LossRanges {
 	return p.topic.LossRangesOf(p.id.Partition).InTopic(p.recreated)
 }
 
 // checkSentinel verifies that the source still has the stored sentinel record, and stores any loss that this
 // reveals. It then makes the source's last record the new sentinel. The new sentinel is read first, because a
 // record read afterwards could belong to a log that was rewritten in between.
-func (k *linkController) checkSentinel(ctx context.Context, from Source, p *promoted) error {
-	o, stored := k.originalOf(from, p), p.ranges().Sentinel
+func (k *linkController) checkSentinel(ctx context.Context, from Source, p *promotedPartition) error {
+	o, stored := k.sourcePartitionOf(from, p), p.ranges().Sentinel
 	if !storesRanges(k.s.o.Quorum.Image()) {
 		p.late.isSentinelDue = false
 		return nil
@@ -218,7 +218,7 @@ func (k *linkController) checkSentinel(ctx context.Context, from Source, p *prom
 	if err != nil {
 		return err
 	}
-	if verdict == returns.Lost || p.partsLower() {
+	if verdict == returns.Lost || p.divergesEarlier() {
 		if err := k.storeRewound(ctx, append(p.rewound(true), p.acceptedUncertain()...)); err != nil {
 			return err
 		}
@@ -231,15 +231,15 @@ func (k *linkController) checkSentinel(ctx context.Context, from Source, p *prom
 	if err := o.storeSentinel(ctx, last); err != nil {
 		return err
 	}
-	if p.isInterrupted, p.late.isSentinelDue, p.late.witnessed = false, false, last; last.End == 0 {
-		p.late.witnessed = stored
+	if p.isInterrupted, p.late.isSentinelDue, p.late.sentinel = false, false, last; last.End == 0 {
+		p.late.sentinel = stored
 	}
 	return nil
 }
 
 // acceptedUncertain returns the uncertain ranges that an operator has accepted. The caller resets them when the
 // source no longer has the records that the acceptance was about.
-func (p *promoted) acceptedUncertain() (list []controller.PartitionRange) {
+func (p *promotedPartition) acceptedUncertain() (list []controller.PartitionRange) {
 	for _, r := range p.ranges().List {
 		if r.Cause == meta.RangeUncertain && r.IsSettled() {
 			list = append(list, controller.PartitionRange{ID: p.id, Cause: r.Cause, From: r.From, To: r.To})
@@ -250,7 +250,7 @@ func (p *promoted) acceptedUncertain() (list []controller.PartitionRange) {
 
 // unproven returns the offsets that count as copied, saved or accepted, but after which no record has been found
 // unchanged at the source.
-func (p *promoted) unproven(sentinelVerdict returns.Verdict) convert.Span {
+func (p *promotedPartition) unproven(sentinelVerdict returns.Verdict) convert.Span {
 	if p.late.search.First() != kafka.NoOffset { // The search found a difference, and reports the uncertain offsets itself.
 		return convert.Span{}
 	}
@@ -272,7 +272,7 @@ func (p *promoted) unproven(sentinelVerdict returns.Verdict) convert.Span {
 }
 
 // storeUnproven stores the span as an uncertain range in the metadata, if the source has a record in the span.
-func (k *linkController) storeUnproven(ctx context.Context, o original, id kafka.TopicIDPartition, span convert.Span) error {
+func (k *linkController) storeUnproven(ctx context.Context, o sourcePartition, id kafka.TopicIDPartition, span convert.Span) error {
 	last, start, err := o.lastRecord(ctx, span.From, span.To)
 	if err != nil || last.End == 0 {
 		return err
@@ -282,11 +282,11 @@ func (k *linkController) storeUnproven(ctx context.Context, o original, id kafka
 
 // storedLate returns the stored ranges of records that only the source has, and that no operator has saved or
 // accepted.
-func storedLate(image *meta.Image, link string) (late []mirrorcall.Late) {
+func storedLate(image *meta.Image, link string) (late []mirrorcall.LateRange) {
 	for t := range image.TopicsOf(link) {
 		for _, x := range lossesOf(t) {
 			if isWatched(t) && x.IsOpen() && x.Cause.IsAtSource() {
-				late = append(late, mirrorcall.Late{Topic: t.Name, Partition: x.Partition, From: x.From, To: x.To})
+				late = append(late, mirrorcall.LateRange{Topic: t.Name, Partition: x.Partition, From: x.From, To: x.To})
 			}
 		}
 	}

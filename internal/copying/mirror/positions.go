@@ -46,7 +46,7 @@ func deletedMirrors(image *meta.Image, link string) (names []string) {
 
 // groupOffsets collects the local committed offsets in a link's topics from all group coordinators. It fails unless
 // every coordinator replies, because an omitted group would seem to have no offsets.
-func (s *Service) positions(ctx context.Context, call mirrorcall.Call) (all []mirrorcall.Position, err error) {
+func (s *Service) groupOffsets(ctx context.Context, call mirrorcall.Call) (all []mirrorcall.GroupOffset, err error) {
 	image := s.o.Quorum.Image()
 	offsets := image.TopicByName(kafka.OffsetsTopic)
 	if offsets == nil {
@@ -57,11 +57,11 @@ func (s *Service) positions(ctx context.Context, call mirrorcall.Call) (all []mi
 		shards[p.Leader] = append(shards[p.Leader], p.Index)
 	}
 	var mu sync.Mutex
-	sideBySide(shards, func(to kafka.BrokerID, led []kafka.PartitionIndex) {
+	forEachConcurrently(shards, func(to kafka.BrokerID, led []kafka.PartitionIndex) {
 		a := s.call(ctx, to, mirrorcall.Call{Kind: mirrorcall.GetGroupOffsetsHere, Link: call.Link, Topics: call.Topics, Shards: led})
 		mu.Lock()
 		defer mu.Unlock()
-		if all = append(all, a.Positions...); a.Error != nil {
+		if all = append(all, a.GroupOffsets...); a.Error != nil {
 			err = fmt.Errorf("read the offsets of the groups here: %s", a.Error.Text)
 		}
 	})
@@ -73,25 +73,25 @@ func (s *Service) positions(ctx context.Context, call mirrorcall.Call) (all []mi
 
 // newest sorts the committed offsets. If a group has offsets in several mirrors of one partition, deleted or
 // current, newest keeps only the offset in the latest mirror.
-func newest(image *meta.Image, all []mirrorcall.Position) []mirrorcall.Position {
-	byPlace := func(a, b mirrorcall.Position) int {
+func newest(image *meta.Image, all []mirrorcall.GroupOffset) []mirrorcall.GroupOffset {
+	byPlace := func(a, b mirrorcall.GroupOffset) int {
 		return cmp.Or(strings.Compare(a.Group, b.Group), strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	}
-	lastsUntil := func(p mirrorcall.Position) kafka.Timestamp {
+	lastsUntil := func(p mirrorcall.GroupOffset) kafka.Timestamp {
 		if t := image.TopicByID(p.ID); t != nil && t.Deleted != nil {
 			return t.Deleted.At
 		}
 		return 1 << 62
 	}
-	slices.SortFunc(all, func(a, b mirrorcall.Position) int {
+	slices.SortFunc(all, func(a, b mirrorcall.GroupOffset) int {
 		return cmp.Or(byPlace(a, b), cmp.Compare(lastsUntil(b), lastsUntil(a)))
 	})
-	return slices.CompactFunc(all, func(a, b mirrorcall.Position) bool { return byPlace(a, b) == 0 })
+	return slices.CompactFunc(all, func(a, b mirrorcall.GroupOffset) bool { return byPlace(a, b) == 0 })
 }
 
 // groupOffsetsHere returns the committed offsets in a link's topics from the __consumer_offsets partitions
 // call.Shards, which this broker leads.
-func (s *Service) positionsHere(ctx context.Context, call mirrorcall.Call) (list []mirrorcall.Position, _ error) {
+func (s *Service) groupOffsetsHere(ctx context.Context, call mirrorcall.Call) (list []mirrorcall.GroupOffset, _ error) {
 	// With stale metadata, a topic that was just deleted would still seem to exist.
 	if err := s.o.Groups.AwaitCurrent(ctx); err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func (s *Service) positionsHere(ctx context.Context, call mirrorcall.Call) (list
 		}
 		for _, x := range committed {
 			if t := topics[x.TopicID]; t != nil && x.Offset >= 0 {
-				list = append(list, positionOf(t, x))
+				list = append(list, groupOffsetOf(t, x))
 			}
 		}
 	}
@@ -124,7 +124,7 @@ func (s *Service) positionsHere(ctx context.Context, call mirrorcall.Call) (list
 
 func (s *Service) committedIn(ctx context.Context, index kafka.PartitionIndex) ([]group.Committed, error) {
 	for try := 1; ; try++ {
-		outcome := s.outcome(ctx, func(w *purgatory.Waiter) *coord.Ticket { return s.o.Groups.Committed(w, index) })
+		outcome := s.callCoordinator(ctx, func(w *purgatory.Waiter) *coord.Ticket { return s.o.Groups.Committed(w, index) })
 		if outcome.Code == kafka.ErrNone {
 			return outcome.Value.([]group.Committed), nil
 		}
@@ -134,11 +134,11 @@ func (s *Service) committedIn(ctx context.Context, index kafka.PartitionIndex) (
 	}
 }
 
-func positionOf(t *meta.Topic, x group.Committed) mirrorcall.Position {
+func groupOffsetOf(t *meta.Topic, x group.Committed) mirrorcall.GroupOffset {
 	unchecked, isOpen := t.LossRangesOf(x.Partition).FirstOpen(meta.RangeUnchecked)
 	d, hasDiverged := t.Mirror.DivergenceOf(x.Partition)
 	hasMissedExpected := hasDiverged && t.Mirror.IsCopying() && d.At < t.LossRangesOf(x.Partition).Sentinel.End
-	return mirrorcall.Position{Group: x.Group, ID: t.ID, SourceID: t.Mirror.SourceID, Deleted: t.Deleted != nil,
+	return mirrorcall.GroupOffset{Group: x.Group, ID: t.ID, SourceID: t.Mirror.SourceID, Deleted: t.Deleted != nil,
 		Unverified: isOpen && x.Offset > unchecked.From || hasMissedExpected,
 		Commit:     source.Commit{Topic: t.PlainName(), Partition: x.Partition, Offset: x.Offset, Metadata: x.Metadata, Share: x.Share}}
 }

@@ -20,13 +20,13 @@ const compareFor = 3 * time.Second
 
 // promotedWatch is the linkController's in-memory state about the source of the link's promoted partitions.
 type promotedWatch struct {
-	partitions map[kafka.TopicIDPartition]*promoted
+	partitions map[kafka.TopicIDPartition]*promotedPartition
 	dials      int64 // the source's connection count (Source.Dials) at the last poll
 }
 
 // promotedPartition tracks the source of one partition of a promoted topic. The topic may have been failed back
 // since.
-type promoted struct {
+type promotedPartition struct {
 	id    kafka.TopicIDPartition
 	topic *meta.Topic
 	now   sourceEnd
@@ -64,11 +64,11 @@ func (k *linkController) watchPromoted(ctx context.Context, from Source, l meta.
 		return err
 	}
 	uncompared := k.compareAll(ctx, from, all)
-	late, err := k.storeLate(ctx, slices.DeleteFunc(all, func(p *promoted) bool { return !p.mayBeLate() }))
+	late, err := k.storeLate(ctx, slices.DeleteFunc(all, func(p *promotedPartition) bool { return !p.mayBeLate() }))
 	if err != nil {
 		return err
 	}
-	k.note(func(w *mirrorcall.Watch) {
+	k.updateStatus(func(w *mirrorcall.ControllerStatus) {
 		w.SetLate(late)
 		w.Uncompared, w.UncomparedFor, k.watchedAt = len(uncompared), firstFailure(uncompared), began
 	})
@@ -76,7 +76,7 @@ func (k *linkController) watchPromoted(ctx context.Context, from Source, l meta.
 }
 
 // promotedAt returns the link's promoted partitions, updated with their current state at the source.
-func (k *linkController) promotedAt(ctx context.Context, from Source, l meta.Link) (all []*promoted, _ error) {
+func (k *linkController) promotedAt(ctx context.Context, from Source, l meta.Link) (all []*promotedPartition, _ error) {
 	topics := slices.DeleteFunc(slices.Collect(k.s.o.Quorum.Image().TopicsOf(l.Name)), func(t *meta.Topic) bool {
 		return t.Mirror.IsCopying() || t.Deleted != nil
 	})
@@ -85,13 +85,13 @@ func (k *linkController) promotedAt(ctx context.Context, from Source, l meta.Lin
 		return nil, err
 	}
 	before := k.promoted
-	k.promoted = promotedWatch{map[kafka.TopicIDPartition]*promoted{}, from.Dials()}
+	k.promoted = promotedWatch{map[kafka.TopicIDPartition]*promotedPartition{}, from.Dials()}
 	for _, t := range topics {
 		there, absent := cluster.Find(l.Source, t.Name, t.Mirror.SourceID)
 		for i := range kafka.PartitionIndex(max(len(there.Partitions), len(t.Partitions))) {
 			id := kafka.TopicIDPartition{TopicID: t.ID, Partition: i}
-			p := cmp.Or(before.partitions[id], &promoted{id: id, now: noEnd})
-			p.see(t, there, absent, ends.Of(t.Name, i), k.promoted.dials != before.dials)
+			p := cmp.Or(before.partitions[id], &promotedPartition{id: id, now: noEnd})
+			p.update(t, there, absent, ends.Of(t.Name, i), k.promoted.dials != before.dials)
 			k.promoted.partitions[id], all = p, append(all, p)
 		}
 	}
@@ -108,7 +108,7 @@ func (k *linkController) endsOf(ctx context.Context, from Source, topics []*meta
 	for _, t := range topics {
 		names = append(names, t.Name)
 	}
-	ctx, cancel := k.s.within(ctx)
+	ctx, cancel := k.s.withTimeout(ctx)
 	defer cancel()
 	cluster, err := from.Describe(ctx, names)
 	if err != nil {
@@ -126,7 +126,7 @@ func (k *linkController) endsOf(ctx context.Context, from Source, topics []*meta
 
 // update records the partition's state from the latest poll of the source. After a reconnect, a leader epoch change
 // or a similar interruption, all comparisons are repeated, even if the source's end offset is unchanged.
-func (p *promoted) see(t *meta.Topic, there source.Topic, absent *source.Error, end kafka.Offset, hasDialled bool) {
+func (p *promotedPartition) update(t *meta.Topic, there source.Topic, absent *source.Error, end kafka.Offset, hasDialled bool) {
 	was, wasIn := p.now, p.recreated
 	isThere := int(p.id.Partition) < len(there.Partitions)
 	p.topic, p.absent, p.isGone = t, absent, returns.IsGone(absent) || absent == nil && !isThere
@@ -139,7 +139,7 @@ func (p *promoted) see(t *meta.Topic, there source.Topic, absent *source.Error, 
 		p.now = sourceEnd{end, there.Partitions[p.id.Partition].Epoch}
 	}
 	if was == noEnd || !p.mayBeLate() {
-		p.late = lateSearch{compared: noEnd, search: convert.NewParting(0)}
+		p.late = lateSearch{compared: noEnd, search: convert.NewDivergenceSearch(0)}
 	}
 	if hasDialled || was == noEnd || was.epoch != p.now.epoch || wasIn != p.recreated {
 		p.isInterrupted, p.late.compared, p.failbackCheck = true, noEnd, failbackCheck{}
@@ -148,36 +148,36 @@ func (p *promoted) see(t *meta.Topic, there source.Topic, absent *source.Error, 
 
 // compareAll continues comparing promoted partitions with the source, starting with the partition that was tried
 // least recently. It returns the partitions whose comparison is unfinished.
-func (k *linkController) compareAll(ctx context.Context, from Source, all []*promoted) []*promoted {
+func (k *linkController) compareAll(ctx context.Context, from Source, all []*promotedPartition) []*promotedPartition {
 	for _, p := range all {
 		if !k.s.o.Faults.Plants(k.s.o.Faults.TrustsOldSite) {
 			p.beginSearch()
 		}
 	}
 	due := slices.Clone(all)
-	slices.SortStableFunc(due, func(a, b *promoted) int { return a.triedAt.Compare(b.triedAt) })
+	slices.SortStableFunc(due, func(a, b *promotedPartition) int { return a.triedAt.Compare(b.triedAt) })
 	began := k.s.o.Clock.Now()
 	for _, p := range due {
 		for ok := true; ok && (!p.isCompared() || p.isVerdictOld(began)) && k.s.o.Clock.Since(began) < compareFor; ok = p.failure == nil {
-			p.triedAt, p.failure = k.s.o.Clock.Now(), k.compareOn(ctx, from, p)
+			p.triedAt, p.failure = k.s.o.Clock.Now(), k.compareStep(ctx, from, p)
 		}
 	}
-	return slices.DeleteFunc(due, (*promoted).isCompared)
+	return slices.DeleteFunc(due, (*promotedPartition).isCompared)
 }
 
-func (p *promoted) isCompared() bool { return p.isFailbackChecked() && p.late.isDone() }
+func (p *promotedPartition) isCompared() bool { return p.isFailbackChecked() && p.late.isDone() }
 
 // compareStep runs one step of a partition's comparison with the source. The check of failed-back records comes
 // first, because losing them changes the offset from which records count as late.
-func (k *linkController) compareOn(ctx context.Context, from Source, p *promoted) *source.Error {
-	ctx, cancel := k.s.within(ctx)
+func (k *linkController) compareStep(ctx context.Context, from Source, p *promotedPartition) *source.Error {
+	ctx, cancel := k.s.withTimeout(ctx)
 	defer cancel()
 	var err error
 	switch {
 	case !p.isFailbackChecked() || p.late.isDone():
 		err = k.checkFailback(ctx, from, p)
 	case !p.late.search.IsDone():
-		err = k.searchOn(ctx, p)
+		err = k.advanceSearch(ctx, p)
 	default:
 		err = k.checkSentinel(ctx, from, p)
 	}
@@ -190,7 +190,7 @@ func (k *linkController) compareOn(ctx context.Context, from Source, p *promoted
 	return source.Errorf(why.Cause, "%s: %s", kafka.TopicPartition{Topic: p.topic.Name, Partition: p.id.Partition}, why.Text)
 }
 
-func firstFailure(list []*promoted) *source.Error {
+func firstFailure(list []*promotedPartition) *source.Error {
 	for _, p := range list {
 		if p.failure != nil {
 			return p.failure

@@ -44,8 +44,8 @@ func (s *Service) storeRanges(ctx context.Context, ranges []controller.Partition
 // toStore returns the loss ranges that a fetch response has revealed and that the metadata lacks. They must be
 // stored before copying continues, because the evidence is gone afterwards. `next` is the copy state after that
 // response.
-func (c *copier) toStore(r *replica, o convert.Outcome, next *convert.Course) []controller.PartitionRange {
-	resumes := r.course.IsChecking() && !next.IsChecking()
+func (c *copier) toStore(r *replica, o convert.Outcome, next *convert.CopyState) []controller.PartitionRange {
+	resumes := r.copyState.IsChecking() && !next.IsChecking()
 	isPlain := o.Skipped.IsEmpty() && o.Unmet.IsEmpty() && !resumes
 	if isPlain || meta.IsRestoreLink(c.name) || c.s.o.Faults.Plants(c.s.o.Faults.ForgetsRanges) {
 		return nil
@@ -63,7 +63,7 @@ func (c *copier) toStore(r *replica, o convert.Outcome, next *convert.Course) []
 		{ID: r.id, Cause: meta.RangeUncertain, From: o.Unmet.From, To: o.Unmet.To},
 	}
 	kept, compacts := mirrorcall.TombstonesKept(t.Configs)
-	if end := next.Marks().End; resumes && compacts && r.tail.Last != kafka.NoOffset && end > r.tail.End && c.away(r,
+	if end := next.SourceOffsets().End; resumes && compacts && r.tail.Last != kafka.NoOffset && end > r.tail.End && c.timeSinceCopied(r,
 		t).Milliseconds() > kept {
 		ranges = append(ranges, controller.PartitionRange{ID: r.id, Cause: meta.RangeTombstones, To: end})
 	}
@@ -72,8 +72,8 @@ func (c *copier) toStore(r *replica, o convert.Outcome, next *convert.Course) []
 
 // timeSinceCopied returns how long ago the partition last got a fetch response while copying. A new leader has no
 // such time, and uses the start of the link's last round instead.
-func (c *copier) away(r *replica, t *meta.Topic) time.Duration {
-	if heard := r.heard.Load(); heard > 0 {
+func (c *copier) timeSinceCopied(r *replica, t *meta.Topic) time.Duration {
+	if heard := r.lastFetchAt.Load(); heard > 0 {
 		return c.s.o.Clock.Since(c.began) - time.Duration(heard)
 	}
 	return age(max(c.link().RoundAt, t.Mirror.Since), c.s.o.Broker.Confirmer().Stamp())
@@ -120,7 +120,7 @@ func (k *linkController) storeTombstones(ctx context.Context, from Source, l met
 	for _, t := range exposed {
 		counts[t.Name] = len(t.Partitions)
 	}
-	asked, cancel := k.s.within(ctx)
+	asked, cancel := k.s.withTimeout(ctx)
 	defer cancel()
 	ends, err := from.Offsets(asked, source.End, counts)
 	if err != nil {

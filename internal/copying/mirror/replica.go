@@ -25,16 +25,16 @@ type replica struct {
 	identity
 	p     *partition.Partition
 	ended atomic.Bool
-	shown atomic.Pointer[replicaView]
+	view  atomic.Pointer[replicaView]
 	// lastFetchAt is when the last successful fetch was sent, in nanoseconds after copier.began, or 0 for never.
 	// See mirrorcall.Progress.LastFetchAge.
-	heard   atomic.Int64
-	crowded atomic.Bool // true if the log was trimmed early because a disk is nearly full
+	lastFetchAt atomic.Int64
+	crowded     atomic.Bool // true if the log was trimmed early because a disk is nearly full
 
 	// Only the goroutine that currently owns the replica, the router or a fetcher, uses the following fields.
-	course convert.Course
-	want   source.Want
-	tail   convert.Tail // the local log's tail when the divergence check began
+	copyState      convert.CopyState
+	fetchPartition source.FetchPartition
+	tail           convert.Tail // the local log's tail when the divergence check began
 	// committed is closed when the last append is committed or has failed. It is nil if no append is pending.
 	committed chan struct{}
 	pause     time.Duration
@@ -45,11 +45,11 @@ type replica struct {
 
 // identity is the metadata that defines a replica. When any field changes, the replica is replaced by a new one.
 type identity struct {
-	id       kafka.TopicIDPartition
-	topic    string
-	sourceID kafka.TopicID
-	epoch    kafka.LeaderEpoch
-	stopped  meta.Divergence // an empty Reason means that the partition has not diverged
+	id         kafka.TopicIDPartition
+	topic      string
+	sourceID   kafka.TopicID
+	epoch      kafka.LeaderEpoch
+	divergence meta.Divergence // an empty Reason means that the partition has not diverged
 }
 
 // replicaView is the immutable snapshot of a replica's state that other goroutines read.
@@ -63,15 +63,15 @@ type replicaView struct {
 	// waiting.
 	blocked time.Time
 	// withheld is when the source began to send no records although it has more, or zero if that is not the case.
-	withheld time.Time
-	course   convert.Course
+	withheld  time.Time
+	copyState convert.CopyState
 }
 
 func newReplica(who identity, p *partition.Partition, now time.Time) *replica {
 	r := &replica{identity: who, p: p}
-	r.course.Begin(convert.Tail{Last: kafka.NoOffset}, false)
-	r.shown.Store(&replicaView{state: mirrorcall.Checking, stopped: now, course: r.course})
-	if d := who.stopped; d.Reason != "" {
+	r.copyState.Begin(convert.Tail{Last: kafka.NoOffset}, false)
+	r.view.Store(&replicaView{state: mirrorcall.Checking, stopped: now, copyState: r.copyState})
+	if d := who.divergence; d.Reason != "" {
 		r.halt(now, mirrorcall.Diverged, divergedAt(d.At, d.Reason), nil)
 	}
 	return r
@@ -100,8 +100,8 @@ func findPartition(c source.Cluster, cluster, topic string, id kafka.TopicID, in
 
 // begin starts the divergence check against the source topic t. It may block on disk reads.
 func (r *replica) begin(t source.Topic) {
-	r.want, r.tail = wantOf(r.topic, t, r.id.Partition), TailOf(r.p)
-	r.course.Begin(r.tail, !r.sourceID.IsZero() && !t.ID.IsZero())
+	r.fetchPartition, r.tail = fetchPartitionOf(r.topic, t, r.id.Partition), TailOf(r.p)
+	r.copyState.Begin(r.tail, !r.sourceID.IsZero() && !t.ID.IsZero())
 }
 
 func (r *replica) lastBatch() ([]byte, error) { return LastBatch(r.p, r.tail) }
@@ -180,54 +180,54 @@ func refusalOf(result partition.AppendResult) *source.Error {
 
 // publish updates the replica's view after a fetch response. The last problem stays visible until the divergence
 // check has passed, so that the status does not flicker.
-func (r *replica) show(now time.Time) {
-	s := *r.shown.Load()
-	marks, wasAt := r.course.Marks(), s.course.From()
-	s.course = r.course
-	if !r.course.IsChecking() && s.state != mirrorcall.Copying {
+func (r *replica) publish(now time.Time) {
+	s := *r.view.Load()
+	marks, wasAt := r.copyState.SourceOffsets(), s.copyState.From()
+	s.copyState = r.copyState
+	if !r.copyState.IsChecking() && s.state != mirrorcall.Copying {
 		s.state, s.problem, s.resumed = mirrorcall.Copying, nil, now
 	}
-	if !r.course.IsStarved() || wasAt != r.course.From() {
+	if !r.copyState.IsStarved() || wasAt != r.copyState.From() {
 		s.withheld = time.Time{}
 	}
 	switch {
-	case marks.Stable >= marks.End || r.course.From() < marks.Stable:
+	case marks.Stable >= marks.End || r.copyState.From() < marks.Stable:
 		s.blocked = time.Time{}
-	case s.blocked.IsZero() || wasAt != r.course.From():
+	case s.blocked.IsZero() || wasAt != r.copyState.From():
 		s.blocked = now
 	}
-	r.shown.Store(&s)
+	r.view.Store(&s)
 }
 
 // publishWithheld records in the replica's view that an unthrottled fetch with room for this partition returned no
 // records, although the source has more.
-func (r *replica) showSilence(now time.Time) {
-	if s := *r.shown.Load(); s.withheld.IsZero() && r.course.IsStarved() {
+func (r *replica) publishWithheld(now time.Time) {
+	if s := *r.view.Load(); s.withheld.IsZero() && r.copyState.IsStarved() {
 		s.withheld = now
-		r.shown.Store(&s)
+		r.view.Store(&s)
 	}
 }
 
 // halt publishes why the replica has stopped copying, and schedules the next retry with exponential backoff.
 func (r *replica) halt(now time.Time, state mirrorcall.State, why *source.Error, diverged *convert.Difference) {
-	s := *r.shown.Load()
+	s := *r.view.Load()
 	if s.state == mirrorcall.Copying {
 		s.stopped = now
 	}
 	s.state, s.problem, s.diverged, s.blocked, s.withheld = state, why, diverged, time.Time{}, time.Time{}
-	r.shown.Store(&s)
+	r.view.Store(&s)
 	r.pause = min(max(2*r.pause, retryFirst), retryLast)
 	r.retryAt = now.Add(r.pause)
 }
 
 func (r *replica) progress(self kafka.BrokerID, began, now time.Time) mirrorcall.Progress {
 	// Load lastFetchAt before the view, so that the reported fetch is never newer than the reported state.
-	heard, s, o := r.heard.Load(), r.shown.Load(), r.p.Offsets()
+	heard, s, o := r.lastFetchAt.Load(), r.view.Load(), r.p.Offsets()
 	p := mirrorcall.Progress{ID: r.id.TopicID, Partition: r.id.Partition, Leader: self, Epoch: r.epoch, State: s.state, Problem: s.problem,
-		Heard: mirrorcall.Never, Start: o.LogStart, End: o.HighWatermark, Reached: o.HighWatermark,
-		SourceEnd: s.course.Marks().End, Skipped: s.course.Skipped(), Bytes: r.p.Log().Size(), Crowded: r.crowded.Load()}
+		LastFetchAge: mirrorcall.Never, Start: o.LogStart, End: o.HighWatermark, Reached: o.HighWatermark,
+		SourceEnd: s.copyState.SourceOffsets().End, Skipped: s.copyState.Skipped(), Bytes: r.p.Log().Size(), Crowded: r.crowded.Load()}
 	if heard > 0 {
-		p.Heard = now.Sub(began) - time.Duration(heard-1)
+		p.LastFetchAge = now.Sub(began) - time.Duration(heard-1)
 	}
 	if s.state != mirrorcall.Copying {
 		p.Stopped = now.Sub(s.stopped)

@@ -18,12 +18,12 @@ const failbackCheckEvery = time.Minute
 // comes back with an older disk may leave this cluster with the only copy, and reuses those offsets for other
 // records.
 type failbackCheck struct {
-	of      evidence
+	of      failbackCheckInput
 	verdict returns.Verdict
 	at      time.Time
 }
 
-type evidence struct {
+type failbackCheckInput struct {
 	sourceEnd
 	isGone  bool
 	stored  meta.FailbackEnd
@@ -32,28 +32,28 @@ type evidence struct {
 
 // checkInput returns the current state that a failbackCheck would be based on. isAny is false if there is nothing
 // to check.
-func (p *promoted) evidence() (_ evidence, isAny bool) {
+func (p *promotedPartition) checkInput() (_ failbackCheckInput, isAny bool) {
 	stored, _ := p.topic.Mirror.FailbackEndOf(p.id.Partition)
 	if stored.There == 0 || p.topic.Mirror.Failback.Phase == meta.FailingBack || !p.isGone && p.absent == nil && p.now == noEnd {
-		return evidence{}, false
+		return failbackCheckInput{}, false
 	}
-	return evidence{p.now, p.isGone, stored, p.topic.Mirror.Failback.Attempt}, true
+	return failbackCheckInput{p.now, p.isGone, stored, p.topic.Mirror.Failback.Attempt}, true
 }
 
-func (p *promoted) isFailbackChecked() bool {
-	e, isAny := p.evidence()
+func (p *promotedPartition) isFailbackChecked() bool {
+	e, isAny := p.checkInput()
 	e.stored.IsLost = p.failbackCheck.of.stored.IsLost // ignore IsLost, because the check itself changes that field
 	return !isAny || e == p.failbackCheck.of
 }
 
-func (p *promoted) isVerdictOld(now time.Time) bool {
-	_, isAny := p.evidence()
+func (p *promotedPartition) isVerdictOld(now time.Time) bool {
+	_, isAny := p.checkInput()
 	return isAny && now.Sub(p.failbackCheck.at) >= failbackCheckEvery
 }
 
-func (k *linkController) checkFailback(ctx context.Context, from Source, p *promoted) (err error) {
-	o, j := k.originalOf(from, p), failbackCheck{verdict: returns.Lost, at: k.s.o.Clock.Now()}
-	j.of, _ = p.evidence()
+func (k *linkController) checkFailback(ctx context.Context, from Source, p *promotedPartition) (err error) {
+	o, j := k.sourcePartitionOf(from, p), failbackCheck{verdict: returns.Lost, at: k.s.o.Clock.Now()}
+	j.of, _ = p.checkInput()
 	p.failbackCheck = failbackCheck{}
 	switch e := j.of.stored; {
 	case p.isGone:
@@ -78,7 +78,7 @@ func (k *linkController) checkFailback(ctx context.Context, from Source, p *prom
 // updateFailbackSentinel maintains a sentinel record, which proves that the source's log is unchanged, once the
 // source has removed the last failed-back record. If that record or the sentinel disappeared during an
 // interruption, the source may have lost the failed-back records first, so their offsets are stored as uncertain.
-func (k *linkController) updateFailbackSentinel(ctx context.Context, o original, p *promoted, j failbackCheck) error {
+func (k *linkController) updateFailbackSentinel(ctx context.Context, o sourcePartition, p *promotedPartition, j failbackCheck) error {
 	e, w := j.of.stored, p.topic.LossRangesOf(p.id.Partition).Sentinel
 	first, deleted := max(0, p.topic.Mirror.End(p.id.Partition)), meta.SentinelRecord{End: e.There}
 	switch {
@@ -86,12 +86,12 @@ func (k *linkController) updateFailbackSentinel(ctx context.Context, o original,
 	case j.verdict == returns.Kept && w.End >= e.There && first < e.There:
 		p.isInterrupted = false
 		return o.storeSentinel(ctx, meta.SentinelRecord{End: e.Last + 1, Sum: e.Sum})
-	case j.verdict != returns.Untold, first >= e.There, e.IsLost, w == deleted:
+	case j.verdict != returns.Unknown, first >= e.There, e.IsLost, w == deleted:
 		p.isInterrupted = false
 		return nil
 	}
 	next, start, err := o.lastRecord(ctx, e.There-1, p.now.offset)
-	verdict := returns.Untold
+	verdict := returns.Unknown
 	if err == nil && w.End >= e.There {
 		verdict, err = o.verifySentinel(ctx, w, p.now.offset)
 	}
@@ -114,9 +114,9 @@ func (k *linkController) updateFailbackSentinel(ctx context.Context, o original,
 // storeVerdict stores in the metadata whether the source has lost the failed-back records. After a loss, the late
 // records at higher offsets count as new again, because the source may also have lost the records that were saved
 // from those offsets.
-func (k *linkController) storeVerdict(ctx context.Context, p *promoted, j failbackCheck) error {
+func (k *linkController) storeVerdict(ctx context.Context, p *promotedPartition, j failbackCheck) error {
 	isLost := j.verdict == returns.Lost
-	if j.verdict == returns.Untold || isLost == j.of.stored.IsLost {
+	if j.verdict == returns.Unknown || isLost == j.of.stored.IsLost {
 		return nil
 	}
 	if isLost && !p.isGone {

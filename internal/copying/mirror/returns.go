@@ -10,7 +10,7 @@ import (
 )
 
 var failbackPhases = map[mirrorcall.FailbackPhase]meta.FailbackPhase{
-	mirrorcall.Returning: meta.FailingBack, mirrorcall.Returned: meta.FailedBack, mirrorcall.Reopened: meta.Reopened,
+	mirrorcall.FailingBack: meta.FailingBack, mirrorcall.FailedBack: meta.FailedBack, mirrorcall.Reopened: meta.Reopened,
 }
 
 // storeFailbackStep stores one step of a failback in the metadata. The command-line client does all other work of

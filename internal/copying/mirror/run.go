@@ -61,7 +61,7 @@ func (s *Service) follow(ctx context.Context, group *sync.WaitGroup, image *meta
 		if s.controllers[name] == nil {
 			s.controllers[name] = s.startLinkController(ctx, group, name)
 		}
-		s.controllers[name].see(image.Link(name))
+		s.controllers[name].updatePattern(image.Link(name))
 	}
 	return copiers
 }
@@ -75,10 +75,10 @@ func (s *Service) startCopier(ctx context.Context, group *sync.WaitGroup, name s
 		}
 	})
 	group.Go(func() {
-		for clock.Wait(ctx, s.o.Clock, c.rest(), nil) {
+		for clock.Wait(ctx, s.o.Clock, c.maintenanceInterval(), nil) {
 			c.meter.note(s.o.Clock.Now())
 			c.confirmPolicies()
-			c.report(ctx)
+			c.reportDiverged(ctx)
 			c.trim(ctx)
 		}
 	})
@@ -101,7 +101,7 @@ func (s *Service) startLinkController(ctx context.Context, group *sync.WaitGroup
 
 // forEachConcurrently calls `do` for each map entry in a goroutine of its own, and returns when all calls have
 // finished.
-func sideBySide[K comparable, V any](all map[K]V, do func(K, V)) {
+func forEachConcurrently[K comparable, V any](all map[K]V, do func(K, V)) {
 	var group sync.WaitGroup
 	for k, v := range all {
 		group.Go(func() { do(k, v) })

@@ -28,8 +28,8 @@ const (
 
 // saveTask appends a chunk of late records (written at the source after the promotion) to a partition that this
 // broker leads. A broker runs one saveTask at a time.
-type saving struct {
-	*salvage.Piece
+type saveTask struct {
+	*salvage.Chunk
 	of    controller.PartitionRange // the part of the late range that was open when the task began
 	p     *partition.Partition
 	epoch kafka.LeaderEpoch
@@ -44,30 +44,30 @@ type saving struct {
 
 // saveHere runs on the partition's leader and appends the first late records of the call's range to the local log.
 // If the work does not finish within saveFor, the result says what it waits for, and the next call continues.
-func (s *Service) saveHere(ctx context.Context, from Source, call mirrorcall.Call) (step mirrorcall.Saving, err error) {
-	var x *saving
+func (s *Service) saveHere(ctx context.Context, from Source, call mirrorcall.Call) (step mirrorcall.SaveProgress, err error) {
+	var x *saveTask
 	select {
-	case x = <-s.savings:
-		defer func() { s.savings <- x }()
+	case x = <-s.saveSlot:
+		defer func() { s.saveSlot <- x }()
 	case <-ctx.Done():
 		return step, ctx.Err()
 	}
-	t, _, err := compared(s.o.Quorum.Image(), call)
+	t, _, err := calledPartition(s.o.Quorum.Image(), call)
 	if err != nil || len(call.Losses) != 1 || t.Mirror.IsCopying() {
 		return step, errors.Join(err, source.Errorf(source.Missing, "the call names no late records of a promoted topic"))
 	}
 	want, isOpen := stillOpen(t, rangeOf(call.Losses[0]))
 	if !isOpen {
-		return mirrorcall.Saving{Next: call.Losses[0].To}, nil
+		return mirrorcall.SaveProgress{Next: call.Losses[0].To}, nil
 	}
 	if x == nil || x.of != want || x.p.Offsets().Epoch != x.epoch {
-		if x, step, err = s.beginSaving(ctx, from, t, want, call.DryRun); x == nil {
+		if x, step, err = s.beginSave(ctx, from, t, want, call.DryRun); x == nil {
 			return step, err
 		}
 	}
 	waits, err := x.advance(ctx, s.o.Clock)
 	if err == nil && waits != "" {
-		return mirrorcall.Saving{Next: want.From, Seen: x.seen, IsReading: x.seen < x.began, WaitsFor: waits}, nil
+		return mirrorcall.SaveProgress{Next: want.From, Seen: x.seen, IsReading: x.seen < x.began, WaitsFor: waits}, nil
 	}
 	done := x
 	if x = nil; err != nil {
@@ -76,7 +76,7 @@ func (s *Service) saveHere(ctx context.Context, from Source, call mirrorcall.Cal
 	want.To = done.To
 	want.Sentinel.End, want.Sentinel.Sum = done.Last()
 	_, err = s.submit(ctx, controller.SettleRanges{Ranges: []controller.PartitionRange{want}, State: meta.RangeSaved})
-	return mirrorcall.Saving{Next: done.To, Saved: done.Saved, Present: done.Present, Superseded: done.Superseded}, err
+	return mirrorcall.SaveProgress{Next: done.To, Saved: done.Saved, Present: done.Present, Superseded: done.Superseded}, err
 }
 
 // stillOpen returns the first part of a late range that has not been saved or accepted meanwhile, and whether there
@@ -94,29 +94,29 @@ func stillOpen(t *meta.Topic, r controller.PartitionRange) (controller.Partition
 
 // beginSave fetches the first late records of a range from the source, and returns a task that appends them. If
 // there is nothing to append, the task is nil and `step` is the complete result.
-func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r controller.PartitionRange,
-	dryRun bool) (_ *saving, step mirrorcall.Saving, _ error) {
+func (s *Service) beginSave(ctx context.Context, from Source, t *meta.Topic, r controller.PartitionRange,
+	dryRun bool) (_ *saveTask, step mirrorcall.SaveProgress, _ error) {
 	p, code := s.o.Broker.ByID(t.ID, r.ID.Partition)
 	if code != kafka.ErrNone {
 		return nil, step, code
 	}
 	o, ranges := p.Offsets(), t.LossRangesOf(r.ID.Partition)
 	target := salvage.Target{Partition: kafka.TopicPartition{Topic: t.Name, Partition: r.ID.Partition},
-		Promoted: max(0, t.Mirror.End(r.ID.Partition)), IsKeyed: p.Config().Compact, Rewinds: ranges.Rewinds,
+		Promoted: max(0, t.Mirror.End(r.ID.Partition)), IsCompacted: p.Config().Compact, Rewinds: ranges.Rewinds,
 		KeepsTimes: !p.Config().LogAppendTime}
 	returned, hasReturned := t.Mirror.FailbackEndOf(r.ID.Partition)
 	if back := t.Mirror.Failback; back != nil {
-		target.Returner, target.Returned = &back.Producer, returned.Here
+		target.FailbackProducer, target.FailedBackBelow = &back.Producer, returned.Here
 	}
-	x := &saving{Piece: &salvage.Piece{Target: target}, of: r, p: p, epoch: o.Epoch, first: r.From,
-		resume: lower(ranges.SavingFrom, o.LogEnd), began: o.LogEnd, maybeSavedBelow: ranges.UnverifiedBelow}
+	x := &saveTask{Chunk: &salvage.Chunk{Target: target}, of: r, p: p, epoch: o.Epoch, first: r.From,
+		resume: minKnownOffset(ranges.SavingFrom, o.LogEnd), began: o.LogEnd, maybeSavedBelow: ranges.UnverifiedBelow}
 	// Records that survived a truncation of the source's log may have been saved already, so scan from the
 	// promotion on.
 	if ranges.Rewinds > 0 && target.KeepsTimes {
 		x.resume = min(x.resume, target.Promoted)
 	}
-	if target.IsKeyed {
-		x.first = firstThatCounts(ranges, target.Promoted)
+	if target.IsCompacted {
+		x.first = firstPossiblyNewer(ranges, target.Promoted)
 		// All local records that were failed back are older than these late records.
 		if hasReturned && !returned.IsLost && x.first == target.Promoted && r.From >= returned.There {
 			x.first = max(x.first, returned.Here)
@@ -125,24 +125,24 @@ func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r
 	if x.mayRepeat() && !dryRun {
 		return s.leaveUncertain(ctx, r, x.maybeSavedBelow)
 	}
-	if err := x.checkWhole(); err != nil || dryRun {
-		return nil, mirrorcall.Saving{Next: r.From}, err
+	if err := x.checkKeysKnown(); err != nil || dryRun {
+		return nil, mirrorcall.SaveProgress{Next: r.From}, err
 	}
 	f, start, err := s.fetchLate(ctx, from, t, r)
 	switch {
 	case err != nil:
 		return nil, step, err
 	case start > r.From:
-		return nil, mirrorcall.Saving{Next: min(start, r.To), Gone: true}, nil
+		return nil, mirrorcall.SaveProgress{Next: min(start, r.To), Gone: true}, nil
 	case f.OutOfRange, f.End != kafka.NoOffset && f.End <= start:
-		return nil, mirrorcall.Saving{Next: r.To, Gone: true}, nil
+		return nil, mirrorcall.SaveProgress{Next: r.To, Gone: true}, nil
 	}
 	var unread *source.Error
-	if x.Piece, unread = salvage.NewPiece(target, f, r.From, r.To); unread != nil {
+	if x.Chunk, unread = salvage.NewChunk(target, f, r.From, r.To); unread != nil {
 		return nil, step, unread
 	}
 	if x.To == r.From {
-		return nil, mirrorcall.Saving{Next: r.From, WaitsFor: silenceOf(f, start)}, nil
+		return nil, mirrorcall.SaveProgress{Next: r.From, WaitsFor: emptyFetchReason(f, start)}, nil
 	}
 	if _, err := s.submit(ctx, controller.NoteSaving{ID: r.ID, From: o.HighWatermark}); err != nil {
 		return nil, step, err
@@ -153,25 +153,25 @@ func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r
 
 // mayRepeat reports whether records of the range may have been saved before and can no longer be recognized in the
 // local log, so that saving could duplicate them.
-func (x *saving) mayRepeat() bool {
+func (x *saveTask) mayRepeat() bool {
 	l := x.p.Log()
 	return x.of.From < x.maybeSavedBelow && (!x.KeepsTimes || l.Start() > x.Promoted || l.CompactionState().Used > x.Promoted)
 }
 
 // leaveUncertain closes the part of a late range below the offset `below` without saving it, and stores that part
 // as uncertain for an operator to resolve.
-func (s *Service) leaveUncertain(ctx context.Context, r controller.PartitionRange, below kafka.Offset) (*saving, mirrorcall.Saving, error) {
+func (s *Service) leaveUncertain(ctx context.Context, r controller.PartitionRange, below kafka.Offset) (*saveTask, mirrorcall.SaveProgress, error) {
 	r.To = min(r.To, below)
 	err := s.storeRanges(ctx, []controller.PartitionRange{{ID: r.ID, Cause: meta.RangeUncertain, From: r.From, To: r.To}})
 	if err == nil {
 		_, err = s.submit(ctx, controller.SettleRanges{Ranges: []controller.PartitionRange{r}, State: meta.RangeAccepted})
 	}
-	return nil, mirrorcall.Saving{Next: r.To, Uncertain: true}, err
+	return nil, mirrorcall.SaveProgress{Next: r.To, Uncertain: true}, err
 }
 
 // firstPossiblyNewer returns the first local offset whose record may be newer than a late record: the promotion's
 // end offset, or a lower offset from which the source has lost records.
-func firstThatCounts(ranges meta.LossRanges, promoted kafka.Offset) kafka.Offset {
+func firstPossiblyNewer(ranges meta.LossRanges, promoted kafka.Offset) kafka.Offset {
 	for _, r := range ranges.List {
 		if r.Cause == meta.RangeLate {
 			promoted = min(promoted, r.From)
@@ -190,7 +190,7 @@ func (s *Service) fetchLate(ctx context.Context, from Source, t *meta.Topic,
 		From: r.From})
 }
 
-func silenceOf(f source.Fetched, from kafka.Offset) string {
+func emptyFetchReason(f source.Fetched, from kafka.Offset) string {
 	if f.Stable != kafka.NoOffset && f.Stable <= from {
 		return "a transaction at the source is open"
 	}
@@ -199,9 +199,9 @@ func silenceOf(f source.Fetched, from kafka.Offset) string {
 
 // checkKeysKnown returns an error if a compacted log may have lost the evidence that a key was written or deleted
 // locally after the promotion.
-func (x *saving) checkWhole() error {
+func (x *saveTask) checkKeysKnown() error {
 	switch l := x.p.Log(); {
-	case !x.IsKeyed:
+	case !x.IsCompacted:
 		return nil
 	case l.CompactionState().Reaped > x.first:
 		return source.Errorf(mirrorcall.KeysUnknown,
@@ -214,7 +214,7 @@ func (x *saving) checkWhole() error {
 
 // advance appends the task's late records and waits until they are committed. If saveFor elapses first, it returns
 // a description of what it is still waiting for.
-func (x *saving) advance(ctx context.Context, now clock.Clock) (waits string, _ error) {
+func (x *saveTask) advance(ctx context.Context, now clock.Clock) (waits string, _ error) {
 	for began := now.Now(); now.Since(began) < saveFor; {
 		o := x.p.Offsets()
 		if !o.Leading || o.Epoch != x.epoch {
@@ -245,12 +245,12 @@ func (x *saving) advance(ctx context.Context, now clock.Clock) (waits string, _ 
 
 // batchIfSeen returns the next batch to append, once all local records that could affect the batch have been read.
 // Until then it returns nil.
-func (x *saving) batchIfSeen(o partition.Offsets) ([]byte, func(), error) {
+func (x *saveTask) batchIfSeen(o partition.Offsets) ([]byte, func(), error) {
 	// Skip ahead: beyond this point only an earlier saveTask, which has ended, can have appended these records.
-	if !x.IsKeyed && x.seen >= x.To && !x.HasFailbackRecords() {
+	if !x.IsCompacted && x.seen >= x.To && !x.HasFailbackRecords() {
 		x.seen = max(x.seen, x.resume)
 	}
-	if x.seen < o.LogEnd && (x.IsKeyed || x.seen < x.began) {
+	if x.seen < o.LogEnd && (x.IsCompacted || x.seen < x.began) {
 		return nil, nil, nil
 	}
 	return x.Batch(x.seen)
@@ -258,7 +258,7 @@ func (x *saving) batchIfSeen(o partition.Offsets) ([]byte, func(), error) {
 
 // scan reads the next part of the local log and matches it against the late records. It stops before a record that
 // affects a late record until that local record is committed or aborted.
-func (x *saving) scan(o partition.Offsets) error {
+func (x *saveTask) scan(o partition.Offsets) error {
 	x.seen = max(x.seen, o.LogStart)
 	if x.seen >= o.LogEnd {
 		return nil
@@ -270,8 +270,8 @@ func (x *saving) scan(o partition.Offsets) error {
 	undecided := kafka.NoOffset
 	end, unread := convert.EachRecord(f, x.seen, o.LogEnd, func(r record.Record) bool {
 		if isDecided {
-			x.See(r)
-		} else if undecided == kafka.NoOffset && x.Concerns(r) {
+			x.Observe(r)
+		} else if undecided == kafka.NoOffset && x.IsAffectedBy(r) {
 			undecided = r.Offset
 		}
 		return true
@@ -279,13 +279,13 @@ func (x *saving) scan(o partition.Offsets) error {
 	if unread != nil {
 		return unread
 	}
-	if x.seen = lower(end, undecided); x.mayRepeat() { // after this error, the next Save call starts a new task
+	if x.seen = minKnownOffset(end, undecided); x.mayRepeat() { // after this error, the next Save call starts a new task
 		return source.Errorf(source.Failed, "records here were removed while they were read")
 	}
-	return x.checkWhole()
+	return x.checkKeysKnown()
 }
 
-func (x *saving) read(o partition.Offsets) (f source.Fetched, isDecided bool, err error) {
+func (x *saveTask) read(o partition.Offsets) (f source.Fetched, isDecided bool, err error) {
 	if x.seen >= o.LastStable {
 		f.Batches, err = readLog(x.p, x.seen, o.LogEnd, scanBytes)
 		return f, false, err
@@ -304,9 +304,9 @@ func (x *saving) read(o partition.Offsets) (f source.Fetched, isDecided bool, er
 
 // append appends a batch of late records. In a compacted topic the append succeeds only if the log still ends where
 // the scan ended, because a client may have written one of the keys since.
-func (x *saving) append(batch []byte, appended func()) error {
+func (x *saveTask) append(batch []byte, appended func()) error {
 	r := partition.AppendRequest{Records: batch, Own: true, Epoch: x.epoch, Asked: -1, Wait: partition.WaitISR}
-	if x.IsKeyed {
+	if x.IsCompacted {
 		r.At = new(x.seen)
 	}
 	switch result := x.p.Append(r); result.Code {

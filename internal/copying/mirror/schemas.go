@@ -21,10 +21,10 @@ const (
 	// quickCheckEvery is how often the source's registry is checked for new schema ids, so a schema may arrive
 	// about this much later than its first record. Records do not wait for their schemas: an unavailable registry
 	// would stop the copy, and a schema can be obtained again later, while a record cannot.
-	glanceEvery = 500 * time.Millisecond
+	quickCheckEvery = 500 * time.Millisecond
 	// pauseFactor makes the pause after a full schema copy at least this many times as long as the copy took, so
 	// that a large registry is not read constantly.
-	restFactor = 4
+	pauseFactor = 4
 	// problemsShown is the maximum number of schema problems per cause that a status lists.
 	problemsShown = 10
 )
@@ -37,11 +37,11 @@ type schemaCopier struct {
 	wanted chan struct{}
 
 	// Only the goroutine that calls work uses the fields up to mu.
-	registry Registry
-	reader   schemacopy.Reader
-	follower schemacopy.Follower
-	taken    *schemacopy.Reading
-	dueAt    time.Time // when the next full copy is due
+	registry   Registry
+	reader     schemacopy.Reader
+	follower   schemacopy.Syncer
+	lastStored *schemacopy.Snapshot
+	dueAt      time.Time // when the next full copy is due
 
 	mu       sync.Mutex
 	isWanted bool
@@ -55,7 +55,7 @@ type schemaCopier struct {
 func newSchemaCopier(s *Service, name string) *schemaCopier {
 	return &schemaCopier{s: s, name: name, wanted: make(chan struct{}, 1), ended: make(chan struct{}),
 		found: mirrorcall.Schemas{State: mirrorcall.RegistryUnknown},
-		follower: schemacopy.Follower{Here: s.o.Schemas, Link: name, Cluster: s.o.Quorum.Image().ClusterID().String(),
+		follower: schemacopy.Syncer{Here: s.o.Schemas, Link: name, Cluster: s.o.Quorum.Image().ClusterID().String(),
 			RoleOf: func(subject string) schemacopy.SubjectRole { return s.claimOn(name, subject) }}}
 }
 
@@ -67,30 +67,30 @@ func (c *schemaCopier) work(ctx context.Context) time.Duration {
 	found, isWanted := c.found, c.isWanted
 	c.isWanted = false
 	c.mu.Unlock()
-	if !isWanted && c.taken != nil && began.Before(c.dueAt) {
-		there, err := c.reader.Read(ctx, schemacopy.Glance)
-		if err == nil && there != c.taken {
-			_, err = c.take(ctx, there)
+	if !isWanted && c.lastStored != nil && began.Before(c.dueAt) {
+		there, err := c.reader.Read(ctx, schemacopy.Quick)
+		if err == nil && there != c.lastStored {
+			_, err = c.store(ctx, there)
 		}
 		if err == nil { // A failed quick check falls through to a full copy, because only a full copy updates the status.
-			return max(glanceEvery, c.s.o.Clock.Since(began))
+			return max(quickCheckEvery, c.s.o.Clock.Since(began))
 		}
 	}
 	err := c.copyAll(ctx, &found)
 	if err != nil {
-		c.taken, found.Problems = nil, []source.Error{*source.Errorf(mirrorcall.SchemasUnread, "%.500v", err)}
+		c.lastStored, found.Problems = nil, []source.Error{*source.Errorf(mirrorcall.SchemasUnread, "%.500v", err)}
 	}
 	c.publish(found, began)
-	rest := max(RoundEvery, restFactor*c.s.o.Clock.Since(began))
+	rest := max(RoundEvery, pauseFactor*c.s.o.Clock.Since(began))
 	switch c.dueAt = c.s.o.Clock.Now().Add(rest); {
 	case !c.s.isCopying(c.s.o.Quorum.Image(), c.name):
 		return RoundEvery
 	case err != nil:
 		return retryAfter
-	case c.taken == nil:
+	case c.lastStored == nil:
 		return RoundEvery
 	}
-	return glanceEvery
+	return quickCheckEvery
 }
 
 func (c *schemaCopier) copyAll(ctx context.Context, found *mirrorcall.Schemas) error {
@@ -106,22 +106,22 @@ func (c *schemaCopier) copyAll(ctx context.Context, found *mirrorcall.Schemas) e
 	there, err := c.reader.Read(ctx, schemacopy.Thorough)
 	switch {
 	case errors.Is(err, schemacopy.ErrNoRegistry):
-		c.taken, *found = nil, mirrorcall.Schemas{State: mirrorcall.RegistryNone}
+		c.lastStored, *found = nil, mirrorcall.Schemas{State: mirrorcall.RegistryNone}
 		return nil
 	case err != nil:
 		return fmt.Errorf("read the source's registry: %w", err)
 	}
 	found.State, found.IDs = mirrorcall.RegistryFollowed, len(there.Schemas)
-	found.Problems, err = c.take(ctx, there)
+	found.Problems, err = c.store(ctx, there)
 	return err
 }
 
-func (c *schemaCopier) take(ctx context.Context, there *schemacopy.Reading) (troubles []source.Error, _ error) {
-	obstacles, err := c.follower.Take(ctx, there)
+func (c *schemaCopier) store(ctx context.Context, there *schemacopy.Snapshot) (troubles []source.Error, _ error) {
+	obstacles, err := c.follower.Sync(ctx, there)
 	if err != nil {
 		return nil, fmt.Errorf("store the schemas here: %w", err)
 	}
-	c.taken = there
+	c.lastStored = there
 	texts := map[source.Cause][]string{}
 	for _, o := range obstacles {
 		texts[causeOfObstacle(o)] = append(texts[causeOfObstacle(o)], o.Text)
@@ -136,7 +136,7 @@ func (c *schemaCopier) take(ctx context.Context, there *schemacopy.Reading) (tro
 			list = append(list[:problemsShown], fmt.Sprintf("%d more are not taken", len(list)-problemsShown))
 		}
 		for _, text := range list {
-			troubles = append(troubles, source.Error{Cause: cause, Text: fitted(text)})
+			troubles = append(troubles, source.Error{Cause: cause, Text: clipText(text)})
 		}
 	}
 	return troubles, nil
@@ -202,7 +202,7 @@ func (c *schemaCopier) await(ctx context.Context, since time.Time) (mirrorcall.S
 // replication lag of the previous round stays in force if the source is going down. A persistent failure is listed
 // as an omission instead, because committed offsets must keep being copied.
 func (k *linkController) copySchemas(ctx context.Context, r *rounds.Round) error {
-	k.note(func(w *mirrorcall.Watch) {
+	k.updateStatus(func(w *mirrorcall.ControllerStatus) {
 		w.WaitsFor = []mirrorcall.Note{topicNote(kafka.SchemasTopic, source.Errorf(source.Failed, "the schemas are being copied"))}
 	})
 	found, err := k.schemas.await(ctx, k.s.o.Clock.Now())
@@ -212,7 +212,7 @@ func (k *linkController) copySchemas(ctx context.Context, r *rounds.Round) error
 	case gap != nil && gap.Cause == mirrorcall.SchemasUnread && found.Failing < mirrorcall.GracePeriod:
 		return gap
 	}
-	r.TookSchemas(found.Gap())
+	r.SetSchemaGap(found.Gap())
 	return nil
 }
 
@@ -221,7 +221,7 @@ func (k *linkController) copySchemas(ctx context.Context, r *rounds.Round) error
 func (s *Service) awaitSchemas(ctx context.Context, call mirrorcall.Call) (mirrorcall.Schemas, error) {
 	k := s.controllerOf(call.Link)
 	if k == nil {
-		return mirrorcall.Schemas{}, s.notKeeping()
+		return mirrorcall.Schemas{}, s.errNotController()
 	}
 	ctx, cancel := clock.Within(ctx, s.o.Clock, requestTimeout/4)
 	defer cancel()

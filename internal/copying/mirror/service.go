@@ -63,13 +63,13 @@ type Options struct {
 
 // Service runs the mirror links on one broker. It is safe for concurrent use.
 type Service struct {
-	o       Options
-	changed chan struct{}
-	digests chan struct{} // digestSlots is a semaphore that limits concurrent comparisons, because each holds megabytes.
+	o           Options
+	changed     chan struct{}
+	digestSlots chan struct{} // digestSlots is a semaphore that limits concurrent comparisons, because each holds megabytes.
 	// saveSlot is a lock for saving late records. Its one element is the unfinished task of the previous call, or
 	// nil.
-	savings chan *saving
-	copying atomic.Pointer[copyingLinks]
+	saveSlot chan *saveTask
+	copying  atomic.Pointer[copyingLinks]
 
 	mu          sync.Mutex
 	sources     map[string]Source
@@ -79,9 +79,9 @@ type Service struct {
 
 // New returns a Service. Copying starts when Run is called.
 func New(o Options) *Service {
-	savings := make(chan *saving, 1)
+	savings := make(chan *saveTask, 1)
 	savings <- nil
-	return &Service{o: o, savings: savings, changed: make(chan struct{}, 1), digests: make(chan struct{}, 2), sources: map[string]Source{},
+	return &Service{o: o, saveSlot: savings, changed: make(chan struct{}, 1), digestSlots: make(chan struct{}, 2), sources: map[string]Source{},
 		copiers: map[string]*copier{}, controllers: map[string]*linkController{}}
 }
 
@@ -141,13 +141,13 @@ func (s *Service) controllerOf(name string) *linkController {
 	return s.controllers[name]
 }
 
-func (s *Service) within(ctx context.Context) (context.Context, context.CancelFunc) {
+func (s *Service) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return clock.Within(ctx, s.o.Clock, requestTimeout)
 }
 
 // submit sends a command to the controller, and waits until this broker has applied the resulting metadata.
 func (s *Service) submit(ctx context.Context, command controller.Command) (controller.Reply, error) {
-	ctx, cancel := s.within(ctx)
+	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	reply, err := s.o.Quorum.Submit(ctx, command)
 	if err != nil {

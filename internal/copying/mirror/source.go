@@ -29,7 +29,7 @@ type Source interface {
 	Settings(ctx context.Context, topics []string) (map[string]map[string]string, error)
 	// Offsets returns the log start offset, last stable offset or high watermark of each partition, as `mark`
 	// selects. `topics` maps each topic to its partition count.
-	Offsets(ctx context.Context, mark source.Mark, topics map[string]int) (source.Offsets, error)
+	Offsets(ctx context.Context, mark source.OffsetKind, topics map[string]int) (source.Offsets, error)
 	// Groups returns the named groups with their committed offsets, or all groups if names is empty. If exact is
 	// true, it also reports the groups' members, and only stable offsets, which no open transaction is changing.
 	Groups(ctx context.Context, names []string, exact bool) ([]source.Group, error)
@@ -73,10 +73,10 @@ var ErrNewConnection = errors.New("a new connection")
 
 // Fetch is a request for committed records from one broker of the source.
 type Fetch struct {
-	Wants    []source.Want
-	MaxBytes int
-	Wait     time.Duration // how long the source may wait for the first byte of data
-	Scope    Scope
+	Partitions []source.FetchPartition
+	MaxBytes   int
+	Wait       time.Duration // how long the source may wait for the first byte of data
+	Scope      Scope
 }
 
 // Scope says how a fetch relates to the previous fetch of the same fetch session.
@@ -84,9 +84,9 @@ type Scope uint8
 
 // These are the values of Scope.
 const (
-	Changes Scope = iota // the response may omit partitions that have nothing new
-	Whole                // the response includes every partition
-	Aside                // SessionlessFetch gets a response for every partition, and leaves the fetch session unchanged.
+	IncrementalFetch Scope = iota // the response may omit partitions that have nothing new
+	FullFetch                     // the response includes every partition
+	SessionlessFetch              // SessionlessFetch gets a response for every partition, and leaves the fetch session unchanged.
 )
 
 // Reply is the response to a Fetch. Its results are keyed by the partition's index in Fetch.Partitions.
@@ -95,6 +95,6 @@ type Reply struct {
 	Throttled  bool // true if a quota throttled the fetch, which explains an empty response
 }
 
-func wantOf(name string, t source.Topic, index kafka.PartitionIndex) source.Want {
-	return source.Want{Topic: name, ID: t.ID, Partition: index, Epoch: t.Partitions[index].Epoch}
+func fetchPartitionOf(name string, t source.Topic, index kafka.PartitionIndex) source.FetchPartition {
+	return source.FetchPartition{Topic: name, ID: t.ID, Partition: index, Epoch: t.Partitions[index].Epoch}
 }

@@ -40,9 +40,9 @@ func (s *Service) Progress(ctx context.Context, image *meta.Image,
 	ctx, cancel := clock.Within(ctx, s.o.Clock, progressTimeout)
 	defer cancel()
 	var mu sync.Mutex
-	sideBySide(leaders, func(to kafka.BrokerID, _ bool) {
+	forEachConcurrently(leaders, func(to kafka.BrokerID, _ bool) {
 		// a broker that does not reply contributes no partitions
-		work := s.call(ctx, to, mirrorcall.Call{Kind: mirrorcall.GetBrokerStatus, Link: name}).Work
+		work := s.call(ctx, to, mirrorcall.Call{Kind: mirrorcall.GetBrokerStatus, Link: name}).BrokerStatus
 		mu.Lock()
 		defer mu.Unlock()
 		rate += work.Rate
@@ -63,9 +63,9 @@ func (s *Service) Progress(ctx context.Context, image *meta.Image,
 
 func unknown(t *meta.Topic, p meta.Partition) mirrorcall.Progress {
 	return mirrorcall.Progress{ID: t.ID, Partition: p.Index, Leader: p.Leader, Epoch: p.LeaderEpoch, State: mirrorcall.Unknown,
-		Heard:   mirrorcall.Never,
-		Problem: source.Errorf(source.NoLeader, "it has no leader here, or that has not answered"),
-		Start:   kafka.NoOffset, End: kafka.NoOffset, Reached: kafka.NoOffset, SourceEnd: kafka.NoOffset}
+		LastFetchAge: mirrorcall.Never,
+		Problem:      source.Errorf(source.NoLeader, "it has no leader here, or that has not answered"),
+		Start:        kafka.NoOffset, End: kafka.NoOffset, Reached: kafka.NoOffset, SourceEnd: kafka.NoOffset}
 }
 
 // Window returns how long before the cluster time `now` a standby's last finished sync round began. It returns
@@ -94,9 +94,9 @@ func (s *Service) Status(ctx context.Context, name string) mirrorcall.Links {
 			all.Links = append(all.Links, mirrorcall.Status{})
 		}
 	}
-	sideBySide(links, func(i int, l *meta.Link) {
+	forEachConcurrently(links, func(i int, l *meta.Link) {
 		if all.Links[i] = s.statusOf(ctx, image, l); isStale && l.Pattern != "" {
-			all.Links[i].Window, all.Links[i].Rest, all.Links[i].Stale = mirrorcall.Never, 0, true
+			all.Links[i].Window, all.Links[i].PartialWindow, all.Links[i].Stale = mirrorcall.Never, 0, true
 		}
 	})
 	return all
@@ -130,7 +130,7 @@ func (s *Service) statusOf(ctx context.Context, image *meta.Image, l *meta.Link)
 	ctx, cancel := clock.Within(ctx, s.o.Clock, progressTimeout/2)
 	defer cancel()
 	if a := s.call(ctx, s.o.Quorum.Describe().Leader, mirrorcall.Call{Kind: mirrorcall.GetControllerStatus, Link: l.Name}); a.Error == nil {
-		status.Watch = &a.Watch
+		status.Controller = &a.ControllerStatus
 	}
 	for t := range image.TopicsOf(l.Name) {
 		if t.Deleted != nil {
@@ -154,18 +154,18 @@ func (s *Service) statusOf(ctx context.Context, image *meta.Image, l *meta.Link)
 }
 
 // BrokerStatus returns this broker's copy progress for the named link. It sends no request.
-func (s *Service) Work(name string) mirrorcall.Work {
+func (s *Service) BrokerStatus(name string) mirrorcall.BrokerStatus {
 	if c := s.copier(name); c != nil {
-		return c.work()
+		return c.brokerStatus()
 	}
-	return mirrorcall.Work{}
+	return mirrorcall.BrokerStatus{}
 }
 
 // ControllerStatus returns what the active controller knows about the named link. It returns false if this node is
 // not the active controller.
-func (s *Service) Watch(name string) (mirrorcall.Watch, bool) {
+func (s *Service) ControllerStatus(name string) (mirrorcall.ControllerStatus, bool) {
 	if k := s.controllerOf(name); k != nil {
-		return k.watched(), true
+		return k.currentStatus(), true
 	}
-	return mirrorcall.Watch{}, false
+	return mirrorcall.ControllerStatus{}, false
 }

@@ -37,11 +37,11 @@ func (s *Service) claimOn(link, subject string) schemacopy.SubjectRole {
 	case t == nil && s.isCopying(image, link):
 		return schemacopy.Shared
 	}
-	return schemacopy.Unclaimed
+	return schemacopy.NotCopied
 }
 
 // FollowsSubject reports whether a schema subject that the link has copied is still read-only in this cluster. It
 // never blocks.
 func (s *Service) FollowsSubject(link, subject string) bool {
-	return s.claimOn(link, subject) != schemacopy.Unclaimed
+	return s.claimOn(link, subject) != schemacopy.NotCopied
 }

@@ -28,12 +28,12 @@ func (k *linkController) subscribe(ctx context.Context, l meta.Link, groups []so
 	image := k.s.o.Quorum.Image().Served()
 	isCopied := func(name string) bool {
 		t := image.TopicByName(name)
-		return pattern.Chooses(name, source.Topic{}) && (t == nil || t.Mirror.IsStandby() && t.Mirror.Link == l.Name)
+		return pattern.Matches(name, source.Topic{}) && (t == nil || t.Mirror.IsStandby() && t.Mirror.Link == l.Name)
 	}
 	call := mirrorcall.Call{Kind: mirrorcall.CopyGroups, Link: l.Name}
 	for _, g := range groups {
-		if slices.ContainsFunc(g.Queues, isCopied) {
-			call.Commits = append(call.Commits, source.Group{Name: g.Name, Queues: g.Queues})
+		if slices.ContainsFunc(g.ShareTopics, isCopied) {
+			call.Commits = append(call.Commits, source.Group{Name: g.Name, ShareTopics: g.ShareTopics})
 		}
 	}
 	for _, moved := range k.s.commit(ctx, call) {
@@ -46,43 +46,43 @@ func (k *linkController) subscribe(ctx context.Context, l meta.Link, groups []so
 
 // subscribe subscribes the migrated share groups to the topics that they read but get no start offset in. If
 // unbegun is true, it also subscribes the share groups that have no offsets at all.
-func (x *settling) subscribe(ctx context.Context, list []mirrorcall.Settled, all []source.Group, moved []string,
-	unbegun bool) []mirrorcall.Settled {
+func (x *groupSettingsCopier) subscribe(ctx context.Context, list []mirrorcall.SettingsResult, all []source.Group, moved []string,
+	unbegun bool) []mirrorcall.SettingsResult {
 	call := mirrorcall.Call{Kind: mirrorcall.RaiseHere, Link: x.link, DryRun: x.dryRun}
 	for i := range all {
 		g := &all[i]
-		if awaited := x.awaited(g); len(awaited) > 0 && (slices.Contains(moved, g.Name) || unbegun && len(g.Commits) == 0) {
-			call.Commits = append(call.Commits, source.Group{Name: g.Name, Queues: awaited})
+		if awaited := x.topicsWithoutOffsets(g); len(awaited) > 0 && (slices.Contains(moved, g.Name) || unbegun && len(g.Commits) == 0) {
+			call.Commits = append(call.Commits, source.Group{Name: g.Name, ShareTopics: awaited})
 		}
 	}
 	for i, m := range x.s.commit(ctx, call) {
-		var settled *mirrorcall.Settled
-		if list, settled = settledIn(list, m.Group); m.Error != nil {
-			settled.Left = append(settled.Left, *source.Errorf(m.Error.Cause,
-				"it would skip the jobs in %s that come before its first worker: %s", call.Commits[i].Queues[0], m.Error.Text))
+		var settled *mirrorcall.SettingsResult
+		if list, settled = resultFor(list, m.Group); m.Error != nil {
+			settled.NotCopied = append(settled.NotCopied, *source.Errorf(m.Error.Cause,
+				"it would skip the jobs in %s that come before its first worker: %s", call.Commits[i].ShareTopics[0], m.Error.Text))
 			continue
 		}
-		settled.Awaited = call.Commits[i].Queues
+		settled.Subscribed = call.Commits[i].ShareTopics
 	}
 	return list
 }
 
 // topicsWithoutOffsets returns the topics that a share group reads, except for the link's topics in which the group
 // has start offsets.
-func (x *settling) awaited(g *source.Group) []string {
+func (x *groupSettingsCopier) topicsWithoutOffsets(g *source.Group) []string {
 	image, arrives := x.s.o.Quorum.Image().Served(), map[string]bool{}
 	for _, c := range g.Commits {
 		t := image.TopicByName(c.Topic)
 		arrives[c.Topic] = t != nil && t.Mirror != nil && t.Mirror.Link == x.link
 	}
-	return slices.DeleteFunc(slices.Clone(g.Queues), func(topic string) bool { return arrives[topic] })
+	return slices.DeleteFunc(slices.Clone(g.ShareTopics), func(topic string) bool { return arrives[topic] })
 }
 
 // storeSubscriptions stores the subscriptions of a share group on this broker, which is the group's coordinator.
-func (s *Service) inherit(ctx context.Context, group string, topics []string) *source.Error {
+func (s *Service) storeSubscriptions(ctx context.Context, group string, topics []string) *source.Error {
 	topics = slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return len(name) > share.NameMax })
 	for tries := 1; ; tries++ {
-		outcome := s.outcome(ctx, func(w *purgatory.Waiter) *coord.Ticket { return s.o.Groups.InheritShares(w, group, topics) })
+		outcome := s.callCoordinator(ctx, func(w *purgatory.Waiter) *coord.Ticket { return s.o.Groups.InheritShares(w, group, topics) })
 		code := outcome.Code
 		if code == kafka.ErrNone {
 			code = outcome.Value.(kafka.ErrorCode)

@@ -14,9 +14,9 @@ import (
 func (c *copier) trim(ctx context.Context) {
 	image, starts := c.s.o.Quorum.Image(), map[*replica]kafka.Offset{}
 	for _, r := range c.all() {
-		s := r.shown.Load()
+		s := r.view.Load()
 		isChecked := s.state == mirrorcall.Copying || c.s.o.Faults.Plants(c.s.o.Faults.TrimsUnchecked)
-		if start := s.course.Marks().Start; isChecked && start > r.p.Log().Start() && belowKept(image, r, start) > r.p.Log().Start() {
+		if start := s.copyState.SourceOffsets().Start; isChecked && start > r.p.Log().Start() && belowKept(image, r, start) > r.p.Log().Start() {
 			starts[r] = start
 		} else if r.crowded.Load() { // The flag stays set until the sync rounds have copied the committed offsets that match the early trim.
 			here := r.p.Log().Start()

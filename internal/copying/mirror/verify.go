@@ -19,7 +19,7 @@ const (
 )
 
 // calledPartition returns the mirror topic and the partition that a call names.
-func compared(image *meta.Image, call mirrorcall.Call) (*meta.Topic, meta.Partition, error) {
+func calledPartition(image *meta.Image, call mirrorcall.Call) (*meta.Topic, meta.Partition, error) {
 	if len(call.Topics) == 1 {
 		t := image.Served().TopicByName(call.Topics[0])
 		if call.Kind == mirrorcall.CompareCopy || call.Kind == mirrorcall.DigestCopy {
@@ -38,14 +38,14 @@ func compared(image *meta.Image, call mirrorcall.Call) (*meta.Topic, meta.Partit
 // digest returns the digests of the first local records (here) and source records (there) from the offset call.From
 // on. It runs on the partition's leader, so that only hashes leave the broker. Each range begins at that log's
 // start offset if that is higher. The source's range is empty if the source sent nothing.
-func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call) (here, there convert.Side, err error) {
+func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call) (here, there convert.DigestRange, err error) {
 	select {
-	case s.digests <- struct{}{}:
-		defer func() { <-s.digests }()
+	case s.digestSlots <- struct{}{}:
+		defer func() { <-s.digestSlots }()
 	case <-ctx.Done():
 		return here, there, ctx.Err()
 	}
-	t, _, err := compared(s.o.Quorum.Image(), call)
+	t, _, err := calledPartition(s.o.Quorum.Image(), call)
 	if err != nil {
 		return here, there, err
 	}
@@ -54,13 +54,13 @@ func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call)
 		return here, there, code
 	}
 	if call.Kind == mirrorcall.DigestCopy && call.To == 0 {
-		return convert.Side{To: p.Offsets().HighWatermark}, there, nil
+		return convert.DigestRange{To: p.Offsets().HighWatermark}, there, nil
 	}
 	f, start, err := s.fetchOnce(ctx, from, t.Mirror.SourceID, call)
 	if err != nil {
 		return here, there, err
 	}
-	there, unread := convert.SideOf(f, start, max(start, call.To), compareRecords)
+	there, unread := convert.DigestRangeOf(f, start, max(start, call.To), compareRecords)
 	if unread != nil {
 		return here, there, unread
 	}
@@ -71,7 +71,7 @@ func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call)
 	if to == there.From {
 		to = call.To
 	}
-	here, err = ownSide(p, call.From, to)
+	here, err = localDigests(p, call.From, to)
 	// The source may have compacted records away before they were copied, so gaps below the promotion are no
 	// difference.
 	if here.Cleaned = p.Log().CompactionState().Used; isCompacted(t) || t.Mirror.WasCompacted {
@@ -85,17 +85,17 @@ func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call)
 
 // localDigests returns the digests of the committed local records in [from, to). It covers only the first part of
 // the range if it reaches the size limits.
-func ownSide(p *partition.Partition, from, to kafka.Offset) (convert.Side, error) {
+func localDigests(p *partition.Partition, from, to kafka.Offset) (convert.DigestRange, error) {
 	o := p.Offsets()
 	from = max(from, o.LogStart)
-	side := convert.Side{From: from, To: from, Short: o.HighWatermark < to}
+	side := convert.DigestRange{From: from, To: from, Short: o.HighWatermark < to}
 	to = max(from, min(to, o.HighWatermark))
 	for bytes := 0; side.To < to && bytes < 2*compareBytes && len(side.Records) < 2*compareRecords; {
 		batches, err := readLog(p, side.To, o.HighWatermark, compareBytes/2)
 		if err != nil || len(batches) == 0 {
 			return side, err
 		}
-		more, unread := convert.SideOf(source.Fetched{Batches: batches}, side.To, to, compareRecords)
+		more, unread := convert.DigestRangeOf(source.Fetched{Batches: batches}, side.To, to, compareRecords)
 		if unread != nil {
 			return side, unread
 		}
@@ -126,10 +126,10 @@ func (s *Service) fetchUpTo(ctx context.Context, from Source, id kafka.TopicID, 
 		return source.Fetched{}, 0, err
 	}
 	defer reader.Close()
-	want := wantOf(call.Topics[0], there, call.Partition)
+	want := fetchPartitionOf(call.Topics[0], there, call.Partition)
 	want.From = call.From
 	for ctx.Err() == nil {
-		reply, err := reader.Fetch(ctx, Fetch{Wants: []source.Want{want}, MaxBytes: bytes, Scope: Aside})
+		reply, err := reader.Fetch(ctx, Fetch{Partitions: []source.FetchPartition{want}, MaxBytes: bytes, Scope: SessionlessFetch})
 		switch f, answered := reply.Partitions[0]; {
 		case errors.Is(err, ErrNewConnection):
 		case err != nil:

@@ -29,8 +29,8 @@ func (s *Service) fillWindow(status *mirrorcall.Status, image *meta.Image, l *me
 		switch note.Cause {
 		case mirrorcall.Limited:
 			status.Limited = append(status.Limited, note)
-		case mirrorcall.Unsettled:
-			status.Unsettled = append(status.Unsettled, note)
+		case mirrorcall.SettingsDiffer:
+			status.SettingsDiffer = append(status.SettingsDiffer, note)
 		default:
 			if stored++; !o.Gone {
 				status.Omitted = append(status.Omitted, mirrorcall.Omitted{For: age(o.Since, now), Note: note})
@@ -40,17 +40,17 @@ func (s *Service) fillWindow(status *mirrorcall.Status, image *meta.Image, l *me
 	status.Window = Window(l, now)
 	isWhole := len(status.Omitted) == 0 && l.Listed <= stored || s.o.Faults.Plants(s.o.Faults.WindowCoversAll)
 	if status.Window != mirrorcall.Never && !isWhole {
-		status.Window, status.Rest = mirrorcall.Never, max(status.Window, time.Millisecond)
+		status.Window, status.PartialWindow = mirrorcall.Never, max(status.Window, time.Millisecond)
 	}
 }
 
 // clipText shortens a name or message and makes it valid UTF-8, so that a controller command can carry it.
-func fitted(text string) string {
+func clipText(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), controller.SubjectNameMax)], "?")
 }
 
 func subjectOf(n mirrorcall.Note) meta.Subject {
-	return meta.Subject{Topic: fitted(n.Topic), Partition: n.Partition, Group: fitted(n.Group)}
+	return meta.Subject{Topic: clipText(n.Topic), Partition: n.Partition, Group: clipText(n.Group)}
 }
 
 // distinct keeps only the first note about each topic, partition or group.
@@ -69,8 +69,8 @@ func (k *linkController) storeOmitted(ctx context.Context, l meta.Link, listed [
 	image := k.s.o.Quorum.Image()
 	var news []controller.Omitted
 	for _, n := range listed {
-		isRemark := n.Cause == mirrorcall.Limited || n.Cause == mirrorcall.Unsettled
-		x := controller.Omitted{Subject: subjectOf(n), Cause: string(cmp.Or(n.Cause, source.Failed)), Text: fitted(n.Text),
+		isRemark := n.Cause == mirrorcall.Limited || n.Cause == mirrorcall.SettingsDiffer
+		x := controller.Omitted{Subject: subjectOf(n), Cause: string(cmp.Or(n.Cause, source.Failed)), Text: clipText(n.Text),
 			Gone: n.Cause == source.Missing && n.Partition < 0 && n.Group == "" || isRemark}
 		if o := image.Omission(l.Name, x.Subject); o == nil || o.Cause != x.Cause || isRemark && o.Text != x.Text {
 			news = append(news, x)
@@ -119,7 +119,7 @@ func isLacking(image *meta.Image, link, topic string) bool {
 
 // unfollowed returns notes for the standby's source topics whose mirror, or some of whose partitions, the local
 // metadata lacks.
-func unfollowed(image *meta.Image, l meta.Link, v survey, matches func(string, source.Topic) bool) (listed []mirrorcall.Note) {
+func unfollowed(image *meta.Image, l meta.Link, v topicSnapshot, matches func(string, source.Topic) bool) (listed []mirrorcall.Note) {
 	for _, name := range v.names() {
 		there, here := v.Topics[name], image.Served().TopicByName(name)
 		switch isCopied := isCopiedBy(here, l) && here.Mirror.IsStandby(); {

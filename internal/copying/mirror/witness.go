@@ -16,7 +16,7 @@ import (
 
 // sourcePartition reads the source's partition of a mirror, to check sentinel records. If the source still has a
 // sentinel record, the source's log is unchanged up to that record.
-type original struct {
+type sourcePartition struct {
 	s     *Service
 	from  Source
 	topic *meta.Topic
@@ -25,18 +25,18 @@ type original struct {
 	recreated kafka.TopicID
 }
 
-func (k *linkController) originalOf(from Source, p *promoted) original {
-	return original{k.s, from, p.topic, p.id.Partition, p.recreated}
+func (k *linkController) sourcePartitionOf(from Source, p *promotedPartition) sourcePartition {
+	return sourcePartition{k.s, from, p.topic, p.id.Partition, p.recreated}
 }
 
 // fetch fetches at the offset `at`, or at the source's log start offset if that is higher, and also returns the
 // offset used. The first batch is complete even if it exceeds `bytes`.
-func (o original) fetch(ctx context.Context, at kafka.Offset, bytes int) (source.Fetched, kafka.Offset, error) {
+func (o sourcePartition) fetch(ctx context.Context, at kafka.Offset, bytes int) (source.Fetched, kafka.Offset, error) {
 	call := mirrorcall.Call{Link: o.topic.Mirror.Link, Topics: []string{o.topic.Name}, Partition: o.index, From: at}
 	return o.s.fetchUpTo(ctx, o.from, cmp.Or(o.recreated, o.topic.Mirror.SourceID), call, bytes)
 }
 
-func (o original) checkEnd(ctx context.Context, e returns.End, end kafka.Offset) (returns.Verdict, error) {
+func (o sourcePartition) checkEnd(ctx context.Context, e returns.End, end kafka.Offset) (returns.Verdict, error) {
 	return e.Check(end, func(at kafka.Offset) (source.Fetched, error) {
 		f, start, err := o.fetch(ctx, at, 1)
 		f.OutOfRange = f.OutOfRange || start > at
@@ -50,16 +50,16 @@ func isRecord(w meta.SentinelRecord) bool { return w.Sum != 0 }
 
 // verifySentinel checks whether the source still has the sentinel record. It returns failback.Unknown for a
 // sentinel that identifies no record.
-func (o original) verifySentinel(ctx context.Context, w meta.SentinelRecord, end kafka.Offset) (returns.Verdict, error) {
+func (o sourcePartition) verifySentinel(ctx context.Context, w meta.SentinelRecord, end kafka.Offset) (returns.Verdict, error) {
 	if !isRecord(w) {
-		return returns.Untold, nil
+		return returns.Unknown, nil
 	}
 	return o.checkEnd(ctx, returns.End{There: w.End, Last: w.End - 1, Sum: w.Sum}, end)
 }
 
 // lastRecord returns the source's last committed record in [floor, top) as a sentinel, or the zero value if there
 // is none. It also returns `floor`, raised to the source's log start offset.
-func (o original) lastRecord(ctx context.Context, floor, top kafka.Offset) (last meta.SentinelRecord, _ kafka.Offset, _ error) {
+func (o sourcePartition) lastRecord(ctx context.Context, floor, top kafka.Offset) (last meta.SentinelRecord, _ kafka.Offset, _ error) {
 	for span := kafka.Offset(2); floor < top && last.End == 0; span *= 8 {
 		bottom := max(floor, top-span)
 		for next := bottom; next < top; {
@@ -70,7 +70,7 @@ func (o original) lastRecord(ctx context.Context, floor, top kafka.Offset) (last
 			if floor = max(floor, f.Start); start >= top || f.OutOfRange || f.Stable != kafka.NoOffset && f.Stable <= start {
 				break
 			}
-			side, unread := convert.SideOf(f, start, top, math.MaxInt)
+			side, unread := convert.DigestRangeOf(f, start, top, math.MaxInt)
 			if unread != nil {
 				return last, floor, unread
 			}
@@ -88,7 +88,7 @@ func (o original) lastRecord(ctx context.Context, floor, top kafka.Offset) (last
 
 // storeSentinel replaces the partition's sentinel record in the metadata. It does nothing if w is the zero value or
 // is stored already.
-func (o original) storeSentinel(ctx context.Context, w meta.SentinelRecord) error {
+func (o sourcePartition) storeSentinel(ctx context.Context, w meta.SentinelRecord) error {
 	if t := o.s.o.Quorum.Image().TopicByID(o.topic.ID); w.End == 0 || t == nil || t.LossRangesOf(o.index).Sentinel == w {
 		return nil
 	}
@@ -105,11 +105,11 @@ func (o original) storeSentinel(ctx context.Context, w meta.SentinelRecord) erro
 // that the new mirror can verify that record when it reaches it. Nothing else would reveal that the source has
 // reused the lower offsets for other records in the meantime.
 func (s *Service) expectHere(ctx context.Context, from Source, call mirrorcall.Call) error {
-	t, _, err := compared(s.o.Quorum.Image(), call)
+	t, _, err := calledPartition(s.o.Quorum.Image(), call)
 	if err != nil || !t.Mirror.IsCopying() {
 		return err
 	}
-	o := original{s: s, from: from, topic: t, index: call.Partition}
+	o := sourcePartition{s: s, from: from, topic: t, index: call.Partition}
 	// Include the offset itself, because the offset just below it may hold a transaction marker.
 	w, _, err := o.lastRecord(ctx, 0, call.To+1)
 	if err != nil || w.End <= t.LossRangesOf(call.Partition).Sentinel.End {
@@ -119,9 +119,9 @@ func (s *Service) expectHere(ctx context.Context, from Source, call mirrorcall.C
 }
 
 // expected returns the record that the replica must find at the source when copying reaches that record's offset.
-func (c *copier) expected(r *replica) convert.Expected {
+func (c *copier) expected(r *replica) convert.ExpectedRecord {
 	if t := c.s.o.Quorum.Image().TopicByID(r.id.TopicID); t != nil {
-		return convert.Expected(t.LossRangesOf(r.id.Partition).Sentinel)
+		return convert.ExpectedRecord(t.LossRangesOf(r.id.Partition).Sentinel)
 	}
-	return convert.Expected{}
+	return convert.ExpectedRecord{}
 }

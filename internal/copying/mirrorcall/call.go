@@ -58,7 +58,7 @@ const (
 	MigrateGroups Kind = "move-groups"
 	// CopyGroupSettings gives Call.Groups the source's group settings that they lack. It also reads Call.All and
 	// Call.DryRun, and sets Reply.SettingsResults.
-	Settle            Kind = "settle"
+	CopyGroupSettings Kind = "settle"
 	Promote           Kind = "promote"   // Promote turns the mirrors in Call.Promotion into writable topics, and sets Reply.Results.
 	StoreFailbackStep Kind = "step-back" // StoreFailbackStep stores Call.Step in the metadata.
 	Remove            Kind = "remove"
@@ -96,7 +96,7 @@ type Call struct {
 
 	Topics    []string               `json:"topics,omitzero"`
 	ID        kafka.TopicID          `json:"id,omitzero"`
-	Mark      source.Mark            `json:"mark,omitzero"`
+	Mark      source.OffsetKind      `json:"mark,omitzero"`
 	Groups    []string               `json:"groups,omitzero"`
 	Partition kafka.PartitionIndex   `json:"partition,omitzero"`
 	Shards    []kafka.PartitionIndex `json:"shards,omitzero"` // partitions of __consumer_offsets
@@ -120,7 +120,7 @@ type Call struct {
 
 // Promotion asks for mirrors to become writable topics. It is the JSON form of controller.PromoteMirrors.
 type Promotion struct {
-	Topics []Ends          `json:"topics"`
+	Topics []PromotedTopic `json:"topics"`
 	All    bool            `json:"all,omitzero"`
 	Force  bool            `json:"force,omitzero"`
 	Skip   int64           `json:"skip,omitzero"`
@@ -128,7 +128,7 @@ type Promotion struct {
 }
 
 // PromotedTopic names a mirror to promote, with the end offset of each of its partitions.
-type Ends struct {
+type PromotedTopic struct {
 	ID   kafka.TopicID  `json:"id"`
 	Ends []kafka.Offset `json:"ends"`
 	// The remaining fields have the same meaning as in controller.PromotedTopic.
@@ -145,22 +145,22 @@ type Reply struct {
 	Cluster source.Cluster `json:"cluster,omitzero"`
 	// Settings holds the effective configs at the source, by topic. A topic whose configs the link's user may not
 	// read has no entry.
-	Settings      map[string]map[string]string `json:"settings,omitzero"`
-	Offsets       source.Offsets               `json:"offsets,omitzero"`
-	Groups        []source.Group               `json:"groups,omitzero"`
-	Sizes         map[string]int64             `json:"sizes,omitzero"` // size of one replica in bytes, by topic
-	Writers       map[string]source.Writers    `json:"writers,omitzero"`
-	Access        source.Access                `json:"access,omitzero"`
-	Here          convert.Side                 `json:"here,omitzero"`
-	There         convert.Side                 `json:"there,omitzero"`
-	Results       []Result                     `json:"results,omitzero"`
-	Positions     []Position                   `json:"positions,omitzero"`
-	CommitResults []CommitResult               `json:"moved,omitzero"`
-	Settled       []Settled                    `json:"settled,omitzero"`
-	Saving        Saving                       `json:"saving,omitzero"`
-	Schemas       Schemas                      `json:"schemas,omitzero"`
-	Work          Work                         `json:"work,omitzero"`
-	Watch         Watch                        `json:"watch,omitzero"`
+	Settings         map[string]map[string]string `json:"settings,omitzero"`
+	Offsets          source.Offsets               `json:"offsets,omitzero"`
+	Groups           []source.Group               `json:"groups,omitzero"`
+	Sizes            map[string]int64             `json:"sizes,omitzero"` // size of one replica in bytes, by topic
+	Writers          map[string]source.Writers    `json:"writers,omitzero"`
+	Access           source.Access                `json:"access,omitzero"`
+	Here             convert.DigestRange          `json:"here,omitzero"`
+	There            convert.DigestRange          `json:"there,omitzero"`
+	Results          []Result                     `json:"results,omitzero"`
+	GroupOffsets     []GroupOffset                `json:"positions,omitzero"`
+	CommitResults    []CommitResult               `json:"moved,omitzero"`
+	SettingsResults  []SettingsResult             `json:"settled,omitzero"`
+	Saving           SaveProgress                 `json:"saving,omitzero"`
+	Schemas          Schemas                      `json:"schemas,omitzero"`
+	BrokerStatus     BrokerStatus                 `json:"work,omitzero"`
+	ControllerStatus ControllerStatus             `json:"watch,omitzero"`
 }
 
 // Result is the outcome of creating or promoting one mirror topic, or the expected outcome in a dry run.
@@ -187,15 +187,15 @@ type CommitResult struct {
 }
 
 // SettingsResult is the outcome of copying one group's settings, or the expected outcome in a dry run.
-type Settled struct {
+type SettingsResult struct {
 	Group string            `json:"group"`
 	Set   map[string]string `json:"set,omitzero"`
 	// RetentionTopics holds the mirrors to whose retention.groups the group was added, so that retention waits for
 	// the group as it does at the source.
-	Named []string `json:"named_in,omitzero"`
+	RetentionTopics []string `json:"named_in,omitzero"`
 	// Subscribed holds the topics that the share group reads but gets no start offset in. In this cluster the group
 	// reads them from the log start offset.
-	Awaited []string `json:"awaited,omitzero"`
+	Subscribed []string `json:"awaited,omitzero"`
 	// NotCopied has an error for each thing that the group has at the source but did not get in this cluster.
-	Left []source.Error `json:"left,omitzero"`
+	NotCopied []source.Error `json:"left,omitzero"`
 }

@@ -75,7 +75,7 @@ const UncheckedRecords source.Cause = "unchecked-records"
 const KeysUnknown source.Cause = "keys-unknown"
 
 // SaveProgress is the result of one Save call, which appends part of a range of late records to the promoted topic.
-type Saving struct {
+type SaveProgress struct {
 	// Next is the source offset up to which the range has been handled.
 	Next kafka.Offset `json:"next"`
 	// Gone is true if the source no longer has the offsets of this step.
@@ -96,7 +96,7 @@ type Saving struct {
 }
 
 // SetLate sets the ranges of late records, and LateOffsets to their total number of offsets.
-func (w *Watch) SetLate(late []Late) {
+func (w *ControllerStatus) SetLate(late []LateRange) {
 	w.Late, w.LateOffsets = late, 0
 	for _, x := range late {
 		w.LateOffsets += int64(x.To - x.From)

@@ -6,7 +6,7 @@ import (
 )
 
 // GroupOffset is a committed offset that a group of this cluster has in one of a link's topics.
-type Position struct {
+type GroupOffset struct {
 	Group string `json:"group"`
 	source.Commit
 	ID       kafka.TopicID `json:"id"`

@@ -12,9 +12,9 @@ type FailbackPhase string
 
 // These are the values of FailbackPhase. They equal the string forms of the phases in package meta.
 const (
-	Returning FailbackPhase = "returning"
-	Returned  FailbackPhase = "returned"
-	Reopened  FailbackPhase = "reopened"
+	FailingBack FailbackPhase = "returning"
+	FailedBack  FailbackPhase = "returned"
+	Reopened    FailbackPhase = "reopened"
 )
 
 // FailbackState is what a failback needs to know about a promoted topic. Phase, Attempt and Producer come from the
@@ -48,7 +48,7 @@ type FailbackEnd struct {
 
 // GroupDigestsMax is the maximum number of group digests in FailbackState.Even. It equals the limit in package
 // meta.
-const EvenMax = 256
+const GroupDigestsMax = 256
 
 // HasLoss reports whether the source was found to have lost records that it had after a failback.
 func (b FailbackState) HasLoss() bool {
@@ -56,7 +56,7 @@ func (b FailbackState) HasLoss() bool {
 }
 
 // IsClosed reports whether a running or finished failback has closed the topic for writes.
-func (b FailbackState) IsClosed() bool { return b.Phase == Returning || b.Phase == Returned }
+func (b FailbackState) IsClosed() bool { return b.Phase == FailingBack || b.Phase == FailedBack }
 
 // FailbackStep takes promoted topics to the failback phase To. It is the JSON form of the controller's failback
 // command.

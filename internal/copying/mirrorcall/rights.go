@@ -16,7 +16,7 @@ const (
 var permissions = map[Kind]Permission{
 	GetTopics: Administrators, GetSettings: Administrators, GetOffsets: Administrators, GetGroups: Administrators,
 	GetSizes: Administrators, GetProducers: Administrators, GetAccess: Administrators, Compare: Administrators,
-	Create: Administrators, SetStandby: Administrators, Throttle: Administrators, Remove: Administrators, Settle: Administrators,
+	Create: Administrators, SetStandby: Administrators, Throttle: Administrators, Remove: Administrators, CopyGroupSettings: Administrators,
 	MigrateGroups: Operators, Promote: Operators, StoreFailbackStep: Operators,
 	GetGroupOffsets: Operators, GetGroupOffsetsHere: Brokers,
 	GetBrokerStatus: Brokers, GetControllerStatus: Brokers, CopyGroups: Brokers, RaiseHere: Brokers, DigestHere: Brokers,

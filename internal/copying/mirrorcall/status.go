@@ -45,7 +45,7 @@ type Progress struct {
 	Withheld time.Duration `json:"withheld_ns,omitzero"`
 	// LastFetchAge is how long ago the leader sent the last fetch that the source responded to while the partition
 	// was copying, or Never.
-	Heard time.Duration `json:"heard_ns"`
+	LastFetchAge time.Duration `json:"heard_ns"`
 
 	Start kafka.Offset `json:"start"`
 	End   kafka.Offset `json:"end"` // the local high watermark
@@ -72,11 +72,11 @@ const GracePeriod = time.Minute
 // read from the source readAgo before this progress was requested. The leader's last fetch must be newer than that,
 // because the source may have lost records since an earlier fetch.
 func (p Progress) HasReached(offset kafka.Offset, readAgo time.Duration) bool {
-	return p.State == Copying && offset != kafka.NoOffset && p.End >= offset && p.Heard != Never && p.Heard <= readAgo
+	return p.State == Copying && offset != kafka.NoOffset && p.End >= offset && p.LastFetchAge != Never && p.LastFetchAge <= readAgo
 }
 
 // BrokerStatus is the copy progress of one broker for one link.
-type Work struct {
+type BrokerStatus struct {
 	Partitions []Progress `json:"partitions"`
 	Rate       int64      `json:"rate"`   // recent copy rate in bytes per second
 	Copied     int64      `json:"copied"` // bytes copied since the broker started
@@ -116,7 +116,7 @@ const Crowded source.Cause = "crowded"
 const Limited source.Cause = "limited"
 
 // SettingsDiffer is the cause of a note about a group whose local settings differ from its settings at the source.
-const Unsettled source.Cause = "group-settings"
+const SettingsDiffer source.Cause = "group-settings"
 
 // Omitted is a topic, partition or group that the last sync round of a standby did not copy completely.
 type Omitted struct {
@@ -127,7 +127,7 @@ type Omitted struct {
 }
 
 // LateRange holds offsets [From, To) that the source has beyond the end at which the partition was promoted.
-type Late struct {
+type LateRange struct {
 	Topic     string               `json:"topic"`
 	Partition kafka.PartitionIndex `json:"partition"`
 	From      kafka.Offset         `json:"from"`
@@ -141,7 +141,7 @@ const NotesMax = 100
 const WidestKept = 24 * time.Hour
 
 // ControllerStatus is what the active controller knows about a link.
-type Watch struct {
+type ControllerStatus struct {
 	// PollAge is how long ago the controller last read the source's topics successfully, or Never.
 	PollAge time.Duration `json:"looked_ns"`
 	Problem *source.Error `json:"trouble,omitzero"` // error of the controller's last poll of the source
@@ -152,11 +152,11 @@ type Watch struct {
 	WaitsFor []Note `json:"waits_for,omitzero"`
 	// Late holds the offset ranges that only the source has, and that no operator has saved or accepted.
 	// LateOffsets is their total number of offsets.
-	Late        []Late `json:"late,omitzero"`
-	LateOffsets int64  `json:"late_offsets,omitzero"`
+	Late        []LateRange `json:"late,omitzero"`
+	LateOffsets int64       `json:"late_offsets,omitzero"`
 	// LateCheckAge is how long ago the controller began to read the source's end offsets on which Late is based. It
 	// is 0 if the controller has not read them yet.
-	Watched time.Duration `json:"watched_ns,omitzero"`
+	LateCheckAge time.Duration `json:"watched_ns,omitzero"`
 	// Uncompared counts the promoted partitions whose last records have not been compared with the source yet.
 	Uncompared int `json:"uncompared,omitzero"`
 	// UncomparedFor is the first error that prevented a comparison, or nil if the partitions are only waiting for
@@ -186,10 +186,10 @@ type Status struct {
 	Limited []Note `json:"limited,omitzero"`
 	// SettingsDiffer lists the groups whose settings could not be copied, so that they would behave differently
 	// than at the source. They do not increase Window.
-	Unsettled []Note `json:"unsettled,omitzero"`
+	SettingsDiffer []Note `json:"unsettled,omitzero"`
 	// PartialWindow is the replication lag of everything that is not omitted, while Window is Never. It is 0 if
 	// there is no such lag.
-	Rest time.Duration `json:"rest_window_ns,omitzero"`
+	PartialWindow time.Duration `json:"rest_window_ns,omitzero"`
 	// Stale is true if the replying broker could not confirm that its metadata is current, and therefore reports no
 	// replication lag.
 	Stale bool `json:"stale,omitzero"`
@@ -199,12 +199,12 @@ type Status struct {
 	// pattern began.
 	StandbyAge time.Duration `json:"standing_ns,omitzero"`
 	// Crowded is true if a disk of this cluster is nearly full.
-	Crowded bool    `json:"crowded,omitzero"`
-	Rounds  int64   `json:"rounds,omitzero"`
-	Listed  int     `json:"listed,omitzero"` // number of items that the last sync round left out
-	Rate    int64   `json:"rate"`            // recent copy rate in bytes per second
-	Watch   *Watch  `json:"watch,omitzero"`  // nil if the controller did not reply
-	Topics  []Topic `json:"topics"`
+	Crowded    bool              `json:"crowded,omitzero"`
+	Rounds     int64             `json:"rounds,omitzero"`
+	Listed     int               `json:"listed,omitzero"` // number of items that the last sync round left out
+	Rate       int64             `json:"rate"`            // recent copy rate in bytes per second
+	Controller *ControllerStatus `json:"watch,omitzero"`  // nil if the controller did not reply
+	Topics     []Topic           `json:"topics"`
 	// Deleted holds the names of mirrors that were deleted before a promotion, and that still hold the committed
 	// offsets of their groups.
 	Deleted []string `json:"deleted,omitzero"`
@@ -216,7 +216,7 @@ func (s Status) Exposure() time.Duration {
 	if s.Window != Never {
 		return s.Window
 	}
-	longest := cmp.Or(s.Rest, s.StandbyAge)
+	longest := cmp.Or(s.PartialWindow, s.StandbyAge)
 	for _, o := range s.Omitted {
 		longest = max(longest, o.For)
 	}

@@ -24,7 +24,7 @@ import (
 const (
 	dialLimit = 5 * time.Second
 	// timeoutOverhead is how long a response may take beyond the wait time that the request itself allows.
-	silenceLimit = 10 * time.Second
+	timeoutOverhead = 10 * time.Second
 	// replyMax is the maximum size of one response. The source sends the first batch whatever its size, and this
 	// cluster accepts batches of up to 100 MiB.
 	replyMax = 128 << 20
@@ -104,7 +104,7 @@ func (s *Source) newClient(dials *atomic.Int64, more ...kgo.Opt) (*kgo.Client, e
 		dials.Add(1)
 		return s.dial(ctx, address)
 	}
-	options := []kgo.Opt{kgo.Dialer(dial), kgo.ClientID(s.id), kgo.DisableClientMetrics(), kgo.RequestTimeoutOverhead(silenceLimit),
+	options := []kgo.Opt{kgo.Dialer(dial), kgo.ClientID(s.id), kgo.DisableClientMetrics(), kgo.RequestTimeoutOverhead(timeoutOverhead),
 		kgo.BrokerMaxReadBytes(replyMax), kgo.ConnIdleTimeout(5 * time.Minute)}
 	if len(s.login) > 0 {
 		options = append(options, kgo.SASL(s.login...))

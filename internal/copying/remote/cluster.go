@@ -96,7 +96,7 @@ const (
 
 // Offsets returns the offset that `mark` selects for each partition. If one broker does not respond, only its
 // partitions get NoOffset. Offsets implements mirrorsvc.Source.
-func (s *Source) Offsets(ctx context.Context, mark source.Mark, topics map[string]int) (source.Offsets, error) {
+func (s *Source) Offsets(ctx context.Context, mark source.OffsetKind, topics map[string]int) (source.Offsets, error) {
 	all := source.Offsets{}
 	if len(topics) == 0 {
 		return all, nil

@@ -39,13 +39,13 @@ type reader struct {
 type session struct {
 	id, epoch int32
 	fetches   int // number of fetch requests built so far
-	known     map[kafka.TopicPartition]*known
+	known     map[kafka.TopicPartition]*sessionPartition
 	names     map[kafka.TopicID]string
 }
 
 // sessionPartition is a partition that the source knows as part of the fetch session.
-type known struct {
-	source.Want
+type sessionPartition struct {
+	source.FetchPartition
 	// index is the partition's position in the last fetch that included it, and fetch is the number of that fetch.
 	index, fetch int
 }
@@ -78,7 +78,7 @@ func (r *reader) Describe(ctx context.Context, topics []string) (source.Cluster,
 func (r *reader) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) {
 	what := "fetch from " + r.address
 	s := &r.session
-	if f.Scope == mirror.Aside {
+	if f.Scope == mirror.SessionlessFetch {
 		s = &session{epoch: noSession}
 	}
 	q, dials := s.request(f), r.dials.Load()
@@ -101,14 +101,14 @@ func (r *reader) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error
 		return mirror.Reply{}, mirror.ErrNewConnection
 	}
 	reply := mirror.Reply{Partitions: s.partitionResponses(answer, what), Throttled: answer.ThrottleMillis > 0}
-	return reply, r.findStarts(ctx, f.Wants, reply.Partitions)
+	return reply, r.findStarts(ctx, f.Partitions, reply.Partitions)
 }
 
 // request builds the next fetch request. It lists only the partitions that are new to the session or have changed,
 // and the partitions that the session must forget.
 func (s *session) request(f mirror.Fetch) *kmsg.FetchRequest {
-	if s.id == 0 || s.epoch <= 0 || f.Scope != mirror.Changes {
-		s.epoch, s.known, s.names = min(s.epoch, 0), make(map[kafka.TopicPartition]*known, len(f.Wants)), map[kafka.TopicID]string{}
+	if s.id == 0 || s.epoch <= 0 || f.Scope != mirror.IncrementalFetch {
+		s.epoch, s.known, s.names = min(s.epoch, 0), make(map[kafka.TopicPartition]*sessionPartition, len(f.Partitions)), map[kafka.TopicID]string{}
 	}
 	s.fetches++
 	q := kmsg.NewPtrFetchRequest()
@@ -116,19 +116,19 @@ func (s *session) request(f mirror.Fetch) *kmsg.FetchRequest {
 	q.MaxWaitMillis, q.MinBytes, q.MaxBytes = int32(f.Wait.Milliseconds()), 1, int32(f.MaxBytes)
 	places := map[string]int{}
 	// Rotate which partition comes first, because without a session the source fills its response in request order.
-	for n := range f.Wants {
-		i := (n + s.fetches) % len(f.Wants)
-		w := f.Wants[i]
+	for n := range f.Partitions {
+		i := (n + s.fetches) % len(f.Partitions)
+		w := f.Partitions[i]
 		at := kafka.TopicPartition{Topic: w.Topic, Partition: w.Partition}
 		k := s.known[at]
 		if k == nil {
-			k = &known{}
+			k = &sessionPartition{}
 			s.known[at], s.names[w.ID] = k, w.Topic
 		}
-		if k.index, k.fetch = i, s.fetches; k.Want == w {
+		if k.index, k.fetch = i, s.fetches; k.FetchPartition == w {
 			continue
 		}
-		k.Want = w
+		k.FetchPartition = w
 		if _, named := places[w.Topic]; !named {
 			places[w.Topic] = len(q.Topics)
 			q.Topics = append(q.Topics, kmsg.FetchRequestTopic{Topic: w.Topic, TopicID: w.ID})
@@ -139,7 +139,7 @@ func (s *session) request(f mirror.Fetch) *kmsg.FetchRequest {
 		t := &q.Topics[places[w.Topic]]
 		t.Partitions = append(t.Partitions, p)
 	}
-	if len(s.known) > len(f.Wants) {
+	if len(s.known) > len(f.Partitions) {
 		q.ForgottenTopics = s.forget()
 	}
 	return q
@@ -197,7 +197,7 @@ func (s *session) partitionResponses(answer *kmsg.FetchResponse, what string) ma
 
 // findStarts requests the log start offset of each partition whose fetch offset was out of range. Kafka's error
 // does not say whether the offset was below the start or beyond the end.
-func (r *reader) findStarts(ctx context.Context, wants []source.Want, answers map[int]source.Fetched) error {
+func (r *reader) findStarts(ctx context.Context, wants []source.FetchPartition, answers map[int]source.Fetched) error {
 	q := kmsg.NewPtrListOffsetsRequest()
 	asked, places := map[kafka.TopicPartition]int{}, map[string]int{}
 	for i, f := range answers {

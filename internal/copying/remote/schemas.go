@@ -62,7 +62,7 @@ func (r *registry) read(properties []config.Setting, s *Source) (others []config
 func (r *registry) open(s *Source) (err error) {
 	r.brokers, err = s.newClient(new(atomic.Int64), kgo.SeedBrokers(s.servers...), kgo.RequestRetries(2),
 		// The source waits up to ten seconds for a registry leader before it reports an error.
-		kgo.RequestTimeoutOverhead(silenceLimit*3/2))
+		kgo.RequestTimeoutOverhead(timeoutOverhead*3/2))
 	return err
 }
 

@@ -24,7 +24,7 @@ func (s *Source) shareGroups(ctx context.Context, names []string, exact bool) (l
 		groups[name] = &source.Group{Name: name, Error: source.Errorf(source.Failed, "the source has not told its start offsets")}
 		q.Groups = append(q.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: name})
 	}
-	untold := s.findWorkers(ctx, groups)
+	untold := s.findShareMembers(ctx, groups)
 	if exact && untold != nil {
 		return nil, untold
 	}
@@ -38,7 +38,7 @@ func (s *Source) shareGroups(ctx context.Context, names []string, exact bool) (l
 		for i := range answer.Groups {
 			if told, into := &answer.Groups[i], groups[answer.Groups[i].GroupID]; into != nil {
 				into.Commits, into.Error = startsOf(told)
-				into.Queues = queuesOf(told, into.Shares)
+				into.ShareTopics = shareTopicsOf(told, into.ShareMemberTopics)
 			}
 		}
 	}
@@ -51,7 +51,7 @@ func (s *Source) shareGroups(ctx context.Context, names []string, exact bool) (l
 
 // shareTopicsOf returns all topics that a share group is known to read, sorted. The members' subscriptions
 // (ofMembers) are needed because Kafka reports no other topic in which the group has no start offset yet.
-func queuesOf(g *wire.DescribeShareGroupOffsetsResponseGroup, ofMembers []string) []string {
+func shareTopicsOf(g *wire.DescribeShareGroupOffsetsResponseGroup, ofMembers []string) []string {
 	names := slices.Concat(g.Subscriptions, ofMembers)
 	for _, t := range g.Topics {
 		names = append(names, t.Topic)
@@ -80,7 +80,7 @@ func startsOf(g *wire.DescribeShareGroupOffsetsResponseGroup) (commits []source.
 
 // findShareMembers sets the member count of each share group and the topics that its members subscribe to. A group
 // that the link's user may not describe counts as having a member.
-func (s *Source) findWorkers(ctx context.Context, groups map[string]*source.Group) error {
+func (s *Source) findShareMembers(ctx context.Context, groups map[string]*source.Group) error {
 	q := kmsg.NewPtrShareGroupDescribeRequest()
 	q.GroupIDs = slices.Sorted(maps.Keys(groups))
 	for _, g := range groups {
@@ -98,9 +98,9 @@ func (s *Source) findWorkers(ctx context.Context, groups map[string]*source.Grou
 				continue
 			}
 			for _, m := range g.Members {
-				into.Shares = append(into.Shares, m.SubscribedTopicNames...)
+				into.ShareMemberTopics = append(into.ShareMemberTopics, m.SubscribedTopicNames...)
 			}
-			into.Members, into.Shares = len(g.Members), slices.Compact(slices.Sorted(slices.Values(into.Shares)))
+			into.Members, into.ShareMemberTopics = len(g.Members), slices.Compact(slices.Sorted(slices.Values(into.ShareMemberTopics)))
 		}
 	}
 	return nil

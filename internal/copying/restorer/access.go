@@ -19,7 +19,7 @@ import (
 const accessAtOnce = 200
 
 // missingAccess collects the ACLs, credentials and quotas of a restore point that this cluster does not have.
-type lacked struct {
+type missingAccess struct {
 	rules       []access.Rule
 	credentials []controller.NewCredential
 	quotas      []controller.QuotaChange
@@ -28,7 +28,7 @@ type lacked struct {
 
 // add collects `record` unless the metadata `here` already has an equivalent. The quota records of one entity must
 // be added consecutively.
-func (l *lacked) add(here *meta.Image, record meta.Record) {
+func (l *missingAccess) add(here *meta.Image, record meta.Record) {
 	switch r := record.(type) {
 	case *meta.ACL:
 		if !here.Rules().Has(r.Rule) {
@@ -54,7 +54,7 @@ func (l *lacked) add(here *meta.Image, record meta.Record) {
 
 // listAccess returns the controller commands that add the users, ACLs, quotas and group settings that the cluster
 // lacks. Users, ACLs and quotas are restored only when all topics are.
-func (p *planning) listAccess() ([]controller.Command, error) {
+func (p *restorePlanner) listAccess() ([]controller.Command, error) {
 	records, err := meta.DecodeRecords(p.point.Body.Access)
 	switch {
 	case err != nil && p.call.Restore.All:
@@ -74,8 +74,8 @@ func (p *planning) listAccess() ([]controller.Command, error) {
 
 // listUsers returns the commands that add the missing ACLs, users and quotas. ACLs come first, so that a user never
 // exists without its ACLs.
-func (p *planning) listUsers(records []meta.Record) (commands []controller.Command) {
-	l := lacked{users: map[string]bool{}}
+func (p *restorePlanner) listUsers(records []meta.Record) (commands []controller.Command) {
+	l := missingAccess{users: map[string]bool{}}
 	for _, r := range records {
 		l.add(p.image, r)
 	}
@@ -100,7 +100,7 @@ func (p *planning) listUsers(records []meta.Record) (commands []controller.Comma
 
 // warnOfSettings warns of cluster-wide settings that differ from the restore point. They are not restored, because
 // they may name brokers or lock the operator out.
-func (p *planning) warnOfSettings() {
+func (p *restorePlanner) warnOfSettings() {
 	then, here := p.point.Body.Settings, p.image.Config(meta.ClusterResource())
 	for _, key := range slices.Sorted(maps.Keys(then)) {
 		if then[key] != here[key] && key != config.VotersKey && key != config.DeletionPausedKey {
@@ -112,7 +112,7 @@ func (p *planning) warnOfSettings() {
 
 // restoreAccess submits the commands that restore users, ACLs, quotas and group settings. If the controller refuses
 // a single item, restoreAccess adds a warning and continues.
-func (p *planning) giveAccess(ctx context.Context, commands []controller.Command) error {
+func (p *restorePlanner) restoreAccess(ctx context.Context, commands []controller.Command) error {
 	for _, command := range commands {
 		reply, err := p.submit(ctx, command)
 		if err != nil {

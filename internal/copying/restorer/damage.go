@@ -12,12 +12,12 @@ import (
 )
 
 // damageWarningsMax is how many damaged objects get a warning of their own in a restore plan.
-const damagesSaid = 10
+const damageWarningsMax = 10
 
 // checkExpiry allows restoring from an expired restore point only if the planned topics still have all their
 // objects. An expired point that could not be deleted has kept its objects. A point whose write reached the store
 // only after its expiry has not.
-func (p *planning) checkExpiry(ctx context.Context) error {
+func (p *restorePlanner) checkExpiry(ctx context.Context) error {
 	has, err := p.point.Archive.HasExpired(ctx, p.point.ID)
 	if err != nil || !has && !p.hasExpired() {
 		return err
@@ -29,7 +29,7 @@ func (p *planning) checkExpiry(ctx context.Context) error {
 			return err
 		}
 		if !isThere {
-			p.obstruct("point %s has expired, and records of topic %s have left the store; choose a later point of `holdfast archive "+
+			p.addObstacle("point %s has expired, and records of topic %s have left the store; choose a later point of `holdfast archive "+
 				"list` with --point, if one has the topic", p.Point.Point, topics[t.SourceID].Name)
 			return nil
 		}
@@ -40,7 +40,7 @@ func (p *planning) checkExpiry(ctx context.Context) error {
 
 // warnOfDamage warns of recorded damage that may stop the restore. Damage does not block the plan, because the
 // operator may just have put the object back.
-func (p *planning) warnOfDamage() {
+func (p *restorePlanner) warnOfDamage() {
 	// The damage records apply only to the cluster's own store. Another store may have an intact copy of the
 	// archive.
 	if p.call.Choice.Store != "" || !archive.ReadsBack(p.image, p.Archive) {
@@ -57,7 +57,7 @@ func (p *planning) warnOfDamage() {
 		if !planned[f.ID.TopicID] || !f.MayBeListedBy(p.point.ID) || isBelowStart {
 			continue
 		}
-		if count++; count <= damagesSaid {
+		if count++; count <= damageWarningsMax {
 			p.warn("%s-%d %s a damaged object: %s", topics[f.ID.TopicID].Name, f.ID.Partition, stopsText(f.IsListedBy(p.point.ID)), f.Text)
 		}
 	}
@@ -75,7 +75,7 @@ func stopsText(isSure bool) string {
 
 // verifiedPointHint returns advice that names the newest verified restore point. It also names the newest verified
 // point before the chosen one, because a later point may contain the mistake that the restore is meant to undo.
-func (p *planning) verifiedPointHint() string {
+func (p *restorePlanner) verifiedPointHint() string {
 	newest := p.verifiedBefore(math.MaxInt64)
 	if newest == nil {
 		return "No point is known to be sound; `holdfast archive verify --point POINT` tries one"
@@ -87,7 +87,7 @@ func (p *planning) verifiedPointHint() string {
 	return text + "; choose with --point, if it has the topics. The next point will have what the cluster still has"
 }
 
-func (p *planning) verifiedBefore(number int64) *meta.Point {
+func (p *restorePlanner) verifiedBefore(number int64) *meta.Point {
 	soundness := p.image.Verification()
 	for x := p.image.PointBefore(number); x != nil; x = p.image.PointBefore(x.ID.Number) {
 		if x.Lacking == 0 && soundness.IsVerified(x) {

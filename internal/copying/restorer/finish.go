@@ -32,9 +32,9 @@ const (
 )
 
 // restoreWatcher runs on the active controller, and finishes one restore when all its records are copied.
-type ending struct {
+type restoreWatcher struct {
 	s     *Service
-	point *archive.Chosen
+	point *archive.ChosenPoint
 	// copiedAt is when all records were copied. From then on, the restore waits only for log start offsets to
 	// advance.
 	copiedAt time.Time
@@ -42,12 +42,12 @@ type ending struct {
 
 // restoreProgress is a snapshot of how far the topics of a restore have been copied.
 type restoreProgress struct {
-	restore   *meta.Restore
-	topics    []controller.PromotedTopic
-	here      map[kafka.TopicID]string // localNames maps a topic's id in the restore point to its name in this cluster.
-	lacking   []meta.Range
-	causes    map[kafka.TopicPartition]*source.Error // causes says why a partition lacks records, if known.
-	untrimmed int
+	restore    *meta.Restore
+	topics     []controller.PromotedTopic
+	localNames map[kafka.TopicID]string // localNames maps a topic's id in the restore point to its name in this cluster.
+	lacking    []meta.Range
+	causes     map[kafka.TopicPartition]*source.Error // causes says why a partition lacks records, if known.
+	untrimmed  int
 }
 
 // progressOf asks the partition leaders how far the restore has come. If a topic is not in `point`, for example
@@ -55,16 +55,16 @@ type restoreProgress struct {
 func (s *Service) progressOf(ctx context.Context, r *meta.Restore, point map[kafka.TopicID]*catalog.Topic) restoreProgress {
 	image := s.o.Quorum.Image()
 	progress, _ := s.o.Mirrors.Progress(ctx, image, r.Link())
-	x := restoreProgress{restore: r, here: map[kafka.TopicID]string{}, causes: map[kafka.TopicPartition]*source.Error{}}
+	x := restoreProgress{restore: r, localNames: map[kafka.TopicID]string{}, causes: map[kafka.TopicPartition]*source.Error{}}
 	for _, t := range topicsOf(image, r) {
 		then, promoted := point[t.Mirror.SourceID], controller.PromotedTopic{ID: t.ID}
-		if x.here[t.Mirror.SourceID] = t.Name; then != nil && !r.NoGroups {
+		if x.localNames[t.Mirror.SourceID] = t.Name; then != nil && !r.NoGroups {
 			promoted.Groups, promoted.GroupsMax = then.Settings[config.GroupsKey], then.Settings[config.GroupsMaxKey]
 		}
 		for _, state := range t.Partitions {
 			p, told := progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: state.Index}]
 			if !told {
-				p.Problem = errUntold
+				p.Problem = errNoProgress
 			}
 			want := then.Partition(state.Index)
 			lacks := meta.Range{Topic: t.Name, Partition: state.Index, From: max(p.End, want.From), To: want.To}
@@ -86,7 +86,7 @@ func (s *Service) progressOf(ctx context.Context, r *meta.Restore, point map[kaf
 }
 
 // poll ends the restore if all its records are copied, or if all its topics were deleted.
-func (e *ending) poll(ctx context.Context, r *meta.Restore) (err error) {
+func (e *restoreWatcher) poll(ctx context.Context, r *meta.Restore) (err error) {
 	s := e.s
 	ctx, cancel := clock.Within(ctx, s.o.Clock, endLimit)
 	defer cancel()
@@ -128,15 +128,15 @@ func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirr
 	point, err := s.point(bounded, all[i].Origin)
 	if err != nil {
 		command.Notes = []string{fmt.Sprintf("no group has got its offsets, because the point cannot be read: %v", err)}
-		a.Shortfall.Unread = err.Error()
+		a.Shortfall.ReadError = err.Error()
 	} else {
 		topics = point.ByID()
 	}
 	x := s.progressOf(ctx, all[i], topics)
 	for _, r := range x.lacking {
 		a.Shortfall.Partitions, a.Shortfall.Offsets = a.Shortfall.Partitions+1, a.Shortfall.Offsets+int64(max(r.To-r.From, 0))
-		if len(a.Lacking) < archivecall.NotesMax {
-			a.Lacking = append(a.Lacking, x.noteOf(r))
+		if len(a.Lacking) < archivecall.ItemsMax {
+			a.Lacking = append(a.Lacking, x.describeMissing(r))
 		}
 	}
 	if call.DryRun {
@@ -148,7 +148,7 @@ func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirr
 
 // describeMissing says which offsets a partition lacks, and why. A partition without an error would become complete
 // if the operator waited.
-func (x restoreProgress) noteOf(r meta.Range) archivecall.Note {
+func (x restoreProgress) describeMissing(r meta.Range) archivecall.PartitionError {
 	text := fmt.Sprintf("offsets %d to %d are not copied", r.From, r.To-1)
 	if r.To <= r.From {
 		text = fmt.Sprintf("what follows offset %d is not known to be copied", r.From-1)
@@ -158,21 +158,21 @@ func (x restoreProgress) noteOf(r meta.Range) archivecall.Note {
 	} else if r.From < r.To {
 		text += " yet, and nothing is known to stop them"
 	}
-	return archivecall.Note{Topic: r.Topic, Partition: r.Partition, Error: objects.Error{Cause: archivecall.Incomplete, Text: text}}
+	return archivecall.PartitionError{Topic: r.Topic, Partition: r.Partition, Error: objects.Error{Cause: archivecall.Incomplete, Text: text}}
 }
 
 // end commits the groups' offsets, and then has the controller end the restore. The offsets come first, because a
 // consumer without a committed offset would start at the end of the log. `point` may be nil.
-func (s *Service) end(ctx context.Context, point *archive.Chosen, x restoreProgress, command controller.EndRestore, submit mirror.Submit) error {
+func (s *Service) end(ctx context.Context, point *archive.ChosenPoint, x restoreProgress, command controller.EndRestore, submit mirror.Submit) error {
 	r := x.restore
 	command.Number, command.Topics, command.At = r.Number, x.topics, s.o.Broker.Confirmer().Stamp()
 	if point != nil {
 		command.Hold = time.Duration(command.At-point.Began) * time.Millisecond
-		if err := s.markInherited(ctx, point, x, &command); err != nil {
+		if err := s.markIncomplete(ctx, point, x, &command); err != nil {
 			return err
 		}
 		isElsewhere := point.Cluster != s.o.Quorum.Image().ClusterID().String()
-		if err := s.commit(ctx, r, groupsOf(point, x, isElsewhere), &command); err != nil {
+		if err := s.commitOffsets(ctx, r, groupsOf(point, x, isElsewhere), &command); err != nil {
 			return err
 		}
 	}
@@ -187,7 +187,7 @@ func (s *Service) end(ctx context.Context, point *archive.Chosen, x restoreProgr
 // groupsOf returns the committed offsets to restore. Each is clamped to its partition's offset range, because an
 // out-of-range offset would reset the consumer. For an incompletely copied partition, the range ends where the
 // missing records begin.
-func groupsOf(point *archive.Chosen, x restoreProgress, isElsewhere bool) (groups []source.Group) {
+func groupsOf(point *archive.ChosenPoint, x restoreProgress, isElsewhere bool) (groups []source.Group) {
 	if x.restore.NoGroups {
 		return nil
 	}
@@ -195,11 +195,11 @@ func groupsOf(point *archive.Chosen, x restoreProgress, isElsewhere bool) (group
 	for _, r := range x.lacking {
 		ends[kafka.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = r.From
 	}
-	queuesOf := queuesHere(point, x, isElsewhere)
+	queuesOf := shareTopicsFunc(point, x, isElsewhere)
 	for _, g := range point.Body.Groups {
 		group := source.Group{Name: g.Name}
 		for _, c := range g.Commits {
-			name, t := x.here[kafka.TopicID(c.Topic)], topics[kafka.TopicID(c.Topic)]
+			name, t := x.localNames[kafka.TopicID(c.Topic)], topics[kafka.TopicID(c.Topic)]
 			if name == "" || t == nil || c.Offset < 0 || c.Partition < 0 || int(c.Partition) >= len(t.Partitions) {
 				continue
 			}
@@ -210,7 +210,7 @@ func groupsOf(point *archive.Chosen, x restoreProgress, isElsewhere bool) (group
 			group.Commits = append(group.Commits, source.Commit{Topic: name, Partition: c.Partition,
 				Offset: min(max(c.Offset, p.From), p.To), Metadata: c.Metadata, Share: c.Share})
 		}
-		if group.Queues = queuesOf(g, len(group.Commits) > 0); len(group.Commits)+len(group.Queues) > 0 {
+		if group.ShareTopics = queuesOf(g, len(group.Commits) > 0); len(group.Commits)+len(group.ShareTopics) > 0 {
 			groups = append(groups, group)
 		}
 	}
@@ -220,15 +220,15 @@ func groupsOf(point *archive.Chosen, x restoreProgress, isElsewhere bool) (group
 // shareTopicsFunc returns a function that selects which topic subscriptions of a share group are restored. A
 // restore of selected topics does not bring back a group that has offsets only in other topics. In the cluster that
 // made the restore point, it restores no subscription to other topics at all.
-func queuesHere(point *archive.Chosen, x restoreProgress, isElsewhere bool) func(g catalog.Group, hasOffsets bool) []string {
+func shareTopicsFunc(point *archive.ChosenPoint, x restoreProgress, isElsewhere bool) func(g catalog.Group, hasOffsets bool) []string {
 	restored := map[string]string{}
 	for id, t := range point.ByID() {
-		if name := x.here[id]; name != "" {
+		if name := x.localNames[id]; name != "" {
 			restored[t.Name] = name
 		}
 	}
 	return func(g catalog.Group, hasOffsets bool) (names []string) {
-		for _, name := range g.Queues {
+		for _, name := range g.ShareTopics {
 			if restored[name] != "" || x.restore.All || isElsewhere && (hasOffsets || len(g.Commits) == 0) {
 				names = append(names, cmp.Or(restored[name], name))
 			}
@@ -240,7 +240,7 @@ func queuesHere(point *archive.Chosen, x restoreProgress, isElsewhere bool) func
 // commitOffsets commits the restored offsets of the groups. A group that can never accept its offsets gets a note
 // in `command`. If a group may accept them later, commitOffsets returns a retriable error, unless the restore is
 // ended by force.
-func (s *Service) commit(ctx context.Context, r *meta.Restore, groups []source.Group, command *controller.EndRestore) error {
+func (s *Service) commitOffsets(ctx context.Context, r *meta.Restore, groups []source.Group, command *controller.EndRestore) error {
 	for i, m := range s.o.Mirrors.HandleCall(ctx, mirrorcall.Call{Kind: mirrorcall.MigrateGroups, Link: r.Link(), Commits: groups}, nil).CommitResults {
 		switch {
 		case m.Error == nil && len(m.Higher) > 0:
@@ -255,7 +255,7 @@ func (s *Service) commit(ctx context.Context, r *meta.Restore, groups []source.G
 			command.Notes = append(command.Notes, fmt.Sprintf("group %.300q has not got its offsets: %s. It was at %s", m.Group,
 				m.Error.Text, offsetsText(groups[i].Commits)))
 		default:
-			return objects.Errorf(archivecall.Waits, "group %.300q cannot take its offsets yet: %s", m.Group, m.Error.Text)
+			return objects.Errorf(archivecall.Retriable, "group %.300q cannot take its offsets yet: %s", m.Group, m.Error.Text)
 		}
 	}
 	return nil

@@ -10,7 +10,7 @@ import (
 
 // missingGroupSettings returns the group settings in the restore point that are not set in this cluster. Without
 // its settings, a share group would skip its backlog or drop records. The records of one group must be consecutive.
-func (p *planning) lackedGroupSettings(records []meta.Record) (groups []controller.ResourceChange) {
+func (p *restorePlanner) missingGroupSettings(records []meta.Record) (groups []controller.ResourceChange) {
 	for _, record := range records {
 		r, ok := record.(*meta.Config)
 		if !ok || r.Resource.Type != meta.ResourceGroup || r.Value == nil {
@@ -30,8 +30,8 @@ func (p *planning) lackedGroupSettings(records []meta.Record) (groups []controll
 
 // listGroupSettings returns the commands that restore the missing settings of all groups. It cannot be limited to
 // the restored topics, because a restore point does not show which topics a group will read next.
-func (p *planning) listGroupSettings(records []meta.Record) (commands []controller.Command) {
-	groups := p.lackedGroupSettings(records)
+func (p *restorePlanner) listGroupSettings(records []meta.Record) (commands []controller.Command) {
+	groups := p.missingGroupSettings(records)
 	p.GroupSettings = len(groups)
 	for some := range slices.Chunk(groups, accessAtOnce) {
 		commands = append(commands, controller.AlterConfigs{Resources: some})
@@ -41,8 +41,8 @@ func (p *planning) listGroupSettings(records []meta.Record) (commands []controll
 
 // warnOfGroupSettings warns of missing group settings instead of restoring them. It is used in the cluster that
 // made the restore point, where a user has since removed those settings, perhaps on purpose.
-func (p *planning) warnOfGroupSettings(records []meta.Record) {
-	for _, g := range p.lackedGroupSettings(records) {
+func (p *restorePlanner) warnOfGroupSettings(records []meta.Record) {
+	for _, g := range p.missingGroupSettings(records) {
 		command := shell.Holdfast("group config set", g.Resource.Name)
 		for _, c := range g.Changes {
 			command = command.With(c.Key + "=" + *c.Value)

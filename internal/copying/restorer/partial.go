@@ -16,7 +16,7 @@ import (
 // checkCopies warns of planned topics that were partial copies or mirrors. Such a topic may be all that is left,
 // and may have been in use for years. It therefore blocks the restore only if it hides a more complete original in
 // the archive.
-func (p *planning) checkCopies(ctx context.Context) error {
+func (p *restorePlanner) checkCopies(ctx context.Context) error {
 	all := p.point.ByID()
 	var topics []*catalog.Topic
 	for _, restored := range p.topics {
@@ -25,7 +25,7 @@ func (p *planning) checkCopies(ctx context.Context) error {
 			topics = append(topics, t)
 		}
 	}
-	hiding, err := p.point.Hiding(ctx, p.s.o.Clock, topics)
+	hiding, err := p.point.HidingCopies(ctx, p.s.o.Clock, topics)
 	if err != nil {
 		return err
 	}
@@ -33,10 +33,10 @@ func (p *planning) checkCopies(ctx context.Context) error {
 	for _, t := range topics {
 		switch isRefused := hiding[t.ID] && !p.call.Restore.AllowIncomplete; {
 		case isRefused && t.IsPartial():
-			p.obstruct("topic %s in point %s began as a copy that was never completed, and an earlier point may have all of its "+
+			p.addObstacle("topic %s in point %s began as a copy that was never completed, and an earlier point may have all of its "+
 				"original; %s", t.Name, p.Point.Point, fix)
 		case isRefused:
-			p.obstruct("topic %s in point %s was a mirror, and an earlier point has more of its source; %s", t.Name, p.Point.Point, fix)
+			p.addObstacle("topic %s in point %s was a mirror, and an earlier point has more of its source; %s", t.Name, p.Point.Point, fix)
 		case t.IsPartial():
 			p.warn("topic %s began as a copy that was never completed, so it may lack records of its original", t.Name)
 		case t.IsMirror():
@@ -60,7 +60,7 @@ func isPartialCopyOf(here *meta.Topic, t *catalog.Topic) bool {
 
 // adviseUndelete suggests `topic undelete` if the topic `t` is deleted but not purged yet. The suggestion includes
 // the topic id if the name is ambiguous, for example with the copy left by a cancelled restore.
-func (p *planning) adviseUndelete(t *catalog.Topic) {
+func (p *restorePlanner) adviseUndelete(t *catalog.Topic) {
 	kept := slices.Collect(p.image.DeletedAs(t.Name))
 	i := slices.IndexFunc(kept, func(deleted *meta.Topic) bool { return deleted.ID == kafka.TopicID(t.ID) })
 	if i < 0 {
@@ -80,7 +80,7 @@ func (p *planning) adviseUndelete(t *catalog.Topic) {
 
 // markIncomplete adds to `command` the restored topics that remain incomplete even with all records from the
 // restore point, because the backed-up topic was itself incomplete or a partial copy.
-func (s *Service) markInherited(ctx context.Context, point *archive.Chosen, x restoreProgress, command *controller.EndRestore) error {
+func (s *Service) markIncomplete(ctx context.Context, point *archive.ChosenPoint, x restoreProgress, command *controller.EndRestore) error {
 	image, all := s.o.Quorum.Image(), point.ByID()
 	var mirrors []*catalog.Topic
 	copies := map[catalog.TopicID]kafka.TopicID{}
@@ -98,7 +98,7 @@ func (s *Service) markInherited(ctx context.Context, point *archive.Chosen, x re
 			mirrors, copies[t.ID] = append(mirrors, t), here.ID
 		}
 	}
-	hiding, err := point.Hiding(ctx, s.o.Clock, mirrors)
+	hiding, err := point.HidingCopies(ctx, s.o.Clock, mirrors)
 	if err != nil && !command.Force {
 		return err
 	}

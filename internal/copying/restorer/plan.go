@@ -26,13 +26,13 @@ const (
 )
 
 // restorePlanner holds the state of one Restore call while the restore is planned and started.
-type planning struct {
+type restorePlanner struct {
 	archivecall.Plan
 	s       *Service
 	call    archivecall.Call
 	submit  mirror.Submit
 	image   *meta.Image
-	point   *archive.Chosen
+	point   *archive.ChosenPoint
 	resumed *meta.Restore // resumed is the running restore that this call continues, or nil.
 	topics  []controller.RestoredTopic
 	schemas schema.Bundle
@@ -56,7 +56,7 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 	if err := s.o.Broker.Confirmer().AwaitCommitted(ctx); err != nil {
 		return nil, err
 	}
-	p := &planning{s: s, call: call, submit: submit, image: s.o.Quorum.Image()}
+	p := &restorePlanner{s: s, call: call, submit: submit, image: s.o.Quorum.Image()}
 	if err := p.choose(ctx); err != nil {
 		return nil, err
 	}
@@ -68,7 +68,7 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 		return nil, err
 	}
 	p.warnOfDamage()
-	p.warnOfNamesakes(ctx)
+	p.warnOfSameName(ctx)
 	if err := p.checkCopies(ctx); err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 		return nil, err
 	}
 	if len(p.topics)+len(access)+len(p.Obstacles) == 0 && !p.Schemas.AddsAny() && !call.Restore.OnlySchemas {
-		p.obstructEmpty()
+		p.explainEmpty()
 	}
 	if err := p.create(ctx, true); err != nil || call.DryRun || len(p.Obstacles) > 0 {
 		return &p.Plan, err
@@ -90,40 +90,40 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 		return &p.Plan, err
 	}
 	// Restore ACLs first, so that no record exists before the ACLs that protect it.
-	if err := p.giveAccess(ctx, access); err != nil {
+	if err := p.restoreAccess(ctx, access); err != nil {
 		return &p.Plan, err
 	}
 	// Restore schemas before records, because consumers can read a topic while it is being restored.
-	if err := p.giveSchemas(ctx); err != nil {
+	if err := p.restoreSchemas(ctx); err != nil {
 		return &p.Plan, err
 	}
 	return &p.Plan, p.create(ctx, false)
 }
 
-func (p *planning) obstruct(format string, args ...any) {
-	if len(p.Obstacles) < archivecall.NotesMax {
+func (p *restorePlanner) addObstacle(format string, args ...any) {
+	if len(p.Obstacles) < archivecall.ItemsMax {
 		p.Obstacles = append(p.Obstacles, fmt.Sprintf(format, args...))
 	}
 }
 
 // explainEmpty adds an obstacle that explains why there is nothing to restore.
-func (p *planning) obstructEmpty() {
+func (p *restorePlanner) explainEmpty() {
 	if len(p.partial) > 0 {
-		p.obstruct("topic %s exists here as a copy that is not known to be whole; delete it, or restore it under another name with "+
+		p.addObstacle("topic %s exists here as a copy that is not known to be whole; delete it, or restore it under another name with "+
 			"--topic and --as", p.partial[0])
 		return
 	}
-	p.obstruct("point %s has nothing that this cluster lacks; `holdfast archive list` shows the others", p.Point.Point)
+	p.addObstacle("point %s has nothing that this cluster lacks; `holdfast archive list` shows the others", p.Point.Point)
 }
 
-func (p *planning) warn(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); len(p.Warnings) < archivecall.NotesMax && !slices.Contains(p.Warnings, text) {
+func (p *restorePlanner) warn(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); len(p.Warnings) < archivecall.ItemsMax && !slices.Contains(p.Warnings, text) {
 		p.Warnings = append(p.Warnings, text)
 	}
 }
 
 // findResumable returns the running restore that an earlier, equivalent call has started, or nil.
-func (p *planning) begun() *meta.Restore {
+func (p *restorePlanner) findResumable() *meta.Restore {
 	for _, r := range p.image.Restores() {
 		isOfIt := func(name string) bool {
 			t := p.image.Served().TopicByName(cmp.Or(p.call.Restore.As, name))
@@ -138,8 +138,8 @@ func (p *planning) begun() *meta.Restore {
 
 // choose selects and reads the restore point. If the call resumes an interrupted restore and names no point or
 // time, choose keeps that restore's point even if a newer point exists.
-func (p *planning) choose(ctx context.Context) error {
-	choice, begun, own := p.call.Choice, p.begun(), ""
+func (p *restorePlanner) choose(ctx context.Context) error {
+	choice, begun, own := p.call.Choice, p.findResumable(), ""
 	if begun != nil && choice.Point == "" && choice.Time == 0 {
 		choice.Archive, choice.Point = cmp.Or(choice.Archive, begun.Archive), begun.Point.String()
 	}
@@ -150,14 +150,14 @@ func (p *planning) choose(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	choice.PassOver = true
+	choice.SkipUnreadable = true
 	if p.point, err = r.Choose(ctx, choice, own, p.call.Topics); err != nil {
 		return err
 	}
 	if p.Archive, p.Point = p.point.Archive.ID, p.point.Head; begun != nil && begun.Origin == p.origin() {
 		p.resumed, p.Resumed, p.Number = begun, true, begun.Number
 	}
-	if passed := p.point.Passed; len(passed) > 0 {
+	if passed := p.point.Skipped; len(passed) > 0 {
 		p.warn("%d newer point(s) cannot be read, so this takes an older one, which may lack later records. Of point %s: %s",
 			len(passed), passed[0].Point, passed[0].Error.Text)
 	}
@@ -169,16 +169,16 @@ func (p *planning) choose(ctx context.Context) error {
 
 // hasExpired reports whether the chosen restore point has expired, according to the metadata from before the point
 // was read.
-func (p *planning) hasExpired() bool {
+func (p *restorePlanner) hasExpired() bool {
 	a := p.image.Archive()
 	return a != nil && a.ID == p.Archive && a.HasExpired(p.point.ID) && p.image.FeatureLevel() >= meta.LevelSound
 }
 
-func (p *planning) origin() meta.Origin {
+func (p *restorePlanner) origin() meta.Origin {
 	return meta.Origin{Store: p.call.Choice.Store, Archive: p.Archive, Point: p.point.ID}
 }
 
-func (p *planning) listTopics() {
+func (p *restorePlanner) listTopics() {
 	wish, defaults, incomplete := p.call.Restore, p.s.o.Broker.Settings().ArchivedDefaults(), 0
 	named, last := p.point.Named(p.call.Topics), map[string]catalog.TopicID{}
 	for _, t := range named {
@@ -192,40 +192,40 @@ func (p *planning) listTopics() {
 		isTaken := here != nil && (p.resumed == nil || here.Mirror == nil || here.Mirror.Link != p.resumed.Link())
 		switch {
 		case t.IsRegistry && !wish.OnlySchemas && slices.Contains(p.call.Topics, t.Name):
-			p.obstruct("%s is not restored as a topic; every restore merges its schemas, and --schemas does only that", t.Name)
+			p.addObstacle("%s is not restored as a topic; every restore merges its schemas, and --schemas does only that", t.Name)
 		case t.IsRegistry, wish.OnlySchemas:
 		case t.IsCancelled():
-			p.Left = append(p.Left, archivecall.Left{Name: t.Name,
+			p.Skipped = append(p.Skipped, archivecall.SkippedTopic{Name: t.Name,
 				Why: "it was a copy that was deleted before it was complete; restore the original by its name"})
 		case t.Excluded:
-			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "it had archive.enable=false"})
+			p.Skipped = append(p.Skipped, archivecall.SkippedTopic{Name: t.Name, Why: "it had archive.enable=false"})
 		case t.Deleted && wish.All && last[t.Name] != t.ID: // Skip a deleted topic silently if a later topic has the same name.
 		case t.Deleted && wish.All:
-			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "it was deleted; restore it by its name"})
+			p.Skipped = append(p.Skipped, archivecall.SkippedTopic{Name: t.Name, Why: "it was deleted; restore it by its name"})
 		case wish.All && p.image.IsInternal(name):
-			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "the brokers have that name now; restore it with --topic and --as"})
+			p.Skipped = append(p.Skipped, archivecall.SkippedTopic{Name: t.Name, Why: "the brokers have that name now; restore it with --topic and --as"})
 		case isTaken && wish.SkipExisting && isPartialCopyOf(here, &t):
-			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "it exists here, as a copy that is not known to be whole"})
+			p.Skipped = append(p.Skipped, archivecall.SkippedTopic{Name: t.Name, Why: "it exists here, as a copy that is not known to be whole"})
 			p.partial = append(p.partial, name)
 		case isTaken && wish.SkipExisting:
-			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "it exists here"})
+			p.Skipped = append(p.Skipped, archivecall.SkippedTopic{Name: t.Name, Why: "it exists here"})
 		case isTaken && wish.All:
-			p.obstruct("topic %s exists here; delete it, or leave such topics as they are with --skip-existing", name)
+			p.addObstacle("topic %s exists here; delete it, or leave such topics as they are with --skip-existing", name)
 		case isTaken:
-			p.obstruct("topic %s exists here; delete it, or restore under another name with --as", name)
+			p.addObstacle("topic %s exists here; delete it, or restore under another name with --as", name)
 		default:
 			planned := p.addTopic(&t, name, defaults)
 			incomplete += len(planned.Incomplete)
 		}
 	}
 	if incomplete > 0 && !wish.AllowIncomplete {
-		p.obstruct("point %s lacks records of these topics; choose a complete point of `holdfast archive list` with --point, or take "+
+		p.addObstacle("point %s lacks records of these topics; choose a complete point of `holdfast archive list` with --point, or take "+
 			"what this one has with --allow-incomplete", p.Point.Point)
 	}
 }
 
-func (p *planning) addTopic(t *catalog.Topic, name string, defaults map[string]string) archivecall.Planned {
-	x := archivecall.Planned{ID: t.ID, Name: t.Name, As: name, Partitions: len(t.Partitions),
+func (p *restorePlanner) addTopic(t *catalog.Topic, name string, defaults map[string]string) archivecall.PlannedTopic {
+	x := archivecall.PlannedTopic{ID: t.ID, Name: t.Name, As: name, Partitions: len(t.Partitions),
 		Replicas: cmp.Or(p.call.Restore.Replicas, t.Replicas), Offsets: t.Offsets(), Incomplete: archive.Incomplete(t)}
 	for _, part := range t.Partitions {
 		x.Bytes += part.Bytes
@@ -241,7 +241,7 @@ func (p *planning) addTopic(t *catalog.Topic, name string, defaults map[string]s
 	created := maps.Clone(x.Settings)
 	delete(created, config.GroupsKey)
 	delete(created, config.GroupsMaxKey)
-	if named := x.Settings[config.GroupsKey]; named != "" && p.leavesGroups() {
+	if named := x.Settings[config.GroupsKey]; named != "" && p.skipsGroups() {
 		x.Settings = created
 		p.warn("topic %s does not get %s=%.300s, because those groups get no offsets in it", name, config.GroupsKey, named)
 	}
@@ -254,7 +254,7 @@ func (p *planning) addTopic(t *catalog.Topic, name string, defaults map[string]s
 // settingsOf returns the settings for a restored topic: its own, plus the defaults at backup time that differ from
 // this cluster's. For example, the old default may have been unlimited retention, while this cluster's default is a
 // week.
-func (p *planning) settingsOf(t *catalog.Topic, replicas int, defaults map[string]string) map[string]string {
+func (p *restorePlanner) settingsOf(t *catalog.Topic, replicas int, defaults map[string]string) map[string]string {
 	settings := map[string]string{}
 	for key, value := range p.point.Body.Defaults {
 		if value != defaults[key] {
@@ -271,7 +271,7 @@ func (p *planning) settingsOf(t *catalog.Topic, replicas int, defaults map[strin
 	return settings
 }
 
-func (p *planning) countGroups() {
+func (p *restorePlanner) countGroups() {
 	restored := map[catalog.TopicID]bool{}
 	for _, t := range p.topics {
 		restored[catalog.TopicID(t.SourceID)] = true
@@ -281,19 +281,19 @@ func (p *planning) countGroups() {
 			p.Groups++
 		}
 	}
-	if p.leavesGroups() {
-		p.Groups, p.GroupsLeft = 0, p.Groups
+	if p.skipsGroups() {
+		p.Groups, p.GroupsSkipped = 0, p.Groups
 	}
-	if p.GroupsLeft > 0 {
+	if p.GroupsSkipped > 0 {
 		p.warn("%d group(s) get no offsets in %s, where they would have a lag that nobody reads; --group-offsets gives them those of "+
-			"the point", p.GroupsLeft, p.call.Restore.As)
+			"the point", p.GroupsSkipped, p.call.Restore.As)
 	}
 }
 
 // skipsGroups reports whether committed offsets are not restored, because the topic gets another name and the user
 // did not request them. Testing for idle groups would not be safe, since a group without members may be in use:
 // Flink and Spark commit without joining, and a nightly job is usually absent.
-func (p *planning) leavesGroups() bool {
+func (p *restorePlanner) skipsGroups() bool {
 	if p.resumed != nil {
 		return p.resumed.NoGroups
 	}
@@ -303,7 +303,7 @@ func (p *planning) leavesGroups() bool {
 
 // create has the controller create the topics, or only validate them, in batches that fit into a command. Each
 // topic that the controller refuses becomes an obstacle in the plan.
-func (p *planning) create(ctx context.Context, validateOnly bool) error {
+func (p *restorePlanner) create(ctx context.Context, validateOnly bool) error {
 	for rest := p.topics; len(rest) > 0; {
 		n, partitions := 1, rest[0].Partitions
 		for ; n < min(len(rest), topicsAtOnce) && partitions+rest[n].Partitions <= partitionsAtOnce; n++ {
@@ -311,7 +311,7 @@ func (p *planning) create(ctx context.Context, validateOnly bool) error {
 		}
 		reply, err := p.submit(ctx, controller.BeginRestore{Number: p.Number, Origin: p.origin(), All: p.call.Restore.All, Topics: rest[:n],
 			Last: n == len(rest), At: p.s.o.Broker.Confirmer().Stamp(), ValidateOnly: validateOnly,
-			Throttle: p.Throttle, NoGroups: p.leavesGroups(), Expired: p.hasExpired()})
+			Throttle: p.Throttle, NoGroups: p.skipsGroups(), Expired: p.hasExpired()})
 		if err != nil {
 			return refuse("%v", err)
 		}
@@ -320,9 +320,9 @@ func (p *planning) create(ctx context.Context, validateOnly bool) error {
 			switch t.Code {
 			case kafka.ErrNone:
 			case kafka.ErrInvalidReplicationFactor:
-				p.obstruct("topic %s: %s. Start all brokers, or choose fewer replicas with --replicas", t.Name, t.Message)
+				p.addObstacle("topic %s: %s. Start all brokers, or choose fewer replicas with --replicas", t.Name, t.Message)
 			default:
-				p.obstruct("topic %s: %s", t.Name, t.Message)
+				p.addObstacle("topic %s: %s", t.Name, t.Message)
 			}
 		}
 		if !validateOnly && len(p.Obstacles) > 0 {

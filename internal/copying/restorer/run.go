@@ -19,13 +19,13 @@ const (
 func (s *Service) Run(ctx context.Context) {
 	for rest := time.Second; clock.Wait(ctx, s.o.Clock, clock.ToNext(s.o.Clock, rest), nil); {
 		partitions := 0
-		endings, stalled := map[int64]*ending{}, map[int64]*objects.Error{}
+		endings, stalled := map[int64]*restoreWatcher{}, map[int64]*objects.Error{}
 		for _, r := range s.o.Quorum.Image().Restores() {
 			if !r.IsRunning() || s.o.Quorum.Describe().Leader != s.o.Self {
 				continue
 			}
-			if endings[r.Number] = s.endings[r.Number]; endings[r.Number] == nil {
-				endings[r.Number] = &ending{s: s}
+			if endings[r.Number] = s.watchers[r.Number]; endings[r.Number] == nil {
+				endings[r.Number] = &restoreWatcher{s: s}
 			}
 			if err := endings[r.Number].poll(ctx, r); err != nil {
 				stalled[r.Number] = objects.ErrorOf(err)
@@ -35,7 +35,7 @@ func (s *Service) Run(ctx context.Context) {
 			}
 		}
 		s.mu.Lock()
-		s.endings, s.stalled = endings, stalled
+		s.watchers, s.stalled = endings, stalled
 		s.mu.Unlock()
 		if rest = time.Second; len(endings) > 0 && len(stalled) == 0 {
 			rest = max(pollInterval, time.Duration(partitions)*pollPerPartition)

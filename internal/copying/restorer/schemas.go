@@ -15,28 +15,28 @@ import (
 )
 
 // schemaMessagesMax is how many rejected schemas and subjects get a message of their own in a restore plan.
-const schemasSaid = 10
+const schemaMessagesMax = 10
 
 // planSchemas reads the restore point's schemas, and merges them as a dry run. Every restore takes all schemas,
 // because a restore point does not record which schema ids a topic uses.
-func (p *planning) planSchemas(ctx context.Context) (err error) {
+func (p *restorePlanner) planSchemas(ctx context.Context) (err error) {
 	t, wish := p.point.Registry(), p.call.Restore
 	switch {
 	case t == nil && wish.OnlySchemas:
-		p.obstruct("topic %s in point %s is a client's, and not the registry's; restore it with --topic", kafka.SchemasTopic, p.Point.Point)
+		p.addObstacle("topic %s in point %s is a client's, and not the registry's; restore it with --topic", kafka.SchemasTopic, p.Point.Point)
 		return nil
 	case t == nil:
 		return nil
 	case wish.SkipSchemas:
 		p.warn("the schemas of the point are left out, so records may not decode, or may decode wrongly where an id has another meaning")
-		p.planDisputes(ctx)
+		p.planIDConflicts(ctx)
 		return nil
 	case p.image.FeatureLevel() < meta.LevelSchemas:
-		p.obstruct("point %s has schemas, which need feature level %d, and this cluster has level %d; run `holdfast cluster upgrade`%s",
-			p.Point.Point, meta.LevelSchemas, p.image.FeatureLevel(), p.orSkip())
+		p.addObstacle("point %s has schemas, which need feature level %d, and this cluster has level %d; run `holdfast cluster upgrade`%s",
+			p.Point.Point, meta.LevelSchemas, p.image.FeatureLevel(), p.skipSchemasHint())
 		return nil
 	case t.IsIncomplete() && !wish.AllowIncomplete:
-		p.obstruct("point %s may lack schemas (%s: %s); choose a complete point of `holdfast archive list` with --point, or take what "+
+		p.addObstacle("point %s may lack schemas (%s: %s); choose a complete point of `holdfast archive list` with --point, or take what "+
 			"this one has with --allow-incomplete", p.Point.Point, t.Name, t.Partition(0).Lacks)
 	case t.IsIncomplete():
 		p.warn("the point may lack schemas (%s: %s)", t.Name, t.Partition(0).Lacks)
@@ -44,8 +44,8 @@ func (p *planning) planSchemas(ctx context.Context) (err error) {
 	p.schemas, err = p.point.Schemas(ctx)
 	if archive.IsDamage(err) {
 		p.s.o.Damaged(ctx, Damage{Origin: p.origin(), Topic: t, Err: err})
-		p.obstruct("%v. Put the object back, or choose another point with --point%s", p.s.orExpired(ctx, p.point.Archive, p.origin(), err),
-			p.orSkip())
+		p.addObstacle("%v. Put the object back, or choose another point with --point%s", p.s.orExpired(ctx, p.point.Archive, p.origin(), err),
+			p.skipSchemasHint())
 		return nil
 	}
 	if err != nil {
@@ -57,7 +57,7 @@ func (p *planning) planSchemas(ctx context.Context) (err error) {
 // planIDConflicts handles --skip-schemas. It keeps only the schema ids that mean a different schema in this
 // cluster, so that the merge marks them as conflicting. Errors are only warnings, because users also skip schemas
 // when the schemas or the registry cannot be read.
-func (p *planning) planDisputes(ctx context.Context) {
+func (p *restorePlanner) planIDConflicts(ctx context.Context) {
 	all, err := p.point.Schemas(ctx)
 	var tried schema.Merged
 	if err == nil {
@@ -73,13 +73,13 @@ func (p *planning) planDisputes(ctx context.Context) {
 		refused[o.ID] = true
 		texts = append(texts, o.Text)
 	}
-	sayFirst(p.warn, texts)
+	reportFirst(p.warn, texts)
 	p.schemas.Schemas = slices.DeleteFunc(all.Schemas, func(x schema.Schema) bool { return !refused[x.ID] })
 }
 
 // restoreSchemas merges the planned schemas into the registry. It can fail on problems that the plan did not show:
 // an id that was imported since, or a reference to a schema that the restore point has lost.
-func (p *planning) giveSchemas(ctx context.Context) error {
+func (p *restorePlanner) restoreSchemas(ctx context.Context) error {
 	if p.call.Restore.SkipSchemas {
 		if _, err := p.s.o.Schemas.Merge(ctx, schema.Merge{Bundle: p.schemas, Manner: schema.Restoring}); err != nil {
 			return objects.Errorf(causeOf(err), "the ids with another meaning cannot be marked in the registry here: %v", err)
@@ -94,10 +94,10 @@ func (p *planning) giveSchemas(ctx context.Context) error {
 	return refuse("only some schemas were added, and no topic: %s", p.Obstacles[0])
 }
 
-func (p *planning) mergeSchemas(ctx context.Context, isDry bool) error {
+func (p *restorePlanner) mergeSchemas(ctx context.Context, isDry bool) error {
 	merged, err := p.s.o.Schemas.Merge(ctx, schema.Merge{Bundle: p.schemas, Manner: schema.Restoring, IsDry: isDry})
 	if err != nil {
-		return objects.Errorf(causeOf(err), "the registry here does not take the point's schemas: %v. Mend that%s", err, p.orSkip())
+		return objects.Errorf(causeOf(err), "the registry here does not take the point's schemas: %v. Mend that%s", err, p.skipSchemasHint())
 	}
 	p.Schemas = &archivecall.PlannedSchemas{InPoint: len(p.schemas.Schemas), Added: merged.Schemas, Subjects: merged.Subjects}
 	var blocking, passing []string
@@ -113,26 +113,26 @@ func (p *planning) mergeSchemas(ctx context.Context, isDry bool) error {
 		case o.Cause == schema.Incomplete:
 			blocking = append(blocking, o.Text+"; --allow-incomplete goes on without it")
 		default:
-			blocking = append(blocking, o.Text+", so records with that id would be misread; restore into another cluster"+p.orSkip())
+			blocking = append(blocking, o.Text+", so records with that id would be misread; restore into another cluster"+p.skipSchemasHint())
 		}
 	}
-	sayFirst(p.obstruct, blocking)
-	sayFirst(p.warn, passing)
+	reportFirst(p.addObstacle, blocking)
+	reportFirst(p.warn, passing)
 	return nil
 }
 
-func sayFirst(say func(string, ...any), texts []string) {
-	for _, text := range texts[:min(len(texts), schemasSaid)] {
-		say("schemas: %s", text)
+func reportFirst(report func(string, ...any), texts []string) {
+	for _, text := range texts[:min(len(texts), schemaMessagesMax)] {
+		report("schemas: %s", text)
 	}
-	if more := len(texts) - schemasSaid; more > 0 {
-		say("schemas: %d more are not taken", more)
+	if more := len(texts) - schemaMessagesMax; more > 0 {
+		report("schemas: %d more are not taken", more)
 	}
 }
 
 // skipSchemasHint returns a suffix for an error message that suggests --skip-schemas. It is empty if only schemas
 // are restored.
-func (p *planning) orSkip() string {
+func (p *restorePlanner) skipSchemasHint() string {
 	if p.call.Restore.OnlySchemas {
 		return ""
 	}
@@ -144,12 +144,12 @@ func causeOf(err error) objects.Cause {
 	if e, is := errors.AsType[*schema.Error](err); is && e.Code != schema.Unavailable && e.Code != schema.Unsettled {
 		return archivecall.Refused
 	}
-	return archivecall.Waits
+	return archivecall.Retriable
 }
 
 // MissingSchemas counts the schema ids in a restore point that this cluster's registry lacks, or that mean a
 // different schema there.
-func (s *Service) LackedSchemas(ctx context.Context, point *archive.Chosen) (int, error) {
+func (s *Service) MissingSchemas(ctx context.Context, point *archive.ChosenPoint) (int, error) {
 	all, err := point.Schemas(ctx)
 	if err != nil {
 		return 0, refuse("%v", err)

@@ -46,8 +46,8 @@ type Damage struct {
 
 // Service runs one broker's share of the cluster's restores. It is safe for concurrent use.
 type Service struct {
-	o       Options
-	endings map[int64]*ending // watchers is used only by the goroutine of Run.
+	o        Options
+	watchers map[int64]*restoreWatcher // watchers is used only by the goroutine of Run.
 
 	mu      sync.Mutex
 	stalled map[int64]*objects.Error
@@ -69,7 +69,7 @@ func (s *Service) Stalled() map[int64]*objects.Error {
 }
 
 // point reads the restore point that `o` identifies.
-func (s *Service) point(ctx context.Context, o meta.Origin) (*archive.Chosen, error) {
+func (s *Service) point(ctx context.Context, o meta.Origin) (*archive.ChosenPoint, error) {
 	r, err := s.o.Stores.Reader(o.Store)
 	if err != nil {
 		return nil, err
@@ -96,9 +96,9 @@ func topicsOf(image *meta.Image, r *meta.Restore) []*meta.Topic {
 
 // Status returns the status of the running and recent restores. It asks the partition leaders for the progress of
 // running restores.
-func (s *Service) Status(ctx context.Context, image *meta.Image) (all []archivecall.Restoration) {
+func (s *Service) Status(ctx context.Context, image *meta.Image) (all []archivecall.RestoreStatus) {
 	for _, r := range image.Restores() {
-		x := archivecall.Restoration{Number: r.Number, Store: r.Store, Archive: r.Archive, Point: r.Point.String(), Phase: r.Phase.String(),
+		x := archivecall.RestoreStatus{Number: r.Number, Store: r.Store, Archive: r.Archive, Point: r.Point.String(), Phase: r.Phase.String(),
 			Running: r.IsRunning(), Began: r.Began, Ended: r.Ended, Topics: r.Topics, Groups: r.Groups,
 			Notes: r.Notes, NoteCount: r.NoteCount}
 		if r.IsRunning() {
@@ -109,27 +109,27 @@ func (s *Service) Status(ctx context.Context, image *meta.Image) (all []archivec
 	return all
 }
 
-var errUntold = source.Errorf(source.NoLeader, "it has no leader here, or that has not answered")
+var errNoProgress = source.Errorf(source.NoLeader, "it has no leader here, or that has not answered")
 
-func (s *Service) addProgress(ctx context.Context, image *meta.Image, r *meta.Restore, x *archivecall.Restoration) {
+func (s *Service) addProgress(ctx context.Context, image *meta.Image, r *meta.Restore, x *archivecall.RestoreStatus) {
 	var progress map[kafka.TopicIDPartition]mirrorcall.Progress
 	progress, x.Rate = s.o.Mirrors.Progress(ctx, image, r.Link())
 	x.Throttle = throttleOf(image, r)
 	for _, t := range topicsOf(image, r) {
-		if x.Topics++; len(x.Names) < archivecall.NotesMax {
+		if x.Topics++; len(x.Names) < archivecall.ItemsMax {
 			x.Names = append(x.Names, t.Name)
 		}
 		for _, state := range t.Partitions {
 			p, told := progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: state.Index}]
 			if !told {
-				p.Problem = errUntold
+				p.Problem = errNoProgress
 			}
 			x.Partitions, x.Bytes, x.Left, x.Stopped = x.Partitions+1, x.Bytes+p.Bytes, x.Left+p.Lag(), max(x.Stopped, stoppedFor(p))
 			if p.State == mirrorcall.Copying && p.SourceEnd != kafka.NoOffset && p.End >= p.SourceEnd {
 				x.Copied++
 			}
-			if p.Problem != nil && len(x.Troubles) < archivecall.NotesMax {
-				x.Troubles = append(x.Troubles, archivecall.Note{Topic: t.Name, Partition: state.Index, Error: storeErrorOf(p.Problem)})
+			if p.Problem != nil && len(x.Troubles) < archivecall.ItemsMax {
+				x.Troubles = append(x.Troubles, archivecall.PartitionError{Topic: t.Name, Partition: state.Index, Error: storeErrorOf(p.Problem)})
 			}
 		}
 	}
@@ -148,7 +148,7 @@ func stoppedFor(p mirrorcall.Progress) time.Duration {
 func storeErrorOf(e *source.Error) objects.Error {
 	switch e.Cause {
 	case source.NoLeader, source.Refused:
-		return objects.Error{Cause: archivecall.Waits, Text: e.Text}
+		return objects.Error{Cause: archivecall.Retriable, Text: e.Text}
 	case source.Diverged, source.Shorter:
 		return objects.Error{Cause: objects.Corrupt, Text: e.Text}
 	}

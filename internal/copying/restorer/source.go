@@ -35,10 +35,10 @@ const (
 type pointSource struct {
 	s       *Service
 	restore meta.Restore
-	read    atomic.Pointer[readPoint]
+	read    atomic.Pointer[loadedPoint]
 }
 
-type readPoint struct {
+type loadedPoint struct {
 	archive archive.Archive
 	topics  map[kafka.TopicID]*catalog.Topic
 }
@@ -85,7 +85,7 @@ func (p *pointSource) Reader(string, bool) (mirror.Reader, error) {
 
 func (*pointSource) Close() {}
 
-func (p *pointSource) point(ctx context.Context) (*readPoint, error) {
+func (p *pointSource) point(ctx context.Context) (*loadedPoint, error) {
 	if read := p.read.Load(); read != nil {
 		return read, nil
 	}
@@ -93,7 +93,7 @@ func (p *pointSource) point(ctx context.Context) (*readPoint, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.read.Store(&readPoint{c.Archive, c.ByID()})
+	p.read.Store(&loadedPoint{c.Archive, c.ByID()})
 	return p.read.Load(), nil
 }
 
@@ -101,10 +101,10 @@ func (p *pointSource) point(ctx context.Context) (*readPoint, error) {
 // concurrent use.
 type pointFetcher struct {
 	*pointSource
-	turn    int
-	step    int // step is how many bytes one read may request beyond one block. It adapts to the store's speed.
-	cursors map[kafka.TopicIDPartition]*archive.Cursor
-	resting map[kafka.TopicIDPartition]rest
+	turn     int
+	step     int // step is how many bytes one read may request beyond one block. It adapts to the store's speed.
+	cursors  map[kafka.TopicIDPartition]*archive.Cursor
+	backoffs map[kafka.TopicIDPartition]damageBackoff
 	// cached holds the batches of the last fetch, if that was a full (non-incremental) fetch. The mirror uses a
 	// full fetch only to check its log end, and then requests the same batches again.
 	cached map[pieceKey]archive.Piece
@@ -120,7 +120,7 @@ type pieceKey struct {
 
 // orExpired replaces a missing-object error with an "expired" error if the restore point has expired. It checks the
 // store at most once in fetchFor, however many partitions have missing objects.
-func (l *pointFetcher) orExpired(ctx context.Context, point *readPoint, err error) error {
+func (l *pointFetcher) orExpired(ctx context.Context, point *loadedPoint, err error) error {
 	if objects.CauseOf(err) != objects.Missing {
 		return err
 	}
@@ -136,39 +136,39 @@ func (l *pointFetcher) orExpired(ctx context.Context, point *readPoint, err erro
 
 // damageBackoff suspends reads of a partition whose damaged object was slow to fail, and holds the error to report
 // meanwhile. A hanging object would otherwise use nearly all the time of a fetcher that other partitions share.
-type rest struct {
+type damageBackoff struct {
 	why   *source.Error
 	until time.Time
 }
 
 // backoffFactor is the backoff as a multiple of the failed read's duration. It leaves nine tenths of the time to
 // the other partitions.
-const restFactor = 9
+const backoffFactor = 9
 
-func idOf(w source.Want) kafka.TopicIDPartition {
+func idOf(w source.FetchPartition) kafka.TopicIDPartition {
 	return kafka.TopicIDPartition{TopicID: w.ID, Partition: w.Partition}
 }
 
-func (l *pointFetcher) noteDamage(w source.Want, err error, took time.Duration) {
+func (l *pointFetcher) noteDamage(w source.FetchPartition, err error, took time.Duration) {
 	if took <= fetchFor {
 		return
 	}
-	if l.resting == nil {
-		l.resting = map[kafka.TopicIDPartition]rest{}
+	if l.backoffs == nil {
+		l.backoffs = map[kafka.TopicIDPartition]damageBackoff{}
 	}
-	l.resting[idOf(w)] = rest{errorOf(err), l.s.o.Clock.Now().Add(restFactor * took)}
+	l.backoffs[idOf(w)] = damageBackoff{errorOf(err), l.s.o.Clock.Now().Add(backoffFactor * took)}
 }
 
 // expireBackoffs ends the backoffs that have elapsed. It ends all backoffs if no other partition has records left
 // to read.
-func (l *pointFetcher) endRests(point *readPoint, wants []source.Want) {
+func (l *pointFetcher) expireBackoffs(point *loadedPoint, wants []source.FetchPartition) {
 	now := l.s.o.Clock.Now()
-	maps.DeleteFunc(l.resting, func(_ kafka.TopicIDPartition, r rest) bool { return !now.Before(r.until) })
-	hasWork := func(w source.Want) bool {
-		return l.resting[idOf(w)].why == nil && w.From < point.topics[w.ID].Partition(w.Partition).To
+	maps.DeleteFunc(l.backoffs, func(_ kafka.TopicIDPartition, r damageBackoff) bool { return !now.Before(r.until) })
+	hasWork := func(w source.FetchPartition) bool {
+		return l.backoffs[idOf(w)].why == nil && w.From < point.topics[w.ID].Partition(w.Partition).To
 	}
-	if len(l.resting) > 0 && !slices.ContainsFunc(wants, hasWork) {
-		clear(l.resting)
+	if len(l.backoffs) > 0 && !slices.ContainsFunc(wants, hasWork) {
+		clear(l.backoffs)
 	}
 }
 
@@ -184,19 +184,19 @@ func (l *pointFetcher) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply,
 	reply := mirror.Reply{Partitions: map[int]source.Fetched{}, Throttled: true}
 	now := l.s.o.Clock
 	// A one-off fetch outside the session has only one partition, so it cannot show whether others have work.
-	if f.Scope != mirror.Aside {
-		l.endRests(point, f.Wants)
+	if f.Scope != mirror.SessionlessFetch {
+		l.expireBackoffs(point, f.Partitions)
 	}
 	spare := l.cached
 	l.cached = map[pieceKey]archive.Piece{}
-	room, began, first, isIdle := f.MaxBytes, now.Now(), l.turn, f.Scope == mirror.Changes
-	for n := range f.Wants {
-		i := (first + n) % len(f.Wants)
-		w := f.Wants[i]
+	room, began, first, isIdle := f.MaxBytes, now.Now(), l.turn, f.Scope == mirror.IncrementalFetch
+	for n := range f.Partitions {
+		i := (first + n) % len(f.Partitions)
+		w := f.Partitions[i]
 		part := point.topics[w.ID].Partition(w.Partition)
 		answer := source.Fetched{Start: part.From, Stable: part.To, End: part.To, OutOfRange: w.From < part.From || w.From > part.To}
 		isIdle = isIdle && w.From == part.To
-		answer.Error = l.resting[idOf(w)].why
+		answer.Error = l.backoffs[idOf(w)].why
 		for from := w.From; answer.Error == nil && !answer.OutOfRange && from < part.To && room > 0 && now.Since(began) < fetchFor; {
 			asked := now.Now()
 			var err error
@@ -217,7 +217,7 @@ func (l *pointFetcher) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply,
 			if err != nil {
 				return mirror.Reply{}, errorOf(err)
 			}
-			if f.Scope == mirror.Whole {
+			if f.Scope == mirror.FullFetch {
 				l.cached[pieceKey{idOf(w), from}] = piece
 			}
 			answer.Batches = join(answer.Batches, piece.Batches)
@@ -226,7 +226,7 @@ func (l *pointFetcher) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply,
 				room = 0
 			}
 		}
-		if f.Scope != mirror.Changes || answer.Batches != nil || answer.Error != nil || answer.OutOfRange {
+		if f.Scope != mirror.IncrementalFetch || answer.Batches != nil || answer.Error != nil || answer.OutOfRange {
 			reply.Partitions[i] = answer
 		}
 	}
@@ -257,7 +257,7 @@ func join(first, second []byte) []byte {
 	return append(first, second...)
 }
 
-func (l *pointFetcher) cursor(point *readPoint, w source.Want) *archive.Cursor {
+func (l *pointFetcher) cursor(point *loadedPoint, w source.FetchPartition) *archive.Cursor {
 	id := idOf(w)
 	if l.cursors[id] == nil {
 		if l.cursors == nil || len(l.cursors) >= cursorsMax {

@@ -10,7 +10,7 @@ import (
 )
 
 // Throttle changes the rate limit of a running restore.
-func (s *Service) Throttle(ctx context.Context, to archivecall.Throttling, submit mirror.Submit) error {
+func (s *Service) Throttle(ctx context.Context, to archivecall.ThrottleChange, submit mirror.Submit) error {
 	if err := checkThrottle(s.o.Quorum.Image()); err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func throttleOf(image *meta.Image, r *meta.Restore) int64 {
 
 // planThrottle sets the plan's rate limit from the call. If the call has none, a resumed restore keeps its current
 // limit.
-func (p *planning) planThrottle() error {
+func (p *restorePlanner) planThrottle() error {
 	if wished := p.call.Restore.Throttle; wished != nil {
 		if p.Throttle = *wished; p.resumed != nil && throttleOf(p.image, p.resumed) != *wished {
 			p.warn("this changes the throttle of restore %d; leave --throttle out to keep it", p.resumed.Number)
@@ -52,9 +52,9 @@ func (p *planning) planThrottle() error {
 	return nil
 }
 
-func (p *planning) throttleResumed(ctx context.Context) error {
+func (p *restorePlanner) throttleResumed(ctx context.Context) error {
 	if p.resumed == nil || p.call.Restore.Throttle == nil {
 		return nil
 	}
-	return p.s.Throttle(ctx, archivecall.Throttling{Restore: p.Number, Rate: p.Throttle}, p.submit)
+	return p.s.Throttle(ctx, archivecall.ThrottleChange{Restore: p.Number, Rate: p.Throttle}, p.submit)
 }

@@ -11,7 +11,7 @@ import (
 const (
 	Written source.Cause = "written" // another producer has written to the source topic
 	// the source lacks records that it had at the promotion, or that cannot be ruled out
-	Parted     source.Cause = "parted"
+	Diverged   source.Cause = "parted"
 	Removed    source.Cause = "removed"     // retention, DeleteRecords or compaction has removed local records
 	Expires    source.Cause = "expires"     // the source's retention would delete the records at once
 	Trimmed    source.Cause = "trimmed"     // the source has deleted records that were failed back

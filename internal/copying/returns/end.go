@@ -21,7 +21,7 @@ type Verdict uint8
 // These are the values of Verdict.
 const (
 	// Unknown means that the source has deleted or compacted the last record, and may have lost it before that.
-	Untold Verdict = iota
+	Unknown Verdict = iota
 	Kept
 	Lost
 )
@@ -43,28 +43,28 @@ func (e End) Check(end kafka.Offset, fetch Fetch) (Verdict, error) {
 	}
 	f, err := fetch(e.Last)
 	if err != nil || f.OutOfRange {
-		return Untold, err
+		return Unknown, err
 	}
 	for b, unread := range convert.EachBatch(f) {
 		if unread != nil {
-			return Untold, unread
+			return Unknown, unread
 		}
 		if b.End() > e.Last {
 			return e.checkBatch(b)
 		}
 	}
-	return Untold, source.Errorf(source.Failed, "the source sends no records from offset %d on, although it ends at %d", e.Last, end)
+	return Unknown, source.Errorf(source.Failed, "the source sends no records from offset %d on, although it ends at %d", e.Last, end)
 }
 
-func (e End) checkBatch(b convert.Decided) (Verdict, error) {
+func (e End) checkBatch(b convert.VerifiedBatch) (Verdict, error) {
 	records, err := recordsOf(b, e.Last, e.Last+1)
 	switch {
 	case err != nil, b.BaseOffset > e.Last, b.IsEmpty():
-		return Untold, err
-	case b.IsVoid:
+		return Unknown, err
+	case b.IsAbortedOrMarker:
 		return Lost, nil
 	case len(records) == 0:
-		return Untold, nil
+		return Unknown, nil
 	case convert.SumOf(records[0]) != e.Sum:
 		return Lost, nil
 	}
@@ -73,7 +73,7 @@ func (e End) checkBatch(b convert.Decided) (Verdict, error) {
 
 // endAfter returns the End for the case that x is the last failed-back record at the source. If x is nil, the
 // source has no failed-back record.
-func (p Partition) endBehind(x *Record) End {
+func (p Partition) endAfter(x *Record) End {
 	if x == nil {
 		return End{There: p.Base, Here: p.First, Last: kafka.NoOffset}
 	}

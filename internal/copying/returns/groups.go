@@ -17,10 +17,10 @@ type TopicState uint8
 
 // These are the values of TopicState. The zero value, Stays, also applies to every topic that is not listed.
 const (
-	Stays    TopicState = iota // producers keep writing the topic in this cluster
-	GoesBack                   // the topic is part of this failback
-	Mirrored                   // the topic is written at the source, and mirrored with the same offsets
-	WentBack                   // the topic and its groups were failed back earlier
+	Stays      TopicState = iota // producers keep writing the topic in this cluster
+	FailsBack                    // the topic is part of this failback
+	Mirrored                     // the topic is written at the source, and mirrored with the same offsets
+	FailedBack                   // the topic and its groups were failed back earlier
 	// Differs means that the source has lost the topic or some of its records, so local offsets mean nothing there.
 	Differs
 )
@@ -37,7 +37,7 @@ type Groups struct {
 	// that offset on, the source may have other records.
 	Safe map[kafka.TopicPartition]kafka.Offset
 	// GroupDigests holds the stored digests of group offsets for each promoted topic. See GroupPlan.GroupDigests.
-	Even map[string][]uint64
+	GroupDigests map[string][]uint64
 	// Named holds the groups that the operator wants to fail back, even if they read none of the topics that fail
 	// back.
 	Named []string
@@ -65,7 +65,7 @@ type GroupReset struct {
 	Starts []Offset `json:"starts,omitzero"`
 	// Subscribed names the topics that a share group reads and that the source does not have. The failback
 	// subscribes the group to them at the source.
-	Awaited []string `json:"awaited,omitzero"`
+	Subscribed []string `json:"awaited,omitzero"`
 }
 
 // Offset is a group's local committed offset in one partition, with the matching offset at the source.
@@ -87,7 +87,7 @@ func (m GroupReset) Due() []Offset {
 
 // GroupPlan says what a failback does with each group. Offsets in the topics that fail back are still local
 // offsets, which the caller translates.
-type Choice struct {
+type GroupPlan struct {
 	Resets []GroupReset
 	// Staying names the groups that are further in mirrors than at the source, but are assumed to be applications
 	// that stay in this cluster.
@@ -96,24 +96,24 @@ type Choice struct {
 	// GroupDigests holds, for each topic that stays, offset digests of the groups that are not ahead at the source
 	// after this failback. Offsets alone cannot distinguish a group that later continues at the source from a group
 	// that is rewound locally. A rewound group no longer matches its digest.
-	Even map[string][]uint64
+	GroupDigests map[string][]uint64
 }
 
 // Choose selects the groups to fail back: those that read a topic that fails back, and those that the operator
 // named. It is unknown which group's application writes to a topic. So if no group is named, every other group
 // without members also gets its offsets in mirrored topics raised at the source.
-func (g Groups) Choose() (c Choice) {
+func (g Groups) Choose() (c GroupPlan) {
 	here, there := byName(g.Here), byName(g.There)
 	names := slices.Concat(slices.Collect(maps.Keys(here)), slices.Collect(maps.Keys(there)), g.Named)
 	ofMoves, ofOthers := map[string][]uint64{}, map[string][]uint64{}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		h, t, isNamed := here[name], there[name], slices.Contains(g.Named, name)
-		isBound := isNamed || g.readsWhatGoes(h) || g.readsWhatGoes(t)
+		isBound := isNamed || g.readsFailbackTopic(h) || g.readsFailbackTopic(t)
 		m := g.resetOf(name, h, t, isBound)
 		if isBound {
-			g.markEven(ofMoves, h, source.Group{})
+			g.addDigests(ofMoves, h, source.Group{})
 		} else if h.Members == 0 && t.Error == nil {
-			g.markEven(ofOthers, h, t)
+			g.addDigests(ofOthers, h, t)
 		}
 		refuse := func(cause source.Cause, text string) {
 			c.Obstacles = append(c.Obstacles, Obstaclef(cause, "group "+name, "%s", text))
@@ -131,21 +131,21 @@ func (g Groups) Choose() (c Choice) {
 			refuse(source.HasMembers, "it has members at the source")
 		case isPending: // the transaction may belong to a producer that was just stopped
 			refuse(Undecided, "an open transaction has offsets of it")
-		case isNamed && len(h.Commits)+len(h.Queues) == 0:
+		case isNamed && len(h.Commits)+len(h.ShareTopics) == 0:
 			refuse(GroupUnfit, "it has no offsets in this cluster; check its name")
 		case isNamed && len(m.Unmatched) > 0 && !slices.ContainsFunc(h.Commits, g.isMatched):
 			refuse(GroupUnfit, "it reads only "+strings.Join(m.Unmatched, ", ")+", where the source has other records now; "+
 				"set its offsets there with `holdfast group seek`, and leave it out of --groups")
-		case len(m.Offsets)+len(m.Awaited) > 0 && len(t.Commits) > 0 && h.IsShare() != t.IsShare():
+		case len(m.Offsets)+len(m.Subscribed) > 0 && len(t.Commits) > 0 && h.IsShare() != t.IsShare():
 			refuse(GroupUnfit, "a group of another kind has that name at the source; delete that one")
-		case len(m.Offsets)+len(m.Further)+len(m.Unverified)+len(m.Unmatched)+len(m.Awaited) > 0, isNamed:
+		case len(m.Offsets)+len(m.Further)+len(m.Unverified)+len(m.Unmatched)+len(m.Subscribed) > 0, isNamed:
 			c.Resets = append(c.Resets, m)
 		}
 	}
-	c.Even = map[string][]uint64{}
+	c.GroupDigests = map[string][]uint64{}
 	for topic := range g.Shared {
 		if g.Topics[topic] == Stays {
-			c.Even[topic] = slices.Concat(ofMoves[topic], ofOthers[topic])
+			c.GroupDigests[topic] = slices.Concat(ofMoves[topic], ofOthers[topic])
 		}
 	}
 	return c
@@ -155,7 +155,7 @@ func (g Groups) isMatched(c source.Commit) bool { return g.Topics[c.Topic] != Di
 
 // offsetDigests returns, for each topic, a hash of the group's name and its committed offsets in that topic. These
 // hashes are stored in the metadata, so their format must never change.
-func marksOf(x source.Group) map[string]uint64 {
+func offsetDigests(x source.Group) map[string]uint64 {
 	texts, marks := map[string][]byte{}, map[string]uint64{}
 	for _, c := range slices.SortedFunc(slices.Values(x.Commits), byPartition) {
 		texts[c.Topic] = binary.AppendVarint(binary.AppendVarint(texts[c.Topic], int64(c.Partition)), int64(c.Offset))
@@ -169,13 +169,13 @@ func marksOf(x source.Group) map[string]uint64 {
 
 // addDigests adds a group's offset digests to `into` for each topic in which the group is not ahead at the source,
 // or whose stored digest still matches.
-func (g Groups) markEven(into map[string][]uint64, here, there source.Group) {
+func (g Groups) addDigests(into map[string][]uint64, here, there source.Group) {
 	was, isFurther := offsetsOf(there), map[string]bool{}
 	for _, c := range here.Commits {
 		isFurther[c.Topic] = isFurther[c.Topic] || was[kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}] > c.Offset
 	}
-	for topic, mark := range marksOf(here) {
-		if !isFurther[topic] || slices.Contains(g.Even[topic], mark) {
+	for topic, mark := range offsetDigests(here) {
+		if !isFurther[topic] || slices.Contains(g.GroupDigests[topic], mark) {
 			into[topic] = append(into[topic], mark)
 		}
 	}
@@ -197,10 +197,10 @@ func byName(groups []source.Group) map[string]source.Group {
 	return all
 }
 
-func (g Groups) readsWhatGoes(x source.Group) bool {
-	goes := func(topic string) bool { return g.Topics[topic] == GoesBack }
+func (g Groups) readsFailbackTopic(x source.Group) bool {
+	goes := func(topic string) bool { return g.Topics[topic] == FailsBack }
 	return slices.ContainsFunc(x.Commits, func(c source.Commit) bool { return goes(c.Topic) }) ||
-		slices.ContainsFunc(slices.Concat(x.Shares, x.Subscribed, x.Pending), goes)
+		slices.ContainsFunc(slices.Concat(x.ShareMemberTopics, x.Subscribed, x.Pending), goes)
 }
 
 func (g Groups) isMirrored(topic string) bool { return g.Topics[topic] == Mirrored }
@@ -219,7 +219,7 @@ func unknown(x source.Group) *source.Error {
 // isBound is true, the group must fail back, and also gets its offsets in topics that stay, as far as the source
 // has the records.
 func (g Groups) resetOf(name string, here, there source.Group, isBound bool) GroupReset {
-	m, was, marks := GroupReset{Group: name, Share: here.IsShare(), Offsets: []Offset{}}, offsetsOf(there), marksOf(here)
+	m, was, marks := GroupReset{Group: name, Share: here.IsShare(), Offsets: []Offset{}}, offsetsOf(there), offsetDigests(here)
 	for _, c := range slices.SortedFunc(slices.Values(here.Commits), byPartition) {
 		x := Offset{Topic: c.Topic, Partition: c.Partition, Here: c.Offset, There: c.Offset, Was: kafka.NoOffset, Metadata: c.Metadata}
 		if offset, has := was[kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}]; has {
@@ -229,14 +229,14 @@ func (g Groups) resetOf(name string, here, there source.Group, isBound bool) Gro
 		if standing == Stays {
 			m.Left = append(m.Left, c.Topic)
 		}
-		hasGoneOn := standing == Mirrored || x.Was <= shared && slices.Contains(g.Even[c.Topic], marks[c.Topic])
+		hasGoneOn := standing == Mirrored || x.Was <= shared && slices.Contains(g.GroupDigests[c.Topic], marks[c.Topic])
 		switch {
 		case standing == Differs:
 			m.Unmatched = append(m.Unmatched, c.Topic)
-		case standing == WentBack:
+		case standing == FailedBack:
 		case hasGoneOn && x.Here < x.Was:
 			m.Further = append(m.Further, x)
-		case standing == GoesBack, standing == Stays && isBound && x.Here < min(x.Was, shared):
+		case standing == FailsBack, standing == Stays && isBound && x.Here < min(x.Was, shared):
 			m.Offsets = append(m.Offsets, x)
 		case standing == Stays:
 			if x.There = min(x.Here, shared); isBound && x.There > x.Was {
@@ -248,7 +248,7 @@ func (g Groups) resetOf(name string, here, there source.Group, isBound bool) Gro
 	}
 	m.Left, m.Unmatched = slices.Compact(m.Left), slices.Compact(m.Unmatched)
 	if isBound || len(m.Offsets) > 0 {
-		m.Awaited = awaited(here, there, m.Offsets)
+		m.Subscribed = missingSubscriptions(here, there, m.Offsets)
 	}
 	return m
 }
@@ -265,11 +265,11 @@ func (g Groups) raise(m *GroupReset, x Offset) {
 
 // OutsidePartitions returns the distinct partitions in which the resets change offsets although their topics do not
 // fail back.
-func (g Groups) Borrowed(moves []GroupReset) (places []kafka.TopicPartition) {
+func (g Groups) OutsidePartitions(moves []GroupReset) (places []kafka.TopicPartition) {
 	seen := map[kafka.TopicPartition]bool{}
 	for _, m := range moves {
 		for _, x := range m.Offsets {
-			if place := (kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}); g.Topics[x.Topic] != GoesBack && !seen[place] {
+			if place := (kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}); g.Topics[x.Topic] != FailsBack && !seen[place] {
 				seen[place], places = true, append(places, place)
 			}
 		}

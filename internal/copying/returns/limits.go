@@ -58,7 +58,7 @@ func LimitsOf(settings map[string]string) (l Limits, err *source.Error) {
 }
 
 // RecordStats summarizes the committed records that were written to a partition after the promotion.
-type Tally struct {
+type RecordStats struct {
 	Records, Present int64 // Present counts the records that the source already has
 	Bytes            int64
 	// oldest is taken over all records. The other extremes cover only the records that the source lacks.
@@ -84,7 +84,7 @@ func (e *extreme) lower(at kafka.Offset, value int64) {
 	}
 }
 
-func (t *Tally) add(x Record, l Limits) error {
+func (t *RecordStats) add(x Record, l Limits) error {
 	t.Records, t.Bytes = t.Records+1, t.Bytes+int64(x.Bytes)
 	hasTime := x.Timestamp != kafka.NoTimestamp
 	if hasTime {
@@ -108,16 +108,16 @@ func (t *Tally) add(x Record, l Limits) error {
 
 // readMargin is the minimum time for which the source must retain the oldest failed-back record, so that consumers
 // can read it. The margin is capped at a tenth of retention.ms.
-const readFor = time.Hour
+const readMargin = time.Hour
 
 // Check returns the reasons why the source would reject, change or soon delete some of the records that t
 // summarizes.
-func (l Limits) Check(t Tally, now kafka.Timestamp) (list []*source.Error) {
+func (l Limits) Check(t RecordStats, now kafka.Timestamp) (list []*source.Error) {
 	refuse := func(cause source.Cause, format string, args ...any) {
 		list = append(list, source.Errorf(cause, format, args...))
 	}
 	if age := int64(now) - t.oldest.value; t.oldest.isSet && l.RetentionMs != math.MaxInt64 &&
-		age > l.RetentionMs-min(l.RetentionMs/10, readFor.Milliseconds()) {
+		age > l.RetentionMs-min(l.RetentionMs/10, readMargin.Milliseconds()) {
 		refuse(Expires, "offset %d is %s old, and retention.ms at the source is %d", t.oldest.at, spanText(age), l.RetentionMs)
 	}
 	if t.Bytes > l.RetentionBytes {

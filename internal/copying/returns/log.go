@@ -14,17 +14,17 @@ type Fetch func(from kafka.Offset) (source.Fetched, error)
 const unpackedMax = record.LengthMax
 
 // batchReader reads the batches in [next, end) of a partition in one cluster.
-type log struct {
+type batchReader struct {
 	fetch     Fetch
 	next, end kafka.Offset
 	// gone builds the error for an offset that the log no longer has.
 	gone    func(at kafka.Offset) error
-	fetched []convert.Decided
+	fetched []convert.VerifiedBatch
 }
 
 // batch returns the next batch and the offset `due` at which that batch was expected. The batch may begin below or
 // above that offset. The boolean is false at the end of the range.
-func (l *log) batch() (b convert.Decided, due kafka.Offset, _ bool, _ error) {
+func (l *batchReader) batch() (b convert.VerifiedBatch, due kafka.Offset, _ bool, _ error) {
 	if due = l.next; due >= l.end {
 		return b, due, false, nil
 	}
@@ -40,7 +40,7 @@ func (l *log) batch() (b convert.Decided, due kafka.Offset, _ bool, _ error) {
 
 // fill fetches more batches. An empty response is an error and not an offset gap, because only a later batch proves
 // a gap.
-func (l *log) fill() error {
+func (l *batchReader) fill() error {
 	f, err := l.fetch(l.next)
 	if err != nil {
 		return err
@@ -64,8 +64,8 @@ func (l *log) fill() error {
 
 // recordsOf returns the records of a batch that lie in [from, end). It returns none for an aborted batch or a
 // transaction marker.
-func recordsOf(b convert.Decided, from, end kafka.Offset) (list []record.Record, _ error) {
-	if b.IsVoid || b.IsEmpty() {
+func recordsOf(b convert.VerifiedBatch, from, end kafka.Offset) (list []record.Record, _ error) {
+	if b.IsAbortedOrMarker || b.IsEmpty() {
 		return nil, nil
 	}
 	err := record.Iterate(b.Bytes, unpackedMax, func(r record.Record) error {

@@ -80,7 +80,7 @@ func written(at kafka.Offset) error {
 func (p Partition) checkEnds(from Cursor) error {
 	switch {
 	case p.There.End < p.Base:
-		return source.Errorf(Parted, "the source ends at offset %d, and ended at %d at the promotion", p.There.End, p.Base)
+		return source.Errorf(Diverged, "the source ends at offset %d, and ended at %d at the promotion", p.There.End, p.Base)
 	case p.There.End > p.Base && p.Producer == kafka.NoProducerID:
 		return written(p.Base)
 	case p.There.Start > p.Base:
@@ -99,8 +99,8 @@ func (p Partition) Walk(from Cursor, visit func(Record) error) error {
 	if err := p.checkEnds(from); err != nil {
 		return err
 	}
-	here := log{fetch: p.Here.Fetch, next: from.Here, end: p.Here.End, gone: removed}
-	t := tail{of: p, log: log{fetch: p.There.Fetch, next: from.There, end: p.There.End, gone: trimmed}}
+	here := batchReader{fetch: p.Here.Fetch, next: from.Here, end: p.Here.End, gone: removed}
+	t := sourceTail{of: p, log: batchReader{fetch: p.There.Fetch, next: from.There, end: p.There.End, gone: trimmed}}
 	for there := from.There; ; {
 		b, due, more, err := here.batch()
 		switch {
@@ -134,20 +134,20 @@ func (p Partition) Walk(from Cursor, visit func(Record) error) error {
 }
 
 // sourceTail reads the records that the source has after the promotion's end offset.
-type tail struct {
+type sourceTail struct {
 	of  Partition
-	log log
+	log batchReader
 	// The source's offsets below `proven` are known to have been written by a failback. `records` holds the records
 	// at those offsets that still exist and have not been compared yet.
-	proven     kafka.Offset
-	records    []record.Record
-	isRestamps bool // true if the source replaced the timestamps (LogAppendTime)
-	epoch      kafka.ProducerEpoch
+	proven      kafka.Offset
+	records     []record.Record
+	isRestamped bool // true if the source replaced the timestamps (LogAppendTime)
+	epoch       kafka.ProducerEpoch
 }
 
 // compare checks that the source's record at x.There equals the local record x. A record that compaction has
 // removed at the source is accepted if the sequence number of a later batch accounts for it.
-func (t *tail) compare(x *Record) error {
+func (t *sourceTail) compare(x *Record) error {
 	for x.IsPresent && t.proven <= x.There {
 		if err := t.read(x.There); err != nil {
 			return err
@@ -157,7 +157,7 @@ func (t *tail) compare(x *Record) error {
 		return nil
 	}
 	r := t.records[0]
-	if t.records = t.records[1:]; t.isRestamps {
+	if t.records = t.records[1:]; t.isRestamped {
 		x.Timestamp = r.Timestamp
 	}
 	if !isSame(r, x.Record) {
@@ -166,7 +166,7 @@ func (t *tail) compare(x *Record) error {
 	return nil
 }
 
-func (t *tail) read(wanted kafka.Offset) error {
+func (t *sourceTail) read(wanted kafka.Offset) error {
 	b, _, more, err := t.log.batch()
 	switch {
 	case err != nil:
@@ -175,16 +175,16 @@ func (t *tail) read(wanted kafka.Offset) error {
 		return source.Errorf(Trimmed, "compaction at the source has left nothing from offset %d on, so its writer is not known", wanted)
 	case b.IsFiller():
 		return nil
-	case !t.isReturned(b):
+	case !t.isFailedBack(b):
 		return written(max(b.BaseOffset, wanted))
 	}
-	t.proven, t.isRestamps, t.epoch = b.End(), b.Attributes.LogAppendTime(), b.ProducerEpoch
+	t.proven, t.isRestamped, t.epoch = b.End(), b.Attributes.LogAppendTime(), b.ProducerEpoch
 	t.records, err = recordsOf(b, wanted, t.of.There.End)
 	return err
 }
 
-func (t *tail) isReturned(b convert.Decided) bool {
-	return b.ProducerID == t.of.Producer && !b.IsVoid && b.BaseOffset >= t.of.Base && b.BaseSequence == t.of.sequenceAt(b.BaseOffset)
+func (t *sourceTail) isFailedBack(b convert.VerifiedBatch) bool {
+	return b.ProducerID == t.of.Producer && !b.IsAbortedOrMarker && b.BaseOffset >= t.of.Base && b.BaseSequence == t.of.sequenceAt(b.BaseOffset)
 }
 
 func isSame(a, b record.Record) bool {
@@ -211,7 +211,7 @@ func (p Partition) CheckAnchor() error {
 	there, err := recordsIn(p.There, from, p.Base)
 	for _, r := range there {
 		if slices.ContainsFunc(here, func(x record.Record) bool { return x.Offset == r.Offset && !isSame(x, r) }) {
-			return source.Errorf(Parted, "offset %d at the source is no longer the record that was copied", r.Offset)
+			return source.Errorf(Diverged, "offset %d at the source is no longer the record that was copied", r.Offset)
 		}
 	}
 	return err
@@ -242,7 +242,7 @@ func recordsIn(s Side, from, end kafka.Offset) (list []record.Record, _ error) {
 // FirstOnlyHere returns the first offset at or after `from` whose record this cluster has and the source has
 // deleted, or NoOffset if there is none.
 func (p Partition) FirstOnlyHere(from kafka.Offset) (kafka.Offset, error) {
-	here := log{fetch: p.Here.Fetch, next: max(from, p.Here.Start), end: min(p.There.Start, p.Base), gone: func(at kafka.Offset) error {
+	here := batchReader{fetch: p.Here.Fetch, next: max(from, p.Here.Start), end: min(p.There.Start, p.Base), gone: func(at kafka.Offset) error {
 		return source.Errorf(source.Failed, "offset %d has just been deleted here", at)
 	}}
 	for {
@@ -262,7 +262,7 @@ func (p Partition) FirstOnlyHere(from kafka.Offset) (kafka.Offset, error) {
 
 // Survey is the result of comparing a whole partition with the source before a failback writes to it.
 type Survey struct {
-	Tally
+	RecordStats
 	// Matches maps each requested local offset to the corresponding offset at the source.
 	Matches map[kafka.Offset]kafka.Offset
 	// End says where the records that the source already has end.
@@ -291,7 +291,7 @@ func (p Partition) Survey(l Limits, offsets []kafka.Offset) (Survey, error) {
 	for _, offset := range offsets {
 		s.Matches[offset] = p.Base.Add(s.Records)
 	}
-	s.End = p.endBehind(last)
+	s.End = p.endAfter(last)
 	return s, err
 }
 
@@ -311,5 +311,5 @@ func (p Partition) Present() (End, error) {
 	if errors.Is(err, errNotPresent) {
 		err = nil
 	}
-	return p.endBehind(last), err
+	return p.endAfter(last), err
 }

@@ -148,8 +148,8 @@ func TestSurvey_TakesOnlyItsOwnBatches(t *testing.T) {
 		"another record":                   {abcd(), copied(t).write(ours(0), "ax"), returns.Written, 1},
 		"more than there is":               {abcd(), copied(t).write(ours(0), "abcde"), returns.Written, 4},
 		"silence at the source":            {abcd(), copied(t).write(ours(0), "a").skip(1), source.Failed, 1},
-		"a shorter source":                 {abcd(), (&memory{t: t}).write(nil, "A"), returns.Parted, 0},
-		"a source with other records":      {abcd(), (&memory{t: t}).write(nil, "AX"), returns.Parted, 0},
+		"a shorter source":                 {abcd(), (&memory{t: t}).write(nil, "A"), returns.Diverged, 0},
+		"a source with other records":      {abcd(), (&memory{t: t}).write(nil, "AX"), returns.Diverged, 0},
 		"a hole here":                      {copied(t).write(nil, "a").skip(1).write(nil, "c"), copied(t), returns.Removed, 0},
 		"silence here is not the last one": {abcd().skip(1), copied(t), source.Failed, 0},
 	} {
@@ -193,7 +193,7 @@ func TestEnd_Judge(t *testing.T) {
 		"it is shorter":                   {copied(t).write(ours, "a"), returns.Lost},
 		"other records of the same id":    {copied(t).write(ours, "xyz"), returns.Lost},
 		"a marker in its place":           {marked, returns.Lost},
-		"compaction has removed the last": {copied(t).skip(2).write(nil, "c"), returns.Untold},
+		"compaction has removed the last": {copied(t).skip(2).write(nil, "c"), returns.Unknown},
 	} {
 		there := partitionOf(here, c.there).There
 		if got, err := end.Check(there.End, there.Fetch); got != c.want || err != nil {
@@ -221,7 +221,7 @@ func TestStoredDigests_KeepTheirForm(t *testing.T) {
 	sum := convert.SumOf(record.Record{Timestamp: 5, Key: []byte("k"), Headers: []record.KeyValue{{Key: "h", Value: []byte("v")}}})
 	g := returns.Groups{Here: []source.Group{{Name: "g", Commits: []source.Commit{{Topic: "in", Partition: 1, Offset: 3}}}},
 		Shared: source.Offsets{"in": {9, 9}}}
-	if got := fmt.Sprintf("%x %x", sum, g.Choose().Even["in"]); got != "ccff4abfd639e2a4 [bceb099d2f5e4055]" {
+	if got := fmt.Sprintf("%x %x", sum, g.Choose().GroupDigests["in"]); got != "ccff4abfd639e2a4 [bceb099d2f5e4055]" {
 		t.Errorf("got %s", got)
 	}
 }
@@ -262,7 +262,7 @@ func TestGroups_Choose(t *testing.T) {
 	} {
 		c.here.Name, c.there.Name = "g", "g"
 		g := returns.Groups{Here: []source.Group{c.here}, There: []source.Group{c.there}, Shared: source.Offsets{"stays": {20}},
-			Topics: map[string]returns.TopicState{"back": returns.GoesBack, "mirror": returns.Mirrored, "went": returns.WentBack}}
+			Topics: map[string]returns.TopicState{"back": returns.FailsBack, "mirror": returns.Mirrored, "went": returns.FailedBack}}
 		if c.isNamed {
 			g.Named = []string{"g"}
 		}

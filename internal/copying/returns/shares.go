@@ -9,13 +9,13 @@ import (
 
 // missingSubscriptions returns the topics that a share group reads in this cluster but not at the source, and in
 // which it gets no offset.
-func awaited(here, there source.Group, given []Offset) (topics []string) {
+func missingSubscriptions(here, there source.Group, given []Offset) (topics []string) {
 	has := map[string]bool{}
 	for _, x := range given {
 		has[x.Topic] = true
 	}
-	for _, topic := range here.Queues {
-		if !has[topic] && !slices.Contains(there.Queues, topic) {
+	for _, topic := range here.ShareTopics {
+		if !has[topic] && !slices.Contains(there.ShareTopics, topic) {
 			topics = append(topics, topic)
 		}
 	}
@@ -23,10 +23,10 @@ func awaited(here, there source.Group, given []Offset) (topics []string) {
 }
 
 // ShareTopics returns the sorted, distinct topics that the share groups among the given resets read.
-func (g Groups) Queues(moves []GroupReset) (topics []string) {
+func (g Groups) ShareTopics(moves []GroupReset) (topics []string) {
 	here := byName(g.Here)
 	for _, m := range moves {
-		topics = append(topics, here[m.Group].Queues...)
+		topics = append(topics, here[m.Group].ShareTopics...)
 	}
 	return slices.Compact(slices.Sorted(slices.Values(topics)))
 }
@@ -43,7 +43,7 @@ func (g Groups) AddStarts(moves []GroupReset, starts source.Offsets) {
 		for _, x := range m.Offsets {
 			has[kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}] = x.There
 		}
-		for _, topic := range here[m.Group].Queues {
+		for _, topic := range here[m.Group].ShareTopics {
 			for index, start := range starts[topic] {
 				at := kafka.TopicPartition{Topic: topic, Partition: kafka.PartitionIndex(index)}
 				if _, is := has[at]; !is && !slices.Contains(m.Unmatched, topic) {
@@ -52,6 +52,6 @@ func (g Groups) AddStarts(moves []GroupReset, starts source.Offsets) {
 				}
 			}
 		}
-		m.Awaited = slices.DeleteFunc(m.Awaited, func(topic string) bool { return len(starts[topic]) > 0 })
+		m.Subscribed = slices.DeleteFunc(m.Subscribed, func(topic string) bool { return len(starts[topic]) > 0 })
 	}
 }

@@ -57,21 +57,21 @@ func (m *model) control() {
 	switch r := &m.round; r.Step() {
 	case rounds.ReadOffsets:
 		m.began = m.results
-		r.TookOffsets(m.groups())
+		r.SetOffsets(m.groups())
 	case rounds.FollowTopics:
-		r.Followed(topics)
+		r.SetTopics(topics)
 		if m.mutant == inputOnly {
-			r.Followed(topics[:1])
+			r.SetTopics(topics[:1])
 		}
 	case rounds.ReadEnds:
-		r.TookEnds(source.Offsets{"input": {m.input}, "results": {m.results}}, m.now)
+		r.SetEnds(source.Offsets{"input": {m.input}, "results": {m.results}}, m.now)
 	case rounds.AwaitEnds:
 		r.CheckProgress(m.progress(), m.now)
 	case rounds.CopySchemas:
-		r.TookSchemas(nil)
+		r.SetSchemaGap(nil)
 	case rounds.CommitOffsets:
 		if m.mutant == offsetsLast {
-			r.TookOffsets(m.groups())
+			r.SetOffsets(m.groups())
 		}
 		m.position = r.Commits()[0].Commits[0].Offset
 	case rounds.Ended:
@@ -134,7 +134,7 @@ func TestRound_WhatItWaitsFor(t *testing.T) {
 		listed int
 	}{
 		"it has reached the end":         {func(*mirrorcall.Progress) {}, rounds.CopySchemas, 0},
-		"its answer is older than that":  {func(p *mirrorcall.Progress) { p.Heard = time.Minute }, rounds.AwaitEnds, 0},
+		"its answer is older than that":  {func(p *mirrorcall.Progress) { p.LastFetchAge = time.Minute }, rounds.AwaitEnds, 0},
 		"it has not passed its check":    {func(p *mirrorcall.Progress) { p.State = mirrorcall.Checking }, rounds.AwaitEnds, 0},
 		"it has skipped offsets":         {func(p *mirrorcall.Progress) { p.Skipped = 3 }, rounds.ReadEnds, 0},
 		"it has a new leader":            {func(p *mirrorcall.Progress) { p.Epoch = 1 }, rounds.ReadEnds, 0},
@@ -144,8 +144,8 @@ func TestRound_WhatItWaitsFor(t *testing.T) {
 	} {
 		var r rounds.Round
 		now, id, p := time.Unix(1000, 0), kafka.TopicIDPartition{TopicID: topics[0].ID}, reached
-		r.Followed(topics[:1])
-		r.TookEnds(source.Offsets{"input": {10}}, now)
+		r.SetTopics(topics[:1])
+		r.SetEnds(source.Offsets{"input": {10}}, now)
 		r.CheckProgress(map[kafka.TopicIDPartition]mirrorcall.Progress{id: {State: mirrorcall.Copying, SourceEnd: 10}}, now)
 		test.change(&p)
 		if r.CheckProgress(map[kafka.TopicIDPartition]mirrorcall.Progress{id: p}, now.Add(time.Second)); r.Step() != test.next ||

@@ -117,10 +117,10 @@ func (r *Round) Lower(now []source.Group) {
 }
 
 // SetOffsets finishes the ReadOffsets step with the source's groups and their committed offsets.
-func (r *Round) TookOffsets(groups []source.Group) { r.groups, r.step = groups, FollowTopics }
+func (r *Round) SetOffsets(groups []source.Group) { r.groups, r.step = groups, FollowTopics }
 
 // SetTopics finishes the FollowTopics step with the mirrors whose topics exist at the source.
-func (r *Round) Followed(topics []Topic) { r.topics, r.step = topics, ReadEnds }
+func (r *Round) SetTopics(topics []Topic) { r.topics, r.step = topics, ReadEnds }
 
 // Groups returns the source's groups that were passed to SetOffsets.
 func (r *Round) Groups() []source.Group { return r.groups }
@@ -129,7 +129,7 @@ func (r *Round) Groups() []source.Group { return r.groups }
 func (r *Round) Topics() []Topic { return r.topics }
 
 // SetEnds finishes the ReadEnds step with the source's high watermarks.
-func (r *Round) TookEnds(ends source.Offsets, now time.Time) {
+func (r *Round) SetEnds(ends source.Offsets, now time.Time) {
 	r.ends, r.readAt, r.step = ends, now, AwaitEnds
 	r.seen, r.listed = map[kafka.TopicIDPartition]*partitionWait{}, nil
 }
@@ -174,7 +174,7 @@ func (r *Round) checkPartition(topic string, id kafka.TopicIDPartition, p mirror
 		return nil, false
 	case p.State == mirrorcall.Unknown:
 		return source.Errorf(source.NoLeader, "it has no leader here, or that does not answer"), false
-	case p.Problem != nil && IsLasting(p.Problem.Cause):
+	case p.Problem != nil && IsPermanent(p.Problem.Cause):
 		s.state = leftOut
 		r.listed = append(r.listed, mirrorcall.Note{Topic: topic, Partition: id.Partition, Error: *p.Problem})
 		return nil, false
@@ -206,12 +206,12 @@ func (r *Round) checkPartition(topic string, id kafka.TopicIDPartition, p mirror
 
 // IsPermanent reports whether a partition with this cause will not catch up by itself, so that waiting for it would
 // block the other topics forever.
-func IsLasting(c source.Cause) bool {
+func IsPermanent(c source.Cause) bool {
 	return c == source.Diverged || c == source.Missing || c == source.Recreated
 }
 
 // SetSchemaGap finishes the CopySchemas step. `gap` is the reason why a schema id may be missing locally, or nil.
-func (r *Round) TookSchemas(gap *source.Error) {
+func (r *Round) SetSchemaGap(gap *source.Error) {
 	if r.step = CommitOffsets; gap != nil {
 		r.listed = append(r.listed, mirrorcall.Note{Topic: kafka.SchemasTopic, Partition: -1, Error: *gap})
 	}

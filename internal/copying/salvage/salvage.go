@@ -34,7 +34,7 @@ const localOffsetHeader = "__mirror.saved.as"
 
 const (
 	// chunkBytes limits the memory for the records of a Chunk. The limit may be exceeded by one batch.
-	pieceBytes = 8 << 20
+	chunkBytes = 8 << 20
 	// recordBytes is the estimated memory of a record, apart from its key, value and headers.
 	recordBytes = 150
 	batchBytes  = 256 << 10
@@ -42,20 +42,20 @@ const (
 
 // Target describes the local partition into which late records are saved.
 type Target struct {
-	Partition  kafka.TopicPartition
-	Promoted   kafka.Offset // local clients wrote the records from this offset on
-	IsKeyed    bool         // true if the topic is compacted
-	Rewinds    int64        // how often the source has begun to reuse late offsets
-	KeepsTimes bool         // true if a saved record keeps its timestamp (CreateTime)
+	Partition   kafka.TopicPartition
+	Promoted    kafka.Offset // local clients wrote the records from this offset on
+	IsCompacted bool         // true if the topic is compacted
+	Rewinds     int64        // how often the source has begun to reuse late offsets
+	KeepsTimes  bool         // true if a saved record keeps its timestamp (CreateTime)
 	// FailbackProducer is the producer id with which a failback wrote this partition's records to the source, or
 	// nil if there was no failback. A source that comes back with an older disk can give that id to other
 	// producers, so the id only says which records to look for locally.
-	Returner *kafka.ProducerID
-	Returned kafka.Offset // local records below this offset have been failed back
+	FailbackProducer *kafka.ProducerID
+	FailedBackBelow  kafka.Offset // local records below this offset have been failed back
 }
 
 // Chunk holds the first late records of an offset range in memory while they are being saved.
-type Piece struct {
+type Chunk struct {
 	Target
 	From, To kafka.Offset // the chunk's offsets [From, To) at the source
 	// Saved counts the records that were appended. Present counts the records that already existed locally.
@@ -64,21 +64,21 @@ type Piece struct {
 	// tombstone locally.
 	Superseded []kafka.Offset
 
-	records []late
+	records []lateRecord
 	byKey   map[string][]int
 	bySum   map[uint64][]int // indexes of FailbackProducer's records, by record hash
 	next    int              // index of the first record that has not been appended yet
 }
 
-type late struct {
+type lateRecord struct {
 	record.Record
-	isDue, isOfReturner bool
+	isDue, isFromFailback bool
 }
 
 // NewChunk collects the committed records in [from, to) of a fetch response, up to chunkBytes. The chunk's To
 // equals `from` if the response has no batch.
-func NewPiece(t Target, f source.Fetched, from, to kafka.Offset) (*Piece, *source.Error) {
-	p, size := &Piece{Target: t, From: from, byKey: map[string][]int{}, bySum: map[uint64][]int{}}, 0
+func NewChunk(t Target, f source.Fetched, from, to kafka.Offset) (*Chunk, *source.Error) {
+	p, size := &Chunk{Target: t, From: from, byKey: map[string][]int{}, bySum: map[uint64][]int{}}, 0
 	returned := t.failbackBatches(f)
 	var err *source.Error
 	p.To, err = convert.EachRecord(f, from, to, func(r record.Record) (more bool) {
@@ -91,14 +91,14 @@ func NewPiece(t Target, f source.Fetched, from, to kafka.Offset) (*Piece, *sourc
 			p.bySum[sum] = append(p.bySum[sum], len(p.records))
 		}
 		r.Headers = slices.Clone(r.Headers)
-		if t.IsKeyed {
+		if t.IsCompacted {
 			p.byKey[string(r.Key)] = append(p.byKey[string(r.Key)], len(p.records))
 		}
-		p.records, size = append(p.records, late{r, true, isOfReturner}), size+recordBytes+len(r.Key)+len(r.Value)
+		p.records, size = append(p.records, lateRecord{r, true, isOfReturner}), size+recordBytes+len(r.Key)+len(r.Value)
 		for _, h := range r.Headers {
 			size += len(h.Key) + len(h.Value)
 		}
-		return size < pieceBytes
+		return size < chunkBytes
 	})
 	return p, err
 }
@@ -107,24 +107,24 @@ func NewPiece(t Target, f source.Fetched, from, to kafka.Offset) (*Piece, *sourc
 // is ignored here, because NewChunk stops at that batch too.
 func (t Target) failbackBatches(f source.Fetched) (list []record.Header) {
 	for b, err := range convert.EachBatch(f) {
-		if err == nil && t.Returner != nil && b.ProducerID == *t.Returner {
+		if err == nil && t.FailbackProducer != nil && b.ProducerID == *t.FailbackProducer {
 			list = append(list, b.Header)
 		}
 	}
 	return list
 }
 
-func (p *Piece) mark(at kafka.Offset) string {
+func (p *Chunk) mark(at kafka.Offset) string {
 	return p.Partition.String() + "@" + strconv.FormatInt(int64(at), 10)
 }
 
 // savedFrom returns the source offset from which the local record r was saved into this partition, or NoOffset if r
 // is not a saved record.
-func (p *Piece) savedFrom(r record.Record) kafka.Offset {
+func (p *Chunk) savedFrom(r record.Record) kafka.Offset {
 	if len(r.Headers) == 0 || r.Headers[len(r.Headers)-1].Key != Header {
 		return kafka.NoOffset
 	}
-	if rewinds, isSaved := rewindsOf(r); p.IsKeyed && (!isSaved || rewinds != p.Rewinds && !p.KeepsTimes) {
+	if rewinds, isSaved := rewindsOf(r); p.IsCompacted && (!isSaved || rewinds != p.Rewinds && !p.KeepsTimes) {
 		return kafka.NoOffset
 	}
 	mark := string(r.Headers[len(r.Headers)-1].Value)
@@ -153,7 +153,7 @@ func localOffsetValue(rewinds int64, at kafka.Offset) string {
 }
 
 // findDuplicate returns the late record that is the same as the local record r, or nil if there is none.
-func (p *Piece) findDuplicate(r record.Record) *late {
+func (p *Chunk) findDuplicate(r record.Record) *lateRecord {
 	if x := p.original(r); x != nil {
 		return x
 	}
@@ -162,7 +162,7 @@ func (p *Piece) findDuplicate(r record.Record) *late {
 
 // failbackCopy returns the first unsaved late record that is a failback's copy of the local record r, or nil. Such
 // a copy never has a higher offset than r.
-func (p *Piece) failbackCopy(r record.Record) *late {
+func (p *Chunk) failbackCopy(r record.Record) *lateRecord {
 	if len(p.bySum) == 0 {
 		return nil
 	}
@@ -182,19 +182,19 @@ func (p *Piece) failbackCopy(r record.Record) *late {
 
 // HasFailbackRecords reports whether some unsaved records may have been written by a failback. Their local
 // originals can be at any higher offset.
-func (p *Piece) HasFailbackRecords() bool {
-	return slices.ContainsFunc(p.records, func(x late) bool { return x.isDue && x.isOfReturner })
+func (p *Chunk) HasFailbackRecords() bool {
+	return slices.ContainsFunc(p.records, func(x lateRecord) bool { return x.isDue && x.isFromFailback })
 }
 
 // original returns the late record from which the local record r was copied, by mirroring or by an earlier save, or
 // nil.
-func (p *Piece) original(r record.Record) *late {
+func (p *Chunk) original(r record.Record) *lateRecord {
 	at := p.savedFrom(r)
 	isCopied := at == kafka.NoOffset
 	if isCopied {
 		at = r.Offset
 	}
-	i, found := slices.BinarySearchFunc(p.records, at, func(x late, at kafka.Offset) int { return int(x.Offset - at) })
+	i, found := slices.BinarySearchFunc(p.records, at, func(x lateRecord, at kafka.Offset) int { return int(x.Offset - at) })
 	if !found {
 		return nil
 	}
@@ -207,7 +207,7 @@ func (p *Piece) original(r record.Record) *late {
 }
 
 // supersedes reports whether the local record r is newer than the late record x, which has the same key.
-func (p *Piece) supersedes(r record.Record, x late) bool {
+func (p *Chunk) supersedes(r record.Record, x lateRecord) bool {
 	// r was saved before the source's log was last truncated, so r is older than every late record that the source
 	// has now.
 	if rewinds, isSaved := rewindsOf(r); isSaved && rewinds < p.Rewinds {
@@ -218,21 +218,21 @@ func (p *Piece) supersedes(r record.Record, x late) bool {
 	}
 	// r was failed back, so it is older than any true late record. But x may itself have been failed back before r,
 	// and then compacted away locally.
-	if p.Promoted <= r.Offset && r.Offset < p.Returned {
-		return x.isOfReturner && r.Timestamp >= x.Timestamp
+	if p.Promoted <= r.Offset && r.Offset < p.FailedBackBelow {
+		return x.isFromFailback && r.Timestamp >= x.Timestamp
 	}
 	// A local record below the promotion is one that the source has lost, and the timestamps decide.
 	return r.Offset >= p.Promoted || r.Timestamp >= x.Timestamp
 }
 
 // IsAffectedBy reports whether the local record r could change which late records must be saved.
-func (p *Piece) Concerns(r record.Record) bool {
+func (p *Chunk) IsAffectedBy(r record.Record) bool {
 	x := p.findDuplicate(r)
 	return x != nil && x.isDue || slices.ContainsFunc(p.byKey[string(r.Key)], func(i int) bool { return p.records[i].isDue })
 }
 
 // Observe processes a committed local record. Late records that it duplicates or supersedes are not saved.
-func (p *Piece) See(r record.Record) {
+func (p *Chunk) Observe(r record.Record) {
 	duplicate := p.findDuplicate(r)
 	if duplicate != nil && duplicate.isDue {
 		duplicate.isDue = false
@@ -249,7 +249,7 @@ func (p *Piece) See(r record.Record) {
 
 // Last returns the offset after the chunk's last record, and that record's hash. Both are 0 if the chunk has no
 // record.
-func (p *Piece) Last() (end kafka.Offset, sum uint64) {
+func (p *Chunk) Last() (end kafka.Offset, sum uint64) {
 	if len(p.records) == 0 {
 		return 0, 0
 	}
@@ -258,20 +258,20 @@ func (p *Piece) Last() (end kafka.Offset, sum uint64) {
 }
 
 // HasDue reports whether records are left to append.
-func (p *Piece) HasDue() bool {
-	return slices.ContainsFunc(p.records[p.next:], func(x late) bool { return x.isDue })
+func (p *Chunk) HasDue() bool {
+	return slices.ContainsFunc(p.records[p.next:], func(x lateRecord) bool { return x.isDue })
 }
 
 // Batch builds a batch of the next records to save, or returns nil if none is left. In a compacted topic, the batch
 // must be appended at the offset `at`. The caller must call `appended` once the batch is in the log.
-func (p *Piece) Batch(at kafka.Offset) (batch []byte, appended func(), _ error) {
+func (p *Chunk) Batch(at kafka.Offset) (batch []byte, appended func(), _ error) {
 	b, end := record.NewBuilder(record.Options{}), p.next
 	for ; end < len(p.records) && b.Size() < batchBytes; end++ {
 		x := p.records[end]
 		if !x.isDue {
 			continue
 		}
-		if p.IsKeyed {
+		if p.IsCompacted {
 			x.Headers = append(x.Headers, record.KeyValue{Key: localOffsetHeader, Value: []byte(localOffsetValue(p.Rewinds, at.Add(int64(b.Count()))))})
 		}
 		b.Append(x.Timestamp, x.Key, x.Value, append(x.Headers, record.KeyValue{Key: Header, Value: []byte(p.mark(x.Offset))})...)

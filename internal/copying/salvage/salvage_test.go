@@ -15,7 +15,7 @@ import (
 
 const promoted = 100
 
-func pieceOf(t testing.TB, late []record.Record, from, to kafka.Offset, isKeyed bool) *salvage.Piece {
+func pieceOf(t testing.TB, late []record.Record, from, to kafka.Offset, isKeyed bool) *salvage.Chunk {
 	b := record.NewBuilder(record.Options{BaseOffset: promoted})
 	for _, r := range late {
 		b.Append(r.Timestamp, r.Key, r.Value)
@@ -24,8 +24,8 @@ func pieceOf(t testing.TB, late []record.Record, from, to kafka.Offset, isKeyed 
 	if err != nil {
 		t.Fatal(err)
 	}
-	target := salvage.Target{Partition: kafka.TopicPartition{Topic: "prices"}, Promoted: promoted, IsKeyed: isKeyed}
-	p, unread := salvage.NewPiece(target, source.Fetched{Batches: batch}, from, to)
+	target := salvage.Target{Partition: kafka.TopicPartition{Topic: "prices"}, Promoted: promoted, IsCompacted: isKeyed}
+	p, unread := salvage.NewChunk(target, source.Fetched{Batches: batch}, from, to)
 	if unread != nil {
 		t.Fatal(unread)
 	}
@@ -33,9 +33,9 @@ func pieceOf(t testing.TB, late []record.Record, from, to kafka.Offset, isKeyed 
 }
 
 // save appends a piece to the log here.
-func save(t *testing.T, p *salvage.Piece, here []record.Record) []record.Record {
+func save(t *testing.T, p *salvage.Chunk, here []record.Record) []record.Record {
 	for _, r := range here {
-		p.See(r)
+		p.Observe(r)
 	}
 	batch, appended, err := p.Batch(promoted + kafka.Offset(len(here)))
 	if batch != nil {
@@ -107,7 +107,7 @@ func FuzzHeader(f *testing.F) {
 		r := record.Record{Offset: 500, Key: []byte("k"), Value: []byte("v")}
 		p := pieceOf(t, []record.Record{r}, promoted, promoted+1, false)
 		r.Headers = []record.KeyValue{{Key: salvage.Header, Value: []byte(mark)}}
-		if p.See(r); p.HasDue() == (mark == "prices-0@100") {
+		if p.Observe(r); p.HasDue() == (mark == "prices-0@100") {
 			t.Errorf("with %q it is due: %t", mark, p.HasDue())
 		}
 	})
@@ -120,7 +120,7 @@ func TestPiece_AProducerIDIsNoProof(t *testing.T) {
 	b.Append(1, nil, []byte("returned"))
 	b.Append(2, nil, []byte("new"))
 	batch, err := b.Build(nil)
-	p, unread := salvage.NewPiece(salvage.Target{Returner: &returner}, source.Fetched{Batches: batch}, 0, 2)
+	p, unread := salvage.NewChunk(salvage.Target{FailbackProducer: &returner}, source.Fetched{Batches: batch}, 0, 2)
 	if err != nil || unread != nil {
 		t.Fatal(err, unread)
 	}

@@ -9,15 +9,15 @@ import (
 )
 
 // Inventory indexes the schema ids, uses and subjects of a registry, without the schema texts.
-type Holdings struct {
+type Inventory struct {
 	schemas  map[schema.ID]schema.Schema
 	uses     map[schema.Use]bool
 	subjects map[string]schema.Subject
 }
 
 // InventoryOf builds the inventory of an exported bundle.
-func HoldingsOf(b schema.Bundle) Holdings {
-	h := Holdings{map[schema.ID]schema.Schema{}, map[schema.Use]bool{}, map[string]schema.Subject{}}
+func InventoryOf(b schema.Bundle) Inventory {
+	h := Inventory{map[schema.ID]schema.Schema{}, map[schema.Use]bool{}, map[string]schema.Subject{}}
 	for _, x := range b.Schemas {
 		h.schemas[x.ID] = schema.Schema{GUID: x.GUID, Sum: x.Sum, IsErased: x.IsErased, IsDisputed: x.IsDisputed}
 	}
@@ -32,7 +32,7 @@ func HoldingsOf(b schema.Bundle) Holdings {
 
 // Lacking returns the schemas and uses in b that the inventory lacks or has in a different state. This includes ids
 // that were erased in the inventory but not in b, because new records may refer to them.
-func (h Holdings) Lacking(b schema.Bundle) (due schema.Bundle) {
+func (h Inventory) Lacking(b schema.Bundle) (due schema.Bundle) {
 	for _, x := range b.Schemas {
 		held := h.schemas[x.ID]
 		if held.Sum != x.Sum || x.GUID != "" && held.GUID != x.GUID || held.IsErased && !x.IsErased || x.IsDisputed && !held.IsDisputed {
@@ -48,7 +48,7 @@ func (h Holdings) Lacking(b schema.Bundle) (due schema.Bundle) {
 }
 
 // HasVersions reports whether the inventory has every version of the subject s, in the same state.
-func (h Holdings) HasVersions(s schema.Subject) bool {
+func (h Inventory) HasVersions(s schema.Subject) bool {
 	rest := s.Versions
 	for _, v := range h.subjects[s.Name].Versions {
 		if len(rest) > 0 && rest[0] == v {
@@ -63,27 +63,27 @@ type SubjectRole uint8
 
 // These are the roles of a subject. Schema ids are copied whatever the role.
 const (
-	Unclaimed SubjectRole = iota // NotCopied is for a subject that belongs to this cluster or to another link.
+	NotCopied SubjectRole = iota // NotCopied is for a subject that belongs to this cluster or to another link.
 	Shared                       // Shared is for a subject that belongs to no topic here. Records of any mirror may use it.
 	Mirrored                     // Mirrored is for the subject of a topic that the link copies.
 )
 
 // Syncer keeps this cluster's schema registry up to date with the registry of a mirror link's source. It is not
 // safe for concurrent use.
-type Follower struct {
+type Syncer struct {
 	Here    Registry
 	Cluster string // the id of this cluster
 	Link    string
 	RoleOf  func(subject string) SubjectRole
 
-	held     Holdings
+	held     Inventory
 	revision string
 }
 
 // Sync merges into the local registry whatever differs from the source's snapshot `there`, and returns the
 // obstacles for what could not be copied. It compares both sides on every call, so anything lost locally is copied
 // again.
-func (f *Follower) Take(ctx context.Context, there *Reading) ([]schema.Obstacle, error) {
+func (f *Syncer) Sync(ctx context.Context, there *Snapshot) ([]schema.Obstacle, error) {
 	if len(there.Schemas)+len(there.Subjects) == 0 {
 		return there.Obstacles, nil
 	}
@@ -92,11 +92,11 @@ func (f *Follower) Take(ctx context.Context, there *Reading) ([]schema.Obstacle,
 		return nil, err
 	}
 	if !here.IsUnchanged {
-		f.held, f.revision = HoldingsOf(here.Bundle), here.Revision
+		f.held, f.revision = InventoryOf(here.Bundle), here.Revision
 	}
 	due := f.held.Lacking(there.Bundle)
-	for _, s := range slices.Concat(there.Subjects, f.vanished(there)) {
-		if f.isDue(s) {
+	for _, s := range slices.Concat(there.Subjects, f.deletedAtSource(there)) {
+		if f.needsMerge(s) {
 			due.Subjects = append(due.Subjects, s)
 		}
 	}
@@ -106,7 +106,7 @@ func (f *Follower) Take(ctx context.Context, there *Reading) ([]schema.Obstacle,
 
 // deletedAtSource returns the subjects that this link copied earlier and that the source has since removed. It
 // returns nil if the snapshot may be incomplete.
-func (f *Follower) vanished(there *Reading) (list []schema.Subject) {
+func (f *Syncer) deletedAtSource(there *Snapshot) (list []schema.Subject) {
 	if there.Hidden > 0 || slices.ContainsFunc(there.Obstacles, func(o schema.Obstacle) bool { return o.Cause == Unread }) {
 		return nil
 	}
@@ -125,11 +125,11 @@ func (f *Follower) vanished(there *Reading) (list []schema.Subject) {
 	return list
 }
 
-func (f *Follower) isDue(s schema.Subject) bool {
+func (f *Syncer) needsMerge(s schema.Subject) bool {
 	here := f.held.subjects[s.Name]
 	switch claim := f.RoleOf(s.Name); {
 	// With links in both directions, this cluster's own subjects come back from the source, and are skipped.
-	case claim == Unclaimed, s.From == f.Cluster:
+	case claim == NotCopied, s.From == f.Cluster:
 		return false
 	case s.Name == schema.Global:
 		return here.Settings.Config != s.Settings.Config && (here.Settings.Link == f.Link || here.Settings.Config == schema.Config{})

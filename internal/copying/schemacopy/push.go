@@ -28,7 +28,7 @@ type Push struct {
 	IDs, OtherGUIDs int
 
 	to       Registry
-	held     Holdings
+	held     Inventory
 	schemas  map[schema.ID]schema.Schema
 	there    map[versionKey]schema.Version
 	versions map[versionKey]schema.Version // all versions of Subjects
@@ -42,10 +42,10 @@ func (ask Registry) PlanPush(ctx context.Context, b schema.Bundle) (*Push, error
 	if err != nil {
 		return nil, err
 	}
-	p := &Push{to: ask, held: HoldingsOf(there.Bundle), schemas: map[schema.ID]schema.Schema{}, there: indexVersions(there.Subjects)}
+	p := &Push{to: ask, held: InventoryOf(there.Bundle), schemas: map[schema.ID]schema.Schema{}, there: indexVersions(there.Subjects)}
 	p.planIDs(b.Schemas)
-	placed, global := map[schema.ID]bool{}, HoldingsOf(b).subjects[schema.Global].Settings.Config
-	for _, s := range withTargets(b) {
+	placed, global := map[schema.ID]bool{}, InventoryOf(b).subjects[schema.Global].Settings.Config
+	for _, s := range subjectsToPush(b) {
 		if err := p.checkSubject(s, there.Obstacles); err != nil {
 			p.Obstacles = append(p.Obstacles, schema.Obstacle{Cause: schema.OtherVersion, Subject: s.Name,
 				Text: fmt.Sprintf("subject %q cannot go there: %v", s.Name, err)})
@@ -104,8 +104,8 @@ func (p *Push) planIDs(all []schema.Schema) {
 
 // subjectsToPush returns the bundle's subjects that have versions, sorted by name. It adds a soft-deleted version
 // for each reference whose target version is not in the bundle.
-func withTargets(b schema.Bundle) (list []schema.Subject) {
-	subjects, places := HoldingsOf(b).subjects, indexVersions(b.Subjects)
+func subjectsToPush(b schema.Bundle) (list []schema.Subject) {
+	subjects, places := InventoryOf(b).subjects, indexVersions(b.Subjects)
 	for _, x := range b.Schemas {
 		for _, r := range x.References {
 			if at, s := (versionKey{r.Subject, r.Version}), subjects[r.Subject]; places[at].ID == 0 {
@@ -141,7 +141,7 @@ func (p *Push) checkSubject(s schema.Subject, unread []schema.Obstacle) error {
 	return nil
 }
 
-func inForce(own, global schema.Config) schema.Config {
+func effectiveConfig(own, global schema.Config) schema.Config {
 	return schema.Config{Level: cmp.Or(own.Level, global.Level, schema.Backward), Policy: cmp.Or(own.Policy, global.Policy, schema.Strict)}
 }
 
@@ -149,7 +149,7 @@ func inForce(own, global schema.Config) schema.Config {
 // global settings are never changed, because other subjects may depend on them.
 func (p *Push) planSubject(s schema.Subject, global schema.Config) {
 	there := p.held.subjects[s.Name].Settings
-	want, has := inForce(s.Settings.Config, global), inForce(there.Config, p.held.subjects[schema.Global].Settings.Config)
+	want, has := effectiveConfig(s.Settings.Config, global), effectiveConfig(there.Config, p.held.subjects[schema.Global].Settings.Config)
 	s.Settings = schema.Settings{}
 	if want != has && countLive(s) > 0 {
 		// Set the policy only if it differs, because few registries support it.

@@ -16,7 +16,7 @@ const Unread schema.Cause = "unread"
 
 // Snapshot is the content of a registry at some time after the read began. It is ready to be merged, and must not
 // be modified.
-type Reading struct {
+type Snapshot struct {
 	schema.Bundle
 	// Hidden counts the subjects and ids that the registry is known to hide from this user.
 	Hidden int
@@ -29,7 +29,7 @@ type Depth uint8
 
 // These are the depths at which a Reader can read.
 const (
-	Glance   Depth = iota // Quick sends one request, and reads on only if that shows something new. It may miss a change.
+	Quick    Depth = iota // Quick sends one request, and reads on only if that shows something new. It may miss a change.
 	Thorough              // Thorough reads everything that the registry lists.
 )
 
@@ -38,16 +38,16 @@ const (
 type Reader struct {
 	From Registry
 
-	last     *Reading
+	last     *Snapshot
 	revision string
 	walker   *walker // walker is nil if the registry supports Holdfast's export route.
 }
 
 // Read returns a snapshot of the registry. If nothing has changed, it returns the same pointer as the previous
 // call.
-func (r *Reader) Read(ctx context.Context, depth Depth) (*Reading, error) {
-	if r.walker != nil && depth == Glance {
-		return r.walker.glance(ctx)
+func (r *Reader) Read(ctx context.Context, depth Depth) (*Snapshot, error) {
+	if r.walker != nil && depth == Quick {
+		return r.walker.quickRead(ctx)
 	}
 	// Force a full export, because a new ACL may reveal hidden items without changing the revision.
 	if r.last != nil && r.last.Hidden > 0 && depth == Thorough {
@@ -64,7 +64,7 @@ func (r *Reader) Read(ctx context.Context, depth Depth) (*Reading, error) {
 	case err != nil:
 		return nil, err
 	case !page.IsUnchanged:
-		r.last, r.revision = &Reading{Bundle: page.Bundle, Hidden: page.Hidden}, page.Revision
+		r.last, r.revision = &Snapshot{Bundle: page.Bundle, Hidden: page.Hidden}, page.Revision
 	case page.Revision != r.revision:
 		return nil, errors.New("the answer is no page of an export")
 	}

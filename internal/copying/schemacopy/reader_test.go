@@ -44,7 +44,7 @@ func (r *routes) set(subject string, ids ...int) {
 	r.bodies["/subjects/"+subject+"/versions"] = "[" + strings.Join(numbers, ",") + "]"
 }
 
-func wantReading(t *testing.T, r *schemacopy.Reader, depth schemacopy.Depth, want string) *schemacopy.Reading {
+func wantReading(t *testing.T, r *schemacopy.Reader, depth schemacopy.Depth, want string) *schemacopy.Snapshot {
 	t.Helper()
 	got, err := r.Read(t.Context(), depth)
 	if err != nil {
@@ -86,7 +86,7 @@ func TestReader_ParsesOnlyWhatHasChanged(t *testing.T) {
 	}
 	r.bodies["/subjects"] = `["a"]`
 	r.set("a", 1, 2, 3)
-	first := wantReading(t, reader, schemacopy.Glance, "3 ids a=1 a=2 a=3")
+	first := wantReading(t, reader, schemacopy.Quick, "3 ids a=1 a=2 a=3")
 	r.texts.Store(0)
 	if wantReading(t, reader, schemacopy.Thorough, "3 ids a=1 a=2 a=3") != first || r.texts.Load() != 3 {
 		t.Errorf("an unchanged registry was parsed again, or asked for %d schemas", r.texts.Load())

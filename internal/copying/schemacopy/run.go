@@ -10,7 +10,7 @@ const parallelRequests = 8
 
 // inParallel calls `do` for each index below n, in up to parallelRequests goroutines, and returns when all calls
 // have finished.
-func sideBySide(n int, do func(int)) {
+func inParallel(n int, do func(int)) {
 	var group sync.WaitGroup
 	var next atomic.Int64
 	for range min(n, parallelRequests) {

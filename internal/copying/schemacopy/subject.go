@@ -75,17 +75,17 @@ func (ask Registry) byID(ctx context.Context, id schema.ID) (t apiSchema, _ erro
 }
 
 // subjectListing holds what has been read of one subject in a registry with Confluent's API.
-type listing struct {
-	name     string
-	versions map[int32]apiSchema
-	live     []int32 // the versions that are not deleted, sorted
-	untold   []int32 // withheld lists the soft-deleted versions that the registry lists but does not return.
-	settings schema.Settings
-	foreign  string // unsupported names a setting of the subject that Holdfast does not support, if there is one.
-	err      error  // the error of the last read
+type subjectListing struct {
+	name        string
+	versions    map[int32]apiSchema
+	live        []int32 // the versions that are not deleted, sorted
+	withheld    []int32 // withheld lists the soft-deleted versions that the registry lists but does not return.
+	settings    schema.Settings
+	unsupported string // unsupported names a setting of the subject that Holdfast does not support, if there is one.
+	err         error  // the error of the last read
 }
 
-func (w *walker) readSubject(ctx context.Context, l *listing) error {
+func (w *walker) readSubject(ctx context.Context, l *subjectListing) error {
 	route := routeOf("/subjects", l.name) + "/versions?deleted="
 	all, err := listOf[int32](ctx, w.ask, route+"true", schema.VersionsMax)
 	if err != nil {
@@ -113,14 +113,14 @@ func has(sorted []int32, n int32) bool {
 
 // readVersions fetches the given versions of a subject. It fetches cached versions again, because the subject may
 // have been deleted and recreated.
-func (w *walker) readVersions(ctx context.Context, l *listing, numbers []int32) (refusal error) {
-	l.untold = nil
+func (w *walker) readVersions(ctx context.Context, l *subjectListing, numbers []int32) (refusal error) {
+	l.withheld = nil
 	for _, n := range slices.Backward(numbers) {
 		var t apiSchema
 		switch err := w.ask.get(ctx, fmt.Sprintf("%s/versions/%d?deleted=true", routeOf("/subjects", l.name), n), &t); {
 		case isAbsent(err) && !has(l.live, n):
 			if _, isKnown := l.versions[n]; !isKnown {
-				l.untold = append(l.untold, n)
+				l.withheld = append(l.withheld, n)
 			}
 			continue
 		case statusOf(err) != 0:
@@ -140,9 +140,9 @@ func (w *walker) readVersions(ctx context.Context, l *listing, numbers []int32) 
 
 // unsupportedSettings lists subject settings that Holdfast lacks and cannot ignore, because they change what
 // producers write or which schema they find.
-var foreignSettings = []string{"defaultRuleSet", "overrideRuleSet", "defaultMetadata", "overrideMetadata", "alias", "compatibilityGroup"}
+var unsupportedSettings = []string{"defaultRuleSet", "overrideRuleSet", "defaultMetadata", "overrideMetadata", "alias", "compatibilityGroup"}
 
-func (ask Registry) readSettings(ctx context.Context, l *listing) error {
+func (ask Registry) readSettings(ctx context.Context, l *subjectListing) error {
 	var config map[string]any
 	var mode struct {
 		Mode schema.Mode `json:"Mode"`
@@ -155,11 +155,11 @@ func (ask Registry) readSettings(ctx context.Context, l *listing) error {
 	}
 	level, _ := config["compatibilityLevel"].(string)
 	policy, _ := config["compatibilityPolicy"].(string)
-	l.foreign, l.settings = "", schema.Settings{Mode: mode.Mode,
+	l.unsupported, l.settings = "", schema.Settings{Mode: mode.Mode,
 		Config: schema.Config{Level: schema.Level(level), Policy: schema.Policy(policy), Normalize: config["normalize"] == true}}
-	for _, key := range slices.Backward(foreignSettings) {
+	for _, key := range slices.Backward(unsupportedSettings) {
 		if value := config[key]; !formats.IsEmpty(value) && value != "" {
-			l.foreign = key
+			l.unsupported = key
 		}
 	}
 	return nil

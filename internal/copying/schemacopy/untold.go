@@ -11,11 +11,11 @@ import (
 
 // findWithheld finds the schemas of soft-deleted versions that a registry, such as Apicurio, lists but does not
 // return. It asks which versions use each known id. Each such version is searched for only once.
-func (w *walker) findUntold(ctx context.Context, known map[schema.ID]apiSchema) (hasFound bool, _ error) {
+func (w *walker) findWithheld(ctx context.Context, known map[schema.ID]apiSchema) (hasFound bool, _ error) {
 	wanted, untold := map[versionKey]bool{}, map[versionKey]bool{}
 	for name, l := range w.subjects {
-		for _, n := range l.untold {
-			if untold[versionKey{name, n}] = true; !w.sought[versionKey{name, n}] {
+		for _, n := range l.withheld {
+			if untold[versionKey{name, n}] = true; !w.searched[versionKey{name, n}] {
 				wanted[versionKey{name, n}] = true
 			}
 		}
@@ -35,6 +35,6 @@ func (w *walker) findUntold(ctx context.Context, known map[schema.ID]apiSchema) 
 			}
 		}
 	}
-	w.sought = untold
+	w.searched = untold
 	return hasFound, nil
 }

@@ -22,7 +22,7 @@ const BytesMax = 512 << 20
 const (
 	subjectsMax = 200_000
 	// unansweredMax is the number of consecutive subjects without a response after which a read is abandoned.
-	silencesMax = 2 * parallelRequests
+	unansweredMax = 2 * parallelRequests
 	// gapMax is the number of ids probed after each known id. Ids can have gaps, because a registry may have
 	// skipped or removed some.
 	gapMax = 3
@@ -33,21 +33,21 @@ var errTooLarge = fmt.Errorf("the registry has more than %d MiB of schemas, or %
 // walker reads a registry through Confluent's API, subject by subject, and caches what it has read.
 type walker struct {
 	ask      Registry
-	subjects map[string]*listing
+	subjects map[string]*subjectListing
 	unlisted map[schema.ID]apiSchema // unlisted holds the schemas whose ids no listed version uses.
 	// absent marks missing ids below the highest known id. They will never be assigned, so they are not probed
 	// again.
-	absent  map[schema.ID]bool
-	sought  map[versionKey]bool // searched holds the versions that findWithheld has already searched for.
-	highest schema.ID
-	bytes   atomic.Int64 // bytes is the size of the schemas fetched by the current read.
+	absent   map[schema.ID]bool
+	searched map[versionKey]bool // searched holds the versions that findWithheld has already searched for.
+	highest  schema.ID
+	bytes    atomic.Int64 // bytes is the size of the schemas fetched by the current read.
 
-	raw, sealed *Reading // raw is the last snapshot as it was read, and sealed is the same after seal.
+	raw, sealed *Snapshot // raw is the last snapshot as it was read, and sealed is the same after seal.
 }
 
 // quickRead returns the last snapshot if the id after the highest known one does not exist, and otherwise reads
 // everything. It assumes that the registry assigns ids in ascending order.
-func (w *walker) glance(ctx context.Context) (*Reading, error) {
+func (w *walker) quickRead(ctx context.Context) (*Snapshot, error) {
 	if w.sealed != nil {
 		if _, err := w.ask.byID(ctx, w.highest+1); statusOf(err) != 0 {
 			return w.sealed, nil
@@ -56,9 +56,9 @@ func (w *walker) glance(ctx context.Context) (*Reading, error) {
 	return w.read(ctx)
 }
 
-func (w *walker) read(ctx context.Context) (*Reading, error) {
+func (w *walker) read(ctx context.Context) (*Snapshot, error) {
 	w.bytes.Store(0)
-	raw, global := &Reading{}, &listing{}
+	raw, global := &Snapshot{}, &subjectListing{}
 	list, err := w.list(ctx, raw)
 	if err != nil {
 		return nil, fmt.Errorf("list the subjects: %w", err)
@@ -82,18 +82,18 @@ func (w *walker) read(ctx context.Context) (*Reading, error) {
 }
 
 // gather combines the subject listings into one snapshot, and adds the schemas whose ids no listing has.
-func (w *walker) gather(ctx context.Context, list []*listing, obstacles []schema.Obstacle, globalMode schema.Mode) (*Reading, error) {
+func (w *walker) gather(ctx context.Context, list []*subjectListing, obstacles []schema.Obstacle, globalMode schema.Mode) (*Snapshot, error) {
 	for {
-		raw, known := &Reading{Obstacles: slices.Clone(obstacles)}, map[schema.ID]apiSchema{}
+		raw, known := &Snapshot{Obstacles: slices.Clone(obstacles)}, map[schema.ID]apiSchema{}
 		for _, l := range list {
 			raw.addSubject(l, known, globalMode)
 		}
 		if err := w.findUnlisted(ctx, raw, known); err != nil {
 			return nil, err
 		}
-		hasFound, err := w.findUntold(ctx, known)
+		hasFound, err := w.findWithheld(ctx, known)
 		if err != nil {
-			raw.refuse(Unread, noSubject, "%.300v", err)
+			raw.addObstacle(Unread, noSubject, "%.300v", err)
 		}
 		if err != nil || !hasFound { // The loop runs at most twice, because findWithheld searches for each version only once.
 			return raw, nil
@@ -101,12 +101,12 @@ func (w *walker) gather(ctx context.Context, list []*listing, obstacles []schema
 	}
 }
 
-func (r *Reading) refuse(cause schema.Cause, subject, format string, args ...any) {
+func (r *Snapshot) addObstacle(cause schema.Cause, subject, format string, args ...any) {
 	r.Obstacles = append(r.Obstacles, schema.Obstacle{Cause: cause, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 
 // list returns the registry's subjects, each with what earlier reads have cached of it.
-func (w *walker) list(ctx context.Context, raw *Reading) (list []*listing, _ error) {
+func (w *walker) list(ctx context.Context, raw *Snapshot) (list []*subjectListing, _ error) {
 	names, err := w.names(ctx, raw)
 	if err != nil {
 		return nil, err
@@ -117,27 +117,27 @@ func (w *walker) list(ctx context.Context, raw *Reading) (list []*listing, _ err
 	}
 	for _, name := range contexts[:min(len(contexts), listPage)] {
 		if name != "." && name != ":.:" {
-			raw.refuse(schema.Unsupported, ":"+name+":", "context %.200q is not taken: this registry has only the default one", name)
+			raw.addObstacle(schema.Unsupported, ":"+name+":", "context %.200q is not taken: this registry has only the default one", name)
 		}
 	}
-	next := map[string]*listing{}
+	next := map[string]*subjectListing{}
 	for _, name := range names {
 		if err := schema.CheckSubject(name); err != nil {
-			raw.refuse(schema.Unsupported, name, "subject %.200q is not taken: %v", name, err)
+			raw.addObstacle(schema.Unsupported, name, "subject %.200q is not taken: %v", name, err)
 			continue
 		}
-		next[name] = cmp.Or(w.subjects[name], &listing{name: name, versions: map[int32]apiSchema{}})
+		next[name] = cmp.Or(w.subjects[name], &subjectListing{name: name, versions: map[int32]apiSchema{}})
 		list = append(list, next[name])
 	}
 	w.subjects = next
 	return list, nil
 }
 
-func (w *walker) names(ctx context.Context, raw *Reading) ([]string, error) {
+func (w *walker) names(ctx context.Context, raw *Snapshot) ([]string, error) {
 	names, err := listOf[string](ctx, w.ask, "/subjects?deleted=true", subjectsMax)
 	switch {
 	case errors.Is(err, errCutOff):
-		raw.refuse(Unread, "", "subjects: %v", err)
+		raw.addObstacle(Unread, "", "subjects: %v", err)
 		return names, nil
 	case len(names) > subjectsMax:
 		return nil, errTooLarge
@@ -147,11 +147,11 @@ func (w *walker) names(ctx context.Context, raw *Reading) ([]string, error) {
 
 // readAll reads all subjects in parallel. It stores a subject's error in its listing, and fails only if the
 // registry is too large or stops responding, or ctx ends.
-func (w *walker) readAll(ctx context.Context, list []*listing) error {
+func (w *walker) readAll(ctx context.Context, list []*subjectListing) error {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 	var silences atomic.Int64
-	sideBySide(len(list), func(i int) {
+	inParallel(len(list), func(i int) {
 		if ctx.Err() != nil {
 			return
 		}
@@ -159,14 +159,14 @@ func (w *walker) readAll(ctx context.Context, list []*listing) error {
 		switch l.err = w.readSubject(ctx, l); {
 		case l.err == nil || statusOf(l.err) != 0:
 			silences.Store(0)
-		case errors.Is(l.err, errTooLarge) || silences.Add(1) >= silencesMax:
+		case errors.Is(l.err, errTooLarge) || silences.Add(1) >= unansweredMax:
 			giveUp(l.err)
 		}
 	})
 	return context.Cause(ctx)
 }
 
-func (r *Reading) addSubject(l *listing, known map[schema.ID]apiSchema, globalMode schema.Mode) {
+func (r *Snapshot) addSubject(l *subjectListing, known map[schema.ID]apiSchema, globalMode schema.Mode) {
 	s, what := schema.Subject{Name: l.name, Settings: l.settings}, fmt.Sprintf("subject %q", l.name)
 	if l.name == schema.Global {
 		what = "the global configuration"
@@ -185,15 +185,15 @@ func (r *Reading) addSubject(l *listing, known map[schema.ID]apiSchema, globalMo
 	r.Subjects = append(r.Subjects, s)
 	switch {
 	case l.err != nil:
-		r.refuse(Unread, l.name, "%s cannot be read: %.300v", what, l.err)
-	case l.foreign != "":
-		r.refuse(schema.Unsupported, l.name, "%s is not taken: this registry has no setting %s", what, l.foreign)
+		r.addObstacle(Unread, l.name, "%s cannot be read: %.300v", what, l.err)
+	case l.unsupported != "":
+		r.addObstacle(schema.Unsupported, l.name, "%s is not taken: this registry has no setting %s", what, l.unsupported)
 	}
 }
 
 // addSchema adds a schema to the snapshot and reports whether it can be copied, which a schema with a rule set
 // cannot. A second, different schema for the same id is added too, so that seal rejects both.
-func (r *Reading) addSchema(t apiSchema, subject string, known map[schema.ID]apiSchema) bool {
+func (r *Snapshot) addSchema(t apiSchema, subject string, known map[schema.ID]apiSchema) bool {
 	first, isKnown := known[t.ID]
 	if known[t.ID] = t; !formats.IsEmpty(t.RuleSet) {
 		r.Obstacles = append(r.Obstacles, schema.Obstacle{Cause: schema.Unsupported, ID: t.ID, Subject: subject,
@@ -208,7 +208,7 @@ func (r *Reading) addSchema(t apiSchema, subject string, known map[schema.ID]api
 
 // findUnlisted probes the ids after each known id. No route lists the ids whose versions are deleted or hidden, but
 // records may still refer to them.
-func (w *walker) findUnlisted(ctx context.Context, raw *Reading, known map[schema.ID]apiSchema) error {
+func (w *walker) findUnlisted(ctx context.Context, raw *Snapshot, known map[schema.ID]apiSchema) error {
 	if w.unlisted == nil {
 		w.unlisted, w.absent = map[schema.ID]apiSchema{}, map[schema.ID]bool{}
 	}
@@ -233,7 +233,7 @@ func (w *walker) findUnlisted(ctx context.Context, raw *Reading, known map[schem
 // noSubject is the subject of an obstacle that concerns no subject. It is not a valid subject name.
 const noSubject = "."
 
-func (w *walker) tryID(ctx context.Context, raw *Reading, id schema.ID) (isFound bool, err error) {
+func (w *walker) tryID(ctx context.Context, raw *Snapshot, id schema.ID) (isFound bool, err error) {
 	if w.absent[id] {
 		return false, nil
 	}
@@ -248,7 +248,7 @@ func (w *walker) tryID(ctx context.Context, raw *Reading, id schema.ID) (isFound
 	case status == http.StatusForbidden:
 		raw.Hidden++
 	case status != 0:
-		raw.refuse(Unread, noSubject, "id %d cannot be read: %.300v", id, err)
+		raw.addObstacle(Unread, noSubject, "id %d cannot be read: %.300v", id, err)
 	case err != nil:
 		return false, err
 	case w.bytes.Add(t.size()) > BytesMax || len(w.unlisted) > subjectsMax:
@@ -261,19 +261,19 @@ func (w *walker) tryID(ctx context.Context, raw *Reading, id schema.ID) (isFound
 
 // seal parses and checksums the schemas of a raw snapshot, and drops every subject that has an obstacle. With a
 // subject that lacked its newest version or its rules, producers would write different data.
-func (w *walker) seal(raw *Reading) *Reading {
+func (w *walker) seal(raw *Snapshot) *Snapshot {
 	bundle, obstacles := formats.SealBeside(raw.Bundle, w.stillSealed(raw))
 	refused := map[string]bool{}
 	for _, o := range raw.Obstacles {
 		refused[o.Subject] = true
 	}
 	bundle.Subjects = slices.DeleteFunc(bundle.Subjects, func(s schema.Subject) bool { return refused[s.Name] })
-	return &Reading{Bundle: bundle, Hidden: raw.Hidden, Obstacles: slices.Concat(raw.Obstacles, obstacles)}
+	return &Snapshot{Bundle: bundle, Hidden: raw.Hidden, Obstacles: slices.Concat(raw.Obstacles, obstacles)}
 }
 
 // stillSealed returns the schemas that need not be parsed again: all those of the last snapshot, or none if any id
 // has changed or disappeared.
-func (w *walker) stillSealed(raw *Reading) []schema.Schema {
+func (w *walker) stillSealed(raw *Snapshot) []schema.Schema {
 	if w.raw == nil {
 		return nil
 	}

@@ -64,7 +64,7 @@ func (s Settings) Transport(fs vfs.FS) (*http.Transport, error) {
 type Client struct {
 	login     Settings
 	urls      []string
-	answering atomic.Int64 // lastGood is the index of the URL that responded most recently.
+	lastGood  atomic.Int64 // lastGood is the index of the URL that responded most recently.
 	transport *http.Transport
 }
 
@@ -94,11 +94,11 @@ func (c *Client) Close() { c.transport.CloseIdleConnections() }
 // Ask sends a call to the registry; it can be used as a schemacopy.Registry. It tries each URL in turn until one
 // responds, so the call must be safe to repeat.
 func (c *Client) Ask(ctx context.Context, call schema.Call) (a schema.Answer, err error) {
-	first := int(c.answering.Load())
+	first := int(c.lastGood.Load())
 	for i := range c.urls {
 		at := (first + i) % len(c.urls)
 		if a, err = c.askAt(ctx, c.urls[at], call); err == nil {
-			c.answering.Store(int64(at))
+			c.lastGood.Store(int64(at))
 			return a, nil
 		}
 	}

@@ -88,13 +88,13 @@ func (c Cluster) Find(cluster, name string, id kafka.TopicID) (Topic, *Error) {
 
 // OffsetKind selects one of a partition's offsets: the log start offset, the last stable offset or the high
 // watermark.
-type Mark uint8
+type OffsetKind uint8
 
 // These are the values of OffsetKind.
 const (
-	Start  Mark = iota // the log start offset
-	Stable             // the last stable offset
-	End                // the high watermark
+	Start  OffsetKind = iota // the log start offset
+	Stable                   // the last stable offset
+	End                      // the high watermark
 )
 
 // Offsets holds one offset per partition, by topic name. An entry is NoOffset if the partition's leader did not
@@ -115,10 +115,10 @@ type Group struct {
 	Members int      `json:"members,omitzero"`
 	Commits []Commit `json:"commits,omitzero"`
 	// ShareMemberTopics holds the topics that the current members of a share group subscribe to.
-	Shares []string `json:"shares,omitzero"`
+	ShareMemberTopics []string `json:"shares,omitzero"`
 	// ShareTopics holds all topics that a share group is known to read, sorted. The topics need not exist, and the
 	// group need not have offsets in them.
-	Queues []string `json:"queues,omitzero"`
+	ShareTopics []string `json:"queues,omitzero"`
 	// Subscribed holds the topics that the members of a consumer group subscribe to. It is empty if the group has
 	// no members, or if some member does not report its topics.
 	Subscribed []string `json:"subscribed,omitzero"`
@@ -159,11 +159,11 @@ type Commit struct {
 
 // IsShare reports whether the group's subscriptions or offsets show that it is a share group.
 func (g *Group) IsShare() bool {
-	return len(g.Shares)+len(g.Queues) > 0 || len(g.Commits) > 0 && g.Commits[0].Share
+	return len(g.ShareMemberTopics)+len(g.ShareTopics) > 0 || len(g.Commits) > 0 && g.Commits[0].Share
 }
 
 // FetchPartition is one partition of a fetch request, with the offset to fetch from.
-type Want struct {
+type FetchPartition struct {
 	Topic     string
 	ID        kafka.TopicID
 	Partition kafka.PartitionIndex

@@ -59,7 +59,7 @@ func TestBackup_VouchesForNoDamagedPointAndNoCutLog(t *testing.T) {
 	b := queryResult[backup]{value: backup{hasArchive: true, partitions: []catalog.Partition{{To: 10}}}}
 	wantFigures(t, backupStage([]lag.Position{{Start: 12, End: 15}}, b), "copied 10 offsets, not-copied 3 offsets")
 	wantFigures(t, backupStage([]lag.Position{{End: 8}}, b), "copied 10 offsets, not-copied unknown")
-	b.value.proof = &archivecall.Proof{Verdict: archivecall.Damaged}
+	b.value.proof = &archivecall.PointHealth{Verdict: archivecall.VerdictDamaged}
 	wantFigures(t, backupStage([]lag.Position{{End: 10}}, b), "copied unknown, not-copied unknown")
 }
 

@@ -20,7 +20,7 @@ type backup struct {
 	hasArchive bool
 	point      *catalog.Head // Nil if there is no restore point, or if it is unknown.
 	partitions []catalog.Partition
-	proof      *archivecall.Proof
+	proof      *archivecall.PointHealth
 }
 
 // fetchBackup looks the topic up in the newest restore point. The result may name the restore point even if an
@@ -43,7 +43,7 @@ func (s Source) fetchBackup(ctx context.Context, t topic) (backup, error) {
 	if shown.Point == nil || len(shown.Topics) != 1 || shown.Topics[0].ID != call.Choice.TopicID {
 		return b, errors.New("the broker has shown another topic")
 	}
-	b.point, b.partitions, b.proof = shown.Point, shown.Topics[0].Partitions, shown.Proof
+	b.point, b.partitions, b.proof = shown.Point, shown.Topics[0].Partitions, shown.Health
 	return b, nil
 }
 
@@ -81,7 +81,7 @@ func backupStage(log []lag.Position, archive queryResult[backup]) Stage {
 	case !b.hasArchive:
 		s.note("the cluster makes no backups; `holdfast archive init` begins them")
 		return s
-	case b.proof == nil || b.proof.Verdict == archivecall.Unread:
+	case b.proof == nil || b.proof.Verdict == archivecall.VerdictUnread:
 		s.note("it has not been read back in full")
 	case b.proof.Verdict == archivecall.VerdictVerified:
 		s.note("it was read back, and is sound")

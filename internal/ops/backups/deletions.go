@@ -21,7 +21,7 @@ const (
 // by then.
 const behindMax = 24 * time.Hour
 
-var units = map[archivecall.DeletionKind]string{archivecall.ExpiredPoints: "points", archivecall.Leftovers: "uploads"}
+var units = map[archivecall.DeletionKind]string{archivecall.ExpiredPoints: "points", archivecall.OrphanedObjects: "uploads"}
 
 // deletionFindings returns one finding for each kind of deletion that is slow or failing, taken from the broker
 // with the highest severity. The severity is at most a warning, because backups continue.
@@ -30,10 +30,10 @@ func ofDeletions(s archivecall.Status) (all []Finding) {
 	for _, w := range s.Brokers {
 		for _, d := range w.Deletions {
 			t := ofDeletion(w, d)
-			switch i, isKnown := at[d.Of]; {
+			switch i, isKnown := at[d.Kind]; {
 			case d.Error == nil && d.Behind < archivecall.FailureGrace:
 			case !isKnown:
-				at[d.Of], all = len(all), append(all, t)
+				at[d.Kind], all = len(all), append(all, t)
 			case t.Severity == trouble.Warning && all[i].Severity != trouble.Warning:
 				all[i] = t
 			}
@@ -42,11 +42,11 @@ func ofDeletions(s archivecall.Status) (all []Finding) {
 	return all
 }
 
-func ofDeletion(w archivecall.Work, d archivecall.Deletion) Finding {
+func ofDeletion(w archivecall.BrokerStatus, d archivecall.Deletion) Finding {
 	if d.Error == nil {
-		unit := cmp.Or(units[d.Of], "partitions")
+		unit := cmp.Or(units[d.Kind], "partitions")
 		return Finding{Severity: trouble.After(d.Behind, behindMax), Cause: Deleting,
-			Text: fmt.Sprintf("broker %d has been deleting %s for %s; %s left: %d", w.Broker, d.Of, ageText(d.Behind), unit, d.Left),
+			Text: fmt.Sprintf("broker %d has been deleting %s for %s; %s left: %d", w.Broker, d.Kind, ageText(d.Behind), unit, d.Left),
 			Cure: "It goes on by itself, and points are made meanwhile."}
 	}
 	cure := Fix(d.Error.Cause)
@@ -54,6 +54,6 @@ func ofDeletion(w archivecall.Work, d archivecall.Deletion) Finding {
 		cure = "Let the brokers delete there, or remove the lock of the bucket."
 	}
 	return Finding{Severity: trouble.After(d.FailingFor, archivecall.FailureGrace), Cause: Undeleted,
-		Text: fmt.Sprintf("broker %d cannot delete %s, and the store grows (%s): %s", w.Broker, d.Of, d.Error.Cause, d.Error.Text),
+		Text: fmt.Sprintf("broker %d cannot delete %s, and the store grows (%s): %s", w.Broker, d.Kind, d.Error.Cause, d.Error.Text),
 		Cure: "Backups do not wait for it, and it is tried again. " + cure}
 }

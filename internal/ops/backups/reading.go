@@ -25,10 +25,10 @@ func ofReading(s archivecall.Status) (all []Finding) {
 	if r.DamageCount > 0 || r.Uncounted {
 		all = append(all, ofDamage(r))
 	}
-	cure, isOverdue := readFaster, r.ProvenAge > r.ProvenAgeMax()
+	cure, isOverdue := readFaster, r.ScrubAge > r.ScrubAgeMax()
 	// Also test isOverdue, because a scrub that has yielded to the restore from its very start is not in the
 	// metadata yet.
-	if s.Restoring > 0 && (r.Unread > 0 || r.Scrubs != "" || isOverdue) {
+	if s.Restoring > 0 && (r.Unread > 0 || r.ScrubPoint != "" || isOverdue) {
 		cure = endRestore
 		all = append(all, Finding{Severity: trouble.Passing, Cause: Yielding, Cure: "They go on in full when it has ended.",
 			Text: "reading back and scrubbing take turns with a restore"})
@@ -44,7 +44,7 @@ func ofReading(s archivecall.Status) (all []Finding) {
 	}
 	if isOverdue {
 		all = append(all, Finding{Severity: trouble.Warning, Cause: Unscrubbed, Cure: cure,
-			Text: fmt.Sprintf("some objects of the archive have not been read for %s", ageText(r.ProvenAge))})
+			Text: fmt.Sprintf("some objects of the archive have not been read for %s", ageText(r.ScrubAge))})
 	}
 	if w := s.Watch; w != nil && w.ReadError != nil {
 		why := w.ReadError
@@ -54,7 +54,7 @@ func ofReading(s archivecall.Status) (all []Finding) {
 	return all
 }
 
-func ofDamage(r *archivecall.Reading) Finding {
+func ofDamage(r *archivecall.ReadBackStatus) Finding {
 	text := "more objects of the archive were damaged than can be named, so no point counts as sound until the next scrub"
 	switch {
 	case r.DamagedPoints > 0:
@@ -80,7 +80,7 @@ func plural(n int, one, many string) string {
 
 // DamageText describes the first damaged object in `notes`, and says how many more of the `count` damaged objects
 // there are.
-func DamageText(notes []archivecall.Note, count int) string {
+func DamageText(notes []archivecall.PartitionError, count int) string {
 	text := notes[0].Text
 	if notes[0].Topic != "" {
 		text = fmt.Sprintf("in %s-%d, %s", notes[0].Topic, notes[0].Partition, text)
@@ -93,11 +93,11 @@ func DamageText(notes []archivecall.Note, count int) string {
 
 // StateText returns a short description of a restore point's state, such as "complete" or "expired". A point that
 // is known to be damaged or expired is never called complete. `proof` may be nil.
-func StateText(h catalog.Head, proof *archivecall.Proof) string {
+func StateText(h catalog.Head, proof *archivecall.PointHealth) string {
 	switch {
-	case proof != nil && proof.Verdict == archivecall.Outlived:
+	case proof != nil && proof.Verdict == archivecall.VerdictExpired:
 		return "expired"
-	case proof != nil && proof.Verdict == archivecall.Damaged:
+	case proof != nil && proof.Verdict == archivecall.VerdictDamaged:
 		return "damaged: " + plural(proof.DamageCount, "object", "objects")
 	case proof != nil && proof.Verdict == archivecall.VerdictSuspect:
 		return "may be damaged"
@@ -111,9 +111,9 @@ func StateText(h catalog.Head, proof *archivecall.Proof) string {
 
 // ReadText says how much of a restore point was read back, and when. `ago` formats a time as an age, such as 5m.
 // `proof` may be nil.
-func ReadText(proof *archivecall.Proof, ago func(kafka.Timestamp) string) string {
+func ReadText(proof *archivecall.PointHealth, ago func(kafka.Timestamp) string) string {
 	switch {
-	case proof == nil, proof.Verdict == archivecall.Outlived:
+	case proof == nil, proof.Verdict == archivecall.VerdictExpired:
 		return "unknown"
 	case proof.At == 0:
 		return fmt.Sprintf("%d%%", proof.Percent)

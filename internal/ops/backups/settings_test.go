@@ -26,7 +26,7 @@ func TestPace_NoSettingsReachTheLimitOfTheController(t *testing.T) {
 			if len(kept) >= controller.PointsMax {
 				t.Fatalf("%+v: backups stop after %v", c, now)
 			}
-			pace := archivecall.Pace(len(kept), c.interval, c.history)
+			pace := archivecall.EffectiveInterval(len(kept), c.interval, c.history)
 			now, slowed = now+pace, slowed || pace > c.interval
 		}
 		if _, warns := backups.OfSettings(c.interval, c.history); warns != c.isTooMuch || slowed != c.isTooMuch {

@@ -55,7 +55,7 @@ var fixes = map[objects.Cause]string{
 	archivecall.Expired: "Choose a later point of `holdfast archive list`. If reading takes longer than points are kept, raise " +
 		"archive.history.ms on the archive's owner first.",
 	archivecall.Unreadable: "`holdfast cluster health` says how the replica is repaired.",
-	archivecall.Waits:      "It goes on by itself; `holdfast cluster health` shows what the cluster lacks.",
+	archivecall.Retriable:  "It goes on by itself; `holdfast cluster health` shows what the cluster lacks.",
 }
 
 // Fix returns advice for the user on an error cause, in full sentences. It returns "" for archivecall.Refused,
@@ -114,8 +114,8 @@ func ofPoints(s archivecall.Status) (all []Finding) {
 	if t, is := OfSettings(s.Interval, s.History); is {
 		all = append(all, t)
 	}
-	if s.Kept != "" {
-		all = append(all, Finding{Severity: trouble.Warning, Cause: Kept, Text: "no restore point expires, and the store grows: " + s.Kept})
+	if s.ExpiryBlocked != "" {
+		all = append(all, Finding{Severity: trouble.Warning, Cause: Kept, Text: "no restore point expires, and the store grows: " + s.ExpiryBlocked})
 	}
 	w := s.Watch
 	if w == nil {
@@ -135,8 +135,8 @@ func ofPoints(s archivecall.Status) (all []Finding) {
 		all = append(all, t)
 	}
 	if w.Waiting > 0 && len(w.WaitsFor) > 0 {
-		t := Finding{Severity: trouble.Passing, Cause: archivecall.Waits,
-			Text: fmt.Sprintf("the next point has waited %s for %s", ageText(w.Making), partitionsText(w.WaitsFor, w.Waiting))}
+		t := Finding{Severity: trouble.Passing, Cause: archivecall.Retriable,
+			Text: fmt.Sprintf("the next point has waited %s for %s", ageText(w.BuildingFor), partitionsText(w.WaitsFor, w.Waiting))}
 		all = append(all, t)
 	}
 	return all
@@ -146,7 +146,7 @@ func ofPoints(s archivecall.Status) (all []Finding) {
 // of one of those brokers. Each broker with failing partitions gets a further finding.
 func ofBrokers(s archivecall.Status) (all []Finding) {
 	byCause, first := map[objects.Cause][]string{}, map[objects.Cause]Finding{}
-	add := func(w archivecall.Work, t Finding) {
+	add := func(w archivecall.BrokerStatus, t Finding) {
 		if byCause[t.Cause] = append(byCause[t.Cause], fmt.Sprint(w.Broker)); first[t.Cause].Severity != trouble.Warning {
 			first[t.Cause] = t
 		}
@@ -180,14 +180,14 @@ func ofBrokers(s archivecall.Status) (all []Finding) {
 
 // restoreFinding describes a running restore. The severity is at least a warning, because the restore's topics
 // reject writes and have only some of their records.
-func ofRestore(r archivecall.Restoration) Finding {
+func ofRestore(r archivecall.RestoreStatus) Finding {
 	name := fmt.Sprintf("restore %d", r.Number)
 	giveUp := fmt.Sprintf("Or delete its topics and restore another point, or open them as they are with `holdfast archive finish %d`.",
 		r.Number)
 	if why := ExpiryOf(r); why != nil {
 		return Finding{Severity: trouble.Problem, Cause: why.Cause, Text: name + " cannot end: " + why.Text, Cure: ExpiryFix(r.Number)}
 	}
-	if i := slices.IndexFunc(r.Troubles, func(n archivecall.Note) bool { return n.Cause.IsDamage() }); i >= 0 {
+	if i := slices.IndexFunc(r.Troubles, func(n archivecall.PartitionError) bool { return n.Cause.IsDamage() }); i >= 0 {
 		return Finding{Severity: trouble.Problem, Cause: r.Troubles[i].Cause, Cure: "Put the object back, and it goes on. " + giveUp,
 			Text: name + " has stopped in " + partitionsText(r.Troubles[i:i+1], 1)}
 	}
@@ -211,8 +211,8 @@ func ofRestore(r archivecall.Restoration) Finding {
 
 // ExpiryOf returns the error of a restore that has stopped because its restore point has expired, and otherwise
 // nil.
-func ExpiryOf(r archivecall.Restoration) *objects.Error {
-	if i := slices.IndexFunc(r.Troubles, func(n archivecall.Note) bool { return n.Cause == archivecall.Expired }); i >= 0 {
+func ExpiryOf(r archivecall.RestoreStatus) *objects.Error {
+	if i := slices.IndexFunc(r.Troubles, func(n archivecall.PartitionError) bool { return n.Cause == archivecall.Expired }); i >= 0 {
 		return &r.Troubles[i].Error
 	}
 	if r.Stalled != nil && r.Stalled.Cause == archivecall.Expired {
@@ -229,7 +229,7 @@ func ExpiryFix(restore int64) string {
 
 // partitionsText formats the first partition in `notes` with its error, and says how many more of the `count`
 // partitions are affected.
-func partitionsText(notes []archivecall.Note, count int) string {
+func partitionsText(notes []archivecall.PartitionError, count int) string {
 	n, more := notes[0], ""
 	if count > 1 {
 		more = fmt.Sprintf(" and %d more", count-1)

@@ -27,7 +27,7 @@ func isClosed(t mirrorcall.Topic) bool { return t.Failback.IsClosed() }
 // closedError returns the error for a migration step on a topic that a running or finished failback has closed for
 // writes.
 func closedError(t mirrorcall.Topic) *source.Error {
-	if t.Failback.Phase == mirrorcall.Returning {
+	if t.Failback.Phase == mirrorcall.FailingBack {
 		return source.Errorf(source.Refused, "topic %s is closed here for a way back; finish that, or give it up", t.Name)
 	}
 	return source.Errorf(source.Refused, "topic %s is closed here, and has gone back to the source; delete it, keep it under another "+

@@ -268,7 +268,7 @@ func (r *Report) ofGroups(groups []source.Group, topics []string, here map[strin
 		if g.Error != nil && len(g.Pending) == 0 {
 			hidden = append(hidden, g.Name)
 		}
-		if g.IsShare() && inside > 0 || slices.ContainsFunc(g.Shares, func(topic string) bool { return slices.Contains(topics, topic) }) {
+		if g.IsShare() && inside > 0 || slices.ContainsFunc(g.ShareMemberTopics, func(topic string) bool { return slices.Contains(topics, topic) }) {
 			sharing = append(sharing, g.Name)
 		}
 		if slices.ContainsFunc(g.Commits, func(x source.Commit) bool { return len(x.Metadata) > usualMetadataMax }) && inside > 0 {

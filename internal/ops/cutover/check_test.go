@@ -14,8 +14,8 @@ func TestCheck_NamesWhatCannotMove(t *testing.T) {
 	r.ofSettings(topics, map[string]map[string]string{
 		"new": {"message.format.version": "0.11.0-IV2"}, "old": {"message.format.version": "0.10.2-IV0"}})
 	r.ofGroups([]source.Group{
-		{Name: "elsewhere", Members: 1, Shares: []string{"other"}},
-		{Name: "workers", Members: 1, Shares: []string{"new"}},
+		{Name: "elsewhere", Members: 1, ShareMemberTopics: []string{"other"}},
+		{Name: "workers", Members: 1, ShareMemberTopics: []string{"new"}},
 		{Name: "wordy", Commits: []source.Commit{{Topic: "new", Metadata: strings.Repeat("x", 5000)}}},
 	}, topics, nil)
 	for text, want := range map[string]string{"before Kafka 0.11": "old", "share groups": "workers", "metadata": "wordy"} {

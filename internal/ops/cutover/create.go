@@ -66,7 +66,7 @@ type CopyPlan struct {
 
 	cluster source.Cluster
 	status  mirrorcall.Status
-	left    []mirrorcall.Position // the offsets in deleted mirrors from which Groups was computed
+	left    []mirrorcall.GroupOffset // the offsets in deleted mirrors from which Groups was computed
 }
 
 // NamesWith returns the names of the plan's topics that have the given result.

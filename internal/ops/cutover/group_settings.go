@@ -10,22 +10,22 @@ import (
 
 // copyGroupSettings gives the migrated groups the source's settings that they lack locally. If the call fails, the
 // migration continues, and the failure is reported for each share group.
-func (l Link) settleGroups(ctx context.Context, moves []GroupMigration, call mirrorcall.Call) (settled []mirrorcall.Settled) {
+func (l Link) settleGroups(ctx context.Context, moves []GroupMigration, call mirrorcall.Call) (settled []mirrorcall.SettingsResult) {
 	moves = slices.DeleteFunc(slices.Clone(moves), func(m GroupMigration) bool { return m.Error != nil })
 	for _, m := range moves {
 		call.Groups = append(call.Groups, m.Group)
 	}
-	if call.Kind = mirrorcall.Settle; len(moves) == 0 && !call.All {
+	if call.Kind = mirrorcall.CopyGroupSettings; len(moves) == 0 && !call.All {
 		return nil
 	}
 	a, err := l.call(ctx, call)
 	if err == nil {
-		return a.Settled
+		return a.SettingsResults
 	}
 	for _, m := range moves {
 		if m.Share {
-			settled = append(settled, mirrorcall.Settled{Group: m.Group,
-				Left: []source.Error{*source.Errorf(source.Failed, "its settings and subscriptions are not copied: %v", err)}})
+			settled = append(settled, mirrorcall.SettingsResult{Group: m.Group,
+				NotCopied: []source.Error{*source.Errorf(source.Failed, "its settings and subscriptions are not copied: %v", err)}})
 		}
 	}
 	return settled
@@ -40,9 +40,9 @@ func (l Link) attachGroupSettings(ctx context.Context, moves []GroupMigration, d
 	}
 }
 
-func unsettled(status mirrorcall.Status) (list []mirrorcall.Settled) {
-	for _, n := range status.Unsettled {
-		list = append(list, mirrorcall.Settled{Group: n.Group, Left: []source.Error{n.Error}})
+func unsettled(status mirrorcall.Status) (list []mirrorcall.SettingsResult) {
+	for _, n := range status.SettingsDiffer {
+		list = append(list, mirrorcall.SettingsResult{Group: n.Group, NotCopied: []source.Error{n.Error}})
 	}
 	return list
 }

@@ -33,7 +33,7 @@ type GroupMigration struct {
 	Changes []Change `json:"changes,omitzero"`
 	// Settings is the result of copying the group's settings. It is nil if the group has none to copy, and in a
 	// promotion, where PromotionPlan.Settings holds the results.
-	Settings *mirrorcall.Settled `json:"settings,omitzero"`
+	Settings *mirrorcall.SettingsResult `json:"settings,omitzero"`
 	// Streams is true if the group is a streams group at the source. It becomes a consumer group in this cluster.
 	Streams bool          `json:"streams,omitzero"`
 	Share   bool          `json:"share,omitzero"`
@@ -121,7 +121,7 @@ func (c copies) among(names []string) []string {
 
 // topicsOf returns all topics in which a group has committed or pending offsets, or to which its members subscribe.
 func topicsOf(g source.Group) []string {
-	names := slices.Concat(g.Pending, g.Subscribed, g.Shares)
+	names := slices.Concat(g.Pending, g.Subscribed, g.ShareMemberTopics)
 	for _, x := range g.Commits {
 		names = append(names, x.Topic)
 	}
@@ -218,7 +218,7 @@ func (c copies) unmovable(g source.Group, membersHere bool) *source.Error {
 	case g.Members > 0:
 		return source.Errorf(source.HasMembers, "it has members at the source; stop them first")
 	// A share group without any offsets can still be migrated, because it may just be waiting for its topics.
-	case len(commits) == 0 && (len(g.Commits) > 0 || len(g.Queues) == 0):
+	case len(commits) == 0 && (len(g.Commits) > 0 || len(g.ShareTopics) == 0):
 		return source.Errorf(source.Missing, "the source has no offsets of this group in the topics of the link")
 	case standby >= 0:
 		return source.Errorf(source.Refused, "topic %s belongs to a standby, which copies the offsets of groups by itself",

@@ -27,7 +27,7 @@ import (
 type history struct {
 	job    job // job.end is the offset at which the backward search began
 	start  kafka.Offset
-	search convert.Parting
+	search convert.DivergenceSearch
 	err    error
 }
 
@@ -79,13 +79,13 @@ func (h *history) trace(ctx context.Context, s sides) error {
 		}
 		h.job.end = min(h.job.end, here.To)
 	}
-	for h.search = convert.NewParting(h.job.end); !h.search.IsDone(); {
+	for h.search = convert.NewDivergenceSearch(h.job.end); !h.search.IsDone(); {
 		from, to := h.search.Next()
 		here, there, err := s.digests(ctx, from, to)
 		if err != nil {
 			return err
 		}
-		if !h.search.Take(here, there) {
+		if !h.search.Compare(here, there) {
 			return source.Errorf(source.Failed, "one side has sent no records from offset %d on", from)
 		}
 	}
@@ -208,13 +208,13 @@ func (m *GroupMigration) lower(x *source.Commit, to kafka.Offset, starts leaders
 // histories holds a history for each mirror partition in which some groups have committed offsets.
 type histories map[kafka.TopicIDPartition]*history
 
-func (all histories) of(p mirrorcall.Position) *history {
+func (all histories) of(p mirrorcall.GroupOffset) *history {
 	return all[kafka.TopicIDPartition{TopicID: p.ID, Partition: p.Partition}]
 }
 
 // safeThere returns the highest offset that the group of p may get at the source, or in a new mirror of the same
 // topic.
-func (all histories) safeThere(p mirrorcall.Position) kafka.Offset {
+func (all histories) safeThere(p mirrorcall.GroupOffset) kafka.Offset {
 	// The mirror may mix records from before and after a loss at the source, so a matching record at its end proves
 	// nothing.
 	if p.Unverified {
@@ -223,7 +223,7 @@ func (all histories) safeThere(p mirrorcall.Position) kafka.Offset {
 	return all.of(p).safeThere()
 }
 
-func (l Link) historiesOf(ctx context.Context, positions []mirrorcall.Position) histories {
+func (l Link) historiesOf(ctx context.Context, positions []mirrorcall.GroupOffset) histories {
 	all := histories{}
 	var list []*history
 	for _, p := range positions {

@@ -21,8 +21,8 @@ func (s scope) listed() (list []Obstacle) {
 		list = append(list, obstacle(o.Cause, o.Resource(), "no complete copy for %s: %s", o.For.Round(time.Second), o.Text))
 	}
 	var watched []mirrorcall.Note
-	if s.status.Watch != nil && s.status.Listed > 0 {
-		watched = s.status.Watch.Listed
+	if s.status.Controller != nil && s.status.Listed > 0 {
+		watched = s.status.Controller.Listed
 	}
 	for _, n := range watched {
 		if !stored[n.Resource()] {

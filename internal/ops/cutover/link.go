@@ -85,9 +85,9 @@ func (c Choice) String() string { return c.text }
 
 func (c Choice) has(name string, t source.Topic) bool {
 	if c.IsAll() {
-		return !mirrorcall.IsOfBrokers(name, t)
+		return !mirrorcall.IsInternalTopic(name, t)
 	}
-	return c.pattern.Chooses(name, t)
+	return c.pattern.Matches(name, t)
 }
 
 // atSource returns the sorted names of the source's topics that the selector matches.

@@ -109,7 +109,7 @@ func (l Link) PlanSalvage(ctx context.Context, topics Choice) ([]Salvage, error)
 			}
 		}
 	}
-	if len(plan) == 0 && topics.IsAll() && status.Watch.LateOffsets > 0 {
+	if len(plan) == 0 && topics.IsAll() && status.Controller.LateOffsets > 0 {
 		return nil, failure.WithFix(errors.New("late records are saved from feature level 21 on"), "Run `holdfast cluster upgrade` first.")
 	}
 	for i := range plan {
@@ -129,8 +129,8 @@ func (l Link) watched(ctx context.Context) (status mirrorcall.Status, _ error) {
 	waits, err := l.await(ctx, func() (_ string, err error) {
 		ago := l.Conn.Clock.Since(began)
 		status, err = l.Status(ctx)
-		switch w := status.Watch; {
-		case w == nil, w.Watched == 0, w.Watched > ago:
+		switch w := status.Controller; {
+		case w == nil, w.LateCheckAge == 0, w.LateCheckAge > ago:
 			return "the controller looks at the source every 10 seconds", err
 		case w.Uncompared > 0 && w.UncomparedFor == nil:
 			return fmt.Sprintf("%d partition(s) are being compared with the source", w.Uncompared), err
@@ -141,9 +141,9 @@ func (l Link) watched(ctx context.Context) (status mirrorcall.Status, _ error) {
 		err = failure.WithFix(fmt.Errorf("it is not known which records are late: %s", waits), "`%s` says what is wrong.",
 			StatusCommand(l.Name))
 	}
-	if err == nil && status.Watch.Uncompared > 0 {
-		l.progressf("warning: %d partition(s) could not be compared with the source, and may have more: %s", status.Watch.Uncompared,
-			status.Watch.UncomparedFor.Text)
+	if err == nil && status.Controller.Uncompared > 0 {
+		l.progressf("warning: %d partition(s) could not be compared with the source, and may have more: %s", status.Controller.Uncompared,
+			status.Controller.UncomparedFor.Text)
 	}
 	return status, err
 }
@@ -155,7 +155,7 @@ func causeOf(err error) *source.Error {
 	return source.ErrorOf(err)
 }
 
-func (l Link) saveStep(ctx context.Context, x mirrorcall.Loss, dryRun bool) (mirrorcall.Saving, error) {
+func (l Link) saveStep(ctx context.Context, x mirrorcall.Loss, dryRun bool) (mirrorcall.SaveProgress, error) {
 	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Save, Topics: []string{x.Topic}, Partition: x.Partition,
 		Losses: []mirrorcall.Loss{x}, DryRun: dryRun})
 	return a.Saving, err
@@ -178,7 +178,7 @@ func (l Link) Save(ctx context.Context, plan []Salvage) error {
 // saveRange saves one range of late records step by step. The timeout restarts after each step that makes progress.
 func (l Link) saveRange(ctx context.Context, s *Salvage) *source.Error {
 	for rest, seen := s.Loss, kafka.NoOffset; rest.From < rest.To; {
-		var step mirrorcall.Saving
+		var step mirrorcall.SaveProgress
 		var refused *source.Error
 		waits, err := l.await(ctx, func() (_ string, err error) {
 			step, err = l.saveStep(ctx, rest, false)

@@ -149,7 +149,7 @@ func (s scope) obstacles(there sourceSnapshot, ago time.Duration) (list []Obstac
 			list = append(list, obstacle(Consumed, "group "+g.Name, "it has members at the source"))
 		case why != nil:
 			list = append(list, obstacle(why.Cause, "group "+g.Name, "its offsets are not known: %s", why.Text))
-		case slices.ContainsFunc(g.Shares, func(topic string) bool { return here[topic].Name != "" }):
+		case slices.ContainsFunc(g.ShareMemberTopics, func(topic string) bool { return here[topic].Name != "" }):
 			list = append(list, obstacle(Consumed, "share group "+g.Name, "it has members at the source"))
 		}
 	}
@@ -249,7 +249,7 @@ const justNow = 5 * time.Second
 // source.
 func (s scope) hearsSource() bool {
 	isDeaf := func(p mirrorcall.Progress) bool {
-		return p.State != mirrorcall.Copying || p.Heard == mirrorcall.Never || p.Heard > justNow
+		return p.State != mirrorcall.Copying || p.LastFetchAge == mirrorcall.Never || p.LastFetchAge > justNow
 	}
 	hasDeaf := func(t mirrorcall.Topic) bool { return slices.ContainsFunc(t.Partitions, isDeaf) }
 	return len(s.topics) > 0 && !slices.ContainsFunc(s.topics, hasDeaf)

@@ -19,7 +19,7 @@ import (
 func atRest() (scope, sourceSnapshot) {
 	settings := map[string]string{"cleanup.policy": "compact", "retention.ms": "1000", "delete.retention.ms": "60000"}
 	topic := mirrorcall.Topic{Name: "t", SourceID: kafka.TopicID{1}, Phase: "mirror", Settings: config.MirrorSettings(settings, false),
-		Partitions: []mirrorcall.Progress{{State: mirrorcall.Copying, End: 100, Reached: 100, SourceEnd: 100, Heard: time.Second}}}
+		Partitions: []mirrorcall.Progress{{State: mirrorcall.Copying, End: 100, Reached: 100, SourceEnd: 100, LastFetchAge: time.Second}}}
 	return scope{status: mirrorcall.Status{Source: "c"}, topics: []mirrorcall.Topic{topic}}, sourceSnapshot{
 		cluster: source.Cluster{ID: "c",
 			Topics: map[string]source.Topic{"t": {ID: topic.SourceID, Partitions: make([]source.Partition, 1)}}},
@@ -52,7 +52,7 @@ func TestObstacles(t *testing.T) {
 	}{
 		"a share group reads": {func(w world) {
 			w.groups = []source.Group{{Members: 1,
-				Shares: []string{w.topics[0].Name}}}
+				ShareMemberTopics: []string{w.topics[0].Name}}}
 		}, Consumed},
 		"diverged, and no leader there": {func(w world) {
 			w.p.State, w.p.Problem, w.ends["t"][0] = mirrorcall.Diverged, &source.Error{Cause: source.Diverged}, kafka.NoOffset
@@ -70,7 +70,7 @@ func TestObstacles(t *testing.T) {
 		"a commit without members":       {func(w world) { w.groups[0].Commits[0].Offset++ }, Consumed},
 		"hidden offsets":                 {func(w world) { w.groups[0].Error = &source.Error{Cause: source.Forbidden} }, source.Forbidden},
 		"lag":                            {func(w world) { w.p.End = 99 }, Behind},
-		"an answer from before the ends": {func(w world) { w.p.Heard = time.Minute }, Behind},
+		"an answer from before the ends": {func(w world) { w.p.LastFetchAge = time.Minute }, Behind},
 		"an open transaction":            {func(w world) { w.p.End, w.p.Blocked = 90, time.Second }, mirrored.OpenTransaction},
 		"no check yet":                   {func(w world) { w.p.State = mirrorcall.Checking }, mirrored.Unchecked},
 		"old messages":                   {pause(source.OldFormat), source.OldFormat},

@@ -20,9 +20,9 @@ import (
 
 // groupOffsets returns the local committed offsets in the given topics of the link, or in all its topics if the
 // list is empty. The result is sorted by group.
-func (l Link) positions(ctx context.Context, topics []string) ([]mirrorcall.Position, error) {
+func (l Link) positions(ctx context.Context, topics []string) ([]mirrorcall.GroupOffset, error) {
 	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetGroupOffsets, Topics: topics})
-	return a.Positions, err
+	return a.GroupOffsets, err
 }
 
 // migrationFor returns the last migration in the list if it belongs to the group. Otherwise it appends a new
@@ -35,19 +35,19 @@ func migrationFor(moves *[]GroupMigration, group string) *GroupMigration {
 }
 
 // offsetsInDeleted returns the committed offsets that exist only in deleted mirrors of the given topics.
-func (l Link) leftIn(ctx context.Context, status mirrorcall.Status, topics []string) ([]mirrorcall.Position, error) {
+func (l Link) leftIn(ctx context.Context, status mirrorcall.Status, topics []string) ([]mirrorcall.GroupOffset, error) {
 	deleted := slices.DeleteFunc(slices.Clone(status.Deleted), func(name string) bool { return !slices.Contains(topics, name) })
 	if len(deleted) == 0 {
 		return nil, nil
 	}
 	all, err := l.positions(ctx, deleted)
-	return slices.DeleteFunc(all, func(p mirrorcall.Position) bool { return !p.Deleted }), err
+	return slices.DeleteFunc(all, func(p mirrorcall.GroupOffset) bool { return !p.Deleted }), err
 }
 
 // stillAtSource keeps the committed offsets whose topic and partition the source still has. The offsets mean
 // nothing in a recreated topic with the same name.
-func fitting(positions []mirrorcall.Position, cluster source.Cluster) []mirrorcall.Position {
-	return slices.DeleteFunc(positions, func(p mirrorcall.Position) bool {
+func fitting(positions []mirrorcall.GroupOffset, cluster source.Cluster) []mirrorcall.GroupOffset {
+	return slices.DeleteFunc(positions, func(p mirrorcall.GroupOffset) bool {
 		t, gone := cluster.Find("", p.Topic, p.SourceID)
 		return gone != nil && (gone.Cause == source.Missing || gone.Cause == source.Recreated) ||
 			gone == nil && int(p.Partition) >= len(t.Partitions)
@@ -85,7 +85,7 @@ func (l Link) planInheritance(ctx context.Context, plan *CopyPlan) error {
 			plan.Topics[i].Result, plan.Topics[i].Error = Refused, why
 		}
 	}
-	plan.left = slices.DeleteFunc(left, func(p mirrorcall.Position) bool { return refused[p.Topic] != nil })
+	plan.left = slices.DeleteFunc(left, func(p mirrorcall.GroupOffset) bool { return refused[p.Topic] != nil })
 	plan.Groups = inherited(plan.left, there, l.historiesOf(ctx, plan.left))
 	return nil
 }
@@ -137,7 +137,7 @@ func (l Link) expectInherited(ctx context.Context, moves []GroupMigration) error
 }
 
 // offsetOf returns the source's committed offset for the group and partition of p, or NoOffset.
-func (s sourceSnapshot) offsetOf(p mirrorcall.Position) kafka.Offset {
+func (s sourceSnapshot) offsetOf(p mirrorcall.GroupOffset) kafka.Offset {
 	for _, c := range s.group(p.Group).Commits {
 		if byPartition(c, p.Commit) == 0 {
 			return c.Offset
@@ -148,7 +148,7 @@ func (s sourceSnapshot) offsetOf(p mirrorcall.Position) kafka.Offset {
 
 // inherited computes the offsets that groups inherit from deleted mirrors, capped at the records that the source
 // has too. If that is uncertain, a group reads records again and never skips any.
-func inherited(left []mirrorcall.Position, there sourceSnapshot, known histories) (moves []GroupMigration) {
+func inherited(left []mirrorcall.GroupOffset, there sourceSnapshot, known histories) (moves []GroupMigration) {
 	for _, p := range left {
 		m := migrationFor(&moves, p.Group)
 		to, change := min(p.Offset, max(known.safeThere(p), there.offsetOf(p), there.starts.Of(p.Topic, p.Partition))), Parted
@@ -209,7 +209,7 @@ func (l Link) Leads(ctx context.Context, topics Choice) ([]Lead, error) {
 		return nil, err
 	}
 	here := copiesOf(status.Topics)
-	all = slices.DeleteFunc(all, func(p mirrorcall.Position) bool {
+	all = slices.DeleteFunc(all, func(p mirrorcall.GroupOffset) bool {
 		t := here[p.Topic]
 		return !topics.has(p.Topic, source.Topic{}) || !p.Deleted && (!t.IsCopying() || t.Phase == standbyPhase)
 	})
@@ -228,11 +228,11 @@ func (l Link) Leads(ctx context.Context, topics Choice) ([]Lead, error) {
 		return nil, err
 	}
 	all = fitting(all, there.cluster)
-	further := slices.DeleteFunc(slices.Clone(all), func(p mirrorcall.Position) bool { return p.Offset <= there.offsetOf(p) })
+	further := slices.DeleteFunc(slices.Clone(all), func(p mirrorcall.GroupOffset) bool { return p.Offset <= there.offsetOf(p) })
 	return leadsOf(all, there, active, l.historiesOf(ctx, further))
 }
 
-func leadsOf(positions []mirrorcall.Position, there sourceSnapshot, active map[string]bool, known histories) ([]Lead, error) {
+func leadsOf(positions []mirrorcall.GroupOffset, there sourceSnapshot, active map[string]bool, known histories) ([]Lead, error) {
 	leads := []Lead{}
 	for _, p := range positions {
 		g := there.group(p.Group)

@@ -87,7 +87,7 @@ type PromotionPlan struct {
 	Limited []mirrorcall.Note `json:"limited,omitzero"`
 	// Settings says which group settings are copied and which cannot be. For a forced promotion, it lists the
 	// settings that the standby could not copy.
-	Settings []mirrorcall.Settled `json:"group_settings,omitzero"`
+	Settings []mirrorcall.SettingsResult `json:"group_settings,omitzero"`
 	// Schemas is the result of the most recent schema copy, or nil if that is unknown.
 	Schemas *mirrorcall.Schemas `json:"schemas,omitzero"`
 	// Losses holds all stored loss ranges of the topics.
@@ -217,7 +217,7 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 	p.Link, p.Topics, p.Window = l.Name, p.openings(r), mirrorcall.Never
 	if p.scope.pattern != nil {
 		p.Limited = p.scope.status.Limited
-		p.Standby, p.Window, p.Rest = p.scope.pattern.String(), p.scope.status.Window, p.scope.status.Rest
+		p.Standby, p.Window, p.Rest = p.scope.pattern.String(), p.scope.status.Window, p.scope.status.PartialWindow
 	}
 	for _, t := range r.Topics.here(p.scope.status) {
 		if isClosed(t) {
@@ -500,7 +500,7 @@ func (l Link) enter(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 	}
 	order := mirrorcall.Promotion{All: r.Topics.IsAll(), Force: r.Force}
 	for i, t := range p.scope.topics {
-		order.Topics = append(order.Topics, mirrorcall.Ends{ID: t.ID, Ends: p.Topics[i].Ends, Hold: p.Topics[i].Overdue,
+		order.Topics = append(order.Topics, mirrorcall.PromotedTopic{ID: t.ID, Ends: p.Topics[i].Ends, Hold: p.Topics[i].Overdue,
 			Groups: p.Topics[i].Groups, GroupsMax: p.snapshot.settings[t.Name][config.GroupsMaxKey], SourceEnds: sourceEnds(t)})
 	}
 	order.Skip, order.SkipIn = r.skipping(p.scope.topics)

@@ -36,15 +36,15 @@ func (l Link) requestSchemas(ctx context.Context, since time.Time) (*mirrorcall.
 	switch {
 	case err != nil:
 		return nil, err
-	case status.Watch == nil:
+	case status.Controller == nil:
 		return nil, errors.New("the controller has not said whether the schemas are copied")
-	case status.Watch.Schemas == nil:
+	case status.Controller.Schemas == nil:
 		return nil, nil
 	}
 	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AwaitSchemas,
 		Schemas: mirrorcall.SchemasCall{Within: l.Conn.Clock.Since(since)}})
 	if a.Error != nil && a.Error.Cause == mirrorcall.SchemasUnread {
-		last := status.Watch.Schemas
+		last := status.Controller.Schemas
 		last.Problems = append([]source.Error{*a.Error}, last.Problems...)
 		return last, nil
 	}

@@ -65,7 +65,7 @@ func (l Link) settings(ctx context.Context, topics []string) (map[string]map[str
 	return a.Settings, err
 }
 
-func (l Link) offsets(ctx context.Context, topics []string, mark source.Mark) (source.Offsets, error) {
+func (l Link) offsets(ctx context.Context, topics []string, mark source.OffsetKind) (source.Offsets, error) {
 	if len(topics) == 0 {
 		return nil, nil
 	}

@@ -58,7 +58,7 @@ func (l Link) belowStarts(ctx context.Context, topics []mirrorcall.Topic, all le
 
 // toStarts returns the migrations that raise committed offsets to the log start offsets. The offsets must be sorted
 // by group. Share groups are not raised, because they move to the log start by themselves.
-func toStarts(positions []mirrorcall.Position, topics []mirrorcall.Topic, all leaders) (moves []GroupMigration) {
+func toStarts(positions []mirrorcall.GroupOffset, topics []mirrorcall.Topic, all leaders) (moves []GroupMigration) {
 	here := copiesOf(topics)
 	// A new mirror verifies inherited offsets only when it reaches the highest one, so they are unproven while any
 	// lies beyond its end.
@@ -88,7 +88,7 @@ func toStarts(positions []mirrorcall.Position, topics []mirrorcall.Topic, all le
 
 // fetchGroupOffsets reads the local committed offsets with OffsetFetch, like any Kafka client. unread holds the
 // groups whose offsets could not be read.
-func (l Link) fetchPositions(ctx context.Context) (list []mirrorcall.Position, unread []GroupMigration, _ error) {
+func (l Link) fetchPositions(ctx context.Context) (list []mirrorcall.GroupOffset, unread []GroupMigration, _ error) {
 	fetched, err := l.offsetsHere(ctx)
 	for _, name := range slices.Sorted(maps.Keys(fetched)) {
 		if err := cmp.Or(fetched[name].Err, fetched[name].Fetched.Error()); err != nil {
@@ -97,7 +97,7 @@ func (l Link) fetchPositions(ctx context.Context) (list []mirrorcall.Position, u
 			continue
 		}
 		for _, o := range fetched[name].Fetched.Sorted() {
-			list = append(list, mirrorcall.Position{Group: name, Commit: source.Commit{Topic: o.Topic,
+			list = append(list, mirrorcall.GroupOffset{Group: name, Commit: source.Commit{Topic: o.Topic,
 				Partition: kafka.PartitionIndex(o.Partition), Offset: kafka.Offset(o.At), Metadata: o.Metadata}})
 		}
 	}

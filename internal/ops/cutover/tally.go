@@ -107,7 +107,7 @@ type tally struct {
 
 // compareDigests compares the digests that both clusters returned from the offset `from` on, and returns the offset
 // at which to continue. The result equals `from` if one cluster returned nothing.
-func (t *tally) take(from kafka.Offset, here, there convert.Side) kafka.Offset {
+func (t *tally) take(from kafka.Offset, here, there convert.DigestRange) kafka.Offset {
 	if t.keys != nil && t.isWhole {
 		here.From = min(here.From, there.From)
 	}
@@ -211,7 +211,7 @@ func (t *tally) settle() (suspects bool) {
 
 // dropRewritten removes the keys that were written again after the compared range, because compaction may have
 // removed their values inside that range.
-func (k *keys) excuse(later convert.Side) {
+func (k *keys) excuse(later convert.DigestRange) {
 	for _, d := range later.Records {
 		delete(k.newest, d.Key)
 	}

@@ -19,9 +19,9 @@ type log struct {
 	atOnce  int
 }
 
-func (l log) side(from, to kafka.Offset) convert.Side {
+func (l log) side(from, to kafka.Offset) convert.DigestRange {
 	from = max(from, l.start)
-	s := convert.Side{From: from, To: from}
+	s := convert.DigestRange{From: from, To: from}
 	for _, d := range l.records {
 		if d.Offset < from {
 			continue
@@ -58,7 +58,7 @@ type logs struct {
 	passes      int
 }
 
-func (l *logs) digests(_ context.Context, from, to kafka.Offset) (here, there convert.Side, _ error) {
+func (l *logs) digests(_ context.Context, from, to kafka.Offset) (here, there convert.DigestRange, _ error) {
 	if from == 0 {
 		l.passes++
 	}
@@ -171,7 +171,7 @@ type newLeader struct {
 	knows kafka.Offset
 }
 
-func (l *newLeader) digests(ctx context.Context, from, to kafka.Offset) (here, there convert.Side, err error) {
+func (l *newLeader) digests(ctx context.Context, from, to kafka.Offset) (here, there convert.DigestRange, err error) {
 	_, there, err = l.logs.digests(ctx, from, to)
 	if there.To > there.From {
 		to = there.To

@@ -181,7 +181,7 @@ func (m *meter) add(partitions, records int) {
 type sides interface {
 	// digests returns the digests of the first records in [from, to) from both logs. It fails if the source sends
 	// no records although it has more.
-	digests(ctx context.Context, from, to kafka.Offset) (here, there convert.Side, _ error)
+	digests(ctx context.Context, from, to kafka.Offset) (here, there convert.DigestRange, _ error)
 	// end returns the higher of the two logs' current end offsets.
 	end(ctx context.Context) (kafka.Offset, error)
 }
@@ -252,7 +252,7 @@ func (t *tally) excuseRewritten(ctx context.Context, s sides) error {
 				return err
 			}
 			from = end
-			for _, side := range []convert.Side{here, there} {
+			for _, side := range []convert.DigestRange{here, there} {
 				if side.To > side.From {
 					from = min(from, side.To)
 				}
@@ -269,7 +269,7 @@ type leaderLogPair struct {
 	meter *meter
 }
 
-func (p leaderLogPair) digests(ctx context.Context, from, to kafka.Offset) (here, there convert.Side, _ error) {
+func (p leaderLogPair) digests(ctx context.Context, from, to kafka.Offset) (here, there convert.DigestRange, _ error) {
 	call := mirrorcall.Call{Kind: mirrorcall.Compare, Topics: []string{p.job.topic.Name}, Partition: p.job.partition, From: from, To: to}
 	if p.job.byID {
 		call.Kind, call.ID = mirrorcall.CompareCopy, p.job.topic.ID

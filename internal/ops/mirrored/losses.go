@@ -126,8 +126,8 @@ func uncertainAdvice(t mirrorcall.Topic) (predicate, fix string) {
 // delete.retention.ms, so that the source may remove a tombstone that was never copied.
 func ofTombstones(s mirrorcall.Status) (found []finding) {
 	window := s.Exposure()
-	if s.Watch != nil {
-		window = max(window, s.Watch.Widest)
+	if s.Controller != nil {
+		window = max(window, s.Controller.Widest)
 	}
 	for _, t := range s.Topics {
 		kept, compacts := mirrorcall.TombstonesKept(t.Settings)
@@ -151,24 +151,24 @@ func ofPromoted(s mirrorcall.Status) (found []finding) {
 					"retention goes on at " + until})
 		}
 	}
-	if s.Watch == nil {
+	if s.Controller == nil {
 		return found
 	}
 	cure := saveLate
-	for _, x := range s.Watch.Late {
+	for _, x := range s.Controller.Late {
 		if compacted[x.Topic] {
 			cure = saveCompacted
 		}
 	}
-	for _, x := range s.Watch.Late {
+	for _, x := range s.Controller.Late {
 		found = append(found, finding{severity: trouble.Warning, cause: LateWrites, topic: x.Topic, fix: cure,
 			resource:  fmt.Sprintf("%s from offset %d", resourceOf(mirrorcall.Note{Topic: x.Topic, Partition: x.Partition}), x.From),
-			predicate: fmt.Sprintf("the source has %d offsets beyond the promotion, which this cluster lacks", s.Watch.LateOffsets)})
+			predicate: fmt.Sprintf("the source has %d offsets beyond the promotion, which this cluster lacks", s.Controller.LateOffsets)})
 	}
-	return append(found, ofUncompared(s.Watch)...)
+	return append(found, ofUncompared(s.Controller)...)
 }
 
-func ofUncompared(w *mirrorcall.Watch) []finding {
+func ofUncompared(w *mirrorcall.ControllerStatus) []finding {
 	if w.Uncompared == 0 {
 		return nil
 	}

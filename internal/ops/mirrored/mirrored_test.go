@@ -17,7 +17,7 @@ func copying(end, sourceEnd kafka.Offset, bytes int64) mirrorcall.Progress {
 }
 
 func statusOf(topics ...[]mirrorcall.Progress) mirrorcall.Status {
-	s := mirrorcall.Status{Name: "old", Window: mirrorcall.Never, WindowMax: 5 * time.Minute, Rate: 1000, Watch: &mirrorcall.Watch{}}
+	s := mirrorcall.Status{Name: "old", Window: mirrorcall.Never, WindowMax: 5 * time.Minute, Rate: 1000, Controller: &mirrorcall.ControllerStatus{}}
 	for i, partitions := range topics {
 		s.Topics = append(s.Topics, mirrorcall.Topic{Name: fmt.Sprint("t", i), Phase: "mirror", Partitions: partitions})
 	}
@@ -64,7 +64,7 @@ func TestTroublesHaveTheirSeverity(t *testing.T) {
 	}
 	listed := func(cause source.Cause) func(*mirrorcall.Status) {
 		return func(s *mirrorcall.Status) {
-			s.Watch.Listed = []mirrorcall.Note{{Topic: "t0", Partition: -1, Error: *source.Errorf(cause, "because")}}
+			s.Controller.Listed = []mirrorcall.Note{{Topic: "t0", Partition: -1, Error: *source.Errorf(cause, "because")}}
 		}
 	}
 	compacted := func(s *mirrorcall.Status) {
@@ -87,7 +87,7 @@ func TestTroublesHaveTheirSeverity(t *testing.T) {
 		{"problem diverged", changes{stopped(mirrorcall.Diverged, source.Diverged, 0), listed(source.Diverged)}},
 		{"problem unanswered", changes{stopped(mirrorcall.Unknown, source.NoLeader, 0)}},
 		{"problem unanswered", changes{stopped("of a newer broker", "", 0)}},
-		{"problem unanswered", changes{func(s *mirrorcall.Status) { s.Watch = nil }}},
+		{"problem unanswered", changes{func(s *mirrorcall.Status) { s.Controller = nil }}},
 		{"warning missing", changes{stopped(mirrorcall.Paused, source.Missing, time.Hour), listed(source.Missing)}},
 		{"warning missing, passing missing", changes{stopped(mirrorcall.Paused, source.Missing, 0), listed(source.Missing)}},
 		{"problem name-taken", changes{listed(source.NameTaken)}},
@@ -100,15 +100,15 @@ func TestTroublesHaveTheirSeverity(t *testing.T) {
 		{"warning left-out", changes{standby(0, 0), func(s *mirrorcall.Status) { s.Listed = 1 }}},
 		{"", changes{standby(time.Minute, time.Hour), compacted}},
 		{"warning tombstones", changes{standby(3*time.Minute, time.Hour), compacted}},
-		{"warning tombstones", changes{standby(0, time.Hour), compacted, func(s *mirrorcall.Status) { s.Watch.Widest = time.Hour }}},
+		{"warning tombstones", changes{standby(0, time.Hour), compacted, func(s *mirrorcall.Status) { s.Controller.Widest = time.Hour }}},
 		{"warning tombstones", changes{standby(time.Minute, time.Hour), compacted, func(s *mirrorcall.Status) {
 			s.Topics[0].Settings["delete.retention.ms"] = "a day"
 		}}},
 		{"", changes{forced}},
 		{"warning held", changes{forced, func(s *mirrorcall.Status) { s.Crowded = true }}},
-		{"warning late-writes", changes{forced, func(s *mirrorcall.Status) { s.Watch.Late = []mirrorcall.Late{{Topic: "t0", To: 1}} }}},
+		{"warning late-writes", changes{forced, func(s *mirrorcall.Status) { s.Controller.Late = []mirrorcall.LateRange{{Topic: "t0", To: 1}} }}},
 		{"warning login-refused", changes{forced, func(s *mirrorcall.Status) {
-			s.Watch.PollAge, s.Watch.Problem = mirrorcall.Never, source.Errorf(source.LoginRefused, "no")
+			s.Controller.PollAge, s.Controller.Problem = mirrorcall.Never, source.Errorf(source.LoginRefused, "no")
 		}}},
 	} {
 		s := statusOf([]mirrorcall.Progress{copying(1, 1, 1)})
@@ -144,7 +144,7 @@ func TestThousandPartitionsOfOneCauseAreOneShortTrouble(t *testing.T) {
 func TestADeadSourceIsExpectedOnlyAfterAForcedPromotion(t *testing.T) {
 	for phase, want := range map[string]string{"forced": "as expected after a forced promotion", "promoted": "Check the source"} {
 		s := statusOf()
-		s.Topics, s.Watch.Problem = []mirrorcall.Topic{{Name: "t0", Phase: phase}}, source.Errorf(source.Unreachable, "nobody answers")
+		s.Topics, s.Controller.Problem = []mirrorcall.Topic{{Name: "t0", Phase: phase}}, source.Errorf(source.Unreachable, "nobody answers")
 		if troubles := Summarize(s).Troubles; len(troubles) != 1 || !strings.Contains(troubles[0].String(), want) {
 			t.Errorf("%s: %v", phase, troubles)
 		}

@@ -12,10 +12,10 @@ import (
 // SchemasOf returns the state of the link's schema copy. It returns nil if the controller did not reply, and also
 // after the last promotion, when the source's registry may be switched off.
 func SchemasOf(s mirrorcall.Status) *mirrorcall.Schemas {
-	if s.Watch == nil || s.Pattern == "" && !slices.ContainsFunc(s.Topics, mirrorcall.Topic.IsCopying) {
+	if s.Controller == nil || s.Pattern == "" && !slices.ContainsFunc(s.Topics, mirrorcall.Topic.IsCopying) {
 		return nil
 	}
-	return s.Watch.Schemas
+	return s.Controller.Schemas
 }
 
 func ofSchemas(s mirrorcall.Status) (found []finding) {
@@ -23,7 +23,7 @@ func ofSchemas(s mirrorcall.Status) (found []finding) {
 	if x == nil {
 		return nil
 	}
-	isSourceSilent := s.Watch.Problem != nil && s.Watch.Problem.Cause != mirrorcall.SchemasUnread
+	isSourceSilent := s.Controller.Problem != nil && s.Controller.Problem.Cause != mirrorcall.SchemasUnread
 	for i, t := range x.Problems {
 		f := finding{severity: trouble.Warning, cause: t.Cause, topic: kafka.SchemasTopic, detail: t.Text,
 			predicate: fmt.Sprintf("not all schemas are copied (%s)", t.Cause)}

@@ -84,13 +84,13 @@ type Link struct {
 	WindowMax time.Duration `json:"window_max_ns,omitzero"`
 	// Omitted and PartialWindow are copied from mirrorcall.Status. Outside names the link's mirrors that the
 	// standby's pattern does not cover.
-	Omitted  []mirrorcall.Omitted `json:"omitted,omitzero"`
-	Rest     time.Duration        `json:"rest_window_ns,omitzero"`
-	Outside  []string             `json:"outside_standby,omitzero"`
-	Topics   []Topic              `json:"topics"`
-	Late     []mirrorcall.Late    `json:"late,omitzero"`
-	Schemas  *mirrorcall.Schemas  `json:"schemas,omitzero"`
-	Troubles []Problem            `json:"troubles"` // the link's problems, most severe first
+	Omitted  []mirrorcall.Omitted   `json:"omitted,omitzero"`
+	Rest     time.Duration          `json:"rest_window_ns,omitzero"`
+	Outside  []string               `json:"outside_standby,omitzero"`
+	Topics   []Topic                `json:"topics"`
+	Late     []mirrorcall.LateRange `json:"late,omitzero"`
+	Schemas  *mirrorcall.Schemas    `json:"schemas,omitzero"`
+	Troubles []Problem              `json:"troubles"` // the link's problems, most severe first
 }
 
 // All returns the summary of each link.
@@ -104,11 +104,11 @@ func All(all mirrorcall.Links) (list []Link) {
 // Summarize returns the summary of one link's status.
 func Summarize(s mirrorcall.Status) Link {
 	l := Link{Name: s.Name, Source: s.Source, Pattern: s.Pattern, Throttle: s.Throttle, Rate: s.Rate, Window: s.Window,
-		WindowMax: s.WindowMax, Omitted: s.Omitted, Rest: s.Rest, Outside: Outside(s), Topics: []Topic{}, Troubles: problemsOf(s)}
+		WindowMax: s.WindowMax, Omitted: s.Omitted, Rest: s.PartialWindow, Outside: Outside(s), Topics: []Topic{}, Troubles: problemsOf(s)}
 	l.Schemas = SchemasOf(s)
 	late := map[string]int64{}
-	if s.Watch != nil {
-		l.Late, l.LateOffsets = s.Watch.Late, s.Watch.LateOffsets
+	if s.Controller != nil {
+		l.Late, l.LateOffsets = s.Controller.Late, s.Controller.LateOffsets
 	}
 	for _, x := range l.Late {
 		late[x.Topic] += int64(x.To - x.From)

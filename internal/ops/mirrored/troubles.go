@@ -126,7 +126,7 @@ func ofPartition(p mirrorcall.Progress) finding {
 // controllerFindings returns the problems that the controller reports, except for those that the findings in
 // `known` already cover.
 func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
-	w := s.Watch
+	w := s.Controller
 	if w == nil {
 		return []finding{{severity: trouble.Problem, cause: Unanswered,
 			predicate: "the controller has not said what it sees at the source"}}

@@ -24,7 +24,7 @@ func ofWindow(s mirrorcall.Status) []finding {
 	case s.Window != mirrorcall.Never:
 		f = finding{cause: WideWindow,
 			predicate: fmt.Sprintf("the loss window is %s, and mirror.window.max.ms allows %s", rounded(s.Window), s.WindowMax)}
-	case s.Rest > 0:
+	case s.PartialWindow > 0:
 		f = finding{severity: after(s.Exposure()), cause: UnknownWindow, predicate: "the loss window is not known: " + lacking(s)}
 	default:
 		f = finding{severity: trouble.Warning, cause: NoRound, predicate: "the standby has no complete copy yet"}
@@ -35,12 +35,12 @@ func ofWindow(s mirrorcall.Status) []finding {
 	if isWide {
 		f.severity = trouble.Problem
 	}
-	if s.Watch != nil && len(s.Watch.WaitsFor) > 0 {
+	if s.Controller != nil && len(s.Controller.WaitsFor) > 0 {
 		var places []string
-		for _, n := range s.Watch.WaitsFor {
+		for _, n := range s.Controller.WaitsFor {
 			places = append(places, n.Resource())
 		}
-		f.detail = fmt.Sprintf("the round waits for %s (%s)", some(places), s.Watch.WaitsFor[0].Text)
+		f.detail = fmt.Sprintf("the round waits for %s (%s)", some(places), s.Controller.WaitsFor[0].Text)
 	}
 	return []finding{f}
 }
@@ -69,8 +69,8 @@ func leftOut(s mirrorcall.Status) (notes []mirrorcall.Note) {
 			notes, stored[o.Resource()] = append(notes, o.Note), true
 		}
 	}
-	if s.Watch != nil {
-		notes = append(notes, slices.DeleteFunc(slices.Clone(s.Watch.Listed), func(n mirrorcall.Note) bool { return stored[n.Resource()] })...)
+	if s.Controller != nil {
+		notes = append(notes, slices.DeleteFunc(slices.Clone(s.Controller.Listed), func(n mirrorcall.Note) bool { return stored[n.Resource()] })...)
 	}
 	return slices.DeleteFunc(notes, func(n mirrorcall.Note) bool { return endsByItself(n.Cause) })
 }

@@ -50,7 +50,7 @@ func (w Way) lostOf(ctx context.Context, s *failbackSnapshot, chosen []mirrorcal
 		if verdicts[i] == returns.Lost {
 			lost = append(lost, x.topic.Name)
 		}
-		if verdicts[i] == returns.Untold && !slices.Contains(s.unchecked, x.topic.Name) {
+		if verdicts[i] == returns.Unknown && !slices.Contains(s.unchecked, x.topic.Name) {
 			s.unchecked = append(s.unchecked, x.topic.Name)
 		}
 	}

@@ -68,7 +68,7 @@ func (w Way) failBackOnlyGroups(ctx context.Context, p *Plan) (err error) {
 		return nil
 	}
 	if staying := p.stayingTopics(); len(staying) > 0 {
-		err = w.store(ctx, mirrorcall.FailbackStep{To: mirrorcall.Returned, Staying: staying})
+		err = w.store(ctx, mirrorcall.FailbackStep{To: mirrorcall.FailedBack, Staying: staying})
 	}
 	p.Returned = err == nil
 	return err
@@ -79,7 +79,7 @@ func (w Way) failBackOnlyGroups(ctx context.Context, p *Plan) (err error) {
 func (p *Plan) stayingTopics() (list []mirrorcall.StayingTopic) {
 	for _, t := range p.snapshot.status.Topics {
 		even, stays := p.even[t.Name]
-		if even = even[:min(len(even), mirrorcall.EvenMax)]; stays && !slices.Equal(even, t.Failback.Even) {
+		if even = even[:min(len(even), mirrorcall.GroupDigestsMax)]; stays && !slices.Equal(even, t.Failback.Even) {
 			list = append(list, mirrorcall.StayingTopic{ID: t.ID, GroupMarks: even})
 		}
 	}
@@ -89,7 +89,7 @@ func (p *Plan) stayingTopics() (list []mirrorcall.StayingTopic) {
 // close closes the plan's topics for writes. It returns each topic with the failback attempt in which it is closed,
 // whether by this run or by another.
 func (w Way) close(ctx context.Context, p *Plan) (closed []mirrorcall.Topic, _ error) {
-	step := mirrorcall.FailbackStep{To: mirrorcall.Returning}
+	step := mirrorcall.FailbackStep{To: mirrorcall.FailingBack}
 	if err := w.repeat(ctx, func() (err error) {
 		step.Producer, err = w.there().newProducer(ctx)
 		return err
@@ -100,7 +100,7 @@ func (w Way) close(ctx context.Context, p *Plan) (closed []mirrorcall.Topic, _ e
 		isLost := hasReturned(t) || t.Failback.HasLoss()
 		step.Topics = append(step.Topics, mirrorcall.FailbackTopic{ID: t.ID, Attempt: t.Failback.Attempt, IsLost: isLost,
 			IsAllLost: isLost && p.Topics[i].Present == 0})
-		if t.Failback.Phase != mirrorcall.Returning {
+		if t.Failback.Phase != mirrorcall.FailingBack {
 			t.Failback.Attempt++
 		}
 		closed = append(closed, t)
@@ -235,7 +235,7 @@ func (w Way) finish(ctx context.Context, p *Plan) error {
 	if isSame, err := w.isAsPlanned(ctx, p); err != nil || !isSame {
 		return err
 	}
-	err := w.step(ctx, mirrorcall.FailbackStep{To: mirrorcall.Returned, Staying: p.stayingTopics()}, p.snapshot.topics, p.ends)
+	err := w.step(ctx, mirrorcall.FailbackStep{To: mirrorcall.FailedBack, Staying: p.stayingTopics()}, p.snapshot.topics, p.ends)
 	p.Returned = err == nil
 	return err
 }

@@ -98,7 +98,7 @@ var fixes = map[source.Cause]string{
 
 	returns.Written: "Stop that producer. The source's records cannot be taken away, so these topics cannot go back: " +
 		"keep them here. `holdfast mirror losses LINK` shows whether those records are saved here",
-	returns.Parted:     "The two logs do not fit together. Keep the topic here, or copy it to a new topic there with consume and produce",
+	returns.Diverged:   "The two logs do not fit together. Keep the topic here, or copy it to a new topic there with consume and produce",
 	returns.Removed:    "The time for a way back is over. Keep the topic here, or copy it to a new topic there with consume and produce",
 	returns.Expires:    "Raise that setting of the topic at the source",
 	returns.Trimmed:    "This cluster still has them. Keep the topic here",
@@ -205,10 +205,10 @@ func (w Way) chooseGroups(ctx context.Context, p *Plan) (err error) {
 		return err
 	}
 	groups.Here, groups.There, groups.Named = s.here.groups, s.there.groups, w.Groups
-	s.safe = w.Link.SafeAtSource(ctx, s.status, groups.Borrowed(groups.Choose().Resets))
+	s.safe = w.Link.SafeAtSource(ctx, s.status, groups.OutsidePartitions(groups.Choose().Resets))
 	groups.Safe = s.safe
 	c := groups.Choose()
-	p.Groups, p.Staying, p.even = c.Resets, c.Staying, c.Even
+	p.Groups, p.Staying, p.even = c.Resets, c.Staying, c.GroupDigests
 	for _, x := range c.Obstacles {
 		switch {
 		case x.Cause == returns.Undecided:
@@ -229,7 +229,7 @@ func (w Way) chooseGroups(ctx context.Context, p *Plan) (err error) {
 }
 
 func (w Way) addStarts(ctx context.Context, groups returns.Groups, moves []returns.GroupReset) error {
-	topics := groups.Queues(moves)
+	topics := groups.ShareTopics(moves)
 	if len(topics) == 0 {
 		return nil
 	}
@@ -299,7 +299,7 @@ func (p *Plan) offsetsByPartition() map[kafka.TopicPartition][]position {
 
 // partitionPlan is the result of comparing one partition in both clusters while planning a failback.
 type finding struct {
-	returns.Tally
+	returns.RecordStats
 	span      Span
 	end       returns.End
 	obstacles []returns.Obstacle
@@ -318,7 +318,7 @@ func (w Way) survey(ctx context.Context, s *failbackSnapshot, x part, positions 
 		offsets = append(offsets, g.Here)
 	}
 	found, err := p.Survey(limits, offsets)
-	f.Tally = found.Tally
+	f.RecordStats = found.RecordStats
 	f.span = Span{Partition: x.index, From: p.First, To: max(p.First, p.Here.End), SourceFrom: p.Base, SourceTo: p.Base.Add(f.Records)}
 	if err == nil {
 		err = p.CheckAnchor()
@@ -333,7 +333,7 @@ func (w Way) survey(ctx context.Context, s *failbackSnapshot, x part, positions 
 	if f.err = err; err != nil {
 		return f
 	}
-	for _, why := range limits.Check(f.Tally, kafka.Timestamp(w.Link.Conn.Clock.Now().UnixMilli())) {
+	for _, why := range limits.Check(f.RecordStats, kafka.Timestamp(w.Link.Conn.Clock.Now().UnixMilli())) {
 		refuse(why)
 	}
 	for _, g := range positions {

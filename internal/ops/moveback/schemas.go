@@ -27,7 +27,7 @@ const exportThem = "Before consumers start there, run `holdfast schema export UR
 // subjects of the failed-back topics.
 func (w Way) returnSchemas(ctx context.Context, p *Plan, isDry bool) (out Schemas, _ error) {
 	status, err := w.Link.Status(ctx)
-	watch := status.Watch
+	watch := status.Controller
 	switch {
 	case err != nil:
 		return out, err
@@ -75,7 +75,7 @@ func (w Way) mergeThere(ctx context.Context, p *Plan, here schema.Bundle, isDry 
 	if err != nil {
 		return schema.Merged{}, err
 	}
-	held := schemacopy.HoldingsOf(there.Bundle)
+	held := schemacopy.InventoryOf(there.Bundle)
 	due := held.Lacking(here)
 	for _, s := range here.Subjects {
 		isChanged := s.Settings.Link == "" && !held.HasVersions(s)

@@ -43,7 +43,7 @@ func (w Way) there() side { return side{"the source", "at the source", w.Source,
 func queryCluster[T any](ctx context.Context, s side, question func(context.Context, *remote.Source) (T, error)) (T, error) {
 	ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
 	defer cancel()
-	answer, err := question(ctx, remote.Over(s.client))
+	answer, err := question(ctx, remote.FromClient(s.client))
 	if err != nil {
 		return answer, s.reworded(source.ErrorOf(err))
 	}
@@ -82,7 +82,7 @@ func (s side) cluster(ctx context.Context, topics []string) (source.Cluster, err
 }
 
 // offsets returns the offset that `mark` selects for each partition. It fails unless every leader has replied.
-func (s side) offsets(ctx context.Context, mark source.Mark, counts map[string]int) (source.Offsets, error) {
+func (s side) offsets(ctx context.Context, mark source.OffsetKind, counts map[string]int) (source.Offsets, error) {
 	all, err := queryCluster(ctx, s, func(ctx context.Context, r *remote.Source) (source.Offsets, error) {
 		return r.Offsets(ctx, mark, counts)
 	})

@@ -67,7 +67,7 @@ func namesOf(topics []mirrorcall.Topic) (names []string) {
 	return names
 }
 
-func hasReturned(t mirrorcall.Topic) bool { return t.Failback.Phase == mirrorcall.Returned }
+func hasReturned(t mirrorcall.Topic) bool { return t.Failback.Phase == mirrorcall.FailedBack }
 
 func (s *failbackSnapshot) isDone(t mirrorcall.Topic) bool {
 	return hasReturned(t) && !slices.Contains(s.lost, t.Name)
@@ -123,7 +123,7 @@ func (w Way) see(ctx context.Context, includeLost bool) (s failbackSnapshot, err
 	return s, w.renewPhases(ctx, &s, chosen)
 }
 
-func (v *view) readMarks(ctx context.Context, of side, topics []mirrorcall.Topic, end source.Mark) (err error) {
+func (v *view) readMarks(ctx context.Context, of side, topics []mirrorcall.Topic, end source.OffsetKind) (err error) {
 	counts := map[string]int{}
 	for _, t := range topics {
 		counts[t.Name] = len(v.cluster.Topics[t.Name].Partitions)
@@ -198,9 +198,9 @@ func (w Way) unfit(s *failbackSnapshot, t mirrorcall.Topic, permissions int32) *
 	case len(here.Partitions) != len(t.Failback.Epochs):
 		return source.Errorf(source.Failed, "the brokers here do not agree on the partitions of %s", t.Name)
 	case hasParted(t):
-		return source.Errorf(returns.Parted, "the source had lost records that this topic has")
+		return source.Errorf(returns.Diverged, "the source had lost records that this topic has")
 	case len(t.Ends) == 0 || slices.Contains(t.Ends, kafka.NoOffset):
-		return source.Errorf(returns.Parted, "it is not known where all partitions ended at the promotion")
+		return source.Errorf(returns.Diverged, "it is not known where all partitions ended at the promotion")
 	case !may(kmsg.ACLOperationWrite) || !may(kmsg.ACLOperationRead):
 		return source.Errorf(source.Forbidden, "the login at the source lacks READ or WRITE")
 	case len(there.Partitions) < len(here.Partitions) && !may(kmsg.ACLOperationAlter):
@@ -218,7 +218,7 @@ func (s *failbackSnapshot) topicStates() (returns.Groups, *source.Error) {
 		hasDiverged := slices.ContainsFunc(t.Partitions, func(p mirrorcall.Progress) bool { return p.State == mirrorcall.Diverged })
 		switch hidden := s.here.cluster.Topics[t.Name].Error; {
 		case s.isDone(t):
-			all[t.Name] = returns.WentBack
+			all[t.Name] = returns.FailedBack
 		case hidden != nil: // Fail, because the groups' offsets in this topic would otherwise be left out silently.
 			return returns.Groups{}, source.Errorf(hidden.Cause, "the login here cannot describe topic %s", t.Name)
 		case gone != nil && !returns.IsGone(gone):
@@ -232,9 +232,9 @@ func (s *failbackSnapshot) topicStates() (returns.Groups, *source.Error) {
 		}
 	}
 	for _, t := range s.topics {
-		all[t.Name] = returns.GoesBack
+		all[t.Name] = returns.FailsBack
 	}
-	return returns.Groups{Topics: all, Shared: shared, Even: even}, nil
+	return returns.Groups{Topics: all, Shared: shared, GroupDigests: even}, nil
 }
 
 // part is one partition of a topic that is being failed back.

@@ -96,7 +96,7 @@ func (s side) commit(ctx context.Context, m returns.GroupReset) error {
 	due := append(m.Due(), m.Starts...)
 	// sort by topic, because a request must list each topic only once
 	slices.SortStableFunc(due, func(a, b returns.Offset) int { return cmp.Compare(a.Topic, b.Topic) })
-	if len(due)+len(m.Awaited) == 0 {
+	if len(due)+len(m.Subscribed) == 0 {
 		return nil
 	}
 	ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
@@ -109,8 +109,8 @@ func (s side) commit(ctx context.Context, m returns.GroupReset) error {
 	if len(due) > 0 {
 		err = commit(ctx, m.Group, due)
 	}
-	if err == nil && len(m.Awaited) > 0 {
-		err = s.subscribe(ctx, m.Group, m.Awaited)
+	if err == nil && len(m.Subscribed) > 0 {
+		err = s.subscribe(ctx, m.Group, m.Subscribed)
 	}
 	switch code, isCode := errors.AsType[*kerr.Error](err); {
 	case err == nil:

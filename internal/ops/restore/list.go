@@ -23,7 +23,7 @@ func List(ctx context.Context, from Source, choice archivecall.Choice, all bool)
 	return list, err
 }
 
-func isBefore(points []archivecall.Listed, name string) bool {
+func isBefore(points []archivecall.PointInfo, name string) bool {
 	if len(points) == 0 {
 		return true
 	}

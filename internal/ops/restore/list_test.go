@@ -20,7 +20,7 @@ func (p *pages) Call(_ context.Context, call archivecall.Call) (a archivecall.Re
 		end = id.Number - 1
 	}
 	for n := max(end-2, 0); n < end; n++ {
-		a.Points = append(a.Points, archivecall.Listed{Head: catalog.Head{Point: fmt.Sprintf("1-%d-000000000000", n+1),
+		a.Points = append(a.Points, archivecall.PointInfo{Head: catalog.Head{Point: fmt.Sprintf("1-%d-000000000000", n+1),
 			Topics: int(n + 1)}})
 	}
 	if p.newer--; p.newer >= 0 {

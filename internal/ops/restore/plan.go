@@ -19,7 +19,7 @@ import (
 type Request struct {
 	Choice archivecall.Choice
 	Topics []string
-	Wish   archivecall.Wish
+	Wish   archivecall.RestoreOptions
 }
 
 // Plan describes what a restore would do, and whether the data fits on the cluster's disks.
@@ -46,7 +46,7 @@ func (p Plan) Offsets() (n int64) {
 
 // Hold returns how long time-based retention and compaction stay suspended on the restored topics after the restore
 // `r` has ended.
-func (p Plan) Hold(r archivecall.Restoration) time.Duration {
+func (p Plan) Hold(r archivecall.RestoreStatus) time.Duration {
 	return max(controller.ForcedHold, time.Duration(r.Ended-p.Point.Began)*time.Millisecond)
 }
 
@@ -95,7 +95,7 @@ func (c Cluster) Begin(ctx context.Context, r Request, shown Plan) (Plan, error)
 	begun, err := c.restore(ctx, r, false)
 	added := slices.DeleteFunc(begun.Warnings, func(text string) bool { return slices.Contains(shown.Warnings, text) })
 	// Keep the warnings and same-name topics that only the dry run's search for the restore point produced.
-	begun.Warnings, begun.Namesakes = slices.Concat(shown.Warnings, added), shown.Namesakes
+	begun.Warnings, begun.SameName = slices.Concat(shown.Warnings, added), shown.SameName
 	return Plan{begun, shown.Room}, err
 }
 
@@ -113,7 +113,7 @@ func (c Cluster) restore(ctx context.Context, r Request, dryRun bool) (archiveca
 // checkHonoured returns an error if the plan ignores the requested topic id or throttle. Older brokers silently
 // ignore options that they do not know.
 func (r Request) checkHeeded(p archivecall.Plan) error {
-	isOther := func(t archivecall.Planned) bool { return t.ID != cmp.Or(r.Choice.TopicID, t.ID) }
+	isOther := func(t archivecall.PlannedTopic) bool { return t.ID != cmp.Or(r.Choice.TopicID, t.ID) }
 	if slices.ContainsFunc(p.Topics, isOther) || r.Wish.Throttle != nil && *r.Wish.Throttle != p.Throttle {
 		return failure.WithFix(errors.New("the broker runs an older version, whose restores know neither ids nor a throttle"),
 			"Upgrade the cluster, or leave out --id and --throttle.")

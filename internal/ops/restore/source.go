@@ -98,7 +98,7 @@ func (c Cluster) Try(ctx context.Context, call archivecall.Call) (archivecall.Re
 	ctx, cancel := context.WithTimeout(ctx, ops.CallMax+ops.SilenceMax)
 	defer cancel()
 	a, err := ops.CallArchive(ctx, c.Conn, call)
-	if a.Error != nil && a.Error.Cause != archivecall.Waits {
+	if a.Error != nil && a.Error.Cause != archivecall.Retriable {
 		return a, withFix(err)
 	}
 	return a, err

@@ -18,15 +18,15 @@ type Contents struct {
 	Groups  []catalog.Group `json:"groups,omitzero"`
 	// Health is the restore point's verification state. It is nil unless the cluster reads the point back, or the
 	// point has expired.
-	Proof *archivecall.Proof `json:"proof,omitzero"`
+	Proof *archivecall.PointHealth `json:"proof,omitzero"`
 	// Unreadable lists newer restore points that might have matched the choice but cannot be read.
-	Unreadable []archivecall.Listed `json:"unreadable,omitzero"`
+	Unreadable []archivecall.PointInfo `json:"unreadable,omitzero"`
 }
 
 // Show reads the restore point that `choice` selects. The result has the named topics, or all topics if `topics` is
 // empty.
 func Show(ctx context.Context, from Source, choice archivecall.Choice, topics []string) (Contents, error) {
-	choice.PassOver = true
+	choice.SkipUnreadable = true
 	a, err := from.Call(ctx, archivecall.Call{Kind: archivecall.Show, Choice: choice, Topics: topics})
 	switch {
 	case err != nil:
@@ -34,7 +34,7 @@ func Show(ctx context.Context, from Source, choice archivecall.Choice, topics []
 	case a.Point == nil:
 		return Contents{}, errors.New("the broker has answered without a point")
 	}
-	return Contents{a.Archive, *a.Point, append([]catalog.Topic{}, a.Topics...), a.Groups, a.Proof, a.Passed}, nil
+	return Contents{a.Archive, *a.Point, append([]catalog.Topic{}, a.Topics...), a.Groups, a.Health, a.Skipped}, nil
 }
 
 // Names returns the sorted names of the topics that can be restored.
@@ -49,7 +49,7 @@ func (c Contents) Names() (names []string) {
 
 // Incomplete lists the partitions for which the restore point lacks records, up to archivecall.ItemsMax for each
 // topic.
-func (c Contents) Incomplete() (notes []archivecall.Note) {
+func (c Contents) Incomplete() (notes []archivecall.PartitionError) {
 	for i := range c.Topics {
 		notes = append(notes, archive.Incomplete(&c.Topics[i])...)
 	}
@@ -61,18 +61,18 @@ type Verification struct {
 	Archive string       `json:"archive"`
 	Point   catalog.Head `json:"point"`
 	// Read is the number of partitions verified so far, out of Partitions.
-	Read       int                `json:"partitions_read"`
-	Partitions int                `json:"partitions"`
-	Records    int64              `json:"records"`
-	Bytes      int64              `json:"bytes"`
-	Damaged    []archivecall.Note `json:"damaged,omitzero"`
-	Incomplete []archivecall.Note `json:"incomplete,omitzero"`
+	Read       int                          `json:"partitions_read"`
+	Partitions int                          `json:"partitions"`
+	Records    int64                        `json:"records"`
+	Bytes      int64                        `json:"bytes"`
+	Damaged    []archivecall.PartitionError `json:"damaged,omitzero"`
+	Incomplete []archivecall.PartitionError `json:"incomplete,omitzero"`
 	// Size estimates the total number of bytes to read.
 	Size int64 `json:"size"`
 	// MoreDamaged counts the errors that were omitted from Damaged because of its size limit.
 	MoreDamaged int `json:"more_damaged,omitzero"`
 	// Unreadable lists newer restore points that were skipped because they cannot be read.
-	Unreadable []archivecall.Listed `json:"unreadable,omitzero"`
+	Unreadable []archivecall.PointInfo `json:"unreadable,omitzero"`
 }
 
 // damagedMax limits the errors that a verification keeps, which bounds its memory if the store has lost every

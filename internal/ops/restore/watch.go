@@ -39,16 +39,16 @@ type Watcher struct {
 
 // Observe returns the watched restore's status and stage from the report `s`. It returns an error if the restore
 // ended so long ago that the cluster has dropped its record.
-func (w *Watcher) See(s archivecall.Status) (archivecall.Restoration, Stage, error) {
-	i := slices.IndexFunc(s.Restores, func(r archivecall.Restoration) bool { return r.Number >= w.Number })
+func (w *Watcher) See(s archivecall.Status) (archivecall.RestoreStatus, Stage, error) {
+	i := slices.IndexFunc(s.Restores, func(r archivecall.RestoreStatus) bool { return r.Number >= w.Number })
 	if i < 0 {
-		return archivecall.Restoration{}, Unseen, nil
+		return archivecall.RestoreStatus{}, Unseen, nil
 	}
 	r := s.Restores[i]
 	switch {
 	case r.Number != w.Number:
 		err := fmt.Errorf("restore %d has ended, and the cluster no longer knows how", w.Number)
-		return archivecall.Restoration{}, Unseen, failure.WithFix(err,
+		return archivecall.RestoreStatus{}, Unseen, failure.WithFix(err,
 			"`holdfast topic list` shows whether its topics are there, and `holdfast loss list` whether it was cut short.")
 	case r.Running:
 		return r, w.running(r), nil
@@ -60,7 +60,7 @@ func (w *Watcher) See(s archivecall.Status) (archivecall.Restoration, Stage, err
 	return r, Cancelled, nil
 }
 
-func (w *Watcher) running(r archivecall.Restoration) Stage {
+func (w *Watcher) running(r archivecall.RestoreStatus) Stage {
 	switch {
 	case len(Damage(r)) == 0:
 		w.damagedSince = time.Time{}
@@ -74,7 +74,7 @@ func (w *Watcher) running(r archivecall.Restoration) Stage {
 
 // Errors returns the errors that keep a restore from progressing. The text of each error includes the partition, if
 // there is one.
-func Errors(r archivecall.Restoration) (list []objects.Error) {
+func Errors(r archivecall.RestoreStatus) (list []objects.Error) {
 	for _, n := range r.Troubles {
 		list = append(list, objects.Error{Cause: n.Cause, Text: NoteText(n)})
 	}
@@ -86,18 +86,18 @@ func Errors(r archivecall.Restoration) (list []objects.Error) {
 
 // Damage returns the errors of a restore that are due to a missing or corrupt object, including objects deleted
 // because the restore point expired.
-func Damage(r archivecall.Restoration) []objects.Error {
+func Damage(r archivecall.RestoreStatus) []objects.Error {
 	return slices.DeleteFunc(Errors(r), func(e objects.Error) bool { return !e.Cause.IsDamage() && e.Cause != archivecall.Expired })
 }
 
 // PartitionErrorText formats an error as one line, in the form "topic-partition: text".
-func NoteText(n archivecall.Note) string {
+func NoteText(n archivecall.PartitionError) string {
 	return fmt.Sprintf("%s-%d: %s", n.Topic, n.Partition, n.Text)
 }
 
 // SecondsLeft estimates the remaining time of a restore from its current rate and the plan's average bytes per
 // offset. It returns 0 if no estimate is possible.
-func (p Plan) SecondsLeft(r archivecall.Restoration) int64 {
+func (p Plan) SecondsLeft(r archivecall.RestoreStatus) int64 {
 	if r.Rate <= 0 || p.Offsets() <= 0 {
 		return 0
 	}

@@ -11,8 +11,8 @@ import (
 )
 
 func troubled(cause objects.Cause) archivecall.Status {
-	note := archivecall.Note{Topic: "orders", Error: objects.Error{Cause: cause}}
-	return archivecall.Status{Restores: []archivecall.Restoration{{Number: 2, Running: true, Troubles: []archivecall.Note{note}}}}
+	note := archivecall.PartitionError{Topic: "orders", Error: objects.Error{Cause: cause}}
+	return archivecall.Status{Restores: []archivecall.RestoreStatus{{Number: 2, Running: true, Troubles: []archivecall.PartitionError{note}}}}
 }
 
 func TestWatcher_OnlyDamageThatStaysEndsTheWait(t *testing.T) {
@@ -22,7 +22,7 @@ func TestWatcher_OnlyDamageThatStaysEndsTheWait(t *testing.T) {
 			status archivecall.Status
 			want   Stage
 		}{
-			{archivecall.Status{Restores: []archivecall.Restoration{{Number: 1, Phase: "restored"}}}, Unseen},
+			{archivecall.Status{Restores: []archivecall.RestoreStatus{{Number: 1, Phase: "restored"}}}, Unseen},
 			{troubled(objects.Missing), Running},
 			{troubled(objects.Hangs), Running},
 			{troubled(objects.Hangs), Running},
@@ -39,7 +39,7 @@ func TestWatcher_OnlyDamageThatStaysEndsTheWait(t *testing.T) {
 
 func TestWatcher_ALaterRestoreIsNotTakenForIt(t *testing.T) {
 	w := Watcher{Clock: clock.Real{}, Number: 2}
-	if _, stage, err := w.See(archivecall.Status{Restores: []archivecall.Restoration{{Number: 3, Phase: "restored"}}}); err == nil {
+	if _, stage, err := w.See(archivecall.Status{Restores: []archivecall.RestoreStatus{{Number: 3, Phase: "restored"}}}); err == nil {
 		t.Errorf("stage %d, and no error", stage)
 	}
 }

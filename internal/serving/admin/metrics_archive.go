@@ -2,7 +2,7 @@ package admin
 
 import "holdfast/internal/copying/archivecall"
 
-func (e emitter) archive(o *archivecall.Outline, w *archivecall.Work) {
+func (e emitter) archive(o *archivecall.Summary, w *archivecall.BrokerStatus) {
 	if o == nil {
 		return
 	}
@@ -33,7 +33,7 @@ func (e emitter) archive(o *archivecall.Outline, w *archivecall.Work) {
 	}
 }
 
-func (e emitter) archiveReading(o *archivecall.Outline, r *archivecall.Reading) {
+func (e emitter) archiveReading(o *archivecall.Summary, r *archivecall.ReadBackStatus) {
 	e.gauge("holdfast_archive_sound_point_age_seconds", "How long ago the newest complete point began that was read back, and has no "+
 		"known damage. Before the first, how long ago the archive was begun or claimed.", o.SoundExposure().Seconds())
 	e.gauge("holdfast_archive_sound_point_age_max_seconds", "The highest age that is healthy: four times archive.interval.ms, and a "+
@@ -41,7 +41,7 @@ func (e emitter) archiveReading(o *archivecall.Outline, r *archivecall.Reading) 
 	e.gauge("holdfast_archive_point_read_ratio", "How much of the newest point was read back, from 0 to 1.", float64(r.Percent)/100)
 	e.gauge("holdfast_archive_unread_points", "Kept points that wait to be read back.", float64(r.Unread))
 	e.gauge("holdfast_archive_scrub_age_seconds", "The longest time for which an object that was read back may not have been read "+
-		"again.", max(r.ProvenAge, 0).Seconds())
+		"again.", max(r.ScrubAge, 0).Seconds())
 	e.gauge("holdfast_archive_damaged_points", "Kept points that list a damaged object.", float64(r.DamagedPoints))
 	e.gauge("holdfast_archive_damaged_objects", "Objects that were found damaged, and that a kept point may list.", float64(r.DamageCount))
 }

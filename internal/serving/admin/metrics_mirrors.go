@@ -9,17 +9,17 @@ import (
 )
 
 // Link is one broker's local view of a mirror link to a source cluster. Its Status lists no topics, and
-// Status.Watch is set only on the active controller.
+// Status.Controller is set only on the active controller.
 type Link struct {
 	mirrorcall.Status
-	Work mirrorcall.Work
+	Work mirrorcall.BrokerStatus
 	// Names maps the ids of the topics in Work to their names.
 	Names map[kafka.TopicID]string
 }
 
 func (e emitter) link(l *Link) {
 	e.linkWork(l)
-	if w := l.Watch; w != nil {
+	if w := l.Controller; w != nil {
 		e.gauge("holdfast_mirror_late_offsets", "Offsets that the source has beyond where its topics ended at their promotion. "+
 			"Only on the active controller.", float64(w.LateOffsets), "link", l.Name)
 		listed := len(w.Listed)

@@ -65,8 +65,8 @@ type View struct {
 	LinkCount int
 	Links     []Link
 	// Archive is nil without archive.url, an archive and a restore that runs. ArchiveWork is what this broker does for it.
-	Archive     *archivecall.Outline
-	ArchiveWork archivecall.Work
+	Archive     *archivecall.Summary
+	ArchiveWork archivecall.BrokerStatus
 	// Transactions is nil while the broker starts.
 	Transactions *verdict.Transactions
 	Endings      Endings

@@ -315,12 +315,12 @@ func (m *move) writeOnBothSides() {
 		t.Errorf("the first record after the promotion has offset %d, want %d", moved.Offset, forgotten.Offset)
 	}
 	s := m.here.AwaitStatus(old, "the forgotten producer is noticed", func(s mirrorcall.Status) error {
-		if s.Watch == nil || len(s.Watch.Late) == 0 {
-			return fmt.Errorf("the controller says %+v", s.Watch)
+		if s.Controller == nil || len(s.Controller.Late) == 0 {
+			return fmt.Errorf("the controller says %+v", s.Controller)
 		}
 		return nil
 	})
-	if l := s.Watch.Late; len(l) != 1 || l[0].Topic != transactional || l[0].Partition != 1 || int64(l[0].From) != forgotten.Offset ||
+	if l := s.Controller.Late; len(l) != 1 || l[0].Topic != transactional || l[0].Partition != 1 || int64(l[0].From) != forgotten.Offset ||
 		l[0].To != l[0].From+1 {
 		t.Errorf("got %+v, want only offset %d of %s-1", l, forgotten.Offset, transactional)
 	}

@@ -104,7 +104,7 @@ func (s *site) runAndKill(t *testing.T) {
 	s.delay(t, programs, rand.New(rand.NewPCG(s.rng.Uint64(), 0)))
 	status := s.standby.AwaitStatus(s.name, "a round has ended", func(status mirrorcall.Status) error {
 		if status.Window == mirrorcall.Never || status.Window > time.Since(started) {
-			return fmt.Errorf("the window is %v: %+v", status.Window, status.Watch)
+			return fmt.Errorf("the window is %v: %+v", status.Window, status.Controller)
 		}
 		return nil
 	})
@@ -206,7 +206,7 @@ func (s *site) judge(t *testing.T) {
 	status, err := s.standby.Status(s.name)
 	must(t, err)
 	if status.Listed > 0 {
-		t.Fatalf("the round has left something out: %+v", status.Watch)
+		t.Fatalf("the round has left something out: %+v", status.Controller)
 	}
 	offsets, inputs := committed(t, cl, s.name), read(t, cl, s.in)
 	has := map[string]map[string]int{s.in: values(inputs), s.out: values(read(t, cl, s.out))}

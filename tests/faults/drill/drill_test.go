@@ -197,7 +197,7 @@ func missesStore(status archivecall.Status) error {
 		return e != nil && (e.Cause == objects.NoStore || e.Cause == objects.Unreachable)
 	}
 	if status.Watch != nil && isGone(status.Watch.PointError) ||
-		slices.ContainsFunc(status.Brokers, func(w archivecall.Work) bool { return isGone(w.StoreError) }) {
+		slices.ContainsFunc(status.Brokers, func(w archivecall.BrokerStatus) bool { return isGone(w.StoreError) }) {
 		return nil
 	}
 	return fmt.Errorf("the brokers say %+v, and the controller %+v", status.Brokers, status.Watch)
@@ -234,7 +234,7 @@ func (s *stage) wipe() {
 }
 
 func (s *stage) lastComplete() catalog.Head {
-	var listed struct{ Points []archivecall.Listed }
+	var listed struct{ Points []archivecall.PointInfo }
 	out, err := s.brokers.Try("archive", "list", "--output", "json")
 	if err := errors.Join(err, sites.DecodeFirst(out, &listed)); err != nil {
 		s.t.Fatalf("archive list: %v\n%s", err, out)
@@ -256,21 +256,21 @@ func (s *stage) restore(point catalog.Head) (interrupted int) {
 	s.brokers.Do("archive", "restore", "--all", "--point", point.Point, "--no-wait", "--yes")
 	for _, victim := range s.rng.Perm(3)[:sizetest.Pick(1, 3)] {
 		s.store.Kill()
-		if s.awaitRestore(func(archivecall.Restoration) bool { return true }).Running {
+		if s.awaitRestore(func(archivecall.RestoreStatus) bool { return true }).Running {
 			interrupted++
 		}
 		s.brokers.Kill(victim)
 		s.store.Start()
 		s.brokers.Start()
 	}
-	r := s.awaitRestore(func(r archivecall.Restoration) bool { return !r.Running })
+	r := s.awaitRestore(func(r archivecall.RestoreStatus) bool { return !r.Running })
 	if r.Phase != "restored" || r.NoteCount > 0 || r.Groups != 1 {
 		s.t.Fatalf("the restore has ended as %+v", r)
 	}
 	return interrupted
 }
 
-func (s *stage) awaitRestore(holds func(archivecall.Restoration) bool) archivecall.Restoration {
+func (s *stage) awaitRestore(holds func(archivecall.RestoreStatus) bool) archivecall.RestoreStatus {
 	return s.brokers.AwaitBackups("the restore has come so far", func(status archivecall.Status) error {
 		if len(status.Restores) != 1 || !holds(status.Restores[0]) {
 			return fmt.Errorf("%+v", status.Restores)

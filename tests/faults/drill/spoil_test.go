@@ -134,7 +134,7 @@ func (s *spoiling) awaitSound() string {
 	}).Reading.Verified
 }
 
-func (s *spoiling) read(point string) *archive.Chosen {
+func (s *spoiling) read(point string) *archive.ChosenPoint {
 	c, err := (&archive.Reader{Store: s.store, Clock: env.NewReal().Clock}).Choose(s.t.Context(), archivecall.Choice{Point: point}, "", nil)
 	must(s.t, err)
 	return c
@@ -193,7 +193,7 @@ func (s *spoiling) spoil(name, way string) {
 
 func (s *spoiling) awaitNamed(name, way string) {
 	s.brokers.AwaitBackups(name+" is named, which was "+way, func(status archivecall.Status) error {
-		names := func(n archivecall.Note) bool { return strings.Contains(n.Text, path.Base(name)) }
+		names := func(n archivecall.PartitionError) bool { return strings.Contains(n.Text, path.Base(name)) }
 		if status.Reading == nil || !slices.ContainsFunc(status.Reading.Damage, names) {
 			return fmt.Errorf("%+v, %+v", status.Reading, status.Watch)
 		}
@@ -213,13 +213,13 @@ func (s *spoiling) restore(point, topic string) {
 
 // judgePoints reads every point whose damage is not named, as a restore does, and without the cluster.
 func (s *spoiling) judgePoints() (restorable, named int) {
-	var listed struct{ Points []archivecall.Listed }
+	var listed struct{ Points []archivecall.PointInfo }
 	out, err := s.brokers.Try("archive", "list", "--output", "json")
 	must(s.t, errors.Join(err, sites.DecodeFirst(out, &listed)))
 	wasRead := map[string]bool{} // by the names of manifests
 	for _, p := range listed.Points {
 		switch {
-		case p.Error != nil, len(p.Proof.Damage) > 0:
+		case p.Error != nil, len(p.Health.Damage) > 0:
 			named++
 		case p.IsComplete():
 			restorable++
@@ -232,7 +232,7 @@ func (s *spoiling) judgePoints() (restorable, named int) {
 	return restorable, named
 }
 
-func (s *spoiling) readWhole(c *archive.Chosen, wasRead map[string]bool) {
+func (s *spoiling) readWhole(c *archive.ChosenPoint, wasRead map[string]bool) {
 	for i := range c.Body.Topics {
 		topic := &c.Body.Topics[i]
 		part, cursor := topic.Partition(0), c.Archive.Cursor(topic, 0)

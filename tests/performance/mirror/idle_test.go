@@ -55,7 +55,7 @@ func BenchmarkIdleLink(b *testing.B) {
 		must(b, err)
 		must(b, isCopied(s))
 		if s.Window > time.Minute {
-			b.Fatalf("the standby makes no rounds: %+v", s.Watch)
+			b.Fatalf("the standby makes no rounds: %+v", s.Controller)
 		}
 	}
 }
