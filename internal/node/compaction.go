@@ -14,7 +14,7 @@ import (
 func (n *Node) lateCompaction() string {
 	var names []string
 	first, why := "", ""
-	for _, p := range served(n.cleaner.Late()) {
+	for _, p := range withoutDeleted(n.cleaner.Late()) {
 		name := kafka.TopicPartition{Topic: p.Topic(), Partition: p.ID().Partition}.String()
 		if names = append(names, name); first == "" || name < first {
 			report, _ := n.cleaner.Report(p)

@@ -38,7 +38,7 @@ func (h consoleHost) Entry() admin.Entry {
 		}
 		return admin.Entry{Starting: "the broker is starting or stopping"}
 	}
-	return admin.Entry{Broker: n.dir.Identity().NodeID, Address: h.address(), Revision: h.revision(), Hangs: n.turnedAway(),
+	return admin.Entry{Broker: n.dir.Identity().NodeID, Address: h.address(), Revision: h.revision(), Hangs: n.rejectionReason(),
 		Enforced: n.broker.Settings().Access.Mode == config.SecurityEnforce, Passwords: passwordListener(c) != "",
 		Cluster: n.identity().Cluster.String(), Large: n.isLarge(n.quorum.Image()),
 		Open: slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return !l.Proves() })}
@@ -79,17 +79,17 @@ func (h consoleHost) address() string {
 // passwordListener returns the first listener that accepts passwords and has no stricter client certificate
 // requirement than the console. It returns "" if there is none.
 func passwordListener(c *config.Broker) string {
-	return listenerWith(c, c.AdminTLS, passwordMechanisms...)
+	return listenerForMechanisms(c, c.AdminTLS, passwordMechanisms...)
 }
 
 var passwordMechanisms = []string{kafka.Plain, kafka.ScramSHA256, kafka.ScramSHA512}
 
 // listenerForMechanisms returns the first listener that enables one of the SASL mechanisms and has no stricter
 // client certificate requirement than an HTTP endpoint with the TLS settings `own`. It returns "" if there is none.
-func listenerWith(c *config.Broker, own *config.TLS, mechanisms ...string) string {
+func listenerForMechanisms(c *config.Broker, own *config.TLS, mechanisms ...string) string {
 	isWanted := func(m string) bool { return slices.Contains(mechanisms, m) }
 	for _, l := range c.Listeners {
-		if slices.ContainsFunc(c.Login(l.Name).Mechanisms, isWanted) && !demandsMore(l.TLS, own) {
+		if slices.ContainsFunc(c.Login(l.Name).Mechanisms, isWanted) && !requiresStricterCert(l.TLS, own) {
 			return l.Name
 		}
 	}
@@ -98,7 +98,7 @@ func listenerWith(c *config.Broker, own *config.TLS, mechanisms ...string) strin
 
 // requiresStricterCert reports whether a Kafka listener requires a client certificate that an HTTP endpoint with
 // the TLS settings `own` does not require.
-func demandsMore(listener, own *config.TLS) bool {
+func requiresStricterCert(listener, own *config.TLS) bool {
 	if listener == nil || listener.ClientAuth != config.ClientAuthRequired {
 		return false
 	}
@@ -118,7 +118,7 @@ func (h consoleHost) LogIn(ctx context.Context, v admin.Visitor) (kafka.Principa
 // does not authenticate a console user.
 func (h consoleHost) Certified(shown *x509.Certificate) kafka.Principal {
 	c := h.n.o.Config
-	if c.AdminTLS == nil || !slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return namesAlike(l, c.AdminTLS) }) {
+	if c.AdminTLS == nil || !slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return sameCertMapping(l, c.AdminTLS) }) {
 		return ""
 	}
 	who, err := h.n.adminDoor.User(shown)
@@ -130,7 +130,7 @@ func (h consoleHost) Certified(shown *x509.Certificate) kafka.Principal {
 
 // sameCertMapping reports whether the listener authenticates clients by certificate, with the same truststore and
 // principal mapping as the TLS settings `own`.
-func namesAlike(l config.Listener, own *config.TLS) bool {
+func sameCertMapping(l config.Listener, own *config.TLS) bool {
 	if l.Login() || l.TLS == nil || l.TLS.ClientAuth == config.ClientAuthNone {
 		return false
 	}

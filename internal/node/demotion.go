@@ -33,13 +33,13 @@ func (n *Node) showDemotion(image *meta.Image, v *admin.View) {
 	for t, state := range image.Unsettled() {
 		if state.Leader == v.Broker && t.Deleted == nil && state.HasReplica(d.Broker) && !state.InSync(d.Broker) {
 			p, _ := n.broker.ByID(t.ID, state.Index)
-			v.LeftOut.Add(n.leftOut(p, d.Broker))
+			v.LeftOut.Add(n.demotedLag(p, d.Broker))
 		}
 	}
 }
 
 // demotedLag returns how far the replica on broker `id` lags in a partition that this broker leads.
-func (n *Node) leftOut(p *partition.Partition, id kafka.BrokerID) verdict.DemotedLag {
+func (n *Node) demotedLag(p *partition.Partition, id kafka.BrokerID) verdict.DemotedLag {
 	var d partition.Description
 	if p != nil {
 		d = p.Describe()
@@ -57,12 +57,12 @@ func (n *Node) leftOut(p *partition.Partition, id kafka.BrokerID) verdict.Demote
 // leadersCaughtUpWith returns, if this broker is demoted, the leaders that see it within replica.lag.time.max.ms.
 // /readyz treats that as being in sync. A demoted broker is kept out of the ISR, so a rolling restart would
 // otherwise wait forever.
-func (n *Node) keptUpWith(ctx context.Context, image *meta.Image) []kafka.BrokerID {
+func (n *Node) leadersCaughtUpWith(ctx context.Context, image *meta.Image) []kafka.BrokerID {
 	self := n.dir.Identity().NodeID
 	if !image.IsDemoted(self) {
 		return nil
 	}
-	return n.brokersThat(ctx, liveOthers(image, self), func(s *admin.BrokerStatus) bool {
+	return n.brokersWithStatus(ctx, liveOthers(image, self), func(s *admin.BrokerStatus) bool {
 		return s.Quorum.Applied > image.Offset() && s.LeftOut.IsWithin(n.broker.Settings().ReplicaLagMax)
 	})
 }

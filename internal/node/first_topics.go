@@ -19,7 +19,7 @@ const (
 	firstTopicsPause = 250 * time.Millisecond
 	// knownBrokersTimeout is how long startup waits for registered brokers that are not needed to reach any topic's
 	// replication factor.
-	companyLimit = 10 * time.Second
+	knownBrokersTimeout = 10 * time.Second
 )
 
 // createFirstTopics creates the missing topics of KAFKA_CREATE_TOPICS and leaves existing topics unchanged. A
@@ -32,7 +32,7 @@ func (n *Node) createFirstTopics(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer n.o.Env.Clock.AfterFunc(firstTopicsLimit, func() { cancel(context.DeadlineExceeded) }).Stop()
-	n.awaitCompany(ctx)
+	n.awaitKnownBrokers(ctx)
 	said := ""
 	for {
 		lacking, err := n.tryFirstTopics(ctx)
@@ -55,10 +55,10 @@ func (n *Node) createFirstTopics(ctx context.Context) error {
 
 // awaitKnownBrokers waits, if a topic still has to be created, until every registered broker is live. Otherwise the
 // first broker to be unfenced would lead every partition.
-func (n *Node) awaitCompany(ctx context.Context) {
+func (n *Node) awaitKnownBrokers(ctx context.Context) {
 	isAway := func(b *meta.Broker) bool { return !b.IsLive() }
 	for began := n.o.Env.Clock.Now(); len(n.missingTopics()) > 0 && slices.ContainsFunc(n.quorum.Image().Hosts(), isAway); {
-		if n.o.Env.Clock.Since(began) > companyLimit || n.wait(ctx, lookPause) != nil {
+		if n.o.Env.Clock.Since(began) > knownBrokersTimeout || n.wait(ctx, lookPause) != nil {
 			return
 		}
 	}

@@ -15,7 +15,7 @@ const startBytes = 1 << 20
 
 // releaseReserveIfFull frees the disk space that is reserved for metadata if the disk is too full to start. The
 // broker then serves reads and rejects writes.
-func (n *Node) makeRoom() {
+func (n *Node) releaseReserveIfFull() {
 	free, _, err := n.o.Env.FS.Space(n.o.DataDir)
 	if err != nil || free >= startBytes {
 		return // The data directory may not exist yet.

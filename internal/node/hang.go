@@ -19,7 +19,7 @@ func newProbe(n *Node) *probe.Probe {
 
 // rejectClients starts or stops rejecting clients. When it starts, it also closes the open client connections. The
 // lifecycle package calls it when the disk hangs or recovers.
-func (n *Node) turnAway(away bool) {
+func (n *Node) rejectClients(away bool) {
 	n.door.TurnAway(away)
 	if away {
 		n.server.CloseClients()
@@ -27,7 +27,7 @@ func (n *Node) turnAway(away bool) {
 }
 
 // rejectionReason returns why this broker is rejecting clients, or "" if it serves them.
-func (n *Node) turnedAway() string {
+func (n *Node) rejectionReason() string {
 	since := n.probe.Reading().Hangs
 	if since == 0 || !n.door.IsTurningAway() {
 		return ""

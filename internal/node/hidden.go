@@ -20,12 +20,12 @@ func isDeleted(image *meta.Image, id kafka.TopicID) bool {
 }
 
 // withoutDeleted removes the replicas of deleted topics from the list, in place.
-func served(list []*partition.Partition) []*partition.Partition {
+func withoutDeleted(list []*partition.Partition) []*partition.Partition {
 	return slices.DeleteFunc(list, func(p *partition.Partition) bool { return p.Name().IsDeleted() })
 }
 
 // failedLogs returns the logs that failed to open, with their errors. It omits deleted topics.
-func (n *Node) failedServed() map[kafka.TopicIDPartition]error {
+func (n *Node) failedLogs() map[kafka.TopicIDPartition]error {
 	image, failed := n.quorum.Image(), n.broker.Failed()
 	maps.DeleteFunc(failed, func(id kafka.TopicIDPartition, _ error) bool { return isDeleted(image, id.TopicID) })
 	return failed

@@ -28,7 +28,7 @@ func (n *Node) watchInSync(ctx context.Context) {
 	began, wait := n.o.Env.Clock.Now(), n.o.Config.InSyncWait
 	for {
 		after, image := n.o.Env.Clock.Since(began), n.quorum.Image()
-		near := n.keptUpWith(ctx, image)
+		near := n.leadersCaughtUpWith(ctx, image)
 		check := n.notInSync(image, after >= leaderlessWait, near...).check(wait, wait-after)
 		n.insync.Store(check)
 		pause := insyncLook

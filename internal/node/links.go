@@ -37,7 +37,7 @@ func (n *Node) recheckLinks(ctx context.Context) {
 
 // relayFor returns a third broker that can relay requests to broker `to`, if the metadata records the direct link
 // as broken. The result `needed` is false if the link works or there is no relay.
-func (n *Node) wayAround(to kafka.BrokerID) (via kafka.BrokerID, needed bool) {
+func (n *Node) relayFor(to kafka.BrokerID) (via kafka.BrokerID, needed bool) {
 	image := n.quorum.Image()
 	broken := image.BrokenPeerLinks()
 	if len(broken) == 0 {
@@ -73,7 +73,7 @@ func (n *Node) showLinks(image *meta.Image, v *admin.View) {
 
 // brokenLinksSuffix describes broken peer links, as a suffix for the message that explains why this broker is still
 // fenced. It returns "" if no link is broken.
-func unreached(broken []reach.Link) string {
+func brokenLinksSuffix(broken []reach.Link) string {
 	if len(broken) == 0 {
 		return ""
 	}
@@ -83,7 +83,7 @@ func unreached(broken []reach.Link) string {
 // probeLinksAtStart returns brokenLinksSuffix for a broker that is not registered yet, and so does not monitor its
 // links yet. It probes the active controller, the unfenced brokers, and the brokers that this broker has already
 // met.
-func (n *Node) unreachedAtStart(ctx context.Context) string {
+func (n *Node) probeLinksAtStart(ctx context.Context) string {
 	self := n.dir.Identity().NodeID
 	ids := slices.Concat(liveOthers(n.quorum.Image(), self), slices.Collect(maps.Keys(n.peers.Learned())))
 	ids = slices.DeleteFunc(append(ids, n.quorum.Leader()), func(id kafka.BrokerID) bool { return id == self || id == kafka.NoBroker })
@@ -100,5 +100,5 @@ func (n *Node) unreachedAtStart(ctx context.Context) string {
 	if ctx.Err() != nil {
 		return ""
 	}
-	return unreached(slices.DeleteFunc(links, func(l reach.Link) bool { return !l.State.IsBroken() }))
+	return brokenLinksSuffix(slices.DeleteFunc(links, func(l reach.Link) bool { return !l.State.IsBroken() }))
 }

@@ -10,18 +10,18 @@ import (
 
 // maxGroupSeries limits the (group, topic) pairs in each metric about unread or missed records. The pairs with the
 // largest values are kept.
-const amountsShown = 1000
+const maxGroupSeries = 1000
 
 func (n *Node) fillUnread(v *admin.View) {
 	waits := n.broker.Unread().Waits
-	for _, w := range waits[:min(len(waits), amountsShown)] {
+	for _, w := range waits[:min(len(waits), maxGroupSeries)] {
 		v.Unread.Kept = append(v.Unread.Kept, admin.GroupAmount{Group: w.For.Group, Topic: w.Topic, Amount: w.Bytes})
 	}
 	for _, partitions := range n.broker.Refusing() {
 		v.Unread.Refusing += partitions
 	}
 	missed := n.coord.Missed()
-	for _, x := range missed[:min(len(missed), amountsShown)] {
+	for _, x := range missed[:min(len(missed), maxGroupSeries)] {
 		v.Unread.Missed = append(v.Unread.Missed, admin.GroupAmount{Group: x.Group, Topic: x.Topic, Amount: x.Offsets})
 	}
 	v.Unread.MissedUnlisted = len(missed) - len(v.Unread.Missed)
@@ -33,7 +33,7 @@ func (n *Node) fillUnread(v *admin.View) {
 // group would add a warning.
 func (n *Node) missedChecks() (list []verdict.Check) {
 	for _, x := range n.coord.Missed() {
-		if x.IsNamed && len(list) < unreadShown {
+		if x.IsNamed && len(list) < maxUnreadChecks {
 			list = append(list, verdict.Check{Name: "missed records", Reason: fmt.Sprintf(
 				"group %q, which retention.groups names, has missed %d offset(s) of topic %s. See `%s`; `%s` ends this warning",
 				x.Group, x.Offsets, x.Topic, shell.Holdfast("group describe", x.Group), shell.Holdfast("group accept", x.Group))})

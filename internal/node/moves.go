@@ -31,7 +31,7 @@ const (
 // This file connects the reassignment service to this broker's disk, to the other brokers, and to the admin routes
 // that return its plan.
 
-func newMover(n *Node) *mover.Service {
+func newReassigner(n *Node) *mover.Service {
 	return mover.New(mover.Options{Self: n.dir.Identity().NodeID, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log, Config: n.o.Config,
 		Time: n.time.Now, Disk: n.diskOf})
 }
@@ -122,8 +122,8 @@ func (n *Node) serveReassignRoute(ctx context.Context, route string) ([]byte, er
 
 // planReport returns the reassignment plan or the list of deleted topics as JSON, and forwards the request to the
 // active controller if necessary. It implements admin.Options.Planned.
-func (n *Node) planned(ctx context.Context, route string, query url.Values) ([]byte, error) {
-	if _, err := previewIn(query); err != nil {
+func (n *Node) planReport(ctx context.Context, route string, query url.Values) ([]byte, error) {
+	if _, err := parsePreview(query); err != nil {
 		return nil, err
 	}
 	if !n.built.Load() {
@@ -144,7 +144,7 @@ func (n *Node) ownPlan(ctx context.Context, route string, query url.Values) ([]b
 	if route == admin.DeletedRoute {
 		return asJSON(n.mover.Deletions(ctx, query.Get("topics") != "0"))
 	}
-	after, err := previewIn(query)
+	after, err := parsePreview(query)
 	if err != nil {
 		return nil, err
 	}
@@ -156,7 +156,7 @@ var previewKeys = map[meta.Stage]string{meta.Draining: "drain", meta.Leaving: "d
 
 // parsePreview returns the controller command (drain, decommission or balance) that the URL query wants to preview,
 // or nil if the query asks for no preview.
-func previewIn(query url.Values) (controller.Command, error) {
+func parsePreview(query url.Values) (controller.Command, error) {
 	for _, stage := range []meta.Stage{meta.Leaving, meta.Draining} {
 		key := previewKeys[stage]
 		if !query.Has(key) {
@@ -197,7 +197,7 @@ func (n *Node) drainRefusal(ctx context.Context, mark controller.MarkBrokers) (s
 	for i, id := range mark.Brokers {
 		words[i] = strconv.Itoa(int(id))
 	}
-	report, err := n.planned(ctx, admin.MovesRoute, url.Values{previewKeys[mark.Stage]: {strings.Join(words, ",")}})
+	report, err := n.planReport(ctx, admin.MovesRoute, url.Values{previewKeys[mark.Stage]: {strings.Join(words, ",")}})
 	if err != nil {
 		return "", err
 	}

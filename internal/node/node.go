@@ -97,8 +97,8 @@ type Node struct {
 	broker     *broker.Broker
 	cleaner    *cleaner.Cleaner
 	time       *walltime.Clock
-	runs       *runNotes
-	assessed   assessed
+	runs       *runRecorder
+	assessed   riskCache
 	readers    *readers.Querier
 	dispatcher *dispatch.Dispatcher
 	notices    *notice.Notifier
@@ -139,7 +139,7 @@ type Node struct {
 	trail *trail.Trail
 	// tokenKeys are those of the listeners that take tokens, by their names.
 	tokenKeys map[string]*jwks.Keys
-	proof     *secretProof
+	proof     *secretCheck
 	stopWait  stopWait
 
 	transactions *txncoord.Coordinator

@@ -12,7 +12,7 @@ import (
 
 // producerMemoryWarning returns a warning if producer state is close to producer.state.max.bytes, and "" otherwise.
 // The warning names the topic with the most producer state.
-func (n *Node) manyProducers(m broker.ProducerMemory) string {
+func (n *Node) producerMemoryWarning(m broker.ProducerMemory) string {
 	if !m.IsHigh() {
 		return ""
 	}

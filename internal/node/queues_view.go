@@ -15,39 +15,39 @@ import (
 )
 
 // maxShareSeries limits the (share group, topic) pairs in one metrics scrape. Each pair has 15 time series.
-const queuesShown = 2000
+const maxShareSeries = 2000
 
 // shareGroupMetrics collects the share group metrics for admin.View.Queues. It sends requests to the partition
 // leaders, so it is called only for a metrics scrape.
-func (n *Node) queues() admin.Queues {
+func (n *Node) shareGroupMetrics() admin.Queues {
 	return unlessHung(n.probe.Hung(), func() admin.Queues {
-		all := sumQueues(n.dispatcher.MeasureAll(context.Background()), n.o.Env.Clock.Now())
+		all := sumShareMetrics(n.dispatcher.MeasureAll(context.Background()), n.o.Env.Clock.Now())
 		all.Sessions = n.dispatcher.Sessions()
 		return all
 	}, func() admin.Queues { return admin.Queues{IsUnknown: true} })
 }
 
 // groupTopic identifies one topic of one share group.
-type queueName struct{ group, topic string }
+type groupTopic struct{ group, topic string }
 
-func (x queueName) compare(y queueName) int {
+func (x groupTopic) compare(y groupTopic) int {
 	return cmp.Or(cmp.Compare(x.group, y.group), cmp.Compare(x.topic, y.topic))
 }
 
 // sumShareMetrics adds up the share-partition figures for each group and topic. If there are too many pairs, it
 // keeps the first ones by name, so that every scrape has the same series.
-func sumQueues(measured []dispatch.PartitionStats, now time.Time) (all admin.Queues) {
-	sums := map[queueName]*admin.Queue{}
+func sumShareMetrics(measured []dispatch.PartitionStats, now time.Time) (all admin.Queues) {
+	sums := map[groupTopic]*admin.Queue{}
 	for i := range measured {
 		m := &measured[i]
-		name := queueName{m.Group, m.Topic}
+		name := groupTopic{m.Group, m.Topic}
 		if sums[name] == nil {
 			sums[name] = &admin.Queue{Group: m.Group, Topic: m.Topic}
 		}
 		addFigures(sums[name], &m.QueueFigures, now)
 	}
-	names := slices.SortedFunc(maps.Keys(sums), queueName.compare)
-	for _, name := range names[:min(len(names), queuesShown)] {
+	names := slices.SortedFunc(maps.Keys(sums), groupTopic.compare)
+	for _, name := range names[:min(len(names), maxShareSeries)] {
 		all.List = append(all.List, *sums[name])
 	}
 	all.Hidden = len(names) - len(all.List)
@@ -82,18 +82,18 @@ func addFigures(q *admin.Queue, f *wire.QueueFigures, now time.Time) {
 }
 
 // maxStuckChecks limits the lines about stuck share-partitions that one broker adds to the health report.
-const stuckShown = 10
+const maxStuckChecks = 10
 
 // shareGroupChecks returns one health check for each combination of share group, topic and kind of persistent
 // problem. The oldest problem comes first.
-func queueChecks(troubles []dispatch.Problem) (list []verdict.Check) {
+func shareGroupChecks(troubles []dispatch.Problem) (list []verdict.Check) {
 	type subject struct {
-		queueName
+		groupTopic
 		kind wire.QueueProblem
 	}
 	troubles = slices.DeleteFunc(troubles, func(t dispatch.Problem) bool { return t.For < verdict.StuckAfter })
 	slices.SortStableFunc(troubles, func(x, y dispatch.Problem) int { return cmp.Compare(y.For, x.For) })
-	of := func(t dispatch.Problem) subject { return subject{queueName{t.Group, t.Topic}, t.Kind} }
+	of := func(t dispatch.Problem) subject { return subject{groupTopic{t.Group, t.Topic}, t.Kind} }
 	partitions := map[subject]int{}
 	var firsts []dispatch.Problem
 	for _, t := range troubles {
@@ -101,7 +101,7 @@ func queueChecks(troubles []dispatch.Problem) (list []verdict.Check) {
 			firsts = append(firsts, t)
 		}
 	}
-	for _, t := range firsts[:min(len(firsts), stuckShown)] {
+	for _, t := range firsts[:min(len(firsts), maxStuckChecks)] {
 		list = append(list, verdict.StuckShareGroup(t.Group, t.Topic, partitions[of(t)], t.For, verdict.DescribeStuck(t.Kind, t.Group, t.Why)))
 	}
 	if more := len(firsts) - len(list); more > 0 {

@@ -19,14 +19,14 @@ func TestSumQueues_AddsPartitionsAndIsBounded(t *testing.T) {
 			Trouble: int8(wire.DeadLettersRefused)}},
 		{Group: "b", Topic: "jobs", QueueFigures: wire.QueueFigures{Waiting: 9}},
 	}
-	for i := range queuesShown {
+	for i := range maxShareSeries {
 		measured = append(measured, dispatch.PartitionStats{Group: fmt.Sprint("c", i)})
 	}
-	all := sumQueues(measured, time.UnixMilli(9000))
+	all := sumShareMetrics(measured, time.UnixMilli(9000))
 	want := []admin.Queue{{Group: "a", Topic: "jobs", Stuck: 1, Waiting: 4, GivenUp: 2, Oldest: 5 * time.Second,
 		LacksAttempts: true, LacksAge: true, WaitingAtMost: true},
 		{Group: "b", Topic: "jobs", Unknown: 1}}
-	if !slices.Equal(all.List[:2], want) || len(all.List) != queuesShown || all.Hidden != 2 {
+	if !slices.Equal(all.List[:2], want) || len(all.List) != maxShareSeries || all.Hidden != 2 {
 		t.Errorf("%+v of %d, %d hidden", all.List[:2], len(all.List), all.Hidden)
 	}
 }
@@ -35,7 +35,7 @@ func TestQueueChecks_WarnOfWhatLasts(t *testing.T) {
 	stuck := func(group string, since time.Duration) dispatch.Problem {
 		return dispatch.Problem{Group: group, Topic: "jobs", Kind: wire.DeadLettersRefused, Why: "it does not exist", For: since}
 	}
-	list := queueChecks([]dispatch.Problem{stuck("a", time.Minute), stuck("a", 30*time.Second), stuck("b", 29*time.Second)})
+	list := shareGroupChecks([]dispatch.Problem{stuck("a", time.Minute), stuck("a", 30*time.Second), stuck("b", 29*time.Second)})
 	if len(list) != 1 || !list[0].OK || list[0].Damage || list[0].EffectiveCause() != "" {
 		t.Fatalf("%+v", list)
 	}
@@ -45,10 +45,10 @@ func TestQueueChecks_WarnOfWhatLasts(t *testing.T) {
 		}
 	}
 	var many []dispatch.Problem
-	for i := range stuckShown + 3 {
+	for i := range maxStuckChecks + 3 {
 		many = append(many, stuck(fmt.Sprint(i), time.Hour))
 	}
-	if list := queueChecks(many); len(list) != stuckShown+1 || !strings.HasPrefix(list[stuckShown].Reason, "3 more") {
+	if list := shareGroupChecks(many); len(list) != maxStuckChecks+1 || !strings.HasPrefix(list[maxStuckChecks].Reason, "3 more") {
 		t.Errorf("%+v", list)
 	}
 }

@@ -22,7 +22,7 @@ func (n *Node) risks(image *meta.Image, q admin.Quorum) func() risk.Tally {
 }
 
 // riskCache holds the last risk assessment and the inputs from which it was computed.
-type assessed struct {
+type riskCache struct {
 	mu       sync.Mutex
 	cluster  risk.Cluster
 	topics   []*meta.Topic // Compared by pointer, because a changed topic is a new object.
@@ -31,7 +31,7 @@ type assessed struct {
 }
 
 // tallyOf returns the cached risk assessment, and recomputes it only if an input has changed.
-func (a *assessed) tallyOf(c risk.Cluster, topics []*meta.Topic, settings *config.Broker) risk.Tally {
+func (a *riskCache) tallyOf(c risk.Cluster, topics []*meta.Topic, settings *config.Broker) risk.Tally {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	same := a.settings == settings && a.cluster.NoController == c.NoController && slices.Equal(a.cluster.Members, c.Members) &&

@@ -9,7 +9,7 @@ import (
 
 // ineffectiveACLs returns warnings about ACLs that have no effect, because the operator who created them probably
 // believes that they protect the cluster.
-func idleRules(image *meta.Image, mode string) (reasons []string) {
+func ineffectiveACLs(image *meta.Image, mode string) (reasons []string) {
 	rules := image.Rules()
 	if n := rules.Len(); n > 0 && mode != config.SecurityEnforce {
 		next := "`holdfast cluster config set security.mode=enforce` makes them count"

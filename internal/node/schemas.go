@@ -37,7 +37,7 @@ func (n *Node) buildSchemas(background context.Context) {
 	n.schemas.registrar = registrar.New(background, registrar.Options{Self: self, Broker: n.broker, Image: n.quorum.Image,
 		Submit: n.quorum.Submit, IsFollowed: n.followsSubject, Clock: n.o.Env.Clock, Log: n.o.Log, Memory: n.o.Memory,
 		Faults: n.plant.coord().Faults})
-	n.schemas.service = schemas.New(schemas.Options{Self: self, Registrar: n.schemas.registrar, Send: n.send, Authorizer: schemaGate{n},
+	n.schemas.service = schemas.New(schemas.Options{Self: self, Registrar: n.schemas.registrar, Send: n.send, Authorizer: schemaAuth{n},
 		Audit: n.auditLog(), Clock: n.o.Env.Clock})
 }
 
@@ -46,7 +46,7 @@ func (n *Node) listenSchemas(background context.Context) (err error) {
 	if c.Listen == "" {
 		return nil
 	}
-	if err := n.encrypt(background, listener, config.Listener{Name: config.SchemasListener, TLS: c.TLS}); err != nil {
+	if err := n.enableTLS(background, listener, config.Listener{Name: config.SchemasListener, TLS: c.TLS}); err != nil {
 		return err
 	}
 	l, err := n.o.Env.Net.Listen(c.Listen)
@@ -62,7 +62,7 @@ func (n *Node) openSchemas(background context.Context) {
 	if r.listener.Listener == nil {
 		return
 	}
-	r.server = schemas.NewServer(background, r.service, schemaGate{n}.logIn, n.o.Log)
+	r.server = schemas.NewServer(background, r.service, schemaAuth{n}.logIn, n.o.Log)
 	n.group.Go(func() {
 		if err := r.server.Serve(r.listener.Listener); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
 			n.o.Log.Error("the schema registry accepts no more connections; restart the broker", "error", err)

@@ -14,20 +14,20 @@ import (
 
 // schemaAuth authenticates and authorizes schema registry requests with the broker's users and ACLs. It accepts
 // only the kinds of authentication that one of the broker's listeners accepts.
-type schemaGate struct{ n *Node }
+type schemaAuth struct{ n *Node }
 
 // Refusal implements schemaapi.Authorizer.
-func (g schemaGate) Refusal(by schema.Caller, right schemas.Permission, topic string) string {
+func (g schemaAuth) Refusal(by schema.Caller, right schemas.Permission, topic string) string {
 	return g.n.api.SchemaRefusal(by, right, topic)
 }
 
 // Has implements schemaapi.Authorizer.
-func (g schemaGate) Has(by schema.Caller, right schemas.Permission, topic string) bool {
+func (g schemaAuth) Has(by schema.Caller, right schemas.Permission, topic string) bool {
 	return g.n.api.HasSchemaPermission(by, right, topic)
 }
 
-func (g schemaGate) logIn(ctx context.Context, v schemas.Visitor) (schema.Caller, error) {
-	who, err := g.recognise(ctx, v)
+func (g schemaAuth) logIn(ctx context.Context, v schemas.Visitor) (schema.Caller, error) {
+	who, err := g.authenticate(ctx, v)
 	switch {
 	case errors.Is(err, api.ErrTooManyLogins):
 		return schema.Caller{}, schema.Errorf(schema.TooManyLogins, "%v", err)
@@ -39,13 +39,13 @@ func (g schemaGate) logIn(ctx context.Context, v schemas.Visitor) (schema.Caller
 
 // authenticate returns the principal of a schema registry request. It ignores credentials of a kind that no
 // listener accepts, because clients keep sending their configured credentials to a cluster without authentication.
-func (g schemaGate) recognise(ctx context.Context, v schemas.Visitor) (kafka.Principal, error) {
+func (g schemaAuth) authenticate(ctx context.Context, v schemas.Visitor) (kafka.Principal, error) {
 	c, listener := g.n.o.Config, ""
 	switch {
 	case v.Token != "":
-		listener = listenerWith(c, c.Schemas.TLS, kafka.OAuthBearer)
+		listener = listenerForMechanisms(c, c.Schemas.TLS, kafka.OAuthBearer)
 	case v.User != "":
-		listener = listenerWith(c, c.Schemas.TLS, passwordMechanisms...)
+		listener = listenerForMechanisms(c, c.Schemas.TLS, passwordMechanisms...)
 	}
 	switch {
 	case listener != "" && !v.IsEncrypted && !c.Schemas.AllowsCleartext && !config.IsLoopback(v.From):
@@ -53,7 +53,7 @@ func (g schemaGate) recognise(ctx context.Context, v schemas.Visitor) (kafka.Pri
 			"or accept them with sasl.plain.without.encryption=true")
 	case listener != "":
 		return g.n.api.CheckSchemaLogin(ctx, listener, v)
-	case v.Certificate != nil && slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return namesAlike(l, c.Schemas.TLS) }):
+	case v.Certificate != nil && slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return sameCertMapping(l, c.Schemas.TLS) }):
 		return g.n.schemas.listener.User(v.Certificate)
 	case g.isOpenTo(v.From):
 		return kafka.Anonymous, nil
@@ -62,7 +62,7 @@ func (g schemaGate) recognise(ctx context.Context, v schemas.Visitor) (kafka.Pri
 }
 
 // isOpenTo reports whether any listener would accept an unauthenticated client from the address `from`.
-func (g schemaGate) isOpenTo(from string) bool {
+func (g schemaAuth) isOpenTo(from string) bool {
 	for i, l := range g.n.o.Config.Listeners {
 		if !l.Proves() && (config.IsLoopback(from) || !config.IsLoopback(g.n.bound[i].Address)) {
 			return true

@@ -35,7 +35,7 @@ func whyScrubIsLate(a broker.ScrubAge) string {
 }
 
 // scrubAge returns the longest time since any closed segment had its checksums verified, or nil if that is unknown.
-func (n *Node) unchecked() *time.Duration {
+func (n *Node) scrubAge() *time.Duration {
 	if a, known := n.broker.ScrubAge(); known {
 		return &a.Age
 	}

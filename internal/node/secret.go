@@ -97,7 +97,7 @@ func (n *Node) watchSecret(ctx context.Context) {
 				n.o.Log.Warn("the broker secret cannot be read; the one before stays in use", "error", err)
 			}
 			said = err.Error()
-			n.proof.read(err)
+			n.proof.recordFileRead(err)
 			continue
 		case !secret.Equal(n.secretNow()):
 			n.secret.Store(&secret)
@@ -105,7 +105,7 @@ func (n *Node) watchSecret(ctx context.Context) {
 			n.o.Log.Info("the broker secret was changed", "file", n.secretFile, "accepted", len(secret.Accepted()))
 		}
 		said = ""
-		n.proof.read(nil)
+		n.proof.recordFileRead(nil)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 // secretCheck tests whether a changed broker secret works, by opening new connections to the other brokers.
 // Existing connections stay open, so a wrong secret would otherwise be noticed only at the next broker restart. It
 // is safe for concurrent use.
-type secretProof struct {
+type secretCheck struct {
 	wake chan struct{} // Wakes the run loop. Its capacity is 1.
 
 	mu struct {
@@ -27,10 +27,10 @@ type secretProof struct {
 	}
 }
 
-func newSecretProof() *secretProof { return &secretProof{wake: make(chan struct{}, 1)} }
+func newSecretCheck() *secretCheck { return &secretCheck{wake: make(chan struct{}, 1)} }
 
 // changed records that a new secret is in use, so that the handshake with every broker is tested again.
-func (p *secretProof) changed() {
+func (p *secretCheck) changed() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.changes++
@@ -39,7 +39,7 @@ func (p *secretProof) changed() {
 }
 
 // recordFileRead stores the result of the latest attempt to read the secret file.
-func (p *secretProof) read(err error) {
+func (p *secretCheck) recordFileRead(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.unreadable = err
@@ -47,23 +47,23 @@ func (p *secretProof) read(err error) {
 
 // run periodically tests the handshake with every unfenced broker for which none has succeeded since the secret
 // last changed. It returns when ctx ends.
-func (p *secretProof) prove(ctx context.Context, c clock.Clock, others func() []kafka.BrokerID, r reporter) {
+func (p *secretCheck) run(ctx context.Context, c clock.Clock, others func() []kafka.BrokerID, r reporter) {
 	for clock.Wait(ctx, c, secretEvery, p.wake) {
 		for _, id := range others() {
-			if change, owed := p.owes(id); owed && ctx.Err() == nil {
-				p.note(change, id, r.handshakes(ctx, id))
+			if change, owed := p.needsHandshake(id); owed && ctx.Err() == nil {
+				p.recordHandshake(change, id, r.handshakes(ctx, id))
 			}
 		}
 	}
 }
 
-func (p *secretProof) owes(id kafka.BrokerID) (change int, owed bool) {
+func (p *secretCheck) needsHandshake(id kafka.BrokerID) (change int, owed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.mu.changes, p.failureLocked(id) != nil
 }
 
-func (p *secretProof) note(change int, id kafka.BrokerID, err error) {
+func (p *secretCheck) recordHandshake(change int, id kafka.BrokerID, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if change == p.mu.changes { // Ignore a result that was obtained with the previous secret.
@@ -75,7 +75,7 @@ var errNotTried = errors.New("it has not been tried yet")
 
 // failureLocked returns why the secret is not known to work with the given broker, or nil if it works or has never
 // changed.
-func (p *secretProof) failureLocked(id kafka.BrokerID) error {
+func (p *secretCheck) failureLocked(id kafka.BrokerID) error {
 	err, tried := p.mu.handshakes[id]
 	if p.mu.changes > 0 && !tried {
 		return errNotTried
@@ -85,7 +85,7 @@ func (p *secretProof) failureLocked(id kafka.BrokerID) error {
 
 // check returns a health check that reports an unreadable secret file, or else the first broker in `others` with
 // which the changed secret is not known to work.
-func (p *secretProof) check(others []kafka.BrokerID) verdict.Check {
+func (p *secretCheck) check(others []kafka.BrokerID) verdict.Check {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := verdict.Check{Name: "secret", OK: true, Damage: len(others) > 0}

@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/serving/signs"
 )
 
-func newBookkeeper(n *Node) *bookkeeper.Store {
+func newDropStore(n *Node) *bookkeeper.Store {
 	return bookkeeper.Open(bookkeeper.Options{Self: n.dir.Identity().NodeID, Env: n.o.Env, DataDir: n.dir.Path(), Log: n.o.Log,
 		Settings: n.o.Config.Signs, Image: n.quorum.Image, Partition: n.broker.ServedByID, Send: n.send, Faults: n.plant.bookkeeper()})
 }

@@ -53,7 +53,7 @@ func (n *Node) start(ctx, background context.Context) error {
 	if err := n.loadSecret(ctx); err != nil {
 		return err
 	}
-	n.proof = newSecretProof()
+	n.proof = newSecretCheck()
 	n.group.Go(func() { n.watchSecret(background) })
 	if err := n.openDirectory(); err != nil {
 		return err
@@ -100,14 +100,14 @@ func (n *Node) openDirectory() (err error) {
 	if err != nil {
 		return err
 	}
-	n.makeRoom()
+	n.releaseReserveIfFull()
 	n.time = walltime.New(n.o.Env.Clock, n.o.Log, func() bool { return n.quorum.Image().FeatureLevel() >= meta.LevelDeletion })
 	n.dir, err = datadir.Open(datadir.Options{Env: n.o.Env, Dir: n.o.DataDir, NodeID: c.NodeID, ClusterID: cluster,
 		Undecided: len(c.Bootstrap) > 0, OlderCopy: n.olderCopy, Stamp: n.time.Stamp, Log: n.o.Log})
 	if err != nil {
 		return n.explainFull(err)
 	}
-	n.runs, err = n.openRunNotes()
+	n.runs, err = n.openRunRecorder()
 	return err
 }
 
@@ -120,7 +120,7 @@ func (n *Node) listen(background context.Context) error {
 			return fmt.Errorf("listen on %s: %w", l, err)
 		}
 		door := server.Listener{Name: l.Name, Listener: nl, Login: l.Login()}
-		if err := n.encrypt(background, &door, l); err != nil {
+		if err := n.enableTLS(background, &door, l); err != nil {
 			return errors.Join(err, nl.Close())
 		}
 		n.doors = append(n.doors, door)
@@ -140,14 +140,14 @@ func (n *Node) listen(background context.Context) error {
 		}
 		n.doors = append(n.doors, server.Listener{Name: l.Name, Listener: nl, Login: true}) // and it has no mechanism
 	}
-	if err := n.encrypt(background, &n.adminDoor, config.Listener{Name: config.AdminListener, TLS: n.o.Config.AdminTLS}); err != nil {
+	if err := n.enableTLS(background, &n.adminDoor, config.Listener{Name: config.AdminListener, TLS: n.o.Config.AdminTLS}); err != nil {
 		return err
 	}
 	if err := n.listenSchemas(background); err != nil {
 		return err
 	}
 	if n.o.Reloads != nil {
-		n.group.Go(func() { passReloads(background, n.o.Reloads, n.certificates) })
+		n.group.Go(func() { forwardReloads(background, n.o.Reloads, n.certificates) })
 	}
 	return nil
 }
@@ -265,16 +265,16 @@ func (n *Node) build(background context.Context) {
 	n.readers.Groups, n.readers.Partitions = n.coord, n.broker
 	n.transactions = newTransactions(n)
 	n.dispatcher = newDispatcher(n)
-	n.openTrail(background)
+	n.openAuditLog(background)
 	n.buildSchemas(background)
-	n.mover = newMover(n)
+	n.mover = newReassigner(n)
 	n.mirrors = newMirrors(n)
 	n.buildArchive()
-	n.signs = newBookkeeper(n)
+	n.signs = newDropStore(n)
 	n.probe = newProbe(n)
 	// Their parts are there before anything is reconciled.
 	n.life = lifecycle.New(lifecycle.Options{Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Peers: n.others(), Registration: n.registration(),
-		Time: n.time, Disk: n.probe.Reading, TurnAway: n.turnAway, Yield: n.broker.Yield, Faults: n.plant.lifecycle(),
+		Time: n.time, Disk: n.probe.Reading, TurnAway: n.rejectClients, Yield: n.broker.Yield, Faults: n.plant.lifecycle(),
 		Applied: n.broker.Applied, DiskFull: n.dir.Full, Stopped: func() bool { return n.dir.Err() != nil }, Isolated: n.broker.Isolate, Logs: n.replicaLogs, QuietGroups: n.coord.Quiet, Settings: n.broker.Settings})
 	for _, b := range n.quorum.Image().Brokers() {
 		n.locate(b)
@@ -417,12 +417,12 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	for _, reason := range n.openListeners() {
 		n.o.Log.Warn("open listener: " + reason)
 	}
-	if c := n.alone(n.quorum.Image()); c.Reason != "" {
+	if c := n.bootstrapCheck(n.quorum.Image()); c.Reason != "" {
 		n.o.Log.Warn(c.Reason)
 	}
 	n.door.Open(n.api)
 	others := func() []kafka.BrokerID { return liveOthers(n.quorum.Image(), id.NodeID) }
-	n.group.Go(func() { n.proof.prove(background, n.o.Env.Clock, others, reports) })
+	n.group.Go(func() { n.proof.run(background, n.o.Env.Clock, others, reports) })
 	n.group.Go(func() { n.life.Run(background) })
 	n.group.Go(func() { n.mover.Run(background) })
 	n.logUnusableLinks()
@@ -436,7 +436,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.group.Go(func() { n.broadcastQuotaUsage(background) })
 	n.group.Go(func() { n.trimMemory(background) })
 	n.trafficLog.Add(n.traffic())
-	n.group.Go(func() { n.keepTraffic(background) })
+	n.group.Go(func() { n.sampleTraffic(background) })
 	n.awaitAdmission(ctx)
 	if err := n.createFirstTopics(ctx); err != nil {
 		return err

@@ -25,10 +25,10 @@ const (
 // stopWait delays a shutdown that would stop writes to some partitions, until the replicas that are catching up
 // have joined the ISR.
 type stopWait struct {
-	now atomic.Pointer[waiting] // The current wait, or nil if the broker is not waiting.
+	now atomic.Pointer[activeStopWait] // The current wait, or nil if the broker is not waiting.
 }
 
-type waiting struct {
+type activeStopWait struct {
 	why string
 	end context.CancelFunc
 }
@@ -69,9 +69,9 @@ func (s *stopWait) run(ctx context.Context, n *Node) {
 			return
 		}
 		if w.Helps() {
-			s.now.Store(&waiting{w.String(), end})
+			s.now.Store(&activeStopWait{w.String(), end})
 		}
-		unfit := n.unfitOf(ctx, w.CountedOn)
+		unfit := n.unreliableBrokers(ctx, w.CountedOn)
 		if w.Helps() && ctx.Err() != nil {
 			n.o.Log.Warn("stopping without waiting any longer: "+w.String(), "waited", n.o.Env.Clock.Since(began))
 			return
@@ -107,14 +107,14 @@ func (n *Node) waitBeforeStop(unfit []kafka.BrokerID) verdict.StopWait {
 
 // unreliableBrokers requests the status of the given brokers, and returns those that do not reply or are not
 // healthy enough to rely on.
-func (n *Node) unfitOf(ctx context.Context, ids []kafka.BrokerID) []kafka.BrokerID {
-	fit := n.brokersThat(ctx, ids, func(s *admin.BrokerStatus) bool { return s.Fitness() <= verdict.Joining })
+func (n *Node) unreliableBrokers(ctx context.Context, ids []kafka.BrokerID) []kafka.BrokerID {
+	fit := n.brokersWithStatus(ctx, ids, func(s *admin.BrokerStatus) bool { return s.Fitness() <= verdict.Joining })
 	return slices.DeleteFunc(slices.Clone(ids), func(id kafka.BrokerID) bool { return slices.Contains(fit, id) })
 }
 
 // brokersWithStatus requests the status of the given brokers in parallel, and returns those that reply with a
 // status for which the predicate `is` returns true.
-func (n *Node) brokersThat(ctx context.Context, ids []kafka.BrokerID, is func(*admin.BrokerStatus) bool) []kafka.BrokerID {
+func (n *Node) brokersWithStatus(ctx context.Context, ids []kafka.BrokerID, is func(*admin.BrokerStatus) bool) []kafka.BrokerID {
 	ctx, cancel := clock.Within(ctx, n.o.Env.Clock, peerStatusTimeout)
 	defer cancel()
 	are := make([]bool, len(ids))

@@ -18,7 +18,7 @@ import (
 
 // enableTLS loads a listener's certificate, and keeps reloading it until the context `background` ends. It does
 // nothing for a listener without TLS.
-func (n *Node) encrypt(background context.Context, listener *server.Listener, l config.Listener) error {
+func (n *Node) enableTLS(background context.Context, listener *server.Listener, l config.Listener) error {
 	if l.TLS == nil {
 		return nil
 	}
@@ -44,10 +44,10 @@ func withTLS(l net.Listener, listener *server.Listener) net.Listener {
 }
 
 // forwardReloads makes every listener reload its certificates whenever a reload is requested, until ctx ends.
-func passReloads(ctx context.Context, wishes <-chan struct{}, sources []*certs.Source) {
+func forwardReloads(ctx context.Context, requests <-chan struct{}, sources []*certs.Source) {
 	for {
 		select {
-		case <-wishes:
+		case <-requests:
 			for _, s := range sources {
 				s.Reload()
 			}
@@ -59,14 +59,14 @@ func passReloads(ctx context.Context, wishes <-chan struct{}, sources []*certs.S
 
 // maxExpiryWarnings is the number of expiry warnings for one listener after which further client CA certificates
 // get no warning. A CA bundle may contain hundreds of certificates.
-const agedMax = 3
+const maxExpiryWarnings = 3
 
 // oldCertificates returns two lists of warnings: `expired` for certificates that already prevent clients from
 // connecting, and `aged` for certificates that may do so or will soon.
 func (n *Node) oldCertificates() (expired, aged []string) {
 	now := n.o.Env.Clock.Now()
 	for _, c := range n.certificates {
-		room := len(aged) + agedMax
+		room := len(aged) + maxExpiryWarnings
 		for _, e := range c.Expiries(now) {
 			text, refuses := e.Describe(now)
 			line := fmt.Sprintf("listener %s: %s", c.Name(), text)

@@ -21,7 +21,7 @@ func (n *Node) traffic() admin.Traffic {
 
 // sampleTraffic periodically records the throughput counters for the console's charts. It also runs on brokers
 // without a console, because another broker's console charts the whole cluster.
-func (n *Node) keepTraffic(ctx context.Context) {
+func (n *Node) sampleTraffic(ctx context.Context) {
 	for clock.Wait(ctx, n.o.Env.Clock, admin.TrafficStep, nil) {
 		n.trafficLog.Add(n.traffic())
 	}

@@ -17,7 +17,7 @@ import (
 const auditName = "audit.log"
 
 // openAuditLog starts the audit log. Events are written whenever security.mode is not off.
-func (n *Node) openTrail(background context.Context) {
+func (n *Node) openAuditLog(background context.Context) {
 	c := n.o.Config
 	if c.AuditBytes == 0 {
 		return
@@ -51,7 +51,7 @@ func (n *Node) auditLog() audit.Log {
 }
 
 // fillAuditStats adds the counts of written and lost audit events to the view.
-func (n *Node) fillTrail(v *admin.View) {
+func (n *Node) fillAuditStats(v *admin.View) {
 	if n.trail != nil {
 		s := n.trail.Stats()
 		v.Audit = admin.Audit{Written: s.Written, Lost: s.Lost}
@@ -59,7 +59,7 @@ func (n *Node) fillTrail(v *admin.View) {
 }
 
 // auditWarning returns why the audit log cannot be written, or "" if there is no error.
-func (n *Node) unaudited() string {
+func (n *Node) auditWarning() string {
 	if n.trail == nil || n.trail.Stats().LastError == nil {
 		return ""
 	}

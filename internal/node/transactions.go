@@ -19,7 +19,7 @@ func newTransactions(n *Node) *txncoord.Coordinator {
 // send sends a request to another broker and waits for the response. If the direct link is broken, the request is
 // relayed through a third broker.
 func (n *Node) send(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, request, response wire.Message) error {
-	if via, needed := n.wayAround(to); needed {
+	if via, needed := n.relayFor(to); needed {
 		return n.peers.DoRelayed(ctx, peer.RelayRoute{Via: via, To: to, Purpose: purpose}, request, response)
 	}
 	return n.sendDirectly(ctx, to, purpose, request, response)

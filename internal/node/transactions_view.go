@@ -58,7 +58,7 @@ func (n *Node) transactionsIn(r *txncoord.Report, now kafka.Timestamp, keeps ope
 	for i := range r.Unfinished {
 		t.Unfinished = append(t.Unfinished, unfinished(&r.Unfinished[i], now))
 	}
-	for _, p := range served(n.broker.Partitions()) {
+	for _, p := range withoutDeleted(n.broker.Partitions()) {
 		addOfPartition(t, p, now, n.transactions.Inspector(), keeps)
 	}
 	slices.Sort(t.Unwritable)

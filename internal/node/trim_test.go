@@ -20,7 +20,7 @@ func TestTrimmer_OnceAfterWork(t *testing.T) {
 		if due := x.isDue(heapUse{c.allocated, c.resident}, 0); due != c.due {
 			t.Errorf("look %d: due is %v", i, due)
 		} else if due {
-			x.least = 60 * mib
+			x.minResident = 60 * mib
 		}
 	}
 	if used := (heapUse{300 * mib, 120 * mib}); x.isDue(used, 1) || x.isDue(used, 2) || !x.isDue(used, 2) {

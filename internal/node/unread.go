@@ -12,7 +12,7 @@ import (
 
 // maxUnreadChecks limits the lines of each kind about unread or missed records that one broker adds to the health
 // report.
-const unreadShown = 10
+const maxUnreadChecks = 10
 
 // unreadChecks returns the health checks for topics whose retention waits for the consumer groups in
 // retention.groups. A slow group causes only a warning, because a failing check would block every rolling restart.
@@ -21,13 +21,13 @@ func (n *Node) unreadChecks() (list []verdict.Check) {
 	names := slices.SortedFunc(maps.Keys(refusing), func(a, b unread.Name) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Group, b.Group))
 	})
-	for _, x := range names[:min(len(names), unreadShown)] {
+	for _, x := range names[:min(len(names), maxUnreadChecks)] {
 		list = append(list, verdict.Check{Name: "unread records", Damage: true, Reason: report.RefusedText(x.Topic, x.Group, refusing[x])})
 	}
-	for _, w := range report.Waits[:min(len(report.Waits), unreadShown)] {
+	for _, w := range report.Waits[:min(len(report.Waits), maxUnreadChecks)] {
 		list = append(list, verdict.Check{Name: "unread records", Reason: w.Text(report.Left)})
 	}
-	for _, x := range report.Unknown[:min(len(report.Unknown), unreadShown)] {
+	for _, x := range report.Unknown[:min(len(report.Unknown), maxUnreadChecks)] {
 		list = append(list, verdict.Check{Name: "unread records", Reason: x.Text(),
 			Cause: verdict.UnknownGroup, Subject: x.Topic + " " + x.Group})
 	}

@@ -19,10 +19,10 @@ func (n *Node) isLarge(image *meta.Image) bool {
 }
 
 // shortfall classifies what a partition is missing. The values are ordered from most to least severe.
-type lack int
+type shortfall int
 
 const (
-	lacksLeader lack = iota
+	lacksLeader shortfall = iota
 	lacksMinISR
 	lacksReplica
 	lacksNothing
@@ -30,7 +30,7 @@ const (
 
 // shortfallOf classifies a partition, treating the `absent` brokers as out of sync. The result isShort is true if
 // the partition is under-replicated.
-func lackOf(p meta.Partition, absent verdict.Absent) (_ lack, isShort bool) {
+func shortfallOf(p meta.Partition, absent verdict.Absent) (_ shortfall, isShort bool) {
 	inSync := p.ISR
 	if slices.ContainsFunc(inSync, func(id kafka.BrokerID) bool { return slices.Contains(absent, id) }) {
 		inSync = verdict.InSync(inSync, absent)
@@ -66,7 +66,7 @@ func unsettledOf(topics []*meta.Topic, absent verdict.Absent, most int) admin.Un
 			u.Internal++
 		}
 		for _, p := range t.Partitions {
-			l, _ := lackOf(p, absent)
+			l, _ := shortfallOf(p, absent)
 			room[l]++
 		}
 	}
@@ -79,7 +79,7 @@ func unsettledOf(topics []*meta.Topic, absent verdict.Absent, most int) admin.Un
 	}
 	for _, t := range topics {
 		for _, p := range t.Partitions {
-			switch l, isShort := lackOf(p, absent); {
+			switch l, isShort := shortfallOf(p, absent); {
 			case l == lacksNothing:
 			case room[l] > 0:
 				room[l]--
@@ -93,7 +93,7 @@ func unsettledOf(topics []*meta.Topic, absent verdict.Absent, most int) admin.Un
 	return u
 }
 
-func countUnlisted(u *admin.Unlisted, l lack, isShort bool) {
+func countUnlisted(u *admin.Unlisted, l shortfall, isShort bool) {
 	u.Partitions++
 	if l == lacksLeader {
 		u.Leaderless++

@@ -54,7 +54,7 @@ func TestAssessed_IsRenewedOnlyByAChange(t *testing.T) {
 	cluster := func(down bool) risk.Cluster {
 		return risk.Cluster{Members: []risk.Member{{ID: 1, Host: "a", Votes: true}, {ID: 2, Host: "b"}, {ID: 3, Host: "c", Down: down}}}
 	}
-	var a assessed
+	var a riskCache
 	whole := topicInSync([]kafka.BrokerID{1, 2, 3})
 	toLoss := func(c risk.Cluster, topics []*meta.Topic) int { return a.tallyOf(c, topics, settings).ToLoss }
 	if all, down, short := toLoss(cluster(false), whole), toLoss(cluster(true), whole),

@@ -13,9 +13,9 @@ import (
 
 // serviceChecks returns the health checks that do not concern partitions: bootstrap, the broker secret, the schema
 // registry, group coordinators and OAUTHBEARER keys. It omits checks that have nothing to report.
-func (n *Node) usable() []verdict.Check {
+func (n *Node) serviceChecks() []verdict.Check {
 	image := n.quorum.Image()
-	list := []verdict.Check{n.alone(image), n.proof.check(liveOthers(image, n.dir.Identity().NodeID))}
+	list := []verdict.Check{n.bootstrapCheck(image), n.proof.check(liveOthers(image, n.dir.Identity().NodeID))}
 	if n.o.Config.Role.HoldsPartitions() {
 		s := n.schemas.registrar.Status()
 		list = append(list, verdict.SchemaRegistry(s.IsUnloaded, s.Bytes, s.BytesMax))
@@ -47,7 +47,7 @@ func tokenChecks(byListener map[string]*jwks.Keys) (list []verdict.Check) {
 
 // bootstrapCheck reports a single broker that has no bootstrap addresses. It reports nothing once other brokers
 // have joined, because the first broker of a cluster needs no bootstrap addresses.
-func (n *Node) alone(image *meta.Image) verdict.Check {
+func (n *Node) bootstrapCheck(image *meta.Image) verdict.Check {
 	if len(n.o.Config.Bootstrap) > 0 || len(image.Brokers()) > 1 {
 		return verdict.Check{}
 	}

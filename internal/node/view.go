@@ -75,7 +75,7 @@ func (n *Node) view() admin.View {
 		return v
 	}
 	image := n.quorum.Image()
-	replicas := served(n.broker.Partitions())
+	replicas := withoutDeleted(n.broker.Partitions())
 	v.Partitions, v.PartitionSeriesMax = make([]admin.Partition, 0, len(replicas)), n.o.Config.MetricsPartitions
 	for _, p := range replicas {
 		t := image.Served().TopicByID(p.ID().TopicID)
@@ -92,12 +92,12 @@ func (n *Node) view() admin.View {
 	n.fillUnread(&v)
 	v.Producers = admin.Producers(n.broker.ProducerMemory())
 	v.Signs.Totals, v.Signs.UnreadPushes = n.signs.Totals(), n.signs.UnreadPushes()
-	v.Queues = n.queues
+	v.Queues = n.shareGroupMetrics
 	n.fillLinks(image, &v)
 	v.ArchiveWork = n.archiver.BrokerStatus()
 	n.fillTransactions(image, &v)
 	n.fillCleaner(&v)
-	n.fillTrail(&v)
+	n.fillAuditStats(&v)
 	if v.Quorum.IsLeader {
 		v.Leaderless = leaderless(image)
 	}
@@ -184,7 +184,7 @@ func (n *Node) checks() []admin.Check {
 	add("serving", n.ready.Load(), "the broker is starting or stopping")
 	me := n.quorum.Image().Broker(n.dir.Identity().NodeID)
 	add("admitted", me != nil && !me.Fenced && !n.life.IsIsolated(),
-		"no contact with the controller: other brokers may have taken over this broker's partitions"+unreached(n.life.Links.Broken()))
+		"no contact with the controller: other brokers may have taken over this broker's partitions"+brokenLinksSuffix(n.life.Links.Broken()))
 	out = append(out, n.stopWait.checks()...)
 	if c := n.insync.Load(); c != nil {
 		out = append(out, *c)
@@ -203,8 +203,8 @@ func (n *Node) checks() []admin.Check {
 		out = append(out, admin.Check{Name: "data", OK: true, Damage: true, Reason: n.corrupt(segments)})
 	}
 	out = slices.Concat(out, n.strayDirectories(), n.retainedReplicaChecks(), n.keptOldCopies(), n.joiningReplicas())
-	out = append(out, diverged(served(n.broker.Partitions()))...)
-	out = append(out, n.usable()...)
+	out = append(out, diverged(withoutDeleted(n.broker.Partitions()))...)
+	out = append(out, n.serviceChecks()...)
 	out = append(out, n.warnings()...)
 	out = append(out, n.lateScrub()...)
 	if missing := n.missingFounders(); missing != "" {
@@ -291,8 +291,8 @@ func (n *Node) fillStorage(v *admin.View) {
 		FlushRounds: s.Rounds.Load(), FlushedBytes: s.Bytes.Load(), FlushSeconds: float64(s.Nanoseconds.Load()) / 1e9,
 		JournalUsed: u.Used, JournalSize: u.Size, DirectSyncs: s.DirectSyncs.Load(), Checkpoints: s.Checkpoints.Load(),
 		CheckpointsFailed: s.CheckpointFailures.Load(), NoDescriptor: s.NoDescriptor.Load(), Strays: n.broker.Strays(),
-		ScrubbedBytes: n.broker.Scrubbed(), CorruptSegments: n.corruptSegments(), Unopened: len(n.failedServed())}
-	v.Storage.Unchecked = n.unchecked()
+		ScrubbedBytes: n.broker.Scrubbed(), CorruptSegments: n.corruptSegments(), Unopened: len(n.failedLogs())}
+	v.Storage.Unchecked = n.scrubAge()
 	disk := n.probe.Reading()
 	v.Storage.Delay, v.Storage.Rate = disk.Delay, disk.Rate
 }

@@ -52,7 +52,7 @@ func (n *Node) sayWaits(ctx context.Context) {
 				reason = hidden
 			}
 		}
-		reason += n.unreachedAtStart(ctx)
+		reason += n.probeLinksAtStart(ctx)
 		n.waits.Store(&reason)
 		n.o.Log.Warn(reason, "leader", d.Leader, "voters", len(d.Voters), "term", d.Term)
 	}

@@ -31,7 +31,7 @@ func (n *Node) warnings() (list []admin.Check) {
 	}
 	image := n.quorum.Image()
 	var taken []kafka.TopicIDPartition
-	for id, err := range n.failedServed() {
+	for id, err := range n.failedLogs() {
 		if _, is := errors.AsType[*datadir.NameTakenError](err); is {
 			taken = append(taken, id)
 		}
@@ -65,19 +65,19 @@ func (n *Node) warnings() (list []admin.Check) {
 	for _, reason := range n.openListeners() {
 		say("open listener", reason, false)
 	}
-	for _, reason := range idleRules(image, n.broker.Settings().Access.Mode) {
+	for _, reason := range ineffectiveACLs(image, n.broker.Settings().Access.Mode) {
 		say("access rules", reason, false)
 	}
 	say("listeners", missingListeners(image, n.dir.Identity().NodeID), false)
 	producers := n.broker.ProducerMemory()
-	say("producer memory", n.manyProducers(producers), producers.IsFull())
+	say("producer memory", n.producerMemoryWarning(producers), producers.IsFull())
 	say("compaction", n.lateCompaction(), false)
 	say("clock", n.time.Warning(), false)
 	say("last run", n.runs.warning(), false)
-	for _, c := range slices.Concat(n.unreadChecks(), n.missedChecks(), queueChecks(n.dispatcher.Problems())) {
+	for _, c := range slices.Concat(n.unreadChecks(), n.missedChecks(), shareGroupChecks(n.dispatcher.Problems())) {
 		take(c)
 	}
-	say("audit log", n.unaudited(), false)
+	say("audit log", n.auditWarning(), false)
 	uneven := n.life.Balance.Imbalance()
 	take(verdict.LeaderImbalance(uneven.LedByOthers, uneven.Preferred, uneven.Topic, uneven.For, n.broker.Settings().BalanceLeaders))
 	take(verdict.MinISRHeadroom(image))
@@ -90,7 +90,7 @@ func (n *Node) warnings() (list []admin.Check) {
 
 // unexplained are the logs that do not open for a reason that has no check of its own.
 func (n *Node) unexplained() map[kafka.TopicIDPartition]error {
-	failed := n.failedServed()
+	failed := n.failedLogs()
 	maps.DeleteFunc(failed, func(_ kafka.TopicIDPartition, err error) bool {
 		_, taken := errors.AsType[*datadir.NameTakenError](err)
 		return taken || errors.Is(err, datadir.ErrTooManyLogs)
@@ -101,7 +101,7 @@ func (n *Node) unexplained() map[kafka.TopicIDPartition]error {
 // tooManyLogs says that partitions stay closed so that clients can get in.
 func (n *Node) tooManyLogs() string {
 	closed := 0
-	for _, err := range n.failedServed() {
+	for _, err := range n.failedLogs() {
 		if errors.Is(err, datadir.ErrTooManyLogs) {
 			closed++
 		}

@@ -19,9 +19,9 @@ const advertisedWait = 3 * time.Second
 
 // warnUnboundPorts logs a warning for each listener that advertises another port of this machine on which nothing
 // is listening.
-func warnUnheard(ctx context.Context, logger *slog.Logger, listeners []config.Listener) {
+func warnUnboundPorts(ctx context.Context, logger *slog.Logger, listeners []config.Listener) {
 	for _, l := range listeners {
-		if l.Advertised.Port != l.Bind.Port && refusesHere(ctx, l.Advertised) {
+		if l.Advertised.Port != l.Bind.Port && isClosedLocalPort(ctx, l.Advertised) {
 			logger.Warn("clients are told to connect to a port of this machine on which nobody listens; unless that port is mapped from "+
 				"outside a container, use the same one in listeners and advertised.listeners",
 				"listener", l.Name, "listens", l.Bind.String(), "advertised", l.Advertised.String())
@@ -31,11 +31,11 @@ func warnUnheard(ctx context.Context, logger *slog.Logger, listeners []config.Li
 
 // isClosedLocalPort reports whether the address belongs to this machine and refuses connections. It never connects
 // to another machine.
-func refusesHere(ctx context.Context, at config.Endpoint) bool {
+func isClosedLocalPort(ctx context.Context, at config.Endpoint) bool {
 	ctx, cancel := context.WithTimeout(ctx, advertisedWait)
 	defer cancel()
 	addresses, err := net.DefaultResolver.LookupNetIP(ctx, "ip", at.Host)
-	if err != nil || slices.ContainsFunc(addresses, isElsewhere) {
+	if err != nil || slices.ContainsFunc(addresses, isRemoteAddr) {
 		return false
 	}
 	refused := false
@@ -50,7 +50,7 @@ func refusesHere(ctx context.Context, at config.Endpoint) bool {
 	return refused
 }
 
-func isElsewhere(a netip.Addr) bool {
+func isRemoteAddr(a netip.Addr) bool {
 	own, _ := net.InterfaceAddrs() // If this fails, only loopback addresses count as local.
 	return !a.IsLoopback() && !slices.ContainsFunc(own, func(o net.Addr) bool {
 		network, ok := o.(*net.IPNet)

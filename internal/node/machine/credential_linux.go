@@ -26,12 +26,12 @@ func onlyOurs(name string) bool {
 	var info unix.Stat_t
 	list := make([]byte, 1024)
 	n, err := unix.Getxattr(name, "system.posix_acl_access", list)
-	return err == nil && unix.Stat(name, &info) == nil && admitsOnly(list[:n], info.Uid, uint32(os.Geteuid()))
+	return err == nil && unix.Stat(name, &info) == nil && grantsOnly(list[:n], info.Uid, uint32(os.Geteuid()))
 }
 
 // grantsOnly reports whether the POSIX ACL `list`, on a file that belongs to `owner`, grants permissions only to
 // root and `user`.
-func admitsOnly(list []byte, owner, user uint32) bool {
+func grantsOnly(list []byte, owner, user uint32) bool {
 	if len(list) <= 4 || len(list)%aclEntrySize != 4 || binary.LittleEndian.Uint32(list) != aclVersion || owner != 0 && owner != user {
 		return false
 	}

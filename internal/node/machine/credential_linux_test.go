@@ -29,7 +29,7 @@ func TestAdmitsOnly(t *testing.T) {
 		"cut off":                {list()[:15], root, false},
 		"a file without entries": {list()[:4], root, false},
 	} {
-		if got := admitsOnly(c.list, c.owner, us); got != c.want {
+		if got := grantsOnly(c.list, c.owner, us); got != c.want {
 			t.Errorf("%s: %v", what, got)
 		}
 	}

@@ -51,7 +51,7 @@ func TestWarnUnheard_OnlyWhereNobodyListens(t *testing.T) {
 		listeners = append(listeners, config.Listener{Name: name, Bind: config.Endpoint{Port: 1}, Advertised: at})
 	}
 	var log bytes.Buffer
-	warnUnheard(t.Context(), slog.New(slog.NewTextHandler(&log, nil)), listeners)
+	warnUnboundPorts(t.Context(), slog.New(slog.NewTextHandler(&log, nil)), listeners)
 	if said := log.String(); strings.Contains(said, "PROXIED") || !strings.Contains(said, "advertised="+conn.LocalAddr().String()) {
 		t.Errorf("the log has %q", said)
 	}

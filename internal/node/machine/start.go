@@ -28,7 +28,7 @@ func Start(ctx context.Context, o node.Options) (*Running, error) {
 	if err != nil {
 		return nil, err
 	}
-	go warnUnheard(ctx, o.Log, o.Config.Listeners)
+	go warnUnboundPorts(ctx, o.Log, o.Config.Listeners)
 	return &Running{n, make([]byte, heapFloor)}, nil
 }
 
