@@ -33,7 +33,7 @@ func TestExec(t *testing.T) {
 	}
 }
 
-func (q queue) awaitFigures(want lag.Queue) {
+func (q queue) awaitFigures(want lag.ShareStats) {
 	q.t.Helper()
 	await(q.t, fmt.Sprintf("the figures are %+v", want), func() bool {
 		got := q.described().Queue
@@ -45,7 +45,7 @@ func statusAnswers(q queue) {
 	q.fill(2)
 	line := `echo $JOB_TOPIC $JOB_PARTITION $JOB_OFFSET $JOB_DELIVERY_COUNT; [ $JOB_OFFSET$JOB_DELIVERY_COUNT != 01 ] || exit 3`
 	q.run(q.worker("-n", "3", "--exec", line)...).want(q.t, 0, "exit status 3", "status 0 0 1\n", "status 0 0 2\n", "status 0 1 1\n")
-	q.awaitFigures(lag.Queue{Accepted: 2})
+	q.awaitFigures(lag.ShareStats{Accepted: 2})
 }
 
 func jobsAreData(q queue) {
@@ -61,7 +61,7 @@ func jobsAreData(q queue) {
 	if code := c.run(q.t, q.args(q.worker("-n", "1", "--exec", `echo ${JOB_KEY-none}`)...)...); code != 0 || c.out.String() != "none\n" {
 		q.t.Errorf("status %d: %s%s", code, c.out, c.err)
 	}
-	q.awaitFigures(lag.Queue{Accepted: 3})
+	q.awaitFigures(lag.ShareStats{Accepted: 3})
 }
 
 // With a backlog, every fetch gets a job. The client fetches ahead only in a narrow race, so this takes many.
@@ -147,7 +147,7 @@ func ctrlCLetsItFinish(q queue) {
 		q.t.Error(err)
 	}
 	end()
-	q.awaitFigures(lag.Queue{Waiting: 2, Accepted: 1})
+	q.awaitFigures(lag.ShareStats{Waiting: 2, Accepted: 1})
 }
 
 // A command that ends well because it was told to stop has not done its job.
@@ -158,7 +158,7 @@ func secondCtrlCStops(q queue) {
 	c.err.wait(q.t, "another Ctrl-C")
 	c.interrupts <- os.Interrupt
 	end()
-	q.awaitFigures(lag.Queue{Waiting: 3})
+	q.awaitFigures(lag.ShareStats{Waiting: 3})
 }
 
 func hungCommandIsStopped(q queue) {
@@ -168,7 +168,7 @@ func hungCommandIsStopped(q queue) {
 			want(q.t, 0, "has reached --exec-timeout 300ms", fmt.Sprint("released after attempt ", i+1))
 	}
 	q.run(q.worker("-n", "1", "--exec", ":", "--exec-timeout", "1h")...).want(q.t, 0)
-	q.awaitFigures(lag.Queue{Accepted: 1})
+	q.awaitFigures(lag.ShareStats{Accepted: 1})
 	q.run(q.worker("--exec", ":", "--exec-timeout", "-1s")...).want(q.t, 2, "--exec-timeout")
 	q.run(q.worker("-n", "1", "--exec-timeout", "1s")...).want(q.t, 2, "--exec-timeout")
 }
@@ -202,7 +202,7 @@ func longCommandIsToldOf(q queue) {
 	if code := <-done; code != 0 || !strings.Contains(c.err.String(), "--exec-timeout") {
 		q.t.Errorf("status %d: %s", code, c.err)
 	}
-	q.awaitFigures(lag.Queue{Accepted: 1})
+	q.awaitFigures(lag.ShareStats{Accepted: 1})
 }
 
 func pipeIsWarnedOf(q queue) {

@@ -58,7 +58,7 @@ func TestDeadLetters_AgainAndAgain(t *testing.T) {
 	await(t, "the second letter is written", func() bool { return q.described().Queue.DeadLetters == 2 })
 	q.run("group", "config", "set", q.name, "--delete", "errors.deadletterqueue.topic.name").want(t, 0)
 	q.run("group", "resend", q.name, "-y", "--from", "dlq.again", "--cause", "exhausted").want(t, 0, "sent 1 job(s)")
-	q.wantFigures(lag.Queue{Waiting: 1, DeadLetters: 2, Attempts: lag.Attempts{Redeliveries: 4}})
+	q.wantFigures(lag.ShareStats{Waiting: 1, DeadLetters: 2, Attempts: lag.Attempts{Redeliveries: 4}})
 
 	q.run("group", "config", "set", q.name, "errors.deadletterqueue.topic.name=dlq.again",
 		"errors.deadletterqueue.copy.record.enable=false").want(t, 0)
@@ -134,7 +134,7 @@ func TestDeadLetters_TheFixInTheDoctorsGuide(t *testing.T) {
 		}
 	}
 	q.answer(kgo.AckReject).Close()
-	q.wantFigures(lag.Queue{DeadLetters: 1})
+	q.wantFigures(lag.ShareStats{DeadLetters: 1})
 }
 
 func TestDeadLetters_NoneIsSentThatTheGroupWouldSkip(t *testing.T) {

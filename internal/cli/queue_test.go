@@ -93,14 +93,14 @@ func TestQueue_AnUpperBoundIsCalledThat(t *testing.T) {
 	if err := cl.EndTransaction(t.Context(), kgo.TryAbort); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the figure is exact", func() bool { return *q.described().Queue == lag.Queue{Waiting: 1, Accepted: 1} })
+	await(t, "the figure is exact", func() bool { return *q.described().Queue == lag.ShareStats{Waiting: 1, Accepted: 1} })
 	if _, err := kadm.NewClient(cl).DeleteRecords(t.Context(), kadm.Offsets{q.name: {0: {Topic: q.name, At: 4}}}); err != nil {
 		t.Fatal(err)
 	}
 	q.run("group", "describe", q.name).want(t, 0, "Waiting:         0\n", "Expired:         at most 1", "<=1")
 }
 
-func (q queue) wantFigures(want lag.Queue) {
+func (q queue) wantFigures(want lag.ShareStats) {
 	q.t.Helper()
 	if got := q.described(); *got.Queue != want || got.Lag != want.Waiting+want.InFlight+want.Archiving {
 		q.t.Errorf("lag %d with %+v, want %+v", got.Lag, *got.Queue, want)
@@ -147,7 +147,7 @@ func takesWhatItPrints(q queue) {
 	if got := slices.Concat(q.take("1"), q.take("3")); !slices.Equal(got, [][2]int{{0, 1}, {1, 1}, {2, 1}, {3, 1}}) {
 		q.t.Errorf("offsets and deliveries: %v", got)
 	}
-	q.wantFigures(lag.Queue{Waiting: 2, Accepted: 4})
+	q.wantFigures(lag.ShareStats{Waiting: 2, Accepted: 4})
 	q.run("group", "list").want(q.t, 0, "WAITING", "GIVEN-UP")
 	q.run("group", "describe", q.name).want(q.t, 0, "share (KIP-932)", "Waiting:         2", "no dead letter topic")
 
@@ -179,7 +179,7 @@ func closedPipe(q queue) {
 	if code := c.runTo(q.t, takesOne, q.args(q.worker()...)...); code != 0 {
 		q.t.Errorf("status %d: %s", code, c.err)
 	}
-	q.wantFigures(lag.Queue{Waiting: 2, Accepted: 1})
+	q.wantFigures(lag.ShareStats{Waiting: 2, Accepted: 1})
 }
 
 // Ctrl-C ends a worker whose reader takes nothing, and nothing is accepted.
@@ -194,13 +194,13 @@ func blockedPipe(q queue) {
 	})
 	go func() { done <- c.runTo(q.t, never, q.args(q.worker()...)...) }()
 	<-blocked
-	q.wantFigures(lag.Queue{InFlight: 3})
+	q.wantFigures(lag.ShareStats{InFlight: 3})
 	q.run("group", "seek", q.name, "--to", "end", "--execute").want(q.t, 1, "1 member(s)")
 	c.interrupts <- os.Interrupt
 	if code := <-done; code != 0 || !strings.Contains(c.err.String(), "3 record(s) go back") {
 		q.t.Errorf("status %d: %s", code, c.err)
 	}
-	q.wantFigures(lag.Queue{Waiting: 3})
+	q.wantFigures(lag.ShareStats{Waiting: 3})
 }
 
 func workerRefusals(q queue) {
@@ -219,7 +219,7 @@ func workerRefusals(q queue) {
 func leaveFirst(q queue) {
 	q.fill(5)
 	q.answer(kgo.AckRelease, kgo.AckAccept, kgo.AckAccept).Close()
-	q.wantFigures(lag.Queue{Waiting: 3, Accepted: 2})
+	q.wantFigures(lag.ShareStats{Waiting: 3, Accepted: 2})
 }
 
 func seekAndDelete(q queue) {
@@ -228,7 +228,7 @@ func seekAndDelete(q queue) {
 	q.run("group", "seek", q.name, "--to", "end", "-O", "jsonl").want(q.t, 0, `"again":0,"skipped":3`)
 	q.run("group", "seek", "copy", "--to-group", q.name, "--export").want(q.t, 0, "seek,0,0")
 	q.run("group", "seek", q.name, "--to", "4", "--execute").want(q.t, 0, "moved")
-	q.wantFigures(lag.Queue{Waiting: 1, Accepted: 2})
+	q.wantFigures(lag.ShareStats{Waiting: 1, Accepted: 2})
 	q.run("group", "delete", q.name, "--dry-run").want(q.t, 0, "share group", "unfinished: 1 record(s)")
 	q.run("group", "offset-delete", q.name, "--topic", q.name, "--yes").want(q.t, 0, "seek/0: deleted")
 	if g := q.described(); len(g.Offsets) > 0 {
@@ -243,7 +243,7 @@ func unfinishedIsUnread(q queue) {
 	q.run("topic", "alter", q.name, "--set", "retention.groups="+q.name).want(q.t, 0)
 	q.run("topic", "trim", q.name, "-o", "end", "--yes").want(q.t, 1, "about 3 of these records")
 	q.run("topic", "trim", q.name, "-o", "end", "--yes", "--force").want(q.t, 0)
-	q.wantFigures(lag.Queue{Accepted: 2, Expired: 3})
+	q.wantFigures(lag.ShareStats{Accepted: 2, Expired: 3})
 }
 
 func stuckLetters(q queue) {
@@ -254,13 +254,13 @@ func stuckLetters(q queue) {
 	q.run("group", "describe", q.name).want(q.t, 0, "Archiving:       1", "letters-0", "does not exist", "Create or repair")
 	q.run("doctor", "-t", q.name).want(q.t, 10, `share group "letters" is stuck`, "does not exist", "Create or repair")
 	q.run("topic", "create", "dlq.letters", "--set", "errors.deadletterqueue.group.enable=true").want(q.t, 0)
-	await(q.t, "the letter is written", func() bool { return *q.described().Queue == lag.Queue{DeadLetters: 1} })
+	await(q.t, "the letter is written", func() bool { return *q.described().Queue == lag.ShareStats{DeadLetters: 1} })
 }
 
 func givenUp(q queue) {
 	q.fill(2)
 	q.answer(kgo.AckReject, kgo.AckAccept).Close()
-	q.wantFigures(lag.Queue{Accepted: 1, GivenUp: 1})
+	q.wantFigures(lag.ShareStats{Accepted: 1, GivenUp: 1})
 	const finding = `share group "lost" gives up`
 	if r := q.run("doctor", "-t", q.name); !strings.Contains(r.out, finding) || !strings.Contains(r.out, "topic.name=dlq.lost") {
 		q.t.Errorf("%+v", r)

@@ -86,7 +86,7 @@ func Explain(err error) Problem {
 		p.Text = strings.NewReplacer("Context deadline exceeded", "No answer came in time",
 			"context deadline exceeded", "no answer came in time").Replace(p.Text)
 		fallthrough
-	case ops.IsAway(err):
+	case ops.IsUnavailable(err):
 		p.Fix = "A broker may be down or frozen: the overview says which."
 		p.noResponse = true
 	}

@@ -90,12 +90,12 @@ func (s *userPool) acquire(user kafka.Principal, from netip.AddrPort, seed strin
 		dial := func(ctx context.Context, address string) (net.Conn, error) {
 			return s.host.Dial(ctx, address, user, from)
 		}
-		app, err := ops.Through(dial, seed, clientID, s.clock,
+		app, err := ops.ConsoleConn(dial, seed, clientID, s.clock,
 			kgo.BrokerMaxReadBytes(responseBytesMax), kgo.FetchMaxBytes(responseBytesMax/2))
 		if err != nil {
 			return nil, err
 		}
-		slowConn, err := ops.Through(dial, seed, clientID, s.clock)
+		slowConn, err := ops.ConsoleConn(dial, seed, clientID, s.clock)
 		if err != nil {
 			app.Client.Close()
 			return nil, err

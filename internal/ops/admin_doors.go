@@ -90,7 +90,7 @@ func (a *Conn) Doors(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerD
 // has more time for it than a command: no page waits for a frozen broker meanwhile.
 func DoorsAgain(ctx context.Context, a *Conn, adm *kadm.Client, brokers kadm.BrokerDetails) []Door {
 	limit := DoorAnswerMax
-	if a.AdminLogin().closed {
+	if a.AdminLogin().forConsole {
 		limit = slowDoorMax
 	}
 	list := doorsWithin(ctx, a, adm, brokers, limit)
@@ -110,7 +110,7 @@ func doorsWithin(ctx context.Context, a *Conn, adm *kadm.Client, brokers kadm.Br
 	var wg fanout.Group
 	for i, b := range brokers {
 		wg.Go(func() {
-			if login.closed {
+			if login.forConsole {
 				found[i] = a.consoleEndpoint(ctx, b)
 				return
 			}
@@ -272,7 +272,7 @@ func askDoor(ctx context.Context, d Door, path string) (body []byte, why string)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Sprintf("its admin listener %s answers %s%s", address, resp.Status, Unread(resp.StatusCode))
+		return nil, fmt.Sprintf("its admin listener %s answers %s%s", address, resp.Status, HintForStatus(resp.StatusCode))
 	}
 	if body, err = io.ReadAll(io.LimitReader(resp.Body, doorAnswerBytesMax)); err != nil {
 		return nil, err.Error()

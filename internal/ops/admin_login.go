@@ -19,12 +19,12 @@ import (
 // client uses for brokers. The zero value has no credentials and uses the system's CAs.
 type AdminLogin struct {
 	User, password string
-	inClear        bool        // allowPlaintext permits sending the password to other machines without TLS.
+	allowPlaintext bool        // allowPlaintext permits sending the password to other machines without TLS.
 	tls            *tls.Config // tls is nil to use the system's CAs.
 	// forConsole blocks all requests. The console acts for a remote user, who must not benefit from this machine's
 	// source address.
-	closed bool
-	secret auth.Secret // secret is the broker secret if the operator authenticated with it, and zero otherwise.
+	forConsole bool
+	secret     auth.Secret // secret is the broker secret if the operator authenticated with it, and zero otherwise.
 }
 
 func (a *Conn) AdminLogin() (l AdminLogin) {
@@ -33,14 +33,14 @@ func (a *Conn) AdminLogin() (l AdminLogin) {
 	if err != nil {
 		return l // The error is reported when connecting to the brokers.
 	}
-	l.tls, l.closed = c.Secured.TLS, c.Secured.through != nil
-	l.User, l.password, l.inClear = c.Security.Basic()
+	l.tls, l.forConsole = c.Secured.TLS, c.Secured.customDial != nil
+	l.User, l.password, l.allowPlaintext = c.Security.Basic()
 	return l
 }
 
 // Do sends an HTTP request to an admin listener, with whichever credentials may be used on that connection.
 func (l AdminLogin) Do(q *http.Request) (*http.Response, error) {
-	if l.closed {
+	if l.forConsole {
 		return nil, errors.New("the console does not ask admin listeners")
 	}
 	if !l.secret.IsZero() {
@@ -49,12 +49,12 @@ func (l AdminLogin) Do(q *http.Request) (*http.Response, error) {
 			return nil, err
 		}
 		if ConnectionOf(conn).IsLocal() {
-			return l.prove(q, conn)
+			return l.doAsOperator(q, conn)
 		}
 		_ = conn.Close() // The broker secret is accepted only from the broker's own machine.
 	}
 	encrypted := q.URL.Scheme == "https"
-	if l.User != "" && (encrypted || l.inClear || IsLoopback(q.URL.Hostname())) {
+	if l.User != "" && (encrypted || l.allowPlaintext || IsLoopback(q.URL.Hostname())) {
 		q.SetBasicAuth(l.User, l.password)
 	}
 	if !encrypted || l.tls == nil {
@@ -67,7 +67,7 @@ func (l AdminLogin) Do(q *http.Request) (*http.Response, error) {
 // doAsOperator sends a request over `conn`, authenticating with the broker secret by challenge and response. The
 // exchange also authenticates the server, so its certificate is not verified, and is valid only for this
 // connection.
-func (l AdminLogin) prove(q *http.Request, conn net.Conn) (*http.Response, error) {
+func (l AdminLogin) doAsOperator(q *http.Request, conn net.Conn) (*http.Response, error) {
 	only := make(chan net.Conn, 1)
 	only <- conn
 	c := http.Client{Transport: &http.Transport{IdleConnTimeout: DoorAnswerMax,
@@ -116,7 +116,7 @@ func (l AdminLogin) prove(q *http.Request, conn net.Conn) (*http.Response, error
 }
 
 // HintForStatus returns advice to append to the error for an admin listener's HTTP status, or "" if there is none.
-func Unread(status int) string {
+func HintForStatus(status int) string {
 	switch status {
 	case http.StatusBadRequest:
 		return "; a listener with TLS answers so to plain HTTP: name it as https://HOST:PORT"

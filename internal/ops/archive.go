@@ -18,7 +18,7 @@ import (
 // not support archives.
 func Archive(ctx context.Context, a *Conn) (status archivecall.Status, err error) {
 	err = readAnyReport(ctx, a, admin.ArchiveRoute, &status)
-	return status, withoutArchive(a, err)
+	return status, explainNoArchive(a, err)
 }
 
 // CallArchive sends an archive call to the broker named in the call's ticket, or to any broker if there is no
@@ -30,7 +30,7 @@ func CallArchive(ctx context.Context, a *Conn, call archivecall.Call) (archiveca
 	}
 	answer, err := callAt[archivecall.Reply](ctx, to, wire.BackupTag, call)
 	if err != nil {
-		return answer, withoutArchive(a, err)
+		return answer, explainNoArchive(a, err)
 	}
 	if answer.Error != nil {
 		return answer, answer.Error
@@ -38,7 +38,7 @@ func CallArchive(ctx context.Context, a *Conn, call archivecall.Call) (archiveca
 	return answer, nil
 }
 
-func withoutArchive(a *Conn, err error) error {
+func explainNoArchive(a *Conn, err error) error {
 	if !errors.Is(err, ErrNoSuchReport) {
 		return err
 	}

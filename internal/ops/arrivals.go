@@ -15,20 +15,20 @@ import (
 
 // Reassignments holds the ongoing partition reassignments, by topic and partition. A nil map is valid and contains
 // none.
-type Arrivals map[string]map[int32]kmsg.ListPartitionReassignmentsResponseTopicPartition
+type Reassignments map[string]map[int32]kmsg.ListPartitionReassignmentsResponseTopicPartition
 
 // TryReassignments is like ListReassignments, but uses a short timeout and returns nil on failure. Callers then
 // count every out-of-sync replica as missing. The user needs DESCRIBE permission on the cluster.
-func TryReassignments(ctx context.Context, broker kmsg.Requestor) Arrivals {
+func TryReassignments(ctx context.Context, broker kmsg.Requestor) Reassignments {
 	ctx, cancel := context.WithTimeout(ctx, DoorAnswerMax)
 	defer cancel()
-	all, _ := ListArrivals(ctx, broker) // The result is nil after an error.
+	all, _ := ListReassignments(ctx, broker) // The result is nil after an error.
 	return all
 }
 
 // ListReassignments fetches the ongoing partition reassignments. Commands that change something based on the result
 // use it instead of TryReassignments, because it returns errors.
-func ListArrivals(ctx context.Context, broker kmsg.Requestor) (Arrivals, error) {
+func ListReassignments(ctx context.Context, broker kmsg.Requestor) (Reassignments, error) {
 	list, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, broker)
 	if err == nil {
 		err = kerr.ErrorForCode(list.ErrorCode)
@@ -36,7 +36,7 @@ func ListArrivals(ctx context.Context, broker kmsg.Requestor) (Arrivals, error) 
 	if err != nil {
 		return nil, err
 	}
-	all := Arrivals{}
+	all := Reassignments{}
 	for _, t := range list.Topics {
 		all[t.Topic] = map[int32]kmsg.ListPartitionReassignmentsResponseTopicPartition{}
 		for _, p := range t.Partitions {
@@ -48,7 +48,7 @@ func ListArrivals(ctx context.Context, broker kmsg.Requestor) (Arrivals, error) 
 
 // autoAddedReplicas returns the replicas being added by a reassignment that the cluster planned itself.
 // Reassignments started by an operator are excluded, because scripts wait for those with `cluster health --wait`.
-func plannedArrivals(p admin.PartitionStatus) []kafka.BrokerID {
+func autoAddedReplicas(p admin.PartitionStatus) []kafka.BrokerID {
 	if !p.Planned {
 		return nil
 	}
@@ -57,7 +57,7 @@ func plannedArrivals(p admin.PartitionStatus) []kafka.BrokerID {
 
 // Adding returns the replicas that a reassignment is adding to a partition to replace others. `replicas` is the
 // partition's replica list in the metadata; if the reassignment has a different list, Adding returns nil.
-func (a Arrivals) Of(topic string, partition int32, replicas []int32) []int32 {
+func (a Reassignments) Adding(topic string, partition int32, replicas []int32) []int32 {
 	move := a[topic][partition]
 	if !slices.Equal(move.Replicas, replicas) { // The metadata and the reassignment list were read at different times.
 		return nil
@@ -67,7 +67,7 @@ func (a Arrivals) Of(topic string, partition int32, replicas []int32) []int32 {
 
 // Target returns the replicas that a partition will have when its reassignment completes, or `replicas` if it is
 // not being reassigned.
-func (a Arrivals) Target(topic string, partition int32, replicas []int32) []int32 {
+func (a Reassignments) Target(topic string, partition int32, replicas []int32) []int32 {
 	move, isMoving := a[topic][partition]
 	if !isMoving {
 		return replicas
@@ -76,7 +76,7 @@ func (a Arrivals) Target(topic string, partition int32, replicas []int32) []int3
 }
 
 // ReplicationFactor returns the smallest number of Target replicas among the topic's partitions.
-func (a Arrivals) Factor(t kadm.TopicDetail) (least int) {
+func (a Reassignments) ReplicationFactor(t kadm.TopicDetail) (least int) {
 	for _, p := range t.Partitions {
 		if n := len(a.Target(t.Topic, p.Partition, p.Replicas)); least == 0 || n < least {
 			least = n
@@ -98,7 +98,7 @@ func MayBeReassigning(t kadm.TopicDetail) bool {
 
 // ReassignmentsIn calls TryReassignments if any of the topics may be under reassignment, and otherwise returns nil
 // without a request.
-func ArrivalsIn(ctx context.Context, broker kmsg.Requestor, topics ...kadm.TopicDetail) Arrivals {
+func ReassignmentsIn(ctx context.Context, broker kmsg.Requestor, topics ...kadm.TopicDetail) Reassignments {
 	if !slices.ContainsFunc(topics, MayBeReassigning) {
 		return nil
 	}

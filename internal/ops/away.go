@@ -11,7 +11,7 @@ import (
 
 // IsUnavailable reports whether an error means that the connection to a broker failed, or that a partition has no
 // working leader on that broker.
-func IsAway(err error) bool {
+func IsUnavailable(err error) bool {
 	return vnet.IsRefused(err) || vnet.IsReset(err) || errors.Is(err, io.EOF) ||
 		errors.Is(err, kerr.LeaderNotAvailable) || errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.KafkaStorageError)
 }

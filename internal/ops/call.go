@@ -30,7 +30,7 @@ func callAt[Answer any](ctx context.Context, to kmsg.Requestor, tag uint32, call
 
 // CallTimeout is how long a broker may take to process a call. A call to an unresponsive mirror source can use most
 // of that time.
-const CallMax = time.Minute
+const CallTimeout = time.Minute
 
 // longTimeout sends requests with the timeout CallTimeout. The client would otherwise give up after
 // TimeoutOverhead, and never receive the error that explains what is wrong with a mirror's source.
@@ -43,4 +43,4 @@ func (p longTimeout) Request(ctx context.Context, q kmsg.Request) (kmsg.Response
 type slowRequest struct{ kmsg.Request }
 
 // Timeout implements kmsg.TimeoutRequest.
-func (slowRequest) Timeout() int32 { return int32(CallMax.Milliseconds()) }
+func (slowRequest) Timeout() int32 { return int32(CallTimeout.Milliseconds()) }

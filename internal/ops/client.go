@@ -14,24 +14,24 @@ const (
 	RequestTimeout = 30 * time.Second
 	// WaitNoticeDelay is how long a command waits for anything before it reports the wait on stderr.
 	WaitNoticeDelay = 2 * time.Second
-	DialMax         = 5 * time.Second
+	DialTimeout     = 5 * time.Second
 	// TimeoutOverhead is how long the client waits for a response, beyond the request's own timeout, before it
 	// tries another broker. A paused broker never responds.
-	SilenceMax = 3 * time.Second
+	TimeoutOverhead = 3 * time.Second
 )
 
 // Options returns the franz-go options that all clients with this configuration use.
 func (c ClientConfig) Options() []kgo.Opt {
 	return append(c.Secured.options(),
-		kgo.SeedBrokers(c.Brokers...), kgo.ClientID(c.ClientID), kgo.DialTimeout(DialMax), kgo.DisableClientMetrics(),
-		kgo.ProduceRequestTimeout(c.RequestMax), kgo.MetadataMinAge(250*time.Millisecond), kgo.RequestTimeoutOverhead(SilenceMax))
+		kgo.SeedBrokers(c.Brokers...), kgo.ClientID(c.ClientID), kgo.DialTimeout(DialTimeout), kgo.DisableClientMetrics(),
+		kgo.ProduceRequestTimeout(c.RequestTimeout), kgo.MetadataMinAge(250*time.Millisecond), kgo.RequestTimeoutOverhead(TimeoutOverhead))
 }
 
 // NewClient creates the Kafka client for a request/response command, and the Links that track its connections. The
 // caller must close the client.
 func (c ClientConfig) NewClient(now clock.Clock) (*kgo.Client, *Links, error) {
 	links := NewLinks(now, c.Secured)
-	for _, b := range c.Silent { // Block brokers already found unresponsive, or the client would wait for them again.
+	for _, b := range c.Unresponsive { // Block brokers already found unresponsive, or the client would wait for them again.
 		links.Cut(b, RequestTimeout)
 	}
 	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(5), kgo.RetryTimeout(RequestTimeout), kgo.Dialer(links.Dial))...)
@@ -40,6 +40,6 @@ func (c ClientConfig) NewClient(now clock.Clock) (*kgo.Client, *Links, error) {
 
 // ConnectTimeout returns how long to wait for unresponsive bootstrap brokers, including the time needed to diagnose
 // the failure.
-func (c ClientConfig) ConnectMax() time.Duration {
-	return time.Duration(max(1, len(c.Brokers)))*SilenceMax + DialMax
+func (c ClientConfig) ConnectTimeout() time.Duration {
+	return time.Duration(max(1, len(c.Brokers)))*TimeoutOverhead + DialTimeout
 }

@@ -15,19 +15,19 @@ type ClientConfig struct {
 	Secured  Secured // Secured is the result of loading Security, with its files read.
 	// WithheldProfile names a profile whose credentials are not used because they belong to other brokers. It is
 	// usually empty.
-	Withheld    string
-	Brokers     []string
-	Silent      []string // Unresponsive lists other brokers that were tried first and did not respond.
-	Profile     string   // Profile names the profile that Brokers came from, or is empty if they were given another way.
-	ClientID    string
-	Acks        string
-	Linger      time.Duration
-	HasLinger   bool // HasLinger is true if linger.ms was set, even to 0.
-	Compression string
-	SecretFile  string // SecretFile is the path of the broker secret, or empty for the default location.
-	RequestMax  time.Duration
-	Instance    string        // Instance is the group.instance.id of a consumer.
-	SessionMax  time.Duration // SessionTimeout is the consumer's session timeout; 0 means the client's default.
+	WithheldProfile string
+	Brokers         []string
+	Unresponsive    []string // Unresponsive lists other brokers that were tried first and did not respond.
+	Profile         string   // Profile names the profile that Brokers came from, or is empty if they were given another way.
+	ClientID        string
+	Acks            string
+	Linger          time.Duration
+	HasLinger       bool // HasLinger is true if linger.ms was set, even to 0.
+	Compression     string
+	SecretFile      string // SecretFile is the path of the broker secret, or empty for the default location.
+	RequestTimeout  time.Duration
+	Instance        string        // Instance is the group.instance.id of a consumer.
+	SessionTimeout  time.Duration // SessionTimeout is the consumer's session timeout; 0 means the client's default.
 	// SchemaRegistry holds schema registry properties as KEY=VALUE, lowest precedence first. They are validated
 	// only by commands that decode records.
 	SchemaRegistry []string
@@ -41,7 +41,7 @@ func (c *ClientConfig) SetSecretFile(name string) error {
 }
 
 func DefaultClient() ClientConfig {
-	return ClientConfig{ClientID: "holdfast", Acks: "all", Compression: "none", RequestMax: 10 * time.Second}
+	return ClientConfig{ClientID: "holdfast", Acks: "all", Compression: "none", RequestTimeout: 10 * time.Second}
 }
 
 // Target describes the cluster for messages, by its profile name and its first few broker addresses.

@@ -104,7 +104,7 @@ func MetadataOf(ctx context.Context, s Secured, address string, topics []kmsg.Me
 		return nil, err
 	}
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(ctx, DialMax)
+	ctx, cancel := context.WithTimeout(ctx, DialTimeout)
 	defer cancel()
 	r := kmsg.NewPtrMetadataRequest()
 	r.Topics = topics

@@ -20,7 +20,7 @@ type Secured struct {
 	// Network, if not nil, replaces the machine's real network and name resolution.
 	Network vnet.Net
 	// customDial, if not nil, opens all connections instead of the network. The console uses it.
-	through Dialer
+	customDial Dialer
 }
 
 // Opposite returns a configuration for probing which protocol a listener speaks. It has no TLS if s has TLS, and
@@ -34,7 +34,7 @@ func (s Secured) Opposite() Secured {
 }
 
 // plain returns a copy of s that uses the same network but no TLS and no SASL.
-func (s Secured) plain() Secured { return Secured{Network: s.Network, through: s.through} }
+func (s Secured) plain() Secured { return Secured{Network: s.Network, customDial: s.customDial} }
 
 // options returns the franz-go options for this TLS and SASL configuration.
 func (s Secured) options() []kgo.Opt {
@@ -47,8 +47,8 @@ func (s Secured) options() []kgo.Opt {
 
 // Dial opens a connection to a broker, including the TLS handshake if TLS is configured.
 func (s Secured) Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	if s.through != nil {
-		return s.through(ctx, address)
+	if s.customDial != nil {
+		return s.customDial(ctx, address)
 	}
 	conn, err := s.dialNetwork(ctx, network, address)
 	if err != nil {
@@ -59,9 +59,9 @@ func (s Secured) Dial(ctx context.Context, network, address string) (net.Conn, e
 
 func (s Secured) dialNetwork(ctx context.Context, network, address string) (net.Conn, error) {
 	if s.Network != nil {
-		return s.Network.Dial(address, DialMax)
+		return s.Network.Dial(address, DialTimeout)
 	}
-	return (&net.Dialer{Timeout: DialMax}).DialContext(ctx, network, address)
+	return (&net.Dialer{Timeout: DialTimeout}).DialContext(ctx, network, address)
 }
 
 // encrypt performs the TLS handshake on a new connection if TLS is configured. It closes the connection if the
@@ -70,7 +70,7 @@ func (s Secured) encrypt(ctx context.Context, conn net.Conn, address string) (ne
 	if s.TLS == nil {
 		return conn, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, DialMax)
+	ctx, cancel := context.WithTimeout(ctx, DialTimeout)
 	defer cancel()
 	c := tls.Client(conn, s.tlsFor(address))
 	if err := c.HandshakeContext(ctx); err != nil {

@@ -41,8 +41,8 @@ func (a *Conn) SurveyAll(ctx context.Context, adm *kadm.Client, large bool) (*su
 	if !large {
 		return a.Survey(ctx, adm)
 	}
-	silent := a.LeaveSilent(ctx)
-	m, err := PastDown(a, func() (kadm.Metadata, error) { return withoutTopics(ctx, a.Client) })
+	silent := a.SkipUnresponsive(ctx)
+	m, err := RetryMetadata(a, func() (kadm.Metadata, error) { return withoutTopics(ctx, a.Client) })
 	if err != nil {
 		return nil, m, err
 	}
@@ -50,8 +50,8 @@ func (a *Conn) SurveyAll(ctx context.Context, adm *kadm.Client, large bool) (*su
 	if err != nil {
 		return nil, m, err
 	}
-	if s.mayDiffer(m) {
-		s.awaitNewest(ctx, a.Clock, m.Brokers.NodeIDs())
+	if s.shouldAwaitMetadata(m) {
+		s.awaitMetadata(ctx, a.Clock, m.Brokers.NodeIDs())
 	}
 	s.checkBrokerList(ctx, a, m)
 	if why := s.readFromNewest(ctx, admin.UnsettledRoute+admin.UnsettledQuery(verdict.AbsentOf(s.Brokers)), &s.Unsettled); why != "" {
@@ -65,7 +65,7 @@ func (a *Conn) SurveyAll(ctx context.Context, adm *kadm.Client, large bool) (*su
 		s.Unanswered = append(s.Unanswered, fmt.Sprintf("%d more partitions lack a leader or a replica, and are only counted", n))
 	}
 	if v := s.Evaluate(); !v.IsHealthy() {
-		s.leadersSay(ctx, admin.RefusingRoute, true)
+		s.addLeaderReports(ctx, admin.RefusingRoute, true)
 	}
 	return s, m, ctx.Err()
 }

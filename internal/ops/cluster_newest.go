@@ -23,14 +23,14 @@ import (
 const (
 	// catchUpTimeout is how long a broker may take to apply metadata that another node has committed. It usually
 	// takes milliseconds.
-	catchUpMax   = 2 * DoorAnswerMax
-	catchUpEvery = 10 * time.Millisecond
+	catchUpTimeout = 2 * DoorAnswerMax
+	catchUpEvery   = 10 * time.Millisecond
 )
 
 // shouldAwaitMetadata reports whether it is worth waiting for the brokers' metadata to converge. It is false if
 // some broker is unresponsive, not ready or without a controller, because that broker may never catch up and is
 // reported anyway.
-func (s *survey) mayDiffer(m kadm.Metadata) bool {
+func (s *survey) shouldAwaitMetadata(m kadm.Metadata) bool {
 	return len(s.Statuses) > 1 && !slices.ContainsFunc(m.Brokers, func(b kadm.BrokerDetail) bool {
 		status := s.Statuses[b.NodeID]
 		return !status.Ready || status.Quorum.Leader == kafka.NoBroker || status.ClusterID != m.Cluster
@@ -40,7 +40,7 @@ func (s *survey) mayDiffer(m kadm.Metadata) bool {
 // awaitMetadata waits up to catchUpTimeout until the brokers have applied the highest metadata offset that any node
 // reported as committed. Later responses then reflect every change made before the survey began. Brokers that stay
 // behind are noted in s.Unanswered.
-func (s *survey) awaitNewest(ctx context.Context, now clock.Clock, brokers []int32) {
+func (s *survey) awaitMetadata(ctx context.Context, now clock.Clock, brokers []int32) {
 	var newest kafka.Offset
 	for _, status := range s.Statuses {
 		newest = max(newest, status.Quorum.Committed)
@@ -49,7 +49,7 @@ func (s *survey) awaitNewest(ctx context.Context, now clock.Clock, brokers []int
 	said := maps.Clone(s.Statuses)
 	for began := now.Now(); ; {
 		behind = slices.DeleteFunc(behind, func(d Door) bool { return appliedBy(said[d.Broker]) >= newest })
-		if len(behind) == 0 || now.Since(began) > catchUpMax || !clock.Wait(ctx, now, catchUpEvery, nil) {
+		if len(behind) == 0 || now.Since(began) > catchUpTimeout || !clock.Wait(ctx, now, catchUpEvery, nil) {
 			break
 		}
 		said, _ = BrokerStatuses(ctx, behind) // A broker that does not respond still counts as behind.
@@ -67,7 +67,7 @@ func appliedBy(s admin.BrokerStatus) kafka.Offset {
 
 // addUnappliedDemotion adds a "demoted" health check for each broker whose disk is so slow that the broker has not
 // yet stored the metadata record of its own demotion.
-func (s *survey) addUnheardDemotion() {
+func (s *survey) addUnappliedDemotion() {
 	var newest admin.BrokerStatus
 	for _, status := range s.Statuses {
 		if appliedBy(status) > appliedBy(newest) {

@@ -65,7 +65,7 @@ func (s *survey) recheckLinks(ctx context.Context, stopping []kafka.BrokerID) {
 
 // withReplicas merges the brokers' replica reports into the partitions `listed`. The result also includes
 // partitions that the user may not see in the metadata.
-func withReplicas(listed []verdict.Partition, said map[int32][]admin.PartitionStatus) []verdict.Partition {
+func withReplicas(listed []verdict.Partition, reported map[int32][]admin.PartitionStatus) []verdict.Partition {
 	type replica struct {
 		kafka.TopicPartition
 		broker kafka.BrokerID
@@ -75,7 +75,7 @@ func withReplicas(listed []verdict.Partition, said map[int32][]admin.PartitionSt
 	for _, p := range listed {
 		all[p.TopicPartition] = p
 	}
-	for id, list := range said {
+	for id, list := range reported {
 		for _, x := range list {
 			key := kafka.TopicPartition{Topic: display.Clean(x.Topic), Partition: x.Index}
 			faults[replica{key, kafka.BrokerID(id)}] = x.Fault
@@ -98,7 +98,7 @@ func withReplicas(listed []verdict.Partition, said map[int32][]admin.PartitionSt
 		p.States = nil
 		for _, id := range p.Replicas {
 			fault, open := faults[replica{key, id}]
-			if _, answered := said[int32(id)]; answered && !open {
+			if _, answered := reported[int32(id)]; answered && !open {
 				fault = "its log is not open"
 			}
 			p.States = append(p.States, verdict.Replica{Broker: id, InSync: slices.Contains(p.ISR, id), Fault: fault})
@@ -113,8 +113,8 @@ func withReplicas(listed []verdict.Partition, said map[int32][]admin.PartitionSt
 
 // deletedPartitions returns the partitions of deleted topics from the brokers' replica reports. It filters them
 // because an older broker may report other partitions as well.
-func deletedPartitions(said map[int32][]admin.PartitionStatus) (list []verdict.Partition) {
-	for _, p := range withReplicas(nil, said) {
+func deletedPartitions(reported map[int32][]admin.PartitionStatus) (list []verdict.Partition) {
+	for _, p := range withReplicas(nil, reported) {
 		if p.Topic, _, p.Deleted = strings.Cut(p.Topic, admin.DeletedTopics); p.Deleted {
 			list = append(list, p)
 		}

@@ -23,14 +23,14 @@ import (
 
 // StillUnresponsive probes the bootstrap addresses that the command skipped as unresponsive, and returns the
 // addresses that still do not respond.
-func (s *survey) StillSilent() []string {
-	return slices.DeleteFunc(slices.Clone(s.given.Silent), func(b string) bool { return Probe(b, s.given.Secured) != SpokenNothing })
+func (s *survey) StillUnresponsive() []string {
+	return slices.DeleteFunc(slices.Clone(s.config.Unresponsive), func(b string) bool { return Probe(b, s.config.Secured) != SpokenNothing })
 }
 
 // SkipUnresponsive probes all brokers and blocks the client from using any that are down or hung. It returns their
 // addresses. The client sends most requests to an arbitrary broker, and would otherwise lose seconds on each such
 // broker until no time is left for the healthy brokers.
-func (a *Conn) LeaveSilent(ctx context.Context) (silent []string) {
+func (a *Conn) SkipUnresponsive(ctx context.Context) (silent []string) {
 	if a.Client == nil || a.Links == nil {
 		return nil
 	}
@@ -72,10 +72,10 @@ func (a *Conn) LeaveSilent(ctx context.Context) (silent []string) {
 // survey is a snapshot of the cluster's state, built by querying each node once.
 type survey struct {
 	verdict.Cluster
-	endpoints []Door // endpoints holds the nodes' admin endpoints, for further queries.
-	Statuses  map[int32]admin.BrokerStatus
-	given     ClientConfig // config is the command's client configuration, or zero if the Conn has none.
-	Shifted   bool         // ReplicasChanged is true if a reassignment started or ended during the survey.
+	endpoints       []Door // endpoints holds the nodes' admin endpoints, for further queries.
+	Statuses        map[int32]admin.BrokerStatus
+	config          ClientConfig // config is the command's client configuration, or zero if the Conn has none.
+	ReplicasChanged bool         // ReplicasChanged is true if a reassignment started or ended during the survey.
 	// Unsettled summarises the unhealthy partitions. It is set only for a large cluster.
 	Unsettled admin.Unsettled
 }
@@ -98,7 +98,7 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 			continue // Unfenced brokers are added from the metadata below.
 		}
 		x := verdict.Broker{ID: kafka.BrokerID(b.NodeID), Fenced: true}
-		if said := OfItself(s.Statuses[b.NodeID]); said.Has(verdict.DiskHangs) {
+		if said := BrokerOfStatus(s.Statuses[b.NodeID]); said.Has(verdict.DiskHangs) {
 			x.Checks = said.Checks
 		}
 		if b.Host != "" {
@@ -111,7 +111,7 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 		if s.member(kafka.BrokerID(b.NodeID)) != nil {
 			continue // The broker was fenced after the metadata was read.
 		}
-		x := s.said(b.NodeID, why[b.NodeID])
+		x := s.brokerFromStatus(b.NodeID, why[b.NodeID])
 		x.Address, x.Impostor = Address(b.Host, b.Port), s.impostor(b.NodeID, m.Cluster)
 		if x.Silent != "" {
 			x.Listens = a.listens(x.Address)
@@ -123,15 +123,15 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 	}
 	s.addUnlisted(why)
 	s.addRegistrations()
-	s.addUnheardDemotion()
+	s.addUnappliedDemotion()
 	if err == nil {
 		s.markLackingListener(registered)
 	}
 	s.Controllers = a.voters(ctx)
-	if !s.Foreign && s.shouldRecheckVoters() && clock.Wait(ctx, a.Clock, electionRest, nil) {
+	if !s.Foreign && s.shouldRecheckVoters() && clock.Wait(ctx, a.Clock, electionSettleTime, nil) {
 		s.Controllers = a.voters(ctx)
 	}
-	s.MarkStrandedVoters(s.idleMembers())
+	s.MarkStrandedVoters(s.eligibleNonVoters())
 	return s
 }
 
@@ -155,9 +155,9 @@ func (a *Conn) listedEndpoints(ctx context.Context, adm *kadm.Client, brokers ka
 
 // brokerFromStatus builds a node's entry for the health check from its status report. `silent` is the reason why
 // the node sent no report, if any.
-func (s *survey) said(id int32, silent string) (x verdict.Broker) {
+func (s *survey) brokerFromStatus(id int32, silent string) (x verdict.Broker) {
 	if status, ok := s.Statuses[id]; ok {
-		x = OfItself(status)
+		x = BrokerOfStatus(status)
 	} else if silent == "" && !s.Foreign {
 		silent = "it does not answer as a Holdfast broker does"
 	}
@@ -174,7 +174,7 @@ func (s *survey) addUnlisted(silent map[int32]string) {
 		if m == nil || s.member(m.ID) != nil {
 			continue
 		}
-		x := s.said(d.Broker, silent[d.Broker])
+		x := s.brokerFromStatus(d.Broker, silent[d.Broker])
 		x.Address, x.Fenced, x.Unlisted, x.OnlyController = display.Clean(m.Address), m.Fenced, true, !m.Broker
 		s.Brokers = append(s.Brokers, x)
 	}
@@ -232,7 +232,7 @@ func (s *survey) LiveBrokers() (count int) {
 
 // HasNewBroker reports whether a broker joined after the metadata was read. The survey has not tested that broker's
 // address.
-func (s *survey) HasNewcomer() bool {
+func (s *survey) HasNewBroker() bool {
 	return slices.ContainsFunc(s.Brokers, func(b verdict.Broker) bool {
 		return b.Unlisted && !b.Fenced && !b.OnlyController && !b.LacksListener
 	})
@@ -259,7 +259,7 @@ func (s *survey) shouldRecheckVoters() bool {
 
 // eligibleNonVoters counts the live nodes that could be controller voters but are not. Older brokers do not report
 // whether a node may vote, so such nodes are counted as eligible.
-func (s *survey) idleMembers() (idle int) {
+func (s *survey) eligibleNonVoters() (idle int) {
 	neverVotes := map[kafka.BrokerID]bool{}
 	for _, status := range s.Statuses {
 		for _, m := range status.Members {
@@ -276,7 +276,7 @@ func (s *survey) idleMembers() (idle int) {
 }
 
 // BrokerOfStatus converts a broker's own status report into the form that the health check uses.
-func OfItself(s admin.BrokerStatus) verdict.Broker {
+func BrokerOfStatus(s admin.BrokerStatus) verdict.Broker {
 	b := verdict.Broker{ID: s.Broker, NoController: s.Quorum.Leader == kafka.NoBroker, Voters: len(s.Quorum.Voters), Access: s.Access}
 	b.DemotedLag, b.Links = s.LeftOut, s.BrokerLinks
 	if s.Disk != nil {
@@ -306,7 +306,7 @@ func (a *Conn) partitions(ctx context.Context, m kadm.Metadata) (list []verdict.
 // Survey queries every node once and collects all the state that a health check needs. It covers the named topics,
 // or all topics if none are named.
 func (a *Conn) Survey(ctx context.Context, adm *kadm.Client, topics ...string) (*survey, kadm.Metadata, error) {
-	silent := a.LeaveSilent(ctx)
+	silent := a.SkipUnresponsive(ctx)
 	m, err := a.Metadata(ctx, adm, topics...)
 	if err != nil {
 		return nil, m, err
@@ -315,9 +315,9 @@ func (a *Conn) Survey(ctx context.Context, adm *kadm.Client, topics ...string) (
 	if err != nil {
 		return nil, m, err
 	}
-	if s.mayDiffer(m) {
-		s.awaitNewest(ctx, a.Clock, m.Brokers.NodeIDs())
-		anew, err := metadataAnew(ctx, a, adm, topics)
+	if s.shouldAwaitMetadata(m) {
+		s.awaitMetadata(ctx, a.Clock, m.Brokers.NodeIDs())
+		anew, err := freshMetadata(ctx, a, adm, topics)
 		if err != nil {
 			return nil, m, err
 		}
@@ -333,7 +333,7 @@ func (a *Conn) Survey(ctx context.Context, adm *kadm.Client, topics ...string) (
 	// The brokers know more topics: the user may not see them, or they are new.
 	hidden := len(topics) == 0 && s.Topics() > len(m.Topics)
 	if v := s.Evaluate(); hidden || !v.IsHealthy() {
-		s.leadersSay(ctx, admin.PartitionsRoute+admin.TopicsQuery(topics), hidden)
+		s.addLeaderReports(ctx, admin.PartitionsRoute+admin.TopicsQuery(topics), hidden)
 	}
 	return s, m, ctx.Err() // After a cancellation, brokers that seem unresponsive may never have been queried.
 }
@@ -342,7 +342,7 @@ func (a *Conn) Survey(ctx context.Context, adm *kadm.Client, topics ...string) (
 func (a *Conn) surveyMembers(ctx context.Context, adm *kadm.Client, m kadm.Metadata, silent []string) (*survey, error) {
 	s := a.Members(ctx, adm, m, silent)
 	if a.Config != nil {
-		s.given = *a.Config
+		s.config = *a.Config
 	}
 	if slices.ContainsFunc(s.endpoints, func(d Door) bool { return d.why == notAllowed }) {
 		return nil, failure.WithFix(&BrokerError{kerr.ClusterAuthorizationFailed, "this login may not see how the cluster is"},
@@ -373,7 +373,7 @@ func (s *survey) Topics() (most int) {
 // addLeaderReports adds what only partition leaders know: whether writes are refused, which replicas are being
 // added, and the min ISR in effect, which is below the setting while the replication factor is being raised. If
 // `hidden` is true, it also adds the partitions that are missing from the metadata.
-func (s *survey) leadersSay(ctx context.Context, route string, hidden bool) {
+func (s *survey) addLeaderReports(ctx context.Context, route string, hidden bool) {
 	said := map[kafka.TopicPartition]admin.PartitionStatus{}
 	statuses, silent := replicasAt(ctx, s.endpoints, route)
 	faulty := map[kafka.TopicPartition][]verdict.Replica{}
@@ -400,9 +400,9 @@ func (s *survey) leadersSay(ctx context.Context, route string, hidden bool) {
 			p.Suspended, p.MinISR = x.Suspended, min(cmp.Or(p.MinISR, x.MinISR), x.MinISR)
 		}
 		if x.Leading && slices.Equal(x.Replicas, p.Replicas) {
-			p.Arriving = plannedArrivals(x)
+			p.Arriving = autoAddedReplicas(x)
 		}
-		s.Shifted = s.Shifted || known && !slices.Equal(x.Replicas, p.Replicas)
+		s.ReplicasChanged = s.ReplicasChanged || known && !slices.Equal(x.Replicas, p.Replicas)
 		delete(said, p.TopicPartition)
 	}
 	if !hidden {
@@ -416,7 +416,7 @@ func (s *survey) leadersSay(ctx context.Context, route string, hidden bool) {
 	for key, x := range said {
 		s.Partitions = append(s.Partitions, verdict.Partition{TopicPartition: key, Leader: x.Leader, Replicas: x.Replicas, ISR: x.ISR,
 			MinISR: x.MinISR, Suspended: x.Suspended, RefusesFor: display.Clean(x.RefusesFor),
-			Arriving: plannedArrivals(x), States: faulty[key]})
+			Arriving: autoAddedReplicas(x), States: faulty[key]})
 	}
 	slices.SortFunc(s.Partitions, func(p, q verdict.Partition) int {
 		return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))

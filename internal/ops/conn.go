@@ -21,7 +21,7 @@ type Conn struct {
 	Secret     auth.Secret // Secret is the broker secret if the Conn authenticated with it, and zero otherwise.
 	// oldBrokers holds the addresses of brokers that are too old to accept the console's connections. It is used
 	// only by a Conn that ConsoleConn created.
-	older sync.Map
+	oldBrokers sync.Map
 }
 
 // CurrentConfig returns the client configuration in use, or the one that would be used if the Conn is not connected

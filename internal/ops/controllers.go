@@ -24,7 +24,7 @@ type clusterController struct {
 	// Lag is the number of committed metadata entries that the node lacks, or -1 if unknown.
 	Lag int64 `json:"lag"`
 	// SilentMillis is the time since the quorum leader last heard from the node, or -1 if it never has.
-	Silent int64 `json:"silent_millis"`
+	SilentMillis int64 `json:"silent_millis"`
 }
 
 // Controllers returns the voters and observers of the controller quorum, using DescribeQuorum.
@@ -65,9 +65,9 @@ func (a *Conn) Controllers(ctx context.Context) ([]clusterController, error) {
 	for i, replicas := range [][]kmsg.DescribeQuorumResponseTopicPartitionReplicaState{q.CurrentVoters, q.Observers} {
 		for _, x := range replicas {
 			c := clusterController{ID: x.ReplicaID, Address: at[x.ReplicaID], Directory: kafka.UUID(x.ReplicaDirectoryID).String(), Leader: x.ReplicaID == q.LeaderID,
-				Voter: i == 0, End: x.LogEndOffset, Lag: -1, Silent: -1}
+				Voter: i == 0, End: x.LogEndOffset, Lag: -1, SilentMillis: -1}
 			if x.LastFetchTimestamp >= 0 && now >= 0 {
-				c.Silent = max(0, now-x.LastFetchTimestamp)
+				c.SilentMillis = max(0, now-x.LastFetchTimestamp)
 			}
 			if c.End >= 0 {
 				c.Lag = max(0, q.HighWatermark-c.End)
@@ -80,10 +80,10 @@ func (a *Conn) Controllers(ctx context.Context) ([]clusterController, error) {
 
 // controllerTimeout is how long a controller may be silent before it counts as down. The quorum leader hears from a
 // live controller ten times per second.
-const silenceOfDead = 3 * time.Second
+const controllerTimeout = 3 * time.Second
 
 func (c clusterController) IsDown() bool {
-	return c.Silent < 0 || c.Silent > silenceOfDead.Milliseconds()
+	return c.SilentMillis < 0 || c.SilentMillis > controllerTimeout.Milliseconds()
 }
 
 // voters returns the voters of the controller quorum. It returns nil if the quorum has no leader, which the
@@ -106,4 +106,4 @@ func (a *Conn) voters(ctx context.Context) (all []verdict.Controller) {
 const controllerLagMax = 100
 
 // electionSettleTime is how long a newly elected quorum leader needs to hear from all voters.
-const electionRest = 500 * time.Millisecond
+const electionSettleTime = 500 * time.Millisecond

@@ -21,7 +21,7 @@ func Deletions(ctx context.Context, a *Conn) (d planner.Deletions, err error) {
 
 // DeletionPolicy is like Deletions but omits the list of topics. The result says whether, and for how long, a topic
 // deleted at this moment would be kept.
-func Keeping(ctx context.Context, a *Conn) (d planner.Deletions, err error) {
+func DeletionPolicy(ctx context.Context, a *Conn) (d planner.Deletions, err error) {
 	err = readAnyReport(ctx, a, admin.DeletedRoute+"?topics=0", &d)
 	return d, err
 }
@@ -59,7 +59,7 @@ func (u Undeletion) Send(ctx context.Context, a *Conn) (*kmsg.CreateTopicsRespon
 
 // DeletePermanently tags a DeleteTopics request so that the topics cannot be undeleted. A broker that does not know
 // the tag deletes permanently anyway.
-func KeepNothing(q *kmsg.DeleteTopicsRequest) {
+func DeletePermanently(q *kmsg.DeleteTopicsRequest) {
 	q.UnknownTags.Set(wire.RemovalTag, []byte{byte(wire.RemovalNow)})
 }
 

@@ -15,7 +15,7 @@ import (
 
 // ForceRemoveReplicas reassigns a partition to only the replicas in `staying`, even if a removed replica may hold
 // the last good copy of some records.
-func GiveUpReplicas(ctx context.Context, via kmsg.Requestor, topic string, partition int32, staying []int32) error {
+func ForceRemoveReplicas(ctx context.Context, via kmsg.Requestor, topic string, partition int32, staying []int32) error {
 	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	q.TimeoutMillis = int32(RequestTimeout / time.Millisecond)
 	q.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic,

@@ -14,7 +14,7 @@ func (saysNothing) Request(_ context.Context, q kmsg.Request) (kmsg.Response, er
 }
 
 func TestGiveUpReplicas_AnEmptyAnswerIsNoSuccess(t *testing.T) {
-	if GiveUpReplicas(t.Context(), saysNothing{}, "orders", 0, []int32{1}) == nil {
+	if ForceRemoveReplicas(t.Context(), saysNothing{}, "orders", 0, []int32{1}) == nil {
 		t.Error("it has succeeded")
 	}
 }

@@ -30,7 +30,7 @@ func (a *Conn) someListens() bool {
 // Metadata fetches the cluster's metadata, retrying if the client picks a broker that is down. It covers the named
 // topics, or all topics if none are named.
 func (a *Conn) Metadata(ctx context.Context, adm *kadm.Client, topics ...string) (kadm.Metadata, error) {
-	return PastDown(a, func() (kadm.Metadata, error) { return adm.Metadata(ctx, topics...) })
+	return RetryMetadata(a, func() (kadm.Metadata, error) { return adm.Metadata(ctx, topics...) })
 }
 
 // ListBrokers returns the live brokers, sorted by id. Unlike kadm's ListBrokers, it does not request the metadata
@@ -56,12 +56,12 @@ func withoutTopics(ctx context.Context, cl *kgo.Client) (kadm.Metadata, error) {
 }
 
 // freshMetadata is like Conn.Metadata, but first refreshes the client's metadata cache.
-func metadataAnew(ctx context.Context, a *Conn, adm *kadm.Client, topics []string) (kadm.Metadata, error) {
+func freshMetadata(ctx context.Context, a *Conn, adm *kadm.Client, topics []string) (kadm.Metadata, error) {
 	q := kmsg.NewPtrMetadataRequest()
 	for _, topic := range topics {
 		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
 	}
-	return PastDown(a, func() (kadm.Metadata, error) {
+	return RetryMetadata(a, func() (kadm.Metadata, error) {
 		if _, err := a.Client.RequestCachedMetadata(ctx, q, time.Nanosecond); err != nil {
 			return kadm.Metadata{}, err
 		}
@@ -69,7 +69,7 @@ func metadataAnew(ctx context.Context, a *Conn, adm *kadm.Client, topics []strin
 	})
 }
 
-func PastDown(a *Conn, ask func() (kadm.Metadata, error)) (kadm.Metadata, error) {
+func RetryMetadata(a *Conn, ask func() (kadm.Metadata, error)) (kadm.Metadata, error) {
 	m, err := ask()
 	for range metadataTries {
 		if !errors.Is(err, errAside) && (!vnet.IsRefused(err) || !a.someListens()) {

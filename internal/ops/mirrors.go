@@ -65,8 +65,8 @@ func (s *survey) Mirrors(ctx context.Context, a *Conn) ([]mirrored.Link, error) 
 
 // ReadOnlyMirrors returns, by topic name, the reason why each mirrored or failed-back topic refuses writes. It
 // returns nil if the mirror status cannot be fetched.
-func UnwritableCopies(ctx context.Context, a *Conn) map[string]string {
-	ctx, cancel := context.WithTimeout(ctx, SilenceMax)
+func ReadOnlyMirrors(ctx context.Context, a *Conn) map[string]string {
+	ctx, cancel := context.WithTimeout(ctx, TimeoutOverhead)
 	defer cancel()
 	all, err := Mirrors(ctx, a, "")
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 const NotKnown = -1
 
 // DiskSpace compares the disk space that an operation needs with the free space on all brokers together.
-type Room struct {
+type DiskSpace struct {
 	Needed int64 `json:"needed"` // Needed is the bytes needed for all replicas, or NotKnown.
 	Free   int64 `json:"free"`   // Free is the free bytes, or NotKnown.
 	// Unknown is the reason why Needed or Free is not known.
@@ -24,10 +24,10 @@ type Room struct {
 }
 
 // IsShort reports whether the needed space is known to exceed the free space.
-func (r Room) IsShort() bool { return r.Free != NotKnown && r.Needed > r.Free }
+func (r DiskSpace) IsShort() bool { return r.Free != NotKnown && r.Needed > r.Free }
 
 // String describes the needed and the free space in one line.
-func (r Room) String() string {
+func (r DiskSpace) String() string {
 	switch {
 	case r.Needed == NotKnown:
 		return "the size is not known: " + r.Unknown
@@ -39,16 +39,16 @@ func (r Room) String() string {
 
 // DiskSpaceFor queries the brokers' free disk space for a comparison with `needed` bytes. The space that brokers
 // keep in reserve does not count as free.
-func RoomFor(ctx context.Context, a *Conn, needed int64) Room {
+func DiskSpaceFor(ctx context.Context, a *Conn, needed int64) DiskSpace {
 	endpoints, err := ListAdminEndpoints(ctx, a)
 	if err != nil {
-		return Room{Needed: needed, Free: NotKnown, Unknown: err.Error()}
+		return DiskSpace{Needed: needed, Free: NotKnown, Unknown: err.Error()}
 	}
 	all, silent := BrokerStatuses(ctx, endpoints)
 	if ids := slices.Sorted(maps.Keys(silent)); len(ids) > 0 {
-		return Room{Needed: needed, Free: NotKnown, Unknown: fmt.Sprintf("broker %d: %s", ids[0], silent[ids[0]])}
+		return DiskSpace{Needed: needed, Free: NotKnown, Unknown: fmt.Sprintf("broker %d: %s", ids[0], silent[ids[0]])}
 	}
-	r := Room{Needed: needed}
+	r := DiskSpace{Needed: needed}
 	for _, s := range all {
 		if s.Disk != nil {
 			r.Free += max(0, s.Disk.Free-s.Disk.Reserve)

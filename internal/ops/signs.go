@@ -63,7 +63,7 @@ func (s *survey) HasDropEvidence() bool {
 }
 
 // ProducersWithTimeout is like Producers, but with the short timeout that a survey uses.
-func ProducersInTime(ctx context.Context, a *Conn, f signs.Filter) (signs.Report, error) {
+func ProducersWithTimeout(ctx context.Context, a *Conn, f signs.Filter) (signs.Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*DoorAnswerMax)
 	defer cancel()
 	r, err := Producers(ctx, a, f)

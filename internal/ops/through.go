@@ -28,22 +28,22 @@ type Dialer func(ctx context.Context, address string) (net.Conn, error)
 
 // ConsoleConn returns a Conn whose connections are opened by `dial`, and therefore need no TLS or SASL of their
 // own. It reads no profile and no environment variables. The caller must close its Client.
-func Through(dial Dialer, seed, clientID string, now clock.Clock, more ...kgo.Opt) (*Conn, error) {
+func ConsoleConn(dial Dialer, seed, clientID string, now clock.Clock, more ...kgo.Opt) (*Conn, error) {
 	a := &Conn{Clock: now}
 	noting := func(ctx context.Context, address string) (net.Conn, error) {
 		conn, err := dial(ctx, address)
 		if errors.Is(err, kafka.ErrUnsupportedVersion) {
-			a.older.Store(address, true)
+			a.oldBrokers.Store(address, true)
 		} else {
-			a.older.Delete(address)
+			a.oldBrokers.Delete(address)
 		}
 		return conn, err
 	}
 	c := DefaultClient()
-	c.Brokers, c.Secured, c.ClientID = []string{seed}, Secured{through: noting}, clientID
+	c.Brokers, c.Secured, c.ClientID = []string{seed}, Secured{customDial: noting}, clientID
 	// The page shown after a change must reflect that change, so the client caches metadata as briefly as possible.
 	own := []kgo.Opt{kgo.MaxDecompressBatchBytes(unpackedMax),
-		kgo.RequestRetries(3), kgo.RetryTimeout(DialMax), kgo.MetadataMinAge(10 * time.Millisecond),
+		kgo.RequestRetries(3), kgo.RetryTimeout(DialTimeout), kgo.MetadataMinAge(10 * time.Millisecond),
 		// The backoff is short because a user is waiting.
 		kgo.RetryBackoffFn(func(tries int) time.Duration { return time.Duration(tries) * 30 * time.Millisecond })}
 	cl, err := kgo.NewClient(slices.Concat(c.Options(), own, more)...)
@@ -60,7 +60,7 @@ func Through(dial Dialer, seed, clientID string, now clock.Clock, more ...kgo.Op
 func (a *Conn) consoleEndpoint(ctx context.Context, b kadm.BrokerDetail) *Door {
 	began := a.Clock.Now()
 	d := endpointVia(ctx, a.Client.Broker(int(b.NodeID)), b)
-	if _, older := a.older.Load(Address(b.Host, b.Port)); older {
+	if _, older := a.oldBrokers.Load(Address(b.Host, b.Port)); older {
 		d = endpointVia(ctx, a.Client.SeedBrokers()[0], b)
 	}
 	switch {

@@ -179,7 +179,7 @@ func TestArchive_NothingIsDeletedWithoutTheClaimOrTheOldestPoint(t *testing.T) {
 					v.setForAll(config.ArchiveHistoryKey, "0")
 					<-time.After(12 * time.Minute)
 					if !slices.ContainsFunc(backups.Findings(v.state()), func(t backups.Finding) bool {
-						return t.Cause == backups.Undeleted || t.Cause == backups.Kept
+						return t.Cause == backups.Undeleted || t.Cause == backups.ExpiryBlocked
 					}) {
 						t.Errorf("health does not say that nothing is deleted: %v", backups.Findings(v.state()))
 					}

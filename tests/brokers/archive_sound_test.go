@@ -296,7 +296,7 @@ func TestSound_TheNewestSoundPointNeverExpires(t *testing.T) {
 		v.setForAll(config.ArchiveIntervalKey, "5000")
 		v.setForAll(config.ArchiveHistoryKey, "1000")
 		<-time.After(2 * time.Minute)
-		v.awaitTrouble(backups.Kept, trouble.Warning)
+		v.awaitTrouble(backups.ExpiryBlocked, trouble.Warning)
 		if oldest := v.listed()[0]; v.reading().Verified != oldest.Point || oldest.Health.Verdict != archivecall.VerdictVerified {
 			t.Fatalf("%s was sound, and the oldest is now %+v", good, oldest)
 		}

@@ -543,7 +543,7 @@ func TestArchive_TheLastCompletePointStays(t *testing.T) {
 		p.open("open", "orders")
 		v.setForAll(config.ArchiveHistoryKey, "1000")
 		<-time.After(3 * time.Minute)
-		v.awaitTrouble(backups.Kept, trouble.Warning)
+		v.awaitTrouble(backups.ExpiryBlocked, trouble.Warning)
 		points := v.call(archivecall.Call{Kind: archivecall.List}).Points
 		if len(points) < 3 || !points[0].IsComplete() || points[1].IsComplete() {
 			t.Errorf("%+v", points)

@@ -25,7 +25,7 @@ func startChain(t *testing.T) sites {
 
 func (s sites) only(topics string, groups ...string) cutover.Promotion {
 	s.t.Helper()
-	choice, err := cutover.Choose(topics)
+	choice, err := cutover.ParseSelector(topics)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -35,7 +35,7 @@ func (s sites) only(topics string, groups ...string) cutover.Promotion {
 func (s sites) wantRefusedFor(r cutover.Promotion, cause source.Cause) *cutover.PromotionPlan {
 	s.t.Helper()
 	p := s.carryOut(r, s.plan(r))
-	if p.Entered || !slices.ContainsFunc(p.Obstacles, func(o cutover.Obstacle) bool { return o.Cause == cause }) {
+	if p.Promoted || !slices.ContainsFunc(p.Obstacles, func(o cutover.Obstacle) bool { return o.Cause == cause }) {
 		s.t.Fatalf("want a refusal for %q: %v", cause, p.Obstacles)
 	}
 	return p
@@ -43,8 +43,8 @@ func (s sites) wantRefusedFor(r cutover.Promotion, cause source.Cause) *cutover.
 
 func wantStaying(t *testing.T, p *cutover.PromotionPlan, groups ...string) {
 	t.Helper()
-	if !slices.EqualFunc(p.Border.Staying(), groups, func(x cutover.Crossing, name string) bool { return x.Group == name }) {
-		t.Errorf("these should stay: %q; the plan has %+v", groups, p.Border.Groups)
+	if !slices.EqualFunc(p.Partial.Staying(), groups, func(x cutover.AffectedGroup, name string) bool { return x.Group == name }) {
+		t.Errorf("these should stay: %q; the plan has %+v", groups, p.Partial.Groups)
 	}
 }
 
@@ -59,7 +59,7 @@ func TestBorder_ANamedGroupMovesWithItsResultsOrNothingDoes(t *testing.T) {
 
 		p := s.plan(r) // while a person reads the plan
 		s.there.seek("billing", "a", 5)
-		if s.carryOut(r, p); p.Entered {
+		if s.carryOut(r, p); p.Promoted {
 			t.Fatal("it was promoted with an old offset")
 		}
 
@@ -82,10 +82,10 @@ func TestBorder_ANamedGroupMovesWithItsResultsOrNothingDoes(t *testing.T) {
 		s.wantPosition("billing", "a", -1)
 		upstream.mustEnd(kgo.TryCommit)
 
-		b := s.wantPromoted(r).Border
+		b := s.wantPromoted(r).Partial
 		s.wantPosition("billing", "a", 11)
 		if len(b.Writers) != 1 || !slices.Equal(b.Writers[0].Transactional, []string{"billing-1"}) ||
-			len(b.Straddlers) != 1 || !slices.Equal(b.Straddlers[0].Mirrors, []string{"rates"}) {
+			len(b.SplitProducers) != 1 || !slices.Equal(b.SplitProducers[0].Mirrors, []string{"rates"}) {
 			t.Errorf("%+v", b)
 		}
 	})
@@ -125,7 +125,7 @@ func TestBorder_AChainInTheWrongOrder(t *testing.T) {
 		s := startChain(t)
 		fresh := s.there.member("fresh", "a") // it has never committed
 		if p := s.wantRefusedFor(s.only("a"), cutover.Consumed); !p.WouldStarve() {
-			t.Errorf("%+v", p.Border)
+			t.Errorf("%+v", p.Partial)
 		}
 		fresh.Close()
 		s.wantPromoted(s.only("a"))

@@ -32,7 +32,7 @@ func startTwenty(t *testing.T) (_ sites, lose func(start int64)) {
 
 func wantParted(t *testing.T, m cutover.GroupMigration, from, to kafka.Offset) {
 	t.Helper()
-	if want := []cutover.Change{{Kind: cutover.Parted, Topic: "orders", From: from, To: to}}; !slices.Equal(m.Changes, want) {
+	if want := []cutover.Change{{Kind: cutover.Diverged, Topic: "orders", From: from, To: to}}; !slices.Equal(m.Changes, want) {
 		t.Errorf("want a line for %d, which becomes %d: %+v, %v", from, to, m, m.Error)
 	}
 }
@@ -46,24 +46,24 @@ func TestHistory_ADeletedCopyIsComparedBeforeItsOffsetsCount(t *testing.T) {
 			s.deleteMirror("orders")
 			wantDoubted := func(want ...bool) {
 				t.Helper()
-				leads, err := s.link().Leads(t.Context(), cutover.Choice{})
+				leads, err := s.link().Leads(t.Context(), cutover.TopicSelector{})
 				if err != nil || !slices.EqualFunc(leads, want, func(x cutover.Lead, is bool) bool { return x.Unverified == is }) {
 					t.Errorf("want the doubts %v: %+v, %v", want, leads, err)
 				}
 			}
 			wantDoubted(false, false)
-			stale, err := s.link().PlanCopy(t.Context(), cutover.Creation{})
+			stale, err := s.link().PlanCopy(t.Context(), cutover.CreateRequest{})
 			if err != nil || len(stale.Groups) != 2 || len(stale.Groups[0].Changes) > 0 {
 				t.Fatalf("the source is sound: %+v, %v", stale.Groups, err)
 			}
 			lose(start)
 			wantDoubted(true, false)
-			if err := s.link().Create(t.Context(), cutover.Creation{}, &stale); err == nil {
+			if err := s.link().Create(t.Context(), cutover.CreateRequest{}, &stale); err == nil {
 				t.Fatal("a plan from before the loss was carried out")
 			}
-			plan, err := s.link().PlanCopy(t.Context(), cutover.Creation{})
+			plan, err := s.link().PlanCopy(t.Context(), cutover.CreateRequest{})
 			if err == nil {
-				err = s.link().Create(t.Context(), cutover.Creation{}, &plan)
+				err = s.link().Create(t.Context(), cutover.CreateRequest{}, &plan)
 			}
 			if err != nil || len(plan.Groups) != 2 {
 				t.Fatalf("%+v, %v", plan.Groups, err)

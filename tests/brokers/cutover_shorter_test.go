@@ -22,7 +22,7 @@ func TestCutover_AComparisonEndsThoughTheSourceHasBecomeShorter(t *testing.T) {
 		s.there.startAll()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		v, err := s.link().Verify(ctx, cutover.Choice{})
+		v, err := s.link().Verify(ctx, cutover.TopicSelector{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -43,9 +43,9 @@ func (s sites) cutAt(call int64, command func(context.Context, cutover.Link) err
 }
 
 func createMirrors(ctx context.Context, l cutover.Link) error {
-	plan, err := l.PlanCopy(ctx, cutover.Creation{})
+	plan, err := l.PlanCopy(ctx, cutover.CreateRequest{})
 	if err == nil {
-		err = l.Create(ctx, cutover.Creation{}, &plan)
+		err = l.Create(ctx, cutover.CreateRequest{}, &plan)
 	}
 	for _, t := range plan.Topics {
 		if t.Error != nil {
@@ -183,7 +183,7 @@ func TestSteps_ANewCopyOfOtherRecordsIsReadFromWhereTheyPart(t *testing.T) {
 		s.awaitTrouble("orders", source.Diverged)
 		<-time.After(5 * time.Second) // until the leader has had that stored
 		s.deleteMirror("orders")
-		plan, err := s.link().PlanCopy(t.Context(), cutover.Creation{})
+		plan, err := s.link().PlanCopy(t.Context(), cutover.CreateRequest{})
 		if err != nil || len(plan.Groups) != 1 || len(plan.Groups[0].Changes) != 1 || plan.Groups[0].Changes[0].To != 10 {
 			t.Fatalf("%+v, %v", plan.Groups, err)
 		}

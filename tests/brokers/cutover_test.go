@@ -74,7 +74,7 @@ func (s sites) wantNextOffset(topic string, want int64) {
 
 func (s sites) verify() []cutover.Comparison {
 	s.t.Helper()
-	v, err := s.link().Verify(s.t.Context(), cutover.Choice{})
+	v, err := s.link().Verify(s.t.Context(), cutover.TopicSelector{})
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -129,7 +129,7 @@ func TestCutover_RefusesASourceThatIsNotAtRest(t *testing.T) {
 		member.Close()
 
 		member = s.here.member("billing", "orders")
-		s.wantRefused(s.plan(planned), cutover.Unmoved)
+		s.wantRefused(s.plan(planned), cutover.NotMigrated)
 		member.Close()
 
 		p := s.plan(planned) // while a person reads the plan
@@ -167,7 +167,7 @@ func TestCutover_WaitsForPartitionsSettingsAndRoom(t *testing.T) {
 		disk.SetCapacity(total - free + 1<<20)
 		<-time.After(30 * time.Second)
 		s.write("orders", 10, 12)
-		if p, err := s.link().PlanCopy(t.Context(), cutover.Creation{}); err != nil || !p.Room.IsShort() {
+		if p, err := s.link().PlanCopy(t.Context(), cutover.CreateRequest{}); err != nil || !p.Room.IsShort() {
 			t.Errorf("on a full disk: %+v, %v", p.Room, err)
 		}
 		s.wantRefused(s.plan(planned), source.Refused)
@@ -290,8 +290,8 @@ func TestCutover_RefusesAnotherCluster(t *testing.T) {
 		b.ground = s.here.world.Host(b.host, 77)
 		s.there.startAll()
 		s.awaitTrouble("orders", source.OtherCluster)
-		_, copied := s.link().PlanCopy(t.Context(), cutover.Creation{})
-		_, verified := s.link().Verify(t.Context(), cutover.Choice{})
+		_, copied := s.link().PlanCopy(t.Context(), cutover.CreateRequest{})
+		_, verified := s.link().Verify(t.Context(), cutover.TopicSelector{})
 		_, moved := s.link().PlanGroups(t.Context(), []string{"billing"})
 		_, promoted := s.link().PlanPromotion(t.Context(), planned)
 		for i, err := range []error{copied, verified, moved, promoted} {
@@ -346,7 +346,7 @@ func TestCutover_SucceedsOnlyWhenTheLeadersTakeWrites(t *testing.T) {
 		p := s.plan(forced)
 		hurried := s.link()
 		hurried.Wait = 5 * time.Second
-		if err := hurried.Promote(t.Context(), forced, p); err == nil || !p.Entered || p.Open {
+		if err := hurried.Promote(t.Context(), forced, p); err == nil || !p.Promoted || p.Open {
 			t.Fatalf("without a leader: %+v, %v", p, err)
 		}
 		s.here.startAll()
@@ -403,7 +403,7 @@ func TestCutover_AFailOverRaisesOffsetsAlsoWhenItIsRepeated(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer mute.Close()
-		if r, err := s.link().Check(t.Context(), cutover.Choice{}); err != nil || r.Count(cutover.Problem) != 1 {
+		if r, err := s.link().Check(t.Context(), cutover.TopicSelector{}); err != nil || r.Count(cutover.Problem) != 1 {
 			t.Errorf("the check of a silent source: %+v, %v", r, err)
 		}
 		if _, err := s.link().PlanPromotion(t.Context(), planned); err == nil || source.ErrorOf(err).Cause != source.Unreachable {

@@ -64,7 +64,7 @@ func TestLastCopy_FewerReplicasDoNotDropTheOnlyGoodOne(t *testing.T) {
 
 func (f *flock) giveUpReplicas(c *kgo.Client, leader *box, staying ...int32) {
 	f.t.Helper()
-	if err := ops.GiveUpReplicas(context.Background(), c.Broker(int(leader.id)), "orders", 0, staying); err != nil {
+	if err := ops.ForceRemoveReplicas(context.Background(), c.Broker(int(leader.id)), "orders", 0, staying); err != nil {
 		f.t.Fatal(err)
 	}
 }

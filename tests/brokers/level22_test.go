@@ -16,7 +16,7 @@ func TestLevel22_Opens(t *testing.T) {
 		f.begin()
 		y := yardOf(f)
 		y.wantFigures("start 2, waiting 2, accepted 1, letters 1")
-		plan, err := resend.Prepare(t.Context(), &ops.Conn{Client: y.admin, Clock: y.world.Clock}, resend.Order{Group: "work"})
+		plan, err := resend.Prepare(t.Context(), &ops.Conn{Client: y.admin, Clock: y.world.Clock}, resend.Request{Group: "work"})
 		if err != nil || plan.Jobs != 0 || plan.SentBefore != 1 {
 			t.Fatalf("the plan to send letters back is %+v: %v", plan, err)
 		}

@@ -134,7 +134,7 @@ func TestMirror_ConsumersGetNoRunOfFillers(t *testing.T) {
 		s.here.seek("readers", "orders", 11)
 		source := lag.Source{Conn: &ops.Conn{Client: s.here.admin, Clock: s.here.world.Clock}, Timeout: time.Minute}
 		groups := source.Lags(t.Context(), []string{"readers"})
-		if source.FindAges(t.Context(), groups, lag.Effort{}); groups[0].Lag != 0 {
+		if source.FindAges(t.Context(), groups, lag.ReadBudget{}); groups[0].Lag != 0 {
 			t.Errorf("behind the last record, a group has the lag %d", groups[0].Lag)
 		}
 

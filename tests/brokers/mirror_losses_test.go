@@ -19,7 +19,7 @@ import (
 
 func (s sites) losses() []mirrorcall.Loss {
 	s.t.Helper()
-	list, err := s.link().Losses(s.t.Context(), cutover.Choice{})
+	list, err := s.link().Losses(s.t.Context(), cutover.TopicSelector{})
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -38,7 +38,7 @@ func (s sites) awaitLosses(want ...string) {
 	s.t.Helper()
 	var got []string
 	for range 120 {
-		if list, err := s.link().Losses(s.t.Context(), cutover.Choice{}); err == nil {
+		if list, err := s.link().Losses(s.t.Context(), cutover.TopicSelector{}); err == nil {
 			if got = lossTexts(list); slices.Equal(got, want) {
 				return
 			}

@@ -17,7 +17,7 @@ import (
 func (s sites) copyAnew(topic string, throttle int64) {
 	s.t.Helper()
 	s.deleteMirror(topic)
-	c := cutover.Creation{Throttle: &throttle}
+	c := cutover.CreateRequest{Throttle: &throttle}
 	plan, err := s.link().PlanCopy(s.t.Context(), c)
 	if err == nil {
 		err = s.link().Create(s.t.Context(), c, &plan)

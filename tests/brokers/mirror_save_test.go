@@ -18,7 +18,7 @@ import (
 )
 
 func (s sites) trySave(ctx context.Context) ([]cutover.Salvage, error) {
-	plan, err := s.link().PlanSalvage(ctx, cutover.Choice{})
+	plan, err := s.link().PlanSalvage(ctx, cutover.TopicSelector{})
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +126,7 @@ func TestSave_GoesOnAfterACrash(t *testing.T) {
 			s := startOrders(t, 1)
 			s.wantPromoted(planned)
 			s.write("orders", 10, 15)
-			plan, err := s.link().PlanSalvage(t.Context(), cutover.Choice{})
+			plan, err := s.link().PlanSalvage(t.Context(), cutover.TopicSelector{})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -88,7 +88,7 @@ func withheldVerdicts(t *testing.T, faults string) error {
 	}
 	link := s.link()
 	link.Wait = 15 * time.Second
-	v, err := link.Verify(t.Context(), cutover.Choice{})
+	v, err := link.Verify(t.Context(), cutover.TopicSelector{})
 	plan, unplanned := link.PlanPromotion(t.Context(), cutover.Promotion{})
 	if err := errors.Join(err, unplanned); err != nil {
 		t.Fatal(err)

@@ -28,18 +28,18 @@ import (
 )
 
 // way has a client of the source for itself, as a run of the command has.
-func (s sites) way(topics string, opts ...kgo.Opt) moveback.Way {
+func (s sites) way(topics string, opts ...kgo.Opt) moveback.Failback {
 	s.t.Helper()
-	w := moveback.Way{Link: s.link(), Source: s.there.client(opts...)}
+	w := moveback.Failback{Link: s.link(), Source: s.there.client(opts...)}
 	s.t.Cleanup(w.Source.Close)
 	var err error
-	if w.Topics, err = cutover.Choose(topics); err != nil {
+	if w.Topics, err = cutover.ParseSelector(topics); err != nil {
 		s.t.Fatal(err)
 	}
 	return w
 }
 
-func goBack(ctx context.Context, w moveback.Way) (moveback.Plan, error) {
+func goBack(ctx context.Context, w moveback.Failback) (moveback.Plan, error) {
 	p, err := w.Plan(ctx)
 	if err == nil {
 		err = w.Execute(ctx, &p)
@@ -47,7 +47,7 @@ func goBack(ctx context.Context, w moveback.Way) (moveback.Plan, error) {
 	return p, err
 }
 
-func (s sites) wantBack(w moveback.Way) moveback.Plan {
+func (s sites) wantBack(w moveback.Failback) moveback.Plan {
 	s.t.Helper()
 	p, err := goBack(s.t.Context(), w)
 	if err != nil || !p.Returned {
@@ -57,7 +57,7 @@ func (s sites) wantBack(w moveback.Way) moveback.Plan {
 }
 
 // wantKept demands a refusal that names a place.
-func (s sites) wantKept(w moveback.Way, cause source.Cause, place string) moveback.Plan {
+func (s sites) wantKept(w moveback.Failback, cause source.Cause, place string) moveback.Plan {
 	s.t.Helper()
 	p, err := goBack(s.t.Context(), w)
 	isWanted := func(o returns.Obstacle) bool { return o.Cause == cause && o.Resource == place }
@@ -67,11 +67,11 @@ func (s sites) wantKept(w moveback.Way, cause source.Cause, place string) moveba
 	return p
 }
 
-func (s sites) giveUp(w moveback.Way, force bool) {
+func (s sites) giveUp(w moveback.Failback, force bool) {
 	s.t.Helper()
-	o, err := w.PlanOpening(s.t.Context(), force)
+	o, err := w.PlanAbort(s.t.Context(), force)
 	if err == nil {
-		err = w.Open(s.t.Context(), &o)
+		err = w.Abort(s.t.Context(), &o)
 	}
 	if err != nil || !o.Open {
 		s.t.Fatalf("not opened: %v", err)
@@ -81,7 +81,7 @@ func (s sites) giveUp(w moveback.Way, force bool) {
 // promoteOnly waits for the copies of some topics, and promotes them.
 func (s sites) promoteOnly(topics string) {
 	s.t.Helper()
-	chosen, err := cutover.Choose(topics)
+	chosen, err := cutover.ParseSelector(topics)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -441,7 +441,7 @@ func TestMoveBack_IsGivenUpAndTriedAgain(t *testing.T) {
 
 		s.wantBack(s.way("orders"))
 		s.wantSameRecords("orders", 41)
-		if _, err := s.way("orders").PlanOpening(t.Context(), false); err == nil {
+		if _, err := s.way("orders").PlanAbort(t.Context(), false); err == nil {
 			t.Fatal("a topic that has gone back is opened without force")
 		}
 		s.write("orders", 41, 44)

@@ -68,7 +68,7 @@ func keepOldCopy(t *testing.T, course string) {
 	<-time.After(20 * time.Second)
 	switch course {
 	case "removed":
-		if err := ops.GiveUpReplicas(t.Context(), k.c, "kv", 0, []int32{int32(leader.id), int32(other.id)}); err != nil {
+		if err := ops.ForceRemoveReplicas(t.Context(), k.c, "kv", 0, []int32{int32(leader.id), int32(other.id)}); err != nil {
 			t.Fatal(err)
 		}
 	case "full":

@@ -23,12 +23,12 @@ const (
 type copying struct {
 	*stream
 	link   string
-	choice cutover.Choice
+	choice cutover.TopicSelector
 	mark   *bookmark
 }
 
 func (w *world) newCopying(link, topic string) *copying {
-	choice, err := cutover.Choose(topic)
+	choice, err := cutover.ParseSelector(topic)
 	w.must(err)
 	var s *stream
 	if w.dice("policy of "+topic).IntN(3) == 0 {
@@ -95,7 +95,7 @@ func (m *copying) tryStatus(ctx context.Context, c *ops.Conn) error {
 }
 
 func (m *copying) tryVerify(ctx context.Context, c *ops.Conn) error {
-	v, err := m.through(c).Verify(ctx, cutover.Choice{})
+	v, err := m.through(c).Verify(ctx, cutover.TopicSelector{})
 	if err != nil {
 		return err
 	}
@@ -115,13 +115,13 @@ func (m *copying) tryVerify(ctx context.Context, c *ops.Conn) error {
 }
 
 func (m *copying) create(dice *rand.Rand) {
-	creation := cutover.Creation{Topics: m.choice}
+	creation := cutover.CreateRequest{Topics: m.choice}
 	m.w.main.operate("mirror create", dice, func(ctx context.Context, c *ops.Conn) error {
 		plan, err := m.through(c).PlanCopy(ctx, creation)
 		if err == nil {
 			err = m.through(c).Create(ctx, creation, &plan)
 		}
-		if err == nil && len(plan.Named(cutover.Refused)) > 0 {
+		if err == nil && len(plan.NamesWith(cutover.Refused)) > 0 {
 			return plan.Topics[0].Error
 		}
 		return err
@@ -156,7 +156,7 @@ func promoteOnce(ctx context.Context, link cutover.Link, how cutover.Promotion) 
 // acceptUnchecked is for a source that has compacted the copy's last record during an interruption. It loses no record, so no
 // range may say that it has.
 func (m *copying) acceptUnchecked(ctx context.Context, link cutover.Link) error {
-	losses, err := link.Losses(ctx, cutover.Choice{})
+	losses, err := link.Losses(ctx, cutover.TopicSelector{})
 	if err != nil {
 		return err
 	}
@@ -197,7 +197,7 @@ func beginStandby(w *world) func() {
 	m, dice := w.newCopying(standbyLink, "guarded"), w.dice("standby")
 	w.tasks.Go(func() {
 		w.main.operate("mirror standby", dice, func(ctx context.Context, c *ops.Conn) error {
-			return m.through(c).SetStandby(ctx, cutover.Creation{Topics: m.choice})
+			return m.through(c).SetStandby(ctx, cutover.CreateRequest{Topics: m.choice})
 		})
 		m.writeWhileWatching(w.loading, dice)
 	})

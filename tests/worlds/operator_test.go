@@ -75,7 +75,7 @@ func (s *site) deleteTopic(name string, how removal, dice *rand.Rand) {
 		q := kmsg.NewPtrDeleteTopicsRequest()
 		q.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}
 		if how == purging {
-			ops.KeepNothing(q)
+			ops.DeletePermanently(q)
 		}
 		answer, err := q.RequestWith(ctx, c.Client)
 		if err != nil {

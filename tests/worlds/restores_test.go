@@ -18,7 +18,7 @@ func (w *world) tryPoint(point catalog.Head, s *stream, as string, dice *rand.Ra
 	if len(s.acknowledgedBefore(w.store.vouchedUntil(timeOf(point.Began)))) == 0 { // the topic may be younger than the point
 		return
 	}
-	request := restore.Request{Choice: archivecall.Choice{Point: point.Point}, Topics: []string{s.topic}, Wish: archivecall.RestoreOptions{As: as}}
+	request := restore.Request{Choice: archivecall.Choice{Point: point.Point}, Topics: []string{s.topic}, Options: archivecall.RestoreOptions{As: as}}
 	begun, expired := restore.Plan{}, false
 	what := fmt.Sprintf("restore %s of point %s as %s", s.topic, point.Point, as)
 	w.main.operate(what, dice, func(ctx context.Context, c *ops.Conn) error {
@@ -42,7 +42,7 @@ func (w *world) restoreElsewhere(point catalog.Head, dice *rand.Rand) {
 	spare.start()
 	defer spare.stop()
 	var begun restore.Plan
-	request := restore.Request{Wish: archivecall.RestoreOptions{All: true, Replicas: 1}}
+	request := restore.Request{Options: archivecall.RestoreOptions{All: true, Replicas: 1}}
 	spare.operate("restore all", dice, func(ctx context.Context, c *ops.Conn) error { return w.beginRestore(ctx, c, request, &begun) })
 	spare.awaitRestore(begun.Number, dice)
 	if begun.Point.Began < point.Began {
@@ -87,7 +87,7 @@ func (s *site) awaitRestore(number int64, dice *rand.Rand) {
 			if err != nil {
 				return err
 			}
-			switch r, stage, err := watcher.See(status); {
+			switch r, stage, err := watcher.Observe(status); {
 			case err != nil || stage == restore.Restored:
 				return err
 			case stage == restore.Damaged && w.store.hasSpoilt(""): // it goes on when the object is back

@@ -168,7 +168,7 @@ func (x *retries) doomedAt(r *kgo.Record, limit time.Time) (_ time.Time, isAllow
 func (x *retries) resend(topic string, dice *rand.Rand) {
 	var report resend.Report
 	send := func(ctx context.Context, c *ops.Conn) (resend.Report, error) {
-		plan, err := resend.Prepare(ctx, c, resend.Order{Group: retriesGroup, From: topic})
+		plan, err := resend.Prepare(ctx, c, resend.Request{Group: retriesGroup, From: topic})
 		if err != nil {
 			return resend.Report{}, err
 		}

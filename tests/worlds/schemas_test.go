@@ -161,7 +161,7 @@ func (t typed) restoreAt(name string, dice *rand.Rand) error {
 	defer cancel()
 	var begun restore.Plan
 	request := restore.Request{Choice: archivecall.Choice{Point: point.Point}, Topics: []string{t.Topic},
-		Wish: archivecall.RestoreOptions{As: "copy", Replicas: 1}}
+		Options: archivecall.RestoreOptions{As: "copy", Replicas: 1}}
 	err := spare.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) error { return w.beginRestore(ctx, c, request, &begun) })
 	if err != nil {
 		return err
@@ -185,12 +185,12 @@ const schemasLink = "typed"
 // beginSchemaStandby registers at the source, and changes sites in the end: on purpose, or by force while its producer still works.
 func beginSchemaStandby(w *world) func() {
 	t, dice := w.source.newTyped("followed"), w.dice("schema standby")
-	choice, err := cutover.Choose(t.Topic)
+	choice, err := cutover.ParseSelector(t.Topic)
 	w.must(err)
 	link := func(c *ops.Conn) cutover.Link { return cutover.Link{Conn: c, Name: schemasLink, Wait: 5 * time.Second} }
 	w.tasks.Go(func() {
 		w.main.operate("mirror standby "+schemasLink, dice, func(ctx context.Context, c *ops.Conn) error {
-			return link(c).SetStandby(ctx, cutover.Creation{Topics: choice})
+			return link(c).SetStandby(ctx, cutover.CreateRequest{Topics: choice})
 		})
 		t.writeUntil(w.loading, dice)
 	})

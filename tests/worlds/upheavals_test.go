@@ -37,10 +37,10 @@ func beginUpheavals(w *world) func() {
 	}
 	u.commit()
 	w.tasks.Go(func() {
-		choice, err := cutover.Choose("fickle-.*")
+		choice, err := cutover.ParseSelector("fickle-.*")
 		w.must(err)
 		u.operate("mirror standby", func(ctx context.Context, l cutover.Link) error {
-			return l.SetStandby(ctx, cutover.Creation{Topics: choice})
+			return l.SetStandby(ctx, cutover.CreateRequest{Topics: choice})
 		})
 		for step := 0; step < upheavalsLeast || w.loading.Err() == nil; step++ {
 			u.step()
@@ -165,7 +165,7 @@ func (u *upheavals) repair() {
 
 func (u *upheavals) acceptLosses() {
 	u.operate("mirror accept", func(ctx context.Context, l cutover.Link) error {
-		losses, err := l.Losses(ctx, cutover.Choice{})
+		losses, err := l.Losses(ctx, cutover.TopicSelector{})
 		if err != nil {
 			return err
 		}
@@ -315,7 +315,7 @@ func newestOf(records []*kgo.Record) map[string]string {
 }
 
 func (u *upheavals) tryVerify(ctx context.Context, l cutover.Link) error {
-	v, err := l.Verify(ctx, cutover.Choice{})
+	v, err := l.Verify(ctx, cutover.TopicSelector{})
 	if err != nil {
 		return err
 	}
@@ -359,7 +359,7 @@ func (u *upheavals) failOver() {
 			for _, o := range plan.Missing {
 				named = append(named, o.Resource)
 			}
-			stated = windowOf("a fail-over", asked, plan.Window, plan.Rest, named)
+			stated = windowOf("a fail-over", asked, plan.Window, plan.PartialWindow, named)
 		}
 		return l.Promote(ctx, how, &plan)
 	})

@@ -16,7 +16,7 @@ const homeLink = "home"
 // beginWayBack moves a topic in, writes to it here, and returns it to the source, all during the faults.
 func beginWayBack(w *world) func() {
 	const topic = "returning"
-	choice, err := cutover.Choose(topic)
+	choice, err := cutover.ParseSelector(topic)
 	w.must(err)
 	s, dice := w.source.newStream(topic, 2, "max.message.bytes", "3000"), w.dice("way back") // so that it needs many writes
 	s.writeLot(3, dice)
@@ -45,7 +45,7 @@ func beginWayBack(w *world) func() {
 func (m *copying) moveBack(dice *rand.Rand) {
 	m.w.main.operate("mirror move-back", dice, func(ctx context.Context, here *ops.Conn) error {
 		return m.w.source.runOnce(ctx, dice, func(ctx context.Context, there *ops.Conn) error {
-			way := moveback.Way{Link: m.through(here), Source: there.Client}
+			way := moveback.Failback{Link: m.through(here), Source: there.Client}
 			plan, err := way.Plan(ctx)
 			if err == nil {
 				err = way.Execute(ctx, &plan)

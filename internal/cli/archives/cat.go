@@ -104,7 +104,7 @@ func (o *cat) decodeTopic(ctx context.Context, c *archive.ChosenPoint, t *catalo
 	if err != nil {
 		return err
 	}
-	each, end := out.Decoding(ctx, o.App, registry.Of("point "+c.ID.String(), all.Schemas))
+	each, end := out.Decoding(ctx, o.App, registry.NewStatic("point "+c.ID.String(), all.Schemas))
 	defer end()
 	return o.printTopic(ctx, c, t, span, each)
 }

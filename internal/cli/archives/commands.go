@@ -126,7 +126,7 @@ func writeNotes(p *page, label string, notes []archivecall.PartitionError, all b
 			p.Line("%s: %d more; -O wide lists them", label, len(notes)-i)
 			return
 		}
-		p.Line("%s: %s", label, restore.NoteText(n))
+		p.Line("%s: %s", label, restore.PartitionErrorText(n))
 	}
 }
 

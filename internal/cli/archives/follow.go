@@ -58,7 +58,7 @@ func (f *restoreWait) poll(ctx context.Context, c restore.Cluster) (connect.Prog
 		return connect.Progress{}, err
 	}
 	f.outline = s.Summary
-	if f.seen, f.stage, err = f.watcher.See(s); err != nil || f.stage > restore.Running {
+	if f.seen, f.stage, err = f.watcher.Observe(s); err != nil || f.stage > restore.Running {
 		return connect.Progress{}, err
 	}
 	progress := connect.Progress{Waits: fmt.Sprintf("restore %d runs", f.plan.Number)}
@@ -118,7 +118,7 @@ func (f *restoreWait) write(p *page, asked restore.Request) {
 	switch {
 	// No advice on backups is needed after a partial restore, on the archive's owner, or in a restore drill (no
 	// archive.url).
-	case !asked.Wish.All || f.outline.Ownership == meta.Owner.String() || f.outline.URL == "":
+	case !asked.Options.All || f.outline.Ownership == meta.Owner.String() || f.outline.URL == "":
 	case asked.Choice.Store != "":
 		p.Line("This cluster makes no backups yet. `holdfast archive init` begins them.")
 	default:

@@ -135,7 +135,7 @@ func (r *readOnlyRun) listTopics(ctx context.Context, from restore.Source) error
 		}
 		writeNotes(p, "incomplete", c.Incomplete(), wide)
 		writeStaleOffsets(p, c.Point)
-		r.writeReadBack(p, c.Proof)
+		r.writeReadBack(p, c.Health)
 	})
 }
 
@@ -163,7 +163,7 @@ func writeTopics(p *page, c restore.Contents, withIDs bool) {
 	}
 	var rows [][]any
 	for _, t := range c.Topics {
-		rows = append(rows, append(topicRow(t, c.Proof), kafka.TopicID(t.ID).String())[:len(header)])
+		rows = append(rows, append(topicRow(t, c.Health), kafka.TopicID(t.ID).String())[:len(header)])
 	}
 	p.Grid(header, rows)
 }

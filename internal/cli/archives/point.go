@@ -105,7 +105,7 @@ func pointProgress(s archivecall.Status) connect.Progress {
 	}
 	if len(w.WaitsFor) > 0 {
 		progress.Figures = fmt.Sprintf("about %s to upload; it waits for %s, first %s", display.BytesText(backlog),
-			count(w.Waiting, "partition"), restore.NoteText(w.WaitsFor[0]))
+			count(w.Waiting, "partition"), restore.PartitionErrorText(w.WaitsFor[0]))
 	}
 	return progress
 }

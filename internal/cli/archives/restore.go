@@ -56,7 +56,7 @@ func restoreCommand(a *connect.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "restore (--topic TOPIC | --all | --schemas)",
 		Short: "Bring back topics or the whole cluster from a restore point",
 		Long:  restoreLong, Example: restoreExample, Args: command.ArgRange(0, 0)}
-	f, wish := cmd.Flags(), &o.request.Wish
+	f, wish := cmd.Flags(), &o.request.Options
 	f.StringSliceVar(&o.request.Topics, "topic", nil, "the topic to restore, or a pattern such as 'shop.*'; may be repeated")
 	f.StringVar(&wish.As, "as", "", "the name that the one topic gets")
 	f.BoolVar(&wish.All, "all", false, "every topic, and users, ACLs, quotas and the settings of groups")
@@ -81,7 +81,7 @@ func restoreCommand(a *connect.App) *cobra.Command {
 }
 
 func (o *restoreRun) prepare(cmd *cobra.Command) error {
-	given, topics, wish := cmd.Flags().Changed, o.request.Topics, o.request.Wish
+	given, topics, wish := cmd.Flags().Changed, o.request.Topics, o.request.Options
 	isOne := len(topics) == 1 && !command.IsPattern(topics[0])
 	switch {
 	case wish.OnlySchemas && (wish.All || wish.SkipSchemas || given("topic") || given("throttle")):
@@ -102,14 +102,14 @@ func (o *restoreRun) prepare(cmd *cobra.Command) error {
 		if err != nil {
 			return err
 		}
-		o.request.Wish.Throttle = &rate
+		o.request.Options.Throttle = &rate
 	}
 	err := o.parseSelection(cmd, o.Streams)
 	o.request.Choice, o.request.Topics = o.choice, slices.Compact(slices.Sorted(slices.Values(topics)))
 	return err
 }
 
-// restoreWhenStarted connects and runs the restore. It retries for up to restore.AwayMax, because the brokers of a
+// restoreWhenStarted connects and runs the restore. It retries for up to restore.RetryTimeout, because the brokers of a
 // new cluster close every connection until they have found each other.
 func (o *restoreRun) restoreWhenStarted(cmd *cobra.Command) error {
 	now := o.Streams.Clock
@@ -119,7 +119,7 @@ func (o *restoreRun) restoreWhenStarted(cmd *cobra.Command) error {
 			connected = true
 			return o.restore(ctx, c)
 		})
-		if connected || !o.mayBeStarting(err) || now.Since(began) >= restore.AwayMax {
+		if connected || !o.mayBeStarting(err) || now.Since(began) >= restore.RetryTimeout {
 			return err
 		}
 		if tries == 0 {
@@ -138,7 +138,7 @@ func (o *restoreRun) restoreWhenStarted(cmd *cobra.Command) error {
 // names only one.
 func (o *restoreRun) mayBeStarting(err error) bool {
 	c, unread := o.ClientConfig()
-	return unread == nil && (ops.IsAway(err) || errors.Is(err, connect.ErrRefused)) && slices.ContainsFunc(c.Brokers, ops.Listens)
+	return unread == nil && (ops.IsUnavailable(err) || errors.Is(err, connect.ErrRefused)) && slices.ContainsFunc(c.Brokers, ops.Listens)
 }
 
 func (o *restoreRun) restore(ctx context.Context, c restore.Cluster) (err error) {
@@ -184,7 +184,7 @@ func (o *restoreRun) execute(ctx context.Context, c restore.Cluster, shown resto
 	case plan.Number == 0:
 		return o.Show(restoreResult{Plan: plan}, func(p *page, _ bool) {
 			switch {
-			case !o.request.Wish.OnlySchemas:
+			case !o.request.Options.OnlySchemas:
 				p.Line("No topic had to be restored.")
 			case shown.Schemas.AddsAny():
 				p.Line("The schemas are restored.")
@@ -218,7 +218,7 @@ func suggestCheck(p *page, plan restore.Plan) {
 // who reruns the command would only be told to delete the restored topics.
 func (o *restoreRun) noteEndedRestore(ctx context.Context, c restore.Cluster, plan restore.Plan) {
 	s, err := c.Status(ctx)
-	if err != nil || len(plan.Topics) > 0 || len(s.Restores) == 0 || o.request.Wish.OnlySchemas {
+	if err != nil || len(plan.Topics) > 0 || len(s.Restores) == 0 || o.request.Options.OnlySchemas {
 		return
 	}
 	if last := s.Restores[len(s.Restores)-1]; last.Phase == meta.Restored.String() && last.Archive == plan.Archive &&
@@ -250,7 +250,7 @@ func (o *restoreRun) writePlan(p *page, plan restore.Plan, wide bool) {
 	if wide {
 		writeSettings(p, plan.Topics)
 	}
-	if o.request.Wish.All {
+	if o.request.Options.All {
 		p.Line("Also: the offsets of %s, %s, %s, %s, and the settings of %s.", count(plan.Groups, "group"), count(plan.Users, "user"),
 			count(plan.ACLs, "ACL"), count(plan.Quotas, "quota"), count(plan.GroupSettings, "group"))
 	} else if plan.GroupSettings > 0 {

@@ -53,7 +53,7 @@ func (r *readOnlyRun) verify(ctx context.Context, from restore.Source, topics []
 	}
 	if err != nil {
 		for _, n := range v.Damaged {
-			r.Say("damaged: %s", restore.NoteText(n))
+			r.Say("damaged: %s", restore.PartitionErrorText(n))
 		}
 		return err
 	}

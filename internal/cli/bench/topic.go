@@ -106,7 +106,7 @@ func (t *topic) fetchEndOffsets(ctx context.Context) error {
 	if err := cmp.Or(err, ends.Error()); err != nil {
 		return err
 	}
-	t.replicas, t.ends = ops.ArrivalsIn(ctx, t.app.Client, about).Factor(about), map[int32]int64{}
+	t.replicas, t.ends = ops.ReassignmentsIn(ctx, t.app.Client, about).ReplicationFactor(about), map[int32]int64{}
 	for partition, end := range ends[t.name] {
 		t.ends[partition] = end.Offset
 	}
@@ -119,7 +119,7 @@ func (t *topic) fetchEndOffsets(ctx context.Context) error {
 // settings fetches the topic configs that decide what an acknowledgement guarantees. The map is empty if the
 // cluster does not report them.
 func (t *topic) settings(ctx context.Context) map[string]string {
-	ctx, cancel := context.WithTimeout(ctx, ops.DialMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.DialTimeout)
 	defer cancel()
 	values := map[string]string{}
 	for _, said := range ops.TopicSettings(ctx, t.app.Client, []string{t.name}, load.MeaningKeys...) {
@@ -152,7 +152,7 @@ func (t *topic) remove(ctx context.Context) error {
 	if t.id == (kadm.TopicID{}) {
 		request.Topics[0].Topic, request.TopicNames = &t.name, []string{t.name}
 	}
-	ops.KeepNothing(request)
+	ops.DeletePermanently(request)
 	answer, err := request.RequestWith(ctx, t.app.Client)
 	if err != nil {
 		return err

@@ -117,7 +117,7 @@ func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
 	slices.SortFunc(info.Brokers, func(a, b clusterBroker) int { return cmp.Compare(a.ID, b.ID) })
 	addStages(ctx, a, info.Brokers)
 	condition := connect.AskCondition(ctx, a.App.App)
-	info.count(m.Topics, condition.Absent, sync.OnceValue(func() ops.Arrivals { return ops.TryReassignments(ctx, a.Client) }))
+	info.count(m.Topics, condition.Absent, sync.OnceValue(func() ops.Reassignments { return ops.TryReassignments(ctx, a.Client) }))
 	defer condition.Tell(a.App.App)
 	return a.Print(command.Listing{Value: info, Text: func(bool) error {
 		fmt.Fprintf(a.Streams.Out, "Cluster:           %s\nTopics:            %d\nPartitions:        %d\nLeaderless:        %d\nUnder-replicated:  %d\n\n",
@@ -161,7 +161,7 @@ func addStages(ctx context.Context, a *app, brokers []clusterBroker) {
 }
 
 // count adds the topics. It asks for the arrivals only if a replica is not in sync.
-func (info *clusterInfo) count(all kadm.TopicDetails, absent verdict.Absent, arrivals func() ops.Arrivals) {
+func (info *clusterInfo) count(all kadm.TopicDetails, absent verdict.Absent, arrivals func() ops.Reassignments) {
 	for _, t := range all {
 		info.Topics++
 		for _, p := range t.Partitions {
@@ -170,7 +170,7 @@ func (info *clusterInfo) count(all kadm.TopicDetails, absent verdict.Absent, arr
 				info.Leaderless++
 			}
 			if inSync := verdict.InSync(p.ISR, absent); len(inSync) < len(p.Replicas) &&
-				verdict.IsUnderReplicated(p.Replicas, inSync, arrivals().Of(t.Topic, p.Partition, p.Replicas)) {
+				verdict.IsUnderReplicated(p.Replicas, inSync, arrivals().Adding(t.Topic, p.Partition, p.Replicas)) {
 				info.UnderReplicated++
 			}
 		}

@@ -59,7 +59,7 @@ func (t *tool) apiVersions(ctx context.Context, args []string) error {
 	defer s.close()
 	var m *kmsg.MetadataResponse
 	for _, seed := range s.client.SeedBrokers() {
-		ctx, cancel := context.WithTimeout(ctx, s.config.RequestMax)
+		ctx, cancel := context.WithTimeout(ctx, s.config.RequestTimeout)
 		m, err = metadata(ctx, seed, noTopics)
 		cancel()
 		if err == nil {
@@ -81,7 +81,7 @@ func (t *tool) apiVersions(ctx context.Context, args []string) error {
 // versionsOf returns one broker's API versions as text, or an error text. An error does not fail the command, so
 // that a health check in a container passes even if the broker advertises an address that only the host can reach.
 func (s *session) versionsOf(ctx context.Context, id int32) string {
-	ctx, cancel := context.WithTimeout(ctx, ops.DialMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.DialTimeout)
 	defer cancel()
 	q := kmsg.NewPtrApiVersionsRequest()
 	// Use the Java client's name, because brokers decide by client name whether to offer the telemetry APIs.

@@ -34,7 +34,7 @@ func clientConfig(line options.Line, p *properties, id string) (ops.ClientConfig
 	p.override(line, map[string]string{"bootstrap-server": "bootstrap.servers"})
 	c := ops.DefaultClient()
 	c.ClientID = p.text("client.id", id)
-	c.RequestMax = max(p.millis("request.timeout.ms", requestTimeout), time.Second)
+	c.RequestTimeout = max(p.millis("request.timeout.ms", requestTimeout), time.Second)
 	var err error
 	if c.Brokers, err = parseAddresses(p.text("bootstrap.servers", "")); err != nil {
 		return c, err
@@ -97,7 +97,7 @@ func (t *tool) admin(line options.Line) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	timeout := p.millis("default.api.timeout.ms", max(apiTimeout, c.RequestMax))
+	timeout := p.millis("default.api.timeout.ms", max(apiTimeout, c.RequestTimeout))
 	if err := t.check(p); err != nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (t *tool) admin(line options.Line) (*session, error) {
 
 // open creates a session. It connects on its first request.
 func (t *tool) open(c ops.ClientConfig, timeout time.Duration) (*session, error) {
-	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(0), kgo.RequestTimeoutOverhead(min(c.RequestMax, apiTimeout)))...)
+	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(0), kgo.RequestTimeoutOverhead(min(c.RequestTimeout, apiTimeout)))...)
 	return &session{tool: t, client: cl, config: c, timeout: timeout}, err
 }
 

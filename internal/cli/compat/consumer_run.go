@@ -94,7 +94,7 @@ func (c *consumerRun) join() (err error) {
 // leave closes the client and leaves the group, so that the next run gets the partitions at once. It gives up if
 // the broker does not respond.
 func (c *consumerRun) leave(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ops.DialMax)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ops.DialTimeout)
 	defer cancel()
 	closed := make(chan struct{})
 	go func() {

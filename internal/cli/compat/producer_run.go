@@ -79,7 +79,7 @@ func (p *producerRun) run(ctx context.Context) error {
 
 // flush waits for all buffered records. A signal does not cancel it, so that lines already read are not dropped.
 func (p *producerRun) flush(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.plan.deliveryMax+ops.SilenceMax)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.plan.deliveryMax+ops.TimeoutOverhead)
 	defer cancel()
 	return p.client.Flush(ctx)
 }
@@ -198,7 +198,7 @@ func (p *producerRun) connect(ctx context.Context) (*kgo.Client, error) {
 // limit, and would be rejected above the topic's. If the config cannot be read it returns batchMax, so that
 // max.request.size applies.
 func (s *session) batchLimit(ctx context.Context, topic string) int32 {
-	ctx, cancel := context.WithTimeout(ctx, ops.SilenceMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.TimeoutOverhead)
 	defer cancel()
 	all, _ := kadm.NewClient(s.client).DescribeTopicConfigs(ctx, topic)
 	for _, t := range all {

@@ -202,7 +202,7 @@ func (c *topicsCall) delete(ctx context.Context) error {
 }
 
 func (c *topicsCall) timeoutMillis() int32 {
-	return int32(min(c.config.RequestMax, c.timeout).Milliseconds())
+	return int32(min(c.config.RequestTimeout, c.timeout).Milliseconds())
 }
 
 // propagationTimeout limits the wait for all brokers to learn of a topic change. It is about the startup time of a

@@ -84,7 +84,7 @@ func (a *App) connect(ctx context.Context, c ops.ClientConfig) (*kadm.Client, er
 	if err != nil {
 		return nil, failure.Usagef("%v", err)
 	}
-	pingCtx, cancel := context.WithTimeout(ctx, c.ConnectMax()-time.Duration(1+len(c.Brokers))*ops.ProbeMax)
+	pingCtx, cancel := context.WithTimeout(ctx, c.ConnectTimeout()-time.Duration(1+len(c.Brokers))*ops.ProbeMax)
 	defer cancel()
 	err = cl.Ping(pingCtx)
 	for isSilence(err) && pingCtx.Err() == nil {
@@ -141,7 +141,7 @@ func (a *App) asked(ctx context.Context, cmd *cobra.Command, f func(ctx context.
 	}
 	silence := a.Streams.Clock.AfterFunc(ops.WaitNoticeDelay, func() {
 		asked := display.Clean(strings.Join(c.Brokers, ","))
-		a.explainSilence(ctx, cmd, fmt.Sprintf("no answer from %s yet, waiting for up to %s", asked, c.ConnectMax()))
+		a.explainSilence(ctx, cmd, fmt.Sprintf("no answer from %s yet, waiting for up to %s", asked, c.ConnectTimeout()))
 	})
 	adm, err := a.connectFor(ctx, cmd, c)
 	silence.Stop()

@@ -67,12 +67,12 @@ var clientOptions = []clientOption{
 		return err
 	}},
 	{"request.timeout.ms", "how long the broker may take for one request; default 10000", func(c *ops.ClientConfig, v string) (err error) {
-		c.RequestMax, err = parseMillis(v)
+		c.RequestTimeout, err = parseMillis(v)
 		return err
 	}},
 	{"session.timeout.ms", "consume --group: how long a classic group waits for a silent member; default 45000",
 		func(c *ops.ClientConfig, v string) (err error) {
-			c.SessionMax, err = parseMillis(v)
+			c.SessionTimeout, err = parseMillis(v)
 			return err
 		}},
 }
@@ -226,7 +226,7 @@ func (a *App) ClientConfig() (ops.ClientConfig, error) {
 		// the password.
 		l.options = slices.DeleteFunc(slices.Clone(p.Options), isSecurityOption)
 		c, err = l.apply()
-		c.Withheld = name
+		c.WithheldProfile = name
 	}
 	if err != nil {
 		return c, err
@@ -237,7 +237,7 @@ func (a *App) ClientConfig() (ops.ClientConfig, error) {
 	}
 	named := len(c.Brokers) > 0
 	if !named {
-		c.Brokers, c.Silent = localBroker(c.Secured)
+		c.Brokers, c.Unresponsive = localBroker(c.Secured)
 	}
 	for i, b := range c.Brokers {
 		if b = strings.TrimSpace(b); b == "" {
@@ -250,7 +250,7 @@ func (a *App) ClientConfig() (ops.ClientConfig, error) {
 	// Only a config with explicit brokers is cached: a different local broker may be the one that responds next
 	// time.
 	if named && !a.NoFallback {
-		c.Brokers, c.Silent = a.chooseBootstrap(c)
+		c.Brokers, c.Unresponsive = a.chooseBootstrap(c)
 		a.Config = &c
 	}
 	return c, nil

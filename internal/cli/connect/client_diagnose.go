@@ -97,7 +97,7 @@ func (d *diagnosis) name(ctx context.Context) bool {
 	if net.ParseIP(host) != nil {
 		return d.good(CheckName, "%s is an IP address", host)
 	}
-	ctx, cancel := context.WithTimeout(ctx, ops.DialMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.DialTimeout)
 	defer cancel()
 	all := ops.Lookup(ctx, host)
 	if len(all) == 0 {
@@ -399,10 +399,10 @@ func ExplainSecured(ctx context.Context, c ops.ClientConfig, err error) error {
 		if last.OK || last.Check != checkTLS && last.Check != checkLogin {
 			continue
 		}
-		if c.Withheld != "" {
+		if c.WithheldProfile != "" {
 			last.Fix += fmt.Sprintf("\nThe login of profile %s was not used, because its brokers are others; --profile %s uses it.",
-				c.Withheld,
-				shell.Word(c.Withheld))
+				c.WithheldProfile,
+				shell.Word(c.WithheldProfile))
 		}
 		return failure.WithFix(accessError(last.Detail), "%s", last.Fix)
 	}
@@ -459,7 +459,7 @@ func (l listenerInfo) protocol() string {
 // probeListener finds out which protocol, TLS and SASL mechanisms the listener at `address` uses. It trusts any
 // certificate, and so sends only requests that need no credentials.
 func probeListener(ctx context.Context, c ops.ClientConfig, address string) (l listenerInfo) {
-	ctx, cancel := context.WithTimeout(ctx, ops.DialMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.DialTimeout)
 	defer cancel()
 	l.asked = cmp.Or(c.Security.Mechanism(), kafka.ScramSHA512)
 	anybody := &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}

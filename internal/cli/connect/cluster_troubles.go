@@ -59,8 +59,8 @@ func AskCondition(ctx context.Context, a *App) Condition {
 	defer cancel()
 	asks := &ops.Conn{Clock: a.Streams.Clock, Config: &c, Client: cl, Links: links}
 	adm := kadm.NewClient(cl)
-	silent := asks.LeaveSilent(ctx)
-	m, err := ops.PastDown(asks, func() (kadm.Metadata, error) { return adm.BrokerMetadata(ctx) })
+	silent := asks.SkipUnresponsive(ctx)
+	m, err := ops.RetryMetadata(asks, func() (kadm.Metadata, error) { return adm.BrokerMetadata(ctx) })
 	if err != nil {
 		return Condition{Troubles: a.startingBrokers(ctx, c.Brokers)}
 	}
@@ -108,7 +108,7 @@ var ofBrokers = []*kerr.Error{kerr.CoordinatorNotAvailable, kerr.NotCoordinator,
 // do not know yet which one.
 func (a *App) brokersFault(ctx context.Context, err error) bool {
 	var code *kerr.Error
-	may := ops.IsAway(err) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) || errors.As(err, &code) && slices.Contains(ofBrokers, code)
+	may := ops.IsUnavailable(err) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) || errors.As(err, &code) && slices.Contains(ofBrokers, code)
 	return may && !errors.Is(ctx.Err(), context.Canceled) && !a.problemsShown.Load()
 }
 

@@ -34,8 +34,8 @@ func explainHang(ctx context.Context, a *App, cl *kgo.Client, closed error) erro
 	var seen verdict.Cluster
 	for _, seed := range cl.SeedBrokers() {
 		var s admin.BrokerStatus
-		if ops.ReadReport(ctx, a.Conn, seed, ops.StatusRoute, &s) == nil && ops.OfItself(s).Has(verdict.DiskHangs) {
-			seen.Brokers = append(seen.Brokers, ops.OfItself(s))
+		if ops.ReadReport(ctx, a.Conn, seed, ops.StatusRoute, &s) == nil && ops.BrokerOfStatus(s).Has(verdict.DiskHangs) {
+			seen.Brokers = append(seen.Brokers, ops.BrokerOfStatus(s))
 		}
 	}
 	if len(seen.Brokers) == 0 {

@@ -272,7 +272,7 @@ var errNotLocal = errors.New("the broker does not run on this machine")
 const localDialTimeout = 500 * time.Millisecond
 
 func (w *localDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	dialer, near := net.Dialer{Timeout: ops.DialMax}, net.Dialer{Timeout: localDialTimeout}
+	dialer, near := net.Dialer{Timeout: ops.DialTimeout}, net.Dialer{Timeout: localDialTimeout}
 	if address == w.broker {
 		near = dialer
 	}
@@ -296,7 +296,7 @@ func (w *localDialer) dial(ctx context.Context, network, address string) (net.Co
 
 // login authenticates conn with the broker secret, as the client side of the SASL mechanism auth.OperatorMechanism.
 func (w *localDialer) login(conn net.Conn) error {
-	if err := conn.SetDeadline(clock.Real{}.Now().Add(ops.SilenceMax)); err != nil {
+	if err := conn.SetDeadline(clock.Real{}.Now().Add(ops.TimeoutOverhead)); err != nil {
 		return err
 	}
 	hello := kmsg.NewPtrSASLHandshakeRequest()

@@ -92,7 +92,7 @@ func (o *SecondCluster) Connect(ctx context.Context, a *App, c ops.ClientConfig)
 	if err != nil {
 		return nil, failure.Usagef("for the %s: %v", o.prefix, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.ConnectMax())
+	ctx, cancel := context.WithTimeout(ctx, c.ConnectTimeout())
 	defer cancel()
 	if err := client.Ping(ctx); err != nil {
 		client.Close()

@@ -39,7 +39,7 @@ func (a *App) addTargetFlags(text string) string {
 	if len(a.Brokers) > 0 {
 		flags = append(flags, "-b", shell.Word(strings.Join(a.Brokers, ",")))
 	}
-	return mirrored.Aimed(text, strings.Join(flags, " "))
+	return mirrored.WithTargetFlags(text, strings.Join(flags, " "))
 }
 
 // RetargetFix adds this command's --profile and -b flags to the commands suggested in an error's fix, so that they

@@ -100,7 +100,7 @@ func (a *app) lags(ctx context.Context, names []string) ([]lag.Group, error) {
 		for _, l := range lags {
 			gone = display.CmpOr(gone, l.Err)
 		}
-		if !ops.IsAway(gone) && !errors.Is(gone, kerr.CoordinatorNotAvailable) && !errors.Is(gone, kerr.NotCoordinator) {
+		if !ops.IsUnavailable(gone) && !errors.Is(gone, kerr.CoordinatorNotAvailable) && !errors.Is(gone, kerr.NotCoordinator) {
 			return lags, nil
 		}
 		if a.Streams.Clock.Since(began) > coordinatorMax || !clock.Wait(ctx, a.Streams.Clock, ops.HealthEvery, nil) {
@@ -128,7 +128,7 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 			return fmt.Errorf("describe group %s: %w", display.Clean(g.Group), display.CmpOr(g.Err, kerr.GroupIDNotFound))
 		}
 	}
-	gaps = append(gaps, a.source(describeMax).Explain(ctx, list, lag.Effort{})...)
+	gaps = append(gaps, a.source(describeMax).Explain(ctx, list, lag.ReadBudget{})...)
 	var rows []any
 	for _, g := range list {
 		rows = append(rows, g)
@@ -249,7 +249,7 @@ func (a *app) printGroup(g lag.Group, wide bool) error {
 const afterLag = 5
 
 // stableLag is the cell of that lag. Where there is no lag, it is the same sign.
-func stableLag(p lag.Position, sign string) string {
+func stableLag(p lag.PartitionLag, sign string) string {
 	if p.Lag < 0 {
 		return sign
 	}

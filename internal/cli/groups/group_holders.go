@@ -51,8 +51,8 @@ func pendingText(g lag.Group) string {
 	return fmt.Sprintf("Pending offsets: %s: members that begin with %s wait for its end\n", blockingTxnText(oldest), partitionsText(places))
 }
 
-func blockingTxnText(h *lag.Holder) string {
-	return fmt.Sprintf("transaction %s (%s) for %s, since %s", h.Name, h.State, txns.Spell(h.AgeMs),
+func blockingTxnText(h *lag.BlockingTxn) string {
+	return fmt.Sprintf("transaction %s (%s) for %s, since %s", h.Name, h.State, txns.FormatMillis(h.AgeMs),
 		time.UnixMilli(h.Began).UTC().Format("2006-01-02 15:04:05 UTC"))
 }
 
@@ -71,25 +71,25 @@ func partitionsText(places []lag.TopicPartition) string {
 
 // warnOfFailedLookups prints a warning for each detail of a group that could not be fetched. It reports whether any
 // lookup failed for a reason other than missing permissions.
-func (a *app) warnOfFailedLookups(gaps []lag.Gap) (isPartial bool) {
+func (a *app) warnOfFailedLookups(gaps []lag.FailedLookup) (isPartial bool) {
 	for _, g := range gaps {
 		isPartial = isPartial || g.Err != nil && !lag.IsDenied(g.Err)
 		switch g.What {
-		case lag.WhichAssignments:
+		case lag.LookupAssignments:
 			whose := "the groups"
 			if g.Group != "" {
 				whose = "group " + display.Clean(g.Group)
 			}
 			a.Talk("warning: the assignments of %s are unknown: %s", whose, display.Detailed(g.Err, g.Message))
-		case lag.WhatMissed:
+		case lag.LookupMissed:
 			a.Talk("warning: what group %s has missed is unknown: %v", display.Clean(g.Group), g.Err)
-		case lag.WhichSettings:
+		case lag.LookupSettings:
 			a.Talk("warning: the settings of group %s are unknown: %v", display.Clean(g.Group), g.Err)
-		case lag.WhichOpen:
+		case lag.LookupOpenTxns:
 			a.Talk("warning: the open transactions are unknown: %v", g.Err)
-		case lag.WhichPending:
+		case lag.LookupPendingOffsets:
 			a.Talk("warning: an open transaction has pending offsets, and it is unknown which: %v", g.Err)
-		case lag.WhosePending:
+		case lag.LookupPendingOwner:
 			a.Talk("group %s has pending offsets for %s, of a transaction that has just ended or that no broker names to this user, "+
 				"who may lack the right Describe on the cluster", display.Clean(g.Group), partitionsText(g.Partitions))
 		}

@@ -35,7 +35,7 @@ func (a *app) warnOfDeadLetterTopic(ctx context.Context, adm *kadm.Client, group
 			break
 		}
 	}
-	if why := ops.UnwritableCopies(ctx, a.Conn)[topic]; why != "" {
+	if why := ops.ReadOnlyMirrors(ctx, a.Conn)[topic]; why != "" {
 		faults = append(faults, why)
 	}
 	for _, fault := range faults {

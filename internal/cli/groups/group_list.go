@@ -25,9 +25,9 @@ type listedGroup struct {
 	Lag         int64  `json:"lag"` // records; -1: unknown
 
 	// Of a share group.
-	Queue    *lag.Queue `json:"queue,omitempty"`
-	BehindMs *int64     `json:"behind_ms,omitempty"` // age of its oldest unfinished record; -1: unknown
-	IsStuck  bool       `json:"stuck,omitempty"`
+	Queue    *lag.ShareStats `json:"queue,omitempty"`
+	BehindMs *int64          `json:"behind_ms,omitempty"` // age of its oldest unfinished record; -1: unknown
+	IsStuck  bool            `json:"stuck,omitempty"`
 }
 
 // groupStates are those of both protocols, of the classic one, and of the consumer protocol.

@@ -43,7 +43,7 @@ func pendingRevocationsText(g lag.Group) string {
 		line := fmt.Sprintf("Move held up by: %s (%s at %s), which has yet to give up %s", display.Clean(m.Member),
 			display.Clean(display.Dash(m.Client)), display.Clean(display.Dash(m.Host)), assignmentText(m.Releasing))
 		if m.ReleasingMs >= 0 {
-			line += ", for " + txns.Spell(m.ReleasingMs)
+			line += ", for " + txns.FormatMillis(m.ReleasingMs)
 		}
 		lines = append(lines, line+"\n")
 	}

@@ -23,7 +23,7 @@ func placeholderCells(placeholder string) []any {
 	return slices.Repeat([]any{placeholder}, len(shareHeader))
 }
 
-func shareCells(q *lag.Queue, behindMs int64) []any {
+func shareCells(q *lag.ShareStats, behindMs int64) []any {
 	if !q.IsKnown() {
 		return placeholderCells("?")
 	}
@@ -84,7 +84,7 @@ func shareSummaryText(g lag.Group) string {
 		line("At the limit", fmt.Sprintf("%s: new jobs wait behind %d unfinished ones", partitionsText(places), g.Settings.LocksMax))
 		line("  What to do", lag.LimitAdvice)
 	}
-	if places := g.Unbegun(); len(places) > 0 {
+	if places := g.Uninitialized(); len(places) > 0 {
 		line("Not begun", partitionsText(places)+": the jobs there are in no figure")
 	}
 	b.WriteString(blockingTxnsText(g))

@@ -31,7 +31,7 @@ A letter that cannot go is named and left for a later run, and stops no other. T
 11 if a letter is left, or a part of the dead letter topic cannot be read.`
 
 func (a *app) groupResendCommand() *cobra.Command {
-	var words resend.Words
+	var words resend.Args
 	var yes, dryRun bool
 	cmd := &cobra.Command{Use: "resend GROUP", Short: "Send a share group's dead letters back as new jobs", Long: groupResendLong,
 		Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteGroups,
@@ -41,7 +41,7 @@ func (a *app) groupResendCommand() *cobra.Command {
 			if err := refuseEmpty(cmd, "since", "until", "cause", "topic", "from"); err != nil {
 				return err
 			}
-			order, err := words.Order(args[0], a.Streams.Clock.Now())
+			order, err := words.Parse(args[0], a.Streams.Clock.Now())
 			if err != nil {
 				return err
 			}
@@ -81,7 +81,7 @@ type resendResult struct {
 	Cluster string `json:"cluster"` // Cluster is the profile name and the address of the cluster.
 }
 
-func (a *app) resend(ctx context.Context, order resend.Order, yes, dryRun bool) error {
+func (a *app) resend(ctx context.Context, order resend.Request, yes, dryRun bool) error {
 	// Stop the timer for an unresponsive cluster: reading many dead letters takes long, and each request has its
 	// own timeout.
 	a.NoAnswerTimer.Stop()
@@ -134,7 +134,7 @@ func statusOf(r resend.Report) error {
 	return command.Exit(command.ExitUnknown)
 }
 
-func writeResendPlan(page *connect.Page, order resend.Order, r resend.Report, wide bool) {
+func writeResendPlan(page *connect.Page, order resend.Request, r resend.Report, wide bool) {
 	page.Line("Group:           %s", r.Group)
 	page.Line("Dead letters in: %s", r.DeadLetterTopic)
 	if !order.Since.IsZero() {

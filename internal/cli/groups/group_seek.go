@@ -154,7 +154,7 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 	a.warnOfPastRetention(ctx, move.Steps)
 	result := "would-seek"
 	if o.yes {
-		if err := move.Make(ctx, adm); err != nil {
+		if err := move.Apply(ctx, adm); err != nil {
 			return err
 		}
 		result = "moved"

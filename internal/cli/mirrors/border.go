@@ -17,7 +17,7 @@ const readersFirst = "A promoted topic gets no new records at the source, so its
 
 func namesText(names []string) string { return display.Dash(display.SomeNames(names)) }
 
-func writeRemaining(p *page, b cutover.Border, wide bool) {
+func writeRemaining(p *page, b cutover.PartialImpact, wide bool) {
 	if b.Mirrors.Count > 0 {
 		p.Line("Still mirrors, which take no writes here: %s", b.Mirrors)
 	}
@@ -26,7 +26,7 @@ func writeRemaining(p *page, b cutover.Border, wide bool) {
 		rows = append(rows, []any{w.Topic, writersText(w)})
 	}
 	p.Grid([]any{"TOPIC", "WRITTEN AT THE SOURCE BY"}, rows)
-	for _, x := range b.Straddlers {
+	for _, x := range b.SplitProducers {
 		p.Line("warning: transactional id %s has written to %s, and also to %s. Add those to --topics, or its writes fail here.",
 			x.ID, namesText(x.Promoted), namesText(x.Mirrors))
 	}
@@ -34,7 +34,7 @@ func writeRemaining(p *page, b cutover.Border, wide bool) {
 	var starved []string
 	for _, x := range b.Groups {
 		rows = append(rows, []any{x.Group, namesText(x.Promoted), namesText(x.Others), groupPlanText(x)})
-		if len(x.Promoted) > 0 && !x.Arrived {
+		if len(x.Promoted) > 0 && !x.AlreadyMigrated {
 			starved = append(starved, x.Group)
 		}
 	}
@@ -50,7 +50,7 @@ func writeRemaining(p *page, b cutover.Border, wide bool) {
 	}
 }
 
-func writersText(w cutover.Writing) string {
+func writersText(w cutover.TopicProducers) string {
 	var parts []string
 	if len(w.Transactional) > 0 {
 		parts = append(parts, "transactional id "+namesText(w.Transactional))
@@ -64,13 +64,13 @@ func writersText(w cutover.Writing) string {
 	return strings.Join(parts, "; ")
 }
 
-func groupPlanText(x cutover.Crossing) string {
+func groupPlanText(x cutover.AffectedGroup) string {
 	switch {
 	case x.Stays != nil && len(x.Promoted) > 0:
 		return fmt.Sprintf("moves only in the promoted topics: %s", x.Stays.Text)
 	case x.Stays != nil:
 		return "stays: " + x.Stays.Text
-	case x.Arrived:
+	case x.AlreadyMigrated:
 		return "has moved before"
 	}
 	return "moves"
@@ -78,7 +78,7 @@ func groupPlanText(x cutover.Crossing) string {
 
 // writeUnmovedGroups warns about groups whose offsets were not copied for every topic. It is the last warning
 // before an operator might start an application without its offsets.
-func writeUnmovedGroups(p *page, link string, b cutover.Border) {
+func writeUnmovedGroups(p *page, link string, b cutover.PartialImpact) {
 	staying := b.Staying()
 	for _, x := range staying {
 		p.Line("warning: group %s has not moved in %s: %s", x.Group, namesText(x.Others), x.Stays.Text)

@@ -92,10 +92,10 @@ func (r *run) printAccess(ctx context.Context, l cutover.Link) error {
 	if len(export.Passwords) > 0 {
 		r.Say("passwords cannot be read at the source; add password_file for %s", display.SomeNames(export.Passwords))
 	}
-	for _, text := range export.Left {
+	for _, text := range export.NotExported {
 		r.Say("warning: not in the file: %s", text)
 	}
-	if export.Opens {
+	if export.WidensAccess {
 		r.Say("error: the file lacks an ACL that denies, so somebody may do more here than at the source")
 		return command.Exit(command.ExitBad)
 	}

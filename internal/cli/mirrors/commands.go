@@ -43,7 +43,7 @@ type run struct {
 	argsAfterLink int
 	pattern       string
 	exclude       string
-	topics        cutover.Choice
+	topics        cutover.TopicSelector
 	wait          time.Duration
 	yes, dryRun   bool
 }
@@ -59,7 +59,7 @@ func (r *run) setHandler(cmd *cobra.Command, prepare func(args []string) error, 
 			return failure.Usagef("missing argument: name the link, as in `%s %s`", cmd.Parent().CommandPath(), cmd.Use)
 		}
 		if cmd.Flags().Changed("topics") {
-			if r.topics, err = cutover.Choose(r.pattern); err != nil {
+			if r.topics, err = cutover.ParseSelector(r.pattern); err != nil {
 				return failure.Usagef("--topics: %w", err)
 			}
 		}

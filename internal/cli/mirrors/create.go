@@ -37,7 +37,7 @@ const topicsUsage = `a regular expression for whole names, such as orders,paymen
 // createRun holds the flags of one run of `mirror create` or `mirror standby`.
 type createRun struct {
 	run
-	creation cutover.Creation
+	creation cutover.CreateRequest
 	throttle string
 }
 
@@ -91,11 +91,11 @@ func (o *createRun) create(ctx context.Context, l cutover.Link) error {
 			"The pattern is for whole names. `%s` lists the topics that the link's user may see.",
 			shell.Holdfast("mirror check", l.Name).With("-O", "wide"))
 	}
-	due := len(plan.Named(cutover.ToCreate))
+	due := len(plan.NamesWith(cutover.ToCreate))
 	question := fmt.Sprintf("This copies %s to %s.", count(due, "topic"), o.Target)
 	return o.execute(&plan, due+len(plan.Groups) > 0, question, func() (string, error) {
 		err := l.Create(ctx, o.creation, &plan)
-		if n := len(plan.Named(cutover.Created)); n > 0 {
+		if n := len(plan.NamesWith(cutover.Created)); n > 0 {
 			return fmt.Sprintf("%s created; `%s` shows the progress", count(n, "mirror"), cutover.StatusCommand(l.Name)), err
 		}
 		if len(plan.Groups) > 0 {
@@ -165,10 +165,10 @@ func (o *createRun) reportRefusals(plan cutover.CopyPlan) (err error) {
 	return err
 }
 
-var stepWords = map[cutover.Step]string{cutover.ToCreate: "copy", cutover.Exists: "is a mirror already",
+var stepWords = map[cutover.TopicResult]string{cutover.ToCreate: "copy", cutover.Exists: "is a mirror already",
 	cutover.Promoted: "is promoted already", cutover.Refused: "refused"}
 
-func writeMirrorTopics(p *page, topics []cutover.Copy) {
+func writeMirrorTopics(p *page, topics []cutover.PlannedMirror) {
 	var rows [][]any
 	for _, t := range topics {
 		replicas := "-"

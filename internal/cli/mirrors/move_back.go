@@ -77,7 +77,7 @@ func (o *failbackRun) prepare([]string) error {
 }
 
 func (o *failbackRun) work(ctx context.Context, l cutover.Link) (err error) {
-	way := moveback.Way{Link: l, Topics: o.topics, Groups: o.groups}
+	way := moveback.Failback{Link: l, Topics: o.topics, Groups: o.groups}
 	if o.config != nil {
 		if way.Source, err = o.source.Connect(ctx, o.App, *o.config); err != nil {
 			return err
@@ -90,7 +90,7 @@ func (o *failbackRun) work(ctx context.Context, l cutover.Link) (err error) {
 	return o.failBack(ctx, way)
 }
 
-func (o *failbackRun) failBack(ctx context.Context, way moveback.Way) error {
+func (o *failbackRun) failBack(ctx context.Context, way moveback.Failback) error {
 	plan, err := way.Plan(ctx)
 	if err != nil {
 		return err
@@ -313,8 +313,8 @@ func groupOffsetsText(offsets []returns.Offset) string {
 	return display.SomeNames(list)
 }
 
-func (o *failbackRun) reopen(ctx context.Context, way moveback.Way) error {
-	plan, err := way.PlanOpening(ctx, o.force)
+func (o *failbackRun) reopen(ctx context.Context, way moveback.Failback) error {
+	plan, err := way.PlanAbort(ctx, o.force)
 	if err != nil {
 		return err
 	}
@@ -342,7 +342,7 @@ func (o *failbackRun) reopen(ctx context.Context, way moveback.Way) error {
 	if err := o.Confirm(o.yes, question); err != nil {
 		return err
 	}
-	if err := way.Open(ctx, &plan); err != nil {
+	if err := way.Abort(ctx, &plan); err != nil {
 		return err
 	}
 	return o.Show(plan, func(p *page, _ bool) {

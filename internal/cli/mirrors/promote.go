@@ -71,7 +71,7 @@ func promoteCommand(a *connect.App) *cobra.Command {
 func (o *promoteRun) prepare(cmd *cobra.Command) (err error) {
 	r := &o.promotion
 	if cmd.Flags().Changed("skip-topics") {
-		if r.SkipIn, err = cutover.Choose(o.skipIn); err != nil {
+		if r.SkipIn, err = cutover.ParseSelector(o.skipIn); err != nil {
 			return failure.Usagef("--skip-topics: %w", err)
 		}
 	}
@@ -120,7 +120,7 @@ func (o *promoteRun) promote(ctx context.Context, l cutover.Link) error {
 	switch {
 	case err == nil && len(plan.Obstacles) > 0:
 		return o.refuse(plan)
-	case !plan.Entered:
+	case !plan.Promoted:
 		return err
 	}
 	err = display.CmpOr(err, o.Show(plan, func(p *page, _ bool) { o.writeResult(p, plan, shown) }))
@@ -230,7 +230,7 @@ func (o *promoteRun) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	}
 	writeMoves(p, plan.Groups, wide)
 	writeSettings(p, plan.Settings...)
-	writeRemaining(p, plan.Border, wide)
+	writeRemaining(p, plan.Partial, wide)
 	if plan.Unmirrored.Count > 0 {
 		p.Line("warning: %s. %s.", unmirroredText(plan.Unmirrored), cutover.CopyMore(o.name, ""))
 	}
@@ -249,8 +249,8 @@ func (o *promoteRun) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 func (o *promoteRun) writeLoss(p *page, plan cutover.PromotionPlan) {
 	if plan.Standby != "" && plan.Window == mirrorcall.Never {
 		p.Line("Loss window: not known. Records and offsets of any age may be missing, and groups may repeat or skip work.")
-		if plan.Rest > 0 {
-			p.Line("For what has a complete copy, it is %s.", windowText(plan.Rest))
+		if plan.PartialWindow > 0 {
+			p.Line("For what has a complete copy, it is %s.", windowText(plan.PartialWindow))
 		}
 	} else if plan.Standby != "" {
 		p.Line("Loss window: %s. What the source took in that time may be missing, and groups may repeat work.", windowText(plan.Window))
@@ -295,7 +295,7 @@ func (o *promoteRun) writeResult(p *page, plan cutover.PromotionPlan, shown []cu
 	if !o.promotion.Force { // Check again, because the final copy of the schemas ran after the plan was shown.
 		o.warnOfMissingSchemas(p, plan)
 	}
-	writeUnmovedGroups(p, o.name, plan.Border)
+	writeUnmovedGroups(p, o.name, plan.Partial)
 	if plan.Open && plan.Standby != "" {
 		p.Line("This cluster has no standby now. Delete nothing at the old site until it has one, or a backup.")
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 func TestPlan_ShowsEveryRangeAndLoweredOffset(t *testing.T) {
-	plan := cutover.PromotionPlan{Topics: []cutover.Opening{{Topic: "orders"}},
+	plan := cutover.PromotionPlan{Topics: []cutover.PromotedTopic{{Topic: "orders"}},
 		Limited: []mirrorcall.Note{{Group: "billing", Topic: "orders", Error: source.Error{Text: "it is lowered"}}}}
 	want := []string{"group billing, orders-0: it is lowered"}
 	for i := range kafka.Offset(150) {

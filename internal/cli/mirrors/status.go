@@ -113,8 +113,8 @@ func writeLink(p *page, l mirrored.Link, asked time.Time) {
 		p.Line("It has everything up to %s that the source has kept, unless a line below says otherwise.",
 			asked.Add(-l.Window).UTC().Format(time.RFC3339))
 	}
-	if l.Rest > 0 && len(l.Omitted) > 0 {
-		p.Line("For what has a complete copy, it is %s.", windowText(l.Rest))
+	if l.PartialWindow > 0 && len(l.Omitted) > 0 {
+		p.Line("For what has a complete copy, it is %s.", windowText(l.PartialWindow))
 	}
 	if len(l.Outside) > 0 {
 		p.Line("The pattern does not match these mirrors, so they have no loss window: %s", display.SomeNames(l.Outside))
@@ -161,7 +161,7 @@ const omittedShown = 20
 
 func writeOmitted(p *page, l mirrored.Link, wide bool) {
 	// Before a standby's first round of copying, every topic and group would be listed.
-	if len(l.Omitted) == 0 || l.Pattern != "" && l.Rest == 0 && !wide {
+	if len(l.Omitted) == 0 || l.Pattern != "" && l.PartialWindow == 0 && !wide {
 		return
 	}
 	var rows [][]any

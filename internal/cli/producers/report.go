@@ -47,7 +47,7 @@ func (a *app) printListing(r report, text func(wide bool) error) error {
 		return command.Exit(command.ExitUnknown)
 	}
 	if len(drops.WithEvidence(r.Producers)) == 0 {
-		a.Talk("Brokers have no unaccepted sign of dropped records. %s", drops.Unseen)
+		a.Talk("Brokers have no unaccepted sign of dropped records. %s", drops.Caveat)
 	}
 	return nil
 }

@@ -287,7 +287,7 @@ type planning struct {
 func (c *consuming) planWhenPossible(ctx context.Context, with planning, topics []string, r position.OffsetRange) ([]kgo.Opt, error) {
 	for said := false; ; {
 		opts, err := c.plan(ctx, with, topics, r)
-		if !ops.IsAway(err) {
+		if !ops.IsUnavailable(err) {
 			return opts, err
 		}
 		if _, other := with.adm.BrokerMetadata(ctx); other != nil {

@@ -38,8 +38,8 @@ func (c *consuming) groupOptions(client ops.ClientConfig, topics []string, first
 	if client.ConsumerProtocol {
 		opts = append(opts, kgo.ServerSideBalancer())
 	}
-	if client.SessionMax > 0 {
-		opts = append(opts, kgo.SessionTimeout(client.SessionMax), kgo.HeartbeatInterval(max(client.SessionMax/10, time.Millisecond)))
+	if client.SessionTimeout > 0 {
+		opts = append(opts, kgo.SessionTimeout(client.SessionTimeout), kgo.HeartbeatInterval(max(client.SessionTimeout/10, time.Millisecond)))
 	}
 	return opts
 }
@@ -50,7 +50,7 @@ func (c *consuming) tellUnused(client ops.ClientConfig) {
 	case !client.ConsumerProtocol:
 	case c.o.group == "":
 		c.app.Talk("group.protocol=consumer has no effect without --group")
-	case client.SessionMax > 0:
+	case client.SessionTimeout > 0:
 		c.app.Talk("session.timeout.ms has no effect with group.protocol=consumer: the broker decides; see `holdfast group config`")
 	}
 }

@@ -60,7 +60,7 @@ func (c *consuming) planShare(ctx context.Context, adm *kadm.Client, from positi
 		return err
 	}
 	fresh := slices.DeleteFunc(slices.Clone(c.chosen), func(topic string) bool { return len(s.Committed[topic]) > 0 })
-	if len(fresh) == 0 || settings.OwnStart != "" && !c.o.hasOffset {
+	if len(fresh) == 0 || settings.OwnOffsetReset != "" && !c.o.hasOffset {
 		return nil
 	}
 	if err = c.setShareStart(ctx, adm, s, from, fresh); !errors.Is(err, kerr.NonEmptyGroup) {
@@ -120,7 +120,7 @@ func (c *consuming) setShareStart(ctx context.Context, adm *kadm.Client, s plan.
 	}
 	move, err := s.PlanReset(ctx, adm, wanted, nil)
 	if err == nil {
-		err = move.Make(ctx, adm)
+		err = move.Apply(ctx, adm)
 	}
 	if err != nil {
 		return err

@@ -58,7 +58,7 @@ func (o decodeOptions) check(metaOnly bool) error {
 }
 
 // givenTypes returns the number types or Protobuf messages that the flags specify for keys and values.
-func (a *app) givenTypes(o decodeOptions) (key, value decode.Given, err error) {
+func (a *app) givenTypes(o decodeOptions) (key, value decode.FixedType, err error) {
 	if key, err = givenNumber("--key-type", o.keyType); err != nil {
 		return key, value, err
 	}
@@ -78,9 +78,9 @@ func (a *app) givenTypes(o decodeOptions) (key, value decode.Given, err error) {
 	return key, value, err
 }
 
-func givenNumber(flag, name string) (decode.Given, error) {
+func givenNumber(flag, name string) (decode.FixedType, error) {
 	if name == "" {
-		return decode.Given{}, nil
+		return decode.FixedType{}, nil
 	}
 	given, err := decode.AsNumber(name)
 	if err != nil {
@@ -89,10 +89,10 @@ func givenNumber(flag, name string) (decode.Given, error) {
 	return given, nil
 }
 
-func givenMessage(flag string, file *protobuf.File, name string) (decode.Given, error) {
+func givenMessage(flag string, file *protobuf.File, name string) (decode.FixedType, error) {
 	message, err := file.Named(name)
 	if err != nil {
-		return decode.Given{}, failure.Usagef("%s: %v", flag, err)
+		return decode.FixedType{}, failure.Usagef("%s: %v", flag, err)
 	}
 	return decode.AsMessage(message), nil
 }

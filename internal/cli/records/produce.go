@@ -262,7 +262,7 @@ func (p *producing) connect(ctx context.Context) error {
 	for tries := 1; ; tries++ {
 		// A broker that refuses the connection answers Ping at once; requests would
 		// be tried again inside the client where nobody sees it.
-		try, cancel := context.WithTimeout(ctx, ops.DialMax)
+		try, cancel := context.WithTimeout(ctx, ops.DialTimeout)
 		err := p.cl.Ping(try)
 		if err == nil && p.o.input.Topic != "" {
 			var topics kadm.TopicDetails

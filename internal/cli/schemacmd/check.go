@@ -38,7 +38,7 @@ func (a *app) checkCommand() *cobra.Command {
 
 type checkedTopic struct {
 	Topic string `json:"topic"`
-	schemainfo.Checked
+	schemainfo.CheckResult
 }
 
 func (a *app) check(ctx context.Context, topic string, parts []schemainfo.Part) error {

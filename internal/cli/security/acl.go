@@ -111,8 +111,8 @@ func (a *App) aclListCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *App) listACLs(ctx context.Context, who []kafka.Principal, places []rights.ACLPlace) error {
-	rules, err := rights.Applying(ctx, a.Client, who, places)
+func (a *App) listACLs(ctx context.Context, who []kafka.Principal, places []rights.ACLResource) error {
+	rules, err := rights.MatchingACLs(ctx, a.Client, who, places)
 	if err != nil {
 		return err
 	}

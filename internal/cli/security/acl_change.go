@@ -268,7 +268,7 @@ func (o aclFlags) matcher(who []kafka.Principal) (func(access.Rule) bool, error)
 	}
 	return func(r access.Rule) bool {
 		return (len(who) == 0 || slices.Contains(who, r.Principal)) && (len(o.hosts) == 0 || slices.Contains(o.hosts, r.Host)) &&
-			(len(places) == 0 || slices.Contains(places, rights.ACLPlace{Resource: r.Resource, Name: access.Name{Pattern: r.Pattern, Text: r.Name}})) &&
+			(len(places) == 0 || slices.Contains(places, rights.ACLResource{Resource: r.Resource, Name: access.Name{Pattern: r.Pattern, Text: r.Name}})) &&
 			(len(operations) == 0 || slices.Contains(operations, aclAction{r.Operation, r.Permission}))
 	}, nil
 }

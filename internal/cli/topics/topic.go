@@ -185,7 +185,7 @@ func (a *App) createTopics(ctx context.Context, adm *kadm.Client, names []string
 	if err != nil {
 		return err
 	}
-	missing := plan.MissingGroups(ctx, adm, plan.NamedIn(settings))
+	missing := plan.MissingGroups(ctx, adm, plan.RetentionGroupsIn(settings))
 	var list []topicResult
 	var firstErr error
 	for _, name := range names {
@@ -312,14 +312,14 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 	if a.Format != command.FormatText { // which does not say what is in sync
 		absent = connect.AskCondition(ctx, a.App).Absent
 	}
-	list, arrivals := []listedTopic{}, ops.ArrivalsIn(ctx, a.Client, details.Sorted()...)
+	list, arrivals := []listedTopic{}, ops.ReassignmentsIn(ctx, a.Client, details.Sorted()...)
 	var firstErr error
 	links, closed := a.mirrorLinks(ctx)
 	for _, d := range details.Sorted() {
 		if d.IsInternal && !internal && !slices.Contains(names, d.Topic) {
 			continue
 		}
-		t := listedTopic{Topic: d.Topic, Partitions: len(d.Partitions), ReplicationFactor: arrivals.Factor(d), Internal: d.IsInternal,
+		t := listedTopic{Topic: d.Topic, Partitions: len(d.Partitions), ReplicationFactor: arrivals.ReplicationFactor(d), Internal: d.IsInternal,
 			MirrorOf: links[d.Topic], Closed: closed[d.Topic]}
 		if d.ID != (kadm.TopicID{}) {
 			t.ID = kafka.UUID(d.ID).String()
@@ -329,7 +329,7 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 			firstErr = display.CmpOr(firstErr, fmt.Errorf("%s: %w", d.Topic, d.Err))
 		}
 		for _, p := range d.Partitions {
-			if verdict.IsUnderReplicated(p.Replicas, verdict.InSync(p.ISR, absent), arrivals.Of(d.Topic, p.Partition, p.Replicas)) {
+			if verdict.IsUnderReplicated(p.Replicas, verdict.InSync(p.ISR, absent), arrivals.Adding(d.Topic, p.Partition, p.Replicas)) {
 				t.UnderReplicated++
 			}
 		}

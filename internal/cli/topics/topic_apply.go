@@ -382,7 +382,7 @@ func (a *App) createStep(adm *kadm.Client, w wantedTopic) applyStep {
 		resp, err := create(ctx, partitions, factor, settings, w.Topic)
 		if check && err == nil { // every step is checked before any is made
 			(&replicationWarner{a: a}).created(ctx, resp[w.Topic], factor, settings)
-			a.warnMissingGroups(w.Topic, plan.MissingGroups(ctx, adm, plan.NamedIn(settings)))
+			a.warnMissingGroups(w.Topic, plan.MissingGroups(ctx, adm, plan.RetentionGroupsIn(settings)))
 		}
 		return resp[w.Topic].ErrMessage, display.CmpOr(err, resp[w.Topic].Err)
 	}}

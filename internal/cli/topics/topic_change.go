@@ -351,7 +351,7 @@ func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 	}
 	waiting := settings[topic].Waiting()
 	if lost > 0 {
-		if err := a.allowUnreadTrim(topic, waiting, waiting.PassedBy(ctx, adm, topic, from, to), o); err != nil {
+		if err := a.allowUnreadTrim(topic, waiting, waiting.ImpactOfTrim(ctx, adm, topic, from, to), o); err != nil {
 			return err
 		}
 	}

@@ -136,7 +136,7 @@ const (
 // compactTopic asks the topic's in-sync replicas to compact now and, if `wait` is set, waits until they finish.
 // Other replicas compact once they have caught up.
 func (a *App) compactTopic(ctx context.Context, adm *kadm.Client, d kadm.TopicDetail, wait bool) (result, detail string, err error) {
-	_, ends, err := plan.Extents(ctx, adm, d.Topic)
+	_, ends, err := plan.OffsetRanges(ctx, adm, d.Topic)
 	if err != nil {
 		return "", "", err
 	}

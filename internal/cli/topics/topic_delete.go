@@ -63,7 +63,7 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 		return err
 	}
 	limited, cancel := context.WithTimeout(ctx, deletionInfoTimeout)
-	keeping, unknown := ops.Keeping(limited, o.Conn)
+	keeping, unknown := ops.DeletionPolicy(limited, o.Conn)
 	cancel()
 	for i := range deletions {
 		deletions[i].FindDeadLetterGroups(ctx, o.Client)
@@ -182,7 +182,7 @@ func (o *topicDelete) send(ctx context.Context, names []string) (map[string]kmsg
 		q.Topics = append(q.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
 	}
 	if o.now {
-		ops.KeepNothing(q)
+		ops.DeletePermanently(q)
 	}
 	answer, err := q.RequestWith(ctx, o.Client)
 	if err != nil {

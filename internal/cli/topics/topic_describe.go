@@ -234,7 +234,7 @@ func knownFromBefore(ctx context.Context, open []ops.Door) string {
 	statuses, _ := ops.BrokerStatuses(ctx, open)
 	var brokers []verdict.Broker
 	for _, s := range statuses {
-		brokers = append(brokers, ops.OfItself(s))
+		brokers = append(brokers, ops.BrokerOfStatus(s))
 	}
 	return verdict.NoController(brokers)
 }
@@ -253,8 +253,8 @@ func (a *App) withOffsets(ctx context.Context, adm *kadm.Client, names []string,
 	var failed [2]error
 	var all fanout.Group
 	since := a.Streams.Clock.Now().Add(-recentWrites).UnixMilli()
-	var arrivals ops.Arrivals
-	all.Go(func() { arrivals = ops.ArrivalsIn(short, a.Client, details.Sorted()...) })
+	var arrivals ops.Reassignments
+	all.Go(func() { arrivals = ops.ReassignmentsIn(short, a.Client, details.Sorted()...) })
 	all.Go(func() { starts, failed[0] = adm.ListStartOffsets(short, names...) })
 	all.Go(func() { recent, _ = adm.ListOffsetsAfterMilli(short, since, names...) })
 	all.Go(func() { ends, failed[1] = adm.ListEndOffsets(short, names...) })
@@ -267,7 +267,7 @@ func (a *App) withOffsets(ctx context.Context, adm *kadm.Client, names []string,
 	list := make([]DescribedTopic, len(names))
 	for i, name := range names {
 		list[i] = DescribeTopic(details[name], starts, ends)
-		list[i].ReplicationFactor = arrivals.Factor(details[name])
+		list[i].ReplicationFactor = arrivals.ReplicationFactor(details[name])
 		list[i].rateOf(recent)
 	}
 	unknown.addOffsets(list, recent)

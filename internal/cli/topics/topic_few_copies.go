@@ -18,7 +18,7 @@ type replicationWarner struct {
 // created warns if a newly created topic has too few replicas. `factor` and `settings` are the requested
 // replication factor and configs.
 func (w *replicationWarner) created(ctx context.Context, r kadm.CreateTopicResponse, factor int16, settings map[string]*string) {
-	switch few := plan.CopiesOf(r, factor, settings); {
+	switch few := plan.LowReplicationOf(r, factor, settings); {
 	case few.Warning != "":
 		w.a.Talk("warning: %s: %s", r.Topic, few.Warning)
 	case few.Single && !w.warnedSingle:

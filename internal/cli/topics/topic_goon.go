@@ -113,7 +113,7 @@ func (a *App) giveUpReplicas(ctx context.Context, t kadm.TopicDetail, o topicRec
 	if _, err := a.askLeader(ctx, t.Topic, o, leader); err != nil {
 		return false, err
 	}
-	if err := ops.GiveUpReplicas(ctx, a.Client.Broker(int(leader)), t.Topic, o.partition, staying); err != nil {
+	if err := ops.ForceRemoveReplicas(ctx, a.Client.Broker(int(leader)), t.Topic, o.partition, staying); err != nil {
 		return false, fmt.Errorf("remove the replicas on brokers %v: %w", o.without, err)
 	}
 	a.Talk("Partition %d of %s has its replicas on brokers %v now.", o.partition, display.Clean(t.Topic), staying)

@@ -59,7 +59,7 @@ func learnTargets(ctx context.Context, a *App, unresolved kadm.TopicsSet, all ka
 	if err != nil {
 		return err
 	}
-	moves, err := ops.ListArrivals(ctx, broker)
+	moves, err := ops.ListReassignments(ctx, broker)
 	if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func unreadCount(u plan.Unread) string {
 }
 
 // limitText says which records a limit deletes, soon and for ever.
-func limitText(l plan.Limit, w plan.Waiting) string {
+func limitText(l plan.Limit, w plan.RetentionWait) string {
 	deleted := "are permanently deleted, whether groups have read them or not"
 	if len(w.Groups) > 0 {
 		deleted = "are permanently deleted, except those that wait for " + groupsText(w.Groups)

@@ -36,7 +36,7 @@ func (t DescribedTopic) waitingLine() string {
 	for _, c := range t.Configs {
 		values[c.Key] = display.Deref(c.Value)
 	}
-	w := plan.WaitingOf(values[config.GroupsKey], values[config.GroupsMaxKey])
+	w := plan.ParseRetentionWait(values[config.GroupsKey], values[config.GroupsMaxKey])
 	if len(w.Groups) == 0 {
 		return ""
 	}

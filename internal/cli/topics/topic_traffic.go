@@ -281,7 +281,7 @@ func askListener(ctx context.Context, login ops.AdminLogin, listener, route stri
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
 		req.URL.RawQuery = "" // it may name 256 topics
-		return nil, resp.StatusCode, fmt.Errorf("%s answers %s%s", req.URL, resp.Status, ops.Unread(resp.StatusCode))
+		return nil, resp.StatusCode, fmt.Errorf("%s answers %s%s", req.URL, resp.Status, ops.HintForStatus(resp.StatusCode))
 	}
 	body, err = io.ReadAll(io.LimitReader(resp.Body, metricsMax))
 	return body, resp.StatusCode, err

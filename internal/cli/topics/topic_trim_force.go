@@ -21,7 +21,7 @@ const trimPastGroups = "Let the consumers catch up, trim less, or add --force to
 
 // unreadText describes the records that a trim would delete before the groups in retention.groups have committed
 // them. It returns "" if there are none.
-func unreadText(x plan.Passing) string {
+func unreadText(x plan.TrimImpact) string {
 	var parts []string
 	for _, u := range x.Unread {
 		parts = append(parts, fmt.Sprintf("group %s has not committed about %d of these records", display.Clean(u.Group), u.Records))
@@ -35,7 +35,7 @@ func unreadText(x plan.Passing) string {
 // allowUnreadTrim fails, before any partition is trimmed, if the brokers would refuse part of the trim because
 // groups in retention.groups have not read the records. If that is uncertain, it only warns and leaves the decision
 // to the brokers.
-func (a *App) allowUnreadTrim(topic string, w plan.Waiting, x plan.Passing, o topicTrim) error {
+func (a *App) allowUnreadTrim(topic string, w plan.RetentionWait, x plan.TrimImpact, o topicTrim) error {
 	text := unreadText(x)
 	if text == "" {
 		return nil

@@ -24,7 +24,7 @@ func Commands(with *connect.App) []*cobra.Command {
 
 // addSelectorFlags lets a command select a transaction by its transactional id, or by producer id and epoch if no
 // broker knows the transactional id any more. The selection is stored in c.
-func (a *app) addSelectorFlags(cmd *cobra.Command, c *txns.Choice) {
+func (a *app) addSelectorFlags(cmd *cobra.Command, c *txns.Selector) {
 	cmd.Flags().Int64Var(&c.Producer, "producer-id", -1, "the transaction of this producer, in place of an id or beside it")
 	cmd.Flags().Int16Var(&c.Epoch, "producer-epoch", -1, "only that of this producer epoch")
 	cmd.ValidArgsFunction = a.completeIDs

@@ -26,7 +26,7 @@ import (
 
 // endOptions holds the arguments and flags of `txn abort` and `txn resolve`.
 type endOptions struct {
-	txns.Choice
+	txns.Selector
 	resolve       bool // resolve is true for `txn resolve`, which ends a transaction that is in doubt.
 	commit, abort bool // commit and abort are the outcome that the operator chose for `txn resolve`.
 	yes, dryRun   bool
@@ -80,7 +80,7 @@ func (a *app) endCommand(cmd *cobra.Command, o *endOptions) *cobra.Command {
 		}
 		return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.end(ctx, adm, *o) })
 	})
-	a.addSelectorFlags(cmd, &o.Choice)
+	a.addSelectorFlags(cmd, &o.Selector)
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what would be ended, but change nothing")
 	a.OutputFlag(cmd)
@@ -135,7 +135,7 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o endOptions) error {
 		}
 	}
 	if err := a.writeDecision(ctx, t, o); err != nil {
-		return fmt.Errorf("%s %s: %w", verb, o.Choice, err)
+		return fmt.Errorf("%s %s: %w", verb, o.Selector, err)
 	}
 	// With --other there is nothing to wait for: the leaders have confirmed their markers, and the other partitions
 	// stay open.
@@ -155,7 +155,7 @@ func (a *app) printEnded(e endResult) error {
 // selectTransaction returns the single transaction that the command line selects. It returns an error if there is
 // no match or several, or if the transaction cannot be ended in the requested way.
 func (a *app) selectTransaction(ctx context.Context, adm *kadm.Client, o endOptions) (*txns.Transaction, error) {
-	f, err := a.find(ctx, adm, o.Choice)
+	f, err := a.find(ctx, adm, o.Selector)
 	if err != nil {
 		return nil, err
 	}
@@ -163,21 +163,21 @@ func (a *app) selectTransaction(ctx context.Context, adm *kadm.Client, o endOpti
 		return t.Behind || o.resolve && (!t.IsInDoubt() || t.Damaged != nil) || !o.resolve && t.State != txns.StateOngoing
 	})
 	switch {
-	case !f.Ours && len(f.Missing) == 0:
+	case !f.IsHoldfast && len(f.Missing) == 0:
 		return nil, fmt.Errorf("the brokers at %s are not Holdfast's: use their own tool to end a transaction", a.Target)
 	case f.Denied:
 		return nil, failure.WithFix(fmt.Errorf("nothing was changed, because %s", strings.Join(f.Missing, "; ")), permissionsHint)
 	// If a broker has not replied, the transaction may be in doubt in more partitions than are known.
-	case !f.Ours, o.resolve && len(f.Missing) > 0:
+	case !f.IsHoldfast, o.resolve && len(f.Missing) > 0:
 		return nil, failure.WithFix(fmt.Errorf("nothing was changed, because %s", strings.Join(f.Missing, "; ")),
 			"`holdfast cluster health` says what is wrong. "+permissionsHint)
 	case len(fits) > 1:
 		return nil, failure.WithFix(fmt.Errorf("%d transactions fit", len(fits)), "`%s` shows each, with the command that ends it.",
-			fits[0].Named("txn describe", false))
+			fits[0].CommandLine("txn describe", false))
 	case len(fits) == 0:
 		return nil, f.List[0].Refusal(o.resolve, len(f.List) > 1)
 	case len(fits[0].Partitions) == 0:
-		return nil, fmt.Errorf("%s has joined no partition that this login may describe", o.Choice)
+		return nil, fmt.Errorf("%s has joined no partition that this login may describe", o.Selector)
 	case len(o.other) > 0:
 		return fits[0].OtherIn(o.other)
 	}
@@ -260,15 +260,15 @@ func (a *app) awaitMarkers(ctx context.Context, adm *kadm.Client, t *txns.Transa
 	}
 	awaited := func(x *txns.Transaction) bool { return !x.IsFinished() && (x.Coordinator >= 0 || t.Coordinator < 0) }
 	for began := a.Streams.Clock.Now(); ; {
-		f, err := txns.SurveyOf(ctx, a.Conn, adm, txns.Choice{ID: t.ID, Producer: t.Producer, Epoch: t.Epoch})
+		f, err := txns.SurveyOf(ctx, a.Conn, adm, txns.Selector{ID: t.ID, Producer: t.Producer, Epoch: t.Epoch})
 		if err == nil && len(f.Missing) == 0 && !slices.ContainsFunc(f.List, awaited) {
 			if slices.ContainsFunc(f.List, func(x *txns.Transaction) bool { return !x.IsFinished() }) {
-				a.Talk("another transaction of this producer is still open: `%s` shows it", t.Named("txn describe", false))
+				a.Talk("another transaction of this producer is still open: `%s` shows it", t.CommandLine("txn describe", false))
 			}
 			return
 		}
 		if a.Streams.Clock.Since(began) > markerWaitTimeout || !clock.Wait(ctx, a.Streams.Clock, ops.HealthEvery, nil) {
-			a.Talk("it is decided, but some markers may be outstanding: `%s` shows them", t.Named("txn describe", false))
+			a.Talk("it is decided, but some markers may be outstanding: `%s` shows them", t.CommandLine("txn describe", false))
 			return
 		}
 	}

@@ -34,7 +34,7 @@ func TestMerge_TellsTransactionsApart(t *testing.T) {
 		"version 1: an earlier one of the same epoch is in doubt": {ongoing, verdict.Transactions{Open: open(9_000, "lost")},
 			"(producer 7) InDoubt, weak t-0; a Ongoing t-1; "},
 	} {
-		f, got := txns.Findings{Ours: true}, ""
+		f, got := txns.Findings{IsHoldfast: true}, ""
 		f.List = txns.Merge(c.described, []admin.TransactionStatus{{Broker: 1, Transactions: c.report}}, now)
 		for _, x := range f.List {
 			got += x.Name() + " " + x.Standing() + " " + x.Where() + "; "
@@ -42,7 +42,7 @@ func TestMerge_TellsTransactionsApart(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
-		if holder := f.Holder("t", 0, 40); len(f.List) > 0 && holder != f.List[0] || f.Holder("t", 1, 0) != nil {
+		if holder := f.Blocking("t", 0, 40); len(f.List) > 0 && holder != f.List[0] || f.Blocking("t", 1, 0) != nil {
 			t.Errorf("%s: the wrong one holds readers back", name)
 		}
 	}

@@ -51,7 +51,7 @@ func (a *app) listCommand() *cobra.Command {
 }
 
 func (a *app) list(ctx context.Context, adm *kadm.Client, all bool, topics []string) error {
-	f, err := txns.List(ctx, a.Conn, adm, txns.Question{Idle: all})
+	f, err := txns.List(ctx, a.Conn, adm, txns.ListOptions{Idle: all})
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (a *app) list(ctx context.Context, adm *kadm.Client, all bool, topics []str
 		}
 		var grid [][]any
 		for _, t := range f.List {
-			row := []any{t.Name(), t.Standing(), txns.Spell(t.AgeMs), txns.Spell(int64(t.TimeoutMs)), t.Where(),
+			row := []any{t.Name(), t.Standing(), txns.FormatMillis(t.AgeMs), txns.FormatMillis(int64(t.TimeoutMs)), t.Where(),
 				t.Producer, t.Epoch, number(t.Coordinator)}
 			grid = append(grid, row[:len(header)])
 		}
@@ -105,7 +105,7 @@ A transaction is weak if it has written to a topic with durability=page-cache: a
 its records there, although it stays committed elsewhere.`
 
 func (a *app) describeCommand() *cobra.Command {
-	var c txns.Choice
+	var c txns.Selector
 	cmd := &cobra.Command{Use: "describe ID", Aliases: []string{"desc", "info"}, Short: "Show a transaction, and what it waits for",
 		Long: describeLong, Example: "  holdfast txn describe billing-1\n  holdfast txn describe --producer-id 1007 -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
@@ -129,7 +129,7 @@ func (a *app) describeCommand() *cobra.Command {
 const permissionsHint = "To see a transaction, a login needs Describe on its id; to end one, also Describe and Alter on the cluster."
 
 // find returns the transactions that c selects. It returns an error if there are none.
-func (a *app) find(ctx context.Context, adm *kadm.Client, c txns.Choice) (*txns.Findings, error) {
+func (a *app) find(ctx context.Context, adm *kadm.Client, c txns.Selector) (*txns.Findings, error) {
 	f, err := txns.SurveyOf(ctx, a.Conn, adm, c)
 	switch {
 	case err != nil:
@@ -168,7 +168,7 @@ func headOf(t *txns.Transaction) string {
 	if t.Began > 0 {
 		fmt.Fprintf(&b, "Began:        %s", time.UnixMilli(t.Began).UTC().Format("2006-01-02 15:04:05 UTC"))
 		if !t.IsFinished() {
-			fmt.Fprintf(&b, ", %s ago", txns.Spell(t.AgeMs))
+			fmt.Fprintf(&b, ", %s ago", txns.FormatMillis(t.AgeMs))
 		}
 		// Only partition leaders know this transaction, and a restarted leader measures its age from the restart.
 		if t.Coordinator < 0 {
@@ -176,7 +176,7 @@ func headOf(t *txns.Transaction) string {
 		}
 		b.WriteString("\n")
 	}
-	fmt.Fprintf(&b, "Timeout:      %s\n", txns.Spell(int64(t.TimeoutMs)))
+	fmt.Fprintf(&b, "Timeout:      %s\n", txns.FormatMillis(int64(t.TimeoutMs)))
 	return b.String()
 }
 

@@ -22,7 +22,7 @@ const (
 // groupReport holds one group's lag and its causes. It is cached and shared between requests.
 type groupReport struct {
 	lag.Group
-	gaps []lag.Gap
+	gaps []lag.FailedLookup
 }
 
 type groupView struct {
@@ -32,7 +32,7 @@ type groupView struct {
 	Gaps       []console.Problem
 	// Unnamed lists partitions with pending offset commits from a transaction that could not be identified.
 	Unnamed     []lag.TopicPartition
-	Positions   []lag.Position
+	Positions   []lag.PartitionLag
 	LargestLag  int64
 	Pager       console.Pager
 	ByLag       bool
@@ -44,11 +44,11 @@ type groupView struct {
 
 type cause struct {
 	lag.Cause
-	Next     *lag.Position // Next is the affected partition with the oldest unconsumed record.
-	Members  int           // Members is the number of members in the group.
-	IsAlone  bool          // IsAlone is true if no other cause has the same reason, for example no other member is slow.
-	IsPart   bool          // IsPart is true if the lag of some partition of the group is unknown.
-	IsAtMost bool          // IsAtMost is true if the lag of some partition is only an upper bound.
+	Next     *lag.PartitionLag // Next is the affected partition with the oldest unconsumed record.
+	Members  int               // Members is the number of members in the group.
+	IsAlone  bool              // IsAlone is true if no other cause has the same reason, for example no other member is slow.
+	IsPart   bool              // IsPart is true if the lag of some partition of the group is unknown.
+	IsAtMost bool              // IsAtMost is true if the lag of some partition is only an upper bound.
 }
 
 type member struct {
@@ -76,7 +76,7 @@ func showGroup(r *console.Request) error {
 	}
 	positions := slices.Clone(e.Offsets)
 	if v.ByLag {
-		slices.SortStableFunc(positions, func(x, y lag.Position) int { return cmp.Compare(y.Lag, x.Lag) })
+		slices.SortStableFunc(positions, func(x, y lag.PartitionLag) int { return cmp.Compare(y.Lag, x.Lag) })
 	}
 	for _, p := range positions {
 		v.LargestLag = max(v.LargestLag, p.Lag)
@@ -103,7 +103,7 @@ func explain(ctx context.Context, s lag.Source, name string) (*groupReport, erro
 	case g.Err != nil:
 		return nil, g.Err
 	}
-	gaps = append(gaps, s.Explain(ctx, list, lag.Effort{Partitions: probesPerGroup, Bytes: ageBytes})...)
+	gaps = append(gaps, s.Explain(ctx, list, lag.ReadBudget{Partitions: probesPerGroup, Bytes: ageBytes})...)
 	return &groupReport{list[0], gaps}, nil
 }
 
@@ -114,7 +114,7 @@ func causesOf(g *lag.Group) (list []cause, more int) {
 	for _, c := range all {
 		counts[c.Reason]++
 	}
-	positions := make(map[lag.TopicPartition]*lag.Position, len(g.Offsets))
+	positions := make(map[lag.TopicPartition]*lag.PartitionLag, len(g.Offsets))
 	for i := range g.Offsets {
 		positions[g.Offsets[i].TopicPartition] = &g.Offsets[i]
 	}
@@ -137,7 +137,7 @@ func causesOf(g *lag.Group) (list []cause, more int) {
 // membersOf sums the lag of each member's partitions. It returns up to membersShown members, largest lag first, and
 // the number omitted.
 func membersOf(g *lag.Group) (list []member, more int) {
-	owned := map[string][]lag.Position{}
+	owned := map[string][]lag.PartitionLag{}
 	for _, p := range g.Offsets {
 		owned[p.Member] = append(owned[p.Member], p)
 	}

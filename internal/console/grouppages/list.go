@@ -124,17 +124,17 @@ func rowsOf(r *console.Request, of groupsSnapshot, groups []*summary) ([]row, er
 		}
 		pieces := slices.Values([][]lag.Group{listed})
 		if !of.hasDetails {
-			pieces = source(r).Pieces(ctx, lag.Names(listed))
+			pieces = source(r).LagsInBatches(ctx, lag.Names(listed))
 		}
 		// All batches of groups share one timeout, so that a hung leader delays the page only once.
 		aging, cancel := context.WithTimeout(ctx, 2*queryTimeout)
 		defer cancel()
 		rows := make([]row, 0, len(groups))
 		for piece := range pieces {
-			effort := lag.Effort{Partitions: probesPerPage / len(groups), Bytes: ageBytes / len(groups) * len(piece)}
+			effort := lag.ReadBudget{Partitions: probesPerPage / len(groups), Bytes: ageBytes / len(groups) * len(piece)}
 			source(r).FindAges(aging, piece, effort)
 			for _, g := range piece {
-				rows = append(rows, rowOf(new(g.As(&listed[len(rows)]))))
+				rows = append(rows, rowOf(new(g.WithListing(&listed[len(rows)]))))
 			}
 		}
 		return rows, nil

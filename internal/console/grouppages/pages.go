@@ -57,22 +57,22 @@ func source(r *console.Request) lag.Source { return lag.Source{Conn: r.Conn, Tim
 type label struct{ Name, Class string }
 
 var labels = map[lag.Reason]label{
-	lag.StuckQueue:        {"stuck", "bad"},
-	lag.GivenUp:           {"given up", "bad"},
-	lag.SlowShareGroup:    {"old jobs", "warn"},
-	lag.NotBegun:          {"not begun", "info"},
-	lag.NoMembers:         {"no members", "warn"},
-	lag.OpenTransaction:   {"open transaction", "warn"},
-	lag.PendingOffsets:    {"pending offsets", "warn"},
-	lag.PendingRevocation: {"move held up", "warn"},
-	lag.Rebalancing:       {"rebalancing", "info"},
-	lag.Unassigned:        {"not assigned", "warn"},
-	lag.SlowMember:        {"slow member", "warn"},
-	lag.ExpiredUnread:     {"expired unread", "bad"},
-	lag.MayHaveExpired:    {"may have expired", "bad"},
-	lag.BeyondEnd:         {"beyond the end", "bad"},
-	lag.NoCommit:          {"nothing committed", "info"},
-	lag.NoAnswer:          {"no answer", "bad"},
+	lag.StuckSharePartition: {"stuck", "bad"},
+	lag.DroppedRecords:      {"given up", "bad"},
+	lag.SlowShareGroup:      {"old jobs", "warn"},
+	lag.NoShareState:        {"not begun", "info"},
+	lag.NoMembers:           {"no members", "warn"},
+	lag.OpenTransaction:     {"open transaction", "warn"},
+	lag.PendingOffsets:      {"pending offsets", "warn"},
+	lag.PendingRevocation:   {"move held up", "warn"},
+	lag.Rebalancing:         {"rebalancing", "info"},
+	lag.Unassigned:          {"not assigned", "warn"},
+	lag.SlowMember:          {"slow member", "warn"},
+	lag.ExpiredUnread:       {"expired unread", "bad"},
+	lag.MayHaveExpired:      {"may have expired", "bad"},
+	lag.BeyondEnd:           {"beyond the end", "bad"},
+	lag.NoCommit:            {"nothing committed", "info"},
+	lag.NoAnswer:            {"no answer", "bad"},
 }
 
 // placesText formats sorted partitions as ranges, such as "orders/0–3, orders/7". Only the first few ranges are
@@ -94,11 +94,11 @@ func placesText(places []lag.TopicPartition) string {
 }
 
 // recordURL returns the URL of the record list, starting at the first record that the group has not consumed.
-func recordURL(p lag.Position) string {
+func recordURL(p lag.PartitionLag) string {
 	return fmt.Sprintf("%s/records?partition=%d&offset=%d", console.TopicURL(p.Topic), p.Partition, max(p.Committed, p.Start))
 }
 
-func holderURL(h *lag.Holder) string {
+func holderURL(h *lag.BlockingTxn) string {
 	if h.ID == "" {
 		return fmt.Sprintf("/transaction?producer=%d", h.Producer)
 	}

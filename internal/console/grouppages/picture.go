@@ -68,7 +68,7 @@ func (x *snapshotLimiter) snapshotFor(r *console.Request) (groupsSnapshot, time.
 	p, err := console.Cached(r, "groups", pace, func(ctx context.Context) (p groupsSnapshot, err error) {
 		counting, cancel := context.WithTimeout(ctx, countTimeout)
 		defer cancel()
-		listed, silent, err := source(r).Listed(counting, queryTimeout)
+		listed, silent, err := source(r).ListWithoutLag(counting, queryTimeout)
 		if err != nil {
 			return p, err
 		}
@@ -94,9 +94,9 @@ func (p *groupsSnapshot) count(ctx context.Context, s lag.Source, listed []lag.G
 		p.groups[i].Group = listed[i]
 	}
 	done := 0
-	for piece := range s.Pieces(ctx, lag.Names(listed[:len(p.groups)])) {
+	for piece := range s.LagsInBatches(ctx, lag.Names(listed[:len(p.groups)])) {
 		for _, g := range piece {
-			sum := summary{Group: g.As(&listed[done]), members: len(g.Members), topics: slices.Clone(g.Topics())}
+			sum := summary{Group: g.WithListing(&listed[done]), members: len(g.Members), topics: slices.Clone(g.Topics())}
 			if size += g.Size(); size > detailsSizeMax {
 				sum.Offsets, sum.Members = nil, nil
 			}

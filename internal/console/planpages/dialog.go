@@ -112,7 +112,7 @@ func (d dialog) serve(r *console.Request) error {
 	// Add the command as a token, so that the tokens shown for one change cannot confirm a different change.
 	kinds := append(p.lossKinds, plan.Kind{What: plan.Basis, Of: p.command.String()})
 	shown := strings.Fields(r.PostFormValue("shown"))
-	grown := plan.Grown(kinds, shown)
+	grown := plan.NewKinds(kinds, shown)
 	v.Plan, v.Command, v.Button, v.Loses, v.Retype = p.plan, p.command.String(), p.button, p.destructive, p.retype
 	v.Action, v.Shown = r.URL.RequestURI(), withTokens(shown, grown)
 	if !shell.CanPass(d.group) { // Hide the command if a shell would truncate the group name and so address a different group.

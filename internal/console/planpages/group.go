@@ -180,7 +180,7 @@ func (f resetForm) target(r *console.Request, s plan.GroupOffsetState) (plan.Off
 
 // applyReset commits the group's new offsets, and returns an error if that failed for any partition.
 func applyReset(r *console.Request, m plan.OffsetReset) error {
-	if err := m.Make(r.Context(), r.Admin); err != nil {
+	if err := m.Apply(r.Context(), r.Admin); err != nil {
 		return err
 	}
 	failed := slices.DeleteFunc(slices.Clone(m.Steps), func(s plan.Step) bool { return s.Err == nil })

@@ -19,13 +19,13 @@ import (
 var resendLimits = resend.Limits{DeadLetters: 100_000, Unpacked: scan.UnpackedMax, Timeout: 5 * time.Second}
 
 type resendForm struct {
-	resend.Words
+	resend.Args
 	Escaped, Topic string
 }
 
 type resendPlan struct {
 	resend.Report
-	Named []resend.Left
+	Named []resend.Unsent
 	Pager console.Pager
 }
 
@@ -33,16 +33,16 @@ func resendDeadLetters(r *console.Request) (dialog, error) {
 	s, err := groupStateOf(r)
 	field := func(name string) string { return strings.TrimSpace(r.URL.Query().Get(name)) }
 	f := resendForm{Escaped: url.QueryEscape(s.Group), Topic: field("topic"),
-		Words: resend.Words{From: field("from"), Since: field("since"), Until: field("until"), Cause: field("cause")}}
+		Args: resend.Args{From: field("from"), Since: field("since"), Until: field("until"), Cause: field("cause")}}
 	if f.Topic != "" {
 		f.Topics = []string{f.Topic}
 	}
 	return dialog{title: "Resend the dead letters of " + display.Clean(s.Group), section: groupsURL, back: console.GroupURL(s.Group),
-		name: "resend", group: s.Group, form: f, propose: func() (proposal, error) { return proposeResend(r, s.Group, f.Words) }}, err
+		name: "resend", group: s.Group, form: f, propose: func() (proposal, error) { return proposeResend(r, s.Group, f.Args) }}, err
 }
 
-func proposeResend(r *console.Request, group string, words resend.Words) (proposal, error) {
-	order, err := words.Order(group, r.Conn.Clock.Now())
+func proposeResend(r *console.Request, group string, words resend.Args) (proposal, error) {
+	order, err := words.Parse(group, r.Conn.Clock.Now())
 	if err != nil {
 		return proposal{}, err
 	}

@@ -20,7 +20,7 @@ import (
 // "keys" selects it. With the zero value, keys are decoded by their schema ids.
 type keyType struct {
 	name  string
-	given decode.Given
+	given decode.FixedType
 }
 
 func parseKeyType(name string) (keyType, error) {

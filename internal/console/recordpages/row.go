@@ -114,7 +114,7 @@ func (r row) Note() string {
 		return fmt.Sprintf("This is the marker that commits a transaction of producer %d. Consumers never get it.", r.Batch.ProducerID)
 	case r.Kind == scan.Marker:
 		return fmt.Sprintf("This is the marker that aborts a transaction of producer %d. Consumers never get it.", r.Batch.ProducerID)
-	case r.Kind == scan.GivenUp:
+	case r.Kind == scan.Lost:
 		return fmt.Sprintf("The records at %s were lost and given up: %s", offsets, shell.Visible(string(r.Value.Bytes)))
 	case r.Kind == scan.TooLarge:
 		return fmt.Sprintf("The batch at %s unpacks to more than %d MiB, and is neither shown nor searched here.",
@@ -129,7 +129,7 @@ func (r row) Command() string { return r.command(nil) }
 // command builds the `holdfast consume` command for the record. If `schemas` is not nil, the command includes that
 // registry's address, without credentials.
 func (r row) command(schemas *registry.Client) string {
-	if r.Kind == scan.Marker || r.Kind == scan.GivenUp {
+	if r.Kind == scan.Marker || r.Kind == scan.Lost {
 		return ""
 	}
 	line := shell.Holdfast("consume", r.Topic).With("-p", r.Partition, "-o", fmt.Sprintf("%d:%d", r.Offset, r.End))

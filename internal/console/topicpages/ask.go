@@ -68,7 +68,7 @@ type topic struct {
 	internal      bool
 	partitions    []kmsg.MetadataResponseTopicPartition
 	operations    int32 // operations is the bit set of ACL operations that the user may perform on the topic.
-	reassignments func() ops.Arrivals
+	reassignments func() ops.Reassignments
 	liveness      brokerLiveness
 }
 

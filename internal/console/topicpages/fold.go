@@ -19,7 +19,7 @@ import (
 // cached instead. `add` must therefore not use the request, and `key` must identify any other input that `add`
 // depends on.
 func foldTopics[T any](r *console.Request, key any, now brokerLiveness, add func(sum *T, t topic)) (sum T, err error) {
-	of := func(t *kmsg.MetadataResponseTopic, arrivals func() ops.Arrivals) topic {
+	of := func(t *kmsg.MetadataResponseTopic, arrivals func() ops.Reassignments) topic {
 		return topic{name: *t.Topic, internal: t.IsInternal, partitions: t.Partitions, reassignments: arrivals, liveness: now}
 	}
 	if !r.IsLarge() {
@@ -35,9 +35,9 @@ func foldTopics[T any](r *console.Request, key any, now brokerLiveness, add func
 	}
 	sees := r.SeesCluster()
 	return console.CachedWhileUnchanged(r, fmt.Sprint(key, now.absent), clusterTTL, func(ctx context.Context) (sum T, err error) {
-		var arrivals func() ops.Arrivals
+		var arrivals func() ops.Reassignments
 		if sees {
-			arrivals = sync.OnceValue(func() ops.Arrivals { return ops.TryReassignments(ctx, localBroker(r)) })
+			arrivals = sync.OnceValue(func() ops.Reassignments { return ops.TryReassignments(ctx, localBroker(r)) })
 		}
 		if err := ops.EachTopic(ctx, localBroker(r), func(t *kmsg.MetadataResponseTopic) { add(&sum, of(t, arrivals)) }); err != nil {
 			return sum, fmt.Errorf("list the topics: %w", err)

@@ -97,7 +97,7 @@ func showList(r *console.Request) error {
 // listRows builds the rows of the topic list. It queries record counts and sizes only for the topics on the current
 // page.
 func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []kmsg.MetadataResponseBroker,
-	arrivals func() ops.Arrivals, now brokerLiveness) []listRow {
+	arrivals func() ops.Reassignments, now brokerLiveness) []listRow {
 	topics := make([]topic, len(shown))
 	for i, t := range shown {
 		topics[i] = topic{name: *t.Topic, partitions: t.Partitions, reassignments: arrivals, liveness: now}
@@ -139,13 +139,13 @@ func (t topic) addingReplicas(p kmsg.MetadataResponseTopicPartition) []int32 {
 	if len(p.ISR) == len(p.Replicas) || t.reassignments == nil {
 		return nil
 	}
-	return t.reassignments().Of(t.name, p.Partition, p.Replicas)
+	return t.reassignments().Adding(t.name, p.Partition, p.Replicas)
 }
 
 // reassignmentsFor returns a function that fetches the ongoing reassignments on its first call. That function
 // returns nil if the user may not describe the cluster.
-func reassignmentsFor(r *console.Request) func() ops.Arrivals {
-	return sync.OnceValue(func() ops.Arrivals {
+func reassignmentsFor(r *console.Request) func() ops.Reassignments {
+	return sync.OnceValue(func() ops.Reassignments {
 		if !r.SeesCluster() {
 			return nil
 		}

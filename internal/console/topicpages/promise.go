@@ -34,7 +34,7 @@ type durabilityInfo struct {
 // if the user may not describe the topic's configs.
 type ackSettings struct {
 	Durability, AcksPolicy, MinISR string
-	Waiting                        plan.Waiting
+	Waiting                        plan.RetentionWait
 }
 
 // weakWriters lists the clients that have produced to a topic with acks=0 or acks=1.
@@ -59,7 +59,7 @@ func ackSettingsOf(r *console.Request, t topic) (ackSettings, error) {
 		keys := []string{"durability", "acks.policy", "min.insync.replicas", config.GroupsKey, config.GroupsMaxKey}
 		list, err := settingsOf(ctx, localBroker(r), kmsg.ConfigResourceTypeTopic, t.name, keys)
 		return ackSettings{Durability: valueOf(list, keys[0]), AcksPolicy: valueOf(list, keys[1]), MinISR: valueOf(list, keys[2]),
-			Waiting: plan.WaitingOf(valueOf(list, keys[3]), valueOf(list, keys[4]))}, err
+			Waiting: plan.ParseRetentionWait(valueOf(list, keys[3]), valueOf(list, keys[4]))}, err
 	})
 }
 

@@ -29,8 +29,8 @@ func Pages() console.PageSet {
 	return console.PageSet{
 		Templates: templates,
 		Style:     ".txn-advice { white-space: pre-wrap; overflow-wrap: anywhere; margin: 0; }\n",
-		Funcs: template.FuncMap{"spell": txns.Spell, "millis": time.UnixMilli, "txnURL": urlOf, "tone": tone,
-			"lines": shell.Lines, "timeout": func(t *txns.Transaction) string { return txns.Spell(int64(t.TimeoutMs)) }},
+		Funcs: template.FuncMap{"spell": txns.FormatMillis, "millis": time.UnixMilli, "txnURL": urlOf, "tone": tone,
+			"lines": shell.Lines, "timeout": func(t *txns.Transaction) string { return txns.FormatMillis(int64(t.TimeoutMs)) }},
 		Nav:    []console.Link{{Title: "Transactions", URL: listURL}},
 		Routes: map[string]func(*console.Request) error{"GET " + listURL: list, "GET /transaction": showTransaction},
 	}
@@ -65,7 +65,7 @@ type caveats struct {
 }
 
 // loadTransactions returns the transactions that match q. The result is cached and shared with other requests.
-func loadTransactions(r *console.Request, q txns.Question) (*txns.Findings, caveats, error) {
+func loadTransactions(r *console.Request, q txns.ListOptions) (*txns.Findings, caveats, error) {
 	sees, err := r.MaySeeCluster()
 	if err != nil {
 		return nil, caveats{}, err
@@ -98,7 +98,7 @@ func list(r *console.Request) error {
 	data := listPage{Idle: r.FormValue("all") != "", Topic: r.FormValue("topic"), OldestMs: -1,
 		UnfinishedURL: r.With("all", ""), AllURL: r.With("all", "1"), TopicsURL: r.With("topic", "")}
 	data.IsFiltered = data.Topic != "" || r.FormValue("q") != ""
-	f, what, err := loadTransactions(r, txns.Question{Idle: data.Idle})
+	f, what, err := loadTransactions(r, txns.ListOptions{Idle: data.Idle})
 	if err != nil {
 		return err
 	}
@@ -153,7 +153,7 @@ func showTransaction(r *console.Request) error {
 		}
 		title, takes = fmt.Sprintf("Producer %d", producer), func(t *txns.Transaction) bool { return t.Producer == producer }
 	}
-	f, what, err := loadTransactions(r, txns.Question{ID: id, Idle: id != ""})
+	f, what, err := loadTransactions(r, txns.ListOptions{ID: id, Idle: id != ""})
 	if err != nil {
 		return err
 	}

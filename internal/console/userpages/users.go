@@ -42,7 +42,7 @@ func loadUsers(ctx context.Context, r *console.Request) ([]*user, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the users: %w", err)
 	}
-	lines, err := rights.RuleLines(ctx, r.Conn.Client, rights.RuleChoice{})
+	lines, err := rights.ACLLines(ctx, r.Conn.Client, rights.ACLFilter{})
 	if err != nil {
 		return nil, fmt.Errorf("list the access rules: %w", err)
 	}

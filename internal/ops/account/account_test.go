@@ -57,14 +57,16 @@ func TestLog_ALossThatNamesTooFewPartitionsMayBeOfTheTopic(t *testing.T) {
 
 func TestBackup_VouchesForNoDamagedPointAndNoCutLog(t *testing.T) {
 	b := queryResult[backup]{value: backup{hasArchive: true, partitions: []catalog.Partition{{To: 10}}}}
-	wantFigures(t, backupStage([]lag.Position{{Start: 12, End: 15}}, b), "copied 10 offsets, not-copied 3 offsets")
-	wantFigures(t, backupStage([]lag.Position{{End: 8}}, b), "copied 10 offsets, not-copied unknown")
+	wantFigures(t, backupStage([]lag.PartitionLag{{Start: 12, End: 15}}, b), "copied 10 offsets, not-copied 3 offsets")
+	wantFigures(t, backupStage([]lag.PartitionLag{{End: 8}}, b), "copied 10 offsets, not-copied unknown")
 	b.value.proof = &archivecall.PointHealth{Verdict: archivecall.VerdictDamaged}
-	wantFigures(t, backupStage([]lag.Position{{End: 10}}, b), "copied unknown, not-copied unknown")
+	wantFigures(t, backupStage([]lag.PartitionLag{{End: 10}}, b), "copied unknown, not-copied unknown")
 }
 
 func TestConsumerGroup_CountsAGapOnce(t *testing.T) {
-	at := func(committed int64) []lag.Position { return []lag.Position{{Committed: committed, Start: 5, End: 9}} }
+	at := func(committed int64) []lag.PartitionLag {
+		return []lag.PartitionLag{{Committed: committed, Start: 5, End: 9}}
+	}
 	stored := queryResult[lag.Missed]{value: lag.Missed{Offsets: 3, Gaps: []lag.MissedRange{{Range: lag.Range{First: 2, Last: 4}}}}}
 	wantFigures(t, consumerStage("g", at(2), queryResult[lag.Missed]{}), "read 2 offsets, missed 3 offsets, waiting 4 offsets")
 	wantFigures(t, consumerStage("g", at(2), stored), "read 2 offsets, missed 3 offsets, waiting 4 offsets")

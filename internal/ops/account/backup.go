@@ -65,7 +65,7 @@ func (s Source) callArchive(ctx context.Context, call archivecall.Call) (archive
 
 var errNoAdministrator = errors.New("that needs a login with the right ALTER on the cluster")
 
-func backupStage(log []lag.Position, archive queryResult[backup]) Stage {
+func backupStage(log []lag.PartitionLag, archive queryResult[backup]) Stage {
 	const restsOn = "the offsets that the newest restore point lists"
 	s, b := Stage{Kind: Backup}, archive.value
 	if b.point != nil {
@@ -90,7 +90,7 @@ func backupStage(log []lag.Position, archive queryResult[backup]) Stage {
 		s.addUnknownCopy(restsOn)
 		return s
 	}
-	h := holding{spans: map[int32]span{}}
+	h := copyRanges{spans: map[int32]span{}}
 	for i, p := range b.partitions {
 		h.spans[int32(i)] = span{int64(p.From), int64(p.To)}
 		if p.Lacks != "" {

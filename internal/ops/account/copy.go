@@ -10,7 +10,7 @@ func (s span) size() int64 { return max(0, s.to-s.from) }
 func (s span) shared(o span) int64 { return span{max(s.from, o.from), min(s.to, o.to)}.size() }
 
 // copyRanges holds the offset ranges of a topic that a backup or a standby cluster contains.
-type holding struct {
+type copyRanges struct {
 	spans   map[int32]span // By partition. A partition without an entry has not been copied.
 	unknown map[int32]bool
 	// hasHoles is true if the copy may lack some offsets inside its ranges.
@@ -21,7 +21,7 @@ const notCopiedRestsOn = "kept here, and outside the offsets of the copy"
 
 // addCopy adds the counts of copied and not yet copied offsets to the stage. It compares each partition separately,
 // so that a surplus in one partition cannot hide a shortfall in another.
-func (s *Stage) addCopy(log []lag.Position, r holding, restsOn string) {
+func (s *Stage) addCopy(log []lag.PartitionLag, r copyRanges, restsOn string) {
 	copied, lacking := sum{mayBeLess: r.hasHoles}, sum{}
 	for _, p := range log {
 		if r.unknown[p.Partition] {

@@ -21,7 +21,7 @@ func (s Source) fetchGroups(ctx context.Context, t topic) (stages []Stage) {
 	if !t.seesCluster {
 		rest.noteUnknown("whether there are groups that this user may not see: %v", errNoPermission)
 	}
-	for piece := range s.lags().Pieces(ctx, s.listGroups(ctx, t, &rest)) {
+	for piece := range s.lags().LagsInBatches(ctx, s.listGroups(ctx, t, &rest)) {
 		gapErrs := map[string]error{}
 		for _, gap := range s.lags().FindMissed(ctx, piece) {
 			gapErrs[gap.Group] = gap.Err
@@ -56,7 +56,7 @@ func (s Source) fetchGroups(ctx context.Context, t topic) (stages []Stage) {
 // listGroups returns the names of all groups, including groups of which only a record of missed offsets remains. It
 // adds to `rest` the reasons why the list may be incomplete.
 func (s Source) listGroups(ctx context.Context, t topic, rest *Stage) []string {
-	listed, silent, listErr := s.lags().Listed(ctx, ops.SilenceMax)
+	listed, silent, listErr := s.lags().ListWithoutLag(ctx, ops.TimeoutOverhead)
 	for _, shard := range silent {
 		rest.noteUnknown("the groups of broker %d: %v", shard.Broker.NodeID, shard.Err)
 	}
@@ -78,7 +78,7 @@ func (s Source) listGroups(ctx context.Context, t topic, rest *Stage) []string {
 // groupStage builds the stage for one group. It returns false if the group is not known to read the topic. The
 // parameter gapsErr is the error, if any, from fetching the offsets that the group has missed.
 func groupStage(topic string, g lag.Group, gapsErr error) (Stage, bool) {
-	positions := slices.DeleteFunc(slices.Clone(g.Offsets), func(p lag.Position) bool { return p.Topic != topic })
+	positions := slices.DeleteFunc(slices.Clone(g.Offsets), func(p lag.PartitionLag) bool { return p.Topic != topic })
 	if g.IsShare() {
 		return shareStage(g.Group, positions), len(positions) > 0
 	}
@@ -91,7 +91,7 @@ func groupStage(topic string, g lag.Group, gapsErr error) (Stage, bool) {
 
 const silentLeader = "its leader has not answered"
 
-func consumerStage(group string, positions []lag.Position, gaps queryResult[lag.Missed]) Stage {
+func consumerStage(group string, positions []lag.PartitionLag, gaps queryResult[lag.Missed]) Stage {
 	s := Stage{Kind: ConsumerGroup, Name: group}
 	read, missed, waiting := sum{}, sum{known: gaps.value.Offsets}, sum{}
 	if gaps.err != nil {
@@ -144,9 +144,9 @@ func outsideGaps(offsets span, partition int32, m lag.Missed) int64 {
 	return max(0, n)
 }
 
-func shareStage(group string, positions []lag.Position) Stage {
+func shareStage(group string, positions []lag.PartitionLag) Stage {
 	s := Stage{Kind: ShareGroup, Name: group}
-	var all lag.Queue
+	var all lag.ShareStats
 	for _, p := range positions {
 		switch q := p.Queue; {
 		case q.IsKnown():

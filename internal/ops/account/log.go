@@ -21,9 +21,9 @@ func (s Source) fetchLedger(ctx context.Context) ([]admin.Incident, error) {
 	return health.LossLedger(ctx, s.Conn.Doors(ctx, kadm.NewClient(s.Conn.Client), brokers), "the cluster")
 }
 
-func hasExtent(p lag.Position) bool { return p.Start != lag.Unknown && p.End != lag.Unknown }
+func hasExtent(p lag.PartitionLag) bool { return p.Start != lag.Unknown && p.End != lag.Unknown }
 
-func logStage(topic string, log []lag.Position, ledger queryResult[[]admin.Incident]) Stage {
+func logStage(topic string, log []lag.PartitionLag, ledger queryResult[[]admin.Incident]) Stage {
 	s := Stage{Kind: Log}
 	var starts, ends int64
 	for _, p := range log {

@@ -34,7 +34,7 @@ func producerStages(topic string, report queryResult[signs.Report]) []Stage {
 	if report.value.Crowded {
 		own.noteUnknown("brokers had no room for some producers, whose signs without a topic are then left out")
 	}
-	rows := concerning(topic, report.value.Producers)
+	rows := producersOfTopic(topic, report.value.Producers)
 	stages := []Stage{own, {Kind: AnyTopic}, {Kind: Unauthorized}}
 	for i := range stages {
 		s := &stages[i]
@@ -59,7 +59,7 @@ func producerStages(topic string, report queryResult[signs.Report]) []Stage {
 
 // producersOfTopic returns the producers of the topic. It includes a row whose topic is unknown only if the same
 // client also writes to this topic, or if the row aggregates many clients.
-func concerning(topic string, all []signs.Producer) []signs.Producer {
+func producersOfTopic(topic string, all []signs.Producer) []signs.Producer {
 	seen := map[signs.Writer]bool{}
 	for _, p := range all {
 		seen[p.Writer] = true

@@ -32,7 +32,7 @@ type Source struct {
 	// points. It is nil if the secret is not available.
 	Operator func(context.Context) (*ops.Conn, error)
 	// Timeout limits all requests except the final one for the partitions' offsets, which is limited by
-	// ops.SilenceMax.
+	// ops.TimeoutOverhead.
 	Timeout time.Duration
 }
 
@@ -91,7 +91,7 @@ func (s Source) Of(ctx context.Context, name string) (Account, error) {
 	all.Wait()
 	// Fetch the end offsets last. A backup or mirror that is still ahead of them must then hold records that the
 	// topic has lost.
-	log := s.lags().Extents(ctx, name, t.partitions)
+	log := s.lags().OffsetRanges(ctx, name, t.partitions)
 	stages := append(producerStages(name, report), logStage(name, log, ledger), backupStage(log, archive))
 	mirror, isMirror := mirrorStage(t, own.value)
 	if isMirror {
@@ -108,7 +108,7 @@ func (s Source) Of(ctx context.Context, name string) (Account, error) {
 	return Account{Topic: name, Stages: append(stages, groups...)}, ctx.Err()
 }
 
-func (s Source) lags() lag.Source { return lag.Source{Conn: s.Conn, Timeout: ops.SilenceMax} }
+func (s Source) lags() lag.Source { return lag.Source{Conn: s.Conn, Timeout: ops.TimeoutOverhead} }
 
 func (s Source) describe(ctx context.Context, name string) (topic, error) {
 	q := kmsg.NewPtrMetadataRequest()

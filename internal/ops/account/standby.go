@@ -21,7 +21,7 @@ func unnamedStandby(topic string) Stage {
 
 // standbyStage builds the stage for the topic's mirror on the standby cluster. It matches cluster and topic ids,
 // because a topic with the same name may mirror another cluster or a deleted topic.
-func standbyStage(t topic, log []lag.Position, links queryResult[mirrorcall.Links]) Stage {
+func standbyStage(t topic, log []lag.PartitionLag, links queryResult[mirrorcall.Links]) Stage {
 	s, why := Stage{Kind: Standby}, "the cluster that was named has no mirror of this topic"
 	if links.err != nil {
 		why = "the standby has not told its mirrors: " + links.err.Error()
@@ -83,7 +83,7 @@ func stageOfMirror(link mirrorcall.Status, m mirrorcall.Topic) Stage {
 
 // noteMirror adds notes about the state of a mirror to the stage, and returns the offset ranges that the mirror
 // contains.
-func (s *Stage) noteMirror(link mirrorcall.Status, m mirrorcall.Topic) holding {
+func (s *Stage) noteMirror(link mirrorcall.Status, m mirrorcall.Topic) copyRanges {
 	s.Name = link.Name
 	switch {
 	case m.Phase != "standby":
@@ -93,7 +93,7 @@ func (s *Stage) noteMirror(link mirrorcall.Status, m mirrorcall.Topic) holding {
 	default:
 		s.note("the loss window of link %s is %s", link.Name, link.Window.Round(time.Millisecond))
 	}
-	h := holding{spans: map[int32]span{}, unknown: map[int32]bool{}, hasHoles: len(m.Losses) > 0}
+	h := copyRanges{spans: map[int32]span{}, unknown: map[int32]bool{}, hasHoles: len(m.Losses) > 0}
 	for _, p := range m.Partitions {
 		if p.State == mirrorcall.Unknown || p.State == mirrorcall.Diverged {
 			h.unknown[int32(p.Partition)] = true

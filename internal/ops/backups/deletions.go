@@ -25,11 +25,11 @@ var units = map[archivecall.DeletionKind]string{archivecall.ExpiredPoints: "poin
 
 // deletionFindings returns one finding for each kind of deletion that is slow or failing, taken from the broker
 // with the highest severity. The severity is at most a warning, because backups continue.
-func ofDeletions(s archivecall.Status) (all []Finding) {
+func deletionFindings(s archivecall.Status) (all []Finding) {
 	at := map[archivecall.DeletionKind]int{}
 	for _, w := range s.Brokers {
 		for _, d := range w.Deletions {
-			t := ofDeletion(w, d)
+			t := deletionFinding(w, d)
 			switch i, isKnown := at[d.Kind]; {
 			case d.Error == nil && d.Behind < archivecall.FailureGrace:
 			case !isKnown:
@@ -42,7 +42,7 @@ func ofDeletions(s archivecall.Status) (all []Finding) {
 	return all
 }
 
-func ofDeletion(w archivecall.BrokerStatus, d archivecall.Deletion) Finding {
+func deletionFinding(w archivecall.BrokerStatus, d archivecall.Deletion) Finding {
 	if d.Error == nil {
 		unit := cmp.Or(units[d.Kind], "partitions")
 		return Finding{Severity: trouble.After(d.Behind, behindMax), Cause: Deleting,

@@ -17,13 +17,13 @@ const endRestore = "While a restore runs, backups are read for only a fifth of t
 
 // readBackFindings reports the damage that reading back and scrubbing the backups have found, and whether those
 // reads are falling behind.
-func ofReading(s archivecall.Status) (all []Finding) {
+func readBackFindings(s archivecall.Status) (all []Finding) {
 	r := s.Reading
 	if r == nil {
 		return nil
 	}
 	if r.DamageCount > 0 || r.Uncounted {
-		all = append(all, ofDamage(r))
+		all = append(all, damageFinding(r))
 	}
 	cure, isOverdue := readFaster, r.ScrubAge > r.ScrubAgeMax()
 	// Also test isOverdue, because a scrub that has yielded to the restore from its very start is not in the
@@ -54,7 +54,7 @@ func ofReading(s archivecall.Status) (all []Finding) {
 	return all
 }
 
-func ofDamage(r *archivecall.ReadBackStatus) Finding {
+func damageFinding(r *archivecall.ReadBackStatus) Finding {
 	text := "more objects of the archive were damaged than can be named, so no point counts as sound until the next scrub"
 	switch {
 	case r.DamagedPoints > 0:

@@ -15,7 +15,7 @@ const TooManyPoints objects.Cause = "too-many-points"
 
 // SettingsFinding returns a warning, and true, if the backup interval and history need more restore points than can
 // be retained.
-func OfSettings(interval, history time.Duration) (_ Finding, is bool) {
+func SettingsFinding(interval, history time.Duration) (_ Finding, is bool) {
 	needed := archivecall.PointsNeeded(interval, history)
 	if needed <= archivecall.PointsKept {
 		return Finding{}, false

@@ -29,7 +29,7 @@ func TestPace_NoSettingsReachTheLimitOfTheController(t *testing.T) {
 			pace := archivecall.EffectiveInterval(len(kept), c.interval, c.history)
 			now, slowed = now+pace, slowed || pace > c.interval
 		}
-		if _, warns := backups.OfSettings(c.interval, c.history); warns != c.isTooMuch || slowed != c.isTooMuch {
+		if _, warns := backups.SettingsFinding(c.interval, c.history); warns != c.isTooMuch || slowed != c.isTooMuch {
 			t.Errorf("%+v: warns: %t, slowed: %t", c, warns, slowed)
 		}
 	}

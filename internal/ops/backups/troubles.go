@@ -16,18 +16,18 @@ import (
 
 // These causes are derived from the backup status by this package. Brokers do not report them.
 const (
-	NotBegun    objects.Cause = "not-begun"
-	NotOwner    objects.Cause = "not-owner"
-	Stale       objects.Cause = "stale"
-	Unanswered  objects.Cause = "unanswered"
-	Kept        objects.Cause = "kept"
-	SharesDisk  objects.Cause = "shares-disk"
-	Interrupted objects.Cause = "interrupted"
-	Restoring   objects.Cause = "restoring"
-	Unread      objects.Cause = "unread"
-	Unscrubbed  objects.Cause = "unscrubbed"
-	Yielding    objects.Cause = "yielding"
-	Damaged     objects.Cause = "damaged"
+	NotBegun      objects.Cause = "not-begun"
+	NotOwner      objects.Cause = "not-owner"
+	Stale         objects.Cause = "stale"
+	Unanswered    objects.Cause = "unanswered"
+	ExpiryBlocked objects.Cause = "kept"
+	SharesDisk    objects.Cause = "shares-disk"
+	Interrupted   objects.Cause = "interrupted"
+	Restoring     objects.Cause = "restoring"
+	Unread        objects.Cause = "unread"
+	Unscrubbed    objects.Cause = "unscrubbed"
+	Yielding      objects.Cause = "yielding"
+	Damaged       objects.Cause = "damaged"
 )
 
 // Finding is one problem with backups or restores, with its severity, cause and suggested fix.
@@ -64,10 +64,10 @@ func Fix(cause objects.Cause) string { return fixes[cause] }
 
 // Findings returns all problems with the backups and the running restores, most severe first.
 func Findings(s archivecall.Status) []Finding {
-	all := ofBackups(s)
+	all := backupFindings(s)
 	for _, r := range s.Restores {
 		if r.Running {
-			t := ofRestore(r)
+			t := restoreFinding(r)
 			t.Restore = r.Number
 			all = append(all, t)
 		}
@@ -82,7 +82,7 @@ var whyNotOwner = map[string]string{
 	"displaced": "another cluster has claimed it",
 }
 
-func ofBackups(s archivecall.Status) []Finding {
+func backupFindings(s archivecall.Status) []Finding {
 	why, isReader := whyNotOwner[s.Ownership]
 	switch {
 	case s.Archive == "" && (s.URL == "" || s.Restoring > 0):
@@ -99,10 +99,10 @@ func ofBackups(s archivecall.Status) []Finding {
 			Text: fmt.Sprintf("no backups go to archive %s, because %s", s.Archive, why),
 			Cure: "Run `holdfast archive claim` on the cluster that is in production, and `holdfast archive init --beside` on a copy."}}
 	}
-	return slices.Concat(ofPoints(s), ofReading(s), ofBrokers(s), ofDeletions(s))
+	return slices.Concat(pointFindings(s), readBackFindings(s), brokerFindings(s), deletionFindings(s))
 }
 
-func ofPoints(s archivecall.Status) (all []Finding) {
+func pointFindings(s archivecall.Status) (all []Finding) {
 	if age := s.Exposure(); age > s.AgeMax() {
 		text := fmt.Sprintf("the newest complete restore point without known damage began %s ago", ageText(age))
 		if s.CompleteAge == archivecall.Never {
@@ -111,11 +111,11 @@ func ofPoints(s archivecall.Status) (all []Finding) {
 		all = append(all, Finding{Severity: trouble.Problem, Cause: Stale, Text: text,
 			Cure: "`holdfast archive status` shows what the next one waits for."})
 	}
-	if t, is := OfSettings(s.Interval, s.History); is {
+	if t, is := SettingsFinding(s.Interval, s.History); is {
 		all = append(all, t)
 	}
 	if s.ExpiryBlocked != "" {
-		all = append(all, Finding{Severity: trouble.Warning, Cause: Kept, Text: "no restore point expires, and the store grows: " + s.ExpiryBlocked})
+		all = append(all, Finding{Severity: trouble.Warning, Cause: ExpiryBlocked, Text: "no restore point expires, and the store grows: " + s.ExpiryBlocked})
 	}
 	w := s.Watch
 	if w == nil {
@@ -144,7 +144,7 @@ func ofPoints(s archivecall.Status) (all []Finding) {
 
 // brokerFindings returns one finding for each cause that brokers report, with the affected broker ids and the text
 // of one of those brokers. Each broker with failing partitions gets a further finding.
-func ofBrokers(s archivecall.Status) (all []Finding) {
+func brokerFindings(s archivecall.Status) (all []Finding) {
 	byCause, first := map[objects.Cause][]string{}, map[objects.Cause]Finding{}
 	add := func(w archivecall.BrokerStatus, t Finding) {
 		if byCause[t.Cause] = append(byCause[t.Cause], fmt.Sprint(w.Broker)); first[t.Cause].Severity != trouble.Warning {
@@ -180,7 +180,7 @@ func ofBrokers(s archivecall.Status) (all []Finding) {
 
 // restoreFinding describes a running restore. The severity is at least a warning, because the restore's topics
 // reject writes and have only some of their records.
-func ofRestore(r archivecall.RestoreStatus) Finding {
+func restoreFinding(r archivecall.RestoreStatus) Finding {
 	name := fmt.Sprintf("restore %d", r.Number)
 	giveUp := fmt.Sprintf("Or delete its topics and restore another point, or open them as they are with `holdfast archive finish %d`.",
 		r.Number)

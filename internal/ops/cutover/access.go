@@ -28,8 +28,8 @@ type grants struct {
 	quotas map[quota.Entity]map[string]float64
 	// unsupported explains each ACL and quota that this cluster cannot express. denies is true if one of those ACLs
 	// is a DENY ACL.
-	foreign []string
-	denies  bool
+	unsupported []string
+	denies      bool
 }
 
 func grantsOf(a source.Access) grants {
@@ -38,8 +38,8 @@ func grantsOf(a source.Access) grants {
 		r := access.Rule{Resource: access.Resource(x.Resource), Pattern: access.Pattern(x.Pattern), Name: x.Name,
 			Principal: kafka.Principal(x.Principal), Host: x.Host, Operation: access.Operation(x.Operation),
 			Permission: access.Permission(x.Permission)}
-		if why := whyForeign(r); why != "" {
-			g.foreign, g.denies = append(g.foreign, fmt.Sprintf("the ACL that %s: %s", r, why)), g.denies || r.Permission != access.Allow
+		if why := whyUnsupported(r); why != "" {
+			g.unsupported, g.denies = append(g.unsupported, fmt.Sprintf("the ACL that %s: %s", r, why)), g.denies || r.Permission != access.Allow
 			continue
 		}
 		g.rules = append(g.rules, r)
@@ -59,7 +59,7 @@ var ruleFields = map[access.Resource]string{access.Topic: "topic", access.Group:
 const textMax = 1000
 
 // whyUnsupported returns why an access file cannot express the ACL with the same meaning, or "" if it can.
-func whyForeign(r access.Rule) string {
+func whyUnsupported(r access.Rule) string {
 	name, user := access.Name{Pattern: r.Pattern, Text: r.Name}, strings.TrimPrefix(string(r.Principal), "User:")
 	switch {
 	case !r.IsValid() || ruleFields[r.Resource] == "":
@@ -93,7 +93,7 @@ func (g *grants) addQuota(q source.Quota) {
 	for _, key := range slices.Sorted(maps.Keys(q.Values)) {
 		kind, known := quota.KindOf(key)
 		if !isValid || !e.IsValid() || !known || !kind.Suits(e) || kind.Check(q.Values[key]) != "" {
-			g.foreign = append(g.foreign, fmt.Sprintf("the quota %s=%v of %s: Holdfast has none like it", key, q.Values[key], e))
+			g.unsupported = append(g.unsupported, fmt.Sprintf("the quota %s=%v of %s: Holdfast has none like it", key, q.Values[key], e))
 			continue
 		}
 		if g.quotas[e] == nil {
@@ -185,8 +185,8 @@ type Export struct {
 	Passwords []string
 	// NotExported explains what the file leaves out. WidensAccess is true if a DENY ACL is left out, so that a
 	// principal may be allowed more here than at the source.
-	Left  []string
-	Opens bool
+	NotExported  []string
+	WidensAccess bool
 }
 
 // ExportAccess exports the source's users, ACLs and quotas. It fails if the ACLs cannot be read, because the file
@@ -200,10 +200,10 @@ func (l Link) ExportAccess(ctx context.Context) (Export, error) {
 		return Export{}, failure.WithFix(why, "%s.", accessFix)
 	}
 	g := grantsOf(a.Access)
-	x := Export{File: g.file(), Passwords: g.users, Left: g.foreign, Opens: g.denies}
+	x := Export{File: g.file(), Passwords: g.users, NotExported: g.unsupported, WidensAccess: g.denies}
 	for _, why := range []*source.Error{a.Access.UsersError, a.Access.QuotasError} {
 		if why != nil {
-			x.Left = append(x.Left, why.Text)
+			x.NotExported = append(x.NotExported, why.Text)
 		}
 	}
 	return x, nil

@@ -19,18 +19,18 @@ import (
 // group is migrated.
 
 // PartialImpact lists the groups and producers that are affected when only some of a link's topics are promoted.
-type Border struct {
+type PartialImpact struct {
 	// Mirrors holds the link's topics that stay mirrors.
-	Mirrors Sample     `json:"mirrors,omitzero"`
-	Groups  []Crossing `json:"groups,omitzero"`
-	Writers []Writing  `json:"writers,omitzero"`
+	Mirrors Sample           `json:"mirrors,omitzero"`
+	Groups  []AffectedGroup  `json:"groups,omitzero"`
+	Writers []TopicProducers `json:"writers,omitzero"`
 	// SplitProducers holds the transactional ids that have written both to promoted topics and to topics that stay
 	// mirrors.
-	Straddlers []Straddler `json:"straddlers,omitzero"`
+	SplitProducers []SplitProducer `json:"straddlers,omitzero"`
 }
 
 // AffectedGroup is a source group that reads topics of the link.
-type Crossing struct {
+type AffectedGroup struct {
 	Group string `json:"group"`
 	// Promoted holds the group's topics that this run promotes. Others holds the group's remaining topics in the
 	// link.
@@ -40,18 +40,18 @@ type Crossing struct {
 	Stays *source.Error `json:"stays,omitzero"`
 	// AlreadyMigrated is true if the group has already consumed further in this cluster, and needs none of the
 	// source's offsets.
-	Arrived bool `json:"arrived,omitzero"`
+	AlreadyMigrated bool `json:"arrived,omitzero"`
 }
 
 // TopicProducers holds the producers that the source remembers for a topic that is being promoted.
-type Writing struct {
+type TopicProducers struct {
 	Topic string `json:"topic"`
 	source.Writers
 }
 
 // SplitProducer is a transactional producer that writes both to promoted topics and to topics that stay mirrors. It
 // cannot work in either cluster after the promotion.
-type Straddler struct {
+type SplitProducer struct {
 	ID       string   `json:"transactional_id"`
 	Promoted []string `json:"promoted"`
 	Mirrors  []string `json:"mirrors"`
@@ -69,24 +69,24 @@ const unnamedWait = 10 * time.Second
 // Standby topics are excluded, because sync rounds copy their offsets. Topics promoted by force are excluded,
 // because a source offset may stand for output that was never copied. Topics closed by a failback are excluded,
 // because a source offset may refer to other records.
-func (s scope) others() []mirrorcall.Topic {
-	inside := copiesOf(s.topics)
-	return slices.DeleteFunc(Choice{}.here(s.status), func(t mirrorcall.Topic) bool {
+func (s promotionScope) others() []mirrorcall.Topic {
+	inside := topicSetOf(s.topics)
+	return slices.DeleteFunc(TopicSelector{}.here(s.status), func(t mirrorcall.Topic) bool {
 		return inside[t.Name].Name != "" || t.Phase == standbyPhase || t.Phase == forcedPhase || t.Failback.IsClosed()
 	})
 }
 
 // inputs returns the names of the link's topics that stay mirrors in this promotion.
-func (s scope) inputs() []string { return namesOf(copying(s.others())) }
+func (s promotionScope) inputs() []string { return namesOf(copying(s.others())) }
 
-func (s scope) isNamed(group string) bool { return slices.Contains(s.named, group) }
+func (s promotionScope) isNamed(group string) bool { return slices.Contains(s.named, group) }
 
 // affectedGroups decides, from two snapshots of the source, which groups can be migrated with the promoted topics.
 // The snapshot `before` was complete `ago` before the link's status was requested.
-func (s scope) crossings(before, now sourceSnapshot, ago time.Duration) (list []Crossing) {
-	inside, outside := copiesOf(s.topics), copiesOf(s.others())
+func (s promotionScope) affectedGroups(before, now sourceSnapshot, ago time.Duration) (list []AffectedGroup) {
+	inside, outside := topicSetOf(s.topics), topicSetOf(s.others())
 	for _, g := range now.groups {
-		x := Crossing{Group: g.Name, Promoted: inside.among(topicsOf(g)), Others: outside.among(topicsOf(g))}
+		x := AffectedGroup{Group: g.Name, Promoted: inside.among(topicsOf(g)), Others: outside.among(topicsOf(g))}
 		switch {
 		case len(x.Promoted)+len(x.Others) == 0:
 			continue
@@ -94,7 +94,7 @@ func (s scope) crossings(before, now sourceSnapshot, ago time.Duration) (list []
 		case len(s.named) > 0 && !s.isNamed(g.Name) && len(x.Promoted) == 0:
 			x.Stays = source.Errorf(Unnamed, "--groups does not name it")
 		default:
-			x.Stays = cmp.Or(outside.unrest(before.group(g.Name), g), outside.behind(g, now.inputs, ago))
+			x.Stays = cmp.Or(outside.whyNotIdle(before.group(g.Name), g), outside.behind(g, now.inputs, ago))
 		}
 		list = append(list, x)
 	}
@@ -103,7 +103,7 @@ func (s scope) crossings(before, now sourceSnapshot, ago time.Duration) (list []
 
 // whyNotIdle returns why a group's offsets in these topics may not match its output. It returns nil if the group
 // has no members and its offsets are stable and unchanged between `was` and `is`.
-func (c copies) unrest(was, is source.Group) *source.Error {
+func (c topicSet) whyNotIdle(was, is source.Group) *source.Error {
 	switch {
 	case is.Members > 0:
 		return source.Errorf(Consumed, "it has members at the source")
@@ -119,11 +119,11 @@ func (c copies) unrest(was, is source.Group) *source.Error {
 
 // namedGroupObstacles returns what prevents the groups that the operator named from continuing in this cluster, in
 // any topic that they read.
-func (s scope) ofNamed(now sourceSnapshot, crossings []Crossing) (list []Obstacle) {
+func (s promotionScope) namedGroupObstacles(now sourceSnapshot, crossings []AffectedGroup) (list []Obstacle) {
 	left := unmirrored(now.cluster, s.status)
 	for _, name := range s.named {
 		g, place := now.group(name), "group "+name
-		i := slices.IndexFunc(crossings, func(x Crossing) bool { return x.Group == name })
+		i := slices.IndexFunc(crossings, func(x AffectedGroup) bool { return x.Group == name })
 		lacking := slices.DeleteFunc(topicsOf(g), func(topic string) bool { return !slices.Contains(left, topic) })
 		switch {
 		case len(lacking) > 0:
@@ -141,9 +141,9 @@ func (s scope) ofNamed(now sourceSnapshot, crossings []Crossing) (list []Obstacl
 
 // briefWaitReason returns what a group is waiting for that could probably be migrated soon. It returns "" if there
 // is no such group, or once unnamedWait has passed.
-func worthAMoment(crossings []Crossing, ago time.Duration) string {
+func briefWaitReason(crossings []AffectedGroup, ago time.Duration) string {
 	for _, x := range crossings {
-		if x.Stays != nil && x.Stays.Cause != Unnamed && !isLasting(x.Stays.Cause) && ago < unnamedWait {
+		if x.Stays != nil && x.Stays.Cause != Unnamed && !isPermanent(x.Stays.Cause) && ago < unnamedWait {
 			return "group " + x.Group + ": " + x.Stays.Text
 		}
 	}
@@ -153,9 +153,9 @@ func worthAMoment(crossings []Crossing, ago time.Duration) string {
 // groupMigrations returns the offset migration of each affected group, based on the plan's snapshot of the source.
 // For a standby's topics it reports only the adjusted offsets, because sync rounds copy those offsets.
 func (p PromotionPlan) groupMigrations() (moves []GroupMigration) {
-	inside, known := copiesOf(p.scope.topics), copiesOf(p.scope.status.Topics)
-	all := copiesOf(slices.Concat(p.scope.topics, p.scope.others()))
-	for _, x := range p.Border.Groups {
+	inside, known := topicSetOf(p.scope.topics), topicSetOf(p.scope.status.Topics)
+	all := topicSetOf(slices.Concat(p.scope.topics, p.scope.others()))
+	for _, x := range p.Partial.Groups {
 		here := all
 		if x.Stays != nil {
 			here = inside
@@ -174,20 +174,20 @@ func (p PromotionPlan) groupMigrations() (moves []GroupMigration) {
 
 // dropOptionalGroups removes the failed or unnecessary migrations of groups that read no promoted topic and were
 // not named by the operator. Such groups never block a promotion.
-func (p *PromotionPlan) dropBystanders() {
-	for i := range p.Border.Groups {
-		x := &p.Border.Groups[i]
+func (p *PromotionPlan) dropOptionalGroups() {
+	for i := range p.Partial.Groups {
+		x := &p.Partial.Groups[i]
 		at := slices.IndexFunc(p.Groups, func(m GroupMigration) bool { return m.Group == x.Group })
 		if at < 0 {
 			continue
 		}
 		m := p.Groups[at]
-		x.Arrived = x.Stays == nil && m.Error == nil && m.Raised == 0 && len(m.Changes) == 0 && len(m.Higher) > 0
+		x.AlreadyMigrated = x.Stays == nil && m.Error == nil && m.Raised == 0 && len(m.Changes) == 0 && len(m.Higher) > 0
 		if len(x.Promoted) > 0 || p.scope.isNamed(x.Group) {
 			continue
 		}
 		x.Stays = m.Error
-		if x.Stays != nil || x.Arrived {
+		if x.Stays != nil || x.AlreadyMigrated {
 			p.Groups = slices.Delete(p.Groups, at, at+1)
 		}
 	}
@@ -195,20 +195,20 @@ func (p *PromotionPlan) dropBystanders() {
 
 // dropActiveGroups handles unnamed groups that have become active at the source since the plan was made. Their
 // offsets in topics outside this promotion are not migrated.
-func (p *PromotionPlan) dropRestless(now sourceSnapshot) {
-	inside, outside := copiesOf(p.scope.topics), copiesOf(p.scope.others())
-	for i := range p.Border.Groups {
-		x := &p.Border.Groups[i]
+func (p *PromotionPlan) dropActiveGroups(now sourceSnapshot) {
+	inside, outside := topicSetOf(p.scope.topics), topicSetOf(p.scope.others())
+	for i := range p.Partial.Groups {
+		x := &p.Partial.Groups[i]
 		if x.Stays != nil || len(x.Others) == 0 || p.scope.isNamed(x.Group) {
 			continue
 		}
-		if x.Stays = outside.unrest(p.snapshot.group(x.Group), now.group(x.Group)); x.Stays == nil {
+		if x.Stays = outside.whyNotIdle(p.snapshot.group(x.Group), now.group(x.Group)); x.Stays == nil {
 			continue
 		}
-		x.Arrived = false
+		x.AlreadyMigrated = false
 		for k := range p.Groups {
 			if m := &p.Groups[k]; m.Group == x.Group {
-				m.Offsets = inside.of(source.Group{Commits: m.Offsets})
+				m.Offsets = inside.commitsOf(source.Group{Commits: m.Offsets})
 			}
 		}
 		p.Groups = slices.DeleteFunc(p.Groups, func(m GroupMigration) bool { return m.Group == x.Group && len(m.Offsets) == 0 })
@@ -217,14 +217,14 @@ func (p *PromotionPlan) dropRestless(now sourceSnapshot) {
 
 // Staying returns the groups whose offsets could not be migrated, except for those that the operator left out of
 // --groups.
-func (b Border) Staying() []Crossing {
-	return slices.DeleteFunc(slices.Clone(b.Groups), func(x Crossing) bool { return x.Stays == nil || x.Stays.Cause == Unnamed })
+func (b PartialImpact) Staying() []AffectedGroup {
+	return slices.DeleteFunc(slices.Clone(b.Groups), func(x AffectedGroup) bool { return x.Stays == nil || x.Stays.Cause == Unnamed })
 }
 
 // WouldStarve reports whether a promotion of only some topics is refused because a group still reads those topics
 // at the source.
 func (p PromotionPlan) WouldStarve() bool {
-	return p.Border.Mirrors.Count > 0 && slices.ContainsFunc(p.Border.Groups, func(x Crossing) bool {
+	return p.Partial.Mirrors.Count > 0 && slices.ContainsFunc(p.Partial.Groups, func(x AffectedGroup) bool {
 		return len(x.Promoted) > 0 && slices.ContainsFunc(p.Obstacles, func(o Obstacle) bool {
 			return o.Cause == Consumed && strings.TrimPrefix(o.Resource, "share ") == "group "+x.Group
 		})
@@ -234,15 +234,15 @@ func (p PromotionPlan) WouldStarve() bool {
 // writers returns the source's producers of the promoted topics, and the transactional producers that also write to
 // topics that stay mirrors. The result is only informational, so an error is reported in the result and does not
 // stop the promotion.
-func (l Link) writers(ctx context.Context, promoted, mirrors []string) (list []Writing, both []Straddler) {
+func (l Link) writers(ctx context.Context, promoted, mirrors []string) (list []TopicProducers, both []SplitProducer) {
 	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetProducers, Topics: slices.Concat(promoted, mirrors)})
-	byID := map[string]*Straddler{}
+	byID := map[string]*SplitProducer{}
 	for _, topic := range promoted {
 		w := a.Writers[topic]
 		w.Error = cmp.Or(w.Error, source.ErrorOf(err))
-		list = append(list, Writing{topic, w})
+		list = append(list, TopicProducers{topic, w})
 		for _, id := range w.Transactional {
-			byID[id] = cmp.Or(byID[id], &Straddler{ID: id})
+			byID[id] = cmp.Or(byID[id], &SplitProducer{ID: id})
 			byID[id].Promoted = append(byID[id].Promoted, topic)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // Among returns the link's topics that the selector matches, sorted by name.
-func (c Choice) Among(s mirrorcall.Status) []mirrorcall.Topic { return c.here(s) }
+func (c TopicSelector) Among(s mirrorcall.Status) []mirrorcall.Topic { return c.here(s) }
 
 // Await calls `look` until it has nothing left to wait for, or until Link.Wait has elapsed. It exports await for
 // the failback code.

@@ -40,9 +40,9 @@ type Finding struct {
 
 // Report is the result of the pre-migration check, which looks for anything that would not work in this cluster.
 type Report struct {
-	Link     string    `json:"link"`
-	Findings []Finding `json:"findings"`
-	Topics   []Copy    `json:"topics,omitzero"`
+	Link     string          `json:"link"`
+	Findings []Finding       `json:"findings"`
+	Topics   []PlannedMirror `json:"topics,omitzero"`
 }
 
 // Count returns the number of findings with the given level.
@@ -68,7 +68,7 @@ func (r *Report) conclude(about, format string, args ...any) {
 
 // addSourceError adds an error from the source to the report as a problem, and returns nil. Any other error is
 // returned unchanged.
-func (r *Report) refused(about string, err error) error {
+func (r *Report) addSourceError(about string, err error) error {
 	why, is := errors.AsType[*source.Error](err)
 	if !is {
 		return err
@@ -83,11 +83,11 @@ func (r *Report) refused(about string, err error) error {
 
 // Check reports what would not work if the selected topics were migrated to this cluster. It changes nothing. A
 // failure of the source becomes a finding, while a failure of this cluster is returned as an error.
-func (l Link) Check(ctx context.Context, topics Choice) (Report, error) {
+func (l Link) Check(ctx context.Context, topics TopicSelector) (Report, error) {
 	r := Report{Link: l.Name}
-	plan, err := l.PlanCopy(ctx, Creation{Topics: topics})
+	plan, err := l.PlanCopy(ctx, CreateRequest{Topics: topics})
 	if err != nil {
-		err = r.refused("source", err)
+		err = r.addSourceError("source", err)
 		return r, err
 	}
 	if err := l.checkNotItself(ctx, &r, plan.Source); err != nil || len(r.Findings) > 0 {
@@ -97,19 +97,19 @@ func (l Link) Check(ctx context.Context, topics Choice) (Report, error) {
 	r.conclude("source", "cluster %s answers, with %d broker(s)", display.Dash(plan.Source), plan.cluster.Brokers)
 	told, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetAccess})
 	if err != nil {
-		err = r.refused("source", err)
+		err = r.addSourceError("source", err)
 		return r, err
 	}
-	r.ofTopics(plan, told.Access.Unreadable)
-	r.ofOmitted(plan)
-	names := slices.Concat(plan.Named(ToCreate), plan.Named(Exists))
+	r.checkTopics(plan, told.Access.Unreadable)
+	r.checkOmitted(plan)
+	names := slices.Concat(plan.NamesWith(ToCreate), plan.NamesWith(Exists))
 	slices.Sort(names)
 	if settings, failed := l.settings(ctx, names); failed != nil {
-		err = r.refused("settings", failed)
+		err = r.addSourceError("settings", failed)
 	} else {
-		r.ofSettings(names, settings)
+		r.checkSettings(names, settings)
 	}
-	r.ofRoom(plan.Room)
+	r.checkDiskSpace(plan.Room)
 	if err == nil {
 		err = l.checkGroups(ctx, &r, names)
 	}
@@ -120,14 +120,14 @@ func (l Link) Check(ctx context.Context, topics Choice) (Report, error) {
 	if err != nil {
 		return r, err
 	}
-	r.ofAccess(told.Access, here)
-	r.ofLogins(grantsOf(told.Access), here)
+	r.checkAccess(told.Access, here)
+	r.checkLogins(grantsOf(told.Access), here)
 	settings, err := l.settingsHere(ctx)
 	if err != nil {
 		return r, err
 	}
-	r.ofReaders(told.Access, here, settings, names)
-	r.ofDefaults(told.Access.Broker, settings)
+	r.checkReaders(told.Access, here, settings, names)
+	r.checkDefaults(told.Access.Broker, settings)
 	return r, nil
 }
 
@@ -145,7 +145,7 @@ func (l Link) checkNotItself(ctx context.Context, r *Report, sourceID string) er
 	return nil
 }
 
-func (r *Report) ofOmitted(plan CopyPlan) {
+func (r *Report) checkOmitted(plan CopyPlan) {
 	for _, text := range plan.PatternWarnings {
 		r.add(Finding{Level: Warning, About: "topics", Text: text})
 	}
@@ -159,7 +159,7 @@ func (r *Report) ofOmitted(plan CopyPlan) {
 	}
 }
 
-func (r *Report) ofTopics(plan CopyPlan, unreadable []string) {
+func (r *Report) checkTopics(plan CopyPlan, unreadable []string) {
 	partitions := 0
 	var taken, unread []string
 	for _, t := range plan.Topics {
@@ -188,7 +188,7 @@ func (r *Report) ofTopics(plan CopyPlan, unreadable []string) {
 	}
 }
 
-func (r *Report) ofSettings(topics []string, settings map[string]map[string]string) {
+func (r *Report) checkSettings(topics []string, settings map[string]map[string]string) {
 	var hidden, compacted, old []string
 	byText := map[string][]string{}
 	for _, name := range topics {
@@ -218,7 +218,7 @@ func (r *Report) ofSettings(topics []string, settings map[string]map[string]stri
 		Names: compacted, Fix: "Run `holdfast mirror verify` before you stop the producers, to keep that out of the downtime"})
 }
 
-func (r *Report) ofRoom(room ops.Room) {
+func (r *Report) checkDiskSpace(room ops.DiskSpace) {
 	f := Finding{Level: Fine, About: "disks", Text: room.String()}
 	switch {
 	case room.IsShort():
@@ -234,11 +234,11 @@ func (r *Report) ofRoom(room ops.Room) {
 func (l Link) checkGroups(ctx context.Context, r *Report, topics []string) error {
 	groups, err := l.groups(ctx, nil)
 	if err != nil {
-		return r.refused("groups", err)
+		return r.addSourceError("groups", err)
 	}
 	active, err := l.activeHere(ctx)
 	if err == nil {
-		r.ofGroups(groups, topics, active)
+		r.checkGroups(groups, topics, active)
 	}
 	return err
 }
@@ -248,7 +248,7 @@ const usualMetadataMax = 4096
 
 // checkGroups adds findings about the source's groups. `topics` must be sorted. `here` maps each local group to
 // whether it has members.
-func (r *Report) ofGroups(groups []source.Group, topics []string, here map[string]bool) {
+func (r *Report) checkGroups(groups []source.Group, topics []string, here map[string]bool) {
 	var hidden, split, taken, sharing, wordy, streams []string
 	moving, running := 0, 0
 	for _, g := range groups {
@@ -300,7 +300,7 @@ func (r *Report) ofGroups(groups []source.Group, topics []string, here map[strin
 		Names: taken})
 }
 
-func (r *Report) ofAccess(told source.Access, here grants) {
+func (r *Report) checkAccess(told source.Access, here grants) {
 	there := grantsOf(told)
 	users, rules, quotas := there.without(here)
 	file := fmt.Sprintf("`%s` prints a file for `holdfast user apply`", shell.Holdfast("mirror check", r.Link).With("--print-access"))
@@ -324,5 +324,5 @@ func (r *Report) ofAccess(told source.Access, here grants) {
 	if there.denies {
 		level = Problem
 	}
-	r.addIfAny(Finding{Level: level, About: "acls", Text: "these cannot be had here", Names: there.foreign})
+	r.addIfAny(Finding{Level: level, About: "acls", Text: "these cannot be had here", Names: there.unsupported})
 }

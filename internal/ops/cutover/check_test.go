@@ -11,9 +11,9 @@ import (
 func TestCheck_NamesWhatCannotMove(t *testing.T) {
 	var r Report
 	topics := []string{"new", "old"}
-	r.ofSettings(topics, map[string]map[string]string{
+	r.checkSettings(topics, map[string]map[string]string{
 		"new": {"message.format.version": "0.11.0-IV2"}, "old": {"message.format.version": "0.10.2-IV0"}})
-	r.ofGroups([]source.Group{
+	r.checkGroups([]source.Group{
 		{Name: "elsewhere", Members: 1, ShareMemberTopics: []string{"other"}},
 		{Name: "workers", Members: 1, ShareMemberTopics: []string{"new"}},
 		{Name: "wordy", Commits: []source.Commit{{Topic: "new", Metadata: strings.Repeat("x", 5000)}}},
@@ -29,7 +29,7 @@ func TestCheck_NamesWhatCannotMove(t *testing.T) {
 
 func TestCheck_NamesStreamsGroupsAndIsNotMisledByABusyOne(t *testing.T) {
 	var r Report
-	r.ofGroups([]source.Group{{Name: "busy", Pending: []string{"t"}, Error: &source.Error{}},
+	r.checkGroups([]source.Group{{Name: "busy", Pending: []string{"t"}, Error: &source.Error{}},
 		{Name: "words", Streams: true, Commits: []source.Commit{{Topic: "t"}}}}, []string{"t"}, nil)
 	if len(r.Findings) != 1 || r.Findings[0].Fix != StreamsFix || r.Findings[0].Names[0] != "words" {
 		t.Errorf("%+v", r.Findings)

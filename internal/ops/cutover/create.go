@@ -15,21 +15,21 @@ import (
 )
 
 // TopicResult says what creating mirrors does, or would do, with one source topic.
-type Step string
+type TopicResult string
 
 // These are the values of TopicResult.
 const (
-	ToCreate Step = "would-create"
-	Created  Step = "created"
-	Exists   Step = "exists" // the mirror already exists
-	Promoted Step = "promoted"
-	Refused  Step = "refused"
+	ToCreate TopicResult = "would-create"
+	Created  TopicResult = "created"
+	Exists   TopicResult = "exists" // the mirror already exists
+	Promoted TopicResult = "promoted"
+	Refused  TopicResult = "refused"
 )
 
 // PlannedMirror is the entry for one source topic in a CopyPlan.
-type Copy struct {
+type PlannedMirror struct {
 	Topic      string        `json:"topic"`
-	Result     Step          `json:"result"`
+	Result     TopicResult   `json:"result"`
 	Partitions int           `json:"partitions"`
 	Replicas   int           `json:"replicas,omitzero"`
 	Bytes      int64         `json:"bytes"` // size of one replica at the source, or NotKnown
@@ -38,8 +38,8 @@ type Copy struct {
 }
 
 // CreateRequest holds the options for creating mirrors or a standby.
-type Creation struct {
-	Topics   Choice
+type CreateRequest struct {
+	Topics   TopicSelector
 	Replicas int    // replication factor; 0 means the default
 	Throttle *int64 // nil leaves the link's throttle unchanged
 	Standby  bool   // Standby is true for a standby link, whose groups always get the source's committed offsets.
@@ -47,10 +47,10 @@ type Creation struct {
 
 // CopyPlan is what a CreateRequest would do, or has done.
 type CopyPlan struct {
-	Link   string   `json:"link"`
-	Source string   `json:"source"` // the source's cluster id
-	Topics []Copy   `json:"topics"`
-	Room   ops.Room `json:"room"`
+	Link   string          `json:"link"`
+	Source string          `json:"source"` // the source's cluster id
+	Topics []PlannedMirror `json:"topics"`
+	Room   ops.DiskSpace   `json:"room"`
 	// Unidentified names the topics that have no topic id at the source.
 	Unidentified []string `json:"without_ids,omitzero"`
 	// Pattern is the link's current topic pattern, if the link is already a standby.
@@ -64,13 +64,13 @@ type CopyPlan struct {
 	// Groups holds the committed offsets that groups inherit from deleted mirrors of these topics.
 	Groups []GroupMigration `json:"groups,omitzero"`
 
-	cluster source.Cluster
-	status  mirrorcall.Status
-	left    []mirrorcall.GroupOffset // the offsets in deleted mirrors from which Groups was computed
+	cluster     source.Cluster
+	status      mirrorcall.Status
+	inheritable []mirrorcall.GroupOffset // the offsets in deleted mirrors from which Groups was computed
 }
 
 // NamesWith returns the names of the plan's topics that have the given result.
-func (p CopyPlan) Named(result Step) (names []string) {
+func (p CopyPlan) NamesWith(result TopicResult) (names []string) {
 	for _, t := range p.Topics {
 		if t.Result == result {
 			names = append(names, t.Topic)
@@ -84,7 +84,7 @@ const UnidentifiedWarning = "the source tells no topic ids. If a topic is delete
 	"unnoticed; run `holdfast mirror verify` before the promotion"
 
 // PlanCopy plans the creation of mirrors, and has the controller validate the topics. It changes nothing.
-func (l Link) PlanCopy(ctx context.Context, c Creation) (CopyPlan, error) {
+func (l Link) PlanCopy(ctx context.Context, c CreateRequest) (CopyPlan, error) {
 	cluster, err := l.cluster(ctx)
 	if err != nil {
 		return CopyPlan{}, err
@@ -100,7 +100,7 @@ func (l Link) PlanCopy(ctx context.Context, c Creation) (CopyPlan, error) {
 	}
 	sizes, unsized := l.sizes(ctx, names)
 	plan, needed := planOf(cluster, status, checked.Results, sizes)
-	plan.Link, plan.Room = l.Name, ops.RoomFor(ctx, l.Conn, needed)
+	plan.Link, plan.Room = l.Name, ops.DiskSpaceFor(ctx, l.Conn, needed)
 	plan.PatternWarnings = c.Topics.patternWarnings(cluster)
 	plan.Unmatched = sampleOf(slices.DeleteFunc(unmirrored(cluster, status), func(name string) bool {
 		return c.Topics.has(name, cluster.Topics[name])
@@ -141,15 +141,15 @@ func (l Link) sizes(ctx context.Context, topics []string) (map[string]int64, err
 // together will need.
 func planOf(cluster source.Cluster, status mirrorcall.Status, results []mirrorcall.Result,
 	sizes map[string]int64) (p CopyPlan, needed int64) {
-	p = CopyPlan{Source: cluster.ID, Topics: []Copy{}, Pattern: status.Pattern, cluster: cluster, status: status}
+	p = CopyPlan{Source: cluster.ID, Topics: []PlannedMirror{}, Pattern: status.Pattern, cluster: cluster, status: status}
 	here := map[string]mirrorcall.Topic{}
 	for _, t := range status.Topics {
 		here[t.Name] = t
 	}
 	for _, r := range results {
 		there := cluster.Topics[r.Topic]
-		c := Copy{Topic: r.Topic, Partitions: len(there.Partitions), Bytes: NotKnown}
-		c.take(r, ToCreate)
+		c := PlannedMirror{Topic: r.Topic, Partitions: len(there.Partitions), Bytes: NotKnown}
+		c.setResult(r, ToCreate)
 		if size, told := sizes[r.Topic]; told {
 			c.Bytes = size
 		}
@@ -167,11 +167,11 @@ func planOf(cluster source.Cluster, status mirrorcall.Status, results []mirrorca
 		}
 		p.Topics = append(p.Topics, c)
 	}
-	slices.SortFunc(p.Topics, func(a, b Copy) int { return strings.Compare(a.Topic, b.Topic) })
+	slices.SortFunc(p.Topics, func(a, b PlannedMirror) int { return strings.Compare(a.Topic, b.Topic) })
 	return p, needed
 }
 
-func (c *Copy) take(r mirrorcall.Result, ifNew Step) {
+func (c *PlannedMirror) setResult(r mirrorcall.Result, ifNew TopicResult) {
 	c.Result, c.Replicas, c.Warning, c.Error = ifNew, r.Replicas, r.Warning, r.Error
 	switch {
 	case r.Error != nil:
@@ -186,7 +186,7 @@ const inheritWait = 10 * time.Second
 
 // Create creates exactly the mirrors in the plan, gives groups the offsets that they inherit from deleted mirrors,
 // and records the results in the plan.
-func (l Link) Create(ctx context.Context, c Creation, plan *CopyPlan) error {
+func (l Link) Create(ctx context.Context, c CreateRequest, plan *CopyPlan) error {
 	if err := l.checkInheritance(ctx, plan, "No mirror was created"); err != nil {
 		return err
 	}
@@ -208,9 +208,9 @@ func (l Link) Create(ctx context.Context, c Creation, plan *CopyPlan) error {
 	var outcome []GroupMigration
 	_, err := l.await(ctx, func() (waits string, _ error) {
 		moves := slices.Clone(plan.Groups)
-		err := l.raise(ctx, moves, false)
+		err := l.raiseOffsets(ctx, moves, false)
 		for _, m := range moves {
-			if m.Error != nil && !isLasting(m.Error.Cause) { // the group's coordinator may not know the new topic yet
+			if m.Error != nil && !isPermanent(m.Error.Cause) { // the group's coordinator may not know the new topic yet
 				waits = "group " + m.Group + ": " + m.Error.Text
 			}
 		}
@@ -224,9 +224,9 @@ func (l Link) Create(ctx context.Context, c Creation, plan *CopyPlan) error {
 	return nil
 }
 
-func (l Link) createMirrors(ctx context.Context, c Creation, plan *CopyPlan) error {
-	names := plan.Named(ToCreate)
-	if len(names) == 0 && (c.Throttle == nil || len(plan.Named(Exists)) == 0) {
+func (l Link) createMirrors(ctx context.Context, c CreateRequest, plan *CopyPlan) error {
+	names := plan.NamesWith(ToCreate)
+	if len(names) == 0 && (c.Throttle == nil || len(plan.NamesWith(Exists)) == 0) {
 		return nil
 	}
 	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Create, Topics: names, Replicas: c.Replicas, Throttle: c.Throttle})
@@ -234,17 +234,17 @@ func (l Link) createMirrors(ctx context.Context, c Creation, plan *CopyPlan) err
 		return err
 	}
 	for _, r := range a.Results {
-		if i, found := slices.BinarySearchFunc(plan.Topics, r.Topic, func(c Copy, name string) int {
+		if i, found := slices.BinarySearchFunc(plan.Topics, r.Topic, func(c PlannedMirror, name string) int {
 			return strings.Compare(c.Topic, name)
 		}); found {
-			plan.Topics[i].take(r, Created)
+			plan.Topics[i].setResult(r, Created)
 		}
 	}
 	return nil
 }
 
 // SetStandby makes the link a standby for the selected topics. The controller then creates the mirrors.
-func (l Link) SetStandby(ctx context.Context, c Creation) error {
+func (l Link) SetStandby(ctx context.Context, c CreateRequest) error {
 	_, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: c.Topics.String(), Throttle: c.Throttle})
 	return err
 }

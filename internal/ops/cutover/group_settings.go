@@ -10,7 +10,7 @@ import (
 
 // copyGroupSettings gives the migrated groups the source's settings that they lack locally. If the call fails, the
 // migration continues, and the failure is reported for each share group.
-func (l Link) settleGroups(ctx context.Context, moves []GroupMigration, call mirrorcall.Call) (settled []mirrorcall.SettingsResult) {
+func (l Link) copyGroupSettings(ctx context.Context, moves []GroupMigration, call mirrorcall.Call) (settled []mirrorcall.SettingsResult) {
 	moves = slices.DeleteFunc(slices.Clone(moves), func(m GroupMigration) bool { return m.Error != nil })
 	for _, m := range moves {
 		call.Groups = append(call.Groups, m.Group)
@@ -33,14 +33,14 @@ func (l Link) settleGroups(ctx context.Context, moves []GroupMigration, call mir
 
 // attachGroupSettings copies the settings of the migrated groups, and stores each result in the group's migration.
 func (l Link) attachGroupSettings(ctx context.Context, moves []GroupMigration, dryRun bool) {
-	for _, settled := range l.settleGroups(ctx, moves, mirrorcall.Call{DryRun: dryRun}) {
+	for _, settled := range l.copyGroupSettings(ctx, moves, mirrorcall.Call{DryRun: dryRun}) {
 		if i := slices.IndexFunc(moves, func(m GroupMigration) bool { return m.Group == settled.Group }); i >= 0 {
 			moves[i].Settings = &settled
 		}
 	}
 }
 
-func unsettled(status mirrorcall.Status) (list []mirrorcall.SettingsResult) {
+func uncopiedGroupSettings(status mirrorcall.Status) (list []mirrorcall.SettingsResult) {
 	for _, n := range status.SettingsDiffer {
 		list = append(list, mirrorcall.SettingsResult{Group: n.Group, NotCopied: []source.Error{n.Error}})
 	}

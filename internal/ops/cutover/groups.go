@@ -53,7 +53,7 @@ const (
 	// NoMetadata means that the source's offset metadata is dropped, because the group already has the same offset
 	// locally with other metadata.
 	NoMetadata ChangeKind = "metadata-dropped"
-	Parted     ChangeKind = "diverged" // lowered to where both logs are known to have the same records
+	Diverged   ChangeKind = "diverged" // lowered to where both logs are known to have the same records
 	// Unproven means that the offset was inherited from a deleted mirror, and the new mirror ends too early to
 	// confirm it.
 	Unproven ChangeKind = "unproven"
@@ -73,7 +73,7 @@ var changeTexts = map[ChangeKind]string{
 	ToStart:     "offset %d is raised to %d, the start of the log; the records between them are gone",
 	NoPartition: "offset %[1]d is left out, because the partition is not copied; auto.offset.reset decides there",
 	NoMetadata:  "offset %[1]d is here already, and keeps the metadata that it has here; that of the source is dropped",
-	Parted:      "offset %d becomes %d, because the two sides may have different records between them",
+	Diverged:    "offset %d becomes %d, because the two sides may have different records between them",
 	Unproven: "offset %d is from an earlier copy, and the group goes on at %d. If the source has lost records since, the group " +
 		"skips those that took their place: to be sure, `group seek` it to the start",
 }
@@ -97,10 +97,10 @@ func byPartition(a, b source.Commit) int {
 }
 
 // topicSet holds some of a link's topics, keyed by name.
-type copies map[string]mirrorcall.Topic
+type topicSet map[string]mirrorcall.Topic
 
-func copiesOf(topics []mirrorcall.Topic) copies {
-	c := copies{}
+func topicSetOf(topics []mirrorcall.Topic) topicSet {
+	c := topicSet{}
 	for _, t := range topics {
 		c[t.Name] = t
 	}
@@ -108,14 +108,14 @@ func copiesOf(topics []mirrorcall.Topic) copies {
 }
 
 // commitsOf returns the group's committed offsets in the set's topics, sorted by topic and partition.
-func (c copies) of(g source.Group) []source.Commit {
+func (c topicSet) commitsOf(g source.Group) []source.Commit {
 	commits := slices.DeleteFunc(slices.Clone(g.Commits), func(x source.Commit) bool { return c[x.Topic].Name == "" })
 	slices.SortFunc(commits, byPartition)
 	return commits
 }
 
 // among returns the given topic names that are in the set, sorted and without duplicates.
-func (c copies) among(names []string) []string {
+func (c topicSet) among(names []string) []string {
 	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(names))), func(name string) bool { return c[name].Name == "" })
 }
 
@@ -130,7 +130,7 @@ func topicsOf(g source.Group) []string {
 
 // unknown returns why a group's offsets in the set's topics are unknown, or nil if they are known. Offsets that are
 // pending in other topics do not matter.
-func (c copies) unknown(g source.Group) *source.Error {
+func (c topicSet) unknown(g source.Group) *source.Error {
 	switch pending := c.among(g.Pending); {
 	case len(pending) > 0:
 		return source.Errorf(mirrored.OpenTransaction, "an open transaction at the source has offsets of it in %s", pending[0])
@@ -142,16 +142,16 @@ func (c copies) unknown(g source.Group) *source.Error {
 
 // areReadBy reports whether members of a consumer group may be reading the set's topics. The members' subscriptions
 // decide if they are known, because committed offsets may be long outdated.
-func (c copies) areReadBy(g source.Group) bool {
+func (c topicSet) areReadBy(g source.Group) bool {
 	if len(g.Subscribed) > 0 {
 		return len(c.among(g.Subscribed)) > 0
 	}
-	return g.Members > 0 && len(c.of(g)) > 0
+	return g.Members > 0 && len(c.commitsOf(g)) > 0
 }
 
 // end returns the local offset at which the records copied from the source end in x's partition, or NoOffset. After
 // a promotion, higher offsets hold other records than at the source.
-func (c copies) end(x source.Commit) kafka.Offset {
+func (c topicSet) end(x source.Commit) kafka.Offset {
 	switch t := c[x.Topic]; {
 	case x.Partition < 0:
 	case int(x.Partition) < len(t.Partitions):
@@ -164,9 +164,9 @@ func (c copies) end(x source.Commit) kafka.Offset {
 
 // migrationOf plans a group's migration. It caps each offset at the end of the copied records, because a higher
 // offset would be out of range and reset the consumer.
-func (c copies) migrationOf(g source.Group) GroupMigration {
+func (c topicSet) migrationOf(g source.Group) GroupMigration {
 	m := GroupMigration{Group: g.Name, Offsets: []source.Commit{}, Streams: g.Streams, Share: g.IsShare()}
-	for _, x := range c.of(g) {
+	for _, x := range c.commitsOf(g) {
 		switch end := c.end(x); {
 		case end == kafka.NoOffset:
 			m.Changes = append(m.Changes, changeOf(NoPartition, x, end))
@@ -189,8 +189,8 @@ func (c copies) migrationOf(g source.Group) GroupMigration {
 // behind returns why the mirrors do not yet have all records that the group has consumed, or nil if they do. The
 // group's offsets were read `ago` before the mirrors' status was requested. The source's end offsets `ends` were
 // read after the group's offsets.
-func (c copies) behind(g source.Group, ends source.Offsets, ago time.Duration) *source.Error {
-	for _, x := range c.of(g) {
+func (c topicSet) behind(g source.Group, ends source.Offsets, ago time.Duration) *source.Error {
+	for _, x := range c.commitsOf(g) {
 		t, end := c[x.Topic], ends.Of(x.Topic, x.Partition)
 		switch {
 		case !t.IsCopying():
@@ -206,8 +206,8 @@ func (c copies) behind(g source.Group, ends source.Offsets, ago time.Duration) *
 
 // whyNotMigratable returns why a group's offsets cannot be copied no matter how long the command waits, or nil if
 // they can.
-func (c copies) unmovable(g source.Group, membersHere bool) *source.Error {
-	commits := c.of(g)
+func (c topicSet) whyNotMigratable(g source.Group, membersHere bool) *source.Error {
+	commits := c.commitsOf(g)
 	standby := slices.IndexFunc(commits, func(x source.Commit) bool { return c[x.Topic].Phase == standbyPhase })
 	closed := slices.IndexFunc(commits, func(x source.Commit) bool { return isClosed(c[x.Topic]) })
 	switch {
@@ -258,14 +258,14 @@ func (l Link) PlanGroups(ctx context.Context, names []string) ([]GroupMigration,
 	}
 	earlier := l.uninherited(ctx, status, copying(status.Topics))
 	readAt, moves := l.Conn.Clock.Now(), make([]GroupMigration, len(groups))
-	var here copies
+	var here topicSet
 	_, err = l.await(ctx, func() (waits string, _ error) {
 		ago := l.Conn.Clock.Since(readAt)
 		status, err := l.Status(ctx)
-		here = copiesOf(status.Topics)
+		here = topicSetOf(status.Topics)
 		for i, g := range groups {
 			moves[i] = here.migrationOf(g)
-			if moves[i].Error = here.unmovable(g, active[g.Name]); moves[i].Error != nil {
+			if moves[i].Error = here.whyNotMigratable(g, active[g.Name]); moves[i].Error != nil {
 				continue
 			}
 			if k := slices.IndexFunc(earlier, func(o Obstacle) bool { return o.Resource == "" || o.Resource == "group "+g.Name }); k >= 0 {
@@ -273,7 +273,7 @@ func (l Link) PlanGroups(ctx context.Context, names []string) ([]GroupMigration,
 				continue
 			}
 			why := here.behind(g, ends, ago)
-			if moves[i].Error = why; why != nil && !isLasting(why.Cause) {
+			if moves[i].Error = why; why != nil && !isPermanent(why.Cause) {
 				waits = why.Text
 			}
 		}
@@ -282,9 +282,9 @@ func (l Link) PlanGroups(ctx context.Context, names []string) ([]GroupMigration,
 	if err != nil {
 		return nil, err
 	}
-	l.keepToHistory(ctx, here, moves)
+	l.capToSharedHistory(ctx, here, moves)
 	l.attachGroupSettings(ctx, moves, true)
-	return moves, l.raise(ctx, moves, true)
+	return moves, l.raiseOffsets(ctx, moves, true)
 }
 
 // MigrateGroups commits the offsets of the groups that PlanGroups found no error for. It plans those groups again
@@ -302,7 +302,7 @@ func (l Link) MigrateGroups(ctx context.Context, planned []GroupMigration) ([]Gr
 			return nil, err
 		}
 	}
-	err := l.raise(ctx, moves, false)
+	err := l.raiseOffsets(ctx, moves, false)
 	if err == nil {
 		l.attachGroupSettings(ctx, moves, false)
 	}
@@ -330,7 +330,7 @@ const commitsAtOnce = 300
 
 // raiseOffsets commits the offsets of the migrations that have no error, and records the result in each migration.
 // It never lowers an offset.
-func (l Link) raise(ctx context.Context, moves []GroupMigration, dryRun bool) error {
+func (l Link) raiseOffsets(ctx context.Context, moves []GroupMigration, dryRun bool) error {
 	var batch []source.Group
 	var into []*GroupMigration
 	size := 0

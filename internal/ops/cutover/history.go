@@ -25,14 +25,14 @@ import (
 
 // history is the result of searching one mirror partition for the last record that it shares with the source.
 type history struct {
-	job    job // job.end is the offset at which the backward search began
+	job    comparisonJob // job.end is the offset at which the backward search began
 	start  kafka.Offset
 	search convert.DivergenceSearch
 	err    error
 }
 
 func historyOf(t mirrorcall.Topic, index kafka.PartitionIndex) *history {
-	return &history{job: job{topic: t, partition: index}}
+	return &history{job: comparisonJob{topic: t, partition: index}}
 }
 
 // trace searches each partition backwards for a record that both clusters have, starting from the lower of the two
@@ -50,7 +50,7 @@ func (l Link) trace(ctx context.Context, all []*history) {
 	stable, noEnds := l.offsets(ctx, names, source.Stable)
 	var group fanout.Group
 	var next atomic.Int64
-	m := meter{link: l, partitions: len(all), reportedAt: l.Conn.Clock.Now()}
+	m := progressMeter{link: l, partitions: len(all), reportedAt: l.Conn.Clock.Now()}
 	for range partitionsAtOnce {
 		group.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(all)); i = next.Add(1) - 1 {
@@ -66,7 +66,7 @@ func (l Link) trace(ctx context.Context, all []*history) {
 	group.Wait()
 }
 
-func (h *history) trace(ctx context.Context, s sides) error {
+func (h *history) trace(ctx context.Context, s logPair) error {
 	if min(h.start, h.job.end) == kafka.NoOffset {
 		return source.Errorf(source.NoLeader, "the source does not tell its end")
 	}
@@ -109,7 +109,7 @@ func (h *history) safeHere() kafka.Offset {
 		return 0
 	case found:
 		return here
-	case h.search.At() == kafka.NoOffset && t.Phase != forcedPhase && partedAt(t, h.job.partition) >= h.job.end:
+	case h.search.At() == kafka.NoOffset && t.Phase != forcedPhase && divergedFrom(t, h.job.partition) >= h.job.end:
 		// No record is left to compare, because one cluster has deleted them all, but the promotion had checked
 		// them.
 		return h.job.end
@@ -119,7 +119,7 @@ func (h *history) safeHere() kafka.Offset {
 
 // divergedFrom returns the first offset from which the stored loss ranges say that the source's records may differ
 // from the local ones. It returns math.MaxInt64 if there is no such range.
-func partedAt(t mirrorcall.Topic, index kafka.PartitionIndex) kafka.Offset {
+func divergedFrom(t mirrorcall.Topic, index kafka.PartitionIndex) kafka.Offset {
 	from := kafka.Offset(math.MaxInt64)
 	for _, x := range t.Losses {
 		isDoubt := x.IsOpen() && (x.Cause == mirrorcall.Unchecked || x.Cause == mirrorcall.Uncertain)
@@ -133,7 +133,7 @@ func partedAt(t mirrorcall.Topic, index kafka.PartitionIndex) kafka.Offset {
 // capToSharedHistory lowers the migrations' offsets to the point up to which both clusters are known to have the
 // same records. Only promoted topics are compared again. A mirror has passed its own divergence check, but a
 // promoted topic's late records may not have been detected yet.
-func (l Link) keepToHistory(ctx context.Context, here copies, moves []GroupMigration) {
+func (l Link) capToSharedHistory(ctx context.Context, here topicSet, moves []GroupMigration) {
 	byPlace := map[kafka.TopicPartition]*history{}
 	var all []*history
 	for _, m := range moves {
@@ -155,7 +155,7 @@ func (l Link) keepToHistory(ctx context.Context, here copies, moves []GroupMigra
 	for i := range moves {
 		m := &moves[i]
 		for k, x := range m.Offsets {
-			limit := partedAt(here[x.Topic], x.Partition)
+			limit := divergedFrom(here[x.Topic], x.Partition)
 			if h := byPlace[at(x.Topic, x.Partition)]; h != nil {
 				limit, m.Error = min(limit, h.safeHere()), cmp.Or(m.Error, h.uncompared())
 			}
@@ -169,7 +169,7 @@ func (l Link) keepToHistory(ctx context.Context, here copies, moves []GroupMigra
 	}
 	// On an error no leader reports its log start offset, and the affected migrations fail in lower.
 	endpoints, _ := ops.ListAdminEndpoints(ctx, l.Conn)
-	starts, _ := replicas(ctx, endpoints, slices.Compact(slices.Sorted(slices.Values(topics))))
+	starts, _ := readLeaders(ctx, endpoints, slices.Compact(slices.Sorted(slices.Values(topics))))
 	for _, d := range capped {
 		d.move.lower(d.offset, d.limit, starts)
 	}
@@ -187,7 +187,7 @@ func (h *history) uncompared() *source.Error {
 
 // lower lowers the offset x to `to` and records the change. It never goes below the local log start offset, where
 // auto.offset.reset could make the consumer skip to the end.
-func (m *GroupMigration) lower(x *source.Commit, to kafka.Offset, starts leaders) {
+func (m *GroupMigration) lower(x *source.Commit, to kafka.Offset, starts leaderStatuses) {
 	place := at(x.Topic, x.Partition)
 	leader, told := starts[place]
 	if !told {
@@ -197,7 +197,7 @@ func (m *GroupMigration) lower(x *source.Commit, to kafka.Offset, starts leaders
 	if to = max(to, leader.LogStart); to >= x.Offset {
 		return
 	}
-	change := changeOf(Parted, *x, to)
+	change := changeOf(Diverged, *x, to)
 	if i := slices.IndexFunc(m.Changes, func(c Change) bool { return at(c.Topic, c.Partition) == place }); i >= 0 {
 		change.From = m.Changes[i].From // merge both changes into one that starts from the source's offset
 		m.Changes = slices.Delete(m.Changes, i, i+1)
@@ -244,13 +244,13 @@ func (l Link) historiesOf(ctx context.Context, positions []mirrorcall.GroupOffse
 
 // recentFetchAge is the maximum age of a mirror's last fetch for its own divergence check to be trusted, when the
 // command's user lacks the permission to compare the logs.
-const heardLately = 10 * time.Second
+const recentFetchAge = 10 * time.Second
 
 // SafeAtSource returns, for each given partition of the link, the highest offset that a group which consumed the
 // partition in this cluster may get at the source.
 func (l Link) SafeAtSource(ctx context.Context, status mirrorcall.Status,
 	places []kafka.TopicPartition) map[kafka.TopicPartition]kafka.Offset {
-	here, safe := copiesOf(status.Topics), map[kafka.TopicPartition]kafka.Offset{}
+	here, safe := topicSetOf(status.Topics), map[kafka.TopicPartition]kafka.Offset{}
 	var all []*history
 	for _, place := range places {
 		h := historyOf(here[place.Topic], place.Partition)
@@ -262,13 +262,13 @@ func (l Link) SafeAtSource(ctx context.Context, status mirrorcall.Status,
 		t, index, limit := h.job.topic, h.job.partition, h.safeThere()
 		// Only administrators may compare the logs. Rely on the link's own divergence check instead.
 		if errors.Is(h.err, kerr.ClusterAuthorizationFailed) {
-			if !t.IsCopying() || int(index) < len(t.Partitions) && t.Partitions[index].HasReached(0, heardLately) {
+			if !t.IsCopying() || int(index) < len(t.Partitions) && t.Partitions[index].HasReached(0, recentFetchAge) {
 				limit = here.end(source.Commit{Topic: t.Name, Partition: index})
 			}
 		} else if why := h.uncompared(); why != nil {
 			l.progressf("warning: %s", why.Text)
 		}
-		safe[places[i]] = max(0, h.start, min(limit, partedAt(t, index)))
+		safe[places[i]] = max(0, h.start, min(limit, divergedFrom(t, index)))
 	}
 	return safe
 }

@@ -17,7 +17,7 @@ import (
 
 // leaderStatuses holds the status of each local partition as its leader reports it. A partition whose leader did
 // not reply has no entry.
-type leaders map[kafka.TopicPartition]admin.PartitionStatus
+type leaderStatuses map[kafka.TopicPartition]admin.PartitionStatus
 
 func at(topic string, index kafka.PartitionIndex) kafka.TopicPartition {
 	return kafka.TopicPartition{Topic: topic, Partition: index}
@@ -25,9 +25,9 @@ func at(topic string, index kafka.PartitionIndex) kafka.TopicPartition {
 
 // readLeaders returns the leaders' statuses for the topics' partitions. It also returns each topic's replication
 // factor, taken from the partition with the most replicas.
-func replicas(ctx context.Context, endpoints []ops.Door, topics []string) (_ leaders, factors map[string]int) {
+func readLeaders(ctx context.Context, endpoints []ops.Door, topics []string) (_ leaderStatuses, factors map[string]int) {
 	all, _ := ops.ReplicaStatuses(ctx, endpoints, topics) // a broker that does not reply counts as leading no partition
-	found, factors := leaders{}, map[string]int{}
+	found, factors := leaderStatuses{}, map[string]int{}
 	for _, list := range all {
 		for _, p := range list {
 			factors[p.Topic] = max(factors[p.Topic], len(p.Replicas)-len(p.Arriving))
@@ -40,7 +40,7 @@ func replicas(ctx context.Context, endpoints []ops.Door, topics []string) (_ lea
 }
 
 // whyNotWritable returns why some partition of the promoted topics does not accept writes yet, or "" if all do.
-func (all leaders) closed(topics []mirrorcall.Topic) string {
+func (all leaderStatuses) whyNotWritable(topics []mirrorcall.Topic) string {
 	for _, t := range topics {
 		for i, end := range t.Ends {
 			where := at(t.Name, kafka.PartitionIndex(i))
@@ -61,7 +61,7 @@ func (all leaders) closed(topics []mirrorcall.Topic) string {
 
 // unawareBroker describes a broker that does not reply or still treats one of the topics as a mirror, or returns
 // "". As a transaction coordinator, such a broker would refuse transactions on the topic.
-func (l Link) unaware(ctx context.Context, endpoints []ops.Door, topics []string) string {
+func (l Link) unawareBroker(ctx context.Context, endpoints []ops.Door, topics []string) string {
 	behind := map[int32]string{}
 	ops.AskDoors(ctx, endpoints, admin.MirrorsRoute+"?link="+url.QueryEscape(l.Name), func(d ops.Door, body []byte, why string) {
 		var told mirrorcall.Links

@@ -8,7 +8,7 @@ import (
 )
 
 // omissions returns an obstacle for each item that the standby's last sync round did not copy completely.
-func (s scope) listed() (list []Obstacle) {
+func (s promotionScope) omissions() (list []Obstacle) {
 	if s.pattern == nil {
 		return nil
 	}
@@ -34,7 +34,7 @@ func (s scope) listed() (list []Obstacle) {
 
 // outside returns an obstacle for each mirror that a failover promotes although the standby's pattern does not
 // cover it.
-func (s scope) outside() (list []Obstacle) {
+func (s promotionScope) outside() (list []Obstacle) {
 	if s.pattern == nil {
 		return nil
 	}

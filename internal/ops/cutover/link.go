@@ -40,31 +40,31 @@ type Link struct {
 }
 
 // TopicSelector selects topics by a pattern. The zero value selects all topics except internal ones.
-type Choice struct {
+type TopicSelector struct {
 	text    string
 	pattern mirrorcall.Pattern
 }
 
 // ParseSelector parses a regular expression for topic names.
-func Choose(text string) (Choice, error) {
+func ParseSelector(text string) (TopicSelector, error) {
 	pattern, err := mirrorcall.ParsePattern(text)
 	if err != nil {
-		return Choice{}, fmt.Errorf(`%s is not a regular expression for the names of topics, such as orders,payments or 'shop\..*'`,
+		return TopicSelector{}, fmt.Errorf(`%s is not a regular expression for the names of topics, such as orders,payments or 'shop\..*'`,
 			Quoted(text))
 	}
-	return Choice{text, pattern}, nil
+	return TopicSelector{text, pattern}, nil
 }
 
 // Without returns a selector that also excludes the topics matching the pattern `text`.
-func (c Choice) Without(text string) (Choice, error) {
-	if _, err := Choose(text); err != nil {
-		return Choice{}, err
+func (c TopicSelector) Without(text string) (TopicSelector, error) {
+	if _, err := ParseSelector(text); err != nil {
+		return TopicSelector{}, err
 	}
 	both := mirrorcall.Excluding(cmp.Or(c.text, ".*"), text)
 	if _, excluded := mirrorcall.SplitPattern(both); excluded != text {
-		return Choice{}, fmt.Errorf("%s cannot be stored beside another pattern; write it more simply", Quoted(text))
+		return TopicSelector{}, fmt.Errorf("%s cannot be stored beside another pattern; write it more simply", Quoted(text))
 	}
-	return Choose(both)
+	return ParseSelector(both)
 }
 
 // Quoted returns a pattern in quotes, as the user typed it and safe for a terminal. Formatting with %q would double
@@ -78,12 +78,12 @@ func Quoted(pattern string) string {
 }
 
 // IsAll reports whether no pattern was given.
-func (c Choice) IsAll() bool { return c.text == "" }
+func (c TopicSelector) IsAll() bool { return c.text == "" }
 
 // String returns the pattern, or "" if all topics are selected.
-func (c Choice) String() string { return c.text }
+func (c TopicSelector) String() string { return c.text }
 
-func (c Choice) has(name string, t source.Topic) bool {
+func (c TopicSelector) has(name string, t source.Topic) bool {
 	if c.IsAll() {
 		return !mirrorcall.IsInternalTopic(name, t)
 	}
@@ -91,7 +91,7 @@ func (c Choice) has(name string, t source.Topic) bool {
 }
 
 // atSource returns the sorted names of the source's topics that the selector matches.
-func (c Choice) atSource(cluster source.Cluster) (names []string) {
+func (c TopicSelector) atSource(cluster source.Cluster) (names []string) {
 	for name, t := range cluster.Topics {
 		if c.has(name, t) {
 			names = append(names, name)
@@ -102,7 +102,7 @@ func (c Choice) atSource(cluster source.Cluster) (names []string) {
 }
 
 // here returns the link's local topics that the selector matches, sorted by name.
-func (c Choice) here(s mirrorcall.Status) []mirrorcall.Topic {
+func (c TopicSelector) here(s mirrorcall.Status) []mirrorcall.Topic {
 	topics := slices.DeleteFunc(slices.Clone(s.Topics), func(t mirrorcall.Topic) bool { return !c.has(t.Name, source.Topic{}) })
 	slices.SortFunc(topics, func(a, b mirrorcall.Topic) int { return strings.Compare(a.Name, b.Name) })
 	return topics
@@ -128,7 +128,7 @@ func isCompacted(t mirrorcall.Topic) bool { return hasPolicy(t.Settings, "compac
 // call sends a call about the link to a broker. If the source cannot be used, the returned error includes advice on
 // how to fix that.
 func (l Link) call(ctx context.Context, call mirrorcall.Call) (mirrorcall.Reply, error) {
-	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.CallMax+ops.SilenceMax)
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.CallTimeout+ops.TimeoutOverhead)
 	defer cancel()
 	call.Link = l.Name
 	a, err := ops.CallLink(ctx, l.Conn, call)

@@ -26,7 +26,7 @@ func lossesOf(topics []mirrorcall.Topic) []mirrorcall.Loss {
 
 // Losses returns the stored loss ranges of the selected topics. If the link was removed, it returns the ranges of
 // the selected topics among all that have no link.
-func (l Link) Losses(ctx context.Context, topics Choice) ([]mirrorcall.Loss, error) {
+func (l Link) Losses(ctx context.Context, topics TopicSelector) ([]mirrorcall.Loss, error) {
 	asked, cancel := clock.Within(ctx, l.Conn.Clock, ops.RequestTimeout)
 	defer cancel()
 	all, err := ops.Mirrors(asked, l.Conn, l.Name)
@@ -92,8 +92,8 @@ type Salvage struct {
 
 // PlanSalvage lists the late records (written at the source after the promotion) that the link has detected. It
 // changes nothing.
-func (l Link) PlanSalvage(ctx context.Context, topics Choice) ([]Salvage, error) {
-	status, err := l.watched(ctx)
+func (l Link) PlanSalvage(ctx context.Context, topics TopicSelector) ([]Salvage, error) {
+	status, err := l.awaitLateCheck(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +121,7 @@ func (l Link) PlanSalvage(ctx context.Context, topics Choice) ([]Salvage, error)
 
 // awaitLateCheck returns the link's status once the controller has polled the source again and has compared all
 // promoted partitions with it.
-func (l Link) watched(ctx context.Context) (status mirrorcall.Status, _ error) {
+func (l Link) awaitLateCheck(ctx context.Context) (status mirrorcall.Status, _ error) {
 	if _, err := l.cluster(ctx); err != nil {
 		return status, err
 	}
@@ -182,7 +182,7 @@ func (l Link) saveRange(ctx context.Context, s *Salvage) *source.Error {
 		var refused *source.Error
 		waits, err := l.await(ctx, func() (_ string, err error) {
 			step, err = l.saveStep(ctx, rest, false)
-			if why := causeOf(err); why != nil && (why.Cause == mirrorcall.KeysUnknown || isLasting(why.Cause)) {
+			if why := causeOf(err); why != nil && (why.Cause == mirrorcall.KeysUnknown || isPermanent(why.Cause)) {
 				refused = why
 				return "", nil
 			}

@@ -16,13 +16,13 @@ import (
 
 // These are the causes that can block a promotion, in addition to the causes for which a link pauses.
 const (
-	Written   source.Cause = "written"   // producers are still writing at the source
-	Consumed  source.Cause = "consumed"  // a group has members at the source, or has just committed there
-	Behind    source.Cause = "behind"    // a mirror has not copied all offsets yet
-	Unequal   source.Cause = "unequal"   // the controller has not copied some topics, partitions or settings yet
-	Untrimmed source.Cause = "untrimmed" // a compacted mirror still has records below the source's log start offset
-	Differs   source.Cause = "differs"   // the comparison with the source found differences
-	Unmoved   source.Cause = "unmoved"   // the offsets of a group cannot be committed locally
+	Written     source.Cause = "written"   // producers are still writing at the source
+	Consumed    source.Cause = "consumed"  // a group has members at the source, or has just committed there
+	Behind      source.Cause = "behind"    // a mirror has not copied all offsets yet
+	Unequal     source.Cause = "unequal"   // the controller has not copied some topics, partitions or settings yet
+	Untrimmed   source.Cause = "untrimmed" // a compacted mirror still has records below the source's log start offset
+	Differs     source.Cause = "differs"   // the comparison with the source found differences
+	NotMigrated source.Cause = "unmoved"   // the offsets of a group cannot be committed locally
 	// Unmirrored means that a group named by the operator reads a topic that has no mirror. NoGroup means that the
 	// source has no offsets of such a group.
 	Unmirrored source.Cause = "unmirrored"
@@ -39,13 +39,13 @@ const (
 const NoLink source.Cause = "no-link"
 
 var fixes = map[source.Cause]string{
-	Written:   "Stop the producers at the source",
-	Consumed:  "Stop these consumers at the source. One that was killed stays a member until its session.timeout.ms is over",
-	Behind:    "`holdfast mirror status LINK` shows the time left; --wait waits longer",
-	Unequal:   "The link follows the source every 10 seconds; `holdfast mirror status LINK` says what it cannot follow",
-	Untrimmed: "The copy follows the source's start by itself, unless deletion.paused is set or a named group holds it",
-	Differs:   "Copy the topic anew: `holdfast topic delete TOPIC`, and `holdfast mirror create LINK --topics TOPIC`",
-	Unmoved:   "If consumers use such a group here, stop them",
+	Written:     "Stop the producers at the source",
+	Consumed:    "Stop these consumers at the source. One that was killed stays a member until its session.timeout.ms is over",
+	Behind:      "`holdfast mirror status LINK` shows the time left; --wait waits longer",
+	Unequal:     "The link follows the source every 10 seconds; `holdfast mirror status LINK` says what it cannot follow",
+	Untrimmed:   "The copy follows the source's start by itself, unless deletion.paused is set or a named group holds it",
+	Differs:     "Copy the topic anew: `holdfast topic delete TOPIC`, and `holdfast mirror create LINK --topics TOPIC`",
+	NotMigrated: "If consumers use such a group here, stop them",
 
 	Unmirrored: "Copy it first: `holdfast mirror create LINK --topics TOPIC`. " +
 		"If the group no longer reads it, delete those offsets at the source",
@@ -84,7 +84,7 @@ func obstacle(cause source.Cause, place, format string, args ...any) Obstacle {
 }
 
 // isPermanent reports whether waiting cannot resolve an obstacle with this cause.
-func isLasting(c source.Cause) bool {
+func isPermanent(c source.Cause) bool {
 	return slices.Contains([]source.Cause{source.Diverged, source.Missing, source.Recreated, source.OtherCluster, source.Forbidden,
 		source.OldFormat, source.NameTaken, source.HasMembers, mirrored.LeftOut, Written, Consumed, Unfinished, Unmirrored, NoGroup,
 		mirrored.UncheckedRecords, mirrorcall.SchemasHidden, mirrorcall.SchemasRefused}, c)
@@ -92,8 +92,8 @@ func isLasting(c source.Cause) bool {
 
 // waitReason returns the text of the first obstacle if waiting may resolve all of them. It returns "" if there is
 // no obstacle, or if one is permanent.
-func worthWaiting(list []Obstacle) string {
-	if len(list) == 0 || slices.ContainsFunc(list, func(o Obstacle) bool { return isLasting(o.Cause) }) {
+func waitReason(list []Obstacle) string {
+	if len(list) == 0 || slices.ContainsFunc(list, func(o Obstacle) bool { return isPermanent(o.Cause) }) {
 		return ""
 	}
 	return list[0].String()
@@ -118,19 +118,19 @@ func lagOf(p mirrorcall.Progress, offset kafka.Offset) *source.Error {
 }
 
 // promotionScope holds the topics and groups that one promotion covers.
-type scope struct {
+type promotionScope struct {
 	status mirrorcall.Status
 	topics []mirrorcall.Topic // the selected topics that are still mirrors
 	// pattern is the topic pattern of the standby that this promotion ends, or nil if it ends none.
-	pattern *Choice
+	pattern *TopicSelector
 	// named holds the sorted names of the groups that must be migrated with the topics.
 	named []string
 }
 
 // obstacles compares the mirrors with a snapshot of the source, and returns what blocks the promotion. The snapshot
 // was complete `ago` before the link's status was requested.
-func (s scope) obstacles(there sourceSnapshot, ago time.Duration) (list []Obstacle) {
-	here := copiesOf(s.topics)
+func (s promotionScope) obstacles(there sourceSnapshot, ago time.Duration) (list []Obstacle) {
+	here := topicSetOf(s.topics)
 	if s.pattern != nil {
 		for _, name := range s.pattern.atSource(there.cluster) {
 			if here[name].Name == "" {
@@ -139,7 +139,7 @@ func (s scope) obstacles(there sourceSnapshot, ago time.Duration) (list []Obstac
 		}
 	}
 	for _, t := range s.topics {
-		list = append(list, s.ofTopic(t, there, ago)...)
+		list = append(list, s.topicObstacles(t, there, ago)...)
 	}
 	for _, g := range there.groups {
 		switch why := here.unknown(g); {
@@ -156,7 +156,7 @@ func (s scope) obstacles(there sourceSnapshot, ago time.Duration) (list []Obstac
 	return list
 }
 
-func (s scope) ofTopic(t mirrorcall.Topic, there sourceSnapshot, ago time.Duration) (list []Obstacle) {
+func (s promotionScope) topicObstacles(t mirrorcall.Topic, there sourceSnapshot, ago time.Duration) (list []Obstacle) {
 	original, gone := there.cluster.Find(s.status.Source, t.Name, t.SourceID)
 	settings, told := there.settings[t.Name]
 	switch {
@@ -199,7 +199,7 @@ func (s scope) ofTopic(t mirrorcall.Topic, there sourceSnapshot, ago time.Durati
 
 // changes returns an obstacle for each write or offset commit that clients made at the source between two
 // snapshots.
-func (s scope) changes(before, after sourceSnapshot) (list []Obstacle) {
+func (s promotionScope) changes(before, after sourceSnapshot) (list []Obstacle) {
 	for _, t := range s.topics {
 		for i, end := range after.ends[t.Name] {
 			index := kafka.PartitionIndex(i)
@@ -209,7 +209,7 @@ func (s scope) changes(before, after sourceSnapshot) (list []Obstacle) {
 			}
 		}
 	}
-	here := copiesOf(s.topics)
+	here := topicSetOf(s.topics)
 	for _, g := range after.groups {
 		if !here.areReadBy(g) && here.hasChanged(before.group(g.Name), g) {
 			list = append(list, obstacle(Consumed, "group "+g.Name, "its offsets at the source have just changed"))
@@ -220,8 +220,8 @@ func (s scope) changes(before, after sourceSnapshot) (list []Obstacle) {
 
 // hasChanged reports whether a group's offsets in the set's topics are known to differ between two snapshots of the
 // group.
-func (c copies) hasChanged(was, is source.Group) bool {
-	return c.unknown(was) == nil && c.unknown(is) == nil && !slices.Equal(c.of(was), c.of(is))
+func (c topicSet) hasChanged(was, is source.Group) bool {
+	return c.unknown(was) == nil && c.unknown(is) == nil && !slices.Equal(c.commitsOf(was), c.commitsOf(is))
 }
 
 // clockSlack is the clock difference between two brokers that is tolerated when computing the age of a sync round.
@@ -230,7 +230,7 @@ const clockSlack = time.Second
 // roundObstacles returns what blocks a standby's promotion: no sync round has both begun and finished since the
 // snapshot of the source, or that round left something out. At the time of the snapshot, `ago` in the past,
 // `rounds` rounds had finished.
-func (s scope) ofRound(rounds int64, ago time.Duration) (list []Obstacle) {
+func (s promotionScope) roundObstacles(rounds int64, ago time.Duration) (list []Obstacle) {
 	isNew := s.status.Rounds > rounds+1 ||
 		s.status.Rounds > rounds && s.status.Window != mirrorcall.Never && s.status.Window+clockSlack < ago
 	switch {
@@ -239,7 +239,7 @@ func (s scope) ofRound(rounds int64, ago time.Duration) (list []Obstacle) {
 	case !isNew:
 		return []Obstacle{obstacle(mirrored.NoRound, "", "the standby has not finished a new round yet")}
 	}
-	return withoutSchemas(s.listed())
+	return withoutSchemas(s.omissions())
 }
 
 // justNow is longer than a running source takes to respond to a fetch.
@@ -247,7 +247,7 @@ const justNow = 5 * time.Second
 
 // isSourceResponding reports whether all partitions are copying and have just received a fetch response from the
 // source.
-func (s scope) hearsSource() bool {
+func (s promotionScope) isSourceResponding() bool {
 	isDeaf := func(p mirrorcall.Progress) bool {
 		return p.State != mirrorcall.Copying || p.LastFetchAge == mirrorcall.Never || p.LastFetchAge > justNow
 	}
@@ -256,7 +256,7 @@ func (s scope) hearsSource() bool {
 }
 
 // missing returns the data that the mirrors are known to lack. It does not contact the source.
-func (s scope) missing() (list []Obstacle) {
+func (s promotionScope) missing() (list []Obstacle) {
 	for _, t := range s.topics {
 		for _, p := range t.Partitions {
 			place := at(t.Name, p.Partition).String()
@@ -274,5 +274,5 @@ func (s scope) missing() (list []Obstacle) {
 	for _, o := range list {
 		said[o.Resource] = o.Cause == source.Diverged
 	}
-	return slices.Concat(list, slices.DeleteFunc(s.listed(), func(o Obstacle) bool { return said[o.Resource] }), s.outside())
+	return slices.Concat(list, slices.DeleteFunc(s.omissions(), func(o Obstacle) bool { return said[o.Resource] }), s.outside())
 }

@@ -16,11 +16,11 @@ import (
 )
 
 // atRest is a source whose one partition ends at 100, with a group at 40, and a copy that has all of it.
-func atRest() (scope, sourceSnapshot) {
+func atRest() (promotionScope, sourceSnapshot) {
 	settings := map[string]string{"cleanup.policy": "compact", "retention.ms": "1000", "delete.retention.ms": "60000"}
 	topic := mirrorcall.Topic{Name: "t", SourceID: kafka.TopicID{1}, Phase: "mirror", Settings: config.MirrorSettings(settings, false),
 		Partitions: []mirrorcall.Progress{{State: mirrorcall.Copying, End: 100, Reached: 100, SourceEnd: 100, LastFetchAge: time.Second}}}
-	return scope{status: mirrorcall.Status{Source: "c"}, topics: []mirrorcall.Topic{topic}}, sourceSnapshot{
+	return promotionScope{status: mirrorcall.Status{Source: "c"}, topics: []mirrorcall.Topic{topic}}, sourceSnapshot{
 		cluster: source.Cluster{ID: "c",
 			Topics: map[string]source.Topic{"t": {ID: topic.SourceID, Partitions: make([]source.Partition, 1)}}},
 		settings: map[string]map[string]string{"t": settings}, starts: source.Offsets{"t": {0}}, ends: source.Offsets{"t": {100}},
@@ -36,7 +36,7 @@ func causesOf(list []Obstacle) (causes []source.Cause) {
 
 func TestObstacles(t *testing.T) {
 	type world struct {
-		*scope
+		*promotionScope
 		*sourceSnapshot
 		p *mirrorcall.Progress
 	}
@@ -83,7 +83,7 @@ func TestObstacles(t *testing.T) {
 		"hidden settings":                {func(w world) { delete(w.settings, "t") }, source.Forbidden},
 		"a new topic of the name":        {func(w world) { w.cluster.Topics["t"] = topic(2, 1) }, source.Recreated},
 		"another cluster":                {func(w world) { w.cluster.ID = "d" }, source.OtherCluster},
-		"a standby lacks a topic":        {func(w world) { w.pattern, w.cluster.Topics["new"] = &Choice{}, topic(2, 1) }, Unequal},
+		"a standby lacks a topic":        {func(w world) { w.pattern, w.cluster.Topics["new"] = &TopicSelector{}, topic(2, 1) }, Unequal},
 	} {
 		_, before := atRest()
 		s, now := atRest()
@@ -107,7 +107,7 @@ func TestObstacles_ARoundHasToBeginAfterTheSight(t *testing.T) {
 		{mirrorcall.Status{Rounds: 9, Window: 12 * time.Second}, nil},
 		{mirrorcall.Status{Rounds: 9, Listed: 1}, []source.Cause{mirrored.LeftOut}},
 	} {
-		if got := causesOf(scope{status: c.status, pattern: &Choice{}}.ofRound(7, 10*time.Second)); !slices.Equal(got, c.want) {
+		if got := causesOf(promotionScope{status: c.status, pattern: &TopicSelector{}}.roundObstacles(7, 10*time.Second)); !slices.Equal(got, c.want) {
 			t.Errorf("%+v: %q, want %q", c.status, got, c.want)
 		}
 	}
@@ -125,7 +125,7 @@ func TestPromotion_BelievesAComparisonForAsLongAsTombstonesStay(t *testing.T) {
 }
 
 func TestMove_StaysWithinTheCopy(t *testing.T) {
-	here := copiesOf([]mirrorcall.Topic{{Name: "copying", Partitions: []mirrorcall.Progress{{End: 95, Reached: 100}}},
+	here := topicSetOf([]mirrorcall.Topic{{Name: "copying", Partitions: []mirrorcall.Progress{{End: 95, Reached: 100}}},
 		{Name: "promoted", Ends: []kafka.Offset{10, kafka.NoOffset}}})
 	m := here.migrationOf(source.Group{Commits: []source.Commit{{Topic: "copying", Offset: 100, Metadata: "m"}, {Topic: "other", Offset: 1},
 		{Topic: "promoted", Offset: 12}, {Topic: "promoted", Partition: 1, Offset: 3}}})
@@ -181,7 +181,7 @@ func TestGrants_ADenialThatCannotBeStatedIsNotLeftOutInSilence(t *testing.T) {
 		{source.ACL{Resource: topic, Name: "t", Pattern: literal, Principal: "Group:a", Host: "*",
 			Operation: read, Permission: deny}, true},
 	} {
-		if g := grantsOf(source.Access{ACLs: []source.ACL{c.acl}}); len(g.foreign) != 1 || g.denies != c.denies || len(g.file().Users) > 0 {
+		if g := grantsOf(source.Access{ACLs: []source.ACL{c.acl}}); len(g.unsupported) != 1 || g.denies != c.denies || len(g.file().Users) > 0 {
 			t.Errorf("%+v: %+v", c.acl, g)
 		}
 	}
@@ -195,7 +195,7 @@ func TestLeaders_AreOpenOnlyInTheirNewEpoch(t *testing.T) {
 		"NOT_ENOUGH_REPLICAS": {HighWatermark: 100, Refused: "NOT_ENOUGH_REPLICAS"},
 		"offset 100":          {HighWatermark: 95},
 	} {
-		if got := (leaders{at("t", 0): p}).closed(promoted); !strings.Contains(got, want) || want == "" && got != "" {
+		if got := (leaderStatuses{at("t", 0): p}).whyNotWritable(promoted); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%+v: %q", p, got)
 		}
 	}

@@ -42,8 +42,8 @@ func (s Sample) String() string {
 
 // unmirrored returns the sorted names of the source's topics that the link neither copies nor has promoted.
 func unmirrored(cluster source.Cluster, status mirrorcall.Status) []string {
-	here := copiesOf(status.Topics)
-	return slices.DeleteFunc(Choice{}.atSource(cluster), func(name string) bool { return here[name].Name != "" })
+	here := topicSetOf(status.Topics)
+	return slices.DeleteFunc(TopicSelector{}.atSource(cluster), func(name string) bool { return here[name].Name != "" })
 }
 
 // CopyMore returns advice on how to add topics to a link. standbyOf is the link's topic pattern if it is a standby,
@@ -57,12 +57,12 @@ func CopyMore(link, standbyOf string) string {
 }
 
 // optionalTimeout is the timeout for a request whose result a command can do without.
-const glanceMax = 3 * time.Second
+const optionalTimeout = 3 * time.Second
 
 // Unmirrored returns the source's topics that have no mirror. It gives up after a short timeout if the source does
 // not respond.
 func (l Link) Unmirrored(ctx context.Context, status mirrorcall.Status) (Sample, error) {
-	ctx, cancel := clock.Within(ctx, l.Conn.Clock, glanceMax)
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, optionalTimeout)
 	defer cancel()
 	cluster, err := l.cluster(ctx)
 	return sampleOf(unmirrored(cluster, status)), err
@@ -70,14 +70,14 @@ func (l Link) Unmirrored(ctx context.Context, status mirrorcall.Status) (Sample,
 
 // parts splits the pattern at its commas. A pattern whose commas belong to its syntax, as in a{1,3} or (a,b), is
 // returned whole.
-func (c Choice) parts() (parts []Choice) {
+func (c TopicSelector) parts() (parts []TopicSelector) {
 	if strings.Contains(c.text, "{") {
-		return []Choice{c}
+		return []TopicSelector{c}
 	}
 	for text := range strings.FieldsFuncSeq(strings.ReplaceAll(c.text, " ", ""), func(r rune) bool { return r == ',' }) {
-		part, err := Choose(text)
+		part, err := ParseSelector(text)
 		if err != nil {
-			return []Choice{c}
+			return []TopicSelector{c}
 		}
 		parts = append(parts, part)
 	}
@@ -87,18 +87,18 @@ func (c Choice) parts() (parts []Choice) {
 var globWildcards = strings.NewReplacer(`\*`, ".*", `\?`, ".")
 
 // patternWarnings returns a warning for each part of the pattern that matches no source topic or looks like a glob.
-func (c Choice) patternWarnings(cluster source.Cluster) (warnings []string) {
+func (c TopicSelector) patternWarnings(cluster source.Cluster) (warnings []string) {
 	chosen, excluded := mirrorcall.SplitPattern(c.text)
 	for _, text := range []string{chosen, excluded} {
-		if half, err := Choose(text); err == nil { // the pattern may have no exclusion
-			warnings = append(warnings, half.slips(cluster)...)
+		if half, err := ParseSelector(text); err == nil { // the pattern may have no exclusion
+			warnings = append(warnings, half.likelyMistakes(cluster)...)
 		}
 	}
 	return warnings
 }
 
-func (c Choice) slips(cluster source.Cluster) (warnings []string) {
-	all := Choice{}.atSource(cluster)
+func (c TopicSelector) likelyMistakes(cluster source.Cluster) (warnings []string) {
+	all := TopicSelector{}.atSource(cluster)
 	left := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return c.has(name, cluster.Topics[name]) })
 	for _, part := range c.parts() {
 		var says []string

@@ -22,7 +22,7 @@ func TestSlipsInAPatternAreNamed(t *testing.T) {
 		"orders,shop*":      `"shop*" is a regular expression, not a glob: write 'shop.*' to get shop.carts`,
 		"ord*":              `"ord*" matches no topic at the source. It is a regular expression, not a glob: write 'ord.*' to get orders`,
 	} {
-		c, err := Choose(pattern)
+		c, err := ParseSelector(pattern)
 		if got := strings.Join(c.patternWarnings(cluster), "\n"); err != nil || got != want {
 			t.Errorf("%q: %s, %v; want %s", pattern, got, err, want)
 		}

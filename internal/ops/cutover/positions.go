@@ -20,7 +20,7 @@ import (
 
 // groupOffsets returns the local committed offsets in the given topics of the link, or in all its topics if the
 // list is empty. The result is sorted by group.
-func (l Link) positions(ctx context.Context, topics []string) ([]mirrorcall.GroupOffset, error) {
+func (l Link) groupOffsets(ctx context.Context, topics []string) ([]mirrorcall.GroupOffset, error) {
 	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetGroupOffsets, Topics: topics})
 	return a.GroupOffsets, err
 }
@@ -35,18 +35,18 @@ func migrationFor(moves *[]GroupMigration, group string) *GroupMigration {
 }
 
 // offsetsInDeleted returns the committed offsets that exist only in deleted mirrors of the given topics.
-func (l Link) leftIn(ctx context.Context, status mirrorcall.Status, topics []string) ([]mirrorcall.GroupOffset, error) {
+func (l Link) offsetsInDeleted(ctx context.Context, status mirrorcall.Status, topics []string) ([]mirrorcall.GroupOffset, error) {
 	deleted := slices.DeleteFunc(slices.Clone(status.Deleted), func(name string) bool { return !slices.Contains(topics, name) })
 	if len(deleted) == 0 {
 		return nil, nil
 	}
-	all, err := l.positions(ctx, deleted)
+	all, err := l.groupOffsets(ctx, deleted)
 	return slices.DeleteFunc(all, func(p mirrorcall.GroupOffset) bool { return !p.Deleted }), err
 }
 
 // stillAtSource keeps the committed offsets whose topic and partition the source still has. The offsets mean
 // nothing in a recreated topic with the same name.
-func fitting(positions []mirrorcall.GroupOffset, cluster source.Cluster) []mirrorcall.GroupOffset {
+func stillAtSource(positions []mirrorcall.GroupOffset, cluster source.Cluster) []mirrorcall.GroupOffset {
 	return slices.DeleteFunc(positions, func(p mirrorcall.GroupOffset) bool {
 		t, gone := cluster.Find("", p.Topic, p.SourceID)
 		return gone != nil && (gone.Cause == source.Missing || gone.Cause == source.Recreated) ||
@@ -58,11 +58,11 @@ func fitting(positions []mirrorcall.GroupOffset, cluster source.Cluster) []mirro
 // topic if one of its groups cannot get its offset, because running consumers would then read the new mirror from
 // the start.
 func (l Link) planInheritance(ctx context.Context, plan *CopyPlan) error {
-	left, err := l.leftIn(ctx, plan.status, slices.Concat(plan.Named(ToCreate), plan.Named(Exists)))
-	if left = fitting(left, plan.cluster); err != nil || len(left) == 0 {
+	left, err := l.offsetsInDeleted(ctx, plan.status, slices.Concat(plan.NamesWith(ToCreate), plan.NamesWith(Exists)))
+	if left = stillAtSource(left, plan.cluster); err != nil || len(left) == 0 {
 		return err
 	}
-	there, err := l.see(ctx, plan.status.Deleted)
+	there, err := l.snapshotSource(ctx, plan.status.Deleted)
 	if err != nil {
 		return err
 	}
@@ -85,22 +85,22 @@ func (l Link) planInheritance(ctx context.Context, plan *CopyPlan) error {
 			plan.Topics[i].Result, plan.Topics[i].Error = Refused, why
 		}
 	}
-	plan.left = slices.DeleteFunc(left, func(p mirrorcall.GroupOffset) bool { return refused[p.Topic] != nil })
-	plan.Groups = inherited(plan.left, there, l.historiesOf(ctx, plan.left))
+	plan.inheritable = slices.DeleteFunc(left, func(p mirrorcall.GroupOffset) bool { return refused[p.Topic] != nil })
+	plan.Groups = inherited(plan.inheritable, there, l.historiesOf(ctx, plan.inheritable))
 	return nil
 }
 
 // checkInheritance compares the deleted mirrors with the source again, and fails if the planned offsets are no
 // longer safe. The operator may have taken minutes to confirm the plan.
 func (l Link) checkInheritance(ctx context.Context, plan *CopyPlan, done string) error {
-	if len(plan.left) == 0 {
+	if len(plan.inheritable) == 0 {
 		return nil
 	}
-	there, err := l.see(ctx, plan.status.Deleted)
+	there, err := l.snapshotSource(ctx, plan.status.Deleted)
 	if err != nil {
 		return err
 	}
-	if !slices.EqualFunc(plan.Groups, inherited(plan.left, there, l.historiesOf(ctx, plan.left)), func(planned, now GroupMigration) bool {
+	if !slices.EqualFunc(plan.Groups, inherited(plan.inheritable, there, l.historiesOf(ctx, plan.inheritable)), func(planned, now GroupMigration) bool {
 		return slices.EqualFunc(planned.Offsets, now.Offsets, func(a, b source.Commit) bool { return a.Offset <= b.Offset })
 	}) {
 		return failure.WithFix(errors.New("the source has changed since it was compared with the deleted copies"),
@@ -151,7 +151,7 @@ func (s sourceSnapshot) offsetOf(p mirrorcall.GroupOffset) kafka.Offset {
 func inherited(left []mirrorcall.GroupOffset, there sourceSnapshot, known histories) (moves []GroupMigration) {
 	for _, p := range left {
 		m := migrationFor(&moves, p.Group)
-		to, change := min(p.Offset, max(known.safeThere(p), there.offsetOf(p), there.starts.Of(p.Topic, p.Partition))), Parted
+		to, change := min(p.Offset, max(known.safeThere(p), there.offsetOf(p), there.starts.Of(p.Topic, p.Partition))), Diverged
 		if end := there.ends.Of(p.Topic, p.Partition); end <= to {
 			to, change = end, Limited
 		}
@@ -167,11 +167,11 @@ func inherited(left []mirrorcall.GroupOffset, there sourceSnapshot, known histor
 // uninherited returns an obstacle for each group whose offsets are still in a deleted mirror, because the command
 // that mirrored the topic again was interrupted. Copying the source's offsets would rewind such a group.
 func (l Link) uninherited(ctx context.Context, status mirrorcall.Status, topics []mirrorcall.Topic) (list []Obstacle) {
-	left, err := l.leftIn(ctx, status, namesOf(topics))
+	left, err := l.offsetsInDeleted(ctx, status, namesOf(topics))
 	if err != nil {
 		return []Obstacle{obstacle(source.Failed, "", "it is not known which offsets deleted mirrors hold: %v", err)}
 	}
-	here := copiesOf(topics)
+	here := topicSetOf(topics)
 	for _, p := range left {
 		if int(p.Partition) < len(here[p.Topic].Partitions) {
 			list = append(list, obstacle(Uninherited, "group "+p.Group, "its offsets in %s still lie in a deleted copy", p.Topic))
@@ -199,16 +199,16 @@ type Lead struct {
 
 // Leads returns the local committed offsets that must be set at the source if the migration is abandoned. It
 // ignores promoted topics, for which there is the failback.
-func (l Link) Leads(ctx context.Context, topics Choice) ([]Lead, error) {
+func (l Link) Leads(ctx context.Context, topics TopicSelector) ([]Lead, error) {
 	status, err := l.Status(ctx)
 	if err != nil {
 		return nil, err
 	}
-	all, err := l.positions(ctx, nil)
+	all, err := l.groupOffsets(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
-	here := copiesOf(status.Topics)
+	here := topicSetOf(status.Topics)
 	all = slices.DeleteFunc(all, func(p mirrorcall.GroupOffset) bool {
 		t := here[p.Topic]
 		return !topics.has(p.Topic, source.Topic{}) || !p.Deleted && (!t.IsCopying() || t.Phase == standbyPhase)
@@ -227,7 +227,7 @@ func (l Link) Leads(ctx context.Context, topics Choice) ([]Lead, error) {
 	if err != nil {
 		return nil, err
 	}
-	all = fitting(all, there.cluster)
+	all = stillAtSource(all, there.cluster)
 	further := slices.DeleteFunc(slices.Clone(all), func(p mirrorcall.GroupOffset) bool { return p.Offset <= there.offsetOf(p) })
 	return leadsOf(all, there, active, l.historiesOf(ctx, further))
 }
@@ -236,7 +236,7 @@ func leadsOf(positions []mirrorcall.GroupOffset, there sourceSnapshot, active ma
 	leads := []Lead{}
 	for _, p := range positions {
 		g := there.group(p.Group)
-		if why := (copies{p.Topic: {Name: p.Topic}}).unknown(g); why != nil {
+		if why := (topicSet{p.Topic: {Name: p.Topic}}).unknown(g); why != nil {
 			return nil, failure.WithFix(fmt.Errorf("group %s: %w", display.Clean(g.Name), why),
 				"Stop the group at the source, and ask again.")
 		}
@@ -259,7 +259,7 @@ func (l Link) checkNothingLeft(ctx context.Context, status mirrorcall.Status) er
 	}
 	cure := fmt.Sprintf("`%s` shows them, and how to set them at the source. If nobody needs them, `%s`.",
 		shell.Holdfast("mirror offsets", l.Name), shell.Holdfast("topic purge", status.Deleted...))
-	leads, err := l.Leads(ctx, Choice{})
+	leads, err := l.Leads(ctx, TopicSelector{})
 	if err != nil {
 		return failure.WithFix(fmt.Errorf("deleted mirrors may hold offsets that the source needs: %s", err.Error()), "%s", cure)
 	}

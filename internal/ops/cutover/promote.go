@@ -20,7 +20,7 @@ import (
 
 // Promotion holds the options for turning mirrors into ordinary, writable topics.
 type Promotion struct {
-	Topics Choice
+	Topics TopicSelector
 	// Groups names the groups that must be migrated with the topics, including their offsets in all other topics of
 	// the link. If it is empty, every idle group is migrated.
 	Groups []string
@@ -34,13 +34,13 @@ type Promotion struct {
 	Force bool
 	Skip  int64
 	// SkipIn selects the topics to which Skip applies.
-	SkipIn Choice
+	SkipIn TopicSelector
 	// AllowsMissingSchemas turns obstacles about missing schemas into warnings.
 	AllowsMissingSchemas bool
 }
 
 // PromotedTopic is the entry for one topic in a PromotionPlan.
-type Opening struct {
+type PromotedTopic struct {
 	Topic string         `json:"topic"`
 	Ends  []kafka.Offset `json:"ends"`
 	Bytes int64          `json:"bytes"` // size of one replica
@@ -58,8 +58,8 @@ type Opening struct {
 
 // PromotionPlan is what a Promotion would do, or has done.
 type PromotionPlan struct {
-	Link   string    `json:"link"`
-	Topics []Opening `json:"topics"`
+	Link   string          `json:"link"`
+	Topics []PromotedTopic `json:"topics"`
 	// Before names the selected topics that an earlier run has promoted.
 	Before []string `json:"promoted_before,omitzero"`
 	// Closed names the selected topics that a failback has closed for writes since their promotion.
@@ -71,16 +71,16 @@ type PromotionPlan struct {
 	Groups    []GroupMigration `json:"groups,omitzero"`
 	// Partial describes the effects of promoting only some topics. It is empty unless topics stay mirrors, or
 	// groups read topics that were promoted earlier.
-	Border Border `json:"border,omitzero"`
+	Partial PartialImpact `json:"border,omitzero"`
 	// Room compares the free disk space with how much the topics can grow before retention catches up.
-	Room ops.Room `json:"room"`
+	Room ops.DiskSpace `json:"room"`
 	// Standby is the topic pattern of the standby that this promotion ends. Window is that standby's replication
 	// lag (RPO), or mirrorcall.Never.
 	Standby string        `json:"standby,omitzero"`
 	Window  time.Duration `json:"window_ns"`
 	// PartialWindow is the replication lag of everything that Missing does not name, while Window is unknown. It is
 	// 0 if there is no such lag.
-	Rest time.Duration `json:"rest_window_ns,omitzero"`
+	PartialWindow time.Duration `json:"rest_window_ns,omitzero"`
 	// Missing lists the data that a forced promotion is known to lose.
 	Missing []Obstacle `json:"missing,omitzero"`
 	// Limited lists the committed offsets that the standby has lowered to the end of their partitions.
@@ -100,15 +100,15 @@ type PromotionPlan struct {
 	SourceResponds bool `json:"source_answers,omitzero"`
 	// Promoted is true once the controller has committed the promotion. Open is true once all leaders accept
 	// writes.
-	Entered bool `json:"promoted"`
-	Open    bool `json:"open"`
+	Promoted bool `json:"promoted"`
+	Open     bool `json:"open"`
 	// Raised holds the groups whose offsets a forced promotion raises, because they are below the log start
 	// offsets.
 	Raised []GroupMigration `json:"raised,omitzero"`
 	// Held names the topics whose retention is suspended for a day.
 	Held []string `json:"held,omitzero"`
 
-	scope    scope
+	scope    promotionScope
 	snapshot sourceSnapshot
 	compared map[kafka.TopicID]bool
 	overdue  map[string]bool
@@ -125,7 +125,7 @@ func (p PromotionPlan) MigratesGroups() bool {
 
 // needsSource reports whether topics or groups are left to migrate. If not, the source is not contacted, because it
 // may be gone after the last promotion.
-func (s scope) needsSource() bool {
+func (s promotionScope) needsSource() bool {
 	return len(s.topics) > 0 || s.pattern != nil || len(s.named) > 0 || len(s.inputs()) > 0
 }
 
@@ -138,7 +138,7 @@ func (r Promotion) skipOf(t mirrorcall.Topic) int64 {
 
 // skipArguments returns the Skip and SkipIn values for the controller's command. An empty list of topic ids means
 // that all topics skip the offsets.
-func (r Promotion) skipping(topics []mirrorcall.Topic) (offsets int64, only []kafka.TopicID) {
+func (r Promotion) skipArguments(topics []mirrorcall.Topic) (offsets int64, only []kafka.TopicID) {
 	if r.SkipIn.IsAll() {
 		return r.Skip, nil
 	}
@@ -150,8 +150,8 @@ func (r Promotion) skipping(topics []mirrorcall.Topic) (offsets int64, only []ka
 	return offsets, only
 }
 
-func (r Promotion) scopeOf(status mirrorcall.Status) (scope, error) {
-	s := scope{status: status, topics: copying(r.Topics.here(status)), named: slices.Compact(slices.Sorted(slices.Values(r.Groups)))}
+func (r Promotion) scopeOf(status mirrorcall.Status) (promotionScope, error) {
+	s := promotionScope{status: status, topics: copying(r.Topics.here(status)), named: slices.Compact(slices.Sorted(slices.Values(r.Groups)))}
 	chosen := r.Topics.here(status)
 	switch closed := slices.IndexFunc(chosen, isClosed); {
 	case closed >= 0 && !r.Topics.IsAll():
@@ -160,7 +160,7 @@ func (r Promotion) scopeOf(status mirrorcall.Status) (scope, error) {
 		return s, failure.WithFix(fmt.Errorf("--skip-topics %s matches none of the topics to promote", Quoted(r.SkipIn.text)),
 			"`%s` lists the topics of the link.", StatusCommand(status.Name))
 	case r.Topics.IsAll() && status.Pattern != "":
-		pattern, err := Choose(status.Pattern)
+		pattern, err := ParseSelector(status.Pattern)
 		s.pattern = &pattern
 		return s, err
 	case !r.Topics.IsAll() && slices.ContainsFunc(s.topics, func(t mirrorcall.Topic) bool { return t.Phase == standbyPhase }):
@@ -173,10 +173,10 @@ func (r Promotion) scopeOf(status mirrorcall.Status) (scope, error) {
 	return s, nil
 }
 
-func (l Link) scope(ctx context.Context, r Promotion) (scope, error) {
+func (l Link) scope(ctx context.Context, r Promotion) (promotionScope, error) {
 	status, err := l.Status(ctx)
 	if err != nil {
-		return scope{}, err
+		return promotionScope{}, err
 	}
 	return r.scopeOf(status)
 }
@@ -188,15 +188,15 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 	if p.scope, err = l.scope(ctx, r); err != nil {
 		return p, err
 	}
-	if raising := r.raising(p.scope.status); len(raising) > 0 {
-		if p.Raised, err = l.planRaising(ctx, raising); err != nil {
+	if raising := r.forcedTopics(p.scope.status); len(raising) > 0 {
+		if p.Raised, err = l.planRaiseToStarts(ctx, raising); err != nil {
 			return p, err
 		}
 	}
 	switch {
 	case r.Force:
-		p.Missing, p.SourceResponds = p.scope.missing(), p.scope.hearsSource()
-		p.Settings, p.Schemas = unsettled(p.scope.status), mirrored.SchemasOf(p.scope.status)
+		p.Missing, p.SourceResponds = p.scope.missing(), p.scope.isSourceResponding()
+		p.Settings, p.Schemas = uncopiedGroupSettings(p.scope.status), mirrored.SchemasOf(p.scope.status)
 		p.Missing = append(p.Missing, l.uninherited(ctx, p.scope.status, p.scope.topics)...)
 	case !p.scope.needsSource():
 	default:
@@ -205,19 +205,19 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 		}
 	}
 	if inputs := p.scope.inputs(); len(inputs) > 0 {
-		p.Border.Mirrors = sampleOf(inputs)
+		p.Partial.Mirrors = sampleOf(inputs)
 		if !r.Force && len(p.scope.topics) > 0 {
-			p.Border.Writers, p.Border.Straddlers = l.writers(ctx, namesOf(p.scope.topics), inputs)
+			p.Partial.Writers, p.Partial.SplitProducers = l.writers(ctx, namesOf(p.scope.topics), inputs)
 		}
 	} else {
-		p.Border.Groups = slices.DeleteFunc(p.Border.Groups, func(x Crossing) bool { return len(x.Others) == 0 })
+		p.Partial.Groups = slices.DeleteFunc(p.Partial.Groups, func(x AffectedGroup) bool { return len(x.Others) == 0 })
 	}
 	p.Unmirrored = sampleOf(unmirrored(p.snapshot.cluster, p.scope.status))
 	p.Losses = lossesOf(p.scope.topics)
-	p.Link, p.Topics, p.Window = l.Name, p.openings(r), mirrorcall.Never
+	p.Link, p.Topics, p.Window = l.Name, p.promotedTopics(r), mirrorcall.Never
 	if p.scope.pattern != nil {
 		p.Limited = p.scope.status.Limited
-		p.Standby, p.Window, p.Rest = p.scope.pattern.String(), p.scope.status.Window, p.scope.status.PartialWindow
+		p.Standby, p.Window, p.PartialWindow = p.scope.pattern.String(), p.scope.status.Window, p.scope.status.PartialWindow
 	}
 	for _, t := range r.Topics.here(p.scope.status) {
 		if isClosed(t) {
@@ -235,10 +235,10 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 	return p, ctx.Err()
 }
 
-func (p PromotionPlan) openings(r Promotion) []Opening {
-	list := []Opening{}
+func (p PromotionPlan) promotedTopics(r Promotion) []PromotedTopic {
+	list := []PromotedTopic{}
 	for _, t := range p.scope.topics {
-		o := Opening{Topic: t.Name, Bytes: bytesOf(t), Compacted: isCompacted(t), Overdue: p.overdue[t.Name],
+		o := PromotedTopic{Topic: t.Name, Bytes: bytesOf(t), Compacted: isCompacted(t), Overdue: p.overdue[t.Name],
 			Groups: p.snapshot.settings[t.Name][config.GroupsKey], Skipped: mirrored.SkippedOf(t), Unused: r.skipOf(t)}
 		for _, x := range t.Partitions {
 			end := x.End
@@ -252,28 +252,28 @@ func (p PromotionPlan) openings(r Promotion) []Opening {
 	return list
 }
 
-func (l Link) roomAfter(ctx context.Context, r Promotion, topics []mirrorcall.Topic) ops.Room {
+func (l Link) roomAfter(ctx context.Context, r Promotion, topics []mirrorcall.Topic) ops.DiskSpace {
 	endpoints, err := ops.ListAdminEndpoints(ctx, l.Conn)
 	if err != nil {
-		return ops.Room{Needed: NotKnown, Free: NotKnown, Unknown: err.Error()}
+		return ops.DiskSpace{Needed: NotKnown, Free: NotKnown, Unknown: err.Error()}
 	}
 	hold, needed := time.Duration(0), int64(0)
 	if r.Force {
 		hold = controller.ForcedHold
 	}
 	if len(topics) > 0 {
-		_, factors := replicas(ctx, endpoints, namesOf(topics))
+		_, factors := readLeaders(ctx, endpoints, namesOf(topics))
 		for _, t := range topics {
 			needed = min(needed+growthOf(t, hold)*int64(factors[t.Name]), 1<<60)
 		}
 	}
-	return ops.RoomFor(ctx, l.Conn, needed)
+	return ops.DiskSpaceFor(ctx, l.Conn, needed)
 }
 
 // check runs the checks of a promotion without force. It stops at the first check that finds an obstacle, so that
 // the more expensive checks run only if needed.
 func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
-	if err = l.settle(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
+	if err = l.awaitCaughtUp(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
 		return err
 	}
 	if p.Obstacles, err = l.copySchemas(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
@@ -286,8 +286,8 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 		return nil
 	}
 	p.Groups, p.overdue = p.groupMigrations(), l.overdue(ctx, p.scope.topics, p.snapshot)
-	l.keepToHistory(ctx, copiesOf(p.scope.status.Topics), p.Groups)
-	if err := l.raise(ctx, p.Groups, true); err != nil {
+	l.capToSharedHistory(ctx, topicSetOf(p.scope.status.Topics), p.Groups)
+	if err := l.raiseOffsets(ctx, p.Groups, true); err != nil {
 		return err
 	}
 	active, err := l.activeHere(ctx)
@@ -298,16 +298,16 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 			p.Groups[i].Error = errMembersHere
 		}
 	}
-	p.dropBystanders()
-	p.Settings = l.settleGroups(ctx, p.Groups, mirrorcall.Call{All: len(p.scope.topics) > 0, DryRun: true})
-	p.Obstacles = unmoved(p.Groups)
+	p.dropOptionalGroups()
+	p.Settings = l.copyGroupSettings(ctx, p.Groups, mirrorcall.Call{All: len(p.scope.topics) > 0, DryRun: true})
+	p.Obstacles = migrationObstacles(p.Groups)
 	return err
 }
 
 // awaitCaughtUp waits until the source is idle and the mirrors have all of its records. It stores any remaining
 // obstacles in the plan.
-func (l Link) settle(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
-	if p.snapshot, err = l.see(ctx, namesOf(p.scope.topics), p.scope.inputs()...); err != nil {
+func (l Link) awaitCaughtUp(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
+	if p.snapshot, err = l.snapshotSource(ctx, namesOf(p.scope.topics), p.scope.inputs()...); err != nil {
 		return err
 	}
 	// Read the round count after the snapshot, so that only sync rounds that end from now on count.
@@ -323,7 +323,7 @@ func (l Link) settle(ctx context.Context, r Promotion, p *PromotionPlan) (err er
 	}
 	_, err = l.await(ctx, func() (waits string, _ error) {
 		asked := namesOf(p.scope.topics)
-		now, err := l.see(ctx, asked, p.scope.inputs()...)
+		now, err := l.snapshotSource(ctx, asked, p.scope.inputs()...)
 		if err != nil {
 			return "", err
 		}
@@ -337,18 +337,18 @@ func (l Link) settle(ctx context.Context, r Promotion, p *PromotionPlan) (err er
 			p.Obstacles = []Obstacle{obstacle(Unequal, "", "the link has new topics")}
 			return p.Obstacles[0].String(), nil
 		}
-		p.Border.Groups = s.crossings(p.snapshot, now, ago)
-		p.Obstacles = slices.Concat(s.changes(p.snapshot, now), s.obstacles(now, ago), s.ofRound(rounds, ago))
+		p.Partial.Groups = s.affectedGroups(p.snapshot, now, ago)
+		p.Obstacles = slices.Concat(s.changes(p.snapshot, now), s.obstacles(now, ago), s.roundObstacles(rounds, ago))
 		// Restart with the newer snapshot, because anything that the first snapshot lacked has not been watched for
 		// changes.
 		if len(p.Obstacles) == 0 && !s.covers(p.snapshot, now) {
 			p.Obstacles = []Obstacle{obstacle(Unequal, "", "the source has only just told all of its ends and offsets")}
 			p.snapshot, rounds = now, s.status.Rounds
 		}
-		if p.Obstacles = withOthers(p.Obstacles, s.ofNamed(now, p.Border.Groups)); len(p.Obstacles) == 0 {
-			return worthAMoment(p.Border.Groups, ago), nil
+		if p.Obstacles = withOthers(p.Obstacles, s.namedGroupObstacles(now, p.Partial.Groups)); len(p.Obstacles) == 0 {
+			return briefWaitReason(p.Partial.Groups, ago), nil
 		}
-		return worthWaiting(p.Obstacles), nil
+		return waitReason(p.Obstacles), nil
 	})
 	return err
 }
@@ -360,13 +360,13 @@ func withOthers(list, more []Obstacle) []Obstacle {
 
 // covers reports whether the first snapshot of the source is still sufficient: the later snapshot has the same end
 // offsets, and the first has all group offsets that must be migrated and are known by now.
-func (s scope) covers(first, later sourceSnapshot) bool {
+func (s promotionScope) covers(first, later sourceSnapshot) bool {
 	for topic, ends := range later.ends {
 		if !slices.Equal(ends, first.ends[topic]) {
 			return false
 		}
 	}
-	inside, all := copiesOf(s.topics), copiesOf(s.status.Topics)
+	inside, all := topicSetOf(s.topics), topicSetOf(s.status.Topics)
 	return !slices.ContainsFunc(first.groups, func(g source.Group) bool {
 		return len(inside) > 0 && inside.unknown(g) != nil ||
 			s.isNamed(g.Name) && all.unknown(g) != nil && all.unknown(later.group(g.Name)) == nil
@@ -384,11 +384,11 @@ func (r Promotion) needsComparison(t mirrorcall.Topic, now time.Time) bool {
 // compareCompacted compares the compacted mirrors with the source, key by key, after the last write. Promote calls
 // it again, because Promotion.VerifiedAt may become too old while the operator confirms.
 func (l Link) compareCompacted(ctx context.Context, r Promotion, p *PromotionPlan) (list []Obstacle, _ error) {
-	var jobs []job
+	var jobs []comparisonJob
 	for _, t := range p.scope.topics {
 		if r.needsComparison(t, l.Conn.Clock.Now()) && !p.compared[t.ID] {
 			for _, x := range t.Partitions {
-				jobs = append(jobs, job{topic: t, partition: x.Partition, end: p.snapshot.ends.Of(t.Name, x.Partition), byKey: true})
+				jobs = append(jobs, comparisonJob{topic: t, partition: x.Partition, end: p.snapshot.ends.Of(t.Name, x.Partition), byKey: true})
 			}
 			p.compared[t.ID] = true
 		}
@@ -408,10 +408,10 @@ func (l Link) compareCompacted(ctx context.Context, r Promotion, p *PromotionPla
 	return list, err
 }
 
-func unmoved(moves []GroupMigration) (list []Obstacle) {
+func migrationObstacles(moves []GroupMigration) (list []Obstacle) {
 	for _, m := range moves {
 		if m.Error != nil {
-			list = append(list, obstacle(Unmoved, "group "+m.Group, "%s", m.Error.Text))
+			list = append(list, obstacle(NotMigrated, "group "+m.Group, "%s", m.Error.Text))
 		}
 	}
 	return list
@@ -429,12 +429,12 @@ func (l Link) Promote(ctx context.Context, r Promotion, p *PromotionPlan) error 
 		return nil
 	}
 	if p.IsDue() {
-		if err := l.enter(ctx, r, p); err != nil {
+		if err := l.submitPromotion(ctx, r, p); err != nil {
 			return err
 		}
 	}
-	p.Entered = true
-	return l.open(ctx, r, p)
+	p.Promoted = true
+	return l.awaitWritable(ctx, r, p)
 }
 
 // prepare migrates the groups, and checks the source again both before and after that. The operator may have taken
@@ -449,14 +449,14 @@ func (l Link) prepare(ctx context.Context, r Promotion, p *PromotionPlan) (err e
 	if err = l.recheck(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
 		return err
 	}
-	if err = l.raise(ctx, p.Groups, false); err != nil {
+	if err = l.raiseOffsets(ctx, p.Groups, false); err != nil {
 		return err
 	}
-	p.dropBystanders()
-	if p.Obstacles = unmoved(p.Groups); len(p.Obstacles) > 0 {
+	p.dropOptionalGroups()
+	if p.Obstacles = migrationObstacles(p.Groups); len(p.Obstacles) > 0 {
 		return nil
 	}
-	p.Settings = l.settleGroups(ctx, p.Groups, mirrorcall.Call{All: len(p.scope.topics) > 0})
+	p.Settings = l.copyGroupSettings(ctx, p.Groups, mirrorcall.Call{All: len(p.scope.topics) > 0})
 	return l.recheck(ctx, r, p)
 }
 
@@ -472,38 +472,38 @@ func (l Link) recheck(ctx context.Context, r Promotion, p *PromotionPlan) error 
 		if !slices.EqualFunc(s.topics, p.scope.topics, isSame) {
 			return "", failure.WithFix(errors.New("the topics of the link have changed since they were checked"), "Run the command again.")
 		}
-		now, err := l.see(ctx, namesOf(s.topics), s.inputs()...)
+		now, err := l.snapshotSource(ctx, namesOf(s.topics), s.inputs()...)
 		if err != nil {
 			return "", err
 		}
-		p.Obstacles = slices.Concat(s.changes(p.snapshot, now), s.obstacles(now, ago), withoutSchemas(s.listed()))
-		p.Obstacles = withOthers(p.Obstacles, s.ofNamed(now, s.crossings(p.snapshot, now, ago)))
-		p.dropRestless(now)
+		p.Obstacles = slices.Concat(s.changes(p.snapshot, now), s.obstacles(now, ago), withoutSchemas(s.omissions()))
+		p.Obstacles = withOthers(p.Obstacles, s.namedGroupObstacles(now, s.affectedGroups(p.snapshot, now, ago)))
+		p.dropActiveGroups(now)
 		if len(p.Obstacles) == 0 && !s.covers(p.snapshot, now) {
 			return "", failure.WithFix(errors.New("the source has changed since it was checked"), "Run the command again.")
 		}
-		return worthWaiting(p.Obstacles), nil
+		return waitReason(p.Obstacles), nil
 	})
 	return err
 }
 
 func isSame(a, b mirrorcall.Topic) bool { return a.ID == b.ID && isCompacted(a) == isCompacted(b) }
 
-func (l Link) enter(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
+func (l Link) submitPromotion(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
 	// Read the end offsets again: if the source is still running, more has been copied since the plan, and the
 	// skipped offsets start at the new end.
 	if r.Force {
 		if p.scope, err = l.scope(ctx, r); err != nil {
 			return err
 		}
-		p.Topics = p.openings(r)
+		p.Topics = p.promotedTopics(r)
 	}
 	order := mirrorcall.Promotion{All: r.Topics.IsAll(), Force: r.Force}
 	for i, t := range p.scope.topics {
 		order.Topics = append(order.Topics, mirrorcall.PromotedTopic{ID: t.ID, Ends: p.Topics[i].Ends, Hold: p.Topics[i].Overdue,
 			Groups: p.Topics[i].Groups, GroupsMax: p.snapshot.settings[t.Name][config.GroupsMaxKey], SourceEnds: sourceEnds(t)})
 	}
-	order.Skip, order.SkipIn = r.skipping(p.scope.topics)
+	order.Skip, order.SkipIn = r.skipArguments(p.scope.topics)
 	if _, err = l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Promote, Promotion: &order}); err != nil {
 		return failure.WithFix(err, "`%s` shows whether the topics were promoted. The command can be run again.", StatusCommand(l.Name))
 	}
@@ -513,9 +513,9 @@ func (l Link) enter(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 // awaitWritable waits until all leaders of the promoted topics accept writes, because clients do not retry a write
 // that a mirror has refused. After a forced promotion, it also raises committed offsets that are below the log
 // start offsets.
-func (l Link) open(ctx context.Context, r Promotion, p *PromotionPlan) error {
+func (l Link) awaitWritable(ctx context.Context, r Promotion, p *PromotionPlan) error {
 	var promoted []mirrorcall.Topic
-	var all leaders
+	var all leaderStatuses
 	waits, err := l.await(ctx, func() (string, error) {
 		status, err := l.Status(ctx)
 		if err != nil {
@@ -532,11 +532,11 @@ func (l Link) open(ctx context.Context, r Promotion, p *PromotionPlan) error {
 		if err != nil || len(promoted) == 0 {
 			return "", err
 		}
-		if waits := l.unaware(ctx, endpoints, namesOf(promoted)); waits != "" {
+		if waits := l.unawareBroker(ctx, endpoints, namesOf(promoted)); waits != "" {
 			return waits, nil
 		}
-		all, _ = replicas(ctx, endpoints, namesOf(promoted))
-		return all.closed(promoted), nil
+		all, _ = readLeaders(ctx, endpoints, namesOf(promoted))
+		return all.whyNotWritable(promoted), nil
 	})
 	p.Open = err == nil && waits == ""
 	for _, t := range promoted {
@@ -548,7 +548,7 @@ func (l Link) open(ctx context.Context, r Promotion, p *PromotionPlan) error {
 	// Raise the offsets even while a partition is down, because the consumers of the other partitions may start.
 	if err == nil && len(forced) > 0 {
 		if p.Raised, err = l.belowStarts(ctx, forced, all); err == nil {
-			err = l.raise(ctx, p.Raised, false)
+			err = l.raiseOffsets(ctx, p.Raised, false)
 		}
 	}
 	if err == nil && waits != "" {

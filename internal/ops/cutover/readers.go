@@ -24,7 +24,7 @@ const (
 	everyoneKey = "allow.everyone.if.no.acl.found"
 	supersKey   = "super.users"
 	// wildcardPrincipal represents any principal that no ACL names explicitly.
-	anybody = kafka.Principal("User:" + access.Wildcard)
+	wildcardPrincipal = kafka.Principal("User:" + access.Wildcard)
 )
 
 // settingsHere returns the configs of one broker of this cluster.
@@ -59,14 +59,14 @@ func enforces(settings map[string]string) bool {
 
 // readPolicy holds what decides read access in a cluster that enforces ACLs: the ACLs, super.users and
 // allow.everyone.if.no.acl.found.
-type gate struct {
+type readPolicy struct {
 	rules    *access.Rules
 	supers   []kafka.Principal
 	everyone bool
 }
 
-func gateOf(g grants, settings map[string]string) gate {
-	x := gate{rules: access.None(), everyone: strings.EqualFold(settings[everyoneKey], "true")}
+func readPolicyOf(g grants, settings map[string]string) readPolicy {
+	x := readPolicy{rules: access.None(), everyone: strings.EqualFold(settings[everyoneKey], "true")}
 	for _, r := range g.rules {
 		x.rules = x.rules.With(r)
 	}
@@ -84,7 +84,7 @@ type reader struct {
 	host string
 }
 
-func (g gate) lets(r reader, topic string) bool {
+func (g readPolicy) allows(r reader, topic string) bool {
 	host, _, _ := strings.Cut(r.host, "/") // a network is represented by its first address
 	answer := g.rules.Decide(access.Question{Principal: r.who, Host: host, Operation: access.Read, Resource: access.Topic, Name: topic,
 		Networks: true})
@@ -94,12 +94,12 @@ func (g gate) lets(r reader, topic string) bool {
 // extraReaders lists the principals that g allows to read one of the topics while `other` does not. It tests only
 // those that can differ: g's super users, the principals of ACLs that one cluster lacks, and the wildcard
 // principal.
-func (g gate) beyond(other gate, topics []string) (names []string) {
-	readers := map[reader]bool{{anybody, access.Wildcard}: true}
+func (g readPolicy) extraReaders(other readPolicy, topics []string) (names []string) {
+	readers := map[reader]bool{{wildcardPrincipal, access.Wildcard}: true}
 	for _, who := range g.supers {
 		readers[reader{who, access.Wildcard}] = true
 	}
-	for _, sides := range [][2]gate{{g, other}, {other, g}} {
+	for _, sides := range [][2]readPolicy{{g, other}, {other, g}} {
 		for r := range sides[0].rules.All() {
 			if r.Resource == access.Topic && !sides[1].rules.Has(r) {
 				readers[reader{r.Principal, r.Host}] = true
@@ -107,7 +107,7 @@ func (g gate) beyond(other gate, topics []string) (names []string) {
 		}
 	}
 	for r := range maps.Keys(readers) {
-		opened := slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return !g.lets(r, topic) || other.lets(r, topic) })
+		opened := slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return !g.allows(r, topic) || other.allows(r, topic) })
 		name := string(r.who)
 		if r.host != access.Wildcard {
 			name += " at " + r.host
@@ -121,7 +121,7 @@ func (g gate) beyond(other gate, topics []string) (names []string) {
 }
 
 // checkReaders adds findings that compare who may read the topics at the source and in this cluster.
-func (r *Report) ofReaders(told source.Access, here grants, settings map[string]string, topics []string) {
+func (r *Report) checkReaders(told source.Access, here grants, settings map[string]string, topics []string) {
 	const about = "readers"
 	isRefused := told.ACLsError != nil && told.ACLsError.Cause == source.Forbidden
 	isHoldfast := told.Broker[config.SecurityModeKey] != ""
@@ -139,7 +139,7 @@ func (r *Report) ofReaders(told source.Access, here grants, settings map[string]
 	case !isGuarded || told.ACLsError != nil || told.Broker == nil:
 		r.add(Finding{Level: Warning, About: about, Text: "it is not known who may read at the source", Fix: accessFix})
 	default:
-		r.ofGates(gateOf(grantsOf(told), told.Broker), gateOf(here, settings), topics)
+		r.compareReadPolicies(readPolicyOf(grantsOf(told), told.Broker), readPolicyOf(here, settings), topics)
 		hidden := slices.DeleteFunc([]string{everyoneKey, supersKey}, func(key string) bool { return told.Broker[key] != source.Hidden })
 		r.addIfAny(Finding{Level: Warning, About: about, Text: "the source hides these settings, so they count as not set", Names: hidden,
 			Fix: "Compare them in the brokers' files"})
@@ -147,20 +147,20 @@ func (r *Report) ofReaders(told source.Access, here grants, settings map[string]
 	}
 }
 
-func (r *Report) ofGates(there, here gate, topics []string) {
-	more := Finding{Level: Warning, About: "readers", Text: "these may read here, and not at the source", Names: here.beyond(there, topics),
+func (r *Report) compareReadPolicies(there, here readPolicy, topics []string) {
+	more := Finding{Level: Warning, About: "readers", Text: "these may read here, and not at the source", Names: here.extraReaders(there, topics),
 		Fix: "Unless that is meant, correct the ACLs, " + supersKey + " or " + everyoneKey + " here"}
-	if slices.ContainsFunc(more.Names, func(name string) bool { return strings.HasPrefix(name, string(anybody)+" ") }) {
+	if slices.ContainsFunc(more.Names, func(name string) bool { return strings.HasPrefix(name, string(wildcardPrincipal)+" ") }) {
 		more.Level = Problem
 	}
 	r.addIfAny(more)
 	r.addIfAny(Finding{Level: Warning, About: "readers", Text: "these may read at the source, and not here",
-		Names: there.beyond(here, topics), Fix: "Give them ACLs here"})
+		Names: there.extraReaders(here, topics), Fix: "Give them ACLs here"})
 }
 
 // checkLogins adds findings about credentials that no broker reveals: passwords, and principals that have ACLs at
 // the source but are not SCRAM users.
-func (r *Report) ofLogins(there, here grants) {
+func (r *Report) checkLogins(there, here grants) {
 	both := slices.DeleteFunc(slices.Clone(there.users), func(name string) bool { return !slices.Contains(here.users, name) })
 	if len(both) > 0 {
 		r.add(Finding{Level: Fine, About: "users", Text: "passwords cannot be copied or compared, so try a login of", Names: both})
@@ -168,7 +168,7 @@ func (r *Report) ofLogins(there, here grants) {
 	var others []string
 	for _, rule := range there.rules {
 		name := strings.TrimPrefix(string(rule.Principal), "User:")
-		if rule.Principal != anybody && name != "ANONYMOUS" && !slices.Contains(there.users, name) && !slices.Contains(here.users, name) {
+		if rule.Principal != wildcardPrincipal && name != "ANONYMOUS" && !slices.Contains(there.users, name) && !slices.Contains(here.users, name) {
 			others = append(others, name)
 		}
 	}
@@ -179,7 +179,7 @@ func (r *Report) ofLogins(there, here grants) {
 
 // retentionDefaults lists the broker defaults for which a lower value retains less, each with a description of what
 // it affects.
-var keeping = []struct{ key, of string }{
+var retentionDefaults = []struct{ key, of string }{
 	{"log.retention.ms", "new topics"}, {"log.retention.bytes", "new topics"},
 	{"log.cleaner.delete.retention.ms", "tombstones in new topics"}, {"offsets.retention.minutes", "offsets of groups that pause"},
 	{"transactional.id.expiration.ms", "transactional producers that pause"}, {"producer.id.expiration.ms", "producers that pause"},
@@ -210,12 +210,12 @@ func limitOf(settings map[string]string, key string) (_ int64, told bool) {
 
 // checkDefaults warns about broker defaults that retain less in this cluster than at the source. Mirrors copy their
 // own configs, but topics created later use the defaults.
-func (r *Report) ofDefaults(there, here map[string]string) {
+func (r *Report) checkDefaults(there, here map[string]string) {
 	if there == nil {
 		r.add(Finding{Level: Warning, About: "defaults", Text: "those of the source's brokers are not known", Fix: accessFix})
 		return
 	}
-	for _, x := range keeping {
+	for _, x := range retentionDefaults {
 		ours, isSet := limitOf(here, x.key)
 		theirs, told := limitOf(there, x.key)
 		if !isSet || !told || ours >= theirs {

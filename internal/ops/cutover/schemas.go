@@ -21,7 +21,7 @@ func (l Link) copySchemas(ctx context.Context, r Promotion, p *PromotionPlan) ([
 		if p.Schemas, err = l.requestSchemas(ctx, since); err != nil || p.Schemas == nil || r.AllowsMissingSchemas {
 			return "", err
 		}
-		return worthWaiting(gapsOf(p.Schemas)), nil
+		return waitReason(gapsOf(p.Schemas)), nil
 	})
 	if err != nil || p.Schemas == nil || r.AllowsMissingSchemas {
 		return nil, err

@@ -21,7 +21,7 @@ type sourceSnapshot struct {
 
 // snapshotSource reads the source's state by topic name, and reads the topic ids last. The ids then show whether
 // the earlier replies were about the topics that were copied.
-func (l Link) see(ctx context.Context, topics []string, inputs ...string) (s sourceSnapshot, err error) {
+func (l Link) snapshotSource(ctx context.Context, topics []string, inputs ...string) (s sourceSnapshot, err error) {
 	if s.settings, err = l.settings(ctx, topics); err != nil {
 		return s, err
 	}

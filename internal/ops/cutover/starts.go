@@ -21,7 +21,7 @@ import (
 
 // forcedTopics returns the topics that this run or an earlier run promotes by force. In these topics, committed
 // offsets are raised to the log start offsets.
-func (r Promotion) raising(status mirrorcall.Status) []mirrorcall.Topic {
+func (r Promotion) forcedTopics(status mirrorcall.Status) []mirrorcall.Topic {
 	return slices.DeleteFunc(r.Topics.here(status), func(t mirrorcall.Topic) bool {
 		return t.Phase != forcedPhase && !(r.Force && t.IsCopying())
 	})
@@ -30,36 +30,36 @@ func (r Promotion) raising(status mirrorcall.Status) []mirrorcall.Topic {
 // planRaiseToStarts plans which committed offsets a forced promotion raises to the log start offsets. It fails only
 // if the user may not read the offsets. A broker that is down must not block a failover, and belowStarts tries
 // again and reports it.
-func (l Link) planRaising(ctx context.Context, topics []mirrorcall.Topic) ([]GroupMigration, error) {
-	positions, err := l.positions(ctx, namesOf(topics))
+func (l Link) planRaiseToStarts(ctx context.Context, topics []mirrorcall.Topic) ([]GroupMigration, error) {
+	positions, err := l.groupOffsets(ctx, namesOf(topics))
 	if err != nil {
 		if err := l.mayReadOffsets(ctx); err != nil {
 			return nil, err
 		}
-		positions, _, _ = l.fetchPositions(ctx)
+		positions, _, _ = l.fetchGroupOffsets(ctx)
 	}
 	endpoints, _ := ops.ListAdminEndpoints(ctx, l.Conn)
-	all, _ := replicas(ctx, endpoints, namesOf(topics))
+	all, _ := readLeaders(ctx, endpoints, namesOf(topics))
 	return toStarts(positions, topics, all), nil
 }
 
 // belowStarts returns the migrations that raise local committed offsets to the log start offsets of the topics. The
 // consumers would otherwise apply auto.offset.reset, which usually skips to the end.
-func (l Link) belowStarts(ctx context.Context, topics []mirrorcall.Topic, all leaders) ([]GroupMigration, error) {
+func (l Link) belowStarts(ctx context.Context, topics []mirrorcall.Topic, all leaderStatuses) ([]GroupMigration, error) {
 	var unread []GroupMigration
-	positions, err := l.positions(ctx, namesOf(topics))
+	positions, err := l.groupOffsets(ctx, namesOf(topics))
 	// Fall back to OffsetFetch for an older broker. This needs a user login, because a connection that uses the
 	// broker secret would see no groups.
 	if err != nil && l.Conn.Secret.IsZero() {
-		positions, unread, err = l.fetchPositions(ctx)
+		positions, unread, err = l.fetchGroupOffsets(ctx)
 	}
 	return append(toStarts(positions, topics, all), unread...), err
 }
 
 // toStarts returns the migrations that raise committed offsets to the log start offsets. The offsets must be sorted
 // by group. Share groups are not raised, because they move to the log start by themselves.
-func toStarts(positions []mirrorcall.GroupOffset, topics []mirrorcall.Topic, all leaders) (moves []GroupMigration) {
-	here := copiesOf(topics)
+func toStarts(positions []mirrorcall.GroupOffset, topics []mirrorcall.Topic, all leaderStatuses) (moves []GroupMigration) {
+	here := topicSetOf(topics)
 	// A new mirror verifies inherited offsets only when it reaches the highest one, so they are unproven while any
 	// lies beyond its end.
 	isUnproven := map[kafka.TopicPartition]bool{}
@@ -88,7 +88,7 @@ func toStarts(positions []mirrorcall.GroupOffset, topics []mirrorcall.Topic, all
 
 // fetchGroupOffsets reads the local committed offsets with OffsetFetch, like any Kafka client. unread holds the
 // groups whose offsets could not be read.
-func (l Link) fetchPositions(ctx context.Context) (list []mirrorcall.GroupOffset, unread []GroupMigration, _ error) {
+func (l Link) fetchGroupOffsets(ctx context.Context) (list []mirrorcall.GroupOffset, unread []GroupMigration, _ error) {
 	fetched, err := l.offsetsHere(ctx)
 	for _, name := range slices.Sorted(maps.Keys(fetched)) {
 		if err := cmp.Or(fetched[name].Err, fetched[name].Fetched.Error()); err != nil {

@@ -12,19 +12,19 @@ import (
 )
 
 // DifferenceKind says how a mirror and its source differ at an offset.
-type Kind string
+type DifferenceKind string
 
 // These are the values of DifferenceKind. The last three apply only to compacted topics.
 const (
-	OtherRecord Kind = "other-record"
-	OnlyHere    Kind = "only-here"
-	OnlyThere   Kind = "only-at-source"
-	DeletedKey  Kind = "deleted-key"
-	MissingKey  Kind = "missing-key"
-	OtherValue  Kind = "other-value"
+	OtherRecord DifferenceKind = "other-record"
+	OnlyHere    DifferenceKind = "only-here"
+	OnlyThere   DifferenceKind = "only-at-source"
+	DeletedKey  DifferenceKind = "deleted-key"
+	MissingKey  DifferenceKind = "missing-key"
+	OtherValue  DifferenceKind = "other-value"
 )
 
-var kindTexts = map[Kind]string{
+var kindTexts = map[DifferenceKind]string{
 	OtherRecord: "the source has another record",
 	OnlyHere:    "the source lacks this record",
 	OnlyThere:   "the copy lacks this record",
@@ -35,8 +35,8 @@ var kindTexts = map[Kind]string{
 
 // Difference is one record or key in which a mirror differs from its source.
 type Difference struct {
-	Offset kafka.Offset `json:"offset"`
-	Kind   Kind         `json:"kind"`
+	Offset kafka.Offset   `json:"offset"`
+	Kind   DifferenceKind `json:"kind"`
 }
 
 // String describes the difference in one line.
@@ -69,7 +69,7 @@ type Comparison struct {
 // differencesShown is the maximum length of Comparison.First.
 const differencesShown = 5
 
-func (c *Comparison) differs(offset kafka.Offset, kind Kind) {
+func (c *Comparison) differs(offset kafka.Offset, kind DifferenceKind) {
 	c.Differences++
 	if len(c.First) == differencesShown && offset >= c.First[differencesShown-1].Offset {
 		return
@@ -94,9 +94,9 @@ func (c *Comparison) removed(r Removal) {
 
 // comparisonPass is the state of one pass over a partition. A compacted partition takes as many passes as are
 // needed to keep its key table within the memory limit.
-type tally struct {
+type comparisonPass struct {
 	into *Comparison
-	keys *keys // nil unless the partition is compared key by key (compacted topics)
+	keys *keyTable // nil unless the partition is compared key by key (compacted topics)
 	// isRepeated is true if an earlier pass has already counted the records.
 	isRepeated bool
 	// isWhole is true while the topic is a mirror, which deletes nothing that the source has. A source key below
@@ -107,7 +107,7 @@ type tally struct {
 
 // compareDigests compares the digests that both clusters returned from the offset `from` on, and returns the offset
 // at which to continue. The result equals `from` if one cluster returned nothing.
-func (t *tally) take(from kafka.Offset, here, there convert.DigestRange) kafka.Offset {
+func (t *comparisonPass) compareDigests(from kafka.Offset, here, there convert.DigestRange) kafka.Offset {
 	if t.keys != nil && t.isWhole {
 		here.From = min(here.From, there.From)
 	}
@@ -138,7 +138,7 @@ func (t *tally) take(from kafka.Offset, here, there convert.DigestRange) kafka.O
 
 // keyTable holds the offsets of the latest values of the keys whose hashes lie in [first, last]. Offsets are
 // enough, because the pass has already reported any offset at which the records differ.
-type keys struct {
+type keyTable struct {
 	first, last uint64
 	most        int
 	newest      map[uint64]newest
@@ -148,8 +148,8 @@ type keys struct {
 // key has no value in that cluster.
 type newest struct{ here, there kafka.Offset }
 
-func newKeys(first uint64, most int) *keys {
-	return &keys{first: first, last: math.MaxUint64, most: most, newest: map[uint64]newest{}}
+func newKeyTable(first uint64, most int) *keyTable {
+	return &keyTable{first: first, last: math.MaxUint64, most: most, newest: map[uint64]newest{}}
 }
 
 func valueAt(d *convert.Digest) kafka.Offset {
@@ -159,7 +159,7 @@ func valueAt(d *convert.Digest) kafka.Offset {
 	return d.Offset
 }
 
-func (k *keys) note(here, there *convert.Digest) {
+func (k *keyTable) note(here, there *convert.Digest) {
 	if here != nil {
 		k.update(here.Key, func(n *newest) { n.here = valueAt(here) })
 	}
@@ -168,7 +168,7 @@ func (k *keys) note(here, there *convert.Digest) {
 	}
 }
 
-func (k *keys) update(key uint64, change func(*newest)) {
+func (k *keyTable) update(key uint64, change func(*newest)) {
 	if key < k.first || key > k.last {
 		return
 	}
@@ -184,7 +184,7 @@ func (k *keys) update(key uint64, change func(*newest)) {
 }
 
 // narrow shrinks the table by leaving the upper quarter of its hash range to a later pass.
-func (k *keys) narrow() {
+func (k *keyTable) narrow() {
 	k.last -= (k.last-k.first)/4 + 1
 	for key := range k.newest {
 		if key > k.last {
@@ -195,7 +195,7 @@ func (k *keys) narrow() {
 
 // dropEqualKeys counts and removes the keys whose latest values are equal in both clusters, and reports whether any
 // keys remain.
-func (t *tally) settle() (suspects bool) {
+func (t *comparisonPass) dropEqualKeys() (suspects bool) {
 	for key, n := range t.keys.newest {
 		switch {
 		// The key is deleted in both clusters, or its values lie in offsets that one cluster has removed meanwhile.
@@ -211,14 +211,14 @@ func (t *tally) settle() (suspects bool) {
 
 // dropRewritten removes the keys that were written again after the compared range, because compaction may have
 // removed their values inside that range.
-func (k *keys) excuse(later convert.DigestRange) {
+func (k *keyTable) dropRewritten(later convert.DigestRange) {
 	for _, d := range later.Records {
 		delete(k.newest, d.Key)
 	}
 }
 
 // reportKeys records a difference for each key that remains in the key table.
-func (t *tally) convict() {
+func (t *comparisonPass) reportKeys() {
 	for _, n := range t.keys.newest {
 		switch {
 		case n.there == kafka.NoOffset:

@@ -78,8 +78,8 @@ func (l *logs) end(context.Context) (end kafka.Offset, _ error) {
 	return end, nil
 }
 
-func jobOf(policy string, end kafka.Offset) job {
-	return job{end: end, topic: mirrorcall.Topic{Settings: map[string]string{"cleanup.policy": policy},
+func jobOf(policy string, end kafka.Offset) comparisonJob {
+	return comparisonJob{end: end, topic: mirrorcall.Topic{Settings: map[string]string{"cleanup.policy": policy},
 		Partitions: make([]mirrorcall.Progress, 1)}}
 }
 

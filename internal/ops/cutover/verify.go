@@ -32,7 +32,7 @@ const (
 	endedTries = 3
 	// rewriteRounds limits how many times a comparison catches up with a source that is still being written. Each
 	// round is shorter than the previous one.
-	excuseRounds = 4
+	rewriteRounds = 4
 	// callTries is the number of attempts to read one offset range, since the leader may change in either cluster.
 	callTries = 8
 )
@@ -47,7 +47,7 @@ type Verification struct {
 }
 
 // comparisonJob names one partition to compare with the source, below the offset `end`.
-type job struct {
+type comparisonJob struct {
 	topic     mirrorcall.Topic
 	partition kafka.PartitionIndex
 	end       kafka.Offset
@@ -59,7 +59,7 @@ type job struct {
 
 // Verify reads the source's last stable offsets, waits until the mirrors have reached them, and compares all
 // records below. A promoted topic is compared up to its end offsets at the promotion.
-func (l Link) Verify(ctx context.Context, topics Choice) (v Verification, _ error) {
+func (l Link) Verify(ctx context.Context, topics TopicSelector) (v Verification, _ error) {
 	v = Verification{Link: l.Name, Began: l.Conn.Clock.Now()}
 	status, err := l.Status(ctx)
 	if err != nil {
@@ -73,8 +73,8 @@ func (l Link) Verify(ctx context.Context, topics Choice) (v Verification, _ erro
 	if err != nil {
 		return v, err
 	}
-	readAt, chosen := l.Conn.Clock.Now(), copiesOf(topics.here(status))
-	var jobs []job
+	readAt, chosen := l.Conn.Clock.Now(), topicSetOf(topics.here(status))
+	var jobs []comparisonJob
 	_, err = l.await(ctx, func() (waits string, _ error) {
 		ago := l.Conn.Clock.Since(readAt)
 		status, err := l.Status(ctx)
@@ -85,7 +85,7 @@ func (l Link) Verify(ctx context.Context, topics Choice) (v Verification, _ erro
 			}
 		}
 		for _, j := range jobs {
-			if j.unfinished != nil && j.end != kafka.NoOffset && !isLasting(j.unfinished.Cause) {
+			if j.unfinished != nil && j.end != kafka.NoOffset && !isPermanent(j.unfinished.Cause) {
 				return fmt.Sprintf("%s: %s", at(j.topic.Name, j.partition), j.unfinished.Text), err
 			}
 		}
@@ -110,9 +110,9 @@ func (l Link) Verify(ctx context.Context, topics Choice) (v Verification, _ erro
 
 // jobsOf returns a job for each partition of the topic that either cluster has. `stable` holds the source's last
 // stable offsets, read `ago` before the topic's status.
-func jobsOf(t mirrorcall.Topic, stable []kafka.Offset, ago time.Duration) (jobs []job) {
+func jobsOf(t mirrorcall.Topic, stable []kafka.Offset, ago time.Duration) (jobs []comparisonJob) {
 	for i := range max(len(t.Partitions), len(t.Ends), len(stable)) {
-		j := job{topic: t, partition: kafka.PartitionIndex(i), end: kafka.NoOffset}
+		j := comparisonJob{topic: t, partition: kafka.PartitionIndex(i), end: kafka.NoOffset}
 		if i < len(stable) {
 			j.end = stable[i]
 		}
@@ -137,11 +137,11 @@ func jobsOf(t mirrorcall.Topic, stable []kafka.Offset, ago time.Duration) (jobs 
 	return jobs
 }
 
-func (l Link) compareAll(ctx context.Context, jobs []job) ([]Comparison, error) {
+func (l Link) compareAll(ctx context.Context, jobs []comparisonJob) ([]Comparison, error) {
 	all := make([]Comparison, len(jobs))
 	var group fanout.Group
 	var next atomic.Int64
-	m := meter{link: l, partitions: len(jobs), reportedAt: l.Conn.Clock.Now()}
+	m := progressMeter{link: l, partitions: len(jobs), reportedAt: l.Conn.Clock.Now()}
 	for range partitionsAtOnce {
 		group.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(jobs)) && ctx.Err() == nil; i = next.Add(1) - 1 {
@@ -158,7 +158,7 @@ func (l Link) compareAll(ctx context.Context, jobs []job) ([]Comparison, error) 
 }
 
 // progressMeter periodically reports how far a long comparison has come.
-type meter struct {
+type progressMeter struct {
 	link       Link
 	partitions int
 
@@ -167,7 +167,7 @@ type meter struct {
 	reportedAt    time.Time
 }
 
-func (m *meter) add(partitions, records int) {
+func (m *progressMeter) add(partitions, records int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.done, m.records = m.done+partitions, m.records+records
@@ -178,7 +178,7 @@ func (m *meter) add(partitions, records int) {
 }
 
 // logPair reads the local log and the source's log of one partition.
-type sides interface {
+type logPair interface {
 	// digests returns the digests of the first records in [from, to) from both logs. It fails if the source sends
 	// no records although it has more.
 	digests(ctx context.Context, from, to kafka.Offset) (here, there convert.DigestRange, _ error)
@@ -188,16 +188,16 @@ type sides interface {
 
 // compare compares one partition with the source. If it cannot finish, it returns the results so far with
 // Comparison.Unfinished set.
-func compare(ctx context.Context, j job, s sides, keysMax int) Comparison {
+func compare(ctx context.Context, j comparisonJob, s logPair, keysMax int) Comparison {
 	c := Comparison{Topic: j.topic.Name, Partition: j.partition, Compacted: j.byKey || isCompacted(j.topic), To: max(0, j.end),
 		Unfinished: j.unfinished}
-	t := tally{into: &c, isWhole: j.topic.IsCopying()}
+	t := comparisonPass{into: &c, isWhole: j.topic.IsCopying()}
 	if c.Compacted {
-		t.keys = newKeys(0, keysMax)
+		t.keys = newKeyTable(0, keysMax)
 	}
 	err := t.pass(ctx, s)
 	for err == nil && t.keys != nil && t.keys.last < math.MaxUint64 {
-		t.keys, t.isRepeated = newKeys(t.keys.last+1, keysMax), true
+		t.keys, t.isRepeated = newKeyTable(t.keys.last+1, keysMax), true
 		err = t.pass(ctx, s)
 	}
 	if err != nil && c.Unfinished == nil {
@@ -206,7 +206,7 @@ func compare(ctx context.Context, j job, s sides, keysMax int) Comparison {
 	return c
 }
 
-func (t *tally) pass(ctx context.Context, s sides) error {
+func (t *comparisonPass) pass(ctx context.Context, s logPair) error {
 	for from, end := kafka.Offset(0), t.into.To; from < end; {
 		here, there, err := s.digests(ctx, from, end)
 		if err != nil {
@@ -222,32 +222,32 @@ func (t *tally) pass(ctx context.Context, s sides) error {
 		if here.To == here.From && here.From < there.To { // the local log has no more records in the range either
 			here.To = max(here.From, end)
 		}
-		from = t.take(from, here, there)
+		from = t.compareDigests(from, here, there)
 	}
-	if t.keys == nil || !t.settle() {
+	if t.keys == nil || !t.dropEqualKeys() {
 		return nil
 	}
-	if err := t.excuseRewritten(ctx, s); err != nil {
+	if err := t.dropRewrittenKeys(ctx, s); err != nil {
 		return err
 	}
-	t.convict()
+	t.reportKeys()
 	return nil
 }
 
 // dropRewrittenKeys reads past the compared range and drops the differing keys that were written again there. It
 // then requests the end offset again, because a key may have been written once more meanwhile, and compaction may
 // have removed the earlier rewrite.
-func (t *tally) excuseRewritten(ctx context.Context, s sides) error {
+func (t *comparisonPass) dropRewrittenKeys(ctx context.Context, s logPair) error {
 	from := t.into.To
-	for range excuseRounds {
+	for range rewriteRounds {
 		end, err := s.end(ctx)
 		if err != nil || end <= from {
 			return err
 		}
 		for from < end {
 			here, there, err := s.digests(ctx, from, end)
-			t.keys.excuse(here)
-			t.keys.excuse(there)
+			t.keys.dropRewritten(here)
+			t.keys.dropRewritten(there)
 			if err != nil || len(t.keys.newest) == 0 {
 				return err
 			}
@@ -265,8 +265,8 @@ func (t *tally) excuseRewritten(ctx context.Context, s sides) error {
 // leaderLogPair implements logPair by having the partition's local leader read both logs.
 type leaderLogPair struct {
 	link  Link
-	job   job
-	meter *meter
+	job   comparisonJob
+	meter *progressMeter
 }
 
 func (p leaderLogPair) digests(ctx context.Context, from, to kafka.Offset) (here, there convert.DigestRange, _ error) {
@@ -284,7 +284,7 @@ func (p leaderLogPair) digests(ctx context.Context, from, to kafka.Offset) (here
 		switch {
 		case err != nil:
 			failed++
-			if failed == callTries || isFinal || isLasting(source.ErrorOf(err).Cause) {
+			if failed == callTries || isFinal || isPermanent(source.ErrorOf(err).Cause) {
 				return here, there, err
 			}
 		case isEmpty && ended+1 < endedTries:
@@ -309,7 +309,7 @@ func (p leaderLogPair) end(ctx context.Context) (kafka.Offset, error) {
 	if err != nil {
 		return 0, err
 	}
-	all, _ := replicas(ctx, endpoints, topics)
+	all, _ := readLeaders(ctx, endpoints, topics)
 	here, told := all[at(topics[0], p.job.partition)]
 	there := stable.Of(topics[0], p.job.partition)
 	if !told || there == kafka.NoOffset {

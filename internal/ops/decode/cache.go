@@ -15,11 +15,11 @@ const (
 	// memory.
 	schemaBytesMax = 4 << 20
 	missesMax      = 10_000
-	missTime       = time.Minute
+	missTTL        = time.Minute
 )
 
 // lookupResult is the result of looking up a schema id: the parsed schema, or the reason why there is none.
-type verdict struct {
+type lookupResult struct {
 	schema schema
 	bytes  int
 	cause  Cause
@@ -33,7 +33,7 @@ type cache struct {
 
 	mu       sync.Mutex
 	schemas  map[cacheKey]*list.Element // Each element's value is a *cachedSchema.
-	byUse    list.List                  // lru lists the schemas, most recently used first.
+	lru      list.List                  // lru lists the schemas, most recently used first.
 	bytes    int
 	misses   map[cacheKey]miss
 	inFlight map[cacheKey]chan struct{} // inFlight has a channel for each running lookup, which is closed when the lookup ends.
@@ -46,14 +46,14 @@ type cacheKey struct {
 	id     registry.ID
 }
 
-type kept struct {
+type cachedSchema struct {
 	id cacheKey
-	verdict
+	lookupResult
 }
 
 type miss struct {
 	at time.Time
-	verdict
+	lookupResult
 }
 
 func newCache(c clock.Clock) *cache {
@@ -61,18 +61,18 @@ func newCache(c clock.Clock) *cache {
 		inFlight: map[cacheKey]chan struct{}{}}
 }
 
-func (c *cache) get(id cacheKey) (verdict, bool) {
+func (c *cache) get(id cacheKey) (lookupResult, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if e := c.schemas[id]; e != nil {
-		c.byUse.MoveToFront(e)
-		return e.Value.(*kept).verdict, true
+		c.lru.MoveToFront(e)
+		return e.Value.(*cachedSchema).lookupResult, true
 	}
 	m, ok := c.misses[id]
-	return m.verdict, ok && c.clock.Since(m.at) < missTime
+	return m.lookupResult, ok && c.clock.Since(m.at) < missTTL
 }
 
-func (c *cache) put(id cacheKey, v verdict) {
+func (c *cache) put(id cacheKey, v lookupResult) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if v.schema == nil {
@@ -82,10 +82,10 @@ func (c *cache) put(id cacheKey, v verdict) {
 		c.misses[id] = miss{c.clock.Now(), v}
 		return
 	}
-	c.schemas[id] = c.byUse.PushFront(&kept{id, v})
+	c.schemas[id] = c.lru.PushFront(&cachedSchema{id, v})
 	c.bytes += v.bytes
 	for len(c.schemas) > schemasMax || c.bytes > schemaBytesMax {
-		oldest := c.byUse.Remove(c.byUse.Back()).(*kept)
+		oldest := c.lru.Remove(c.lru.Back()).(*cachedSchema)
 		delete(c.schemas, oldest.id)
 		c.bytes -= oldest.bytes
 	}
@@ -103,7 +103,7 @@ func (c *cache) beginLookup(id cacheKey) (busy <-chan struct{}) {
 	return nil
 }
 
-func (c *cache) release(id cacheKey) {
+func (c *cache) endLookup(id cacheKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	close(c.inFlight[id])

@@ -15,7 +15,7 @@ type Options struct {
 	Clock    clock.Clock
 	Registry *registry.Client // Registry may be nil. Of the data with a schema id, only JSON is then decoded.
 	// Key and Value, if set, fix the type of all keys or values and take precedence over schema ids.
-	Key, Value Given
+	Key, Value FixedType
 }
 
 // Decoder fetches, parses and caches schemas for its Readers. It is safe for concurrent use.
@@ -25,13 +25,13 @@ type Decoder struct {
 	parsing chan struct{} // parsing is a semaphore that limits how many schemas are parsed at once.
 	// usesClusterRegistry is true if no registry was configured and the cluster's own is used by default. An id
 	// that it lacks may then belong to another registry.
-	isOfCluster bool
-	viewer      string
+	usesClusterRegistry bool
+	viewer              string
 }
 
 const (
-	parsingMax = 2
-	lookupMax  = 30 * time.Second // lookupTimeout limits the lookup of one schema with all its references.
+	parsingMax    = 2
+	lookupTimeout = 30 * time.Second // lookupTimeout limits the lookup of one schema with all its references.
 )
 
 // New returns a Decoder with an empty schema cache.
@@ -46,24 +46,24 @@ func (d *Decoder) OrCluster(own *registry.Client, viewer string) *Decoder {
 		return d
 	}
 	with := *d
-	with.options.Registry, with.isOfCluster, with.viewer = own, true, viewer
+	with.options.Registry, with.usesClusterRegistry, with.viewer = own, true, viewer
 	return &with
 }
 
 // lookUp fetches a schema from the registry, or waits for a concurrent lookup of the same id. Any error is a
 // *schemalookup.UnavailableError.
-func (d *Decoder) lookUp(ctx context.Context, id registry.ID) (verdict, error) {
-	ctx, cancel := clock.Within(ctx, d.options.Clock, lookupMax)
+func (d *Decoder) lookUp(ctx context.Context, id registry.ID) (lookupResult, error) {
+	ctx, cancel := clock.Within(ctx, d.options.Clock, lookupTimeout)
 	defer cancel()
 	key := cacheKey{d.viewer, id}
 	for busy := d.cache.beginLookup(key); busy != nil; busy = d.cache.beginLookup(key) {
 		select {
 		case <-busy:
 		case <-ctx.Done():
-			return verdict{}, d.late(ctx)
+			return lookupResult{}, d.timeoutError(ctx)
 		}
 	}
-	defer d.cache.release(key)
+	defer d.cache.endLookup(key)
 	if v, ok := d.cache.get(key); ok {
 		return v, nil
 	}
@@ -74,19 +74,19 @@ func (d *Decoder) lookUp(ctx context.Context, id registry.ID) (verdict, error) {
 	return v, err
 }
 
-func (d *Decoder) fetch(ctx context.Context, id registry.ID) (verdict, error) {
+func (d *Decoder) fetch(ctx context.Context, id registry.ID) (lookupResult, error) {
 	fetched, err := d.options.Registry.Fetch(ctx, id)
 	if _, down := errors.AsType[*registry.UnavailableError](err); down {
-		return verdict{}, err
+		return lookupResult{}, err
 	}
 	if errors.Is(err, registry.ErrAbsent) {
-		return verdict{cause: NoRegistry, err: errNoRegistry(id)}, nil
+		return lookupResult{cause: NoRegistry, err: errNoRegistry(id)}, nil
 	}
-	if errors.Is(err, registry.ErrNotFound) && d.isOfCluster && !id.IsFromContent() {
-		return verdict{cause: NoRegistry, err: fmt.Errorf("schema %s is not in the cluster's registry, and no other is set", id)}, nil
+	if errors.Is(err, registry.ErrNotFound) && d.usesClusterRegistry && !id.IsFromContent() {
+		return lookupResult{cause: NoRegistry, err: fmt.Errorf("schema %s is not in the cluster's registry, and no other is set", id)}, nil
 	}
 	if errors.Is(err, registry.ErrNotFound) {
-		return verdict{cause: UnknownID, err: fmt.Errorf("schema %s is %w", id, err)}, nil
+		return lookupResult{cause: UnknownID, err: fmt.Errorf("schema %s is %w", id, err)}, nil
 	}
 	if err != nil {
 		return badSchema(id, err), nil
@@ -95,20 +95,20 @@ func (d *Decoder) fetch(ctx context.Context, id registry.ID) (verdict, error) {
 	case d.parsing <- struct{}{}:
 		defer func() { <-d.parsing }()
 	case <-ctx.Done():
-		return verdict{}, d.late(ctx)
+		return lookupResult{}, d.timeoutError(ctx)
 	}
 	parsed, err := parse(fetched)
 	if err != nil {
 		return badSchema(id, err), nil
 	}
-	return verdict{schema: parsed, bytes: fetched.Bytes}, nil
+	return lookupResult{schema: parsed, bytes: fetched.Bytes}, nil
 }
 
 // badSchema returns the result for an unusable schema. It truncates the error, which may quote the whole schema.
-func badSchema(id registry.ID, err error) verdict {
-	return verdict{cause: BadSchema, err: fmt.Errorf("schema %s cannot be used: %.400s", id, err.Error())}
+func badSchema(id registry.ID, err error) lookupResult {
+	return lookupResult{cause: BadSchema, err: fmt.Errorf("schema %s cannot be used: %.400s", id, err.Error())}
 }
 
-func (d *Decoder) late(ctx context.Context) error {
-	return &registry.UnavailableError{Registry: d.options.Registry.String(), Kind: registry.Silent, Err: context.Cause(ctx)}
+func (d *Decoder) timeoutError(ctx context.Context) error {
+	return &registry.UnavailableError{Registry: d.options.Registry.String(), Kind: registry.NoResponse, Err: context.Cause(ctx)}
 }

@@ -11,17 +11,17 @@ import (
 
 // FixedType is a type that the user specifies for keys or values that do not identify their own schema. The zero
 // value means that no type was specified.
-type Given struct{ schema schema }
+type FixedType struct{ schema schema }
 
 // AsMessage returns a FixedType that decodes all data as the Protobuf message m, skipping a schema id prefix if
 // there is one.
-func AsMessage(m protobuf.Message) Given { return Given{givenMessage{m}} }
+func AsMessage(m protobuf.Message) FixedType { return FixedType{fixedMessage{m}} }
 
-type givenMessage struct{ protobuf.Message }
+type fixedMessage struct{ protobuf.Message }
 
-func (givenMessage) format() Format { return Protobuf }
+func (fixedMessage) format() Format { return Protobuf }
 
-func (m givenMessage) write(w *jsonout.Writer, f frame) string {
+func (m fixedMessage) write(w *jsonout.Writer, f frame) string {
 	if hasNumber(f.payload) { // A Protobuf message never begins with a zero byte, so this is a schema id.
 		writeIndexed(w, f.payload[numberSize:], func(protobuf.Indexes) (protobuf.Message, error) { return m.Message, nil })
 	} else {
@@ -49,13 +49,13 @@ func NumberTypes() (names []string) {
 
 // AsNumber returns the FixedType with the given name, which decodes the output of Kafka's ShortSerializer,
 // IntegerSerializer, LongSerializer, FloatSerializer or DoubleSerializer.
-func AsNumber(name string) (Given, error) {
+func AsNumber(name string) (FixedType, error) {
 	for _, n := range numbers {
 		if n.name == name {
-			return Given{n}, nil
+			return FixedType{n}, nil
 		}
 	}
-	return Given{}, fmt.Errorf("expected one of %s", strings.Join(NumberTypes(), ", "))
+	return FixedType{}, fmt.Errorf("expected one of %s", strings.Join(NumberTypes(), ", "))
 }
 
 func (number) format() Format { return Number }

@@ -24,7 +24,7 @@ func writeIndexed(w *jsonout.Writer, data []byte, at messageAt) string {
 	// The first byte of a message without indexes would parse as a count of four or more, so try that reading
 	// first.
 	if len(indexes) >= 4 {
-		if name, done := attempt(w, protobuf.NoIndexes, data, at); done {
+		if name, done := tryDecode(w, protobuf.NoIndexes, data, at); done {
 			return name
 		}
 		message.DecodeExactly(w, payload)
@@ -37,8 +37,8 @@ func writeIndexed(w *jsonout.Writer, data []byte, at messageAt) string {
 // writeGuessed decodes data from serializers that write no message indexes (KafkaJS) or unsigned indexes (old
 // Confluent versions). If neither format fits, it fails the writer with `why`.
 func writeGuessed(w *jsonout.Writer, data []byte, at messageAt, why error) string {
-	for _, cut := range []cutter{protobuf.NoIndexes, protobuf.CutUnsignedIndexes} {
-		if name, done := attempt(w, cut, data, at); done {
+	for _, cut := range []indexParser{protobuf.NoIndexes, protobuf.CutUnsignedIndexes} {
+		if name, done := tryDecode(w, cut, data, at); done {
 			return name
 		}
 	}
@@ -46,11 +46,11 @@ func writeGuessed(w *jsonout.Writer, data []byte, at messageAt, why error) strin
 	return ""
 }
 
-type cutter func([]byte) (protobuf.Indexes, []byte, error)
+type indexParser func([]byte) (protobuf.Indexes, []byte, error)
 
 // tryDecode decodes the data using one format of message indexes. `done` is true if the data matches the message
 // exactly or exceeds a limit. Otherwise w is left empty.
-func attempt(w *jsonout.Writer, cut cutter, data []byte, at messageAt) (name string, done bool) {
+func tryDecode(w *jsonout.Writer, cut indexParser, data []byte, at messageAt) (name string, done bool) {
 	indexes, payload, err := cut(data)
 	if err != nil {
 		return "", false

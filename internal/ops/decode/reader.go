@@ -21,14 +21,14 @@ const PageIDsMax = 100
 
 // Reader decodes records for one page, one search or one consumer. It is not safe for concurrent use.
 type Reader struct {
-	decoder *Decoder
-	out     *jsonout.Writer
-	left    allowance
-	down    error // registryErr is set once the registry was unavailable. The Reader then does not contact it again.
+	decoder     *Decoder
+	out         *jsonout.Writer
+	budget      lookupBudget
+	registryErr error // registryErr is set once the registry was unavailable. The Reader then does not contact it again.
 }
 
 // lookupBudget counts the remaining schema lookups, in total and for keys.
-type allowance struct{ all, ofKeys int }
+type lookupBudget struct{ all, ofKeys int }
 
 type part uint8
 
@@ -37,7 +37,7 @@ const (
 	value
 )
 
-func (a *allowance) take(p part) bool {
+func (a *lookupBudget) take(p part) bool {
 	if a.all == 0 || p == key && a.ofKeys == 0 {
 		return false
 	}
@@ -50,12 +50,12 @@ func (a *allowance) take(p part) bool {
 
 // Page returns a Reader that looks up at most PageIDsMax schema ids.
 func (d *Decoder) Page(l Limits) *Reader {
-	return &Reader{decoder: d, out: jsonout.New(d.options.Clock, l), left: allowance{PageIDsMax, PageIDsMax / 2}}
+	return &Reader{decoder: d, out: jsonout.New(d.options.Clock, l), budget: lookupBudget{PageIDsMax, PageIDsMax / 2}}
 }
 
 // Stream returns a Reader with no limit on schema lookups, for a consumer, which sees each record only once.
 func (d *Decoder) Stream(l Limits) *Reader {
-	return &Reader{decoder: d, out: jsonout.New(d.options.Clock, l), left: allowance{math.MaxInt, math.MaxInt}}
+	return &Reader{decoder: d, out: jsonout.New(d.options.Clock, l), budget: lookupBudget{math.MaxInt, math.MaxInt}}
 }
 
 // All decodes the values of all records first and then their keys, so that values have priority for schema lookups.
@@ -80,7 +80,7 @@ func (r *Reader) Value(ctx context.Context, record Record) Result {
 	return r.read(ctx, value, r.decoder.options.Value, record.Value, record.ValueID)
 }
 
-func (r *Reader) read(ctx context.Context, p part, given Given, data, header []byte) Result {
+func (r *Reader) read(ctx context.Context, p part, given FixedType, data, header []byte) Result {
 	if data == nil {
 		return Result{}
 	}
@@ -93,11 +93,11 @@ func (r *Reader) read(ctx context.Context, p part, given Given, data, header []b
 		return Result{}.undecoded(Malformed, err)
 	case !found:
 		return Result{}
-	case r.decoder.options.Registry == nil, r.decoder.isOfCluster && f.id == registry.ID{}:
+	case r.decoder.options.Registry == nil, r.decoder.usesClusterRegistry && f.id == registry.ID{}:
 		return r.withoutRegistry(f)
 	}
 	v, err := r.find(ctx, p, f.id)
-	if v.schema == nil && r.decoder.isOfCluster {
+	if v.schema == nil && r.decoder.usesClusterRegistry {
 		if plain := r.withoutRegistry(f); plain.Cause != NoRegistry {
 			return plain
 		}
@@ -111,18 +111,18 @@ func (r *Reader) read(ctx context.Context, p part, given Given, data, header []b
 	return r.write(v.schema, f)
 }
 
-func (r *Reader) find(ctx context.Context, p part, id registry.ID) (v verdict, _ error) {
+func (r *Reader) find(ctx context.Context, p part, id registry.ID) (v lookupResult, _ error) {
 	v, ok := r.decoder.cache.get(cacheKey{r.decoder.viewer, id})
 	switch {
 	case ok:
 		return v, nil
-	case r.down != nil:
-		return v, r.down
-	case !r.left.take(p):
-		return verdict{cause: TooManyIDs, err: fmt.Errorf("schema %s was not asked for: these records have too many schema ids", id)}, nil
+	case r.registryErr != nil:
+		return v, r.registryErr
+	case !r.budget.take(p):
+		return lookupResult{cause: TooManyIDs, err: fmt.Errorf("schema %s was not asked for: these records have too many schema ids", id)}, nil
 	}
-	v, r.down = r.decoder.lookUp(ctx, id)
-	return v, r.down
+	v, r.registryErr = r.decoder.lookUp(ctx, id)
+	return v, r.registryErr
 }
 
 // withoutRegistry decodes a payload as JSON without fetching its schema. It accepts only objects and arrays,

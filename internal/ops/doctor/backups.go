@@ -22,7 +22,7 @@ func addBackups(c *risk.Cluster, troubles []backups.Finding, err error) {
 		case x.Cause == backups.Unanswered:
 			c.UnknownOfClients = append(c.UnknownOfClients, f.Why)
 			continue
-		case x.Severity == trouble.Passing, x.Restore != 0, x.Cause == backups.TooManyPoints, x.Cause == backups.Kept:
+		case x.Severity == trouble.Passing, x.Restore != 0, x.Cause == backups.TooManyPoints, x.Cause == backups.ExpiryBlocked:
 			continue
 		}
 		c.BackupFindings = append(c.BackupFindings, f)

@@ -15,13 +15,13 @@ import (
 
 // addMissed adds the offset ranges that groups have missed, for example because retention deleted them unread, as
 // recorded by the group coordinators.
-func (r *readers) addMissed(ctx context.Context, source lag.Source) {
+func (r *groupCollector) addMissed(ctx context.Context, source lag.Source) {
 	names, err := source.WithMissed(ctx)
 	if err != nil {
 		r.unknown("not all groups that have missed records were listed: %v", err)
 	}
 	var silent []string
-	for piece := range source.Pieces(ctx, names) {
+	for piece := range source.LagsInBatches(ctx, names) {
 		for _, unknown := range source.FindMissed(ctx, piece) {
 			silent = append(silent, unknown.Group)
 		}
@@ -53,7 +53,7 @@ func missedOf(group string, m lag.Missed) risk.Missed {
 
 // groupRetentionOf extracts a topic's retention.groups settings, which make retention wait for consumer groups. It
 // returns nil if the broker does not have those settings.
-func waitingOf(said kadm.ResourceConfig) *risk.GroupRetention {
+func groupRetentionOf(said kadm.ResourceConfig) *risk.GroupRetention {
 	at := slices.IndexFunc(said.Configs, func(c kadm.Config) bool { return c.Key == config.GroupsKey })
 	maxMs, hasMax := display.NumberOf(said, config.GroupsMaxKey)
 	if at < 0 || !hasMax {

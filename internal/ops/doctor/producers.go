@@ -24,7 +24,7 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 	if len(chosen) == 1 {
 		filter.Topic = &chosen[0]
 	}
-	r, err := ops.ProducersInTime(ctx, a, filter)
+	r, err := ops.ProducersWithTimeout(ctx, a, filter)
 	if err != nil {
 		// An older cluster, which does not track dropped records, is assessed without them.
 		if hasEvidence || !errors.Is(err, ops.ErrNoSuchReport) {
@@ -62,7 +62,7 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 // dropFindings returns findings for producers with evidence of dropped records. Evidence that any client could
 // create without authorization yields only advice, not a warning.
 func dropFindings(all []drops.Producer) (list []risk.Finding) {
-	for _, p := range drops.Foremost(all, producersShown) {
+	for _, p := range drops.SelectWorst(all, producersShown) {
 		f := risk.Finding{Level: risk.Safe, Cause: risk.DroppedRecords, What: p.Summary(), Why: p.Troubles[0].Text,
 			Advice: p.Troubles[0].Cure, Commands: []string{p.DescribeCommand(), p.AcceptCommand()}}
 		if p.HasAuthorizedSign() {

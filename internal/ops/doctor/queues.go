@@ -17,10 +17,10 @@ import (
 
 // addShareGroups adds each share group as a reader positioned at its first unfinished record. It returns the groups
 // whose state could not be fully read.
-func (r *readers) addQueues(ctx context.Context, source lag.Source, names []string) (silent []string) {
-	for piece := range source.Pieces(ctx, names) {
+func (r *groupCollector) addShareGroups(ctx context.Context, source lag.Source, names []string) (silent []string) {
+	for piece := range source.LagsInBatches(ctx, names) {
 		for _, g := range piece {
-			if lags, _ := g.Unanswered(); lags+len(g.Unbegun()) > 0 || g.Err != nil && !g.IsNotFound() {
+			if lags, _ := g.Unanswered(); lags+len(g.Uninitialized()) > 0 || g.Err != nil && !g.IsNotFound() {
 				silent = append(silent, g.Group)
 			}
 			for _, p := range g.Offsets {
@@ -34,11 +34,11 @@ func (r *readers) addQueues(ctx context.Context, source lag.Source, names []stri
 	return silent
 }
 
-func (r *readers) assesses(topic string) bool { return r.topics[topic] != nil }
+func (r *groupCollector) assesses(topic string) bool { return r.topics[topic] != nil }
 
 // addShareProblems adds the problems of share groups to their topics. Unreadable group settings are reported as
 // unknown only if a finding depends on them.
-func (r *readers) addShareProblems(ctx context.Context, groups []lag.Group) {
+func (r *groupCollector) addShareProblems(ctx context.Context, groups []lag.Group) {
 	all := shares.SettingsOf(ctx, r.cl, lag.Names(groups)...)
 	missing := r.missingDLQTopics(ctx, groups, all)
 	for _, g := range groups {
@@ -58,7 +58,7 @@ func (r *readers) addShareProblems(ctx context.Context, groups []lag.Group) {
 
 // missingDLQTopics returns, by share group, the name of the configured dead letter topic if that topic does not
 // exist. It checks dead letter topics even if they are not being assessed.
-func (r *readers) missingDLQTopics(ctx context.Context, groups []lag.Group, all map[string]shares.Settings) map[string]string {
+func (r *groupCollector) missingDLQTopics(ctx context.Context, groups []lag.Group, all map[string]shares.Settings) map[string]string {
 	var names []string
 	for _, s := range all {
 		if s.DeadLetterTopic != "" {
@@ -86,7 +86,7 @@ func (r *readers) missingDLQTopics(ctx context.Context, groups []lag.Group, all 
 // shareProblemsOf returns the problems of one share group in one topic.
 func shareProblemsOf(g *lag.Group, settings shares.Settings) risk.ShareGroup {
 	// A cluster that does not report delivery attempts does not support redelivery pauses either.
-	q := risk.ShareGroup{Group: g.Group, LockMs: settings.LockMs, LacksBackoff: settings.LacksPause && g.Queue.HasAttempts(),
+	q := risk.ShareGroup{Group: g.Group, LockMs: settings.LockMs, LacksBackoff: settings.LacksBackoff && g.Queue.HasAttempts(),
 		ForbidsRenewal: settings.ForbidsRenewal}
 	if settings.Err == nil && settings.DeadLetterTopic == "" {
 		q.Dropped = g.LeastQueue.GivenUp

@@ -30,7 +30,7 @@ const (
 
 // groupCollector collects the committed offsets of groups and the retention facts about their partitions. A
 // partition for which a request fails is dropped, and its topic is reported as unknown.
-type readers struct {
+type groupCollector struct {
 	cl      *kgo.Client
 	cluster *risk.Cluster
 	topics  map[string]*risk.Topic
@@ -41,14 +41,14 @@ type readers struct {
 // can warn before those records expire.
 func AddReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster) {
 	now := a.Clock.Now()
-	r := &readers{cl: a.Client, cluster: c, topics: byName(c.Topics), all: map[kafka.TopicPartition][]risk.GroupPosition{}}
+	r := &groupCollector{cl: a.Client, cluster: c, topics: byName(c.Topics), all: map[kafka.TopicPartition][]risk.GroupPosition{}}
 	source := lag.Source{Conn: a, Timeout: 2 * ops.DoorAnswerMax}
 	r.addCommitted(ctx, source)
-	r.addLimits(ctx)
-	r.list(ctx, func(*risk.Topic) int64 { return atEnd }, func(x *risk.GroupPosition, found kafka.Offset, _ int64) { x.End = found })
+	r.addRetention(ctx)
+	r.listOffsets(ctx, func(*risk.Topic) int64 { return atEnd }, func(x *risk.GroupPosition, found kafka.Offset, _ int64) { x.End = found })
 	r.keep(func(x risk.GroupPosition) bool { return x.Committed < x.End })
-	r.list(ctx, func(*risk.Topic) int64 { return atStart }, func(x *risk.GroupPosition, found kafka.Offset, _ int64) { x.Start = found })
-	r.list(ctx, func(t *risk.Topic) int64 {
+	r.listOffsets(ctx, func(*risk.Topic) int64 { return atStart }, func(x *risk.GroupPosition, found kafka.Offset, _ int64) { x.Start = found })
+	r.listOffsets(ctx, func(t *risk.Topic) int64 {
 		if t.RetentionMs < 0 {
 			return atStart
 		}
@@ -67,14 +67,14 @@ func AddReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster) {
 	}
 }
 
-func (r *readers) unknown(format string, args ...any) {
+func (r *groupCollector) unknown(format string, args ...any) {
 	if text := display.Clean(fmt.Sprintf(format, args...)); !slices.Contains(r.cluster.UnknownOfClients, text) {
 		r.cluster.UnknownOfClients = append(r.cluster.UnknownOfClients, text)
 	}
 }
 
 // keep removes the committed offsets for which the function `is` returns false.
-func (r *readers) keep(is func(risk.GroupPosition) bool) {
+func (r *groupCollector) keep(is func(risk.GroupPosition) bool) {
 	for at, list := range r.all {
 		if r.all[at] = slices.DeleteFunc(list, func(x risk.GroupPosition) bool { return !is(x) }); len(r.all[at]) == 0 {
 			delete(r.all, at)
@@ -84,7 +84,7 @@ func (r *readers) keep(is func(risk.GroupPosition) bool) {
 
 // dropUnanswered removes the partitions for which `answered` returns false, and reports their topics as unknown.
 // `what` names the missing information.
-func (r *readers) dropUnanswered(what string, answered func(kafka.TopicPartition) bool) {
+func (r *groupCollector) dropUnanswered(what string, answered func(kafka.TopicPartition) bool) {
 	var names []string
 	for at := range r.all {
 		if !answered(at) {
@@ -97,7 +97,7 @@ func (r *readers) dropUnanswered(what string, answered func(kafka.TopicPartition
 	}
 }
 
-func (r *readers) addCommitted(ctx context.Context, source lag.Source) {
+func (r *groupCollector) addCommitted(ctx context.Context, source lag.Source) {
 	adm := kadm.NewClient(r.cl)
 	groups, err := adm.ListGroups(ctx)
 	if err != nil {
@@ -126,13 +126,13 @@ func (r *readers) addCommitted(ctx context.Context, source lag.Source) {
 			}
 		})
 	}
-	if silent = append(silent, r.addQueues(ctx, source, sharing)...); len(silent) > 0 {
+	if silent = append(silent, r.addShareGroups(ctx, source, sharing)...); len(silent) > 0 {
 		r.unknown("the offsets of these groups are not known: %s", verdict.ListNames(silent))
 	}
 }
 
 // add records a group's committed offset in a partition, if the topic is being assessed.
-func (r *readers) add(group string, p lag.TopicPartition, offset int64) {
+func (r *groupCollector) add(group string, p lag.TopicPartition, offset int64) {
 	if t := r.topics[p.Topic]; t != nil && offset >= 0 && int(p.Partition) < len(t.Partitions) {
 		at := kafka.TopicPartition{Topic: p.Topic, Partition: kafka.PartitionIndex(p.Partition)}
 		r.all[at] = append(r.all[at], risk.GroupPosition{Group: group, Partition: at.Partition, Committed: kafka.Offset(offset)})
@@ -141,7 +141,7 @@ func (r *readers) add(group string, p lag.TopicPartition, offset int64) {
 
 // addRetention fetches the retention settings of the topics that groups consume. It drops compact-only topics,
 // which always keep the newest record of each key.
-func (r *readers) addLimits(ctx context.Context) {
+func (r *groupCollector) addRetention(ctx context.Context) {
 	deletes := map[string]bool{}
 	names := map[string]bool{}
 	for at := range r.all {
@@ -153,7 +153,7 @@ func (r *readers) addLimits(ctx context.Context) {
 		bytes, hasBytes := display.NumberOf(said, "retention.bytes")
 		at := slices.IndexFunc(said.Configs, func(c kadm.Config) bool { return c.Key == "cleanup.policy" })
 		if t := r.topics[said.Name]; t != nil && hasMs && hasBytes && at >= 0 {
-			t.RetentionMs, t.RetentionBytes, t.Waiting = ms, bytes, waitingOf(said)
+			t.RetentionMs, t.RetentionBytes, t.Waiting = ms, bytes, groupRetentionOf(said)
 			deletes[t.Name] = strings.Contains(said.Configs[at].MaybeValue(), "delete")
 		}
 	}
@@ -163,7 +163,7 @@ func (r *readers) addLimits(ctx context.Context) {
 
 // listOffsets looks up the offset at the timestamp `when` in every partition, with one request per leader. It calls
 // `take` with the result for each of the partition's groups.
-func (r *readers) list(ctx context.Context, when func(*risk.Topic) int64, take func(x *risk.GroupPosition, found kafka.Offset, ms int64)) {
+func (r *groupCollector) listOffsets(ctx context.Context, when func(*risk.Topic) int64, take func(x *risk.GroupPosition, found kafka.Offset, ms int64)) {
 	if len(r.all) == 0 {
 		return
 	}
@@ -195,16 +195,16 @@ func (r *readers) list(ctx context.Context, when func(*risk.Topic) int64, take f
 }
 
 // markerScanMax is the largest lag, in offsets, that is checked for consisting only of transaction markers.
-const markersMost = 100
+const markerScanMax = 100
 
 // dropMarkers removes the committed offsets that are followed only by old transaction markers. Most consumers
 // commit before a partition's last marker, and would appear to lag forever. An offset is kept if the partition
 // cannot be read.
-func (r *readers) dropMarkers(ctx context.Context, source lag.Source) {
+func (r *groupCollector) dropMarkers(ctx context.Context, source lag.Source) {
 	suspects := map[string][]lag.TopicPartition{}
 	for at, list := range r.all {
 		for _, x := range list {
-			if x.Start <= x.Committed && x.Committed < x.FirstRecent && x.End-x.Committed <= markersMost {
+			if x.Start <= x.Committed && x.Committed < x.FirstRecent && x.End-x.Committed <= markerScanMax {
 				suspects[x.Group] = append(suspects[x.Group], lag.TopicPartition{Topic: at.Topic, Partition: int32(at.Partition)})
 			}
 		}
@@ -214,9 +214,9 @@ func (r *readers) dropMarkers(ctx context.Context, source lag.Source) {
 	}
 	groups := source.Lags(ctx, slices.Collect(maps.Keys(suspects)))
 	for i, g := range groups {
-		groups[i].Offsets = slices.DeleteFunc(g.Offsets, func(p lag.Position) bool { return !slices.Contains(suspects[g.Group], p.TopicPartition) })
+		groups[i].Offsets = slices.DeleteFunc(g.Offsets, func(p lag.PartitionLag) bool { return !slices.Contains(suspects[g.Group], p.TopicPartition) })
 	}
-	source.FindAges(ctx, groups, lag.Effort{})
+	source.FindAges(ctx, groups, lag.ReadBudget{})
 	for _, g := range groups {
 		for _, p := range g.Offsets {
 			at := kafka.TopicPartition{Topic: p.Topic, Partition: kafka.PartitionIndex(p.Partition)}
@@ -232,8 +232,8 @@ const earliestAppend = 1_451_606_400_000
 // addOldest finds the age of each partition's first record with a plausible timestamp. Retention ages other records
 // by their append time, which clients cannot query. If a group's old unconsumed records all lack such a timestamp,
 // the topic is reported as unknown, because they may be new or about to expire.
-func (r *readers) addOldest(ctx context.Context, now time.Time) {
-	r.list(ctx, func(*risk.Topic) int64 { return earliestAppend }, func(x *risk.GroupPosition, found kafka.Offset, ms int64) {
+func (r *groupCollector) addOldest(ctx context.Context, now time.Time) {
+	r.listOffsets(ctx, func(*risk.Topic) int64 { return earliestAppend }, func(x *risk.GroupPosition, found kafka.Offset, ms int64) {
 		if found >= 0 && found < x.FirstRecent {
 			x.Oldest = max(time.Millisecond, now.Sub(time.UnixMilli(ms))) // Oldest is at least 1 ms, because 0 means "none".
 		}
@@ -254,7 +254,7 @@ func (r *readers) addOldest(ctx context.Context, now time.Time) {
 
 // addSizes fetches the sizes of the partitions that have a retention.bytes limit. It uses the size of the largest
 // replica.
-func (r *readers) addSizes(ctx context.Context) {
+func (r *groupCollector) addSizes(ctx context.Context) {
 	var limited kadm.TopicsSet
 	for at := range r.all {
 		if r.topics[at.Topic].RetentionBytes >= 0 {

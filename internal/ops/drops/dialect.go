@@ -8,7 +8,7 @@ import (
 
 // clientAdvice holds the instructions that keep one client library from dropping records. Each field is a sentence
 // without its final period.
-type dialect struct {
+type clientAdvice struct {
 	delivery string // How to enable acks=all and idempotence.
 	retries  string // How to retry without a limit.
 	errors   string // How the application learns of a failed send.
@@ -16,56 +16,56 @@ type dialect struct {
 }
 
 var (
-	java = dialect{
+	java = clientAdvice{
 		delivery: "Set `acks=all` and `enable.idempotence=true`",
 		retries:  "Set `delivery.timeout.ms=2147483647` and a large `max.block.ms`, and leave `retries` unset",
 		errors:   "Check the exception in the callback of every `send()`, and call `close()` at the end",
 		size:     "The client's own limit is `max.request.size`",
 	}
-	librdkafka = dialect{
+	librdkafka = clientAdvice{
 		delivery: "Set `acks=all` and `enable.idempotence=true`",
 		retries:  "Set `message.timeout.ms=0`, and leave `retries` unset",
 		errors:   "Check every delivery report, and flush at the end",
 		size:     "The client's own limit is `message.max.bytes`",
 	}
-	franzGo = dialect{
+	franzGo = clientAdvice{
 		delivery: "Use `kgo.RequiredAcks(kgo.AllISRAcks())`, and remove `kgo.DisableIdempotentWrite()`",
 		retries:  "Remove `kgo.RecordDeliveryTimeout`, `kgo.RecordRetries` and the context's deadline, and add `kgo.AlwaysRetryEOF()`",
 		errors:   "Check the error in every promise of `Produce`, and call `Flush` at the end",
 		size:     "The client's own limit is `kgo.ProducerBatchMaxBytes`",
 	}
-	sarama = dialect{
+	sarama = clientAdvice{
 		delivery: "Set `Producer.RequiredAcks = sarama.WaitForAll`, `Producer.Idempotent = true` and `Net.MaxOpenRequests = 1`",
 		retries:  "Set a large `Producer.Retry.Max`",
 		errors:   "Read `Errors()`, or check the error of every `SendMessage`",
 		size:     "The client's own limit is `Producer.MaxMessageBytes`",
 	}
-	kafkaPython = dialect{
+	kafkaPython = clientAdvice{
 		delivery: "Set `acks='all'` and `enable_idempotence=True`",
 		retries:  "Set a large `delivery_timeout_ms` and `max_block_ms`, and leave `retries` unset",
 		errors:   "Call `get()` on every future or add an errback, and call `flush()` at the end",
 		size:     "The client's own limit is `max_request_size`",
 	}
-	aiokafka = dialect{
+	aiokafka = clientAdvice{
 		delivery: "Set `acks='all'` and `enable_idempotence=True`",
 		retries: "Without `enable_idempotence=True` the client gives up after `request_timeout_ms`. With it, make a new producer " +
 			"after any error: the old one may fail all later records",
 		errors: "Await the future that `send()` returns, or use `send_and_wait()`",
 		size:   "The client's own limit is `max_request_size`",
 	}
-	kafkaJS = dialect{
+	kafkaJS = clientAdvice{
 		delivery: "Set `acks: -1`, and give all records of one `send()` the same key or partition: otherwise a retry can skip some",
 		retries:  "Set `retry: {retries: Number.MAX_SAFE_INTEGER}`",
 		errors:   "Await every `send()`, and send again if it throws",
 		size:     "The `messages` of one `send()` count together for each partition",
 	}
-	ownCommands = dialect{
+	ownCommands = clientAdvice{
 		delivery: "Run `holdfast produce` with `--acks all`",
 		retries:  "Run `holdfast produce` without `--give-up-after`",
 		errors:   "Check the command's exit status, and keep what failed with `--unacked-file FILE`",
 		size:     anyClient.size,
 	}
-	anyClient = dialect{
+	anyClient = clientAdvice{
 		delivery: "Set the client's acks to all, and switch idempotence on if it has that",
 		retries:  "Let the client retry without a limit on time or attempts",
 		errors:   "Check the result of every write, and flush at the end",
@@ -75,7 +75,7 @@ var (
 
 // adviceFor returns the advice for the producer's client library. If the client reports no software name, the
 // library is guessed from its default client id.
-func dialectOf(p *signs.Producer) dialect {
+func adviceFor(p *signs.Producer) clientAdvice {
 	name := p.Software
 	if name == "" {
 		name = p.ClientID

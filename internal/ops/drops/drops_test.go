@@ -58,7 +58,7 @@ func TestForemost_NoUserHidesAnother(t *testing.T) {
 	all = append(all, producer("User:quiet", "x", sign(signs.Reported, 1, true)))
 	for most, want := range map[int][]string{2: {"loud", "quiet"}, 4: {"loud", "loud", "quiet", "guest"}} {
 		var got []string
-		for _, p := range drops.Foremost(drops.Explain(all), most) {
+		for _, p := range drops.SelectWorst(drops.Explain(all), most) {
 			got = append(got, p.UserName())
 		}
 		if !slices.Equal(got, want) {

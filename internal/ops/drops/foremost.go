@@ -9,7 +9,7 @@ import (
 
 // SelectWorst returns up to `most` producers, the worst first. It selects round-robin by user, or by host for
 // anonymous clients, so that one user with many client ids cannot crowd out the others.
-func Foremost(all []Producer, most int) []Producer {
+func SelectWorst(all []Producer, most int) []Producer {
 	var turns [][]Producer
 	had := map[signs.Owner]int{}
 	for _, p := range slices.SortedStableFunc(slices.Values(all), WorstFirst) {

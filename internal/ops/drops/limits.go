@@ -7,7 +7,7 @@ import (
 )
 
 // Caveat is printed with every statement that no dropped records were found.
-const Unseen = "Brokers cannot see the buffer of a client that is killed, or what most clients drop before sending."
+const Caveat = "Brokers cannot see the buffer of a client that is killed, or what most clients drop before sending."
 
 // Limits returns notes on what the report omits even though all brokers have responded normally.
 func Limits(r signs.Report) (all []string) {

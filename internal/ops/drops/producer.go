@@ -24,7 +24,7 @@ type Producer struct {
 func Explain(seen []signs.Producer) []Producer {
 	all := make([]Producer, len(seen))
 	for i := range seen {
-		p, d := &all[i], dialectOf(&seen[i])
+		p, d := &all[i], adviceFor(&seen[i])
 		p.Producer = seen[i]
 		for _, s := range p.Signs {
 			p.Troubles = append(p.Troubles, d.explainEvidence(s))

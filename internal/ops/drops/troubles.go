@@ -32,7 +32,7 @@ var meanings = map[signs.Kind]string{
 	signs.Reported: "the client counts them itself, and one that timed out may be stored",
 }
 
-func (d dialect) explainEvidence(s signs.Evidence) Finding {
+func (d clientAdvice) explainEvidence(s signs.Evidence) Finding {
 	text := records(s.Records) + " " + s.Kind.Words()
 	if s.Code != kafka.ErrNone {
 		text += " (" + s.Code.String() + ")"
@@ -57,13 +57,13 @@ func (d dialect) explainEvidence(s signs.Evidence) Finding {
 			steps = []string{d.delivery}
 		}
 	}
-	steps = append(steps, d.againstRefusal(s.Code)...)
+	steps = append(steps, d.fixForError(s.Code)...)
 	return Finding{Severity: trouble.Warning, Cause: Cause(s.Kind), Text: text, Cure: sentences(append(steps, d.errors)...)}
 }
 
 // fixForError returns the steps that fix the cause of a produce error. It returns nil for errors without specific
 // advice, such as retriable errors.
-func (d dialect) againstRefusal(code kafka.ErrorCode) []string {
+func (d clientAdvice) fixForError(code kafka.ErrorCode) []string {
 	switch code {
 	case kafka.ErrMessageTooLarge:
 		return []string{"Send smaller records, or raise the topic's `max.message.bytes`", d.size}
@@ -84,7 +84,7 @@ func (d dialect) againstRefusal(code kafka.ErrorCode) []string {
 	}
 }
 
-func (d dialect) risks(p *signs.Producer) (all []Finding) {
+func (d clientAdvice) risks(p *signs.Producer) (all []Finding) {
 	add := func(cause Cause, text string, steps ...string) {
 		all = append(all, Finding{Severity: trouble.Passing, Cause: cause, Text: text, Cure: sentences(steps...)})
 	}

@@ -13,12 +13,12 @@ import (
 
 // loweredDefault holds the old and new value of a topic default that a change makes less safe, such as a shorter
 // retention.
-type lowered struct{ From, To string }
+type loweredDefault struct{ From, To string }
 
 // DefaultsChange describes how a change of dynamic broker settings affects the topics that use the defaults.
 type DefaultsChange struct {
-	Lowered map[string]lowered // Lowered is keyed by the name of the topic setting.
-	Resumes bool               // Resumes is true if the change resumes deletion after a pause.
+	Lowered map[string]loweredDefault // Lowered is keyed by the name of the topic setting.
+	Resumes bool                      // Resumes is true if the change resumes deletion after a pause.
 }
 
 // withChanges returns a copy of the settings with the changes applied.
@@ -37,8 +37,8 @@ func withChanges(settings map[string]string, changes []kadm.AlterConfig) map[str
 
 // Change predicts the effect of applying `changes` to the given brokers, or to the cluster-wide settings if
 // `brokers` is empty.
-func (s defaultsSeen) Change(changes []kadm.AlterConfig, brokers []int32) DefaultsChange {
-	x, after := DefaultsChange{Lowered: map[string]lowered{}}, s.Defaults
+func (s clusterDefaults) Change(changes []kadm.AlterConfig, brokers []int32) DefaultsChange {
+	x, after := DefaultsChange{Lowered: map[string]loweredDefault{}}, s.Defaults
 	if len(brokers) == 0 {
 		after.Cluster = config.PolicyIn(withChanges(s.Cluster, changes))
 		x.Resumes = s.paused && !policy.Pauses(withChanges(map[string]string{config.DeletionPausedKey: "true"}, changes))
@@ -62,7 +62,7 @@ func (s defaultsSeen) Change(changes []kadm.AlterConfig, brokers []int32) Defaul
 		// Until the cluster stores its defaults, any broker may become leader and apply its own, so use the least
 		// safe value.
 		for i, h := range after.Hosts {
-			l := lowered{s.UsedBy(s.Hosts[i], key), after.UsedBy(h, key)}
+			l := loweredDefault{s.UsedBy(s.Hosts[i], key), after.UsedBy(h, key)}
 			least, found := x.Lowered[name]
 			if policy.Safer(key, l.From, l.To) != l.To && (!found || policy.Safer(key, l.To, least.To) == least.To) {
 				x.Lowered[name] = l

@@ -20,7 +20,7 @@ import (
 
 // clusterDefaults holds a cluster's topic defaults as reported by its running brokers. Older broker versions report
 // them too.
-type defaultsSeen struct {
+type clusterDefaults struct {
 	policy.Defaults
 	paused bool
 	Unseen []int32 // Unseen lists the registered brokers that did not respond.
@@ -28,7 +28,7 @@ type defaultsSeen struct {
 
 // FetchDefaults reads the topic defaults from the settings of every running broker. `level` is the cluster's
 // current feature level.
-func FetchDefaults(ctx context.Context, a *ops.Conn, adm *kadm.Client, level int) (seen defaultsSeen, err error) {
+func FetchDefaults(ctx context.Context, a *ops.Conn, adm *kadm.Client, level int) (seen clusterDefaults, err error) {
 	brokers, err := ops.ListBrokers(ctx, a.Client)
 	if err != nil {
 		return seen, err
@@ -42,7 +42,7 @@ func FetchDefaults(ctx context.Context, a *ops.Conn, adm *kadm.Client, level int
 			err, seen.Unseen = display.CmpOr(err, failed), append(seen.Unseen, id)
 			continue
 		}
-		seen.take(kafka.BrokerID(id), resource.Configs, level >= int(meta.LevelDeletion))
+		seen.addBroker(kafka.BrokerID(id), resource.Configs, level >= int(meta.LevelDeletion))
 	}
 	if len(seen.Hosts) == 0 {
 		return seen, err
@@ -57,7 +57,7 @@ func FetchDefaults(ctx context.Context, a *ops.Conn, adm *kadm.Client, level int
 
 // addBroker adds the defaults from one broker's DescribeConfigs response. `stores` is true if the cluster stores
 // its defaults in the metadata.
-func (s *defaultsSeen) take(id kafka.BrokerID, configs []kadm.Config, stores bool) {
+func (s *clusterDefaults) addBroker(id kafka.BrokerID, configs []kadm.Config, stores bool) {
 	file, own, cluster := map[string]string{}, map[string]string{}, map[string]string{}
 	layers := map[kmsg.ConfigSource]map[string]string{kmsg.ConfigSourceStaticBrokerConfig: file,
 		kmsg.ConfigSourceDynamicBrokerConfig: own, kmsg.ConfigSourceDynamicDefaultBrokerConfig: cluster}
@@ -88,7 +88,7 @@ func (s *defaultsSeen) take(id kafka.BrokerID, configs []kadm.Config, stores boo
 
 // durabilityStalls returns a problem for each older-version broker whose durability setting blocks writes. Those
 // brokers cannot report this themselves.
-func stalls(ctx context.Context, a *ops.Conn, adm *kadm.Client, brokers []verdict.Broker) (reasons []verdict.Reason) {
+func durabilityStalls(ctx context.Context, a *ops.Conn, adm *kadm.Client, brokers []verdict.Broker) (reasons []verdict.Reason) {
 	var older []kafka.BrokerID
 	for _, b := range brokers {
 		if b.Older && !b.OnlyController {

@@ -14,7 +14,7 @@ const droppersShown = 10
 
 // producerWarnings returns the health messages about dropped records. All are warnings, because a client must not
 // be able to make the cluster unhealthy.
-func ofProducers(r signs.Report, err error) (reasons []verdict.Reason) {
+func producerWarnings(r signs.Report, err error) (reasons []verdict.Reason) {
 	warn := func(text string) {
 		reasons = append(reasons, verdict.Reason{Severity: verdict.Warning, Text: "dropped records: " + text})
 	}
@@ -23,7 +23,7 @@ func ofProducers(r signs.Report, err error) (reasons []verdict.Reason) {
 		return reasons
 	}
 	all := drops.WithEvidence(drops.Explain(r.Producers))
-	for _, p := range drops.Foremost(all, droppersShown) {
+	for _, p := range drops.SelectWorst(all, droppersShown) {
 		warn(p.Summary() + ". See `" + p.DescribeCommand() + "`")
 	}
 	if more := len(all) - droppersShown; more > 0 {

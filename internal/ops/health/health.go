@@ -37,7 +37,7 @@ type Health struct {
 	Metadata kadm.Metadata    `json:"-"`
 	// mayBeTransient is true if a finding may be an artefact of responses from different moments, so the check is
 	// worth repeating.
-	mayPass bool
+	mayBeTransient bool
 }
 
 // rechecksMax is how many times a health check is repeated while its findings may be transient.
@@ -51,7 +51,7 @@ func Check(ctx context.Context, a *ops.Conn, adm *kadm.Client) (Health, error) {
 // CheckBySize is like Check, for a caller that already knows whether the cluster is large.
 func CheckBySize(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (Health, error) {
 	h, err := CheckOnce(ctx, a, adm, large)
-	for look := 0; look < rechecksMax && err == nil && h.mayPass && clock.Wait(ctx, a.Clock, ops.HealthEvery, nil); look++ {
+	for look := 0; look < rechecksMax && err == nil && h.mayBeTransient && clock.Wait(ctx, a.Clock, ops.HealthEvery, nil); look++ {
 		// Check again: the ISRs may predate the settings or come from a lagging broker, or a topic may just have
 		// been deleted.
 		h, err = CheckOnce(ctx, a, adm, large)
@@ -66,20 +66,20 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 		return Health{}, err
 	}
 	v := s.Evaluate()
-	v.Reasons = append(v.Reasons, stalls(ctx, a, adm, s.Brokers)...)
+	v.Reasons = append(v.Reasons, durabilityStalls(ctx, a, adm, s.Brokers)...)
 	if v.IsHealthy() { // Otherwise, a broker that is down is already reported.
-		for _, address := range s.StillSilent() {
+		for _, address := range s.StillUnresponsive() {
 			v.Reasons = append(v.Reasons, verdict.Reason{Severity: verdict.Problem, Text: "nothing answers at " + display.Clean(address) +
 				", although all brokers are up: its listener or its broker is gone, and clients that know only this address are cut off"})
 		}
 	}
-	ofLinks, linksMayPass := ofMirrors(s.Mirrors(ctx, a))
+	ofLinks, linksMayPass := mirrorReasons(s.Mirrors(ctx, a))
 	linksMayPass = linksMayPass && v.IsHealthy() // Do not recheck if a broker is down, because it will not respond next time either.
-	ofArchive, archiveMayPass := ofBackups(s.Backups(ctx, a))
+	ofArchive, archiveMayPass := backupReasons(s.Backups(ctx, a))
 	archiveMayPass = archiveMayPass && v.IsHealthy()
 	v.Reasons = slices.Concat(v.Reasons, ofLinks, ofArchive)
 	if s.HasDropEvidence() {
-		v.Reasons = append(v.Reasons, ofProducers(ops.ProducersInTime(ctx, a, signs.Filter{}))...)
+		v.Reasons = append(v.Reasons, producerWarnings(ops.ProducersWithTimeout(ctx, a, signs.Filter{}))...)
 	}
 	rest, internal := s.Unsettled.Unlisted, s.Unsettled.Internal
 	for _, t := range m.Topics {
@@ -93,7 +93,7 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 		Partitions: max(len(s.Partitions), s.Unsettled.Partitions),
 		Leaderless: v.Leaderless + rest.Leaderless, Refusing: v.Refusing + rest.Refusing,
 		UnderReplicated: v.UnderReplicated + rest.UnderReplicated, Internal: internal, Seen: &s.Cluster, Metadata: m,
-		mayPass: v.Refusing > 0 || s.HasNewcomer() || s.Shifted || linksMayPass || archiveMayPass ||
+		mayBeTransient: v.Refusing > 0 || s.HasNewBroker() || s.ReplicasChanged || linksMayPass || archiveMayPass ||
 			slices.ContainsFunc(s.Partitions, func(p verdict.Partition) bool { return p.MinISR == 0 && !s.Foreign }),
 	}, nil
 }

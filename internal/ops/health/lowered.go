@@ -15,7 +15,7 @@ func (x DefaultsChange) Of(configs []kadm.Config) (before plan.Settings, changes
 	for _, c := range configs {
 		l, is := x.Lowered[c.Key]
 		if !is || c.Source == kmsg.ConfigSourceDynamicTopicConfig {
-			l, is = lowered{To: display.Deref(c.Value)}, x.Resumes
+			l, is = loweredDefault{To: display.Deref(c.Value)}, x.Resumes
 		}
 		if x.Resumes { // Paused deletion is equivalent to unlimited retention and no cleanup policy.
 			l.From = map[string]string{"retention.ms": "-1", "retention.bytes": "-1"}[c.Key]

@@ -25,28 +25,28 @@ func reasonsOf[C ~string](prefix string, troubles []trouble.Issue[C]) (reasons [
 	return reasons
 }
 
-func unanswered(err error) []verdict.Reason {
+func unknownReason(err error) []verdict.Reason {
 	return []verdict.Reason{{Severity: verdict.Unknown, Text: display.Clean(err.Error())}}
 }
 
 // mirrorReasons returns the health messages about mirror links. `transient` is true if a response was missing,
 // which a new leader or controller may give on a retry.
-func ofMirrors(links []mirrored.Link, err error) (reasons []verdict.Reason, mayPass bool) {
+func mirrorReasons(links []mirrored.Link, err error) (reasons []verdict.Reason, transient bool) {
 	if err != nil {
-		return unanswered(err), true
+		return unknownReason(err), true
 	}
 	for _, l := range links {
 		reasons = append(reasons, reasonsOf("mirror: link "+l.Name+": ", l.Troubles)...)
-		mayPass = mayPass || slices.ContainsFunc(l.Troubles, func(t mirrored.Problem) bool { return t.Cause == mirrored.Unanswered })
+		transient = transient || slices.ContainsFunc(l.Troubles, func(t mirrored.Problem) bool { return t.Cause == mirrored.Unanswered })
 	}
-	return reasons, mayPass
+	return reasons, transient
 }
 
 // backupReasons returns the health messages about backups. `transient` is true if the backup status could not be
 // fetched.
-func ofBackups(troubles []backups.Finding, err error) (reasons []verdict.Reason, mayPass bool) {
+func backupReasons(troubles []backups.Finding, err error) (reasons []verdict.Reason, transient bool) {
 	if err != nil {
-		return unanswered(err), true
+		return unknownReason(err), true
 	}
 	return reasonsOf("archive: ", troubles), false
 }

@@ -20,7 +20,7 @@ import (
 )
 
 // ReadBudget limits how much FindAges reads. A field that is 0 sets no limit.
-type Effort struct {
+type ReadBudget struct {
 	Partitions int // Partitions limits the partitions read for each group. The partitions with the largest lags are chosen.
 	Bytes      int // Bytes limits the bytes read from each leader.
 }
@@ -57,18 +57,18 @@ const (
 // FindAges reads the first unconsumed record of each lagging partition, and stores its age in BehindMs. The age
 // stays Unknown if the leader does not respond in time, which Group.Unanswered counts, or if the user may not read
 // the topic.
-func (s Source) FindAges(ctx context.Context, list []Group, e Effort) {
+func (s Source) FindAges(ctx context.Context, list []Group, e ReadBudget) {
 	type start struct {
 		TopicPartition
 		offset int64
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
-	var lagging []*Position
+	var lagging []*PartitionLag
 	for i := range list {
-		lagging = append(lagging, list[i].lagging(e.Partitions)...)
+		lagging = append(lagging, list[i].laggingPartitions(e.Partitions)...)
 	}
-	probes, of, byLeader := map[start]*probe{}, map[*Position]*probe{}, map[int32][]*probe{}
+	probes, of, byLeader := map[start]*probe{}, map[*PartitionLag]*probe{}, map[int32][]*probe{}
 	for _, p := range s.readable(ctx, lagging) {
 		at := start{p.TopicPartition, max(p.Committed, p.Start)}
 		if probes[at] == nil {
@@ -110,13 +110,13 @@ func (p *probe) age(now time.Time) int64 {
 
 // laggingPartitions returns up to `most` partitions that have unconsumed records, with the largest lags first.
 // Share-partitions with known statistics are left out, because their leader has already reported the age.
-func (g *Group) lagging(most int) (list []*Position) {
+func (g *Group) laggingPartitions(most int) (list []*PartitionLag) {
 	for i := range g.Offsets {
 		if p := &g.Offsets[i]; p.Lag > 0 && p.Start >= 0 && p.Start < p.End && !p.Queue.IsKnown() {
 			list = append(list, p)
 		}
 	}
-	slices.SortStableFunc(list, func(x, y *Position) int { return cmp.Compare(y.Lag, x.Lag) })
+	slices.SortStableFunc(list, func(x, y *PartitionLag) int { return cmp.Compare(y.Lag, x.Lag) })
 	if most > 0 && len(list) > most {
 		return list[:most]
 	}
@@ -125,7 +125,7 @@ func (g *Group) lagging(most int) (list []*Position) {
 
 // readable removes the partitions of topics that the user may describe but not read. Otherwise a console page that
 // is left open would fill the audit log with denied reads.
-func (s Source) readable(ctx context.Context, positions []*Position) []*Position {
+func (s Source) readable(ctx context.Context, positions []*PartitionLag) []*PartitionLag {
 	topics := map[string]bool{}
 	for _, p := range positions {
 		topics[p.Topic] = true
@@ -135,7 +135,7 @@ func (s Source) readable(ctx context.Context, positions []*Position) []*Position
 	}
 	// If this request fails, every topic is tried and the leaders check the permissions.
 	m, _ := s.admin().Metadata(kadm.WithAuthorizedOps(ctx), slices.Collect(maps.Keys(topics))...)
-	return slices.DeleteFunc(positions, func(p *Position) bool {
+	return slices.DeleteFunc(positions, func(p *PartitionLag) bool {
 		rights := m.Topics[p.Topic].AuthorizedOperations
 		return slices.Contains(rights, kadm.OpDescribe) && !slices.Contains(rights, kadm.OpRead)
 	})
@@ -143,14 +143,14 @@ func (s Source) readable(ctx context.Context, positions []*Position) []*Position
 
 // probeQueue holds the unfinished probes of one partition, sorted by offset. A fetch can name a partition only
 // once, so it starts at the first probe's offset, and the response completes every probe that it covers.
-type queue []*probe
+type probeQueue []*probe
 
 // queuesOf groups the probes by partition, in the order in which the partitions first appear.
-func queuesOf(probes []*probe) (list []*queue) {
-	of := map[TopicPartition]*queue{}
+func queuesOf(probes []*probe) (list []*probeQueue) {
+	of := map[TopicPartition]*probeQueue{}
 	for _, p := range probes {
 		if of[p.TopicPartition] == nil {
-			of[p.TopicPartition] = &queue{}
+			of[p.TopicPartition] = &probeQueue{}
 			list = append(list, of[p.TopicPartition])
 		}
 		*of[p.TopicPartition] = append(*of[p.TopicPartition], p)
@@ -165,7 +165,7 @@ func queuesOf(probes []*probe) (list []*queue) {
 // were read.
 func (s Source) read(ctx context.Context, leader int32, probes []*probe, bytesMax int) {
 	decompressor, _ := s.Conn.Client.OptValue(kgo.WithDecompressor).(kgo.Decompressor) // Every client has a decompressor.
-	var open []*queue
+	var open []*probeQueue
 	waiting := queuesOf(probes)
 	for bytes, moved := 0, true; moved && len(open)+len(waiting) > 0 && (bytesMax == 0 || bytes < bytesMax); {
 		room := min(probesAtOnce-len(open), len(waiting))
@@ -176,7 +176,7 @@ func (s Source) read(ctx context.Context, leader int32, probes []*probe, bytesMa
 		if err != nil {
 			return
 		}
-		asked, names := map[TopicPartition]*queue{}, map[[16]byte]string{}
+		asked, names := map[TopicPartition]*probeQueue{}, map[[16]byte]string{}
 		for _, q := range open {
 			p := (*q)[0]
 			asked[p.TopicPartition], names[p.route.topic] = q, p.Topic
@@ -190,12 +190,12 @@ func (s Source) read(ctx context.Context, leader int32, probes []*probe, bytesMa
 				}
 			}
 		}
-		open = slices.DeleteFunc(open, func(q *queue) bool { return len(*q) == 0 })
+		open = slices.DeleteFunc(open, func(q *probeQueue) bool { return len(*q) == 0 })
 	}
 }
 
 // fetchRequest builds a Fetch request that starts at the offset of the first probe of each partition.
-func fetchRequest(queues []*queue) *kmsg.FetchRequest {
+func fetchRequest(queues []*probeQueue) *kmsg.FetchRequest {
 	topics := map[string]kmsg.FetchRequestTopic{}
 	for _, q := range queues {
 		p, part := (*q)[0], kmsg.NewFetchRequestTopicPartition()
@@ -221,11 +221,11 @@ func timeOf(r *kgo.Record, batch []byte) time.Time {
 }
 
 // decompressMu lets the process decompress only one batch at a time, however many console pages are being served.
-var unpacking sync.Mutex
+var decompressMu sync.Mutex
 
 // take completes probes from one partition's fetch response, and reports whether any probe has made progress. It
 // decodes only as many batches as needed, and each batch once.
-func (q *queue) take(part kmsg.FetchResponseTopicPartition, d kgo.Decompressor) (moved bool) {
+func (q *probeQueue) take(part kmsg.FetchResponseTopicPartition, d kgo.Decompressor) (moved bool) {
 	first := (*q)[0]
 	began := first.next
 	if part.ErrorCode == kerr.TopicAuthorizationFailed.Code {
@@ -256,10 +256,10 @@ func (q *queue) take(part kmsg.FetchResponseTopicPartition, d kgo.Decompressor) 
 }
 
 // takeBatch completes the probes that one batch covers. It returns false if the batch cannot be decoded.
-func (q *queue) takeBatch(part kmsg.FetchResponseTopicPartition, d kgo.Decompressor) bool {
-	unpacking.Lock()
+func (q *probeQueue) takeBatch(part kmsg.FetchResponseTopicPartition, d kgo.Decompressor) bool {
+	decompressMu.Lock()
 	batch, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: (*q)[0].next}, &part, d, nil)
-	unpacking.Unlock()
+	decompressMu.Unlock()
 	for _, r := range batch.Records {
 		for len(*q) > 0 && (*q)[0].next <= r.Offset && !r.Attrs.IsControl() {
 			(*q)[0].at = timeOf(r, part.RecordBatches)
@@ -278,7 +278,7 @@ func (q *queue) takeBatch(part kmsg.FetchResponseTopicPartition, d kgo.Decompres
 
 // pop removes the first probe and gives it the outcome o. The next probe skips the transaction markers that the
 // first one has already passed.
-func (q *queue) pop(o outcome) {
+func (q *probeQueue) pop(o outcome) {
 	first := (*q)[0]
 	first.outcome, *q = o, (*q)[1:]
 	if len(*q) > 0 {

@@ -23,7 +23,7 @@ func FuzzProbe_Take(f *testing.F) {
 	f.Add([]byte("\x00\x00\x00\x00\x00\x00\x00\x00\xff\xff\xff\xff"))
 	f.Fuzz(func(t *testing.T, batches []byte) {
 		p := probe{next: 5, end: 10}
-		moved := (&queue{&p}).take(kmsg.FetchResponseTopicPartition{RecordBatches: batches}, kgo.DefaultDecompressor())
+		moved := (&probeQueue{&p}).take(kmsg.FetchResponseTopicPartition{RecordBatches: batches}, kgo.DefaultDecompressor())
 		if p.next < 5 || moved != (p.outcome != searching || p.next > 5) || p.outcome == onlyMarkers && p.next < p.end {
 			t.Errorf("moved: %v, %+v", moved, p)
 		}
@@ -53,15 +53,15 @@ type alone struct {
 }
 
 func (a alone) Decompress(batch []byte, codec kgo.CompressionCodecType) ([]byte, error) {
-	if unpacking.TryLock() {
-		unpacking.Unlock()
+	if decompressMu.TryLock() {
+		decompressMu.Unlock()
 		a.t.Error("a batch is unpacked without the lock")
 	}
 	return a.Decompressor.Decompress(batch, codec)
 }
 
 func TestProbe_TheConsoleUnpacksOneSmallBatchAtATime(t *testing.T) {
-	app, err := ops.Through(nil, "127.0.0.1:1", "test", clock.Real{}) // it never connects
+	app, err := ops.ConsoleConn(nil, "127.0.0.1:1", "test", clock.Real{}) // it never connects
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +69,7 @@ func TestProbe_TheConsoleUnpacksOneSmallBatchAtATime(t *testing.T) {
 	d := alone{app.Client.OptValue(kgo.WithDecompressor).(kgo.Decompressor), t}
 	for size, want := range map[int]outcome{1 << 20: hasRecord, 4<<20 + 1: refused} {
 		p := probe{end: 1}
-		if (&queue{&p}).take(kmsg.FetchResponseTopicPartition{RecordBatches: packed(t, size)}, d); p.outcome != want {
+		if (&probeQueue{&p}).take(kmsg.FetchResponseTopicPartition{RecordBatches: packed(t, size)}, d); p.outcome != want {
 			t.Errorf("a record of %d bytes has the outcome %d, want %d", size, p.outcome, want)
 		}
 	}

@@ -32,7 +32,7 @@ func TestProbe_ARecordWithoutATimeHasNoAge(t *testing.T) {
 		-1: Unknown, -5000: Unknown, now * 1000: Unknown, now * 1_000_000: Unknown, math.MaxInt64: Unknown,
 	} {
 		p := probe{end: 1}
-		(&queue{&p}).take(kmsg.FetchResponseTopicPartition{RecordBatches: stamped(timestamp)}, kgo.DefaultDecompressor())
+		(&probeQueue{&p}).take(kmsg.FetchResponseTopicPartition{RecordBatches: stamped(timestamp)}, kgo.DefaultDecompressor())
 		if got := p.age(time.UnixMilli(now)); p.outcome != hasRecord || got != want {
 			t.Errorf("timestamp %d: outcome %d and an age of %d, want %d", timestamp, p.outcome, got, want)
 		}
@@ -47,7 +47,7 @@ func TestQueue_EachProbeGetsItsOwnRecord(t *testing.T) {
 	}
 	batches[1][len(batches[1])-1]++
 	probes := []*probe{{next: 0, end: 4}, {next: 1, end: 4}, {next: 1, end: 4}, {next: 2, end: 4}, {next: 3, end: 4}}
-	q := queue(probes)
+	q := probeQueue(probes)
 	for q.take(kmsg.FetchResponseTopicPartition{RecordBatches: slices.Concat(batches[min(q[0].next, 2):]...)}, kgo.DefaultDecompressor()) {
 		t.Log(len(q), "probes are left")
 	}

@@ -64,11 +64,11 @@ type Reconciling struct {
 
 // revokingTag is the number of Holdfast's tagged field in a ConsumerGroupDescribe member. The field says for how
 // many milliseconds the member has had partitions to revoke.
-const holdingTag = 100
+const revokingTag = 100
 
 // findAssignments adds the state, members and assignments from ConsumerGroupDescribe to the KIP-848 groups in the
 // list. Other groups are left unchanged. It returns the lookups that failed.
-func (s Source) findAssignments(ctx context.Context, list []Group) (gaps []Gap) {
+func (s Source) findAssignments(ctx context.Context, list []Group) (gaps []FailedLookup) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	q := kmsg.NewPtrConsumerGroupDescribeRequest()
@@ -78,7 +78,7 @@ func (s Source) findAssignments(ctx context.Context, list []Group) (gaps []Gap) 
 	}
 	shards := s.Conn.Client.RequestSharded(ctx, q)
 	if ctx.Err() != nil {
-		gaps = append(gaps, Gap{What: WhichAssignments, Err: inTime(ctx.Err())})
+		gaps = append(gaps, FailedLookup{What: LookupAssignments, Err: explainTimeout(ctx.Err())})
 	}
 	for _, shard := range shards {
 		answer, ok := shard.Resp.(*kmsg.ConsumerGroupDescribeResponse)
@@ -90,9 +90,9 @@ func (s Source) findAssignments(ctx context.Context, list []Group) (gaps []Gap) 
 			switch err := kerr.ErrorForCode(d.ErrorCode); {
 			case byName[d.Group] == nil, err == kerr.GroupIDNotFound, err == kerr.UnsupportedVersion:
 			case err != nil:
-				gaps = append(gaps, Gap{What: WhichAssignments, Group: d.Group, Err: err, Message: display.Deref(d.ErrorMessage)})
+				gaps = append(gaps, FailedLookup{What: LookupAssignments, Group: d.Group, Err: err, Message: display.Deref(d.ErrorMessage)})
 			default:
-				byName[d.Group].learn(d)
+				byName[d.Group].applyDescription(d)
 			}
 		}
 	}
@@ -101,7 +101,7 @@ func (s Source) findAssignments(ctx context.Context, list []Group) (gaps []Gap) 
 
 // applyDescription replaces the state and the members from DescribeGroups with those from a ConsumerGroupDescribe
 // response.
-func (g *Group) learn(d *kmsg.ConsumerGroupDescribeResponseGroup) {
+func (g *Group) applyDescription(d *kmsg.ConsumerGroupDescribeResponseGroup) {
 	g.Type, g.State, g.Assignor, g.Epoch, g.Members = Consumer, d.State, d.AssignorName, d.Epoch, []Member{}
 	for i := range d.Members {
 		m := &d.Members[i]
@@ -112,7 +112,7 @@ func (g *Group) learn(d *kmsg.ConsumerGroupDescribeResponseGroup) {
 		}
 		r.Releasing = r.Current.without(r.Target)
 		m.UnknownTags.Each(func(tag uint32, value []byte) {
-			if tag == holdingTag && len(r.Releasing) > 0 {
+			if tag == revokingTag && len(r.Releasing) > 0 {
 				r.ReleasingMs = (&kbin.Reader{Src: value}).Int64()
 			}
 		})
@@ -143,7 +143,7 @@ func (g *Group) learn(d *kmsg.ConsumerGroupDescribeResponseGroup) {
 
 // StateOf returns the state of a group under the name that Explain uses. It sends a further request, because
 // DescribeGroups reports only the classic state names, even for KIP-848 groups.
-func (s Source) StateOf(ctx context.Context, g kadm.DescribedGroup) (state string, gaps []Gap) {
+func (s Source) StateOf(ctx context.Context, g kadm.DescribedGroup) (state string, gaps []FailedLookup) {
 	list := []Group{{Group: g.Group, State: g.State}}
 	if len(g.Members) > 0 {
 		gaps = s.findAssignments(ctx, list)
@@ -153,7 +153,7 @@ func (s Source) StateOf(ctx context.Context, g kadm.DescribedGroup) (state strin
 
 // nonClassicTypes returns the type of each KIP-848 group and share group by name, as far as the brokers report it.
 // The types are checked here too, because a broker that is too old for the type filter lists all its groups.
-func (s Source) newerGroups(ctx context.Context) map[string]string {
+func (s Source) nonClassicTypes(ctx context.Context) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	q := kmsg.NewPtrListGroupsRequest()

@@ -12,8 +12,8 @@ type Reason uint8
 // The reasons for lag. Each comment names the fields of Cause that the reason sets in addition to Places.
 const (
 	// StuckSharePartition means that share-partitions cannot make progress. Group.Jams has the details.
-	StuckQueue Reason = iota
-	NoMembers         // NoMembers means that the group has no members to read its records. It sets Records.
+	StuckSharePartition Reason = iota
+	NoMembers                  // NoMembers means that the group has no members to read its records. It sets Records.
 	// OpenTransaction means that read_committed consumers wait for an open transaction. It sets Records to the
 	// blocked records, and By if the transaction is known.
 	OpenTransaction
@@ -32,11 +32,11 @@ const (
 	// to an upper bound.
 	MayHaveExpired
 	// DroppedRecords means that records failed in a share group and got no dead letter. It sets Records.
-	GivenUp
+	DroppedRecords
 	// SlowShareGroup means that the members of a share group do not keep up. It sets Records and BehindMs.
 	SlowShareGroup
 	// NoShareState means that the partitions hold records, but the share group has no state for them yet.
-	NotBegun
+	NoShareState
 	// BeyondEnd means that the group's committed offsets are greater than the end offsets of the partitions.
 	BeyondEnd
 	// NoCommit means that the partitions hold records but have no committed offset, so the members'
@@ -52,27 +52,27 @@ type Cause struct {
 	Records  int64
 	BehindMs int64 // BehindMs is the age of the oldest affected record, or Unknown.
 	Member   *Member
-	By       *Holder
+	By       *BlockingTxn
 }
 
 // NormalDelay is the age up to which a lag or an open transaction is not worth reporting. Most clients commit every
 // 5 s.
-const Usual = 10 * time.Second
+const NormalDelay = 10 * time.Second
 
 // Causes returns the reasons why the group lags, in display order. The list is empty if the group keeps up.
 func (g *Group) Causes() []Cause {
-	c := causes{at: map[causeKey]int{}, members: map[string]*Member{}}
+	c := causeCollector{at: map[causeKey]int{}, members: map[string]*Member{}}
 	for i := range g.Members {
 		c.members[g.Members[i].Member] = &g.Members[i]
 	}
 	for _, p := range g.Offsets {
 		if g.IsShare() {
-			c.ofQueue(g, p)
+			c.addShareCauses(g, p)
 		} else {
-			c.ofPosition(g, p)
+			c.addConsumerCauses(g, p)
 		}
 	}
-	if by, places := g.OldestPending(); by != nil && by.AgeMs >= Usual.Milliseconds() {
+	if by, places := g.OldestPending(); by != nil && by.AgeMs >= NormalDelay.Milliseconds() {
 		c.list = append(c.list, Cause{Reason: PendingOffsets, Places: places, By: by})
 	}
 	for i := range g.Members {
@@ -87,7 +87,7 @@ func (g *Group) Causes() []Cause {
 }
 
 // causeCollector merges the findings of single partitions into one Cause per reason, member and transaction.
-type causes struct {
+type causeCollector struct {
 	list    []Cause
 	at      map[causeKey]int
 	members map[string]*Member
@@ -99,7 +99,7 @@ type causeKey struct {
 	producer int64
 }
 
-func (c *causes) ofPosition(g *Group, p Position) {
+func (c *causeCollector) addConsumerCauses(g *Group, p PartitionLag) {
 	if p.Expired() > 0 {
 		c.add(p, Cause{Reason: ExpiredUnread, Records: p.Expired()})
 	}
@@ -119,7 +119,7 @@ func (c *causes) ofPosition(g *Group, p Position) {
 	if p.IsHeld() {
 		readable = max(0, p.Stable-max(p.Committed, p.Start))
 	}
-	isOld := p.HeldBy != nil && p.HeldBy.AgeMs >= Usual.Milliseconds()
+	isOld := p.HeldBy != nil && p.HeldBy.AgeMs >= NormalDelay.Milliseconds()
 	// A group that has committed beyond the last stable offset must be read_uncommitted, so it waits for no
 	// transaction.
 	waits := p.IsHeld() && p.Committed <= p.Stable && (readable == 0 || isOld)
@@ -135,12 +135,12 @@ func (c *causes) ofPosition(g *Group, p Position) {
 		c.add(p, Cause{Reason: Rebalancing, Records: left})
 	case member == nil:
 		c.add(p, Cause{Reason: Unassigned, Records: left})
-	case p.BehindMs >= Usual.Milliseconds():
+	case p.BehindMs >= NormalDelay.Milliseconds():
 		c.add(p, Cause{Reason: SlowMember, Records: left, Member: member})
 	}
 }
 
-func (c *causes) add(p Position, part Cause) {
+func (c *causeCollector) add(p PartitionLag, part Cause) {
 	key := causeKey{reason: part.Reason, member: part.Member, producer: -1}
 	if part.By != nil {
 		key.producer = part.By.Producer

@@ -7,8 +7,8 @@ import (
 )
 
 // at is a partition that holds the offsets 10 to 99, and of which member m has committed some.
-func at(partition int32, committed int64, change ...func(*Position)) Position {
-	p := Position{TopicPartition: TopicPartition{"t", partition}, Committed: committed, Start: 10, End: 100, Stable: 100, Lag: max(0, 100-committed),
+func at(partition int32, committed int64, change ...func(*PartitionLag)) PartitionLag {
+	p := PartitionLag{TopicPartition: TopicPartition{"t", partition}, Committed: committed, Start: 10, End: 100, Stable: 100, Lag: max(0, 100-committed),
 		StableLag: Unknown, BehindMs: 60_000, Member: "m"}
 	if committed < 0 {
 		p.Lag, p.BehindMs = Unknown, Unknown
@@ -19,16 +19,16 @@ func at(partition int32, committed int64, change ...func(*Position)) Position {
 	return p
 }
 
-func young(p *Position)   { p.BehindMs = 4_000 }
-func unowned(p *Position) { p.Member = "" }
-func empty(p *Position)   { p.Start = p.End }
-func ageless(p *Position) { p.BehindMs = Unknown }
-func silenced(p *Position) {
+func young(p *PartitionLag)   { p.BehindMs = 4_000 }
+func unowned(p *PartitionLag) { p.Member = "" }
+func empty(p *PartitionLag)   { p.Start = p.End }
+func ageless(p *PartitionLag) { p.BehindMs = Unknown }
+func silenced(p *PartitionLag) {
 	p.Lag, p.End, p.Stable, p.BehindMs, p.Error = Unknown, Unknown, Unknown, Unknown, "no answer"
 }
 
-func heldAt(stable, ageMs int64) func(*Position) {
-	return func(p *Position) { p.Stable, p.HeldBy = stable, &Holder{Producer: 7, AgeMs: ageMs} }
+func heldAt(stable, ageMs int64) func(*PartitionLag) {
+	return func(p *PartitionLag) { p.Stable, p.HeldBy = stable, &BlockingTxn{Producer: 7, AgeMs: ageMs} }
 }
 
 func TestGroup_Causes(t *testing.T) {
@@ -36,29 +36,29 @@ func TestGroup_Causes(t *testing.T) {
 		SlowMember: "slow", ExpiredUnread: "expired", BeyondEnd: "beyond", NoCommit: "uncommitted", NoAnswer: "silent"}
 	for _, c := range []struct {
 		name, state string
-		positions   []Position
+		positions   []PartitionLag
 		lag         int64
 		want        string // reason:records
 	}{
-		{"at the end", "Stable", []Position{at(0, 100)}, 0, ""},
-		{"at the end without members", "Empty", []Position{at(0, 100, unowned)}, 0, ""},
-		{"between two commits", "Stable", []Position{at(0, 90, young)}, 10, ""},
-		{"of an unknown age", "Stable", []Position{at(0, 90, ageless)}, 10, ""},
-		{"slow", "Stable", []Position{at(0, 90), at(1, 80), at(2, 100)}, 30, "slow:30"},
-		{"without members", "Empty", []Position{at(0, 90, unowned, young)}, 10, "nobody:10"},
-		{"expired in part", "Empty", []Position{at(0, 4, unowned)}, 96, "nobody:90 expired:6"},
-		{"expired as a whole", "Stable", []Position{at(0, 4, empty, ageless)}, 96, "expired:96"},
-		{"at a transaction", "Stable", []Position{at(0, 90, heldAt(90, 100))}, 10, "transaction:10"},
-		{"before an old transaction", "Stable", []Position{at(0, 50, heldAt(90, 60_000))}, 50, "transaction:10 slow:40"},
-		{"before a young transaction", "Stable", []Position{at(0, 50, heldAt(90, 100), young)}, 50, ""},
-		{"past a transaction", "Stable", []Position{at(0, 95, heldAt(90, 60_000))}, 5, "slow:5"},
-		{"beyond the end", "Stable", []Position{at(0, 101)}, 0, "beyond:0"},
-		{"rebalancing", "PreparingRebalance", []Position{at(0, 90, unowned)}, 10, "rebalancing:10"},
-		{"no longer subscribed", "Stable", []Position{at(0, 90, unowned)}, 10, "unassigned:10"},
-		{"no commit and no records", "Stable", []Position{at(0, -1, empty)}, 0, ""},
-		{"no commit", "Stable", []Position{at(0, -1), at(1, 100)}, Unknown, "uncommitted:0"},
-		{"no commit beside a lag", "Stable", []Position{at(0, -1), at(1, 90, young)}, 10, "uncommitted:0"},
-		{"no answer", "Stable", []Position{at(0, 90, silenced), at(1, 90, young)}, Unknown, "silent:0"},
+		{"at the end", "Stable", []PartitionLag{at(0, 100)}, 0, ""},
+		{"at the end without members", "Empty", []PartitionLag{at(0, 100, unowned)}, 0, ""},
+		{"between two commits", "Stable", []PartitionLag{at(0, 90, young)}, 10, ""},
+		{"of an unknown age", "Stable", []PartitionLag{at(0, 90, ageless)}, 10, ""},
+		{"slow", "Stable", []PartitionLag{at(0, 90), at(1, 80), at(2, 100)}, 30, "slow:30"},
+		{"without members", "Empty", []PartitionLag{at(0, 90, unowned, young)}, 10, "nobody:10"},
+		{"expired in part", "Empty", []PartitionLag{at(0, 4, unowned)}, 96, "nobody:90 expired:6"},
+		{"expired as a whole", "Stable", []PartitionLag{at(0, 4, empty, ageless)}, 96, "expired:96"},
+		{"at a transaction", "Stable", []PartitionLag{at(0, 90, heldAt(90, 100))}, 10, "transaction:10"},
+		{"before an old transaction", "Stable", []PartitionLag{at(0, 50, heldAt(90, 60_000))}, 50, "transaction:10 slow:40"},
+		{"before a young transaction", "Stable", []PartitionLag{at(0, 50, heldAt(90, 100), young)}, 50, ""},
+		{"past a transaction", "Stable", []PartitionLag{at(0, 95, heldAt(90, 60_000))}, 5, "slow:5"},
+		{"beyond the end", "Stable", []PartitionLag{at(0, 101)}, 0, "beyond:0"},
+		{"rebalancing", "PreparingRebalance", []PartitionLag{at(0, 90, unowned)}, 10, "rebalancing:10"},
+		{"no longer subscribed", "Stable", []PartitionLag{at(0, 90, unowned)}, 10, "unassigned:10"},
+		{"no commit and no records", "Stable", []PartitionLag{at(0, -1, empty)}, 0, ""},
+		{"no commit", "Stable", []PartitionLag{at(0, -1), at(1, 100)}, Unknown, "uncommitted:0"},
+		{"no commit beside a lag", "Stable", []PartitionLag{at(0, -1), at(1, 90, young)}, 10, "uncommitted:0"},
+		{"no answer", "Stable", []PartitionLag{at(0, 90, silenced), at(1, 90, young)}, Unknown, "silent:0"},
 	} {
 		g := Sum(c.positions)
 		if g.State = c.state; c.state != "Empty" {
@@ -76,11 +76,11 @@ func TestGroup_Causes(t *testing.T) {
 
 func TestGroup_CausesOfTheWholeGroup(t *testing.T) {
 	g := Group{Members: []Member{{Member: "m", Reconciling: &Reconciling{Releasing: Assignment{"t": {1, 2}}}}},
-		Pending: []Pending{{By: Holder{AgeMs: 100}}}}
+		Pending: []Pending{{By: BlockingTxn{AgeMs: 100}}}}
 	if got := g.Causes(); len(got) != 1 || got[0].Reason != PendingRevocation || len(got[0].Places) != 2 {
 		t.Errorf("with young pending offsets: %+v", got)
 	}
-	g.Pending[0].By.AgeMs = Usual.Milliseconds()
+	g.Pending[0].By.AgeMs = NormalDelay.Milliseconds()
 	if got := g.Causes(); len(got) != 2 || got[0].Reason != PendingOffsets {
 		t.Errorf("with old pending offsets: %+v", got)
 	}

@@ -29,7 +29,7 @@ const unverifiedPerCall, unverifiedMin = 4096, 16
 func unverifiedPerGroup(groups int) int { return max(unverifiedMin, unverifiedPerCall/max(groups, 1)) }
 
 // groupDescription is one group from a DescribeGroups response, with its members sorted.
-type described struct {
+type groupDescription struct {
 	kmsg.DescribeGroupsResponseGroup
 	coordinator int32
 	err         error
@@ -37,14 +37,14 @@ type described struct {
 
 // describe sends DescribeGroups and returns the descriptions by group name. `failed` is the first error of a
 // request, which explains missing groups.
-func (s Source) describe(ctx context.Context, names []string) (found map[string]described, failed error) {
+func (s Source) describe(ctx context.Context, names []string) (found map[string]groupDescription, failed error) {
 	if len(names) == 0 {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	q := kmsg.NewPtrDescribeGroupsRequest()
-	q.Groups, found = names, map[string]described{}
+	q.Groups, found = names, map[string]groupDescription{}
 	for _, shard := range s.Conn.Client.RequestSharded(ctx, q) {
 		answer, ok := shard.Resp.(*kmsg.DescribeGroupsResponse)
 		if !ok || shard.Err != nil {
@@ -57,7 +57,7 @@ func (s Source) describe(ctx context.Context, names []string) (found map[string]
 				err = &kadm.AuthError{Err: err}
 			}
 			slices.SortFunc(g.Members, staticFirst)
-			found[g.Group] = described{g, shard.Meta.NodeID, err}
+			found[g.Group] = groupDescription{g, shard.Meta.NodeID, err}
 		}
 	}
 	return found, failed
@@ -108,11 +108,11 @@ func assigned(assignment []byte) iter.Seq[TopicPartition] {
 
 // usesConsumerFormat reports whether the group's protocol type is "consumer", so that its subscriptions and
 // assignments can be parsed.
-func (d described) isOfConsumers() bool { return d.ProtocolType == "consumer" }
+func (d groupDescription) usesConsumerFormat() bool { return d.ProtocolType == "consumer" }
 
 // topics iterates over the topics that the members are assigned or subscribe to. A topic may appear many times.
-func (d described) topics(yield func(string) bool) {
-	if !d.isOfConsumers() {
+func (d groupDescription) topics(yield func(string) bool) {
+	if !d.usesConsumerFormat() {
 		return
 	}
 	for _, m := range d.Members {
@@ -130,7 +130,7 @@ func (d described) topics(yield func(string) bool) {
 }
 
 // topicSelection collects the topics for which metadata and offsets will be requested.
-type topicChoice struct {
+type topicSelection struct {
 	s      Source
 	each   int // each is how many topics one group may add before their existence is checked.
 	chosen map[string]bool
@@ -138,13 +138,13 @@ type topicChoice struct {
 	existing map[string]bool
 }
 
-func (s Source) newTopicChoice(groups int) *topicChoice {
-	return &topicChoice{s: s, each: unverifiedPerGroup(groups), chosen: map[string]bool{}}
+func (s Source) newTopicSelection(groups int) *topicSelection {
+	return &topicSelection{s: s, each: unverifiedPerGroup(groups), chosen: map[string]bool{}}
 }
 
 // addNamed adds the topics that the members of one group name. After the first c.each topics, it adds only topics
 // that exist.
-func (c *topicChoice) addNamed(ctx context.Context, topics iter.Seq[string]) {
+func (c *topicSelection) addNamed(ctx context.Context, topics iter.Seq[string]) {
 	added := 0
 	for topic := range topics {
 		if !c.chosen[topic] && (added < c.each || c.exists(ctx, topic)) {
@@ -156,7 +156,7 @@ func (c *topicChoice) addNamed(ctx context.Context, topics iter.Seq[string]) {
 
 // exists reports whether a topic exists, and fetches the list of all topics on the first call. If that request
 // fails, exists returns false, and the partitions of the topic make the group's lag unknown.
-func (c *topicChoice) exists(ctx context.Context, topic string) bool {
+func (c *topicSelection) exists(ctx context.Context, topic string) bool {
 	if c.existing != nil {
 		return c.existing[topic]
 	}
@@ -173,4 +173,4 @@ func (c *topicChoice) exists(ctx context.Context, topic string) bool {
 	return c.existing[topic]
 }
 
-func (c *topicChoice) sorted() []string { return slices.Sorted(maps.Keys(c.chosen)) }
+func (c *topicSelection) sorted() []string { return slices.Sorted(maps.Keys(c.chosen)) }

@@ -43,11 +43,11 @@ func FuzzDescribed(f *testing.F) {
 
 // Partitions that exist are always listed. One that is left out makes the lag unknown, unless it is known to be gone.
 func TestGroupOf_WhatIsUnlisted(t *testing.T) {
-	m := &marks{topics: map[string]error{"t": nil, "hidden": kerr.TopicAuthorizationFailed},
+	m := &logOffsets{topics: map[string]error{"t": nil, "hidden": kerr.TopicAuthorizationFailed},
 		ends: kadm.ListedOffsets{"t": {0: {Offset: 10}}}}
 	committed := kadm.OffsetResponses{"t": {0: {Offset: kadm.Offset{At: 4}}}}
 	for last, want := range map[string]int64{"t": 6, "hidden": Unknown, "never asked about": Unknown} {
-		var d described
+		var d groupDescription
 		d.ProtocolType = "consumer"
 		d.Members = []kmsg.DescribeGroupsResponseGroupMember{{MemberID: "m", MemberAssignment: assignmentBytes(
 			kmsg.ConsumerMemberAssignmentTopic{Topic: "t", Partitions: []int32{4, 3, 2, 1, 0}},

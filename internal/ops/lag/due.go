@@ -15,7 +15,7 @@ import (
 // PastRetention returns the partitions in which the record at the given offset is already past the topic's
 // retention, so that the next retention pass may delete it. Partitions for which the brokers give no information
 // are left out. For retention.bytes, all records of a partition are assumed to have the same size.
-func (s Source) Due(ctx context.Context, offsets map[string]map[int32]int64) (due []TopicPartition) {
+func (s Source) PastRetention(ctx context.Context, offsets map[string]map[int32]int64) (due []TopicPartition) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	keys := []string{"cleanup.policy", "retention.ms", "retention.bytes"}
@@ -52,7 +52,7 @@ func (s Source) keptFrom(ctx context.Context, topic kadm.ResourceConfig) map[int
 	if !known || limit < 0 {
 		return kept
 	}
-	m := s.marksOf(ctx, []string{topic.Name})
+	m := s.fetchLogOffsets(ctx, []string{topic.Name})
 	var partitions kadm.TopicsSet
 	partitions.Add(topic.Name, slices.Collect(maps.Keys(m.ends[topic.Name]))...)
 	brokers, _ := adm.DescribeAllLogDirs(ctx, partitions)

@@ -41,9 +41,9 @@ type Group struct {
 	// BehindMs is the age of the oldest unconsumed record. It is 0 if there is none, and may be Unknown.
 	BehindMs int64 `json:"behind_ms"`
 	// Unread is the number of offsets that were deleted before the group read them.
-	Unread  int64      `json:"expired_unread"`
-	Offsets []Position `json:"offsets"`
-	Pending []Pending  `json:"pending_offsets,omitempty"`
+	Unread  int64          `json:"expired_unread"`
+	Offsets []PartitionLag `json:"offsets"`
+	Pending []Pending      `json:"pending_offsets,omitempty"`
 	// Missed holds the offset ranges that the group has missed. FindMissed sets it.
 	Missed []Missed `json:"missed,omitempty"`
 	// Unlisted counts the assigned partitions that Offsets omits in order to limit memory. None of these partitions
@@ -51,22 +51,22 @@ type Group struct {
 	Unlisted int `json:"unlisted_partitions,omitempty"`
 
 	// Queue holds the record counts of a share group. It is nil for other groups.
-	Queue *Queue `json:"queue,omitempty"`
+	Queue *ShareStats `json:"queue,omitempty"`
 	// Settings holds a share group's settings, or nil if they are unknown. Explain sets it.
 	Settings *shares.Settings `json:"settings,omitempty"`
 
 	// LeastLag, LeastBehindMs and LeastQueue cover only the partitions whose values are known, so they are lower
 	// bounds.
-	LeastLag      int64 `json:"-"`
-	LeastBehindMs int64 `json:"-"`
-	LeastQueue    Queue `json:"-"`
+	LeastLag      int64      `json:"-"`
+	LeastBehindMs int64      `json:"-"`
+	LeastQueue    ShareStats `json:"-"`
 	// HasUnstarted is true if Lag omits partitions that hold records but have no committed offset.
 	HasUnstarted bool `json:"-"`
 	// Err is the reason why the coordinator did not return the group's description or offsets.
 	Err error `json:"-"`
 
-	hasUnseen bool // hasUnseen is true if some of the partitions counted in Unlisted may exist.
-	sent      int  // payloadBytes is the size of the members' subscriptions and assignments.
+	hasUnseen    bool // hasUnseen is true if some of the partitions counted in Unlisted may exist.
+	payloadBytes int  // payloadBytes is the size of the members' subscriptions and assignments.
 }
 
 // IsLagWhole reports whether Lag is known and includes every partition that has records.
@@ -91,27 +91,27 @@ type TopicPartition struct {
 
 // PartitionLag holds a group's committed offset and lag in one partition. Every offset, lag and age in it may be
 // Unknown.
-type Position struct {
+type PartitionLag struct {
 	TopicPartition
 	// Committed is the committed offset, or -1 if there is none. For a share group it is the first unfinished
 	// offset.
-	Committed int64   `json:"committed"`
-	Start     int64   `json:"start_offset"`
-	End       int64   `json:"end_offset"`
-	Lag       int64   `json:"lag"`
-	BehindMs  int64   `json:"behind_ms"`
-	Stable    int64   `json:"last_stable_offset"`
-	StableLag int64   `json:"stable_lag"`
-	HeldBy    *Holder `json:"held_by,omitempty"`
-	Member    string  `json:"member,omitempty"`
-	Client    string  `json:"client,omitempty"`
-	Host      string  `json:"host,omitempty"`
-	Metadata  string  `json:"metadata,omitempty"`
-	Error     string  `json:"error,omitempty"`
+	Committed int64        `json:"committed"`
+	Start     int64        `json:"start_offset"`
+	End       int64        `json:"end_offset"`
+	Lag       int64        `json:"lag"`
+	BehindMs  int64        `json:"behind_ms"`
+	Stable    int64        `json:"last_stable_offset"`
+	StableLag int64        `json:"stable_lag"`
+	HeldBy    *BlockingTxn `json:"held_by,omitempty"`
+	Member    string       `json:"member,omitempty"`
+	Client    string       `json:"client,omitempty"`
+	Host      string       `json:"host,omitempty"`
+	Metadata  string       `json:"metadata,omitempty"`
+	Error     string       `json:"error,omitempty"`
 
 	// Queue holds the record counts of the share-partition. It is nil unless a share group has a state for the
 	// partition.
-	Queue *Queue         `json:"queue,omitempty"`
+	Queue *ShareStats    `json:"queue,omitempty"`
 	Stuck *verdict.Stuck `json:"stuck,omitempty"`
 
 	route route
@@ -126,10 +126,10 @@ type Position struct {
 
 // IsHeld reports whether the last stable offset is below the end offset, so that an open transaction blocks
 // read_committed consumers.
-func (p Position) IsHeld() bool { return p.Stable >= 0 && p.Stable < p.End }
+func (p PartitionLag) IsHeld() bool { return p.Stable >= 0 && p.Stable < p.End }
 
 // Expired returns how many offsets were deleted before the group read them.
-func (p Position) Expired() int64 {
+func (p PartitionLag) Expired() int64 {
 	if p.Queue != nil {
 		return max(0, p.Queue.Expired)
 	}
@@ -140,33 +140,35 @@ func (p Position) Expired() int64 {
 }
 
 // hasFailed reports whether the lag is unknown because a request failed.
-func (p Position) hasFailed() bool { return p.Lag == Unknown && p.Error != "" }
+func (p PartitionLag) hasFailed() bool { return p.Lag == Unknown && p.Error != "" }
 
 // IsIdle reports whether the partition holds no records and has no committed offset of the group.
-func (p Position) IsIdle() bool { return p.Lag == Unknown && p.Error == "" && p.End <= max(p.Start, 0) }
+func (p PartitionLag) IsIdle() bool {
+	return p.Lag == Unknown && p.Error == "" && p.End <= max(p.Start, 0)
+}
 
 // isUnstarted reports whether the partition may hold records but has no committed offset of the group.
-func (p Position) isUnstarted() bool { return p.Lag == Unknown && p.Error == "" && !p.IsIdle() }
+func (p PartitionLag) isUnstarted() bool { return p.Lag == Unknown && p.Error == "" && !p.IsIdle() }
 
 // groupOf builds a Group from the responses of the coordinator and the partition leaders. The Group lists every
 // partition with a committed offset, every partition of the group's topics, and at most `unverified` assigned
 // partitions that are not known to exist.
-func groupOf(d described, committed kadm.OffsetResponses, m *marks, asOf time.Time, unverified int) Group {
+func groupOf(d groupDescription, committed kadm.OffsetResponses, m *logOffsets, asOf time.Time, unverified int) Group {
 	g := Group{Group: d.Group, State: d.State, Protocol: d.ProtocolType, Assignor: d.Protocol, Coordinator: d.coordinator,
 		Type: Classic, Members: make([]Member, len(d.Members))}
 	owners := m.partitionsOf(d, committed)
 	for i, member := range d.Members {
 		row := &g.Members[i]
 		*row = Member{Member: member.MemberID, Instance: display.Deref(member.InstanceID), Client: member.ClientID, Host: member.ClientHost}
-		g.sent += len(member.ProtocolMetadata) + len(member.MemberAssignment)
-		if !d.isOfConsumers() {
+		g.payloadBytes += len(member.ProtocolMetadata) + len(member.MemberAssignment)
+		if !d.usesConsumerFormat() {
 			continue
 		}
 		for at := range assigned(member.MemberAssignment) {
 			row.Partitions++
 			if _, listed := owners[at]; !listed && unverified == 0 {
 				g.Unlisted++
-				g.hasUnseen = g.hasUnseen || !errors.Is(m.whyNot(at), errGone)
+				g.hasUnseen = g.hasUnseen || !errors.Is(m.endOffsetError(at), errGone)
 				continue
 			} else if !listed {
 				unverified--
@@ -174,26 +176,26 @@ func groupOf(d described, committed kadm.OffsetResponses, m *marks, asOf time.Ti
 			owners[at] = row
 		}
 	}
-	g.Offsets = make([]Position, 0, len(owners))
+	g.Offsets = make([]PartitionLag, 0, len(owners))
 	names := map[string]string{} // Clone the topic names, which point into the response and would keep all of it in memory.
 	for at, owner := range owners {
 		if _, has := names[at.Topic]; !has {
 			names[at.Topic] = strings.Clone(at.Topic)
 		}
-		g.Offsets = append(g.Offsets, positionOf(TopicPartition{names[at.Topic], at.Partition}, owner, committed, m, asOf))
+		g.Offsets = append(g.Offsets, partitionLagOf(TopicPartition{names[at.Topic], at.Partition}, owner, committed, m, asOf))
 	}
 	slices.SortFunc(g.Offsets, byPartition)
 	g.sumUp()
 	return g
 }
 
-func byPartition(x, y Position) int {
+func byPartition(x, y PartitionLag) int {
 	return cmp.Or(strings.Compare(x.Topic, y.Topic), cmp.Compare(x.Partition, y.Partition))
 }
 
 // partitionsOf returns the partitions that have a committed offset, and all existing partitions of the group's
 // topics. The map's values, which are for the owning members, are still nil.
-func (m *marks) partitionsOf(d described, committed kadm.OffsetResponses) map[TopicPartition]*Member {
+func (m *logOffsets) partitionsOf(d groupDescription, committed kadm.OffsetResponses) map[TopicPartition]*Member {
 	places, seen := map[TopicPartition]*Member{}, map[string]bool{}
 	addExisting := func(topic string) {
 		if len(m.ends[topic]) == 0 || seen[topic] {
@@ -216,14 +218,14 @@ func (m *marks) partitionsOf(d described, committed kadm.OffsetResponses) map[To
 	return places
 }
 
-func positionOf(at TopicPartition, owner *Member, committed kadm.OffsetResponses, m *marks, asOf time.Time) Position {
-	p := m.unbegun(at)
+func partitionLagOf(at TopicPartition, owner *Member, committed kadm.OffsetResponses, m *logOffsets, asOf time.Time) PartitionLag {
+	p := m.withoutCommit(at)
 	p.route, p.asOf = m.routes[at], asOf
 	commit, has := committed.Lookup(at.Topic, at.Partition)
 	if has {
 		p.Committed, p.Metadata = commit.At, commit.Metadata
 	}
-	switch err := m.whyNot(at); {
+	switch err := m.endOffsetError(at); {
 	case errors.Is(err, errGone):
 		p.Error, p.Lag = err.Error(), 0
 	case err != nil:
@@ -252,7 +254,7 @@ func (g *Group) IsNotFound() bool {
 }
 
 // Sum returns a Group with the totals of the given partitions.
-func Sum(positions []Position) Group {
+func Sum(positions []PartitionLag) Group {
 	g := Group{Offsets: slices.Clone(positions)}
 	g.sumUp()
 	return g
@@ -279,22 +281,22 @@ func (g *Group) sumUp() {
 		g.Unread += p.Expired()
 	}
 	g.Lag, g.BehindMs = g.LeastLag, g.LeastBehindMs
-	if g.has(func(p Position) bool { return p.Lag > 0 && p.BehindMs == Unknown }) {
+	if g.has(func(p PartitionLag) bool { return p.Lag > 0 && p.BehindMs == Unknown }) {
 		g.BehindMs = Unknown
 	}
-	if g.has(func(p Position) bool { return p.Lag > 0 && p.StableLag == Unknown }) {
+	if g.has(func(p PartitionLag) bool { return p.Lag > 0 && p.StableLag == Unknown }) {
 		g.StableLag = Unknown
 	}
 	if g.IsShare() {
-		g.sumQueues()
+		g.sumShareStats()
 	}
-	g.HasUnstarted = g.has(Position.isUnstarted)
-	if g.hasUnseen || g.has(Position.hasFailed) || g.Lag == 0 && g.HasUnstarted {
+	g.HasUnstarted = g.has(PartitionLag.isUnstarted)
+	if g.hasUnseen || g.has(PartitionLag.hasFailed) || g.Lag == 0 && g.HasUnstarted {
 		g.Lag, g.StableLag, g.BehindMs = Unknown, Unknown, Unknown
 	}
 }
 
-func (g *Group) has(is func(Position) bool) bool { return slices.ContainsFunc(g.Offsets, is) }
+func (g *Group) has(is func(PartitionLag) bool) bool { return slices.ContainsFunc(g.Offsets, is) }
 
 // Unanswered counts the partitions whose lag is unknown, and those whose age is unknown, because a broker did not
 // respond. Partitions for which the user lacks permission are not counted.
@@ -323,7 +325,7 @@ func (g *Group) HasStarts() bool {
 	if g.IsShare() {
 		return g.Queue.IsKnown()
 	}
-	return !g.has(func(p Position) bool { return p.Committed >= 0 && p.Start == Unknown && p.Lag != 0 })
+	return !g.has(func(p PartitionLag) bool { return p.Committed >= 0 && p.Start == Unknown && p.Lag != 0 })
 }
 
 // Topics returns the sorted names of the topics that the group reads or has committed offsets for.

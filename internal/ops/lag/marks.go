@@ -25,7 +25,7 @@ type route struct {
 
 // logOffsets holds the log start, end and last stable offsets of partitions. Every existing partition has an entry
 // in `ends`, which may be an error.
-type marks struct {
+type logOffsets struct {
 	mu                    sync.Mutex // mu guards the offsets while the leaders are queried concurrently.
 	starts, ends, stables kadm.ListedOffsets
 	routes                map[TopicPartition]route
@@ -36,22 +36,22 @@ type marks struct {
 
 // endOffsetError returns why the end offset of a partition is unknown, or nil if it is known. It returns errGone
 // only if the metadata shows that the partition does not exist, never because a leader did not respond.
-func (m *marks) whyNot(p TopicPartition) error {
+func (m *logOffsets) endOffsetError(p TopicPartition) error {
 	err, told := m.topics[p.Topic]
 	end, exists := m.ends.Lookup(p.Topic, p.Partition)
 	switch {
 	case !told:
-		return inTime(cmp.Or(m.err, errNoAnswer))
+		return explainTimeout(cmp.Or(m.err, errNoAnswer))
 	case errors.Is(err, kerr.UnknownTopicOrPartition), err == nil && !exists:
 		return errGone
 	}
-	return inTime(cmp.Or(err, end.Err))
+	return explainTimeout(cmp.Or(err, end.Err))
 }
 
 // fetchLogOffsets fetches the log start, end and last stable offsets of all partitions of the topics. Each leader
 // is queried separately, so that an unresponsive leader does not delay the others.
-func (s Source) marksOf(ctx context.Context, topics []string) *marks {
-	m := &marks{starts: kadm.ListedOffsets{}, ends: kadm.ListedOffsets{}, stables: kadm.ListedOffsets{},
+func (s Source) fetchLogOffsets(ctx context.Context, topics []string) *logOffsets {
+	m := &logOffsets{starts: kadm.ListedOffsets{}, ends: kadm.ListedOffsets{}, stables: kadm.ListedOffsets{},
 		routes: map[TopicPartition]route{}, topics: map[string]error{}}
 	if len(topics) == 0 {
 		return m
@@ -68,21 +68,21 @@ func (s Source) marksOf(ctx context.Context, topics []string) *marks {
 		return m
 	}
 	var all fanout.Group
-	for leader, led := range m.learn(answer) {
+	for leader, led := range m.applyMetadata(answer) {
 		ask := func() {
 			const earliest, latest, committedOnly = -2, -1, 1
 			s.listOffsets(ctx, m, m.starts, offsetsRequest(led, earliest, 0))
 			s.listOffsets(ctx, m, m.ends, offsetsRequest(led, latest, 0))
 			s.listOffsets(ctx, m, m.stables, offsetsRequest(led, latest, committedOnly))
 		}
-		all.Go(func() { s.unlessSilent(ctx, leader, ask) })
+		all.Go(func() { s.unlessTimedOut(ctx, leader, ask) })
 	}
 	all.Wait()
 	return m
 }
 
 // applyMetadata records which partitions exist, and returns their numbers by leader and topic.
-func (m *marks) learn(answer *kmsg.MetadataResponse) map[int32]map[string][]int32 {
+func (m *logOffsets) applyMetadata(answer *kmsg.MetadataResponse) map[int32]map[string][]int32 {
 	led := map[int32]map[string][]int32{}
 	for _, t := range answer.Topics {
 		topic := display.Deref(t.Topic)
@@ -120,7 +120,7 @@ func offsetsRequest(partitions map[string][]int32, timestamp int64, isolation in
 
 // listOffsets sends a ListOffsets request and stores the results in `into`. The client retries at the new leader if
 // the leadership has moved.
-func (s Source) listOffsets(ctx context.Context, m *marks, into kadm.ListedOffsets, q *kmsg.ListOffsetsRequest) {
+func (s Source) listOffsets(ctx context.Context, m *logOffsets, into kadm.ListedOffsets, q *kmsg.ListOffsetsRequest) {
 	shards := s.Conn.Client.RequestSharded(ctx, q)
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -140,12 +140,12 @@ func (s Source) listOffsets(ctx context.Context, m *marks, into kadm.ListedOffse
 
 // OffsetRanges returns the log start offset and the end offset of each partition of a topic. If either offset is
 // Unknown, the entry's Error says why.
-func (s Source) Extents(ctx context.Context, topic string, partitions int) []Position {
-	m, list := s.marksOf(ctx, []string{topic}), make([]Position, partitions)
+func (s Source) OffsetRanges(ctx context.Context, topic string, partitions int) []PartitionLag {
+	m, list := s.fetchLogOffsets(ctx, []string{topic}), make([]PartitionLag, partitions)
 	for i := range list {
-		p := m.unbegun(TopicPartition{topic, int32(i)})
+		p := m.withoutCommit(TopicPartition{topic, int32(i)})
 		if p.Start == Unknown || p.End == Unknown {
-			p.Error = cmp.Or(m.whyNot(p.TopicPartition), errNoAnswer).Error()
+			p.Error = cmp.Or(m.endOffsetError(p.TopicPartition), errNoAnswer).Error()
 		}
 		list[i] = p
 	}

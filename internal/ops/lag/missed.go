@@ -93,7 +93,7 @@ func (s Source) WithMissed(ctx context.Context) (names []string, err error) {
 	for _, shard := range s.Conn.Client.RequestSharded(ctx, q) {
 		answer, ok := shard.Resp.(*kmsg.ListGroupsResponse)
 		if !ok || shard.Err != nil {
-			err = inTime(shard.Err)
+			err = explainTimeout(shard.Err)
 			continue
 		}
 		if answer.ErrorCode != 0 {
@@ -111,7 +111,7 @@ func (s Source) WithMissed(ctx context.Context) (names []string, err error) {
 
 // FindMissed sets Missed in groups that Lags has returned, and returns the lookups that failed. If a group was not
 // found but has missed ranges, its Err is cleared and its state becomes Dead.
-func (s Source) FindMissed(ctx context.Context, list []Group) (unknown []Gap) {
+func (s Source) FindMissed(ctx context.Context, list []Group) (unknown []FailedLookup) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	byName := map[string]*Group{}
@@ -140,7 +140,7 @@ func (s Source) FindMissed(ctx context.Context, list []Group) (unknown []Gap) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(errs)) {
 		if errs[name] != nil {
-			unknown = append(unknown, Gap{What: WhatMissed, Group: name, Err: inTime(errs[name])})
+			unknown = append(unknown, FailedLookup{What: LookupMissed, Group: name, Err: explainTimeout(errs[name])})
 		}
 	}
 	return unknown
@@ -170,15 +170,15 @@ func (s Source) fetchMissed(ctx context.Context, coordinator int32, groups []*Gr
 		case answer.Groups[i].ErrorCode != 0 && answer.Groups[i].ErrorCode != kerr.GroupIDNotFound.Code:
 			errs[g.Group] = kerr.ErrorForCode(answer.Groups[i].ErrorCode)
 		default:
-			g.learnMissed(coordinator, answer.Groups[i].Missed)
+			g.applyMissed(coordinator, answer.Groups[i].Missed)
 		}
 	}
 	return errs
 }
 
-func (g *Group) learnMissed(coordinator int32, topics []wire.DescribeGroupsResponseGroupMissed) {
+func (g *Group) applyMissed(coordinator int32, topics []wire.DescribeGroupsResponseGroupMissed) {
 	if len(topics) > 0 && g.Err != nil {
-		*g = Group{Group: g.Group, State: "Dead", Type: Classic, Coordinator: coordinator, Members: []Member{}, Offsets: []Position{}}
+		*g = Group{Group: g.Group, State: "Dead", Type: Classic, Coordinator: coordinator, Members: []Member{}, Offsets: []PartitionLag{}}
 	}
 	for _, t := range topics {
 		m, sought := Missed{Topic: t.Topic, Offsets: t.Total, id: t.TopicID}, map[int32]bool{}
@@ -206,7 +206,7 @@ func (g *Group) seekBack(topic string, x wire.DescribeGroupsResponseGroupMissedG
 	if end < 0 && wire.MissedCause(x.Cause).LeavesRecords() {
 		end = x.To
 	}
-	if i := slices.IndexFunc(g.Offsets, func(p Position) bool { return p.TopicPartition == TopicPartition{topic, x.Partition} }); i >= 0 {
+	if i := slices.IndexFunc(g.Offsets, func(p PartitionLag) bool { return p.TopicPartition == TopicPartition{topic, x.Partition} }); i >= 0 {
 		to = max(to, g.Offsets[i].Start)
 	}
 	if to >= end {

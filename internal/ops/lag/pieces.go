@@ -9,23 +9,23 @@ import (
 // LagsInBatches aims for batchSize partitions and members per batch, each of which takes about 1 KiB while the lags
 // are computed. The size of a group is not known in advance, so each batch is sized from the previous one.
 const (
-	pieceSize             = 2000
-	pieceFirst, pieceMost = 8, 64 // These are the number of groups in the first batch, and the maximum in any batch.
+	batchSize                        = 2000
+	batchGroupsFirst, batchGroupsMax = 8, 64 // These are the number of groups in the first batch, and the maximum in any batch.
 )
 
 // LagsInBatches calls Lags for a few groups at a time, to limit memory. A leader that times out in one batch is not
 // queried for later batches.
-func (s Source) Pieces(ctx context.Context, names []string) iter.Seq[[]Group] {
-	s.silent = &sync.Map{}
+func (s Source) LagsInBatches(ctx context.Context, names []string) iter.Seq[[]Group] {
+	s.timedOut = &sync.Map{}
 	return func(yield func([]Group) bool) {
-		for rest, n := names, pieceFirst; len(rest) > 0; {
+		for rest, n := names, batchGroupsFirst; len(rest) > 0; {
 			piece := s.Lags(ctx, rest[:min(n, len(rest))])
 			rest = rest[len(piece):]
 			size := 1
 			for i := range piece {
 				size += piece[i].Size()
 			}
-			n = min(max(pieceSize*len(piece)/size, 1), pieceMost)
+			n = min(max(batchSize*len(piece)/size, 1), batchGroupsMax)
 			if !yield(piece) {
 				return
 			}
@@ -36,7 +36,7 @@ func (s Source) Pieces(ctx context.Context, names []string) iter.Seq[[]Group] {
 // Size estimates the memory of the group as its number of partitions and members. Each KiB of subscriptions,
 // assignments and commit metadata adds one.
 func (g *Group) Size() int {
-	text := g.sent
+	text := g.payloadBytes
 	for i := range g.Offsets {
 		text += len(g.Offsets[i].Metadata)
 	}
@@ -45,15 +45,15 @@ func (g *Group) Size() int {
 
 // unlessTimedOut calls `ask` to query a leader, unless that leader has timed out before. It remembers a timeout
 // only if s.timedOut is not nil.
-func (s Source) unlessSilent(ctx context.Context, leader int32, ask func()) {
-	if s.silent == nil {
+func (s Source) unlessTimedOut(ctx context.Context, leader int32, ask func()) {
+	if s.timedOut == nil {
 		ask()
 		return
 	}
-	if _, isSilent := s.silent.Load(leader); isSilent {
+	if _, isSilent := s.timedOut.Load(leader); isSilent {
 		return
 	}
 	if ask(); ctx.Err() != nil {
-		s.silent.Store(leader, true)
+		s.timedOut.Store(leader, true)
 	}
 }

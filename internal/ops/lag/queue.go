@@ -10,7 +10,7 @@ import (
 // ShareStats holds the record counts of a share group or of one share-partition. Waiting, InFlight and Archiving
 // add up to the lag. Accepted, DeadLetters, GivenUp and Expired are totals since the group began. Either all counts
 // are Unknown, or only those in Attempts, or none.
-type Queue struct {
+type ShareStats struct {
 	Waiting     int64 `json:"waiting"`
 	InFlight    int64 `json:"in_flight"`
 	Archiving   int64 `json:"archiving"` // Archiving counts the failed records whose dead letters are not written yet.
@@ -43,7 +43,7 @@ type Attempts struct {
 var unknownAttempts = Attempts{Unknown, Unknown, Unknown}
 
 // HasAttempts reports whether the retry statistics are known. It returns false for a nil receiver.
-func (q *Queue) HasAttempts() bool { return q != nil && q.ExpiredLocks != Unknown }
+func (q *ShareStats) HasAttempts() bool { return q != nil && q.ExpiredLocks != Unknown }
 
 // LocksCure returns advice for an operator whose share group has expiring acquisition locks.
 func (g Group) LocksCure() string {
@@ -77,19 +77,19 @@ const LimitAdvice = "New jobs go on as the unfinished ones end. If those are pau
 
 // LocksExpire reports whether acquisition locks expire regularly, which means at least once per hundred finished
 // records.
-func (q *Queue) LocksExpire() bool {
+func (q *ShareStats) LocksExpire() bool {
 	return q != nil && q.ExpiredLocks > 0 && q.ExpiredLocks >= (q.Accepted+q.DeadLetters+q.GivenUp)/100
 }
 
-func unknownQueue() *Queue {
-	return &Queue{Unknown, Unknown, Unknown, Unknown, Unknown, Unknown, Unknown, unknownAttempts, Bounds{}}
+func unknownShareStats() *ShareStats {
+	return &ShareStats{Unknown, Unknown, Unknown, Unknown, Unknown, Unknown, Unknown, unknownAttempts, Bounds{}}
 }
 
 // IsKnown reports whether the counts are known. It returns false for a nil receiver.
-func (q *Queue) IsKnown() bool { return q != nil && q.Waiting != Unknown }
+func (q *ShareStats) IsKnown() bool { return q != nil && q.Waiting != Unknown }
 
 // Add adds the counts of `other`, which must be known, to q.
-func (q *Queue) Add(other *Queue) {
+func (q *ShareStats) Add(other *ShareStats) {
 	q.Waiting += other.Waiting
 	q.InFlight += other.InFlight
 	q.Archiving += other.Archiving
@@ -114,7 +114,7 @@ func (g Group) IsShare() bool { return g.Type == Share }
 
 // isUncounted reports whether the partition may hold records that the share group's counts omit. That is the case
 // if its counts are unknown, or if it has no share state and is not known to be empty.
-func (p Position) isUncounted() bool {
+func (p PartitionLag) isUncounted() bool {
 	if p.Queue == nil {
 		return p.End == Unknown || !p.IsIdle()
 	}
@@ -123,27 +123,27 @@ func (p Position) isUncounted() bool {
 
 // sumShareStats adds up the counts of a share group's partitions. A total is Unknown if any partition is missing
 // from it.
-func (g *Group) sumQueues() {
-	g.LeastQueue = Queue{}
+func (g *Group) sumShareStats() {
+	g.LeastQueue = ShareStats{}
 	for _, p := range g.Offsets {
 		if p.Queue.IsKnown() {
 			g.LeastQueue.Add(p.Queue)
 		}
 	}
 	g.Queue = new(g.LeastQueue)
-	if g.has(func(p Position) bool { return p.Queue != nil && !p.Queue.HasAttempts() }) {
+	if g.has(func(p PartitionLag) bool { return p.Queue != nil && !p.Queue.HasAttempts() }) {
 		g.Queue.Attempts = unknownAttempts
 	}
-	if g.has(Position.isUncounted) {
-		g.Queue, g.Unread = unknownQueue(), cmp.Or(g.Unread, Unknown)
+	if g.has(PartitionLag.isUncounted) {
+		g.Queue, g.Unread = unknownShareStats(), cmp.Or(g.Unread, Unknown)
 	}
-	if g.has(func(p Position) bool { return p.Queue == nil && p.isUncounted() }) {
+	if g.has(func(p PartitionLag) bool { return p.Queue == nil && p.isUncounted() }) {
 		g.Lag, g.StableLag, g.BehindMs = Unknown, Unknown, Unknown
 	}
 }
 
 // Uninitialized returns the partitions that may hold records, but for which the share group has no state yet.
-func (g *Group) Unbegun() (list []TopicPartition) {
+func (g *Group) Uninitialized() (list []TopicPartition) {
 	for _, p := range g.Offsets {
 		if p.Queue == nil && p.isUncounted() {
 			list = append(list, p.TopicPartition)
@@ -156,12 +156,12 @@ func (g *Group) Unbegun() (list []TopicPartition) {
 // partitions and totals.
 func (g *Group) ByTopic(yield func(topic string, part Group) bool) {
 	for rest := g.Offsets; len(rest) > 0; {
-		n := slices.IndexFunc(rest, func(p Position) bool { return p.Topic != rest[0].Topic })
+		n := slices.IndexFunc(rest, func(p PartitionLag) bool { return p.Topic != rest[0].Topic })
 		if n < 0 {
 			n = len(rest)
 		}
 		part := Group{Group: g.Group, Type: Share, Offsets: rest[:n]}
-		part.sumQueues()
+		part.sumShareStats()
 		if !yield(rest[0].Topic, part) {
 			return
 		}
@@ -170,21 +170,21 @@ func (g *Group) ByTopic(yield func(topic string, part Group) bool) {
 }
 
 // StuckPartitions lists the share-partitions that cannot make progress for the same reason.
-type Jam struct {
+type StuckPartitions struct {
 	verdict.Stuck
 	Places []TopicPartition
 }
 
 // Jams returns the share-partitions that cannot make progress, grouped by cause. Each entry has the leader's
 // message about its first partition.
-func (g *Group) Jams() (list []Jam) {
+func (g *Group) Jams() (list []StuckPartitions) {
 	for _, p := range g.Offsets {
 		if p.Stuck == nil {
 			continue
 		}
-		at := slices.IndexFunc(list, func(j Jam) bool { return j.Cause == p.Stuck.Cause })
+		at := slices.IndexFunc(list, func(j StuckPartitions) bool { return j.Cause == p.Stuck.Cause })
 		if at < 0 {
-			at, list = len(list), append(list, Jam{Stuck: *p.Stuck})
+			at, list = len(list), append(list, StuckPartitions{Stuck: *p.Stuck})
 		}
 		list[at].Places = append(list[at].Places, p.TopicPartition)
 	}
@@ -193,12 +193,12 @@ func (g *Group) Jams() (list []Jam) {
 
 // addShareCauses collects the reasons for lag in one partition of a share group. Unlike in a consumer group, no
 // single member owns the partition.
-func (c *causes) ofQueue(g *Group, p Position) {
+func (c *causeCollector) addShareCauses(g *Group, p PartitionLag) {
 	if p.Stuck != nil {
-		c.add(p, Cause{Reason: StuckQueue})
+		c.add(p, Cause{Reason: StuckSharePartition})
 	}
 	if p.Queue.IsKnown() && p.Queue.GivenUp > 0 {
-		c.add(p, Cause{Reason: GivenUp, Records: p.Queue.GivenUp})
+		c.add(p, Cause{Reason: DroppedRecords, Records: p.Queue.GivenUp})
 	}
 	if p.Expired() > 0 {
 		reason := ExpiredUnread
@@ -211,13 +211,13 @@ func (c *causes) ofQueue(g *Group, p Position) {
 	case p.hasFailed():
 		c.add(p, Cause{Reason: NoAnswer})
 	case p.Queue == nil && p.isUncounted():
-		c.add(p, Cause{Reason: NotBegun})
+		c.add(p, Cause{Reason: NoShareState})
 	case p.Lag <= 0:
 	case len(g.Members) == 0:
 		c.add(p, Cause{Reason: NoMembers, Records: p.Lag})
-	case g.WaitsForTransactions() && p.IsHeld() && p.BehindMs >= Usual.Milliseconds() && p.StableLag < p.Lag:
+	case g.WaitsForTransactions() && p.IsHeld() && p.BehindMs >= NormalDelay.Milliseconds() && p.StableLag < p.Lag:
 		c.add(p, Cause{Reason: OpenTransaction, Records: p.Lag - p.StableLag, By: p.HeldBy})
-	case p.Stuck == nil && p.BehindMs >= Usual.Milliseconds():
+	case p.Stuck == nil && p.BehindMs >= NormalDelay.Milliseconds():
 		c.add(p, Cause{Reason: SlowShareGroup, Records: p.Lag})
 	}
 }

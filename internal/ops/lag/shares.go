@@ -26,26 +26,26 @@ func (s Source) findShares(ctx context.Context, list []Group) {
 	if len(found) == 0 {
 		return
 	}
-	told := s.measure(ctx, found)
+	told := s.fetchShareOffsets(ctx, found)
 	asOf := s.Conn.Clock.Now()
-	topics := s.newTopicChoice(len(found))
+	topics := s.newTopicSelection(len(found))
 	for _, g := range found {
 		for _, t := range told[g.Group].Topics {
 			topics.chosen[t.Topic] = true
 		}
-		topics.addNamed(ctx, g.sharedTopics)
+		topics.addNamed(ctx, g.subscribedTopics)
 	}
-	m := s.marksOf(ctx, topics.sorted())
+	m := s.fetchLogOffsets(ctx, topics.sorted())
 	for _, g := range found {
 		if g.Err == nil {
-			g.learnQueues(told[g.Group].Topics, m, asOf)
+			g.applyShareOffsets(told[g.Group].Topics, m, asOf)
 		}
 	}
 }
 
 // subscribedTopics iterates over the topics that the members of a share group subscribe to. A topic may appear many
 // times.
-func (g *Group) sharedTopics(yield func(string) bool) {
+func (g *Group) subscribedTopics(yield func(string) bool) {
 	for _, m := range g.Members {
 		for _, topic := range m.Topics {
 			if !yield(topic) {
@@ -93,7 +93,7 @@ func (s Source) describeShares(ctx context.Context, list []Group) (found []*Grou
 		return found
 	}
 	for _, g := range slices.Concat(slices.Collect(maps.Values(open))...) {
-		*g = failedGroup(g.Group, inTime(cmp.Or(failed, errNoAnswer)))
+		*g = failedGroup(g.Group, explainTimeout(cmp.Or(failed, errNoAnswer)))
 	}
 	return found
 }
@@ -103,11 +103,11 @@ const stringBytes = 16
 
 func shareGroupOf(d kmsg.ShareGroupDescribeResponseGroup, coordinator int32) Group {
 	g := Group{Group: d.GroupID, State: d.GroupState, Type: Share, Protocol: Share, Epoch: d.GroupEpoch, Assignor: d.Assignor,
-		Coordinator: coordinator, Members: []Member{}, Offsets: []Position{}}
+		Coordinator: coordinator, Members: []Member{}, Offsets: []PartitionLag{}}
 	for _, m := range d.Members {
 		row := Member{Member: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Topics: m.SubscribedTopicNames}
 		for _, topic := range row.Topics {
-			g.sent += len(topic) + stringBytes
+			g.payloadBytes += len(topic) + stringBytes
 		}
 		for _, t := range m.Assignment.TopicPartitions {
 			row.Partitions += len(t.Partitions)
@@ -120,7 +120,7 @@ func shareGroupOf(d kmsg.ShareGroupDescribeResponseGroup, coordinator int32) Gro
 
 // fetchShareOffsets requests the start offsets and record counts of all partitions of the share groups from their
 // coordinators. A group whose request fails gets Err set.
-func (s Source) measure(ctx context.Context, groups []*Group) map[string]wire.DescribeShareGroupOffsetsResponseGroup {
+func (s Source) fetchShareOffsets(ctx context.Context, groups []*Group) map[string]wire.DescribeShareGroupOffsetsResponseGroup {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	q, told := kmsg.NewPtrDescribeShareGroupOffsetsRequest(), map[string]wire.DescribeShareGroupOffsetsResponseGroup{}
@@ -147,7 +147,7 @@ func (s Source) measure(ctx context.Context, groups []*Group) map[string]wire.De
 		answer, answered := told[g.Group]
 		err := kerr.ErrorForCode(answer.ErrorCode)
 		if !answered {
-			err = inTime(cmp.Or(failed, errNoAnswer))
+			err = explainTimeout(cmp.Or(failed, errNoAnswer))
 		}
 		if err != nil {
 			*g = failedGroup(g.Group, err)
@@ -159,21 +159,21 @@ func (s Source) measure(ctx context.Context, groups []*Group) map[string]wire.De
 
 // applyShareOffsets fills g.Offsets with every partition that the share group's coordinator reports or that a
 // member subscribes to, and computes the totals.
-func (g *Group) learnQueues(topics []wire.DescribeShareGroupOffsetsResponseGroupTopic, m *marks, asOf time.Time) {
-	all := map[TopicPartition]Position{}
+func (g *Group) applyShareOffsets(topics []wire.DescribeShareGroupOffsetsResponseGroupTopic, m *logOffsets, asOf time.Time) {
+	all := map[TopicPartition]PartitionLag{}
 	for _, member := range g.Members {
 		for _, topic := range member.Topics {
 			for number := range m.ends[topic] {
 				if _, has := all[TopicPartition{topic, number}]; !has {
-					all[TopicPartition{topic, number}] = m.unbegun(TopicPartition{topic, number})
+					all[TopicPartition{topic, number}] = m.withoutCommit(TopicPartition{topic, number})
 				}
 			}
 		}
 	}
 	for _, t := range topics {
 		for _, told := range t.Partitions {
-			p := m.unbegun(TopicPartition{t.Topic, told.Partition})
-			p.learnQueue(g.Group, told, asOf)
+			p := m.withoutCommit(TopicPartition{t.Topic, told.Partition})
+			p.applyShareStats(g.Group, told, asOf)
 			all[p.TopicPartition] = p
 		}
 	}
@@ -184,8 +184,8 @@ func (g *Group) learnQueues(topics []wire.DescribeShareGroupOffsetsResponseGroup
 
 // withoutCommit returns a PartitionLag that has only the partition's log offsets, as for a group without a
 // committed offset or share state.
-func (m *marks) unbegun(at TopicPartition) Position {
-	p := Position{TopicPartition: at, Committed: -1, Lag: Unknown, StableLag: Unknown, BehindMs: Unknown, Start: Unknown, End: Unknown,
+func (m *logOffsets) withoutCommit(at TopicPartition) PartitionLag {
+	p := PartitionLag{TopicPartition: at, Committed: -1, Lag: Unknown, StableLag: Unknown, BehindMs: Unknown, Start: Unknown, End: Unknown,
 		Stable: Unknown}
 	if o, ok := m.starts.Lookup(at.Topic, at.Partition); ok && o.Err == nil {
 		p.Start = o.Offset
@@ -199,19 +199,19 @@ func (m *marks) unbegun(at TopicPartition) Position {
 	return p
 }
 
-func (p *Position) learnQueue(group string, told wire.DescribeShareGroupOffsetsResponseGroupTopicPartition, asOf time.Time) {
+func (p *PartitionLag) applyShareStats(group string, told wire.DescribeShareGroupOffsetsResponseGroupTopicPartition, asOf time.Time) {
 	err, f := kerr.ErrorForCode(told.ErrorCode), told.Queue
 	if wire.QueueProblem(f.Trouble) != wire.NoProblem {
 		p.Stuck = new(verdict.DescribeStuck(wire.QueueProblem(f.Trouble), group, f.Why))
 	}
 	switch {
 	case err != nil:
-		p.Queue, p.Error, p.isHidden = unknownQueue(), err.Error(), IsDenied(err)
+		p.Queue, p.Error, p.isHidden = unknownShareStats(), err.Error(), IsDenied(err)
 	case told.StartOffset < 0:
 	case f.Known:
 		p.Committed, p.Lag = f.Start, f.Lag()
 		p.End = max(p.End, f.End)
-		p.Queue = &Queue{Waiting: f.Waiting, InFlight: f.InFlight, Archiving: f.Archiving, Accepted: f.Accepted,
+		p.Queue = &ShareStats{Waiting: f.Waiting, InFlight: f.InFlight, Archiving: f.Archiving, Accepted: f.Accepted,
 			DeadLetters: f.DeadLetters, GivenUp: f.GivenUp, Expired: f.Expired, Attempts: unknownAttempts}
 		p.Queue.Bounds = Bounds{WaitingAtMost: f.Waiting > 0 && !f.IsWaitingExact, ExpiredAtMost: f.Expired > 0 && !f.IsExpiredExact}
 		if f.HasAttempts {
@@ -221,14 +221,14 @@ func (p *Position) learnQueue(group string, told wire.DescribeShareGroupOffsetsR
 			p.BehindMs = max(0, asOf.UnixMilli()-f.Oldest)
 		}
 	case told.Lag >= 0: // Apache Kafka reports only the start offset and the lag.
-		p.Committed, p.Lag, p.Queue = told.StartOffset, told.Lag, unknownQueue()
+		p.Committed, p.Lag, p.Queue = told.StartOffset, told.Lag, unknownShareStats()
 	default:
-		p.Committed, p.Queue, p.Error = told.StartOffset, unknownQueue(), errUnmeasured.Error()
+		p.Committed, p.Queue, p.Error = told.StartOffset, unknownShareStats(), errUnmeasured.Error()
 	}
 }
 
 // findSettings fetches the settings of the share groups in the list, and returns the lookups that failed.
-func (s Source) findSettings(ctx context.Context, list []Group) (gaps []Gap) {
+func (s Source) findSettings(ctx context.Context, list []Group) (gaps []FailedLookup) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	names := Names(slices.DeleteFunc(slices.Clone(list), func(g Group) bool { return !g.IsShare() }))
@@ -239,7 +239,7 @@ func (s Source) findSettings(ctx context.Context, list []Group) (gaps []Gap) {
 		case settings.Err == nil:
 			list[i].Settings = &settings
 		case !IsDenied(settings.Err):
-			gaps = append(gaps, Gap{What: WhichSettings, Group: list[i].Group, Err: inTime(settings.Err)})
+			gaps = append(gaps, FailedLookup{What: LookupSettings, Group: list[i].Group, Err: explainTimeout(settings.Err)})
 		}
 	}
 	return gaps

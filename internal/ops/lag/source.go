@@ -22,7 +22,7 @@ type Source struct {
 	Timeout time.Duration
 	// timedOut holds the ids of the leaders that have timed out and are not queried again. If it is nil, every
 	// leader is always queried.
-	silent *sync.Map
+	timedOut *sync.Map
 }
 
 func (s Source) admin() *kadm.Client { return kadm.NewClient(s.Conn.Client) }
@@ -31,7 +31,7 @@ var errNoAnswer = errors.New("no answer in time")
 
 // explainTimeout replaces a context deadline error with the plainer errNoAnswer, and returns other errors
 // unchanged.
-func inTime(err error) error {
+func explainTimeout(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return errNoAnswer
 	}
@@ -41,11 +41,11 @@ func inTime(err error) error {
 // List returns the groups in the given states, or all groups, sorted and with their lags in records. `silent` names
 // the brokers whose groups are missing because they did not respond within the timeout `listing`.
 func (s Source) List(ctx context.Context, listing time.Duration, states ...string) (list []Group, silent []kadm.ShardError, err error) {
-	if list, silent, err = s.Listed(ctx, listing, states...); err != nil {
+	if list, silent, err = s.ListWithoutLag(ctx, listing, states...); err != nil {
 		return nil, nil, err
 	}
 	for i, g := range s.Lags(ctx, Names(list)) {
-		list[i] = g.As(&list[i])
+		list[i] = g.WithListing(&list[i])
 	}
 	return list, silent, nil
 }
@@ -61,7 +61,7 @@ func Names(list []Group) []string {
 
 // WithListing returns g, a result of Lags, with the state, protocol, coordinator and type from the group's
 // ListWithoutLag entry.
-func (g Group) As(listed *Group) Group {
+func (g Group) WithListing(listed *Group) Group {
 	g.State, g.Protocol, g.Coordinator = listed.State, listed.Protocol, listed.Coordinator
 	if !g.IsShare() { // Keep the type Share, because the request for the group types may have failed.
 		g.Type = listed.Type
@@ -70,10 +70,10 @@ func (g Group) As(listed *Group) Group {
 }
 
 // ListWithoutLag is like List, but fetches no members, offsets or lags. Every returned group therefore has Err set.
-func (s Source) Listed(ctx context.Context, listing time.Duration, states ...string) (list []Group, silent []kadm.ShardError, err error) {
+func (s Source) ListWithoutLag(ctx context.Context, listing time.Duration, states ...string) (list []Group, silent []kadm.ShardError, err error) {
 	var asking fanout.Group
 	var types map[string]string
-	asking.Go(func() { types = s.newerGroups(ctx) })
+	asking.Go(func() { types = s.nonClassicTypes(ctx) })
 	short, cancel := context.WithTimeout(ctx, listing)
 	defer cancel()
 	found, err := s.admin().ListGroups(short, states...)
@@ -125,7 +125,7 @@ func (s Source) Lags(ctx context.Context, names []string) []Group {
 	cancel()
 	asOf := s.Conn.Clock.Now()
 	var answered []string
-	topics := s.newTopicChoice(len(names))
+	topics := s.newTopicSelection(len(names))
 	for name, r := range committed {
 		if r.Err != nil {
 			continue
@@ -139,7 +139,7 @@ func (s Source) Lags(ctx context.Context, names []string) []Group {
 	for _, name := range names {
 		topics.addNamed(ctx, found[name].topics)
 	}
-	m := s.marksOf(ctx, topics.sorted())
+	m := s.fetchLogOffsets(ctx, topics.sorted())
 	list := make([]Group, len(names))
 	for i, name := range names {
 		d, isDescribed := found[name]
@@ -154,8 +154,8 @@ func (s Source) Lags(ctx context.Context, names []string) []Group {
 }
 
 // FailedLookup describes a detail of a group that Explain or FindMissed could not fetch.
-type Gap struct {
-	What       Question
+type FailedLookup struct {
+	What       LookupKind
 	Group      string           // Group is empty if the lookup concerned all groups.
 	Err        error            // Err is nil for LookupPendingOwner.
 	Message    string           // Message is the error message that the broker sent with Err.
@@ -163,23 +163,23 @@ type Gap struct {
 }
 
 // LookupKind says which information a FailedLookup was meant to fetch.
-type Question uint8
+type LookupKind uint8
 
 // The kinds of lookups that may fail.
 const (
-	WhichAssignments Question = iota // LookupAssignments fetches the assignments of a KIP-848 consumer group.
-	WhichOpen                        // LookupOpenTxns fetches the open transactions.
-	WhichPending                     // LookupPendingOffsets fetches the transactions that have pending offset commits.
+	LookupAssignments    LookupKind = iota // LookupAssignments fetches the assignments of a KIP-848 consumer group.
+	LookupOpenTxns                         // LookupOpenTxns fetches the open transactions.
+	LookupPendingOffsets                   // LookupPendingOffsets fetches the transactions that have pending offset commits.
 	// LookupPendingOwner finds the transaction behind a group's pending offsets. It fails if no broker reports that
 	// transaction to this user.
-	WhosePending
-	WhatMissed    // LookupMissed fetches the offset ranges that a group has missed; see FindMissed.
-	WhichSettings // LookupSettings fetches the settings of a share group.
+	LookupPendingOwner
+	LookupMissed   // LookupMissed fetches the offset ranges that a group has missed; see FindMissed.
+	LookupSettings // LookupSettings fetches the settings of a share group.
 )
 
 // Explain adds details to groups that Lags has returned: KIP-848 assignments, share group settings, blocking
 // transactions, and the age of the lag. It returns the lookups that failed.
-func (s Source) Explain(ctx context.Context, list []Group, e Effort) []Gap {
+func (s Source) Explain(ctx context.Context, list []Group, e ReadBudget) []FailedLookup {
 	gaps := s.findAssignments(ctx, list)
 	gaps = append(gaps, s.findSettings(ctx, list)...)
 	gaps = append(gaps, s.findTransactions(ctx, list)...)

@@ -14,7 +14,7 @@ import (
 
 // BlockingTxn is an open transaction that a group waits for, because it holds back the last stable offset or has
 // pending offset commits.
-type Holder struct {
+type BlockingTxn struct {
 	ID       string `json:"transactional_id"` // ID is empty if no broker knows the transactional id.
 	Producer int64  `json:"producer_id"`
 	State    string `json:"state"`
@@ -23,8 +23,8 @@ type Holder struct {
 	Name     string `json:"-"` // Name is the transaction's display name.
 }
 
-func holderOf(t *txns.Transaction) Holder {
-	return Holder{ID: t.ID, Producer: t.Producer, State: t.State, Began: t.Began, AgeMs: t.AgeMs, Name: t.Name()}
+func blockingTxnOf(t *txns.Transaction) BlockingTxn {
+	return BlockingTxn{ID: t.ID, Producer: t.Producer, State: t.State, Began: t.Began, AgeMs: t.AgeMs, Name: t.Name()}
 }
 
 // Pending is an offset that an open transaction has committed for a group. A member that is assigned the partition
@@ -33,13 +33,13 @@ type Pending struct {
 	TopicPartition
 	Offset int64 `json:"offset"`
 	// By is the transaction. Its Began and AgeMs refer to the offset commit, not to the transaction's start.
-	By Holder `json:"transaction"`
+	By BlockingTxn `json:"transaction"`
 }
 
 // findTransactions adds to each group the transactions that hold back its last stable offsets, and its pending
 // offsets, oldest first. The brokers' transaction reports are fetched only if some group needs them.
-func (s Source) findTransactions(ctx context.Context, list []Group) (gaps []Gap) {
-	isHeld := slices.ContainsFunc(list, func(g Group) bool { return g.WaitsForTransactions() && g.has(Position.IsHeld) })
+func (s Source) findTransactions(ctx context.Context, list []Group) (gaps []FailedLookup) {
+	isHeld := slices.ContainsFunc(list, func(g Group) bool { return g.WaitsForTransactions() && g.has(PartitionLag.IsHeld) })
 	unstable := s.unstable(ctx, list)
 	if !isHeld && len(unstable) == 0 {
 		return nil
@@ -48,20 +48,20 @@ func (s Source) findTransactions(ctx context.Context, list []Group) (gaps []Gap)
 	defer cancel()
 	found, err := txns.Survey(ctx, s.Conn, s.admin())
 	if err != nil && isHeld {
-		gaps = append(gaps, Gap{What: WhichOpen, Err: err})
+		gaps = append(gaps, FailedLookup{What: LookupOpenTxns, Err: err})
 	}
 	if err != nil && len(unstable) > 0 {
-		gaps = append(gaps, Gap{What: WhichPending, Err: err})
+		gaps = append(gaps, FailedLookup{What: LookupPendingOffsets, Err: err})
 	}
 	if err != nil {
 		return gaps
 	}
 	for i := range list {
 		g := &list[i]
-		g.learnHolders(found)
+		g.applyBlockingTxns(found)
 		if places := unstable[g.Group]; len(places) > 0 {
-			if g.learnPending(found, s.Conn.Clock.Now().UnixMilli()); len(g.Pending) == 0 {
-				gaps = append(gaps, Gap{What: WhosePending, Group: g.Group, Partitions: places})
+			if g.applyPendingOffsets(found, s.Conn.Clock.Now().UnixMilli()); len(g.Pending) == 0 {
+				gaps = append(gaps, FailedLookup{What: LookupPendingOwner, Group: g.Group, Partitions: places})
 			}
 		}
 	}
@@ -87,19 +87,19 @@ func (s Source) unstable(ctx context.Context, list []Group) map[string][]TopicPa
 	return found
 }
 
-func (g *Group) learnHolders(found *txns.Findings) {
+func (g *Group) applyBlockingTxns(found *txns.Findings) {
 	for i := range g.Offsets {
 		p := &g.Offsets[i]
 		if !p.IsHeld() {
 			continue
 		}
-		if t := found.Holder(p.Topic, p.Partition, p.Stable); t != nil {
-			p.HeldBy = new(holderOf(t))
+		if t := found.Blocking(p.Topic, p.Partition, p.Stable); t != nil {
+			p.HeldBy = new(blockingTxnOf(t))
 		}
 	}
 }
 
-func (g *Group) learnPending(found *txns.Findings, nowMs int64) {
+func (g *Group) applyPendingOffsets(found *txns.Findings, nowMs int64) {
 	for _, p := range found.Pending {
 		if p.Group != g.Group {
 			continue
@@ -108,7 +108,7 @@ func (g *Group) learnPending(found *txns.Findings, nowMs int64) {
 		if at < 0 { // The transaction has ended meanwhile.
 			continue
 		}
-		by := holderOf(found.List[at])
+		by := blockingTxnOf(found.List[at])
 		by.Began, by.AgeMs = nowMs-p.AgeMs, p.AgeMs
 		g.Pending = append(g.Pending, Pending{TopicPartition: TopicPartition{p.Topic, int32(p.Partition)}, Offset: int64(p.Offset), By: by})
 	}
@@ -116,7 +116,7 @@ func (g *Group) learnPending(found *txns.Findings, nowMs int64) {
 
 // OldestPending returns the transaction with the group's oldest pending offset, and the partitions for which that
 // transaction has pending offsets. Only the oldest matters, because a busy group always has some recent ones.
-func (g *Group) OldestPending() (oldest *Holder, places []TopicPartition) {
+func (g *Group) OldestPending() (oldest *BlockingTxn, places []TopicPartition) {
 	if len(g.Pending) == 0 {
 		return nil, nil
 	}

@@ -70,10 +70,10 @@ var fixes = map[source.Cause]string{
 
 // Fix returns the advice for the operator on how to resolve a cause on the named link.
 func Fix(link string, cause source.Cause) string {
-	return named(cmp.Or(fixes[cause], seeStatus), link)
+	return withLinkName(cmp.Or(fixes[cause], seeStatus), link)
 }
 
-func named(cure, link string) string { return strings.ReplaceAll(cure, "LINK", link) }
+func withLinkName(cure, link string) string { return strings.ReplaceAll(cure, "LINK", link) }
 
 // commandsHere matches the quoted commands that are meant for this cluster. It leaves out `holdfast txn list`,
 // which is meant for the source.
@@ -81,7 +81,7 @@ var commandsHere = regexp.MustCompile("`holdfast (archive|mirror|topic|cluster|u
 
 // WithTargetFlags appends flags, such as "-b b.example:9092", to each command in `text` that is meant for the
 // cluster with the mirrors.
-func Aimed(text, flags string) string {
+func WithTargetFlags(text, flags string) string {
 	if flags == "" {
 		return text
 	}

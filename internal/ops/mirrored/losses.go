@@ -80,7 +80,7 @@ func isCompacted(t mirrorcall.Topic) bool {
 
 // lossFindings returns findings for the loss ranges that wait for an operator. Late writes at the source are
 // reported by promotedFindings instead.
-func ofLosses(s mirrorcall.Status) (found []finding) {
+func lossFindings(s mirrorcall.Status) (found []finding) {
 	for _, t := range s.Topics {
 		for _, x := range t.Losses {
 			f := finding{severity: trouble.Warning, topic: t.Name, resource: PartitionOf(x) + " offsets " + Offsets(x),
@@ -124,7 +124,7 @@ func uncertainAdvice(t mirrorcall.Topic) (predicate, fix string) {
 
 // tombstoneFindings warns about a standby's compacted topics whose replication lag has exceeded
 // delete.retention.ms, so that the source may remove a tombstone that was never copied.
-func ofTombstones(s mirrorcall.Status) (found []finding) {
+func tombstoneFindings(s mirrorcall.Status) (found []finding) {
 	window := s.Exposure()
 	if s.Controller != nil {
 		window = max(window, s.Controller.Widest)
@@ -140,7 +140,7 @@ func ofTombstones(s mirrorcall.Status) (found []finding) {
 	return found
 }
 
-func ofPromoted(s mirrorcall.Status) (found []finding) {
+func promotedFindings(s mirrorcall.Status) (found []finding) {
 	compacted := map[string]bool{}
 	for _, t := range s.Topics {
 		if compacted[t.Name] = isCompacted(t); s.Crowded && t.HeldUntil != 0 && !t.IsCopying() {
@@ -165,10 +165,10 @@ func ofPromoted(s mirrorcall.Status) (found []finding) {
 			resource:  fmt.Sprintf("%s from offset %d", resourceOf(mirrorcall.Note{Topic: x.Topic, Partition: x.Partition}), x.From),
 			predicate: fmt.Sprintf("the source has %d offsets beyond the promotion, which this cluster lacks", s.Controller.LateOffsets)})
 	}
-	return append(found, ofUncompared(s.Controller)...)
+	return append(found, uncomparedFindings(s.Controller)...)
 }
 
-func ofUncompared(w *mirrorcall.ControllerStatus) []finding {
+func uncomparedFindings(w *mirrorcall.ControllerStatus) []finding {
 	if w.Uncompared == 0 {
 		return nil
 	}

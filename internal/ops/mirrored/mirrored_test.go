@@ -153,7 +153,7 @@ func TestADeadSourceIsExpectedOnlyAfterAForcedPromotion(t *testing.T) {
 
 func TestCommandsForTheSourceAreNotAimedHere(t *testing.T) {
 	const want = "`holdfast mirror remove old -b $1`, `holdfast txn list`"
-	if got := Aimed("`holdfast mirror remove old`, `holdfast txn list`", "-b $1"); got != want {
+	if got := WithTargetFlags("`holdfast mirror remove old`, `holdfast txn list`", "-b $1"); got != want {
 		t.Error(got)
 	}
 }

@@ -18,7 +18,7 @@ func SchemasOf(s mirrorcall.Status) *mirrorcall.Schemas {
 	return s.Controller.Schemas
 }
 
-func ofSchemas(s mirrorcall.Status) (found []finding) {
+func schemaFindings(s mirrorcall.Status) (found []finding) {
 	x := SchemasOf(s)
 	if x == nil {
 		return nil
@@ -32,7 +32,7 @@ func ofSchemas(s mirrorcall.Status) (found []finding) {
 		case i > 0 && x.Problems[i-1].Cause == t.Cause, t.Cause == mirrorcall.SchemasUnread && isSourceSilent:
 			continue
 		case t.Cause == mirrorcall.SchemasUnread:
-			f.severity = after(x.Failing)
+			f.severity = severityAfter(x.Failing)
 		}
 		found = append(found, f)
 	}

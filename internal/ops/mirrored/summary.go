@@ -37,8 +37,8 @@ type Totals struct {
 	Partitions int   `json:"partitions"`
 	// Lag is the number of offsets left to copy. It excludes the partitions whose end offset at the source is
 	// unknown, which UnknownEnds counts.
-	Lag    int64 `json:"lag"`
-	Untold int   `json:"untold_partitions,omitzero"`
+	Lag         int64 `json:"lag"`
+	UnknownEnds int   `json:"untold_partitions,omitzero"`
 	// Offsets and Bytes are the size of one local replica of each partition. Skipped counts the offsets that the
 	// source deleted before they were copied.
 	Offsets int64 `json:"offsets"`
@@ -55,7 +55,7 @@ func (t Totals) IsStopped() bool { return ranks[t.State] > ranks[Copying] }
 
 // KnowsLag reports whether Lag is complete. It is not if a partition has stopped, because that partition does not
 // learn of new writes at the source.
-func (t Totals) KnowsLag() bool { return t.Untold == 0 && !t.IsStopped() }
+func (t Totals) KnowsLag() bool { return t.UnknownEnds == 0 && !t.IsStopped() }
 
 // Topic is the summary of a mirror topic, or of a promoted topic that used to be a mirror.
 type Topic struct {
@@ -84,13 +84,13 @@ type Link struct {
 	WindowMax time.Duration `json:"window_max_ns,omitzero"`
 	// Omitted and PartialWindow are copied from mirrorcall.Status. Outside names the link's mirrors that the
 	// standby's pattern does not cover.
-	Omitted  []mirrorcall.Omitted   `json:"omitted,omitzero"`
-	Rest     time.Duration          `json:"rest_window_ns,omitzero"`
-	Outside  []string               `json:"outside_standby,omitzero"`
-	Topics   []Topic                `json:"topics"`
-	Late     []mirrorcall.LateRange `json:"late,omitzero"`
-	Schemas  *mirrorcall.Schemas    `json:"schemas,omitzero"`
-	Troubles []Problem              `json:"troubles"` // the link's problems, most severe first
+	Omitted       []mirrorcall.Omitted   `json:"omitted,omitzero"`
+	PartialWindow time.Duration          `json:"rest_window_ns,omitzero"`
+	Outside       []string               `json:"outside_standby,omitzero"`
+	Topics        []Topic                `json:"topics"`
+	Late          []mirrorcall.LateRange `json:"late,omitzero"`
+	Schemas       *mirrorcall.Schemas    `json:"schemas,omitzero"`
+	Troubles      []Problem              `json:"troubles"` // the link's problems, most severe first
 }
 
 // All returns the summary of each link.
@@ -104,7 +104,7 @@ func All(all mirrorcall.Links) (list []Link) {
 // Summarize returns the summary of one link's status.
 func Summarize(s mirrorcall.Status) Link {
 	l := Link{Name: s.Name, Source: s.Source, Pattern: s.Pattern, Throttle: s.Throttle, Rate: s.Rate, Window: s.Window,
-		WindowMax: s.WindowMax, Omitted: s.Omitted, Rest: s.PartialWindow, Outside: Outside(s), Topics: []Topic{}, Troubles: problemsOf(s)}
+		WindowMax: s.WindowMax, Omitted: s.Omitted, PartialWindow: s.PartialWindow, Outside: Outside(s), Topics: []Topic{}, Troubles: problemsOf(s)}
 	l.Schemas = SchemasOf(s)
 	late := map[string]int64{}
 	if s.Controller != nil {
@@ -134,7 +134,7 @@ func (l *Link) estimate() {
 		if t.BytesLeft == NotKnown {
 			t.BytesLeft = bytesOf(t.Lag, l.Totals)
 		}
-		if t.BytesLeft == NotKnown || t.Untold > 0 {
+		if t.BytesLeft == NotKnown || t.UnknownEnds > 0 {
 			l.BytesLeft, l.TimeLeft = NotKnown, NotKnown
 			return
 		}
@@ -156,13 +156,13 @@ func totalsOf(t mirrorcall.Topic) Totals {
 	for _, p := range t.Partitions {
 		one := Totals{State: stateOf(p), Partitions: 1, Bytes: p.Bytes, Offsets: max(0, int64(p.End-p.Start))}
 		if p.SourceEnd == kafka.NoOffset {
-			one.Untold = 1
+			one.UnknownEnds = 1
 		} else {
 			one.Lag = p.Lag()
 		}
 		sum.add(one)
 	}
-	if sum.BytesLeft = bytesOf(sum.Lag, sum); sum.Untold > 0 {
+	if sum.BytesLeft = bytesOf(sum.Lag, sum); sum.UnknownEnds > 0 {
 		sum.BytesLeft = NotKnown
 	}
 	return sum
@@ -185,7 +185,7 @@ func (t *Totals) add(more Totals) {
 	}
 	t.Partitions += more.Partitions
 	t.Lag += more.Lag
-	t.Untold += more.Untold
+	t.UnknownEnds += more.UnknownEnds
 	t.Offsets += more.Offsets
 	t.Bytes += more.Bytes
 	t.Skipped += more.Skipped

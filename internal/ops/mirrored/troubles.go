@@ -43,8 +43,8 @@ type finding struct {
 }
 
 func problemsOf(s mirrorcall.Status) []Problem {
-	found := slices.Concat(ofWindow(s), ofPartitions(s), ofTombstones(s), ofLosses(s), ofPromoted(s), failbackFindings(s), ofSchemas(s))
-	return gather(s.Name, append(found, ofWatch(s, found)...))
+	found := slices.Concat(lagFindings(s), partitionFindings(s), tombstoneFindings(s), lossFindings(s), promotedFindings(s), failbackFindings(s), schemaFindings(s))
+	return gather(s.Name, append(found, controllerFindings(s, found)...))
 }
 
 func gather(name string, found []finding) []Problem {
@@ -63,10 +63,10 @@ func gather(name string, found []finding) []Problem {
 	}
 	troubles := []Problem{}
 	for _, f := range firsts {
-		parts := slices.DeleteFunc([]string{some(places[kindOf(f)]), f.predicate, f.detail}, func(s string) bool { return s == "" })
+		parts := slices.DeleteFunc([]string{joinFirst(places[kindOf(f)]), f.predicate, f.detail}, func(s string) bool { return s == "" })
 		troubles = append(troubles, Problem{Severity: f.severity, Cause: f.cause, Text: strings.Join(parts, ": "),
 			Topics: slices.Compact(slices.Sorted(slices.Values(topics[kindOf(f)]))),
-			Cure:   cmp.Or(named(f.fix, name), Fix(name, f.cause))})
+			Cure:   cmp.Or(withLinkName(f.fix, name), Fix(name, f.cause))})
 	}
 	trouble.Sort(troubles)
 	return troubles
@@ -74,7 +74,7 @@ func gather(name string, found []finding) []Problem {
 
 const resourcesShown = 4
 
-func some(places []string) string {
+func joinFirst(places []string) string {
 	if len(places) <= resourcesShown {
 		return strings.Join(places, ", ")
 	}
@@ -85,12 +85,12 @@ func resourceOf(n mirrorcall.Note) string { return n.Resource() }
 
 func rounded(d time.Duration) time.Duration { return d.Round(time.Second) }
 
-func after(d time.Duration) trouble.Severity { return trouble.After(d, mirrorcall.GracePeriod) }
+func severityAfter(d time.Duration) trouble.Severity { return trouble.After(d, mirrorcall.GracePeriod) }
 
-func ofPartitions(s mirrorcall.Status) (found []finding) {
+func partitionFindings(s mirrorcall.Status) (found []finding) {
 	for _, t := range s.Topics {
 		for _, p := range t.Partitions {
-			if f := ofPartition(p); f.cause != "" {
+			if f := partitionFinding(p); f.cause != "" {
 				f.topic, f.resource = t.Name, resourceOf(mirrorcall.Note{Topic: t.Name, Partition: p.Partition})
 				found = append(found, f)
 			}
@@ -99,7 +99,7 @@ func ofPartitions(s mirrorcall.Status) (found []finding) {
 	return found
 }
 
-func ofPartition(p mirrorcall.Progress) finding {
+func partitionFinding(p mirrorcall.Progress) finding {
 	why := cmp.Or(p.Problem, &source.Error{Cause: source.Failed})
 	switch state := stateOf(p); {
 	case state == Diverged:
@@ -111,10 +111,10 @@ func ofPartition(p mirrorcall.Progress) finding {
 		return finding{severity: trouble.Warning, cause: Withheld, predicate: "the source sends no records, although it has more offsets",
 			detail: fmt.Sprintf("for %s; it ends at %d, and the copy at %d", rounded(p.Withheld), p.SourceEnd, p.End)}
 	case state == Checking && p.Problem == nil:
-		return finding{severity: after(p.Stopped), cause: Unchecked, predicate: "waiting for the check against the source",
+		return finding{severity: severityAfter(p.Stopped), cause: Unchecked, predicate: "waiting for the check against the source",
 			detail: fmt.Sprintf("nothing was copied for %s", rounded(p.Stopped))}
 	case state == Paused, state == Checking:
-		return finding{severity: after(p.Stopped), cause: why.Cause, predicate: fmt.Sprintf("paused (%s)", why.Cause),
+		return finding{severity: severityAfter(p.Stopped), cause: why.Cause, predicate: fmt.Sprintf("paused (%s)", why.Cause),
 			detail: fmt.Sprintf("%s; nothing was copied for %s", why.Text, rounded(p.Stopped))}
 	case p.Blocked >= mirrorcall.GracePeriod: // shorter waits for a transaction are normal
 		return finding{severity: trouble.Warning, cause: OpenTransaction, predicate: "waiting for a transaction at the source",
@@ -125,7 +125,7 @@ func ofPartition(p mirrorcall.Progress) finding {
 
 // controllerFindings returns the problems that the controller reports, except for those that the findings in
 // `known` already cover.
-func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
+func controllerFindings(s mirrorcall.Status, known []finding) (found []finding) {
 	w := s.Controller
 	if w == nil {
 		return []finding{{severity: trouble.Problem, cause: Unanswered,
@@ -138,7 +138,7 @@ func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
 		}
 	}
 	if w.Problem != nil && w.Problem.Cause != mirrorcall.SchemasUnread && !said[finding{cause: w.Problem.Cause}] {
-		f := finding{severity: after(w.PollAge), cause: w.Problem.Cause, detail: w.Problem.Text,
+		f := finding{severity: severityAfter(w.PollAge), cause: w.Problem.Cause, detail: w.Problem.Text,
 			predicate: fmt.Sprintf("the controller cannot follow the source (%s)", w.Problem.Cause)}
 		if w.PollAge == mirrorcall.Never {
 			f.severity = trouble.Warning

@@ -12,7 +12,7 @@ import (
 
 // lagFindings reports a standby whose replication lag (RPO) is unknown or too large. The finding is severe if any
 // topic or group has had no complete copy for longer than mirror.window.max.ms.
-func ofWindow(s mirrorcall.Status) []finding {
+func lagFindings(s mirrorcall.Status) []finding {
 	var f finding
 	isWide := s.Exposure() > s.WindowMax
 	switch {
@@ -25,7 +25,7 @@ func ofWindow(s mirrorcall.Status) []finding {
 		f = finding{cause: WideWindow,
 			predicate: fmt.Sprintf("the loss window is %s, and mirror.window.max.ms allows %s", rounded(s.Window), s.WindowMax)}
 	case s.PartialWindow > 0:
-		f = finding{severity: after(s.Exposure()), cause: UnknownWindow, predicate: "the loss window is not known: " + lacking(s)}
+		f = finding{severity: severityAfter(s.Exposure()), cause: UnknownWindow, predicate: "the loss window is not known: " + describeOmitted(s)}
 	default:
 		f = finding{severity: trouble.Warning, cause: NoRound, predicate: "the standby has no complete copy yet"}
 		if s.Exposure() >= mirrorcall.GracePeriod {
@@ -40,14 +40,14 @@ func ofWindow(s mirrorcall.Status) []finding {
 		for _, n := range s.Controller.WaitsFor {
 			places = append(places, n.Resource())
 		}
-		f.detail = fmt.Sprintf("the round waits for %s (%s)", some(places), s.Controller.WaitsFor[0].Text)
+		f.detail = fmt.Sprintf("the round waits for %s (%s)", joinFirst(places), s.Controller.WaitsFor[0].Text)
 	}
 	return []finding{f}
 }
 
 // describeOmitted returns a sentence that names the topics and groups that the standby has not copied completely,
 // oldest omission first.
-func lacking(s mirrorcall.Status) string {
+func describeOmitted(s mirrorcall.Status) string {
 	if len(s.Omitted) == 0 {
 		return "some topics or groups are outside the last round"
 	}
@@ -56,7 +56,7 @@ func lacking(s mirrorcall.Status) string {
 	for _, o := range slices.SortedStableFunc(slices.Values(s.Omitted), oldestFirst) {
 		places = append(places, fmt.Sprintf("%s (%s)", o.Resource(), o.Cause))
 	}
-	return fmt.Sprintf("no complete copy of %s for %s, and mirror.window.max.ms allows %s", some(places), rounded(s.Exposure()),
+	return fmt.Sprintf("no complete copy of %s for %s, and mirror.window.max.ms allows %s", joinFirst(places), rounded(s.Exposure()),
 		s.WindowMax)
 }
 

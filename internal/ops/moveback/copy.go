@@ -21,7 +21,7 @@ const (
 	checkEvery = 5 * time.Second
 )
 
-func sideBySide(n int, do func(i int)) {
+func forEachConcurrently(n int, do func(i int)) {
 	var workers fanout.Group
 	var next atomic.Int64
 	for range min(n, partitionsAtOnce) {
@@ -35,8 +35,8 @@ func sideBySide(n int, do func(i int)) {
 }
 
 // recordCopier writes the records that a plan found missing at the source.
-type copying struct {
-	Way
+type recordCopier struct {
+	Failback
 	plan *Plan
 	due  int64
 
@@ -47,13 +47,13 @@ type copying struct {
 
 // copyRecords writes the missing records to the source, and returns an obstacle for each partition that failed. A
 // failed partition does not stop the others.
-func (w Way) copyRecords(ctx context.Context, p *Plan) (stopped []returns.Obstacle, _ error) {
-	c := &copying{Way: w, plan: p, due: p.recordsDue(), checkedAt: w.Link.Conn.Clock.Now()}
+func (w Failback) copyRecords(ctx context.Context, p *Plan) (stopped []returns.Obstacle, _ error) {
+	c := &recordCopier{Failback: w, plan: p, due: p.recordsDue(), checkedAt: w.Link.Conn.Clock.Now()}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	parts := p.snapshot.parts()
 	failures := make([]error, len(parts))
-	sideBySide(len(parts), func(i int) { failures[i] = c.copyPart(ctx, parts[i], cancel) })
+	forEachConcurrently(len(parts), func(i int) { failures[i] = c.copyPart(ctx, parts[i], cancel) })
 	for i, err := range failures {
 		if why := source.ErrorOf(err); why != nil {
 			stopped = append(stopped, returns.Obstaclef(why.Cause, parts[i].topicPartition().String(), "%s", why.Text))
@@ -64,7 +64,7 @@ func (w Way) copyRecords(ctx context.Context, p *Plan) (stopped []returns.Obstac
 
 // copyPart copies one partition, and keeps retrying as long as it makes progress within each timeout. After a
 // failure, it first compares what the source has received before it writes again.
-func (c *copying) copyPart(ctx context.Context, x part, end context.CancelCauseFunc) error {
+func (c *recordCopier) copyPart(ctx context.Context, x part, end context.CancelCauseFunc) error {
 	s := &c.plan.snapshot
 	p, at := c.partition(ctx, s, x), s.targetThere(x)
 	write := func(b returns.Batch) error {
@@ -89,13 +89,13 @@ func (c *copying) copyPart(ctx context.Context, x part, end context.CancelCauseF
 		}
 		before := place
 		place, err = p.Send(place, s.limits[at.Topic], write)
-		if isStale, isDone = true, err == nil; place != before && lasting(err) == nil {
+		if isStale, isDone = true, err == nil; place != before && permanentError(err) == nil {
 			return nil
 		}
 		return err
 	}
 	for !isDone {
-		if err := c.repeat(ctx, try); err != nil {
+		if err := c.retry(ctx, try); err != nil {
 			return err
 		}
 	}
@@ -104,7 +104,7 @@ func (c *copying) copyPart(ctx context.Context, x part, end context.CancelCauseF
 
 // check returns an error if the failback has been aborted meanwhile. If this cluster does not reply, the copy
 // continues, because the records being written are correct in any case.
-func (c *copying) check(ctx context.Context) error {
+func (c *recordCopier) check(ctx context.Context) error {
 	c.mu.Lock()
 	now := c.Link.Conn.Clock.Now()
 	isDue := now.Sub(c.checkedAt) >= checkEvery
@@ -122,7 +122,7 @@ func (c *copying) check(ctx context.Context) error {
 	return nil
 }
 
-func (w Way) progress(text string) {
+func (w Failback) progress(text string) {
 	if w.Link.OnProgress != nil {
 		w.Link.OnProgress(text)
 	}

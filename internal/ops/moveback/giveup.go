@@ -13,7 +13,7 @@ import (
 )
 
 // AbortPlan is what aborting a failback would do, or has done. Aborting reopens the local topics for writes.
-type Opening struct {
+type AbortPlan struct {
 	Link string `json:"link"`
 	// Topics names the topics that are reopened, by this run or an earlier one. Returned names those among them
 	// whose failback had finished.
@@ -29,17 +29,17 @@ type Opening struct {
 
 // PlanAbort plans reopening the topics, and changes nothing. Topics whose failback has finished are included only
 // with force, because their clients may already be writing at the source.
-func (w Way) PlanOpening(ctx context.Context, force bool) (Opening, error) {
-	o := Opening{Link: w.Link.Name, Topics: []string{}, Present: -1}
+func (w Failback) PlanAbort(ctx context.Context, force bool) (AbortPlan, error) {
+	o := AbortPlan{Link: w.Link.Name, Topics: []string{}, Present: -1}
 	_, chosen, err := w.promoted(ctx)
 	if err != nil {
 		return o, err
 	}
 	for _, t := range chosen {
-		if hasReturned(t) {
+		if hasFailedBack(t) {
 			o.Returned = append(o.Returned, t.Name)
 		}
-		if t.Failback.Phase != "" && (force || !hasReturned(t)) {
+		if t.Failback.Phase != "" && (force || !hasFailedBack(t)) {
 			o.topics, o.Topics = append(o.topics, t), append(o.Topics, t.Name)
 		}
 	}
@@ -56,13 +56,13 @@ func (w Way) PlanOpening(ctx context.Context, force bool) (Opening, error) {
 // Abort reopens the local topics for writes. It first records which of their records the source already has, so
 // that the link does not mistake those for late writes. The records stay at the source, and a later failback
 // continues after them.
-func (w Way) Open(ctx context.Context, o *Opening) error {
+func (w Failback) Abort(ctx context.Context, o *AbortPlan) error {
 	if len(o.topics) == 0 {
 		return nil
 	}
 	var ends failbackEnds
 	if w.Source != nil {
-		if err := w.repeat(ctx, func() (err error) {
+		if err := w.retry(ctx, func() (err error) {
 			ends, o.Present, err = w.presentEnds(ctx)
 			return err
 		}); err != nil {
@@ -85,8 +85,8 @@ func (w Way) Open(ctx context.Context, o *Opening) error {
 
 // presentEnds returns, for each partition, how far the source's records are verified to be copies of the local
 // records, and the total number of such records.
-func (w Way) presentEnds(ctx context.Context) (ends failbackEnds, present int64, _ error) {
-	s, err := w.see(ctx, false)
+func (w Failback) presentEnds(ctx context.Context) (ends failbackEnds, present int64, _ error) {
+	s, err := w.takeSnapshot(ctx, false)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -95,14 +95,14 @@ func (w Way) presentEnds(ctx context.Context) (ends failbackEnds, present int64,
 	}
 	parts := slices.DeleteFunc(s.parts(), func(x part) bool { return x.topic.Failback.Phase == "" || int(x.index) >= len(x.topic.Failback.Epochs) })
 	found, failures, bases := make([]returns.End, len(parts)), make([]error, len(parts)), make([]kafka.Offset, len(parts))
-	sideBySide(len(parts), func(i int) {
+	forEachConcurrently(len(parts), func(i int) {
 		p := w.partition(ctx, &s, parts[i])
 		bases[i] = p.Base
 		found[i], failures[i] = p.Present()
 	})
 	ends = failbackEnds{}
 	for i, x := range parts {
-		if failures[i] != nil && lasting(failures[i]) == nil {
+		if failures[i] != nil && permanentError(failures[i]) == nil {
 			return nil, 0, failures[i]
 		}
 		ends.add(x.topic.Name, found[i])
@@ -113,7 +113,7 @@ func (w Way) presentEnds(ctx context.Context) (ends failbackEnds, present int64,
 
 // stillClosed describes a broker or leader that would still refuse a write, or returns "". The command must wait
 // for these, because clients do not retry such a write.
-func (w Way) stillClosed(ctx context.Context, opened []mirrorcall.Topic) (waits string, _ error) {
+func (w Failback) stillClosed(ctx context.Context, opened []mirrorcall.Topic) (waits string, _ error) {
 	status, err := w.Link.Status(ctx)
 	if err != nil {
 		return "", err

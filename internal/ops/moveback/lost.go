@@ -14,13 +14,13 @@ import (
 // lostOf returns the failed-back topics among `chosen` whose records the source no longer has. It checks the source
 // directly, because the link may not have noticed the loss yet. Topics that could not be checked are recorded in
 // the snapshot s.
-func (w Way) lostOf(ctx context.Context, s *failbackSnapshot, chosen []mirrorcall.Topic) (lost []string, _ error) {
+func (w Failback) lostOf(ctx context.Context, s *failbackSnapshot, chosen []mirrorcall.Topic) (lost []string, _ error) {
 	var parts []part
 	counts := map[string]int{}
 	for _, t := range chosen {
 		there, gone := s.there.cluster.Find("", t.Name, t.SourceID)
 		switch {
-		case !hasReturned(t):
+		case !hasFailedBack(t):
 		case t.Failback.HasLoss(), returns.IsGone(gone):
 			lost = append(lost, t.Name)
 		case gone != nil:
@@ -40,7 +40,7 @@ func (w Way) lostOf(ctx context.Context, s *failbackSnapshot, chosen []mirrorcal
 		return nil, err
 	}
 	verdicts, failures := make([]returns.Verdict, len(parts)), make([]error, len(parts))
-	sideBySide(len(parts), func(i int) {
+	forEachConcurrently(len(parts), func(i int) {
 		x := parts[i]
 		e, fetch := x.topic.Failback.Ends[x.index], w.there().fetcher(ctx, s.targetThere(x), readUncommitted)
 		end := max(0, ends.Of(x.topic.Name, x.index))

@@ -20,7 +20,7 @@ const roundsMax = 8
 
 // Execute carries out a failback plan, or the part that an earlier run left unfinished. Once the topics are closed
 // for writes, it replaces the plan with a new one. If the new plan has obstacles, the topics stay closed.
-func (w Way) Execute(ctx context.Context, p *Plan) error {
+func (w Failback) Execute(ctx context.Context, p *Plan) error {
 	if len(p.Obstacles) > 0 {
 		return nil
 	}
@@ -34,14 +34,14 @@ func (w Way) Execute(ctx context.Context, p *Plan) error {
 		if round == roundsMax {
 			return errors.New("the topics or their groups keep changing")
 		}
-		if err = w.settle(ctx, closed, p); err != nil || len(p.Obstacles) > 0 {
+		if err = w.drainAndReplan(ctx, closed, p); err != nil || len(p.Obstacles) > 0 {
 			break
 		}
 		// Copy the schemas now: the topics accept no more records, and no record has been written to the source
 		// without its schema.
 		if round == 0 {
-			err = w.repeat(ctx, func() (err error) {
-				schemas, err = w.returnSchemas(ctx, p, false)
+			err = w.retry(ctx, func() (err error) {
+				schemas, err = w.failBackSchemas(ctx, p, false)
 				return err
 			})
 		}
@@ -63,7 +63,7 @@ func (w Way) Execute(ctx context.Context, p *Plan) error {
 	return err
 }
 
-func (w Way) failBackOnlyGroups(ctx context.Context, p *Plan) (err error) {
+func (w Failback) failBackOnlyGroups(ctx context.Context, p *Plan) (err error) {
 	if p.Obstacles = p.undecided; len(p.Obstacles) > 0 || !w.commitGroups(ctx, p) {
 		return nil
 	}
@@ -78,7 +78,7 @@ func (w Way) failBackOnlyGroups(ctx context.Context, p *Plan) (err error) {
 // group's digest exceeds the limit and is dropped, a later failback rewinds that group and says so in its plan.
 func (p *Plan) stayingTopics() (list []mirrorcall.StayingTopic) {
 	for _, t := range p.snapshot.status.Topics {
-		even, stays := p.even[t.Name]
+		even, stays := p.groupDigests[t.Name]
 		if even = even[:min(len(even), mirrorcall.GroupDigestsMax)]; stays && !slices.Equal(even, t.Failback.Even) {
 			list = append(list, mirrorcall.StayingTopic{ID: t.ID, GroupMarks: even})
 		}
@@ -88,16 +88,16 @@ func (p *Plan) stayingTopics() (list []mirrorcall.StayingTopic) {
 
 // close closes the plan's topics for writes. It returns each topic with the failback attempt in which it is closed,
 // whether by this run or by another.
-func (w Way) close(ctx context.Context, p *Plan) (closed []mirrorcall.Topic, _ error) {
+func (w Failback) close(ctx context.Context, p *Plan) (closed []mirrorcall.Topic, _ error) {
 	step := mirrorcall.FailbackStep{To: mirrorcall.FailingBack}
-	if err := w.repeat(ctx, func() (err error) {
+	if err := w.retry(ctx, func() (err error) {
 		step.Producer, err = w.there().newProducer(ctx)
 		return err
 	}); err != nil {
 		return nil, err
 	}
 	for i, t := range p.snapshot.topics {
-		isLost := hasReturned(t) || t.Failback.HasLoss()
+		isLost := hasFailedBack(t) || t.Failback.HasLoss()
 		step.Topics = append(step.Topics, mirrorcall.FailbackTopic{ID: t.ID, Attempt: t.Failback.Attempt, IsLost: isLost,
 			IsAllLost: isLost && p.Topics[i].Present == 0})
 		if t.Failback.Phase != mirrorcall.FailingBack {
@@ -114,21 +114,21 @@ func (w Way) close(ctx context.Context, p *Plan) (closed []mirrorcall.Topic, _ e
 
 // drainAndReplan waits until the closed topics and their groups have no open transaction or uncommitted record, and
 // then replaces the plan with a new one.
-func (w Way) settle(ctx context.Context, closed []mirrorcall.Topic, p *Plan) error {
+func (w Failback) drainAndReplan(ctx context.Context, closed []mirrorcall.Topic, p *Plan) error {
 	waits, err := w.Link.Await(ctx, func() (string, error) {
 		ends, waits, err := w.drainedNow(ctx, closed)
 		if err != nil || waits != "" {
 			return waits, err
 		}
 		next, err := w.buildPlan(ctx)
-		if why := lasting(err); why != nil {
+		if why := permanentError(err); why != nil {
 			p.Obstacles = []returns.Obstacle{returns.Obstaclef(why.Cause, "", "%s", why.Text)}
 			return "", nil
 		}
 		if err != nil {
 			return "", err
 		}
-		if waits, err := next.snapshot.unsettled(closed, ends); err != nil || waits != "" {
+		if waits, err := next.snapshot.whyNotDrained(closed, ends); err != nil || waits != "" {
 			return waits, err
 		}
 		if *p = next; len(p.Obstacles) == 0 && len(p.undecided) > 0 {
@@ -143,7 +143,7 @@ func (w Way) settle(ctx context.Context, closed []mirrorcall.Topic, p *Plan) err
 }
 
 // drainedNow calls drained with the leader epochs from a fresh status that shows the topics as closed.
-func (w Way) drainedNow(ctx context.Context, closed []mirrorcall.Topic) (_ source.Offsets, waits string, _ error) {
+func (w Failback) drainedNow(ctx context.Context, closed []mirrorcall.Topic) (_ source.Offsets, waits string, _ error) {
 	status, err := w.Link.Status(ctx)
 	if err != nil {
 		return nil, "", err
@@ -164,7 +164,7 @@ func (w Way) drainedNow(ctx context.Context, closed []mirrorcall.Topic) (_ sourc
 
 // whyNotDrained returns why the snapshot does not show the topics closed and ending at the offsets `ends`, or "" if
 // it does.
-func (s *failbackSnapshot) unsettled(closed []mirrorcall.Topic, ends source.Offsets) (waits string, _ error) {
+func (s *failbackSnapshot) whyNotDrained(closed []mirrorcall.Topic, ends source.Offsets) (waits string, _ error) {
 	if err := checkAttempts(s.status, closed); err != nil {
 		return "", err
 	}
@@ -174,7 +174,7 @@ func (s *failbackSnapshot) unsettled(closed []mirrorcall.Topic, ends source.Offs
 			return "", failure.WithFix(fmt.Errorf("topic %s was promoted meanwhile", t.Name), "Name the topics with --topics.")
 		case !t.Failback.IsClosed():
 			return "a broker has not heard that the topics are closed", nil
-		case hasReturned(t):
+		case hasFailedBack(t):
 			return fmt.Sprintf("topic %s counts as returned, and the source lacks records of it", t.Name), nil
 		case !slices.Equal(s.here.ends[t.Name], ends[t.Name]):
 			return fmt.Sprintf("the end of topic %s has just moved", t.Name), nil
@@ -184,12 +184,12 @@ func (s *failbackSnapshot) unsettled(closed []mirrorcall.Topic, ends source.Offs
 }
 
 // growTopics adds the missing partitions at the source, and waits until the source's metadata shows them.
-func (w Way) growTopics(ctx context.Context, p *Plan) {
+func (w Failback) growTopics(ctx context.Context, p *Plan) {
 	for _, t := range p.Topics {
 		if t.Adds == 0 {
 			continue
 		}
-		p.refuse(t.Topic, w.repeat(ctx, func() error {
+		p.refuse(t.Topic, w.retry(ctx, func() error {
 			if err := w.there().grow(ctx, t.Topic, len(t.Partitions)); err != nil {
 				return err
 			}
@@ -210,10 +210,10 @@ func (p *Plan) refuse(place string, err error) {
 }
 
 // commitGroups commits the groups' offsets at the source, and reports whether all commits succeeded.
-func (w Way) commitGroups(ctx context.Context, p *Plan) bool {
+func (w Failback) commitGroups(ctx context.Context, p *Plan) bool {
 	failures := make([]error, len(p.Groups))
-	sideBySide(len(p.Groups), func(i int) {
-		failures[i] = w.repeat(ctx, func() error { return w.there().commit(ctx, p.Groups[i]) })
+	forEachConcurrently(len(p.Groups), func(i int) {
+		failures[i] = w.retry(ctx, func() error { return w.there().commit(ctx, p.Groups[i]) })
 	})
 	for i, err := range failures {
 		p.refuse("group "+p.Groups[i].Group, err)
@@ -224,7 +224,7 @@ func (w Way) commitGroups(ctx context.Context, p *Plan) bool {
 // finish commits the groups' offsets and marks the topics as failed back, once the source has every record. If
 // either cluster has changed since the plan, it returns so that the next round plans again. The same happens if
 // another run has already finished, since consumers may have continued at the source.
-func (w Way) finish(ctx context.Context, p *Plan) error {
+func (w Failback) finish(ctx context.Context, p *Plan) error {
 	if len(p.Topics) == 0 {
 		p.Returned = true
 		return nil
@@ -242,9 +242,9 @@ func (w Way) finish(ctx context.Context, p *Plan) error {
 
 // isAsPlanned reports whether the plan is still valid: the topics are still being failed back, both clusters have
 // the same end offsets as planned, and the local groups have not committed new offsets.
-func (w Way) isAsPlanned(ctx context.Context, p *Plan) (isSame bool, _ error) {
+func (w Failback) isAsPlanned(ctx context.Context, p *Plan) (isSame bool, _ error) {
 	then := &p.snapshot
-	err := w.repeat(ctx, func() error {
+	err := w.retry(ctx, func() error {
 		here, err := w.here().groups(ctx)
 		if err != nil {
 			return err
@@ -253,7 +253,7 @@ func (w Way) isAsPlanned(ctx context.Context, p *Plan) (isSame bool, _ error) {
 		if err != nil {
 			return err
 		}
-		now, err := w.see(ctx, true)
+		now, err := w.takeSnapshot(ctx, true)
 		if err != nil {
 			return err
 		}

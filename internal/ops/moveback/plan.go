@@ -19,12 +19,12 @@ import (
 )
 
 // Failback fails some promoted topics of a link back to the source cluster.
-type Way struct {
+type Failback struct {
 	Link cutover.Link
 	// Source is a client of the source cluster that may write there and uses acks=all. It may be nil only for
 	// aborting a failback.
 	Source *kgo.Client
-	Topics cutover.Choice
+	Topics cutover.TopicSelector
 	// Groups names groups to fail back even if they read none of the topics.
 	Groups []string
 }
@@ -54,8 +54,8 @@ type Plan struct {
 	snapshot failbackSnapshot
 	// ends says where the failed-back records that the source already has end. groupDigests is copied from
 	// failback.GroupPlan.
-	ends failbackEnds
-	even map[string][]uint64
+	ends         failbackEnds
+	groupDigests map[string][]uint64
 	// undecided holds the groups that have offsets pending in open transactions. The failback waits for those
 	// transactions after it has closed the topics.
 	undecided []returns.Obstacle
@@ -123,20 +123,20 @@ func Fix(link string, cause source.Cause) string {
 }
 
 // isPermanent reports whether retrying cannot resolve an error with this cause.
-func isLasting(cause source.Cause) bool { return fixes[cause] != "" }
+func isPermanent(cause source.Cause) bool { return fixes[cause] != "" }
 
 // permanentError returns err with its cause if retrying cannot resolve it, and otherwise nil.
-func lasting(err error) *source.Error {
-	if why, is := errors.AsType[*source.Error](err); is && isLasting(why.Cause) {
+func permanentError(err error) *source.Error {
+	if why, is := errors.AsType[*source.Error](err); is && isPermanent(why.Cause) {
 		return why
 	}
 	return nil
 }
 
 // retry calls `try` until it succeeds, fails permanently, or the link's timeout has elapsed.
-func (w Way) repeat(ctx context.Context, try func() error) (last error) {
+func (w Failback) retry(ctx context.Context, try func() error) (last error) {
 	_, err := w.Link.Await(ctx, func() (string, error) {
-		if last = try(); lasting(last) != nil {
+		if last = try(); permanentError(last) != nil {
 			return "", nil
 		}
 		return "", last
@@ -146,19 +146,19 @@ func (w Way) repeat(ctx context.Context, try func() error) (last error) {
 
 // Plan runs all checks for a failback and changes nothing. It counts the records that are committed now, and open
 // transactions may add more.
-func (w Way) Plan(ctx context.Context) (p Plan, _ error) {
+func (w Failback) Plan(ctx context.Context) (p Plan, _ error) {
 	if !w.Link.Conn.Secret.IsZero() {
 		return p, failure.WithFix(errors.New("a way back reads records and groups here, which the broker's secret may not"),
 			"Log in (-F FILE or --profile) as a user with ALTER and DESCRIBE on the cluster, READ on the topics, and DESCRIBE on\n"+
 				"all groups and topics.")
 	}
-	err := w.repeat(ctx, func() (err error) {
+	err := w.retry(ctx, func() (err error) {
 		if p, err = w.buildPlan(ctx); err == nil && len(p.Obstacles) == 0 {
-			p.Schemas, err = w.returnSchemas(ctx, &p, true)
+			p.Schemas, err = w.failBackSchemas(ctx, &p, true)
 		}
 		return err
 	})
-	if why := lasting(err); why != nil {
+	if why := permanentError(err); why != nil {
 		p.Obstacles, err = append(p.Obstacles, returns.Obstaclef(why.Cause, "", "%s", why.Text)), nil
 	}
 	return p, err
@@ -166,13 +166,13 @@ func (w Way) Plan(ctx context.Context) (p Plan, _ error) {
 
 // buildPlan makes one attempt to plan the failback. It reads the groups of both clusters first, and then their
 // records from the promotion on.
-func (w Way) buildPlan(ctx context.Context) (p Plan, err error) {
+func (w Failback) buildPlan(ctx context.Context) (p Plan, err error) {
 	p = Plan{Link: w.Link.Name, Topics: []Topic{}, ends: failbackEnds{}}
 	s := &p.snapshot
-	*s, err = w.see(ctx, true)
+	*s, err = w.takeSnapshot(ctx, true)
 	p.Before, p.Lost, p.Unchecked, p.Obstacles = s.before, s.lost, s.unchecked, s.obstacles
 	for _, t := range w.Topics.Among(s.status) {
-		p.Closed = p.Closed || t.Failback.IsClosed() && !hasReturned(t)
+		p.Closed = p.Closed || t.Failback.IsClosed() && !hasFailedBack(t)
 	}
 	if err != nil || len(s.topics) == 0 && (len(p.Obstacles) > 0 || len(w.Groups) == 0) {
 		return p, err
@@ -181,8 +181,8 @@ func (w Way) buildPlan(ctx context.Context) (p Plan, err error) {
 		return p, err
 	}
 	parts := s.parts()
-	found, wanted := make([]finding, len(parts)), p.offsetsByPartition()
-	sideBySide(len(parts), func(i int) { found[i] = w.survey(ctx, s, parts[i], wanted[parts[i].topicPartition()]) })
+	found, wanted := make([]partitionPlan, len(parts)), p.offsetsByPartition()
+	forEachConcurrently(len(parts), func(i int) { found[i] = w.survey(ctx, s, parts[i], wanted[parts[i].topicPartition()]) })
 	for i, x := range parts {
 		if found[i].err != nil {
 			return p, fmt.Errorf("%s: %w", x.topicPartition(), found[i].err)
@@ -192,7 +192,7 @@ func (w Way) buildPlan(ctx context.Context) (p Plan, err error) {
 	return p, nil
 }
 
-func (w Way) chooseGroups(ctx context.Context, p *Plan) (err error) {
+func (w Failback) chooseGroups(ctx context.Context, p *Plan) (err error) {
 	s := &p.snapshot
 	groups, hidden := s.topicStates()
 	if hidden != nil {
@@ -208,12 +208,12 @@ func (w Way) chooseGroups(ctx context.Context, p *Plan) (err error) {
 	s.safe = w.Link.SafeAtSource(ctx, s.status, groups.OutsidePartitions(groups.Choose().Resets))
 	groups.Safe = s.safe
 	c := groups.Choose()
-	p.Groups, p.Staying, p.even = c.Resets, c.Staying, c.GroupDigests
+	p.Groups, p.Staying, p.groupDigests = c.Resets, c.Staying, c.GroupDigests
 	for _, x := range c.Obstacles {
 		switch {
 		case x.Cause == returns.Undecided:
 			p.undecided = append(p.undecided, x)
-		case isLasting(x.Cause):
+		case isPermanent(x.Cause):
 			p.Obstacles = append(p.Obstacles, x)
 		default:
 			return errors.New(x.String())
@@ -228,7 +228,7 @@ func (w Way) chooseGroups(ctx context.Context, p *Plan) (err error) {
 	return w.checkShares(ctx, p)
 }
 
-func (w Way) addStarts(ctx context.Context, groups returns.Groups, moves []returns.GroupReset) error {
+func (w Failback) addStarts(ctx context.Context, groups returns.Groups, moves []returns.GroupReset) error {
 	topics := groups.ShareTopics(moves)
 	if len(topics) == 0 {
 		return nil
@@ -251,7 +251,7 @@ func (w Way) addStarts(ctx context.Context, groups returns.Groups, moves []retur
 
 // checkGroupPermissions adds an obstacle for each group that the user may not commit for at the source. Otherwise
 // this would surface only after the topics are closed and all records are written.
-func (w Way) checkGroupPermissions(ctx context.Context, p *Plan) error {
+func (w Failback) checkGroupPermissions(ctx context.Context, p *Plan) error {
 	var due []string
 	for _, m := range p.Groups {
 		due = append(due, m.Group)
@@ -266,11 +266,11 @@ func (w Way) checkGroupPermissions(ctx context.Context, p *Plan) error {
 	return err
 }
 
-func (w Way) checkShares(ctx context.Context, p *Plan) error {
+func (w Failback) checkShares(ctx context.Context, p *Plan) error {
 	if !slices.ContainsFunc(p.Groups, func(m returns.GroupReset) bool { return m.Share }) {
 		return nil
 	}
-	takes, err := w.there().takesStarts(ctx)
+	takes, err := w.there().supportsShareOffsets(ctx)
 	for _, m := range p.Groups {
 		if err == nil && m.Share && !takes {
 			p.Obstacles = append(p.Obstacles, returns.Obstaclef(returns.GroupUnfit, "group "+m.Group,
@@ -281,24 +281,24 @@ func (w Way) checkShares(ctx context.Context, p *Plan) error {
 }
 
 // groupOffset points to one committed offset of a group in the plan.
-type position struct {
+type groupOffset struct {
 	group string
 	*returns.Offset
 }
 
-func (p *Plan) offsetsByPartition() map[kafka.TopicPartition][]position {
-	all := map[kafka.TopicPartition][]position{}
+func (p *Plan) offsetsByPartition() map[kafka.TopicPartition][]groupOffset {
+	all := map[kafka.TopicPartition][]groupOffset{}
 	for _, m := range p.Groups {
 		for i, x := range m.Offsets {
 			at := kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}
-			all[at] = append(all[at], position{m.Group, &m.Offsets[i]})
+			all[at] = append(all[at], groupOffset{m.Group, &m.Offsets[i]})
 		}
 	}
 	return all
 }
 
 // partitionPlan is the result of comparing one partition in both clusters while planning a failback.
-type finding struct {
+type partitionPlan struct {
 	returns.RecordStats
 	span      Span
 	end       returns.End
@@ -308,7 +308,7 @@ type finding struct {
 
 // survey compares one partition in both clusters and checks its records against the source's limits. It also
 // translates the groups' offsets in that partition to source offsets.
-func (w Way) survey(ctx context.Context, s *failbackSnapshot, x part, positions []position) (f finding) {
+func (w Failback) survey(ctx context.Context, s *failbackSnapshot, x part, positions []groupOffset) (f partitionPlan) {
 	p, limits := w.partition(ctx, s, x), s.limits[x.topic.Name]
 	refuse := func(why *source.Error) {
 		f.obstacles = append(f.obstacles, returns.Obstaclef(why.Cause, x.topicPartition().String(), "%s", why.Text))
@@ -326,7 +326,7 @@ func (w Way) survey(ctx context.Context, s *failbackSnapshot, x part, positions 
 	if err == nil {
 		f.end, err = p.Anchored(found.End)
 	}
-	if why := lasting(err); why != nil {
+	if why := permanentError(err); why != nil {
 		refuse(why)
 		return f
 	}
@@ -348,7 +348,7 @@ func (w Way) survey(ctx context.Context, s *failbackSnapshot, x part, positions 
 }
 
 // add adds the result for one partition to the plan. It must be called for each topic's partitions in order.
-func (p *Plan) add(x part, f finding) {
+func (p *Plan) add(x part, f partitionPlan) {
 	name := x.topic.Name
 	here, there := len(p.snapshot.here.ends[name]), len(p.snapshot.there.ends[name])
 	if x.index == 0 {

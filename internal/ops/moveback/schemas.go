@@ -25,7 +25,7 @@ const exportThem = "Before consumers start there, run `holdfast schema export UR
 
 // failBackSchemas copies every schema id that the source lacks, because a record may use any id. It also copies the
 // subjects of the failed-back topics.
-func (w Way) returnSchemas(ctx context.Context, p *Plan, isDry bool) (out Schemas, _ error) {
+func (w Failback) failBackSchemas(ctx context.Context, p *Plan, isDry bool) (out Schemas, _ error) {
 	status, err := w.Link.Status(ctx)
 	watch := status.Controller
 	switch {
@@ -69,7 +69,7 @@ func (w Way) returnSchemas(ctx context.Context, p *Plan, isDry bool) (out Schema
 	return out, nil
 }
 
-func (w Way) mergeThere(ctx context.Context, p *Plan, here schema.Bundle, isDry bool) (schema.Merged, error) {
+func (w Failback) mergeThere(ctx context.Context, p *Plan, here schema.Bundle, isDry bool) (schema.Merged, error) {
 	registry := remote.RegistryOf(w.Source, p.snapshot.status.Source)
 	there, err := registry.Export(ctx, "")
 	if err != nil {

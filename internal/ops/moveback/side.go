@@ -24,23 +24,27 @@ const (
 	fetchBytes = 1 << 20
 	fetchWait  = 250 * time.Millisecond
 	// metadataMaxAge is the maximum age of the cached metadata that is used to find a partition's leader.
-	routeAge = 500 * time.Millisecond
+	metadataMaxAge = 500 * time.Millisecond
 )
 
 // clusterClient sends requests to one of the two clusters of a failback, with the command's own credentials.
-type side struct {
+type clusterClient struct {
 	name   string
 	at     string // location phrase for messages: "here" or "at the source"
 	client *kgo.Client
 	clock  clock.Clock
 }
 
-func (w Way) here() side  { return side{"this cluster", "here", w.Link.Conn.Client, w.Link.Conn.Clock} }
-func (w Way) there() side { return side{"the source", "at the source", w.Source, w.Link.Conn.Clock} }
+func (w Failback) here() clusterClient {
+	return clusterClient{"this cluster", "here", w.Link.Conn.Client, w.Link.Conn.Clock}
+}
+func (w Failback) there() clusterClient {
+	return clusterClient{"the source", "at the source", w.Source, w.Link.Conn.Clock}
+}
 
 // queryCluster runs one mirrorclient query against the cluster with a timeout, and rewords its error for that
 // cluster.
-func queryCluster[T any](ctx context.Context, s side, question func(context.Context, *remote.Source) (T, error)) (T, error) {
+func queryCluster[T any](ctx context.Context, s clusterClient, question func(context.Context, *remote.Source) (T, error)) (T, error) {
 	ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
 	defer cancel()
 	answer, err := question(ctx, remote.FromClient(s.client))
@@ -52,7 +56,7 @@ func queryCluster[T any](ctx context.Context, s side, question func(context.Cont
 
 // reworded adapts an error text from package mirrorclient, which speaks of a link and its source, to this command
 // and this cluster.
-func (s side) reworded(err *source.Error) *source.Error {
+func (s clusterClient) reworded(err *source.Error) *source.Error {
 	if err == nil {
 		return nil
 	}
@@ -62,7 +66,7 @@ func (s side) reworded(err *source.Error) *source.Error {
 
 // failed converts a request's error to an error with a cause: Forbidden for an authorization failure, and otherwise
 // Failed, which is retried.
-func (s side) failed(what string, err error) *source.Error {
+func (s clusterClient) failed(what string, err error) *source.Error {
 	cause := source.Failed
 	if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed) ||
 		errors.Is(err, kerr.ClusterAuthorizationFailed) {
@@ -71,18 +75,18 @@ func (s side) failed(what string, err error) *source.Error {
 	return source.Errorf(cause, "%s %s: %v", what, s.at, err)
 }
 
-func (s side) request(ctx context.Context, to kmsg.Requestor, q kmsg.Request) (kmsg.Response, error) {
+func (s clusterClient) request(ctx context.Context, to kmsg.Requestor, q kmsg.Request) (kmsg.Response, error) {
 	ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
 	defer cancel()
 	return to.Request(ctx, q)
 }
 
-func (s side) cluster(ctx context.Context, topics []string) (source.Cluster, error) {
+func (s clusterClient) cluster(ctx context.Context, topics []string) (source.Cluster, error) {
 	return queryCluster(ctx, s, func(ctx context.Context, r *remote.Source) (source.Cluster, error) { return r.Describe(ctx, topics) })
 }
 
 // offsets returns the offset that `mark` selects for each partition. It fails unless every leader has replied.
-func (s side) offsets(ctx context.Context, mark source.OffsetKind, counts map[string]int) (source.Offsets, error) {
+func (s clusterClient) offsets(ctx context.Context, mark source.OffsetKind, counts map[string]int) (source.Offsets, error) {
 	all, err := queryCluster(ctx, s, func(ctx context.Context, r *remote.Source) (source.Offsets, error) {
 		return r.Offsets(ctx, mark, counts)
 	})
@@ -96,7 +100,7 @@ func (s side) offsets(ctx context.Context, mark source.OffsetKind, counts map[st
 	return all, err
 }
 
-func (s side) groups(ctx context.Context) ([]source.Group, error) {
+func (s clusterClient) groups(ctx context.Context) ([]source.Group, error) {
 	all, err := queryCluster(ctx, s, func(ctx context.Context, r *remote.Source) ([]source.Group, error) { return r.Groups(ctx, nil, true) })
 	for i := range all {
 		all[i].Error = s.reworded(all[i].Error)
@@ -106,7 +110,7 @@ func (s side) groups(ctx context.Context) ([]source.Group, error) {
 
 // topicPermissions returns the user's authorized operations on each topic, as a bit set. If the cluster does not
 // report them, all operations count as allowed.
-func (s side) topicPermissions(ctx context.Context, topics []string) (map[string]int32, error) {
+func (s clusterClient) topicPermissions(ctx context.Context, topics []string) (map[string]int32, error) {
 	q := metadataOf(topics...)
 	q.IncludeTopicAuthorizedOperations = true
 	answer, err := s.request(ctx, s.client, q)
@@ -127,7 +131,7 @@ func (s side) topicPermissions(ctx context.Context, topics []string) (map[string
 
 // unwritable returns the groups for which the user may not commit offsets, as far as the cluster reports its
 // permissions.
-func (s side) unwritable(ctx context.Context, groups []string) (list []string, _ error) {
+func (s clusterClient) unwritable(ctx context.Context, groups []string) (list []string, _ error) {
 	ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
 	defer cancel()
 	for _, shard := range s.client.RequestSharded(ctx, &kmsg.DescribeGroupsRequest{Groups: groups, IncludeAuthorizedOperations: true}) {
@@ -165,10 +169,10 @@ type target struct {
 
 // toLeader sends a request to the partition's leader once, without retries. Before repeating a write, the caller
 // must find out whether the first attempt was appended.
-func (s side) toLeader(ctx context.Context, at target, q kmsg.Request) (kmsg.Response, error) {
+func (s clusterClient) toLeader(ctx context.Context, at target, q kmsg.Request) (kmsg.Response, error) {
 	ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
 	defer cancel()
-	answer, err := s.client.RequestCachedMetadata(ctx, metadataOf(at.Topic), routeAge)
+	answer, err := s.client.RequestCachedMetadata(ctx, metadataOf(at.Topic), metadataMaxAge)
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +189,7 @@ func (s side) toLeader(ctx context.Context, at target, q kmsg.Request) (kmsg.Res
 // These are the isolation levels of a Fetch request.
 const readUncommitted, readCommitted int8 = 0, 1
 
-func (s side) fetcher(ctx context.Context, at target, isolation int8) returns.Fetch {
+func (s clusterClient) fetcher(ctx context.Context, at target, isolation int8) returns.Fetch {
 	return func(from kafka.Offset) (source.Fetched, error) {
 		q, want := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
 		want.Partition, want.FetchOffset, want.PartitionMaxBytes = int32(at.Partition), int64(from), fetchBytes

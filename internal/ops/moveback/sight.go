@@ -28,14 +28,14 @@ type failbackSnapshot struct {
 	// failed back again.
 	lost        []string
 	unchecked   []string // failed-back topics that cannot be checked for losses
-	here, there view
+	here, there clusterView
 	limits      map[string]returns.Limits
 	safe        map[kafka.TopicPartition]kafka.Offset // the highest offset that a group may get at the source, per partition
 	obstacles   []returns.Obstacle
 }
 
 // clusterView is one cluster's part of a failbackSnapshot.
-type view struct {
+type clusterView struct {
 	cluster      source.Cluster
 	starts, ends source.Offsets
 	groups       []source.Group
@@ -43,7 +43,7 @@ type view struct {
 
 // promoted returns the link's status and the selected topics that have been promoted, including those already
 // failed back.
-func (w Way) promoted(ctx context.Context) (mirrorcall.Status, []mirrorcall.Topic, error) {
+func (w Failback) promoted(ctx context.Context) (mirrorcall.Status, []mirrorcall.Topic, error) {
 	status, err := w.Link.Status(ctx)
 	if err != nil {
 		return status, nil, err
@@ -67,15 +67,15 @@ func namesOf(topics []mirrorcall.Topic) (names []string) {
 	return names
 }
 
-func hasReturned(t mirrorcall.Topic) bool { return t.Failback.Phase == mirrorcall.FailedBack }
+func hasFailedBack(t mirrorcall.Topic) bool { return t.Failback.Phase == mirrorcall.FailedBack }
 
 func (s *failbackSnapshot) isDone(t mirrorcall.Topic) bool {
-	return hasReturned(t) && !slices.Contains(s.lost, t.Name)
+	return hasFailedBack(t) && !slices.Contains(s.lost, t.Name)
 }
 
 // hasDiverged reports whether the source is known to have other records than this cluster below the promotion's end
 // offsets.
-func hasParted(t mirrorcall.Topic) bool {
+func hasDiverged(t mirrorcall.Topic) bool {
 	return t.Failback.Diverged || slices.ContainsFunc(t.Losses, func(x mirrorcall.Loss) bool {
 		return x.Cause == mirrorcall.LateWrites && int(x.Partition) < len(t.Ends) && x.From < t.Ends[x.Partition]
 	})
@@ -89,7 +89,7 @@ func (s *failbackSnapshot) refuse(cause source.Cause, place, format string, args
 // anything that another run has written to the source lies within the local end offsets, and has the producer id in
 // the status. Topics that are already failed back are left out, unless includeLost is true and the source has lost
 // their records.
-func (w Way) see(ctx context.Context, includeLost bool) (s failbackSnapshot, err error) {
+func (w Failback) takeSnapshot(ctx context.Context, includeLost bool) (s failbackSnapshot, err error) {
 	var chosen []mirrorcall.Topic
 	if s.status, chosen, err = w.promoted(ctx); err != nil {
 		return s, err
@@ -114,16 +114,16 @@ func (w Way) see(ctx context.Context, includeLost bool) (s failbackSnapshot, err
 	if err := w.checkTopics(ctx, &s); err != nil {
 		return s, err
 	}
-	if err := s.there.readMarks(ctx, w.there(), s.topics, source.End); err != nil {
+	if err := s.there.readOffsets(ctx, w.there(), s.topics, source.End); err != nil {
 		return s, err
 	}
-	if err := s.here.readMarks(ctx, w.here(), s.topics, source.Stable); err != nil {
+	if err := s.here.readOffsets(ctx, w.here(), s.topics, source.Stable); err != nil {
 		return s, err
 	}
 	return s, w.renewPhases(ctx, &s, chosen)
 }
 
-func (v *view) readMarks(ctx context.Context, of side, topics []mirrorcall.Topic, end source.OffsetKind) (err error) {
+func (v *clusterView) readOffsets(ctx context.Context, of clusterClient, topics []mirrorcall.Topic, end source.OffsetKind) (err error) {
 	counts := map[string]int{}
 	for _, t := range topics {
 		counts[t.Name] = len(v.cluster.Topics[t.Name].Partitions)
@@ -135,7 +135,7 @@ func (v *view) readMarks(ctx context.Context, of side, topics []mirrorcall.Topic
 	return err
 }
 
-func (w Way) renewPhases(ctx context.Context, s *failbackSnapshot, chosen []mirrorcall.Topic) error {
+func (w Failback) renewPhases(ctx context.Context, s *failbackSnapshot, chosen []mirrorcall.Topic) error {
 	status, now, err := w.promoted(ctx)
 	if err != nil {
 		return err
@@ -151,7 +151,7 @@ func (w Way) renewPhases(ctx context.Context, s *failbackSnapshot, chosen []mirr
 
 // checkTopics removes the topics that cannot be failed back regardless of their records from the snapshot, and adds
 // an obstacle for each.
-func (w Way) checkTopics(ctx context.Context, s *failbackSnapshot) error {
+func (w Failback) checkTopics(ctx context.Context, s *failbackSnapshot) error {
 	names := namesOf(s.topics)
 	if s.limits = map[string]returns.Limits{}; len(names) == 0 {
 		return nil
@@ -175,7 +175,7 @@ func (w Way) checkTopics(ctx context.Context, s *failbackSnapshot) error {
 		switch {
 		case why == nil:
 			usable = append(usable, t)
-		case isLasting(why.Cause):
+		case isPermanent(why.Cause):
 			s.refuse(why.Cause, t.Name, "%s", why.Text)
 		default:
 			return why
@@ -185,7 +185,7 @@ func (w Way) checkTopics(ctx context.Context, s *failbackSnapshot) error {
 	return nil
 }
 
-func (w Way) unfit(s *failbackSnapshot, t mirrorcall.Topic, permissions int32) *source.Error {
+func (w Failback) unfit(s *failbackSnapshot, t mirrorcall.Topic, permissions int32) *source.Error {
 	there, gone := s.there.cluster.Find("", t.Name, t.SourceID)
 	if gone != nil {
 		return w.there().reworded(gone)
@@ -197,7 +197,7 @@ func (w Way) unfit(s *failbackSnapshot, t mirrorcall.Topic, permissions int32) *
 		return w.here().reworded(gone)
 	case len(here.Partitions) != len(t.Failback.Epochs):
 		return source.Errorf(source.Failed, "the brokers here do not agree on the partitions of %s", t.Name)
-	case hasParted(t):
+	case hasDiverged(t):
 		return source.Errorf(returns.Diverged, "the source had lost records that this topic has")
 	case len(t.Ends) == 0 || slices.Contains(t.Ends, kafka.NoOffset):
 		return source.Errorf(returns.Diverged, "it is not known where all partitions ended at the promotion")
@@ -215,7 +215,7 @@ func (s *failbackSnapshot) topicStates() (returns.Groups, *source.Error) {
 	all, shared, even := map[string]returns.TopicState{}, source.Offsets{}, map[string][]uint64{}
 	for _, t := range s.status.Topics {
 		_, gone := s.there.cluster.Find("", t.Name, t.SourceID)
-		hasDiverged := slices.ContainsFunc(t.Partitions, func(p mirrorcall.Progress) bool { return p.State == mirrorcall.Diverged })
+		isDiverged := slices.ContainsFunc(t.Partitions, func(p mirrorcall.Progress) bool { return p.State == mirrorcall.Diverged })
 		switch hidden := s.here.cluster.Topics[t.Name].Error; {
 		case s.isDone(t):
 			all[t.Name] = returns.FailedBack
@@ -223,7 +223,7 @@ func (s *failbackSnapshot) topicStates() (returns.Groups, *source.Error) {
 			return returns.Groups{}, source.Errorf(hidden.Cause, "the login here cannot describe topic %s", t.Name)
 		case gone != nil && !returns.IsGone(gone):
 			return returns.Groups{}, source.Errorf(gone.Cause, "the login at the source cannot describe topic %s", t.Name)
-		case gone != nil, hasDiverged, hasParted(t):
+		case gone != nil, isDiverged, hasDiverged(t):
 			all[t.Name] = returns.Differs
 		case t.IsCopying():
 			all[t.Name] = returns.Mirrored
@@ -263,8 +263,8 @@ func (s *failbackSnapshot) targetThere(x part) target {
 
 // partition returns the failback.Partition that reads x in both clusters. A partition that one cluster lacks is
 // treated as empty there.
-func (w Way) partition(ctx context.Context, s *failbackSnapshot, x part) returns.Partition {
-	marksOf := func(v view, fetch returns.Fetch) returns.Side {
+func (w Failback) partition(ctx context.Context, s *failbackSnapshot, x part) returns.Partition {
+	marksOf := func(v clusterView, fetch returns.Fetch) returns.Side {
 		return returns.Side{Start: max(0, v.starts.Of(x.topic.Name, x.index)), End: max(0, v.ends.Of(x.topic.Name, x.index)), Fetch: fetch}
 	}
 	p := returns.Partition{Producer: kafka.NoProducerID,

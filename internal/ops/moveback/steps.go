@@ -16,14 +16,14 @@ import (
 
 // step stores a new failback phase for the topics. It names the attempt in which each topic was seen, so that a
 // late step changes nothing.
-func (w Way) step(ctx context.Context, step mirrorcall.FailbackStep, topics []mirrorcall.Topic, ends failbackEnds) error {
+func (w Failback) step(ctx context.Context, step mirrorcall.FailbackStep, topics []mirrorcall.Topic, ends failbackEnds) error {
 	for _, t := range topics {
 		step.Topics = append(step.Topics, mirrorcall.FailbackTopic{ID: t.ID, Attempt: t.Failback.Attempt, Ends: ends[t.Name]})
 	}
 	return w.store(ctx, step)
 }
 
-func (w Way) store(ctx context.Context, step mirrorcall.FailbackStep) error {
+func (w Failback) store(ctx context.Context, step mirrorcall.FailbackStep) error {
 	if err := w.Link.StoreFailbackStep(ctx, step); err != nil {
 		return failure.WithFix(err, "`%s` shows the state of the topics. The command can be run again.", cutover.StatusCommand(w.Link.Name))
 	}
@@ -57,7 +57,7 @@ func checkAttempts(status mirrorcall.Status, closed []mirrorcall.Topic) error {
 
 // leaders returns the leader's status for each partition of the topics, once all leaders know the topics' failback
 // phase. Otherwise `waits` names a partition whose leader does not know it yet.
-func (w Way) leaders(ctx context.Context, topics []mirrorcall.Topic) (list []admin.PartitionStatus, waits string, _ error) {
+func (w Failback) leaders(ctx context.Context, topics []mirrorcall.Topic) (list []admin.PartitionStatus, waits string, _ error) {
 	endpoints, err := ops.ListAdminEndpoints(ctx, w.Link.Conn)
 	if err != nil {
 		return nil, "", err
@@ -87,7 +87,7 @@ func (w Way) leaders(ctx context.Context, topics []mirrorcall.Topic) (list []adm
 
 // drained returns the log end offsets of the closed topics, once every record in them is committed or aborted.
 // Otherwise `waits` says what is still outstanding.
-func (w Way) drained(ctx context.Context, closed []mirrorcall.Topic) (ends source.Offsets, waits string, _ error) {
+func (w Failback) drained(ctx context.Context, closed []mirrorcall.Topic) (ends source.Offsets, waits string, _ error) {
 	leaders, waits, err := w.leaders(ctx, closed)
 	ends = source.Offsets{}
 	for _, p := range leaders {

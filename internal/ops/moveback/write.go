@@ -20,7 +20,7 @@ import (
 
 // refused converts the error code of a write to an error, or to nil for success. An error that is neither retriable
 // nor an authorization failure gets the given cause.
-func (s side) refused(what string, cause source.Cause, code int16, message *string) error {
+func (s clusterClient) refused(what string, cause source.Cause, code int16, message *string) error {
 	err := kerr.TypedErrorForCode(code)
 	if err == nil {
 		return nil
@@ -35,7 +35,7 @@ func (s side) refused(what string, cause source.Cause, code int16, message *stri
 	return why
 }
 
-func (s side) newProducer(ctx context.Context) (kafka.ProducerID, error) {
+func (s clusterClient) newProducer(ctx context.Context) (kafka.ProducerID, error) {
 	const what = "get a producer id"
 	answer, err := s.request(ctx, s.client, kmsg.NewPtrInitProducerIDRequest())
 	if err != nil {
@@ -47,7 +47,7 @@ func (s side) newProducer(ctx context.Context) (kafka.ProducerID, error) {
 
 // grow raises the topic's partition count at the source to `count`. It is no error if another run has already done
 // so, and the next plan counts the partitions again.
-func (s side) grow(ctx context.Context, topic string, count int) error {
+func (s clusterClient) grow(ctx context.Context, topic string, count int) error {
 	what := "add partitions to " + topic
 	q := kmsg.NewPtrCreatePartitionsRequest()
 	q.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: topic, Count: int32(count)}}
@@ -65,7 +65,7 @@ func (s side) grow(ctx context.Context, topic string, count int) error {
 
 // produce writes one batch to the source and checks that it got the expected offset. It waits for all in-sync
 // replicas, because the client is configured with acks=all.
-func (s side) produce(ctx context.Context, at target, b returns.Batch) error {
+func (s clusterClient) produce(ctx context.Context, at target, b returns.Batch) error {
 	what := fmt.Sprintf("write offset %d of %s", b.At, at.TopicPartition)
 	q := kmsg.NewPtrProduceRequest()
 	q.Topics = []kmsg.ProduceRequestTopic{{Topic: at.Topic, TopicID: at.id,
@@ -91,7 +91,7 @@ func (s side) produce(ctx context.Context, at target, b returns.Batch) error {
 
 // commit gives a group the offsets and share group subscriptions that it lacks at the source. The group must have
 // no members there.
-func (s side) commit(ctx context.Context, m returns.GroupReset) error {
+func (s clusterClient) commit(ctx context.Context, m returns.GroupReset) error {
 	const what = "commit its offsets"
 	due := append(m.Due(), m.Starts...)
 	// sort by topic, because a request must list each topic only once
@@ -125,7 +125,7 @@ func (s side) commit(ctx context.Context, m returns.GroupReset) error {
 
 // commitOffsets commits a consumer group's offsets at the source. It omits the leader epoch, because this cluster's
 // epochs mean nothing there.
-func (s side) commitOffsets(ctx context.Context, group string, due []returns.Offset) error {
+func (s clusterClient) commitOffsets(ctx context.Context, group string, due []returns.Offset) error {
 	var offsets kadm.Offsets
 	for _, x := range due {
 		offsets.Add(kadm.Offset{Topic: x.Topic, Partition: int32(x.Partition), At: int64(x.There), LeaderEpoch: -1, Metadata: x.Metadata})
@@ -133,7 +133,7 @@ func (s side) commitOffsets(ctx context.Context, group string, due []returns.Off
 	return kadm.NewClient(s.client).CommitAllOffsets(ctx, group, offsets)
 }
 
-func (s side) commitStarts(ctx context.Context, group string, due []returns.Offset) error {
+func (s clusterClient) commitStarts(ctx context.Context, group string, due []returns.Offset) error {
 	q := kmsg.NewPtrAlterShareGroupOffsetsRequest()
 	q.GroupID = group
 	for _, x := range due {
@@ -162,7 +162,7 @@ func (s side) commitStarts(ctx context.Context, group string, due []returns.Offs
 
 // subscribe joins a share group and leaves it again without fetching. No other request can subscribe a group to a
 // topic that does not exist.
-func (s side) subscribe(ctx context.Context, group string, topics []string) error {
+func (s clusterClient) subscribe(ctx context.Context, group string, topics []string) error {
 	const join, leave = 0, -1
 	for _, epoch := range []int32{join, leave} {
 		q := kmsg.NewPtrShareGroupHeartbeatRequest()
@@ -180,7 +180,7 @@ func (s side) subscribe(ctx context.Context, group string, topics []string) erro
 
 // supportsShareOffsets reports whether the cluster supports AlterShareGroupOffsets, which sets the start offsets of
 // a share group.
-func (s side) takesStarts(ctx context.Context) (bool, error) {
+func (s clusterClient) supportsShareOffsets(ctx context.Context) (bool, error) {
 	answer, err := s.request(ctx, s.client, &kmsg.ApiVersionsRequest{ClientSoftwareName: "holdfast", ClientSoftwareVersion: "1"})
 	if err != nil {
 		return false, s.failed("ask for the requests that it knows", err)

@@ -28,10 +28,10 @@ type Alteration struct {
 	// Idle names the retention limits that are being set, but have no effect while cleanup.policy is only
 	// "compact".
 	Idle       []string
-	Expiry     Expiry      // Expiry counts the existing records that the new Limits delete.
-	Compaction *Compaction // Compaction is nil unless the change makes the topic compacted.
-	Waiting    Waiting     // Waiting holds the groups that retention waits for after the change.
-	Missing    []string    // Missing holds the names newly added to retention.groups for which no group exists.
+	Expiry     Expiry        // Expiry counts the existing records that the new Limits delete.
+	Compaction *Compaction   // Compaction is nil unless the change makes the topic compacted.
+	Waiting    RetentionWait // Waiting holds the groups that retention waits for after the change.
+	Missing    []string      // Missing holds the names newly added to retention.groups for which no group exists.
 	Unknown    error
 }
 
@@ -62,8 +62,8 @@ func Alter(ctx context.Context, cl *kgo.Client, c Change, now time.Time) Alterat
 			values[config.Name] = &value
 		}
 	}
-	a := Alteration{Costs: Costs(values), Limits: c.Before.Losses(c.Configs), Idle: c.Before.idle(c.Configs),
-		Sooner: c.Before.sooner(c.Configs), Unknown: c.Before.checkKnown(c.Configs)}
+	a := Alteration{Costs: Costs(values), Limits: c.Before.Losses(c.Configs), Idle: c.Before.ineffectiveLimits(c.Configs),
+		Sooner: c.Before.shortenedDelays(c.Configs), Unknown: c.Before.checkKnown(c.Configs)}
 	was := c.Before.Waiting()
 	a.Waiting = c.Before.waitingAfter(c.Configs)
 	a.Limits = append(a.Limits, was.shortenedTo(a.Waiting)...)
@@ -130,11 +130,11 @@ func Expire(ctx context.Context, adm *kadm.Client, c Change, now time.Time) Expi
 		e.Unknown = cmp.Or(e.Unknown, unknown)
 	}
 	waiting := c.Before.waitingAfter(c.Configs)
-	heldFrom := waiting.heldFrom
+	heldFrom := waiting.retainedFrom
 	if waiting.Ends && len(c.Before.Losses(c.Configs))+len(c.Before.Waiting().without(waiting)) == 0 {
 		// Only the wait gets shorter. Records that the groups have committed are deleted with or without this
 		// change.
-		heldFrom = waiting.youngFrom
+		heldFrom = waiting.withinWaitFrom
 	}
 	held, unknown := heldFrom(ctx, adm, c.Topic, kept, now)
 	e.Unknown = cmp.Or(e.Unknown, unknown)

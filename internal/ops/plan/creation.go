@@ -49,25 +49,25 @@ type NewTopic struct {
 // LowReplication warns that a new topic gets too few replicas. The broker's warning is preferred, because the
 // broker applies the defaults and also counts brokers that are down. Older versions and Apache Kafka send no
 // warning.
-type FewCopies struct {
+type LowReplication struct {
 	Warning string // Warning is the broker's warning text.
 	Single  bool   // Single is true if the broker sent no warning and the replication factor is 1.
 }
 
 // LowReplicationOf derives the warning about too few replicas from a CreateTopics response. `factor` and `settings`
 // are the values that were requested.
-func CopiesOf(r kadm.CreateTopicResponse, factor int16, settings map[string]*string) FewCopies {
+func LowReplicationOf(r kadm.CreateTopicResponse, factor int16, settings map[string]*string) LowReplication {
 	_, asked := settings[config.MinISRKey]
 	switch {
 	case r.Err != nil:
-		return FewCopies{}
+		return LowReplication{}
 	// The warning is about min.insync.replicas, which Costs already reports.
 	case asked && strings.HasPrefix(r.ErrMessage, config.MinISRKey):
-		return FewCopies{}
+		return LowReplication{}
 	case r.ErrMessage != "":
-		return FewCopies{Warning: r.ErrMessage}
+		return LowReplication{Warning: r.ErrMessage}
 	}
-	return FewCopies{Single: factor == 1 || r.ReplicationFactor == 1}
+	return LowReplication{Single: factor == 1 || r.ReplicationFactor == 1}
 }
 
 // Creation describes a topic as it would be created, with any warnings.
@@ -75,7 +75,7 @@ type Creation struct {
 	// Answer is the broker's validation result: the partition count and replication factor, or an error.
 	Answer  kadm.CreateTopicResponse
 	Costs   []Cost
-	Copies  FewCopies
+	Copies  LowReplication
 	Missing []string // Missing holds the names in retention.groups for which no group exists.
 }
 
@@ -89,15 +89,15 @@ func Create(ctx context.Context, adm *kadm.Client, t NewTopic) (Creation, error)
 	if !answered {
 		return Creation{}, fmt.Errorf("topic %q: %w", t.Name, errNoAnswer)
 	}
-	return Creation{Answer: r, Costs: Costs(t.Settings), Copies: CopiesOf(r, t.Replicas, t.Settings),
-		Missing: MissingGroups(ctx, adm, NamedIn(t.Settings))}, nil
+	return Creation{Answer: r, Costs: Costs(t.Settings), Copies: LowReplicationOf(r, t.Replicas, t.Settings),
+		Missing: MissingGroups(ctx, adm, RetentionGroupsIn(t.Settings))}, nil
 }
 
 // Kinds returns the kinds of loss that the new topic's settings and replication factor allow.
 func (c Creation) Kinds() []Kind {
 	kinds := costKinds(c.Costs)
-	if c.Copies != (FewCopies{}) {
-		kinds = append(kinds, Kind{TooFewCopies, fmt.Sprint(c.Answer.ReplicationFactor)})
+	if c.Copies != (LowReplication{}) {
+		kinds = append(kinds, Kind{TooFewReplicas, fmt.Sprint(c.Answer.ReplicationFactor)})
 	}
 	return kinds
 }

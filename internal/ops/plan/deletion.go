@@ -51,7 +51,7 @@ func DeleteTopics(ctx context.Context, adm *kadm.Client, topics ...string) (list
 			return nil, fmt.Errorf("topic %s: %w", topic, err)
 		}
 	}
-	starts, ends, err := Extents(ctx, adm, topics...)
+	starts, ends, err := OffsetRanges(ctx, adm, topics...)
 	if err != nil {
 		return nil, err
 	}

@@ -8,15 +8,15 @@ import (
 )
 
 // LossType is one way in which an administrative change can lose data.
-type What uint8
+type LossType uint8
 
 // The loss types. Each comment says what Kind.Of holds for that type.
 const (
-	Basis         What = iota // Basis is not a loss. Of identifies the object that the plan applies to, such as a topic id.
-	UnsafeSetting             // UnsafeSetting means that a setting allows acknowledged records to be lost. Of is its key.
-	TooFewCopies              // TooFewReplicas means that the replication factor is too low. Of is the replication factor.
-	LowerLimit                // LowerLimit means that a setting makes records be deleted sooner. Of is its key.
-	Compacted                 // Compacted means that compaction will remove the older values of each key.
+	Basis          LossType = iota // Basis is not a loss. Of identifies the object that the plan applies to, such as a topic id.
+	UnsafeSetting                  // UnsafeSetting means that a setting allows acknowledged records to be lost. Of is its key.
+	TooFewReplicas                 // TooFewReplicas means that the replication factor is too low. Of is the replication factor.
+	LowerLimit                     // LowerLimit means that a setting makes records be deleted sooner. Of is its key.
+	Compacted                      // Compacted means that compaction will remove the older values of each key.
 	// ExistingRecords means that existing records are deleted. Of is the cleanup policy that deletes them, if any.
 	ExistingRecords
 	UnreadRecords   // UnreadRecords means that a group has not read some of the deleted records. Of is the group.
@@ -31,7 +31,7 @@ const (
 // Kind describes a loss without its record count. While producers write, the counts of a plan grow but its kinds
 // stay the same, so two plans can be compared by their kinds.
 type Kind struct {
-	What What
+	What LossType
 	Of   string
 }
 
@@ -45,7 +45,7 @@ func (k Kind) Token() string {
 
 // NewKinds returns the kinds of loss whose tokens are not in `shown`, that is, which the user has not yet seen in a
 // plan.
-func Grown(kinds []Kind, shown []string) []Kind {
+func NewKinds(kinds []Kind, shown []string) []Kind {
 	seen := make(map[string]bool, len(shown))
 	for _, token := range shown {
 		seen[token] = true

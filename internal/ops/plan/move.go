@@ -158,7 +158,7 @@ func (s GroupOffsetState) PlanReset(ctx context.Context, adm *kadm.Client, wante
 			step := stepOf(from, wanted[topic][number], span{start.Offset, end.Offset}, end.Offset-all.Held(topic, number))
 			step.Topic, step.Partition = topic, number
 			if q, ok := queues.Lookup(topic, number); ok && q.StartOffset >= 0 {
-				m.Unknown = cmp.Or(m.Unknown, step.forget(q, span{start.Offset, end.Offset}))
+				m.Unknown = cmp.Or(m.Unknown, step.adjustForShare(q, span{start.Offset, end.Offset}))
 			}
 			m.Steps = append(m.Steps, step)
 		}
@@ -180,7 +180,7 @@ func stepOf(from, wanted int64, held span, stable int64) Step {
 
 // adjustForShare corrects the counts for a share group, in which a reset also forgets which records after the start
 // offset are finished. Brokers do not report which records those are, so Again and Skipped become upper bounds.
-func (s *Step) forget(q kadm.ShareOffset, held span) (unknown error) {
+func (s *Step) adjustForShare(q kadm.ShareOffset, held span) (unknown error) {
 	if q.Lag < 0 {
 		return position.InPartition(s.Topic, s.Partition, errNoAnswer)
 	}
@@ -210,7 +210,7 @@ func (m OffsetReset) Kinds() (kinds []Kind) {
 }
 
 // Apply commits the new offsets. If a single partition fails, the Err of its Step is set.
-func (m OffsetReset) Make(ctx context.Context, adm *kadm.Client) error {
+func (m OffsetReset) Apply(ctx context.Context, adm *kadm.Client) error {
 	offsets := kadm.Offsets{}
 	for _, s := range m.Steps {
 		offsets.AddOffset(s.Topic, s.Partition, s.To, -1)

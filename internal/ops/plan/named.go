@@ -19,15 +19,15 @@ import (
 
 // RetentionWait holds the groups whose commits a topic's retention waits for (retention.groups), and the time limit
 // of that wait. The zero value waits for no group.
-type Waiting struct {
+type RetentionWait struct {
 	Groups []string
 	Ends   bool // Ends is true if retention.groups.max.ms limits the wait.
 	Max    time.Duration
 }
 
 // ParseRetentionWait parses the values of retention.groups and retention.groups.max.ms.
-func WaitingOf(groups, maxMs string) Waiting {
-	w := Waiting{Groups: config.ParseGroups(groups).Names()}
+func ParseRetentionWait(groups, maxMs string) RetentionWait {
+	w := RetentionWait{Groups: config.ParseGroups(groups).Names()}
 	ms, err := strconv.ParseInt(maxMs, 10, 64)
 	if len(w.Groups) > 0 && err == nil && ms >= 0 && ms <= int64(math.MaxInt64/time.Millisecond) {
 		w.Ends, w.Max = true, time.Duration(ms)*time.Millisecond
@@ -36,21 +36,21 @@ func WaitingOf(groups, maxMs string) Waiting {
 }
 
 // Waiting returns the groups that the topic's retention currently waits for.
-func (s Settings) Waiting() Waiting { return s.waitingAfter(nil) }
+func (s Settings) Waiting() RetentionWait { return s.waitingAfter(nil) }
 
-func (s Settings) waitingAfter(changes []kadm.AlterConfig) Waiting {
+func (s Settings) waitingAfter(changes []kadm.AlterConfig) RetentionWait {
 	value := s.after(changes)
-	return WaitingOf(value(config.GroupsKey), value(config.GroupsMaxKey))
+	return ParseRetentionWait(value(config.GroupsKey), value(config.GroupsMaxKey))
 }
 
 // without returns the groups of w that are not in `other`.
-func (w Waiting) without(other Waiting) []string {
+func (w RetentionWait) without(other RetentionWait) []string {
 	return config.GroupsOf(w.Groups).Without(config.GroupsOf(other.Groups))
 }
 
 // shortenedTo returns the limits by which retention waits less under `after` than under w: removed groups, and a
 // shorter maximum wait.
-func (w Waiting) shortenedTo(after Waiting) (list []Limit) {
+func (w RetentionWait) shortenedTo(after RetentionWait) (list []Limit) {
 	if removed := w.without(after); len(removed) > 0 {
 		list = append(list, Limit{Key: config.GroupsKey, Groups: removed})
 	}
@@ -104,7 +104,7 @@ func (s Commits) isHidden() bool { return errors.Is(s.Unknown, kerr.GroupAuthori
 // retainedFrom returns, for each partition, the first offset that retention keeps for a group in retention.groups.
 // A group whose offsets cannot be fetched is ignored, so that the count of deleted records is too high rather than
 // too low.
-func (w Waiting) heldFrom(ctx context.Context, adm *kadm.Client, topic string, of map[int32]span, now time.Time) (
+func (w RetentionWait) retainedFrom(ctx context.Context, adm *kadm.Client, topic string, of map[int32]span, now time.Time) (
 	held map[int32]int64, unknown error) {
 	held = map[int32]int64{}
 	for p := range of {
@@ -121,7 +121,7 @@ func (w Waiting) heldFrom(ctx context.Context, adm *kadm.Client, topic string, o
 			}
 		}
 	}
-	young, err := w.youngFrom(ctx, adm, topic, of, now)
+	young, err := w.withinWaitFrom(ctx, adm, topic, of, now)
 	for p, offset := range young {
 		held[p] = max(held[p], offset)
 	}
@@ -130,7 +130,7 @@ func (w Waiting) heldFrom(ctx context.Context, adm *kadm.Client, topic string, o
 
 // withinWaitFrom returns, for each partition, the first offset that is younger than retention.groups.max.ms. The
 // map is empty if the wait has no limit.
-func (w Waiting) youngFrom(ctx context.Context, adm *kadm.Client, topic string, of map[int32]span, now time.Time) (
+func (w RetentionWait) withinWaitFrom(ctx context.Context, adm *kadm.Client, topic string, of map[int32]span, now time.Time) (
 	map[int32]int64, error) {
 	if ms := now.Add(-w.Max).UnixMilli(); w.Ends && ms > 0 {
 		return offsetsAfter(ctx, adm, topic, ms, of)
@@ -139,7 +139,7 @@ func (w Waiting) youngFrom(ctx context.Context, adm *kadm.Client, topic string, 
 }
 
 // TrimImpact describes which records a DeleteRecords request would take from the groups in retention.groups.
-type Passing struct {
+type TrimImpact struct {
 	Unread  []Unread // Unread lists the groups that have not committed all of the deleted records.
 	Unasked []string // Unasked lists the groups whose offsets could not be fetched.
 	Unknown error    // Unknown is the first error from fetching the offsets.
@@ -147,7 +147,7 @@ type Passing struct {
 
 // ImpactOfTrim counts, for each group in w, the uncommitted records that deleting the offsets from `starts` up to
 // `targets` would remove.
-func (w Waiting) PassedBy(ctx context.Context, adm *kadm.Client, topic string, starts, targets map[int32]int64) (x Passing) {
+func (w RetentionWait) ImpactOfTrim(ctx context.Context, adm *kadm.Client, topic string, starts, targets map[int32]int64) (x TrimImpact) {
 	for _, s := range CommitsOf(ctx, adm, topic, w.Groups) {
 		if s.Unknown != nil {
 			x.Unasked, x.Unknown = append(x.Unasked, s.Group), cmp.Or(x.Unknown, s.Unknown)
@@ -179,7 +179,7 @@ func MissingGroups(ctx context.Context, adm *kadm.Client, names []string) []stri
 }
 
 // RetentionGroupsIn returns the groups listed in retention.groups in the settings of a new topic.
-func NamedIn(settings map[string]*string) []string {
+func RetentionGroupsIn(settings map[string]*string) []string {
 	if value := settings[config.GroupsKey]; value != nil {
 		return config.ParseGroups(*value).Names()
 	}

@@ -19,17 +19,17 @@ type Progress struct {
 	Committed kadm.OffsetResponses
 	Err       error
 
-	queues kadm.ShareOffsets // shareOffsets is empty for a consumer group.
+	shareOffsets kadm.ShareOffsets // shareOffsets is empty for a consumer group.
 }
 
 // IsShare reports whether the offsets belong to a share group.
-func (p Progress) IsShare() bool { return len(p.queues) > 0 }
+func (p Progress) IsShare() bool { return len(p.shareOffsets) > 0 }
 
 // unread returns how many offsets in the span `some` the group has not read, if it continues at the offset `at`.
 // For a share group the result is an upper bound, because brokers do not report which records after the start
 // offset are finished.
 func (p Progress) unread(topic string, partition int32, some span, at int64) int64 {
-	if q, ok := p.queues.Lookup(topic, partition); ok && q.StartOffset >= 0 && q.Lag >= 0 {
+	if q, ok := p.shareOffsets.Lookup(topic, partition); ok && q.StartOffset >= 0 && q.Lag >= 0 {
 		return min(some.countFrom(at), q.Lag)
 	}
 	return some.countFrom(at)
@@ -37,7 +37,7 @@ func (p Progress) unread(topic string, partition int32, some span, at int64) int
 
 // unfinished returns the total lag of a share group, or -1 if the lag of any partition is unknown.
 func (p Progress) unfinished() (records int64) {
-	for _, q := range p.queues.Sorted() {
+	for _, q := range p.shareOffsets.Sorted() {
 		if q.Err != nil || q.Lag < 0 { // The lag is also negative for a partition that has no share state yet.
 			return -1
 		}
@@ -62,7 +62,7 @@ func progressOf(ctx context.Context, adm *kadm.Client, groups ...string) map[str
 		all[group] = Progress{Committed: r.Fetched, Err: r.Err}
 	}
 	for group, r := range shares.Offsets(ctx, adm, without...) {
-		all[group] = Progress{Committed: shares.Committed(r.Offsets), Err: r.Err, queues: r.Offsets}
+		all[group] = Progress{Committed: shares.Committed(r.Offsets), Err: r.Err, shareOffsets: r.Offsets}
 	}
 	return all
 }

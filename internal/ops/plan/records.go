@@ -36,7 +36,7 @@ func Refresh(ctx context.Context, cl *kgo.Client, topics ...string) error {
 
 // OffsetRanges fetches the log start offsets and end offsets of the topics, for counting their records. Unavailable
 // partitions are left out, so that they do not delay the result for the others.
-func Extents(ctx context.Context, adm *kadm.Client, topics ...string) (starts, ends kadm.ListedOffsets, err error) {
+func OffsetRanges(ctx context.Context, adm *kadm.Client, topics ...string) (starts, ends kadm.ListedOffsets, err error) {
 	short, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
 	var asking fanout.Group
@@ -93,7 +93,7 @@ func spansOf(ctx context.Context, adm *kadm.Client, topic string) (spans map[int
 	if err := cmp.Or(err, details[topic].Err); err != nil {
 		return nil, position.InPartition(topic, -1, err)
 	}
-	starts, ends, err := Extents(ctx, adm, topic)
+	starts, ends, err := OffsetRanges(ctx, adm, topic)
 	if err != nil {
 		return nil, err
 	}

@@ -152,7 +152,7 @@ func (s Settings) Losses(changes []kadm.AlterConfig) (list []Limit) {
 }
 
 // shortenedDelays returns the keys of the compaction delays that the changes shorten.
-func (s Settings) sooner(changes []kadm.AlterConfig) (keys []string) {
+func (s Settings) shortenedDelays(changes []kadm.AlterConfig) (keys []string) {
 	if !s.IsCompactedAfter(changes) {
 		return nil
 	}
@@ -168,7 +168,7 @@ func (s Settings) sooner(changes []kadm.AlterConfig) (keys []string) {
 
 // ineffectiveLimits returns the keys of the retention limits that the changes set although cleanup.policy is only
 // "compact".
-func (s Settings) idle(changes []kadm.AlterConfig) (keys []string) {
+func (s Settings) ineffectiveLimits(changes []kadm.AlterConfig) (keys []string) {
 	if s.after(changes)(PolicyKey) != "compact" {
 		return nil
 	}

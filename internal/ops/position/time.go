@@ -10,7 +10,7 @@ import (
 
 // toRFC3339 converts a time in the format that commands and pages print into RFC 3339. UTC is the only zone name
 // accepted, because other names are ambiguous.
-var unspaced = strings.NewReplacer(" UTC", "Z", " +", "+", " -", "-", " ", "T")
+var toRFC3339 = strings.NewReplacer(" UTC", "Z", " +", "+", " -", "-", " ", "T")
 
 // ParseTime parses RFC 3339, a date with an optional time of day, Unix milliseconds, or a negative duration
 // relative to `now`. A time without a zone is in UTC.
@@ -35,7 +35,7 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 	}
 	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04Z07:00",
 		"2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
-		if at, err := time.Parse(layout, unspaced.Replace(text)); err == nil {
+		if at, err := time.Parse(layout, toRFC3339.Replace(text)); err == nil {
 			return at, nil
 		}
 	}

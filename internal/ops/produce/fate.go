@@ -18,7 +18,7 @@ const (
 )
 
 // ambiguousErrors lists the non-retriable errors that fail a record without proving that it was not stored.
-var ambiguous = []*kerr.Error{kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState,
+var ambiguousErrors = []*kerr.Error{kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState,
 	kerr.UnknownServerError, kerr.OutOfOrderSequenceNumber, kerr.UnknownProducerID, kerr.InvalidProducerEpoch, kerr.ProducerFenced}
 
 func OutcomeOf(err error) outcome {
@@ -26,7 +26,7 @@ func OutcomeOf(err error) outcome {
 		return Acknowledged
 	}
 	var code *kerr.Error
-	if errors.As(err, &code) && !code.Retriable && !slices.Contains(ambiguous, code) {
+	if errors.As(err, &code) && !code.Retriable && !slices.Contains(ambiguousErrors, code) {
 		return Refused
 	}
 	if code == nil && LacksPartition(err) {

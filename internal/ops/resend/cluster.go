@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	insistPause = 200 * time.Millisecond
-	fetchBytes  = 1 << 20
+	retryDelay = 200 * time.Millisecond
+	fetchBytes = 1 << 20
 )
 
 // cluster sends requests to partition leaders, and reloads a topic's metadata after a failed attempt.
@@ -31,12 +31,12 @@ type cluster struct {
 }
 
 // permanentError marks an error that a retry cannot fix.
-type final struct{ error }
+type permanentError struct{ error }
 
-func (f final) Unwrap() error { return f.error }
+func (f permanentError) Unwrap() error { return f.error }
 
-func isFinal(err error) bool {
-	if _, is := errors.AsType[final](err); is {
+func isPermanent(err error) bool {
+	if _, is := errors.AsType[permanentError](err); is {
 		return true
 	}
 	code, is := errors.AsType[*kerr.Error](err)
@@ -44,12 +44,12 @@ func isFinal(err error) bool {
 }
 
 // retry calls `ask` until it succeeds, fails permanently, or c.timeout has passed.
-func (c *cluster) insist(ctx context.Context, ask func(context.Context) error) error {
+func (c *cluster) retry(ctx context.Context, ask func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	for {
 		err := ask(ctx)
-		if err == nil || isFinal(err) || !clock.Wait(ctx, c.Clock, insistPause, nil) {
+		if err == nil || isPermanent(err) || !clock.Wait(ctx, c.Clock, retryDelay, nil) {
 			return err
 		}
 	}
@@ -61,7 +61,7 @@ func (c *cluster) withTopic(ctx context.Context, name string, ask func(context.C
 	c.mu.Lock()
 	t := c.topics[name]
 	c.mu.Unlock()
-	return c.insist(ctx, func(ctx context.Context) (err error) {
+	return c.retry(ctx, func(ctx context.Context) (err error) {
 		if t == nil {
 			if t, err = c.lookUp(ctx, name); err != nil {
 				return err
@@ -76,7 +76,7 @@ func (c *cluster) withTopic(ctx context.Context, name string, ask func(context.C
 func (c *cluster) lookUp(ctx context.Context, name string) (*scan.Topic, error) {
 	t, err := scan.OpenTopic(ctx, c.Client, name)
 	if isGone(err) {
-		return nil, final{err}
+		return nil, permanentError{err}
 	}
 	if err != nil {
 		return nil, err
@@ -92,15 +92,15 @@ func isGone(err error) bool {
 }
 
 // topicRef identifies a topic by name and id, so that a deleted and recreated topic is detected.
-type log struct {
+type topicRef struct {
 	name string
 	id   [16]byte
 }
 
-func (c *cluster) withLog(ctx context.Context, l log, ask func(context.Context, *scan.Topic) error) error {
+func (c *cluster) withSameTopic(ctx context.Context, l topicRef, ask func(context.Context, *scan.Topic) error) error {
 	return c.withTopic(ctx, l.name, func(ctx context.Context, t *scan.Topic) error {
 		if t.ID != l.id {
-			return final{fmt.Errorf("topic %s was made anew meanwhile", l.name)}
+			return permanentError{fmt.Errorf("topic %s was made anew meanwhile", l.name)}
 		}
 		return ask(ctx, t)
 	})
@@ -108,14 +108,14 @@ func (c *cluster) withLog(ctx context.Context, l log, ask func(context.Context, 
 
 // offsetsOf returns the id of a topic, and the log start and end offsets of its partitions. `silent` holds the
 // error of each partition whose leader did not report its offsets; those offsets are 0.
-func (c *cluster) extentOf(ctx context.Context, name string) (x extent, silent map[int32]error, err error) {
+func (c *cluster) offsetsOf(ctx context.Context, name string) (x topicOffsets, silent map[int32]error, err error) {
 	err = c.withTopic(ctx, name, func(ctx context.Context, t *scan.Topic) error {
 		if !t.MayRead() {
 			return fmt.Errorf("topic %s: %w", name, kerr.TopicAuthorizationFailed)
 		}
 		all := slices.Sorted(maps.Keys(t.Partitions))
 		starts, ends := t.Bounds(ctx, all)
-		x, silent = extent{t.ID, make([]int64, len(all)), make([]int64, len(all))}, map[int32]error{}
+		x, silent = topicOffsets{t.ID, make([]int64, len(all)), make([]int64, len(all))}, map[int32]error{}
 		var last error
 		for i, p := range all {
 			if err := errors.Join(starts[p].Err, ends[p].Err); err != nil {
@@ -151,10 +151,10 @@ type span struct {
 
 // eachBatch calls `take` for each batch in the span. It skips transaction markers, aborted transactions, and
 // offsets that retention has deleted.
-func (c *cluster) eachBatch(ctx context.Context, l log, s span, take func(record.Header, []byte) error) error {
+func (c *cluster) eachBatch(ctx context.Context, l topicRef, s span, take func(record.Header, []byte) error) error {
 	for s.from < s.end {
 		var batches []scan.Batch
-		err := c.withLog(ctx, l, func(ctx context.Context, t *scan.Topic) (err error) {
+		err := c.withSameTopic(ctx, l, func(ctx context.Context, t *scan.Topic) (err error) {
 			batches, err = scan.FetchBatches(ctx, t, scan.Fetch{Partition: s.partition, From: s.from, Bytes: fetchBytes})
 			if errors.Is(err, kerr.OffsetOutOfRange) {
 				starts, _ := t.Bounds(ctx, []int32{s.partition})

@@ -12,15 +12,15 @@ func FuzzEntry(f *testing.F) {
 	claim := []byte(`{"version":1,"claim":{"seen":0,"producer_id":7,"producer_epoch":0,"topic_id":"AAAAAAAAAAAAAAAAAAAAAA==","ends":[1],` +
 		`"partition":0,"parcels":[{"topic":"jobs","partition":0,"offsets":[0],"fingerprints":"AAAAAAAAAAAAAAAAAAAAAA=="}]}}`)
 	outcome := []byte(`{"version":1,"outcome":{"claim":0,"sent":[0]}}`)
-	covering := func(values ...[]byte) *parcel {
-		g := newLedger(extent{starts: []int64{0}, ends: []int64{1}})
+	covering := func(values ...[]byte) *claimedBatch {
+		g := newLedger(topicOffsets{starts: []int64{0}, ends: []int64{1}})
 		for at, value := range values {
 			switch e, err := parseEntry(value); {
 			case err != nil:
 			case e.Claim != nil:
-				g.claim(int64(at), e.Claim)
+				g.applyClaim(int64(at), e.Claim)
 			default:
-				g.settle(e.Outcome)
+				g.applyOutcome(e.Outcome)
 			}
 		}
 		return g.covering(&deadLetter{})
@@ -39,7 +39,7 @@ func FuzzLetter(f *testing.F) {
 		headers := []record.KeyValue{{Key: headerPrefix + "partition", Value: partition}}
 		one, _ := parseDeadLetter(record.Record{Key: key, Value: value, Headers: headers})
 		other, _ := parseDeadLetter(record.Record{Key: otherKey, Value: otherValue, Headers: headers})
-		if one.home.partition < 0 || one.print == other.print && (!bytes.Equal(key, otherKey) || !bytes.Equal(value, otherValue)) {
+		if one.origin.partition < 0 || one.fingerprint == other.fingerprint && (!bytes.Equal(key, otherKey) || !bytes.Equal(value, otherValue)) {
 			t.Errorf("%+v, %+v", one, other)
 		}
 	})

@@ -14,34 +14,34 @@ const entryVersion = 1
 // entry is the JSON value of a record in the resend ledger: either a claim or an outcome. The record's key is the
 // group name.
 type entry struct {
-	Version int      `json:"version"`
-	Claim   *lot     `json:"claim,omitempty"`
-	Outcome *outcome `json:"outcome,omitempty"`
+	Version int       `json:"version"`
+	Claim   *claimSet `json:"claim,omitempty"`
+	Outcome *outcome  `json:"outcome,omitempty"`
 }
 
 // claimSet is a set of dead letters from one partition of the dead letter topic, which a run claims and resends
 // under one producer id.
-type lot struct {
+type claimSet struct {
 	Seen     int64  `json:"seen"` // Seen is the offset up to which the claim's writer had read the ledger.
 	Producer int64  `json:"producer_id"`
 	Epoch    int16  `json:"producer_epoch"`
 	TopicID  []byte `json:"topic_id"` // TopicID is the id of the dead letter topic.
 	// Ends holds the end offsets of the dead letter topic's partitions when the run began.
-	Ends      []int64   `json:"ends"`
-	Partition int32     `json:"partition"`
-	Parcels   []*parcel `json:"parcels"`
+	Ends      []int64         `json:"ends"`
+	Partition int32           `json:"partition"`
+	Batches   []*claimedBatch `json:"parcels"`
 
 	at int64 // at is the offset of this claim in the ledger.
 }
 
 // claimedBatch is the part of a claim that is resent to one destination partition, as a single record batch.
-type parcel struct {
-	Topic     string  `json:"topic"`
-	Partition int32   `json:"partition"`
-	Offsets   []int64 `json:"offsets"`      // Offsets holds the offsets of the dead letters, in ascending order.
-	Prints    []byte  `json:"fingerprints"` // Fingerprints holds the concatenated fingerprints of the dead letters.
+type claimedBatch struct {
+	Topic        string  `json:"topic"`
+	Partition    int32   `json:"partition"`
+	Offsets      []int64 `json:"offsets"`      // Offsets holds the offsets of the dead letters, in ascending order.
+	Fingerprints []byte  `json:"fingerprints"` // Fingerprints holds the concatenated fingerprints of the dead letters.
 
-	lot   *lot
+	claim *claimSet
 	state state
 	role  role
 	err   error // err is the reason why this run could not finish sending the batch.
@@ -81,25 +81,25 @@ func parseEntry(value []byte) (e entry, err error) {
 		return e, fmt.Errorf("it has version %d, and this program reads %d", e.Version, entryVersion)
 	case (e.Claim == nil) == (e.Outcome == nil):
 		return e, errors.New("it is neither a claim nor an outcome")
-	case e.Claim != nil && slices.ContainsFunc(e.Claim.Parcels, isMalformed):
+	case e.Claim != nil && slices.ContainsFunc(e.Claim.Batches, isMalformed):
 		return e, errors.New("a parcel is malformed")
 	}
 	return e, nil
 }
 
-func isMalformed(p *parcel) bool {
+func isMalformed(p *claimedBatch) bool {
 	return p == nil || p.Partition < 0 || len(p.Offsets) == 0 || !slices.IsSorted(p.Offsets) ||
-		len(p.Prints) != len(p.Offsets)*len(fingerprint{})
+		len(p.Fingerprints) != len(p.Offsets)*len(fingerprint{})
 }
 
 // topicOffsets holds a topic's id, and the log start and end offsets of its partitions when a run began.
-type extent struct {
+type topicOffsets struct {
 	id           [16]byte
 	starts, ends []int64
 }
 
 // mayOverlap reports whether the claim l may cover a dead letter that the topic still holds.
-func (x extent) mayOverlap(l *lot) bool {
+func (x topicOffsets) mayOverlap(l *claimSet) bool {
 	if !slices.Equal(l.TopicID, x.id[:]) {
 		return false
 	}
@@ -114,23 +114,23 @@ func (x extent) mayOverlap(l *lot) bool {
 // ledger is the state built from one group's entries in the resend ledger topic: which dead letters are claimed or
 // sent.
 type ledger struct {
-	extent
-	next     int64 // next is the first offset of the ledger topic that has not been read.
-	last     *lot  // last is the latest valid claim.
-	open     map[int64]*lot
-	parcelOf map[fingerprint]*parcel // batchOf maps a fingerprint to the latest batch that claimed it.
+	topicOffsets
+	next    int64     // next is the first offset of the ledger topic that has not been read.
+	last    *claimSet // last is the latest valid claim.
+	open    map[int64]*claimSet
+	batchOf map[fingerprint]*claimedBatch // batchOf maps a fingerprint to the latest batch that claimed it.
 	// earlier maps a fingerprint to the last sent batch before the one in batchOf. Few fingerprints have such a
 	// batch.
-	earlier map[fingerprint]*parcel
+	earlier map[fingerprint]*claimedBatch
 }
 
-func newLedger(x extent) *ledger {
-	return &ledger{extent: x, open: map[int64]*lot{}, parcelOf: map[fingerprint]*parcel{}, earlier: map[fingerprint]*parcel{}}
+func newLedger(x topicOffsets) *ledger {
+	return &ledger{topicOffsets: x, open: map[int64]*claimSet{}, batchOf: map[fingerprint]*claimedBatch{}, earlier: map[fingerprint]*claimedBatch{}}
 }
 
 // applyClaim applies the claim at the ledger offset `at`, and reports whether it is valid. A claim is invalid if
 // its writer had not read the previous valid claim.
-func (g *ledger) claim(at int64, l *lot) bool {
+func (g *ledger) applyClaim(at int64, l *claimSet) bool {
 	if g.last != nil && l.Seen <= g.last.at {
 		return false
 	}
@@ -139,24 +139,24 @@ func (g *ledger) claim(at int64, l *lot) bool {
 		return true
 	}
 	g.open[at] = l
-	for _, p := range l.Parcels {
-		p.lot = l
-		for one := range slices.Chunk(p.Prints, len(fingerprint{})) {
-			if before := g.parcelOf[fingerprint(one)]; before != nil && before.state == sent {
+	for _, p := range l.Batches {
+		p.claim = l
+		for one := range slices.Chunk(p.Fingerprints, len(fingerprint{})) {
+			if before := g.batchOf[fingerprint(one)]; before != nil && before.state == sent {
 				g.earlier[fingerprint(one)] = before
 			}
-			g.parcelOf[fingerprint(one)] = p
+			g.batchOf[fingerprint(one)] = p
 		}
 	}
 	return true
 }
 
-func (g *ledger) settle(o *outcome) {
+func (g *ledger) applyOutcome(o *outcome) {
 	l := g.open[o.Claim]
 	if l == nil {
 		return
 	}
-	for i, p := range l.Parcels {
+	for i, p := range l.Batches {
 		switch {
 		case slices.Contains(o.Sent, i):
 			p.state = sent
@@ -164,7 +164,7 @@ func (g *ledger) settle(o *outcome) {
 			p.state = returned
 		}
 	}
-	if !slices.ContainsFunc(l.Parcels, func(p *parcel) bool { return p.state == open }) {
+	if !slices.ContainsFunc(l.Batches, func(p *claimedBatch) bool { return p.state == open }) {
 		delete(g.open, o.Claim)
 	}
 }
@@ -172,15 +172,15 @@ func (g *ledger) settle(o *outcome) {
 // covering returns the open or sent batch that contains the dead letter l or a duplicate of it, or nil if there is
 // none. A dead letter written after that batch's run began is not a duplicate: the group may have been reset, and
 // the record may have failed again.
-func (g *ledger) covering(l *deadLetter) *parcel {
-	for _, p := range []*parcel{g.earlier[l.print], g.parcelOf[l.print]} {
-		if p != nil && p.state != returned && int(l.partition) < len(p.lot.Ends) && l.offset < p.lot.Ends[l.partition] {
+func (g *ledger) covering(l *deadLetter) *claimedBatch {
+	for _, p := range []*claimedBatch{g.earlier[l.fingerprint], g.batchOf[l.fingerprint]} {
+		if p != nil && p.state != returned && int(l.partition) < len(p.claim.Ends) && l.offset < p.claim.Ends[l.partition] {
 			return p
 		}
 	}
 	return nil
 }
 
-func (p *parcel) has(l *deadLetter) bool {
-	return p.lot.Partition == l.partition && slices.Contains(p.Offsets, l.offset)
+func (p *claimedBatch) has(l *deadLetter) bool {
+	return p.claim.Partition == l.partition && slices.Contains(p.Offsets, l.offset)
 }

@@ -23,21 +23,21 @@ func LedgerOf(deadLetterTopic string) string { return deadLetterTopic + ".holdfa
 // openLedger reads the whole resend ledger topic. A ledger topic that does not exist counts as empty.
 func (r *run) openLedger(ctx context.Context) error {
 	name := LedgerOf(r.deadLetterTopic.name)
-	x, silent, err := r.extentOf(ctx, name)
+	x, silent, err := r.offsetsOf(ctx, name)
 	if isGone(err) && len(silent) == 0 {
 		return nil
 	}
 	if err = errors.Join(err, silent[0]); err != nil {
 		return fmt.Errorf("find out which letters were sent before: %w", err)
 	}
-	r.ledgerLog, r.ledger.next = &log{name, x.id}, x.starts[0]
+	r.ledgerTopic, r.ledger.next = &topicRef{name, x.id}, x.starts[0]
 	return r.readLedger(ctx, x.ends[0])
 }
 
 func (r *run) createLedger(ctx context.Context) error {
 	name := LedgerOf(r.deadLetterTopic.name)
 	settings := map[string]*string{"cleanup.policy": new("delete"), "retention.ms": new("-1"), "retention.bytes": new("-1")}
-	err := r.insist(ctx, func(ctx context.Context) error {
+	err := r.retry(ctx, func(ctx context.Context) error {
 		answer, err := kadm.NewClient(r.Client).CreateTopic(ctx, 1, -1, settings, name)
 		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 			return &ops.BrokerError{Err: err, Message: answer.ErrMessage}
@@ -51,14 +51,14 @@ func (r *run) createLedger(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("create topic %s, which notes the letters that were sent: %w", name, err)
 	}
-	if err := r.openLedger(ctx); err != nil || r.ledgerLog != nil {
+	if err := r.openLedger(ctx); err != nil || r.ledgerTopic != nil {
 		return err
 	}
 	return fmt.Errorf("topic %s was deleted meanwhile", name)
 }
 
 func (r *run) readLedger(ctx context.Context, end int64) error {
-	err := r.eachBatch(ctx, *r.ledgerLog, span{0, r.ledger.next, end}, func(_ record.Header, batch []byte) error {
+	err := r.eachBatch(ctx, *r.ledgerTopic, span{0, r.ledger.next, end}, func(_ record.Header, batch []byte) error {
 		return record.Iterate(batch, r.plan.limits.Unpacked, func(x record.Record) error {
 			if at := int64(x.Offset); at < r.ledger.next || at >= end || string(x.Key) != r.plan.Group {
 				return nil
@@ -67,7 +67,7 @@ func (r *run) readLedger(ctx context.Context, end int64) error {
 		})
 	})
 	if err != nil {
-		return fmt.Errorf("read topic %s: %w", r.ledgerLog.name, err)
+		return fmt.Errorf("read topic %s: %w", r.ledgerTopic.name, err)
 	}
 	r.ledger.next = end
 	return nil
@@ -80,8 +80,8 @@ func (r *run) apply(at int64, value []byte) error {
 		return failure.WithFix(fmt.Errorf("offset %d is no note of `group resend`: %w", at, err),
 			"Use the newest holdfast. If the topic is deleted, every letter counts as not sent.")
 	case e.Outcome != nil:
-		r.ledger.settle(e.Outcome)
-	case r.ledger.claim(at, e.Claim) && r.claiming != nil && e.Claim.Producer == r.claiming.Producer:
+		r.ledger.applyOutcome(e.Outcome)
+	case r.ledger.applyClaim(at, e.Claim) && r.claiming != nil && e.Claim.Producer == r.claiming.Producer:
 		r.won = e.Claim
 	}
 	return r.checkMemory()
@@ -89,14 +89,14 @@ func (r *run) apply(at int64, value []byte) error {
 
 // appendEntry appends an entry to the ledger topic, and then reads the ledger up to and including that entry. A
 // retry may append the entry twice.
-func (r *run) note(ctx context.Context, e entry) error {
+func (r *run) appendEntry(ctx context.Context, e entry) error {
 	e.Version = entryVersion
 	value, err := json.Marshal(e)
 	if err != nil {
 		return err
 	}
-	written := &kgo.Record{Topic: r.ledgerLog.name, Key: []byte(r.plan.Group), Value: value, Timestamp: r.Clock.Now()}
-	if err := r.insist(ctx, func(ctx context.Context) error { return produce.ProduceOne(ctx, r.Client, written) }); err != nil {
+	written := &kgo.Record{Topic: r.ledgerTopic.name, Key: []byte(r.plan.Group), Value: value, Timestamp: r.Clock.Now()}
+	if err := r.retry(ctx, func(ctx context.Context) error { return produce.ProduceOne(ctx, r.Client, written) }); err != nil {
 		return fmt.Errorf("write to topic %s, which notes the letters that were sent: %w", written.Topic, err)
 	}
 	if written.Offset < r.ledger.next {

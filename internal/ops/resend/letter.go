@@ -37,7 +37,7 @@ type Filter struct {
 func (f Filter) picks(l *deadLetter) bool {
 	at := time.UnixMilli(int64(l.written))
 	return !at.Before(f.Since) && (f.Until.IsZero() || at.Before(f.Until)) &&
-		(f.Cause == "" || f.Cause == l.cause) && (len(f.Topics) == 0 || slices.Contains(f.Topics, l.home.topic))
+		(f.Cause == "" || f.Cause == l.cause) && (len(f.Topics) == 0 || slices.Contains(f.Topics, l.origin.topic))
 }
 
 // fingerprint is a hash that is equal for dead letters with the same origin and the same content. The origin alone
@@ -52,15 +52,15 @@ type topicPartition struct {
 
 // deadLetter is a parsed record of a dead letter topic.
 type deadLetter struct {
-	partition int32 // partition is the partition of the dead letter topic.
-	offset    int64
-	written   kafka.Timestamp
-	codec     record.Codec
-	group     string
-	cause     Cause
-	home      topicPartition // origin is the partition of the original record.
-	print     fingerprint
-	original  record.Record // original holds the key, value and headers of the original record.
+	partition   int32 // partition is the partition of the dead letter topic.
+	offset      int64
+	written     kafka.Timestamp
+	codec       record.Codec
+	group       string
+	cause       Cause
+	origin      topicPartition // origin is the partition of the original record.
+	fingerprint fingerprint
+	original    record.Record // original holds the key, value and headers of the original record.
 }
 
 // parseDeadLetter parses a record of the dead letter topic. It returns false if the headers do not name the group
@@ -94,9 +94,9 @@ func parseDeadLetter(r record.Record) (l deadLetter, isLetter bool) {
 		}
 	}
 	partition, err := strconv.ParseUint(told["partition"], 10, 31)
-	l.group, l.cause, l.home = told["group"], causeOf[told["message"]], topicPartition{told["topic"], int32(partition)}
-	l.print = fingerprint(sum.Sum(nil))
-	return l, err == nil && l.group != "" && l.home.topic != "" && told["offset"] != ""
+	l.group, l.cause, l.origin = told["group"], causeOf[told["message"]], topicPartition{told["topic"], int32(partition)}
+	l.fingerprint = fingerprint(sum.Sum(nil))
+	return l, err == nil && l.group != "" && l.origin.topic != "" && told["offset"] != ""
 }
 
 func (l *deadLetter) hasBody() bool {
@@ -114,7 +114,7 @@ func (l *deadLetter) size() int {
 }
 
 // clone returns a copy of the dead letter that does not keep the fetched batch in memory.
-func (l *deadLetter) detached() *deadLetter {
+func (l *deadLetter) clone() *deadLetter {
 	c := *l
 	c.original = record.Record{Key: bytes.Clone(l.original.Key), Value: bytes.Clone(l.original.Value)}
 	for _, h := range l.original.Headers {
@@ -125,7 +125,7 @@ func (l *deadLetter) detached() *deadLetter {
 
 // buildBatch builds a record batch from the original records of the dead letters. It compresses the batch only if
 // it would exceed `limit` bytes, and the result may still exceed the limit.
-func batchOf(letters []*deadLetter, by record.Producer, now time.Time, limit int) (batch []byte, err error) {
+func buildBatch(letters []*deadLetter, by record.Producer, now time.Time, limit int) (batch []byte, err error) {
 	for _, codec := range slices.Compact([]record.Codec{record.None, letters[0].codec, record.Zstd, record.Gzip}) {
 		b := record.NewBuilder(record.Options{Producer: &by, Compression: record.Compression{Codec: codec}})
 		for _, l := range letters {

@@ -14,7 +14,7 @@ import (
 
 // groupStart says where a share group continues in each partition, or where it would start. It is used to check
 // that the group will receive resent records.
-type outset struct {
+type groupStart struct {
 	group  string
 	starts kadm.ShareOffsets
 	// isFromEarliest is true if the group's own share.auto.offset.reset is "earliest", so that it gets every record
@@ -23,16 +23,16 @@ type outset struct {
 	err            error
 }
 
-func (r *run) findOutset(ctx context.Context) *outset {
+func (r *run) findGroupStart(ctx context.Context) *groupStart {
 	group := r.plan.Group
-	o := &outset{group: group}
-	o.err = r.insist(ctx, func(ctx context.Context) error {
+	o := &groupStart{group: group}
+	o.err = r.retry(ctx, func(ctx context.Context) error {
 		told := shares.Offsets(ctx, kadm.NewClient(r.Client), group)[group]
 		if o.starts = told.Offsets; told.Err != nil {
 			return told.Err
 		}
 		s := shares.SettingsOf(ctx, r.Client, group)[group]
-		if o.isFromEarliest = s.OwnStart == "earliest"; errors.Is(s.Err, kerr.GroupAuthorizationFailed) {
+		if o.isFromEarliest = s.OwnOffsetReset == "earliest"; errors.Is(s.Err, kerr.GroupAuthorizationFailed) {
 			// Without permission to read the settings, only the dead letters for partitions without a share state
 			// stay unsent.
 			return nil
@@ -45,10 +45,10 @@ func (r *run) findOutset(ctx context.Context) *outset {
 // findSkipped returns an obstacle for each partition of the topic in which the group might skip a resent record.
 // The second result is an obstacle for the whole topic, if the group's offsets are unknown.
 func (r *run) findSkipped(ctx context.Context, topic string, partitions int32) (map[int32]*obstacle, *obstacle) {
-	if r.outset == nil {
-		r.outset = r.findOutset(ctx)
+	if r.groupStart == nil {
+		r.groupStart = r.findGroupStart(ctx)
 	}
-	switch err := r.outset.err; {
+	switch err := r.groupStart.err; {
 	case errors.Is(err, kerr.GroupAuthorizationFailed):
 		r.report.StartUnknown = "you may not describe the group; where it has not begun, it may skip them"
 		return nil, nil
@@ -58,14 +58,14 @@ func (r *run) findSkipped(ctx context.Context, topic string, partitions int32) (
 	ends := r.endsOf(ctx, topic)
 	skipped := map[int32]*obstacle{}
 	for p := range partitions {
-		skipped[p] = r.outset.obstacleAt(topicPartition{topic, p}, ends)
+		skipped[p] = r.groupStart.obstacleAt(topicPartition{topic, p}, ends)
 	}
 	return skipped, nil
 }
 
 // obstacleAt returns why the group might not receive a record that is resent to the partition `at`, or nil if it
 // will receive the record.
-func (o *outset) obstacleAt(at topicPartition, ends kadm.ListedOffsets) *obstacle {
+func (o *groupStart) obstacleAt(at topicPartition, ends kadm.ListedOffsets) *obstacle {
 	start, isTold := o.starts.Lookup(at.topic, at.partition)
 	end, hasEnd := ends.Lookup(at.topic, at.partition)
 	switch hasBegun := isTold && start.StartOffset >= 0; {
@@ -92,11 +92,11 @@ func unknownStart(err error) *obstacle {
 // endsOf returns the end offsets of a topic's partitions, as far as the leaders report them before the timeout. It
 // returns nil if the group has no offsets in the topic.
 func (r *run) endsOf(ctx context.Context, topic string) (ends kadm.ListedOffsets) {
-	if len(r.outset.starts[topic]) == 0 {
+	if len(r.groupStart.starts[topic]) == 0 {
 		return nil
 	}
 	// The error is ignored, because the caller checks the result of each partition.
-	_ = r.insist(ctx, func(ctx context.Context) error {
+	_ = r.retry(ctx, func(ctx context.Context) error {
 		told, err := kadm.NewClient(r.Client).ListEndOffsets(ctx, topic)
 		if len(told) > 0 {
 			ends = told
@@ -106,6 +106,6 @@ func (r *run) endsOf(ctx context.Context, topic string) (ends kadm.ListedOffsets
 	return ends
 }
 
-func (o *outset) seekToEnd(topic string) shell.Command {
+func (o *groupStart) seekToEnd(topic string) shell.Command {
 	return shell.Holdfast("group seek", o.group).With("--share", "--topic", topic, "--to", "end", "--yes")
 }

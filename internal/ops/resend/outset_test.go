@@ -8,7 +8,7 @@ import (
 
 // No request puts a group beyond the end: only a log that was cut does.
 func TestOutset_AStartIsHeldAgainstTheEnd(t *testing.T) {
-	o := outset{isFromEarliest: true, starts: kadm.ShareOffsets{"jobs": {0: {StartOffset: 5}}}}
+	o := groupStart{isFromEarliest: true, starts: kadm.ShareOffsets{"jobs": {0: {StartOffset: 5}}}}
 	for end, want := range map[int64]Reason{4: WouldSkip, 5: "", 6: ""} {
 		got := o.obstacleAt(topicPartition{"jobs", 0}, kadm.ListedOffsets{"jobs": {0: {Offset: end}}})
 		if (got == nil) != (want == "") || got != nil && got.reason != want {

@@ -22,7 +22,7 @@ import (
 )
 
 // Request says which dead letters of a share group are to be resent.
-type Order struct {
+type Request struct {
 	Group string
 	From  string // From is the dead letter topic. If it is empty, the group's current dead letter topic is used.
 	Filter
@@ -36,28 +36,28 @@ type Limits struct {
 	Timeout     time.Duration // Timeout limits one request with its retries. It should be longer than a leader election.
 }
 
-var commandLimits = Limits{DeadLetters: 10_000_000, Unpacked: 1 << 30, Timeout: 20 * time.Second}
+var defaultLimits = Limits{DeadLetters: 10_000_000, Unpacked: 1 << 30, Timeout: 20 * time.Second}
 
 // Plan is a prepared resend of the dead letters that existed when the plan was made. Send ignores later dead
 // letters, so that it terminates even if the resent records fail again.
 type Plan struct {
 	Report
-	conn   *ops.Conn
-	filter Filter
-	limits Limits
-	extent extent
-	silent map[int32]error
+	conn          *ops.Conn
+	filter        Filter
+	limits        Limits
+	offsets       topicOffsets
+	partitionErrs map[int32]error
 	// unwritable maps each topic that accepts no writes because it is a copy, such as a mirror, to the reason.
-	copies map[string]string
+	unwritable map[string]string
 }
 
 // Prepare reads the dead letter topic and the resend ledger, and returns a plan of the dead letters to resend. It
 // changes nothing.
-func Prepare(ctx context.Context, conn *ops.Conn, o Order) (*Plan, error) {
+func Prepare(ctx context.Context, conn *ops.Conn, o Request) (*Plan, error) {
 	p := &Plan{Report: Report{Group: o.Group, DeadLetterTopic: o.From}, conn: conn, filter: o.Filter, limits: o.Limits}
-	p.limits.DeadLetters = cmp.Or(p.limits.DeadLetters, commandLimits.DeadLetters)
-	p.limits.Unpacked = cmp.Or(p.limits.Unpacked, commandLimits.Unpacked)
-	p.limits.Timeout = cmp.Or(p.limits.Timeout, commandLimits.Timeout)
+	p.limits.DeadLetters = cmp.Or(p.limits.DeadLetters, defaultLimits.DeadLetters)
+	p.limits.Unpacked = cmp.Or(p.limits.Unpacked, defaultLimits.Unpacked)
+	p.limits.Timeout = cmp.Or(p.limits.Timeout, defaultLimits.Timeout)
 	if err := p.findDeadLetterTopic(ctx); err != nil {
 		return nil, err
 	}
@@ -65,8 +65,8 @@ func Prepare(ctx context.Context, conn *ops.Conn, o Order) (*Plan, error) {
 	if err := r.openLedger(ctx); err != nil {
 		return nil, err
 	}
-	for partition := range p.extent.ends {
-		if err := r.eachPicked(ctx, int32(partition), r.foresee); err != nil {
+	for partition := range p.offsets.ends {
+		if err := r.eachSelected(ctx, int32(partition), r.countPlanned); err != nil {
 			return nil, err
 		}
 	}
@@ -78,7 +78,7 @@ func Prepare(ctx context.Context, conn *ops.Conn, o Order) (*Plan, error) {
 func (p *Plan) findDeadLetterTopic(ctx context.Context) (err error) {
 	c := p.newRun()
 	if p.DeadLetterTopic == "" {
-		err := c.insist(ctx, func(ctx context.Context) error {
+		err := c.retry(ctx, func(ctx context.Context) error {
 			s := shares.SettingsOf(ctx, p.conn.Client, p.Group)[p.Group]
 			p.DeadLetterTopic = s.DeadLetterTopic
 			return s.Err
@@ -91,14 +91,14 @@ func (p *Plan) findDeadLetterTopic(ctx context.Context) (err error) {
 		return failure.WithFix(fmt.Errorf("group %s has no %s", display.Clean(p.Group), config.DeadLetterTopicKey),
 			"Check its name with `holdfast group list`. If it had a dead letter topic before, name that with --from.")
 	}
-	p.copies = ops.UnwritableCopies(ctx, p.conn)
+	p.unwritable = ops.ReadOnlyMirrors(ctx, p.conn)
 	// The dead letter topic is a copy from another cluster. A ledger topic created here would collide with the name
 	// of the source's ledger.
-	if why := p.copies[p.DeadLetterTopic]; why != "" {
+	if why := p.unwritable[p.DeadLetterTopic]; why != "" {
 		return failure.WithFix(fmt.Errorf("no letter of topic %s is sent from here: %s", display.Clean(p.DeadLetterTopic), why),
 			"Run this against the cluster where the workers run.")
 	}
-	if p.extent, p.silent, err = c.extentOf(ctx, p.DeadLetterTopic); err != nil {
+	if p.offsets, p.partitionErrs, err = c.offsetsOf(ctx, p.DeadLetterTopic); err != nil {
 		return fmt.Errorf("read the dead letters: %w", err)
 	}
 	return nil
@@ -125,7 +125,7 @@ func (p *Plan) findGroups(ctx context.Context) {
 // Kinds returns the effects of the resend that a user must have seen before it is carried out: the topics and
 // groups that get records again.
 func (p *Plan) Kinds() []plan.Kind {
-	kinds := []plan.Kind{{What: plan.Basis, Of: fmt.Sprintf("%x", p.extent.id)}}
+	kinds := []plan.Kind{{What: plan.Basis, Of: fmt.Sprintf("%x", p.offsets.id)}}
 	for _, t := range p.Topics {
 		kinds = append(kinds, plan.Kind{What: plan.RepeatedRecords, Of: t.Topic})
 		for _, group := range t.OtherGroups {
@@ -139,32 +139,32 @@ func (p *Plan) Kinds() []plan.Kind {
 type run struct {
 	*cluster
 	plan            *Plan
-	deadLetterTopic log
+	deadLetterTopic topicRef
 	ledger          *ledger
-	ledgerLog       *log // ledgerTopic is nil if the ledger topic does not exist.
+	ledgerTopic     *topicRef // ledgerTopic is nil if the ledger topic does not exist.
 	targets         map[string]*target
-	outset          *outset // groupStart is nil until it has been fetched.
+	groupStart      *groupStart // groupStart is nil until it has been fetched.
 	report          Report
 
 	// planned holds the fingerprints of the dead letters that would be sent. Only a planning run uses it.
-	foreseen map[fingerprint]struct{}
+	planned map[fingerprint]struct{}
 	// claiming is the claim that is being written. won is the same claim as read back from the ledger, or nil
 	// unless it is valid.
-	claiming, won *lot
+	claiming, won *claimSet
 }
 
 func (p *Plan) newRun() *run {
 	c := &cluster{Conn: p.conn, timeout: p.limits.Timeout, topics: map[string]*scan.Topic{}}
-	return &run{cluster: c, plan: p, deadLetterTopic: log{p.DeadLetterTopic, p.extent.id},
-		ledger: newLedger(p.extent), targets: map[string]*target{}, foreseen: map[fingerprint]struct{}{},
-		report: Report{Group: p.Group, DeadLetterTopic: p.DeadLetterTopic, Topics: []Topic{}, LeftLetters: []Left{}, Unread: []Unread{}}}
+	return &run{cluster: c, plan: p, deadLetterTopic: topicRef{p.DeadLetterTopic, p.offsets.id},
+		ledger: newLedger(p.offsets), targets: map[string]*target{}, planned: map[fingerprint]struct{}{},
+		report: Report{Group: p.Group, DeadLetterTopic: p.DeadLetterTopic, Topics: []Topic{}, LeftLetters: []Unsent{}, Unread: []Unread{}}}
 }
 
 // ErrTooMany is returned if a run would have to track more dead letters than Limits.DeadLetters allows.
 var ErrTooMany = errors.New("there are too many letters")
 
 func (r *run) checkMemory() error {
-	if most := r.plan.limits.DeadLetters; len(r.ledger.parcelOf)+len(r.foreseen) > most {
+	if most := r.plan.limits.DeadLetters; len(r.ledger.batchOf)+len(r.planned) > most {
 		return failure.WithFix(fmt.Errorf("%w: more than %d were sent or are to go", ErrTooMany, most),
 			"Pick fewer, or trim topic %s of the letters that were sent.", r.deadLetterTopic.name)
 	}
@@ -192,13 +192,13 @@ func (r *run) eachDeadLetter(ctx context.Context, s span, take func(*deadLetter)
 
 // eachSelected calls `take` for each dead letter in a partition that matches the filter. Parts of the partition
 // that cannot be read are noted in the report.
-func (r *run) eachPicked(ctx context.Context, partition int32, take func(context.Context, *deadLetter) error) error {
+func (r *run) eachSelected(ctx context.Context, partition int32, take func(context.Context, *deadLetter) error) error {
 	unreadable := func(why error) { r.report.noteUnread(partition, why) }
-	if why := r.plan.silent[partition]; why != nil {
+	if why := r.plan.partitionErrs[partition]; why != nil {
 		unreadable(why)
 	}
 	var stopped error
-	all := span{partition, r.plan.extent.starts[partition], r.plan.extent.ends[partition]}
+	all := span{partition, r.plan.offsets.starts[partition], r.plan.offsets.ends[partition]}
 	err := r.eachDeadLetter(ctx, all, func(l *deadLetter) error {
 		if !r.plan.filter.picks(l) {
 			r.report.NotPicked++
@@ -214,20 +214,20 @@ func (r *run) eachPicked(ctx context.Context, partition int32, take func(context
 }
 
 // countPlanned counts a dead letter in the report according to what Send would do with it.
-func (r *run) foresee(ctx context.Context, l *deadLetter) error {
+func (r *run) countPlanned(ctx context.Context, l *deadLetter) error {
 	if p := r.ledger.covering(l); p != nil && p.state == sent {
 		r.report.SentBefore++
 		return nil
 	}
-	if _, isTwin := r.foreseen[l.print]; isTwin {
+	if _, isTwin := r.planned[l.fingerprint]; isTwin {
 		r.report.Duplicates++
 		return nil
 	}
 	if o := r.obstacleOf(ctx, l); o != nil {
-		r.report.leave(*o, l)
+		r.report.noteUnsent(*o, l)
 		return nil
 	}
-	r.foreseen[l.print] = struct{}{}
-	r.report.countRecords(l.home.topic, 1)
+	r.planned[l.fingerprint] = struct{}{}
+	r.report.countRecords(l.origin.topic, 1)
 	return r.checkMemory()
 }

@@ -13,10 +13,10 @@ type Report struct {
 	Topics          []Topic `json:"topics"`
 	SentBefore      int64   `json:"sent_before"` // SentBefore counts the dead letters that other runs have sent.
 	// Duplicates counts the dead letters that are skipped because this run sends an identical one.
-	Duplicates  int64  `json:"duplicates"`
-	NotPicked   int64  `json:"not_picked"` // NotPicked counts the group's dead letters that do not match the filter.
-	Left        int64  `json:"left"`       // Left counts the dead letters that match the filter but cannot be sent.
-	LeftLetters []Left `json:"left_letters"`
+	Duplicates  int64    `json:"duplicates"`
+	NotPicked   int64    `json:"not_picked"` // NotPicked counts the group's dead letters that do not match the filter.
+	Left        int64    `json:"left"`       // Left counts the dead letters that match the filter but cannot be sent.
+	LeftLetters []Unsent `json:"left_letters"`
 	// Unread lists the parts of the dead letter topic that could not be read, and that may hold more dead letters.
 	// Like LeftLetters, it has at most listedMax entries.
 	Unread []Unread `json:"unread"`
@@ -26,7 +26,7 @@ type Report struct {
 	StartUnknown string `json:"start_unknown,omitempty"`
 }
 
-const namedMax = 1000
+const listedMax = 1000
 
 // Topic is a destination topic of resent records.
 type Topic struct {
@@ -53,7 +53,7 @@ const (
 )
 
 // Unsent describes a dead letter that is not resent, with the reason.
-type Left struct {
+type Unsent struct {
 	Partition int32  `json:"partition"` // Partition is the partition of the dead letter topic.
 	Offset    int64  `json:"offset"`
 	Topic     string `json:"topic"` // Topic is the topic of the original record.
@@ -82,16 +82,16 @@ func (r *Report) countRecords(topic string, n int) {
 	r.Jobs += int64(n)
 }
 
-func (r *Report) leave(o obstacle, letters ...*deadLetter) {
+func (r *Report) noteUnsent(o obstacle, letters ...*deadLetter) {
 	for _, l := range letters {
-		if r.Left++; len(r.LeftLetters) < namedMax {
-			r.LeftLetters = append(r.LeftLetters, Left{l.partition, l.offset, l.home.topic, o.reason, o.why})
+		if r.Left++; len(r.LeftLetters) < listedMax {
+			r.LeftLetters = append(r.LeftLetters, Unsent{l.partition, l.offset, l.origin.topic, o.reason, o.why})
 		}
 	}
 }
 
 func (r *Report) noteUnread(partition int32, why error) {
-	if len(r.Unread) < namedMax {
+	if len(r.Unread) < listedMax {
 		r.Unread = append(r.Unread, Unread{partition, why.Error()})
 	}
 }

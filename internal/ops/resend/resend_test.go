@@ -126,7 +126,7 @@ func (o office) postMany(n int) (values []string) {
 }
 
 func (o office) connect(dial ops.Dialer) *ops.Conn {
-	conn, err := ops.Through(dial, o.Addresses[0], "test", clock.Real{})
+	conn, err := ops.ConsoleConn(dial, o.Addresses[0], "test", clock.Real{})
 	o.must(err)
 	o.t.Cleanup(conn.Client.Close)
 	return conn
@@ -138,7 +138,7 @@ func dialPlainly(ctx context.Context, address string) (net.Conn, error) {
 
 func (o office) prepare(dial ops.Dialer, f resend.Filter) *resend.Plan {
 	o.t.Helper()
-	p, err := resend.Prepare(o.t.Context(), o.connect(dial), resend.Order{Group: group, From: o.dlq, Filter: f})
+	p, err := resend.Prepare(o.t.Context(), o.connect(dial), resend.Request{Group: group, From: o.dlq, Filter: f})
 	o.must(err)
 	return p
 }
@@ -225,7 +225,7 @@ func sharedTopic(o office) {
 		&kgo.Record{Topic: o.dlq, Value: []byte("no letter")}, o.letter(0, "a", "group", "others"))
 	o.send(all, "2 sent, 0 before, 0 twice, 0 unpicked")
 	o.wantJobs("shared-too", "a")
-	p, err := resend.Prepare(o.t.Context(), o.connect(dialPlainly), resend.Order{Group: "others", From: o.dlq})
+	p, err := resend.Prepare(o.t.Context(), o.connect(dialPlainly), resend.Request{Group: "others", From: o.dlq})
 	o.must(err)
 	_, err = p.Send(o.t.Context())
 	o.must(err)
@@ -438,7 +438,7 @@ func parcelOfExpiredLetters(o office) {
 }
 
 func memoryHasABound(o office) {
-	order := resend.Order{Group: group, From: o.dlq, Limits: resend.Limits{DeadLetters: 5, Unpacked: 1 << 20}}
+	order := resend.Request{Group: group, From: o.dlq, Limits: resend.Limits{DeadLetters: 5, Unpacked: 1 << 20}}
 	o.postMany(6)
 	for range 2 { // letters that are to go, then letters that have gone
 		if _, err := resend.Prepare(o.t.Context(), o.connect(dialPlainly), order); !errors.Is(err, resend.ErrTooMany) {
@@ -459,7 +459,7 @@ func memoryHasABound(o office) {
 func foreignLedger(o office) {
 	o.create(resend.LedgerOf(o.dlq), 1)
 	o.post(o.letter(0, "a"), &kgo.Record{Topic: resend.LedgerOf(o.dlq), Key: []byte(group), Value: []byte(`{"version":2}`)})
-	_, err := resend.Prepare(o.t.Context(), o.connect(dialPlainly), resend.Order{Group: group, From: o.dlq})
+	_, err := resend.Prepare(o.t.Context(), o.connect(dialPlainly), resend.Request{Group: group, From: o.dlq})
 	if !strings.Contains(fmt.Sprint(err), "version 2") {
 		o.t.Error(err)
 	}
@@ -501,7 +501,7 @@ func silentLeader(o office) {
 		conn, err := dialPlainly(ctx, address)
 		return dropping{conn, "unanswered"}, err
 	})
-	p, err := resend.Prepare(o.t.Context(), conn, resend.Order{Group: group, From: o.dlq, Limits: resend.Limits{Timeout: 3 * time.Second}})
+	p, err := resend.Prepare(o.t.Context(), conn, resend.Request{Group: group, From: o.dlq, Limits: resend.Limits{Timeout: 3 * time.Second}})
 	o.must(err)
 	done, err := p.Send(o.t.Context())
 	if o.must(err); summary(done) != "1 sent, 0 before, 0 twice, 0 unpicked, 0 unconfirmed" {
@@ -573,7 +573,7 @@ func TestSend_NeedsTheRightsOfTheReference(t *testing.T) {
 	o.must(err)
 	defer cl.Close()
 	send := func() (resend.Report, error) {
-		p, err := resend.Prepare(t.Context(), &ops.Conn{Client: cl, Clock: clock.Real{}}, resend.Order{Group: group, From: o.dlq})
+		p, err := resend.Prepare(t.Context(), &ops.Conn{Client: cl, Clock: clock.Real{}}, resend.Request{Group: group, From: o.dlq})
 		if err != nil {
 			return resend.Report{}, err
 		}

@@ -18,7 +18,7 @@ import (
 
 // These constants limit one claim: its number of dead letters, its bytes (which the last dead letter may exceed),
 // and its number of batches.
-const claimRecordsMax, lotBytes, lotParcels = 500, 4 << 20, 64
+const claimRecordsMax, claimBytesMax, claimBatchesMax = 500, 4 << 20, 64
 
 // Send resends the planned dead letters. The report counts only acknowledged records, and is valid even if an error
 // is returned. If ctx is cancelled, the claim in progress is finished first.
@@ -47,13 +47,13 @@ func (r *run) sendAll(ctx context.Context) error {
 		return err
 	}
 	for _, l := range r.ledger.open {
-		for _, p := range l.Parcels {
+		for _, p := range l.Batches {
 			if p.state == open {
 				p.role = inherited
 			}
 		}
 	}
-	for partition := range r.plan.extent.ends {
+	for partition := range r.plan.offsets.ends {
 		if err := r.sendPartition(ctx, int32(partition)); err != nil {
 			return err
 		}
@@ -64,12 +64,12 @@ func (r *run) sendAll(ctx context.Context) error {
 func (r *run) sendPartition(ctx context.Context, partition int32) error {
 	var held []*deadLetter
 	size := 0
-	err := r.eachPicked(ctx, partition, func(ctx context.Context, l *deadLetter) error {
-		if isDue, err := r.isDue(ctx, l); !isDue {
+	err := r.eachSelected(ctx, partition, func(ctx context.Context, l *deadLetter) error {
+		if isDue, err := r.needsClaim(ctx, l); !isDue {
 			return err
 		}
-		held, size = append(held, l.detached()), size+l.size()
-		if len(held) < claimRecordsMax && size < lotBytes {
+		held, size = append(held, l.clone()), size+l.size()
+		if len(held) < claimRecordsMax && size < claimBytesMax {
 			return nil
 		}
 		full := held
@@ -84,7 +84,7 @@ func (r *run) sendPartition(ctx context.Context, partition int32) error {
 
 // needsClaim reports whether a dead letter still has to be claimed and sent. If not, the dead letter is counted in
 // the report. An unfinished batch that covers the dead letter is finished first.
-func (r *run) isDue(ctx context.Context, l *deadLetter) (bool, error) {
+func (r *run) needsClaim(ctx context.Context, l *deadLetter) (bool, error) {
 	p := r.ledger.covering(l)
 	if p != nil && p.state == sent {
 		r.countCovered(p, l)
@@ -93,23 +93,23 @@ func (r *run) isDue(ctx context.Context, l *deadLetter) (bool, error) {
 	o := r.obstacleOf(ctx, l)
 	switch {
 	case o != nil:
-		r.report.leave(*o, l)
-	case r.plan.topic(l.home.topic) == nil:
-		r.report.leave(obstacle{Refused, "its topic was not in the plan: try again"}, l)
+		r.report.noteUnsent(*o, l)
+	case r.plan.topic(l.origin.topic) == nil:
+		r.report.noteUnsent(obstacle{Refused, "its topic was not in the plan: try again"}, l)
 	case p == nil:
 		return true, nil
 	case p.err != nil:
-		r.report.leave(obstacle{Unconfirmed, p.err.Error()}, l)
+		r.report.noteUnsent(obstacle{Unconfirmed, p.err.Error()}, l)
 	default:
 		if err := r.finish(ctx, p); err != nil {
 			return false, err
 		}
-		return r.isDue(ctx, l)
+		return r.needsClaim(ctx, l)
 	}
 	return false, nil
 }
 
-func (r *run) countCovered(p *parcel, l *deadLetter) {
+func (r *run) countCovered(p *claimedBatch, l *deadLetter) {
 	switch {
 	case p.role == foreign:
 		r.report.SentBefore++
@@ -123,7 +123,7 @@ func (r *run) countCovered(p *parcel, l *deadLetter) {
 // send claims and resends dead letters from one partition of the dead letter topic, in as many claims as necessary.
 func (r *run) send(ctx context.Context, letters []*deadLetter) error {
 	for len(letters) > 0 {
-		if r.ledgerLog == nil {
+		if r.ledgerTopic == nil {
 			if err := r.createLedger(ctx); err != nil {
 				return err
 			}
@@ -131,7 +131,7 @@ func (r *run) send(ctx context.Context, letters []*deadLetter) error {
 		// Take the ledger offset before the check. The check may read the ledger further, but the claim is valid
 		// only for the state that all its dead letters were checked against.
 		seen := r.ledger.next
-		due, err := r.stillDue(ctx, letters)
+		due, err := r.stillUnclaimed(ctx, letters)
 		if err != nil || len(due) == 0 {
 			return err
 		}
@@ -153,10 +153,10 @@ func (r *run) send(ctx context.Context, letters []*deadLetter) error {
 	return nil
 }
 
-func (r *run) stillDue(ctx context.Context, letters []*deadLetter) (due []*deadLetter, _ error) {
+func (r *run) stillUnclaimed(ctx context.Context, letters []*deadLetter) (due []*deadLetter, _ error) {
 	for _, l := range letters {
 		if r.ledger.covering(l) != nil {
-			isDue, err := r.isDue(ctx, l)
+			isDue, err := r.needsClaim(ctx, l)
 			if err != nil {
 				return nil, err
 			}
@@ -164,9 +164,9 @@ func (r *run) stillDue(ctx context.Context, letters []*deadLetter) (due []*deadL
 				continue
 			}
 		}
-		t := r.targets[l.home.topic]
-		if why := t.silent[l.home.partition%t.partitions]; why != nil {
-			r.report.leave(obstacle{Refused, why.Error()}, l)
+		t := r.targets[l.origin.topic]
+		if why := t.unacknowledged[l.origin.partition%t.partitions]; why != nil {
+			r.report.noteUnsent(obstacle{Refused, why.Error()}, l)
 			continue
 		}
 		due = append(due, l)
@@ -176,36 +176,36 @@ func (r *run) stillDue(ctx context.Context, letters []*deadLetter) (due []*deadL
 
 // pack builds one claim from the dead letters, and returns it with the dead letters of each batch and those that
 // did not fit. A duplicate of a packed dead letter also goes into `rest`, where this claim will later cover it.
-func (r *run) pack(letters []*deadLetter) (l *lot, loads [][]*deadLetter, rest []*deadLetter) {
-	l = &lot{TopicID: r.deadLetterTopic.id[:], Ends: r.plan.extent.ends, Partition: letters[0].partition}
+func (r *run) pack(letters []*deadLetter) (l *claimSet, loads [][]*deadLetter, rest []*deadLetter) {
+	l = &claimSet{TopicID: r.deadLetterTopic.id[:], Ends: r.plan.offsets.ends, Partition: letters[0].partition}
 	index, packed, room := map[topicPartition]int{}, map[fingerprint]bool{}, []int{}
 	for _, x := range letters {
-		t := r.targets[x.home.topic]
-		to := topicPartition{x.home.topic, x.home.partition % t.partitions}
+		t := r.targets[x.origin.topic]
+		to := topicPartition{x.origin.topic, x.origin.partition % t.partitions}
 		i, exists := index[to]
-		if packed[x.print] || exists && x.size() > room[i] || !exists && len(l.Parcels) == lotParcels {
+		if packed[x.fingerprint] || exists && x.size() > room[i] || !exists && len(l.Batches) == claimBatchesMax {
 			rest = append(rest, x)
-			if exists && !packed[x.print] {
+			if exists && !packed[x.fingerprint] {
 				room[i] = 0 // Close the batch, so that no later record overtakes this one.
 			}
 			continue
 		}
 		if !exists {
 			i, index[to] = len(loads), len(loads)
-			l.Parcels = append(l.Parcels, &parcel{Topic: to.topic, Partition: to.partition})
+			l.Batches = append(l.Batches, &claimedBatch{Topic: to.topic, Partition: to.partition})
 			loads, room = append(loads, nil), append(room, t.limit-record.HeaderSize)
 		}
-		p := l.Parcels[i]
-		p.Offsets, p.Prints = append(p.Offsets, x.offset), append(p.Prints, x.print[:]...)
-		loads[i], room[i], packed[x.print] = append(loads[i], x), room[i]-x.size(), true
+		p := l.Batches[i]
+		p.Offsets, p.Fingerprints = append(p.Offsets, x.offset), append(p.Fingerprints, x.fingerprint[:]...)
+		loads[i], room[i], packed[x.fingerprint] = append(loads[i], x), room[i]-x.size(), true
 	}
 	return l, loads, rest
 }
 
 // claim gets a new producer id and writes the claim l to the ledger. It returns the claim as read back from the
 // ledger, or nil if another run wrote a claim first.
-func (r *run) claim(ctx context.Context, l *lot) (*lot, error) {
-	err := r.insist(ctx, func(ctx context.Context) error {
+func (r *run) claim(ctx context.Context, l *claimSet) (*claimSet, error) {
+	err := r.retry(ctx, func(ctx context.Context) error {
 		answer, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, r.Client)
 		if err != nil {
 			return err
@@ -217,12 +217,12 @@ func (r *run) claim(ctx context.Context, l *lot) (*lot, error) {
 		return nil, fmt.Errorf("get a producer id: %w", err)
 	}
 	r.claiming, r.won = l, nil
-	err = r.note(context.WithoutCancel(ctx), entry{Claim: l})
+	err = r.appendEntry(context.WithoutCancel(ctx), entry{Claim: l})
 	return r.won, err
 }
 
-func (r *run) deliverOwn(ctx context.Context, l *lot, loads [][]*deadLetter) error {
-	for _, p := range l.Parcels {
+func (r *run) deliverOwn(ctx context.Context, l *claimSet, loads [][]*deadLetter) error {
+	for _, p := range l.Batches {
 		p.role = own
 	}
 	failures, err := r.deliver(ctx, l, loads)
@@ -230,11 +230,11 @@ func (r *run) deliverOwn(ctx context.Context, l *lot, loads [][]*deadLetter) err
 	for i, why := range failures {
 		switch letters := loads[i]; {
 		case why == nil:
-			r.report.countRecords(l.Parcels[i].Topic, len(letters))
+			r.report.countRecords(l.Batches[i].Topic, len(letters))
 		case len(letters) > 1 && isAboutRecords(why):
 			suspects = append(suspects, letters[:len(letters)/2], letters[len(letters)/2:])
 		default:
-			r.report.leave(obstacleIn(why), letters...)
+			r.report.noteUnsent(obstacleIn(why), letters...)
 		}
 	}
 	for _, half := range suspects {
@@ -247,26 +247,26 @@ func (r *run) deliverOwn(ctx context.Context, l *lot, loads [][]*deadLetter) err
 
 // finish sends an open batch of another run, which may have crashed. Afterwards the batch has an outcome, or p.err
 // is set.
-func (r *run) finish(ctx context.Context, p *parcel) error {
+func (r *run) finish(ctx context.Context, p *claimedBatch) error {
 	var letters []*deadLetter
 	var unreadable error
-	where := span{p.lot.Partition, p.Offsets[0], p.Offsets[len(p.Offsets)-1] + 1}
+	where := span{p.claim.Partition, p.Offsets[0], p.Offsets[len(p.Offsets)-1] + 1}
 	err := r.eachDeadLetter(ctx, where, func(l *deadLetter) error {
 		// Check the topic, so that a forged claim cannot redirect a record to another topic.
-		if p.has(l) && l.home.topic == p.Topic && len(letters) < claimRecordsMax {
-			letters = append(letters, l.detached())
+		if p.has(l) && l.origin.topic == p.Topic && len(letters) < claimRecordsMax {
+			letters = append(letters, l.clone())
 		}
 		return nil
 	}, func(why error) { unreadable = why })
 	var prints []byte
 	for _, l := range letters {
-		prints = append(prints, l.print[:]...)
+		prints = append(prints, l.fingerprint[:]...)
 	}
-	index := slices.Index(p.lot.Parcels, p)
-	if slices.Equal(prints, p.Prints) {
-		loads := make([][]*deadLetter, len(p.lot.Parcels))
+	index := slices.Index(p.claim.Batches, p)
+	if slices.Equal(prints, p.Fingerprints) {
+		loads := make([][]*deadLetter, len(p.claim.Batches))
 		loads[index] = letters
-		_, err := r.deliver(ctx, p.lot, loads)
+		_, err := r.deliver(ctx, p.claim, loads)
 		return err
 	}
 	if p.err = errors.Join(err, unreadable); p.err != nil {
@@ -274,51 +274,51 @@ func (r *run) finish(ctx context.Context, p *parcel) error {
 	}
 	// Some dead letters of the batch have been deleted. A leader could not distinguish the remainder from the whole
 	// batch under the same producer id, so abandon the batch and let the remainder be claimed again.
-	return r.note(ctx, entry{Outcome: &outcome{Claim: p.lot.at, Returned: []int{index}}})
+	return r.appendEntry(ctx, entry{Outcome: &outcome{Claim: p.claim.at, Returned: []int{index}}})
 }
 
 // deliver produces, in parallel, each batch of the claim that has dead letters in `loads`, and records the outcomes
 // in the ledger. The returned slice holds an error or nil for each batch.
-func (r *run) deliver(ctx context.Context, l *lot, loads [][]*deadLetter) ([]error, error) {
+func (r *run) deliver(ctx context.Context, l *claimSet, loads [][]*deadLetter) ([]error, error) {
 	ctx = context.WithoutCancel(ctx)
 	failures := make([]error, len(loads))
 	var writers fanout.Group
 	for i, letters := range loads {
 		if len(letters) > 0 {
-			writers.Go(func() { failures[i] = r.write(ctx, l, l.Parcels[i], letters) })
+			writers.Go(func() { failures[i] = r.write(ctx, l, l.Batches[i], letters) })
 		}
 	}
 	writers.Wait()
 	o := &outcome{Claim: l.at}
 	for i, why := range failures {
-		switch p := l.Parcels[i]; {
+		switch p := l.Batches[i]; {
 		case len(loads[i]) == 0:
 		case why == nil:
 			o.Sent = append(o.Sent, i)
-		case isFinal(why):
+		case isPermanent(why):
 			o.Returned = append(o.Returned, i)
 		default:
 			p.err = why
-			r.targets[p.Topic].silent[p.Partition] = why
+			r.targets[p.Topic].unacknowledged[p.Partition] = why
 		}
 	}
 	if len(o.Sent)+len(o.Returned) == 0 {
 		return failures, nil
 	}
-	return failures, r.note(ctx, entry{Outcome: o})
+	return failures, r.appendEntry(ctx, entry{Outcome: o})
 }
 
 // write produces one claimed batch. The broker stores it only once, however many runs send it, because it always
 // has the claim's producer id and starts at sequence 0.
-func (r *run) write(ctx context.Context, l *lot, p *parcel, letters []*deadLetter) error {
+func (r *run) write(ctx context.Context, l *claimSet, p *claimedBatch, letters []*deadLetter) error {
 	by := record.Producer{ID: kafka.ProducerID(l.Producer), Epoch: kafka.ProducerEpoch(l.Epoch)}
-	batch, err := batchOf(letters, by, r.Clock.Now(), r.targets[p.Topic].limit)
+	batch, err := buildBatch(letters, by, r.Clock.Now(), r.targets[p.Topic].limit)
 	if err != nil {
-		return final{err}
+		return permanentError{err}
 	}
 	return r.withTopic(ctx, p.Topic, func(ctx context.Context, t *scan.Topic) error {
 		if _, exists := t.Partitions[p.Partition]; !exists {
-			return final{fmt.Errorf("its topic was made anew, without partition %d: try again", p.Partition)}
+			return permanentError{fmt.Errorf("its topic was made anew, without partition %d: try again", p.Partition)}
 		}
 		_, err := produce.ProduceBatch(ctx, r.Client, t, p.Partition, batch)
 		return err
@@ -334,7 +334,7 @@ func isAboutRecords(err error) bool { return isTooLarge(err) || errors.Is(err, k
 
 func obstacleIn(err error) obstacle {
 	switch {
-	case !isFinal(err):
+	case !isPermanent(err):
 		return obstacle{Unconfirmed, err.Error()}
 	case isTooLarge(err):
 		return obstacle{TooLarge, err.Error()}

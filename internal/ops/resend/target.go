@@ -17,7 +17,7 @@ import (
 const (
 	// defaultBatchLimit is assumed for max.message.bytes if the user may not read that setting. The leader then
 	// decides whether a batch is too large.
-	usualLimit = 1 << 20
+	defaultBatchLimit = 1 << 20
 	// targetsMax limits the number of destination topics in one run.
 	targetsMax = 10_000
 )
@@ -30,7 +30,7 @@ type target struct {
 	obstacle     *obstacle
 	// unacknowledged holds the error of each partition that did not acknowledge a batch. No further batch is sent
 	// there, because each would wait for the whole timeout again.
-	silent map[int32]error
+	unacknowledged map[int32]error
 	// skipped holds an obstacle for each partition in which the group might not receive a resent record.
 	skipped map[int32]*obstacle
 }
@@ -42,7 +42,7 @@ func (r *run) targetOf(ctx context.Context, name string) *target {
 	if len(r.targets) >= targetsMax {
 		return &target{obstacle: &obstacle{Refused, fmt.Sprintf("one run sends to at most %d topics: pick its topic", targetsMax)}}
 	}
-	t := &target{limit: usualLimit, silent: map[int32]error{}}
+	t := &target{limit: defaultBatchLimit, unacknowledged: map[int32]error{}}
 	r.targets[name] = t
 	err := r.withTopic(ctx, name, func(_ context.Context, found *scan.Topic) error {
 		t.partitions = int32(len(found.Partitions))
@@ -60,8 +60,8 @@ func (r *run) targetOf(ctx context.Context, name string) *target {
 		t.obstacle = &obstacle{Refused, err.Error()}
 	case name == r.deadLetterTopic.name || name == LedgerOf(r.deadLetterTopic.name) || t.partitions == 0:
 		t.obstacle = &obstacle{Refused, "no job can be from that topic"}
-	case r.plan.copies[name] != "":
-		t.obstacle = &obstacle{Mirror, "its topic is a copy: " + r.plan.copies[name]}
+	case r.plan.unwritable[name] != "":
+		t.obstacle = &obstacle{Mirror, "its topic is a copy: " + r.plan.unwritable[name]}
 	default:
 		r.findLimit(ctx, name, t)
 		t.skipped, t.obstacle = r.findSkipped(ctx, name, t.partitions)
@@ -86,17 +86,17 @@ func (r *run) obstacleOf(ctx context.Context, l *deadLetter) *obstacle {
 	if !l.hasBody() {
 		return &obstacle{NoBody, "it has no key, value or header of the job, as with errors.deadletterqueue.copy.record.enable=false"}
 	}
-	t := r.targetOf(ctx, l.home.topic)
+	t := r.targetOf(ctx, l.origin.topic)
 	if t.obstacle != nil {
 		return t.obstacle
 	}
-	if o := t.skipped[l.home.partition%t.partitions]; o != nil {
+	if o := t.skipped[l.origin.partition%t.partitions]; o != nil {
 		return o
 	}
 	if !t.isLimitKnown || record.HeaderSize+l.size() <= t.limit {
 		return nil
 	}
-	switch batch, err := batchOf([]*deadLetter{l}, record.Producer{}, r.Clock.Now(), t.limit); {
+	switch batch, err := buildBatch([]*deadLetter{l}, record.Producer{}, r.Clock.Now(), t.limit); {
 	case err != nil:
 		return &obstacle{TooLarge, err.Error()}
 	case len(batch) > t.limit:

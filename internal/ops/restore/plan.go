@@ -17,15 +17,15 @@ import (
 
 // Request is a user's request for a restore: the restore point, the topics and the options.
 type Request struct {
-	Choice archivecall.Choice
-	Topics []string
-	Wish   archivecall.RestoreOptions
+	Choice  archivecall.Choice
+	Topics  []string
+	Options archivecall.RestoreOptions
 }
 
 // Plan describes what a restore would do, and whether the data fits on the cluster's disks.
 type Plan struct {
 	archivecall.Plan
-	Room ops.Room `json:"room"`
+	Room ops.DiskSpace `json:"room"`
 }
 
 // Bytes returns the total size of the planned topics, counting one replica of each partition.
@@ -60,8 +60,8 @@ func (c Cluster) Plan(ctx context.Context, r Request) (Plan, error) {
 		if err != nil {
 			return Plan{}, err
 		}
-		if !isStarting || len(planned.Obstacles) == 0 || c.Conn.Clock.Since(began) >= AwayMax {
-			return Plan{planned, ops.RoomFor(ctx, c.Conn, neededBy(planned))}, nil
+		if !isStarting || len(planned.Obstacles) == 0 || c.Conn.Clock.Since(began) >= RetryTimeout {
+			return Plan{planned, ops.DiskSpaceFor(ctx, c.Conn, neededBy(planned))}, nil
 		}
 		if tries == 0 {
 			c.OnRetry("waiting: not all brokers of the new cluster have started")
@@ -100,21 +100,21 @@ func (c Cluster) Begin(ctx context.Context, r Request, shown Plan) (Plan, error)
 }
 
 func (c Cluster) restore(ctx context.Context, r Request, dryRun bool) (archivecall.Plan, error) {
-	a, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Restore, Choice: r.Choice, Topics: r.Topics, Restore: r.Wish, DryRun: dryRun})
+	a, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Restore, Choice: r.Choice, Topics: r.Topics, Restore: r.Options, DryRun: dryRun})
 	switch {
 	case err != nil:
 		return archivecall.Plan{}, err
 	case a.Plan == nil:
 		return archivecall.Plan{}, errors.New("the broker has answered without a plan")
 	}
-	return *a.Plan, r.checkHeeded(*a.Plan)
+	return *a.Plan, r.checkHonoured(*a.Plan)
 }
 
 // checkHonoured returns an error if the plan ignores the requested topic id or throttle. Older brokers silently
 // ignore options that they do not know.
-func (r Request) checkHeeded(p archivecall.Plan) error {
+func (r Request) checkHonoured(p archivecall.Plan) error {
 	isOther := func(t archivecall.PlannedTopic) bool { return t.ID != cmp.Or(r.Choice.TopicID, t.ID) }
-	if slices.ContainsFunc(p.Topics, isOther) || r.Wish.Throttle != nil && *r.Wish.Throttle != p.Throttle {
+	if slices.ContainsFunc(p.Topics, isOther) || r.Options.Throttle != nil && *r.Options.Throttle != p.Throttle {
 		return failure.WithFix(errors.New("the broker runs an older version, whose restores know neither ids nor a throttle"),
 			"Upgrade the cluster, or leave out --id and --throttle.")
 	}

@@ -33,7 +33,7 @@ type Partition struct {
 func (p Partition) Records(ctx context.Context, span position.OffsetRange, each func(*kgo.Record) error) error {
 	part, cursor := p.Topic.Partition(p.Index), p.Archive.Cursor(p.Topic, p.Index)
 	start, end := int64(part.From), int64(part.To)
-	r := reading{topic: p.Topic.Name, index: p.Index, each: each, since: span.From.Time(), until: span.To.Time(),
+	r := recordReader{topic: p.Topic.Name, index: p.Index, each: each, since: span.From.Time(), until: span.To.Time(),
 		from: kafka.Offset(span.From.Between(start, end, start)), to: kafka.Offset(span.To.Between(start, end, end))}
 	for at := r.from; at < r.to; {
 		piece, err := cursor.Read(ctx, at, pieceBytes)
@@ -55,7 +55,7 @@ func (p Partition) Records(ctx context.Context, span position.OffsetRange, each 
 
 // recordReader decodes the batches of one partition, and delivers the records within a range. As in Kafka's
 // ListOffsets, a time bound means the first record whose timestamp is not older than that time.
-type reading struct {
+type recordReader struct {
 	topic        string
 	index        kafka.PartitionIndex
 	from, to     kafka.Offset
@@ -63,7 +63,7 @@ type reading struct {
 	each         func(*kgo.Record) error
 }
 
-func (r *reading) batches(rest []byte) error {
+func (r *recordReader) batches(rest []byte) error {
 	for len(rest) > 0 {
 		h, err := record.ParseHeader(rest)
 		if err != nil {
@@ -83,7 +83,7 @@ func (r *reading) batches(rest []byte) error {
 	return nil
 }
 
-func (r *reading) record(h record.Header, x record.Record) error {
+func (r *recordReader) record(h record.Header, x record.Record) error {
 	at := time.UnixMilli(int64(x.Timestamp))
 	switch {
 	case x.Offset < r.from:

@@ -57,10 +57,10 @@ func withFix(err error) error {
 
 const (
 	// RetryTimeout is how long a call is retried while brokers start, restart or elect a controller.
-	AwayMax = time.Minute
+	RetryTimeout = time.Minute
 	// The backoff between two attempts doubles from backoffMin up to backoffMax.
-	pauseFirst = 100 * time.Millisecond
-	pauseLast  = 2 * time.Second
+	backoffMin = 100 * time.Millisecond
+	backoffMax = 2 * time.Second
 )
 
 // Cluster is a Source that sends archive calls to a cluster over Conn.
@@ -74,16 +74,16 @@ type Cluster struct {
 // repeat, because the broker detects a call that has already taken effect.
 func (c Cluster) Call(ctx context.Context, call archivecall.Call) (archivecall.Reply, error) {
 	began, told := c.Conn.Clock.Now(), ""
-	for pause := pauseFirst; ; pause = min(2*pause, pauseLast) {
+	for pause := backoffMin; ; pause = min(2*pause, backoffMax) {
 		a, err := c.Try(ctx, call)
 		// A ticket shows that the broker is up and still reading its store, so restart the timeout.
 		if call.Ticket = a.Ticket; a.Ticket != (archivecall.Ticket{}) {
 			began = c.Conn.Clock.Now()
 		}
-		if !mayPass(err) || ctx.Err() != nil || c.Conn.Clock.Since(began) >= AwayMax {
+		if !isRetriable(err) || ctx.Err() != nil || c.Conn.Clock.Since(began) >= RetryTimeout {
 			return a, withFix(err)
 		}
-		if pause > pauseFirst && err.Error() != told {
+		if pause > backoffMin && err.Error() != told {
 			told = err.Error()
 			c.OnRetry("waiting: " + told)
 		}
@@ -95,7 +95,7 @@ func (c Cluster) Call(ctx context.Context, call archivecall.Call) (archivecall.R
 
 // Try sends a call once, without retries. The error is a failure.Failure if retrying cannot help.
 func (c Cluster) Try(ctx context.Context, call archivecall.Call) (archivecall.Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, ops.CallMax+ops.SilenceMax)
+	ctx, cancel := context.WithTimeout(ctx, ops.CallTimeout+ops.TimeoutOverhead)
 	defer cancel()
 	a, err := ops.CallArchive(ctx, c.Conn, call)
 	if a.Error != nil && a.Error.Cause != archivecall.Retriable {
@@ -104,7 +104,7 @@ func (c Cluster) Try(ctx context.Context, call archivecall.Call) (archivecall.Re
 	return a, err
 }
 
-func mayPass(err error) bool {
+func isRetriable(err error) bool {
 	_, isFinal := errors.AsType[*failure.Failure](err)
 	return err != nil && !isFinal && !errors.Is(err, kerr.ClusterAuthorizationFailed)
 }

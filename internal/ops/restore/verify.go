@@ -18,7 +18,7 @@ type Contents struct {
 	Groups  []catalog.Group `json:"groups,omitzero"`
 	// Health is the restore point's verification state. It is nil unless the cluster reads the point back, or the
 	// point has expired.
-	Proof *archivecall.PointHealth `json:"proof,omitzero"`
+	Health *archivecall.PointHealth `json:"proof,omitzero"`
 	// Unreadable lists newer restore points that might have matched the choice but cannot be read.
 	Unreadable []archivecall.PointInfo `json:"unreadable,omitzero"`
 }

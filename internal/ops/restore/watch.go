@@ -39,7 +39,7 @@ type Watcher struct {
 
 // Observe returns the watched restore's status and stage from the report `s`. It returns an error if the restore
 // ended so long ago that the cluster has dropped its record.
-func (w *Watcher) See(s archivecall.Status) (archivecall.RestoreStatus, Stage, error) {
+func (w *Watcher) Observe(s archivecall.Status) (archivecall.RestoreStatus, Stage, error) {
 	i := slices.IndexFunc(s.Restores, func(r archivecall.RestoreStatus) bool { return r.Number >= w.Number })
 	if i < 0 {
 		return archivecall.RestoreStatus{}, Unseen, nil
@@ -76,7 +76,7 @@ func (w *Watcher) running(r archivecall.RestoreStatus) Stage {
 // there is one.
 func Errors(r archivecall.RestoreStatus) (list []objects.Error) {
 	for _, n := range r.Troubles {
-		list = append(list, objects.Error{Cause: n.Cause, Text: NoteText(n)})
+		list = append(list, objects.Error{Cause: n.Cause, Text: PartitionErrorText(n)})
 	}
 	if r.Stalled != nil {
 		list = append(list, *r.Stalled)
@@ -91,7 +91,7 @@ func Damage(r archivecall.RestoreStatus) []objects.Error {
 }
 
 // PartitionErrorText formats an error as one line, in the form "topic-partition: text".
-func NoteText(n archivecall.PartitionError) string {
+func PartitionErrorText(n archivecall.PartitionError) string {
 	return fmt.Sprintf("%s-%d: %s", n.Topic, n.Partition, n.Text)
 }
 

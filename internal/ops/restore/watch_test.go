@@ -29,7 +29,7 @@ func TestWatcher_OnlyDamageThatStaysEndsTheWait(t *testing.T) {
 			{troubled(objects.Corrupt), Running},
 			{troubled(objects.Corrupt), Damaged},
 		} {
-			if _, stage, err := w.See(step.status); stage != step.want || err != nil {
+			if _, stage, err := w.Observe(step.status); stage != step.want || err != nil {
 				t.Errorf("step %d: stage %d, %v; want %d", i, stage, err, step.want)
 			}
 			time.Sleep(DamageFor)
@@ -39,7 +39,7 @@ func TestWatcher_OnlyDamageThatStaysEndsTheWait(t *testing.T) {
 
 func TestWatcher_ALaterRestoreIsNotTakenForIt(t *testing.T) {
 	w := Watcher{Clock: clock.Real{}, Number: 2}
-	if _, stage, err := w.See(archivecall.Status{Restores: []archivecall.RestoreStatus{{Number: 3, Phase: "restored"}}}); err == nil {
+	if _, stage, err := w.Observe(archivecall.Status{Restores: []archivecall.RestoreStatus{{Number: 3, Phase: "restored"}}}); err == nil {
 		t.Errorf("stage %d, and no error", stage)
 	}
 }

@@ -25,12 +25,12 @@ type ACLNames struct {
 }
 
 // ACLResource is one resource, by type and name pattern, that an ACL command names.
-type ACLPlace struct {
+type ACLResource struct {
 	Resource access.Resource
 	Name     access.Name
 }
 
-func (n ACLNames) Resources() (list []ACLPlace, err error) {
+func (n ACLNames) Resources() (list []ACLResource, err error) {
 	for _, kind := range []struct {
 		flag     string
 		resource access.Resource
@@ -41,11 +41,11 @@ func (n ACLNames) Resources() (list []ACLPlace, err error) {
 			return nil, err
 		}
 		for _, name := range names {
-			list = append(list, ACLPlace{kind.resource, name})
+			list = append(list, ACLResource{kind.resource, name})
 		}
 	}
 	if n.Cluster {
-		list = append(list, ACLPlace{access.Cluster, access.Name{Pattern: access.Literal, Text: access.ClusterName}})
+		list = append(list, ACLResource{access.Cluster, access.Name{Pattern: access.Literal, Text: access.ClusterName}})
 	}
 	return list, nil
 }
@@ -142,7 +142,7 @@ func JoinRows(rows []ACLRow) (joined []ACLRow, operations map[ACLRow][]string) {
 
 // MatchingACLs returns the ACLs that apply to any of the principals `who` on any of the resources `places`. An
 // empty list matches all principals or all resources.
-func Applying(ctx context.Context, cl *kgo.Client, who []kafka.Principal, places []ACLPlace) ([]access.Rule, error) {
+func MatchingACLs(ctx context.Context, cl *kgo.Client, who []kafka.Principal, places []ACLResource) ([]access.Rule, error) {
 	filters := []access.Filter{access.Everything()}
 	if len(places) > 0 {
 		filters = nil

@@ -8,10 +8,10 @@ import (
 )
 
 // ACLFilter selects ACLs by user and resource names, written as for `acl list`. The zero value selects all ACLs.
-type RuleChoice struct{ Users, Topics, Groups, TransactionalIDs []string }
+type ACLFilter struct{ Users, Topics, Groups, TransactionalIDs []string }
 
 // ACLLine is a group of ACLs that differ only in their operation, formatted as the commands print them.
-type RuleLine struct {
+type ACLLine struct {
 	User       string // User is "*" for all users.
 	Denies     bool
 	Operations []string
@@ -23,7 +23,7 @@ type RuleLine struct {
 }
 
 // ACLLines returns the ACLs that match a filter, merged into lines and sorted by user.
-func RuleLines(ctx context.Context, cl *kgo.Client, c RuleChoice) (lines []RuleLine, err error) {
+func ACLLines(ctx context.Context, cl *kgo.Client, c ACLFilter) (lines []ACLLine, err error) {
 	who, err := Principals(c.Users)
 	if err != nil {
 		return nil, err
@@ -32,7 +32,7 @@ func RuleLines(ctx context.Context, cl *kgo.Client, c RuleChoice) (lines []RuleL
 	if err != nil {
 		return nil, err
 	}
-	rules, err := Applying(ctx, cl, who, places)
+	rules, err := MatchingACLs(ctx, cl, who, places)
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func RuleLines(ctx context.Context, cl *kgo.Client, c RuleChoice) (lines []RuleL
 	}
 	joined, operations := JoinRows(rows)
 	for _, r := range joined {
-		lines = append(lines, RuleLine{User: strings.TrimPrefix(r.Principal, "User:"), Denies: r.Permission == "deny",
+		lines = append(lines, ACLLine{User: strings.TrimPrefix(r.Principal, "User:"), Denies: r.Permission == "deny",
 			Operations: operations[r], Resource: r.Resource, Name: r.Shown, Host: r.Host, Idle: idle[r]})
 	}
 	return lines, nil

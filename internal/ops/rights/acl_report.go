@@ -50,14 +50,14 @@ func (r AccessReport) Failure() error {
 
 // RefusedUser is a principal with requests that the ACLs deny or would deny.
 type RefusedUser struct {
-	Principal kafka.Principal `json:"principal"`
-	Needs     []RefusedNeed   `json:"needs"`
+	Principal kafka.Principal     `json:"principal"`
+	Needs     []MissingPermission `json:"needs"`
 	// Steps lists the commands or instructions that grant the user the missing permissions.
 	Steps []string `json:"steps"`
 }
 
 // MissingPermission is one permission that a principal lacks, with statistics on the affected requests.
-type RefusedNeed struct {
+type MissingPermission struct {
 	Operation string    `json:"operation"`
 	Resource  string    `json:"resource"`
 	Name      string    `json:"name"`
@@ -105,7 +105,7 @@ func firstReason(unasked map[int32]string) string {
 // joinAccess merges the access statuses of several brokers into one report.
 func joinAccess(all []admin.AccessStatus) AccessReport {
 	r := AccessReport{Mode: all[0].Mode, Refused: []RefusedUser{}}
-	users := map[kafka.Principal]map[refusedKey]*RefusedNeed{}
+	users := map[kafka.Principal]map[refusedKey]*MissingPermission{}
 	var logins []string
 	enforcing := slices.ContainsFunc(all, func(s admin.AccessStatus) bool { return s.Mode == config.SecurityEnforce })
 	for _, s := range all {
@@ -122,17 +122,17 @@ func joinAccess(all []admin.AccessStatus) AccessReport {
 		}
 		for _, x := range s.Refusals {
 			if users[x.Principal] == nil {
-				users[x.Principal] = map[refusedKey]*RefusedNeed{}
+				users[x.Principal] = map[refusedKey]*MissingPermission{}
 			}
 			key := refusedKey{flagWord(x.Operation), flagWord(x.Resource), x.Name}
 			need := users[x.Principal][key]
 			if need == nil {
-				need = &RefusedNeed{Operation: key.operation, Resource: key.resource, Name: key.name}
+				need = &MissingPermission{Operation: key.operation, Resource: key.resource, Name: key.name}
 				users[x.Principal][key] = need
 			}
 			need.Count += x.Count
-			need.Hosts = with(need.Hosts, x.Host)
-			need.Software = with(need.Software, x.Software)
+			need.Hosts = appendUnique(need.Hosts, x.Host)
+			need.Software = appendUnique(need.Software, x.Software)
 			if x.Last.After(need.Last) {
 				need.Last = x.Last
 			}
@@ -147,11 +147,11 @@ func joinAccess(all []admin.AccessStatus) AccessReport {
 				u.Needs = append(u.Needs, *need)
 			}
 		}
-		slices.SortFunc(u.Needs, func(a, b RefusedNeed) int {
+		slices.SortFunc(u.Needs, func(a, b MissingPermission) int {
 			return cmp.Or(strings.Compare(a.Resource, b.Resource), strings.Compare(a.Name, b.Name), strings.Compare(a.Operation,
 				b.Operation))
 		})
-		if u.Steps = grants(u); principal == kafka.Anonymous {
+		if u.Steps = grantCommands(u); principal == kafka.Anonymous {
 			u.Steps = loginSteps(slices.Compact(logins))
 		}
 		r.Refused = append(r.Refused, u)
@@ -161,7 +161,7 @@ func joinAccess(all []admin.AccessStatus) AccessReport {
 
 type refusedKey struct{ operation, resource, name string }
 
-func with(list []string, text string) []string {
+func appendUnique(list []string, text string) []string {
 	if text == "" || slices.Contains(list, text) {
 		return list
 	}
@@ -173,7 +173,7 @@ func flagWord(name string) string { return strings.ReplaceAll(strings.ToLower(na
 
 // isImplied reports whether granting another of the user's missing permissions would also grant n, as READ implies
 // DESCRIBE.
-func isImplied(needs map[refusedKey]*RefusedNeed, n *RefusedNeed) bool {
+func isImplied(needs map[refusedKey]*MissingPermission, n *MissingPermission) bool {
 	stronger := map[string][]string{"describe": {"read", "write", "delete", "alter"}, "describe-configs": {"alter-configs"}}
 	for _, op := range stronger[n.Operation] {
 		if needs[refusedKey{op, n.Resource, n.Name}] != nil {
@@ -192,8 +192,8 @@ func isImplied(needs map[refusedKey]*RefusedNeed, n *RefusedNeed) bool {
 
 // grantCommands returns the `acl create` commands that grant a user's missing permissions. Resources that need the
 // same operations share one command.
-func grants(u RefusedUser) (steps []string) {
-	if why := noRuleFor("user", strings.TrimPrefix(string(u.Principal), "User:")); why != "" {
+func grantCommands(u RefusedUser) (steps []string) {
+	if why := ungrantableAdvice("user", strings.TrimPrefix(string(u.Principal), "User:")); why != "" {
 		return []string{why}
 	}
 	type place struct{ resource, name string }
@@ -201,8 +201,8 @@ func grants(u RefusedUser) (steps []string) {
 	var order []place
 	for _, n := range u.Needs {
 		p := place{n.Resource, n.Name}
-		if why := noRuleFor(p.resource, p.name); why != "" {
-			steps = with(steps, why)
+		if why := ungrantableAdvice(p.resource, p.name); why != "" {
+			steps = appendUnique(steps, why)
 			continue
 		}
 		if operations[p] == nil {
@@ -230,7 +230,7 @@ func grants(u RefusedUser) (steps []string) {
 
 // ungrantableAdvice returns advice for a user or resource name for which no command can create an ACL, and "" for
 // any other name. The advice omits the name, because users paste these lines into a shell.
-func noRuleFor(what, name string) string {
+func ungrantableAdvice(what, name string) string {
 	switch {
 	case name == access.Wildcard:
 		return fmt.Sprintf("# rename the %s whose name is *: a rule for it would be one for every %s", what, what)

@@ -31,13 +31,13 @@ type batch struct {
 	record.Header
 	bytes   []byte
 	outcome Outcome
-	held    bool // pastLSO is true if the batch is at or after the last stable offset.
+	pastLSO bool // pastLSO is true if the batch is at or after the last stable offset.
 }
 
 func (b *batch) base() int64 { return int64(b.BaseOffset) }
 func (b *batch) end() int64  { return int64(b.End()) }
 
-var errNothing = errors.New("its leader returns no records there at present")
+var errNoBatches = errors.New("its leader returns no records there at present")
 
 // fetchBatches fetches batches from a partition and determines their transaction outcomes. On success it returns at
 // least one batch that ends after f.From.
@@ -52,10 +52,10 @@ func fetchBatches(ctx context.Context, l Leaders, f Fetch) ([]batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	batches, err := split(got.RecordBatches)
+	batches, err := splitBatches(got.RecordBatches)
 	batches = slices.DeleteFunc(batches, func(b batch) bool { return b.end() <= f.From })
 	if len(batches) == 0 { // Corruption is reported only if no good batch precedes it. Otherwise the next fetch reports it.
-		return nil, cmp.Or(err, errNothing)
+		return nil, cmp.Or(err, errNoBatches)
 	}
 	if f.Committed {
 		setStableOutcomes(batches, got.AbortedTransactions)
@@ -84,7 +84,7 @@ func FetchBatches(ctx context.Context, l Leaders, f Fetch) (list []Batch, _ erro
 
 // splitBatches parses the batches of a fetch response, up to the first corrupt batch. It ignores a partial batch at
 // the end, which fetch responses may contain.
-func split(b []byte) (batches []batch, err error) {
+func splitBatches(b []byte) (batches []batch, err error) {
 	for len(b) >= record.HeaderSize {
 		h, err := record.ParseHeader(b)
 		if err != nil {
@@ -151,13 +151,13 @@ func setUnstableOutcomes(batches []batch, got *kmsg.FetchResponseTopicPartition)
 	next := map[kafka.ProducerID]Outcome{}
 	for i := len(batches) - 1; i >= 0; i-- {
 		b := &batches[i]
-		b.held = b.base() >= got.LastStableOffset
+		b.pastLSO = b.base() >= got.LastStableOffset
 		switch {
 		case b.Attributes.Control():
 			b.outcome = b.marker()
 			next[b.ProducerID] = cmp.Or(b.outcome, Unstable)
 		case !b.Attributes.Transactional():
-		case !b.held: // The transaction has ended since the first fetch.
+		case !b.pastLSO: // The transaction has ended since the first fetch.
 			b.outcome = cmp.Or(next[b.ProducerID], Unstable)
 		case b.base() == got.LastStableOffset: // This transaction is holding back the last stable offset.
 			b.outcome = cmp.Or(next[b.ProducerID], Open)

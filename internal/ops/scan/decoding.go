@@ -15,10 +15,10 @@ import (
 const (
 	// A decodePass waits for the schema registry only during its first registryWait, and stops decoding after
 	// decodeTimeout.
-	registryWait, spellMax = 2 * time.Second, 4 * time.Second
+	registryWait, decodeTimeout = 2 * time.Second, 4 * time.Second
 	// registryBackoff is how long scans stop waiting for the registry after it has timed out. A step that waits
 	// blocks all other searches.
-	silenceKept = 5 * time.Second
+	registryBackoff = 5 * time.Second
 )
 
 // DecodeLimits are the limits for decoding one key or value. Every running search may hold a buffer of
@@ -26,8 +26,8 @@ const (
 var DecodeLimits = decode.Limits{Bytes: 2 << 20, Time: time.Second}
 
 var (
-	errSilent  = fmt.Errorf("no answer came within %s", registryWait)
-	errTooSlow = errors.New("the records around it took too long to decode")
+	errRegistryTimeout = fmt.Errorf("no answer came within %s", registryWait)
+	errTooSlow         = errors.New("the records around it took too long to decode")
 )
 
 // Decoders holds the key and value decoders for all rounds of one page. Both may be the same Reader. The zero value
@@ -56,33 +56,33 @@ type Position struct {
 }
 
 // registryOutage records when a wait for the schema registry last timed out.
-type silence struct{ at atomic.Pointer[time.Time] }
+type registryOutage struct{ at atomic.Pointer[time.Time] }
 
-func (s *silence) lasts(c clock.Clock) bool {
+func (s *registryOutage) isRecent(c clock.Clock) bool {
 	at := s.at.Load()
-	return at != nil && c.Since(*at) < silenceKept
+	return at != nil && c.Since(*at) < registryBackoff
 }
 
 // decodePass is a period of decoding with one shared time limit. It covers either one step, or the page's entries
 // at the end of a round.
-type spell struct {
+type decodePass struct {
 	Decoders
-	scanner          *Scanner
-	working, waiting context.Context
-	end              func()
+	scanner                *Scanner
+	decodeCtx, registryCtx context.Context
+	end                    func()
 	// registryOK is true if the registry has failed neither during this pass nor within registryBackoff before it.
-	isTrusting bool
+	registryOK bool
 }
 
 // beginDecodePass starts a decodePass and its timers. The caller must call the pass's end function.
-func (r *round) beginSpell(ctx context.Context) *spell {
+func (r *round) beginDecodePass(ctx context.Context) *decodePass {
 	c := r.scanner.clock
-	working, stop := clock.Within(ctx, c, spellMax)
-	waiting, giveUp := context.WithCancelCause(working)
-	timer := c.AfterFunc(registryWait, func() { giveUp(errSilent) })
-	s := &spell{Decoders: r.Decoders, scanner: r.scanner, working: working, waiting: waiting, isTrusting: !r.scanner.silence.lasts(c)}
-	if !s.isTrusting {
-		giveUp(errSilent)
+	decodeCtx, stop := clock.Within(ctx, c, decodeTimeout)
+	registryCtx, giveUp := context.WithCancelCause(decodeCtx)
+	timer := c.AfterFunc(registryWait, func() { giveUp(errRegistryTimeout) })
+	s := &decodePass{Decoders: r.Decoders, scanner: r.scanner, decodeCtx: decodeCtx, registryCtx: registryCtx, registryOK: !r.scanner.outage.isRecent(c)}
+	if !s.registryOK {
+		giveUp(errRegistryTimeout)
 	}
 	s.end = func() {
 		timer.Stop()
@@ -92,39 +92,39 @@ func (r *round) beginSpell(ctx context.Context) *spell {
 	return s
 }
 
-func (s *spell) key(r decode.Record) decode.Result {
+func (s *decodePass) key(r decode.Record) decode.Result {
 	return s.read(s.Keys, (*decode.Reader).Key, r, r.Key, r.KeyID)
 }
-func (s *spell) value(r decode.Record) decode.Result {
+func (s *decodePass) value(r decode.Record) decode.Result {
 	return s.read(s.Values, (*decode.Reader).Value, r, r.Value, r.ValueID)
 }
 
 type readPart func(*decode.Reader, context.Context, decode.Record) decode.Result
 
-func (s *spell) read(with *decode.Reader, part readPart, r decode.Record, data, header []byte) decode.Result {
+func (s *decodePass) read(with *decode.Reader, part readPart, r decode.Record, data, header []byte) decode.Result {
 	switch {
 	case with == nil, data == nil:
 		return decode.Result{}
 	// After the timeout, skip only data that may have a schema id. Other data is cheap to handle.
-	case s.working.Err() != nil && (header != nil || len(data) > 0 && data[0] == 0):
+	case s.decodeCtx.Err() != nil && (header != nil || len(data) > 0 && data[0] == 0):
 		return decode.Result{Outcome: decode.Undecoded, Cause: decode.OverLimit, Err: errTooSlow}
 	}
-	got := part(with, s.waiting, r)
+	got := part(with, s.registryCtx, r)
 	if down, is := errors.AsType[*registry.UnavailableError](got.Err); is && errors.Is(down.Err, context.Canceled) {
 		// Restore the cause of the cancellation, which the registry's HTTP client discards.
-		got.Err = &registry.UnavailableError{Registry: down.Registry, Kind: down.Kind, Err: errSilent}
+		got.Err = &registry.UnavailableError{Registry: down.Registry, Kind: down.Kind, Err: errRegistryTimeout}
 	}
-	if got.Outcome == decode.Unavailable && s.isTrusting {
-		s.isTrusting = false
-		if errors.Is(context.Cause(s.waiting), errSilent) {
-			s.scanner.silence.at.Store(new(s.scanner.clock.Now()))
+	if got.Outcome == decode.Unavailable && s.registryOK {
+		s.registryOK = false
+		if errors.Is(context.Cause(s.registryCtx), errRegistryTimeout) {
+			s.scanner.outage.at.Store(new(s.scanner.clock.Now()))
 		}
 	}
 	return got
 }
 
 // toDecode returns the record in the form that package decode takes. The result aliases the batch's memory.
-func (s *stored) toDecode() decode.Record {
+func (s *rawRecord) toDecode() decode.Record {
 	r := decode.Record{Key: s.Key, Value: s.Value}
 	for name, value := range s.headers() {
 		r.AddHeader(string(name), value)
@@ -138,7 +138,7 @@ const idMax = 256
 
 // decodeClipped immediately decodes a key or value that the entry stores only in part, while the whole record is
 // still available. Other fields are decoded at the end of the round, because most matches are not returned.
-func (s *spell) decodeClipped(e *Entry, whole decode.Record, c Clip) {
+func (s *decodePass) decodeClipped(e *Entry, whole decode.Record, c Clip) {
 	if e.Value.IsClipped() || len(whole.ValueID) > idMax {
 		e.Value.Decoded = decodedOf(s.value(whole), c.Value)
 	} else {
@@ -153,13 +153,13 @@ func (s *spell) decodeClipped(e *Entry, whole decode.Record, c Clip) {
 
 // decodeRest decodes the fields that decodeClipped deferred. It decodes values first, because numeric keys look
 // like an endless series of new schema ids and can use up the time.
-func (s *spell) decodeRest(entries []Entry, c Clip) {
+func (s *decodePass) decodeRest(entries []Entry, c Clip) {
 	for i := range entries {
 		if e := &entries[i]; e.undecoded.Value != nil {
 			e.Value.Decoded = decodedOf(s.value(e.undecoded), c.Value)
 		}
 	}
-	s.isTrusting = false // A timeout caused by such keys must not count as a registry outage.
+	s.registryOK = false // A timeout caused by such keys must not count as a registry outage.
 	for i := range entries {
 		if e := &entries[i]; e.undecoded.Key != nil {
 			e.Key.Decoded = decodedOf(s.key(e.undecoded), c.Key)

@@ -186,7 +186,7 @@ func TestRun_ASilentRegistryIsNotWaitedForAgainAtOnce(t *testing.T) {
 		t.Errorf("at first: %+v", got)
 	}
 	fake.Fail(0)
-	c.due, c.now = 0, c.now.Add(silenceKept-1)
+	c.due, c.now = 0, c.now.Add(registryBackoff-1)
 	if got := look(); got.Outcome != decode.Unavailable {
 		t.Errorf("right afterwards: %+v", got)
 	}
@@ -203,7 +203,7 @@ func TestRun_WhatItHasNoTimeToDecodeIsUnsearched(t *testing.T) {
 	if page := patient(t, m, q); len(page.Entries) != 1 || page.Unsearched != nil {
 		t.Errorf("with time: %+v", page)
 	}
-	page, err := NewScanner(hasty{due: spellMax}).Run(t.Context(), m, q)
+	page, err := NewScanner(hasty{due: decodeTimeout}).Run(t.Context(), m, q)
 	if err != nil || len(page.Entries) != 0 || page.Unsearched == nil || page.Unsearched.Offset != 1 {
 		t.Errorf("without: %+v, %v", page, err)
 	}

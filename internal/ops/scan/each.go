@@ -42,7 +42,7 @@ func (u *unpacker) eachWithin(b *batch, s Span, take func(int64, decode.Record))
 	if b.base() >= s.To || b.IsGap() || b.Attributes.Control() || b.IsEmpty() {
 		return nil
 	}
-	kind := u.each(b, func(r *stored) bool {
+	kind := u.each(b, func(r *rawRecord) bool {
 		if at := int64(r.Offset); at >= s.From && at < s.To {
 			take(at, r.toDecode())
 		}

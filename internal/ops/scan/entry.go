@@ -18,7 +18,7 @@ type Kind uint8
 const (
 	Data      Kind = iota
 	Marker         // Marker is a transaction marker. Only Scanner.One returns markers.
-	GivenUp        // Lost stands for offsets whose records were lost. Entry.Value holds the reason.
+	Lost           // Lost stands for offsets whose records were lost. Entry.Value holds the reason.
 	TooLarge       // TooLarge stands for a batch that decompresses to more than UnpackedMax.
 	Malformed      // Malformed stands for a batch whose records cannot be parsed.
 )
@@ -77,14 +77,14 @@ func clipped(b []byte, most int) Field {
 }
 
 // rawRecord is a record whose bytes still point into its batch.
-type stored struct {
+type rawRecord struct {
 	record.Record
 	encoded []byte
 }
 
 // headers iterates over the record's headers without building a list, in which a 2-byte header would take 40 bytes.
 // record.Cursor has already validated the lengths.
-func (s *stored) headers() iter.Seq2[[]byte, []byte] {
+func (s *rawRecord) headers() iter.Seq2[[]byte, []byte] {
 	return func(yield func(name, value []byte) bool) {
 		b := s.encoded
 		number := func() int64 {
@@ -113,13 +113,13 @@ func (s *stored) headers() iter.Seq2[[]byte, []byte] {
 }
 
 // batchEntry returns an Entry of the given kind that covers the whole batch.
-func (b *batch) whole(kind Kind, partition int32) Entry {
+func (b *batch) batchEntry(kind Kind, partition int32) Entry {
 	return Entry{Kind: kind, Partition: partition, Offset: b.base(), End: b.end(), Time: int64(b.MaxTimestamp),
-		Outcome: b.outcome, Held: b.held, Batch: b.Header}
+		Outcome: b.outcome, Held: b.pastLSO, Batch: b.Header}
 }
 
-func (b *batch) entry(partition int32, s *stored, c Clip) Entry {
-	e := b.whole(Data, partition)
+func (b *batch) entry(partition int32, s *rawRecord, c Clip) Entry {
+	e := b.batchEntry(Data, partition)
 	e.Offset, e.End, e.Time = int64(s.Offset), int64(s.Offset)+1, int64(s.Timestamp)
 	e.Key, e.Value = clipped(s.Key, c.Key), clipped(s.Value, c.Value)
 	for name, value := range s.headers() {
@@ -139,7 +139,7 @@ type unpacker struct {
 
 // each calls `take` for every record of a batch until `take` returns false. The records' bytes are valid until the
 // next call of each. It returns Data on success, and TooLarge or Malformed if the batch cannot be read.
-func (u *unpacker) each(b *batch, take func(*stored) bool) Kind {
+func (u *unpacker) each(b *batch, take func(*rawRecord) bool) Kind {
 	h, whole := b.Header, b.bytes
 	if codec := h.Attributes.Compression(); codec != record.None {
 		plain, err := record.Decompress(append(u.plain[:0], whole[:record.HeaderSize]...), codec, whole[record.HeaderSize:], UnpackedMax)
@@ -156,7 +156,7 @@ func (u *unpacker) each(b *batch, take func(*stored) bool) Kind {
 	}
 	u.work += len(whole)
 	var c record.Cursor
-	var s stored
+	var s rawRecord
 	for c.Open(whole, &h); c.Next(&s.Record); {
 		if s.encoded = c.Bytes(); !take(&s) {
 			break

@@ -120,8 +120,8 @@ func (f *Filter) IsSet() bool {
 	return f.Key != nil || f.Value != nil || f.Header != nil || f.Committed
 }
 
-func (f *Filter) takesBatch(b *batch) bool {
-	return !f.Committed || !b.held && (b.outcome == NoTransaction || b.outcome == Committed)
+func (f *Filter) matchesBatch(b *batch) bool {
+	return !f.Committed || !b.pastLSO && (b.outcome == NoTransaction || b.outcome == Committed)
 }
 
 // match says whether a record satisfies a filter condition. The result for several conditions is their minimum.
@@ -134,13 +134,13 @@ const (
 )
 
 // evaluate applies the filter to a record. It decodes a key or value only if the raw bytes do not already match.
-func (f *Filter) evaluate(d *spell, s *stored) match {
-	if !f.takesHeaders(s) {
+func (f *Filter) evaluate(d *decodePass, s *rawRecord) match {
+	if !f.matchesHeaders(s) {
 		return no
 	}
 	key, value := yes, yes
-	if f.Key != nil && !f.takesKey(s.Key) {
-		if key = matchOf(d.key(s.toDecode()), f.takesDecodedKey); key == no {
+	if f.Key != nil && !f.matchesKey(s.Key) {
+		if key = matchOf(d.key(s.toDecode()), f.matchesDecodedKey); key == no {
 			return no
 		}
 	}
@@ -161,7 +161,7 @@ func matchOf(r decode.Result, takes func(text []byte) bool) match {
 	return maybe
 }
 
-func (f *Filter) takesKey(key []byte) bool {
+func (f *Filter) matchesKey(key []byte) bool {
 	if f.KeyPart {
 		return f.Key.isIn(key)
 	}
@@ -170,12 +170,12 @@ func (f *Filter) takesKey(key []byte) bool {
 
 // matchesDecodedKey matches the filter against a key's decoded JSON. A key that is a JSON string also matches
 // without its quotes.
-func (f *Filter) takesDecodedKey(text []byte) bool {
+func (f *Filter) matchesDecodedKey(text []byte) bool {
 	var plain string
-	return f.takesKey(text) || text[0] == '"' && json.Unmarshal(text, &plain) == nil && f.takesKey([]byte(plain))
+	return f.matchesKey(text) || text[0] == '"' && json.Unmarshal(text, &plain) == nil && f.matchesKey([]byte(plain))
 }
 
-func (f *Filter) takesHeaders(s *stored) bool {
+func (f *Filter) matchesHeaders(s *rawRecord) bool {
 	if f.Header == nil {
 		return true
 	}

@@ -8,7 +8,7 @@ import (
 
 // MarkerQuery selects the first transaction marker of a producer id and epoch in a partition, starting at the time
 // Since.
-type Sought struct {
+type MarkerQuery struct {
 	Partition int32
 	Since     time.Time
 	Producer  int64
@@ -16,8 +16,8 @@ type Sought struct {
 }
 
 // FindMarker reads the partition until it finds the marker that s selects, or reaches the end.
-func FindMarker(ctx context.Context, l Leaders, s Sought) (marker Batch, found bool, _ error) {
-	list := func(time int64) Listed { return l.List(ctx, []int32{s.Partition}, time)[s.Partition] }
+func FindMarker(ctx context.Context, l Leaders, s MarkerQuery) (marker Batch, found bool, _ error) {
+	list := func(time int64) ListedOffset { return l.List(ctx, []int32{s.Partition}, time)[s.Partition] }
 	from, end := list(s.Since.UnixMilli()), list(timeEnd)
 	// No record is that recent, but producers set the timestamps, so search from the start.
 	if from.Err == nil && from.Offset < 0 {

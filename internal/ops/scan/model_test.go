@@ -109,8 +109,8 @@ func (l *modelLog) stable() int64 {
 	return stable
 }
 
-func (m *model) List(_ context.Context, partitions []int32, at int64) map[int32]Listed {
-	found := map[int32]Listed{}
+func (m *model) List(_ context.Context, partitions []int32, at int64) map[int32]ListedOffset {
+	found := map[int32]ListedOffset{}
 	for _, p := range partitions {
 		l := m.logs[p]
 		offset, ok := map[int64]int64{timeStart: l.start, timeEnd: l.end, timeStable: l.stable()}[at]
@@ -120,7 +120,7 @@ func (m *model) List(_ context.Context, partitions []int32, at int64) map[int32]
 				offset = l.records[i].offset
 			}
 		}
-		found[p] = Listed{offset, l.down}
+		found[p] = ListedOffset{offset, l.down}
 	}
 	return found
 }

@@ -32,7 +32,7 @@ type reader struct {
 }
 
 // remaining returns the offsets that a later round must read, including matches that were found but not returned.
-func (r *reader) left() Span {
+func (r *reader) remaining() Span {
 	s := r.unread
 	switch {
 	case len(r.found) == 0:
@@ -52,7 +52,7 @@ func (r *reader) step(ctx context.Context) error {
 	}
 	batches, err := fetchBatches(ctx, r.leaders, Fetch{Partition: r.unread.Partition, From: from, Bytes: r.fetchBytes})
 	if errors.Is(err, kerr.OffsetOutOfRange) {
-		return r.passDeleted(ctx, err)
+		return r.skipDeleted(ctx, err)
 	}
 	if err != nil {
 		return err
@@ -65,15 +65,15 @@ func (r *reader) step(ctx context.Context) error {
 		}
 		slices.Reverse(batches)
 	}
-	if err := r.scanner.unpacking.enter(ctx); err != nil {
+	if err := r.scanner.unpacking.acquire(ctx); err != nil {
 		return err
 	}
-	defer r.scanner.unpacking.leave()
-	u, spell, began := unpacker{}, r.beginSpell(ctx), r.scanner.clock.Now()
-	defer spell.end()
+	defer r.scanner.unpacking.release()
+	u, pass, began := unpacker{}, r.beginDecodePass(ctx), r.scanner.clock.Now()
+	defer pass.end()
 	for i := range batches {
-		r.scanBatch(&u, spell, &batches[i])
-		if len(r.found) == r.each || u.work >= stepWork || r.scanner.clock.Since(began) >= stepTime {
+		r.scanBatch(&u, pass, &batches[i])
+		if len(r.found) == r.perPartition || u.work >= stepWork || r.scanner.clock.Since(began) >= stepTime {
 			return nil
 		}
 	}
@@ -105,7 +105,7 @@ func (r *reader) fitWindow(batches []batch, from, end int64) bool {
 
 // skipDeleted moves the scan to the log start offset if retention has deleted unread offsets. Otherwise it returns
 // `cause`.
-func (r *reader) passDeleted(ctx context.Context, cause error) error {
+func (r *reader) skipDeleted(ctx context.Context, cause error) error {
 	p := r.unread.Partition
 	start := r.leaders.List(ctx, []int32{p}, timeStart)[p]
 	if start.Err != nil || start.Offset <= r.unread.From {
@@ -119,8 +119,8 @@ func (r *reader) passDeleted(ctx context.Context, cause error) error {
 
 // scanBatch collects a batch's matches, up to the partition's limit, and removes the searched offsets from the
 // unread range.
-func (r *reader) scanBatch(u *unpacker, d *spell, b *batch) {
-	room := r.each - len(r.found)
+func (r *reader) scanBatch(u *unpacker, d *decodePass, b *batch) {
+	room := r.perPartition - len(r.found)
 	matches := r.matches(u, d, b, room)
 	r.found = append(r.found, matches...)
 	from, to := b.base(), b.end()
@@ -138,20 +138,20 @@ func (r *reader) scanBatch(u *unpacker, d *spell, b *batch) {
 }
 
 // matches returns up to `most` matching entries of a batch, the first in the direction of the scan.
-func (r *reader) matches(u *unpacker, d *spell, b *batch, most int) (list []Entry) {
+func (r *reader) matches(u *unpacker, d *decodePass, b *batch, most int) (list []Entry) {
 	switch {
 	case b.IsGap():
-		e := r.within(b.whole(GivenUp, r.unread.Partition))
+		e := r.clampToUnread(b.batchEntry(Lost, r.unread.Partition))
 		e.Value = clipped([]byte(record.GapReason(b.bytes)), r.Clip.Value)
 		return []Entry{e}
 	case b.Attributes.Control() && r.markers && b.outcome != NoTransaction:
-		return []Entry{b.whole(Marker, r.unread.Partition)}
-	case b.Attributes.Control(), b.IsEmpty(), !r.Filter.takesBatch(b):
+		return []Entry{b.batchEntry(Marker, r.unread.Partition)}
+	case b.Attributes.Control(), b.IsEmpty(), !r.Filter.matchesBatch(b):
 		return nil
 	}
-	var kept []stored
-	kind := u.each(b, func(s *stored) bool {
-		if at := int64(s.Offset); at < r.unread.From || at >= r.unread.To || !r.takes(d, s) {
+	var kept []rawRecord
+	kind := u.each(b, func(s *rawRecord) bool {
+		if at := int64(s.Offset); at < r.unread.From || at >= r.unread.To || !r.isMatch(d, s) {
 			return at < r.unread.To
 		}
 		if len(kept) == 2*most { // A backward scan needs only the batch's last matches.
@@ -161,7 +161,7 @@ func (r *reader) matches(u *unpacker, d *spell, b *batch, most int) (list []Entr
 		return r.Backward || len(kept) < most
 	})
 	if kind != Data {
-		return []Entry{r.within(b.whole(kind, r.unread.Partition))}
+		return []Entry{r.clampToUnread(b.batchEntry(kind, r.unread.Partition))}
 	}
 	if r.Backward {
 		slices.Reverse(kept)
@@ -176,7 +176,7 @@ func (r *reader) matches(u *unpacker, d *spell, b *batch, most int) (list []Entr
 
 // isMatch reports whether a record matches the filter. It stores the position of the first undecidable record in
 // Page.Unsearched.
-func (r *reader) takes(d *spell, s *stored) bool {
+func (r *reader) isMatch(d *decodePass, s *rawRecord) bool {
 	answer := r.Filter.evaluate(d, s)
 	if answer == maybe && r.page.Unsearched == nil {
 		r.page.Unsearched = &Position{r.unread.Partition, int64(s.Offset)}
@@ -186,7 +186,7 @@ func (r *reader) takes(d *spell, s *stored) bool {
 
 // clampToUnread limits a whole-batch entry to the unread range, so that the entry cannot move the cursor outside
 // its span.
-func (r *reader) within(e Entry) Entry {
+func (r *reader) clampToUnread(e Entry) Entry {
 	e.Offset, e.End = max(e.Offset, r.unread.From), min(e.End, r.unread.To)
 	return e
 }

@@ -26,19 +26,19 @@ const (
 // CPU, because the process may be a broker.
 type Scanner struct {
 	clock             clock.Clock
-	rounds, unpacking turns
-	silence           silence
+	rounds, unpacking semaphore
+	outage            registryOutage
 }
 
 // NewScanner returns an idle Scanner.
 func NewScanner(c clock.Clock) *Scanner {
-	return &Scanner{clock: c, rounds: make(turns, roundsMax), unpacking: make(turns, 1)}
+	return &Scanner{clock: c, rounds: make(semaphore, roundsMax), unpacking: make(semaphore, 1)}
 }
 
 // semaphore limits concurrency to the capacity of the channel.
-type turns chan struct{}
+type semaphore chan struct{}
 
-func (t turns) enter(ctx context.Context) error {
+func (t semaphore) acquire(ctx context.Context) error {
 	select {
 	case t <- struct{}{}:
 		return nil
@@ -47,7 +47,7 @@ func (t turns) enter(ctx context.Context) error {
 	}
 }
 
-func (t turns) leave() { <-t }
+func (t semaphore) release() { <-t }
 
 // Query holds the parameters of one scan round.
 type Query struct {
@@ -81,13 +81,13 @@ type Page struct {
 // round is the state of one running scan round.
 type round struct {
 	Query
-	scanner    *Scanner
-	leaders    Leaders
-	readers    []*reader
-	page       Page
-	each       int // perPartition limits the matches buffered for one partition.
-	fetchBytes int32
-	markers    bool // markers makes the round return transaction markers as entries.
+	scanner      *Scanner
+	leaders      Leaders
+	readers      []*reader
+	page         Page
+	perPartition int // perPartition limits the matches buffered for one partition.
+	fetchBytes   int32
+	markers      bool // markers makes the round return transaction markers as entries.
 }
 
 // ErrOffsetsUnknown is the error for a partition whose offsets Begin could not fetch.
@@ -128,15 +128,15 @@ func (s *Scanner) One(ctx context.Context, l Leaders, at Position, clip Clip, d 
 }
 
 func (r *round) run(ctx context.Context) (Page, error) {
-	if err := r.scanner.rounds.enter(ctx); err != nil {
+	if err := r.scanner.rounds.acquire(ctx); err != nil {
 		return Page{}, err
 	}
-	defer r.scanner.rounds.leave()
+	defer r.scanner.rounds.release()
 	r.prepare()
 	began, hasMoved := r.scanner.clock.Now(), false
 	for len(r.page.Entries) < r.Limit {
 		isLate := hasMoved && r.scanner.clock.Since(began) >= r.Time
-		next := r.first(isLate)
+		next := r.nextReader(isLate)
 		if next == nil {
 			break
 		}
@@ -150,20 +150,20 @@ func (r *round) run(ctx context.Context) (Page, error) {
 		}
 		hasMoved = hasMoved || next.unread != before
 	}
-	spell := r.beginSpell(ctx)
-	defer spell.end()
-	spell.decodeRest(r.page.Entries, r.Clip)
+	pass := r.beginDecodePass(ctx)
+	defer pass.end()
+	pass.decodeRest(r.page.Entries, r.Clip)
 	return r.finish(), nil
 }
 
 func (r *round) prepare() {
 	n := max(1, len(r.Cursor))
-	r.each = min(r.Limit, max(1, foundMax/n))
+	r.perPartition = min(r.Limit, max(1, foundMax/n))
 	r.fetchBytes = int32(min(max(roundBytes/n, fetchBytesMin), fetchBytesMax))
 	if r.markers {
 		r.fetchBytes = fetchBytesMax // Fetch more, because a later marker may reveal the record's transaction outcome.
 	}
-	window := int64(r.each)
+	window := int64(r.perPartition)
 	if r.Filter.IsSet() {
 		window = int64(r.fetchBytes) / 1024
 	}
@@ -178,7 +178,7 @@ func (r *round) prepare() {
 
 // nextReader returns the partition whose next match could come first in timestamp order, or nil if no partition has
 // work left. If `onlyFound` is true, it considers only partitions with buffered matches.
-func (r *round) first(onlyFound bool) (best *reader) {
+func (r *round) nextReader(onlyFound bool) (best *reader) {
 	var bestRank int64
 	for _, p := range r.readers {
 		at := p.reached
@@ -211,13 +211,13 @@ func (r *round) advance(ctx context.Context, p *reader) error {
 	}
 	// Too many matches are buffered. Keep only the first match's timestamp, which is enough for ordering, and read
 	// the matches again later.
-	if isFirst && len(p.found) > 0 && r.held() > foundMax {
-		p.unread, p.reached, p.found = p.left(), p.found[0].Time, nil
+	if isFirst && len(p.found) > 0 && r.buffered() > foundMax {
+		p.unread, p.reached, p.found = p.remaining(), p.found[0].Time, nil
 	}
 	return nil
 }
 
-func (r *round) held() (n int) {
+func (r *round) buffered() (n int) {
 	for _, p := range r.readers {
 		n += len(p.found)
 	}
@@ -226,7 +226,7 @@ func (r *round) held() (n int) {
 
 func (r *round) finish() Page {
 	for _, p := range r.readers {
-		if left := p.left(); !left.isEmpty() || left.isUnknown() {
+		if left := p.remaining(); !left.isEmpty() || left.isUnknown() {
 			r.page.Left = append(r.page.Left, left)
 		}
 		if p.err != nil {

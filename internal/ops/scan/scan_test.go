@@ -117,7 +117,7 @@ func TestRun_WhatCannotBeSearchedIsAnEntryWhateverTheFilter(t *testing.T) {
 	q := query(t, m)
 	q.Filter.Key = ParseText("wanted")
 	got := toTheEnd(t, m, q)
-	if len(got) != 3 || got[0].Kind != TooLarge || got[1].Kind != GivenUp || string(got[1].Value.Bytes) != "a disk burnt" ||
+	if len(got) != 3 || got[0].Kind != TooLarge || got[1].Kind != Lost || string(got[1].Value.Bytes) != "a disk burnt" ||
 		got[2].Offset != 7 {
 		t.Errorf("%+v", got)
 	}
@@ -298,7 +298,7 @@ func FuzzBatch(f *testing.F) {
 	f.Fuzz(func(t *testing.T, records []byte, codec uint8) {
 		b := batch{Header: h, bytes: append(bytes.Clone(whole[:record.HeaderSize]), records...)}
 		b.Attributes = record.Attributes(codec & 7)
-		new(unpacker).each(&b, func(s *stored) bool {
+		new(unpacker).each(&b, func(s *rawRecord) bool {
 			if e := b.entry(0, s, wholeClip); len(e.Headers) != min(e.HeaderCount, wholeClip.Headers) {
 				t.Errorf("%+v", e)
 			}

@@ -26,7 +26,7 @@ type Fetch struct {
 }
 
 // ListedOffset is one partition's result of a ListOffsets request: an offset or an error.
-type Listed struct {
+type ListedOffset struct {
 	Offset int64
 	Err    error
 }
@@ -45,7 +45,7 @@ const (
 type Leaders interface {
 	// List returns, for each partition, the first offset whose timestamp is at or after `time` (Unix milliseconds).
 	// The offset is -1 if there is none.
-	List(ctx context.Context, partitions []int32, time int64) map[int32]Listed
+	List(ctx context.Context, partitions []int32, time int64) map[int32]ListedOffset
 	// Fetch returns the fetch response for one partition. An error code in the response is returned as the error.
 	Fetch(ctx context.Context, f Fetch) (*kmsg.FetchResponseTopicPartition, error)
 }
@@ -100,8 +100,8 @@ func (t *Topic) Leader(partition int32) (int, error) {
 
 // List implements Leaders. It queries the leaders concurrently, so that an unresponsive leader does not delay the
 // requests to the others.
-func (t *Topic) List(ctx context.Context, partitions []int32, time int64) map[int32]Listed {
-	found := make(map[int32]Listed, len(partitions))
+func (t *Topic) List(ctx context.Context, partitions []int32, time int64) map[int32]ListedOffset {
+	found := make(map[int32]ListedOffset, len(partitions))
 	var isolation int8
 	if time == timeStable {
 		time, isolation = timeEnd, 1
@@ -110,12 +110,12 @@ func (t *Topic) List(ctx context.Context, partitions []int32, time int64) map[in
 	for _, number := range partitions {
 		leader, err := t.Leader(number)
 		if err != nil {
-			found[number] = Listed{Err: err}
+			found[number] = ListedOffset{Err: err}
 			continue
 		}
 		p := kmsg.NewListOffsetsRequestTopicPartition()
 		p.Partition, p.Timestamp = number, time
-		found[number], led[leader] = Listed{Err: errLeftOut}, append(led[leader], p)
+		found[number], led[leader] = ListedOffset{Err: errLeftOut}, append(led[leader], p)
 	}
 	var wg fanout.Group
 	var mu sync.Mutex
@@ -130,13 +130,13 @@ func (t *Topic) List(ctx context.Context, partitions []int32, time int64) map[in
 			defer mu.Unlock()
 			if err != nil {
 				for _, p := range asked {
-					found[p.Partition] = Listed{Err: silent(leader, err)}
+					found[p.Partition] = ListedOffset{Err: leaderError(leader, err)}
 				}
 				return
 			}
 			for _, topic := range answer.Topics {
 				for _, p := range topic.Partitions {
-					found[p.Partition] = Listed{Offset: p.Offset, Err: kerr.ErrorForCode(p.ErrorCode)}
+					found[p.Partition] = ListedOffset{Offset: p.Offset, Err: kerr.ErrorForCode(p.ErrorCode)}
 				}
 			}
 		})
@@ -146,11 +146,11 @@ func (t *Topic) List(ctx context.Context, partitions []int32, time int64) map[in
 }
 
 // Bounds returns the log start offset and the last stable offset of each partition.
-func (t *Topic) Bounds(ctx context.Context, partitions []int32) (starts, stable map[int32]Listed) {
+func (t *Topic) Bounds(ctx context.Context, partitions []int32) (starts, stable map[int32]ListedOffset) {
 	return t.List(ctx, partitions, timeStart), t.List(ctx, partitions, timeStable)
 }
 
-func silent(leader int, err error) error {
+func leaderError(leader int, err error) error {
 	return fmt.Errorf("its leader, broker %d, does not answer: %w", leader, err)
 }
 
@@ -173,7 +173,7 @@ func (t *Topic) Fetch(ctx context.Context, f Fetch) (*kmsg.FetchResponseTopicPar
 	q.Topics = []kmsg.FetchRequestTopic{{Topic: t.Topic, TopicID: t.ID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
 	answer, err := q.RequestWith(ctx, t.client.Broker(leader))
 	if err != nil {
-		t.failed[leader] = silent(leader, err)
+		t.failed[leader] = leaderError(leader, err)
 		return nil, t.failed[leader]
 	}
 	if err := kerr.ErrorForCode(answer.ErrorCode); err != nil {

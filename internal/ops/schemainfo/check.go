@@ -46,7 +46,7 @@ type Use struct {
 }
 
 // CheckResult is the result of Registry.Check.
-type Checked struct {
+type CheckResult struct {
 	State   State `json:"state"`
 	Records int64 `json:"records"`
 	Uses    []Use `json:"ids"`
@@ -56,12 +56,12 @@ type Checked struct {
 
 // Check reads the partitions up to their current end offsets, and looks up every schema id found in the given parts
 // of their records.
-func (r Registry) Check(ctx context.Context, l scan.Leaders, partitions []int32, parts []Part) Checked {
-	c := census{Checked: Checked{Uses: []Use{}, Unchecked: []string{}}, index: map[Part]map[registry.ID]int{Key: {}, Value: {}}}
+func (r Registry) Check(ctx context.Context, l scan.Leaders, partitions []int32, parts []Part) CheckResult {
+	c := idCounter{CheckResult: CheckResult{Uses: []Use{}, Unchecked: []string{}}, index: map[Part]map[registry.ID]int{Key: {}, Value: {}}}
 	c.read(ctx, l, partitions, parts)
-	var silence error // After one registry failure, the remaining ids are not looked up.
+	var registryErr error // After one registry failure, the remaining ids are not looked up.
 	for i := range c.Uses {
-		u, err := &c.Uses[i], silence
+		u, err := &c.Uses[i], registryErr
 		if err == nil {
 			err = r.resolve(ctx, u.ID)
 		}
@@ -73,14 +73,14 @@ func (r Registry) Check(ctx context.Context, l scan.Leaders, partitions []int32,
 		case schema.CodeOf(err) == schema.Forbidden, errors.Is(err, schema.ErrDisputed):
 			u.State, u.Reason = Unknown, err.Error()
 		default:
-			u.State, u.Reason, silence = Unknown, err.Error(), err
+			u.State, u.Reason, registryErr = Unknown, err.Error(), err
 		}
 	}
 	c.State = c.verdict()
-	return c.Checked
+	return c.CheckResult
 }
 
-func (c Checked) verdict() State {
+func (c CheckResult) verdict() State {
 	has := func(s State) bool { return slices.ContainsFunc(c.Uses, func(u Use) bool { return u.State == s }) }
 	switch {
 	case has(Missing):
@@ -119,16 +119,16 @@ func (r Registry) resolve(ctx context.Context, id string) error {
 }
 
 // idCounter counts the records that use each schema id.
-type census struct {
-	Checked
+type idCounter struct {
+	CheckResult
 	index              map[Part]map[registry.ID]int // index maps each id to its position in Uses.
 	surplus, malformed int64
 }
 
-func (c *census) read(ctx context.Context, l scan.Leaders, partitions []int32, parts []Part) {
+func (c *idCounter) read(ctx context.Context, l scan.Leaders, partitions []int32, parts []Part) {
 	spans, troubles := scan.Begin(ctx, l, scan.Start{Partitions: partitions})
 	for _, t := range troubles {
-		c.leaveOut("partition %d was not read: %v", t.Partition, t.Err)
+		c.addUnchecked("partition %d was not read: %v", t.Partition, t.Err)
 	}
 	for _, s := range spans {
 		next, err := scan.Each(ctx, l, s, func(offset int64, r decode.Record) {
@@ -138,22 +138,22 @@ func (c *census) read(ctx context.Context, l scan.Leaders, partitions []int32, p
 			}
 		})
 		if err != nil {
-			c.leaveOut("partition %d was not read from offset %d on: %v", s.Partition, next, err)
+			c.addUnchecked("partition %d was not read from offset %d on: %v", s.Partition, next, err)
 		}
 	}
 	if c.surplus > 0 {
-		c.leaveOut("%d keys or values have other ids than the first %d", c.surplus, IDsMax)
+		c.addUnchecked("%d keys or values have other ids than the first %d", c.surplus, IDsMax)
 	}
 	if c.malformed > 0 {
-		c.leaveOut("%d headers that should hold a schema id are malformed", c.malformed)
+		c.addUnchecked("%d headers that should hold a schema id are malformed", c.malformed)
 	}
 }
 
-func (c *census) leaveOut(format string, args ...any) {
+func (c *idCounter) addUnchecked(format string, args ...any) {
 	c.Unchecked = append(c.Unchecked, fmt.Sprintf(format, args...))
 }
 
-func (c *census) count(u Use, r decode.Record) {
+func (c *idCounter) count(u Use, r decode.Record) {
 	data, header := r.Value, r.ValueID
 	if u.Part == Key {
 		data, header = r.Key, r.KeyID

@@ -20,7 +20,7 @@ import (
 func ForDecoding(cl *kgo.Client) *registry.Client {
 	conn := &ops.Conn{Client: cl}
 	var isAbsent atomic.Bool
-	return registry.Over("the brokers", func(ctx context.Context, call schema.Call) (schema.Answer, error) {
+	return registry.NewWithCall("the brokers", func(ctx context.Context, call schema.Call) (schema.Answer, error) {
 		if isAbsent.Load() {
 			return schema.Answer{}, registry.ErrAbsent
 		}

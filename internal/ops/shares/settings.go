@@ -18,9 +18,9 @@ type Settings struct {
 	DeadLetterTopic string `json:"dead_letter_topic"` // DeadLetterTopic is empty if failed records are dropped.
 	ReadsCommitted  bool   `json:"read_committed"`
 	// OwnOffsetReset is share.auto.offset.reset if it is set on the group itself, and empty otherwise.
-	OwnStart string `json:"-"`
+	OwnOffsetReset string `json:"-"`
 	// LacksBackoff is true if failed records are redelivered at once, and the group has not chosen that explicitly.
-	LacksPause bool `json:"-"`
+	LacksBackoff bool `json:"-"`
 	// ForbidsRenewal is true if consumers may not renew locks, so that a record must be processed within one lock
 	// duration.
 	ForbidsRenewal bool `json:"-"`
@@ -64,9 +64,9 @@ func settingsIn(r kmsg.DescribeConfigsResponseResource) Settings {
 		case c.Name == config.ShareIsolationKey:
 			s.ReadsCommitted = value == "read_committed"
 		case c.Name == config.ShareResetKey && config.Source(c.Source) == config.SourceGroup:
-			s.OwnStart = value
+			s.OwnOffsetReset = value
 		case c.Name == config.ShareBackoffKey:
-			s.LacksPause = value == "0" && config.Source(c.Source) != config.SourceGroup
+			s.LacksBackoff = value == "0" && config.Source(c.Source) != config.SourceGroup
 		case c.Name == config.ShareRenewKey:
 			s.ForbidsRenewal = value == "false"
 		case c.Name == config.ShareInFlightKey:

@@ -20,7 +20,7 @@ func (t *Transaction) OtherIn(names []string) (*Transaction, error) {
 		if at < 0 || !t.Partitions[at].Ambiguous {
 			return nil, failure.WithFix(
 				fmt.Errorf("--other %s: no other transaction of this producer can be open there", display.Clean(name)),
-				"`%s` warns of the partitions where one can.", t.Named("txn describe", false))
+				"`%s` warns of the partitions where one can.", t.CommandLine("txn describe", false))
 		}
 		other.Partitions = append(other.Partitions, t.Partitions[at])
 	}

@@ -20,21 +20,21 @@ import (
 
 const (
 	// markerSearchTimeout limits the search for markers in all partitions together.
-	markersReadFor = 10 * time.Second
+	markerSearchTimeout = 10 * time.Second
 	// clockSkewMargin is how long before the transaction's start time the search for its marker begins, because the
 	// brokers' clocks may differ.
-	clocksDiffer = 5 * time.Second
+	clockSkewMargin = 5 * time.Second
 )
 
 // MarkerSearch is the result of searching for a transaction's marker in a partition in which the transaction is not
 // open.
-type Ended struct {
+type MarkerSearch struct {
 	Result string `json:"result,omitempty"` // Result is "commit" or "abort", or empty if no marker was found.
 	Offset int64  `json:"offset"`           // Offset is the offset of the marker, or -1.
 	Error  string `json:"error,omitempty"`  // Error says why the search did not reach the end of the partition.
 }
 
-func (e *Ended) note() string {
+func (e *MarkerSearch) note() string {
 	if e.Result == "" {
 		return "not known to be open here, and no marker was found: " + cmp.Or(e.Error, "it may have been deleted, or never written")
 	}
@@ -48,13 +48,13 @@ func (t *Transaction) FindMarkers(ctx context.Context, cl *kgo.Client) {
 	if !t.IsInDoubt() || t.Version < 2 || t.Coordinator < 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, markersReadFor)
+	ctx, cancel := context.WithTimeout(ctx, markerSearchTimeout)
 	defer cancel()
 	for _, p := range t.Partitions {
 		if p.First >= 0 {
 			continue
 		}
-		p.Ended = &Ended{Offset: -1}
+		p.Ended = &MarkerSearch{Offset: -1}
 		if err := t.findMarker(ctx, cl, p); err != nil {
 			p.Ended.Error = err.Error()
 		}
@@ -69,8 +69,8 @@ func (t *Transaction) findMarker(ctx context.Context, cl *kgo.Client, p *Partiti
 	if err != nil {
 		return err
 	}
-	since := time.UnixMilli(t.Began).Add(-clocksDiffer)
-	sought := scan.Sought{Partition: p.Partition, Since: since, Producer: t.Producer, Epoch: t.Epoch + 1}
+	since := time.UnixMilli(t.Began).Add(-clockSkewMargin)
+	sought := scan.MarkerQuery{Partition: p.Partition, Since: since, Producer: t.Producer, Epoch: t.Epoch + 1}
 	marker, found, err := scan.FindMarker(ctx, topic, sought)
 	if found {
 		p.Ended.Result, p.Ended.Offset = resultOf(marker.Outcome == scan.Committed), int64(marker.BaseOffset)
@@ -89,17 +89,17 @@ func resultOf(commit bool) string {
 // partition could not be searched and no marker confirms the choice. FindMarkers must be called first.
 func (t *Transaction) CheckMarkers(commit bool) error {
 	choice, other := resultOf(commit), resultOf(!commit)
-	if p := t.whereEnded(func(e *Ended) bool { return e.Result == other }); p != nil {
+	if p := t.firstWithSearch(func(e *MarkerSearch) bool { return e.Result == other }); p != nil {
 		return failure.WithFix(
 			fmt.Errorf("nothing was changed: transaction %s has ended the other way, since %s-%d has its %s marker at offset %d",
 				t.Name(), p.Topic, p.Partition, other, p.Ended.Offset),
 			"`%s` ends it alike everywhere. If that is refused, --force leaves it half committed.",
-			t.Named("txn resolve", false).With("--"+other))
+			t.CommandLine("txn resolve", false).With("--"+other))
 	}
-	if t.whereEnded(func(e *Ended) bool { return e.Result == choice }) != nil {
+	if t.firstWithSearch(func(e *MarkerSearch) bool { return e.Result == choice }) != nil {
 		return nil
 	}
-	if p := t.whereEnded(func(e *Ended) bool { return e.Error != "" }); p != nil {
+	if p := t.firstWithSearch(func(e *MarkerSearch) bool { return e.Error != "" }); p != nil {
 		return failure.WithFix(
 			fmt.Errorf("nothing was changed: transaction %s may have ended the other way, since %s-%d may have its marker, but could not "+
 				"be searched (%s)", t.Name(), p.Topic, p.Partition, display.Clean(p.Ended.Error)),
@@ -110,7 +110,7 @@ func (t *Transaction) CheckMarkers(commit bool) error {
 }
 
 // firstWithSearch returns the first partition whose marker search result satisfies `is`, or nil if there is none.
-func (t *Transaction) whereEnded(is func(*Ended) bool) *Partition {
+func (t *Transaction) firstWithSearch(is func(*MarkerSearch) bool) *Partition {
 	for _, p := range t.Partitions {
 		if p.Ended != nil && is(p.Ended) {
 			return p

@@ -6,19 +6,19 @@ import (
 )
 
 func TestCheckMarkers(t *testing.T) {
-	committed, aborted := &Ended{Result: "commit"}, &Ended{Result: "abort"}
-	none, unread := &Ended{Offset: -1}, &Ended{Offset: -1, Error: "it has no leader"}
+	committed, aborted := &MarkerSearch{Result: "commit"}, &MarkerSearch{Result: "abort"}
+	none, unread := &MarkerSearch{Offset: -1}, &MarkerSearch{Offset: -1, Error: "it has no leader"}
 	for name, c := range map[string]struct {
-		found   []*Ended
+		found   []*MarkerSearch
 		refusal string // of a commit
 	}{
-		"open everywhere":            {[]*Ended{nil, nil}, ""},
-		"searched in vain":           {[]*Ended{nil, none}, ""},
-		"the same marker":            {[]*Ended{nil, committed}, ""},
-		"the opposite marker":        {[]*Ended{unread, aborted}, "t-1 has its abort marker"},
-		"both markers":               {[]*Ended{committed, aborted}, "t-1 has its abort marker"},
-		"not searched":               {[]*Ended{none, unread}, "t-1 may have its marker, but could not be searched (it has no leader)"},
-		"not searched, but is known": {[]*Ended{unread, committed}, ""},
+		"open everywhere":            {[]*MarkerSearch{nil, nil}, ""},
+		"searched in vain":           {[]*MarkerSearch{nil, none}, ""},
+		"the same marker":            {[]*MarkerSearch{nil, committed}, ""},
+		"the opposite marker":        {[]*MarkerSearch{unread, aborted}, "t-1 has its abort marker"},
+		"both markers":               {[]*MarkerSearch{committed, aborted}, "t-1 has its abort marker"},
+		"not searched":               {[]*MarkerSearch{none, unread}, "t-1 may have its marker, but could not be searched (it has no leader)"},
+		"not searched, but is known": {[]*MarkerSearch{unread, committed}, ""},
 	} {
 		x := &Transaction{ID: "payer"}
 		for i, e := range c.found {

@@ -70,7 +70,7 @@ type Partition struct {
 	Ambiguous bool `json:"ambiguous,omitempty"`
 	// Ended is the result of the search for the transaction's marker, or nil if FindMarkers has not searched this
 	// partition.
-	Ended *Ended `json:"ended,omitempty"`
+	Ended *MarkerSearch `json:"ended,omitempty"`
 
 	Joined bool `json:"Joined"` // Joined is true if the coordinator lists the partition as part of the transaction.
 }
@@ -107,7 +107,7 @@ func (t *Transaction) HasJoined(topics ...string) bool {
 }
 
 // partitionFor returns the transaction's entry for a partition, and adds the entry if it is missing.
-func (t *Transaction) in(topic string, partition int32) *Partition {
+func (t *Transaction) partitionFor(topic string, partition int32) *Partition {
 	at := topicPartition{topic, partition}
 	if t.byPartition[at] == nil {
 		t.byPartition[at] = &Partition{Topic: topic, Partition: partition, Leader: -1, First: -1}
@@ -119,13 +119,13 @@ func (t *Transaction) in(topic string, partition int32) *Partition {
 // Blocking returns the transaction whose first offset in a partition equals the last stable offset `stable`, or nil
 // if none is known. If no broker reports first offsets, as with Apache Kafka, it returns the oldest transaction
 // that includes the partition.
-func (f *Findings) Holder(topic string, partition int32, stable int64) (holder *Transaction) {
+func (f *Findings) Blocking(topic string, partition int32, stable int64) (holder *Transaction) {
 	for _, t := range f.List {
 		switch p := t.byPartition[topicPartition{topic, partition}]; {
 		case p == nil:
 		case p.First == stable:
 			return t
-		case holder == nil && !f.Ours:
+		case holder == nil && !f.IsHoldfast:
 			holder = t
 		}
 	}
@@ -134,7 +134,7 @@ func (f *Findings) Holder(topic string, partition int32, stable int64) (holder *
 
 // justEndedAge applies to a transaction that a leader reports as open but no coordinator lists. Below this age, the
 // transaction is assumed to have ended between the two requests.
-const justEnded = 10 * time.Second
+const justEndedAge = 10 * time.Second
 
 // Merge combines the coordinators' descriptions and the brokers' reports into one list of transactions, oldest
 // first.
@@ -150,7 +150,7 @@ func Merge(described []kadm.DescribedTransaction, reports []admin.TransactionSta
 		for i := range r.Unfinished {
 			x := &r.Unfinished[i]
 			if t := coordinated[producer{int64(x.Producer), int16(x.Epoch)}]; t != nil {
-				t.learn(x)
+				t.applyCoordinatorReport(x)
 			}
 		}
 	}
@@ -159,7 +159,7 @@ func Merge(described []kadm.DescribedTransaction, reports []admin.TransactionSta
 			o := &r.Open[i]
 			by := producer{int64(o.Producer), int16(o.Epoch)}
 			t := coordinated[by]
-			if t == nil && o.Doubt == "" && o.AgeMs < justEnded.Milliseconds() {
+			if t == nil && o.Doubt == "" && o.AgeMs < justEndedAge.Milliseconds() {
 				continue
 			}
 			if t == nil || !t.includes(o) {
@@ -170,10 +170,10 @@ func Merge(described []kadm.DescribedTransaction, reports []admin.TransactionSta
 				}
 				t = strays[by]
 			}
-			t.learnOfLeader(o, int32(r.Broker), now)
+			t.applyLeaderReport(o, int32(r.Broker), now)
 			t.Stuck = t.Stuck || r.IsOverdue(o)
 			if slices.Contains(r.Held, kafka.TopicPartition{Topic: o.Topic, Partition: o.Partition}) {
-				t.Damaged = t.in(o.Topic, int32(o.Partition))
+				t.Damaged = t.partitionFor(o.Topic, int32(o.Partition))
 			}
 		}
 	}
@@ -214,13 +214,13 @@ func ofCoordinator(d *kadm.DescribedTransaction, now time.Time) *Transaction {
 	if slices.Contains(Unfinished, d.State) {
 		t.AgeMs = max(0, now.UnixMilli()-d.StartTimestamp)
 	}
-	d.Topics.Each(func(topic string, partition int32) { t.in(topic, partition).Joined = true })
+	d.Topics.Each(func(topic string, partition int32) { t.partitionFor(topic, partition).Joined = true })
 	return t
 }
 
 // applyCoordinatorReport adds the details that the transaction's coordinator has reported through the admin
 // endpoint.
-func (t *Transaction) learn(x *verdict.Transaction) {
+func (t *Transaction) applyCoordinatorReport(x *verdict.Transaction) {
 	t.Version, t.number, t.Stuck = x.Version, x.Number, x.IsStuck()
 	if x.InDoubt {
 		t.State, t.Doubt = stateInDoubt, "its coordinator has lost records, and a decision may be among them"
@@ -256,8 +256,8 @@ func (t *Transaction) includes(o *verdict.OpenTransaction) bool {
 }
 
 // applyLeaderReport adds the details that the leader of one of the transaction's partitions has reported.
-func (t *Transaction) learnOfLeader(o *verdict.OpenTransaction, leader int32, now time.Time) {
-	p := t.in(o.Topic, int32(o.Partition))
+func (t *Transaction) applyLeaderReport(o *verdict.OpenTransaction, leader int32, now time.Time) {
+	p := t.partitionFor(o.Topic, int32(o.Partition))
 	p.Leader, p.First, p.Doubt, p.Weak = leader, int64(o.First), o.Doubt, o.Weak
 	t.ID, t.Weak = cmp.Or(t.ID, o.ID), t.Weak || o.Weak
 	if o.Doubt != "" {

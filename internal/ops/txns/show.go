@@ -40,7 +40,7 @@ func (t *Transaction) Where() string {
 }
 
 // FormatMillis formats a duration in milliseconds for display. A negative duration becomes "-".
-func Spell(ms int64) string {
+func FormatMillis(ms int64) string {
 	if ms < 0 {
 		return "-"
 	}
@@ -97,7 +97,7 @@ func (t *Transaction) Ambiguity() string {
 // CommandLine returns the holdfast subcommand `words` with arguments that select this transaction. If `exactly` is
 // true, it uses the producer id and epoch, to distinguish the transaction from others with the same transactional
 // id.
-func (t *Transaction) Named(words string, exactly bool) shell.Command {
+func (t *Transaction) CommandLine(words string, exactly bool) shell.Command {
 	if exactly || t.ID == "" || !shell.CanPass(t.ID) {
 		return shell.Holdfast(words).With("--producer-id", t.Producer, "--producer-epoch", t.Epoch)
 	}
@@ -117,11 +117,11 @@ func (t *Transaction) Advice(several bool) string {
 	}
 	switch t.State {
 	case StateOngoing:
-		return fmt.Sprintf("Its producer ends it, or its timeout. `%s` ends it now.", t.Named("txn abort", several))
+		return fmt.Sprintf("Its producer ends it, or its timeout. `%s` ends it now.", t.CommandLine("txn abort", several))
 	case statePrepareCommit, statePrepareAbort:
 		return "It is decided, and nobody can change that. It ends by itself when these partitions take writes."
 	case stateInDoubt:
-		resolve := t.Named("txn resolve", several)
+		resolve := t.CommandLine("txn resolve", several)
 		if t.Decision != "" {
 			return t.adviceOfDecided(resolve)
 		}

@@ -42,7 +42,7 @@ type Findings struct {
 	// out last.
 	hidden int
 	// IsHoldfast is true if at least one broker has returned a transaction report, which only Holdfast brokers do.
-	Ours bool
+	IsHoldfast bool
 	// Denied is true if a broker refused its transaction report because the user lacks permission.
 	Denied bool
 	// noReports is true if the brokers' transaction reports were not requested.
@@ -60,11 +60,11 @@ func (f *Findings) Lacks() []string {
 // Survey returns the cluster's unfinished transactions.
 func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client) (*Findings, error) {
 	f := &Findings{}
-	return f.survey(ctx, a, adm, func() ([]string, error) { return f.listed(ctx, adm, nil, Unfinished) })
+	return f.survey(ctx, a, adm, func() ([]string, error) { return f.listIDs(ctx, adm, nil, Unfinished) })
 }
 
 // ListOptions selects which transactions List returns.
-type Question struct {
+type ListOptions struct {
 	Idle bool   // Idle also includes the transactional ids whose last transaction is finished.
 	ID   string // ID restricts the list to one transactional id, unless it is empty.
 	// NoReports skips the brokers' transaction reports, for a user who may not read them. First offsets, and
@@ -74,21 +74,21 @@ type Question struct {
 
 // List returns the transactions that q selects. It describes only ids that a coordinator has listed, so that it
 // never causes __transaction_state to be created.
-func List(ctx context.Context, a *ops.Conn, adm *kadm.Client, q Question) (*Findings, error) {
+func List(ctx context.Context, a *ops.Conn, adm *kadm.Client, q ListOptions) (*Findings, error) {
 	states := Unfinished
 	if q.Idle {
 		states = nil
 	}
 	f := &Findings{noReports: q.NoReports}
 	_, err := f.survey(ctx, a, adm, func() ([]string, error) {
-		ids, err := f.listed(ctx, adm, nil, states)
+		ids, err := f.listIDs(ctx, adm, nil, states)
 		return slices.DeleteFunc(ids, func(id string) bool { return q.ID != "" && id != q.ID }), err
 	})
 	if err != nil {
 		return nil, err
 	}
 	if q.ID != "" {
-		f.keep(Choice{ID: q.ID, Producer: -1, Epoch: -1})
+		f.keep(Selector{ID: q.ID, Producer: -1, Epoch: -1})
 	}
 	f.List = slices.DeleteFunc(f.List, func(t *Transaction) bool { return t.IsFinished() && !q.Idle })
 	return f, nil
@@ -96,13 +96,13 @@ func List(ctx context.Context, a *ops.Conn, adm *kadm.Client, q Question) (*Find
 
 // SurveyOf returns the transactions that c selects, including a transactional id whose last transaction is
 // finished.
-func SurveyOf(ctx context.Context, a *ops.Conn, adm *kadm.Client, c Choice) (*Findings, error) {
+func SurveyOf(ctx context.Context, a *ops.Conn, adm *kadm.Client, c Selector) (*Findings, error) {
 	f := &Findings{}
 	_, err := f.survey(ctx, a, adm, func() ([]string, error) {
 		if c.ID != "" {
 			return []string{c.ID}, nil
 		}
-		return f.listed(ctx, adm, []int64{c.Producer}, nil)
+		return f.listIDs(ctx, adm, []int64{c.Producer}, nil)
 	})
 	if err != nil {
 		return nil, err
@@ -112,7 +112,7 @@ func SurveyOf(ctx context.Context, a *ops.Conn, adm *kadm.Client, c Choice) (*Fi
 }
 
 // keep removes the transactions that c does not select.
-func (f *Findings) keep(c Choice) {
+func (f *Findings) keep(c Selector) {
 	// A new leader knows the producer id of an open transaction but not its transactional id, so copy that id from
 	// another entry.
 	for _, t := range f.List {
@@ -121,7 +121,7 @@ func (f *Findings) keep(c Choice) {
 			t.ID = f.List[at].ID
 		}
 	}
-	f.List = slices.DeleteFunc(f.List, func(t *Transaction) bool { return !c.takes(t) })
+	f.List = slices.DeleteFunc(f.List, func(t *Transaction) bool { return !c.matches(t) })
 }
 
 // survey fills f with the brokers' reports and the descriptions of the ids that `choose` returns. It queries the
@@ -152,13 +152,13 @@ func (f *Findings) survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, ch
 		}
 	}
 	if len(offline) > 0 {
-		f.miss("%d partition(s) of %s have no leader", len(offline), kafka.TransactionsTopic)
+		f.noteMissing("%d partition(s) of %s have no leader", len(offline), kafka.TransactionsTopic)
 	}
 	ids, err := choose()
 	if err != nil {
 		return nil, err
 	}
-	described, err := f.described(ctx, adm, ids)
+	described, err := f.describe(ctx, adm, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -166,7 +166,7 @@ func (f *Findings) survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, ch
 	return f, nil
 }
 
-func (f *Findings) miss(format string, args ...any) {
+func (f *Findings) noteMissing(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(f.Missing, text) {
 		f.Missing = append(f.Missing, text)
 	}
@@ -174,29 +174,29 @@ func (f *Findings) miss(format string, args ...any) {
 
 // notePartialFailure adds the coordinators that failed in a sharded request to f.Missing, and returns nil. Any
 // other error is returned unchanged, because it leaves no result to show.
-func (f *Findings) partly(err error) error {
+func (f *Findings) notePartialFailure(err error) error {
 	some, ok := errors.AsType[*kadm.ShardErrors](err)
 	if !ok {
 		return err
 	}
 	for _, e := range some.Errs {
-		f.miss("a coordinator has not answered: %v", e.Err)
+		f.noteMissing("a coordinator has not answered: %v", e.Err)
 	}
 	return nil
 }
 
-func (f *Findings) listed(ctx context.Context, adm *kadm.Client, producers []int64, states []string) ([]string, error) {
+func (f *Findings) listIDs(ctx context.Context, adm *kadm.Client, producers []int64, states []string) ([]string, error) {
 	listed, err := adm.ListTransactions(ctx, producers, states)
-	return listed.TransactionalIDs(), f.partly(err)
+	return listed.TransactionalIDs(), f.notePartialFailure(err)
 }
 
 // idsAtOnce is the number of transactional ids in one DescribeTransactions request.
 const idsAtOnce = 5_000
 
-func (f *Findings) described(ctx context.Context, adm *kadm.Client, ids []string) (list []kadm.DescribedTransaction, err error) {
+func (f *Findings) describe(ctx context.Context, adm *kadm.Client, ids []string) (list []kadm.DescribedTransaction, err error) {
 	for some := range slices.Chunk(ids, idsAtOnce) {
 		described, err := adm.DescribeTransactions(ctx, some...)
-		if err := f.partly(err); err != nil {
+		if err := f.notePartialFailure(err); err != nil {
 			return nil, err
 		}
 		for _, t := range described {
@@ -204,7 +204,7 @@ func (f *Findings) described(ctx context.Context, adm *kadm.Client, ids []string
 			case t.Err == nil:
 				list = append(list, t)
 			case !errors.Is(t.Err, kerr.TransactionalIDNotFound):
-				f.miss("a coordinator has not answered: %v", t.Err)
+				f.noteMissing("a coordinator has not answered: %v", t.Err)
 			}
 		}
 	}
@@ -222,12 +222,12 @@ func (f *Findings) reports(ctx context.Context, endpoints []ops.Door) []admin.Tr
 		}
 		f.Denied = f.Denied || ops.IsNotAllowed(why)
 		if why != "" {
-			f.miss("broker %d has not said what is open or in doubt in its partitions: %s", d.Broker, display.Clean(why))
+			f.noteMissing("broker %d has not said what is open or in doubt in its partitions: %s", d.Broker, display.Clean(why))
 			return
 		}
 		f.hidden += s.Hidden
 		f.Pending = append(f.Pending, s.Pending...)
-		f.Ours, list = true, append(list, s)
+		f.IsHoldfast, list = true, append(list, s)
 	})
 	slices.Sort(f.Missing)
 	return list

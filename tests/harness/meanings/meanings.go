@@ -182,7 +182,7 @@ func (b *Book) Entries() []Entry {
 // unique URL, because a broker's cache would otherwise hide a lost schema for a minute.
 func (b *Book) Decode(ctx context.Context, at schemacopy.Registry, key, value []byte) error {
 	var failure error
-	client := registry.Over("the site", func(ctx context.Context, call schema.Call) (schema.Answer, error) {
+	client := registry.NewWithCall("the site", func(ctx context.Context, call schema.Call) (schema.Answer, error) {
 		var body json.RawMessage
 		failure = orDenied(at.Do(ctx, call.Method, fmt.Sprint(call.Target, "&call=", b.asked.Add(1)), nil, &body), call.Target)
 		return schema.Answer{Status: http.StatusOK, Body: body}, failure

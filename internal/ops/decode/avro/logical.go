@@ -13,17 +13,17 @@ import (
 
 // logicalType is an Avro logical type, such as a date or a decimal. The zero value means that the type has no
 // logical type.
-type logical struct {
-	meaning   meaning
+type logicalType struct {
+	meaning   logicalKind
 	perSecond int64  // perSecond is the number of time units in a second.
 	layout    string // layout is the format for a date or time.
 	scale     int    // scale is the scale of a decimal.
 }
 
-type meaning uint8
+type logicalKind uint8
 
 const (
-	plain meaning = iota
+	plain logicalKind = iota
 	date
 	timeOfDay
 	timestamp
@@ -33,7 +33,7 @@ const (
 	duration
 )
 
-var logicals = map[string]logical{
+var logicals = map[string]logicalType{
 	"date":                   {meaning: date, layout: time.DateOnly},
 	"time-millis":            {meaning: timeOfDay, perSecond: 1e3, layout: "15:04:05.000"},
 	"time-micros":            {meaning: timeOfDay, perSecond: 1e6, layout: "15:04:05.000000"},
@@ -59,7 +59,7 @@ const (
 
 // logicalOf returns the logical type of t. It ignores a logical type that is invalid for the underlying type, as
 // the Avro specification requires.
-func logicalOf(t *avsc.Type) logical {
+func logicalOf(t *avsc.Type) logicalType {
 	name, _ := t.Property("logicalType").(string)
 	l, suits := logicals[name], false
 	switch {
@@ -75,7 +75,7 @@ func logicalOf(t *avsc.Type) logical {
 		l.scale, suits = decimalScale(t)
 	}
 	if !suits {
-		return logical{}
+		return logicalType{}
 	}
 	return l
 }
@@ -101,7 +101,7 @@ func wholeNumber(property any) int {
 }
 
 // writeNumber writes an Avro int or long, formatted as a date or time if the logical type says so.
-func (l *logical) writeNumber(w *jsonout.Writer, n int64) {
+func (l *logicalType) writeNumber(w *jsonout.Writer, n int64) {
 	var seconds, nanos int64
 	readable := false
 	switch l.meaning {
@@ -119,7 +119,7 @@ func (l *logical) writeNumber(w *jsonout.Writer, n int64) {
 }
 
 // writeBytes writes an Avro bytes or fixed value according to its logical type, or as base64 if it has none.
-func (l *logical) writeBytes(w *jsonout.Writer, b []byte) {
+func (l *logicalType) writeBytes(w *jsonout.Writer, b []byte) {
 	switch {
 	case l.meaning == decimal:
 		w.Decimal(b, l.scale)

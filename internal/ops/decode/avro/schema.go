@@ -21,7 +21,7 @@ type node struct {
 	children []*node  // children holds a record's fields, a union's branches, or the element type of an array or map.
 	labels   []string // labels holds JSON-quoted field names, each with its colon, or enum symbols.
 	size     int      // size is the length of a fixed type.
-	logical  logical
+	logical  logicalType
 }
 
 // Parse parses the last of `texts` as an Avro schema. The earlier texts are the schemas that it references.

@@ -42,12 +42,12 @@ func NewRegistry(t testing.TB) *Registry {
 }
 
 // statusHang is the pseudo HTTP status that makes the registry never respond.
-const silence = -1
+const statusHang = -1
 
 func (r *Registry) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	r.requests.Add(1)
 	switch status, login := r.status.Load(), r.login.Load(); {
-	case status == silence:
+	case status == statusHang:
 		<-q.Context().Done()
 	case status != 0:
 		http.Error(w, "out of order", int(status))
@@ -84,7 +84,7 @@ func (r *Registry) register(w http.ResponseWriter, q *http.Request) {
 func (r *Registry) Fail(status int) { r.status.Store(int64(status)) }
 
 // Hang makes the registry block every request until its client gives up.
-func (r *Registry) Hang() { r.status.Store(silence) }
+func (r *Registry) Hang() { r.status.Store(statusHang) }
 
 // Require makes the registry reject requests whose Authorization header differs from the given value.
 func (r *Registry) Require(authorization string) { r.login.Store(&authorization) }

@@ -20,7 +20,7 @@ type Limits struct {
 // Highest holds the maximum limits, which callers cannot raise.
 var Highest = Limits{Depth: 200, Items: 1_000_000, Bytes: 64 << 20, Time: 10 * time.Second}
 
-func lowered[T int | time.Duration](wanted, highest T) T {
+func clampLimit[T int | time.Duration](wanted, highest T) T {
 	if wanted <= 0 {
 		return highest
 	}
@@ -47,8 +47,8 @@ const itemsPerTimeCheck = 1024
 
 // New returns an empty Writer with the given limits.
 func New(c clock.Clock, l Limits) *Writer {
-	return &Writer{clock: c, limits: Limits{Depth: lowered(l.Depth, Highest.Depth), Items: lowered(l.Items, Highest.Items),
-		Bytes: lowered(l.Bytes, Highest.Bytes), Time: lowered(l.Time, Highest.Time)}}
+	return &Writer{clock: c, limits: Limits{Depth: clampLimit(l.Depth, Highest.Depth), Items: clampLimit(l.Items, Highest.Items),
+		Bytes: clampLimit(l.Bytes, Highest.Bytes), Time: clampLimit(l.Time, Highest.Time)}}
 }
 
 // Reset clears the output and any error, to begin the next value.

@@ -22,10 +22,10 @@ func (m Message) Name() string { return string(m.descriptor.FullName()) }
 
 // unknownPolicy says whether fields that are not in the schema are accepted. Strict policies exist because much
 // arbitrary data parses as unknown fields.
-type tolerance uint8
+type unknownPolicy uint8
 
 const (
-	noUnknown tolerance = iota
+	noUnknown unknownPolicy = iota
 	unknownBesideKnown
 	anyUnknown
 )
@@ -44,13 +44,13 @@ func (m Message) DecodeUnframed(w *jsonout.Writer, data []byte) {
 // guessed.
 func (m Message) DecodeExactly(w *jsonout.Writer, data []byte) { m.decode(w, data, noUnknown) }
 
-func (m Message) decode(w *jsonout.Writer, data []byte, t tolerance) {
+func (m Message) decode(w *jsonout.Writer, data []byte, t unknownPolicy) {
 	defer func() {
 		if p := recover(); p != nil { // dynamicpb can panic on descriptors that protodesc accepts.
 			w.Fail(fmt.Errorf("the schema cannot be used: %v", p))
 		}
 	}()
-	p := printer{w: w, types: m.file.types, tolerance: t}
+	p := printer{w: w, types: m.file.types, policy: t}
 	switch message := p.read(m.descriptor, data); {
 	case message == nil:
 	case t == unknownBesideKnown && len(data) > 0 && len(message.GetUnknown()) == len(data):
@@ -63,13 +63,13 @@ func (m Message) decode(w *jsonout.Writer, data []byte, t tolerance) {
 // showsUnknown reports whether unknown fields are accepted in a message type. They are accepted only if the type is
 // written as a JSON object, which can hold them.
 func (p printer) showsUnknown(of protoreflect.MessageDescriptor) bool {
-	return p.tolerance != noUnknown && !of.IsMapEntry() && p.special(of) == nil
+	return p.policy != noUnknown && !of.IsMapEntry() && p.special(of) == nil
 }
 
 // read validates and unmarshals a message. On failure it records the error in the writer and returns nil.
 func (p printer) read(of protoreflect.MessageDescriptor, data []byte) protoreflect.Message {
 	if p.w.Fits(len(data)) {
-		p.survey(of, data)
+		p.validate(of, data)
 	}
 	if p.w.Failed() {
 		return nil
@@ -85,7 +85,7 @@ func (p printer) read(of protoreflect.MessageDescriptor, data []byte) protorefle
 // validate walks the wire format before unmarshalling, enforcing the item and depth limits and rejecting fields
 // that could not be shown. This bounds memory use, because a two-byte message can take hundreds of bytes once
 // unmarshalled.
-func (p printer) survey(of protoreflect.MessageDescriptor, data []byte) {
+func (p printer) validate(of protoreflect.MessageDescriptor, data []byte) {
 	p.w.Descend()
 	defer p.w.Ascend()
 	for len(data) > 0 && p.w.Item() {
@@ -105,19 +105,19 @@ func (p printer) survey(of protoreflect.MessageDescriptor, data []byte) {
 		case field == nil:
 			p.w.Fail(fmt.Errorf("%s has no field %d", of.FullName(), number))
 		case wire == protowire.BytesType && field.IsList() && wireOf(field) != wire && field.Message() == nil:
-			p.surveyPacked(wireOf(field), body)
+			p.validatePacked(wireOf(field), body)
 		case wire != wireOf(field):
 			p.w.Fail(fmt.Errorf("%s is not written as a %s", field.FullName(), field.Kind()))
 		case wire == protowire.StartGroupType:
 			body, _ = protowire.ConsumeGroup(number, body)
-			p.survey(field.Message(), body)
+			p.validate(field.Message(), body)
 		case field.Message() != nil:
-			p.survey(field.Message(), body)
+			p.validate(field.Message(), body)
 		}
 	}
 }
 
-func (p printer) surveyPacked(wire protowire.Type, data []byte) {
+func (p printer) validatePacked(wire protowire.Type, data []byte) {
 	for len(data) > 0 && p.w.Item() {
 		size := protowire.ConsumeFieldValue(1, wire, data)
 		if size < 0 {

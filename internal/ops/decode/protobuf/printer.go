@@ -13,10 +13,10 @@ import (
 // printer writes one Protobuf message as JSON. The message's items were already counted against the limits by
 // validate.
 type printer struct {
-	w         *jsonout.Writer
-	types     *dynamicpb.Types
-	tolerance tolerance
-	anys      int // anyDepth is the number of enclosing google.protobuf.Any messages.
+	w        *jsonout.Writer
+	types    *dynamicpb.Types
+	policy   unknownPolicy
+	anyDepth int // anyDepth is the number of enclosing google.protobuf.Any messages.
 }
 
 func (p printer) message(m protoreflect.Message) {

@@ -65,7 +65,7 @@ func (p printer) wellKnown(m protoreflect.Message) {
 
 // anyDepthMax limits nested Any messages. It is below the general depth limit, because each level copies all of its
 // content.
-const anysMax = 8
+const anyDepthMax = 8
 
 // any writes a google.protobuf.Any. It decodes the embedded message if the schema has that type, and otherwise
 // writes base64. The type URL is used only as a name and is never fetched.
@@ -84,8 +84,8 @@ func (p printer) any(m protoreflect.Message) {
 		p.w.Base64(data)
 		return
 	}
-	if p.anys++; p.anys > anysMax {
-		p.w.Fail(fmt.Errorf("%w of %d levels of Any", jsonout.ErrLimit, anysMax))
+	if p.anyDepth++; p.anyDepth > anyDepthMax {
+		p.w.Fail(fmt.Errorf("%w of %d levels of Any", jsonout.ErrLimit, anyDepthMax))
 	}
 	switch message := p.read(inner.Descriptor(), data); {
 	case message == nil:

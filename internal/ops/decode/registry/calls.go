@@ -19,7 +19,7 @@ var ErrAbsent = fmt.Errorf("%w: the cluster has none", ErrNotFound)
 
 // NewWithCall returns a Client that reaches its registry through the function `ask` instead of HTTP. `where`
 // describes the registry's location in error messages.
-func Over(where string, ask CallFunc) *Client { return &Client{shown: where, callFunc: ask} }
+func NewWithCall(where string, ask CallFunc) *Client { return &Client{address: where, callFunc: ask} }
 
 func (c *Client) call(ctx context.Context, path string, into *schemaResponse) error {
 	got, err := c.callFunc(ctx, schema.Call{Method: http.MethodGet, Target: path + "?deleted=true", TakesGUID: true})
@@ -27,7 +27,7 @@ func (c *Client) call(ctx context.Context, path string, into *schemaResponse) er
 	case errors.Is(err, ErrNotFound):
 		return err
 	case err != nil:
-		return c.unavailable(Silent, err)
+		return c.unavailable(NoResponse, err)
 	case got.Status != http.StatusOK:
 		return c.classifyResponse(got)
 	}

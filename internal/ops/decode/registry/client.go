@@ -22,7 +22,7 @@ const (
 
 // Client fetches schemas from one registry. It is safe for concurrent use.
 type Client struct {
-	shown     string
+	address   string
 	api       *sr.Client
 	transport *http.Transport
 	callFunc  CallFunc // callFunc, if set, is used instead of api and transport.
@@ -38,7 +38,7 @@ func New(s Settings, fs vfs.FS) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	web := &http.Client{Transport: bounded{t}, Timeout: requestTimeout,
+	web := &http.Client{Transport: limitedTransport{t}, Timeout: requestTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	opts := []sr.ClientOpt{sr.URLs(urls...), sr.HTTPClient(web), sr.UserAgent("holdfast"), sr.BearerToken(s.Token)}
 	if s.User != "" || s.Password != "" {
@@ -48,11 +48,11 @@ func New(s Settings, fs vfs.FS) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("schema registry: %w", err)
 	}
-	return &Client{shown: strings.Join(urls, ","), api: api, transport: t}, nil
+	return &Client{address: strings.Join(urls, ","), api: api, transport: t}, nil
 }
 
 // String returns the registry's address, without credentials.
-func (c *Client) String() string { return c.shown }
+func (c *Client) String() string { return c.address }
 
 // Close closes the client's idle connections.
 func (c *Client) Close() {
@@ -62,9 +62,9 @@ func (c *Client) Close() {
 }
 
 // limitedTransport limits response bodies to responseBytesMax, measured after decompression.
-type bounded struct{ http.RoundTripper }
+type limitedTransport struct{ http.RoundTripper }
 
-func (b bounded) RoundTrip(q *http.Request) (*http.Response, error) {
+func (b limitedTransport) RoundTrip(q *http.Request) (*http.Response, error) {
 	answer, err := b.RoundTripper.RoundTrip(q)
 	if err == nil {
 		answer.Body = http.MaxBytesReader(nil, answer.Body, responseBytesMax)
@@ -76,10 +76,10 @@ func (b bounded) RoundTrip(q *http.Request) (*http.Response, error) {
 type FailureKind uint8
 
 const (
-	Silent    FailureKind = iota + 1 // NoResponse means that the connection or TLS handshake failed, or the request timed out.
-	Refused                          // Refused means HTTP status 401 or 403.
-	Failed                           // Failed means another error status, or a response that is not from a registry.
-	Untrusted                        // Untrusted means that the registry's certificate failed verification.
+	NoResponse FailureKind = iota + 1 // NoResponse means that the connection or TLS handshake failed, or the request timed out.
+	Refused                           // Refused means HTTP status 401 or 403.
+	Failed                            // Failed means another error status, or a response that is not from a registry.
+	Untrusted                         // Untrusted means that the registry's certificate failed verification.
 )
 
 // UnavailableError means that the registry gave no usable response, so the schema may exist and a retry may find
@@ -91,7 +91,7 @@ type UnavailableError struct {
 }
 
 func (e *UnavailableError) Error() string {
-	what := map[FailureKind]string{Silent: "does not answer", Refused: "refuses the login", Failed: "fails", Untrusted: "is not trusted"}
+	what := map[FailureKind]string{NoResponse: "does not answer", Refused: "refuses the login", Failed: "fails", Untrusted: "is not trusted"}
 	return fmt.Sprintf("the schema registry at %s %s: %v", e.Registry, what[e.Kind], e.Err)
 }
 
@@ -116,10 +116,10 @@ func (c *Client) classifyError(err error) error {
 		return c.unavailable(Untrusted, certificate)
 	}
 	if request, ok := errors.AsType[*url.Error](err); ok {
-		return c.unavailable(Silent, request.Err)
+		return c.unavailable(NoResponse, request.Err)
 	}
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		return c.unavailable(Silent, err)
+		return c.unavailable(NoResponse, err)
 	}
 	return c.unavailable(Failed, err)
 }
@@ -140,5 +140,5 @@ func (c *Client) classifyStatus(status, code int) error {
 }
 
 func (c *Client) unavailable(t FailureKind, err error) error {
-	return &UnavailableError{Registry: c.shown, Kind: t, Err: err}
+	return &UnavailableError{Registry: c.address, Kind: t, Err: err}
 }

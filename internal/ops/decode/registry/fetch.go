@@ -76,7 +76,7 @@ func (c *Client) Fetch(ctx context.Context, id ID) (Schema, error) {
 	if root.IsDisputed {
 		return Schema{}, schema.ErrDisputed
 	}
-	f := fetching{client: c, schema: Schema{Type: root.Type, Text: *root.Text}, texts: map[version]*string{}}
+	f := referenceFetcher{client: c, schema: Schema{Type: root.Type, Text: *root.Text}, texts: map[version]*string{}}
 	if root.Type == "" {
 		f.schema.Type = Avro
 	}
@@ -108,14 +108,14 @@ type version struct {
 }
 
 // referenceFetcher recursively fetches the references of one schema.
-type fetching struct {
+type referenceFetcher struct {
 	client *Client
 	schema Schema
 	// A value in texts is nil while that version's references are being fetched, which reveals cycles.
 	texts map[version]*string
 }
 
-func (f *fetching) follow(ctx context.Context, from schemaResponse) error {
+func (f *referenceFetcher) follow(ctx context.Context, from schemaResponse) error {
 	f.schema.Bytes += len(*from.Text)
 	for _, r := range from.References {
 		f.schema.Bytes += len(r.Name) + len(r.Subject)
@@ -138,7 +138,7 @@ func (f *fetching) follow(ctx context.Context, from schemaResponse) error {
 
 var errTooMany = fmt.Errorf("it has more than %d references", referencesMax)
 
-func (f *fetching) text(ctx context.Context, v version) (string, error) {
+func (f *referenceFetcher) text(ctx context.Context, v version) (string, error) {
 	switch text, seen := f.texts[v]; {
 	case text != nil:
 		return *text, nil

@@ -13,7 +13,7 @@ import (
 
 // NewStatic returns a Client that serves only the given schemas, such as the schemas of a restore point. Their
 // references must carry the ids of the referenced schemas.
-func Of(where string, all []schema.Schema) *Client {
+func NewStatic(where string, all []schema.Schema) *Client {
 	schemas, ids := map[schema.ID]schema.Schema{}, map[string]schema.ID{}
 	for _, x := range all {
 		if x.IsErased {
@@ -27,7 +27,7 @@ func Of(where string, all []schema.Schema) *Client {
 			ids[fmt.Sprintf("/subjects/%s/versions/%d", url.PathEscape(r.Subject), r.Version)] = r.ID
 		}
 	}
-	return Over(where, func(_ context.Context, call schema.Call) (schema.Answer, error) {
+	return NewWithCall(where, func(_ context.Context, call schema.Call) (schema.Answer, error) {
 		path, _, _ := strings.Cut(call.Target, "?")
 		x, has := schemas[ids[path]]
 		if !has {

@@ -102,7 +102,7 @@ func TestFetch_AnAnswerThatStallsEndsWithTheContext(t *testing.T) {
 		cancel()
 		<-q.Context().Done()
 	}))
-	if troubleOf(err) != registry.Silent {
+	if troubleOf(err) != registry.NoResponse {
 		t.Error(err)
 	}
 }
