@@ -5,7 +5,7 @@ import "sync/atomic"
 // Turn is a mutual exclusion lock that may be held during disk I/O. The zero value is unlocked.
 type Turn struct {
 	callers atomic.Int32 // counts the holder and all waiters
-	passed  atomic.Pointer[chan struct{}]
+	handoff atomic.Pointer[chan struct{}]
 }
 
 // Take acquires the lock, and blocks until the lock is available.
@@ -23,8 +23,8 @@ func (t *Turn) End() {
 }
 
 func (t *Turn) channel() chan struct{} {
-	if t.passed.Load() == nil {
-		t.passed.CompareAndSwap(nil, new(make(chan struct{}, 1)))
+	if t.handoff.Load() == nil {
+		t.handoff.CompareAndSwap(nil, new(make(chan struct{}, 1)))
 	}
-	return *t.passed.Load()
+	return *t.handoff.Load()
 }

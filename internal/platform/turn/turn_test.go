@@ -58,7 +58,7 @@ func TestTurn_NeedsNoMemoryWhileNobodyWaits(t *testing.T) {
 	var turn Turn
 	turn.Take()
 	turn.End()
-	if turn.passed.Load() != nil {
+	if turn.handoff.Load() != nil {
 		t.Error("a channel was made")
 	}
 }

@@ -16,7 +16,7 @@ type Memory struct{ Free, Total int64 }
 // MemoryLimits returns the limits within which the page cache of this process must fit: the machine's memory, and
 // that of each enclosing cgroup with a limit. It returns nil if the system does not report memory, as on systems
 // other than Linux.
-func Memories(fsys FS) []Memory {
+func MemoryLimits(fsys FS) []Memory {
 	info := readPseudo(fsys, "/proc/meminfo")
 	machine := Memory{Free: kibibytesOf(info, "MemFree:"), Total: kibibytesOf(info, "MemTotal:")}
 	if machine.Total == 0 {
@@ -27,29 +27,29 @@ func Memories(fsys FS) []Memory {
 		switch fields := strings.SplitN(strings.TrimSpace(line), ":", 3); {
 		case len(fields) < 3:
 		case fields[1] == "":
-			all = append(all, groupsV2.around(fsys, fields[2], machine.Total)...)
+			all = append(all, cgroupV2.enclosingLimits(fsys, fields[2], machine.Total)...)
 		case slices.Contains(strings.Split(fields[1], ","), "memory"):
-			all = append(all, groupsV1.around(fsys, fields[2], machine.Total)...)
+			all = append(all, cgroupV1.enclosingLimits(fsys, fields[2], machine.Total)...)
 		}
 	}
 	return all
 }
 
 // cgroupLayout holds the mount point and the memory file names of one version of Linux cgroups.
-type groups struct {
+type cgroupLayout struct {
 	root, used string
 	limits     []string
 }
 
 var (
-	groupsV1 = groups{root: "/sys/fs/cgroup/memory", used: "memory.usage_in_bytes", limits: []string{"memory.limit_in_bytes"}}
-	groupsV2 = groups{root: "/sys/fs/cgroup", used: "memory.current", limits: []string{"memory.max", "memory.high"}}
+	cgroupV1 = cgroupLayout{root: "/sys/fs/cgroup/memory", used: "memory.usage_in_bytes", limits: []string{"memory.limit_in_bytes"}}
+	cgroupV2 = cgroupLayout{root: "/sys/fs/cgroup", used: "memory.current", limits: []string{"memory.max", "memory.high"}}
 )
 
 // enclosingLimits walks from the cgroup `group` up to the root, and returns each memory limit that is below the
 // machine's total. The root is included because a container often sees its cgroup under the host's name but has it
 // mounted as the root.
-func (g groups) around(fsys FS, group string, machine int64) (all []Memory) {
+func (g cgroupLayout) enclosingLimits(fsys FS, group string, machine int64) (all []Memory) {
 	for group = path.Join("/", group); ; group = path.Dir(group) {
 		for _, name := range g.limits {
 			limit, isSet := numberIn(fsys, path.Join(g.root, group, name))

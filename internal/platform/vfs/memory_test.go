@@ -42,14 +42,14 @@ func TestMemories(t *testing.T) {
 			[]vfs.Memory{machine, {0, 7000}}},
 	} {
 		c.files["/proc/meminfo"] = meminfo
-		if got := vfs.Memories(kernelWith(t, c.files)); !slices.Equal(got, c.want) {
+		if got := vfs.MemoryLimits(kernelWith(t, c.files)); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}
-	if got := vfs.Memories(vfs.NewMem(1)); got != nil {
+	if got := vfs.MemoryLimits(vfs.NewMem(1)); got != nil {
 		t.Errorf("a system that does not tell has %v", got)
 	}
-	if got := vfs.Memories(vfs.OS{}); runtime.GOOS == "linux" && (len(got) == 0 || got[0].Free == 0 || got[0].Free > got[0].Total) {
+	if got := vfs.MemoryLimits(vfs.OS{}); runtime.GOOS == "linux" && (len(got) == 0 || got[0].Free == 0 || got[0].Free > got[0].Total) {
 		t.Errorf("this machine has %v", got)
 	}
 }
@@ -58,7 +58,7 @@ func FuzzMemories(f *testing.F) {
 	f.Add(meminfo, "0::/../a\n4:memory:b\n", "7000\n")
 	f.Fuzz(func(t *testing.T, info, groups, limit string) {
 		files := map[string]string{"/proc/meminfo": info, "/proc/self/cgroup": groups, "/sys/fs/cgroup/memory.max": limit}
-		for _, m := range vfs.Memories(kernelWith(t, files)) {
+		for _, m := range vfs.MemoryLimits(kernelWith(t, files)) {
 			if m.Free < 0 || m.Total < 0 {
 				t.Errorf("%+v", m)
 			}

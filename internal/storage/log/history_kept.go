@@ -40,7 +40,7 @@ func NewKeptHistory(fsys vfs.FS) *KeptHistory { return &KeptHistory{fsys: fsys} 
 // room returns how many more bytes of old data may stay in the page cache. A negative result is the amount that
 // must be dropped.
 func (k *KeptHistory) room() int64 {
-	memories := vfs.Memories(k.fsys)
+	memories := vfs.MemoryLimits(k.fsys)
 	if len(memories) == 0 {
 		return math.MinInt64 + 1
 	}
